@@ -216,7 +216,7 @@ func (p *Plan) diff(it *Item, read *reading, changed, intended func(int32, bool)
 		it.Change = Change{Action: Unknown}
 		return
 	}
-	in := Input{Facts: read.facts[it.Lane], Lanes: read.facts}
+	in := Input{Facts: read.facts[it.Lane], Lanes: read.facts, Force: p.Options.Force}
 	l := read.ledgers[it.Lane]
 	if !it.Removal {
 		it.New = true

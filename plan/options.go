@@ -23,6 +23,8 @@ type Options struct {
 	Destroy bool
 	// Allow names dangers that this run agrees to: AllowKills, AllowReruns.
 	Allow []string
+	// Force lets changes cancel those that others are making to the same object, instead of waiting.
+	Force bool
 	// Rollback plans the rollback of the last rollout.
 	Rollback bool
 	// AllowUnreachable plans without the lanes that cannot be reached.

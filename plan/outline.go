@@ -20,6 +20,7 @@ type Outline struct {
 	Destroy      bool              `json:"destroy,omitempty"`
 	Rollback     bool              `json:"rollback,omitempty"`
 	Allow        []string          `json:"allow,omitempty"`
+	Force        bool              `json:"force,omitempty"`
 	Last         *LastRollout      `json:"last_rollout,omitempty"`
 	Targets      []string          `json:"targets,omitempty"`
 	Limit        []string          `json:"limit,omitempty"`
@@ -79,7 +80,7 @@ type OutlineItem struct {
 // Outline is the plan as data.
 func (p *Plan) Outline() *Outline {
 	o := p.Options
-	out := &Outline{Format: SavedFormat, Name: p.Name, Destroy: o.Destroy, Rollback: o.Rollback, Allow: o.Allow, Last: p.Last,
+	out := &Outline{Format: SavedFormat, Name: p.Name, Destroy: o.Destroy, Rollback: o.Rollback, Allow: o.Allow, Force: o.Force, Last: p.Last,
 		Targets: o.Targets, Limit: o.Limit, Forget: o.Forget, AllowLost: o.AllowUnreachable, Lanes: p.Lanes,
 		Timeline: p.Timeline, Groups: p.Groups, Unreachable: p.Unreachable, Passes: p.Passes, Items: []OutlineItem{}}
 	for _, it := range p.Items {

@@ -80,7 +80,7 @@ func LoadSaved(b []byte) (*Outline, error) {
 
 // Options are those the saved plan was made with.
 func (s *Outline) Options() Options {
-	return Options{Destroy: s.Destroy, Rollback: s.Rollback, Allow: s.Allow, Targets: s.Targets, Limit: s.Limit, Forget: s.Forget, AllowUnreachable: s.AllowLost}
+	return Options{Destroy: s.Destroy, Rollback: s.Rollback, Allow: s.Allow, Force: s.Force, Targets: s.Targets, Limit: s.Limit, Forget: s.Forget, AllowUnreachable: s.AllowLost}
 }
 
 // Fingerprints are the digests of a saved plan, that of the configuration sealed.

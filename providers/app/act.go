@@ -38,7 +38,9 @@ func (r restart) Diff(in plan.Input) plan.Change {
 	}
 	s, ops := r.App.Restart(s)
 	c := plan.Change{Action: plan.Update, Deltas: []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}}, Ops: ops, Notes: []string{s.traffic()}}
-	c.Risk, c.Agreed = s.risk()
+	if c.Risk, c.Agreed = s.risk(); s.Deployment != "" {
+		c.Notes = append(c.Notes, s.locked())
+	}
 	return c
 }
 
@@ -88,8 +90,8 @@ func (r Resource) there(s State) (plan.Change, bool) {
 		problem = fmt.Sprintf("The app %s isn't deployed. Apply the configuration first.", r.App.Name())
 	case s.Owner != "" && s.Owner != r.Owner:
 		problem = fmt.Sprintf("The app %s belongs to the configuration %q.", r.App.Name(), s.Owner)
-	case s.Deployment != "":
-		problem = fmt.Sprintf("Deployment %s changes the app %s now. Wait for its end.", s.Deployment, r.App.Name())
+	case s.Deployment != "" && !s.Forced:
+		problem = fmt.Sprintf("Deployment %s locks the app %s. Wait for its end, or cancel it with -force.", s.Deployment, r.App.Name())
 	}
 	return plan.Change{Action: plan.None, Problem: problem}, problem == ""
 }

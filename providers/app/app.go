@@ -204,9 +204,10 @@ type State struct {
 	// Version names the definition that the app has now, to go back to.
 	Version string
 	// Deployment is the id of the deployment that is changing the app now. Supersede says that
-	// clusterform may cancel it, because all apps in it belong to this configuration.
-	Deployment string
-	Supersede  bool
+	// clusterform may cancel it: all apps in it belong to this configuration, or the run has
+	// -force. Forced says the latter: the deployment is cancelled even while it starts tasks.
+	Deployment        string
+	Supersede, Forced bool
 	// Unhealthy says what is wrong with its tasks, "" for nothing.
 	Unhealthy string
 	// Declared says, for an app whose block is gone, that another block declares it now.
@@ -275,16 +276,20 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 		c.Why = append(c.Why, "it exists already, and this configuration takes it over")
 	}
 	if s.Deployment != "" {
-		what := "deployment " + s.Deployment + " changes it now, and ends first"
-		if s.Supersede {
-			what = "this breaks off deployment " + s.Deployment
-		}
-		c.Notes = append(c.Notes, what)
+		c.Notes = append(c.Notes, s.locked())
 	}
 	c.Risk, c.Agreed = s.risk()
 	c.Notes = append(c.Notes, s.traffic())
 	c.Ops = r.App.Deploy(s)
 	return c
+}
+
+// locked says what becomes of the deployment that is changing the app.
+func (s State) locked() string {
+	if s.Supersede {
+		return "this cancels deployment " + s.Deployment
+	}
+	return "deployment " + s.Deployment + " locks it, and apply waits for its end; -force cancels it"
 }
 
 // ended returns how many running tasks the change ends.

@@ -127,8 +127,10 @@ instances, the next apply returns to that number. Shows a plan and asks first.`,
 func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.List)) *cobra.Command {
 	var f hostFlags
 	var l lockFlags
+	var force bool
 	f.register(c.Flags())
 	l.register(c.Flags())
+	registerForce(c.Flags(), &force)
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.AppNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		act, ds := of(args)
@@ -140,7 +142,7 @@ func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.Lis
 			return code
 		}
 		defer s.close()
-		return exitCode(s.Act(s.ctx, args[0], act, plan.Options{Parallelism: f.parallelism}, a.how(f, l)))
+		return exitCode(s.Act(s.ctx, args[0], act, plan.Options{Parallelism: f.parallelism, Force: force}, a.how(f, l)))
 	})
 	return c
 }

@@ -61,6 +61,7 @@ type planFlags struct {
 	forget           []string
 	rollback         bool
 	allow            []string
+	force            bool
 }
 
 func (p *planFlags) register(f *pflag.FlagSet) {
@@ -94,6 +95,11 @@ func (a *allowFlag) Type() string   { return "danger" }
 func (p *planFlags) registerChange(f *pflag.FlagSet) {
 	f.Var(&allowFlag{&p.allow}, "allow", "accept a `DANGER` for this run: kills (end tasks that can't be moved) or reruns (run commands again on a host that lost its ledger)")
 	f.BoolVar(&p.rollback, "rollback", false, "undo the last rollout: files, package versions and service states")
+	registerForce(f, &p.force)
+}
+
+func registerForce(f *pflag.FlagSet, force *bool) {
+	f.BoolVar(force, "force", false, "cancel other deployments that lock an app, instead of waiting for their end")
 }
 
 // alone rejects flags that conflict with -rollback.
@@ -127,7 +133,7 @@ func (l *lockFlags) register(f *pflag.FlagSet) {
 }
 
 func (p *planFlags) options() plan.Options {
-	return plan.Options{Parallelism: p.parallelism, Targets: p.targets, Limit: p.limit, AllowUnreachable: p.allowUnreachable, Forget: p.forget, Rollback: p.rollback, Allow: p.allow}
+	return plan.Options{Parallelism: p.parallelism, Targets: p.targets, Limit: p.limit, AllowUnreachable: p.allowUnreachable, Forget: p.forget, Rollback: p.rollback, Allow: p.allow, Force: p.force}
 }
 
 // session is a run.Session with the parts that commands use often.

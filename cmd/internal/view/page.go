@@ -212,5 +212,8 @@ func (g *pager) made() []shown {
 	if g.p.AllowLost {
 		out = append(out, "-allow-unreachable")
 	}
+	if g.p.Force {
+		out = append(out, "-force")
+	}
 	return out
 }

@@ -3,6 +3,7 @@ package apps
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 
@@ -17,7 +18,7 @@ import (
 func (a App) Restart(s app.State) (app.State, []plan.Operation) {
 	s.Replaces, s.Wanted = true, max(s.Running, 1)
 	s.Least, s.Accepted = a.least(s)
-	call := a.call("restart "+a.id, http.MethodPost, a.path()+"/restart", "")
+	call := a.call("restart "+a.id, http.MethodPost, fmt.Sprintf("%s/restart?force=%t", a.path(), s.Forced), "")
 	call.Done = func(f plan.Facts) (bool, string) {
 		now, why := a.now(f)
 		switch {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -177,8 +178,8 @@ func TestStates(t *testing.T) {
 		"unhealthy":                {listed(with("tasksRunning", 1)), false, plan.None, "1 of 2 running"},
 		"never got healthy":        {listed(with("tasksRunning", 1)), true, plan.Update, "its last deployment isn't finished: 1 of 2 running"},
 		"still deployed":           {listed(with("deployments", deployment)), false, plan.Update, "isn't finished"},
-		"changed while deployed":   {listed(with("deployments", deployment, "cmd", "x")), false, plan.Update, "breaks off deployment d1"},
-		"deployed with another":    {listed(with("deployments", deployment, "cmd", "x"), object{"id": "/d", "deployments": deployment}), false, plan.Update, "and ends first"},
+		"changed while deployed":   {listed(with("deployments", deployment, "cmd", "x")), false, plan.Update, "this cancels deployment d1"},
+		"deployed with another":    {listed(with("deployments", deployment, "cmd", "x"), object{"id": "/d", "deployments": deployment}), false, plan.Update, "deployment d1 locks it, and apply waits for its end; -force cancels it"},
 		"scaled by somebody":       {listed(with("instances", 5, "tasksRunning", 5)), false, plan.Update, "scales from 5 to 2"},
 		"Marathon needs a login":   {plan.Facts{Platform{Handle: handle("1.10.26")}.all().Key(): steps.HTTPFact{Status: 401}}, false, plan.Update, "401"},
 		"Marathon answers no JSON": {plan.Facts{Platform{Handle: handle("1.10.26")}.all().Key(): steps.HTTPFact{Status: 200, Body: []byte("<html>")}}, false, plan.Update, "unreadable"},
@@ -191,6 +192,29 @@ func TestStates(t *testing.T) {
 	}
 	if got := r.Spec.Diff(plan.Input{Facts: listed(with("cmd", "x", "labels", object{}, "env", object{"PASSWORD": "sesame"}))}); !strings.Contains(strings.Join(got.Why, ""), "takes it over") || strings.Contains(strings.Join(got.Why, "")+string(encoded(got.Deltas)), "sesame") {
 		t.Errorf("taking an app over: %+v", got)
+	}
+}
+
+// A deployment of others is only cancelled with -force.
+func TestForce(t *testing.T) {
+	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/c","cmd":"sleep 5000"}`))
+	res, owned := r.Spec.(app.Resource), r.Spec.Claim()
+	a, deployment := res.App.(App), []any{object{"id": "d1"}}
+	mine := running(a.def)
+	mine["cmd"], mine["deployments"] = "x", deployment
+	facts := listed(mine, object{"id": "/other", "deployments": deployment, "tasks": []any{object{"state": "TASK_STAGING"}}})
+	facts[a.each().Key()] = facts[a.all().Key()]
+	for _, force := range []bool{false, true} {
+		in := plan.Input{Facts: facts, Lanes: map[string]plan.Facts{}, Owned: &owned, Force: force}
+		if _, waits := res.Diff(in).Ops[0].(steps.Call).Fill(facts); (waits == "") != force {
+			t.Errorf("force %v: the deployment waits for %q", force, waits)
+		}
+		for _, act := range []plan.Spec{res.Restarted(), res.Scaled(3)} {
+			c := act.Diff(in)
+			if force && (c.Problem != "" || !slices.Contains(c.Notes, "this cancels deployment d1")) || !force && !strings.Contains(c.Problem, "-force") {
+				t.Errorf("force %v: %T: %+v", force, act, c)
+			}
+		}
 	}
 }
 
@@ -443,7 +467,7 @@ func TestRollback(t *testing.T) {
 	if ask, ok := call.Release(facts("TASK_RUNNING")); !ok || ask.Method+" "+ask.Path != "DELETE /v2/apps/a/tasks/t1" {
 		t.Errorf("%v %s %s", ok, ask.Method, ask.Path)
 	}
-	for state, want := range map[string]string{"TASK_RUNNING": "", "TASK_STAGING": "the end of deployment d"} {
+	for state, want := range map[string]string{"TASK_RUNNING": "", "TASK_STAGING": "the end of deployment d (-force cancels it)"} {
 		if _, missing := call.Fill(facts(state)); missing != want {
 			t.Errorf("beside %s of another app, it waits for %q, want %q", state, missing, want)
 		}

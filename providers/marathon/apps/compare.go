@@ -448,7 +448,7 @@ func (a App) Compare(in plan.Input) app.State {
 	out.Owner, _ = member(s.def, "labels")[ownerLabel].(string)
 	out.Running, out.Wanted, out.Unhealthy = s.TasksRunning, s.Instances, s.unhealthy()
 	if len(s.Deployments) > 0 {
-		out.Deployment, out.Supersede = s.Deployments[0].ID, s.ours && in.Owned != nil
+		out.Deployment, out.Supersede, out.Forced = s.Deployments[0].ID, s.ours && in.Owned != nil || in.Force, in.Force
 	}
 	if !out.Free {
 		out.Wanted = int(a.def["instances"].(float64))

@@ -84,7 +84,7 @@ func (a App) together() []plan.Query { return []plan.Query{a.each(), a.queue(), 
 // Deploy implements app.App. Apps that are deployed at the same time share one deployment. If
 // only the number of instances changes, only that number is sent: the rest of a definition that
 // somebody else wrote might replace tasks. Deploy waits for deployments of others, and for those
-// of this configuration that still replace tasks of other apps, because force cancels them.
+// of this configuration that still replace tasks of other apps, unless it is forced to cancel them.
 func (a App) Deploy(s app.State) []plan.Operation {
 	path, body := list+"?force=true&partialUpdate=false", copied(a.def)
 	var as plan.Input
@@ -122,8 +122,8 @@ func (a App) Deploy(s app.State) []plan.Operation {
 		now, why := a.now(f)
 		// If the app is already as declared, Marathon accepted the request, but the answer was
 		// lost.
-		if len(now.Deployments) > 0 && (!s.Supersede || len(a.differs(now, as)) == 0 || a.othersMove(now, f)) {
-			why = "the end of deployment " + now.Deployments[0].ID
+		if len(now.Deployments) > 0 && (!s.Supersede || len(a.differs(now, as)) == 0 || !s.Forced && a.othersMove(now, f)) {
+			why = "the end of deployment " + now.Deployments[0].ID + " (-force cancels it)"
 		}
 		n := 1.0
 		if declared, ok := a.def["instances"].(float64); ok {
