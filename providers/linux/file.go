@@ -327,7 +327,9 @@ func removeFile(c plan.Claim) plan.Spec {
 			if in, _ := (steps.Listing{Path: dir}).In(f); !in.Exists || len(in.Entries) > 0 {
 				return plan.NoChange()
 			}
-			return plan.Change{Why: []string{"its directory is empty"}, Ops: empty}
+			// A later removal of the same run may have emptied the directory. That mustn't fail
+			// the verification of this one.
+			return plan.Change{Action: plan.Forget, Why: []string{"it is gone, and its directory is empty"}, Ops: empty}
 		case c.Adopted:
 			return providers.Stays("it existed before clusterform")
 		case have.Kind == steps.Dir:

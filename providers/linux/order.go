@@ -26,6 +26,10 @@ func settle(rs []*plan.Resource) (ds diag.List) {
 		case Directory:
 			made[object{r.Lane, s.Path}] = r
 			exclusive[r.Lane] = exclusive[r.Lane] || s.Exclusive
+		case File:
+			if dir := (object{r.Lane, "parents " + path.Dir(s.Path)}); s.Parents && made[dir] == nil && !systemDirs[path.Dir(s.Path)] {
+				made[dir] = r
+			}
 		case User:
 			made[object{r.Lane, "user " + s.Name}] = r
 		case Group:
@@ -70,7 +74,8 @@ func settle(rs []*plan.Resource) (ds diag.List) {
 		c := r.Spec.Claim()
 		for _, p := range c.Paths() {
 			for p != "/" && p != "." {
-				if p = path.Dir(p); after(p) {
+				// A file that makes its directory also removes it, which only works after the rest.
+				if p = path.Dir(p); after(p) || !makes(r, p) && after("parents "+p) {
 					break
 				}
 			}
@@ -83,6 +88,12 @@ func settle(rs []*plan.Resource) (ds diag.List) {
 		}
 	}
 	return ds
+}
+
+// makes reports whether a resource is a file that makes this directory.
+func makes(r *plan.Resource, dir string) bool {
+	f, ok := r.Spec.(File)
+	return ok && f.Parents && path.Dir(f.Path) == dir
 }
 
 // replaced refuses resources in the directory of an exclusive archive, because the next version
