@@ -112,6 +112,8 @@ type World struct {
 	Handles map[string]any
 	// Lookup gives the IPv4 address of a host's name; nil knows none.
 	Lookup func(name string) (netip.Addr, error)
+	// Digest gives the digest that the tag of an image has in its registry; nil asks nobody.
+	Digest func(image string) (string, error)
 }
 
 // IPv4 is the IPv4 address of a host that is declared with that address or with a name;

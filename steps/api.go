@@ -128,7 +128,7 @@ type Call struct {
 	Done    func(plan.Facts) (ok bool, last string)
 	// Fill returns, from the answers of Queries, replacements for texts in the body, such as an
 	// identifier that did not exist when the plan was made. The call waits until nothing is
-	// missing.
+	// missing. The body of Undo gets them, too.
 	Fill    func(plan.Facts) (replace map[string]string, missing string)
 	Timeout time.Duration // 0 means 1 min, and again for Done
 	// Again repeats the call whenever Done hasn't held for that long; 0 for calls that need not
@@ -165,6 +165,22 @@ type Call struct {
 }
 
 func (o Call) Describe() string { return o.What }
+
+// Complete returns the request with the replacements of Fill, and puts them into Undo. Undo keeps
+// the first ones, because later answers may show the effect of the call.
+func (o *Call) Complete(replace map[string]string) Ask {
+	filled := func(q Ask) Ask {
+		for from, to := range replace {
+			q.Body = strings.ReplaceAll(q.Body, from, to)
+		}
+		return q
+	}
+	if o.Undo != nil {
+		undo := filled(*o.Undo)
+		o.Undo = &undo
+	}
+	return filled(o.Request)
+}
 
 // Sends reports whether the call has a request.
 func (o Call) Sends() bool { return len(o.Request.API.Servers) > 0 }

@@ -43,7 +43,7 @@ func (s *scope) block(n *node) bool {
 		b.needs = appendNew(b.needs, x)
 	}
 	b.needs = b.needs[:len(b.needs):len(b.needs)]
-	b.world = &providers.World{Name: s.run.name, Dir: s.dir(), Hosts: s.run.hosts, Secrets: s.run.secrets, Handles: s.run.handles, Lookup: s.run.opts.Lookup}
+	b.world = &providers.World{Name: s.run.name, Dir: s.dir(), Hosts: s.run.hosts, Secrets: s.run.secrets, Handles: s.run.handles, Digest: s.run.opts.Digest, Lookup: s.run.opts.Lookup}
 	b.keep = it.used || s.run.opts.Values
 	if !b.start(insts) {
 		return false
@@ -251,6 +251,9 @@ func (b *blockRun) adopt(in instance, addr plan.Addr, x providers.Expansion) {
 	}
 	if x.Handle != nil {
 		r.handles[string(addr)] = x.Handle
+		if r.opts.Expanded != nil {
+			r.opts.Expanded(x.Handle)
+		}
 	}
 	if b.n.it.early && r.opts.Known != nil && len(x.Deferred) > 0 {
 		x = early(x, r.opts.Known(addr, x))

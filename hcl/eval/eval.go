@@ -56,6 +56,10 @@ type Options struct {
 	// Lookup gives the IPv4 address of a host that is declared with a name, where a block
 	// needs it; nil knows none.
 	Lookup func(name string) (netip.Addr, error)
+	// Digest gives the digest of an image that a block pins; nil leaves such images as they are.
+	Digest func(image string) (string, error)
+	// Expanded is given the Handle of each instance that has one. May be nil.
+	Expanded func(handle any)
 	// Files gives the files of a directory on this machine; nil reads them from disk.
 	// An editor has newer ones.
 	Files func(dir string) fs.FS

@@ -99,7 +99,14 @@ func (r Resource) there(s State) (plan.Change, bool) {
 // Written is what a task wrote.
 type Written struct {
 	Task, Host string
+	Container  string // "" in an app without container blocks
 	Text       []byte
+}
+
+// Which chooses a running task.
+type Which struct {
+	Instance  int    // from 1, in the order of the hosts
+	Container string // "" where there is only one
 }
 
 // Inside is a command that runs in the environment of a task. The task's host runs it as root,

@@ -66,8 +66,8 @@ type App interface {
 	// Earlier returns the previous version of the app, with as many tasks as it has now.
 	Earlier(Ask) (App, error)
 	// Inside runs a command beside a task: in its container, or with its namespaces, directory,
-	// user and environment. Instances count from 1.
-	Inside(ask Ask, instance int, command []string, terminal bool) (Inside, error)
+	// user and environment.
+	Inside(ask Ask, which Which, command []string, terminal bool) (Inside, error)
 	// Logs reads a file of the running tasks, such as stdout: next gives what they wrote since
 	// its last call, at first the last bytes of it.
 	Logs(ask Ask, file string, last int) (next func() ([]Written, error), err error)
@@ -146,6 +146,9 @@ func expand(in *providers.Instance, s *Spec, kinds []Kind) (providers.Expansion,
 	hosts, ready := p.Reach()
 	r := in.Resource("", hosts[0], Resource{ID: claimID(s.Platform.V.ID, a.Name()), App: a, Owner: in.World.Name})
 	r.Via, r.Needs = hosts[1:], []string{ready}
+	for _, p := range s.programs() {
+		p.Guard(r)
+	}
 	return providers.Expansion{
 		Resources: []*plan.Resource{r},
 		Handle:    &Handle{App: a, Platform: s.Platform.V.ID},

@@ -2,8 +2,6 @@ package app
 
 import (
 	"fmt"
-	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,20 +15,50 @@ import (
 // Spec is what every platform understands of an app. Its attributes keep their place, so
 // that a platform can point at what it would refuse.
 type Spec struct {
-	Task
+	Program
 	Platform  providers.Attr[providers.Ref]      `cf:"platform,required" doc:"platform that runs it, such as marathon.main"`
 	Name      providers.Attr[string]             `cf:"name" doc:"name on the platform, with slashes between groups; default: the label"`
 	Instances providers.Attr[int]                `cf:"instances" doc:"number of tasks; if missing, a new app gets one, and later scaling by others stays"`
 	After     providers.Attr[providers.Refs]     `cf:"after" doc:"apps that must be healthy before this one is deployed"`
 	Timeout   providers.Attr[providers.Duration] `cf:"timeout" doc:"time for a deployment to become healthy, after which the previous version is restored; default: 10m"`
-	Ports     []Port                             `cf:"port,block" doc:"a port that it serves, by name"`
-	Health    *Health                            `cf:"health,block" doc:"health check of the tasks"`
-	Volumes   []Volume                           `cf:"volume,block" doc:"a persistent directory, by its path in the task"`
+	Volumes   []Volume                           `cf:"volume,block" doc:"a directory that outlives a task, or that its containers share, by its path in the task"`
+	// Containers replace the app's own Program, except for its variables and labels.
+	Containers []Container `cf:"container,block" doc:"one of several programs that start, move and end together, on one host and in one network"`
+}
+
+// Program is a task that serves.
+type Program struct {
+	Task
+	Ports  []Port  `cf:"port,block" doc:"a port that it serves, by name"`
+	Health *Health `cf:"health,block" doc:"health check of the tasks"`
+}
+
+// Container is one of several programs of an app.
+type Container struct {
+	Name  string     `cf:",label"`
+	Range diag.Range `cf:",range"`
+	Program
+}
+
+// Body returns what is written in the container's block, which is in the block of an app.
+func (c Container) Body(app providers.Body) providers.Body {
+	at := slices.IndexFunc(app.Blocks, func(b providers.NestedBlock) bool { return b.Type == "container" && b.Labels[0] == c.Name })
+	return app.Blocks[at].Body
+}
+
+// programs returns the app's own program and those of its containers.
+func (s *Spec) programs() []*Program {
+	out := []*Program{&s.Program}
+	for i := range s.Containers {
+		out = append(out, &s.Containers[i].Program)
+	}
+	return out
 }
 
 // Task says what runs, for apps and for jobs.
 type Task struct {
 	Image   providers.Attr[Image]               `cf:"image,reads" doc:"image to run: an image block (its digest is used), or a name such as \"nginx:1.27\""`
+	Pin     providers.Attr[bool]                `cf:"pin" doc:"run the digest that the tag of image has when the plan is made, so that all tasks run the same, and a tag that moves is a change"`
 	Command providers.Attr[Command]             `cf:"command" doc:"command line for a shell, or a list of a program and its arguments"`
 	CPUs    providers.Attr[float64]             `cf:"cpus" doc:"CPUs of each task"`
 	Memory  providers.Attr[providers.Size]      `cf:"memory" doc:"memory of each task"`
@@ -43,7 +71,7 @@ type Task struct {
 type Port struct {
 	Name      string                 `cf:",label"`
 	Range     diag.Range             `cf:",range"`
-	Container providers.Attr[int]    `cf:"container" doc:"port in the container; if missing, the task must listen on the port in the variable PORT_NAME"`
+	Container providers.Attr[int]    `cf:"container" doc:"port in the container; if missing, the task must listen on the port in the variable PORT_NAME, in a container block ENDPOINT_NAME"`
 	Host      providers.Attr[int]    `cf:"host" doc:"fixed port on the host; default: any free one"`
 	Protocol  providers.Attr[string] `cf:"protocol" doc:"tcp (default) or udp"`
 	Route     *Route                 `cf:"route,block" doc:"address under which a proxy serves it"`
@@ -55,11 +83,6 @@ type Route struct {
 	Host  providers.Attr[string] `cf:"host,required" doc:"host name, such as web.example.com"`
 	Path  providers.Attr[string] `cf:"path" doc:"path that requests must start with; default: all"`
 }
-
-var (
-	hostName  = regexp.MustCompile(`^([a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?\.)*[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$`)
-	routePath = regexp.MustCompile("^/[^\\s`]*$")
-)
 
 // Health is a health check.
 type Health struct {
@@ -73,7 +96,7 @@ type Health struct {
 	Failures providers.Attr[int]                `cf:"failures" doc:"consecutive failures after which a task is replaced"`
 }
 
-// Volume is a directory that outlives a task.
+// Volume is a directory that outlives a task, or that only its containers share.
 type Volume struct {
 	Path     string                         `cf:",label"`
 	Range    diag.Range                     `cf:",range"`
@@ -89,97 +112,13 @@ type block[M any] struct {
 	Marathon *M `cf:"marathon,block" doc:"settings of Marathon that other platforms don't have, under Marathon's names"`
 }
 
-// check finds what no platform would take.
-func (s *Spec) check(in *providers.Instance) diag.List {
-	var ds diag.List
-	errorf := func(at diag.Range, summary, detail string, args ...any) {
-		ds = append(ds, diag.Errorf(at, summary, detail, args...)...)
-	}
-	names := map[string]bool{}
-	for _, p := range s.Ports {
-		switch {
-		case names[p.Name]:
-			errorf(p.Range, "Duplicate port", "There is another port %q in this app. Port names must be unique.", p.Name)
-		case p.Protocol.Set && p.Protocol.V != "tcp" && p.Protocol.V != "udp":
-			errorf(p.Protocol.At, "Unknown protocol", "protocol must be \"tcp\" or \"udp\", not %q.", p.Protocol.V)
-		case p.Container.Set && !s.Image.Set:
-			errorf(p.Container.At, "No container", "The task has no container of its own without an image, so it can't have a port in one. Remove container.")
-		}
-		if r := p.Route; r != nil {
-			if !hostName.MatchString(r.Host.V) {
-				errorf(r.Host.At, "Invalid host name", "%q isn't a host name. Write one such as web.example.com.", r.Host.V)
-			}
-			if r.Path.Set && !routePath.MatchString(r.Path.V) {
-				errorf(r.Path.At, "Invalid path", "path must start with a slash and have no spaces, such as \"/shop\"; this is %q.", r.Path.V)
-			}
-		}
-		for _, n := range []providers.Attr[int]{p.Container, p.Host} {
-			if n.Set && (n.V < 1 || n.V > 65535) {
-				errorf(n.At, "Invalid port", "A port is a number from 1 to 65535, not %d.", n.V)
-			}
-		}
-		names[p.Name] = true
-	}
-	if h := s.Health; h != nil {
-		if h.HTTP.Set && h.Command.Set {
-			errorf(h.Range, "Two health checks in one", "Set http or command, not both.")
-		}
-		if h.Port.Set && !names[h.Port.V] {
-			errorf(h.Port.At, "Unknown port", "The app has no port %q.%s", h.Port.V, diag.DidYouMean(h.Port.V, slices.Sorted(maps.Keys(names))))
-		}
-		if h.HTTP.Set && !strings.HasPrefix(h.HTTP.V, "/") {
-			errorf(h.HTTP.At, "Invalid path", "http is a path and must start with a slash, such as \"/health\".")
-		}
-	}
-	for _, v := range s.Volumes {
-		if v.Host.Set == v.Size.Set {
-			errorf(v.Range, "Unclear volume", "Set either host, a directory of the host, or size, the space to set aside.")
-		}
-	}
-	for _, id := range s.After.V.IDs {
-		if h, ok := in.World.Handles[id].(*Handle); !ok || h.Platform != s.Platform.V.ID {
-			errorf(s.After.At, "Not an app of this platform", "after needs apps on %s, and %s isn't one. Use depends_on for other blocks.", s.Platform.V.ID, id)
-		}
-	}
-	return append(append(ds, s.checkAmounts()...), s.Task.Check(in)...)
-}
-
-// Check finds what no platform would take, and notes secrets.
-func (t *Task) Check(in *providers.Instance) diag.List {
-	var ds diag.List
-	if in.World.Secrets != nil {
-		for _, v := range t.SecretEnv(in) {
-			in.World.Secrets.Add(v)
-		}
-	}
-	for name, size := range map[string]providers.Attr[providers.Size]{"memory": t.Memory, "disk": t.Disk} {
-		if size.V > 0 && size.V < 1<<20 {
-			ds = append(ds, diag.Errorf(size.At, "Size without a unit", "%s is only %d bytes. Write a unit, such as \"32MB\".", name, size.V)...)
-		}
-	}
-	if t.CPUs.Set && t.CPUs.V < 0 {
-		ds = append(ds, diag.Errorf(t.CPUs.At, "Negative number", "cpus can't be less than 0.")...)
-	}
-	return ds
-}
-
-func (s *Spec) checkAmounts() diag.List {
-	var ds diag.List
-	if s.Instances.Set && s.Instances.V < 0 {
-		ds = append(ds, diag.Errorf(s.Instances.At, "Negative number", "instances can't be less than 0.")...)
-	}
-	for _, path := range s.After.V.Paths {
-		ds = append(ds, diag.Errorf(s.After.At, "Not an app of this platform", "after needs references to apps, such as app.db, not the path %q.", path)...)
-	}
-	return ds
-}
-
-// SecretEnv are the environment variables whose values are sensitive.
-func (t *Task) SecretEnv(in *providers.Instance) map[string]secret.Text {
+// SecretEnv are the environment variables whose values are sensitive. b is what is written in the
+// task's block.
+func (t *Task) SecretEnv(b providers.Body) map[string]secret.Text {
 	if !t.Env.V.Sensitive {
 		return nil
 	}
-	env, marks := in.Body.Attrs["env"].Value.Unmark()
+	env, marks := b.Attrs["env"].Value.Unmark()
 	out := map[string]secret.Text{}
 	for it := env.ElementIterator(); it.Next(); {
 		name, v := it.Element()
@@ -191,7 +130,13 @@ func (t *Task) SecretEnv(in *providers.Instance) map[string]secret.Text {
 }
 
 // Image is what a container is started from.
-type Image struct{ Ref string }
+type Image struct {
+	Ref string
+	// fixed says that it is the digest of an image block. unpinned says why the digest of its
+	// tag isn't known.
+	fixed    bool
+	unpinned string
+}
 
 var _ providers.Reference = (*Image)(nil)
 
@@ -207,6 +152,7 @@ func (i *Image) FromCty(v cty.Value) error {
 		return fmt.Errorf("expected an image name, such as \"nginx:1.27\", or an image block")
 	}
 	ref := v.GetAttr("ref")
+	i.fixed = true
 	if ref.IsNull() || !ref.IsKnown() {
 		i.Ref = "(known after " + r.ID + " is built)"
 		return nil

@@ -153,9 +153,7 @@ func (h *Host) call(o steps.Call) error {
 		if missing != "" {
 			return fmt.Errorf("%s: waited for %s", o.What, missing)
 		}
-		for from, to := range replace {
-			q.Body = strings.ReplaceAll(q.Body, from, to)
-		}
+		q = o.Complete(replace)
 	}
 	if h.Called == nil || len(q.API.Servers) == 0 {
 		return fmt.Errorf("%s: no API is there", o.What)

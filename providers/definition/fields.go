@@ -26,7 +26,9 @@ func Fields(table string) *Field {
 			continue
 		}
 		f := root.at(cols[0])
-		f.kind, f.needed = strings.CutSuffix(cols[1], "!")
+		if cols[1] != "-" {
+			f.kind, f.needed = strings.CutSuffix(cols[1], "!")
+		}
 		if len(cols) > 2 && cols[2] != "-" {
 			f.def = cols[2]
 		}
@@ -234,6 +236,14 @@ func (f *Field) want() string {
 	return strings.Join(words, "")
 }
 
+// With returns an object with the members of another one, too, as far as they are named.
+func (f *Field) With(other *Field, names ...string) *Field {
+	for _, name := range names {
+		f.members[name] = other.members[name]
+	}
+	return f
+}
+
 // Member is the field with this name, nil for none.
 func (f *Field) Member(name string) *Field { return f.members[name] }
 
@@ -249,6 +259,11 @@ func join(path, name string) string {
 func (f *Field) Fill(v any, at *version.Version) any {
 	switch x := v.(type) {
 	case map[string]any:
+		if f.values != nil {
+			for name := range x {
+				x[name] = f.values.Fill(x[name], at)
+			}
+		}
 		if f.members == nil {
 			return x
 		}

@@ -25,6 +25,8 @@ type Writer struct {
 	Kind  string
 	Def   JSON
 	Diags diag.List
+	// Hidden are the sensitive values, by the name that Withheld has put into Def.
+	Hidden map[string]secret.Text
 	// Root is the object that says what runs, "" for the definition itself.
 	Root string
 
@@ -105,25 +107,36 @@ func (w *Writer) Task(t *app.Task) {
 			w.Set(at("args"), t.Command.At, list)
 		}
 	}
-	if t.CPUs.Set {
-		w.Set(at("cpus"), t.CPUs.At, t.CPUs.V)
-	}
-	for name, a := range map[string]providers.Attr[providers.Size]{"mem": t.Memory, "disk": t.Disk} {
-		if a.Set {
-			w.Set(at(name), a.At, float64(a.V)/(1<<20))
-		}
-	}
-	hidden := t.SecretEnv(w.In)
-	for name, v := range t.Env.V.Values {
-		if _, secret := hidden[name]; secret {
-			v = Withheld(name)
-		}
-		w.Put(at("env"), name, v, t.Env.Item(name))
-	}
+	w.Resources(at(""), t)
+	w.Env(at("env"), "", t, w.In.Body)
 	for name, v := range t.Labels.V {
 		w.Put("labels", name, v, t.Labels.Item(name))
 	}
 	w.Put("labels", OwnerLabel, w.In.World.Name, w.In.Range)
+}
+
+// Resources writes the fields cpus, mem and disk, each after a prefix.
+func (w *Writer) Resources(prefix string, t *app.Task) {
+	if t.CPUs.Set {
+		w.Set(prefix+"cpus", t.CPUs.At, t.CPUs.V)
+	}
+	for name, a := range map[string]providers.Attr[providers.Size]{"mem": t.Memory, "disk": t.Disk} {
+		if a.Set {
+			w.Set(prefix+name, a.At, float64(a.V)/(1<<20))
+		}
+	}
+}
+
+// Env writes the variables of a task, which is written in b, into a field. Sensitive ones are in
+// Hidden under their name after the prefix.
+func (w *Writer) Env(field, prefix string, t *app.Task, b providers.Body) {
+	hidden := t.SecretEnv(b)
+	for name, v := range t.Env.V.Values {
+		if value, secret := hidden[name]; secret {
+			v, w.Hidden[prefix+name] = Withheld(prefix+name), value
+		}
+		w.Put(field, name, v, t.Env.Item(name))
+	}
 }
 
 // Place records where a field was written that isn't written with Set.
@@ -133,7 +146,7 @@ func (w *Writer) Place(path string, at diag.Range) { w.places[path] = at }
 // existing definition in its attribute json, without read-only fields, then the fields that the
 // block sets under the platform's own names.
 func (w *Writer) Native(block string, readOnly []string) {
-	w.Def, w.places, w.native = JSON{}, map[string]diag.Range{}, block
+	w.Def, w.Hidden, w.places, w.native = JSON{}, map[string]secret.Text{}, map[string]diag.Range{}, block
 	for _, b := range w.In.Body.Blocks {
 		if b.Type == block {
 			w.own = b.Body

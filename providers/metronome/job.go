@@ -43,7 +43,7 @@ func expandJob(in *providers.Instance, b *JobBlock) (providers.Expansion, diag.L
 	if !ok {
 		return providers.Expansion{}, diag.Errorf(b.Platform.At, "Not a Metronome", "%s can't run jobs. Set platform to a metronome block, such as metronome.main.", b.Platform.V.ID)
 	}
-	if ds := b.Task.Check(in); ds.HasErrors() {
+	if ds := b.Task.Check(in, in.Body); ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
 	w := &definition.Writer{In: in, Kind: "job", Root: "run"}
@@ -54,10 +54,11 @@ func expandJob(in *providers.Instance, b *JobBlock) (providers.Expansion, diag.L
 	if w.Diags.HasErrors() {
 		return providers.Expansion{}, w.Diags
 	}
-	j := Job{Handle: h, id: fmt.Sprint(w.Def["id"]), owner: in.World.Name, def: w.Def, hidden: b.SecretEnv(in)}
+	j := Job{Handle: h, id: fmt.Sprint(w.Def["id"]), owner: in.World.Name, def: w.Def, hidden: w.Hidden}
 	h.jobs.declare(j.id, j.Claim().ID)
 	r := in.Resource("", h.Hosts[0], j)
 	r.Via, r.Needs = h.Hosts[1:], []string{h.Ready}
+	b.Guard(r)
 	return providers.Expansion{Resources: []*plan.Resource{r}}, w.Diags
 }
 

@@ -45,7 +45,7 @@ func (r *run) call(ctx context.Context, at spot, c steps.Call) error {
 	var q steps.Ask
 	until := time.Now().Add(limit)
 	for {
-		filled, done, err := r.prepare(ctx, at, c, limit)
+		filled, done, err := r.prepare(ctx, at, &c, limit)
 		if filled == nil {
 			if err == nil && c.Undo == nil {
 				r.release(ctx, &made{at: at, c: c})
@@ -106,8 +106,8 @@ var errLost = errors.New("the answer was lost")
 
 // prepare waits for what a call needs, and puts it into the request; done says that the call
 // isn't needed. The request is nil if the step ends here.
-func (r *run) prepare(ctx context.Context, at spot, c steps.Call, limit time.Duration) (q *steps.Ask, done bool, err error) {
-	out, replace := c.Request, map[string]string(nil)
+func (r *run) prepare(ctx context.Context, at spot, c *steps.Call, limit time.Duration) (q *steps.Ask, done bool, err error) {
+	var replace map[string]string
 	if len(c.Queries) > 0 {
 		ready := steps.WaitFor{What: "what it takes to " + c.What, Queries: c.Queries, Timeout: limit, Hint: c.Hint,
 			Until: func(f plan.Facts) (bool, string) {
@@ -126,15 +126,8 @@ func (r *run) prepare(ctx context.Context, at spot, c steps.Call, limit time.Dur
 			return nil, false, err
 		}
 	}
-	out.Body = filled(out.Body, replace)
+	out := c.Complete(replace)
 	return &out, done, nil
-}
-
-func filled(body string, replace map[string]string) string {
-	for from, to := range replace {
-		body = strings.ReplaceAll(body, from, to)
-	}
-	return body
 }
 
 // send sends until a leader takes the request, and judges the answer. A lost answer is errLost

@@ -90,8 +90,7 @@ func (m *made) ready(f plan.Facts) bool {
 			return false
 		}
 	}
-	m.q = m.c.Request
-	m.q.Body = filled(m.q.Body, replace)
+	m.q = m.c.Complete(replace)
 	return true
 }
 

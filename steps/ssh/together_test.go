@@ -73,9 +73,11 @@ func TestCallsTogether(t *testing.T) {
 			}
 			b := plan.Batch{}
 			for _, id := range []string{"a", "b", "c", "d"} {
-				undo := put(id, "0")
+				undo := put(id, "(before)")
 				call := steps.Call{What: "write " + id, Request: put(id, "(value)"), Queries: []plan.Query{read}, List: 4, Timeout: time.Second, Undo: &undo,
-					Fill: func(plan.Facts) (map[string]string, string) { return map[string]string{"(value)": c.want[id]}, "" },
+					Fill: func(plan.Facts) (map[string]string, string) {
+						return map[string]string{"(value)": c.want[id], "(before)": "0"}, ""
+					},
 					Done: func(f plan.Facts) (bool, string) {
 						var now map[string]string
 						a, _ := read.In(f)

@@ -10,13 +10,14 @@ import (
 	"golang.org/x/term"
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
+	apps "github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps/ssh"
 )
 
 func (a *app) appExec() *cobra.Command {
 	var f loadFlags
 	var timeout time.Duration
-	instance := 1
+	which := apps.Which{Instance: 1}
 	c := &cobra.Command{Use: "exec NAME -- COMMAND [ARGUMENT...]", Short: "Runs a command beside a task of an app", Args: argsBetween(2, 1<<20, "the name of an app, -- and a command"),
 		Long: `Runs a command in the container of a running task or, without Docker, with the
 namespaces, directory, user and environment of the task. Its agent is reached over SSH.
@@ -27,12 +28,13 @@ clusterform.`,
   clusterform app exec db -- pg_dump shop > shop.sql`}
 	f.register(c.Flags())
 	c.Flags().DurationVar(&timeout, "timeout", 0, "end the command after `DURATION`, such as 90s, 10m or 1h30m")
-	c.Flags().IntVar(&instance, "instance", instance, "the `N`th task, in the order of their hosts")
+	c.Flags().IntVar(&which.Instance, "instance", which.Instance, "the `N`th task, in the order of their hosts")
+	c.Flags().StringVar(&which.Container, "container", "", "the container block with this `NAME`, in an app with several")
 	bound(c.Flags(), "timeout", true)
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.AppNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		if instance < 1 {
-			return a.fail(problem("Invalid flag value", "-instance=%d: must be at least 1.", instance))
+		if which.Instance < 1 {
+			return a.fail(problem("Invalid flag value", "-instance=%d: must be at least 1.", which.Instance))
 		}
 		s, code := a.open(ctx, hostFlags{loadFlags: f, timeout: timeout}, ".", "")
 		if s == nil {
@@ -52,7 +54,7 @@ clusterform.`,
 				return func() { _ = term.Restore(fd, before) }, err
 			}
 		}
-		status, ds := s.Inside(s.ctx, args[0], instance, args[1:], t)
+		status, ds := s.Inside(s.ctx, args[0], which, args[1:], t)
 		if ds != nil {
 			s.view.Diagnostics(ds)
 			return exitCode(ds)

@@ -108,7 +108,7 @@ func (a *app) apply(ctx context.Context, f applyFlags, dir, file string) int {
 	if file != "" {
 		saved, ds := loadSaved(file)
 		if ds == nil && (f.destroy || f.rollback || f.force || len(f.allow)+len(f.targets)+len(f.limit) > 0) {
-			ds = problem("Flag conflicts with a saved plan", "-destroy, -rollback, -allow, -target and -limit are part of the saved plan %s. Make a new plan to change them.", file)
+			ds = problem("Flag conflicts with a saved plan", "-destroy, -rollback, -allow, -force, -target and -limit are part of the saved plan %s. Make a new plan to change them.", file)
 		}
 		if ds != nil {
 			return a.fail(ds)

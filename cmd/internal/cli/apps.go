@@ -65,22 +65,21 @@ of its task. Agents must show the sandboxes of their tasks to clusterform's user
 			return code
 		}
 		defer s.close()
-		rest, hosts := map[string]string{}, map[string]string{} // lines that aren't complete yet, by task
+		rest := map[string]view.AppLog{} // lines that aren't complete yet, by task
 		ds := s.Logs(s.ctx, args[0], file, last, wait, func(written []apps.Written) {
 			var rows []view.AppLog
 			for _, w := range written {
-				lines := strings.Split(rest[w.Task]+string(w.Text), "\n")
-				rest[w.Task], hosts[w.Task] = lines[len(lines)-1], w.Host
-				for _, l := range lines[:len(lines)-1] {
-					rows = append(rows, view.AppLog{Task: w.Task, Host: w.Host, File: file, Text: l})
+				for l := range strings.SplitSeq(rest[w.Task].Text+string(w.Text), "\n") {
+					rows = append(rows, view.AppLog{Task: w.Task, Host: w.Host, Container: w.Container, File: file, Text: l})
 				}
+				rows, rest[w.Task] = rows[:len(rows)-1], rows[len(rows)-1]
 			}
 			view.List(a.out, rows, asJSON)
 		})
 		var open []view.AppLog // lines that don't end in a newline
 		for _, task := range slices.Sorted(maps.Keys(rest)) {
-			if rest[task] != "" {
-				open = append(open, view.AppLog{Task: task, Host: hosts[task], File: file, Text: rest[task]})
+			if rest[task].Text != "" {
+				open = append(open, rest[task])
 			}
 		}
 		view.List(a.out, open, asJSON)

@@ -89,7 +89,7 @@ func (s *Session) Act(ctx context.Context, name string, of Act, o plan.Options, 
 // alone carries out a plan for one resource and another spec of it.
 func (s *Session) alone(ctx context.Context, r *plan.Resource, spec plan.Spec, o plan.Options, how How) diag.List {
 	one, desired := *r, *s.config.Desired
-	one.Spec, one.Needs, one.Triggers = spec, nil, nil
+	one.Spec, one.Needs, one.Triggers, one.Refuse = spec, nil, nil, nil
 	desired.Resources, desired.Groups, desired.Sequences = []*plan.Resource{&one}, nil, nil
 	o.Targets, o.Events = []string{string(r.Addr)}, s.view.Event
 	p, ds := plan.Make(ctx, &desired, s.lanes, o)
@@ -124,7 +124,7 @@ type executor interface {
 }
 
 // Inside runs a command beside a task of an app, and returns its exit status.
-func (s *Session) Inside(ctx context.Context, name string, instance int, command []string, t ssh.Terminal) (status int, ds diag.List) {
+func (s *Session) Inside(ctx context.Context, name string, which app.Which, command []string, t ssh.Terminal) (status int, ds diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r, ds := s.named(name)
@@ -135,7 +135,7 @@ func (s *Session) Inside(ctx context.Context, name string, instance int, command
 	if !ok {
 		return 0, problem("No commands on hosts", "The hosts of this run can't run commands for a terminal.")
 	}
-	at, err := r.Spec.(app.Resource).App.Inside(s.asking(ctx, r.Lane), instance, command, t.Kind != "")
+	at, err := r.Spec.(app.Resource).App.Inside(s.asking(ctx, r.Lane), which, command, t.Kind != "")
 	if err == nil {
 		status, err = on.Execute(ctx, s.hostOf(at.Hosts), at.Line, t)
 	}

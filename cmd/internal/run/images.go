@@ -5,12 +5,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit"
+	"github.com/clusterform/clusterform/images/buildkit/registry"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
@@ -44,16 +46,24 @@ func Load(ctx context.Context, o eval.Options) (*eval.Result, diag.List) {
 
 // load evaluates a configuration. The input of an image is known only after all images are
 // evaluated, because no image takes files that another one writes. So before builders are queried,
-// the configuration is evaluated once without them.
+// the configuration is evaluated once without them. That also finds the settings of registries for
+// pinned images.
 func (v *imageValues) load() (*eval.Result, diag.List) {
 	o := v.o.Options
 	if v.ask {
 		first := v.o.images(v.ctx, false)
-		o.Known = first.known
+		pins, registries := false, []images.Registry(nil)
+		o.Known, o.Digest = first.known, func(string) (string, error) { pins = true; return image.Standin(""), nil }
+		o.Expanded = func(handle any) {
+			if b, ok := handle.(*images.Builder); ok {
+				registries = append(registries, b.Registries...)
+			}
+		}
 		res, ds := eval.Load(o)
-		if len(first.pending) == 0 || res.Desired == nil {
+		if len(first.pending) == 0 && !pins || res.Desired == nil {
 			return res, v.ended(ds)
 		}
+		o.Digest, o.Expanded = v.digests(registries), nil
 		for _, h := range Images(res) {
 			if r := h.Product.Recipe; r.Context != nil {
 				v.made[r.Addr] = r.Context.Made
@@ -63,6 +73,23 @@ func (v *imageValues) load() (*eval.Result, diag.List) {
 	o.Known = v.known
 	res, ds := eval.Load(o)
 	return res, v.ended(ds)
+}
+
+// digests asks registries for the digests of tags, with the settings that the builder blocks have
+// for them. A tag keeps its digest until the end of the run, so that apply does what it has shown.
+func (v *imageValues) digests(declared []images.Registry) func(string) (string, error) {
+	client, failed := registry.New(declared, v.o.Version), map[string]error{}
+	if v.o.pinned == nil {
+		v.o.pinned = map[string]string{}
+	}
+	return func(ref string) (string, error) {
+		if v.o.pinned[ref] == "" && failed[ref] == nil {
+			ctx, cancel := context.WithTimeout(v.ctx, 30*time.Second)
+			defer cancel()
+			v.o.pinned[ref], failed[ref] = client.Digest(ctx, ref)
+		}
+		return v.o.pinned[ref], failed[ref]
+	}
 }
 
 func (v *imageValues) ended(ds diag.List) diag.List {

@@ -36,6 +36,7 @@ type Options struct {
 	// Bundle has what hosts would download; nil lets them download it.
 	Bundle *bundle.File
 	bases  map[string]string // digests of base images that the images of Bundle were made from
+	pinned map[string]string // digests of the images that blocks pin
 }
 
 // Session is a configuration with the way to its hosts and builders. Its methods may be

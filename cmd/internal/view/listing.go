@@ -80,13 +80,18 @@ func (a App) cells() []string {
 }
 
 // AppLog is a line that a task wrote.
-type AppLog struct{ Task, Host, File, Text string }
+type AppLog struct{ Task, Host, Container, File, Text string }
 
 func (l AppLog) object() map[string]any {
-	return map[string]any{"type": "app_log", "task": l.Task, "host": l.Host, "file": l.File, "text": l.Text}
+	return map[string]any{"type": "app_log", "task": l.Task, "host": l.Host, "container": l.Container, "file": l.File, "text": l.Text}
 }
 
-func (l AppLog) cells() []string { return []string{l.Host, oneLine(l.Text)} }
+func (l AppLog) cells() []string {
+	if l.Container != "" {
+		return []string{l.Host, l.Container, oneLine(l.Text)}
+	}
+	return []string{l.Host, oneLine(l.Text)}
+}
 
 // LogLevel is what one daemon says about the level of its messages.
 type LogLevel struct{ Host, Service, Level string }

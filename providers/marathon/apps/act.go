@@ -29,6 +29,9 @@ func (a App) Restart(s app.State) (app.State, []plan.Operation) {
 		}
 		return a.settled(now, f)
 	}
+	if isPod(a.def) {
+		a.sendPod(&call, func(now shown) object { return now.replacing(now.with(nil)) })
+	}
 	return s, []plan.Operation{call}
 }
 
@@ -41,14 +44,17 @@ func (a App) Scaled(instances int) app.App {
 // Earlier implements app.App. It skips versions that were rolled back: it returns the version
 // before the first one that equals the current app.
 func (a App) Earlier(ask app.Ask) (app.App, error) {
-	list := a.ask(a.path() + "/versions")
-	f, err := ask(a.one(), list)
+	var view struct{ Versions []string }
+	list, into := a.ask(a.path()+"/versions"), any(&view)
+	if isPod(a.def) {
+		list, into = a.ask(a.path()+"::versions"), &view.Versions
+	}
+	f, err := ask(a.one(), a.deployments(), list)
 	if err != nil {
 		return nil, err
 	}
 	now, why := a.now(f)
 	answer, _ := list.In(f)
-	var view struct{ Versions []string }
 	switch {
 	case why != "":
 		return nil, errors.New(why)
@@ -57,14 +63,14 @@ func (a App) Earlier(ask app.Ask) (app.App, error) {
 	case problem(answer) != "":
 		return nil, errors.New(problem(answer))
 	}
-	if err := json.Unmarshal(answer.Body, &view); err != nil {
+	if err := json.Unmarshal(answer.Body, into); err != nil {
 		return nil, err
 	}
 	slices.Sort(view.Versions) // times, in UTC and of one form
 	var all []plan.Query
 	for _, v := range view.Versions {
 		if v < now.Version {
-			all = append(all, a.ask(a.path()+"/versions/"+v))
+			all = append(all, a.ask(list.Path+"/"+v))
 		}
 	}
 	if f, err = ask(all...); err != nil {
@@ -92,14 +98,19 @@ func (a App) Earlier(ask app.Ask) (app.App, error) {
 // as returns the app with the definition of an answer. Its variables are treated as sensitive
 // unless they are declared now and aren't, because they may have been sensitive.
 func (a App) as(def object) App {
+	if isPod(def) {
+		def = fromPod(def)
+	}
 	for _, name := range append([]string{"instances"}, readOnly...) {
 		delete(def, name)
 	}
-	hidden, env := map[string]secret.Text{}, member(def, "env")
-	for name, v := range env {
-		_, sensitive := a.hidden[name]
-		if s, ok := v.(string); ok && (sensitive || member(a.def, "env")[name] == nil) {
-			hidden[name], env[name] = secret.New(s), withheld(name)
+	hidden, declared := map[string]secret.Text{}, variables(a.def)
+	for prefix, env := range environments(def) {
+		for name, v := range env {
+			_, sensitive := a.hidden[prefix+name]
+			if s, ok := v.(string); ok && (sensitive || declared[prefix+name] == nil) {
+				hidden[prefix+name], env[name] = secret.New(s), withheld(prefix+name)
+			}
 		}
 	}
 	if member(def, "labels") == nil {

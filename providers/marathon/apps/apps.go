@@ -1,9 +1,10 @@
 // Package apps runs apps on Marathon: it implements app.Platform with Marathon's REST API.
 //
 // An app becomes a definition (translate.go), which is checked as the declared version would
-// check it (fields.txt, fields.go, valid.go). It is compared with Marathon's answer in a normal
+// check it (fields.txt, valid.go). It is compared with Marathon's answer in a normal
 // form (normal.go), because Marathon replaces all tasks when a definition that is sent again
 // differs only in a default. Start reading at Platform.Accept, then App.Compare and deploy.go.
+// An app with containers is a pod; pod.go says what differs.
 //
 // It must not import hcl, cmd or steps/ssh.
 package apps
@@ -101,7 +102,11 @@ func (m *Marathons) Kind() app.Kind {
 				}
 			}
 			m.mu.Unlock()
-			return App{Platform: m.on(h), id: c.Data[nameKey], def: object{"id": c.Data[nameKey]}, timeout: app.Deadline, left: true, abandoned: !declared, was: platform}
+			def := object{"id": c.Data[nameKey]}
+			if c.Data[podKey] != "" {
+				def["containers"] = object{}
+			}
+			return App{Platform: m.on(h), id: c.Data[nameKey], def: def, timeout: app.Deadline, left: true, abandoned: !declared, was: platform}
 		},
 	}
 }
@@ -111,6 +116,7 @@ const (
 	nameKey    = "name"
 	serversKey = "servers"
 	secretsKey = "sensitive"
+	podKey     = "pod"
 )
 
 // oldest is the first version whose definitions have today's form.
@@ -141,11 +147,11 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	if w.Diags.HasErrors() {
 		return nil, w.Diags
 	}
-	definition.Checker{Platform: "Marathon", Version: p.Version, Unknown: "silently ignore", Say: w.Say}.Check(fields(), w.Def, "")
+	definition.Checker{Platform: "Marathon", Version: p.Version, Unknown: "silently ignore", Say: w.Say}.Check(fieldsOf(w.Def), w.Def, "")
 	if !w.Diags.HasErrors() {
 		validate(w.Def, p.role(), w.Say)
 	}
-	a := App{Platform: p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: s.SecretEnv(in), timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
+	a := App{Platform: p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: w.Hidden, timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
 	a.agents = agentsOf(in, s)
 	if other := p.seen.declare(a); other != "" {
 		w.Say("id", "is %s beside the app %s, and no app can have the name of a group. Use another name for one of them", a.id, other)
@@ -200,6 +206,9 @@ func (a App) Data() map[string]string {
 		hidden = append(hidden, name)
 	}
 	out := map[string]string{nameKey: a.id, serversKey: strings.Join(urls, " ")}
+	if isPod(a.def) {
+		out[podKey] = "true"
+	}
 	if len(hidden) > 0 {
 		out[secretsKey] = strings.Join(providers.SortedSet(hidden), " ")
 	}

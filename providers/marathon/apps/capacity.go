@@ -104,7 +104,7 @@ const infoPath = "/v2/info"
 // Marathon.
 func (a App) features() []string {
 	var out []string
-	if n, _ := a.def["gpus"].(float64); n > 0 {
+	if needs(a.def, "gpus") > 0 {
 		out = append(out, "gpu_resources")
 	}
 	if len(member(a.def, "secrets")) > 0 {
@@ -149,6 +149,7 @@ func (a App) enforcesNew(f plan.Facts) bool {
 type config struct {
 	Features    []string
 	EnforceRole string `json:"new_group_enforce_role"`
+	Master      string `json:"mesos_leader_ui_url"`
 }
 
 // info are the flags of Marathon; nil where they aren't known.
@@ -175,10 +176,14 @@ func (a App) refusal(f plan.Facts, kept int) string {
 	return a.impossible(f, kept)
 }
 
+var resources = []string{"cpus", "mem", "disk", "gpus"}
+
 // hostPorts are the ports that each task needs on its agent.
 func hostPorts(def object) (out []int) {
 	list, name := objects(member(def, "container")["portMappings"]), "hostPort"
-	if hostNetwork(def) {
+	if isPod(def) {
+		list = endpoints(def)
+	} else if hostNetwork(def) {
 		if list, name = objects(def["portDefinitions"]), "port"; def["requirePorts"] != true {
 			return nil
 		}
@@ -209,9 +214,8 @@ func (a App) impossible(f plan.Facts, kept int) string {
 	if role == "" {
 		role = a.role()
 	}
-	for _, resource := range []string{"cpus", "mem", "disk", "gpus"} {
-		need, _ := def[resource].(float64)
-		most := 0.0
+	for _, resource := range resources {
+		need, most := needs(def, resource), 0.0
 		for _, g := range left {
 			most = max(most, g.has(resource, role))
 		}
@@ -263,19 +267,23 @@ func (a App) impossible(f plan.Facts, kept int) string {
 	return ""
 }
 
-// otherVolumes says that the persistent volumes of an app would change, which Marathon
-// refuses.
+// otherVolumes says that the persistent volumes of an app would change, or the resources of a pod
+// with such volumes. Marathon refuses both.
 func (a App) otherVolumes(s shown) string {
-	volumes := func(o object) (out []any) {
-		for _, v := range objects(member(normal(o, a.Version), "container")["volumes"]) {
-			if v["persistent"] != nil {
-				out = append(out, v)
-			}
-		}
-		return out
+	have, want := normal(s.def, a.Version), normal(a.def, a.Version)
+	persistent := func(o object) []object {
+		return slices.DeleteFunc(volumes(o), func(v object) bool { return v["persistent"] == nil })
 	}
-	if have := volumes(s.def); len(have) > 0 && !reflect.DeepEqual(have, volumes(a.def)) {
-		return fmt.Sprintf("Marathon can't change the persistent volumes of %s. Deploy it under another name and move the data, or remove the app first.", a.id)
+	what := ""
+	switch old := persistent(have); {
+	case len(old) == 0 && (!isPod(have) || len(persistent(want)) == 0):
+		return ""
+	case !reflect.DeepEqual(old, persistent(want)):
+		what = "persistent volumes"
+	case isPod(have) && (!slices.Equal(hostPorts(have), hostPorts(want)) || slices.ContainsFunc(resources, func(r string) bool { return needs(have, r) != needs(want, r) })):
+		what = "resources or host ports beside the persistent volumes"
+	default:
+		return ""
 	}
-	return ""
+	return fmt.Sprintf("Marathon can't change the %s of %s. Deploy it under another name and move the data, or remove the app first.", what, a.id)
 }

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -32,6 +31,9 @@ func (p Platform) all() steps.Ask {
 
 func (a App) Queries() []plan.Query {
 	out := []plan.Query{a.all()}
+	if isPod(a.def) {
+		out = append(out, a.deployments())
+	}
 	if len(a.agents.API.Servers) > 0 {
 		out = append(out, a.agents)
 	}
@@ -51,7 +53,7 @@ func (m *Marathons) declare(a App) (other string) {
 		m.declared, m.by = map[string]string{}, map[string]string{}
 	}
 	for _, s := range a.API.Servers {
-		base := s.URL + "/v2/apps"
+		base := s.URL + list
 		if in := m.declared[base+a.id]; in != "" && in != a.id {
 			other = in
 		}
@@ -107,7 +109,9 @@ func (m *Marathons) ring(a App) string {
 func (m *Marathons) declares(a App) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.ContainsFunc(a.API.Servers, func(s steps.Server) bool { return m.declared[s.URL+a.path()] == a.id && m.by[s.URL+a.path()] != a.was })
+	return slices.ContainsFunc(a.API.Servers, func(s steps.Server) bool {
+		return m.declared[s.URL+list+a.id] == a.id && m.by[s.URL+list+a.id] != a.was
+	})
 }
 
 // nested reports whether one of two apps would be in a group with the name of the other.
@@ -127,8 +131,11 @@ func (a App) taken(f plan.Facts) string {
 			return fmt.Sprintf("Marathon has the app %s, and no app can have the name of a group, so it would refuse %s. Use another name, or remove %s first.", id, a.id, id)
 		}
 	}
-	if slices.Contains(seen.pods, a.id) {
+	if seen.pods[a.id] != nil {
 		return fmt.Sprintf("Marathon has a pod %s, and no app can have the name of a pod. Use another name, or delete the pod (DELETE /v2/pods%[1]s).", a.id)
+	}
+	if seen.apps[a.id] != nil {
+		return fmt.Sprintf("%s runs without container blocks, and Marathon can't add containers to it. Use another name: apply then removes the old app.", a.id)
 	}
 	own, _ := member(a.def, "labels")[ownerLabel].(string)
 	for _, role := range slices.Sorted(maps.Keys(seen.roles)) {
@@ -148,7 +155,7 @@ func (a App) taken(f plan.Facts) string {
 type overview struct {
 	first *byte // of the answer's body
 	apps  map[string]json.RawMessage
-	pods  []string
+	pods  map[string]json.RawMessage
 	// groups say whether they enforce their role.
 	groups map[string]bool
 	// deployments are the owners of the apps that each concerns.
@@ -165,7 +172,7 @@ type group struct {
 	ID          string
 	EnforceRole bool
 	Apps        []json.RawMessage
-	Pods        []struct{ ID string }
+	Pods        []json.RawMessage
 	Groups      []group
 }
 
@@ -179,7 +186,7 @@ func (m *Marathons) read(q steps.Ask, body []byte) overview {
 	if ok && got.first == &body[0] {
 		return got
 	}
-	got = overview{first: &body[0], apps: map[string]json.RawMessage{}, groups: map[string]bool{}, deployments: map[string][]string{}, roles: map[string][]placed{}}
+	got = overview{first: &body[0], apps: map[string]json.RawMessage{}, pods: map[string]json.RawMessage{}, groups: map[string]bool{}, deployments: map[string][]string{}, roles: map[string][]placed{}}
 	var root group
 	got.err = json.Unmarshal(body, &root)
 	got.add(root)
@@ -210,131 +217,16 @@ func (o *overview) add(g group) {
 			o.deployments[d.ID] = append(o.deployments[d.ID], owner)
 		}
 	}
-	for _, p := range g.Pods {
-		o.pods = append(o.pods, p.ID)
+	for _, raw := range g.Pods {
+		var one struct{ ID string }
+		if err := json.Unmarshal(raw, &one); err != nil {
+			o.err = err
+		}
+		o.pods[one.ID] = raw
 	}
 	for _, below := range g.Groups {
 		o.add(below)
 	}
-}
-
-// shown is what an answer says of an app beside its definition.
-type shown struct {
-	Version        string
-	Instances      int
-	TasksStaged    int
-	TasksRunning   int
-	TasksHealthy   int
-	TasksUnhealthy int
-	Deployments    []struct{ ID string }
-	HealthChecks   []any
-	Tasks          []task // only in answers about one app
-	VersionInfo    struct{ LastConfigChangeAt string }
-	Failure        struct{ Message, Host, State, Version string } `json:"lastTaskFailure"`
-
-	def  object // as answered; nil when there is no such app
-	ours bool   // all other apps that have the same deployment are of this configuration, too
-}
-
-type task struct {
-	ID, Version, State string
-	Health             []struct{ Alive bool } `json:"healthCheckResults"`
-}
-
-func (t task) healthy() bool {
-	return len(t.Health) > 0 && !slices.ContainsFunc(t.Health, func(h struct{ Alive bool }) bool { return !h.Alive })
-}
-
-// unhealthy says what is wrong with the tasks of an app, "" for nothing.
-func (s shown) unhealthy() string {
-	n, word := s.TasksRunning, "running"
-	if len(s.HealthChecks) > 0 {
-		n, word = s.TasksHealthy, "healthy"
-	}
-	starting := "" // agents fetch files and pull images for these tasks
-	if s.TasksStaged > 0 {
-		starting = fmt.Sprintf(", %d starting", s.TasksStaged)
-	}
-	if n := s.unchecked(); n > 0 {
-		starting += fmt.Sprintf(", %d not healthy yet (%s)", n, s.check())
-	}
-	switch good, old := s.generations(); {
-	case old > 0:
-		return fmt.Sprintf("%d of %d %s%s, beside %s", good, s.Instances, word, starting, providers.Count(old, "old task"))
-	case n == s.Instances && s.TasksRunning == n && s.TasksStaged == 0 && s.TasksUnhealthy == 0:
-		return ""
-	case n >= s.Instances:
-		return fmt.Sprintf("%d %s, and others start or end", n, word)
-	}
-	return fmt.Sprintf("%d of %d %s%s", n, s.Instances, word, starting)
-}
-
-// generations returns the number of healthy running tasks with the current definition, and of
-// old tasks that a deployment has yet to end. Marathon's own counts include both.
-func (s shown) generations() (good, old int) {
-	for _, t := range s.Tasks {
-		switch {
-		case t.State == "TASK_KILLING":
-			old++
-		case t.State != "TASK_RUNNING":
-		case s.isOld(t.Version):
-			old++
-		case len(s.HealthChecks) == 0 || t.healthy():
-			good++
-		}
-	}
-	return good, old
-}
-
-// unchecked returns the number of running tasks with the current definition whose health check
-// hasn't succeeded.
-func (s shown) unchecked() (n int) {
-	for _, t := range s.Tasks {
-		if len(s.HealthChecks) > 0 && t.State == "TASK_RUNNING" && !s.isOld(t.Version) && !t.healthy() {
-			n++
-		}
-	}
-	return n
-}
-
-// check describes the first health check.
-func (s shown) check() string {
-	c, _ := s.HealthChecks[0].(object)
-	protocol, _ := c["protocol"].(string)
-	switch {
-	case protocol == "COMMAND":
-		return fmt.Sprint(member(c, "command")["value"])
-	case strings.HasSuffix(protocol, "TCP"):
-		return "TCP"
-	}
-	path, _ := c["path"].(string)
-	return "GET " + cmp.Or(path, "/")
-}
-
-// isOld reports whether a task of this version is to be replaced. A scaled app has tasks of both
-// versions. After a rollback, the tasks to be replaced have a later version than the app. Versions
-// are times in UTC and in one format, so they compare as text.
-func (s shown) isOld(version string) bool {
-	return version < s.VersionInfo.LastConfigChangeAt || version > s.Version
-}
-
-// launched reports whether agents have all tasks of the current definition.
-func (s shown) launched() bool {
-	n := 0
-	for _, t := range s.Tasks {
-		if slices.Contains([]string{"TASK_STAGING", "TASK_STARTING", "TASK_RUNNING"}, t.State) && !s.isOld(t.Version) {
-			n++
-		}
-	}
-	return n >= s.Instances
-}
-
-func parse(raw []byte) (shown, error) {
-	var s shown
-	if err := json.Unmarshal(raw, &s); err != nil {
-		return s, err
-	}
-	return s, json.Unmarshal(raw, &s.def)
 }
 
 // read is the app as Marathon has it.
@@ -348,7 +240,10 @@ func (a App) read(f plan.Facts) (s shown, why string, asked bool) {
 	}
 	l := a.seen.read(a.all(), answer.Body)
 	err := l.err
-	if raw, there := l.apps[a.id]; err == nil && there {
+	if raw, there := l.pods[a.id]; err == nil && there && isPod(a.def) {
+		s, err = a.parsePod(raw, f)
+	}
+	if raw, there := l.apps[a.id]; err == nil && there && !isPod(a.def) {
 		s, err = parse(raw)
 		own := member(a.def, "labels")[ownerLabel]
 		s.ours = !slices.ContainsFunc(s.Deployments, func(d struct{ ID string }) bool {
@@ -384,15 +279,17 @@ func (a App) compared(s shown, left func(string) bool) (have, want object) {
 	if a.def["instances"] == nil || left("instances") {
 		want["instances"] = have["instances"]
 	}
-	env := member(have, "env")
-	for name, v := range a.hidden {
-		if env[name] == v.Reveal() {
-			env[name] = withheld(name)
+	for prefix, env := range environments(have) {
+		for name := range env {
+			if v, sensitive := a.hidden[prefix+name]; sensitive && env[name] == v.Reveal() {
+				env[name] = withheld(prefix + name)
+			}
 		}
 	}
-	// The label alone is no reason to replace tasks.
+	// The labels of clusterform are no reason to replace tasks.
 	for _, o := range []object{have, want} {
 		labels := member(o, "labels")
+		delete(labels, replacesLabel)
 		if delete(labels, ownerLabel); len(labels) == 0 {
 			delete(o, "labels")
 		}
@@ -420,14 +317,14 @@ func (a App) differs(s shown, in plan.Input) []plan.Delta {
 	out := differences(have, want, "")
 	for i := range out {
 		d := &out[i]
-		name, isEnv := strings.CutPrefix(d.Field, "env.")
+		name, isEnv := variableAt(d.Field)
 		if !isEnv {
 			continue
 		}
 		once := in.Owned != nil && slices.Contains(strings.Fields(in.Owned.Data[secretsKey]), name)
 		if _, secret := a.hidden[name]; secret || once {
 			*d = plan.Delta{Field: d.Field, Secret: true}
-		} else if _, declared := member(want, "env")[name]; d.Before != "" && (in.Owned == nil || !declared) {
+		} else if _, declared := variables(want)[name]; d.Before != "" && (in.Owned == nil || !declared) {
 			d.Before = "(not shown)"
 		}
 	}
@@ -463,7 +360,7 @@ func (a App) Compare(in plan.Input) app.State {
 			kept = out.Least
 		}
 		out.Impossible = cmp.Or(a.otherVolumes(s), a.refusal(in.Facts, kept))
-		out.Blind = a.def["healthChecks"] == nil && a.def["readinessChecks"] == nil
+		out.Blind = len(healthChecks(a.def)) == 0 && a.def["readinessChecks"] == nil
 	}
 	return out
 }

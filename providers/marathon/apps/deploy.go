@@ -3,8 +3,10 @@ package apps
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,10 +30,20 @@ const sameScale = "(the instances that it has)"
 // list is the path of all apps, where several can be changed in one request.
 const list = "/v2/apps"
 
-func (a App) path() string { return list + a.id }
+func (a App) path() string {
+	if isPod(a.def) {
+		return "/v2/pods" + a.id
+	}
+	return list + a.id
+}
 
 // one asks for this app with its tasks, and why the last of them failed.
-func (a App) one() steps.Ask { return a.ask(a.path() + "?embed=app.lastTaskFailure") }
+func (a App) one() steps.Ask {
+	if isPod(a.def) {
+		return a.ask(a.path() + "::status")
+	}
+	return a.ask(a.path() + "?embed=app.lastTaskFailure")
+}
 
 // queue asks why tasks don't start.
 func (a App) queue() steps.Ask { return a.ask("/v2/queue") }
@@ -43,7 +55,7 @@ func (a App) each() steps.Ask {
 
 // now reads the app while it is being deployed.
 func (a App) now(f plan.Facts) (s shown, why string) {
-	if answer, ok := a.each().In(f); ok {
+	if answer, ok := a.each().In(f); ok && !isPod(a.def) {
 		if why := problem(answer); why != "" {
 			return s, why
 		}
@@ -66,7 +78,9 @@ func (a App) now(f plan.Facts) (s shown, why string) {
 	}
 	var inner struct{ App json.RawMessage }
 	err := json.Unmarshal(answer.Body, &inner)
-	if err == nil {
+	if isPod(a.def) {
+		s, err = a.parsePod(answer.Body, f)
+	} else if err == nil {
 		s, err = parse(inner.App)
 	}
 	if err != nil {
@@ -78,8 +92,43 @@ func (a App) now(f plan.Facts) (s shown, why string) {
 // deployments asks which apps share a deployment.
 func (a App) deployments() steps.Ask { return a.ask("/v2/deployments") }
 
+// deployment is an entry of that answer.
+type deployment struct {
+	ID    string
+	Apps  []string `json:"affectedApps"`
+	Pods  []string `json:"affectedPods"`
+	Steps []struct{ Actions []podAction }
+}
+
+type podAction struct{ Action, Pod string }
+
+// restarts reports whether the deployment replaces the tasks of a pod.
+func (d deployment) restarts(pod string) bool {
+	return slices.ContainsFunc(d.Steps, func(s struct{ Actions []podAction }) bool {
+		return slices.Contains(s.Actions, podAction{"RestartPod", pod})
+	})
+}
+
+// underWay returns the deployments that haven't ended.
+func (a App) underWay(f plan.Facts) (all []deployment, err error) {
+	answer, _ := a.deployments().In(f)
+	if why := problem(answer); why != "" {
+		return nil, errors.New(why)
+	}
+	err = json.Unmarshal(answer.Body, &all)
+	return all, err
+}
+
+// watched asks about this app while it is being deployed.
+func (a App) watched() []plan.Query { return []plan.Query{a.one(), a.queue(), a.deployments()} }
+
 // together asks about all apps of a deployment.
-func (a App) together() []plan.Query { return []plan.Query{a.each(), a.queue(), a.deployments()} }
+func (a App) together() []plan.Query {
+	if isPod(a.def) {
+		return a.watched()
+	}
+	return []plan.Query{a.each(), a.queue(), a.deployments()}
+}
 
 // Deploy implements app.App. Apps that are deployed at the same time share one deployment. If
 // only the number of instances changes, only that number is sent: the rest of a definition that
@@ -148,13 +197,21 @@ func (a App) Deploy(s app.State) []plan.Operation {
 		}
 		return a.cancel(now), why == "" && len(now.Deployments) > 0 && len(a.differs(now, as)) == 0
 	}
+	if isPod(a.def) {
+		a.sendPod(&call, func(now shown) object {
+			if scales {
+				return now.with(object{"instances": s.Wanted})
+			}
+			return now.replacing(toPod(body))
+		})
+	}
 	return []plan.Operation{call}
 }
 
 func (a App) call(what, method, path, body string) steps.Call {
 	ask := a.ask(path)
 	ask.Method, ask.Body, ask.ContentType = method, body, "application/json"
-	return steps.Call{What: what, Request: ask, Queries: []plan.Query{a.one(), a.queue(), a.deployments()}, Timeout: a.timeout, Settle: steady}
+	return steps.Call{What: what, Request: ask, Queries: a.watched(), Timeout: a.timeout, Settle: steady}
 }
 
 // cancel ends the deployment of an app, which stays as it is. Otherwise the deployment would
@@ -227,20 +284,8 @@ func (a App) settled(now shown, f plan.Facts) (bool, string) {
 
 // shared reports whether the deployment of an app also includes others.
 func (a App) shared(now shown, f plan.Facts) bool {
-	answer, _ := a.deployments().In(f)
-	var all []struct {
-		ID   string
-		Apps []string `json:"affectedApps"`
-	}
-	if problem(answer) != "" || json.Unmarshal(answer.Body, &all) != nil {
-		return false
-	}
-	for _, d := range all {
-		if d.ID == now.Deployments[0].ID {
-			return len(d.Apps) > 1
-		}
-	}
-	return false
+	all, _ := a.underWay(f) // none where that isn't known
+	return slices.ContainsFunc(all, func(d deployment) bool { return d.ID == now.Deployments[0].ID && len(d.Apps) > 1 })
 }
 
 // declines are the reasons for which an agent's offer isn't used, as /v2/queue names them.
@@ -259,10 +304,10 @@ var declines = map[string]string{
 
 // waiting is an app with tasks that have yet to start, as /v2/queue lists it.
 type waiting struct {
-	App     struct{ ID string }
-	Count   int
-	Since   string
-	Summary struct {
+	App, Pod struct{ ID string }
+	Count    int
+	Since    string
+	Summary  struct {
 		Last []struct {
 			Reason   string
 			Declined int // agents
@@ -276,7 +321,7 @@ func (a App) queued(f plan.Facts) waiting {
 	var q struct{ Queue []waiting }
 	if problem(answer) == "" && json.Unmarshal(answer.Body, &q) == nil {
 		for _, w := range q.Queue {
-			if w.App.ID == a.id {
+			if cmp.Or(w.App.ID, w.Pod.ID) == a.id {
 				return w
 			}
 		}

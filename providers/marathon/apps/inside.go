@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"net/http"
 	"net/url"
-	"path"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -41,41 +42,34 @@ echo $? >&3
 ' sh $p $# "$@" 3>&1 >&4 4>&-)
 exit ${status:-1}`
 
-func (a App) Inside(ask app.Ask, instance int, command []string, terminal bool) (app.Inside, error) {
+func (a App) Inside(ask app.Ask, which app.Which, command []string, terminal bool) (app.Inside, error) {
 	boxes, err := a.sandboxes(ask)
 	if err != nil {
 		return app.Inside{}, err
 	}
-	if instance < 1 || instance > len(boxes) {
-		return app.Inside{}, fmt.Errorf("there is no instance %d; it has %s", instance, providers.Count(len(boxes), "running task"))
+	switch names := containerNames(a.def); {
+	case which.Container == "" && len(names) > 1:
+		return app.Inside{}, fmt.Errorf("it has several containers; choose one with -container: %s", strings.Join(names, ", "))
+	case which.Container != "" && !slices.Contains(names, which.Container):
+		return app.Inside{}, fmt.Errorf("it has no container %q", which.Container)
+	case which.Container != "":
+		boxes = slices.DeleteFunc(boxes, func(b *sandbox) bool { return b.container != which.Container })
+	}
+	if which.Instance < 1 || which.Instance > len(boxes) {
+		return app.Inside{}, fmt.Errorf("there is no instance %d; it has %s", which.Instance, providers.Count(len(boxes), "running task"))
 	}
 	slices.SortFunc(boxes, func(x, y *sandbox) int { return cmp.Or(cmp.Compare(x.host, y.host), cmp.Compare(x.task, y.task)) })
-	b := boxes[instance-1]
-	q := steps.Ask{API: b.api, Path: "/containers"}
-	f, err := ask(q)
+	b := boxes[which.Instance-1]
+	pid, err := b.process(ask)
 	if err != nil {
 		return app.Inside{}, err
 	}
-	var list []struct {
-		ID     string `json:"container_id"`
-		Status struct {
-			PID int `json:"executor_pid"`
-		}
-	}
-	if why, _ := operator.Read(f, q, &list); why != "" {
-		return app.Inside{}, fmt.Errorf("the agent %s doesn't show its containers: %s", b.host, why)
-	}
-	box, pid, tty := path.Base(b.directory), 0, ""
-	for _, c := range list {
-		if c.ID == box {
-			pid = c.Status.PID
-		}
-	}
+	tty := ""
 	if terminal {
 		tty = "-t"
 	}
 	var words []string
-	for _, w := range append([]string{"sh", "-c", inside, "sh", box, fmt.Sprint(pid), tty}, command...) {
+	for _, w := range append([]string{"sh", "-c", inside, "sh", b.id, fmt.Sprint(pid), tty}, command...) {
 		words = append(words, steps.Quote(w))
 	}
 	out := app.Inside{Task: b.task, Hosts: []string{b.host}, Line: strings.Join(words, " ")}
@@ -85,4 +79,38 @@ func (a App) Inside(ask app.Ask, instance int, command []string, terminal bool) 
 		}
 	}
 	return out, nil
+}
+
+// process returns the process that the agent has started for a container, 0 if it doesn't say. Only
+// its newer API lists the containers of pods.
+func (b *sandbox) process(ask app.Ask) (int, error) {
+	type status struct {
+		ID  message.ID `json:"container_id"`
+		PID int        `json:"executor_pid"`
+	}
+	var view struct {
+		Call struct {
+			Containers []struct {
+				Status status
+				Nested status `json:"container_status"`
+			}
+		} `json:"get_containers"`
+	}
+	q, into := steps.Ask{API: b.api, Path: "/containers"}, any(&view.Call.Containers)
+	if b.container != "" {
+		q, into = steps.Ask{API: b.api, Method: http.MethodPost, Path: "/api/v1", ContentType: "application/json", Body: `{"type":"GET_CONTAINERS","get_containers":{"show_nested":true}}`}, &view
+	}
+	f, err := ask(q)
+	if err != nil {
+		return 0, err
+	}
+	if why, _ := operator.Read(f, q, into); why != "" {
+		return 0, fmt.Errorf("the agent %s doesn't show its containers: %s", b.host, why)
+	}
+	for _, c := range view.Call.Containers {
+		if s := cmp.Or(c.Nested, c.Status); s.ID.Value == b.id {
+			return s.PID, nil
+		}
+	}
+	return 0, nil
 }

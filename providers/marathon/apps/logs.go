@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -17,9 +16,11 @@ import (
 // sandbox is the directory that a task writes to. The task's agent serves its files.
 type sandbox struct {
 	task, host string
+	container  string    // of a pod
 	api        steps.API // of the agent
 	directory  string
-	at         int // how much of the file was read; -1 at first
+	id         string // of the container in Mesos
+	at         int    // how much of the file was read; -1 at first
 }
 
 // page is how many bytes an agent returns per request (Mesos src/files/files.cpp).
@@ -37,7 +38,7 @@ func (a App) Logs(ask app.Ask, file string, last int) (func() ([]app.Written, er
 		var out []app.Written
 		err := each(ask, boxes, file, func(b *sandbox, _ int, text string) {
 			if b.at += len(text); text != "" {
-				out = append(out, app.Written{Task: b.task, Host: b.host, Text: []byte(text)})
+				out = append(out, app.Written{Task: b.task, Host: b.host, Container: b.container, Text: []byte(text)})
 			}
 		})
 		return out, err
@@ -75,31 +76,21 @@ func each(ask app.Ask, boxes []*sandbox, file string, take func(b *sandbox, offs
 // sandboxes returns the sandboxes of the running tasks. Marathon knows the tasks, the masters
 // know the agents, and the agents know the directories.
 func (a App) sandboxes(ask app.Ask) ([]*sandbox, error) {
-	info, list, agents := a.ask(infoPath), a.ask(a.path()+"/tasks"), a.agents
-	var marathon struct {
-		Config struct {
-			Master string `json:"mesos_leader_ui_url"`
-		} `json:"marathon_config"`
-	}
-	var running struct {
-		Tasks []struct{ ID, Host, State, SlaveID string }
-	}
-	f, err := ask(info, list)
+	f, err := ask(a.ask(infoPath), a.tasks())
 	if err != nil {
 		return nil, err
 	}
-	read := func(q steps.Ask, into any) error {
-		answer, _ := q.In(f)
-		if why := problem(answer); why != "" {
-			return errors.New(why)
-		}
-		return json.Unmarshal(answer.Body, into)
-	}
-	if err := errors.Join(read(info, &marathon), read(list, &running)); err != nil {
+	running, err := a.running(f)
+	if err != nil {
 		return nil, err
 	}
+	agents := a.agents
 	if len(agents.API.Servers) == 0 { // the cluster isn't declared here
-		agents = steps.Ask{API: steps.API{Servers: []steps.Server{{URL: strings.TrimSuffix(marathon.Config.Master, "/")}}}, Path: "/slaves"}
+		flags := a.info(f)
+		if flags == nil {
+			return nil, errors.New("the leading master isn't known: Marathon doesn't show its flags")
+		}
+		agents = steps.Ask{API: steps.API{Servers: []steps.Server{{URL: strings.TrimSuffix(flags.Master, "/")}}}, Path: "/slaves"}
 	}
 	if f, err = ask(agents); err != nil {
 		return nil, err
@@ -114,10 +105,10 @@ func (a App) sandboxes(ask app.Ask) ([]*sandbox, error) {
 	}
 	scheme, _, _ := strings.Cut(agents.API.Servers[0].URL, "://")
 	var out []*sandbox
-	for _, t := range running.Tasks {
-		if at := addresses[t.SlaveID]; at != "" && t.State == "TASK_RUNNING" {
+	for _, t := range running {
+		if at := addresses[t.SlaveID]; at != "" {
 			api := steps.API{Servers: []steps.Server{{URL: scheme + "://" + at}}, Authorization: agents.API.Authorization, TLS: agents.API.TLS}
-			out = append(out, &sandbox{task: t.ID, host: t.Host, api: api, at: -1})
+			out = append(out, &sandbox{task: t.ID, host: t.Host, container: t.container, api: api, at: -1})
 		}
 	}
 	if len(out) == 0 {
@@ -142,7 +133,7 @@ func locate(ask app.Ask, boxes []*sandbox) error {
 		if why, _ := operator.Read(f, state(b), &agent); why != "" {
 			return fmt.Errorf("the agent %s doesn't show its tasks: %s", b.host, why)
 		}
-		if b.directory = agent.Directory(b.task); b.directory == "" {
+		if b.directory, b.id = agent.Sandbox(b.task); b.directory == "" {
 			return fmt.Errorf("the agent %s doesn't know the task %s", b.host, b.task)
 		}
 	}

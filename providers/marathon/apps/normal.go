@@ -30,10 +30,23 @@ func hostNetwork(o object) bool {
 	return len(nets) == 0 || nets[0]["mode"] == "host"
 }
 
+// volumes returns those of an app or a pod.
+func volumes(o object) []object {
+	return append(objects(member(o, "container")["volumes"]), objects(o["volumes"])...)
+}
+
+// number returns a field that is a number, or its default.
+func number(v any, otherwise float64) float64 {
+	if n, ok := v.(float64); ok {
+		return n
+	}
+	return otherwise
+}
+
 // volumesOf reports whether an app has persistent volumes, or external ones, which only one
 // task can use.
 func volumesOf(o object) (persistent, external bool) {
-	for _, v := range objects(member(o, "container")["volumes"]) {
+	for _, v := range volumes(o) {
 		persistent = persistent || v["persistent"] != nil
 		external = external || v["external"] != nil
 	}
@@ -44,32 +57,15 @@ func volumesOf(o object) (persistent, external bool) {
 // one meaning: it has the defaults, and lacks what Marathon ignores or chooses itself. The
 // definition must be checked, and in the form of 1.5 and later.
 func normal(o object, v *version.Version) object {
-	o = fields().Fill(copied(o), v).(object)
+	o = fieldsOf(o).Fill(copied(o), v).(object)
 	if len(objects(o["networks"])) == 0 {
 		o["networks"] = []any{object{"mode": "host"}}
 	}
 	persistent, external := volumesOf(o)
-	c := member(o, "container")
-	if !hostNetwork(o) && c == nil {
-		c = object{"type": "MESOS"}
-		o["container"] = c
-	}
-	if hostNetwork(o) {
-		delete(c, "portMappings")
-		if o["portDefinitions"] == nil {
-			o["portDefinitions"] = []any{object{"port": 0.0, "name": "default", "protocol": "tcp"}}
-		}
+	if isPod(o) {
+		normalContainers(o, v)
 	} else {
-		delete(o, "portDefinitions")
-		delete(o, "requirePorts")
-		if c["portMappings"] == nil {
-			c["portMappings"] = []any{object{"containerPort": 0.0, "servicePort": 0.0, "name": "default", "protocol": "tcp"}}
-		}
-		for _, p := range objects(c["portMappings"]) {
-			if p["hostPort"] == nil && objects(o["networks"])[0]["mode"] == "container/bridge" {
-				p["hostPort"] = 0.0
-			}
-		}
+		normalPorts(o)
 	}
 	if o["upgradeStrategy"] == nil {
 		o["upgradeStrategy"] = object{"minimumHealthCapacity": 1.0, "maximumOverCapacity": 1.0}
@@ -84,7 +80,7 @@ func normal(o object, v *version.Version) object {
 		}
 	}
 	switch {
-	case !persistent:
+	case !persistent || isPod(o):
 		delete(o, "residency")
 	case o["residency"] == nil:
 		o["residency"] = fields().Member("residency").Fill(object{}, v)
@@ -112,6 +108,45 @@ func normal(o object, v *version.Version) object {
 	}
 	tidy(o)
 	return o
+}
+
+func normalPorts(o object) {
+	c := member(o, "container")
+	if !hostNetwork(o) && c == nil {
+		c = object{"type": "MESOS"}
+		o["container"] = c
+	}
+	if hostNetwork(o) {
+		delete(c, "portMappings")
+		if o["portDefinitions"] == nil {
+			o["portDefinitions"] = []any{object{"port": 0.0, "name": "default", "protocol": "tcp"}}
+		}
+	} else {
+		delete(o, "portDefinitions")
+		delete(o, "requirePorts")
+		if c["portMappings"] == nil {
+			c["portMappings"] = []any{object{"containerPort": 0.0, "servicePort": 0.0, "name": "default", "protocol": "tcp"}}
+		}
+		for _, p := range objects(c["portMappings"]) {
+			if p["hostPort"] == nil && objects(o["networks"])[0]["mode"] == "container/bridge" {
+				p["hostPort"] = 0.0
+			}
+		}
+	}
+}
+
+// normalContainers adds what Marathon adds to a pod (PodNormalization.scala).
+func normalContainers(o object, v *version.Version) {
+	for _, c := range containers(o) {
+		c["resources"] = cmp.Or(c["resources"], any(object{}))
+	}
+	o["executorResources"] = cmp.Or(o["executorResources"], any(object{}))
+	podFields().Fill(o, v)
+	for _, e := range endpoints(o) {
+		if e["hostPort"] == nil && objects(o["networks"])[0]["mode"] != "container" {
+			e["hostPort"] = 0.0
+		}
+	}
 }
 
 func normalCheck(h object) {

@@ -3,6 +3,8 @@ package apps
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -27,15 +29,12 @@ var recognise = &providers.Recognise{
 				continue
 			}
 			answer, _ := allOf(h).In(s.Facts[h.Hosts[0]])
-			var all struct{ Apps []json.RawMessage }
-			if json.Unmarshal(answer.Body, &all) != nil {
+			if problem(answer) != "" || h.Version.LessThan(oldest) {
 				continue
 			}
-			for _, raw := range all.Apps {
-				one, err := parse(raw)
-				owner, owned := member(one.def, "labels")[ownerLabel]
-				if err == nil && !h.Version.LessThan(oldest) && (!owned || owner == s.Name) { // others belong to another configuration
-					out = append(out, blockOf(Platform{Handle: h}, one.def, m.Address(), labels))
+			for _, def := range (&Marathons{}).read(allOf(h), answer.Body).definitions() {
+				if owner, owned := member(def, "labels")[ownerLabel]; !owned || owner == s.Name { // others belong to another configuration
+					out = append(out, blockOf(Platform{Handle: h}, def, m.Address(), labels))
 				}
 			}
 		}
@@ -45,6 +44,24 @@ var recognise = &providers.Recognise{
 
 func allOf(h *marathon.Handle) steps.Ask { return Platform{Handle: h}.all() }
 
+// definitions returns those of all apps and then of all pods, in all groups.
+func (o overview) definitions() (out []object) {
+	for _, id := range slices.Sorted(maps.Keys(o.apps)) {
+		if one, err := parse(o.apps[id]); err == nil {
+			out = append(out, one.def)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(o.pods)) {
+		var one podStatus
+		if json.Unmarshal(o.pods[id], &one) == nil && isPod(one.Spec) {
+			def := fromPod(one.Spec)
+			delete(member(def, "labels"), replacesLabel)
+			out = append(out, def)
+		}
+	}
+	return out
+}
+
 // essential removes everything from a definition that means the same without it.
 func essential(p Platform, have object) object {
 	out := copied(have)
@@ -52,7 +69,7 @@ func essential(p Platform, have object) object {
 		delete(out, name)
 	}
 	for name := range out {
-		if !fields().Has(name) {
+		if !fieldsOf(have).Has(name) {
 			delete(out, name)
 		}
 	}
@@ -87,6 +104,27 @@ func blockOf(p Platform, have object, platform string, labels map[string]bool) p
 	r.Task()
 	r.Take("instances")
 	b.Set("instances", definition.ToCty(have["instances"]), r.At)
+	for _, name := range containerNames(have) {
+		b.Block("container", containerOf(member(r.Def, "containers", name), r.At), name)
+	}
 	r.Native("marathon", r.Def)
 	return out
+}
+
+// containerOf returns the arguments of a container block, and takes them out of the container.
+func containerOf(c object, at string) (b providers.Body) {
+	own := object{}
+	for name, path := range map[string]string{"cpus": "resources.cpus", "mem": "resources.mem", "disk": "resources.disk", "env": "env", "labels": "labels"} {
+		place(own, name, take(c, path))
+	}
+	if line := member(c, "exec", "command")["shell"]; line != nil && len(member(c, "exec")) == 1 {
+		own["cmd"] = take(c, "exec.command.shell")
+	}
+	if image, ok := take(c, "image.id").(string); ok {
+		take(c, "image.kind")
+		b.SetText("image", image, at)
+	}
+	(&definition.Reader{Def: own, Body: &b, At: at}).Task()
+	place(c, "env", own["env"]) // what refers to secrets
+	return b
 }

@@ -2,6 +2,8 @@ package apps
 
 import (
 	_ "embed"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -12,26 +14,47 @@ import (
 //go:embed fields.txt
 var fieldsText string
 
+//go:embed pod_fields.txt
+var podFieldsText string
+
 var fields = sync.OnceValue(func() *definition.Field { return definition.Fields(fieldsText) })
+
+var podFields = sync.OnceValue(func() *definition.Field {
+	shared := append(slices.Collect(maps.Keys(moved)), "id", "labels", "networks", "role", "secrets", "user")
+	return definition.Fields(podFieldsText).With(fields(), shared...)
+})
+
+// fieldsOf returns what a definition may hold.
+func fieldsOf(def object) *definition.Field {
+	if isPod(def) {
+		return podFields()
+	}
+	return fields()
+}
 
 // Block is the nested block marathon of an app: the fields of an app definition under their own
 // names. Their types and defaults are in fields.txt.
 type Block struct {
 	Range diag.Range             `cf:",range"`
-	JSON  providers.Attr[string] `cf:"json" doc:"an existing app definition, such as file(\"app.json\"); all other attributes override it"`
+	JSON  providers.Attr[string] `cf:"json" doc:"an existing definition of an app or a pod, such as file(\"app.json\"); all other attributes override it"`
 
 	AcceptedResourceRoles      providers.Attr[definition.List]   `cf:"acceptedResourceRoles" doc:"roles whose resources it can use: * and its own role"`
 	BackoffFactor              providers.Attr[float64]           `cf:"backoffFactor" doc:"factor by which the delay grows after each failure"`
 	BackoffSeconds             providers.Attr[float64]           `cf:"backoffSeconds" doc:"delay after the first failure"`
+	Check                      providers.Attr[definition.Object] `cf:"check" doc:"a check whose result Mesos only reports: http, tcp or exec"`
 	Constraints                providers.Attr[definition.List]   `cf:"constraints" doc:"lists of an agent's field, an operator and a value, such as [[\"hostname\", \"UNIQUE\"]]"`
 	Container                  providers.Attr[definition.Object] `cf:"container" doc:"type, docker, volumes and portMappings; joined with what the app says of its image, ports and volumes"`
+	Containers                 providers.Attr[definition.Object] `cf:"containers" doc:"fields of a pod's containers, by name, such as { web = { artifacts = [...] } }; joined with the container blocks"`
 	Dependencies               providers.Attr[definition.List]   `cf:"dependencies" doc:"ids of apps that Marathon starts first when one deployment starts several"`
 	Env                        providers.Attr[definition.Object] `cf:"env" doc:"variables that refer to secrets, such as { PASSWORD = { secret = \"db\" } }; joined with env of the app"`
 	Executor                   providers.Attr[string]            `cf:"executor" doc:"executor of the tasks"`
+	ExecutorResources          providers.Attr[definition.Object] `cf:"executorResources" doc:"cpus, mem and disk of the executor of a pod"`
 	Fetch                      providers.Attr[definition.List]   `cf:"fetch" doc:"files for the sandbox: uri, extract, executable, cache, destPath"`
 	GPUs                       providers.Attr[int]               `cf:"gpus" doc:"GPUs of each task"`
 	HealthChecks               providers.Attr[definition.List]   `cf:"healthChecks" doc:"health checks, instead of the block health"`
 	KillSelection              providers.Attr[string]            `cf:"killSelection" doc:"which tasks end first when the app shrinks: YOUNGEST_FIRST or OLDEST_FIRST"`
+	LegacySharedCgroups        providers.Attr[bool]              `cf:"legacySharedCgroups" doc:"the containers of a pod share their limits"`
+	LinuxInfo                  providers.Attr[definition.Object] `cf:"linuxInfo" doc:"ipcInfo of a pod"`
 	MaxLaunchDelaySeconds      providers.Attr[float64]           `cf:"maxLaunchDelaySeconds" doc:"longest delay between two starts"`
 	Networks                   providers.Attr[definition.List]   `cf:"networks" doc:"networks that tasks join: mode (host, container/bridge, container) and name"`
 	PortDefinitions            providers.Attr[definition.List]   `cf:"portDefinitions" doc:"ports with host networking, instead of port blocks"`
@@ -46,4 +69,5 @@ type Block struct {
 	UnreachableStrategy        providers.Attr[definition.Value]  `cf:"unreachableStrategy" doc:"\"disabled\", or inactiveAfterSeconds and expungeAfterSeconds"`
 	UpgradeStrategy            providers.Attr[definition.Object] `cf:"upgradeStrategy" doc:"minimumHealthCapacity and maximumOverCapacity, both from 0 to 1"`
 	User                       providers.Attr[string]            `cf:"user" doc:"user that tasks run as"`
+	Volumes                    providers.Attr[definition.List]   `cf:"volumes" doc:"volumes of a pod: name, and host, secret or persistent; joined with the volume blocks"`
 }

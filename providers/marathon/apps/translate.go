@@ -23,8 +23,13 @@ func (w *writer) define() {
 	if w.Native("marathon", readOnly); w.Diags.HasErrors() {
 		return
 	}
+	if isPod(w.Def) || len(w.s.Containers) > 0 {
+		w.pod()
+		return
+	}
 	modernise(w.Def, w.Say)
 	w.common()
+	w.volumes()
 }
 
 // readOnly are fields that answers have beside the definition.
@@ -48,7 +53,6 @@ func (w *writer) common() {
 		w.Set("instances", s.Instances.At, float64(s.Instances.V))
 	}
 	w.Task(&s.Task)
-	w.volumes()
 	w.ports()
 	w.health()
 }
@@ -68,18 +72,24 @@ func (w *writer) volumes() {
 		if v.ReadOnly.V {
 			one["mode"] = "RO"
 		}
-		if v.Host.Set {
-			one["hostPath"] = v.Host.V
-		} else {
-			one["persistent"] = object{"size": float64(v.Size.V >> 20)}
-			if strings.Contains(v.Path, "/") {
-				w.Diags = append(w.Diags, diag.Errorf(v.Range, "Invalid path of a volume", "Marathon mounts a persistent volume in the sandbox of the task: its path is one name without a slash, such as \"data\", not %q.", v.Path)...)
-			}
-		}
+		w.source(v, one, "hostPath")
 		w.Place(fmt.Sprintf("container.volumes[%d]", len(list)), v.Range)
 		list = append(list, one)
 	}
 	c["volumes"] = list
+}
+
+// source writes where a volume comes from. host is the field for a directory of the host.
+func (w *writer) source(v app.Volume, into object, host string) {
+	switch {
+	case v.Host.Set:
+		into[host] = v.Host.V
+	case v.Size.Set:
+		into["persistent"] = object{"size": float64(v.Size.V >> 20)}
+		if strings.Contains(v.Path, "/") {
+			w.Diags = append(w.Diags, diag.Errorf(v.Range, "Invalid path of a volume", "Marathon mounts a persistent volume in the sandbox of the task: its path is one name without a slash, such as \"data\", not %q.", v.Path)...)
+		}
+	}
 }
 
 func (w *writer) ports() {
@@ -136,7 +146,8 @@ func (w *writer) health() {
 	if h == nil {
 		return
 	}
-	one := object{"protocol": "MESOS_TCP"}
+	one := times(h)
+	one["protocol"] = "MESOS_TCP"
 	switch {
 	case h.HTTP.Set:
 		one["protocol"], one["path"] = "MESOS_HTTP", h.HTTP.V
@@ -147,6 +158,12 @@ func (w *writer) health() {
 		index := slices.IndexFunc(w.s.Ports, func(p app.Port) bool { return p.Name == h.Port.V })
 		one["portIndex"] = float64(max(0, index))
 	}
+	w.Set("healthChecks", h.Range, []any{one})
+}
+
+// times returns the fields that say how often and how long a health check runs.
+func times(h *app.Health) object {
+	one := object{}
 	for name, a := range map[string]providers.Attr[providers.Duration]{"intervalSeconds": h.Interval, "timeoutSeconds": h.Timeout, "gracePeriodSeconds": h.Grace} {
 		if a.Set {
 			one[name] = float64(int(a.V.Seconds()))
@@ -155,5 +172,5 @@ func (w *writer) health() {
 	if h.Failures.Set {
 		one["maxConsecutiveFailures"] = float64(h.Failures.V)
 	}
-	w.Set("healthChecks", h.Range, []any{one})
+	return one
 }

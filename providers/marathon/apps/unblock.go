@@ -30,6 +30,9 @@ func (a App) unblock(least int) func(plan.Facts) (steps.Ask, bool) {
 			if a.othersMove(now, f) {
 				return steps.Ask{}, false
 			}
+			if isPod(a.def) {
+				return a.putPod(string(encoded(now.with(object{"upgradeStrategy": strategy})))), true
+			}
 			body := encoded([]any{object{"id": a.id, "upgradeStrategy": strategy}})
 			return a.call("", http.MethodPut, list+"?force=true&partialUpdate=true", string(body)).Request, true
 		}
@@ -45,6 +48,9 @@ func (a App) unblock(least int) func(plan.Facts) (steps.Ask, bool) {
 
 // end ends a task, which Marathon replaces.
 func (a App) end(task string) steps.Ask {
+	if isPod(a.def) {
+		return a.call("", http.MethodDelete, a.path()+"::instances/"+task, "").Request
+	}
 	return a.call("", http.MethodDelete, a.path()+"/tasks/"+task, "").Request
 }
 

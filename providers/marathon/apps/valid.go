@@ -30,10 +30,11 @@ func topGroup(id string) string {
 // role of apps that don't set one.
 func validate(o object, role string, say func(path, format string, args ...any)) {
 	validateID(o, say)
-	container := member(o, "container")
-	image := member(container, "docker")["image"] != nil
+	image := member(o, "container", "docker")["image"] != nil
 	args, _ := o["args"].([]any)
 	switch {
+	case isPod(o):
+		validatePod(o, say)
 	case o["cmd"] != nil && len(args) > 0:
 		say("args", "can't be combined with cmd")
 	case o["cmd"] == "":
@@ -52,10 +53,13 @@ func validate(o object, role string, say func(path, format string, args ...any))
 	}
 	validateRoles(o, role, say)
 	validateStrategies(o, say)
-	env := member(o, "env")
+	env := variables(o)
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		if s, ok := env[name].(object); ok && member(o, "secrets")[fmt.Sprint(s["secret"])] == nil {
-			say("env."+name, "refers to the secret %q, which secrets doesn't have", s["secret"])
+			if !strings.HasPrefix(name, "containers.") {
+				name = "env." + name
+			}
+			say(name, "refers to the secret %q, which secrets doesn't have", s["secret"])
 		}
 	}
 	if id, _ := o["id"].(string); id != "" {
@@ -100,7 +104,7 @@ func validateNetworks(o object, say func(path, format string, args ...any)) {
 	if count["host"] > 0 && len(nets) > 1 || count["container/bridge"] > 0 && len(nets) > 1 {
 		say("networks", "can have the mode host or container/bridge only alone")
 	}
-	if c := member(o, "container"); count["container"] > 1 && c["type"] != "MESOS" {
+	if c := member(o, "container"); count["container"] > 1 && c["type"] != "MESOS" && !isPod(o) {
 		say("networks", "can name one network only: containers of type DOCKER join no more")
 	}
 	if hostNetwork(o) && len(objects(member(o, "container")["portMappings"])) > 0 {
@@ -154,13 +158,7 @@ func validateChecks(o object, say func(path, format string, args ...any)) {
 		}
 	}
 	for i, r := range objects(o["readinessChecks"]) {
-		interval, timeout := 30.0, 10.0
-		if n, ok := r["intervalSeconds"].(float64); ok {
-			interval = n
-		}
-		if n, ok := r["timeoutSeconds"].(float64); ok {
-			timeout = n
-		}
+		interval, timeout := number(r["intervalSeconds"], 30), number(r["timeoutSeconds"], 10)
 		switch at := fmt.Sprintf("readinessChecks[%d]", i); {
 		case i > 0:
 			say(at, "can exist only once in an app")

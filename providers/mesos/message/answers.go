@@ -1,6 +1,7 @@
 package message
 
 import (
+	"path"
 	"slices"
 	"strings"
 )
@@ -85,21 +86,39 @@ type State struct {
 }
 
 type executors struct {
-	Executors []struct{ ID, Directory string }
-	Completed []struct{ ID, Directory string } `json:"completed_executors"`
+	Executors []executor
+	Completed []executor `json:"completed_executors"`
 }
 
-// Directory returns the sandbox of a task that runs without an executor of its own, "" if the agent
-// doesn't know it. The ids of such tasks are never used twice.
-func (s State) Directory(task string) string {
+type executor struct {
+	ID, Directory string
+	Tasks         []struct {
+		ID       string
+		Statuses []struct {
+			Container struct {
+				ID ID `json:"container_id"`
+			} `json:"container_status"`
+		}
+	}
+}
+
+// Sandbox returns the directory and the container of a task that runs without an executor of its
+// own or in a group of tasks; "" if the agent doesn't know it. The ids of such tasks are never used
+// twice.
+func (s State) Sandbox(task string) (directory, container string) {
 	for _, f := range slices.Concat(s.Frameworks, s.Completed) {
 		for _, e := range slices.Concat(f.Executors, f.Completed) {
 			if e.ID == task {
-				return e.Directory
+				return e.Directory, path.Base(e.Directory)
+			}
+			for _, t := range e.Tasks {
+				if n := len(t.Statuses); t.ID == task && n > 0 {
+					return e.Directory + "/tasks/" + task, t.Statuses[n-1].Container.ID.Value
+				}
 			}
 		}
 	}
-	return ""
+	return "", ""
 }
 
 // Task is a task on an agent.

@@ -161,7 +161,7 @@ func output(ctx context.Context, c *Client, agent, framework, task string) (stri
 	if err := c.get(ctx, agent+"/state", &state); err != nil {
 		return "", err
 	}
-	dir := state.Directory(task)
+	dir, _ := state.Sandbox(task)
 	if dir == "" {
 		return "", errors.New("the agent no longer knows the task")
 	}

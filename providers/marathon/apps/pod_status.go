@@ -1,0 +1,129 @@
+package apps
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// podStatus is what Marathon says of a pod (podStatus.raml, PodStatusConversion.scala).
+type podStatus struct {
+	Spec      object
+	Instances []podInstance
+	Failures  []struct{ InstanceID, Message string } `json:"terminationHistory"`
+}
+
+type podInstance struct {
+	ID, Status    string
+	Host          string `json:"agentHostname"`
+	AgentID       string
+	SpecReference string
+	Containers    []struct {
+		Name, Status string
+		Task         string `json:"containerId"`
+		Conditions   []struct{ Name, Value, Reason string }
+		Endpoints    []struct {
+			Name string
+			Port int `json:"allocatedHostPort"`
+		}
+	}
+}
+
+// task returns an instance as if it were the task of an app.
+func (i podInstance) task() task {
+	_, version, _ := strings.Cut(i.SpecReference, "::versions/")
+	t := task{ID: i.ID, Version: inMilliseconds(version), State: "TASK_STAGING"}
+	runs, reported := i.Status == "STABLE" || i.Status == "DEGRADED", true
+	if runs {
+		t.State = "TASK_RUNNING"
+	}
+	for _, c := range i.Containers {
+		// The others keep running after one has finished. An instance that waits for its next
+		// start has the states of the last one.
+		if c.Status != "TASK_RUNNING" && (c.Status != "TASK_FINISHED" || !runs) {
+			t.State = c.Status
+		}
+		for _, h := range c.Conditions {
+			if h.Name == "healthy" {
+				t.Health = append(t.Health, struct{ Alive bool }{h.Value == "true"})
+				reported = reported && h.Reason != "health-unreported-by-mesos"
+			}
+		}
+	}
+	if !reported {
+		t.Health = nil
+	}
+	return t
+}
+
+// inMilliseconds returns a version in the form that those of apps have.
+func inMilliseconds(version string) string {
+	t, err := time.Parse(time.RFC3339, version)
+	if err != nil {
+		return version
+	}
+	return t.UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+// parsePod returns a pod as if it were an app. Its deployments are in another answer, of f.
+func (a App) parsePod(raw []byte, f plan.Facts) (shown, error) {
+	var p podStatus
+	if err := json.Unmarshal(raw, &p); err != nil {
+		return shown{}, err
+	}
+	s := shown{def: fromPod(p.Spec), pod: p.Spec}
+	version, _ := p.Spec["version"].(string)
+	s.Version, s.Instances, s.HealthChecks = inMilliseconds(version), int(number(s.def["instances"], 1)), healthChecks(s.def)
+	for _, i := range p.Instances {
+		t := i.task()
+		s.Tasks = append(s.Tasks, t)
+		switch t.State {
+		case "TASK_STAGING", "TASK_STARTING":
+			s.TasksStaged++
+		case "TASK_RUNNING":
+			if s.TasksRunning++; t.healthy() {
+				s.TasksHealthy++
+			} else if len(t.Health) > 0 {
+				s.TasksUnhealthy++
+			}
+		}
+		for _, failed := range p.Failures {
+			if failed.InstanceID == i.ID {
+				s.Failure.Message, s.Failure.Host, s.Failure.Version = cmp.Or(failed.Message, "no reason given"), i.Host, t.Version
+			}
+		}
+	}
+	all, err := a.underWay(f)
+	for _, d := range all {
+		if !slices.Contains(d.Pods, a.id) {
+			continue
+		}
+		s.Deployments = append(s.Deployments, struct{ ID string }{d.ID})
+		// Marathon doesn't say when a pod last changed in more than its scale.
+		if d.restarts(a.id) {
+			s.VersionInfo.LastConfigChangeAt = s.Version
+		}
+		s.ours = len(d.Pods) == 1 && len(d.Apps) == 0
+	}
+	return s, err
+}
+
+// tasks returns those of the containers.
+func (p podStatus) tasks() (out []located) {
+	for _, i := range p.Instances {
+		for _, c := range i.Containers {
+			t := located{ID: c.Task, Host: i.Host, State: c.Status, SlaveID: i.AgentID, container: c.Name}
+			for _, e := range c.Endpoints {
+				if e.Port > 0 {
+					t.Ports = append(t.Ports, e.Port)
+				}
+			}
+			out = append(out, t)
+		}
+	}
+	return out
+}

@@ -1,0 +1,131 @@
+package apps
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/providers"
+)
+
+// shown is what an answer says of an app beside its definition.
+type shown struct {
+	Version        string
+	Instances      int
+	TasksStaged    int
+	TasksRunning   int
+	TasksHealthy   int
+	TasksUnhealthy int
+	Deployments    []struct{ ID string }
+	HealthChecks   []any
+	Tasks          []task // only in answers about one app
+	VersionInfo    struct{ LastConfigChangeAt string }
+	Failure        struct{ Message, Host, State, Version string } `json:"lastTaskFailure"`
+
+	def  object // as answered; nil when there is no such app
+	pod  object // def in the form of /v2/pods, nil for an app
+	ours bool   // all other apps that have the same deployment are of this configuration, too
+}
+
+type task struct {
+	ID, Version, State string
+	Health             []struct{ Alive bool } `json:"healthCheckResults"`
+}
+
+func (t task) healthy() bool {
+	return len(t.Health) > 0 && !slices.ContainsFunc(t.Health, func(h struct{ Alive bool }) bool { return !h.Alive })
+}
+
+// unhealthy says what is wrong with the tasks of an app, "" for nothing.
+func (s shown) unhealthy() string {
+	n, word := s.TasksRunning, "running"
+	if len(s.HealthChecks) > 0 {
+		n, word = s.TasksHealthy, "healthy"
+	}
+	starting := "" // agents fetch files and pull images for these tasks
+	if s.TasksStaged > 0 {
+		starting = fmt.Sprintf(", %d starting", s.TasksStaged)
+	}
+	if n := s.unchecked(); n > 0 {
+		starting += fmt.Sprintf(", %d not healthy yet (%s)", n, s.check())
+	}
+	switch good, old := s.generations(); {
+	case old > 0:
+		return fmt.Sprintf("%d of %d %s%s, beside %s", good, s.Instances, word, starting, providers.Count(old, "old task"))
+	case n == s.Instances && s.TasksRunning == n && s.TasksStaged == 0 && s.TasksUnhealthy == 0:
+		return ""
+	case n >= s.Instances:
+		return fmt.Sprintf("%d %s, and others start or end", n, word)
+	}
+	return fmt.Sprintf("%d of %d %s%s", n, s.Instances, word, starting)
+}
+
+// generations returns the number of healthy running tasks with the current definition, and of
+// old tasks that a deployment has yet to end. Marathon's own counts include both.
+func (s shown) generations() (good, old int) {
+	for _, t := range s.Tasks {
+		switch {
+		case t.State == "TASK_KILLING":
+			old++
+		case t.State != "TASK_RUNNING":
+		case s.isOld(t.Version):
+			old++
+		case len(s.HealthChecks) == 0 || t.healthy():
+			good++
+		}
+	}
+	return good, old
+}
+
+// unchecked returns the number of running tasks with the current definition whose health check
+// hasn't succeeded.
+func (s shown) unchecked() (n int) {
+	for _, t := range s.Tasks {
+		if len(s.HealthChecks) > 0 && t.State == "TASK_RUNNING" && !s.isOld(t.Version) && !t.healthy() {
+			n++
+		}
+	}
+	return n
+}
+
+// check describes the first health check.
+func (s shown) check() string {
+	c, _ := s.HealthChecks[0].(object)
+	protocol, _ := c["protocol"].(string)
+	switch {
+	case protocol == "COMMAND":
+		return fmt.Sprint(member(c, "command")["value"])
+	case strings.HasSuffix(protocol, "TCP"):
+		return "TCP"
+	}
+	path, _ := c["path"].(string)
+	return "GET " + cmp.Or(path, "/")
+}
+
+// isOld reports whether a task of this version is to be replaced. A scaled app has tasks of both
+// versions. After a rollback, the tasks to be replaced have a later version than the app. Versions
+// are times in UTC and in one format, so they compare as text.
+func (s shown) isOld(version string) bool {
+	return version < s.VersionInfo.LastConfigChangeAt || version > s.Version
+}
+
+// launched reports whether agents have all tasks of the current definition.
+func (s shown) launched() bool {
+	n := 0
+	for _, t := range s.Tasks {
+		if slices.Contains([]string{"TASK_STAGING", "TASK_STARTING", "TASK_RUNNING"}, t.State) && !s.isOld(t.Version) {
+			n++
+		}
+	}
+	return n >= s.Instances
+}
+
+func parse(raw []byte) (shown, error) {
+	var s shown
+	if err := json.Unmarshal(raw, &s); err != nil {
+		return s, err
+	}
+	return s, json.Unmarshal(raw, &s.def)
+}
