@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -44,8 +45,9 @@ func (c *checkedLines) Write(b []byte) (int, error) {
 			return c.Writer.Write(b)
 		}
 		c.begun = rest
-		if !strings.HasPrefix(line, `{"@`) {
-			continue // of a command that writes other objects
+		var typed struct{ Type string }
+		if json.Unmarshal([]byte(line), &typed) != nil || typed.Type == "" {
+			continue // text, or a command that writes one document
 		}
 		if err := linestest.Check(line); err != nil {
 			fmt.Fprintln(os.Stderr, err)

@@ -6,9 +6,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/cmd/internal/view/linestest"
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/metronome"
 )
 
 // The lines that the tests of this package expect fit the schema, and so do those of the
@@ -29,10 +32,14 @@ func TestLinesFitTheirSchema(t *testing.T) {
 			}
 		}
 	}
-	var images bytes.Buffer
-	out := view.NewStream(&images)
+	var written bytes.Buffer
+	out := view.NewStream(&written)
 	view.NewJSON(out, nil, "0.1.0", "plan").Images([]view.Image{{Addr: "image.web", Digest: "sha256:0", Ref: "r@sha256:0", Outputs: []view.ImageOutput{{Kind: "registry", Where: "r:1"}}}})
-	for line := range strings.Lines(images.String()) {
+	now := time.Now()
+	view.List(out, []view.Row{view.App{}, view.AppLog{File: "stdout"}, view.Job{State: metronome.State{Next: now}}, view.JobRun{Finished: now}, view.BundleItem{},
+		view.Lock{State: plan.LockState{Held: true}}, view.Verified{}, view.LogLevel{}}, true)
+	view.Reports(out, "check", []plan.Report{{Findings: []plan.Finding{{}}, Facts: []plan.Known{{Name: "n", Value: 1}}}}, true)
+	for line := range strings.Lines(written.String()) {
 		if err := linestest.Check(line); err != nil {
 			t.Error(err)
 		}
