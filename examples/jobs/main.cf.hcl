@@ -34,9 +34,10 @@ mesos "prod" {
   }
 }
 
+# Metronome can't check jobs on Java 15 or later.
 package "java" {
   on   = host.m
-  name = "default-jre-headless"
+  name = "openjdk-11-jre-headless"
 }
 
 package_source "metronome" {

@@ -112,6 +112,9 @@ func (f *Framework) common(i Instance) string {
 	} else {
 		all["JDK_JAVA_OPTIONS"] = JDKOptions
 	}
+	if f.contained() {
+		delete(all, "MESOS_NATIVE_JAVA_LIBRARY") // the image knows where it has it
+	}
 	if f.Mesos != nil {
 		tls, _ := f.Mesos.TLS(f.tlsDir(), f.user())
 		maps.Copy(all, tls)
@@ -150,11 +153,15 @@ func (f *Framework) Files(i Instance) []File {
 	}
 	closed := readable(f.SecretsPath(), hidden, secrets)
 	closed.Parents = true
-	return []File{
+	out := []File{
 		{"environment", readable(f.EnvironmentPath(), plain, false)},
 		{"secrets", closed},
 		{"unit", linux.File{Path: f.DropInPath(), Content: []byte(f.dropIn(i)), Mode: 0o644, Parents: true}},
 	}
+	if f.contained() {
+		out = append(out, File{"start", f.startScript(i)})
+	}
+	return out
 }
 
 // readable is a text file that only root may read where it has secrets.

@@ -57,19 +57,21 @@ type Framework struct {
 	Older    func(host string, runs *version.Version) (problem string)
 	Former   func(was map[string]string) (problem string)
 
-	zk        providers.Text // zk://…/marathon
-	principal string
-	secret    bool           // it authenticates
-	needs     []reach.Server // whom it connects to
-	password  secret.Text
-	port      int
-	failover  time.Duration
-	heap      providers.Size
-	java      []string
-	variables map[string]string
-	start     time.Duration
-	src       *source.Source
-	stores    map[string]*tls.Store // keystores by host, nil without TLS
+	zk         providers.Text // zk://…/marathon
+	principal  string
+	secret     bool           // it authenticates
+	needs      []reach.Server // whom it connects to
+	password   secret.Text
+	port       int
+	failover   time.Duration
+	heap       providers.Size
+	java       []string
+	variables  map[string]string
+	start      time.Duration
+	src        *source.Source
+	stores     map[string]*tls.Store // keystores by host, nil without TLS
+	trustStore string
+	backups    string // directory for copies of the stored data, "" for none
 
 	plugins    map[string]linux.File // by name
 	pluginConf *linux.File
@@ -205,6 +207,7 @@ func (f *Framework) typed(in *providers.Instance, b *Block) diag.List {
 	f.Flags.Set("http_port", strconv.Itoa(f.port))
 	f.Flags.Set("failover_timeout", count(f.failover, "s"))
 	f.Flags.Set("mesos_role", f.Role)
+	f.backUp()
 	if _, ok := f.Flags["mesos_user"]; !ok && !f.directory() {
 		f.Flags.Set("mesos_user", "root") // as the packages have it: otherwise tasks run as the framework's own user
 	}

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -19,8 +21,9 @@ type registered struct {
 	Connected *bool  `json:"connected"` // not in every version
 }
 
-// waits until an instance answers, one leads, and the masters list the framework.
-func (f *Framework) waits(i Instance) steps.WaitFor {
+// waits until an instance answers, one leads, and the masters list the framework. An instance that
+// is cut off from the leader only needs to answer.
+func (f *Framework) waits(i Instance, cutOff bool) steps.WaitFor {
 	info := f.info(i)
 	w := steps.WaitFor{
 		What: fmt.Sprintf("%s on %s to answer and to be registered", f.Title, i.Host.Name), Queries: f.asked(info), Timeout: f.start, Logs: f.Name,
@@ -32,8 +35,18 @@ func (f *Framework) waits(i Instance) steps.WaitFor {
 		masters = f.Mesos.Summary()
 		w.Queries = append(w.Queries, masters)
 	}
+	alive := f.ask(i, "/ping") // Metronome answers this itself; Marathon fails to pass it on
+	if cutOff {
+		w.Queries = append(w.Queries, alive)
+	}
 	w.Until = func(facts plan.Facts) (bool, string) {
+		own, _ := alive.In(facts)
+		answers := own.Status == http.StatusOK || own.Status >= http.StatusInternalServerError
 		switch said, why := f.answer(i, facts, info); {
+		case answers && f.Mesos == nil:
+			return true, "it answers"
+		case answers:
+			return f.connected(facts, masters, "")
 		case why != "":
 			return false, why + f.ended(facts)
 		case said.Leader == "":
@@ -102,7 +115,12 @@ func (g gate) Claim() plan.Claim     { return plan.Claim{} }
 
 func (g gate) Diff(in plan.Input) plan.Change {
 	if len(in.Changed) > 0 {
-		return plan.Change{Action: plan.Wait, Ops: []plan.Operation{g.f.waits(g.i)}, Why: []string{"its service changes"}}
+		cutOff := g.cutOff(in)
+		c := plan.Change{Action: plan.Wait, Ops: []plan.Operation{g.f.waits(g.i, cutOff)}, Why: []string{"its service changes"}}
+		if cutOff {
+			c.Notes = []string{"requests to this instance fail until the leader has also changed between HTTP and HTTPS. Tasks keep running"}
+		}
+		return c
 	}
 	own := g.f.leader(g.i)
 	if _, ok := own.In(in.Facts); !ok {
@@ -113,4 +131,15 @@ func (g gate) Diff(in plan.Input) plan.Change {
 		c.Notes = append(c.Notes, g.f.Title+" doesn't work here now: "+why)
 	}
 	return c
+}
+
+// cutOff reports whether the instance can't pass requests on to the leader after its restart.
+// Instances do that with their own protocol, and the leader changes last (LeaderProxyFilter.scala).
+func (g gate) cutOff(in plan.Input) bool {
+	only := strings.HasPrefix(g.f.API.Servers[0].URL, "https:")
+	return !g.f.leads(g.i.Host.Name, in.Facts) && slices.ContainsFunc(g.f.Instances, func(other Instance) bool {
+		was := g.f.past(in.Lanes[other.Host.Name])
+		value, set := was[g.f.NoHTTP[0]]
+		return other.Host != g.i.Host && was != nil && (set && value == g.f.NoHTTP[1]) != only
+	})
 }

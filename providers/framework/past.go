@@ -26,7 +26,7 @@ func pathOf(zk string) string {
 func pastFile(p string) steps.File { return steps.File{Path: p, Content: 32 << 10} }
 
 // kept are the flags whose former values matter.
-var kept = []string{"http_port", "https_port", "ssl_keystore_path", "mesos_authentication_principal", "mesos_role", "zk"}
+var kept = []string{"http_port", "https_port", "ssl_keystore_path", "mesos_authentication_principal", "mesos_role", "failover_timeout", "?disable_http", "zk"}
 
 func (s *Software) asksPast() []plan.Query {
 	qs := []plan.Query{pastFile(s.EnvironmentPath()), steps.Service{Name: s.Name}}
@@ -61,7 +61,7 @@ func (s *Software) past(facts plan.Facts) map[string]string {
 	}
 	for _, name := range kept {
 		if x, _ := pastFile(s.Directory + "/" + name).In(facts); x.Kind == steps.Regular {
-			out[name] = strings.TrimSpace(string(x.Content))
+			out[strings.TrimPrefix(name, "?")] = strings.TrimSpace(string(x.Content))
 		}
 	}
 	if out["zk"] == "" && !ran { // zk is written last

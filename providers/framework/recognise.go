@@ -110,6 +110,10 @@ func (s *Software) reads(host string, f plan.Facts) *Running {
 	for _, p := range append(s.variableFiles(f), s.SecretsPath()) {
 		maps.Copy(r.Env, linux.Assignments(content(f, p), func(p string) string { return content(f, p) }))
 	}
+	if started, _ := source.StartedBy(f, s.Name); started.Image != "" {
+		maps.Copy(r.Env, started.Env)
+		r.arguments(started.Args)
+	}
 	if s.Directory != "" {
 		list, _ := steps.Listing{Path: s.Directory}.In(f)
 		for _, e := range list.Entries {
@@ -127,6 +131,19 @@ func (s *Software) reads(host string, f plan.Facts) *Running {
 		}
 	}
 	return r
+}
+
+// arguments reads the flags of a command line: --name value, --name=value or a switch.
+func (r *Running) arguments(args []string) {
+	last := ""
+	for _, word := range args {
+		if flag, is := strings.CutPrefix(word, "--"); is {
+			name, value, _ := strings.Cut(flag, "=")
+			r.Flags[name], last = value, name
+		} else if last != "" {
+			r.Flags[last], last = word, ""
+		}
+	}
 }
 
 // common is Marathon's name of a flag.
@@ -319,6 +336,9 @@ func (r *Running) java(b *providers.Body, at string) {
 func (r *Running) rest(b *providers.Body, at string) {
 	if r.Flags["mesos_user"] == "root" {
 		delete(r.Flags, "mesos_user") // the block's own default
+	}
+	if strings.HasPrefix(r.Flags[backupFlag], r.of.ownBackups()) {
+		delete(r.Flags, backupFlag)
 	}
 	values := map[string]cty.Value{}
 	for _, name := range slices.Sorted(maps.Keys(r.Flags)) {

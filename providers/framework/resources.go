@@ -45,12 +45,19 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 		after[f.Directory] = add("flags", d, from[0]).Key()
 		changes = append(changes, after[f.Directory])
 	}
+	etc := from[0] // makes the directory of the other files, and removes it after them
 	for _, x := range files {
 		r := add(x.sub, x.File, cmp.Or(after[path.Dir(x.Path)], from[0]))
 		if x.Path == f.EnvironmentPath() || f.directory() && x.Path == f.Directory+"/mesos_role" {
 			r.Asks, r.Refuse = f.asksPast(), f.refusePast
 		}
+		if x.Path == f.SecretsPath() {
+			etc = r.Key()
+		}
 		changes, svc.Watch = append(changes, r.Key()), append(svc.Watch, x.Path)
+	}
+	if f.backups != "" {
+		changes = append(changes, add("backups", linux.Directory{Path: f.backups, Mode: 0o700, Owner: f.user(), Group: f.user()}, from[0]).Key())
 	}
 	own := map[string]linux.File{}
 	if f.Mesos != nil {
@@ -61,14 +68,14 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	}
 	if f.pluginConf != nil {
 		own["plugin_conf"] = *f.pluginConf
-		after[f.pluginDir()] = add("plugins", f.pluginDirectory(), from[0]).Key()
+		after[f.pluginDir()] = add("plugins", f.pluginDirectory(), etc).Key()
 		changes = append(changes, after[f.pluginDir()])
 		for name, x := range f.plugins {
 			own[plugin(name)] = x
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(own)) {
-		r := add(name, own[name], cmp.Or(after[path.Dir(own[name].Path)], from[0]))
+		r := add(name, own[name], cmp.Or(after[path.Dir(own[name].Path)], etc))
 		changes, svc.Watch = append(changes, r.Key()), append(svc.Watch, own[name].Path)
 	}
 	if store := f.stores[host]; store != nil {

@@ -2,6 +2,9 @@ package framework
 
 import (
 	"fmt"
+	"slices"
+	"strconv"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -18,13 +21,13 @@ type Service struct {
 func (s Service) Queries() []plan.Query {
 	qs := append(s.Service.Queries(), steps.System{})
 	qs = append(qs, s.f.asked(s.f.leader(s.i))...)
-	if s.f.archived() {
+	if s.f.seeksJava() {
 		qs = append(qs, Java)
 	}
 	if s.f.seeksLibrary(s.i.Host.Name) {
 		qs = append(qs, steps.File{Path: Library})
 	}
-	return append(qs, s.f.asksVersion()...)
+	return slices.Concat(qs, s.f.asksVersion(), s.f.asksPast())
 }
 
 func (s Service) Diff(in plan.Input) plan.Change {
@@ -35,13 +38,31 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	if !c.IsChange() {
 		return c
 	}
+	leads := s.f.leads(s.i.Host.Name, in.Facts)
+	if leads && c.Risk.Level >= plan.Restart {
+		s.outlast(&c, in.Facts)
+	}
 	// Instances that don't lead restart earlier, and can still be rolled back.
-	if have := s.migrates(in.Facts); have != "" && (s.f.leads(s.i.Host.Name, in.Facts) || s.f.leading(s.i.Host.Name, in.Facts) == "") {
+	if have := s.migrates(in.Facts); have != "" && (leads || s.f.leading(s.i.Host.Name, in.Facts) == "") {
 		c.Final = true
-		c.Notes = append(c.Notes, fmt.Sprintf("point of no return: the first instance of %s %s that leads rewrites what is kept below %s, and %s can't read it afterwards. Copy that tree before you apply. Tasks keep running", s.f.Title, s.f.Version, s.f.Path(), have))
+		c.Notes = append(c.Notes, fmt.Sprintf("point of no return: the first instance of %s %s that leads rewrites what is kept below %s, and %s can't read it afterwards. %s. Tasks keep running", s.f.Title, s.f.Version, s.f.Path(), have, s.f.copies()))
 		c.Risk = plan.Risk{Level: plan.Irreversible}
 	}
 	return c
+}
+
+// outlast refuses a restart of the leader that may take longer than Mesos keeps the tasks without
+// their framework: one start that fails, and another with the restored configuration.
+func (s Service) outlast(c *plan.Change, facts plan.Facts) {
+	worst := 2 * s.f.start
+	if s.f.failover <= worst && c.Problem == "" {
+		c.Unsafe, c.Problem = true, fmt.Sprintf("Mesos kills all tasks of %s when it is down for %s (failover_timeout), and this restart may take up to %s if it fails (twice start_timeout). Raise failover_timeout, or lower start_timeout.", s.f.Title, s.f.failover, worst)
+		return
+	}
+	seconds, err := strconv.Atoi(s.f.past(facts)["failover_timeout"])
+	if old := time.Duration(seconds) * time.Second; err == nil && old <= worst {
+		c.Notes = append(c.Notes, fmt.Sprintf("the old failover_timeout still applies to this restart: Mesos kills all tasks unless an instance is connected again within %s", old))
+	}
 }
 
 // migrates returns the version on the host if the declared version rewrites its stored data, ""
@@ -78,7 +99,7 @@ const migratedFrom = "migrated from"
 
 func (s Service) Return(past plan.Past) plan.Spec {
 	if v := past.Noted[migratedFrom]; v != "" {
-		return linux.Refused(fmt.Sprintf("The last rollout upgraded %s from %s, which can't read what the new version has written to ZooKeeper. To go back, restore your copy of that tree under another zk_path and declare the old version with that.", s.f.Title, v))
+		return linux.Refused(fmt.Sprintf("The last rollout upgraded %s from %s, which can't read what the new version has written to ZooKeeper. To go back, declare the old version with another zk_path, and restore the copy from before the upgrade there.", s.f.Title, v))
 	}
 	if own, ok := s.Service.Return(past).(linux.Service); ok {
 		s.Service = own

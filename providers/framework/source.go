@@ -27,7 +27,7 @@ func (f *Framework) findSource(in *providers.Instance, b *Block) diag.List {
 	switch {
 	case !ok:
 		return diag.Errorf(b.Source.At, "Not a package source", "source must refer to a package_source block; %s isn't one.", b.Source.V.ID)
-	case s.Kind == source.Container || f.Unpackaged && !s.Bare():
+	case f.Unpackaged && !s.Bare():
 		return diag.Errorf(b.Source.At, "Unsuitable package source", "%s", f.sources())
 	case s.FilePackage != "" && s.FilePackage != f.Name:
 		return diag.Errorf(b.Source.At, "Not a package of "+f.Title, "The package of %s is %s.", b.Source.V.ID, s.FilePackage)
@@ -41,12 +41,9 @@ func (f *Framework) findSource(in *providers.Instance, b *Block) diag.List {
 	return nil
 }
 
-// sources says what the software can be installed from.
+// sources says what software without packages can be installed from.
 func (s *Software) sources() string {
-	if s.Unpackaged {
-		return fmt.Sprintf("There are no packages of %s. Set source to a package_source with an archive or source block.", s.Title)
-	}
-	return fmt.Sprintf("%s is installed from a package, an archive or its source: refer to a package_source with apt, yum, deb, rpm, archive or source, or leave source out to use the hosts' own repositories.", s.Title)
+	return fmt.Sprintf("There are no packages of %s. Set source to a package_source with an archive, source or container block.", s.Title)
 }
 
 // upstream returns the upstream version in the version of a package; nil if there is none.
@@ -58,22 +55,18 @@ func upstream(packaged string) *version.Version {
 	return v.Core()
 }
 
-// Archives, and builds from source, contain the start script of the packages, but neither a
+// Archives, builds from source and images contain the start script of the packages, but neither a
 // user nor a unit.
 
-// unitText is the unit for a program from an archive, which starts it as the packages' unit
-// does. Later plans read the version from its description.
+// unitText is the unit for such a program. Later plans read the version from its description.
 const unitText = made + `[Unit]
 Description=%[1]s %[2]s
-After=network-online.target
-Wants=network-online.target
+After=%[3]s
+Wants=%[3]s
 
 [Service]
-User=%[3]s
-WorkingDirectory=%[4]s
-EnvironmentFile=/etc/default/%[3]s
-ExecStart=%[4]s/bin/%[3]s
-SuccessExitStatus=143
+EnvironmentFile=%[4]s
+%[5]sSuccessExitStatus=143
 Restart=always
 RestartSec=60
 LimitNOFILE=16384
@@ -82,13 +75,23 @@ LimitNOFILE=16384
 WantedBy=multi-user.target
 `
 
+// unit returns the unit, which starts the program as that of the packages does.
+func (f *Framework) unit() []byte {
+	needs, start := "network-online.target", fmt.Sprintf("User=%[1]s\nWorkingDirectory=%[2]s\nExecStart=%[2]s/bin/%[1]s\n", f.Name, f.src.Prefix)
+	if f.contained() {
+		needs, start = needs+" docker.service", f.runsContainer()
+	}
+	return fmt.Appendf(nil, unitText, f.Title, f.Version, needs, f.EnvironmentPath(), start)
+}
+
+// archived reports whether the program comes without a package.
 func (f *Framework) archived() bool { return f.src != nil && f.src.Bare() }
 
 func (f *Framework) checkArchive(b *Block) diag.List {
 	switch {
 	case f.directory():
-		return diag.Errorf(b.Source.At, "Unsuitable package source", "Archives are supported for %s %d.%d and later. Use a package for %s.", f.Title, f.DirectoryUntil.Segments()[0], f.DirectoryUntil.Segments()[1], f.Version)
-	case f.src.Prefix == "/opt/mesos":
+		return diag.Errorf(b.Source.At, "Unsuitable package source", "Archives and images are supported for %s %d.%d and later. Use a package for %s.", f.Title, f.DirectoryUntil.Segments()[0], f.DirectoryUntil.Segments()[1], f.Version)
+	case f.src.Prefix == "/opt/mesos" && !f.contained():
 		return diag.Errorf(b.Source.At, "Directory of Mesos", "The prefix of %s is %s, which is where Mesos belongs. Set prefix = \"/opt/%s\" in its %s block.", b.Source.V.ID, f.src.Prefix, f.Name, f.src.Kind)
 	}
 	return nil
@@ -124,21 +127,26 @@ func repositoryOf(src *source.Source, host string, out *[]*plan.Resource) []stri
 
 // unpack makes what a package would bring, and returns the keys of its resources.
 func (f *Framework) unpack(host string, add func(string, plan.Spec, ...string) *plan.Resource) []string {
-	a := add("archive", nil)
+	a := add(f.src.Brings(), nil)
 	f.src.Programs(host, source.Program{Path: "bin/" + f.Name}, a)
 	u := add("user", linux.User{Name: f.Name, System: true, Shell: "/usr/sbin/nologin"})
-	unit := add("unit_file", linux.File{Path: f.UnitPath(), Content: fmt.Appendf(nil, unitText, f.Title, f.Version, f.Name, f.src.Prefix), Mode: 0o644}, a.Key(), u.Key())
+	unit := add("unit_file", linux.File{Path: f.UnitPath(), Content: f.unit(), Mode: 0o644}, a.Key(), u.Key())
 	a.Ahead, u.Ahead = true, true
 	unit.Asks, unit.Refuse = f.asksVersion(), f.refuseVersion
 	return []string{unit.Key(), a.Key()}
 }
 
-// mesosFor installs libmesos on a host that is neither master nor agent. The package also
-// contains both daemons and enables them, so they are disabled again.
+// mesosFor installs libmesos on a host that is neither master nor agent.
 func (f *Framework) mesosFor(host string, add func(string, plan.Spec, ...string) *plan.Resource, out *[]*plan.Resource) []string {
-	if f.Mesos == nil || f.Mesos.Runs(host) || f.seeksLibrary(host) {
+	if f.Mesos == nil || f.Mesos.Runs(host) || f.seeksLibrary(host) || f.contained() {
 		return nil
 	}
+	return f.Mesos.Library(host, func() []string { return f.library(host, add, out) })
+}
+
+// library installs the package of Mesos. That also contains both daemons and enables them, so they
+// are disabled again.
+func (f *Framework) library(host string, add func(string, plan.Spec, ...string) *plan.Resource, out *[]*plan.Resource) []string {
 	src, v := f.Mesos.Source()
 	pkg := linux.Package{Name: "mesos", Version: v, NoStart: true, Purge: true}
 	var repository []string
@@ -160,8 +168,8 @@ func (f *Framework) mesosFor(host string, add func(string, plan.Spec, ...string)
 // seeksLibrary reports whether no resource of this block brings libmesos to a host, so that it
 // must come from elsewhere.
 func (f *Framework) seeksLibrary(host string) bool {
-	if f.Mesos == nil {
-		return true
+	if f.Mesos == nil || f.contained() {
+		return !f.contained()
 	}
 	src, _ := f.Mesos.Source()
 	return src != nil && src.Bare() && !f.Mesos.Runs(host)
@@ -170,10 +178,12 @@ func (f *Framework) seeksLibrary(host string) bool {
 // Java finds the Java runtime. Packages depend on one.
 var Java = steps.Output{Script: "command -v java"}
 
+func (f *Framework) seeksJava() bool { return f.archived() && !f.contained() }
+
 // lacks says what is missing on a host that an instance needs and the software's own source
 // doesn't contain: Java or libmesos.
 func (f *Framework) lacks(host string, facts plan.Facts) string {
-	if have, asked := Java.In(facts); f.archived() && asked && have.Status != 0 {
+	if have, asked := Java.In(facts); f.seeksJava() && asked && have.Status != 0 {
 		return "There is no Java runtime on this host, and nothing that is declared brings one. Declare its package, such as package \"default-jre-headless\" { on = … }."
 	}
 	if lib, asked := (steps.File{Path: Library}).In(facts); f.seeksLibrary(host) && asked && lib.Kind == steps.Absent {
@@ -185,11 +195,15 @@ func (f *Framework) lacks(host string, facts plan.Facts) string {
 var needed = regexp.MustCompile(`java|jdk|jre|mesos`)
 
 // Settle makes instances start after declared packages with Java or Mesos, and refuses to start
-// an instance that lacks them.
+// an instance that lacks them. Images are pulled after Docker is there.
 func (s *Software) Settle(rs []*plan.Resource) diag.List {
 	for _, r := range rs {
 		own, ok := r.Spec.(Service)
 		if !ok || own.f.Software != s {
+			continue
+		}
+		if own.f.contained() {
+			afterDocker(r, rs)
 			continue
 		}
 		var others []*plan.Resource

@@ -41,6 +41,7 @@ func (f *Framework) serveTLS(in *providers.Instance, b *TLS) diag.List {
 		if !path.IsAbs(b.TrustStore.V) || strings.ContainsAny(b.TrustStore.V, " \t\n") {
 			return diag.Errorf(b.TrustStore.At, "Path is not absolute", "trust_store must be an absolute path without spaces; this is %q.", b.TrustStore.V)
 		}
+		f.trustStore = b.TrustStore.V
 		f.java = append(slices.Clip(f.java), "-Djavax.net.ssl.trustStore="+b.TrustStore.V)
 	}
 	if !b.Only.V {

@@ -5,11 +5,13 @@ import (
 	"encoding/hex"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/framework"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -66,5 +68,35 @@ func TestLibmesos(t *testing.T) {
 	m.others = []string{nestedBlock("package", "mesos", args{"on": "host.m1"})}
 	if _, ds := m.plan("1.10.26", nil); ds.HasErrors() {
 		t.Errorf("with a package: %v", ds)
+	}
+}
+
+// A container brings Java and libmesos, and gets the names of variables instead of their values.
+func TestContainer(t *testing.T) {
+	image := nestedBlock("package_source", "marathon", nil, nestedBlock("container", "", args{"image": str("marathon:v1.10.26"), "options": `["--memory=1g"]`}))
+	_, resources := good(t, 2, cluster(), image, nestedBlock("package", "docker", args{"on": "host.m2"}),
+		block(2, "1.10.26", args{"mesos": "mesos.prod", "source": "package_source.marathon", "environment": object("TZ", "UTC")},
+			nestedBlock("basic_auth", "", args{"user": str("ops"), "password": hidden("sesame")})))
+	text := ""
+	for _, r := range resources {
+		switch x := r.Spec.(type) {
+		case linux.File:
+			if r.Lane == "m2" {
+				text += string(x.Content)
+			}
+		case linux.Package:
+			if r.Lane == "m2" && x.Name != "docker" {
+				t.Errorf("m2 gets the package %s", x.Name)
+			}
+		case linux.Command:
+			if r.Lane == "m2" && !slices.Contains(r.Follows, "package.docker@m2") {
+				t.Errorf("%s follows %v", r.Addr, r.Follows)
+			}
+		}
+	}
+	for _, want := range []string{"ExecStart=/bin/sh /etc/marathon/start", "MARATHON_* | ", "| TZ)", "'/var/lib/marathon:/var/lib/marathon' '--memory=1g' 'marathon:v1.10.26'"} {
+		if !strings.Contains(text, want) || strings.Contains(text, "sesame") || strings.Contains(text, framework.Library) {
+			t.Errorf("want %q in\n%s", want, text)
+		}
 	}
 }

@@ -110,3 +110,12 @@ func TestReady(t *testing.T) {
 		}
 	}
 }
+
+// Frameworks that share a host without a daemon of Mesos share its libmesos.
+func TestLibraryIsShared(t *testing.T) {
+	other := strings.Replace(block(2, "1.10.26", args{"mesos": "mesos.prod"}), `"main"`, `"other"`, 1)
+	_, _, ds := declare(t, 2, cluster(), block(2, "1.10.26", args{"mesos": "mesos.prod"}), other)
+	if text := told(ds); !strings.Contains(text, "package marathon on m2") || strings.Contains(text, "package mesos") {
+		t.Errorf("only the two Marathons themselves conflict:\n%s", text)
+	}
+}

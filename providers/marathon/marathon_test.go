@@ -255,3 +255,43 @@ func TestInstanceLeaves(t *testing.T) {
 		t.Errorf("%s leaves and leads, and the order is %q", leader, turns)
 	}
 }
+
+// The leader doesn't restart while Mesos might kill its tasks before it is back. Raising the limit
+// takes one more restart under the old one.
+func TestFailoverTimeout(t *testing.T) {
+	m := newMarathons(t, 1, "1.10.26")
+	m.apply("1.10.26", args{"failover_timeout": str("1m")})
+	if _, ds := m.plan("1.10.26", args{"failover_timeout": str("1m"), "heap": str("1GB")}); !strings.Contains(told(ds), "Raise failover_timeout") {
+		t.Errorf("a restart with a short limit: %v", ds)
+	}
+	for note, a := range map[bool]args{true: nil, false: {"failover_timeout": str("1m"), "start_timeout": str("20s")}} {
+		a = maps.Collect(maps.All(a))
+		a["heap"] = str("1GB")
+		p, ds := m.plan("1.10.26", a)
+		if ds.HasErrors() || said(p, "connected again within 1m0s") != note {
+			t.Errorf("%v: %v", a, ds)
+		}
+	}
+}
+
+func said(p *plan.Plan, note string) bool {
+	return slices.ContainsFunc(p.Items, func(it *plan.Item) bool { return strings.Contains(strings.Join(it.Change.Notes, " "), note) })
+}
+
+// The plan of an upgrade says where the stored data are copied to.
+func TestBackup(t *testing.T) {
+	for _, c := range []struct{ from, to, location, want string }{
+		{"1.9.109", "1.10.26", "", "copies that tree to /var/lib/marathon/before-1.10.tar on its host"},
+		{"1.9.109", "1.10.26", "s3://backups/marathon?secret_key=x", "copies that tree to its backup_location"},
+		{"1.3.14", "1.4.13", "", "Copy that tree before you apply"},
+	} {
+		m, a := newMarathons(t, 1, c.from), args{}
+		m.apply(c.from, nil)
+		if m.hosts["m1"].Offers[software.Name] = []string{c.to + "-1"}; c.location != "" {
+			a["flags"] = object("backup_location", c.location)
+		}
+		if p, ds := m.plan(c.to, a); ds.HasErrors() || !said(p, c.want) {
+			t.Errorf("%+v: %v", c, ds)
+		}
+	}
+}

@@ -78,6 +78,7 @@ func TestEnvironmentFile(t *testing.T) {
   JAVA_OPTS="-Xmx512m"
   JDK_JAVA_OPTIONS="--add-opens=java.base/java.lang=ALL-UNNAMED"
   MESOS_NATIVE_JAVA_LIBRARY="/usr/lib/libmesos.so"
+  MARATHON_BACKUP_LOCATION="file:///var/lib/marathon/before-1.10.tar"
   MARATHON_DISABLE_CHECKPOINT=
   MARATHON_FAILOVER_TIMEOUT="604800"
   MARATHON_FRAMEWORK_NAME="two \"words\" \$x"

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/framework"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -71,4 +72,31 @@ func TestTLSAlone(t *testing.T) {
 		}
 	}
 	refused(t, "makes no keystore on m2", 2, certificate("host.m1"), block(2, "1.10.26", nil, secured(args{})))
+}
+
+// While the leader still speaks HTTP, an instance with HTTPS alone answers with an error. Only then
+// does its gate accept that.
+func TestCutOffFromLeader(t *testing.T) {
+	for past, passes := range map[string]bool{"MARATHON_HTTP_PORT=8080\n": true, "MARATHON_DISABLE_HTTP=\n": false} {
+		_, resources := good(t, 2, certificate("[host.m1, host.m2]"), block(2, "1.10.26", nil, secured(args{"only": "true", "ca": str("pem")})))
+		h := conformance.NewHost()
+		h.Files[software.EnvironmentPath()] = conformance.Node{Kind: steps.Regular, Content: past}
+		gate := gateOf(t, resources)
+		w := gate.Diff(plan.Input{Changed: []string{"service"}, Lanes: map[string]plan.Facts{"m2": h.Answer(gate.Queries())}}).Ops[0].(steps.WaitFor)
+		says := func(a steps.HTTPFact) plan.Facts {
+			f := plan.Facts{}
+			for _, q := range w.Queries {
+				if _, asked := q.(steps.HTTP); asked {
+					f[q.Key()] = a
+				}
+			}
+			return f
+		}
+		if ok, last := w.Until(says(steps.HTTPFact{Status: 502})); ok != passes {
+			t.Errorf("the other instance has %q: %v, %s", past, ok, last)
+		}
+		if ok, _ := w.Until(says(steps.HTTPFact{Error: "cannot connect"})); ok {
+			t.Error("an instance that doesn't answer passes")
+		}
+	}
 }

@@ -43,7 +43,9 @@ type Handle struct {
 	// Ready is the barrier that is done when the masters have a leader.
 	Ready string
 
-	cluster *cluster.Cluster // see frameworks.go
+	// See frameworks.go for these.
+	cluster   *cluster.Cluster
+	libraries map[string][]string
 }
 
 // deployment is a declared cluster while it is turned into resources on its hosts. It also holds

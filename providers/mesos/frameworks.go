@@ -52,3 +52,15 @@ func (h *Handle) Agents() steps.Ask { return h.cluster.RunningLeader().Ask("/sla
 func (h *Handle) TLS(dir, user string) (variables map[string]string, files map[string]linux.File) {
 	return h.cluster.TLSFor(dir, user)
 }
+
+// Library returns the keys of the resources that bring libmesos to a host without a daemon. bring
+// makes them, for the first framework on that host only.
+func (h *Handle) Library(host string, bring func() []string) []string {
+	if h.libraries == nil {
+		h.libraries = map[string][]string{}
+	}
+	if h.libraries[host] == nil {
+		h.libraries[host] = bring()
+	}
+	return h.libraries[host]
+}

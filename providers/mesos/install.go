@@ -23,13 +23,10 @@ func (r *hostResources) afterEngine() {
 // bring makes the programs and the start wrapper, and returns the key of the resource that
 // everything else needs.
 func bring(r *hostResources, version string) string {
-	var a *plan.Resource
+	a := r.add(r.sub, r.from.Brings(), nil, r.group)
+	r.from.Programs(r.node.Host.Name, source.Program{Path: "sbin/mesos-master", Version: version}, a)
 	if r.from.Kind == source.Container {
-		a = r.add(r.sub, "image", daemon.Pull(r.from.Image), r.group)
 		r.image = a
-	} else {
-		a = r.add(r.sub, "archive", nil, r.group)
-		r.from.Programs(r.node.Host.Name, source.Program{Path: "sbin/mesos-master", Version: version}, a)
 	}
 	a.Ahead = true
 	w := r.add(r.sub, "start", linux.File{Path: daemon.StartPath, Content: r.from.StartScript(), Mode: 0o755, Parents: true}, r.group, a.Key())

@@ -99,6 +99,7 @@ func (j Job) call(what, method, path string, done func(shown) bool) steps.Call {
 	request := j.ask(path)
 	request.Method, request.Body, request.ContentType = method, string(definition.Encoded(body)), "application/json"
 	return steps.Call{What: what, Request: request, Queries: []plan.Query{j.one()},
+		Hint: "On Java 15 or later, Metronome ends whenever it is sent a job, because it checks jobs with a JavaScript engine that Java no longer has. Run it on Java 8 or 11.",
 		Fill: func(plan.Facts) (map[string]string, string) { return definition.Reveal(j.hidden), "" },
 		Done: func(f plan.Facts) (bool, string) {
 			s, why := j.now(f)

@@ -89,7 +89,7 @@ func TestRefusedBlocks(t *testing.T) {
 		"Use 0.6.48 or later":                          {"version": str("0.6.44")},
 		"oldest supported version is 0.5.71":           {"version": str("0.4.5")},
 		"There are no packages of Metronome":           {"source": "package_source.apt"},
-		"with an archive or source block":              {"source": "null"},
+		"with an archive, source or container block":   {"source": "null"},
 		`Did you mean "history_count"?`:                {"flags": object("history_cout", "5")},
 		"is set by http_port":                          {"flags": object("play_server_http_port", "80")},
 		"such as \"30s\"":                              {"flags": object("akka_ask_timeout", "soon")},

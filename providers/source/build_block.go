@@ -124,12 +124,23 @@ func (s *Source) Lacks(option string) bool {
 	return s.Kind == FromSource && !slices.ContainsFunc(s.built.Build.Configure, func(a string) bool { return a == option || strings.HasPrefix(a, option+"=") })
 }
 
+// Brings is the last word in the address of the resource that Programs completes.
+func (s *Source) Brings() string {
+	if s.Kind == Container {
+		return "image"
+	}
+	return "archive"
+}
+
 // Programs completes the resource that installs the programs of a bare source on a lane: its
 // spec, and what it needs. first is one of the programs.
 func (s *Source) Programs(lane string, first Program, r *plan.Resource) {
 	switch s.Kind {
 	case Installed:
 		r.Spec = installation{s.Prefix, first}
+		return
+	case Container:
+		r.Spec = pull(s.Image)
 		return
 	case Archive:
 		r.Spec = s.archive()

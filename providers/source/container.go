@@ -6,11 +6,13 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
 )
 
 type containerBlock struct {
 	Range      diag.Range                           `cf:",range"`
-	Image      providers.Attr[string]               `cf:"image,required" doc:"image with mesos-master and mesos-agent in its PATH, with a tag or a digest; where agents have the containerizer docker, executors run in it as well, with nothing of the host: it has the program docker then, and no ENTRYPOINT"`
+	Image      providers.Attr[string]               `cf:"image,required" doc:"image with a tag or a digest. That of Marathon or Metronome has Java and libmesos, and starts the program as its ENTRYPOINT. That of Mesos has mesos-master and mesos-agent in its PATH; where agents have the containerizer docker, executors run in it as well, with nothing of the host: it has the program docker then, and no ENTRYPOINT"`
 	Privileged providers.Attr[bool]                 `cf:"privileged" doc:"agents run with all rights over the host; default: true. false leaves them those of any container and what options add, such as --cap-add=SYS_ADMIN for persistent volumes: enough for tasks that are containers of Docker"`
 	Options    providers.Attr[providers.StringList] `cf:"options" doc:"further arguments of docker run, such as --volume /data:/data; the containers of executors do not get them"`
 }
@@ -37,4 +39,18 @@ func checkImage(b *containerBlock) diag.List {
 		}
 	}
 	return ds
+}
+
+// pull pulls an image on a host. An image that the host has isn't pulled again, even if its tag now
+// refers to another one.
+func pull(image string) linux.Command {
+	return linux.Command{
+		Label: "pull " + image, ID: "pull " + image,
+		Script: `if ! command -v docker >/dev/null 2>&1; then
+  echo "Docker is not installed on this host: declare a package block for it, such as docker.io, and name it in depends_on" >&2
+  exit 1
+fi
+exec docker pull ` + steps.Quote(image),
+		Unless: "docker image inspect " + steps.Quote(image) + " >/dev/null 2>&1",
+	}
 }

@@ -23,12 +23,14 @@ type system struct {
 	name     string
 	services []string
 	programs []string
+	// entrypoint says that its images start the program themselves.
+	entrypoint bool
 }
 
 var systems = []system{
-	{"mesos", []string{"mesos-master", "mesos-slave"}, []string{"mesos-master", "mesos-agent", "mesos-slave"}},
-	{"marathon", []string{"marathon"}, []string{"marathon"}},
-	{"metronome", []string{"metronome"}, []string{"metronome"}},
+	{"mesos", []string{"mesos-master", "mesos-slave"}, []string{"mesos-master", "mesos-agent", "mesos-slave"}, false},
+	{"marathon", []string{"marathon"}, []string{"marathon"}, true},
+	{"metronome", []string{"metronome"}, []string{"metronome"}, true},
 }
 
 // recognise finds where the programs on hosts came from.

@@ -186,7 +186,7 @@ type fileBlock struct {
 type archiveBlock struct {
 	fileBlock
 	Prefix providers.Attr[string] `cf:"prefix" doc:"directory to unpack it to; default: /opt/mesos"`
-	Strip  providers.Attr[int]    `cf:"strip" doc:"leading path elements to drop"`
+	Strip  providers.Attr[int]    `cf:"strip" doc:"leading path elements to drop: 1 for a release, which has its files in one directory"`
 }
 
 func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {

@@ -32,18 +32,15 @@ var starts = regexp.MustCompile(`(?m)^ExecStart=[-@:+!]*(/\S+)`)
 // StartedBy reads the command line of a running service; ok is false if that isn't one of its system's
 // programs. A program in Java is started by a script, which only the unit names.
 func StartedBy(f plan.Facts, service string) (s Started, ok bool) {
-	program := func(p string) bool {
-		return slices.ContainsFunc(systems, func(y system) bool {
-			return slices.Contains(y.services, service) && slices.Contains(y.programs, path.Base(p))
-		})
-	}
+	at := slices.IndexFunc(systems, func(y system) bool { return slices.Contains(y.services, service) })
 	process, _ := steps.Process{Service: service}.In(f)
-	if len(process.Args) == 0 {
+	if at < 0 || len(process.Args) == 0 {
 		return s, false
 	}
+	program := systems[at].has
 	first, rest := process.Args[0], process.Args[1:]
 	if path.Base(first) == "docker" {
-		return inContainer(rest, program)
+		return systems[at].inContainer(rest)
 	}
 	text, _ := Unit(service).In(f)
 	if m := starts.FindSubmatch(text.Content); m != nil && !program(first) {
@@ -56,16 +53,19 @@ func StartedBy(f plan.Facts, service string) (s Started, ok bool) {
 	return s, true
 }
 
+// has reports whether a path is that of one of its programs.
+func (y system) has(program string) bool { return slices.Contains(y.programs, path.Base(program)) }
+
 // alone are the options of docker run without a value.
 var alone = []string{"--detach", "-d", "--init", "--interactive", "-i", "--no-healthcheck", "--oom-kill-disable", "--privileged", "--publish-all", "-P", "--quiet", "-q", "--read-only", "--rm", "--sig-proxy", "--tty", "-t", "-it", "-ti"}
 
 // inContainer reads the arguments of docker.
-func inContainer(args []string, program func(string) bool) (s Started, ok bool) {
+func (y system) inContainer(args []string) (s Started, ok bool) {
 	at := slices.Index(args, "run")
 	if at < 0 {
 		return s, false
 	}
-	s.Env = map[string]string{}
+	s.Env, ok = map[string]string{}, y.entrypoint
 	var shared [][]string // the volumes
 	for args = args[at+1:]; len(args) > 0 && strings.HasPrefix(args[0], "-"); {
 		given := args[:1]
@@ -76,12 +76,13 @@ func inContainer(args []string, program func(string) bool) (s Started, ok bool) 
 		args = args[len(given):]
 		switch variable, text, set := strings.Cut(value, "="); {
 		case name == "--entrypoint":
-			ok = program(value)
+			ok = y.has(value)
 		case name == "--privileged":
 			s.Privileged = true
 		case (name == "--env" || name == "-e") && set:
 			s.Env[variable] = text
 		case name == "--env", name == "-e", name == "--log-driver", name == "--ulimit", ours[name]:
+		case name == "--user" && y.entrypoint: // the account of the service
 		case name == "--volume", name == "-v":
 			shared = append(shared, given)
 		default:
@@ -92,11 +93,11 @@ func inContainer(args []string, program func(string) bool) (s Started, ok bool) 
 		return s, false
 	}
 	s.Image, s.Args = args[0], args[1:]
-	if !ok && len(s.Args) > 0 && program(s.Args[0]) {
+	if len(s.Args) > 0 && y.has(s.Args[0]) {
 		s.Args, ok = s.Args[1:], true
 	}
 	for _, v := range shared {
-		if !s.passes(strings.TrimPrefix(strings.TrimPrefix(v[len(v)-1], "--volume="), "-v=")) {
+		if !y.passes(s, strings.TrimPrefix(strings.TrimPrefix(v[len(v)-1], "--volume="), "-v=")) {
 			s.Options = append(s.Options, v...)
 		}
 	}
@@ -104,8 +105,11 @@ func inContainer(args []string, program func(string) bool) (s Started, ok bool) 
 }
 
 // passes reports whether the start wrapper itself shares the directory of a volume with the host.
-func (s Started) passes(volume string) bool {
+func (y system) passes(s Started, volume string) bool {
 	from, _, _ := strings.Cut(volume, ":")
+	if y.entrypoint {
+		return slices.Contains([]string{"/etc/" + y.name, "/run/" + y.name, "/var/lib/" + y.name}, from)
+	}
 	if slices.Contains([]string{"/etc/mesos", "/etc/mesos-master", "/etc/mesos-slave", "/sys", "/var/run/docker.sock", "/var/run/mesos"}, from) {
 		return true
 	}

@@ -56,3 +56,29 @@ func TestInstallation(t *testing.T) {
 		}
 	}
 }
+
+// Images of Marathon start it themselves, with the account and the directories of its service.
+func TestStartedFramework(t *testing.T) {
+	line := "docker run --rm --net host --user 999:999 -e MARATHON_HA= --volume /etc/marathon:/etc/marathon:ro --memory=1g marathon:v1.10.26 --master m1:5050"
+	got, ok := StartedBy(plan.Facts{steps.Process{Service: "marathon"}.Key(): steps.ProcessFact{PID: 1, Args: strings.Fields(line)}}, "marathon")
+	want := Started{Image: "marathon:v1.10.26", Options: []string{"--memory=1g"}, Args: []string{"--master", "m1:5050"}, Env: map[string]string{"MARATHON_HA": ""}}
+	if !ok || !reflect.DeepEqual(got, want) {
+		t.Errorf("%v %+v", ok, got)
+	}
+}
+
+// TestImage pulls an image that a host does not have.
+func TestImage(t *testing.T) {
+	h := conformance.NewHost()
+	p := pull("mesos:1.11.0")
+	c := p.Diff(plan.Input{Facts: plan.Facts{steps.Output{Script: p.Unless}.Key(): steps.OutputFact{Status: 1}}})
+	if c.Action != plan.Create || len(c.Ops) != 1 || c.Ops[0].Describe() != "run pull mesos:1.11.0" {
+		t.Fatalf("%+v", c)
+	}
+	if err := h.Do(c.Ops[0]); err != nil {
+		t.Fatal(err)
+	}
+	if c := p.Diff(plan.Input{Facts: plan.Facts{steps.Output{Script: p.Unless}.Key(): steps.OutputFact{}}}); c.Action != plan.None {
+		t.Errorf("pulled again: %+v", c)
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -28,20 +27,6 @@ func (o Origin) Layout() Layout { return layouts[o.Family()] }
 // wrapper and the units.
 func (o Origin) OwnUnits() bool {
 	return o.Source != nil && o.Bare()
-}
-
-// Pull pulls an image on a host. An image that the host has isn't pulled again, even if its tag now
-// refers to another one.
-func Pull(image string) linux.Command {
-	return linux.Command{
-		Label: "pull " + image, ID: "pull " + image,
-		Script: `if ! command -v docker >/dev/null 2>&1; then
-  echo "Docker is not installed on this host: declare a package block for it, such as docker.io, and name it in depends_on" >&2
-  exit 1
-fi
-exec docker pull ` + steps.Quote(image),
-		Unless: "docker image inspect " + steps.Quote(image) + " >/dev/null 2>&1",
-	}
 }
 
 // An archive, a build or an image contains only programs. clusterform adds a start wrapper and

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
@@ -205,20 +204,4 @@ func TestContainerText(t *testing.T) {
 func sortedEnv(s string) string {
 	a, b := "--env LIBPROCESS_SSL_ENABLED --env SSL_KEY_FILE", "--env SSL_KEY_FILE --env LIBPROCESS_SSL_ENABLED"
 	return strings.Replace(s, b, a, 1)
-}
-
-// TestImage pulls an image that a host does not have.
-func TestImage(t *testing.T) {
-	h := conformance.NewHost()
-	p := Pull("mesos:1.11.0")
-	c := p.Diff(plan.Input{Facts: plan.Facts{steps.Output{Script: p.Unless}.Key(): steps.OutputFact{Status: 1}}})
-	if c.Action != plan.Create || len(c.Ops) != 1 || c.Ops[0].Describe() != "run pull mesos:1.11.0" {
-		t.Fatalf("%+v", c)
-	}
-	if err := h.Do(c.Ops[0]); err != nil {
-		t.Fatal(err)
-	}
-	if c := p.Diff(plan.Input{Facts: plan.Facts{steps.Output{Script: p.Unless}.Key(): steps.OutputFact{}}}); c.Action != plan.None {
-		t.Errorf("pulled again: %+v", c)
-	}
 }
