@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -194,16 +195,25 @@ func (f *fleet) drained(host string) bool {
 	return false
 }
 
-// stopsAt applies a change that must fail on one agent. Agents before it in the order must
+var agentStep = regexp.MustCompile(`(?m)^ +\d+ +mesos\.\w+\.agents +(a\d) `)
+
+// stopsAt applies a change that must fail on one agent. Agents before it in the plan must
 // change, and agents after it must stay untouched.
 func (f *fleet) stopsAt(host string, patterns ...string) {
 	f.t.Helper()
 	since, before := len(f.tasks.Records()), f.pidsOf()
 	r := must(f.t, f.dir, 1, "apply", "-auto-approve")
 	want(f.t, r.Stderr, patterns...)
+	var order []string // depends on where the tasks are
+	for _, step := range agentStep.FindAllStringSubmatch(r.Stdout, -1) {
+		order = append(order, step[1])
+	}
+	if order = slices.Compact(order); len(order) != len(f.agents) {
+		f.t.Fatalf("the plan has the order %v: %s", order, r)
+	}
 	after := f.pidsOf()
-	for i, h := range f.agents {
-		if at := slices.Index(f.agents, host); i > at && after[h] != before[h] {
+	for i, h := range order {
+		if at := slices.Index(order, host); i > at && after[h] != before[h] {
 			f.t.Errorf("the agent of %s was restarted although that of %s failed", h, host)
 		} else if i < at && after[h] == before[h] {
 			f.t.Errorf("the agent of %s was not restarted before that of %s", h, host)
