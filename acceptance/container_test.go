@@ -4,7 +4,6 @@ package acceptance
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/images/rig"
 	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/acceptance/standin"
 )
@@ -57,15 +55,7 @@ func TestAcceptanceContainer(t *testing.T) {
 	harness.OnlyLong(t)
 	inTurn(t, 1)
 	s := newLabAs(t, lab.Spec{Name: "acccontainer", InstallTools: true, Base: smallBase, Hosts: []lab.HostSpec{{Name: "h", Containers: true}}})
-	registry, err := rig.StartRegistryAt(s.Gateway.String(), filepath.Join(t.TempDir(), "registry"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := registry.Stop(); err != nil {
-			t.Errorf("the registry: %v", err)
-		}
-	})
+	registry := startRegistry(t, s)
 	core, err := standin.BuildArchive(t.Context(), standin.Options{Version: "1.12.0", OutDir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
@@ -74,8 +64,8 @@ func TestAcceptanceContainer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pushLayer(t, registry.Host+"/mesos:1.12.0", layer, v1.Config{Env: []string{"PATH=/mesos-1.12.0/sbin:/usr/bin"}}, authn.Anonymous)
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(containerHCL, registry.Host)})
+	pushLayer(t, registry+"/mesos:1.12.0", layer, v1.Config{Env: []string{"PATH=/mesos-1.12.0/sbin:/usr/bin"}}, authn.Anonymous)
+	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(containerHCL, registry)})
 	bare := snapshot(t, s, "h", false)
 
 	must(t, d, 0, "apply", "-auto-approve")
@@ -83,7 +73,7 @@ func TestAcceptanceContainer(t *testing.T) {
 	first := wantAgents(t, s, m, "h")
 	must(t, d, 0, "plan", "-detailed-exitcode")
 	must(t, d, 0, "drift")
-	want(t, adoptable(t, s, "dev"), `image += "`+registry.Host+`/mesos:1\.12\.0"\s+privileged = false\s+options += \["--volume=/usr:/usr:ro"`)
+	want(t, adoptable(t, s, "dev"), `image += "`+registry+`/mesos:1\.12\.0"\s+privileged = false\s+options += \["--volume=/usr:/usr:ro"`)
 	container := func(name string) string {
 		t.Helper()
 		return on(t, s, "h", "docker inspect --format '{{.Id}} {{.State.Running}} {{.HostConfig.PidMode}} {{.HostConfig.NetworkMode}}' "+name)

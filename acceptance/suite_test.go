@@ -68,16 +68,22 @@ func java(more ...string) lab.BaseSpec {
 // newLab makes a lab for one test and checks at its end that nothing is left.
 func newLab(t *testing.T, name string, base lab.BaseSpec, hosts ...string) *lab.State {
 	t.Helper()
+	var specs []lab.HostSpec
+	for _, h := range hosts {
+		specs = append(specs, lab.HostSpec{Name: h})
+	}
+	return newLabAs(t, specOf(t, name, base, specs...))
+}
+
+// specOf describes a lab whose hosts have what a real Mesos needs, if the suites run on one.
+func specOf(t *testing.T, name string, base lab.BaseSpec, hosts ...lab.HostSpec) lab.Spec {
+	t.Helper()
 	real, err := realMesos()
 	if err != nil {
 		t.Fatal(err)
 	}
 	base.Packages = append(slices.Clone(base.Packages), real.Needs...)
-	spec := lab.Spec{Name: name, InstallTools: true, Base: base, Cgroup1: standin.WantsCgroup1(real.Version)}
-	for _, h := range hosts {
-		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: h})
-	}
-	return newLabAs(t, spec)
+	return lab.Spec{Name: name, InstallTools: true, Base: base, Cgroup1: standin.WantsCgroup1(real.Version), Hosts: hosts}
 }
 
 // newLabAs is newLab for any spec.

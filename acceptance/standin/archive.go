@@ -3,6 +3,7 @@ package standin
 import (
 	"archive/tar"
 	"compress/gzip"
+	"context"
 	"os"
 	"path"
 	"path/filepath"
@@ -15,10 +16,13 @@ func archive(o Options, bin, out string) error {
 		[]string{root + "sbin/mesos-agent", root + "sbin/mesos-master"}, map[string]string{root + "sbin/mesos-slave": "mesos-agent"})
 }
 
-// metronomeArchive writes bin/ of a release of Metronome as a tar.gz.
-func metronomeArchive(o Options, bin, out string) error {
-	root := "metronome-" + o.Version + "/"
-	return tarball(bin, out, []string{root, root + "bin/"}, []string{root + "bin/metronome"}, nil)
+// release builds a tar.gz with bin/ below <name>-<version>/, as the releases of Marathon and
+// Metronome have it. It doesn't need a Java runtime.
+func release(ctx context.Context, o Options, name string) (string, error) {
+	root := name + "-" + o.Version + "/"
+	return build(ctx, o, name+"-tar", func(Options) string { return path.Base(root) + ".tar.gz" }, func(_ Options, bin, out string) error {
+		return tarball(bin, out, []string{root, root + "bin/"}, []string{root + "bin/" + name}, nil)
+	}, name)
 }
 
 // tarball writes a tar.gz with directories, programs that lie in bin under their last names,

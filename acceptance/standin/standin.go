@@ -114,13 +114,16 @@ func BuildArchive(ctx context.Context, o Options) (string, error) {
 	}, archive, mesos...)
 }
 
-// BuildMetronomeArchive builds a tar.gz with bin/ below metronome-<version>/, as a release of
-// Metronome has it. It does not need a Java runtime.
+// BuildMarathonArchive builds a tar.gz like a release of Marathon.
+func BuildMarathonArchive(ctx context.Context, o Options) (string, error) {
+	o.Version = cmp.Or(o.Version, "1.10.26")
+	return release(ctx, o, "marathon")
+}
+
+// BuildMetronomeArchive builds a tar.gz like a release of Metronome.
 func BuildMetronomeArchive(ctx context.Context, o Options) (string, error) {
 	o.Version = cmp.Or(o.Version, "0.6.48")
-	return build(ctx, o, "metronome-tar", func(o Options) string {
-		return fmt.Sprintf("metronome-%s.tar.gz", o.Version)
-	}, metronomeArchive, "metronome")
+	return release(ctx, o, "metronome")
 }
 
 // mesos are the doubles of one package.

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"mime"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -50,42 +52,54 @@ type handler func(*Marathon, *request) (*reply, error)
 
 // routes are by method and path; * is an id, which may hold slashes.
 var routes = map[string]handler{
-	"GET /v2/info":              (*Marathon).info,
-	"GET /v2/leader":            (*Marathon).whoLeads,
-	"DELETE /v2/leader":         (*Marathon).abdicate,
-	"GET /v2/plugins":           func(*Marathon, *request) (*reply, error) { return ok(info.Object{{Name: "plugins", Value: []any{}}}) },
-	"GET /metrics":              (*Marathon).metrics,
-	"GET /v2/apps":              (*Marathon).listApps,
-	"POST /v2/apps":             (*Marathon).createApp,
-	"PUT /v2/apps":              (*Marathon).changeApps,
-	"PATCH /v2/apps":            (*Marathon).changeApps,
-	"GET /v2/apps/*":            (*Marathon).showApp,
-	"PUT /v2/apps/*":            (*Marathon).changeApp,
-	"PATCH /v2/apps/*":          (*Marathon).changeApp,
-	"DELETE /v2/apps/*":         (*Marathon).deleteApp,
-	"POST /v2/apps/*/restart":   (*Marathon).restartApp,
-	"GET /v2/apps/*/versions":   (*Marathon).listVersions,
-	"GET /v2/apps/*/versions/*": (*Marathon).showVersion,
-	"GET /v2/apps/*/tasks":      (*Marathon).appTasks,
-	"DELETE /v2/apps/*/tasks":   (*Marathon).killAppTasks,
-	"DELETE /v2/apps/*/tasks/*": (*Marathon).killAppTasks,
-	"GET /v2/tasks":             (*Marathon).allTasks,
-	"POST /v2/tasks/delete":     (*Marathon).killTasks,
-	"GET /v2/deployments":       (*Marathon).listDeployments,
-	"DELETE /v2/deployments/*":  (*Marathon).deleteDeployment,
-	"GET /v2/queue":             func(m *Marathon, r *request) (*reply, error) { return ok(m.queued(r.embeds("lastUnusedOffers"))) },
-	"DELETE /v2/queue/*/delay":  (*Marathon).resetDelay,
-	"GET /v2/groups":            (*Marathon).showGroup,
-	"GET /v2/groups/*":          (*Marathon).showGroup,
-	"POST /v2/groups":           (*Marathon).createGroup,
-	"PUT /v2/groups":            (*Marathon).changeGroup,
-	"PUT /v2/groups/*":          (*Marathon).changeGroup,
-	"DELETE /v2/groups":         (*Marathon).deleteGroup,
-	"DELETE /v2/groups/*":       (*Marathon).deleteGroup,
+	"GET /v2/info":                 (*Marathon).info,
+	"GET /v2/leader":               (*Marathon).whoLeads,
+	"DELETE /v2/leader":            (*Marathon).abdicate,
+	"GET /v2/plugins":              (*Marathon).plugins,
+	"GET /metrics":                 (*Marathon).metrics,
+	"GET /v2/apps":                 (*Marathon).listApps,
+	"POST /v2/apps":                (*Marathon).createApp,
+	"PUT /v2/apps":                 (*Marathon).changeApps,
+	"PATCH /v2/apps":               (*Marathon).changeApps,
+	"GET /v2/apps/*":               (*Marathon).showApp,
+	"PUT /v2/apps/*":               (*Marathon).changeApp,
+	"PATCH /v2/apps/*":             (*Marathon).changeApp,
+	"DELETE /v2/apps/*":            (*Marathon).deleteApp,
+	"POST /v2/apps/*/restart":      (*Marathon).restartApp,
+	"GET /v2/apps/*/versions":      (*Marathon).listVersions,
+	"GET /v2/apps/*/versions/*":    (*Marathon).showVersion,
+	"GET /v2/apps/*/tasks":         (*Marathon).appTasks,
+	"DELETE /v2/apps/*/tasks":      (*Marathon).killAppTasks,
+	"DELETE /v2/apps/*/tasks/*":    (*Marathon).killAppTasks,
+	"PUT /v2/pods/*":               (*Marathon).changePod,
+	"DELETE /v2/pods/*":            (*Marathon).deletePod,
+	"GET /v2/pods/*::status":       (*Marathon).showPod,
+	"GET /v2/pods/*::versions":     (*Marathon).podVersions,
+	"DELETE /v2/pods/*::instances": (*Marathon).killPodInstance,
+	"GET /v2/tasks":                (*Marathon).allTasks,
+	"POST /v2/tasks/delete":        (*Marathon).killTasks,
+	"GET /v2/deployments":          (*Marathon).listDeployments,
+	"DELETE /v2/deployments/*":     (*Marathon).deleteDeployment,
+	"GET /v2/queue":                func(m *Marathon, r *request) (*reply, error) { return ok(m.queued(r.embeds("lastUnusedOffers"))) },
+	"DELETE /v2/queue/*/delay":     (*Marathon).resetDelay,
+	"GET /v2/groups":               (*Marathon).showGroup,
+	"GET /v2/groups/*":             (*Marathon).showGroup,
+	"POST /v2/groups":              (*Marathon).createGroup,
+	"PUT /v2/groups":               (*Marathon).changeGroup,
+	"PUT /v2/groups/*":             (*Marathon).changeGroup,
+	"DELETE /v2/groups":            (*Marathon).deleteGroup,
+	"DELETE /v2/groups/*":          (*Marathon).deleteGroup,
 }
 
 // route finds the pattern of a path, and the parts of the path that match its stars.
 func route(path string) (pattern, id, last string) {
+	if rest, below := strings.CutPrefix(path, "/v2/pods/"); below {
+		id, rest, more := strings.Cut(rest, "::")
+		if word, last, _ := strings.Cut(rest, "/"); more {
+			return "/v2/pods/*::" + word, id, last
+		}
+		return "/v2/pods/*", id, ""
+	}
 	for _, root := range []string{"/v2/apps", "/v2/groups", "/v2/queue", "/v2/deployments"} {
 		rest, below := strings.CutPrefix(path, root+"/")
 		parts := strings.FieldsFunc(rest, func(r rune) bool { return r == '/' })
@@ -236,6 +250,22 @@ func (m *Marathon) whoLeads(*request) (*reply, error) {
 func (m *Marathon) abdicate(*request) (*reply, error) {
 	time.AfterFunc(300*time.Millisecond, func() { m.exit(0, "Leadership abdicated") }) // the answer goes out first
 	return ok(info.Object{{Name: "message", Value: "Leadership abdicated"}, {Name: "details", Value: []any{}}})
+}
+
+// plugins lists what plugin_conf names. No plugin is run.
+func (m *Marathon) plugins(*request) (*reply, error) {
+	list := []any{}
+	if conf := m.flags.text("plugin_conf"); conf != "" {
+		text, err := os.ReadFile(conf)
+		if err != nil {
+			return nil, err
+		}
+		named := member(decoded(string(text)), "plugins")
+		for _, id := range slices.Sorted(maps.Keys(named)) {
+			list = append(list, object{"id": id, "plugin": member(named, id)["plugin"], "implementation": member(named, id)["implementation"]})
+		}
+	}
+	return ok(info.Object{{Name: "plugins", Value: list}})
 }
 
 func (m *Marathon) metrics(*request) (*reply, error) {

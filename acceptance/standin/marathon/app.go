@@ -49,6 +49,8 @@ type App struct {
 	Unreachable           any              `json:"unreachableStrategy"` // Unreachable or "disabled"
 	TTY                   bool             `json:"tty,omitempty"`
 	Role                  string           `json:"role"`
+	// Pod is the definition of a pod without its version and scale, nil for an app; see pods.go.
+	Pod map[string]any `json:"pod,omitempty"`
 }
 
 // Labels are texts by name.

@@ -86,7 +86,7 @@ func (m *Marathon) listApps(r *request) (*reply, error) {
 				continue
 			}
 		}
-		if strings.Contains(a.ID, r.query.Get("id")) && strings.Contains(a.Cmd, r.query.Get("cmd")) {
+		if a.Pod == nil && strings.Contains(a.ID, r.query.Get("id")) && strings.Contains(a.Cmd, r.query.Get("cmd")) {
 			list = append(list, m.show(a, r, "apps"))
 		}
 	}
@@ -104,7 +104,7 @@ func (m *Marathon) showApp(r *request) (*reply, error) {
 		return ok(info.Object{{Name: "*", Value: list}})
 	}
 	a := m.state.app(r.id)
-	if a == nil {
+	if a == nil || a.Pod != nil {
 		return nil, missing(r, true)
 	}
 	return ok(info.Object{{Name: "app", Value: m.show(a, r, "app")}})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/acceptance/standin/info"
 )
@@ -16,6 +17,7 @@ type deployment struct {
 	Steps   []step `json:"steps"`
 	// Original are the apps concerned as they were; nil for a new one.
 	Original map[string]*App `json:"original"`
+	Pods     []string        `json:"pods"` // those of them that are pods
 	at       int             // the step
 	resumed  bool            // by a later leader
 }
@@ -69,12 +71,24 @@ func (d *deployment) event(name string, value any) info.Object {
 
 // view is an entry of /v2/deployments.
 func (d *deployment) view() info.Object {
-	current := []any{}
-	for _, a := range d.Steps[d.at].Actions {
-		current = append(current, info.Object{{Name: "action", Value: a.Action}, {Name: "app", Value: a.App}, {Name: "readinessCheckResults", Value: []any{}}})
+	actions := func(s step, more ...info.Field) (out []info.Object) {
+		for _, a := range s.Actions {
+			one := info.Object{{Name: "action", Value: a.Action}, {Name: "app", Value: a.App}}
+			if slices.Contains(d.Pods, a.App) {
+				one = info.Object{{Name: "action", Value: strings.Replace(a.Action, "Application", "Pod", 1)}, {Name: "pod", Value: a.App}}
+			}
+			out = append(out, append(one, more...))
+		}
+		return out
 	}
-	return info.Object{{Name: "id", Value: d.ID}, {Name: "steps", Value: d.Steps}, {Name: "version", Value: d.Version},
-		{Name: "affectedApps", Value: d.affected()}, {Name: "affectedPods", Value: []any{}}, {Name: "currentActions", Value: current},
+	var steps []object
+	for _, s := range d.Steps {
+		steps = append(steps, object{"actions": actions(s)})
+	}
+	current := actions(d.Steps[d.at], info.Field{Name: "readinessCheckResults", Value: []any{}})
+	apps := slices.DeleteFunc(d.affected(), func(id string) bool { return slices.Contains(d.Pods, id) })
+	return info.Object{{Name: "id", Value: d.ID}, {Name: "steps", Value: steps}, {Name: "version", Value: d.Version},
+		{Name: "affectedApps", Value: apps}, {Name: "affectedPods", Value: append([]string{}, d.Pods...)}, {Name: "currentActions", Value: current},
 		{Name: "currentStep", Value: d.at + 1}, {Name: "totalSteps", Value: len(d.Steps)}}
 }
 

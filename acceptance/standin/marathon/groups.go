@@ -12,10 +12,14 @@ import (
 // describe is a group with all below it; embed may leave apps or groups out.
 func (m *Marathon) describe(g *Group, r *request) info.Object {
 	all := len(r.query["embed"]) == 0
-	apps, groups := []any{}, []any{}
+	apps, pods, groups := []any{}, []any{}, []any{}
 	for _, a := range m.state.apps {
 		switch {
 		case parent(a.ID) != g.ID:
+		case a.Pod != nil:
+			if r.embeds("group.pods") {
+				pods = append(pods, m.podStatus(a))
+			}
 		case all:
 			apps = append(apps, a)
 		case r.embeds("group.apps"):
@@ -27,7 +31,7 @@ func (m *Marathon) describe(g *Group, r *request) info.Object {
 			groups = append(groups, m.describe(o, r))
 		}
 	}
-	return info.Object{{Name: "id", Value: g.ID}, {Name: "apps", Value: apps}, {Name: "pods", Value: []any{}}, {Name: "groups", Value: groups},
+	return info.Object{{Name: "id", Value: g.ID}, {Name: "apps", Value: apps}, {Name: "pods", Value: pods}, {Name: "groups", Value: groups},
 		{Name: "dependencies", Value: g.Dependencies}, {Name: "version", Value: g.Version}, {Name: "enforceRole", Value: g.EnforceRole}}
 }
 

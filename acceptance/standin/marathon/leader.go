@@ -93,6 +93,9 @@ func (m *Marathon) lead(g *zkgroup.Group) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.zk = g
+	if err := m.migrate(context.Background()); err != nil {
+		m.exit(1, "Migration Failed: %s", err)
+	}
 	if err := m.load(context.Background()); err != nil {
 		m.exit(1, "Reading what is kept in ZooKeeper: %s", err)
 	}

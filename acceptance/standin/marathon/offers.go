@@ -302,6 +302,10 @@ func (m *Marathon) queued(offers bool) info.Object {
 		if offers {
 			o = append(o, info.Field{Name: "lastUnusedOffers", Value: w.offers()})
 		}
+		if a.Pod != nil {
+			list = append(list, append(o, info.Field{Name: "pod", Value: a.spec()}))
+			continue
+		}
 		list = append(list, append(o, info.Field{Name: "app", Value: a}))
 	}
 	return info.Object{{Name: "queue", Value: list}}

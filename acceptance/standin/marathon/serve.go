@@ -134,12 +134,13 @@ func (m *Marathon) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // lowered are the headers that lose their capital letters on the way.
 var lowered = []string{"X-Frame-Options", "X-Xss-Protection", "Marathon-Deployment-Id"}
 
-// proxy asks the leader. Its certificate is not checked: what the real one trusts is
-// in Java's own store.
+// proxy asks the leader, with the protocol of this process. Its certificate is not checked: what
+// the real one trusts is in Java's own store.
 func (m *Marathon) proxy(w http.ResponseWriter, r *http.Request, leader string) {
 	ctx, cancel := context.WithTimeout(r.Context(), time.Duration(m.flags.number("leader_proxy_read_timeout"))*time.Millisecond)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, r.Method, leader+r.URL.RequestURI(), r.Body)
+	_, address, _ := strings.Cut(leader, "://")
+	req, err := http.NewRequestWithContext(ctx, r.Method, strings.TrimSuffix(m.url(), m.address)+address+r.URL.RequestURI(), r.Body)
 	if err != nil {
 		page(w, r, http.StatusInternalServerError, "Server Error")
 		return

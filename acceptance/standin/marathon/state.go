@@ -1,6 +1,7 @@
 package marathon
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -208,6 +209,9 @@ func (m *Marathon) commit(next *state, version string, force bool, restarted ...
 	}
 	for id, old := range d.Original {
 		a := next.app(id)
+		if cmp.Or(a, old).Pod != nil {
+			d.Pods = append(d.Pods, id)
+		}
 		if a == nil {
 			delete(m.versions, id)
 			m.store(appPath(id), nil)

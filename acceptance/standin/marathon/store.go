@@ -3,10 +3,15 @@ package marathon
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 )
@@ -19,6 +24,7 @@ import (
 //	state/apps/<app>            all versions, the newest last
 //	state/group                 groups, and the order of apps
 //	state/deployment/<id>
+//	state/internal:storage:version  the version that wrote the rest
 
 // nodes is where that is, a zkgroup.Group. Put without data removes a node.
 type nodes interface {
@@ -62,6 +68,30 @@ func (m *Marathon) storeGroups() {
 		n.Apps = append(n.Apps, a.ID)
 	}
 	m.store("state/group", n)
+}
+
+// migrate takes over what another minor version has stored. It first copies that to
+// backup_location, where that is a file; the copy only has the names of the apps.
+func (m *Marathon) migrate(ctx context.Context) error {
+	const node = "state/internal:storage:version"
+	text, err := m.zk.Get(ctx, node)
+	if err != nil {
+		return err
+	}
+	own := version.Must(version.NewVersion(m.build.Version))
+	if stored, err := version.NewVersion(string(text)); err == nil {
+		to, local := strings.CutPrefix(m.flags.text("backup_location"), "file://")
+		switch order := slices.Compare(stored.Segments()[:2], own.Segments()[:2]); {
+		case order > 0:
+			return fmt.Errorf("migration from %s is not supported as it is newer than %s", stored, own)
+		case order < 0 && local:
+			apps, err := m.zk.Children(ctx, "state/apps")
+			if err := errors.Join(err, os.WriteFile(to, endpoint.Encode(apps), 0o644)); err != nil {
+				return err
+			}
+		}
+	}
+	return m.zk.Put(ctx, node, []byte(m.build.Version))
 }
 
 // load reads what an earlier leader kept.

@@ -1,6 +1,7 @@
 package metronome
 
 import (
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -36,6 +37,9 @@ func (m *Metronome) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// leaders doesn't check certificates: what the real one trusts is in Java's own store.
+var leaders = &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+
 func (m *Metronome) pass(w http.ResponseWriter, r *http.Request, leader string) {
 	scheme := "http"
 	if r.TLS != nil {
@@ -47,7 +51,7 @@ func (m *Metronome) pass(w http.ResponseWriter, r *http.Request, leader string) 
 		req.Header, req.ContentLength = r.Header.Clone(), r.ContentLength
 		req.Header.Set("X-LEADER", leader)
 		req.Header.Set("X-VIA", m.Address())
-		resp, err = (&http.Client{Timeout: 30 * time.Second}).Do(req)
+		resp, err = leaders.Do(req)
 	}
 	if err != nil {
 		answer(w, http.StatusInternalServerError, object{"requestPath": r.URL.Path})
