@@ -41,7 +41,7 @@ func (f *Framework) waits(i Instance, cutOff bool) steps.WaitFor {
 	}
 	w.Until = func(facts plan.Facts) (bool, string) {
 		own, _ := alive.In(facts)
-		answers := own.Status == http.StatusOK || own.Status >= http.StatusInternalServerError
+		answers := own.Status != 0 && own.Status != http.StatusUnauthorized
 		switch said, why := f.answer(i, facts, info); {
 		case answers && f.Mesos == nil:
 			return true, "it answers"
