@@ -135,6 +135,9 @@ func TestAcceptancePods(t *testing.T) {
 	run(0, "apply -auto-approve")
 	serves("two", 3)
 
+	run(0, "app rollback site -auto-approve", "echo two.* -> echo one")
+	serves("one", 3)
+	run(0, "apply -auto-approve")
 	run(0, "app scale site 1 -auto-approve", "scales from 3 to 1")
 	first = tasks()
 	run(0, "app restart site -auto-approve", "replaces one task")

@@ -97,13 +97,17 @@ func (a App) parsePod(raw []byte, f plan.Facts) (shown, error) {
 			}
 		}
 	}
+	// Marathon doesn't say when a pod last changed in more than its scale. It was after the version
+	// that it replaced, or now if its tasks are being replaced.
+	if replaced, ok := member(s.def, "labels")[replacesLabel].(string); ok {
+		s.VersionInfo.LastConfigChangeAt = replaced + " and later"
+	}
 	all, err := a.underWay(f)
 	for _, d := range all {
 		if !slices.Contains(d.Pods, a.id) {
 			continue
 		}
 		s.Deployments = append(s.Deployments, struct{ ID string }{d.ID})
-		// Marathon doesn't say when a pod last changed in more than its scale.
 		if d.restarts(a.id) {
 			s.VersionInfo.LastConfigChangeAt = s.Version
 		}

@@ -91,6 +91,21 @@ func TestPodHealth(t *testing.T) {
 	}
 }
 
+// Tasks that a cancelled deployment has left are old, unlike those from before a change of scale.
+func TestPodLeftovers(t *testing.T) {
+	p := answered(t)["healthy"]
+	r, _ := declare(t, "1.10.26", fromJSON(string(encoded(p.Sent))))
+	a, spec := r.Spec.(app.Resource).App.(App), member(p.Status, "spec")
+	for replaced, want := range map[any]string{spec["version"]: "0 of 1 healthy, beside one old task", "2026-01-01T00:00:00.000Z": ""} {
+		spec["version"], spec["labels"] = "2099-01-01T00:00:00.000Z", object{replacesLabel: replaced}
+		f := podFacts(a, p.Status)
+		now, _ := a.now(f)
+		if q, restarts := a.unblock(1)(f); now.unhealthy() != want || restarts != (want != "") || restarts && !strings.Contains(q.Body, "2099") {
+			t.Errorf("it replaced %s: %q, and %+v is sent", replaced, now.unhealthy(), q)
+		}
+	}
+}
+
 const twoContainers = `
 instances = 2
 env       = { ALL = "1" }

@@ -24,6 +24,9 @@ func (a App) unblock(least int) func(plan.Facts) (steps.Ask, bool) {
 			return steps.Ask{}, false
 		}
 		if len(now.Deployments) == 0 && slices.ContainsFunc(now.Tasks, func(t task) bool { return t.State == "TASK_RUNNING" && now.isOld(t.Version) }) {
+			if isPod(a.def) {
+				return a.putPod(string(encoded(now.replacing(now.with(nil))))), true
+			}
 			return a.call("", http.MethodPost, a.path()+"/restart", "").Request, true
 		}
 		if strategy := a.strategy(now, a.queued(f)); strategy != nil {
