@@ -123,9 +123,8 @@ func withPlugin(t *testing.T, d harness.Dir) {
 	write(t, d, "plugins.json", `{"plugins": {"hello": {"plugin": "mesosphere.marathon.plugin.http.HttpRequestHandler", "implementation": "example.Hello"}}}`)
 }
 
-// containedHCL runs the image of a framework. That only has the release: Java and libmesos are
-// mounted from the host.
-const containedHCL = `
+// engineHCL installs Docker for a registry without TLS.
+const engineHCL = `
 package "docker" {
   on   = [host.m1, host.m2]
   name = "docker.io"
@@ -144,7 +143,11 @@ service "docker" {
   restart_on = [file.engine]
   depends_on = [package.docker]
 }
+`
 
+// containedHCL runs the image of a framework. That only has the release: Java and libmesos are
+// mounted from the host.
+const containedHCL = engineHCL + `
 package_source "marathon" {
   container {
     image   = "%[1]s/marathon:1.10.26"
@@ -209,8 +212,31 @@ func TestAcceptanceMarathonSources(t *testing.T) {
 	}
 	want(t, adoptable(t, s, "small"), `image += "`+registry+`/marathon:1\.10\.26"`, `name += "/shop/web"`)
 
+	if realFrameworks != "" { // the stand-in restores nothing
+		write(t, d, "source.cf.hcl", fmt.Sprintf(engineHCL, registry)+archiveHCL(t, "marathon", "1.9.109"))
+		edit(t, d, "marathon.cf.hcl", `"1.10.26"`, "\"1.9.109\"\n  zk_path = \"/restored\"")
+		write(t, d, "library.cf.hcl", "")
+		must(t, d, 0, "apply", "-auto-approve", "-target=marathon.main")
+		restore(t, s, d)
+		must(t, d, 0, "apply", "-auto-approve")
+		serves("1.9.109")
+	}
+
 	must(t, d, 0, "destroy", "-auto-approve")
 	want(t, on(t, s, "m1", "pgrep -af 'marathon-1[.]10|sleep 100[0]' || ls -d /etc/marathon 2>/dev/null || echo nothing is left"), "^nothing is left")
+}
+
+// restore follows the manual to bring back the apps from before the upgrade.
+func restore(t *testing.T, s *lab.State, d harness.Dir) {
+	const file = "/var/lib/marathon/before-1.10.tar"
+	const read = "cat " + file + " 2>/dev/null || :"
+	write(t, d, "copy.tar", on(t, s, "m1", read)+on(t, s, "m2", read))
+	for _, h := range s.Hosts {
+		send(t, s, h.Name, filepath.Join(d.Path, "copy.tar"), file)
+		on(t, s, h.Name, "chown marathon "+file)
+	}
+	on(t, s, "m1", "curl -sf -X DELETE 'localhost:8080/v2/leader?restore=file://"+file+"'")
+	eventually(t, "the restored app", func() bool { return strings.Contains(d.Run(t.Context(), "app", "list").Stdout, "1 of 1  healthy") })
 }
 
 // startRegistry serves images to the hosts of a lab, and returns its host and port.

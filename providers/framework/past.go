@@ -70,6 +70,13 @@ func (s *Software) past(facts plan.Facts) map[string]string {
 	return out
 }
 
+// beginsAnew reports whether the instance on a host gets another path in ZooKeeper. It is a new
+// framework then, and nothing of its past restricts it.
+func (f *Framework) beginsAnew(facts plan.Facts) bool {
+	zk := f.past(facts)["zk"]
+	return zk != "" && pathOf(zk) != f.Path()
+}
+
 // refusePast refuses a change of the principal, and changes that the framework's Former
 // refuses.
 func (f *Framework) refusePast(facts map[string]plan.Facts) string {
@@ -78,8 +85,8 @@ func (f *Framework) refusePast(facts map[string]plan.Facts) string {
 			continue
 		}
 		was := f.past(facts[host])
-		if was == nil || was["zk"] != "" && pathOf(was["zk"]) != f.Path() {
-			continue // a new framework: nothing is known of it
+		if was == nil || f.beginsAnew(facts[host]) {
+			continue
 		}
 		if p := was["mesos_authentication_principal"]; p != f.principal {
 			return fmt.Sprintf("Mesos doesn't allow a framework to change its principal, and %s would end with status 106: it runs %s, and %s is declared. Keep it with principal = %q, or let a new %[1]s begin without %[5]s under another zk_path.", f.Title, orNone(p), orNone(f.principal), p, f.Keeps)

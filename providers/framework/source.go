@@ -168,8 +168,11 @@ func (f *Framework) library(host string, add func(string, plan.Spec, ...string) 
 // seeksLibrary reports whether no resource of this block brings libmesos to a host, so that it
 // must come from elsewhere.
 func (f *Framework) seeksLibrary(host string) bool {
-	if f.Mesos == nil || f.contained() {
-		return !f.contained()
+	switch {
+	case f.contained():
+		return false
+	case f.Mesos == nil:
+		return true
 	}
 	src, _ := f.Mesos.Source()
 	return src != nil && src.Bare() && !f.Mesos.Runs(host)
@@ -251,6 +254,9 @@ func (s *Software) runs(facts plan.Facts) string {
 // refuseVersion refuses versions that can't read what is stored.
 func (f *Framework) refuseVersion(facts map[string]plan.Facts) string {
 	for _, i := range f.Instances {
+		if f.beginsAnew(facts[i.Host.Name]) {
+			continue
+		}
 		if have := upstream(f.runs(facts[i.Host.Name])); have != nil && f.Older != nil {
 			if why := f.Older(i.Host.Name, have); why != "" {
 				return why

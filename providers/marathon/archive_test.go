@@ -48,6 +48,9 @@ func TestArchive(t *testing.T) {
 	if _, ds := m.plan("1.9.109", from); !strings.Contains(told(ds), "Declare 1.10 or later") {
 		t.Errorf("back to an older version: %v", ds)
 	}
+	if _, ds := m.plan("1.9.109", args{"source": from["source"], "zk_path": str("/restored")}); ds.HasErrors() {
+		t.Errorf("back to an older version, with another path: %v", ds)
+	}
 	if _, ds := m.plan("1.4.13", from); !strings.Contains(told(ds), "1.5 and later") {
 		t.Error(ds)
 	}
