@@ -32,9 +32,51 @@ func FuzzDefinition(f *testing.F) {
 		if a.Action != plan.Create {
 			t.Errorf("%+v", a)
 		}
-		def := normal(appOf(r).def, appOf(r).Version)
-		if c := r.Spec.Diff(plan.Input{Facts: listed(running(def))}); c.Action != plan.None {
-			t.Errorf("%s differs from itself: %+v", definition, c)
-		}
+		equalsItself(t, definition, r)
 	})
+}
+
+func equalsItself(t *testing.T, definition string, r *plan.Resource) {
+	t.Helper()
+	a := appOf(r)
+	if isPod(a.def) {
+		if s := a.Compare(plan.Input{Facts: podFacts(a, object{"id": a.def["id"], "spec": toPod(a.def)})}); !s.Exists || len(s.Deltas) > 0 {
+			t.Errorf("%s differs from itself: %+v", definition, s.Deltas)
+		}
+	} else if c := r.Spec.Diff(plan.Input{Facts: listed(running(normal(a.def, a.Version)))}); c.Action != plan.None {
+		t.Errorf("%s differs from itself: %+v", definition, c)
+	}
+}
+
+// The same holds for a pod in which any one value has another type.
+func TestPodsWithOddValues(t *testing.T) {
+	for name, p := range answered(t) {
+		pod, accepted := member(p.Status, "spec"), 0
+		var visit func(v any, set func(any))
+		visit = func(v any, set func(any)) {
+			for _, odd := range []any{nil, 7, "x", object{}, []any{nil}} {
+				set(odd)
+				definition := string(encoded(pod))
+				if r, ds := declare(t, "1.10.26", fromJSON(definition)); !ds.HasErrors() {
+					equalsItself(t, definition, r)
+					accepted++
+				}
+			}
+			set(v)
+			switch v := v.(type) {
+			case object:
+				for key, inner := range v {
+					visit(inner, func(odd any) { v[key] = odd })
+				}
+			case []any:
+				for i, inner := range v {
+					visit(inner, func(odd any) { v[i] = odd })
+				}
+			}
+		}
+		visit(pod, func(any) {})
+		if accepted == 0 {
+			t.Errorf("%s: every variant was refused", name)
+		}
+	}
 }
