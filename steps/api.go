@@ -169,17 +169,19 @@ func (o Call) Describe() string { return o.What }
 // Complete returns the request with the replacements of Fill, and puts them into Undo. Undo keeps
 // the first ones, because later answers may show the effect of the call.
 func (o *Call) Complete(replace map[string]string) Ask {
-	filled := func(q Ask) Ask {
-		for from, to := range replace {
-			q.Body = strings.ReplaceAll(q.Body, from, to)
-		}
-		return q
-	}
 	if o.Undo != nil {
-		undo := filled(*o.Undo)
+		undo := o.Undo.Filled(replace)
 		o.Undo = &undo
 	}
-	return filled(o.Request)
+	return o.Request.Filled(replace)
+}
+
+// Filled returns the request with values in place of the placeholders in its body.
+func (q Ask) Filled(replace map[string]string) Ask {
+	for from, to := range replace {
+		q.Body = strings.ReplaceAll(q.Body, from, to)
+	}
+	return q
 }
 
 // Sends reports whether the call has a request.

@@ -11,8 +11,8 @@ import (
 
 const backupFlag = "backup_location"
 
-// ownBackups returns the start of the location that the block sets itself.
-func (s *Software) ownBackups() string { return "file://" + s.backupDir() + "/before-" }
+// backupPrefix returns the start of the location that the block sets itself.
+func (s *Software) backupPrefix() string { return "file://" + s.backupDir() + "/before-" }
 
 func (s *Software) backupDir() string { return "/var/lib/" + s.Name }
 
@@ -25,11 +25,11 @@ func (f *Framework) backUp() {
 	}
 	v := f.Version.Segments()
 	f.backups = f.backupDir()
-	f.Flags.Set(backupFlag, fmt.Sprintf("%s%d.%d.tar", f.ownBackups(), v[0], v[1]))
+	f.Flags.Set(backupFlag, fmt.Sprintf("%s%d.%d.tar", f.backupPrefix(), v[0], v[1]))
 }
 
-// copies says how the data from before a migration are kept.
-func (f *Framework) copies() string {
+// backupAdvice says how the data from before a migration are kept.
+func (f *Framework) backupAdvice() string {
 	to := f.Flags[backupFlag]
 	switch path, local := strings.CutPrefix(to.Value, "file://"); {
 	case to.Value == "":

@@ -337,7 +337,7 @@ func (r *Running) rest(b *providers.Body, at string) {
 	if r.Flags["mesos_user"] == "root" {
 		delete(r.Flags, "mesos_user") // the block's own default
 	}
-	if strings.HasPrefix(r.Flags[backupFlag], r.of.ownBackups()) {
+	if strings.HasPrefix(r.Flags[backupFlag], r.of.backupPrefix()) {
 		delete(r.Flags, backupFlag)
 	}
 	values := map[string]cty.Value{}

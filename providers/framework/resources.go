@@ -31,7 +31,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 
 	changes := slices.Clone(from)
 	svc := linux.Service{Name: f.Name, Enabled: linux.On(), Running: linux.On()}
-	if !f.archived() {
+	if !f.bare() {
 		svc.WatchPackages = []string{f.Name}
 	}
 	files, after := f.Files(i), map[string]string{} // by directory: key of the resource that makes it

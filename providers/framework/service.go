@@ -45,7 +45,7 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	// Instances that don't lead restart earlier, and can still be rolled back.
 	if have := s.migrates(in.Facts); have != "" && (leads || s.f.leading(s.i.Host.Name, in.Facts) == "") {
 		c.Final = true
-		c.Notes = append(c.Notes, fmt.Sprintf("point of no return: the first instance of %s %s that leads rewrites what is kept below %s, and %s can't read it afterwards. %s. Tasks keep running", s.f.Title, s.f.Version, s.f.Path(), have, s.f.copies()))
+		c.Notes = append(c.Notes, fmt.Sprintf("point of no return: the first instance of %s %s that leads rewrites what is kept below %s, and %s can't read it afterwards. %s. Tasks keep running", s.f.Title, s.f.Version, s.f.Path(), have, s.f.backupAdvice()))
 		c.Risk = plan.Risk{Level: plan.Irreversible}
 	}
 	return c

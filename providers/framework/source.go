@@ -35,7 +35,7 @@ func (f *Framework) findSource(in *providers.Instance, b *Block) diag.List {
 	if got := upstream(s.FileVersion); got != nil && !got.Equal(f.Version.Core()) {
 		return diag.Errorf(b.Version.At, "Version and package don't match", "The package of %s contains %s %s, but version is %s, which determines its flags. Make them equal.", b.Source.V.ID, f.Title, s.FileVersion, f.Version)
 	}
-	if f.src = s; f.archived() {
+	if f.src = s; f.bare() {
 		return f.checkArchive(b)
 	}
 	return nil
@@ -84,8 +84,8 @@ func (f *Framework) unit() []byte {
 	return fmt.Appendf(nil, unitText, f.Title, f.Version, needs, f.EnvironmentPath(), start)
 }
 
-// archived reports whether the program comes without a package.
-func (f *Framework) archived() bool { return f.src != nil && f.src.Bare() }
+// bare reports whether the program comes without a package.
+func (f *Framework) bare() bool { return f.src != nil && f.src.Bare() }
 
 func (f *Framework) checkArchive(b *Block) diag.List {
 	switch {
@@ -100,7 +100,7 @@ func (f *Framework) checkArchive(b *Block) diag.List {
 // bring installs the software and returns the keys of the resources that do it. All other
 // resources come after the first of them.
 func (f *Framework) bring(host string, add func(string, plan.Spec, ...string) *plan.Resource, out *[]*plan.Resource) []string {
-	if f.archived() {
+	if f.bare() {
 		return f.unpack(host, add)
 	}
 	pkg, repository := linux.Package{Name: f.Name, Version: f.Version.Original(), NoStart: true, Purge: true}, []string(nil)
@@ -181,7 +181,7 @@ func (f *Framework) seeksLibrary(host string) bool {
 // Java finds the Java runtime. Packages depend on one.
 var Java = steps.Output{Script: "command -v java"}
 
-func (f *Framework) seeksJava() bool { return f.archived() && !f.contained() }
+func (f *Framework) seeksJava() bool { return f.bare() && !f.contained() }
 
 // lacks says what is missing on a host that an instance needs and the software's own source
 // doesn't contain: Java or libmesos.

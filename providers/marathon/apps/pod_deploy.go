@@ -44,8 +44,8 @@ func (a App) sendPod(call *steps.Call, next func(now shown) object) {
 		if def == nil {
 			return nil, "Marathon no longer has it"
 		}
-		sent := steps.Call{Request: steps.Ask{Body: string(encoded(def))}}
-		return map[string]string{nextPod: sent.Complete(values).Body, previousPod: string(encoded(now.with(nil)))}, ""
+		sent := a.putPod(string(encoded(def))).Filled(values)
+		return map[string]string{nextPod: sent.Body, previousPod: string(encoded(now.with(nil)))}, ""
 	}
 }
 
