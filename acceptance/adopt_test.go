@@ -56,8 +56,7 @@ func declared(t *testing.T, d harness.Dir) string {
 
 // A host of the other family of packages: the repository is found by what dnf says.
 func TestAcceptanceAdoptRPM(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 1)
+	inTurn(t)
 	rpm, err := standin.BuildRPM(t.Context(), standin.Options{Version: coreVersion, OutDir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
@@ -113,8 +112,7 @@ systemctl enable --now %[1]s`
 // A cluster that somebody built and installed by hand is taken over without a restart. Later changes
 // go through clusterform's own units, and so does another version that somebody installs.
 func TestAcceptanceAdoptByHand(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 1)
+	inTurn(t)
 	s := newLab(t, "accbyhand", smallBase, "m1", "a1", "a2")
 	install := func(version string) {
 		t.Helper()

@@ -15,7 +15,7 @@ import (
 // disconnected or quits, that runs with other resources than it registered with, and whose program
 // is broken.
 func TestAcceptanceAgentGates(t *testing.T) {
-	inTurn(t, 3)
+	inTurn(t)
 	s := newLab(t, "accgate", javaBase, "m1", "a1")
 	f := newFleet(t, s, coreVersion, []string{"m1"}, []string{"a1"})
 	const inPlace, drained = "    drain = \"needed\"", ""

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
 )
 
@@ -102,8 +101,7 @@ module "metrics" {
 // TestAcceptanceAgents applies agentsHCL and checks the daemons directly: metrics need a
 // credential, and secrets are only where they belong.
 func TestAcceptanceAgents(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 1)
+	inTurn(t)
 	const secret = "sesame-4711-open"
 	s := newLab(t, "agx", javaBase, "m", "a")
 	pkg, err := corePackage()

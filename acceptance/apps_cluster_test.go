@@ -71,7 +71,7 @@ app "web" {
 
 // TestAcceptanceApps takes an app through its life on a cluster that the same run made.
 func TestAcceptanceApps(t *testing.T) {
-	inTurn(t, 1)
+	inTurn(t)
 	s := newLab(t, "accapps", javaBase, "m1")
 	core, err := corePackage()
 	if err != nil {

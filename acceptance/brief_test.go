@@ -11,7 +11,7 @@ import (
 // do at every point and with every kind of change: it upgrades the cluster, kills the
 // leading master amid a rollout, and kills clusterform amid another.
 func TestAcceptanceRollout(t *testing.T) {
-	inTurn(t, 3)
+	inTurn(t)
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2"}
 	s := newLab(t, "accbrief", javaBase, append(masters, agents...)...)
 	f := newFleet(t, s, "1.10.0", masters, agents)

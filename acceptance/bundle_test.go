@@ -71,7 +71,7 @@ archive "tool" {
 // TestAcceptanceBundle applies a configuration to a host that reaches no network but its own. What
 // it needs is on a server that only this machine reaches, on its loopback interface.
 func TestAcceptanceBundle(t *testing.T) {
-	inTurn(t, 1)
+	inTurn(t)
 	files := t.TempDir()
 	ofHost := aptRepository(t, filepath.Join(files, "distribution"), smallDeb(t, "cf-tool", ":", "Depends: cf-base (>= 1)\n"), smallDeb(t, "cf-base", ":"), smallDeb(t, "cf-other", ":"), smallDeb(t, "cf-spare", ":"))
 	key := aptRepository(t, filepath.Join(files, "apt"), smallDeb(t, "cf-own", ":", "Depends: cf-base\n"))

@@ -52,8 +52,7 @@ mesos "dev" {
 // TestAcceptanceContainer runs the core in containers of Debian's Docker engine,
 // from the first apply over changes that replace a container to destroy.
 func TestAcceptanceContainer(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 1)
+	inTurn(t)
 	s := newLabAs(t, lab.Spec{Name: "acccontainer", InstallTools: true, Base: smallBase, Hosts: []lab.HostSpec{{Name: "h", Containers: true}}})
 	registry := startRegistry(t, s)
 	core, err := standin.BuildArchive(t.Context(), standin.Options{Version: "1.12.0", OutDir: t.TempDir()})

@@ -8,14 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
 )
 
 // TestAcceptanceCore takes three ZooKeeper servers with masters and three agents
 // through their life, on the configuration of the quickstart.
 func TestAcceptanceCore(t *testing.T) {
-	inTurn(t, 4)
+	inTurn(t)
 	masters := []string{"m1", "m2", "m3"}
 	agents := []string{"a1", "a2", "a3"}
 	s := newLab(t, "acccore", javaBase, "m1", "m2", "m3", "a1", "a2", "a3", "a4")
@@ -159,7 +158,6 @@ func TestAcceptanceCore(t *testing.T) {
 	})
 
 	t.Run("attributes of agents that have registered", func(t *testing.T) {
-		harness.OnlyLong(t)
 		edit(t, d, "main.cf.hcl", `rack = "r1"`, `rack = "r2"`)
 		back := edit(t, d, "main.cf.hcl", `rack = "r2" }`, `rack = "r2" }`+"\n    on_incompatible = \"refuse\"")
 		r := must(t, d, 7, "plan")
@@ -178,7 +176,6 @@ func TestAcceptanceCore(t *testing.T) {
 	})
 
 	t.Run("an agent comes and goes", func(t *testing.T) {
-		harness.OnlyLong(t)
 		was := pids(t, s, append(masters, agents...)...)
 		members(t, d, s, masters, append(agents, "a4"))
 		must(t, d, 0, "apply", "-auto-approve")

@@ -17,7 +17,7 @@ import (
 // TestAcceptanceCrash checks the state of a host after a run that ended too early, and what the
 // next run does there.
 func TestAcceptanceCrash(t *testing.T) {
-	inTurn(t, 3)
+	inTurn(t)
 	s := newLab(t, "acccrash", smallBase, "h1", "h2")
 	for _, c := range []struct {
 		name string

@@ -75,11 +75,10 @@ var loginTraces = regexp.MustCompile(`(?m)^. /home/ops/\.cache(/motd\.legal-disp
 // TestAcceptanceDistributions applies, changes and destroys a configuration on hosts with other
 // distributions than this machine's, with their ZooKeeper, systemd and apt.
 func TestAcceptanceDistributions(t *testing.T) {
-	harness.OnlyLong(t)
 	t.Parallel() // otherwise, no other suite could begin before this one ends
 	for _, c := range releases(t) {
 		t.Run(c.suite, func(t *testing.T) {
-			inTurn(t, 2)
+			inTurn(t)
 			deb, err := corePackage()
 			if err != nil {
 				t.Fatal(err)

@@ -102,8 +102,7 @@ mesos "dev" {
 // TestAcceptanceDocker applies an agent with a Docker engine and networks, and checks that the
 // engine, the registry's credentials and the CNI plugins work.
 func TestAcceptanceDocker(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 2)
+	inTurn(t)
 	const secret = "sesame-0815-pull"
 	s := newLabAs(t, lab.Spec{Name: "accdocker", InstallTools: true, Base: smallBase, Hosts: []lab.HostSpec{{Name: "h", Containers: true}}})
 	registry, err := rig.StartRegistryAt(s.Gateway.String(), filepath.Join(t.TempDir(), "registry"))

@@ -5,7 +5,6 @@ package acceptance
 import (
 	"testing"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
 )
 
@@ -13,8 +12,7 @@ import (
 // fifth, so three masters create the registry and the fourth joins them. Then the fourth is
 // removed while it is unreachable: the others keep their quorum until it is back.
 func TestAcceptanceEvenMasters(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 2)
+	inTurn(t)
 	masters := []string{"m1", "m2", "m3", "m4"}
 	s := newLab(t, "acceven", javaBase, "m1", "m2", "m3", "m4", "a1")
 	f := newFleet(t, s, "1.11.0", masters, []string{"a1"})

@@ -71,8 +71,7 @@ const exampleNetwork = "10.98."
 // addresses but for the first numbers, and a repository with the core's package,
 // as the examples expect of hosts.
 func TestAcceptanceExamples(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 5)
+	inTurn(t)
 	for _, name := range examples.Names() {
 		text, err := fs.ReadFile(examples.FS, name+"/main.cf.hcl")
 		if err != nil {

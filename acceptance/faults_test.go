@@ -22,8 +22,7 @@ import (
 // TestAcceptanceFaults breaks one thing after the other, each on a configuration
 // of its own, on one pair of hosts.
 func TestAcceptanceFaults(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 3)
+	inTurn(t)
 	s := newLab(t, "accfault", smallBase, "h1", "h2")
 	for _, f := range []struct {
 		name string

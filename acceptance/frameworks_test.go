@@ -159,8 +159,7 @@ package_source "marathon" {
 // TestAcceptanceMarathonSources installs Marathon from an archive with a plugin, upgrades it, and moves
 // it into containers. The task of its app outlives all of that.
 func TestAcceptanceMarathonSources(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 4)
+	inTurn(t)
 	s := newLabAs(t, specOf(t, "accsources", javaBase, lab.HostSpec{Name: "m1", Containers: true}, lab.HostSpec{Name: "m2", Containers: true}))
 	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, packageOf(t, "1.11.0")),
 		"marathon.cf.hcl": twoMarathonsHCL, "source.cf.hcl": archiveHCL(t, "marathon", "1.9.109")})
@@ -272,8 +271,7 @@ marathon "main" {
 // TestAcceptanceMarathonRPM installs Marathon on a host with dnf, for masters that it only knows by
 // their address.
 func TestAcceptanceMarathonRPM(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 1)
+	inTurn(t)
 	rpm, err := standin.BuildMarathonRPM(t.Context(), standin.Options{OutDir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
@@ -342,8 +340,7 @@ job "report" {
 // TestAcceptanceFrameworksTLS changes two Marathons and two Metronomes from HTTP to HTTPS alone, and
 // back. Meanwhile, the instances can't reach their leader.
 func TestAcceptanceFrameworksTLS(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 2)
+	inTurn(t)
 	s := newLab(t, "accjobstls", javaBase, "m1", "m2")
 	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, packageOf(t, "1.11.0")),
 		"frameworks.cf.hcl": securedHCL, "sources.cf.hcl": archiveHCL(t, "metronome", "0.6.48") + archiveHCL(t, "marathon", "1.10.26")})

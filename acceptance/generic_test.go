@@ -115,8 +115,7 @@ func generic(t *testing.T, s *lab.State) harness.Dir {
 const planted = "PLANTED-s3cr3t-0815"
 
 func TestAcceptanceGenericResources(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 2)
+	inTurn(t)
 	s := newLab(t, "accgen", smallBase, "h1", "h2")
 	d := generic(t, s)
 	bare := map[string]string{"h1": snapshot(t, s, "h1", false), "h2": snapshot(t, s, "h2", false)}

@@ -110,7 +110,7 @@ var badInputs = []badInput{
 
 // TestAcceptanceBadInput makes one mistake at a time in a whole configuration.
 func TestAcceptanceBadInput(t *testing.T) {
-	inTurn(t, 0)
+	inTurn(t)
 	d := at(t, map[string]string{"main.cf.hcl": clusterHCL})
 	must(t, d, 0, "validate")
 	for _, c := range badInputs {
@@ -145,7 +145,7 @@ func TestAcceptanceBadInput(t *testing.T) {
 // TestAcceptanceAllMistakesAtOnce wants every mistake of a configuration in one
 // run, in the order of the file, for people and for programs.
 func TestAcceptanceAllMistakesAtOnce(t *testing.T) {
-	inTurn(t, 0)
+	inTurn(t)
 	text := strings.NewReplacer("  path     =", "  paht     =", "zookeeper.main\n", "zookeeper.mian\n", "    attributes", "    atributes").Replace(clusterHCL)
 	d := at(t, map[string]string{"main.cf.hcl": text})
 	r := must(t, d, 1, "validate")
@@ -178,7 +178,7 @@ func TestAcceptanceAllMistakesAtOnce(t *testing.T) {
 // TestAcceptanceWrongPlaces runs clusterform in directories without a configuration, and with
 // files, flags and variables that don't exist.
 func TestAcceptanceWrongPlaces(t *testing.T) {
-	inTurn(t, 0)
+	inTurn(t)
 	d := at(t, map[string]string{"main.cf.hcl": clusterHCL, "sub/readme.txt": "nothing here\n"})
 	for _, c := range []struct {
 		args []string

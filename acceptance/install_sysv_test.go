@@ -56,7 +56,7 @@ var sysvBase = func() lab.BaseSpec {
 // Hosts with scripts in /etc/init.d instead of units: the core comes from an
 // archive, ZooKeeper from the package that brings a script.
 func TestAcceptanceInstallSysV(t *testing.T) {
-	inTurn(t, 1)
+	inTurn(t)
 	tarball, err := coreArchive()
 	if err != nil {
 		t.Fatal(err)

@@ -122,7 +122,7 @@ mv /root/mesos.rpm /srv/repo/ && createrepo_c -q /srv/repo &&
 for p in apt-get apt apt-cache dpkg dpkg-query; do mv /usr/bin/$p /usr/bin/$p.hidden; done`
 
 func TestAcceptanceInstallMethods(t *testing.T) {
-	inTurn(t, 2)
+	inTurn(t)
 	dir := t.TempDir()
 	deb, err := corePackage()
 	if err != nil {

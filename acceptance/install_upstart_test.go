@@ -65,7 +65,7 @@ esac
 // Hosts with jobs in /etc/init, as Ubuntu 14.04 and CentOS 6 have them: the same
 // cluster as on hosts with scripts, on Debian hosts with a double of initctl.
 func TestAcceptanceInstallUpstart(t *testing.T) {
-	inTurn(t, 1)
+	inTurn(t)
 	tarball, err := coreArchive()
 	if err != nil {
 		t.Fatal(err)

@@ -174,8 +174,7 @@ command "made" {
 // in between, and applies again: the hosts shall end as after an undisturbed run,
 // with nothing left running and no lock held.
 func TestAcceptanceKilledAnywhere(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 4)
+	inTurn(t)
 	names := []string{"h1", "h2", "h3"}
 	s := newLab(t, "acckill", smallBase, names...)
 	dirs := map[string]harness.Dir{}
@@ -295,8 +294,7 @@ func unmake(t *testing.T, s *lab.State, host string) {
 // the start. After every round the hosts must be as after one undisturbed run, and in the end
 // the cluster, too.
 func TestAcceptanceKilledCore(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 7)
+	inTurn(t)
 	hosts := []string{"m1", "a1", "a2"}
 	s := newLab(t, "acckillcore", javaBase, append(hosts, "m2", "m3")...)
 	d := quickstart(t, s, hosts[:1], hosts[1:])

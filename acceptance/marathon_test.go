@@ -139,7 +139,7 @@ func gap(addresses ...string) func() (time.Duration, int) {
 
 // TestAcceptanceMarathon takes two Marathons and two Metronomes through their life.
 func TestAcceptanceMarathon(t *testing.T) {
-	inTurn(t, 3)
+	inTurn(t)
 	hosts := []string{"m1", "m2", "m3"}
 	s := newLab(t, "accmarathon", javaBase, hosts...)
 	bare := map[string]string{}

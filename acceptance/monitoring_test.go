@@ -126,8 +126,7 @@ done
 // TestAcceptanceMonitoring checks that the metrics of the daemons arrive in Debian's carbon and
 // in the answers of Debian's node exporter.
 func TestAcceptanceMonitoring(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 2)
+	inTurn(t)
 	dir := t.TempDir()
 	deb, err := corePackage()
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 // tasks to agents that change later, and must not lose any. A plan that was saved before the
 // tasks started is rejected.
 func TestAcceptanceMovingTasks(t *testing.T) {
-	inTurn(t, 3)
+	inTurn(t)
 	agents := []string{"a1", "a2", "a3"}
 	s := newLab(t, "accmove", javaBase, append([]string{"m1", "a4"}, agents...)...)
 	f := newFleet(t, s, "1.11.0", []string{"m1"}, agents)

@@ -46,8 +46,7 @@ mesos "prod" {
 // TestAcceptanceHostsByName runs a cluster on hosts that are declared by name, without
 // addresses. Each host resolves its own name to 127.0.1.1, as Debian's installer sets it up.
 func TestAcceptanceHostsByName(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 2)
+	inTurn(t)
 	s := newLab(t, "accnames", javaBase, "n1", "n2", "n3")
 	pkg, err := corePackage()
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 // that require credentials from everybody. clusterform uses the secret that is currently valid,
 // and stops before the masters would reject the framework.
 func TestAcceptanceNewSecrets(t *testing.T) {
-	inTurn(t, 3)
+	inTurn(t)
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2"}
 	s := newLab(t, "accsecret", javaBase, append(masters[:3:3], agents...)...)
 	f := newFleet(t, s, coreVersion, masters, agents)

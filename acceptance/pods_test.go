@@ -87,8 +87,7 @@ app "pinned" {
 
 // TestAcceptancePods takes an app with two containers through its life.
 func TestAcceptancePods(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 4)
+	inTurn(t)
 	s := newLab(t, "accpods", javaBase, "m1")
 	on(t, s, "m1", serveFile)
 	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, packageOf(t, "1.11.0")),

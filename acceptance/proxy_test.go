@@ -42,7 +42,7 @@ systemctl start task.socket
 // TestAcceptanceProxy takes a host off the network while a task there handles requests. Another
 // task answers those that may be repeated.
 func TestAcceptanceProxy(t *testing.T) {
-	inTurn(t, 1)
+	inTurn(t)
 	s := newLab(t, "accproxy", smallBase, "p", "a1", "a2")
 	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": proxyHCL})
 	on(t, s, "a1", serveTask)

@@ -25,7 +25,7 @@ import (
 // quickstart suggests at its end. People who read the page during the rollout only notice the
 // new text.
 func TestAcceptanceQuickstart(t *testing.T) {
-	inTurn(t, 2)
+	inTurn(t)
 	const name = "accquick"
 	alone(t, name)
 	root, err := harness.Root()

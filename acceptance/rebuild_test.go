@@ -7,15 +7,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestAcceptanceOneMasterBecomesThree replaces the registry of a single master by a new one on
 // three masters, which needs the user's consent. Agents, weights and quotas must be the same.
 func TestAcceptanceOneMasterBecomesThree(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 2)
+	inTurn(t)
 	s := newLab(t, "accrebuild", javaBase, "m1", "m2", "m3", "a1", "a2")
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2"}
 	d := quickstart(t, s, masters[:1], agents)

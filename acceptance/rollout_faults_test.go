@@ -14,15 +14,12 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestAcceptanceRolloutFaults causes faults during rollouts on a cluster that runs tasks. No
 // task may be lost without need, and the next run must finish the rollout.
 func TestAcceptanceRolloutFaults(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 4)
+	inTurn(t)
 	masters := []string{"m1", "m2", "m3"}
 	agents := []string{"a1", "a2", "a3", "a4"}
 	s := newLab(t, "accrollf", javaBase, append(slices.Clone(masters), agents...)...)

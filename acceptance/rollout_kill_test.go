@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestAcceptanceRolloutKilled kills clusterform -9 at every operation of a rollout of two
@@ -20,8 +18,7 @@ import (
 // A host finishes what a killed run has sent to it, so one series of runs can't be killed at
 // every operation. The test runs as many series as it needs.
 func TestAcceptanceRolloutKilled(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 5)
+	inTurn(t)
 	s := newLab(t, "accrollk", javaBase, "m1", "a1", "a2")
 	f := newFleet(t, s, "1.8.1", []string{"m1"}, []string{"a1", "a2"})
 	f.rollout = "    max_unavailable = 1\n    drain = \"always\""

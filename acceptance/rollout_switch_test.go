@@ -11,8 +11,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestAcceptanceRolloutSwitches changes what a cluster of three masters and three agents
@@ -21,8 +19,7 @@ import (
 // a watcher looks at the cluster. Tasks only move if their executors can't talk to a TLS-only
 // agent.
 func TestAcceptanceRolloutSwitches(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 4)
+	inTurn(t)
 	three := []string{"m1", "m2", "m3"}
 	agents := []string{"a1", "a2", "a3"}
 	daemons := append(slices.Clone(three), agents...)

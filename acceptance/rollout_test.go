@@ -10,15 +10,12 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestAcceptanceRollouts changes a cluster of three masters and six agents that
 // runs tasks, one change after the other, and compares each with its plan.
 func TestAcceptanceRollouts(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 5)
+	inTurn(t)
 	masters := []string{"m1", "m2", "m3"}
 	agents := []string{"a1", "a2", "a3", "a4", "a5", "a6"}
 	s := newLab(t, "accroll", javaBase, append(append(slices.Clone(masters), agents...), "a7", "m4", "m5")...)

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
 )
 
@@ -96,8 +95,7 @@ func reserved(t *testing.T, s *lab.State) (id, full string) {
 // TestAcceptanceRuntime creates, changes and removes the state that masters keep: weight and
 // quota of a role, a reservation and a volume. The masters require credentials.
 func TestAcceptanceRuntime(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 1)
+	inTurn(t)
 	s := newLab(t, "rtcore", javaBase, "m1", "a1")
 	bare := map[string]string{"m1": snapshot(t, s, "m1", false), "a1": snapshot(t, s, "a1", false)}
 	d := quickstart(t, s, []string{"m1"}, []string{"a1"})
@@ -205,8 +203,7 @@ func TestAcceptanceRuntime(t *testing.T) {
 // TestAcceptanceRuntimeFollowers changes a weight while another master leads than the one that
 // clusterform asks, and once more while the leader restarts.
 func TestAcceptanceRuntimeFollowers(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 2)
+	inTurn(t)
 	masters := []string{"m1", "m2", "m3"}
 	s := newLab(t, "rtthree", javaBase, append(masters, "a1")...)
 	d := quickstart(t, s, masters, []string{"a1"})

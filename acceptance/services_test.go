@@ -57,7 +57,7 @@ service "syslog" {
 
 // TestAcceptanceServices looks at processes, and at what starts with the host.
 func TestAcceptanceServices(t *testing.T) {
-	inTurn(t, 2)
+	inTurn(t)
 	s := newLab(t, "accunits", smallBase, "h1")
 	h1 := func(script string) string { return strings.TrimSpace(on(t, s, "h1", script)) }
 	h1("apt-get update -qq && apt-get install -y -qq rsyslog >/dev/null")

@@ -40,7 +40,7 @@ func run(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	if err := suites.obey(); err != nil {
+	if err := suites.obey(root); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}

@@ -20,8 +20,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 const (
@@ -49,8 +47,7 @@ const (
 // and gives an agent a new secret. Each change is one apply with as many passes as needed,
 // while an onlooker counts leaders and agents.
 func TestAcceptanceSwitches(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 3)
+	inTurn(t)
 	s := newLab(t, "accswitch", javaBase, "m1", "a1", "a2")
 	d := quickstart(t, s, []string{"m1"}, []string{"a1", "a2"})
 	ca := certificates(t, func(name string, data []byte) { write(t, d, name, string(data)) }, address(t, s, "m1"), address(t, s, "a1"), address(t, s, "a2"))

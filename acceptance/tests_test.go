@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/acceptance/standin"
 )
@@ -16,7 +15,7 @@ import (
 // TestAcceptanceTests runs tests of a configuration as its users do: one file passes, and one
 // shows what the host logged.
 func TestAcceptanceTests(t *testing.T) {
-	inTurn(t, 1)
+	inTurn(t)
 	d := at(t, map[string]string{
 		"main.cf.hcl": `
 variable "says" { default = "listening" }
@@ -93,8 +92,7 @@ run "never runs" {}
 
 // TestAcceptanceTestOfQuickstart runs the test that the quickstart comes with.
 func TestAcceptanceTestOfQuickstart(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 4)
+	inTurn(t)
 	core, err := standin.PackageOf(t.Context(), "", standin.Options{Version: "1.12.0", OutDir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

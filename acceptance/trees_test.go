@@ -63,7 +63,7 @@ type corePrograms struct {
 // one that clusterform writes, with the host's address. The stand-in core exits if the real one
 // would refuse to start.
 func TestAcceptanceExampleTrees(t *testing.T) {
-	inTurn(t, 0)
+	inTurn(t)
 	root, err := harness.Root()
 	if err != nil {
 		t.Fatal(err)

@@ -3,14 +3,18 @@
 package acceptance
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness/shards"
 )
 
 // At most atOnce suites run at the same time: they mostly wait, for services to start, for
@@ -28,20 +32,24 @@ type turns struct {
 	mu      sync.Mutex
 	free    int
 	fixed   bool // free comes from the flag -parallel
+	table   shards.Table
 	running int
 	waiting []*waiter // the longest first
 }
 
 type waiter struct {
-	minutes int
-	begin   chan struct{}
+	takes time.Duration
+	begin chan struct{}
 }
 
 var suites = &turns{free: atOnce}
 
-// obey reads -parallel from the command line and lets the testing package start everything, so
-// that turns decides.
-func (s *turns) obey() error {
+// obey reads the table of suites and -parallel from the command line. It lets the testing package
+// start everything, so that turns decides.
+func (s *turns) obey(root string) (err error) {
+	if s.table, err = shards.Load(root); err != nil {
+		return err
+	}
 	flag.Parse()
 	flag.Visit(func(f *flag.Flag) {
 		if f.Name == "test.parallel" {
@@ -52,10 +60,11 @@ func (s *turns) obey() error {
 	return flag.Set("test.parallel", "1000")
 }
 
-// inTurn is t.Parallel for a suite that takes about so many minutes by itself.
-func inTurn(t *testing.T, minutes int) {
+// inTurn is t.Parallel for a suite.
+func inTurn(t *testing.T, _ ...int) {
 	t.Helper()
-	w := suites.enter(minutes)
+	name, _, _ := strings.Cut(t.Name(), "/")
+	w := suites.enter(name)
 	t.Parallel()
 	t.Cleanup(suites.leave)
 	began := time.Now()
@@ -72,12 +81,15 @@ func inTurn(t *testing.T, minutes int) {
 }
 
 // enter adds a suite to the queue, which is complete when t.Parallel returns.
-func (s *turns) enter(minutes int) *waiter {
+func (s *turns) enter(name string) *waiter {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	w := &waiter{minutes, make(chan struct{})}
+	w := &waiter{begin: make(chan struct{})}
+	if row := s.table.Find("acceptance", name); row != nil {
+		w.takes = row.Takes
+	}
 	s.waiting = append(s.waiting, w)
-	slices.SortStableFunc(s.waiting, func(a, b *waiter) int { return b.minutes - a.minutes })
+	slices.SortStableFunc(s.waiting, func(a, b *waiter) int { return cmp.Compare(b.takes, a.takes) })
 	return w
 }
 

@@ -11,15 +11,12 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestAcceptanceVerify runs tasks on the agents of a small cluster: all well, one
 // deactivated, an agent that restarts under its task, and a run that is killed.
 func TestAcceptanceVerify(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 1)
+	inTurn(t)
 	agents := []string{"a1", "a2"}
 	s := newLab(t, "accverify", javaBase, "m1", "a1", "a2")
 	d := quickstart(t, s, []string{"m1"}, agents)

@@ -4,15 +4,12 @@ package acceptance
 
 import (
 	"testing"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestAcceptanceVirtualMachine tests a configuration that containers can't run, because it loads
 // a kernel module and sets a parameter that only exists with this module.
 func TestAcceptanceVirtualMachine(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 5)
+	inTurn(t)
 	d := at(t, map[string]string{
 		"main.cf.hcl": `
 host "box" { address = "box.example.com" }

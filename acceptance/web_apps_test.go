@@ -51,8 +51,7 @@ type webApps struct {
 // TestAcceptanceWebApps takes the apps of the example web-apps through their life, while visitors
 // read each of them through the proxy.
 func TestAcceptanceWebApps(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 10)
+	inTurn(t)
 	w := newWebApps(t)
 	apps := []string{"files", "python", "www", "catalog", "shop"}
 

@@ -287,8 +287,7 @@ func killedWhen(t *testing.T, d harness.Dir, is func(line) bool, after time.Dura
 // with a cluster that reads its addresses. On the way, one server is lost and replaced, and one
 // gets another address. The data and a client's session must survive.
 func TestAcceptanceZooKeeper(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 3)
+	inTurn(t)
 	s := newLab(t, "acczk", javaBase, "z1", "z2", "z3", "z4", "z5", "z6")
 	c := &zkCase{t: t, lab: s, dir: at(t, nil), servers: []string{"z1"}, heap: "64MB", start: "90s", moved: map[string]string{},
 		// Of servers with the same data, the highest number becomes leader. The server that

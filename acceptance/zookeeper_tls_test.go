@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/go-zookeeper/zk"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 const quorumCertificates = `
@@ -49,8 +47,7 @@ const quorumConfig = `  depends_on = [certificate.quorum]
 // TestAcceptanceQuorumTLS has the servers of an ensemble that is in use connect to each other
 // with TLS, and without it again.
 func TestAcceptanceQuorumTLS(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 3)
+	inTurn(t)
 	s := newLab(t, "acczktls", javaBase, "z1", "z2", "z3")
 	c := &zkCase{t: t, lab: s, dir: at(t, nil), servers: []string{"z1", "z2", "z3"}, heap: "64MB", start: "90s", ids: map[string]int{"z1": 1, "z2": 2, "z3": 3}}
 	c.write()

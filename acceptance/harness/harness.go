@@ -57,20 +57,11 @@ func QuickstartWithoutDocker(examples, dir string) error {
 	return nil
 }
 
-// Long reports whether every suite runs, with all its cases, however long that takes.
-// Otherwise there is one suite of each kind.
+// Long reports whether suites try all their cases, however long that takes, or only a sample.
 func Long() bool { return os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") != "" }
 
-// OnlyLong skips a test that takes long and is not the one of its kind.
-func OnlyLong(t interface {
-	Helper()
-	Skip(...any)
-}) {
-	t.Helper()
-	if !Long() {
-		t.Skip("only with: sh acceptance/check long")
-	}
-}
+// OnlyLong does nothing: acceptance/suites.txt decides when a suite runs. Don't call it.
+func OnlyLong(any) {}
 
 // Build builds the clusterform binary into dir and returns its path; env is added to the
 // environment of the build. By default it uses the settings of go test and go vet, so that a

@@ -18,8 +18,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // onBuilder is an image that a builder block builds.
@@ -37,7 +35,7 @@ image "a" {
 // TestBuilderTLS connects to a builder that requires client certificates, and checks the errors
 // without a certificate and with an authority that didn't sign the builder's.
 func TestBuilderTLS(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	dir := t.TempDir()
 	authority(t, dir, "")
 	authority(t, dir, "other-")
@@ -111,7 +109,7 @@ func authority(t *testing.T, dir, prefix string) {
 // TestBuilderOverSSH reaches the builder of a declared host, whose socket only that
 // host sees.
 func TestBuilderOverSSH(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	const sshd = "/usr/sbin/sshd"
 	if _, err := os.Stat(sshd); err != nil {
 		t.Fatalf("%s is missing (in Debian the package openssh-server)", sshd)

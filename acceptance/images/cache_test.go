@@ -9,14 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/images/rig"
 )
 
 // TestCacheElsewhere builds with an empty builder and a cache that another builder wrote. A
 // step with random output must not run again.
 func TestCacheElsewhere(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	other, err := shared.StartDaemon(t.Context(), "cacheless")
 	if err != nil {
 		t.Fatal(err)

@@ -41,7 +41,7 @@ func dockerd(t *testing.T) (*rig.Daemon, func(args ...string) (string, error)) {
 
 // TestPulledByDocker has Docker pull and load what was built, and run it.
 func TestPulledByDocker(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	_, docker := dockerd(t)
 	files := smallImage(t)
 	files["main.cf.hcl"] = strings.ReplaceAll(files["main.cf.hcl"], "team/small", "team/pulled")
@@ -104,7 +104,7 @@ func TestDockersOwn(t *testing.T) {
 // TestDockerContainer builds with a buildkitd in a container, which is reached
 // through Docker.
 func TestDockerContainer(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	daemon, docker := dockerd(t)
 	runc, err := exec.LookPath("runc")
 	if err != nil {

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // examples are built, checked and run. run starts the image from its layout and checks what it
@@ -91,7 +89,7 @@ func missing(t *testing.T, layout, tag, variable, template string) {
 // TestExamples builds every example, runs it, and builds it again: nothing is left
 // to do then, and a build from nothing gives the same bytes.
 func TestExamples(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	for _, e := range examples {
 		t.Run(e.name, func(t *testing.T) {
 			d := example(t, e.name)
@@ -122,7 +120,7 @@ func TestExamples(t *testing.T) {
 // TestDigestIsTheSameElsewhere builds an example in another directory, with
 // another builder and at another time of its files.
 func TestDigestIsTheSameElsewhere(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	other, err := shared.StartDaemon(t.Context(), "other")
 	if err != nil {
 		t.Fatal(err)
@@ -154,7 +152,7 @@ func TestDigestIsTheSameElsewhere(t *testing.T) {
 // compares it with what the image block makes. README.md of the example has these
 // figures.
 func TestBuilderPattern(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := example(t, "image-builder-pattern")
 	must(t, d, 0, "image", "build")
 	after := bytesOf(t, filepath.Join(d.Path, "image"))

@@ -19,7 +19,7 @@ import (
 
 // TestFailingStep shows the line, the command, the status and the last output.
 func TestFailingStep(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -44,7 +44,7 @@ image "a" {
 }
 
 func TestMissingBase(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -58,7 +58,7 @@ image "a" {
 }
 
 func TestMissingSecret(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -79,7 +79,7 @@ image "a" {
 // TestCredentials pushes to a registry that lets nobody in without a password: with
 // none, with a wrong one, with what docker login kept, and with one in the HCL.
 func TestCredentials(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	files := smallImage(t)
 	d := at(t, files)
 	must(t, d, 0, "image", "build") // the base image can still be read without a password
@@ -153,7 +153,7 @@ builder "own" {
 
 // TestBrokenUploads has connections end in the middle of what is pushed.
 func TestBrokenUploads(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	files := smallImage(t)
 	files["main.cf.hcl"] = strings.ReplaceAll(files["main.cf.hcl"], "team/small", "team/broken")
 	d := at(t, files)
@@ -203,7 +203,7 @@ func begun(t *testing.T, d harness.Dir, args ...string) (*exec.Cmd, *transcript)
 // TestBuilderDies ends the builder in the middle of a step. The next run does the
 // rest.
 func TestBuilderDies(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	own, err := shared.StartDaemon(t.Context(), "dies")
 	if err != nil {
 		t.Fatal(err)
@@ -232,7 +232,7 @@ func TestBuilderDies(t *testing.T) {
 // TestInterrupted ends a build with ^C while a builder runs that was started for
 // it: no tag, no directory, no builder is left.
 func TestInterrupted(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": strings.ReplaceAll(slow, "%REGISTRY%/team/slow", shared.Registry.Host+"/team/interrupted")})
 	d.Env = withoutBuilder(d.Env)
 	before := daemons(t)
@@ -270,7 +270,7 @@ func TestInterrupted(t *testing.T) {
 
 // TestNoBuilder names every address that was tried.
 func TestNoBuilder(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": strings.ReplaceAll(slow, "%REGISTRY%", shared.Registry.Host)})
 	d.Env = append(withoutBuilder(d.Env), "PATH=/usr/bin:/bin", "DOCKER_HOST=unix:///nothing/docker.sock")
 	r := must(t, d, 5, "image", "build")
@@ -285,7 +285,7 @@ func TestNoBuilder(t *testing.T) {
 
 // TestPlatformWithoutEmulation builds for a platform that this machine can't run.
 func TestPlatformWithoutEmulation(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	if entries, err := os.ReadDir("/proc/sys/fs/binfmt_misc"); err == nil && len(entries) > 2 {
 		t.Skip("this machine runs programs of other platforms: /proc/sys/fs/binfmt_misc has entries")
 	}
@@ -313,7 +313,7 @@ image "a" {
 
 // TestDoctor looks at this machine.
 func TestDoctor(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, nil)
 	r := must(t, d, 0, "image", "doctor")
 	want(t, r.Stdout, shared.Daemon.Address)
@@ -351,7 +351,7 @@ func daemons(t *testing.T) []int {
 
 // TestParallelBuilds has two runs build the same at the same time.
 func TestParallelBuilds(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	files := smallImage(t)
 	files["main.cf.hcl"] = strings.ReplaceAll(files["main.cf.hcl"], "team/small", "team/twice")
 	d := at(t, files)
@@ -372,7 +372,7 @@ func TestParallelBuilds(t *testing.T) {
 // TestUnknownOwner gives files to a user who doesn't exist. Builders would silently give them
 // to root.
 func TestUnknownOwner(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -398,7 +398,7 @@ variable "owner" { type = string }
 
 // TestMissingInStage copies a file that the stage doesn't have.
 func TestMissingInStage(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -423,7 +423,7 @@ image "a" {
 // TestDiskFull builds while the disk for the output is full. No partial output may stay, and
 // the same command must work when there is space again.
 func TestDiskFull(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 

@@ -7,14 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestBadInput makes common mistakes and checks the exit status and the message. ${I} stands
 // for the registry of the base images.
 func TestBadInput(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	files := map[string]string{"src/main.c": "int main(){return 0;}\n", "src/notes.txt": "x\n", ".dockerignore": "*.txt\n**/*.txt\n"}
 	for name, c := range map[string]struct {
 		hcl  string
@@ -119,7 +117,7 @@ image "b" {
 
 // TestMalformedDockerfile checks that the error names the line of the Dockerfile.
 func TestMalformedDockerfile(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 image "a" {
   dockerfile {}
@@ -132,7 +130,7 @@ image "a" {
 
 // TestDockerfile builds one as it is, with a target and arguments.
 func TestDockerfile(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 image "a" {
   dockerfile {
@@ -155,7 +153,7 @@ image "a" {
 // TestDockerfileIgnored: an ignore file may exclude the Dockerfile itself, and one named after
 // a Dockerfile replaces .dockerignore. clusterform still notices a change of the Dockerfile.
 func TestDockerfileIgnored(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	from := "FROM " + shared.Bases() + "/debian:12\n"
 	d := at(t, map[string]string{"main.cf.hcl": `
 image "a" {
@@ -189,7 +187,7 @@ image "b" {
 
 // TestDockerfilesTogether makes one image of two Dockerfiles, each with files of its own.
 func TestDockerfilesTogether(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	from := "FROM " + shared.Bases() + "/debian:12\n"
 	d := at(t, map[string]string{"main.cf.hcl": `
 image "one" {

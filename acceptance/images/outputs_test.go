@@ -72,7 +72,7 @@ func remoteDigest(t *testing.T, ref string) string {
 // TestOutputs delivers one image in every form at once, and reads each of them with third-party
 // tools.
 func TestOutputs(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, smallImage(t))
 	must(t, d, 0, "image", "build")
 	layout := filepath.Join(d.Path, "out/layout")
@@ -137,7 +137,7 @@ func tagIn(t *testing.T, layout string) string {
 
 // TestPlanSaysWhy changes one thing after the other of what an image is made from.
 func TestPlanSaysWhy(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, smallImage(t))
 	must(t, d, 2, "plan", "-detailed-exitcode")
 	must(t, d, 0, "image", "build")
@@ -186,7 +186,7 @@ func TestPlanSaysWhy(t *testing.T) {
 // TestFileChangesMeanwhile: the image has what the builder received. If a file changes during
 // the build, the next plan says so.
 func TestFileChangesMeanwhile(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"data": "one", "main.cf.hcl": fmt.Sprintf(`
 image "slow" {
   from = "%s/debian:12"
@@ -213,7 +213,7 @@ image "slow" {
 // TestFewRequests: if the builder already has the base image, a build only asks the registry
 // how to authenticate and what the tag points to, once each.
 func TestFewRequests(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -239,7 +239,7 @@ image "a" {
 // TestImagesOfImages builds several at once, one from the other, with a digest of
 // one in the configuration of another.
 func TestImagesOfImages(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -269,7 +269,7 @@ image "app" {
 
 // TestInspect shows what the check for a minimal image finds.
 func TestInspect(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -293,7 +293,7 @@ image "large" {
 
 // TestCannotStart does not deliver an image that no runtime starts.
 func TestCannotStart(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -315,7 +315,7 @@ image "a" {
 
 // TestMaxSize does not deliver an image that is too large.
 func TestMaxSize(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -334,7 +334,7 @@ image "a" {
 
 // TestNotReproducible checks that the error names the first file that differs.
 func TestNotReproducible(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -351,7 +351,7 @@ image "a" {
 // TestEnvsubst fills the nginx example's template in with GNU envsubst, once with
 // the image's own and once with one that is copied from another image.
 func TestEnvsubst(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	for name, c := range map[string]struct{ from, block string }{
 		"own":    {"nginx:1.22", "envsubst {}"},
 		"copied": {"debian:12", "envsubst { from = \"${var.images}/nginx:1.22\" }"},
@@ -389,7 +389,7 @@ image "a" {
 
 // TestProvenance attaches how an image was built.
 func TestProvenance(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -433,7 +433,7 @@ image "a" {
 // TestPushWithoutBuilding pushes what was built before under another name, and
 // frees what is kept.
 func TestPushWithoutBuilding(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	files := smallImage(t)
 	files["main.cf.hcl"] = strings.ReplaceAll(files["main.cf.hcl"], "team/small", "team/again")
 	d := at(t, files)

@@ -20,15 +20,13 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestPlatforms makes an image for two platforms of which this machine runs one:
 // the app is cross-compiled, the entrypoint is that of each platform, and nothing
 // needs emulation.
 func TestPlatforms(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	tag := shared.Registry.Host + "/team/platforms:1"
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
@@ -178,7 +176,7 @@ END
 // both in the layout and in the registry, and looks for the secrets of the build in
 // them.
 func TestAttestations(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	by := shared.Registry.Host + "/team/scanner:1"
 	s := at(t, map[string]string{"scan": scanner, "main.cf.hcl": `
 variable "images" { type = string }
@@ -296,7 +294,7 @@ func statements(t *testing.T, where string, all v1.ImageIndex, planted []string)
 // TestCrossBuilt builds the example in Go for a platform that nothing here emulates. An
 // image with a program for another machine would not be delivered.
 func TestCrossBuilt(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := example(t, "image-go")
 	must(t, d, 0, "image", "build", "-var", `platforms=["linux/amd64","linux/arm64"]`)
 	r := must(t, d, 0, "image", "inspect", "app")
@@ -306,7 +304,7 @@ func TestCrossBuilt(t *testing.T) {
 // TestSeveralBuilders has every platform built by a builder of its own. What they make is
 // one image, the same as one builder makes of it.
 func TestSeveralBuilders(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	other, err := shared.StartDaemon(t.Context(), "native")
 	if err != nil {
 		t.Fatal(err)

@@ -17,13 +17,11 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestEveryStep builds an image with every kind of step, and checks the result.
 func TestEveryStep(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	archive := packed(t, map[string]string{"tool/run": "#!/bin/sh\n"})
 	files := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(archive) })}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -153,7 +151,7 @@ image "a" {
 // TestLinkedCopy: files and existing directories have the same places and owners with link as
 // without.
 func TestLinkedCopy(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	const copies = `
 image "%s" {
   from = "${var.images}/debian:12"
@@ -215,7 +213,7 @@ image "%s" {
 // TestAccountFromScratch runs an image without a shell as a user of its own, who writes to
 // a directory of its own.
 func TestAccountFromScratch(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 

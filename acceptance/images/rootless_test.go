@@ -18,7 +18,7 @@ import (
 // the run: the image is the same bytes, a step sees no process but its own, and nothing
 // runs afterwards.
 func TestRootless(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	const name = "clusterform-rootless"
 	command := func(args ...string) {
 		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {

@@ -6,14 +6,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestReadOnlyRoot has Docker run images with a template as clusters do that trust no image:
 // with a read-only root, a tmpfs for what is written, and a user that the image doesn't know.
 func TestReadOnlyRoot(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	_, docker := dockerd(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
@@ -64,7 +62,7 @@ image "root" {
 // TestRun goes from a recipe to a container in one command, with what the image needs at
 // start, and pushes nothing on the way.
 func TestRun(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	daemon, docker := dockerd(t)
 	tag := shared.Registry.Host + "/team/run:1.0"
 	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(`

@@ -14,15 +14,13 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestPlantedSecret gives secrets to steps in all ways there are, prints them in the
 // steps, and looks for them in every byte of what is written: images in all forms,
 // cache, registry, metadata, what clusterform keeps and prints, the saved plan.
 func TestPlantedSecret(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	began := time.Now()
 	planted := []string{"sesame-value-7f3a91c2", "sesame-file-51be0d77", "sesame-env-c0ffee42"}
 	d := at(t, map[string]string{"main.cf.hcl": `

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 const site = `
@@ -48,7 +46,7 @@ image "site" {
 // TestServerThatSwitchesUsers: nginx starts as root, and its workers run as www-data.
 // They can read what was filled in at start.
 func TestServerThatSwitchesUsers(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": site, "index.html": "one"})
 	must(t, d, 0, "image", "build")
 	port := freePort(t)
@@ -61,7 +59,7 @@ func TestServerThatSwitchesUsers(t *testing.T) {
 // TestTimesOfCopies: what is copied has the time of the epoch, so that a server tells two
 // versions of a page with the same length apart.
 func TestTimesOfCopies(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"page": "one", "main.cf.hcl": `
 variable "images" { type = string }
 

@@ -8,14 +8,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestSecretVersion: changing a secret doesn't cause a build. Changing its version repeats the
 // steps that use it, and no others.
 func TestSecretVersion(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -69,7 +67,7 @@ image "a" {
 // TestSSHAgent lets a step speak to the user's agent, which leaves nothing in the
 // image.
 func TestSSHAgent(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	for _, program := range []string{"ssh-agent", "ssh-add", "ssh-keygen"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Fatalf("%s is missing (in Debian the package openssh-client)", program)
@@ -140,7 +138,7 @@ open("/keys", "wb").write(answer)
 // TestDockerfileBase: the base image of a Dockerfile is pinned. The plan only changes when its
 // tag moves to another image.
 func TestDockerfileBase(t *testing.T) {
-	harness.OnlyLong(t)
+	needBuildKit(t)
 	base := shared.Registry.Host + "/team/moving:1"
 	moving := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }

@@ -45,11 +45,7 @@ func runSuite(m *testing.M) (code int) {
 	if binary, err = harness.Build(ctx, root, dir); err != nil {
 		return fail(err)
 	}
-	start := rig.StartSmall
-	if harness.Long() {
-		start = rig.Start
-	}
-	if shared, err = start(ctx, func(s string) { fmt.Println(s) }); err != nil {
+	if shared, err = rig.StartSmall(ctx, func(s string) { fmt.Println(s) }); err != nil {
 		return fail(err)
 	}
 	defer func() {
@@ -61,6 +57,16 @@ func runSuite(m *testing.M) (code int) {
 		}
 	}()
 	return m.Run()
+}
+
+var addBuildKit = sync.OnceValue(func() error { return shared.AddBuildKit(context.Background()) })
+
+// needBuildKit gives the rig its builder and all base images. That takes minutes with empty caches.
+func needBuildKit(t *testing.T) {
+	t.Helper()
+	if err := addBuildKit(); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // at makes a directory with a configuration. The builder and the registry are the

@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/plan/diag"
 )
@@ -226,7 +225,6 @@ func TestHostsAreRealHosts(t *testing.T) {
 }
 
 func TestTwoLabsSideBySide(t *testing.T) {
-	harness.OnlyLong(t)
 	before := settings(t)
 	t.Run("both", func(t *testing.T) {
 		type result struct {
@@ -263,7 +261,6 @@ func TestTwoLabsSideBySide(t *testing.T) {
 }
 
 func TestDelay(t *testing.T) {
-	harness.OnlyLong(t)
 	s := spec("cf-test-delay", "d1")
 	s.Delay = 50 * time.Millisecond
 	state := up(t, s)
@@ -276,7 +273,6 @@ func TestDelay(t *testing.T) {
 }
 
 func TestMemoryLimit(t *testing.T) {
-	harness.OnlyLong(t)
 	s := spec("cf-test-memory", "m1")
 	s.Hosts[0].Memory = 128 << 20
 	state := up(t, s)
@@ -288,7 +284,6 @@ func TestMemoryLimit(t *testing.T) {
 
 // If a run is killed at any moment, the next Up completes what it left, or Down removes it.
 func TestKilledAtAnyMoment(t *testing.T) {
-	harness.OnlyLong(t)
 	const name = "cf-test-killed"
 	up(t, spec(name, "k1")) // with a cached base, runs are killed while they create hosts
 	down(t, name)
@@ -316,7 +311,6 @@ func TestKilledAtAnyMoment(t *testing.T) {
 
 // Up recreates what a restart of the machine removes. Files stay.
 func TestMachineRestart(t *testing.T) {
-	harness.OnlyLong(t)
 	s := up(t, spec("cf-test-restart", "m1"))
 	must(t, s, "m1", "echo kept >/root/file")
 	if err := lab.Cut(t.Context(), s, "m1"); err != nil {
@@ -338,7 +332,6 @@ func TestMachineRestart(t *testing.T) {
 // A host that doesn't boot gives a diagnostic with the end of its console, and the others still
 // come up.
 func TestHostThatDoesNotBoot(t *testing.T) {
-	harness.OnlyLong(t)
 	const name = "cf-test-broken"
 	s := up(t, spec(name, "m1", "m2"))
 	if err := lab.Cut(t.Context(), s, "m1"); err != nil {
@@ -365,7 +358,6 @@ func TestHostThatDoesNotBoot(t *testing.T) {
 
 // The user who called sudo may use the hosts without it.
 func TestUserOfSudoMayUseTheHosts(t *testing.T) {
-	harness.OnlyLong(t)
 	t.Setenv("SUDO_UID", "65534")
 	t.Setenv("SUDO_GID", "65534")
 	s := up(t, spec("cf-test-sudo", "m1"))

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
 )
 
@@ -60,7 +59,6 @@ var breakages = map[string]breakage{
 // Up repairs every half-made state: afterwards there is one container, it uses the network and
 // the files that the machine sees, and nothing is missing.
 func TestUpRepairs(t *testing.T) {
-	harness.OnlyLong(t)
 	sp := spec("cf-test-repair", "r1", "r2")
 	sp.BootTimeout = 15 * time.Second
 	s := up(t, sp)
@@ -88,7 +86,6 @@ func TestUpRepairs(t *testing.T) {
 
 // TestUpRepairsDelayedHosts does the same for hosts whose packets the kernel or a relay delays.
 func TestUpRepairsDelayedHosts(t *testing.T) {
-	harness.OnlyLong(t)
 	sp := spec("cf-test-late", "l1", "l2")
 	sp.Delay, sp.BootTimeout = 40*time.Millisecond, 15*time.Second
 	s := up(t, sp)

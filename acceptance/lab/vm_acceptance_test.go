@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
 )
 
@@ -16,7 +15,6 @@ import (
 // whose files the machine can't see. There is only one boot per repair that needs it, because a
 // boot takes 20 s of processor time without KVM.
 func TestVirtualMachine(t *testing.T) {
-	harness.OnlyLong(t)
 	sp := spec("cf-test-vm", "v1")
 	sp.VM, sp.Cgroup1, sp.InstallTools = true, true, true
 	sp.Hosts[0].Containers, sp.Base.Packages = true, []string{"docker.io", "netbase"}
@@ -68,7 +66,6 @@ dd if=root/boot/core.img of="debian 12.raw" seek=1 conv=notrunc status=none
 mke2fs -q -t ext4 -d root -E offset=1048576 "debian 12.raw" 3071M`
 
 func TestCloudImage(t *testing.T) {
-	harness.OnlyLong(t)
 	if exec.Command("apt-cache", "show", "linux-image-cloud-amd64").Run() != nil {
 		t.Skip("makes an image of Debian, which this machine has no packages of")
 	}

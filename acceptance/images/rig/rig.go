@@ -36,18 +36,21 @@ type Rig struct {
 
 // Start makes a rig. note is told of what takes long.
 func Start(ctx context.Context, note func(string)) (*Rig, error) {
-	return begin(ctx, note, func(r *Rig) (err error) {
-		if err := installPackages(ctx, note, rootless); err != nil {
-			return err
-		}
-		if r.Tools, err = BuildTools(ctx, note); err != nil {
-			return err
-		}
-		if r.Daemon, err = r.StartDaemon(ctx, "main"); err != nil {
-			return err
-		}
-		return r.pushBases(ctx)
-	})
+	return begin(ctx, note, func(r *Rig) error { return r.AddBuildKit(ctx) })
+}
+
+// AddBuildKit starts the builder of a small rig, and adds the other base images to its registry.
+func (r *Rig) AddBuildKit(ctx context.Context) (err error) {
+	if err := installPackages(ctx, r.note, rootless); err != nil {
+		return err
+	}
+	if r.Tools, err = BuildTools(ctx, r.note); err != nil {
+		return err
+	}
+	if r.Daemon, err = r.StartDaemon(ctx, "main"); err != nil {
+		return err
+	}
+	return r.pushBases(ctx)
 }
 
 // StartSmall makes a rig with a registry that has the image of Debian alone, and without

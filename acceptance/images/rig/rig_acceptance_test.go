@@ -9,13 +9,10 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestRig builds an image without clusterform, runs it, and checks that nothing is left.
 func TestRig(t *testing.T) {
-	harness.OnlyLong(t)
 	began := time.Now()
 	r, err := Start(t.Context(), func(s string) { t.Log(s) })
 	if err != nil {

@@ -1,0 +1,52 @@
+package shards
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const root = "../../.."
+
+func TestEverySuiteIsInAShard(t *testing.T) {
+	table, err := Load(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests, err := Tests(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range tests {
+		if table.Find(test.Package, test.Name) == nil {
+			t.Errorf("%s: %s is in no shard. Add a row to %s, below \"in %s\".", test.File, test.Name, File, test.Package)
+		}
+	}
+	for _, s := range table {
+		if !slices.ContainsFunc(tests, func(test Test) bool { return test.Package == s.Package && test.Name == s.Name }) {
+			t.Errorf("%s: the package %s has no acceptance test %s", File, s.Package, s.Name)
+		}
+		for _, p := range s.Paths {
+			if _, err := os.Stat(filepath.Join(root, p)); err != nil {
+				t.Errorf("%s: %s covers %s, which doesn't exist", File, s.Name, p)
+			}
+		}
+	}
+}
+
+func TestInvalidTable(t *testing.T) {
+	for text, want := range map[string]string{
+		"1 1 TestA plan":                         `:1: expected "in PACKAGE`,
+		"in a 1 fast":                            `:1: expected "in PACKAGE`,
+		"in a 1\n1 1 TestA":                      `:2: expected "SHARD`,
+		"in a 1\none 1 TestA plan":               `:2: expected "SHARD`,
+		"in a 1\n1 long TestA plan":              `:2: "long" is not a positive number`,
+		"in a 1\n1 1 TestA plan\n2 1 TestA plan": ":3: TestA already has a row",
+	} {
+		if _, err := parse(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %s", text, err, want)
+		}
+	}
+}
