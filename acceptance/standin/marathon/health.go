@@ -123,7 +123,7 @@ func (m *Marathon) repeat(ctx context.Context, i *instance, c HealthCheck, r *re
 	}
 	m.mu.Unlock()
 	for {
-		err := probe(ctx, c, host, ports, env)
+		err := m.probe(ctx, c, host, ports, env)
 		if ctx.Err() != nil {
 			return
 		}

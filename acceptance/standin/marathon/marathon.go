@@ -13,6 +13,7 @@
 package marathon
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -38,6 +39,8 @@ type Marathon struct {
 
 	election election
 	guest    Guest // nil for Marathon itself
+	// probe makes a health check once.
+	probe func(ctx context.Context, c HealthCheck, host string, ports []int, env []string) error
 
 	mu          sync.Mutex
 	zk          nodes // of the leader
@@ -99,7 +102,8 @@ func newMarathon(build daemon.Build, f *settings, out io.Writer) *Marathon {
 		port = "https_port"
 	}
 	return &Marathon{build: build, flags: f, out: out, address: net.JoinHostPort(f.text("hostname"), f.text(port)), stored: map[string]string{}, state: &state{},
-		versions: map[string][]*App{}, failures: map[string]*failure{}, delays: map[string]*backoff{}, queue: map[string]*waiting{}}
+		versions: map[string][]*App{}, failures: map[string]*failure{}, delays: map[string]*backoff{}, queue: map[string]*waiting{},
+		probe: probe}
 }
 
 func (m *Marathon) log(level, format string, args ...any) {

@@ -1,7 +1,6 @@
 package marathon
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -19,26 +18,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/standin/task"
 )
 
-// memory is a ZooKeeper for one.
-type memory map[string]string
-
-func (s memory) Get(_ context.Context, path string) ([]byte, error) { return []byte(s[path]), nil }
-
-func (s memory) Children(_ context.Context, path string) (out []string, err error) {
-	for k := range s {
-		if name, ok := strings.CutPrefix(k, path+"/"); ok {
-			out = append(out, name)
-		}
-	}
-	return out, nil
-}
-
-func (s memory) Put(_ context.Context, path string, data []byte) error {
-	if s[path] = string(data); len(data) == 0 {
-		delete(s, path)
-	}
-	return nil
-}
+type memory = stored
 
 // lead starts a leading Marathon. pump plays its master, which has one agent.
 func lead(t *testing.T, store memory, args ...string) *Marathon {
