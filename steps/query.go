@@ -421,6 +421,9 @@ type HTTPFact struct {
 	Error  string
 
 	Taken, Late, Untrusted bool
+	// Unsent says that the server accepted the connection, but the request wasn't sent on it,
+	// for example after a failed TLS handshake.
+	Unsent bool
 }
 
 // TCP sends Send to an address as seen from the host, and reads what comes back

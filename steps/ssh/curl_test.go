@@ -25,7 +25,7 @@ grep -q '^url = "http://m1:5050/health"$' && printf 'HTTP/1.1 200 OK\r\nContent-
 	var errs strings.Builder
 	cmd.Stderr = &errs
 	out, err := cmd.Output()
-	if f := curlHTTPFact(steps.Result{Stdout: out}); err != nil || f.Status != 200 || string(f.Body) != "ok" {
+	if f := curlHTTPFact(steps.HTTP{}, steps.Result{Stdout: out}); err != nil || f.Status != 200 || string(f.Body) != "ok" {
 		t.Errorf("%v: %s%s", err, out, errs.String())
 	}
 }

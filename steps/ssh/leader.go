@@ -35,7 +35,7 @@ func (h *lane) curl(ctx context.Context) requester {
 		if err != nil {
 			return steps.HTTPFact{}, err
 		}
-		return curlHTTPFact(rs[0]), nil
+		return curlHTTPFact(q, rs[0]), nil
 	}
 }
 
@@ -122,7 +122,7 @@ func follow(q steps.Ask, server string, request requester) (f steps.HTTPFact, at
 		switch {
 		case err != nil:
 			return f, server, err
-		case f.Error != "" && !f.Taken: // the server cannot have seen it
+		case f.Error != "" && (!f.Taken || f.Unsent): // the server cannot have seen it
 			return f, server, notLed{server + ": " + f.Error}
 		case f.Status == http.StatusServiceUnavailable:
 			return f, server, notLed{fmt.Sprintf("%s answered 503: %s", server, cmp.Or(text(f.Body), "it is not ready"))}

@@ -195,8 +195,8 @@ func TestLeader(t *testing.T) {
 					t.Errorf("an unknown leader: %+v", o)
 				}
 				// Nobody is there.
-				c.servers[0].Close()
-				c.servers[1].Close()
+				other.Request.API.Servers = []steps.Server{{URL: "http://" + refusingAddress(t)}}
+				read.API.Servers = other.Request.API.Servers
 				if o := run(other); o.Failed != 1 || !strings.Contains(fmt.Sprint(o.Err), "no server accepted it") {
 					t.Errorf("no server: %+v", o)
 				}

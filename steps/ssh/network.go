@@ -11,6 +11,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"sort"
 	"strings"
 	"sync"
@@ -148,20 +149,26 @@ func askHTTP(ctx context.Context, q steps.HTTP, dialer dialFunc) (steps.HTTPFact
 	}
 	tr.DisableKeepAlives = true
 	client := &http.Client{Transport: tr, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	res, err := client.Do(req)
+	var ready atomic.Bool // the connection is ready for the request
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { ready.Store(true) }}
+	res, err := client.Do(req.WithContext(httptrace.WithClientTrace(ctx, trace)))
 	if err != nil {
+		f := steps.HTTPFact{Taken: taken.Load()}
+		f.Unsent = f.Taken && !ready.Load()
 		if errors.Is(err, errProhibited) {
 			return steps.HTTPFact{}, errProhibited
 		}
 		if errors.Is(err, context.DeadlineExceeded) {
-			return steps.HTTPFact{Error: fmt.Sprintf("no answer within %s", limit), Taken: taken.Load(), Late: true}, nil
+			f.Error, f.Late = fmt.Sprintf("no answer within %s", limit), true
+			return f, nil
 		}
 		var untrusted *tls.CertificateVerificationError
 		var inner interface{ Unwrap() error }
 		if errors.As(err, &inner) && inner.Unwrap() != nil {
 			err = inner.Unwrap() // without the method and URL that the asker knows
 		}
-		return steps.HTTPFact{Error: err.Error(), Taken: taken.Load(), Untrusted: errors.As(err, &untrusted)}, nil
+		f.Error, f.Untrusted = err.Error(), errors.As(err, &untrusted)
+		return f, nil
 	}
 	defer res.Body.Close()
 	f, err := factOf(res)
@@ -242,9 +249,9 @@ func (h *lane) askThere(ctx context.Context, qs []plan.Query, into plan.Facts) e
 		return err
 	}
 	for i, q := range qs {
-		switch q.(type) {
+		switch q := q.(type) {
 		case steps.HTTP:
-			into[q.Key()] = curlHTTPFact(rs[i])
+			into[q.Key()] = curlHTTPFact(q, rs[i])
 		case steps.TCP:
 			into[q.Key()] = curlTCPFact(rs[i])
 		}
@@ -313,13 +320,17 @@ func curlTCP(q steps.TCP) string {
 
 func seconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
 
-func curlHTTPFact(r steps.Result) steps.HTTPFact {
+func curlHTTPFact(q steps.HTTP, r steps.Result) steps.HTTPFact {
 	if r.Status != 0 && len(r.Stdout) == 0 {
-		const noProxy, noHost, noConnection, timedOut, noTrust, noProgram = 5, 6, 7, 28, 60, 127
+		const noProxy, noHost, noConnection, timedOut, noProgram = 5, 6, 7, 28, 127
+		const noHandshake, otherName, noTrust = 35, 51, 60
 		f := steps.HTTPFact{Error: strings.TrimSpace(string(r.Stderr)), Taken: true, Late: r.Status == timedOut, Untrusted: r.Status == noTrust}
 		switch r.Status {
 		case noProxy, noHost, noConnection, noProgram:
 			f.Taken = false
+		case noHandshake, otherName, noTrust:
+			// Under an http URL, the request is sent in plaintext after a failed handshake.
+			f.Unsent = strings.HasPrefix(q.URL, "https://")
 		}
 		return f
 	}

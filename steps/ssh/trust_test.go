@@ -60,8 +60,8 @@ func TestTrust(t *testing.T) {
 			t.Errorf("%s: %+v %v", c.name, f, err)
 		}
 	}
-	s.Close()
-	if f, _ := askHTTP(t.Context(), steps.HTTP{URL: s.URL, TLS: steps.TLS{CA: other}}, (&net.Dialer{}).DialContext); f.Untrusted || f.Late || f.Taken || f.Error == "" {
+	gone := steps.HTTP{URL: "https://" + refusingAddress(t), TLS: steps.TLS{CA: other}}
+	if f, _ := askHTTP(t.Context(), gone, (&net.Dialer{}).DialContext); f.Untrusted || f.Late || f.Taken || f.Error == "" {
 		t.Errorf("nobody is there: %+v", f)
 	}
 }
@@ -131,11 +131,7 @@ func TestTakenConnections(t *testing.T) {
 			c.Close()
 		}
 	}()
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone.Close()
+	gone := refusingAddress(t)
 	_, ca := selfSigned(t)
 	for name, config := range map[string]string{"tunnel": "", "curl": "AllowTcpForwarding no"} {
 		t.Run(name, func(t *testing.T) {
@@ -143,7 +139,10 @@ func TestTakenConnections(t *testing.T) {
 			for _, c := range []struct {
 				url   string
 				taken bool
-			}{{"http://" + l.Addr().String(), true}, {"https://" + l.Addr().String(), true}, {"http://" + gone.Addr().String(), false}, {"https://" + gone.Addr().String(), false}} {
+			}{
+				{"http://" + l.Addr().String(), true}, {"https://" + l.Addr().String(), true},
+				{"http://" + gone, false}, {"https://" + gone, false},
+			} {
 				q := steps.HTTP{URL: c.url, TLS: steps.TLS{CA: ca}}
 				r, err := h.Read(testContext(t), []plan.Query{q})
 				if err != nil {
