@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -94,11 +96,33 @@ func startVersion(t *testing.T, version, name string, env []string, args ...stri
 	t.Cleanup(func() {
 		_ = p.cmd.Process.Kill() // it may have ended
 		<-p.done
+		for _, arg := range args {
+			if dir, ok := strings.CutPrefix(arg, "--work_dir="); ok && name != "mesos-master" {
+				endTasks(t, dir)
+			}
+		}
 		if t.Failed() {
 			t.Logf("%s %s:\n%s", name, strings.Join(args, " "), p.out)
 		}
 	})
 	return p
+}
+
+// endTasks kills the processes in the sandboxes of a test's agent, which outlive the agent.
+func endTasks(t *testing.T, workDir string) {
+	t.Helper()
+	waitFor(t, "the end of the tasks in "+workDir, func() bool {
+		links, _ := filepath.Glob("/proc/[0-9]*/cwd") // the pattern is valid
+		none := true
+		for _, link := range links {
+			if dir, _ := os.Readlink(link); strings.HasPrefix(dir, filepath.Join(workDir, "slaves")+"/") {
+				pid, _ := strconv.Atoi(strings.Split(link, "/")[2]) // the pattern matches numbers
+				_ = syscall.Kill(pid, syscall.SIGKILL)              // it may have ended
+				none = false
+			}
+		}
+		return none
+	})
 }
 
 // status waits for the end and returns the exit status as a shell shows it.
