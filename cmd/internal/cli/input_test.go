@@ -1,13 +1,15 @@
-//go:build acceptance
-
-package acceptance
+package cli
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
-	"time"
 )
 
 // clusterHCL is a valid cluster, and each case breaks one thing in it. No host answers at its
@@ -108,49 +110,39 @@ var badInputs = []badInput{
 	{"syntax", "hosts = host.m\n}", "hosts = host.m\n", "", "", []string{"main.cf.hcl line"}},
 }
 
-// TestAcceptanceBadInput makes one mistake at a time in a whole configuration.
-func TestAcceptanceBadInput(t *testing.T) {
-	inTurn(t)
-	d := at(t, map[string]string{"main.cf.hcl": clusterHCL})
-	must(t, d, 0, "validate")
+// TestBadInput makes one mistake at a time in a whole configuration.
+func TestBadInput(t *testing.T) {
+	t.Parallel()
+	offline(t, map[string]string{"main.cf.hcl": clusterHCL}, 0, "validate")
 	for _, c := range badInputs {
 		t.Run(c.name, func(t *testing.T) {
 			if strings.Count(clusterHCL, c.old) != 1 {
 				t.Fatalf("%q is not once in the configuration", c.old)
 			}
 			text := strings.Replace(clusterHCL, c.old, c.now, 1)
-			d := at(t, map[string]string{"main.cf.hcl": text})
-			began := time.Now()
-			r := d.Run(t.Context(), "plan", "-input=false")
-			if c.summary == "Even number of masters" {
-				r = d.Run(t.Context(), "validate")
-				if r.Code != 0 {
-					t.Errorf("a warning is no error: %s", r)
-				}
-			} else if r.Code != 1 {
-				t.Errorf("want exit status 1: %s", r)
+			code, args := 1, []string{"plan", "-input=false"}
+			if c.summary == "Even number of masters" { // a warning
+				code, args = 0, []string{"validate"}
 			}
-			if time.Since(began) > 5*time.Second {
-				t.Errorf("it took %s: were hosts asked?", time.Since(began))
-			}
-			want(t, r.Stderr, append([]string{c.summary}, c.want...)...)
+			_, stderr := offline(t, map[string]string{"main.cf.hcl": text}, code, args...)
+			mentions(t, stderr, append([]string{c.summary}, c.want...)...)
 			if c.at != "" {
 				line := strings.Count(text[:strings.Index(text, c.at)], "\n") + 1
-				want(t, r.Stderr, fmt.Sprintf(`on main\.cf\.hcl line %d\b`, line))
+				mentions(t, stderr, fmt.Sprintf(`on main\.cf\.hcl line %d\b`, line))
 			}
 		})
 	}
 }
 
-// TestAcceptanceAllMistakesAtOnce wants every mistake of a configuration in one
+// TestAllMistakesAtOnce wants every mistake of a configuration in one
 // run, in the order of the file, for people and for programs.
-func TestAcceptanceAllMistakesAtOnce(t *testing.T) {
-	inTurn(t)
+func TestAllMistakesAtOnce(t *testing.T) {
+	t.Parallel()
 	text := strings.NewReplacer("  path     =", "  paht     =", "zookeeper.main\n", "zookeeper.mian\n", "    attributes", "    atributes").Replace(clusterHCL)
-	d := at(t, map[string]string{"main.cf.hcl": text})
-	r := must(t, d, 1, "validate")
-	want(t, r.Stderr, "zookeeper.mian.*atributes.*paht")
-	r = must(t, d, 1, "validate", "-json")
+	files := map[string]string{"main.cf.hcl": text}
+	_, stderr := offline(t, files, 1, "validate")
+	mentions(t, stderr, "zookeeper.mian.*atributes.*paht")
+	stdout, _ := offline(t, files, 1, "validate", "-json")
 	var out struct {
 		Valid       bool
 		ErrorCount  int `json:"error_count"`
@@ -162,7 +154,7 @@ func TestAcceptanceAllMistakesAtOnce(t *testing.T) {
 			}
 		}
 	}
-	if err := json.Unmarshal([]byte(r.Stdout), &out); err != nil {
+	if err := json.Unmarshal([]byte(stdout), &out); err != nil {
 		t.Fatal(err)
 	}
 	if out.Valid || out.ErrorCount < 3 {
@@ -175,11 +167,11 @@ func TestAcceptanceAllMistakesAtOnce(t *testing.T) {
 	}
 }
 
-// TestAcceptanceWrongPlaces runs clusterform in directories without a configuration, and with
+// TestWrongPlaces runs clusterform in directories without a configuration, and with
 // files, flags and variables that don't exist.
-func TestAcceptanceWrongPlaces(t *testing.T) {
-	inTurn(t)
-	d := at(t, map[string]string{"main.cf.hcl": clusterHCL, "sub/readme.txt": "nothing here\n"})
+func TestWrongPlaces(t *testing.T) {
+	t.Parallel()
+	files := map[string]string{"main.cf.hcl": clusterHCL, "sub/readme.txt": "nothing here\n"}
 	for _, c := range []struct {
 		args []string
 		want []string
@@ -198,14 +190,43 @@ func TestAcceptanceWrongPlaces(t *testing.T) {
 		{[]string{"plan", "-timeout=soon"}, []string{"soon", "timeout"}},
 		{[]string{"plan", "-target=file.mtod"}, []string{"file.mtod"}},
 	} {
-		r := d.Run(t.Context(), c.args...)
-		if r.Code != 1 {
-			t.Errorf("want exit status 1: %s", r)
-		}
-		want(t, r.Stderr, c.want...)
+		_, stderr := offline(t, files, 1, c.args...)
+		mentions(t, stderr, c.want...)
 	}
 	// An undeclared variable in a file.
-	write(t, d, "x.auto.cfvars.hcl", "clutser = \"x\"\n")
-	r := must(t, d, 1, "validate")
-	want(t, r.Stderr, `x\.auto\.cfvars\.hcl line 1`, "clutser", `Did you mean "cluster"`)
+	files["x.auto.cfvars.hcl"] = "clutser = \"x\"\n"
+	_, stderr := offline(t, files, 1, "validate")
+	mentions(t, stderr, `x\.auto\.cfvars\.hcl line 1`, "clutser", `Did you mean "cluster"`)
+}
+
+// offline runs clusterform in a new directory with these files. It must exit with the code, and
+// without trying to reach a host of clusterHCL.
+func offline(t *testing.T, files map[string]string, code int, args ...string) (stdout, stderr string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "clusterform", args...) // see TestMain
+	cmd.Dir = t.TempDir()
+	for name, text := range files {
+		name = filepath.Join(cmd.Dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cmd.Env = append(os.Environ(), "DOWN=m1,m2,m3,a1,a2", "STATE="+t.TempDir(), "GORACE=atexit_sleep_ms=0")
+	var out, errs strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &errs
+	err := cmd.Run()
+	if cmd.ProcessState.ExitCode() != code || strings.Contains(errs.String(), "Nobody answers") {
+		t.Fatalf("clusterform %v: %v, want exit status %d:\n%s%s", args, err, code, &out, &errs)
+	}
+	return out.String(), errs.String()
+}
+
+// mentions fails unless the text matches every pattern.
+func mentions(t *testing.T, text string, patterns ...string) {
+	t.Helper()
+	for _, p := range patterns {
+		if !regexp.MustCompile("(?s)" + p).MatchString(text) {
+			t.Errorf("%q is not found in:\n%s", p, text)
+		}
+	}
 }
