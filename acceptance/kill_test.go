@@ -172,7 +172,7 @@ command "made" {
 
 // TestAcceptanceKilledAnywhere kills clusterform after every event, and at times
 // in between, and applies again: the hosts shall end as after an undisturbed run,
-// with nothing left running and no lock held.
+// with nothing left running and no lock held. Outside long, it kills at a sample of these points.
 func TestAcceptanceKilledAnywhere(t *testing.T) {
 	inTurn(t)
 	names := []string{"h1", "h2", "h3"}
@@ -230,6 +230,7 @@ func TestAcceptanceKilledAnywhere(t *testing.T) {
 	for i := 1; i <= times; i++ {
 		points = append(points, when{after: took * time.Duration(i) / time.Duration(times+1)})
 	}
+	points = harness.Sample(t, points)
 	var mu sync.Mutex
 	types := map[string]int{}
 	each(names, func(h string) {
@@ -242,7 +243,7 @@ func TestAcceptanceKilledAnywhere(t *testing.T) {
 			// second.
 			want := first[h]
 			write(t, d, "main.cf.hcl", fmt.Sprintf(many, h, "one"))
-			if i/len(names)%2 == 1 {
+			if i%2 == 1 {
 				must(t, d, 0, "apply", "-auto-approve")
 				write(t, d, "main.cf.hcl", fmt.Sprintf(many, h, "two"))
 				want = second[h]
@@ -292,7 +293,7 @@ func unmake(t *testing.T, s *lab.State, host string) {
 // that clusterform is gone. Some operations are only needed if no run was killed earlier,
 // because a package brings what they would create: these are the targets of another round from
 // the start. After every round the hosts must be as after one undisturbed run, and in the end
-// the cluster, too.
+// the cluster, too. Outside long, it kills at a sample of the operations.
 func TestAcceptanceKilledCore(t *testing.T) {
 	inTurn(t)
 	hosts := []string{"m1", "a1", "a2"}
@@ -319,6 +320,7 @@ func TestAcceptanceKilledCore(t *testing.T) {
 		on(t, s, h, pausing)
 	}
 	pause := difference(undisturbed[hosts[0]], endState(t, s, hosts[0]))
+	keepSample(t, open)
 	all, runs, idle, began := len(open), 0, 0, time.Now()
 	for round := 1; len(open) > 0; round++ {
 		// A gate that has been waited for once may not have to wait again.
@@ -372,6 +374,13 @@ func TestAcceptanceKilledCore(t *testing.T) {
 	for _, h := range hosts {
 		wantGone(t, bare[h], endState(t, s, h), h)
 	}
+}
+
+// keepSample reduces the operations at which runs are killed to those of harness.Sample.
+func keepSample(t *testing.T, operations map[string]bool) {
+	t.Helper()
+	keep := harness.Sample(t, slices.Sorted(maps.Keys(operations)))
+	maps.DeleteFunc(operations, func(o string, _ bool) bool { return !slices.Contains(keep, o) })
 }
 
 // pausing makes the shells of sessions wait before every operation of a batch.

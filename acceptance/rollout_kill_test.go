@@ -5,7 +5,6 @@ package acceptance
 import (
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 )
@@ -16,7 +15,8 @@ import (
 // no master may have traces of the rollout, and the hosts must be as after an undisturbed run.
 //
 // A host finishes what a killed run has sent to it, so one series of runs can't be killed at
-// every operation. The test runs as many series as it needs.
+// every operation. The test runs as many series as it needs. Outside long, it kills at a sample
+// of the operations.
 func TestAcceptanceRolloutKilled(t *testing.T) {
 	inTurn(t)
 	s := newLab(t, "accrollk", javaBase, "m1", "a1", "a2")
@@ -67,7 +67,7 @@ func (f *fleet) killed(there, back func()) {
 	}
 	f.settled()
 	states = append(states, f.endStates())
-	f.t.Logf("operations:\n%s", strings.Join(slices.Sorted(maps.Keys(open)), "\n"))
+	keepSample(f.t, open)
 	all, runs, began := len(open), 0, time.Now()
 	for round := 1; len(open) > 0; round++ {
 		if round > 6 {
