@@ -6,6 +6,7 @@ cf_apt() {
   elif [ -n "$cf_via" ]; then
     # The proxy has a certificate of its own. It is accepted only for servers that the proxy
     # replaces: those that this host's settings name, except for cf_direct.
+    # shellcheck disable=SC2013 # host names are single words
     for cf_v in $(grep -Eohrs 'https?://[^/"[:space:]]+' "$cf_root/etc/apt" | sed 's,.*[/@],,; s,:[0-9]*$,,' | sort -u); do
       case " $cf_direct " in
       *" $cf_v "*) set -- -o "Acquire::http::Proxy::$cf_v=DIRECT" -o "Acquire::https::Proxy::$cf_v=DIRECT" "$@" ;;
@@ -81,6 +82,7 @@ cf_dpkg_locked() {
 
 # cf_others_policy: whether the policy-rc.d is that of another run, which lives.
 cf_others_policy() {
+  # shellcheck disable=SC2046 # two numbers
   set -- $(sed -n 's,.*/proc/\([0-9]*\)/stat[^=]*= \([0-9]*\) .*,\1 \2,p' "$cf_root/usr/sbin/policy-rc.d" 2>/dev/null)
   [ $# = 2 ] && [ "$1" != $$ ] && [ "$(cut -d' ' -f22 "/proc/$1/stat" 2>/dev/null)" = "$2" ]
 }
@@ -97,6 +99,7 @@ cf_no_start() {
   done
   cf_p=$cf_root/usr/sbin/policy-rc.d cf_t=$cf_root/usr/sbin/.policy-rc.d.clusterform-tmp
   read -r cf_l <"/proc/$$/stat" || cf_die "The process table of this host cannot be read."
+  # shellcheck disable=SC2086 # the fields of stat
   cf_l=$(set -- ${cf_l##*') '}; printf %s "${20}")
   printf '' >"$cf_state/policy-rc.d" || cf_die "$cf_state cannot be written."
   if [ -e "$cf_p" ] && ! grep -q '^# clusterform' "$cf_p"; then
@@ -258,6 +261,7 @@ cf_landed() {
     shift 3
   done
   # What came for another package would go with that.
+  # shellcheck disable=SC2086 # a list of packages
   apt-mark manual $cf_n >/dev/null 2>&1
   return 0
 }

@@ -139,7 +139,7 @@ cf_job() {
   disable | mask) cf_manual "$2" || cf_edit "$cf_a" '' "$cf_e" ;;
   enable | reenable | unmask)
     if cf_manual "$2"; then
-      cf_edit "$cf_a" "/^[[:space:]]*$cf_e[[:space:]]*\$/d" ''
+      cf_edit "$cf_a" "/^[[:space:]]*${cf_e}[[:space:]]*\$/d" ''
       if cf_manual "$2"; then cf_die "$2 does not start at boot by its own file $cf_root/etc/init/$2.conf."; fi
     fi
     ;;

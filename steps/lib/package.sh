@@ -95,6 +95,7 @@ cf_candidates() {
     # it is made in memory.
     cf_c=$cf_root/var/cache/apt/pkgcache.bin
     for cf_o in "$cf_root"/var/lib/dpkg/status "$cf_root"/var/lib/apt/lists "$cf_root"/var/lib/apt/lists/* "$cf_root"/etc/apt/* "$cf_root"/etc/apt/*/*; do
+      # shellcheck disable=SC3013 # dash, bash and busybox have -nt
       if ! [ -e "$cf_c" ] || [ "$cf_o" -nt "$cf_c" ]; then cf_c=; break; fi
     done
     if [ -n "$cf_c" ]; then cf_c=; else cf_c='-o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache='; fi
@@ -102,12 +103,14 @@ cf_candidates() {
       [ -e "$cf_o" ] || echo 'V||'
       break
     done
+    # shellcheck disable=SC2086 # options
     cf_l=$cf_n$(apt-cache $cf_c madison -- "$@")
     printf '%s\n' "$cf_l"
     for cf_p; do
       shift
       case $cf_l in *" $cf_p | "* | *"$cf_n$cf_p | "*) ;; *) set -- "$@" "$cf_p" ;; esac
     done
+    # shellcheck disable=SC2086 # options
     [ $# = 0 ] || apt-cache $cf_c showpkg -- "$@" 2>/dev/null |
       awk '/^Package: / { p = $2; r = 0 } /^Reverse Provides:/ { r = 1; next } r && NF && !s[p " " $1]++ { print "V|" p "|" $1 }'
     ;;

@@ -79,6 +79,7 @@ cf_has_rpm() { [ -n "$1" ] && { rpm -q --quiet -- "$1" || rpm -q --quiet --whatp
 cf_needing() {
   cf_l= cf_d=
   # Rpm names the direct ones only: those go as well, and it is asked again.
+  # shellcheck disable=SC2086 # a list of packages
   while cf_x=$(rpm -e --test -- "$@" $cf_d 2>&1 | sed -n 's/.* is needed by (installed) //p' | sort -u) && [ -n "$cf_x" ]; do
     cf_k=$cf_d
     for cf_o in $cf_x; do

@@ -81,7 +81,9 @@ cf_units_systemd() {
     [ -z "$cf_n" ] || { cf_show "$@" && cf_survey; } || return 1
   fi
   [ "$cf_w" = ' ' ] || cf_processes "$@"
+  # shellcheck disable=SC2086 # a list of arguments
   cf_asked $cf_j
+  # shellcheck disable=SC2086 # a list of files
   cf_changes $cf_f
   printf '\n%s\n' "$cf_s"
 }
@@ -243,6 +245,7 @@ MainPID=$cf_h
     cf_f="$cf_f $cf_n"
     if [ "$cf_h" != 0 ] && [ -r "/proc/$cf_h/stat" ]; then
       read -r cf_l <"/proc/$cf_h/stat"
+      # shellcheck disable=SC2086 # the fields of stat
       cf_s="${cf_s}Ticks=$(set -- ${cf_l##*') '}; printf %s "${20}")
 "
     fi
@@ -251,6 +254,7 @@ MainPID=$cf_h
     case $cf_w in *" $cf_k "*) cf_process "$cf_h" ;; esac
     cf_k=$((cf_k + 1))
   done
+  # shellcheck disable=SC2086 # a list of files
   cf_changes $cf_f
   printf '\n%s' "$cf_s"
 }

@@ -69,6 +69,7 @@ cf_sh() {
   exec 5<&0
   printf 'exec 4<&-\n%s\n' "$2" | {
     exec 4<&0 0<&5 5<&-
+    # shellcheck disable=SC2086 # options and the limit
     exec timeout $cf_l sh /dev/fd/4
   }
 }
