@@ -26,19 +26,22 @@ const (
 )
 
 // turns decides which suites run at the same time. Suites that take longest begin first, so
-// that none of them is left running alone at the end. The testing package would start them in a
-// changing order, and would count suites that wait here as running.
+// that none of them is left running alone at the end. Suites that only run if time is left follow
+// them. The testing package would start suites in a changing order, and would count suites that
+// wait here as running.
 type turns struct {
 	mu      sync.Mutex
 	free    int
 	fixed   bool // free comes from the flag -parallel
 	table   shards.Table
+	ifTime  shards.Turns
 	running int
-	waiting []*waiter // the longest first
+	waiting []*waiter // the next one first
 }
 
 type waiter struct {
 	takes time.Duration
+	turn  int // the index in ifTime, or -1
 	begin chan struct{}
 }
 
@@ -48,6 +51,9 @@ var suites = &turns{free: atOnce}
 // start everything, so that turns decides.
 func (s *turns) obey(root string) (err error) {
 	if s.table, err = shards.Load(root); err != nil {
+		return err
+	}
+	if s.ifTime, err = shards.ParseTurns(os.Getenv(shards.TurnsVariable)); err != nil {
 		return err
 	}
 	flag.Parse()
@@ -77,6 +83,9 @@ func inTurn(t *testing.T, _ ...int) {
 			suites.next()
 		}
 	}
+	if w.turn >= 0 && time.Now().After(suites.ifTime[w.turn].Latest) {
+		t.Skip("no time is left in this run; run the suite's shard")
+	}
 	t.Logf("its turn came after %v", time.Since(began).Round(time.Second))
 }
 
@@ -85,11 +94,14 @@ func (s *turns) enter(name string) *waiter {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w := &waiter{begin: make(chan struct{})}
+	w.turn = slices.IndexFunc(s.ifTime, func(t shards.Turn) bool { return t.Name == name })
 	if row := s.table.Find("acceptance", name); row != nil {
 		w.takes = row.Takes
 	}
 	s.waiting = append(s.waiting, w)
-	slices.SortStableFunc(s.waiting, func(a, b *waiter) int { return cmp.Compare(b.takes, a.takes) })
+	slices.SortStableFunc(s.waiting, func(a, b *waiter) int {
+		return cmp.Or(cmp.Compare(a.turn, b.turn), cmp.Compare(b.takes, a.takes))
+	})
 	return w
 }
 

@@ -7,6 +7,8 @@
 // test functions. A line comes with every test that took a while, and otherwise twice a
 // minute, so that a log without a terminal shows that the run goes on. What the runner
 // prints last stays the last line.
+//
+// With CI in the environment, progress fails if a test was skipped because a tool is missing.
 package main
 
 import (
@@ -42,6 +44,11 @@ func main() {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	pass(os.Stdin, os.Stdout, &events{name: os.Args[1]}, newRun(total, time.Now()), tick.C)
+	if missing := missingTools(&events{name: os.Args[1]}); len(missing) > 0 && os.Getenv("CI") != "" {
+		fmt.Fprintf(os.Stderr, "CI must not skip tests for a missing tool. Add it to acceptance/check:\n  %s\n",
+			strings.Join(missing, "\n  "))
+		os.Exit(1)
+	}
 }
 
 // pass copies lines until there are no more. It handles new events before it prints a line,
@@ -152,8 +159,6 @@ func (r *run) event(line []byte) string {
 	switch e.Action {
 	case "run":
 		r.running[name] = e.Time
-		delete(r.ended, name)
-		delete(r.part, name)
 	case "pause":
 		delete(r.running, name)
 	case "output":

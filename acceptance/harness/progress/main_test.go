@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -47,9 +49,6 @@ func TestRun(t *testing.T) {
 		{now: 95, want: "  1m35s  2 of 3 tests  no test runs, packages are compiled"},
 		{line: at(96, "output", "TestB", "its turn came\n")},
 		{line: at(97, "fail", "TestB", ""), want: "  1m37s  3 of 3 tests  acceptance.TestB failed after 1s"},
-		// A failed test runs once more.
-		{line: at(98, "run", "TestB", "")},
-		{now: 130, want: "  2m10s  2 of 3 tests  acceptance.TestB for 32s"},
 	} {
 		got := ""
 		if step.line != "" {
@@ -109,5 +108,25 @@ func TestPass(t *testing.T) {
 	want("DONE 1 tests")
 	if lines.Scan() {
 		t.Errorf("after the last line: %q", lines.Text())
+	}
+}
+
+func TestMissingTools(t *testing.T) {
+	var lines []string
+	for _, c := range []struct{ test, end, says string }{
+		{"TestShell/dash", "skip", "dash is not installed"},
+		{"TestKernel", "skip", "no tmpfs can be mounted"},
+		{"TestMessage", "pass", "git is missing"},
+	} {
+		lines = append(lines, at(1, "output", c.test, "    a_test.go:1: "+c.says+"\n"),
+			at(1, "output", c.test, "--- SKIP: "+c.test+" (0.00s)\n"), at(1, c.end, c.test, ""))
+	}
+	name := filepath.Join(t.TempDir(), "events")
+	if err := os.WriteFile(name, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"acceptance.TestShell/dash: a_test.go:1: dash is not installed"}
+	if got := missingTools(&events{name: name}); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -1,0 +1,67 @@
+# Runs the unit checks, every shard of acceptance/suites.txt and govulncheck, each in its own job.
+name: test
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 3 * * 1" # new vulnerabilities and packages arrive without a commit
+  workflow_call:
+permissions:
+  contents: read
+jobs:
+  quick:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # some tests build a released version
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: sudo --preserve-env=CI env "PATH=$PATH" sh acceptance/check quick
+
+  shards:
+    runs-on: ubuntu-24.04
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - id: list
+        run: |
+          names=$(go run ./acceptance/harness/choose -list)
+          echo "names=$names" >>"$GITHUB_OUTPUT"
+
+  shard:
+    needs: shards
+    runs-on: ubuntu-24.04
+    timeout-minutes: 75
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: ${{ fromJSON(needs.shards.outputs.names) }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - name: Allow user namespaces, for the builder without root
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: sudo --preserve-env=CI env "PATH=$PATH" sh acceptance/check shard "$SHARD"
+        env:
+          SHARD: ${{ matrix.shard }}
+
+  govulncheck:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
