@@ -18,6 +18,7 @@ import (
 type cron struct {
 	normal         string // equal for schedules with the same meaning
 	days, weekdays *cronexpr.Expression
+	ends           bool // it names years
 }
 
 var (
@@ -25,6 +26,7 @@ var (
 		"JAN": 1, "FEB": 2, "MAR": 3, "APR": 4, "MAY": 5, "JUN": 6, "JUL": 7, "AUG": 8, "SEP": 9, "OCT": 10, "NOV": 11, "DEC": 12}
 	cronName  = regexp.MustCompile(`\b[A-Z]{3}\b`)
 	cronZeros = regexp.MustCompile(`\b0+(\d)`)
+	cronEvery = regexp.MustCompile(`\*/1\b`) // answers have * instead
 	// cronEntry is an entry of any field; those for days have more.
 	cronEntry    = regexp.MustCompile(`^(\*(/\d+)?|\d+(-\d+)?(/\d+)?)$`)
 	cronMonthDay = regexp.MustCompile(`^\d+W$`)
@@ -35,6 +37,7 @@ const (
 	monthDay = 2
 	month    = 3
 	weekday  = 4
+	year     = 5
 )
 
 var cronFields = []string{"minute", "hour", "day of month", "month", "day of week", "year"}
@@ -54,7 +57,7 @@ func parseCron(text string) (c cron, err error) {
 	}
 	library := slices.Clone(f)
 	for i := range f {
-		f[i] = cronZeros.ReplaceAllString(f[i], "$1")
+		f[i] = cronEvery.ReplaceAllString(cronZeros.ReplaceAllString(f[i], "$1"), "*")
 		var entries []string
 		for entry := range strings.SplitSeq(f[i], ",") {
 			known := cronEntry.MatchString(entry)
@@ -79,11 +82,39 @@ func parseCron(text string) (c cron, err error) {
 	if err != nil {
 		return c, fmt.Errorf("is invalid: %w", err)
 	}
+	if err := nearestWeekdays(f[monthDay], f[month]); err != nil {
+		return c, err
+	}
+	c.ends = len(f) > year && f[year] != "*"
 	f[weekday] = strings.ReplaceAll(f[weekday], "7", "0") // Sunday is both 0 and 7
 	if c.normal = strings.Join(f, " "); len(c.next(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 1)) == 0 {
 		return c, errors.New("names a day that doesn't exist in these months")
 	}
 	return c, nil
+}
+
+// breaksList is what a schedule without a next run does: Metronome stores it, and then fails to
+// compute nextRunAt for every answer that has it (CronSpec.scala).
+const breaksList = "Metronome would then fail to list any of its jobs"
+
+// nearestWeekdays refuses an entry such as 31W if one of the months lacks that day: cron-utils
+// throws an exception there instead of skipping the month.
+func nearestWeekdays(days, months string) error {
+	firsts, err := cronexpr.Parse("0 0 1 " + months + " *")
+	if err != nil {
+		return fmt.Errorf("is invalid: %w", err)
+	}
+	for entry := range strings.SplitSeq(days, ",") {
+		number, nearest := strings.CutSuffix(entry, "W")
+		day, _ := strconv.Atoi(number)
+		for _, first := range firsts.NextN(time.Date(2000, 12, 31, 0, 0, 0, 0, time.UTC), 12) {
+			if nearest && day > first.AddDate(0, 1, -1).Day() {
+				return fmt.Errorf("has %s, but %s can be shorter. %s. Use L for the last day, or name only months "+
+					"that have this day", entry, first.Month(), breaksList)
+			}
+		}
+	}
+	return nil
 }
 
 // with returns the fields, one of them replaced by *.

@@ -45,6 +45,7 @@ func TestCronAnswers(t *testing.T) {
 	for sent, answered := range map[string]string{
 		"00 02  * * *": "0 2 * * *", "0 0 * * 7": "0 0 * * 0", "0 0 * * MON,SUN": "0 0 * * 1,0", "0 0 * * fri-sun": "0 0 * * 5-7",
 		"0 0 * JAN-MAR mon": "0 0 * 1-3 1", "0 0 l * *": "0 0 L * *",
+		"0 */1 * * *": "0 * * * *", "*/01 */10 */1 */1 */1": "* */10 * * *",
 	} {
 		a, err := parseCron(sent)
 		b, err2 := parseCron(answered)

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -50,6 +51,7 @@ func expandJob(in *providers.Instance, b *JobBlock) (providers.Expansion, diag.L
 	if define(w, b); !w.Diags.HasErrors() {
 		definition.Checker{Platform: "Metronome", Version: h.Version, Unknown: "refuse", Say: w.Say}.Check(fields(), w.Def, "")
 		validate(w.Def, w.Say)
+		checkEnd(w, time.Now())
 	}
 	if w.Diags.HasErrors() {
 		return providers.Expansion{}, w.Diags
@@ -104,7 +106,7 @@ func define(w *definition.Writer, b *JobBlock) {
 		run["volumes"] = volumes
 	}
 	if s := b.Schedule; s != nil {
-		w.Set("schedules", s.Range, []any{s.define(w)})
+		s.define(w)
 	}
 }
 
@@ -117,10 +119,15 @@ func require(run definition.JSON) {
 	}
 }
 
-func (s *scheduleBlock) define(w *definition.Writer) definition.JSON {
-	out := definition.JSON{"id": "default", "cron": s.Cron.V}
+// define writes the schedule. Its attributes override those of the schedule in json one by one.
+func (s *scheduleBlock) define(w *definition.Writer) {
+	if len(definition.Objects(w.Def["schedules"])) == 0 {
+		w.Set("schedules", s.Range, []any{definition.JSON{"id": "default"}})
+	}
+	out := definition.Objects(w.Def["schedules"])[0]
 	set := func(name string, at diag.Range, given bool, v any) {
-		if w.Place("schedules[0]."+name, at); given {
+		if given {
+			w.Place("schedules[0]."+name, at)
 			out[name] = v
 		}
 	}
@@ -129,7 +136,6 @@ func (s *scheduleBlock) define(w *definition.Writer) definition.JSON {
 	set("startingDeadlineSeconds", s.Deadline.At, s.Deadline.Set, float64(int(s.Deadline.V.Seconds())))
 	set("concurrencyPolicy", s.Concurrent.At, s.Concurrent.Set, map[bool]string{true: "ALLOW", false: "FORBID"}[s.Concurrent.V])
 	set("enabled", s.Enabled.At, s.Enabled.Set, s.Enabled.V)
-	return out
 }
 
 var (

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/definition"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -209,7 +210,35 @@ func schedule(s definition.JSON) (cron, *time.Location, *badSchedule) {
 	if err != nil || zone == "" || zone == "Local" {
 		return c, nil, &badSchedule{"timezone", fmt.Sprintf("must be a time zone such as Europe/Berlin, and %q isn't one", zone)}
 	}
+	if first, _, _ := strings.Cut(zone, "/"); slices.Contains(unknownToJava, first) {
+		return c, nil, &badSchedule{"timezone",
+			fmt.Sprintf("is %q, which Metronome refuses. Use a name such as America/New_York or UTC", zone)}
+	}
 	return c, place, nil
+}
+
+// unknownToJava are the names and directories of time zone databases that Java 17 doesn't have
+// in ZoneId.getAvailableZoneIds. Metronome accepts only those that it has.
+var unknownToJava = []string{
+	"EST", "HST", "MST", "ROC", "GMT+0", "GMT-0", "Factory", "localtime", "posixrules", "posix", "right",
+}
+
+// checkEnd refuses a valid schedule whose last run has passed, and warns of one that has a last
+// run.
+func checkEnd(w *definition.Writer, now time.Time) {
+	for _, s := range definition.Objects(w.Def["schedules"]) {
+		c, place, bad := schedule(s)
+		switch {
+		case bad != nil || !c.ends:
+		case len(c.next(now.In(place), 1)) == 0:
+			w.Say("schedules[0].cron", "has no run in the future. %s. Remove the year, or the schedule", breaksList)
+		default:
+			w.Say("schedules[0].cron", "names a year, so it has a last run. %s. Remove the schedule before "+
+				"that run, or start the job with clusterform job run", breaksList)
+			said := &w.Diags[len(w.Diags)-1]
+			said.Severity, said.Summary = diag.Warning, "Schedule ends"
+		}
+	}
 }
 
 // upcoming says when the job runs next, by the clock of its host; "" where it has no schedule.
