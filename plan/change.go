@@ -116,6 +116,10 @@ type Change struct {
 	// how to accept it in the block, "" where that isn't possible.
 	Agreed bool
 	Agree  string
+	// Ends lists what the change stops, removes or deletes. The plan finds their users, and
+	// puts the names into UsedBy.
+	Ends   []End
+	UsedBy []string
 	// Final: once this change has begun, its member can't run with its old configuration, for
 	// example because a new version rewrites its data. If the member fails, it isn't restored.
 	Final bool

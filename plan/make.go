@@ -119,6 +119,7 @@ func Make(ctx context.Context, d *Desired, lanes Lanes, o Options) (*Plan, diag.
 	ds = append(ds, p.claimed(kept, read)...)
 	if o.Rollback {
 		ds = append(ds, p.planBack(ctx, kept, read, lanes)...)
+		ds = append(ds, p.findUsers(ctx, read, lanes)...)
 		return p, append(ds, p.prove(read)...)
 	}
 	if !o.Destroy {
@@ -139,6 +140,7 @@ func Make(ctx context.Context, d *Desired, lanes Lanes, o Options) (*Plan, diag.
 			p.planApply(kept, orphans, read)
 		}
 	}
+	ds = append(ds, p.findUsers(ctx, read, lanes)...)
 	return p, append(ds, p.prove(read)...)
 }
 
@@ -161,6 +163,7 @@ func (p *Plan) prove(read *reading) diag.List {
 	}
 	ds = append(ds, p.rollouts(read)...)
 	ds = append(ds, p.kills()...)
+	ds = append(ds, p.inUse()...)
 	ds = append(ds, p.reruns()...)
 	p.Lanes = slices.DeleteFunc(slices.Clone(read.lanes), func(lane string) bool { return read.beside[lane] })
 	return ds

@@ -21,7 +21,7 @@ type Options struct {
 	Forget []string
 	// Destroy plans the removal of everything the configuration owns.
 	Destroy bool
-	// Allow names dangers that this run agrees to: AllowKills, AllowReruns.
+	// Allow names dangers that this run agrees to, of Dangers.
 	Allow []string
 	// Force lets changes cancel those that others are making to the same object, instead of waiting.
 	Force bool
@@ -38,6 +38,9 @@ type Options struct {
 	// Now is the time used in events; nil means time.Now.
 	Now func() time.Time
 }
+
+// Dangers returns all values of Options.Allow.
+func Dangers() []string { return []string{AllowKills, AllowInUse, AllowReruns} }
 
 func (o Options) emit(e Event) {
 	if o.Events == nil {

@@ -70,6 +70,7 @@ type OutlineItem struct {
 	Ops     []string   `json:"operations,omitempty"`
 	Why     []string   `json:"why,omitempty"`
 	Notes   []string   `json:"notes,omitempty"`
+	UsedBy  []string   `json:"used_by,omitempty"`
 	Risk    Risk       `json:"risk"`
 	Removal bool       `json:"removal,omitempty"`
 	Drift   bool       `json:"drift,omitempty"`
@@ -97,7 +98,7 @@ func (p *Plan) Outline() *Outline {
 		x := OutlineItem{Addr: it.Addr, Lane: it.Lane, Source: it.Source, Within: it.Within, Action: c.Action, Deltas: c.Deltas,
 			Why: c.Why, Notes: c.Notes, Risk: c.Risk, Removal: it.Removal, Drift: it.Drift, Group: it.Group}
 		if c.IsChange() {
-			x.Path = it.Path()
+			x.Path, x.UsedBy = it.Path(), c.UsedBy
 		}
 		for _, op := range c.Ops {
 			x.Ops = append(x.Ops, op.Describe())

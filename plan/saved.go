@@ -33,7 +33,7 @@ func (p *Plan) Kept(dir string, redact func(string) string, ds diag.List) *Outli
 	for i := range s.Items {
 		it := &s.Items[i]
 		it.Digest = prints.Items[Key(it.Addr, it.Lane)]
-		it.Path = redact(it.Path)
+		it.Path, it.UsedBy = redact(it.Path), all(it.UsedBy)
 		it.Deltas, it.Ops, it.Why, it.Notes = slices.Clone(it.Deltas), all(it.Ops), all(it.Why), all(it.Notes)
 		for n, d := range it.Deltas {
 			d = d.Kept()

@@ -152,7 +152,7 @@ func removeArchive(c plan.Claim) plan.Spec {
 		case have.Kind == steps.Absent:
 			return plan.NoChange()
 		case c.Data["exclusive"] == "true" && !c.Adopted:
-			return plan.Change{Risk: plan.Risk{Level: plan.Irreversible}, Ops: []plan.Operation{steps.Remove{Path: c.ID, Recursive: true}}}
+			return removeAll(c.ID)
 		}
 		stays := providers.Stays("the directory may hold other things")
 		stays.Ops = []plan.Operation{steps.Remove{Path: mark.Path}}

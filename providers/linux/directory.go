@@ -141,7 +141,7 @@ func (s Directory) unknown(f plan.Facts, c *plan.Change) {
 		c.Ops = append(c.Ops, steps.Remove{Path: p, Recursive: e.Kind == steps.Dir, Backup: true})
 		if e.Kind == steps.Dir {
 			// The contents are unknown, and the next rollout removes the backup.
-			c.Risk = plan.Risk{Level: plan.Irreversible}
+			c.Risk, c.Ends = plan.Risk{Level: plan.Irreversible}, append(c.Ends, deletes(p)...)
 		}
 	}
 }
@@ -160,7 +160,7 @@ func removeDirectory(c plan.Claim) plan.Spec {
 		case before(c):
 			return providers.Stays("it existed before clusterform")
 		case c.Data["all"] == "true":
-			return plan.Change{Risk: plan.Risk{Level: plan.Irreversible}, Ops: []plan.Operation{steps.Remove{Path: c.ID, Recursive: true}}}
+			return removeAll(c.ID)
 		case len(left.Entries) > 0:
 			// The contents may be removed later in the same run, or be somebody's data. The
 			// directory leaves the ledger, and is removed only if nothing is left in it.
@@ -170,6 +170,12 @@ func removeDirectory(c plan.Claim) plan.Spec {
 		}
 		return plan.Change{Ops: empty}
 	}}
+}
+
+// removeAll removes a directory with its contents.
+func removeAll(dir string) plan.Change {
+	return plan.Change{Risk: plan.Risk{Level: plan.Irreversible}, Ends: deletes(dir),
+		Ops: []plan.Operation{steps.Remove{Path: dir, Recursive: true}}}
 }
 
 type directoryBlock struct {

@@ -234,7 +234,7 @@ func (s Service) stop(have steps.ServiceFact, in plan.Input, c *plan.Change) {
 	case running:
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "running", Before: "true", After: "false"})
 		c.Ops = append(c.Ops, s.do(steps.Stop))
-		c.Risk = s.risk()
+		c.Risk, c.Ends = s.risk(), stops(s.Name, have)
 		if in.Owned != nil {
 			c.Why = append(c.Why, "it runs, but must not")
 		}

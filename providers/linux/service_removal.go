@@ -30,7 +30,7 @@ func removeService(c plan.Claim) plan.Spec {
 		}
 		if c.Data["running"] == "true" && (have.Running() || have.Active == "activating") {
 			do(steps.Stop)
-			out.Risk = plan.Risk{Level: plan.Restart}
+			out.Risk, out.Ends = plan.Risk{Level: plan.Restart}, stops(c.ID, have)
 		}
 		if c.Data["enabled"] == "true" && have.Linked() {
 			do(steps.Disable)

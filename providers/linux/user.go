@@ -141,7 +141,7 @@ func removeUser(c plan.Claim) plan.Spec {
 		}
 		if dir, _ := home.In(f); dir.Kind == steps.Dir {
 			out.Ops = append(out.Ops, steps.Remove{Path: home.Path, Recursive: true})
-			out.Risk = plan.Risk{Level: plan.Irreversible}
+			out.Risk, out.Ends = plan.Risk{Level: plan.Irreversible}, deletes(home.Path)
 		}
 		return out
 	}

@@ -40,7 +40,8 @@ read; where another run holds one, and something moved until it is free, another
 plan is made, once.
 
 A change that would end tasks instead of moving them is refused (exit code 7) unless
--allow=kills is given, or was when the plan was saved, or its block agrees.
+-allow=kills is given, or was when the plan was saved, or its block agrees. A
+change that stops or removes something in use needs -allow=in-use.
 
 With -rollback it takes the last rollout back instead: hosts keep the files,
 package versions and states of services that their last rollout replaced, until
@@ -83,7 +84,8 @@ func (a *app) destroyCommand() *cobra.Command {
 		Args: argsBetween(0, 1, "at most one directory"),
 		Long: `Removes everything that the configuration owns on its hosts, in the reverse order
 of its creation, and clusterform's own files. What existed before clusterform
-stays.
+stays. If something outside the configuration still uses what would be removed,
+destroy names it and needs -allow=in-use.
 
 With -target, it removes the target and everything that depends on it. destroy
 removes all members of a group at once; to remove them one by one, remove their
@@ -91,6 +93,7 @@ hosts from the configuration and apply it.`,
 		Example: `  clusterform plan -destroy      look first
   clusterform destroy`}
 	f.planFlags.register(c.Flags())
+	f.registerAllow(c.Flags())
 	f.bundle.register(c.Flags())
 	f.lockFlags.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, args []string) int { return a.apply(ctx, f, dirOf(args), "") })

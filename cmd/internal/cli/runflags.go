@@ -78,8 +78,8 @@ type allowFlag struct{ list *[]string }
 
 func (a *allowFlag) Set(text string) error {
 	for _, word := range strings.Split(text, ",") {
-		if word != plan.AllowKills && word != plan.AllowReruns {
-			return problem("Invalid flag value", "-allow accepts %q and %q, not %q", plan.AllowKills, plan.AllowReruns, word)
+		if !slices.Contains(plan.Dangers(), word) {
+			return problem("Invalid flag value", "-allow accepts %s, not %q", strings.Join(plan.Dangers(), ", "), word)
 		}
 		if !slices.Contains(*a.list, word) {
 			*a.list = append(*a.list, word)
@@ -93,9 +93,15 @@ func (a *allowFlag) Type() string   { return "danger" }
 
 // registerChange adds the flags of the commands that plan a change of what runs.
 func (p *planFlags) registerChange(f *pflag.FlagSet) {
-	f.Var(&allowFlag{&p.allow}, "allow", "accept a `DANGER` for this run: kills (end tasks that can't be moved) or reruns (run commands again on a host that lost its ledger)")
+	p.registerAllow(f)
 	f.BoolVar(&p.rollback, "rollback", false, "undo the last rollout: files, package versions and service states")
 	registerForce(f, &p.force)
+}
+
+func (p *planFlags) registerAllow(f *pflag.FlagSet) {
+	f.Var(&allowFlag{&p.allow}, "allow", "accept a `DANGER` for this run: kills (end tasks that can't be moved), "+
+		"in-use (stop or remove something that has users) or "+
+		"reruns (run commands again on a host that lost its ledger)")
 }
 
 func registerForce(f *pflag.FlagSet, force *bool) {

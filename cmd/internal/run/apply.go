@@ -181,7 +181,7 @@ func (s *Session) show(p *plan.Plan, ds diag.List, vo view.PlanOptions) {
 func (s *Session) Drift(ctx context.Context, o plan.Options, expand bool) (found bool, ds diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	o.Events, o.Allow = s.view.Event, []string{plan.AllowKills, plan.AllowReruns} // nothing is carried out
+	o.Events, o.Allow = s.view.Event, plan.Dangers() // nothing is carried out
 	p, ds := plan.Make(ctx, s.config.Desired, s.lanes, o)
 	ds = Ended(ctx, ds)
 	drift, intended := p.Outline().OnlyDrift()

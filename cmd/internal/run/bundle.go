@@ -50,7 +50,7 @@ func (s *Session) Bundle(ctx context.Context, o Bundling) ([]view.BundleItem, di
 	}
 	defer m.Close()
 	defer s.downloading(m)()
-	o.Plan.Allow, o.Plan.AllowUnreachable = []string{plan.AllowKills, plan.AllowReruns}, true
+	o.Plan.Allow, o.Plan.AllowUnreachable = plan.Dangers(), true
 	items, ds := collect.Content(ctx, collect.Options{Desired: s.config.Desired, Hosts: hosts, Plan: o.Plan, Maker: m, Near: o.Near, Fresh: onNewHost, Say: s.view.Say})
 	if ds = Ended(ctx, ds); ds.HasErrors() {
 		return nil, ds

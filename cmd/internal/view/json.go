@@ -121,13 +121,14 @@ type jsonChange struct {
 	Risk     string       `json:"risk,omitempty"`
 	Does     []string     `json:"operations,omitempty"`
 	Notes    []string     `json:"notes,omitempty"`
+	UsedBy   []string     `json:"used_by,omitempty"`
 	Range    *diag.Range  `json:"range,omitempty"`
 }
 
 func (j *JSON) change(it plan.OutlineItem) jsonChange {
 	c := jsonChange{Resource: jsonResource{it.Addr, it.Lane}, Path: it.Path, Action: it.Action, Why: it.Why, Does: it.Ops, Notes: it.Notes, Range: it.Source.Ptr()}
 	if it.Action.IsChange() {
-		c.Risk = it.Risk.String()
+		c.Risk, c.UsedBy = it.Risk.String(), it.UsedBy
 	}
 	for _, d := range it.Deltas {
 		d = d.Kept()

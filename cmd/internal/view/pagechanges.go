@@ -39,6 +39,7 @@ type pageChange struct {
 	OwnName    bool // <host> stands for the host's own name
 	Drift      bool
 	Why, Notes []shown
+	UsedBy     []shown
 	Ops        []shown
 }
 
@@ -94,7 +95,7 @@ func alike(a, b *entry) bool {
 func (g *pager) change(e *entry) pageChange {
 	c := pageChange{ID: g.ids[e], Class: string(e.Action), Sign: shown(e.Action.Symbol()), Word: shown(e.Action), Addr: g.text(string(e.Addr)),
 		Hosts: g.text(hostRanges(e.lanes)), On: len(e.lanes), OwnName: e.ownName, Drift: e.Drift,
-		Why: g.texts(e.Why), Notes: g.texts(e.Notes)}
+		Why: g.texts(e.Why), Notes: g.texts(e.Notes), UsedBy: g.texts(e.UsedBy)}
 	if len(e.lanes) > listedHosts {
 		c.AllHosts = g.text(strings.Join(e.lanes, ", "))
 	}

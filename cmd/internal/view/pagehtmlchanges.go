@@ -27,6 +27,7 @@ func (c pageChange) part() part {
 			when(c.Path != "", shown(" "), el("code", class("path"), c.Path)), shown(" "),
 			span("on", shown("on "), span("names", c.Hosts), when(c.On > 1, shown(" ("), number(c.On), shown(" hosts)"))),
 			when(c.Risk != "", shown(" "), span("badge "+c.RiskClass, c.Risk)),
+			when(len(c.UsedBy) > 0, shown(" "), span("badge high", shown("in use"))),
 			when(c.Drift, shown(" "), span("badge medium", shown("changed on the host"))),
 			when(c.Gist != "", span("gist", c.Gist))), shown("\n"),
 		el("div", class("body"), shown("\n"),
@@ -36,6 +37,7 @@ func (c pageChange) part() part {
 			when(c.OwnName, el("p", shown("<host> stands for the host's own name.")), shown("\n")),
 			each(c.Why, func(t shown) part { return parts{el("p", shown("Because "), t), shown("\n")} }),
 			each(c.Notes, func(t shown) part { return parts{el("p", class("note"), shown("Note: "), t), shown("\n")} }),
+			when(len(c.UsedBy) > 0, el("h4", shown("In use by")), el("ul", items(c.UsedBy)), shown("\n")),
 			when(len(c.Ops) > 0, el("h4", shown("What runs on each host")), el("ol", items(c.Ops)), shown("\n")),
 			when(c.AllHosts != "", el("p", class("hosts"), shown("On "), span("names", c.AllHosts)), shown("\n"))), shown("\n"))
 }

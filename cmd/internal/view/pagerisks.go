@@ -68,7 +68,8 @@ func (g *pager) risks() []pageRisk {
 
 // riskyChanges finds changes that take something away.
 func (g *pager) riskyChanges(add func(class, head, text string, es []*entry)) {
-	var kills, final, drains, removed, replaced, drifted []*entry
+	var kills, final, drains, removed, replaced, drifted, used []*entry
+	var users []string
 	lost, moved := 0, 0
 	for _, sec := range g.sections {
 		for _, e := range sec.es {
@@ -86,6 +87,9 @@ func (g *pager) riskyChanges(add func(class, head, text string, es []*entry)) {
 			case e.Action == plan.Replace:
 				replaced = append(replaced, e)
 			}
+			if len(e.UsedBy) > 0 {
+				used, users = append(used, e), append(users, e.UsedBy...)
+			}
 			if e.Drift && e.Action != plan.Create {
 				drifted = append(drifted, e)
 			}
@@ -93,6 +97,10 @@ func (g *pager) riskyChanges(add func(class, head, text string, es []*entry)) {
 	}
 	if sum := g.p.Summary(); g.p.Destroy && sum.Changes() {
 		add("high", "Removes everything that "+g.p.Name+" owns on "+plural(sum.Hosts, "host"), "This can't be undone. Is there a backup of the data?", nil)
+	}
+	if slices.Sort(users); len(used) > 0 {
+		add("high", "Stops or removes "+plural(count(used), "resource")+" in use",
+			"In use by "+userList(slices.Compact(users), false)+". Do the owners know?", used)
 	}
 	if len(final) > 0 {
 		add("high", "Changes that can't be undone", "Is there a backup, and has a restore been tried?", final)

@@ -115,6 +115,9 @@ func (s *Stream) entry(b *strings.Builder, e *entry, o PlanOptions) {
 	for _, w := range e.Why {
 		b.WriteString(wrap("because "+w, s.width(), "        "))
 	}
+	if len(e.UsedBy) > 0 {
+		b.WriteString(s.paint(bold+red, wrap("in use by "+userList(e.UsedBy, o.Expand), s.width(), "        ")))
+	}
 	for _, n := range e.Notes {
 		b.WriteString(s.paint(yellow, wrap("note: "+n, s.width(), "        ")))
 	}
@@ -123,6 +126,13 @@ func (s *Stream) entry(b *strings.Builder, e *entry, o PlanOptions) {
 			fmt.Fprintf(b, "        %s\n", s.paint(dim, fmt.Sprintf("%d. %s", i+1, d)))
 		}
 	}
+}
+
+func userList(users []string, all bool) string {
+	if all {
+		return strings.Join(users, ", ")
+	}
+	return someOf(users, listedHosts)
 }
 
 func hostList(lanes []string, all bool) string {

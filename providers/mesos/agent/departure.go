@@ -55,6 +55,11 @@ func (l Departure) Diff(in plan.Input) plan.Change {
 		}
 		return c
 	}
+	// The agent's users are its tasks: the change moves them, or needs consent to kill them.
+	c.Ends = append(slices.Clone(c.Ends), plan.End{Kind: plan.Tasks("").Kind})
+	for i := range c.Ends {
+		c.Ends[i].Users = nil
+	}
 	var ops []plan.Operation
 	latest, _ := l.Latest.In(in.Facts)
 	h := operator.HealthOf(in.Facts, l.Metrics)
