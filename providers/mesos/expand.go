@@ -131,8 +131,9 @@ func (c *deployment) onHosts() providers.Expansion {
 			c.agent(of(&g.Daemons, n), g, n)
 		}
 	}
+	elects := c.zooKeeperHosts(all)
 	for _, r := range all {
-		r.otherRoleOff()
+		r.otherRoleOff(elects)
 		x.Resources = append(x.Resources, r.out...)
 	}
 	x.Groups = c.planGroups()

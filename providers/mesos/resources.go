@@ -266,8 +266,8 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 }
 
 // otherRoleOff disables the other services that the package enables: the daemon of the other role,
-// and ZooKeeper on hosts that shouldn't run it.
-func (r *hostResources) otherRoleOff() {
+// and ZooKeeper, except on the hosts in elects.
+func (r *hostResources) otherRoleOff(elects map[string]bool) {
 	if r.from.OwnUnits() {
 		r.afterEngine()
 		return // it brings no services
@@ -279,6 +279,9 @@ func (r *hostResources) otherRoleOff() {
 		}
 		res := r.add(r.sub, "no_"+string(comp), linux.Service{Name: off[comp], Enabled: linux.Off(), Running: linux.Off()}, r.group, r.pkg)
 		res.Triggers = []string{r.pkg}
+	}
+	if elects[r.node.Host.Name] {
+		return
 	}
 	res := r.add(r.sub, "no_zookeeper", idleZooKeeper{}, r.group, r.pkg)
 	res.Triggers = []string{r.pkg}

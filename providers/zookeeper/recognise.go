@@ -32,10 +32,30 @@ func asked(s *providers.Survey, host string) []plan.Query {
 		qs = append(qs, configuration(l.heap))
 	}
 	cfg, _ := configuration(confDir + "/zoo.cfg").In(s.Facts[host])
-	if dir := keysIn(cfg.Content)["dataDir"]; dir != "" {
-		qs = append(qs, configuration(path.Join(dir, "myid")))
+	if config := keysIn(cfg.Content); config["dataDir"] != "" {
+		qs = append(qs, configuration(path.Join(config["dataDir"], "myid")), ownStatus(config))
 	}
 	return qs
+}
+
+// ownStatus asks the server with this zoo.cfg, from its own host.
+func ownStatus(config map[string]string) steps.TCP {
+	host, port := cmp.Or(config["clientPortAddress"], "127.0.0.1"), cmp.Or(config["clientPort"], "2181")
+	return srvr(net.JoinHostPort(host, port))
+}
+
+// standalone makes a server without a list of servers an ensemble of one. Packages start such a
+// server on every host that they are installed on: it is only declared if it has ever had a client.
+func (o server) standalone(address string) (server, bool) {
+	status, _ := ownStatus(o.config).In(o.facts)
+	if !ParseMode(status.Answer).serves() || strings.Contains(string(status.Answer), "\nZxid: 0x0\n") {
+		return o, false
+	}
+	if number(o.id) < minID {
+		o.id = strconv.Itoa(minID)
+	}
+	o.address, o.ensemble = address, o.host+"\n"
+	return o, true
 }
 
 // keysIn reads a zoo.cfg.
@@ -62,7 +82,7 @@ type server struct {
 func found(s *providers.Survey) []providers.Found {
 	var all []server
 	for _, host := range slices.Sorted(maps.Keys(s.Facts)) {
-		if one, ok := serverOn(host, s.Facts[host]); ok {
+		if one, ok := serverOn(host, s.Hosts[host].Address, s.Facts[host]); ok {
 			all = append(all, one)
 		}
 	}
@@ -81,7 +101,7 @@ func found(s *providers.Survey) []providers.Found {
 	return out
 }
 
-func serverOn(host string, f plan.Facts) (server, bool) {
+func serverOn(host, address string, f plan.Facts) (server, bool) {
 	cfg, _ := configuration(confDir + "/zoo.cfg").In(f)
 	service, _ := steps.Service{Name: "zookeeper"}.In(f)
 	if cfg.Kind != steps.Regular || !service.Running() {
@@ -108,6 +128,9 @@ func serverOn(host string, f plan.Facts) (server, bool) {
 				one.peer, one.electing = ports[1], ports[2]
 			}
 		}
+	}
+	if one.ensemble == "" {
+		return one.standalone(address)
 	}
 	return one, one.address != ""
 }
@@ -190,7 +213,9 @@ func settingsOf(b *providers.Body, o server, at string) {
 			config[k] = m.value
 		}
 	}
-	config["peer_port"], config["election_port"] = o.peer, o.electing
+	if o.peer != "" {
+		config["peer_port"], config["election_port"] = o.peer, o.electing
+	}
 	extra := map[string]cty.Value{}
 	for _, k := range slices.Sorted(maps.Keys(config)) {
 		v, name := config[k], cmp.Or(typed[k], k)
