@@ -24,6 +24,8 @@ type lane struct {
 	target Target
 	count  *counters
 
+	machine Machine // in tests, instead of a connection; see Over
+
 	mu     sync.Mutex
 	conn   *dial.Conn
 	sess   *session.Session
@@ -95,6 +97,9 @@ func (h *lane) elevation(conn *dial.Conn) session.Elevation {
 // current gives a session that can be used: the one there is, or a new one when
 // that has ended while nothing was under way.
 func (h *lane) current(ctx context.Context) (*session.Session, error) {
+	if h.machine != nil {
+		return nil, nil // it needs none
+	}
 	h.mu.Lock()
 	sess, closed := h.sess, h.closed
 	h.mu.Unlock()

@@ -27,6 +27,9 @@ func forwarded(ctx context.Context, dialer dialFunc) requester {
 // curl requests with curl on the host, where forwarding is forbidden. What is
 // sent, credentials included, travels on its standard input.
 func (h *lane) curl(ctx context.Context) requester {
+	if h.machine != nil {
+		return h.machine.Request
+	}
 	return func(q steps.HTTP) (steps.HTTPFact, error) {
 		ctx, cancel := context.WithTimeout(ctx, 30*time.Second+orTime(q.Timeout, 5*time.Second))
 		defer cancel()

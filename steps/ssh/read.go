@@ -42,6 +42,9 @@ func patient(ctx context.Context, qs []plan.Query) (context.Context, context.Can
 }
 
 func (h *lane) read(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
+	if h.machine != nil {
+		return h.readMachine(ctx, qs)
+	}
 	var remote []plan.Query
 	for _, q := range qs {
 		if steps.Remote(q) {

@@ -157,6 +157,28 @@ func (r *run) message(ctx context.Context, ledger []byte, part []spot) error {
 	if len(sub.Steps) == 0 && ledger == nil && !sub.Settled {
 		return nil
 	}
+	take := func(outcomes []plan.Outcome, err error) {
+		for i, o := range outcomes {
+			s := back[i]
+			if o.Failed >= 0 {
+				o.Failed += from[i]
+			}
+			o.Elapsed = r.out[s].Elapsed + time.Since(began)
+			if err != nil && o.Failed >= 0 && o.Err != nil {
+				o.Err = fmt.Errorf("%w (%w)", o.Err, err)
+			}
+			r.out[s] = o
+			r.done[s] = from[i] + len(sub.Steps[i].Ops)
+			if o.Failed >= 0 || o.Skipped || r.done[s] == len(r.b.Steps[s].Ops) {
+				r.on(plan.Progress{Step: s, Op: r.done[s] - 1, Done: true})
+			}
+		}
+	}
+	if r.h.machine != nil {
+		outcomes, err := r.h.machine.Run(ctx, sub, func(plan.Progress) {})
+		take(outcomes, err)
+		return err
+	}
 	paths := r.h.all.paths
 	told := func(i int, text string) {
 		r.on(plan.Progress{Step: back[i], Op: from[i], Waiting: text})
@@ -222,21 +244,7 @@ func (r *run) message(ctx context.Context, ledger []byte, part []spot) error {
 		rs = rs[:sent]
 	}
 	if len(rs) == sent {
-		for i, o := range decode(rs) {
-			s := back[i]
-			if o.Failed >= 0 {
-				o.Failed += from[i]
-			}
-			o.Elapsed = r.out[s].Elapsed + time.Since(began)
-			if err != nil && o.Failed >= 0 && o.Err != nil {
-				o.Err = fmt.Errorf("%w (%w)", o.Err, err)
-			}
-			r.out[s] = o
-			r.done[s] = from[i] + len(sub.Steps[i].Ops)
-			if o.Failed >= 0 || o.Skipped || r.done[s] == len(r.b.Steps[s].Ops) {
-				r.on(plan.Progress{Step: s, Op: r.done[s] - 1, Done: true})
-			}
-		}
+		take(decode(rs), err)
 	}
 	if err == nil && ledger != nil && len(sub.Steps) == 0 && rs[0].Status != 0 {
 		return fmt.Errorf("the ledger on %s can't be written: %s", r.h.name, strings.TrimSpace(string(rs[0].Stderr)))

@@ -1,0 +1,37 @@
+// Package inprocess runs the command line inside a test, on lanes that the test brings. Tests
+// outside cmd can't import the packages below cmd/internal. Nothing else may import this one.
+package inprocess
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/clusterform/clusterform/cmd/internal/cli"
+	"github.com/clusterform/clusterform/cmd/internal/run"
+	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+)
+
+// Run runs clusterform without a terminal, and returns its exit code.
+func Run(ctx context.Context, lanes plan.Lanes, signals <-chan os.Signal, out io.Writer, args ...string) int {
+	return cli.Main(ctx, cli.World{
+		Args: args, Stdin: strings.NewReader(""), Stdout: out, Stderr: out, Signals: signals,
+		Hosts: func(*eval.Result, run.HostOptions) (run.Hosts, diag.List) { return hosts{lanes}, nil },
+	})
+}
+
+type hosts struct{ plan.Lanes }
+
+func (hosts) LockStatus(context.Context, string) (plan.LockState, error) {
+	return plan.LockState{}, errors.ErrUnsupported
+}
+
+func (hosts) BreakLock(context.Context, string) (plan.LockState, error) {
+	return plan.LockState{}, errors.ErrUnsupported
+}
+
+func (hosts) Close() {}
