@@ -52,6 +52,8 @@ type Plan struct {
 	rollout *Rollout               // that a walk of this plan belongs to
 	locked  map[string]Lane        // lanes read under their lock, which is still held
 	held    map[string]bool        // lanes read while another run held their lock
+
+	predecessors map[string][]Claim // by key of a resource, see Input
 }
 
 // Item is one resource with what shall happen to it.
@@ -73,6 +75,10 @@ type Item struct {
 	// successor is the key of the resource that replaces a removed object: the block still
 	// exists, but declares something else now.
 	successor string
+	// awaits are the keys of everything else that must succeed before this removal, because the
+	// object is in use until then. replaced says that one of them is a shared successor.
+	awaits   []string
+	replaced bool
 	// taken are the operations that it took over from the removal of its predecessor.
 	taken []Operation
 }
@@ -200,6 +206,7 @@ func (p *Plan) planApply(kept []*Resource, orphans []*Item, read *reading) {
 		}
 		p.diff(it, read, among(changed), among(intended))
 		p.handOver(it)
+		p.await(it)
 		p.item[n] = it
 		p.Items = append(p.Items, it)
 		if it.Change.IsChange() && (!it.Removal || len(it.Change.Ops) > 0) {
@@ -219,7 +226,8 @@ func (p *Plan) diff(it *Item, read *reading, changed, intended func(int32, bool)
 		it.Change = Change{Action: Unknown}
 		return
 	}
-	in := Input{Facts: read.facts[it.Lane], Lanes: read.facts, Force: p.Options.Force}
+	in := Input{Facts: read.facts[it.Lane], Lanes: read.facts, Force: p.Options.Force, Replaced: it.replaced}
+	in.Predecessors = p.predecessors[it.Key()]
 	l := read.ledgers[it.Lane]
 	if !it.Removal {
 		it.New = true

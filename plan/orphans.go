@@ -42,7 +42,6 @@ func (p *Plan) orphans(ctx context.Context, read *reading, lanes Lanes) ([]*Item
 		}
 		addrs := l.Addrs()
 		sort.SliceStable(addrs, func(i, j int) bool { return l.Owned[addrs[i]].Order > l.Owned[addrs[j]].Order })
-		order := removing{}
 		for _, a := range addrs {
 			e := l.Owned[a]
 			if declared[claimKey{lane, e.Kind, e.ID}] || !limit.has(lane, e.Claim) {
@@ -81,10 +80,10 @@ func (p *Plan) orphans(ctx context.Context, read *reading, lanes Lanes) ([]*Item
 			if _, stays := named[Key(Addr(block), lane)]; stays && strings.HasPrefix(e.ID, "/") {
 				it.successor = Key(Addr(block), lane)
 			}
-			order.add(it)
 			out = append(out, it)
 		}
 	}
+	p.orderRemovals(out, read)
 	return out, p.readFor(ctx, out, read, lanes)
 }
 
@@ -142,7 +141,7 @@ func (p *Plan) readFor(ctx context.Context, items []*Item, read *reading, lanes 
 // removal makes the spec that removes what is claimed, or only forgets it where
 // there is nothing to remove.
 func (p *Plan) removal(c Claim) Spec {
-	if p.desired.Orphan != nil {
+	if c.Configuration = p.Name; p.desired.Orphan != nil {
 		if s := p.desired.Orphan(c); s != nil {
 			return s
 		}

@@ -1,15 +1,109 @@
 package plan
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
 )
 
-// A block that stays and is about something else now, such as a file with another
-// path, has two items: what it declares, and the removal of what it declared before.
-// The removal of a path waits for its successor: when that fails, the old one is still
-// there. Accounts and services don't wait: two of them may not have one id or port.
+// A block that stays and is about something else now, such as a file with another path, has two
+// items: what it declares, and the removal of what it declared before. Where both can exist at
+// once, the removal waits for its successor: when that fails, the old one is still there, and
+// still in the ledger. That holds for paths, for everything that moves to another host, and for
+// shared objects whose claim Coexists. Accounts and services on one host don't wait: two of them
+// may not have one id or port.
+
+// orderRemovals ties removals to their successors and to each other. They are sorted by lane, and
+// within a lane in the reverse of the order in which their objects were made.
+func (p *Plan) orderRemovals(removals []*Item, read *reading) {
+	if len(removals) == 0 {
+		return
+	}
+	byAddr, reactedTo := map[string][]*Resource{}, map[string]bool{}
+	for _, r := range p.now.Resources {
+		byAddr[string(r.Addr)] = append(byAddr[string(r.Addr)], r)
+		for _, name := range r.Triggers {
+			reactedTo[name] = true
+		}
+	}
+	// Declared resources and rollouts wait for some removals, and a successor may wait for those.
+	mayWait := func(it *Item) bool {
+		parts := removedFrom(string(it.Addr), it.entry, it.Lane)
+		return !p.Options.Destroy && p.rules(it.Group) == nil &&
+			!slices.ContainsFunc(parts, func(name string) bool { return reactedTo[name] })
+	}
+	var replaced []string
+	for _, it := range removals {
+		if _, stays := it.Spec.(forget); !stays && it.Group == "" && mayWait(it) {
+			block, _, _ := strings.Cut(string(it.Addr), was)
+			p.findSuccessors(it, byAddr[block], read)
+		}
+		if it.replaced {
+			replaced = append(replaced, it.Key())
+		}
+	}
+	var order removing
+	var inUse []string // the removals on this lane that wait for a successor, or for such a removal
+	for i, it := range removals {
+		if i == 0 || it.Lane != removals[i-1].Lane {
+			order, inUse = removing{}, nil
+		}
+		// An object that stays for now needs what was made before it, such as its package. A
+		// shared one also needs the platform that it runs on, which may span other lanes.
+		if !it.entry.Shared && mayWait(it) {
+			if it.awaits = append(it.awaits, inUse...); it.Group != "" {
+				it.awaits = append(it.awaits, replaced...)
+			}
+		}
+		if it.replaced {
+			inUse = append(inUse, it.Key())
+		} else if len(it.awaits) > 0 {
+			inUse = []string{it.Key()}
+		}
+		order.add(it)
+	}
+}
+
+// findSuccessors makes a removal wait for those resources with its address that replace its
+// object on another lane or in an API.
+func (p *Plan) findSuccessors(it *Item, declared []*Resource, read *reading) {
+	for _, r := range declared {
+		switch c := r.Spec.Claim(); {
+		case it.entry.Shared && c.Coexists:
+			if p.predecessors == nil {
+				p.predecessors = map[string][]Claim{}
+			}
+			it.replaced, p.predecessors[r.Key()] = true, append(p.predecessors[r.Key()], it.entry.Claim)
+		case it.entry.Shared, r.Lane == it.Lane, !read.arrives(r, c):
+			continue
+		}
+		it.awaits = append(it.awaits, r.Key())
+	}
+}
+
+// arrives reports whether a resource is new on its lane or unfinished, or may be so on a lane that
+// is unreachable.
+func (r *reading) arrives(res *Resource, c Claim) bool {
+	l := r.ledgers[res.Lane]
+	if _, lost := r.errs[res.Lane]; lost || l == nil {
+		return lost
+	}
+	e, owned := ownedAs(l, res, c)
+	return !owned || e.Applying
+}
+
+// await leaves a removal to a later plan if this one can't tell that its successor works.
+func (p *Plan) await(it *Item) {
+	for _, key := range it.awaits {
+		if n, planned := p.ix.node[key]; !planned || p.item[n].Change.Action == Unknown {
+			at := strings.LastIndexByte(key, '@')
+			note := fmt.Sprintf("it stays until an apply includes %s on %s", key[:at], key[at+1:])
+			it.Change, p.waits[it.Lane] = Change{Action: Unknown, Notes: []string{note}}, true
+			return
+		}
+	}
+}
 
 // removing puts the removals of one lane in order: the reverse of the order in which things
 // were made. A removal that waits for a successor delays only removals that must come after it:
@@ -29,7 +123,7 @@ func (r *removing) add(it *Item) {
 	if held != nil && it.Group != "" && it.Group != held.Group {
 		held = nil // this must not reverse the order of two groups
 	}
-	if it.successor == "" && held == nil {
+	if it.successor == "" && held == nil && len(it.awaits) == 0 {
 		r.last = it.Key()
 		if r.grouped = r.grouped || it.Group != ""; !r.grouped {
 			// Nothing declared comes before it, so declared resources can react to it.
@@ -42,6 +136,9 @@ func (r *removing) add(it *Item) {
 	}
 	if it.successor != "" {
 		it.Needs = append(it.Needs, it.successor)
+	}
+	if it.Needs = append(it.Needs, it.awaits...); it.entry.Shared {
+		return // it doesn't hold up other objects of an API
 	}
 	if held != nil {
 		it.Needs = append(it.Needs, held.Key())

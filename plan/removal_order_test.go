@@ -122,3 +122,85 @@ func TestRemovedFromADirectory(t *testing.T) {
 		t.Errorf("the order is %s", got)
 	}
 }
+
+// service is an object in an API that can run beside its predecessor.
+type service struct{ thing }
+
+func (s service) Claim() Claim { return Claim{Kind: "thing", ID: s.Name, Shared: true, Coexists: true} }
+
+// An object that moves, or gets another name in its API, stays until its successor is there: after
+// a failure, after a crash at any point, and while the successor's host is out of reach. So does
+// what it was built on.
+func TestReplacedObjectWaits(t *testing.T) {
+	for name, c := range map[string]struct {
+		lane   string
+		shared bool
+	}{"another host": {"b", false}, "another API": {"b", true}, "another name": {"a", true}} {
+		t.Run(name, func(t *testing.T) {
+			web := func(lane string, is thing) *Resource {
+				r := &Resource{Addr: "thing.web", Lane: lane, Spec: is}
+				if c.shared {
+					r.Spec = service{is}
+				}
+				return r
+			}
+			start := func() *fakeWorld {
+				w, old := newWorld("a", "b"), web("a", thing{Name: "old", Value: "1"})
+				old.Needs = []string{"thing.base@a"}
+				mustWalk(t, mustMake(t, desired(res("a", "base", "1"), old, res("b", "stays", "1")), w, Options{}), w)
+				w.ops, w.log = 0, nil
+				return w
+			}
+			moved := func(fail bool) *Desired {
+				return desired(web(c.lane, thing{Name: "new", Value: "1", fail: fail}), res("b", "stays", "1"))
+			}
+			walk := func(w *fakeWorld, d *Desired, o Options) bool {
+				p, _ := Make(t.Context(), d, w, o)
+				_, ds := Walk(t.Context(), p, w, WalkOptions{})
+				a := w.lanes["a"].vals
+				if w.lanes[c.lane].vals["new"] == "" && (a["old"] == "" || a["base"] == "") {
+					t.Fatalf("without the successor: %v", w.log)
+				}
+				return !ds.HasErrors()
+			}
+			finish := func(w *fakeWorld) {
+				w.dieAfter, w.down = 0, nil
+				walk(w, moved(false), Options{})
+				if got := strings.Join(w.log, " "); got != c.lane+":new=1 a:old= a:base=" {
+					t.Fatalf("the order is %s", got)
+				}
+			}
+			w := start()
+			if walk(w, moved(true), Options{}) || walk(w, moved(true), Options{}) {
+				t.Fatal("the successor was to fail")
+			}
+			finish(w)
+			if c.lane == "b" {
+				w = start()
+				w.down["b"] = true
+				walk(w, moved(false), Options{AllowUnreachable: true})
+				finish(w)
+			}
+			for ops := 1; ops < 12; ops++ {
+				w = start()
+				w.dieAfter = ops
+				walk(w, moved(false), Options{})
+				finish(w)
+			}
+		})
+	}
+}
+
+// A host that leaves a block doesn't wait for the hosts that were in it already.
+func TestLeavingHostHasNoSuccessor(t *testing.T) {
+	w := newWorld("a", "b")
+	mustWalk(t, mustMake(t, desired(res("a", "x", "1"), res("b", "x", "1")), w, Options{}), w)
+	broken := res("a", "x", "2")
+	broken.Spec = thing{Name: "x", Value: "2", fail: true}
+	if _, ds := Walk(t.Context(), mustMake(t, desired(broken), w, Options{}), w, WalkOptions{}); !ds.HasErrors() {
+		t.Fatal("the change was to fail")
+	}
+	if vals := w.lanes["b"].vals; len(vals) > 0 {
+		t.Errorf("b still has %v", vals)
+	}
+}

@@ -113,6 +113,11 @@ type Input struct {
 	Force bool
 	// Ignored are the resource's IgnoreChanges; see Ignores.
 	Ignored []string
+	// Predecessors are the objects that this one replaces: see Claim.Coexists. They are removed
+	// when its change succeeds, or immediately if it has none.
+	Predecessors []Claim
+	// Replaced says, for a removal, that it is the predecessor of a declared object.
+	Replaced bool
 }
 
 // Spec is the kind-specific part of a resource: what must be known, and the pure
@@ -149,6 +154,12 @@ type Claim struct {
 	// Shared: the object isn't on its lane but in an API that several lanes reach. While any of
 	// them declares it, it isn't removed because another one's ledger still has it.
 	Shared bool `json:"shared,omitempty"`
+	// Coexists: a shared object can exist beside the one that its block declared before, such as
+	// an app with another name. That one is removed only when this one works.
+	Coexists bool `json:"-"`
+	// Configuration is, for a removal, the name of the configuration whose ledger has the claim.
+	// Another one may own a shared object by now.
+	Configuration string `json:"-"`
 	// Keeps: a member of a group has its data there. It is removed with the member, or when
 	// everything is destroyed. It stays when the declaration moves the member's data elsewhere,
 	// because it may be the only copy.

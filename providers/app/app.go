@@ -54,7 +54,8 @@ type App interface {
 	Deploy(State) []plan.Operation
 	// Follow waits for a deployment that is under way.
 	Follow(State) []plan.Operation
-	Remove() []plan.Operation
+	// Remove deletes the app, unless another configuration than this owner has taken it over.
+	Remove(owner string) []plan.Operation
 	// Tasks asks where the tasks of the app run; URLs reads the answer. ok is false where that
 	// isn't known.
 	Tasks() plan.Query
@@ -99,7 +100,7 @@ func Provider[M any](kinds ...Kind) providers.Provider {
 			for _, k := range kinds {
 				address, _, _ := strings.Cut(c.ID, ":")
 				if a := k.Left(address, c); a != nil {
-					return Resource{ID: c.ID, App: a, Gone: true}
+					return Resource{ID: c.ID, App: a, Owner: c.Configuration, Gone: true}
 				}
 			}
 			return nil
@@ -217,6 +218,10 @@ type State struct {
 	Declared bool
 	// Abandoned says, for such an app, that the block of its platform is gone, too.
 	Abandoned bool
+	// Persistent says that it has volumes whose data is deleted with it.
+	Persistent bool
+	// Replacing says that another app is removed as soon as this one is healthy.
+	Replacing bool
 	// Impossible says why no machine of the platform could ever run it.
 	Impossible string
 }
@@ -236,7 +241,7 @@ var (
 func (r Resource) Queries() []plan.Query { return r.App.Queries() }
 
 func (r Resource) Claim() plan.Claim {
-	return plan.Claim{Kind: claimKind, ID: r.ID, Shared: true, Data: r.App.Data()}
+	return plan.Claim{Kind: claimKind, ID: r.ID, Shared: true, Coexists: true, Data: r.App.Data()}
 }
 
 func (r Resource) Digest() string { return r.App.Declared() }
@@ -270,6 +275,10 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 		return plan.NoChange()
 	case len(s.Deltas) == 0 && (in.Interrupted || s.Deployment != ""):
 		c.Why = []string{"its last deployment isn't finished: " + cmp.Or(s.Unhealthy, "deployment "+s.Deployment)}
+		c.Ops = r.App.Follow(s)
+		return c
+	case len(s.Deltas) == 0 && s.Replacing:
+		c.Why = []string{"it must be healthy before the app that it replaces is removed: " + s.Unhealthy}
 		c.Ops = r.App.Follow(s)
 		return c
 	case len(s.Deltas) == 0:
@@ -344,8 +353,18 @@ func (r Resource) remove(in plan.Input, s State) plan.Change {
 		return plan.Change{Action: plan.Unknown, Notes: []string{"the platform doesn't answer, so the app keeps running until an apply that reaches it: " + s.Unread}}
 	case !s.Exists:
 		return plan.NoChange()
+	case s.Owner != "" && s.Owner != r.Owner:
+		return leave(fmt.Sprintf("it now belongs to the configuration %q, and stays", s.Owner))
+	case in.Replaced && s.Persistent:
+		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf(
+			"The app %s has persistent volumes, which can't move to another name or platform: their data would be "+
+				"deleted. Declare the new app in a block with another label, move the data, then remove this block.",
+			r.App.Name())}
 	}
-	c := plan.Change{Action: plan.Delete, Ops: r.App.Remove()}
+	c := plan.Change{Action: plan.Delete, Ops: r.App.Remove(r.Owner)}
+	if in.Replaced {
+		c.Why = []string{"its block declares another name or platform now; it keeps running until that app is healthy"}
+	}
 	if s.Running > 0 {
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: s.Running}, true
 	}

@@ -244,7 +244,8 @@ func (j Job) Claim() plan.Claim {
 	for _, s := range j.API.Servers {
 		urls = append(urls, s.URL)
 	}
-	c := plan.Claim{Kind: claimKind, ID: j.Handle.Name + ":" + j.id, Shared: true, Data: map[string]string{nameKey: j.id, serversKey: strings.Join(urls, " ")}}
+	c := plan.Claim{Kind: claimKind, ID: j.Handle.Name + ":" + j.id, Shared: true, Coexists: true}
+	c.Data = map[string]string{nameKey: j.id, serversKey: strings.Join(urls, " ")}
 	if len(j.hidden) > 0 {
 		c.Data[secretsKey] = strings.Join(slices.Sorted(maps.Keys(j.hidden)), " ")
 	}

@@ -23,7 +23,7 @@ func (j Job) Diff(in plan.Input) plan.Change {
 	if next := j.upcoming(in.Facts); next != "" {
 		c.Notes = []string{next}
 	}
-	owner, _ := definition.Member(s.def, "labels")[definition.OwnerLabel].(string)
+	owner := s.owner()
 	switch {
 	case why != "":
 		c.Why = []string{"Metronome doesn't answer yet, so this is decided when it does: " + why}
@@ -50,6 +50,12 @@ func (j Job) Diff(in plan.Input) plan.Change {
 		c.Ops = append(c.Ops, j.replaceRun())
 	}
 	return c
+}
+
+// owner returns the configuration that a job is labelled for, "" for none.
+func (s shown) owner() string {
+	name, _ := definition.Member(s.def, "labels")[definition.OwnerLabel].(string)
+	return name
 }
 
 func runsNow(n int) string {
@@ -138,6 +144,12 @@ func (j Job) replaceRun() plan.Operation {
 // Metronome is gone, too.
 func (j Job) removal(c plan.Claim, abandoned bool) plan.Spec {
 	leave := func(why string) plan.Change { return plan.Change{Action: plan.Forget, Why: []string{why}} }
+	foreign := func(s shown) string {
+		if s.owner() == "" || s.owner() == c.Configuration {
+			return ""
+		}
+		return fmt.Sprintf("it now belongs to the configuration %q, and stays", s.owner())
+	}
 	return providers.Removal{Asks: []plan.Query{j.all()}, Decide: func(f plan.Facts) plan.Change {
 		s, why, _ := j.read(f)
 		switch as := j.jobs.declaredAs(j.id); {
@@ -151,10 +163,16 @@ func (j Job) removal(c plan.Claim, abandoned bool) plan.Spec {
 			return plan.Change{Action: plan.Unknown, Notes: []string{"Metronome doesn't answer, so the job stays until an apply that reaches it: " + why}}
 		case s.def == nil:
 			return plan.Change{}
+		case foreign(s) != "":
+			return leave(foreign(s))
 		}
 		request := j.ask("/v1/jobs/" + j.id + "?stopCurrentJobRuns=true")
 		request.Method = http.MethodDelete
 		out := plan.Change{Ops: []plan.Operation{steps.Call{What: "remove the job " + j.id, Request: request, OK: []int{http.StatusNotFound}, Queries: []plan.Query{j.one()},
+			Fill: func(f plan.Facts) (map[string]string, string) {
+				now, why := j.now(f)
+				return nil, cmp.Or(why, foreign(now))
+			},
 			Done: func(f plan.Facts) (bool, string) {
 				now, why := j.now(f)
 				return now.def == nil && why == "", cmp.Or(why, "it is still there")

@@ -189,6 +189,15 @@ var _ app.App = App{}
 
 func (a App) Name() string { return a.id }
 
+// on reports whether a claim is about an app of this Marathon, whatever the name of its block was.
+func (p Platform) on(c plan.Claim) bool {
+	urls := strings.Fields(c.Data[serversKey])
+	return slices.ContainsFunc(p.API.Servers, func(s steps.Server) bool { return slices.Contains(urls, s.URL) })
+}
+
+// is reports whether a claim is about this app.
+func (a App) is(c plan.Claim) bool { return a.on(c) && c.Data[nameKey] == a.id }
+
 func (a App) Declared() string {
 	out := string(encoded(a.def))
 	for _, from := range slices.Sorted(maps.Keys(a.hidden)) {

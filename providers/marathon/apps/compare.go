@@ -342,7 +342,8 @@ func (a App) Compare(in plan.Input) app.State {
 		out.Deltas, out.Impossible = a.differs(shown{}, in), cmp.Or(a.taken(in.Facts), a.enforced(in.Facts), a.refusal(in.Facts, 0))
 		return out
 	}
-	out.Owner, _ = member(s.def, "labels")[ownerLabel].(string)
+	out.Owner, out.Replacing = s.owner(), slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return !a.is(c) })
+	out.Persistent, _ = volumesOf(s.def)
 	out.Running, out.Wanted, out.Unhealthy = s.TasksRunning, s.Instances, s.unhealthy()
 	if len(s.Deployments) > 0 {
 		out.Deployment, out.Supersede, out.Forced = s.Deployments[0].ID, s.ours && in.Owned != nil || in.Force, in.Force

@@ -256,9 +256,16 @@ func (a App) Follow(s app.State) []plan.Operation {
 }
 
 // Remove implements app.App. It needs no force while a deployment runs.
-func (a App) Remove() []plan.Operation {
+func (a App) Remove(owner string) []plan.Operation {
 	call := a.call("remove "+a.id, http.MethodDelete, a.path(), "")
 	call.OK, call.Settle = []int{http.StatusNotFound}, 0
+	call.Fill = func(f plan.Facts) (map[string]string, string) {
+		now, why := a.now(f)
+		if other := now.owner(); other != "" && other != owner {
+			why = fmt.Sprintf("it now belongs to the configuration %q, and stays", other)
+		}
+		return nil, why
+	}
 	call.Done = func(f plan.Facts) (bool, string) {
 		now, why := a.now(f)
 		return now.def == nil && why == "", cmp.Or(why, "it is still there")

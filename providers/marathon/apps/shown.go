@@ -38,6 +38,12 @@ func (t task) healthy() bool {
 	return len(t.Health) > 0 && !slices.ContainsFunc(t.Health, func(h struct{ Alive bool }) bool { return !h.Alive })
 }
 
+// owner returns the configuration that an app is labelled for, "" for none.
+func (s shown) owner() string {
+	name, _ := member(s.def, "labels")[ownerLabel].(string)
+	return name
+}
+
 // unhealthy says what is wrong with the tasks of an app, "" for nothing.
 func (s shown) unhealthy() string {
 	n, word := s.TasksRunning, "running"
