@@ -128,7 +128,7 @@ type Call struct {
 	Done    func(plan.Facts) (ok bool, last string)
 	// Fill returns, from the answers of Queries, replacements for texts in the body, such as an
 	// identifier that did not exist when the plan was made. The call waits until nothing is
-	// missing. The body of Undo gets them, too.
+	// missing.
 	Fill    func(plan.Facts) (replace map[string]string, missing string)
 	Timeout time.Duration // 0 means 1 min, and again for Done
 	// Again repeats the call whenever Done hasn't held for that long; 0 for calls that need not
@@ -142,14 +142,15 @@ type Call struct {
 	Anyway bool
 	// Settle is how long Done must hold without a break after the call; 0 for a moment.
 	Settle time.Duration
-	// Undo takes the call back when Done doesn't hold in time; nil leaves things as they are.
-	// The step fails in either case.
-	Undo *Ask
-	// Release returns, from the answers of Queries, a request that frees what a failed call
-	// still blocks: other calls, such as those that share a deployment with it, or its own Undo.
-	// It is sent when Done doesn't hold in time, after Undo; ok is false if there is nothing to do.
+	// Undo returns the call that takes this one back, when Done doesn't hold in time. It can ask
+	// the API what to go back to. Without Undo, or if it returns nil, things stay as they are. The
+	// step fails in either case, and counts as rolled back when the Done of that call holds.
+	Undo func(ask func(...plan.Query) (plan.Facts, error)) (*Call, error)
+	// Release returns, from the answers of Queries, a request that frees the calls that a failed
+	// one still blocks, such as those that share a deployment with it. It is sent when Done doesn't
+	// hold in time and nothing is undone; ok is false if there is nothing to do.
 	Release func(plan.Facts) (q Ask, ok bool)
-	// List, if not 0, says that the bodies of Request and Undo are JSON lists. Calls of a batch
+	// List, if not 0, says that the body of Request is a JSON list. Calls of a batch
 	// that differ only in these are sent as one request with the items of all, at most List at
 	// a time, except those with Anyway or Alone. The step waits for each call separately, and
 	// undoes those that fail when the others are done.
@@ -166,15 +167,8 @@ type Call struct {
 
 func (o Call) Describe() string { return o.What }
 
-// Complete returns the request with the replacements of Fill, and puts them into Undo. Undo keeps
-// the first ones, because later answers may show the effect of the call.
-func (o *Call) Complete(replace map[string]string) Ask {
-	if o.Undo != nil {
-		undo := o.Undo.Filled(replace)
-		o.Undo = &undo
-	}
-	return o.Request.Filled(replace)
-}
+// Complete returns the request with the replacements of Fill.
+func (o Call) Complete(replace map[string]string) Ask { return o.Request.Filled(replace) }
 
 // Filled returns the request with values in place of the placeholders in its body.
 func (q Ask) Filled(replace map[string]string) Ask {

@@ -119,4 +119,4 @@ type Inside struct {
 
 // Ask sends queries immediately and returns the answers, for operations in which one question
 // depends on the answer to another.
-type Ask func(...plan.Query) (plan.Facts, error)
+type Ask = func(...plan.Query) (plan.Facts, error)

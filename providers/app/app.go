@@ -49,10 +49,11 @@ type App interface {
 	Queries() []plan.Query
 	// Compare says how the app is, and what differs from how it is declared.
 	Compare(plan.Input) State
-	// Deploy brings the app to its declared state and waits until its tasks are healthy, or
-	// until the app is rolled back because they didn't become healthy in time.
+	// Deploy brings the app to its declared state and waits until its tasks are healthy. If they
+	// aren't in time, it waits until the last healthy version serves again. That version is
+	// recorded on the platform.
 	Deploy(State) []plan.Operation
-	// Follow waits for a deployment that is under way.
+	// Follow waits for a deployment that is under way, and undoes it as Deploy does.
 	Follow(State) []plan.Operation
 	// Remove deletes the app, unless another configuration than this owner has taken it over.
 	Remove(owner string) []plan.Operation
@@ -64,8 +65,10 @@ type App interface {
 	// with another number of instances.
 	Restart(State) (State, []plan.Operation)
 	Scaled(instances int) App
-	// Earlier returns the previous version of the app, with as many tasks as it has now.
+	// Earlier returns the previous healthy version of the app, with as many tasks as it has now.
 	Earlier(Ask) (App, error)
+	// Stored returns the query for a version of the app, and what makes that app from the answer.
+	Stored(version string) (plan.Query, func(plan.Facts) (App, error))
 	// Inside runs a command beside a task: in its container, or with its namespaces, directory,
 	// user and environment.
 	Inside(ask Ask, which Which, command []string, terminal bool) (Inside, error)
@@ -205,8 +208,11 @@ type State struct {
 	Free bool
 	// Accepted says that the declaration accepts downtime during the change.
 	Accepted bool
-	// Version names the definition that the app has now, to go back to.
-	Version string
+	// Version names the definition that the app has now, and Healthy the last one that is known to
+	// have worked, "" for none.
+	Version, Healthy string
+	// Interrupted says that the last run that changed the app didn't end well.
+	Interrupted bool
 	// Deployment is the id of the deployment that is changing the app now. Supersede says that
 	// clusterform may cancel it: all apps in it belong to this configuration, or the run has
 	// -force. Forced says the latter: the deployment is cancelled even while it starts tasks.

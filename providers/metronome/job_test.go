@@ -172,3 +172,26 @@ func TestNextRuns(t *testing.T) {
 		t.Errorf("%q, and a month later %q", first, later)
 	}
 }
+
+// A job isn't removed if another configuration has taken it over, before the plan or after it.
+func TestForeignJobStays(t *testing.T) {
+	j := Job{Handle: handle(), id: "report"}
+	removal := j.removal(plan.Claim{Configuration: "shop"}, false)
+	facts := func(owner string) plan.Facts {
+		job := definition.JSON{"id": "report", "labels": definition.JSON{definition.OwnerLabel: owner}}
+		return plan.Facts{
+			j.all().Key(): steps.HTTPFact{Status: 200, Body: definition.Encoded([]any{job})},
+			j.one().Key(): steps.HTTPFact{Status: 200, Body: definition.Encoded(job)},
+		}
+	}
+	c := removal.Diff(plan.Input{Facts: facts("other")})
+	if c.Action != plan.Forget || !strings.Contains(c.Why[0], `configuration "other"`) {
+		t.Errorf("%+v", c)
+	}
+	call := removal.Diff(plan.Input{Facts: facts("shop")}).Ops[0].(steps.Call)
+	for owner, waits := range map[string]bool{"shop": false, "other": true} {
+		if _, missing := call.Fill(facts(owner)); (missing != "") != waits {
+			t.Errorf("of %s when its turn comes: %q", owner, missing)
+		}
+	}
+}

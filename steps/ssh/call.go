@@ -38,6 +38,9 @@ func (r *run) call(ctx context.Context, at spot, c steps.Call) error {
 		select {
 		case turn <- struct{}{}:
 			defer func() { <-turn }()
+		case <-r.b.Stop:
+			r.fail(at, halted("its turn to "+c.What, ""))
+			return nil
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -45,10 +48,10 @@ func (r *run) call(ctx context.Context, at spot, c steps.Call) error {
 	var q steps.Ask
 	until := time.Now().Add(limit)
 	for {
-		filled, done, err := r.prepare(ctx, at, &c, limit)
+		filled, done, err := r.prepare(ctx, at, c, limit)
 		if filled == nil {
-			if err == nil && c.Undo == nil {
-				r.release(ctx, &made{at: at, c: c})
+			if err == nil { // the call may have been taken, and its answer lost
+				r.undo(ctx, &made{at: at, c: c})
 			}
 			return err
 		}
@@ -106,7 +109,7 @@ var errLost = errors.New("the answer was lost")
 
 // prepare waits for what a call needs, and puts it into the request; done says that the call
 // isn't needed. The request is nil if the step ends here.
-func (r *run) prepare(ctx context.Context, at spot, c *steps.Call, limit time.Duration) (q *steps.Ask, done bool, err error) {
+func (r *run) prepare(ctx context.Context, at spot, c steps.Call, limit time.Duration) (q *steps.Ask, done bool, err error) {
 	var replace map[string]string
 	if len(c.Queries) > 0 {
 		ready := steps.WaitFor{What: "what it takes to " + c.What, Queries: c.Queries, Timeout: limit, Hint: c.Hint,
@@ -141,6 +144,9 @@ func (r *run) send(ctx context.Context, at spot, c steps.Call, q steps.Ask, limi
 	}
 	told := ""
 	for {
+		if r.stopped() {
+			return fail("the run was stopped before %s", c.What)
+		}
 		rctx, cancel := context.WithTimeout(ctx, limit+30*time.Second)
 		f, err := r.request(rctx, q)
 		cancel()

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,7 +15,7 @@ import (
 )
 
 // A call whose purpose isn't reached in time is undone, and still fails. A state that holds
-// only for a moment doesn't count.
+// only for a moment doesn't count. It is called rolled back only when the old state holds again.
 func TestCallTakenBack(t *testing.T) {
 	t.Parallel()
 	c := newCouncil(t)
@@ -23,8 +24,14 @@ func TestCallTakenBack(t *testing.T) {
 	put := func(body string) steps.Ask {
 		return steps.Ask{API: read.API, Method: "PUT", Path: "/app", Body: body, ContentType: "application/json"}
 	}
-	undo, calls := put("old"), 0
-	call := steps.Call{What: "deploy it", Request: put("new"), Queries: []plan.Query{read}, Timeout: 2 * time.Second, Settle: 300 * time.Millisecond, Undo: &undo,
+	calls, serves := 0, true
+	back := steps.Call{What: "go back", Request: put("old"), Queries: []plan.Query{read}, Timeout: time.Second,
+		Done: func(f plan.Facts) (bool, string) {
+			a, _ := read.In(f)
+			return string(a.Body) == "old" && serves, "it doesn't serve"
+		}}
+	undo := func(func(...plan.Query) (plan.Facts, error)) (*steps.Call, error) { return &back, nil }
+	call := steps.Call{What: "deploy it", Request: put("new"), Queries: []plan.Query{read}, Timeout: 2 * time.Second, Settle: 300 * time.Millisecond, Undo: undo,
 		Done: func(f plan.Facts) (bool, string) {
 			a, _ := read.In(f)
 			calls++
@@ -45,6 +52,11 @@ func TestCallTakenBack(t *testing.T) {
 			t.Errorf("the API has %q", c.value)
 		}
 	})
+	serves = false
+	if err := fmt.Sprint(run(call).Err); strings.Contains(err, "was rolled back") ||
+		!strings.Contains(err, "The rollback failed: waited 1s for the API to go back; last state: it doesn't serve") {
+		t.Errorf("the old state doesn't return: %s", err)
+	}
 	began := time.Now()
 	call.Done = func(f plan.Facts) (bool, string) { a, _ := read.In(f); return string(a.Body) == "new", "" }
 	if o := run(call); o.Err != nil || time.Since(began) < call.Settle {
@@ -55,6 +67,36 @@ func TestCallTakenBack(t *testing.T) {
 			t.Errorf("the API has %q", c.value)
 		}
 	})
+}
+
+// A stop ends the wait for a call, or for its turn, immediately. Nothing is undone: that is left
+// to the next run.
+func TestCallStopped(t *testing.T) {
+	t.Parallel()
+	c := newCouncil(t)
+	h := open(t, lanes(t, startSSHD(t, "").target(), Options{}))
+	read := steps.Ask{API: c.api("/redirect"), Path: "/app"}
+	h.(*lane).all.turn("taken") <- struct{}{}
+	for _, alone := range []string{"", "taken"} {
+		call := steps.Call{What: "deploy it", Request: steps.Ask{API: read.API, Method: "PUT", Path: "/app", Body: "new"},
+			Queries: []plan.Query{read}, Timeout: time.Hour, Alone: alone,
+			Done: func(plan.Facts) (bool, string) { return false, "never" },
+			Undo: func(func(...plan.Query) (plan.Facts, error)) (*steps.Call, error) {
+				t.Error("it is undone")
+				return nil, nil
+			}}
+		stop := make(chan struct{})
+		press := sync.OnceFunc(func() { close(stop) })
+		b := plan.Batch{Stop: stop, Steps: []plan.Step{{Key: "x", Ops: []plan.Operation{call}}}}
+		out, err := h.Run(testContext(t), b, func(p plan.Progress) {
+			if p.Waiting != "" || alone != "" {
+				press()
+			}
+		})
+		if err != nil || !strings.Contains(fmt.Sprint(out[0].Err), "stopped while waiting") {
+			t.Errorf("%+v %v", out, err)
+		}
+	}
 }
 
 // A server that passes requests on answers with an error page while nobody leads, and with

@@ -1,9 +1,7 @@
 package ssh
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -39,15 +37,24 @@ func (r *run) together(ctx context.Context, at spot, c steps.Call) error {
 	if err != nil || len(all) < 2 || all[0].at != at {
 		return r.call(ctx, at, c)
 	}
-	if c.Sends() {
-		if f, err := r.request(ctx, merged(all, func(m *made) steps.Ask { return m.q })[0]); err != nil || f.Error != "" || !c.Succeeded(f.Status) {
-			return r.call(ctx, at, c)
-		}
+	if c.Sends() && !r.sendAsOne(ctx, all) {
+		return r.call(ctx, at, c)
 	}
 	for _, m := range all[1:] {
 		r.on(plan.Progress{Step: m.at.step, Op: m.at.op}) // it begins
 	}
 	return r.follow(ctx, all)
+}
+
+// sendAsOne sends the requests of several calls as one, if that is possible, and reports whether
+// the API took it.
+func (r *run) sendAsOne(ctx context.Context, all []*made) bool {
+	requests := merged(all, func(m *made) steps.Ask { return m.q })
+	if len(all) < 2 || len(requests) > 1 || r.stopped() {
+		return false
+	}
+	f, err := r.request(ctx, requests[0])
+	return err == nil && f.Error == "" && all[0].c.Succeeded(f.Status)
 }
 
 // peers returns the calls that can be made in one request, the one at a spot first. Each of the
@@ -130,6 +137,14 @@ func queriesOf(all []*made) (out []plan.Query) {
 // follow waits until each of several calls is done or has had its time. It undoes the failed
 // ones together at the end, because that may break off what the others wait for.
 func (r *run) follow(ctx context.Context, all []*made) error {
+	failed, err := r.await(ctx, all, r.succeed)
+	r.undo(ctx, failed...)
+	return err
+}
+
+// await waits for calls that were sent, and reports each to done as soon as it is done. It returns
+// those that have failed.
+func (r *run) await(ctx context.Context, all []*made, done func(spot)) ([]*made, error) {
 	began, longest := time.Now(), time.Duration(0)
 	for _, m := range all {
 		m.c.Timeout = orTime(m.c.Timeout, time.Minute)
@@ -150,8 +165,8 @@ func (r *run) follow(ctx context.Context, all []*made) error {
 				last = err.Error()
 			}
 			if m.well = m.held.enough(ok, m.c.Settle); m.well {
-				r.out[m.at.step].Elapsed = time.Since(began)
-				r.succeed(m.at)
+				r.out[m.at.step].Elapsed += time.Since(began)
+				done(m.at)
 				continue
 			}
 			if m.tell(last); !ok && err == nil && m.again(f) {
@@ -165,7 +180,7 @@ func (r *run) follow(ctx context.Context, all []*made) error {
 		return over
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	failed := slices.DeleteFunc(slices.Clone(all), func(m *made) bool { return m.well })
 	for _, m := range failed {
@@ -173,11 +188,10 @@ func (r *run) follow(ctx context.Context, all []*made) error {
 		if end == stopped {
 			why = halted(effect(m.c), m.last)
 		}
-		r.out[m.at.step].Elapsed = time.Since(began)
+		r.out[m.at.step].Elapsed += time.Since(began)
 		r.fail(m.at, why)
 	}
-	r.undo(ctx, failed...)
-	return nil
+	return failed, nil
 }
 
 // again reports whether a call has had no effect for some time and something must be sent: next.
@@ -193,58 +207,4 @@ func (m *made) again(f plan.Facts) bool {
 	ok := false
 	m.next, ok = m.c.Instead(f)
 	return ok
-}
-
-// undo reverts calls that didn't achieve their purpose, and adds the result to their failures.
-// If the run was stopped it leaves them as they are, for the next run to continue.
-func (r *run) undo(ctx context.Context, failed ...*made) {
-	back := slices.DeleteFunc(slices.Clone(failed), func(m *made) bool { return m.c.Undo == nil })
-	if r.stopped() {
-		return
-	}
-	if all := merged(back, func(m *made) steps.Ask { return *m.c.Undo }); len(back) > 1 && len(all) == 1 {
-		f, err := r.request(ctx, all[0])
-		if err == nil && f.Error == "" && back[0].c.Succeeded(f.Status) {
-			for _, m := range back {
-				r.undone(m, f, nil)
-			}
-			back = nil
-		}
-	}
-	for _, m := range back {
-		f, err := r.request(ctx, *m.c.Undo)
-		r.undone(m, f, err)
-	}
-	r.release(ctx, failed...)
-}
-
-func (r *run) undone(m *made, f steps.HTTPFact, err error) {
-	o := &r.out[m.at.step]
-	switch {
-	case err == nil && f.Error == "" && m.c.Succeeded(f.Status):
-		o.Err = fmt.Errorf("%w. The change was rolled back", o.Err)
-	case err == nil:
-		o.Err = fmt.Errorf("%w. The rollback failed: %s", o.Err, cmp.Or(f.Error, fmt.Sprintf("the API answered %d: %s", f.Status, text(f.Body))))
-	default:
-		o.Err = fmt.Errorf("%w. The rollback failed: %w", o.Err, err)
-	}
-}
-
-// release frees what failed calls still block. If that fails, the next run waits for it.
-func (r *run) release(ctx context.Context, failed ...*made) {
-	left := slices.DeleteFunc(slices.Clone(failed), func(m *made) bool { return m.c.Release == nil })
-	if len(left) == 0 || r.stopped() {
-		return
-	}
-	reading, err := r.h.read(ctx, queriesOf(left))
-	if err != nil {
-		return
-	}
-	sent := map[string]bool{}
-	for _, m := range left {
-		if q, ok := m.c.Release(reading.Facts); ok && !sent[q.Key()] {
-			sent[q.Key()] = true
-			_, _ = r.request(ctx, q)
-		}
-	}
 }

@@ -73,16 +73,23 @@ func TestCallsTogether(t *testing.T) {
 			}
 			b := plan.Batch{}
 			for _, id := range []string{"a", "b", "c", "d"} {
-				undo := put(id, "(before)")
-				call := steps.Call{What: "write " + id, Request: put(id, "(value)"), Queries: []plan.Query{read}, List: 4, Timeout: time.Second, Undo: &undo,
+				value := func(f plan.Facts) string {
+					var now map[string]string
+					a, _ := read.In(f)
+					_ = json.Unmarshal(a.Body, &now)
+					return now[id]
+				}
+				undo := func(func(...plan.Query) (plan.Facts, error)) (*steps.Call, error) {
+					return &steps.Call{Request: put(id, "0"), Queries: []plan.Query{read},
+						Done: func(f plan.Facts) (bool, string) { return value(f) == "0", "" }}, nil
+				}
+				call := steps.Call{What: "write " + id, Request: put(id, "(value)"), Queries: []plan.Query{read}, List: 4, Timeout: time.Second, Undo: undo,
 					Fill: func(plan.Facts) (map[string]string, string) {
-						return map[string]string{"(value)": c.want[id], "(before)": "0"}, ""
+						return map[string]string{"(value)": c.want[id]}, ""
 					},
 					Done: func(f plan.Facts) (bool, string) {
-						var now map[string]string
-						a, _ := read.In(f)
-						_ = json.Unmarshal(a.Body, &now)
-						return now[id] == c.want[id] && now[id] != "stuck" && now[id] != "late", "it has " + now[id]
+						now := value(f)
+						return now == c.want[id] && now != "stuck" && now != "late", "it has " + now
 					}}
 				call.Anyway = c.want[id] == "late"
 				if !c.undo {

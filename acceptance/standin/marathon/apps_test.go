@@ -168,8 +168,8 @@ func TestAppFails(t *testing.T) {
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
-		_, ds = plan.Walk(context.Background(), p, c.hosts, plan.WalkOptions{})
-		return p, fmt.Sprint(ds)
+		res, ds := plan.Walk(context.Background(), p, c.hosts, plan.WalkOptions{})
+		return res.Plan, fmt.Sprint(ds)
 	}
 	for _, want := range []string{"+ app.web", "its last deployment isn't finished: 0 of 1 running"} {
 		p, said := run("exit 3")
@@ -185,8 +185,13 @@ func TestAppFails(t *testing.T) {
 		t.Error(said)
 	}
 	for _, it := range p.Items {
-		undo := it.Change.Ops[0].(host.Call).Undo
-		if code, text := c.hosts["m1"].Called(nil, undo.Request(undo.API.Servers[0].URL)); code != 200 {
+		m1 := c.hosts["m1"]
+		back, err := it.Change.Ops[0].(host.Call).Undo(func(qs ...plan.Query) (plan.Facts, error) { return m1.Answer(qs), nil })
+		if err != nil || back == nil {
+			t.Fatal(back, err)
+		}
+		replace, _ := back.Fill(m1.Answer(back.Queries))
+		if code, text := m1.Called(nil, back.Complete(replace).Request(back.Request.API.Servers[0].URL)); code != 200 {
 			t.Error(code, text)
 		}
 	}

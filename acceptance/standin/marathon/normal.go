@@ -112,6 +112,7 @@ func (m *Marathon) read(body object, id, base string, old *App, partial bool) (*
 	if partial && old != nil {
 		merged := object{}
 		_ = json.Unmarshal(endpoint.Encode(old), &merged) // our own
+		delete(merged, "resourceLimits")                  // the real Marathon loses them, too
 		for k, v := range body {
 			merged[k] = v
 		}

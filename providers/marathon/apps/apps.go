@@ -183,6 +183,10 @@ type App struct {
 	abandoned bool
 	was       string    // address of its Marathon's block, as its claim has it
 	agents    steps.Ask // see agentsOf
+	// restores is the version that def was copied from, "" for a declared one. fallback says that
+	// it takes the place of a deployment that has failed.
+	restores string
+	fallback bool
 }
 
 var _ app.App = App{}

@@ -453,9 +453,9 @@ func TestUnblock(t *testing.T) {
 	}
 }
 
-// After a rollback, the tasks that failed end, so that others get their room. A further change of
-// the app waits while the deployment that takes several apps back starts tasks of others.
-func TestRollback(t *testing.T) {
+// A further change of an app waits while the deployment that takes several apps back starts tasks
+// of others.
+func TestChangeDuringRollback(t *testing.T) {
 	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"x","healthChecks":[{"protocol":"MESOS_TCP"}]}`))
 	a := appOf(r)
 	facts := func(other string) plan.Facts {
@@ -464,9 +464,6 @@ func TestRollback(t *testing.T) {
 			"tasks": [{"id": "t1", "version": "2026-12-22T03:30:00.000Z", "state": "TASK_RUNNING"}]}]}`)}}
 	}
 	call := a.Deploy(app.State{Exists: true, Replaces: true, Running: 1, Supersede: true})[0].(steps.Call)
-	if ask, ok := call.Release(facts("TASK_RUNNING")); !ok || ask.Method+" "+ask.Path != "DELETE /v2/apps/a/tasks/t1" {
-		t.Errorf("%v %s %s", ok, ask.Method, ask.Path)
-	}
 	for state, want := range map[string]string{"TASK_RUNNING": "", "TASK_STAGING": "the end of deployment d (-force cancels it)"} {
 		if _, missing := call.Fill(facts(state)); missing != want {
 			t.Errorf("beside %s of another app, it waits for %q, want %q", state, missing, want)

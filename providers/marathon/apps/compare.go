@@ -245,6 +245,10 @@ func (a App) read(f plan.Facts) (s shown, why string, asked bool) {
 	}
 	if raw, there := l.apps[a.id]; err == nil && there && !isPod(a.def) {
 		s, err = parse(raw)
+		if tasks, ok := a.tasks().In(f); ok && err == nil && problem(tasks) == "" { // status asks for them
+			err = json.Unmarshal(tasks.Body, &struct{ Tasks *[]task }{&s.Tasks})
+			s.dropStaleHealth()
+		}
 		own := member(a.def, "labels")[ownerLabel]
 		s.ours = !slices.ContainsFunc(s.Deployments, func(d struct{ ID string }) bool {
 			owners := l.deployments[d.ID]
@@ -334,15 +338,16 @@ func (a App) differs(s shown, in plan.Input) []plan.Delta {
 func (a App) Compare(in plan.Input) app.State {
 	s, why, asked := a.read(in.Facts)
 	out := app.State{Asked: asked, Unread: why, Exists: s.def != nil, Declared: a.left && a.seen.declares(a), Abandoned: a.abandoned,
-		Free: a.def["instances"] == nil || in.Ignores("instances")}
+		Free: a.def["instances"] == nil || in.Ignores("instances"), Interrupted: in.Interrupted}
 	if !asked {
 		return out
 	}
+	out.Replacing = slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return !a.is(c) })
 	if !out.Exists { // or nothing is known of it
 		out.Deltas, out.Impossible = a.differs(shown{}, in), cmp.Or(a.taken(in.Facts), a.enforced(in.Facts), a.refusal(in.Facts, 0))
 		return out
 	}
-	out.Owner, out.Replacing = s.owner(), slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return !a.is(c) })
+	out.Owner = s.owner()
 	out.Persistent, _ = volumesOf(s.def)
 	out.Running, out.Wanted, out.Unhealthy = s.TasksRunning, s.Instances, s.unhealthy()
 	if len(s.Deployments) > 0 {
@@ -353,7 +358,10 @@ func (a App) Compare(in plan.Input) app.State {
 	}
 	out.Deltas = a.differs(s, in)
 	out.Replaces = slices.ContainsFunc(out.Deltas, func(d plan.Delta) bool { return d.Field != "instances" })
-	out.Version = s.Version
+	out.Version, out.Healthy = s.Version, s.Version
+	if out.Unhealthy != "" && (in.Interrupted || s.TasksRunning == 0) || len(s.Deployments) > 0 {
+		out.Healthy = recordOf(s.def).healthy
+	}
 	if len(out.Deltas) > 0 {
 		out.Least, out.Accepted = a.least(out)
 		kept := 0

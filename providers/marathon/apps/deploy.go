@@ -134,7 +134,9 @@ func (a App) together() []plan.Query {
 // only the number of instances changes, only that number is sent: the rest of a definition that
 // somebody else wrote might replace tasks. Deploy waits for deployments of others, and for those
 // of this configuration that still replace tasks of other apps, unless it is forced to cancel them.
-func (a App) Deploy(s app.State) []plan.Operation {
+func (a App) Deploy(s app.State) []plan.Operation { return []plan.Operation{a.deploy(s)} }
+
+func (a App) deploy(s app.State) steps.Call {
 	path, body := list+"?force=true&partialUpdate=false", copied(a.def)
 	var as plan.Input
 	scales := s.Exists && !s.Replaces
@@ -146,7 +148,9 @@ func (a App) Deploy(s app.State) []plan.Operation {
 	call := a.call("deploy "+a.id, http.MethodPut, path, string(encoded([]any{body})))
 	// Only the end of an app's deployment tells whether the readiness checks of new tasks have
 	// succeeded, so apps with such checks are deployed on their own.
-	if a.def["readinessChecks"] == nil {
+	if isPod(a.def) {
+		call.Request = a.putPod(nextPod)
+	} else if len(objects(a.def["readinessChecks"])) == 0 {
 		call.List, call.Shared = most, a.together()
 	}
 	if s.Supersede {
@@ -167,45 +171,95 @@ func (a App) Deploy(s app.State) []plan.Operation {
 		}
 		return a.settled(now, f)
 	}
-	call.Fill = func(f plan.Facts) (map[string]string, string) {
-		now, why := a.now(f)
+	replaces := false // the request replaces tasks; a plan doesn't know that if Marathon was down
+	call.Fill = a.fill(call.Request.Body, func(now shown, f plan.Facts) (any, string) {
 		// If the app is already as declared, Marathon accepted the request, but the answer was
 		// lost.
-		if len(now.Deployments) > 0 && (!s.Supersede || len(a.differs(now, as)) == 0 || !s.Forced && a.othersMove(now, f)) {
-			why = "the end of deployment " + now.Deployments[0].ID + " (-force cancels it)"
+		waits := !s.Supersede || len(a.differs(now, as)) == 0 || !s.Forced && a.othersMove(now, f)
+		if len(now.Deployments) > 0 && waits {
+			return nil, "the end of deployment " + now.Deployments[0].ID + " (-force cancels it)"
 		}
-		n := 1.0
-		if declared, ok := a.def["instances"].(float64); ok {
-			n = declared
+		if scales {
+			return a.request(now.scaled(s.Wanted)), now.missing()
 		}
-		if now.def != nil {
-			n = float64(now.Instances)
+		replaces = replaces || now.def != nil && !a.has(now)
+		return a.request(a.next(s, now)), ""
+	})
+	call.Undo = a.undo(s, func(now shown) string {
+		switch {
+		case replaces:
+			return recordOf(now.def).healthy
+		case scales && now.Instances == s.Wanted:
+			return cmp.Or(unfinished(s, now), s.Version)
 		}
-		values := reveal(a.hidden)
-		values[string(encoded(sameScale))] = fmt.Sprint(n)
-		return values, why
-	}
-	if s.Running > 0 { // otherwise there is no working version to go back to
-		undo := a.call("", http.MethodPut, list+"?force=true", string(encoded([]any{object{"id": a.id, "version": s.Version}}))).Request
-		call.Undo = &undo
-	}
+		return unfinished(s, now)
+	})
 	call.Release = func(f plan.Facts) (steps.Ask, bool) {
 		now, why := a.now(f)
-		if call.Undo != nil { // the tasks that failed may leave no room for others
-			task := now.idle()
-			return a.end(task), why == "" && task != ""
-		}
 		return a.cancel(now), why == "" && len(now.Deployments) > 0 && len(a.differs(now, as)) == 0
 	}
-	if isPod(a.def) {
-		a.sendPod(&call, func(now shown) object {
-			if scales {
-				return now.with(object{"instances": s.Wanted})
-			}
-			return now.replacing(toPod(body))
-		})
+	return call
+}
+
+// next returns the whole definition that takes the place of what Marathon has now.
+func (a App) next(s app.State, now shown) object {
+	def := copied(a.def)
+	switch {
+	case now.def == nil:
+	case a.has(now): // another label would replace the tasks
+		def["labels"] = now.def["labels"]
+	default:
+		a.successor(now, s.Interrupted).label(def)
 	}
-	return []plan.Operation{call}
+	if s.Free && now.def != nil {
+		def["instances"] = float64(now.Instances)
+	}
+	if isPod(def) {
+		return toPod(def)
+	}
+	return def
+}
+
+// scaled returns the request's definition that changes the number of instances and nothing else.
+func (s shown) scaled(instances int) object {
+	if s.pod != nil {
+		return s.with(object{"instances": instances})
+	}
+	return s.partial("instances", instances)
+}
+
+// partial returns a partial update of one field of an app. Marathon keeps all other fields but two
+// (AppConversion.scala), and losing resourceLimits would also replace the tasks.
+func (s shown) partial(field string, v any) object {
+	o := object{field: v}
+	for _, name := range []string{"id", "resourceLimits", "executorResources"} {
+		place(o, name, s.def[name])
+	}
+	return o
+}
+
+// request returns the body that sends a definition: a list for apps.
+func (a App) request(def object) any {
+	if isPod(a.def) {
+		return def
+	}
+	return []any{def}
+}
+
+// filler is the Fill of a call.
+type filler = func(plan.Facts) (replace map[string]string, missing string)
+
+// fill replaces the planned body of a call with one that fits the app as it is then, and has the
+// sensitive values.
+func (a App) fill(planned string, body func(now shown, f plan.Facts) (v any, missing string)) filler {
+	return func(f plan.Facts) (map[string]string, string) {
+		now, why := a.now(f)
+		if why != "" {
+			return nil, why
+		}
+		v, missing := body(now, f)
+		return map[string]string{planned: steps.Ask{Body: string(encoded(v))}.Filled(reveal(a.hidden)).Body}, missing
+	}
 }
 
 func (a App) call(what, method, path, body string) steps.Call {
@@ -224,7 +278,7 @@ func (a App) cancel(now shown) steps.Ask {
 }
 
 // Follow implements app.App. It sends nothing while the deployment goes on, and only continues those
-// of this configuration.
+// of this configuration. If that of an interrupted run fails, the app goes back.
 func (a App) Follow(s app.State) []plan.Operation {
 	call := a.call("finish the deployment of "+a.id, "", "", "")
 	call.Request = steps.Ask{}
@@ -246,6 +300,7 @@ func (a App) Follow(s app.State) []plan.Operation {
 		}
 		return a.settled(now, f)
 	}
+	call.Undo = a.undo(s, func(now shown) string { return unfinished(s, now) })
 	if s.Supersede {
 		call.Release = func(f plan.Facts) (steps.Ask, bool) {
 			now, why := a.now(f)
@@ -276,7 +331,7 @@ func (a App) Remove(owner string) []plan.Operation {
 // settled judges an app by its tasks: the end of a deployment proves little.
 func (a App) settled(now shown, f plan.Facts) (bool, string) {
 	state := now.unhealthy()
-	if state == "" && (len(now.Deployments) == 0 || a.def["readinessChecks"] == nil && a.shared(now, f)) {
+	if state == "" && (len(now.Deployments) == 0 || len(objects(a.def["readinessChecks"])) == 0 && a.shared(now, f)) {
 		return true, "all healthy; checking that they stay so"
 	}
 	parts := []string{cmp.Or(state, "healthy, and the deployment goes on")}

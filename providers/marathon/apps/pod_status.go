@@ -49,7 +49,7 @@ func (i podInstance) task() task {
 		}
 		for _, h := range c.Conditions {
 			if h.Name == "healthy" {
-				t.Health = append(t.Health, struct{ Alive bool }{h.Value == "true"})
+				t.Health = append(t.Health, result{Alive: h.Value == "true"})
 				reported = reported && h.Reason != "health-unreported-by-mesos"
 			}
 		}
@@ -99,7 +99,7 @@ func (a App) parsePod(raw []byte, f plan.Facts) (shown, error) {
 	}
 	// Marathon doesn't say when a pod last changed in more than its scale. It was after the version
 	// that it replaced, or now if its tasks are being replaced.
-	if replaced, ok := member(s.def, "labels")[replacesLabel].(string); ok {
+	if replaced := recordOf(s.def).replaces; replaced != "" {
 		s.VersionInfo.LastConfigChangeAt = replaced + " and later"
 	}
 	all, err := a.underWay(f)

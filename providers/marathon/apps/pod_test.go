@@ -131,20 +131,16 @@ marathon {
   containers  = { logs = { user = "nobody" } }
 }`
 
-// sends returns the bodies of a change's request and of its undoing.
-func sends(t *testing.T, c plan.Change, f plan.Facts) (request, undo object) {
+// sends returns the definition that a call sends.
+func sends(t *testing.T, op plan.Operation, f plan.Facts) (request object) {
 	t.Helper()
-	call := c.Ops[0].(steps.Call)
+	call := op.(steps.Call)
 	replace, waits := call.Fill(f)
-	if err := json.Unmarshal([]byte(call.Complete(replace).Body), &request); err != nil || waits != "" {
+	body := strings.TrimSuffix(strings.TrimPrefix(call.Complete(replace).Body, "["), "]")
+	if err := json.Unmarshal([]byte(body), &request); err != nil || waits != "" {
 		t.Fatal(err, waits)
 	}
-	if call.Undo != nil {
-		if err := json.Unmarshal([]byte(call.Undo.Body), &undo); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return request, undo
+	return request
 }
 
 func TestPodRequest(t *testing.T) {
@@ -159,7 +155,7 @@ func TestPodRequest(t *testing.T) {
 	if shown := fmt.Sprintf("%+v", c); strings.Contains(shown, "sesame") || c.Action != plan.Create {
 		t.Errorf("%s", shown)
 	}
-	got, _ := sends(t, c, f)
+	got := sends(t, c.Ops[0], f)
 	delete(got, "labels")
 	var want object
 	if err := json.Unmarshal([]byte(`{"id": "/site", "environment": {"ALL": "1"}, "networks": [{"mode": "container/bridge"}], "volumes": [{"name": "var-log-site"}],
@@ -178,7 +174,7 @@ func TestPodRequest(t *testing.T) {
 	}
 }
 
-// Scaling and going back send the pod as Marathon has it: another order of its containers would
+// Scaling and restarting send the pod as Marathon has it: another order of its containers would
 // replace the tasks. Values of variables that others set don't show in a plan.
 func TestPodChanges(t *testing.T) {
 	p := answered(t)["healthy"]
@@ -189,15 +185,15 @@ func TestPodChanges(t *testing.T) {
 	f := podFacts(res.App.(App), p.Status)
 	in := plan.Input{Facts: f, Lanes: map[string]plan.Facts{}}
 	for field, spec := range map[string]plan.Spec{"scaling.instances": res.Scaled(3), "labels." + replacesLabel: res.Restarted()} {
-		got, _ := sends(t, spec.Diff(in), f)
+		got := sends(t, spec.Diff(in).Ops[0], f)
 		if d := differences(have, got, ""); len(d) != 1 || d[0].Field != field {
 			t.Errorf("%T changes %+v", spec, d)
 		}
 	}
 	r, _ = written(t, fmt.Sprintf("name = %q\ncontainer \"other\" { command = \"x\" }", p.Sent["id"]), nil)
 	c := r.Spec.Diff(in)
-	if _, undo := sends(t, c, f); len(differences(have, undo, "")) > 0 || strings.Contains(fmt.Sprintf("%+v", c), "sesame") {
-		t.Errorf("%+v\ngoes back to %v", c, undo)
+	if strings.Contains(fmt.Sprintf("%+v", c), "sesame") {
+		t.Errorf("%+v", c)
 	}
 }
 

@@ -54,10 +54,11 @@ func (o overview) definitions() (out []object) {
 	for _, id := range slices.Sorted(maps.Keys(o.pods)) {
 		var one podStatus
 		if json.Unmarshal(o.pods[id], &one) == nil && isPod(one.Spec) {
-			def := fromPod(one.Spec)
-			delete(member(def, "labels"), replacesLabel)
-			out = append(out, def)
+			out = append(out, fromPod(one.Spec))
 		}
+	}
+	for _, def := range out {
+		delete(member(def, "labels"), replacesLabel)
 	}
 	return out
 }

@@ -30,12 +30,46 @@ type shown struct {
 }
 
 type task struct {
-	ID, Version, State string
-	Health             []struct{ Alive bool } `json:"healthCheckResults"`
+	ID, Version, State, StartedAt string
+	Health                        []result `json:"healthCheckResults"`
+}
+
+// result is that of one health check.
+type result struct {
+	Alive       bool
+	LastSuccess string
 }
 
 func (t task) healthy() bool {
-	return len(t.Health) > 0 && !slices.ContainsFunc(t.Health, func(h struct{ Alive bool }) bool { return !h.Alive })
+	return len(t.Health) > 0 && !slices.ContainsFunc(t.Health, func(h result) bool { return !h.Alive })
+}
+
+// dropStaleHealth ignores successful checks from before the start of a task. When Marathon 1.10
+// starts an instance again, it shows and counts the result of the previous task until the new one
+// has its own.
+func (s *shown) dropStaleHealth() {
+	healthy, dropped := 0, false
+	for i, t := range s.Tasks {
+		stale := func(h result) bool { return h.LastSuccess != "" && h.LastSuccess < t.StartedAt }
+		switch {
+		case !t.healthy():
+		case t.State != "TASK_RUNNING" || slices.ContainsFunc(t.Health, stale):
+			s.Tasks[i].Health, dropped = nil, true
+		default:
+			healthy++
+		}
+	}
+	if dropped {
+		s.TasksHealthy = healthy
+	}
+}
+
+// missing says that an app that is to change is gone, "" if it is there.
+func (s shown) missing() string {
+	if s.def == nil {
+		return "Marathon no longer has it"
+	}
+	return ""
 }
 
 // owner returns the configuration that an app is labelled for, "" for none.
@@ -133,5 +167,6 @@ func parse(raw []byte) (shown, error) {
 	if err := json.Unmarshal(raw, &s); err != nil {
 		return s, err
 	}
+	s.dropStaleHealth()
 	return s, json.Unmarshal(raw, &s.def)
 }

@@ -25,7 +25,9 @@ func (a App) unblock(least int) func(plan.Facts) (steps.Ask, bool) {
 		}
 		if len(now.Deployments) == 0 && slices.ContainsFunc(now.Tasks, func(t task) bool { return t.State == "TASK_RUNNING" && now.isOld(t.Version) }) {
 			if isPod(a.def) {
-				return a.putPod(string(encoded(now.replacing(now.with(nil))))), true
+				r := recordOf(now.def)
+				r.replaces = now.Version
+				return a.putPod(string(encoded(r.label(now.with(nil))))), true
 			}
 			return a.call("", http.MethodPost, a.path()+"/restart", "").Request, true
 		}
@@ -36,7 +38,7 @@ func (a App) unblock(least int) func(plan.Facts) (steps.Ask, bool) {
 			if isPod(a.def) {
 				return a.putPod(string(encoded(now.with(object{"upgradeStrategy": strategy})))), true
 			}
-			body := encoded([]any{object{"id": a.id, "upgradeStrategy": strategy}})
+			body := encoded([]any{now.partial("upgradeStrategy", strategy)})
 			return a.call("", http.MethodPut, list+"?force=true&partialUpdate=true", string(body)).Request, true
 		}
 		task := cmp.Or(now.idle(), now.stuck(least))

@@ -1,0 +1,306 @@
+package apps
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Marathon keeps the earlier definitions of apps and pods, but not whether they worked. So every
+// definition that replaces tasks names the last healthy one, in a label. The record and the change
+// are one request, and no crash can separate them. Going back is an ordinary deployment of the
+// recorded definition, whether after a failure, by app rollback, or by apply -rollback.
+
+// replacesLabel holds a record. No comparison looks at it. Changing it makes Marathon replace all
+// tasks, which it wouldn't do for some other fields of pods (PodDefinition.isUpgrade).
+const replacesLabel = ownerLabel + "-replaces"
+
+// record is what a definition says of those before it. All values are versions.
+type record struct {
+	replaces string
+	healthy  string // the last one that was healthy, "" for none
+	restores string // the one of which this is a copy, "" for none
+	// complete is false without a label, and for a label with nothing but replaces.
+	complete bool
+}
+
+func recordOf(def object) (r record) {
+	text, _ := member(def, "labels")[replacesLabel].(string)
+	for _, word := range strings.Fields(text) {
+		switch name, v, named := strings.Cut(word, "="); {
+		case !named:
+			r.replaces = word
+		case name == "healthy":
+			r.healthy, r.complete = v, true
+		case name == "restores":
+			r.restores = v
+		}
+	}
+	return r
+}
+
+// label puts the record into a definition, if there is one.
+func (r record) label(def object) object {
+	if def == nil {
+		return nil
+	}
+	text := r.replaces + " healthy=" + r.healthy
+	if r.restores != "" {
+		text += " restores=" + r.restores
+	}
+	labels := object{}
+	maps.Copy(labels, member(def, "labels"))
+	labels[replacesLabel], def["labels"] = text, labels
+	return def
+}
+
+// proved reports whether the present definition of an app is known to work, although some of its
+// tasks may be away now. interrupted says that the last run that changed the app didn't finish.
+func (s shown) proved(interrupted bool) bool {
+	good, _ := s.generations()
+	crashes := len(s.HealthChecks) == 0 && s.Failure.Version != "" && !s.isOld(s.Failure.Version)
+	switch {
+	case slices.ContainsFunc(s.Tasks, func(t task) bool { return t.State == "TASK_RUNNING" && s.isOld(t.Version) }):
+		return false
+	case !interrupted && len(s.Deployments) == 0:
+		return good > 0 || !crashes
+	case good == 0 || crashes:
+		return false
+	case s.Version > s.VersionInfo.LastConfigChangeAt: // only its scaling or restart is unfinished
+		return true
+	}
+	return good >= s.Instances && (len(s.Deployments) == 0 || len(objects(s.def["readinessChecks"])) == 0)
+}
+
+// lastHealthy returns the version that a deployment over this app goes back to, "" for none.
+func (s shown) lastHealthy(interrupted bool) string {
+	if s.proved(interrupted) {
+		return s.Version
+	}
+	serving := "" // the version of the oldest task that works
+	for _, t := range s.Tasks {
+		works := t.State == "TASK_RUNNING" && (t.healthy() || len(t.Health)+len(s.HealthChecks) == 0)
+		if works && s.isOld(t.Version) && (serving == "" || t.Version < serving) {
+			serving = t.Version
+		}
+	}
+	if !interrupted { // a change by somebody else keeps the label, which is out of date then
+		return cmp.Or(serving, recordOf(s.def).healthy)
+	}
+	return cmp.Or(recordOf(s.def).healthy, serving)
+}
+
+// successor returns the record of this app when it replaces what Marathon has now.
+func (a App) successor(now shown, interrupted bool) record {
+	if a.fallback {
+		return record{replaces: now.Version, healthy: a.restores, restores: a.restores}
+	}
+	return record{replaces: now.Version, healthy: now.lastHealthy(interrupted), restores: a.restores}
+}
+
+// has reports whether Marathon has this definition, except for the given fields and the scale.
+func (a App) has(now shown, except ...string) bool {
+	return now.def != nil && !slices.ContainsFunc(a.differs(now, plan.Input{}), func(d plan.Delta) bool {
+		field, _, _ := strings.Cut(d.Field, ".")
+		return field != "instances" && !slices.Contains(except, field)
+	})
+}
+
+// leastPatience is how long a rollback may take at least. The timeout of the app may be the very
+// reason why its deployment failed.
+const leastPatience = 2 * time.Minute
+
+// undo returns the Undo of a call that deploys this app, or follows its deployment. target chooses
+// the version to go back to, "" for none. If Marathon has another definition than the declared
+// one, the call never took effect or somebody else has changed the app, and it stays as it is.
+func (a App) undo(s app.State, target func(now shown) string) func(app.Ask) (*steps.Call, error) {
+	return func(ask app.Ask) (*steps.Call, error) {
+		now, err := a.fetch(ask)
+		if err != nil || !a.has(now, "upgradeStrategy") { // see strategy
+			return nil, err
+		}
+		version := target(now)
+		if version == "" {
+			return nil, nil
+		}
+		f, err := ask(a.version(version))
+		if err != nil {
+			return nil, err
+		}
+		old, err := a.restored(f, version)
+		if err != nil {
+			return nil, err
+		}
+		if s.Free {
+			old.def["instances"] = float64(now.Instances)
+		}
+		if len(old.differs(now, plan.Input{})) == 0 {
+			return nil, nil
+		}
+		old.fallback, old.timeout = true, max(a.timeout, leastPatience)
+		n := int(number(old.def["instances"], 1))
+		back := app.State{Exists: true, Replaces: !old.has(now), Running: n, Wanted: n, Supersede: true, Forced: true}
+		back.Least, _ = old.least(back)
+		call := old.deploy(back)
+		call.What = fmt.Sprintf("roll %s back to its version %s", a.id, version)
+		return &call, nil
+	}
+}
+
+// unfinished returns the version to which an app goes back if the deployment of an earlier run
+// fails, "" if it stays.
+func unfinished(s app.State, now shown) string {
+	if !s.Interrupted || s.Deployment != "" && !s.Supersede || now.proved(true) {
+		return ""
+	}
+	return now.lastHealthy(true)
+}
+
+// fetch reads the app.
+func (a App) fetch(ask app.Ask) (shown, error) {
+	f, err := ask(a.one(), a.deployments())
+	if err != nil {
+		return shown{}, err
+	}
+	now, why := a.now(f)
+	if why != "" {
+		return now, errors.New(why)
+	}
+	return now, nil
+}
+
+// versions asks for the versions that Marathon keeps; version asks for the definition of one.
+func (a App) versions() steps.Ask {
+	if isPod(a.def) {
+		return a.ask(a.path() + "::versions")
+	}
+	return a.ask(a.path() + "/versions")
+}
+
+func (a App) version(v string) steps.Ask { return a.ask(a.versions().Path + "/" + v) }
+
+// restored returns the app with the definition of a version. Its variables are treated as sensitive
+// unless they are declared now and aren't, because they may have been sensitive.
+func (a App) restored(f plan.Facts, version string) (App, error) {
+	var def object
+	switch answer, _ := a.version(version).In(f); {
+	case answer.Status == http.StatusNotFound:
+		return a, fmt.Errorf("the version %s of %s is no longer stored in Marathon", version, a.id)
+	case problem(answer) != "":
+		return a, errors.New(problem(answer))
+	case json.Unmarshal(answer.Body, &def) != nil || def["id"] != a.id:
+		return a, fmt.Errorf("the version %s of %s is unreadable", version, a.id)
+	case isPod(def):
+		def = fromPod(def)
+	}
+	for _, name := range readOnly {
+		delete(def, name)
+	}
+	hidden, declared := map[string]secret.Text{}, variables(a.def)
+	for prefix, env := range environments(def) {
+		for name, v := range env {
+			_, sensitive := a.hidden[prefix+name]
+			if s, ok := v.(string); ok && (sensitive || declared[prefix+name] == nil) {
+				hidden[prefix+name], env[name] = secret.New(s), withheld(prefix+name)
+			}
+		}
+	}
+	place(def, "labels."+ownerLabel, member(a.def, "labels")[ownerLabel])
+	a.def, a.hidden, a.restores = def, hidden, version
+	return a, nil
+}
+
+// Stored implements app.App.
+func (a App) Stored(version string) (plan.Query, func(plan.Facts) (app.App, error)) {
+	return a.version(version), func(f plan.Facts) (app.App, error) { return a.restored(f, version) }
+}
+
+// Earlier implements app.App.
+func (a App) Earlier(ask app.Ask) (app.App, error) {
+	now, err := a.fetch(ask)
+	if err != nil {
+		return nil, err
+	}
+	if now.def == nil {
+		return nil, errors.New("it isn't deployed")
+	}
+	all, err := a.history(ask)
+	if err != nil {
+		return nil, err
+	}
+	old, ok := previous(all, now)
+	if !ok {
+		return nil, errors.New("there is no earlier version of it that was healthy")
+	}
+	delete(old.def, "instances")
+	return old, nil
+}
+
+// history returns the versions that Marathon keeps, the oldest first.
+func (a App) history(ask app.Ask) (all []App, err error) {
+	f, err := ask(a.versions())
+	if err != nil {
+		return nil, err
+	}
+	var view struct{ Versions []string }
+	into := any(&view)
+	if isPod(a.def) {
+		into = &view.Versions
+	}
+	answer, _ := a.versions().In(f)
+	if why := problem(answer); why != "" {
+		return nil, errors.New(why)
+	}
+	if err := json.Unmarshal(answer.Body, into); err != nil {
+		return nil, err
+	}
+	slices.Sort(view.Versions) // times, in UTC and of one form
+	var qs []plan.Query
+	for _, v := range view.Versions {
+		qs = append(qs, a.version(v))
+	}
+	if f, err = ask(qs...); err != nil {
+		return nil, err
+	}
+	for _, v := range view.Versions {
+		if old, err := a.restored(f, v); err == nil { // Marathon may have dropped it just now
+			all = append(all, old)
+		}
+	}
+	return all, nil
+}
+
+// previous returns the last healthy version that differs from the present one. It follows a copy
+// to its original, so that each rollback goes further back.
+func previous(all []App, now shown) (App, bool) {
+	r := recordOf(now.def)
+	// A change by somebody else keeps the label of the definition before it.
+	first := slices.IndexFunc(all, func(old App) bool { return recordOf(old.def) == r })
+	for n := 0; r.complete && first >= 0 && all[first].has(now) && n < len(all); n++ {
+		at := slices.IndexFunc(all, func(old App) bool { return old.restores == cmp.Or(r.restores, r.healthy) })
+		if at < 0 {
+			return App{}, false
+		}
+		if !all[at].has(now) {
+			return all[at], true
+		}
+		r = recordOf(all[at].def)
+	}
+	// Without a record, it is the version before the first one that equals the present one.
+	at := slices.IndexFunc(all, func(old App) bool { return old.has(now) })
+	if at < 1 {
+		return App{}, false
+	}
+	return all[at-1], true
+}
