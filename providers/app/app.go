@@ -228,8 +228,9 @@ type State struct {
 	Persistent bool
 	// Replacing says that another app is removed as soon as this one is healthy.
 	Replacing bool
-	// Impossible says why no machine of the platform could ever run it.
-	Impossible string
+	// Impossible says why no machine of the platform could ever run it, and Unchecked why that
+	// isn't known.
+	Impossible, Unchecked string
 }
 
 // Resource is an app as a plan sees it.
@@ -275,7 +276,7 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 	case s.Impossible != "":
 		return plan.Change{Action: plan.None, Problem: s.Impossible}
 	case !s.Exists:
-		c.Action, c.Ops = plan.Create, r.App.Deploy(s)
+		c.Action, c.Ops, c.Notes = plan.Create, r.App.Deploy(s), s.unchecked()
 		return c
 	case len(s.Deltas) == 0 && s.Unhealthy == "" && s.Deployment == "":
 		return plan.NoChange()
@@ -297,9 +298,16 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 		c.Notes = append(c.Notes, s.locked())
 	}
 	c.Risk, c.Agreed = s.risk()
-	c.Notes = append(c.Notes, s.traffic())
+	c.Notes = append(append(c.Notes, s.traffic()), s.unchecked()...)
 	c.Ops = r.App.Deploy(s)
 	return c
+}
+
+func (s State) unchecked() []string {
+	if s.Unchecked == "" {
+		return nil
+	}
+	return []string{"the plan can't check whether its tasks fit: " + s.Unchecked}
 }
 
 // locked says what becomes of the deployment that is changing the app.
@@ -340,6 +348,9 @@ func (s State) traffic() string {
 		return fmt.Sprintf("scales from %d to %d; the others aren't replaced", s.Running, s.Wanted)
 	case s.Running == 0:
 		return "no task runs now"
+	case s.Persistent:
+		return fmt.Sprintf("replaces %s; each ends before its successor starts, which needs its volumes; "+
+			"at least %d of %d keep serving", providers.Count(s.Running, "task"), s.Least, s.Running)
 	case s.Blind:
 		return fmt.Sprintf("replaces %s as soon as others have started, even if those fail at once: the app has no health check", providers.Count(s.Running, "task"))
 	}

@@ -226,7 +226,8 @@ func pick(wanted []int, from []task.Resource, allowed func(task.Resource) bool) 
 	return used, ports, true
 }
 
-// fulfilled looks at one constraint. Values of the app's other instances count.
+// fulfilled looks at one constraint. Values of the app's other instances count, except for those of
+// an earlier configuration.
 func (m *Marathon) fulfilled(c []string, i *instance, has map[string]string) bool {
 	value, want := has[c[0]], ""
 	if len(c) > 2 {
@@ -234,7 +235,7 @@ func (m *Marathon) fulfilled(c []string, i *instance, has map[string]string) boo
 	}
 	counts := map[string]int{}
 	for _, o := range m.staying(i.App) {
-		if o != i && o.active() {
+		if o != i && o.active() && (i.Spec.VersionInfo == nil || o.Version >= i.Spec.VersionInfo.LastConfigChangeAt) {
 			counts[o.Attributes[c[0]]]++
 		}
 	}

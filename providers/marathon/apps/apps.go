@@ -26,6 +26,7 @@ import (
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/definition"
 	"github.com/clusterform/clusterform/providers/marathon"
+	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -37,8 +38,8 @@ type Marathons struct {
 	// declared has the ids of the declared apps, by URL on each server. The URL of a group has
 	// the id of an app in it.
 	declared map[string]string
-	// by has the addresses of the apps' marathon blocks, by the same URLs.
-	by map[string]string
+	// apps has the declared apps themselves, by the same URLs.
+	apps map[string]App
 	// needs has the dependencies of each declared app, by the address of its marathon block.
 	needs map[string]map[string][]string
 	lists map[string]overview // the last answers about all apps, by question
@@ -152,7 +153,12 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 		validate(w.Def, p.role(), w.Say)
 	}
 	a := App{Platform: p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: w.Hidden, timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
-	a.agents = agentsOf(in, s)
+	a.agents, a.declared = agentsOf(in, s)
+	if r := member(w.Def, "residency"); !p.Version.LessThan(ignoresResidency) && r != nil &&
+		(r["taskLostBehavior"] == "RELAUNCH_AFTER_TIMEOUT" || number(r["relaunchEscalationTimeoutSeconds"], 3600) != 3600) {
+		w.Diags = append(w.Diags, diag.Warnf(in.Range, "Setting has no effect",
+			"Marathon %s silently ignores residency. Remove it, or set unreachableStrategy instead.", p.Version)...)
+	}
 	if other := p.seen.declare(a); other != "" {
 		w.Say("id", "is %s beside the app %s, and no app can have the name of a group. Use another name for one of them", a.id, other)
 	}
@@ -183,6 +189,7 @@ type App struct {
 	abandoned bool
 	was       string    // address of its Marathon's block, as its claim has it
 	agents    steps.Ask // see agentsOf
+	declared  mesos.DeclaredAgents
 	// restores is the version that def was copied from, "" for a declared one. fallback says that
 	// it takes the place of a deployment that has failed.
 	restores string

@@ -3,7 +3,7 @@ package apps
 import (
 	"encoding/json"
 	"fmt"
-	"math"
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -14,34 +14,37 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/mesos"
-	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/steps"
 )
 
-// agentsOf asks for the agents of the cluster that a Marathon block refers to; the zero
-// value where there is no such block.
-func agentsOf(in *providers.Instance, s *app.Spec) steps.Ask {
+// agentsOf asks for the agents of the cluster that a Marathon block refers to, and says which are
+// declared; zero values where there is no such block.
+func agentsOf(in *providers.Instance, s *app.Spec) (ask steps.Ask, declared mesos.DeclaredAgents) {
 	v := s.Platform.V.Value
 	if !v.Type().IsObjectType() || !v.Type().HasAttribute("mesos") {
-		return steps.Ask{}
+		return ask, declared
 	}
 	var r providers.Ref
 	if r.FromCty(v.GetAttr("mesos")) != nil {
-		return steps.Ask{}
+		return ask, declared
 	}
 	if h, ok := in.World.Handles[r.ID].(*mesos.Handle); ok {
-		return h.Agents()
+		return h.Agents(), h.DeclaredAgents()
 	}
-	return steps.Ask{}
+	return ask, declared
 }
 
 // agent is an agent with all that it has, used or not.
 type agent struct {
 	Hostname   string
-	Active     bool
+	PID        string
 	Attributes map[string]any
 	Unreserved map[string]any            `json:"unreserved_resources"`
 	Reserved   map[string]map[string]any `json:"reserved_resources"`
+	Used       struct{ Ports string }    `json:"used_resources"`
+	Domain     struct {
+		Fault struct{ Region, Zone struct{ Name string } } `json:"fault_domain"`
+	}
 }
 
 // has is how much of a resource the apps of a role could use.
@@ -55,7 +58,12 @@ func (g agent) has(resource, role string) float64 {
 func (g agent) offers(port int, role string) bool {
 	text, _ := g.Unreserved["ports"].(string)
 	own, _ := g.Reserved[role]["ports"].(string)
-	for _, m := range portRange.FindAllStringSubmatch(text+own, -1) {
+	return inRanges(port, text+own)
+}
+
+// inRanges reports whether a port is in a text such as [80-80, 31000-32000].
+func inRanges(port int, ranges string) bool {
+	for _, m := range portRange.FindAllStringSubmatch(ranges, -1) {
 		low, _ := strconv.Atoi(m[1])
 		high, _ := strconv.Atoi(m[2])
 		if low <= port && port <= high {
@@ -69,8 +77,13 @@ var portRange = regexp.MustCompile(`(\d+)-(\d+)`)
 
 // field is what a constraint looks at; ok is false where the agent doesn't have it.
 func (g agent) field(name string) (value string, ok bool) {
-	if name == "hostname" || name == "@hostname" {
+	switch domain := g.Domain.Fault; name {
+	case "hostname", "@hostname":
 		return g.Hostname, true
+	case "@region":
+		return domain.Region.Name, domain.Region.Name != ""
+	case "@zone":
+		return domain.Zone.Name, domain.Zone.Name != ""
 	}
 	v, ok := g.Attributes[name]
 	if n, isNumber := v.(float64); isNumber {
@@ -163,9 +176,8 @@ func (a App) info(f plan.Facts) *config {
 	return view.Config
 }
 
-// refusal says why the app can't be deployed as things stand, "" where it can. kept is how many
-// old tasks run until new ones are healthy.
-func (a App) refusal(f plan.Facts, kept int) string {
+// disabled says which feature the app needs and Marathon doesn't enable, "" for none.
+func (a App) disabled(f plan.Facts) string {
 	if c := a.info(f); c != nil {
 		for _, need := range a.features() {
 			if !slices.Contains(c.Features, need) {
@@ -173,7 +185,7 @@ func (a App) refusal(f plan.Facts, kept int) string {
 			}
 		}
 	}
-	return a.impossible(f, kept)
+	return ""
 }
 
 var resources = []string{"cpus", "mem", "disk", "gpus"}
@@ -196,94 +208,48 @@ func hostPorts(def object) (out []int) {
 	return out
 }
 
-// impossible says why no agent could ever run the app, or not all of its instances, or not one
-// more beside the old tasks that are kept; "" where one could, or where that isn't known.
-func (a App) impossible(f plan.Facts, kept int) string {
-	var view struct{ Slaves []agent }
-	if why, asked := operator.Read(f, a.agents, &view); why != "" || !asked {
-		return ""
+// portSet returns the ports that Marathon compares when an app has persistent volumes: all that it
+// asks for, even if the choice is left to Marathon (hostPorts in AppDefinition.scala).
+func portSet(def object) map[any]bool {
+	list, name := objects(member(def, "container")["portMappings"]), "hostPort"
+	if isPod(def) {
+		list = endpoints(def)
+	} else if len(list) == 0 {
+		list, name = objects(def["portDefinitions"]), "port"
 	}
-	left := slices.DeleteFunc(view.Slaves, func(g agent) bool { return !g.Active })
-	def := normal(a.def, a.Version)
-	n, _ := def["instances"].(float64)
-	if len(left) == 0 || n == 0 {
-		return ""
-	}
-	const advice = " If this configuration adds one that can, apply that first."
-	role, _ := def["role"].(string)
-	if role == "" {
-		role = a.role()
-	}
-	for _, resource := range resources {
-		need, most := needs(def, resource), 0.0
-		for _, g := range left {
-			most = max(most, g.has(resource, role))
-		}
-		if left = slices.DeleteFunc(left, func(g agent) bool { return g.has(resource, role) < need }); len(left) == 0 {
-			return fmt.Sprintf("No agent could ever run %s: a task needs %v of %s, and the largest suitable agent has %v.%s", a.id, need, resource, most, advice)
+	out := map[any]bool{}
+	for _, p := range list {
+		if p[name] != nil {
+			out[p[name]] = true
 		}
 	}
-	list, _ := def["constraints"].([]any)
-	var different [][]string
-	for _, raw := range list {
-		var c []string
-		for _, part := range raw.([]any) {
-			c = append(c, part.(string))
-		}
-		if left = slices.DeleteFunc(left, func(g agent) bool { return !g.fulfils(c) }); len(left) == 0 {
-			return fmt.Sprintf("No agent could ever run %s: none of those that are large enough fulfils the constraint %s.%s", a.id, encoded(raw), advice)
-		}
-		if c[1] == "UNIQUE" || c[1] == "MAX_PER" {
-			different = append(different, c)
-		}
-	}
-	room, because := math.MaxInt, ""
-	for _, port := range hostPorts(def) {
-		if left = slices.DeleteFunc(left, func(g agent) bool { return !g.offers(port, role) }); len(left) == 0 {
-			return fmt.Sprintf("No agent could ever run %s: none of the suitable ones offers the host port %d. Choose one of the ports in resources of the agents (31000-32000 unless set).%s", a.id, port, advice)
-		}
-		room, because = len(left), fmt.Sprintf("each task needs the port %d of its agent, so", port)
-	}
-	for _, c := range different {
-		values := map[string]bool{}
-		for _, g := range left {
-			v, _ := g.field(c[0])
-			values[v] = true
-		}
-		per := 1
-		if c[1] == "MAX_PER" {
-			per, _ = strconv.Atoi(c[2])
-		}
-		if len(values)*per < room {
-			room, because = len(values)*per, fmt.Sprintf("with the constraint %s", encoded(c))
-		}
-	}
-	switch {
-	case int(n) > room:
-		return fmt.Sprintf("The cluster could never run all %v instances of %s: %s there is room for %d.%s", n, a.id, because, room, advice)
-	case kept >= room:
-		return fmt.Sprintf("No new task of %s could start: %s there is room for %d, and upgradeStrategy keeps %d old ones until a new one is healthy. Set upgradeStrategy = { minimumHealthCapacity = 0.5, maximumOverCapacity = 0 } in the block marathon, or lower instances.%s", a.id, because, room, kept, advice)
-	}
-	return ""
+	return out
 }
 
-// otherVolumes says that the persistent volumes of an app would change, or the resources of a pod
-// with such volumes. Marathon refuses both.
+// otherVolumes says that the persistent volumes of an app would change, or its resources beside
+// such volumes. Marathon refuses both (residentUpdateIsValid in AppDefinition.scala).
 func (a App) otherVolumes(s shown) string {
-	have, want := normal(s.def, a.Version), normal(a.def, a.Version)
+	have, want := a.compared(s, plan.Input{}.Ignores)
 	persistent := func(o object) []object {
 		return slices.DeleteFunc(volumes(o), func(v object) bool { return v["persistent"] == nil })
 	}
 	what := ""
+	changed := slices.IndexFunc(resources, func(r string) bool { return needs(have, r) != needs(want, r) })
 	switch old := persistent(have); {
-	case len(old) == 0 && (!isPod(have) || len(persistent(want)) == 0):
+	case len(old) == 0 && len(persistent(want)) == 0:
 		return ""
+	case len(old) == 0:
+		return fmt.Sprintf("Marathon can't add a persistent volume to %s. Use another name: apply then removes the old app.",
+			a.id)
 	case !reflect.DeepEqual(old, persistent(want)):
-		what = "persistent volumes"
-	case isPod(have) && (!slices.Equal(hostPorts(have), hostPorts(want)) || slices.ContainsFunc(resources, func(r string) bool { return needs(have, r) != needs(want, r) })):
-		what = "resources or host ports beside the persistent volumes"
+		what = "the persistent volumes of " + a.id
+	case changed >= 0:
+		what = fmt.Sprintf("%s of %s, which has persistent volumes", resources[changed], a.id)
+	case have["requirePorts"] != want["requirePorts"] || !maps.Equal(portSet(have), portSet(want)):
+		what = fmt.Sprintf("the ports of %s, which has persistent volumes", a.id)
 	default:
 		return ""
 	}
-	return fmt.Sprintf("Marathon can't change the %s of %s. Deploy it under another name and move the data, or remove the app first.", what, a.id)
+	return fmt.Sprintf("Marathon can't change %s. Declare a new app in another block and move the data, "+
+		"or remove the app first.", what)
 }

@@ -1,12 +1,14 @@
 package apps
 
 import (
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -14,7 +16,10 @@ import (
 const agents = `{"slaves":[
  {"hostname":"a1","active":true,"attributes":{"rack":"r1","disk":"ssd"},"unreserved_resources":{"cpus":4.0,"mem":8000.0,"disk":1000.0,"gpus":0.0,"ports":"[31000-32000]"},"reserved_resources":{}},
  {"hostname":"a2","active":true,"attributes":{"rack":"r2"},"unreserved_resources":{"cpus":2.0,"mem":8000.0,"disk":1000.0,"gpus":0.0,"ports":"[21000-21009, 31000-32000]"},"reserved_resources":{"shop":{"cpus":6.0,"ports":"[80-80]"}}},
- {"hostname":"a3","active":false,"attributes":{},"unreserved_resources":{"cpus":64.0,"mem":64000.0,"disk":1000.0,"gpus":4.0},"reserved_resources":{}}],"recovered_slaves":[]}`
+ {"hostname":"a3","active":false,"domain":{"fault_domain":{"region":{"name":"eu"},"zone":{"name":"z1"}}},
+  "unreserved_resources":{"cpus":0.5,"mem":8000.0,"disk":1000.0,"ports":"[31000-32000]"}}],"recovered_slaves":[]}`
+
+const volume = `"container":{"type":"MESOS","volumes":[{"containerPath":"d","mode":"RW","persistent":{"size":1000}}]}`
 
 // An app that no agent could ever run is refused, and no other.
 func TestCapacity(t *testing.T) {
@@ -35,6 +40,13 @@ func TestCapacity(t *testing.T) {
 		`{"id":"/a","cmd":"x","instances":5,"constraints":[["hostname","MAX_PER","2"]]}`:               "there is room for 4",
 		`{"id":"/a","cmd":"x","constraints":[["hostname","LIKE","(?!a1).*"]]}`:                         "",
 		`{"id":"/a","cmd":"x","constraints":[["rack","GROUP_BY"]]}`:                                    "",
+		`{"id":"/a","cmd":"x","cpus":0.1,"instances":3,"constraints":[["hostname","UNIQUE"]]}`:         "", // a3 is drained
+		`{"id":"/a","cmd":"x","cpus":0.1,"constraints":[["@zone","IS","z1"],["@region","IS","eu"]]}`:   "",
+		`{"id":"/a","cmd":"x","cpus":0.1,"constraints":[["@zone","IS","z2"]]}`:                         "could ever run",
+		`{"id":"/a","cmd":"x","cpus":0.5,"instances":13}`:                                              "",
+		`{"id":"/a","cmd":"x","cpus":0.5,"instances":14}`:                                              "each task needs 0.5 of cpus, so there is room for 13",
+		`{"id":"/shop/a","cmd":"x","role":"shop","disk":1,` + volume + `}`:                             "a task needs 1001 of disk",
+		`{"id":"/shop/a","cmd":"x","role":"shop",` + volume + `}`:                                      "",
 		`{"id":"/a","cmd":"x","mem":9000}`:                                                             "9000 of mem",
 		`{"id":"/a","cmd":"x","portDefinitions":[{"port":80}]}`:                                        "",
 		`{"id":"/a","cmd":"x","requirePorts":true,"portDefinitions":[{"port":80}]}`:                    "offers the host port 80",
@@ -42,7 +54,7 @@ func TestCapacity(t *testing.T) {
 		`{"id":"/a","cmd":"x","instances":2,"requirePorts":true,"portDefinitions":[{"port":31080}]}`:   "",
 		`{"id":"/a","cmd":"x","instances":3,"requirePorts":true,"portDefinitions":[{"port":31080}]}`:   "each task needs the port 31080 of its agent, so there is room for 2",
 		`{"id":"/a","instances":2,"container":{"docker":{"image":"x"},"portMappings":[{"containerPort":80,"hostPort":21000}]},"networks":[{"mode":"container/bridge"}]}`: "there is room for 1",
-		`{"id":"/a","instances":9,"container":{"docker":{"image":"x"},"portMappings":[{"containerPort":80}]},"networks":[{"mode":"container/bridge"}]}`:                  "",
+		`{"id":"/a","instances":6,"container":{"docker":{"image":"x"},"portMappings":[{"containerPort":80}]},"networks":[{"mode":"container/bridge"}]}`:                  "",
 	} {
 		r, ds := declare(t, "1.10.26", fromJSON(definition))
 		if ds.HasErrors() {
@@ -67,11 +79,11 @@ func TestCapacity(t *testing.T) {
 func TestNoRoomForNewVersion(t *testing.T) {
 	ask := steps.Ask{API: steps.API{Servers: []steps.Server{{URL: "http://m1:5050"}}}, Path: "/slaves"}
 	for definition, refused := range map[string]bool{
-		`{"id":"/a","cmd":"new","instances":2,"constraints":[["hostname","UNIQUE"]]}`:                                                                         true,
-		`{"id":"/a","cmd":"new","instances":2,"requirePorts":true,"portDefinitions":[{"port":31080}]}`:                                                        true,
-		`{"id":"/a","cmd":"new","instances":2}`:                                                                                                               false,
-		`{"id":"/a","cmd":"new","instances":1,"constraints":[["hostname","UNIQUE"]]}`:                                                                         false,
-		`{"id":"/a","cmd":"new","instances":2,"constraints":[["hostname","UNIQUE"]],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`: false,
+		`{"id":"/a","cmd":"new","instances":2,"constraints":[["hostname","UNIQUE"]]}`:                                                                                          false,
+		`{"id":"/a","cmd":"new","instances":2,"requirePorts":true,"portDefinitions":[{"port":31080}]}`:                                                                         true,
+		`{"id":"/a","cmd":"new","instances":2}`:                                                                                                                                false,
+		`{"id":"/a","cmd":"new","instances":1,"constraints":[["hostname","UNIQUE"]]}`:                                                                                          false,
+		`{"id":"/a","cmd":"new","instances":2,"requirePorts":true,"portDefinitions":[{"port":31080}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`: false,
 	} {
 		r, ds := declare(t, "1.10.26", fromJSON(definition))
 		if ds.HasErrors() {
@@ -109,6 +121,128 @@ func TestFeatures(t *testing.T) {
 			if got := r.Spec.Diff(plan.Input{Facts: facts}).Problem; strings.Contains(got, feature) != refused {
 				t.Errorf("%s with %s: %q", definition, on, got)
 			}
+		}
+	}
+}
+
+// onAgents returns an app on a cluster, and the facts when its masters list agents and Marathon has
+// other apps.
+func onAgents(t *testing.T, definition, agents string, declared mesos.DeclaredAgents, others ...object) (App, plan.Facts) {
+	t.Helper()
+	r, ds := declare(t, "1.10.26", fromJSON(definition))
+	if ds.HasErrors() {
+		t.Fatal(definition, ds)
+	}
+	a, f := appOf(r), listed(others...)
+	a.agents = steps.Ask{API: steps.API{Servers: []steps.Server{{URL: "http://m1:5050"}}}, Path: "/slaves"}
+	a.declared, f[a.agents.Key()] = declared, steps.HTTPFact{Status: 200, Body: []byte(agents)}
+	return a, f
+}
+
+func says(got, want string) bool { return (want == "") == (got == "") && strings.Contains(got, want) }
+
+// The declared agents say which images can run. While one of them is away, nothing is refused.
+func TestDeclaredAgents(t *testing.T) {
+	const docker, image = `{"id":"/a","container":{"docker":{"image":"x"}}}`, `{"id":"/a","container":{"type":"MESOS","docker":{"image":"x"}}}`
+	for _, c := range []struct {
+		definition         string
+		declared           mesos.DeclaredAgents
+		refused, unchecked string
+	}{
+		{docker, mesos.DeclaredAgents{Count: 3, Images: true}, `"docker" in containerizers`, ""},
+		{docker, mesos.DeclaredAgents{Count: 3, Docker: true}, "", ""},
+		{docker, mesos.DeclaredAgents{Count: 2}, "", ""}, // the third may have Docker
+		{image, mesos.DeclaredAgents{Count: 3, Docker: true}, "image_providers", ""},
+		{image, mesos.DeclaredAgents{Count: 3, Images: true}, "", ""},
+		{`{"id":"/a","cmd":"x","cpus":5}`, mesos.DeclaredAgents{Count: 4}, "", "don't list one declared agent"},
+	} {
+		a, f := onAgents(t, c.definition, agents, c.declared)
+		if s := a.Compare(plan.Input{Facts: f}); !says(s.Impossible, c.refused) || !says(s.Unchecked, c.unchecked) {
+			t.Errorf("%+v: %q, %q", c, s.Impossible, s.Unchecked)
+		}
+	}
+}
+
+// A host port that another app holds on every agent is refused, unless the same run frees it.
+func TestPortHeld(t *testing.T) {
+	const held = `{"slaves":[{"hostname":"a1","used_resources":{"ports":"[31080-31080]"},
+		"unreserved_resources":{"cpus":4,"mem":8000,"ports":"[31000-32000]"}}]}`
+	on := func(id string, port int) string {
+		return fmt.Sprintf(`{"id":%q,"cmd":"x","requirePorts":true,"portDefinitions":[{"port":%d}]}`, id, port)
+	}
+	old := plan.Claim{Data: map[string]string{nameKey: "/old", serversKey: "http://m1:8080"}}
+	for name, c := range map[string]struct {
+		owner string
+		next  int // the port that its block declares, 0 without a block
+		in    plan.Input
+		want  string
+	}{
+		"of somebody else": {"other", 0, plan.Input{}, "other tasks hold it on 1 of 1 suitable agents. Use another port"},
+		"it stays":         {"shop", 31080, plan.Input{}, "other tasks hold it"},
+		"it moves":         {"shop", 31081, plan.Input{}, ""},
+		"it is removed":    {"shop", 0, plan.Input{}, ""},
+		"it is replaced":   {"shop", 0, plan.Input{Predecessors: []plan.Claim{old}}, "runs until this one is healthy"},
+		"after a crash":    {"shop", 31080, plan.Input{Interrupted: true}, ""},
+	} {
+		holder, _ := onAgents(t, on("/old", 31080), held, mesos.DeclaredAgents{})
+		member(holder.def, "labels")[ownerLabel] = c.owner
+		a, f := onAgents(t, on("/a", 31080), held, mesos.DeclaredAgents{}, holder.def)
+		if c.next > 0 {
+			next, _ := onAgents(t, on("/old", c.next), held, mesos.DeclaredAgents{})
+			a.seen.declare(next)
+		}
+		if c.in.Facts = f; !says(a.Compare(c.in).Impossible, c.want) {
+			t.Errorf("%s: %q", name, a.Compare(c.in).Impossible)
+		}
+	}
+}
+
+// Marathon refuses other resources and ports beside persistent volumes, and a first such volume.
+func TestResidentChanges(t *testing.T) {
+	const plain = `{"id":"/shop/a","role":"shop","cmd":"x","instances":1`
+	const resident = plain + "," + volume
+	for _, c := range []struct{ have, want, says string }{
+		{resident, resident + `,"cpus":0.2`, "can't change cpus of /shop/a"},
+		{resident, resident + `,"mem":64`, "can't change mem"},
+		{resident, resident + `,"requirePorts":true,"portDefinitions":[{"port":31080}]`, "can't change the ports"},
+		{resident, resident + `,"portDefinitions":[]`, "can't change the ports"},
+		{resident, plain, "can't change the persistent volumes"},
+		{plain, resident, "can't add a persistent volume"},
+		{resident, resident + `,"user":"nobody"`, "each ends before its successor starts"},
+	} {
+		before, _ := declare(t, "1.10.26", fromJSON(c.have+"}"))
+		have := running(normal(appOf(before).def, appOf(before).Version))
+		objects(have["portDefinitions"])[0]["port"] = 10000
+		r, _ := declare(t, "1.10.26", fromJSON(c.want+"}"))
+		got := r.Spec.Diff(plan.Input{Facts: listed(have)})
+		if !strings.Contains(fmt.Sprint(got.Problem, got.Notes), c.says) {
+			t.Errorf("%s: %q %q", c.want, got.Problem, got.Notes)
+		}
+	}
+}
+
+// Definitions that differ only in what Marathon doesn't keep are equal. A default shows as a value.
+func TestSameMeaning(t *testing.T) {
+	for _, c := range []struct{ version, sent, answered, differs string }{
+		{"1.10.26", `"dependencies":["b","/c","b"]`, `"dependencies":["/c","/b"]`, ""},
+		{"1.10.26", `"healthChecks":[{"protocol":"TCP"},{"protocol":"HTTP"}]`, `"healthChecks":[{"protocol":"HTTP"},{"protocol":"TCP"}]`, ""},
+		{"1.10.26", volume + `,"role":"shop","residency":{"relaunchEscalationTimeoutSeconds":5}`, volume + `,"residency":{}`, ""},
+		{"1.5.1", `"cpus":1`, `"unreachableStrategy":{"inactiveAfterSeconds":0,"expungeAfterSeconds":0}`, ""},
+		{"1.10.26", `"healthChecks":[{"path":"/up"}]`, `"healthChecks":[{"path":"/"}]`, "healthChecks[0].path / /up"},
+	} {
+		r, ds := declare(t, c.version, fromJSON(`{"id":"/shop/a","cmd":"x",`+c.sent+"}"))
+		have, err := parse([]byte(`{"id":"/shop/a","cmd":"x",` + c.answered + "}"))
+		if ds.HasErrors() || err != nil || (len(ds) > 0) != strings.Contains(c.sent, "residency") {
+			t.Fatal(ds, err)
+		}
+		got := ""
+		for _, d := range appOf(r).differs(have, plan.Input{}) {
+			if d.Field != "role" {
+				got += d.Field + " " + d.Before + " " + d.After
+			}
+		}
+		if got != c.differs {
+			t.Errorf("%s: %q", c.sent, got)
 		}
 	}
 }

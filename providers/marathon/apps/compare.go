@@ -50,14 +50,14 @@ func (m *Marathons) declare(a App) (other string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.declared == nil {
-		m.declared, m.by = map[string]string{}, map[string]string{}
+		m.declared, m.apps = map[string]string{}, map[string]App{}
 	}
 	for _, s := range a.API.Servers {
 		base := s.URL + list
 		if in := m.declared[base+a.id]; in != "" && in != a.id {
 			other = in
 		}
-		m.declared[base+a.id], m.by[base+a.id] = a.id, a.Platform.Name
+		m.declared[base+a.id], m.apps[base+a.id] = a.id, a
 		for group := path.Dir(a.id); group != "/"; group = path.Dir(group) {
 			if m.declared[base+group] == group {
 				other = group
@@ -110,8 +110,18 @@ func (m *Marathons) declares(a App) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.ContainsFunc(a.API.Servers, func(s steps.Server) bool {
-		return m.declared[s.URL+list+a.id] == a.id && m.by[s.URL+list+a.id] != a.was
+		return m.declared[s.URL+list+a.id] == a.id && m.apps[s.URL+list+a.id].Platform.Name != a.was
 	})
+}
+
+// definition returns that of a declared app, nil if no block declares it.
+func (m *Marathons) definition(p Platform, id string) object {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if url := p.API.Servers[0].URL + list + id; m.declared[url] == id {
+		return m.apps[url].def
+	}
+	return nil
 }
 
 // nested reports whether one of two apps would be in a group with the name of the other.
@@ -344,7 +354,9 @@ func (a App) Compare(in plan.Input) app.State {
 	}
 	out.Replacing = slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return !a.is(c) })
 	if !out.Exists { // or nothing is known of it
-		out.Deltas, out.Impossible = a.differs(shown{}, in), cmp.Or(a.taken(in.Facts), a.enforced(in.Facts), a.refusal(in.Facts, 0))
+		out.Deltas = a.differs(shown{}, in)
+		out.Impossible, out.Unchecked = a.unplaceable(in, s, 0)
+		out.Impossible = cmp.Or(a.taken(in.Facts), a.enforced(in.Facts), a.disabled(in.Facts), out.Impossible)
 		return out
 	}
 	out.Owner = s.owner()
@@ -362,13 +374,14 @@ func (a App) Compare(in plan.Input) app.State {
 	if out.Unhealthy != "" && (in.Interrupted || s.TasksRunning == 0) || len(s.Deployments) > 0 {
 		out.Healthy = recordOf(s.def).healthy
 	}
-	if len(out.Deltas) > 0 {
+	if len(out.Deltas) > 0 && !a.left {
 		out.Least, out.Accepted = a.least(out)
 		kept := 0
 		if out.Replaces {
 			kept = out.Least
 		}
-		out.Impossible = cmp.Or(a.otherVolumes(s), a.refusal(in.Facts, kept))
+		out.Impossible, out.Unchecked = a.unplaceable(in, s, kept)
+		out.Impossible = cmp.Or(a.otherVolumes(s), a.disabled(in.Facts), out.Impossible)
 		out.Blind = len(healthChecks(a.def)) == 0 && a.def["readinessChecks"] == nil
 	}
 	return out

@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -80,7 +81,7 @@ func normal(o object, v *version.Version) object {
 		}
 	}
 	switch {
-	case !persistent || isPod(o):
+	case !persistent || isPod(o) || !v.LessThan(ignoresResidency):
 		delete(o, "residency")
 	case o["residency"] == nil:
 		o["residency"] = fields().Member("residency").Fill(object{}, v)
@@ -93,9 +94,6 @@ func normal(o object, v *version.Version) object {
 			r["httpStatusCodesForReady"] = []any{200.0}
 		}
 	}
-	if list, ok := o["constraints"].([]any); ok { // they come back in another order
-		slices.SortFunc(list, func(a, b any) int { return cmp.Compare(string(encoded(a)), string(encoded(b))) })
-	}
 	if id, ok := o["id"].(string); ok {
 		o["id"] = absolute(id)
 	}
@@ -107,8 +105,20 @@ func normal(o object, v *version.Version) object {
 		}
 	}
 	tidy(o)
+	for _, name := range sets {
+		if list, ok := o[name].([]any); ok {
+			slices.SortFunc(list, func(a, b any) int { return bytes.Compare(encoded(a), encoded(b)) })
+			o[name] = slices.CompactFunc(list, func(a, b any) bool { return bytes.Equal(encoded(a), encoded(b)) })
+		}
+	}
 	return o
 }
+
+// sets are the lists that Marathon returns in any order, and without repeats (AppDefinition.scala).
+var sets = []string{"constraints", "dependencies", "acceptedResourceRoles", "healthChecks"}
+
+// ignoresResidency is the first version that doesn't store that field (AppConversion.scala).
+var ignoresResidency = version.Must(version.NewVersion("1.6.0"))
 
 func normalPorts(o object) {
 	c := member(o, "container")
@@ -152,7 +162,7 @@ func normalContainers(o object, v *version.Version) {
 func normalCheck(h object) {
 	delete(h, "ignoreHttp1xx") // answers have false, whatever was sent
 	protocol, _ := h["protocol"].(string)
-	if !strings.Contains(protocol, "HTTP") || h["path"] == "/" {
+	if h["path"] = cmp.Or(h["path"], "/"); !strings.Contains(protocol, "HTTP") {
 		delete(h, "path")
 	}
 	switch {

@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -58,9 +59,10 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 // free is how much of a resource an agent still offers, in units that have size of those of
 // the masters. A resource that it doesn't have is not shown.
 func free(name, what, format string, used, total, size float64) plan.Known {
-	k := plan.Known{Name: name + "_free", Value: total - used}
+	left := math.Round((total-used)*1000) / 1000 // Mesos keeps three decimals
+	k := plan.Known{Name: name + "_free", Value: left}
 	if total > 0 {
-		k.Text = fmt.Sprintf(format+" of "+format+" %s free", (total-used)/size, total/size, what)
+		k.Text = fmt.Sprintf(format+" of "+format+" %s free", left/size, total/size, what)
 	}
 	return k
 }

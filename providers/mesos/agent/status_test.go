@@ -25,7 +25,7 @@ func TestStatusOfAgents(t *testing.T) {
 		{"agents-drained", "machines-up", ours, "drained", "a run took it out of service"},
 	} {
 		list := answer(t, c.agents)
-		list.Body = bytes.Replace(list.Body, []byte(`"active"`), []byte(`"resources":{"cpus":4,"mem":2048,"disk":10240,"ports":"[1-2]"},"used_resources":{"cpus":1.5,"mem":512},"active"`), 1)
+		list.Body = bytes.Replace(list.Body, []byte(`"active"`), []byte(`"resources":{"cpus":4,"mem":2048,"disk":10240,"ports":"[1-2]"},"used_resources":{"cpus":2.8,"mem":512},"active"`), 1)
 		machines := answer(t, c.machines)
 		machines.Body = bytes.Replace(machines.Body, []byte("node1.example"), []byte("127.0.0.1"), 1)
 		lanes := map[string]plan.Facts{"a1": {o.Marker.Key(): c.marker}, "m1": {AskAgents(m, "").Key(): list, askMachines(m).Key(): machines,
@@ -42,7 +42,7 @@ func TestStatusOfAgents(t *testing.T) {
 		for _, f := range got[0].Findings {
 			problem += f.Problem
 		}
-		if got[0].Name != "a1" || !strings.HasPrefix(texts, "2.5 of 4 CPUs free; 1.5 of 2.0 GB memory free; 10 of 10 GB disk free; ") || !strings.Contains(texts, "; "+c.state+"; ") || !strings.Contains(problem, c.problem) || c.problem == "" && problem != "" {
+		if got[0].Name != "a1" || !strings.HasPrefix(texts, "1.2 of 4 CPUs free; 1.5 of 2.0 GB memory free; 10 of 10 GB disk free; ") || !strings.Contains(texts, "; "+c.state+"; ") || !strings.Contains(problem, c.problem) || c.problem == "" && problem != "" {
 			t.Errorf("%s, %s: %+v", c.agents, c.machines, got[0])
 		}
 	}

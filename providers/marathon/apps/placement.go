@@ -1,0 +1,230 @@
+package apps
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/mesos/operator"
+)
+
+// Marathon accepts an app that it can never place, and waits for offers without limit. A plan
+// refuses such an app, but only on complete knowledge: an agent that is drained or disconnected
+// counts, and nothing is refused while a declared one is missing. An interrupted rollout leaves
+// both behind, and the next run must be able to finish it.
+
+const addAgents = " If this configuration changes an agent so that it can, apply that first."
+
+// registered returns all agents of the cluster, or why they aren't known. declared says that all of
+// them are in the configuration.
+func (a App) registered(f plan.Facts) (all []agent, declared bool, unknown string) {
+	if len(a.agents.API.Servers) == 0 {
+		return nil, false, a.Platform.Name + " doesn't refer to a mesos block"
+	}
+	var view struct{ Slaves []agent }
+	if why, asked := operator.Read(f, a.agents, &view); why != "" || !asked || len(view.Slaves) == 0 {
+		return nil, false, "the masters list no agents"
+	}
+	processes := map[string]bool{} // an agent that comes back as a new one is listed twice for a while
+	for _, g := range view.Slaves {
+		processes[g.Hostname+g.PID] = true
+	}
+	if missing := a.declared.Count - len(processes); missing > 0 {
+		return nil, false, "the masters don't list " + providers.Count(missing, "declared agent")
+	}
+	return view.Slaves, len(processes) == a.declared.Count, ""
+}
+
+// unplaceable says why no agent could ever run the app, or not all of its instances, or not one
+// more beside the old tasks that are kept; "" where one could. unknown says why that isn't known.
+func (a App) unplaceable(in plan.Input, now shown, kept int) (why, unknown string) {
+	def := normal(a.def, a.Version)
+	n := int(number(def["instances"], 1))
+	if n == 0 {
+		return "", ""
+	}
+	left, declared, unknown := a.registered(in.Facts)
+	if unknown != "" {
+		return "", unknown
+	}
+	role, _ := def["role"].(string)
+	if role == "" {
+		role = a.role()
+	}
+	// Tasks that run prove that the agents can do more than their declaration says.
+	if lacks := a.imageSupport(def); lacks != "" && declared && (now.TasksRunning == 0 || a.imageSupport(now.def) == "") {
+		return fmt.Sprintf("No agent could ever run %s: it has an image, and no agents block has %s. Add that first.",
+			a.id, lacks), ""
+	}
+	if left, why = suitable(left, def, role); why != "" {
+		return fmt.Sprintf("No agent could ever run %s: %s.%s", a.id, why, addAgents), ""
+	}
+	if room, because := capacity(left, def, role); n > room {
+		return fmt.Sprintf("The cluster could never run all %d instances of %s: %s there is room for %d. "+
+			"Lower instances, or give the agents more room and apply that first.", n, a.id, because, room), ""
+	}
+	return a.portsTaken(in, now, left, n, kept), ""
+}
+
+// imageSupport returns the setting that all declared agents lack for the images of a definition,
+// "" for none.
+func (a App) imageSupport(def object) string {
+	c := member(def, "container")
+	image := c["docker"] != nil || c["appc"] != nil ||
+		slices.ContainsFunc(containers(def), func(c object) bool { return c["image"] != nil })
+	switch docker := c != nil && c["type"] != "MESOS"; {
+	case image && docker && !a.declared.Docker:
+		return `"docker" in containerizers`
+	case image && !docker && !a.declared.Images:
+		return "image_providers"
+	}
+	return ""
+}
+
+// takes returns how much of a resource an instance takes, with its persistent volumes.
+func takes(def object, resource string) float64 {
+	n := needs(def, resource)
+	for _, v := range volumes(def) {
+		if resource == "disk" {
+			n += number(member(v, "persistent")["size"], 0)
+		}
+	}
+	return n
+}
+
+// constraintsOf returns those of a checked definition.
+func constraintsOf(def object) (out [][]string) {
+	_ = json.Unmarshal(encoded(def["constraints"]), &out) // lists of texts
+	return out
+}
+
+// suitable returns the agents that could run one task, or why none could.
+func suitable(left []agent, def object, role string) ([]agent, string) {
+	none := func(fails func(agent) bool) bool {
+		left = slices.DeleteFunc(left, fails)
+		return len(left) == 0
+	}
+	for _, resource := range resources {
+		need, most := takes(def, resource), 0.0
+		for _, g := range left {
+			most = max(most, g.has(resource, role))
+		}
+		if none(func(g agent) bool { return g.has(resource, role) < need }) {
+			return nil, fmt.Sprintf("a task needs %v of %s, and the largest suitable agent has %v", need, resource, most)
+		}
+	}
+	for _, c := range constraintsOf(def) {
+		if none(func(g agent) bool { return !g.fulfils(c) }) {
+			return nil, fmt.Sprintf("none of those that are large enough fulfils the constraint %s", encoded(c))
+		}
+	}
+	for _, port := range hostPorts(def) {
+		if none(func(g agent) bool { return !g.offers(port, role) }) {
+			return nil, fmt.Sprintf("none of the suitable ones offers the host port %d. "+
+				"Choose one of the ports in resources of the agents (31000-32000 unless set)", port)
+		}
+	}
+	return left, ""
+}
+
+// capacity returns how many tasks suitable agents could run if they ran nothing else, and what
+// sets that limit.
+func capacity(agents []agent, def object, role string) (room int, because string) {
+	room = math.MaxInt
+	limit := func(n int, format string, arg any) {
+		if n < room {
+			room, because = n, fmt.Sprintf(format, arg)
+		}
+	}
+	for _, port := range hostPorts(def) {
+		limit(len(agents), "each task needs the port %d of its agent, so", port)
+	}
+	for _, c := range constraintsOf(def) {
+		values := map[string]bool{}
+		for _, g := range agents {
+			v, _ := g.field(c[0])
+			values[v] = true
+		}
+		if c[1] == "UNIQUE" {
+			limit(len(values), "with the constraint %s", encoded(c))
+		} else if per, err := strconv.Atoi(c[len(c)-1]); c[1] == "MAX_PER" && err == nil {
+			limit(len(values)*per, "with the constraint %s", encoded(c))
+		}
+	}
+	for _, resource := range resources {
+		if need, n := takes(def, resource), 0; need > 0 {
+			for _, g := range agents {
+				n += int(g.has(resource, role)/need + 1e-9)
+			}
+			limit(n, "each task needs %s, so", fmt.Sprint(need, " of ", resource))
+		}
+	}
+	return room, because
+}
+
+// portsTaken says that running tasks hold a fixed host port on too many of the suitable agents:
+// those of other apps, or old ones of this app that are kept until a new one is healthy. Nothing
+// else makes old tasks take room: constraints count only new ones (ResourceMatcher.scala).
+func (a App) portsTaken(in plan.Input, now shown, agents []agent, instances, kept int) string {
+	answer, _ := a.all().In(in.Facts)
+	all := a.seen.read(a.all(), answer.Body)
+	for _, port := range hostPorts(normal(a.def, a.Version)) {
+		own, held := 0, 0
+		if slices.Contains(hostPorts(now.def), port) {
+			own = now.TasksRunning + now.TasksStaged
+		}
+		for _, g := range agents {
+			if inRanges(port, g.Used.Ports) {
+				held++
+			}
+		}
+		// During a deployment, tasks may hold ports that their definition no longer has.
+		if held -= own; held > 0 && !in.Interrupted && len(all.deployments) == 0 {
+			held = max(0, held-a.released(in, all, port))
+		} else {
+			held = 0
+		}
+		switch room := len(agents) - held; {
+		case instances > room:
+			remedy := "Use another port, or free it first."
+			if len(in.Predecessors) > 0 {
+				remedy = "The app that it replaces runs until this one is healthy. " +
+					"Use another port, or scale that app down first."
+			}
+			return fmt.Sprintf("The cluster has no room for %s of %s: each needs the port %d of its agent, "+
+				"and other tasks hold it on %d of %d suitable agents. %s",
+				providers.Count(instances, "task"), a.id, port, held, len(agents), remedy)
+		case own > 0 && kept >= room:
+			return fmt.Sprintf("No new task of %s could start: each task needs the port %d of its agent, so there is "+
+				"room for %d, and upgradeStrategy keeps %d old ones until a new one is healthy. Set upgradeStrategy = "+
+				"{ minimumHealthCapacity = 0.5, maximumOverCapacity = 0 } in the block marathon, or lower instances.",
+				a.id, port, room, kept)
+		}
+	}
+	return ""
+}
+
+// released returns how many tasks of other apps give up a port in the same run, because this
+// configuration changes or removes them. An app that this one replaces ends too late for that.
+func (a App) released(in plan.Input, all overview, port int) (n int) {
+	for _, def := range all.definitions() {
+		id, _ := def["id"].(string)
+		replaced := slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return a.on(c) && c.Data[nameKey] == id })
+		if id == a.id || replaced || !slices.Contains(hostPorts(def), port) {
+			continue
+		}
+		has := number(def["instances"], 1)
+		switch want := a.seen.definition(a.Platform, id); {
+		case want == nil && member(def, "labels")[ownerLabel] != member(a.def, "labels")[ownerLabel]:
+		case slices.Contains(hostPorts(want), port):
+			n += int(max(0, has-number(want["instances"], has)))
+		default:
+			n += int(has)
+		}
+	}
+	return n
+}
