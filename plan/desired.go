@@ -23,7 +23,7 @@ type Desired struct {
 	// Orphan returns the spec that removes an owned object whose block is gone, nil for a kind
 	// that needs no removal.
 	Orphan func(Claim) Spec
-	// Back returns the spec that restores what a rollout replaced; may be nil.
+	// Back returns the spec that restores the things that a change replaced; may be nil.
 	Back func(Past) Spec
 	// Gone returns the resources that clean up after a forgotten host; may be nil.
 	Gone func(host string, ref MemberRef) []*Resource

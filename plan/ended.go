@@ -12,9 +12,6 @@ import (
 
 // finished processes the results of a batch.
 func (w *walker) finished(ctx context.Context, r batchResult) {
-	if r.err == nil {
-		w.books[r.b.Lane].anew = false
-	}
 	var failed *Item
 	at := 0
 	for i, n := range r.b.Nodes {
@@ -36,13 +33,13 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 		if cut {
 			continue
 		}
-		w.remember(it, it.Change.Ops[:min(max(out.Failed+1, 0), len(it.Change.Ops))])
+		w.worked(it)
 		if it.Group != "" && r.err == nil {
 			failed, at = it, len(w.ds)-1
 		}
 	}
 	if failed != nil {
-		w.startPutBack(ctx, failed, at)
+		w.startRestore(ctx, failed, at)
 	}
 }
 
@@ -96,14 +93,11 @@ func (w *walker) succeeded(n int, out Outcome, after Facts) {
 	w.books[it.Lane].done(it)
 	w.reacted(it)
 	if !w.p.Options.Rollback && it.Change.IsChange() {
-		w.books[it.Lane].left(it, w.lanes[it.Lane], after)
+		w.books[it.Lane].left(it, w.lanes[it.Lane].States(it.Change.Ops, after))
 	}
-	w.remember(it, it.Change.Ops)
+	w.worked(it)
 	if w.s.Todo(n) { // false if an earlier item failed its verification
 		w.s.Finish(n, true)
-	}
-	if last := w.books[it.Lane].ledger.Last; last.is(w.p.rollout) {
-		last.Ended = w.s.Whole(it.Lane)
 	}
 	w.res.Done++
 	w.emit(Event{Type: ApplyDone, Lane: it.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action, Elapsed: out.Elapsed})

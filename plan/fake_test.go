@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -78,12 +77,15 @@ func (t thing) Diff(in Input) Change {
 	return c
 }
 
+func (t thing) Note(Input) map[string]string { return nil }
+
 // Return keeps how it reacts.
 func (t thing) Return(p Past) Spec {
 	if p.Things[0].Was == "-" {
 		return gone{Claim{Kind: "thing", ID: t.Name}}
 	}
-	t.Value = p.Things[0].Was
+	t.Value, _, _ = strings.Cut(p.Things[0].Was, " since ")
+	t.fail = false
 	return t
 }
 
@@ -117,6 +119,8 @@ type fakeLane struct {
 	finishes string
 	// kept: there are backups of what was replaced.
 	kept bool
+	// started counts how often each service was set.
+	started map[string]int
 	// readOnly is why nothing can be changed there.
 	readOnly string
 }
@@ -140,7 +144,7 @@ type fakeWorld struct {
 func newWorld(names ...string) *fakeWorld {
 	w := &fakeWorld{lanes: map[string]*fakeLane{}, joined: map[string]MemberRef{}, down: map[string]bool{}}
 	for _, n := range names {
-		w.lanes[n] = &fakeLane{w: w, name: n, vals: map[string]string{}}
+		w.lanes[n] = &fakeLane{w: w, name: n, vals: map[string]string{}, started: map[string]int{}}
 	}
 	return w
 }
@@ -162,7 +166,7 @@ func (l *fakeLane) Read(_ context.Context, qs []Query) (Reading, error) {
 	f := Facts{}
 	for _, q := range qs {
 		if v, ok := l.vals[q.Key()]; ok {
-			f[q.Key()] = v
+			f[q.Key()], f["since "+q.Key()] = v, l.started[q.Key()]
 		} else {
 			f[q.Key()] = nil
 		}
@@ -181,24 +185,11 @@ func (l *fakeLane) States(ops []Operation, facts Facts) []Thing {
 			v, ok := facts[s.name].(string)
 			if !ok {
 				v = "-"
+			} else if strings.HasPrefix(s.name, "svc") {
+				v += fmt.Sprint(" since ", facts["since "+s.name])
 			}
-			out = append(out, Thing{Kind: "thing", ID: s.name, Was: v})
+			out = append(out, Thing{Kind: "thing", ID: s.name, Was: v, Kept: true})
 		}
-	}
-	return out
-}
-
-// Undo takes a value back to what it was.
-func (l *fakeLane) Undo(ops []Operation, before Facts, earlier []Thing) []Operation {
-	var out []Operation
-	for i := len(ops) - 1; i >= 0; i-- {
-		if o := ops[i].(set); !strings.HasPrefix(o.name, "gate:") {
-			v, _ := before[o.name].(string)
-			out = append(out, set{name: o.name, value: v})
-		}
-	}
-	for _, t := range slices.Backward(earlier) {
-		out = append(out, set{name: t.ID, value: strings.TrimPrefix(t.Was, "-")})
 	}
 	return out
 }
@@ -221,7 +212,7 @@ func (l *fakeLane) Run(_ context.Context, b Batch, on func(Progress)) ([]Outcome
 			l.ledger = nil
 		}
 	}
-	l.kept = (l.kept && b.Anew == "" || len(b.Steps) > 0) && !b.Settled && l.ledger != nil
+	l.kept = l.kept && (b.Ledger == nil || len(b.Copies) > 0) || len(b.Steps) > 0
 	out := make([]Outcome, len(b.Steps))
 	for i, s := range b.Steps {
 		out[i].Failed = -1
@@ -247,6 +238,7 @@ func (l *fakeLane) Run(_ context.Context, b Batch, on func(Progress)) ([]Outcome
 				delete(l.vals, op.name)
 			} else {
 				l.vals[op.name] = op.value
+				l.started[op.name]++
 			}
 			if l.w.then != nil {
 				l.w.then(l, op)

@@ -28,13 +28,9 @@ type Lane interface {
 	// progress while it runs. The outcomes are in step order; an error
 	// means the lane itself failed and that what was going on is unknown.
 	Run(ctx context.Context, b Batch, on func(Progress)) ([]Outcome, error)
-	// Undo returns the operations, in order, that revert ops to the state in the facts, which
-	// were read before ops ran; nil when nothing can be reverted. earlier lists what an
-	// interrupted run had replaced before that, in order; these things return to their Was.
-	// Undo is a pure function.
-	Undo(ops []Operation, before Facts, earlier []Thing) []Operation
 	// States returns the state, according to the facts, of everything that ops replace and that
-	// can be restored: its Was, and whether the lane keeps a copy. States is a pure function.
+	// can be restored: its Was and Digest, and whether the lane keeps a copy. States is a pure
+	// function.
 	States(ops []Operation, facts Facts) []Thing
 	// Lock takes the lock of this configuration on the lane for as long as
 	// the session lives; a held lock is a *LockedError.
@@ -72,16 +68,12 @@ type Reading struct {
 type Batch struct {
 	Ledger []byte
 	Steps  []Step
-	// Anew is the ID of a rollout that begins here. The lane first drops the copies that it
-	// kept for the previous rollout, unless its ledger already names this one. Anew requires a
-	// Ledger.
-	Anew string
-	// Again names a further step of a rollout whose earlier work on the lane succeeded. The
-	// lane then keeps two copies of what the step replaces: as it was before the rollout, and
-	// as it was when the step began. Undo restores the second.
-	Again string
-	// Settled: the copies of replaced things are no longer needed, and the lane drops them.
-	Settled bool
+	// Into names the directory in which the lane keeps copies of what the steps replace. Each run
+	// has its own, so a copy can't be mistaken for that of another run.
+	Into string
+	// Copies are the directories that Ledger refers to. The lane drops all others after it has
+	// written the ledger. With "" among them it drops nothing; see Thing.Copy.
+	Copies []string
 	// Stop, when closed, asks the lane to start nothing more: what was sent
 	// is finished, waits end, and the steps not begun are Skipped outcomes.
 	Stop <-chan struct{}

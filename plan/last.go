@@ -4,21 +4,22 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/clusterform/clusterform/plan/rollout"
 )
 
 // Rollout records what the last rollout that changed a lane replaced there. The lane itself
-// keeps the record, so that a rollback works from any workstation. A killed run and the run
+// keeps the record, so that going back works from any workstation. A killed run and the run
 // that finished its work are one rollout. The next rollout drops the record and its copies of
 // files.
 type Rollout struct {
-	ID      string          `json:"id"` // of its first run
-	Begun   time.Time       `json:"begun"`
-	Changed map[string]Past `json:"changed,omitempty"` // by resource address
-	// Ended: everything that was begun here succeeded. When a later run of the rollout changes
-	// this lane again, that is a further step, named Step: a member that fails in it returns to
-	// its state at the beginning of the step.
+	ID    string    `json:"id"` // of its first run
+	Begun time.Time `json:"begun"`
+	// Changed is the state before the rollout, by resource address. A rollback returns to it.
+	Changed map[string]Past `json:"changed,omitempty"`
+	// Working is the last state in which the lane's members served, by resource address. A member
+	// whose change fails returns to it. It is dropped when the rollout ends well.
+	Working map[string]Past `json:"working,omitempty"`
+	// Ended and Step, like Since and Late of a Past, are written by older releases. They are kept
+	// for these, and not used.
 	Ended bool   `json:"ended,omitempty"`
 	Step  string `json:"step,omitempty"`
 	// Back: it was rolled back. Another rollback then does nothing, even if other lanes
@@ -26,21 +27,28 @@ type Rollout struct {
 	Back bool `json:"back,omitempty"`
 }
 
-// Past is what a resource was before a rollout changed it.
+// Past is what a resource was before a change. It is recorded before the change begins.
 type Past struct {
 	Group string `json:"group,omitempty"`
 	// Entry is what the ledger said of it, nil when it was not owned.
 	Entry  *Entry  `json:"entry,omitempty"`
 	Things []Thing `json:"things,omitempty"`
-	// Since holds the states of Things when the current step began; see Rollout.Step.
-	Since []Thing `json:"since,omitempty"`
-	// Late: the current step is the first one of the rollout that changed it.
-	Late bool `json:"late,omitempty"`
+	Since  []Thing `json:"since,omitempty"`
+	Late   bool    `json:"late,omitempty"`
 	// Served: the member of Group that it belongs to was serving.
 	Served bool `json:"served,omitempty"`
-	// Noted is what else its spec must know; see Noter.
+	// Noted is what else its spec must know; see Reverter.
 	Noted map[string]string `json:"noted,omitempty"`
 	Order int               `json:"order"`
+	// Again: an earlier run of the rollout had changed it already. Final: a change has begun that
+	// rules out this state; see Change.Final. Both are set in Rollout.Working only.
+	Again bool `json:"again,omitempty"`
+	Final bool `json:"final,omitempty"`
+
+	// Alone: only its member goes back, after a failure. The rules for moving a whole cluster
+	// back don't apply. Unused: the member's processes are still the recorded ones, so they never
+	// read what replaced it.
+	Alone, Unused bool `json:"-"`
 }
 
 // Thing is one file, package or service that operations replace. The states are opaque texts of
@@ -50,33 +58,26 @@ type Thing struct {
 	ID   string `json:"id"`
 	Was  string `json:"was,omitempty"`  // before; "" when it is not known
 	Left string `json:"left,omitempty"` // as the rollout left it; "" when it is not known
-	// Kept: the lane has a copy of what was replaced.
-	Kept bool `json:"kept,omitempty"`
+	// Digest identifies the content that it had, "" when that is not known.
+	Digest string `json:"digest,omitempty"`
+	// Kept: the lane has a copy of what was replaced, in the directory Copy (see Batch.Into).
+	// Without a Copy, an older release kept it, and the copy may be that of an earlier rollout.
+	Kept bool   `json:"kept,omitempty"`
+	Copy string `json:"copy,omitempty"`
 }
 
-// Noter is implemented by specs that need to know more of the past than the
-// things that operations replace: the flags of a process. It is written into the
-// ledger, so it has no secret in it.
-type Noter interface {
+// Reverter is implemented by specs of things that run, such as services and apps. They go back
+// in their own way: a daemon may have to leave service before it restarts. For all other specs,
+// Desired.Back makes the way back from the things that were replaced.
+type Reverter interface {
+	// Note returns what Return needs in addition to the things that operations replace, such as
+	// the flags of a process. It is written into the ledger, so it has no secret in it.
 	Note(Input) map[string]string
-}
-
-// Returner is implemented by specs with their own way to roll back, such as a daemon that must
-// leave service before it restarts. For all others, Desired.Back makes a spec from the things
-// that were replaced.
-type Returner interface {
+	// Return returns the spec whose declared state is the past one.
 	Return(Past) Spec
 }
 
-// Sourced is implemented by specs of Desired.Back that restore something which no lane keeps, such
-// as a package that came from a file.
-type Sourced interface {
-	// Source returns facts that tell Lane.Undo where it comes from, or why it can't be had. Both
-	// are empty if the lane can restore everything.
-	Source() (known Facts, lost string)
-}
-
-// Early is implemented by specs of a rollback that may have to come before everything else that
+// Early is implemented by specs of a way back that may have to come before everything else that
 // is restored on their lane, such as a service that must stop.
 type Early interface {
 	Early() bool
@@ -131,111 +132,67 @@ func latest(ledgers map[string]*Ledger) *Rollout {
 	return out
 }
 
-// past records what an item is about to replace. If this rollout has changed the item before,
-// the first record counts.
-func (b *book) past(p *Plan, it *Item, things []Thing) {
-	addr := string(it.Addr)
-	old, again := b.ledger.Last.Changed[addr]
-	if !again {
-		old = Past{Group: it.Group, Served: p.served[member1(it.Group, it.Lane)], Order: len(b.ledger.Last.Changed)}
-		if e, ok := b.old[addr]; ok {
-			old.Entry = &e
-		}
-		if n, ok := it.Spec.(Noter); ok {
-			old.Noted = n.Note(Input{Facts: p.facts[it.Lane], Owned: claimOf(old.Entry)})
+// copies are the directories of the copies that the record refers to.
+func (r *Rollout) copies() []string {
+	if r == nil {
+		return nil
+	}
+	dirs := map[string]bool{}
+	for _, pasts := range []map[string]Past{r.Changed, r.Working} {
+		for _, past := range pasts {
+			for _, t := range past.Things {
+				if t.Kept {
+					dirs[t.Copy] = true
+				}
+			}
 		}
 	}
-	old.Things = withFirst(old.Things, things)
-	if b.ledger.Last.Step != "" {
-		old.Since, old.Late = withFirst(old.Since, things), old.Late || !again
-	}
-	b.ledger.Last.Changed[addr] = old
+	return slices.Sorted(maps.Keys(dirs))
 }
 
-// withFirst adds the things that aren't in before yet.
-func withFirst(before, things []Thing) []Thing {
-	out := slices.Clone(before)
-	for _, t := range things {
-		if !slices.ContainsFunc(out, t.is) {
-			out = append(out, t)
-		}
-	}
-	return out
-}
-
-// withoutStep returns the past of a resource that is back in its state at the beginning of the
-// current step.
-func (p Past) withoutStep() Past {
+// with adds things that are about to be replaced. The first record of a thing counts.
+func (p Past) with(things []Thing) Past {
 	p.Things = slices.Clone(p.Things)
-	for i, t := range p.Things {
-		if j := slices.IndexFunc(p.Since, t.is); j >= 0 {
-			p.Things[i].Left = p.Since[j].Was
+	for _, t := range things {
+		i := slices.IndexFunc(p.Things, t.is)
+		switch {
+		case i < 0:
+			p.Things = append(p.Things, t)
+		case t.Kept:
+			first := &p.Things[i]
+			first.Left = ""
+			// The run that recorded it may have ended before it made a copy.
+			if t.Was == first.Was || t.Digest != "" && t.Digest == first.Digest {
+				first.Kept, first.Copy = true, t.Copy
+			}
 		}
 	}
-	p.Since = nil
 	return p
 }
 
-// ended reports whether an earlier run of this rollout succeeded on a lane, and the lane's
-// members still serve.
-func (p *Plan) ended(lane string) bool {
-	l := p.ledgers[lane]
-	return l != nil && l.Last.is(p.rollout) && l.Last.Ended && !slices.ContainsFunc(p.groups, func(g *rollout.Group) bool {
-		m := g.Member(lane)
-		return m != nil && !m.Leaving && !m.Serving
-	})
-}
-
-// goOn begins a further step of the rollout, where an earlier run of it ended well here.
-func (b *book) goOn(ended bool) {
-	last := b.ledger.Last
-	if ended && !b.worked {
-		last.Step = hash([]byte(b.ledger.Run))[:12]
-		for a, past := range last.Changed {
-			past.Since, past.Late = nil, false
-			last.Changed[a] = past
+// leftAs records the states in which a change left the things. If one differs from that later,
+// somebody else changed it.
+func (p Past) leftAs(now []Thing) Past {
+	p.Things = slices.Clone(p.Things)
+	for _, t := range now {
+		if i := slices.IndexFunc(p.Things, t.is); i >= 0 {
+			p.Things[i].Left = t.Was
 		}
 	}
-	last.Ended, b.worked = false, true
+	return p
 }
 
-// step names the further step of the rollout that is under way here, "" for none.
-func (b *book) step() string {
-	if b.back || b.ledger.Last == nil {
-		return ""
+// unchanged reports whether now has some of the recorded things, all in their recorded states.
+func (p Past) unchanged(now []Thing) bool {
+	some := false
+	for _, t := range now {
+		if i := slices.IndexFunc(p.Things, t.is); i >= 0 {
+			if some = true; p.Things[i].Was != t.Was {
+				return false
+			}
+		}
 	}
-	return b.ledger.Last.Step
-}
-
-func claimOf(e *Entry) *Claim {
-	if e == nil {
-		return nil
-	}
-	return &e.Claim
+	return some
 }
 
 func (t Thing) is(x Thing) bool { return t.Kind == x.Kind && t.ID == x.ID }
-
-// left records the state in which a rollout left what it changed. If something differs from it
-// later, somebody else changed it.
-func (b *book) left(it *Item, l Lane, after Facts) {
-	old, ok := b.pastOf(it)
-	if !ok {
-		return
-	}
-	old.Things = slices.Clone(old.Things)
-	for _, t := range l.States(it.Change.Ops, after) {
-		if i := slices.IndexFunc(old.Things, t.is); i >= 0 {
-			old.Things[i].Left = t.Was
-		}
-	}
-	b.ledger.Last.Changed[string(it.Addr)] = old
-}
-
-func (b *book) pastOf(it *Item) (Past, bool) {
-	if b.ledger.Last == nil {
-		return Past{}, false
-	}
-	old, ok := b.ledger.Last.Changed[string(it.Addr)]
-	return old, ok
-}

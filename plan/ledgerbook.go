@@ -18,10 +18,10 @@ type book struct {
 	old     map[string]Entry
 	// members are the Members of the ledger once everything has ended well; nil keeps them.
 	members map[string]MemberRef
-	// anew: the lane still keeps the copies of the previous rollout.
-	anew bool
-	// worked: this run has changed something here.
-	worked bool
+	// into is the directory for this run's copies of files; see Batch.Into.
+	into string
+	// begun are the groups whose members on the lane this run has begun to change.
+	begun map[string]bool
 	// back: the run is a rollback.
 	back bool
 	// gone: nothing of this configuration stays on the lane.
@@ -112,7 +112,7 @@ func (p *Plan) book(lane string, by Holder) *book {
 		b.ledger.Unsettled, b.ledger.Owed = old.Unsettled, p.stillOwed(old.Owed)
 		if old.Last != nil {
 			last := *old.Last
-			last.Changed = maps.Clone(last.Changed)
+			last.Changed, last.Working = maps.Clone(last.Changed), maps.Clone(last.Working)
 			b.ledger.Last = &last
 		}
 		if len(old.Owned) > 0 || len(old.Members) > 0 {
@@ -122,6 +122,7 @@ func (p *Plan) book(lane string, by Holder) *book {
 			}
 		}
 	}
+	b.into, b.begun = hash(append([]byte(by.Run), b.written...))[:12], map[string]bool{}
 	if p.Options.Rollback {
 		b.back = true
 		return b
@@ -250,18 +251,20 @@ func (b *book) put(it *Item, applying bool) {
 	b.ledger.Owned[string(it.Addr)] = e
 }
 
-// begin writes down the intent of a batch and returns the ledger to be written
-// with it.
-func (b *book) begin(p *Plan, ba *rollout.Batch, l Lane) []byte {
+// begin writes down the intent of a batch and returns the batch that writes the ledger.
+func (b *book) begin(p *Plan, ba *rollout.Batch, l Lane) Batch {
 	b.ledger.Unsettled = true
 	if b.back {
+		if b.ledger.Last != nil {
+			b.ledger.Last.Working = nil
+		}
 		return b.changed()
 	}
 	b.intend(p, ba.Lane)
 	for _, n := range ba.Nodes {
 		it := p.item[n]
 		if it.Change.IsChange() {
-			b.remember(p, it, l)
+			b.record(p, it, l)
 			b.owe(p, it)
 		}
 		if !it.Removal && it.Change.IsChange() {
@@ -278,25 +281,6 @@ func (b *book) begin(p *Plan, ba *rollout.Batch, l Lane) []byte {
 		}
 	}
 	return b.changed()
-}
-
-// remember records what is about to be replaced. The first change of a rollout on a lane drops
-// what the lane keeps for the previous one.
-func (b *book) remember(p *Plan, it *Item, l Lane) {
-	if p.Options.Destroy {
-		b.anew = b.anew || b.ledger.Last != nil
-		b.ledger.Last = nil
-		return
-	}
-	things := l.States(it.Change.Ops, p.facts[it.Lane])
-	if len(things) == 0 && (it.Gate || len(it.Change.Ops) == 0) {
-		return // a member that returns into service, something that is forgotten
-	}
-	if last := b.ledger.Last; !last.is(p.rollout) {
-		b.ledger.Last, b.anew = &Rollout{ID: p.rollout.ID, Begun: p.rollout.Begun, Changed: map[string]Past{}}, true
-	}
-	b.goOn(p.ended(it.Lane))
-	b.past(p, it, things)
 }
 
 // intend records everything that a run will make on the lane before the first operation there.
@@ -325,7 +309,12 @@ func (b *book) intend(p *Plan, lane string) {
 func (b *book) done(it *Item) {
 	switch {
 	case b.back:
-		b.returned(it)
+		if b.ledger.Last == nil {
+			return
+		}
+		if past, ok := b.ledger.Last.Changed[string(it.Addr)]; ok {
+			b.returned(it, past)
+		}
 	case it.Removal:
 		delete(b.ledger.Owned, string(it.Addr))
 		for a, e := range b.ledger.Owned { // declared under another address
@@ -338,45 +327,13 @@ func (b *book) done(it *Item) {
 	}
 }
 
-// before returns what the ledger said of an item before this rollout, or before its current step;
-// nil if it wasn't owned.
-func (b *book) before(it *Item) *Entry {
-	if past, ok := b.pastOf(it); ok && b.step() == "" {
-		return past.Entry
+// changed returns a batch without steps. It has the ledger if that is not what the lane has.
+func (b *book) changed() Batch {
+	out := Batch{Into: b.into}
+	if now := b.ledger.Bytes(); !bytes.Equal(now, b.written) {
+		b.written, out.Ledger, out.Copies = now, now, b.ledger.Last.copies()
 	}
-	if e, owned := b.old[string(it.Addr)]; owned {
-		return &e
-	}
-	return nil
-}
-
-// restore records that an item is as it was before this rollout, or before its current step.
-// The rollout remains the last one even with nothing left in it. Otherwise a rollback would
-// revert the rollout before it, which other lanes remember.
-func (b *book) restore(it *Item) {
-	addr := string(it.Addr)
-	e := b.before(it)
-	if past, ok := b.pastOf(it); ok && b.step() != "" && !past.Late {
-		b.ledger.Last.Changed[addr] = past.withoutStep()
-	} else if ok {
-		delete(b.ledger.Last.Changed, addr)
-	}
-	if e != nil {
-		b.ledger.Owned[addr] = *e
-	} else {
-		delete(b.ledger.Owned, addr)
-	}
-	b.asBefore(it)
-}
-
-// changed returns the ledger when it is not what the lane has, nil otherwise.
-func (b *book) changed() []byte {
-	now := b.ledger.Bytes()
-	if bytes.Equal(now, b.written) {
-		return nil
-	}
-	b.written = now
-	return now
+	return out
 }
 
 // unwritten records that the lane may not have received the ledger.
@@ -384,13 +341,15 @@ func (b *book) unwritten() { b.written, b.failed = nil, true }
 
 // final is like changed, but removes the ledger of a lane where nothing is left. settled:
 // everything ended well on all lanes.
-func (b *book) final(settled bool) []byte {
+func (b *book) final(settled bool) Batch {
 	if b.gone && len(b.ledger.Owned) == 0 {
-		return []byte{}
+		return Batch{Ledger: []byte{}}
 	}
 	b.ledger.Unsettled = b.ledger.Unsettled && !settled
-	if b.back && settled && b.ledger.Last != nil {
-		b.ledger.Last.Changed, b.ledger.Last.Back = nil, true
+	if last := b.ledger.Last; settled && last != nil {
+		if last.Working = nil; b.back {
+			last.Changed, last.Back = nil, true
+		}
 	}
 	if settled && b.members != nil {
 		b.ledger.Members = maps.Clone(b.members)

@@ -112,12 +112,7 @@ func (w *walker) renewed(ctx context.Context, r *renewal) {
 		w.s.Busy[lane] = false
 	}
 	for lane, f := range r.facts {
-		now := maps.Clone(w.p.facts[lane])
-		if now == nil {
-			now = Facts{}
-		}
-		maps.Copy(now, f)
-		w.p.facts[lane] = now
+		w.p.facts[lane] = merged(w.p.facts[lane], f)
 	}
 	w.decided = map[int]bool{}
 	if w.silenced(r) {
@@ -136,8 +131,8 @@ func (w *walker) renewed(ctx context.Context, r *renewal) {
 			continue
 		}
 		w.failed(n, Outcome{Failed: -1, Err: err}, false, func(int) bool { return false })
-		if len(w.did[member1(it.Group, it.Lane)]) > 0 {
-			w.startPutBack(ctx, it, len(w.ds)-1)
+		if _, worked := w.disturbed[member1(it.Group, it.Lane)]; worked {
+			w.startRestore(ctx, it, len(w.ds)-1)
 		}
 	}
 }
@@ -177,7 +172,7 @@ func (w *walker) decide(n int) error {
 	switch {
 	case now.Problem != "":
 		return &costly{now.Problem}
-	case now.Risk.Level == Kills && now.Risk.Tasks > 0 && !now.Agreed && !w.p.Options.allowsKills():
+	case w.p.Options.refusesKills(now):
 		return &costly{fmt.Sprintf("it would now end %s; the plan said: %s. Make a new plan to see why", tasks(now.Risk.Tasks), it.Change.Risk)}
 	case !now.IsChange():
 		it.Change.Ops = it.taken // somebody did the rest meanwhile
@@ -187,6 +182,19 @@ func (w *walker) decide(n int) error {
 	}
 	w.s.Items[n].Heavy, w.s.Items[n].Joint = heavy(it.Change.Ops)
 	return nil
+}
+
+// refusesKills reports whether a change would end tasks without consent.
+func (o Options) refusesKills(c Change) bool {
+	return c.Risk.Level == Kills && c.Risk.Tasks > 0 && !c.Agreed && !o.allowsKills()
+}
+
+// merged returns the old facts of a lane with the new ones, and changes neither.
+func merged(old, now Facts) Facts {
+	out := make(Facts, len(old)+len(now))
+	maps.Copy(out, old)
+	maps.Copy(out, now)
+	return out
 }
 
 // costly refuses a step that costs more than anybody agreed to.

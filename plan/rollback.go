@@ -1,11 +1,11 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -32,7 +32,10 @@ func (p *Plan) planBack(ctx context.Context, kept []*Resource, read *reading, la
 	}
 	p.Last = &LastRollout{Run: last.ID, Begun: last.Begun}
 	todo := map[string]Past{} // by key
-	var names []string        // keys of todo, in the order in which things were changed
+	runs := map[string]bool{}
+	for _, r := range kept {
+		_, runs[r.Key()] = r.Spec.(Reverter)
+	}
 	var stays []string
 	for _, lane := range read.lanes {
 		l := read.ledgers[lane]
@@ -40,20 +43,15 @@ func (p *Plan) planBack(ctx context.Context, kept []*Resource, read *reading, la
 			continue
 		}
 		p.Last.Hosts = append(p.Last.Hosts, lane)
-		addrs := slices.Sorted(maps.Keys(l.Last.Changed))
-		sort.SliceStable(addrs, func(i, j int) bool { return l.Last.Changed[addrs[i]].Order < l.Last.Changed[addrs[j]].Order })
-		for _, a := range addrs {
-			past := l.Last.Changed[a]
-			if len(past.Things) == 0 {
-				stays = append(stays, Key(Addr(a), lane))
-				continue
+		for _, a := range inOrder(l.Last.Changed) {
+			if k, past := Key(Addr(a), lane), l.Last.Changed[a]; len(past.Things) > 0 || past.Noted != nil && runs[k] {
+				todo[k] = past
+			} else {
+				stays = append(stays, k)
 			}
-			k := Key(Addr(a), lane)
-			todo[k] = past
-			names = append(names, k)
 		}
 	}
-	rs := p.backResources(kept, todo, names)
+	rs := p.backResources(kept, todo)
 	more := map[string][]Query{}
 	for _, r := range rs {
 		if _, ok := todo[r.Key()]; !ok {
@@ -69,28 +67,53 @@ func (p *Plan) planBack(ctx context.Context, kept []*Resource, read *reading, la
 	p.planApply(rs, nil, read)
 	if len(stays) > 0 {
 		ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Summary: "The rollback is incomplete",
-			Detail: fmt.Sprintf("A rollback restores files, packages and the states of services. The rollout also changed these, which stay as they are: %s.", listed(stays, 12))})
+			Detail: fmt.Sprintf("A rollback restores files, packages, services and apps. "+
+				"The rollout also changed these, which stay as they are: %s.", listed(stays, 12))})
 	}
 	return ds
 }
 
-// backResources returns the resources of a rollback: what is to be restored, the gates as
-// declared, and everything else as unchanged resources, which keep the order and the groups
-// complete.
-func (p *Plan) backResources(kept []*Resource, todo map[string]Past, names []string) []*Resource {
-	var rs []*Resource
+// inOrder returns the keys of pasts in the order in which they were recorded.
+func inOrder(pasts map[string]Past) []string {
+	return slices.SortedFunc(maps.Keys(pasts), func(a, b string) int {
+		return cmp.Or(pasts[a].Order-pasts[b].Order, strings.Compare(a, b))
+	})
+}
+
+// backResources returns the resources of a way back to the pasts in todo, which are by key: what
+// is to be restored, the gates as declared, and everything else as unchanged resources, which
+// keep the order and the groups complete.
+func (p *Plan) backResources(kept []*Resource, todo map[string]Past) []*Resource {
 	declared := map[string]bool{}
+	for _, r := range kept {
+		declared[r.Key()] = true
+	}
+	// What was removed returns in reverse order, and before the processes of its member restart.
+	var rs, removed []*Resource
+	lastRemoved := map[string][]string{} // by group and lane
+	for _, k := range slices.Backward(inOrder(todo)) {
+		if declared[k] {
+			continue
+		}
+		at := strings.LastIndexByte(k, '@')
+		addr, lane, member := k[:at], k[at+1:], member1(todo[k].Group, k[at+1:])
+		removed = append(removed, &Resource{Addr: Addr(addr), Lane: lane, Group: todo[k].Group, Needs: lastRemoved[member],
+			Source: p.desired.HostSource[lane], Within: "the ledger of " + lane, Spec: p.back(nil, todo[k])})
+		lastRemoved[member] = []string{k}
+	}
 	early := map[string][]string{} // by lane: what comes first
 	for _, r := range kept {
 		c := *r
 		past, changed := todo[r.Key()]
-		declared[r.Key()] = true
 		switch {
 		case changed:
-			c.Spec, c.Refuse, c.IgnoreChanges, c.Ahead, c.PreventDestroy = p.back(r.Spec, past), nil, nil, false, false
+			c.Spec, c.Refuse, c.IgnoreChanges, c.Baseline = p.back(r.Spec, past), nil, nil, ""
+			c.Ahead, c.PreventDestroy = false, false
 			if e, ok := c.Spec.(Early); ok && e.Early() {
 				early[c.Lane] = append(early[c.Lane], c.Key())
 				c.Needs, c.Triggers = nil, nil
+			} else if _, runs := r.Spec.(Reverter); runs {
+				c.Needs = slices.Concat(c.Needs, lastRemoved[member1(c.Group, c.Lane)])
 			}
 		case r.Gate:
 		default:
@@ -98,25 +121,17 @@ func (p *Plan) backResources(kept []*Resource, todo map[string]Past, names []str
 		}
 		rs = append(rs, &c)
 	}
-	for _, k := range names {
-		if declared[k] {
-			continue
-		}
-		at := strings.LastIndexByte(k, '@')
-		addr, lane := k[:at], k[at+1:]
-		rs = append(rs, &Resource{Addr: Addr(addr), Lane: lane, Group: todo[k].Group, Source: p.desired.HostSource[lane],
-			Within: "the ledger of " + lane, Spec: p.back(nil, todo[k])})
-	}
+	rs = append(rs, removed...)
 	for _, r := range rs {
 		if first := early[r.Lane]; len(first) > 0 && !slices.Contains(first, r.Key()) {
-			r.Needs = append(slices.Clone(r.Needs), first...)
+			r.Needs = slices.Concat(r.Needs, first)
 		}
 	}
 	return rs
 }
 
 func (p *Plan) back(s Spec, past Past) Spec {
-	if r, ok := s.(Returner); ok {
+	if r, ok := s.(Reverter); ok {
 		return r.Return(past)
 	}
 	if p.desired.Back == nil {
@@ -138,20 +153,4 @@ func listed(names []string, most int) string {
 func (p *Plan) takesBack(lane string) bool {
 	l := p.ledgers[lane]
 	return p.Last != nil && l != nil && l.Last.is(&Rollout{ID: p.Last.Run, Begun: p.Last.Begun})
-}
-
-// returned writes down that an item is as it was before the rollout.
-func (b *book) returned(it *Item) {
-	past, ok := b.pastOf(it)
-	if !ok {
-		return
-	}
-	addr := string(it.Addr)
-	delete(b.ledger.Last.Changed, addr)
-	b.asBefore(it)
-	if past.Entry != nil {
-		b.ledger.Owned[addr] = *past.Entry
-	} else {
-		delete(b.ledger.Owned, addr)
-	}
 }

@@ -201,48 +201,70 @@ func TestFailedMemberIsPutBack(t *testing.T) {
 	}
 }
 
-// What a lane doesn't keep comes from its source. If that is lost, the message says so, and the
-// ledger still knows that the rollout changed it.
-func TestPutBackFromSource(t *testing.T) {
-	for _, source := range []sourced{{known: Facts{"filem1": "the build before"}}, {lost: "Its file is gone."}} {
-		d, lanes := cluster(3, "1", oneByOne)
-		w := newWorld(lanes...)
-		mustWalk(t, mustMake(t, d, w, Options{}), w)
-		d, _ = cluster(3, "2", oneByOne)
-		for _, r := range d.Resources {
-			if r.Addr == "thing.svcm1" {
-				r.Spec = thing{Name: "svcm1", Value: "on", onTrigger: true, Risk: Restart, fail: true}
+// A member isn't restored if the way back is unsafe. If only a part of it can't be had, the rest
+// returns, the message says so, and the ledger still knows that the rollout changed that part.
+func TestRefusedRestore(t *testing.T) {
+	for _, unsafe := range []bool{true, false} {
+		mk := func(value string) *Desired {
+			d, _ := cluster(3, value, oneByOne)
+			other := res("m1", "other", value)
+			other.Group, other.Spec = "g", unrestorable{other.Spec.(thing), unsafe}
+			for _, r := range d.Resources {
+				if r.Addr == "thing.svcm1" {
+					r.Spec = thing{Name: "svcm1", Value: "on", onTrigger: true, Risk: Restart, fail: value == "2"}
+				}
 			}
+			d.Resources = append(d.Resources, other)
+			return d
 		}
-		d.Back = func(p Past) Spec {
-			if p.Things[0].ID != "filem1" {
-				return nothing{}
-			}
-			return source
+		w := newWorld("m1", "m2", "m3")
+		mustWalk(t, mustMake(t, mk("1"), w, Options{}), w)
+		r, ds := Walk(context.Background(), mustMake(t, mk("2"), w, Options{}), w, WalkOptions{})
+		after, _ := ParseLedger(w.lanes["m1"].ledger)
+		file, text := "1", "m1 was restored"
+		if unsafe {
+			file, text = "2", "m1 wasn't restored"
 		}
-		r, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{})
-		after, err := ParseLedger(w.lanes["m1"].ledger)
-		if err != nil || fmt.Sprint(r.PutBack) != "[m1]" {
-			t.Fatalf("%v %+v", err, r)
+		_, changed := after.Last.Changed["thing.other"]
+		if got := w.lanes["m1"].vals; got["filem1"] != file || got["other"] != "2" || !changed || len(r.PutBack) > 0 == unsafe {
+			t.Errorf("unsafe: %v: m1 has %v, and its ledger %+v", unsafe, got, after.Last)
 		}
-		_, changed := after.Last.Changed["thing.filem1"]
-		if got := w.lanes["m1"].vals["filem1"]; source.lost == "" && got != "the build before" {
-			t.Errorf("m1 has %v", got)
-		}
-		if lost := source.lost != ""; changed != lost || strings.Contains(ds[0].Detail, "Its file is gone.") != lost || after.Owned["thing.filem1"].Claim.IsZero() {
-			t.Errorf("lost: %v: %+v\n%v", lost, after.Last, ds)
+		if !strings.Contains(ds[0].Detail, text) || !strings.Contains(ds[0].Detail, "Its copy is gone.") {
+			t.Errorf("unsafe: %v: %v", unsafe, ds)
 		}
 	}
 }
 
-// sourced is a spec that knows where the previous state comes from.
-type sourced struct {
-	nothing
-	known Facts
-	lost  string
+// unrestorable is a thing whose way back has a problem.
+type unrestorable struct {
+	thing
+	unsafe bool
 }
 
-func (s sourced) Source() (Facts, string) { return s.known, s.lost }
+func (u unrestorable) Return(Past) Spec {
+	return decided{change: Change{Action: None, Problem: "Its copy is gone.", Unsafe: u.unsafe}}
+}
+
+// A member that stays out of service after its restore is restored again when the next attempt
+// fails too.
+func TestRestoredTwice(t *testing.T) {
+	w := newWorld("m1", "m2", "m3")
+	for _, value := range []string{"1", "2", "3"} {
+		d, _ := cluster(3, value, oneByOne)
+		for _, r := range d.Resources {
+			if r.Addr == "thing.svcm1" {
+				r.Spec = thing{Name: "svcm1", Value: "on", onTrigger: true, Risk: Restart, fail: value != "1"}
+			}
+		}
+		r, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{Holder: Holder{Run: value}})
+		if got := w.lanes["m1"].vals["filem1"]; got != "1" || (len(r.PutBack) == 1) != (value != "1") {
+			t.Fatalf("%s: m1 has %s: %v", value, got, ds)
+		}
+		if value == "2" {
+			w.lanes["m1"].vals["svcm1"] = "drained"
+		}
+	}
+}
 
 // After a change that is Final, a member whose gate fails isn't restored.
 func TestNoWayBack(t *testing.T) {
@@ -268,7 +290,7 @@ func TestNoWayBack(t *testing.T) {
 }
 
 // A run that was killed and the one that goes on are one rollout: a member that fails
-// in the second is put back to what it was before the first, wherever that ended.
+// in the second returns to the last state in which it served, wherever the first ended.
 func TestResumedMemberIsPutBack(t *testing.T) {
 	mk := func(value string, fail bool) *Desired {
 		d, _ := cluster(3, value, oneByOne)
@@ -291,19 +313,18 @@ func TestResumedMemberIsPutBack(t *testing.T) {
 			for _, l := range w.lanes {
 				l.held = nil
 			}
-			// After every other kill, m1 no longer serves. If it does, and the run had finished
-			// there, it stays as that run left it.
+			// After every other kill, m1 no longer serves. If it does, and was restarted with its
+			// new file, it stays so, whether or not the killed run could write that down.
 			good := "1"
-			if led, _ := ParseLedger(w.lanes["m1"].ledger); led.Last != nil && led.Last.ID == "two" {
-				if kill%2 == 1 {
-					w.lanes["m1"].vals["svcm1"] = "off"
-				} else if led.Last.Ended {
-					good, before = "2", led
-				}
+			if m1 := w.lanes["m1"]; kill%2 == 1 && m1.vals["filem1"] == "2" {
+				m1.vals["svcm1"] = "off"
+			} else if m1.started["svcm1"] > 1 {
+				good = "2"
+				before, _ = ParseLedger(m1.ledger)
 			}
 			r, ds := Walk(context.Background(), mustMake(t, mk(next, true), w, Options{}), w, WalkOptions{Holder: Holder{Run: "three"}})
-			if !ds.HasErrors() {
-				continue // it had done all there
+			if !ds.HasErrors() || next == good && w.lanes["m1"].vals["filem1"] == good {
+				continue // nothing was left to change there
 			}
 			if got := w.lanes["m1"].vals["filem1"]; got != good || fmt.Sprint(r.PutBack) != "[m1]" || w.lanes["m1"].vals["svcm1"] != "on" {
 				t.Errorf("killed after %d, then %s: m1 has %v, put back: %v", kill, next, w.lanes["m1"].vals, r.PutBack)
@@ -345,17 +366,20 @@ func TestMemberGoesBackToTheBeginOfItsStep(t *testing.T) {
 			}
 		}
 		want := "2"
-		if led, _ := ParseLedger(w.lanes["m1"].ledger); kill > 0 && led.Last.Ended {
-			want = w.lanes["m1"].vals["filem1"] // the third run had not begun there, or had ended
+		if w.lanes["m1"].started["svcm1"] > 2 {
+			want = "3" // the third run had restarted it
 		}
 		r, ds := run("four", mk("4", "m1"))
 		if got := w.lanes["m1"].vals["filem1"]; !ds.HasErrors() || got != want || fmt.Sprint(r.PutBack) != "[m1]" {
 			t.Errorf("killed after %d: m1 has %q, want %q, put back: %v", kill, got, want, r.PutBack)
 		}
 		after, _ := ParseLedger(w.lanes["m1"].ledger)
-		after.Last.Step, after.Last.Ended, after.Run, after.Unsettled = "", good.Last.Ended, good.Run, good.Unsettled
-		if kill == 0 && string(after.Bytes()) != string(good.Bytes()) {
-			t.Errorf("the ledger is\n%s\nwas\n%s", after.Bytes(), good.Bytes())
+		if got, want := fmt.Sprint(after.Owned), fmt.Sprint(good.Owned); kill == 0 && got != want {
+			t.Errorf("owned\n%s\nwas\n%s", got, want)
+		}
+		mustWalk(t, back(t, mk("4"), w), w)
+		if got := w.lanes["m1"].vals["filem1"]; got != "1" {
+			t.Errorf("killed after %d: the rollback gives m1 %q", kill, got)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package plan
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -66,7 +67,7 @@ func Walk(ctx context.Context, p *Plan, lanes Lanes, o WalkOptions) (*Result, di
 	again.rollout = again.nextRollout(o.Holder)
 	res.Plan = again
 	w := &walker{p: again, lanes: locked, o: o, s: rollout.NewSchedule(again.ix.g, again.rows, again.groups), books: map[string]*book{},
-		results: make(chan batchResult), res: res, did: map[string][]done{}, back: map[string]bool{},
+		results: make(chan batchResult), res: res, disturbed: map[string]bool{}, restored: map[string]bool{},
 		rested: map[int]bool{}, looking: map[int]bool{}, silent: map[string]bool{}, all: lanes, current: true}
 	for _, n := range touched {
 		w.books[n] = again.book(n, o.Holder)
@@ -100,9 +101,7 @@ type walker struct {
 	running int
 	total   int
 	stopped bool
-	cut     int               // changes under way when the run was aborted
-	did     map[string][]done // by group and lane: what this run did there
-	back    map[string]bool   // by group and lane: a restore was begun
+	cut     int // changes under way when the run was aborted
 	pauses  []pause
 	rested  map[int]bool // barriers whose pause is over
 	noting  int          // ledgers that are being written by themselves
@@ -111,6 +110,10 @@ type walker struct {
 	current bool            // the facts of the plan were read just now
 	decided map[int]bool    // items that were decided anew just now
 	silent  map[string]bool // lanes that didn't answer the queries of Shared resources
+
+	// By group and lane: disturbed has the members that this run changed, true for those that it
+	// took down. restored are those whose way back was begun.
+	disturbed, restored map[string]bool
 }
 
 // batchResult is what a lane's goroutine sends back: progress while it runs,
@@ -122,7 +125,7 @@ type batchResult struct {
 	verdicts []string // by position: why an item is not as it should be, "" when it is
 	err      error
 	facts    Facts    // of the lane, after the batch
-	back     *putBack // set if a member was restored: no batch of the plan
+	restore  *restore // set if a failed member was read or restored: no batch of the plan
 	noted    bool     // only the ledger was written: no batch of the plan
 	look     *look    // set if members were checked: no batch of the plan
 	renewal  *renewal // set if members were read again before their batches
@@ -158,8 +161,8 @@ func (w *walker) run(ctx context.Context) diag.List {
 				if r.err != nil {
 					w.books[r.b.Lane].unwritten()
 				}
-			case r.back != nil:
-				w.putBackDone(r)
+			case r.restore != nil:
+				w.restoreEnded(ctx, r)
 			default:
 				w.finished(ctx, r)
 			}
@@ -176,7 +179,7 @@ func (w *walker) run(ctx context.Context) diag.List {
 		}
 	}
 	w.flush(ctx)
-	if left := w.s.Remaining(); left > 0 || w.cut > 0 {
+	if left := w.s.Remaining(); left > 0 || w.cut > 0 || w.res.Failed > 0 && w.stopping() {
 		w.res.Skipped += left
 		w.res.Stopped = true
 		if ctx.Err() != nil {
@@ -189,16 +192,20 @@ func (w *walker) run(ctx context.Context) diag.List {
 	return w.ds
 }
 
-// dispatch hands every idle lane what it may do now.
-func (w *walker) dispatch(ctx context.Context) {
-	if w.stopped || ctx.Err() != nil {
-		return
-	}
+// stopping reports whether the run was asked to stop.
+func (w *walker) stopping() bool {
 	select {
 	case <-w.o.Stop:
 		w.stopped = true
-		return
 	default:
+	}
+	return w.stopped
+}
+
+// dispatch hands every idle lane what it may do now.
+func (w *walker) dispatch(ctx context.Context) {
+	if w.stopping() || ctx.Err() != nil {
+		return
 	}
 	w.between(ctx)
 	most := Options{Parallelism: w.o.Parallelism}.parallelism()
@@ -230,18 +237,21 @@ func (w *walker) dispatch(ctx context.Context) {
 // begin sends a batch to its lane.
 func (w *walker) begin(ctx context.Context, b *rollout.Batch) {
 	w.running++
-	book, l := w.books[b.Lane], w.lanes[b.Lane]
-	msg := Batch{Stop: w.o.Stop, Ledger: book.begin(w.p, b, l)}
-	if book.anew {
-		msg.Anew = w.p.rollout.ID
-	}
-	msg.Again = book.step()
+	l := w.lanes[b.Lane]
+	msg := w.books[b.Lane].begin(w.p, b, l)
+	msg.Stop = w.o.Stop
+	var items []*Item
 	for i, n := range b.Nodes {
 		it := w.p.item[n]
+		items = append(items, it)
 		msg.Steps = append(msg.Steps, Step{Key: it.Key(), Ops: it.Change.Ops, After: b.After[i]})
 		w.emit(Event{Type: ApplyStart, Lane: b.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action, OpTotal: len(it.Change.Ops)})
 	}
-	go w.carryOut(ctx, l, b, msg)
+	go func() {
+		r := carryOut(ctx, l, msg, items, func(p Progress) { w.results <- batchResult{b: b, progress: &p} })
+		r.b = b
+		w.results <- r
+	}()
 }
 
 // note writes the ledgers of lanes that have to wait for others. Their next batch would write
@@ -258,18 +268,15 @@ func (w *walker) note(ctx context.Context, most int) {
 		if w.s.Busy[lane] || w.books[lane].failed {
 			continue
 		}
-		bytes := w.books[lane].changed()
-		if bytes == nil {
+		msg := w.books[lane].changed()
+		if msg.Ledger == nil {
 			continue
 		}
-		w.running++
 		w.noting++
-		w.s.Busy[lane] = true
-		l, b := w.lanes[lane], &rollout.Batch{Lane: lane}
-		go func() {
-			_, err := l.Run(ctx, Batch{Ledger: bytes}, func(Progress) {})
-			w.results <- batchResult{b: b, noted: true, err: err}
-		}()
+		w.onLane(lane, func(l Lane) batchResult {
+			_, err := l.Run(ctx, msg, func(Progress) {})
+			return batchResult{noted: true, err: err}
+		})
 	}
 }
 
@@ -282,42 +289,45 @@ func sortedLanes(books map[string]*book) []string {
 	return out
 }
 
-// carryOut runs in the lane's goroutine: send the batch, then read again.
-func (w *walker) carryOut(ctx context.Context, l Lane, b *rollout.Batch, msg Batch) {
-	r := batchResult{b: b, verdicts: make([]string, len(b.Nodes))}
-	r.outcomes, r.err = l.Run(ctx, msg, func(p Progress) { w.results <- batchResult{b: b, progress: &p} })
-	if r.err == nil {
-		r.err = w.verify(ctx, l, b, &r)
+// carryOut runs in the lane's goroutine: send the batch, then read again. items are those of the
+// batch's steps.
+func carryOut(ctx context.Context, l Lane, msg Batch, items []*Item, on func(Progress)) batchResult {
+	r := batchResult{verdicts: make([]string, len(items))}
+	if r.outcomes, r.err = l.Run(ctx, msg, on); r.err == nil {
+		r.err = verify(ctx, l, items, &r)
 	}
-	w.results <- r
+	return r
+}
+
+// distinct returns the first query of each key.
+func distinct(qs []Query) []Query {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(qs, func(q Query) bool {
+		k := q.Key()
+		again := seen[k]
+		seen[k] = true
+		return again
+	})
 }
 
 // verify reads what the batch changed once more: what is still different after
 // its operations succeeded is an error, not a surprise of the next plan.
-func (w *walker) verify(ctx context.Context, l Lane, b *rollout.Batch, r *batchResult) error {
+func verify(ctx context.Context, l Lane, items []*Item, r *batchResult) error {
 	var qs []Query
-	seen := map[string]bool{}
-	for i, n := range b.Nodes {
-		if r.outcomes[i].Skipped || r.outcomes[i].Err != nil || w.p.item[n].Gate {
-			continue
-		}
-		for _, q := range w.p.item[n].Spec.Queries() {
-			if k := q.Key(); !seen[k] {
-				seen[k] = true
-				qs = append(qs, q)
-			}
+	for i, it := range items {
+		if !r.outcomes[i].Skipped && r.outcomes[i].Err == nil && !it.Gate {
+			qs = append(qs, it.Spec.Queries()...)
 		}
 	}
 	if len(qs) == 0 {
 		return nil
 	}
-	got, err := l.Read(ctx, qs)
+	got, err := l.Read(ctx, distinct(qs))
 	if err != nil {
 		return fmt.Errorf("the changes were made but could not be verified: %w", err)
 	}
 	r.facts = got.Facts
-	for i, n := range b.Nodes {
-		it := w.p.item[n]
+	for i, it := range items {
 		if r.outcomes[i].Skipped || r.outcomes[i].Err != nil || it.Gate {
 			continue
 		}
@@ -390,11 +400,11 @@ func (w *walker) flush(ctx context.Context) {
 		}
 	}
 	write := func(lane string, b *book) error {
-		bytes, drop := b.final(settled), settled && b.back
-		if bytes == nil && !drop {
+		msg := b.final(settled)
+		if msg.Ledger == nil {
 			return nil
 		}
-		_, err := w.lanes[lane].Run(ctx, Batch{Ledger: bytes, Settled: drop}, func(Progress) {})
+		_, err := w.lanes[lane].Run(ctx, msg, func(Progress) {})
 		return err
 	}
 	// Hosts that left come first: until they are done, the ledgers of the others must name

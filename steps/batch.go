@@ -25,28 +25,18 @@ const (
 //
 // A WaitFor is an error: the lane carries a batch out in parts around it.
 func CompileBatch(b plan.Batch, paths Paths) (Message, func([]Result) []plan.Outcome, error) {
-	m := Message{Vars: map[string]string{"cf_state": paths.Dir, "cf_backup": paths.Backup, "cf_stage": paths.Stage, "cf_step": b.Again}}
+	m := Message{Vars: map[string]string{"cf_state": paths.Dir, "cf_backup": paths.Backup, "cf_stage": paths.Stage, "cf_into": b.Into}}
 	var first []int
 	if b.Ledger != nil {
 		script, err := compileLedger(b.Ledger, paths)
 		if err != nil {
 			return Message{}, nil, err
 		}
-		if b.Anew != "" {
-			// Drop the old copies before the new ledger is written, because the copies that a
-			// ledger promises must exist. If the ledger already names this rollout, an earlier
-			// answer was lost and the copies are the new ones.
-			script = fmt.Sprintf("[ ! -e \"$cf_backup\" ] || grep -q -s -F %s %s || %s || exit\n%s", word(`"`+b.Anew+`"`), word(paths.Ledger), dropBackups, script)
+		if len(b.Ledger) > 0 {
+			script += dropCopies(b.Copies)
 		}
 		m.Items = append(m.Items, Item{Script: script, Name: ledgerItem, Step: -1, Op: -1})
 		first = []int{0}
-	}
-	if b.Settled {
-		script, err := CompileOp(DropBackups{})
-		if err != nil {
-			return Message{}, nil, err
-		}
-		m.Items = append(m.Items, Item{Script: script, Name: "backups", After: first, Step: -1, Op: -1})
 	}
 	ops := make([]plan.Operation, len(m.Items)) // of the items
 	last := make([]int, len(b.Steps))           // item that ends a step; -1 for a step without operations
@@ -105,9 +95,6 @@ func toTheEnd(op plan.Operation) bool {
 func unheard(op plan.Operation, script string) string {
 	return "cf_unheard " + Quote(op.Describe()) + " " + Quote(script)
 }
-
-// dropBackups removes all that a Backup kept.
-const dropBackups = `{ [ ! -e "$cf_backup" ] || rm -rf -- "$cf_backup"; }`
 
 func compileLedger(ledger []byte, paths Paths) (string, error) {
 	for _, p := range []string{paths.Dir, paths.Ledger} {

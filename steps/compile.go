@@ -63,16 +63,7 @@ func CompileOp(op plan.Operation) (string, error) {
 	case Expander:
 		return compileExpander(o)
 	case Restore:
-		if err := checkPath(o.Path); err != nil {
-			return "", err
-		}
-		script := fmt.Sprintf("cf_restore %s %s", word(o.Path), word(kept(o.Path)))
-		if o.Keep {
-			script += " keep"
-		}
-		return script, nil
-	case DropBackups:
-		return dropBackups, nil
+		return compileRestore(o)
 	case Install:
 		return compileInstall(o)
 	case Uninstall:
@@ -124,7 +115,9 @@ func compileRead(qs []plan.Query, ledgerPath string, seen *Seen) (Message, func(
 	for _, q := range qs {
 		switch q := q.(type) {
 		case Kept:
-			r.askBoth(q.files(backup))
+			for _, f := range q.files(backup) {
+				r.ask(f)
+			}
 			made = append(made, func(f plan.Facts) { f[q.Key()] = q.answer(backup, f) })
 		case Ran:
 			r.askBoth(q.files(ledgerPath))

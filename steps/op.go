@@ -41,21 +41,16 @@ type Upload struct {
 
 func (o WriteFile) Describe() string { return "write " + o.Path }
 
-// Restore restores what a Backup kept of a path, the old file or its absence, and drops the
-// copy. Without a copy it does nothing. With Keep the copy stays, and the restored file gets
-// the current time.
+// Restore restores what a Backup kept of a path, the old file or its absence. Without a copy it
+// does nothing. The copy stays.
 type Restore struct {
 	Path string
-	Keep bool
+	From string // the directory of the copy; see plan.Thing.Copy
+	// Touch gives the file the current time, so that running services count as outdated.
+	Touch bool
 }
 
 func (o Restore) Describe() string { return "put back " + o.Path }
-
-// DropBackups forgets every copy that a Backup kept: what was changed since then
-// has proved itself.
-type DropBackups struct{}
-
-func (o DropBackups) Describe() string { return "forget replaced files" }
 
 // SetMeta sets mode and owner of something that exists.
 type SetMeta struct {
@@ -172,6 +167,9 @@ type Expander interface {
 	plan.Operation
 	Expand() ([]plan.Operation, error)
 }
+
+// Replacer is an Expander or Borrower that names the files which its parts replace, with Backup.
+type Replacer interface{ Replaces() []string }
 
 // Borrower is an operation that needs files of lanes, as they are when it is
 // carried out: the key of an authority, to sign with. The lane of the operation

@@ -113,7 +113,7 @@ func TestUnpackAnew(t *testing.T) {
 		if got := names(t, dir+"/opt"); got != "" {
 			t.Errorf("what was not there came back as %s", got)
 		}
-		must(t, do(t, sh, dir, unpack("one"), DropBackups{}, SetMeta{Path: app, Mode: 0o750, SetMode: true}))
+		must(t, do(t, sh, dir, unpack("one"), Remove{Path: testPaths(dir).Backup, Recursive: true}, SetMeta{Path: app, Mode: 0o750, SetMode: true}))
 		running, err := os.Open(app + "/bin/app")
 		if err != nil {
 			t.Fatal(err)
@@ -141,7 +141,7 @@ func TestUnpackAnew(t *testing.T) {
 		if b, err := io.ReadAll(running); err != nil || string(b) != "one" {
 			t.Errorf("what is open there became %q %v", b, err)
 		}
-		must(t, do(t, sh, dir, Restore{Path: app, Keep: true}))
+		must(t, do(t, sh, dir, Restore{Path: app, Touch: true}))
 		is("one")
 	})
 }

@@ -12,25 +12,6 @@ import (
 // octal renders the bits of a mode as chmod wants them; see WriteFile.Mode.
 func octal(m fs.FileMode) string { return fmt.Sprintf("%04o", uint32(m)&0o7777) }
 
-// kept is the name that a path has in the backup directory: readable, and short
-// enough for any file system.
-func kept(p string) string {
-	name := strings.NewReplacer("%", "%25", "/", "%2F").Replace(strings.TrimPrefix(p, "/"))
-	if len(name) <= 200 {
-		return name
-	}
-	sum := sha256.Sum256([]byte(p))
-	return name[:100] + "%" + hex.EncodeToString(sum[:16])
-}
-
-// keep renders a Backup of what is at a path.
-func keep(p string, backup bool) string {
-	if !backup {
-		return ""
-	}
-	return fmt.Sprintf("cf_keep %s %s\n", word(p), word(kept(p)))
-}
-
 func owner(user, group string) string { return user + ":" + group }
 
 func compileWriteFile(o WriteFile) (string, error) {

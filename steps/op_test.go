@@ -35,7 +35,7 @@ func TestCompileOp(t *testing.T) {
 		{Remove{Path: "/x"}, "rm -f -- /x"},
 		{Remove{Path: "/x", Recursive: true, Backup: true}, "cf_keep /x x\nrm -rf -- /x"},
 		{Remove{Path: "/x", OnlyEmpty: true}, "if [ -d /x ]; then rmdir -- /x 2>/dev/null || :; fi"},
-		{Restore{Path: "/etc/x"}, "cf_restore /etc/x etc%2Fx"},
+		{Restore{Path: "/etc/x", From: "run", Touch: true}, "cf_restore /etc/x run/etc%2Fx touch"},
 		{MakeDir{Path: "/x", Mode: 0o750, Owner: "a"}, "cf_dir /x 0750 a:"},
 		{MakeLink{Path: "/x", Target: "a b"}, "cf_link /x 'a b'"},
 		{Install{Packages: []PackageSpec{{Name: "a"}, {Name: "b", Version: "1:2-3"}, {Name: "c", File: "/c.deb"}}, Refresh: true, NoStart: true},
@@ -138,10 +138,6 @@ func TestBackupAndRestore(t *testing.T) {
 		}
 		if f, _ := (File{Path: p("old")}).In(ask(t, sh, File{Path: p("old")}).Facts); f.Mode != 0o604 || f.Owner != "daemon" {
 			t.Errorf("%+v", f)
-		}
-		must(t, do(t, sh, dir, write("old", "x"), DropBackups{}, Restore{Path: p("old")}))
-		if mustRead(t, p("old")) != "x" {
-			t.Error("a dropped backup was put back")
 		}
 	})
 }

@@ -13,10 +13,12 @@ import (
 
 // Kinds of things that a rollout replaces and that can be brought back.
 const (
-	PathThing    = "path"
+	PathThing    = "path" // a file, a link or a directory, with its mode and owner
 	TreeThing    = "tree" // a directory with an unpacked archive
 	PackageThing = "package"
+	HoldThing    = "hold" // whether a package is held: "true" or "false"
 	ServiceThing = "service"
+	SysctlThing  = "sysctl"
 )
 
 // Gone is the state of a path where nothing is, of a directory without an archive, of a
@@ -37,16 +39,28 @@ func States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
 		}
 	}
 	at := func(p string, backup bool) {
-		add(plan.Thing{Kind: PathThing, ID: p, Was: pathState(p, facts), Kept: backup})
+		t := plan.Thing{Kind: PathThing, ID: p}
+		if f, ok := anyFile(p, facts); ok && f.Error == "" {
+			t = PathAs(p, f)
+		}
+		t.Kept = backup
+		add(t)
 	}
 	for _, op := range ops {
 		switch o := op.(type) {
 		case WriteFile:
 			at(o.Path, o.Backup)
 		case Remove:
-			if o.Backup || !o.Recursive && !o.OnlyEmpty {
+			if o.Backup || !o.Recursive {
 				at(o.Path, o.Backup)
 			}
+		case SetMeta:
+			at(o.Path, false)
+		case MakeDir:
+			if list, ok := (Listing{Path: o.Path}).In(facts); ok && !list.Exists && list.Error == "" {
+				add(plan.Thing{Kind: PathThing, ID: o.Path, Was: Gone})
+			}
+			at(o.Path, false)
 		case MakeLink:
 			at(o.Path, false)
 		case Fetch:
@@ -55,6 +69,10 @@ func States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
 			at(o.To, o.Backup)
 		case CopyAll:
 			for _, p := range o.files(facts) {
+				at(p, true)
+			}
+		case Replacer:
+			for _, p := range o.Replaces() {
 				at(p, true)
 			}
 		case Relay:
@@ -71,6 +89,13 @@ func States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
 			for _, n := range o.Names {
 				add(plan.Thing{Kind: PackageThing, ID: n, Was: packageState(n, facts)})
 			}
+		case Hold:
+			if f, _ := anyPackage(o.Name, facts); f.Version != "" {
+				add(plan.Thing{Kind: HoldThing, ID: o.Name, Was: strconv.FormatBool(f.Held)})
+			}
+		case SetSysctl:
+			f, _ := Sysctl{o.Name}.In(facts)
+			add(plan.Thing{Kind: SysctlThing, ID: o.Name, Was: f.Value})
 		case ServiceDo:
 			if o.Verb != DaemonLoad {
 				add(plan.Thing{Kind: ServiceThing, ID: o.Name, Was: ServiceState(facts, o.Name)})
@@ -95,49 +120,18 @@ func passing(p string) bool {
 	return false
 }
 
-// stateOf is the state of a thing by facts; "" where these do not tell.
-func stateOf(t plan.Thing, facts plan.Facts) string {
-	switch t.Kind {
-	case PathThing:
-		return pathState(t.ID, facts)
-	case TreeThing:
-		return TreeState(facts, t.ID)
-	case PackageThing:
-		return packageState(t.ID, facts)
-	case ServiceThing:
-		return ServiceState(facts, t.ID)
-	}
-	return ""
-}
-
-func pathState(p string, facts plan.Facts) string {
-	f, ok := anyFile(p, facts)
-	if !ok || f.Error != "" {
-		return ""
-	}
-	return FileState(f)
-}
-
-// FileState tells two states of a file apart without its content, which may be
-// secret.
-func FileState(f FileFact) string {
-	switch f.Kind {
-	case Absent:
-		return Gone
-	case Regular:
-		// Keep it short: ledgers have it for every file, and every plan reads them.
-		return fmt.Sprintf("%s/%d/%o/%s:%s", strconv.FormatInt(f.ModTime.UnixNano(), 36), f.Size, f.Mode, f.Owner, f.Group)
-	case Symlink:
-		return "link to " + f.Target
-	}
-	return string(f.Kind)
-}
-
 // TreeState tells by the TreeMark of a directory which archive is unpacked there.
 func TreeState(facts plan.Facts, dir string) string {
 	mark, ok := anyFile(dir+"/"+TreeMark, facts)
+	if !ok {
+		return ""
+	}
+	return markState(mark)
+}
+
+func markState(mark FileFact) string {
 	switch {
-	case !ok || mark.Error != "":
+	case mark.Error != "":
 		return ""
 	case mark.Kind == Absent:
 		return Gone
@@ -189,33 +183,4 @@ func ParseServiceState(state string) PastService {
 		s.StartedAt = time.UnixMicro(us).UTC()
 	}
 	return s
-}
-
-// Kept asks what a Backup keeps of a path, and up to Content bytes of a file.
-type Kept struct {
-	Path    string
-	Content int
-}
-
-func (q Kept) Key() string                      { return fmt.Sprintf("kept:%s:%d", q.Path, q.Content) }
-func (q Kept) In(f plan.Facts) (KeptFact, bool) { return fact[KeptFact](q, f) }
-
-// KeptFact answers Kept. Nothing is kept where File is Absent and Absence is not
-// noted.
-type KeptFact struct {
-	File    FileFact // the copy
-	Absence bool     // nothing was at the path
-}
-
-// files are the questions that answer Kept, for backups in a directory.
-func (q Kept) files(dir string) (file, note File) {
-	at := path.Join(dir, kept(q.Path))
-	return File{Path: at, Digest: true, Content: q.Content}, File{Path: at + ".absent"}
-}
-
-func (q Kept) answer(dir string, facts plan.Facts) KeptFact {
-	file, note := q.files(dir)
-	have, _ := file.In(facts)
-	absent, _ := note.In(facts)
-	return KeptFact{File: have, Absence: absent.Kind != Absent}
 }

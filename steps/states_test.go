@@ -19,6 +19,9 @@ func TestStates(t *testing.T) {
 		File{Path: "/bad"}.Key():                                            FileFact{Error: "permission denied"},
 		File{Path: "/a:true:0"}.Key():                                       FileFact{Kind: Dir},
 		Package{Name: "p", Candidate: true, Unless: "*"}.Key():              PackageFact{Version: "1"},
+		File{Path: "/d"}.Key():                                              FileFact{Kind: Dir, Mode: 0o750, Owner: "u", Group: "g"},
+		Listing{Path: "/listed"}.Key():                                      ListingFact{},
+		Sysctl{"k"}.Key():                                                   SysctlFact{Exists: true, Value: "1"},
 		Package{Name: "q"}.Key():                                            PackageFact{},
 		Service{"on"}.Key():                                                 ServiceFact{Loaded: true, Active: "active", Enabled: "enabled", StartedAt: at},
 		Service{"off"}.Key():                                                ServiceFact{Loaded: true, Active: "inactive", Enabled: "disabled"},
@@ -31,28 +34,37 @@ func TestStates(t *testing.T) {
 		op   plan.Operation
 		want string
 	}{
-		{WriteFile{Path: "/a", Backup: true}, "[{path /a " + strconv.FormatInt(at.UnixNano(), 36) + "/3/644/root:root  true}]"},
-		{WriteFile{Path: "/n"}, "[{path /n absent  false}]"},
-		{Fetch{Path: "/a", Backup: true}, "[{path /a " + strconv.FormatInt(at.UnixNano(), 36) + "/3/644/root:root  true}]"},
-		{Copy{From: "/a", To: "/l", Backup: true}, "[{path /l link to /a  true}]"},
-		{Remove{Path: "/l"}, "[{path /l link to /a  false}]"},
-		{Remove{Path: "/unknown", Backup: true}, "[{path /unknown   true}]"},
+		{WriteFile{Path: "/a", Backup: true}, "[{path /a " + strconv.FormatInt(at.UnixNano(), 36) + "/3/644/root:root true}]"},
+		{WriteFile{Path: "/n"}, "[{path /n absent false}]"},
+		{Fetch{Path: "/a", Backup: true}, "[{path /a " + strconv.FormatInt(at.UnixNano(), 36) + "/3/644/root:root true}]"},
+		{Copy{From: "/a", To: "/l", Backup: true}, "[{path /l link to /a true}]"},
+		{Remove{Path: "/l"}, "[{path /l link to /a false}]"},
+		{Remove{Path: "/unknown", Backup: true}, "[{path /unknown  true}]"},
 		{Remove{Path: "/unknown"}, "[]"},
 		{WriteFile{Path: "/bad"}, "[]"},
 		{Remove{Path: "/a", Recursive: true}, "[]"},
 		{WriteFile{Path: "/var/cache/clusterform/x.deb"}, "[]"},
 		{WriteFile{Path: "/var/lib/clusterform/a/original/x"}, "[]"},
-		{Unpack{Dir: "/opt/a", Anew: true}, "[{tree /opt/a 1234  true}]"},
+		{Unpack{Dir: "/opt/a", Anew: true}, "[{tree /opt/a 1234 true}]"},
 		{Unpack{Dir: "/opt/a"}, "[]"},
-		{Install{Packages: []PackageSpec{{Name: "p"}, {Name: "q"}, {Name: "r"}}}, "[{package p 1  false} {package q absent  false}]"},
-		{Uninstall{Names: []string{"p"}}, "[{package p 1  false}]"},
-		{ServiceDo{Name: "on", Verb: RestartIt}, fmt.Sprintf("[{service on running %d enabled  false}]", at.UnixMicro())},
-		{ServiceDo{Name: "off", Verb: Start}, "[{service off stopped 0 disabled  false}]"},
-		{ServiceDo{Name: "none", Verb: Start}, "[{service none absent  false}]"},
+		{Install{Packages: []PackageSpec{{Name: "p"}, {Name: "q"}, {Name: "r"}}}, "[{package p 1 false} {package q absent false}]"},
+		{Uninstall{Names: []string{"p"}}, "[{package p 1 false}]"},
+		{ServiceDo{Name: "on", Verb: RestartIt}, fmt.Sprintf("[{service on running %d enabled false}]", at.UnixMicro())},
+		{ServiceDo{Name: "off", Verb: Start}, "[{service off stopped 0 disabled false}]"},
+		{ServiceDo{Name: "none", Verb: Start}, "[{service none absent false}]"},
 		{ServiceDo{Verb: DaemonLoad}, "[]"},
 		{Command{Label: "x"}, "[]"},
+		{SetMeta{Path: "/d"}, "[{path /d directory/0/750/u:g false}]"},
+		{MakeDir{Path: "/listed"}, "[{path /listed absent false}]"},
+		{Hold{Name: "p", Hold: true}, "[{hold p false false}]"},
+		{Hold{Name: "q", Hold: true}, "[]"},
+		{SetSysctl{Name: "k", Value: "2"}, "[{sysctl k 1 false}]"},
 	} {
-		if got := fmt.Sprint(States([]plan.Operation{c.op}, f)); got != c.want {
+		var things []string
+		for _, t := range States([]plan.Operation{c.op}, f) {
+			things = append(things, fmt.Sprintf("{%s %s %s %v}", t.Kind, t.ID, t.Was, t.Kept))
+		}
+		if got := fmt.Sprint(things); got != c.want {
 			t.Errorf("%s: %s, want %s", c.op.Describe(), got, c.want)
 		}
 	}
@@ -82,7 +94,7 @@ func TestKept(t *testing.T) {
 		}
 		must(t, do(t, sh, dir, WriteFile{Path: p("f"), Content: []byte("second"), Mode: 0o600, Backup: true}, WriteFile{Path: p("n"), Content: []byte("x"), Mode: 0o600, Backup: true}))
 		for range 2 {
-			must(t, do(t, sh, dir, Restore{Path: p("f"), Keep: true}, Restore{Path: p("n"), Keep: true}))
+			must(t, do(t, sh, dir, Restore{Path: p("f"), Touch: true}, Restore{Path: p("n"), Touch: true}))
 			st, err := os.Stat(p("f"))
 			if err != nil || mustRead(t, p("f")) != "first" || time.Since(st.ModTime()) > time.Minute {
 				t.Errorf("%v %v", st, err)

@@ -413,10 +413,6 @@ func (l *lane) outputs(ctx stdcontext.Context, ps []*images.Product, facts []ima
 // States implements plan.Lane: nothing is kept here.
 func (l *lane) States([]plan.Operation, plan.Facts) []plan.Thing { return nil }
 
-// Undo implements plan.Lane: an image that was replaced is still where its digest
-// says, and the next run puts the tag right.
-func (l *lane) Undo([]plan.Operation, plan.Facts, []plan.Thing) []plan.Operation { return nil }
-
 // Lock implements plan.Lane. Builders and registries are made for many users at a
 // time: nothing is locked.
 func (l *lane) Lock(stdcontext.Context, plan.Holder) error { return nil }

@@ -32,6 +32,7 @@ func (h *Host) Do(op plan.Operation) error {
 
 func (h *Host) do(op plan.Operation) error {
 	h.Now = h.Now.Add(1e9)
+	h.keep(op)
 	switch o := op.(type) {
 	case steps.Expander:
 		parts, err := o.Expand()
@@ -55,7 +56,7 @@ func (h *Host) do(op plan.Operation) error {
 	case steps.Relay:
 		return fmt.Errorf("no host has %s", o.From)
 	case steps.Restore:
-		return fmt.Errorf("a host in memory keeps no copy of %s", o.Path)
+		return h.restore(o)
 	case steps.MakeLink:
 		return h.put(o.Path, Node{Kind: steps.Symlink, Target: o.Target, Mode: 0o777}, "", "")
 	case steps.SetMeta:

@@ -5,7 +5,7 @@
 // Every stage of a scenario is checked for what must hold of all resources: a
 // diff gives the same change twice, what was done leaves nothing to do,
 // operations done twice end as done once, a run killed at any operation ends as
-// an undisturbed one when it is run again, no secret shows anywhere, and
+// an undisturbed one when it is run again, a rollback restores it, no secret shows anywhere, and
 // destroying leaves nothing owned. It is for tests only and must not be imported
 // by anything else. Start reading at Run.
 package conformance
@@ -76,6 +76,9 @@ type Host struct {
 	Stdin  []string // what commands read
 	// untold are the host's records of commands that ended after the last ledger was written.
 	untold map[string]string
+	// copies are what operations kept, and into is the directory for those of the current batch.
+	copies map[copyOf]map[string]Node
+	into   string
 }
 
 // Node is something in the file system.
@@ -116,7 +119,7 @@ func (h *Host) clone() *Host {
 	c.Users, c.Groups, c.Sysctls = maps.Clone(h.Users), maps.Clone(h.Groups), maps.Clone(h.Sysctls)
 	c.Offers, c.Unlisted = maps.Clone(h.Offers), maps.Clone(h.Unlisted)
 	c.Ledger, c.Done, c.Stdin = slices.Clone(h.Ledger), slices.Clone(h.Done), slices.Clone(h.Stdin)
-	c.untold = maps.Clone(h.untold)
+	c.untold, c.copies = maps.Clone(h.untold), maps.Clone(h.copies)
 	return &c
 }
 
@@ -192,6 +195,8 @@ func (h *Host) answer(q plan.Query) any {
 	switch q := q.(type) {
 	case steps.File:
 		return h.file(q)
+	case steps.Kept:
+		return h.kept(q)
 	case steps.Listing:
 		return h.listing(q.Path)
 	case steps.Package:

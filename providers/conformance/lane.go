@@ -45,7 +45,9 @@ func (l lane) Run(_ context.Context, b plan.Batch, _ func(plan.Progress)) ([]pla
 		if len(b.Ledger) == 0 {
 			l.h.forget()
 		}
+		l.h.dropCopies(b.Copies)
 	}
+	l.h.into = b.Into
 	out := make([]plan.Outcome, len(b.Steps))
 	for i, s := range b.Steps {
 		out[i].Failed = -1
@@ -124,10 +126,6 @@ const stateDir = "/var/lib/clusterform/test"
 
 func (l lane) States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
 	return steps.States(ops, facts)
-}
-
-func (l lane) Undo(ops []plan.Operation, before plan.Facts, earlier []plan.Thing) []plan.Operation {
-	return steps.UndoAll(ops, before, earlier)
 }
 
 func (l lane) Lock(context.Context, plan.Holder) error { return nil }

@@ -67,6 +67,7 @@ type scenario struct {
 	blocks  string
 	secrets []string
 	dirty   bool
+	back    bool // its runs are rollbacks
 }
 
 func (s *scenario) file(name string) ([]byte, bool) {
@@ -150,6 +151,7 @@ func (s *scenario) stage(n int) bool {
 	undisturbed := s.walked(p)
 	s.twice(d, undisturbed)
 	s.killed(d, undisturbed, plan.Options{})
+	s.rolledBack(d, undisturbed)
 	s.hosts = undisturbed
 	return true
 }
@@ -346,7 +348,11 @@ func (s *scenario) killed(d *plan.Desired, want Hosts, o plan.Options) {
 func (s *scenario) same(want, got Hosts, when string) {
 	s.t.Helper()
 	for n := range want {
-		if diff := differences(want[n].State(), got[n].State()); diff != "" {
+		diff := differences(want[n].State(), got[n].State())
+		if s.back {
+			diff = incidental.ReplaceAllString(diff, "")
+		}
+		if diff != "" {
 			s.t.Errorf("%s, %s is not as after an undisturbed run:\n%s", when, n, diff)
 		}
 	}

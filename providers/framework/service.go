@@ -77,8 +77,7 @@ func (s Service) migrates(facts plan.Facts) string {
 
 var (
 	_ linux.Starter = Service{}
-	_ plan.Returner = Service{}
-	_ plan.Noter    = Service{}
+	_ plan.Reverter = Service{}
 )
 
 func (s Service) StartedFrom(t linux.Traces) plan.Spec {
@@ -86,7 +85,7 @@ func (s Service) StartedFrom(t linux.Traces) plan.Spec {
 	return s
 }
 
-// Note implements plan.Noter: it records that a rollout migrates the stored data, because such
+// Note implements plan.Reverter: it records that a rollout migrates the stored data, because such
 // a rollout can't be undone.
 func (s Service) Note(in plan.Input) map[string]string {
 	if have := s.migrates(in.Facts); have != "" {
@@ -98,7 +97,8 @@ func (s Service) Note(in plan.Input) map[string]string {
 const migratedFrom = "migrated from"
 
 func (s Service) Return(past plan.Past) plan.Spec {
-	if v := past.Noted[migratedFrom]; v != "" {
+	// An instance that failed before it led can go back alone; see plan.Change.Final.
+	if v := past.Noted[migratedFrom]; v != "" && !past.Alone {
 		return linux.Refused(fmt.Sprintf("The last rollout upgraded %s from %s, which can't read what the new version has written to ZooKeeper. To go back, declare the old version with another zk_path, and restore the copy from before the upgrade there.", s.f.Title, v))
 	}
 	if own, ok := s.Service.Return(past).(linux.Service); ok {

@@ -1,8 +1,10 @@
 package linux
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -10,11 +12,11 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Back makes the spec that restores what the last rollout replaced for one resource. It checks
+// Back makes the spec that restores what a change replaced for one resource. It checks
 // now whether a package file on the workstation is still there.
 func Back(past plan.Past) plan.Spec {
 	s := back{Past: past}
-	if why := s.member(); why != "" {
+	if why := memberRefusal(past); why != "" {
 		return refused{why}
 	}
 	for _, t := range past.Things {
@@ -24,8 +26,6 @@ func Back(past plan.Past) plan.Spec {
 	}
 	return s
 }
-
-var _ plan.Sourced = back{}
 
 // back brings files, packages and services back to what they were.
 type back struct {
@@ -62,40 +62,26 @@ func (s *back) from(t plan.Thing) {
 	}
 }
 
-// Source implements plan.Sourced.
-func (s back) Source() (known plan.Facts, lost string) {
-	known = plan.Facts{}
-	for _, t := range s.Past.Things {
-		p := s.pkgFile(t)
-		switch {
-		case t.Kind != steps.PackageThing || t.Was == steps.Gone:
-		case s.Lost != "":
-			known[steps.Origin{Package: t.ID}.Key()] = steps.OriginFact{}
-			lost = fmt.Sprintf("%s %s, which was installed before, can't be restored. %s", t.ID, t.Was, s.Lost)
-		case p.fromFile():
-			known[steps.Origin{Package: t.ID}.Key()] = steps.OriginFact{Ops: p.installFile(steps.Install{NoStart: true, Downgrade: true})}
-		}
-	}
-	return known, lost
-}
+// owned reports whether a resource was complete and in the ledger before its change.
+func owned(past plan.Past) bool { return past.Entry != nil && !past.Entry.Applying }
 
-// member says why a rollout that added or removed a member of a group can't be undone here.
-func (s back) member() string { return memberRefusal(s.Past) }
-
+// memberRefusal says why a rollout that added or removed a member of a group can't be undone here.
 func memberRefusal(past plan.Past) string {
-	if past.Group == "" {
-		return ""
-	}
 	for _, t := range past.Things {
-		if t.Kind != steps.ServiceThing {
+		if t.Kind != steps.ServiceThing || past.Group == "" || past.Alone {
 			continue
 		}
 		was, left := steps.ParseServiceState(t.Was), steps.ParseServiceState(t.Left)
-		switch {
-		case !was.Running && left.Running:
-			return fmt.Sprintf("The last rollout added this host to %s (%s didn't run before). A rollback doesn't remove members: remove the host from the configuration, or use destroy.", past.Group, t.ID)
+		switch added := !was.Running && left.Running && !owned(past); {
+		case added && past.Served:
+			return fmt.Sprintf("The last rollout added the service %s to this member of %s. "+
+				"A rollback doesn't remove it: restore the previous configuration, and apply.", t.ID, past.Group)
+		case added:
+			return fmt.Sprintf("The last rollout added this host to %s (%s didn't run before). "+
+				"A rollback doesn't remove members: remove the host from the configuration, or use destroy.", past.Group, t.ID)
 		case was.Running && left.Known && !left.Running:
-			return fmt.Sprintf("The last rollout removed this host from %s (%s ran before). A rollback doesn't add members: add the host to the configuration again.", past.Group, t.ID)
+			return fmt.Sprintf("The last rollout removed this host from %s (%s ran before). "+
+				"A rollback doesn't add members: add the host to the configuration again.", past.Group, t.ID)
 		}
 	}
 	return ""
@@ -135,15 +121,25 @@ func (s back) Queries() []plan.Query {
 		case steps.PathThing:
 			qs = append(qs, fileNow(t.ID))
 			if t.Kept {
-				qs = append(qs, fileWas(t.ID))
+				qs = append(qs, fileWas(t))
+			}
+			if mayBeNewDir(t) {
+				qs = append(qs, steps.Listing{Path: t.ID})
 			}
 		case steps.TreeThing:
-			qs = append(qs, steps.File{Path: t.ID + "/" + steps.TreeMark, Digest: true}, steps.Kept{Path: t.ID})
+			qs = append(qs, steps.File{Path: t.ID + "/" + steps.TreeMark, Digest: true}, treeWas(t))
 		case steps.PackageThing:
 			qs = append(qs, s.installed(t))
-			if m := s.pkgFile(t).mark(); m != "" && t.Was == t.Left {
+			if p := s.pkgFile(t); p.fromFile() {
+				qs = append(qs, steps.File{Path: p.cached()})
+			}
+			if m := s.pkgFile(t).mark(); m != "" {
 				qs = append(qs, steps.File{Path: m, Digest: true})
 			}
+		case steps.HoldThing:
+			qs = append(qs, steps.Package{Name: t.ID})
+		case steps.SysctlThing:
+			qs = append(qs, steps.Sysctl{Name: t.ID})
 		case steps.ServiceThing:
 			qs = append(qs, steps.Service{Name: t.ID})
 		}
@@ -169,199 +165,108 @@ func (s back) Early() bool {
 	})
 }
 
+// Diff restores the things in reverse order. Holds and services come last, because they need their
+// packages and files.
 func (s back) Diff(in plan.Input) plan.Change {
-	c := plan.NoChange()
-	var services []plan.Operation
-	made, gone := 0, 0
+	c := plan.Change{Action: plan.None}
+	var last []plan.Operation
+	units := false
 	for _, t := range s.Past.Things {
-		before := len(c.Ops)
-		switch t.Kind {
-		case steps.PathThing:
-			s.path(t, in.Facts, &c)
-		case steps.TreeThing:
-			s.tree(t, in.Facts, &c)
-		case steps.PackageThing:
-			s.pkg(t, in, &c)
-		case steps.ServiceThing:
-			services = append(services, s.service(t, in, &c)...)
+		part := s.thing(t, in)
+		if part.Problem != "" || part.Action == plan.Unknown {
+			return part
 		}
-		if c.Problem != "" || c.Action == plan.Unknown {
-			c.Ops = nil
-			return c
-		}
-		if len(c.Ops) > before && t.Was == steps.Gone {
-			gone++
+		if t.Kind == steps.HoldThing || t.Kind == steps.ServiceThing {
+			last = append(last, part.Ops...)
 		} else {
-			made++
+			c.Ops = slices.Concat(part.Ops, c.Ops)
 		}
-	}
-	c.Ops = append(c.Ops, services...)
-	if len(c.Ops) > 0 {
-		c.Action, c.Why = plan.Update, []string{"the last rollout is undone"}
-		if gone > 0 && made == 0 {
+		// A new directory with entries goes only if restoring the other things leaves it empty. If
+		// another resource of the batch has emptied it, that mustn't fail the verification.
+		list, _ := steps.Listing{Path: t.ID}.In(in.Facts)
+		if len(part.Ops) == 0 || mayBeNewDir(t) && list.Exists && (len(list.Entries) > 0 || in.Lanes == nil) {
+			continue
+		}
+		units = units || t.Kind == steps.PathThing && strings.HasPrefix(t.ID, "/etc/systemd/system/")
+		if c.Deltas = append(c.Deltas, part.Deltas...); part.Risk.Level > c.Risk.Level {
+			c.Risk = part.Risk
+		}
+		if t.Was != steps.Gone {
+			c.Action = plan.Update
+		} else if c.Action == plan.None {
 			c.Action = plan.Delete
 		}
 	}
+	if c.Action == plan.None {
+		return plan.NoChange()
+	}
+	if units {
+		c.Ops = append(c.Ops, steps.ServiceDo{Verb: steps.DaemonLoad})
+	}
+	c.Ops, c.Why = append(c.Ops, last...), []string{"the last rollout is undone"}
 	return c
 }
 
-const (
-	asLeft = "as the last rollout left it"
-	asWas  = "as before"
-)
-
-// path restores a file, or removes one that didn't exist before.
-func (s back) path(t plan.Thing, f plan.Facts, c *plan.Change) {
-	have, ok := fileNow(t.ID).In(f)
-	if !ok {
-		*c = unread()
-		return
-	}
-	if have.Error != "" {
-		c.Problem = fmt.Sprintf("The file %s is unreadable: %s.", t.ID, have.Error)
-		return
-	}
-	absent := t.Was == steps.Gone
-	var copied steps.FileFact
-	if t.Kept {
-		have, _ := fileWas(t.ID).In(f)
-		copied = have.File
-		if have.Absence {
-			absent = true
-		} else if copied.Kind == steps.Absent && !absent {
-			c.Problem, c.Unsafe = fmt.Sprintf("The copy of %s from before the last rollout is missing on this host, so it can't be restored.", t.ID), true
-			return
+// thing returns the part of the change that restores one thing.
+func (s back) thing(t plan.Thing, in plan.Input) plan.Change {
+	field := func(name, now string, op plan.Operation) plan.Change {
+		if words(now) == words(t.Was) {
+			return plan.NoChange()
 		}
+		return plan.Change{Deltas: []plan.Delta{{Field: name, Before: now, After: t.Was}}, Ops: []plan.Operation{op}}
 	}
-	switch {
-	case absent && have.Kind == steps.Absent:
-		return
-	case !absent && t.Kept && alike(copied, have), !t.Kept && steps.FileState(have) == t.Was:
-		return
-	case t.Left != "" && have.Kind != steps.Absent && steps.FileState(have) != t.Left:
-		c.Problem, c.Unsafe = fmt.Sprintf("Somebody else changed %s since the last rollout%s. The rollback would overwrite that. Move it away and run this again, or change the configuration instead.", t.ID, since(have)), true
-		return
-	case absent && have.Kind == steps.Dir:
-		c.Problem = fmt.Sprintf("%s is now a directory; the last rollout created a file there. clusterform doesn't remove it.", t.ID)
-		return
-	case absent:
-		c.Deltas = append(c.Deltas, plan.Delta{Field: t.ID, Before: asLeft})
-		c.Ops = append(c.Ops, steps.Remove{Path: t.ID})
-		return
-	case !t.Kept:
-		s.unkept(t, c)
-		return
+	switch t.Kind {
+	case steps.PathThing:
+		return s.path(t, in.Facts)
+	case steps.TreeThing:
+		return s.tree(t, in.Facts)
+	case steps.PackageThing:
+		return s.pkg(t, in)
+	case steps.HoldThing:
+		have, _ := steps.Package{Name: t.ID}.In(in.Facts)
+		return field("hold", strconv.FormatBool(have.Held), steps.Hold{Name: t.ID, Hold: t.Was == "true"})
+	case steps.SysctlThing:
+		have, _ := steps.Sysctl{Name: t.ID}.In(in.Facts)
+		return field("value", have.Value, steps.SetSysctl{Name: t.ID, Value: t.Was})
+	case steps.ServiceThing: // its block is gone, or isn't a service block
+		return Service{Name: t.ID}.past(t).Diff(in)
 	}
-	c.Deltas = append(c.Deltas, returns(t.ID, have, copied))
-	c.Ops = append(c.Ops, steps.Restore{Path: t.ID, Keep: true})
-}
-
-// fileNow and fileWas are a file as it is and as it was before the rollout.
-func fileNow(path string) steps.File {
-	return steps.File{Path: path, Digest: true, Content: shownContent}
-}
-func fileWas(path string) steps.Kept { return steps.Kept{Path: path, Content: shownContent} }
-
-// returns shows a file that comes back: its text where everybody on the host may read it.
-func returns(path string, now, was steps.FileFact) plan.Delta {
-	open := func(f steps.FileFact) bool {
-		return f.Kind == steps.Absent || f.Kind == steps.Regular && !f.Truncated && !private(f.Mode) && isText(f.Content)
-	}
-	if !open(now) || !open(was) || string(now.Content) == string(was.Content) {
-		return plan.Delta{Field: path, Before: asLeft, After: asWas}
-	}
-	d := plan.Delta{Field: path, Before: strings.TrimSuffix(string(now.Content), "\n"), After: strings.TrimSuffix(string(was.Content), "\n")}
-	if strings.Contains(d.Before+d.After, "\n") {
-		d.Text, d.Before, d.After = true, string(now.Content), string(was.Content)
-	}
-	return d
-}
-
-// tree restores the directory of an archive, or removes one that didn't exist before.
-func (s back) tree(t plan.Thing, f plan.Facts, c *plan.Change) {
-	now := steps.TreeState(f, t.ID)
-	copied, _ := steps.Kept{Path: t.ID}.In(f)
-	switch {
-	case now == "":
-		*c = unread()
-	case now == t.Was:
-	case t.Left != "" && now != t.Left:
-		c.Problem, c.Unsafe = fmt.Sprintf("Somebody else unpacked another archive into %s since the last rollout. The rollback would overwrite it.", t.ID), true
-	case copied.Absence:
-		c.Deltas = append(c.Deltas, plan.Delta{Field: t.ID, Before: asLeft})
-		c.Ops = append(c.Ops, steps.Remove{Path: t.ID, Recursive: true})
-	case copied.File.Kind == steps.Absent:
-		c.Problem, c.Unsafe = fmt.Sprintf("The copy of %s from before the last rollout is missing on this host, so it can't be restored.", t.ID), true
-	default:
-		c.Deltas = append(c.Deltas, plan.Delta{Field: t.ID, Before: asLeft, After: asWas})
-		c.Ops = append(c.Ops, steps.Restore{Path: t.ID, Keep: true})
-		c.Risk = plan.Risk{Level: plan.Restart}
-	}
-}
-
-// since describes a file that somebody changed after the rollout.
-func since(have steps.FileFact) string {
-	if have.Kind != steps.Regular {
-		return ""
-	}
-	return fmt.Sprintf(" (written at %s; %s:%s, mode %04o)", have.ModTime.UTC().Format(time.RFC3339), have.Owner, have.Group, have.Mode)
-}
-
-// unkept restores a path without a copy, which is possible only for a symlink.
-func (s back) unkept(t plan.Thing, c *plan.Change) {
-	target, link := strings.CutPrefix(t.Was, "link to ")
-	if !link {
-		c.Problem, c.Unsafe = fmt.Sprintf("The last rollout replaced %s without keeping a copy, so it can't be restored.", t.ID), true
-		return
-	}
-	c.Deltas = append(c.Deltas, plan.Delta{Field: t.ID, Before: asLeft, After: t.Was})
-	c.Ops = append(c.Ops, steps.MakeLink{Path: t.ID, Target: target})
+	return plan.NoChange()
 }
 
 // pkg brings a version of a package back.
-func (s back) pkg(t plan.Thing, in plan.Input, c *plan.Change) {
-	q := s.installed(t)
-	have, ok := q.In(in.Facts)
+func (s back) pkg(t plan.Thing, in plan.Input) plan.Change {
+	have, ok := s.installed(t).In(in.Facts)
 	if !ok {
-		*c = unread()
-		return
+		return unread()
 	}
-	now := have.Version
-	if now == "" {
-		now = steps.Gone
-	}
+	now := cmp.Or(have.Version, steps.Gone)
 	if now == t.Was && !have.Broken && !s.otherBuild(t, have, in) {
-		return
+		return s.leftovers(t, in.Facts)
 	}
 	if t.Left != "" && now != t.Left && !have.Broken {
-		c.Problem, c.Unsafe = fmt.Sprintf("Somebody else changed the package %s since the last rollout: it was %s, and is now %s. Install %s again, or change the configuration instead.", t.ID, t.Left, now, t.Left), true
-		return
+		return unsafe("Somebody else changed the package %s since the last rollout: it was %s, and is now %s. "+
+			"Install %[2]s again, or change the configuration instead.", t.ID, t.Left, now)
 	}
 	after := strings.TrimPrefix(t.Was, steps.Gone)
 	if p := s.pkgFile(t); after == have.Version && p.fromFile() && s.Lost == "" {
 		after += " (" + p.build() + ")"
 	}
-	c.Deltas = append(c.Deltas, plan.Delta{Field: "version", Before: have.Version, After: after})
-	c.Risk = plan.Risk{Level: plan.Restart}
+	c := plan.Change{Deltas: []plan.Delta{{Field: "version", Before: have.Version, After: after}}, Risk: plan.Risk{Level: plan.Restart}}
 	if have.Held {
 		c.Ops = append(c.Ops, steps.Hold{Name: t.ID})
 	}
 	switch {
 	case t.Was == steps.Gone:
 		c.Ops = append(c.Ops, steps.Uninstall{Names: []string{t.ID}})
-		return
 	case s.Lost != "":
-		c.Problem = fmt.Sprintf("%s %s was installed before the last rollout. %s", t.ID, t.Was, s.Lost)
-		return
+		return problem(fmt.Sprintf("%s %s was installed before the last rollout, and can't be restored. %s", t.ID, t.Was, s.Lost))
 	case s.URL != "" || s.Upload != nil:
 		c.Ops = append(c.Ops, s.pkgFile(t).install(t.Was, have)...)
 	case len(in.Changed)+len(in.Earlier) == 0 && !slices.Contains(have.Available, t.Was):
-		offered := strings.Join(have.Available[:min(5, len(have.Available))], ", ")
-		if offered == "" {
-			offered = "none"
-		}
-		c.Problem = fmt.Sprintf("%s %s was installed before the last rollout, but the repositories of this host no longer have it, only %s. Add it to a repository of this host, or declare an available version.", t.ID, t.Was, offered)
-		return
+		offered := cmp.Or(strings.Join(have.Available[:min(5, len(have.Available))], ", "), "none")
+		return problem(fmt.Sprintf("%s %s was installed before the last rollout, but the repositories of this host no longer have it, "+
+			"only %s. Add it to a repository of this host, or declare an available version.", t.ID, t.Was, offered))
 	default:
 		// A repository that is restored in the same run may have this version.
 		op := steps.Install{Packages: []steps.PackageSpec{{Name: t.ID, Version: t.Was}}, Refresh: true, NoStart: true, Downgrade: true}
@@ -370,52 +275,55 @@ func (s back) pkg(t plan.Thing, in plan.Input, c *plan.Change) {
 		}
 		c.Ops = append(c.Ops, op)
 	}
+	return c
 }
 
-// otherBuild reports whether the last rollout replaced a package file by another one of the same
-// version, which is still installed.
-func (s back) otherBuild(t plan.Thing, have steps.PackageFact, in plan.Input) bool {
+// leftovers removes the file of a package that an interrupted run has installed again.
+func (s back) leftovers(t plan.Thing, f plan.Facts) plan.Change {
 	p := s.pkgFile(t)
-	return t.Was == t.Left && (s.Lost != "" || p.fromFile() && !p.sameBuild(have, in))
+	if !p.fromFile() {
+		return plan.NoChange()
+	}
+	if file, _ := (steps.File{Path: p.cached()}).In(f); file.Kind == steps.Absent {
+		return plan.NoChange()
+	}
+	return plan.Change{Deltas: []plan.Delta{{Field: p.cached(), Before: "(temporary file)"}}, Ops: cleared(p.cached())}
 }
 
-// service restores the state of a service, for a resource whose block is gone or isn't a
-// service block.
-func (s back) service(t plan.Thing, in plan.Input, c *plan.Change) []plan.Operation {
-	d := Service{Name: t.ID}.past(t).Diff(in)
-	if d.Action == plan.Unknown {
-		*c = d
-		return nil
+// otherBuild reports whether a change replaced a package file by another one of the same version,
+// which is still installed.
+func (s back) otherBuild(t plan.Thing, have steps.PackageFact, in plan.Input) bool {
+	if s.Lost != "" {
+		return t.Left == t.Was
 	}
-	c.Problem, c.Deltas = d.Problem, append(c.Deltas, d.Deltas...)
-	if d.Risk.Level > c.Risk.Level {
-		c.Risk = d.Risk
-	}
-	return d.Ops
+	p := s.pkgFile(t)
+	return (t.Left == t.Was || t.Left == "") && p.fromFile() && !p.sameBuild(have, in)
 }
 
-var _ plan.Returner = Service{}
+var _ plan.Reverter = Service{}
 
-// Return implements plan.Returner: the service in its previous state, without the process that
+// Note implements plan.Reverter: the state of the service is all that Return needs.
+func (s Service) Note(plan.Input) map[string]string { return nil }
+
+// Return implements plan.Reverter: the service in its previous state, without the process that
 // the rollout started.
 func (s Service) Return(past plan.Past) plan.Spec {
 	if why := memberRefusal(past); why != "" {
 		return refused{why}
 	}
-	return s.Before(past)
-}
-
-// Before is the service as it was before a rollout.
-func (s Service) Before(past plan.Past) Service {
 	s.Args = nil // they belong to the current declaration
 	own := func(t plan.Thing) bool { return t.Kind == steps.ServiceThing && t.ID == s.Name }
 	if !slices.ContainsFunc(past.Things, own) { // Name is an alias
 		own = func(t plan.Thing) bool { return t.Kind == steps.ServiceThing }
 	}
+	member := past.Group != "" && owned(past) && is(s.Running)
 	for _, t := range past.Things {
 		if own(t) {
 			s = s.past(t)
 		}
+	}
+	if member && isnt(s.Running) {
+		s.Running, s.ends = nil, false // a member that was down isn't taken down again
 	}
 	return s
 }

@@ -23,15 +23,24 @@ func TestBack(t *testing.T) {
 	was := steps.FileFact{Kind: steps.Regular, ModTime: now.Add(-time.Hour), Size: 1, Mode: 0o600, Owner: "root", Group: "root", Digest: "a"}
 	other := left
 	other.Size = 2
+	kept := steps.PathAs("/f", was)
+	kept.Left, kept.Kept, kept.Copy = steps.FileState(left), true, "run"
+	// older is the record of an older release, listed that of a file that was removed unread.
+	older, listed := plan.Thing{Kind: "path", ID: "/f", Was: kept.Was, Left: kept.Left, Kept: true}, plan.Thing{Kind: "path", ID: "/f", Kept: true, Copy: "run"}
 	file := func(f steps.FileFact, k steps.KeptFact) plan.Facts {
-		return plan.Facts{fileNow("/f").Key(): f, fileWas("/f").Key(): k}
+		return plan.Facts{fileNow("/f").Key(): f, fileWas(kept).Key(): k, fileWas(older).Key(): k}
 	}
-	kept := plan.Thing{Kind: "path", ID: "/f", Was: steps.FileState(was), Left: steps.FileState(left), Kept: true}
+	stale, opened := was, was
+	stale.ModTime, stale.Digest, opened.Mode = now.Add(-2*time.Hour), "c", 0o644
+	dir := func(entries ...steps.Entry) plan.Facts {
+		return plan.Facts{fileNow("/f").Key(): steps.FileFact{Kind: steps.Dir}, steps.Listing{Path: "/f"}.Key(): steps.ListingFact{Exists: true, Entries: entries}}
+	}
+	one := func(t plan.Thing) plan.Past { return plan.Past{Things: []plan.Thing{t}} }
 	made := plan.Thing{Kind: "path", ID: "/f", Was: steps.Gone, Left: steps.FileState(left)}
 	replaced := plan.Thing{Kind: "tree", ID: "/a", Was: "a", Left: "b", Kept: true}
 	tree := func(digest string, k steps.KeptFact) plan.Facts {
 		mark := steps.File{Path: "/a/" + steps.TreeMark, Digest: true}
-		return plan.Facts{mark.Key(): steps.FileFact{Kind: steps.Regular, Digest: digest}, steps.Kept{Path: "/a"}.Key(): k}
+		return plan.Facts{mark.Key(): steps.FileFact{Kind: steps.Regular, Digest: digest}, treeWas(replaced).Key(): k}
 	}
 	upgraded := plan.Thing{Kind: "package", ID: "p", Was: "1", Left: "2"}
 	rebuilt := plan.Thing{Kind: "package", ID: "p", Was: "2", Left: "2"}
@@ -70,14 +79,29 @@ func TestBack(t *testing.T) {
 		{"file without its copy", plan.Past{Things: []plan.Thing{kept}}, file(left, steps.KeptFact{}), "", "is missing on this host"},
 		{"file that was made", plan.Past{Things: []plan.Thing{made}}, file(left, steps.KeptFact{}), "remove /f", ""},
 		{"file that was made and is gone", plan.Past{Things: []plan.Thing{made}}, file(steps.FileFact{}, steps.KeptFact{}), "", ""},
-		{"file that is noted as absent", plan.Past{Things: []plan.Thing{kept}}, file(left, steps.KeptFact{Absence: true}), "remove /f", ""},
+		{"file that is noted as absent", one(kept), file(left, steps.KeptFact{Absence: true}), "", "only a note that it didn't exist"},
+		{"file with another copy", one(kept), file(left, steps.KeptFact{File: stale}), "", "isn't the one that the last rollout recorded"},
+		{"file of an older release", one(older), file(left, steps.KeptFact{File: was}), "put back /f", ""},
+		{"file with its stale copy", one(older), file(left, steps.KeptFact{File: stale}), "", "This host has backup/f (written at"},
+		{"file that equals its stale copy", one(older), file(left, steps.KeptFact{File: left}), "", "isn't the one"},
+		{"unread file", one(listed), file(steps.FileFact{}, steps.KeptFact{File: was}), "put back /f", ""},
+		{"unread file that wasn't removed", one(listed), file(was, steps.KeptFact{}), "", ""},
+		{"unread file of an older release", one(plan.Thing{Kind: "path", ID: "/f", Kept: true}), file(steps.FileFact{}, steps.KeptFact{File: was}), "", "may be from an earlier rollout"},
+		{"mode", one(steps.PathAs("/f", was)), file(opened, steps.KeptFact{}), "set mode and owner of /f", ""},
+		{"mode, and then content", one(kept), file(left, steps.KeptFact{File: opened}), "put back /f, set mode and owner of /f", ""},
+		{"directory that was made", one(plan.Thing{Kind: "path", ID: "/f", Was: steps.Gone}), dir(), "remove /f", ""},
+		{"directory that is in use", one(plan.Thing{Kind: "path", ID: "/f", Was: steps.Gone}), dir(steps.Entry{Name: "x"}), "", ""},
+		{"hold", one(plan.Thing{Kind: "hold", ID: "p", Was: "false"}), at(plain, steps.PackageFact{Version: "1", Held: true}), "release p", ""},
+		{"sysctl", one(plan.Thing{Kind: "sysctl", ID: "k", Was: "1"}), plan.Facts{steps.Sysctl{Name: "k"}.Key(): steps.SysctlFact{Value: "2"}}, "k", ""},
+		{"archive with a stale note", one(replaced), tree("b", steps.KeptFact{Absence: true}), "", "only a note that it didn't exist"},
+		{"archive with a stale copy", one(replaced), tree("b", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}, Tree: "z"}), "", "isn't the one"},
 		{"file that was removed", plan.Past{Things: []plan.Thing{{Kind: "path", ID: "/f", Was: steps.FileState(was), Left: steps.Gone, Kept: true}}}, file(steps.FileFact{}, steps.KeptFact{File: was}), "put back /f", ""},
 		{"file that was removed without a copy", plan.Past{Things: []plan.Thing{{Kind: "path", ID: "/f", Was: steps.FileState(was), Left: steps.Gone}}}, file(steps.FileFact{}, steps.KeptFact{}), "", "without keeping a copy"},
 		{"link that was removed", plan.Past{Things: []plan.Thing{{Kind: "path", ID: "/f", Was: "link to /g", Left: steps.Gone}}}, file(steps.FileFact{}, steps.KeptFact{}), "link /f to /g", ""},
 		{"link that is back", plan.Past{Things: []plan.Thing{{Kind: "path", ID: "/f", Was: "link to /g", Left: steps.Gone}}}, file(steps.FileFact{Kind: steps.Symlink, Target: "/g"}, steps.KeptFact{}), "", ""},
-		{"archive", plan.Past{Things: []plan.Thing{replaced}}, tree("b", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}}), "put back /a", ""},
-		{"archive that is back", plan.Past{Things: []plan.Thing{replaced}}, tree("a", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}}), "", ""},
-		{"archive that somebody replaced", plan.Past{Things: []plan.Thing{replaced}}, tree("c", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}}), "", "Somebody else unpacked"},
+		{"archive", plan.Past{Things: []plan.Thing{replaced}}, tree("b", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}, Tree: "a"}), "put back /a", ""},
+		{"archive that is back", plan.Past{Things: []plan.Thing{replaced}}, tree("a", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}, Tree: "a"}), "", ""},
+		{"archive that somebody replaced", plan.Past{Things: []plan.Thing{replaced}}, tree("c", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}, Tree: "a"}), "", "Somebody else unpacked"},
 		{"archive without what it replaced", plan.Past{Things: []plan.Thing{replaced}}, tree("b", steps.KeptFact{}), "", "is missing on this host"},
 		{"archive that was new", plan.Past{Things: []plan.Thing{{Kind: "tree", ID: "/a", Was: steps.Gone, Left: "b", Kept: true}}}, tree("b", steps.KeptFact{Absence: true}), "remove /a", ""},
 		{"package of a repository", plan.Past{Things: []plan.Thing{upgraded}}, at(repo, steps.PackageFact{Version: "2", Available: []string{"2", "1"}}), "install p=1", ""},
@@ -101,11 +125,11 @@ func TestBack(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := Back(c.past)
 			for _, q := range s.Queries() {
-				if _, ok := c.facts[q.Key()]; !ok {
+				if _, ok := c.facts[q.Key()]; !ok && !strings.Contains(q.Key(), "/clusterform/") {
 					t.Errorf("asks for %s", q.Key())
 				}
 			}
-			got := s.Diff(plan.Input{Facts: c.facts})
+			got := s.Diff(plan.Input{Facts: c.facts, Lanes: map[string]plan.Facts{"m1": c.facts}})
 			var ops []string
 			for _, o := range got.Ops {
 				ops = append(ops, o.Describe())
@@ -131,29 +155,17 @@ func TestBack(t *testing.T) {
 	}
 }
 
-// A member whose gate fails gets its previous package file again, also if that has the same version.
-func TestSourceOfPackage(t *testing.T) {
-	deb := write(t, "p.deb", []byte("package"))
-	for _, c := range []struct {
-		data map[string]string
-		ops  string
-		lost string
-	}{
-		{map[string]string{"file": deb, "sha256": digestOf([]byte("package"))}, "install p", ""},
-		{map[string]string{"url": "https://x.example/p.deb", "sha256": "0"}, "download https://x.example/p.deb", ""},
-		{map[string]string{"file": deb, "sha256": "0"}, "", "p 2, which was installed before, can't be restored. It came from " + deb + ", which is now another file"},
-		{nil, "", ""},
-	} {
-		past := plan.Past{Entry: &plan.Entry{Claim: plan.Claim{Kind: "package", ID: "p", Data: c.data}}, Things: []plan.Thing{{Kind: steps.PackageThing, ID: "p", Was: "2", Left: "2"}}}
-		known, lost := Back(past).(plan.Sourced).Source()
-		origin, told := steps.Origin{Package: "p"}.In(known)
-		var ops []string
-		for _, o := range origin.Ops {
-			ops = append(ops, o.Describe())
-		}
-		if text := strings.Join(ops, ", "); told != (c.data != nil) || !strings.Contains(text, c.ops) || c.ops == "" && text != "" || !strings.HasPrefix(lost, c.lost) || c.lost == "" && lost != "" {
-			t.Errorf("%v: %q, lost: %q", c.data, text, lost)
-		}
+// A member that was down before a rollout isn't one that the rollout added. It keeps running, and
+// restarts with its previous files.
+func TestReturnOfStoppedMember(t *testing.T) {
+	past := plan.Past{Group: "g", Entry: &plan.Entry{}, Things: []plan.Thing{{Kind: "service", ID: "s", Was: "stopped 0 enabled", Left: "running 5 enabled"}}}
+	runs := plan.Facts{steps.Service{Name: "s"}.Key(): steps.ServiceFact{Loaded: true, Active: "active", Enabled: "enabled"}}
+	s := Service{Name: "s", Running: On()}.Return(past)
+	if c := s.Diff(plan.Input{Facts: runs}); c.IsChange() || c.Problem != "" {
+		t.Errorf("without a restored file: %+v", c)
+	}
+	if c := s.Diff(plan.Input{Facts: runs, Changed: []string{"file"}}); len(c.Ops) != 1 || c.Ops[0].Describe() != "restart s" {
+		t.Errorf("with a restored file: %+v", c)
 	}
 }
 

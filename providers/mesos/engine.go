@@ -115,7 +115,7 @@ func (s dockerService) StartedFrom(t linux.Traces) plan.Spec {
 	return s
 }
 
-// Return implements plan.Returner: a restart ends containers during a rollback too.
+// Return implements plan.Reverter: a restart ends containers during a rollback too.
 func (s dockerService) Return(past plan.Past) plan.Spec {
 	own, ok := s.Service.Return(past).(linux.Service)
 	if !ok {
@@ -126,6 +126,6 @@ func (s dockerService) Return(past plan.Past) plan.Spec {
 }
 
 var (
-	_ plan.Returner = dockerService{}
+	_ plan.Reverter = dockerService{}
 	_ linux.Starter = dockerService{}
 )

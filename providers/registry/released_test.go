@@ -9,18 +9,25 @@ import (
 	"github.com/clusterform/clusterform/plan"
 )
 
-// Ledgers and saved plans that the first release wrote on hosts of a cluster are read
+// Ledgers and saved plans that the releases wrote on hosts of a cluster are read
 // whole: nothing of them is lost when they are written again, and all that they own can
 // be removed.
-func TestStoredDataOfTheFirstRelease(t *testing.T) {
+func TestStoredDataOfReleases(t *testing.T) {
+	t.Run("fbaaa79", func(t *testing.T) { readsWhole(t, "fbaaa79", 6, 10, 16) })
+	t.Run("e5a773d5", func(t *testing.T) { readsWhole(t, "e5a773d5", 3, 10, 24) })
+}
+
+// readsWhole checks the data of a release. Its ledgers list so many members, and own so many things.
+func readsWhole(t *testing.T, release string, members, ofAgent, ofMaster int) {
+	dir := filepath.Join("testdata/released", release)
 	removers := map[string]func(plan.Claim) plan.Spec{}
 	for _, p := range All() {
 		for kind, f := range p.Orphans {
 			removers[kind] = f
 		}
 	}
-	for name, owned := range map[string]int{"ledger-agent.json": 10, "ledger-master.json": 16} {
-		text, err := os.ReadFile(filepath.Join("testdata/released", name))
+	for name, owned := range map[string]int{"ledger-agent.json": ofAgent, "ledger-master.json": ofMaster} {
+		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -31,7 +38,7 @@ func TestStoredDataOfTheFirstRelease(t *testing.T) {
 		if string(l.Bytes()) != string(text) {
 			t.Errorf("%s is written as\n%s", name, l.Bytes())
 		}
-		if len(l.Owned) != owned || len(l.Members) != 6 || l.Last == nil {
+		if len(l.Owned) != owned || len(l.Members) != members || l.Last == nil {
 			t.Errorf("%s: %d owned, %d members, last rollout %v", name, len(l.Owned), len(l.Members), l.Last)
 		}
 		for addr, e := range l.Owned {
@@ -40,7 +47,7 @@ func TestStoredDataOfTheFirstRelease(t *testing.T) {
 			}
 		}
 	}
-	text, err := os.ReadFile("testdata/released/saved.plan")
+	text, err := os.ReadFile(filepath.Join(dir, "saved.plan"))
 	if err != nil {
 		t.Fatal(err)
 	}

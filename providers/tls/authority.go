@@ -126,6 +126,9 @@ func (o Sign) Describe() string {
 // fetched before their own batch.
 func (o Sign) Heavy() bool { return o.Certificate.IsCA }
 
+// Replaces implements steps.Replacer.
+func (o Sign) Replaces() []string { return Issue(o).Replaces() }
+
 // Borrows implements steps.Borrower: the key, then the certificates from the
 // authority's own upwards.
 func (o Sign) Borrows() []steps.Borrowed {

@@ -36,6 +36,14 @@ func (o Issue) Heavy() bool { return o.Certificate.IsCA }
 
 func (o Issue) Describe() string { return "make a key and issue the certificate " + o.Certificate.Path }
 
+// Replaces implements steps.Replacer.
+func (o Issue) Replaces() (paths []string) {
+	for _, out := range o.Certificate.outputs(nil) {
+		paths = append(paths, out.path)
+	}
+	return paths
+}
+
 // backdate tolerates clocks that are behind.
 const backdate = time.Hour
 

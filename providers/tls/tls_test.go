@@ -16,11 +16,12 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
 
 func TestScenarios(t *testing.T) {
-	conformance.Run(t, []providers.Provider{Provider()}, "testdata/*.txtar")
+	conformance.Run(t, []providers.Provider{Provider(), {Back: linux.Back}}, "testdata/*.txtar")
 }
 
 // issue carries a certificate out on a host in memory.

@@ -57,9 +57,9 @@ func (s service) StartedFrom(t linux.Traces) plan.Spec {
 	return s
 }
 
-var _ plan.Returner = service{}
+var _ plan.Reverter = service{}
 
-// Return implements plan.Returner: a rollback also checks the other servers before a restart.
+// Return implements plan.Reverter: a rollback also checks the other servers before a restart.
 func (s service) Return(past plan.Past) plan.Spec {
 	if own, ok := s.Service.Return(past).(linux.Service); ok {
 		s.Service = own

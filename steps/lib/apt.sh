@@ -385,7 +385,7 @@ cf_refresh() {
     if [ $# -gt 1 ] && ! cf_l=$(cf_apt --print-uris update 2>&1 >/dev/null); then
       cf_a=$1
       shift
-      while [ $# -gt 0 ]; do ( cf_restore "$1" "$2" ) || exit; shift 2; done
+      while [ $# -gt 0 ]; do ( cf_restore "$1" "$cf_into/$2" ) || exit; shift 2; done
       cf_die "Apt cannot read its sources with $cf_a, so that was taken back: ${cf_l%%
 *}"
     fi

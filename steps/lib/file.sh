@@ -103,38 +103,27 @@ cf_gone() { ! [ -e "$1" ] && ! [ -L "$1" ]; }
 # cf_kept COPY: a state of a path is kept there.
 cf_kept() { [ -e "$1" ] || [ -L "$1" ] || [ -e "$1.absent" ]; }
 
-# cf_keepable NAME: sets cf_b to where the state of a path is to be kept: the one from before
-# the rollout or, in a further step of it (cf_step), the one from before the step. Where
-# both are the same, NAME.same says so. Status 1: what is to be kept is there.
+# cf_keepable NAME: sets cf_b to where this run keeps the state of a path. Status 1: it has
+# kept one already.
 cf_keepable() {
-  cf_b=$cf_backup/$1
-  if [ -z "$cf_step" ]; then ! cf_kept "$cf_b"; return; fi
-  cf_s=$cf_backup/$cf_step/$1
-  if ! cf_kept "$cf_b"; then
-    (umask 077 && mkdir -p -- "${cf_s%/*}" && printf '' >|"$cf_s.same") || cf_die "$cf_backup/$cf_step cannot be written."
-    return 0
-  fi
-  cf_b=$cf_s
-  ! cf_kept "$cf_b" && ! [ -e "$cf_b.same" ]
+  cf_b=$cf_backup/$cf_into/$1
+  ! cf_kept "$cf_b"
 }
 
-# cf_restore PATH NAME [keep]: puts back what cf_keep kept; nothing kept is nothing to
-# do. With keep it is the state from before the rollout, whose copy stays, and what was
-# put back is of now.
+# cf_restore PATH COPY [touch]: puts back what cf_keep kept; nothing kept is nothing to
+# do. COPY is relative to the directory of backups, and stays.
 cf_restore() {
   cf_b=$cf_backup/$2
-  if [ -z "$3" ] && [ -n "$cf_step" ] && cf_kept "$cf_backup/$cf_step/$2"; then cf_b=$cf_backup/$cf_step/$2; fi
   if [ -e "$cf_b.absent" ]; then
     rm -rf -- "$1" || exit 1
-    [ -n "$3" ] || rm -f -- "$cf_b.absent"
   elif [ -e "$cf_b" ] || [ -L "$cf_b" ]; then
     cf_p=$1 cf_t=${1%/*}/.${1##*/}.clusterform-tmp-$cf_x
-    rm -rf -- "$cf_t" && cp -pPR -- "$cf_b" "$cf_t" || cf_undone "the kept copy cannot be copied"
+    [ -d "${1%/*}/" ] || cf_mkdir "${1%/*}" || exit 1
+    { rm -rf -- "$cf_t" && cp -pPR -- "$cf_b" "$cf_t"; } || cf_undone "the kept copy cannot be copied"
     if [ -n "$3" ] && ! [ -L "$cf_t" ]; then touch -- "$cf_t"; fi
-    if [ -d "$1" ]; then rm -rf -- "$1"; fi
+    if [ -d "$1" ] || { [ -d "$cf_t" ] && ! [ -L "$cf_t" ]; }; then rm -rf -- "$1"; fi
     mv -f -- "$cf_t" "$1" || cf_undone "the kept copy cannot be put in its place"
     cf_label "$1"
-    [ -n "$3" ] || rm -rf -- "$cf_b"
   fi
 }
 

@@ -277,7 +277,3 @@ func (h *lane) broken(conn *dial.Conn, doing string, err error) error {
 func (h *lane) States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
 	return steps.States(ops, facts)
 }
-
-func (h *lane) Undo(ops []plan.Operation, before plan.Facts, earlier []plan.Thing) []plan.Operation {
-	return steps.UndoAll(ops, before, earlier)
-}

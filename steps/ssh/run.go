@@ -42,7 +42,7 @@ func (r *run) parts(ctx context.Context) error {
 	ledger := r.b.Ledger
 	var part []spot
 	send := func() error {
-		if len(part) == 0 && ledger == nil && !r.b.Settled {
+		if len(part) == 0 && ledger == nil {
 			return nil
 		}
 		err := r.message(ctx, ledger, part)
@@ -131,7 +131,7 @@ func (r *run) message(ctx context.Context, ledger []byte, part []spot) error {
 	// The part as a batch of its own: its steps, without those that must not
 	// begin, and with the order among themselves; everything before the part
 	// is decided already.
-	sub := plan.Batch{Ledger: ledger, Anew: r.b.Anew, Again: r.b.Again, Settled: r.b.Settled}
+	sub := plan.Batch{Ledger: ledger, Into: r.b.Into, Copies: r.b.Copies}
 	index := map[int]int{} // step -> step of sub
 	var from []int         // step of sub -> first operation in it
 	var back []int
@@ -154,7 +154,7 @@ func (r *run) message(ctx context.Context, ledger []byte, part []spot) error {
 		}
 		sub.Steps[i].Ops = append(sub.Steps[i].Ops, r.b.Steps[p.step].Ops[p.op])
 	}
-	if len(sub.Steps) == 0 && ledger == nil && !sub.Settled {
+	if len(sub.Steps) == 0 && ledger == nil {
 		return nil
 	}
 	take := func(outcomes []plan.Outcome, err error) {

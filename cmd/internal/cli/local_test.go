@@ -118,10 +118,6 @@ func (l *localLane) States(ops []plan.Operation, facts plan.Facts) []plan.Thing 
 	return steps.States(ops, facts)
 }
 
-func (l *localLane) Undo(ops []plan.Operation, before plan.Facts, earlier []plan.Thing) []plan.Operation {
-	return steps.UndoAll(ops, before, earlier)
-}
-
 func (l *localLane) Unlock(context.Context) error { return nil }
 func (l *localLane) Close() error                 { return nil }
 

@@ -44,8 +44,6 @@ func (f *fresh) Run(context.Context, plan.Batch, func(plan.Progress)) ([]plan.Ou
 
 func (f *fresh) States([]plan.Operation, plan.Facts) []plan.Thing { return nil }
 
-func (f *fresh) Undo([]plan.Operation, plan.Facts, []plan.Thing) []plan.Operation { return nil }
-
 func (f *fresh) Lock(context.Context, plan.Holder) error { return nil }
 func (f *fresh) Unlock(context.Context) error            { return nil }
 func (f *fresh) Close() error                            { return nil }

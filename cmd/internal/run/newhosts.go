@@ -103,10 +103,6 @@ func (newHost) States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
 	return steps.States(ops, facts)
 }
 
-func (newHost) Undo(ops []plan.Operation, before plan.Facts, earlier []plan.Thing) []plan.Operation {
-	return steps.UndoAll(ops, before, earlier)
-}
-
 func (newHost) Lock(context.Context, plan.Holder) error { return nil }
 func (newHost) Unlock(context.Context) error            { return nil }
 func (newHost) Close() error                            { return nil }

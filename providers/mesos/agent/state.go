@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path"
+	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
@@ -24,6 +25,9 @@ type State struct {
 	Window       *Window
 	Masters      *MastersView      `json:"-"` // what the masters know of it
 	Leave        map[string]string // for its removal
+	// On a way back: failed says that its change has failed. replaced says that the change made it
+	// a new agent, from flags that weren't recorded.
+	failed, replaced bool
 }
 
 func (a State) Latest() steps.File {
@@ -53,7 +57,14 @@ func (a State) Refusal(d daemon.Daemon, now daemon.Running, f plan.Facts) string
 }
 
 func (a State) Weigh(d daemon.Daemon, c *plan.Change, now daemon.Running, in plan.Input) {
+	h := operator.HealthOf(in.Facts, a.Metrics)
 	switch {
+	case now.Read && a.replaced && c.Risk.Level >= plan.Restart:
+		id := idOf(a.Latest(), in.Facts)
+		why := []string{"the rollout that is undone made it a new agent"}
+		a.anew(d, c, id, h.Tasks(), why, ",", a.known(d, id, now.Flags, in.Lanes), in)
+	case now.Read && a.failed && !h.Registered():
+		a.Recovery(d, c, d.Want, in) // its tasks were started with the flags that it returns to
 	case now.Read:
 		a.Recovery(d, c, now.Flags, in)
 	case now.PID == 0:
@@ -61,7 +72,17 @@ func (a State) Weigh(d daemon.Daemon, c *plan.Change, now daemon.Running, in pla
 	}
 }
 
-func (a State) Return(was, _ map[string]string) (daemon.Role, string) {
-	a.Policy = cmp.Or(was["reconfiguration_policy"], "equal")
+func (a State) Return(past plan.Past, was, _ map[string]string) (daemon.Role, string) {
+	if len(was) > 0 {
+		a.Policy, a.failed = cmp.Or(was["reconfiguration_policy"], "equal"), past.Alone
+		a.WorkDir = cmp.Or(was["work_dir"], a.WorkDir)
+		return a, ""
+	}
+	// It is unknown whether containers survive the previous flags, so the agent is drained.
+	a.replaced = slices.ContainsFunc(past.Things, func(t plan.Thing) bool { return t.ID == a.Latest().Path })
+	if a.Window != nil {
+		w := *a.Window
+		w.Drain, a.Window = "always", &w
+	}
 	return a, ""
 }

@@ -32,6 +32,9 @@ type Daemon struct {
 	// the daemon used TLS.
 	Hidden map[string]bool `json:",omitempty"`
 	WasTLS *bool           `json:",omitempty"`
+	// Unnoted: it goes back to flags that weren't recorded, because it didn't run. Alone is
+	// plan.Past.Alone.
+	Unnoted, Alone bool `json:"-"`
 	// Plain says that nothing declares TLS for it.
 	Plain bool
 	// Host is what the daemon needs from its host, Jump the change from the installed version,
@@ -55,9 +58,9 @@ type Role interface {
 	Refusal(Daemon, Running, plan.Facts) string
 	// Weigh completes a change with what it costs the cluster.
 	Weigh(Daemon, *plan.Change, Running, plan.Input)
-	// Return is the role with the flags that the daemon had before a rollout, or why it does
-	// not go back to them.
-	Return(was, declared map[string]string) (role Role, refused string)
+	// Return is the role in a past state, or why it doesn't go back. was are the flags that the
+	// daemon had then, none if it didn't run.
+	Return(past plan.Past, was, declared map[string]string) (role Role, refused string)
 }
 
 // Running is a daemon as it runs.
@@ -99,10 +102,13 @@ func (s Daemon) Diff(in plan.Input) plan.Change {
 	now := Running{ProcessFact: proc}
 	now.Flags, now.Read = settings.Running(proc)
 	var differs []plan.Delta
+	if now.Read && s.Unnoted {
+		s.Want = now.Flags // only the times of the files tell whether it must restart
+	}
 	if now.Read {
 		differs = s.Differences(now.Flags)
 	}
-	if now.Read && len(differs) == 0 {
+	if now.Read && len(differs) == 0 && !s.Unnoted {
 		// The process already has the declared flags, whatever happened to the directory.
 		in.Changed = slices.DeleteFunc(slices.Clone(in.Changed), func(k string) bool { return k == s.Flags })
 	} else {
@@ -137,7 +143,7 @@ func (s Daemon) Diff(in plan.Input) plan.Change {
 		}
 		c.Notes = append(c.Notes, notes...)
 	}
-	if p := cmp.Or(s.refusal(proc), s.Role.Refusal(s, now, in.Facts)); p != "" {
+	if p := cmp.Or(s.refusal(proc), s.Role.Refusal(s, now, in.Facts)); p != "" && !s.Alone {
 		c.Problem, c.Unsafe = p, true
 		return c
 	}
@@ -234,8 +240,7 @@ func (s FlagDir) Leaves() []string { return nil }
 func (s Unit) Leaves() []string { return nil }
 
 var (
-	_ plan.Noter    = Daemon{}
-	_ plan.Returner = Daemon{}
+	_ plan.Reverter = Daemon{}
 	_ linux.Starter = Daemon{}
 	_ linux.Leaving = FlagDir{}
 	_ linux.Leaving = Unit{}

@@ -31,7 +31,7 @@ func (s Daemon) component() release.Component {
 	return release.Agent
 }
 
-// Note implements plan.Noter. For flags that may be secret it records only the names.
+// Note implements plan.Reverter. For flags that may be secret it records only the names.
 func (s Daemon) Note(in plan.Input) map[string]string {
 	proc, _ := s.Process().In(in.Facts)
 	running, comparable := settings.Running(proc)
@@ -67,29 +67,30 @@ func SpeaksTLS(env []string) bool {
 	return slices.ContainsFunc(env, func(n string) bool { return strings.HasSuffix(n, "SSL_ENABLED") })
 }
 
-// Return implements plan.Returner: the daemon with the flags that it had.
+// Return implements plan.Reverter: the daemon with the flags that it had.
 func (s Daemon) Return(past plan.Past) plan.Spec {
 	own, ok := s.Service.Return(past).(linux.Service)
 	if !ok {
 		return s.Service.Return(past)
 	}
 	s.Service, s.Host, s.Plain = own, nil, false
-	if past.Noted == nil {
-		return s
-	}
+	s.Unnoted, s.Alone = past.Noted == nil, past.Alone
 	was := map[string]string{}
 	for name, v := range past.Noted {
 		if flag, ok := strings.CutPrefix(name, NotedFlag); ok {
 			was[flag] = v
 		}
 	}
-	tls := past.Noted[NotedTLS] == "true"
-	s.WasTLS = &tls
-	role, why := s.Role.Return(was, s.Want)
-	if why = cmp.Or(s.elsewhere(was), why); why != "" {
+	role, why := s.Role.Return(past, was, s.Want)
+	if why = cmp.Or(s.elsewhere(was), why); why != "" && !past.Alone {
 		return linux.Refused(why)
 	}
-	s.Role = role
+	if s.Role = role; s.Unnoted {
+		return s
+	}
+	if tls := past.Noted[NotedTLS] == "true"; !past.Alone {
+		s.WasTLS = &tls
+	}
 	s.Hidden = map[string]bool{}
 	for _, name := range strings.Split(past.Noted[NotedSecrets], ",") {
 		if name != "" {

@@ -19,6 +19,8 @@ type State struct {
 	Metrics steps.HTTP
 	// Rebuild saves the contents of a registry that is given up; nil without the user's consent.
 	Rebuild *SoleRegistry
+	// failed: its change has failed, and the rollout counts it as down already.
+	failed bool
 }
 
 func (m State) Log() steps.File {
@@ -70,7 +72,7 @@ func meetingPoint(zk string) string {
 
 // Weigh implements daemon.Role. A master that doesn't answer may count for the quorum.
 func (m State) Weigh(d daemon.Daemon, c *plan.Change, now daemon.Running, in plan.Input) {
-	if h := operator.HealthOf(in.Facts, m.Metrics); h.Hidden && now.PID != 0 && c.IsChange() {
+	if h := operator.HealthOf(in.Facts, m.Metrics); h.Hidden && now.PID != 0 && c.IsChange() && !m.failed {
 		c.Unsafe = true
 		c.Problem = fmt.Sprintf("This master runs but doesn't answer (%s), so it is unknown whether it counts for the quorum. Find out why it doesn't answer, or stop it by hand: the change starts it again.", h.Last)
 		return
@@ -78,7 +80,11 @@ func (m State) Weigh(d daemon.Daemon, c *plan.Change, now daemon.Running, in pla
 	m.rebuild(d, c, now, in.Facts)
 }
 
-func (m State) Return(was, declared map[string]string) (daemon.Role, string) {
+func (m State) Return(past plan.Past, was, declared map[string]string) (daemon.Role, string) {
+	if past.Alone {
+		m.Rebuild, m.failed = nil, true
+		return m, ""
+	}
 	if was["quorum"] != "" && was["quorum"] != declared["quorum"] {
 		return nil, "The last rollout changed the quorum of the masters from " + was["quorum"] + " to " + declared["quorum"] + ". A rollback doesn't change the number of masters: declare the previous masters again, and apply."
 	}

@@ -302,19 +302,13 @@ func (l *lane) write(ledger []byte) error {
 	return nil
 }
 
-// States implements plan.Lane: nothing is kept here.
-func (l *lane) States([]plan.Operation, plan.Facts) []plan.Thing { return nil }
-
-// Undo implements plan.Lane: the configuration that was there, and the daemon
-// started with it.
-func (l *lane) Undo(ops []plan.Operation, before plan.Facts, _ []plan.Thing) []plan.Operation {
-	config, _ := before[query("config").Key()].(string)
-	if config == "" {
-		return nil
-	}
-	out := []plan.Operation{act{"configure", config}}
-	if slices.ContainsFunc(ops, func(o plan.Operation) bool { return o.(act).verb == "restart" }) {
-		out = append(out, act{"restart", ""})
+// States implements plan.Lane: the configuration that is written, and the one that runs.
+func (l *lane) States(ops []plan.Operation, facts plan.Facts) (out []plan.Thing) {
+	for _, o := range ops {
+		kind := map[string]string{"configure": "config", "restart": "running"}[o.(act).verb]
+		if was, _ := facts[kind].(string); was != "" {
+			out = append(out, plan.Thing{Kind: kind, ID: "daemon", Was: was})
+		}
 	}
 	return out
 }

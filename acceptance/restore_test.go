@@ -1,0 +1,90 @@
+//go:build acceptance
+
+package acceptance
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// TestAcceptanceWayBack goes back on agents that have seen several rollouts: by a rollback, after a
+// failed gate, after an agent was stopped by hand, and after a killed run.
+func TestAcceptanceWayBack(t *testing.T) {
+	inTurn(t)
+	agents := []string{"a1", "a2"}
+	s := newLab(t, "accway", javaBase, "m1", "a1", "a2")
+	f := newFleet(t, s, coreVersion, []string{"m1"}, agents)
+	f.rollout = "    max_unavailable = 1"
+	const flag = "executor_registration_timeout"
+	const broken = `, systemd_runtime_directory = "/nowhere"`
+	apply := func(code, minutes int, more string) string {
+		t.Helper()
+		f.flags = fmt.Sprintf(`%s = "%dmins"%s`, flag, minutes, more)
+		f.write()
+		return must(t, f.dir, code, "apply", "-auto-approve", "-lock-timeout=60s").Stderr
+	}
+	// all wants a value in the file and in the process of every agent.
+	all := func(when string, minutes int, rack string) {
+		t.Helper()
+		for _, h := range agents {
+			got := on(t, s, h, `cat /etc/mesos-slave/`+flag+` /etc/mesos-slave/attributes/rack
+ls /etc/mesos-slave | grep systemd_runtime
+tr '\0' '\n' </proc/$(systemctl show -p MainPID --value mesos-slave)/cmdline | grep -e `+flag+` -e attributes | sort`)
+			if got != fmt.Sprintf("%dmins\n%s\n--attributes=rack:%[2]s\n--%s=%[1]dmins\n", minutes, rack, flag) {
+				t.Fatalf("%s, %s has\n%swant %d minutes and the rack %s", when, h, got, minutes, rack)
+			}
+		}
+	}
+	for _, minutes := range []int{5, 7, 12} {
+		apply(0, minutes, "")
+	}
+	f.use(1, true)
+	apply(0, 13, "")
+	must(t, f.dir, 0, "apply", "-rollback", "-auto-approve")
+	all("after the rollback of the fourth change", 12, "r1")
+
+	// The second failure finds the agent out of service.
+	for _, minutes := range []int{14, 15} {
+		want(t, apply(1, minutes, broken), "was restored to its last working configuration")
+		all("after a failed gate", 12, "r1")
+	}
+	apply(0, 12, "")
+	f.wantInService()
+
+	// A copy that isn't the recorded one is refused.
+	apply(0, 16, "")
+	on(t, s, "a2", "for f in /var/lib/clusterform/fleet/backup/*/*"+flag+"; do echo 99mins >$f; done")
+	want(t, must(t, f.dir, 7, "apply", "-rollback", "-auto-approve").Stderr, `isn't\s+the\s+one\s+that\s+the\s+last\s+rollout\s+recorded`, "a2")
+	all("after a refused rollback", 16, "r1")
+
+	f.stop()
+	on(t, s, "a2", "systemctl stop mesos-slave")
+	apply(0, 17, "")
+	must(t, f.dir, 0, "apply", "-rollback", "-auto-approve")
+	all("after the rollback of an agent that was stopped", 16, "r1")
+	f.wantInService()
+
+	// A run is killed when its first agent serves as a new one, and the next run fails there. The
+	// ledger doesn't say that the first run succeeded.
+	f.rack, f.flags = "r2", flag+` = "16mins"`
+	f.write()
+	first := ""
+	r, rest := f.follow(func(host, what string) bool {
+		first = host
+		return strings.HasPrefix(what, "note that the agent is in service")
+	})
+	r.cmd.Process.Kill()
+	finished(r, rest)
+	on(t, s, first, "rm -f /var/lib/clusterform/fleet/window") // as that operation does
+	ids := f.ids()
+	f.flags += broken
+	f.write()
+	out := must(t, f.dir, 1, "apply", "-auto-approve", "-lock-timeout=60s", "-limit="+first).Stderr
+	want(t, out, first+" was restored to its last working configuration")
+	want(t, on(t, s, first, "cat /etc/mesos-slave/attributes/rack"), "^r2\n")
+	f.sameIDs("after the restore", ids)
+	apply(0, 16, "")
+	all("in the end", 16, "r2")
+	f.wantInService()
+}

@@ -1,0 +1,160 @@
+package plan
+
+import (
+	"maps"
+	"slices"
+)
+
+// Before a batch changes anything, the ledger of its lane records what is about to be replaced:
+// once for the whole rollout, and once as the working state of the member that it belongs to.
+// Every way back is a plan towards one of these records; see rollback.go and restore.go.
+
+// record records what an item is about to replace. The first change of a rollout on a lane drops
+// the record of the previous one.
+func (b *book) record(p *Plan, it *Item, l Lane) {
+	if p.Options.Destroy {
+		b.ledger.Last = nil
+		return
+	}
+	things := b.replaced(p, it, l)
+	if len(things) == 0 && (it.Gate || len(it.Change.Ops) == 0) {
+		return // a member that returns into service, something that is forgotten
+	}
+	if !b.ledger.Last.is(p.rollout) {
+		b.ledger.Last = &Rollout{ID: p.rollout.ID, Begun: p.rollout.Begun, Changed: map[string]Past{}}
+	}
+	last, addr := b.ledger.Last, string(it.Addr)
+	if it.Group != "" && !b.begun[it.Group] {
+		b.begun[it.Group] = true
+		b.recordWorking(p, it.Group, it.Lane, l)
+	}
+	last.Changed[addr] = b.pastIn(last.Changed, p, it).with(things)
+	if past, ok := last.Working[addr]; ok {
+		past.Final = past.Final || it.Change.Final
+		last.Working[addr] = past.with(things)
+	}
+}
+
+// replaced are the things that an item replaces, in their present states.
+func (b *book) replaced(p *Plan, it *Item, l Lane) []Thing {
+	things := l.States(it.Change.Ops, p.facts[it.Lane])
+	for i, t := range things {
+		if t.Kept {
+			things[i].Copy = b.into
+		}
+	}
+	return things
+}
+
+// pastIn returns the record of an item, or begins one.
+func (b *book) pastIn(pasts map[string]Past, p *Plan, it *Item) Past {
+	if past, ok := pasts[string(it.Addr)]; ok {
+		return past
+	}
+	past := Past{Group: it.Group, Served: p.served[member1(it.Group, it.Lane)], Order: len(pasts)}
+	in := Input{Facts: p.facts[it.Lane]}
+	if e, ok := b.old[string(it.Addr)]; ok {
+		past.Entry, in.Owned = &e, &e.Claim
+	}
+	if r, ok := it.Spec.(Reverter); ok {
+		past.Noted = r.Note(in)
+	}
+	return past
+}
+
+// recordWorking records the working state of a member when this run begins to change it. What an
+// earlier run of the rollout recorded stays, unless the member has served with that run's changes.
+// The whole member is recorded at once: its processes tell the next run how far this one came.
+func (b *book) recordWorking(p *Plan, group, lane string, l Lane) {
+	last := b.ledger.Last
+	items := slices.DeleteFunc(slices.Clone(p.on(lane)), func(it *Item) bool { return it.Group != group || it.Gate })
+	working := last.working(group)
+	if len(working) == 0 {
+		// Older releases record only the state before the rollout, and so does a rollback.
+		working = maps.Clone(last.Changed)
+		maps.DeleteFunc(working, func(_ string, past Past) bool { return past.Group != group || !past.Served })
+	}
+	serves := p.served[member1(group, lane)]
+	if serves && p.restartedSince(working, items, l) {
+		clear(working)
+	}
+	maps.DeleteFunc(last.Working, func(_ string, past Past) bool { return past.Group == group })
+	if !serves && len(working) == 0 || !slices.ContainsFunc(items, func(it *Item) bool { return !it.Removal }) {
+		return // it never worked, or it leaves its group
+	}
+	for _, it := range items {
+		addr := string(it.Addr)
+		if len(it.Change.Ops) == 0 {
+			continue
+		}
+		past := b.pastIn(working, p, it)
+		if _, recorded := working[addr]; !recorded {
+			_, past.Again = last.Changed[addr]
+		}
+		working[addr] = past.with(b.replaced(p, it, l))
+	}
+	if last.Working == nil {
+		last.Working = map[string]Past{}
+	}
+	maps.Copy(last.Working, working)
+}
+
+// restartedSince reports whether the processes of a member have restarted since a record was
+// made, so that they run with the files that the member has now.
+func (p *Plan) restartedSince(pasts map[string]Past, items []*Item, l Lane) bool {
+	some := false
+	for _, it := range items {
+		past, recorded := pasts[string(it.Addr)]
+		if _, runs := it.Spec.(Reverter); !runs || !recorded {
+			continue
+		}
+		if some = true; it.disturbs() && past.unchanged(l.States(it.Change.Ops, p.facts[it.Lane])) {
+			return false
+		}
+	}
+	return some
+}
+
+// working returns a copy of the working state of the member of a group.
+func (r *Rollout) working(group string) map[string]Past {
+	out := map[string]Past{}
+	for addr, past := range r.Working {
+		if past.Group == group {
+			out[addr] = past
+		}
+	}
+	return out
+}
+
+// left records the states in which an item left what it replaced.
+func (b *book) left(it *Item, now []Thing) {
+	if b.ledger.Last == nil {
+		return
+	}
+	for _, pasts := range []map[string]Past{b.ledger.Last.Changed, b.ledger.Last.Working} {
+		if past, ok := pasts[string(it.Addr)]; ok {
+			pasts[string(it.Addr)] = past.leftAs(now)
+		}
+	}
+}
+
+// returned records that an item is in a past state again. The rollout remains the last one even
+// with nothing left in it. Otherwise a rollback would undo the rollout before it, which other
+// lanes remember.
+func (b *book) returned(it *Item, past Past) {
+	addr := string(it.Addr)
+	var unknown []Thing
+	for _, t := range past.Things {
+		unknown = append(unknown, Thing{Kind: t.Kind, ID: t.ID})
+	}
+	b.left(it, unknown)
+	if !past.Again {
+		delete(b.ledger.Last.Changed, addr)
+	}
+	b.asBefore(it)
+	if past.Entry != nil {
+		b.ledger.Owned[addr] = *past.Entry
+	} else if it.Change.IsChange() {
+		delete(b.ledger.Owned, addr)
+	}
+}
