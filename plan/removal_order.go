@@ -63,6 +63,32 @@ func (p *Plan) orderRemovals(removals []*Item, read *reading) {
 		}
 		order.add(it)
 	}
+	if len(replaced) > 0 {
+		p.afterDependents(removals)
+	}
+}
+
+// afterDependents makes the removals of replaced objects also wait for everything that depends on
+// their successors. A proxy sends requests to the old app until its own change is done.
+func (p *Plan) afterDependents(removals []*Item) {
+	ix := newIndex(p.now.Resources)
+	for _, it := range removals {
+		if !it.replaced {
+			continue
+		}
+		var next []int32
+		for _, key := range it.awaits {
+			next = append(next, ix.g.Next(int(ix.node[key]))...)
+		}
+		for seen := map[int32]bool{}; len(next) > 0; next = next[1:] {
+			if n := next[0]; !seen[n] {
+				seen[n], next = true, append(next, ix.g.Next(int(n))...)
+				if int(n) < len(ix.resources) {
+					it.Needs = append(it.Needs, ix.names[n])
+				}
+			}
+		}
+	}
 }
 
 // findSuccessors makes a removal wait for those resources with its address that replace its

@@ -204,3 +204,23 @@ func TestLeavingHostHasNoSuccessor(t *testing.T) {
 		t.Errorf("b still has %v", vals)
 	}
 }
+
+// A replaced object stays until those that refer to its block use the successor.
+func TestReplacedObjectWaitsForItsUsers(t *testing.T) {
+	build := func(name string, fail bool) *Desired {
+		proxy := res("b", "proxy", name, "thing.routes@b")
+		proxy.Spec = thing{Name: "proxy", Value: name, fail: fail}
+		web := &Resource{Addr: "thing.web", Lane: "a", Spec: service{thing{Name: name, Value: "1"}}}
+		return desired(web, res("b", "routes", name, "thing.web"), proxy)
+	}
+	w := newWorld("a", "b")
+	mustWalk(t, mustMake(t, build("old", false), w, Options{}), w)
+	w.log = nil
+	if _, ds := Walk(t.Context(), mustMake(t, build("new", true), w, Options{}), w, WalkOptions{}); !ds.HasErrors() {
+		t.Fatal("the proxy was to fail")
+	}
+	mustWalk(t, mustMake(t, build("new", false), w, Options{}), w)
+	if got := strings.Join(w.log, " "); got != "a:new=1 b:routes=new b:proxy=new a:old=" {
+		t.Errorf("the order is %s", got)
+	}
+}

@@ -278,14 +278,14 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 	case !s.Exists:
 		c.Action, c.Ops, c.Notes = plan.Create, r.App.Deploy(s), s.unchecked()
 		return c
+	case len(s.Deltas) == 0 && s.Replacing && (s.Unhealthy != "" || in.Interrupted):
+		c.Why = []string{"it must be healthy before the app that it replaces is removed"}
+		c.Ops = r.App.Follow(s)
+		return c
 	case len(s.Deltas) == 0 && s.Unhealthy == "" && s.Deployment == "":
 		return plan.NoChange()
 	case len(s.Deltas) == 0 && (in.Interrupted || s.Deployment != ""):
 		c.Why = []string{"its last deployment isn't finished: " + cmp.Or(s.Unhealthy, "deployment "+s.Deployment)}
-		c.Ops = r.App.Follow(s)
-		return c
-	case len(s.Deltas) == 0 && s.Replacing:
-		c.Why = []string{"it must be healthy before the app that it replaces is removed: " + s.Unhealthy}
 		c.Ops = r.App.Follow(s)
 		return c
 	case len(s.Deltas) == 0:

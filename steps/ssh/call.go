@@ -55,7 +55,7 @@ func (r *run) call(ctx context.Context, at spot, c steps.Call) error {
 			}
 			return err
 		}
-		if q = *filled; done {
+		if q = *filled; done && !watches(c) {
 			r.succeed(at)
 			return nil
 		}
@@ -100,6 +100,9 @@ func (r *run) call(ctx context.Context, at spot, c steps.Call) error {
 	r.succeed(at)
 	return nil
 }
+
+// watches reports whether a call only waits, and Done must hold for a while: one answer isn't enough.
+func watches(c steps.Call) bool { return !c.Sends() && c.Settle > 0 }
 
 // effect is what a run waits for after a call.
 func effect(c steps.Call) string { return "the API to " + c.What }

@@ -67,6 +67,12 @@ func TestCallTakenBack(t *testing.T) {
 			t.Errorf("the API has %q", c.value)
 		}
 	})
+	// Without a request, the first answer doesn't count for more than later ones.
+	call.Request, call.Undo, calls = steps.Ask{}, nil, 0
+	call.Done = func(plan.Facts) (bool, string) { calls++; return calls == 1, "" }
+	if o := run(call); o.Err == nil {
+		t.Errorf("%+v", o)
+	}
 }
 
 // A stop ends the wait for a call, or for its turn, immediately. Nothing is undone: that is left

@@ -87,7 +87,7 @@ func (r *run) well(s int) bool {
 
 // ready reports whether the call is to be made and nothing is missing for it.
 func (m *made) ready(f plan.Facts) bool {
-	if done, _ := m.c.Done(f); done {
+	if done, _ := m.c.Done(f); done && !watches(m.c) {
 		return false
 	}
 	var replace map[string]string

@@ -362,6 +362,11 @@ func TestSuccessorMustBeHealthy(t *testing.T) {
 			t.Errorf("after %v: %+v", predecessor.Data, r.Diff(in))
 		}
 	}
+	m.succeed()
+	in = m.input(r, true)
+	if in.Predecessors = []plan.Claim{other}; r.Diff(in).Action != plan.Update {
+		t.Error("after a crash, one look at its tasks is taken for proof")
+	}
 }
 
 // A check that succeeded before a task started was one of its predecessor.
