@@ -3,6 +3,7 @@ package agent
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -91,6 +92,9 @@ func (p *process) run() int {
 		force = time.After(o.Policy.Grace())
 	}
 	grace := time.Duration(0)
+	health := make(chan bool)
+	checks, stopChecks := context.WithCancel(context.Background())
+	defer stopChecks()
 	for {
 		select {
 		case o := <-p.orders:
@@ -120,10 +124,17 @@ func (p *process) run() int {
 				p.reports <- task.Status{State: task.Running}
 				ended = make(chan error, 1)
 				go func() { ended <- cmd.Wait() }()
+				if o.Task.Check != nil {
+					go p.check(checks, *o.Task.Check, cmd.Env, health)
+				}
 			case o.Type == "kill":
 				end(o)
 			case o.Type == "shutdown":
 				end(wire.Order{})
+			}
+		case ok := <-health:
+			if ended != nil && killed == nil {
+				p.reports <- task.Status{State: task.Running, Reason: task.HealthUpdated, Healthy: &ok}
 			}
 		case why := <-p.lost:
 			p.log.Infof("exec.cpp:500", "%s", why)

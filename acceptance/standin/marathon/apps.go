@@ -32,7 +32,7 @@ func (m *Marathon) show(a *App, r *request, kind string) appView {
 		case "TASK_RUNNING":
 			v.Running++
 		}
-		switch i.healthy() {
+		switch i.judged(i.shown()) {
 		case 1:
 			v.Healthy++
 		case -1:

@@ -44,10 +44,62 @@ func (i *instance) results() []*result {
 	return i.health.results
 }
 
+// shown are the results that answers have. The real Marathon keeps those of checks by Mesos by
+// instance: until a new task has a result of its own, it shows that of the previous task.
+func (i *instance) shown() []*result {
+	if i.stale == nil || i.health == nil {
+		return i.results()
+	}
+	list := slices.Clone(i.health.results)
+	for n, c := range i.Spec.HealthChecks {
+		if byMesos(c) && list[n].FirstSuccess == "" && list[n].Failures == 0 {
+			list[n] = i.stale
+		}
+	}
+	return list
+}
+
+// forMesos returns the first check by Mesos in the form of a task; nil if there is none.
+func (i *instance) forMesos() *task.HealthCheck {
+	at := slices.IndexFunc(i.Spec.HealthChecks, byMesos)
+	if at < 0 {
+		return nil
+	}
+	c := i.Spec.HealthChecks[at]
+	out := &task.HealthCheck{Delay: float64(c.Delay), Interval: float64(c.Interval), Timeout: float64(c.Timeout),
+		Grace: float64(c.Grace)}
+	switch kind := strings.TrimPrefix(c.Protocol, "MESOS_"); kind {
+	case "COMMAND":
+		out.Type, out.Command = kind, &task.Command{Value: c.Command.Value}
+	case "TCP":
+		out.Type, out.TCP = kind, &task.Target{Port: c.port(i.Ports)}
+	default:
+		path := "/" + strings.TrimPrefix(c.Path, "/")
+		out.Type, out.HTTP = "HTTP", &task.Target{Scheme: strings.ToLower(kind), Port: c.port(i.Ports), Path: path}
+	}
+	return out
+}
+
+// port returns the port that a check connects to, of a task with these ports.
+func (c HealthCheck) port(ports []int) int {
+	index := 0
+	if c.PortIndex != nil {
+		index = *c.PortIndex
+	}
+	switch {
+	case c.Port != nil:
+		return *c.Port
+	case index < len(ports):
+		return ports[index]
+	}
+	return 0
+}
+
 // healthy is 1 where all checks succeed, -1 where one fails, and 0 before the first
 // result.
-func (i *instance) healthy() int {
-	list := i.results()
+func (i *instance) healthy() int { return i.judged(i.results()) }
+
+func (i *instance) judged(list []*result) int {
 	switch {
 	case len(list) == 0 || i.State != task.Running:
 		return 0
@@ -195,18 +247,7 @@ func probe(ctx context.Context, c HealthCheck, host string, ports []int, env []s
 		cmd.Env = append(cmd.Environ(), env...)
 		return cmd.Run()
 	}
-	index := 0
-	if c.PortIndex != nil {
-		index = *c.PortIndex
-	}
-	port := 0
-	switch {
-	case c.Port != nil:
-		port = *c.Port
-	case index < len(ports):
-		port = ports[index]
-	}
-	at := net.JoinHostPort(host, itoa(port))
+	at := net.JoinHostPort(host, itoa(c.port(ports)))
 	if strings.HasSuffix(c.Protocol, "TCP") {
 		conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", at)
 		if err == nil {

@@ -37,6 +37,8 @@ type instance struct {
 	StagedAt   string            `json:"stagedAt"`
 	StartedAt  string            `json:"startedAt"`
 	health     *health
+	// stale is the last result of a check by Mesos of the previous task.
+	stale *result
 }
 
 func (i *instance) task() string { return i.ID + "._app." + itoa(i.Attempt) }
@@ -117,7 +119,8 @@ func (m *Marathon) update(s task.Status) {
 		return
 	}
 	i := m.instances[at]
-	if task.Terminal(i.State) || s.State == i.State && s.Reason == "REASON_RECONCILIATION" {
+	if task.Terminal(i.State) || s.State == i.State && s.Reason == "REASON_RECONCILIATION" ||
+		s.Reason == task.HealthUpdated {
 		return
 	}
 	if s.State == task.Unknown {
@@ -150,6 +153,9 @@ func (m *Marathon) update(s task.Status) {
 			time.AfterFunc(time.Duration(u.Inactive)*time.Second, func() { m.giveUp(i) })
 		}
 	case task.Terminal(i.State):
+		if at := slices.IndexFunc(app.HealthChecks, byMesos); at >= 0 && len(i.results()) > 0 && i.results()[at].Alive {
+			i.stale = i.results()[at]
+		}
 		i.unwatch()
 		if i.Gone {
 			m.remove(i)
@@ -247,7 +253,7 @@ type taskView struct {
 // view is a task in a list of its app; /v2/tasks adds the service ports.
 func (m *Marathon) view(i *instance) taskView {
 	app := i.Spec
-	v := taskView{App: i.App, Health: i.results(), Host: i.Host, ID: i.task(), Addresses: i.addresses(), Ports: []int{}, ServicePorts: []int{},
+	v := taskView{App: i.App, Health: i.shown(), Host: i.Host, ID: i.task(), Addresses: i.addresses(), Ports: []int{}, ServicePorts: []int{},
 		Agent: i.Agent, State: i.State, LocalVolumes: []any{}, Role: app.Role}
 	if i.active() {
 		v.Ports, v.StagedAt, v.StartedAt, v.Version = append(v.Ports, i.Ports...), i.StagedAt, i.StartedAt, i.Version

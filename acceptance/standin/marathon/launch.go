@@ -104,6 +104,7 @@ func (m *Marathon) launch(i *instance, resources []task.Resource) task.Info {
 		command["value"], command["arguments"] = a.Args[0], a.Args
 	}
 	out := task.Info{ID: info.ID{Value: i.task()}, Agent: info.ID{Value: i.Agent}, Resources: resources, Command: &task.Command{}}
+	out.Check = i.forMesos()
 	path := strings.Split(a.ID[1:], "/")
 	slices.Reverse(path)
 	out.Name = strings.Join(path, ".")

@@ -56,6 +56,10 @@ func (m *Marathon) contend() {
 		m.election.mu.Lock()
 		m.election.group = g
 		m.election.mu.Unlock()
+		go func() {
+			<-g.Suspended // the real one doesn't wait for another server, whether it leads or not
+			m.exit(101, "ZooKeeper connection has been dropped. Shutting down with exit code 101")
+		}()
 		node, err := g.Join(context.Background(), "leader-curator", "latch-", []byte(m.url()))
 		if err != nil {
 			m.exit(1, "%s", err)

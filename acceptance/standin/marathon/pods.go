@@ -193,6 +193,15 @@ func (m *Marathon) killPodInstance(r *request) (*reply, error) {
 }
 
 func (m *Marathon) showPod(r *request) (*reply, error) {
+	if strings.Trim(r.id, "/") == "" {
+		list := []object{}
+		for _, a := range m.state.apps {
+			if a.Pod != nil {
+				list = append(list, m.podStatus(a))
+			}
+		}
+		return ok(list)
+	}
 	a, err := m.pod(r)
 	if err != nil {
 		return nil, err

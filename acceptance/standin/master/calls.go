@@ -19,6 +19,9 @@ func (m *Master) v1() http.HandlerFunc {
 		"GET_AGENTS":     m.getAgents,
 		"GET_FRAMEWORKS": m.getFrameworks,
 	}
+	if m.build.AtLeast("1.1.0") {
+		calls["GET_TASKS"] = m.getTasks
+	}
 	maps.Copy(calls, m.operatorCalls())
 	maps.Copy(calls, m.drainCalls())
 	answer := endpoint.V1As("master", calls, m.authorize)

@@ -202,6 +202,24 @@ func (m *Master) getFrameworks(w http.ResponseWriter, _ json.RawMessage) {
 	endpoint.Reply(w, "GET_FRAMEWORKS", info.Object{{Name: "frameworks", Value: now}, {Name: "completed_frameworks", Value: completed}})
 }
 
+// getTasks lists the tasks of all frameworks, including those that have ended.
+func (m *Master) getTasks(w http.ResponseWriter, _ json.RawMessage) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	tasks, away, done := []*task.Task{}, []*task.Task{}, []*task.Task{}
+	for _, f := range append(m.sortedFrameworks(), m.sched.completed...) {
+		for _, name := range slices.Sorted(maps.Keys(f.tasks)) {
+			tasks = append(tasks, f.tasks[name].Task)
+		}
+		for _, name := range slices.Sorted(maps.Keys(f.unreachable)) {
+			away = append(away, f.unreachable[name].Task)
+		}
+		done = append(done, f.done...)
+	}
+	endpoint.Reply(w, "GET_TASKS", info.Object{
+		{Name: "tasks", Value: tasks}, {Name: "unreachable_tasks", Value: away}, {Name: "completed_tasks", Value: done}})
+}
+
 // schedulerMetrics adds what is counted of frameworks and tasks now.
 func (m *Master) schedulerMetrics(out map[string]info.Number) {
 	for _, f := range m.sched.frameworks {

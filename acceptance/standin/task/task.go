@@ -94,7 +94,30 @@ type Info struct {
 	KillPolicy *KillPolicy     `json:"kill_policy,omitempty"`
 	Labels     json.RawMessage `json:"labels,omitempty"`
 	Discovery  json.RawMessage `json:"discovery,omitempty"`
+	Check      *HealthCheck    `json:"health_check,omitempty"`
 }
+
+// HealthCheck is one that the executor runs. Times are in seconds.
+type HealthCheck struct {
+	Type     string   `json:"type"`
+	Delay    float64  `json:"delay_seconds"`
+	Interval float64  `json:"interval_seconds"`
+	Timeout  float64  `json:"timeout_seconds"`
+	Grace    float64  `json:"grace_period_seconds"`
+	Command  *Command `json:"command,omitempty"`
+	HTTP     *Target  `json:"http,omitempty"`
+	TCP      *Target  `json:"tcp,omitempty"`
+}
+
+// Target is what a health check connects to.
+type Target struct {
+	Scheme string `json:"scheme,omitempty"`
+	Port   int    `json:"port"`
+	Path   string `json:"path,omitempty"`
+}
+
+// HealthUpdated is the reason of a status that only reports the result of a health check.
+const HealthUpdated = "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED"
 
 // Command is CommandInfo. Shell is true where it is not said.
 type Command struct {
@@ -164,6 +187,7 @@ type Status struct {
 	Timestamp info.Number      `json:"timestamp"`
 	UUID      []byte           `json:"uuid,omitempty"` // without one there is nothing to acknowledge
 	Container *ContainerStatus `json:"container_status,omitempty"`
+	Healthy   *bool            `json:"healthy,omitempty"`
 	// Unreachable is the time since which the task is unreachable.
 	Unreachable *Span `json:"unreachable_time,omitempty"`
 }
@@ -216,6 +240,7 @@ type Task struct {
 	Labels    json.RawMessage `json:"labels,omitempty"`
 	Discovery json.RawMessage `json:"discovery,omitempty"`
 	Container *Container      `json:"container,omitempty"`
+	Check     *HealthCheck    `json:"health_check,omitempty"`
 	User      string          `json:"user,omitempty"`
 	// The newest status that the scheduler was sent.
 	StatusState string `json:"status_update_state,omitempty"`
@@ -225,7 +250,7 @@ type Task struct {
 // New is the record of a task that was just asked for.
 func New(framework string, i Info) *Task {
 	return &Task{Name: i.Name, ID: i.ID, Framework: info.ID{Value: framework}, Agent: i.Agent, State: Staging, Resources: i.Resources,
-		Labels: i.Labels, Discovery: i.Discovery, Container: i.Container}
+		Labels: i.Labels, Discovery: i.Discovery, Container: i.Container, Check: i.Check}
 }
 
 // Add writes a status into the record. A task that has ended keeps its state.
@@ -255,6 +280,9 @@ func (t *Task) Short() info.Object {
 	statuses := []any{}
 	for _, s := range t.Statuses {
 		o := info.Object{{Name: "state", Value: s.State}, {Name: "timestamp", Value: s.Timestamp}}
+		if s.Healthy != nil {
+			o = append(o, info.Field{Name: "healthy", Value: *s.Healthy})
+		}
 		if s.Container != nil {
 			o = append(o, info.Field{Name: "container_status", Value: ContainerStatus{Container: s.Container.Container, Networks: s.Container.Networks}})
 		}

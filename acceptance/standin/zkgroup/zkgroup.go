@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-zookeeper/zk"
@@ -74,8 +75,11 @@ type Group struct {
 	url  URL
 	// Expired is closed when the session is lost for good.
 	Expired chan struct{}
-	up      chan struct{}
-	auth    sync.Once
+	// Suspended is closed when a connection is lost for the first time.
+	Suspended chan struct{}
+	up        chan struct{}
+	auth      sync.Once
+	closed    atomic.Bool
 }
 
 // Connect opens a session; it returns at once and connects in the background
@@ -85,7 +89,7 @@ func Connect(u URL, timeout time.Duration, logf func(format string, args ...any)
 	if err != nil {
 		return nil, err
 	}
-	g := &Group{conn: conn, url: u, Expired: make(chan struct{}), up: make(chan struct{})}
+	g := &Group{conn: conn, url: u, Expired: make(chan struct{}), Suspended: make(chan struct{}), up: make(chan struct{})}
 	go g.follow(events, timeout, logf)
 	return g, nil
 }
@@ -96,6 +100,7 @@ func Connect(u URL, timeout time.Duration, logf func(format string, args ...any)
 func (g *Group) follow(events <-chan zk.Event, timeout time.Duration, logf func(format string, args ...any)) {
 	connected, lost := false, false
 	var silence <-chan time.Time
+	suspend := sync.OnceFunc(func() { close(g.Suspended) })
 	for {
 		select {
 		case e, ok := <-events:
@@ -114,6 +119,9 @@ func (g *Group) follow(events <-chan zk.Event, timeout time.Duration, logf func(
 				if connected && silence == nil && !lost {
 					logf("Lost connection to ZooKeeper, attempting to reconnect ...")
 					silence = time.After(timeout)
+					if !g.closed.Load() {
+						suspend()
+					}
 				}
 			case zk.StateExpired:
 				if !lost {
@@ -163,7 +171,10 @@ type quiet struct{}
 func (quiet) Printf(string, ...any) {}
 
 // Close ends the session at once, which removes its ephemeral nodes.
-func (g *Group) Close() { g.conn.Close() }
+func (g *Group) Close() {
+	g.closed.Store(true)
+	g.conn.Close()
+}
 
 // Wait blocks until there is a session.
 func (g *Group) Wait(ctx context.Context) error {
