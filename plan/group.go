@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/rollout"
 )
 
 // Group is a set of lanes that serve one thing together: a ZooKeeper ensemble,
@@ -19,7 +20,7 @@ type Group struct {
 	// down. May be nil.
 	Ask func(lane string) []Query
 	// Shared are resources, on any lane, whose facts the diffs of members use, such as what the
-	// masters know about agents.
+	// masters know about agents. A plan that disturbs no member doesn't read them.
 	Shared []*Resource
 	// Unsettled describes, in a full sentence, a temporary state such as an election, in which
 	// members only seem not to serve; "" when there is none. May be nil; it needs Ask.
@@ -55,6 +56,12 @@ type Group struct {
 	// Expect is the minimum time that work on a disrupted member takes because of its software,
 	// such as a session that must time out before another member leads. May be nil.
 	Expect func(Member) time.Duration
+	// Restarts names the other programs that restart when a member is disturbed, such as clients
+	// that exit when they lose their connection. lanes are the facts of all lanes. May be nil.
+	Restarts func(m Member, lanes map[string]Facts) []string
+	// Apps says what a rollout that disturbs members costs the apps that run on them. An error
+	// refuses the plan. May be nil.
+	Apps func(ms []Member, lanes map[string]Facts) ([]rollout.AppCost, diag.List)
 }
 
 // Member is what is known of one lane of a group when its order is decided.
@@ -66,6 +73,8 @@ type Member struct {
 	// it restarts, stops or worse.
 	Changing   bool
 	Disruptive bool
+	// Specs are those of its resources that change.
+	Specs []Spec
 	// Moves: tasks on it are moved or end.
 	Moves bool
 	// Leaving: it is no longer declared, and its resources are to be removed. Without Facts it

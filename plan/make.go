@@ -124,6 +124,8 @@ func Make(ctx context.Context, d *Desired, lanes Lanes, o Options) (*Plan, diag.
 
 	ds = append(ds, p.claimed(kept, read)...)
 	if o.Rollback {
+		_, sds := p.readShared(ctx, p.now.Groups, read, lanes)
+		ds = append(ds, sds...)
 		ds = append(ds, p.planBack(ctx, kept, read, lanes)...)
 		ds = append(ds, p.findUsers(ctx, read, lanes)...)
 		return p, append(ds, p.prove(read)...)
@@ -143,6 +145,10 @@ func Make(ctx context.Context, d *Desired, lanes Lanes, o Options) (*Plan, diag.
 		ds = append(ds, p.planDestroy(ctx, kept, orphans, read, lanes)...)
 	} else {
 		for again := true; again; again = p.together() {
+			p.planApply(kept, orphans, read)
+		}
+		if more, sds := p.readShared(ctx, p.disturbed(), read, lanes); more {
+			ds = append(ds, sds...)
 			p.planApply(kept, orphans, read)
 		}
 	}

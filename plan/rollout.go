@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,6 +47,9 @@ func (p *Plan) rollouts(read *reading) diag.List {
 		}
 		turn, more := ms.turn()
 		ds = append(ds, more...)
+		if !p.Options.Destroy {
+			ds = append(ds, ms.affects(turn, read.facts)...)
+		}
 		p.groups = append(p.groups, turn)
 		turn.Tie(p.ix.g, p.rows, func(name string) int { return int(p.ix.barrier(name)) })
 	}
@@ -114,7 +118,7 @@ func (p *Plan) collectMembers(groups map[string]*members, read *reading) {
 		}
 		m.stays = m.stays || !it.Removal
 		if it.Change.IsChange() {
-			m.Changing = true
+			m.Changing, m.Specs = true, append(m.Specs, it.Spec)
 			m.Disruptive = m.Disruptive || it.Change.Risk.Level >= Restart
 			m.Moves = m.Moves || it.Change.Risk.Tasks > 0
 		}
@@ -215,4 +219,39 @@ func (ms *members) turn() (*rollout.Group, diag.List) {
 	}
 	return g, diag.List{{Kind: diag.Refused, Summary: "No safe order", Subject: g.Source.Ptr(),
 		Detail: fmt.Sprintf("%s: in the current state of the group, there is no safe order to change %s.%s", g.Name, strings.Join(missing, ", "), why)}}
+}
+
+// affects adds to a rollout what it does to apps and to other programs.
+func (ms *members) affects(g *rollout.Group, lanes map[string]Facts) (ds diag.List) {
+	var list []Member
+	for _, lane := range ms.names {
+		m := ms.lane[lane].Member
+		if list = append(list, m); m.Disruptive && ms.Restarts != nil {
+			g.Member(lane).Restarts = ms.Restarts(m, lanes)
+		}
+	}
+	if ms.Apps != nil && slices.ContainsFunc(list, func(m Member) bool { return m.Disruptive }) {
+		g.Apps, ds = ms.Apps(list, lanes)
+	}
+	return ds
+}
+
+// disturbed returns the groups whose members the items of the plan disturb.
+func (p *Plan) disturbed() []*Group {
+	return slices.DeleteFunc(slices.Clone(p.now.Groups), func(g *Group) bool {
+		return !slices.ContainsFunc(p.Items, func(it *Item) bool { return it.Group == g.Name && it.disturbs() })
+	})
+}
+
+// readShared reads the Shared resources of groups, and reports whether there are any.
+func (p *Plan) readShared(ctx context.Context, groups []*Group, read *reading, lanes Lanes) (bool, diag.List) {
+	var shared []*Resource
+	for _, g := range groups {
+		shared = append(shared, Reached(g.Shared, read.answered)...)
+	}
+	shared = slices.DeleteFunc(shared, func(r *Resource) bool { return !read.answered(r.Lane) })
+	if len(shared) == 0 {
+		return false, nil
+	}
+	return true, p.readMore(ctx, shared, read, lanes)
 }

@@ -4,7 +4,7 @@
 // out run the same Schedule.
 //
 // Start reading at Group; then schedule.go (what may run next), state.go (a group while a
-// schedule runs), fail.go (what a failure stops), simulate.go.
+// schedule runs), fail.go (what a failure stops), simulate.go, app.go (budgets of apps).
 package rollout
 
 import (
@@ -46,7 +46,9 @@ type Member struct {
 	Lost       bool // it was not reached
 	// Expect is how long it is down at least when it is disturbed.
 	Expect time.Duration
-	Items  []int // that are to be done on it
+	// Restarts names the other programs that restart when it is disturbed.
+	Restarts []string
+	Items    []int // that are to be done on it
 }
 
 // Group is a set of lanes that serve one thing together, and what bounds their rollout.
@@ -67,6 +69,8 @@ type Group struct {
 	Pause  time.Duration // between two batches
 	// Watched: members can be asked whether they serve, before each batch but the first.
 	Watched bool
+	// Apps are those that lose tasks in the rollout.
+	Apps []AppCost
 
 	barriers []int // the nodes between two batches
 	at       map[string]*Member

@@ -36,6 +36,8 @@ type GroupStep struct {
 	// Tasks that are moved to other members, and that are ended.
 	Drains int `json:"drains_tasks,omitempty"`
 	Kills  int `json:"kills_tasks,omitempty"`
+	// Restarts names the other programs that restart because members do.
+	Restarts []string `json:"restarts,omitempty"`
 	// Pause is what is waited before the step begins, in seconds, Seconds how
 	// long it takes at least after that.
 	Pause   float64 `json:"pause_seconds,omitempty"`
@@ -51,6 +53,8 @@ type Start struct {
 	Group   string   `json:"group"`
 	Members []string `json:"members"`
 	Serving []string `json:"serving,omitempty"`
+	// Apps are those that lose tasks in the rollout.
+	Apps []AppCost `json:"apps,omitempty"`
 }
 
 // simulation runs the schedule and starts everything that may run at the same time: the worst
@@ -169,7 +173,7 @@ func beginnings(groups []*Group, steps []Step) []Start {
 		if !in[g.Name] {
 			continue
 		}
-		start := Start{Group: g.Name}
+		start := Start{Group: g.Name, Apps: g.Apps}
 		for _, m := range g.Members {
 			start.Members = append(start.Members, m.Lane)
 			if m.Serving {
@@ -226,8 +230,11 @@ func (sim *simulation) step(c *State, working map[string]*work, n int) (GroupSte
 				gs.Down = append(gs.Down, m.Lane)
 			}
 			gs.Seconds = max(gs.Seconds, m.Expect.Seconds())
+			gs.Restarts = append(gs.Restarts, m.Restarts...)
 		}
 	}
+	slices.Sort(gs.Restarts)
+	gs.Restarts = slices.Compact(gs.Restarts)
 	gs.Pause = sim.pause(c, working).Seconds()
 	after := before - len(gs.Down)
 	gs.Serving = after

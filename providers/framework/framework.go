@@ -23,7 +23,9 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/providers/reach"
+	"github.com/clusterform/clusterform/providers/rolling"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/providers/tls"
 	"github.com/clusterform/clusterform/providers/zookeeper"
@@ -59,8 +61,9 @@ type Framework struct {
 
 	zk         providers.Text // zk://…/marathon
 	principal  string
-	secret     bool           // it authenticates
-	needs      []reach.Server // whom it connects to
+	secret     bool             // it authenticates
+	needs      []reach.Server   // whom it connects to
+	clients    *rolling.Clients // of its ensemble, nil if that isn't declared here
 	password   secret.Text
 	port       int
 	failover   time.Duration
@@ -157,7 +160,7 @@ func (f *Framework) find(in *providers.Instance, b *Block) diag.List {
 		if !ok {
 			return diag.Errorf(b.ZooKeeper.At, "Not a ZooKeeper ensemble", "zookeeper must refer to a zookeeper block; %s isn't one.", b.ZooKeeper.V.ID)
 		}
-		f.zk = providers.PlainText(h.URL(path))
+		f.zk, f.clients = providers.PlainText(h.URL(path)), h.Clients
 		f.needs = append(f.needs, h.Servers()...)
 		return nil
 	}
@@ -173,6 +176,8 @@ func (f *Framework) find(in *providers.Instance, b *Block) diag.List {
 	f.zk.Sensitive = masters.Sensitive
 	if f.Mesos == nil {
 		f.needs = zookeeper.ServersOf(masters.Reveal())
+	} else {
+		f.clients = f.Mesos.ZooKeeperClients()
 	}
 	return nil
 }
@@ -235,8 +240,22 @@ func (f *Framework) Expand(in *providers.Instance) providers.Expansion {
 	kept.Via, kept.Needs = f.Hosts()[1:], []string{f.Ready()}
 	x.Resources = append(x.Resources, kept)
 	x.Exports, x.Deferred = f.exports(in)
+	if f.clients != nil {
+		f.clients.Add(client{f})
+	}
+	f.Describe(nil)
 	return x
 }
+
+// Describe tells the cluster of the framework who describes its apps; nil if it has none.
+func (f *Framework) Describe(p workload.Platform) {
+	if f.Mesos != nil {
+		f.Mesos.Register(workload.Framework{Addr: f.Addr, Name: f.frameworkName(), Platform: p})
+	}
+}
+
+// frameworkName is the name under which it registers.
+func (f *Framework) frameworkName() string { return cmp.Or(f.Flags["framework_name"].Value, f.Name) }
 
 // Hosts are those of the instances, in order.
 func (f *Framework) Hosts() (out []string) {

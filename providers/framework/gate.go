@@ -89,10 +89,7 @@ func (f *Framework) connected(facts plan.Facts, masters steps.Ask, id string) (b
 	if a.Status != http.StatusOK || json.Unmarshal(a.Body, &summary) != nil {
 		return false, "the masters don't say which frameworks are connected: " + strconv.Itoa(a.Status) + " " + a.Error
 	}
-	name := f.Name
-	if own, given := f.Flags["framework_name"]; given {
-		name = own.Value
-	}
+	name := f.frameworkName()
 	for _, r := range summary.Frameworks {
 		if (r.ID == id || id == "" && r.Name == name) && r.Active && (r.Connected == nil || *r.Connected) {
 			return true, "registered as " + r.ID
@@ -104,7 +101,8 @@ func (f *Framework) connected(facts plan.Facts, masters steps.Ask, id string) (b
 	return false, "the masters have no connection with the framework " + id
 }
 
-// gate waits for an instance after it changed. A plan only asks this instance who leads.
+// gate waits for an instance after it changed, and for one that worked before masters restarted. A
+// plan only asks this instance who leads.
 type gate struct {
 	f *Framework
 	i Instance
@@ -114,7 +112,14 @@ func (g gate) Queries() []plan.Query { return g.f.asked(g.f.leader(g.i)) }
 func (g gate) Claim() plan.Claim     { return plan.Claim{} }
 
 func (g gate) Diff(in plan.Input) plan.Change {
-	if len(in.Changed) > 0 {
+	own := g.f.leader(g.i)
+	_, why := g.f.answer(g.i, in.Facts, own)
+	if g.f.Mesos != nil && slices.Equal(in.Changed, []string{g.f.Mesos.Restarted}) {
+		if why == "" {
+			ops := []plan.Operation{g.f.waits(g.i, g.cutOff(in))}
+			return plan.Change{Action: plan.Wait, Ops: ops, Why: []string{"it exits when the leading master restarts"}}
+		}
+	} else if len(in.Changed) > 0 {
 		cutOff := g.cutOff(in)
 		c := plan.Change{Action: plan.Wait, Ops: []plan.Operation{g.f.waits(g.i, cutOff)}, Why: []string{"its service changes"}}
 		if cutOff {
@@ -122,12 +127,11 @@ func (g gate) Diff(in plan.Input) plan.Change {
 		}
 		return c
 	}
-	own := g.f.leader(g.i)
 	if _, ok := own.In(in.Facts); !ok {
 		return plan.Change{Action: plan.Unknown}
 	}
 	c := plan.NoChange()
-	if _, why := g.f.answer(g.i, in.Facts, own); why != "" {
+	if why != "" {
 		c.Notes = append(c.Notes, g.f.Title+" doesn't work here now: "+why)
 	}
 	return c

@@ -81,10 +81,18 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	if store := f.stores[host]; store != nil {
 		changes, svc.Watch = append(changes, store.Resource), append(svc.Watch, store.Path)
 	}
-	s := add("service", Service{Service: svc, f: f, i: i}, needs...)
+	service := Service{Service: svc, f: f, i: i}
+	if !f.directory() {
+		service.delay = add("restart_delay", f.restartDelay(), from[0]).Key()
+		changes = append(changes, service.delay)
+	}
+	s := add("service", service, needs...)
 	s.Triggers = changes
 
 	g := add("gate", gate{f, i}, s.Key())
 	g.Gate, g.Triggers, g.In = true, []string{s.Key()}, []string{f.Ready()}
+	if f.Mesos != nil {
+		g.Triggers = append(g.Triggers, f.Mesos.Restarted)
+	}
 	return out
 }

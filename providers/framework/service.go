@@ -14,8 +14,9 @@ import (
 // Service is the service of an instance. It says what a plan means for the tasks.
 type Service struct {
 	linux.Service
-	f *Framework
-	i Instance
+	f     *Framework
+	i     Instance
+	delay string // key of the resource with restartDelay
 }
 
 func (s Service) Queries() []plan.Query {
@@ -34,7 +35,7 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	if sys, ok := (steps.System{}).In(in.Facts); ok && !s.f.directory() && sys.Init != "systemd" && sys.Init != "" {
 		return plan.Change{Problem: fmt.Sprintf("%s %s is started by systemd, which this host doesn't have (its service manager is %s).", s.f.Title, s.f.Version, sys.Init)}
 	}
-	c := s.Service.Diff(in)
+	c := s.diffUnit(in)
 	if !c.IsChange() {
 		return c
 	}
@@ -81,6 +82,7 @@ var (
 )
 
 func (s Service) StartedFrom(t linux.Traces) plan.Spec {
+	t.Paths = slices.DeleteFunc(slices.Clone(t.Paths), func(p string) bool { return p == s.f.RestartDelayPath() })
 	s.Service = s.Service.With(t)
 	return s
 }

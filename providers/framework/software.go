@@ -73,6 +73,11 @@ func (s *Software) DropInPath() string {
 	return "/etc/systemd/system/" + s.Name + ".service.d/clusterform.conf"
 }
 
+// RestartDelayPath is the drop-in that shortens the time between an exit and the next start.
+func (s *Software) RestartDelayPath() string {
+	return "/etc/systemd/system/" + s.Name + ".service.d/clusterform-restart.conf"
+}
+
 // UnitPath is the unit of a framework that no package brings.
 func (s *Software) UnitPath() string { return "/etc/systemd/system/" + s.Name + ".service" }
 

@@ -3,6 +3,8 @@ package marathon
 import (
 	"github.com/hashicorp/go-version"
 
+	"github.com/clusterform/clusterform/providers/mesos"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -14,4 +16,7 @@ type Handle struct {
 	Version *version.Version // github.com/hashicorp/go-version
 	Role    string           // of apps that name none
 	Ready   string           // barrier that is done when an instance leads
+	Mesos   *mesos.Handle    // nil if the cluster isn't declared here
+	// Describe tells the cluster who describes the apps.
+	Describe func(workload.Platform)
 }

@@ -39,7 +39,8 @@ func (c *deployment) agentsRules() *plan.Group {
 		Budget: c.Rollout.Failures, Pause: c.Rollout.Pause, Expect: c.agentTakes,
 	}
 	if c.view != nil {
-		out.Shared = []*plan.Resource{c.kept("out_of_service", c.view)}
+		out.Shared = []*plan.Resource{c.kept("out_of_service", c.view), c.kept("apps", c.apps)}
+		out.Apps = c.appCosts
 	}
 	return out
 }

@@ -182,8 +182,8 @@ func TestOldRecoveryErrors(t *testing.T) {
 // The gate also waits for the frameworks that were connected: Marathon exits when the leading
 // master does.
 func TestFrameworksAreBack(t *testing.T) {
-	o := &agent.MastersView{Lanes: []string{"m1"}}
-	c, q := &deployment{view: o}, agent.AskFrameworks(o.Masters)
+	var client connectedFrameworks
+	q := agent.AskFrameworks(client.masters)
 	at := func(connected map[string]bool) plan.Facts {
 		var list []string
 		for id, is := range connected {
@@ -191,10 +191,10 @@ func TestFrameworksAreBack(t *testing.T) {
 		}
 		return plan.Facts{q.Key(): steps.HTTPFact{Status: 200, Body: fmt.Appendf(nil, `{"type":"GET_FRAMEWORKS","get_frameworks":{"frameworks":[%s]}}`, strings.Join(list, ","))}}
 	}
-	if op := c.frameworksBack(plan.Input{Lanes: map[string]plan.Facts{"m1": at(map[string]bool{"f": false})}}, o.Masters); op != nil {
+	if op := client.Back(at(map[string]bool{"f": false})); op != nil {
 		t.Errorf("it waits for one that wasn't connected: %+v", op)
 	}
-	op := c.frameworksBack(plan.Input{Lanes: map[string]plan.Facts{"m1": at(map[string]bool{"f": true, "g": false})}}, o.Masters)
+	op := client.Back(at(map[string]bool{"f": true, "g": false}))[0].(steps.WaitFor)
 	for _, x := range []struct {
 		now map[string]bool
 		bad string

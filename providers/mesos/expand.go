@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/master"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/survey"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 )
 
 // Provider returns the provider of the mesos block.
@@ -43,7 +44,11 @@ type Handle struct {
 	// Ready is the barrier that is done when the masters have a leader.
 	Ready string
 
+	// Restarted is the barrier of the masters' services: it changes when one of them restarts.
+	Restarted string
+
 	// See frameworks.go for these.
+	apps      *workload.Cluster
 	cluster   *cluster.Cluster
 	libraries map[string][]string
 }
@@ -60,6 +65,7 @@ type deployment struct {
 	canary  *Canary
 	// view is nil where the masters don't accept clusterform's requests.
 	view *agent.MastersView
+	apps *workload.Cluster
 }
 
 func deploy(in *providers.Instance, b *cluster.Block) (*deployment, diag.List) {
@@ -70,7 +76,7 @@ func deploy(in *providers.Instance, b *cluster.Block) (*deployment, diag.List) {
 	}
 	d.canary = newCanary(c)
 	d.about = &Cluster{Name: c.Label, Version: c.Version, At: b.Version.At, Settings: c.Settings(b), Canary: d.canary}
-	d.view = d.mastersView()
+	d.view, d.apps = d.mastersView(), d.workload()
 	return d, ds
 }
 
@@ -92,7 +98,11 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 	}
 	x.Sequence = c.sequence(&x)
 	x.Gone = c.gone()
-	h := &Handle{Name: string(in.Addr), ZK: c.Election.ZK, Ready: c.mastersReady(), cluster: c.Cluster}
+	h := &Handle{Name: string(in.Addr), ZK: c.Election.ZK, Ready: c.mastersReady(), Restarted: c.mastersRestarted(),
+		cluster: c.Cluster, apps: c.apps}
+	if c.Election.Clients != nil && c.AcceptsOperator() {
+		c.Election.Clients.Add(connectedFrameworks{c.RunningLeader()})
+	}
 	for _, n := range c.Masters.Nodes {
 		h.Masters = append(h.Masters, c.URL(n))
 	}
@@ -161,6 +171,8 @@ func (c *deployment) agentsGroup() string  { return string(c.in.Addr) + ".agents
 func (c *deployment) mastersReady() string {
 	return string(c.in.Addr) + ".masters.ready"
 }
+
+func (c *deployment) mastersRestarted() string { return string(c.in.Addr) + ".masters.restarted" }
 
 func (c *deployment) agentsReady() string {
 	return string(c.in.Addr) + ".agents.ready"

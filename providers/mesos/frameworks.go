@@ -7,8 +7,11 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/providers/reach"
+	"github.com/clusterform/clusterform/providers/rolling"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -63,4 +66,20 @@ func (h *Handle) Library(host string, bring func() []string) []string {
 		h.libraries[host] = bring()
 	}
 	return h.libraries[host]
+}
+
+// Register adds a declared framework to what rollouts take into account, or replaces the one with
+// the same address.
+func (h *Handle) Register(f workload.Framework) {
+	same := func(x workload.Framework) bool { return x.Addr == f.Addr }
+	h.apps.Frameworks = append(slices.DeleteFunc(h.apps.Frameworks, same), f)
+}
+
+// ZooKeeperClients returns the clients of the masters' ensemble, nil if it isn't declared here.
+func (h *Handle) ZooKeeperClients() *rolling.Clients { return h.cluster.Election.Clients }
+
+// RejectsPods reports whether there are agents, and all of them reject the executors of pods.
+func (h *Handle) RejectsPods() bool {
+	accepts := func(g *cluster.Group) bool { return !agent.ClosesAPI(g.Values()) }
+	return len(h.cluster.Groups) > 0 && !slices.ContainsFunc(h.cluster.Groups, accepts)
 }

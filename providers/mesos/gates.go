@@ -16,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
@@ -47,16 +48,16 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 			if !h.Leads() || h.Metrics["master/slaves_active"] == 0 {
 				return nil
 			}
-			var before map[string]agent.View
+			var agents map[string]agent.View
+			var frameworks []message.Registered
 			if c.view != nil {
-				before = c.view.All(in.Lanes)
+				q := agent.AskFrameworks(c.view.Masters)
+				agents, frameworks = c.view.All(in.Lanes), agent.ReadRegistered(c.view.Facts(in.Lanes, q), q)
 			}
 			masters := c.leaderNow(in.Lanes)
-			ops := []plan.Operation{c.agentsBack(before, masters)}
-			if back := c.frameworksBack(in, masters); back != nil {
-				ops = append(ops, *back)
-			}
-			return ops
+			const what = "the frameworks to register with the new leading master"
+			back := frameworksBack(what, frameworks, agent.AskFrameworks(masters))
+			return append([]plan.Operation{c.agentsBack(agents, masters)}, back...)
 		},
 	}
 }
@@ -95,40 +96,33 @@ func (c *deployment) agentsBack(before map[string]agent.View, masters operator.M
 	}
 }
 
-// frameworksBack waits, after the leading master was restarted, for the frameworks that were
-// connected; nil where none was. Marathon ends when it loses the leading master, and its service
-// starts it again a minute later: until then, the tasks of an agent that is drained are lost.
-func (c *deployment) frameworksBack(in plan.Input, masters operator.Masters) *steps.WaitFor {
-	if c.view == nil {
-		return nil
-	}
-	was, q := agent.AskFrameworks(c.view.Masters), agent.AskFrameworks(masters)
-	connected := func(facts plan.Facts, q steps.Ask) map[string]string {
-		names := map[string]string{}
-		for _, f := range agent.ReadRegistered(facts, q) {
-			if f.Connected {
-				names[f.ID.Value] = f.Name
-			}
-		}
-		return names
-	}
-	before := connected(c.view.Facts(in.Lanes, was), was)
+// frameworksBack waits for the frameworks that were connected before a restart of the leading
+// master or of a ZooKeeper server. Marathon exits in both cases, and until its service has started it
+// again, the tasks of an agent that is drained are lost.
+func frameworksBack(what string, before []message.Registered, q steps.Ask) []plan.Operation {
+	before = slices.DeleteFunc(before, func(f message.Registered) bool { return !f.Connected })
 	if len(before) == 0 {
 		return nil
 	}
-	return &steps.WaitFor{
-		What: "the frameworks to register with the new leading master", Queries: []plan.Query{q}, Timeout: 3 * time.Minute, Anyway: true,
+	return []plan.Operation{steps.WaitFor{
+		What: what, Queries: []plan.Query{q}, Timeout: 3 * time.Minute, Anyway: true,
 		Until: func(facts plan.Facts) (bool, string) {
-			missing, now := []string{}, connected(facts, q)
-			for id, name := range before {
-				if now[id] == "" {
-					missing = append(missing, name)
-				}
+			var answer message.Frameworks
+			if why, _ := operator.Read(facts, q, &answer); why != "" || answer.Get == nil {
+				return false, why
 			}
-			slices.Sort(missing)
+			back := map[message.ID]bool{}
+			for _, f := range answer.Get.Frameworks {
+				back[f.ID] = f.Connected
+			}
+			for _, f := range answer.Get.Completed {
+				back[f.ID] = true // it has ended, and can't come back
+			}
+			missing := agent.ConnectedNames(slices.DeleteFunc(slices.Clone(before),
+				func(f message.Registered) bool { return back[f.ID] }))
 			return len(missing) == 0, "not back: " + strings.Join(missing, ", ")
 		},
-	}
+	}}
 }
 
 func masterWell(f plan.Facts, own steps.HTTP) (bool, string) {
@@ -141,6 +135,10 @@ func masterWell(f plan.Facts, own steps.HTTP) (bool, string) {
 	}
 	return true, ""
 }
+
+// executorsSettle is how long the tasks of a restarted agent must keep running. An executor that
+// the agent rejects registers first, and exits a moment later.
+const executorsSettle = 2 * time.Second
 
 // agentGate waits for an agent to be registered.
 func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window) gate {
@@ -161,11 +159,12 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 			return true, ""
 		}
 	}
-	before := w.AsBefore(own, agent.State{WorkDir: g.WorkDir}.Latest())
+	before := w.AsBefore(own, agent.State{WorkDir: g.WorkDir}.Latest(), steps.Service{Name: g.From.Layout().AgentService})
 	jump := c.jumpOf(n, g.From)
 	now := func(in plan.Input, wait steps.WaitFor) steps.WaitFor {
 		if keepsTasks(w, jump.Drains(in.Facts), operator.HealthOf(in.Facts, own)) {
 			wait.Timeout = min(wait.Timeout, c.inTime())
+			wait.Settle = executorsSettle
 		}
 		wait.Until = wellBut(operator.HealthOf(in.Facts, own).Metrics["slave/recovery_errors"])
 		more, as := before(in.Facts)

@@ -20,7 +20,8 @@ func (c *deployment) window(n cluster.Node) *agent.Window {
 	if !c.AcceptsOperator() || !release.MaintenanceWindows.In(c.Version) {
 		return nil
 	}
-	return &agent.Window{Keeper: c.Leader(), Marker: agent.MarkerOf(c.in.World.Name), Drain: agent.DrainRule(c.Rollout.Drain), Timeout: c.Rollout.DrainTimeout, Host: n.Host.Name}
+	return &agent.Window{Keeper: c.Leader(), Marker: agent.MarkerOf(c.in.World.Name),
+		Drain: agent.DrainRule(c.Rollout.Drain), Timeout: c.Rollout.DrainTimeout, Host: n.Host.Name, Apps: c.apps}
 }
 
 // mastersView is nil where the masters don't accept clusterform's requests.

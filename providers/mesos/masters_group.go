@@ -31,7 +31,7 @@ func (c *deployment) mastersRules() *plan.Group {
 		NoOrder: c.noMastersOrder,
 		NeedNow: func(ms []plan.Member) int { return master.Need(c.masterServers(ms)) },
 		Need:    rolling.Need(len(c.Masters.Nodes)), Size: len(c.Masters.Nodes), What: "quorum", Together: true,
-		Expect: c.masterTakes, Ask: c.askMaster,
+		Expect: c.masterTakes, Ask: c.askMaster, Restarts: c.exitWithLeader,
 	}
 }
 

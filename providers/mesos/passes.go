@@ -276,6 +276,7 @@ func (c *deployment) variant(b *cluster.Block) (plan.Pass, diag.List) {
 		return plan.Pass{}, ds
 	}
 	// Its warnings were already shown when the block was expanded.
+	v.apps.Frameworks = c.apps.Frameworks
 	x := v.onHosts()
 	return plan.Pass{Resources: x.Resources, Groups: x.Groups}, nil
 }

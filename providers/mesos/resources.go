@@ -139,6 +139,7 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 	}
 	r.libraries(&ro)
 	svc, _ := c.run(r, ro)
+	svc.In = append(svc.In, c.mastersRestarted())
 	workDir := daemon.FlagFile(d.From.Layout().MasterDir + "/work_dir")
 	svc.Refuse = func(facts map[string]plan.Facts) string {
 		return cmp.Or(state.LosesLog(facts[n.Host.Name], workDir, c.othersServe(n, facts)), c.tooOld(facts))

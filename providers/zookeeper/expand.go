@@ -83,6 +83,7 @@ type ensemble struct {
 	unit    bool
 	heap    providers.Size
 	start   time.Duration
+	clients *rolling.Clients
 }
 
 // Handle is what blocks that refer to an ensemble get.
@@ -94,6 +95,8 @@ type Handle struct {
 	Ready string
 	// Hosts are the names of the hosts that run a server.
 	Hosts []string
+	// Clients are waited for after the restart of each server.
+	Clients *rolling.Clients
 }
 
 // Servers are where clients connect to.
@@ -142,8 +145,10 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 }
 
 func (e *ensemble) group(in *providers.Instance) *plan.Group {
+	clients := in.Resource("clients", e.clients.Lanes[0], e.clients)
+	clients.Via = e.clients.Lanes[1:]
 	return &plan.Group{
-		Name: string(in.Addr), Source: in.Range,
+		Name: string(in.Addr), Source: in.Range, Shared: []*plan.Resource{clients}, Restarts: e.clients.Restarts,
 		Serving: e.serving, Ask: e.ask, Unsettled: e.electing,
 		Order: func(ms []plan.Member) [][]string {
 			if e.apart(ms) != "" {
@@ -176,7 +181,8 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 	ids, ids_ := assignIDs(hosts, ips, b.IDs, b.Hosts.At)
 	ds = append(ds, ids_...)
 	e := &ensemble{
-		name: in.Label, pkg: b.Package.Or(pkg), heap: b.Heap.Or(512 << 20),
+		clients: &rolling.Clients{},
+		name:    in.Label, pkg: b.Package.Or(pkg), heap: b.Heap.Or(512 << 20),
 		start: b.StartTimeout.Or(providers.Duration{Duration: 90 * time.Second}).Duration,
 		settings: settings{
 			tickTime:  int(b.TickTime.Or(providers.Duration{Duration: 2 * time.Second}).Milliseconds()),
@@ -205,6 +211,7 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 	}
 	for _, h := range hosts {
 		a := addresses[h.Name]
+		e.clients.Lanes = append(e.clients.Lanes, h.Name)
 		e.servers = append(e.servers, member{host: h.Name, id: ids[h.Name], address: a, client: net.JoinHostPort(a, strconv.Itoa(e.clientPort)), resolved: resolved[h.Name]})
 	}
 	slices.SortFunc(e.servers, func(a, b member) int { return a.id - b.id })
@@ -294,7 +301,7 @@ func pickHosts(in *providers.Instance, names providers.Attr[providers.Hosts]) ([
 }
 
 func (e *ensemble) handle(in *providers.Instance) *Handle {
-	h := &Handle{Name: string(in.Addr), Ready: string(in.Addr) + ".ready"}
+	h := &Handle{Name: string(in.Addr), Ready: string(in.Addr) + ".ready", Clients: e.clients}
 	var clients []string
 	for _, s := range e.servers {
 		clients = append(clients, s.client)

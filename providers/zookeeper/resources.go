@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -163,7 +164,7 @@ LimitNOFILE=16384
 WantedBy=multi-user.target
 `
 
-// gate waits for the ensemble after a server changed. A plan asks a server about
+// gate waits for the ensemble and its clients after a server changed. A plan asks a server about
 // itself only; the wait asks all of them.
 type gate struct {
 	own  steps.TCP
@@ -172,7 +173,7 @@ type gate struct {
 	// read.
 	others func(lanes map[string]plan.Facts) []plan.Operation
 
-	ensemble *ensemble // for status
+	ensemble *ensemble
 	ports    reach.Ports
 }
 
@@ -181,7 +182,8 @@ func (g gate) Claim() plan.Claim     { return plan.Claim{} }
 
 func (g gate) Diff(in plan.Input) plan.Change {
 	if len(in.Changed) > 0 {
-		return plan.Change{Action: plan.Wait, Ops: append([]plan.Operation{g.wait}, g.others(in.Lanes)...), Why: []string{"its server changes"}}
+		ops := slices.Concat([]plan.Operation{g.wait}, g.others(in.Lanes), g.ensemble.clients.Back(in.Lanes))
+		return plan.Change{Action: plan.Wait, Ops: ops, Why: []string{"its server changes"}}
 	}
 	have, ok := g.own.In(in.Facts)
 	if !ok {

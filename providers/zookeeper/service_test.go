@@ -7,12 +7,13 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/rolling"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // ensembleOf is one of n servers s0, s1, ...
 func ensembleOf(n int) *ensemble {
-	e := &ensemble{}
+	e := &ensemble{clients: &rolling.Clients{}}
 	for i := range n {
 		h := fmt.Sprint("s", i)
 		e.servers = append(e.servers, member{host: h, id: i + 1, address: h, client: h + ":2181"})
@@ -177,7 +178,8 @@ func TestGateWaitsForOthers(t *testing.T) {
 			lanes[s.host] = plan.Facts{q.Key(): before[q.Key()]}
 		}
 		qs, until := e.healthy(e.servers[0])
-		g := gate{own: srvr(e.servers[0].client), wait: steps.WaitFor{Queries: qs, Until: until}, others: e.rejoined(e.servers[0])}
+		g := gate{own: srvr(e.servers[0].client), wait: steps.WaitFor{Queries: qs, Until: until},
+			others: e.rejoined(e.servers[0]), ensemble: e}
 		last := ""
 		for _, op := range g.Diff(plan.Input{Facts: lanes["s0"], Lanes: lanes, Changed: []string{"service"}}).Ops {
 			wait, f := op.(steps.WaitFor), plan.Facts{}

@@ -155,6 +155,11 @@ func (j *JSON) Plan(p *plan.Outline, o PlanOptions) {
 		for _, t := range p.Timeline {
 			j.line("rollout_step", "info", fmt.Sprintf("Step %d: %s", t.N, strings.Join(t.Lanes, ", ")), map[string]any{"rollout": stepOf(t)})
 		}
+		for _, g := range p.Groups {
+			for _, a := range g.Apps {
+				j.line("rollout_app", "info", a.Name+": "+appText(a), map[string]any{"app": a})
+			}
+		}
 	}
 	for _, n := range p.Passes {
 		j.line("rollout_pass", "info", fmt.Sprintf("%s: pass 1 of %d: %s", n.Block, len(n.Passes), n.Passes[0].Title), map[string]any{"sequence": n})

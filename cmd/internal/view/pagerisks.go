@@ -131,8 +131,16 @@ func count(es []*entry) int {
 	return n
 }
 
-// riskySteps finds the groups that tolerate no further failure during the rollout.
+// riskySteps finds the apps with downtime, and the groups that tolerate no further failure, during
+// the rollout.
 func (g *pager) riskySteps(add func(class, head, text string, es []*entry)) {
+	for _, group := range g.p.Groups {
+		for _, a := range group.Apps {
+			if a.Least == 0 {
+				add("high", a.Name+" has downtime", "None of its tasks serves for a while, because "+a.Why+".", nil)
+			}
+		}
+	}
 	type tight struct {
 		steps, margin, at int
 		what              string

@@ -98,7 +98,8 @@ func stepNumbers(from, to int) shown {
 
 func (g *pager) step(t rollout.Step, s rollout.GroupStep) pageStep {
 	out := pageStep{N: shown(itoa(t.N)), from: t.N, to: t.N, lanes: s.Working, Group: g.text(s.Group), Hosts: g.text(hostRanges(s.Working)),
-		same: fmt.Sprint(s.Group, len(s.Working), len(s.Down), s.Serving, s.Need, s.Size, s.Drains, s.Kills, s.Pause, s.Seconds, len(t.Groups) == 1)}
+		same: fmt.Sprint(s.Group, len(s.Working), len(s.Down), s.Serving, s.Need, s.Size, s.Drains, s.Kills, s.Pause,
+			s.Seconds, s.Restarts, len(t.Groups) == 1)}
 	if len(s.Working) > listedHosts {
 		out.Hosts += shown(fmt.Sprintf(" (%d hosts)", len(s.Working)))
 	}

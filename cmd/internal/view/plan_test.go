@@ -55,8 +55,12 @@ func samplePlan() *plan.Outline {
 		{N: 5, Lanes: []string{"a2"}, Groups: []rollout.GroupStep{{Group: agents, Working: []string{"a2"}, Gone: []string{"a2"}, Serving: 8, Need: 8, Size: 10, What: "available agents"}}},
 		{N: 6, Lanes: []string{"a3"}, Groups: []rollout.GroupStep{{Group: agents, Working: []string{"a3"}, Down: []string{"a3"}, Up: []string{"a3"}, Serving: 7, Need: 8, Size: 10, What: "available agents", Kills: 3, Pause: 120, Seconds: 2}}, Seconds: 122},
 	}
-	p.Timeline[3].Groups[0].Seconds = 10
+	p.Timeline[3].Groups[0].Seconds, p.Timeline[3].Groups[0].Restarts = 10, []string{"marathon.main"}
 	p.Groups = []rollout.Start{{Group: masters, Members: []string{"m1", "m2", "m3"}, Serving: []string{"m1", "m2", "m3"}}, {Group: agents, Members: []string{"a2", "a3", "a9"}, Serving: []string{"a2", "a3"}}}
+	p.Groups[1].Apps = []rollout.AppCost{
+		rollout.App{Name: "/web", Wanted: 3, Serving: 3, Budget: 1}.Cost(3, 1, ""),
+		rollout.App{Name: "/db", Wanted: 1, Serving: 1, Budget: 1}.Cost(1, 1, ""),
+	}
 	return p
 }
 

@@ -38,9 +38,52 @@ func (s *Stream) timeline(b *strings.Builder, p *plan.Outline, o PlanOptions) {
 		}
 		b.WriteString(strings.TrimRight(line+s.paint(st, r.rest), " ") + "\n")
 	}
+	s.appCosts(b, p.Groups, o.Expand)
 	if o.Expand {
 		s.picture(b, p)
 	}
+}
+
+// appCosts writes the worst moment of each app that loses tasks. Apps that stay within their
+// budgets come last, and only the first of them are listed unless all is set.
+func (s *Stream) appCosts(b *strings.Builder, groups []rollout.Start, all bool) {
+	const most = 10
+	var hurt, fine []rollout.AppCost
+	width := 0
+	for _, g := range groups {
+		for _, a := range g.Apps {
+			if width = max(width, min(40, runewidth.StringWidth(a.Name))); a.Why != "" {
+				hurt = append(hurt, a)
+			} else {
+				fine = append(fine, a)
+			}
+		}
+	}
+	if len(hurt)+len(fine) == 0 {
+		return
+	}
+	b.WriteString("\n" + s.paint(bold, "Apps") + s.paint(dim, "  at their worst moment during the rollout") + "\n")
+	for _, a := range hurt {
+		b.WriteString("  " + pad(a.Name, width) + "  " + s.paint(yellow, appText(a)) + "\n")
+	}
+	for i, a := range fine {
+		if i == most && !all {
+			b.WriteString(s.paint(dim, fmt.Sprintf("  and %d more within their budgets", len(fine)-most)) + "\n")
+			break
+		}
+		b.WriteString("  " + pad(a.Name, width) + "  " + s.paint(dim, appText(a)) + "\n")
+	}
+}
+
+func appText(a rollout.AppCost) string {
+	text := fmt.Sprintf("%d of %d serve", a.Least, a.Wanted)
+	switch {
+	case a.Least == 0:
+		return text + ": downtime, because " + a.Why
+	case a.Why != "":
+		return text + ", because " + a.Why
+	}
+	return text
 }
 
 // waits is how long a rollout takes at least.
@@ -119,7 +162,7 @@ func stepText(g rollout.GroupStep) (text string, tight bool) {
 	return strings.Join(append(parts, stepCosts(g)...), "; "), tight
 }
 
-// stepCosts are what a step costs tasks, and the least time it takes.
+// stepCosts are what a step costs tasks and other programs, and the least time it takes.
 func stepCosts(g rollout.GroupStep) []string {
 	var parts []string
 	if g.Drains > 0 {
@@ -127,6 +170,9 @@ func stepCosts(g rollout.GroupStep) []string {
 	}
 	if g.Kills > 0 {
 		parts = append(parts, "kills "+plural(g.Kills, "task"))
+	}
+	if len(g.Restarts) > 0 {
+		parts = append(parts, "restarts "+strings.Join(g.Restarts, ", "))
 	}
 	if g.Seconds > 0 {
 		parts = append(parts, "at least "+seconds(ofSeconds(g.Seconds)))

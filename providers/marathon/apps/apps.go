@@ -55,6 +55,9 @@ func (m *Marathons) Of(p providers.Provider) providers.Provider {
 			x, ds := expand(in, v)
 			if h, ok := x.Handle.(*marathon.Handle); ok {
 				m.remember(h)
+				if h.Mesos != nil {
+					h.Describe(serving{m.on(h)})
+				}
 			}
 			return x, ds
 		}
@@ -142,6 +145,9 @@ func (p Platform) Reach() ([]string, string) { return p.Hosts, p.Ready }
 func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
 	if p.Version.LessThan(oldest) {
 		return nil, diag.Errorf(s.Platform.At, "Marathon is too old for apps", "Apps need Marathon 1.5 or later, and %s is %s. Upgrade it first.", p.Name, p.Version)
+	}
+	if ds := p.rejectsPod(s); ds != nil {
+		return nil, ds
 	}
 	w := &writer{definition.Writer{In: in, Kind: "app"}, s}
 	w.define()

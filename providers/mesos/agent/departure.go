@@ -73,7 +73,7 @@ func (l Departure) Diff(in plan.Input) plan.Change {
 		if byDraining {
 			l.Masters.orphanTasks(in, l.Metrics).cost(&c, l.MayKill)
 		}
-		ops = l.Window.Open(id, l.Machine, l.Metrics, wayOut(byDraining, Replacing, Vacating), !l.MayKill)
+		ops = l.Window.Leave(in, id, l.Machine, l.Metrics, wayOut(byDraining, Replacing, Vacating), !l.MayKill)
 	} else if tasks > 0 {
 		// The agent runs tasks, and nobody moves them.
 		c.Risk, c.Agreed, c.Agree = plan.Risk{Level: plan.Kills, Tasks: tasks}, l.MayKill, AgreeToKills
@@ -84,7 +84,7 @@ func (l Departure) Diff(in plan.Input) plan.Change {
 		steps.Remove{Path: l.Runtime, Recursive: true},
 	})
 	if l.Window != nil {
-		c.Ops = append(c.Ops, l.after()...)
+		c.Ops = slices.Concat(c.Ops, l.after(), l.Window.recovered(in, idOf(l.Latest, in.Facts)))
 	}
 	return c
 }
@@ -168,7 +168,8 @@ func (g Gone) Diff(in plan.Input) plan.Change {
 	c := plan.Change{Action: plan.Delete, Risk: plan.Risk{Level: plan.Irreversible}, Why: []string{g.Window.Host + " is forgotten, but the masters still list its agent"}}
 	for _, id := range ids {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "agent_id", Before: id, After: "(gone)"})
-		call := g.Window.Keeper.Call("mark the agent of "+g.Window.Host+" gone", "POST", "/api/v1", operator.JSON, call("MARK_AGENT_GONE", "mark_agent_gone", id))
+		call := g.Window.Keeper.Call("mark the agent of "+g.Window.Host+" gone", "POST", "/api/v1",
+			operator.JSON, operator.AgentBody("MARK_AGENT_GONE", id))
 		call.Queries = g.Queries()
 		call.Done = func(f plan.Facts) (bool, string) {
 			left, why := g.registered(f)

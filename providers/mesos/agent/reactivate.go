@@ -12,7 +12,8 @@ import (
 )
 
 // Back returns an agent to service that a window took out. It comes after the gate, so that an
-// agent which failed the gate stays out; a later run returns it once it is healthy.
+// agent which failed the gate stays out; a later run returns it once it is healthy. Then it waits for
+// the apps that ran on the agent: some of their tasks can only start there.
 type Back struct {
 	Window  Window
 	Latest  steps.File // names the agent that the host has now
@@ -33,7 +34,7 @@ func (b Back) Diff(in plan.Input) plan.Change {
 	if way == "" {
 		id = b.now(in.Facts)
 	}
-	ops := b.ops(id)
+	ops := append(b.ops(id), b.Window.recovered(in, b.Masters.idOf(b.Latest, b.Metrics, in.Facts, in.Lanes))...)
 	if way == Drained || way == Replacing && b.now(in.Facts) == id {
 		ops = append([]plan.Operation{b.finish(id)}, ops...)
 	}
@@ -94,7 +95,8 @@ func (b Back) finish(id string) plan.Operation {
 // should have got a new id but kept its old one does.
 func (b Back) ops(id string) []plan.Operation {
 	w, agents := b.Window, AskAgents(b.Window.Keeper, id)
-	reactivate := w.Keeper.Call("take the agent on "+w.Host+" back into service", "POST", "/api/v1", operator.JSON, call("REACTIVATE_AGENT", "reactivate_agent", id))
+	reactivate := w.Keeper.Call("take the agent on "+w.Host+" back into service", "POST", "/api/v1",
+		operator.JSON, operator.AgentBody("REACTIVATE_AGENT", id))
 	reactivate.Queries = []plan.Query{w.Marker, b.Latest, agents}
 	reactivate.Done = func(f plan.Facts) (bool, string) {
 		if way, _ := w.Mark(f); way != Drained && way != Replacing || b.now(f) != id {
@@ -126,7 +128,8 @@ func (b Back) ops(id string) []plan.Operation {
 // AsBefore checks, after an agent has restarted and registered, that it still has what it had when
 // the plan was made. An agent that wasn't drained must have its old id, and its tasks must have
 // survived: otherwise the next agent would lose its tasks too.
-func (w *Window) AsBefore(own steps.HTTP, latest steps.File) func(plan.Facts) (more []plan.Query, until func(plan.Facts) (bool, string)) {
+func (w *Window) AsBefore(own steps.HTTP, latest steps.File,
+	service steps.Service) func(plan.Facts) (more []plan.Query, until func(plan.Facts) (bool, string)) {
 	return func(before plan.Facts) ([]plan.Query, func(plan.Facts) (bool, string)) {
 		id := idOf(latest, before)
 		if w == nil || id == "" {
@@ -136,7 +139,7 @@ func (w *Window) AsBefore(own steps.HTTP, latest steps.File) func(plan.Facts) (m
 		had, _ := readTasks(before, own)
 		ran := alive(had)
 		if len(ran) > 0 {
-			more = append(more, tasksOf(own), FrameworksOf(own))
+			more = append(more, tasksOf(own), FrameworksOf(own), service)
 		}
 		return more, func(f plan.Facts) (bool, string) {
 			now := idOf(latest, f)
@@ -152,7 +155,8 @@ func (w *Window) AsBefore(own steps.HTTP, latest steps.File) func(plan.Facts) (m
 			if !known {
 				return false, "it doesn't report its tasks"
 			}
-			return survived(ran, tasks)
+			unit, _ := service.In(f)
+			return survived(ran, tasks, unit.StartedAt)
 		}
 	}
 }

@@ -97,7 +97,8 @@ func (a State) Recovery(s daemon.Daemon, c *plan.Change, running map[string]stri
 	if len(moves) > 0 {
 		schedule = Vacating // none is left, or the block agrees to lose them
 	}
-	c.Ops = append(a.Window.Open(id, known.Machine, metrics, wayOut(byDraining, Drained, schedule), len(moves) > 0 && !a.MayKill), c.Ops...)
+	way, must := wayOut(byDraining, Drained, schedule), len(moves) > 0 && !a.MayKill
+	c.Ops = append(a.Window.Leave(in, id, known.Machine, metrics, way, must), c.Ops...)
 }
 
 // compared are both sides of what Mesos compares when an agent that runs starts again: what
@@ -310,9 +311,9 @@ func (a State) anew(s daemon.Daemon, c *plan.Change, id string, tasks int, reaso
 			a.Masters.orphanTasks(in, a.Metrics).cost(c, a.MayKill)
 		}
 		metrics, _ := a.Metrics.Where(f)
-		out = a.Window.Open(id, known.Machine, metrics, wayOut(byDraining, Replacing, Vacating), true)
+		out = a.Window.Leave(in, id, known.Machine, metrics, wayOut(byDraining, Replacing, Vacating), true)
 	case a.Window != nil:
-		out = []plan.Operation{a.Window.anew(id, f)}
+		out = append(a.Window.ready(in, id), a.Window.anew(id, f))
 	}
 	switch {
 	case a.Incompatible == "replace":

@@ -1,11 +1,13 @@
 package agent
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -42,6 +44,9 @@ type taskView struct {
 	// abandoned is the agent's message when the executor was gone and couldn't report
 	// the end of the task itself.
 	abandoned string
+	// failed is the message of a task that failed, and at the time of its end on the agent's clock.
+	failed string
+	at     time.Time
 }
 
 // abandonment are the reasons that an agent gives for the end of a task whose executor
@@ -74,10 +79,14 @@ func readTasks(f plan.Facts, metrics steps.HTTP) (tasks map[taskID]taskView, kno
 	out := map[taskID]taskView{}
 	for i, t := range slices.Concat(answer.Get.Completed, answer.Get.Terminated) {
 		v := taskView{ended: true, unheard: i >= len(answer.Get.Completed)}
-		if n := len(t.Statuses); n > 0 && slices.Contains(abandonment, t.Statuses[n-1].Reason) {
-			v.abandoned = t.Statuses[n-1].Message
-			if v.abandoned == "" {
-				v.abandoned = t.Statuses[n-1].Reason
+		if n := len(t.Statuses); n > 0 {
+			last := t.Statuses[n-1]
+			v.at = time.UnixMilli(int64(last.Timestamp * 1000))
+			switch why := cmp.Or(last.Message, last.Reason, t.State); {
+			case slices.Contains(abandonment, last.Reason):
+				v.abandoned = why
+			case t.State == "TASK_FAILED":
+				v.failed = why
 			}
 		}
 		out[taskID{t.Framework.Value, t.ID.Value}] = v
@@ -119,19 +128,20 @@ func alive(tasks map[taskID]taskView) []taskID {
 }
 
 // survived compares the tasks that ran before a restart with what the agent says of them
-// afterwards. Tasks may end by themselves at any time, and their executors report that. It
-// is the restart that ended them when executors are gone without a report and no task is
-// left: the next agents would lose theirs the same way.
-func survived(before []taskID, after map[taskID]taskView) (ok bool, last string) {
+// afterwards. If one has failed since the agent started, the next agents would lose theirs the same
+// way. If the time of that start is unknown, only tasks whose executors vanished count.
+func survived(before []taskID, after map[taskID]taskView, started time.Time) (ok bool, last string) {
 	var lost []string
-	why := ""
+	why, left := "", false
 	for _, id := range before {
 		t, listed := after[id]
+		left = left || listed && !t.ended
 		switch {
-		case listed && !t.ended:
-			return true, ""
+		case t.at.Before(started):
 		case t.abandoned != "":
 			lost, why = append(lost, id.task), t.abandoned
+		case t.failed != "" && !started.IsZero():
+			lost, why = append(lost, id.task), t.failed
 		}
 	}
 	if len(lost) == 0 {
@@ -142,7 +152,12 @@ func survived(before []taskID, after map[taskID]taskView) (ok bool, last string)
 	if more := len(lost) - most; more > 0 {
 		names += fmt.Sprintf(" and %d more", more)
 	}
-	return false, fmt.Sprintf("%s ended with the agent (%s; %s): does its service also end executors because KillMode=process is missing?", providers.Count(len(lost), "task"), names, strings.TrimSuffix(why, "."))
+	text := fmt.Sprintf("%s ended with the agent (%s; %s)", providers.Count(len(lost), "task"), names,
+		strings.TrimSuffix(why, "."))
+	if !left {
+		text += ": does its service also end executors because KillMode=process is missing?"
+	}
+	return false, text
 }
 
 // AskFrameworks asks the leading master which frameworks there are (Mesos 1.0).

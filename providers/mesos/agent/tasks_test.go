@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	version "github.com/hashicorp/go-version"
 
@@ -15,6 +16,9 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
+// restart is when the agent of a test started, in seconds since 1970.
+const restart = 1_700_000_000
+
 // agentTasks is an agent's answer to GET_TASKS. Each task is "framework/id state reason";
 // the list of the answer that has it is the first word.
 func agentTasks(tasks ...string) steps.HTTPFact {
@@ -22,8 +26,13 @@ func agentTasks(tasks ...string) steps.HTTPFact {
 	for _, t := range tasks {
 		f := append(strings.Fields(t), "", "")
 		framework, id, _ := strings.Cut(f[1], "/")
+		ended := restart + 1
+		if slices.Contains(f, "earlier") {
+			ended = restart - 60
+		}
 		lists[f[0]] = append(lists[f[0]], map[string]any{"task_id": map[string]string{"value": id}, "framework_id": map[string]string{"value": framework}, "state": f[2],
-			"statuses": []any{map[string]string{"state": "TASK_RUNNING", "source": "SOURCE_EXECUTOR"}, map[string]string{"state": f[2], "reason": f[3], "message": "Executor terminated"}}})
+			"statuses": []any{map[string]string{"state": "TASK_RUNNING", "source": "SOURCE_EXECUTOR"},
+				map[string]any{"state": f[2], "reason": f[3], "message": "Executor terminated", "timestamp": ended}}})
 	}
 	get := map[string]any{}
 	for name, list := range lists {
@@ -46,7 +55,8 @@ func TestAgentAsBefore(t *testing.T) {
 		return steps.FileFact{Kind: steps.Symlink, Target: "/w/meta/slaves/" + id}
 	}
 	counters := steps.HTTPFact{Status: 200, Body: []byte(`{"slave/registered":1,"slave/executors_running":0,"slave/executors_terminated":12,"slave/tasks_finished":2,"slave/tasks_failed":2,"slave/tasks_killed":7}`)}
-	after := w.AsBefore(own, latest)
+	unit := steps.Service{Name: "mesos-slave"}
+	after := w.AsBefore(own, latest, unit)
 	if qs, until := after(plan.Facts{latest.Key(): steps.FileFact{Kind: steps.Absent}}); len(qs) > 0 {
 		t.Errorf("a new agent is looked at: %v", qs)
 	} else if ok, _ := until(plan.Facts{latest.Key(): at("S1")}); !ok {
@@ -63,10 +73,13 @@ func TestAgentAsBefore(t *testing.T) {
 	}{
 		{"it was empty", "S1", "", []string{ended}, []string{ended}, ""},
 		{"they run on", "S1", "", two, two, ""},
-		{"one of them does", "S1", "", two, []string{ran, lostB}, ""},
+		{"one of them does", "S1", "", two, []string{ran, lostB}, "one task ended with the agent (b; "},
+		{"one has failed", "S1", "", two, []string{ran, "completed f/b TASK_FAILED"}, "one task ended with the agent (b; "},
+		{"one was lost before the restart", "S1", "", two, []string{ran, lostB + " earlier"}, ""},
 		{"none does", "S1", "", two, []string{lostA, lostB, ended}, "two tasks ended with the agent (a, b; Executor terminated)"},
 		{"the only one doesn't", "S1", "", []string{ran}, []string{lostA}, "one task ended with the agent"},
-		{"they ended by themselves", "S1", "", two, []string{"completed f/a TASK_FAILED", "completed f/b TASK_FINISHED", ended}, ""},
+		{"they ended by themselves", "S1", "", two, []string{
+			"completed f/a TASK_FAILED - earlier", "completed f/b TASK_FINISHED", ended}, ""},
 		{"they don't checkpoint", "S1", "", two, []string{ended}, ""},
 		{"it still lists one of a framework that is no more", "S1", "", two, []string{lostA, lostB, "launched gone/x TASK_RUNNING"}, "two tasks ended"},
 		{"it only lists such ones", "S1", "", []string{"launched gone/x TASK_RUNNING"}, []string{"launched gone/x TASK_RUNNING REASON_EXECUTOR_TERMINATED"}, ""},
@@ -84,6 +97,7 @@ func TestAgentAsBefore(t *testing.T) {
 		q, active := tasksOf(own), steps.HTTPFact{Status: 200, Body: []byte(`{"get_frameworks":{"frameworks":[{"framework_info":{"id":{"value":"f"},"checkpoint":true}}],"completed_frameworks":[{"framework_info":{"id":{"value":"gone"}}}]}}`)}
 		qs, until := after(plan.Facts{latest.Key(): at("S1"), own.Key(): counters, q.Key(): agentTasks(c.before...), FrameworksOf(own).Key(): active})
 		f := plan.Facts{latest.Key(): at(c.now), own.Key(): counters, FrameworksOf(own).Key(): active, w.Marker.Key(): steps.FileFact{Kind: steps.Absent}, q.Key(): steps.HTTPFact{Status: 503}}
+		f[unit.Key()] = steps.ServiceFact{StartedAt: time.Unix(restart, 0)}
 		if c.after != nil {
 			f[q.Key()] = agentTasks(c.after...)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -26,6 +27,7 @@ type Window struct {
 	Drain   DrainRule
 	Timeout time.Duration // for tasks to move
 	Host    string
+	Apps    *workload.Cluster `json:"-"` // nil if they are unknown
 }
 
 // Ways of being out of service, as written into the marker.
@@ -141,7 +143,8 @@ func (w Window) acknowledged(id string) steps.Call {
 
 // drainCall tells the masters to drain an agent, and repeats that until the drain is done.
 func (w Window) drainCall(id string) steps.Call {
-	call := w.Keeper.Call("drain the agent on "+w.Host, "POST", "/api/v1", operator.JSON, call("DRAIN_AGENT", "drain_agent", id))
+	call := w.Keeper.Call("drain the agent on "+w.Host, "POST", "/api/v1",
+		operator.JSON, operator.AgentBody("DRAIN_AGENT", id))
 	call.Timeout, call.Again = w.Timeout, 15*time.Second
 	call.Hint = "Tasks end according to their kill policy. A task that stays has its own grace period, or its framework doesn't acknowledge its end."
 	return call
@@ -203,15 +206,6 @@ func (w Window) emptied(metrics steps.HTTP) plan.Operation {
 // patience is enough time for a leader to appear, but not for other people to finish their work on
 // an agent, which may take days.
 func (w Window) patience() time.Duration { return min(w.Timeout, 30*time.Second) }
-
-// call is the body of a call about one agent.
-func call(typ, field, id string) string {
-	b, err := json.Marshal(map[string]any{"type": typ, field: map[string]any{"agent_id": map[string]string{"value": id}}})
-	if err != nil {
-		panic("mesos: " + err.Error())
-	}
-	return string(b)
-}
 
 // Machine is a machine as the maintenance schedule names it. Both fields must be as the agent
 // registered them, or the entry matches nothing. Incomplete entries of others stay as they are.

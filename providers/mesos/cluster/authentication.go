@@ -233,7 +233,8 @@ func (s *settling) agentAuthentication(w access) {
 		}
 	}
 	if a.HTTPReadwrite.V && !a.HTTPExecutors.V {
-		s.note("with http_readwrite, agents reject executors that use HTTP, because they have no credential: if there are any, set jwt_key and http_executors")
+		s.note("with http_readwrite, pods can't start, because their executors have no token: " +
+			"to run pods, set jwt_key and http_executors")
 	}
 	if a.JWTKey.Set {
 		name := "executor_secret_key"

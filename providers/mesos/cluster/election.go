@@ -9,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/reach"
+	"github.com/clusterform/clusterform/providers/rolling"
 	"github.com/clusterform/clusterform/providers/zookeeper"
 )
 
@@ -19,6 +20,8 @@ type Election struct {
 	Ready string         // barrier of the ensemble, "" when it is not declared here
 	// Servers are those of the ensemble.
 	Servers []reach.Server
+	// Clients are those of the ensemble, nil if it isn't declared here.
+	Clients *rolling.Clients
 	// Standalone: there is one master, which leads at once, and no ZooKeeper.
 	Standalone bool
 }
@@ -41,7 +44,8 @@ func newElection(in *providers.Instance, b *Block) (Election, diag.List) {
 		if !ok {
 			return Election{}, diag.Errorf(b.ZooKeeper.At, "Not a ZooKeeper ensemble", "zookeeper must refer to a zookeeper block; %s isn't one.", b.ZooKeeper.V.ID)
 		}
-		return Election{ZK: providers.PlainText(h.URL(p)), Shown: h.URL(p), Ready: h.Ready, Servers: h.Servers()}, nil
+		return Election{ZK: providers.PlainText(h.URL(p)), Shown: h.URL(p), Ready: h.Ready, Servers: h.Servers(),
+			Clients: h.Clients}, nil
 	case b.ZK.Set:
 		url := b.ZK.V.Reveal()
 		if !zkText.MatchString(url) {

@@ -24,7 +24,9 @@ type rolloutBlock struct {
 	Drain          providers.Attr[string]               `cf:"drain" doc:"always (default since Mesos 1.9): drain every agent before it restarts, or ask its frameworks to move their tasks where it can't be drained; needed (default before 1.9): restart agents that keep their tasks without draining"`
 	Task           providers.Attr[string]               `cf:"task" doc:"a command to run as a task on every changed agent before the rollout continues; it must exit with 0"`
 	AllowKills     providers.Attr[bool]                 `cf:"allow_kills" doc:"allow changes that kill tasks which can't be moved first; otherwise such a plan is rejected unless -allow=kills is given"`
-	DrainTimeout   providers.Attr[providers.Duration]   `cf:"drain_timeout" doc:"how long drained tasks may take to move; default: 10m"`
+	DrainTimeout   providers.Attr[providers.Duration]   `cf:"drain_timeout" doc:"how long drained tasks may take to end, and to serve again; default: 10m"`
+
+	Tasks providers.Attr[map[string]string] `cf:"max_unavailable_tasks" doc:"tasks that may be unavailable at a time, by id of an app or name of a framework: a number or a share; rollouts don't wait for those with 100%; default: what the app's upgrade strategy allows, and at least one"`
 }
 
 // Rollout limits how many agents are unavailable at a time, and sets their order.
@@ -44,6 +46,34 @@ type Rollout struct {
 	DrainTimeout time.Duration
 	// AllowsKills: tasks may be lost.
 	AllowsKills bool
+	// tasks are the budgets of apps and frameworks, by name.
+	tasks map[string]share
+}
+
+// TaskBudget implements workload.Budgets.
+func (r Rollout) TaskBudget(name string, wanted int) (n int, exempt bool) {
+	s, set := r.tasks[name]
+	if !set {
+		return 0, false
+	}
+	return s.of(wanted), s.percent == 100
+}
+
+// Budgeted returns the names of the apps and frameworks that have a budget.
+func (r Rollout) Budgeted() []string { return slices.Sorted(maps.Keys(r.tasks)) }
+
+// taskBudgets reads max_unavailable_tasks.
+func taskBudgets(given providers.Attr[map[string]string]) (map[string]share, diag.List) {
+	var ds diag.List
+	out := map[string]share{}
+	for _, name := range slices.Sorted(maps.Keys(given.V)) {
+		s, bad := parseShare(given.V[name], given.At, name)
+		if out[name] = s; bad.HasErrors() {
+			ds = append(ds, diag.Errorf(given.Item(name), "Invalid number of tasks", "The budget of %s must be a number "+
+				"such as 2 or a share such as \"50%%\", and greater than zero; this is %q.", name, given.V[name])...)
+		}
+	}
+	return out, ds
 }
 
 // share is a number or a percentage of agents; the other field is 0.
@@ -81,6 +111,7 @@ func (c *Cluster) newRollout(in *providers.Instance, b *rolloutBlock) (Rollout, 
 		return r, nil
 	}
 	var ds diag.List
+	r.tasks, ds = taskBudgets(b.Tasks)
 	for _, text := range b.Batches.V {
 		s, err := parseShare(text, b.Batches.At, "batches")
 		r.batches, ds = append(r.batches, s), append(ds, err...)

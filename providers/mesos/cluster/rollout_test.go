@@ -63,6 +63,8 @@ func TestRolloutBlock(t *testing.T) {
 		{rolloutBlock{Canary: attrtest.Of(2, -1)}, "Not a number of agents"},
 		{rolloutBlock{Pause: attrtest.Of(2, providers.Duration{Duration: -time.Second})}, "Invalid duration"},
 		{rolloutBlock{DrainTimeout: attrtest.Of(2, providers.Duration{})}, "Invalid duration"},
+		{rolloutBlock{Tasks: attrtest.Of(2, map[string]string{"/web": "2", "batch": "100%"})}, ""},
+		{rolloutBlock{Tasks: attrtest.Of(2, map[string]string{"/web": "0"})}, "Invalid number of tasks"},
 		{rolloutBlock{Drain: attrtest.Of(2, "never")}, "Unknown way to drain"},
 		{rolloutBlock{OrderBy: attrtest.Of(2, "rack")}, ""},
 		{rolloutBlock{OrderBy: attrtest.Of(2, "zone")}, "Agents without the label"},

@@ -59,7 +59,10 @@ func (a Agent) Address() string {
 
 // Frameworks is the answer of masters and agents to GET_FRAMEWORKS.
 type Frameworks struct {
-	Get *struct{ Frameworks []Registered } `json:"get_frameworks"`
+	Get *struct {
+		Frameworks []Registered
+		Completed  []Registered `json:"completed_frameworks"`
+	} `json:"get_frameworks"`
 }
 
 // Registered is a framework that has registered.
@@ -125,6 +128,10 @@ func (s State) Sandbox(task string) (directory, container string) {
 type Task struct {
 	ID        ID `json:"task_id"`
 	Framework ID `json:"framework_id"`
-	Statuses  []struct{ Reason, Message string }
+	State     string
+	Statuses  []struct {
+		Reason, Message string
+		Timestamp       float64 // seconds since 1970
+	}
 	Resources []Resource
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -37,6 +38,19 @@ func (m Masters) Call(what, method, path, contentType, body string) steps.Call {
 	q.Method, q.ContentType, q.Body = method, contentType, body
 	return steps.Call{What: what, Request: q, Timeout: m.Timeout,
 		Hint: "Masters accept changes only after they have elected a leader and it has read its registry."}
+}
+
+// AgentCall is a call of the operator API about one agent, such as DRAIN_AGENT.
+func (m Masters) AgentCall(name, id string) steps.Ask {
+	q := m.Ask("/api/v1")
+	q.Method, q.ContentType, q.Body = "POST", JSON, AgentBody(name, id)
+	return q
+}
+
+// AgentBody is the body of such a call.
+func AgentBody(name, id string) string {
+	agent := map[string]any{"agent_id": map[string]string{"value": id}}
+	return Compact(map[string]any{"type": name, strings.ToLower(name): agent})
 }
 
 // Read decodes what the leader answered. asked is false when the question was

@@ -1,0 +1,217 @@
+package apps
+
+import (
+	"cmp"
+	"encoding/json"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/rollout"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// serving describes all apps and pods of a Marathon to the rollout of its agents.
+type serving struct{ Platform }
+
+var _ workload.Platform = serving{}
+
+func (s serving) apps() steps.Ask { return s.ask("/v2/apps?embed=apps.tasks") }
+func (s serving) pods() steps.Ask { return s.ask("/v2/pods/::status") }
+
+func (s serving) Queries() []plan.Query { return []plan.Query{s.ask(infoPath), s.apps(), s.pods()} }
+
+func (s serving) Apps(f plan.Facts) (list []workload.App, id, why string) {
+	read := func(q steps.Ask, into any) string {
+		a, asked := q.In(f)
+		switch {
+		case !asked:
+			return "it wasn't asked"
+		case problem(a) == "" && json.Unmarshal(a.Body, into) != nil:
+			return "its answer is unreadable"
+		}
+		return problem(a)
+	}
+	var info struct{ FrameworkID string }
+	var defs struct{ Apps []object }
+	var tasks struct {
+		Apps []struct{ Tasks []placedTask }
+	}
+	var pods []podStatus
+	why = cmp.Or(read(s.ask(infoPath), &info), read(s.apps(), &defs), read(s.apps(), &tasks))
+	if a, _ := s.pods().In(f); a.Status != http.StatusNotFound { // there are no pods before 1.4
+		why = cmp.Or(why, read(s.pods(), &pods))
+	}
+	if why != "" {
+		return nil, "", why
+	}
+	for i, def := range defs.Apps {
+		var own []workload.Task
+		var hosts []string
+		for _, t := range tasks.Apps[i].Tasks {
+			own, hosts = t.add(own, t.health(len(objects(def["healthChecks"])))), append(hosts, t.Host)
+		}
+		list = append(list, s.describe(def, own, hosts))
+	}
+	for _, p := range pods {
+		def := fromPod(p.Spec)
+		var own []workload.Task
+		var hosts []string
+		for _, i := range p.Instances {
+			t, h := i.task(), workload.Starting
+			if t.State == "TASK_RUNNING" && (len(healthChecks(def)) == 0 || t.healthy()) {
+				h = workload.Serving
+			} else if len(t.Health) > 0 {
+				h = workload.Failing
+			}
+			own, hosts = placedTask{ID: i.ID, SlaveID: i.AgentID, State: t.State}.add(own, h), append(hosts, i.Host)
+		}
+		list = append(list, s.describe(def, own, hosts))
+	}
+	return list, info.FrameworkID, ""
+}
+
+// placedTask is a task of an app, with its agent.
+type placedTask struct {
+	ID, SlaveID, Host, State, StartedAt string
+	Results                             []struct {
+		Alive                    bool
+		LastSuccess, LastFailure string
+	} `json:"healthCheckResults"`
+}
+
+// add adds the task to a list, unless it has ended. Old versions list only tasks that haven't, and
+// without a state.
+func (t placedTask) add(list []workload.Task, h workload.Health) []workload.Task {
+	switch t.State {
+	case "TASK_KILLING", "TASK_UNREACHABLE":
+		h = workload.Failing
+	case "", "TASK_STAGING", "TASK_STARTING", "TASK_RUNNING":
+	default:
+		return list
+	}
+	return append(list, workload.Task{ID: t.ID, Agent: t.SlaveID, Health: h})
+}
+
+// health ignores results from before the task's start: Marathon keeps those of the previous task of
+// the same instance. Times are in UTC and in one format, so they compare as text.
+func (t placedTask) health(checks int) workload.Health {
+	if t.StartedAt == "" || cmp.Or(t.State, "TASK_RUNNING") != "TASK_RUNNING" {
+		return workload.Starting
+	}
+	passed := 0
+	for _, r := range t.Results {
+		switch {
+		case r.Alive && r.LastSuccess >= t.StartedAt:
+			passed++
+		case !r.Alive && r.LastFailure >= t.StartedAt:
+			return workload.Failing
+		}
+	}
+	if checks > 0 && (passed == 0 || passed < len(t.Results)) {
+		return workload.Starting
+	}
+	return workload.Serving
+}
+
+// describe returns an app whose budget is what its upgrade strategy lets a deployment stop.
+func (s serving) describe(def object, tasks []workload.Task, hosts []string) workload.App {
+	id, _ := def["id"].(string)
+	n := int(number(def["instances"], 1))
+	out := workload.App{
+		App: rollout.App{Name: id, Wanted: n}, Tasks: tasks, UsesAgentAPI: isPod(def),
+		Prefix: strings.ReplaceAll(strings.TrimPrefix(id, "/"), "/", "_") + ".",
+		Room:   func(agents []workload.Agent) int { return min(n, room(def, agents, n)) },
+		End:    App{Platform: s.Platform, id: id, def: def}.end,
+	}
+	if def["upgradeStrategy"] != nil {
+		out.Budget = n - keeps(def, n)
+	}
+	if persistent, _ := volumesOf(def); persistent { // each task stays with its volume
+		out.Room = func(agents []workload.Agent) (n int) {
+			for _, host := range hosts {
+				at := slices.IndexFunc(agents, func(g workload.Agent) bool { return g.Hostname == host })
+				if at >= 0 && room(def, agents[at:at+1], 1) > 0 {
+					n++
+				}
+			}
+			return n
+		}
+	}
+	return out
+}
+
+// room returns how many tasks of an app these agents could run if they ran nothing else. It stops
+// counting at enough.
+func room(def object, agents []workload.Agent, enough int) (n int) {
+	var constraints [][]string
+	list, _ := def["constraints"].([]any)
+	for _, raw := range list {
+		var c []string
+		parts, _ := raw.([]any)
+		for _, part := range parts {
+			text, _ := part.(string)
+			c = append(c, text)
+		}
+		if len(c) >= 2 && c[0] != "@region" && c[0] != "@zone" { // fault domains aren't known here
+			constraints = append(constraints, c)
+		}
+	}
+	taken := map[[2]string]int{} // by constraint and value of its field
+	for _, listed := range agents {
+		g := agent{Hostname: listed.Hostname, Attributes: listed.Attributes, Unreserved: listed.Resources}
+		fit := min(enough-n, g.fits(def))
+		var keys [][2]string
+		for i, c := range constraints {
+			value, _ := g.field(c[0])
+			key := [2]string{strconv.Itoa(i), value}
+			switch per, err := strconv.Atoi(c[len(c)-1]); {
+			case !g.fulfils(c):
+				fit = 0
+			case c[1] == "UNIQUE":
+				fit = min(fit, 1-taken[key])
+			case c[1] == "MAX_PER" && err == nil:
+				fit = min(fit, per-taken[key])
+			}
+			keys = append(keys, key)
+		}
+		for _, key := range keys {
+			taken[key] += fit
+		}
+		if n += fit; n >= enough {
+			break
+		}
+	}
+	return n
+}
+
+// fits returns how many tasks the resources of an agent are enough for.
+func (g agent) fits(def object) int {
+	fit := float64(math.MaxInt32)
+	for _, r := range resources {
+		if need := needs(def, r); need > 0 {
+			fit = min(fit, math.Floor(g.has(r, "")/need+1e-9))
+		}
+	}
+	for _, port := range hostPorts(def) {
+		if fit = min(fit, 1); !g.offers(port, "") {
+			return 0
+		}
+	}
+	return int(fit)
+}
+
+// rejectsPod refuses a pod on a cluster whose agents would reject its executor.
+func (p Platform) rejectsPod(s *app.Spec) diag.List {
+	if len(s.Containers) == 0 || p.Mesos == nil || !p.Mesos.RejectsPods() {
+		return nil
+	}
+	return diag.Errorf(s.Containers[0].Range, "Pod can't start", "An app with containers runs as a pod, and the agents "+
+		"of %s would reject its executor. %s", p.Mesos.Name, workload.ExecutorAdvice)
+}

@@ -1,0 +1,85 @@
+package apps
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/marathon"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
+	"github.com/clusterform/clusterform/steps"
+)
+
+func describedApps(t *testing.T, apps, pods string) []workload.App {
+	t.Helper()
+	s := serving{Platform{Handle: &marathon.Handle{}}}
+	answer := func(body string) steps.HTTPFact { return steps.HTTPFact{Status: 200, Body: []byte(body)} }
+	list, id, why := s.Apps(plan.Facts{s.ask(infoPath).Key(): answer(`{"frameworkId": "F"}`),
+		s.apps().Key(): answer(`{"apps": [` + apps + `]}`), s.pods().Key(): answer("[" + pods + "]")})
+	if id != "F" || why != "" {
+		t.Fatalf("%q: %s", id, why)
+	}
+	return list
+}
+
+func TestTasksServeByResultsSinceTheirStart(t *testing.T) {
+	const before, start, after = "2026-01-01T10:00:00.000Z", "2026-01-01T10:00:41.000Z", "2026-01-01T10:01:02.000Z"
+	for results, want := range map[string]workload.Health{
+		``:                 workload.Starting,
+		`{"alive": false}`: workload.Starting,
+		`{"alive": true, "lastSuccess": "` + before + `"}`:                  workload.Starting,
+		`{"alive": true, "lastSuccess": "` + after + `"}`:                   workload.Serving,
+		`{"alive": true, "lastSuccess": "` + after + `"}, {"alive": false}`: workload.Starting,
+		`{"alive": false, "lastFailure": "` + after + `"}`:                  workload.Failing,
+	} {
+		a := describedApps(t, fmt.Sprintf(`{"id": "/shop/web", "instances": 4, "healthChecks": [{}],
+			"upgradeStrategy": {"minimumHealthCapacity": 0.5}, "tasks": [{"id": "old", "state": "TASK_KILLED"},
+			{"id": "t", "slaveId": "S1", "state": "TASK_RUNNING", "startedAt": %q, "healthCheckResults": [%s]}]}`,
+			start, results), "")[0]
+		if len(a.Tasks) != 1 || a.Tasks[0] != (workload.Task{ID: "t", Agent: "S1", Health: want}) {
+			t.Errorf("%s: %+v", results, a.Tasks)
+		}
+		if a.Budget != 2 || a.Prefix != "shop_web." || a.End("t").Path != "/v2/apps/shop/web/tasks/t" {
+			t.Errorf("%+v, %s", a, a.End("t").Path)
+		}
+	}
+}
+
+func TestPodsAreDescribedLikeApps(t *testing.T) {
+	a := describedApps(t, "", `{"spec": {"id": "/p", "scaling": {"instances": 2}, "containers": [{"name": "c"}]},
+		"instances": [{"id": "p.1", "status": "STABLE", "agentId": "S1", "containers": [{"status": "TASK_RUNNING"}]}]}`)[0]
+	if a.Wanted != 2 || !a.UsesAgentAPI || a.Tasks[0].Health != workload.Serving || a.End("p.1").Path != "/v2/pods/p::instances/p.1" {
+		t.Errorf("%+v", a)
+	}
+}
+
+func TestRoomOfApps(t *testing.T) {
+	var agents []workload.Agent
+	for i, rack := range []string{"r1", "r1", "r2"} {
+		text := fmt.Sprintf(`{"hostname": "a%d", "attributes": {"rack": %q},
+			"resources": {"cpus": 0.3, "mem": 512, "ports": "[31000-32000]"}}`, i, rack)
+		agents = append(agents, workload.Agent{})
+		if err := json.Unmarshal([]byte(text), &agents[i]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const resident = `"container": {"volumes": [{"persistent": {"size": 1}}]}, "tasks": [{"host": "a0"}, {"host": "gone"}]`
+	for more, want := range map[string]int{
+		`"mem": 1`:    9,
+		`"mem": 1024`: 0,
+		`"constraints": [["rack", "LIKE", "r1"]]`:                    6,
+		`"constraints": [["rack", "LIKE", "r3"]]`:                    0,
+		`"constraints": [["rack", "UNIQUE"]]`:                        2,
+		`"constraints": [["hostname", "MAX_PER", "2"]]`:              6,
+		`"constraints": [["@zone", "GROUP_BY"]]`:                     9,
+		`"requirePorts": true, "portDefinitions": [{"port": 31080}]`: 3,
+		`"requirePorts": true, "portDefinitions": [{"port": 80}]`:    0,
+		resident: 1,
+	} {
+		def := `{"id": "/a", "instances": 20, "cpus": 0.1, "networks": [{"mode": "host"}], ` + more + `}`
+		if got := describedApps(t, def, "")[0].Room(agents); got != want {
+			t.Errorf("%s: room for %d, want %d", more, got, want)
+		}
+	}
+}

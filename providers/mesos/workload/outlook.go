@@ -1,0 +1,187 @@
+package workload
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/rollout"
+	"github.com/clusterform/clusterform/providers/mesos/amount"
+	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/providers/mesos/operator"
+)
+
+// Change is what a plan does to one agent.
+type Change struct {
+	Host string
+	ID   string // "" for an agent that isn't registered
+	// Flags are those that it has afterwards; nil for an agent that leaves.
+	Flags map[string]string
+	// Moves says that its tasks end, Drains that the masters drain it first.
+	Moves, Drains bool
+	// ClosesAPI says that it will reject executors that call its operator API, and doesn't now.
+	ClosesAPI bool
+}
+
+// Outlook returns the worst moment of each app that loses tasks, and refuses changes after which
+// an app can't run. budgeted are the names that have a budget in the configuration.
+func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgeted []string,
+	at diag.Range) (costs []rollout.AppCost, ds diag.List) {
+	now := c.planned(lanes)
+	moving := map[string]Change{}
+	for _, x := range changes {
+		if x.Moves && x.ID != "" {
+			moving[x.ID] = x
+		}
+	}
+	refuse := func(summary, format string, args ...any) {
+		text := fmt.Sprintf(format, args...)
+		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: summary, Subject: at.Ptr(), Detail: text})
+	}
+	after := changed(now.agents, changes)
+	for _, a := range now.apps {
+		if cost, loses := now.cost(a, moving); loses {
+			costs = append(costs, cost)
+		}
+		if a.Room == nil || now.noAgents != "" {
+			continue
+		}
+		if room := a.Room(after); room < a.Serving && room < a.Room(now.agents) {
+			refuse("App would have nowhere to run", stranded, a.Name, a.Serving, room, a.Name, Setting)
+		}
+	}
+	if i := slices.IndexFunc(changes, func(x Change) bool { return x.ClosesAPI }); i >= 0 {
+		if names := c.apiUsers(now, c.facts(lanes)); len(names) > 0 {
+			refuse("Pods would fail", "The agent on %s would reject the executors of these pods: %s. %s",
+				changes[i].Host, some(names), ExecutorAdvice)
+		}
+	}
+	if len(moving) > 0 {
+		ds = append(ds, now.warnings(budgeted, at)...)
+	}
+	return costs, ds
+}
+
+const stranded = "%s has %d serving tasks. After this change, the agents have room for %d: the others don't " +
+	"fulfil its constraints, or lack its resources, ports or volumes. Nothing was changed.\n\n" +
+	"Change or remove the app first (apply -target=app.NAME), or keep suitable agents. " +
+	"To give up its tasks, add %q = \"100%%\" to %s."
+
+// ExecutorAdvice says how pods and authentication on agents work together.
+const ExecutorAdvice = "With http_readwrite, executors of pods need a token to start their containers. " +
+	"Set jwt_key and http_executors in the authentication block. On a running cluster, apply jwt_key alone first."
+
+// warnings name the platforms whose apps are unknown, and budgets that have no effect.
+func (n *census) warnings(budgeted []string, at diag.Range) (ds diag.List) {
+	for _, addr := range slices.Sorted(maps.Keys(n.silent)) {
+		ds = append(ds, diag.Warnf(at, "Apps are unknown", "%s doesn't list its apps: %s. "+
+			"Until it does, the rollout treats all its tasks as one app.", addr, n.silent[addr])...)
+	}
+	for _, name := range budgeted {
+		if !n.names[name] && len(n.silent) == 0 && n.noTasks == "" {
+			ds = append(ds, diag.Warnf(at, "Budget has no effect", "%s names %q, but the cluster has no such app or "+
+				"framework.%s", Setting, name, diag.DidYouMean(name, slices.Sorted(maps.Keys(n.names))))...)
+		}
+	}
+	return ds
+}
+
+// cost returns the worst moment of an app, judging by where its tasks run now.
+func (n *census) cost(a App, moving map[string]Change) (cost rollout.AppCost, loses bool) {
+	on := map[string]int{}
+	for _, t := range a.with(Serving) {
+		if _, moves := moving[t.Agent]; moves {
+			on[t.Agent]++
+		}
+	}
+	stopped, together, why := 0, 0, ""
+	for _, id := range slices.Sorted(maps.Keys(on)) {
+		stopped += on[id]
+		stuck, reason := on[id], "its tasks on "+moving[id].Host+" end together"
+		if stuck > 1 && a.End != nil && moving[id].Drains {
+			others := slices.DeleteFunc(slices.Clone(n.agents), func(g Agent) bool { return g.ID == id })
+			stuck, reason = min(stuck, a.Serving-a.Room(others)), "no other agent can run its tasks on "+moving[id].Host
+		}
+		if stuck > together {
+			together, why = stuck, reason
+		}
+	}
+	return a.Cost(stopped, together, why), stopped > 0
+}
+
+// apiUsers names the apps and frameworks whose executors call the operator API of their agent: the
+// default executor starts its tasks that way (Mesos src/launcher/default_executor.cpp).
+func (c *Cluster) apiUsers(n *census, f plan.Facts) (names []string) {
+	var answer struct {
+		Get struct {
+			Executors []struct {
+				Info struct {
+					Type      string
+					Framework message.ID `json:"framework_id"`
+				} `json:"executor_info"`
+			}
+		} `json:"get_executors"`
+	}
+	_, _ = operator.Read(f, c.call("GET_EXECUTORS"), &answer) // older masters have no such executors
+	uses := map[string]bool{}
+	for _, e := range answer.Get.Executors {
+		uses[e.Info.Framework.Value] = uses[e.Info.Framework.Value] || e.Info.Type == "DEFAULT"
+	}
+	for _, a := range n.apps {
+		if a.UsesAgentAPI && a.Wanted > 0 || a.Prefix == "" && uses[a.framework] {
+			names = append(names, a.Name)
+		}
+	}
+	return names
+}
+
+// changed returns the agents as a plan leaves them.
+func changed(agents []Agent, changes []Change) []Agent {
+	byID := map[string]Agent{}
+	for _, g := range agents {
+		byID[g.ID] = g
+	}
+	var out []Agent
+	for _, x := range changes {
+		was := byID[x.ID]
+		delete(byID, x.ID)
+		if x.Flags != nil {
+			out = append(out, x.after(was))
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		out = append(out, byID[id])
+	}
+	return out
+}
+
+// after returns an agent with its new flags. An agent measures the resources that its flags don't
+// name; a new one is assumed to have enough of them.
+func (x Change) after(was Agent) Agent {
+	const enough = 1e12
+	g := Agent{Hostname: cmp.Or(x.Flags["hostname"], was.Hostname, x.Host), Attributes: map[string]any{},
+		Resources: map[string]any{"cpus": enough, "mem": enough, "disk": enough, "ports": "[31000-32000]"}}
+	maps.Copy(g.Resources, was.Resources)
+	for name, v := range message.ParsePairs(x.Flags["attributes"]) {
+		g.Attributes[name] = listed(v)
+	}
+	sums := map[string]amount.Value{}
+	for name, v := range message.ParseResources(x.Flags["resources"]) {
+		sums[message.BareName(name)] = amount.Plus(sums[message.BareName(name)], v)
+	}
+	for name, v := range sums {
+		g.Resources[name] = listed(v)
+	}
+	return g
+}
+
+// listed returns a value as the masters' list of agents has it.
+func listed(v amount.Value) any {
+	if v.Kind == amount.Scalar {
+		return v.Scalar
+	}
+	return cmp.Or(v.Show(), v.Text)
+}

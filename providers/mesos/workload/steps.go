@@ -1,0 +1,251 @@
+package workload
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// An app that lacks tasks when a step begins may be recovering, for example from a run that was
+// killed, or may never recover. The step waits for it for a limited time, and then protects the
+// tasks that it has.
+const (
+	// startPatience is for an app with starting tasks: Marathon's default grace period.
+	startPatience = 5 * time.Minute
+	// patience is for others: enough for a framework to place a task, or to check its tasks again.
+	patience = 30 * time.Second
+)
+
+// Setting is the attribute that sets budgets.
+const Setting = "max_unavailable_tasks in the rollout block"
+
+const hint = "Find out why these tasks don't start, or raise drain_timeout. " +
+	"To let an app lose more tasks, set " + Setting + "."
+
+// Step is the change of one agent.
+type Step struct {
+	c       *Cluster
+	before  *census
+	host    string
+	agent   string
+	timeout time.Duration // for one task to move
+}
+
+// Step begins the change of the agent with this id, from what was read last.
+func (c *Cluster) Step(lanes map[string]plan.Facts, host, agent string, timeout time.Duration) Step {
+	return Step{c, c.planned(lanes), host, agent, timeout}
+}
+
+// baseline is the census with which the step began, with the peaks that it has seen since.
+func (s Step) baseline() *census {
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	before := *s.before
+	before.peaks = maps.Clone(s.c.peaks[s.agent])
+	return &before
+}
+
+func (s Step) read(f plan.Facts) *census { return s.c.read(f, s.baseline()) }
+
+// watch reads a census before the drain, and records the peaks.
+func (s Step) watch(f plan.Facts) *census {
+	now := s.read(f)
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	if s.c.peaks == nil {
+		s.c.peaks = map[string]map[appKey]int{}
+	}
+	if s.c.peaks[s.agent] == nil {
+		s.c.peaks[s.agent] = map[appKey]int{}
+	}
+	for _, a := range now.apps {
+		if peaks := s.c.peaks[s.agent]; len(a.on(s.agent)) > 0 {
+			peaks[a.key()] = max(peaks[a.key()], a.Serving)
+		}
+	}
+	return now
+}
+
+// goal returns how many tasks of an app must serve before it counts as complete.
+type goal func(now *census, a App) int
+
+func (s Step) wanted(_ *census, a App) int   { return a.Wanted }
+func (s Step) served(now *census, a App) int { return now.served(a, s.baseline()) }
+
+// verdict is what may happen on the agent now.
+type verdict struct {
+	waits []string   // why it can't be drained; empty if it can
+	end   *steps.Ask // ends a task, to make room in the budget of its app
+}
+
+// judge decides whether the apps can do without the agent. If an app has more tasks there than it
+// can spare, they move one by one, provided that evict is set and other agents have room.
+func (s Step) judge(now *census, complete goal, evict bool) (v verdict) {
+	alive := slices.DeleteFunc(slices.Clone(now.alive), func(t mesosTask) bool { return t.Agent.Value != s.agent })
+	if why := now.blind(s.before, alive); why != "" {
+		return verdict{waits: []string{why}}
+	}
+	for _, a := range now.apps {
+		here := a.on(s.agent)
+		if len(here) <= max(0, a.Spare()) {
+			continue
+		}
+		whole := a.Serving >= complete(now, a)
+		movable := evict && len(here) > 1 && a.End != nil && a.Room(s.others(now)) > a.Serving-len(here)
+		if whole && !movable {
+			continue
+		}
+		// A task runs for a while after the request. The first one stays first until it has ended.
+		if movable && (whole || a.Spare() > 0) && v.end == nil {
+			q := a.End(here[0].ID)
+			v.end = &q
+		}
+		v.waits = append(v.waits, fmt.Sprintf("%s, %d on %s", a.state(), len(here), s.host))
+	}
+	return v
+}
+
+// others returns the other agents, including those that are restarting now.
+func (s Step) others(now *census) []Agent {
+	seen := map[string]bool{now.agent(s.agent).Hostname: true}
+	return slices.DeleteFunc(slices.Concat(now.agents, s.before.agents), func(g Agent) bool {
+		twice := seen[g.Hostname]
+		seen[g.Hostname] = true
+		return twice
+	})
+}
+
+// recovery returns how long the step waits for apps that lacked tasks when it began, 0 if there
+// are none on the agent.
+func (s Step) recovery() (limit time.Duration) {
+	if s.before.noAgents != "" || len(s.before.silent) > 0 {
+		limit = patience
+	}
+	for _, a := range s.before.apps {
+		here := a.on(s.agent)
+		serves := slices.ContainsFunc(here, func(t Task) bool { return t.Health == Serving })
+		switch {
+		case len(here) == 0 || a.Serving >= a.Wanted:
+		case serves && len(a.with(Starting)) > 0:
+			limit = startPatience
+		default:
+			limit = max(limit, patience)
+		}
+	}
+	return min(limit, s.timeout)
+}
+
+// Ready waits for the apps on the agent that lacked tasks when the step began.
+func (s Step) Ready() plan.Operation {
+	w := s.wait("the apps on "+s.host+" to recover", func(f plan.Facts) []string {
+		return s.judge(s.watch(f), s.wanted, false).waits
+	})
+	if w.Timeout, w.Anyway = s.recovery(), true; w.Timeout == 0 {
+		// The operation stays, or a saved plan would become stale when tasks come and go.
+		w.Queries, w.Until = nil, func(plan.Facts) (bool, string) { return true, "" }
+	}
+	return w
+}
+
+// Drain starts the drain of the agent as soon as its apps can do without it. Agents take turns,
+// so that those of one batch don't spend the same budget.
+func (s Step) Drain() plan.Operation {
+	rounds := 1
+	for _, a := range s.before.apps {
+		if a.End != nil {
+			rounds = max(rounds, (len(a.on(s.agent))+a.Budget-1)/a.Budget)
+		}
+	}
+	return steps.Call{
+		What: "move the tasks of " + s.host + " within the budgets of their apps", Queries: s.c.polled(), Hint: hint,
+		Alone: "drain through " + s.c.agents().Key(), Again: 100 * time.Millisecond, Timeout: s.timeout * time.Duration(rounds),
+		Done: func(f plan.Facts) (bool, string) {
+			now := s.watch(f)
+			if v := s.judge(now, s.served, true); len(v.waits) > 0 && now.agent(s.agent).Drain.State == "" {
+				return false, some(v.waits)
+			}
+			// The tasks of a draining agent no longer count.
+			used := slices.ContainsFunc(now.apps, func(a App) bool { return len(a.on(s.agent)) > 0 })
+			return !used, "the apps can spare them"
+		},
+		Instead: func(f plan.Facts) (steps.Ask, bool) {
+			now := s.read(f)
+			switch v := s.judge(now, s.served, true); {
+			case len(v.waits) == 0:
+				return s.c.Masters.AgentCall("DRAIN_AGENT", s.agent), true
+			case v.end == nil:
+				return steps.Ask{}, false
+			case !now.agent(s.agent).Deactivated: // otherwise the task could start here again
+				return s.c.Masters.AgentCall("DEACTIVATE_AGENT", s.agent), true
+			default:
+				return *v.end, true
+			}
+		},
+		// A task that found no other agent can return to this one.
+		Release: func(f plan.Facts) (steps.Ask, bool) {
+			g := s.read(f).agent(s.agent)
+			return s.c.Masters.AgentCall("REACTIVATE_AGENT", s.agent), g.Deactivated && g.Drain.State == ""
+		},
+	}
+}
+
+// Recovered waits until each app that lost a task on the agent serves as it did before.
+func (s Step) Recovered() plan.Operation {
+	w := s.wait("the apps that ran on "+s.host+" to serve again", func(f plan.Facts) []string {
+		before := s.baseline()
+		if !slices.ContainsFunc(before.apps, func(a App) bool { return a.Serving > 0 }) && len(before.peaks) == 0 {
+			return nil // nothing served
+		}
+		return s.lacking(s.read(f), s.before, s.served)
+	})
+	w.Timeout, w.Hint = s.timeout, hint
+	return w
+}
+
+// Resumed waits for the apps whose tasks an earlier run moved from the agent. Nobody knows whether
+// they were complete before that run, so the step continues without them after a while.
+func (s Step) Resumed() plan.Operation {
+	w := s.wait("the apps that an earlier run moved from "+s.host+" to recover", func(f plan.Facts) []string {
+		return s.lacking(s.read(f), &census{}, s.wanted)
+	})
+	w.Timeout, w.Anyway = min(s.timeout, startPatience), true
+	return w
+}
+
+// lacking describes the incomplete apps among those that lost a task on the agent since a census.
+func (s Step) lacking(now, since *census, complete goal) (waits []string) {
+	lost := now.endedSince(since, func(t mesosTask) bool { return t.Agent.Value == s.agent })
+	if why := now.blind(s.before, lost); why != "" {
+		return []string{why}
+	}
+	for _, a := range now.apps {
+		was, _ := since.app(a.key())
+		affected := now.noTasks != "" || len(was.on(s.agent)) > 0 || slices.ContainsFunc(lost, a.owns)
+		if affected && a.Serving < complete(now, a) {
+			waits = append(waits, a.state())
+		}
+	}
+	return waits
+}
+
+func (s Step) wait(what string, waits func(plan.Facts) []string) steps.WaitFor {
+	return steps.WaitFor{What: what, Queries: s.c.polled(), Until: func(f plan.Facts) (bool, string) {
+		list := waits(f)
+		return len(list) == 0, some(list)
+	}}
+}
+
+// some joins the first few of a list.
+func some(list []string) string {
+	const most = 3
+	text := strings.Join(list[:min(len(list), most)], "; ")
+	if more := len(list) - most; more > 0 {
+		text += fmt.Sprintf("; and %d more", more)
+	}
+	return text
+}

@@ -1,0 +1,131 @@
+// Package workload keeps the apps of a cluster serving while its agents change. It reads which
+// tasks serve, says what a rollout costs each app, and makes the waits around the step of an agent.
+//
+// A framework that the configuration declares describes its own apps (Platform). The tasks of every
+// other framework count as one app, as the masters report them. The condition for a drain is read
+// from the cluster, so it also holds after a run that was killed.
+//
+// The package must not know the blocks of mesos, or any particular framework. Start reading at
+// Cluster; then census.go (what serves), steps.go (the waits) and outlook.go (what a plan says).
+package workload
+
+import (
+	"sync"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/rollout"
+	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Framework is a framework that the configuration declares.
+type Framework struct {
+	Addr string // of its block
+	Name string // under which it registers
+	// Platform is nil for a framework whose tasks serve nobody, such as runs of jobs.
+	Platform Platform
+}
+
+// Platform describes the apps of a framework, declared or not.
+type Platform interface {
+	Queries() []plan.Query
+	// Apps reads the answers. id is the framework's; why says why the answers are unusable.
+	Apps(plan.Facts) (apps []App, id, why string)
+}
+
+// App is an app with its tasks. A Platform leaves Serving to this package.
+type App struct {
+	rollout.App
+	Tasks []Task
+	// Prefix begins the Mesos id of each task that the app has or had.
+	Prefix string
+	// Room returns how many of the wanted tasks these agents could run if they ran nothing else.
+	// It is nil if that is unknown.
+	Room func([]Agent) int
+	// End returns a request that ends one task, which the framework then replaces. May be nil.
+	End func(task string) steps.Ask
+	// UsesAgentAPI says that its executors call the operator API of their agent, as those of pods do.
+	UsesAgentAPI bool
+
+	framework string // its id
+}
+
+// Task is a task that hasn't ended.
+type Task struct {
+	ID, Agent string
+	Health    Health
+}
+
+// Health says whether a task serves.
+type Health int
+
+const (
+	// Starting: it doesn't run yet, or no health check since its start has a result.
+	Starting Health = iota
+	// Serving: it runs, and passes the health checks that it has.
+	Serving
+	// Failing: it fails a health check, is unreachable, or is being killed.
+	Failing
+)
+
+// Agent is an agent as the masters list it, with the resources of all roles.
+type Agent struct {
+	ID, Hostname          string
+	Attributes, Resources map[string]any
+	Deactivated           bool
+	Drain                 struct{ State string } `json:"drain_info"`
+}
+
+// Budgets are the limits that the configuration sets.
+type Budgets interface {
+	// TaskBudget returns how many of the wanted tasks of an app or framework may be unavailable, 0
+	// if that isn't set. exempt says that rollouts don't wait for it at all.
+	TaskBudget(name string, wanted int) (n int, exempt bool)
+}
+
+// Cluster is what runs on the agents of one cluster. As a plan.Spec it only has queries.
+type Cluster struct {
+	Lanes      []string // through which a plan asks
+	Masters    operator.Masters
+	Frameworks []Framework
+	Budgets    Budgets
+	// Share is the part of its tasks that a framework without a Platform or a budget may lose.
+	Share float64
+
+	// The answers are parsed once, although the diff of every agent uses them.
+	mu     sync.Mutex
+	bodies []*byte
+	parsed *census
+	// peaks has, by id of an agent, the most tasks that each of its apps had serving while its step
+	// waited to begin. An app may have recovered since the plan read it, and must then stay so.
+	peaks map[string]map[appKey]int
+}
+
+// Queries implements plan.Spec.
+func (c *Cluster) Queries() []plan.Query { return append(c.polled(), c.call("GET_EXECUTORS")) }
+
+// Claim implements plan.Spec: nothing is owned.
+func (c *Cluster) Claim() plan.Claim { return plan.Claim{} }
+
+// Diff implements plan.Spec: nothing changes.
+func (c *Cluster) Diff(plan.Input) plan.Change { return plan.NoChange() }
+
+// polled are the queries that waits repeat.
+func (c *Cluster) polled() []plan.Query {
+	qs := []plan.Query{c.agents(), c.call("GET_FRAMEWORKS"), c.call("GET_TASKS")}
+	for _, f := range c.Frameworks {
+		if f.Platform != nil {
+			qs = append(qs, f.Platform.Queries()...)
+		}
+	}
+	return qs
+}
+
+func (c *Cluster) agents() steps.Ask { return c.Masters.Ask("/slaves") }
+
+// call is a question to the operator API (Mesos 1.1). Older masters answer with an error.
+func (c *Cluster) call(name string) steps.Ask {
+	q := c.Masters.Ask("/api/v1")
+	q.Method, q.ContentType, q.Body = "POST", operator.JSON, `{"type":"`+name+`"}`
+	return q
+}
