@@ -4,6 +4,7 @@ package acceptance
 
 import (
 	"fmt"
+	"os/exec"
 	"strings"
 	"testing"
 )
@@ -36,13 +37,21 @@ tr '\0' '\n' </proc/$(systemctl show -p MainPID --value mesos-slave)/cmdline | g
 			}
 		}
 	}
-	for _, minutes := range []int{5, 7, 12} {
+	for _, minutes := range []int{5, 7, 12, 13} {
+		if minutes > 7 {
+			declareTool(f, minutes)
+		}
+		if minutes == 13 {
+			f.use(1, true)
+		}
 		apply(0, minutes, "")
 	}
-	f.use(1, true)
-	apply(0, 13, "")
 	must(t, f.dir, 0, "apply", "-rollback", "-auto-approve")
 	all("after the rollback of the fourth change", 12, "r1")
+	for _, h := range agents {
+		want(t, on(t, s, h, "cat /opt/tool/version"), "^12\n")
+	}
+	declareTool(f, 12)
 
 	// The second failure finds the agent out of service.
 	for _, minutes := range []int{14, 15} {
@@ -77,14 +86,36 @@ tr '\0' '\n' </proc/$(systemctl show -p MainPID --value mesos-slave)/cmdline | g
 	r.cmd.Process.Kill()
 	finished(r, rest)
 	on(t, s, first, "rm -f /var/lib/clusterform/fleet/window") // as that operation does
-	ids := f.ids()
+	const latest = "readlink /var/lib/mesos/meta/slaves/latest"
+	id := on(t, s, first, latest)
 	f.flags += broken
 	f.write()
 	out := must(t, f.dir, 1, "apply", "-auto-approve", "-lock-timeout=60s", "-limit="+first).Stderr
 	want(t, out, first+" was restored to its last working configuration")
 	want(t, on(t, s, first, "cat /etc/mesos-slave/attributes/rack"), "^r2\n")
-	f.sameIDs("after the restore", ids)
+	if now := on(t, s, first, latest); now != id {
+		t.Errorf("the restored agent was %sand is %s", id, now)
+	}
 	apply(0, 16, "")
 	all("in the end", 16, "r2")
 	f.wantInService()
+}
+
+// declareTool declares an archive with a directory of its own on all agents.
+func declareTool(f *fleet, version int) {
+	f.t.Helper()
+	name := fmt.Sprintf("tool-%d.tar.gz", version)
+	cmd := exec.CommandContext(f.t.Context(), "sh", "-c", fmt.Sprintf("[ -e %s ] || { echo %d >version && tar czf %[1]s version; }", name, version))
+	cmd.Dir = f.dir.Path
+	if out, err := cmd.CombinedOutput(); err != nil {
+		f.t.Fatalf("%v: %s", err, out)
+	}
+	write(f.t, f.dir, "tool.cf.hcl", fmt.Sprintf(`
+archive "tool" {
+  on        = [%s]
+  file      = %q
+  path      = "/opt/tool"
+  exclusive = true
+}
+`, hostList(f.agents), name))
 }
