@@ -31,7 +31,9 @@ type Ledger struct {
 	At time.Time `json:"at,omitzero"`
 	// Unsettled: a run that worked here has not ended well yet.
 	Unsettled bool `json:"unsettled,omitempty"`
-	// Members are all hosts of the configuration with the way to reach them,
+	// Index: Members are all hosts of the configuration; see members.go.
+	Index bool `json:"index,omitempty"`
+	// Members are hosts of the configuration with the way to reach them,
 	// so that a host that left the HCL is found through the others.
 	Members map[string]MemberRef `json:"members,omitempty"`
 	Owned   map[string]Entry     `json:"owned,omitempty"` // by resource address

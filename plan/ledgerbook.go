@@ -64,7 +64,7 @@ func (p *Plan) touched() []string {
 				if len(l.Owned)+len(l.Members) > 0 {
 					set[lane] = true
 				}
-			case len(l.Owned) > 0 && !maps.Equal(l.Members, p.members(l)):
+			case len(l.Owned) > 0 && !p.listsMembers(lane, l):
 				set[lane] = true
 			}
 		}
@@ -109,7 +109,7 @@ func (p *Plan) book(lane string, by Holder) *book {
 		b.old = old.Owned
 		maps.Copy(b.ledger.Owned, old.Owned)
 		maps.Copy(b.ledger.Members, old.Members)
-		b.ledger.Unsettled, b.ledger.Owed = old.Unsettled, p.stillOwed(old.Owed)
+		b.ledger.Index, b.ledger.Unsettled, b.ledger.Owed = old.Index, old.Unsettled, p.stillOwed(old.Owed)
 		if old.Last != nil {
 			last := *old.Last
 			last.Changed, last.Working = maps.Clone(last.Changed), maps.Clone(last.Working)
@@ -127,25 +127,8 @@ func (p *Plan) book(lane string, by Holder) *book {
 		b.back = true
 		return b
 	}
-	if p.whole() && !p.Options.Destroy {
-		b.members = p.members(old)
-		b.ledger.Members = maps.Clone(b.members)
-		// Hosts that left stay in the ledger, with their groups, until everything is done.
-		// Otherwise a run that ends early would leave a host behind that no ledger remembers.
-		if old != nil {
-			for m, ref := range old.Members {
-				now, declared := b.ledger.Members[m]
-				if l := p.ledgers[m]; declared {
-					b.ledger.Members[m] = now.settling(ref)
-				} else if l != nil && len(l.Owned) > 0 {
-					b.ledger.Members[m] = ref
-				}
-			}
-		}
-	} else if !p.Options.Destroy {
-		for m, ref := range p.desired.Members {
-			b.ledger.Members[m] = ref.settling(b.ledger.Members[m])
-		}
+	if !p.Options.Destroy {
+		b.list(p, lane)
 	}
 	_, declared := p.desired.Members[lane]
 	b.gone = p.Options.Destroy || !declared
@@ -166,21 +149,6 @@ func (p *Plan) book(lane string, by Holder) *book {
 		}
 	}
 	return b
-}
-
-// members returns the hosts that a ledger must name after the plan was carried out: the
-// declared ones, and those in the old ledger that leave in a later pass.
-func (p *Plan) members(old *Ledger) map[string]MemberRef {
-	if len(p.waits) == 0 || old == nil {
-		return p.desired.Members
-	}
-	out := maps.Clone(p.desired.Members)
-	for lane, ref := range old.Members {
-		if _, declared := out[lane]; p.waits[lane] && !declared {
-			out[lane] = ref
-		}
-	}
-	return out
 }
 
 // before returns the entry of a shared object in another lane's ledger.

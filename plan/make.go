@@ -46,6 +46,7 @@ type Plan struct {
 	rows    []rollout.Item   // of item, for schedules
 	groups  []*rollout.Group // of now, in order
 	byLane  map[string][]*Item
+	listed  *roster
 	owed    map[string][]string    // who has to react to earlier runs, see debts
 	reacts  map[string][]*Resource // by trigger that is Unseen
 	differs Baseline               // see Plan.Baseline

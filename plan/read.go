@@ -58,32 +58,60 @@ func readLanes(ctx context.Context, d *Desired, kept []*Resource, lanes Lanes, o
 	r := newReading(beside)
 	ds := r.wave(ctx, d, queries, lanes, o)
 	if !o.part() {
-		gone := map[string][]Query{}
 		here := map[MemberRef]bool{} // addresses of declared hosts
 		for _, ref := range d.Members {
 			here[ref.endpoint()] = true
 		}
 		ds = append(ds, r.replaced(d, here)...)
-		for _, name := range r.lanes {
-			for m, ref := range ledgerMembers(r.ledgers[name]) {
-				// A declared host with the same address is this host under another name.
-				_, declared := d.Members[m]
-				declared = declared || here[ref.endpoint()]
-				if !declared && slices.Contains(o.Forget, m) {
-					r.forgotten[m] = ref
-				} else if !declared && !r.left[m] {
-					r.left[m] = true
-					lanes.Join(m, ref)
-					gone[m] = nil
-				}
-			}
+		declared, indexed := len(r.lanes), slices.ContainsFunc(r.lanes, r.isIndex)
+		ds = append(ds, r.wave(ctx, d, r.departed(d, r.lanes, here, lanes, o), lanes, o)...)
+		if !indexed {
+			former := slices.DeleteFunc(slices.Clone(r.lanes[declared:]), func(lane string) bool { return !r.isIndex(lane) })
+			ds = append(ds, r.wave(ctx, d, r.departed(d, former, here, lanes, o), lanes, o)...)
+			ds = append(ds, r.unindexed(d)...)
 		}
-		ds = append(ds, r.wave(ctx, d, gone, lanes, o)...)
 		r.reachedTwice(d)
 	}
 	ds = append(ds, r.forget(d, o)...)
 	sort.Strings(r.lanes)
 	return r, ds
+}
+
+func (r *reading) isIndex(lane string) bool { return r.ledgers[lane] != nil && r.ledgers[lane].Index }
+
+// departed joins the hosts that the ledgers of these lanes list, and that are no longer declared.
+// It returns them without queries. here are the addresses of declared hosts.
+func (r *reading) departed(d *Desired, from []string, here map[MemberRef]bool, lanes Lanes, o Options) map[string][]Query {
+	gone := map[string][]Query{}
+	for _, lane := range from {
+		for m, ref := range ledgerMembers(r.ledgers[lane]) {
+			switch _, declared := d.Members[m]; {
+			case declared, here[ref.endpoint()]: // the latter is a declared host under another name
+			case slices.Contains(o.Forget, m):
+				r.forgotten[m] = ref
+			case !r.left[m]:
+				r.left[m], gone[m] = true, nil
+				lanes.Join(m, ref)
+			}
+		}
+	}
+	return gone
+}
+
+// unindexed warns when the index hosts are unreachable.
+func (r *reading) unindexed(d *Desired) diag.List {
+	most := 0
+	for _, l := range r.ledgers {
+		if most = max(most, len(l.Members)); l.Index {
+			return nil
+		}
+	}
+	if len(r.errs) < indexHosts || most == 0 || most >= len(d.Members) {
+		return nil
+	}
+	return diag.List{{Severity: diag.Warning, Summary: "Removed hosts can't be found",
+		Detail: "None of the hosts whose ledgers list all members is reachable. " +
+			"If you removed a host from the configuration, it stays as it is until one of them answers."}}
 }
 
 func ledgerMembers(l *Ledger) map[string]MemberRef {

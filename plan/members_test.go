@@ -1,0 +1,116 @@
+package plan
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// hosts declares one thing on each of these lanes.
+func hosts(names []string) *Desired {
+	var rs []*Resource
+	for _, n := range names {
+		rs = append(rs, res(n, "x", "1"))
+	}
+	return desired(rs...)
+}
+
+// bigWorld has n hosts that were applied to, and a spare one.
+func bigWorld(t *testing.T, n int) (w *fakeWorld, names, index []string) {
+	for i := range n {
+		names = append(names, fmt.Sprint("h", i))
+	}
+	w = newWorld(append([]string{"spare"}, names...)...)
+	mustWalk(t, mustMake(t, hosts(names), w, Options{}), w)
+	for _, name := range names {
+		if l, _ := ParseLedger(w.lanes[name].ledger); l.Index {
+			index = append(index, name)
+		}
+	}
+	return w, names, index
+}
+
+func TestLedgersGrowLinearly(t *testing.T) {
+	w, names, index := bigWorld(t, 150)
+	entries := 0
+	for _, name := range names {
+		l, _ := ParseLedger(w.lanes[name].ledger)
+		entries += len(l.Members)
+	}
+	if len(index) != indexHosts || entries > 11*len(names) {
+		t.Errorf("%d entries for %d hosts, index %v", entries, len(names), index)
+	}
+	other := slices.IndexFunc(names, func(n string) bool { return !slices.Contains(index, n) })
+	added := append(slices.Clone(names), "spare")
+	for _, next := range [][]string{added, slices.Delete(slices.Clone(added), other, other+1)} {
+		p := mustMake(t, hosts(next), w, Options{})
+		if n := len(p.touched()); n != indexHosts+1 {
+			t.Errorf("a change to %d hosts writes to %d", len(next), n)
+		}
+		mustWalk(t, p, w)
+		if !mustMake(t, hosts(next), w, Options{}).NothingToDo() {
+			t.Errorf("after the change to %d hosts, something is left to do", len(next))
+		}
+	}
+	if l := w.lanes[names[other]]; len(l.vals) > 0 || l.ledger != nil {
+		t.Errorf("the removed host has %v", l.vals)
+	}
+}
+
+// A host that leaves together with all index hosts is found through them, also when the run is
+// killed at any point.
+func TestIndexHostsLeave(t *testing.T) {
+	for kill := 1; kill < 60; kill += 2 {
+		w, names, index := bigWorld(t, 14)
+		stay := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return slices.Contains(index, n) })[1:]
+		w.dieAfter = w.ops + kill
+		Walk(context.Background(), mustMake(t, hosts(stay), w, Options{}), w, WalkOptions{})
+		w.dieAfter = 0
+		for _, l := range w.lanes {
+			l.held = nil
+		}
+		mustWalk(t, mustMake(t, hosts(stay), w, Options{}), w)
+		for _, name := range names {
+			if l := w.lanes[name]; len(l.vals) > 0 != slices.Contains(stay, name) {
+				t.Fatalf("killed after %d: %s has %v", kill, name, l.vals)
+			}
+		}
+		if !mustMake(t, hosts(stay), w, Options{}).NothingToDo() {
+			t.Fatalf("killed after %d: something is left to do", kill)
+		}
+	}
+}
+
+// Older releases list all members in every ledger. That alone is no reason to write them.
+func TestFullLedgersStay(t *testing.T) {
+	w, names, _ := bigWorld(t, 20)
+	d := hosts(names)
+	for _, name := range names {
+		l, _ := ParseLedger(w.lanes[name].ledger)
+		l.Index, l.Members = false, maps.Clone(d.Members)
+		w.lanes[name].ledger = l.Bytes()
+	}
+	if p := mustMake(t, d, w, Options{}); !p.NothingToDo() {
+		t.Errorf("writes to %v", p.touched())
+	}
+	mustWalk(t, mustMake(t, hosts(names[1:]), w, Options{}), w)
+	for _, name := range names {
+		if strings.Contains(string(w.lanes[name].ledger), `"h0"`) {
+			t.Errorf("%s still lists the host that left", name)
+		}
+	}
+}
+
+func TestNoIndexHostAnswers(t *testing.T) {
+	w, names, index := bigWorld(t, 20)
+	for i, name := range index {
+		w.down[name] = true
+		_, ds := Make(context.Background(), hosts(names), w, Options{AllowUnreachable: true})
+		if warned := strings.Contains(fmt.Sprint(ds), "Removed hosts can't be found"); warned != (i == len(index)-1) {
+			t.Errorf("%d index hosts are down: %v", i+1, ds)
+		}
+	}
+}
