@@ -3,6 +3,7 @@ package plan
 import (
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -59,21 +60,45 @@ func (p *Plan) Kept(dir string, redact func(string) string, ds diag.List) *Outli
 
 // Encode renders an outline for a file.
 func (s *Outline) Encode() ([]byte, error) {
-	b, err := json.MarshalIndent(s, "", " ")
+	b, err := json.Marshal(s)
+	if err != nil {
+		return nil, err
+	}
+	b, err = json.MarshalIndent(savedFile{s, checksum(b)}, "", " ")
 	if err != nil {
 		return nil, err
 	}
 	return append(b, '\n'), nil
 }
 
+// savedFile is an outline in a file. Plans of the first releases have no checksum.
+type savedFile struct {
+	*Outline
+	Checksum string `json:"checksum"`
+}
+
+// checksum covers all values of a valid JSON object except its checksum, however it is formatted.
+// It shows damage and edits; it isn't a signature.
+func checksum(text []byte) string {
+	var all map[string]any
+	_ = json.Unmarshal(text, &all)
+	delete(all, "checksum")
+	text, _ = json.Marshal(all)
+	return hash(text)
+}
+
 // LoadSaved reads a saved plan.
 func LoadSaved(b []byte) (*Outline, error) {
 	var s Outline
-	if err := json.Unmarshal(b, &s); err != nil {
+	file := savedFile{Outline: &s}
+	if err := json.Unmarshal(b, &file); err != nil {
 		return nil, fmt.Errorf("this is not a saved plan: %w", err)
 	}
 	if s.Format != SavedFormat {
 		return nil, fmt.Errorf("this saved plan has format %d, and this clusterform reads format %d", s.Format, SavedFormat)
+	}
+	if s.Name == "" || s.ConfigDigest == "" || s.Items == nil || file.Checksum != "" && file.Checksum != checksum(b) {
+		return nil, errors.New("this saved plan is damaged, or was edited")
 	}
 	return &s, nil
 }

@@ -3,6 +3,7 @@ package plan
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -32,5 +33,22 @@ func TestSavedDigestOfConfiguration(t *testing.T) {
 	}
 	if moved := s.Moved(mk(hash([]byte("two")))); !slices.Equal(moved, []string{"the configuration or its variables"}) {
 		t.Errorf("another: %v", moved)
+	}
+}
+
+func TestDamagedPlansAreRefused(t *testing.T) {
+	p := mustMake(t, desired(res("h1", "timeout", "10mins")), newWorld("h1"), Options{})
+	b, err := p.Kept(".", func(s string) string { return s }, nil).Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for text, whole := range map[string]bool{
+		strings.ReplaceAll(string(b), "\n", "\r\n  "):    true,
+		strings.Replace(string(b), "10mins", "6mins", 1): false,
+		`{"format_version": 1}`:                          false,
+	} {
+		if _, err := LoadSaved([]byte(text)); (err == nil) != whole {
+			t.Errorf("%v for\n%s", err, text)
+		}
 	}
 }
