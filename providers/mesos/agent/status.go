@@ -29,6 +29,10 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 	for _, a := range answer.Slaves {
 		v := known[a.ID]
 		host, declared := o.Agents[v.Address]
+		disconnected := !a.Active && !v.Deactivated
+		if disconnected {
+			a.Used = a.Resources // it offers nothing
+		}
 		r := plan.Report{Kind: "agent", Name: cmp.Or(host, v.Machine.Hostname), Host: cmp.Or(host, v.Machine.Hostname), Facts: []plan.Known{
 			free("cpus", "CPUs", "%g", a.Used.CPUs, a.Resources.CPUs, 1), free("mem", "GB memory", "%.1f", a.Used.Mem, a.Resources.Mem, 1024),
 			free("disk", "GB disk", "%.0f", a.Used.Disk, a.Resources.Disk, 1024), free("gpus", "GPUs", "%g", a.Used.GPUs, a.Resources.GPUs, 1),
@@ -39,14 +43,16 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 			state = v.Service()
 		case m != "":
 			state = "in maintenance"
+		case disconnected:
+			state = "disconnected"
 		}
 		switch {
 		case !declared:
 			state += ", not declared"
-		case state != "in service" && o.ours(in.Lanes[host]):
+		case state != "in service" && state != "disconnected" && o.ours(in.Lanes[host]):
 			r.Findings = []plan.Finding{{Problem: "a run took it out of service, and didn't bring it back",
 				Remedy: "If no run is at work (clusterform lock status), return it to service: clusterform apply"}}
-		case state != "in service":
+		case state != "in service" && state != "disconnected":
 			state += " by somebody else"
 		}
 		r.Facts = append(r.Facts, plan.Known{Name: "state", Value: state, Text: state}, plan.Known{Name: "version", Value: a.Version, Text: a.Version})

@@ -51,3 +51,14 @@ func TestStatusOfAgents(t *testing.T) {
 		t.Errorf("without a leader: %+v", got)
 	}
 }
+
+func TestStatusOfADisconnectedAgent(t *testing.T) {
+	m := operator.Masters{}
+	o := &MastersView{Lanes: []string{"m1"}, Masters: m, Agents: map[string]string{"127.0.0.1:5051": "a1"}}
+	list := answer(t, "agents")
+	list.Body = bytes.Replace(list.Body, []byte(`"active":true`), []byte(`"resources":{"cpus":4},"active":false`), 1)
+	got := o.Status(plan.Input{Facts: plan.Facts{AskAgents(m, "").Key(): list}})[0]
+	if got.Facts[0].Text != "0 of 4 CPUs free" || got.Facts[4].Text != "disconnected" {
+		t.Errorf("%+v", got)
+	}
+}
