@@ -73,6 +73,16 @@ func TestPage(t *testing.T) {
 	}
 }
 
+func TestPageAsksAboutDowntime(t *testing.T) {
+	p := &plan.Outline{Name: "prod", Lanes: []string{"m1"},
+		Items: []plan.OutlineItem{{Addr: "mesos.prod.service", Lane: "m1", Action: plan.Update}},
+		Timeline: []rollout.Step{{N: 1, Groups: []rollout.GroupStep{
+			{Group: "mesos.prod.masters", Working: []string{"m1"}, Down: []string{"m1"}, Size: 1, What: "quorum"}}}}}
+	if text := pageOf(t, p); !strings.Contains(text, "mesos.prod.masters has downtime") {
+		t.Errorf("the restart of the only master isn't asked about:\n%s", text[strings.Index(text, "<header>"):])
+	}
+}
+
 // elements calls f for each element of a page.
 func elements(t *testing.T, page string, f func(*html.Node)) {
 	t.Helper()

@@ -145,9 +145,15 @@ func (g *pager) riskySteps(add func(class, head, text string, es []*entry)) {
 		steps, margin, at int
 		what              string
 	}
-	by := map[string]*tight{}
+	by, down := map[string]*tight{}, map[string]bool{}
 	for _, t := range g.p.Timeline {
 		for _, s := range t.Groups {
+			// Groups that can't spare a member have no Need.
+			if s.Need == 0 && len(s.Down) > 0 && (s.Serving == 0 || s.What == "quorum") && !down[s.Group] {
+				down[s.Group] = true
+				add("high", s.Group+" has downtime", fmt.Sprintf(
+					"In step %d, %d of %d members serve. Is this downtime agreed on?", t.N, s.Serving, s.Size), nil)
+			}
 			if s.Need == 0 || len(s.Down) == 0 || s.Margin() > 0 {
 				continue
 			}
