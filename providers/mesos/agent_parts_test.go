@@ -206,6 +206,9 @@ func TestRegistries(t *testing.T) {
 	if !strings.Contains(text, "shows the registry's credentials at /flags") {
 		t.Errorf("the plan does not say who sees them:\n%s", text)
 	}
+	if a, m := s.file("a1", "/var/log/mesos").Mode, s.file("m1", "/var/log/mesos").Mode; a != 0o750 || m != 0o755 {
+		t.Errorf("the agent logs them in a directory with the mode %o; the master's has %o", a, m)
+	}
 	if got := s.secrets.Redact("auth " + auth); strings.Contains(got, auth) {
 		t.Errorf("the computed text is shown: %s", got)
 	}

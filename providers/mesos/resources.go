@@ -227,7 +227,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	d := daemon.Daemon{Role: ro.is}
 	d.Want, d.Secret = c.CommandLine(ro.Daemons, ro.node)
 	work := r.directory(linux.Directory{Path: ro.WorkDir, Keeps: true}, "work_dir", ro.sub, ro.group)
-	logs := r.directory(linux.Directory{Path: c.LogDir}, "log_dir", ro.sub, ro.group)
+	logs := r.directory(c.logDir(ro.node), "log_dir", ro.sub, ro.group)
 	flags := c.FlagDir(ro.Daemons, ro.node)
 	flagDir := r.add(ro.sub, "flags", flags, ro.group, r.pkg)
 	flagDir.Triggers = []string{r.pkg}
@@ -264,6 +264,18 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	gate = r.add(ro.sub, "gate", ro.gate, ro.group)
 	gate.Gate, gate.Triggers, gate.In = true, []string{svc.Key()}, []string{ro.ready}
 	return svc, gate
+}
+
+// logDir is closed to other users where an agent has credentials for registries: it logs its flags
+// at each start, docker_config with the content of its file.
+func (c *deployment) logDir(n cluster.Node) linux.Directory {
+	for _, g := range c.Groups {
+		_, logsSecret := g.Flags["docker_config"]
+		if logsSecret && slices.ContainsFunc(g.Nodes, func(a cluster.Node) bool { return a.Host.Name == n.Host.Name }) {
+			return linux.Directory{Path: c.LogDir, Mode: 0o750}
+		}
+	}
+	return linux.Directory{Path: c.LogDir}
 }
 
 // otherRoleOff disables the other services that the package enables: the daemon of the other role,
