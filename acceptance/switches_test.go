@@ -31,6 +31,18 @@ const (
     verify_server = true
   }
 `
+	switchedReservation = `
+  reservation "db" {
+    hosts     = host.a["a1"]
+    role      = "db"
+    resources = { disk = "100MB" }
+    volume "v" {
+      path       = "v"
+      size       = "20MB"
+      on_removal = "destroy"
+    }
+  }
+`
 	switchedAuth = `
   credential "ops" { secret = sensitive("sesame-ops") }
   credential "agent" { secret = sensitive("sesame-agent") }
@@ -118,9 +130,21 @@ func TestAcceptanceSwitches(t *testing.T) {
 	})
 
 	t.Run("authentication is switched on", func(t *testing.T) {
+		edit(t, d, "main.cf.hcl", end, switchedReservation+"\n"+end)
+		must(t, d, 0, "apply", "-auto-approve")
 		edit(t, d, "main.cf.hcl", end, switchedAuth+"\n"+end)
 		edit(t, d, "main.cf.hcl", `launcher       = "posix"`, "launcher       = \"posix\"\n    credential     = \"agent\"")
 		want(t, must(t, d, 2, "plan", "-detailed-exitcode").Stdout, "takes 2 passes", "credentials distributed, not required yet")
+
+		// The last pass would be refused, so the first one changes nothing.
+		running := pids(t, s, "m1", "a1", "a2")
+		back := edit(t, d, "main.cf.hcl", `role      = "db"`, `role      = "db"`+"\n"+`principal = "ops"`)
+		want(t, oneLine(must(t, d, 7, "apply", "-auto-approve").Stderr), `The later pass "as declared" would be refused`)
+		if now := pids(t, s, "m1", "a1", "a2"); now != running {
+			t.Errorf("the processes\n%sbecame\n%s", running, now)
+		}
+		back()
+
 		w := look()
 		r := must(t, d, 0, "apply", "-auto-approve")
 		w.check(t, "http")

@@ -54,7 +54,8 @@ type Plan struct {
 	locked  map[string]Lane        // lanes read under their lock, which is still held
 	held    map[string]bool        // lanes read while another run held their lock
 
-	predecessors map[string][]Claim // by key of a resource, see Input
+	predecessors  map[string][]Claim // by key of a resource, see Input
+	laterRefusals []laterRefusal
 }
 
 // Item is one resource with what shall happen to it.
@@ -178,6 +179,7 @@ func (p *Plan) prove(read *reading) diag.List {
 	ds = append(ds, p.kills()...)
 	ds = append(ds, p.inUse()...)
 	ds = append(ds, p.reruns()...)
+	ds = append(ds, p.refusedLater(ds)...)
 	p.Lanes = slices.DeleteFunc(slices.Clone(read.lanes), func(lane string) bool { return read.beside[lane] })
 	return ds
 }

@@ -21,6 +21,7 @@ type registry struct {
 	weights  map[string]float64
 	quotas   map[string]quotaConfigJSON
 	reserved []message.Resource
+	used     []message.Resource
 	calls    []string
 }
 
@@ -62,6 +63,7 @@ func (r *registry) runs(w *world) {
 				}
 				slave.Reserved[role] = append(slave.Reserved[role], x)
 			}
+			slave.InUse = r.used
 			v = map[string]any{"slaves": []any{slave}}
 		}
 		return steps.HTTPFact{Status: 200, Body: []byte(operator.Compact(v))}

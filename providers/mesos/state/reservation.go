@@ -25,7 +25,7 @@ type reservationBlock struct {
 	Role      providers.Attr[string]            `cf:"role,required" doc:"role whose frameworks get them"`
 	Hosts     providers.Attr[providers.Hosts]   `cf:"hosts,required" doc:"hosts of agents; each reserves all of it"`
 	Resources providers.Attr[map[string]string] `cf:"resources,required" doc:"cpus, mem, disk, ports and others, on each of the agents"`
-	Principal providers.Attr[string]            `cf:"principal" doc:"principal that reserves; default: the operator, if the masters require authentication"`
+	Principal providers.Attr[string]            `cf:"principal" doc:"principal that reserves; default: the one that it was made with; for a new one the operator, if the masters require authentication"`
 	Labels    providers.Attr[map[string]string] `cf:"labels" doc:"labels that frameworks see"`
 	Volumes   []volumeBlock                     `cf:"volume,block" doc:"a persistent volume on the reserved disk of each agent"`
 }
@@ -47,6 +47,8 @@ type reservation struct {
 	ID        string
 	Role      string
 	Principal string
+	former    []string // other principals that it may have, if none is declared
+	creator   string   // principal of new volumes
 	Labels    map[string]string
 	Host      string
 	users     func(plan.Facts, string) []string // see Agent
@@ -106,6 +108,9 @@ func (c Cluster) newReservations(in *providers.Instance, b *Parts, r *reservatio
 		errorf(r.Principal.At, "Principal of somebody else", "Masters accept a reservation only for the principal that requests it, and clusterform authenticates as %q. Remove principal.", own)
 	case !c.Closed && r.Principal.Set:
 		errorf(r.Principal.At, "Principal without authentication", "The masters don't require authentication (http_readwrite in the authentication block), and they reject a reservation with a principal from unauthenticated clients. Remove it.")
+	}
+	if s.creator = s.Principal; !r.Principal.Set {
+		s.former = []string{""}
 	}
 	s.Volumes, more = r.volumes(want)
 	ds = append(ds, more...)
@@ -230,6 +235,22 @@ func (s reservation) once(owned *plan.Claim) map[string]string {
 }
 
 func (s reservation) Diff(in plan.Input) plan.Change {
+	s = s.recalling(in.Owned)
+	c := s.diff(in)
+	at, why, _ := s.have(in.Facts)
+	if why != "" {
+		at.principal = s.Principal
+		if in.Owned != nil {
+			at.principal = in.Owned.Data["principal"]
+		}
+	}
+	if p := s.otherPrincipal(at.principal, why == "" && len(s.missing(at)) > 0); p != "" && c.IsChange() {
+		return plan.Change{Action: plan.None, Problem: p}
+	}
+	return c
+}
+
+func (s reservation) diff(in plan.Input) plan.Change {
 	at, why, asked := s.have(in.Facts)
 	if !asked {
 		return plan.Change{Action: plan.Unknown}
@@ -292,6 +313,7 @@ func (s reservation) Diff(in plan.Input) plan.Change {
 	}
 	if len(s.surplus(at)) > 0 {
 		c.Ops = append(c.Ops, s.unreserve())
+		c.Ends = []plan.End{{Kind: reservationKind, ID: "reserved resources", Shared: true, Users: usage{s, at}}}
 	}
 	if s.Gone {
 		if len(c.Ops) == 0 {
@@ -331,7 +353,12 @@ func (s reservation) Diff(in plan.Input) plan.Change {
 
 // moved refuses changes that would make it another reservation.
 func (s reservation) moved(owned *plan.Claim) string {
-	if owned == nil || s.Gone || owned.Data["role"] == s.Role && owned.Data["principal"] == s.Principal && owned.Data["labels"] == operator.Compact(s.Labels) {
+	if owned == nil || s.Gone {
+		return ""
+	}
+	was := owned.Data
+	samePrincipal := was["principal"] == s.Principal || len(s.former) > 0
+	if samePrincipal && was["role"] == s.Role && was["labels"] == operator.Compact(s.Labels) {
 		return ""
 	}
 	return "Mesos identifies a reservation by role, principal and labels, so changing them makes another reservation. Give it another name: the old one is then removed, and the new one created."
@@ -372,7 +399,7 @@ func (s reservation) change(what, path, list string, of func(held) string, done 
 
 func (s reservation) reserve() []plan.Operation {
 	return []plan.Operation{s.change("reserve "+s.amounts()+" for role "+s.Role+" on "+s.Host, "/reserve", "resources",
-		func(at held) string { return s.resources(s.missing(at)) },
+		func(at held) string { return s.as(at).resources(s.missing(at)) },
 		func(at held) bool { return len(s.missing(at)) == 0 })}
 }
 
@@ -380,7 +407,7 @@ func (s reservation) create(volumes []volume) []plan.Operation {
 	var ops []plan.Operation
 	for _, v := range volumes {
 		ops = append(ops, s.change("make the volume "+v.ID+" on "+s.Host, "/create-volumes", "volumes",
-			func(held) string { return s.volumeJSON(v) },
+			func(at held) string { return s.as(at).volumeJSON(v) },
 			func(at held) bool { _, there := at.volumes[v.ID]; return there }))
 	}
 	return ops
@@ -388,13 +415,13 @@ func (s reservation) create(volumes []volume) []plan.Operation {
 
 func (s reservation) unreserve() plan.Operation {
 	return s.change("give back what role "+s.Role+" had on "+s.Host, "/unreserve", "resources",
-		func(at held) string { return s.resources(s.surplus(at)) },
+		func(at held) string { return s.as(at).resources(s.surplus(at)) },
 		func(at held) bool { return len(s.surplus(at)) == 0 })
 }
 
 func (s reservation) destroyVolume(v volume) plan.Operation {
 	return s.change("destroy the volume "+v.ID+" on "+s.Host, "/destroy-volumes", "volumes",
-		func(held) string { return s.volumeJSON(v) },
+		func(at held) string { return s.as(at).volumeJSON(v) },
 		func(at held) bool { _, there := at.volumes[v.ID]; return !there })
 }
 
@@ -413,6 +440,8 @@ func (c Cluster) unreservation(cl plan.Claim, consent map[string]string) plan.Sp
 	if i >= 0 {
 		users = c.Agents[i].Users
 	}
-	return reservation{users: users, Masters: c.Masters, ID: cl.ID, Role: cl.Data["role"], Principal: cl.Data["principal"], Labels: labelsOf(cl.Data["labels"]),
-		Host: cl.Data["host"], Agent: cl.Data["agent"], Refined: release.NestedRoles.In(c.Version), Gone: true, departed: i < 0 || c.Agents[i].Addr != cl.Data["agent"], Consent: consent}
+	return reservation{users: users, former: []string{""}, creator: cl.Data["principal"],
+		Masters: c.Masters, ID: cl.ID, Role: cl.Data["role"], Principal: cl.Data["principal"],
+		Labels: labelsOf(cl.Data["labels"]),
+		Host:   cl.Data["host"], Agent: cl.Data["agent"], Refined: release.NestedRoles.In(c.Version), Gone: true, departed: i < 0 || c.Agents[i].Addr != cl.Data["agent"], Consent: consent}
 }

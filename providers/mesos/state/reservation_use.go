@@ -21,8 +21,11 @@ type held struct {
 	total   map[string]amount.Value // volumes included
 	free    map[string]amount.Value // without them
 	volumes map[string]volume
-	others  []string // ids of volumes that the role has in other reservations
-	used    []string // ids of volumes that tasks use now
+	others  []string                // ids of volumes that the role has in other reservations
+	used    []string                // ids of volumes that tasks use now
+	busy    map[string]amount.Value // what tasks use now
+	// principal is the one that it was made with.
+	principal string
 }
 
 func (v volume) String() string { return fmt.Sprintf("%s MB at %s", amount.Number(v.Size), v.Path) }
@@ -40,7 +43,8 @@ func (h held) String() string {
 
 // without is what is held once a volume is destroyed: its disk is still reserved.
 func (h held) without(v volume) held {
-	out := held{id: h.id, total: h.total, used: h.used, free: map[string]amount.Value{}, volumes: map[string]volume{}}
+	out := held{id: h.id, total: h.total, used: h.used, busy: h.busy, principal: h.principal,
+		free: map[string]amount.Value{}, volumes: map[string]volume{}}
 	for n, a := range h.free {
 		out.free[n] = a
 	}
@@ -80,7 +84,12 @@ func (s reservation) have(f plan.Facts) (h held, why string, asked bool) {
 		return held{absent: true}, "the agent of " + s.Host + " is not registered", true
 	}
 	h = held{id: view.Slaves[i].ID, total: map[string]amount.Value{}, free: map[string]amount.Value{}, volumes: map[string]volume{}}
+	h.principal, h.busy = s.madeBy(view.Slaves[i].Reserved[s.Role]), map[string]amount.Value{}
+	s = s.as(h)
 	for _, r := range view.Slaves[i].InUse {
+		if s.owns(r) && (r.Role == s.Role || len(r.Reservations) > 0 && r.Reservations[0].Role == s.Role) {
+			h.busy[r.Name] = amount.Plus(h.busy[r.Name], r.Amount())
+		}
 		if id := r.Volume(); id != "" {
 			h.used = append(h.used, id)
 		}
@@ -205,6 +214,29 @@ func (s reservation) volumeJSON(v volume) string {
 
 func (s reservation) volumeResource(v volume) message.Resource {
 	r := s.resource("disk", amount.Value{Kind: amount.Scalar, Scalar: v.Size})
-	r.Disk = &message.Disk{Persistence: &message.Persistence{ID: v.ID, Principal: s.Principal}, Volume: &message.Volume{ContainerPath: v.Path, Mode: "RW"}}
+	r.Disk = &message.Disk{Persistence: &message.Persistence{ID: v.ID, Principal: s.creator},
+		Volume: &message.Volume{ContainerPath: v.Path, Mode: "RW"}}
 	return r
+}
+
+// usage finds the tasks on resources that a reservation gives back. Masters refuse to unreserve
+// these for as long as the tasks run.
+type usage struct {
+	s  reservation
+	at held
+}
+
+// busy reports whether tasks use more of a resource than is to stay reserved.
+func (u usage) busy(name string) bool {
+	return !amount.Minus(u.at.busy[name], amount.Parse(u.s.Want[name])).None()
+}
+
+func (u usage) Find(*plan.Inquiry, string) (out []plan.User, unknown string) {
+	for _, name := range slices.Sorted(maps.Keys(u.s.surplus(u.at))) {
+		if u.busy(name) {
+			who := fmt.Sprintf("tasks of the role %s on %s (%s %s)", u.s.Role, u.s.Host, name, u.at.busy[name].Show())
+			out = append(out, plan.User{Name: who, Is: []plan.Ident{plan.Tasks(u.s.Host)}})
+		}
+	}
+	return out, ""
 }

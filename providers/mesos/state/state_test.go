@@ -27,6 +27,8 @@ type world struct {
 	version string
 	flags   map[string]string
 	closed  bool
+	// operator is the principal of masters that require one.
+	operator string
 	// more are the blocks.
 	more []string
 }
@@ -57,7 +59,8 @@ func (w *world) desired() (*plan.Desired, diag.List) {
 		}
 		c := Cluster{
 			Masters: operator.Masters{API: steps.API{Servers: []steps.Server{{URL: "http://m1:5050"}}}, Timeout: time.Minute},
-			Version: version.Must(version.NewVersion(w.version)), Lanes: []string{"m1"}, Flags: w.flags, Closed: w.closed,
+			Version: version.Must(version.NewVersion(w.version)), Lanes: []string{"m1"}, Flags: w.flags,
+			Closed: w.closed || w.operator != "", Operator: w.operator,
 			Agents: []Agent{{Host: "a1", Addr: "10.0.0.21:5051", Gate: keys["a1"], Offers: map[string]string{"cpus": "4", "gpus": "0"}}}, MastersReady: keys["m1"], AgentsReady: keys["a1"],
 		}
 		x.Orphan, ds = c.Expand(in, *parts, &x)

@@ -69,6 +69,7 @@ func (s reservation) resize(v volume, verb string) plan.Operation {
 		case !there:
 			return nil, "a volume " + v.ID
 		}
+		s := s.as(at)
 		by := amount.Number(amount.Rounded(have.Size - v.Size))
 		if verb == "grow" {
 			by = operator.Compact(s.resource("disk", amount.Value{Kind: amount.Scalar, Scalar: v.Size - have.Size}))

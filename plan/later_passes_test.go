@@ -1,0 +1,38 @@
+package plan
+
+import (
+	"context"
+	"strings"
+	"testing"
+)
+
+// impossible is a thing that can't be made as declared.
+type impossible struct{ thing }
+
+func (impossible) Diff(Input) Change { return Change{Problem: "There is no such thing."} }
+
+func TestLastPassIsProvedFirst(t *testing.T) {
+	for name, x := range map[string]struct {
+		spec   Spec
+		reacts bool
+		want   string
+	}{
+		"a problem":                     {impossible{}, false, "There is no such thing."},
+		"tasks that die":                {killer{thing{Name: "after", Value: "x"}, 3, false}, true, "would end 3 tasks"},
+		"a problem that a pass may end": {impossible{}, true, ""},
+	} {
+		d := twoPasses("a", "b", "c")
+		after := d.Resources[3]
+		if after.Spec = x.spec; x.reacts {
+			after.Triggers = after.Needs
+		}
+		_, ds := Make(context.Background(), d, plainWorld(), Options{})
+		switch {
+		case x.want == "" && len(ds) == 0:
+		case x.want == "" || len(ds) != 1 || !strings.Contains(ds[0].Detail, x.want):
+			t.Errorf("%s: want %q, got %v", name, x.want, ds)
+		case !strings.HasPrefix(ds[0].Detail, `The later pass "as declared"`):
+			t.Errorf("%s: the pass isn't named: %v", name, ds)
+		}
+	}
+}
