@@ -12,6 +12,7 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/acceptance/standin"
 )
 
 // firstCluster sets up a daemon as many first clusters have it. Both hosts get Debian's ZooKeeper
@@ -150,4 +151,69 @@ systemd-run -q --unit=box -p BindPaths=/srv/data:/mnt/data -p Type=exec sleep in
 	on(t, s, "h2", "systemctl stop shop")
 	must(t, d, 0, "apply", "-auto-approve")
 	must(t, d, 0, "destroy", "-auto-approve")
+}
+
+const databaseHCL = `
+app "db" {
+  platform = marathon.main
+  command  = "sleep 1000"
+  cpus     = 0.1
+  memory   = "32MiB"
+  port "sql" { host = 31005 }
+}
+`
+
+const databaseUsersHCL = `
+app "shop" {
+  platform = marathon.main
+  command  = "sleep 1001"
+  cpus     = 0.1
+  memory   = "32MiB"
+  marathon { dependencies = ["/db"] }
+}
+
+proxy "edge" {
+  on     = host.m1
+  routes = [{ name = "db", host = "db.example.com", path = "/", port = 31005, health = "" }]
+}
+`
+
+// TestAcceptanceAppsInUse removes an app that others depend on, and a Marathon that has apps of
+// another configuration.
+func TestAcceptanceAppsInUse(t *testing.T) {
+	inTurn(t)
+	s := newLab(t, "accappsinuse", javaBase, "m1")
+	core, err := corePackage()
+	if err != nil {
+		t.Fatal(err)
+	}
+	packages := filepath.Join(filepath.Dir(binary), "packages")
+	pkg, err := standin.BuildMarathonDeb(t.Context(), standin.Options{OutDir: packages})
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(appsHCL, core, pkg), "db.cf.hcl": databaseHCL,
+		"users.cf.hcl": databaseUsersHCL, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
+	must(t, d, 0, "apply", "-auto-approve")
+	must(t, d, 0, "plan", "-destroy")
+
+	marathon := "curl -fsS -u ops:open-sesame-http -H Content-Type:application/json http://" +
+		address(t, s, "m1") + ":8080"
+	on(t, s, "m1", marathon+`/v2/apps -d '{"id": "/bi/report", "cmd": "sleep 1002", "cpus": 0.1, "mem": 32,
+		"dependencies": ["/db"], "labels": {"clusterform": "bi"}}'`)
+	const report = `the app /bi/report of the configuration "bi"`
+	want(t, oneLine(must(t, d, 7, "destroy", "-auto-approve").Stderr),
+		"remove Marathon, which is used by "+report+`\.`, "remove /db, which is used by "+report+`\.`)
+
+	write(t, d, "db.cf.hcl", "")
+	want(t, oneLine(must(t, d, 7, "apply", "-auto-approve").Stdout),
+		"in use by "+report+", the app /shop, the route db.example.com/ of proxy.edge ")
+	on(t, s, "m1", marathon+"/v2/apps/db")
+
+	// Users that the same plan changes don't count.
+	edit(t, d, "users.cf.hcl", `["/db"]`, "[]")
+	edit(t, d, "users.cf.hcl", "31005", "31006")
+	want(t, oneLine(must(t, d, 0, "apply", "-auto-approve", "-allow=in-use").Stdout), "in use by "+report+" ")
+	on(t, s, "m1", "! "+marathon+"/v2/apps/db")
+	must(t, d, 0, "destroy", "-auto-approve", "-allow=in-use")
 }

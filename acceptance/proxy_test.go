@@ -18,7 +18,10 @@ module "discovery" {
   source = "clusterform://discovery"
   hosts  = [host.p]
   agents = [host.a1, host.a2]
-  routes = [{ name = "web", host = "web.example.com", path = "/", port = 31080, health = "/" }]
+  routes = [
+    { name = "web", host = "web.example.com", path = "/", port = 31080, health = "/" },
+    { name = "picks", host = "news.example.com", path = "/editor's", port = 31080, health = "/editor's?by=a b" },
+  ]
 }
 `
 
@@ -47,6 +50,9 @@ func TestAcceptanceProxy(t *testing.T) {
 	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": proxyHCL})
 	on(t, s, "a1", serveTask)
 	must(t, d, 0, "apply", "-auto-approve")
+	eventually(t, "a health check with the whole path", func() bool {
+		return strings.Contains(on(t, s, "a1", "cat /root/requests"), "GET /editor's?by=a%20b\n")
+	})
 
 	answers := map[string]chan string{}
 	for _, method := range []string{http.MethodGet, http.MethodPost} {

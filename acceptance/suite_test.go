@@ -5,6 +5,7 @@ package acceptance
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -149,6 +150,7 @@ func must(t *testing.T, d harness.Dir, code int, args ...string) harness.Result 
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer cancel()
+	http.DefaultClient.CloseIdleConnections() // they would count as users of what the run stops
 	r := d.Run(ctx, args...)
 	if r.Code != code {
 		t.Fatalf("want exit status %d: %s", code, r)

@@ -56,7 +56,10 @@ type User struct {
 type Inquiry struct {
 	Name  string   // of the configuration
 	Hosts []string // those that could be read, sorted
+	// Declared are the resources of the configuration, also those that the plan destroys.
+	Declared []*Resource
 
+	fates   fates
 	read    *reading
 	missing map[string]map[string]Query // by lane and key
 	tried   map[string]bool             // by lane and key
@@ -81,6 +84,20 @@ func (q *Inquiry) Facts(lane string, qs ...Query) (Facts, bool) {
 	return f, all
 }
 
+// Ends reports whether the plan stops, removes or deletes something.
+func (q *Inquiry) Ends(id Ident) bool { return q.fates.ended[id] }
+
+// Destroys reports whether the plan destroys a declared resource.
+func (q *Inquiry) Destroys(r *Resource) bool { return q.fates.removed[r.Key()] }
+
+// Owned adds to the name of a user which other configuration it is labelled for, if any.
+func (q *Inquiry) Owned(name, owner string) string {
+	if owner == "" || owner == q.Name {
+		return name
+	}
+	return fmt.Sprintf("%s of the configuration %q", name, owner)
+}
+
 // Once computes a value from the facts once for all finders that ask with this key.
 func (q *Inquiry) Once(key string, compute func() any) any {
 	if _, done := q.memo[key]; !done {
@@ -101,7 +118,7 @@ func (p *Plan) findUsers(ctx context.Context, read *reading, lanes Lanes) diag.L
 	if len(ending) == 0 {
 		return nil
 	}
-	q := &Inquiry{Name: p.Name, read: read, tried: map[string]bool{}}
+	q := &Inquiry{Name: p.Name, Declared: p.now.Resources, fates: p.fates(), read: read, tried: map[string]bool{}}
 	for _, lane := range read.lanes {
 		if _, declared := p.desired.Members[lane]; (declared || read.left[lane]) && read.answered(lane) {
 			q.Hosts = append(q.Hosts, lane)
@@ -125,11 +142,10 @@ func (p *Plan) findUsers(ctx context.Context, read *reading, lanes Lanes) diag.L
 		}
 		ds = append(ds, p.readAlso(ctx, more, read, lanes)...)
 	}
-	fate := p.fates()
 	for _, it := range ending {
 		var names []string
 		for _, u := range users[it] {
-			if fate.affects(it, u) {
+			if q.fates.affects(it, u) {
 				names = append(names, u.Name)
 			}
 		}
@@ -157,20 +173,25 @@ func (it *Item) users(q *Inquiry) (all []User, notes []string) {
 // fates says what a plan does to possible users.
 type fates struct {
 	ended, restarted map[Ident]bool
+	own              map[Ident]bool  // everything of a configuration that is destroyed
+	removed          map[string]bool // by key
 	staying          map[string]bool // groups that keep members
 }
 
 func (p *Plan) fates() fates {
-	f := fates{map[Ident]bool{}, map[Ident]bool{}, map[string]bool{}}
+	f := fates{ended: map[Ident]bool{}, restarted: map[Ident]bool{}, own: map[Ident]bool{},
+		removed: map[string]bool{}, staying: map[string]bool{}}
 	everything := p.Options.Destroy && !p.Options.part()
 	for _, it := range p.Items {
 		c := it.entry.Claim
-		if !it.Removal {
+		if it.Removal {
+			f.removed[it.Key()] = true
+		} else {
 			c = it.Spec.Claim()
 		}
 		switch {
 		case everything: // the configuration's own things may use each other, even those that stay
-			f.ended[it.ident(c.Kind, c.ID, c.Shared)], f.ended[Tasks(it.Lane)] = true, true
+			f.own[it.ident(c.Kind, c.ID, c.Shared)], f.own[Tasks(it.Lane)] = true, true
 		case it.Change.IsChange() && it.Change.Risk.Level >= Restart:
 			f.restarted[it.ident(c.Kind, c.ID, c.Shared)] = true
 		}
@@ -198,7 +219,9 @@ func (f fates) affects(it *Item, u User) bool {
 	if it.Removal && f.staying[it.Group] && u.Host != "" && it.Path() == "" {
 		return false
 	}
-	return !slices.ContainsFunc(u.Is, func(id Ident) bool { return f.ended[id] || u.UntilRestart && f.restarted[id] })
+	return !slices.ContainsFunc(u.Is, func(id Ident) bool {
+		return f.ended[id] || f.own[id] || u.UntilRestart && f.restarted[id]
+	})
 }
 
 // inUse refuses changes that would end something in use without consent.

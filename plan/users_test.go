@@ -71,14 +71,15 @@ func TestUsersNeedConsent(t *testing.T) {
 		declared     []*Resource
 		want         []string
 	}{
-		"nobody":               {declared: []*Resource{web}},
-		"a user that stays":    {users: "h2/web /far h2/web", declared: []*Resource{web}, want: []string{"far", "web"}},
-		"a user that goes":     {users: "h2/web"},
-		"a restart keeps it":   {users: "h2/web", declared: []*Resource{restarted}, want: []string{"web"}},
-		"a restart lets go":    {users: "h2/web~", declared: []*Resource{restarted}},
-		"the group takes over": {users: "h2/web /far", group: "pool", declared: []*Resource{member}, want: []string{"far"}},
-		"the group goes too":   {users: "h2/web", group: "pool", declared: []*Resource{web}, want: []string{"web"}},
-		"destroy, own users":   {users: "h2/web", o: Options{Destroy: true}, declared: []*Resource{db, web}},
+		"nobody":             {declared: []*Resource{web}},
+		"a user that stays":  {users: "h2/web /far h2/web", declared: []*Resource{web}, want: []string{"far", "web"}},
+		"a user that goes":   {users: "h2/web"},
+		"a restart keeps it": {users: "h2/web", declared: []*Resource{restarted}, want: []string{"web"}},
+		"a restart lets go":  {users: "h2/web~", declared: []*Resource{restarted}},
+		"the group takes over": {users: "h2/web /far", group: "pool", declared: []*Resource{member},
+			want: []string{"far"}},
+		"the group goes too": {users: "h2/web", group: "pool", declared: []*Resource{web}, want: []string{"web"}},
+		"destroy, own users": {users: "h2/web", o: Options{Destroy: true}, declared: []*Resource{db, web}},
 		"destroy, other users": {users: "h2/other", o: Options{Destroy: true}, declared: []*Resource{db, web},
 			want: []string{"other"}},
 		"destroy of a part": {users: "h2/web", o: Options{Destroy: true, Targets: []string{"thing.db"}},

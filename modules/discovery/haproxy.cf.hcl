@@ -32,14 +32,17 @@ locals {
     "http-request set-header X-Forwarded-Proto https if { ssl_fc }",
   ]
 
-  choices = [for r in local.ordered : "use_backend ${r.name} if { req.hdr(host),field(1,:),lower -m str ${lower(r.host)} } { path_beg ${r.path} }"]
+  # Quotes, spaces and # are syntax in HAProxy's file; a backslash makes them text.
+  syntax = "/(['\"#\\\\ ])/"
+
+  choices = [for r in local.ordered : "use_backend ${r.name} if { req.hdr(host),field(1,:),lower -m str ${lower(r.host)} } { path_beg ${replace(r.path, local.syntax, "\\$1")} }"]
 
   # Where no task passes the health check, requests go to those that accept connections: while an app moves to
   # another path for its check, the proxy still asks for the old one.
   backends = flatten([for r in var.routes : concat(
     [join("\n  ", concat(
       ["backend ${r.name}"],
-      r.health == "" ? [] : ["option httpchk GET ${r.health}", "option allbackups"],
+      r.health == "" ? [] : ["option httpchk GET ${replace(replace(r.health, " ", "%20"), local.syntax, "\\$1")}", "option allbackups"],
       [for a in var.agents : "server ${a.name} ${a.address}:${coalesce(r.port, 0)}"],
       r.health == "" ? [] : [for a in var.agents : "server ${a.name}-open ${a.address}:${coalesce(r.port, 0)} backup no-check track ${r.name}-open/${a.name}"],
     ))],
@@ -131,9 +134,9 @@ service "haproxy" {
 }
 
 probe "route" {
-  for_each = { for r in var.routes : r.name => r if var.engine == "haproxy" }
+  for_each = { for name, same in { for r in var.routes : r.name => r... } : name => same[0] if var.engine == "haproxy" }
   on       = values(local.hosts)
-  url      = "http://127.0.0.1:${var.port}${startswith(each.value.health, each.value.path) ? each.value.health : each.value.path}"
+  url      = "http://127.0.0.1:${var.port}${replace(startswith(each.value.health, each.value.path) ? each.value.health : each.value.path, " ", "%20")}"
   host     = each.value.host
   wait_on  = [service.haproxy, file.haproxy]
 }

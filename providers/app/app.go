@@ -57,6 +57,8 @@ type App interface {
 	Follow(State) []plan.Operation
 	// Remove deletes the app, unless another configuration than this owner has taken it over.
 	Remove(owner string) []plan.Operation
+	// Usage reads from the answers to Queries what depends on the app.
+	Usage(plan.Facts) Usage
 	// Tasks asks where the tasks of the app run; URLs reads the answer. ok is false where that
 	// isn't known.
 	Tasks() plan.Query
@@ -98,7 +100,8 @@ func Provider[M any](kinds ...Kind) providers.Provider {
 	}).Recognised(recognise(kinds))
 	return providers.Provider{
 		Name:   "app",
-		Blocks: []providers.Block{block},
+		Blocks: []providers.Block{block, proxyKind()},
+		Settle: checkRoutes,
 		Orphans: map[string]func(plan.Claim) plan.Spec{claimKind: func(c plan.Claim) plan.Spec {
 			for _, k := range kinds {
 				address, _, _ := strings.Cut(c.ID, ":")
@@ -148,7 +151,8 @@ func expand(in *providers.Instance, s *Spec, kinds []Kind) (providers.Expansion,
 		return providers.Expansion{}, ds
 	}
 	hosts, ready := p.Reach()
-	r := in.Resource("", hosts[0], Resource{ID: claimID(s.Platform.V.ID, a.Name()), App: a, Owner: in.World.Name})
+	r := in.Resource("", hosts[0], Resource{ID: claimID(s.Platform.V.ID, a.Name()), App: a, Owner: in.World.Name,
+		endpoints: s.endpoints(in.Addr, a.Name())})
 	r.Via, r.Needs = hosts[1:], []string{ready}
 	for _, p := range s.programs() {
 		p.Guard(r)
@@ -239,6 +243,8 @@ type Resource struct {
 	App   App
 	Owner string // name of the configuration
 	Gone  bool
+
+	endpoints []endpoint
 }
 
 var (
@@ -378,7 +384,7 @@ func (r Resource) remove(in plan.Input, s State) plan.Change {
 				"deleted. Declare the new app in a block with another label, move the data, then remove this block.",
 			r.App.Name())}
 	}
-	c := plan.Change{Action: plan.Delete, Ops: r.App.Remove(r.Owner)}
+	c := plan.Change{Action: plan.Delete, Ends: r.ends(), Ops: r.App.Remove(r.Owner)}
 	if in.Replaced {
 		c.Why = []string{"its block declares another name or platform now; it keeps running until that app is healthy"}
 	}

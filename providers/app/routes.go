@@ -1,9 +1,13 @@
 package app
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 )
 
 const routes = "routes"
@@ -42,6 +46,53 @@ func (g *Program) routes(name string) (out []cty.Value) {
 		}
 		out = append(out, cty.ObjectVal(map[string]cty.Value{"name": cty.StringVal(RouteName(name, p.Name)), "host": cty.StringVal(p.Route.Host.V),
 			"path": cty.StringVal(p.Route.Path.Or("/")), "port": port, "health": cty.StringVal(health)}))
+	}
+	return out
+}
+
+// endpoint is a TCP port of an app, or a route of a proxy.
+type endpoint struct {
+	app               plan.Addr // "" for a route that is written out
+	platform, claim   string    // of the app
+	route, host, path string    // "" for a port without a route
+	port              int       // on the agents, 0 if it isn't fixed
+	routeAt, portAt   diag.Range
+}
+
+type endpointKey struct {
+	app   plan.Addr
+	route string
+	port  int
+}
+
+func (e endpoint) key() endpointKey { return endpointKey{e.app, e.route, e.port} }
+
+func (e endpoint) address() string { return strings.ToLower(e.host) + e.path }
+
+// named says whose it is, and where that is written unless at is zero.
+func (e endpoint) named(at diag.Range) string {
+	switch {
+	case e.app == "":
+		return fmt.Sprintf("the route %q", e.route)
+	case at.IsZero():
+		return string(e.app)
+	}
+	return fmt.Sprintf("%s (%s:%d)", e.app, at.File, at.Start.Line)
+}
+
+// endpoints returns the ports of the app with this address and name.
+func (s *Spec) endpoints(addr plan.Addr, name string) (out []endpoint) {
+	for _, g := range s.programs() {
+		for _, p := range g.Ports {
+			e := endpoint{app: addr, platform: s.Platform.V.ID, claim: claimID(s.Platform.V.ID, name),
+				port: p.Host.V, portAt: p.Host.At}
+			if r := p.Route; r != nil {
+				e.route, e.host, e.path, e.routeAt = RouteName(name, p.Name), r.Host.V, r.Path.Or("/"), r.Range
+			}
+			if p.Route != nil || p.Protocol.V != "udp" {
+				out = append(out, e)
+			}
+		}
 	}
 	return out
 }

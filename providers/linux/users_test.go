@@ -75,7 +75,8 @@ func TestHolders(t *testing.T) {
 	}
 	defer file.Close()
 
-	if a := here(t, Holders(dir("it's work"))); len(a.holds) != 1 || a.user(a.holds[0]).Name != "a task of /shop/web on h1" {
+	a := here(t, Holders(dir("it's work")))
+	if len(a.holds) != 1 || a.user(a.holds[0]).Name != "a task of /shop/web on h1" {
 		t.Errorf("the working directory is held by %v", a.holds)
 	}
 	if a := here(t, Holders(dir("data"))); !slices.Equal(a.holds, []string{strconv.Itoa(os.Getpid())}) {

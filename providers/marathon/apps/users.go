@@ -1,0 +1,47 @@
+package apps
+
+import (
+	"encoding/json"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+)
+
+// Usage implements app.App. Pods have no dependencies.
+func (a App) Usage(f plan.Facts) app.Usage {
+	s, why, _ := a.read(f)
+	if why != "" || s.def == nil {
+		return app.Usage{}
+	}
+	out := app.Usage{Dependents: map[string]string{}, Ports: hostPorts(s.def)}
+	answer, _ := a.all().In(f)
+	declared := a.seen.dependencies(a.Platform.Name)
+	for id, raw := range a.seen.read(a.all(), answer.Body).apps {
+		var other struct {
+			Dependencies []string
+			Labels       map[string]any
+		}
+		if json.Unmarshal(raw, &other) != nil {
+			continue
+		}
+		if now, isDeclared := declared[id]; isDeclared {
+			other.Dependencies = now
+		}
+		if slices.ContainsFunc(other.Dependencies, func(on string) bool {
+			return on == a.id || path.Join(path.Dir(id), on) == a.id && !path.IsAbs(on)
+		}) {
+			out.Dependents[id], _ = other.Labels[ownerLabel].(string)
+		}
+	}
+	return out
+}
+
+// dependencies returns those of the declared apps of a Marathon, by id.
+func (m *Marathons) dependencies(block string) map[string][]string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.needs[block])
+}
