@@ -187,6 +187,7 @@ func (s back) Diff(in plan.Input) plan.Change {
 		if len(part.Ops) == 0 || mayBeNewDir(t) && list.Exists && (len(list.Entries) > 0 || in.Lanes == nil) {
 			continue
 		}
+		c.Ends = append(c.Ends, part.Ends...)
 		units = units || t.Kind == steps.PathThing && strings.HasPrefix(t.ID, "/etc/systemd/system/")
 		if c.Deltas = append(c.Deltas, part.Deltas...); part.Risk.Level > c.Risk.Level {
 			c.Risk = part.Risk

@@ -137,7 +137,8 @@ func (s back) tree(t plan.Thing, f plan.Facts) plan.Change {
 	case t.Left != "" && now != t.Left && now != steps.Gone:
 		return unsafe("Somebody else unpacked another archive into %s since the last rollout. The rollback would overwrite it.", t.ID)
 	case t.Was == steps.Gone && kept.Absence:
-		return plan.Change{Deltas: []plan.Delta{{Field: t.ID, Before: asLeft}}, Ops: []plan.Operation{steps.Remove{Path: t.ID, Recursive: true}}}
+		return plan.Change{Deltas: []plan.Delta{{Field: t.ID, Before: asLeft}}, Ends: deletes(t.ID),
+			Ops: []plan.Operation{steps.Remove{Path: t.ID, Recursive: true}}}
 	case kept.Absence || kept.File.Kind == steps.Absent || kept.Tree != t.Was:
 		return unusable(t, kept)
 	}
