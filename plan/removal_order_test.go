@@ -171,8 +171,10 @@ func TestReplacedObjectWaits(t *testing.T) {
 				}
 			}
 			w := start()
-			if walk(w, moved(true), Options{}) || walk(w, moved(true), Options{}) {
-				t.Fatal("the successor was to fail")
+			for range 2 {
+				if walk(w, moved(true), Options{}) {
+					t.Fatal("the successor was to fail")
+				}
 			}
 			finish(w)
 			if c.lane == "b" {

@@ -112,7 +112,8 @@ var errLost = errors.New("the answer was lost")
 
 // prepare waits for what a call needs, and puts it into the request; done says that the call
 // isn't needed. The request is nil if the step ends here.
-func (r *run) prepare(ctx context.Context, at spot, c steps.Call, limit time.Duration) (q *steps.Ask, done bool, err error) {
+func (r *run) prepare(ctx context.Context, at spot, c steps.Call,
+	limit time.Duration) (q *steps.Ask, done bool, err error) {
 	var replace map[string]string
 	if len(c.Queries) > 0 {
 		ready := steps.WaitFor{What: "what it takes to " + c.What, Queries: c.Queries, Timeout: limit, Hint: c.Hint,

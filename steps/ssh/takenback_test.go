@@ -31,7 +31,8 @@ func TestCallTakenBack(t *testing.T) {
 			return string(a.Body) == "old" && serves, "it doesn't serve"
 		}}
 	undo := func(func(...plan.Query) (plan.Facts, error)) (*steps.Call, error) { return &back, nil }
-	call := steps.Call{What: "deploy it", Request: put("new"), Queries: []plan.Query{read}, Timeout: 2 * time.Second, Settle: 300 * time.Millisecond, Undo: undo,
+	call := steps.Call{What: "deploy it", Request: put("new"), Queries: []plan.Query{read},
+		Timeout: 2 * time.Second, Settle: 300 * time.Millisecond, Undo: undo,
 		Done: func(f plan.Facts) (bool, string) {
 			a, _ := read.In(f)
 			calls++
@@ -84,7 +85,7 @@ func TestCallStopped(t *testing.T) {
 	read := steps.Ask{API: c.api("/redirect"), Path: "/app"}
 	h.(*lane).all.turn("taken") <- struct{}{}
 	for _, alone := range []string{"", "taken"} {
-		call := steps.Call{What: "deploy it", Request: steps.Ask{API: read.API, Method: "PUT", Path: "/app", Body: "new"},
+		call := steps.Call{What: "deploy it", Request: steps.Ask{API: read.API, Method: "PUT", Path: "/app"},
 			Queries: []plan.Query{read}, Timeout: time.Hour, Alone: alone,
 			Done: func(plan.Facts) (bool, string) { return false, "never" },
 			Undo: func(func(...plan.Query) (plan.Facts, error)) (*steps.Call, error) {

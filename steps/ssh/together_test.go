@@ -83,7 +83,8 @@ func TestCallsTogether(t *testing.T) {
 					return &steps.Call{Request: put(id, "0"), Queries: []plan.Query{read},
 						Done: func(f plan.Facts) (bool, string) { return value(f) == "0", "" }}, nil
 				}
-				call := steps.Call{What: "write " + id, Request: put(id, "(value)"), Queries: []plan.Query{read}, List: 4, Timeout: time.Second, Undo: undo,
+				call := steps.Call{What: "write " + id, Request: put(id, "(value)"), Queries: []plan.Query{read},
+					List: 4, Timeout: time.Second, Undo: undo,
 					Fill: func(plan.Facts) (map[string]string, string) {
 						return map[string]string{"(value)": c.want[id]}, ""
 					},

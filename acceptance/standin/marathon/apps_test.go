@@ -186,7 +186,8 @@ func TestAppFails(t *testing.T) {
 	}
 	for _, it := range p.Items {
 		m1 := c.hosts["m1"]
-		back, err := it.Change.Ops[0].(host.Call).Undo(func(qs ...plan.Query) (plan.Facts, error) { return m1.Answer(qs), nil })
+		ask := func(qs ...plan.Query) (plan.Facts, error) { return m1.Answer(qs), nil }
+		back, err := it.Change.Ops[0].(host.Call).Undo(ask)
 		if err != nil || back == nil {
 			t.Fatal(back, err)
 		}

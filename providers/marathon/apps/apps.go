@@ -160,8 +160,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	}
 	a := App{Platform: p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: w.Hidden, timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
 	a.agents, a.declared = agentsOf(in, s)
-	if r := member(w.Def, "residency"); !p.Version.LessThan(ignoresResidency) && r != nil &&
-		(r["taskLostBehavior"] == "RELAUNCH_AFTER_TIMEOUT" || number(r["relaunchEscalationTimeoutSeconds"], 3600) != 3600) {
+	if !w.Diags.HasErrors() && ignoredResidency(w.Def, p.Version) {
 		w.Diags = append(w.Diags, diag.Warnf(in.Range, "Setting has no effect",
 			"Marathon %s silently ignores residency. Remove it, or set unreachableStrategy instead.", p.Version)...)
 	}
@@ -206,14 +205,12 @@ var _ app.App = App{}
 
 func (a App) Name() string { return a.id }
 
-// on reports whether a claim is about an app of this Marathon, whatever the name of its block was.
-func (p Platform) on(c plan.Claim) bool {
+// is reports whether a claim is about this app, whatever the name of its Marathon's block was.
+func (a App) is(c plan.Claim) bool {
 	urls := strings.Fields(c.Data[serversKey])
-	return slices.ContainsFunc(p.API.Servers, func(s steps.Server) bool { return slices.Contains(urls, s.URL) })
+	return c.Data[nameKey] == a.id &&
+		slices.ContainsFunc(a.API.Servers, func(s steps.Server) bool { return slices.Contains(urls, s.URL) })
 }
-
-// is reports whether a claim is about this app.
-func (a App) is(c plan.Claim) bool { return a.on(c) && c.Data[nameKey] == a.id }
 
 func (a App) Declared() string {
 	out := string(encoded(a.def))

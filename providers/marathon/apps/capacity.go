@@ -239,8 +239,8 @@ func (a App) otherVolumes(s shown) string {
 	case len(old) == 0 && len(persistent(want)) == 0:
 		return ""
 	case len(old) == 0:
-		return fmt.Sprintf("Marathon can't add a persistent volume to %s. Use another name: apply then removes the old app.",
-			a.id)
+		return fmt.Sprintf("Marathon can't add a persistent volume to %s. "+
+			"Use another name: apply then removes the old app.", a.id)
 	case !reflect.DeepEqual(old, persistent(want)):
 		what = "the persistent volumes of " + a.id
 	case changed >= 0:

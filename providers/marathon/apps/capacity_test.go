@@ -40,13 +40,6 @@ func TestCapacity(t *testing.T) {
 		`{"id":"/a","cmd":"x","instances":5,"constraints":[["hostname","MAX_PER","2"]]}`:               "there is room for 4",
 		`{"id":"/a","cmd":"x","constraints":[["hostname","LIKE","(?!a1).*"]]}`:                         "",
 		`{"id":"/a","cmd":"x","constraints":[["rack","GROUP_BY"]]}`:                                    "",
-		`{"id":"/a","cmd":"x","cpus":0.1,"instances":3,"constraints":[["hostname","UNIQUE"]]}`:         "", // a3 is drained
-		`{"id":"/a","cmd":"x","cpus":0.1,"constraints":[["@zone","IS","z1"],["@region","IS","eu"]]}`:   "",
-		`{"id":"/a","cmd":"x","cpus":0.1,"constraints":[["@zone","IS","z2"]]}`:                         "could ever run",
-		`{"id":"/a","cmd":"x","cpus":0.5,"instances":13}`:                                              "",
-		`{"id":"/a","cmd":"x","cpus":0.5,"instances":14}`:                                              "each task needs 0.5 of cpus, so there is room for 13",
-		`{"id":"/shop/a","cmd":"x","role":"shop","disk":1,` + volume + `}`:                             "a task needs 1001 of disk",
-		`{"id":"/shop/a","cmd":"x","role":"shop",` + volume + `}`:                                      "",
 		`{"id":"/a","cmd":"x","mem":9000}`:                                                             "9000 of mem",
 		`{"id":"/a","cmd":"x","portDefinitions":[{"port":80}]}`:                                        "",
 		`{"id":"/a","cmd":"x","requirePorts":true,"portDefinitions":[{"port":80}]}`:                    "offers the host port 80",
@@ -77,28 +70,40 @@ func TestCapacity(t *testing.T) {
 // A new version that could never start is refused: every agent has an old task, and none of them
 // may end before a new one is healthy.
 func TestNoRoomForNewVersion(t *testing.T) {
-	ask := steps.Ask{API: steps.API{Servers: []steps.Server{{URL: "http://m1:5050"}}}, Path: "/slaves"}
-	for definition, refused := range map[string]bool{
-		`{"id":"/a","cmd":"new","instances":2,"constraints":[["hostname","UNIQUE"]]}`:                                                                                          false,
-		`{"id":"/a","cmd":"new","instances":2,"requirePorts":true,"portDefinitions":[{"port":31080}]}`:                                                                         true,
-		`{"id":"/a","cmd":"new","instances":2}`:                                                                                                                                false,
-		`{"id":"/a","cmd":"new","instances":1,"constraints":[["hostname","UNIQUE"]]}`:                                                                                          false,
-		`{"id":"/a","cmd":"new","instances":2,"requirePorts":true,"portDefinitions":[{"port":31080}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`: false,
+	const port = `"requirePorts":true,"portDefinitions":[{"port":31080}]`
+	const gentle = `,"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}`
+	for settings, want := range map[string]string{
+		port:          "No new task of /a could start",
+		port + gentle: "",
+		`"cpus":1`:    "",
+
+		`"constraints":[["hostname","UNIQUE"]]`: "",
 	} {
-		r, ds := declare(t, "1.10.26", fromJSON(definition))
-		if ds.HasErrors() {
-			t.Fatal(definition, ds)
-		}
-		a := r.Spec.(app.Resource)
-		own := a.App.(App)
-		own.agents = ask
-		a.App = own
-		old := running(copied(own.def))
+		definition := `{"id":"/a","cmd":"new","instances":2,` + settings + "}"
+		a, _ := onAgents(t, definition, agents, mesos.DeclaredAgents{})
+		old := running(a.def)
 		old["cmd"] = "old"
-		facts := listed(old)
-		maps.Copy(facts, plan.Facts{ask.Key(): steps.HTTPFact{Status: 200, Body: []byte(agents)}})
-		if got := a.Diff(plan.Input{Facts: facts}).Problem; strings.Contains(got, "No new task of /a could start") != refused || (got == "") == refused {
-			t.Errorf("%s: %q", definition, got)
+		a, f := onAgents(t, definition, agents, mesos.DeclaredAgents{}, old)
+		if got := a.Compare(plan.Input{Facts: f}).Impossible; !says(got, want) {
+			t.Errorf("%s: %q", settings, got)
+		}
+	}
+}
+
+// All instances must fit, with their volumes. The drained agent a3 counts, and so does its domain.
+func TestRoom(t *testing.T) {
+	for _, c := range []struct{ settings, want string }{
+		{`"cpus":0.1,"instances":3,"constraints":[["hostname","UNIQUE"]]`, ""},
+		{`"cpus":0.1,"constraints":[["@zone","IS","z1"],["@region","IS","eu"]]`, ""},
+		{`"cpus":0.1,"constraints":[["@zone","IS","z2"]]`, "could ever run"},
+		{`"cpus":0.5,"instances":13`, ""},
+		{`"cpus":0.5,"instances":14`, "each task needs 0.5 of cpus, so there is room for 13"},
+		{`"role":"shop",` + volume, ""},
+		{`"role":"shop","disk":1,` + volume, "a task needs 1001 of disk"},
+	} {
+		a, f := onAgents(t, `{"id":"/shop/a","cmd":"x",`+c.settings+"}", agents, mesos.DeclaredAgents{})
+		if got := a.Compare(plan.Input{Facts: f}).Impossible; !says(got, c.want) {
+			t.Errorf("%s: %q", c.settings, got)
 		}
 	}
 }
@@ -127,11 +132,11 @@ func TestFeatures(t *testing.T) {
 
 // onAgents returns an app on a cluster, and the facts when its masters list agents and Marathon has
 // other apps.
-func onAgents(t *testing.T, definition, agents string, declared mesos.DeclaredAgents, others ...object) (App, plan.Facts) {
+func onAgents(t *testing.T, def, agents string, declared mesos.DeclaredAgents, others ...object) (App, plan.Facts) {
 	t.Helper()
-	r, ds := declare(t, "1.10.26", fromJSON(definition))
+	r, ds := declare(t, "1.10.26", fromJSON(def))
 	if ds.HasErrors() {
-		t.Fatal(definition, ds)
+		t.Fatal(def, ds)
 	}
 	a, f := appOf(r), listed(others...)
 	a.agents = steps.Ask{API: steps.API{Servers: []steps.Server{{URL: "http://m1:5050"}}}, Path: "/slaves"}
@@ -143,7 +148,8 @@ func says(got, want string) bool { return (want == "") == (got == "") && strings
 
 // The declared agents say which images can run. While one of them is away, nothing is refused.
 func TestDeclaredAgents(t *testing.T) {
-	const docker, image = `{"id":"/a","container":{"docker":{"image":"x"}}}`, `{"id":"/a","container":{"type":"MESOS","docker":{"image":"x"}}}`
+	const docker = `{"id":"/a","container":{"docker":{"image":"x"}}}`
+	const image = `{"id":"/a","container":{"type":"MESOS","docker":{"image":"x"}}}`
 	for _, c := range []struct {
 		definition         string
 		declared           mesos.DeclaredAgents
@@ -177,7 +183,7 @@ func TestPortHeld(t *testing.T) {
 		in    plan.Input
 		want  string
 	}{
-		"of somebody else": {"other", 0, plan.Input{}, "other tasks hold it on 1 of 1 suitable agents. Use another port"},
+		"of somebody else": {"other", 0, plan.Input{}, "hold it on 1 of 1 suitable agents. Use another port"},
 		"it stays":         {"shop", 31080, plan.Input{}, "other tasks hold it"},
 		"it moves":         {"shop", 31081, plan.Input{}, ""},
 		"it is removed":    {"shop", 0, plan.Input{}, ""},
@@ -225,8 +231,10 @@ func TestResidentChanges(t *testing.T) {
 func TestSameMeaning(t *testing.T) {
 	for _, c := range []struct{ version, sent, answered, differs string }{
 		{"1.10.26", `"dependencies":["b","/c","b"]`, `"dependencies":["/c","/b"]`, ""},
-		{"1.10.26", `"healthChecks":[{"protocol":"TCP"},{"protocol":"HTTP"}]`, `"healthChecks":[{"protocol":"HTTP"},{"protocol":"TCP"}]`, ""},
-		{"1.10.26", volume + `,"role":"shop","residency":{"relaunchEscalationTimeoutSeconds":5}`, volume + `,"residency":{}`, ""},
+		{"1.10.26", `"healthChecks":[{"protocol":"TCP"},{"protocol":"HTTP"}]`,
+			`"healthChecks":[{"protocol":"HTTP"},{"protocol":"TCP"}]`, ""},
+		{"1.10.26", volume + `,"role":"shop","residency":{"relaunchEscalationTimeoutSeconds":5}`,
+			volume + `,"residency":{}`, ""},
 		{"1.5.1", `"cpus":1`, `"unreachableStrategy":{"inactiveAfterSeconds":0,"expungeAfterSeconds":0}`, ""},
 		{"1.10.26", `"healthChecks":[{"path":"/up"}]`, `"healthChecks":[{"path":"/"}]`, "healthChecks[0].path / /up"},
 	} {

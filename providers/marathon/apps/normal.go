@@ -120,6 +120,13 @@ var sets = []string{"constraints", "dependencies", "acceptedResourceRoles", "hea
 // ignoresResidency is the first version that doesn't store that field (AppConversion.scala).
 var ignoresResidency = version.Must(version.NewVersion("1.6.0"))
 
+// ignoredResidency reports whether a definition has other values in that field than Marathon uses.
+func ignoredResidency(def object, v *version.Version) bool {
+	field, r := fields().Member("residency"), member(def, "residency")
+	return r != nil && !v.LessThan(ignoresResidency) &&
+		len(differences(field.Fill(copied(r), v), field.Fill(object{}, v), "")) > 0
+}
+
 func normalPorts(o object) {
 	c := member(o, "container")
 	if !hostNetwork(o) && c == nil {

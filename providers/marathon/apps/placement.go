@@ -56,7 +56,8 @@ func (a App) unplaceable(in plan.Input, now shown, kept int) (why, unknown strin
 		role = a.role()
 	}
 	// Tasks that run prove that the agents can do more than their declaration says.
-	if lacks := a.imageSupport(def); lacks != "" && declared && (now.TasksRunning == 0 || a.imageSupport(now.def) == "") {
+	runs := now.TasksRunning > 0 && a.imageSupport(now.def) != ""
+	if lacks := a.imageSupport(def); lacks != "" && declared && !runs {
 		return fmt.Sprintf("No agent could ever run %s: it has an image, and no agents block has %s. Add that first.",
 			a.id, lacks), ""
 	}
@@ -114,7 +115,8 @@ func suitable(left []agent, def object, role string) ([]agent, string) {
 			most = max(most, g.has(resource, role))
 		}
 		if none(func(g agent) bool { return g.has(resource, role) < need }) {
-			return nil, fmt.Sprintf("a task needs %v of %s, and the largest suitable agent has %v", need, resource, most)
+			return nil, fmt.Sprintf("a task needs %v of %s, and the largest suitable agent has %v",
+				need, resource, most)
 		}
 	}
 	for _, c := range constraintsOf(def) {
@@ -213,7 +215,7 @@ func (a App) portsTaken(in plan.Input, now shown, agents []agent, instances, kep
 func (a App) released(in plan.Input, all overview, port int) (n int) {
 	for _, def := range all.definitions() {
 		id, _ := def["id"].(string)
-		replaced := slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return a.on(c) && c.Data[nameKey] == id })
+		replaced := slices.ContainsFunc(in.Predecessors, App{Platform: a.Platform, id: id}.is)
 		if id == a.id || replaced || !slices.Contains(hostPorts(def), port) {
 			continue
 		}

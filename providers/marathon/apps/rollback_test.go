@@ -28,7 +28,8 @@ func versionOf(n int) string { return fmt.Sprintf("2026-12-22T03:00:%02d.000Z", 
 
 // declare returns the app with a command, which stands for its version.
 func (m *stored) declare(command string, instances int) app.Resource {
-	program := fmt.Sprintf("command = %q\nenv = { TOKEN = sensitive(\"sesame\") }\nhealth { command = \"true\" }", command)
+	program := fmt.Sprintf("command = %q\nenv = { TOKEN = sensitive(\"sesame\") }\nhealth { command = \"true\" }",
+		command)
 	if m.pod {
 		program = "container \"c\" {\n" + program + "\n}"
 	}
@@ -132,7 +133,8 @@ func (m *stored) send(call steps.Call) {
 		maps.Copy(all, def)
 		def = all
 	}
-	if n := len(m.versions); n == 0 || len(differences(member(m.versions[n-1], "labels"), member(def, "labels"), "")) > 0 {
+	n := len(m.versions)
+	if n == 0 || len(differences(member(m.versions[n-1], "labels"), member(def, "labels"), "")) > 0 {
 		m.changed = version
 	}
 	if !strings.Contains(string(encoded(def)), `"TOKEN":"sesame"`) {
@@ -371,7 +373,7 @@ func TestSuccessorMustBeHealthy(t *testing.T) {
 
 // A check that succeeded before a task started was one of its predecessor.
 func TestStaleHealth(t *testing.T) {
-	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"x","instances":1,"healthChecks":[{"protocol":"MESOS_TCP"}]}`))
+	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"x","instances":1,"healthChecks":[{"protocol":"TCP"}]}`))
 	a := appOf(r)
 	for checked, want := range map[int]string{10: "0 of 1 healthy, 1 not healthy yet (TCP)", 30: ""} {
 		have := running(a.def)
