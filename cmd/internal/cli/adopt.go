@@ -70,10 +70,11 @@ func (a *app) adopt(ctx context.Context, f hostFlags, from inventory.Sources, di
 		x.Name = filepath.Base(full)
 	}
 	if !ds.HasErrors() {
-		x.Hosts, x.SSH, ds = inventory.Declared(ctx, hosts)
+		var more diag.List
+		x.Hosts, x.SSH, more = inventory.Declared(ctx, hosts)
+		ds = append(ds, more...)
 	}
-	if ds.HasErrors() {
-		a.err.PrintDiagnostics(ds, func(file string) []byte { return texts[file] })
+	if a.err.PrintDiagnostics(ds, func(file string) []byte { return texts[file] }); ds.HasErrors() {
 		return exitCode(ds)
 	}
 	// Adopting opens two sessions, one after the other, which share one view.

@@ -1,6 +1,8 @@
 package inventory
 
 import (
+	"bytes"
+	"cmp"
 	"maps"
 	"net"
 	"os"
@@ -10,311 +12,287 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/google/shlex"
-	"go.yaml.in/yaml/v3"
-
+	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
+// The rules for files, groups and variables are those of ansible-core 2.19 ("How to build your
+// inventory", "How variables are merged"). A test compares the result with ansible-inventory.
+
 // variable is the value of a variable of Ansible, with its place.
 type variable struct {
-	value string
+	value string // "" also for null
 	at    diag.Range
+	// opaque says what the value is if only Ansible can read it, such as "encrypted".
+	opaque string
 }
 
 type variables map[string]variable
 
-// set is an inventory as it is read: hosts and groups with their variables.
-type set struct {
-	file    string // as it was given, for places
-	order   []string
-	hosts   map[string]variables
-	at      map[string]diag.Range
-	groups  map[string]variables
-	members map[string][]string // hosts by group
-	parents map[string][]string // groups that a group is a child of
-	ds      diag.List
+type ansibleHost struct {
+	vars   variables
+	groups []string
+	at     diag.Range
 }
 
-func newSet(file string) *set {
-	return &set{file: file, hosts: map[string]variables{}, at: map[string]diag.Range{}, groups: map[string]variables{"all": {}}, members: map[string][]string{}, parents: map[string][]string{}}
+type group struct {
+	vars    variables
+	parents []string
+	at      diag.Range
+	depth   int // the longest way to the group all; 0 until it is known, -1 while it is computed
 }
 
-func (s *set) place(line, column, length int) diag.Range {
+// ansible is all Ansible inventories of a command as one, as with several -i.
+type ansible struct {
+	texts  map[string][]byte
+	order  []string
+	hosts  map[string]*ansibleHost
+	groups map[string]*group
+	dirs   []source             // where group_vars and host_vars may be
+	files  map[string]variables // those that were read there, by path
+	ds     diag.List
+}
+
+// source is a file or directory: its name for messages, and its path.
+type source struct{ name, path string }
+
+func (s source) join(name string) source {
+	return source{filepath.Join(s.name, name), filepath.Join(s.path, name)}
+}
+
+func (s source) place(line, column, length int) diag.Range {
 	column = max(column, 1)
-	return diag.Range{File: s.file, Start: diag.Pos{Line: line, Column: column}, End: diag.Pos{Line: line, Column: column + max(length, 1)}}
+	return diag.Range{File: s.name, Start: diag.Pos{Line: line, Column: column},
+		End: diag.Pos{Line: line, Column: column + max(length, 1)}}
 }
 
-func (s *set) errorf(at diag.Range, format string, args ...any) {
-	s.ds = append(s.ds, diag.Errorf(at, "Inventory isn't understood", format, args...)...)
+func newAnsible(texts map[string][]byte) *ansible {
+	return &ansible{texts: texts, hosts: map[string]*ansibleHost{}, groups: map[string]*group{},
+		files: map[string]variables{}}
 }
 
-func (s *set) host(pattern, group string, vars variables, at diag.Range) {
-	names, err := expand(pattern)
+const (
+	notUnderstood = "Inventory isn't understood"
+	useList       = "Let Ansible read it, and pass the result to -from:\n\n" +
+		"  ansible-inventory -i %s --list >hosts.json"
+)
+
+func (a *ansible) errorf(at diag.Range, format string, args ...any) {
+	a.ds = append(a.ds, diag.Errorf(at, notUnderstood, format, args...)...)
+}
+
+// skipped matches the names that Ansible ignores in the directory of an inventory.
+var skipped = regexp.MustCompile(
+	`^\.|^(host_vars|group_vars|vars_plugins)$|(~|\.(pyc|pyo|swp|bak|rpm|md|txt|rst|orig|cfg|retry))$`)
+
+// deepest is how far directories and groups may be nested. It ends loops of links and aliases.
+const deepest = 32
+
+// directory reads the inventories in a directory and below it, in the order of their names.
+func (a *ansible) directory(dir source, depth int) {
+	entries, err := os.ReadDir(dir.path)
+	if err != nil || depth > deepest {
+		a.ds = append(a.ds, unreadable(dir.name, cmp.Or(err, errTooDeep))...)
+		return
+	}
+	for _, e := range entries {
+		switch s := dir.join(e.Name()); {
+		case skipped.MatchString(e.Name()):
+		case isDir(s.path):
+			a.directory(s, depth+1)
+		default:
+			if text, ok := a.text(s); ok {
+				a.file(s, text)
+			}
+		}
+	}
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// text reads a file, and keeps it for the excerpts of messages.
+func (a *ansible) text(s source) ([]byte, bool) {
+	text, err := readFile(s.path)
 	if err != nil {
-		s.errorf(at, "%v.", err)
+		a.ds = append(a.ds, unreadable(s.name, err)...)
+		return nil, false
+	}
+	text, ds := config.Text(text, s.name)
+	a.texts[s.name], a.ds = text, append(a.ds, ds...)
+	return text, !ds.HasErrors()
+}
+
+func encrypted(text []byte) bool { return bytes.HasPrefix(text, []byte("$ANSIBLE_VAULT;")) }
+
+// file reads one inventory. Like Ansible, it tries a file without an extension as YAML first.
+func (a *ansible) file(s source, text []byte) {
+	ext, kind := filepath.Ext(s.path), ""
+	switch {
+	case encrypted(text):
+		kind = "is encrypted"
+	case bytes.HasPrefix(text, []byte("#!")):
+		kind = "is a program, which clusterform doesn't run"
+	case ext == ".toml":
+		kind = "is written in TOML"
+	case ext == "" && isMapping(text), slices.Contains(yamlExtensions[1:], ext):
+		a.yaml(s, text)
+	default:
+		a.ini(s, text)
+	}
+	if kind != "" {
+		a.errorf(s.place(1, 1, 1), "This inventory "+kind+". "+useList, s.name)
+	}
+}
+
+// withPort matches a host, or an address in brackets, with a port.
+var withPort = regexp.MustCompile(`^(?:\[([0-9a-fA-F:.]+)\]|((?:[^:\[\]]|\[[^\]]*\])+)):([0-9]+)$`)
+
+// host adds the hosts of a pattern to a group. A port in the pattern counts only for new hosts.
+func (a *ansible) host(pattern, in string, vars variables, at diag.Range) {
+	first := variables{}
+	if m := withPort.FindStringSubmatch(pattern); m != nil && (m[1] == "" || net.ParseIP(m[1]) != nil) {
+		pattern, first["ansible_port"] = m[1]+m[2], variable{value: m[3], at: at}
+	}
+	names, err := expand(strings.ReplaceAll(pattern, "[:", "[0:"))
+	if err == nil && len(a.order)+len(names) > mostHosts {
+		err = errTooMany
+	}
+	if err != nil {
+		a.errorf(at, "%v.", err)
 		return
 	}
 	for _, name := range names {
-		if s.hosts[name] == nil {
-			s.order, s.hosts[name], s.at[name] = append(s.order, name), variables{}, at
+		h := a.hosts[name]
+		if h == nil {
+			h = &ansibleHost{vars: maps.Clone(first), at: at}
+			a.order, a.hosts[name] = append(a.order, name), h
 		}
-		maps.Copy(s.hosts[name], vars)
-		if !slices.Contains(s.members[group], name) {
-			s.members[group] = append(s.members[group], name)
+		if maps.Copy(h.vars, vars); in != "" && !slices.Contains(h.groups, in) {
+			h.groups = append(h.groups, in)
 		}
 	}
 }
 
-func (s *set) group(name string) variables {
-	if s.groups[name] == nil {
-		s.groups[name] = variables{}
+func (a *ansible) group(name string) *group {
+	if a.groups[name] == nil {
+		a.groups[name] = &group{vars: variables{}}
 	}
-	return s.groups[name]
+	return a.groups[name]
 }
 
-// listed returns the hosts with the settings from their variables. As in Ansible, variables of a
-// host override those of its groups, and these override those of parent groups. path is the
-// inventory: group_vars and host_vars may lie beside it.
-func (s *set) listed(path string) ([]Host, diag.List) {
-	beside := func(kind, name string) variables {
-		out := variables{}
-		for _, ext := range []string{"", ".yml", ".yaml", ".json"} {
-			if s.variablesAt(filepath.Join(filepath.Dir(path), kind, name+ext), kind+"/"+name+ext, out) {
-				break
+func (a *ansible) child(name, of string, at diag.Range) {
+	if g := a.group(name); !slices.Contains(g.parents, of) {
+		g.parents, g.at = append(g.parents, of), at
+	}
+}
+
+func (a *ansible) depth(name string) int {
+	g := a.group(name)
+	switch {
+	case g.depth < 0:
+		a.errorf(g.at, "The group %s contains itself. Remove it from the children of one of its groups.", name)
+		return 0
+	case g.depth == 0 && name != "all":
+		g.depth = -1
+		depth := 1
+		for _, p := range g.parents {
+			depth = max(depth, a.depth(p)+1)
+		}
+		g.depth = depth
+	}
+	return g.depth
+}
+
+// groupsOf returns the groups of a host with their ancestors. Later ones override earlier ones:
+// they are deeper, or have a higher priority, or a later name.
+func (a *ansible) groupsOf(h *ansibleHost) []string {
+	own := slices.DeleteFunc(slices.Clone(h.groups), func(g string) bool { return g == "all" || g == "ungrouped" })
+	if len(own) == 0 {
+		own = []string{"ungrouped"}
+	}
+	all := append([]string{"all"}, own...)
+	for i := 1; i < len(all); i++ {
+		for _, p := range a.group(all[i]).parents {
+			if !slices.Contains(all, p) {
+				all = append(all, p)
 			}
 		}
-		return out
 	}
-	for name := range s.groups {
-		maps.Copy(s.groups[name], beside("group_vars", name))
+	priority := func(name string) int {
+		if n, err := strconv.Atoi(a.group(name).vars["ansible_group_priority"].value); err == nil {
+			return n
+		}
+		return 1
 	}
+	slices.SortFunc(all, func(x, y string) int {
+		return cmp.Or(a.depth(x)-a.depth(y), priority(x)-priority(y), strings.Compare(x, y))
+	})
+	return all
+}
+
+// listed returns the hosts with their settings. Each of these overrides those before it: variables
+// of groups in the inventory, group_vars, variables of the host in the inventory, host_vars.
+func (a *ansible) listed() ([]Host, diag.List) {
 	var out []Host
-	for _, name := range s.order {
-		h := Host{Name: name, At: s.at[name]}
-		vars := maps.Clone(s.groups["all"])
-		var near []string // groups, the nearest first
-		for _, g := range slices.Sorted(maps.Keys(s.members)) {
-			if slices.Contains(s.members[g], name) {
-				near = append(near, g)
-			}
+	for _, name := range a.order {
+		groups, vars := a.groupsOf(a.hosts[name]), variables{}
+		for _, g := range groups {
+			maps.Copy(vars, a.group(g).vars)
 		}
-		for i := 0; i < len(near); i++ {
-			for _, p := range s.parents[near[i]] {
-				if !slices.Contains(near, p) {
-					near = append(near, p)
-				}
-			}
-		}
-		for _, g := range slices.Backward(near) {
-			if g != "all" {
-				maps.Copy(vars, s.groups[g])
-			}
-		}
-		h.Groups = near
-		maps.Copy(vars, beside("host_vars", name))
-		maps.Copy(vars, s.hosts[name])
-		s.apply(&h, vars)
+		a.beside(vars, "group_vars", groups[:1])
+		a.beside(vars, "group_vars", groups[1:])
+		maps.Copy(vars, a.hosts[name].vars)
+		a.beside(vars, "host_vars", []string{name})
+		h := Host{Name: name, Groups: groups, At: a.hosts[name].at}
+		h.connect(vars)
 		out = append(out, h)
 	}
-	return out, s.ds
+	return out, a.ds
 }
 
-// apply reads the variables by which Ansible reaches a host.
-func (s *set) apply(h *Host, vars variables) {
-	get := func(names ...string) (string, diag.Range) {
-		for _, n := range names {
-			v, ok := vars[n]
-			if ok && strings.Contains(v.value, "{{") {
-				s.errorf(v.at, "%s of %s is a template, which only Ansible can evaluate. Write its value, or leave the host out with -limit='!%s' and name it with -host.", n, h.Name, h.Name)
-				return "", v.at
-			}
-			if ok {
-				return v.value, v.at
-			}
-		}
-		return "", diag.Range{}
-	}
-	h.Address, _ = get("ansible_host", "ansible_ssh_host")
-	h.User, _ = get("ansible_user", "ansible_ssh_user")
-	h.Identity, _ = get("ansible_ssh_private_key_file", "ansible_private_key_file")
-	if port, at := get("ansible_port", "ansible_ssh_port"); port != "" {
-		var err error
-		if h.Port, err = strconv.Atoi(port); err != nil || h.Port < 1 || h.Port > 65535 {
-			s.errorf(at, "The port of %s must be a number from 1 to 65535; it is %q.", h.Name, port)
-		}
-	}
-}
-
-var header = regexp.MustCompile(`^\[([^\[\]:]+)(?::([a-z]+))?\]$`)
-
-func ansibleINI(text []byte, name, path string) ([]Host, diag.List) {
-	s := newSet(name)
-	group, kind := "ungrouped", ""
-	n := 0
-	for line := range strings.Lines(string(text)) {
-		n++
-		bare := strings.TrimSpace(line)
-		at := s.place(n, 1+strings.Index(line, bare), len(bare))
-		if bare == "" || strings.HasPrefix(bare, "#") || strings.HasPrefix(bare, ";") {
-			continue
-		}
-		if m := header.FindStringSubmatch(strings.TrimSpace(strings.SplitN(bare, " #", 2)[0])); m != nil {
-			if group, kind = m[1], m[2]; kind != "" && kind != "vars" && kind != "children" && kind != "hosts" {
-				s.errorf(at, "Unknown section %q: a group has hosts, vars and children.", bare)
-			}
-			s.group(group)
-			continue
-		}
-		switch kind {
-		case "vars":
-			k, v, ok := strings.Cut(bare, "=")
-			if !ok {
-				s.errorf(at, "A variable is written as name=value; this is %q.", bare)
-				continue
-			}
-			s.group(group)[strings.TrimSpace(k)] = variable{strings.Trim(strings.TrimSpace(v), `"'`), at}
-		case "children":
-			child, _, _ := strings.Cut(bare, " ")
-			s.group(child)
-			s.parents[child] = append(s.parents[child], group)
-		default:
-			fields, err := shlex.Split(bare)
-			if err != nil || len(fields) == 0 {
-				s.errorf(at, "This line has an unclosed quotation mark.")
-				continue
-			}
-			vars := variables{}
-			for _, f := range fields[1:] {
-				k, v, ok := strings.Cut(f, "=")
-				if !ok {
-					s.errorf(at, "After the name of a host there are only variables, written as name=value; this is %q.", f)
-					break
-				}
-				vars[k] = variable{v, at}
-			}
-			if end := strings.LastIndex(fields[0], ":"); end > 0 && net.ParseIP(fields[0]) == nil { // of a[1:3]:2222
-				if _, err := strconv.Atoi(fields[0][end+1:]); err == nil {
-					vars["ansible_port"] = variable{fields[0][end+1:], at}
-					fields[0] = fields[0][:end]
+// beside adds the variables of these groups or hosts from the directories beside the inventories.
+func (a *ansible) beside(into variables, kind string, names []string) {
+	for _, dir := range a.dirs {
+		for _, name := range names {
+			s := dir.join(kind).join(name)
+			if _, read := a.files[s.path]; !read {
+				a.files[s.path] = variables{}
+				for _, ext := range yamlExtensions {
+					if _, err := os.Stat(s.path + ext); err == nil {
+						a.variablesAt(source{s.name + ext, s.path + ext}, a.files[s.path], 0)
+						break
+					}
 				}
 			}
-			s.host(fields[0], group, vars, at)
+			maps.Copy(into, a.files[s.path])
 		}
 	}
-	return s.listed(path)
-}
-
-func ansibleYAML(text []byte, name, path string) ([]Host, diag.List) {
-	s := newSet(name)
-	root := s.parse(text)
-	if root == nil {
-		return nil, s.ds
-	}
-	for i := 0; i+1 < len(root.Content); i += 2 {
-		s.yamlGroup(root.Content[i].Value, root.Content[i+1])
-	}
-	return s.listed(path)
-}
-
-var yamlLine = regexp.MustCompile(`line (\d+)`)
-
-// parse reads a file whose top is a mapping.
-func (s *set) parse(text []byte) *yaml.Node {
-	var doc yaml.Node
-	if err := yaml.Unmarshal(text, &doc); err != nil {
-		at := diag.Range{File: s.file}
-		if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
-			n, _ := strconv.Atoi(m[1])
-			at = s.place(n, 1, 1)
-		}
-		s.errorf(at, "This isn't YAML: %s.", strings.TrimPrefix(err.Error(), "yaml: "))
-		return nil
-	}
-	if len(doc.Content) == 0 {
-		return &yaml.Node{Kind: yaml.MappingNode}
-	}
-	if root := doc.Content[0]; root.Kind == yaml.MappingNode {
-		return root
-	}
-	s.errorf(s.place(doc.Content[0].Line, doc.Content[0].Column, 1), "An inventory is a mapping of groups, such as all, to their hosts, vars and children.")
-	return nil
-}
-
-func (s *set) node(n *yaml.Node) diag.Range { return s.place(n.Line, n.Column, len(n.Value)) }
-
-func (s *set) yamlGroup(name string, n *yaml.Node) {
-	s.group(name)
-	if n.Kind == yaml.ScalarNode && n.Tag == "!!null" {
-		return
-	}
-	for k, v := range s.entries(n, "A group has hosts, vars and children.") {
-		switch k.Value {
-		case "hosts":
-			for host, vars := range s.entries(v, "hosts is a mapping of names to their variables: write a colon after each name.") {
-				s.host(host.Value, name, s.yamlVariables(vars), s.node(host))
-			}
-		case "vars":
-			maps.Copy(s.group(name), s.yamlVariables(v))
-		case "children":
-			for child, inner := range s.entries(v, "children is a mapping of groups: write a colon after each name.") {
-				s.parents[child.Value] = append(s.parents[child.Value], name)
-				s.yamlGroup(child.Value, inner)
-			}
-		default:
-			s.errorf(s.node(k), "Unknown key %q: a group has hosts, vars and children.", k.Value)
-		}
-	}
-}
-
-// entries goes through a mapping; an empty one may be left out.
-func (s *set) entries(n *yaml.Node, want string) func(func(k, v *yaml.Node) bool) {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
-	if n.Kind != yaml.MappingNode && n.Tag != "!!null" {
-		s.errorf(s.node(n), "%s", want)
-		return func(func(k, v *yaml.Node) bool) {}
-	}
-	return func(yield func(k, v *yaml.Node) bool) {
-		for i := 0; i+1 < len(n.Content); i += 2 {
-			if !yield(n.Content[i], n.Content[i+1]) {
-				return
-			}
-		}
-	}
-}
-
-// yamlVariables reads the variables with a single value. Ansible's connection settings all have
-// one.
-func (s *set) yamlVariables(n *yaml.Node) variables {
-	out := variables{}
-	for k, v := range s.entries(n, "Variables are a mapping of names to values.") {
-		if v.Kind == yaml.ScalarNode {
-			out[k.Value] = variable{v.Value, s.node(v)}
-		}
-	}
-	return out
 }
 
 // variablesAt adds the variables in a file of group_vars or host_vars, or in the files of a
-// directory there, and reports whether there is one. Encrypted and invalid files are skipped.
-func (s *set) variablesAt(path, name string, into variables) (found bool) {
-	if entries, err := os.ReadDir(path); err == nil {
+// directory there.
+func (a *ansible) variablesAt(s source, into variables, depth int) {
+	if entries, err := os.ReadDir(s.path); err == nil && depth <= deepest {
 		for _, e := range entries {
-			if ext := filepath.Ext(e.Name()); !strings.HasPrefix(e.Name(), ".") && slices.Contains([]string{"", ".yml", ".yaml", ".json"}, ext) {
-				s.variablesAt(filepath.Join(path, e.Name()), name+"/"+e.Name(), into)
+			name, ext := e.Name(), filepath.Ext(e.Name())
+			visible := !strings.HasPrefix(name, ".") && !strings.HasSuffix(name, "~")
+			if visible && (ext == "" || slices.Contains(yamlExtensions, ext) && !isDir(s.join(name).path)) {
+				a.variablesAt(s.join(name), into, depth+1)
 			}
 		}
-		return true
+		return
 	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return false
+	switch text, ok := a.text(s); {
+	case !ok:
+	case encrypted(text):
+		a.ds = append(a.ds, diag.Warnf(s.place(1, 1, 1), "Encrypted variables aren't read",
+			"If this file sets addresses, users or ports, clusterform uses other ones than Ansible. "+useList,
+			"INVENTORY --ask-vault-pass")...)
+	default:
+		f := yamlFile{ansible: a, source: s}
+		maps.Copy(into, f.variables(f.parse(text, "A file of variables is a mapping of names to values.")))
 	}
-	other := newSet(name)
-	if root := other.parse(text); root != nil {
-		maps.Copy(into, other.yamlVariables(root))
-	}
-	return true
 }

@@ -5,7 +5,9 @@ package inventory
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path"
@@ -15,7 +17,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -28,7 +29,12 @@ type Host struct {
 	Identity string
 	Config   string   // ssh_config file that names it, "" for the user's own
 	Groups   []string // of an inventory
+	Jump     string   // jump hosts, as for ProxyJump
 	At       diag.Range
+
+	// problems count only if the host is selected. With skip, it isn't reached over SSH.
+	problems diag.List
+	skip     bool
 }
 
 // Sources say where hosts come from.
@@ -40,40 +46,68 @@ type Sources struct {
 	ZooKeeper func(ctx context.Context, url string) ([]Host, error)
 }
 
-// most is how many hosts a range may stand for.
-const most = 10000
+// most is how many hosts a range may stand for, mostHosts how many an inventory may have.
+const (
+	most      = 10000
+	mostHosts = 100000
+	mostBytes = 32 << 20 // of a file
+)
+
+var (
+	errTooMany  = fmt.Errorf("the inventory has more than %d hosts", mostHosts)
+	errTooLarge = fmt.Errorf("it is larger than %d MB", mostBytes>>20)
+	errTooDeep  = errors.New("its directories contain each other")
+)
 
 // Read lists the hosts, each once, in the order in which they were named. texts are the files
 // that were read, for the excerpts of messages.
 func Read(ctx context.Context, s Sources) (hosts []Host, texts map[string][]byte, ds diag.List) {
-	texts = map[string][]byte{}
-	add := func(list []Host, more diag.List) {
-		ds = append(ds, more...)
-		for _, h := range list {
-			if i := slices.IndexFunc(hosts, func(o Host) bool { return o.Name == h.Name }); i >= 0 {
-				hosts[i].Groups = append(hosts[i].Groups, h.Groups...)
-				continue
-			}
-			hosts = append(hosts, h)
-		}
-	}
+	var lists [][]Host
+	add := func(list []Host, more diag.List) { lists, ds = append(lists, list), append(ds, more...) }
 	for _, text := range s.Hosts {
 		add(named(text))
 	}
+	a, first := newAnsible(map[string][]byte{}), -1
 	for _, from := range s.From {
-		add(s.read(ctx, from, texts))
+		if add(s.read(ctx, from, a)); first < 0 && len(a.dirs) > 0 {
+			first = len(lists) - 1
+		}
 	}
-	if ds.HasErrors() {
-		return nil, texts, ds
+	list, more := a.listed()
+	if ds = append(ds, more...); first >= 0 {
+		lists[first] = list
 	}
-	hosts, more := limited(hosts, s.Limit)
-	if ds = append(ds, more...); len(hosts) == 0 && !ds.HasErrors() {
+	at := map[string]int{}
+	for _, h := range slices.Concat(lists...) {
+		if i, again := at[h.Name]; again {
+			hosts[i].Groups = append(hosts[i].Groups, h.Groups...)
+		} else {
+			at[h.Name], hosts = len(hosts), append(hosts, h)
+		}
+	}
+	if !ds.HasErrors() {
+		hosts, more = limited(hosts, s.Limit)
+		ds = append(ds, more...)
+	}
+	told := map[string]bool{} // many hosts share a variable
+	for _, h := range hosts {
+		for _, d := range h.problems {
+			if key := fmt.Sprint(d.Subject, d.Detail); !told[key] {
+				told[key], ds = true, append(ds, d)
+			}
+		}
+	}
+	if hosts = slices.DeleteFunc(hosts, func(h Host) bool { return h.skip }); len(hosts) == 0 && !ds.HasErrors() {
 		ds = append(ds, diag.Diagnostic{Summary: "No hosts", Detail: "Nothing names a host. Use -host=m1 -host=a[1-40], or -from with an inventory."})
 	}
-	return hosts, texts, ds
+	if ds.HasErrors() {
+		hosts = nil
+	}
+	return hosts, a.texts, ds
 }
 
-func (s Sources) read(ctx context.Context, from string, texts map[string][]byte) ([]Host, diag.List) {
+// read returns the hosts of a source. An inventory of Ansible goes into a instead.
+func (s Sources) read(ctx context.Context, from string, a *ansible) ([]Host, diag.List) {
 	if strings.HasPrefix(from, "zk://") {
 		list, err := s.ZooKeeper(ctx, from)
 		if err != nil {
@@ -81,30 +115,51 @@ func (s Sources) read(ctx context.Context, from string, texts map[string][]byte)
 		}
 		return list, nil
 	}
-	file := from
-	if rest, ok := strings.CutPrefix(from, "~/"); ok {
+	file := source{from, inHome(from)}
+	if isDir(file.path) {
+		a.dirs = append(a.dirs, file)
+		a.directory(file, 0)
+		return nil, nil
+	}
+	switch text, ok := a.text(file); {
+	case !ok:
+	case !slices.Contains(yamlExtensions[1:], path.Ext(file.path)) && sshConfig.Match(text):
+		return inSSHConfig(file.path, from)
+	default:
+		a.dirs = append(a.dirs, source{filepath.Dir(file.name), filepath.Dir(file.path)})
+		a.file(file, text)
+	}
+	return nil, nil
+}
+
+// inHome writes out the ~ at the beginning of a path.
+func inHome(path string) string {
+	if rest, ok := strings.CutPrefix(path, "~/"); ok {
 		home, _ := os.UserHomeDir()
-		file = filepath.Join(home, rest)
+		return filepath.Join(home, rest)
 	}
-	text, err := os.ReadFile(file)
+	return path
+}
+
+func readFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
 	if err != nil {
-		reason := err
-		if pe, ok := err.(*os.PathError); ok {
-			reason = pe.Err
-		}
-		return nil, diag.Errorf(diag.Range{}, "Inventory can't be read", "%s: %v. Name an Ansible inventory, an ssh_config file, or the ZooKeeper of a cluster: zk://HOST:2181/mesos.", from, reason)
+		return nil, err
 	}
-	text, ds := config.Text(text, from)
-	if texts[from] = text; ds.HasErrors() {
-		return nil, ds
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, mostBytes+1))
+	if len(text) > mostBytes {
+		err = errTooLarge
 	}
-	switch {
-	case slices.Contains([]string{".yml", ".yaml", ".json"}, path.Ext(file)):
-		return ansibleYAML(text, from, file)
-	case sshConfig.Match(text):
-		return inSSHConfig(file, from)
+	return text, err
+}
+
+func unreadable(name string, err error) diag.List {
+	if pe, ok := err.(*os.PathError); ok {
+		err = pe.Err
 	}
-	return ansibleINI(text, from, file)
+	return diag.Errorf(diag.Range{}, "Inventory can't be read", "%s: %v. "+
+		"Name an Ansible inventory, an ssh_config file, or the ZooKeeper of a cluster: zk://HOST:2181/mesos.", name, err)
 }
 
 var sshConfig = regexp.MustCompile(`(?im)^\s*(Host|Match|Include)[ \t=]`)

@@ -60,7 +60,7 @@ func TestRead(t *testing.T) {
 			}
 			for _, h := range hosts {
 				line := h.Name
-				for _, x := range []string{h.Address, h.User, h.Identity} {
+				for _, x := range []string{h.Address, h.User, h.Identity, h.Jump, h.Config[strings.LastIndex(h.Config, "/")+1:]} {
 					line += " " + x
 				}
 				if h.Port != 0 {

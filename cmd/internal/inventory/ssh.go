@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -60,6 +61,9 @@ func Declared(ctx context.Context, hosts []Host) (out []write.Host, common provi
 	seen := map[string]bool{} // one machine may have several names
 	for _, h := range hosts {
 		file := h.Config
+		if file != "" && file != "none" {
+			file, _ = filepath.Abs(inHome(file)) // the configuration is written elsewhere
+		}
 		address := h.Address
 		if address == "" {
 			address = h.Name
@@ -68,7 +72,12 @@ func Declared(ctx context.Context, hosts []Host) (out []write.Host, common provi
 		if err != nil {
 			return nil, common, broken(err, file)
 		}
-		end := net.JoinHostPort(by.HostName, strconv.Itoa(by.Port))
+		var hops []string
+		for _, j := range by.ProxyJump {
+			hops = append(hops, j.String())
+		}
+		jump := cmp.Or(h.Jump, strings.Join(hops, ","))
+		end := jump + " " + net.JoinHostPort(by.HostName, strconv.Itoa(by.Port))
 		if seen[end] {
 			continue
 		}
@@ -93,12 +102,8 @@ func Declared(ctx context.Context, hosts []Host) (out []write.Host, common provi
 		if by.IdentitiesOnly != bare.IdentitiesOnly {
 			b.Set("identities_only", cty.BoolVal(by.IdentitiesOnly), "")
 		}
-		if !slices.Equal(by.ProxyJump, bare.ProxyJump) {
-			var hops []string
-			for _, j := range by.ProxyJump {
-				hops = append(hops, j.String())
-			}
-			b.SetText("proxy_jump", strings.Join(hops, ","), "")
+		if h.Jump != "" || !slices.Equal(by.ProxyJump, bare.ProxyJump) {
+			b.SetText("proxy_jump", jump, "")
 		}
 		if !slices.Equal(by.UserKnownHosts, bare.UserKnownHosts) {
 			b.SetList("known_hosts", by.UserKnownHosts, "")
