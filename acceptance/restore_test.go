@@ -69,6 +69,10 @@ tr '\0' '\n' </proc/$(systemctl show -p MainPID --value mesos-slave)/cmdline | g
 
 	f.stop()
 	on(t, s, "a2", "systemctl stop mesos-slave")
+	want(t, apply(1, 17, broken), "a2 was restored to its last working configuration")
+	all("after the failed gate of an agent that was stopped", 16, "r1")
+	apply(0, 16, "")
+	on(t, s, "a2", "systemctl stop mesos-slave")
 	apply(0, 17, "")
 	must(t, f.dir, 0, "apply", "-rollback", "-auto-approve")
 	all("after the rollback of an agent that was stopped", 16, "r1")

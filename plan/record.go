@@ -79,8 +79,15 @@ func (b *book) recordWorking(p *Plan, group, lane string, l Lane) {
 		clear(working)
 	}
 	maps.DeleteFunc(last.Working, func(_ string, past Past) bool { return past.Group == group })
-	if !serves && len(working) == 0 || !slices.ContainsFunc(items, func(it *Item) bool { return !it.Removal }) {
-		return // it never worked, or it leaves its group
+	// A member that is down has served before if an earlier rollout completed its service.
+	established := slices.ContainsFunc(items, func(it *Item) bool {
+		_, runs := it.Spec.(Reverter)
+		_, changed := last.Changed[string(it.Addr)]
+		return runs && !changed && !it.New && !it.entry.Applying
+	})
+	stays := slices.ContainsFunc(items, func(it *Item) bool { return !it.Removal })
+	if !stays || !serves && !established && len(working) == 0 {
+		return
 	}
 	for _, it := range items {
 		addr := string(it.Addr)

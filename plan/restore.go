@@ -114,7 +114,7 @@ func (w *walker) planRestore(r *restore, facts Facts) *Plan {
 		if _, runs := it.Spec.(Reverter); !runs || !recorded {
 			continue
 		}
-		if past.unchanged(w.lanes[lane].States(it.Change.Ops, facts)) {
+		if past.Served && past.unchanged(w.lanes[lane].States(it.Change.Ops, facts)) {
 			same = append(same, it.Key())
 		} else {
 			unused = false

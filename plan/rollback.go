@@ -81,7 +81,7 @@ func inOrder(pasts map[string]Past) []string {
 }
 
 // backResources returns the resources of a way back to the pasts in todo, which are by key: what
-// is to be restored, the gates as declared, and everything else as unchanged resources, which
+// is to be restored, the gates of members, and everything else as unchanged resources, which
 // keep the order and the groups complete.
 func (p *Plan) backResources(kept []*Resource, todo map[string]Past) []*Resource {
 	declared := map[string]bool{}
@@ -115,7 +115,7 @@ func (p *Plan) backResources(kept []*Resource, todo map[string]Past) []*Resource
 			} else if _, runs := r.Spec.(Reverter); runs {
 				c.Needs = slices.Concat(c.Needs, lastRemoved[member1(c.Group, c.Lane)])
 			}
-		case r.Gate:
+		case r.Gate && r.Group != "": // other gates, such as probes, wait for what is declared now
 		default:
 			c.Spec, c.Refuse = nothing{}, nil
 		}

@@ -266,6 +266,24 @@ func TestRestoredTwice(t *testing.T) {
 	}
 }
 
+// A member that was down before its change gets its previous files too.
+func TestStoppedMemberIsRestored(t *testing.T) {
+	d, lanes := cluster(3, "1", oneByOne)
+	w := newWorld(lanes...)
+	mustWalk(t, mustMake(t, d, w, Options{}), w)
+	w.lanes["m1"].vals["svcm1"] = "off"
+	d, _ = cluster(3, "2", oneByOne)
+	for _, r := range d.Resources {
+		if r.Addr == "thing.svcm1" {
+			r.Spec = thing{Name: "svcm1", Value: "on", onTrigger: true, Risk: Restart, fail: true}
+		}
+	}
+	r, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{Holder: Holder{Run: "two"}})
+	if got := w.lanes["m1"].vals["filem1"]; got != "1" || len(r.PutBack) != 1 {
+		t.Errorf("m1 has %s: %v", got, ds)
+	}
+}
+
 // After a change that is Final, a member whose gate fails isn't restored.
 func TestNoWayBack(t *testing.T) {
 	for _, final := range []bool{false, true} {

@@ -325,6 +325,9 @@ func (s Service) Return(past plan.Past) plan.Spec {
 	}
 	if member && isnt(s.Running) {
 		s.Running, s.ends = nil, false // a member that was down isn't taken down again
+		if past.Alone {
+			s.Running = On()
+		}
 	}
 	return s
 }
