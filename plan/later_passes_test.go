@@ -4,6 +4,9 @@ import (
 	"context"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/rollout"
 )
 
 // impossible is a thing that can't be made as declared.
@@ -34,5 +37,18 @@ func TestLastPassIsProvedFirst(t *testing.T) {
 		case !strings.HasPrefix(ds[0].Detail, `The later pass "as declared"`):
 			t.Errorf("%s: the pass isn't named: %v", name, ds)
 		}
+	}
+}
+
+func TestLastPassMustNotHarmApps(t *testing.T) {
+	d := twoPasses("a", "b", "c")
+	d.Groups[0].Apps = func(ms []Member, _ map[string]Facts) ([]rollout.AppCost, diag.List) {
+		if ms[0].Specs[0].(thing).Value == "alone" {
+			return nil, diag.List{{Kind: diag.Refused, Summary: "Pods would fail"}}
+		}
+		return nil, nil
+	}
+	if _, ds := Make(context.Background(), d, plainWorld(), Options{}); len(ds) != 1 || ds[0].Kind != diag.Refused {
+		t.Errorf("the first pass isn't refused: %v", ds)
 	}
 }

@@ -31,11 +31,7 @@ type member struct {
 // together in the graph, and simulates the whole run.
 func (p *Plan) rollouts(read *reading) diag.List {
 	var ds diag.List
-	groups := map[string]*members{}
-	for _, g := range p.now.Groups {
-		groups[g.Name] = &members{Group: g, lane: map[string]*member{}}
-	}
-	p.collectMembers(groups, read)
+	groups := p.groupMembers(read)
 	p.rows = make([]rollout.Item, len(p.item))
 	for n, it := range p.item {
 		p.rows[n] = it.row()
@@ -106,7 +102,12 @@ func heavy(ops []Operation) (yes bool, joint string) {
 	return yes, joint
 }
 
-func (p *Plan) collectMembers(groups map[string]*members, read *reading) {
+// groupMembers returns the members of every group, by its name.
+func (p *Plan) groupMembers(read *reading) map[string]*members {
+	groups := map[string]*members{}
+	for _, g := range p.now.Groups {
+		groups[g.Name] = &members{Group: g, lane: map[string]*member{}}
+	}
 	for n, it := range p.item {
 		ms := groups[it.Group]
 		if ms == nil {
@@ -141,6 +142,7 @@ func (p *Plan) collectMembers(groups map[string]*members, read *reading) {
 			m.lost = lost && !m.away
 		}
 	}
+	return groups
 }
 
 func (ms *members) add(m Member) *member {

@@ -83,7 +83,7 @@ func (p *Plan) pass(ctx context.Context, kept []*Resource, read *reading, lanes 
 		note.Passes = append(note.Passes, PassText{Title: declared})
 		p.Passes = append(p.Passes, note)
 		last := slices.DeleteFunc(slices.Clone(d.Resources), func(r *Resource) bool { return !r.of(s.Block) })
-		later := append(slices.Clone(passes[1:]), Pass{Title: declared, Resources: last})
+		later := append(slices.Clone(passes[1:]), Pass{Title: declared, Resources: last, Groups: d.Groups})
 		ds = append(ds, p.provePasses(ctx, later, read, lanes)...)
 		held[string(s.Block)] = true
 		for _, name := range passes[0].First {
