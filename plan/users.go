@@ -143,15 +143,8 @@ func (p *Plan) findUsers(ctx context.Context, read *reading, lanes Lanes) diag.L
 		ds = append(ds, p.readAlso(ctx, more, read, lanes)...)
 	}
 	for _, it := range ending {
-		var names []string
-		for _, u := range users[it] {
-			if q.fates.affects(it, u) {
-				names = append(names, u.Name)
-			}
-		}
-		slices.Sort(names)
-		it.Change.UsedBy = slices.Compact(names)
 		it.Change.Notes = slices.Concat(it.Change.Notes, unknown[it])
+		q.fates.name(it, users[it])
 	}
 	return ds
 }
@@ -212,16 +205,29 @@ func (it *Item) ident(kind, id string, shared bool) Ident {
 	return Ident{it.Lane, kind, id}
 }
 
-// affects reports whether the user loses what the item ends.
-func (f fates) affects(it *Item, u User) bool {
-	// The configuration's hosts know all members of a group, and the rollout proves that the
-	// others serve when one leaves. That doesn't help a process that has a member's files open.
-	if it.Removal && f.staying[it.Group] && u.Host != "" && it.Path() == "" {
-		return false
+// name puts the users that lose what the item ends into its change.
+func (f fates) name(it *Item, users []User) {
+	// When a member leaves, the rollout proves that the others serve, and it is chance which of them
+	// a client is connected to. The configuration's hosts know all members; others may not. None of
+	// this helps a process that has a member's files open.
+	moves := it.Removal && f.staying[it.Group] && it.Path() == ""
+	var names []string
+	for _, u := range users {
+		spared := slices.ContainsFunc(u.Is, func(id Ident) bool {
+			return f.ended[id] || f.own[id] || u.UntilRestart && f.restarted[id]
+		})
+		if !spared && !(moves && u.Host != "") {
+			names = append(names, u.Name)
+		}
 	}
-	return !slices.ContainsFunc(u.Is, func(id Ident) bool {
-		return f.ended[id] || f.own[id] || u.UntilRestart && f.restarted[id]
-	})
+	slices.Sort(names)
+	switch names = slices.Compact(names); {
+	case !moves:
+		it.Change.UsedBy = names
+	case len(names) > 0:
+		it.Change.Notes = append(it.Change.Notes,
+			fmt.Sprintf("these must reconnect to another member of %s: %s", it.Group, listed(names, 12)))
+	}
 }
 
 // inUse refuses changes that would end something in use without consent.

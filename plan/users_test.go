@@ -63,8 +63,8 @@ func planUsed(w *fakeWorld, o Options, rs ...*Resource) (*Plan, diag.List) {
 
 func TestUsersNeedConsent(t *testing.T) {
 	db, web := res("h1", "db", "1"), res("h2", "web", "1")
-	restarted, member := res("h2", "web", "2"), res("h2", "web", "1")
-	restarted.Spec, member.Group = thing{Name: "web", Value: "2", Risk: Restart}, "pool"
+	restarted := res("h2", "web", "2")
+	restarted.Spec = thing{Name: "web", Value: "2", Risk: Restart}
 	for name, x := range map[string]struct {
 		users, group string
 		o            Options
@@ -76,8 +76,6 @@ func TestUsersNeedConsent(t *testing.T) {
 		"a user that goes":   {users: "h2/web"},
 		"a restart keeps it": {users: "h2/web", declared: []*Resource{restarted}, want: []string{"web"}},
 		"a restart lets go":  {users: "h2/web~", declared: []*Resource{restarted}},
-		"the group takes over": {users: "h2/web /far", group: "pool", declared: []*Resource{member},
-			want: []string{"far"}},
 		"the group goes too": {users: "h2/web", group: "pool", declared: []*Resource{web}, want: []string{"web"}},
 		"destroy, own users": {users: "h2/web", o: Options{Destroy: true}, declared: []*Resource{db, web}},
 		"destroy, other users": {users: "h2/other", o: Options{Destroy: true}, declared: []*Resource{db, web},
@@ -135,5 +133,15 @@ func TestOnlyRemovalsAskForUsers(t *testing.T) {
 	planUsed(w, Options{}, res("h1", "db", "2"), res("h2", "web", "1"))
 	if n := w.lanes["h1"].reads - before; n != 1 {
 		t.Errorf("a plan without removals took %d round trips", n)
+	}
+}
+
+func TestClientsOfALeavingMemberAreNoted(t *testing.T) {
+	member := res("h2", "web", "1")
+	member.Group = "pool"
+	p, ds := planUsed(withUsers(t, "h2/web /far", "pool"), Options{}, member)
+	if notes := p.Outline().Items[0].Notes; ds.HasErrors() || !slices.Equal(notes, []string{
+		"these must reconnect to another member of pool: far"}) {
+		t.Errorf("%q, %v", notes, ds)
 	}
 }
