@@ -39,6 +39,24 @@ func shellcheck(t *testing.T, scripts map[string]string, options ...string) {
 	}
 }
 
+func TestShellcheckLibrary(t *testing.T) {
+	t.Parallel()
+	files, err := filepath.Glob("lib/*.sh")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("the library has the files %v: %v", files, err)
+	}
+	// Messages set the first variables and read the last one.
+	script := "export cf_backup cf_direct cf_into cf_root cf_stage cf_state cf_x cf_late\n"
+	for _, file := range files {
+		if file, err = filepath.Abs(file); err != nil {
+			t.Fatal(err)
+		}
+		script += ". " + Quote(file) + "\n"
+	}
+	// SC2089 and SC2090 connect unrelated functions that use the same variable.
+	shellcheck(t, map[string]string{"library": script}, "--external-sources", "--check-sourced", "--exclude=SC2089,SC2090")
+}
+
 // A message passes each item to eval as one word, so the items are checked apart from the frame.
 func TestShellcheckRendered(t *testing.T) {
 	t.Parallel()

@@ -42,6 +42,7 @@ cf_extract() {
       cf_k=0
       while [ "$cf_k" -lt "$4" ]; do cf_p="$cf_p*/"; cf_k=$((cf_k + 1)); done
       IFS=
+      # shellcheck disable=SC2231 # cf_p is a pattern
       for cf_o in $cf_p* $cf_p.[!.]*; do
         if [ -e "$cf_o" ] || [ -L "$cf_o" ]; then cp -RPp -- "$cf_o" "$3/" || exit 1; fi
       done
@@ -55,6 +56,7 @@ cf_extract() {
   if [ "$4" != 0 ]; then cf_o=--strip-components=$4; fi
   # GNU tar makes a directory of a link to one since 1.27; no other tar does.
   if [ -z "$5" ] && tar --help 2>&1 | grep -q -e --keep-directory-symlink; then cf_o="$cf_o --keep-directory-symlink"; fi
+  # shellcheck disable=SC2086 # options
   tar -x $1 -o -f "$2" -C "$3" $cf_o
 }
 

@@ -32,6 +32,7 @@ cf_undone() {
 # cf_full: the content could not be written; says so in terms of space, the usual reason.
 cf_full() {
   for cf_o in k i; do
+    # shellcheck disable=SC2046 # the columns of df
     set -- $(df -P$cf_o "$cf_d" 2>/dev/null | sed -n '$p')
     if [ "$4" = 0 ]; then cf_undone "no space left on device (the file system of $cf_d is full)"; fi
   done

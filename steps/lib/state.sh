@@ -32,8 +32,10 @@ cf_unheard() {
   (eval "$2") >"$cf_w/1/in" 2>"$cf_w/2/in"
   cf_k=$?
   # What it left in the background may hold on to the pipes, and is not waited for.
+  # shellcheck disable=SC2086 # a list of processes
   ( sleep 1; kill -KILL $cf_h ) >/dev/null 2>&1 &
   cf_u=$!
+  # shellcheck disable=SC2086 # a list of processes
   wait $cf_h 2>/dev/null
   { kill -KILL "$cf_u"; wait "$cf_u"; } 2>/dev/null
   rm -f -- "$cf_w/on"
@@ -62,8 +64,10 @@ cf_hear() {
 
 # cf_tell: prints what has come to be said since the last time.
 cf_tell() {
+  # shellcheck disable=SC2086 # a list of arguments
   cf_new "$cf_w/1" $cf_n
   cf_n="$cf_i $cf_o"
+  # shellcheck disable=SC2086 # a list of arguments
   cf_new "$cf_w/2" $cf_e >&2
   cf_e="$cf_i $cf_o"
 }
