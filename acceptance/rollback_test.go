@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
 )
 
@@ -32,8 +31,7 @@ file "token" {
 // TestAcceptanceRollback takes the rollout of a new version, other flags and other
 // files back on a cluster that runs tasks.
 func TestAcceptanceRollback(t *testing.T) {
-	harness.OnlyLong(t)
-	inTurn(t, 4)
+	inTurn(t)
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2"}
 	all := append(slices.Clone(masters), agents...)
 	s := newLab(t, "accback", javaBase, all...)

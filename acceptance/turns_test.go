@@ -67,7 +67,7 @@ func (s *turns) obey(root string) (err error) {
 }
 
 // inTurn is t.Parallel for a suite.
-func inTurn(t *testing.T, _ ...int) {
+func inTurn(t *testing.T) {
 	t.Helper()
 	name, _, _ := strings.Cut(t.Name(), "/")
 	w := suites.enter(name)

@@ -60,9 +60,6 @@ func QuickstartWithoutDocker(examples, dir string) error {
 // Long reports whether suites try all their cases, however long that takes, or only a sample.
 func Long() bool { return os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") != "" }
 
-// OnlyLong does nothing: acceptance/suites.txt decides when a suite runs. Don't call it.
-func OnlyLong(any) {}
-
 // Build builds the clusterform binary into dir and returns its path; env is added to the
 // environment of the build. By default it uses the settings of go test and go vet, so that a
 // build after these only has to link.
