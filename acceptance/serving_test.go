@@ -64,8 +64,9 @@ marathon "main" {
 }
 `
 
-// slowServer listens only after some seconds.
-const slowServer = `sleep 6; exec perl -MIO::Socket::INET -e '$SIG{PIPE} = "IGNORE"; ` +
+// slowServer listens only after some seconds, and not while /run/hang exists.
+const slowServer = `sleep 6; while [ -e /run/hang ]; do sleep 1; done; ` +
+	`exec perl -MIO::Socket::INET -e '$SIG{PIPE} = "IGNORE"; ` +
 	`$s = IO::Socket::INET->new(LocalPort => $ENV{PORT0}, Listen => 50, ReuseAddr => 1) or die; ` +
 	`while ($c = $s->accept) { while (<$c>) { last if /^\r?$/ } print $c "HTTP/1.0 200 OK\r\n\r\n"; close $c }'`
 
@@ -176,6 +177,22 @@ func TestAcceptanceAppsKeepServing(t *testing.T) {
 				t.Fatalf("the run ended before it was killed:\n%s", r.text)
 			}
 			must(t, d, 0, "apply", "-auto-approve", "-lock-timeout=60s")
+		})
+	})
+
+	t.Run("a task that doesn't come back stops the rollout", func(t *testing.T) {
+		onAgents := func(script string) { each([]string{"a1", "a2", "a3"}, func(h string) { on(t, s, h, script) }) }
+		defer edit(t, d, "main.cf.hcl", "max_unavailable = 2", "max_unavailable = 1")()
+		c.during(t, func() {
+			onAgents("touch /run/hang")
+			rack, timeout := edit(t, d, "main.cf.hcl", `"r3"`, `"r4"`), edit(t, d, "main.cf.hcl", `"2m"`, `"15s"`)
+			r := must(t, d, 1, "apply", "-auto-approve")
+			t.Log(r.Stderr)
+			want(t, r.Stderr, `(?s)waited .*/(web|pair): \d\s+of\s+\d\s+serve`)
+			onAgents("rm /run/hang")
+			timeout()
+			rack()
+			must(t, d, 0, "apply", "-auto-approve")
 		})
 	})
 
@@ -296,7 +313,8 @@ func (v *visitor) during(t *testing.T, happens func()) {
 		defer close(stop)
 		happens()
 	}()
-	t.Logf("%d requests: %d failed, %d met an app over its budget, %d one within it", requests, failed, overBudget, lacking)
+	t.Logf("%d requests: %d failed, %d met an app over its budget, %d one within it",
+		requests, failed, overBudget, lacking)
 	if failed > 0 || overBudget > 0 || lacking == 0 {
 		t.Error("apps must lose tasks, but only within their budgets")
 	}

@@ -261,9 +261,3 @@ func (s *Schedule) Withdraw(b *Batch) {
 		}
 	}
 }
-
-// Whole reports whether nothing is left to be done on the members of a lane that were begun,
-// and none of them failed.
-func (s *Schedule) Whole(lane string) bool {
-	return !slices.ContainsFunc(s.Groups, func(c *State) bool { return c.failed[lane] || c.begun[lane] && c.open[lane] > 0 })
-}

@@ -159,7 +159,8 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 			return true, ""
 		}
 	}
-	before := w.AsBefore(own, agent.State{WorkDir: g.WorkDir}.Latest(), steps.Service{Name: g.From.Layout().AgentService})
+	unit := steps.Service{Name: g.From.Layout().AgentService}
+	before := w.AsBefore(own, agent.State{WorkDir: g.WorkDir}.Latest(), unit)
 	jump := c.jumpOf(n, g.From)
 	now := func(in plan.Input, wait steps.WaitFor) steps.WaitFor {
 		if keepsTasks(w, jump.Drains(in.Facts), operator.HealthOf(in.Facts, own)) {

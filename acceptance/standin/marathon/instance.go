@@ -253,8 +253,8 @@ type taskView struct {
 // view is a task in a list of its app; /v2/tasks adds the service ports.
 func (m *Marathon) view(i *instance) taskView {
 	app := i.Spec
-	v := taskView{App: i.App, Health: i.shown(), Host: i.Host, ID: i.task(), Addresses: i.addresses(), Ports: []int{}, ServicePorts: []int{},
-		Agent: i.Agent, State: i.State, LocalVolumes: []any{}, Role: app.Role}
+	v := taskView{App: i.App, Health: i.shown(), Host: i.Host, ID: i.task(), Addresses: i.addresses(),
+		Ports: []int{}, ServicePorts: []int{}, Agent: i.Agent, State: i.State, LocalVolumes: []any{}, Role: app.Role}
 	if i.active() {
 		v.Ports, v.StagedAt, v.StartedAt, v.Version = append(v.Ports, i.Ports...), i.StagedAt, i.StartedAt, i.Version
 	}

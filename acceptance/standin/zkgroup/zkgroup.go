@@ -89,7 +89,8 @@ func Connect(u URL, timeout time.Duration, logf func(format string, args ...any)
 	if err != nil {
 		return nil, err
 	}
-	g := &Group{conn: conn, url: u, Expired: make(chan struct{}), Suspended: make(chan struct{}), up: make(chan struct{})}
+	g := &Group{conn: conn, url: u, Expired: make(chan struct{}), Suspended: make(chan struct{}),
+		up: make(chan struct{})}
 	go g.follow(events, timeout, logf)
 	return g, nil
 }

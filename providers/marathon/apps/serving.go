@@ -3,10 +3,8 @@ package apps
 import (
 	"cmp"
 	"encoding/json"
-	"math"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -127,7 +125,7 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 	out := workload.App{
 		App: rollout.App{Name: id, Wanted: n}, Tasks: tasks, UsesAgentAPI: isPod(def),
 		Prefix: strings.ReplaceAll(strings.TrimPrefix(id, "/"), "/", "_") + ".",
-		Room:   func(agents []workload.Agent) int { return min(n, room(def, agents, n)) },
+		Room:   func(agents []workload.Agent) int { return room(def, agents, n) },
 		End:    App{Platform: s.Platform, id: id, def: def}.end,
 	}
 	if def["upgradeStrategy"] != nil {
@@ -147,64 +145,22 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 	return out
 }
 
-// room returns how many tasks of an app these agents could run if they ran nothing else. It stops
-// counting at enough.
-func room(def object, agents []workload.Agent, enough int) (n int) {
-	var constraints [][]string
-	list, _ := def["constraints"].([]any)
-	for _, raw := range list {
-		var c []string
-		parts, _ := raw.([]any)
-		for _, part := range parts {
-			text, _ := part.(string)
-			c = append(c, text)
+// room returns how many tasks of an app these agents could run if they ran nothing else, but no more
+// than enough. It looks at no more agents than it needs to: a large cluster has room for most apps.
+func room(def object, listed []workload.Agent, enough int) int {
+	var agents []agent
+	for size := 8; len(agents) < len(listed); size *= 4 {
+		for _, x := range listed[len(agents):min(size, len(listed))] {
+			g := agent{Hostname: x.Hostname, Attributes: x.Attributes, Unreserved: x.Resources}
+			_ = json.Unmarshal(x.Domain, &g.Domain) // most agents have none
+			agents = append(agents, g)
 		}
-		if len(c) >= 2 && c[0] != "@region" && c[0] != "@zone" { // fault domains aren't known here
-			constraints = append(constraints, c)
-		}
-	}
-	taken := map[[2]string]int{} // by constraint and value of its field
-	for _, listed := range agents {
-		g := agent{Hostname: listed.Hostname, Attributes: listed.Attributes, Unreserved: listed.Resources}
-		fit := min(enough-n, g.fits(def))
-		var keys [][2]string
-		for i, c := range constraints {
-			value, _ := g.field(c[0])
-			key := [2]string{strconv.Itoa(i), value}
-			switch per, err := strconv.Atoi(c[len(c)-1]); {
-			case !g.fulfils(c):
-				fit = 0
-			case c[1] == "UNIQUE":
-				fit = min(fit, 1-taken[key])
-			case c[1] == "MAX_PER" && err == nil:
-				fit = min(fit, per-taken[key])
-			}
-			keys = append(keys, key)
-		}
-		for _, key := range keys {
-			taken[key] += fit
-		}
-		if n += fit; n >= enough {
-			break
+		left, _ := suitable(slices.Clone(agents), def, "")
+		if n, _ := capacity(left, def, ""); len(left) > 0 && (n >= enough || len(agents) == len(listed)) {
+			return min(n, enough)
 		}
 	}
-	return n
-}
-
-// fits returns how many tasks the resources of an agent are enough for.
-func (g agent) fits(def object) int {
-	fit := float64(math.MaxInt32)
-	for _, r := range resources {
-		if need := needs(def, r); need > 0 {
-			fit = min(fit, math.Floor(g.has(r, "")/need+1e-9))
-		}
-	}
-	for _, port := range hostPorts(def) {
-		if fit = min(fit, 1); !g.offers(port, "") {
-			return 0
-		}
-	}
-	return int(fit)
+	return 0
 }
 
 // rejectsPod refuses a pod on a cluster whose agents would reject its executor.

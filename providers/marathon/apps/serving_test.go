@@ -49,7 +49,8 @@ func TestTasksServeByResultsSinceTheirStart(t *testing.T) {
 func TestPodsAreDescribedLikeApps(t *testing.T) {
 	a := describedApps(t, "", `{"spec": {"id": "/p", "scaling": {"instances": 2}, "containers": [{"name": "c"}]},
 		"instances": [{"id": "p.1", "status": "STABLE", "agentId": "S1", "containers": [{"status": "TASK_RUNNING"}]}]}`)[0]
-	if a.Wanted != 2 || !a.UsesAgentAPI || a.Tasks[0].Health != workload.Serving || a.End("p.1").Path != "/v2/pods/p::instances/p.1" {
+	if a.Wanted != 2 || !a.UsesAgentAPI || a.Tasks[0].Health != workload.Serving ||
+		a.End("p.1").Path != "/v2/pods/p::instances/p.1" {
 		t.Errorf("%+v", a)
 	}
 }
@@ -58,13 +59,15 @@ func TestRoomOfApps(t *testing.T) {
 	var agents []workload.Agent
 	for i, rack := range []string{"r1", "r1", "r2"} {
 		text := fmt.Sprintf(`{"hostname": "a%d", "attributes": {"rack": %q},
-			"resources": {"cpus": 0.3, "mem": 512, "ports": "[31000-32000]"}}`, i, rack)
+			"domain": {"fault_domain": {"region": {"name": "eu"}, "zone": {"name": %[2]q}}},
+			"resources": {"cpus": 0.3, "mem": 512, "disk": 100, "ports": "[31000-32000]"}}`, i, rack)
 		agents = append(agents, workload.Agent{})
 		if err := json.Unmarshal([]byte(text), &agents[i]); err != nil {
 			t.Fatal(err)
 		}
 	}
-	const resident = `"container": {"volumes": [{"persistent": {"size": 1}}]}, "tasks": [{"host": "a0"}, {"host": "gone"}]`
+	const resident = `"container": {"volumes": [{"persistent": {"size": 1}}]},
+		"tasks": [{"host": "a0"}, {"host": "gone"}]`
 	for more, want := range map[string]int{
 		`"mem": 1`:    9,
 		`"mem": 1024`: 0,
@@ -72,7 +75,7 @@ func TestRoomOfApps(t *testing.T) {
 		`"constraints": [["rack", "LIKE", "r3"]]`:                    0,
 		`"constraints": [["rack", "UNIQUE"]]`:                        2,
 		`"constraints": [["hostname", "MAX_PER", "2"]]`:              6,
-		`"constraints": [["@zone", "GROUP_BY"]]`:                     9,
+		`"constraints": [["@zone", "IS", "r2"]]`:                     3,
 		`"requirePorts": true, "portDefinitions": [{"port": 31080}]`: 3,
 		`"requirePorts": true, "portDefinitions": [{"port": 80}]`:    0,
 		resident: 1,

@@ -69,8 +69,9 @@ func taskBudgets(given providers.Attr[map[string]string]) (map[string]share, dia
 	for _, name := range slices.Sorted(maps.Keys(given.V)) {
 		s, bad := parseShare(given.V[name], given.At, name)
 		if out[name] = s; bad.HasErrors() {
-			ds = append(ds, diag.Errorf(given.Item(name), "Invalid number of tasks", "The budget of %s must be a number "+
-				"such as 2 or a share such as \"50%%\", and greater than zero; this is %q.", name, given.V[name])...)
+			ds = append(ds, diag.Errorf(given.Item(name), "Invalid number of tasks",
+				"The budget of %s must be greater than zero: a number such as 2, or a share such as \"50%%\"; "+
+					"this is %q.", name, given.V[name])...)
 		}
 	}
 	return out, ds

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -165,6 +166,11 @@ func (x Change) after(was Agent) Agent {
 	g := Agent{Hostname: cmp.Or(x.Flags["hostname"], was.Hostname, x.Host), Attributes: map[string]any{},
 		Resources: map[string]any{"cpus": enough, "mem": enough, "disk": enough, "ports": "[31000-32000]"}}
 	maps.Copy(g.Resources, was.Resources)
+	if domain := x.Flags["domain"]; json.Valid([]byte(domain)) {
+		g.Domain = json.RawMessage(domain)
+	} else if domain != "" { // the path of a file
+		g.Domain = was.Domain
+	}
 	for name, v := range message.ParsePairs(x.Flags["attributes"]) {
 		g.Attributes[name] = listed(v)
 	}

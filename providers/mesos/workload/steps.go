@@ -83,20 +83,27 @@ type verdict struct {
 	end   *steps.Ask // ends a task, to make room in the budget of its app
 }
 
-// judge decides whether the apps can do without the agent. If an app has more tasks there than it
-// can spare, they move one by one, provided that evict is set and other agents have room.
-func (s Step) judge(now *census, complete goal, evict bool) (v verdict) {
+// judge decides whether the apps can do without the agent, while the step waits for them to recover
+// or when it drains. If an app has more tasks there than it can spare, a drain moves them one by
+// one, provided that other agents have room.
+func (s Step) judge(now *census, drains bool) (v verdict) {
 	alive := slices.DeleteFunc(slices.Clone(now.alive), func(t mesosTask) bool { return t.Agent.Value != s.agent })
 	if why := now.blind(s.before, alive); why != "" {
 		return verdict{waits: []string{why}}
 	}
 	for _, a := range now.apps {
 		here := a.on(s.agent)
+		if drains { // a task that has never served is no loss
+			was, _ := s.before.app(a.key())
+			here = slices.DeleteFunc(here, func(t Task) bool {
+				return t.Health == Starting && !slices.Contains(was.Tasks, Task{t.ID, t.Agent, Serving})
+			})
+		}
 		if len(here) <= max(0, a.Spare()) {
 			continue
 		}
-		whole := a.Serving >= complete(now, a)
-		movable := evict && len(here) > 1 && a.End != nil && a.Room(s.others(now)) > a.Serving-len(here)
+		whole := a.Serving >= a.Wanted || drains && a.Serving >= s.served(now, a)
+		movable := drains && len(here) > 1 && a.End != nil && a.Room(s.others(now)) > a.Serving-len(here)
 		if whole && !movable {
 			continue
 		}
@@ -143,7 +150,7 @@ func (s Step) recovery() (limit time.Duration) {
 // Ready waits for the apps on the agent that lacked tasks when the step began.
 func (s Step) Ready() plan.Operation {
 	w := s.wait("the apps on "+s.host+" to recover", func(f plan.Facts) []string {
-		return s.judge(s.watch(f), s.wanted, false).waits
+		return s.judge(s.watch(f), false).waits
 	})
 	if w.Timeout, w.Anyway = s.recovery(), true; w.Timeout == 0 {
 		// The operation stays, or a saved plan would become stale when tasks come and go.
@@ -162,11 +169,12 @@ func (s Step) Drain() plan.Operation {
 		}
 	}
 	return steps.Call{
-		What: "move the tasks of " + s.host + " within the budgets of their apps", Queries: s.c.polled(), Hint: hint,
-		Alone: "drain through " + s.c.agents().Key(), Again: 100 * time.Millisecond, Timeout: s.timeout * time.Duration(rounds),
+		What: "move the tasks of " + s.host + " within the budgets of their apps", Queries: s.c.polled(),
+		Alone: "drain through " + s.c.agents().Key(), Again: 100 * time.Millisecond,
+		Timeout: s.timeout * time.Duration(rounds), Hint: hint,
 		Done: func(f plan.Facts) (bool, string) {
 			now := s.watch(f)
-			if v := s.judge(now, s.served, true); len(v.waits) > 0 && now.agent(s.agent).Drain.State == "" {
+			if v := s.judge(now, true); len(v.waits) > 0 && now.agent(s.agent).Drain.State == "" {
 				return false, some(v.waits)
 			}
 			// The tasks of a draining agent no longer count.
@@ -175,7 +183,7 @@ func (s Step) Drain() plan.Operation {
 		},
 		Instead: func(f plan.Facts) (steps.Ask, bool) {
 			now := s.read(f)
-			switch v := s.judge(now, s.served, true); {
+			switch v := s.judge(now, true); {
 			case len(v.waits) == 0:
 				return s.c.Masters.AgentCall("DRAIN_AGENT", s.agent), true
 			case v.end == nil:

@@ -118,6 +118,21 @@ func TestWaitsEndWithAReason(t *testing.T) {
 	}
 }
 
+// The way back of an agent drains it again, although the task that it waited for doesn't serve.
+func TestStartingTasksDontBlockTheirOwnDrain(t *testing.T) {
+	m := newModel(2)
+	m.run(modelApp{name: "web", wanted: 2, budget: 1, perAgent: 1, start: 1e6}, "a1", "a2")
+	again, next := m.step("a1").Drain(), m.step("a2").Drain()
+	m.restart("a1")
+	m.tick()
+	if last := m.do(next); last == "" {
+		t.Error("the last serving task was drained")
+	}
+	if last := m.do(again); last != "" {
+		t.Error(last)
+	}
+}
+
 // A task that has completed its work needs no successor.
 func TestFinishedTasksAreNotWaitedFor(t *testing.T) {
 	m := newModel(2)
@@ -150,7 +165,8 @@ func TestOutlook(t *testing.T) {
 		!strings.HasPrefix(ds[0].Detail, "web has 3 serving tasks. After this change, the agents have room for 2") {
 		t.Errorf("an agent that is needed leaves: %v", ds)
 	}
-	if _, ds = m.Outlook(m.lanes(), append(leaves, Change{Host: "a4", Flags: map[string]string{}}), nil, diag.Range{}); ds != nil {
+	replaced := append(leaves, Change{Host: "a4", Flags: map[string]string{}})
+	if _, ds = m.Outlook(m.lanes(), replaced, nil, diag.Range{}); ds != nil {
 		t.Errorf("another agent takes its place: %v", ds)
 	}
 }
@@ -162,7 +178,8 @@ func TestAgentsThatWouldRejectExecutors(t *testing.T) {
 		lanes := m.lanes()
 		lanes["m1"][m.call("GET_EXECUTORS").Key()] = steps.HTTPFact{Status: 200, Body: fmt.Appendf(nil,
 			`{"get_executors":{"executors":[{"executor_info":{"type":%q,"framework_id":{"value":"other"}}}]}}`, kind)}
-		_, ds := m.Outlook(lanes, []Change{{Host: "a1", ID: "a1", Flags: map[string]string{}, ClosesAPI: true}}, nil, diag.Range{})
+		closes := []Change{{Host: "a1", ID: "a1", Flags: map[string]string{}, ClosesAPI: true}}
+		_, ds := m.Outlook(lanes, closes, nil, diag.Range{})
 		if ds.HasErrors() != refused {
 			t.Errorf("%s: %v", kind, ds)
 		}
@@ -170,8 +187,10 @@ func TestAgentsThatWouldRejectExecutors(t *testing.T) {
 }
 
 func TestAgentAfterItsChange(t *testing.T) {
-	was := Agent{Hostname: "a1", Attributes: map[string]any{"old": "x"}, Resources: map[string]any{"cpus": 8.0, "mem": 64.0}}
-	g := Change{Flags: map[string]string{"attributes": "rack:r2;level:3", "resources": "cpus:1;cpus(web):2;ports:[80-90]"}}.after(was)
+	was := Agent{Hostname: "a1", Attributes: map[string]any{"old": "x"},
+		Resources: map[string]any{"cpus": 8.0, "mem": 64.0}}
+	flags := map[string]string{"attributes": "rack:r2;level:3", "resources": "cpus:1;cpus(web):2;ports:[80-90]"}
+	g := Change{Flags: flags}.after(was)
 	const want = "a1 map[level:3 rack:r2] map[cpus:3 disk:1e+12 mem:64 ports:[80-90]]"
 	if got := fmt.Sprint(g.Hostname, " ", g.Attributes, " ", g.Resources); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)

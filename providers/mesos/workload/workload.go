@@ -10,6 +10,7 @@
 package workload
 
 import (
+	"encoding/json"
 	"sync"
 
 	"github.com/clusterform/clusterform/plan"
@@ -72,6 +73,7 @@ const (
 type Agent struct {
 	ID, Hostname          string
 	Attributes, Resources map[string]any
+	Domain                json.RawMessage `json:",omitempty"`
 	Deactivated           bool
 	Drain                 struct{ State string } `json:"drain_info"`
 }
