@@ -23,6 +23,7 @@ var layers = []struct {
 	{"hcl/fetch", 78},
 	{"hcl/write", 78},
 	{"hcl/config", 75},
+	{"hcl/limits", 70},
 	{"modules", 10},
 	{"providers/registry", 62},
 	{"providers", 60},

@@ -3,10 +3,9 @@ package config
 import (
 	"bytes"
 
-	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -17,7 +16,7 @@ func Format(src []byte, name string) ([]byte, diag.List) {
 	if _, ds := Text(src, name); ds.HasErrors() {
 		return src, ds
 	}
-	if _, ds := hclsyntax.ParseConfig(src, name, hcl.InitialPos); ds.HasErrors() {
+	if _, ds := limits.Config(src, name); ds.HasErrors() {
 		return src, Diags(ds)
 	}
 	out := hclwrite.Format(src)

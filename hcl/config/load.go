@@ -6,9 +6,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
-	"github.com/hashicorp/hcl/v2/json"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -31,7 +30,7 @@ func Load(src Source, kinds Kinds) (*Module, diag.List) {
 	}
 	bodies := make([]hcl.Body, 0, len(l.config))
 	for _, n := range l.config {
-		b, err := fs.ReadFile(src.FS, n)
+		b, err := limits.ReadFile(src.FS, n)
 		if err != nil {
 			ds = append(ds, diag.Diagnostic{Summary: "File cannot be read", Detail: "The file " + src.Prefix + n + " cannot be read: " + reason(err) + "."})
 			continue
@@ -72,14 +71,11 @@ func Parse(src []byte, name string) *hcl.File {
 
 func parse(src []byte, name string) (hcl.Body, diag.List) {
 	if strings.HasSuffix(name, ".json") {
-		f, ds := json.Parse(src, name)
-		if f == nil {
-			return hcl.EmptyBody(), Diags(ds)
-		}
-		return f.Body, Diags(ds)
+		body, ds := limits.JSON(src, name)
+		return body, Diags(ds)
 	}
-	f, ds := hclsyntax.ParseConfig(src, name, hcl.InitialPos)
-	return f.Body, Diags(ds)
+	body, ds := limits.Config(src, name)
+	return body, Diags(ds)
 }
 
 func reason(err error) string {

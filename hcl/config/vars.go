@@ -4,8 +4,8 @@ import (
 	"io/fs"
 
 	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -18,7 +18,7 @@ type Vars struct {
 
 // LoadVars reads a variables file: name within fsys, shown as shown.
 func LoadVars(fsys fs.FS, name, shown string) (*Vars, diag.List) {
-	src, err := fs.ReadFile(fsys, name)
+	src, err := limits.ReadFile(fsys, name)
 	if err != nil {
 		return nil, diag.List{{Summary: "Variables file cannot be read", Detail: "The variables file " + shown + " cannot be read: " + reason(err) + "."}}
 	}
@@ -46,6 +46,6 @@ func ParseVars(src []byte, name string) (*Vars, diag.List) {
 // ParseExpression reads one expression, such as the value of -var. name stands
 // for its file in messages.
 func ParseExpression(src []byte, name string) (hcl.Expression, diag.List) {
-	e, ds := hclsyntax.ParseExpression(src, name, hcl.InitialPos)
+	e, ds := limits.Expression(src, name)
 	return e, Diags(ds)
 }

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -33,12 +33,8 @@ func (r *run) inner(at diag.Range) []string {
 	if strings.HasSuffix(at.File, ".json") {
 		return nil
 	}
-	f, _ := hclsyntax.ParseConfig(r.sources[at.File], at.File, hcl.InitialPos)
-	if f == nil {
-		return nil
-	}
 	var out []string
-	body, _ := f.Body.(*hclsyntax.Body)
+	body, _ := limits.Config(r.sources[at.File], at.File)
 	for depth := 0; body != nil; depth++ {
 		var next *hclsyntax.Body
 		for _, b := range body.Blocks {

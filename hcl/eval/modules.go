@@ -32,7 +32,7 @@ func (r *run) child(p *program, it *item, path []string) *program {
 	}
 	key := programKey(src)
 	for i, k := range path {
-		if k == key {
+		if k == key || sameDir(r.programs[k].cfg.Source.Dir, src.Dir) {
 			names := append(append([]string(nil), path[i:]...), key)
 			r.errorf(it.call.Source.ExprRange, "Module contains itself", "This module calls itself: %s.", strings.Join(names, " -> "))
 			return nil
@@ -52,6 +52,13 @@ func (r *run) child(p *program, it *item, path []string) *program {
 		return nil
 	}
 	return r.program(cfg, path)
+}
+
+// sameDir reports whether two paths lead to one directory, through symbolic links.
+func sameDir(a, b string) bool {
+	x, err := os.Stat(a)
+	y, other := os.Stat(b)
+	return err == nil && other == nil && os.SameFile(x, y)
 }
 
 // LocalModule returns the source that a module block in dir refers to, if it is a path or a module

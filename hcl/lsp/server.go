@@ -12,6 +12,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"strings"
 	"sync"
 
 	"github.com/creachadair/jrpc2"
@@ -39,7 +40,7 @@ var ErrNoShutdown = errors.New("the editor ended the connection without a shutdo
 func Serve(ctx context.Context, in io.Reader, out io.WriteCloser, o Options) error {
 	s := &server{Options: o, language: newLanguage(o.Providers), open: documents{}, changed: make(chan struct{}, 1), exit: make(chan struct{})}
 	conn := jrpc2.NewServer(s.methods(), &jrpc2.ServerOptions{AllowPush: true, DisableBuiltin: true, Concurrency: 1})
-	conn.Start(channel.LSP(in, out))
+	conn.Start(anyCharset{channel.LSP(in, out)})
 	ended := make(chan struct{})
 	// Both may stay behind when the program ends: nothing interrupts reading from an
 	// editor that keeps its end open, nor writing to one that doesn't read.
@@ -62,6 +63,18 @@ func Serve(ctx context.Context, in io.Reader, out io.WriteCloser, o Options) err
 		return ErrNoShutdown
 	}
 	return nil
+}
+
+// anyCharset also takes messages with "charset=utf8", as the protocol recommends for older editors.
+type anyCharset struct{ channel.Channel }
+
+func (c anyCharset) Recv() ([]byte, error) {
+	msg, err := c.Channel.Recv()
+	var other *channel.ContentTypeMismatchError
+	if errors.As(err, &other) && strings.HasSuffix(strings.ToLower(other.Got), "charset=utf8") {
+		err = nil
+	}
+	return msg, err
 }
 
 type server struct {

@@ -3,13 +3,14 @@ package cli
 import (
 	"bytes"
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
+	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -45,7 +46,7 @@ func (a *app) format(o fmtOptions, args []string) int {
 	var ds diag.List
 	unformatted := false
 	for _, file := range formatFiles(args, o.recursive, &ds) {
-		src, err := os.ReadFile(file)
+		src, err := limits.ReadFile(os.DirFS(filepath.Dir(file)), filepath.Base(file))
 		if err != nil {
 			ds = append(ds, problem("File cannot be read", "%s: %s.", file, reason(err))...)
 			continue
@@ -60,7 +61,7 @@ func (a *app) format(o fmtOptions, args []string) int {
 		}
 		unformatted = true
 		if o.list {
-			a.out.Println(file)
+			a.out.Println(view.Printable(file))
 		}
 		if o.diff {
 			a.out.PrintDiff(file, string(src), string(out))
@@ -107,7 +108,7 @@ func formatFiles(args []string, recursive bool, ds *diag.List) []string {
 }
 
 func (a *app) formatStdin(o fmtOptions) int {
-	src, err := io.ReadAll(a.Stdin)
+	src, err := limits.Read(a.Stdin)
 	if err != nil {
 		return a.fail(asList(err, "Standard input cannot be read"))
 	}

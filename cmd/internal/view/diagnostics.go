@@ -145,7 +145,8 @@ func (s *Stream) excerpt(b *strings.Builder, d diag.Diagnostic, src Sources) {
 	if src != nil && at.Start.Line > 0 {
 		line, ok = lineOf(src(at.File), at.Start.Line)
 	}
-	if !ok {
+	// The line of a generated file may fill many screens.
+	if head, line = Printable(head), Printable(line); !ok || len(line) > 2000 {
 		b.WriteString(head + "\n")
 		return
 	}
@@ -203,6 +204,15 @@ func blank(text string) string {
 // PrintDiagnostics shows a list, sorted, with excerpts of the sources.
 func (s *Stream) PrintDiagnostics(list diag.List, src Sources) {
 	s.Print(s.diagnostics(list.Sorted(), src))
+}
+
+// Printable makes one line safe for a terminal, like oneLine, but keeps its tabs.
+func Printable(line string) string {
+	parts := strings.Split(line, "\t")
+	for i, p := range parts {
+		parts[i] = oneLine(p)
+	}
+	return strings.Join(parts, "\t")
 }
 
 // clean makes text of several lines safe for a terminal; see oneLine.

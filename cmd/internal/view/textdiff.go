@@ -276,7 +276,10 @@ func diffList(out *[]string, path string, before, after []any) {
 // PrintDiff shows how a file of the user's changes, in a form that patch reads.
 func (s *Stream) PrintDiff(file, before, after string) {
 	var b strings.Builder
-	for _, l := range diffLines(file, before, after) {
+	for _, l := range diffLines(Printable(file), before, after) {
+		if s.TTY { // patch needs the exact lines
+			l = Printable(l)
+		}
 		switch {
 		case strings.HasPrefix(l, "+++"), strings.HasPrefix(l, "---"):
 			l = s.paint(bold, l)

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -18,10 +19,10 @@ import (
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images/commit"
 )
 
@@ -200,7 +201,7 @@ func addFiles(t map[string]function.Function, e Env) {
 	})
 	t["templatestring"] = templateFunc(t, "template", func(text string) (string, hcl.Expression, error) {
 		const name = "the template"
-		x, ds := hclsyntax.ParseTemplate([]byte(text), "", hcl.InitialPos)
+		x, ds := limits.Template([]byte(text), "")
 		if ds.HasErrors() {
 			return name, nil, templateError(name, ds)
 		}
@@ -281,6 +282,11 @@ func (e Env) glob(dir, pattern string) ([]string, error) {
 	if err != nil {
 		return nil, e.explain(dir, err)
 	}
+	// A link whose target is gone isn't a file.
+	names = slices.DeleteFunc(names, func(name string) bool {
+		_, err := fs.Stat(fsys, name)
+		return errors.Is(err, fs.ErrNotExist)
+	})
 	sort.Strings(names)
 	if !inFS {
 		e.Files.remember(full+"/"+pattern, []byte(strings.Join(names, "\n")))
@@ -298,7 +304,7 @@ func (e Env) template(p string) (hcl.Expression, error) {
 	if x := e.Files.templates[key]; x != nil {
 		return x, nil
 	}
-	x, ds := hclsyntax.ParseTemplate([]byte(src), p, hcl.InitialPos)
+	x, ds := limits.Template([]byte(src), p)
 	if ds.HasErrors() {
 		return nil, templateError("the template "+p, ds)
 	}

@@ -4,7 +4,7 @@
 //
 // All of them are pure: the same arguments and files give the same value, so
 // there is no timestamp, uuid or bcrypt. It imports go-cty, the contract of the
-// providers (for the sensitive mark) and images/commit, and nothing else of the project. Start
+// providers (for the sensitive mark), hcl/limits and images/commit, and nothing else of the project. Start
 // reading at Table; the documentation is in docs.go.
 package functions
 
@@ -54,7 +54,7 @@ func Table(e Env) map[string]function.Function {
 		"flatten": stdlib.FlattenFunc, "index": indexFunc, "keys": stdlib.KeysFunc, "length": lengthFunc,
 		"lookup": lookupFunc, "matchkeys": matchKeysFunc, "merge": stdlib.MergeFunc, "one": oneFunc,
 		"range": stdlib.RangeFunc, "reverse": stdlib.ReverseListFunc, "setintersection": stdlib.SetIntersectionFunc,
-		"setproduct": stdlib.SetProductFunc, "setsubtract": stdlib.SetSubtractFunc, "setunion": stdlib.SetUnionFunc,
+		"setproduct": setProductFunc, "setsubtract": stdlib.SetSubtractFunc, "setunion": stdlib.SetUnionFunc,
 		"slice": stdlib.SliceFunc, "sort": stdlib.SortFunc, "transpose": transposeFunc, "values": stdlib.ValuesFunc,
 		"zipmap": stdlib.ZipmapFunc,
 

@@ -1,0 +1,153 @@
+// Package limits reads and parses HCL within limits. HCL's parser and evaluator recurse without
+// one, and a stack overflow can't be turned into an error. It imports nothing of the project.
+package limits
+
+import (
+	"fmt"
+	"io"
+	"io/fs"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/hashicorp/hcl/v2/json"
+	"github.com/zclconf/go-cty/cty"
+)
+
+const (
+	// MostBytes is the size of the largest file of HCL.
+	MostBytes = 16 << 20
+	// Deepest is how far text may be nested. An operator nests its operands, so it counts too.
+	Deepest = 1000
+)
+
+// ErrTooLarge says that a file has more than MostBytes.
+var ErrTooLarge = fmt.Errorf("it is larger than the limit of %d MB; split it into several files", MostBytes>>20)
+
+// Read reads at most MostBytes.
+func Read(r io.Reader) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(r, MostBytes+1))
+	if len(text) > MostBytes {
+		return nil, ErrTooLarge
+	}
+	return text, err
+}
+
+// ReadFile reads a file of at most MostBytes.
+func ReadFile(fsys fs.FS, name string) ([]byte, error) {
+	if info, err := fs.Stat(fsys, name); err == nil && info.Size() > MostBytes {
+		return nil, ErrTooLarge
+	}
+	return fs.ReadFile(fsys, name)
+}
+
+// Config parses a file of the native syntax. The body is never nil.
+func Config(src []byte, name string) (*hclsyntax.Body, hcl.Diagnostics) {
+	if ds := nesting(src, name, hclsyntax.LexConfig); ds != nil {
+		return &hclsyntax.Body{}, ds
+	}
+	f, ds := hclsyntax.ParseConfig(src, name, hcl.InitialPos)
+	return f.Body.(*hclsyntax.Body), ds
+}
+
+// JSON parses a file of the JSON syntax. The body is never nil.
+func JSON(src []byte, name string) (hcl.Body, hcl.Diagnostics) {
+	// The native lexer understands JSON, with the templates in its strings.
+	if ds := nesting(src, name, hclsyntax.LexConfig); ds != nil {
+		return hcl.EmptyBody(), ds
+	}
+	f, ds := json.Parse(src, name)
+	if f == nil {
+		return hcl.EmptyBody(), ds
+	}
+	return f.Body, ds
+}
+
+// Expression parses one expression.
+func Expression(src []byte, name string) (hclsyntax.Expression, hcl.Diagnostics) {
+	if ds := nesting(src, name, hclsyntax.LexExpression); ds != nil {
+		return &hclsyntax.LiteralValueExpr{Val: cty.DynamicVal}, ds
+	}
+	return hclsyntax.ParseExpression(src, name, hcl.InitialPos)
+}
+
+// Template parses a template.
+func Template(src []byte, name string) (hclsyntax.Expression, hcl.Diagnostics) {
+	if ds := nesting(src, name, hclsyntax.LexTemplate); ds != nil {
+		return nil, ds
+	}
+	return hclsyntax.ParseTemplate(src, name, hcl.InitialPos)
+}
+
+type lexer func([]byte, string, hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics)
+
+// nesting refuses text that is nested too deeply. It looks at growing beginnings of the text,
+// because tokens need a hundred times the memory of their text.
+func nesting(src []byte, name string, lex lexer) hcl.Diagnostics {
+	for n := 256 << 10; len(src) > Deepest; n *= 8 {
+		tokens, _ := lex(src[:min(n, len(src))], name, hcl.InitialPos) // the parser reports these errors
+		if at := tooDeep(tokens); at != nil {
+			return hcl.Diagnostics{{Severity: hcl.DiagError, Summary: "Nested too deeply", Subject: at,
+				Detail: fmt.Sprintf("Brackets, blocks and operators are nested more than %d levels deep here. "+
+					"Move parts of the expression into local values.", Deepest)}}
+		}
+		if n >= len(src) {
+			break
+		}
+	}
+	return nil
+}
+
+// level is an open bracket, with the operators since its last separator.
+type level struct {
+	open      hclsyntax.TokenType
+	operators int
+}
+
+// tooDeep returns the place of the first token beyond the limit, nil for none.
+func tooDeep(tokens hclsyntax.Tokens) *hcl.Range {
+	stack := []level{{open: hclsyntax.TokenOBrace}}
+	depth, directives := 0, 0
+	for i, t := range tokens {
+		top := &stack[len(stack)-1]
+		switch t.Type {
+		case hclsyntax.TokenOBrace, hclsyntax.TokenOBrack, hclsyntax.TokenOParen,
+			hclsyntax.TokenTemplateInterp, hclsyntax.TokenTemplateControl:
+			if t.Type == hclsyntax.TokenOBrack { // a[0][1] nests, too
+				top.operators, depth = top.operators+1, depth+1
+			}
+			stack, depth = append(stack, level{open: t.Type}), depth+1
+		case hclsyntax.TokenCBrace, hclsyntax.TokenCBrack, hclsyntax.TokenCParen, hclsyntax.TokenTemplateSeqEnd:
+			if len(stack) > 1 {
+				stack, depth = stack[:len(stack)-1], depth-1-top.operators
+			}
+		case hclsyntax.TokenComma, hclsyntax.TokenNewline, hclsyntax.TokenComment:
+			endsLine := t.Type != hclsyntax.TokenComment || t.Bytes[len(t.Bytes)-1] == '\n'
+			if t.Type == hclsyntax.TokenComma || endsLine && top.open == hclsyntax.TokenOBrace {
+				top.operators, depth = 0, depth-top.operators
+			}
+		case hclsyntax.TokenIdent:
+			if i > 0 && tokens[i-1].Type == hclsyntax.TokenTemplateControl {
+				directives += nests[string(t.Bytes)]
+			}
+		default:
+			if operators[t.Type] {
+				top.operators, depth = top.operators+1, depth+1
+			}
+		}
+		if depth+directives > Deepest {
+			return &t.Range
+		}
+	}
+	return nil
+}
+
+// nests says how the directives of templates change the depth.
+var nests = map[string]int{"if": 1, "for": 1, "endif": -1, "endfor": -1}
+
+var operators = map[hclsyntax.TokenType]bool{
+	hclsyntax.TokenStar: true, hclsyntax.TokenSlash: true, hclsyntax.TokenPlus: true, hclsyntax.TokenMinus: true,
+	hclsyntax.TokenPercent: true, hclsyntax.TokenEqualOp: true, hclsyntax.TokenNotEqual: true,
+	hclsyntax.TokenLessThan: true, hclsyntax.TokenLessThanEq: true, hclsyntax.TokenGreaterThan: true,
+	hclsyntax.TokenGreaterThanEq: true, hclsyntax.TokenAnd: true, hclsyntax.TokenOr: true,
+	hclsyntax.TokenBang: true, hclsyntax.TokenQuestion: true,
+}
