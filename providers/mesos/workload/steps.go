@@ -2,7 +2,6 @@ package workload
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -46,7 +45,12 @@ func (s Step) baseline() *census {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
 	before := *s.before
-	before.peaks = maps.Clone(s.c.peaks[s.agent])
+	before.peaks = map[appKey]int{}
+	for k, n := range s.c.peaks {
+		if k.agent == "" || k.agent == s.agent {
+			before.peaks[k.appKey] = n
+		}
+	}
 	return &before
 }
 
@@ -58,24 +62,19 @@ func (s Step) watch(f plan.Facts) *census {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
 	if s.c.peaks == nil {
-		s.c.peaks = map[string]map[appKey]int{}
-	}
-	if s.c.peaks[s.agent] == nil {
-		s.c.peaks[s.agent] = map[appKey]int{}
+		s.c.peaks = map[peakKey]int{}
 	}
 	for _, a := range now.apps {
-		if peaks := s.c.peaks[s.agent]; len(a.on(s.agent)) > 0 {
-			peaks[a.key()] = max(peaks[a.key()], a.Serving)
+		k := peakKey{appKey: a.key()}
+		if a.Prefix == "" {
+			k.agent = s.agent
+		}
+		if len(a.on(s.agent)) > 0 {
+			s.c.peaks[k] = max(s.c.peaks[k], a.Serving)
 		}
 	}
 	return now
 }
-
-// goal returns how many tasks of an app must serve before it counts as complete.
-type goal func(now *census, a App) int
-
-func (s Step) wanted(_ *census, a App) int   { return a.Wanted }
-func (s Step) served(now *census, a App) int { return now.served(a, s.baseline()) }
 
 // verdict is what may happen on the agent now.
 type verdict struct {
@@ -91,6 +90,7 @@ func (s Step) judge(now *census, drains bool) (v verdict) {
 	if why := now.blind(s.before, alive); why != "" {
 		return verdict{waits: []string{why}}
 	}
+	before := s.baseline()
 	for _, a := range now.apps {
 		here := a.on(s.agent)
 		if drains { // a task that has never served is no loss
@@ -102,7 +102,7 @@ func (s Step) judge(now *census, drains bool) (v verdict) {
 		if len(here) <= max(0, a.Spare()) {
 			continue
 		}
-		whole := a.Serving >= a.Wanted || drains && a.Serving >= s.served(now, a)
+		whole := a.Serving >= a.Wanted || drains && a.Serving >= now.served(a, before)
 		movable := drains && len(here) > 1 && a.End != nil && a.Room(s.others(now)) > a.Serving-len(here)
 		if whole && !movable {
 			continue
@@ -209,7 +209,8 @@ func (s Step) Recovered() plan.Operation {
 		if !slices.ContainsFunc(before.apps, func(a App) bool { return a.Serving > 0 }) && len(before.peaks) == 0 {
 			return nil // nothing served
 		}
-		return s.lacking(s.read(f), s.before, s.served)
+		now := s.read(f)
+		return s.lacking(now, before, func(a App) int { return now.served(a, before) })
 	})
 	w.Timeout, w.Hint = s.timeout, hint
 	return w
@@ -219,14 +220,15 @@ func (s Step) Recovered() plan.Operation {
 // they were complete before that run, so the step continues without them after a while.
 func (s Step) Resumed() plan.Operation {
 	w := s.wait("the apps that an earlier run moved from "+s.host+" to recover", func(f plan.Facts) []string {
-		return s.lacking(s.read(f), &census{}, s.wanted)
+		return s.lacking(s.read(f), &census{}, func(a App) int { return a.Wanted })
 	})
 	w.Timeout, w.Anyway = min(s.timeout, startPatience), true
 	return w
 }
 
-// lacking describes the incomplete apps among those that lost a task on the agent since a census.
-func (s Step) lacking(now, since *census, complete goal) (waits []string) {
+// lacking describes the apps that lost a task on the agent since a census, and have fewer serving
+// tasks than they need.
+func (s Step) lacking(now, since *census, need func(App) int) (waits []string) {
 	lost := now.endedSince(since, func(t mesosTask) bool { return t.Agent.Value == s.agent })
 	if why := now.blind(s.before, lost); why != "" {
 		return []string{why}
@@ -234,7 +236,7 @@ func (s Step) lacking(now, since *census, complete goal) (waits []string) {
 	for _, a := range now.apps {
 		was, _ := since.app(a.key())
 		affected := now.noTasks != "" || len(was.on(s.agent)) > 0 || slices.ContainsFunc(lost, a.owns)
-		if affected && a.Serving < complete(now, a) {
+		if affected && a.Serving < need(a) {
 			waits = append(waits, a.state())
 		}
 	}

@@ -118,6 +118,16 @@ func TestWaitsEndWithAReason(t *testing.T) {
 	}
 }
 
+// With max_failures a rollout continues after a failed agent, but not at the cost of the same app.
+func TestAppThatTheRunHasHurt(t *testing.T) {
+	m := newModel(3)
+	a := m.run(modelApp{name: "web", wanted: 3, budget: 1, perAgent: 1, start: 1e6}, "a1", "a2", "a3")
+	m.roll([]string{"a1"})
+	if next := m.step("a2"); m.do(next.Ready(), next.Drain()) == "" || a.least != 2 {
+		t.Errorf("the next agent was drained, and %d tasks served", a.least)
+	}
+}
+
 // The way back of an agent drains it again, although the task that it waited for doesn't serve.
 func TestStartingTasksDontBlockTheirOwnDrain(t *testing.T) {
 	m := newModel(2)

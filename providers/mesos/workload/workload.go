@@ -98,9 +98,17 @@ type Cluster struct {
 	mu     sync.Mutex
 	bodies []*byte
 	parsed *census
-	// peaks has, by id of an agent, the most tasks that each of its apps had serving while its step
-	// waited to begin. An app may have recovered since the plan read it, and must then stay so.
-	peaks map[string]map[appKey]int
+	// peaks has the most tasks of an app that served while one of its agents waited for its drain.
+	// An app that has recovered since the plan must stay so, and one that this run has hurt mustn't
+	// pass for one that was already unhealthy.
+	peaks map[peakKey]int
+}
+
+// peakKey names an agent only for a framework without a Platform: its tasks may finish, so its
+// peak doesn't hold for later steps.
+type peakKey struct {
+	appKey
+	agent string
 }
 
 // Queries implements plan.Spec.
