@@ -18,6 +18,9 @@ type Rollout struct {
 	// Working is the last state in which the lane's members served, by resource address. A member
 	// whose change fails returns to it. It is dropped when the rollout ends well.
 	Working map[string]Past `json:"working,omitempty"`
+	// Removed are the hosts that it removed, each with a group that it left, or "". Such a host
+	// loses its own record with its ledger.
+	Removed map[string]string `json:"removed,omitempty"`
 	// Ended and Step, like Since and Late of a Past, are written by older releases. They are kept
 	// for these, and not used.
 	Ended bool   `json:"ended,omitempty"`

@@ -98,7 +98,7 @@ func TestFullLedgersStay(t *testing.T) {
 	}
 	mustWalk(t, mustMake(t, hosts(names[1:]), w, Options{}), w)
 	for _, name := range names {
-		if strings.Contains(string(w.lanes[name].ledger), `"h0"`) {
+		if l, _ := ParseLedger(w.lanes[name].ledger); l.Members["h0"] != (MemberRef{}) {
 			t.Errorf("%s still lists the host that left", name)
 		}
 	}

@@ -9,8 +9,37 @@ import (
 // once for the whole rollout, and once as the working state of the member that it belongs to.
 // Every way back is a plan towards one of these records; see rollback.go and restore.go.
 
-// record records what an item is about to replace. The first change of a rollout on a lane drops
-// the record of the previous one.
+// rollout returns the lane's record of the plan's rollout. It replaces that of the previous one.
+func (b *book) rollout(p *Plan) *Rollout {
+	if !b.ledger.Last.is(p.rollout) {
+		b.ledger.Last = &Rollout{ID: p.rollout.ID, Begun: p.rollout.Begun, Changed: map[string]Past{}}
+	}
+	return b.ledger.Last
+}
+
+// removedHosts returns the hosts that the plan removes; see Rollout.Removed.
+func (p *Plan) removedHosts() map[string]string {
+	out := map[string]string{}
+	for _, it := range p.Items {
+		_, declared := p.desired.Members[it.Lane]
+		if it.Removal && !declared && !it.Elsewhere && !it.entry.Shared && len(it.Change.Ops) > 0 && !p.Options.Destroy {
+			out[it.Lane] = max(out[it.Lane], it.Group)
+		}
+	}
+	return out
+}
+
+// recordRemoved records the hosts that a run removes, on a lane that stays.
+func (b *book) recordRemoved(p *Plan, removed map[string]string) {
+	if len(removed) > 0 && !b.gone {
+		last := b.rollout(p)
+		all := maps.Clone(removed)
+		maps.Copy(all, last.Removed)
+		last.Removed = all
+	}
+}
+
+// record records what an item is about to replace.
 func (b *book) record(p *Plan, it *Item, l Lane) {
 	if p.Options.Destroy {
 		b.ledger.Last = nil
@@ -20,10 +49,7 @@ func (b *book) record(p *Plan, it *Item, l Lane) {
 	if len(things) == 0 && (it.Gate || len(it.Change.Ops) == 0) {
 		return // a member that returns into service, something that is forgotten
 	}
-	if !b.ledger.Last.is(p.rollout) {
-		b.ledger.Last = &Rollout{ID: p.rollout.ID, Begun: p.rollout.Begun, Changed: map[string]Past{}}
-	}
-	last, addr := b.ledger.Last, string(it.Addr)
+	last, addr := b.rollout(p), string(it.Addr)
 	if it.Group != "" && !b.begun[it.Group] {
 		b.begun[it.Group] = true
 		b.recordWorking(p, it.Group, it.Lane, l)

@@ -37,12 +37,14 @@ func (p *Plan) planBack(ctx context.Context, kept []*Resource, read *reading, la
 		_, runs[r.Key()] = r.Spec.(Reverter)
 	}
 	var stays []string
+	removed := map[string]string{}
 	for _, lane := range read.lanes {
 		l := read.ledgers[lane]
 		if l == nil || !l.Last.is(last) {
 			continue
 		}
 		p.Last.Hosts = append(p.Last.Hosts, lane)
+		maps.Copy(removed, l.Last.Removed)
 		for _, a := range inOrder(l.Last.Changed) {
 			if k, past := Key(Addr(a), lane), l.Last.Changed[a]; len(past.Things) > 0 || past.Noted != nil && runs[k] {
 				todo[k] = past
@@ -50,6 +52,14 @@ func (p *Plan) planBack(ctx context.Context, kept []*Resource, read *reading, la
 				stays = append(stays, k)
 			}
 		}
+	}
+	for _, host := range slices.Sorted(maps.Keys(removed)) {
+		if group := removed[host]; group != "" {
+			return diag.List{{Kind: diag.Refused, Summary: "Refused as unsafe", Detail: fmt.Sprintf(
+				"The last rollout removed %s from %s. A rollback doesn't add members: "+
+					"add the host to the configuration again, and apply.", host, group)}}
+		}
+		stays = append(stays, "the removed host "+host)
 	}
 	rs := p.backResources(kept, todo)
 	more := map[string][]Query{}

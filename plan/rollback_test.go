@@ -235,3 +235,25 @@ func TestRollbackAfterLimit(t *testing.T) {
 		}
 	}
 }
+
+// A removed host has no ledger any more. The others remember its removal, so a rollback neither
+// overlooks it nor undoes the rollout before it.
+func TestRollbackOfRemovedHost(t *testing.T) {
+	for _, group := range []string{"g", ""} {
+		w := newWorld("m1", "m2", "m3", "m4")
+		mk := func(n int, value string) *Desired {
+			d, _ := cluster(n, value, oneByOne)
+			for _, r := range d.Resources {
+				r.Group = group
+			}
+			return d
+		}
+		for _, d := range []*Desired{mk(4, "1"), mk(4, "2"), mk(3, "2")} {
+			mustWalk(t, mustMake(t, d, w, Options{}), w)
+		}
+		p, ds := Make(context.Background(), mk(3, "2"), w, Options{Rollback: true})
+		if !p.Empty() || len(ds) != 1 || !strings.Contains(ds[0].Detail, "m4") || ds.HasErrors() != (group != "") {
+			t.Errorf("group %q: %+v, %v", group, p.Summary(), ds)
+		}
+	}
+}

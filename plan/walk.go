@@ -69,8 +69,10 @@ func Walk(ctx context.Context, p *Plan, lanes Lanes, o WalkOptions) (*Result, di
 	w := &walker{p: again, lanes: locked, o: o, s: rollout.NewSchedule(again.ix.g, again.rows, again.groups), books: map[string]*book{},
 		results: make(chan batchResult), res: res, disturbed: map[string]bool{}, restored: map[string]bool{},
 		rested: map[int]bool{}, looking: map[int]bool{}, silent: map[string]bool{}, all: lanes, current: true}
+	removed := again.removedHosts()
 	for _, n := range touched {
 		w.books[n] = again.book(n, o.Holder)
+		w.books[n].recordRemoved(again, removed)
 	}
 	ds = w.run(ctx)
 	res.Elapsed = time.Since(began)
