@@ -108,6 +108,7 @@ func Start(c Config) *Workload {
 func (w *Workload) Stop() error {
 	w.cancel()
 	<-w.done
+	w.http.CloseIdleConnections() // they would count as users of the masters
 	return w.err
 }
 
