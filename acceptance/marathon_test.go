@@ -170,6 +170,11 @@ func TestAcceptanceMarathon(t *testing.T) {
 
 	t.Run("jobs", func(t *testing.T) { runJobs(t, s, d) })
 
+	t.Run("commands go through the next host", func(t *testing.T) {
+		defer edit(t, d, "hosts.cf.hcl", `host "m1" {`, "host \"m1\" {\n  port = 1")()
+		want(t, must(t, d, 0, "job", "list").Stdout, `job\.`)
+	})
+
 	t.Run("a flag goes round, leader last", func(t *testing.T) {
 		leads, err := leaderOf(instances[0])
 		if err != nil {

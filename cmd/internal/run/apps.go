@@ -13,8 +13,12 @@ import (
 )
 
 // named finds an app.
-func (o *opened) named(name string) (*plan.Resource, diag.List) {
-	return named("app", apps(o.config), name, func(r *plan.Resource) string { return r.Spec.(app.Resource).App.Name() })
+func (o *opened) named(ctx context.Context, name string) (*plan.Resource, diag.List) {
+	r, ds := named("app", apps(o.config), name, func(r *plan.Resource) string { return r.Spec.(app.Resource).App.Name() })
+	if ds != nil {
+		return nil, ds
+	}
+	return o.reached(ctx, r)[0], nil
 }
 
 // Apps tells how the apps are.
@@ -22,21 +26,22 @@ func (s *Session) Apps(ctx context.Context) ([]view.App, diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	asked := map[string][]plan.Query{}
-	s.askApps(asked)
+	list := s.reached(ctx, apps(s.config)...)
+	askApps(list, asked)
 	facts, errs := s.read(ctx, asked)
-	return s.appsIn(facts), Ended(ctx, hostProblems(errs))
+	return appsIn(list, facts), Ended(ctx, hostProblems(errs))
 }
 
-func (o *opened) askApps(asked map[string][]plan.Query) {
-	for _, r := range apps(o.config) {
+func askApps(list []*plan.Resource, asked map[string][]plan.Query) {
+	for _, r := range list {
 		a := r.Spec.(app.Resource).App
 		asked[r.Lane] = append(append(asked[r.Lane], a.Queries()...), a.Tasks())
 	}
 }
 
 // appsIn are the apps whose hosts have answered.
-func (o *opened) appsIn(facts map[string]plan.Facts) (out []view.App) {
-	for _, r := range apps(o.config) {
+func appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out []view.App) {
+	for _, r := range list {
 		if facts[r.Lane] == nil {
 			continue
 		}
@@ -71,7 +76,7 @@ type Act func(app.Resource, app.Ask) (plan.Spec, error)
 func (s *Session) Act(ctx context.Context, name string, of Act, o plan.Options, how How) diag.List {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r, ds := s.named(name)
+	r, ds := s.named(ctx, name)
 	var spec plan.Spec
 	if ds == nil {
 		var err error
@@ -127,7 +132,7 @@ type executor interface {
 func (s *Session) Inside(ctx context.Context, name string, which app.Which, command []string, t ssh.Terminal) (status int, ds diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r, ds := s.named(name)
+	r, ds := s.named(ctx, name)
 	if ds != nil {
 		return 0, ds
 	}
@@ -161,7 +166,7 @@ func (o *opened) hostOf(names []string) string {
 func (s *Session) Logs(ctx context.Context, name, file string, last int, follow time.Duration, tell func([]app.Written)) diag.List {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r, ds := s.named(name)
+	r, ds := s.named(ctx, name)
 	if ds != nil {
 		return ds
 	}

@@ -17,11 +17,12 @@ func (s *Session) Jobs(ctx context.Context) (out []view.Job, ds diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	asked := map[string][]plan.Query{}
-	for _, r := range jobs(s.config) {
+	list := s.reached(ctx, jobs(s.config)...)
+	for _, r := range list {
 		asked[r.Lane] = append(asked[r.Lane], r.Spec.Queries()...)
 	}
 	facts, errs := s.read(ctx, asked)
-	for _, r := range jobs(s.config) {
+	for _, r := range list {
 		if facts[r.Lane] != nil {
 			j := r.Spec.(metronome.Job)
 			out = append(out, view.Job{Address: string(r.Addr), Name: j.Name(), State: j.State(facts[r.Lane])})
@@ -36,6 +37,7 @@ func (s *Session) runs(ctx context.Context, name string) (*plan.Resource, []metr
 	if ds != nil {
 		return nil, nil, ds
 	}
+	r = s.reached(ctx, r)[0]
 	runs, ds := s.runsOf(ctx, r)
 	return r, runs, ds
 }

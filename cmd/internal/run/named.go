@@ -1,6 +1,7 @@
 package run
 
 import (
+	"context"
 	"strings"
 
 	"github.com/clusterform/clusterform/hcl/eval"
@@ -33,6 +34,18 @@ func labels(block string, list []*plan.Resource) (out []string) {
 		out = append(out, strings.TrimPrefix(string(r.Addr), block+"."))
 	}
 	return out
+}
+
+// reached moves apps or jobs to the first host of their platform that is reachable.
+func (o *opened) reached(ctx context.Context, list ...*plan.Resource) []*plan.Resource {
+	reachable := map[string]bool{}
+	return plan.Reached(list, func(lane string) bool {
+		if _, tried := reachable[lane]; !tried {
+			_, err := o.lanes.Open(ctx, lane)
+			reachable[lane] = err == nil
+		}
+		return reachable[lane]
+	})
 }
 
 // named finds an app or job by its address, its label, or its name on the platform.

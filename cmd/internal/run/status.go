@@ -32,7 +32,8 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 		}
 	}
 	ask(rs)
-	s.askApps(asked)
+	list := s.reached(ctx, apps(s.config)...)
+	askApps(list, asked)
 	began := time.Now()
 	read, errs := s.readings(ctx, asked)
 	took := time.Since(began)
@@ -52,7 +53,7 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 		in := plan.Input{Facts: facts[r.Lane], Lanes: facts}
 		out = append(out, placed(r, status(r, in), errs[r.Lane] != nil)...)
 	}
-	for _, a := range s.appsIn(facts) {
+	for _, a := range appsIn(list, facts) {
 		out = append(out, a.Report())
 	}
 	out = append(append(out, clocks(facts, began, took)...), lastChange(read)...)
