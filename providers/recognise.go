@@ -1,6 +1,7 @@
 package providers
 
 import (
+	"fmt"
 	"maps"
 	"math"
 	"regexp"
@@ -33,6 +34,8 @@ type Survey struct {
 
 	// Unclear is what no block can be made of, by host, as in "its disk is full".
 	Unclear map[string]string
+	// Foreign names the apps and jobs that belong to other configurations, by their owner.
+	Foreign map[string][]string
 
 	kinds map[string]*Recognise
 	found map[string][]Found
@@ -41,7 +44,8 @@ type Survey struct {
 
 // NewSurvey begins a survey for the blocks of these providers.
 func NewSurvey(w *World, ps []Provider) *Survey {
-	s := &Survey{World: w, Facts: map[string]plan.Facts{}, Unclear: map[string]string{}, kinds: map[string]*Recognise{}, found: map[string][]Found{}}
+	s := &Survey{World: w, Facts: map[string]plan.Facts{}, Unclear: map[string]string{},
+		Foreign: map[string][]string{}, kinds: map[string]*Recognise{}, found: map[string][]Found{}}
 	for _, p := range ps {
 		for _, b := range p.Blocks {
 			if b.Recognise != nil {
@@ -50,6 +54,18 @@ func NewSurvey(w *World, ps []Provider) *Survey {
 		}
 	}
 	return s
+}
+
+// Adoptable reports whether an object with this owner label may be adopted; nil is no label. It
+// notes those of other configurations.
+func (s *Survey) Adoptable(name string, owner any) bool {
+	if owner == nil || owner == s.Name {
+		return true
+	}
+	if by := fmt.Sprint(owner); !slices.Contains(s.Foreign[by], name) {
+		s.Foreign[by] = append(s.Foreign[by], name)
+	}
+	return false
 }
 
 // Ask returns the queries of all kinds that hosts haven't answered yet, by host.

@@ -6,6 +6,7 @@ package adopt
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -59,6 +60,10 @@ func Configuration(s *providers.Survey, hosts []write.Host, ps []providers.Provi
 	}
 	for _, why := range slices.Sorted(maps.Keys(by)) {
 		left = append(left, strings.Join(by[why], ", ")+": "+why)
+	}
+	for _, owner := range slices.Sorted(maps.Keys(s.Foreign)) {
+		left = append(left, fmt.Sprintf("%s: labelled as belonging to the configuration %q",
+			strings.Join(s.Foreign[owner], ", "), owner))
 	}
 	return c, left
 }

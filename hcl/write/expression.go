@@ -46,6 +46,8 @@ func (w *writer) value(v cty.Value, p place) string {
 	switch t := v.Type(); {
 	case v.IsNull():
 		return "null"
+	case t == cty.String && urlPassword.MatchString(v.AsString()):
+		return "var." + w.secret(v.AsString(), p, false)
 	case t == cty.String:
 		return w.text(v.AsString(), p)
 	case t.IsObjectType() || t.IsMapType():
@@ -75,6 +77,8 @@ func (w *writer) value(v cty.Value, p place) string {
 	}
 	return string(hclwrite.TokensForValue(v).Bytes())
 }
+
+var urlPassword = regexp.MustCompile(`://[^/@\s]*:[^/@\s]+@`)
 
 var plain = regexp.MustCompile(`^(0|[1-9][0-9]{0,14}|true|false)$`)
 
@@ -145,7 +149,7 @@ func long(s string) string {
 }
 
 func key(s string) string {
-	if hclsyntax.ValidIdentifier(s) {
+	if hclsyntax.ValidIdentifier(s) && s != "for" { // that would begin a for expression
 		return s
 	}
 	return quoted(s)

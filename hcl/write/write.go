@@ -86,7 +86,7 @@ func (c Configuration) Files() []File {
 		if strings.HasSuffix(out[i].Name, ".hcl") {
 			text, ds := config.Format([]byte(out[i].Content), out[i].Name)
 			if ds.HasErrors() {
-				panic("write: " + ds[0].Error() + "\n" + out[i].Content)
+				panic("write: " + ds[0].Error()) // without the file, which may have secrets
 			}
 			out[i].Content = string(text)
 		}

@@ -44,6 +44,8 @@ func TestFiles(t *testing.T) {
 	b.SetList("list", []string{"${not} a %{template}", `a "quoted" word`, strings.Repeat("long ", 20)}, "")
 	b.SetText("text", "one\ntwo\nthree\nfour\n", "m1:/etc/some/file.conf")
 	b.Set("any", cty.ObjectVal(map[string]cty.Value{"a-b": cty.True, "c.d": cty.NumberFloatVal(1.5), "e": cty.EmptyTupleVal, "f": cty.NullVal(cty.String)}), "")
+	b.Set("any", cty.TupleVal([]cty.Value{b.Attrs["any"].Value, cty.ObjectVal(map[string]cty.Value{
+		"for": cty.StringVal("sales"), "uri": cty.StringVal("https://ci:open@files.example/a.tgz")})}), "")
 	for _, name := range []string{"one", "two"} {
 		var in providers.Body
 		in.Set("key", secret("the "+name+" ${key}"), "m1:/etc/keys")

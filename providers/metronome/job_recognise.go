@@ -36,8 +36,8 @@ var recognise = &providers.Recognise{
 			}
 			for _, raw := range all {
 				one, err := parse(raw)
-				owner, owned := definition.Member(one.def, "labels")[definition.OwnerLabel]
-				if err == nil && (!owned || owner == s.Name) { // others belong to another configuration
+				owner := definition.Member(one.def, "labels")[definition.OwnerLabel]
+				if err == nil && s.Adoptable(fmt.Sprint("the job ", one.def["id"]), owner) {
 					out = append(out, blockOf(h, one.def, m.Address(), labels))
 				}
 			}

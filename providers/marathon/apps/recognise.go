@@ -33,7 +33,7 @@ var recognise = &providers.Recognise{
 				continue
 			}
 			for _, def := range (&Marathons{}).read(allOf(h), answer.Body).definitions() {
-				if owner, owned := member(def, "labels")[ownerLabel]; !owned || owner == s.Name { // others belong to another configuration
+				if s.Adoptable(fmt.Sprint("the app ", def["id"]), member(def, "labels")[ownerLabel]) {
 					out = append(out, blockOf(Platform{Handle: h}, def, m.Address(), labels))
 				}
 			}

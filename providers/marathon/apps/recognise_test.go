@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 )
 
 // An app that is declared as it was recognised isn't deployed again.
@@ -35,5 +36,16 @@ func TestEssential(t *testing.T) {
 	}
 	if names := slices.Sorted(maps.Keys(objects(got["healthChecks"])[0])); !slices.Equal(names, []string{"intervalSeconds", "protocol"}) {
 		t.Errorf("left of the health check are %v", names)
+	}
+}
+
+// An app of another configuration isn't adopted, but named.
+func TestForeignAppsAreNamed(t *testing.T) {
+	s := providers.NewSurvey(&providers.World{Name: "prod"}, nil)
+	if !s.Adoptable("/a", nil) || !s.Adoptable("/b", "prod") || s.Adoptable("/c", "other") || s.Adoptable("/c", "other") {
+		t.Error("the wrong apps are adopted")
+	}
+	if len(s.Foreign) != 1 || !slices.Equal(s.Foreign["other"], []string{"/c"}) {
+		t.Errorf("named are %v", s.Foreign)
 	}
 }
