@@ -123,6 +123,9 @@ type Change struct {
 	// Final: once this change has begun, its member can't run with its old configuration, for
 	// example because a new version rewrites its data. If the member fails, it isn't restored.
 	Final bool
+	// Repairs: until this change is made, a task of the resource that ends may not start again.
+	// It comes before rollouts that end tasks.
+	Repairs bool
 	// Left: the resource differs from its declaration, and its Baseline covers the difference.
 	Left bool
 	// Notes are things worth knowing that are not part of the change: an

@@ -175,6 +175,7 @@ func (p *Plan) prove(read *reading) diag.List {
 			ds = append(ds, diag.Diagnostic{Summary: "Host cannot be changed", Host: it.Lane, Subject: p.desired.HostSource[it.Lane].Ptr(), Detail: fmt.Sprintf("Host %s: %s", it.Lane, why)})
 		}
 	}
+	p.repairsFirst()
 	ds = append(ds, p.rollouts(read)...)
 	ds = append(ds, p.kills()...)
 	ds = append(ds, p.inUse()...)

@@ -268,7 +268,9 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 	if r.Gone {
 		return r.remove(in, s)
 	}
-	c := plan.Change{Action: plan.Update, Deltas: s.Deltas}
+	// The platform replaces each task that ends with one of the version that isn't healthy yet.
+	unproved := s.Deployment != "" && s.Supersede && s.Healthy != "" && s.Healthy != s.Version
+	c := plan.Change{Action: plan.Update, Deltas: s.Deltas, Repairs: unproved}
 	switch {
 	case s.Unread != "":
 		c.Why = []string{"the platform doesn't answer yet, so this is decided when it does: " + s.Unread}
