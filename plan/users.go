@@ -58,6 +58,8 @@ type Inquiry struct {
 	Hosts []string // those that could be read, sorted
 	// Declared are the resources of the configuration, also those that the plan destroys.
 	Declared []*Resource
+	// Rollback says that the plan undoes a rollout, and with it some of what is declared.
+	Rollback bool
 
 	fates   fates
 	read    *reading
@@ -118,7 +120,8 @@ func (p *Plan) findUsers(ctx context.Context, read *reading, lanes Lanes) diag.L
 	if len(ending) == 0 {
 		return nil
 	}
-	q := &Inquiry{Name: p.Name, Declared: p.now.Resources, fates: p.fates(), read: read, tried: map[string]bool{}}
+	q := &Inquiry{Name: p.Name, Declared: p.now.Resources, fates: p.fates(), read: read, tried: map[string]bool{},
+		Rollback: p.Options.Rollback}
 	for _, lane := range read.lanes {
 		if _, declared := p.desired.Members[lane]; (declared || read.left[lane]) && read.answered(lane) {
 			q.Hosts = append(q.Hosts, lane)

@@ -38,7 +38,9 @@ func (r Resource) Find(q *plan.Inquiry, lane string) (out []plan.User, unknown s
 	for _, p := range g.proxies {
 		for _, route := range p.Spec.(proxy).routes {
 			taken := slices.ContainsFunc(g.ports, func(e endpoint) bool {
-				return e.port == route.port && !q.Ends(plan.Ident{Kind: claimKind, ID: e.claim})
+				// The rollout that added the app also added its routes, which go back with it.
+				undone := q.Rollback && e.claim == r.ID && e.route == route.route
+				return e.port == route.port && (undone || !q.Ends(plan.Ident{Kind: claimKind, ID: e.claim}))
 			})
 			if !taken && slices.Contains(usage.Ports, route.port) && !q.Destroys(p) {
 				out = append(out, plan.User{Name: fmt.Sprintf("the route %s of %s", route.address(), p.Addr)})
