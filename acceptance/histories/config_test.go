@@ -1,0 +1,302 @@
+package histories
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The hosts. m1 runs ZooKeeper, the master and the Marathon "main". m2 runs the Marathon "spare",
+// Metronome and the proxy.
+var (
+	agents    = []string{"a1", "a2", "a3", "a4"}
+	hosts     = append([]string{"m1", "m2"}, agents...)
+	marathons = map[string]string{"main": "m1", "spare": "m2"}
+)
+
+const (
+	// broken is the version of an app whose tasks never answer.
+	broken = "broken"
+	// An agent can't start with this flag.
+	brokenFlag, brokenValue = "http_credentials", "/nonexistent"
+	// releases is the number of archives; each holds the one file release-N.
+	releases = 3
+	zooCfg   = "/etc/zookeeper/conf/zoo.cfg"
+	proxyCfg = "/etc/haproxy/haproxy.cfg"
+)
+
+// config holds what steps change in the configuration. The numbers select values.
+type config struct {
+	agents                                          []string
+	timeout, rack, master, zookeeper, banner, files int
+	brokenAgents                                    bool
+	apps                                            map[string]app
+	jobs                                            map[string]job
+}
+
+type app struct {
+	platform, version string
+	instances         int
+	port              int    // fixed; 0 for any
+	route             string // needs a port
+}
+
+type job struct {
+	version int
+	cron    string
+}
+
+func firstConfig() config {
+	return config{
+		agents: agents[:3],
+		apps: map[string]app{
+			"web":  {platform: "main", version: "1", instances: 3},
+			"shop": {platform: "main", version: "1", instances: 2, port: 31080, route: "shop.example.com"},
+		},
+		jobs: map[string]job{"report": {1, "0 2 * * *"}},
+	}
+}
+
+// All apps, routes and jobs that steps may declare.
+var (
+	appNames   = []string{"web", "shop", "api", "blog"}
+	routeNames = []string{"shop.example.com", "store.example.com", "blog.example.com"}
+	jobNames   = []string{"report", "sweep"}
+)
+
+func (c config) clone() config {
+	c.agents, c.apps, c.jobs = slices.Clone(c.agents), maps.Clone(c.apps), maps.Clone(c.jobs)
+	return c
+}
+
+// expected returns what a configuration decides. "" stands for something that must not exist.
+func (c config) expected(s site) snapshot {
+	out := snapshot{}
+	when := func(exists bool, value string) string {
+		if exists {
+			return value
+		}
+		return ""
+	}
+	setFlag := func(host, name, value string) {
+		k := key{flagOf, host, name}
+		out[k], out[k.file()] = value, value
+	}
+	for _, h := range hosts {
+		member := slices.Contains(c.agents, h)
+		out[key{fileOf, h, "/etc/banner"}] = when(member || !isAgent(h), fmt.Sprint("banner ", c.banner))
+		if isAgent(h) {
+			setFlag(h, "executor_registration_timeout", when(member, fmt.Sprint(5+c.timeout, "mins")))
+			setFlag(h, "attributes/rack", when(member, fmt.Sprint("r", c.rack)))
+			setFlag(h, brokenFlag, when(member && c.brokenAgents, brokenValue))
+		}
+	}
+	setFlag("m1", "max_completed_frameworks", strconv.Itoa(50+c.master))
+	out[key{fileOf, "m1", zooCfg + " maxClientCnxns"}] = strconv.Itoa(60 + c.zookeeper)
+	for n := range releases {
+		name := fmt.Sprint("release-", n)
+		out[key{fileOf, "m2", "/opt/site/" + name}] = when(n == c.files, name)
+	}
+	for _, r := range routeNames {
+		out[key{routeOf, "m2", r}] = ""
+	}
+	var servers []string
+	for _, name := range appNames {
+		a := c.apps[name]
+		for platform := range marathons {
+			for field, value := range map[string]string{"version": a.version, "instances": strconv.Itoa(a.instances),
+				"limits": "64", "owner": "test"} {
+				out[key{appOf, platform + "/" + name, field}] = when(a.platform == platform, value)
+			}
+		}
+		if a.route != "" {
+			out[key{routeOf, "m2", a.route}] = name
+			for _, h := range c.agents {
+				servers = append(servers, fmt.Sprint(s.addresses[h], ":", a.port))
+			}
+		}
+	}
+	out[key{fileOf, "m2", proxyCfg}] = set(servers)
+	for _, name := range jobNames {
+		j, declared := c.jobs[name]
+		out[key{jobOf, "m2", name}] = when(declared, fmt.Sprintf("echo %d at %s", j.version, j.cron))
+	}
+	return out
+}
+
+func isAgent(host string) bool { return slices.Contains(agents, host) }
+
+// set returns words in order, each once.
+func set(words []string) string {
+	return strings.Join(slices.Compact(slices.Sorted(slices.Values(words))), " ")
+}
+
+// task is the command of all apps. It starts slowly, and then answers with its name and version.
+const task = `[ "$VERSION" != broken ] || exec sleep 9999; sleep $STARTUP; exec perl -MIO::Socket::INET -e '` +
+	`$SIG{PIPE} = "IGNORE";` +
+	`$s = IO::Socket::INET->new(LocalPort => $ENV{PORT_HTTP}, Listen => 64, ReuseAddr => 1) or die;` +
+	`while ($c = $s->accept) { while (<$c>) { last if /^\r?$/ }` +
+	`print $c "HTTP/1.0 200 OK\r\n\r\n$ENV{MARATHON_APP_ID} $ENV{VERSION}"; close $c }'`
+
+const clusterHCL = `
+clusterform { name = "test" }
+
+locals {
+  agents = [AGENTS]
+}
+
+zookeeper "main" {
+  hosts                  = host.m1
+  heap                   = "128MB"
+  max_client_connections = ZOOKEEPER
+}
+
+mesos "prod" {
+  version   = "MESOS"
+  source    = package_source.mesos
+  zookeeper = zookeeper.main
+
+  masters {
+    hosts = host.m1
+    flags = { max_completed_frameworks = "MASTER" }
+  }
+
+  agents "default" {
+    hosts          = local.agents
+    containerizers = ["mesos"]
+    isolators      = ["posix/cpu", "posix/mem"]
+    launcher       = "posix"
+    attributes     = { rack = "RACK" }
+    resources      = { cpus = 4, mem = "2GB", disk = "1GB", ports = "10000-32000" }
+    flags          = { systemd_enable_support = "false", executor_registration_timeout = "TIMEOUT"BROKEN }
+    start_timeout  = "LIMIT"
+  }
+
+  rollout {
+    drain_timeout = "2m"
+  }
+}
+
+marathon "main" {
+  hosts   = host.m1
+  version = "1.10.26"
+  source  = package_source.marathon
+  mesos   = mesos.prod
+  flags   = { max_instances_per_offer = 1 }
+}
+
+marathon "spare" {
+  hosts   = host.m2
+  version = "1.10.26"
+  source  = package_source.marathon
+  mesos   = mesos.prod
+  zk_path = "/spare"
+  flags   = { framework_name = "spare" }
+}
+
+file "banner" {
+  on      = concat([host.m1, host.m2], local.agents)
+  path    = "/etc/banner"
+  content = "banner BANNER\n"
+}
+
+archive "site" {
+  on        = host.m2
+  path      = "/opt/site"
+  file      = "FILES"
+  exclusive = true
+}
+
+module "discovery" {
+  source = "clusterform://discovery"
+  hosts  = [host.m2]
+  agents = local.agents
+  routes = concat(ROUTES)
+}
+`
+
+const metronomeHCL = `
+metronome "main" {
+  hosts   = host.m2
+  version = "0.6.48"
+  source  = package_source.metronome
+  mesos   = mesos.prod
+}
+`
+
+const appHCL = `
+app %q {
+  platform  = marathon.%s
+  command   = %q
+  env       = { VERSION = %q, STARTUP = "%.0f" }
+  instances = %d
+  cpus      = 0.1
+  memory    = "32MiB"
+  timeout   = %q
+
+  port "http" {%s}
+
+  marathon {
+    healthChecks    = [{ protocol = "MESOS_HTTP", path = "/", portIndex = 0, delaySeconds = 0, intervalSeconds = %.0f }]
+    upgradeStrategy = { minimumHealthCapacity = 0.5, maximumOverCapacity = %d }
+    resourceLimits  = { mem = 64 }
+  }
+}
+`
+
+const jobHCL = `
+job %q {
+  platform = metronome.main
+  command  = "echo %d"
+  cpus     = 0.1
+  memory   = "32MiB"
+
+  schedule { cron = %q }
+}
+`
+
+// otherHCL is a second configuration on the same hosts.
+const otherHCL = `
+clusterform { name = "other" }
+
+file "other" {
+  on      = [host.m1, host.a1]
+  path    = "/etc/other.conf"
+  content = "%d\n"
+}
+`
+
+func (c config) hcl(s site) string {
+	var members, routes []string
+	for _, h := range c.agents {
+		members = append(members, "host."+h)
+	}
+	var blocks strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(c.apps)) {
+		a, port, over := c.apps[name], "", 1
+		if a.route != "" {
+			port, over = fmt.Sprintf("\n    host = %d\n    route { host = %q }\n  ", a.port, a.route), 0
+			routes = append(routes, "app."+name+".routes")
+		}
+		fmt.Fprintf(&blocks, appHCL, name, a.platform, task, a.version, s.startup.Seconds(), a.instances,
+			s.timeout(a.version == broken), port, s.interval.Seconds(), over)
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.jobs)) {
+		fmt.Fprintf(&blocks, jobHCL, name, c.jobs[name].version, c.jobs[name].cron)
+	}
+	flag := ""
+	if c.brokenAgents {
+		flag = fmt.Sprintf(", %s = %q", brokenFlag, brokenValue)
+	}
+	cluster := strings.NewReplacer("AGENTS", strings.Join(members, ", "), "ZOOKEEPER", strconv.Itoa(60+c.zookeeper),
+		"MESOS", s.mesos, "MASTER", strconv.Itoa(50+c.master), "RACK", fmt.Sprint("r", c.rack),
+		"TIMEOUT", fmt.Sprint(5+c.timeout, "mins"), "BROKEN", flag, "LIMIT", s.timeout(c.brokenAgents).String(),
+		"BANNER", strconv.Itoa(c.banner), "FILES", s.archives[c.files], "ROUTES", strings.Join(routes, ", "),
+	).Replace(clusterHCL)
+	if !s.noJobs {
+		cluster += metronomeHCL
+	}
+	return s.hcl(append([]string{"m1", "m2"}, c.agents...)) + s.sources + cluster + blocks.String()
+}

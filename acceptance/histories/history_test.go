@@ -1,0 +1,243 @@
+package histories
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"pgregory.net/rapid"
+)
+
+var (
+	firstSeed = flag.Int("seed", 1, "the seed of the first history")
+	howMany   = flag.Int("histories", 0, "how many histories to run, with consecutive seeds")
+	length    = flag.Int("steps", 0, "the least number of steps in a history")
+	replay    = flag.String("history", "", "run this history, as a failure has printed it")
+	without   = flag.String("without", "", "actions, changes or pairs of both to leave out, separated by commas")
+	shrinks   = flag.Int("shrink", -1, "how many shorter histories to try after a failure")
+	verbose   = flag.Bool("output", false, "show all that clusterform says")
+)
+
+// step is an action with its change, if it has one. n selects among their forms.
+type step struct {
+	action, change string
+	n              int
+}
+
+type history []step
+
+func (s step) String() string {
+	return strings.Join(strings.Fields(fmt.Sprint(s.action, " ", s.change, " ", s.n)), " ")
+}
+
+func (h history) String() string {
+	var parts []string
+	for _, s := range h {
+		parts = append(parts, s.String())
+	}
+	return strings.Join(parts, ", ")
+}
+
+func parse(text string) (h history, err error) {
+	for part := range strings.SplitSeq(text, ",") {
+		words := strings.Fields(part)
+		if len(words) == 2 {
+			words = []string{words[0], "", words[1]}
+		}
+		if len(words) != 3 {
+			return nil, fmt.Errorf("invalid step %q: expected ACTION [CHANGE] NUMBER", part)
+		}
+		s := step{action: words[0], change: words[1]}
+		known := slices.Contains(allSteps(nil), s)
+		if s.n, err = strconv.Atoi(words[2]); err != nil || s.n < 0 || !known {
+			return nil, fmt.Errorf("unknown step %q", part)
+		}
+		h = append(h, s)
+	}
+	return h, nil
+}
+
+// allSteps lists the steps without those that are left out, each as often as its weights say.
+func allSteps(without []string) (out []step) {
+	for _, a := range actions {
+		var with []string
+		for _, c := range changes {
+			if a.changes != nil && a.changes(c) {
+				with = append(with, slices.Repeat([]string{c.name}, c.weight)...)
+			}
+		}
+		if a.changes == nil {
+			with = []string{""}
+		}
+		for i := range a.weight * 32 {
+			if s := (step{a.name, with[i%len(with)], 0}); !slices.Contains(without, s.action) &&
+				!slices.Contains(without, s.change) && !slices.Contains(without, s.action+" "+s.change) {
+				out = append(out, s)
+			}
+		}
+	}
+	return out
+}
+
+// leftOut are actions, changes or pairs of both that histories don't draw, because of open faults.
+var leftOut = []string{
+	// After a failed run, the restore of an agent may write an edit that the agent never ran with.
+	"edit",
+	// The change "host" also never removes an agent that was stopped by hand: its tasks would stay
+	// until their executors give up.
+}
+
+// generate returns a history of so many steps, or up to a third more.
+func generate(seed, steps int) history {
+	all := allSteps(append(strings.FieldsFunc(*without, func(r rune) bool { return r == ',' }), leftOut...))
+	// rapid prefers small numbers; bits are even.
+	number := rapid.Map(rapid.SliceOfN(rapid.Bool(), 20, 20), func(bits []bool) (n int) {
+		for _, set := range bits {
+			if n *= 2; set {
+				n++
+			}
+		}
+		return n
+	})
+	one := rapid.Custom(func(t *rapid.T) step {
+		s := all[number.Draw(t, "step")%len(all)]
+		s.n = number.Draw(t, "n") % (100 * len(delays))
+		return s
+	})
+	return rapid.SliceOfN(one, steps, steps+steps/3).Example(seed)
+}
+
+// play takes a new world through a history. It returns the violation that ended it, if any, and
+// the steps up to there.
+func play(w world, h history, log func(string, ...any)) (v *violation, done history) {
+	defer func() {
+		if r := recover(); r != nil {
+			found, ours := r.(violation)
+			if !ours {
+				panic(r)
+			}
+			v = &found
+		}
+	}()
+	t := &trial{w: w, log: log}
+	t.begin()
+	for _, s := range h {
+		done = append(done, s)
+		log("%2d  %s", len(done), s)
+		var with change
+		if i := slices.IndexFunc(changes, func(c change) bool { return c.name == s.change }); i >= 0 {
+			with = changes[i]
+		}
+		actions[slices.IndexFunc(actions, func(a action) bool { return a.name == s.action })].do(t, with, s.n)
+	}
+	log("    at the end")
+	t.apply(succeeds, cut{})
+	return nil, done
+}
+
+// player plays a history in a new world.
+type player func(t *testing.T, h history, log func(string, ...any)) (*violation, history)
+
+// again plays a history as a failure has printed it.
+func (play player) again(t *testing.T, text string) {
+	h, err := parse(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if v, done := play(t, h, t.Logf); v != nil {
+		t.Errorf("After step %d, this doesn't hold: %s.\n%s", len(done), v.invariant, v.text)
+	}
+}
+
+// shrink removes steps while the same invariant stays broken. rapid's own shrinking needs thousands
+// of attempts, and one attempt takes minutes on lab hosts.
+func shrink(h history, v *violation, attempts int, try func(history) (*violation, history)) (history, *violation) {
+	for size := max(len(h)/2, 1); size > 0; size /= 2 {
+		for at := 0; at < len(h) && attempts > 0; attempts-- {
+			shorter := slices.Delete(slices.Clone(h), at, min(at+size, len(h)))
+			if found, done := try(shorter); found != nil && found.invariant == v.invariant {
+				h, v = done, found
+			} else {
+				at += size
+			}
+		}
+	}
+	return h, v
+}
+
+// amount is how much a world does unless flags say otherwise.
+type amount struct {
+	histories, steps, attempts int
+	parallel                   bool
+	first                      history // begins each history
+}
+
+// runHistories plays the histories that the flags select.
+func runHistories(t *testing.T, of amount, play player) {
+	if *howMany > 0 {
+		of.histories, of.steps, of.first = *howMany, 30, nil
+	}
+	if *shrinks >= 0 {
+		of.attempts = *shrinks
+	}
+	if *replay != "" {
+		play.again(t, *replay)
+		return
+	}
+	for seed := *firstSeed; seed < *firstSeed+of.histories; seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			log := t.Logf
+			if of.parallel {
+				t.Parallel()
+				log = func(string, ...any) {}
+			}
+			v, done := play(t, slices.Concat(of.first, generate(seed, cmp.Or(*length, of.steps))), log)
+			if v == nil {
+				return
+			}
+			short, v := shrink(done, v, of.attempts, func(h history) (*violation, history) {
+				return play(t, h, func(string, ...any) {})
+			})
+			t.Errorf("With -seed=%d, this doesn't hold after step %d: %s.\nReplay it with -history=%q\n%s",
+				seed, len(done), v.invariant, short.String(), v.text)
+		})
+	}
+}
+
+func inMemory(t *testing.T) player {
+	archives := writeArchives(t)
+	return func(t *testing.T, h history, log func(string, ...any)) (v *violation, done history) {
+		synctest.Test(t, func(t *testing.T) { v, done = play(newMemory(t, archives), h, log) })
+		return v, done
+	}
+}
+
+func TestHistories(t *testing.T) {
+	runHistories(t, amount{histories: 16, steps: 30, attempts: 100, parallel: true}, inMemory(t))
+}
+
+// TestKnownHistories replays short histories that have shown faults. Seeds give other histories
+// whenever a table changes.
+func TestKnownHistories(t *testing.T) {
+	if *replay != "" || *howMany > 0 {
+		t.Skip("the flags select other histories")
+	}
+	play := inMemory(t)
+	for _, text := range []string{
+		"apply route 0, rollback 0, apply app 1, rollback 0",
+		"stop 450, apply broken-agents 0",
+		"kill broken-app 616, apply timeout 0",
+		"apply host 0, kill rack 600, apply broken-agents 0, apply host 1, rollback 0",
+		"apply broken-platform 0, hand-over 0, apply port-clash 0, apply past-schedule 0, apply zookeeper 0",
+	} {
+		t.Run(text, func(t *testing.T) {
+			t.Parallel()
+			play.again(t, text)
+		})
+	}
+}

@@ -1,0 +1,328 @@
+//go:build acceptance
+
+package histories
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/acceptance/standin"
+)
+
+// releasedCommit is the version whose ledgers, backups and apps are on the hosts of users.
+const releasedCommit = "e5a773d5"
+
+// TestAcceptanceHistories plays histories on lab hosts with the built binary. The packages of a real
+// Mesos and Marathon replace the stand-ins if the environment names them.
+func TestAcceptanceHistories(t *testing.T) {
+	p := buildPrograms(t)
+	// The history of every CI run is short, and continues what the released version has begun.
+	short := amount{histories: 1, steps: 8, first: history{{"released", "timeout", 0}}}
+	runHistories(t, short, func(t *testing.T, h history, log func(string, ...any)) (*violation, history) {
+		w := newHosts(t, p)
+		defer w.remove()
+		return play(w, h, log)
+	})
+}
+
+// programs are what all histories share.
+type programs struct {
+	binary, released string
+	at               site
+	mesos            standin.Package
+	base             lab.BaseSpec
+}
+
+const debSource = "package_source %q {\n  deb { file = %q }\n}\n"
+
+const archiveSource = `package_source "metronome" {
+  archive {
+    file   = %q
+    prefix = "/opt/metronome"
+    strip  = 1
+  }
+}
+`
+
+func buildPrograms(t *testing.T) (p programs) {
+	must := func(path string, err error) string {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	ctx, dir, root := t.Context(), t.TempDir(), must(harness.Root())
+	p.binary = must(harness.Build(ctx, root, dir))
+	p.at = site{archives: writeArchives(t), startup: 3 * time.Second, interval: time.Second, limit: 30 * time.Second}
+
+	if exec.CommandContext(ctx, "git", "-C", root, "cat-file", "-e", releasedCommit).Run() != nil {
+		p.at.noRelease = "the history of this checkout lacks the commit " + releasedCommit
+	} else {
+		p.released = must(buildReleased(ctx, root))
+	}
+
+	var err error
+	o := standin.Options{OutDir: dir}
+	if p.mesos, err = standin.PackageOf(ctx, os.Getenv("CLUSTERFORM_ACCEPTANCE_MESOS"), o); err != nil {
+		t.Fatal(err)
+	}
+	p.at.mesos, p.at.sources = p.mesos.Version, fmt.Sprintf(debSource, "mesos", p.mesos.File)
+	// The same base as that of the other suites, since making one takes minutes.
+	p.base = lab.JavaBase("curl", "gcc", "libc6-dev", "make", "rpm", "dnf", "createrepo-c")
+	p.base.Packages = append(p.base.Packages, p.mesos.Needs...)
+	p.base.Offers = []string{"zookeeper", "zookeeperd", "tree", "docker.io", "haproxy", "containernetworking-plugins",
+		"prometheus-node-exporter", "graphite-carbon", "rsyslog"}
+	switch marathon := os.Getenv("CLUSTERFORM_ACCEPTANCE_MARATHON"); {
+	case (marathon == "") != (os.Getenv("CLUSTERFORM_ACCEPTANCE_MESOS") == ""):
+		t.Skip("set both CLUSTERFORM_ACCEPTANCE_MESOS and CLUSTERFORM_ACCEPTANCE_MARATHON, or neither")
+	case marathon != "":
+		p.at.sources += fmt.Sprintf(debSource, "marathon", must(filepath.Abs(marathon)))
+		p.at.noJobs, p.at.startup, p.at.limit = true, 20*time.Second, 2*time.Minute
+	default:
+		p.at.sources += fmt.Sprintf(debSource, "marathon", must(standin.BuildMarathonDeb(ctx, o))) +
+			fmt.Sprintf(archiveSource, must(standin.BuildMetronomeArchive(ctx, o)))
+	}
+	return p
+}
+
+// buildReleased builds the released version, once for all runs on this machine.
+func buildReleased(ctx context.Context, root string) (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	dir := filepath.Join(cache, "clusterform-acceptance", releasedCommit)
+	if binary, err := exec.LookPath(filepath.Join(dir, "clusterform")); err == nil {
+		return binary, nil
+	}
+	const unpack = `mkdir -p "$2" && git -C "$0" archive "$1" | tar -x -C "$2"`
+	source := filepath.Join(dir, "source")
+	defer os.RemoveAll(source)
+	cmd := exec.CommandContext(ctx, "sh", "-c", unpack, root, releasedCommit, source)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("unpacking %s: %w\n%s", releasedCommit, err, out)
+	}
+	return harness.Build(ctx, source, dir)
+}
+
+// labHosts is a world of lab hosts.
+type labHosts struct {
+	programs
+	t      *testing.T
+	name   string
+	lab    *lab.State
+	dir    string
+	client *http.Client
+
+	mu sync.Mutex
+	// endpoints are the addresses of all tasks that may still run, also of those that Marathon has
+	// forgotten.
+	endpoints map[string]bool
+}
+
+func newHosts(t *testing.T, p programs) *labHosts {
+	w := &labHosts{programs: p, t: t, name: fmt.Sprint("hist", os.Getpid()%10000), dir: t.TempDir(),
+		endpoints: map[string]bool{},
+		client:    &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
+	spec := lab.Spec{Name: w.name, InstallTools: true, Base: p.base, Cgroup1: standin.WantsCgroup1(p.mesos.Version)}
+	for _, h := range hosts {
+		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: h})
+	}
+	var err error
+	if w.lab, err = lab.Up(t.Context(), spec, func(lab.Event) {}); err != nil {
+		w.remove()
+		t.Fatalf("lab up: %v", err)
+	}
+	w.at.ssh, _, _ = strings.Cut(harness.HostsHCL(w.lab, lab.UserOps, true), "\nhost ")
+	w.at.addresses = map[string]string{}
+	for _, h := range w.lab.Hosts {
+		w.at.addresses[h.Name] = h.Address.String()
+	}
+	return w
+}
+
+func (w *labHosts) remove() {
+	if err := lab.Down(context.Background(), w.name, lab.DownOptions{}, func(lab.Event) {}); err != nil {
+		w.t.Errorf("lab down: %v", err)
+	}
+}
+
+func (w *labHosts) site() site { return w.at }
+
+func (w *labHosts) run(c command, signals <-chan os.Signal, out io.Writer) int {
+	d := harness.Dir{Binary: w.binary, Path: filepath.Join(w.dir, c.name)}
+	if c.released {
+		d.Binary = w.released
+	}
+	if err := d.Write("main.cf.hcl", c.hcl); err != nil {
+		w.t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Minute)
+	defer cancel()
+	cmd := d.Command(ctx, c.args...)
+	cmd.Stdout, cmd.Stderr = out, out
+	if err := cmd.Start(); err != nil {
+		w.t.Fatal(err)
+	}
+	go func() {
+		select {
+		case signal := <-signals:
+			_ = cmd.Process.Signal(signal) // it may have ended
+		case <-ctx.Done():
+		}
+	}()
+	_ = cmd.Wait() // the exit code tells
+	if code := cmd.ProcessState.ExitCode(); code == -1 || code == 130 {
+		w.finished()
+	}
+	return cmd.ProcessState.ExitCode()
+}
+
+// finished waits until the hosts have finished what a run that was cut short had sent to them.
+func (w *labHosts) finished() {
+	for _, h := range hosts {
+		w.on(h, `lock=/var/lib/clusterform/test/lock; [ ! -f $lock ] || flock -w 120 $lock true`)
+		w.listening(h)
+	}
+}
+
+func (w *labHosts) on(host, script string) string {
+	out, err := harness.On(w.t.Context(), w.lab, host, script)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return out
+}
+
+// inspection prints records that each begin with a form feed: a path with its content, or a service
+// with its main process and the arguments.
+const inspection = `for f in $(find %s -type f 2>/dev/null); do printf '\f%%s\n' "$f"; cat "$f" 2>/dev/null; done
+systemctl show -p Id -p MainPID %s | while read -r a && read -r b; do
+	read -r _
+	for line in "$a" "$b"; do case $line in Id=*) unit=${line#*=} ;; *) pid=${line#*=} ;; esac; done
+	[ "$pid" = 0 ] || { printf '\f%%s %%s\n' "${unit%%.service}" "$pid"; tr '\0' '\n' </proc/$pid/cmdline; } 2>/dev/null
+done; :`
+
+func (w *labHosts) inspect(host string) (map[string]string, map[string]process) {
+	files, processes := map[string]string{}, map[string]process{}
+	out := w.on(host, fmt.Sprintf(inspection, strings.Join(observedPaths, " "), strings.Join(daemons, " ")))
+	for _, record := range strings.Split(out, "\f")[1:] {
+		head, rest, _ := strings.Cut(record, "\n")
+		if service, pid, isProcess := strings.Cut(head, " "); !isProcess {
+			files[head] = rest
+		} else if args := strings.Split(strings.TrimSpace(rest), "\n"); rest != "" {
+			processes[service] = process{pid, args[1:]}
+		}
+	}
+	return files, processes
+}
+
+func (w *labHosts) request(method, url, site, body string) (int, []byte) {
+	r, err := http.NewRequestWithContext(w.t.Context(), method, url, strings.NewReader(body))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	r.Host = site
+	r.Header.Set("Content-Type", "application/json")
+	answer, err := w.client.Do(r)
+	if err != nil {
+		return 0, nil
+	}
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	if err != nil {
+		return 0, nil
+	}
+	return answer.StatusCode, text
+}
+
+func (w *labHosts) answers() (out []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	listed := map[string]bool{}
+	for platform := range marathons {
+		apps, _ := appsOf(w, platform)
+		for _, a := range apps {
+			for _, t := range a.Tasks {
+				for _, port := range t.Ports {
+					listed[fmt.Sprint(t.Host, ":", port)] = true
+				}
+			}
+		}
+	}
+	maps.Copy(w.endpoints, listed)
+	for _, at := range slices.Sorted(maps.Keys(w.endpoints)) {
+		if status, text := w.request(http.MethodGet, "http://"+at+"/", "", ""); status == http.StatusOK {
+			out = append(out, string(text))
+		} else if !listed[at] {
+			delete(w.endpoints, at)
+		}
+	}
+	return out
+}
+
+func (w *labHosts) watch(f func([]string)) (stop func()) {
+	ctx, cancel := context.WithCancel(w.t.Context())
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for tick := time.Tick(300 * time.Millisecond); ctx.Err() == nil; <-tick {
+			// One look takes time, in which a new task may answer and an old one end. The better of
+			// two counts, so that it never has fewer answers than there were at any moment.
+			first, second := w.answers(), w.answers()
+			for name, n := range count(first) {
+				second = append(second, slices.Repeat([]string{name}, max(0, n-count(second)[name]))...)
+			}
+			f(second)
+		}
+	})
+	return func() {
+		cancel()
+		watcher.Wait()
+	}
+}
+
+func (w *labHosts) write(host, path, content string) {
+	w.on(host, fmt.Sprintf("cat >%s <<'END'\n%sEND", path, content))
+}
+
+func (w *labHosts) systemctl(host, verb, service string) {
+	w.on(host, "systemctl "+verb+" "+service)
+	w.listening(host)
+}
+
+// listening waits until an agent that has just been started answers, or has exited.
+func (w *labHosts) listening(host string) {
+	const wait = `for _ in $(seq 100); do
+	systemctl -q is-active mesos-slave && ! curl -sfo /dev/null http://%s:5051/version || break
+	sleep 0.2
+done`
+	w.on(host, fmt.Sprintf(wait, w.at.addresses[host]))
+}
+
+func (w *labHosts) reboot(host string) {
+	w.on(host, "touch /run/before-reboot")
+	// The host may be gone before it answers.
+	_, _ = harness.On(w.t.Context(), w.lab, host, "systemctl --no-block reboot")
+	const booted = "[ ! -e /run/before-reboot ] && systemctl is-system-running --wait | grep -qE 'running|degraded'"
+	for limit := time.Now().Add(3 * time.Minute); ; time.Sleep(500 * time.Millisecond) {
+		if _, err := harness.On(w.t.Context(), w.lab, host, booted); err == nil {
+			return
+		} else if time.Now().After(limit) {
+			w.t.Fatalf("%s didn't come back after a reboot: %v", host, err)
+		}
+	}
+}

@@ -1,0 +1,322 @@
+package histories
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/google/shlex"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/providers/framework"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// machine is a host in memory whose services are daemons of the platform.
+type machine struct {
+	*conformance.Host
+	w         *memory
+	name      string
+	latency   time.Duration
+	processes map[string]process
+	started   map[string]time.Time // when the service manager last started each service
+	proxy     string               // the configuration that HAProxy has read
+	agent     agent
+}
+
+func regular(content string) conformance.Node {
+	return conformance.Node{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root", Content: content}
+}
+
+func newMachine(w *memory, name string, latency time.Duration) *machine {
+	m := &machine{Host: conformance.NewHost(), w: w, name: name, latency: latency,
+		processes: map[string]process{}, started: map[string]time.Time{}}
+	m.Now = time.Now()
+	for p, n := range m.Files {
+		n.ModTime = m.Now
+		m.Files[p] = n
+	}
+	m.Files["/etc/default"] = m.Files["/etc"]
+	enabled := conformance.Service{Active: "inactive", Enabled: "enabled"}
+	m.Offers = map[string][]string{"zookeeper": {"3.8.0-11"}, "haproxy": {"2.6.12-1"}}
+	m.PackageFiles[fmt.Sprintf("%064d", 1)] = conformance.PackageFile{Name: "mesos", Version: "1.11.0-2.0.1"}
+	m.PackageFiles[fmt.Sprintf("%064d", 2)] = conformance.PackageFile{Name: "marathon", Version: "1.10.26-1"}
+	m.Brings = map[string]conformance.Brought{
+		"zookeeper": {Users: []string{"zookeeper"}, Files: map[string]conformance.Node{zooCfg: regular("")}},
+		"haproxy": {Services: map[string]conformance.Service{"haproxy": enabled},
+			Files: map[string]conformance.Node{proxyCfg: regular("")}},
+		"marathon": {Users: []string{"marathon"}, Services: map[string]conformance.Service{"marathon": enabled},
+			Files: map[string]conformance.Node{"/etc/default/marathon": regular("")}},
+		"mesos": {Services: map[string]conformance.Service{"mesos-master": enabled, "mesos-slave": enabled},
+			Files: map[string]conformance.Node{framework.Library: regular(""), "/etc/mesos/zk": regular(""),
+				"/etc/mesos-master/work_dir": regular(""), "/etc/mesos-slave/work_dir": regular("")}},
+	}
+	m.Outputs[framework.Java.Script] = func(*conformance.Host) steps.OutputFact { return steps.OutputFact{} }
+	m.Remote = func(_ *conformance.Host, q plan.Query) any {
+		switch q := q.(type) {
+		case steps.HTTP:
+			return w.answer(m, q)
+		case steps.TCP:
+			return w.connect(m, q)
+		case steps.Process:
+			if p, runs := m.processes[q.Service]; runs {
+				pid, _ := strconv.Atoi(p.pid) // our own
+				return steps.ProcessFact{PID: pid, Args: append([]string{"/usr/sbin/" + q.Service}, p.args...)}
+			}
+		}
+		return nil
+	}
+	return m
+}
+
+func (m *machine) address() string { return m.w.at.addresses[m.name] }
+
+func (m *machine) runs(service string) bool { return m.processes[service].pid != "" }
+
+// do carries out an operation, and lets the daemons follow their services.
+func (m *machine) do(op plan.Operation, carryOut func() error) error {
+	if c, ok := op.(steps.Command); ok {
+		m.script(c)
+	}
+	m.Now = time.Now().Add(-time.Second) // the host adds a second
+	err := carryOut()
+	for _, service := range daemons {
+		s := m.Services[service]
+		if s.Active == "active" && s.Started.Equal(m.started[service]) {
+			continue
+		}
+		m.end(service)
+		if s.Active == "active" {
+			m.started[service] = s.Started
+			m.start(service)
+		}
+	}
+	if do, ok := op.(steps.ServiceDo); ok && err == nil {
+		if do.Name == "haproxy" && do.Verb == steps.ReloadIt {
+			m.proxy = m.Files[proxyCfg].Content
+		}
+		if do.Settle > 0 && m.Services[do.Name].Active == "activating" {
+			return fmt.Errorf("%s ended after it was started", do.Name)
+		}
+	}
+	return err
+}
+
+var (
+	writesNote = regexp.MustCompile(`printf '%s\\n' (.*) >\S+ && mv \S+ (\S+)\n$`)
+	removes    = regexp.MustCompile(`^rm -f (\S+)\n$`)
+	sweeps     = regexp.MustCompile(`(?s)for f in (\S+)/\* .*?esac`)
+)
+
+// script does what a shell would do with the commands of the providers.
+func (m *machine) script(c steps.Command) {
+	word := func(text string) string { words, _ := shlex.Split(text); return strings.Join(words, " ") }
+	if found := writesNote.FindStringSubmatch(c.Script); found != nil {
+		m.put(word(found[2]), regular(word(found[1])+"\n"))
+	} else if found := removes.FindStringSubmatch(c.Script); found != nil {
+		delete(m.Files, word(found[1]))
+	} else if loops := sweeps.FindAllStringSubmatch(c.Script, -1); loops != nil {
+		for _, loop := range loops {
+			maps.DeleteFunc(m.Files, func(p string, n conformance.Node) bool {
+				kept := strings.Contains(loop[0], " "+steps.Quote(path.Base(p))+") ;;")
+				return path.Dir(p) == word(loop[1]) && n.Kind == steps.Regular && !kept
+			})
+		}
+	} else if strings.Contains(c.Script, "kill -USR1") {
+		m.w.mesos.shutDown(m)
+	} else if strings.Contains(c.Script, "--kill-who=all") {
+		m.w.mesos.endTasks(m, "TASK_LOST")
+	} else if !strings.Contains(c.Script, "haproxy -c") {
+		m.w.unknown("%s:\n%s", c.Label, c.Script)
+	}
+}
+
+// put writes a file with the directories above it.
+func (m *machine) put(p string, n conformance.Node) {
+	n.ModTime = time.Now()
+	m.Files[p] = n
+	if dir := path.Dir(p); m.Files[dir].Kind == steps.Absent {
+		m.put(dir, m.Files["/"])
+	}
+}
+
+// variables reads files of lines NAME=VALUE.
+func (m *machine) variables(paths ...string) map[string]string {
+	out := map[string]string{}
+	for _, p := range paths {
+		for line := range strings.Lines(m.Files[p].Content) {
+			if name, value, ok := strings.Cut(line, "="); ok && line[0] != '#' {
+				value = strings.ReplaceAll(value, "`cat /etc/mesos/zk`", m.Files["/etc/mesos/zk"].Content)
+				words, _ := shlex.Split(value) // a wrong one leaves the variable empty
+				out[name] = strings.Join(words, " ")
+			}
+		}
+	}
+	return out
+}
+
+// arguments returns the command line that the start wrapper of the packages makes.
+func (m *machine) arguments(service string) (args []string) {
+	set := m.variables("/etc/default/mesos", "/etc/default/"+service)
+	for _, name := range []string{"zk", "port", "cluster", "master", "isolation", "ip", "logs"} {
+		if value := set[strings.ToUpper(name)]; value != "" {
+			args = append(args, "--"+strings.Replace(name, "logs", "log_dir", 1)+"="+value)
+		}
+	}
+	joined := map[string][]string{}
+	for _, p := range slices.Sorted(maps.Keys(m.Files)) {
+		name, below := strings.CutPrefix(p, "/etc/"+service+"/")
+		value := strings.TrimSpace(m.Files[p].Content)
+		switch dir, item, nested := strings.Cut(name, "/"); {
+		case !below || m.Files[p].Kind != steps.Regular:
+		case nested:
+			joined[dir] = append(joined[dir], item+":"+value)
+		case name[0] == '?':
+			args = append(args, "--"+name[1:])
+		default:
+			args = append(args, "--"+name+"="+value)
+		}
+	}
+	for _, dir := range slices.Sorted(maps.Keys(joined)) {
+		args = append(args, "--"+dir+"="+strings.Join(joined[dir], ";"))
+	}
+	return args
+}
+
+// unit returns the settings of a service, from its unit and its drop-ins.
+func (m *machine) unit(service string) map[string]string {
+	var paths []string
+	for p := range m.Files {
+		if strings.HasPrefix(p, "/etc/systemd/system/"+service+".service") {
+			paths = append(paths, p)
+		}
+	}
+	slices.Sort(paths)
+	return m.variables(paths...)
+}
+
+func (m *machine) start(service string) {
+	m.w.pids++
+	p := process{pid: strconv.Itoa(m.w.pids)}
+	switch service {
+	case "mesos-master", "mesos-slave":
+		p.args = m.arguments(service)
+	case "zookeeper":
+		p.args = strings.Fields(m.unit(service)["ExecStart"])
+	case "haproxy":
+		m.proxy = m.Files[proxyCfg].Content
+	}
+	m.processes[service] = p
+	m.w.mesos.started(m, service)
+}
+
+func (m *machine) end(service string) {
+	if m.runs(service) {
+		delete(m.processes, service)
+		m.w.mesos.stopped(m, service)
+	}
+}
+
+// exit ends a daemon, which the service manager starts again after the delay of its unit.
+func (m *machine) exit(service string) {
+	if !m.runs(service) {
+		return
+	}
+	m.end(service)
+	s := m.Services[service]
+	s.Active = "activating"
+	m.Services[service] = s
+	packaged := cmp.Or(map[string]string{"marathon": "60"}[service], "20") // in the units of the packages
+	delay, err := time.ParseDuration(strings.TrimSuffix(cmp.Or(m.unit(service)["RestartSec"], packaged), "s") + "s")
+	if err != nil {
+		m.w.unknown("RestartSec of %s: %v", service, err)
+	}
+	m.w.later(delay, func() {
+		if now := m.Services[service]; now.Active == "activating" && now.Started.Equal(s.Started) {
+			op := steps.ServiceDo{Name: service, Verb: steps.Start}
+			_ = m.do(op, func() error { return m.Do(op) }) // the service exists
+		}
+	})
+}
+
+// listener finds the machine at an address, as seen from another one.
+func (w *memory) listener(from *machine, address string) (*machine, int) {
+	host, port, _ := strings.Cut(address, ":")
+	number, _ := strconv.Atoi(cmp.Or(port, "80")) // nothing listens on 0
+	for _, m := range w.machines {
+		if host == m.address() || host == "127.0.0.1" && m == from {
+			return m, number
+		}
+	}
+	return nil, 0
+}
+
+var ports = map[int]string{80: "haproxy", 2181: "zookeeper", 5050: "mesos-master", 5051: "mesos-slave",
+	8080: "marathon", 9000: "metronome"}
+
+func (w *memory) connect(from *machine, q steps.TCP) steps.TCPFact {
+	m, port := w.listener(from, q.Address)
+	switch {
+	case m == nil || !m.runs(ports[port]):
+		return steps.TCPFact{Refused: true, Error: refused.Error}
+	case q.Send == "srvr":
+		return steps.TCPFact{Open: true, Answer: []byte("Zookeeper version: 3.8.0\nMode: standalone\n")}
+	case q.Send != "":
+		w.unknown("%q to %s", q.Send, q.Address)
+	}
+	return steps.TCPFact{Open: true}
+}
+
+func (w *memory) answer(from *machine, q steps.HTTP) steps.HTTPFact {
+	u, err := url.Parse(q.URL)
+	if err != nil {
+		return steps.HTTPFact{Error: err.Error()}
+	}
+	m, port := w.listener(from, u.Host)
+	switch service := ports[port]; {
+	case m == nil:
+	case service == "":
+		if text := w.mesos.answerAt(m, port); text != "" {
+			return reply(http.StatusOK, text)
+		}
+	case !m.runs(service):
+	case service == "haproxy":
+		return m.forward(q.Headers["Host"])
+	case service == "mesos-master":
+		return w.mesos.askMaster(u, q.Body)
+	case service == "mesos-slave":
+		return w.mesos.askAgent(m, u, q.Body)
+	default:
+		return w.mesos.frameworks[m.name+" "+service].ask(q)
+	}
+	return refused
+}
+
+// forward passes a request to the first server of its route that answers.
+func (m *machine) forward(site string) steps.HTTPFact {
+	_, rules, _ := strings.Cut(m.proxy, "\nfrontend ")
+	for line := range strings.Lines(rules) {
+		words := strings.Fields(strings.NewReplacer(`"`, "", "'", "").Replace(line))
+		if len(words) < 2 || words[0] != "use_backend" || !slices.Contains(words, site) {
+			continue
+		}
+		_, backend, _ := strings.Cut(rules, "\nbackend "+words[1]+"\n")
+		backend, _, _ = strings.Cut(backend, "\nbackend ")
+		for _, server := range serverAddress.FindAllString(backend, -1) {
+			if f := m.w.answer(m, steps.HTTP{URL: "http://" + server}); f.Status != 0 {
+				return f
+			}
+		}
+		return reply(http.StatusServiceUnavailable, "")
+	}
+	return reply(http.StatusNotFound, "")
+}

@@ -1,0 +1,317 @@
+package histories
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/clusterform/clusterform/cmd/inprocess"
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/ssh"
+)
+
+// memory is a world on the clock of testing/synctest. The command line, the providers, the planner,
+// the walker, and the waits and API calls of lanes are the real ones. Hosts are those of package
+// conformance, Marathon and Metronome are the stand-ins, and Mesos is in memory_mesos_test.go.
+type memory struct {
+	t   *testing.T
+	at  site
+	dir string
+
+	mu       sync.Mutex                   // guards all below. Nobody sleeps with it, since that would stop the clock.
+	disks    map[string]conformance.Hosts // by configuration: each has its own ledgers and copies
+	machines map[string]*machine
+	mesos    mesos
+	watcher  func([]string)
+	pids     int
+	ended    bool
+}
+
+const memorySources = `
+package_source "mesos" {
+  deb {
+    url    = "https://mirror.example.com/mesos_1.11.0-2.0.1_amd64.deb"
+    sha256 = "%064d"
+  }
+}
+
+package_source "marathon" {
+  deb {
+    url    = "https://mirror.example.com/marathon_1.10.26-1_all.deb"
+    sha256 = "%064d"
+  }
+}
+
+package_source "metronome" {
+  archive {
+    url    = "https://mirror.example.com/metronome-0.6.48.tgz"
+    sha256 = "%064d"
+    prefix = "/opt/metronome"
+  }
+}
+`
+
+// newMemory makes a world inside a bubble of synctest.
+func newMemory(t *testing.T, archives []string) *memory {
+	w := &memory{t: t, dir: t.TempDir(), machines: map[string]*machine{},
+		disks: map[string]conformance.Hosts{"test": {}, "other": {}}}
+	w.at = site{addresses: map[string]string{}, sources: fmt.Sprintf(memorySources, 1, 2, 3), mesos: "1.11.0",
+		archives: archives, noRelease: "it needs hosts", startup: 20 * time.Second, interval: 5 * time.Second,
+		limit: 90 * time.Second}
+	w.mesos = newMesos(w)
+	contents := map[string][]string{fmt.Sprintf("%064d", 3): {"bin/metronome"}}
+	for n, path := range archives {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		contents[fmt.Sprintf("%x", sha256.Sum256(data))] = []string{fmt.Sprint("release-", n)}
+	}
+	for n, name := range hosts {
+		w.at.addresses[name] = fmt.Sprint("10.0.0.", 11+n)
+		// Hosts differ in their latency, so that the clock decides the order of parallel work.
+		m := newMachine(w, name, 20*time.Millisecond+time.Duration(n*n+n)*time.Microsecond)
+		m.Archives = contents
+		other := conformance.NewHost()
+		other.Files = m.Files
+		w.machines[name], w.disks["test"][name], w.disks["other"][name] = m, m.Host, other
+	}
+	t.Cleanup(func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.ended = true
+		for _, f := range w.mesos.frameworks {
+			f.stop()
+		}
+	})
+	return w
+}
+
+// later calls a function under the lock, after some time.
+func (w *memory) later(d time.Duration, f func()) {
+	time.AfterFunc(d, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if !w.ended {
+			f()
+		}
+	})
+}
+
+func (w *memory) site() site { return w.at }
+
+func (w *memory) run(c command, signals <-chan os.Signal, out io.Writer) int {
+	dir := filepath.Join(w.dir, c.name)
+	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(dir+"/main.cf.hcl", []byte(c.hcl), 0o644)); err != nil {
+		w.t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	s := &session{w: w, disks: w.disks[c.name], calls: ssh.New(nil, ssh.Options{Name: c.name})}
+	interrupts := make(chan os.Signal, 1)
+	go func() {
+		select {
+		case signal := <-signals:
+			if signal != os.Kill {
+				interrupts <- signal
+				return
+			}
+			s.killed.Store(true)
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	code := inprocess.Run(ctx, s, interrupts, out, append(slices.Clone(c.args), dir)...)
+	if s.killed.Load() {
+		return -1
+	}
+	return code
+}
+
+// session is the lanes of one run. Once it is killed, nothing reaches a host.
+type session struct {
+	w      *memory
+	disks  conformance.Hosts
+	calls  *ssh.Lanes
+	killed atomic.Bool
+}
+
+func (s *session) Join(string, plan.MemberRef) {}
+
+func (s *session) Open(ctx context.Context, name string) (plan.Lane, error) {
+	l, err := s.disks.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return s.calls.Over(name, lane{l, s, s.w.machines[name]}), nil
+}
+
+type lane struct {
+	plan.Lane
+	s *session
+	m *machine
+}
+
+var errKilled = errors.New("the run was killed")
+
+// send calls a function when a message has reached the host.
+func (l lane) send(f func()) error {
+	time.Sleep(l.m.latency)
+	if l.s.killed.Load() {
+		return errKilled
+	}
+	l.s.w.mu.Lock()
+	defer l.s.w.mu.Unlock()
+	l.m.Now = time.Now()
+	f()
+	return nil
+}
+
+func (l lane) Read(ctx context.Context, qs []plan.Query) (r plan.Reading, err error) {
+	lost := l.send(func() { r, err = l.Lane.Read(ctx, qs) })
+	return r, errors.Join(lost, err)
+}
+
+// A slow Marathon is asked less often, and reading its answers is most of the work of a history.
+const marathonLatency = 400 * time.Millisecond
+
+func (l lane) Request(q steps.HTTP) (f steps.HTTPFact, err error) {
+	if q.Method == "" && strings.Contains(q.URL, "/v2/") {
+		time.Sleep(marathonLatency)
+	}
+	err = l.send(func() { f = l.s.w.answer(l.m, q) })
+	return f, err
+}
+
+// Run sends one operation at a time, so that a kill may come between any two.
+func (l lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]plan.Outcome, error) {
+	part := b
+	part.Steps = nil
+	var err error
+	if lost := l.send(func() { _, err = l.Lane.Run(ctx, part, on) }); lost != nil || err != nil {
+		return nil, errors.Join(lost, err)
+	}
+	part.Ledger = nil
+	out := make([]plan.Outcome, len(b.Steps))
+	for i, s := range b.Steps {
+		out[i].Failed = -1
+		out[i].Skipped = slices.ContainsFunc(s.After, func(a int) bool { return out[a].Skipped || out[a].Err != nil })
+		for n := 0; n < len(s.Ops) && !out[i].Skipped && out[i].Err == nil; n++ {
+			part.Steps = []plan.Step{{Key: s.Key, Ops: s.Ops[n : n+1]}}
+			if lost := l.send(func() {
+				out[i].Err = l.m.do(s.Ops[n], func() error {
+					one, err := l.Lane.Run(ctx, part, on)
+					if err != nil {
+						return err
+					}
+					return one[0].Err
+				})
+			}); lost != nil {
+				return nil, lost
+			}
+			if out[i].Err != nil {
+				out[i].Failed = n
+			}
+		}
+	}
+	return out, nil
+}
+
+func (w *memory) inspect(host string) (map[string]string, map[string]process) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m, files := w.machines[host], map[string]string{}
+	for path, n := range m.Files {
+		below := func(p string) bool { return strings.HasPrefix(path, p) && (path == p || path[len(p)] == '/') }
+		if n.Kind == steps.Regular && slices.ContainsFunc(observedPaths, below) {
+			files[path] = n.Content
+		}
+	}
+	return files, maps.Clone(m.processes)
+}
+
+func (w *memory) request(method, url, site, body string) (int, []byte) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f := w.answer(nil, steps.HTTP{Method: method, URL: url, Body: body, Headers: map[string]string{"Host": site}})
+	return f.Status, f.Body
+}
+
+func (w *memory) answers() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.mesos.answers()
+}
+
+func (w *memory) watch(f func([]string)) (stop func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.watcher = f
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.watcher = nil
+	}
+}
+
+// byHand does something on a host without clusterform.
+func (w *memory) byHand(host string, op plan.Operation) {
+	time.Sleep(time.Second)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m := w.machines[host]
+	if err := m.do(op, func() error { return m.Do(op) }); err != nil {
+		w.t.Fatalf("%s on %s: %v", op.Describe(), host, err)
+	}
+}
+
+func (w *memory) write(host, path, content string) {
+	w.byHand(host, steps.WriteFile{Path: path, Content: []byte(content), Mode: 0o644})
+}
+
+func (w *memory) systemctl(host, verb, service string) {
+	w.byHand(host, steps.ServiceDo{Name: service, Verb: steps.ServiceVerb(verb)})
+}
+
+func (w *memory) reboot(host string) {
+	for _, service := range daemons {
+		w.systemctl(host, "stop", service)
+	}
+	w.mu.Lock()
+	w.mesos.reboot(w.machines[host])
+	services := maps.Clone(w.machines[host].Services)
+	w.mu.Unlock()
+	for _, service := range daemons {
+		if services[service].Enabled == "enabled" {
+			w.systemctl(host, "start", service)
+		}
+	}
+}
+
+var refused = steps.HTTPFact{Error: "connection refused"}
+
+func reply(status int, text string) steps.HTTPFact {
+	return steps.HTTPFact{Status: status, Body: []byte(text), Taken: true}
+}
+
+// unknown ends a test in which clusterform asks or does what this world can't answer.
+func (w *memory) unknown(format string, args ...any) steps.HTTPFact {
+	if !w.t.Failed() {
+		w.t.Errorf("the world in memory must learn this: "+format, args...)
+	}
+	return reply(http.StatusNotFound, "")
+}

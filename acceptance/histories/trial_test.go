@@ -1,0 +1,277 @@
+package histories
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// trial takes a world through a history, and remembers what the model must know of the past.
+type trial struct {
+	w   world
+	log func(format string, args ...any)
+
+	declared, earlier config   // now, and before the last edit
+	seen              snapshot // after the last step
+	// working has each agent as it last served with its files, and each app as it last served.
+	working snapshot
+	rollout rollout // the last one
+	// unfinished says that the last run failed or was cut short.
+	unfinished bool
+	// downgraded says that the released version has removed the drop-ins of frameworks that it
+	// doesn't know. They restart when their units change again.
+	downgraded bool
+	stopped    key // the daemon that was stopped by hand
+	counter    int // gives values that nothing had before
+}
+
+// violation ends a trial, as a panic.
+type violation struct{ invariant, text string }
+
+// outcome is a run of clusterform, with what the model allows it.
+type outcome struct {
+	command
+	exit          int
+	said          *output
+	before, after snapshot
+	worked        snapshot // see trial.working
+	// served counts the tasks of each app that answered when the run began, fewest the least that
+	// did while it ran, and atExit when it ended. answers are those after the cluster came to rest.
+	served, fewest, atExit map[string]int
+	answers                []string
+	silent                 []string // the Marathons that answered before the run, and not at its end
+
+	exits   []int
+	allowed map[key][]string // values, where they may differ from those before
+	// complete says that the run must leave nothing to do.
+	complete bool
+}
+
+// cut sends a signal to a run: after a share of its progress, and a delay.
+type cut struct {
+	signal  os.Signal // nil for none
+	percent int
+	delay   time.Duration
+}
+
+var delays = []time.Duration{0, 30, 70, 150, 400, 1200, 4000, 12000} // ms
+
+func cutAt(signal os.Signal, n int) cut {
+	return cut{signal, n % 100, delays[n/100%len(delays)] * time.Millisecond}
+}
+
+// output reads the JSON lines of a run, and cuts the run short.
+type output struct {
+	cut     cut
+	signals chan os.Signal
+
+	mu               sync.Mutex
+	partial          []byte
+	lines            [][]byte
+	planned, reached int
+}
+
+func (o *output) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.partial = append(o.partial, p...)
+	for {
+		line, rest, whole := bytes.Cut(o.partial, []byte("\n"))
+		if !whole {
+			return len(p), nil
+		}
+		o.partial, o.lines = rest, append(o.lines, line)
+		has := func(kind string) bool { return bytes.Contains(line, []byte(`"type":"`+kind+`"`)) }
+		if has("planned_change") {
+			o.planned += 2 // it starts and completes
+		} else if o.cut.signal != nil && (has("apply_start") || has("apply_complete")) {
+			if o.reached++; o.reached*100 > o.cut.percent*(o.planned-1) {
+				signal := o.cut.signal
+				time.AfterFunc(o.cut.delay, func() { o.signals <- signal })
+				o.cut.signal = nil
+			}
+		}
+	}
+}
+
+// String returns what the run said, for people.
+func (o *output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	var b strings.Builder
+	last := ""
+	for _, text := range o.lines {
+		var l struct {
+			Type       string
+			Message    string `json:"@message"`
+			Diagnostic struct{ Detail string }
+			Hook       struct{ Operation, Line string }
+			Change     struct{ Reasons, Notes []string }
+		}
+		if json.Unmarshal(text, &l) != nil {
+			l.Message = string(text)
+		} else if (l.Type == "apply_progress" || l.Type == "apply_start") && !*verbose {
+			continue
+		}
+		parts := append([]string{l.Message, l.Diagnostic.Detail, l.Hook.Operation, l.Hook.Line}, l.Change.Reasons...)
+		parts = slices.DeleteFunc(append(parts, l.Change.Notes...), func(s string) bool { return s == "" })
+		if line := strings.Join(parts, " | "); line != last {
+			fmt.Fprintln(&b, line)
+			last = line
+		}
+	}
+	return b.String()
+}
+
+// command returns a command for the configuration as it is declared.
+func (t *trial) command(args ...string) command {
+	if args[0] == "apply" {
+		args = append(args, "-auto-approve", "-lock-timeout=2m")
+	}
+	return command{name: "test", hcl: t.declared.hcl(t.w.site()), args: append(args, "-json")}
+}
+
+// run runs a command while it watches the apps, and observes the cluster when it has come to rest.
+// Until the caller allows more, nothing may have changed.
+func (t *trial) run(c command, at cut) *outcome {
+	o := &outcome{command: c, before: t.seen, worked: maps.Clone(t.working), allowed: map[key][]string{}}
+	o.served = count(t.w.answers())
+	o.fewest = maps.Clone(o.served)
+	answered := slices.DeleteFunc(slices.Sorted(maps.Keys(marathons)), func(p string) bool { return !t.answers(p) })
+	stop := t.w.watch(func(answers []string) {
+		now := count(answers)
+		for name, n := range o.fewest {
+			o.fewest[name] = min(n, now[name])
+		}
+	})
+	began, out := time.Now(), &output{cut: at, signals: make(chan os.Signal, 1)}
+	o.exit = t.w.run(c, out.signals, out)
+	o.atExit, o.silent = count(t.w.answers()), slices.DeleteFunc(answered, t.answers)
+	t.log("    %s: exit %d after %v", strings.Join(c.args, " "), o.exit, time.Since(began).Round(time.Second))
+	if o.said = out; *verbose {
+		t.log("%s", o.said)
+	}
+	t.look()
+	stop()
+	o.after, o.answers = t.seen, t.w.answers()
+	return o
+}
+
+func (t *trial) answers(platform string) bool {
+	status, _ := t.w.request("GET", marathonURL(t.w, platform)+"/v2/leader", "", "")
+	return status == 200
+}
+
+func count(answers []string) map[string]int {
+	out := map[string]int{}
+	for _, a := range answers {
+		out[appName(a)]++
+	}
+	return out
+}
+
+// look waits until the cluster is at rest, and observes it. A cluster that lacks agents may never
+// get there; the invariants decide whether that is wrong.
+func (t *trial) look() {
+	s := t.w.site()
+	for limit := time.Now().Add(90*time.Second + s.limit); !t.atRest() && time.Now().Before(limit); {
+		time.Sleep(s.interval)
+	}
+	t.seen = observe(t.w, t.seen)
+}
+
+func (t *trial) atRest() bool {
+	for _, h := range agents {
+		var metrics map[string]float64
+		url := "http://" + t.w.site().addresses[h] + ":5051/metrics/snapshot"
+		if get(t.w, url, &metrics) && metrics["slave/registered"] == 0 {
+			return false
+		}
+	}
+	want, unsure := map[string]int{}, map[string]bool{}
+	for platform, host := range marathons {
+		apps, answered := appsOf(t.w, platform)
+		if t.stopped == (key{pidOf, host, "marathon"}) && !answered {
+			_, processes := t.w.inspect(host)
+			return processes["marathon"].pid == ""
+		} else if !answered {
+			return false
+		}
+		for _, a := range apps {
+			name := appName(a.ID)
+			want[name] += a.Instances
+			if a.Env["VERSION"] == broken { // its deployment never ends
+				unsure[name] = true
+			} else if a.TasksHealthy != a.Instances || len(a.Deployments) > 0 {
+				return false
+			}
+		}
+	}
+	if s := t.w.site(); !s.noJobs && !get(t.w, "http://"+s.addresses["m2"]+":9000/info", &struct{}{}) {
+		return false
+	}
+	have := count(t.w.answers())
+	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(have)), maps.Keys(want)) {
+		// A stopped agent keeps tasks that Marathon has replaced.
+		if extra := have[name] - want[name]; !unsure[name] && (extra < 0 || extra > 0 && !isAgent(t.stopped.of)) {
+			return false
+		}
+	}
+	return true
+}
+
+// judge checks all invariants, and remembers what works.
+func (t *trial) judge(o *outcome) {
+	var v violation
+	for _, i := range invariants {
+		if text := i.broken(t, o); text != "" {
+			v.invariant, v.text = cmp.Or(v.invariant, i.name), v.text+fmt.Sprintf("- %s: %s\n", i.name, text)
+		}
+	}
+	if v.invariant != "" {
+		v.text += fmt.Sprintf("\nclusterform %s exited with %d:\n%s", strings.Join(o.args, " "), o.exit, o.said)
+		panic(v)
+	}
+	if t.seen.runs(t.stopped.of, t.stopped.name) {
+		t.stopped = key{}
+	}
+	replace := func(part func(key) bool) {
+		maps.DeleteFunc(t.working, func(k key, _ string) bool { return part(k) })
+		maps.Copy(t.working, t.seen.where(part))
+	}
+	type listed struct {
+		Hostname string
+		Active   bool
+	}
+	var master struct{ Slaves []listed }
+	addresses := t.w.site().addresses
+	get(t.w, "http://"+addresses["m1"]+":5050/slaves", &master)
+	for _, h := range agents {
+		serves := t.seen.runs(h, "mesos-slave") && slices.Contains(master.Slaves, listed{addresses[h], true})
+		removed := t.seen[key{flagOf, h, "attributes/rack"}.file()] == ""
+		if removed || serves && staleFlag(t.seen, h) == "" {
+			replace(func(k key) bool { return k.of == h })
+		}
+	}
+	for platform := range marathons {
+		for _, name := range appNames {
+			if id := platform + "/" + name; t.seen[key{appOf, id, "version"}] != broken {
+				replace(func(k key) bool { return k.of == id })
+			}
+		}
+	}
+}
+
+// fresh returns a value that nothing had before.
+func (t *trial) fresh() string {
+	t.counter++
+	return strconv.Itoa(t.counter)
+}
