@@ -15,6 +15,9 @@ type Group struct {
 	Source diag.Range
 	// Serving reads from a member's facts whether it serves now.
 	Serving func(Facts) bool
+	// Works reports whether a member does its work although it doesn't count as serving, because a
+	// killed run didn't finish its step. A failed change goes back to that state. May be nil.
+	Works func(Facts) bool
 	// Ask returns the queries that Serving needs. With it, the walk checks all members again
 	// before each batch but the first, since a member outside the current batch may have gone
 	// down. May be nil.

@@ -39,7 +39,7 @@ func (p *Plan) rollouts(read *reading) diag.List {
 	for _, g := range p.now.Groups {
 		ms := groups[g.Name]
 		for lane, m := range ms.lane {
-			p.served[member1(g.Name, lane)] = m.Serving
+			p.served[member1(g.Name, lane)] = m.Serving || g.Works != nil && !m.lost && g.Works(m.Facts)
 		}
 		turn, more := ms.turn()
 		ds = append(ds, more...)

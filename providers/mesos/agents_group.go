@@ -27,6 +27,12 @@ func (c *deployment) agentsRules() *plan.Group {
 			out, _ := marker.In(f)
 			return ok && (h.Up || h.Hidden) && (h.Registered() || h.Tasks() > 0) && out.Kind != steps.Regular
 		},
+		// An agent that came back as a new one gets tasks at once: nobody has drained its new id.
+		Works: func(f plan.Facts) bool {
+			h, ok := c.ownHealth(agents, f)
+			way, _ := agent.Window{Marker: marker}.Mark(f)
+			return ok && h.Up && h.Registered() && way == agent.Replacing
+		},
 		Ask: func(lane string) []plan.Query {
 			if qs := ask(lane); qs != nil {
 				return append(qs, marker)
