@@ -78,9 +78,9 @@ func (b *book) pastIn(pasts map[string]Past, p *Plan, it *Item) Past {
 		return past
 	}
 	past := Past{Group: it.Group, Served: p.served[member1(it.Group, it.Lane)], Order: len(pasts)}
-	in := Input{Facts: p.facts[it.Lane]}
+	in := Input{Facts: p.facts[it.Lane], Predecessors: p.predecessors[it.Key()], Ignored: it.IgnoreChanges}
 	if e, ok := b.old[string(it.Addr)]; ok {
-		past.Entry, in.Owned = &e, &e.Claim
+		past.Entry, in.Owned, in.Interrupted = &e, &e.Claim, e.Applying
 	}
 	if r, ok := it.Spec.(Reverter); ok {
 		past.Noted = r.Note(in)
