@@ -89,27 +89,31 @@ func (b *book) pastIn(pasts map[string]Past, p *Plan, it *Item) Past {
 }
 
 // recordWorking records the working state of a member when this run begins to change it. What an
-// earlier run of the rollout recorded stays, unless the member has served with that run's changes.
+// earlier run of the rollout recorded stays, unless the member has served with that run's changes:
+// it has restarted since, or they needed no restart.
 // The whole member is recorded at once: its processes tell the next run how far this one came.
 func (b *book) recordWorking(p *Plan, group, lane string, l Lane) {
 	last := b.ledger.Last
 	items := slices.DeleteFunc(slices.Clone(p.on(lane)), func(it *Item) bool { return it.Group != group || it.Gate })
 	working := last.working(group)
+	noRestart := len(working) > 0 && !slices.ContainsFunc(items, func(it *Item) bool {
+		_, recorded := working[string(it.Addr)]
+		return recorded && it.runs()
+	})
 	if len(working) == 0 {
 		// Older releases record only the state before the rollout, and so does a rollback.
 		working = maps.Clone(last.Changed)
 		maps.DeleteFunc(working, func(_ string, past Past) bool { return past.Group != group || !past.Served })
 	}
 	serves := p.served[member1(group, lane)]
-	if serves && p.restartedSince(working, items, l) {
+	if serves && (noRestart || p.restartedSince(working, items, l)) {
 		clear(working)
 	}
 	maps.DeleteFunc(last.Working, func(_ string, past Past) bool { return past.Group == group })
 	// A member that is down has served before if an earlier rollout completed its service.
 	established := slices.ContainsFunc(items, func(it *Item) bool {
-		_, runs := it.Spec.(Reverter)
 		_, changed := last.Changed[string(it.Addr)]
-		return runs && !changed && !it.New && !it.entry.Applying
+		return it.runs() && !changed && !it.New && !it.entry.Applying
 	})
 	stays := slices.ContainsFunc(items, func(it *Item) bool { return !it.Removal })
 	if !stays || !serves && !established && len(working) == 0 {
@@ -132,13 +136,19 @@ func (b *book) recordWorking(p *Plan, group, lane string, l Lane) {
 	maps.Copy(last.Working, working)
 }
 
+// runs reports whether an item of a member stands for a process: files need no Reverter.
+func (it *Item) runs() bool {
+	_, ok := it.Spec.(Reverter)
+	return ok
+}
+
 // restartedSince reports whether the processes of a member have restarted since a record was
 // made, so that they run with the files that the member has now.
 func (p *Plan) restartedSince(pasts map[string]Past, items []*Item, l Lane) bool {
 	some := false
 	for _, it := range items {
 		past, recorded := pasts[string(it.Addr)]
-		if _, runs := it.Spec.(Reverter); !runs || !recorded {
+		if !it.runs() || !recorded {
 			continue
 		}
 		if some = true; it.disturbs() && past.unchanged(l.States(it.Change.Ops, p.facts[it.Lane])) {

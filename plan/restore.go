@@ -111,7 +111,7 @@ func (w *walker) planRestore(r *restore, facts Facts) *Plan {
 	unused := true
 	for _, it := range w.p.on(lane) {
 		past, recorded := r.pasts[it.Key()]
-		if _, runs := it.Spec.(Reverter); !runs || !recorded {
+		if !it.runs() || !recorded {
 			continue
 		}
 		if past.Served && past.unchanged(w.lanes[lane].States(it.Change.Ops, facts)) {

@@ -284,6 +284,33 @@ func TestStoppedMemberIsRestored(t *testing.T) {
 	}
 }
 
+// A file that was edited by hand and repaired without a restart never was in use.
+func TestRepairedFileIsTheWorkingState(t *testing.T) {
+	w := newWorld("m1", "m2", "m3")
+	run := func(name, value, fails string) {
+		d, _ := cluster(3, value, oneByOne)
+		for _, r := range d.Resources {
+			switch {
+			case r.Addr == Addr("thing."+fails):
+				r.Spec = thing{Name: fails, Value: "on", onTrigger: true, Risk: Restart, fail: true}
+			case r.Addr == "thing.svcm1" && name == "repair":
+				r.Triggers = nil
+			}
+		}
+		_, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{Holder: Holder{Run: name}})
+		if ds.HasErrors() != (fails != "") {
+			t.Fatalf("%s: %v", name, ds)
+		}
+	}
+	run("first", "1", "")
+	w.lanes["m1"].vals["filem1"], w.lanes["m3"].vals["filem3"] = "edited", "edited"
+	run("repair", "1", "svcm3")
+	run("break", "2", "svcm1")
+	if got := w.lanes["m1"].vals["filem1"]; got != "1" {
+		t.Errorf("m1 was restored to %q", got)
+	}
+}
+
 // After a change that is Final, a member whose gate fails isn't restored.
 func TestNoWayBack(t *testing.T) {
 	for _, final := range []bool{false, true} {
