@@ -30,12 +30,11 @@ var invariants = []struct {
 	{"a run that succeeds leaves everything serving", servesAtExit},
 	{"exactly the tasks of the apps run", noOrphans},
 	{"a second plan is empty", func(t *trial, o *outcome) string {
-		if !o.complete {
+		if !o.complete || o.released { // see trial.downgraded
 			return ""
 		}
-		out, plan := &output{}, t.command("plan", "-detailed-exitcode")
-		plan.released = o.released
-		if exit := t.w.run(plan, nil, out); exit != 0 {
+		out := &output{}
+		if exit := t.w.run(t.command("plan", "-detailed-exitcode"), nil, out); exit != 0 {
 			return fmt.Sprintf("the next plan exited with %d:\n%s", exit, out)
 		}
 		return ""

@@ -26,8 +26,8 @@ type trial struct {
 	rollout rollout // the last one
 	// unfinished says that the last run failed or was cut short.
 	unfinished bool
-	// downgraded says that the released version has removed the drop-ins of frameworks that it
-	// doesn't know. They restart when their units change again.
+	// downgraded says that the released version has run. It removes the drop-ins of frameworks that
+	// it doesn't know, and leaves their restart to a later apply or rollback.
 	downgraded bool
 	stopped    key // the daemon that was stopped by hand
 	counter    int // gives values that nothing had before
