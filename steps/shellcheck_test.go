@@ -54,7 +54,8 @@ func TestShellcheckLibrary(t *testing.T) {
 		script += ". " + Quote(file) + "\n"
 	}
 	// SC2089 and SC2090 connect unrelated functions that use the same variable.
-	shellcheck(t, map[string]string{"library": script}, "--external-sources", "--check-sourced", "--exclude=SC2089,SC2090")
+	shellcheck(t, map[string]string{"library": script},
+		"--external-sources", "--check-sourced", "--exclude=SC2089,SC2090")
 }
 
 // A message passes each item to eval as one word, so the items are checked apart from the frame.
@@ -100,7 +101,8 @@ func TestShellcheckRendered(t *testing.T) {
 		Output{Script: "true"}, Ran{Name: "full"}, Login{}, System{}, Clock{},
 	}, paths.Ledger)
 
-	scripts := map[string]string{"hello": "# shellcheck disable=SC2086 # the fields of stat\n" + string(Hello(testNonce))}
+	hello := "# shellcheck disable=SC2086 # the fields of stat\n" + string(Hello(testNonce))
+	scripts := map[string]string{"hello": hello}
 	for name, m := range map[string]Message{"batch": batch, "read": read} {
 		all := []string{m.Unread}
 		for i, item := range m.Items {

@@ -67,7 +67,8 @@ func TestUnsentRequest(t *testing.T) {
 				{"no answer to plaintext after a failed handshake", plain.URL, otherCA, lost, 1},
 			} {
 				api := steps.API{Servers: []steps.Server{{URL: c.url}}, TLS: steps.TLS{CA: c.ca}}
-				call := steps.Call{What: "set it", Timeout: time.Nanosecond, Request: steps.Ask{API: api, Method: "PUT", Path: "/"}}
+				put := steps.Ask{API: api, Method: "PUT", Path: "/"}
+				call := steps.Call{What: "set it", Timeout: time.Nanosecond, Request: put}
 				batch := plan.Batch{Steps: []plan.Step{{Key: "x", Ops: []plan.Operation{call}}}}
 				out, err := h.Run(testContext(t), batch, func(plan.Progress) {})
 				if err != nil {

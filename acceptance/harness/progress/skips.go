@@ -8,7 +8,8 @@ import (
 )
 
 // lacking matches the reason of a skip that a complete test machine never has.
-var lacking = regexp.MustCompile(`is missing|not installed|: install |on PATH|not found in \$PATH|needs root|as root only|only root`)
+var lacking = regexp.MustCompile(
+	`is missing|not installed|: install |on PATH|not found in \$PATH|needs root|as root only|only root`)
 
 // missingTools lists the tests that were skipped for lack of a tool or of root, with their reasons.
 func missingTools(from *events) []string {

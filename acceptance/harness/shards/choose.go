@@ -136,7 +136,8 @@ func (s Suite) covered(changes Changes) []string {
 	var files []string
 	for file := range changes {
 		test := strings.HasSuffix(file, "_test.go") || strings.Contains(file, "/testdata/")
-		if slices.ContainsFunc(s.Paths, func(p string) bool { return file == p || !test && strings.HasPrefix(file, p+"/") }) {
+		covers := func(p string) bool { return file == p || !test && strings.HasPrefix(file, p+"/") }
+		if slices.ContainsFunc(s.Paths, covers) {
 			files = append(files, file)
 		}
 	}

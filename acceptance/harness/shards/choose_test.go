@@ -53,7 +53,8 @@ func TestChoose(t *testing.T) {
 		{"a suite's own file", Changes{"hosts/apps_test.go": 9}, "Core Jobs Apps", ""},
 		{"the shard in rotation runs once", Changes{"jobs/a.go": 9}, "Core Jobs", ""},
 		{"a suite beyond any budget", Changes{"lab/vm.go": 9}, "Core Jobs", "VM"},
-		{"a wide change", Changes{"plan/a.go": 9000, "apps/a.go": 60, "images/a.go": 1}, "Core Jobs Walk Apps Kill Faults", "Build"},
+		{"a wide change", Changes{"plan/a.go": 9000, "apps/a.go": 60, "images/a.go": 1},
+			"Core Jobs Walk Apps Kill Faults", "Build"},
 	} {
 		chosen, left := sample(t).Choose("2", c.changes)
 		if names(chosen) != c.chosen || names(left) != c.left {

@@ -21,11 +21,12 @@ func TestEverySuiteIsInAShard(t *testing.T) {
 	}
 	for _, test := range tests {
 		if table.Find(test.Package, test.Name) == nil {
-			t.Errorf("%s: %s is in no shard. Add a row to %s, below \"in %s\".", test.File, test.Name, File, test.Package)
+			t.Errorf("%s: %s is in no shard. Add a row to %s, below \"in %s\".",
+				test.File, test.Name, File, test.Package)
 		}
 	}
 	for _, s := range table {
-		if !slices.ContainsFunc(tests, func(test Test) bool { return test.Package == s.Package && test.Name == s.Name }) {
+		if !slices.ContainsFunc(tests, func(x Test) bool { return x.Package == s.Package && x.Name == s.Name }) {
 			t.Errorf("%s: the package %s has no acceptance test %s", File, s.Package, s.Name)
 		}
 		for _, p := range s.Paths {
