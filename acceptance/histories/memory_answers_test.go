@@ -133,12 +133,15 @@ func (s *mesos) tasksView() object {
 		Check     *struct{} `json:"health_check,omitempty"`
 		Statuses  []object  `json:"statuses,omitempty"`
 	}
-	var list []view
+	var list, completed []view
 	for _, t := range s.tasks {
-		if a := s.agent(t.Agent.Value); a == nil || a.unreachable || a.recovered || !t.active() && !t.untold {
+		v := view{ID: t.ID, Framework: t.Framework, Agent: t.Agent, State: t.State}
+		if a := s.agent(t.Agent.Value); !t.active() && !t.untold {
+			completed = append(completed, v)
+			continue
+		} else if a == nil || a.unreachable || a.recovered {
 			continue
 		}
-		v := view{ID: t.ID, Framework: t.Framework, Agent: t.Agent, State: t.State}
 		if t.port != 0 {
 			v.Check = &struct{}{}
 		}
@@ -147,7 +150,9 @@ func (s *mesos) tasksView() object {
 		}
 		list = append(list, v)
 	}
-	return object{"get_tasks": object{"tasks": list}}
+	// A real master keeps 1,000 of each framework. These are enough for one rollout.
+	completed = slices.DeleteFunc(completed, func(v view) bool { return s.endedAt[v.ID] < len(s.endedAt)-40 })
+	return object{"get_tasks": object{"tasks": list, "completed_tasks": completed}}
 }
 
 func (s *mesos) frameworksView(shown func(*scheduler) bool) object {

@@ -28,7 +28,8 @@ type mesos struct {
 	registry   []*admitted
 	frameworks map[string]*scheduler // by host and service
 	tasks      []*launched
-	ids, ports int // how many were given out
+	ids, ports int             // how many were given out
+	endedAt    map[info.ID]int // numbers the tasks in the order of their ends
 	offering   bool
 }
 
@@ -71,7 +72,9 @@ func (t *launched) active() bool { return !tasks.Terminal(t.State) }
 
 func (t *launched) serves() bool { return !t.from.IsZero() && !time.Now().Before(t.from) }
 
-func newMesos(w *memory) mesos { return mesos{w: w, frameworks: map[string]*scheduler{}} }
+func newMesos(w *memory) mesos {
+	return mesos{w: w, frameworks: map[string]*scheduler{}, endedAt: map[info.ID]int{}}
+}
 
 func (s *mesos) master() *machine { return s.w.machines["m1"] }
 
@@ -271,7 +274,9 @@ func (s *mesos) kill(t *launched) {
 func (s *mesos) change(t *launched, state string) {
 	if t.active() {
 		t.Add(tasks.Status{Task: t.ID, State: state, Timestamp: tasks.Now()})
-		t.untold = true
+		if t.untold = true; !t.active() {
+			s.endedAt[t.ID] = len(s.endedAt)
+		}
 		s.report()
 	}
 }
