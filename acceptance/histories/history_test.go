@@ -86,9 +86,7 @@ func allSteps(without []string) (out []step) {
 
 // leftOut are actions, changes or pairs of both that histories don't draw, because of open faults.
 var leftOut = []string{
-	// After a failed run, the restore of an agent may write an edit that the agent never ran with.
-	"edit",
-	// The change "host" also never removes an agent that was stopped by hand: its tasks would stay
+	// The change "host" never removes an agent that was stopped by hand: its tasks would stay
 	// until their executors give up.
 }
 
@@ -230,6 +228,7 @@ func TestKnownHistories(t *testing.T) {
 	play := inMemory(t)
 	for _, text := range []string{
 		"apply route 0, rollback 0, apply app 1, rollback 0",
+		"edit 703, apply broken-app 759, apply broken-agents 0",
 		"stop 450, apply broken-agents 0",
 		"kill broken-app 616, apply timeout 0",
 		"apply host 0, kill rack 600, apply broken-agents 0, apply host 1, rollback 0",
