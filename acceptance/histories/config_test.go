@@ -239,7 +239,9 @@ app %q {
   port "http" {%s}
 
   marathon {
-    healthChecks    = [{ protocol = "MESOS_HTTP", path = "/", portIndex = 0, delaySeconds = 0, intervalSeconds = %.0f }]
+    healthChecks = [ # a health block would wait 15 s for the first check
+      { protocol = "MESOS_HTTP", path = "/", portIndex = 0, delaySeconds = 0, intervalSeconds = %.0f },
+    ]
     upgradeStrategy = { minimumHealthCapacity = 0.5, maximumOverCapacity = %d }
     resourceLimits  = { mem = 64 }
   }

@@ -207,6 +207,7 @@ func runHistories(t *testing.T, of amount, play player) {
 	}
 }
 
+// inMemory returns a player whose worlds are in memory.
 func inMemory(t *testing.T) player {
 	archives := writeArchives(t)
 	return func(t *testing.T, h history, log func(string, ...any)) (v *violation, done history) {
@@ -232,7 +233,7 @@ func TestKnownHistories(t *testing.T) {
 		"stop 450, apply broken-agents 0",
 		"kill broken-app 616, apply timeout 0",
 		"apply host 0, kill rack 600, apply broken-agents 0, apply host 1, rollback 0",
-		"apply broken-platform 0, hand-over 0, apply port-clash 0, apply past-schedule 0, apply zookeeper 0",
+		"apply broken-platform 0, hand-over 0, apply port-clash 0, apply bad-schedule 0, apply zookeeper 0",
 	} {
 		t.Run(text, func(t *testing.T) {
 			t.Parallel()

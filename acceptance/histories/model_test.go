@@ -102,13 +102,14 @@ func values(selected func(key) bool) func(*trial, *outcome) string {
 		for k := range o.allowed {
 			keys = append(keys, k)
 		}
+		proxies := o.before.runs("m2", "haproxy") && o.after.runs("m2", "haproxy")
 		var wrong []string
 		for _, k := range keys {
 			_, decided := o.allowed[k]
 			switch daemon := mesosDaemon(k.of); {
 			case !selected(k), k.kind == pidOf, k.kind == taskOf, slices.Contains(o.allows(k), o.after[k]):
 			case k.kind == flagOf && (!o.after.runs(k.of, daemon) || !decided && !o.before.runs(k.of, daemon)):
-			case k.kind == routeOf && !o.complete && !(o.before.runs(k.of, "haproxy") && o.after.runs(k.of, "haproxy")):
+			case k.kind == routeOf && !o.complete && !proxies:
 			case !decided && ofMesos(k.of)(k) && (o.moves(k.of) || t.unfinished && !o.before.runs(k.of, daemon)):
 			default:
 				wrong = append(wrong, fmt.Sprintf("%s is %q, want one of %q; before the run it was %q",

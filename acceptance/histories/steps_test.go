@@ -78,7 +78,7 @@ var changes = []change{
 	{"broken-app", 2, func(_ *trial, c *config, n int) { c.editApp(n, func(a *app) { a.version = broken }) }, fails},
 	{"broken-platform", 1, func(_ *trial, c *config, _ int) { c.moveWeb(broken) }, fails},
 
-	{"past-schedule", 1, func(_ *trial, c *config, _ int) { c.jobs["sweep"] = job{1, "0 3 1 1 * 1999"} }, rejected},
+	{"bad-schedule", 1, func(_ *trial, c *config, _ int) { c.jobs["sweep"] = job{1, "0 3 31W * *"} }, rejected},
 	{"port-clash", 1, func(_ *trial, c *config, _ int) {
 		c.apps["blog"] = app{platform: "main", version: "1", instances: 1, port: 31080, route: "blog.example.com"}
 	}, rejected},
@@ -205,7 +205,7 @@ func (t *trial) edit(f func(*config)) {
 
 // change edits the configuration and applies it. The operator takes back an edit that can't work.
 func (t *trial) change(c change, n int, at cut) {
-	if c.name == "past-schedule" && t.w.site().noJobs {
+	if c.name == "bad-schedule" && t.w.site().noJobs {
 		return
 	}
 	before := t.declared
@@ -337,7 +337,8 @@ func (t *trial) handOver() {
 	o.exits, o.complete = []int{0}, true
 	t.judge(o)
 	t.marathon(http.MethodDelete, "api", nil)
-	t.edit(func(c *config) { c.banner = next(c.banner, 5, 0) }) // a rollout that has nothing to do with the app
+	// A later rollback must find a rollout that has nothing to do with the app.
+	t.edit(func(c *config) { c.banner = next(c.banner, 5, 0) })
 	t.apply(succeeds, cut{})
 }
 
