@@ -45,6 +45,8 @@ func TestAcceptanceRollouts(t *testing.T) {
 		others := fmt.Sprintf(`{"windows":[{"machine_ids":[{"hostname":"other.example","ip":"192.0.2.7"}],"unavailability":{"start":{"nanoseconds":1900000000000000000},"duration":{"nanoseconds":3600000000000}}},`+
 			`{"machine_ids":[{"hostname":"%[1]s","ip":"%[1]s"}],"unavailability":{"start":{"nanoseconds":1900000000000000000}}}]}`, address(t, s, "a6"))
 		f.post("/maintenance/schedule", others)
+		eventually(t, "the framework moves its tasks away from a6", func() bool { return f.tasks.On()[address(t, s, "a6")] == 0 })
+		f.settled()
 		was, usual := f.ids(), f.rollout
 		f.version, f.rollout = "1.10.0", usual+"\n    drain = \"always\""
 		f.roll("1.8 to 1.10")
