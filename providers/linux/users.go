@@ -144,6 +144,7 @@ type process struct {
 	name, parent, unit string
 	task               bool
 	app                string // of the task, if Marathon started it
+	runs, container    string // the container that it waits for, or whose first process it is
 }
 
 // lineage returns a process and its ancestors, without the host's first process.
@@ -216,7 +217,25 @@ func readActivity(lane string, answer steps.OutputFact) *activity {
 			a.readProcess(line)
 		}
 	}
+	a.adoptContainers()
 	return a
+}
+
+// adoptContainers makes a container the child of the "docker run" that waits for it. That is how
+// a service runs in a container, although Docker is the parent and puts it into another cgroup.
+func (a *activity) adoptContainers() {
+	runners := map[string]string{}
+	for pid, p := range a.processes {
+		if p.runs != "" {
+			runners[p.runs] = pid
+		}
+	}
+	for pid, p := range a.processes {
+		if runner, ok := runners[p.container]; ok {
+			p.parent, p.unit = runner, a.processes[runner].unit
+			a.processes[pid] = p
+		}
+	}
 }
 
 // readProcess reads a line of the form PID/FILE:TEXT.
@@ -229,6 +248,10 @@ func (a *activity) readProcess(line string) {
 		p.name = strings.TrimSpace(value)
 	case file == "status":
 		p.parent = strings.TrimSpace(value)
+	case file == "runs":
+		p.runs = text
+	case file == "container":
+		p.container = text
 	case file == "environ":
 		p.task = true
 		if app, ok := strings.CutPrefix(text, "MARATHON_APP_ID="); ok {

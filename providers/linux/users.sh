@@ -7,7 +7,19 @@ processes() {
   grep -sE '^(Name|PPid):' [0-9]*/status /dev/null
   grep -sE '^0::|:name=systemd:' [0-9]*/cgroup /dev/null
   grep -saoE 'MESOS_SANDBOX=|MARATHON_APP_ID=/[a-z0-9./-]*' [0-9]*/environ /dev/null
+  containers
   return 0
+}
+
+# containers prints PID/runs:/NAME for every "docker run --name NAME" that waits for its
+# container, and PID/container:/NAME for the container's first process.
+containers() {
+  runs=$(grep -lsx 'Name:.docker' [0-9]*/status | while IFS=/ read -r pid _; do
+    tr '\0' '\n' <"$pid/cmdline" | awk -v pid="$pid" 'named || sub(/^--name=/, "") { print pid "/runs:/" $0; exit }
+      { named = $0 == "--name" }'
+  done 2>/dev/null | grep -x '[0-9]*/runs:/[A-Za-z0-9][A-Za-z0-9_.-]*') || return 0
+  echo "$runs"
+  echo "$runs" | sed 's|.*/||' | xargs docker inspect -f '{{.State.Pid}}/container:{{.Name}}' 2>/dev/null
 }
 
 # links: what all processes have open, under headings PID/fd:.

@@ -95,10 +95,15 @@ func TestProcessesAreNamed(t *testing.T) {
 20/cgroup:1:name=systemd:/machine.service/user.slice/session-3.scope
 30/cgroup:0::/mesos_executors.slice
 31/status:PPid:	30
+40/cgroup:0::/system.slice/marathon.service
+40/runs:/marathon-main
+41/cgroup:0::/system.slice/docker-0123.scope
+41/container:/marathon-main
 client 0000000000000000FFFF00000500000A 0000000000000000FFFF00000B00000A:0885
 `)})
 	for pid, want := range map[string]string{
-		"10": "the service kafka on h1", "20": "the process vim (pid 20) on h1", "31": "a Mesos task on h1"} {
+		"10": "the service kafka on h1", "20": "the process vim (pid 20) on h1", "31": "a Mesos task on h1",
+		"41": "the service marathon on h1"} {
 		if got := a.user(pid).Name; got != want {
 			t.Errorf("%s is %q, not %q", pid, got, want)
 		}
