@@ -38,6 +38,7 @@ type config struct {
 
 type app struct {
 	platform, version string
+	attempt           string // tells broken versions apart
 	instances         int
 	port              int    // fixed; 0 for any
 	route             string // needs a port
@@ -230,7 +231,7 @@ const appHCL = `
 app %q {
   platform  = marathon.%s
   command   = %q
-  env       = { VERSION = %q, STARTUP = "%.0f" }
+  env       = { VERSION = %q, ATTEMPT = "a%s", STARTUP = "%.0f" }
   instances = %d
   cpus      = 0.1
   memory    = "32MiB"
@@ -282,7 +283,7 @@ func (c config) hcl(s site) string {
 			port, over = fmt.Sprintf("\n    host = %d\n    route { host = %q }\n  ", a.port, a.route), 0
 			routes = append(routes, "app."+name+".routes")
 		}
-		fmt.Fprintf(&blocks, appHCL, name, a.platform, task, a.version, s.startup.Seconds(), a.instances,
+		fmt.Fprintf(&blocks, appHCL, name, a.platform, task, a.version, a.attempt, s.startup.Seconds(), a.instances,
 			s.timeout(a.version == broken), port, s.interval.Seconds(), over)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.jobs)) {

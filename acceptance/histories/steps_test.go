@@ -75,7 +75,9 @@ var changes = []change{
 	{"zookeeper", 1, func(_ *trial, c *config, n int) { c.zookeeper = next(c.zookeeper, 3, n) }, succeeds},
 
 	{"broken-agents", 2, func(_ *trial, c *config, _ int) { c.brokenAgents = true }, fails},
-	{"broken-app", 2, func(_ *trial, c *config, n int) { c.editApp(n, func(a *app) { a.version = broken }) }, fails},
+	{"broken-app", 2, func(t *trial, c *config, n int) {
+		c.editApp(n, func(a *app) { a.version, a.attempt = broken, t.fresh() })
+	}, fails},
 	{"broken-platform", 1, func(_ *trial, c *config, _ int) { c.moveWeb(broken) }, fails},
 
 	{"bad-schedule", 1, func(_ *trial, c *config, _ int) { c.jobs["sweep"] = job{1, "0 3 31W * *"} }, rejected},
