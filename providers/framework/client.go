@@ -12,7 +12,8 @@ import (
 )
 
 // client is a framework as its ZooKeeper ensemble sees it. Every instance, leader or standby, exits
-// with 101 as soon as its connection is suspended, and its service starts it again.
+// as soon as its connection is suspended (status 101, or 103 if it first notices that it no longer
+// leads), and its service starts it again.
 type client struct{ *Framework }
 
 var _ rolling.Client = client{}

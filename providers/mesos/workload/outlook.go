@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/rollout"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
@@ -51,7 +52,8 @@ func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgete
 			continue
 		}
 		if room := a.Room(after); room < a.Serving && room < a.Room(now.agents) {
-			refuse("App would have nowhere to run", stranded, a.Name, a.Serving, room, a.Name, Setting)
+			refuse("App would have nowhere to run", stranded, a.Name, providers.Count(a.Serving, "serving task"),
+				room, a.Name, Setting)
 		}
 	}
 	if i := slices.IndexFunc(changes, func(x Change) bool { return x.ClosesAPI }); i >= 0 {
@@ -66,8 +68,8 @@ func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgete
 	return costs, ds
 }
 
-const stranded = "%s has %d serving tasks. After this change, the agents have room for %d: the others don't " +
-	"fulfil its constraints, or lack its resources, ports or volumes. Nothing was changed.\n\n" +
+const stranded = "%s has %s. After this change, the agents have room for %d, judging by its constraints, " +
+	"resources, host ports and volumes. Nothing was changed.\n\n" +
 	"Change or remove the app first (apply -target=app.NAME), or keep suitable agents. " +
 	"To give up its tasks, add %q = \"100%%\" to %s."
 

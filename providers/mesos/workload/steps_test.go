@@ -172,7 +172,7 @@ func TestOutlook(t *testing.T) {
 
 	leaves := []Change{{Host: "a2", ID: "a2", Moves: true, Drains: true}}
 	if _, ds = m.Outlook(m.lanes(), leaves, nil, diag.Range{}); len(ds) != 1 || ds[0].Kind != diag.Refused ||
-		!strings.HasPrefix(ds[0].Detail, "web has 3 serving tasks. After this change, the agents have room for 2") {
+		!strings.HasPrefix(ds[0].Detail, "web has three serving tasks. After this change, the agents have room for 2") {
 		t.Errorf("an agent that is needed leaves: %v", ds)
 	}
 	replaced := append(leaves, Change{Host: "a4", Flags: map[string]string{}})
