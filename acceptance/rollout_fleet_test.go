@@ -103,8 +103,6 @@ var realMesos = sync.OnceValues(func() (standin.Package, error) {
 // that need another version are skipped.
 func packageOf(t *testing.T, version string) string {
 	t.Helper()
-	packages.Lock()
-	defer packages.Unlock()
 	if real, err := realMesos(); err != nil {
 		t.Fatal(err)
 	} else if real.File != "" {
@@ -125,8 +123,6 @@ func packageOf(t *testing.T, version string) string {
 	}
 	return pkg
 }
-
-var packages sync.Mutex
 
 // newFleet declares a cluster; nothing is applied yet.
 func newFleet(t *testing.T, s *lab.State, version string, masters, agents []string) *fleet {

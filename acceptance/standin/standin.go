@@ -27,6 +27,7 @@ import (
 	"runtime"
 	"sort"
 	"strings"
+	"sync"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 )
@@ -129,6 +130,9 @@ func BuildMetronomeArchive(ctx context.Context, o Options) (string, error) {
 // mesos are the doubles of one package.
 var mesos = []string{"mesos-master", "mesos-agent"}
 
+// building has a lock for each file: suites that run side by side ask for the same packages.
+var building sync.Map
+
 // build makes one package or archive with these doubles, unless it already exists and was made
 // from the same inputs.
 func build(ctx context.Context, o Options, kind string, name func(Options) string, write func(o Options, bin, out string) error, doubles ...string) (string, error) {
@@ -141,6 +145,9 @@ func build(ctx context.Context, o Options, kind string, name func(Options) strin
 		return "", err
 	}
 	out := filepath.Join(o.OutDir, name(o))
+	lock, _ := building.LoadOrStore(out, new(sync.Mutex))
+	lock.(*sync.Mutex).Lock()
+	defer lock.(*sync.Mutex).Unlock()
 	stamp := out + ".inputs"
 	if _, err := os.Stat(out); err == nil {
 		if had, err := os.ReadFile(stamp); err == nil && string(had) == digest {
