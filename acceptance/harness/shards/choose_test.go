@@ -72,7 +72,7 @@ func TestCoreIsShort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if takes := Estimate(table.Shard(Core, Required)); takes > 12*time.Minute+30*time.Second {
+	if takes := Estimate(table.Shard(Core, Required)); takes > 11*time.Minute {
 		t.Errorf("the core takes %s: move a suite to a numbered shard", takes)
 	}
 }
