@@ -155,6 +155,9 @@ func (a *activity) lineage(pid string) (out []string) {
 	return out
 }
 
+// partOf lists services that come and go with the package of another one.
+var partOf = map[string]string{"containerd": "docker"}
+
 // user describes a process as what operators know it: a task, a service, or a program.
 func (a *activity) user(pid string) plan.User {
 	u := plan.User{Host: a.lane}
@@ -170,6 +173,9 @@ func (a *activity) user(pid string) plan.User {
 		u.Name, u.Is = "a Mesos task", []plan.Ident{plan.Tasks(a.lane)}
 	case p.unit != "" && p.unit != "ssh" && p.unit != "sshd":
 		u.Name, u.Is = "the service "+p.unit, append(u.Is, plan.Ident{Lane: a.lane, Kind: "service", ID: p.unit})
+		if whole, ok := partOf[p.unit]; ok {
+			u.Is = append(u.Is, plan.Ident{Lane: a.lane, Kind: "service", ID: whole})
+		}
 	default:
 		u.Name = "the process " + cmp.Or(p.name, "?") + " (pid " + pid + ")"
 	}
