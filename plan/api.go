@@ -22,8 +22,8 @@ func (r *Resource) from(ok func(lane string) bool) string {
 	return ""
 }
 
-// Reached moves resources of an API to the first of their lanes that can be reached.
-func Reached(rs []*Resource, ok func(lane string) bool) []*Resource {
+// AssignReachableLanes moves resources of an API to the first of their lanes that can be reached.
+func AssignReachableLanes(rs []*Resource, ok func(lane string) bool) []*Resource {
 	var out []*Resource
 	for i, r := range rs {
 		if len(r.Via) == 0 {
@@ -60,9 +60,9 @@ func (r *reading) answered(lane string) bool {
 // nothing while the first lane of each API is reachable.
 func (p *Plan) reach(ctx context.Context, kept []*Resource, read *reading, lanes Lanes) ([]*Resource, diag.List) {
 	now := *p.desired
-	now.Resources = Reached(now.Resources, read.planned)
+	now.Resources = AssignReachableLanes(now.Resources, read.planned)
 	p.now = &now
-	kept = Reached(kept, read.planned)
+	kept = AssignReachableLanes(kept, read.planned)
 	if len(read.errs) == 0 {
 		return kept, nil
 	}

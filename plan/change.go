@@ -96,8 +96,8 @@ type Delta struct {
 	Effect bool `json:"-"`
 }
 
-// Kept returns the delta as it may be stored in files or given to other programs.
-func (d Delta) Kept() Delta {
+// Redacted returns the delta as it may be stored in files or given to other programs.
+func (d Delta) Redacted() Delta {
 	if d.Secret || d.Closed {
 		d.Before, d.After, d.Secret = "", "", true
 	}
@@ -138,9 +138,9 @@ type Change struct {
 	// Unsafe: the change that Problem rejects is possible but dangerous: it would lose data, a
 	// quorum or a member.
 	Unsafe bool
-	// Tell is queried when the resource still differs after its operations succeeded. The
+	// DiagnosticQuery is queried when the resource still differs after its operations succeeded. The
 	// answer, as text, helps to explain why.
-	Tell Query
+	DiagnosticQuery Query
 }
 
 // NoChange is the Change of a resource that is as it should be.

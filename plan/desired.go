@@ -24,7 +24,7 @@ type Desired struct {
 	// that needs no removal.
 	Orphan func(Claim) Spec
 	// Back returns the spec that restores the things that a change replaced; may be nil.
-	Back func(Past) Spec
+	Back func(Snapshot) Spec
 	// Gone returns the resources that clean up after a forgotten host; may be nil.
 	Gone func(host string, ref MemberRef) []*Resource
 	// Checks are conditions of the configuration that must hold before any

@@ -78,7 +78,7 @@ func hash(b []byte) string {
 
 // changeDigest hashes what a plan shows of a change: while nothing changes on the hosts, two
 // plans have the same digest. The number of tasks to move isn't part of it, since tasks come
-// and go all the time. For tasks that would be lost see Prints.
+// and go all the time. For tasks that would be lost see Fingerprints.
 func changeDigest(it *Item) string {
 	type shown struct {
 		Key    string

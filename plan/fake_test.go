@@ -80,11 +80,11 @@ func (t thing) Diff(in Input) Change {
 func (t thing) Note(Input) map[string]string { return nil }
 
 // Return keeps how it reacts.
-func (t thing) Return(p Past) Spec {
-	if p.Things[0].Was == "-" {
+func (t thing) Return(p Snapshot) Spec {
+	if p.Objects[0].Was == "-" {
 		return gone{Claim{Kind: "thing", ID: t.Name}}
 	}
-	t.Value, _, _ = strings.Cut(p.Things[0].Was, " since ")
+	t.Value, _, _ = strings.Cut(p.Objects[0].Was, " since ")
 	t.fail = false
 	return t
 }
@@ -178,8 +178,8 @@ func (l *fakeLane) Read(_ context.Context, qs []Query) (Reading, error) {
 }
 
 // States tells of the values that are set.
-func (l *fakeLane) States(ops []Operation, facts Facts) []Thing {
-	var out []Thing
+func (l *fakeLane) States(ops []Operation, facts Facts) []ReplacedObject {
+	var out []ReplacedObject
 	for _, o := range ops {
 		if s := o.(set); !strings.HasPrefix(s.name, "gate:") {
 			v, ok := facts[s.name].(string)
@@ -188,7 +188,7 @@ func (l *fakeLane) States(ops []Operation, facts Facts) []Thing {
 			} else if strings.HasPrefix(s.name, "svc") {
 				v += fmt.Sprint(" since ", facts["since "+s.name])
 			}
-			out = append(out, Thing{Kind: "thing", ID: s.name, Was: v, Kept: true})
+			out = append(out, ReplacedObject{Kind: "thing", ID: s.name, Was: v, Kept: true})
 		}
 	}
 	return out
@@ -284,8 +284,8 @@ func (l *fakeLane) Close() error { return nil }
 func desired(rs ...*Resource) *Desired {
 	d := &Desired{Name: "test", Digest: "d", Resources: rs, Members: map[string]MemberRef{}, HostSource: map[string]diag.Range{},
 		Orphan: func(c Claim) Spec { return gone{c} },
-		Back: func(p Past) Spec {
-			t := p.Things[0]
+		Back: func(p Snapshot) Spec {
+			t := p.Objects[0]
 			if t.Was == "-" {
 				return gone{Claim{Kind: "thing", ID: t.ID}}
 			}

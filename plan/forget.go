@@ -40,7 +40,7 @@ func (p *Plan) gone(r *reading, kept []*Resource) []*Resource {
 		return kept
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.forgotten)) {
-		kept = append(kept, Reached(p.desired.Gone(name, r.forgotten[name]), r.planned)...)
+		kept = append(kept, AssignReachableLanes(p.desired.Gone(name, r.forgotten[name]), r.planned)...)
 	}
 	return kept
 }

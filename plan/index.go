@@ -82,12 +82,12 @@ func (ix *index) follow() {
 	})
 }
 
-// divide adds a node per lane to each barrier that Near resources wait for, if all members of
+// divide adds a node per lane to each barrier that WaitsOnOwnLane resources wait for, if all members of
 // the barrier are Private.
 func (ix *index) divide() {
 	divided := map[string]bool{}
 	for _, r := range ix.resources {
-		if r.Near {
+		if r.WaitsOnOwnLane {
 			for _, n := range r.Needs {
 				divided[n] = true
 			}
@@ -117,7 +117,7 @@ func onLane(barrier, lane string) string { return barrier + "\x00" + lane }
 
 // need is the node that a resource waits for by one of its Needs.
 func (ix *index) need(r *Resource, name string) (int32, bool) {
-	if r.Near {
+	if r.WaitsOnOwnLane {
 		if at, ok := ix.node[onLane(name, r.Lane)]; ok {
 			return at, true
 		}

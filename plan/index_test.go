@@ -29,11 +29,11 @@ func TestFollows(t *testing.T) {
 	}
 }
 
-// TestNearWaitsForItsLane: a Near resource doesn't wait for Private resources on other lanes,
+// TestNearWaitsForItsLane: a WaitsOnOwnLane resource doesn't wait for Private resources on other lanes,
 // but for everything else.
 func TestNearWaitsForItsLane(t *testing.T) {
 	make := func(addr Addr, lane string, private, near bool, needs ...string) *Resource {
-		return &Resource{Addr: addr, Lane: lane, In: []string{string(addr)}, Private: private, Near: near, Needs: needs}
+		return &Resource{Addr: addr, Lane: lane, In: []string{string(addr)}, Private: private, WaitsOnOwnLane: near, Needs: needs}
 	}
 	rs := []*Resource{
 		make("directory.d", "h1", true, true),
@@ -69,7 +69,7 @@ func TestNearWaitsForItsLane(t *testing.T) {
 		"file.f@h1":    {"directory.d@h1"},
 		"file.f@h3":    {"directory.d@h1", "directory.d@h2"}, // it has none of its own
 		"file.g@h1":    {"service.s@h1", "service.s@h2"},     // a service is not Private
-		"command.c@h1": {"directory.d@h1", "directory.d@h2"}, // a command is not Near
+		"command.c@h1": {"directory.d@h1", "directory.d@h2"}, // a command is not WaitsOnOwnLane
 	} {
 		if got := before(k); !slices.Equal(got, want) {
 			t.Errorf("%s waits for %v, want %v", k, got, want)

@@ -7,7 +7,7 @@ type data struct{ thing }
 
 func (d data) Claim() Claim {
 	c := d.thing.Claim()
-	c.Keeps = true
+	c.HoldsData = true
 	return c
 }
 

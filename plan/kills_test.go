@@ -51,7 +51,7 @@ func TestKillsAreRefused(t *testing.T) {
 	if ds.HasErrors() {
 		t.Fatalf("the run allows it: %v", ds)
 	}
-	b, err := p.Kept(".", func(s string) string { return s }, nil).Encode()
+	b, err := p.Redacted(".", func(s string) string { return s }, nil).Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestKillsAreRefused(t *testing.T) {
 }
 
 func TestTasksComeAndGo(t *testing.T) {
-	prints := func(level Level, tasks int, more ...Risk) Prints {
+	prints := func(level Level, tasks int, more ...Risk) Fingerprints {
 		p := &Plan{}
 		for i, r := range append([]Risk{{Level: level, Tasks: tasks}}, more...) {
 			p.Items = append(p.Items, &Item{Resource: &Resource{Addr: "thing.x", Lane: fmt.Sprint("a", i)}, Change: Change{Action: Update, Risk: r}})
@@ -70,7 +70,7 @@ func TestTasksComeAndGo(t *testing.T) {
 		return p.Fingerprints()
 	}
 	for _, x := range []struct {
-		then, now Prints
+		then, now Fingerprints
 		moved     int
 	}{
 		{prints(Drains, 3), prints(Drains, 4), 0},
@@ -81,7 +81,7 @@ func TestTasksComeAndGo(t *testing.T) {
 		{prints(Restart, 0), prints(Kills, 1), 1},
 		{prints(Safe, 0), prints(Restart, 0), 1},
 	} {
-		if got := Moved(x.then, x.now); len(got) != x.moved {
+		if got := ChangedSincePlanned(x.then, x.now); len(got) != x.moved {
 			t.Errorf("from %v to %v: %q", x.then.Risks, x.now.Risks, got)
 		}
 	}

@@ -31,7 +31,7 @@ type Lane interface {
 	// States returns the state, according to the facts, of everything that ops replace and that
 	// can be restored: its Was and Digest, and whether the lane keeps a copy. States is a pure
 	// function.
-	States(ops []Operation, facts Facts) []Thing
+	States(ops []Operation, facts Facts) []ReplacedObject
 	// Lock takes the lock of this configuration on the lane for as long as
 	// the session lives; a held lock is a *LockedError.
 	Lock(ctx context.Context, h Holder) error
@@ -72,7 +72,7 @@ type Batch struct {
 	// has its own, so a copy can't be mistaken for that of another run.
 	Into string
 	// Copies are the directories that Ledger refers to. The lane drops all others after it has
-	// written the ledger. With "" among them it drops nothing; see Thing.Copy.
+	// written the ledger. With "" among them it drops nothing; see ReplacedObject.Copy.
 	Copies []string
 	// Stop, when closed, asks the lane to start nothing more: what was sent
 	// is finished, waits end, and the steps not begun are Skipped outcomes.

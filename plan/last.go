@@ -14,14 +14,14 @@ type Rollout struct {
 	ID    string    `json:"id"` // of its first run
 	Begun time.Time `json:"begun"`
 	// Changed is the state before the rollout, by resource address. A rollback returns to it.
-	Changed map[string]Past `json:"changed,omitempty"`
+	Changed map[string]Snapshot `json:"changed,omitempty"`
 	// Working is the last state in which the lane's members served, by resource address. A member
 	// whose change fails returns to it. It is dropped when the rollout ends well.
-	Working map[string]Past `json:"working,omitempty"`
+	Working map[string]Snapshot `json:"working,omitempty"`
 	// Removed are the hosts that it removed, each with a group that it left, or "". Such a host
 	// loses its own record with its ledger.
 	Removed map[string]string `json:"removed,omitempty"`
-	// Ended and Step, like Since and Late of a Past, are written by older releases. They are kept
+	// Ended and Step, like Since and Late of a Snapshot, are written by older releases. They are kept
 	// for these, and not used.
 	Ended bool   `json:"ended,omitempty"`
 	Step  string `json:"step,omitempty"`
@@ -30,14 +30,14 @@ type Rollout struct {
 	Back bool `json:"back,omitempty"`
 }
 
-// Past is what a resource was before a change. It is recorded before the change begins.
-type Past struct {
+// Snapshot is what a resource was before a change. It is recorded before the change begins.
+type Snapshot struct {
 	Group string `json:"group,omitempty"`
 	// Entry is what the ledger said of it, nil when it was not owned.
-	Entry  *Entry  `json:"entry,omitempty"`
-	Things []Thing `json:"things,omitempty"`
-	Since  []Thing `json:"since,omitempty"`
-	Late   bool    `json:"late,omitempty"`
+	Entry   *Entry           `json:"entry,omitempty"`
+	Objects []ReplacedObject `json:"things,omitempty"`
+	Since   []ReplacedObject `json:"since,omitempty"`
+	Late    bool             `json:"late,omitempty"`
 	// Served: the member of Group that it belongs to was serving.
 	Served bool `json:"served,omitempty"`
 	// Noted is what else its spec must know; see Reverter.
@@ -54,9 +54,9 @@ type Past struct {
 	Alone, Unused bool `json:"-"`
 }
 
-// Thing is one file, package or service that operations replace. The states are opaque texts of
+// ReplacedObject is one file, package or service that operations replace. The states are opaque texts of
 // the lane, which can compare and restore them.
-type Thing struct {
+type ReplacedObject struct {
 	Kind string `json:"kind"`
 	ID   string `json:"id"`
 	Was  string `json:"was,omitempty"`  // before; "" when it is not known
@@ -77,7 +77,7 @@ type Reverter interface {
 	// the flags of a process. It is written into the ledger, so it has no secret in it.
 	Note(Input) map[string]string
 	// Return returns the spec whose declared state is the past one.
-	Return(Past) Spec
+	Return(Snapshot) Spec
 }
 
 // Early is implemented by specs of a way back that may have to come before everything else that
@@ -141,9 +141,9 @@ func (r *Rollout) copies() []string {
 		return nil
 	}
 	dirs := map[string]bool{}
-	for _, pasts := range []map[string]Past{r.Changed, r.Working} {
+	for _, pasts := range []map[string]Snapshot{r.Changed, r.Working} {
 		for _, past := range pasts {
-			for _, t := range past.Things {
+			for _, t := range past.Objects {
 				if t.Kept {
 					dirs[t.Copy] = true
 				}
@@ -154,15 +154,15 @@ func (r *Rollout) copies() []string {
 }
 
 // with adds things that are about to be replaced. The first record of a thing counts.
-func (p Past) with(things []Thing) Past {
-	p.Things = slices.Clone(p.Things)
+func (p Snapshot) with(things []ReplacedObject) Snapshot {
+	p.Objects = slices.Clone(p.Objects)
 	for _, t := range things {
-		i := slices.IndexFunc(p.Things, t.is)
+		i := slices.IndexFunc(p.Objects, t.is)
 		switch {
 		case i < 0:
-			p.Things = append(p.Things, t)
+			p.Objects = append(p.Objects, t)
 		case t.Kept:
-			first := &p.Things[i]
+			first := &p.Objects[i]
 			first.Left = ""
 			// The run that recorded it may have ended before it made a copy.
 			if t.Was == first.Was || t.Digest != "" && t.Digest == first.Digest {
@@ -175,22 +175,22 @@ func (p Past) with(things []Thing) Past {
 
 // leftAs records the states in which a change left the things. If one differs from that later,
 // somebody else changed it.
-func (p Past) leftAs(now []Thing) Past {
-	p.Things = slices.Clone(p.Things)
+func (p Snapshot) leftAs(now []ReplacedObject) Snapshot {
+	p.Objects = slices.Clone(p.Objects)
 	for _, t := range now {
-		if i := slices.IndexFunc(p.Things, t.is); i >= 0 {
-			p.Things[i].Left = t.Was
+		if i := slices.IndexFunc(p.Objects, t.is); i >= 0 {
+			p.Objects[i].Left = t.Was
 		}
 	}
 	return p
 }
 
 // unchanged reports whether now has some of the recorded things, all in their recorded states.
-func (p Past) unchanged(now []Thing) bool {
+func (p Snapshot) unchanged(now []ReplacedObject) bool {
 	some := false
 	for _, t := range now {
-		if i := slices.IndexFunc(p.Things, t.is); i >= 0 {
-			if some = true; p.Things[i].Was != t.Was {
+		if i := slices.IndexFunc(p.Objects, t.is); i >= 0 {
+			if some = true; p.Objects[i].Was != t.Was {
 				return false
 			}
 		}
@@ -198,4 +198,4 @@ func (p Past) unchanged(now []Thing) bool {
 	return some
 }
 
-func (t Thing) is(x Thing) bool { return t.Kind == x.Kind && t.ID == x.ID }
+func (t ReplacedObject) is(x ReplacedObject) bool { return t.Kind == x.Kind && t.ID == x.ID }

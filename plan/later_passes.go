@@ -18,7 +18,7 @@ func (p *Plan) provePasses(ctx context.Context, later []Pass, read *reading, lan
 	var ds diag.List
 	said := map[string]bool{}
 	for _, pass := range later {
-		rs, _ := p.Options.selected(Reached(pass.Resources, read.planned))
+		rs, _ := p.Options.selected(AssignReachableLanes(pass.Resources, read.planned))
 		ds = append(ds, p.readMore(ctx, rs, read, lanes)...)
 		now := *p.now
 		now.Resources, now.Groups = pass.Resources, pass.Groups

@@ -37,9 +37,9 @@ type Ledger struct {
 	// so that a host that left the HCL is found through the others.
 	Members map[string]MemberRef `json:"members,omitempty"`
 	Owned   map[string]Entry     `json:"owned,omitempty"` // by resource address
-	// Owed names, by the key of a resource, the triggers that were changed here
+	// PendingTriggers names, by the key of a resource, the triggers that were changed here
 	// and that it has not reacted to yet.
-	Owed map[string][]string `json:"owed,omitempty"`
+	PendingTriggers map[string][]string `json:"owed,omitempty"`
 	// Last is what the last rollout replaced here, for taking it back.
 	Last *Rollout `json:"last,omitempty"`
 
@@ -114,7 +114,7 @@ func ParseLedger(b []byte) (*Ledger, error) {
 		l.Owned = map[string]Entry{}
 	}
 	if l.Last != nil && l.Last.Changed == nil {
-		l.Last.Changed = map[string]Past{}
+		l.Last.Changed = map[string]Snapshot{}
 	}
 	if l.Members == nil {
 		l.Members = map[string]MemberRef{}

@@ -57,7 +57,7 @@ func (p *Plan) touched() []string {
 		for lane, l := range p.ledgers {
 			_, declared := p.desired.Members[lane]
 			switch {
-			case l.Unsettled, len(p.stillOwed(l.Owed)) < len(l.Owed):
+			case l.Unsettled, len(p.stillOwed(l.PendingTriggers)) < len(l.PendingTriggers):
 				set[lane] = true
 			case p.Options.Destroy || !declared:
 				// Nothing is owned there any more, or soon won't be: the ledger goes too.
@@ -109,7 +109,7 @@ func (p *Plan) book(lane string, by Holder) *book {
 		b.old = old.Owned
 		maps.Copy(b.ledger.Owned, old.Owned)
 		maps.Copy(b.ledger.Members, old.Members)
-		b.ledger.Index, b.ledger.Unsettled, b.ledger.Owed = old.Index, old.Unsettled, p.stillOwed(old.Owed)
+		b.ledger.Index, b.ledger.Unsettled, b.ledger.PendingTriggers = old.Index, old.Unsettled, p.stillOwed(old.PendingTriggers)
 		if old.Last != nil {
 			last := *old.Last
 			last.Changed, last.Working = maps.Clone(last.Changed), maps.Clone(last.Working)

@@ -48,7 +48,7 @@ type Plan struct {
 	byLane  map[string][]*Item
 	listed  *roster
 	owed    map[string][]string    // who has to react to earlier runs, see debts
-	reacts  map[string][]*Resource // by trigger that is Unseen
+	reacts  map[string][]*Resource // by trigger that is among RecordedTriggers
 	differs Baseline               // see Plan.Baseline
 	rollout *Rollout               // that a walk of this plan belongs to
 	locked  map[string]Lane        // lanes read under their lock, which is still held
@@ -120,7 +120,7 @@ func Make(ctx context.Context, d *Desired, lanes Lanes, o Options) (*Plan, diag.
 		return p, append(ds, interrupted(ctx))
 	}
 	p.ledgers, p.facts, p.errs = read.ledgers, read.facts, read.errs
-	p.owed = debts(p.ledgers)
+	p.owed = pendingTriggers(p.ledgers)
 	kept, rds = p.reach(ctx, kept, read, lanes)
 	ds = append(ds, rds...)
 

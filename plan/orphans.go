@@ -26,9 +26,9 @@ func (p *Plan) orphans(ctx context.Context, read *reading, lanes Lanes) ([]*Item
 		}
 		c := r.Spec.Claim()
 		declared[claimKey{r.Lane, c.Kind, c.ID}] = true
-		named[r.Key()] = c.Keeps
+		named[r.Key()] = c.HoldsData
 		if r.Group != "" && !p.Options.Destroy {
-			member[member1(r.Group, r.Lane)] = true
+			member[memberKey(r.Group, r.Lane)] = true
 		}
 	}
 	elsewhere := p.shared(read)
@@ -62,7 +62,7 @@ func (p *Plan) orphans(ctx context.Context, read *reading, lanes Lanes) ([]*Item
 				spec = forget{e.Claim, "it is now managed through " + at}
 			}
 			keeps, renamed := named[Key(Addr(a), lane)]
-			if (e.Keeps || keeps) && member[member1(e.Group, lane)] {
+			if (e.HoldsData || keeps) && member[memberKey(e.Group, lane)] {
 				spec = forget{e.Claim, e.ID + " stays with its data; remove it by hand when the data is no longer needed"}
 			}
 			it := &Item{Removal: true, entry: e, Resource: &Resource{Addr: Addr(a), Lane: lane, Spec: spec, Group: e.Group,

@@ -36,7 +36,7 @@ type Outline struct {
 	// Left counts differences that the baseline covers.
 	Adopted int `json:"adopted,omitempty"`
 	Left    int `json:"left,omitempty"`
-	// Blocks and Warnings are set only by Plan.Kept.
+	// Blocks and Warnings are set only by Plan.Redacted.
 	Blocks   []BlockNeeds `json:"blocks,omitempty"`
 	Warnings []Warning    `json:"warnings,omitempty"`
 }
@@ -49,8 +49,8 @@ type Warning struct {
 	Source  diag.Range `json:"source,omitzero"`
 }
 
-// Told are the warnings, as they were shown with the plan.
-func (o *Outline) Told() diag.List {
+// Diagnostics are the warnings, as they were shown with the plan.
+func (o *Outline) Diagnostics() diag.List {
 	var ds diag.List
 	for _, w := range o.Warnings {
 		ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Summary: w.Summary, Detail: w.Detail, Host: w.Host, Subject: w.Source.Ptr()})

@@ -12,15 +12,15 @@ func reacting(value string) *Desired {
 	svc := res("a", "svc", "on")
 	svc.Spec = thing{Name: "svc", Value: "on", onTrigger: true}
 	svc.Triggers = []string{"thing.file"}
-	svc.Unseen = svc.Triggers
+	svc.RecordedTriggers = svc.Triggers
 	return desired(res("a", "file", value), res("b", "file", value), svc)
 }
 
 func noDebts(t *testing.T, w *fakeWorld) {
 	t.Helper()
 	for n, l := range w.lanes {
-		if led, err := ParseLedger(l.ledger); err != nil || len(led.Owed) > 0 {
-			t.Errorf("the ledger of %s says %v, %v", n, led.Owed, err)
+		if led, err := ParseLedger(l.ledger); err != nil || len(led.PendingTriggers) > 0 {
+			t.Errorf("the ledger of %s says %v, %v", n, led.PendingTriggers, err)
 		}
 	}
 }
@@ -112,7 +112,7 @@ func TestReactionsAndRollback(t *testing.T) {
 		svc := res("a", "svc", "on")
 		svc.Spec = thing{Name: "svc", Value: "on", onTrigger: true}
 		svc.Triggers = []string{"thing.file@a", "thing.other@a"}
-		svc.Unseen = svc.Triggers
+		svc.RecordedTriggers = svc.Triggers
 		return desired(res("a", "file", file), res("a", "other", other), svc)
 	}
 	w := newWorld("a")
@@ -120,7 +120,7 @@ func TestReactionsAndRollback(t *testing.T) {
 	mustWalk(t, mustMake(t, mk("2", "1"), w, Options{Targets: []string{"thing.file"}}), w)
 	mustWalk(t, mustMake(t, mk("2", "2"), w, Options{Targets: []string{"thing.other"}}), w)
 	mustWalk(t, back(t, mk("2", "2"), w), w)
-	if l, err := ParseLedger(w.lanes["a"].ledger); err != nil || !slices.Equal(l.Owed["thing.svc@a"], []string{"thing.file@a"}) {
-		t.Errorf("the ledger says %v, %v", l.Owed, err)
+	if l, err := ParseLedger(w.lanes["a"].ledger); err != nil || !slices.Equal(l.PendingTriggers["thing.svc@a"], []string{"thing.file@a"}) {
+		t.Errorf("the ledger says %v, %v", l.PendingTriggers, err)
 	}
 }

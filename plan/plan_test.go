@@ -93,7 +93,7 @@ func TestPlanIsDeterministic(t *testing.T) {
 	var first []byte
 	for range 5 {
 		p := mustMake(t, randomDesired(rand.New(rand.NewSource(7)), lanes, 30), w, Options{})
-		b, err := p.Kept(".", func(s string) string { return s }, nil).Encode()
+		b, err := p.Redacted(".", func(s string) string { return s }, nil).Encode()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,12 +9,12 @@ import (
 // between the two, or leave the command out. So the ledger of the lane where the trigger
 // changes names the resources that must react, from before the change until they have reacted.
 
-// debts lists, by resource key, the lanes whose ledgers record a change that the resource
+// pendingTriggers lists, by resource key, the lanes whose ledgers record a change that the resource
 // hasn't reacted to yet.
-func debts(ledgers map[string]*Ledger) map[string][]string {
+func pendingTriggers(ledgers map[string]*Ledger) map[string][]string {
 	out := map[string][]string{}
 	for lane, l := range ledgers {
-		for key := range l.Owed {
+		for key := range l.PendingTriggers {
 			out[key] = append(out[key], lane)
 		}
 	}
@@ -29,7 +29,7 @@ func (p *Plan) late(it *Item) []string {
 	}
 	var out []string
 	for _, lane := range p.owed[it.Key()] {
-		out = append(out, p.ledgers[lane].Owed[it.Key()]...)
+		out = append(out, p.ledgers[lane].PendingTriggers[it.Key()]...)
 	}
 	return out
 }
@@ -42,7 +42,7 @@ func (b *book) owe(p *Plan, it *Item) {
 	if p.reacts == nil {
 		p.reacts = map[string][]*Resource{}
 		for _, r := range p.now.Resources {
-			for _, t := range r.Unseen {
+			for _, t := range r.RecordedTriggers {
 				p.reacts[t] = append(p.reacts[t], r)
 			}
 		}
@@ -50,13 +50,13 @@ func (b *book) owe(p *Plan, it *Item) {
 	for _, name := range append([]string{it.Key()}, it.In...) {
 		for _, r := range p.reacts[name] {
 			k := r.Key()
-			if slices.Contains(b.ledger.Owed[k], name) {
+			if slices.Contains(b.ledger.PendingTriggers[k], name) {
 				continue
 			}
-			if b.ledger.Owed == nil {
-				b.ledger.Owed = map[string][]string{}
+			if b.ledger.PendingTriggers == nil {
+				b.ledger.PendingTriggers = map[string][]string{}
 			}
-			b.ledger.Owed[k] = append(slices.Clone(b.ledger.Owed[k]), name)
+			b.ledger.PendingTriggers[k] = append(slices.Clone(b.ledger.PendingTriggers[k]), name)
 			if !slices.Contains(p.owed[k], it.Lane) {
 				p.owed[k] = append(p.owed[k], it.Lane)
 			}
@@ -68,17 +68,17 @@ func (b *book) owe(p *Plan, it *Item) {
 func (w *walker) reacted(it *Item) {
 	for _, lane := range w.p.owed[it.Key()] {
 		if b := w.books[lane]; b != nil {
-			delete(b.ledger.Owed, it.Key())
+			delete(b.ledger.PendingTriggers, it.Key())
 		}
 	}
 }
 
 // asBefore records that nobody has to react to an item, because it was restored.
 func (b *book) asBefore(it *Item) {
-	for k, triggers := range b.ledger.Owed {
+	for k, triggers := range b.ledger.PendingTriggers {
 		left := slices.DeleteFunc(slices.Clone(triggers), func(t string) bool { return t == it.Key() })
-		if b.ledger.Owed[k] = left; len(left) == 0 {
-			delete(b.ledger.Owed, k)
+		if b.ledger.PendingTriggers[k] = left; len(left) == 0 {
+			delete(b.ledger.PendingTriggers, k)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 // rollout returns the lane's record of the plan's rollout. It replaces that of the previous one.
 func (b *book) rollout(p *Plan) *Rollout {
 	if !b.ledger.Last.is(p.rollout) {
-		b.ledger.Last = &Rollout{ID: p.rollout.ID, Begun: p.rollout.Begun, Changed: map[string]Past{}}
+		b.ledger.Last = &Rollout{ID: p.rollout.ID, Begun: p.rollout.Begun, Changed: map[string]Snapshot{}}
 	}
 	return b.ledger.Last
 }
@@ -22,7 +22,7 @@ func (p *Plan) removedHosts() map[string]string {
 	out := map[string]string{}
 	for _, it := range p.Items {
 		_, declared := p.desired.Members[it.Lane]
-		if it.Removal && !declared && !it.Elsewhere && !it.entry.Shared && len(it.Change.Ops) > 0 && !p.Options.Destroy {
+		if it.Removal && !declared && !it.NotAHost && !it.entry.Shared && len(it.Change.Ops) > 0 && !p.Options.Destroy {
 			out[it.Lane] = max(out[it.Lane], it.Group)
 		}
 	}
@@ -62,7 +62,7 @@ func (b *book) record(p *Plan, it *Item, l Lane) {
 }
 
 // replaced are the things that an item replaces, in their present states.
-func (b *book) replaced(p *Plan, it *Item, l Lane) []Thing {
+func (b *book) replaced(p *Plan, it *Item, l Lane) []ReplacedObject {
 	things := l.States(it.Change.Ops, p.facts[it.Lane])
 	for i, t := range things {
 		if t.Kept {
@@ -73,11 +73,11 @@ func (b *book) replaced(p *Plan, it *Item, l Lane) []Thing {
 }
 
 // pastIn returns the record of an item, or begins one.
-func (b *book) pastIn(pasts map[string]Past, p *Plan, it *Item) Past {
+func (b *book) pastIn(pasts map[string]Snapshot, p *Plan, it *Item) Snapshot {
 	if past, ok := pasts[string(it.Addr)]; ok {
 		return past
 	}
-	past := Past{Group: it.Group, Served: p.served[member1(it.Group, it.Lane)], Order: len(pasts)}
+	past := Snapshot{Group: it.Group, Served: p.served[memberKey(it.Group, it.Lane)], Order: len(pasts)}
 	in := Input{Facts: p.facts[it.Lane], Predecessors: p.predecessors[it.Key()], Ignored: it.IgnoreChanges}
 	if e, ok := b.old[string(it.Addr)]; ok {
 		past.Entry, in.Owned, in.Interrupted = &e, &e.Claim, e.Applying
@@ -103,13 +103,13 @@ func (b *book) recordWorking(p *Plan, group, lane string, l Lane) {
 	if len(working) == 0 {
 		// Older releases record only the state before the rollout, and so does a rollback.
 		working = maps.Clone(last.Changed)
-		maps.DeleteFunc(working, func(_ string, past Past) bool { return past.Group != group || !past.Served })
+		maps.DeleteFunc(working, func(_ string, past Snapshot) bool { return past.Group != group || !past.Served })
 	}
-	serves := p.served[member1(group, lane)]
+	serves := p.served[memberKey(group, lane)]
 	if serves && (noRestart || p.restartedSince(working, items, l)) {
 		clear(working)
 	}
-	maps.DeleteFunc(last.Working, func(_ string, past Past) bool { return past.Group == group })
+	maps.DeleteFunc(last.Working, func(_ string, past Snapshot) bool { return past.Group == group })
 	// A member that is down has served before if an earlier rollout completed its service.
 	established := slices.ContainsFunc(items, func(it *Item) bool {
 		_, changed := last.Changed[string(it.Addr)]
@@ -131,7 +131,7 @@ func (b *book) recordWorking(p *Plan, group, lane string, l Lane) {
 		working[addr] = past.with(b.replaced(p, it, l))
 	}
 	if last.Working == nil {
-		last.Working = map[string]Past{}
+		last.Working = map[string]Snapshot{}
 	}
 	maps.Copy(last.Working, working)
 }
@@ -144,7 +144,7 @@ func (it *Item) runs() bool {
 
 // restartedSince reports whether the processes of a member have restarted since a record was
 // made, so that they run with the files that the member has now.
-func (p *Plan) restartedSince(pasts map[string]Past, items []*Item, l Lane) bool {
+func (p *Plan) restartedSince(pasts map[string]Snapshot, items []*Item, l Lane) bool {
 	some := false
 	for _, it := range items {
 		past, recorded := pasts[string(it.Addr)]
@@ -159,8 +159,8 @@ func (p *Plan) restartedSince(pasts map[string]Past, items []*Item, l Lane) bool
 }
 
 // working returns a copy of the working state of the member of a group.
-func (r *Rollout) working(group string) map[string]Past {
-	out := map[string]Past{}
+func (r *Rollout) working(group string) map[string]Snapshot {
+	out := map[string]Snapshot{}
 	for addr, past := range r.Working {
 		if past.Group == group {
 			out[addr] = past
@@ -170,11 +170,11 @@ func (r *Rollout) working(group string) map[string]Past {
 }
 
 // left records the states in which an item left what it replaced.
-func (b *book) left(it *Item, now []Thing) {
+func (b *book) left(it *Item, now []ReplacedObject) {
 	if b.ledger.Last == nil {
 		return
 	}
-	for _, pasts := range []map[string]Past{b.ledger.Last.Changed, b.ledger.Last.Working} {
+	for _, pasts := range []map[string]Snapshot{b.ledger.Last.Changed, b.ledger.Last.Working} {
 		if past, ok := pasts[string(it.Addr)]; ok {
 			pasts[string(it.Addr)] = past.leftAs(now)
 		}
@@ -184,11 +184,11 @@ func (b *book) left(it *Item, now []Thing) {
 // returned records that an item is in a past state again. The rollout remains the last one even
 // with nothing left in it. Otherwise a rollback would undo the rollout before it, which other
 // lanes remember.
-func (b *book) returned(it *Item, past Past) {
+func (b *book) returned(it *Item, past Snapshot) {
 	addr := string(it.Addr)
-	var unknown []Thing
-	for _, t := range past.Things {
-		unknown = append(unknown, Thing{Kind: t.Kind, ID: t.ID})
+	var unknown []ReplacedObject
+	for _, t := range past.Objects {
+		unknown = append(unknown, ReplacedObject{Kind: t.Kind, ID: t.ID})
 	}
 	b.left(it, unknown)
 	if !past.Again {

@@ -131,7 +131,7 @@ func (w *walker) renewed(ctx context.Context, r *renewal) {
 			continue
 		}
 		w.failed(n, Outcome{Failed: -1, Err: err}, false, func(int) bool { return false })
-		if _, worked := w.disturbed[member1(it.Group, it.Lane)]; worked {
+		if _, worked := w.disturbed[memberKey(it.Group, it.Lane)]; worked {
 			w.startRestore(ctx, it, len(w.ds)-1)
 		}
 	}

@@ -8,7 +8,7 @@ type Report struct {
 	Host string // "" for what is on no particular host
 	// Facts are what a person wants to know of it, in the order in which they are shown.
 	// All things of one kind have them in the same order.
-	Facts    []Known
+	Facts    []ReportField
 	Findings []Finding
 	// Unknown: its host can't be read, which is a finding about the host.
 	Unknown bool
@@ -17,8 +17,8 @@ type Report struct {
 // Well reports whether nobody has to act.
 func (r Report) Well() bool { return len(r.Findings) == 0 && !r.Unknown }
 
-// Known is a fact with a name for programs and a text for people.
-type Known struct {
+// ReportField is a fact with a name for programs and a text for people.
+type ReportField struct {
 	Name  string
 	Value any
 	Text  string // "" shows nothing

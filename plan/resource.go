@@ -160,10 +160,10 @@ type Claim struct {
 	// Configuration is, for a removal, the name of the configuration whose ledger has the claim.
 	// Another one may own a shared object by now.
 	Configuration string `json:"-"`
-	// Keeps: a member of a group has its data there. It is removed with the member, or when
+	// HoldsData: a member of a group has its data there. It is removed with the member, or when
 	// everything is destroyed. It stays when the declaration moves the member's data elsewhere,
 	// because it may be the only copy.
-	Keeps bool `json:"keeps,omitempty"`
+	HoldsData bool `json:"keeps,omitempty"`
 	// Places are the paths at which it puts something, in addition to an ID that is a path.
 	// Owner and Group are the accounts that will own it. All three come from the declaration
 	// and aren't stored in ledgers.
@@ -198,9 +198,9 @@ type Resource struct {
 	// on a lane. The first reachable one replaces a Lane that is unreachable. That changes the
 	// Key, so other resources must refer to this one by a name in In.
 	Via []string
-	// Elsewhere: the lane isn't a host, and its name says what it is.
-	Elsewhere bool
-	Source    diag.Range
+	// NotAHost: the lane isn't a host, and its name says what it is.
+	NotAHost bool
+	Source   diag.Range
 	// Within is the heading of the block it comes from: mesos "prod".
 	Within string
 	Spec   Spec
@@ -210,9 +210,9 @@ type Resource struct {
 	// Triggers are keys of resources or barriers whose change this one must react to (a service
 	// restarts when its files change). Like Needs, they come first.
 	Triggers []string
-	// Unseen are those of Triggers whose change leaves no sign on the lane of whether this
+	// RecordedTriggers are those of Triggers whose change leaves no sign on the lane of whether this
 	// resource has reacted to it: the ledger remembers that.
-	Unseen []string
+	RecordedTriggers []string
 	// Follows are keys of resources that also come first, unless other dependencies demand the
 	// opposite: a file comes after its directory.
 	Follows []string
@@ -220,10 +220,10 @@ type Resource struct {
 	// when all its members are. The address of the block and of its
 	// instance are always among them.
 	In []string
-	// Private: what it makes is used on its own lane only: a file, a package, an account. Near:
+	// Private: what it makes is used on its own lane only: a file, a package, an account. WaitsOnOwnLane:
 	// if everything in a barrier that it needs is Private, it waits only for the part on its
 	// own lane, where there is one. Slow or failing lanes then don't hold up the others.
-	Private, Near bool
+	Private, WaitsOnOwnLane bool
 	// Group is the name of the Group whose rules bound the disruption this
 	// resource causes; empty for none.
 	Group string
@@ -240,9 +240,9 @@ type Resource struct {
 	// Asks are the queries about the resource's own lane that Refuse needs in addition to those
 	// of Spec.
 	Asks []Query
-	// Ahead: creating it disturbs nobody, so it need not wait for its member's batch: the first
-	// installation of a package. What it needs of its group must also be Ahead.
-	Ahead bool
+	// Preinstall: creating it disturbs nobody, so it need not wait for its member's batch: the first
+	// installation of a package. What it needs of its group must also be Preinstall.
+	Preinstall bool
 	// PreventDestroy refuses a plan that removes or replaces it.
 	PreventDestroy bool
 	// IgnoreChanges names fields that are left to others; see Input.Ignores.
@@ -253,7 +253,7 @@ type Resource struct {
 
 // Where names the lane in a sentence: "host m1", "builder.ci".
 func (r *Resource) Where() string {
-	if r.Elsewhere {
+	if r.NotAHost {
 		return r.Lane
 	}
 	return "host " + r.Lane
@@ -261,7 +261,7 @@ func (r *Resource) Where() string {
 
 // host is the lane's name where it is a host.
 func (r *Resource) host() string {
-	if r.Elsewhere {
+	if r.NotAHost {
 		return ""
 	}
 	return r.Lane

@@ -18,20 +18,20 @@ import (
 // restore is the way back of one member.
 type restore struct {
 	failed *Item
-	diag   int             // of the walker's diagnostics: where the result is told
-	pasts  map[string]Past // by key
-	items  []*Item         // of the way back; nil while the member is being read
-	steps  []*Item         // those of items that have operations
-	stays  []string        // why the rest of what was changed can't be restored
-	serves bool            // the member was asked after that, and is in service
+	diag   int                 // of the walker's diagnostics: where the result is told
+	pasts  map[string]Snapshot // by key
+	items  []*Item             // of the way back; nil while the member is being read
+	steps  []*Item             // those of items that have operations
+	stays  []string            // why the rest of what was changed can't be restored
+	serves bool                // the member was asked after that, and is in service
 }
 
-func member1(group, lane string) string { return group + "\x00" + lane }
+func memberKey(group, lane string) string { return group + "\x00" + lane }
 
 // worked notes that this run has changed a member.
 func (w *walker) worked(it *Item) {
 	if it.Group != "" && !it.Gate && !it.Removal {
-		k := member1(it.Group, it.Lane)
+		k := memberKey(it.Group, it.Lane)
 		w.disturbed[k] = w.disturbed[k] || it.disturbs()
 	}
 }
@@ -40,16 +40,16 @@ func (w *walker) worked(it *Item) {
 // is the index of the diagnostic that reports the failure.
 func (w *walker) startRestore(ctx context.Context, it *Item, diag int) {
 	last := w.books[it.Lane].ledger.Last
-	if it.Removal || !last.is(w.p.rollout) || w.restored[member1(it.Group, it.Lane)] || ctx.Err() != nil {
+	if it.Removal || !last.is(w.p.rollout) || w.restored[memberKey(it.Group, it.Lane)] || ctx.Err() != nil {
 		return
 	}
-	r := &restore{failed: it, diag: diag, pasts: map[string]Past{}}
+	r := &restore{failed: it, diag: diag, pasts: map[string]Snapshot{}}
 	for addr, past := range last.working(it.Group) {
 		if past.Final {
 			w.account(diag, it.Lane+" wasn't restored to its last configuration, which no longer works after this change.")
 			return
 		}
-		if past.Alone = true; len(past.Things) > 0 {
+		if past.Alone = true; len(past.Objects) > 0 {
 			r.pasts[Key(Addr(addr), it.Lane)] = past
 		}
 	}
@@ -120,7 +120,7 @@ func (w *walker) planRestore(r *restore, facts Facts) *Plan {
 			unused = false
 		}
 	}
-	todo := map[string]Past{}
+	todo := map[string]Snapshot{}
 	for key, past := range r.pasts {
 		if past.Unused = unused; !slices.Contains(same, key) {
 			todo[key] = past
@@ -168,7 +168,7 @@ func (w *walker) restoring(ctx context.Context, r *restore, facts Facts) {
 		}
 		return
 	}
-	w.restored[member1(it.Group, it.Lane)] = true
+	w.restored[memberKey(it.Group, it.Lane)] = true
 	w.emit(Event{Type: PuttingBack, Lane: it.Lane, Key: it.Key(), Addr: it.Addr,
 		Line: fmt.Sprintf("restoring %s to its last working configuration: %s", it.Lane, listed(changes, 6))})
 	g := w.p.rules(it.Group)
@@ -208,7 +208,7 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 			"check it before you change anything else.", lane, strings.TrimSuffix(err.Error(), "."))
 	case !r.serves && w.out(group, lane):
 		text += ". It stays out of service until a run succeeds there."
-	case w.s.Group(group).Bears():
+	case w.s.Group(group).ToleratesFailures():
 		text += "."
 	case len(changed) > 0:
 		text += "; what was changed on " + strings.Join(changed, ", ") + " stays."
@@ -226,7 +226,7 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 // out reports whether a member stays out of service, because the gate that should return it
 // into service doesn't run any more.
 func (w *walker) out(group, lane string) bool {
-	return w.disturbed[member1(group, lane)] && slices.ContainsFunc(w.p.on(lane), func(it *Item) bool {
+	return w.disturbed[memberKey(group, lane)] && slices.ContainsFunc(w.p.on(lane), func(it *Item) bool {
 		return it.Return && it.Group == group && (it.Change.IsChange() || it.Change.Action == Wait)
 	})
 }
@@ -235,7 +235,7 @@ func (w *walker) out(group, lane string) bool {
 func (w *walker) changed(group string) []string {
 	var out []string
 	for _, m := range w.s.Group(group).Members {
-		k := member1(group, m.Lane)
+		k := memberKey(group, m.Lane)
 		if _, worked := w.disturbed[k]; worked && !w.restored[k] {
 			out = append(out, m.Lane)
 		}

@@ -31,7 +31,7 @@ func (p *Plan) planBack(ctx context.Context, kept []*Resource, read *reading, la
 		return nil
 	}
 	p.Last = &LastRollout{Run: last.ID, Begun: last.Begun}
-	todo := map[string]Past{} // by key
+	todo := map[string]Snapshot{} // by key
 	runs := map[string]bool{}
 	for _, r := range kept {
 		_, runs[r.Key()] = r.Spec.(Reverter)
@@ -46,7 +46,7 @@ func (p *Plan) planBack(ctx context.Context, kept []*Resource, read *reading, la
 		p.Last.Hosts = append(p.Last.Hosts, lane)
 		maps.Copy(removed, l.Last.Removed)
 		for _, a := range inOrder(l.Last.Changed) {
-			if k, past := Key(Addr(a), lane), l.Last.Changed[a]; len(past.Things) > 0 || past.Noted != nil && runs[k] {
+			if k, past := Key(Addr(a), lane), l.Last.Changed[a]; len(past.Objects) > 0 || past.Noted != nil && runs[k] {
 				todo[k] = past
 			} else {
 				stays = append(stays, k)
@@ -84,7 +84,7 @@ func (p *Plan) planBack(ctx context.Context, kept []*Resource, read *reading, la
 }
 
 // inOrder returns the keys of pasts in the order in which they were recorded.
-func inOrder(pasts map[string]Past) []string {
+func inOrder(pasts map[string]Snapshot) []string {
 	return slices.SortedFunc(maps.Keys(pasts), func(a, b string) int {
 		return cmp.Or(pasts[a].Order-pasts[b].Order, strings.Compare(a, b))
 	})
@@ -93,7 +93,7 @@ func inOrder(pasts map[string]Past) []string {
 // backResources returns the resources of a way back to the pasts in todo, which are by key: what
 // is to be restored, the gates of members, and everything else as unchanged resources, which
 // keep the order and the groups complete.
-func (p *Plan) backResources(kept []*Resource, todo map[string]Past) []*Resource {
+func (p *Plan) backResources(kept []*Resource, todo map[string]Snapshot) []*Resource {
 	declared := map[string]bool{}
 	for _, r := range kept {
 		declared[r.Key()] = true
@@ -106,7 +106,7 @@ func (p *Plan) backResources(kept []*Resource, todo map[string]Past) []*Resource
 			continue
 		}
 		at := strings.LastIndexByte(k, '@')
-		addr, lane, member := k[:at], k[at+1:], member1(todo[k].Group, k[at+1:])
+		addr, lane, member := k[:at], k[at+1:], memberKey(todo[k].Group, k[at+1:])
 		removed = append(removed, &Resource{Addr: Addr(addr), Lane: lane, Group: todo[k].Group, Needs: lastRemoved[member],
 			Source: p.desired.HostSource[lane], Within: "the ledger of " + lane, Spec: p.back(nil, todo[k])})
 		lastRemoved[member] = []string{k}
@@ -118,12 +118,12 @@ func (p *Plan) backResources(kept []*Resource, todo map[string]Past) []*Resource
 		switch {
 		case changed:
 			c.Spec, c.Refuse, c.IgnoreChanges, c.Baseline = p.back(r.Spec, past), nil, nil, ""
-			c.Ahead, c.PreventDestroy = false, false
+			c.Preinstall, c.PreventDestroy = false, false
 			if e, ok := c.Spec.(Early); ok && e.Early() {
 				early[c.Lane] = append(early[c.Lane], c.Key())
 				c.Needs, c.Triggers = nil, nil
 			} else if _, runs := r.Spec.(Reverter); runs {
-				c.Needs = slices.Concat(c.Needs, lastRemoved[member1(c.Group, c.Lane)])
+				c.Needs = slices.Concat(c.Needs, lastRemoved[memberKey(c.Group, c.Lane)])
 			}
 		case r.Gate && r.Group != "": // other gates, such as probes, wait for what is declared now
 		default:
@@ -140,7 +140,7 @@ func (p *Plan) backResources(kept []*Resource, todo map[string]Past) []*Resource
 	return rs
 }
 
-func (p *Plan) back(s Spec, past Past) Spec {
+func (p *Plan) back(s Spec, past Snapshot) Spec {
 	if r, ok := s.(Reverter); ok {
 		return r.Return(past)
 	}

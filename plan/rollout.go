@@ -39,7 +39,7 @@ func (p *Plan) rollouts(read *reading) diag.List {
 	for _, g := range p.now.Groups {
 		ms := groups[g.Name]
 		for lane, m := range ms.lane {
-			p.served[member1(g.Name, lane)] = m.Serving || g.Works != nil && !m.lost && g.Works(m.Facts)
+			p.served[memberKey(g.Name, lane)] = m.Serving || g.Works != nil && !m.lost && g.Works(m.Facts)
 		}
 		turn, more := ms.turn()
 		ds = append(ds, more...)
@@ -73,7 +73,7 @@ func (p *Plan) rules(name string) *Group {
 // row is what the schedule of a rollout must know of an item.
 func (it *Item) row() rollout.Item {
 	c := it.Change
-	row := rollout.Item{Lane: it.Lane, Group: it.Group, Todo: c.IsChange() || c.Action == Wait, Ahead: it.Ahead && c.Action == Create,
+	row := rollout.Item{Lane: it.Lane, Group: it.Group, Todo: c.IsChange() || c.Action == Wait, Preinstall: it.Preinstall && c.Action == Create,
 		Gate: it.Gate, Return: it.Return, Removal: it.Removal, Disturbs: c.Risk.Level >= Restart}
 	row.Heavy, row.Joint = heavy(c.Ops)
 	switch c.Risk.Level {
@@ -195,7 +195,7 @@ func (ms *members) turn() (*rollout.Group, diag.List) {
 	if len(changing) == 0 {
 		return g, nil
 	}
-	if lost := g.Lost(); g.Bears() && len(lost) > *g.Budget {
+	if lost := g.Lost(); g.ToleratesFailures() && len(lost) > *g.Budget {
 		return g, diag.List{{Kind: diag.Refused, Summary: "Too many members are already down", Subject: g.Source.Ptr(),
 			Detail: fmt.Sprintf("%s: %s of its members may fail in one run, and %d could not be reached (%s), which counts as failed. Nothing was changed. Bring them back, remove them from the configuration, or allow more failures.",
 				g.Name, rollout.AtMost(*g.Budget), len(lost), strings.Join(lost, ", "))}}
@@ -249,7 +249,7 @@ func (p *Plan) disturbed() []*Group {
 func (p *Plan) readShared(ctx context.Context, groups []*Group, read *reading, lanes Lanes) (bool, diag.List) {
 	var shared []*Resource
 	for _, g := range groups {
-		shared = append(shared, Reached(g.Shared, read.answered)...)
+		shared = append(shared, AssignReachableLanes(g.Shared, read.answered)...)
 	}
 	shared = slices.DeleteFunc(shared, func(r *Resource) bool { return !read.answered(r.Lane) })
 	if len(shared) == 0 {

@@ -241,7 +241,7 @@ type unrestorable struct {
 	unsafe bool
 }
 
-func (u unrestorable) Return(Past) Spec {
+func (u unrestorable) Return(Snapshot) Spec {
 	return decided{change: Change{Action: None, Problem: "Its copy is gone.", Unsafe: u.unsafe}}
 }
 
@@ -341,7 +341,7 @@ func TestResumedMemberIsPutBack(t *testing.T) {
 		d, _ := cluster(3, value, oneByOne)
 		for _, r := range d.Resources {
 			if r.Addr == "thing.svcm1" {
-				r.Unseen = r.Triggers
+				r.RecordedTriggers = r.Triggers
 				r.Spec = thing{Name: "svcm1", Value: "on", onTrigger: true, Risk: Restart, fail: fail}
 			}
 		}

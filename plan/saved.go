@@ -17,10 +17,10 @@ import (
 // SavedFormat is the version of the form of a saved plan.
 const SavedFormat = 1
 
-// Kept returns the outline in a form that may be stored and shared. dir is the directory of the
+// Redacted returns the outline in a form that may be stored and shared. dir is the directory of the
 // configuration. redact is applied to every text that came from a host or the configuration,
 // except names. The outline includes the warnings in ds.
-func (p *Plan) Kept(dir string, redact func(string) string, ds diag.List) *Outline {
+func (p *Plan) Redacted(dir string, redact func(string) string, ds diag.List) *Outline {
 	all := func(texts []string) []string {
 		texts = slices.Clone(texts)
 		for i, t := range texts {
@@ -37,7 +37,7 @@ func (p *Plan) Kept(dir string, redact func(string) string, ds diag.List) *Outli
 		it.Path, it.UsedBy = redact(it.Path), all(it.UsedBy)
 		it.Deltas, it.Ops, it.Why, it.Notes = slices.Clone(it.Deltas), all(it.Ops), all(it.Why), all(it.Notes)
 		for n, d := range it.Deltas {
-			d = d.Kept()
+			d = d.Redacted()
 			d.Before, d.After = redact(d.Before), redact(d.After)
 			it.Deltas[n] = d
 		}
@@ -109,8 +109,8 @@ func (s *Outline) Options() Options {
 }
 
 // Fingerprints are the digests of a saved plan, that of the configuration sealed.
-func (s *Outline) Fingerprints() Prints {
-	p := Prints{Config: s.ConfigDigest, Items: map[string]string{}, Risks: map[string]Risk{}}
+func (s *Outline) Fingerprints() Fingerprints {
+	p := Fingerprints{Config: s.ConfigDigest, Items: map[string]string{}, Risks: map[string]Risk{}}
 	for _, it := range s.Items {
 		if it.Digest != "" {
 			p.add(Key(it.Addr, it.Lane), it.Digest, it.Risk)
@@ -119,17 +119,17 @@ func (s *Outline) Fingerprints() Prints {
 	return p
 }
 
-// Prints are the digests that tell whether two plans are the same.
-type Prints struct {
+// Fingerprints are the digests that tell whether two plans are the same.
+type Fingerprints struct {
 	Config string
 	Items  map[string]string // by key, of what changes or could not be read
 	Risks  map[string]Risk   `json:"-"` // by key
 }
 
-func (p Prints) add(key, digest string, r Risk) { p.Items[key], p.Risks[key] = digest, r }
+func (p Fingerprints) add(key, digest string, r Risk) { p.Items[key], p.Risks[key] = digest, r }
 
 // highest is the highest of the risks, with its tasks counted together.
-func (p Prints) highest() Risk {
+func (p Fingerprints) highest() Risk {
 	var out Risk
 	for _, r := range p.Risks {
 		switch {
@@ -143,8 +143,8 @@ func (p Prints) highest() Risk {
 }
 
 // Fingerprints are the digests of the plan.
-func (p *Plan) Fingerprints() Prints {
-	out := Prints{Config: p.ConfigDigest, Items: map[string]string{}, Risks: map[string]Risk{}}
+func (p *Plan) Fingerprints() Fingerprints {
+	out := Fingerprints{Config: p.ConfigDigest, Items: map[string]string{}, Risks: map[string]Risk{}}
 	for _, it := range p.Items {
 		if it.Change.IsChange() || it.Change.Action == Wait || it.Change.Action == Unknown {
 			out.add(it.Key(), changeDigest(it), it.Change.Risk)
@@ -157,7 +157,7 @@ func (p *Plan) Fingerprints() Prints {
 // covers the values of sensitive variables, and whoever has the file and the rest of the
 // configuration could try millions of passwords per second against a plain hash. Argon2 makes
 // each try cost time and memory. The salt is made from the digests of the items.
-func (p Prints) sealed(items map[string]string) Prints {
+func (p Fingerprints) sealed(items map[string]string) Fingerprints {
 	salt, err := json.Marshal(items)
 	if err != nil {
 		panic("plan: fingerprints cannot be marshalled: " + err.Error())
@@ -166,16 +166,16 @@ func (p Prints) sealed(items map[string]string) Prints {
 	return p
 }
 
-// Moved names what differs between the saved plan and the same plan made now.
-func (s *Outline) Moved(now *Plan) []string {
+// ChangedSince names what differs between the saved plan and the same plan made now.
+func (s *Outline) ChangedSince(now *Plan) []string {
 	then := s.Fingerprints()
-	return Moved(then, now.Fingerprints().sealed(then.Items))
+	return ChangedSincePlanned(then, now.Fingerprints().sealed(then.Items))
 }
 
-// Moved names what differs between the plan that was shown and the same plan made now; nothing
+// ChangedSincePlanned names what differs between the plan that was shown and the same plan made now; nothing
 // when they are the same. Killing fewer tasks isn't a difference, and neither is moving other
 // tasks if the plan already moved some.
-func Moved(then, now Prints) []string {
+func ChangedSincePlanned(then, now Fingerprints) []string {
 	var out []string
 	if then.Config != now.Config {
 		out = append(out, "the configuration or its variables")

@@ -17,7 +17,7 @@ func TestSavedDigestOfConfiguration(t *testing.T) {
 		return mustMake(t, d, w, Options{})
 	}
 	plain := hash([]byte("one"))
-	b, err := mk(plain).Kept(".", func(s string) string { return s }, nil).Encode()
+	b, err := mk(plain).Redacted(".", func(s string) string { return s }, nil).Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,17 +28,17 @@ func TestSavedDigestOfConfiguration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if moved := s.Moved(mk(plain)); moved != nil {
+	if moved := s.ChangedSince(mk(plain)); moved != nil {
 		t.Errorf("the same: %v", moved)
 	}
-	if moved := s.Moved(mk(hash([]byte("two")))); !slices.Equal(moved, []string{"the configuration or its variables"}) {
+	if moved := s.ChangedSince(mk(hash([]byte("two")))); !slices.Equal(moved, []string{"the configuration or its variables"}) {
 		t.Errorf("another: %v", moved)
 	}
 }
 
 func TestDamagedPlansAreRefused(t *testing.T) {
 	p := mustMake(t, desired(res("h1", "timeout", "10mins")), newWorld("h1"), Options{})
-	b, err := p.Kept(".", func(s string) string { return s }, nil).Encode()
+	b, err := p.Redacted(".", func(s string) string { return s }, nil).Encode()
 	if err != nil {
 		t.Fatal(err)
 	}

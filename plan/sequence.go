@@ -89,7 +89,7 @@ func (p *Plan) pass(ctx context.Context, kept []*Resource, read *reading, lanes 
 		for _, name := range passes[0].First {
 			p.stay[name] = true
 		}
-		for _, r := range Reached(passes[0].Resources, read.planned) {
+		for _, r := range AssignReachableLanes(passes[0].Resources, read.planned) {
 			instead[r.Key()] = r
 			order = append(order, r)
 		}
@@ -139,7 +139,7 @@ func (p *Plan) readBlocks(ctx context.Context, d *Desired, kept []*Resource, rea
 		}
 	}
 	ds := p.readMore(ctx, whole, read, lanes)
-	return append(ds, p.readMore(ctx, Reached(whole, read.answered), read, lanes)...)
+	return append(ds, p.readMore(ctx, AssignReachableLanes(whole, read.answered), read, lanes)...)
 }
 
 func (r *Resource) of(block Addr) bool { return slices.Contains(r.In, string(block)) }

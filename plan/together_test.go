@@ -14,7 +14,7 @@ func TestMembersComeUpTogether(t *testing.T) {
 		d, lanes := cluster(n, value, order)
 		for _, l := range lanes {
 			pkg := res(l, "pkg"+l, "1")
-			pkg.Group, pkg.Ahead = "g", true
+			pkg.Group, pkg.Preinstall = "g", true
 			for _, r := range d.Resources {
 				if r.Lane == l && !r.Gate {
 					r.Needs = append(r.Needs, pkg.Key())

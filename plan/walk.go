@@ -57,7 +57,7 @@ func Walk(ctx context.Context, p *Plan, lanes Lanes, o WalkOptions) (*Result, di
 		quiet := p.Options
 		quiet.Events, quiet.Lock = nil, nil
 		again, ds = Make(ctx, p.desired, lanes, quiet)
-		if moved := Moved(p.Fingerprints(), again.Fingerprints()); len(moved) > 0 {
+		if moved := ChangedSincePlanned(p.Fingerprints(), again.Fingerprints()); len(moved) > 0 {
 			return res, diag.List{Stale("The hosts or the configuration have changed since this plan was made, so nothing was changed. Different now:", moved, "")}
 		}
 		if ds.HasErrors() {
@@ -337,11 +337,11 @@ func verify(ctx context.Context, l Lane, items []*Item, r *batchResult) error {
 		c := it.diff(Input{Facts: got.Facts, Owned: &claim})
 		if c.IsChange() && c.Action != Forget || c.Problem != "" {
 			r.verdicts[i] = unconverged(c)
-			if c.Tell == nil || r.outcomes[i].Output != "" {
+			if c.DiagnosticQuery == nil || r.outcomes[i].Output != "" {
 				continue
 			}
-			if more, err := l.Read(ctx, []Query{c.Tell}); err == nil && more.Facts[c.Tell.Key()] != nil {
-				r.outcomes[i].Output = fmt.Sprint(more.Facts[c.Tell.Key()])
+			if more, err := l.Read(ctx, []Query{c.DiagnosticQuery}); err == nil && more.Facts[c.DiagnosticQuery.Key()] != nil {
+				r.outcomes[i].Output = fmt.Sprint(more.Facts[c.DiagnosticQuery.Key()])
 			}
 		}
 	}

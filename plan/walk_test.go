@@ -9,7 +9,7 @@ import (
 type stubborn struct{ thing }
 
 func (s stubborn) Diff(Input) Change {
-	return Change{Action: Update, Ops: []Operation{set{name: s.Name, value: s.Value}}, Tell: get{"log"}}
+	return Change{Action: Update, Ops: []Operation{set{name: s.Name, value: s.Value}}, DiagnosticQuery: get{"log"}}
 }
 
 // If something still differs after its operations succeeded, the error says why, where it can.

@@ -30,7 +30,7 @@ type Provider struct {
 	Orphans map[string]func(plan.Claim) plan.Spec
 	// Back makes the spec that restores what a rollout replaced; nil for a provider that leaves
 	// that to another.
-	Back func(plan.Past) plan.Spec
+	Back func(plan.Snapshot) plan.Spec
 	// Settle gets all resources of a configuration once, to relate those that don't refer to
 	// each other, for example by their paths; nil for a provider that doesn't need this.
 	Settle func([]*plan.Resource) diag.List

@@ -86,7 +86,7 @@ func CompileOp(op plan.Operation) (string, error) {
 		return compileSetSysctl(o)
 	case Unpack:
 		return compileUnpack(o)
-	case WaitFor, Relay, Call, Through:
+	case WaitFor, Relay, Call, Tunnel:
 		return "", errLane
 	}
 	return "", fmt.Errorf("%T isn't an operation of a host", op)
@@ -98,12 +98,12 @@ func CompileOp(op plan.Operation) (string, error) {
 // could not be read, its fact says so; an error means that the ledger could not,
 // or that the answer is incomplete, or that a query is of an unknown type.
 //
-// The digests of files may be those that an apply noted, see Seen.
+// The digests of files may be those that an apply noted, see DigestCache.
 func CompileRead(qs []plan.Query, ledgerPath string) (Message, func([]Result) (plan.Reading, error)) {
 	return compileRead(qs, ledgerPath, nil)
 }
 
-func compileRead(qs []plan.Query, ledgerPath string, seen *Seen) (Message, func([]Result) (plan.Reading, error)) {
+func compileRead(qs []plan.Query, ledgerPath string, seen *DigestCache) (Message, func([]Result) (plan.Reading, error)) {
 	r := newReader(ledgerPath)
 	r.found = seen
 	r.msg.Vars = map[string]string{"cf_known": ""}

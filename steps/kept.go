@@ -99,8 +99,8 @@ func (q Kept) answer(dir string, facts plan.Facts) KeptFact {
 }
 
 // PathAs is the record of a path in the state f.
-func PathAs(p string, f FileFact) plan.Thing {
-	t := plan.Thing{Kind: PathThing, ID: p, Was: FileState(f)}
+func PathAs(p string, f FileFact) plan.ReplacedObject {
+	t := plan.ReplacedObject{Kind: PathThing, ID: p, Was: FileState(f)}
 	t.Digest = salted(t.Was, f)
 	return t
 }
@@ -156,7 +156,7 @@ func ParseFileState(state string) FileFact {
 
 // Holds reports whether a file has the content that is recorded in t, whatever its mode and owner
 // are. If the record has no digest, the file must have the recorded time and size.
-func Holds(t plan.Thing, f FileFact) bool {
+func Holds(t plan.ReplacedObject, f FileFact) bool {
 	was := ParseFileState(t.Was)
 	switch {
 	case f.Kind != was.Kind || f.Kind == Other:

@@ -57,10 +57,10 @@ func TestHolds(t *testing.T) {
 	}
 	later := with(func(f *FileFact) { f.ModTime = f.ModTime.Add(time.Second) })
 	recorded := PathAs("/f", file)
-	undigested := plan.Thing{Was: recorded.Was}
+	undigested := plan.ReplacedObject{Was: recorded.Was}
 	for _, c := range []struct {
 		name string
-		t    plan.Thing
+		t    plan.ReplacedObject
 		f    FileFact
 		want bool
 	}{
@@ -71,7 +71,7 @@ func TestHolds(t *testing.T) {
 		{"no digest", undigested, file, true},
 		{"no digest, another time", undigested, later, false},
 		{"link", PathAs("/f", FileFact{Kind: Symlink, Target: "a/b/c/d"}), FileFact{Kind: Symlink, Target: "a/b/c/d"}, true},
-		{"directory of an older release", plan.Thing{Was: "directory"}, FileFact{Kind: Dir}, false},
+		{"directory of an older release", plan.ReplacedObject{Was: "directory"}, FileFact{Kind: Dir}, false},
 	} {
 		if Holds(c.t, c.f) != c.want {
 			t.Errorf("%s: want %v", c.name, c.want)

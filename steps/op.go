@@ -45,7 +45,7 @@ func (o WriteFile) Describe() string { return "write " + o.Path }
 // does nothing. The copy stays.
 type Restore struct {
 	Path string
-	From string // the directory of the copy; see plan.Thing.Copy
+	From string // the directory of the copy; see plan.ReplacedObject.Copy
 	// Touch gives the file the current time, so that running services count as outdated.
 	Touch bool
 }
@@ -203,15 +203,15 @@ type Install struct {
 	NoStart   bool
 	Downgrade bool
 	Hold      []string
-	Via       Via `json:"-"`
+	Via       DownloadProxy `json:"-"`
 }
 
 // ErrNoPort says that a host's SSH server forwards no ports (AllowTcpForwarding, DisableForwarding),
 // so that it can't have a Proxy.
 var ErrNoPort = errors.New("sshd forwards no ports to this machine")
 
-// Via says what package managers download through. The zero Via is nothing.
-type Via struct {
+// DownloadProxy says what package managers download through. The zero Via is nothing.
+type DownloadProxy struct {
 	// Proxy is the URL of an HTTP proxy on the host that replaces other servers: it has a
 	// certificate of its own, and its lists may have expired.
 	Proxy  string
@@ -264,7 +264,7 @@ func (o Hold) Describe() string {
 type RefreshPackages struct {
 	Source  string
 	Changed []string
-	Via     Via `json:"-"`
+	Via     DownloadProxy `json:"-"`
 }
 
 func (o RefreshPackages) Describe() string { return "update the package lists" }

@@ -71,8 +71,8 @@ func compileInstall(o Install) (string, error) {
 }
 
 // script sets the variables that the library reads.
-func (v Via) script() string {
-	if v == (Via{}) {
+func (v DownloadProxy) script() string {
+	if v == (DownloadProxy{}) {
 		return ""
 	}
 	return "cf_via=" + word(v.Proxy) + " cf_direct=" + word(v.Direct) + " cf_methods=" + word(v.Methods) + "\n"

@@ -13,8 +13,8 @@ type reader struct {
 	ledger string
 	seen   map[string]bool
 	asked  []plan.Query
-	err    error // of a query that cannot be asked
-	found  *Seen // is told digests; may be nil
+	err    error        // of a query that cannot be asked
+	found  *DigestCache // is told digests; may be nil
 
 	msg    Message
 	decode []func(Result, *plan.Reading) error // per item

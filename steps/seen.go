@@ -11,7 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 )
 
-// Seen has the digests of files that reads under the lock of a host have found. An apply notes
+// DigestCache has the digests of files that reads under the lock of a host have found. An apply notes
 // them there, so that the next plans need to read only those files that have changed since
 // (cf_digests in lib/read.sh).
 //
@@ -19,7 +19,7 @@ import (
 // time of its last change in nanoseconds, which neither touch nor rsync can set. Its digest isn't
 // noted if a later change might leave that time as it is, and none is used after the host was
 // restarted, because a crash may lose what was written.
-type Seen struct {
+type DigestCache struct {
 	first map[string]string // what stat said of each path at first
 	files map[string]string // a line of the list for each path
 }
@@ -40,12 +40,12 @@ func listOfDigests(ledger string) string { return path.Join(path.Dir(ledger), "d
 
 // CompileRead is the function of that name for reads under the lock. They read every file whose
 // digest is asked for.
-func (s *Seen) CompileRead(qs []plan.Query, ledgerPath string) (Message, func([]Result) (plan.Reading, error)) {
+func (s *DigestCache) CompileRead(qs []plan.Query, ledgerPath string) (Message, func([]Result) (plan.Reading, error)) {
 	return compileRead(qs, ledgerPath, s)
 }
 
 // add takes over what a read found: lines has what stat said before the digests were made.
-func (s *Seen) add(got map[string]FileFact, lines map[string]string) {
+func (s *DigestCache) add(got map[string]FileFact, lines map[string]string) {
 	if s.first == nil {
 		s.first, s.files = map[string]string{}, map[string]string{}
 	}
@@ -80,7 +80,7 @@ func changed(line string) time.Time {
 
 // Note returns commands for the session's shell that note the digests on the host, "" if there are
 // none.
-func (s *Seen) Note(ledgerPath string) string {
+func (s *DigestCache) Note(ledgerPath string) string {
 	if len(s.files) == 0 {
 		return ""
 	}

@@ -19,7 +19,7 @@ type seenHost struct {
 	dir, ledger, counted string
 	env                  []string
 	files                []string
-	seen                 Seen
+	seen                 DigestCache
 }
 
 // newSeenHost has a sha256sum that lists what it reads.
@@ -182,7 +182,7 @@ func TestUnchangedFilesAreNotReadAgain(t *testing.T) {
 func TestFilesThatOthersChangeAreReadAgain(t *testing.T) {
 	eachShell(t, func(t *testing.T, sh []string) {
 		h := newSeenHost(t, sh, nil, "a", "b")
-		h.seen = Seen{} // the next apply finds them
+		h.seen = DigestCache{} // the next apply finds them
 		if n := h.apply(t, sh); n != 0 {
 			t.Errorf("%d files were noted that somebody else has just written", n)
 		}

@@ -28,10 +28,10 @@ const Gone = "absent"
 // States lists the things that ops replace. Was is their state according to the facts, "" if
 // these don't tell. Kept says that an operation keeps a copy of what it replaces. A file that
 // is brought only to be removed again isn't listed.
-func States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
-	var out []plan.Thing
-	add := func(t plan.Thing) {
-		i := slices.IndexFunc(out, func(x plan.Thing) bool { return x.Kind == t.Kind && x.ID == t.ID })
+func States(ops []plan.Operation, facts plan.Facts) []plan.ReplacedObject {
+	var out []plan.ReplacedObject
+	add := func(t plan.ReplacedObject) {
+		i := slices.IndexFunc(out, func(x plan.ReplacedObject) bool { return x.Kind == t.Kind && x.ID == t.ID })
 		if i < 0 {
 			out = append(out, t)
 		} else {
@@ -39,7 +39,7 @@ func States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
 		}
 	}
 	at := func(p string, backup bool) {
-		t := plan.Thing{Kind: PathThing, ID: p}
+		t := plan.ReplacedObject{Kind: PathThing, ID: p}
 		if f, ok := anyFile(p, facts); ok && f.Error == "" {
 			t = PathAs(p, f)
 		}
@@ -58,7 +58,7 @@ func States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
 			at(o.Path, false)
 		case MakeDir:
 			if list, ok := (Listing{Path: o.Path}).In(facts); ok && !list.Exists && list.Error == "" {
-				add(plan.Thing{Kind: PathThing, ID: o.Path, Was: Gone})
+				add(plan.ReplacedObject{Kind: PathThing, ID: o.Path, Was: Gone})
 			}
 			at(o.Path, false)
 		case MakeLink:
@@ -79,30 +79,30 @@ func States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
 			at(o.Path, false)
 		case Unpack:
 			if o.Anew {
-				add(plan.Thing{Kind: TreeThing, ID: o.Dir, Was: TreeState(facts, o.Dir), Kept: true})
+				add(plan.ReplacedObject{Kind: TreeThing, ID: o.Dir, Was: TreeState(facts, o.Dir), Kept: true})
 			}
 		case Install:
 			for _, p := range o.Packages {
-				add(plan.Thing{Kind: PackageThing, ID: p.Name, Was: packageState(p.Name, facts)})
+				add(plan.ReplacedObject{Kind: PackageThing, ID: p.Name, Was: packageState(p.Name, facts)})
 			}
 		case Uninstall:
 			for _, n := range o.Names {
-				add(plan.Thing{Kind: PackageThing, ID: n, Was: packageState(n, facts)})
+				add(plan.ReplacedObject{Kind: PackageThing, ID: n, Was: packageState(n, facts)})
 			}
 		case Hold:
 			if f, _ := anyPackage(o.Name, facts); f.Version != "" {
-				add(plan.Thing{Kind: HoldThing, ID: o.Name, Was: strconv.FormatBool(f.Held)})
+				add(plan.ReplacedObject{Kind: HoldThing, ID: o.Name, Was: strconv.FormatBool(f.Held)})
 			}
 		case SetSysctl:
 			f, _ := Sysctl{o.Name}.In(facts)
-			add(plan.Thing{Kind: SysctlThing, ID: o.Name, Was: f.Value})
+			add(plan.ReplacedObject{Kind: SysctlThing, ID: o.Name, Was: f.Value})
 		case ServiceDo:
 			if o.Verb != DaemonLoad {
-				add(plan.Thing{Kind: ServiceThing, ID: o.Name, Was: ServiceState(facts, o.Name)})
+				add(plan.ReplacedObject{Kind: ServiceThing, ID: o.Name, Was: ServiceState(facts, o.Name)})
 			}
 		}
 	}
-	return slices.DeleteFunc(out, func(t plan.Thing) bool {
+	return slices.DeleteFunc(out, func(t plan.ReplacedObject) bool {
 		return t.Was == "" && !t.Kept || t.Kind == PathThing && passing(t.ID)
 	})
 }

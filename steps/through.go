@@ -9,16 +9,16 @@ import (
 // Dial connects to an address as seen from a lane's host.
 type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Through does work over connections made from the host, for protocols with more than one
+// Tunnel does work over connections made from the host, for protocols with more than one
 // question and answer. Do must end with its context, and may be repeated. It reports to say
 // what it waits for. An error of Do is the step's failure.
-type Through struct {
+type Tunnel struct {
 	What    string // "a task to run on a1"
 	Do      func(ctx context.Context, dial Dial, say func(last string)) error
 	Timeout time.Duration // 0 means 10 min
 	Hint    string        // shown after a failure
 }
 
-func (o Through) Describe() string { return o.What }
+func (o Tunnel) Describe() string { return o.What }
 
-func (o Through) Heavy() bool { return true }
+func (o Tunnel) Heavy() bool { return true }

@@ -411,7 +411,7 @@ func (l *lane) outputs(ctx stdcontext.Context, ps []*images.Product, facts []ima
 }
 
 // States implements plan.Lane: nothing is kept here.
-func (l *lane) States([]plan.Operation, plan.Facts) []plan.Thing { return nil }
+func (l *lane) States([]plan.Operation, plan.Facts) []plan.ReplacedObject { return nil }
 
 // Lock implements plan.Lane. Builders and registries are made for many users at a
 // time: nothing is locked.

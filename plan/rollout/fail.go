@@ -30,7 +30,7 @@ func (s *Schedule) fail(n int) []int {
 	f.follow(n)
 	f.spread()
 	for _, c := range s.Groups {
-		if c.Bears() && !c.stopped {
+		if c.ToleratesFailures() && !c.stopped {
 			f.passOn(c)
 		}
 	}
@@ -47,7 +47,7 @@ func (f *failing) spread() {
 			f.follow(n)
 		}
 		for _, c := range f.s.Groups {
-			if f.given[c] != nil && !c.stopped && (!c.Bears() || c.spent() > *c.Budget) {
+			if f.given[c] != nil && !c.stopped && (!c.ToleratesFailures() || c.spent() > *c.Budget) {
 				f.stop(c)
 			}
 		}
@@ -79,7 +79,7 @@ func (f *failing) stop(c *State) {
 func (f *failing) follow(n int) {
 	if c := f.s.GroupOf(n); c != nil {
 		lane := f.s.Items[n].Lane
-		own := f.cause >= 0 && lane == f.s.Items[f.cause].Lane && (c.Bears() || n == f.cause && c.Member(lane).Serving)
+		own := f.cause >= 0 && lane == f.s.Items[f.cause].Lane && (c.ToleratesFailures() || n == f.cause && c.Member(lane).Serving)
 		if own && !f.given[c][lane] {
 			if f.given[c] == nil {
 				f.given[c] = map[string]bool{}
@@ -106,7 +106,7 @@ func (f *failing) rest(m *Member) {
 func (f *failing) after(n int) {
 	for _, m := range f.s.order.Next(n) {
 		m := int(m)
-		if c := f.s.between[m]; c != nil && !c.stopped && f.s.GroupOf(n) == c && c.Bears() && f.given[c][f.s.Items[n].Lane] {
+		if c := f.s.between[m]; c != nil && !c.stopped && f.s.GroupOf(n) == c && c.ToleratesFailures() && f.given[c][f.s.Items[n].Lane] {
 			continue
 		}
 		f.skip(m)

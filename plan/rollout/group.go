@@ -22,8 +22,8 @@ type Item struct {
 	Group string // that bounds the disruption, "" for none
 	// Todo: it changes something or waits. Every other item is done from the start.
 	Todo bool
-	// Ahead: making it disturbs nobody, so that it need not wait for its member's batch.
-	Ahead bool
+	// Preinstall: making it disturbs nobody, so that it need not wait for its member's batch.
+	Preinstall bool
 	// Gate only waits, and a Return takes the member back into service.
 	Gate, Return bool
 	Removal      bool
@@ -97,8 +97,8 @@ func (g *Group) items(lane string) []int {
 // Barriers are the nodes between two batches.
 func (g *Group) Barriers() []int { return g.barriers }
 
-// Bears reports whether members may fail and the rollout go on.
-func (g *Group) Bears() bool { return g != nil && g.Budget != nil && !g.Together }
+// ToleratesFailures reports whether members may fail and the rollout go on.
+func (g *Group) ToleratesFailures() bool { return g != nil && g.Budget != nil && !g.Together }
 
 // Lost are the members that were not reached.
 func (g *Group) Lost() []string {
@@ -138,7 +138,7 @@ func (g *Group) Tie(order *graph.Graph, items []Item, barrier func(name string) 
 		}
 		for _, lane := range g.Batches[i] {
 			for _, n := range g.items(lane) {
-				if !items[n].Ahead {
+				if !items[n].Preinstall {
 					order.Edge(b, n)
 				}
 			}
@@ -171,7 +171,7 @@ func returnLast(order *graph.Graph, items []Item, own []int) {
 func together(order *graph.Graph, items []Item, batch []int, made, done int) {
 	for _, n := range batch {
 		switch {
-		case items[n].Ahead:
+		case items[n].Preinstall:
 			order.Edge(n, made)
 		case items[n].Gate:
 			order.Edge(done, n)

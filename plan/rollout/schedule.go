@@ -238,13 +238,13 @@ func union(a, b []int) []int {
 // held reports whether an item belongs to a member that must not be begun now.
 func (s *Schedule) held(n int) bool {
 	c := s.GroupOf(n)
-	return c != nil && !s.Items[n].Ahead && c.holds(s.Items[n].Lane)
+	return c != nil && !s.Items[n].Preinstall && c.holds(s.Items[n].Lane)
 }
 
 // handOut notes that an item is being worked on.
 func (s *Schedule) handOut(b *Batch, n int) {
 	s.flying[n] = true
-	if c := s.GroupOf(n); c != nil && !s.Items[n].Ahead && !c.begun[b.Lane] {
+	if c := s.GroupOf(n); c != nil && !s.Items[n].Preinstall && !c.begun[b.Lane] {
 		c.begun[b.Lane], b.began = true, append(b.began, c)
 	}
 }

@@ -69,7 +69,7 @@ type simulation struct {
 // work is what is done on one member in one step.
 type work struct {
 	disturbs bool // something there restarts, or worse
-	begins   bool // something is begun that isn't Ahead
+	begins   bool // something is begun that isn't Preinstall
 	drains   int
 	kills    int
 }
@@ -199,7 +199,7 @@ func (sim *simulation) add(working map[*State]map[string]*work, node int) {
 		working[c][it.Lane] = w
 	}
 	sim.made[c][it.Lane] = sim.made[c][it.Lane] || !it.Removal
-	w.begins = w.begins || !it.Ahead
+	w.begins = w.begins || !it.Preinstall
 	w.disturbs = w.disturbs || it.Disturbs
 	w.drains, w.kills = max(w.drains, it.Drains), max(w.kills, it.Kills)
 }

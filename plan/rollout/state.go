@@ -101,7 +101,7 @@ func (c *State) Seen(lane string, serves bool) {
 // Tell says in a sentence what a failure means for the other members, once per failure. It
 // returns "" for a group that always stops at the first failure.
 func (c *State) Tell() string {
-	if !c.Bears() || len(c.failed) == c.told {
+	if !c.ToleratesFailures() || len(c.failed) == c.told {
 		return ""
 	}
 	c.told = len(c.failed)

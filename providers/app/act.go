@@ -96,8 +96,8 @@ func (r Resource) there(s State) (plan.Change, bool) {
 	return plan.Change{Action: plan.None, Problem: problem}, problem == ""
 }
 
-// Written is what a task wrote.
-type Written struct {
+// LogChunk is what a task wrote.
+type LogChunk struct {
 	Task, Host string
 	Container  string // "" in an app without container blocks
 	Text       []byte

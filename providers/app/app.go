@@ -76,7 +76,7 @@ type App interface {
 	Inside(ask Ask, which Which, command []string, terminal bool) (Inside, error)
 	// Logs reads a file of the running tasks, such as stdout: next gives what they wrote since
 	// its last call, at first the last bytes of it.
-	Logs(ask Ask, file string, last int) (next func() ([]Written, error), err error)
+	Logs(ask Ask, file string, last int) (next func() ([]LogChunk, error), err error)
 	// Data is kept in the app's claim; Left makes the app from it when its block is gone.
 	Data() map[string]string
 	// Declared returns the whole declaration, sensitive values included. It is never stored:
@@ -206,10 +206,10 @@ type State struct {
 	// Running are its tasks now, Wanted the instances that are declared, and Least how many
 	// serve at the worst moment of the change.
 	Running, Wanted, Least int
-	// Blind says that nothing checks whether a new task serves before an old one ends.
-	Blind bool
-	// Free says that the configuration doesn't decide the number of instances.
-	Free bool
+	// NoHealthCheck says that nothing checks whether a new task serves before an old one ends.
+	NoHealthCheck bool
+	// ExternallyScaled says that the configuration doesn't decide the number of instances.
+	ExternallyScaled bool
 	// Accepted says that the declaration accepts downtime during the change.
 	Accepted bool
 	// Version names the definition that the app has now, and Healthy the last one that is known to
@@ -359,7 +359,7 @@ func (s State) traffic() string {
 	case s.Persistent:
 		return fmt.Sprintf("replaces %s; each ends before its successor starts, which needs its volumes; "+
 			"at least %d of %d keep serving", providers.Count(s.Running, "task"), s.Least, s.Running)
-	case s.Blind:
+	case s.NoHealthCheck:
 		return fmt.Sprintf("replaces %s as soon as others have started, even if those fail at once: the app has no health check", providers.Count(s.Running, "task"))
 	}
 	return fmt.Sprintf("replaces %s; at least %d of %d keep serving", providers.Count(s.Running, "task"), s.Least, s.Running)

@@ -23,14 +23,14 @@ func (r Resource) Note(in plan.Input) map[string]string {
 		return nil
 	}
 	noted := map[string]string{notedID: r.ID, notedVersion: s.Healthy}
-	if s.Free {
+	if s.ExternallyScaled {
 		noted[notedFree] = "true"
 	}
 	return noted
 }
 
 // Return returns the app as it was before a rollout.
-func (r Resource) Return(past plan.Past) plan.Spec { return returned{r, past.Noted} }
+func (r Resource) Return(past plan.Snapshot) plan.Spec { return returned{r, past.Noted} }
 
 type returned struct {
 	Resource

@@ -125,7 +125,7 @@ func (h *Host) do(op plan.Operation) error {
 		return h.unpack(o)
 	case steps.Call:
 		return h.call(o)
-	case steps.Through: // there is no network here
+	case steps.Tunnel: // there is no network here
 	case steps.WaitFor:
 		if ok, last := o.Until(h.Answer(o.Queries)); !ok {
 			return fmt.Errorf("waited for %s, last seen: %s", o.What, last)

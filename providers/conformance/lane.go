@@ -124,7 +124,7 @@ func (h *Host) forget() {
 // stateDir is that of a configuration with the name test.
 const stateDir = "/var/lib/clusterform/test"
 
-func (l lane) States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
+func (l lane) States(ops []plan.Operation, facts plan.Facts) []plan.ReplacedObject {
 	return steps.States(ops, facts)
 }
 

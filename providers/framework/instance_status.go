@@ -47,6 +47,6 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		role = "leads"
 	}
 	v := linux.UpstreamVersion(g.f.runs(in.Facts))
-	r.Facts = []plan.Known{{Name: "role", Value: role, Text: role}, {Name: "version", Value: v, Text: v}}
+	r.Facts = []plan.ReportField{{Name: "role", Value: role, Text: role}, {Name: "version", Value: v, Text: v}}
 	return []plan.Report{r}
 }

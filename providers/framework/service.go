@@ -98,7 +98,7 @@ func (s Service) Note(in plan.Input) map[string]string {
 
 const migratedFrom = "migrated from"
 
-func (s Service) Return(past plan.Past) plan.Spec {
+func (s Service) Return(past plan.Snapshot) plan.Spec {
 	// An instance that failed before it led can go back alone; see plan.Change.Final.
 	if v := past.Noted[migratedFrom]; v != "" && !past.Alone {
 		return linux.Refused(fmt.Sprintf("The last rollout upgraded %s from %s, which can't read what the new version has written to ZooKeeper. To go back, declare the old version with another zk_path, and restore the copy from before the upgrade there.", s.f.Title, v))

@@ -108,7 +108,7 @@ func (f *Framework) bring(host string, add func(string, plan.Spec, ...string) *p
 		pkg, repository = f.src.Package(f.Name, f.Version.Original()), repositoryOf(f.src, host, out)
 	}
 	p := add("package", pkg)
-	p.Triggers, p.Ahead = repository, true
+	p.Triggers, p.Preinstall = repository, true
 	p.Asks, p.Refuse = f.asksVersion(), f.refuseVersion
 	return []string{p.Key()}
 }
@@ -131,7 +131,7 @@ func (f *Framework) unpack(host string, add func(string, plan.Spec, ...string) *
 	f.src.Programs(host, source.Program{Path: "bin/" + f.Name}, a)
 	u := add("user", linux.User{Name: f.Name, System: true, Shell: "/usr/sbin/nologin"})
 	unit := add("unit_file", linux.File{Path: f.UnitPath(), Content: f.unit(), Mode: 0o644}, a.Key(), u.Key())
-	a.Ahead, u.Ahead = true, true
+	a.Preinstall, u.Preinstall = true, true
 	unit.Asks, unit.Refuse = f.asksVersion(), f.refuseVersion
 	return []string{unit.Key(), a.Key()}
 }
@@ -155,11 +155,11 @@ func (f *Framework) library(host string, add func(string, plan.Spec, ...string) 
 		repository = repositoryOf(src, host, out)
 	}
 	p := add("mesos", pkg)
-	p.Triggers, p.Ahead = repository, true
+	p.Triggers, p.Preinstall = repository, true
 	needs := []string{p.Key()}
 	for _, name := range []string{"mesos-master", "mesos-slave"} {
 		r := add(name, linux.Service{Name: name, Enabled: linux.Off(), Running: linux.Off()}, p.Key())
-		r.Triggers, r.Ahead = []string{p.Key()}, true
+		r.Triggers, r.Preinstall = []string{p.Key()}, true
 		needs = append(needs, r.Key())
 	}
 	return needs

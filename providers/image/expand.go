@@ -71,7 +71,7 @@ func expand(in *providers.Instance, b *imageBlock) (providers.Expansion, diag.Li
 
 func (x *expander) expansion(builder images.Builder) providers.Expansion {
 	res := x.in.Resource("", builder.Name, Image{Product: x.p, Builder: builder})
-	res.Elsewhere = true
+	res.NotAHost = true
 	q := images.Status{Product: x.p}
 	known := func(value func(images.StatusFact) string) providers.Deferred {
 		return providers.Deferred{Type: cty.String, Lanes: []string{builder.Name},

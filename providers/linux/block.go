@@ -63,8 +63,8 @@ func forHosts(in *providers.Instance, f func(m *maker, lane string)) (providers.
 func (m *maker) add(sub, lane string, spec plan.Spec) *plan.Resource {
 	r := m.in.Resource(sub, lane, spec)
 	// A command may look at other hosts, and what a service does may concern them.
-	r.Near = m.in.Type != "command"
-	r.Private = r.Near && m.in.Type != "service"
+	r.WaitsOnOwnLane = m.in.Type != "command"
+	r.Private = r.WaitsOnOwnLane && m.in.Type != "service"
 	m.out.Resources = append(m.out.Resources, r)
 	t := m.h.Lanes[lane]
 	t.Keys = append(t.Keys, r.Key())

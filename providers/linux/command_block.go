@@ -80,7 +80,7 @@ func expandCommand(in *providers.Instance, b *commandBlock) (providers.Expansion
 		}
 		r := m.add("", lane, s)
 		r.Triggers = resolve(in, lane, b.RunOn.V).triggers
-		r.Unseen = r.Triggers
+		r.RecordedTriggers = r.Triggers
 	})
 	return out, append(ds, more...)
 }

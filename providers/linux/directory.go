@@ -42,7 +42,7 @@ func (s Directory) Queries() []plan.Query {
 }
 
 func (s Directory) Claim() plan.Claim {
-	c := plan.Claim{Kind: "directory", ID: s.Path, Keeps: s.Keeps, Owner: s.Owner, Group: s.Group}
+	c := plan.Claim{Kind: "directory", ID: s.Path, HoldsData: s.Keeps, Owner: s.Owner, Group: s.Group}
 	if s.RemoveAll {
 		c.Data = map[string]string{"all": "true"}
 	}

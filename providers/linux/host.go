@@ -49,7 +49,7 @@ func (Host) CheckQueries() []plan.Query { return []plan.Query{conditions, ownNam
 
 func (h Host) Status(in plan.Input) []plan.Report {
 	r := plan.Report{Kind: "host"}
-	var fullest plan.Known
+	var fullest plan.ReportField
 	most := -1
 	for line := range lines(conditions, in.Facts) {
 		f := strings.SplitN(line, " ", 4)
@@ -63,7 +63,7 @@ func (h Host) Status(in plan.Input) []plan.Report {
 		left, _ := strconv.ParseInt(f[2], 10, 64)
 		if f[0] == "disk" && used > most {
 			most = used
-			fullest = plan.Known{Name: "disk_used_percent", Value: used, Text: fmt.Sprintf("%s %d%% full", f[3], used)}
+			fullest = plan.ReportField{Name: "disk_used_percent", Value: used, Text: fmt.Sprintf("%s %d%% full", f[3], used)}
 		}
 		switch {
 		case used < fullDisk:
@@ -76,7 +76,7 @@ func (h Host) Status(in plan.Input) []plan.Report {
 		}
 	}
 	if most >= 0 {
-		r.Facts = []plan.Known{fullest}
+		r.Facts = []plan.ReportField{fullest}
 	}
 	return []plan.Report{r}
 }

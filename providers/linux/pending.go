@@ -15,7 +15,7 @@ import (
 // A run may be interrupted after it wrote a file and before it restarted the service that reads
 // it. The next run notices that the process is older than the file. Systemd's own note of
 // changed unit files isn't enough: every installation of a package clears it. Changes that
-// leave no file are recorded in the ledger (plan.Resource.Unseen).
+// leave no file are recorded in the ledger (plan.Resource.RecordedTriggers).
 
 // Starter is the spec of a service that restarts when its triggers change. A spec with a
 // Service in it has its own StartedFrom.
@@ -164,7 +164,7 @@ func started(rs []*plan.Resource) {
 			if from := by[k]; from != nil && from.Lane == r.Lane && !slices.Contains(stays, k) {
 				t := traces(from)
 				all.Paths, all.Packages = union(all.Paths, t.Paths), union(all.Packages, t.Packages)
-				r.Unseen = union(r.Unseen, t.Unseen)
+				r.RecordedTriggers = union(r.RecordedTriggers, t.Unseen)
 			}
 		}
 		r.Spec = s.StartedFrom(all)
@@ -179,7 +179,7 @@ func (s Service) of(r *plan.Resource, files []*plan.Resource) Service {
 	if restarts {
 		s.Dropped = append(s.Dropped, plan.Removed(path.Dir(dropInPath(s.Name, "x")), r.Lane))
 	}
-	r.Triggers, r.Unseen = union(r.Triggers, s.Dropped), union(r.Unseen, s.Dropped)
+	r.Triggers, r.RecordedTriggers = union(r.Triggers, s.Dropped), union(r.RecordedTriggers, s.Dropped)
 	for _, f := range files {
 		if awaits(f, r) {
 			continue

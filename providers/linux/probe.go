@@ -49,7 +49,7 @@ func expandProbe(in *providers.Instance, b *probeBlock) (providers.Expansion, di
 		}}
 	return forHosts(in, func(m *maker, lane string) {
 		r := m.add("", lane, Gate{Wait: wait})
-		r.Gate, r.Near, r.Private = true, false, false // what it asks for may be anywhere
+		r.Gate, r.WaitsOnOwnLane, r.Private = true, false, false // what it asks for may be anywhere
 		r.Triggers = resolve(in, lane, b.WaitOn.V).triggers
 	})
 }

@@ -14,12 +14,12 @@ import (
 
 // Back makes the spec that restores what a change replaced for one resource. It checks
 // now whether a package file on the workstation is still there.
-func Back(past plan.Past) plan.Spec {
+func Back(past plan.Snapshot) plan.Spec {
 	s := back{Past: past}
 	if why := memberRefusal(past); why != "" {
 		return refused{why}
 	}
-	for _, t := range past.Things {
+	for _, t := range past.Objects {
 		if t.Kind == steps.PackageThing && t.Was != steps.Gone {
 			s.from(t)
 		}
@@ -29,7 +29,7 @@ func Back(past plan.Past) plan.Spec {
 
 // back brings files, packages and services back to what they were.
 type back struct {
-	Past plan.Past
+	Past plan.Snapshot
 	// The source of the previous version of the package; without one, the host's repositories.
 	// Lost says why it is unavailable. Contents is as in Package.
 	Upload   *steps.Upload
@@ -39,7 +39,7 @@ type back struct {
 }
 
 // from finds the source of the previous package, as the ledger recorded it.
-func (s *back) from(t plan.Thing) {
+func (s *back) from(t plan.ReplacedObject) {
 	if s.Past.Entry == nil || s.Past.Entry.Kind != "package" || s.Past.Entry.ID != t.ID {
 		return
 	}
@@ -63,11 +63,11 @@ func (s *back) from(t plan.Thing) {
 }
 
 // owned reports whether a resource was complete and in the ledger before its change.
-func owned(past plan.Past) bool { return past.Entry != nil && !past.Entry.Applying }
+func owned(past plan.Snapshot) bool { return past.Entry != nil && !past.Entry.Applying }
 
 // memberRefusal says why a rollout that added or removed a member of a group can't be undone here.
-func memberRefusal(past plan.Past) string {
-	for _, t := range past.Things {
+func memberRefusal(past plan.Snapshot) string {
+	for _, t := range past.Objects {
 		if t.Kind != steps.ServiceThing || past.Group == "" || past.Alone {
 			continue
 		}
@@ -102,11 +102,11 @@ func (s refused) Diff(plan.Input) plan.Change {
 func Refused(why string) plan.Spec { return refused{why} }
 
 // pkgFile is the previous package, if it came from a file.
-func (s back) pkgFile(t plan.Thing) Package {
+func (s back) pkgFile(t plan.ReplacedObject) Package {
 	return Package{Name: t.ID, Source: s.Upload, URL: s.URL, Digest: s.Sum, FileVersion: t.Was, Contents: s.Contents, NoStart: true}
 }
 
-func (s back) installed(t plan.Thing) steps.Package {
+func (s back) installed(t plan.ReplacedObject) steps.Package {
 	q := steps.Package{Name: t.ID, Contents: s.Contents != ""}
 	if t.Was != steps.Gone && s.URL == "" && s.Upload == nil && s.Lost == "" {
 		q.Candidate, q.Unless = true, t.Was
@@ -116,7 +116,7 @@ func (s back) installed(t plan.Thing) steps.Package {
 
 func (s back) Queries() []plan.Query {
 	var qs []plan.Query
-	for _, t := range s.Past.Things {
+	for _, t := range s.Past.Objects {
 		switch t.Kind {
 		case steps.PathThing:
 			qs = append(qs, fileNow(t.ID))
@@ -160,7 +160,7 @@ func (s back) Digest() string { return "" }
 // Early implements plan.Early: a service that the rollback stops must stop while its files are
 // still there.
 func (s back) Early() bool {
-	return slices.ContainsFunc(s.Past.Things, func(t plan.Thing) bool {
+	return slices.ContainsFunc(s.Past.Objects, func(t plan.ReplacedObject) bool {
 		return t.Kind == steps.ServiceThing && !steps.ParseServiceState(t.Was).Running && steps.ParseServiceState(t.Left).Running
 	})
 }
@@ -171,7 +171,7 @@ func (s back) Diff(in plan.Input) plan.Change {
 	c := plan.Change{Action: plan.None}
 	var last []plan.Operation
 	units := false
-	for _, t := range s.Past.Things {
+	for _, t := range s.Past.Objects {
 		part := s.thing(t, in)
 		if part.Problem != "" || part.Action == plan.Unknown {
 			return part
@@ -209,7 +209,7 @@ func (s back) Diff(in plan.Input) plan.Change {
 }
 
 // thing returns the part of the change that restores one thing.
-func (s back) thing(t plan.Thing, in plan.Input) plan.Change {
+func (s back) thing(t plan.ReplacedObject, in plan.Input) plan.Change {
 	field := func(name, now string, op plan.Operation) plan.Change {
 		if words(now) == words(t.Was) {
 			return plan.NoChange()
@@ -236,7 +236,7 @@ func (s back) thing(t plan.Thing, in plan.Input) plan.Change {
 }
 
 // pkg brings a version of a package back.
-func (s back) pkg(t plan.Thing, in plan.Input) plan.Change {
+func (s back) pkg(t plan.ReplacedObject, in plan.Input) plan.Change {
 	have, ok := s.installed(t).In(in.Facts)
 	if !ok {
 		return unread()
@@ -280,7 +280,7 @@ func (s back) pkg(t plan.Thing, in plan.Input) plan.Change {
 }
 
 // leftovers removes the file of a package that an interrupted run has installed again.
-func (s back) leftovers(t plan.Thing, f plan.Facts) plan.Change {
+func (s back) leftovers(t plan.ReplacedObject, f plan.Facts) plan.Change {
 	p := s.pkgFile(t)
 	if !p.fromFile() {
 		return plan.NoChange()
@@ -293,7 +293,7 @@ func (s back) leftovers(t plan.Thing, f plan.Facts) plan.Change {
 
 // otherBuild reports whether a change replaced a package file by another one of the same version,
 // which is still installed.
-func (s back) otherBuild(t plan.Thing, have steps.PackageFact, in plan.Input) bool {
+func (s back) otherBuild(t plan.ReplacedObject, have steps.PackageFact, in plan.Input) bool {
 	if s.Lost != "" {
 		return t.Left == t.Was
 	}
@@ -308,17 +308,17 @@ func (s Service) Note(plan.Input) map[string]string { return nil }
 
 // Return implements plan.Reverter: the service in its previous state, without the process that
 // the rollout started.
-func (s Service) Return(past plan.Past) plan.Spec {
+func (s Service) Return(past plan.Snapshot) plan.Spec {
 	if why := memberRefusal(past); why != "" {
 		return refused{why}
 	}
 	s.Args = nil // they belong to the current declaration
-	own := func(t plan.Thing) bool { return t.Kind == steps.ServiceThing && t.ID == s.Name }
-	if !slices.ContainsFunc(past.Things, own) { // Name is an alias
-		own = func(t plan.Thing) bool { return t.Kind == steps.ServiceThing }
+	own := func(t plan.ReplacedObject) bool { return t.Kind == steps.ServiceThing && t.ID == s.Name }
+	if !slices.ContainsFunc(past.Objects, own) { // Name is an alias
+		own = func(t plan.ReplacedObject) bool { return t.Kind == steps.ServiceThing }
 	}
 	member := past.Group != "" && owned(past) && is(s.Running)
-	for _, t := range past.Things {
+	for _, t := range past.Objects {
 		if own(t) {
 			s = s.past(t)
 		}
@@ -332,7 +332,7 @@ func (s Service) Return(past plan.Past) plan.Spec {
 	return s
 }
 
-func (s Service) past(t plan.Thing) Service {
+func (s Service) past(t plan.ReplacedObject) Service {
 	was, left := steps.ParseServiceState(t.Was), steps.ParseServiceState(t.Left)
 	s.Running, s.Enabled, s.Masked, s.ends = Off(), nil, nil, !was.Running && left.Running
 	if was.Running {

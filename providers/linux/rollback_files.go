@@ -20,19 +20,21 @@ func fileNow(path string) steps.File {
 	return steps.File{Path: path, Digest: true, Content: shownContent}
 }
 
-func fileWas(t plan.Thing) steps.Kept {
+func fileWas(t plan.ReplacedObject) steps.Kept {
 	return steps.Kept{Path: t.ID, Dir: t.Copy, Content: shownContent}
 }
 
-func treeWas(t plan.Thing) steps.Kept { return steps.Kept{Path: t.ID, Dir: t.Copy, Tree: true} }
+func treeWas(t plan.ReplacedObject) steps.Kept {
+	return steps.Kept{Path: t.ID, Dir: t.Copy, Tree: true}
+}
 
 // mayBeNewDir reports whether a change may have made a directory at a path.
-func mayBeNewDir(t plan.Thing) bool {
+func mayBeNewDir(t plan.ReplacedObject) bool {
 	return t.Kind == steps.PathThing && t.Was == steps.Gone && (t.Left == "" || steps.ParseFileState(t.Left).Kind == steps.Dir)
 }
 
 // path restores a file, a link or a directory, or removes one that didn't exist before.
-func (s back) path(t plan.Thing, f plan.Facts) plan.Change {
+func (s back) path(t plan.ReplacedObject, f plan.Facts) plan.Change {
 	have, ok := fileNow(t.ID).In(f)
 	if !ok {
 		return unread()
@@ -89,7 +91,7 @@ func metaBack(path string, was, have steps.FileFact) []plan.Operation {
 }
 
 // unusable refuses to restore a path whose copy is missing or isn't known to be the recorded one.
-func unusable(t plan.Thing, kept steps.KeptFact) plan.Change {
+func unusable(t plan.ReplacedObject, kept steps.KeptFact) plan.Change {
 	const remedy = "Restore the previous configuration, and apply it."
 	has := "backup/" + fileWas(t).Name() + since(kept.File)
 	switch {
@@ -126,7 +128,7 @@ func returns(path string, now, was steps.FileFact) plan.Delta {
 }
 
 // tree restores the directory of an archive, or removes one that didn't exist before.
-func (s back) tree(t plan.Thing, f plan.Facts) plan.Change {
+func (s back) tree(t plan.ReplacedObject, f plan.Facts) plan.Change {
 	now := steps.TreeState(f, t.ID)
 	kept, _ := treeWas(t).In(f)
 	switch {

@@ -251,7 +251,7 @@ func (s Service) start(have steps.ServiceFact, in plan.Input, c *plan.Change) {
 	}
 	c.Deltas = append(c.Deltas, plan.Delta{Field: "running", Before: before, After: "true"})
 	if have.Loaded {
-		c.Why, c.Tell = append(c.Why, s.whyDown(have)), steps.Logs(s.Name)
+		c.Why, c.DiagnosticQuery = append(c.Why, s.whyDown(have)), steps.Logs(s.Name)
 	}
 	// An earlier step may have started the service with its old files, as packages do. A start
 	// would do nothing then.

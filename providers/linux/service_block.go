@@ -76,7 +76,7 @@ func (b *serviceBlock) add(m *maker, name, lane string) {
 		s.Watch, s.UnitFiles = append(s.Watch, f.Path), true
 	}
 	r := m.add("", lane, s)
-	r.Triggers, r.Unseen = triggers, append(restart.unseen, reload.unseen...)
+	r.Triggers, r.RecordedTriggers = triggers, append(restart.unseen, reload.unseen...)
 }
 
 // dropInPath is where systemd reads additions to a unit (systemd.unit(5)); a

@@ -164,11 +164,11 @@ func TestWhatLeavesNoTrace(t *testing.T) {
 	if ds = append(ds, more...); ds.HasErrors() {
 		t.Fatal(ds)
 	}
-	if r := service.Resources[0]; strings.Join(r.Triggers, " ") != all || strings.Join(r.Unseen, " ") != some {
-		t.Errorf("service: %v, unseen %v", r.Triggers, r.Unseen)
+	if r := service.Resources[0]; strings.Join(r.Triggers, " ") != all || strings.Join(r.RecordedTriggers, " ") != some {
+		t.Errorf("service: %v, unseen %v", r.Triggers, r.RecordedTriggers)
 	}
-	if r := command.Resources[0]; strings.Join(r.Triggers, " ") != all || strings.Join(r.Unseen, " ") != all {
-		t.Errorf("command: %v, unseen %v", r.Triggers, r.Unseen)
+	if r := command.Resources[0]; strings.Join(r.Triggers, " ") != all || strings.Join(r.RecordedTriggers, " ") != all {
+		t.Errorf("command: %v, unseen %v", r.Triggers, r.RecordedTriggers)
 	}
 	c := command.Resources[0].Spec.Diff(plan.Input{Changed: []string{"file.a@m1", "sysctl.a@m1"}, Late: []string{"sysctl.a@m1"}})
 	if why := strings.Join(c.Why, "; "); len(c.Ops) != 1 || why != "file.a changes, and an earlier run changed sysctl.a and did not come to this" {

@@ -79,7 +79,7 @@ func CertificateStatus(path string, text []byte, f plan.Facts, early time.Durati
 	}
 	left := cert.NotAfter.Sub(now.Now)
 	days := int(left / (24 * time.Hour))
-	r := plan.Report{Kind: "certificate", Name: path, Facts: []plan.Known{
+	r := plan.Report{Kind: "certificate", Name: path, Facts: []plan.ReportField{
 		{Name: "days_left", Value: days, Text: fmt.Sprintf("%d days left", days)},
 		{Name: "not_after", Value: cert.NotAfter.UTC().Format(time.RFC3339), Text: "until " + cert.NotAfter.UTC().Format("2006-01-02")},
 	}}

@@ -201,7 +201,7 @@ func TestRollback(t *testing.T) {
 		for _, r := range d.Resources {
 			if s, ok := r.Spec.(framework.Service); ok {
 				noted := s.Note(plan.Input{Facts: m.hosts["m1"].Answer(s.Queries())})
-				c := s.Return(plan.Past{Noted: noted}).Diff(plan.Input{})
+				c := s.Return(plan.Snapshot{Noted: noted}).Diff(plan.Input{})
 				if got := strings.Contains(c.Problem, "upgraded Marathon from "+from); got != refused {
 					t.Errorf("back to %s: %+v", from, c)
 				}

@@ -144,13 +144,13 @@ func passed(r scheduler.Result, say func(string)) error {
 // the task ends well, or when the agent is full of other tasks. If the run is killed meanwhile, the
 // masters remove its framework after a minute. The agent's id need not be known, since the agent
 // may come back with a new one.
-func (k *Canary) Operation(host string, task scheduler.Task, limits scheduler.Limits) (steps.Through, bool) {
+func (k *Canary) Operation(host string, task scheduler.Task, limits scheduler.Limits) (steps.Tunnel, bool) {
 	at := slices.IndexFunc(k.Agents, func(a CanaryAgent) bool { return a.Host == host })
 	if at < 0 {
-		return steps.Through{}, false
+		return steps.Tunnel{}, false
 	}
 	agent := scheduler.Agent{Address: k.Agents[at].address, Name: host, URL: k.Agents[at].URL}
-	return steps.Through{What: "a task to run on " + host, Timeout: limits.Most(), Do: func(ctx context.Context, dial steps.Dial, say func(string)) error {
+	return steps.Tunnel{What: "a task to run on " + host, Timeout: limits.Most(), Do: func(ctx context.Context, dial steps.Dial, say func(string)) error {
 		transport, err := scheduler.Transport(dial, k.Masters.TLS)
 		if err != nil {
 			return err

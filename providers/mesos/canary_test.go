@@ -60,7 +60,7 @@ func TestCanaryOfFullAgent(t *testing.T) {
 func TestTrialOutlastsHeldOffers(t *testing.T) {
 	k := &Canary{Agents: []CanaryAgent{{Host: "a1", address: "10.0.0.21:5051"}}}
 	c := trial{Host: "a1", canary: k}.Diff(plan.Input{Changed: []string{"x"}})
-	if op, ok := c.Ops[0].(steps.Through); !ok || op.Timeout < 6*time.Minute+(scheduler.Limits{}).Most() {
+	if op, ok := c.Ops[0].(steps.Tunnel); !ok || op.Timeout < 6*time.Minute+(scheduler.Limits{}).Most() {
 		t.Errorf("%+v", c)
 	}
 }

@@ -18,12 +18,12 @@ func (r *hostResources) engine(ro role, e *cluster.Engine, a agent.State) string
 	var dirs []string
 	for _, d := range []struct{ name, path string }{{"docker_data", "/var/lib/docker"}, {"docker_containerd", "/var/lib/containerd"}, {"docker_settings", "/etc/docker"}} {
 		res := r.add(ro.sub, d.name, engineDir{linux.Directory{Path: d.path, RemoveAll: true}}, ro.group)
-		res.Ahead = true
+		res.Preinstall = true
 		dirs = append(dirs, res.Key())
 	}
 	// Removal runs in the opposite order: first the engine, then its data.
 	pkg := r.add(ro.sub, "docker_package", e.Package, ro.group, dirs...)
-	pkg.Ahead = true
+	pkg.Preinstall = true
 	if e.Package.Name == cluster.DebianEngine {
 		pkg.Refuse = func(facts map[string]plan.Facts) string { return noDebianEngine(facts[r.node.Host.Name]) }
 	}
@@ -116,7 +116,7 @@ func (s dockerService) StartedFrom(t linux.Traces) plan.Spec {
 }
 
 // Return implements plan.Reverter: a restart ends containers during a rollback too.
-func (s dockerService) Return(past plan.Past) plan.Spec {
+func (s dockerService) Return(past plan.Snapshot) plan.Spec {
 	own, ok := s.Service.Return(past).(linux.Service)
 	if !ok {
 		return s.Service.Return(past)

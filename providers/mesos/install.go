@@ -15,7 +15,7 @@ func (r *hostResources) afterEngine() {
 	}
 	for _, res := range r.out {
 		if _, ok := res.Spec.(dockerService); ok {
-			r.image.Needs, r.image.Ahead = append(r.image.Needs, res.Key()), false
+			r.image.Needs, r.image.Preinstall = append(r.image.Needs, res.Key()), false
 		}
 	}
 }
@@ -28,7 +28,7 @@ func bring(r *hostResources, version string) string {
 	if r.from.Kind == source.Container {
 		r.image = a
 	}
-	a.Ahead = true
+	a.Preinstall = true
 	w := r.add(r.sub, "start", linux.File{Path: daemon.StartPath, Content: r.from.StartScript(), Mode: 0o755, Parents: true}, r.group, a.Key())
 	r.watch = append(r.watch, daemon.StartPath)
 	r.shared = append(r.shared, w.Key())

@@ -35,7 +35,7 @@ func TestJump(t *testing.T) {
 		{name: "what runs says nothing", to: "1.11.0", running: `<html>`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			j := &daemon.Jump{To: version.Must(version.NewVersion(c.to)), Of: release.Master, Want: c.want}
+			j := &daemon.VersionChange{To: version.Must(version.NewVersion(c.to)), Of: release.Master, Want: c.want}
 			if c.of != "" {
 				j.Of = c.of
 			}

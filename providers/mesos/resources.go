@@ -92,7 +92,7 @@ func (c *deployment) install(r *hostResources) {
 		}
 	}
 	res := r.add(r.sub, "package", pkg, r.group)
-	res.Triggers, res.Ahead = needs, true
+	res.Triggers, res.Preinstall = needs, true
 	r.pkg = res.Key()
 }
 
@@ -207,7 +207,7 @@ func (r *hostResources) networks(ro *role, n *cluster.Networks) {
 	var needs []string
 	if spec != nil {
 		res := r.add(ro.sub, "cni_plugins", spec, ro.group)
-		res.Ahead = true
+		res.Preinstall = true
 		needs = []string{res.Key()}
 	}
 	for _, name := range n.Programs {
@@ -330,8 +330,8 @@ var configured = regexp.MustCompile(`(?m)^(server\.\d+\s*=|# Made by clusterform
 
 // jumpOf is the version change of the daemon on n. Where from installs no packages, the daemon
 // itself is asked for its current version.
-func (c *deployment) jumpOf(n cluster.Node, from daemon.Origin) *daemon.Jump {
-	j := &daemon.Jump{To: c.Version}
+func (c *deployment) jumpOf(n cluster.Node, from daemon.Origin) *daemon.VersionChange {
+	j := &daemon.VersionChange{To: c.Version}
 	if from.OwnUnits() {
 		j.Daemon = c.VersionOf(n)
 	}

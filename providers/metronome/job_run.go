@@ -74,7 +74,7 @@ func (j Job) StatusQueries() []plan.Query { return []plan.Query{j.all()} }
 
 func (j Job) Status(in plan.Input) []plan.Report {
 	s := j.State(in.Facts)
-	r := plan.Report{Kind: "job", Name: j.id, Facts: []plan.Known{
+	r := plan.Report{Kind: "job", Name: j.id, Facts: []plan.ReportField{
 		{Name: "active_runs", Value: s.Active, Text: fmt.Sprintf("%d running", s.Active)},
 		{Name: "succeeded", Value: s.Succeeded, Text: fmt.Sprintf("%d succeeded", s.Succeeded)},
 		{Name: "failed", Value: s.Failed, Text: fmt.Sprintf("%d failed", s.Failed)},

@@ -63,7 +63,7 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	}
 	pkgKey := add("package", pkg)
 	triggers(repository...)
-	out[len(out)-1].Ahead = true
+	out[len(out)-1].Preinstall = true
 
 	needs := []string{pkgKey}
 	for _, d := range []struct{ name, path string }{{"data_dir", e.dataDir}, {"data_log_dir", e.dataLogDir}} {

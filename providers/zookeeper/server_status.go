@@ -49,7 +49,7 @@ func (g gate) StatusQueries() []plan.Query {
 func (g gate) Status(in plan.Input) []plan.Report {
 	have, _ := g.own.In(in.Facts)
 	mode := ParseMode(have.Answer)
-	r := plan.Report{Kind: "ZooKeeper server", Facts: []plan.Known{
+	r := plan.Report{Kind: "ZooKeeper server", Facts: []plan.ReportField{
 		{Name: "mode", Value: string(mode), Text: string(mode)},
 		{Name: "version", Value: release(have.Answer), Text: release(have.Answer)},
 	}}
@@ -59,7 +59,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		r.Findings = linux.Unwell(in.Facts, "zookeeper", "it doesn't serve: "+lastSeen(have))
 	case Follower, Observer:
 		if n, known := g.ensemble.lag(have.Answer, in.Lanes); known {
-			r.Facts = append(r.Facts, plan.Known{Name: "transactions_behind", Value: n})
+			r.Facts = append(r.Facts, plan.ReportField{Name: "transactions_behind", Value: n})
 			if n > 0 {
 				r.Facts[2].Text = fmt.Sprintf("%d transactions behind", n)
 			}

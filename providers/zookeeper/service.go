@@ -60,7 +60,7 @@ func (s service) StartedFrom(t linux.Traces) plan.Spec {
 var _ plan.Reverter = service{}
 
 // Return implements plan.Reverter: a rollback also checks the other servers before a restart.
-func (s service) Return(past plan.Past) plan.Spec {
+func (s service) Return(past plan.Snapshot) plan.Spec {
 	if own, ok := s.Service.Return(past).(linux.Service); ok {
 		s.Service = own
 		return s

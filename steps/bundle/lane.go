@@ -132,7 +132,7 @@ func (l *Lane) why() string {
 }
 
 // way is how package managers on the host get to the bundle.
-func (l *Lane) way(ctx context.Context, on func(plan.Progress)) (steps.Via, error) {
+func (l *Lane) way(ctx context.Context, on func(plan.Progress)) (steps.DownloadProxy, error) {
 	if l.proxy != nil {
 		select {
 		case <-l.served: // the connection to the host was lost
@@ -147,15 +147,15 @@ func (l *Lane) way(ctx context.Context, on func(plan.Progress)) (steps.Via, erro
 		case errors.Is(err, steps.ErrNoPort):
 			l.noPort = true
 		case err != nil:
-			return steps.Via{}, err
+			return steps.DownloadProxy{}, err
 		default:
 			l.serve(at)
 		}
 	}
 	if l.noPort {
-		return steps.Via{Methods: stageDir + "/methods"}, l.stage(ctx, on)
+		return steps.DownloadProxy{Methods: stageDir + "/methods"}, l.stage(ctx, on)
 	}
-	return steps.Via{Proxy: l.addr, Direct: strings.Join(l.Near, " ")}, nil
+	return steps.DownloadProxy{Proxy: l.addr, Direct: strings.Join(l.Near, " ")}, nil
 }
 
 func (l *Lane) serve(at net.Listener) {

@@ -35,15 +35,15 @@ type lane struct {
 	// atomic.
 	noForward, noSFTP atomic.Bool
 
-	last      []plan.Query // of the last Read
-	seen      steps.Seen   // by reads under the lock
-	ahead     *ahead       // what Lock has read already
-	holder    *plan.Holder // of the lock this lane holds
-	overtaken bool         // somebody else had it while it was lost
-	early     bool         // Lock comes ahead of the first Read
-	unused    bool         // nothing was carried out under such a lock yet
-	stage     string       // directory of uploads, once it is known
-	own       bool         // a connection that ssh shares isn't enough
+	last      []plan.Query      // of the last Read
+	seen      steps.DigestCache // by reads under the lock
+	ahead     *ahead            // what Lock has read already
+	holder    *plan.Holder      // of the lock this lane holds
+	overtaken bool              // somebody else had it while it was lost
+	early     bool              // Lock comes ahead of the first Read
+	unused    bool              // nothing was carried out under such a lock yet
+	stage     string            // directory of uploads, once it is known
+	own       bool              // a connection that ssh shares isn't enough
 }
 
 var _ plan.Lane = (*lane)(nil)
@@ -274,6 +274,6 @@ func (h *lane) broken(conn *dial.Conn, doing string, err error) error {
 	return &LostError{h.name, doing, err}
 }
 
-func (h *lane) States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
+func (h *lane) States(ops []plan.Operation, facts plan.Facts) []plan.ReplacedObject {
 	return steps.States(ops, facts)
 }

@@ -53,7 +53,7 @@ func (r *run) parts(ctx context.Context) error {
 		for o, op := range st.Ops {
 			w, waits := op.(steps.WaitFor)
 			c, calls := op.(steps.Call)
-			t, through := op.(steps.Through)
+			t, through := op.(steps.Tunnel)
 			if !waits && !calls && !through {
 				part = append(part, spot{s, o})
 				continue

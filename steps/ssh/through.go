@@ -9,8 +9,8 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// through carries a Through out. What goes wrong in it is the step's failure.
-func (r *run) through(ctx context.Context, at spot, o steps.Through) error {
+// through carries a Tunnel out. What goes wrong in it is the step's failure.
+func (r *run) through(ctx context.Context, at spot, o steps.Tunnel) error {
 	began := time.Now()
 	limit := orTime(o.Timeout, 10*time.Minute)
 	work, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %s", limit))

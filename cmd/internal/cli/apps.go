@@ -66,7 +66,7 @@ of its task. Agents must show the sandboxes of their tasks to clusterform's user
 		}
 		defer s.close()
 		rest := map[string]view.AppLog{} // lines that aren't complete yet, by task
-		ds := s.Logs(s.ctx, args[0], file, last, wait, func(written []apps.Written) {
+		ds := s.Logs(s.ctx, args[0], file, last, wait, func(written []apps.LogChunk) {
 			var rows []view.AppLog
 			for _, w := range written {
 				for l := range strings.SplitSeq(rest[w.Task].Text+string(w.Text), "\n") {

@@ -157,7 +157,7 @@ func (l fleetLane) Read(_ context.Context, qs []plan.Query) (plan.Reading, error
 func (l fleetLane) Run(context.Context, plan.Batch, func(plan.Progress)) ([]plan.Outcome, error) {
 	return nil, nil
 }
-func (l fleetLane) States([]plan.Operation, plan.Facts) []plan.Thing { return nil }
-func (l fleetLane) Lock(context.Context, plan.Holder) error          { return nil }
-func (l fleetLane) Unlock(context.Context) error                     { return nil }
-func (l fleetLane) Close() error                                     { return nil }
+func (l fleetLane) States([]plan.Operation, plan.Facts) []plan.ReplacedObject { return nil }
+func (l fleetLane) Lock(context.Context, plan.Holder) error                   { return nil }
+func (l fleetLane) Unlock(context.Context) error                              { return nil }
+func (l fleetLane) Close() error                                              { return nil }

@@ -114,7 +114,7 @@ func (l *localLane) Lock(context.Context, plan.Holder) error {
 	return nil
 }
 
-func (l *localLane) States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
+func (l *localLane) States(ops []plan.Operation, facts plan.Facts) []plan.ReplacedObject {
 	return steps.States(ops, facts)
 }
 

@@ -57,7 +57,7 @@ way to build on macOS. It contacts no host.`,
 		}
 		defer v.Close()
 		v.Plan(saved, view.PlanOptions{Expand: expand})
-		v.Diagnostics(saved.Told())
+		v.Diagnostics(saved.Diagnostics())
 		if html != "" {
 			if ds := a.writePage(html, saved); ds != nil {
 				return a.fail(ds)

@@ -42,7 +42,7 @@ func (f *fresh) Run(context.Context, plan.Batch, func(plan.Progress)) ([]plan.Ou
 	return nil, errors.New("nothing is carried out here")
 }
 
-func (f *fresh) States([]plan.Operation, plan.Facts) []plan.Thing { return nil }
+func (f *fresh) States([]plan.Operation, plan.Facts) []plan.ReplacedObject { return nil }
 
 func (f *fresh) Lock(context.Context, plan.Holder) error { return nil }
 func (f *fresh) Unlock(context.Context) error            { return nil }

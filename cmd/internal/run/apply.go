@@ -81,7 +81,7 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 	switch {
 	case ctx.Err() != nil:
 	case last.saved != nil:
-		if moved := last.saved.Moved(p); len(moved) > 0 {
+		if moved := last.saved.ChangedSince(p); len(moved) > 0 {
 			ds = append(ds, staleFile(how.File, moved...))
 		}
 	case told || last.images == nil || ds.HasErrors():

@@ -163,7 +163,7 @@ func (o *opened) hostOf(names []string) string {
 }
 
 // Logs passes on what the tasks of an app write. With follow, it continues until the context ends.
-func (s *Session) Logs(ctx context.Context, name, file string, last int, follow time.Duration, tell func([]app.Written)) diag.List {
+func (s *Session) Logs(ctx context.Context, name, file string, last int, follow time.Duration, tell func([]app.LogChunk)) diag.List {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r, ds := s.named(ctx, name)
@@ -172,7 +172,7 @@ func (s *Session) Logs(ctx context.Context, name, file string, last int, follow 
 	}
 	next, err := r.Spec.(app.Resource).App.Logs(s.asking(ctx, r.Lane), file, last)
 	for err == nil {
-		var written []app.Written
+		var written []app.LogChunk
 		if written, err = next(); err != nil {
 			break
 		}

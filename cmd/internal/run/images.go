@@ -175,7 +175,7 @@ func (o *opened) words() *strings.Replacer {
 func (s *Session) Kept(p *plan.Plan, dir string, ds diag.List) *plan.Outline {
 	o := s.current()
 	words := o.words()
-	return p.Kept(dir, func(text string) string { return o.config.Secrets.Redact(words.Replace(text)) }, ds)
+	return p.Redacted(dir, func(text string) string { return o.config.Secrets.Redact(words.Replace(text)) }, ds)
 }
 
 // withoutStandins makes outputs unknown that contain a placeholder for a digest.

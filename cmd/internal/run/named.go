@@ -39,7 +39,7 @@ func labels(block string, list []*plan.Resource) (out []string) {
 // reached moves apps or jobs to the first host of their platform that is reachable.
 func (o *opened) reached(ctx context.Context, list ...*plan.Resource) []*plan.Resource {
 	reachable := map[string]bool{}
-	return plan.Reached(list, func(lane string) bool {
+	return plan.AssignReachableLanes(list, func(lane string) bool {
 		if _, tried := reachable[lane]; !tried {
 			_, err := o.lanes.Open(ctx, lane)
 			reachable[lane] = err == nil

@@ -99,7 +99,7 @@ func (newHost) Run(context.Context, plan.Batch, func(plan.Progress)) ([]plan.Out
 	return nil, errNoHost
 }
 
-func (newHost) States(ops []plan.Operation, facts plan.Facts) []plan.Thing {
+func (newHost) States(ops []plan.Operation, facts plan.Facts) []plan.ReplacedObject {
 	return steps.States(ops, facts)
 }
 

@@ -38,7 +38,7 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 	read, errs := s.readings(ctx, asked)
 	took := time.Since(began)
 	if s.lost = len(errs) > 0; s.lost { // resources of an API are read through another of its hosts
-		moved := plan.Reached(rs, func(lane string) bool { return errs[lane] == nil })
+		moved := plan.AssignReachableLanes(rs, func(lane string) bool { return errs[lane] == nil })
 		clear(asked)
 		ask(slices.DeleteFunc(slices.Clone(moved), func(r *plan.Resource) bool { return slices.Contains(rs, r) }))
 		more, _ := s.readings(ctx, asked)
@@ -84,7 +84,7 @@ func watched(all []*plan.Resource) []*plan.Resource {
 	}
 	for _, r := range all {
 		_, isApp := r.Spec.(app.Resource)
-		if !r.Elsewhere && !isApp && !r.Return && !told[r.Key()] && len(statusQueries(r)) > 0 {
+		if !r.NotAHost && !isApp && !r.Return && !told[r.Key()] && len(statusQueries(r)) > 0 {
 			out = append(out, r)
 		}
 	}
@@ -200,7 +200,7 @@ func lastChange(read map[string]plan.Reading) []plan.Report {
 	if last.By == "" {
 		by = ""
 	}
-	return append(out, plan.Report{Kind: "last change", Name: at, Facts: []plan.Known{
+	return append(out, plan.Report{Kind: "last change", Name: at, Facts: []plan.ReportField{
 		{Name: "by", Value: last.By, Text: by},
 		{Name: "hosts", Value: hosts, Text: fmt.Sprintf("on %d of %d hosts", hosts, len(read))},
 		{Name: "run", Value: last.Run, Text: "run " + last.Run},

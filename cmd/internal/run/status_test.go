@@ -59,7 +59,7 @@ func TestHostsThatCannotBeRead(t *testing.T) {
 // Two resources can report the same about one thing, such as a certificate that two daemons use.
 func TestMerge(t *testing.T) {
 	report := func(findings ...string) plan.Report {
-		r := plan.Report{Kind: "certificate", Name: "/c", Host: "h1", Facts: []plan.Known{{Name: "names", Value: []string{"a"}}}}
+		r := plan.Report{Kind: "certificate", Name: "/c", Host: "h1", Facts: []plan.ReportField{{Name: "names", Value: []string{"a"}}}}
 		for _, f := range findings {
 			r.Findings = append(r.Findings, plan.Finding{Problem: f})
 		}
@@ -104,7 +104,7 @@ func TestResourcesOfDoctor(t *testing.T) {
 
 func TestLanesThatAreNotDeclaredHosts(t *testing.T) {
 	o := &opened{config: &eval.Result{Hosts: map[string]*providers.Host{"a": {}},
-		Desired: &plan.Desired{Resources: []*plan.Resource{{Lane: "builder.ci", Elsewhere: true}}}}}
+		Desired: &plan.Desired{Resources: []*plan.Resource{{Lane: "builder.ci", NotAHost: true}}}}}
 	got := found(o.undeclared(lost(map[string]error{"a": errors.New("down"), "builder.ci": errors.New("down"), "old": errors.New("down")})))
 	if got != "host a: Down.; builder builder.ci: Down.; host old: Down.; host old: it is no longer declared, but clusterform made things there" {
 		t.Error(got)

@@ -100,7 +100,7 @@ func planValue(plans []*plan.Outline) cty.Value {
 			if it.Action.IsChange() {
 				after := map[string]cty.Value{}
 				for _, d := range it.Deltas {
-					if d = d.Kept(); !d.Secret {
+					if d = d.Redacted(); !d.Secret {
 						after[d.Field] = cty.StringVal(d.After)
 						fields[d.Field] = append(fields[d.Field], after[d.Field])
 					}

@@ -131,7 +131,7 @@ func (j *JSON) change(it plan.OutlineItem) jsonChange {
 		c.Risk, c.UsedBy = it.Risk.String(), it.UsedBy
 	}
 	for _, d := range it.Deltas {
-		d = d.Kept()
+		d = d.Redacted()
 		c.Deltas = append(c.Deltas, d)
 	}
 	return c

@@ -150,11 +150,11 @@ func (g *pager) gist(fields []string) shown {
 
 // field is the i-th field of an entry, and what it is in a few words.
 func (g *pager) field(e *entry, i int) (f pageField, gist string) {
-	d := e.Deltas[i].Kept()
+	d := e.Deltas[i].Redacted()
 	f.Name = g.text(d.Field)
 	if list := e.differ[i]; list != nil {
 		for n, d := range list {
-			f.PerHost = append(f.PerHost, g.text(e.lanes[n]+": "+g.s.values(e.Action, d.Kept())))
+			f.PerHost = append(f.PerHost, g.text(e.lanes[n]+": "+g.s.values(e.Action, d.Redacted())))
 		}
 		return f, d.Field + " (each host its own)"
 	}

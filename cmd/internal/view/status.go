@@ -12,7 +12,7 @@ import (
 
 // Report is how an app is.
 func (a App) Report() plan.Report {
-	r := plan.Report{Kind: "app", Name: strings.TrimPrefix(a.Address, "app."), Facts: []plan.Known{
+	r := plan.Report{Kind: "app", Name: strings.TrimPrefix(a.Address, "app."), Facts: []plan.ReportField{
 		{Name: "running", Value: a.Running, Text: fmt.Sprintf("%d of %d running", a.Running, a.Wanted)},
 		{Name: "state", Value: a.State, Text: a.State},
 	}}

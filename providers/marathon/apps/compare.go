@@ -348,7 +348,7 @@ func (a App) differs(s shown, in plan.Input) []plan.Delta {
 func (a App) Compare(in plan.Input) app.State {
 	s, why, asked := a.read(in.Facts)
 	out := app.State{Asked: asked, Unread: why, Exists: s.def != nil, Declared: a.left && a.seen.declares(a), Abandoned: a.abandoned,
-		Free: a.def["instances"] == nil || in.Ignores("instances"), Interrupted: in.Interrupted}
+		ExternallyScaled: a.def["instances"] == nil || in.Ignores("instances"), Interrupted: in.Interrupted}
 	if !asked {
 		return out
 	}
@@ -365,7 +365,7 @@ func (a App) Compare(in plan.Input) app.State {
 	if len(s.Deployments) > 0 {
 		out.Deployment, out.Supersede, out.Forced = s.Deployments[0].ID, s.ours && in.Owned != nil || in.Force, in.Force
 	}
-	if !out.Free {
+	if !out.ExternallyScaled {
 		out.Wanted = int(a.def["instances"].(float64))
 	}
 	out.Deltas = a.differs(s, in)
@@ -382,7 +382,7 @@ func (a App) Compare(in plan.Input) app.State {
 		}
 		out.Impossible, out.Unchecked = a.unplaceable(in, s, kept)
 		out.Impossible = cmp.Or(a.otherVolumes(s), a.disabled(in.Facts), out.Impossible)
-		out.Blind = len(healthChecks(a.def)) == 0 && a.def["readinessChecks"] == nil
+		out.NoHealthCheck = len(healthChecks(a.def)) == 0 && a.def["readinessChecks"] == nil
 	}
 	return out
 }

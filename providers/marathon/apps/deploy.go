@@ -142,7 +142,7 @@ func (a App) deploy(s app.State) steps.Call {
 	scales := s.Exists && !s.Replaces
 	if scales {
 		path, body = list+"?force=true&partialUpdate=true", object{"id": a.id, "instances": float64(s.Wanted)}
-	} else if s.Free {
+	} else if s.ExternallyScaled {
 		body["instances"], as.Ignored = sameScale, []string{"instances"}
 	}
 	call := a.call("deploy "+a.id, http.MethodPut, path, string(encoded([]any{body})))
@@ -211,7 +211,7 @@ func (a App) next(s app.State, now shown) object {
 	default:
 		a.successor(now, s.Interrupted).label(def)
 	}
-	if s.Free && now.def != nil {
+	if s.ExternallyScaled && now.def != nil {
 		def["instances"] = float64(now.Instances)
 	}
 	if isPod(def) {

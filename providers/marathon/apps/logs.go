@@ -26,7 +26,7 @@ type sandbox struct {
 // page is how many bytes an agent returns per request (Mesos src/files/files.cpp).
 const page = 16 * 4096
 
-func (a App) Logs(ask app.Ask, file string, last int) (func() ([]app.Written, error), error) {
+func (a App) Logs(ask app.Ask, file string, last int) (func() ([]app.LogChunk, error), error) {
 	boxes, err := a.sandboxes(ask)
 	if err != nil {
 		return nil, err
@@ -34,11 +34,11 @@ func (a App) Logs(ask app.Ask, file string, last int) (func() ([]app.Written, er
 	if err := each(ask, boxes, file, func(b *sandbox, size int, _ string) { b.at = max(0, size-last) }); err != nil {
 		return nil, err
 	}
-	return func() ([]app.Written, error) {
-		var out []app.Written
+	return func() ([]app.LogChunk, error) {
+		var out []app.LogChunk
 		err := each(ask, boxes, file, func(b *sandbox, _ int, text string) {
 			if b.at += len(text); text != "" {
-				out = append(out, app.Written{Task: b.task, Host: b.host, Container: b.container, Text: []byte(text)})
+				out = append(out, app.LogChunk{Task: b.task, Host: b.host, Container: b.container, Text: []byte(text)})
 			}
 		})
 		return out, err

@@ -142,7 +142,7 @@ func (a App) undo(s app.State, target func(now shown) string) func(app.Ask) (*st
 		if err != nil {
 			return nil, err
 		}
-		if s.Free {
+		if s.ExternallyScaled {
 			old.def["instances"] = float64(now.Instances)
 		}
 		if len(old.differs(now, plan.Input{})) == 0 {

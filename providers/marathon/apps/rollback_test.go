@@ -257,7 +257,7 @@ func TestWayBack(t *testing.T) {
 			noted := r.Note(m.input(r, false))
 			m.apply(r, false)
 			m.succeed()
-			back := r.Return(plan.Past{Noted: noted})
+			back := r.Return(plan.Snapshot{Noted: noted})
 			m.apply(back, false)
 			m.succeed()
 			m.has("two 2")
@@ -278,7 +278,7 @@ func TestWayBack(t *testing.T) {
 				m.t.Error("a rollback would remove an app that has replaced another")
 			}
 			m.apply(r, false)
-			if c := r.Return(plan.Past{Noted: noted}).Diff(m.input(r, false)); c.Action != plan.Delete {
+			if c := r.Return(plan.Snapshot{Noted: noted}).Diff(m.input(r, false)); c.Action != plan.Delete {
 				m.t.Errorf("%+v", c)
 			}
 		},

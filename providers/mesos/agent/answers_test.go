@@ -109,7 +109,7 @@ func TestAnswersAboutHealth(t *testing.T) {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
 	}
-	j := daemon.Jump{Daemon: steps.HTTP{URL: "http://10.0.0.1:5050/version"}}
+	j := daemon.VersionChange{Daemon: steps.HTTP{URL: "http://10.0.0.1:5050/version"}}
 	if v := j.From(plan.Facts{j.Daemon.Key(): answer(t, "version")}); v == nil || v.String() != "1.12.0" {
 		t.Errorf("version: %v", v)
 	}

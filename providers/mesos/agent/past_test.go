@@ -33,7 +33,7 @@ func TestDaemonGoesBack(t *testing.T) {
 	if !strings.Contains(noted[daemon.NotedSecrets], "unheard_of") {
 		t.Errorf("the name of a flag is lost: %v", noted)
 	}
-	back, ok := d.Return(plan.Past{Noted: noted}).(daemon.Daemon)
+	back, ok := d.Return(plan.Snapshot{Noted: noted}).(daemon.Daemon)
 	if !ok || back.Role.(State).Policy != "additive" || back.Want["attributes"] != "rack:r1" || back.Want["new"] != "" {
 		t.Fatalf("it goes back to %+v", back)
 	}
@@ -46,7 +46,7 @@ func TestDaemonGoesBack(t *testing.T) {
 	}
 	for name, flag := range map[string]string{"port": "6051", "work_dir": "/elsewhere"} {
 		moved := map[string]string{daemon.NotedTLS: "false", daemon.NotedFlag + name: flag}
-		c := d.Return(plan.Past{Noted: moved}).Diff(plan.Input{Facts: facts})
+		c := d.Return(plan.Snapshot{Noted: moved}).Diff(plan.Input{Facts: facts})
 		if !c.Unsafe || !strings.Contains(c.Problem, name+" = "+flag) {
 			t.Errorf("%s: %q", name, c.Problem)
 		}
@@ -142,7 +142,7 @@ func TestForgetfulFrameworks(t *testing.T) {
 			a.Frameworks.Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"type":"GET_FRAMEWORKS","get_frameworks":{"frameworks":[` + x.frameworks + `],"completed_frameworks":[]}}`)},
 		}
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
-		a.Recovery(daemon.Daemon{Want: map[string]string{}, Role: a, Jump: &daemon.Jump{To: version.Must(version.NewVersion("1.11.0"))}}, &change, map[string]string{}, plan.Input{Facts: f})
+		a.Recovery(daemon.Daemon{Want: map[string]string{}, Role: a, Jump: &daemon.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}, &change, map[string]string{}, plan.Input{Facts: f})
 		if change.Risk.Level != x.want {
 			t.Errorf("%s: %+v", x.name, change)
 		}

@@ -72,14 +72,14 @@ func (a State) Weigh(d daemon.Daemon, c *plan.Change, now daemon.Running, in pla
 	}
 }
 
-func (a State) Return(past plan.Past, was, _ map[string]string) (daemon.Role, string) {
+func (a State) Return(past plan.Snapshot, was, _ map[string]string) (daemon.Role, string) {
 	if len(was) > 0 {
 		a.Policy, a.failed = cmp.Or(was["reconfiguration_policy"], "equal"), past.Alone
 		a.WorkDir = cmp.Or(was["work_dir"], a.WorkDir)
 		return a, ""
 	}
 	// It is unknown whether containers survive the previous flags, so the agent is drained.
-	a.replaced = slices.ContainsFunc(past.Things, func(t plan.Thing) bool { return t.ID == a.Latest().Path })
+	a.replaced = slices.ContainsFunc(past.Objects, func(t plan.ReplacedObject) bool { return t.ID == a.Latest().Path })
 	if a.Window != nil {
 		w := *a.Window
 		w.Drain, a.Window = "always", &w

@@ -33,14 +33,14 @@ type Daemon struct {
 	Hidden map[string]bool `json:",omitempty"`
 	WasTLS *bool           `json:",omitempty"`
 	// Unnoted: it goes back to flags that weren't recorded, because it didn't run. Alone is
-	// plan.Past.Alone.
+	// plan.Snapshot.Alone.
 	Unnoted, Alone bool `json:"-"`
 	// Plain says that nothing declares TLS for it.
 	Plain bool
 	// Host is what the daemon needs from its host, Jump the change from the installed version,
 	// Cluster the cluster that it belongs to.
 	Host    *Preflight
-	Jump    *Jump
+	Jump    *VersionChange
 	Cluster any
 	Role    Role
 }
@@ -60,7 +60,7 @@ type Role interface {
 	Weigh(Daemon, *plan.Change, Running, plan.Input)
 	// Return is the role in a past state, or why it doesn't go back. was are the flags that the
 	// daemon had then, none if it didn't run.
-	Return(past plan.Past, was, declared map[string]string) (role Role, refused string)
+	Return(past plan.Snapshot, was, declared map[string]string) (role Role, refused string)
 }
 
 // Running is a daemon as it runs.

@@ -68,7 +68,7 @@ func SpeaksTLS(env []string) bool {
 }
 
 // Return implements plan.Reverter: the daemon with the flags that it had.
-func (s Daemon) Return(past plan.Past) plan.Spec {
+func (s Daemon) Return(past plan.Snapshot) plan.Spec {
 	own, ok := s.Service.Return(past).(linux.Service)
 	if !ok {
 		return s.Service.Return(past)

@@ -13,9 +13,9 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Jump is the change from the version that a host has now. The package tells that version, or the
+// VersionChange is the change from the version that a host has now. The package tells that version, or the
 // daemon if its programs aren't from a package.
-type Jump struct {
+type VersionChange struct {
 	To     *version.Version
 	Of     release.Component
 	Want   map[string]string // flags
@@ -24,7 +24,7 @@ type Jump struct {
 
 var InstalledMesos = steps.Package{Name: "mesos"}
 
-func (j *Jump) query() plan.Query {
+func (j *VersionChange) query() plan.Query {
 	if j.Daemon.URL != "" {
 		return j.Daemon
 	}
@@ -32,7 +32,7 @@ func (j *Jump) query() plan.Query {
 }
 
 // From returns the version that the host has, nil if it is unknown.
-func (j *Jump) From(f plan.Facts) *version.Version {
+func (j *VersionChange) From(f plan.Facts) *version.Version {
 	text := ""
 	if j.Daemon.URL == "" {
 		p, _ := InstalledMesos.In(f)
@@ -54,7 +54,7 @@ func (j *Jump) From(f plan.Facts) *version.Version {
 
 // Drains reports whether the masters can drain the agent, by its version. Agents before 1.9 can't
 // be drained, whatever version their masters have.
-func (j *Jump) Drains(f plan.Facts) bool {
+func (j *VersionChange) Drains(f plan.Facts) bool {
 	v := j.To
 	if from := j.From(f); from != nil && from.LessThan(v) {
 		v = from
@@ -63,7 +63,7 @@ func (j *Jump) Drains(f plan.Facts) bool {
 }
 
 // Look refuses a jump that Mesos doesn't allow, and notes what an allowed one silently changes.
-func (j *Jump) Look(f plan.Facts) (problem string, notes []string) {
+func (j *VersionChange) Look(f plan.Facts) (problem string, notes []string) {
 	from := j.From(f)
 	if from == nil || from.Core().Equal(j.To.Core()) {
 		return "", nil

@@ -80,7 +80,7 @@ func (m State) Weigh(d daemon.Daemon, c *plan.Change, now daemon.Running, in pla
 	m.rebuild(d, c, now, in.Facts)
 }
 
-func (m State) Return(past plan.Past, was, declared map[string]string) (daemon.Role, string) {
+func (m State) Return(past plan.Snapshot, was, declared map[string]string) (daemon.Role, string) {
 	if past.Alone {
 		m.Rebuild, m.failed = nil, true
 		return m, ""

@@ -303,11 +303,11 @@ func (l *lane) write(ledger []byte) error {
 }
 
 // States implements plan.Lane: the configuration that is written, and the one that runs.
-func (l *lane) States(ops []plan.Operation, facts plan.Facts) (out []plan.Thing) {
+func (l *lane) States(ops []plan.Operation, facts plan.Facts) (out []plan.ReplacedObject) {
 	for _, o := range ops {
 		kind := map[string]string{"configure": "config", "restart": "running"}[o.(act).verb]
 		if was, _ := facts[kind].(string); was != "" {
-			out = append(out, plan.Thing{Kind: kind, ID: "daemon", Was: was})
+			out = append(out, plan.ReplacedObject{Kind: kind, ID: "daemon", Was: was})
 		}
 	}
 	return out

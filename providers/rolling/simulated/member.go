@@ -21,7 +21,9 @@ func Desired(g *plan.Group, members []Member, leave []plan.Query) *plan.Desired 
 	d := &plan.Desired{Name: "simulated", Digest: fmt.Sprint(members), Groups: []*plan.Group{g},
 		Members: map[string]plan.MemberRef{}, HostSource: map[string]diag.Range{}}
 	d.Orphan = func(c plan.Claim) plan.Spec { return leaving{c, leave} }
-	d.Back = func(p plan.Past) plan.Spec { return part{kind: "config", verb: "configure", config: p.Things[0].Was} }
+	d.Back = func(p plan.Snapshot) plan.Spec {
+		return part{kind: "config", verb: "configure", config: p.Objects[0].Was}
+	}
 	for _, m := range members {
 		d.Members[m.Host] = plan.MemberRef{Address: m.Host}.In(g.Name)
 		add := func(name string, spec plan.Spec) *plan.Resource {
@@ -30,7 +32,7 @@ func Desired(g *plan.Group, members []Member, leave []plan.Query) *plan.Desired 
 			return r
 		}
 		pkg := add("package", part{kind: "installed", verb: "install", config: "daemon"})
-		pkg.Ahead = true
+		pkg.Preinstall = true
 		config := add("config", part{kind: "config", verb: "configure", config: m.Config})
 		config.Needs = []string{pkg.Key()}
 		service := add("service", service{m.Config, m.Queries})
@@ -73,7 +75,7 @@ func (s service) Queries() []plan.Query {
 }
 func (s service) Claim() plan.Claim                 { return plan.Claim{Kind: "running", ID: "daemon"} }
 func (s service) Note(plan.Input) map[string]string { return nil }
-func (s service) Return(p plan.Past) plan.Spec      { return service{p.Things[0].Was, s.more} }
+func (s service) Return(p plan.Snapshot) plan.Spec  { return service{p.Objects[0].Was, s.more} }
 func (s service) Diff(in plan.Input) plan.Change {
 	c := plan.Change{Action: plan.Update, Ops: []plan.Operation{act{"restart", ""}}, Risk: plan.Risk{Level: plan.Restart}}
 	switch in.Facts["running"] {
