@@ -30,6 +30,7 @@ var layers = []struct {
 	{"providers/conformance", 90}, // for tests: it evaluates what users write
 	{"providers/mesos/attrtest", 90},
 	{"steps/ssh", 55},
+	{"steps/api", 52},
 	{"images", 50},
 	{"steps", 50},
 	{"plan", 20},

@@ -46,6 +46,8 @@ type Platform interface {
 type App interface {
 	// Name is unique on the platform.
 	Name() string
+	// Images are the container images that the app runs.
+	Images() []string
 	Queries() []plan.Query
 	// Compare says how the app is, and what differs from how it is declared.
 	Compare(plan.Input) State

@@ -136,38 +136,25 @@ func (h *Host) do(op plan.Operation) error {
 	return nil
 }
 
-// call carries a Call out as a real lane does, but never waits or retries.
+// call carries out a Call as a real lane does, but never waits or retries.
 func (h *Host) call(o steps.Call) error {
-	facts := h.Answer(o.Queries)
-	if o.Done != nil {
-		ok, last := o.Done(facts)
-		if ok {
+	for t := (steps.Turn{}); ; t.Sent++ {
+		m := o.Next(h.Answer(o.Watch), t)
+		switch {
+		case m.Done:
 			return nil
+		case m.Needs != "":
+			return fmt.Errorf("%s: waited for %s", o.What, m.Needs)
+		case m.Send == nil:
+			return fmt.Errorf("waited for %s, last seen: %s", o.What, m.State)
+		case h.Called == nil || len(m.Send.API.Servers) == 0:
+			return fmt.Errorf("%s: no API is there", o.What)
 		}
-		if !o.Sends() {
-			return fmt.Errorf("waited for %s, last seen: %s", o.What, last)
-		}
-	}
-	q := o.Request
-	if o.Fill != nil {
-		replace, missing := o.Fill(facts)
-		if missing != "" {
-			return fmt.Errorf("%s: waited for %s", o.What, missing)
-		}
-		q = o.Complete(replace)
-	}
-	if h.Called == nil || len(q.API.Servers) == 0 {
-		return fmt.Errorf("%s: no API is there", o.What)
-	}
-	if status, text := h.Called(h, q.Request(q.API.Servers[0].URL)); !o.Succeeded(status) {
-		return fmt.Errorf("%s: the API answered %d: %s", o.What, status, text)
-	}
-	if o.Done != nil {
-		if ok, last := o.Done(h.Answer(o.Queries)); !ok {
-			return fmt.Errorf("waited for %s, last seen: %s", o.What, last)
+		status, text := h.Called(h, m.Send.Request(m.Send.API.Servers[0].URL))
+		if status/100 != 2 && !o.Next(h.Answer(o.Watch), t).Done {
+			return fmt.Errorf("%s: the API answered %d: %s", o.What, status, text)
 		}
 	}
-	return nil
 }
 
 func (h *Host) put(p string, n Node, owner, group string) error {

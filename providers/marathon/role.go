@@ -68,35 +68,39 @@ func (r newRole) Diff(in plan.Input) plan.Change {
 	if c.Risk.Tasks > 0 {
 		c.Risk.Level = plan.Drains
 	}
-	const list = "(apps)"
-	q := r.ask()
-	q.Method, q.Path, q.Body, q.ContentType = http.MethodPut, "/v2/apps?partialUpdate=true", list, "application/json"
 	c.Ops = []plan.Operation{steps.Call{
-		What: "give " + providers.Count(len(old), "app") + " the role " + r.role, Request: q, Queries: []plan.Query{r.ask()}, Timeout: 10 * time.Minute,
-		Fill: func(f plan.Facts) (map[string]string, string) {
-			old, busy, why := r.apps(f)
-			if busy {
-				why = "the end of a deployment"
-			}
-			body := []map[string]string{}
-			for _, app := range old {
-				body = append(body, map[string]string{"id": app.ID, "role": r.role})
-			}
-			text, _ := json.Marshal(body) // strings alone
-			return map[string]string{list: string(text)}, why
-		},
-		Done: func(f plan.Facts) (bool, string) {
-			old, busy, why := r.apps(f)
-			switch {
-			case why != "":
-				return false, why
-			case len(old) > 0:
-				return false, old[0].ID + " has the role " + old[0].Role
-			}
-			return !busy, "their tasks are being replaced"
-		},
+		What:  "give " + providers.Count(len(old), "app") + " the role " + r.role,
+		Watch: r.Queries(), Next: steps.Ensure(r.done, r.request), Timeout: 10 * time.Minute,
 	}}
 	return c
+}
+
+// request gives the new role to all apps that have another one.
+func (r newRole) request(f plan.Facts) (steps.Ask, string) {
+	old, busy, why := r.apps(f)
+	if busy {
+		why = "the end of a deployment"
+	}
+	body := []map[string]string{}
+	for _, app := range old {
+		body = append(body, map[string]string{"id": app.ID, "role": r.role})
+	}
+	text, _ := json.Marshal(body) // only strings
+	q := r.ask()
+	q.Method, q.Path = http.MethodPut, "/v2/apps?partialUpdate=true"
+	q.Body, q.ContentType = string(text), "application/json"
+	return q, why
+}
+
+func (r newRole) done(f plan.Facts) (bool, string) {
+	old, busy, why := r.apps(f)
+	switch {
+	case why != "":
+		return false, why
+	case len(old) > 0:
+		return false, old[0].ID + " has the role " + old[0].Role
+	}
+	return !busy, "their tasks are being replaced"
 }
 
 // formerRole refuses a change of the role unless former_role agrees to it.

@@ -28,12 +28,12 @@ func TestNewRole(t *testing.T) {
 		t.Fatalf("%+v", c)
 	}
 	call := c.Ops[0].(steps.Call)
-	if fill, why := call.Fill(answer(before)); why != "" || fill[call.Request.Body] != `[{"id":"/a","role":"web"},{"id":"/b","role":"web"}]` {
-		t.Errorf("%q %s", fill, why)
+	if q := call.Next(answer(before), steps.Turn{}).Send; q == nil || q.Body != `[{"id":"/a","role":"web"},{"id":"/b","role":"web"}]` {
+		t.Errorf("%+v", q)
 	}
 	for text, want := range map[string]bool{before: false, strings.ReplaceAll(before, "*", "web"): true, `{"id": "/a", "role": "web", "deployments": [{}]}`: false} {
-		if ok, last := call.Done(answer(text)); ok != want {
-			t.Errorf("%s: %v %s", text, ok, last)
+		if m := call.Next(answer(text), steps.Turn{Sent: 1}); m.Done != want {
+			t.Errorf("%s: %+v", text, m)
 		}
 	}
 	if c := r.Diff(plan.Input{Facts: answer(strings.ReplaceAll(before, "*", "web"))}); c.Action != plan.None {

@@ -102,16 +102,22 @@ func (j Job) call(what, method, path string, done func(shown) bool) steps.Call {
 			c["operator"] = "EQ" // all versions accept EQ, and answer with IS
 		}
 	}
-	request := j.ask(path)
-	request.Method, request.Body, request.ContentType = method, string(definition.Encoded(body)), "application/json"
-	return steps.Call{What: what, Request: request, Queries: []plan.Query{j.one()},
-		Hint: "On Java 15 or later, Metronome ends whenever it is sent a job, because it checks jobs with a JavaScript engine that Java no longer has. Run it on Java 8 or 11.",
-		Fill: func(plan.Facts) (map[string]string, string) { return definition.Reveal(j.hidden), "" },
-		Done: func(f plan.Facts) (bool, string) {
-			s, why := j.now(f)
-			return why == "" && s.def != nil && done(s), cmp.Or(why, "Metronome has another definition of it")
-		}}
+	holds := func(f plan.Facts) (bool, string) {
+		s, why := j.now(f)
+		return why == "" && s.def != nil && done(s), cmp.Or(why, "Metronome has another definition of it")
+	}
+	request := func(plan.Facts) (steps.Ask, string) {
+		q := j.ask(path)
+		q.Method, q.Body, q.ContentType = method, definition.Revealed(body, j.hidden), "application/json"
+		return q, ""
+	}
+	return steps.Call{What: what, Watch: []plan.Query{j.one()}, Next: steps.Ensure(holds, request),
+		Hint: "On Java 15 or later, Metronome ends whenever it is sent a job, because it checks jobs with a " +
+			"JavaScript engine that Java no longer has. Run it on Java 8 or 11."}
 }
+
+// Images returns the container images that the job runs.
+func (j Job) Images() []string { return definition.Images(j.def) }
 
 // create makes the job. With maybe, the job may exist already, which counts as success.
 func (j Job) create(maybe bool) plan.Operation {
@@ -168,15 +174,16 @@ func (j Job) removal(c plan.Claim, abandoned bool) plan.Spec {
 		}
 		request := j.ask("/v1/jobs/" + j.id + "?stopCurrentJobRuns=true")
 		request.Method = http.MethodDelete
-		out := plan.Change{Ops: []plan.Operation{steps.Call{What: "remove the job " + j.id, Request: request, OK: []int{http.StatusNotFound}, Queries: []plan.Query{j.one()},
-			Fill: func(f plan.Facts) (map[string]string, string) {
-				now, why := j.now(f)
-				return nil, cmp.Or(why, foreign(now))
-			},
-			Done: func(f plan.Facts) (bool, string) {
-				now, why := j.now(f)
-				return now.def == nil && why == "", cmp.Or(why, "it is still there")
-			}}}}
+		gone := func(f plan.Facts) (bool, string) {
+			now, why := j.now(f)
+			return now.def == nil && why == "", cmp.Or(why, "it is still there")
+		}
+		next := steps.Ensure(gone, func(f plan.Facts) (steps.Ask, string) {
+			now, why := j.now(f)
+			return request, cmp.Or(why, foreign(now))
+		})
+		call := steps.Call{What: "remove the job " + j.id, Watch: []plan.Query{j.one()}, Next: next}
+		out := plan.Change{Ops: []plan.Operation{call}}
 		if n := len(s.ActiveRuns); n > 0 {
 			out.Risk, out.Agreed = plan.Risk{Level: plan.Kills, Tasks: n}, true
 		}

@@ -123,17 +123,19 @@ func (j Job) Runs(f plan.Facts) (out []Run, problemText string) {
 func (j Job) Start(known []Run, end time.Duration) plan.Operation {
 	request := j.ask("/v1/jobs/" + j.id + "/runs")
 	request.Method = http.MethodPost
-	return steps.Call{What: "run the job " + j.id, Request: request, Queries: []plan.Query{j.History()}, Timeout: end, Done: func(f plan.Facts) (bool, string) {
+	next := func(f plan.Facts, t steps.Turn) steps.Move {
 		runs, problem := j.Runs(f)
-		r := Begun(runs, known)
-		switch {
+		switch r := Begun(runs, known); {
 		case problem != "":
-			return false, problem
-		case r == nil:
-			return false, "it hasn't begun"
+			return steps.Move{State: problem}
+		case r != nil: // also if the answer to the request was lost
+			return steps.Move{Done: end == 0 || !r.Active(), State: "run " + r.ID + " goes on"}
+		case t.Sent == 0:
+			return steps.Move{Send: &request}
 		}
-		return end == 0 || !r.Active(), "run " + r.ID + " goes on"
-	}}
+		return steps.Move{State: "it hasn't begun"}
+	}
+	return steps.Call{What: "run the job " + j.id, Watch: []plan.Query{j.History()}, Next: next, Timeout: end}
 }
 
 // Begun is the oldest run that wasn't known before, nil for none.
@@ -172,7 +174,15 @@ func (s stop) Diff(in plan.Input) plan.Change {
 		request.Method = http.MethodPost
 		c.Action = plan.Update
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "run " + r.ID, Before: r.State, After: "stopped"})
-		c.Ops = append(c.Ops, steps.Call{What: "stop run " + r.ID, Request: request, OK: []int{http.StatusNotFound}})
+		next := func(f plan.Facts, t steps.Turn) steps.Move {
+			runs, problem := s.Runs(f)
+			active := slices.ContainsFunc(runs, func(x Run) bool { return x.ID == r.ID && x.Active() })
+			if t.Sent > 0 || problem == "" && !active {
+				return steps.Move{Done: true}
+			}
+			return steps.Move{Send: &request}
+		}
+		c.Ops = append(c.Ops, steps.Call{What: "stop run " + r.ID, Watch: s.Queries(), Next: next})
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: len(c.Ops)}, true
 	}
 	return c

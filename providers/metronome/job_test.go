@@ -190,7 +190,7 @@ func TestForeignJobStays(t *testing.T) {
 	}
 	call := removal.Diff(plan.Input{Facts: facts("shop")}).Ops[0].(steps.Call)
 	for owner, waits := range map[string]bool{"shop": false, "other": true} {
-		if _, missing := call.Fill(facts(owner)); (missing != "") != waits {
+		if missing := call.Next(facts(owner), steps.Turn{}).Needs; (missing != "") != waits {
 			t.Errorf("of %s when its turn comes: %q", owner, missing)
 		}
 	}

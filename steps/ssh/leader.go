@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
 )
 
 // requester sends one HTTP request as seen from the host. An error means that the lane
@@ -42,11 +43,6 @@ func (h *lane) curl(ctx context.Context) requester {
 	}
 }
 
-// notLed says that a request reached no leader: it may be sent again.
-type notLed struct{ reason string }
-
-func (e notLed) Error() string { return e.reason }
-
 // hops bounds how often a request is sent on: a leader that is just elected may
 // be named by one that is just deposed.
 const hops = 4
@@ -60,13 +56,13 @@ type leaders struct {
 	names map[string]string
 }
 
-func (l *leaders) led(api steps.API, server string) {
+func (l *leaders) led(a steps.API, server string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.last == nil {
 		l.last = map[string]string{}
 	}
-	l.last[api.Servers[0].URL] = server
+	l.last[a.Servers[0].URL] = server
 }
 
 // announces remembers the name that a server has in a redirect.
@@ -83,13 +79,13 @@ func (l *leaders) announces(server, location string) {
 
 // servers are those of an API, the one that led last before the others, with all names
 // that are known.
-func (l *leaders) servers(api steps.API) []steps.Server {
+func (l *leaders) servers(a steps.API) []steps.Server {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(api.Servers) == 0 {
+	if len(a.Servers) == 0 {
 		return nil
 	}
-	out, last := slices.Clone(api.Servers), l.last[api.Servers[0].URL]
+	out, last := slices.Clone(a.Servers), l.last[a.Servers[0].URL]
 	if at := slices.IndexFunc(out, func(s steps.Server) bool { return s.URL == last }); at > 0 {
 		out[0], out[at] = out[at], out[0]
 	}
@@ -104,15 +100,15 @@ func (l *leaders) servers(api steps.API) []steps.Server {
 // lead sends a request to the leader of an API. A notLed error means that nobody
 // took it; another one, that the lane cannot ask this way.
 func (l *leaders) lead(q steps.Ask, request requester) (steps.HTTPFact, error) {
-	api := q.API
-	q.API.Servers = l.servers(api)
+	a := q.API
+	q.API.Servers = l.servers(a)
 	server, err := l.leaderOf(q, request)
 	if err != nil {
 		return steps.HTTPFact{}, err
 	}
 	f, at, err := follow(q, server, request)
 	if err == nil {
-		l.led(api, at)
+		l.led(a, at)
 	}
 	return f, err
 }
@@ -126,11 +122,11 @@ func follow(q steps.Ask, server string, request requester) (f steps.HTTPFact, at
 		case err != nil:
 			return f, server, err
 		case f.Error != "" && (!f.Taken || f.Unsent): // the server cannot have seen it
-			return f, server, notLed{server + ": " + f.Error}
+			return f, server, api.NoLeader(server + ": " + f.Error)
 		case f.Status == http.StatusServiceUnavailable:
-			return f, server, notLed{fmt.Sprintf("%s answered 503: %s", server, cmp.Or(text(f.Body), "it is not ready"))}
+			return f, server, api.NoLeader(fmt.Sprintf("%s answered 503: %s", server, cmp.Or(text(f.Body), "it is not ready")))
 		case q.API.Proxied && f.Status >= 500 && !explained(f.Body):
-			return f, server, notLed{fmt.Sprintf("%s answered %d: it doesn't know the leader", server, f.Status)}
+			return f, server, api.NoLeader(fmt.Sprintf("%s answered %d: it doesn't know the leader", server, f.Status))
 		case !redirects(f.Status):
 			return f, server, nil
 		}
@@ -138,7 +134,7 @@ func follow(q steps.Ask, server string, request requester) (f steps.HTTPFact, at
 			return f, server, err
 		}
 	}
-	return steps.HTTPFact{}, server, notLed{"the servers redirect to each other, and none answers"}
+	return steps.HTTPFact{}, server, api.NoLeader("the servers redirect to each other, and none answers")
 }
 
 // explained reports whether an error is the leader's own, which gives a reason in JSON. A
@@ -154,10 +150,10 @@ func (l *leaders) leaderOf(q steps.Ask, request requester) (string, error) {
 	last := "the API has no servers"
 	for _, s := range q.API.Servers {
 		leader, old, err := readyLeader(q, s.URL, request)
-		var none notLed
+		var none api.NoLeader
 		switch {
 		case errors.As(err, &none):
-			last = none.reason
+			last = none.Error()
 			continue
 		case err != nil || leader != "":
 			return leader, err
@@ -197,7 +193,7 @@ func (l *leaders) leaderOf(q steps.Ask, request requester) (string, error) {
 			last = fmt.Sprintf("%s answered %d: %s", s.URL, f.Status, cmp.Or(text(f.Body), "nothing more"))
 		}
 	}
-	return "", notLed{last}
+	return "", api.NoLeader(last)
 }
 
 // leads says that a server shows of itself that it is the leader.
@@ -222,7 +218,7 @@ func readyLeader(q steps.Ask, server string, request requester) (leader string, 
 	case err != nil:
 		return "", false, err
 	case f.Error != "":
-		return "", false, notLed{leader + ": " + f.Error}
+		return "", false, api.NoLeader(leader + ": " + f.Error)
 	case f.Status != http.StatusOK:
 		return "", f.Status == http.StatusNotFound, nil
 	}
@@ -243,16 +239,16 @@ func named(a steps.API, from, location string) (string, error) {
 	if s, ok := a.Find(location); ok {
 		return s, nil
 	}
-	return "", notLed{fmt.Sprintf("%s redirects to %s, which isn't a declared server", from, cmp.Or(location, "nobody"))}
+	return "", api.NoLeader(fmt.Sprintf("%s redirects to %s, which isn't a declared server", from, cmp.Or(location, "nobody")))
 }
 
 // ask answers an Ask. Its error means that forwarding is prohibited, or
 // that the lane is lost; everything else is a fact.
 func (l *leaders) ask(q steps.Ask, request requester) (steps.HTTPFact, error) {
 	f, err := l.lead(q, request)
-	var none notLed
+	var none api.NoLeader
 	if errors.As(err, &none) {
-		return steps.HTTPFact{Error: none.reason}, nil
+		return steps.HTTPFact{Error: none.Error()}, nil
 	}
 	return f, err
 }

@@ -148,18 +148,12 @@ func TestLeader(t *testing.T) {
 					t.Errorf("nobody leads: %+v", f)
 				}
 				c.set(func() { c.busy, c.late = 2, 2 })
-				put := steps.Call{What: "set it", Request: steps.Ask{API: api, Method: "PUT", Path: "/weights", Body: "{ID}=2", ContentType: "application/json"}}
-				put.Queries = []plan.Query{read}
-				put.Fill = func(f plan.Facts) (map[string]string, string) {
-					if a, _ := read.In(f); a.Error != "" {
-						return nil, a.Error
-					}
-					return map[string]string{"{ID}": "prod"}, ""
-				}
-				put.Done = func(f plan.Facts) (bool, string) {
+				set := steps.Ask{API: api, Method: "PUT", Path: "/weights", Body: "prod=2", ContentType: "application/json"}
+				put := steps.Call{What: "set it", Watch: []plan.Query{read}}
+				put.Next = steps.Ensure(shows(read, "prod=2"), func(f plan.Facts) (steps.Ask, string) {
 					a, _ := read.In(f)
-					return string(a.Body) == "prod=2", fmt.Sprintf("%q", a.Body)
-				}
+					return set, a.Error
+				})
 				if o := run(put); o.Err != nil || o.Failed >= 0 {
 					t.Fatalf("%+v", o)
 				}
@@ -178,25 +172,19 @@ func TestLeader(t *testing.T) {
 				if o := run(put); o.Failed != 1 || !strings.Contains(fmt.Sprint(o.Err), "the API answered 400: Weights must be positive") {
 					t.Errorf("a refusal: %+v", o)
 				}
-				put.OK = []int{400}
-				put.Done = nil
-				if o := run(put); o.Err != nil {
-					t.Errorf("a status that was said to be success: %+v", o)
-				}
-				put.Request.API.Authorization = secret.Text{}
+				set.API.Authorization = secret.Text{}
 				if o := run(put); o.Failed != 1 || !strings.Contains(fmt.Sprint(o.Err), "asks for credentials") {
 					t.Errorf("without credentials: %+v", o)
 				}
 				// A leader that is not among the servers gets no credentials.
-				other := put
-				other.Request.API.Servers = other.Request.API.Servers[:1]
-				other.Queries, other.Fill, other.Timeout = nil, nil, time.Millisecond
+				set.API.Servers = set.API.Servers[:1]
+				other := steps.Call{What: "set it", Next: once(set), Timeout: time.Millisecond}
 				if o := run(other); o.Failed != 1 || !strings.Contains(fmt.Sprint(o.Err), "isn't a declared server") {
 					t.Errorf("an unknown leader: %+v", o)
 				}
 				// Nobody is there.
-				other.Request.API.Servers = []steps.Server{{URL: "http://" + refusingAddress(t)}}
-				read.API.Servers = other.Request.API.Servers
+				set.API.Servers = []steps.Server{{URL: "http://" + refusingAddress(t)}}
+				read.API.Servers, other.Next = set.API.Servers, once(set)
 				if o := run(other); o.Failed != 1 || !strings.Contains(fmt.Sprint(o.Err), "no server accepted it") {
 					t.Errorf("no server: %+v", o)
 				}
@@ -301,21 +289,23 @@ func TestCallAgain(t *testing.T) {
 	c := newCouncil(t)
 	h := open(t, lanes(t, startSSHD(t, "").target(), Options{}))
 	read := steps.Ask{API: c.api("/redirect"), Path: "/weights"}
-	put := steps.Call{What: "set it", Request: steps.Ask{API: read.API, Method: "PUT", Path: "/weights", Body: "2"}, Again: time.Millisecond, Queries: []plan.Query{read}}
-	put.Done = func(plan.Facts) (bool, string) {
+	set := steps.Ask{API: read.API, Method: "PUT", Path: "/weights", Body: "2"}
+	put := steps.Call{What: "set it", Retry: time.Millisecond, Watch: []plan.Query{read}}
+	put.Next = steps.Ensure(func(plan.Facts) (bool, string) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return len(c.puts) > 1, fmt.Sprintf("it was asked for %d times", len(c.puts))
-	}
+	}, set.Always)
 	out, err := h.Run(testContext(t), plan.Batch{Steps: []plan.Step{{Key: "x", Ops: []plan.Operation{put}}}}, func(plan.Progress) {})
 	if err != nil || out[0].Failed >= 0 {
 		t.Errorf("%+v %v", out, err)
 	}
-	put.Done, put.Timeout = func(plan.Facts) (bool, string) { return false, "never" }, time.Millisecond
-	for _, put.Anyway = range []bool{false, true} {
+	put.Timeout = time.Millisecond
+	for _, anyway := range []bool{false, true} {
+		put.Next = func(_ plan.Facts, t steps.Turn) steps.Move { return steps.Move{Done: t.Expired && anyway} }
 		out, err := h.Run(testContext(t), plan.Batch{Steps: []plan.Step{{Key: "x", Ops: []plan.Operation{put}}}}, func(plan.Progress) {})
-		if err != nil || (out[0].Failed < 0) != put.Anyway {
-			t.Errorf("it goes on anyway: %v, %+v %v", put.Anyway, out, err)
+		if err != nil || (out[0].Failed < 0) != anyway {
+			t.Errorf("it goes on anyway: %v, %+v %v", anyway, out, err)
 		}
 	}
 }
@@ -328,16 +318,31 @@ func TestLostAnswer(t *testing.T) {
 		c := newCouncil(t)
 		c.lose, c.forget = 1, forget
 		read := steps.Ask{API: c.api("/redirect"), Path: "/weights"}
-		put := steps.Call{What: "set it", Request: steps.Ask{API: read.API, Method: "PUT", Path: "/weights", Body: "2"}, Queries: []plan.Query{read}}
-		put.Done = func(f plan.Facts) (bool, string) {
-			a, _ := read.In(f)
-			return string(a.Body) == "2", "it is " + string(a.Body)
-		}
+		set := steps.Ask{API: read.API, Method: "PUT", Path: "/weights", Body: "2"}
+		put := steps.Call{What: "set it", Watch: []plan.Query{read}, Next: steps.Ensure(shows(read, "2"), set.Always)}
 		out, err := h.Run(testContext(t), plan.Batch{Steps: []plan.Step{{Key: "x", Ops: []plan.Operation{put}}}}, func(plan.Progress) {})
 		c.set(func() {
 			if err != nil || out[0].Failed >= 0 || len(c.puts) != calls {
 				t.Errorf("forget %v: %d calls, %+v %v", forget, len(c.puts), out, err)
 			}
 		})
+	}
+}
+
+// once sends a request and is done.
+func once(q steps.Ask) steps.Next {
+	return func(_ plan.Facts, t steps.Turn) steps.Move {
+		if t.Sent > 0 {
+			return steps.Move{Done: true}
+		}
+		return steps.Move{Send: &q}
+	}
+}
+
+// shows holds when a query is answered with a body.
+func shows(q steps.Ask, body string) steps.Condition {
+	return func(f plan.Facts) (bool, string) {
+		a, _ := q.In(f)
+		return string(a.Body) == body, fmt.Sprintf("it is %q", a.Body)
 	}
 }

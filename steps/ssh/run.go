@@ -2,26 +2,19 @@ package ssh
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
 )
 
-// spot is one operation of a batch.
-type spot struct{ step, op int }
-
-// run is a batch being carried out.
+// run is a running batch.
 type run struct {
-	h   *lane
-	b   plan.Batch
-	on  func(plan.Progress)
-	out []plan.Outcome
-	// done counts the operations of each step that are carried out.
-	done []int
+	*api.Batch
+	h *lane
 }
 
 // Run carries a batch out: as one message where nothing has to be waited for or
@@ -30,17 +23,14 @@ type run struct {
 func (h *lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]plan.Outcome, error) {
 	h.count.batches.Add(1)
 	h.ahead, h.unused = nil, false
-	r := &run{h: h, b: b, on: on, out: make([]plan.Outcome, len(b.Steps)), done: make([]int, len(b.Steps))}
-	for i := range r.out {
-		r.out[i].Failed = -1
-	}
+	r := &run{api.Vantage{Read: h.read, Send: h.request, Mutexes: &h.all.mutexes}.Begin(b, on), h}
 	err := r.parts(ctx)
-	return r.out, err
+	return r.Outcomes, err
 }
 
 func (r *run) parts(ctx context.Context) error {
-	ledger := r.b.Ledger
-	var part []spot
+	ledger := r.Ledger
+	var part []api.Spot
 	send := func() error {
 		if len(part) == 0 && ledger == nil {
 			return nil
@@ -49,33 +39,33 @@ func (r *run) parts(ctx context.Context) error {
 		ledger, part = nil, nil
 		return err
 	}
-	for s, st := range r.b.Steps {
+	for s, st := range r.Steps {
 		for o, op := range st.Ops {
 			w, waits := op.(steps.WaitFor)
 			c, calls := op.(steps.Call)
 			t, through := op.(steps.Tunnel)
 			if !waits && !calls && !through {
-				part = append(part, spot{s, o})
+				part = append(part, api.Spot{Step: s, Op: o})
 				continue
 			}
-			if r.done[s] > o { // made together with another call
+			if r.Finished[s] > o { // made together with another call
 				continue
 			}
 			if err := send(); err != nil {
 				return err
 			}
-			if !r.mayBegin(s) {
+			if !r.MayBegin(s) {
 				continue
 			}
-			r.on(plan.Progress{Step: s, Op: o}) // it begins
+			r.On(plan.Progress{Step: s, Op: o}) // it begins
 			var err error
 			switch {
 			case calls:
-				err = r.together(ctx, spot{s, o}, c)
+				err = r.Call(ctx, api.Spot{Step: s, Op: o}, c)
 			case through:
-				err = r.through(ctx, spot{s, o}, t)
+				err = r.through(ctx, api.Spot{Step: s, Op: o}, t)
 			default:
-				err = r.wait(ctx, spot{s, o}, w)
+				err = r.Wait(ctx, api.Spot{Step: s, Op: o}, w)
 			}
 			if err != nil {
 				return err
@@ -85,63 +75,30 @@ func (r *run) parts(ctx context.Context) error {
 	if err := send(); err != nil {
 		return err
 	}
-	for s := range r.b.Steps {
+	for s := range r.Steps {
 		// Steps without operations follow what they come after.
-		r.mayBegin(s)
+		r.MayBegin(s)
 	}
 	return nil
 }
 
-func (r *run) stopped() bool {
-	select {
-	case <-r.b.Stop:
-		return true
-	default:
-		return false
-	}
-}
-
-// mayBegin reports whether the next operation of a step may be carried out, and
-// marks the step as skipped where it may not.
-func (r *run) mayBegin(s int) bool {
-	o := &r.out[s]
-	if o.Failed >= 0 || o.Skipped {
-		return false
-	}
-	for _, a := range r.b.Steps[s].After {
-		if a < s && (r.out[a].Failed >= 0 || r.out[a].Skipped) {
-			o.Skipped = true
-			return false
-		}
-	}
-	if r.done[s] < len(r.b.Steps[s].Ops) && r.stopped() {
-		if r.done[s] == 0 {
-			o.Skipped = true
-		} else {
-			o.Failed, o.Err = r.done[s], errors.New("the run was stopped before "+r.b.Steps[s].Ops[r.done[s]].Describe())
-		}
-		return false
-	}
-	return true
-}
-
 // message sends the operations of a part, uploads first.
-func (r *run) message(ctx context.Context, ledger []byte, part []spot) error {
+func (r *run) message(ctx context.Context, ledger []byte, part []api.Spot) error {
 	began := time.Now()
 	// The part as a batch of its own: its steps, without those that must not
 	// begin, and with the order among themselves; everything before the part
 	// is decided already.
-	sub := plan.Batch{Ledger: ledger, Into: r.b.Into, Copies: r.b.Copies}
+	sub := plan.Batch{Ledger: ledger, Into: r.Into, Copies: r.Copies}
 	index := map[int]int{} // step -> step of sub
 	var from []int         // step of sub -> first operation in it
 	var back []int
 	for _, p := range part {
-		i, have := index[p.step]
+		i, have := index[p.Step]
 		if !have {
-			if !r.mayBegin(p.step) {
+			if !r.MayBegin(p.Step) {
 				continue
 			}
-			st := r.b.Steps[p.step]
+			st := r.Steps[p.Step]
 			n := plan.Step{Key: st.Key}
 			for _, a := range st.After {
 				if j, ok := index[a]; ok {
@@ -149,10 +106,10 @@ func (r *run) message(ctx context.Context, ledger []byte, part []spot) error {
 				}
 			}
 			i = len(sub.Steps)
-			index[p.step] = i
-			sub.Steps, from, back = append(sub.Steps, n), append(from, p.op), append(back, p.step)
+			index[p.Step] = i
+			sub.Steps, from, back = append(sub.Steps, n), append(from, p.Op), append(back, p.Step)
 		}
-		sub.Steps[i].Ops = append(sub.Steps[i].Ops, r.b.Steps[p.step].Ops[p.op])
+		sub.Steps[i].Ops = append(sub.Steps[i].Ops, r.Steps[p.Step].Ops[p.Op])
 	}
 	if len(sub.Steps) == 0 && ledger == nil {
 		return nil
@@ -163,14 +120,14 @@ func (r *run) message(ctx context.Context, ledger []byte, part []spot) error {
 			if o.Failed >= 0 {
 				o.Failed += from[i]
 			}
-			o.Elapsed = r.out[s].Elapsed + time.Since(began)
+			o.Elapsed = r.Outcomes[s].Elapsed + time.Since(began)
 			if err != nil && o.Failed >= 0 && o.Err != nil {
 				o.Err = fmt.Errorf("%w (%w)", o.Err, err)
 			}
-			r.out[s] = o
-			r.done[s] = from[i] + len(sub.Steps[i].Ops)
-			if o.Failed >= 0 || o.Skipped || r.done[s] == len(r.b.Steps[s].Ops) {
-				r.on(plan.Progress{Step: s, Op: r.done[s] - 1, Done: true})
+			r.Outcomes[s] = o
+			r.Finished[s] = from[i] + len(sub.Steps[i].Ops)
+			if o.Failed >= 0 || o.Skipped || r.Finished[s] == len(r.Steps[s].Ops) {
+				r.On(plan.Progress{Step: s, Op: r.Finished[s] - 1, Done: true})
 			}
 		}
 	}
@@ -181,7 +138,7 @@ func (r *run) message(ctx context.Context, ledger []byte, part []spot) error {
 	}
 	paths := r.h.all.paths
 	told := func(i int, text string) {
-		r.on(plan.Progress{Step: back[i], Op: from[i], Waiting: text})
+		r.On(plan.Progress{Step: back[i], Op: from[i], Waiting: text})
 	}
 	failed, err := r.h.relay(ctx, sub, told)
 	if err != nil {
@@ -197,8 +154,8 @@ func (r *run) message(ctx context.Context, ledger []byte, part []spot) error {
 	if len(failed) > 0 {
 		// The others go without them.
 		for i, why := range failed {
-			r.out[back[i]].Failed, r.out[back[i]].Err = from[i], why
-			r.on(plan.Progress{Step: back[i], Op: from[i], Done: true})
+			r.Outcomes[back[i]].Failed, r.Outcomes[back[i]].Err = from[i], why
+			r.On(plan.Progress{Step: back[i], Op: from[i], Done: true})
 		}
 		return r.message(ctx, ledger, part)
 	}
@@ -215,7 +172,7 @@ func (r *run) message(ctx context.Context, ledger []byte, part []spot) error {
 		m.Unread += clear.Script + "\n"
 	}
 	tell := func(p steps.Part, line string) {
-		r.on(plan.Progress{Step: back[p.Step], Op: from[p.Step] + p.Op, Line: line})
+		r.On(plan.Progress{Step: back[p.Step], Op: from[p.Step] + p.Op, Line: line})
 	}
 	begun, about := 0, 0 // the item that runs, and which part of it the last line was about
 	begin := func(item int) {
@@ -250,35 +207,4 @@ func (r *run) message(ctx context.Context, ledger []byte, part []spot) error {
 		return fmt.Errorf("the ledger on %s can't be written: %s", r.h.name, strings.TrimSpace(string(rs[0].Stderr)))
 	}
 	return err
-}
-
-// wait carries a WaitFor out.
-func (r *run) wait(ctx context.Context, at spot, w steps.WaitFor) error {
-	ok, err := r.poll(ctx, at, w)
-	if ok {
-		r.succeed(at)
-	}
-	return err
-}
-
-// succeed notes that an operation that the lane carries out itself is done.
-func (r *run) succeed(at spot) {
-	r.done[at.step] = at.op + 1
-	if r.done[at.step] == len(r.b.Steps[at.step].Ops) {
-		r.on(plan.Progress{Step: at.step, Op: at.op, Done: true})
-	}
-}
-
-// logs gives the last lines of a service's log.
-func (r *run) logs(ctx context.Context, service string) string {
-	if service == "" {
-		return ""
-	}
-	q := steps.Logs(service)
-	reading, err := r.h.read(ctx, []plan.Query{q})
-	if err != nil {
-		return ""
-	}
-	f, _ := q.In(reading.Facts)
-	return f.String()
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
 	"github.com/clusterform/clusterform/steps/ssh/dial"
 )
 
@@ -87,28 +88,13 @@ type Lanes struct {
 	relays  relays
 	leaders leaders
 	secrets inForce
+	mutexes api.Mutexes
 	beat    time.Duration
 
 	mu      sync.Mutex
 	targets map[string]Target
 	lanes   map[string]*opening
 	stats   map[string]*counters
-	turns   map[string]chan struct{}
-}
-
-// turn returns what a call must hold that is made alone.
-func (l *Lanes) turn(name string) chan struct{} {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	t := l.turns[name]
-	if t == nil {
-		t = make(chan struct{}, 1)
-		if l.turns == nil {
-			l.turns = map[string]chan struct{}{}
-		}
-		l.turns[name] = t
-	}
-	return t
 }
 
 type counters struct {

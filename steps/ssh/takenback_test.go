@@ -25,19 +25,24 @@ func TestCallTakenBack(t *testing.T) {
 		return steps.Ask{API: read.API, Method: "PUT", Path: "/app", Body: body, ContentType: "application/json"}
 	}
 	calls, serves := 0, true
-	back := steps.Call{What: "go back", Request: put("old"), Queries: []plan.Query{read}, Timeout: time.Second,
-		Done: func(f plan.Facts) (bool, string) {
-			a, _ := read.In(f)
-			return string(a.Body) == "old" && serves, "it doesn't serve"
-		}}
+	back := steps.Call{What: "go back", Watch: []plan.Query{read}, Timeout: time.Second}
+	back.Next = steps.Ensure(func(f plan.Facts) (bool, string) {
+		a, _ := read.In(f)
+		return string(a.Body) == "old" && serves, "it doesn't serve"
+	}, put("old").Always)
 	undo := func(func(...plan.Query) (plan.Facts, error)) (*steps.Call, error) { return &back, nil }
-	call := steps.Call{What: "deploy it", Request: put("new"), Queries: []plan.Query{read},
-		Timeout: 2 * time.Second, Settle: 300 * time.Millisecond, Undo: undo,
-		Done: func(f plan.Facts) (bool, string) {
-			a, _ := read.In(f)
-			calls++
-			return string(a.Body) == "new" && calls%2 == 0, fmt.Sprintf("%q comes and goes", a.Body)
-		}}
+	const settle = 300 * time.Millisecond
+	done := func(f plan.Facts) (bool, string) {
+		a, _ := read.In(f)
+		calls++
+		return string(a.Body) == "new" && calls%2 == 0, fmt.Sprintf("%q comes and goes", a.Body)
+	}
+	call := steps.Call{What: "deploy it", Watch: []plan.Query{read}, Timeout: 2 * time.Second, Undo: undo}
+	call.Next = func(f plan.Facts, t steps.Turn) steps.Move {
+		m := steps.Ensure(done, put("new").Always)(f, t)
+		m.Settle = settle
+		return m
+	}
 	run := func(o steps.Call) plan.Outcome {
 		out, err := h.Run(testContext(t), plan.Batch{Steps: []plan.Step{{Key: "x", Ops: []plan.Operation{o}}}}, func(plan.Progress) {})
 		if err != nil {
@@ -59,8 +64,8 @@ func TestCallTakenBack(t *testing.T) {
 		t.Errorf("the old state doesn't return: %s", err)
 	}
 	began := time.Now()
-	call.Done = func(f plan.Facts) (bool, string) { a, _ := read.In(f); return string(a.Body) == "new", "" }
-	if o := run(call); o.Err != nil || time.Since(began) < call.Settle {
+	done = shows(read, "new")
+	if o := run(call); o.Err != nil || time.Since(began) < settle {
 		t.Errorf("after %s: %+v", time.Since(began), o)
 	}
 	c.set(func() {
@@ -68,12 +73,6 @@ func TestCallTakenBack(t *testing.T) {
 			t.Errorf("the API has %q", c.value)
 		}
 	})
-	// Without a request, the first answer doesn't count for more than later ones.
-	call.Request, call.Undo, calls = steps.Ask{}, nil, 0
-	call.Done = func(plan.Facts) (bool, string) { calls++; return calls == 1, "" }
-	if o := run(call); o.Err == nil {
-		t.Errorf("%+v", o)
-	}
 }
 
 // A stop ends the wait for a call, or for its turn, immediately. Nothing is undone: that is left
@@ -83,11 +82,18 @@ func TestCallStopped(t *testing.T) {
 	c := newCouncil(t)
 	h := open(t, lanes(t, startSSHD(t, "").target(), Options{}))
 	read := steps.Ask{API: c.api("/redirect"), Path: "/app"}
-	h.(*lane).all.turn("taken") <- struct{}{}
+	holds, ended := make(chan struct{}), make(chan struct{})
+	holder := steps.Call{Mutex: "taken", Next: func(plan.Facts, steps.Turn) steps.Move {
+		close(holds)
+		<-ended
+		return steps.Move{Done: true}
+	}}
+	defer close(ended)
+	go h.Run(testContext(t), plan.Batch{Steps: []plan.Step{{Ops: []plan.Operation{holder}}}}, ignore)
+	<-holds
 	for _, alone := range []string{"", "taken"} {
-		call := steps.Call{What: "deploy it", Request: steps.Ask{API: read.API, Method: "PUT", Path: "/app"},
-			Queries: []plan.Query{read}, Timeout: time.Hour, Alone: alone,
-			Done: func(plan.Facts) (bool, string) { return false, "never" },
+		call := steps.Call{What: "deploy it", Watch: []plan.Query{read}, Timeout: time.Hour, Mutex: alone,
+			Next: steps.Ensure(shows(read, "never"), steps.Ask{API: read.API, Method: "PUT", Path: "/app"}.Always),
 			Undo: func(func(...plan.Query) (plan.Facts, error)) (*steps.Call, error) {
 				t.Error("it is undone")
 				return nil, nil
@@ -126,7 +132,8 @@ func TestErrorPageOfProxy(t *testing.T) {
 	}))
 	t.Cleanup(s.Close)
 	h := open(t, lanes(t, startSSHD(t, "").target(), Options{}))
-	put := steps.Call{What: "deploy it", Request: steps.Ask{API: steps.API{Proxied: true, Servers: []steps.Server{{URL: s.URL}}}, Method: "PUT", Path: "/app"}}
+	proxy := steps.API{Proxied: true, Servers: []steps.Server{{URL: s.URL}}}
+	put := steps.Call{What: "deploy it", Next: once(steps.Ask{API: proxy, Method: "PUT", Path: "/app"})}
 	out, err := h.Run(testContext(t), plan.Batch{Steps: []plan.Step{{Key: "x", Ops: []plan.Operation{put}}}}, func(plan.Progress) {})
 	if err != nil || out[0].Err != nil || busy.Load() >= 0 {
 		t.Errorf("%+v %v", out, err)

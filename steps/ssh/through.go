@@ -7,10 +7,11 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
 )
 
 // through carries a Tunnel out. What goes wrong in it is the step's failure.
-func (r *run) through(ctx context.Context, at spot, o steps.Tunnel) error {
+func (r *run) through(ctx context.Context, at api.Spot, o steps.Tunnel) error {
 	began := time.Now()
 	limit := orTime(o.Timeout, 10*time.Minute)
 	work, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %s", limit))
@@ -21,7 +22,7 @@ func (r *run) through(ctx context.Context, at spot, o steps.Tunnel) error {
 	defer end(nil)
 	go func() {
 		select {
-		case <-r.b.Stop:
+		case <-r.Stop:
 			end(fmt.Errorf("the run was stopped"))
 		case <-stop:
 		}
@@ -29,22 +30,22 @@ func (r *run) through(ctx context.Context, at spot, o steps.Tunnel) error {
 	dialer := r.h.dialer()
 	err := error(errProhibited)
 	if dialer != nil {
-		r.on(plan.Progress{Step: at.step, Op: at.op, Waiting: o.What})
+		r.On(plan.Progress{Step: at.Step, Op: at.Op, Waiting: o.What})
 		err = o.Do(stopping, steps.Dial(dialer), func(last string) {
-			r.on(plan.Progress{Step: at.step, Op: at.op, Waiting: o.What, Last: last})
+			r.On(plan.Progress{Step: at.Step, Op: at.Op, Waiting: o.What, Last: last})
 		})
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	r.out[at.step].Elapsed += time.Since(began)
+	r.Outcomes[at.Step].Elapsed += time.Since(began)
 	if err == nil {
-		r.succeed(at)
+		r.Succeed(at)
 		return nil
 	}
 	if o.Hint != "" {
 		err = fmt.Errorf("%w. %s", err, o.Hint)
 	}
-	r.fail(at, err)
+	r.Fail(at, err)
 	return nil
 }

@@ -32,9 +32,8 @@ func TestCallsTogether(t *testing.T) {
 		"all well":             {map[string]string{"a": "1", "b": "1", "c": "1", "d": "1"}, true, "", []string{"a=1 b=1 c=1", "d=1"}},
 		"two never get done":   {map[string]string{"a": "1", "b": "stuck", "c": "stuck", "d": "1"}, true, "b c", []string{"a=1 b=stuck c=stuck", "b=0 c=0", "d=1"}},
 		"new ones never do":    {map[string]string{"a": "1", "b": "stuck", "c": "stuck", "d": "1"}, false, "b c", []string{"a=1 b=stuck c=stuck", "release", "d=1"}},
-		"one may be late":      {map[string]string{"a": "1", "b": "late", "c": "1", "d": "1"}, true, "", []string{"a=1 c=1", "b=late", "d=1"}},
-		"the first is refused": {map[string]string{"a": "bad", "b": "1", "c": "1", "d": "1"}, true, "a", []string{"a=bad b=1 c=1", "a=bad", "b=1 c=1"}},
-		"the last is refused":  {map[string]string{"a": "1", "b": "1", "c": "bad", "d": "1"}, true, "c", []string{"a=1 b=1 c=bad", "a=1", "b=1 c=bad d=1", "b=1", "c=bad d=1", "c=bad", "d=1"}},
+		"the first is refused": {map[string]string{"a": "bad", "b": "1", "c": "1", "d": "1"}, true, "a", []string{"a=bad b=1 c=1", "a=bad", "b=1", "c=1"}},
+		"the last is refused":  {map[string]string{"a": "1", "b": "1", "c": "bad", "d": "1"}, true, "c", []string{"a=1 b=1 c=bad", "a=1", "b=1", "c=bad", "d=1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var mu sync.Mutex
@@ -79,24 +78,21 @@ func TestCallsTogether(t *testing.T) {
 					_ = json.Unmarshal(a.Body, &now)
 					return now[id]
 				}
-				undo := func(func(...plan.Query) (plan.Facts, error)) (*steps.Call, error) {
-					return &steps.Call{Request: put(id, "0"), Queries: []plan.Query{read},
-						Done: func(f plan.Facts) (bool, string) { return value(f) == "0", "" }}, nil
+				write := func(v string) steps.Next {
+					done := func(f plan.Facts) (bool, string) { return value(f) == v && v != "stuck", "it has " + value(f) }
+					return steps.Ensure(done, put(id, v).Always)
 				}
-				call := steps.Call{What: "write " + id, Request: put(id, "(value)"), Queries: []plan.Query{read},
-					List: 4, Timeout: time.Second, Undo: undo,
-					Fill: func(plan.Facts) (map[string]string, string) {
-						return map[string]string{"(value)": c.want[id]}, ""
-					},
-					Done: func(f plan.Facts) (bool, string) {
-						now := value(f)
-						return now == c.want[id] && now != "stuck" && now != "late", "it has " + now
-					}}
-				call.Anyway = c.want[id] == "late"
-				if !c.undo {
-					call.Undo = nil
-					call.Release = func(plan.Facts) (steps.Ask, bool) {
-						return steps.Ask{API: api, Method: http.MethodDelete, Path: "/items", Body: "release"}, true
+				call := steps.Call{What: "write " + id, Watch: []plan.Query{read}, Timeout: time.Second,
+					Merge: steps.Merge{Key: "items", Limit: 4}}
+				call.Next = func(f plan.Facts, t steps.Turn) steps.Move {
+					if t.Expired {
+						return steps.Move{Try: &steps.Ask{API: api, Method: http.MethodDelete, Path: "/items", Body: "release"}}
+					}
+					return write(c.want[id])(f, t)
+				}
+				if c.undo {
+					call.Undo = func(func(...plan.Query) (plan.Facts, error)) (*steps.Call, error) {
+						return &steps.Call{Watch: call.Watch, Next: write("0")}, nil
 					}
 				}
 				b.Steps = append(b.Steps, plan.Step{Key: id, Ops: []plan.Operation{call}})
@@ -145,11 +141,14 @@ func TestCallsWithoutRequest(t *testing.T) {
 	read := steps.Ask{API: api, Path: "/items"}
 	b := plan.Batch{}
 	for _, id := range []string{"a", "b", "c"} {
-		b.Steps = append(b.Steps, plan.Step{Key: id, Ops: []plan.Operation{steps.Call{What: "finish " + id, Queries: []plan.Query{read}, List: 4, Timeout: 10 * time.Second, Again: time.Millisecond,
-			Instead: func(plan.Facts) (steps.Ask, bool) {
-				return steps.Ask{API: api, Method: http.MethodPut, Path: "/items", Body: fmt.Sprintf("[%q]", id)}, true
-			},
-			Done: func(f plan.Facts) (bool, string) { a, _ := read.In(f); return string(a.Body) == "true", "" }}}})
+		call := steps.Call{What: "finish " + id, Watch: []plan.Query{read}, Timeout: 10 * time.Second,
+			Merge: steps.Merge{Key: "items", Limit: 4}}
+		call.Next = func(f plan.Facts, _ steps.Turn) steps.Move {
+			a, _ := read.In(f)
+			put := steps.Ask{API: api, Method: http.MethodPut, Path: "/items", Body: fmt.Sprintf("[%q]", id)}
+			return steps.Move{Done: string(a.Body) == "true", Try: &put}
+		}
+		b.Steps = append(b.Steps, plan.Step{Key: id, Ops: []plan.Operation{call}})
 	}
 	out, err := open(t, lanes(t, startSSHD(t, "").target(), Options{})).Run(testContext(t), b, func(plan.Progress) {})
 	if err != nil {

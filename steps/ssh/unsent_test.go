@@ -68,7 +68,7 @@ func TestUnsentRequest(t *testing.T) {
 			} {
 				api := steps.API{Servers: []steps.Server{{URL: c.url}}, TLS: steps.TLS{CA: c.ca}}
 				put := steps.Ask{API: api, Method: "PUT", Path: "/"}
-				call := steps.Call{What: "set it", Timeout: time.Nanosecond, Request: put}
+				call := steps.Call{What: "set it", Timeout: time.Nanosecond, Next: once(put)}
 				batch := plan.Batch{Steps: []plan.Step{{Key: "x", Ops: []plan.Operation{call}}}}
 				out, err := h.Run(testContext(t), batch, func(plan.Progress) {})
 				if err != nil {

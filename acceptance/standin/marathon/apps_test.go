@@ -191,8 +191,8 @@ func TestAppFails(t *testing.T) {
 		if err != nil || back == nil {
 			t.Fatal(back, err)
 		}
-		replace, _ := back.Fill(m1.Answer(back.Queries))
-		if code, text := m1.Called(nil, back.Complete(replace).Request(back.Request.API.Servers[0].URL)); code != 200 {
+		q := back.Next(m1.Answer(back.Watch), host.Turn{}).Send
+		if code, text := m1.Called(nil, q.Request(q.API.Servers[0].URL)); code != 200 {
 			t.Error(code, text)
 		}
 	}

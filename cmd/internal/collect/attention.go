@@ -1,14 +1,13 @@
 package collect
 
 import (
-	"encoding/json"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/image"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -35,7 +34,7 @@ func (c *collector) attention(all []need) {
 				}
 			}
 		case steps.Call:
-			for _, ref := range containerImages(o.Request.Body) {
+			for _, ref := range containerImages(n.Spec) {
 				if !c.Near.Have("//"+ref) && !c.builds(ref) {
 					warn(n, "Image comes from a registry", "Agents pull the image %s themselves. If they can't reach its registry, declare an image block with from = %q and a tag in a registry of their network, and use that: the bundle then contains the image.", ref, ref)
 				}
@@ -44,31 +43,15 @@ func (c *collector) attention(all []need) {
 	}
 }
 
-// containerImages are the images that the definition of an app or a job names.
-func containerImages(body string) []string {
-	var doc any
-	if json.Unmarshal([]byte(body), &doc) != nil {
-		return nil
+// containerImages returns the images that an app or a job runs.
+func containerImages(spec any) []string {
+	if r, ok := spec.(app.Resource); ok {
+		spec = r.App
 	}
-	var out []string
-	var visit func(any)
-	visit = func(v any) {
-		switch v := v.(type) {
-		case map[string]any:
-			for _, k := range slices.Sorted(maps.Keys(v)) {
-				if ref, ok := v[k].(string); ok && k == "image" {
-					out = append(out, ref)
-				}
-				visit(v[k])
-			}
-		case []any:
-			for _, x := range v {
-				visit(x)
-			}
-		}
+	if s, ok := spec.(interface{ Images() []string }); ok {
+		return s.Images()
 	}
-	visit(doc)
-	return out
+	return nil
 }
 
 // builds reports whether an image of the configuration is delivered under a reference.

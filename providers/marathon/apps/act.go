@@ -1,11 +1,14 @@
 package apps
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/definition"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Restart implements app.App. The call may be made twice: it is done when all tasks have a
@@ -13,8 +16,7 @@ import (
 func (a App) Restart(s app.State) (app.State, []plan.Operation) {
 	s.Replaces, s.Wanted = true, max(s.Running, 1)
 	s.Least, s.Accepted = a.least(s)
-	call := a.call("restart "+a.id, http.MethodPost, fmt.Sprintf("%s/restart?force=%t", a.path(), s.Forced), "")
-	call.Done = func(f plan.Facts) (bool, string) {
+	done := func(f plan.Facts) (bool, string) {
 		now, why := a.now(f)
 		switch {
 		case why != "":
@@ -24,14 +26,22 @@ func (a App) Restart(s app.State) (app.State, []plan.Operation) {
 		}
 		return a.settled(now, f)
 	}
-	if isPod(a.def) {
-		call.Request = a.putPod(nextPod)
-		call.Fill = a.fill(nextPod, func(now shown, _ plan.Facts) (any, string) {
-			return a.successor(now, s.Interrupted).label(now.with(nil)), now.missing()
-		})
-	}
-	return s, []plan.Operation{call}
+	ensure := steps.Ensure(done, func(f plan.Facts) (steps.Ask, string) {
+		if !isPod(a.def) {
+			return a.request(http.MethodPost, fmt.Sprintf("%s/restart?force=%t", a.path(), s.Forced), nil), ""
+		}
+		now, why := a.now(f)
+		return a.put(a.successor(now, s.Interrupted).label(now.with(nil)), false), cmp.Or(why, now.missing())
+	})
+	return s, []plan.Operation{a.call("restart "+a.id, func(f plan.Facts, t steps.Turn) steps.Move {
+		m := ensure(f, t)
+		m.Settle = steady
+		return m
+	})}
 }
+
+// Images implements app.App.
+func (a App) Images() []string { return definition.Images(a.def) }
 
 func (a App) Scaled(instances int) app.App {
 	a.def = copied(a.def)

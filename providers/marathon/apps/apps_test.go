@@ -206,7 +206,7 @@ func TestForce(t *testing.T) {
 	facts[a.each().Key()] = facts[a.all().Key()]
 	for _, force := range []bool{false, true} {
 		in := plan.Input{Facts: facts, Lanes: map[string]plan.Facts{}, Owned: &owned, Force: force}
-		if _, waits := res.Diff(in).Ops[0].(steps.Call).Fill(facts); (waits == "") != force {
+		if waits := res.Diff(in).Ops[0].(steps.Call).Next(facts, steps.Turn{}).Needs; (waits == "") != force {
 			t.Errorf("force %v: the deployment waits for %q", force, waits)
 		}
 		for _, act := range []plan.Spec{res.Restarted(), res.Scaled(3)} {
@@ -443,12 +443,18 @@ func TestUnblock(t *testing.T) {
 		}
 		body := `{"apps": [{"id": "/b", "tasks": [{"state": "TASK_STAGING"}], ` + deployments(c.other) + `}, {"id": "/a", "version": "2026-12-22T03:31:12.476Z", "instances": 2, "tasksRunning": 2, "tasksHealthy": ` + c.healthy + `, "healthChecks": [{}], ` + deployments(c.deployment) + `,
 			"versionInfo": {"lastConfigChangeAt": "2026-12-22T03:31:12.476Z"}, "upgradeStrategy": {"minimumHealthCapacity": 0.5, "maximumOverCapacity": 0}, "tasks": [` + c.tasks + `]}]}`
-		ask, ok := a.unblock(1)(plan.Facts{a.each().Key(): steps.HTTPFact{Status: 200, Body: []byte(body)}, a.queue().Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"queue": [` + c.waiting + `]}`)}})
-		if got := strings.TrimSpace(ask.Method + " " + ask.Path); ok != (c.want != "") || ok && got != c.want {
-			t.Errorf("%s: %q %v, want %q", c.name, got, ok, c.want)
+		f, got := plan.Facts{
+			a.each().Key():  steps.HTTPFact{Status: 200, Body: []byte(body)},
+			a.queue().Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"queue": [` + c.waiting + `]}`)},
+		}, ""
+		if q := a.unblock(f, nil, 1); q != nil {
+			got = q.Method + " " + q.Path
+		}
+		if got != c.want {
+			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}
-	if _, ok := a.unblock(1)(plan.Facts{a.one().Key(): steps.HTTPFact{Status: 503}}); ok {
+	if a.unblock(plan.Facts{a.one().Key(): steps.HTTPFact{Status: 503}}, nil, 1) != nil {
 		t.Error("it acts without knowing the app")
 	}
 }
@@ -465,7 +471,7 @@ func TestChangeDuringRollback(t *testing.T) {
 	}
 	call := a.Deploy(app.State{Exists: true, Replaces: true, Running: 1, Supersede: true})[0].(steps.Call)
 	for state, want := range map[string]string{"TASK_RUNNING": "", "TASK_STAGING": "the end of deployment d (-force cancels it)"} {
-		if _, missing := call.Fill(facts(state)); missing != want {
+		if missing := call.Next(facts(state), steps.Turn{}).Needs; missing != want {
 			t.Errorf("beside %s of another app, it waits for %q, want %q", state, missing, want)
 		}
 	}
@@ -491,12 +497,16 @@ func TestEndlessRollback(t *testing.T) {
 		{"an old task ends", "TASK_KILLING", "3", ""},
 		{"all must stay", "TASK_RUNNING", "6", ""},
 	} {
-		next := a.Follow(app.State{Running: 3, Supersede: true})[0].(steps.Call).Instead
-		if _, ok := next(facts(c.last, c.instances)); ok {
+		next := a.Follow(app.State{Running: 3, Supersede: true})[0].(steps.Call).Next
+		f, got := facts(c.last, c.instances), ""
+		if next(f, steps.Turn{Stalled: true}).Try != nil {
 			t.Errorf("%s: it doesn't wait", c.name)
 		}
-		if ask, ok := next(facts(c.last, c.instances)); ok != (c.want != "") || ok && ask.Method+" "+ask.Path != c.want {
-			t.Errorf("%s: %v %s %s", c.name, ok, ask.Method, ask.Path)
+		if q := next(f, steps.Turn{Stalled: true, Earlier: f}).Try; q != nil {
+			got = q.Method + " " + q.Path
+		}
+		if got != c.want {
+			t.Errorf("%s: it sends %q", c.name, got)
 		}
 	}
 }

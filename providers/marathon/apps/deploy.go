@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/definition"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -23,9 +24,6 @@ const steady = 5 * time.Second
 // most is how many apps are deployed at the same time. With hundreds, the parts of Marathon
 // 1.10.26 no longer answer each other in time, and the deployment stands still.
 const most = 50
-
-// sameScale stands for the number of instances that an app has when it is changed.
-const sameScale = "(the instances that it has)"
 
 // list is the path of all apps, where several can be changed in one request.
 const list = "/v2/apps"
@@ -137,29 +135,12 @@ func (a App) together() []plan.Query {
 func (a App) Deploy(s app.State) []plan.Operation { return []plan.Operation{a.deploy(s)} }
 
 func (a App) deploy(s app.State) steps.Call {
-	path, body := list+"?force=true&partialUpdate=false", copied(a.def)
 	var as plan.Input
 	scales := s.Exists && !s.Replaces
-	if scales {
-		path, body = list+"?force=true&partialUpdate=true", object{"id": a.id, "instances": float64(s.Wanted)}
-	} else if s.ExternallyScaled {
-		body["instances"], as.Ignored = sameScale, []string{"instances"}
+	if !scales && s.ExternallyScaled {
+		as.Ignored = []string{"instances"}
 	}
-	call := a.call("deploy "+a.id, http.MethodPut, path, string(encoded([]any{body})))
-	// Only the end of an app's deployment tells whether the readiness checks of new tasks have
-	// succeeded, so apps with such checks are deployed on their own.
-	if isPod(a.def) {
-		call.Request = a.putPod(nextPod)
-	} else if len(objects(a.def["readinessChecks"])) == 0 {
-		call.List, call.Shared = most, a.together()
-	}
-	if s.Supersede {
-		call.Queries = a.together()
-	}
-	if s.Replaces {
-		call.Again, call.Instead = 2*steady, a.unblock(s.Least)
-	}
-	call.Done = func(f plan.Facts) (bool, string) {
+	done := func(f plan.Facts) (bool, string) {
 		now, why := a.now(f)
 		switch {
 		case why != "":
@@ -172,19 +153,48 @@ func (a App) deploy(s app.State) steps.Call {
 		return a.settled(now, f)
 	}
 	replaces := false // the request replaces tasks; a plan doesn't know that if Marathon was down
-	call.Fill = a.fill(call.Request.Body, func(now shown, f plan.Facts) (any, string) {
+	ensure := steps.Ensure(done, func(f plan.Facts) (steps.Ask, string) {
+		now, why := a.now(f)
+		if why != "" {
+			return steps.Ask{}, why
+		}
 		// If the app is already as declared, Marathon accepted the request, but the answer was
 		// lost.
 		waits := !s.Supersede || len(a.differs(now, as)) == 0 || !s.Forced && a.othersMove(now, f)
 		if len(now.Deployments) > 0 && waits {
-			return nil, "the end of deployment " + now.Deployments[0].ID + " (-force cancels it)"
+			return steps.Ask{}, "the end of deployment " + now.Deployments[0].ID + " (-force cancels it)"
 		}
 		if scales {
-			return a.request(now.scaled(s.Wanted)), now.missing()
+			return a.put(now.scaled(s.Wanted), true), now.missing()
 		}
 		replaces = replaces || now.def != nil && !a.has(now)
-		return a.request(a.next(s, now)), ""
+		return a.put(a.next(s, now), false), ""
 	})
+	call := a.call("deploy "+a.id, func(f plan.Facts, t steps.Turn) steps.Move {
+		m := ensure(f, steps.Turn{Sent: t.Sent, Expired: t.Expired})
+		if t.Sent > 0 || a.fallback {
+			m.Settle = steady
+		}
+		if t.Expired {
+			if now, why := a.now(f); why == "" && len(a.differs(now, as)) == 0 {
+				m.Try = a.cancel(now)
+			}
+		} else if t.Stalled && t.Sent > 0 && !m.Done {
+			m.Try = a.unblock(f, t.Earlier, s.Least)
+		}
+		return m
+	})
+	// Only the end of an app's deployment tells whether the readiness checks of new tasks have
+	// succeeded, so apps with such checks are deployed on their own.
+	if !isPod(a.def) && len(objects(a.def["readinessChecks"])) == 0 {
+		call.Merge = steps.Merge{Key: a.put(nil, scales).Key(), Limit: most, Watch: a.together()}
+	}
+	if s.Supersede {
+		call.Watch = a.together()
+	}
+	if s.Replaces {
+		call.Retry = 2 * steady
+	}
 	call.Undo = a.undo(s, func(now shown) string {
 		switch {
 		case replaces:
@@ -194,10 +204,6 @@ func (a App) deploy(s app.State) steps.Call {
 		}
 		return unfinished(s, now)
 	})
-	call.Release = func(f plan.Facts) (steps.Ask, bool) {
-		now, why := a.now(f)
-		return a.cancel(now), why == "" && len(now.Deployments) > 0 && len(a.differs(now, as)) == 0
-	}
 	return call
 }
 
@@ -238,94 +244,82 @@ func (s shown) partial(field string, v any) object {
 	return o
 }
 
-// request returns the body that sends a definition: a list for apps.
-func (a App) request(def object) any {
+// put returns the request that sends a definition. A partial one keeps the other fields of an app.
+func (a App) put(def object, partial bool) steps.Ask {
 	if isPod(a.def) {
-		return def
+		return a.request(http.MethodPut, a.path()+"?force=true", def)
 	}
-	return []any{def}
+	return a.request(http.MethodPut, fmt.Sprintf("%s?force=true&partialUpdate=%t", list, partial), []any{def})
 }
 
-// filler is the Fill of a call.
-type filler = func(plan.Facts) (replace map[string]string, missing string)
-
-// fill replaces the planned body of a call with one that fits the app as it is then, and has the
-// sensitive values.
-func (a App) fill(planned string, body func(now shown, f plan.Facts) (v any, missing string)) filler {
-	return func(f plan.Facts) (map[string]string, string) {
-		now, why := a.now(f)
-		if why != "" {
-			return nil, why
-		}
-		v, missing := body(now, f)
-		return map[string]string{planned: steps.Ask{Body: string(encoded(v))}.Filled(reveal(a.hidden)).Body}, missing
+// request returns a request that changes something. Its body, if any, has the sensitive values.
+func (a App) request(method, path string, body any) steps.Ask {
+	q := a.ask(path)
+	q.Method, q.ContentType = method, "application/json"
+	if body != nil {
+		q.Body = definition.Revealed(body, a.hidden)
 	}
+	return q
 }
 
-func (a App) call(what, method, path, body string) steps.Call {
-	ask := a.ask(path)
-	ask.Method, ask.Body, ask.ContentType = method, body, "application/json"
-	return steps.Call{What: what, Request: ask, Queries: a.watched(), Timeout: a.timeout, Settle: steady}
+func (a App) call(what string, next steps.Next) steps.Call {
+	return steps.Call{What: what, Watch: a.watched(), Next: next, Timeout: a.timeout}
 }
 
-// cancel ends the deployment of an app, which stays as it is. Otherwise the deployment would
-// lock the other apps in it.
-func (a App) cancel(now shown) steps.Ask {
+// cancel returns the request that ends the deployment of an app, nil if there is none. The app stays
+// as it is. Otherwise the deployment would lock the other apps in it.
+func (a App) cancel(now shown) *steps.Ask {
 	if len(now.Deployments) == 0 {
-		return steps.Ask{}
+		return nil
 	}
-	return a.call("", http.MethodDelete, "/v2/deployments/"+now.Deployments[0].ID+"?force=true", "").Request
+	q := a.request(http.MethodDelete, "/v2/deployments/"+now.Deployments[0].ID+"?force=true", nil)
+	return &q
 }
 
 // Follow implements app.App. It sends nothing while the deployment goes on, and only continues those
 // of this configuration. If that of an interrupted run fails, the app goes back.
 func (a App) Follow(s app.State) []plan.Operation {
-	call := a.call("finish the deployment of "+a.id, "", "", "")
-	call.Request = steps.Ask{}
-	call.Queries, call.List = a.together(), most
-	unblock := a.unblock(s.Running)
-	call.Again, call.Instead = 2*steady, func(f plan.Facts) (steps.Ask, bool) {
-		if now, _ := a.now(f); !s.Supersede && len(now.Deployments) > 0 && now.Deployments[0].ID == s.Deployment {
-			return steps.Ask{}, false
-		}
-		return unblock(f)
-	}
-	call.Done = func(f plan.Facts) (bool, string) {
+	call := a.call("finish the deployment of "+a.id, func(f plan.Facts, t steps.Turn) steps.Move {
 		now, why := a.now(f)
+		m := steps.Move{State: why, Settle: steady}
 		switch {
 		case why != "":
-			return false, why
+			return m
+		case t.Expired:
+			if s.Supersede && !a.othersMove(now, f) {
+				m.Try = a.cancel(now)
+			}
+			return m
 		case a.strategy(now, a.queued(f)) != nil:
-			return false, "Marathon still waits for room for tasks of an earlier version"
+			m.State = "Marathon still waits for room for tasks of an earlier version"
+		default:
+			m.Done, m.State = a.settled(now, f)
 		}
-		return a.settled(now, f)
-	}
+		foreign := !s.Supersede && len(now.Deployments) > 0 && now.Deployments[0].ID == s.Deployment
+		if t.Stalled && !m.Done && !foreign {
+			m.Try = a.unblock(f, t.Earlier, s.Running)
+		}
+		return m
+	})
+	call.Watch, call.Retry = a.together(), 2*steady
+	call.Merge = steps.Merge{Key: a.deployments().Key(), Limit: most}
 	call.Undo = a.undo(s, func(now shown) string { return unfinished(s, now) })
-	if s.Supersede {
-		call.Release = func(f plan.Facts) (steps.Ask, bool) {
-			now, why := a.now(f)
-			return a.cancel(now), why == "" && len(now.Deployments) > 0 && !a.othersMove(now, f)
-		}
-	}
 	return []plan.Operation{call}
 }
 
 // Remove implements app.App. It needs no force while a deployment runs.
 func (a App) Remove(owner string) []plan.Operation {
-	call := a.call("remove "+a.id, http.MethodDelete, a.path(), "")
-	call.OK, call.Settle = []int{http.StatusNotFound}, 0
-	call.Fill = func(f plan.Facts) (map[string]string, string) {
+	gone := func(f plan.Facts) (bool, string) {
+		now, why := a.now(f)
+		return now.def == nil && why == "", cmp.Or(why, "it is still there")
+	}
+	return []plan.Operation{a.call("remove "+a.id, steps.Ensure(gone, func(f plan.Facts) (steps.Ask, string) {
 		now, why := a.now(f)
 		if other := now.owner(); other != "" && other != owner {
 			why = fmt.Sprintf("it now belongs to the configuration %q, and stays", other)
 		}
-		return nil, why
-	}
-	call.Done = func(f plan.Facts) (bool, string) {
-		now, why := a.now(f)
-		return now.def == nil && why == "", cmp.Or(why, "it is still there")
-	}
-	return []plan.Operation{call}
+		return a.request(http.MethodDelete, a.path(), nil), why
+	}))}
 }
 
 // settled judges an app by its tasks: the end of a deployment proves little.

@@ -18,7 +18,7 @@ const ownerLabel = definition.OwnerLabel
 
 var (
 	copied, encoded, member, objects = definition.Copied, definition.Encoded, definition.Member, definition.Objects
-	differences, withheld, reveal    = definition.Differences, definition.Withheld, definition.Reveal
+	differences, withheld            = definition.Differences, definition.Withheld
 )
 
 // tidy removes fields that mean the same as missing ones. Empty lists of ports stay: an app

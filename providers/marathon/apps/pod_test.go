@@ -100,7 +100,8 @@ func TestPodLeftovers(t *testing.T) {
 		spec["version"], spec["labels"] = "2099-01-01T00:00:00.000Z", object{replacesLabel: replaced}
 		f := podFacts(a, p.Status)
 		now, _ := a.now(f)
-		if q, restarts := a.unblock(1)(f); now.unhealthy() != want || restarts != (want != "") || restarts && !strings.Contains(q.Body, "2099") {
+		q := a.unblock(f, nil, 1)
+		if now.unhealthy() != want || (q != nil) != (want != "") || q != nil && !strings.Contains(q.Body, "2099") {
 			t.Errorf("it replaced %s: %q, and %+v is sent", replaced, now.unhealthy(), q)
 		}
 	}
@@ -134,11 +135,13 @@ marathon {
 // sends returns the definition that a call sends.
 func sends(t *testing.T, op plan.Operation, f plan.Facts) (request object) {
 	t.Helper()
-	call := op.(steps.Call)
-	replace, waits := call.Fill(f)
-	body := strings.TrimSuffix(strings.TrimPrefix(call.Complete(replace).Body, "["), "]")
-	if err := json.Unmarshal([]byte(body), &request); err != nil || waits != "" {
-		t.Fatal(err, waits)
+	m := op.(steps.Call).Next(f, steps.Turn{})
+	if m.Send == nil {
+		t.Fatalf("%+v", m)
+	}
+	body := strings.TrimSuffix(strings.TrimPrefix(m.Send.Body, "["), "]")
+	if err := json.Unmarshal([]byte(body), &request); err != nil {
+		t.Fatal(err)
 	}
 	return request
 }

@@ -118,7 +118,7 @@ func (m *stored) apply(spec plan.Spec, interrupted bool) steps.Call {
 		m.t.Fatalf("%+v", c)
 	}
 	call := c.Ops[0].(steps.Call)
-	if call.Sends() {
+	if !strings.HasPrefix(call.What, "finish") {
 		m.send(call)
 	}
 	return call
@@ -126,9 +126,9 @@ func (m *stored) apply(spec plan.Spec, interrupted bool) steps.Call {
 
 func (m *stored) send(call steps.Call) {
 	m.t.Helper()
-	f, _ := m.ask(call.Queries...)
+	f, _ := m.ask(call.Watch...)
 	def, version := sends(m.t, call, f), versionOf(len(m.versions)+1)
-	if strings.Contains(call.Request.Path, "partialUpdate=true") {
+	if strings.Contains(call.Next(f, steps.Turn{}).Send.Path, "partialUpdate=true") {
 		all := copied(m.versions[len(m.versions)-1])
 		maps.Copy(all, def)
 		def = all
@@ -181,13 +181,13 @@ func TestWayBack(t *testing.T) {
 	for name, history := range map[string]func(m *stored){
 		"a failure": func(m *stored) {
 			back := m.fail(m.apply(m.declare("broken", 3), false), "two 2")
-			f, _ := m.ask(back.Queries...)
-			if done, _ := back.Done(f); done {
+			f, _ := m.ask(back.Watch...)
+			if back.Next(f, steps.Turn{Sent: 1}).Done {
 				m.t.Error("it counts as rolled back while the deployment goes on")
 			}
 			m.succeed()
-			f, _ = m.ask(back.Queries...)
-			if done, last := back.Done(f); !done {
+			f, _ = m.ask(back.Watch...)
+			if last := back.Next(f, steps.Turn{Sent: 1}); !last.Done {
 				m.t.Error(last)
 			}
 		},
@@ -339,8 +339,8 @@ func TestRemovalSpares(t *testing.T) {
 	}
 	call := orphan.Diff(plan.Input{Facts: listed(owned("shop"))}).Ops[0].(steps.Call)
 	for by, waits := range map[string]bool{"shop": false, "other": true} {
-		f := plan.Facts{call.Queries[0].Key(): steps.HTTPFact{Status: 200, Body: encoded(object{"app": owned(by)})}}
-		if _, missing := call.Fill(f); (missing != "") != waits {
+		f := plan.Facts{call.Watch[0].Key(): steps.HTTPFact{Status: 200, Body: encoded(object{"app": owned(by)})}}
+		if missing := call.Next(f, steps.Turn{}).Needs; (missing != "") != waits {
 			t.Errorf("of %s when its turn comes: %q", by, missing)
 		}
 	}
@@ -382,7 +382,7 @@ func TestStaleHealth(t *testing.T) {
 			"healthCheckResults": []any{object{"alive": true, "lastSuccess": versionOf(checked)}}}}
 		f[a.tasks().Key()] = steps.HTTPFact{Status: 200, Body: encoded(object{"tasks": have["tasks"]})}
 		f[a.one().Key()] = steps.HTTPFact{Status: 200, Body: encoded(object{"app": have})}
-		done, _ := a.Deploy(app.State{})[0].(steps.Call).Done(f)
+		done := a.Deploy(app.State{})[0].(steps.Call).Next(f, steps.Turn{Sent: 1}).Done
 		if got := a.Compare(plan.Input{Facts: f}).Unhealthy; got != want || done != (want == "") {
 			t.Errorf("checked at %d: %q, and the deployment is done: %v", checked, got, done)
 		}

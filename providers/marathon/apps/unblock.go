@@ -14,49 +14,47 @@ import (
 // (TaskReplaceActor.scala, 1.10.26). Without room for more tasks, that can be none although the
 // upgrade strategy allows some, and then the deployment waits without limit.
 
-// unblock returns what continues a blocked or cancelled deployment that must keep at least this
-// many tasks.
-func (a App) unblock(least int) func(plan.Facts) (steps.Ask, bool) {
-	last := "" // what next said at the last call
-	return func(f plan.Facts) (steps.Ask, bool) {
-		now, why := a.now(f)
-		if why != "" {
-			return steps.Ask{}, false
-		}
-		if len(now.Deployments) == 0 && slices.ContainsFunc(now.Tasks, func(t task) bool { return t.State == "TASK_RUNNING" && now.isOld(t.Version) }) {
-			if isPod(a.def) {
-				r := recordOf(now.def)
-				r.replaces = now.Version
-				return a.putPod(string(encoded(r.label(now.with(nil))))), true
-			}
-			return a.call("", http.MethodPost, a.path()+"/restart", "").Request, true
-		}
-		if strategy := a.strategy(now, a.queued(f)); strategy != nil {
-			if a.othersMove(now, f) {
-				return steps.Ask{}, false
-			}
-			if isPod(a.def) {
-				return a.putPod(string(encoded(now.with(object{"upgradeStrategy": strategy})))), true
-			}
-			body := encoded([]any{now.partial("upgradeStrategy", strategy)})
-			return a.call("", http.MethodPut, list+"?force=true&partialUpdate=true", string(body)).Request, true
-		}
-		task := cmp.Or(now.idle(), now.stuck(least))
-		if next := now.next(); task == "" && next == last {
-			task = next // Marathon had time to end it
-		} else {
-			last = next
-		}
-		return a.end(task), task != ""
+// unblock returns the request that continues a blocked or cancelled deployment, nil for none. The
+// app keeps at least this many tasks. earlier has the answers of the previous attempt.
+func (a App) unblock(f, earlier plan.Facts, least int) *steps.Ask {
+	now, why := a.now(f)
+	if why != "" {
+		return nil
 	}
+	runsOld := func(t task) bool { return t.State == "TASK_RUNNING" && now.isOld(t.Version) }
+	cancelled := len(now.Deployments) == 0 && slices.ContainsFunc(now.Tasks, runsOld)
+	strategy, victim := a.strategy(now, a.queued(f)), cmp.Or(now.idle(), now.stuck(least))
+	if next := now.next(); victim == "" && next != "" {
+		if before, _ := a.now(earlier); before.next() == next {
+			victim = next // Marathon had time to end it
+		}
+	}
+	var q steps.Ask
+	switch {
+	case cancelled && isPod(a.def):
+		r := recordOf(now.def)
+		r.replaces = now.Version
+		q = a.put(r.label(now.with(nil)), false)
+	case cancelled:
+		q = a.request(http.MethodPost, a.path()+"/restart", nil)
+	case strategy != nil && a.othersMove(now, f), strategy == nil && victim == "":
+		return nil
+	case strategy != nil && isPod(a.def):
+		q = a.put(now.with(object{"upgradeStrategy": strategy}), false)
+	case strategy != nil:
+		q = a.put(now.partial("upgradeStrategy", strategy), true)
+	default:
+		q = a.end(victim)
+	}
+	return &q
 }
 
 // end ends a task, which Marathon replaces.
 func (a App) end(task string) steps.Ask {
 	if isPod(a.def) {
-		return a.call("", http.MethodDelete, a.path()+"::instances/"+task, "").Request
+		return a.request(http.MethodDelete, a.path()+"::instances/"+task, nil)
 	}
-	return a.call("", http.MethodDelete, a.path()+"/tasks/"+task, "").Request
+	return a.request(http.MethodDelete, a.path()+"/tasks/"+task, nil)
 }
 
 // othersMove reports whether the app's deployment is starting tasks of other apps. A forced change

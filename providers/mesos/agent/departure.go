@@ -168,14 +168,12 @@ func (g Gone) Diff(in plan.Input) plan.Change {
 	c := plan.Change{Action: plan.Delete, Risk: plan.Risk{Level: plan.Irreversible}, Why: []string{g.Window.Host + " is forgotten, but the masters still list its agent"}}
 	for _, id := range ids {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "agent_id", Before: id, After: "(gone)"})
-		call := g.Window.Keeper.Call("mark the agent of "+g.Window.Host+" gone", "POST", "/api/v1",
-			operator.JSON, operator.AgentBody("MARK_AGENT_GONE", id))
-		call.Queries = g.Queries()
-		call.Done = func(f plan.Facts) (bool, string) {
+		gone := func(f plan.Facts) (bool, string) {
 			left, why := g.registered(f)
 			return why == "" && len(left) == 0, cmp.Or(why, "it is still listed")
 		}
-		c.Ops = append(c.Ops, call)
+		masters, what := g.Window.Keeper, "mark the agent of "+g.Window.Host+" gone"
+		c.Ops = append(c.Ops, masters.Call(what, g.Queries(), gone, masters.AgentCall("MARK_AGENT_GONE", id).Always))
 	}
 	return c
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -81,12 +80,11 @@ func (b Back) awaited(in plan.Input, id string) []string {
 // an agent that is still draining.
 func (b Back) finish(id string) plan.Operation {
 	w, agents := b.Window, AskAgents(b.Window.Keeper, id)
-	call := w.drainCall(id)
-	call.Queries, call.Again = []plan.Query{agents}, 5*time.Second
-	call.Done = func(f plan.Facts) (bool, string) {
+	call := w.drainCall(id, []plan.Query{agents}, func(f plan.Facts) (bool, string) {
 		a, why := readAgent(f, agents, id)
 		return why == "" && a.State != "DRAINING", cmp.Or(why, "it is still draining")
-	}
+	})
+	call.Retry = 5 * time.Second
 	return call
 }
 
@@ -95,10 +93,7 @@ func (b Back) finish(id string) plan.Operation {
 // should have got a new id but kept its old one does.
 func (b Back) ops(id string) []plan.Operation {
 	w, agents := b.Window, AskAgents(b.Window.Keeper, id)
-	reactivate := w.Keeper.Call("take the agent on "+w.Host+" back into service", "POST", "/api/v1",
-		operator.JSON, operator.AgentBody("REACTIVATE_AGENT", id))
-	reactivate.Queries = []plan.Query{w.Marker, b.Latest, agents}
-	reactivate.Done = func(f plan.Facts) (bool, string) {
+	active := func(f plan.Facts) (bool, string) {
 		if way, _ := w.Mark(f); way != Drained && way != Replacing || b.now(f) != id {
 			return true, ""
 		}
@@ -108,7 +103,7 @@ func (b Back) ops(id string) []plan.Operation {
 		}
 		return why == "" && !a.Deactivated, cmp.Or(why, "it is deactivated")
 	}
-	reactivate.Fill = func(f plan.Facts) (map[string]string, string) {
+	request := func(f plan.Facts) (steps.Ask, string) {
 		a, why := readAgent(f, agents, id)
 		switch {
 		case a.Gone:
@@ -116,8 +111,10 @@ func (b Back) ops(id string) []plan.Operation {
 		case a.State == "DRAINING": // they would refuse
 			why = "it is still draining: the framework of one of its tasks is disconnected and hasn't acknowledged the task's end"
 		}
-		return nil, why
+		return w.Keeper.AgentCall("REACTIVATE_AGENT", id), why
 	}
+	watch := []plan.Query{w.Marker, b.Latest, agents}
+	reactivate := w.Keeper.Call("take the agent on "+w.Host+" back into service", watch, active, request)
 	ops := []plan.Operation{w.unschedule(), steps.Command{Label: "note that the agent is in service", Script: "rm -f " + steps.Quote(w.Marker.Path) + "\n"}}
 	if id == "" {
 		return ops // there was no agent to drain

@@ -113,9 +113,8 @@ func (w Window) Open(id string, machine Machine, metrics steps.HTTP, way string,
 // disconnected one doesn't (Master::checkAndTransitionDrainingAgent in
 // src/master/master.cpp).
 func (w Window) drained(id string, metrics steps.HTTP) steps.Call {
-	call, q := w.drainCall(id), AskAgents(w.Keeper, id)
-	call.Queries = []plan.Query{q, metrics}
-	call.Done = func(f plan.Facts) (bool, string) {
+	q := AskAgents(w.Keeper, id)
+	return w.drainCall(id, []plan.Query{q, metrics}, func(f plan.Facts) (bool, string) {
 		a, why := readAgent(f, q, id)
 		if a.Gone {
 			why = "the masters don't list it: it is unreachable or was removed, and its tasks may still run"
@@ -123,29 +122,34 @@ func (w Window) drained(id string, metrics steps.HTTP) steps.Call {
 		h := operator.HealthOf(f, metrics)
 		empty := a.State == "DRAINING" && h.Up && !h.Closed && h.Tasks() == 0
 		return why == "" && (a.State == "DRAINED" || empty), cmp.Or(why, "it is "+cmp.Or(strings.ToLower(a.State), "in service"))
-	}
-	return call
+	})
 }
 
 // acknowledged gives frameworks a moment to acknowledge the end of their tasks: if the agent stops
 // earlier, they also get reports of lost tasks. When a framework disappears with its tasks, masters
 // notice that the agent is drained only when they are told to drain it once more.
 func (w Window) acknowledged(id string) steps.Call {
-	call, q := w.drainCall(id), AskAgents(w.Keeper, id)
-	call.What, call.Queries = "have the masters note that the agent on "+w.Host+" is drained", []plan.Query{q}
-	call.Timeout, call.Again, call.Anyway = 5*time.Second, time.Second, true
-	call.Done = func(f plan.Facts) (bool, string) {
+	q := AskAgents(w.Keeper, id)
+	call := w.drainCall(id, []plan.Query{q}, func(f plan.Facts) (bool, string) {
 		a, why := readAgent(f, q, id)
 		return why == "" && a.State == "DRAINED", cmp.Or(why, "a framework hasn't acknowledged the end of a task")
+	})
+	call.What = "have the masters note that the agent on " + w.Host + " is drained"
+	call.Timeout, call.Retry = 5*time.Second, time.Second
+	next := call.Next
+	call.Next = func(f plan.Facts, t steps.Turn) steps.Move {
+		if t.Expired { // the agent has no tasks, so the run continues
+			return steps.Move{Done: true}
+		}
+		return next(f, t)
 	}
 	return call
 }
 
 // drainCall tells the masters to drain an agent, and repeats that until the drain is done.
-func (w Window) drainCall(id string) steps.Call {
-	call := w.Keeper.Call("drain the agent on "+w.Host, "POST", "/api/v1",
-		operator.JSON, operator.AgentBody("DRAIN_AGENT", id))
-	call.Timeout, call.Again = w.Timeout, 15*time.Second
+func (w Window) drainCall(id string, watch []plan.Query, done steps.Condition) steps.Call {
+	call := w.Keeper.Call("drain the agent on "+w.Host, watch, done, w.Keeper.AgentCall("DRAIN_AGENT", id).Always)
+	call.Timeout, call.Retry = w.Timeout, 15*time.Second
 	call.Hint = "Tasks end according to their kill policy. A task that stays has its own grace period, or its framework doesn't acknowledge its end."
 	return call
 }
@@ -285,8 +289,6 @@ const SchedulePath = "/maintenance/schedule"
 // all of it. It makes no call if applies returns false for the answers to more.
 func (w Window) Reschedule(what string, more []plan.Query, applies func(plan.Facts) bool, change func(plan.Facts, Schedule) (Schedule, bool)) steps.Call {
 	q := w.Keeper.Ask(SchedulePath)
-	call := w.Keeper.Call(what, "POST", SchedulePath, operator.JSON, "{schedule}")
-	call.Queries, call.Alone = append([]plan.Query{q}, more...), SchedulePath
 	changed := func(f plan.Facts) (to Schedule, differs bool, why string) {
 		var s struct{ Windows []Scheduled }
 		if why, _ := operator.Read(f, q, &s); why != "" {
@@ -295,17 +297,19 @@ func (w Window) Reschedule(what string, more []plan.Query, applies func(plan.Fac
 		to, differs = change(f, Schedule{s.Windows})
 		return to, differs, ""
 	}
-	call.Done = func(f plan.Facts) (bool, string) {
+	done := func(f plan.Facts) (bool, string) {
 		if !applies(f) {
 			return true, ""
 		}
 		_, differs, why := changed(f)
 		return !differs, cmp.Or(why, "the schedule has changed")
 	}
-	call.Fill = func(f plan.Facts) (map[string]string, string) {
+	watch := append([]plan.Query{q}, more...)
+	call := w.Keeper.Call(what, watch, done, func(f plan.Facts) (steps.Ask, string) {
 		s, _, why := changed(f)
-		return map[string]string{"{schedule}": s.Text()}, why
-	}
+		return w.Keeper.Request("POST", SchedulePath, operator.JSON, s.Text()), why
+	})
+	call.Mutex = SchedulePath
 	return call
 }
 

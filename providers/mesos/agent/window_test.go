@@ -184,15 +184,15 @@ func TestDrained(t *testing.T) {
 		f := plan.Facts{AskAgents(w.Keeper, id).Key(): answer(t, name)}
 		for body, empty := range map[string]bool{`{"slave/tasks_running":0,"slave/tasks_killing":1}`: false, `{"slave/tasks_running":0}`: true, "": false} {
 			f[metrics.Key()] = steps.HTTPFact{Status: 200, Body: []byte(body)}
-			if ok, last := call.Done(f); ok != (want || empty && name == "agents-draining") || !ok && last == "" {
+			if ok, last := done(call, f); ok != (want || empty && name == "agents-draining") || !ok && last == "" {
 				t.Errorf("%s, %s: drained is %v (%s)", name, body, ok, last)
 			}
 		}
-		if ok, _ := heard.Done(f); ok != want {
+		if ok, _ := done(heard, f); ok != want {
 			t.Errorf("%s: the masters know it: %v", name, ok)
 		}
 	}
-	if call.Again == 0 || heard.Again == 0 || heard.Again > time.Second || !heard.Anyway {
+	if call.Retry == 0 || heard.Retry == 0 || heard.Retry > time.Second || !heard.Next(nil, steps.Turn{Expired: true}).Done {
 		t.Errorf("an agent that is stuck is not told again at once: %+v", heard)
 	}
 }
@@ -246,10 +246,10 @@ func TestBackInService(t *testing.T) {
 			{"S2", "agents-other-id", true, true},
 		} {
 			f := facts(way, c.now, c.about)
-			if ok, _ := finish.Done(f); ok != c.finished {
+			if ok, _ := done(finish, f); ok != c.finished {
 				t.Errorf("%s, %s, %s: the drain has ended: %v", way, c.now, c.about, ok)
 			}
-			if ok, last := reactivate.Done(f); ok != c.done {
+			if ok, last := done(reactivate, f); ok != c.done {
 				t.Errorf("%s, %s, %s: it is in service: %v (%s)", way, c.now, c.about, ok, last)
 			}
 		}
@@ -284,4 +284,9 @@ func TestExecutorsApart(t *testing.T) {
 			t.Errorf("%s: tasks must move: %v", c.name, got)
 		}
 	}
+}
+
+func done(c steps.Call, f plan.Facts) (bool, string) {
+	m := c.Next(f, steps.Turn{Sent: 1})
+	return m.Done, m.State
 }

@@ -32,25 +32,23 @@ func (m Masters) Ask(path string) steps.Ask {
 	return steps.Ask{API: m.API, Path: path, Timeout: 10 * time.Second}
 }
 
-// Call changes something. The caller sets Done, which tells when the call has succeeded.
-func (m Masters) Call(what, method, path, contentType, body string) steps.Call {
+// Request is a request that changes something.
+func (m Masters) Request(method, path, contentType, body string) steps.Ask {
 	q := m.Ask(path)
 	q.Method, q.ContentType, q.Body = method, contentType, body
-	return steps.Call{What: what, Request: q, Timeout: m.Timeout,
+	return q
+}
+
+// Call sends a request unless done holds for the answers to watch, and waits until it does.
+func (m Masters) Call(what string, watch []plan.Query, done steps.Condition, build steps.Builder) steps.Call {
+	return steps.Call{What: what, Watch: watch, Next: steps.Ensure(done, build), Timeout: m.Timeout,
 		Hint: "Masters accept changes only after they have elected a leader and it has read its registry."}
 }
 
 // AgentCall is a call of the operator API about one agent, such as DRAIN_AGENT.
 func (m Masters) AgentCall(name, id string) steps.Ask {
-	q := m.Ask("/api/v1")
-	q.Method, q.ContentType, q.Body = "POST", JSON, AgentBody(name, id)
-	return q
-}
-
-// AgentBody is the body of such a call.
-func AgentBody(name, id string) string {
 	agent := map[string]any{"agent_id": map[string]string{"value": id}}
-	return Compact(map[string]any{"type": name, strings.ToLower(name): agent})
+	return m.Request("POST", "/api/v1", JSON, Compact(map[string]any{"type": name, strings.ToLower(name): agent}))
 }
 
 // Read decodes what the leader answered. asked is false when the question was

@@ -27,7 +27,7 @@ const (
 func texts(ops []plan.Operation) string {
 	var out []string
 	for _, o := range ops {
-		r := o.(steps.Call).Request
+		r := o.(steps.Call).Next(nil, steps.Turn{}).Send
 		out = append(out, r.Method+" "+r.Path+" "+r.Body)
 	}
 	return strings.Join(out, "\n")

@@ -238,28 +238,24 @@ func (s quota) write(had bool) []plan.Operation {
 	}
 	var ops []plan.Operation
 	if had {
-		first := s.drop("remove the old quota of role " + s.Role)
-		first.Done = func(f plan.Facts) (bool, string) {
+		done := func(f plan.Facts) (bool, string) {
 			if ok, _ := s.is(f); ok {
 				return true, ""
 			}
 			return s.isGone(f)
 		}
-		ops = append(ops, first)
+		ops = append(ops, s.drop("remove the old quota of role "+s.Role, done))
 	}
 	set := quotaInfoJSON{Role: s.Role, Force: s.Force, Guarantee: []message.Resource{}}
 	for _, n := range slices.Sorted(maps.Keys(s.Guarantees)) {
 		set.Guarantee = append(set.Guarantee, message.Resource{Name: n, Type: "SCALAR", Scalar: &message.Scalar{Value: s.Guarantees[n]}})
 	}
-	op := s.Call(what, "POST", "/quota", operator.JSON, operator.Compact(set))
-	op.Queries, op.Done = s.Queries(), s.is
-	return append(ops, op)
+	post := s.Request("POST", "/quota", operator.JSON, operator.Compact(set))
+	return append(ops, s.Call(what, s.Queries(), s.is, post.Always))
 }
 
-func (s quota) drop(what string) steps.Call {
-	op := s.Call(what, "DELETE", "/quota/"+s.Role, "", "")
-	op.Queries, op.Done = s.Queries(), s.isGone
-	return op
+func (s quota) drop(what string, done steps.Condition) steps.Call {
+	return s.Call(what, s.Queries(), done, s.Request("DELETE", "/quota/"+s.Role, "", "").Always)
 }
 
 // remove removes the quota. It uses force: the guarantees of other roles may already exceed the
@@ -269,15 +265,14 @@ func (s quota) remove() []plan.Operation {
 	if s.V1 {
 		return []plan.Operation{s.update(what, true, s.isGone, quotaConfigJSON{Role: s.Role})}
 	}
-	return []plan.Operation{s.drop(what)}
+	return []plan.Operation{s.drop(what, s.isGone)}
 }
 
-func (s quota) update(what string, force bool, done func(plan.Facts) (bool, string), q quotaConfigJSON) steps.Call {
-	op := s.Call(what, "POST", "/api/v1", operator.JSON, operator.Compact(map[string]any{
+func (s quota) update(what string, force bool, done steps.Condition, q quotaConfigJSON) steps.Call {
+	post := s.Request("POST", "/api/v1", operator.JSON, operator.Compact(map[string]any{
 		"type": "UPDATE_QUOTA", "update_quota": map[string]any{"force": force, "quota_configs": []quotaConfigJSON{q}},
 	}))
-	op.Queries, op.Done = s.Queries(), done
-	return op
+	return s.Call(what, s.Queries(), done, post.Always)
 }
 
 func jsonScalars(m map[string]float64) map[string]message.Scalar {

@@ -378,23 +378,21 @@ func (s reservation) deltas(at held) []plan.Delta {
 // change is a call about the agent. The resources or volumes for the form field list are computed
 // when the call is made, because the agent may already have some of them by that time.
 func (s reservation) change(what, path, list string, of func(held) string, done func(held) bool) steps.Call {
-	op := s.Call(what, "POST", path, operator.Form, "slaveId={agent}&"+list+"={list}")
-	op.Queries = s.Queries()
-	op.Done = func(f plan.Facts) (bool, string) {
+	holds := func(f plan.Facts) (bool, string) {
 		at, why, _ := s.have(f)
 		if why != "" {
 			return s.Gone && at.absent, why
 		}
 		return done(at), "it has " + at.String()
 	}
-	op.Fill = func(f plan.Facts) (map[string]string, string) {
+	return s.Call(what, s.Queries(), holds, func(f plan.Facts) (steps.Ask, string) {
 		at, why, _ := s.have(f)
 		if why != "" {
-			return nil, why
+			return steps.Ask{}, why
 		}
-		return map[string]string{"{agent}": url.QueryEscape(at.id), "{list}": url.QueryEscape(of(at))}, ""
-	}
-	return op
+		form := "slaveId=" + url.QueryEscape(at.id) + "&" + list + "=" + url.QueryEscape(of(at))
+		return s.Request("POST", path, operator.Form, form), ""
+	})
 }
 
 func (s reservation) reserve() []plan.Operation {

@@ -2,11 +2,14 @@ package state
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
+	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/release"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // resizes compares existing volumes with the declared ones. Volumes that shrink come first, because
@@ -43,13 +46,7 @@ func (h held) resized(v volume) held {
 // resize changes a volume by the difference to the size that it has when the call is made. If an
 // interrupted run is repeated, nothing is left to do.
 func (s reservation) resize(v volume, verb string) plan.Operation {
-	member := map[string]string{"grow": "grow_volume", "shrink": "shrink_volume"}[verb]
-	by := map[string]string{"grow": `"addition":{by}`, "shrink": `"subtract":{"value":{by}}`}[verb]
-	typ := map[string]string{"grow": "GROW_VOLUME", "shrink": "SHRINK_VOLUME"}[verb]
-	op := s.Call(fmt.Sprintf("%s the volume %s on %s to %s MB", verb, v.ID, s.Host, amount.Number(v.Size)), "POST", "/api/v1", operator.JSON,
-		`{"type":"`+typ+`","`+member+`":{"agent_id":{"value":"{agent}"},"volume":{volume},`+by+`}}`)
-	op.Queries = s.Queries()
-	op.Done = func(f plan.Facts) (bool, string) {
+	done := func(f plan.Facts) (bool, string) {
 		at, why, _ := s.have(f)
 		have, there := at.volumes[v.ID]
 		switch {
@@ -60,23 +57,26 @@ func (s reservation) resize(v volume, verb string) plan.Operation {
 		}
 		return sameScalar(have.Size, v.Size), "it is " + have.String()
 	}
-	op.Fill = func(f plan.Facts) (map[string]string, string) {
+	what := fmt.Sprintf("%s the volume %s on %s to %s MB", verb, v.ID, s.Host, amount.Number(v.Size))
+	return s.Call(what, s.Queries(), done, func(f plan.Facts) (steps.Ask, string) {
 		at, why, _ := s.have(f)
 		have, there := at.volumes[v.ID]
 		switch {
 		case why != "":
-			return nil, why
+			return steps.Ask{}, why
 		case !there:
-			return nil, "a volume " + v.ID
+			return steps.Ask{}, "a volume " + v.ID
 		}
 		s := s.as(at)
-		by := amount.Number(amount.Rounded(have.Size - v.Size))
+		change := map[string]any{"agent_id": message.ID{Value: at.id}, "volume": s.volumeResource(have)}
 		if verb == "grow" {
-			by = operator.Compact(s.resource("disk", amount.Value{Kind: amount.Scalar, Scalar: v.Size - have.Size}))
+			change["addition"] = s.resource("disk", amount.Value{Kind: amount.Scalar, Scalar: v.Size - have.Size})
+		} else {
+			change["subtract"] = message.Scalar{Value: amount.Rounded(have.Size - v.Size)}
 		}
-		return map[string]string{"{agent}": at.id, "{volume}": operator.Compact(s.volumeResource(have)), "{by}": by}, ""
-	}
-	return op
+		body := map[string]any{"type": strings.ToUpper(verb) + "_VOLUME", verb + "_volume": change}
+		return s.Request("POST", "/api/v1", operator.JSON, operator.Compact(body)), ""
+	})
 }
 
 // resizeNote is what a smaller volume may mean for who uses it.

@@ -84,13 +84,13 @@ func (s weight) Diff(in plan.Input) plan.Change {
 		}
 	}
 	d := plan.Delta{Field: "weight", Before: amount.Number(have), After: amount.Number(s.Value)}
-	op := s.Call(fmt.Sprintf("set the weight of role %s to %s", s.Role, amount.Number(s.Value)), "PUT", "/weights", operator.JSON, operator.Compact([]weightJSON{{s.Role, s.Value}}))
-	op.Queries = s.Queries()
-	op.Done = func(f plan.Facts) (bool, string) {
+	done := func(f plan.Facts) (bool, string) {
 		now, _, why, _ := s.have(f)
 		return why == "" && sameScalar(now, s.Value), cmp.Or(why, "it is "+amount.Number(now))
 	}
-	ops := []plan.Operation{op}
+	what := fmt.Sprintf("set the weight of role %s to %s", s.Role, amount.Number(s.Value))
+	put := s.Request("PUT", "/weights", operator.JSON, operator.Compact([]weightJSON{{s.Role, s.Value}}))
+	ops := []plan.Operation{s.Call(what, s.Queries(), done, put.Always)}
 	switch {
 	case why != "":
 		return blind(in, why, ops, d)

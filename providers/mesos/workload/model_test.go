@@ -198,23 +198,23 @@ func (m *model) do(ops ...plan.Operation) string {
 	for _, op := range ops {
 		c, _ := op.(steps.Call)
 		if w, ok := op.(steps.WaitFor); ok {
-			c = steps.Call{Done: w.Until, Timeout: w.Timeout, Anyway: w.Anyway}
+			c = w.Call()
+			c.Timeout = w.Timeout
 		}
-		for end := m.now + int(c.Timeout.Seconds()); c.Done != nil; m.tick() {
-			ok, last := c.Done(m.answers())
-			if ok || m.now > end && c.Anyway {
+		for end := m.now + int(c.Timeout.Seconds()); c.Next != nil; m.tick() {
+			late := m.now > end
+			move := c.Next(m.answers(), steps.Turn{Stalled: !late})
+			last := move.State
+			if late && !move.Done {
+				move = c.Next(m.answers(), steps.Turn{Expired: true})
+			}
+			if move.Done {
 				break
 			}
-			next := c.Instead
-			if m.now > end {
-				next = c.Release
+			if move.Try != nil {
+				m.send(*move.Try)
 			}
-			if next != nil {
-				if q, ok := next(m.answers()); ok {
-					m.send(q)
-				}
-			}
-			if m.now > end {
+			if late {
 				return last
 			}
 		}

@@ -169,37 +169,41 @@ func (s Step) Drain() plan.Operation {
 		}
 	}
 	return steps.Call{
-		What: "move the tasks of " + s.host + " within the budgets of their apps", Queries: s.c.polled(),
-		Alone: "drain through " + s.c.agents().Key(), Again: 100 * time.Millisecond,
-		Timeout: s.timeout * time.Duration(rounds), Hint: hint,
-		Done: func(f plan.Facts) (bool, string) {
-			now := s.watch(f)
-			if v := s.judge(now, true); len(v.waits) > 0 && now.agent(s.agent).Drain.State == "" {
-				return false, some(v.waits)
-			}
-			// The tasks of a draining agent no longer count.
-			used := slices.ContainsFunc(now.apps, func(a App) bool { return len(a.on(s.agent)) > 0 })
-			return !used, "the apps can spare them"
-		},
-		Instead: func(f plan.Facts) (steps.Ask, bool) {
-			now := s.read(f)
-			switch v := s.judge(now, true); {
-			case len(v.waits) == 0:
-				return s.c.Masters.AgentCall("DRAIN_AGENT", s.agent), true
-			case v.end == nil:
-				return steps.Ask{}, false
-			case !now.agent(s.agent).Deactivated: // otherwise the task could start here again
-				return s.c.Masters.AgentCall("DEACTIVATE_AGENT", s.agent), true
-			default:
-				return *v.end, true
-			}
-		},
-		// A task that found no other agent can return to this one.
-		Release: func(f plan.Facts) (steps.Ask, bool) {
-			g := s.read(f).agent(s.agent)
-			return s.c.Masters.AgentCall("REACTIVATE_AGENT", s.agent), g.Deactivated && g.Drain.State == ""
-		},
+		What: "move the tasks of " + s.host + " within the budgets of their apps", Hint: hint,
+		Watch: s.c.polled(), Next: s.nextInDrain, Mutex: "drain through " + s.c.agents().Key(),
+		Timeout: s.timeout * time.Duration(rounds), Retry: 100 * time.Millisecond,
 	}
+}
+
+func (s Step) nextInDrain(f plan.Facts, t steps.Turn) (m steps.Move) {
+	call := func(name string) *steps.Ask {
+		q := s.c.Masters.AgentCall(name, s.agent)
+		return &q
+	}
+	if t.Expired { // a task that found no other agent can return to this one
+		if g := s.read(f).agent(s.agent); g.Deactivated && g.Drain.State == "" {
+			m.Try = call("REACTIVATE_AGENT")
+		}
+		return m
+	}
+	now := s.watch(f)
+	v := s.judge(now, true)
+	if len(v.waits) > 0 && now.agent(s.agent).Drain.State == "" {
+		m.State = some(v.waits)
+	} else { // the tasks of a draining agent no longer count
+		m.Done = !slices.ContainsFunc(now.apps, func(a App) bool { return len(a.on(s.agent)) > 0 })
+		m.State = "the apps can spare them"
+	}
+	switch {
+	case m.Done || !t.Stalled:
+	case len(v.waits) == 0:
+		m.Try = call("DRAIN_AGENT")
+	case v.end != nil && !now.agent(s.agent).Deactivated: // otherwise the task could start here again
+		m.Try = call("DEACTIVATE_AGENT")
+	default:
+		m.Try = v.end
+	}
+	return m
 }
 
 // Recovered waits until each app that lost a task on the agent serves as it did before.

@@ -74,7 +74,7 @@ func TestTasksOnADrainingAgentDontCount(t *testing.T) {
 	m.run(modelApp{name: "web", wanted: 3, budget: 1, perAgent: 1}, "a1", "a2", "a3")
 	second := m.step("a2").Drain().(steps.Call)
 	m.send(m.Masters.AgentCall("DRAIN_AGENT", "a1"))
-	if q, sends := second.Instead(m.answers()); sends || second.Alone == "" {
+	if q := second.Next(m.answers(), steps.Turn{Stalled: true}).Try; q != nil || second.Mutex == "" {
 		t.Errorf("the second agent doesn't wait for its turn: %+v", q)
 	}
 }
