@@ -131,15 +131,15 @@ app "jobs" {
 		if len(spec.Queries()) != 2 {
 			t.Errorf("%s asks %d questions", r.Addr, len(spec.Queries()))
 		}
-		call := fmt.Sprintf("%+v", spec.App.Deploy(app.State{}))
+		call := fmt.Sprintf("%+v", spec.App.Apply(app.Deploy, app.State{}))
 		if strings.Contains(call, "sesame") {
 			t.Errorf("%s shows the secret: %s", r.Addr, call)
 		}
 		switch r.Addr {
 		case `app.web["eu"]`:
 			for _, want := range []string{"registry.example.com/web@" + image.Standin("image.web"), `"id":"/web-eu"`, `"REGION":"eu"`, `"minimumHealthCapacity":0.5`} {
-				if !strings.Contains(call, want) {
-					t.Errorf("%s is missing in %s", want, call)
+				if declared := spec.App.Declared(); !strings.Contains(declared, want) {
+					t.Errorf("%s is missing in %s", want, declared)
 				}
 			}
 			if !slices.Contains(r.Needs, "image.web") {

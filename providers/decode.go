@@ -3,6 +3,7 @@ package providers
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/big"
 	"reflect"
 	"regexp"
@@ -67,7 +68,22 @@ type BlockSchema struct {
 	Single bool // at most one
 	Schema *Schema
 	Doc    string
-	field  []int
+	field  []int        // nil for a block that was added by With
+	added  reflect.Type // the struct of such a block
+}
+
+// With returns a copy of the schema with a further nested block, whose schema is that of the struct
+// that of points to. Decode checks such a block, and leaves its values in the Body.
+func (s *Schema) With(name, doc string, of any) *Schema {
+	out := *s
+	out.Blocks = maps.Clone(s.Blocks)
+	out.Blocks[name] = BlockSchema{Single: true, Schema: SchemaOf(of), Doc: doc, added: reflect.TypeOf(of).Elem()}
+	return &out
+}
+
+// Extended is implemented by a block with a schema that was made by With, from that of a struct.
+type Extended interface {
+	Extended() (fields any, s *Schema)
 }
 
 // Names returns the attribute names in order. The caller must not change them.
@@ -84,6 +100,10 @@ var (
 // contribute their fields. It panics on a malformed struct: that is a mistake in
 // the program. The same type has the same schema, which nobody may change.
 func SchemaOf(v any) *Schema {
+	if x, ok := v.(Extended); ok {
+		_, s := x.Extended()
+		return s
+	}
 	t := reflect.TypeOf(v)
 	s, ok := schemas.Load(t)
 	if !ok {
@@ -192,6 +212,9 @@ func Decode(body Body, out any) diag.List { return SchemaOf(out).Decode(body, ou
 // Decode is the function Decode for a schema that is known already, which must
 // be that of out: a block with many instances reads it off its struct once.
 func (s *Schema) Decode(body Body, out any) diag.List {
+	if x, ok := out.(Extended); ok {
+		out, _ = x.Extended()
+	}
 	return decodeInto(body, s, reflect.ValueOf(out).Elem())
 }
 
@@ -242,12 +265,15 @@ func decodeInto(body Body, s *Schema, dst reflect.Value) diag.List {
 		if !ok {
 			continue
 		}
-		f := dst.FieldByIndex(bs.field)
 		if bs.Single && seen[nb.Type] {
 			ds = append(ds, diag.Errorf(nb.Body.Range, "Duplicate block", "Only one %q block is possible here.", nb.Type)...)
 			continue
 		}
-		seen[nb.Type] = true
+		if seen[nb.Type] = true; bs.added != nil {
+			ds = append(ds, decodeInto(nb.Body, bs.Schema, reflect.New(bs.added).Elem())...)
+			continue
+		}
+		f := dst.FieldByIndex(bs.field)
 		item := reflect.New(deref(f.Type().Elem()))
 		ds = append(ds, decodeInto(nb.Body, bs.Schema, item.Elem())...)
 		setHeader(item.Elem(), nb)

@@ -2,7 +2,6 @@ package app
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 )
@@ -12,15 +11,12 @@ import (
 func (r Resource) Restarted() plan.Spec { return restart{r} }
 
 // Scaled is a resource whose plan changes the number of tasks and nothing else.
-func (r Resource) Scaled(instances int) plan.Spec {
-	r.App = r.App.Scaled(instances)
-	return scale{r}
-}
+func (r Resource) Scaled(instances int) plan.Spec { return scale{r, instances} }
 
 // Earlier returns a resource whose plan rolls the app back to its previous version.
 func (r Resource) Earlier(ask Ask) (plan.Spec, error) {
 	var err error
-	r.App, err = r.App.Earlier(ask)
+	r.App, err = r.App.Revision(ask, Previous)
 	return earlier{r}, err
 }
 
@@ -36,8 +32,11 @@ func (r restart) Diff(in plan.Input) plan.Change {
 	if in.Lanes == nil { // the change is being verified
 		return plan.NoChange()
 	}
-	s, ops := r.App.Restart(s)
-	c := plan.Change{Action: plan.Update, Deltas: []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}}, Ops: ops, Notes: []string{s.traffic()}}
+	s.Replaces, s.Wanted = true, max(s.Running, 1)
+	s.Capacity = r.App.Capacity(in, s)
+	s.NoHealthCheck = false // the definition is known to work
+	c := plan.Change{Action: plan.Update, Ops: r.App.Apply(Restart, s), Notes: []string{s.traffic()},
+		Deltas: []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}}}
 	if c.Risk, c.Agreed = s.risk(); s.Deployment != "" {
 		c.Notes = append(c.Notes, s.locked())
 	}
@@ -56,24 +55,36 @@ func (r earlier) Diff(in plan.Input) plan.Change {
 	}
 	c := r.Resource.Diff(in)
 	if c.IsChange() {
-		c.Notes = append(c.Notes, "the configuration still declares the newer version, and the next apply returns to it; change the block to keep this one")
+		c.Notes = append(c.Notes, "the configuration still declares the newer version, "+
+			"and the next apply returns to it; change the block to keep this one")
 	}
 	return c
 }
 
-type scale struct{ Resource }
+type scale struct {
+	Resource
+	instances int
+}
 
-// Diff implements plan.Spec. Other differences from the declaration stay as they are, such as
-// the version after a rollback.
-func (r scale) Diff(in plan.Input) plan.Change {
+// State leaves other differences from the declaration as they are, such as the version after a rollback.
+func (r scale) State(in plan.Input) State {
 	s := r.App.Compare(in)
+	differs := s.Replaces
+	s.Deltas, s.Replaces, s.Wanted, s.ExternallyScaled = nil, false, r.instances, false
+	if !s.Exists || s.Instances == s.Wanted {
+		return s
+	}
+	s.Deltas = []plan.Delta{{Field: "instances", Before: fmt.Sprint(s.Instances), After: fmt.Sprint(s.Wanted)}}
+	if s.Capacity = r.App.Capacity(in, s); differs {
+		s.Impossible = "" // it is about the declared definition
+	}
+	return s
+}
+
+func (r scale) Diff(in plan.Input) plan.Change {
+	s := r.State(in)
 	if c, ok := r.there(s); !ok {
 		return c
-	}
-	s.Deltas = slices.DeleteFunc(s.Deltas, func(d plan.Delta) bool { return d.Field != "instances" })
-	if s.Replaces {
-		s.Replaces, s.Impossible = false, ""
-		s.Least, s.Accepted = min(s.Running, s.Wanted), s.Wanted == 0
 	}
 	return r.decide(in, s)
 }
@@ -88,35 +99,11 @@ func (r Resource) there(s State) (plan.Change, bool) {
 		problem = "The platform doesn't answer: " + s.Unread + "."
 	case !s.Exists:
 		problem = fmt.Sprintf("The app %s isn't deployed. Apply the configuration first.", r.App.Name())
-	case s.Owner != "" && s.Owner != r.Owner:
+	case r.foreign(s):
 		problem = fmt.Sprintf("The app %s belongs to the configuration %q.", r.App.Name(), s.Owner)
 	case s.Deployment != "" && !s.Forced:
-		problem = fmt.Sprintf("Deployment %s locks the app %s. Wait for its end, or cancel it with -force.", s.Deployment, r.App.Name())
+		problem = fmt.Sprintf("Deployment %s locks the app %s. Wait for its end, or cancel it with -force.",
+			s.Deployment, r.App.Name())
 	}
 	return plan.Change{Action: plan.None, Problem: problem}, problem == ""
 }
-
-// LogChunk is what a task wrote.
-type LogChunk struct {
-	Task, Host string
-	Container  string // "" in an app without container blocks
-	Text       []byte
-}
-
-// Which chooses a running task.
-type Which struct {
-	Instance  int    // from 1, in the order of the hosts
-	Container string // "" where there is only one
-}
-
-// Inside is a command that runs in the environment of a task. The task's host runs it as root,
-// with the user's terminal or streams.
-type Inside struct {
-	Task  string
-	Hosts []string // names and addresses of that host
-	Line  string   // for a POSIX shell
-}
-
-// Ask sends queries immediately and returns the answers, for operations in which one question
-// depends on the answer to another.
-type Ask = func(...plan.Query) (plan.Facts, error)

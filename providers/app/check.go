@@ -57,7 +57,7 @@ func (s *Spec) check(in *providers.Instance) diag.List {
 
 // check checks a program, which is written in b. taken has the names of the app's other ports.
 func (g *Program) check(in *providers.Instance, b providers.Body, taken map[string]bool) diag.List {
-	ds := g.Task.Check(in, b)
+	ds := g.Task.check(in, b)
 	errorf := func(at diag.Range, summary, detail string, args ...any) {
 		ds = append(ds, diag.Errorf(at, summary, detail, args...)...)
 	}
@@ -100,9 +100,9 @@ func (g *Program) check(in *providers.Instance, b providers.Body, taken map[stri
 	return ds
 }
 
-// Check finds what no platform would take, notes secrets, and pins the image. b is what is
+// check finds what no platform would take, notes secrets, and pins the image. b is what is
 // written in the task's block.
-func (t *Task) Check(in *providers.Instance, b providers.Body) diag.List {
+func (t *Task) check(in *providers.Instance, b providers.Body) diag.List {
 	var ds diag.List
 	if in.World.Secrets != nil {
 		for _, v := range t.SecretEnv(b) {
@@ -131,9 +131,9 @@ func (t *Task) Check(in *providers.Instance, b providers.Body) diag.List {
 	return ds
 }
 
-// Guard makes a resource refuse to change if the task's image couldn't be pinned. A registry that is
+// guard makes a resource refuse to change if the task's image couldn't be pinned. A registry that is
 // down then doesn't block commands that leave the resource alone.
-func (t *Task) Guard(r *plan.Resource) {
+func (t *Task) guard(r *plan.Resource) {
 	if why := t.Image.V.unpinned; why != "" {
 		r.Refuse = func(map[string]plan.Facts) string { return why }
 	}

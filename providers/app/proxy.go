@@ -21,7 +21,7 @@ type proxyBlock struct {
 }
 
 // routeList is a list in the form of the attribute routes of apps.
-type routeList []endpoint
+type routeList []declaredPort
 
 func (l *routeList) FromCty(v cty.Value) error {
 	var list []struct {
@@ -42,7 +42,7 @@ func (l *routeList) FromCty(v cty.Value) error {
 		if strings.ContainsFunc(r.Name+r.Host+r.Path+r.Health, unicode.IsControl) {
 			return fmt.Errorf("the route %q contains a control character", r.Name)
 		}
-		e := endpoint{route: r.Name, host: r.Host, path: r.Path}
+		e := declaredPort{route: r.Name, host: r.Host, path: r.Path}
 		if r.Port != nil {
 			e.port = *r.Port
 		}
@@ -53,7 +53,7 @@ func (l *routeList) FromCty(v cty.Value) error {
 
 // proxy is a resource that changes nothing: it makes a proxy's routes known to the checks.
 type proxy struct {
-	routes  []endpoint
+	routes  []declaredPort
 	follows bool
 }
 
@@ -82,7 +82,7 @@ func expandProxy(in *providers.Instance, b *proxyBlock) (providers.Expansion, di
 
 // routing has the ports of all declared apps, and the resources of all proxies.
 type routing struct {
-	ports   []endpoint
+	ports   []declaredPort
 	proxies []*plan.Resource
 }
 
@@ -90,7 +90,7 @@ func routingOf(rs []*plan.Resource) (out routing) {
 	for _, r := range rs {
 		switch s := r.Spec.(type) {
 		case Resource:
-			out.ports = append(out.ports, s.endpoints...)
+			out.ports = append(out.ports, s.ports...)
 		case proxy:
 			out.proxies = append(out.proxies, r)
 		}
@@ -99,15 +99,15 @@ func routingOf(rs []*plan.Resource) (out routing) {
 }
 
 // served returns the routes of a proxy, each with the app that it comes from, if any.
-func (g routing) served(p proxy) []endpoint {
-	free := slices.DeleteFunc(slices.Clone(g.ports), func(e endpoint) bool { return e.route == "" })
+func (g routing) served(p proxy) []declaredPort {
+	free := slices.DeleteFunc(slices.Clone(g.ports), func(e declaredPort) bool { return e.route == "" })
 	if p.follows {
 		return free
 	}
 	out := slices.Clone(p.routes)
 	for _, sameHost := range []bool{true, false} { // a configuration may give a route another host
 		for i, r := range out {
-			at := slices.IndexFunc(free, func(e endpoint) bool {
+			at := slices.IndexFunc(free, func(e declaredPort) bool {
 				return r.app == "" && e.route == r.route && e.port == r.port && (e.host == r.host || !sameHost)
 			})
 			if at >= 0 {
@@ -127,8 +127,8 @@ func checkRoutes(rs []*plan.Resource) diag.List {
 		return nil
 	}
 	var ds diag.List
-	var fixed []endpoint // routes on fixed ports
-	reached := map[endpointKey]bool{}
+	var fixed []declaredPort // routes on fixed ports
+	reached := map[portKey]bool{}
 	for _, r := range g.proxies {
 		p := r.Spec.(proxy)
 		served := g.served(p)
@@ -144,7 +144,7 @@ func checkRoutes(rs []*plan.Resource) diag.List {
 		if reached[e.key()] {
 			continue
 		}
-		at := slices.IndexFunc(fixed, func(r endpoint) bool { return e.port != 0 && r.port == e.port })
+		at := slices.IndexFunc(fixed, func(r declaredPort) bool { return e.port != 0 && r.port == e.port })
 		switch {
 		case at >= 0 && fixed[at].platform == e.platform && fixed[at].app != e.app:
 			ds = append(ds, diag.Warnf(e.portAt, "Host port of another app's route",
@@ -161,9 +161,9 @@ func checkRoutes(rs []*plan.Resource) diag.List {
 }
 
 // clashes refuses routes of one proxy that it can't tell apart.
-func clashes(served []endpoint, follows bool) (ds diag.List) {
-	seen := map[[3]string]endpoint{}
-	earlier := func(e endpoint, kind, value string) (endpoint, bool) {
+func clashes(served []declaredPort, follows bool) (ds diag.List) {
+	seen := map[[3]string]declaredPort{}
+	earlier := func(e declaredPort, kind, value string) (declaredPort, bool) {
 		key := [3]string{kind, value}
 		if follows {
 			key[2] = e.platform // it follows one of them

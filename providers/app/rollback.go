@@ -18,11 +18,11 @@ const (
 // replaces another one, whose versions are deleted with it.
 func (r Resource) Note(in plan.Input) map[string]string {
 	s := r.App.Compare(in)
-	replaces := s.Replacing || in.Owned != nil && in.Owned.ID != r.ID
+	replaces := s.Replacing || in.Owned != nil && in.Owned.ID != r.id
 	if !s.Asked || s.Unread != "" || s.Exists && s.Healthy == "" || !s.Exists && replaces {
 		return nil
 	}
-	noted := map[string]string{notedID: r.ID, notedVersion: s.Healthy}
+	noted := map[string]string{notedID: r.id, notedVersion: s.Healthy}
 	if s.ExternallyScaled {
 		noted[notedFree] = "true"
 	}
@@ -41,9 +41,10 @@ func (r returned) Queries() []plan.Query {
 	if r.noted[notedVersion] == "" {
 		return r.App.Queries()
 	}
-	q, _ := r.App.Stored(r.noted[notedVersion])
-	return append(r.App.Queries(), q)
+	return append(r.App.Queries(), QueriesOf(r.version)...)
 }
+
+func (r returned) version(ask Ask) (App, error) { return r.App.Revision(ask, r.noted[notedVersion]) }
 
 // Diff implements plan.Spec. A platform that doesn't answer may be the reason for the rollback, so
 // it doesn't keep the hosts from going back.
@@ -55,17 +56,16 @@ func (r returned) Diff(in plan.Input) plan.Change {
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}
-	case r.noted[notedID] != r.ID:
+	case r.noted[notedID] != r.id:
 		return stays("the rollout changed %s, and the block declares another app now", r.noted[notedID])
 	case s.Unread != "":
 		return stays("the platform doesn't answer (%s); run clusterform app rollback when it does", s.Unread)
 	case version == "" && s.Persistent:
 		return stays("removing it would delete its persistent volumes")
 	case version == "":
-		return r.remove(in, s)
+		return r.removal(in, s)
 	}
-	_, stored := r.App.Stored(version)
-	old, err := stored(in.Facts)
+	old, err := r.version((&Replay{Facts: in.Facts}).Ask)
 	if err != nil {
 		return plan.Change{Action: plan.None, Problem: fmt.Sprintf(
 			"The app can't be rolled back: %v. Declare the earlier version, and apply that.", err)}

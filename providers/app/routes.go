@@ -50,8 +50,8 @@ func (g *Program) routes(name string) (out []cty.Value) {
 	return out
 }
 
-// endpoint is a TCP port of an app, or a route of a proxy.
-type endpoint struct {
+// declaredPort is a TCP port of an app, or a route of a proxy.
+type declaredPort struct {
 	app               plan.Addr // "" for a route that is written out
 	platform, claim   string    // of the app
 	route, host, path string    // "" for a port without a route
@@ -59,18 +59,18 @@ type endpoint struct {
 	routeAt, portAt   diag.Range
 }
 
-type endpointKey struct {
+type portKey struct {
 	app   plan.Addr
 	route string
 	port  int
 }
 
-func (e endpoint) key() endpointKey { return endpointKey{e.app, e.route, e.port} }
+func (e declaredPort) key() portKey { return portKey{e.app, e.route, e.port} }
 
-func (e endpoint) address() string { return strings.ToLower(e.host) + e.path }
+func (e declaredPort) address() string { return strings.ToLower(e.host) + e.path }
 
 // named says whose it is, and where that is written unless at is zero.
-func (e endpoint) named(at diag.Range) string {
+func (e declaredPort) named(at diag.Range) string {
 	switch {
 	case e.app == "":
 		return fmt.Sprintf("the route %q", e.route)
@@ -80,11 +80,11 @@ func (e endpoint) named(at diag.Range) string {
 	return fmt.Sprintf("%s (%s:%d)", e.app, at.File, at.Start.Line)
 }
 
-// endpoints returns the ports of the app with this address and name.
-func (s *Spec) endpoints(addr plan.Addr, name string) (out []endpoint) {
+// declaredPorts returns the ports of the app with this address and name.
+func (s *Spec) declaredPorts(addr plan.Addr, name string) (out []declaredPort) {
 	for _, g := range s.programs() {
 		for _, p := range g.Ports {
-			e := endpoint{app: addr, platform: s.Platform.V.ID, claim: claimID(s.Platform.V.ID, name),
+			e := declaredPort{app: addr, platform: s.Platform.V.ID, claim: claimID(s.Platform.V.ID, name),
 				port: p.Host.V, portAt: p.Host.At}
 			if r := p.Route; r != nil {
 				e.route, e.host, e.path, e.routeAt = RouteName(name, p.Name), r.Host.V, r.Path.Or("/"), r.Range

@@ -105,13 +105,6 @@ type Volume struct {
 	ReadOnly providers.Attr[bool]           `cf:"read_only" doc:"the task can't write to it"`
 }
 
-// block is a Spec with the nested blocks of single platforms, whose fields have the platform's
-// own names.
-type block[M any] struct {
-	Spec
-	Marathon *M `cf:"marathon,block" doc:"settings of Marathon that other platforms don't have, under Marathon's names"`
-}
-
 // SecretEnv are the environment variables whose values are sensitive. b is what is written in the
 // task's block.
 func (t *Task) SecretEnv(b providers.Body) map[string]secret.Text {

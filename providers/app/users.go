@@ -19,8 +19,8 @@ type Usage struct {
 // ends is what the removal of the app ends. Its tasks know it by its name alone.
 func (r Resource) ends() []plan.End {
 	return []plan.End{
-		{Kind: claimKind, ID: r.ID, Shared: true},
-		{Kind: claimKind, ID: r.App.Name(), Shared: true, Users: r},
+		{Kind: Apps, ID: r.id, Shared: true},
+		{Kind: Apps, ID: r.App.Name(), Shared: true, Users: r},
 	}
 }
 
@@ -29,18 +29,18 @@ func (r Resource) ends() []plan.End {
 func (r Resource) Find(q *plan.Inquiry, lane string) (out []plan.User, unknown string) {
 	facts, _ := q.Facts(lane, r.Queries()...)
 	usage := r.App.Usage(facts)
-	platform := strings.TrimSuffix(r.ID, ":"+r.App.Name())
+	platform := strings.TrimSuffix(r.id, ":"+r.App.Name())
 	for name, owner := range usage.Dependents {
 		out = append(out, plan.User{Name: q.Owned("the app "+name, owner),
-			Is: []plan.Ident{{Kind: claimKind, ID: claimID(platform, name)}}})
+			Is: []plan.Ident{{Kind: Apps, ID: claimID(platform, name)}}})
 	}
 	g := q.Once("app: routing", func() any { return routingOf(q.Declared) }).(routing)
 	for _, p := range g.proxies {
 		for _, route := range p.Spec.(proxy).routes {
-			taken := slices.ContainsFunc(g.ports, func(e endpoint) bool {
+			taken := slices.ContainsFunc(g.ports, func(e declaredPort) bool {
 				// The rollout that added the app also added its routes, which go back with it.
-				undone := q.Rollback && e.claim == r.ID && e.route == route.route
-				return e.port == route.port && (undone || !q.Ends(plan.Ident{Kind: claimKind, ID: e.claim}))
+				undone := q.Rollback && e.claim == r.id && e.route == route.route
+				return e.port == route.port && (undone || !q.Ends(plan.Ident{Kind: Apps, ID: e.claim}))
 			})
 			if !taken && slices.Contains(usage.Ports, route.port) && !q.Destroys(p) {
 				out = append(out, plan.User{Name: fmt.Sprintf("the route %s of %s", route.address(), p.Addr)})

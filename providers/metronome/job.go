@@ -12,11 +12,12 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/definition"
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Job is a job as a plan sees it, and as commands act on it.
+// Job is a job on a Metronome.
 type Job struct {
 	*Handle
 	id    string
@@ -24,9 +25,11 @@ type Job struct {
 	def   definition.JSON
 	// hidden are the sensitive environment variables, which def has by name.
 	hidden map[string]secret.Text
+	// was is the id of its claim if its block is gone. abandoned says that the block of its
+	// Metronome is gone, too.
+	was       string
+	abandoned bool
 }
-
-const claimKind = "job"
 
 // Keys of a claim's data.
 const (
@@ -35,18 +38,8 @@ const (
 	secretsKey = "sensitive"
 )
 
-func jobBlock() providers.Block {
-	return providers.Define("job", "A program that Metronome runs once at a time, now or by a schedule", false, expandJob).Recognised(recognise)
-}
-
-func expandJob(in *providers.Instance, b *JobBlock) (providers.Expansion, diag.List) {
-	h, ok := in.World.Handles[b.Platform.V.ID].(*Handle)
-	if !ok {
-		return providers.Expansion{}, diag.Errorf(b.Platform.At, "Not a Metronome", "%s can't run jobs. Set platform to a metronome block, such as metronome.main.", b.Platform.V.ID)
-	}
-	if ds := b.Task.Check(in, in.Body); ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
+// AcceptJob implements app.JobPlatform.
+func (h *Handle) AcceptJob(in *providers.Instance, b *app.JobSpec) (app.Job, diag.List) {
 	w := &definition.Writer{In: in, Kind: "job", Root: "run"}
 	if define(w, b); !w.Diags.HasErrors() {
 		definition.Checker{Platform: "Metronome", Version: h.Version, Unknown: "refuse", Say: w.Say}.Check(fields(), w.Def, "")
@@ -54,21 +47,18 @@ func expandJob(in *providers.Instance, b *JobBlock) (providers.Expansion, diag.L
 		checkEnd(w, time.Now())
 	}
 	if w.Diags.HasErrors() {
-		return providers.Expansion{}, w.Diags
+		return nil, w.Diags
 	}
 	j := Job{Handle: h, id: fmt.Sprint(w.Def["id"]), owner: in.World.Name, def: w.Def, hidden: w.Hidden}
-	h.jobs.declare(j.id, j.Claim().ID)
-	r := in.Resource("", h.Hosts[0], j)
-	r.Via, r.Needs = h.Hosts[1:], []string{h.Ready}
-	b.Guard(r)
-	return providers.Expansion{Resources: []*plan.Resource{r}}, w.Diags
+	h.jobs.declare(j.id, h.Name+":"+j.id)
+	return j, w.Diags
 }
 
 // readOnly are fields that only answers have.
 var readOnly = []string{"activeRuns", "history", "historySummary"}
 
 // define writes the definition.
-func define(w *definition.Writer, b *JobBlock) {
+func define(w *definition.Writer, b *app.JobSpec) {
 	w.Native("metronome", readOnly)
 	if definition.Member(w.Def, "run") == nil {
 		w.Def["run"] = definition.JSON{}
@@ -106,7 +96,7 @@ func define(w *definition.Writer, b *JobBlock) {
 		run["volumes"] = volumes
 	}
 	if s := b.Schedule; s != nil {
-		s.define(w)
+		defineSchedule(w, s)
 	}
 }
 
@@ -119,8 +109,8 @@ func require(run definition.JSON) {
 	}
 }
 
-// define writes the schedule. Its attributes override those of the schedule in json one by one.
-func (s *scheduleBlock) define(w *definition.Writer) {
+// defineSchedule writes the schedule. Its attributes override those of the schedule in json one by one.
+func defineSchedule(w *definition.Writer, s *app.Schedule) {
 	if len(definition.Objects(w.Def["schedules"])) == 0 {
 		w.Set("schedules", s.Range, []any{definition.JSON{"id": "default"}})
 	}
@@ -239,23 +229,19 @@ func validateNetworks(run definition.JSON, container bool, say func(path, format
 // Name returns the job's name in Metronome.
 func (j Job) Name() string { return j.id }
 
-func (j Job) Claim() plan.Claim {
+func (j Job) Data() map[string]string {
 	var urls []string
 	for _, s := range j.API.Servers {
 		urls = append(urls, s.URL)
 	}
-	c := plan.Claim{Kind: claimKind, ID: j.Handle.Name + ":" + j.id, Shared: true, Coexists: true}
-	c.Data = map[string]string{nameKey: j.id, serversKey: strings.Join(urls, " ")}
+	data := map[string]string{nameKey: j.id, serversKey: strings.Join(urls, " ")}
 	if len(j.hidden) > 0 {
-		c.Data[secretsKey] = strings.Join(slices.Sorted(maps.Keys(j.hidden)), " ")
+		data[secretsKey] = strings.Join(slices.Sorted(maps.Keys(j.hidden)), " ")
 	}
-	return c
+	return data
 }
 
-var _ plan.Digester = Job{}
-
-// Digest implements plan.Digester: all that is declared, sensitive values included.
-func (j Job) Digest() string {
+func (j Job) Declared() string {
 	out := string(definition.Encoded(j.def))
 	for _, name := range slices.Sorted(maps.Keys(j.hidden)) {
 		out += "\n" + name + "=" + j.hidden[name].Reveal()
@@ -266,19 +252,19 @@ func (j Job) Digest() string {
 // orphan returns the removal of a job on this Metronome, even if the metronome block had
 // another name; nil for other claims.
 func (h *Handle) orphan(c plan.Claim) plan.Spec {
-	if c.Kind != claimKind {
+	if c.Kind != app.Jobs {
 		return nil
 	}
 	for url := range strings.FieldsSeq(c.Data[serversKey]) {
 		if slices.ContainsFunc(h.API.Servers, func(s steps.Server) bool { return s.URL == url }) {
-			return Job{Handle: h, id: c.Data[nameKey]}.removal(c, false)
+			return app.Removal(Job{Handle: h, id: c.Data[nameKey], owner: c.Configuration, was: c.ID}, c)
 		}
 	}
 	return nil
 }
 
-// abandoned returns the removal of a job whose metronome block is gone, too.
-func abandoned(c plan.Claim) plan.Spec {
+// abandoned returns a job whose metronome block is gone, too.
+func abandoned(_ string, c plan.Claim) app.Workload {
 	h := &Handle{jobs: &jobs{}}
 	for url := range strings.FieldsSeq(c.Data[serversKey]) {
 		h.API.Servers = append(h.API.Servers, steps.Server{URL: url})
@@ -286,5 +272,5 @@ func abandoned(c plan.Claim) plan.Spec {
 	if h.API.Proxied = true; len(h.API.Servers) == 0 {
 		return nil
 	}
-	return Job{Handle: h, id: c.Data[nameKey]}.removal(c, true)
+	return Job{Handle: h, id: c.Data[nameKey], owner: c.Configuration, was: c.ID, abandoned: true}
 }

@@ -7,62 +7,50 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/definition"
 	"github.com/clusterform/clusterform/steps"
 )
 
 func (j Job) Queries() []plan.Query { return []plan.Query{j.all(), steps.Clock{}} }
 
-func (j Job) Diff(in plan.Input) plan.Change {
+// Compare implements app.Workload.
+func (j Job) Compare(in plan.Input) app.State {
 	s, why, asked := j.read(in.Facts)
-	if !asked {
-		return plan.Change{Action: plan.Unknown}
+	as := j.jobs.declaredAs(j.id)
+	out := app.State{Platform: "Metronome", Asked: asked, Unread: why, Exists: s.def != nil, Owner: s.owner(),
+		Running: len(s.ActiveRuns), History: s.history(), Declared: as != "" && as != j.was, Abandoned: j.abandoned}
+	if !asked || j.was != "" {
+		return out
 	}
-	c := plan.Change{Action: plan.Update, Deltas: j.differs(s, in.Owned)}
+	out.Deltas = j.differs(s, in.Owned)
 	if next := j.upcoming(in.Facts); next != "" {
-		c.Notes = []string{next}
+		out.Notes = []string{next}
 	}
-	owner := s.owner()
-	switch {
-	case why != "":
-		c.Why = []string{"Metronome doesn't answer yet, so this is decided when it does: " + why}
-		if in.Owned == nil {
-			c.Action = plan.Create
-		}
-		c.Ops = []plan.Operation{j.create(true), j.replace()}
-	case s.def == nil:
-		c.Action, c.Ops = plan.Create, []plan.Operation{j.create(false)}
-	case owner != "" && owner != j.owner:
-		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The job %s belongs to the configuration %q. Use another name, or remove it there first.", j.id, owner)}
-	case len(c.Deltas) == 0:
-		return plan.NoChange()
-	default:
-		if in.Owned == nil && owner == "" {
-			c.Why = append(c.Why, "it exists already, and this configuration takes it over")
-		}
-		if n := len(s.ActiveRuns); n > 0 {
-			c.Notes = append(c.Notes, fmt.Sprintf("%s now, as it was defined before", runsNow(n)))
-		}
-		c.Ops = []plan.Operation{j.replace()}
+	return out
+}
+
+// Apply implements app.Workload.
+func (j Job) Apply(goal app.Goal, s app.State) (ops []plan.Operation) {
+	if goal == app.Remove {
+		return []plan.Operation{j.remove()}
+	}
+	if !s.Exists {
+		ops = append(ops, j.create(s.Unread != ""))
+	}
+	if s.Exists || s.Unread != "" {
+		ops = append(ops, j.replace())
 	}
 	if j.grace() != nil {
-		c.Ops = append(c.Ops, j.replaceRun())
+		ops = append(ops, j.replaceRun())
 	}
-	return c
+	return ops
 }
 
 // owner returns the configuration that a job is labelled for, "" for none.
 func (s shown) owner() string {
 	name, _ := definition.Member(s.def, "labels")[definition.OwnerLabel].(string)
 	return name
-}
-
-func runsNow(n int) string {
-	if n == 1 {
-		return "one run goes on"
-	}
-	return providers.Count(n, "run") + " go on"
 }
 
 // grace returns a field that API calls with schedules refuse, so that it needs its own call.
@@ -146,47 +134,20 @@ func (j Job) replaceRun() plan.Operation {
 	return j.call("set "+graceField+" of the job "+j.id, http.MethodPut, "/v1/jobs/"+j.id, func(s shown) bool { return len(j.differs(s, nil)) == 0 })
 }
 
-// removal removes a job by its claim in a ledger. abandoned says that the block of its
-// Metronome is gone, too.
-func (j Job) removal(c plan.Claim, abandoned bool) plan.Spec {
-	leave := func(why string) plan.Change { return plan.Change{Action: plan.Forget, Why: []string{why}} }
-	foreign := func(s shown) string {
-		if s.owner() == "" || s.owner() == c.Configuration {
-			return ""
-		}
-		return fmt.Sprintf("it now belongs to the configuration %q, and stays", s.owner())
+// remove deletes the job and ends its runs, unless another configuration has taken it over.
+func (j Job) remove() plan.Operation {
+	request := j.ask("/v1/jobs/" + j.id + "?stopCurrentJobRuns=true")
+	request.Method = http.MethodDelete
+	gone := func(f plan.Facts) (bool, string) {
+		now, why := j.now(f)
+		return now.def == nil && why == "", cmp.Or(why, "it is still there")
 	}
-	return providers.Removal{Asks: []plan.Query{j.all()}, Decide: func(f plan.Facts) plan.Change {
-		s, why, _ := j.read(f)
-		switch as := j.jobs.declaredAs(j.id); {
-		case c.Adopted:
-			return leave("it existed before clusterform, and stays")
-		case as != "" && as != c.ID:
-			return leave("another block declares it now")
-		case why != "" && abandoned:
-			return leave("its Metronome doesn't answer and is no longer declared, so it stays: " + why)
-		case why != "":
-			return plan.Change{Action: plan.Unknown, Notes: []string{"Metronome doesn't answer, so the job stays until an apply that reaches it: " + why}}
-		case s.def == nil:
-			return plan.Change{}
-		case foreign(s) != "":
-			return leave(foreign(s))
+	next := steps.Ensure(gone, func(f plan.Facts) (steps.Ask, string) {
+		now, why := j.now(f)
+		if other := now.owner(); other != "" && other != j.owner {
+			why = fmt.Sprintf("it now belongs to the configuration %q, and stays", other)
 		}
-		request := j.ask("/v1/jobs/" + j.id + "?stopCurrentJobRuns=true")
-		request.Method = http.MethodDelete
-		gone := func(f plan.Facts) (bool, string) {
-			now, why := j.now(f)
-			return now.def == nil && why == "", cmp.Or(why, "it is still there")
-		}
-		next := steps.Ensure(gone, func(f plan.Facts) (steps.Ask, string) {
-			now, why := j.now(f)
-			return request, cmp.Or(why, foreign(now))
-		})
-		call := steps.Call{What: "remove the job " + j.id, Watch: []plan.Query{j.one()}, Next: next}
-		out := plan.Change{Ops: []plan.Operation{call}}
-		if n := len(s.ActiveRuns); n > 0 {
-			out.Risk, out.Agreed = plan.Risk{Level: plan.Kills, Tasks: n}, true
-		}
-		return out
-	}}
+		return request, why
+	})
+	return steps.Call{What: "remove the job " + j.id, Watch: []plan.Query{j.one()}, Next: next}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/definition"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -111,12 +112,12 @@ type emptyBlock struct{}
 
 // standing is a provider whose metronome block is a service.
 func standing() providers.Provider {
-	p := Provider()
-	p.Blocks = []providers.Block{jobBlock(), providers.Define("metronome", "", false, func(in *providers.Instance, _ *emptyBlock) (providers.Expansion, diag.List) {
+	p := app.Provider(Kind())
+	p.Blocks = append(p.Blocks, providers.Define("metronome", "", false, func(in *providers.Instance, _ *emptyBlock) (providers.Expansion, diag.List) {
 		h := handle()
 		h.Name, h.Ready = string(in.Addr), string(in.Addr)
 		return providers.Expansion{Handle: h, Orphan: h.orphan, Resources: []*plan.Resource{in.Resource("service", "m1", linux.Service{Name: "metronome", Enabled: linux.On(), Running: linux.On()})}}, nil
-	})}
+	}))
 	return p
 }
 
@@ -165,10 +166,10 @@ func TestNextRuns(t *testing.T) {
 		"schedules": []any{definition.JSON{"id": "default", "cron": "0 2 * * 1-5", "timezone": "Europe/Berlin"}}}}
 	h := conformance.NewHost()
 	facts := plan.Facts{j.all().Key(): steps.HTTPFact{Status: 200, Body: []byte("[]")}, steps.Clock{}.Key(): h.Answer([]plan.Query{steps.Clock{}})[steps.Clock{}.Key()]}
-	first := j.Diff(plan.Input{Facts: facts}).Notes
+	first := j.Compare(plan.Input{Facts: facts}).Notes
 	now, _ := steps.Clock{}.In(facts)
 	facts[steps.Clock{}.Key()] = steps.ClockFact{Now: now.Now.AddDate(0, 1, 0)}
-	if later := j.Diff(plan.Input{Facts: facts}).Notes; len(first) != 1 || strings.Count(first[0], ", ") != 2 || !strings.Contains(first[0], " 02:00 CE") || first[0] == later[0] {
+	if later := j.Compare(plan.Input{Facts: facts}).Notes; len(first) != 1 || strings.Count(first[0], ", ") != 2 || !strings.Contains(first[0], " 02:00 CE") || first[0] == later[0] {
 		t.Errorf("%q, and a month later %q", first, later)
 	}
 }
@@ -176,7 +177,7 @@ func TestNextRuns(t *testing.T) {
 // A job isn't removed if another configuration has taken it over, before the plan or after it.
 func TestForeignJobStays(t *testing.T) {
 	j := Job{Handle: handle(), id: "report"}
-	removal := j.removal(plan.Claim{Configuration: "shop"}, false)
+	removal := j.orphan(plan.Claim{Kind: app.Jobs, ID: "metronome.main:report", Configuration: "shop", Data: j.Data()})
 	facts := func(owner string) plan.Facts {
 		job := definition.JSON{"id": "report", "labels": definition.JSON{definition.OwnerLabel: owner}}
 		return plan.Facts{

@@ -1,4 +1,4 @@
-// Package metronome has the blocks metronome and job.
+// Package metronome has the block metronome, and runs jobs on it: it implements app.JobPlatform.
 //
 // Metronome is the framework that runs jobs on Mesos, now or by a schedule. Nearly all of it on
 // hosts is in providers/framework; here are its variables and what is wrong with some of its
@@ -12,6 +12,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/framework"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -19,9 +20,22 @@ import (
 // Provider returns the provider of the metronome block.
 func Provider() providers.Provider {
 	block := providers.Define("metronome", "Metronome, the framework that runs jobs on Mesos, now or by a schedule", false, expand).Exporting(framework.Exports).Recognised(software.Recognise(nil))
-	orphans := software.Orphans()
-	orphans[claimKind] = abandoned
-	return providers.Provider{Name: "metronome", Blocks: []providers.Block{block, jobBlock()}, Orphans: orphans, Settle: software.Settle}
+	return providers.Provider{Name: "metronome", Blocks: []providers.Block{block}, Orphans: software.Orphans(),
+		Settle: software.Settle}
+}
+
+// Kind is Metronome as a kind of platform.
+func Kind() app.Kind {
+	return app.Kind{
+		Runs: app.Jobs, Block: "metronome", Schema: &nativeBlock{}, Recognise: recognise, Left: abandoned,
+		Doc: "what else a run has, under Metronome's names",
+		Of: func(handle any) app.Platform {
+			if h, ok := handle.(*Handle); ok {
+				return h
+			}
+			return nil
+		},
+	}
 }
 
 // Block is the schema of metronome.
@@ -35,8 +49,13 @@ type Handle struct {
 	Version *version.Version // github.com/hashicorp/go-version
 	Ready   string           // barrier that is done when an instance leads
 
-	jobs *jobs
+	jobs    *jobs
+	masters steps.API // without servers if the cluster isn't declared here
 }
+
+var _ app.JobPlatform = (*Handle)(nil)
+
+func (h *Handle) Reach() ([]string, string) { return h.Hosts, h.Ready }
 
 // lost are versions that look for their data in another place in ZooKeeper than those before
 // them, so that all jobs seem to be gone (changelog.md, 0.6.48).
@@ -55,7 +74,9 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	}
 	x := f.Expand(in)
 	h := &Handle{Name: string(in.Addr), API: f.API, Hosts: f.Hosts(), Version: f.Version, Ready: f.Ready(), jobs: &jobs{}}
-	h.API.Proxied = true
+	if h.API.Proxied = true; f.Mesos != nil {
+		h.masters = f.Mesos.Agents().API
+	}
 	x.Handle, x.Orphan = h, h.orphan
 	return x, ds
 }

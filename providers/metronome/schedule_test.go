@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/definition"
 )
 
@@ -14,8 +15,8 @@ func scheduled(t *testing.T, schedule args, more ...string) (job definition.JSON
 	resources, said := evaluate(t, standing(), nestedBlock("metronome", "main", nil)+
 		nestedBlock("job", "report", args{"platform": "metronome.main", "command": str("x")}, blocks...))
 	for _, r := range resources {
-		if j, ok := r.Spec.(Job); ok {
-			job = j.def
+		if j, ok := r.Spec.(app.JobResource); ok {
+			job = j.Job.(Job).def
 		}
 	}
 	return job, said

@@ -28,6 +28,6 @@ func All() []providers.Provider {
 		source.Provider(),
 		zookeeper.Provider(),
 		image.Provider(),
-		app.Provider[apps.Block](marathons.Kind()),
+		app.Provider(marathons.Kind(), metronome.Kind()),
 	}
 }

@@ -54,7 +54,7 @@ clusterform.`,
 				return func() { _ = term.Restore(fd, before) }, err
 			}
 		}
-		status, ds := s.Inside(s.ctx, args[0], which, args[1:], t)
+		status, ds := s.Exec(s.ctx, args[0], which, args[1:], t)
 		if ds != nil {
 			s.view.Diagnostics(ds)
 			return exitCode(ds)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	apps "github.com/clusterform/clusterform/providers/app"
@@ -35,27 +36,37 @@ func (a *app) appList() *cobra.Command {
 }
 
 func (a *app) appLogs() *cobra.Command {
+	return a.logs(apps.Apps, run.AppNames, &cobra.Command{
+		Use: "logs NAME", Short: "Shows what the tasks of an app write", Args: argsBetween(1, 1, "the name of an app"),
+		Long: `Shows the end of the standard output of every running task, each line after the host
+of its task. If no task runs, it shows the task that ended last. Agents must show the
+sandboxes of their tasks to clusterform's user.`,
+		Example: `  clusterform app logs web -follow
+  clusterform app logs web -failed -stderr -bytes=100000`})
+}
+
+// logs completes the command that shows the output of an app or a job.
+func (a *app) logs(block string, names func(*eval.Result) []string, c *cobra.Command) *cobra.Command {
 	var f hostFlags
 	var follow, stderr bool
-	last := 4096
-	c := &cobra.Command{Use: "logs NAME", Short: "Shows what the tasks of an app write", Args: argsBetween(1, 1, "the name of an app"),
-		Long: `Shows the end of the standard output of every running task, each line after the host
-of its task. Agents must show the sandboxes of their tasks to clusterform's user.`,
-		Example: `  clusterform app logs web -follow
-  clusterform app logs web -stderr -bytes=100000`}
+	o := apps.LogOptions{Stream: apps.Stdout, Bytes: 4096}
 	f.register(c.Flags())
 	c.Flags().BoolVar(&follow, "follow", false, "go on with what the tasks write from now on, until ^C")
 	c.Flags().BoolVar(&stderr, "stderr", false, "the standard error instead")
-	c.Flags().IntVar(&last, "bytes", last, "begin at most `N` bytes before the end")
-	c.ValidArgsFunction = completions(func() []string { return a.words(run.AppNames) })
+	c.Flags().BoolVar(&o.Failed, "failed", false, "the task that failed last, instead of those that run")
+	c.Flags().IntVar(&o.Bytes, "bytes", o.Bytes, "begin at most `N` bytes before the end")
+	c.ValidArgsFunction = completions(func() []string { return a.words(names) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		if last < 0 {
-			return a.fail(problem("Invalid flag value", "-bytes=%d: must not be negative.", last))
+		if o.Bytes < 0 {
+			return a.fail(problem("Invalid flag value", "-bytes=%d: must not be negative.", o.Bytes))
 		}
-		file, wait := "stdout", time.Duration(0)
 		if stderr {
-			file = "stderr"
+			o.Stream = apps.Stderr
 		}
+		if len(args) > 1 {
+			o.Run = args[1]
+		}
+		var wait time.Duration
 		if follow {
 			wait = time.Second
 		}
@@ -66,13 +77,15 @@ of its task. Agents must show the sandboxes of their tasks to clusterform's user
 		}
 		defer s.close()
 		rest := map[string]view.AppLog{} // lines that aren't complete yet, by task
-		ds := s.Logs(s.ctx, args[0], file, last, wait, func(written []apps.LogChunk) {
+		ds := s.Logs(s.ctx, block, args[0], o, wait, func(chunks []apps.LogChunk) {
 			var rows []view.AppLog
-			for _, w := range written {
-				for l := range strings.SplitSeq(rest[w.Task].Text+string(w.Text), "\n") {
-					rows = append(rows, view.AppLog{Task: w.Task, Host: w.Host, Container: w.Container, File: file, Text: l})
+			for _, c := range chunks {
+				t := c.Task
+				row := view.AppLog{Task: t.ID, Host: t.Host, Container: t.Container, File: o.Stream}
+				for row.Text = range strings.SplitSeq(rest[t.ID].Text+string(c.Text), "\n") {
+					rows = append(rows, row)
 				}
-				rows, rest[w.Task] = rows[:len(rows)-1], rows[len(rows)-1]
+				rows, rest[t.ID] = rows[:len(rows)-1], rows[len(rows)-1]
 			}
 			view.List(a.out, rows, asJSON)
 		})

@@ -10,12 +10,13 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	apps "github.com/clusterform/clusterform/providers/app"
 )
 
 func (a *app) jobCommand() *cobra.Command {
-	return a.parentOf("job", "Operations on jobs: list, run, history, stop", `Operations on the jobs of the configuration of this directory (or of -chdir). NAME is
+	return a.parentOf("job", "Operations on jobs: list, run, history, logs, stop", `Operations on the jobs of the configuration of this directory (or of -chdir). NAME is
 the label of a job block, with the key of its instance if it has several, or the
-job's name in Metronome.`, a.jobList(), a.jobRun(), a.jobHistory(), a.jobStop())
+job's name on its platform.`, a.jobList(), a.jobRun(), a.jobHistory(), a.jobLogs(), a.jobStop())
 }
 
 func (a *app) jobList() *cobra.Command {
@@ -34,7 +35,7 @@ func (a *app) jobRun() *cobra.Command {
 	var wait time.Duration
 	c := &cobra.Command{Use: "run NAME", Short: "Starts a run of a job now", Args: argsBetween(1, 1, "the name of a job"),
 		Long: `Starts a run of a job now, whatever its schedule says, and shows it. With -wait the
-command ends when the run does, and fails if the run failed.`,
+command ends when the run does. If the run failed, it fails and shows its last lines.`,
 		Example: `  clusterform job run report
   clusterform job run report -wait=30m`}
 	f.register(c.Flags())
@@ -61,6 +62,16 @@ func (a *app) jobHistory() *cobra.Command {
 		return list(ctx, a, f, ".", nil, func(s *session) ([]view.JobRun, diag.List) { return s.JobHistory(s.ctx, args[0], last) })
 	})
 	return c
+}
+
+func (a *app) jobLogs() *cobra.Command {
+	return a.logs(apps.Jobs, run.JobNames, &cobra.Command{
+		Use: "logs NAME [RUN]", Short: "Shows what a run of a job writes",
+		Args: argsBetween(1, 2, "the name of a job, and at most one run"),
+		Long: `Shows the end of the standard output of the run with this ID. Without an ID, it shows
+the runs that go on or, if there are none, the one that ended last.`,
+		Example: `  clusterform job logs report
+  clusterform job logs report -failed -stderr`})
 }
 
 func (a *app) jobStop() *cobra.Command {

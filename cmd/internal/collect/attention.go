@@ -45,11 +45,11 @@ func (c *collector) attention(all []need) {
 
 // containerImages returns the images that an app or a job runs.
 func containerImages(spec any) []string {
-	if r, ok := spec.(app.Resource); ok {
-		spec = r.App
-	}
-	if s, ok := spec.(interface{ Images() []string }); ok {
-		return s.Images()
+	switch r := spec.(type) {
+	case app.Resource:
+		return r.App.Images()
+	case app.JobResource:
+		return r.Job.Images()
 	}
 	return nil
 }

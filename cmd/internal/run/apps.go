@@ -12,15 +12,6 @@ import (
 	"github.com/clusterform/clusterform/steps/ssh"
 )
 
-// named finds an app.
-func (o *opened) named(ctx context.Context, name string) (*plan.Resource, diag.List) {
-	r, ds := named("app", apps(o.config), name, func(r *plan.Resource) string { return r.Spec.(app.Resource).App.Name() })
-	if ds != nil {
-		return nil, ds
-	}
-	return o.reached(ctx, r)[0], nil
-}
-
 // Apps tells how the apps are.
 func (s *Session) Apps(ctx context.Context) ([]view.App, diag.List) {
 	s.mu.Lock()
@@ -35,7 +26,7 @@ func (s *Session) Apps(ctx context.Context) ([]view.App, diag.List) {
 func askApps(list []*plan.Resource, asked map[string][]plan.Query) {
 	for _, r := range list {
 		a := r.Spec.(app.Resource).App
-		asked[r.Lane] = append(append(asked[r.Lane], a.Queries()...), a.Tasks())
+		asked[r.Lane] = append(append(asked[r.Lane], a.Queries()...), app.QueriesOf(a.Endpoints)...)
 	}
 }
 
@@ -49,10 +40,8 @@ func appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out []view.App)
 		st := a.Compare(plan.Input{Facts: facts[r.Lane], Owned: &plan.Claim{}})
 		row := view.App{Address: string(r.Addr), Name: a.Name(), Running: st.Running, Wanted: st.Wanted, State: "healthy"}
 		switch {
-		case st.Unread != "":
-			row.State = "unknown: " + st.Unread
-		case !st.Exists:
-			row.State = "not deployed"
+		case st.Problem() != "":
+			row.State = st.Problem()
 		case st.Deployment != "":
 			row.State = "changing: deployment " + st.Deployment
 		case st.Unhealthy != "":
@@ -62,7 +51,7 @@ func appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out []view.App)
 		if st.Exists && len(st.Deltas) > 0 {
 			row.State += ", differs from the configuration"
 		}
-		row.URLs, _ = a.URLs(facts[r.Lane])
+		row.URLs, _ = app.URLs(a, facts[r.Lane])
 		out = append(out, row)
 	}
 	return out
@@ -76,7 +65,7 @@ type Act func(app.Resource, app.Ask) (plan.Spec, error)
 func (s *Session) Act(ctx context.Context, name string, of Act, o plan.Options, how How) diag.List {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r, ds := s.named(ctx, name)
+	r, ds := s.named(ctx, app.Apps, name)
 	var spec plan.Spec
 	if ds == nil {
 		var err error
@@ -128,11 +117,12 @@ type executor interface {
 	Execute(ctx context.Context, host, line string, t ssh.Terminal) (status int, err error)
 }
 
-// Inside runs a command beside a task of an app, and returns its exit status.
-func (s *Session) Inside(ctx context.Context, name string, which app.Which, command []string, t ssh.Terminal) (status int, ds diag.List) {
+// Exec runs a command beside a task of an app, and returns its exit status.
+func (s *Session) Exec(ctx context.Context, name string, which app.Which, command []string,
+	t ssh.Terminal) (int, diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r, ds := s.named(ctx, name)
+	r, ds := s.named(ctx, app.Apps, name)
 	if ds != nil {
 		return 0, ds
 	}
@@ -140,10 +130,9 @@ func (s *Session) Inside(ctx context.Context, name string, which app.Which, comm
 	if !ok {
 		return 0, problem("No commands on hosts", "The hosts of this run can't run commands for a terminal.")
 	}
-	at, err := r.Spec.(app.Resource).App.Inside(s.asking(ctx, r.Lane), which, command, t.Kind != "")
-	if err == nil {
-		status, err = on.Execute(ctx, s.hostOf(at.Hosts), at.Line, t)
-	}
+	console := app.Console{Ask: s.asking(ctx, r.Lane), Terminal: t.Kind != "",
+		Shell: func(host []string, line string) (int, error) { return on.Execute(ctx, s.hostOf(host), line, t) }}
+	status, err := app.Exec(r.Spec.(app.Resource).App, console, which, command)
 	if err != nil {
 		ds = Ended(ctx, problem("Command can't run beside the task", "%s: %s", r.Addr, Sentence(err)))
 	}
@@ -162,15 +151,24 @@ func (o *opened) hostOf(names []string) string {
 	return names[0]
 }
 
-// Logs passes on what the tasks of an app write. With follow, it continues until the context ends.
-func (s *Session) Logs(ctx context.Context, name, file string, last int, follow time.Duration, tell func([]app.LogChunk)) diag.List {
+// Logs passes on what the tasks of an app or a job write. With follow, it continues until the context ends.
+func (s *Session) Logs(ctx context.Context, block, name string, o app.LogOptions, follow time.Duration,
+	tell func([]app.LogChunk)) diag.List {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r, ds := s.named(ctx, name)
+	r, ds := s.named(ctx, block, name)
 	if ds != nil {
 		return ds
 	}
-	next, err := r.Spec.(app.Resource).App.Logs(s.asking(ctx, r.Lane), file, last)
+	tasks, next, err := app.Logs(workload(r), s.asking(ctx, r.Lane), o)
+	if err == nil && !slices.ContainsFunc(tasks, func(t app.Instance) bool { return !t.Ended() }) {
+		follow = 0
+		ds = diag.List{{Severity: diag.Warning, Summary: "Task has ended",
+			Detail: "This is the output of " + tasks[0].ID + ", which no longer runs."}}
+	}
+	if block == app.Jobs || o.Failed {
+		ds = nil // as expected
+	}
 	for err == nil {
 		var written []app.LogChunk
 		if written, err = next(); err != nil {
@@ -180,7 +178,7 @@ func (s *Session) Logs(ctx context.Context, name, file string, last int, follow 
 			continue
 		}
 		if follow == 0 {
-			return nil
+			return ds
 		}
 		select {
 		case <-ctx.Done():

@@ -4,12 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers/metronome"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // Jobs tells how the jobs are.
@@ -24,33 +25,34 @@ func (s *Session) Jobs(ctx context.Context) (out []view.Job, ds diag.List) {
 	facts, errs := s.read(ctx, asked)
 	for _, r := range list {
 		if facts[r.Lane] != nil {
-			j := r.Spec.(metronome.Job)
-			out = append(out, view.Job{Address: string(r.Addr), Name: j.Name(), State: j.State(facts[r.Lane])})
+			j := workload(r)
+			st := j.Compare(plan.Input{Facts: facts[r.Lane]})
+			out = append(out, view.Job{Address: string(r.Addr), Name: j.Name(), Problem: st.Problem(),
+				Differs: st.Exists && len(st.Deltas) > 0, Active: st.Running, History: st.History})
 		}
 	}
 	return out, Ended(ctx, hostProblems(errs))
 }
 
 // runs finds a job and reads its runs.
-func (s *Session) runs(ctx context.Context, name string) (*plan.Resource, []metronome.Run, diag.List) {
-	r, ds := named("job", jobs(s.config), name, func(r *plan.Resource) string { return r.Spec.(metronome.Job).Name() })
+func (s *Session) runs(ctx context.Context, name string) (*plan.Resource, []app.Run, diag.List) {
+	r, ds := s.named(ctx, app.Jobs, name)
 	if ds != nil {
 		return nil, nil, ds
 	}
-	r = s.reached(ctx, r)[0]
 	runs, ds := s.runsOf(ctx, r)
 	return r, runs, ds
 }
 
-func (s *Session) runsOf(ctx context.Context, r *plan.Resource) ([]metronome.Run, diag.List) {
-	j := r.Spec.(metronome.Job)
-	facts, errs := s.read(ctx, map[string][]plan.Query{r.Lane: {j.History()}})
+func (s *Session) runsOf(ctx context.Context, r *plan.Resource) ([]app.Run, diag.List) {
+	j := r.Spec.(app.JobResource).Job
+	facts, errs := s.read(ctx, map[string][]plan.Query{r.Lane: app.QueriesOf(j.Runs)})
 	if err := errs[r.Lane]; err != nil {
 		return nil, Ended(ctx, diag.List{HostProblem(r.Lane, err)})
 	}
-	runs, why := j.Runs(facts[r.Lane])
-	if why != "" {
-		return nil, problem("Runs can't be read", "%s", why)
+	runs, err := j.Runs((&app.Replay{Facts: facts[r.Lane]}).Ask)
+	if err != nil {
+		return nil, problem("Runs can't be read", "%s", Sentence(err))
 	}
 	return runs, nil
 }
@@ -72,7 +74,7 @@ func (s *Session) RunJob(ctx context.Context, name string, end time.Duration) ([
 	if ds != nil {
 		return nil, ds
 	}
-	j := r.Spec.(metronome.Job)
+	j := r.Spec.(app.JobResource).Job
 	lane, err := s.lanes.Open(ctx, r.Lane)
 	if err != nil {
 		return nil, diag.List{HostProblem(r.Lane, err)}
@@ -85,7 +87,7 @@ func (s *Session) RunJob(ctx context.Context, name string, end time.Duration) ([
 		}
 	}, j.Start(known, end))
 	runs, ds := s.runsOf(ctx, r)
-	begun := metronome.Begun(runs, known)
+	begun := app.Begun(runs, known)
 	switch {
 	case err != nil && begun == nil:
 		return nil, Ended(ctx, problem("Job doesn't run", "%s: %s", r.Addr, Sentence(err)))
@@ -94,9 +96,10 @@ func (s *Session) RunJob(ctx context.Context, name string, end time.Duration) ([
 	case err != nil && begun.Active():
 		ds = Ended(ctx, problem("Run hasn't ended", "Run %s of %s still goes on after %s. To stop it: clusterform job stop.", begun.ID, r.Addr, end))
 	case begun.State == "FAILED":
-		ds = problem("Run failed", "Run %s of %s failed. The sandbox of its task on the agent has what it wrote.", begun.ID, r.Addr)
+		ds = problem("Run failed", "%s", strings.TrimSpace(fmt.Sprintf("Run %s of %s failed.\n%s",
+			begun.ID, r.Addr, app.LastLines(j, s.asking(ctx, r.Lane), begun.ID))))
 	}
-	return view.JobRuns([]metronome.Run{*begun}), ds
+	return view.JobRuns([]app.Run{*begun}), ds
 }
 
 // StopJob carries out a plan that ends the runs of a job, or the one that is named.
@@ -105,7 +108,7 @@ func (s *Session) StopJob(ctx context.Context, name, one string, o plan.Options,
 	defer s.mu.Unlock()
 	r, runs, ds := s.runs(ctx, name)
 	if one != "" {
-		if runs = slices.DeleteFunc(runs, func(x metronome.Run) bool { return x.ID != one }); ds == nil && len(runs) == 0 {
+		if runs = slices.DeleteFunc(runs, func(x app.Run) bool { return x.ID != one }); ds == nil && len(runs) == 0 {
 			ds = problem("Unknown run", "%s has no run %s. See clusterform job history.", r.Addr, one)
 		}
 	}
@@ -113,5 +116,5 @@ func (s *Session) StopJob(ctx context.Context, name, one string, o plan.Options,
 		s.view.Diagnostics(ds)
 		return ds
 	}
-	return s.alone(ctx, r, r.Spec.(metronome.Job).Stopped(runs), o, how)
+	return s.alone(ctx, r, r.Spec.(app.JobResource).Stopped(runs), o, how)
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/metronome"
 )
 
 // resourcesOf are the resources of a configuration with specs of one type.
@@ -22,7 +21,7 @@ func resourcesOf[S plan.Spec](res *eval.Result) (list []*plan.Resource) {
 }
 
 func apps(res *eval.Result) []*plan.Resource { return resourcesOf[app.Resource](res) }
-func jobs(res *eval.Result) []*plan.Resource { return resourcesOf[metronome.Job](res) }
+func jobs(res *eval.Result) []*plan.Resource { return resourcesOf[app.JobResource](res) }
 
 // AppNames are the apps of a configuration as commands take them, and JobNames the jobs: the
 // labels of their blocks, with the keys of instances.
@@ -48,12 +47,24 @@ func (o *opened) reached(ctx context.Context, list ...*plan.Resource) []*plan.Re
 	})
 }
 
+// workload returns the app or the job of a resource.
+func workload(r *plan.Resource) app.Workload {
+	if j, ok := r.Spec.(app.JobResource); ok {
+		return j.Job
+	}
+	return r.Spec.(app.Resource).App
+}
+
 // named finds an app or job by its address, its label, or its name on the platform.
-func named(block string, list []*plan.Resource, name string, there func(*plan.Resource) string) (*plan.Resource, diag.List) {
+func (o *opened) named(ctx context.Context, block, name string) (*plan.Resource, diag.List) {
+	list := apps(o.config)
+	if block == app.Jobs {
+		list = jobs(o.config)
+	}
 	known := labels(block, list)
 	for i, r := range list {
-		if own := there(r); name == string(r.Addr) || name == known[i] || name == own || "/"+name == own {
-			return r, nil
+		if own := workload(r).Name(); name == string(r.Addr) || name == known[i] || name == own || "/"+name == own {
+			return o.reached(ctx, r)[0], nil
 		}
 	}
 	hint := ""

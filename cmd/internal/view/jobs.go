@@ -4,13 +4,16 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/clusterform/clusterform/providers/metronome"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
-// Job is how a job is in Metronome.
+// Job is how a job is on its platform.
 type Job struct {
 	Address, Name string
-	metronome.State
+	Problem       string // why nothing is known of it, or that it doesn't exist
+	Differs       bool   // from its block
+	Active        int    // runs that go on
+	app.History
 }
 
 func (j Job) object() map[string]any {
@@ -41,10 +44,10 @@ func (j Job) cells() []string {
 }
 
 // JobRun is a run of a job.
-type JobRun metronome.Run
+type JobRun app.Run
 
 // JobRuns are several.
-func JobRuns(runs []metronome.Run) (out []JobRun) {
+func JobRuns(runs []app.Run) (out []JobRun) {
 	for _, r := range runs {
 		out = append(out, JobRun(r))
 	}

@@ -11,11 +11,9 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Restart implements app.App. The call may be made twice: it is done when all tasks have a
+// restart replaces all tasks. The call may be made twice: it is done when all tasks have a
 // version that is newer than the one that was read.
-func (a App) Restart(s app.State) (app.State, []plan.Operation) {
-	s.Replaces, s.Wanted = true, max(s.Running, 1)
-	s.Least, s.Accepted = a.least(s)
+func (a App) restart(s app.State) steps.Call {
 	done := func(f plan.Facts) (bool, string) {
 		now, why := a.now(f)
 		switch {
@@ -33,18 +31,12 @@ func (a App) Restart(s app.State) (app.State, []plan.Operation) {
 		now, why := a.now(f)
 		return a.put(a.successor(now, s.Interrupted).label(now.with(nil)), false), cmp.Or(why, now.missing())
 	})
-	return s, []plan.Operation{a.call("restart "+a.id, func(f plan.Facts, t steps.Turn) steps.Move {
+	return a.call("restart "+a.id, func(f plan.Facts, t steps.Turn) steps.Move {
 		m := ensure(f, t)
 		m.Settle = steady
 		return m
-	})}
+	})
 }
 
-// Images implements app.App.
+// Images implements app.Workload.
 func (a App) Images() []string { return definition.Images(a.def) }
-
-func (a App) Scaled(instances int) app.App {
-	a.def = copied(a.def)
-	a.def["instances"] = float64(instances)
-	return a
-}

@@ -83,14 +83,15 @@ func (m *Marathons) remember(h *marathon.Handle) {
 // Kind is Marathon as a kind of platform.
 func (m *Marathons) Kind() app.Kind {
 	return app.Kind{
-		Recognise: recognise,
+		Runs: app.Apps, Block: "marathon", Schema: &Block{}, Recognise: recognise,
+		Doc: "settings of Marathon that other platforms don't have, under Marathon's names",
 		Of: func(handle any) app.Platform {
 			if h, ok := handle.(*marathon.Handle); ok {
 				return m.on(h)
 			}
 			return nil
 		},
-		Left: func(platform string, c plan.Claim) app.App {
+		Left: func(platform string, c plan.Claim) app.Workload {
 			servers := strings.Fields(c.Data[serversKey])
 			if len(servers) == 0 {
 				return nil
@@ -106,7 +107,7 @@ func (m *Marathons) Kind() app.Kind {
 				}
 			}
 			m.mu.Unlock()
-			def := object{"id": c.Data[nameKey]}
+			def := object{"id": c.Data[nameKey], "labels": object{ownerLabel: c.Configuration}}
 			if c.Data[podKey] != "" {
 				def["containers"] = object{}
 			}
@@ -132,7 +133,7 @@ type Platform struct {
 	seen *Marathons
 }
 
-var _ app.Platform = Platform{}
+var _ app.AppPlatform = Platform{}
 
 func (m *Marathons) on(h *marathon.Handle) Platform {
 	own := *h
@@ -204,6 +205,20 @@ type App struct {
 var _ app.App = App{}
 
 func (a App) Name() string { return a.id }
+
+// Apply implements app.Workload.
+func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
+	call := a.deploy
+	switch goal {
+	case app.Follow:
+		call = a.follow
+	case app.Restart:
+		call = a.restart
+	case app.Remove:
+		call = a.remove
+	}
+	return []plan.Operation{call(s)}
+}
 
 // is reports whether a claim is about this app, whatever the name of its Marathon's block was.
 func (a App) is(c plan.Claim) bool {

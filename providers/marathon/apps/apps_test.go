@@ -27,7 +27,7 @@ func handle(v string) *marathon.Handle {
 // declare expands an app block on a Marathon of some version.
 func declare(t *testing.T, v string, b providers.Body) (*plan.Resource, diag.List) {
 	t.Helper()
-	p := app.Provider[Block]((&Marathons{}).Kind())
+	p := app.Provider((&Marathons{}).Kind())
 	b.Set("platform", providers.RefTo("marathon.main"), "")
 	in := &providers.Instance{Addr: "app.web", Block: "app.web", Type: "app", Label: "web", Range: diag.Range{File: "x.cf.hcl"}, Body: b,
 		World: &providers.World{Name: "shop", Handles: map[string]any{"marathon.main": handle(v)}}}
@@ -126,7 +126,10 @@ func TestReplaces(t *testing.T) {
 		t.Fatal(ds)
 	}
 	def := r.Spec.(app.Resource).App.(App).def
-	for change, want := range map[string]app.State{
+	for change, want := range map[string]struct {
+		Replaces, Accepted bool
+		Least, Wanted      int
+	}{
 		`"instances":3`:                                  {Least: 2, Wanted: 3},
 		`"instances":0`:                                  {Least: 0, Wanted: 0, Accepted: true},
 		`"cpus":0.2`:                                     {Replaces: true, Least: 2, Wanted: 2},
@@ -146,7 +149,7 @@ func TestReplaces(t *testing.T) {
 			t.Errorf("%s: %v", change, ds)
 			continue
 		}
-		got := r.Spec.(app.Resource).App.Compare(plan.Input{Facts: listed(running(def))})
+		got := r.Spec.(app.Resource).State(plan.Input{Facts: listed(running(def))})
 		if len(got.Deltas) == 0 || got.Replaces != want.Replaces || got.Least != want.Least || got.Wanted != want.Wanted || got.Accepted != want.Accepted || got.Running != 2 {
 			t.Errorf("%s: %+v", change, got)
 		}
@@ -366,7 +369,7 @@ func TestRemovalWithoutAnswer(t *testing.T) {
 	seen := &Marathons{}
 	silent := plan.Facts{Platform{Handle: handle("1.10.26")}.all().Key(): steps.HTTPFact{Error: "connection refused"}}
 	claim := plan.Claim{Kind: "app", ID: "marathon.main:/web", Data: map[string]string{nameKey: "/web", serversKey: "http://m1:8080"}}
-	orphan := app.Provider[Block](seen.Kind()).Orphans["app"]
+	orphan := app.Provider(seen.Kind()).Orphans["app"]
 	for _, want := range []plan.Action{plan.Forget, plan.Unknown} {
 		if c := orphan(claim).Diff(plan.Input{Facts: silent, Owned: &claim}); c.Action != want || !strings.Contains(strings.Join(append(c.Why, c.Notes...), ""), "connection refused") {
 			t.Errorf("%+v, want %s", c, want)
@@ -469,7 +472,7 @@ func TestChangeDuringRollback(t *testing.T) {
 			{"id": "/a", "cmd": "old", "version": "2026-12-22T03:31:12.476Z", "instances": 1, "healthChecks": [{}], "deployments": [{"id": "d"}], "versionInfo": {"lastConfigChangeAt": "2026-12-22T03:31:12.476Z"},
 			"tasks": [{"id": "t1", "version": "2026-12-22T03:30:00.000Z", "state": "TASK_RUNNING"}]}]}`)}}
 	}
-	call := a.Deploy(app.State{Exists: true, Replaces: true, Running: 1, Supersede: true})[0].(steps.Call)
+	call := a.deploy(app.State{Exists: true, Replaces: true, Running: 1, Supersede: true})
 	for state, want := range map[string]string{"TASK_RUNNING": "", "TASK_STAGING": "the end of deployment d (-force cancels it)"} {
 		if missing := call.Next(facts(state), steps.Turn{}).Needs; missing != want {
 			t.Errorf("beside %s of another app, it waits for %q, want %q", state, missing, want)
@@ -497,7 +500,7 @@ func TestEndlessRollback(t *testing.T) {
 		{"an old task ends", "TASK_KILLING", "3", ""},
 		{"all must stay", "TASK_RUNNING", "6", ""},
 	} {
-		next := a.Follow(app.State{Running: 3, Supersede: true})[0].(steps.Call).Next
+		next := a.follow(app.State{Running: 3, Supersede: true}).Next
 		f, got := facts(c.last, c.instances), ""
 		if next(f, steps.Turn{Stalled: true}).Try != nil {
 			t.Errorf("%s: it doesn't wait", c.name)

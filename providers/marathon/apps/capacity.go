@@ -163,15 +163,20 @@ type config struct {
 	Features    []string
 	EnforceRole string `json:"new_group_enforce_role"`
 	Master      string `json:"mesos_leader_ui_url"`
+	framework   string
 }
 
 // info are the flags of Marathon; nil where they aren't known.
 func (a App) info(f plan.Facts) *config {
 	var view struct {
-		Config *config `json:"marathon_config"`
+		FrameworkID string
+		Config      *config `json:"marathon_config"`
 	}
 	if answer, _ := a.ask(infoPath).In(f); problem(answer) != "" || json.Unmarshal(answer.Body, &view) != nil {
 		return nil
+	}
+	if view.Config != nil {
+		view.Config.framework = view.FrameworkID
 	}
 	return view.Config
 }

@@ -84,7 +84,7 @@ func TestNoRoomForNewVersion(t *testing.T) {
 		old := running(a.def)
 		old["cmd"] = "old"
 		a, f := onAgents(t, definition, agents, mesos.DeclaredAgents{}, old)
-		if got := a.Compare(plan.Input{Facts: f}).Impossible; !says(got, want) {
+		if got := (app.Resource{App: a}).State(plan.Input{Facts: f}).Impossible; !says(got, want) {
 			t.Errorf("%s: %q", settings, got)
 		}
 	}
@@ -102,7 +102,7 @@ func TestRoom(t *testing.T) {
 		{`"role":"shop","disk":1,` + volume, "a task needs 1001 of disk"},
 	} {
 		a, f := onAgents(t, `{"id":"/shop/a","cmd":"x",`+c.settings+"}", agents, mesos.DeclaredAgents{})
-		if got := a.Compare(plan.Input{Facts: f}).Impossible; !says(got, c.want) {
+		if got := (app.Resource{App: a}).State(plan.Input{Facts: f}).Impossible; !says(got, c.want) {
 			t.Errorf("%s: %q", c.settings, got)
 		}
 	}
@@ -163,7 +163,7 @@ func TestDeclaredAgents(t *testing.T) {
 		{`{"id":"/a","cmd":"x","cpus":5}`, mesos.DeclaredAgents{Count: 4}, "", "don't list one declared agent"},
 	} {
 		a, f := onAgents(t, c.definition, agents, c.declared)
-		if s := a.Compare(plan.Input{Facts: f}); !says(s.Impossible, c.refused) || !says(s.Unchecked, c.unchecked) {
+		if s := (app.Resource{App: a}).State(plan.Input{Facts: f}); !says(s.Impossible, c.refused) || !says(s.Unchecked, c.unchecked) {
 			t.Errorf("%+v: %q, %q", c, s.Impossible, s.Unchecked)
 		}
 	}
@@ -197,8 +197,8 @@ func TestPortHeld(t *testing.T) {
 			next, _ := onAgents(t, on("/old", c.next), held, mesos.DeclaredAgents{})
 			a.seen.declare(next)
 		}
-		if c.in.Facts = f; !says(a.Compare(c.in).Impossible, c.want) {
-			t.Errorf("%s: %q", name, a.Compare(c.in).Impossible)
+		if c.in.Facts = f; !says(app.Resource{App: a}.State(c.in).Impossible, c.want) {
+			t.Errorf("%s: %q", name, app.Resource{App: a}.State(c.in).Impossible)
 		}
 	}
 }

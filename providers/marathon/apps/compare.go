@@ -255,9 +255,10 @@ func (a App) read(f plan.Facts) (s shown, why string, asked bool) {
 	}
 	if raw, there := l.apps[a.id]; err == nil && there && !isPod(a.def) {
 		s, err = parse(raw)
-		if tasks, ok := a.tasks().In(f); ok && err == nil && problem(tasks) == "" { // status asks for them
-			err = json.Unmarshal(tasks.Body, &struct{ Tasks *[]task }{&s.Tasks})
-			s.dropStaleHealth()
+		if _, asked := a.one().In(f); asked { // see Endpoints
+			if exact, why := a.now(f); why == "" && exact.def != nil {
+				s = exact
+			}
 		}
 		own := member(a.def, "labels")[ownerLabel]
 		s.ours = !slices.ContainsFunc(s.Deployments, func(d struct{ ID string }) bool {
@@ -355,13 +356,11 @@ func (a App) Compare(in plan.Input) app.State {
 	out.Replacing = slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return !a.is(c) })
 	if !out.Exists { // or nothing is known of it
 		out.Deltas = a.differs(shown{}, in)
-		out.Impossible, out.Unchecked = a.unplaceable(in, s, 0)
-		out.Impossible = cmp.Or(a.taken(in.Facts), a.enforced(in.Facts), a.disabled(in.Facts), out.Impossible)
 		return out
 	}
 	out.Owner = s.owner()
 	out.Persistent, _ = volumesOf(s.def)
-	out.Running, out.Wanted, out.Unhealthy = s.TasksRunning, s.Instances, s.unhealthy()
+	out.Running, out.Instances, out.Wanted, out.Unhealthy = s.TasksRunning, s.Instances, s.Instances, s.unhealthy()
 	if len(s.Deployments) > 0 {
 		out.Deployment, out.Supersede, out.Forced = s.Deployments[0].ID, s.ours && in.Owned != nil || in.Force, in.Force
 	}
@@ -374,17 +373,29 @@ func (a App) Compare(in plan.Input) app.State {
 	if out.Unhealthy != "" && (in.Interrupted || s.TasksRunning == 0) || len(s.Deployments) > 0 {
 		out.Healthy = recordOf(s.def).healthy
 	}
-	if len(out.Deltas) > 0 && !a.left {
-		out.Least, out.Accepted = a.least(out)
-		kept := 0
-		if out.Replaces {
-			kept = out.Least
-		}
-		out.Impossible, out.Unchecked = a.unplaceable(in, s, kept)
-		out.Impossible = cmp.Or(a.otherVolumes(s), a.disabled(in.Facts), out.Impossible)
-		out.NoHealthCheck = len(healthChecks(a.def)) == 0 && a.def["readinessChecks"] == nil
-	}
 	return out
+}
+
+// Capacity implements app.App.
+func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
+	now, _, _ := a.read(in.Facts)
+	refused, kept := "", 0
+	if s.Exists {
+		c.Least, c.Accepted = a.least(s)
+		c.NoHealthCheck = len(healthChecks(a.def)) == 0 && a.def["readinessChecks"] == nil
+		refused = a.otherVolumes(now)
+	} else {
+		refused = cmp.Or(a.taken(in.Facts), a.enforced(in.Facts))
+	}
+	if s.Replaces {
+		kept = c.Least
+	} else if s.Exists {
+		a.def = maps.Clone(a.def)
+		a.def["instances"] = float64(s.Wanted)
+	}
+	c.Impossible, c.Unchecked = a.unplaceable(in, now, kept)
+	c.Impossible = cmp.Or(refused, a.disabled(in.Facts), c.Impossible)
+	return c
 }
 
 // keeps returns how many healthy tasks a deployment keeps, by the upgrade strategy of a whole

@@ -128,12 +128,10 @@ func (a App) together() []plan.Query {
 	return []plan.Query{a.each(), a.queue(), a.deployments()}
 }
 
-// Deploy implements app.App. Apps that are deployed at the same time share one deployment. If
+// deploy sends the definition. Apps that are deployed at the same time share one deployment. If
 // only the number of instances changes, only that number is sent: the rest of a definition that
-// somebody else wrote might replace tasks. Deploy waits for deployments of others, and for those
+// somebody else wrote might replace tasks. The call waits for deployments of others, and for those
 // of this configuration that still replace tasks of other apps, unless it is forced to cancel them.
-func (a App) Deploy(s app.State) []plan.Operation { return []plan.Operation{a.deploy(s)} }
-
 func (a App) deploy(s app.State) steps.Call {
 	var as plan.Input
 	scales := s.Exists && !s.Replaces
@@ -276,9 +274,9 @@ func (a App) cancel(now shown) *steps.Ask {
 	return &q
 }
 
-// Follow implements app.App. It sends nothing while the deployment goes on, and only continues those
+// follow sends nothing while the deployment goes on, and only continues those
 // of this configuration. If that of an interrupted run fails, the app goes back.
-func (a App) Follow(s app.State) []plan.Operation {
+func (a App) follow(s app.State) steps.Call {
 	call := a.call("finish the deployment of "+a.id, func(f plan.Facts, t steps.Turn) steps.Move {
 		now, why := a.now(f)
 		m := steps.Move{State: why, Settle: steady}
@@ -304,22 +302,22 @@ func (a App) Follow(s app.State) []plan.Operation {
 	call.Watch, call.Retry = a.together(), 2*steady
 	call.Merge = steps.Merge{Key: a.deployments().Key(), Limit: most}
 	call.Undo = a.undo(s, func(now shown) string { return unfinished(s, now) })
-	return []plan.Operation{call}
+	return call
 }
 
-// Remove implements app.App. It needs no force while a deployment runs.
-func (a App) Remove(owner string) []plan.Operation {
+// remove needs no force while a deployment runs.
+func (a App) remove(app.State) steps.Call {
 	gone := func(f plan.Facts) (bool, string) {
 		now, why := a.now(f)
 		return now.def == nil && why == "", cmp.Or(why, "it is still there")
 	}
-	return []plan.Operation{a.call("remove "+a.id, steps.Ensure(gone, func(f plan.Facts) (steps.Ask, string) {
+	return a.call("remove "+a.id, steps.Ensure(gone, func(f plan.Facts) (steps.Ask, string) {
 		now, why := a.now(f)
-		if other := now.owner(); other != "" && other != owner {
+		if other := now.owner(); other != "" && other != member(a.def, "labels")[ownerLabel] {
 			why = fmt.Sprintf("it now belongs to the configuration %q, and stays", other)
 		}
 		return a.request(http.MethodDelete, a.path(), nil), why
-	}))}
+	}))
 }
 
 // settled judges an app by its tasks: the end of a deployment proves little.

@@ -36,7 +36,7 @@ type podInstance struct {
 // task returns an instance as if it were the task of an app.
 func (i podInstance) task() task {
 	_, version, _ := strings.Cut(i.SpecReference, "::versions/")
-	t := task{ID: i.ID, Version: inMilliseconds(version), State: "TASK_STAGING"}
+	t := task{ID: i.ID, Version: inMilliseconds(version), State: "TASK_STAGING", Host: i.Host, SlaveID: i.AgentID}
 	runs, reported := i.Status == "STABLE" || i.Status == "DEGRADED", true
 	if runs {
 		t.State = "TASK_RUNNING"
@@ -56,6 +56,16 @@ func (i podInstance) task() task {
 	}
 	if !reported {
 		t.Health = nil
+	}
+	for _, c := range i.Containers {
+		own := t
+		own.ID, own.State, own.container, own.containers = c.Task, c.Status, c.Name, nil
+		for _, e := range c.Endpoints {
+			if e.Port > 0 {
+				own.Ports, own.portNames = append(own.Ports, e.Port), append(own.portNames, e.Name)
+			}
+		}
+		t.containers = append(t.containers, own)
 	}
 	return t
 }
@@ -114,20 +124,4 @@ func (a App) parsePod(raw []byte, f plan.Facts) (shown, error) {
 		s.ours = len(d.Pods) == 1 && len(d.Apps) == 0
 	}
 	return s, err
-}
-
-// tasks returns those of the containers.
-func (p podStatus) tasks() (out []located) {
-	for _, i := range p.Instances {
-		for _, c := range i.Containers {
-			t := located{ID: c.Task, Host: i.Host, State: c.Status, SlaveID: i.AgentID, container: c.Name}
-			for _, e := range c.Endpoints {
-				if e.Port > 0 {
-					t.Ports = append(t.Ports, e.Port)
-				}
-			}
-			out = append(out, t)
-		}
-	}
-	return out
 }

@@ -180,6 +180,15 @@ func (a App) fetch(ask app.Ask) (shown, error) {
 	return now, nil
 }
 
+// deployed is like fetch, for an app that must exist.
+func (a App) deployed(ask app.Ask) (shown, error) {
+	now, err := a.fetch(ask)
+	if err == nil && now.def == nil {
+		err = errors.New("it isn't deployed")
+	}
+	return now, err
+}
+
 // versions asks for the versions that Marathon keeps; version asks for the definition of one.
 func (a App) versions() steps.Ask {
 	if isPod(a.def) {
@@ -221,19 +230,18 @@ func (a App) restored(f plan.Facts, version string) (App, error) {
 	return a, nil
 }
 
-// Stored implements app.App.
-func (a App) Stored(version string) (plan.Query, func(plan.Facts) (app.App, error)) {
-	return a.version(version), func(f plan.Facts) (app.App, error) { return a.restored(f, version) }
-}
-
-// Earlier implements app.App.
-func (a App) Earlier(ask app.Ask) (app.App, error) {
-	now, err := a.fetch(ask)
+// Revision implements app.App.
+func (a App) Revision(ask app.Ask, version string) (app.App, error) {
+	if version != app.Previous {
+		f, err := ask(a.version(version))
+		if err != nil {
+			return nil, err
+		}
+		return a.restored(f, version)
+	}
+	now, err := a.deployed(ask)
 	if err != nil {
 		return nil, err
-	}
-	if now.def == nil {
-		return nil, errors.New("it isn't deployed")
 	}
 	all, err := a.history(ask)
 	if err != nil {

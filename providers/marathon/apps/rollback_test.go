@@ -304,7 +304,7 @@ func TestNoRecordWithoutChange(t *testing.T) {
 		m.apply(m.declare(command, 2), false)
 		m.succeed()
 	}
-	call := m.declare("two", 2).App.Deploy(app.State{Unread: "connection refused"})[0].(steps.Call)
+	call := m.declare("two", 2).App.Apply(app.Deploy, app.State{Unread: "connection refused"})[0].(steps.Call)
 	m.healthy = nil
 	m.send(call)
 	if m.fail(call, "two 2"); m.changed != versionOf(2) {
@@ -331,7 +331,7 @@ func TestScalingKeepsLimits(t *testing.T) {
 func TestRemovalSpares(t *testing.T) {
 	claim := plan.Claim{Kind: "app", ID: "marathon.main:/web", Configuration: "shop",
 		Data: map[string]string{nameKey: "/web", serversKey: "http://m1:8080"}}
-	orphan := app.Provider[Block]((&Marathons{}).Kind()).Orphans["app"](claim)
+	orphan := app.Provider((&Marathons{}).Kind()).Orphans["app"](claim)
 	owned := func(by string) object { return object{"id": "/web", "labels": object{ownerLabel: by}} }
 	c := orphan.Diff(plan.Input{Facts: listed(owned("other"))})
 	if c.Action != plan.Forget || !strings.Contains(fmt.Sprint(c.Why), `configuration "other"`) {
@@ -380,9 +380,8 @@ func TestStaleHealth(t *testing.T) {
 		f := listed(have)
 		have["tasks"] = []any{object{"state": "TASK_RUNNING", "version": have["version"], "startedAt": versionOf(20),
 			"healthCheckResults": []any{object{"alive": true, "lastSuccess": versionOf(checked)}}}}
-		f[a.tasks().Key()] = steps.HTTPFact{Status: 200, Body: encoded(object{"tasks": have["tasks"]})}
 		f[a.one().Key()] = steps.HTTPFact{Status: 200, Body: encoded(object{"app": have})}
-		done := a.Deploy(app.State{})[0].(steps.Call).Next(f, steps.Turn{Sent: 1}).Done
+		done := a.deploy(app.State{}).Next(f, steps.Turn{Sent: 1}).Done
 		if got := a.Compare(plan.Input{Facts: f}).Unhealthy; got != want || done != (want == "") {
 			t.Errorf("checked at %d: %q, and the deployment is done: %v", checked, got, done)
 		}

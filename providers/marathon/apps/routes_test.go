@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -15,8 +16,8 @@ func TestURLs(t *testing.T) {
 		t.Fatal(ds)
 	}
 	a := appOf(r)
-	tasks := `{"tasks": [{"host": "10.0.0.22", "ports": [31571], "state": "TASK_RUNNING"}, {"host": "10.0.0.21", "ports": [31084, 31085], "state": "TASK_RUNNING"},
- {"host": "10.0.0.23", "ports": [31000], "state": "TASK_STAGING"}, {"host": "10.0.0.23", "ports": [], "state": "TASK_RUNNING"}]}`
+	tasks := `{"app": {"tasks": [{"id": "a", "host": "10.0.0.22", "ports": [31571], "state": "TASK_RUNNING"}, {"id": "b", "host": "10.0.0.21", "ports": [31084, 31085], "state": "TASK_RUNNING"},
+ {"host": "10.0.0.23", "ports": [31000], "state": "TASK_STAGING"}, {"host": "10.0.0.23", "ports": [], "state": "TASK_RUNNING"}]}}`
 	for _, c := range []struct {
 		fact steps.HTTPFact
 		want []string
@@ -26,7 +27,8 @@ func TestURLs(t *testing.T) {
 		{steps.HTTPFact{Status: 404, Body: []byte(`{"message": "App '/web' does not exist"}`)}, nil, false},
 		{steps.HTTPFact{Error: "connection refused"}, nil, false},
 	} {
-		if got, ok := a.URLs(plan.Facts{a.Tasks().Key(): c.fact}); !slices.Equal(got, c.want) || ok != c.ok {
+		f := plan.Facts{a.one().Key(): c.fact, a.deployments().Key(): steps.HTTPFact{}}
+		if got, ok := app.URLs(a, f); !slices.Equal(got, c.want) || ok != c.ok {
 			t.Errorf("%v: %v, %v", c.fact.Status, got, ok)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -124,7 +123,7 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 	n := int(number(def["instances"], 1))
 	out := workload.App{
 		App: rollout.App{Name: id, Wanted: n}, Tasks: tasks, UsesAgentAPI: isPod(def),
-		Prefix: strings.ReplaceAll(strings.TrimPrefix(id, "/"), "/", "_") + ".",
+		Prefix: taskPrefix(id),
 		Room:   func(agents []workload.Agent) int { return room(def, agents, n) },
 		End:    App{Platform: s.Platform, id: id, def: def}.end,
 	}

@@ -31,7 +31,13 @@ type shown struct {
 
 type task struct {
 	ID, Version, State, StartedAt string
+	Host, SlaveID                 string
+	Ports                         []int
 	Health                        []result `json:"healthCheckResults"`
+
+	portNames  []string
+	containers []task // of the instance of a pod
+	container  string // the name of one of those
 }
 
 // result is that of one health check.

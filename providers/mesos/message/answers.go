@@ -71,9 +71,10 @@ type Registered struct {
 	Connected bool // otherwise the masters wait for it; agents don't tell
 }
 
-// Tasks is the answer of agents to GET_TASKS.
+// Tasks is the answer of agents and masters to GET_TASKS.
 type Tasks struct {
 	Get *struct {
+		Tasks      []Task // of masters only
 		Pending    []Task `json:"pending_tasks"`
 		Queued     []Task `json:"queued_tasks"`
 		Launched   []Task `json:"launched_tasks"`
@@ -95,13 +96,16 @@ type executors struct {
 
 type executor struct {
 	ID, Directory string
-	Tasks         []struct {
-		ID       string
-		Statuses []struct {
-			Container struct {
-				ID ID `json:"container_id"`
-			} `json:"container_status"`
-		}
+	Tasks         []groupTask
+	Completed     []groupTask `json:"completed_tasks"`
+}
+
+type groupTask struct {
+	ID       string
+	Statuses []struct {
+		Container struct {
+			ID ID `json:"container_id"`
+		} `json:"container_status"`
 	}
 }
 
@@ -114,7 +118,7 @@ func (s State) Sandbox(task string) (directory, container string) {
 			if e.ID == task {
 				return e.Directory, path.Base(e.Directory)
 			}
-			for _, t := range e.Tasks {
+			for _, t := range slices.Concat(e.Tasks, e.Completed) {
 				if n := len(t.Statuses); t.ID == task && n > 0 {
 					return e.Directory + "/tasks/" + task, t.Statuses[n-1].Container.ID.Value
 				}
@@ -128,6 +132,7 @@ func (s State) Sandbox(task string) (directory, container string) {
 type Task struct {
 	ID        ID `json:"task_id"`
 	Framework ID `json:"framework_id"`
+	Agent     ID `json:"agent_id"`
 	State     string
 	Statuses  []struct {
 		Reason, Message string

@@ -1,0 +1,165 @@
+package app
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// JobSpec is what every platform understands of a job.
+type JobSpec struct {
+	Task
+	Platform    providers.Attr[providers.Ref] `cf:"platform,required" doc:"platform that runs it, such as metronome.main"`
+	Name        providers.Attr[string]        `cf:"name" doc:"name on the platform, with dots between its parts; default: the label"`
+	Description providers.Attr[string]        `cf:"description" doc:"text that the platform shows"`
+	Volumes     []JobVolume                   `cf:"volume,block" doc:"a directory of the agent, by its path in the container"`
+	Schedule    *Schedule                     `cf:"schedule,block" doc:"when it runs; without it, only clusterform job run and others start it"`
+}
+
+// JobVolume is a directory of the host in the task of a job.
+type JobVolume struct {
+	Path     string                 `cf:",label"`
+	Range    diag.Range             `cf:",range"`
+	Host     providers.Attr[string] `cf:"host,required" doc:"directory of the agent"`
+	ReadOnly providers.Attr[bool]   `cf:"read_only" doc:"the task can't write to it"`
+}
+
+// Schedule says when a job runs.
+type Schedule struct {
+	Range      diag.Range                         `cf:",range"`
+	Cron       providers.Attr[string]             `cf:"cron,required" doc:"minute, hour, day of month, month and day of week, such as \"0 2 * * *\"; with both kinds of days, both must match"`
+	Timezone   providers.Attr[string]             `cf:"timezone" doc:"IANA time zone, such as Europe/Berlin; default: UTC"`
+	Deadline   providers.Attr[providers.Duration] `cf:"starting_deadline" doc:"time in which a run must find an agent; otherwise it fails; default: 15m"`
+	Concurrent providers.Attr[bool]               `cf:"concurrent" doc:"a run starts even if the one before it still runs; default: true"`
+	Enabled    providers.Attr[bool]               `cf:"enabled" doc:"false keeps the schedule without following it"`
+}
+
+func (ks kinds) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansion, diag.List) {
+	p, ds := ks.platform(in, s.Platform, "jobs")
+	if p != nil {
+		ds = s.check(in, in.Body)
+	}
+	if ds.HasErrors() {
+		return providers.Expansion{}, ds
+	}
+	j, ds := p.(JobPlatform).AcceptJob(in, s)
+	if ds.HasErrors() {
+		return providers.Expansion{}, ds
+	}
+	m := managed{kind: Jobs, id: claimID(s.Platform.V.ID, j.Name()), owner: in.World.Name}
+	r := resource(in, p, JobResource{j, m})
+	s.guard(r)
+	return providers.Expansion{Resources: []*plan.Resource{r}}, ds
+}
+
+// JobResource is a job as a plan sees it.
+type JobResource struct {
+	Job Job
+	managed
+}
+
+var (
+	_ plan.Digester       = JobResource{}
+	_ plan.StatusReporter = JobResource{}
+)
+
+func (r JobResource) Queries() []plan.Query { return r.Job.Queries() }
+
+func (r JobResource) Claim() plan.Claim { return r.claim(r.Job) }
+
+func (r JobResource) Digest() string { return r.Job.Declared() }
+
+func (r JobResource) Diff(in plan.Input) plan.Change {
+	s := r.Job.Compare(in)
+	if r.gone {
+		c := r.remove(r.Job, in, s)
+		if c.Action == plan.Delete {
+			c.Why = []string{"it is no longer declared"}
+		}
+		return c
+	}
+	c, final := r.begin(r.Job, in, s)
+	switch {
+	case final:
+		return c
+	case len(s.Deltas) == 0:
+		return plan.NoChange()
+	case s.Running == 1:
+		c.Notes = append(c.Notes, "one run goes on now, as it was defined before")
+	case s.Running > 1:
+		c.Notes = append(c.Notes, providers.Count(s.Running, "run")+" go on now, as it was defined before")
+	}
+	c.Ops = r.Job.Apply(Deploy, s)
+	return c
+}
+
+// Problem says why nothing is known of a workload, or that it doesn't exist; "" otherwise.
+func (s State) Problem() string {
+	switch {
+	case s.Unread != "":
+		return "unknown: " + s.Unread
+	case !s.Exists:
+		return "not deployed"
+	}
+	return ""
+}
+
+func (r JobResource) StatusQueries() []plan.Query { return r.Queries() }
+
+func (r JobResource) Status(in plan.Input) []plan.Report {
+	s, name := r.Job.Compare(in), r.Job.Name()
+	out := plan.Report{Kind: Jobs, Name: name, Facts: []plan.ReportField{
+		{Name: "active_runs", Value: s.Running, Text: fmt.Sprintf("%d running", s.Running)},
+		{Name: "succeeded", Value: s.History.Succeeded, Text: fmt.Sprintf("%d succeeded", s.History.Succeeded)},
+		{Name: "failed", Value: s.History.Failed, Text: fmt.Sprintf("%d failed", s.History.Failed)},
+	}}
+	switch {
+	case s.Problem() != "":
+		out.Findings = []plan.Finding{{Problem: s.Problem(), Remedy: "clusterform apply"}}
+	case s.History.Failing:
+		out.Findings = []plan.Finding{{Problem: "its last run failed",
+			Remedy: "clusterform job logs " + name + " -failed -stderr"}}
+	}
+	return []plan.Report{out}
+}
+
+// Begun returns the oldest run that isn't in known, nil for none.
+func Begun(runs, known []Run) *Run {
+	for _, r := range slices.Backward(runs) {
+		if !slices.ContainsFunc(known, func(k Run) bool { return k.ID == r.ID }) {
+			return &r
+		}
+	}
+	return nil
+}
+
+// Stopped returns a spec whose plan ends runs of the job.
+func (r JobResource) Stopped(runs []Run) plan.Spec { return stop{r.Job, runs} }
+
+type stop struct {
+	job  Job
+	runs []Run
+}
+
+func (s stop) Queries() []plan.Query { return QueriesOf(s.job.Runs) }
+
+func (s stop) Claim() plan.Claim { return plan.Claim{} }
+
+func (s stop) Diff(in plan.Input) plan.Change {
+	now, err := s.job.Runs((&Replay{Facts: in.Facts}).Ask)
+	if err != nil {
+		return plan.Change{Problem: fmt.Sprintf("The runs can't be read: %v.", err)}
+	}
+	c := plan.NoChange()
+	for _, r := range now {
+		if r.Active() && slices.ContainsFunc(s.runs, func(x Run) bool { return x.ID == r.ID }) {
+			c.Action, c.Ops = plan.Update, append(c.Ops, s.job.Stop(r))
+			c.Deltas = append(c.Deltas, plan.Delta{Field: "run " + r.ID, Before: r.State, After: "stopped"})
+			c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: len(c.Ops)}, true
+		}
+	}
+	return c
+}

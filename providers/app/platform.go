@@ -1,0 +1,288 @@
+package app
+
+import (
+	"errors"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// This file is the whole contract between clusterform and a platform. Package apptest tests that a
+// platform fulfils it.
+
+// The blocks that platforms run. They are also the kinds of their claims.
+const (
+	Apps = "app"
+	Jobs = "job"
+)
+
+// Kind is a kind of platform. One that runs both apps and jobs has a Kind for each.
+type Kind struct {
+	Runs string // Apps or Jobs
+	// Block is the name of the nested block with the settings that only this platform has. Schema
+	// points to its struct, and Doc explains it.
+	Block, Doc string
+	Schema     any
+	// Of returns the AppPlatform or JobPlatform for the handle of a block; nil for other handles.
+	Of func(handle any) Platform
+	// Left returns the App or Job of a claim whose block is gone; nil for claims of other kinds of
+	// platforms. platform is the address that the platform's block had.
+	Left func(platform string, c plan.Claim) Workload
+	// Recognise finds what already runs on such platforms; may be nil.
+	Recognise *providers.Recognise
+}
+
+// Platform is one cluster that runs apps or jobs.
+type Platform interface {
+	// Reach returns the hosts through which the platform is reached, in order, and the barrier
+	// that is done when it accepts changes.
+	Reach() (hosts []string, ready string)
+}
+
+// AppPlatform runs apps.
+type AppPlatform interface {
+	Platform
+	// Accept turns a declaration into an app, or reports at its source what the platform would
+	// reject. The platform's own block is among the nested blocks of the instance.
+	Accept(*providers.Instance, *Spec) (App, diag.List)
+}
+
+// JobPlatform runs jobs.
+type JobPlatform interface {
+	Platform
+	// AcceptJob is like AppPlatform.Accept.
+	AcceptJob(*providers.Instance, *JobSpec) (Job, diag.List)
+}
+
+// Workload is an app or a job on its platform. Its methods perform no I/O except through an Ask.
+type Workload interface {
+	// Name is unique on the platform.
+	Name() string
+	// Data is stored in the claim, for Kind.Left. It contains no secret.
+	Data() map[string]string
+	// Declared returns the whole declaration, sensitive values included. Only keyed digests of it
+	// are stored.
+	Declared() string
+	// Images are the container images that it runs.
+	Images() []string
+	// Queries are what Compare needs. They should be the same for all workloads of a platform, so
+	// that the requests of a plan don't grow with their number.
+	Queries() []plan.Query
+	// Compare says what the platform has, and how that differs from the declaration.
+	Compare(plan.Input) State
+	// Apply returns the operations that reach a goal from a state. They may run twice.
+	Apply(Goal, State) []plan.Operation
+	// Tasks lists the tasks that run. With ended, it adds those that the platform remembers, in
+	// the order in which they ended.
+	Tasks(ask Ask, ended bool) ([]Instance, error)
+	// Logs reads Stdout or Stderr of tasks. Each call of next returns what they wrote since the
+	// previous call; the first one starts at most last bytes before the end.
+	Logs(ask Ask, tasks []Instance, stream string, last int) (next func() ([]LogChunk, error), err error)
+}
+
+// App is a workload whose tasks keep running.
+type App interface {
+	Workload
+	// Capacity says whether the change that a state describes fits, and what keeps serving.
+	Capacity(plan.Input, State) Capacity
+	// Revision returns the app with a definition that the platform has stored (see State.Version),
+	// and asks once for that. Previous may ask more often.
+	Revision(ask Ask, version string) (App, error)
+	// Endpoints lists the ports of the running tasks. It asks once, and Compare knows the health
+	// of single tasks if the answers are among its facts.
+	Endpoints(Ask) ([]Endpoint, error)
+	// Usage reads from the answers to Queries what depends on the app.
+	Usage(plan.Facts) Usage
+	// Exec runs a command in the environment of a running task, and returns its exit status.
+	Exec(c Console, task Instance, command []string) (status int, err error)
+}
+
+// Previous is the version before the present one that was last healthy, without its number of instances.
+const Previous = "previous"
+
+// Job is a workload that runs to its end, on request or by a schedule. Its goals are Deploy and Remove.
+type Job interface {
+	Workload
+	// Runs lists the runs, the newest first. It asks once.
+	Runs(Ask) ([]Run, error)
+	// Start starts a run, unless there is one that isn't in known. It waits until the run has
+	// begun or, if wait isn't 0, up to that long for its end.
+	Start(known []Run, wait time.Duration) plan.Operation
+	// Stop ends a run.
+	Stop(Run) plan.Operation
+}
+
+// Goal is what operations do to a workload.
+type Goal int
+
+const (
+	// Deploy creates it or gives it its definition, and waits until its tasks are healthy. Without
+	// State.Replaces, only the number of instances changes, to State.Wanted.
+	Deploy Goal = iota
+	// Follow waits for the deployment that is under way, and until the tasks are healthy.
+	Follow
+	// Restart replaces all tasks with new ones of the definition that the platform has.
+	Restart
+	// Remove deletes it, unless another configuration has taken it over.
+	Remove
+)
+
+// State is how a workload is on its platform. A job has no versions and no deployments.
+type State struct {
+	// Asked says that the platform was asked. Unread says why its answer is unusable, "" if it
+	// is usable.
+	Asked  bool
+	Unread string
+	// Platform is what messages call it; default: the platform.
+	Platform string
+	Exists   bool
+	// Owner is the configuration that it is marked with, "" for none.
+	Owner  string
+	Deltas []plan.Delta
+	// Notes are shown with its change.
+	Notes []string
+	// Replaces says that the change replaces all tasks. Without it, only the number of
+	// instances changes.
+	Replaces bool
+	// Running counts its tasks, or the active runs of a job. Instances is the number that the
+	// platform is set to, and Wanted the number after the change.
+	Running, Instances, Wanted int
+	// ExternallyScaled says that the configuration doesn't decide the number of instances.
+	ExternallyScaled bool
+	// Version names the definition that the app has now, and Healthy the last one that is known to
+	// have worked, "" for none. The platform keeps both, so that they survive a killed run.
+	Version, Healthy string
+	// Interrupted says that the last run that changed the app didn't end well.
+	Interrupted bool
+	// Deployment is the id of the deployment that is changing the app now. Supersede says that
+	// clusterform may cancel it: all apps in it belong to this configuration, or the run has
+	// -force. Forced says the latter: the deployment is cancelled even while it starts tasks.
+	Deployment        string
+	Supersede, Forced bool
+	// Unhealthy says what is wrong with its tasks, "" for nothing.
+	Unhealthy string
+	// Declared says, if its block is gone, that another block declares it now. Abandoned says that
+	// the block of its platform is gone, too.
+	Declared, Abandoned bool
+	// Persistent says that it has volumes whose data is deleted with it.
+	Persistent bool
+	// Replacing says that another app is removed as soon as this one is healthy.
+	Replacing bool
+	// History summarises the runs of a job.
+	History History
+	// Capacity is filled in by this package before it calls Apply.
+	Capacity
+}
+
+// Capacity is what a change of an app needs and costs.
+type Capacity struct {
+	// Impossible says why the platform would refuse the change or could never run its tasks, and
+	// Unchecked why that isn't known.
+	Impossible, Unchecked string
+	// Least is how many tasks serve at the worst moment. Accepted says that the declaration accepts
+	// downtime.
+	Least    int
+	Accepted bool
+	// NoHealthCheck says that nothing checks whether a new task serves before an old one ends.
+	NoHealthCheck bool
+}
+
+// Endpoint is a port of a running task.
+type Endpoint struct {
+	Task, Port string // the port's name is "" if it has none
+	Address    string // host:port
+	// Ready says that the task passes its health checks, and isn't being stopped.
+	Ready bool
+}
+
+// Instance is a task, or one container of a task that has several.
+type Instance struct {
+	ID, Host  string
+	Node      string // the platform's id of the host
+	Container string // "" in an app without container blocks
+	Run       string // of a job
+	State     InstanceState
+	// Outdated says that it belongs to an earlier version of its app.
+	Outdated bool
+}
+
+// InstanceState says whether a task runs, and how well.
+type InstanceState int
+
+const (
+	Running   InstanceState = iota
+	Unhealthy               // it runs, and doesn't pass its health checks
+	Stopped                 // it finished, or was killed
+	Failed
+)
+
+// Ended reports whether the task no longer runs.
+func (t Instance) Ended() bool { return t.State >= Stopped }
+
+// The streams of a task.
+const (
+	Stdout = "stdout"
+	Stderr = "stderr"
+)
+
+// LogChunk is text that a task wrote. It may end within a line.
+type LogChunk struct {
+	Task Instance
+	Text []byte
+}
+
+// Run is one run of a job.
+type Run struct {
+	ID string
+	// State is STARTING or ACTIVE while it goes on, then SUCCESS or FAILED.
+	State             string
+	Started, Finished time.Time // the latter is zero while it goes on
+}
+
+// Active reports whether the run goes on.
+func (r Run) Active() bool { return r.Finished.IsZero() }
+
+// History summarises the runs of a job.
+type History struct {
+	Succeeded, Failed int
+	Failing           bool      // the last run that ended has failed
+	Next              time.Time // of the next run, zero for none
+}
+
+// Console connects a command in a task with the user. It has the ways in which platforms get there.
+type Console struct {
+	Ask Ask
+	// Terminal says that the command needs a terminal.
+	Terminal bool
+	// Shell runs a line for a POSIX shell as root, on the host with one of these names or addresses.
+	Shell func(host []string, line string) (status int, err error)
+}
+
+// Ask answers queries, for work in which one question depends on the answer to another.
+type Ask = func(...plan.Query) (plan.Facts, error)
+
+// Replay answers an Ask from facts that were already read, so that a diff can use it.
+type Replay struct {
+	Facts plan.Facts
+	// Missing are the queries that had no answer.
+	Missing []plan.Query
+}
+
+// Ask fails if one of the queries has no answer.
+func (r *Replay) Ask(qs ...plan.Query) (_ plan.Facts, err error) {
+	for _, q := range qs {
+		if _, known := r.Facts[q.Key()]; !known {
+			r.Missing, err = append(r.Missing, q), errors.New("the platform wasn't asked")
+		}
+	}
+	return r.Facts, err
+}
+
+// QueriesOf returns the queries of a method that asks once.
+func QueriesOf[T any](method func(Ask) (T, error)) []plan.Query {
+	var r Replay
+	_, _ = method(r.Ask) // it fails, because there are no answers
+	return r.Missing
+}

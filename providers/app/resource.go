@@ -1,0 +1,221 @@
+package app
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// Deadline is how long a deployment may take when the app doesn't say.
+const Deadline = 10 * time.Minute
+
+// managed is what the resources of apps and jobs have in common.
+type managed struct {
+	kind  string // Apps or Jobs
+	id    string // of the claim
+	owner string // name of the configuration
+	gone  bool   // its block is gone
+}
+
+func claimID(platform, name string) string { return platform + ":" + name }
+
+func (m managed) claim(w Workload) plan.Claim {
+	return plan.Claim{Kind: m.kind, ID: m.id, Shared: true, Coexists: true, Data: w.Data()}
+}
+
+func (m managed) foreign(s State) bool { return s.Owner != "" && s.Owner != m.owner }
+
+func (s State) platform() string { return cmp.Or(s.Platform, "the platform") }
+
+// begin starts the change of a declared workload. final says that there is nothing more to decide:
+// the workload is new, unknown or refused.
+func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final bool) {
+	c = plan.Change{Action: plan.Update, Deltas: s.Deltas, Notes: s.Notes}
+	switch {
+	case !s.Asked:
+		return plan.Change{Action: plan.Unknown}, true
+	case s.Unread != "":
+		c.Why = []string{s.platform() + " doesn't answer yet, so this is decided when it does: " + s.Unread}
+		if in.Owned == nil {
+			c.Action = plan.Create
+		}
+	case m.foreign(s):
+		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf(
+			"The %s %s belongs to the configuration %q. Use another name, or remove it there first.",
+			m.kind, w.Name(), s.Owner)}, true
+	case s.Impossible != "":
+		return plan.Change{Action: plan.None, Problem: s.Impossible}, true
+	case !s.Exists:
+		c.Action, c.Notes = plan.Create, append(c.Notes, s.unchecked()...)
+	default:
+		if len(s.Deltas) > 0 && in.Owned == nil && s.Owner == "" {
+			c.Why = []string{"it exists already, and this configuration takes it over"}
+		}
+		return c, false
+	}
+	c.Ops = w.Apply(Deploy, s)
+	return c, true
+}
+
+// remove decides on a workload whose block is gone.
+func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
+	leave := func(why string) plan.Change { return plan.Change{Action: plan.Forget, Why: []string{why}} }
+	switch {
+	case !s.Asked:
+		return plan.Change{Action: plan.Unknown}
+	case in.Owned != nil && in.Owned.Adopted:
+		return leave("it existed before clusterform, and stays")
+	case s.Declared:
+		return leave("another block declares it now")
+	case s.Unread != "" && s.Abandoned:
+		return leave("its " + cmp.Or(s.Platform, "platform") + " doesn't answer and is no longer declared, " +
+			"so it stays: " + s.Unread)
+	case s.Unread != "":
+		return plan.Change{Action: plan.Unknown, Notes: []string{fmt.Sprintf(
+			"%s doesn't answer, so the %s keeps running until an apply that reaches it: %s",
+			s.platform(), m.kind, s.Unread)}}
+	case !s.Exists:
+		return plan.NoChange()
+	case m.foreign(s):
+		return leave(fmt.Sprintf("it now belongs to the configuration %q, and stays", s.Owner))
+	case in.Replaced && s.Persistent:
+		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf(
+			"The app %s has persistent volumes, which can't move to another name or platform: their data would be "+
+				"deleted. Declare the new app in a block with another label, move the data, then remove this block.",
+			w.Name())}
+	}
+	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s)}
+	if s.Running > 0 {
+		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: s.Running}, true
+	}
+	return c
+}
+
+// Resource is an app as a plan sees it.
+type Resource struct {
+	App App
+	managed
+	ports []declaredPort
+}
+
+var _ plan.Digester = Resource{}
+
+func (r Resource) Queries() []plan.Query { return r.App.Queries() }
+
+func (r Resource) Claim() plan.Claim { return r.claim(r.App) }
+
+func (r Resource) Digest() string { return r.App.Declared() }
+
+func (r Resource) Diff(in plan.Input) plan.Change {
+	if r.gone {
+		return r.removal(in, r.App.Compare(in))
+	}
+	return r.decide(in, r.State(in))
+}
+
+// State compares the app, and checks the capacity for its change.
+func (r Resource) State(in plan.Input) State {
+	s := r.App.Compare(in)
+	if s.Asked && (!s.Exists || len(s.Deltas) > 0) {
+		s.Capacity = r.App.Capacity(in, s)
+	}
+	return s
+}
+
+func (r Resource) decide(in plan.Input, s State) plan.Change {
+	c, final := r.begin(r.App, in, s)
+	if final {
+		return c
+	}
+	// The platform replaces each task that ends with one of the version that isn't healthy yet.
+	c.Repairs = s.Deployment != "" && s.Supersede && s.Healthy != "" && s.Healthy != s.Version
+	goal := Follow
+	switch {
+	case len(s.Deltas) > 0:
+		if goal = Deploy; s.Deployment != "" {
+			c.Notes = append(c.Notes, s.locked())
+		}
+		c.Risk, c.Agreed = s.risk()
+		c.Notes = append(append(c.Notes, s.traffic()), s.unchecked()...)
+	case s.Replacing && (s.Unhealthy != "" || in.Interrupted):
+		c.Why = []string{"it must be healthy before the app that it replaces is removed"}
+	case s.Unhealthy == "" && s.Deployment == "":
+		return plan.NoChange()
+	case in.Interrupted || s.Deployment != "":
+		c.Why = []string{"its last deployment isn't finished: " + cmp.Or(s.Unhealthy, "deployment "+s.Deployment)}
+	default:
+		return plan.Change{Action: plan.None, Notes: []string{s.Unhealthy}}
+	}
+	c.Ops = r.App.Apply(goal, s)
+	return c
+}
+
+func (r Resource) removal(in plan.Input, s State) plan.Change {
+	c := r.remove(r.App, in, s)
+	if c.Action != plan.Delete {
+		return c
+	}
+	if c.Ends = r.ends(); in.Replaced {
+		c.Why = []string{"its block declares another name or platform now; it keeps running until that app is healthy"}
+	}
+	return c
+}
+
+func (s State) unchecked() []string {
+	if s.Unchecked == "" {
+		return nil
+	}
+	return []string{"the plan can't check whether its tasks fit: " + s.Unchecked}
+}
+
+// locked says what becomes of the deployment that is changing the app.
+func (s State) locked() string {
+	if s.Supersede {
+		return "this cancels deployment " + s.Deployment
+	}
+	return "deployment " + s.Deployment + " locks it, and apply waits for its end; -force cancels it"
+}
+
+// ended returns how many running tasks the change ends.
+func (s State) ended() int {
+	if s.Replaces {
+		return s.Running
+	}
+	return max(0, s.Running-s.Wanted)
+}
+
+// risk returns what the change costs. If new tasks serve before the old ones end, the old ones
+// are drained; if none keeps serving, they are killed.
+func (s State) risk() (plan.Risk, bool) {
+	switch n := s.ended(); {
+	case n == 0:
+		return plan.Risk{}, false
+	case s.Least == 0:
+		return plan.Risk{Level: plan.Kills, Tasks: n}, s.Accepted
+	default:
+		return plan.Risk{Level: plan.Drains, Tasks: n}, false
+	}
+}
+
+// traffic says what the change means to those who use the app.
+func (s State) traffic() string {
+	switch {
+	case !s.Replaces && s.Wanted >= s.Running:
+		return fmt.Sprintf("scales from %d to %d; no task is replaced", s.Running, s.Wanted)
+	case !s.Replaces:
+		return fmt.Sprintf("scales from %d to %d; the others aren't replaced", s.Running, s.Wanted)
+	case s.Running == 0:
+		return "no task runs now"
+	case s.Persistent:
+		return fmt.Sprintf("replaces %s; each ends before its successor starts, which needs its volumes; "+
+			"at least %d of %d keep serving", providers.Count(s.Running, "task"), s.Least, s.Running)
+	case s.NoHealthCheck:
+		return fmt.Sprintf("replaces %s as soon as others have started, even if those fail at once: "+
+			"the app has no health check", providers.Count(s.Running, "task"))
+	}
+	return fmt.Sprintf("replaces %s; at least %d of %d keep serving",
+		providers.Count(s.Running, "task"), s.Least, s.Running)
+}

@@ -1,0 +1,172 @@
+// Package sandbox reaches the tasks of any framework on their Mesos agents: it lists them, reads
+// their output and runs commands beside them. Start reading at Cluster.
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Cluster is a Mesos cluster. Its agents accept the credentials of its masters.
+type Cluster struct{ Masters steps.API }
+
+// Task is a task as the masters know it.
+type Task struct {
+	app.Instance
+	Framework string
+	// Started and Changed are the times of its first and its last status.
+	Started, Changed time.Time
+}
+
+// states has the states in which a task has a sandbox.
+var states = map[string]app.InstanceState{
+	"TASK_RUNNING": app.Running, "TASK_KILLING": app.Running,
+	"TASK_FINISHED": app.Stopped, "TASK_KILLED": app.Stopped, "TASK_FAILED": app.Failed,
+}
+
+// Tasks lists the tasks that run and those that ended, in the order of their last status. The masters
+// remember 1,000 ended tasks of each framework (max_completed_tasks_per_framework).
+func (c Cluster) Tasks(ask app.Ask) (out []Task, err error) {
+	agents, err := c.agents(ask)
+	if err != nil {
+		return nil, err
+	}
+	var view message.Tasks
+	if err := read(ask, post(c.Masters, `{"type":"GET_TASKS"}`), &view); err != nil || view.Get == nil {
+		return nil, err
+	}
+	for _, t := range slices.Concat(view.Get.Completed, view.Get.Tasks) {
+		state, hasSandbox := states[t.State]
+		agent, listed := agents[t.Agent.Value]
+		if !hasSandbox || !listed || len(t.Statuses) == 0 {
+			continue
+		}
+		at := func(i int) time.Time { return time.UnixMicro(int64(t.Statuses[i].Timestamp * 1e6)) }
+		out = append(out, Task{app.Instance{ID: t.ID.Value, Host: agent.Hostname, Node: agent.ID, State: state},
+			t.Framework.Value, at(0), at(len(t.Statuses) - 1)})
+	}
+	slices.SortStableFunc(out, func(a, b Task) int { return a.Changed.Compare(b.Changed) })
+	return out, nil
+}
+
+// agents returns the registered agents by id.
+func (c Cluster) agents(ask app.Ask) (map[string]message.Agent, error) {
+	var view message.Agents
+	err := read(ask, steps.Ask{API: c.Masters, Path: "/slaves"}, &view)
+	out := map[string]message.Agent{}
+	for _, a := range view.Slaves {
+		out[a.ID] = a
+	}
+	return out, err
+}
+
+func post(api steps.API, call string) steps.Ask {
+	return steps.Ask{API: api, Method: http.MethodPost, Path: "/api/v1", ContentType: operator.JSON, Body: call}
+}
+
+func read(ask app.Ask, q steps.Ask, into any) error {
+	f, err := ask(q)
+	if why, _ := operator.Read(f, q, into); err == nil && why != "" {
+		return errors.New(why)
+	}
+	return err
+}
+
+// sandbox is the directory that a task writes to. The task's agent serves its files.
+type sandbox struct {
+	task      app.Instance
+	agent     steps.API
+	directory string
+	container string // its id in Mesos
+	at        int    // how much of the file was read; -1 at first
+}
+
+// locate finds the sandboxes of tasks: the masters know the agents, and the agents know the
+// directories. It leaves out tasks whose agents aren't registered.
+func (c Cluster) locate(ask app.Ask, tasks []app.Instance) (boxes []*sandbox, err error) {
+	agents, err := c.agents(ask)
+	if err != nil {
+		return nil, err
+	}
+	scheme, _, _ := strings.Cut(c.Masters.Servers[0].URL, "://")
+	for _, t := range tasks {
+		if g, listed := agents[t.Node]; listed {
+			api := steps.API{Authorization: c.Masters.Authorization, TLS: c.Masters.TLS,
+				Servers: []steps.Server{{URL: scheme + "://" + g.Address()}}}
+			boxes = append(boxes, &sandbox{task: t, agent: api, at: -1})
+		}
+	}
+	if len(boxes) == 0 {
+		return nil, errors.New("the agents of its tasks aren't registered with the masters")
+	}
+	return boxes, each(ask, boxes, "its tasks", func(*sandbox) string { return "/state" },
+		func(b *sandbox, agent message.State) error {
+			if b.directory, b.container = agent.Sandbox(b.task.ID); b.directory == "" {
+				return fmt.Errorf("the agent %s no longer knows the task %s", b.task.Host, b.task.ID)
+			}
+			return nil
+		})
+}
+
+// each asks the agents of all sandboxes in one round trip. what names the answer in errors.
+func each[T any](ask app.Ask, boxes []*sandbox, what string, path func(*sandbox) string,
+	take func(*sandbox, T) error) error {
+	var all []plan.Query
+	for _, b := range boxes {
+		all = append(all, steps.Ask{API: b.agent, Path: path(b)})
+	}
+	f, err := ask(all...)
+	for i := 0; err == nil && i < len(boxes); i++ {
+		var answer T
+		if why, _ := operator.Read(f, all[i].(steps.Ask), &answer); why != "" {
+			return fmt.Errorf("the agent %s doesn't show %s: %s", boxes[i].task.Host, what, why)
+		}
+		err = take(boxes[i], answer)
+	}
+	return err
+}
+
+// page is how many bytes an agent returns per request (Mesos src/files/files.cpp).
+const page = 16 * 4096
+
+// Logs implements app.Workload.Logs.
+func (c Cluster) Logs(ask app.Ask, tasks []app.Instance, stream string,
+	last int) (func() ([]app.LogChunk, error), error) {
+	// The answer for the offset -1 has the size of the file as its offset.
+	type part struct {
+		Data   string
+		Offset int
+	}
+	path := func(b *sandbox) string {
+		return "/files/read?" + url.Values{"path": {b.directory + "/" + stream},
+			"offset": {fmt.Sprint(b.at)}, "length": {fmt.Sprint(page)}}.Encode()
+	}
+	what := "the " + stream + " of its task"
+	boxes, err := c.locate(ask, tasks)
+	if err == nil {
+		err = each(ask, boxes, what, path, func(b *sandbox, p part) error {
+			b.at = max(0, p.Offset-last)
+			return nil
+		})
+	}
+	return func() (out []app.LogChunk, err error) {
+		err = each(ask, boxes, what, path, func(b *sandbox, p part) error {
+			if b.at += len(p.Data); p.Data != "" {
+				out = append(out, app.LogChunk{Task: b.task, Text: []byte(p.Data)})
+			}
+			return nil
+		})
+		return out, err
+	}, err
+}
