@@ -27,7 +27,9 @@ import (
 	"github.com/clusterform/clusterform/examples"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/distro"
 	"github.com/clusterform/clusterform/providers/registry"
@@ -231,7 +233,7 @@ func written(t *testing.T, o eval.Options, core corePrograms) conformance.Hosts 
 	// A package's script removes some files on real hosts. Hosts in memory still have them
 	// until clusterform runs again.
 	for n := range 3 {
-		p, made := plan.Make(context.Background(), res.Desired, hosts, plan.Options{})
+		p, made := planner.Make(context.Background(), res.Desired, hosts, plan.Options{})
 		if made.HasErrors() {
 			t.Fatal(made)
 		}
@@ -243,7 +245,7 @@ func written(t *testing.T, o eval.Options, core corePrograms) conformance.Hosts 
 				h.Files[c.ID+"/debian-12-amd64.tar.gz.sha256"] = conformance.Node{Kind: steps.Regular, Content: "packed"}
 			}
 		}
-		_, ds = plan.Walk(context.Background(), p, hosts, plan.WalkOptions{})
+		_, ds = apply.Walk(context.Background(), p, hosts, apply.Options{})
 		// Ignore errors about the state that masters keep in their registry: no master answers,
 		// and it isn't a file.
 		ds = slices.DeleteFunc(ds, func(d diag.Diagnostic) bool {

@@ -19,7 +19,9 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/hcl/write"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -92,13 +94,13 @@ func nothingToDo(t *testing.T, dir string, hosts conformance.Hosts) {
 	}
 }
 
-func planOf(t *testing.T, dir string, hosts conformance.Hosts) (*plan.Plan, diag.List) {
+func planOf(t *testing.T, dir string, hosts conformance.Hosts) (*planner.Plan, diag.List) {
 	t.Helper()
 	res, ds := eval.Load(eval.Options{Dir: dir, Providers: registry.All()})
 	if ds.HasErrors() {
 		t.Fatalf("%v\n%s", ds, shown(dir))
 	}
-	return plan.Make(context.Background(), res.Desired, hosts, plan.Options{})
+	return planner.Make(context.Background(), res.Desired, hosts, plan.Options{})
 }
 
 // TestAdoptByHand adopts hosts that were set up as Ansible roles do it. Differences from what
@@ -181,7 +183,7 @@ func takenOver(t *testing.T, declared map[string]*providers.Host, hosts conforma
 		p, _ = planOf(t, dir, hosts)
 	}
 	nothingToDo(t, dir, hosts)
-	if _, ds := plan.Walk(context.Background(), p, hosts, plan.WalkOptions{}); ds.HasErrors() {
+	if _, ds := apply.Walk(context.Background(), p, hosts, apply.Options{}); ds.HasErrors() {
 		t.Fatal(ds)
 	}
 	for n, h := range hosts {
@@ -257,14 +259,14 @@ func applied(t *testing.T, res *eval.Result) conformance.Hosts {
 		}
 	}
 	for range 9 { // passes
-		p, ds := plan.Make(context.Background(), res.Desired, hosts, plan.Options{})
+		p, ds := planner.Make(context.Background(), res.Desired, hosts, plan.Options{})
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
 		if p.Empty() {
 			return hosts
 		}
-		if _, ds := plan.Walk(context.Background(), p, hosts, plan.WalkOptions{}); ds.HasErrors() {
+		if _, ds := apply.Walk(context.Background(), p, hosts, apply.Options{}); ds.HasErrors() {
 			t.Fatal(ds)
 		}
 	}

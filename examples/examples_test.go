@@ -22,6 +22,7 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/registry"
 	"github.com/clusterform/clusterform/steps"
@@ -90,7 +91,7 @@ func TestExamples(t *testing.T) {
 			cache := t.TempDir()
 			builders := buildkit.New([]images.Builder{{Name: images.DefaultBuilder}, {Name: "builder.local"}}, buildkit.Options{Env: func(k string) string { return map[string]string{"XDG_CACHE_HOME": cache, "HOME": cache}[k] }})
 			defer builders.Close()
-			p, ds := plan.Make(context.Background(), res.Desired, lanes{hosts, builders}, plan.Options{})
+			p, ds := planner.Make(context.Background(), res.Desired, lanes{hosts, builders}, plan.Options{})
 			if len(ds) > 0 {
 				t.Fatalf("planning: %v", ds)
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/registry"
 	"github.com/clusterform/clusterform/steps"
@@ -48,7 +49,7 @@ func load(t *testing.T, text string) (conformance.Hosts, string) {
 	return hosts, conformance.Render(p)
 }
 
-func planned(t *testing.T, text string) (*plan.Plan, conformance.Hosts) {
+func planned(t *testing.T, text string) (*planner.Plan, conformance.Hosts) {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(text), 0o600); err != nil {
@@ -72,7 +73,7 @@ func planned(t *testing.T, text string) (*plan.Plan, conformance.Hosts) {
 		h.Services["mesos-metrics.timer"] = conformance.Service{Active: "inactive", Enabled: "disabled"}
 		hosts[n] = h
 	}
-	p, ds := plan.Make(context.Background(), res.Desired, hosts, plan.Options{})
+	p, ds := planner.Make(context.Background(), res.Desired, hosts, plan.Options{})
 	if len(ds) > 0 {
 		t.Fatal(ds)
 	}

@@ -15,29 +15,11 @@ type Difference struct {
 	Digest string   `json:"digest"`
 }
 
-// Baseline returns the differences that the baseline lacks for the plan to be empty. It omits
-// secrets and resources that only react to another change: once that change is left alone, the
-// next plan shows whether they still differ.
-func (p *Plan) Baseline() Baseline { return p.differs }
-
-// differ records what the items would change. Differences that the baseline covers aren't among
-// them.
-func (p *Plan) differ() {
-	if p.differs == nil {
-		p.differs = Baseline{}
-	}
-	for _, it := range p.Items {
-		if d, ok := differenceOf(it.Change); ok && !it.Removal && !it.reacts {
-			p.differs[it.Key()] = d
-		}
-	}
-}
-
-// differenceOf describes a change so that a later plan can recognize it; ok is false for a
+// DifferenceOf describes a change so that a later plan can recognize it; ok is false for a
 // change that a baseline can't cover. An unsafe change can be covered: it does no harm while
 // nobody makes it. A change that only has effects, such as an owed restart, can't: it isn't a
 // difference.
-func differenceOf(c Change) (Difference, bool) {
+func DifferenceOf(c Change) (Difference, bool) {
 	if !c.IsChange() || c.Problem != "" && !c.Unsafe {
 		return Difference{}, false
 	}
@@ -55,7 +37,7 @@ func differenceOf(c Change) (Difference, bool) {
 	if err != nil {
 		panic("plan: texts cannot be marshalled: " + err.Error())
 	}
-	d.Digest = hash(text)[:32]
+	d.Digest = Hash(text)[:32]
 	return d, len(d.Fields) > 0
 }
 
@@ -68,7 +50,7 @@ func (r *Resource) baselined(in Input) Change {
 		return c
 	}
 	same := func(c Change) bool {
-		d, ok := differenceOf(c)
+		d, ok := DifferenceOf(c)
 		return ok && d.Digest == r.Baseline
 	}
 	unowned := in // as when the baseline was made
@@ -77,31 +59,4 @@ func (r *Resource) baselined(in Input) Change {
 		return Change{Action: None, Left: true}
 	}
 	return c
-}
-
-// together drops the baseline of everything that a changed resource reacts to: a daemon that
-// restarts picks up its whole declared configuration. It reports whether it dropped any.
-func (p *Plan) together() bool {
-	p.differ()
-	left := map[string][]*Item{} // by key and by barrier
-	for _, it := range p.Items {
-		if it.Change.Left {
-			for _, name := range append([]string{it.Key()}, it.In...) {
-				left[name] = append(left[name], it)
-			}
-		}
-	}
-	some := false
-	for _, it := range p.Items {
-		if len(left) == 0 || !it.Change.IsChange() {
-			continue
-		}
-		for _, t := range it.Triggers {
-			for _, other := range left[t] {
-				other.Resource.Baseline, some = "", true
-			}
-			delete(left, t)
-		}
-	}
-	return some
 }

@@ -1,8 +1,12 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/ledger"
 )
 
 // A difference of the baseline is left alone, also once it is owned, until the lane or the
@@ -83,7 +87,7 @@ func TestBaselineFound(t *testing.T) {
 		t.Errorf("found: %v, drift: %v", in.Found, p.Items[0].Drift)
 	}
 	mustWalk(t, p, w)
-	l, err := ParseLedger(w.lanes["a"].ledger)
+	l, err := ledger.Parse(w.lanes["a"].ledger)
 	if e := l.Owned["thing.x"]; err != nil || e.Left || e.Adopted || !e.Existed {
 		t.Errorf("the ledger says %+v, %v", e, err)
 	}
@@ -124,7 +128,7 @@ func TestBaselineInterrupted(t *testing.T) {
 		}
 		p := mustMake(t, declare("2", b), w, Options{})
 		w.dieAfter = w.ops + 2 // the ledger and conf
-		if _, ds := Walk(context.Background(), p, w, WalkOptions{}); !ds.HasErrors() {
+		if _, ds := apply.Walk(context.Background(), p, w, apply.Options{}); !ds.HasErrors() {
 			t.Fatal("the run didn't die")
 		}
 		if w.dieAfter = 0; w.lanes["a"].vals["conf"] != "2" || w.lanes["a"].vals["service"] != "found" {

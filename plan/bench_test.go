@@ -1,4 +1,4 @@
-package plan
+package plan_test
 
 import (
 	"context"
@@ -6,6 +6,9 @@ import (
 	"runtime"
 	"testing"
 	"time"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // BenchmarkPlan makes plans of n hosts with 30 resources each, half of them in
@@ -37,9 +40,9 @@ func BenchmarkPlan(b *testing.B) {
 			runtime.GC()
 			runtime.ReadMemStats(&before)
 			began := time.Now()
-			var keep *Plan
+			var keep *planner.Plan
 			for b.Loop() {
-				p, ds := Make(context.Background(), d, w, Options{})
+				p, ds := planner.Make(context.Background(), d, w, Options{})
 				if ds.HasErrors() || p.Summary().Add != n*15 {
 					b.Fatal(ds, p.Summary())
 				}

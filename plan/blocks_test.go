@@ -1,8 +1,10 @@
-package plan
+package plan_test
 
 import (
 	"reflect"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
 )
 
 func TestBlocks(t *testing.T) {

@@ -1,5 +1,7 @@
 package plan
 
+import "fmt"
+
 // Action is what happens to a resource.
 type Action string
 
@@ -74,9 +76,9 @@ func (r Risk) String() string {
 	case Restart:
 		return "restart"
 	case Drains:
-		return "drains " + tasks(r.Tasks)
+		return "drains " + CountTasks(r.Tasks)
 	case Kills:
-		return "kills " + tasks(r.Tasks)
+		return "kills " + CountTasks(r.Tasks)
 	}
 	return "irreversible"
 }
@@ -149,3 +151,11 @@ func NoChange() Change { return Change{Action: None} }
 // IsChange reports whether the change does something to its resource (a gate
 // that waits and a resource that could not be read do not).
 func (c Change) IsChange() bool { return c.Action.IsChange() }
+
+// CountTasks counts tasks in words.
+func CountTasks(n int) string {
+	if n == 1 {
+		return "1 task"
+	}
+	return fmt.Sprintf("%d tasks", n)
+}

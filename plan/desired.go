@@ -1,8 +1,6 @@
 package plan
 
 import (
-	"strings"
-
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -39,19 +37,4 @@ type Protected struct {
 	Addr   Addr // without keys of instances: module.web.directory.data
 	Source diag.Range
 	Within string
-}
-
-// protects finds the block that refuses the removal of what an address names.
-func (d *Desired) protects(a Addr) *Protected {
-	if len(d.Protected) == 0 {
-		return nil
-	}
-	now, _, _ := strings.Cut(string(a), was)
-	block := Addr(withoutKeys(Addr(now).Parts()))
-	for i := range d.Protected {
-		if covers(string(d.Protected[i].Addr), block) {
-			return &d.Protected[i]
-		}
-	}
-	return nil
 }

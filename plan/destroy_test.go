@@ -1,10 +1,12 @@
-package plan
+package plan_test
 
 import (
 	"slices"
 	"testing"
 
+	. "github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // Destroying a target also destroys what depends on it. It leaves what the target needs, and
@@ -50,7 +52,7 @@ func TestDestroyPartOfGroup(t *testing.T) {
 		{"everything", Options{}, false},
 	} {
 		c.o.Destroy = true
-		_, ds := Make(t.Context(), d, w, c.o)
+		_, ds := planner.Make(t.Context(), d, w, c.o)
 		if ds.HasErrors() != c.refused || c.refused && ds[0].Kind != diag.Refused {
 			t.Errorf("%s: %v", c.name, ds)
 		}

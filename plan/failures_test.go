@@ -1,4 +1,4 @@
-package plan
+package plan_test
 
 import (
 	"context"
@@ -10,7 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // fleet is a group of n lanes whose members go out of service with their restart
@@ -54,7 +58,8 @@ func (f fleet) desired() (*Desired, []string) {
 		r.Spec = s
 	}
 	g := d.Groups[0]
-	g.Need, g.Budget, g.Pause, g.What = f.need, f.budget, f.pause, "available agents"
+	amend(g, func(_ []Member, d *Decision) { d.Need = f.need })
+	g.Budget, g.Pause, g.What = f.budget, f.pause, "available agents"
 	g.Serving = func(facts Facts) bool {
 		for k, v := range facts {
 			if strings.HasPrefix(k, "svc") && v == "on" {
@@ -171,7 +176,7 @@ func TestRandomFailuresWithinABudget(t *testing.T) {
 			}
 		}
 		d, _ = f.desired()
-		p, ds := Make(context.Background(), d, w, Options{AllowUnreachable: true})
+		p, ds := planner.Make(context.Background(), d, w, Options{AllowUnreachable: true})
 		if f.budget != nil && len(w.down) > *f.budget && len(w.down) < f.n {
 			if !slices.ContainsFunc(ds, func(x diag.Diagnostic) bool { return x.Kind == diag.Refused }) {
 				t.Fatalf("seed %d: %d are lost of %d that may fail, and the plan is not refused", seed, len(w.down), *f.budget)
@@ -183,7 +188,7 @@ func TestRandomFailuresWithinABudget(t *testing.T) {
 		}
 		w.log = nil
 		see := watch(t, f, lanes, w.down)
-		r, ds := Walk(context.Background(), p, w, WalkOptions{Events: see.event, Parallelism: 1 + rnd.Intn(4)})
+		r, ds := apply.Walk(context.Background(), p, w, apply.Options{Events: see.event, Parallelism: 1 + rnd.Intn(4)})
 		isRefused := slices.ContainsFunc(ds, func(x diag.Diagnostic) bool { return x.Kind == diag.Refused })
 		over := len(see.failed) > 0 && (f.budget == nil || len(w.down)+len(see.failed) > *f.budget)
 		all := len(see.done)+len(see.failed)+len(w.down) == f.n
@@ -224,7 +229,7 @@ func TestRandomFailuresWithinABudget(t *testing.T) {
 }
 
 // total counts what a plan has to do.
-func (w *watcher) total(p *Plan) int {
+func (w *watcher) total(p *planner.Plan) int {
 	n := 0
 	for _, it := range p.Items {
 		if it.Change.IsChange() || it.Change.Action == Wait {
@@ -259,7 +264,7 @@ func TestRolloutGoesOnWithinItsBudget(t *testing.T) {
 		f.value, f.fail = "2", c.fail
 		d, _ = f.desired()
 		w.log = nil
-		_, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{})
+		_, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{})
 		var done []string
 		for _, l := range lanes {
 			if slices.Contains(w.log, l+":gate:back:"+l+"=passed") {
@@ -288,7 +293,7 @@ func TestLostMembersLeaveNoRoom(t *testing.T) {
 		}
 		f.value = "2"
 		d, _ = f.desired()
-		_, ds := Make(context.Background(), d, w, Options{AllowUnreachable: true})
+		_, ds := planner.Make(context.Background(), d, w, Options{AllowUnreachable: true})
 		refused := slices.ContainsFunc(ds, func(x diag.Diagnostic) bool { return x.Kind == diag.Refused })
 		if refused != (lost > 0) {
 			t.Errorf("%d of 6 lost, 5 are needed: refused is %v: %v", lost, refused, ds)
@@ -305,7 +310,7 @@ func TestPutBackDoesNotReturn(t *testing.T) {
 	f.value, f.fail = "2", map[string]string{"m1": "svc"}
 	d, _ = f.desired()
 	w.log = nil
-	r, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{})
+	r, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{})
 	if fmt.Sprint(r.PutBack) != "[m1]" || !strings.Contains(ds[0].Detail, "stays out of service") {
 		t.Fatalf("%+v %v", r, ds)
 	}
@@ -330,7 +335,7 @@ func TestPauseBetweenBatches(t *testing.T) {
 		}
 		began := time.Now()
 		at := map[string]time.Duration{}
-		_, _ = Walk(context.Background(), p, w, WalkOptions{Events: func(e Event) {
+		_, _ = apply.Walk(context.Background(), p, w, apply.Options{Events: func(e Event) {
 			if _, ok := at[e.Lane]; !ok && e.Type == ApplyStart {
 				at[e.Lane] = time.Since(began)
 			}
@@ -341,7 +346,7 @@ func TestPauseBetweenBatches(t *testing.T) {
 					m1 := w.lanes["m1"]
 					m1.mu.Lock()
 					defer m1.mu.Unlock()
-					if l, err := ParseLedger(m1.ledger); err != nil || l.Owned["thing.filem1"].Applying {
+					if l, err := ledger.Parse(m1.ledger); err != nil || l.Owned["thing.filem1"].Applying {
 						t.Errorf("%v %+v", err, l)
 					}
 				})
@@ -367,14 +372,14 @@ func TestPauseBetweenBatches(t *testing.T) {
 		stop := make(chan struct{})
 		time.AfterFunc(time.Minute, func() { close(stop) })
 		began := time.Now()
-		r, ds := Walk(context.Background(), p, w, WalkOptions{Stop: stop})
+		r, ds := apply.Walk(context.Background(), p, w, apply.Options{Stop: stop})
 		if took := time.Since(began); took != time.Minute || !r.Stopped || r.Skipped != 5 || ds[0].Kind != diag.Interrupted {
 			t.Errorf("after %s: %+v %v", took, r, ds)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		w.lanes["m2"].vals["filem2"], w.lanes["m1"].vals["filem1"] = "0", "0"
-		if r, ds = Walk(ctx, mustMake(t, d, w, Options{}), w, WalkOptions{}); !r.Stopped || !ds.HasErrors() {
+		if r, ds = apply.Walk(ctx, mustMake(t, d, w, Options{}), w, apply.Options{}); !r.Stopped || !ds.HasErrors() {
 			t.Errorf("%+v %v", r, ds)
 		}
 	})
@@ -410,7 +415,7 @@ func TestLostMeanwhile(t *testing.T) {
 				defer l.mu.Unlock()
 				l.vals["svc"+c.lost] = v
 			}
-			_, ds := Walk(context.Background(), p, w, WalkOptions{Events: func(e Event) {
+			_, ds := apply.Walk(context.Background(), p, w, apply.Options{Events: func(e Event) {
 				if c.lost != "" && e.Type == ApplyStart && e.Lane == "m1" && strings.HasPrefix(string(e.Addr), "thing.file") {
 					put("off")
 					if c.back > 0 {

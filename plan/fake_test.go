@@ -1,4 +1,4 @@
-package plan
+package plan_test
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	. "github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -26,16 +27,14 @@ type set struct {
 }
 
 func (s set) Describe() string { return "set " + s.name }
-func (s set) Heavy() bool      { return s.heavy }
-func (s set) Joint() string    { return s.joins }
 
-// Clears tells of a value that is taken away; a name that ends with a slash stands for
-// all below it, too.
-func (s set) Clears() (string, bool) {
-	if s.value != "" {
-		return "", false
+// Traits clear a value that is taken away; a name that ends with a slash stands for all below it, too.
+func (s set) Traits() Traits {
+	t := Traits{Heavy: s.heavy, Joint: s.joins}
+	if s.value == "" {
+		t.Clears, t.Below = strings.CutSuffix(s.name, "/")
 	}
-	return strings.TrimSuffix(s.name, "/"), strings.HasSuffix(s.name, "/")
+	return t
 }
 
 type thing struct {
@@ -262,7 +261,7 @@ func (w *fakeWorld) spend(what string, log bool) bool {
 	return true
 }
 
-func (l *fakeLane) Lock(_ context.Context, h Holder) error {
+func (l *fakeLane) Lock(_ context.Context, h Holder, _ []Query) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.held != nil {

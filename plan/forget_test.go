@@ -1,9 +1,12 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"strings"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // A host that left the configuration and doesn't answer blocks plans until it is forgotten.
@@ -14,11 +17,11 @@ func TestForgottenHost(t *testing.T) {
 	mustWalk(t, mustMake(t, desired(res("a", "x", "1"), res("b", "y", "1")), w, Options{}), w)
 	w.down["b"] = true
 	d := desired(res("a", "x", "1"))
-	if _, ds := Make(ctx, d, w, Options{}); !ds.HasErrors() || !strings.Contains(ds.Error(), "nobody answers") {
+	if _, ds := planner.Make(ctx, d, w, Options{}); !ds.HasErrors() || !strings.Contains(ds.Error(), "nobody answers") {
 		t.Errorf("without being forgotten: %v", ds)
 	}
 	for _, name := range []string{"a", "c"} {
-		if _, ds := Make(ctx, d, w, Options{Forget: []string{"b", name}}); !ds.HasErrors() {
+		if _, ds := planner.Make(ctx, d, w, Options{Forget: []string{"b", name}}); !ds.HasErrors() {
 			t.Errorf("%s can be forgotten", name)
 		}
 	}

@@ -1,10 +1,12 @@
-package plan
+package plan_test
 
 import (
 	"testing"
 	"testing/synctest"
 	"time"
 
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -17,7 +19,7 @@ func TestWaitForWhatIsFinished(t *testing.T) {
 		d := desired(res("a", "x", "1"))
 		walk := func(stop chan struct{}) (diag.List, []string) {
 			var told []string
-			_, ds := Walk(t.Context(), mustMake(t, d, w, Options{}), w, WalkOptions{Holder: Holder{Who: "me"}, Stop: stop, Events: func(e Event) {
+			_, ds := apply.Walk(t.Context(), mustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Who: "me"}, Stop: stop, Events: func(e Event) {
 				if e.Type == Waiting {
 					told = append(told, e.Op)
 				}

@@ -15,9 +15,6 @@ type Group struct {
 	Source diag.Range
 	// Serving reads from a member's facts whether it serves now.
 	Serving func(Facts) bool
-	// Works reports whether a member does its work although it doesn't count as serving, because a
-	// killed run didn't finish its step. A failed change goes back to that state. May be nil.
-	Works func(Facts) bool
 	// Ask returns the queries that Serving needs. With it, the walk checks all members again
 	// before each batch but the first, since a member outside the current batch may have gone
 	// down. May be nil.
@@ -25,23 +22,11 @@ type Group struct {
 	// Shared are resources, on any lane, whose facts the diffs of members use, such as what the
 	// masters know about agents. A plan that disturbs no member doesn't read them.
 	Shared []*Resource
-	// Unsettled describes, in a full sentence, a temporary state such as an election, in which
-	// members only seem not to serve; "" when there is none. May be nil; it needs Ask.
-	Unsettled func([]Member) string
-	// Order decides, purely, in which batches the changing members are
-	// worked on. nil means one batch with all of them.
-	Order func([]Member) [][]string
-	// NoOrder says in full sentences why Order left members out, and what to do instead; "" if
-	// it doesn't know. May be nil.
-	NoOrder func([]Member) string
-	// Need is how many members must serve at every moment of a rollout that
-	// starts with at least as many serving; 0 for no bound. Size is how
-	// many members there are by declaration.
-	Need int
+	// Decide says how the group is rolled out. lanes are the facts of all lanes. It is a pure
+	// function. Without it, all members change in one batch, and none must serve.
+	Decide func(ms []Member, lanes map[string]Facts) Decision
+	// Size is how many members there are by declaration.
 	Size int
-	// NeedNow, when not nil, computes Need from the state in which a rollout starts: when a
-	// quorum is raised before its new members exist, the existing members are the bound.
-	NeedNow func([]Member) int
 	// Together: members of one batch need each other to start. What is made ahead on all of
 	// them comes before the rest of the batch, and their gates after all other work of the
 	// batch.
@@ -49,22 +34,57 @@ type Group struct {
 	// What names the bound in messages: "quorum", "available agents".
 	What string
 	// Budget is how many members may fail in one run before the rollout stops. Until then it
-	// continues with the others, as far as Need allows. Members that were unreachable when the
+	// continues with the others, as far as Decision.Need allows. Members that were unreachable when the
 	// plan was made count as failed; if they exceed Budget, nothing is started. nil: the first
 	// failure stops the rollout, and unreachable members don't count. Budget is ignored for
 	// groups with Together, whose members need each other.
 	Budget *int
 	// Pause is how long the rollout pauses between two batches.
 	Pause time.Duration
-	// Expect is the minimum time that work on a disrupted member takes because of its software,
-	// such as a session that must time out before another member leads. May be nil.
-	Expect func(Member) time.Duration
-	// Restarts names the other programs that restart when a member is disturbed, such as clients
-	// that exit when they lose their connection. lanes are the facts of all lanes. May be nil.
-	Restarts func(m Member, lanes map[string]Facts) []string
-	// Apps says what a rollout that disturbs members costs the apps that run on them. An error
-	// refuses the plan. May be nil.
-	Apps func(ms []Member, lanes map[string]Facts) ([]rollout.AppCost, diag.List)
+}
+
+// Decision is what the rules of a group make of the state of its members.
+type Decision struct {
+	// Unsettled describes, in a full sentence, a temporary state such as an election, in which
+	// members only seem not to serve. They are then read again with Group.Ask.
+	Unsettled string
+	// Need is how many members must serve at every moment of a rollout that starts with at least as
+	// many serving; 0 for no bound.
+	Need int
+	// Batches are the members that are worked on at a time, one batch after the other. If changing
+	// members are missing, the plan is refused: NoOrder says why in full sentences, and what to do.
+	Batches [][]string
+	NoOrder string
+	// Effects are by lane.
+	Effects map[string]Effect
+	// Apps says what the rollout costs the apps that run on the members. An error among Problems
+	// refuses the plan.
+	Apps     []rollout.AppCost
+	Problems diag.List
+}
+
+// Effect is what a rollout means for one member.
+type Effect struct {
+	// Takes is the minimum time that a disrupted member is down because of its software, such as a
+	// session that must time out before another member leads.
+	Takes time.Duration
+	// Restarts names the other programs that restart with it, such as clients that exit when they lose
+	// their connection.
+	Restarts []string
+	// Works: it does its work although it doesn't count as serving, because a killed run didn't
+	// finish its step. A failed change goes back to that state.
+	Works bool
+}
+
+// EffectsOf returns the effects on the members that change.
+func EffectsOf(ms []Member, of func(Member) Effect) map[string]Effect {
+	out := map[string]Effect{}
+	for _, m := range ms {
+		if m.Changing {
+			out[m.Lane] = of(m)
+		}
+	}
+	return out
 }
 
 // Member is what is known of one lane of a group when its order is decided.
@@ -87,3 +107,6 @@ type Member struct {
 	// wasn't read.
 	LeftOut bool
 }
+
+// MemberKey identifies the member of a group on a lane.
+func MemberKey(group, lane string) string { return group + "\x00" + lane }

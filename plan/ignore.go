@@ -15,9 +15,9 @@ func (in Input) Ignores(field string) bool { return slices.Contains(in.Ignored, 
 // somebody removed it since.
 func (in Input) Made() bool { return in.Owned != nil && !in.Interrupted && !in.Found }
 
-// diff returns the change that the resource's spec decides on, without ignored fields. A change
+// Compare returns the change that the resource's spec decides on, without ignored fields. A change
 // that would overwrite an ignored field is refused, because it would lose what others wrote.
-func (r *Resource) diff(in Input) Change {
+func (r *Resource) Compare(in Input) Change {
 	in.Ignored = r.IgnoreChanges
 	c := r.baselined(in)
 	if len(in.Ignored) == 0 || c.Action != Update {

@@ -1,9 +1,12 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"strings"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // pair is a thing with a label, which one operation writes together.
@@ -46,7 +49,7 @@ func TestIgnoredFieldsStay(t *testing.T) {
 		if p := mustMake(t, declare("1"), w, Options{}); !p.Empty() {
 			t.Errorf("knows %v: only the label differs, and there is %+v", knows, p.Items[0].Change)
 		}
-		p, ds := Make(context.Background(), declare("2"), w, Options{})
+		p, ds := planner.Make(context.Background(), declare("2"), w, Options{})
 		if !knows {
 			if !strings.Contains(ds.Error(), "ignore_changes leaves label to others") {
 				t.Errorf("not refused: %v", ds)

@@ -1,6 +1,10 @@
-package plan
+package plan_test
 
-import "testing"
+import (
+	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+)
 
 // A heavy operation ends a batch, so that a run can be stopped after it. Operations that can be
 // combined with it are in the same batch; resources that need it aren't.

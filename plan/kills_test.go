@@ -1,4 +1,4 @@
-package plan
+package plan_test
 
 import (
 	"context"
@@ -6,7 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // killer is a thing whose change ends tasks.
@@ -25,15 +28,15 @@ func (k killer) Diff(in Input) Change {
 }
 
 func TestKillsAreRefused(t *testing.T) {
-	make1 := func(agreed bool, o Options) (*Plan, diag.List) {
+	make1 := func(agreed bool, o Options) (*planner.Plan, diag.List) {
 		w := newWorld("a1", "a2")
 		d := desired(res("a1", "x", "1"), res("a2", "y", "1"))
-		d.Groups = []*Group{{Name: "agents", Serving: func(Facts) bool { return true }, Order: oneByOne, Size: 2, What: "agents"}}
+		d.Groups = []*Group{{Name: "agents", Serving: func(Facts) bool { return true }, Decide: rule(0, oneByOne), Size: 2, What: "agents"}}
 		for _, r := range d.Resources {
 			r.Group = "agents"
 		}
 		d.Resources[1].Spec = killer{thing{Name: "y", Value: "1"}, 3, agreed}
-		return Make(context.Background(), d, w, o)
+		return planner.Make(context.Background(), d, w, o)
 	}
 	_, ds := make1(false, Options{})
 	if len(ds) != 1 || ds[0].Kind != diag.Refused || ds[0].Host != "a2" {
@@ -55,22 +58,22 @@ func TestKillsAreRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	saved, err := LoadSaved(b)
+	saved, err := planfile.Load(b)
 	if err != nil || len(saved.Options().Allow) != 1 {
 		t.Errorf("a saved plan does not keep what was allowed: %v %v", saved, err)
 	}
 }
 
 func TestTasksComeAndGo(t *testing.T) {
-	prints := func(level Level, tasks int, more ...Risk) Fingerprints {
-		p := &Plan{}
+	prints := func(level Level, tasks int, more ...Risk) planfile.Fingerprints {
+		p := &planner.Plan{}
 		for i, r := range append([]Risk{{Level: level, Tasks: tasks}}, more...) {
-			p.Items = append(p.Items, &Item{Resource: &Resource{Addr: "thing.x", Lane: fmt.Sprint("a", i)}, Change: Change{Action: Update, Risk: r}})
+			p.Items = append(p.Items, &planner.Item{Resource: &Resource{Addr: "thing.x", Lane: fmt.Sprint("a", i)}, Change: Change{Action: Update, Risk: r}})
 		}
 		return p.Fingerprints()
 	}
 	for _, x := range []struct {
-		then, now Fingerprints
+		then, now planfile.Fingerprints
 		moved     int
 	}{
 		{prints(Drains, 3), prints(Drains, 4), 0},
@@ -81,7 +84,7 @@ func TestTasksComeAndGo(t *testing.T) {
 		{prints(Restart, 0), prints(Kills, 1), 1},
 		{prints(Safe, 0), prints(Restart, 0), 1},
 	} {
-		if got := ChangedSincePlanned(x.then, x.now); len(got) != x.moved {
+		if got := planfile.ChangedSincePlanned(x.then, x.now); len(got) != x.moved {
 			t.Errorf("from %v to %v: %q", x.then.Risks, x.now.Risks, got)
 		}
 	}

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -33,19 +34,14 @@ type Lane interface {
 	// function.
 	States(ops []Operation, facts Facts) []ReplacedObject
 	// Lock takes the lock of this configuration on the lane for as long as
-	// the session lives; a held lock is a *LockedError.
-	Lock(ctx context.Context, h Holder) error
+	// the session lives; a held lock is a *LockedError. If the lane hasn't been
+	// read yet, next isn't nil and has the queries of the first Read: the lane may fetch
+	// their answers in the same round trip.
+	Lock(ctx context.Context, h Holder, next []Query) error
 	// Unlock gives it back.
 	Unlock(ctx context.Context) error
 	// Close ends the session in an orderly way.
 	Close() error
-}
-
-// Foretold is implemented by lanes whose Lock can fetch the answers of the next Read in the
-// same round trip.
-type Foretold interface {
-	// Foretell announces the queries of the next Read.
-	Foretell(qs []Query)
 }
 
 // Reading is what a lane answered.
@@ -77,18 +73,6 @@ type Batch struct {
 	// Stop, when closed, asks the lane to start nothing more: what was sent
 	// is finished, waits end, and the steps not begun are Skipped outcomes.
 	Stop <-chan struct{}
-}
-
-// Heavy is implemented by operations that take long. A batch ends after one, so
-// that a run can be stopped between them.
-type Heavy interface{ Heavy() bool }
-
-// Joint is implemented by heavy operations that the lane can combine with others of their kind:
-// packages are installed in one transaction. Independent steps whose operations return the same
-// text share a batch; "" combines with nothing.
-type Joint interface {
-	Heavy
-	Joint() string
 }
 
 // Step is the operations of one resource within a batch, done in order; the
@@ -162,10 +146,10 @@ func (e *LockedError) Error() string {
 		if e.Doing != "" {
 			doing = ": " + e.Doing
 		}
-		return "the run of " + e.Holder.Who + "@" + e.Holder.Host + " (pid " + itoa(e.Holder.PID) + ") was killed, and " + e.Lane + " is still finishing what it started" + doing
+		return "the run of " + e.Holder.Who + "@" + e.Holder.Host + " (pid " + strconv.Itoa(e.Holder.PID) + ") was killed, and " + e.Lane + " is still finishing what it started" + doing
 	}
 	return "the lock on " + e.Lane + " is held by " + e.Holder.Who + "@" + e.Holder.Host +
-		" (pid " + itoa(e.Holder.PID) + ", run " + e.Holder.Run + ") since " + e.Holder.Since.UTC().Format(time.RFC3339) +
+		" (pid " + strconv.Itoa(e.Holder.PID) + ", run " + e.Holder.Run + ") since " + e.Holder.Since.UTC().Format(time.RFC3339) +
 		", last heartbeat " + e.Beat.Round(time.Second).String() + " ago"
 }
 
@@ -182,5 +166,5 @@ type UnreachableError struct {
 func (e *UnreachableError) Error() string { return e.Lane + " cannot be reached: " + e.Reason }
 func (e *UnreachableError) Unwrap() error { return e.Err }
 
-// Kind classifies a step that failed because its lane was unreachable.
-func (e *UnreachableError) Kind() diag.Kind { return diag.Unreachable }
+// Refine implements diag.Refiner.
+func (e *UnreachableError) Refine(d *diag.Diagnostic) { d.Kind = diag.Unreachable }

@@ -1,12 +1,13 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"strings"
 	"testing"
 
+	. "github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/rollout"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // impossible is a thing that can't be made as declared.
@@ -29,7 +30,7 @@ func TestLastPassIsProvedFirst(t *testing.T) {
 		if after.Spec = x.spec; x.reacts {
 			after.Triggers = after.Needs
 		}
-		_, ds := Make(context.Background(), d, plainWorld(), Options{})
+		_, ds := planner.Make(context.Background(), d, plainWorld(), Options{})
 		switch {
 		case x.want == "" && len(ds) == 0:
 		case x.want == "" || len(ds) != 1 || !strings.Contains(ds[0].Detail, x.want):
@@ -42,13 +43,12 @@ func TestLastPassIsProvedFirst(t *testing.T) {
 
 func TestLastPassMustNotHarmApps(t *testing.T) {
 	d := twoPasses("a", "b", "c")
-	d.Groups[0].Apps = func(ms []Member, _ map[string]Facts) ([]rollout.AppCost, diag.List) {
-		if ms[0].Specs[0].(thing).Value == "alone" {
-			return nil, diag.List{{Kind: diag.Refused, Summary: "Pods would fail"}}
+	amend(d.Groups[0], func(ms []Member, d *Decision) {
+		if ms[0].Changing && ms[0].Specs[0].(thing).Value == "alone" {
+			d.Problems = diag.List{{Kind: diag.Refused, Summary: "Pods would fail"}}
 		}
-		return nil, nil
-	}
-	if _, ds := Make(context.Background(), d, plainWorld(), Options{}); len(ds) != 1 || ds[0].Kind != diag.Refused {
+	})
+	if _, ds := planner.Make(context.Background(), d, plainWorld(), Options{}); len(ds) != 1 || ds[0].Kind != diag.Refused {
 		t.Errorf("the first pass isn't refused: %v", ds)
 	}
 }

@@ -1,8 +1,11 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 )
 
 // A run that is killed while it cleans up hosts that left doesn't lose track of any: the
@@ -20,7 +23,7 @@ func TestHostsThatLeftAreRemembered(t *testing.T) {
 	for kill := 1; kill <= full.ops-before; kill++ {
 		w := build()
 		w.ops, w.dieAfter = 0, kill
-		Walk(context.Background(), mustMake(t, want(), w, Options{}), w, WalkOptions{})
+		apply.Walk(context.Background(), mustMake(t, want(), w, Options{}), w, apply.Options{})
 		w.dieAfter = 0
 		for _, l := range w.lanes {
 			l.held = nil
@@ -32,7 +35,7 @@ func TestHostsThatLeftAreRemembered(t *testing.T) {
 			}
 		}
 		if again := mustMake(t, want(), w, Options{}); !again.NothingToDo() {
-			t.Fatalf("killed after %d: not settled: %v", kill, again.touched())
+			t.Fatalf("killed after %d: not settled: %v", kill, again.Touched())
 		}
 	}
 }
@@ -58,10 +61,10 @@ func TestMembersThatLeftUnreached(t *testing.T) {
 	}
 	w := newWorld("a", "b")
 	mustWalk(t, mustMake(t, declare("1", "a", "b"), w, Options{}), w)
-	g.Order = func(ms []Member) [][]string {
+	g.Decide = rule(0, func(ms []Member) [][]string {
 		seen = ms
 		return [][]string{{"a"}}
-	}
+	})
 	w.down["b"] = true
 	away := func() bool { return len(seen) == 2 && seen[1].Lane == "b" && seen[1].Leaving && seen[1].Facts == nil }
 	p := mustMake(t, declare("2", "a"), w, Options{AllowUnreachable: true})

@@ -1,9 +1,12 @@
-package plan
+package plan_test
 
 import (
 	"slices"
 	"strings"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // ofHost is in an API that m1 reaches, and about a host.
@@ -37,7 +40,7 @@ func TestLimitLeavesOut(t *testing.T) {
 		{"a9", ""},
 	} {
 		w := newWorld("m1", "a1", "a2")
-		p, ds := Make(t.Context(), declare(), w, Options{Limit: strings.Split(c.limit, ",")})
+		p, ds := planner.Make(t.Context(), declare(), w, Options{Limit: strings.Split(c.limit, ",")})
 		var got []string
 		for _, it := range p.Items {
 			got = append(got, string(it.Addr)+" on "+it.Lane)

@@ -1,4 +1,4 @@
-package plan
+package plan_test
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -31,7 +33,7 @@ func TestPlanUnderLocks(t *testing.T) {
 		t.Error("the lanes were not locked while they were read")
 	}
 	before := w.lanes["a"].reads
-	if _, ds := Walk(context.Background(), p, w, WalkOptions{Holder: me}); ds.HasErrors() {
+	if _, ds := apply.Walk(context.Background(), p, w, apply.Options{Holder: me}); ds.HasErrors() {
 		t.Fatal(ds)
 	}
 	if n := w.lanes["a"].reads - before; n != 1 || w.lanes["a"].vals["x"] != "1" {
@@ -58,7 +60,7 @@ func TestPlanBesideALock(t *testing.T) {
 	if p.NothingToDo() {
 		t.Error("nothing to do, though another run is at work on a")
 	}
-	_, ds := Walk(context.Background(), p, w, WalkOptions{Holder: Holder{Who: "me"}})
+	_, ds := apply.Walk(context.Background(), p, w, apply.Options{Holder: Holder{Who: "me"}})
 	if len(ds) != 1 || ds[0].Kind != diag.LockHeld {
 		t.Errorf("want that the lock is held, got %v", ds)
 	}
@@ -66,7 +68,7 @@ func TestPlanBesideALock(t *testing.T) {
 		t.Errorf("locks: a %v, b %v", w.lanes["a"].held, w.lanes["b"].held)
 	}
 	w.lanes["a"].held = nil
-	if _, ds := Walk(context.Background(), p, w, WalkOptions{Holder: Holder{Who: "me"}}); ds.HasErrors() {
+	if _, ds := apply.Walk(context.Background(), p, w, apply.Options{Holder: Holder{Who: "me"}}); ds.HasErrors() {
 		t.Errorf("after the other run: %v", ds)
 	}
 }
@@ -89,8 +91,8 @@ func TestRunsThatRaceForLocks(t *testing.T) {
 			began := time.Now()
 			var all sync.WaitGroup
 			var first, second diag.List
-			all.Go(func() { _, first = Walk(t.Context(), mine, w, WalkOptions{Holder: me, LockTimeout: wait}) })
-			all.Go(func() { _, second = Walk(t.Context(), yours, w, WalkOptions{Holder: you, LockTimeout: wait}) })
+			all.Go(func() { _, first = apply.Walk(t.Context(), mine, w, apply.Options{Holder: me, LockTimeout: wait}) })
+			all.Go(func() { _, second = apply.Walk(t.Context(), yours, w, apply.Options{Holder: you, LockTimeout: wait}) })
 			all.Wait()
 			if first.HasErrors() || len(second) != 1 || (second[0].Kind != diag.LockHeld) != (wait > 0) {
 				t.Errorf("waiting %s: %v; %v", wait, first, second)
@@ -112,7 +114,7 @@ func TestLockOfALongRun(t *testing.T) {
 		w.lanes["b"].held = &Holder{Who: "other", Run: "r0", Since: time.Now().Add(-time.Hour)}
 		p := mustMake(t, desired(res("a", "x", "1"), res("b", "y", "1")), w, Options{})
 		began := time.Now()
-		_, ds := Walk(t.Context(), p, w, WalkOptions{Holder: Holder{Who: "me", Run: "r1", Since: began}})
+		_, ds := apply.Walk(t.Context(), p, w, apply.Options{Holder: Holder{Who: "me", Run: "r1", Since: began}})
 		if len(ds) != 1 || ds[0].Kind != diag.LockHeld || time.Since(began) > 0 || w.lanes["a"].held != nil {
 			t.Errorf("after %s: %v", time.Since(began), ds)
 		}
@@ -130,7 +132,7 @@ func TestRunsForOneQuorum(t *testing.T) {
 		d.Groups[0].Together = together
 		other := &Holder{Who: "other", Run: "r0", Since: time.Now().Add(-time.Hour)}
 		w.lanes["m1"].held = other
-		_, ds := Walk(t.Context(), mustMake(t, d, w, Options{Limit: []string{"m3"}}), w, WalkOptions{Holder: Holder{Who: "me", Run: "r1", Since: time.Now()}})
+		_, ds := apply.Walk(t.Context(), mustMake(t, d, w, Options{Limit: []string{"m3"}}), w, apply.Options{Holder: Holder{Who: "me", Run: "r1", Since: time.Now()}})
 		if held := len(ds) == 1 && ds[0].Kind == diag.LockHeld && ds[0].Host == "m1"; held != want || ds.HasErrors() != want {
 			t.Errorf("together %v: %v", together, ds)
 		}
@@ -147,7 +149,7 @@ func TestDestroyUnderLocks(t *testing.T) {
 	mustWalk(t, mustMake(t, d, w, Options{}), w)
 	me := Holder{Who: "me"}
 	p := mustMake(t, d, w, Options{Destroy: true, Lock: &me})
-	if _, ds := Walk(context.Background(), p, w, WalkOptions{Holder: me}); ds.HasErrors() {
+	if _, ds := apply.Walk(context.Background(), p, w, apply.Options{Holder: me}); ds.HasErrors() {
 		t.Fatal(ds)
 	}
 	if w.lanes["a"].held != nil || w.lanes["a"].ledger != nil {

@@ -1,11 +1,13 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"strings"
 	"testing"
 
+	. "github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // once is a command that runs once: only the ledger tells that it did.
@@ -32,11 +34,11 @@ func TestCommandsOfLostLedger(t *testing.T) {
 	mustWalk(t, mustMake(t, declare(), w, Options{}), w)
 	b := w.lanes["b"]
 	b.ledger = []byte{}
-	if _, ds := Make(context.Background(), declare(), w, Options{}); len(ds) != 1 || ds[0].Summary != "Ledger cannot be used" {
+	if _, ds := planner.Make(context.Background(), declare(), w, Options{}); len(ds) != 1 || ds[0].Summary != "Ledger cannot be used" {
 		t.Errorf("a ledger without content: %v", ds)
 	}
 	b.ledger = nil
-	_, ds := Make(context.Background(), declare(), w, Options{})
+	_, ds := planner.Make(context.Background(), declare(), w, Options{})
 	if len(ds) != 1 || ds[0].Kind != diag.Refused || !strings.Contains(ds[0].Detail, "Host b has no ledger, but the ledger of a names it") || !strings.Contains(ds[0].Detail, "command.init") {
 		t.Errorf("a lost ledger: %v", ds)
 	}
@@ -50,7 +52,7 @@ func TestEmptyLedger(t *testing.T) {
 	w := newWorld("a")
 	mustWalk(t, mustMake(t, desired(res("a", "x", "1")), w, Options{}), w)
 	w.lanes["a"].ledger = []byte{}
-	if _, ds := Make(context.Background(), desired(res("a", "x", "1")), w, Options{}); !ds.HasErrors() || ds[0].Summary != "Ledger cannot be used" || !strings.Contains(ds[0].Detail, "the ledger is empty") {
+	if _, ds := planner.Make(context.Background(), desired(res("a", "x", "1")), w, Options{}); !ds.HasErrors() || ds[0].Summary != "Ledger cannot be used" || !strings.Contains(ds[0].Detail, "the ledger is empty") {
 		t.Errorf("%v", ds)
 	}
 }

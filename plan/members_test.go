@@ -1,4 +1,4 @@
-package plan
+package plan_test
 
 import (
 	"context"
@@ -7,6 +7,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // hosts declares one thing on each of these lanes.
@@ -26,7 +31,7 @@ func bigWorld(t *testing.T, n int) (w *fakeWorld, names, index []string) {
 	w = newWorld(append([]string{"spare"}, names...)...)
 	mustWalk(t, mustMake(t, hosts(names), w, Options{}), w)
 	for _, name := range names {
-		if l, _ := ParseLedger(w.lanes[name].ledger); l.Index {
+		if l, _ := ledger.Parse(w.lanes[name].ledger); l.Index {
 			index = append(index, name)
 		}
 	}
@@ -37,17 +42,17 @@ func TestLedgersGrowLinearly(t *testing.T) {
 	w, names, index := bigWorld(t, 150)
 	entries := 0
 	for _, name := range names {
-		l, _ := ParseLedger(w.lanes[name].ledger)
+		l, _ := ledger.Parse(w.lanes[name].ledger)
 		entries += len(l.Members)
 	}
-	if len(index) != indexHosts || entries > 11*len(names) {
+	if len(index) != ledger.IndexHosts || entries > 11*len(names) {
 		t.Errorf("%d entries for %d hosts, index %v", entries, len(names), index)
 	}
 	other := slices.IndexFunc(names, func(n string) bool { return !slices.Contains(index, n) })
 	added := append(slices.Clone(names), "spare")
 	for _, next := range [][]string{added, slices.Delete(slices.Clone(added), other, other+1)} {
 		p := mustMake(t, hosts(next), w, Options{})
-		if n := len(p.touched()); n != indexHosts+1 {
+		if n := len(p.Touched()); n != ledger.IndexHosts+1 {
 			t.Errorf("a change to %d hosts writes to %d", len(next), n)
 		}
 		mustWalk(t, p, w)
@@ -67,7 +72,7 @@ func TestIndexHostsLeave(t *testing.T) {
 		w, names, index := bigWorld(t, 14)
 		stay := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return slices.Contains(index, n) })[1:]
 		w.dieAfter = w.ops + kill
-		Walk(context.Background(), mustMake(t, hosts(stay), w, Options{}), w, WalkOptions{})
+		apply.Walk(context.Background(), mustMake(t, hosts(stay), w, Options{}), w, apply.Options{})
 		w.dieAfter = 0
 		for _, l := range w.lanes {
 			l.held = nil
@@ -89,16 +94,16 @@ func TestFullLedgersStay(t *testing.T) {
 	w, names, _ := bigWorld(t, 20)
 	d := hosts(names)
 	for _, name := range names {
-		l, _ := ParseLedger(w.lanes[name].ledger)
+		l, _ := ledger.Parse(w.lanes[name].ledger)
 		l.Index, l.Members = false, maps.Clone(d.Members)
 		w.lanes[name].ledger = l.Bytes()
 	}
 	if p := mustMake(t, d, w, Options{}); !p.NothingToDo() {
-		t.Errorf("writes to %v", p.touched())
+		t.Errorf("writes to %v", p.Touched())
 	}
 	mustWalk(t, mustMake(t, hosts(names[1:]), w, Options{}), w)
 	for _, name := range names {
-		if l, _ := ParseLedger(w.lanes[name].ledger); l.Members["h0"] != (MemberRef{}) {
+		if l, _ := ledger.Parse(w.lanes[name].ledger); l.Members["h0"] != (MemberRef{}) {
 			t.Errorf("%s still lists the host that left", name)
 		}
 	}
@@ -108,7 +113,7 @@ func TestNoIndexHostAnswers(t *testing.T) {
 	w, names, index := bigWorld(t, 20)
 	for i, name := range index {
 		w.down[name] = true
-		_, ds := Make(context.Background(), hosts(names), w, Options{AllowUnreachable: true})
+		_, ds := planner.Make(context.Background(), hosts(names), w, Options{AllowUnreachable: true})
 		if warned := strings.Contains(fmt.Sprint(ds), "Removed hosts can't be found"); warned != (i == len(index)-1) {
 			t.Errorf("%d index hosts are down: %v", i+1, ds)
 		}

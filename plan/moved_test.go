@@ -1,10 +1,13 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"slices"
 	"strings"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // at declares things on hosts with addresses of their own.
@@ -29,7 +32,7 @@ func TestReplacedMachine(t *testing.T) {
 		return w, at(map[string]string{"a": "10.0.0.1", "b": "10.0.0.9"}, res("a", "x", "1"), res("b", "y", "1"))
 	}
 	w, d := build()
-	p, ds := Make(context.Background(), d, w, Options{})
+	p, ds := planner.Make(context.Background(), d, w, Options{})
 	if ds.HasErrors() || !strings.Contains(ds.Error(), "Another machine answers under this host's name") {
 		t.Fatalf("no word of it: %v", ds)
 	}
@@ -38,7 +41,7 @@ func TestReplacedMachine(t *testing.T) {
 		t.Errorf("the new machine has %v, the old one %v %s", now.vals, old.vals, old.ledger)
 	}
 	if p := mustMake(t, d, w, Options{}); !p.NothingToDo() {
-		t.Errorf("not settled: %v", p.touched())
+		t.Errorf("not settled: %v", p.Touched())
 	}
 
 	// While it doesn't answer, ledgers keep naming it, even after partial runs and runs without
@@ -48,13 +51,13 @@ func TestReplacedMachine(t *testing.T) {
 	for _, o := range []Options{{Limit: []string{"a"}}, {Limit: []string{"b"}}, {AllowUnreachable: true}, {Targets: []string{"thing.x"}}} {
 		d.Resources[0].Spec = thing{Name: "x", Value: w.lanes["a"].vals["x"] + "1"}
 		mustWalk(t, mustMake(t, d, w, o), w)
-		if _, ds := Make(context.Background(), d, w, Options{}); !strings.Contains(ds.Error(), "-forget=10.0.0.2") {
+		if _, ds := planner.Make(context.Background(), d, w, Options{}); !strings.Contains(ds.Error(), "-forget=10.0.0.2") {
 			t.Fatalf("after %+v it is forgotten: %v", o, ds)
 		}
 	}
 	mustWalk(t, mustMake(t, d, w, Options{Forget: []string{"10.0.0.2"}}), w)
 	if p := mustMake(t, d, w, Options{}); !p.NothingToDo() {
-		t.Errorf("when it was forgotten: %v", p.touched())
+		t.Errorf("when it was forgotten: %v", p.Touched())
 	}
 }
 
@@ -71,14 +74,14 @@ func TestMovedMachine(t *testing.T) {
 			}
 			d := at(map[string]string{"a": "10.0.0.1", "b": "b.example.com"}, things("2")...)
 			for _, o := range []Options{first, {}, {}} {
-				p, ds := Make(context.Background(), d, w, o)
-				if ds.HasErrors() || len(ds) > 0 || slices.ContainsFunc(p.Items, func(it *Item) bool { return it.Removal }) {
+				p, ds := planner.Make(context.Background(), d, w, o)
+				if ds.HasErrors() || len(ds) > 0 || slices.ContainsFunc(p.Items, func(it *planner.Item) bool { return it.Removal }) {
 					t.Fatalf("answers %v, first %+v: %v", answers, first, ds)
 				}
 				mustWalk(t, p, w)
 			}
 			if p := mustMake(t, d, w, Options{}); !p.NothingToDo() || w.lanes["b"].vals["y"] != "2" {
-				t.Errorf("answers %v: %v", answers, p.touched())
+				t.Errorf("answers %v: %v", answers, p.Touched())
 			}
 		}
 	}
@@ -92,7 +95,7 @@ func TestReachedByAnotherNameAndAddress(t *testing.T) {
 	d := at(map[string]string{"a": "10.0.0.1", "c": "c.example.com"}, res("a", "x", "1"), res("c", "y", "1"))
 	mustWalk(t, mustMake(t, d, w, Options{}), w)
 	if p := mustMake(t, d, w, Options{}); !p.NothingToDo() || w.lanes["c"].vals["y"] != "1" {
-		t.Errorf("left to do on %v, and it has %v", p.touched(), w.lanes["c"].vals)
+		t.Errorf("left to do on %v, and it has %v", p.Touched(), w.lanes["c"].vals)
 	}
 }
 

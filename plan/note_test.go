@@ -1,9 +1,14 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"testing"
 	"time"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // heldWorld is a world in which one lane does nothing until somebody lets it.
@@ -45,17 +50,17 @@ func TestDoneIsWrittenDownWhileOthersWork(t *testing.T) {
 	done := func() bool {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		l, err := ParseLedger(b.ledger)
+		l, err := ledger.Parse(b.ledger)
 		e, ok := l.Owned["thing.quick"]
 		return err == nil && ok && !e.Applying
 	}
 	d := desired(res("a", "slow", "1"), res("b", "quick", "1"), res("b", "late", "1", "thing.slow@a"))
 	lanes := heldWorld{w, "a", done, t}
-	p, ds := Make(t.Context(), d, lanes, Options{})
+	p, ds := planner.Make(t.Context(), d, lanes, Options{})
 	if ds.HasErrors() {
 		t.Fatal(ds)
 	}
-	if _, ds := Walk(t.Context(), p, lanes, WalkOptions{}); ds.HasErrors() {
+	if _, ds := apply.Walk(t.Context(), p, lanes, apply.Options{}); ds.HasErrors() {
 		t.Fatal(ds)
 	}
 	if b.vals["late"] != "1" {
@@ -71,7 +76,7 @@ func TestWhatAKilledRunBroughtIsNotAdopted(t *testing.T) {
 	pkg.Spec = thing{Name: "package", Value: "1", heavy: true}
 	d := desired(pkg, res("a", "dir", "1", "thing.package"))
 	w.dieAfter = 2 // the ledger and the package
-	Walk(t.Context(), mustMake(t, d, w, Options{}), w, WalkOptions{})
+	apply.Walk(t.Context(), mustMake(t, d, w, Options{}), w, apply.Options{})
 	w.dieAfter, w.lanes["a"].held = 0, nil
 	w.lanes["a"].vals["dir"] = "1" // the package brought it
 	p := mustMake(t, d, w, Options{})
@@ -79,7 +84,7 @@ func TestWhatAKilledRunBroughtIsNotAdopted(t *testing.T) {
 		t.Fatal("there is something to do")
 	}
 	mustWalk(t, p, w)
-	l, err := ParseLedger(w.lanes["a"].ledger)
+	l, err := ledger.Parse(w.lanes["a"].ledger)
 	if err != nil {
 		t.Fatal(err)
 	}

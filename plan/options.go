@@ -2,7 +2,6 @@ package plan
 
 import (
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -42,7 +41,7 @@ type Options struct {
 // Dangers returns all values of Options.Allow.
 func Dangers() []string { return []string{AllowKills, AllowInUse, AllowReruns} }
 
-func (o Options) emit(e Event) {
+func (o Options) Emit(e Event) {
 	if o.Events == nil {
 		return
 	}
@@ -54,159 +53,29 @@ func (o Options) emit(e Event) {
 	o.Events(e)
 }
 
-func (o Options) parallelism() int {
+func (o Options) Workers() int {
 	if o.Parallelism <= 0 {
 		return 64
 	}
 	return o.Parallelism
 }
 
-// part reports whether the plan is of a part of what is declared.
-func (o Options) part() bool { return len(o.Targets)+len(o.Limit) > 0 }
+// Partial reports whether the plan is of a part of what is declared.
+func (o Options) Partial() bool { return len(o.Targets)+len(o.Limit) > 0 }
 
-// covers reports whether target names addr itself or something it is part of.
-func covers(target string, addr Addr) bool {
-	a := string(addr)
-	if !strings.HasPrefix(a, target) {
-		return false
-	}
-	return len(a) == len(target) || a[len(target)] == '.' || a[len(target)] == '['
+// AllowKills is the value of Options.Allow that permits a run to kill tasks.
+const AllowKills = "kills"
+
+// AllowsKills reports whether the run may kill tasks, whatever the blocks say.
+func (o Options) AllowsKills() bool { return o.Destroy || slices.Contains(o.Allow, AllowKills) }
+
+// RefusesKills reports whether a change would end tasks without consent.
+func (o Options) RefusesKills(c Change) bool {
+	return c.Risk.Level == Kills && c.Risk.Tasks > 0 && !c.Agreed && !o.AllowsKills()
 }
 
-// limit is Options.Limit in two parts: the lanes to keep, where none means all, and the lanes
-// to exclude.
-type limit struct{ keep, drop map[string]bool }
+// AllowInUse is the value of Options.Allow that permits a run to end things that are in use.
+const AllowInUse = "in-use"
 
-func (o Options) limits() limit {
-	l := limit{map[string]bool{}, map[string]bool{}}
-	for _, name := range o.Limit {
-		if out, not := strings.CutPrefix(name, "!"); not {
-			l.drop[out] = true
-		} else {
-			l.keep[name] = true
-		}
-	}
-	return l
-}
-
-// has reports whether what is claimed on a lane is kept. Excluding a lane also excludes shared
-// objects about it that belong to other lanes.
-func (l limit) has(lane string, c Claim) bool {
-	return !l.drop[lane] && !l.drop[c.about()] && (len(l.keep) == 0 || l.keep[lane])
-}
-
-// Selected are the resources that Targets and Limit ask for.
-func (o Options) Selected(d *Desired) []*Resource {
-	kept, _ := o.selected(d.Resources)
-	return kept
-}
-
-// selected keeps the resources that Targets and Limit ask for. Unknown are the
-// targets and lanes that match nothing.
-func (o Options) selected(rs []*Resource) (kept []*Resource, unknown []string) {
-	if len(o.Targets) == 0 && len(o.Limit) == 0 {
-		return rs, nil
-	}
-	limit, hit := o.limits(), map[string]bool{}
-	want := make([]bool, len(rs))
-	for i, r := range rs {
-		if len(o.Targets) == 0 {
-			want[i] = true
-		}
-		for _, t := range o.Targets {
-			if covers(t, r.Addr) || r.Key() == t {
-				want[i], hit[t] = true, true
-			}
-		}
-	}
-	switch {
-	case len(o.Targets) == 0:
-	case o.Destroy:
-		closeOverDependents(rs, want)
-	default:
-		closeOverNeeds(rs, want)
-	}
-	for i, r := range rs {
-		if len(o.Limit) > 0 {
-			hit[r.Lane], hit["!"+r.Lane] = true, !limit.keep[r.Lane]
-		}
-		if want[i] = want[i] && limit.has(r.Lane, r.Spec.Claim()); want[i] {
-			kept = append(kept, r)
-		}
-	}
-	if len(kept) == 0 && len(limit.drop) > 0 {
-		return nil, o.Limit // all that there is was left out
-	}
-	for _, names := range [2][]string{o.Targets, o.Limit} {
-		for _, n := range names {
-			if !hit[n] {
-				unknown = append(unknown, n)
-			}
-		}
-	}
-	return kept, unknown
-}
-
-// closeOverNeeds marks everything that a marked resource needs first.
-func closeOverNeeds(rs []*Resource, want []bool) {
-	byName := map[string][]int{}
-	for i, r := range rs {
-		byName[r.Key()] = append(byName[r.Key()], i)
-		for _, b := range r.In {
-			byName[b] = append(byName[b], i)
-		}
-	}
-	var todo []int
-	for i, w := range want {
-		if w {
-			todo = append(todo, i)
-		}
-	}
-	expanded := map[string]bool{}
-	for len(todo) > 0 {
-		r := rs[todo[0]]
-		todo = todo[1:]
-		for _, list := range [3][]string{r.Needs, r.Triggers, r.Follows} {
-			for _, n := range list {
-				if expanded[n] {
-					continue
-				}
-				expanded[n] = true
-				for _, m := range byName[n] {
-					if !want[m] {
-						want[m] = true
-						todo = append(todo, m)
-					}
-				}
-			}
-		}
-	}
-}
-
-// closeOverDependents marks everything that can't exist without a marked resource. Resources
-// that merely come after one can.
-func closeOverDependents(rs []*Resource, want []bool) {
-	dependents := map[string][]int{}
-	var todo []int
-	for i, r := range rs {
-		for _, n := range slices.Concat(r.Needs, r.Triggers) {
-			dependents[n] = append(dependents[n], i)
-		}
-		if want[i] {
-			todo = append(todo, i)
-		}
-	}
-	for len(todo) > 0 {
-		r := rs[todo[0]]
-		todo = todo[1:]
-		for _, name := range append([]string{r.Key()}, r.In...) {
-			for _, m := range dependents[name] {
-				if !want[m] {
-					want[m] = true
-					todo = append(todo, m)
-				}
-			}
-			delete(dependents, name)
-		}
-	}
-}
+// AllowReruns is the value of Options.Allow that permits this.
+const AllowReruns = "reruns"

@@ -1,11 +1,14 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"strings"
 	"testing"
 
+	. "github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // A checkout that is named after another directory finds what the first one made, and is
@@ -19,20 +22,20 @@ func TestOwnedByAnotherConfiguration(t *testing.T) {
 	}
 	w.lanes["a"].vals["y"] = "1" // there before: nobody's
 	mustWalk(t, mustMake(t, declare("prod", true), w, Options{}), w)
-	if _, ds := Make(context.Background(), declare("prod", true), w, Options{}); len(ds) > 0 {
+	if _, ds := planner.Make(context.Background(), declare("prod", true), w, Options{}); len(ds) > 0 {
 		t.Errorf("its own: %v", ds)
 	}
 	for _, l := range w.lanes {
-		l.others, l.ledger = append(l.ledger, (&Ledger{Name: "other"}).Bytes()...), nil
+		l.others, l.ledger = append(l.ledger, (&ledger.Ledger{Name: "other"}).Bytes()...), nil
 	}
 	for _, unnamed := range []bool{true, false} {
-		_, ds := Make(context.Background(), declare("prod2", unnamed), w, Options{})
+		_, ds := planner.Make(context.Background(), declare("prod2", unnamed), w, Options{})
 		if len(ds) != 1 || ds.HasErrors() != unnamed || unnamed && ds[0].Kind != diag.Refused ||
 			!strings.Contains(ds[0].Detail, `"prod" made things that are declared here as well: the thing x on host a, the thing x on host b.`) {
 			t.Errorf("unnamed %v: %v", unnamed, ds)
 		}
 	}
-	if _, ds := Make(context.Background(), declare("prod", true), w, Options{}); len(ds) > 0 {
+	if _, ds := planner.Make(context.Background(), declare("prod", true), w, Options{}); len(ds) > 0 {
 		t.Errorf("the same name: %v", ds)
 	}
 }

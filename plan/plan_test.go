@@ -1,29 +1,32 @@
-package plan
+package plan_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand"
 	"slices"
 	"strings"
 	"testing"
 
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
-func mustMake(t *testing.T, d *Desired, w *fakeWorld, o Options) *Plan {
+func mustMake(t *testing.T, d *Desired, w *fakeWorld, o Options) *planner.Plan {
 	t.Helper()
-	p, ds := Make(context.Background(), d, w, o)
+	p, ds := planner.Make(context.Background(), d, w, o)
 	if ds.HasErrors() {
 		t.Fatalf("make: %v", ds)
 	}
 	return p
 }
 
-func mustWalk(t *testing.T, p *Plan, w *fakeWorld) *Result {
+func mustWalk(t *testing.T, p *planner.Plan, w *fakeWorld) *apply.Result {
 	t.Helper()
-	r, ds := Walk(context.Background(), p, w, WalkOptions{})
+	r, ds := apply.Walk(context.Background(), p, w, apply.Options{})
 	if ds.HasErrors() {
 		t.Fatalf("walk: %v", ds)
 	}
@@ -77,7 +80,7 @@ func TestApplyThenPlanIsEmptyAndOrderIsKept(t *testing.T) {
 		}
 		again := mustMake(t, d, w, Options{})
 		if !again.Empty() || !again.NothingToDo() {
-			t.Fatalf("seed %d: not empty after apply: %+v touched %v", seed, again.Summary(), again.touched())
+			t.Fatalf("seed %d: not empty after apply: %+v touched %v", seed, again.Summary(), again.Touched())
 		}
 		before := w.ops
 		mustWalk(t, again, w)
@@ -114,7 +117,7 @@ func TestKilledAnywhereRunAgain(t *testing.T) {
 	for kill := 1; kill < want.ops; kill++ {
 		w := newWorld(lanes...)
 		w.dieAfter = kill
-		Walk(context.Background(), mustMake(t, mk(), w, Options{}), w, WalkOptions{})
+		apply.Walk(context.Background(), mustMake(t, mk(), w, Options{}), w, apply.Options{})
 		w.dieAfter = 0
 		for _, l := range w.lanes {
 			l.held = nil
@@ -127,8 +130,8 @@ func TestKilledAnywhereRunAgain(t *testing.T) {
 			if !l.kept {
 				t.Fatalf("killed after %d: %s keeps nothing of what was replaced, and the rollout could not be taken back", kill, n)
 			}
-			got, _ := ParseLedger(l.ledger)
-			exp, _ := ParseLedger(want.lanes[n].ledger)
+			got, _ := ledger.Parse(l.ledger)
+			exp, _ := ledger.Parse(want.lanes[n].ledger)
 			for a, e := range exp.Owned {
 				g := got.Owned[a]
 				e.Order, g.Order = 0, 0
@@ -156,7 +159,7 @@ func TestFailureSkipsOnlyDependents(t *testing.T) {
 		res("a", "free", "1"), res("b", "free2", "1"))
 	p := mustMake(t, d, w, Options{})
 	var skipped []string
-	r, ds := Walk(context.Background(), p, w, WalkOptions{Events: func(e Event) {
+	r, ds := apply.Walk(context.Background(), p, w, apply.Options{Events: func(e Event) {
 		if e.Type == Skipped {
 			skipped = append(skipped, e.Key+"<-"+e.Because)
 		}
@@ -175,21 +178,6 @@ func TestFailureSkipsOnlyDependents(t *testing.T) {
 	for _, n := range []string{"same", "other", "far"} {
 		if _, ok := w.lanes["a"].vals[n]; ok {
 			t.Errorf("%s was started", n)
-		}
-	}
-}
-
-// The account of a failure says everything once.
-func TestFailureText(t *testing.T) {
-	it := &Item{Resource: res("a", "x", "1"), Change: Change{Ops: []Operation{set{name: "x"}, set{name: "y"}}}}
-	for _, tt := range []struct{ err, output, want string }{
-		{"set y: the disk is full", "the disk is full\n", "step 2 of 2 (set y) failed: the disk is full.\nThe steps before"},
-		{"set y: it ended", "I cannot live\nit ended.", "step 2 of 2 (set y) failed: it ended.\n    I cannot live\nThe steps before"},
-		{"its end was not seen", "", "step 2 of 2 (set y) failed: its end was not seen.\nThe steps before"},
-	} {
-		d := failure(it, Outcome{Failed: 1, Err: errors.New(tt.err), Output: tt.output}, 0, nil)
-		if !strings.HasPrefix(d.Detail, "On host a, thing.x: "+tt.want) {
-			t.Errorf("got %q, want %q", d.Detail, tt.want)
 		}
 	}
 }
@@ -217,7 +205,7 @@ func TestRemovalOfWhatIsNoLongerDeclared(t *testing.T) {
 		t.Fatalf("left: %v %v ledger %q", w.lanes["a"].vals, w.lanes["b"].vals, w.lanes["b"].ledger)
 	}
 	if again := mustMake(t, desired(r), w, Options{}); !again.NothingToDo() {
-		t.Errorf("not settled: %v", again.touched())
+		t.Errorf("not settled: %v", again.Touched())
 	}
 }
 
@@ -237,7 +225,7 @@ func TestAdoptedThingsSurviveDestroy(t *testing.T) {
 func TestEmptyLedgersGo(t *testing.T) {
 	w := newWorld("a", "b")
 	mustWalk(t, mustMake(t, desired(res("a", "x", "1"), res("b", "y", "1")), w, Options{}), w)
-	l, err := ParseLedger(w.lanes["b"].ledger)
+	l, err := ledger.Parse(w.lanes["b"].ledger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -255,18 +243,18 @@ func TestStaleAndLocked(t *testing.T) {
 	d := desired(res("a", "x", "1"))
 	p := mustMake(t, d, w, Options{})
 	w.lanes["a"].vals["x"] = "2"
-	if _, ds := Walk(context.Background(), p, w, WalkOptions{}); len(ds) != 1 || ds[0].Kind != diag.Stale {
+	if _, ds := apply.Walk(context.Background(), p, w, apply.Options{}); len(ds) != 1 || ds[0].Kind != diag.Stale {
 		t.Errorf("want stale, got %v", ds)
 	}
 	p = mustMake(t, d, w, Options{})
 	mustWalk(t, p, w)
-	if _, ds := Walk(context.Background(), p, w, WalkOptions{}); len(ds) != 1 || ds[0].Kind != diag.Stale {
+	if _, ds := apply.Walk(context.Background(), p, w, apply.Options{}); len(ds) != 1 || ds[0].Kind != diag.Stale {
 		t.Errorf("the same plan twice: want stale, got %v", ds)
 	}
 	w.lanes["a"].vals["x"] = "2"
 	p = mustMake(t, d, w, Options{})
 	w.lanes["a"].held = &Holder{Who: "ops", Host: "ws1", PID: 7}
-	_, ds := Walk(context.Background(), p, w, WalkOptions{})
+	_, ds := apply.Walk(context.Background(), p, w, apply.Options{})
 	if len(ds) != 1 || ds[0].Kind != diag.LockHeld || !strings.Contains(ds[0].Detail, "ops@ws1") {
 		t.Errorf("want lock held, got %v", ds)
 	}
@@ -316,7 +304,7 @@ func TestUnreachableHost(t *testing.T) {
 	w := newWorld("a", "b")
 	w.down["b"] = true
 	d := desired(res("a", "x", "1"), res("b", "y", "1"))
-	p, ds := Make(context.Background(), d, w, Options{})
+	p, ds := planner.Make(context.Background(), d, w, Options{})
 	if !ds.HasErrors() || ds[0].Kind != diag.Unreachable || p.Summary().Unknown != 1 || p.Summary().Add != 1 {
 		t.Fatalf("%v %+v", ds, p.Summary())
 	}
@@ -355,7 +343,7 @@ func TestTriggersAndGates(t *testing.T) {
 }
 
 func TestCycleIsNamed(t *testing.T) {
-	_, ds := Make(context.Background(), desired(res("a", "x", "1", "thing.y"), res("a", "y", "1", "thing.x")), newWorld("a"), Options{})
+	_, ds := planner.Make(context.Background(), desired(res("a", "x", "1", "thing.y"), res("a", "y", "1", "thing.x")), newWorld("a"), Options{})
 	if len(ds) != 1 || ds[0].Summary != "Dependency cycle" {
 		t.Fatalf("%v", ds)
 	}

@@ -1,9 +1,12 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"strings"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // prevent_destroy also protects what a block made for an instance, a module's instance or a
@@ -26,7 +29,7 @@ func TestPreventDestroyOfWhatLeft(t *testing.T) {
 		d.Protected = protected
 		return d
 	}
-	_, ds := Make(ctx, declare(Protected{Addr: "thing.data"}, Protected{Addr: "module.m.thing.data"}), w, Options{})
+	_, ds := planner.Make(ctx, declare(Protected{Addr: "thing.data"}, Protected{Addr: "module.m.thing.data"}), w, Options{})
 	var refused []string
 	for _, d := range ds {
 		addr, _, _ := strings.Cut(d.Detail, " would be")

@@ -1,10 +1,12 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"testing"
 
+	. "github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // brief are lanes that can be opened once each.
@@ -25,7 +27,7 @@ func (b brief) Open(ctx context.Context, name string) (Lane, error) {
 func TestLostBetweenTwoReadings(t *testing.T) {
 	w := newWorld("a", "b")
 	mustWalk(t, mustMake(t, desired(res("a", "x", "1"), res("b", "x", "1")), w, Options{}), w)
-	p, ds := Make(t.Context(), desired(res("b", "x", "1")), brief{w, map[string]bool{}}, Options{})
+	p, ds := planner.Make(t.Context(), desired(res("b", "x", "1")), brief{w, map[string]bool{}}, Options{})
 	if len(ds) != 1 || ds[0].Kind != diag.Unreachable || ds[0].Host != "a" || p.Unreachable["a"] != "it was switched off." {
 		t.Errorf("%v %v", ds, p.Unreachable)
 	}

@@ -1,11 +1,13 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"strings"
 	"testing"
 
+	. "github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // A resource may refuse by what other lanes say, and is only asked when it
@@ -25,7 +27,7 @@ func TestRefuse(t *testing.T) {
 		}
 		return ""
 	}
-	p, ds := Make(context.Background(), desired(r, other), w, Options{})
+	p, ds := planner.Make(context.Background(), desired(r, other), w, Options{})
 	if !ds.HasErrors() || !strings.Contains(ds[0].Detail, "There is nothing there.") {
 		t.Fatalf("not refused: %v", ds)
 	}
@@ -44,10 +46,10 @@ func TestRefuse(t *testing.T) {
 func TestReadOnlyHost(t *testing.T) {
 	w := newWorld("a")
 	w.lanes["a"].readOnly, w.lanes["a"].vals["one"] = "No rights.", "v"
-	if _, ds := Make(context.Background(), desired(res("a", "one", "v")), w, Options{}); ds.HasErrors() {
+	if _, ds := planner.Make(context.Background(), desired(res("a", "one", "v")), w, Options{}); ds.HasErrors() {
 		t.Errorf("refused although nothing changes: %v", ds)
 	}
-	_, ds := Make(context.Background(), desired(res("a", "one", "v"), res("a", "two", "v"), res("a", "three", "v")), w, Options{})
+	_, ds := planner.Make(context.Background(), desired(res("a", "one", "v"), res("a", "two", "v"), res("a", "three", "v")), w, Options{})
 	if len(ds) != 1 || !ds.HasErrors() || ds[0].Host != "a" || ds[0].Detail != "Host a: No rights." {
 		t.Errorf("%v", ds)
 	}
@@ -58,7 +60,7 @@ func TestUnsafe(t *testing.T) {
 	for _, unsafe := range []bool{false, true} {
 		r := res("a", "here", "v")
 		r.Spec = problemSpec{r.Spec, unsafe}
-		_, ds := Make(context.Background(), desired(r), newWorld("a"), Options{})
+		_, ds := planner.Make(context.Background(), desired(r), newWorld("a"), Options{})
 		want := diag.General
 		if unsafe {
 			want = diag.Refused

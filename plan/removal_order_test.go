@@ -1,10 +1,14 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"slices"
 	"strings"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // called is a resource whose block is called addr and is about the thing name.
@@ -23,7 +27,7 @@ func TestRemovalWaitsForItsSuccessor(t *testing.T) {
 	moved.Spec = thing{Name: "/new", Value: "1", fail: true}
 	for range 2 {
 		p := mustMake(t, desired(moved), w, Options{})
-		if _, ds := Walk(context.Background(), p, w, WalkOptions{}); !ds.HasErrors() {
+		if _, ds := apply.Walk(context.Background(), p, w, apply.Options{}); !ds.HasErrors() {
 			t.Fatal("the successor was to fail")
 		}
 		if a.vals["/old"] != "1" || a.vals["/else"] != "" {
@@ -41,7 +45,7 @@ func TestRemovalWaitsForItsSuccessor(t *testing.T) {
 		t.Errorf("the order is %s", got)
 	}
 	if p := mustMake(t, d, w, Options{}); !p.NothingToDo() {
-		t.Errorf("there is something left to do: %v", p.touched())
+		t.Errorf("there is something left to do: %v", p.Touched())
 	}
 }
 
@@ -68,13 +72,7 @@ func TestSuccessorsOfTwoGroups(t *testing.T) {
 		}
 		d := desired(rs...)
 		for _, name := range []string{"one", "two"} {
-			d.Groups = append(d.Groups, &Group{Name: name, Serving: func(Facts) bool { return true }, Order: func(ms []Member) [][]string {
-				var out [][]string
-				for _, m := range ms {
-					out = append(out, []string{m.Lane})
-				}
-				return out
-			}})
+			d.Groups = append(d.Groups, &Group{Name: name, Serving: func(Facts) bool { return true }, Decide: rule(0, oneByOne)})
 		}
 		return d
 	}
@@ -95,7 +93,7 @@ func TestWhatHasNoPathDoesNotWait(t *testing.T) {
 	mustWalk(t, mustMake(t, desired(called("a", "user", "ann")), w, Options{}), w)
 	renamed := called("a", "user", "bob")
 	renamed.Spec = thing{Name: "bob", Value: "1", fail: true}
-	if _, ds := Walk(context.Background(), mustMake(t, desired(renamed), w, Options{}), w, WalkOptions{}); !ds.HasErrors() || len(w.lanes["a"].vals) != 0 {
+	if _, ds := apply.Walk(context.Background(), mustMake(t, desired(renamed), w, Options{}), w, apply.Options{}); !ds.HasErrors() || len(w.lanes["a"].vals) != 0 {
 		t.Errorf("%v %v", w.lanes["a"].vals, ds)
 	}
 	mustWalk(t, mustMake(t, desired(called("a", "user", "bob")), w, Options{}), w)
@@ -155,8 +153,8 @@ func TestReplacedObjectWaits(t *testing.T) {
 				return desired(web(c.lane, thing{Name: "new", Value: "1", fail: fail}), res("b", "stays", "1"))
 			}
 			walk := func(w *fakeWorld, d *Desired, o Options) bool {
-				p, _ := Make(t.Context(), d, w, o)
-				_, ds := Walk(t.Context(), p, w, WalkOptions{})
+				p, _ := planner.Make(t.Context(), d, w, o)
+				_, ds := apply.Walk(t.Context(), p, w, apply.Options{})
 				a := w.lanes["a"].vals
 				if w.lanes[c.lane].vals["new"] == "" && (a["old"] == "" || a["base"] == "") {
 					t.Fatalf("without the successor: %v", w.log)
@@ -199,7 +197,7 @@ func TestLeavingHostHasNoSuccessor(t *testing.T) {
 	mustWalk(t, mustMake(t, desired(res("a", "x", "1"), res("b", "x", "1")), w, Options{}), w)
 	broken := res("a", "x", "2")
 	broken.Spec = thing{Name: "x", Value: "2", fail: true}
-	if _, ds := Walk(t.Context(), mustMake(t, desired(broken), w, Options{}), w, WalkOptions{}); !ds.HasErrors() {
+	if _, ds := apply.Walk(t.Context(), mustMake(t, desired(broken), w, Options{}), w, apply.Options{}); !ds.HasErrors() {
 		t.Fatal("the change was to fail")
 	}
 	if vals := w.lanes["b"].vals; len(vals) > 0 {
@@ -218,7 +216,7 @@ func TestReplacedObjectWaitsForItsUsers(t *testing.T) {
 	w := newWorld("a", "b")
 	mustWalk(t, mustMake(t, build("old", false), w, Options{}), w)
 	w.log = nil
-	if _, ds := Walk(t.Context(), mustMake(t, build("new", true), w, Options{}), w, WalkOptions{}); !ds.HasErrors() {
+	if _, ds := apply.Walk(t.Context(), mustMake(t, build("new", true), w, Options{}), w, apply.Options{}); !ds.HasErrors() {
 		t.Fatal("the proxy was to fail")
 	}
 	mustWalk(t, mustMake(t, build("new", false), w, Options{}), w)

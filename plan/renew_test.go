@@ -1,4 +1,4 @@
-package plan
+package plan_test
 
 import (
 	"context"
@@ -7,7 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // agent restarts for a new value. The tasks that it has at that time are moved first, or killed
@@ -47,15 +50,15 @@ func agents(value string) *Desired {
 		rs = append(rs, r)
 	}
 	d := desired(rs...)
-	d.Groups = []*Group{{Name: "agents", Size: 3, Need: 2, What: "agents", Shared: []*Resource{master},
-		Order: oneByOne, Serving: func(f Facts) bool { return f["agent"] != nil }}}
+	d.Groups = []*Group{{Name: "agents", Size: 3, What: "agents", Shared: []*Resource{master},
+		Decide: rule(2, oneByOne), Serving: func(f Facts) bool { return f["agent"] != nil }}}
 	return d
 }
 
 // Tasks that are moved away from one agent land on the next one, which had none when the
 // plan was made: they are moved once more, and are not lost.
 func TestStepCostsWhatItsMemberHasWhenItBegins(t *testing.T) {
-	begin := func() (*fakeWorld, *Plan) {
+	begin := func() (*fakeWorld, *planner.Plan) {
 		w := newWorld("m", "a1", "a2", "a3")
 		mustWalk(t, mustMake(t, agents("1"), w, Options{}), w)
 		w.lanes["a1"].vals["tasks"] = "2"
@@ -80,7 +83,7 @@ func TestStepCostsWhatItsMemberHasWhenItBegins(t *testing.T) {
 		moved(l, done)
 		w.lanes["m"].vals["moves"] = "no"
 	}
-	r, ds := Walk(context.Background(), p, w, WalkOptions{})
+	r, ds := apply.Walk(context.Background(), p, w, apply.Options{})
 	if len(ds) != 1 || ds[0].Kind != diag.Refused || r.Done != 1 || r.Skipped != 1 || len(r.PutBack) > 0 ||
 		!strings.Contains(ds[0].Detail, "it would now end 2 tasks; the plan said: restart") {
 		t.Errorf("%+v %v", r, ds)
@@ -96,7 +99,7 @@ func TestStepCostsWhatItsMemberHasWhenItBegins(t *testing.T) {
 		moved(l, done)
 		w.lanes["m"].vals["moves"] = "no"
 	}
-	if r, ds := Walk(context.Background(), p, w, WalkOptions{}); ds.HasErrors() || r.Done != 3 {
+	if r, ds := apply.Walk(context.Background(), p, w, apply.Options{}); ds.HasErrors() || r.Done != 3 {
 		t.Errorf("%+v %v", r, ds)
 	}
 }

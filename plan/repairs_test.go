@@ -1,8 +1,10 @@
-package plan
+package plan_test
 
 import (
 	"slices"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
 )
 
 // repair is a thing whose change is a repair.

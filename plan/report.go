@@ -45,7 +45,3 @@ type Checker interface {
 	CheckQueries() []Query
 	Check(Input) []Report
 }
-
-// Facts are what the plan was made from, by lane. A lane that couldn't be read has an error
-// in their place.
-func (p *Plan) Facts() (map[string]Facts, map[string]error) { return p.facts, p.errs }

@@ -1,12 +1,16 @@
-// Package plan holds the central types of clusterform and does three things with them: it makes
-// a plan (read, diff, order, prove), shows it as data, and walks it, that is, carries it out.
+// Package plan has the types that providers and lanes share: resources, changes, groups, lanes and
+// options. Start reading at Resource. The packages below it do the work:
 //
-// This package doesn't know SSH, HCL, BuildKit or any particular resource. Queries, facts and
-// operations are opaque values here, and lanes, such as hosts, handle them. A diff is a pure
-// function, and apply decides nothing. Start reading at Resource, then Make (make.go), then
-// Walk (walk.go). Package rollout decides in which order the members of groups change.
+//	fleet     reads all lanes
+//	planner   compares, orders and proves
+//	rollout   schedules the members of groups, for the proof and for the run
+//	planfile  is a plan as data, shown or saved
+//	apply     carries a plan out
+//	ledger    is what clusterform stores on each host
 //
-// It must not import steps, providers, hcl or cmd.
+// None of them knows SSH, HCL, BuildKit or any particular resource: queries, facts and operations
+// are opaque values here, and lanes handle them. The tests in this directory plan and apply
+// through all of them, on hosts in memory.
 package plan
 
 import (
@@ -57,11 +61,11 @@ func (a Addr) Block() string {
 	for n < len(parts) && parts[n-2] == "module" {
 		n += 2
 	}
-	return withoutKeys(parts[:min(n, len(parts))])
+	return WithoutKeys(parts[:min(n, len(parts))])
 }
 
-// withoutKeys joins parts of an address, each without the key of its instance.
-func withoutKeys(parts []string) string {
+// WithoutKeys joins parts of an address, each without the key of its instance.
+func WithoutKeys(parts []string) string {
 	var names []string
 	for _, p := range parts {
 		names = append(names, WithoutKey(p))
@@ -179,14 +183,6 @@ func (c Claim) Paths() []string {
 	return c.Places
 }
 
-// about is the host that a shared object belongs to, "" for none: "host" in its Data.
-func (c Claim) about() string {
-	if !c.Shared {
-		return ""
-	}
-	return c.Data["host"]
-}
-
 // IsZero reports whether nothing is claimed.
 func (c Claim) IsZero() bool { return c.Kind == "" && c.ID == "" }
 
@@ -259,8 +255,8 @@ func (r *Resource) Where() string {
 	return "host " + r.Lane
 }
 
-// host is the lane's name where it is a host.
-func (r *Resource) host() string {
+// HostName is the lane's name where it is a host.
+func (r *Resource) HostName() string {
 	if r.NotAHost {
 		return ""
 	}
@@ -272,3 +268,8 @@ func (r *Resource) Key() string { return Key(r.Addr, r.Lane) }
 
 // Key is the key of the resource with this address on this lane.
 func Key(a Addr, lane string) string { return string(a) + "@" + lane }
+
+// Removed names the barrier of removals on a lane that take one part out of a whole, such as
+// service.app.drop_in["x"] out of service.app.drop_in, or a file out of its directory.
+// Resources that read all the parts must react to it.
+func Removed(from, lane string) string { return from + " (removed)@" + lane }

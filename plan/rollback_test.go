@@ -1,13 +1,18 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"fmt"
 	"strings"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
-func back(t *testing.T, d *Desired, w *fakeWorld) *Plan {
+func back(t *testing.T, d *Desired, w *fakeWorld) *planner.Plan {
 	t.Helper()
 	return mustMake(t, d, w, Options{Rollback: true})
 }
@@ -24,7 +29,7 @@ func TestRollback(t *testing.T) {
 		return desired(res("a", "kept", "1"), res("a", "file", "2"), res("a", "new", "2"), res("b", "other", "1"))
 	}
 	mustWalk(t, mustMake(t, one(), w, Options{}), w)
-	before, _ := ParseLedger(w.lanes["a"].ledger)
+	before, _ := ledger.Parse(w.lanes["a"].ledger)
 	mustWalk(t, mustMake(t, two(), w, Options{}), w)
 
 	p := back(t, two(), w)
@@ -38,7 +43,7 @@ func TestRollback(t *testing.T) {
 	if got := fmt.Sprint(w.lanes["a"].vals); got != "map[file:1 kept:1 old:1]" {
 		t.Errorf("a has %s", got)
 	}
-	after, _ := ParseLedger(w.lanes["a"].ledger)
+	after, _ := ledger.Parse(w.lanes["a"].ledger)
 	if after.Last == nil || !after.Last.Back || len(after.Last.Changed) > 0 || after.Unsettled || w.lanes["a"].kept {
 		t.Errorf("something is kept of a rollout that was taken back: %+v", after)
 	}
@@ -111,11 +116,11 @@ func TestKilledRollback(t *testing.T) {
 		mustWalk(t, mustMake(t, one(), w, Options{}), w)
 		want := fmt.Sprint(values(w))
 		w.dieAfter = w.ops + kill%13
-		Walk(context.Background(), mustMake(t, two(), w, Options{}), w, WalkOptions{Holder: Holder{Run: "two"}})
+		apply.Walk(context.Background(), mustMake(t, two(), w, Options{}), w, apply.Options{Holder: Holder{Run: "two"}})
 		free(w)
 		mustWalk(t, mustMake(t, two(), w, Options{}), w)
 		w.dieAfter = w.ops + kill
-		Walk(context.Background(), back(t, two(), w), w, WalkOptions{Holder: Holder{Run: "back"}})
+		apply.Walk(context.Background(), back(t, two(), w), w, apply.Options{Holder: Holder{Run: "back"}})
 		free(w)
 		p := back(t, two(), w)
 		mustWalk(t, p, w)
@@ -143,7 +148,7 @@ func TestRollbackOfRest(t *testing.T) {
 	mustWalk(t, mustMake(t, d("1"), w, Options{}), w)
 	mustWalk(t, mustMake(t, d("2"), w, Options{}), w)
 	w.down["b"] = true
-	if _, ds := Make(context.Background(), d("2"), w, Options{Rollback: true}); !ds.HasErrors() {
+	if _, ds := planner.Make(context.Background(), d("2"), w, Options{Rollback: true}); !ds.HasErrors() {
 		t.Error("a host that is not reached is overlooked")
 	}
 	mustWalk(t, mustMake(t, d("2"), w, Options{Rollback: true, AllowUnreachable: true}), w)
@@ -185,7 +190,7 @@ func TestRollbackAfterPutBack(t *testing.T) {
 			f.fail = map[string]string{"m1": "svc"}
 		}
 		d, _ := f.desired()
-		r, _ := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{Holder: Holder{Run: f.value}})
+		r, _ := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Run: f.value}})
 		if (f.value == "3") != (len(r.PutBack) == 1) {
 			t.Fatalf("%s: %+v", f.value, r)
 		}
@@ -220,7 +225,7 @@ func TestRollbackAfterLimit(t *testing.T) {
 		run := func(value string, fail map[string]string, o Options) bool {
 			f.value, f.fail = value, fail
 			d, _ := f.desired()
-			_, ds := Walk(context.Background(), mustMake(t, d, w, o), w, WalkOptions{Holder: Holder{Run: value}})
+			_, ds := apply.Walk(context.Background(), mustMake(t, d, w, o), w, apply.Options{Holder: Holder{Run: value}})
 			return !ds.HasErrors()
 		}
 		if !run("1", nil, Options{}) || run("2", map[string]string{c.fails: "svc"}, Options{}) || !run("2", nil, Options{Limit: []string{c.fails}}) || !run(c.next, nil, Options{}) {
@@ -251,7 +256,7 @@ func TestRollbackOfRemovedHost(t *testing.T) {
 		for _, d := range []*Desired{mk(4, "1"), mk(4, "2"), mk(3, "2")} {
 			mustWalk(t, mustMake(t, d, w, Options{}), w)
 		}
-		p, ds := Make(context.Background(), mk(3, "2"), w, Options{Rollback: true})
+		p, ds := planner.Make(context.Background(), mk(3, "2"), w, Options{Rollback: true})
 		if !p.Empty() || len(ds) != 1 || !strings.Contains(ds[0].Detail, "m4") || ds.HasErrors() != (group != "") {
 			t.Errorf("group %q: %+v, %v", group, p.Summary(), ds)
 		}

@@ -1,4 +1,4 @@
-package plan
+package plan_test
 
 import (
 	"context"
@@ -7,7 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // cluster is a group of n lanes with a file, a service that restarts with it,
@@ -28,7 +32,7 @@ func cluster(n int, value string, order func([]Member) [][]string) (*Desired, []
 		}
 	}
 	d := desired(rs...)
-	d.Groups = []*Group{{Name: "g", Size: n, Need: n/2 + 1, What: "quorum", Order: order,
+	d.Groups = []*Group{{Name: "g", Size: n, What: "quorum", Decide: rule(n/2+1, order),
 		Serving: func(f Facts) bool {
 			for k, v := range f {
 				if strings.HasPrefix(k, "svc") && v == "on" {
@@ -38,6 +42,29 @@ func cluster(n int, value string, order func([]Member) [][]string) (*Desired, []
 			return false
 		}}}
 	return d, lanes
+}
+
+// rule decides on a fixed need and on an order.
+func rule(need int, order func([]Member) [][]string) func([]Member, map[string]Facts) Decision {
+	return func(ms []Member, _ map[string]Facts) Decision { return Decision{Need: need, Batches: order(ms)} }
+}
+
+// amend changes what the rules of a group decide.
+func amend(g *Group, change func([]Member, *Decision)) {
+	decide := g.Decide
+	g.Decide = func(ms []Member, lanes map[string]Facts) Decision {
+		d := decide(ms, lanes)
+		change(ms, &d)
+		return d
+	}
+}
+
+func allAtOnce(ms []Member) [][]string {
+	var all []string
+	for _, m := range ms {
+		all = append(all, m.Lane)
+	}
+	return [][]string{all}
 }
 
 func oneByOne(ms []Member) [][]string {
@@ -70,7 +97,7 @@ func TestRollingChangeKeepsQuorum(t *testing.T) {
 		mustWalk(t, p, w)
 		w.log = nil
 		d, _ = cluster(n, "2", oneByOne)
-		p, ds := Make(context.Background(), d, w, Options{})
+		p, ds := planner.Make(context.Background(), d, w, Options{})
 		if n < 3 && (len(ds) != n || ds[0].Severity != diag.Warning) { // no member can be missed
 			t.Fatalf("n=%d: nobody was told that the group is down meanwhile: %v", n, ds)
 		}
@@ -96,11 +123,11 @@ func TestRollingChangeKeepsQuorum(t *testing.T) {
 }
 
 func TestRolloutThatWouldLoseTheQuorumIsRefused(t *testing.T) {
-	d, lanes := cluster(5, "1", nil)
+	d, lanes := cluster(5, "1", allAtOnce)
 	w := newWorld(lanes...)
 	mustWalk(t, mustMake(t, d, w, Options{}), w)
-	d, _ = cluster(5, "2", nil) // no order: all at once
-	_, ds := Make(context.Background(), d, w, Options{})
+	d, _ = cluster(5, "2", allAtOnce) // no order: all at once
+	_, ds := planner.Make(context.Background(), d, w, Options{})
 	if len(ds) != 1 || ds[0].Kind != diag.Refused || !strings.Contains(ds[0].Detail, "leaves 0 of 5 serving") {
 		t.Fatalf("%v", ds)
 	}
@@ -117,7 +144,7 @@ func TestFailedGateStopsTheRollout(t *testing.T) {
 			r.Spec = thing{Name: "m2", gate: true, fail: true}
 		}
 	}
-	r, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{})
+	r, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{})
 	if !ds.HasErrors() || r.Skipped != 3 {
 		t.Fatalf("%+v %v", r, ds)
 	}
@@ -137,7 +164,7 @@ func TestLostMemberCounts(t *testing.T) {
 	mustWalk(t, mustMake(t, d, w, Options{}), w)
 	w.down["m1"] = true
 	d, _ = cluster(3, "2", oneByOne)
-	_, ds := Make(context.Background(), d, w, Options{AllowUnreachable: true})
+	_, ds := planner.Make(context.Background(), d, w, Options{AllowUnreachable: true})
 	refused := false
 	for _, x := range ds {
 		refused = refused || x.Kind == diag.Refused
@@ -149,7 +176,7 @@ func TestLostMemberCounts(t *testing.T) {
 	// else.
 	d.Resources = append(d.Resources, res("m3", "other", "1"))
 	only := Options{Targets: []string{"thing.gatem2", "thing.other"}, AllowUnreachable: true}
-	if _, ds = Make(context.Background(), d, w, only); !ds.HasErrors() || ds[len(ds)-1].Kind != diag.Refused {
+	if _, ds = planner.Make(context.Background(), d, w, only); !ds.HasErrors() || ds[len(ds)-1].Kind != diag.Refused {
 		t.Errorf("-target overlooks a member that is lost: %v", ds)
 	}
 	// A member that is left out may be down if the others are enough.
@@ -158,7 +185,7 @@ func TestLostMemberCounts(t *testing.T) {
 	mustWalk(t, mustMake(t, five, v, Options{}), v)
 	v.down["m5"] = true
 	five, _ = cluster(5, "2", oneByOne)
-	p, ds := Make(context.Background(), five, v, Options{Limit: []string{"!m5"}})
+	p, ds := planner.Make(context.Background(), five, v, Options{Limit: []string{"!m5"}})
 	if ds.HasErrors() || len(ds) != 1 || !strings.Contains(ds[0].Detail, "m5 is left out of this plan") || p.Timeline[0].Groups[0].Serving != 3 {
 		t.Errorf("%v", ds)
 	}
@@ -177,7 +204,7 @@ func TestFailedMemberIsPutBack(t *testing.T) {
 	d, lanes := cluster(3, "1", oneByOne)
 	w := newWorld(lanes...)
 	mustWalk(t, mustMake(t, d, w, Options{}), w)
-	before, _ := ParseLedger(w.lanes["m1"].ledger)
+	before, _ := ledger.Parse(w.lanes["m1"].ledger)
 	before.Last = nil // the next rollout begins with dropping it
 	d, _ = cluster(3, "2", oneByOne)
 	for _, r := range d.Resources {
@@ -185,14 +212,14 @@ func TestFailedMemberIsPutBack(t *testing.T) {
 			r.Spec = thing{Name: "svcm1", Value: "on", onTrigger: true, Risk: Restart, fail: true}
 		}
 	}
-	r, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{})
+	r, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{})
 	if fmt.Sprint(r.PutBack) != "[m1]" || !strings.Contains(ds[0].Detail, "m1 was restored to its last working configuration") {
 		t.Fatalf("%+v %v", r, ds)
 	}
 	if w.lanes["m1"].vals["filem1"] != "1" || w.lanes["m2"].vals["filem2"] != "1" {
 		t.Errorf("m1 %v", w.lanes["m1"].vals)
 	}
-	after, _ := ParseLedger(w.lanes["m1"].ledger)
+	after, _ := ledger.Parse(w.lanes["m1"].ledger)
 	if after.Last == nil || len(after.Last.Changed) > 0 || !after.Unsettled {
 		t.Errorf("the rollout that failed: %+v", after.Last)
 	}
@@ -219,8 +246,8 @@ func TestRefusedRestore(t *testing.T) {
 		}
 		w := newWorld("m1", "m2", "m3")
 		mustWalk(t, mustMake(t, mk("1"), w, Options{}), w)
-		r, ds := Walk(context.Background(), mustMake(t, mk("2"), w, Options{}), w, WalkOptions{})
-		after, _ := ParseLedger(w.lanes["m1"].ledger)
+		r, ds := apply.Walk(context.Background(), mustMake(t, mk("2"), w, Options{}), w, apply.Options{})
+		after, _ := ledger.Parse(w.lanes["m1"].ledger)
 		file, text := "1", "m1 was restored"
 		if unsafe {
 			file, text = "2", "m1 wasn't restored"
@@ -242,7 +269,16 @@ type unrestorable struct {
 }
 
 func (u unrestorable) Return(Snapshot) Spec {
-	return decided{change: Change{Action: None, Problem: "Its copy is gone.", Unsafe: u.unsafe}}
+	return copyGone{unsafe: u.unsafe}
+}
+
+type copyGone struct {
+	gone
+	unsafe bool
+}
+
+func (c copyGone) Diff(Input) Change {
+	return Change{Action: None, Problem: "Its copy is gone.", Unsafe: c.unsafe}
 }
 
 // A member that stays out of service after its restore is restored again when the next attempt
@@ -256,7 +292,7 @@ func TestRestoredTwice(t *testing.T) {
 				r.Spec = thing{Name: "svcm1", Value: "on", onTrigger: true, Risk: Restart, fail: value != "1"}
 			}
 		}
-		r, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{Holder: Holder{Run: value}})
+		r, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Run: value}})
 		if got := w.lanes["m1"].vals["filem1"]; got != "1" || (len(r.PutBack) == 1) != (value != "1") {
 			t.Fatalf("%s: m1 has %s: %v", value, got, ds)
 		}
@@ -278,7 +314,7 @@ func TestStoppedMemberIsRestored(t *testing.T) {
 			r.Spec = thing{Name: "svcm1", Value: "on", onTrigger: true, Risk: Restart, fail: true}
 		}
 	}
-	r, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{Holder: Holder{Run: "two"}})
+	r, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Run: "two"}})
 	if got := w.lanes["m1"].vals["filem1"]; got != "1" || len(r.PutBack) != 1 {
 		t.Errorf("m1 has %s: %v", got, ds)
 	}
@@ -297,7 +333,7 @@ func TestRepairedFileIsTheWorkingState(t *testing.T) {
 				r.Triggers = nil
 			}
 		}
-		_, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{Holder: Holder{Run: name}})
+		_, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Run: name}})
 		if ds.HasErrors() != (fails != "") {
 			t.Fatalf("%s: %v", name, ds)
 		}
@@ -323,7 +359,7 @@ func TestNoWayBack(t *testing.T) {
 				r.Spec = thing{Name: "svcm1", Value: "on", onTrigger: true, Risk: Restart, fail: true, final: final}
 			}
 		}
-		r, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{})
+		r, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{})
 		want, text := "1", "m1 was restored"
 		if final {
 			want, text = "2", "m1 wasn't restored"
@@ -351,9 +387,9 @@ func TestResumedMemberIsPutBack(t *testing.T) {
 		for kill := range 16 {
 			w := newWorld("m1", "m2", "m3")
 			mustWalk(t, mustMake(t, mk("1", false), w, Options{}), w)
-			before, _ := ParseLedger(w.lanes["m1"].ledger)
+			before, _ := ledger.Parse(w.lanes["m1"].ledger)
 			w.dieAfter = w.ops + kill
-			Walk(context.Background(), mustMake(t, mk("2", false), w, Options{}), w, WalkOptions{Holder: Holder{Run: "two"}})
+			apply.Walk(context.Background(), mustMake(t, mk("2", false), w, Options{}), w, apply.Options{Holder: Holder{Run: "two"}})
 			w.dieAfter = 0
 			for _, l := range w.lanes {
 				l.held = nil
@@ -365,16 +401,16 @@ func TestResumedMemberIsPutBack(t *testing.T) {
 				m1.vals["svcm1"] = "off"
 			} else if m1.started["svcm1"] > 1 {
 				good = "2"
-				before, _ = ParseLedger(m1.ledger)
+				before, _ = ledger.Parse(m1.ledger)
 			}
-			r, ds := Walk(context.Background(), mustMake(t, mk(next, true), w, Options{}), w, WalkOptions{Holder: Holder{Run: "three"}})
+			r, ds := apply.Walk(context.Background(), mustMake(t, mk(next, true), w, Options{}), w, apply.Options{Holder: Holder{Run: "three"}})
 			if !ds.HasErrors() || next == good && w.lanes["m1"].vals["filem1"] == good {
 				continue // nothing was left to change there
 			}
 			if got := w.lanes["m1"].vals["filem1"]; got != good || fmt.Sprint(r.PutBack) != "[m1]" || w.lanes["m1"].vals["svcm1"] != "on" {
 				t.Errorf("killed after %d, then %s: m1 has %v, put back: %v", kill, next, w.lanes["m1"].vals, r.PutBack)
 			}
-			after, _ := ParseLedger(w.lanes["m1"].ledger)
+			after, _ := ledger.Parse(w.lanes["m1"].ledger)
 			if got, want := fmt.Sprint(after.Owned), fmt.Sprint(before.Owned); got != want {
 				t.Errorf("killed after %d, then %s: owned\n%s\nwas\n%s", kill, next, got, want)
 			}
@@ -396,12 +432,12 @@ func TestMemberGoesBackToTheBeginOfItsStep(t *testing.T) {
 	}
 	for kill := range 12 {
 		w := newWorld("m1", "m2", "m3")
-		run := func(name string, d *Desired) (*Result, diag.List) {
-			return Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{Holder: Holder{Run: name}})
+		run := func(name string, d *Desired) (*apply.Result, diag.List) {
+			return apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Run: name}})
 		}
 		run("one", mk("1"))
 		run("two", mk("2", "m3")) // m1 and m2 end well, m3 is put back: the rollout goes on
-		good, _ := ParseLedger(w.lanes["m1"].ledger)
+		good, _ := ledger.Parse(w.lanes["m1"].ledger)
 		if kill > 0 {
 			w.dieAfter = w.ops + kill
 			run("three", mk("3"))
@@ -418,7 +454,7 @@ func TestMemberGoesBackToTheBeginOfItsStep(t *testing.T) {
 		if got := w.lanes["m1"].vals["filem1"]; !ds.HasErrors() || got != want || fmt.Sprint(r.PutBack) != "[m1]" {
 			t.Errorf("killed after %d: m1 has %q, want %q, put back: %v", kill, got, want, r.PutBack)
 		}
-		after, _ := ParseLedger(w.lanes["m1"].ledger)
+		after, _ := ledger.Parse(w.lanes["m1"].ledger)
 		if got, want := fmt.Sprint(after.Owned), fmt.Sprint(good.Owned); kill == 0 && got != want {
 			t.Errorf("owned\n%s\nwas\n%s", got, want)
 		}
@@ -444,7 +480,7 @@ func TestPutBackTellsOfTheOthers(t *testing.T) {
 				r.Spec = thing{Name: "svc" + lane, Value: "on", onTrigger: true, Risk: Restart, fail: true}
 			}
 		}
-		if _, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{}); !strings.Contains(ds[0].Detail, want) {
+		if _, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{}); !strings.Contains(ds[0].Detail, want) {
 			t.Errorf("%s fails: %v", lane, ds)
 		}
 	}

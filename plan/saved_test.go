@@ -1,22 +1,26 @@
-package plan
+package plan_test
 
 import (
 	"bytes"
 	"slices"
 	"strings"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // A saved plan tells whether the configuration is the same, and has no digest in it
 // against which a secret of the configuration could be tried quickly.
 func TestSavedDigestOfConfiguration(t *testing.T) {
 	w := newWorld("a")
-	mk := func(digest string) *Plan {
+	mk := func(digest string) *planner.Plan {
 		d := desired(res("a", "x", "1"))
 		d.Digest = digest
 		return mustMake(t, d, w, Options{})
 	}
-	plain := hash([]byte("one"))
+	plain := Hash([]byte("one"))
 	b, err := mk(plain).Redacted(".", func(s string) string { return s }, nil).Encode()
 	if err != nil {
 		t.Fatal(err)
@@ -24,14 +28,14 @@ func TestSavedDigestOfConfiguration(t *testing.T) {
 	if bytes.Contains(b, []byte(plain)) {
 		t.Errorf("the digest can be tried:\n%s", b)
 	}
-	s, err := LoadSaved(b)
+	s, err := planfile.Load(b)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if moved := s.ChangedSince(mk(plain)); moved != nil {
+	if moved := s.ChangedSince(mk(plain).Fingerprints()); moved != nil {
 		t.Errorf("the same: %v", moved)
 	}
-	if moved := s.ChangedSince(mk(hash([]byte("two")))); !slices.Equal(moved, []string{"the configuration or its variables"}) {
+	if moved := s.ChangedSince(mk(Hash([]byte("two"))).Fingerprints()); !slices.Equal(moved, []string{"the configuration or its variables"}) {
 		t.Errorf("another: %v", moved)
 	}
 }
@@ -47,7 +51,7 @@ func TestDamagedPlansAreRefused(t *testing.T) {
 		strings.Replace(string(b), "10mins", "6mins", 1): false,
 		`{"format_version": 1}`:                          false,
 	} {
-		if _, err := LoadSaved([]byte(text)); (err == nil) != whole {
+		if _, err := planfile.Load([]byte(text)); (err == nil) != whole {
 			t.Errorf("%v for\n%s", err, text)
 		}
 	}

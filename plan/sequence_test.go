@@ -1,11 +1,14 @@
-package plan
+package plan_test
 
 import (
 	"context"
-	"slices"
 	"testing"
 
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // twoPasses is a configuration whose things are to be "alone", and can get there
@@ -29,7 +32,7 @@ func twoPasses(lanes ...string) *Desired {
 		}
 		return out
 	}
-	d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true }, Order: oneByOne, Need: len(lanes) - 1, Size: len(lanes)}}
+	d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true }, Decide: rule(len(lanes)-1, oneByOne), Size: len(lanes)}}
 	d.Sequences = []*Sequence{{Block: "block.a", Passes: func(facts map[string]Facts) ([]Pass, diag.List) {
 		for _, f := range facts {
 			if f["mode"] == "plain" {
@@ -53,7 +56,8 @@ func TestPassesComeOneAfterTheOther(t *testing.T) {
 	ctx := context.Background()
 	w, d := plainWorld(), twoPasses("a", "b", "c")
 	first := mustMake(t, d, w, Options{})
-	if len(first.Passes) != 1 || !slices.Equal(titles(first.Passes[0].Passes), []string{"both", declared}) {
+	if len(first.Passes) != 1 || len(first.Passes[0].Passes) != 2 ||
+		first.Passes[0].Passes[0].Title != "both" || first.Passes[0].Passes[1].Title != "as declared" {
 		t.Fatalf("%+v", first.Passes)
 	}
 	for _, it := range first.Items {
@@ -64,7 +68,7 @@ func TestPassesComeOneAfterTheOther(t *testing.T) {
 	if len(first.Timeline) < 3 {
 		t.Errorf("members of a pass are not worked on one by one: %+v", first.Timeline)
 	}
-	if _, ds := Walk(ctx, first, w, WalkOptions{}); ds.HasErrors() {
+	if _, ds := apply.Walk(ctx, first, w, apply.Options{}); ds.HasErrors() {
 		t.Fatal(ds)
 	}
 	for name, l := range w.lanes {
@@ -76,7 +80,7 @@ func TestPassesComeOneAfterTheOther(t *testing.T) {
 	if second.Later() || !second.Follows(first.Passes) || first.Follows(second.Passes) {
 		t.Errorf("%+v after %+v", second.Passes, first.Passes)
 	}
-	if _, ds := Walk(ctx, second, w, WalkOptions{}); ds.HasErrors() {
+	if _, ds := apply.Walk(ctx, second, w, apply.Options{}); ds.HasErrors() {
 		t.Fatal(ds)
 	}
 	if last := mustMake(t, d, w, Options{}); !last.Empty() || last.Later() || w.lanes["b"].vals["mode"] != "alone" || w.lanes["a"].vals["after"] != "x" {
@@ -90,7 +94,7 @@ func TestPassesSurviveKilledRuns(t *testing.T) {
 		w, d := plainWorld(), twoPasses("a", "b", "c")
 		w.dieAfter = n
 		for range 4 {
-			_, ds := Walk(context.Background(), mustMake(t, d, w, Options{}), w, WalkOptions{})
+			_, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{})
 			if ds.HasErrors() {
 				w.dieAfter = 0
 				for _, l := range w.lanes {
@@ -116,9 +120,9 @@ func TestOthersComeFirst(t *testing.T) {
 		return &Resource{Addr: "reader", Lane: "a", Spec: thing{Name: "reader", Value: value}, Needs: []string{"zk"}}
 	}
 	ctx, w := context.Background(), newWorld("a", "b", "c")
-	walk := func(p *Plan) {
+	walk := func(p *planner.Plan) {
 		t.Helper()
-		if _, ds := Walk(ctx, p, w, WalkOptions{}); ds.HasErrors() {
+		if _, ds := apply.Walk(ctx, p, w, apply.Options{}); ds.HasErrors() {
 			t.Fatal(ds)
 		}
 	}
@@ -150,7 +154,7 @@ func TestOthersComeFirst(t *testing.T) {
 	if last := mustMake(t, two, w, Options{}); !last.NothingToDo() || last.Later() {
 		t.Errorf("it is not done: %+v", last.Passes)
 	}
-	if l, _ := ParseLedger(w.lanes["a"].ledger); len(l.Members) != 2 {
+	if l, _ := ledger.Parse(w.lanes["a"].ledger); len(l.Members) != 2 {
 		t.Errorf("members are %v", l.Members)
 	}
 }

@@ -1,11 +1,15 @@
-package plan
+package plan_test
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // electing is a world whose members have no leader until a moment.
@@ -48,25 +52,17 @@ func TestUnsettledGroupIsLookedAtAgain(t *testing.T) {
 				}
 				d := desired(rs...)
 				d.Groups = []*Group{{
-					Name: "g", Size: 3, Need: 2, What: "quorum",
+					Name: "g", Size: 3, What: "quorum",
 					Serving: func(f Facts) bool { return f["mode"] == "serves" },
 					Ask:     func(string) []Query { return asks{}.Queries() },
-					Unsettled: func(ms []Member) string {
-						for _, m := range ms {
-							if m.Serving {
-								return ""
-							}
+					Decide: func(ms []Member, _ map[string]Facts) Decision {
+						if !slices.ContainsFunc(ms, func(m Member) bool { return m.Serving }) {
+							return Decision{Need: 2, Unsettled: "They elect.", Batches: [][]string{{"a", "b", "c"}}}
 						}
-						return "They elect."
-					},
-					Order: func(ms []Member) [][]string {
-						if !ms[0].Serving {
-							return [][]string{{"a", "b", "c"}}
-						}
-						return [][]string{{"a"}, {"b"}, {"c"}}
+						return Decision{Need: 2, Batches: [][]string{{"a"}, {"b"}, {"c"}}}
 					},
 				}}
-				p, ds := Make(t.Context(), d, electing{w, time.Now().Add(c.takes)}, Options{})
+				p, ds := planner.Make(t.Context(), d, electing{w, time.Now().Add(c.takes)}, Options{})
 				if ds.HasErrors() {
 					t.Fatal(ds)
 				}

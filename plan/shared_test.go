@@ -1,10 +1,13 @@
-package plan
+package plan_test
 
 import (
 	"context"
 	"fmt"
 	"strings"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // shared is a thing in an API that several lanes reach.
@@ -59,7 +62,7 @@ func TestAPIWithoutItsFirstHost(t *testing.T) {
 		r.Spec, r.Via = shared{r.Spec.(thing)}, []string{"b", "c"}
 		return desired(r, res("a", "stays", "v"), res("b", "stays", "v"), res("c", "stays", "v"))
 	}
-	changes := func(p *Plan) string {
+	changes := func(p *planner.Plan) string {
 		var got []string
 		for _, it := range p.Items {
 			if it.Change.Action != None {
@@ -80,7 +83,7 @@ func TestAPIWithoutItsFirstHost(t *testing.T) {
 		t.Errorf("the weight is %s", got)
 	}
 	// A plan of one host asks no other instead.
-	p, _ = Make(context.Background(), declare("3"), w, Options{AllowUnreachable: true, Limit: []string{"a"}})
+	p, _ = planner.Make(context.Background(), declare("3"), w, Options{AllowUnreachable: true, Limit: []string{"a"}})
 	if got := changes(p); got != "unknown thing.weight@a, unknown thing.stays@a" {
 		t.Errorf("a alone: %s", got)
 	}

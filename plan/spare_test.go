@@ -1,8 +1,10 @@
-package plan
+package plan_test
 
 import (
 	"strings"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
 )
 
 // another is a thing of another kind, such as a certificate where a file was; it may
@@ -47,7 +49,7 @@ func TestRemovalSparesWhatOthersDeclare(t *testing.T) {
 			t.Errorf("%s: %s is %q, want %q", c.name, key, got, want)
 		}
 		if p := mustMake(t, desired(c.after), w, Options{}); !p.NothingToDo() {
-			t.Errorf("%s: there is something left to do: %v", c.name, p.touched())
+			t.Errorf("%s: there is something left to do: %v", c.name, p.Touched())
 		}
 	}
 }

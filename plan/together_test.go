@@ -1,8 +1,10 @@
-package plan
+package plan_test
 
 import (
 	"slices"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
 )
 
 // One member serves, one joins it in the same batch, one comes after: what is
@@ -22,12 +24,13 @@ func TestMembersComeUpTogether(t *testing.T) {
 			}
 			d.Resources = append(d.Resources, pkg)
 		}
-		d.Groups[0].Together, d.Groups[0].Need = true, 0
+		d.Groups[0].Together = true
+		amend(d.Groups[0], func(_ []Member, d *Decision) { d.Need = 0 })
 		return d, lanes
 	}
 	w := newWorld("m1", "m2", "m3")
 	d, _ := build(1, "1")
-	d.Groups[0].Order = nil
+	d.Groups[0].Decide = nil
 	mustWalk(t, mustMake(t, d, w, Options{}), w)
 	for _, parallelism := range []int{1, 64} {
 		w := newWorld("m1", "m2", "m3")

@@ -1,4 +1,4 @@
-package plan
+package plan_test
 
 import (
 	"context"
@@ -6,7 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // used removes a thing whose users are listed in the value "users of NAME", as LANE/NAME.
@@ -41,15 +44,15 @@ func withUsers(t *testing.T, users, group string) *fakeWorld {
 	w := newWorld("h1", "h2")
 	d := desired(res("h1", "db", "1"), res("h2", "web", "1"))
 	d.Resources[0].Group = group
-	p, ds := Make(context.Background(), d, w, Options{})
-	if _, more := Walk(context.Background(), p, w, WalkOptions{}); ds.HasErrors() || more.HasErrors() {
+	p, ds := planner.Make(context.Background(), d, w, Options{})
+	if _, more := apply.Walk(context.Background(), p, w, apply.Options{}); ds.HasErrors() || more.HasErrors() {
 		t.Fatal(ds, more)
 	}
 	w.lanes["h1"].vals["users of db"] = users
 	return w
 }
 
-func planUsed(w *fakeWorld, o Options, rs ...*Resource) (*Plan, diag.List) {
+func planUsed(w *fakeWorld, o Options, rs ...*Resource) (*planner.Plan, diag.List) {
 	d := desired(rs...)
 	d.Orphan = func(c Claim) Spec { return used{gone{c}} }
 	d.Members["h1"] = MemberRef{Address: "h1"}
@@ -58,7 +61,7 @@ func planUsed(w *fakeWorld, o Options, rs ...*Resource) (*Plan, diag.List) {
 			d.Groups = []*Group{{Name: r.Group}}
 		}
 	}
-	return Make(context.Background(), d, w, o)
+	return planner.Make(context.Background(), d, w, o)
 }
 
 func TestUsersNeedConsent(t *testing.T) {
@@ -111,7 +114,7 @@ func TestUsersComeAndGo(t *testing.T) {
 		w := withUsers(t, "", "")
 		p, _ := planUsed(w, Options{Allow: allow}, res("h2", "web", "1"))
 		w.lanes["h1"].vals["users of db"] = "/late"
-		_, ds := Walk(context.Background(), p, w, WalkOptions{})
+		_, ds := apply.Walk(context.Background(), p, w, apply.Options{})
 		_, there := w.lanes["h1"].vals["db"]
 		if refused := len(ds) == 1 && ds[0].Kind == diag.Refused; refused != (allow == nil) || there != refused {
 			t.Errorf("with %v: db is there: %v, %v", allow, there, ds)

@@ -1,8 +1,11 @@
-package plan
+package plan_test
 
 import (
 	"strings"
 	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 )
 
 // stubborn always differs from its declaration, and names the query that tells why.
@@ -17,7 +20,7 @@ func TestUnconvergedTellsWhy(t *testing.T) {
 	w := newWorld("a")
 	w.lanes["a"].vals["log"] = "no such directory"
 	p := mustMake(t, desired(&Resource{Addr: "thing.x", Lane: "a", Spec: stubborn{thing{Name: "x", Value: "1"}}}), w, Options{})
-	if _, ds := Walk(t.Context(), p, w, WalkOptions{}); !strings.Contains(ds.Error(), "the host still differs from the configuration") || !strings.Contains(ds.Error(), "no such directory") {
+	if _, ds := apply.Walk(t.Context(), p, w, apply.Options{}); !strings.Contains(ds.Error(), "the host still differs from the configuration") || !strings.Contains(ds.Error(), "no such directory") {
 		t.Errorf("%v", ds)
 	}
 }

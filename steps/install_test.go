@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/ledger"
 )
 
 // If the mirror no longer has a package, the lists are refreshed and the installation is tried
@@ -29,7 +30,7 @@ esac`)
 
 // ledgerWith is a ledger as it is written, with one thing.
 func ledgerWith(kind, id string) string {
-	l := plan.Ledger{Schema: plan.LedgerSchema, Owned: map[string]plan.Entry{"x": {Claim: plan.Claim{Kind: kind, ID: id}}}}
+	l := ledger.Ledger{Schema: ledger.Schema, Owned: map[string]plan.Entry{"x": {Claim: plan.Claim{Kind: kind, ID: id}}}}
 	return string(l.Bytes())
 }
 

@@ -74,12 +74,12 @@ type Remove struct {
 
 func (o Remove) Describe() string { return "remove " + o.Path }
 
-// Clears implements plan.Clearing. Removing an empty directory clears nothing.
-func (o Remove) Clears() (string, bool) {
+// Traits say what it clears. Removing an empty directory clears nothing.
+func (o Remove) Traits() plan.Traits {
 	if o.OnlyEmpty {
-		return "", false
+		return plan.Traits{}
 	}
-	return o.Path, o.Recursive
+	return plan.Traits{Clears: o.Path, Below: o.Recursive}
 }
 
 // Sweep removes all entries of a directory except Keep (names). It is for files that a package
@@ -119,7 +119,7 @@ type Copy struct {
 
 func (o Copy) Describe() string { return "copy " + o.From + " to " + o.To }
 
-func (o Copy) Clears() (string, bool) { return o.To, false }
+func (o Copy) Traits() plan.Traits { return plan.Traits{Clears: o.To} }
 
 // CopyAll copies what is in a directory, where it exists, into another one, and replaces
 // what is there under the same names.
@@ -232,8 +232,6 @@ func (o Install) Describe() string {
 	return "install " + strings.Join(names, ", ")
 }
 
-func (o Install) Heavy() bool { return true }
-
 // Uninstall removes packages; Purge also removes their configuration, Auto also removes
 // dependencies that nothing needs any more. Packages that nothing needed before stay.
 type Uninstall struct {
@@ -323,7 +321,7 @@ type Record struct{ Name, Digest string }
 
 func (o Command) Describe() string { return o.Label }
 
-func (o Command) Heavy() bool { return o.Long }
+func (o Command) Traits() plan.Traits { return plan.Traits{Heavy: o.Long} }
 
 // Fetch downloads a URL to a path on the host itself (curl, wget or whatever it
 // has), verifies the SHA-256 and moves it into place.
@@ -337,7 +335,7 @@ type Fetch struct {
 
 func (o Fetch) Describe() string { return "download " + o.URL }
 
-func (o Fetch) Heavy() bool { return true }
+func (o Fetch) Traits() plan.Traits { return plan.Traits{Heavy: true} }
 
 // UserDo creates, changes or removes a user.
 type UserDo struct {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"github.com/clusterform/clusterform/plan"
 )
 
 // Dial connects to an address as seen from a lane's host.
@@ -21,4 +23,4 @@ type Tunnel struct {
 
 func (o Tunnel) Describe() string { return o.What }
 
-func (o Tunnel) Heavy() bool { return true }
+func (o Tunnel) Traits() plan.Traits { return plan.Traits{Heavy: true} }

@@ -8,10 +8,9 @@ import (
 	"github.com/clusterform/clusterform/plan"
 )
 
-// Joint implements plan.Joint: packages that are installed in the same way are installed in
-// one transaction.
-func (o Install) Joint() string {
-	return "install " + flag(o.Refresh) + flag(o.NoStart) + flag(o.Downgrade)
+// Traits let packages that are installed in the same way be installed in one transaction.
+func (o Install) Traits() plan.Traits {
+	return plan.Traits{Heavy: true, Joint: "install " + flag(o.Refresh) + flag(o.NoStart) + flag(o.Downgrade)}
 }
 
 // Part is an operation of a batch that an item carries out.
@@ -58,7 +57,7 @@ func installsFrom(m Message, ops []plan.Operation, i int) (at []int, end int) {
 			}
 		}
 		within := slices.ContainsFunc(m.Items[end].After, func(a int) bool { return a >= i })
-		if found < 0 || within || len(at) > 0 && ops[at[0]].(Install).Joint() != ops[found].(Install).Joint() {
+		if found < 0 || within || len(at) > 0 && plan.TraitsOf(ops[at[0]]) != plan.TraitsOf(ops[found]) {
 			break
 		}
 		at, end = append(at, found), to

@@ -415,7 +415,7 @@ func (l *lane) States([]plan.Operation, plan.Facts) []plan.ReplacedObject { retu
 
 // Lock implements plan.Lane. Builders and registries are made for many users at a
 // time: nothing is locked.
-func (l *lane) Lock(stdcontext.Context, plan.Holder) error { return nil }
+func (l *lane) Lock(stdcontext.Context, plan.Holder, []plan.Query) error { return nil }
 
 func (l *lane) Unlock(stdcontext.Context) error { return nil }
 

@@ -128,7 +128,7 @@ func (l lane) States(ops []plan.Operation, facts plan.Facts) []plan.ReplacedObje
 	return steps.States(ops, facts)
 }
 
-func (l lane) Lock(context.Context, plan.Holder) error { return nil }
+func (l lane) Lock(context.Context, plan.Holder, []plan.Query) error { return nil }
 
 func (l lane) Unlock(context.Context) error { return nil }
 

@@ -10,11 +10,12 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
 // Render shows a plan completely: what a scenario's golden holds.
-func Render(p *plan.Plan) string {
+func Render(p *planner.Plan) string {
 	var b strings.Builder
 	for _, it := range p.Items {
 		c := it.Change

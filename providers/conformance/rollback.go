@@ -7,6 +7,9 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -17,12 +20,12 @@ func (s *scenario) rolledBack(d *plan.Desired, after Hosts) {
 	s.t.Helper()
 	from, o := &scenario{t: s.t, hosts: after, back: true}, plan.Options{Rollback: true}
 	hosts := from.copies()
-	p, ds := plan.Make(context.Background(), d, hosts, o)
+	p, ds := planner.Make(context.Background(), d, hosts, o)
 	if len(ds) > 0 || p.Last == nil || !s.began(p.Last, after) {
 		return
 	}
 	s.quiet(Render(p), p)
-	if _, ds := plan.Walk(context.Background(), p, hosts, plan.WalkOptions{}); ds.HasErrors() {
+	if _, ds := apply.Walk(context.Background(), p, hosts, apply.Options{}); ds.HasErrors() {
 		s.t.Errorf("the rollback fails: %v\n%s", ds, Render(p))
 		return
 	}
@@ -35,7 +38,7 @@ func (s *scenario) rolledBack(d *plan.Desired, after Hosts) {
 }
 
 // began reports whether the stage that led to these hosts began a rollout.
-func (s *scenario) began(last *plan.LastRollout, after Hosts) bool {
+func (s *scenario) began(last *planfile.LastRollout, after Hosts) bool {
 	lane := last.Hosts[0]
 	return len(after[lane].Done) > len(s.hosts[lane].Done)
 }

@@ -15,7 +15,9 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -133,7 +135,7 @@ func (s *scenario) stage(n int) bool {
 	}
 	s.hosts.reads(d)
 	s.pure(d)
-	p, ds := plan.Make(context.Background(), d, s.hosts, plan.Options{})
+	p, ds := planner.Make(context.Background(), d, s.hosts, plan.Options{})
 	got := Render(p)
 	if ds.HasErrors() {
 		got += renderDiags(ds)
@@ -220,7 +222,7 @@ func (s *scenario) pure(d *plan.Desired) {
 }
 
 // quiet checks that a plan shows no secret.
-func (s *scenario) quiet(rendered string, p *plan.Plan) {
+func (s *scenario) quiet(rendered string, p *planner.Plan) {
 	s.t.Helper()
 	s.clean("the plan", rendered)
 	for _, it := range p.Items {
@@ -251,13 +253,13 @@ func (s *scenario) copies() Hosts {
 
 // walked carries a plan out on copies of the hosts and returns them. A second plan must find
 // nothing left to do.
-func (s *scenario) walked(p *plan.Plan) Hosts {
+func (s *scenario) walked(p *planner.Plan) Hosts {
 	s.t.Helper()
 	d, _ := s.desired()
 	hosts := s.copies()
-	again, ds := plan.Make(context.Background(), d, hosts, plan.Options{})
+	again, ds := planner.Make(context.Background(), d, hosts, plan.Options{})
 	if !ds.HasErrors() {
-		_, ds = plan.Walk(context.Background(), again, hosts, plan.WalkOptions{})
+		_, ds = apply.Walk(context.Background(), again, hosts, apply.Options{})
 	}
 	if ds.HasErrors() {
 		s.t.Fatalf("walking the plan failed: %v\n%s", ds, Render(again))
@@ -269,7 +271,7 @@ func (s *scenario) walked(p *plan.Plan) Hosts {
 // settled checks that nothing is left to do, and that no ledger has a secret.
 func (s *scenario) settled(d *plan.Desired, hosts Hosts, o plan.Options, when string) {
 	s.t.Helper()
-	p, ds := plan.Make(context.Background(), d, hosts, o)
+	p, ds := planner.Make(context.Background(), d, hosts, o)
 	if ds.HasErrors() || !p.Empty() || o.Destroy && !p.NothingToDo() {
 		s.t.Errorf("%s there is something left to do: %v\n%s", when, ds, Render(p))
 	}
@@ -285,8 +287,8 @@ func (s *scenario) twice(d *plan.Desired, want Hosts) {
 	for _, h := range hosts {
 		h.twice = true
 	}
-	p, _ := plan.Make(context.Background(), d, hosts, plan.Options{})
-	if _, ds := plan.Walk(context.Background(), p, hosts, plan.WalkOptions{}); ds.HasErrors() {
+	p, _ := planner.Make(context.Background(), d, hosts, plan.Options{})
+	if _, ds := apply.Walk(context.Background(), p, hosts, apply.Options{}); ds.HasErrors() {
 		s.t.Errorf("doing every operation twice fails: %v", ds)
 		return
 	}
@@ -302,9 +304,9 @@ func Killed(t *testing.T, d *plan.Desired, hosts Hosts) Hosts {
 	hosts.reads(d)
 	s := &scenario{t: t, hosts: hosts}
 	done := s.copies()
-	p, ds := plan.Make(context.Background(), d, done, plan.Options{})
+	p, ds := planner.Make(context.Background(), d, done, plan.Options{})
 	if !ds.HasErrors() {
-		_, ds = plan.Walk(context.Background(), p, done, plan.WalkOptions{})
+		_, ds = apply.Walk(context.Background(), p, done, apply.Options{})
 	}
 	if ds.HasErrors() {
 		t.Fatalf("%v\n%s", ds, Render(p))
@@ -322,8 +324,8 @@ func (s *scenario) killed(d *plan.Desired, want Hosts, o plan.Options) {
 		for k := range ops + 1 {
 			hosts := s.copies()
 			hosts[name].killAt = k
-			p, _ := plan.Make(context.Background(), d, hosts, o)
-			plan.Walk(context.Background(), p, hosts, plan.WalkOptions{})
+			p, _ := planner.Make(context.Background(), d, hosts, o)
+			apply.Walk(context.Background(), p, hosts, apply.Options{})
 			hosts[name].killAt = -1
 			what := fmt.Sprintf("killed on %s before operation %d of %d and run again", name, k+1, ops)
 			if k%2 == 0 {
@@ -331,9 +333,9 @@ func (s *scenario) killed(d *plan.Desired, want Hosts, o plan.Options) {
 				hosts[name].service(steps.ServiceDo{Verb: steps.DaemonLoad})
 				what += " after somebody had all unit files read"
 			}
-			p, ds := plan.Make(context.Background(), d, hosts, o)
+			p, ds := planner.Make(context.Background(), d, hosts, o)
 			if !ds.HasErrors() {
-				_, ds = plan.Walk(context.Background(), p, hosts, plan.WalkOptions{})
+				_, ds = apply.Walk(context.Background(), p, hosts, apply.Options{})
 			}
 			if ds.HasErrors() {
 				s.t.Errorf("%s: %v", what, ds)
@@ -368,14 +370,14 @@ func (s *scenario) destroy() {
 		return
 	}
 	before, o := s.hosts, plan.Options{Destroy: true}
-	p, ds := plan.Make(context.Background(), d, before, o)
+	p, ds := planner.Make(context.Background(), d, before, o)
 	if ds.HasErrors() {
 		s.t.Fatalf("planning to destroy: %v", ds)
 	}
 	s.compareIf("destroy.txt", Render(p))
 	hosts := s.copies()
-	p, _ = plan.Make(context.Background(), d, hosts, o)
-	if _, ds := plan.Walk(context.Background(), p, hosts, plan.WalkOptions{}); ds.HasErrors() {
+	p, _ = planner.Make(context.Background(), d, hosts, o)
+	if _, ds := apply.Walk(context.Background(), p, hosts, apply.Options{}); ds.HasErrors() {
 		s.t.Fatalf("destroying: %v\n%s", ds, Render(p))
 	}
 	for n, h := range hosts {

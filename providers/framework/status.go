@@ -149,7 +149,7 @@ func (f *Framework) exports(in *providers.Instance) (map[string]cty.Value, map[s
 // left.
 func (f *Framework) group(in *providers.Instance) *plan.Group {
 	service := steps.Service{Name: f.Name}
-	g := &plan.Group{
+	return &plan.Group{
 		Name: string(in.Addr), Source: in.Range, Size: len(f.Instances), What: "instances",
 		Serving: func(facts plan.Facts) bool { s, _ := service.In(facts); return s.Running() },
 		Ask: func(lane string) []plan.Query {
@@ -161,7 +161,7 @@ func (f *Framework) group(in *providers.Instance) *plan.Group {
 			}
 			return qs
 		},
-		Order: func(ms []plan.Member) [][]string {
+		Decide: func(ms []plan.Member, _ map[string]plan.Facts) plan.Decision {
 			var down, serving []rolling.Server
 			for _, m := range ms {
 				s := rolling.Of(m)
@@ -174,11 +174,7 @@ func (f *Framework) group(in *providers.Instance) *plan.Group {
 			var b rolling.Batches
 			b.Together(down)
 			b.OneByOne(rolling.LeaderLast(serving))
-			return b
+			return plan.Decision{Batches: b, Need: min(1, len(f.Instances)-1)}
 		},
 	}
-	if len(f.Instances) > 1 {
-		g.Need = 1
-	}
-	return g
 }

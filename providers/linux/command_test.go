@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/linux"
 )
@@ -33,11 +35,11 @@ func TestCommandThatFailsForItsTrigger(t *testing.T) {
 			Spec: linux.Command{Label: "migrate", Script: "migrate", Creates: "/db", Triggers: map[string]string{"version": version}},
 		}}}
 		before := runs
-		p, ds := plan.Make(context.Background(), d, hosts, plan.Options{})
+		p, ds := planner.Make(context.Background(), d, hosts, plan.Options{})
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
-		_, ds = plan.Walk(context.Background(), p, hosts, plan.WalkOptions{})
+		_, ds = apply.Walk(context.Background(), p, hosts, apply.Options{})
 		return diagnosed{runs - before, ds.HasErrors()}
 	}
 	for i, c := range []struct {

@@ -157,12 +157,12 @@ func (s back) Claim() plan.Claim {
 // Digest implements plan.Digester: a rollback isn't declared, so it has none.
 func (s back) Digest() string { return "" }
 
-// Early implements plan.Early: a service that the rollback stops must stop while its files are
-// still there.
-func (s back) Early() bool {
-	return slices.ContainsFunc(s.Past.Objects, func(t plan.ReplacedObject) bool {
+// Traits let a service that the rollback stops stop while its files are still there.
+func (s back) Traits() plan.Traits {
+	stops := slices.ContainsFunc(s.Past.Objects, func(t plan.ReplacedObject) bool {
 		return t.Kind == steps.ServiceThing && !steps.ParseServiceState(t.Was).Running && steps.ParseServiceState(t.Left).Running
 	})
+	return plan.Traits{Early: stops}
 }
 
 // Diff restores the things in reverse order. Holds and services come last, because they need their
@@ -352,7 +352,7 @@ func (s Service) past(t plan.ReplacedObject) Service {
 	return s
 }
 
-func (s Service) Early() bool { return s.ends }
+func (s Service) Traits() plan.Traits { return plan.Traits{Early: s.ends} }
 
 // stale reports whether the process is the one that the undone rollout started.
 func (s Service) stale(have steps.ServiceFact) bool {

@@ -146,7 +146,7 @@ func TestBack(t *testing.T) {
 			}
 		})
 	}
-	if e, ok := Back(plan.Snapshot{Objects: []plan.ReplacedObject{started}}).(plan.Early); !ok || !e.Early() {
+	if !plan.TraitsOf(Back(plan.Snapshot{Objects: []plan.ReplacedObject{started}})).Early {
 		t.Error("a service that ends does not come first")
 	}
 	same, ok := Service{Name: "s", Running: On(), Watch: []string{"/f"}}.Return(plan.Snapshot{Objects: []plan.ReplacedObject{restarted}}).(Service)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/steps"
@@ -208,12 +210,12 @@ func TestDriftFromAnotherCheckout(t *testing.T) {
 		return &plan.Desired{Name: "test", Members: map[string]plan.MemberRef{"m1": {Address: "m1"}},
 			Resources: []*plan.Resource{{Addr: "file.motd", Lane: "m1", Spec: File{Path: "/etc/motd", Source: up}}}}
 	}
-	p, ds := plan.Make(t.Context(), declare(), hosts, plan.Options{})
-	if _, more := plan.Walk(t.Context(), p, hosts, plan.WalkOptions{}); ds.HasErrors() || more.HasErrors() {
+	p, ds := planner.Make(t.Context(), declare(), hosts, plan.Options{})
+	if _, more := apply.Walk(t.Context(), p, hosts, apply.Options{}); ds.HasErrors() || more.HasErrors() {
 		t.Fatal(ds, more)
 	}
 	hosts["m1"].Files["/etc/motd"] = conformance.Node{Kind: steps.Regular, Content: "by hand\n", Mode: 0o644, Owner: "root", Group: "root"}
-	if p, ds = plan.Make(t.Context(), declare(), hosts, plan.Options{}); ds.HasErrors() || !p.Items[0].Drift {
+	if p, ds = planner.Make(t.Context(), declare(), hosts, plan.Options{}); ds.HasErrors() || !p.Items[0].Drift {
 		t.Errorf("%v: %+v", ds, p.Items[0])
 	}
 }

@@ -11,7 +11,9 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/framework"
 	"github.com/clusterform/clusterform/steps"
@@ -87,12 +89,12 @@ func (m *marathons) answer(h *conformance.Host, q steps.HTTP) any {
 	return steps.HTTPFact{Status: 200, Body: fmt.Appendf(nil, `{"leader": %q, "frameworkId": "f-0000"}`, at)}
 }
 
-func (m *marathons) plan(version string, a args, inner ...string) (*plan.Plan, diag.List) {
+func (m *marathons) plan(version string, a args, inner ...string) (*planner.Plan, diag.List) {
 	d, ds := m.desired(version, a, inner...)
 	if ds.HasErrors() {
 		return nil, ds
 	}
-	return plan.Make(context.Background(), d, m.hosts, plan.Options{Parallelism: 1})
+	return planner.Make(context.Background(), d, m.hosts, plan.Options{Parallelism: 1})
 }
 
 func (m *marathons) desired(version string, a args, inner ...string) (*plan.Desired, diag.List) {
@@ -114,7 +116,7 @@ func (m *marathons) apply(version string, a args, inner ...string) (turns []stri
 			turns = append(turns, strings.Join(g.Working, " "))
 		}
 	}
-	if _, ds := plan.Walk(context.Background(), p, m.hosts, plan.WalkOptions{Parallelism: 1}); ds.HasErrors() {
+	if _, ds := apply.Walk(context.Background(), p, m.hosts, apply.Options{Parallelism: 1}); ds.HasErrors() {
 		t.Fatal(ds)
 	}
 	if p, ds = m.plan(version, a, inner...); ds.HasErrors() || !p.Empty() {
@@ -224,11 +226,11 @@ func TestDestroy(t *testing.T) {
 		d *plan.Desired
 		o plan.Options
 	}{"destroy": {d, plan.Options{Destroy: true, Parallelism: 1}}, "without the block": {&gone, plan.Options{Parallelism: 1}}} {
-		p, ds := plan.Make(t.Context(), c.d, m.hosts, c.o)
+		p, ds := planner.Make(t.Context(), c.d, m.hosts, c.o)
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
-		if !slices.ContainsFunc(p.Items, func(it *plan.Item) bool {
+		if !slices.ContainsFunc(p.Items, func(it *planner.Item) bool {
 			return strings.Contains(strings.Join(it.Change.Why, " "), "Mesos kills them after 7 days")
 		}) {
 			t.Errorf("%s doesn't say what happens to tasks", name)
@@ -274,8 +276,8 @@ func TestFailoverTimeout(t *testing.T) {
 	}
 }
 
-func said(p *plan.Plan, note string) bool {
-	return slices.ContainsFunc(p.Items, func(it *plan.Item) bool { return strings.Contains(strings.Join(it.Change.Notes, " "), note) })
+func said(p *planner.Plan, note string) bool {
+	return slices.ContainsFunc(p.Items, func(it *planner.Item) bool { return strings.Contains(strings.Join(it.Change.Notes, " "), note) })
 }
 
 // The plan of an upgrade says where the stored data are copied to.

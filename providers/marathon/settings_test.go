@@ -8,7 +8,7 @@ import (
 
 	version "github.com/hashicorp/go-version"
 
-	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -202,7 +202,7 @@ func TestRefusedChanges(t *testing.T) {
 					t.Errorf("%s: %s doesn't lead, and couldn't go back", c.name, it.Lane)
 				}
 			}
-			noted := slices.ContainsFunc(p.Items, func(it *plan.Item) bool {
+			noted := slices.ContainsFunc(p.Items, func(it *planner.Item) bool {
 				return slices.ContainsFunc(it.Change.Notes, func(n string) bool { return strings.HasPrefix(n, "point of no return") })
 			})
 			if migrates := c.name != "another patch release"; noted != migrates {

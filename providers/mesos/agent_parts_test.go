@@ -12,7 +12,9 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
@@ -55,13 +57,13 @@ func (s *site) desired() (*plan.Desired, diag.List) {
 	return res.Desired, ds
 }
 
-func (s *site) plan() *plan.Plan {
+func (s *site) plan() *planner.Plan {
 	s.w.t.Helper()
 	d, ds := s.desired()
 	if ds.HasErrors() {
 		s.w.t.Fatal(ds)
 	}
-	p, ds := plan.Make(context.Background(), d, s.w.hosts, plan.Options{Allow: s.allow})
+	p, ds := planner.Make(context.Background(), d, s.w.hosts, plan.Options{Allow: s.allow})
 	if ds.HasErrors() {
 		s.w.t.Fatal(ds)
 	}
@@ -74,7 +76,7 @@ func (s *site) apply(secrets ...string) string {
 	s.w.t.Helper()
 	p := s.plan()
 	text := conformance.Render(p)
-	if _, ds := plan.Walk(context.Background(), p, s.w.hosts, plan.WalkOptions{}); ds.HasErrors() {
+	if _, ds := apply.Walk(context.Background(), p, s.w.hosts, apply.Options{}); ds.HasErrors() {
 		s.w.t.Fatal(ds)
 	}
 	if again := s.plan(); !again.Empty() {
@@ -98,7 +100,7 @@ func (s *site) refused(words ...string) {
 	s.w.t.Helper()
 	d, ds := s.desired()
 	if !ds.HasErrors() {
-		_, ds = plan.Make(context.Background(), d, s.w.hosts, plan.Options{Allow: s.allow})
+		_, ds = planner.Make(context.Background(), d, s.w.hosts, plan.Options{Allow: s.allow})
 	}
 	var all strings.Builder
 	for _, e := range ds {
@@ -418,7 +420,7 @@ func TestAuthenticationInTwoPasses(t *testing.T) {
 	s.refused("mesos-slave runs without credentials, and authenticate_http_executors")
 	d, _ := s.desired()
 	d.Sequences = nil // the masters' part has passes of its own
-	if _, ds := plan.Make(t.Context(), d, s.w.hosts, plan.Options{}); !strings.Contains(ds.Error(), "mesos-master runs without credentials, and authenticate_agents") {
+	if _, ds := planner.Make(t.Context(), d, s.w.hosts, plan.Options{}); !strings.Contains(ds.Error(), "mesos-master runs without credentials, and authenticate_agents") {
 		t.Errorf("masters without passes: %v", ds)
 	}
 	s.beside = []string{cred, nestedBlock("authentication", "", args{"jwt_key": hidden("sesame-jwt-key")})}

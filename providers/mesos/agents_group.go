@@ -27,28 +27,38 @@ func (c *deployment) agentsRules() *plan.Group {
 			out, _ := marker.In(f)
 			return ok && (h.Up || h.Hidden) && (h.Registered() || h.Tasks() > 0) && out.Kind != steps.Regular
 		},
-		// An agent that came back as a new one gets tasks at once: nobody has drained its new id.
-		Works: func(f plan.Facts) bool {
-			h, ok := c.ownHealth(agents, f)
-			way, _ := agent.Window{Marker: marker}.Mark(f)
-			return ok && h.Up && h.Registered() && way == agent.Replacing
-		},
 		Ask: func(lane string) []plan.Query {
 			if qs := ask(lane); qs != nil {
 				return append(qs, marker)
 			}
 			return nil
 		},
-		Unsettled: func(ms []plan.Member) string { return c.unled(agents, ms) },
-		Order:     func(ms []plan.Member) [][]string { return c.Rollout.Order(agentServers(ms)) },
-		Need:      len(agents) - c.Rollout.AtMost(len(agents)), Size: len(agents), What: "available agents",
-		Budget: c.Rollout.Failures, Pause: c.Rollout.Pause, Expect: c.agentTakes,
+		Decide: c.decideAgents, Size: len(agents), What: "available agents",
+		Budget: c.Rollout.Failures, Pause: c.Rollout.Pause,
 	}
 	if c.view != nil {
 		out.Shared = []*plan.Resource{c.kept("out_of_service", c.view), c.kept("apps", c.apps)}
-		out.Apps = c.appCosts
 	}
 	return out
+}
+
+// decideAgents orders the agents as the rollout block says, and finds out what that costs the apps.
+func (c *deployment) decideAgents(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
+	agents, window := c.Agents(), agent.Window{Marker: agent.MarkerOf(c.in.World.Name)}
+	d := plan.Decision{Unsettled: c.unled(agents, ms), Need: len(agents) - c.Rollout.AtMost(len(agents))}
+	d.Effects = plan.EffectsOf(ms, func(m plan.Member) plan.Effect {
+		// An agent that came back as a new one gets tasks at once: nobody has drained its new id.
+		h, ok := c.ownHealth(agents, m.Facts)
+		way, _ := window.Mark(m.Facts)
+		return plan.Effect{Takes: c.agentTakes(m), Works: ok && h.Up && h.Registered() && way == agent.Replacing}
+	})
+	if len(d.Effects) > 0 {
+		d.Batches = c.Rollout.Order(agentServers(ms))
+	}
+	if c.view != nil && slices.ContainsFunc(ms, func(m plan.Member) bool { return m.Disruptive }) {
+		d.Apps, d.Problems = c.appCosts(ms, lanes)
+	}
+	return d
 }
 
 // unled reports that most agents run but none of them is registered: the masters are electing a

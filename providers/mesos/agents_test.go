@@ -88,11 +88,11 @@ func TestDrainedAgentDoesNotServe(t *testing.T) {
 	}
 	for body, serves := range map[string]bool{`{"slave/registered":0,"slave/tasks_running":2}`: true, `{"slave/registered":0}`: false} {
 		f := plan.Facts{c.Metrics(a).Key(): steps.HTTPFact{Status: 200, Body: []byte(body)}}
-		if g.Serving(f) != serves || g.Unsettled([]plan.Member{{Lane: "a1", Facts: f}}) == "" {
+		if g.Serving(f) != serves || g.Decide([]plan.Member{{Lane: "a1", Facts: f}}, nil).Unsettled == "" {
 			t.Errorf("while no master leads, %s: it serves, or this is taken for how things are", body)
 		}
 	}
-	if why := g.Unsettled([]plan.Member{{Lane: "a1", Facts: f}}); why != "" {
+	if why := g.Decide([]plan.Member{{Lane: "a1", Facts: f}}, nil).Unsettled; why != "" {
 		t.Errorf("registered: %s", why)
 	}
 	if g.Serving(plan.Facts{c.Metrics(a).Key(): steps.HTTPFact{Error: "connection refused"}}) {

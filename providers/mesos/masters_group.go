@@ -19,20 +19,24 @@ import (
 func (c *deployment) mastersRules() *plan.Group {
 	return &plan.Group{
 		Name: c.mastersGroup(), Source: c.Masters.At,
-		Serving: c.masterServes,
-		Order: func(ms []plan.Member) [][]string {
-			if c.starting(ms) {
-				var all rolling.Batches
-				all.Together(c.masterServers(ms))
-				return all
-			}
-			return c.mastersOrder(ms)
-		},
-		NoOrder: c.noMastersOrder,
-		NeedNow: func(ms []plan.Member) int { return master.Need(c.masterServers(ms)) },
-		Need:    rolling.Need(len(c.Masters.Nodes)), Size: len(c.Masters.Nodes), What: "quorum", Together: true,
-		Expect: c.masterTakes, Ask: c.askMaster, Restarts: c.exitWithLeader,
+		Serving: c.masterServes, Ask: c.askMaster, Decide: c.decideMasters,
+		Size: len(c.Masters.Nodes), What: "quorum", Together: true,
 	}
+}
+
+func (c *deployment) decideMasters(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
+	servers := c.masterServers(ms)
+	d := plan.Decision{Need: master.Need(servers), NoOrder: c.noMastersOrder(ms)}
+	d.Effects = plan.EffectsOf(ms, func(m plan.Member) plan.Effect {
+		return plan.Effect{Takes: c.masterTakes(m), Restarts: c.exitWithLeader(m, lanes)}
+	})
+	switch {
+	case c.starting(ms):
+		(*rolling.Batches)(&d.Batches).Together(servers)
+	case d.NoOrder == "":
+		d.Batches = master.Order(servers)
+	}
+	return d
 }
 
 // masterServes reports whether a master takes part. A master that is being removed isn't asked; the
@@ -73,14 +77,7 @@ func (c *deployment) askMaster(lane string) []plan.Query {
 	return []plan.Query{steps.Service{Name: daemon.MasterService}}
 }
 
-// mastersOrder returns nil when the change is too large for one apply.
-func (c *deployment) mastersOrder(ms []plan.Member) [][]string {
-	if c.noMastersOrder(ms) != "" {
-		return nil
-	}
-	return master.Order(c.masterServers(ms))
-}
-
+// noMastersOrder says why the change is too large for one apply, if it is.
 func (c *deployment) noMastersOrder(ms []plan.Member) string {
 	otherQuorum := func(m plan.Member) bool {
 		proc, _ := (steps.Process{Service: daemon.MasterService}).In(m.Facts)

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/rolling/simulated"
 )
 
@@ -48,12 +50,12 @@ func TestPartOfTheMasters(t *testing.T) {
 			}
 			d := mastersDesired(t, version, c.next)
 			for _, o := range []plan.Options{c.part, c.part, {}} {
-				p, ds := plan.Make(context.Background(), d, h, o)
+				p, ds := planner.Make(context.Background(), d, h, o)
 				if part := len(o.Limit)+len(o.Targets) > 0; ds.HasErrors() != (part && c.refused) {
 					t.Errorf("%d to %v, %+v: %v", len(c.before), c.next, o, ds)
 				}
 				if !ds.HasErrors() {
-					_, ds = plan.Walk(context.Background(), p, h, plan.WalkOptions{})
+					_, ds = apply.Walk(context.Background(), p, h, apply.Options{})
 				}
 				if h.Broken != "" {
 					t.Fatalf("%d to %v, %+v: %s %v", len(c.before), c.next, o, h.Broken, ds)

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/mesos/attrtest"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
@@ -34,7 +36,7 @@ func (w *world) allPasses(look func(title string)) []string {
 			}
 			return done
 		}
-		if _, ds := plan.Walk(context.Background(), p, w.hosts, plan.WalkOptions{}); ds.HasErrors() {
+		if _, ds := apply.Walk(context.Background(), p, w.hosts, apply.Options{}); ds.HasErrors() {
 			w.t.Fatalf("in %q: %v", title, ds)
 		}
 		done = append(done, title)
@@ -121,7 +123,7 @@ func TestTLSTakesPlainConnectionsAgain(t *testing.T) {
 	if ds.HasErrors() || p.Later() {
 		t.Fatalf("in several passes: %v, %v", p.Later(), ds)
 	}
-	i := slices.IndexFunc(p.Items, func(it *plan.Item) bool { return it.Addr == `mesos.prod.agent["a1"].service` })
+	i := slices.IndexFunc(p.Items, func(it *planner.Item) bool { return it.Addr == `mesos.prod.agent["a1"].service` })
 	if risk := p.Items[i].Change.Risk; risk != (plan.Risk{Level: plan.Drains, Tasks: 3}) {
 		t.Errorf("the agent with three tasks is changed with %+v", risk)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/steps"
@@ -28,7 +29,7 @@ func TestCiphersByHand(t *testing.T) {
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
-		if _, ds := plan.Walk(context.Background(), p, w.hosts, plan.WalkOptions{}); ds.HasErrors() {
+		if _, ds := apply.Walk(context.Background(), p, w.hosts, apply.Options{}); ds.HasErrors() {
 			t.Fatal(ds)
 		}
 		files := w.hosts["a1"].Files

@@ -13,7 +13,9 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -112,13 +114,13 @@ func evaluate(t *testing.T, blocks ...string) (*eval.Result, diag.List) {
 	return conformance.Evaluate(t, t.TempDir(), ps, map[string]string{"m1": "10.0.0.11", "a1": "10.0.0.21"}, blocks...)
 }
 
-func (w *world) plan(change func(args), o plan.Options) (*plan.Plan, diag.List) {
+func (w *world) plan(change func(args), o plan.Options) (*planner.Plan, diag.List) {
 	w.t.Helper()
 	d, ds := w.desired(change)
 	if ds.HasErrors() {
 		w.t.Fatalf("the declaration is refused: %v", ds)
 	}
-	p, ds := plan.Make(context.Background(), d, w.hosts, o)
+	p, ds := planner.Make(context.Background(), d, w.hosts, o)
 	return p, ds
 }
 
@@ -128,13 +130,13 @@ func (w *world) walk(change func(args), o plan.Options) {
 	if ds.HasErrors() {
 		w.t.Fatal(ds)
 	}
-	if _, ds := plan.Walk(context.Background(), p, w.hosts, plan.WalkOptions{}); ds.HasErrors() {
+	if _, ds := apply.Walk(context.Background(), p, w.hosts, apply.Options{}); ds.HasErrors() {
 		w.t.Fatal(ds)
 	}
 }
 
 // changes are what a plan would do, as action and address.
-func changes(p *plan.Plan) string {
+func changes(p *planner.Plan) string {
 	var out []string
 	for _, it := range p.Items {
 		if it.Change.IsChange() {
@@ -214,7 +216,7 @@ func TestCluster(t *testing.T) {
 		dir.ModTime = h.Now
 		h.Files[path.Dir(p)] = dir
 	}
-	expectPlan := func(change func(args), want string) *plan.Plan {
+	expectPlan := func(change func(args), want string) *planner.Plan {
 		t.Helper()
 		p, ds := w.plan(change, plan.Options{})
 		if got := changes(p); got != want {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planfile"
 )
 
 // Ledgers and saved plans that the releases wrote on hosts of a cluster are read
@@ -31,7 +33,7 @@ func readsWhole(t *testing.T, release string, members, ofAgent, ofMaster int) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l, err := plan.ParseLedger(text)
+		l, err := ledger.Parse(text)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -51,7 +53,7 @@ func readsWhole(t *testing.T, release string, members, ofAgent, ofMaster int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := plan.LoadSaved(text)
+	s, err := planfile.Load(text)
 	if err != nil {
 		t.Fatal(err)
 	}

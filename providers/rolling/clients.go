@@ -35,7 +35,7 @@ func (c *Clients) Claim() plan.Claim { return plan.Claim{} }
 // Diff implements plan.Spec: nothing changes.
 func (c *Clients) Diff(plan.Input) plan.Change { return plan.NoChange() }
 
-// Restarts is for plan.Group: it names the clients that exit when a serving member restarts.
+// Restarts names the clients that exit when a serving member restarts.
 func (c *Clients) Restarts(m plan.Member, lanes map[string]plan.Facts) (names []string) {
 	for _, x := range c.list {
 		if name := x.Restarts(c.facts(x, lanes)); name != "" && m.Serving {

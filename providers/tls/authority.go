@@ -122,9 +122,9 @@ func (o Sign) Describe() string {
 	return "make a key and a certificate signed by " + o.Certificate.Signer.Addr + ": " + o.Certificate.Path
 }
 
-// Heavy ends the batch after the certificate of an authority: others wait for its key, which is
+// Traits end the batch after the certificate of an authority: others wait for its key, which is
 // fetched before their own batch.
-func (o Sign) Heavy() bool { return o.Certificate.IsCA }
+func (o Sign) Traits() plan.Traits { return plan.Traits{Heavy: o.Certificate.IsCA} }
 
 // Replaces implements steps.Replacer.
 func (o Sign) Replaces() []string { return Issue(o).Replaces() }

@@ -30,9 +30,9 @@ type Issue struct{ Certificate Certificate }
 
 var _ steps.Expander = Issue{}
 
-// Heavy ends the batch after the certificate of an authority: others wait for its key, which is
+// Traits end the batch after the certificate of an authority: others wait for its key, which is
 // fetched before their own batch.
-func (o Issue) Heavy() bool { return o.Certificate.IsCA }
+func (o Issue) Traits() plan.Traits { return plan.Traits{Heavy: o.Certificate.IsCA} }
 
 func (o Issue) Describe() string { return "make a key and issue the certificate " + o.Certificate.Path }
 

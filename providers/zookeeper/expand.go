@@ -148,18 +148,20 @@ func (e *ensemble) group(in *providers.Instance) *plan.Group {
 	clients := in.Resource("clients", e.clients.Lanes[0], e.clients)
 	clients.Via = e.clients.Lanes[1:]
 	return &plan.Group{
-		Name: string(in.Addr), Source: in.Range, Shared: []*plan.Resource{clients}, Restarts: e.clients.Restarts,
-		Serving: e.serving, Ask: e.ask, Unsettled: e.electing,
-		Order: func(ms []plan.Member) [][]string {
-			if e.apart(ms) != "" {
-				return nil
-			}
-			return order(e.members(ms), e.moved(ms), e.runs(ms))
-		},
-		NoOrder: e.apart,
-		NeedNow: func(ms []plan.Member) int { return need(e.members(ms), e.runs(ms)) },
-		Size:    len(e.servers), What: "quorum", Together: true,
+		Name: string(in.Addr), Source: in.Range, Shared: []*plan.Resource{clients},
+		Serving: e.serving, Ask: e.ask, Decide: e.decide, Size: len(e.servers), What: "quorum", Together: true,
 	}
+}
+
+func (e *ensemble) decide(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
+	d := plan.Decision{Unsettled: e.electing(ms), Need: need(e.members(ms), e.runs(ms)), NoOrder: e.apart(ms)}
+	d.Effects = plan.EffectsOf(ms, func(m plan.Member) plan.Effect {
+		return plan.Effect{Restarts: e.clients.Restarts(m, lanes)}
+	})
+	if d.NoOrder == "" && len(d.Effects) > 0 {
+		d.Batches = order(e.members(ms), e.moved(ms), e.runs(ms))
+	}
+	return d
 }
 
 func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*providers.Host, diag.List) {

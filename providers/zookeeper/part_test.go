@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/rolling/simulated"
 )
 
@@ -33,7 +35,7 @@ func TestPartOfAnEnsemble(t *testing.T) {
 			h := up.Clone(names(max(0, c.after-c.before), c.before)...)
 			d := ensembleDesired(t, 2, names(c.after, 0))
 			for _, o := range []plan.Options{{Limit: c.part}, {Limit: c.part}, {}} {
-				p, ds := plan.Make(context.Background(), d, h, o)
+				p, ds := planner.Make(context.Background(), d, h, o)
 				if ds.HasErrors() != (o.Limit != nil && c.refused) {
 					t.Errorf("%d to %d, only %v: %v", c.before, c.after, o.Limit, ds)
 				}
@@ -41,7 +43,7 @@ func TestPartOfAnEnsemble(t *testing.T) {
 					t.Errorf("%d to %d, only %v: it is about %v", c.before, c.after, o.Limit, p.Lanes)
 				}
 				if !ds.HasErrors() {
-					_, ds = plan.Walk(context.Background(), p, h, plan.WalkOptions{})
+					_, ds = apply.Walk(context.Background(), p, h, apply.Options{})
 				}
 				if h.Broken != "" {
 					t.Fatalf("%d to %d, only %v: %s %v", c.before, c.after, o.Limit, h.Broken, ds)

@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -88,13 +90,13 @@ func understood(from, by string) bool {
 	return both || tls == has(by, "sslQuorum=true")
 }
 
-func (e *tlsEnsemble) plan(t *testing.T, config map[string]string) (*plan.Plan, diag.List) {
+func (e *tlsEnsemble) plan(t *testing.T, config map[string]string) (*planner.Plan, diag.List) {
 	text, _ := json.Marshal(config)
 	d, ds := evaluate(t, 3, "config = "+string(text))
 	if ds.HasErrors() {
 		return nil, ds
 	}
-	return plan.Make(context.Background(), d, e.hosts, plan.Options{Parallelism: 1})
+	return planner.Make(context.Background(), d, e.hosts, plan.Options{Parallelism: 1})
 }
 
 // apply carries out all passes to the declared state, and returns their titles.
@@ -113,7 +115,7 @@ func (e *tlsEnsemble) apply(t *testing.T, config map[string]string) (titles []st
 			title = p.Passes[0].Passes[0].Title
 		}
 		titles = append(titles, title)
-		if _, ds := plan.Walk(context.Background(), p, e.hosts, plan.WalkOptions{Parallelism: 1}); ds.HasErrors() {
+		if _, ds := apply.Walk(context.Background(), p, e.hosts, apply.Options{Parallelism: 1}); ds.HasErrors() {
 			t.Fatalf("%q: %v", titles, ds)
 		}
 	}

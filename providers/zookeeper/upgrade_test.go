@@ -8,7 +8,9 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -55,12 +57,12 @@ func TestUpgradeWithoutSnapshot(t *testing.T) {
 				}
 				return steps.TCPFact{Open: true, Answer: []byte("Mode: standalone\n")}
 			}
-			made := func(version string) (*plan.Plan, diag.List) {
+			made := func(version string) (*planner.Plan, diag.List) {
 				d, ds := evaluate(t, 1, fmt.Sprintf("version = %q", version))
 				if ds.HasErrors() {
 					t.Fatal(ds)
 				}
-				return plan.Make(context.Background(), d, conformance.Hosts{"m1": h}, plan.Options{})
+				return planner.Make(context.Background(), d, conformance.Hosts{"m1": h}, plan.Options{})
 			}
 			apply := func(version string) (titles []string, ds diag.List) {
 				for range 4 {
@@ -75,7 +77,7 @@ func TestUpgradeWithoutSnapshot(t *testing.T) {
 					if p.Later() {
 						title = p.Passes[0].Passes[0].Title
 					}
-					if _, ds := plan.Walk(context.Background(), p, conformance.Hosts{"m1": h}, plan.WalkOptions{}); ds.HasErrors() {
+					if _, ds := apply.Walk(context.Background(), p, conformance.Hosts{"m1": h}, apply.Options{}); ds.HasErrors() {
 						return titles, ds
 					}
 					titles = append(titles, title)

@@ -33,13 +33,6 @@ type Lane struct {
 	staged bool          // what is used then was uploaded
 }
 
-// Foretell implements plan.Foretold.
-func (l *Lane) Foretell(qs []plan.Query) {
-	if f, ok := l.Lane.(plan.Foretold); ok {
-		f.Foretell(qs)
-	}
-}
-
 // Read answers from the host, except for the packages that repositories offer: those of the bundle
 // count, because the lists of the host may be old, or missing.
 func (l *Lane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error) {

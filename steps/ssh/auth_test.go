@@ -13,9 +13,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/clusterform/clusterform/plan/secret"
 	cryptossh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
+
+	"github.com/clusterform/clusterform/plan/secret"
 )
 
 // startAgent serves keys at a socket, as ssh-agent does.
@@ -402,13 +403,13 @@ func TestSudo(t *testing.T) {
 		plain := target
 		plain.Sudo = false
 		h := open(t, lanes(t, plain, Options{}))
-		if err := h.Lock(testContext(t), holder("r")); err == nil {
+		if err := h.Lock(testContext(t), holder("r"), nil); err == nil {
 			t.Error("a user without rights took the lock")
 		} else {
 			wantText(t, err, "sudo = true")
 		}
 		h = open(t, lanes(t, target, Options{}))
-		if err := h.Lock(testContext(t), holder("r")); err != nil {
+		if err := h.Lock(testContext(t), holder("r"), nil); err != nil {
 			t.Error(err)
 		}
 	})

@@ -24,8 +24,7 @@ func TestHolderGone(t *testing.T) {
 
 // A host that is lost while it works ends the run as one that cannot be reached.
 func TestLostHostIsUnreachable(t *testing.T) {
-	var kind interface{ Kind() diag.Kind }
-	if err := error(&LostError{Lane: "m1", Err: errors.New("cut")}); !errors.As(err, &kind) || kind.Kind() != diag.Unreachable {
+	if err := error(&LostError{Lane: "m1", Err: errors.New("cut")}); diag.KindOf(err) != diag.Unreachable {
 		t.Errorf("%v", err)
 	}
 }

@@ -8,12 +8,13 @@ import (
 	"sync"
 	"sync/atomic"
 
+	cryptossh "golang.org/x/crypto/ssh"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/ssh/dial"
 	"github.com/clusterform/clusterform/steps/ssh/session"
-	cryptossh "golang.org/x/crypto/ssh"
 )
 
 // lane is one host. Its calls are made one at a time; Close may come at any
@@ -232,8 +233,8 @@ func (e *LostError) Error() string {
 }
 func (e *LostError) Unwrap() error { return e.Err }
 
-// Kind classifies a run that ends because of it: the host was unreachable.
-func (e *LostError) Kind() diag.Kind { return diag.Unreachable }
+// Refine implements diag.Refiner.
+func (e *LostError) Refine(d *diag.Diagnostic) { d.Kind = diag.Unreachable }
 
 func (h *lane) unreachable(err error) error {
 	var de *dial.Error

@@ -123,12 +123,13 @@ fi
 fi </dev/null >/dev/null 2>&1
 `
 
-func (h *lane) Foretell(qs []plan.Query) { h.last, h.early = append([]plan.Query{}, qs...), true }
-
 // Lock takes the lock for as long as the session lives. A lock is followed by a read before
-// anything is changed, so the queries that were foretold, or those of the last Read, are sent
-// in the same message and answered under the lock.
-func (h *lane) Lock(ctx context.Context, holder plan.Holder) error {
+// anything is changed, so the next queries, or those of the last Read, are sent in the same
+// message and answered under the lock.
+func (h *lane) Lock(ctx context.Context, holder plan.Holder, next []plan.Query) error {
+	if next != nil {
+		h.last, h.early = next, true
+	}
 	_, err := h.lock(ctx, holder)
 	return err
 }

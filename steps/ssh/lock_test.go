@@ -43,14 +43,14 @@ func TestLock(t *testing.T) {
 			second := lanes(t, s.target(), Options{})
 			a, b := open(t, first), open(t, second)
 			ctx := testContext(t)
-			if err := a.Lock(ctx, holder("r1")); err != nil {
+			if err := a.Lock(ctx, holder("r1"), nil); err != nil {
 				t.Fatal(err)
 			}
 			if got := first.Stats()["m1"].Messages; got != 1 {
 				t.Errorf("%d messages for the lock", got)
 			}
 			var held *plan.LockedError
-			err := b.Lock(ctx, holder("r2"))
+			err := b.Lock(ctx, holder("r2"), nil)
 			if !errors.As(err, &held) || held.Holder != holder("r1") || held.Beat > 20*time.Second {
 				t.Fatalf("%v %+v", err, held)
 			}
@@ -68,13 +68,13 @@ func TestLock(t *testing.T) {
 			if _, err := os.Stat(state(t)); err == nil {
 				t.Error("a lock without a ledger left its directory behind")
 			}
-			if err := b.Lock(ctx, holder("r2")); err != nil {
+			if err := b.Lock(ctx, holder("r2"), nil); err != nil {
 				t.Fatal(err)
 			}
 			// The holder's end frees it, an orderly one as well as a dead
 			// connection.
 			b.(*lane).conn.Client.Conn.Close()
-			eventually(t, "the lock of a dead session is taken over", func() bool { return a.Lock(ctx, holder("r3")) == nil })
+			eventually(t, "the lock of a dead session is taken over", func() bool { return a.Lock(ctx, holder("r3"), nil) == nil })
 			st, err = first.LockStatus(ctx, "m1")
 			if err != nil || st.Holder.Run != "r3" || !st.Held {
 				t.Errorf("%+v %v", st, err)
@@ -84,7 +84,7 @@ func TestLock(t *testing.T) {
 				t.Errorf("%+v %v", st, err)
 			}
 			c := open(t, third).(*lane)
-			if err := c.Lock(ctx, holder("r4")); err != nil {
+			if err := c.Lock(ctx, holder("r4"), nil); err != nil {
 				t.Errorf("after the break: %v", err)
 			}
 			sh4, _ := c.sess.Shell()
@@ -98,7 +98,7 @@ func TestLock(t *testing.T) {
 				t.Error(err)
 			}
 			eventually(t, "the heartbeat ends with the lock", func() bool { return running() == 1 })
-			if err := c.Lock(ctx, holder("r5")); err != nil {
+			if err := c.Lock(ctx, holder("r5"), nil); err != nil {
 				t.Error(err)
 			}
 			if err := c.conn.Client.Conn.Close(); err != nil {
@@ -123,7 +123,7 @@ func TestLockLostMeanwhile(t *testing.T) {
 		{"nobody", func(*testing.T, *Lanes) {}, true},
 		{"another run", func(t *testing.T, l *Lanes) {
 			h := open(t, l)
-			eventually(t, "the lock is free", func() bool { return h.Lock(testContext(t), holder("r2")) == nil })
+			eventually(t, "the lock is free", func() bool { return h.Lock(testContext(t), holder("r2"), nil) == nil })
 			if err := h.Unlock(testContext(t)); err != nil {
 				t.Error(err)
 			}
@@ -142,7 +142,7 @@ func TestLockLostMeanwhile(t *testing.T) {
 				_, err := h.Run(testContext(t), plan.Batch{Ledger: []byte(text)}, ignore)
 				return err
 			}
-			if err := h.Lock(testContext(t), holder("r1")); err != nil {
+			if err := h.Lock(testContext(t), holder("r1"), nil); err != nil {
 				t.Fatal(err)
 			}
 			if err := write("{}"); err != nil {
@@ -169,7 +169,7 @@ func TestLockLostMeanwhile(t *testing.T) {
 				t.Error(err)
 			}
 			// A new plan starts from what is there now.
-			if err := h.Lock(testContext(t), holder("r1")); err != nil {
+			if err := h.Lock(testContext(t), holder("r1"), nil); err != nil {
 				t.Error(err)
 			}
 			if err := write("{ }"); err != nil {
@@ -192,7 +192,7 @@ func TestLockOfSilentClient(t *testing.T) {
 		_, err := h.Run(testContext(t), plan.Batch{Ledger: []byte(text), Steps: []plan.Step{{Key: "a", Ops: []plan.Operation{steps.Command{Label: "work", Script: script}}}}}, ignore)
 		return err
 	}
-	if err := h.Lock(testContext(t), holder("r1")); err != nil {
+	if err := h.Lock(testContext(t), holder("r1"), nil); err != nil {
 		t.Fatal(err)
 	}
 	for _, script := range []string{"sleep 4", ":"} {
@@ -216,7 +216,7 @@ func TestLockOfSilentClient(t *testing.T) {
 	server := sh(t, fmt.Sprintf("ps -o ppid= -p %d", shell.PID))
 	sh(t, "kill -STOP "+server)
 	other := open(t, lanes(t, s.target(), Options{}))
-	eventually(t, "the lock of a silent client is free", func() bool { return other.Lock(testContext(t), holder("r2")) == nil })
+	eventually(t, "the lock of a silent client is free", func() bool { return other.Lock(testContext(t), holder("r2"), nil) == nil })
 	sh(t, "kill -CONT "+server)
 	if err := other.Unlock(testContext(t)); err != nil {
 		t.Error(err)
@@ -233,7 +233,7 @@ func TestLockOfOldSession(t *testing.T) {
 	l := lanes(t, startSSHD(t, "").target(), Options{})
 	l.beat = 200 * time.Millisecond
 	h := open(t, l).(*lane)
-	if err := h.Lock(testContext(t), holder("r1")); err != nil {
+	if err := h.Lock(testContext(t), holder("r1"), nil); err != nil {
 		t.Fatal(err)
 	}
 	// The host looks as often as before; the client waits as long as a busy host needs.
@@ -271,7 +271,7 @@ func TestLockReadsAhead(t *testing.T) {
 		t.Error("not read")
 	}
 	writeFile(t, name, "22")
-	if err := h.Lock(testContext(t), holder("r")); err != nil {
+	if err := h.Lock(testContext(t), holder("r"), nil); err != nil {
 		t.Fatal(err)
 	}
 	if size() != 2 || l.Stats()["m1"].Messages != 2 {
@@ -302,8 +302,7 @@ func TestLockWithNothingToDo(t *testing.T) {
 	}
 	under := func(do func()) time.Time {
 		t.Helper()
-		h.Foretell(nil)
-		if err := h.Lock(testContext(t), holder("r")); err != nil {
+		if err := h.Lock(testContext(t), holder("r"), []plan.Query{}); err != nil {
 			t.Fatal(err)
 		}
 		do()

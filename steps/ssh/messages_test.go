@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -48,8 +50,8 @@ func TestMessagesDoNotGrowWithResources(t *testing.T) {
 					Spec: textFile{filepath.Join(dir, fmt.Sprint("f", i)), fmt.Sprint("content ", i, "\n")}})
 			}
 			ctx := testContext(t)
-			make := func(l *Lanes) *plan.Plan {
-				p, ds := plan.Make(ctx, d, l, plan.Options{})
+			make := func(l *Lanes) *planner.Plan {
+				p, ds := planner.Make(ctx, d, l, plan.Options{})
 				if ds.HasErrors() {
 					t.Fatal(ds)
 				}
@@ -64,7 +66,7 @@ func TestMessagesDoNotGrowWithResources(t *testing.T) {
 				t.Errorf("a plan with everything to do took %d messages", st.Messages)
 			}
 			holder := plan.Holder{Who: "test", Run: "r", Since: time.Now()}
-			if res, ds := plan.Walk(ctx, p, first, plan.WalkOptions{Holder: holder}); ds.HasErrors() || res.Done != n {
+			if res, ds := apply.Walk(ctx, p, first, apply.Options{Holder: holder}); ds.HasErrors() || res.Done != n {
 				t.Fatal(res, ds)
 			}
 			// The lock with reading again, the batch, reading what it did, the

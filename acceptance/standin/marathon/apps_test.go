@@ -13,7 +13,9 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/conformance"
@@ -101,14 +103,14 @@ func (c *cluster) desired(blocks map[string]providers.Body) *plan.Desired {
 func (c *cluster) apply(blocks map[string]providers.Body) string {
 	c.t.Helper()
 	d := c.desired(blocks)
-	p, ds := plan.Make(context.Background(), d, c.hosts, plan.Options{})
+	p, ds := planner.Make(context.Background(), d, c.hosts, plan.Options{})
 	if !ds.HasErrors() {
-		_, ds = plan.Walk(context.Background(), p, c.hosts, plan.WalkOptions{})
+		_, ds = apply.Walk(context.Background(), p, c.hosts, apply.Options{})
 	}
 	if ds.HasErrors() {
 		c.t.Fatalf("%v\n%s\n%s", ds, conformance.Render(p), strings.Join(c.sent, "\n"))
 	}
-	again, ds := plan.Make(context.Background(), d, c.hosts, plan.Options{})
+	again, ds := planner.Make(context.Background(), d, c.hosts, plan.Options{})
 	if ds.HasErrors() || !again.Empty() {
 		c.t.Errorf("something is left: %v\n%s", ds, conformance.Render(again))
 	}
@@ -162,13 +164,13 @@ func TestAppFails(t *testing.T) {
 	block := func(command string) map[string]providers.Body {
 		return map[string]providers.Body{"web": bodyOf(attrs{"command": str(command), "cpus": cty.NumberFloatVal(0.1), "memory": str("32MiB")})}
 	}
-	run := func(command string) (*plan.Plan, string) {
+	run := func(command string) (*planner.Plan, string) {
 		t.Helper()
-		p, ds := plan.Make(context.Background(), c.desired(block(command)), c.hosts, plan.Options{})
+		p, ds := planner.Make(context.Background(), c.desired(block(command)), c.hosts, plan.Options{})
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
-		res, ds := plan.Walk(context.Background(), p, c.hosts, plan.WalkOptions{})
+		res, ds := apply.Walk(context.Background(), p, c.hosts, apply.Options{})
 		return res.Plan, fmt.Sprint(ds)
 	}
 	for _, want := range []string{"+ app.web", "its last deployment isn't finished: 0 of 1 running"} {
@@ -210,9 +212,9 @@ func (c *cluster) acted(d *plan.Desired, of func(app.Resource, app.Ask) (plan.Sp
 	}
 	one, other := *d.Resources[0], *d
 	one.Spec, other.Resources = spec, []*plan.Resource{&one}
-	p, ds := plan.Make(context.Background(), &other, c.hosts, plan.Options{})
+	p, ds := planner.Make(context.Background(), &other, c.hosts, plan.Options{})
 	if !ds.HasErrors() {
-		_, ds = plan.Walk(context.Background(), p, c.hosts, plan.WalkOptions{})
+		_, ds = apply.Walk(context.Background(), p, c.hosts, apply.Options{})
 	}
 	if ds.HasErrors() {
 		c.t.Fatal(ds)

@@ -158,6 +158,6 @@ func (l fleetLane) Run(context.Context, plan.Batch, func(plan.Progress)) ([]plan
 	return nil, nil
 }
 func (l fleetLane) States([]plan.Operation, plan.Facts) []plan.ReplacedObject { return nil }
-func (l fleetLane) Lock(context.Context, plan.Holder) error                   { return nil }
+func (l fleetLane) Lock(context.Context, plan.Holder, []plan.Query) error     { return nil }
 func (l fleetLane) Unlock(context.Context) error                              { return nil }
 func (l fleetLane) Close() error                                              { return nil }

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -148,9 +147,8 @@ func (a *app) buildImages(ctx context.Context, f planFlags, args []string, opera
 // exit code.
 func imageFault(err error, summary string) diag.List {
 	ds := asList(err, summary)
-	var k interface{ Kind() diag.Kind }
-	if len(ds) == 1 && ds[0].Kind == 0 && errors.As(err, &k) {
-		ds[0].Kind = k.Kind()
+	if len(ds) == 1 && ds[0].Kind == 0 {
+		ds[0].Kind = diag.KindOf(err)
 	}
 	return ds
 }
@@ -299,12 +297,7 @@ func (s *session) reproduce(list []*image.Handle) int {
 					text += "\n    " + strings.ReplaceAll(r.Output, "\n", "\n    ")
 				}
 				d := diag.Diagnostic{Summary: "Image could not be built", Detail: fmt.Sprintf("%s: %s", r.Addr, text), Subject: at.Ptr(), Within: ps[i].Recipe.Within}
-				if p, ok := r.Err.(interface{ Source() *diag.Range }); ok && p.Source() != nil {
-					d.Subject = p.Source()
-				}
-				if k, ok := r.Err.(interface{ Kind() diag.Kind }); ok {
-					d.Kind = k.Kind()
-				}
+				diag.Refine(&d, r.Err)
 				ds = append(ds, d)
 			case r.Difference != nil:
 				x := r.Difference

@@ -91,7 +91,7 @@ type localLane struct {
 
 var _ plan.Lane = (*localLane)(nil)
 
-func (l *localLane) Lock(context.Context, plan.Holder) error {
+func (l *localLane) Lock(context.Context, plan.Holder, []plan.Query) error {
 	if named("LOCKED", l.name) {
 		return &plan.LockedError{Lane: l.name, Holder: somebody, Beat: 3 * time.Second}
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
 )
 
 type planCommandFlags struct {
@@ -91,7 +91,7 @@ func (a *app) plan(ctx context.Context, f planCommandFlags, dir string) int {
 }
 
 // keep writes the files of a plan.
-func (a *app) keep(s *session, p *plan.Outline, f planCommandFlags) diag.List {
+func (a *app) keep(s *session, p *planfile.Outline, f planCommandFlags) diag.List {
 	if f.out != "" {
 		b, err := p.Encode()
 		if err == nil {
@@ -112,7 +112,7 @@ func (a *app) keep(s *session, p *plan.Outline, f planCommandFlags) diag.List {
 }
 
 // writePage writes a plan as HTML.
-func (a *app) writePage(file string, p *plan.Outline) diag.List {
+func (a *app) writePage(file string, p *planfile.Outline) diag.List {
 	b, err := view.Page(p, a.secrets)
 	if err == nil {
 		err = replaceFile(file, b, 0o644)

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/providers/distro"
 	"github.com/clusterform/clusterform/providers/source"
 )
@@ -107,12 +107,12 @@ func (a *app) buildRecipe(ctx context.Context, f loadFlags, on, dir string) int 
 	return exitOK
 }
 
-func loadSaved(file string) (*plan.Outline, diag.List) {
+func loadSaved(file string) (*planfile.Outline, diag.List) {
 	b, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fileProblem(file, "Saved plan cannot be read", err)
 	}
-	s, err := plan.LoadSaved(b)
+	s, err := planfile.Load(b)
 	if err != nil {
 		return nil, problem("Saved plan cannot be read", "%s: %v. Plans are saved by clusterform plan -out=FILE.", file, err)
 	}

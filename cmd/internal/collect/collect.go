@@ -17,6 +17,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/bundle"
@@ -55,7 +56,7 @@ type collector struct {
 
 // need is an operation with the resource that has it.
 type need struct {
-	*plan.Item
+	*planner.Item
 	op plan.Operation
 }
 
@@ -64,12 +65,12 @@ func Content(ctx context.Context, o Options) ([]bundle.Item, diag.List) {
 	c := &collector{Options: o, catalogs: map[string]*catalog{}, of: map[string]*catalog{}}
 	// The first plan says which repositories there are, the second one which of their packages are
 	// needed.
-	first, _ := plan.Make(ctx, o.Desired, c, o.Plan)
+	first, _ := planner.Make(ctx, o.Desired, c, o.Plan)
 	c.readRepositories(ctx, needs(first))
 	if ctx.Err() != nil || c.ds.HasErrors() {
 		return nil, c.ds
 	}
-	second, ds := plan.Make(ctx, o.Desired, c, o.Plan)
+	second, ds := planner.Make(ctx, o.Desired, c, o.Plan)
 	for _, d := range ds {
 		if d.Severity == diag.Error {
 			d.Severity = diag.Warning
@@ -86,7 +87,7 @@ func Content(ctx context.Context, o Options) ([]bundle.Item, diag.List) {
 	return c.items, c.ds
 }
 
-func needs(p *plan.Plan) []need {
+func needs(p *planner.Plan) []need {
 	var out []need
 	for _, it := range p.Items {
 		for _, op := range it.Change.Ops {

@@ -44,6 +44,6 @@ func (f *fresh) Run(context.Context, plan.Batch, func(plan.Progress)) ([]plan.Ou
 
 func (f *fresh) States([]plan.Operation, plan.Facts) []plan.ReplacedObject { return nil }
 
-func (f *fresh) Lock(context.Context, plan.Holder) error { return nil }
-func (f *fresh) Unlock(context.Context) error            { return nil }
-func (f *fresh) Close() error                            { return nil }
+func (f *fresh) Lock(context.Context, plan.Holder, []plan.Query) error { return nil }
+func (f *fresh) Unlock(context.Context) error                          { return nil }
+func (f *fresh) Close() error                                          { return nil }

@@ -16,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/write"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -103,7 +104,7 @@ func Adopt(ctx context.Context, o Options, a *Adoption) (next *Session, ds diag.
 		}
 		// Differences go into the baseline, so that plans leave them alone. A daemon may only
 		// differ once its files are in the baseline, so plan until there are no more differences.
-		p, _ := plan.Make(ctx, after.config.Desired, after.lanes, plan.Options{})
+		p, _ := planner.Make(ctx, after.config.Desired, after.lanes, plan.Options{})
 		more := p.Baseline()
 		if len(more) == 0 || round == rounds {
 			lanes.stay = false

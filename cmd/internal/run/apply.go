@@ -13,7 +13,10 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // How says what Apply may do without asking.
@@ -23,7 +26,7 @@ type How struct {
 	Confirm  func(ctx context.Context, question string) diag.List
 	// Saved is the plan saved in File, which was reviewed when it was made. Apply rejects any
 	// other plan.
-	Saved *plan.Outline
+	Saved *planfile.Outline
 	File  string
 	// Through continues after passes that normally end a run so that somebody can check the
 	// system.
@@ -36,8 +39,8 @@ type How struct {
 type pass struct {
 	// A plan needs no new approval if somebody has already seen exactly this plan: it was saved,
 	// the previous pass announced it, or images were built for these changes.
-	saved   *plan.Outline
-	notes   []plan.PassNote
+	saved   *planfile.Outline
+	notes   []planfile.PassNote
 	images  []string
 	changes map[string]plan.Action
 	// again allows one more plan if the hosts changed before they were locked, for example because
@@ -47,7 +50,7 @@ type pass struct {
 }
 
 // told reports whether the previous pass announced this plan.
-func (last *pass) told(p *plan.Plan) bool {
+func (last *pass) told(p *planner.Plan) bool {
 	if last.images != nil {
 		return maps.Equal(last.changes, changes(p, nil))
 	}
@@ -74,14 +77,14 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 		o.Lock = &by
 	}
 	o.Events = s.view.Event
-	p, ds := plan.Make(ctx, s.config.Desired, s.lanes, o)
+	p, ds := planner.Make(ctx, s.config.Desired, s.lanes, o)
 	defer p.Release()
 	ds = Ended(ctx, append(ds, s.lacking(ctx, p)...))
 	told := last.told(p)
 	switch {
 	case ctx.Err() != nil:
 	case last.saved != nil:
-		if moved := last.saved.ChangedSince(p); len(moved) > 0 {
+		if moved := last.saved.ChangedSince(p.Fingerprints()); len(moved) > 0 {
 			ds = append(ds, staleFile(how.File, moved...))
 		}
 	case told || last.images == nil || ds.HasErrors():
@@ -122,7 +125,7 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 }
 
 // after reports the result of a plan that was carried out, and returns the next pass.
-func (s *Session) after(ctx context.Context, p *plan.Plan, how How) (next *pass, ds diag.List) {
+func (s *Session) after(ctx context.Context, p *planner.Plan, how How) (next *pass, ds diag.List) {
 	switch o := p.Options; {
 	case o.Rollback && p.Last != nil:
 		s.view.Say("The last rollout was undone. The configuration is unchanged, so the next plan shows its changes again.")
@@ -153,23 +156,23 @@ func question(o plan.Options, images bool) string {
 }
 
 func staleFile(file string, moved ...string) diag.Diagnostic {
-	return plan.Stale("The saved plan "+file+" is stale, so nothing was changed. Different since it was made:", moved,
+	return planfile.Stale("The saved plan "+file+" is stale, so nothing was changed. Different since it was made:", moved,
 		" If only variables differ: a saved plan doesn't contain their values, so pass the same -var and -var-file to apply.")
 }
 
 // Plan makes a plan and shows it with its diagnostics. It can be carried out if there are no
 // errors. The caller must release its locks with Release.
-func (s *Session) Plan(ctx context.Context, o plan.Options, vo view.PlanOptions) (*plan.Plan, diag.List) {
+func (s *Session) Plan(ctx context.Context, o plan.Options, vo view.PlanOptions) (*planner.Plan, diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o.Events = s.view.Event
-	p, ds := plan.Make(ctx, s.config.Desired, s.lanes, o)
+	p, ds := planner.Make(ctx, s.config.Desired, s.lanes, o)
 	ds = Ended(ctx, append(ds, s.lacking(ctx, p)...))
 	s.show(p, ds, vo)
 	return p, ds
 }
 
-func (s *Session) show(p *plan.Plan, ds diag.List, vo view.PlanOptions) {
+func (s *Session) show(p *planner.Plan, ds diag.List, vo view.PlanOptions) {
 	if !p.Empty() || !ds.HasErrors() {
 		s.view.Plan(s.outline(p), vo)
 	}
@@ -182,7 +185,7 @@ func (s *Session) Drift(ctx context.Context, o plan.Options, expand bool) (found
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o.Events, o.Allow = s.view.Event, plan.Dangers() // nothing is carried out
-	p, ds := plan.Make(ctx, s.config.Desired, s.lanes, o)
+	p, ds := planner.Make(ctx, s.config.Desired, s.lanes, o)
 	ds = Ended(ctx, ds)
 	drift, intended := p.Outline().OnlyDrift()
 	if len(p.Items) > 0 || !ds.HasErrors() {
@@ -196,7 +199,7 @@ func (s *Session) Drift(ctx context.Context, o plan.Options, expand bool) (found
 }
 
 // Walk carries out an approved plan.
-func (s *Session) Walk(ctx context.Context, p *plan.Plan) diag.List {
+func (s *Session) Walk(ctx context.Context, p *planner.Plan) diag.List {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	ds, _ := s.walk(ctx, p, How{}, false)
@@ -205,13 +208,13 @@ func (s *Session) Walk(ctx context.Context, p *plan.Plan) diag.List {
 
 // walk carries out an approved plan. With again, a plan that is stale once the hosts are locked
 // isn't shown as an error: moved is true instead.
-func (s *Session) walk(ctx context.Context, p *plan.Plan, how How, again bool) (ds diag.List, moved bool) {
+func (s *Session) walk(ctx context.Context, p *planner.Plan, how How, again bool) (ds diag.List, moved bool) {
 	stop, end := s.o.Signals.Walk()
 	by := Holder()
 	if p.Options.Lock != nil {
 		by = *p.Options.Lock
 	}
-	res, ds := plan.Walk(ctx, p, s.lanes, plan.WalkOptions{
+	res, ds := apply.Walk(ctx, p, s.lanes, apply.Options{
 		Holder: by, Stop: stop, LockTimeout: how.LockTimeout, Parallelism: p.Options.Parallelism, Events: s.view.Event})
 	end()
 	ds = Ended(ctx, ds)

@@ -8,6 +8,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps/ssh"
 )
@@ -86,7 +87,7 @@ func (s *Session) alone(ctx context.Context, r *plan.Resource, spec plan.Spec, o
 	one.Spec, one.Needs, one.Triggers, one.Refuse = spec, nil, nil, nil
 	desired.Resources, desired.Groups, desired.Sequences = []*plan.Resource{&one}, nil, nil
 	o.Targets, o.Events = []string{string(r.Addr)}, s.view.Event
-	p, ds := plan.Make(ctx, &desired, s.lanes, o)
+	p, ds := planner.Make(ctx, &desired, s.lanes, o)
 	defer p.Release()
 	ds = Ended(ctx, ds)
 	s.show(p, ds, view.PlanOptions{Expand: how.Expand})

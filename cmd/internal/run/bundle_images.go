@@ -16,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/images/buildkit"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/image"
 	"github.com/clusterform/clusterform/steps/bundle"
@@ -31,7 +32,7 @@ type made struct {
 // machine. Where the bundle is used, they are only delivered.
 func (s *Session) bundleImages(ctx context.Context, m *bundle.Maker, o plan.Options) ([]bundle.Image, diag.List) {
 	byBuilder := map[string][]*images.Product{}
-	for _, r := range o.Selected(s.config.Desired) {
+	for _, r := range planner.Selected(o, s.config.Desired) {
 		if i, ok := r.Spec.(image.Image); ok && i.Product.Alone() {
 			byBuilder[i.Builder.Name] = append(byBuilder[i.Builder.Name], i.Product)
 		}
@@ -96,7 +97,7 @@ func (o *Options) takeImages(ctx context.Context) error {
 }
 
 // lackingImages are the images that a plan must build, from base images that aren't near.
-func (b *bundled) lackingImages(p *plan.Plan) []string {
+func (b *bundled) lackingImages(p *planner.Plan) []string {
 	var out []string
 	for _, it := range p.Items {
 		for _, op := range it.Change.Ops {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/bundle"
 )
@@ -59,7 +60,7 @@ func (b *bundled) wrap(inner plan.Lane, hosts Hosts, name string) plan.Lane {
 }
 
 // lacking reports what a plan needs and the bundle doesn't contain, before anything is changed.
-func (s *Session) lacking(ctx context.Context, p *plan.Plan) (ds diag.List) {
+func (s *Session) lacking(ctx context.Context, p *planner.Plan) (ds diag.List) {
 	b := s.lanes.bundle
 	if b == nil || ctx.Err() != nil {
 		return nil

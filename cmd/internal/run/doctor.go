@@ -7,6 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/linux"
 )
 
@@ -30,7 +31,7 @@ func (s *Session) Doctor(ctx context.Context) ([]plan.Report, diag.List) {
 	}
 	desired.Resources = rs
 	began := time.Now()
-	p, ds := plan.Make(ctx, &desired, s.lanes, plan.Options{AllowUnreachable: true, Events: s.view.Event})
+	p, ds := planner.Make(ctx, &desired, s.lanes, plan.Options{AllowUnreachable: true, Events: s.view.Event})
 	took := time.Since(began)
 	if ctx.Err() != nil {
 		return nil, Ended(ctx, ds)
@@ -43,7 +44,7 @@ func (s *Session) Doctor(ctx context.Context) ([]plan.Report, diag.List) {
 
 // resources has a report for each resource of a plan, and for each error. Hosts have reports of
 // their own.
-func resources(items []*plan.Item, ds diag.List) []plan.Report {
+func resources(items []*planner.Item, ds diag.List) []plan.Report {
 	var out []plan.Report
 	for _, d := range ds {
 		if d.Severity == diag.Error && d.Kind != diag.Unreachable {

@@ -15,6 +15,8 @@ import (
 	"github.com/clusterform/clusterform/images/buildkit/registry"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/image"
 )
@@ -142,7 +144,7 @@ func (v *imageValues) read(h *image.Handle) images.StatusFact {
 }
 
 // outline is a plan as it is shown, with words in place of the placeholders for digests.
-func (o *opened) outline(p *plan.Plan) *plan.Outline {
+func (o *opened) outline(p *planner.Plan) *planfile.Outline {
 	out := p.Outline()
 	if len(o.pending) == 0 {
 		return out
@@ -172,7 +174,7 @@ func (o *opened) words() *strings.Replacer {
 
 // Kept is the form of a plan that is written to files. ds are the plan's diagnostics, and dir is
 // the directory of its configuration.
-func (s *Session) Kept(p *plan.Plan, dir string, ds diag.List) *plan.Outline {
+func (s *Session) Kept(p *planner.Plan, dir string, ds diag.List) *planfile.Outline {
 	o := s.current()
 	words := o.words()
 	return p.Redacted(dir, func(text string) string { return o.config.Secrets.Redact(words.Replace(text)) }, ds)
@@ -234,7 +236,7 @@ func (o *opened) awaited(po plan.Options, all bool) []string {
 		}
 		return waits[r]
 	}
-	for _, r := range po.Selected(o.config.Desired) {
+	for _, r := range planner.Selected(po, o.config.Desired) {
 		if !visit(r) && all && pending(r) {
 			out = append(out, string(r.Addr))
 		}
@@ -273,7 +275,7 @@ func (s *Session) build(ctx context.Context, po plan.Options, all bool, how How)
 		}
 		o := po
 		o.Targets, o.Limit = first, nil
-		p, ds := plan.Make(ctx, s.config.Desired, s.lanes, o)
+		p, ds := planner.Make(ctx, s.config.Desired, s.lanes, o)
 		if ds = Ended(ctx, ds); ds.HasErrors() {
 			s.view.Diagnostics(ds)
 		} else {
@@ -290,7 +292,7 @@ func (s *Session) build(ctx context.Context, po plan.Options, all bool, how How)
 }
 
 // changes are what a plan does, without the images that were built meanwhile.
-func changes(p *plan.Plan, built []string) map[string]plan.Action {
+func changes(p *planner.Plan, built []string) map[string]plan.Action {
 	out := map[string]plan.Action{}
 	for _, it := range p.Items {
 		if it.Change.IsChange() && !slices.Contains(built, string(it.Addr)) {

@@ -103,6 +103,6 @@ func (newHost) States(ops []plan.Operation, facts plan.Facts) []plan.ReplacedObj
 	return steps.States(ops, facts)
 }
 
-func (newHost) Lock(context.Context, plan.Holder) error { return nil }
-func (newHost) Unlock(context.Context) error            { return nil }
-func (newHost) Close() error                            { return nil }
+func (newHost) Lock(context.Context, plan.Holder, []plan.Query) error { return nil }
+func (newHost) Unlock(context.Context) error                          { return nil }
+func (newHost) Close() error                                          { return nil }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/linux"
 )
@@ -172,10 +173,10 @@ func union[T any](list, more []T) []T {
 
 // lastChange reports the latest run in any ledger, and the hosts where the last run didn't finish.
 func lastChange(read map[string]plan.Reading) []plan.Report {
-	var last *plan.Ledger
+	var last *ledger.Ledger
 	hosts, out := 0, []plan.Report(nil)
 	for _, name := range slices.Sorted(maps.Keys(read)) {
-		l, err := plan.ParseLedger(read[name].Ledger)
+		l, err := ledger.Parse(read[name].Ledger)
 		if err != nil || l.Run == "" {
 			continue // a plan tells what is wrong with a ledger
 		}

@@ -9,6 +9,8 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -74,7 +76,7 @@ func TestMerge(t *testing.T) {
 func TestLastChange(t *testing.T) {
 	at := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
 	ledger := func(run string, at time.Time, unsettled bool) plan.Reading {
-		return plan.Reading{Ledger: (&plan.Ledger{Schema: plan.LedgerSchema, Run: run, By: "ops@laptop", At: at, Unsettled: unsettled}).Bytes()}
+		return plan.Reading{Ledger: (&ledger.Ledger{Schema: ledger.Schema, Run: run, By: "ops@laptop", At: at, Unsettled: unsettled}).Bytes()}
 	}
 	got := lastChange(map[string]plan.Reading{"h1": ledger("old", at.Add(-time.Hour), true), "h2": ledger("new", at, false), "h3": ledger("new", at, false), "h4": {}})
 	if len(got) != 2 || found(got) != "host h1: the last run didn't finish here" || got[1].Name != "2026-05-01T12:00:00Z" || got[1].Facts[0].Text != "by ops@laptop" || got[1].Facts[1].Value != 2 {
@@ -84,11 +86,11 @@ func TestLastChange(t *testing.T) {
 
 // Doctor counts resources, whatever else is wrong. Those on unreachable hosts aren't well.
 func TestResourcesOfDoctor(t *testing.T) {
-	item := func(c plan.Change) *plan.Item {
-		return &plan.Item{Resource: &plan.Resource{Addr: "file.f", Lane: "h1", Spec: linux.File{}}, Change: c}
+	item := func(c plan.Change) *planner.Item {
+		return &planner.Item{Resource: &plan.Resource{Addr: "file.f", Lane: "h1", Spec: linux.File{}}, Change: c}
 	}
 	bad := item(plan.Change{Problem: "It is a directory."})
-	items := []*plan.Item{{Resource: &plan.Resource{Spec: linux.Host{}}}, item(plan.NoChange()), item(plan.Change{Action: plan.Unknown}), bad}
+	items := []*planner.Item{{Resource: &plan.Resource{Spec: linux.Host{}}}, item(plan.NoChange()), item(plan.Change{Action: plan.Unknown}), bad}
 	ds := append(bad.Refusals(), diag.Diagnostic{Detail: "Host h1 is read-only."}, diag.Diagnostic{Kind: diag.Unreachable})
 	well := 0
 	got := resources(items, ds)

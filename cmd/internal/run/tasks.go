@@ -158,7 +158,7 @@ func (o *opened) marker(ctx context.Context, host string, f steps.File) (m marke
 	if err != nil {
 		return m, nil, err
 	}
-	if err := lane.Lock(ctx, Holder()); err != nil {
+	if err := lane.Lock(ctx, Holder(), nil); err != nil {
 		return m, nil, err
 	}
 	return marker{lane, f}, func() { _ = lane.Unlock(context.WithoutCancel(ctx)) }, nil // the lock ends with the session anyway

@@ -143,8 +143,7 @@ func (s *Session) reboot(ctx context.Context, host string) error {
 
 // isLost reports whether a connection ended while something was under way.
 func isLost(err error) bool {
-	var k interface{ Kind() diag.Kind }
-	return errors.As(err, &k) && k.Kind() == diag.Unreachable
+	return diag.KindOf(err) == diag.Unreachable
 }
 
 // boot asks over a connection of its own which boot this is, and how far it has come.

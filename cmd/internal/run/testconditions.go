@@ -18,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -85,11 +86,11 @@ func within(r *config.TestRun, ds diag.List) diag.List {
 
 // planValue is what conditions find under the name plan. An apply in several passes has
 // several plans.
-func planValue(plans []*plan.Outline) cty.Value {
+func planValue(plans []*planfile.Outline) cty.Value {
 	// Tuples, which can be compared with lists that are written out.
 	var changes, rollout []cty.Value
 	fields := map[string][]cty.Value{} // what each becomes, over all changes
-	var sum plan.Summary
+	var sum planfile.Summary
 	for _, p := range plans {
 		s := p.Summary()
 		sum.Add, sum.Change, sum.Remove = sum.Add+s.Add, sum.Change+s.Change, sum.Remove+s.Remove

@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
 )
 
 // Tests runs test files: each on hosts of its own, which have the names of the
@@ -282,7 +283,7 @@ type recorder struct {
 	view.Run
 	config   *eval.Result
 	ds       diag.List
-	plans    []*plan.Outline
+	plans    []*planfile.Outline
 	progress func(plan.Event)
 	stopped  atomic.Bool // a first ^C only stops an apply
 }
@@ -299,7 +300,7 @@ func (r *recorder) Event(e plan.Event) {
 	r.Run.Event(e)
 }
 
-func (r *recorder) Plan(p *plan.Outline, o view.PlanOptions) {
+func (r *recorder) Plan(p *planfile.Outline, o view.PlanOptions) {
 	r.plans = append(r.plans, p)
 	r.Run.Plan(p, o)
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
@@ -103,7 +103,7 @@ type validation struct {
 // with a block and an address of its own.
 func TestManyHostsAreOneMessage(t *testing.T) {
 	var list diag.List
-	p := &plan.Outline{Unreachable: map[string]string{}}
+	p := &planfile.Outline{Unreachable: map[string]string{}}
 	for i := range 40 {
 		host := fmt.Sprintf("h%02d", i)
 		why := fmt.Sprintf("%s (root@10.0.0.%d:22) cannot be reached: dial tcp 10.0.0.%d:22: connection refused.", host, i, i)

@@ -5,13 +5,14 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planfile"
 )
 
 // entry is what one paragraph of a plan shows: a resource, or the same change
 // on several hosts.
 type entry struct {
-	plan.OutlineItem          // the first of them; Addr with the host's key as [*]
-	lanes            []string // in plan order
+	planfile.OutlineItem          // the first of them; Addr with the host's key as [*]
+	lanes                []string // in plan order
 	// differ holds, by index of the delta, the after values per lane where
 	// they are not the same everywhere.
 	differ map[int][]plan.Delta
@@ -23,7 +24,7 @@ type entry struct {
 // same when action, risk, reasons, notes and operations agree and their deltas
 // name the same fields; short values may differ from host to host (an address)
 // and are then listed per host, long ones must agree but for the host's name.
-func entries(items []*plan.OutlineItem, expand bool) []*entry {
+func entries(items []*planfile.OutlineItem, expand bool) []*entry {
 	var out []*entry
 	seen := map[string]*entry{}
 	for _, it := range items {
@@ -63,7 +64,7 @@ func entries(items []*plan.OutlineItem, expand bool) []*entry {
 	return out
 }
 
-func groupKey(it *plan.OutlineItem, pattern string) string {
+func groupKey(it *planfile.OutlineItem, pattern string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\x00%s\x00%s\x00%v\x00", pattern, it.Action, it.Source, it.Risk)
 	// Reasons and notes are the same if they differ only in the host's key.

@@ -8,8 +8,8 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"github.com/clusterform/clusterform/hcl/eval"
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
 )
 
 // Human shows a run to people: results on Out, diagnostics and progress of
@@ -31,7 +31,7 @@ func (h *Human) Diagnostics(list diag.List) {
 }
 
 // Plan shows a plan.
-func (h *Human) Plan(p *plan.Outline, o PlanOptions) {
+func (h *Human) Plan(p *planfile.Outline, o PlanOptions) {
 	h.progress.rest()
 	h.Out.Print(h.Out.plan(p, o))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
 )
 
 // JSON shows a run to programs: one object per line, with the names of
@@ -125,7 +126,7 @@ type jsonChange struct {
 	Range    *diag.Range  `json:"range,omitempty"`
 }
 
-func (j *JSON) change(it plan.OutlineItem) jsonChange {
+func (j *JSON) change(it planfile.OutlineItem) jsonChange {
 	c := jsonChange{Resource: jsonResource{it.Addr, it.Lane}, Path: it.Path, Action: it.Action, Why: it.Why, Does: it.Ops, Notes: it.Notes, Range: it.Source.Ptr()}
 	if it.Action.IsChange() {
 		c.Risk, c.UsedBy = it.Risk.String(), it.UsedBy
@@ -138,7 +139,7 @@ func (j *JSON) change(it plan.OutlineItem) jsonChange {
 }
 
 // Plan writes what differs, the rollout and the counts.
-func (j *JSON) Plan(p *plan.Outline, o PlanOptions) {
+func (j *JSON) Plan(p *planfile.Outline, o PlanOptions) {
 	for _, it := range p.Items {
 		if it.Drift {
 			j.line("resource_drift", "info", fmt.Sprintf("%s on %s: drift detected (%s)", it.Addr, it.Lane, it.Action), map[string]any{"change": j.change(it)})

@@ -9,12 +9,13 @@ import (
 	"unicode"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
 // Page renders a plan as one HTML file for the reviewers of a change: it shows the same as the
 // human view, loads nothing, and can be printed. p must come from plan.Kept.
-func Page(p *plan.Outline, secrets *secret.Set) ([]byte, error) {
+func Page(p *planfile.Outline, secrets *secret.Set) ([]byte, error) {
 	g := &pager{p: p, s: NewStream(nil)}
 	g.s.Secrets = secrets
 	return g.page().render()
@@ -65,7 +66,7 @@ type pageFigure struct {
 
 // pager makes the parts of a page, with the same wording as on a terminal.
 type pager struct {
-	p        *plan.Outline
+	p        *planfile.Outline
 	s        *Stream
 	sections []*section
 	ids      map[*entry]string
@@ -76,7 +77,7 @@ func (g *pager) page() page {
 	out := page{Style: style, Script: script, Name: g.text(g.p.Name),
 		// A style or script runs if it has this digest. Nothing else does, and nothing is loaded.
 		Policy: fmt.Sprintf("default-src 'none'; style-src '%s'; script-src '%s'; img-src data:; base-uri 'none'; form-action 'none'", digestOf(style), digestOf(script))}
-	var changed, noted []*plan.OutlineItem
+	var changed, noted []*planfile.OutlineItem
 	for i := range g.p.Items {
 		it := &g.p.Items[i]
 		if it.Action.IsChange() {

@@ -10,24 +10,25 @@ import (
 	"golang.org/x/net/html"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/rollout"
 )
 
 // fleetPlan restarts the agents of a fleet, a tenth at a time after a canary, and gives each
 // of them a file of its own.
-func fleetPlan(hosts int) *plan.Outline {
+func fleetPlan(hosts int) *planfile.Outline {
 	const group = "mesos.prod.agents"
-	p := &plan.Outline{Name: "fleet", Blocks: []plan.BlockNeeds{{Block: "zookeeper.main"}, {Block: "mesos.prod", Needs: []string{"zookeeper.main"}}, {Block: "file.rack", Needs: []string{"mesos.prod"}}}}
+	p := &planfile.Outline{Name: "fleet", Blocks: []plan.BlockNeeds{{Block: "zookeeper.main"}, {Block: "mesos.prod", Needs: []string{"zookeeper.main"}}, {Block: "file.rack", Needs: []string{"mesos.prod"}}}}
 	for i := range hosts {
 		h := fmt.Sprintf("a%d", i+1)
 		p.Lanes = append(p.Lanes, h)
 		agent := plan.Addr(`mesos.prod.agent["` + h + `"]`)
 		p.Items = append(p.Items,
-			plan.OutlineItem{Addr: agent + ".flags", Lane: h, Path: "/etc/mesos-slave", Source: src(48), Within: `mesos "prod"`, Group: group, Action: plan.Update,
+			planfile.OutlineItem{Addr: agent + ".flags", Lane: h, Path: "/etc/mesos-slave", Source: src(48), Within: `mesos "prod"`, Group: group, Action: plan.Update,
 				Deltas: []plan.Delta{{Field: "executor_registration_timeout", Before: "5mins", After: "10mins"}}, Ops: []string{"write /etc/mesos-slave/executor_registration_timeout"}},
-			plan.OutlineItem{Addr: agent + ".service", Lane: h, Source: src(48), Within: `mesos "prod"`, Group: group, Action: plan.Update, Risk: plan.Risk{Level: plan.Restart},
+			planfile.OutlineItem{Addr: agent + ".service", Lane: h, Source: src(48), Within: `mesos "prod"`, Group: group, Action: plan.Update, Risk: plan.Risk{Level: plan.Restart},
 				Deltas: []plan.Delta{{Field: "restarted", Before: "false", After: "true"}}, Why: []string{string(agent) + ".flags changes"}, Ops: []string{"restart mesos-slave"}},
-			plan.OutlineItem{Addr: plan.Addr(`file.rack["` + h + `"]`), Lane: h, Path: "/etc/rack", Source: src(90), Within: `file "rack"`, Action: plan.Update,
+			planfile.OutlineItem{Addr: plan.Addr(`file.rack["` + h + `"]`), Lane: h, Path: "/etc/rack", Source: src(90), Within: `file "rack"`, Action: plan.Update,
 				Deltas: []plan.Delta{{Field: "content", Text: true, Before: fmt.Sprintf("rack=%d\nslot=%d\n", i/40, i%40), After: fmt.Sprintf("rack=%d\nslot=%d\nroom=7\n", i/40, i%40)}}})
 	}
 	p.Groups = []rollout.Start{{Group: group, Members: p.Lanes, Serving: p.Lanes}}
@@ -46,16 +47,16 @@ func fleetPlan(hosts int) *plan.Outline {
 }
 
 // reviewed is samplePlan as files have it.
-func reviewed() *plan.Outline {
+func reviewed() *planfile.Outline {
 	p := samplePlan()
 	p.Allow, p.Limit, p.Targets, p.Forget, p.AllowLost = []string{"kills"}, []string{"!a7"}, []string{"mesos.prod"}, []string{"a8"}, true
 	p.Blocks = []plan.BlockNeeds{{Block: "file.app", Needs: []string{"mesos.prod"}}, {Block: "mesos.prod", Needs: []string{"package.java", "zookeeper.main"}}, {Block: "package.java"}, {Block: "zookeeper.main"}}
-	p.Warnings = []plan.Warning{{Summary: "Group is not settled", Detail: "m3 does not serve now.", Source: src(31)}}
-	p.Passes = []plan.PassNote{{Block: "mesos.prod", Source: src(31), Passes: []plan.PassText{{Title: "TLS beside plaintext", Why: "Frameworks must follow first."}, {Title: "as declared"}}}}
+	p.Warnings = []planfile.Warning{{Summary: "Group is not settled", Detail: "m3 does not serve now.", Source: src(31)}}
+	p.Passes = []planfile.PassNote{{Block: "mesos.prod", Source: src(31), Passes: []planfile.PassText{{Title: "TLS beside plaintext", Why: "Frameworks must follow first."}, {Title: "as declared"}}}}
 	return p
 }
 
-func pageOf(t testing.TB, p *plan.Outline) string {
+func pageOf(t testing.TB, p *planfile.Outline) string {
 	t.Helper()
 	b, err := Page(p, secrets())
 	if err != nil {
@@ -67,15 +68,15 @@ func pageOf(t testing.TB, p *plan.Outline) string {
 func TestPage(t *testing.T) {
 	text := pageOf(t, reviewed())
 	golden(t, "page.html", text[strings.Index(text, "<header>"):strings.Index(text, "<script>")])
-	none := pageOf(t, &plan.Outline{Name: "prod", Lanes: []string{"m1"}})
+	none := pageOf(t, &planfile.Outline{Name: "prod", Lanes: []string{"m1"}})
 	if !strings.Contains(none, "prod is as declared on 1 host.") || strings.Contains(none, "<h2") {
 		t.Errorf("a plan without changes:\n%s", none[strings.Index(none, "<header>"):strings.Index(none, "<script>")])
 	}
 }
 
 func TestPageAsksAboutDowntime(t *testing.T) {
-	p := &plan.Outline{Name: "prod", Lanes: []string{"m1"},
-		Items: []plan.OutlineItem{{Addr: "mesos.prod.service", Lane: "m1", Action: plan.Update}},
+	p := &planfile.Outline{Name: "prod", Lanes: []string{"m1"},
+		Items: []planfile.OutlineItem{{Addr: "mesos.prod.service", Lane: "m1", Action: plan.Update}},
 		Timeline: []rollout.Step{{N: 1, Groups: []rollout.GroupStep{
 			{Group: "mesos.prod.masters", Working: []string{"m1"}, Down: []string{"m1"}, Size: 1, What: "quorum"}}}}}
 	if text := pageOf(t, p); !strings.Contains(text, "mesos.prod.masters has downtime") {

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planfile"
 )
 
 // passes tells that a plan is for a pass on the way to what is declared, why, and
 // what follows.
-func (s *Stream) passes(b *strings.Builder, p *plan.Outline, o PlanOptions) {
+func (s *Stream) passes(b *strings.Builder, p *planfile.Outline, o PlanOptions) {
 	if o.Drift {
 		return
 	}

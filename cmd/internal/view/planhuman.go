@@ -10,6 +10,7 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planfile"
 )
 
 // PlanOptions say how much of a plan to show, and in which words.
@@ -28,10 +29,10 @@ const (
 )
 
 // plan renders p for people.
-func (s *Stream) plan(p *plan.Outline, o PlanOptions) string {
+func (s *Stream) plan(p *planfile.Outline, o PlanOptions) string {
 	var b strings.Builder
 	sum := p.Summary()
-	var changed, noted []*plan.OutlineItem
+	var changed, noted []*planfile.OutlineItem
 	for i := range p.Items {
 		it := &p.Items[i]
 		if it.Action.IsChange() {
@@ -275,7 +276,7 @@ func (s *Stream) notes(b *strings.Builder, es []*entry) {
 	}
 }
 
-func (s *Stream) unreachable(b *strings.Builder, p *plan.Outline) {
+func (s *Stream) unreachable(b *strings.Builder, p *planfile.Outline) {
 	if len(p.Unreachable) == 0 {
 		return
 	}
@@ -300,7 +301,7 @@ func (s *Stream) unreachable(b *strings.Builder, p *plan.Outline) {
 	}
 }
 
-func (s *Stream) summaryLine(p *plan.Outline, sum plan.Summary, o PlanOptions) string {
+func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOptions) string {
 	if !sum.Changes() {
 		lost := 0
 		for _, h := range p.Lanes {

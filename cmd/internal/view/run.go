@@ -4,6 +4,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
 )
 
 // Run is what a command that works on hosts says to its reader. There are two
@@ -13,7 +14,7 @@ type Run interface {
 	Diagnostics(diag.List)
 	// Event shows progress. It is a plan.Sink.
 	Event(plan.Event)
-	Plan(*plan.Outline, PlanOptions)
+	Plan(*planfile.Outline, PlanOptions)
 	// Say tells people something in passing; programs get it as a log line.
 	Say(text string)
 	// Applied ends the progress of a walk and counts what it did.

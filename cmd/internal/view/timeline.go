@@ -7,14 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/rollout"
 	"github.com/mattn/go-runewidth"
+
+	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/rollout"
 )
 
 // timeline writes which hosts change in which step, and how many members keep serving. Steps that
 // disturb no group are shown together.
-func (s *Stream) timeline(b *strings.Builder, p *plan.Outline, o PlanOptions) {
+func (s *Stream) timeline(b *strings.Builder, p *planfile.Outline, o PlanOptions) {
 	rows := timelineRows(p.Timeline, o.Expand)
 	if len(rows) == 0 || o.Drift {
 		return
@@ -184,7 +185,7 @@ func ofSeconds(s float64) time.Duration { return time.Duration(s * float64(time.
 
 // picture draws each member of each group over the steps, a column for each step
 // in which something is done for a group.
-func (s *Stream) picture(b *strings.Builder, p *plan.Outline) {
+func (s *Stream) picture(b *strings.Builder, p *planfile.Outline) {
 	if len(p.Groups) == 0 {
 		return
 	}

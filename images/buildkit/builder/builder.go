@@ -105,8 +105,8 @@ func (e *NotFound) Error() string {
 	return b.String()
 }
 
-// Kind implements what the plan asks of an error that is more than a failed step.
-func (e *NotFound) Kind() diag.Kind { return diag.Unreachable }
+// Refine implements diag.Refiner.
+func (e *NotFound) Refine(d *diag.Diagnostic) { d.Kind = diag.Unreachable }
 
 // Finder finds the builder of a lane or starts one.
 type Finder struct {

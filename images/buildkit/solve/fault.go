@@ -1,6 +1,7 @@
 package solve
 
 import (
+	"cmp"
 	stdcontext "context"
 	"errors"
 	"fmt"
@@ -90,20 +91,26 @@ type StepError struct {
 
 func (e *StepError) Error() string { return e.Text }
 
-// Source implements what the plan asks of an error that knows its place.
-func (e *StepError) Source() *diag.Range { return e.At }
+// Refine implements diag.Refiner.
+func (e *StepError) Refine(d *diag.Diagnostic) { d.Subject = cmp.Or(e.At, d.Subject) }
 
 // LostError: the builder went away in the middle of a step.
 type LostError struct{ StepError }
 
-// Kind implements what the plan asks of an error that is more than a failed step.
-func (e *LostError) Kind() diag.Kind { return diag.Unreachable }
+// Refine implements diag.Refiner.
+func (e *LostError) Refine(d *diag.Diagnostic) {
+	e.StepError.Refine(d)
+	d.Kind = diag.Unreachable
+}
 
 // RefusedError: an image was built and isn't delivered.
 type RefusedError struct{ StepError }
 
-// Kind implements what the plan asks of an error that is more than a failed step.
-func (e *RefusedError) Kind() diag.Kind { return diag.Refused }
+// Refine implements diag.Refiner.
+func (e *RefusedError) Refine(d *diag.Diagnostic) {
+	e.StepError.Refine(d)
+	d.Kind = diag.Refused
+}
 
 // stepAt finds a step by its place.
 func stepAt(r *images.Recipe, at *diag.Range) *images.Step {

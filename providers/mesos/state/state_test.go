@@ -10,7 +10,9 @@ import (
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -84,13 +86,13 @@ func (w *world) refused(words string) {
 	}
 }
 
-func (w *world) plan(o plan.Options) (*plan.Plan, diag.List) {
+func (w *world) plan(o plan.Options) (*planner.Plan, diag.List) {
 	w.t.Helper()
 	d, ds := w.desired()
 	if ds.HasErrors() {
 		w.t.Fatalf("the declaration is refused: %v", ds)
 	}
-	return plan.Make(context.Background(), d, w.hosts, o)
+	return planner.Make(context.Background(), d, w.hosts, o)
 }
 
 func (w *world) walk(o plan.Options) {
@@ -99,13 +101,13 @@ func (w *world) walk(o plan.Options) {
 	if ds.HasErrors() {
 		w.t.Fatal(ds)
 	}
-	if _, ds := plan.Walk(context.Background(), p, w.hosts, plan.WalkOptions{}); ds.HasErrors() {
+	if _, ds := apply.Walk(context.Background(), p, w.hosts, apply.Options{}); ds.HasErrors() {
 		w.t.Fatal(ds)
 	}
 }
 
 // changes are what a plan would do, as action and address.
-func changes(p *plan.Plan) string {
+func changes(p *planner.Plan) string {
 	var out []string
 	for _, it := range p.Items {
 		if it.Change.IsChange() {

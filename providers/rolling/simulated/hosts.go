@@ -313,7 +313,7 @@ func (l *lane) States(ops []plan.Operation, facts plan.Facts) (out []plan.Replac
 	return out
 }
 
-func (l *lane) Lock(_ context.Context, by plan.Holder) error {
+func (l *lane) Lock(_ context.Context, by plan.Holder, _ []plan.Query) error {
 	l.h.mu.Lock()
 	defer l.h.mu.Unlock()
 	switch {

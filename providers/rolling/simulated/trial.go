@@ -6,7 +6,9 @@ import (
 	"os"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // Trial is a change of a cluster that is carried out again and again, with a run
@@ -125,11 +127,11 @@ func (t Trial) fresh() *Hosts { return t.Hosts.Clone(t.More...) }
 
 // once makes a plan and walks it.
 func (t Trial) once(h *Hosts, without bool) diag.List {
-	p, ds := plan.Make(context.Background(), t.Desired, h, plan.Options{AllowUnreachable: without})
+	p, ds := planner.Make(context.Background(), t.Desired, h, plan.Options{AllowUnreachable: without})
 	if ds.HasErrors() {
 		return ds
 	}
-	_, ds = plan.Walk(context.Background(), p, h, plan.WalkOptions{Events: h.event})
+	_, ds = apply.Walk(context.Background(), p, h, apply.Options{Events: h.event})
 	return ds
 }
 
@@ -139,7 +141,7 @@ func (t Trial) settled(h *Hosts) string {
 		return h.Broken
 	}
 	d := t.Desired
-	p, ds := plan.Make(context.Background(), d, h, plan.Options{})
+	p, ds := planner.Make(context.Background(), d, h, plan.Options{})
 	if ds.HasErrors() || !p.NothingToDo() {
 		return fmt.Sprintf("it is not done: %v\n  after %v", ds, h.Log)
 	}

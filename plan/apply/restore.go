@@ -1,0 +1,217 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/plan/rollout"
+)
+
+// A member whose change fails is rolled back alone, to its working state (Rollout.Working). The
+// walk reads the member again, and plans the way back with the specs and checks of a rollback.
+// The member's gates run again, except those that return it to service.
+
+// restore is the way back of one member.
+type restore struct {
+	failed *planner.Item
+	diag   int                      // of the walker's diagnostics: where the result is told
+	pasts  map[string]plan.Snapshot // by key
+	items  []*planner.Item          // of the way back; nil while the member is being read
+	steps  []*planner.Item          // those of items that have operations
+	stays  []string                 // why the rest of what was changed can't be restored
+	serves bool                     // the member was asked after that, and is in service
+}
+
+// worked notes that this run has changed a member.
+func (w *walker) worked(it *planner.Item) {
+	if it.Group != "" && !it.Gate && !it.Removal {
+		k := plan.MemberKey(it.Group, it.Lane)
+		w.disturbed[k] = w.disturbed[k] || it.Disturbs()
+	}
+}
+
+// startRestore reads a member whose change failed, if it has a working state to return to. diag
+// is the index of the diagnostic that reports the failure.
+func (w *walker) startRestore(ctx context.Context, it *planner.Item, diag int) {
+	last := w.books[it.Lane].ledger.Last
+	if it.Removal || !last.Is(w.p.rollout) || w.restored[plan.MemberKey(it.Group, it.Lane)] || ctx.Err() != nil {
+		return
+	}
+	r := &restore{failed: it, diag: diag, pasts: map[string]plan.Snapshot{}}
+	for addr, past := range last.WorkingOf(it.Group) {
+		if past.Final {
+			w.account(diag, it.Lane+" wasn't restored to its last configuration, which no longer works after this change.")
+			return
+		}
+		if past.Alone = true; len(past.Objects) > 0 {
+			r.pasts[plan.Key(plan.Addr(addr), it.Lane)] = past
+		}
+	}
+	if len(r.pasts) == 0 {
+		return
+	}
+	qs := w.p.RestoreQueries(it, r.pasts)
+	w.onLane(it.Lane, func(l plan.Lane) batchResult {
+		got, err := l.Read(ctx, qs)
+		return batchResult{restore: r, facts: got.Facts, err: err}
+	})
+}
+
+// onLane does work on an idle lane beside the batches of the plan.
+func (w *walker) onLane(lane string, work func(plan.Lane) batchResult) {
+	w.running++
+	w.s.Busy[lane] = true
+	l := w.lanes[lane]
+	go func() {
+		r := work(l)
+		r.b = &rollout.Batch{Lane: lane}
+		w.results <- r
+	}()
+}
+
+// planRestore plans the way back of a member from its present facts.
+func (w *walker) planRestore(r *restore, facts plan.Facts) *planner.Plan {
+	lane := r.failed.Lane
+	// A process that is still the recorded one runs with the recorded files: it needn't restart.
+	var same []string
+	unused := true
+	for _, it := range w.p.On(lane) {
+		past, recorded := r.pasts[it.Key()]
+		if !it.IsProcess() || !recorded {
+			continue
+		}
+		if past.Served && past.Unchanged(w.lanes[lane].States(it.Change.Ops, facts)) {
+			same = append(same, it.Key())
+		} else {
+			unused = false
+		}
+	}
+	todo := map[string]plan.Snapshot{}
+	for key, past := range r.pasts {
+		if past.Unused = unused; !slices.Contains(same, key) {
+			todo[key] = past
+		}
+	}
+	return w.p.Restore(r.failed, todo, facts, w.books[lane].ledger)
+}
+
+// restoring carries out the way back of a member that was read again.
+func (w *walker) restoring(ctx context.Context, r *restore, facts plan.Facts) {
+	it, p := r.failed, w.planRestore(r, facts)
+	b := plan.Batch{Into: w.books[it.Lane].into}
+	var changes []string
+	for _, x := range p.Items {
+		switch c := x.Change; {
+		case c.Unsafe && c.Problem != "":
+			w.account(r.diag, fmt.Sprintf("%s wasn't restored to its last working configuration. %s", it.Lane, c.Problem))
+			return
+		case p.Options.RefusesKills(c):
+			w.account(r.diag, fmt.Sprintf("%s wasn't restored to its last working configuration, because that would end %s.",
+				it.Lane, plan.CountTasks(c.Risk.Tasks)))
+			return
+		case c.Problem != "":
+			r.stays = append(r.stays, c.Problem)
+			continue
+		case c.IsChange():
+			changes = append(changes, string(x.Addr))
+		}
+		if r.items = append(r.items, x); len(x.Change.Ops) > 0 {
+			step := plan.Step{Key: x.Key(), Ops: x.Change.Ops}
+			if n := len(b.Steps); n > 0 {
+				step.After = []int{n - 1}
+			}
+			b.Steps, r.steps = append(b.Steps, step), append(r.steps, x)
+		}
+	}
+	if len(changes) == 0 {
+		if len(r.stays) > 0 {
+			w.account(r.diag, strings.Join(r.stays, " "))
+		}
+		return
+	}
+	w.restored[plan.MemberKey(it.Group, it.Lane)] = true
+	w.emit(plan.Event{Type: plan.PuttingBack, Lane: it.Lane, Key: it.Key(), Addr: it.Addr,
+		Line: fmt.Sprintf("restoring %s to its last working configuration: %s", it.Lane, diag.Listed(changes, 6))})
+	g := w.p.Rules(it.Group)
+	w.onLane(it.Lane, func(l plan.Lane) batchResult {
+		out := carryOut(ctx, l, b, r.steps, func(plan.Progress) {})
+		if out.restore = r; out.err == nil && g.Ask != nil && g.Serving != nil {
+			got, err := l.Read(ctx, g.Ask(it.Lane))
+			r.serves = err == nil && g.Serving(got.Facts)
+		}
+		return out
+	})
+}
+
+// restoreEnded takes the result of reading a member or of its way back, and reports the outcome
+// in the diagnostic of the failure.
+func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
+	r, err := result.restore, result.err
+	if r.items == nil && err == nil {
+		w.restoring(ctx, r, result.facts)
+		return
+	}
+	lane, group := r.failed.Lane, r.failed.Group
+	for _, it := range r.items {
+		if i := slices.Index(r.steps, it); i >= 0 && err == nil {
+			if err = result.outcome(i).Err; err != nil && it.Gate {
+				err = errors.New("its files were restored, but it isn't healthy: " + err.Error())
+			}
+		}
+		if past, recorded := r.pasts[it.Key()]; recorded && err == nil {
+			w.books[lane].returned(it, past)
+		}
+	}
+	text := lane + " was restored to its last working configuration and runs again"
+	switch changed := w.changed(group); {
+	case err != nil:
+		text = fmt.Sprintf("%s could not be restored to its last working configuration (%s): "+
+			"check it before you change anything else.", lane, strings.TrimSuffix(err.Error(), "."))
+	case !r.serves && w.out(group, lane):
+		text += ". It stays out of service until a run succeeds there."
+	case w.s.Group(group).ToleratesFailures():
+		text += "."
+	case len(changed) > 0:
+		text += "; what was changed on " + strings.Join(changed, ", ") + " stays."
+	default:
+		text += "; the other members of " + group + " were not changed."
+	}
+	if err == nil {
+		w.res.PutBack = append(w.res.PutBack, lane)
+	}
+	text = strings.Join(append([]string{text}, r.stays...), " ")
+	w.account(r.diag, text)
+	w.emit(plan.Event{Type: plan.PutBack, Lane: lane, Line: text})
+}
+
+// out reports whether a member stays out of service, because the gate that should return it
+// into service doesn't run any more.
+func (w *walker) out(group, lane string) bool {
+	return w.disturbed[plan.MemberKey(group, lane)] && slices.ContainsFunc(w.p.On(lane), func(it *planner.Item) bool {
+		return it.Return && it.Group == group && (it.Change.IsChange() || it.Change.Action == plan.Wait)
+	})
+}
+
+// changed returns the members of a group that this run changed and doesn't restore.
+func (w *walker) changed(group string) []string {
+	var out []string
+	for _, m := range w.s.Group(group).Members {
+		k := plan.MemberKey(group, m.Lane)
+		if _, worked := w.disturbed[k]; worked && !w.restored[k] {
+			out = append(out, m.Lane)
+		}
+	}
+	return out
+}
+
+// account adds to the diagnostic of a failure what became of its member.
+func (w *walker) account(diag int, text string) {
+	d := &w.ds[diag]
+	d.Detail = strings.Replace(d.Detail, "\n\n"+advice, "\n"+text+"\n\n"+advice, 1)
+}

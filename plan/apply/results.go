@@ -1,0 +1,174 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
+)
+
+// finished processes the results of a batch.
+func (w *walker) finished(ctx context.Context, r batchResult) {
+	var failed *planner.Item
+	at := 0
+	for i, n := range r.b.Nodes {
+		it := w.p.Node(n)
+		out := r.outcome(i)
+		switch {
+		case out.Skipped:
+			// After Stop, the item counts as not started. After a failure in the batch, the
+			// Finish of the failed item skips it.
+			continue
+		case out.Err == nil:
+			w.succeeded(n, out, r.facts)
+			continue
+		case !w.s.Todo(n):
+			continue // skipped because of an earlier item
+		}
+		cut := r.err != nil && ctx.Err() != nil
+		w.failed(n, out, cut, r.did)
+		if cut {
+			continue
+		}
+		w.worked(it)
+		if it.Group != "" && r.err == nil {
+			failed, at = it, len(w.ds)-1
+		}
+	}
+	if failed != nil {
+		w.startRestore(ctx, failed, at)
+	}
+}
+
+// failed reports an item that failed, and the items that are skipped because of it, except
+// those that did says were done anyway. cut: the run was aborted.
+func (w *walker) failed(n int, out plan.Outcome, cut bool, did func(int) bool) {
+	it := w.p.Node(n)
+	e := plan.Event{Type: plan.ApplyError, Lane: it.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action, Elapsed: out.Elapsed, Line: out.Err.Error()}
+	skipped := slices.DeleteFunc(w.s.Finish(n, false), did)
+	w.res.Failed++
+	if cut {
+		e.Line = "interrupted: the next plan shows what was done"
+	}
+	w.emit(e)
+	w.skip(skipped, it.Key())
+	if cut {
+		w.cut++
+		return
+	}
+	w.ds = append(w.ds, failure(it, out, len(skipped), w.tell()))
+}
+
+// outcome returns how an item of the batch ended, including lane errors and verification.
+func (r batchResult) outcome(i int) plan.Outcome {
+	out := plan.Outcome{Failed: -1}
+	if i < len(r.outcomes) {
+		out = r.outcomes[i]
+	}
+	switch {
+	case out.Skipped || out.Err != nil:
+	case r.err != nil:
+		out.Err = r.err
+	case r.verdicts[i] != "":
+		out.Err = errors.New(r.verdicts[i])
+	}
+	return out
+}
+
+// did reports whether a node is among those of the batch that were done.
+func (r batchResult) did(n int) bool {
+	i := slices.Index(r.b.Nodes, n)
+	if i < 0 {
+		return false
+	}
+	out := r.outcome(i)
+	return !out.Skipped && out.Err == nil
+}
+
+func (w *walker) succeeded(n int, out plan.Outcome, after plan.Facts) {
+	it := w.p.Node(n)
+	w.books[it.Lane].done(it)
+	w.reacted(it)
+	if !w.p.Options.Rollback && it.Change.IsChange() {
+		w.books[it.Lane].left(it, w.lanes[it.Lane].States(it.Change.Ops, after))
+	}
+	w.worked(it)
+	if w.s.Todo(n) { // false if an earlier item failed its verification
+		w.s.Finish(n, true)
+	}
+	w.res.Done++
+	w.emit(plan.Event{Type: plan.ApplyDone, Lane: it.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action, Elapsed: out.Elapsed})
+}
+
+// skip reports items that aren't started because another item failed, or because of the state
+// of a group.
+func (w *walker) skip(nodes []int, because string) {
+	w.res.Skipped += len(nodes)
+	for _, m := range nodes {
+		s := w.p.Node(m)
+		w.emit(plan.Event{Type: plan.Skipped, Lane: s.Lane, Key: s.Key(), Addr: s.Addr, Action: s.Change.Action, Because: because})
+	}
+}
+
+// tell says what failures mean for the rollouts of their groups.
+func (w *walker) tell() []string {
+	var out []string
+	for _, c := range w.s.Groups {
+		if text := c.Tell(); text != "" {
+			out = append(out, text)
+		}
+	}
+	return out
+}
+
+// refused skips members whose changes may no longer start, and says why.
+func (w *walker) refused() bool {
+	list := w.s.Refuse()
+	for _, r := range list {
+		w.skip(r.Skipped, r.Group.Name)
+		w.ds = append(w.ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Rollout stopped", Subject: r.Group.Source.Ptr(), Detail: r.Why + "\n\n" + advice})
+	}
+	return len(list) > 0
+}
+
+// advice ends the diagnostic of every failure.
+const advice = "Fix the cause, then run the same command again: it continues from here."
+
+func failure(it *planner.Item, out plan.Outcome, skipped int, more []string) diag.Diagnostic {
+	var b strings.Builder
+	fmt.Fprintf(&b, "On %s, %s: ", it.Where(), it.Addr)
+	why := strings.TrimRight(out.Err.Error(), ". \n")
+	if out.Failed >= 0 && out.Failed < len(it.Change.Ops) {
+		does := it.Change.Ops[out.Failed].Describe()
+		fmt.Fprintf(&b, "step %d of %d (%s) failed: ", out.Failed+1, len(it.Change.Ops), does)
+		why = strings.TrimPrefix(why, does+": ")
+	}
+	b.WriteString(why + ".")
+	// The output often ends with the reason.
+	said := strings.TrimSuffix(strings.TrimRight(out.Output, ". \n"), why)
+	for line := range strings.Lines(strings.TrimRight(said, "\n")) {
+		b.WriteString("\n    " + strings.TrimRight(line, "\n"))
+	}
+	if out.Failed > 0 {
+		fmt.Fprintf(&b, "\nThe steps before it are in place.")
+	}
+	switch skipped {
+	case 0:
+	case 1:
+		b.WriteString("\n1 change that depends on this one was not started.")
+	default:
+		fmt.Fprintf(&b, "\n%d changes that depend on this one were not started.", skipped)
+	}
+	for _, text := range more {
+		b.WriteString("\n" + text)
+	}
+	b.WriteString("\n\n" + advice)
+	d := diag.Diagnostic{Summary: "Change failed", Detail: b.String(), Subject: it.Source.Ptr(), Within: it.Within, Host: it.HostName()}
+	diag.Refine(&d, out.Err)
+	return d
+}

@@ -1,0 +1,313 @@
+// Package fleet reads all lanes of a configuration at once: their facts and ledgers, and the hosts
+// that only ledgers still name. Start reading at Read.
+package fleet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sort"
+	"strings"
+	"sync"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+)
+
+// State is what was learned of all lanes.
+type State struct {
+	desired *plan.Desired
+	options plan.Options
+	all     plan.Lanes
+
+	Lanes    []string // all lanes concerned, sorted
+	Facts    map[string]plan.Facts
+	Ledgers  map[string]*ledger.Ledger
+	Others   map[string][]byte // see Reading
+	Errs     map[string]error  // of the lanes that are unreachable
+	ReadOnly map[string]string // see Reading
+	// Left are lanes that only ledgers remember.
+	Left map[string]bool
+	// Forgotten are those that must no longer be contacted.
+	Forgotten map[string]plan.MemberRef
+	// Beside are lanes that the plan doesn't change, but whose groups it must know.
+	Beside map[string]bool
+	// Locked are the lanes that were read under their lock, held those that another run has
+	// locked.
+	Locked map[string]plan.Lane
+	Held   map[string]bool
+}
+
+func Empty(beside map[string]bool) *State {
+	return &State{Facts: map[string]plan.Facts{}, Ledgers: map[string]*ledger.Ledger{}, Others: map[string][]byte{}, Errs: map[string]error{}, ReadOnly: map[string]string{},
+		Left: map[string]bool{}, Forgotten: map[string]plan.MemberRef{}, Beside: beside, Locked: map[string]plan.Lane{}, Held: map[string]bool{}}
+}
+
+// Read asks every lane everything at once: one round trip each. Lanes that
+// only ledgers name are read in a second wave.
+func Read(ctx context.Context, d *plan.Desired, kept []*plan.Resource, lanes plan.Lanes, o plan.Options) (*State, diag.List) {
+	queries, beside := QueriesByLane(kept), map[string]bool{}
+	if o.Partial() {
+		whole := QueriesByLane(withGroups(d, kept))
+		for name := range whole {
+			_, asked := queries[name]
+			beside[name] = !asked
+		}
+		queries = whole
+	} else {
+		for name := range d.Members {
+			if _, ok := queries[name]; !ok {
+				queries[name] = nil // for its ledger
+			}
+		}
+	}
+	r := Empty(beside)
+	r.desired, r.options, r.all = d, o, lanes
+	ds := r.wave(ctx, d, queries, lanes, o)
+	if !o.Partial() {
+		here := map[plan.MemberRef]bool{} // addresses of declared hosts
+		for _, ref := range d.Members {
+			here[ref.Endpoint()] = true
+		}
+		ds = append(ds, r.replaced(d, here)...)
+		declared, indexed := len(r.Lanes), slices.ContainsFunc(r.Lanes, r.isIndex)
+		ds = append(ds, r.wave(ctx, d, r.departed(d, r.Lanes, here, lanes, o), lanes, o)...)
+		if !indexed {
+			former := slices.DeleteFunc(slices.Clone(r.Lanes[declared:]), func(lane string) bool { return !r.isIndex(lane) })
+			ds = append(ds, r.wave(ctx, d, r.departed(d, former, here, lanes, o), lanes, o)...)
+			ds = append(ds, r.unindexed(d)...)
+		}
+		r.reachedTwice(d)
+	}
+	ds = append(ds, r.forget(d, o)...)
+	sort.Strings(r.Lanes)
+	return r, ds
+}
+
+func (r *State) isIndex(lane string) bool { return r.Ledgers[lane] != nil && r.Ledgers[lane].Index }
+
+// departed joins the hosts that the ledgers of these lanes list, and that are no longer declared.
+// It returns them without queries. here are the addresses of declared hosts.
+func (r *State) departed(d *plan.Desired, from []string, here map[plan.MemberRef]bool, lanes plan.Lanes, o plan.Options) map[string][]plan.Query {
+	gone := map[string][]plan.Query{}
+	for _, lane := range from {
+		for m, ref := range r.Ledgers[lane].Listed() {
+			switch _, declared := d.Members[m]; {
+			case declared, here[ref.Endpoint()]: // the latter is a declared host under another name
+			case slices.Contains(o.Forget, m):
+				r.Forgotten[m] = ref
+			case !r.Left[m]:
+				r.Left[m], gone[m] = true, nil
+				lanes.Join(m, ref)
+			}
+		}
+	}
+	return gone
+}
+
+// unindexed warns when the index hosts are unreachable.
+func (r *State) unindexed(d *plan.Desired) diag.List {
+	most := 0
+	for _, l := range r.Ledgers {
+		if most = max(most, len(l.Members)); l.Index {
+			return nil
+		}
+	}
+	if len(r.Errs) < ledger.IndexHosts || most == 0 || most >= len(d.Members) {
+		return nil
+	}
+	return diag.List{{Severity: diag.Warning, Summary: "Removed hosts can't be found",
+		Detail: "None of the hosts whose ledgers list all members is reachable. " +
+			"If you removed a host from the configuration, it stays as it is until one of them answers."}}
+}
+
+// withGroups adds the rest of every group that a plan of a part touches: whether a
+// member may be disturbed depends on all of them.
+func withGroups(d *plan.Desired, kept []*plan.Resource) []*plan.Resource {
+	touched := map[string]bool{}
+	for _, r := range kept {
+		if r.Group != "" {
+			touched[r.Group] = true
+		}
+	}
+	out := slices.Clone(kept)
+	for _, r := range d.Resources {
+		if touched[r.Group] {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]plan.Query, lanes plan.Lanes, o plan.Options) diag.List {
+	names := make([]string, 0, len(queries))
+	for n := range queries {
+		names = append(names, n)
+	}
+	sort.Strings(names)
+	type answer struct {
+		reading plan.Reading
+		err     error
+		locked  plan.Lane
+		held    bool
+	}
+	answers := make([]answer, len(names))
+	var wg sync.WaitGroup
+	var mu sync.Mutex // one event at a time
+	done := 0
+	slots := make(chan struct{}, o.Workers())
+	for i, n := range names {
+		wg.Add(1)
+		go func() {
+			defer wg.Done()
+			slots <- struct{}{}
+			defer func() { <-slots }()
+			mu.Lock()
+			o.Emit(plan.Event{Type: plan.ReadStart, Lane: n, Total: len(names)})
+			mu.Unlock()
+			a := &answers[i]
+			if o.Lock != nil {
+				a.locked, a.held, a.err = lockFirst(ctx, lanes, n, *o.Lock, queries[n])
+			}
+			if a.err == nil {
+				a.reading, a.err = ReadOne(ctx, lanes, n, queries[n])
+			}
+			mu.Lock()
+			done++
+			o.Emit(plan.Event{Type: plan.ReadDone, Lane: n, Done: done, Total: len(names)})
+			mu.Unlock()
+		}()
+	}
+	wg.Wait()
+	var ds diag.List
+	for i, n := range names {
+		r.Lanes = append(r.Lanes, n)
+		a := answers[i]
+		if a.locked != nil {
+			r.Locked[n] = a.locked
+		}
+		if a.held {
+			r.Held[n] = true
+		}
+		if a.err != nil {
+			reason := ReasonOf(a.err)
+			r.Errs[n] = a.err
+			sev := diag.Error
+			if o.AllowUnreachable || r.Beside[n] {
+				sev = diag.Warning
+			}
+			detail := fmt.Sprintf("Host %s: %s What would change there is unknown, and the host counts as down. Plan without it with -allow-unreachable, or plan only other hosts with -limit.", n, reason)
+			switch {
+			case r.Beside[n]:
+				detail = fmt.Sprintf("Host %s: %s %[1]s is left out of this plan, and counts as down.", n, reason)
+			case r.Left[n]:
+				detail += fmt.Sprintf(" It is no longer declared: if it is gone permanently, add -forget=%s.", n)
+			}
+			ds = append(ds, diag.Diagnostic{Severity: sev, Kind: diag.Unreachable, Host: n, Subject: d.HostSource[n].Ptr(),
+				Summary: "Host could not be read", Detail: detail})
+			continue
+		}
+		l, err := ledger.Parse(a.reading.Ledger)
+		if err != nil {
+			file := ""
+			if a.reading.LedgerAt != "" {
+				file = " It is " + a.reading.LedgerAt + "."
+			}
+			ds = append(ds, diag.Diagnostic{Host: n, Subject: d.HostSource[n].Ptr(), Summary: "Ledger cannot be used",
+				Detail: fmt.Sprintf("On host %s, %v.%s Without it clusterform doesn't know what it owns there. Restore the file from a backup, or remove it: the next apply then adopts what matches, but doesn't remove what has left the configuration since.", n, err, file)})
+			l, _ = ledger.Parse(nil)
+			l.Unusable = true
+		}
+		r.Facts[n], r.Ledgers[n] = a.reading.Facts, l
+		if a.reading.ReadOnly != "" {
+			r.ReadOnly[n] = a.reading.ReadOnly
+		}
+		if len(a.reading.Others) > 0 {
+			r.Others[n] = a.reading.Others
+		}
+	}
+	return ds
+}
+
+// ReasonOf says in a sentence why a lane is unreachable.
+func ReasonOf(err error) string {
+	reason := err.Error()
+	var u *plan.UnreachableError
+	if errors.As(err, &u) {
+		reason = u.Reason
+	}
+	return strings.TrimSuffix(reason, ".") + "."
+}
+
+// lockFirst takes the lock of a lane before it is read, if it can. An error means that the lane
+// is unreachable; reading or Walk reports any other problem.
+func lockFirst(ctx context.Context, lanes plan.Lanes, name string, by plan.Holder, qs []plan.Query) (locked plan.Lane, held bool, err error) {
+	l, err := lanes.Open(ctx, name)
+	if err != nil {
+		return nil, false, err
+	}
+	err = l.Lock(ctx, by, append([]plan.Query{}, qs...))
+	var other *plan.LockedError
+	var lost *plan.UnreachableError
+	switch {
+	case err == nil:
+		return l, false, nil
+	case errors.As(err, &other):
+		return nil, true, nil
+	case errors.As(err, &lost), ctx.Err() != nil:
+		return nil, false, err
+	}
+	return nil, false, nil
+}
+
+// Planned says that a lane was read as one that the plan may change.
+func (r *State) Planned(lane string) bool {
+	_, lost := r.Errs[lane]
+	return !lost && r.Ledgers[lane] != nil && !r.Beside[lane]
+}
+
+// Answered says that anything is known of a lane.
+func (r *State) Answered(lane string) bool {
+	_, lost := r.Errs[lane]
+	return !lost && r.Facts[lane] != nil
+}
+
+// ReadMore runs the queries of resources that weren't asked yet: one more round trip on the lanes
+// that have any.
+func (r *State) ReadMore(ctx context.Context, rs []*plan.Resource) diag.List {
+	more := map[string][]plan.Query{}
+	for lane, qs := range QueriesByLane(rs) {
+		if _, lost := r.Errs[lane]; lost {
+			continue
+		}
+		for _, q := range qs {
+			if _, known := r.Facts[lane][q.Key()]; !known {
+				more[lane] = append(more[lane], q)
+			}
+		}
+	}
+	return r.ReadAlso(ctx, more)
+}
+
+// ReadAlso adds the answers to further queries to what was read.
+func (r *State) ReadAlso(ctx context.Context, more map[string][]plan.Query) diag.List {
+	extra, o := Empty(r.Beside), r.options
+	o.Lock = nil // taken already, where it could be
+	ds := extra.wave(ctx, r.desired, more, r.all, o)
+	for lane, f := range extra.Facts {
+		r.Facts[lane] = Merged(r.Facts[lane], f)
+	}
+	maps.Copy(r.Errs, extra.Errs)
+	return ds
+}
+
+// With returns the facts of all lanes, with further facts and a ledger for one of them.
+func (r *State) With(lane string, facts plan.Facts, l *ledger.Ledger) *State {
+	out := Empty(nil)
+	maps.Copy(out.Facts, r.Facts)
+	out.Facts[lane], out.Ledgers[lane] = Merged(r.Facts[lane], facts), l
+	return out
+}

@@ -1,0 +1,92 @@
+package plan
+
+import "fmt"
+
+// Ident identifies something that uses or is used. Kind and ID are those of its claim, if it
+// has one. Lane is "" for something that isn't on a host, such as an app.
+type Ident struct{ Lane, Kind, ID string }
+
+// Tasks stands for all tasks on a host.
+func Tasks(lane string) Ident { return Ident{Lane: lane, Kind: "tasks"} }
+
+// End is something that a change stops, removes or deletes.
+type End struct {
+	Kind, ID string
+	// Shared: it isn't on the lane of the change, but in an API.
+	Shared bool
+	// Users finds its users; nil if the change itself takes care of them.
+	Users UserFinder
+}
+
+// UserFinder finds the users of one thing. It is a value and performs no I/O.
+type UserFinder interface {
+	// Find returns the users, or says why they are unknown. If it asks the Inquiry for facts
+	// that weren't read yet, its result is dropped, and it is called again once they are.
+	Find(q *Inquiry, lane string) (users []User, unknown string)
+}
+
+// User is something that depends on what a change ends.
+type User struct {
+	Name string // for people: "the service mesos-master on m1"
+	// Host is the lane that it runs on, "" if that isn't one of the configuration's hosts.
+	Host string
+	// Is lists what it is, or is a part of. It doesn't count if the plan ends one of these.
+	Is []Ident
+	// UntilRestart: it also doesn't count if the plan restarts one of them.
+	UntilRestart bool
+}
+
+// Inquiry gives a UserFinder the facts of all lanes.
+type Inquiry struct {
+	Name  string   // of the configuration
+	Hosts []string // those that could be read, sorted
+	// Declared are the resources of the configuration, also those that the plan destroys.
+	Declared []*Resource
+	// Rollback says that the plan undoes a rollout, and with it some of what is declared.
+	Rollback bool
+	// Known are the facts by lane. Ended is what the plan stops, removes or deletes, and Removed has
+	// the keys of the resources that it removes.
+	Known   map[string]Facts
+	Ended   map[Ident]bool
+	Removed map[string]bool
+	// Missing collects the queries that finders asked for in vain, by lane.
+	Missing map[string][]Query
+
+	memo map[string]any
+}
+
+// Facts returns the facts of a lane, and whether they answer the queries.
+func (q *Inquiry) Facts(lane string, qs ...Query) (Facts, bool) {
+	f, all := q.Known[lane], true
+	for _, x := range qs {
+		if _, known := f[x.Key()]; !known {
+			all, q.Missing[lane] = false, append(q.Missing[lane], x)
+		}
+	}
+	return f, all
+}
+
+// Ends reports whether the plan stops, removes or deletes something.
+func (q *Inquiry) Ends(id Ident) bool { return q.Ended[id] }
+
+// Destroys reports whether the plan destroys a declared resource.
+func (q *Inquiry) Destroys(r *Resource) bool { return q.Removed[r.Key()] }
+
+// Owned adds to the name of a user which other configuration it is labelled for, if any.
+func (q *Inquiry) Owned(name, owner string) string {
+	if owner == "" || owner == q.Name {
+		return name
+	}
+	return fmt.Sprintf("%s of the configuration %q", name, owner)
+}
+
+// Once computes a value from the facts once for all finders that ask with this key.
+func (q *Inquiry) Once(key string, compute func() any) any {
+	if q.memo == nil {
+		q.memo = map[string]any{}
+	}
+	if _, done := q.memo[key]; !done {
+		q.memo[key] = compute()
+	}
+	return q.memo[key]
+}

@@ -1,0 +1,172 @@
+// Package planfile is a plan as data: the outline that views show, its form in a file, and the
+// fingerprints that tell whether it is stale. Every later release reads format 1.
+package planfile
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/rollout"
+)
+
+// Outline is what a reader sees of a plan, fresh or saved. It is data alone: a saved
+// plan is shown without its configuration and without any host. In a file it also has
+// the options and digests that it was made with; applying it makes the plan again, and
+// refuses when anything differs.
+type Outline struct {
+	Format       int               `json:"format_version"`
+	Name         string            `json:"name"`
+	Directory    string            `json:"directory"`     // of the configuration, as it was given
+	ConfigDigest string            `json:"config_digest"` // sealed
+	Destroy      bool              `json:"destroy,omitempty"`
+	Rollback     bool              `json:"rollback,omitempty"`
+	Allow        []string          `json:"allow,omitempty"`
+	Force        bool              `json:"force,omitempty"`
+	Last         *LastRollout      `json:"last_rollout,omitempty"`
+	Targets      []string          `json:"targets,omitempty"`
+	Limit        []string          `json:"limit,omitempty"`
+	Forget       []string          `json:"forget,omitempty"`
+	AllowLost    bool              `json:"allow_unreachable,omitempty"`
+	Lanes        []string          `json:"hosts"`
+	Items        []OutlineItem     `json:"items"`
+	Timeline     []rollout.Step    `json:"timeline,omitempty"`
+	Groups       []rollout.Start   `json:"groups,omitempty"`
+	Unreachable  map[string]string `json:"unreachable,omitempty"`
+	Passes       []PassNote        `json:"passes,omitempty"`
+	// Adopted counts objects that already match their declaration and that an apply adopts.
+	// Left counts differences that the baseline covers.
+	Adopted int `json:"adopted,omitempty"`
+	Left    int `json:"left,omitempty"`
+	// Blocks and Warnings are set only by Plan.Redacted.
+	Blocks   []plan.BlockNeeds `json:"blocks,omitempty"`
+	Warnings []Warning         `json:"warnings,omitempty"`
+}
+
+// Warning is what a reader of the plan was warned of when it was made.
+type Warning struct {
+	Summary string     `json:"summary"`
+	Detail  string     `json:"detail"`
+	Host    string     `json:"host,omitempty"`
+	Source  diag.Range `json:"source,omitzero"`
+}
+
+// Diagnostics are the warnings, as they were shown with the plan.
+func (o *Outline) Diagnostics() diag.List {
+	var ds diag.List
+	for _, w := range o.Warnings {
+		ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Summary: w.Summary, Detail: w.Detail, Host: w.Host, Subject: w.Source.Ptr()})
+	}
+	return ds
+}
+
+// OutlineItem is one resource of a plan that changes or has something to note.
+type OutlineItem struct {
+	Addr    plan.Addr    `json:"address"`
+	Lane    string       `json:"host"`
+	Path    string       `json:"path,omitempty"` // of the file or directory that changes
+	Source  diag.Range   `json:"source,omitzero"`
+	Within  string       `json:"within,omitempty"` // of the block: mesos "prod"
+	Action  plan.Action  `json:"action"`
+	Deltas  []plan.Delta `json:"deltas,omitempty"`
+	Ops     []string     `json:"operations,omitempty"`
+	Why     []string     `json:"why,omitempty"`
+	Notes   []string     `json:"notes,omitempty"`
+	UsedBy  []string     `json:"used_by,omitempty"`
+	Risk    plan.Risk    `json:"risk"`
+	Removal bool         `json:"removal,omitempty"`
+	Drift   bool         `json:"drift,omitempty"`
+	Group   string       `json:"group,omitempty"`
+	Digest  string       `json:"digest,omitempty"`
+}
+
+// OnlyDrift keeps what changed on the hosts since the last apply, and counts the changes that
+// come from the configuration.
+func (o *Outline) OnlyDrift() (drift *Outline, intended int) {
+	out := *o
+	out.Items, out.Timeline = nil, nil
+	for _, it := range o.Items {
+		if it.Drift || !it.Action.IsChange() {
+			out.Items = append(out.Items, it)
+		} else {
+			intended++
+		}
+	}
+	return &out, intended
+}
+
+// Summary counts what a plan does.
+type Summary struct {
+	Add, Change, Remove, Forget, Unknown int
+	Hosts                                int // on which something changes
+	// Risk is the highest of all changes, At the groups or blocks it stems from.
+	Risk plan.Risk
+	At   []string
+}
+
+// Changes reports whether there is anything to do.
+func (s Summary) Changes() bool { return s.Add+s.Change+s.Remove+s.Forget > 0 }
+
+// Summary counts. A replacement is one addition and one removal.
+func (o *Outline) Summary() Summary {
+	var s Summary
+	hosts, at := map[string]bool{}, map[string]bool{}
+	for _, it := range o.Items {
+		switch it.Action {
+		case plan.Create:
+			s.Add++
+		case plan.Update:
+			s.Change++
+		case plan.Replace:
+			s.Add++
+			s.Remove++
+		case plan.Delete:
+			s.Remove++
+		case plan.Forget:
+			s.Forget++
+		case plan.Unknown:
+			s.Unknown++
+		}
+		if !it.Action.IsChange() {
+			continue
+		}
+		hosts[it.Lane] = true
+		name := it.Group
+		if name == "" {
+			name = it.Addr.Block()
+		}
+		switch {
+		case it.Risk.Level > s.Risk.Level:
+			s.Risk, at = it.Risk, map[string]bool{name: true}
+		case it.Risk.Level == s.Risk.Level:
+			s.Risk.Tasks += it.Risk.Tasks
+			at[name] = true
+		}
+	}
+	s.Hosts, s.At = len(hosts), slices.Sorted(maps.Keys(at))
+	return s
+}
+
+// PassNote is what a plan tells of the passes of one block: the one it is for
+// first, the declared state last.
+type PassNote struct {
+	Block  plan.Addr  `json:"block"`
+	Source diag.Range `json:"source,omitzero"`
+	Passes []PassText `json:"passes"`
+}
+
+// PassText is a pass in words.
+type PassText struct {
+	Title string `json:"title"`
+	Why   string `json:"why,omitempty"`
+	Stop  bool   `json:"stop,omitempty"`
+}
+
+// LastRollout says which rollout a plan with Options.Rollback takes back.
+type LastRollout struct {
+	Run   string    `json:"run"` // that began it
+	Begun time.Time `json:"begun"`
+	Hosts []string  `json:"hosts"`
+}

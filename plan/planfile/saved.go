@@ -1,0 +1,165 @@
+package planfile
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sort"
+	"strings"
+
+	"golang.org/x/crypto/argon2"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+)
+
+// Format is the version of the form of a saved plan.
+const Format = 1
+
+// Encode renders an outline for a file.
+func (s *Outline) Encode() ([]byte, error) {
+	b, err := json.Marshal(s)
+	if err != nil {
+		return nil, err
+	}
+	b, err = json.MarshalIndent(savedFile{s, checksum(b)}, "", " ")
+	if err != nil {
+		return nil, err
+	}
+	return append(b, '\n'), nil
+}
+
+// savedFile is an outline in a file. Plans of the first releases have no checksum.
+type savedFile struct {
+	*Outline
+	Checksum string `json:"checksum"`
+}
+
+// checksum covers all values of a valid JSON object except its checksum, however it is formatted.
+// It shows damage and edits; it isn't a signature.
+func checksum(text []byte) string {
+	var all map[string]any
+	_ = json.Unmarshal(text, &all)
+	delete(all, "checksum")
+	text, _ = json.Marshal(all)
+	return plan.Hash(text)
+}
+
+// Load reads a saved plan.
+func Load(b []byte) (*Outline, error) {
+	var s Outline
+	file := savedFile{Outline: &s}
+	if err := json.Unmarshal(b, &file); err != nil {
+		return nil, fmt.Errorf("this is not a saved plan: %w", err)
+	}
+	if s.Format != Format {
+		return nil, fmt.Errorf("this saved plan has format %d, and this clusterform reads format %d", s.Format, Format)
+	}
+	if s.Name == "" || s.ConfigDigest == "" || s.Items == nil || file.Checksum != "" && file.Checksum != checksum(b) {
+		return nil, errors.New("this saved plan is damaged, or was edited")
+	}
+	return &s, nil
+}
+
+// Options are those the saved plan was made with.
+func (s *Outline) Options() plan.Options {
+	return plan.Options{Destroy: s.Destroy, Rollback: s.Rollback, Allow: s.Allow, Force: s.Force, Targets: s.Targets, Limit: s.Limit, Forget: s.Forget, AllowUnreachable: s.AllowLost}
+}
+
+// Fingerprints are the digests of a saved plan, that of the configuration sealed.
+func (s *Outline) Fingerprints() Fingerprints {
+	p := Fingerprints{Config: s.ConfigDigest, Items: map[string]string{}, Risks: map[string]plan.Risk{}}
+	for _, it := range s.Items {
+		if it.Digest != "" {
+			p.Add(plan.Key(it.Addr, it.Lane), it.Digest, it.Risk)
+		}
+	}
+	return p
+}
+
+// Fingerprints are the digests that tell whether two plans are the same.
+type Fingerprints struct {
+	Config string
+	Items  map[string]string    // by key, of what changes or could not be read
+	Risks  map[string]plan.Risk `json:"-"` // by key
+}
+
+func (p Fingerprints) Add(key, digest string, r plan.Risk) { p.Items[key], p.Risks[key] = digest, r }
+
+// highest is the highest of the risks, with its tasks counted together.
+func (p Fingerprints) highest() plan.Risk {
+	var out plan.Risk
+	for _, r := range p.Risks {
+		switch {
+		case r.Level > out.Level:
+			out = r
+		case r.Level == out.Level:
+			out.Tasks += r.Tasks
+		}
+	}
+	return out
+}
+
+// Sealed returns p with the digest of the configuration as a saved plan has it. That digest
+// covers the values of sensitive variables, and whoever has the file and the rest of the
+// configuration could try millions of passwords per second against a plain hash. Argon2 makes
+// each try cost time and memory. The salt is made from the digests of the items.
+func (p Fingerprints) Sealed(items map[string]string) Fingerprints {
+	salt, err := json.Marshal(items)
+	if err != nil {
+		panic("plan: fingerprints cannot be marshalled: " + err.Error())
+	}
+	p.Config = hex.EncodeToString(argon2.IDKey([]byte(p.Config), []byte(plan.Hash(salt)), 2, 64<<10, 1, 32))
+	return p
+}
+
+// ChangedSince names what differs between the saved plan and the same plan made now.
+func (s *Outline) ChangedSince(now Fingerprints) []string {
+	then := s.Fingerprints()
+	return ChangedSincePlanned(then, now.Sealed(then.Items))
+}
+
+// ChangedSincePlanned names what differs between the plan that was shown and the same plan made now; nothing
+// when they are the same. Killing fewer tasks isn't a difference, and neither is moving other
+// tasks if the plan already moved some.
+func ChangedSincePlanned(then, now Fingerprints) []string {
+	var out []string
+	if then.Config != now.Config {
+		out = append(out, "the configuration or its variables")
+	}
+	for k, d := range then.Items {
+		switch n, ok := now.Items[k]; {
+		case !ok:
+			out = append(out, k+": has nothing to change any more")
+		case n != d && now.Risks[k].Level > then.Risks[k].Level:
+			out = append(out, fmt.Sprintf("%s: %s, where it was %s", k, now.Risks[k], then.Risks[k]))
+		case n != d:
+			out = append(out, k+": would change otherwise")
+		case now.Risks[k].Level == plan.Kills && (then.Risks[k].Level < plan.Kills || now.Risks[k].Tasks > then.Risks[k].Tasks):
+			out = append(out, fmt.Sprintf("%s: %s, where it was %s", k, now.Risks[k], then.Risks[k]))
+		}
+	}
+	for k := range now.Items {
+		if _, ok := then.Items[k]; !ok {
+			out = append(out, k+": would change now too")
+		}
+	}
+	sort.Strings(out)
+	if is, was := now.highest(), then.highest(); len(out) == 0 && is.Level > was.Level {
+		out = append(out, fmt.Sprintf("the highest risk: %s, where it was %s", is, was))
+	}
+	return out
+}
+
+// Stale returns the diagnostic for a plan that is out of date. why introduces the list of what
+// moved; more is further advice.
+func Stale(why string, moved []string, more string) diag.Diagnostic {
+	const most = 12
+	list := strings.Join(moved[:min(len(moved), most)], "\n  ")
+	if len(moved) > most {
+		list += fmt.Sprintf("\n  and %d more", len(moved)-most)
+	}
+	return diag.Diagnostic{Kind: diag.Stale, Summary: "Plan is stale",
+		Detail: why + "\n  " + list + "\n\nMake a new plan and review it." + more}
+}

@@ -1,0 +1,35 @@
+package planner
+
+import (
+	"context"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+)
+
+// reach assigns resources of APIs to lanes that were read, and reads them there. That costs
+// nothing while the first lane of each API is reachable.
+func (p *Plan) reach(ctx context.Context, kept []*plan.Resource) ([]*plan.Resource, diag.List) {
+	now := *p.declared
+	now.Resources = plan.AssignReachableLanes(now.Resources, p.Read.Planned)
+	p.Desired = &now
+	kept = plan.AssignReachableLanes(kept, p.Read.Planned)
+	if len(p.Read.Errs) == 0 {
+		return kept, nil
+	}
+	return kept, p.Read.ReadMore(ctx, kept)
+}
+
+// postpone leaves a removal to the next plan when the API says nothing about the object: the
+// ledger keeps its entry, and the other ledgers keep naming its host. A full destroy forgets
+// the entry instead, because it removes the API too and nobody could ask it later.
+func (p *Plan) postpone(it *Item) {
+	c := &it.Change
+	switch {
+	case !it.Removal || c.Action != plan.Unknown || len(c.Notes) == 0:
+	case p.Options.Destroy && !p.Options.Partial():
+		*c = plan.Change{Action: plan.Forget, Why: c.Notes}
+	default:
+		p.waits[it.Lane] = true
+	}
+}

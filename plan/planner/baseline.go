@@ -1,0 +1,50 @@
+package planner
+
+import (
+	"github.com/clusterform/clusterform/plan"
+)
+
+// Baseline returns the differences that the baseline lacks for the plan to be empty. It omits
+// secrets and resources that only react to another change: once that change is left alone, the
+// next plan shows whether they still differ.
+func (p *Plan) Baseline() plan.Baseline { return p.differs }
+
+// differ records what the items would change. Differences that the baseline covers aren't among
+// them.
+func (p *Plan) differ() {
+	if p.differs == nil {
+		p.differs = plan.Baseline{}
+	}
+	for _, it := range p.Items {
+		if d, ok := plan.DifferenceOf(it.Change); ok && !it.Removal && !it.reacts {
+			p.differs[it.Key()] = d
+		}
+	}
+}
+
+// dropBaselines drops the baseline of everything that a changed resource reacts to: a daemon that
+// restarts picks up its whole declared configuration. It reports whether it dropped any.
+func (p *Plan) dropBaselines() bool {
+	p.differ()
+	left := map[string][]*Item{} // by key and by barrier
+	for _, it := range p.Items {
+		if it.Change.Left {
+			for _, name := range append([]string{it.Key()}, it.In...) {
+				left[name] = append(left[name], it)
+			}
+		}
+	}
+	some := false
+	for _, it := range p.Items {
+		if len(left) == 0 || !it.Change.IsChange() {
+			continue
+		}
+		for _, t := range it.Triggers {
+			for _, other := range left[t] {
+				other.Resource.Baseline, some = "", true
+			}
+			delete(left, t)
+		}
+	}
+	return some
+}

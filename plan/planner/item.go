@@ -1,0 +1,144 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/rollout"
+)
+
+// Item is one resource with what shall happen to it.
+type Item struct {
+	*plan.Resource
+	Change plan.Change
+	// Removal: it is no longer declared (or everything is to be destroyed).
+	Removal bool
+	// Drift: its declaration hasn't changed since it was applied, but the lane differs from it.
+	Drift bool
+	// New: the ledger has no entry for it yet. With the action None it is adopted.
+	New   bool
+	Entry plan.Entry // of the ledger, when not New
+	// Served: the member of its group that it belongs to was serving.
+	Served bool
+	// Predecessors are the objects that it replaces; see Input.
+	Predecessors []plan.Claim
+
+	// asked is the input of its diff, kept if the diff must be repeated when its step of the
+	// rollout begins.
+	asked  *plan.Input
+	digest string
+	reacts bool // to changes of its triggers
+	// successor is the key of the resource that replaces a removed object: the block still
+	// exists, but declares something else now.
+	successor string
+	// awaits are the keys of everything else that must succeed before this removal, because the
+	// object is in use until then. replaced says that one of them is a shared successor.
+	awaits   []string
+	replaced bool
+	// taken are the operations that it took over from the removal of its predecessor.
+	taken []plan.Operation
+}
+
+// Path is that of the file or directory an item is about, "" for anything else.
+func (it *Item) Path() string {
+	id := it.Entry.ID
+	if it.Spec != nil && !it.Removal {
+		id = it.Spec.Claim().ID
+	}
+	if !strings.HasPrefix(id, "/") {
+		return ""
+	}
+	return id
+}
+
+// forgetGone also drops something from the ledger when it is to be removed but is already gone.
+func (it *Item) forgetGone() {
+	if it.Removal && !it.New && it.Change.Action == plan.None && it.Change.Problem == "" {
+		it.Change = plan.Change{Action: plan.Forget, Why: []string{"it is already gone from the host"}, Notes: it.Change.Notes}
+	}
+}
+
+// Refusals says why the item's change can't be applied.
+func (it *Item) Refusals() diag.List {
+	var ds diag.List
+	if it.Change.Problem != "" {
+		d := diag.Diagnostic{Summary: "Cannot be applied", Within: it.Within, Host: it.HostName(), Subject: it.Source.Ptr(),
+			Detail: fmt.Sprintf("%s on %s: %s", it.Addr, it.Where(), it.Change.Problem)}
+		if it.Change.Unsafe {
+			d.Kind, d.Summary = diag.Refused, "Refused as unsafe"
+		}
+		ds = append(ds, d)
+	}
+	if it.PreventDestroy && (it.Change.Action == plan.Delete || it.Change.Action == plan.Replace) {
+		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Removal is prevented", Within: it.Within, Host: it.HostName(), Subject: it.Source.Ptr(),
+			Detail: fmt.Sprintf("%s on %s would be removed or replaced, but its lifecycle block has prevent_destroy = true. Remove that setting to allow it, or undo the change that causes this.", it.Addr, it.Where())})
+	}
+	return ds
+}
+
+// Disturbs reports whether an item takes down the member of a group that it belongs to.
+func (it *Item) Disturbs() bool {
+	return it.Group != "" && !it.Gate && it.Change.IsChange() && it.Change.Risk.Level >= plan.Restart
+}
+
+// Row is what the schedule of a rollout must know of an item.
+func (it *Item) Row() rollout.Item {
+	c := it.Change
+	row := rollout.Item{Lane: it.Lane, Group: it.Group, Todo: c.IsChange() || c.Action == plan.Wait, Preinstall: it.Preinstall && c.Action == plan.Create,
+		Gate: it.Gate, Return: it.Return, Removal: it.Removal, Disturbs: c.Risk.Level >= plan.Restart}
+	row.Heavy, row.Joint = heavy(c.Ops)
+	switch c.Risk.Level {
+	case plan.Drains:
+		row.Drains = c.Risk.Tasks
+	case plan.Kills, plan.Irreversible:
+		row.Kills = c.Risk.Tasks
+	}
+	return row
+}
+
+// heavy reports whether any of the operations takes long. If there is only one, joint says with
+// which others it can be combined.
+func heavy(ops []plan.Operation) (yes bool, joint string) {
+	for _, o := range ops {
+		switch t := plan.TraitsOf(o); {
+		case t.Heavy && yes:
+			joint = ""
+		case t.Heavy:
+			yes, joint = true, t.Joint
+		}
+	}
+	return yes, joint
+}
+
+// IsProcess reports whether an item of a member stands for a process: files need no Reverter.
+func (it *Item) IsProcess() bool {
+	_, ok := it.Spec.(plan.Reverter)
+	return ok
+}
+
+// Renews reports whether the diff must be repeated when the item's step of the rollout begins.
+func (it *Item) Renews() bool { return it.asked != nil }
+
+// Renew repeats the diff of an item that disturbs its member, with the facts as they are now. It
+// returns why the item must not begin, or "".
+func (p *Plan) Renew(it *Item) string {
+	in := *it.asked
+	in.Facts, in.Lanes = p.Read.Facts[it.Lane], p.Read.Facts
+	now := it.Compare(in)
+	switch {
+	case now.Problem != "":
+		return now.Problem
+	case p.Options.RefusesKills(now):
+		return fmt.Sprintf("it would now end %s; the plan said: %s. Make a new plan to see why",
+			plan.CountTasks(now.Risk.Tasks), it.Change.Risk)
+	case !now.IsChange():
+		it.Change.Ops = it.taken // somebody did the rest meanwhile
+	default:
+		it.Change = now
+		it.Change.Ops = append(slices.Clone(now.Ops), it.taken...)
+	}
+	return ""
+}

@@ -1,0 +1,172 @@
+package planner
+
+import (
+	"maps"
+	"slices"
+	"sort"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/fleet"
+	"github.com/clusterform/clusterform/plan/ledger"
+)
+
+// Touched are the lanes that a walk writes to: those with something to do, those
+// where something is adopted, those whose list of members is out of date, those
+// that a run left unsettled, and those where another run was at work.
+func (p *Plan) Touched() []string {
+	set := map[string]bool{}
+	for _, it := range p.Items {
+		if it.Change.IsChange() || it.Change.Action == plan.Wait || p.Records(it) || p.takesBack(it.Lane) {
+			set[it.Lane] = true
+		}
+		if it.Change.IsChange() {
+			for _, lane := range p.pending[it.Key()] {
+				set[lane] = true
+			}
+		}
+	}
+	// Whoever holds a lock may be about to change what was read.
+	for lane := range p.Read.Held {
+		set[lane] = true
+	}
+	if p.whole() && !p.Options.Rollback {
+		for lane, l := range p.Read.Ledgers {
+			_, declared := p.declared.Members[lane]
+			switch {
+			case l.Unsettled, len(p.stillPending(l.PendingTriggers)) < len(l.PendingTriggers):
+				set[lane] = true
+			case p.Options.Destroy || !declared:
+				// Nothing is owned there any more, or soon won't be: the ledger goes too.
+				if len(l.Owned)+len(l.Members) > 0 {
+					set[lane] = true
+				}
+			case len(l.Owned) > 0 && !p.listsMembers(lane, l):
+				set[lane] = true
+			}
+		}
+	}
+	out := make([]string, 0, len(set))
+	for n := range set {
+		if _, lost := p.Unreachable[n]; !lost {
+			out = append(out, n)
+		}
+	}
+	sort.Strings(out)
+	return out
+}
+
+// whole reports whether the plan is of the whole configuration.
+func (p *Plan) whole() bool {
+	return !p.Options.Partial() && len(p.Unreachable) == 0
+}
+
+// NothingToDo reports whether a walk would write nothing at all, not even a
+// ledger.
+func (p *Plan) NothingToDo() bool { return len(p.Touched()) == 0 }
+
+// Adopts reports whether walking the plan would write ledgers only: something
+// matches already, is owned from now on, and needs no change.
+func (p *Plan) Adopts() bool {
+	if p.forgets && len(p.Touched()) > 0 {
+		return true
+	}
+	for _, it := range p.Items {
+		if p.Records(it) {
+			return true
+		}
+	}
+	return false
+}
+
+// Records says that the ledger has to change for an unchanged item.
+func (p *Plan) Records(it *Item) bool {
+	if p.Options.Rollback || it.Change.Action != plan.None || it.Removal || it.Spec.Claim().IsZero() {
+		return false
+	}
+	if it.New || it.Entry.Applying || it.Entry.Left && !it.Change.Left {
+		return true
+	}
+	at, ok := p.Read.Ledgers[it.Lane].Owned[string(it.Addr)]
+	return !ok || !at.IsAbout(it.Spec.Claim()) // its block was renamed
+}
+
+// late returns the triggers of an item that earlier runs changed and that the item hasn't
+// reacted to.
+func (p *Plan) late(it *Item) []string {
+	if len(p.pending) == 0 || it.Removal || p.Options.Rollback {
+		return nil
+	}
+	var out []string
+	for _, lane := range p.pending[it.Key()] {
+		out = append(out, p.Read.Ledgers[lane].PendingTriggers[it.Key()]...)
+	}
+	return out
+}
+
+// stillPending returns the reactions that a ledger lists, without those of resources that this
+// plan doesn't change or that are no longer declared. A rollback decides about neither and
+// keeps them.
+func (p *Plan) stillPending(owed map[string][]string) map[string][]string {
+	out := maps.Clone(owed)
+	if p.Options.Rollback {
+		return out
+	}
+	maps.DeleteFunc(out, func(key string, _ []string) bool {
+		if n, planned := p.ix.node[key]; planned && int(n) < len(p.item) {
+			return p.item[n].Change.Action == plan.None
+		}
+		return !slices.ContainsFunc(p.Desired.Resources, func(r *plan.Resource) bool { return r.Key() == key })
+	})
+	return out
+}
+
+// Guarded adds the first member of each changing Together group to the lanes that a walk
+// touches. Otherwise two runs for different members could each take one down, in a quorum that
+// tolerates the loss of one.
+func (p *Plan) Guarded(touched []string) []string {
+	out := slices.Clone(touched)
+	for _, g := range p.groups {
+		if !g.Together || len(g.Batches) == 0 {
+			continue
+		}
+		var stay []string
+		for _, m := range g.Members {
+			if _, lost := p.Unreachable[m.Lane]; !lost && !m.Leaving {
+				stay = append(stay, m.Lane)
+			}
+		}
+		if len(stay) > 0 {
+			out = append(out, slices.Min(stay))
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// Release releases the locks that were taken while reading and that no walk has taken over. It
+// does nothing for a plan that was made without locks.
+func (p *Plan) Release() {
+	fleet.Unlock(p.Read.Locked)
+	p.Read.Locked = nil
+}
+
+// NextLedger returns the ledger that a run of the plan begins with on a lane. final are its members
+// once everything has ended well; nil keeps them.
+func (p *Plan) NextLedger(lane string) (next *ledger.Ledger, final map[string]plan.MemberRef) {
+	next = &ledger.Ledger{Schema: ledger.Schema, Name: p.Name, Owned: map[string]plan.Entry{}, Members: map[string]plan.MemberRef{}}
+	if old := p.Read.Ledgers[lane]; old != nil {
+		maps.Copy(next.Owned, old.Owned)
+		maps.Copy(next.Members, old.Members)
+		next.Index, next.Unsettled, next.PendingTriggers = old.Index, old.Unsettled, p.stillPending(old.PendingTriggers)
+		if old.Last != nil {
+			last := *old.Last
+			last.Changed, last.Working = maps.Clone(last.Changed), maps.Clone(last.Working)
+			next.Last = &last
+		}
+	}
+	// A host that leaves keeps its list: until the run has ended well, it may be the only index.
+	if _, stays := p.declared.Members[lane]; stays && !p.Options.Rollback && !p.Options.Destroy {
+		final = p.list(next, lane)
+	}
+	return next, final
+}

@@ -1,0 +1,286 @@
+// Package planner makes a plan: it compares each resource with the facts of its lane, finds what is
+// no longer declared, orders the changes, and refuses what would lose data, tasks or a quorum. It
+// changes nothing on any lane. Start reading at Make.
+package planner
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/fleet"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/rollout"
+)
+
+// Plan is what would be done, in which order and at what risk. It is made by
+// Make and deterministic: the same input gives the same plan, to the byte.
+type Plan struct {
+	Name         string
+	ConfigDigest string
+	Options      plan.Options
+	// Items holds every resource considered, changed or not, in an order
+	// that respects what needs what.
+	Items    []*Item
+	Timeline []rollout.Step
+	Groups   []rollout.Start // of the timeline
+	// Lanes are the names of the lanes concerned, sorted.
+	Lanes []string
+	// Unreachable gives the reason by lane.
+	Unreachable map[string]string
+	// Passes are set when this plan is not for the declared state but for a
+	// pass on the way there; an entry for each block concerned.
+	Passes []planfile.PassNote
+	// Last is the rollout that this plan takes back, with Options.Rollback; nil
+	// when there is none.
+	Last *planfile.LastRollout
+
+	// Desired is what the configuration asks for in this pass.
+	Desired *plan.Desired
+	// Read is what the plan was made from.
+	Read *fleet.State
+
+	declared *plan.Desired    // as declared
+	forgets  bool             // hosts are forgotten
+	ix       *index           // over the resources of Items, with the edges of the rollouts
+	item     []*Item          // by node of ix
+	stay     map[string]bool  // groups that nobody leaves in this pass
+	waits    map[string]bool  // lanes with removals that wait for a later plan
+	rows     []rollout.Item   // of item, for schedules
+	groups   []*rollout.Group // of now, in order
+	byLane   map[string][]*Item
+	listed   *roster
+	pending  map[string][]string // who has to react to earlier runs, see pendingTriggers
+	differs  plan.Baseline       // see Plan.Baseline
+
+	predecessors  map[string][]plan.Claim // by key of a resource, see Input
+	laterRefusals []laterRefusal
+}
+
+// Make reads every lane, compares, orders and proves. The plan is returned even
+// when there are errors, as far as it got, so that it can be shown; it may be
+// walked only when there are none.
+func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options) (*Plan, diag.List) {
+	p := &Plan{Name: d.Name, ConfigDigest: d.Digest, Options: o, declared: d, Desired: d,
+		Unreachable: map[string]string{}, Read: fleet.Empty(nil),
+		stay: map[string]bool{}, waits: map[string]bool{}}
+	ds := append(diag.List(nil), d.Checks...)
+	kept, unknown := selected(o, d.Resources)
+	if len(unknown) > 0 {
+		return p, append(ds, diag.Diagnostic{Summary: "Nothing matches a target or limit",
+			Detail: fmt.Sprintf("No resource has this address and no host has this name: %s. plan -expand lists all addresses.", strings.Join(unknown, ", "))})
+	}
+	if c := newIndex(kept).cycle(); c != nil {
+		return p, append(ds, c...)
+	}
+	var rds diag.List
+	p.Read, rds = fleet.Read(ctx, d, kept, lanes, o)
+	ds = append(ds, rds...)
+	if ctx.Err() != nil {
+		return p, append(ds, fleet.Interrupted(ctx))
+	}
+	p.pending = ledger.Pending(p.Read.Ledgers)
+	kept, rds = p.reach(ctx, kept)
+	ds = append(ds, rds...)
+
+	ds = append(ds, p.claimed(kept)...)
+	if o.Rollback {
+		_, sds := p.readShared(ctx, p.Desired.Groups)
+		ds = append(ds, sds...)
+		ds = append(ds, p.planBack(ctx, kept)...)
+		ds = append(ds, p.findUsers(ctx)...)
+		return p, append(ds, p.prove()...)
+	}
+	if !o.Destroy {
+		ds = append(ds, p.settle(ctx)...)
+		var pds diag.List
+		kept = p.gone(kept)
+		p.forgets = len(p.Read.Forgotten) > 0
+		kept, pds = p.pass(ctx, kept)
+		ds = append(ds, pds...)
+	}
+
+	orphans, ods := p.orphans(ctx)
+	ds = append(ds, ods...)
+	if o.Destroy {
+		ds = append(ds, p.planDestroy(ctx, kept, orphans)...)
+	} else {
+		for again := true; again; again = p.dropBaselines() {
+			p.planApply(kept, orphans)
+		}
+		if more, sds := p.readShared(ctx, p.disturbed()); more {
+			ds = append(ds, sds...)
+			p.planApply(kept, orphans)
+		}
+	}
+	ds = append(ds, p.findUsers(ctx)...)
+	return p, append(ds, p.prove()...)
+}
+
+// prove checks the whole plan once its items are decided: it refuses what must not happen, and
+// simulates the rollouts step by step.
+func (p *Plan) prove() diag.List {
+	var ds diag.List
+	for lane, err := range p.Read.Errs {
+		p.Unreachable[lane] = fleet.ReasonOf(err)
+	}
+	for _, it := range p.Items {
+		if it.Refuse != nil && it.Change.IsChange() && it.Change.Problem == "" {
+			it.Change.Problem = it.Refuse(p.Read.Facts)
+		}
+		ds = append(ds, it.Refusals()...)
+		if why := p.Read.ReadOnly[it.Lane]; why != "" && it.Change.IsChange() {
+			delete(p.Read.ReadOnly, it.Lane)
+			ds = append(ds, diag.Diagnostic{Summary: "Host cannot be changed", Host: it.Lane, Subject: p.declared.HostSource[it.Lane].Ptr(), Detail: fmt.Sprintf("Host %s: %s", it.Lane, why)})
+		}
+	}
+	p.repairsFirst()
+	ds = append(ds, p.rollouts()...)
+	ds = append(ds, p.kills()...)
+	ds = append(ds, p.inUse()...)
+	ds = append(ds, p.reruns()...)
+	ds = append(ds, p.refusedLater(ds)...)
+	p.Lanes = slices.DeleteFunc(slices.Clone(p.Read.Lanes), func(lane string) bool { return p.Read.Beside[lane] })
+	return ds
+}
+
+func (p *Plan) planApply(kept []*plan.Resource, orphans []*Item) {
+	p.Items = nil
+	all := make([]*plan.Resource, 0, len(kept)+len(orphans))
+	all = append(all, kept...)
+	for _, it := range orphans {
+		all = append(all, it.Resource)
+	}
+	p.ix = newIndex(all)
+	order, ok := p.ix.g.Topo()
+	if !ok {
+		panic("plan: removals made a cycle")
+	}
+	p.item = make([]*Item, len(all))
+	// changed marks everything that changes, intended what changes because of the configuration
+	// rather than drift.
+	changed, intended := make([]bool, p.ix.g.Len()), make([]bool, p.ix.g.Len())
+	among := func(set []bool) func(int32, bool) bool {
+		return func(node int32, known bool) bool { return known && set[node] }
+	}
+	for _, n := range order {
+		if n >= len(all) {
+			continue // a barrier: its members marked it
+		}
+		var it *Item
+		if n >= len(kept) {
+			it = orphans[n-len(kept)]
+		} else {
+			it = &Item{Resource: all[n]}
+		}
+		p.diff(it, among(changed), among(intended))
+		p.handOver(it)
+		p.await(it)
+		p.item[n] = it
+		p.Items = append(p.Items, it)
+		if it.Change.IsChange() && (!it.Removal || len(it.Change.Ops) > 0) {
+			changed[n], intended[n] = true, !it.Drift
+			for _, m := range p.ix.g.Next(n) {
+				if int(m) >= len(all) {
+					changed[m], intended[m] = true, intended[m] || !it.Drift
+				}
+			}
+		}
+	}
+}
+
+// diff decides one item.
+func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
+	if _, lost := p.Read.Errs[it.Lane]; lost {
+		it.Change = plan.Change{Action: plan.Unknown}
+		return
+	}
+	in := plan.Input{Facts: p.Read.Facts[it.Lane], Lanes: p.Read.Facts, Force: p.Options.Force, Replaced: it.replaced}
+	it.Predecessors = p.predecessors[it.Key()]
+	in.Predecessors = it.Predecessors
+	l := p.Read.Ledgers[it.Lane]
+	if !it.Removal {
+		it.New = true
+		if l != nil && len(l.Owned) > 0 {
+			if e, ok := l.EntryOf(it.Resource, it.Spec.Claim()); ok {
+				it.New, it.Entry = false, e
+				it.Entry.Fill(&in)
+			}
+		}
+	} else {
+		in.Owned = &it.Entry.Claim
+	}
+	defer func() { it.reacts = len(in.Changed) > 0 }()
+	late := p.late(it)
+	for _, t := range it.Triggers {
+		if changed(p.ix.at(t)) {
+			in.Changed = append(in.Changed, t)
+		} else if slices.Contains(late, t) {
+			in.Changed, in.Late = append(in.Changed, t), append(in.Late, t)
+		}
+	}
+	for _, n := range it.Needs {
+		if changed(p.ix.need(it.Resource, n)) {
+			in.Earlier = append(in.Earlier, n)
+		}
+	}
+	it.Change = it.Compare(in)
+	p.postpone(it)
+	if it.Disturbs() {
+		again := in
+		it.asked = &again
+	}
+	it.forgetGone()
+	if !it.New && !it.Removal && it.Change.IsChange() && it.Change.Action != plan.Forget {
+		it.digest = l.Digest(it.Spec)
+		it.Drift = !it.Entry.Applying && it.Entry.Digest != "" && it.Entry.Digest == it.digest
+		if it.Drift && (len(in.Late) > 0 || slices.ContainsFunc(in.Changed, func(t string) bool { return intended(p.ix.at(t)) })) {
+			// It follows an intended change; did it drift by itself, too?
+			in.Changed, in.Late = nil, nil
+			it.Drift = it.Compare(in).IsChange()
+		}
+	}
+}
+
+// Empty reports whether nothing would change on any lane.
+func (p *Plan) Empty() bool {
+	for _, it := range p.Items {
+		if it.Change.IsChange() {
+			return false
+		}
+	}
+	return true
+}
+
+// Facts are what the plan was made from, by lane. A lane that couldn't be read has an error
+// in their place.
+func (p *Plan) Facts() (map[string]plan.Facts, map[string]error) { return p.Read.Facts, p.Read.Errs }
+
+// On returns the items of a lane in the plan's order. Only the goroutine that walks may call
+// it.
+func (p *Plan) On(lane string) []*Item {
+	if p.byLane == nil {
+		p.byLane = map[string][]*Item{}
+		for _, it := range p.Items {
+			p.byLane[it.Lane] = append(p.byLane[it.Lane], it)
+		}
+	}
+	return p.byLane[lane]
+}
+
+// Again makes the same plan once more, without events and locks.
+func (p *Plan) Again(ctx context.Context, lanes plan.Lanes) (*Plan, diag.List) {
+	o := p.Options
+	o.Events, o.Lock = nil, nil
+	return Make(ctx, p.declared, lanes, o)
+}
+
+// Schedule begins a run of the plan, in the order that was proved.
+func (p *Plan) Schedule() *rollout.Schedule { return rollout.NewSchedule(p.ix.g, p.rows, p.groups) }
+
+// Node returns the item of a node of the schedule.
+func (p *Plan) Node(n int) *Item { return p.item[n] }

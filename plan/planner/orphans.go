@@ -1,0 +1,208 @@
+package planner
+
+import (
+	"context"
+	"maps"
+	"path"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+)
+
+// claimKey identifies the object that a claim is about.
+type claimKey struct{ lane, kind, id string }
+
+// orphans returns the removals of owned objects that no block declares any more, in the reverse
+// order of their creation. Reading their facts costs one more round trip on their lanes.
+func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
+	if len(p.Options.Targets) > 0 {
+		return nil, nil // a targeted plan leaves everything else alone
+	}
+	declared, named := map[claimKey]bool{}, map[string]bool{} // whether it keeps data
+	member := map[string]bool{}
+	for _, r := range p.Desired.Resources {
+		if l := p.Read.Ledgers[r.Lane]; l == nil || len(l.Owned) == 0 {
+			continue // nothing is owned there, so nothing can be an orphan
+		}
+		c := r.Spec.Claim()
+		declared[claimKey{r.Lane, c.Kind, c.ID}] = true
+		named[r.Key()] = c.HoldsData
+		if r.Group != "" && !p.Options.Destroy {
+			member[plan.MemberKey(r.Group, r.Lane)] = true
+		}
+	}
+	elsewhere := p.shared()
+	limit := limits(p.Options)
+	var at map[string]places
+	var out []*Item
+	for _, lane := range p.Read.Lanes {
+		l := p.Read.Ledgers[lane]
+		if l == nil {
+			continue
+		}
+		addrs := l.Addrs()
+		sort.SliceStable(addrs, func(i, j int) bool { return l.Owned[addrs[i]].Order > l.Owned[addrs[j]].Order })
+		for _, a := range addrs {
+			e := l.Owned[a]
+			if declared[claimKey{lane, e.Kind, e.ID}] || !limit.has(lane, e.Claim) {
+				continue
+			}
+			if p.stay[e.Group] {
+				p.waits[lane] = true
+				continue
+			}
+			spec := p.removal(e.Claim)
+			if !p.Options.Destroy {
+				if at == nil {
+					at = placesOf(p.Desired.Resources)
+				}
+				spec = sparing{spec, at[lane]}
+			}
+			if at := elsewhere[claimKey{"", e.Kind, e.ID}]; e.Shared && at != "" {
+				spec = forget{e.Claim, "it is now managed through " + at}
+			}
+			keeps, renamed := named[plan.Key(plan.Addr(a), lane)]
+			if (e.HoldsData || keeps) && member[plan.MemberKey(e.Group, lane)] {
+				spec = forget{e.Claim, e.ID + " stays with its data; remove it by hand when the data is no longer needed"}
+			}
+			it := &Item{Removal: true, Entry: e, Resource: &plan.Resource{Addr: plan.Addr(a), Lane: lane, Spec: spec, Group: e.Group,
+				Source: p.declared.HostSource[lane], Within: "the ledger of " + lane}}
+			if by := protects(p.declared, plan.Addr(a)); by != nil {
+				it.PreventDestroy, it.Source, it.Within = true, by.Source, by.Within
+			}
+			if renamed {
+				// The block is about something else now.
+				it.Addr = plan.Addr(ledger.Formerly(a, e))
+			}
+			// A run that ended before the removal may have given it the address "... (was
+			// ...)".
+			block, _, _ := strings.Cut(a, ledger.WasSuffix)
+			if _, stays := named[plan.Key(plan.Addr(block), lane)]; stays && strings.HasPrefix(e.ID, "/") {
+				it.successor = plan.Key(plan.Addr(block), lane)
+			}
+			out = append(out, it)
+		}
+	}
+	p.orderRemovals(out)
+	return out, p.readFor(ctx, out)
+}
+
+func removedFrom(addr string, e plan.Entry, lane string) []string {
+	parts := plan.Addr(addr).Parts()
+	last := parts[len(parts)-1]
+	out := []string{plan.Removed(strings.TrimSuffix(addr, last)+plan.WithoutKey(last), lane)}
+	if strings.HasPrefix(e.ID, "/") {
+		out = append(out, plan.Removed(path.Dir(e.ID), lane))
+	}
+	return out
+}
+
+// shared returns the lanes from which shared objects are declared, nil if no ledger has such
+// objects.
+func (p *Plan) shared() map[claimKey]string {
+	some := false
+	for _, l := range p.Read.Ledgers {
+		for _, e := range l.Owned {
+			some = some || e.Shared
+		}
+	}
+	if !some {
+		return nil
+	}
+	out := map[claimKey]string{}
+	for _, r := range p.Desired.Resources {
+		if c := r.Spec.Claim(); c.Shared {
+			out[claimKey{"", c.Kind, c.ID}] = r.Lane
+		}
+	}
+	return out
+}
+
+// readFor runs the queries of removals and adds the answers to what was read: one more round
+// trip on the lanes that have removals.
+func (p *Plan) readFor(ctx context.Context, items []*Item) diag.List {
+	more := map[string][]plan.Query{}
+	for _, it := range items {
+		if _, lost := p.Read.Errs[it.Lane]; lost {
+			continue
+		}
+		if qs := it.Spec.Queries(); len(qs) > 0 {
+			more[it.Lane] = append(more[it.Lane], qs...)
+		}
+	}
+	return p.Read.ReadAlso(ctx, more)
+}
+
+// removal makes the spec that removes what is claimed, or only forgets it where
+// there is nothing to remove.
+func (p *Plan) removal(c plan.Claim) plan.Spec {
+	if c.Configuration = p.Name; p.declared.Orphan != nil {
+		if s := p.declared.Orphan(c); s != nil {
+			return s
+		}
+	}
+	return forget{c, "its block was removed"}
+}
+
+// forget is a removal that only drops the ledger entry.
+type forget struct {
+	claim plan.Claim
+	why   string
+}
+
+func (f forget) Queries() []plan.Query { return nil }
+func (f forget) Claim() plan.Claim     { return f.claim }
+func (f forget) Diff(plan.Input) plan.Change {
+	return plan.Change{Action: plan.Forget, Why: []string{f.why}}
+}
+
+func (p *Plan) removeDiff(it *Item) {
+	if _, lost := p.Read.Errs[it.Lane]; lost {
+		it.Change = plan.Change{Action: plan.Unknown}
+		return
+	}
+	it.Change = it.Spec.Diff(plan.Input{Facts: p.Read.Facts[it.Lane], Owned: &it.Entry.Claim})
+	p.postpone(it)
+	if it.New && it.Change.Action == plan.Forget && len(it.Change.Ops) == 0 {
+		it.Change = plan.NoChange() // no ledger has it: there is nothing to forget
+	}
+	it.forgetGone()
+}
+
+// protects finds the block that refuses the removal of what an address names.
+func protects(d *plan.Desired, a plan.Addr) *plan.Protected {
+	if len(d.Protected) == 0 {
+		return nil
+	}
+	now, _, _ := strings.Cut(string(a), ledger.WasSuffix)
+	block := plan.Addr(plan.WithoutKeys(plan.Addr(now).Parts()))
+	for i := range d.Protected {
+		if covers(string(d.Protected[i].Addr), block) {
+			return &d.Protected[i]
+		}
+	}
+	return nil
+}
+
+// hostOf returns the host that a shared object belongs to, "" for none: "host" in its Data.
+func hostOf(c plan.Claim) string {
+	if !c.Shared {
+		return ""
+	}
+	return c.Data["host"]
+}
+
+// gone adds the resources that clean up after forgotten hosts.
+func (p *Plan) gone(kept []*plan.Resource) []*plan.Resource {
+	if p.declared.Gone == nil || p.Options.Partial() {
+		return kept
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.Read.Forgotten)) {
+		kept = append(kept, plan.AssignReachableLanes(p.declared.Gone(name, p.Read.Forgotten[name]), p.Read.Planned)...)
+	}
+	return kept
+}

@@ -1,0 +1,121 @@
+package planner
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
+)
+
+// Outline is the plan as data.
+func (p *Plan) Outline() *planfile.Outline {
+	o := p.Options
+	out := &planfile.Outline{Format: planfile.Format, Name: p.Name, Destroy: o.Destroy, Rollback: o.Rollback, Allow: o.Allow, Force: o.Force, Last: p.Last,
+		Targets: o.Targets, Limit: o.Limit, Forget: o.Forget, AllowLost: o.AllowUnreachable, Lanes: p.Lanes,
+		Timeline: p.Timeline, Groups: p.Groups, Unreachable: p.Unreachable, Passes: p.Passes, Items: []planfile.OutlineItem{}}
+	for _, it := range p.Items {
+		c := it.Change
+		if it.New && p.Records(it) {
+			out.Adopted++
+		}
+		if c.Left {
+			out.Left++
+		}
+		if c.Action == plan.None && len(c.Notes) == 0 {
+			continue
+		}
+		x := planfile.OutlineItem{Addr: it.Addr, Lane: it.Lane, Source: it.Source, Within: it.Within, Action: c.Action, Deltas: c.Deltas,
+			Why: c.Why, Notes: c.Notes, Risk: c.Risk, Removal: it.Removal, Drift: it.Drift, Group: it.Group}
+		if c.IsChange() {
+			x.Path, x.UsedBy = it.Path(), c.UsedBy
+		}
+		for _, op := range c.Ops {
+			x.Ops = append(x.Ops, op.Describe())
+		}
+		out.Items = append(out.Items, x)
+	}
+	return out
+}
+
+// Summary counts what the plan does.
+func (p *Plan) Summary() planfile.Summary { return p.Outline().Summary() }
+
+// Redacted returns the outline in a form that may be stored and shared. dir is the directory of the
+// configuration. redact is applied to every text that came from a host or the configuration,
+// except names. The outline includes the warnings in ds.
+func (p *Plan) Redacted(dir string, redact func(string) string, ds diag.List) *planfile.Outline {
+	all := func(texts []string) []string {
+		texts = slices.Clone(texts)
+		for i, t := range texts {
+			texts[i] = redact(t)
+		}
+		return texts
+	}
+	s, prints := p.Outline(), p.Fingerprints()
+	s.Directory, s.ConfigDigest = dir, prints.Sealed(prints.Items).Config
+	s.Blocks = p.declared.Blocks()
+	for i := range s.Items {
+		it := &s.Items[i]
+		it.Digest = prints.Items[plan.Key(it.Addr, it.Lane)]
+		it.Path, it.UsedBy = redact(it.Path), all(it.UsedBy)
+		it.Deltas, it.Ops, it.Why, it.Notes = slices.Clone(it.Deltas), all(it.Ops), all(it.Why), all(it.Notes)
+		for n, d := range it.Deltas {
+			d = d.Redacted()
+			d.Before, d.After = redact(d.Before), redact(d.After)
+			it.Deltas[n] = d
+		}
+	}
+	s.Unreachable = maps.Clone(s.Unreachable)
+	for lane, why := range s.Unreachable {
+		s.Unreachable[lane] = redact(why)
+	}
+	for _, d := range ds.Sorted() {
+		if d.Severity == diag.Warning {
+			w := planfile.Warning{Summary: d.Summary, Detail: redact(d.Detail), Host: d.Host}
+			if d.Subject != nil {
+				w.Source = *d.Subject
+			}
+			s.Warnings = append(s.Warnings, w)
+		}
+	}
+	return s
+}
+
+// Fingerprints are the digests of the plan.
+func (p *Plan) Fingerprints() planfile.Fingerprints {
+	out := planfile.Fingerprints{Config: p.ConfigDigest, Items: map[string]string{}, Risks: map[string]plan.Risk{}}
+	for _, it := range p.Items {
+		if it.Change.IsChange() || it.Change.Action == plan.Wait || it.Change.Action == plan.Unknown {
+			out.Add(it.Key(), changeDigest(it), it.Change.Risk)
+		}
+	}
+	return out
+}
+
+// changeDigest hashes what a plan shows of a change: while nothing changes on the hosts, two
+// plans have the same digest. The number of tasks to move isn't part of it, since tasks come
+// and go all the time. For tasks that would be lost see Fingerprints.
+func changeDigest(it *Item) string {
+	type shown struct {
+		Key    string
+		Action plan.Action
+		Deltas []plan.Delta
+		Ops    []string
+		Risk   plan.Risk
+	}
+	s := shown{Key: it.Key(), Action: it.Change.Action, Deltas: it.Change.Deltas, Risk: it.Change.Risk}
+	if s.Risk.Level == plan.Drains || s.Risk.Level == plan.Kills {
+		s.Risk = plan.Risk{Level: plan.Restart}
+	}
+	for _, o := range it.Change.Ops {
+		s.Ops = append(s.Ops, o.Describe())
+	}
+	b, err := json.Marshal(s)
+	if err != nil {
+		panic("plan: a change cannot be marshalled: " + err.Error())
+	}
+	return plan.Hash(b)
+}

@@ -1,0 +1,208 @@
+package planner
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/ledger"
+)
+
+// A block that stays and is about something else now, such as a file with another path, has two
+// items: what it declares, and the removal of what it declared before. Where both can exist at
+// once, the removal waits for its successor: when that fails, the old one is still there, and
+// still in the ledger. That holds for paths, for everything that moves to another host, and for
+// shared objects whose claim Coexists. Accounts and services on one host don't wait: two of them
+// may not have one id or port.
+
+// orderRemovals ties removals to their successors and to each other. They are sorted by lane, and
+// within a lane in the reverse of the order in which their objects were made.
+func (p *Plan) orderRemovals(removals []*Item) {
+	if len(removals) == 0 {
+		return
+	}
+	byAddr, reactedTo := map[string][]*plan.Resource{}, map[string]bool{}
+	for _, r := range p.Desired.Resources {
+		byAddr[string(r.Addr)] = append(byAddr[string(r.Addr)], r)
+		for _, name := range r.Triggers {
+			reactedTo[name] = true
+		}
+	}
+	// Declared resources and rollouts wait for some removals, and a successor may wait for those.
+	mayWait := func(it *Item) bool {
+		parts := removedFrom(string(it.Addr), it.Entry, it.Lane)
+		return !p.Options.Destroy && p.Rules(it.Group) == nil &&
+			!slices.ContainsFunc(parts, func(name string) bool { return reactedTo[name] })
+	}
+	var replaced []string
+	for _, it := range removals {
+		if _, stays := it.Spec.(forget); !stays && it.Group == "" && mayWait(it) {
+			block, _, _ := strings.Cut(string(it.Addr), ledger.WasSuffix)
+			p.findSuccessors(it, byAddr[block])
+		}
+		if it.replaced {
+			replaced = append(replaced, it.Key())
+		}
+	}
+	var order removing
+	var inUse []string // the removals on this lane that wait for a successor, or for such a removal
+	for i, it := range removals {
+		if i == 0 || it.Lane != removals[i-1].Lane {
+			order, inUse = removing{}, nil
+		}
+		// An object that stays for now needs what was made before it, such as its package. A
+		// shared one also needs the platform that it runs on, which may span other lanes.
+		if !it.Entry.Shared && mayWait(it) {
+			if it.awaits = append(it.awaits, inUse...); it.Group != "" {
+				it.awaits = append(it.awaits, replaced...)
+			}
+		}
+		if it.replaced {
+			inUse = append(inUse, it.Key())
+		} else if len(it.awaits) > 0 {
+			inUse = []string{it.Key()}
+		}
+		order.add(it)
+	}
+	if len(replaced) > 0 {
+		p.afterDependents(removals)
+	}
+}
+
+// afterDependents makes the removals of replaced objects also wait for everything that depends on
+// their successors. A proxy sends requests to the old app until its own change is done.
+func (p *Plan) afterDependents(removals []*Item) {
+	ix := newIndex(p.Desired.Resources)
+	for _, it := range removals {
+		if !it.replaced {
+			continue
+		}
+		var next []int32
+		for _, key := range it.awaits {
+			next = append(next, ix.g.Next(int(ix.node[key]))...)
+		}
+		for seen := map[int32]bool{}; len(next) > 0; next = next[1:] {
+			if n := next[0]; !seen[n] {
+				seen[n], next = true, append(next, ix.g.Next(int(n))...)
+				if int(n) < len(ix.resources) {
+					it.Needs = append(it.Needs, ix.names[n])
+				}
+			}
+		}
+	}
+}
+
+// findSuccessors makes a removal wait for those resources with its address that replace its
+// object on another lane or in an API.
+func (p *Plan) findSuccessors(it *Item, declared []*plan.Resource) {
+	for _, r := range declared {
+		switch c := r.Spec.Claim(); {
+		case it.Entry.Shared && c.Coexists:
+			if p.predecessors == nil {
+				p.predecessors = map[string][]plan.Claim{}
+			}
+			it.replaced, p.predecessors[r.Key()] = true, append(p.predecessors[r.Key()], it.Entry.Claim)
+		case it.Entry.Shared, r.Lane == it.Lane, !p.arrives(r, c):
+			continue
+		}
+		it.awaits = append(it.awaits, r.Key())
+	}
+}
+
+// arrives reports whether a resource is new on its lane or unfinished, or may be so on a lane that
+// is unreachable.
+func (p *Plan) arrives(res *plan.Resource, c plan.Claim) bool {
+	l := p.Read.Ledgers[res.Lane]
+	if _, lost := p.Read.Errs[res.Lane]; lost || l == nil {
+		return lost
+	}
+	e, owned := l.EntryOf(res, c)
+	return !owned || e.Applying
+}
+
+// await leaves a removal to a later plan if this one can't tell that its successor works.
+func (p *Plan) await(it *Item) {
+	for _, key := range it.awaits {
+		if n, planned := p.ix.node[key]; !planned || p.item[n].Change.Action == plan.Unknown {
+			at := strings.LastIndexByte(key, '@')
+			note := fmt.Sprintf("it stays until an apply includes %s on %s", key[:at], key[at+1:])
+			it.Change, p.waits[it.Lane] = plan.Change{Action: plan.Unknown, Notes: []string{note}}, true
+			return
+		}
+	}
+}
+
+// removing puts the removals of one lane in order: the reverse of the order in which things
+// were made. A removal that waits for a successor delays only removals that must come after it:
+// those of the same group that also wait, and that of the directory it is in.
+type removing struct {
+	last    string            // the last removal that waits for no successor
+	grouped bool              // one of those is of a group, and may wait for its rollout
+	waiting map[string]string // by group: the last one that waits for a successor
+	within  map[string]*Item  // by directory: the last of those in it
+}
+
+func (r *removing) add(it *Item) {
+	if r.last != "" {
+		it.Needs = []string{r.last}
+	}
+	held := r.within[it.Entry.ID]
+	if held != nil && it.Group != "" && it.Group != held.Group {
+		held = nil // this must not reverse the order of two groups
+	}
+	if it.successor == "" && held == nil && len(it.awaits) == 0 {
+		r.last = it.Key()
+		if r.grouped = r.grouped || it.Group != ""; !r.grouped {
+			// Nothing declared comes before it, so declared resources can react to it.
+			it.In = removedFrom(string(it.Addr), it.Entry, it.Lane)
+		}
+		return
+	}
+	if r.waiting == nil {
+		r.waiting, r.within = map[string]string{}, map[string]*Item{}
+	}
+	if it.successor != "" {
+		it.Needs = append(it.Needs, it.successor)
+	}
+	if it.Needs = append(it.Needs, it.awaits...); it.Entry.Shared {
+		return // it doesn't hold up other objects of an API
+	}
+	if held != nil {
+		it.Needs = append(it.Needs, held.Key())
+	}
+	if before := r.waiting[it.Group]; before != "" {
+		it.Needs = append(it.Needs, before)
+	}
+	r.waiting[it.Group] = it.Key()
+	if strings.HasPrefix(it.Entry.ID, "/") {
+		for dir := path.Dir(it.Entry.ID); dir != "/"; dir = path.Dir(dir) {
+			r.within[dir] = it
+		}
+	}
+}
+
+// handOver lets the successor of a removed object do the removal itself, right after it is in
+// place: a service that reacts to it then never finds both. A directory is removed separately,
+// after everything in it.
+func (p *Plan) handOver(it *Item) {
+	if it.successor == "" {
+		return
+	}
+	n, planned := p.ix.node[it.successor]
+	if !planned || len(p.item[n].Change.Ops) == 0 {
+		return
+	}
+	to := &p.item[n].Change
+	to.Ops = slices.Clone(to.Ops)
+	taken := len(to.Ops)
+	defer func() { p.item[n].taken = to.Ops[taken:] }()
+	it.Change.Ops = slices.DeleteFunc(slices.Clone(it.Change.Ops), func(op plan.Operation) bool {
+		if t := plan.TraitsOf(op); t.Clears == "" || t.Below {
+			return false
+		}
+		to.Ops = append(to.Ops, op)
+		return true
+	})
+}

@@ -1,0 +1,45 @@
+package planner
+
+import (
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/fleet"
+	"github.com/clusterform/clusterform/plan/ledger"
+)
+
+// memberResources are the declared resources of an item's member. Its gates keep their operations,
+// because these compare the member with its state before the change.
+func (p *Plan) memberResources(of *Item) []*plan.Resource {
+	var rs []*plan.Resource
+	for _, it := range p.On(of.Lane) {
+		if it.Group != of.Group || it.Removal || it.Return || it.Gate && it.Change.Action != plan.Wait {
+			continue
+		}
+		r := *it.Resource
+		if r.Gate {
+			r.Spec = decided{change: it.Change}
+		}
+		rs = append(rs, &r)
+	}
+	return rs
+}
+
+// decided is a spec whose change was decided earlier.
+type decided struct {
+	nothing
+	change plan.Change
+}
+
+func (d decided) Diff(plan.Input) plan.Change { return d.change }
+
+// RestoreQueries are what Restore must know to take the member of an item back to pasts, by key.
+func (p *Plan) RestoreQueries(of *Item, pasts map[string]plan.Snapshot) []plan.Query {
+	return fleet.QueriesByLane(p.backResources(p.memberResources(of), pasts))[of.Lane]
+}
+
+// Restore plans the way back of the member of an item, from the present facts and ledger of its lane.
+func (p *Plan) Restore(of *Item, pasts map[string]plan.Snapshot, facts plan.Facts, l *ledger.Ledger) *Plan {
+	back := &Plan{Options: plan.Options{Rollback: true, Allow: p.Options.Allow}, declared: p.declared, Desired: p.Desired,
+		Read: p.Read.With(of.Lane, facts, l)}
+	back.planApply(p.backResources(p.memberResources(of), pasts), nil)
+	return back
+}

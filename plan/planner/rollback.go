@@ -1,0 +1,145 @@
+package planner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planfile"
+)
+
+// A rollback is a plan like any other. Its items restore what the last rollout replaced,
+// according to the ledgers. The order of groups, gates, windows, the simulation and the walk
+// are the same as in any plan.
+
+// planBack makes the items that take the last rollout back.
+func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
+	p.ix = newIndex(nil)
+	last := ledger.Latest(p.Read.Ledgers)
+	if last == nil || last.Back {
+		return nil
+	}
+	p.Last = &planfile.LastRollout{Run: last.ID, Begun: last.Begun}
+	todo := map[string]plan.Snapshot{} // by key
+	runs := map[string]bool{}
+	for _, r := range kept {
+		_, runs[r.Key()] = r.Spec.(plan.Reverter)
+	}
+	var stays []string
+	removed := map[string]string{}
+	for _, lane := range p.Read.Lanes {
+		l := p.Read.Ledgers[lane]
+		if l == nil || !l.Last.Is(last) {
+			continue
+		}
+		p.Last.Hosts = append(p.Last.Hosts, lane)
+		maps.Copy(removed, l.Last.Removed)
+		for _, a := range inOrder(l.Last.Changed) {
+			if k, past := plan.Key(plan.Addr(a), lane), l.Last.Changed[a]; len(past.Objects) > 0 || past.Noted != nil && runs[k] {
+				todo[k] = past
+			} else {
+				stays = append(stays, k)
+			}
+		}
+	}
+	for _, host := range slices.Sorted(maps.Keys(removed)) {
+		if group := removed[host]; group != "" {
+			return diag.List{{Kind: diag.Refused, Summary: "Refused as unsafe", Detail: fmt.Sprintf(
+				"The last rollout removed %s from %s. A rollback doesn't add members: "+
+					"add the host to the configuration again, and apply.", host, group)}}
+		}
+		stays = append(stays, "the removed host "+host)
+	}
+	rs := p.backResources(kept, todo)
+	ds := p.Read.ReadMore(ctx, slices.DeleteFunc(slices.Clone(rs), func(r *plan.Resource) bool {
+		_, restored := todo[r.Key()]
+		return !restored
+	}))
+	p.planApply(rs, nil)
+	if len(stays) > 0 {
+		ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Summary: "The rollback is incomplete",
+			Detail: fmt.Sprintf("A rollback restores files, packages, services and apps. "+
+				"The rollout also changed these, which stay as they are: %s.", diag.Listed(stays, 12))})
+	}
+	return ds
+}
+
+// inOrder returns the keys of pasts in the order in which they were recorded.
+func inOrder(pasts map[string]plan.Snapshot) []string {
+	return slices.SortedFunc(maps.Keys(pasts), func(a, b string) int {
+		return cmp.Or(pasts[a].Order-pasts[b].Order, strings.Compare(a, b))
+	})
+}
+
+// backResources returns the resources of a way back to the pasts in todo, which are by key: what
+// is to be restored, the gates of members, and everything else as unchanged resources, which
+// keep the order and the groups complete.
+func (p *Plan) backResources(kept []*plan.Resource, todo map[string]plan.Snapshot) []*plan.Resource {
+	declared := map[string]bool{}
+	for _, r := range kept {
+		declared[r.Key()] = true
+	}
+	// What was removed returns in reverse order, and before the processes of its member restart.
+	var rs, removed []*plan.Resource
+	lastRemoved := map[string][]string{} // by group and lane
+	for _, k := range slices.Backward(inOrder(todo)) {
+		if declared[k] {
+			continue
+		}
+		at := strings.LastIndexByte(k, '@')
+		addr, lane, member := k[:at], k[at+1:], plan.MemberKey(todo[k].Group, k[at+1:])
+		removed = append(removed, &plan.Resource{Addr: plan.Addr(addr), Lane: lane, Group: todo[k].Group, Needs: lastRemoved[member],
+			Source: p.declared.HostSource[lane], Within: "the ledger of " + lane, Spec: p.back(nil, todo[k])})
+		lastRemoved[member] = []string{k}
+	}
+	early := map[string][]string{} // by lane: what comes first
+	for _, r := range kept {
+		c := *r
+		past, changed := todo[r.Key()]
+		switch {
+		case changed:
+			c.Spec, c.Refuse, c.IgnoreChanges, c.Baseline = p.back(r.Spec, past), nil, nil, ""
+			c.Preinstall, c.PreventDestroy = false, false
+			if plan.TraitsOf(c.Spec).Early {
+				early[c.Lane] = append(early[c.Lane], c.Key())
+				c.Needs, c.Triggers = nil, nil
+			} else if _, runs := r.Spec.(plan.Reverter); runs {
+				c.Needs = slices.Concat(c.Needs, lastRemoved[plan.MemberKey(c.Group, c.Lane)])
+			}
+		case r.Gate && r.Group != "": // other gates, such as probes, wait for what is declared now
+		default:
+			c.Spec, c.Refuse = nothing{}, nil
+		}
+		rs = append(rs, &c)
+	}
+	rs = append(rs, removed...)
+	for _, r := range rs {
+		if first := early[r.Lane]; len(first) > 0 && !slices.Contains(first, r.Key()) {
+			r.Needs = slices.Concat(r.Needs, first)
+		}
+	}
+	return rs
+}
+
+func (p *Plan) back(s plan.Spec, past plan.Snapshot) plan.Spec {
+	if r, ok := s.(plan.Reverter); ok {
+		return r.Return(past)
+	}
+	if p.declared.Back == nil {
+		return nothing{}
+	}
+	return p.declared.Back(past)
+}
+
+// takesBack reports whether a lane has something of the rollout that the plan
+// takes back.
+func (p *Plan) takesBack(lane string) bool {
+	l := p.Read.Ledgers[lane]
+	return p.Last != nil && l != nil && l.Last.Is(&ledger.Rollout{ID: p.Last.Run, Begun: p.Last.Begun})
+}

@@ -1,0 +1,170 @@
+package planner
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+)
+
+// A change says what it stops, removes or deletes (Change.Ends). Once all changes are decided,
+// the plan finds out who uses these things, names them, and is refused without consent. A plan
+// that ends nothing asks nothing. Users come and go, so they aren't part of any digest: other
+// users never make a plan stale.
+
+// findUsers fills in Change.UsedBy. It costs a round trip on the lanes that finders ask about,
+// and another one if the answers lead to further lanes.
+func (p *Plan) findUsers(ctx context.Context) diag.List {
+	var ending []*Item
+	for _, it := range p.Items {
+		if it.Change.IsChange() && len(it.Change.Ends) > 0 {
+			ending = append(ending, it)
+		}
+	}
+	if len(ending) == 0 {
+		return nil
+	}
+	var hosts []string
+	for _, lane := range p.Read.Lanes {
+		if _, declared := p.declared.Members[lane]; (declared || p.Read.Left[lane]) && p.Read.Answered(lane) {
+			hosts = append(hosts, lane)
+		}
+	}
+	var ds diag.List
+	fates, tried := p.fates(), map[string]bool{}
+	users, unknown := map[*Item][]plan.User{}, map[*Item][]string{}
+	for {
+		q := &plan.Inquiry{Name: p.Name, Hosts: hosts, Declared: p.Desired.Resources, Rollback: p.Options.Rollback,
+			Known: p.Read.Facts, Ended: fates.ended, Removed: fates.removed, Missing: map[string][]plan.Query{}}
+		for _, it := range ending {
+			users[it], unknown[it] = it.users(q)
+		}
+		more := map[string][]plan.Query{}
+		for lane, qs := range q.Missing {
+			for _, x := range qs {
+				if at := plan.Key(plan.Addr(x.Key()), lane); !tried[at] && p.Read.Answered(lane) {
+					tried[at], more[lane] = true, append(more[lane], x)
+				}
+			}
+		}
+		if len(more) == 0 {
+			break
+		}
+		ds = append(ds, p.Read.ReadAlso(ctx, more)...)
+	}
+	for _, it := range ending {
+		it.Change.Notes = slices.Concat(it.Change.Notes, unknown[it])
+		fates.name(it, users[it])
+	}
+	return ds
+}
+
+// users are those of everything that the item ends; notes say which are unknown.
+func (it *Item) users(q *plan.Inquiry) (all []plan.User, notes []string) {
+	for _, e := range it.Change.Ends {
+		if e.Users == nil {
+			continue
+		}
+		users, unknown := e.Users.Find(q, it.Lane)
+		if all = append(all, users...); unknown != "" {
+			notes = append(notes, fmt.Sprintf("it is unknown who uses %s: %s", e.ID, unknown))
+		}
+	}
+	return all, notes
+}
+
+// fates says what a plan does to possible users.
+type fates struct {
+	ended, restarted map[plan.Ident]bool
+	own              map[plan.Ident]bool // everything of a configuration that is destroyed
+	removed          map[string]bool     // by key
+	staying          map[string]bool     // groups that keep members
+}
+
+func (p *Plan) fates() fates {
+	f := fates{ended: map[plan.Ident]bool{}, restarted: map[plan.Ident]bool{}, own: map[plan.Ident]bool{},
+		removed: map[string]bool{}, staying: map[string]bool{}}
+	everything := p.Options.Destroy && !p.Options.Partial()
+	for _, it := range p.Items {
+		c := it.Entry.Claim
+		if it.Removal {
+			f.removed[it.Key()] = true
+		} else {
+			c = it.Spec.Claim()
+		}
+		switch {
+		case everything: // the configuration's own things may use each other, even those that stay
+			f.own[it.ident(c.Kind, c.ID, c.Shared)], f.own[plan.Tasks(it.Lane)] = true, true
+		case it.Change.IsChange() && it.Change.Risk.Level >= plan.Restart:
+			f.restarted[it.ident(c.Kind, c.ID, c.Shared)] = true
+		}
+		for _, e := range it.Change.Ends {
+			f.ended[it.ident(e.Kind, e.ID, e.Shared)] = true
+		}
+	}
+	for _, g := range p.Desired.Groups {
+		f.staying[g.Name] = !p.Options.Destroy
+	}
+	return f
+}
+
+func (it *Item) ident(kind, id string, shared bool) plan.Ident {
+	if shared {
+		return plan.Ident{Kind: kind, ID: id}
+	}
+	return plan.Ident{Lane: it.Lane, Kind: kind, ID: id}
+}
+
+// name puts the users that lose what the item ends into its change.
+func (f fates) name(it *Item, users []plan.User) {
+	// When a member leaves, the rollout proves that the others serve, and it is chance which of them
+	// a client is connected to. The configuration's hosts know all members; others may not. None of
+	// this helps a process that has a member's files open.
+	moves := it.Removal && f.staying[it.Group] && it.Path() == ""
+	var names []string
+	for _, u := range users {
+		spared := slices.ContainsFunc(u.Is, func(id plan.Ident) bool {
+			return f.ended[id] || f.own[id] || u.UntilRestart && f.restarted[id]
+		})
+		if !spared && !(moves && u.Host != "") {
+			names = append(names, u.Name)
+		}
+	}
+	slices.Sort(names)
+	switch names = slices.Compact(names); {
+	case !moves:
+		it.Change.UsedBy = names
+	case len(names) > 0:
+		it.Change.Notes = append(it.Change.Notes,
+			fmt.Sprintf("these must reconnect to another member of %s: %s", it.Group, diag.Listed(names, 12)))
+	}
+}
+
+// inUse refuses changes that would end something in use without consent.
+func (p *Plan) inUse() diag.List {
+	if slices.Contains(p.Options.Allow, plan.AllowInUse) {
+		return nil
+	}
+	var ds diag.List
+	for _, it := range p.Items {
+		c := it.Change
+		if len(c.UsedBy) == 0 || c.Problem != "" {
+			continue
+		}
+		var what []string
+		for _, e := range c.Ends {
+			if e.Users != nil {
+				what = append(what, e.ID)
+			}
+		}
+		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Still in use", Within: it.Within,
+			Host: it.HostName(), Subject: it.Source.Ptr(),
+			Detail: fmt.Sprintf("%s on %s would stop or remove %s, which is used by %s. Nothing was changed.\n\n"+
+				"Stop or move these users first, or allow it for this run with -allow=in-use.",
+				it.Addr, it.Where(), strings.Join(what, ", "), diag.Listed(c.UsedBy, 12))})
+	}
+	return ds
+}
