@@ -1,7 +1,9 @@
 package config
 
 import (
+	"fmt"
 	"sort"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -25,6 +27,7 @@ func (d *decoder) block(hb *hcl.Block) {
 
 	schema := d.schema(own, kind)
 	content, ds := hb.Body.Content(schema)
+	misplaced(hb.Body, own, ds)
 	b.Broken = d.unexpected(ds) || b.Broken
 	for _, m := range metaAttrs {
 		a := content.Attributes[m]
@@ -61,6 +64,28 @@ func (d *decoder) block(hb *hcl.Block) {
 	b.Broken = d.required(hb.Body, content.Attributes, own, schema, b.Range) || b.Broken
 	body, bad := d.body(content.Attributes, rest, own, b.Range)
 	b.Body, b.Broken = body, b.Broken || bad
+}
+
+// misplaced says in the messages about unknown arguments which nested blocks have them.
+func misplaced(body hcl.Body, s *providers.Schema, ds hcl.Diagnostics) {
+	native, ok := body.(*hclsyntax.Body)
+	if !ok || len(ds) == 0 {
+		return
+	}
+	for name, a := range native.Attributes {
+		var homes []string
+		for typ, nested := range s.Blocks {
+			if _, has := nested.Schema.Attrs[name]; has {
+				homes = append(homes, fmt.Sprintf("%s { %s = … }", typ, name))
+			}
+		}
+		sort.Strings(homes)
+		for _, d := range ds {
+			if len(homes) > 0 && d.Subject != nil && *d.Subject == a.NameRange {
+				d.Detail += " It belongs in a nested block: " + strings.Join(homes, " or ") + "."
+			}
+		}
+	}
 }
 
 // required reports arguments that are missing, unless an unknown one, reported

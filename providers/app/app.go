@@ -58,7 +58,9 @@ func define[S any](ks kinds, typ, doc string,
 		Type: typ, Doc: doc, Recognise: ks.recognise(),
 		New: func() any { return &extended[S]{schema: schema} },
 		Expand: func(in *providers.Instance, v any) (providers.Expansion, diag.List) {
-			return expand(in, &v.(*extended[S]).spec)
+			return ks.expandAll(in, func(one *providers.Instance) (providers.Expansion, diag.List) {
+				return expand(one, &v.(*extended[S]).spec)
+			})
 		},
 	}
 }

@@ -25,6 +25,9 @@ type Kind struct {
 	// points to its struct, and Doc explains it.
 	Block, Doc string
 	Schema     any
+	// Split returns the definitions in the attribute json of that block if it holds a list or a group,
+	// and otherwise nil. Its error completes a sentence that starts with "json". Split may be nil.
+	Split func(json string) ([]Part, error)
 	// Of returns the AppPlatform or JobPlatform for the handle of a block; nil for other handles.
 	Of func(handle any) Platform
 	// Left returns the App or Job of a claim whose block is gone; nil for claims of other kinds of

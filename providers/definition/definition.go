@@ -1,6 +1,7 @@
 // Package definition is about the JSON objects that the API of a platform keeps, such as the
-// definitions of apps and jobs: putting one together from a block (writer.go), checking it as the
-// platform would (fields.go), and comparing it with what the platform has.
+// definitions of apps and jobs: reading a file of them (file.go), putting one together from a block
+// (writer.go), checking it as the platform would (fields.go, rules.go), and comparing it with what
+// the platform has.
 //
 // It knows no platform: what one takes is a table of its fields. It must not import hcl, cmd or
 // steps/ssh.

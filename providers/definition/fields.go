@@ -1,6 +1,7 @@
 package definition
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -16,8 +17,8 @@ import (
 // Fields reads a table of what a definition may hold, as a tree. Each line has a path, a type,
 // a default and the first version. x[] are the items of a list, x{} the values of a map. A
 // field that has both a type and members accepts either. A type ending in ! is required, and
-// A|B are fixed words. The default "300;<1.8:3600" means 300, and 3600 before version 1.8. "-"
-// stands for nothing.
+// A|B are fixed words; <x> is one of formats. The default "300;<1.8:3600" means 300, and 3600
+// before version 1.8. "-" stands for nothing.
 func Fields(table string) *Field {
 	root := &Field{}
 	for line := range strings.Lines(table) {
@@ -102,17 +103,23 @@ func (f *Field) value(v *version.Version) any {
 }
 
 func (f *Field) numeric() bool {
-	return f.kind == "port" || f.kind == "part" || strings.HasPrefix(f.kind, "number") || strings.HasPrefix(f.kind, "whole")
+	_, ok := numbers(f.kind)
+	return ok
 }
+
+// Say reports something about the field at a path.
+type Say = func(path, format string, args ...any)
 
 // Checker checks definitions against one version of a platform, and reports what the platform
 // would reject or silently ignore.
 type Checker struct {
 	Platform string // Marathon
 	Version  *version.Version
-	// Unknown says what the platform does with unknown fields, such as "silently ignore".
-	Unknown string
-	Say     func(path, format string, args ...any)
+	Say      Say
+	// Ignored reports the unknown fields that the platform silently ignores; Check removes them. They
+	// are the members of the objects that IgnoresIn accepts. The platform refuses all others.
+	Ignored   Say
+	IgnoresIn func(path string) bool
 }
 
 // Check returns a value with fixed words in their usual case.
@@ -155,7 +162,12 @@ func (c Checker) object(f *Field, x map[string]any, path string) any {
 			if hint != "" {
 				hint = "." + hint
 			}
-			c.Say(at, "is unknown, and %s would %s it%s", c.Platform, c.Unknown, hint)
+			if !c.IgnoresIn(path) {
+				c.Say(at, "is unknown, and %s would refuse it%s", c.Platform, hint)
+			} else if !empty(x[name]) || hint != "" { // answers of old versions have empty fields that are gone
+				c.Ignored(at, "is unknown, and %s would silently ignore it%s", c.Platform, hint)
+			}
+			delete(x, name)
 		default:
 			x[name] = c.Check(inner, x[name], at)
 		}
@@ -170,59 +182,85 @@ func (c Checker) object(f *Field, x map[string]any, path string) any {
 
 func (c Checker) scalar(f *Field, v any, path string) any {
 	for kind := range strings.SplitSeq(f.kind, "|") {
-		word, isText := v.(string)
-		n, isNumber := v.(float64)
-		switch _, isSwitch := v.(bool); {
-		case kind == "text" && isText, kind == "switch" && isSwitch:
-			return v
-		case isText && kind != "" && strings.EqualFold(word, kind) && kind != "text" && kind != "switch":
-			return kind
-		case isNumber && strings.HasPrefix(kind, "whole") && n != math.Trunc(n):
-		case isNumber:
-			if least, most, ok := limits(kind); ok && n >= least && n <= most {
+		span, numeric := numbers(kind)
+		form, formatted := formats[kind]
+		switch x := v.(type) {
+		case bool:
+			if kind == "switch" {
 				return v
+			}
+		case float64:
+			if numeric && x >= span.least && x <= span.most && (!span.whole || x == math.Trunc(x)) {
+				return v
+			}
+		case string:
+			if kind == "text" || formatted && form.accepts(x) {
+				return v
+			} else if !numeric && !formatted && kind != "" && kind != "switch" && strings.EqualFold(x, kind) {
+				return kind
 			}
 		}
 	}
-	c.Say(path, "must be %s", f.want())
+	c.Say(path, "must be %s%s", f.want(), f.hint(v))
 	return v
 }
 
-// limits are those of a kind of number.
-func limits(kind string) (least, most float64, ok bool) {
-	switch kind {
-	case "port":
-		return 0, 65535, true
-	case "part":
-		return 0, 1, true
+// hint continues the message about a value that is too large, or wrong only in its quotes.
+func (f *Field) hint(v any) string {
+	span, numeric := numbers(f.kind)
+	n, _ := v.(float64)
+	text, isText := v.(string)
+	_, notNumber := strconv.ParseFloat(text, 64)
+	switch {
+	case numeric && n > span.most && span.most >= math.MaxInt32:
+		return fmt.Sprintf(", and at most %.0f", span.most)
+	case isText && (numeric && notNumber == nil || f.kind == "switch" && (text == "true" || text == "false")):
+		return ". Remove the quotes"
+	case !isText && v != nil && f.kind == "text":
+		return ". Put the value in quotes"
 	}
-	_, text, ok := strings.Cut(kind, ">=")
-	least, _ = strconv.ParseFloat(text, 64) // of our own table
-	return least, math.MaxFloat64, ok
+	return ""
+}
+
+// span is the range of a kind of number.
+type span struct {
+	least, most float64
+	whole       bool
+	want        string
+}
+
+// spans are the kinds of numbers. A type such as whole>=1 raises the least one.
+var spans = map[string]span{
+	"port":   {0, 65535, true, "a port from %v to 65535"},
+	"part":   {0, 1, false, "a number from %v to 1"},
+	"whole":  {0, math.MaxInt32, true, "a whole number of at least %v"},
+	"long":   {0, 9e9, true, "a whole number of at least %v"},
+	"number": {0, math.MaxFloat64, false, "a number of at least %v"},
+}
+
+func numbers(kind string) (span, bool) {
+	name, least, raised := strings.Cut(kind, ">=")
+	s, ok := spans[name]
+	if raised {
+		s.least, _ = strconv.ParseFloat(least, 64) // of our own table
+	}
+	return s, ok
 }
 
 // want says in words what a field takes.
 func (f *Field) want() string {
 	var words []string
 	for kind := range strings.SplitSeq(f.kind, "|") {
-		name, least, _ := strings.Cut(kind, ">=")
-		switch name {
-		case "":
-			continue
-		case "text":
-			name = "a string"
-		case "switch":
-			name = "true or false"
-		case "port":
-			name = "a port from 0 to 65535"
-		case "part":
-			name = "a number from 0 to 1"
-		case "whole":
-			name = "a whole number of at least " + least
-		case "number":
-			name = "a number of at least " + least
+		switch span, numeric := numbers(kind); {
+		case numeric:
+			words = append(words, fmt.Sprintf(span.want, span.least))
+		case kind == "text":
+			words = append(words, "a string")
+		case kind == "switch":
+			words = append(words, "true or false")
+		case kind != "":
+			words = append(words, cmp.Or(formats[kind].want, kind))
 		}
-		words = append(words, name)
 	}
 	switch {
 	case f.items != nil:
@@ -236,10 +274,10 @@ func (f *Field) want() string {
 	return strings.Join(words, "")
 }
 
-// With returns an object with the members of another one, too, as far as they are named.
+// With adds the named members of another object, unless f has its own.
 func (f *Field) With(other *Field, names ...string) *Field {
 	for _, name := range names {
-		f.members[name] = other.members[name]
+		f.members[name] = cmp.Or(f.members[name], other.members[name])
 	}
 	return f
 }

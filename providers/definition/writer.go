@@ -35,24 +35,45 @@ type Writer struct {
 	places map[string]diag.Range
 }
 
-// Say reports a problem with the field at a path, at the place where the field was written.
-// Fields without a place of their own come from the attribute json.
+// Say reports an error in the field at a path, at the place where the field was written.
 func (w *Writer) Say(path, format string, args ...any) {
-	at, ok := w.places["json"]
-	if !ok {
-		at = w.In.Range
+	at, _ := w.source(path)
+	w.Diags = append(w.Diags, diag.Errorf(at, "Invalid "+w.Kind+" definition", "%s", w.sentence(path, format, args))...)
+}
+
+// Ignored reports a field that the platform accepts, but that doesn't work as written. In the
+// attribute json that is a warning, because such a file may be in use elsewhere.
+func (w *Writer) Ignored(path, format string, args ...any) {
+	if at, inJSON := w.source(path); inJSON {
+		w.Diags = append(w.Diags, diag.Warnf(at, "Setting has no effect", "%s", w.sentence(path, format, args))...)
+		return
 	}
+	w.Say(path, format, args...)
+}
+
+// InJSON reports whether the field at a path comes from the attribute json.
+func (w *Writer) InJSON(path string) bool {
+	_, inJSON := w.source(path)
+	return inJSON
+}
+
+// source returns where a field was written. Fields without a place of their own come from json.
+func (w *Writer) source(path string) (at diag.Range, inJSON bool) {
 	for p := path; p != ""; p = p[:max(0, strings.LastIndexAny(p, ".["))] {
-		if own, ok := w.places[p]; ok {
-			at = own
-			break
+		if own, ok := w.places[p]; ok && p != "json" {
+			return own, false
 		}
 	}
+	at, inJSON = w.places["json"]
+	return cmp.Or(at, w.In.Range), inJSON
+}
+
+func (w *Writer) sentence(path, format string, args []any) string {
 	text := cmp.Or(path, "The "+w.Kind) + " " + fmt.Sprintf(format, args...)
 	if !strings.HasSuffix(text, "?") {
 		text += "."
 	}
-	w.Diags = append(w.Diags, diag.Errorf(at, "Invalid "+w.Kind+" definition", "%s", text)...)
+	return text
 }
 
 // object returns the object at a path of the definition, and makes what is missing of it.
@@ -155,10 +176,17 @@ func (w *Writer) Native(block string, readOnly []string) {
 	if j, ok := w.own.Attrs["json"]; ok && !j.Value.IsNull() {
 		w.places["json"] = j.At
 		text, _ := decoded(j.Value).(string)
-		if err := json.Unmarshal([]byte(text), &w.Def); err != nil || w.Def == nil {
-			w.Def = JSON{}
-			w.Diags = append(w.Diags, diag.Errorf(j.At, "Invalid "+w.Kind+" definition", "json must hold the definition of the %s, which is a JSON object: %v.", w.Kind, err)...)
+		file, err := Parse(text)
+		def, isObject := file.(JSON)
+		if err == nil && !isObject {
+			err = fmt.Errorf("must hold the definition of the %s, which is a JSON object", w.Kind)
+		}
+		if err != nil {
+			w.Say("json", "%v", err)
 			return
+		}
+		if w.Def = def; len(def) == 1 && Member(def, w.Kind) != nil { // as the API answers
+			w.Def = Member(def, w.Kind)
 		}
 		for _, name := range readOnly {
 			delete(w.Def, name)

@@ -17,6 +17,8 @@ type Handle struct {
 	Role    string           // of apps that name none
 	Ready   string           // barrier that is done when an instance leads
 	Mesos   *mesos.Handle    // nil if the cluster isn't declared here
+	// These are the flags enable_features, default_network_name and mesos_bridge_name, "" if not set.
+	Features, DefaultNetwork, Bridge string
 	// Describe tells the cluster who describes the apps.
 	Describe func(workload.Platform)
 }

@@ -3,10 +3,8 @@ package metronome
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -42,9 +40,7 @@ const (
 func (h *Handle) AcceptJob(in *providers.Instance, b *app.JobSpec) (app.Job, diag.List) {
 	w := &definition.Writer{In: in, Kind: "job", Root: "run"}
 	if define(w, b); !w.Diags.HasErrors() {
-		definition.Checker{Platform: "Metronome", Version: h.Version, Unknown: "refuse", Say: w.Say}.Check(fields(), w.Def, "")
-		validate(w.Def, w.Say)
-		checkEnd(w, time.Now())
+		check(w, h.Version)
 	}
 	if w.Diags.HasErrors() {
 		return nil, w.Diags
@@ -59,11 +55,14 @@ var readOnly = []string{"activeRuns", "history", "historySummary"}
 
 // define writes the definition.
 func define(w *definition.Writer, b *app.JobSpec) {
-	w.Native("metronome", readOnly)
-	if definition.Member(w.Def, "run") == nil {
+	if w.Native("metronome", readOnly); w.Def["run"] == nil {
 		w.Def["run"] = definition.JSON{}
 	}
 	run := definition.Member(w.Def, "run")
+	if run == nil {
+		w.Say("run", "must be an object")
+		return
+	}
 	for _, s := range definition.Objects(w.Def["schedules"]) {
 		delete(s, "nextRunAt") // only answers have it
 	}
@@ -107,6 +106,9 @@ func require(run definition.JSON) {
 			run[name] = value
 		}
 	}
+	if restart := definition.Member(run, "restart"); restart != nil && restart["policy"] == nil {
+		restart["policy"] = "NEVER"
+	}
 }
 
 // defineSchedule writes the schedule. Its attributes override those of the schedule in json one by one.
@@ -126,104 +128,6 @@ func defineSchedule(w *definition.Writer, s *app.Schedule) {
 	set("startingDeadlineSeconds", s.Deadline.At, s.Deadline.Set, float64(int(s.Deadline.V.Seconds())))
 	set("concurrencyPolicy", s.Concurrent.At, s.Concurrent.Set, map[bool]string{true: "ALLOW", false: "FORBID"}[s.Concurrent.V])
 	set("enabled", s.Enabled.At, s.Enabled.Set, s.Enabled.V)
-}
-
-var (
-	jobID      = regexp.MustCompile(`^([a-z0-9]+(-[a-z0-9]+)*)(\.([a-z0-9]+(-[a-z0-9]+)*))*$`)
-	scheduleID = regexp.MustCompile(`^[a-z0-9][a-z0-9-]*[a-z0-9]$`)
-)
-
-// validate reports fields that are valid on their own, but which Metronome refuses or silently
-// ignores in this combination (JobRunSpec.scala, JobSpec.scala, Network.scala,
-// MarathonImplicits.scala).
-func validate(o definition.JSON, say func(path, format string, args ...any)) {
-	if id, _ := o["id"].(string); !jobID.MatchString(id) {
-		say("id", "must have lower case letters and digits, with dots between its parts and single dashes within them; this is %q. Set name", id)
-	}
-	schedules := definition.Objects(o["schedules"])
-	switch {
-	case len(schedules) > 1:
-		say("schedules", "can have one schedule only")
-	case len(schedules) == 1 && len(definition.Objects(o["dependencies"])) > 0:
-		say("dependencies", "can't be combined with a schedule")
-	case len(schedules) == 1:
-		s := schedules[0]
-		if _, _, err := schedule(s); err != nil {
-			say("schedules[0]."+err.field, "%s", err.why)
-		}
-		if id, _ := s["id"].(string); !scheduleID.MatchString(id) {
-			say("schedules[0].id", "must have at least two lower case letters, digits and dashes; this is %q", id)
-		}
-	}
-	run := definition.Member(o, "run")
-	container := run["docker"] != nil || run["ucr"] != nil
-	args, _ := run["args"].([]any)
-	switch {
-	case run["cmd"] == nil && !container && len(args) > 0:
-		say("run.args", "needs an image. Without one, write command as one line for a shell")
-	case run["cmd"] == nil && !container:
-		say("", "needs something to run. Set command or image")
-	case run["cmd"] == "":
-		say("run.cmd", "must not be empty")
-	case run["cmd"] != nil && len(args) > 0:
-		say("run.args", "can't be combined with cmd")
-	case run["docker"] != nil && run["ucr"] != nil:
-		say("run.ucr", "can't be combined with docker")
-	}
-	if n, _ := run["gpus"].(float64); n > 0 && run["docker"] != nil {
-		say("run.gpus", "aren't available with docker. Use ucr")
-	}
-	validateVolumes(run, container, say)
-	validateNetworks(run, container, say)
-}
-
-func validateVolumes(run definition.JSON, container bool, say func(path, format string, args ...any)) {
-	used := map[string]bool{}
-	for i, v := range definition.Objects(run["volumes"]) {
-		at := fmt.Sprintf("run.volumes[%d]", i)
-		name, secret := v["secret"].(string)
-		switch {
-		case !container:
-			say(at, "needs an image: Metronome silently ignores volumes of tasks without a container")
-		case secret && run["docker"] != nil:
-			say(at, "has a secret, which needs ucr instead of docker")
-		case secret == (v["hostPath"] != nil), !secret && v["mode"] == nil:
-			say(at, "needs either secret, or hostPath and mode")
-		}
-		used[name] = secret
-	}
-	env := definition.Member(run, "env")
-	for _, name := range slices.Sorted(maps.Keys(env)) {
-		if s, ok := env[name].(definition.JSON); ok {
-			of := fmt.Sprint(s["secret"])
-			if used[of] = true; definition.Member(run, "secrets")[of] == nil {
-				say("run.env."+name, "refers to the secret %q, which secrets doesn't have", of)
-			}
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(definition.Member(run, "secrets"))) {
-		if !used[name] {
-			say("run.secrets."+name, "isn't used by env or volumes, and Metronome refuses that")
-		}
-	}
-}
-
-func validateNetworks(run definition.JSON, container bool, say func(path, format string, args ...any)) {
-	nets, names := definition.Objects(run["networks"]), map[any]bool{}
-	for i, n := range nets {
-		at, own := fmt.Sprintf("run.networks[%d]", i), n["mode"] == "container"
-		switch {
-		case !container && n["mode"] != "host":
-			say(at, "needs an image: tasks without a container use the network of their agent")
-		case own != (n["name"] != nil):
-			say(at, "needs a name with the mode container, and has none with others")
-		case len(nets) > 1 && (!own || run["docker"] != nil):
-			say("run.networks", "can have several networks only with the mode container and ucr")
-		case names[n["name"]]:
-			say(at, "is the second network %v", n["name"])
-		}
-		names[n["name"]] = true
-	}
 }
 
 // Name returns the job's name in Metronome.

@@ -133,8 +133,14 @@ func TestScenarios(t *testing.T) {
 // Jobs that Metronome would refuse, or run otherwise than written, are refused.
 func TestRefusedJobs(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"run": {"cmd": "x"}}`:                                      "",
-		`{"id": "A_b", "run": {"cmd": "x"}}`:                         "lower case letters",
+		`{"run": {"cmd": "x"}}`:              "",
+		`{"id": "A_b", "run": {"cmd": "x"}}`: "lower case letters",
+		`{"run": []}`:                        "run must be an object",
+		`{"id": "ab", "cron": "0 2 * * *"}`:  "holds a schedule, not a job",
+		`[{"run": {"cmd": "x"}}]`:            "has no job with an id at [0]",
+		`[{"id": "a", "run": {"cmd": "x"}}, {"id": "b", "run": {"cmd": "x"}}]`:                "",
+		`[{"id": "a", "run": {"cmd": "x"}}, {"id": "b", "run": {}}]`:                          "b: The job needs something to run",
+		`{"run": {"cmd": "x"}, "schedules": [{"id": "a.b", "cron": "0 2 * * *", "note": 1}]}`: "silently ignore it",
 		`{"run": {}}`:                                                "needs something to run",
 		`{"run": {"args": ["x"]}}`:                                   "needs an image",
 		`{"run": {"cmd": "x", "mem": 16}}`:                           "at least 32",
@@ -145,7 +151,7 @@ func TestRefusedJobs(t *testing.T) {
 		`{"run": {"cmd": "x", "env": {"A": {"secret": "db"}}}}`:                                                                          "which secrets doesn't have",
 		`{"run": {"cmd": "x", "gpus": 1, "docker": {"image": "a"}}}`:                                                                     "aren't available with docker",
 		`{"run": {"cmd": "x", "placement": {"constraints": [{"attribute": "rack", "operator": "UNIQUE", "value": "a"}]}}}`:               "IS, EQ, LIKE or UNLIKE",
-		`{"run": {"cmd": "x", "placement": {"constraints": [{"attribute": "rack", "operator": "IS"}]}}}`:                                 "needs value",
+		`{"run": {"cmd": "x", "placement": {"constraints": [{"attribute": "rack", "operator": "IS"}]}}}`:                                 "has no value",
 		`{"run": {"cmd": "x"}, "schedules": [{"id": "ab", "cron": "0 2 * *"}]}`:                                                          "this has 4",
 		`{"run": {"cmd": "x"}, "schedules": [{"id": "ab", "cron": "0 0 30 2 *"}]}`:                                                       "doesn't exist",
 		`{"run": {"cmd": "x"}, "schedules": [{"id": "ab", "cron": "0 2 * * *", "timezone": "Berlin"}]}`:                                  "Europe/Berlin",

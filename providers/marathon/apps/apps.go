@@ -1,7 +1,7 @@
 // Package apps runs apps on Marathon: it implements app.Platform with Marathon's REST API.
 //
 // An app becomes a definition (translate.go), which is checked as the declared version would
-// check it (fields.txt, valid.go). It is compared with Marathon's answer in a normal
+// check it (fields.txt, rules.go). It is compared with Marathon's answer in a normal
 // form (normal.go), because Marathon replaces all tasks when a definition that is sent again
 // differs only in a default. Start reading at Platform.Accept, then App.Compare and deploy.go.
 // An app with containers is a pod; pod.go says what differs.
@@ -10,7 +10,6 @@
 package apps
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -24,7 +23,6 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/definition"
 	"github.com/clusterform/clusterform/providers/marathon"
 	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/steps"
@@ -83,7 +81,7 @@ func (m *Marathons) remember(h *marathon.Handle) {
 // Kind is Marathon as a kind of platform.
 func (m *Marathons) Kind() app.Kind {
 	return app.Kind{
-		Runs: app.Apps, Block: "marathon", Schema: &Block{}, Recognise: recognise,
+		Runs: app.Apps, Block: "marathon", Schema: &Block{}, Recognise: recognise, Split: split,
 		Doc: "settings of Marathon that other platforms don't have, under Marathon's names",
 		Of: func(handle any) app.Platform {
 			if h, ok := handle.(*marathon.Handle); ok {
@@ -142,37 +140,6 @@ func (m *Marathons) on(h *marathon.Handle) Platform {
 }
 
 func (p Platform) Reach() ([]string, string) { return p.Hosts, p.Ready }
-
-func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
-	if p.Version.LessThan(oldest) {
-		return nil, diag.Errorf(s.Platform.At, "Marathon is too old for apps", "Apps need Marathon 1.5 or later, and %s is %s. Upgrade it first.", p.Name, p.Version)
-	}
-	if ds := p.rejectsPod(s); ds != nil {
-		return nil, ds
-	}
-	w := &writer{definition.Writer{In: in, Kind: "app"}, s}
-	w.define()
-	if w.Diags.HasErrors() {
-		return nil, w.Diags
-	}
-	definition.Checker{Platform: "Marathon", Version: p.Version, Unknown: "silently ignore", Say: w.Say}.Check(fieldsOf(w.Def), w.Def, "")
-	if !w.Diags.HasErrors() {
-		validate(w.Def, p.role(), w.Say)
-	}
-	a := App{Platform: p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: w.Hidden, timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
-	a.agents, a.declared = agentsOf(in, s)
-	if !w.Diags.HasErrors() && ignoredResidency(w.Def, p.Version) {
-		w.Diags = append(w.Diags, diag.Warnf(in.Range, "Setting has no effect",
-			"Marathon %s silently ignores residency. Remove it, or set unreachableStrategy instead.", p.Version)...)
-	}
-	if other := p.seen.declare(a); other != "" {
-		w.Say("id", "is %s beside the app %s, and no app can have the name of a group. Use another name for one of them", a.id, other)
-	}
-	if other := p.seen.ring(a); other != "" && !w.Diags.HasErrors() {
-		w.Say("dependencies", "has %s, which depends on this app. Remove one of the two dependencies", other)
-	}
-	return a, w.Diags
-}
 
 // role returns the role of apps that don't set one.
 func (p Platform) role() string {

@@ -21,11 +21,22 @@ import (
 
 func handle(v string) *marathon.Handle {
 	return &marathon.Handle{Name: "marathon.main", API: steps.API{Servers: []steps.Server{{URL: "http://m1:8080"}}}, Hosts: []string{"m1", "m2"},
-		Version: version.Must(version.NewVersion(v)), Ready: "marathon.main"}
+		Version: version.Must(version.NewVersion(v)), Ready: "marathon.main",
+		Features: "secrets,gpu_resources,external_volumes"}
 }
 
 // declare expands an app block on a Marathon of some version.
 func declare(t *testing.T, v string, b providers.Body) (*plan.Resource, diag.List) {
+	t.Helper()
+	all, ds := declareAll(t, v, b)
+	if ds.HasErrors() {
+		return nil, ds
+	}
+	return all[0], ds
+}
+
+// declareAll is declare for a block that may hold several apps.
+func declareAll(t *testing.T, v string, b providers.Body) ([]*plan.Resource, diag.List) {
 	t.Helper()
 	p := app.Provider((&Marathons{}).Kind())
 	b.Set("platform", providers.RefTo("marathon.main"), "")
@@ -40,7 +51,7 @@ func declare(t *testing.T, v string, b providers.Body) (*plan.Resource, diag.Lis
 	if ds = append(ds, more...); ds.HasErrors() {
 		return nil, ds
 	}
-	return x.Resources[0], ds
+	return x.Resources, ds
 }
 
 // fromJSON is an app that is declared with an existing definition alone.

@@ -113,22 +113,6 @@ func (g agent) fulfils(c []string) bool {
 // infoPath is where Marathon shows its flags.
 const infoPath = "/v2/info"
 
-// features returns the features that the app needs and that must be enabled by a flag of
-// Marathon.
-func (a App) features() []string {
-	var out []string
-	if needs(a.def, "gpus") > 0 {
-		out = append(out, "gpu_resources")
-	}
-	if len(member(a.def, "secrets")) > 0 {
-		out = append(out, "secrets")
-	}
-	if _, external := volumesOf(a.def); external {
-		out = append(out, "external_volumes")
-	}
-	return out
-}
-
 // foreign reports whether the app is in a group and has another role than the group's, which
 // the group may refuse.
 func (a App) foreign() bool {
@@ -160,7 +144,6 @@ func (a App) enforcesNew(f plan.Facts) bool {
 
 // config is what Marathon shows of its flags.
 type config struct {
-	Features    []string
 	EnforceRole string `json:"new_group_enforce_role"`
 	Master      string `json:"mesos_leader_ui_url"`
 	framework   string
@@ -179,18 +162,6 @@ func (a App) info(f plan.Facts) *config {
 		view.Config.framework = view.FrameworkID
 	}
 	return view.Config
-}
-
-// disabled says which feature the app needs and Marathon doesn't enable, "" for none.
-func (a App) disabled(f plan.Facts) string {
-	if c := a.info(f); c != nil {
-		for _, need := range a.features() {
-			if !slices.Contains(c.Features, need) {
-				return fmt.Sprintf("%s needs the feature %q, which this Marathon doesn't enable. Add it to the flag enable_features.", a.id, need)
-			}
-		}
-	}
-	return ""
 }
 
 var resources = []string{"cpus", "mem", "disk", "gpus"}

@@ -109,27 +109,6 @@ func TestRoom(t *testing.T) {
 }
 
 // An app that needs a feature of Marathon is refused while that feature is off.
-func TestFeatures(t *testing.T) {
-	for definition, feature := range map[string]string{
-		`{"id":"/a","cmd":"x","gpus":1}`: "gpu_resources",
-		`{"id":"/a","cmd":"x","env":{"P":{"secret":"s"}},"secrets":{"s":{"source":"/path"}}}`:                                                                     "secrets",
-		`{"id":"/a","cmd":"x","container":{"type":"MESOS","volumes":[{"containerPath":"v","mode":"RW","external":{"name":"v","provider":"dvdi","options":{}}}]}}`: "external_volumes",
-	} {
-		r, ds := declare(t, "1.10.26", fromJSON(definition))
-		if ds.HasErrors() {
-			t.Errorf("%s: %v", definition, ds)
-			continue
-		}
-		for on, refused := range map[string]bool{`[]`: true, `["vips","` + feature + `"]`: false} {
-			facts := listed()
-			facts[r.Spec.Queries()[1].Key()] = steps.HTTPFact{Status: 200, Body: []byte(`{"version":"1.10.26","marathon_config":{"features":` + on + `}}`)}
-			if got := r.Spec.Diff(plan.Input{Facts: facts}).Problem; strings.Contains(got, feature) != refused {
-				t.Errorf("%s with %s: %q", definition, on, got)
-			}
-		}
-	}
-}
-
 // onAgents returns an app on a cluster, and the facts when its masters list agents and Marathon has
 // other apps.
 func onAgents(t *testing.T, def, agents string, declared mesos.DeclaredAgents, others ...object) (App, plan.Facts) {

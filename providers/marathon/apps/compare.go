@@ -37,7 +37,7 @@ func (a App) Queries() []plan.Query {
 	if len(a.agents.API.Servers) > 0 {
 		out = append(out, a.agents)
 	}
-	if len(a.features()) > 0 || a.foreign() {
+	if a.foreign() {
 		out = append(out, a.ask(infoPath))
 	}
 	return out
@@ -394,7 +394,7 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		a.def["instances"] = float64(s.Wanted)
 	}
 	c.Impossible, c.Unchecked = a.unplaceable(in, now, kept)
-	c.Impossible = cmp.Or(refused, a.disabled(in.Facts), c.Impossible)
+	c.Impossible = cmp.Or(refused, c.Impossible)
 	return c
 }
 

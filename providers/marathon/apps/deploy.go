@@ -221,7 +221,7 @@ func (a App) next(s app.State, now shown) object {
 	if isPod(def) {
 		return toPod(def)
 	}
-	return def
+	return toApp(def)
 }
 
 // scaled returns the request's definition that changes the number of instances and nothing else.

@@ -23,27 +23,29 @@ func FuzzDefinition(f *testing.F) {
 		`{"id":"/a","cmd":"x","constraints":[null],"fetch":[[]]}`, `{"id":"/a","cmd":"x","networks":[{"mode":"host"},null],"portDefinitions":null}`} {
 		f.Add(odd)
 	}
+	for _, v := range verdicts(f) {
+		f.Add(v[1])
+	}
 	f.Fuzz(func(t *testing.T, definition string) {
-		r, ds := declare(t, "1.10.26", fromJSON(definition))
-		if ds.HasErrors() {
-			return
+		all, _ := declareAll(t, "1.10.26", fromJSON(definition))
+		for _, r := range all {
+			if a := r.Spec.Diff(plan.Input{Facts: listed()}); a.Action != plan.Create {
+				t.Errorf("%+v", a)
+			}
+			equalsItself(t, definition, r)
 		}
-		a := r.Spec.Diff(plan.Input{Facts: listed()})
-		if a.Action != plan.Create {
-			t.Errorf("%+v", a)
-		}
-		equalsItself(t, definition, r)
 	})
 }
 
 func equalsItself(t *testing.T, definition string, r *plan.Resource) {
 	t.Helper()
 	a := appOf(r)
+	filled := fields().Fill(copied(a.def), a.Version).(object)
 	if isPod(a.def) {
 		if s := a.Compare(plan.Input{Facts: podFacts(a, object{"id": a.def["id"], "spec": toPod(a.def)})}); !s.Exists || len(s.Deltas) > 0 {
 			t.Errorf("%s differs from itself: %+v", definition, s.Deltas)
 		}
-	} else if c := r.Spec.Diff(plan.Input{Facts: listed(running(normal(a.def, a.Version)))}); c.Action != plan.None {
+	} else if c := r.Spec.Diff(plan.Input{Facts: listed(running(filled))}); c.Action != plan.None {
 		t.Errorf("%s differs from itself: %+v", definition, c)
 	}
 }

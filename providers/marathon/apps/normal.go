@@ -18,7 +18,7 @@ const ownerLabel = definition.OwnerLabel
 
 var (
 	copied, encoded, member, objects = definition.Copied, definition.Encoded, definition.Member, definition.Objects
-	differences, withheld            = definition.Differences, definition.Withheld
+	differences, withheld, size      = definition.Differences, definition.Withheld, definition.Len
 )
 
 // tidy removes fields that mean the same as missing ones. Empty lists of ports stay: an app
@@ -28,7 +28,7 @@ func tidy(v any) { definition.Tidy(v, "portDefinitions", "portMappings") }
 // hostNetwork reports whether tasks use the network of their host.
 func hostNetwork(o object) bool {
 	nets := objects(o["networks"])
-	return len(nets) == 0 || nets[0]["mode"] == "host"
+	return len(nets) == 0 || strings.EqualFold(modeOf(nets[0]), "host")
 }
 
 // volumes returns those of an app or a pod.
@@ -86,6 +86,9 @@ func normal(o object, v *version.Version) object {
 	case o["residency"] == nil:
 		o["residency"] = fields().Member("residency").Fill(object{}, v)
 	}
+	for _, v := range volumes(o) {
+		asSet(member(v, "persistent"), "constraints")
+	}
 	for _, h := range objects(o["healthChecks"]) {
 		normalCheck(h)
 	}
@@ -93,6 +96,7 @@ func normal(o object, v *version.Version) object {
 		if r["httpStatusCodesForReady"] == nil {
 			r["httpStatusCodesForReady"] = []any{200.0}
 		}
+		asSet(r, "httpStatusCodesForReady")
 	}
 	if id, ok := o["id"].(string); ok {
 		o["id"] = absolute(id)
@@ -106,12 +110,17 @@ func normal(o object, v *version.Version) object {
 	}
 	tidy(o)
 	for _, name := range sets {
-		if list, ok := o[name].([]any); ok {
-			slices.SortFunc(list, func(a, b any) int { return bytes.Compare(encoded(a), encoded(b)) })
-			o[name] = slices.CompactFunc(list, func(a, b any) bool { return bytes.Equal(encoded(a), encoded(b)) })
-		}
+		asSet(o, name)
 	}
 	return o
+}
+
+// asSet sorts the list in a field, and removes its repeats.
+func asSet(o object, field string) {
+	if list, ok := o[field].([]any); ok {
+		slices.SortFunc(list, func(a, b any) int { return bytes.Compare(encoded(a), encoded(b)) })
+		o[field] = slices.CompactFunc(list, func(a, b any) bool { return bytes.Equal(encoded(a), encoded(b)) })
+	}
 }
 
 // sets are the lists that Marathon returns in any order, and without repeats (AppDefinition.scala).
@@ -160,6 +169,9 @@ func normalContainers(o object, v *version.Version) {
 	o["executorResources"] = cmp.Or(o["executorResources"], any(object{}))
 	podFields().Fill(o, v)
 	for _, e := range endpoints(o) {
+		if hostNetwork(o) {
+			delete(e, "containerPort")
+		}
 		if e["hostPort"] == nil && objects(o["networks"])[0]["mode"] != "container" {
 			e["hostPort"] = 0.0
 		}

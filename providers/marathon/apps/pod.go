@@ -66,9 +66,15 @@ func fromPod(pod object) object {
 			place(o, name, v)
 		}
 	}
+	if roles, ok := o["acceptedResourceRoles"].([]any); ok && len(roles) == 0 {
+		delete(o, "acceptedResourceRoles")
+	}
 	constraints, _ := o["constraints"].([]any)
 	for i := range constraints {
 		if c, ok := constraints[i].(object); ok {
+			if operator, ok := c["operator"].(string); ok {
+				c["operator"] = strings.ToUpper(operator)
+			}
 			constraints[i] = slices.DeleteFunc([]any{c["fieldName"], c["operator"], c["value"]}, func(v any) bool { return v == nil })
 		}
 	}

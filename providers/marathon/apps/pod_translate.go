@@ -14,6 +14,9 @@ import (
 
 // pod writes the definition of an app with containers.
 func (w *writer) pod() {
+	if kind := member(w.Def, "scaling")["kind"]; kind != nil && kind != "fixed" {
+		w.Say("scaling.kind", "must be fixed")
+	}
 	w.Def = fromPod(w.Def)
 	if _, list := w.Def["containers"].([]any); list {
 		w.Say("containers", "must be objects with a name each, and the names must be unique")
@@ -28,10 +31,10 @@ func (w *writer) pod() {
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.Def)) {
 		if fields().Has(name) && !podFields().Has(name) {
-			if name == "container" {
+			if delete(w.Def, name); name == "container" {
 				name = "container.docker.image"
 			}
-			w.Say(name, "doesn't apply to an app with several containers. Set it for each container, or remove it")
+			w.Ignored(name, "doesn't apply to an app with several containers. Set it for each container, or remove it")
 		}
 	}
 }

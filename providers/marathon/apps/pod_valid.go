@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+
+	"github.com/clusterform/clusterform/providers/definition"
 )
 
 var podName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
@@ -14,10 +16,8 @@ const nameRule = "Use up to 63 lower case letters and digits, with dashes betwee
 const defaultInterval, defaultTimeout = 60.0, 20.0
 
 // validatePod is the part of validate that only pods have (PodsValidation.scala).
-func validatePod(o object, say func(path, format string, args ...any)) {
-	if len(containers(o)) == 0 {
-		say("containers", "must not be empty")
-	}
+func (w *writer) validatePod() {
+	o, say := w.Def, w.Say
 	mounted := map[any]bool{}
 	for i, v := range objects(o["volumes"]) {
 		switch _, twice := mounted[v["name"]]; {
@@ -43,7 +43,7 @@ func validatePod(o object, say func(path, format string, args ...any)) {
 			}
 			mounted[m["name"]] = true
 		}
-		validateEndpoints(o, at, c, taken, say)
+		w.validateEndpoints(at, c, taken)
 		validatePodCheck(at+".healthCheck", c, say)
 	}
 	for i, v := range objects(o["volumes"]) {
@@ -51,13 +51,11 @@ func validatePod(o object, say func(path, format string, args ...any)) {
 			say(fmt.Sprintf("volumes[%d]", i), "isn't mounted by any container")
 		}
 	}
-	if persistent, _ := volumesOf(o); persistent && member(o, "unreachableStrategy") != nil {
-		say("unreachableStrategy", `must be "disabled" with a persistent volume`)
-	}
 }
 
 // validateEndpoints checks the ports of a container. taken has the names and numbers of the others.
-func validateEndpoints(pod object, container string, c object, taken map[string]bool, say func(path, format string, args ...any)) {
+func (w *writer) validateEndpoints(container string, c object, taken map[string]bool) {
+	pod, say := w.Def, w.Say
 	for i, e := range objects(c["endpoints"]) {
 		at := fmt.Sprintf("%s.endpoints[%d]", container, i)
 		switch host := hostNetwork(pod); {
@@ -66,7 +64,11 @@ func validateEndpoints(pod object, container string, c object, taken map[string]
 		case host && e["containerPort"] != nil:
 			say(at, "has a port in the container, but the app uses the network of its host. Remove that port, or change networks")
 		case !host && e["containerPort"] == nil:
-			say(at, "needs a port in the container, because the app has a network of its own")
+			report := say
+			if modeOf(objects(pod["networks"])[0]) == "container/bridge" { // Marathon accepts it there
+				report = w.Ignored
+			}
+			report(at, "needs a port in the container, because the app has a network of its own")
 		}
 		for _, field := range []string{"name", "containerPort", "hostPort"} {
 			key := fmt.Sprint(field, " ", e[field])
@@ -78,7 +80,7 @@ func validateEndpoints(pod object, container string, c object, taken map[string]
 	}
 }
 
-func validatePodCheck(at string, c object, say func(path, format string, args ...any)) {
+func validatePodCheck(at string, c object, say definition.Say) {
 	h := member(c, "healthCheck")
 	if h == nil {
 		return

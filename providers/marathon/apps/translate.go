@@ -15,6 +15,7 @@ import (
 type writer struct {
 	definition.Writer
 	s *app.Spec
+	p Platform
 }
 
 // define writes the whole definition. Sensitive variables are in it by name; see
@@ -27,9 +28,10 @@ func (w *writer) define() {
 		w.pod()
 		return
 	}
-	modernise(w.Def, w.Say)
+	w.modernise()
 	w.common()
 	w.volumes()
+	w.dropUnusedPorts()
 }
 
 // readOnly are fields that answers have beside the definition.
@@ -41,6 +43,8 @@ func (w *writer) common() {
 	switch id, _ := w.Def["id"].(string); {
 	case s.Name.Set:
 		w.Set("id", s.Name.At, absolute(s.Name.V))
+	case w.Def["id"] != nil && id == "":
+		w.Say("id", "must be a string that isn't empty")
 	case id == "":
 		w.Set("id", w.In.Range, "/"+w.Label())
 	default:

@@ -1,19 +1,22 @@
 package apps
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"regexp"
 	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clusterform/clusterform/providers/definition"
 )
 
 var (
 	idPart      = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)*[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
-	networkName = regexp.MustCompile(`^[a-z0-9_-]{1,63}$`)
+	networkName = regexp.MustCompile(`^[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?$`)
+	mesosText   = regexp.MustCompile(`^[a-zA-Z0-9_/.-]*$`)
 )
 
 // topGroup returns the name of the top group that an app is in, "" for none.
@@ -26,51 +29,64 @@ func topGroup(id string) string {
 }
 
 // validate reports fields that are valid on their own, but which Marathon refuses or silently
-// ignores in this combination (api/v2/validation/*.scala, and answers of 1.10.26). role is the
-// role of apps that don't set one.
-func validate(o object, role string, say func(path, format string, args ...any)) {
+// ignores in this combination. The rules whose messages quote no value are in rules.go.
+func (w *writer) validate() {
+	o, say := w.Def, w.Say
 	validateID(o, say)
-	image := member(o, "container", "docker")["image"] != nil
-	args, _ := o["args"].([]any)
-	switch {
-	case isPod(o):
-		validatePod(o, say)
-	case o["cmd"] != nil && len(args) > 0:
-		say("args", "can't be combined with cmd")
-	case o["cmd"] == "":
-		say("cmd", "must not be empty")
-	case o["cmd"] == nil && len(args) == 0 && !image:
-		say("", "needs something to run. Set command or image")
+	definition.Apply(sharedRules, o, say)
+	if isPod(o) {
+		w.validatePod()
+		definition.Apply(podRules, o, say)
+	} else {
+		definition.Apply(appRules, o, say)
+		definition.Apply(ineffective, o, w.Ignored)
+		validatePorts(o, say)
 	}
-	validateNetworks(o, say)
-	validatePorts(o, say)
-	validateChecks(o, say)
 	list, _ := o["constraints"].([]any)
 	for i, c := range list {
 		if why := constraint(c); why != "" {
 			say(fmt.Sprintf("constraints[%d]", i), "%s", why)
 		}
 	}
-	validateRoles(o, role, say)
-	validateStrategies(o, say)
-	env := variables(o)
-	for _, name := range slices.Sorted(maps.Keys(env)) {
-		if s, ok := env[name].(object); ok && member(o, "secrets")[fmt.Sprint(s["secret"])] == nil {
-			if !strings.HasPrefix(name, "containers.") {
-				name = "env." + name
-			}
-			say(name, "refers to the secret %q, which secrets doesn't have", s["secret"])
-		}
+	validateRoles(o, w.p.role(), say)
+	validateSecrets(o, say)
+	u := member(o, "unreachableStrategy")
+	if inactive := number(u["inactiveAfterSeconds"], 0); inactive > number(u["expungeAfterSeconds"], 0) {
+		say("unreachableStrategy", "needs expungeAfterSeconds of at least inactiveAfterSeconds, which is %v", inactive)
 	}
-	if id, _ := o["id"].(string); id != "" {
-		deps, _ := o["dependencies"].([]any)
-		if slices.ContainsFunc(deps, func(d any) bool { s, _ := d.(string); return absolute(s) == absolute(id) }) {
-			say("dependencies", "names the app itself")
+	for _, f := range features {
+		if f.needed(o) && !slices.Contains(strings.Split(w.p.Features, ","), f.name) {
+			say(f.field, "needs the feature %q, which %s doesn't enable. Add it to the flag enable_features",
+				f.name, w.p.Name)
 		}
 	}
 }
 
-func validateID(o object, say func(path, format string, args ...any)) {
+// features are those that a flag of Marathon must enable.
+var features = []struct {
+	name, field string
+	needed      func(def object) bool
+}{
+	{"gpu_resources", "gpus", func(def object) bool { return !isPod(def) && needs(def, "gpus") > 0 }},
+	{"secrets", "secrets", func(def object) bool { return size(def["secrets"]) > 0 }},
+	{"external_volumes", "container.volumes", hasExternal},
+}
+
+// secretUsers are the objects that may refer to a secret.
+var secretUsers = []string{"env{}", "container.volumes[]", "container.docker.pullConfig",
+	"volumes[]", "containers{}.env{}", "containers{}.image.pullConfig"}
+
+func validateSecrets(def object, say definition.Say) {
+	for _, pattern := range secretUsers {
+		definition.Each(def, pattern, func(path string, o object) {
+			if name, refers := o["secret"].(string); refers && member(def, "secrets")[name] == nil {
+				say(path, "refers to the secret %q, which secrets doesn't have", name)
+			}
+		})
+	}
+}
+
+func validateID(o object, say definition.Say) {
 	id, _ := o["id"].(string)
 	parts := strings.Split(strings.Trim(id, "/"), "/")
 	for _, p := range parts {
@@ -84,88 +100,40 @@ func validateID(o object, say func(path, format string, args ...any)) {
 	}
 }
 
-func validateNetworks(o object, say func(path, format string, args ...any)) {
-	nets := objects(o["networks"])
-	count := map[any]int{}
-	for i, n := range nets {
-		at, mode := fmt.Sprintf("networks[%d]", i), n["mode"]
-		if mode == nil {
-			mode = "container"
-		}
-		count[mode]++
-		name, _ := n["name"].(string)
-		switch {
-		case mode == "container" && name == "":
-			say(at, "needs name: the network to join")
-		case name != "" && !networkName.MatchString(name):
-			say(at, "has the name %q; it may have lower case letters, digits, - and _", name)
-		}
+// portsOf returns the ports of an app and the field that has them. It may be the default port.
+func portsOf(def object) (field string, ports []object) {
+	field, list := "portDefinitions", def["portDefinitions"]
+	if !hostNetwork(def) {
+		field, list = "container.portMappings", member(def, "container")["portMappings"]
 	}
-	if count["host"] > 0 && len(nets) > 1 || count["container/bridge"] > 0 && len(nets) > 1 {
-		say("networks", "can have the mode host or container/bridge only alone")
+	if list == nil && (hostNetwork(def) || def["container"] != nil) {
+		return field, []object{{"name": "default"}}
 	}
-	if c := member(o, "container"); count["container"] > 1 && c["type"] != "MESOS" && !isPod(o) {
-		say("networks", "can name one network only: containers of type DOCKER join no more")
-	}
-	if hostNetwork(o) && len(objects(member(o, "container")["portMappings"])) > 0 {
-		say("container.portMappings", "are silently ignored with host networking. Use portDefinitions, or set networks")
-	}
-	if !hostNetwork(o) && len(objects(o["portDefinitions"])) > 0 {
-		say("portDefinitions", "are silently ignored without host networking. Use container.portMappings")
-	}
+	return field, objects(list)
 }
 
-func validatePorts(o object, say func(path, format string, args ...any)) {
-	for path, list := range map[string]any{"portDefinitions": o["portDefinitions"], "container.portMappings": member(o, "container")["portMappings"]} {
-		ports, names := map[any]bool{}, map[any]bool{}
-		for _, p := range objects(list) {
-			port, name := p["port"], p["name"]
-			switch {
-			case port != nil && port != 0.0 && ports[port]:
-				say(path, "have the port %v twice", port)
-			case name != nil && names[name]:
-				say(path, "have the name %q twice", name)
-			case port == 0.0 && o["requirePorts"] == true:
-				say(path, "need fixed ports with requirePorts")
+func validatePorts(def object, say definition.Say) {
+	field, ports := portsOf(def)
+	if port := definition.Repeated(ports, "port"); port != nil {
+		say(field, "have the port %v twice", port)
+	}
+	if name := definition.Repeated(ports, "name"); name != nil {
+		say(field, "have the name %q twice", name)
+	}
+	for _, pattern := range []string{"healthChecks[]", "check.http", "check.tcp"} {
+		definition.Each(def, pattern, func(path string, h object) {
+			index, indexed := h["portIndex"].(float64)
+			if h["protocol"] != "COMMAND" && (indexed || h["port"] == nil) && int(index) >= len(ports) {
+				say(path, "checks port %d, counted from 0, and the app has %d", int(index), len(ports))
 			}
-			ports[port], names[name] = true, true
+		})
+	}
+	definition.Each(def, "readinessChecks[]", func(path string, r object) {
+		name := cmp.Or(r["portName"], "http-api")
+		if !slices.ContainsFunc(ports, func(p object) bool { return p["name"] == name }) {
+			say(path, "checks the port %q, which the app doesn't have. Set portName to the name of a port", name)
 		}
-	}
-}
-
-func validateChecks(o object, say func(path, format string, args ...any)) {
-	ports := 1 // the default one
-	if list, set := o["portDefinitions"].([]any); set {
-		ports = len(list)
-	}
-	if list, set := member(o, "container")["portMappings"].([]any); set && !hostNetwork(o) {
-		ports = len(list)
-	}
-	byMesos := 0
-	for i, h := range objects(o["healthChecks"]) {
-		at, protocol := fmt.Sprintf("healthChecks[%d]", i), fmt.Sprint(h["protocol"])
-		index, _ := h["portIndex"].(float64)
-		if protocol == "COMMAND" || strings.HasPrefix(protocol, "MESOS_") {
-			byMesos++
-		}
-		switch {
-		case protocol == "COMMAND" && h["command"] == nil:
-			say(at, "needs command")
-		case protocol != "COMMAND" && h["port"] == nil && int(index) >= ports:
-			say(at, "checks port %d, counted from 0, and the app has %d", int(index), ports)
-		case byMesos > 0 && i > 0:
-			say(at, "has no effect: beside a check by Mesos (COMMAND, MESOS_…) Marathon runs no other. Give the app one check")
-		}
-	}
-	for i, r := range objects(o["readinessChecks"]) {
-		interval, timeout := number(r["intervalSeconds"], 30), number(r["timeoutSeconds"], 10)
-		switch at := fmt.Sprintf("readinessChecks[%d]", i); {
-		case i > 0:
-			say(at, "can exist only once in an app")
-		case timeout >= interval:
-			say(at, "needs a timeoutSeconds below intervalSeconds")
-		}
-	}
+	})
 }
 
 // constraint says what is wrong with a constraint, "" for nothing.
@@ -176,7 +144,7 @@ func constraint(v any) string {
 		s, _ := x.(string)
 		c = append(c, s)
 	}
-	if len(c) < 2 || len(c) > 3 {
+	if len(c) < 2 || len(c) > 3 || c[0] == "" {
 		return "must have a field, an operator and, for most operators, a value"
 	}
 	value := append(c, "")[2]
@@ -185,13 +153,17 @@ func constraint(v any) string {
 		if len(c) == 3 {
 			return "has a value, and UNIQUE takes none"
 		}
-	case "CLUSTER", "IS":
+	case "CLUSTER":
+	case "IS":
+		if !mesosText.MatchString(value) {
+			return "needs a value of letters, digits and the signs _ / . - for IS. Use LIKE for other values"
+		}
 	case "GROUP_BY", "MAX_PER":
-		if _, err := strconv.Atoi(value); err != nil && (op == "MAX_PER" || value != "") {
+		if _, err := strconv.ParseInt(value, 10, 32); err != nil && (op == "MAX_PER" || len(c) == 3) {
 			return "needs a whole number for " + op + ", such as \"2\""
 		}
 	case "LIKE", "UNLIKE":
-		if value == "" || broken(value) {
+		if len(c) < 3 || broken(value) {
 			return "needs a regular expression for " + op
 		}
 	default:
@@ -205,10 +177,11 @@ func constraint(v any) string {
 func broken(text string) bool {
 	_, err := syntax.Parse(text, syntax.Perl)
 	var e *syntax.Error
-	return errors.As(err, &e) && slices.Contains([]syntax.ErrorCode{syntax.ErrMissingParen, syntax.ErrUnexpectedParen, syntax.ErrMissingBracket, syntax.ErrTrailingBackslash}, e.Code)
+	return errors.As(err, &e) && slices.Contains([]syntax.ErrorCode{syntax.ErrMissingParen, syntax.ErrUnexpectedParen,
+		syntax.ErrMissingBracket, syntax.ErrTrailingBackslash, syntax.ErrMissingRepeatArgument}, e.Code)
 }
 
-func validateRoles(o object, role string, say func(path, format string, args ...any)) {
+func validateRoles(o object, role string, say definition.Say) {
 	id, _ := o["id"].(string)
 	own, set := o["role"].(string)
 	top := topGroup(id)
@@ -226,32 +199,16 @@ func validateRoles(o object, role string, say func(path, format string, args ...
 	switch {
 	case given && len(accepted) == 0:
 		say("acceptedResourceRoles", "must not be empty")
-	case set || top == "":
+	case !set && top != "": // the group may enforce its role
+		if slices.ContainsFunc(accepted, func(r any) bool { return r != "*" && r != role && r != top }) {
+			say("acceptedResourceRoles", "can only have \"*\" and the app's role, %q or %q", role, top)
+		}
+	default:
 		if !set {
 			own = role
 		}
 		if slices.ContainsFunc(accepted, func(r any) bool { return r != "*" && r != own }) {
 			say("acceptedResourceRoles", "can only have \"*\" and the app's role, %q", own)
-		}
-	}
-}
-
-func validateStrategies(o object, say func(path, format string, args ...any)) {
-	if u := member(o, "unreachableStrategy"); u != nil {
-		inactive, _ := u["inactiveAfterSeconds"].(float64)
-		if expunge, _ := u["expungeAfterSeconds"].(float64); inactive > expunge {
-			say("unreachableStrategy", "needs expungeAfterSeconds of at least inactiveAfterSeconds, which is %v", inactive)
-		}
-	}
-	persistent, _ := volumesOf(o)
-	up := member(o, "upgradeStrategy")
-	if over, _ := up["maximumOverCapacity"].(float64); persistent && over != 0 {
-		say("upgradeStrategy", "needs maximumOverCapacity = 0 for an app with a persistent volume")
-	}
-	if member(o, "labels")["MARATHON_SINGLE_INSTANCE_APP"] == "true" {
-		n, _ := o["instances"].(float64)
-		if up["maximumOverCapacity"] != 0.0 || up["minimumHealthCapacity"] != 0.0 || n > 1 {
-			say("upgradeStrategy", "needs minimumHealthCapacity = 0 and maximumOverCapacity = 0, and instances at most 1, with the label MARATHON_SINGLE_INSTANCE_APP")
 		}
 	}
 }

@@ -1,0 +1,67 @@
+package definition
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// mistakes are the usual reasons why a file isn't JSON, by the text at the error.
+var mistakes = []struct {
+	at     *regexp.Regexp
+	remedy string
+}{
+	{regexp.MustCompile(`^(//|/\*|#)`), "JSON has no comments. Remove them"},
+	{regexp.MustCompile(`^(\{|[%$<])`), "If the file is a template, fill it in with templatefile"},
+	{regexp.MustCompile(`^['“”‘’]`), "JSON needs straight double quotes"},
+	{regexp.MustCompile(`^[\]}]`), "Check for a missing value, or a comma after the last item"},
+	{regexp.MustCompile(`^\x{a0}`), "This is a non-breaking space. Replace it with a plain one"},
+	{regexp.MustCompile(`^"`), "Check for a missing comma or colon"},
+	{regexp.MustCompile(`^[\r\n\t]`), `Write line breaks and tabs in strings as \n and \t`},
+}
+
+var (
+	yamlStart = regexp.MustCompile(`(?m)\A(\s*#.*\n)*\s*(---|(- )?\w+:(\s|$))`)
+	fileName  = regexp.MustCompile(`^\S+\.json$`)
+)
+
+// Parse reads the text of the attribute json. Its error completes a sentence that starts with "json".
+// It never quotes the text, which may hold passwords.
+func Parse(text string) (v any, err error) {
+	text = strings.TrimPrefix(text, "\ufeff")
+	var syntax *json.SyntaxError
+	switch err = json.Unmarshal([]byte(text), &v); {
+	case err == nil:
+		return v, nil
+	case strings.TrimSpace(text) == "":
+		return nil, errors.New("is empty")
+	case fileName.MatchString(text):
+		return nil, fmt.Errorf("needs the content of a file, not its name. Write file(%q)", text)
+	case yamlStart.MatchString(text):
+		return nil, errors.New("looks like YAML. Write jsonencode(yamldecode(file(\"…\")))")
+	case !errors.As(err, &syntax):
+		return nil, errors.New("has a number that is too large")
+	}
+	before := text[:min(max(int(syntax.Offset)-1, 0), len(text))]
+	rest, remedy := text[len(before):], "Correct the file"
+	for _, m := range mistakes {
+		if m.at.MatchString(rest) {
+			remedy = m.remedy
+		}
+	}
+	if json.Valid([]byte(before)) {
+		remedy = "Remove the text after the definition, or put several definitions into a list"
+	} else if incomplete(text) {
+		remedy = "The text ends too early. Check for a missing bracket or quote"
+	}
+	column := len([]rune(before[strings.LastIndexByte(before, '\n')+1:])) + 1
+	return nil, fmt.Errorf("isn't valid JSON at line %d, column %d. %s", strings.Count(before, "\n")+1, column, remedy)
+}
+
+// incomplete reports whether a text is the beginning of valid JSON.
+func incomplete(text string) bool {
+	var syntax *json.SyntaxError
+	return errors.As(json.Unmarshal([]byte(text+"\x00"), new(any)), &syntax) && int(syntax.Offset) > len(text)
+}

@@ -1,0 +1,69 @@
+package apps
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/definition"
+)
+
+// Accept implements app.Platform.
+func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
+	if p.Version.LessThan(oldest) {
+		return nil, diag.Errorf(s.Platform.At, "Marathon is too old for apps",
+			"Apps need Marathon 1.5 or later, and %s is %s. Upgrade it first.", p.Name, p.Version)
+	}
+	if ds := p.rejectsPod(s); ds != nil {
+		return nil, ds
+	}
+	w := &writer{definition.Writer{In: in, Kind: "app"}, s, p}
+	for _, step := range []func(){w.define, w.check, w.validate} {
+		if step(); w.Diags.HasErrors() {
+			return nil, w.Diags
+		}
+	}
+	a := App{Platform: p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: w.Hidden,
+		timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
+	a.agents, a.declared = agentsOf(in, s)
+	if ignoredResidency(w.Def, p.Version) {
+		w.Diags = append(w.Diags, diag.Warnf(in.Range, "Setting has no effect",
+			"Marathon %s silently ignores residency. Remove it, or set unreachableStrategy instead.", p.Version)...)
+	}
+	if other := p.seen.declare(a); other != "" {
+		w.Say("id", "is %s beside the app %s, and no app can have the name of a group. "+
+			"Use another name for one of them", a.id, other)
+	}
+	if other := p.seen.ring(a); other != "" && !w.Diags.HasErrors() {
+		w.Say("dependencies", "has %s, which depends on this app. Remove one of the two dependencies", other)
+	}
+	return a, w.Diags
+}
+
+func (w *writer) checker() definition.Checker {
+	return definition.Checker{Platform: "Marathon", Version: w.p.Version, Say: w.Say, Ignored: w.Ignored,
+		IgnoresIn: func(string) bool { return true }}
+}
+
+// check checks each field on its own, and then adds and removes what Marathon does.
+func (w *writer) check() {
+	if w.checker().Check(fieldsOf(w.Def), w.Def, ""); w.Diags.HasErrors() {
+		return
+	}
+	for _, n := range objects(w.Def["networks"]) {
+		if modeOf(n) == "container" && n["name"] == nil && w.p.DefaultNetwork != "" {
+			n["name"] = w.p.DefaultNetwork
+		}
+	}
+	for _, r := range dropped {
+		definition.Each(w.Def, r.At, func(path string, o object) {
+			if o[r.Field] != nil && r.Broken(o, w.Def) {
+				if delete(o, r.Field); r.Says != "" {
+					w.Ignored(strings.TrimPrefix(path+"."+r.Field, "."), "%s", r.Says)
+				}
+			}
+		})
+	}
+}
