@@ -23,9 +23,8 @@ import (
 // package manager writes it once it is installed.
 type PackageMeta struct {
 	Name, Version, Arch string
-	// Needs (Pre-Depends and Depends) and Provides are as in the control file of a .deb, "" for an
-	// .rpm.
-	Needs, Provides string
+	// Control is the text of the control file of a .deb, "" for an .rpm.
+	Control string
 	// Contents is the digest that steps.PackageFact.Contents has once this file is installed; ""
 	// if the file doesn't tell.
 	Contents string
@@ -120,22 +119,17 @@ func decompress(name string, r io.Reader) (io.Reader, error) {
 
 func readControl(r io.Reader) (PackageMeta, error) {
 	var m PackageMeta
+	var control strings.Builder
 	s := bufio.NewScanner(r)
 	s.Buffer(nil, 1<<20)
 	for s.Scan() {
+		control.WriteString(s.Text() + "\n")
 		key, val, ok := strings.Cut(s.Text(), ":")
 		if !ok {
 			continue
 		}
 		val = strings.TrimSpace(val)
 		switch strings.ToLower(key) {
-		case "pre-depends", "depends":
-			if m.Needs != "" {
-				val = m.Needs + ", " + val
-			}
-			m.Needs = val
-		case "provides":
-			m.Provides = val
 		case "package":
 			m.Name = val
 		case "version":
@@ -144,6 +138,7 @@ func readControl(r io.Reader) (PackageMeta, error) {
 			m.Arch = val
 		}
 	}
+	m.Control = control.String()
 	return m, s.Err()
 }
 

@@ -87,7 +87,8 @@ func TestReadDeb(t *testing.T) {
 		},
 	} {
 		m, err := ReadPackageFile(deb(t, member, compress))
-		if err != nil || m != (PackageMeta{Name: "mesos", Version: "1:1.11.0-2.0.1", Arch: "amd64"}) {
+		want := PackageMeta{Name: "mesos", Version: "1:1.11.0-2.0.1", Arch: "amd64", Control: m.Control}
+		if err != nil || m != want || !strings.Contains(m.Control, "Package: mesos") {
 			t.Errorf("%s: %+v, %v", member, m, err)
 		}
 	}

@@ -21,14 +21,14 @@ import (
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/bundle"
+	"github.com/clusterform/clusterform/steps/bundle/apt"
 )
 
 // Host is what must be known of a host.
 type Host struct {
 	System  steps.SystemFact
 	Entries []linux.AptEntry // the repositories that it has without the configuration
-	// Installed are the packages that it has; nil where that isn't known.
-	Installed []string
+	State   apt.State        // empty where it isn't known
 }
 
 // Options say what to collect.
@@ -41,6 +41,8 @@ type Options struct {
 	// Fresh answers a query as a freshly installed host would.
 	Fresh func(plan.Query) any
 	Say   func(string)
+	// Apt runs a shell script on a machine that has apt, such as one of these hosts.
+	Apt func(ctx context.Context, hosts []string, script string) (string, error)
 }
 
 // collector is one run of Content.

@@ -1,9 +1,11 @@
 package collect
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,11 +29,24 @@ func answer(q plan.Query) any {
 	return steps.FileFact{}
 }
 
+// shell runs scripts on this machine, which must have apt.
+func shell(t *testing.T) func(context.Context, []string, string) (string, error) {
+	if _, err := exec.LookPath("apt-get"); err != nil {
+		t.Skip(err)
+	}
+	return func(_ context.Context, _ []string, script string) (string, error) {
+		cmd := exec.Command("sh")
+		cmd.Stdin = strings.NewReader(script)
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+}
+
 func TestContent(t *testing.T) {
 	packages := ""
-	for _, p := range []string{"web 1.2-1 lib", "web 2.0-1 lib", "lib 1-1 ", "other 1-1 "} {
+	for _, p := range []string{"web 1.2-1 lib", "web 2.0-1 lib", "lib 1-1 ", "other 1-1 gone"} {
 		f := strings.Split(p, " ")
-		packages += fmt.Sprintf("Package: %s\nVersion: %s\nDepends: %s\nFilename: ./%s_%s.deb\n\n", f[0], f[1], f[2], f[0], f[1])
+		packages += fmt.Sprintf("Package: %s\nArchitecture: all\nVersion: %s\nDepends: %s\nFilename: ./%s_%s.deb\n\n", f[0], f[1], f[2], f[0], f[1])
 	}
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -56,6 +71,7 @@ func TestContent(t *testing.T) {
 	}{
 		"with its dependency":  {alone, linux.Package{Name: "web"}, "lib 1-1, web 2.0-1"},
 		"an older version":     {alone, linux.Package{Name: "web", Version: "~> 1.0"}, "lib 1-1, web 1.2-1"},
+		"no such dependency":   {alone, linux.Package{Name: "other"}, "Depends: gone but it is not installable"},
 		"no such package":      {alone, linux.Package{Name: "none"}, "The repositories for debian-12-amd64 have no package none."},
 		"no such version":      {alone, linux.Package{Name: "web", Version: "3.0"}, "have no version 3.0 of web, only 2.0-1, 1.2-1."},
 		"on a server nearby":   {debian, linux.Package{Name: "none"}, ""},
@@ -68,7 +84,7 @@ func TestContent(t *testing.T) {
 			}
 			defer m.Close()
 			at := diag.Range{File: "main.cf.hcl", Start: diag.Pos{Line: 7}}
-			items, ds := Content(t.Context(), Options{Maker: m, Hosts: map[string]Host{"h1": c.host}, Near: []string{"near.example"}, Fresh: answer, Say: func(string) {},
+			items, ds := Content(t.Context(), Options{Maker: m, Hosts: map[string]Host{"h1": c.host}, Near: []string{"near.example"}, Fresh: answer, Say: func(string) {}, Apt: shell(t),
 				Desired: &plan.Desired{Name: "test", Resources: []*plan.Resource{{Addr: "package.x", Lane: "h1", Source: at, Spec: c.spec}}}})
 			if ds.HasErrors() {
 				if c.want == "" || !strings.Contains(ds[0].Detail, c.want) || ds[0].Subject == nil || *ds[0].Subject != at {

@@ -14,11 +14,17 @@ import (
 	"github.com/clusterform/clusterform/steps/bundle/apt"
 )
 
+// install is an operation that installs packages, with its arguments for apt-get.
+type install struct {
+	need
+	args []string
+}
+
 // packages gets what is installed, with all dependencies.
 func (c *collector) packages(ctx context.Context, all []need) {
-	roots := map[*catalog][]*apt.Package{}
-	place := map[string]need{}
-	digests := map[string]string{} // of files on hosts, by host and path
+	installs := map[string][]install{} // by host
+	pins := map[string]string{}        // that the configuration declares, by host
+	digests := map[string]string{}     // of files on hosts, by host and path
 	for _, n := range all {
 		switch o := n.op.(type) {
 		case steps.Fetch:
@@ -27,59 +33,117 @@ func (c *collector) packages(ctx context.Context, all []need) {
 			if o.Upload != nil {
 				digests[n.Lane+o.Path] = c.put(n, o.Upload)
 			}
-		case steps.Install:
-			at := c.of[n.Lane]
-			if at == nil {
-				continue // told already
+			if apt.IsPreferences(o.Path) {
+				pins[n.Lane] += string(contentOf(o)) + "\n\n"
 			}
-			for _, spec := range o.Packages {
-				var p *apt.Package
-				if spec.File != "" {
-					p = c.fromFile(n, at, spec, digests[n.Lane+spec.File])
-				} else if p = at.Find(spec.Name, spec.Version); p == nil && !at.part {
-					c.unknown(n, at, spec)
-				}
-				if p != nil && !slices.Contains(roots[at], p) {
-					roots[at] = append(roots[at], p)
-					place[p.Name] = n
-				}
+		case steps.Install:
+			if args := c.arguments(n, o, digests); args != nil {
+				installs[n.Lane] = append(installs[n.Lane], install{n, args})
 			}
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.catalogs)) {
-		at := c.catalogs[key]
-		var installed []string
-		for _, host := range at.hosts {
-			installed = append(installed, c.Hosts[host].Installed...)
+		if at := c.catalogs[key]; !c.failed() {
+			c.fetch(ctx, at, c.resolve(ctx, at, installs, pins))
 		}
-		slices.Sort(installed)
-		list, unmet := at.Closure(roots[at], slices.Compact(installed))
-		for _, u := range unmet {
-			if at.part {
-				break // the other repositories may have it
-			}
-			c.fail(place[u.Package].at(), "Dependency can't be satisfied", "The package %s needs %s, which no repository has for %s. Declare the repository that has it.", u.Package, u.Needs, at.system)
-		}
-		each(ctx, list, func(p *apt.Package) {
-			if c.failed() {
-				return // a server that is down would be reported for each of its packages
-			}
-			sum, size, err := c.Maker.Get(ctx, p.URL, p.Digest)
-			if err != nil {
-				c.notDownloaded(ctx, place[p.Name].at(), p.URL, err)
-				return
-			}
-			c.add(bundle.Item{Kind: bundle.Package, Name: p.Name, Version: p.Version, System: at.system, URL: bundle.PlainURL(p.URL), Digest: sum, Size: size})
-		})
 	}
 }
 
-// at is the place of a need, the zero range for none.
-func (n need) at() diag.Range {
-	if n.Item == nil {
-		return diag.Range{}
+// arguments returns the packages of an operation that the bundle has to resolve.
+func (c *collector) arguments(n need, o steps.Install, digests map[string]string) (args []string) {
+	at := c.of[n.Lane]
+	if at == nil {
+		return nil // readRepositories has reported the host
 	}
-	return n.Source
+	for _, spec := range o.Packages {
+		arg := at.Find(spec.Name, spec.Version)
+		if spec.File != "" {
+			arg = c.fromFile(n, at, spec, digests[n.Lane+spec.File])
+		} else if arg == "" && !at.part {
+			c.unknown(n, at, spec)
+		}
+		if arg != "" {
+			args = append(args, arg)
+		}
+	}
+	return args
+}
+
+// resolve asks apt what the hosts of a catalog download, and returns it with a block that needs it.
+//
+// Each host has three kinds of requests. With all its packages at once, apt says whether they can be
+// installed. With each operation alone, it adds the alternatives that a host chooses before the later
+// operations have run. Without installed packages, it adds what a reinstalled host needs.
+func (c *collector) resolve(ctx context.Context, at *catalog, installs map[string][]install,
+	pins map[string]string) map[*apt.Package]diag.Range {
+	var requests []apt.Request
+	var places []diag.Range
+	ask := func(s apt.State, args []string, place diag.Range) int {
+		same := func(r apt.Request) bool { return r.State == s && slices.Equal(r.Install, args) }
+		if i := slices.IndexFunc(requests, same); i >= 0 {
+			return i
+		}
+		requests, places = append(requests, apt.Request{State: s, Install: args}), append(places, place)
+		return len(requests) - 1
+	}
+	asked := map[string][]int{} // by host: each operation alone, then all at once
+	for _, host := range at.hosts {
+		state, together := c.Hosts[host].State, []string{}
+		state.Preferences = pins[host] + state.Preferences
+		for _, one := range installs[host] {
+			together = append(together, one.args...)
+			asked[host] = append(asked[host], ask(state, one.args, one.Source))
+		}
+		if list := installs[host]; list != nil {
+			asked[host] = append(asked[host], ask(state, together, list[0].Source))
+			ask(apt.State{Preferences: state.Preferences}, together, list[0].Source)
+		}
+	}
+	if requests == nil {
+		return nil
+	}
+	answers, err := at.Resolve(requests, at.files, func(script string) (string, error) {
+		return c.Apt(ctx, at.hosts, script)
+	})
+	if err != nil {
+		if !c.stopped(ctx, err) {
+			c.fail(places[0], "Dependencies of packages are unknown",
+				"bundle asks apt which packages %s needs, but %s.", at.system, strings.TrimRight(err.Error(), "."))
+		}
+		return nil
+	}
+	for _, host := range at.hosts {
+		if list := asked[host]; list != nil && answers[list[len(list)-1]].Problem != "" {
+			i := list[slices.IndexFunc(list, func(i int) bool { return answers[i].Problem != "" })]
+			c.fail(places[i], "Dependency can't be satisfied", "apt can't install %s on %s:\n\n%s\n\n"+
+				"Declare the repository that has the missing packages, or other versions.",
+				strings.Join(requests[i].Install, ", "), at.system, answers[i].Problem)
+		}
+	}
+	needed := map[*apt.Package]diag.Range{}
+	for i, a := range slices.Backward(answers) {
+		for _, p := range a.Packages {
+			needed[p] = places[i]
+		}
+	}
+	return needed
+}
+
+// fetch downloads packages into the bundle.
+func (c *collector) fetch(ctx context.Context, at *catalog, needed map[*apt.Package]diag.Range) {
+	list := slices.SortedFunc(maps.Keys(needed), func(a, b *apt.Package) int { return strings.Compare(a.URL, b.URL) })
+	each(ctx, list, func(p *apt.Package) {
+		if c.failed() {
+			return // a server that is down would be reported for each of its packages
+		}
+		sum, size, err := c.Maker.Get(ctx, p.URL, p.Digest)
+		if err != nil {
+			c.notDownloaded(ctx, needed[p], p.URL, err)
+			return
+		}
+		c.add(bundle.Item{Kind: bundle.Package, Name: p.Name, Version: p.Version, System: at.system,
+			URL: bundle.PlainURL(p.URL), Digest: sum, Size: size})
+	})
 }
 
 // put adds a package file of this machine, and returns its digest; other files come with the
@@ -99,12 +163,12 @@ func (c *collector) put(n need, up *steps.Upload) string {
 	return up.Digest
 }
 
-// fromFile is a package that is installed from a file.
-func (c *collector) fromFile(n need, at *catalog, spec steps.PackageSpec, sum string) *apt.Package {
+// fromFile adds a package that is installed from a file, and returns it as an argument of apt-get.
+func (c *collector) fromFile(n need, at *catalog, spec steps.PackageSpec, sum string) string {
 	size, ok := c.Maker.Size(sum)
 	if !ok {
 		c.fail(n.Source, "Dependencies of a package are unknown", "The package %s comes from a file that is made on a host, so this machine can't read what it needs. Leave it out with -target or -limit.", spec.Name)
-		return nil
+		return ""
 	}
 	r, err := c.Maker.Open(sum)
 	var m linux.PackageMeta
@@ -114,10 +178,14 @@ func (c *collector) fromFile(n need, at *catalog, spec steps.PackageSpec, sum st
 	}
 	if err != nil {
 		c.fail(n.Source, "Package can't be read", "%s: %s.", spec.Name, err)
-		return nil
+		return ""
 	}
 	c.add(bundle.Item{Kind: bundle.Package, Name: m.Name, Version: m.Version, System: at.system, Digest: sum, Size: size})
-	return apt.Local(m.Name, m.Version, m.Needs, m.Provides)
+	p := apt.Local(m.Control)
+	if !slices.ContainsFunc(at.files, func(known *apt.Package) bool { return known.String() == p.String() }) {
+		at.files = append(at.files, p)
+	}
+	return p.String()
 }
 
 func (c *collector) unknown(n need, at *catalog, spec steps.PackageSpec) {

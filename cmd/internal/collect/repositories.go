@@ -24,6 +24,7 @@ type catalog struct {
 	part   bool // some repositories are left out
 	repos  []*repository
 	hosts  []string
+	files  []*apt.Package // that the hosts install from files
 }
 
 // virtual are the packages that provide a name, if no package has it.
@@ -105,7 +106,7 @@ func (c *collector) read(ctx context.Context, at *catalog) {
 	for _, r := range at.repos {
 		all = append(all, r.packages...)
 	}
-	at.Catalog = apt.NewCatalog(all)
+	at.Catalog = apt.NewCatalog(all, arch, at.part)
 }
 
 func (c *collector) unreadable(ctx context.Context, r *repository, at *catalog, err error) {
@@ -135,10 +136,7 @@ func (c *collector) repositories(ctx context.Context, h Host, ops []need) []*rep
 	for _, n := range ops {
 		switch o := n.op.(type) {
 		case steps.WriteFile:
-			text := o.Content
-			if o.Upload != nil && text == nil && strings.HasPrefix(o.Path, "/etc/apt/") {
-				text, _ = os.ReadFile(o.Upload.Local) // the configuration has read it
-			}
+			text := contentOf(o)
 			keys[o.Path] = text
 			add(linux.AptEntriesOf(o.Path, string(text)), n.Source)
 			if o.Secret.IsSet() {
@@ -155,6 +153,15 @@ func (c *collector) repositories(ctx context.Context, h Host, ops []need) []*rep
 		r.URI = withLogin(r.URI, logins)
 	}
 	return out
+}
+
+// contentOf returns the text of a file of apt that an operation writes.
+func contentOf(o steps.WriteFile) []byte {
+	if o.Upload != nil && o.Content == nil && strings.HasPrefix(o.Path, "/etc/apt/") {
+		text, _ := os.ReadFile(o.Upload.Local) // the configuration has read it
+		return text
+	}
+	return o.Content
 }
 
 // withLogin adds the login that apt would use to the URL of a repository.

@@ -51,7 +51,8 @@ func (s *Session) Bundle(ctx context.Context, o Bundling) ([]view.BundleItem, di
 	defer m.Close()
 	defer s.downloading(m)()
 	o.Plan.Allow, o.Plan.AllowUnreachable = plan.Dangers(), true
-	items, ds := collect.Content(ctx, collect.Options{Desired: s.config.Desired, Hosts: hosts, Plan: o.Plan, Maker: m, Near: o.Near, Fresh: onNewHost, Say: s.view.Say})
+	items, ds := collect.Content(ctx, collect.Options{Desired: s.config.Desired, Hosts: hosts, Plan: o.Plan, Maker: m,
+		Near: o.Near, Fresh: onNewHost, Say: s.view.Say, Apt: s.withApt})
 	if ds = Ended(ctx, ds); ds.HasErrors() {
 		return nil, ds
 	}

@@ -4,9 +4,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os/exec"
 	"path"
+	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/cmd/internal/collect"
 	"github.com/clusterform/clusterform/plan"
@@ -15,10 +18,32 @@ import (
 	"github.com/clusterform/clusterform/providers/distro"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/bundle/apt"
 )
 
-// installedPackages asks for the names of all packages on a host with apt.
-var installedPackages = steps.Output{Script: `dpkg-query -W -f '${Package}\n' 2>/dev/null || :`}
+// The two parts of a host's apt.State.
+var (
+	aptStatus      = steps.Output{Script: apt.StatusScript}
+	aptPreferences = steps.Output{Script: apt.PreferencesScript}
+)
+
+// withApt runs a script on this machine if it has apt, and otherwise on the first of these hosts.
+func (s *Session) withApt(ctx context.Context, hosts []string, script string) (string, error) {
+	if _, err := exec.LookPath("apt-get"); err == nil && runtime.GOOS == "linux" {
+		cmd := exec.CommandContext(ctx, "sh")
+		cmd.Stdin = strings.NewReader(script)
+		out, _ := cmd.CombinedOutput() // the output says what failed
+		return string(out), ctx.Err()
+	}
+	q := steps.Output{Script: script, Timeout: 10 * time.Minute}
+	facts, errs := s.read(ctx, map[string][]plan.Query{hosts[0]: {q}})
+	if len(errs) > 0 {
+		return "", fmt.Errorf("this machine doesn't have apt, and the host %s is unreachable. "+
+			"Run bundle on Debian or Ubuntu, for example in a container", hosts[0])
+	}
+	out, _ := q.In(facts[hosts[0]])
+	return string(out.Stdout) + string(out.Stderr), nil
+}
 
 // systems says what the hosts run: as given, or as they answer.
 func (s *Session) systems(ctx context.Context, o Bundling) (map[string]collect.Host, diag.List) {
@@ -42,7 +67,7 @@ func (s *Session) systems(ctx context.Context, o Bundling) (map[string]collect.H
 	asked := map[string][]plan.Query{}
 	for _, r := range planner.Selected(o.Plan, s.config.Desired) {
 		if _, known := out[r.Lane]; !known && s.config.Hosts[r.Lane] != nil {
-			asked[r.Lane] = []plan.Query{steps.System{}, steps.Sources(), installedPackages}
+			asked[r.Lane] = []plan.Query{steps.System{}, steps.Sources(), aptStatus, aptPreferences}
 		}
 	}
 	facts, errs := s.read(ctx, asked)
@@ -51,8 +76,10 @@ func (s *Session) systems(ctx context.Context, o Bundling) (map[string]collect.H
 	}
 	for name, f := range facts {
 		sys, _ := steps.System{}.In(f)
-		list, _ := installedPackages.In(f)
-		h := collect.Host{System: sys, Entries: linux.AptEntriesOn(f), Installed: strings.Fields(string(list.Stdout))}
+		status, _ := aptStatus.In(f)
+		pins, _ := aptPreferences.In(f)
+		h := collect.Host{System: sys, Entries: linux.AptEntriesOn(f),
+			State: apt.State{Status: string(status.Stdout), Preferences: string(pins.Stdout)}}
 		if row, ok := distro.Of(sys); ok {
 			h.Entries = withoutMirrors(h.Entries, linux.AptEntriesOf("/etc/apt/sources.list", row.Sources(sys.Arch)))
 		}

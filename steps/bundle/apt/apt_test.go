@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -47,65 +49,89 @@ func (s server) Open(sum string) (io.ReadCloser, error) {
 
 func (s server) Missing(err error) bool { return errors.Is(err, errMissing) }
 
-const listed = `Package: web
-Version: 2.0-1
-Architecture: amd64
-Pre-Depends: init (>= 1)
-Depends: libc (>= 2), mta | mail-agent, awk,
- tool:any
-Filename: pool/w/web_2.0-1_amd64.deb
-SHA256: aa
+// listed has a package on each line: name, version, and further fields after semicolons.
+var listed = stanzasOf(`web 2.0-1; Pre-Depends: init (>= 1); Depends: libc (>= 2), mta | mail-agent, awk,\n tool:any
+web 1.0-3
+init 1:0.5
+libc 2.1; Depends: base
+base 1; Depends: libc
+postfix 3; Provides: mail-agent
+gawk 5; Priority: optional; Provides: awk (= 5)
+mawk 1; Priority: required; Provides: awk
+libc-dev 2.1; Depends: libc (= 2.1)
+tool 1; Multi-Arch: allowed
+pinned 1; Depends: lib
+lib 1
+lib 2
+either 1; Depends: first | second
+first 1; Depends: gone
+second 1
+breaks 1; Breaks: old (<< 2)
+old 2`, "Filename: pool/NAME.deb")
 
-Package: web
-Version: 1.0-3
-Architecture: amd64
-Filename: pool/w/web_1.0-3_amd64.deb
+func stanzasOf(lines, field string) (out string) {
+	for line := range strings.Lines(lines) {
+		name, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
+		out += fmt.Sprintf("Package: %s\nArchitecture: amd64\n%s\nVersion: %s\n\n", name,
+			strings.ReplaceAll(field, "NAME", name), strings.NewReplacer("; ", "\n", `\n`, "\n").Replace(rest))
+	}
+	return out
+}
 
-Package: init
-Version: 1:0.5
-Filename: pool/i/init.deb
+func shell(script string) (string, error) {
+	cmd := exec.Command("sh")
+	cmd.Stdin = strings.NewReader(script)
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
 
-Package: libc
-Version: 2.1
-Depends: base
-Filename: pool/l/libc.deb
-
-Package: base
-Version: 1
-Depends: libc
-Filename: pool/b/base.deb
-
-Package: postfix
-Version: 3
-Provides: mail-agent
-Filename: pool/p/postfix.deb
-
-Package: gawk
-Version: 5
-Priority: optional
-Provides: awk (= 5)
-Filename: pool/g/gawk.deb
-
-Package: mawk
-Version: 1
-Priority: required
-Provides: awk
-Filename: pool/m/mawk.deb
-
-Package: libc-dev
-Version: 2.1
-Depends: libc (= 2.1)
-Filename: pool/l/libc-dev.deb
-
-Package: other
-Version: 1
-Depends: libc (>= 1)
-Filename: pool/o/other.deb
-
-Package: tool
-Version: 1
-Filename: pool/t/tool.deb
-`
+func TestResolve(t *testing.T) {
+	if _, err := exec.LookPath("apt-get"); err != nil {
+		t.Skip(err)
+	}
+	s := server{"http://my_mirror:81/debian/dists/stable/InRelease": "Origin: Test\nSHA256:\n " + digest(listed) +
+		" 1 main/binary-amd64/Packages\n", "http://my_mirror:81/debian/dists/stable/main/binary-amd64/Packages": listed}
+	r := Repository{URI: "http://my_mirror:81/debian", Suite: "stable", Components: []string{"main"}, Trusted: true}
+	_, list, err := r.Read(t.Context(), s, "amd64")
+	if err != nil {
+		t.Fatal(err)
+	}
+	has := func(lines string) State { return State{Status: stanzasOf(lines, "Status: install ok installed")} }
+	pin := func(name, by string, priority int) State {
+		return State{Preferences: fmt.Sprintf("Package: %s\nPin: %s\nPin-Priority: %d\n", name, by, priority)}
+	}
+	own := Local("Package: own\nVersion: 1\nArchitecture: all\nDepends: tool, elsewhere (>= 2)\n")
+	for _, c := range []struct {
+		state         State
+		partial       bool
+		install, want string
+	}{
+		{State{}, false, "web", "base=1 init=1:0.5 libc=2.1 mawk=1 postfix=3 tool=1 web=2.0-1"},
+		{has("libc 2.0\nlibc-dev 2.0; Depends: libc (= 2.0)"), false, "libc", "base=1 libc-dev=2.1 libc=2.1"},
+		{State{}, false, "pinned", "lib=2 pinned=1"},
+		{pin("lib", "version 1", 1001), false, "pinned", "lib=1 pinned=1"},
+		{pin("lib", "release o=Test,c=main", -1), false, "pinned", "Depends: lib but it is not installable"},
+		{pin("lib", "origin my_mirror", -1), false, "pinned", "Depends: lib but it is not installable"},
+		{State{}, false, "either", "either=1 second=1"},
+		{has("old 1"), false, "breaks", "breaks=1 old=2"},
+		{State{}, false, "own=1", "Depends: elsewhere (>= 2) but it is not installable"},
+		{State{}, true, "own=1", "tool=1"},
+	} {
+		request := Request{c.state, []string{c.install}}
+		answers, err := NewCatalog(list, "amd64", c.partial).Resolve([]Request{request}, []*Package{own}, shell)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, p := range answers[0].Packages {
+			got = append(got, p.String())
+		}
+		slices.Sort(got)
+		if strings.Join(got, " ") != c.want && !strings.Contains(answers[0].Problem, c.want) {
+			t.Errorf("%+v: got %s%s", c, got, answers[0].Problem)
+		}
+	}
+}
 
 // signed signs a release file that names a list.
 func signed(t *testing.T, e *openpgp.Entity, list string) string {
@@ -150,26 +176,15 @@ func TestRepository(t *testing.T) {
 		t.Errorf("files: %+v", files)
 	}
 
-	c := NewCatalog(list)
+	c := NewCatalog(list, "amd64", false)
 	if v := fmt.Sprint(c.Versions("web")); v != "[2.0-1 1.0-3]" {
 		t.Errorf("versions: %s", v)
 	}
-	if p := c.Find("web", "1.0"); p == nil || p.Version != "1.0-3" {
-		t.Errorf("version 1.0 is %+v", p)
+	if got := c.Find("web", "1.0"); got != "web=1.0-3" {
+		t.Errorf("version 1.0 is %s", got)
 	}
-	all, unmet := c.Closure([]*Package{c.Find("web", ""), Local("own", "1", "missing (>= 2), tool (>> 0.9)", "")}, []string{"libc-dev", "other"})
-	var names []string
-	for _, p := range all {
-		names = append(names, p.Name)
-	}
-	if got := strings.Join(names, " "); got != "web init libc postfix mawk tool libc-dev base" {
-		t.Errorf("needed are %s", got)
-	}
-	if all[0].URL != "http://x/debian/pool/w/web_2.0-1_amd64.deb" {
-		t.Errorf("it is at %s", all[0].URL)
-	}
-	if len(unmet) != 1 || unmet[0].Package != "own" || !strings.Contains(unmet[0].Needs, "missing") {
-		t.Errorf("unmet: %+v", unmet)
+	if list[0].URL != "http://x/debian/pool/web.deb" {
+		t.Errorf("it is at %s", list[0].URL)
 	}
 
 	r.Key = key(other)

@@ -1,20 +1,21 @@
-// Package apt reads repositories of Debian packages, on any machine: which files a host downloads
-// to know their packages, and which packages an installation needs.
+// Package apt reads repositories of Debian packages: which files a host downloads to know their
+// packages, and which packages an installation needs. apt itself answers the second question.
 //
-// It doesn't need apt. Hosts verify signatures themselves when they install something; here they
-// are verified where a repository comes with its key. Start reading at Repository.Read, then
-// Catalog.Closure.
+// Hosts verify signatures themselves when they install something; here they are verified where a
+// repository comes with its key. Start reading at Repository.Read, then Catalog.Resolve.
 package apt
 
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/bzip2"
 	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"path"
 	"slices"
 	"strconv"
@@ -77,6 +78,10 @@ func (r Repository) Read(ctx context.Context, s Store, arch string) ([]File, []*
 			}
 		}
 	}
+	host := "unknown"
+	if u, err := url.Parse(r.URI); err == nil && !strings.Contains(u.Hostname(), ":") {
+		host = cmp.Or(u.Hostname(), host)
+	}
 	var out []*Package
 	for _, dir := range dirs {
 		f, err := release.packages(ctx, s, base, dir)
@@ -87,17 +92,18 @@ func (r Repository) Read(ctx context.Context, s Store, arch string) ([]File, []*
 			continue // a component without packages for this architecture
 		}
 		files = append(files, f)
-		list, err := r.list(s, f, release)
+		component, _, _ := strings.Cut(dir, "/binary-")
+		packages, err := r.packages(s, f, &list{host, cmp.Or(component, "flat"), release.fields})
 		if err != nil {
 			return nil, nil, err
 		}
-		out = append(out, list...)
+		out = append(out, packages...)
 	}
 	return files, out, nil
 }
 
-// list reads the packages in a file.
-func (r Repository) list(s Store, f File, release release) ([]*Package, error) {
+// packages reads the packages in a file.
+func (r Repository) packages(s Store, f File, of *list) ([]*Package, error) {
 	in, err := s.Open(f.Digest)
 	if err != nil {
 		return nil, err
@@ -110,11 +116,11 @@ func (r Repository) list(s Store, f File, release release) ([]*Package, error) {
 	var out []*Package
 	err = stanzas(plain, func(fields map[string]string) {
 		p := packageOf(fields)
-		if p.Name == "" || p.File == "" {
+		if p.Name == "" || fields["filename"] == "" {
 			return
 		}
-		p.URL = strings.TrimSuffix(r.URI, "/") + "/" + strings.TrimPrefix(p.File, "./")
-		p.Reluctant = release.fields["notautomatic"] == "yes"
+		p.URL = strings.TrimSuffix(r.URI, "/") + "/" + strings.TrimPrefix(fields["filename"], "./")
+		p.list = of
 		out = append(out, p)
 	})
 	if err != nil {
@@ -308,6 +314,11 @@ func stanzas(r io.Reader, f func(map[string]string)) error {
 }
 
 // wanted are the fields that are kept.
-var wanted = map[string]bool{"package": true, "version": true, "architecture": true, "depends": true, "pre-depends": true, "provides": true,
-	"filename": true, "size": true, "sha256": true, "priority": true, "source": true, "essential": true,
-	"notautomatic": true, "architectures": true, "acquire-by-hash": true, "no-support-for-architecture-all": true}
+var wanted = func() map[string]bool {
+	set := map[string]bool{}
+	for _, name := range slices.Concat(relationFields, releaseFields, []string{"package", "filename", "size", "sha256",
+		"architectures", "acquire-by-hash", "no-support-for-architecture-all"}) {
+		set[name] = true
+	}
+	return set
+}()
