@@ -36,6 +36,7 @@ var layers = []struct {
 	{"plan/apply", 26},
 	{"plan/planner", 24},
 	{"plan/fleet", 22},
+	{"plan/depend", 21},
 	{"plan/ledger", 21},
 	{"plan/planfile", 21},
 	{"plan", 20},

@@ -435,6 +435,10 @@ func TestLostMeanwhile(t *testing.T) {
 			if ds.HasErrors() != c.stop || c.stop && (ds[0].Kind != diag.Refused || !strings.Contains(ds[0].Detail, "m5 no longer serves, so 4 of 5 serve")) {
 				t.Errorf("%+v: %v", c, ds)
 			}
+			// Settled ledgers would forget the hosts that have yet to leave.
+			if l, _ := ledger.Parse(w.lanes["m1"].ledger); l.Unsettled != c.stop {
+				t.Errorf("%+v: the ledger is unsettled: %v", c, l.Unsettled)
+			}
 		})
 	}
 }

@@ -2,6 +2,7 @@
 // options. Start reading at Resource. The packages below it do the work:
 //
 //	fleet     reads all lanes
+//	depend    is the graph of resources
 //	planner   compares, orders and proves
 //	rollout   schedules the members of groups, for the proof and for the run
 //	planfile  is a plan as data, shown or saved
@@ -223,6 +224,10 @@ type Resource struct {
 	// Group is the name of the Group whose rules bound the disruption this
 	// resource causes; empty for none.
 	Group string
+	// OtherGroups are further groups whose members on the lane go down when it changes: a host can
+	// be in two quorums. The change then obeys the rules of all of them, and their gates follow it.
+	// Only the member of Group is restored after a failure.
+	OtherGroups []string
 	// Gate marks a resource that changes nothing: its operations only wait,
 	// and run only when a trigger changed.
 	Gate bool
@@ -245,6 +250,14 @@ type Resource struct {
 	IgnoreChanges []string
 	// Baseline is the digest of a difference that is left alone, "" for none; see the type.
 	Baseline string
+}
+
+// Groups returns Group and OtherGroups.
+func (r *Resource) Groups() []string {
+	if r.Group == "" {
+		return nil
+	}
+	return append([]string{r.Group}, r.OtherGroups...)
 }
 
 // Where names the lane in a sentence: "host m1", "builder.ci".

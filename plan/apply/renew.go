@@ -85,7 +85,7 @@ func (w *walker) queriesOf(b *rollout.Batch) map[string][]plan.Query {
 			continue
 		}
 		out[it.Lane] = append(out[it.Lane], it.Spec.Queries()...)
-		for _, r := range w.p.Rules(w.p.Node(n).Group).Shared {
+		for _, r := range w.p.Shared(w.p.Node(n)) {
 			if lane := r.FirstLane(w.answers); lane != "" {
 				out[lane] = append(out[lane], r.Spec.Queries()...)
 			}
@@ -144,7 +144,7 @@ func (w *walker) silenced(r *renewal) bool {
 		if !w.p.Node(n).Renews() { // an item on the member's lane that doesn't disturb it
 			continue
 		}
-		for _, x := range w.p.Rules(w.p.Node(n).Group).Shared {
+		for _, x := range w.p.Shared(w.p.Node(n)) {
 			lane := x.FirstLane(w.answers)
 			if r.errs[lane] == nil {
 				continue

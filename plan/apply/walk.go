@@ -394,7 +394,7 @@ func (w *walker) progressed(b *rollout.Batch, p plan.Progress) {
 func (w *walker) flush(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 20*time.Second)
 	defer cancel()
-	settled := w.res.Failed == 0 && w.s.Remaining() == 0
+	settled := w.res.Failed+w.res.Skipped+w.s.Remaining() == 0
 	gone, stays := map[string]*book{}, map[string]*book{}
 	for lane, b := range w.books {
 		if b.gone {

@@ -129,8 +129,8 @@ func (r *State) unindexed(d *plan.Desired) diag.List {
 func withGroups(d *plan.Desired, kept []*plan.Resource) []*plan.Resource {
 	touched := map[string]bool{}
 	for _, r := range kept {
-		if r.Group != "" {
-			touched[r.Group] = true
+		for _, name := range r.Groups() {
+			touched[name] = true
 		}
 	}
 	out := slices.Clone(kept)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/graph"
 )
@@ -14,7 +15,7 @@ import (
 // planDestroy turns every declared resource into its removal, in the reverse
 // order of how they are made; what only the ledger knows comes first.
 func (p *Plan) planDestroy(ctx context.Context, kept []*plan.Resource, orphans []*Item) diag.List {
-	forward := newIndex(kept)
+	forward := depend.New(kept)
 	n := len(kept)
 	items := make([]*Item, 0, n+len(orphans))
 	rs := make([]*plan.Resource, 0, n+len(orphans))
@@ -45,14 +46,14 @@ func (p *Plan) planDestroy(ctx context.Context, kept []*plan.Resource, orphans [
 	for _, it := range orphans {
 		items, rs = append(items, it), append(rs, it.Resource)
 	}
-	p.ix = &index{resources: rs, node: map[string]int32{}, g: reversedWith(forward, orphans, n)}
-	p.ix.names = make([]string, p.ix.g.Len())
+	p.ix = &depend.Graph{Resources: rs, Node: map[string]int32{}, Edges: reversedWith(forward, orphans, n)}
+	p.ix.Names = make([]string, p.ix.Edges.Len())
 	for i, r := range rs {
-		p.ix.node[r.Key()], p.ix.names[i] = int32(i), r.Key()
+		p.ix.Node[r.Key()], p.ix.Names[i] = int32(i), r.Key()
 	}
 	p.item = items
 	ds := append(p.parts(kept), p.readFor(ctx, items[:n])...)
-	order, ok := p.ix.g.Topo()
+	order, ok := p.ix.Edges.Topo()
 	if !ok {
 		panic("plan: destroy made a cycle")
 	}
@@ -113,16 +114,16 @@ func (nothing) Diff(plan.Input) plan.Change { return plan.NoChange() }
 // reversedWith reverses the graph of n declared resources and inserts the orphans' nodes where
 // their items are: after the resources, before the barriers. Within a lane, orphans keep their
 // own order.
-func reversedWith(forward *index, orphans []*Item, n int) *graph.Graph {
-	g := graph.New(forward.g.Len() + len(orphans))
+func reversedWith(forward *depend.Graph, orphans []*Item, n int) *graph.Graph {
+	g := graph.New(forward.Edges.Len() + len(orphans))
 	at := func(node int) int {
 		if node >= n {
 			return node + len(orphans)
 		}
 		return node
 	}
-	for a := range forward.g.Len() {
-		for _, b := range forward.g.Next(a) {
+	for a := range forward.Edges.Len() {
+		for _, b := range forward.Edges.Next(a) {
 			g.Edge(at(int(b)), at(a))
 		}
 	}

@@ -26,13 +26,16 @@ type member struct {
 	stays bool  // some of its resources are still declared
 	away  bool  // it is no member any more, and was not reached
 	lost  bool  // it was not reached
+	// shared: a change takes it down together with members of other groups.
+	shared bool
 }
 
 // rollouts orders the members of every group into batches, ties the batches
 // together in the graph, and simulates the whole run.
 func (p *Plan) rollouts() diag.List {
 	var ds diag.List
-	groups := p.groupMembers()
+	groups, order := p.groupMembers(), hostOrder{}
+	p.freeGates()
 	p.rows = make([]rollout.Item, len(p.item))
 	for n, it := range p.item {
 		p.rows[n] = it.Row()
@@ -47,22 +50,23 @@ func (p *Plan) rollouts() diag.List {
 				}
 			}
 		}
+		order.impose(ms, d.Batches)
 		turn, more := ms.turn(d)
 		ds = append(ds, more...)
 		if !p.Options.Destroy {
 			turn.Apps, ds = d.Apps, append(ds, d.Problems...)
 		}
 		p.groups = append(p.groups, turn)
-		turn.Tie(p.ix.g, p.rows, func(name string) int { return int(p.ix.barrier(name)) })
+		turn.Tie(p.ix.Edges, p.rows, func(name string) int { return int(p.ix.Barrier(name)) })
 	}
 	if ds.HasErrors() {
 		return ds
 	}
-	if c := p.ix.cycle(); c != nil {
+	if c := p.ix.Cycle(); c != nil {
 		return append(ds, c...)
 	}
 	var refused diag.List
-	p.Timeline, p.Groups, refused = rollout.Simulate(p.ix.g, p.rows, p.groups)
+	p.Timeline, p.Groups, refused = rollout.Simulate(p.ix.Edges, p.rows, p.groups)
 	return append(ds, refused...)
 }
 
@@ -76,6 +80,16 @@ func (p *Plan) Rules(name string) *plan.Group {
 	return nil
 }
 
+// Shared returns the Shared resources of an item's groups.
+func (p *Plan) Shared(it *Item) (out []*plan.Resource) {
+	for _, name := range it.Groups() {
+		if g := p.Rules(name); g != nil {
+			out = append(out, g.Shared...)
+		}
+	}
+	return out
+}
+
 // groupMembers returns the members of every group, by its name.
 func (p *Plan) groupMembers() map[string]*members {
 	groups := map[string]*members{}
@@ -83,22 +97,10 @@ func (p *Plan) groupMembers() map[string]*members {
 		groups[g.Name] = &members{Group: g, lane: map[string]*member{}}
 	}
 	for n, it := range p.item {
-		ms := groups[it.Group]
-		if ms == nil {
-			continue
-		}
-		m := ms.lane[it.Lane]
-		if m == nil {
-			m = ms.add(plan.Member{Lane: it.Lane, Facts: p.Read.Facts[it.Lane]})
-		}
-		m.stays = m.stays || !it.Removal
-		if it.Change.IsChange() {
-			m.Changing, m.Specs = true, append(m.Specs, it.Spec)
-			m.Disruptive = m.Disruptive || it.Change.Risk.Level >= plan.Restart
-			m.Moves = m.Moves || it.Change.Risk.Tasks > 0
-		}
-		if it.Change.IsChange() || it.Change.Action == plan.Wait {
-			m.nodes = append(m.nodes, n)
+		for _, name := range it.Groups() {
+			if ms := groups[name]; ms != nil {
+				ms.take(n, it, p.Read.Facts[it.Lane])
+			}
 		}
 	}
 	// Members that -limit or -target left out still count.
@@ -117,6 +119,24 @@ func (p *Plan) groupMembers() map[string]*members {
 		}
 	}
 	return groups
+}
+
+// take adds the item of a node to its member.
+func (ms *members) take(n int, it *Item, facts plan.Facts) {
+	m := ms.lane[it.Lane]
+	if m == nil {
+		m = ms.add(plan.Member{Lane: it.Lane, Facts: facts})
+	}
+	m.stays = m.stays || !it.Removal
+	if it.Change.IsChange() {
+		m.Changing, m.Specs = true, append(m.Specs, it.Spec)
+		m.Disruptive = m.Disruptive || it.Change.Risk.Level >= plan.Restart
+		m.Moves = m.Moves || it.Change.Risk.Tasks > 0
+		m.shared = m.shared || len(it.OtherGroups) > 0
+	}
+	if it.Change.IsChange() || it.Change.Action == plan.Wait {
+		m.nodes = append(m.nodes, n)
+	}
 }
 
 func (ms *members) add(m plan.Member) *member {
@@ -199,7 +219,9 @@ func (ms *members) turn(d plan.Decision) (*rollout.Group, diag.List) {
 // disturbed returns the groups whose members the items of the plan disturb.
 func (p *Plan) disturbed() []*plan.Group {
 	return slices.DeleteFunc(slices.Clone(p.Desired.Groups), func(g *plan.Group) bool {
-		return !slices.ContainsFunc(p.Items, func(it *Item) bool { return it.Group == g.Name && it.Disturbs() })
+		return !slices.ContainsFunc(p.Items, func(it *Item) bool {
+			return it.Disturbs() && slices.Contains(it.Groups(), g.Name)
+		})
 	})
 }
 

@@ -87,7 +87,7 @@ func (it *Item) Disturbs() bool {
 // Row is what the schedule of a rollout must know of an item.
 func (it *Item) Row() rollout.Item {
 	c := it.Change
-	row := rollout.Item{Lane: it.Lane, Group: it.Group, Todo: c.IsChange() || c.Action == plan.Wait, Preinstall: it.Preinstall && c.Action == plan.Create,
+	row := rollout.Item{Lane: it.Lane, Groups: it.Groups(), Todo: c.IsChange() || c.Action == plan.Wait, Preinstall: it.Preinstall && c.Action == plan.Create,
 		Gate: it.Gate, Return: it.Return, Removal: it.Removal, Disturbs: c.Risk.Level >= plan.Restart}
 	row.Heavy, row.Joint = heavy(c.Ops)
 	switch c.Risk.Level {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -19,7 +20,7 @@ func (p *Plan) provePasses(ctx context.Context, later []plan.Pass) diag.List {
 	var ds diag.List
 	said := map[string]bool{}
 	for _, pass := range later {
-		rs, _ := selected(p.Options, plan.AssignReachableLanes(pass.Resources, p.Read.Planned))
+		rs, _ := depend.Select(p.Options, plan.AssignReachableLanes(pass.Resources, p.Read.Planned))
 		ds = append(ds, p.Read.ReadMore(ctx, rs)...)
 		now := *p.Desired
 		now.Resources, now.Groups = pass.Resources, pass.Groups

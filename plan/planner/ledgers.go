@@ -112,7 +112,7 @@ func (p *Plan) stillPending(owed map[string][]string) map[string][]string {
 		return out
 	}
 	maps.DeleteFunc(out, func(key string, _ []string) bool {
-		if n, planned := p.ix.node[key]; planned && int(n) < len(p.item) {
+		if n, planned := p.ix.Node[key]; planned && int(n) < len(p.item) {
 			return p.item[n].Change.Action == plan.None
 		}
 		return !slices.ContainsFunc(p.Desired.Resources, func(r *plan.Resource) bool { return r.Key() == key })

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/fleet"
 	"github.com/clusterform/clusterform/plan/ledger"
@@ -46,7 +47,7 @@ type Plan struct {
 
 	declared *plan.Desired    // as declared
 	forgets  bool             // hosts are forgotten
-	ix       *index           // over the resources of Items, with the edges of the rollouts
+	ix       *depend.Graph    // over the resources of Items, with the edges of the rollouts
 	item     []*Item          // by node of ix
 	stay     map[string]bool  // groups that nobody leaves in this pass
 	waits    map[string]bool  // lanes with removals that wait for a later plan
@@ -69,12 +70,12 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		Unreachable: map[string]string{}, Read: fleet.Empty(nil),
 		stay: map[string]bool{}, waits: map[string]bool{}}
 	ds := append(diag.List(nil), d.Checks...)
-	kept, unknown := selected(o, d.Resources)
+	kept, unknown := depend.Select(o, d.Resources)
 	if len(unknown) > 0 {
 		return p, append(ds, diag.Diagnostic{Summary: "Nothing matches a target or limit",
 			Detail: fmt.Sprintf("No resource has this address and no host has this name: %s. plan -expand lists all addresses.", strings.Join(unknown, ", "))})
 	}
-	if c := newIndex(kept).cycle(); c != nil {
+	if c := depend.New(kept).Cycle(); c != nil {
 		return p, append(ds, c...)
 	}
 	var rds diag.List
@@ -151,19 +152,19 @@ func (p *Plan) prove() diag.List {
 func (p *Plan) planApply(kept []*plan.Resource, orphans []*Item) {
 	p.Items = nil
 	all := make([]*plan.Resource, 0, len(kept)+len(orphans))
-	all = append(all, kept...)
+	all = append(all, gateOtherGroups(kept)...)
 	for _, it := range orphans {
 		all = append(all, it.Resource)
 	}
-	p.ix = newIndex(all)
-	order, ok := p.ix.g.Topo()
+	p.ix = depend.New(all)
+	order, ok := p.ix.Edges.Topo()
 	if !ok {
 		panic("plan: removals made a cycle")
 	}
 	p.item = make([]*Item, len(all))
 	// changed marks everything that changes, intended what changes because of the configuration
 	// rather than drift.
-	changed, intended := make([]bool, p.ix.g.Len()), make([]bool, p.ix.g.Len())
+	changed, intended := make([]bool, p.ix.Edges.Len()), make([]bool, p.ix.Edges.Len())
 	among := func(set []bool) func(int32, bool) bool {
 		return func(node int32, known bool) bool { return known && set[node] }
 	}
@@ -184,7 +185,7 @@ func (p *Plan) planApply(kept []*plan.Resource, orphans []*Item) {
 		p.Items = append(p.Items, it)
 		if it.Change.IsChange() && (!it.Removal || len(it.Change.Ops) > 0) {
 			changed[n], intended[n] = true, !it.Drift
-			for _, m := range p.ix.g.Next(n) {
+			for _, m := range p.ix.Edges.Next(n) {
 				if int(m) >= len(all) {
 					changed[m], intended[m] = true, intended[m] || !it.Drift
 				}
@@ -217,14 +218,14 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 	defer func() { it.reacts = len(in.Changed) > 0 }()
 	late := p.late(it)
 	for _, t := range it.Triggers {
-		if changed(p.ix.at(t)) {
+		if changed(p.ix.At(t)) {
 			in.Changed = append(in.Changed, t)
 		} else if slices.Contains(late, t) {
 			in.Changed, in.Late = append(in.Changed, t), append(in.Late, t)
 		}
 	}
 	for _, n := range it.Needs {
-		if changed(p.ix.need(it.Resource, n)) {
+		if changed(p.ix.Need(it.Resource, n)) {
 			in.Earlier = append(in.Earlier, n)
 		}
 	}
@@ -238,7 +239,7 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 	if !it.New && !it.Removal && it.Change.IsChange() && it.Change.Action != plan.Forget {
 		it.digest = l.Digest(it.Spec)
 		it.Drift = !it.Entry.Applying && it.Entry.Digest != "" && it.Entry.Digest == it.digest
-		if it.Drift && (len(in.Late) > 0 || slices.ContainsFunc(in.Changed, func(t string) bool { return intended(p.ix.at(t)) })) {
+		if it.Drift && (len(in.Late) > 0 || slices.ContainsFunc(in.Changed, func(t string) bool { return intended(p.ix.At(t)) })) {
 			// It follows an intended change; did it drift by itself, too?
 			in.Changed, in.Late = nil, nil
 			it.Drift = it.Compare(in).IsChange()
@@ -280,7 +281,7 @@ func (p *Plan) Again(ctx context.Context, lanes plan.Lanes) (*Plan, diag.List) {
 }
 
 // Schedule begins a run of the plan, in the order that was proved.
-func (p *Plan) Schedule() *rollout.Schedule { return rollout.NewSchedule(p.ix.g, p.rows, p.groups) }
+func (p *Plan) Schedule() *rollout.Schedule { return rollout.NewSchedule(p.ix.Edges, p.rows, p.groups) }
 
 // Node returns the item of a node of the schedule.
 func (p *Plan) Node(n int) *Item { return p.item[n] }

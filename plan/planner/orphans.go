@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/ledger"
 )
@@ -36,7 +37,7 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 		}
 	}
 	elsewhere := p.shared()
-	limit := limits(p.Options)
+	limit := depend.LimitOf(p.Options)
 	var at map[string]places
 	var out []*Item
 	for _, lane := range p.Read.Lanes {
@@ -48,7 +49,7 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 		sort.SliceStable(addrs, func(i, j int) bool { return l.Owned[addrs[i]].Order > l.Owned[addrs[j]].Order })
 		for _, a := range addrs {
 			e := l.Owned[a]
-			if declared[claimKey{lane, e.Kind, e.ID}] || !limit.has(lane, e.Claim) {
+			if declared[claimKey{lane, e.Kind, e.ID}] || !limit.Has(lane, e.Claim) {
 				continue
 			}
 			if p.stay[e.Group] {
@@ -181,19 +182,11 @@ func protects(d *plan.Desired, a plan.Addr) *plan.Protected {
 	now, _, _ := strings.Cut(string(a), ledger.WasSuffix)
 	block := plan.Addr(plan.WithoutKeys(plan.Addr(now).Parts()))
 	for i := range d.Protected {
-		if covers(string(d.Protected[i].Addr), block) {
+		if depend.Covers(string(d.Protected[i].Addr), block) {
 			return &d.Protected[i]
 		}
 	}
 	return nil
-}
-
-// hostOf returns the host that a shared object belongs to, "" for none: "host" in its Data.
-func hostOf(c plan.Claim) string {
-	if !c.Shared {
-		return ""
-	}
-	return c.Data["host"]
 }
 
 // gone adds the resources that clean up after forgotten hosts.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/fleet"
 	"github.com/clusterform/clusterform/plan/planfile"
@@ -63,7 +64,7 @@ func (p *Plan) pass(ctx context.Context, kept []*plan.Resource) ([]*plan.Resourc
 		}
 	}
 	p.Desired = &now
-	extra, _ = selected(p.Options, extra)
+	extra, _ = depend.Select(p.Options, extra)
 	kept = append(replaced(kept, instead, held), extra...)
 	return kept, append(ds, p.Read.ReadMore(ctx, kept)...)
 }

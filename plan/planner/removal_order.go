@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/ledger"
 )
 
@@ -74,20 +75,20 @@ func (p *Plan) orderRemovals(removals []*Item) {
 // afterDependents makes the removals of replaced objects also wait for everything that depends on
 // their successors. A proxy sends requests to the old app until its own change is done.
 func (p *Plan) afterDependents(removals []*Item) {
-	ix := newIndex(p.Desired.Resources)
+	ix := depend.New(p.Desired.Resources)
 	for _, it := range removals {
 		if !it.replaced {
 			continue
 		}
 		var next []int32
 		for _, key := range it.awaits {
-			next = append(next, ix.g.Next(int(ix.node[key]))...)
+			next = append(next, ix.Edges.Next(int(ix.Node[key]))...)
 		}
 		for seen := map[int32]bool{}; len(next) > 0; next = next[1:] {
 			if n := next[0]; !seen[n] {
-				seen[n], next = true, append(next, ix.g.Next(int(n))...)
-				if int(n) < len(ix.resources) {
-					it.Needs = append(it.Needs, ix.names[n])
+				seen[n], next = true, append(next, ix.Edges.Next(int(n))...)
+				if int(n) < len(ix.Resources) {
+					it.Needs = append(it.Needs, ix.Names[n])
 				}
 			}
 		}
@@ -125,7 +126,7 @@ func (p *Plan) arrives(res *plan.Resource, c plan.Claim) bool {
 // await leaves a removal to a later plan if this one can't tell that its successor works.
 func (p *Plan) await(it *Item) {
 	for _, key := range it.awaits {
-		if n, planned := p.ix.node[key]; !planned || p.item[n].Change.Action == plan.Unknown {
+		if n, planned := p.ix.Node[key]; !planned || p.item[n].Change.Action == plan.Unknown {
 			at := strings.LastIndexByte(key, '@')
 			note := fmt.Sprintf("it stays until an apply includes %s on %s", key[:at], key[at+1:])
 			it.Change, p.waits[it.Lane] = plan.Change{Action: plan.Unknown, Notes: []string{note}}, true
@@ -190,7 +191,7 @@ func (p *Plan) handOver(it *Item) {
 	if it.successor == "" {
 		return
 	}
-	n, planned := p.ix.node[it.successor]
+	n, planned := p.ix.Node[it.successor]
 	if !planned || len(p.item[n].Change.Ops) == 0 {
 		return
 	}

@@ -15,17 +15,17 @@ func (p *Plan) repairsFirst() {
 	if !slices.ContainsFunc(p.item, endsTasks) || !slices.ContainsFunc(p.item, repairs) {
 		return
 	}
-	before := p.ix.g.Reversed()
+	before := p.ix.Edges.Reversed()
 	for n, it := range p.item {
 		if !repairs(it) || p.needsOtherChange(before.Next, n) {
 			continue
 		}
 		for _, earlier := range before.Next(n) {
-			p.ix.g.Cut(int(earlier), n)
+			p.ix.Edges.Cut(int(earlier), n)
 		}
 		for m, member := range p.item {
 			if member.Group != "" && member.Change.IsChange() {
-				p.ix.g.Edge(n, m)
+				p.ix.Edges.Edge(n, m)
 			}
 		}
 		it.Change.Notes = append(it.Change.Notes,
@@ -35,7 +35,7 @@ func (p *Plan) repairsFirst() {
 
 // needsOtherChange reports whether a node comes after a change that belongs to no group.
 func (p *Plan) needsOtherChange(before func(int) []int32, node int) bool {
-	seen := make([]bool, p.ix.g.Len())
+	seen := make([]bool, p.ix.Edges.Len())
 	for todo := slices.Clone(before(node)); len(todo) > 0; todo = todo[1:] {
 		n := int(todo[0])
 		if seen[n] {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/plan/planfile"
@@ -20,7 +21,7 @@ import (
 
 // planBack makes the items that take the last rollout back.
 func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
-	p.ix = newIndex(nil)
+	p.ix = depend.New(nil)
 	last := ledger.Latest(p.Read.Ledgers)
 	if last == nil || last.Back {
 		return nil

@@ -77,7 +77,7 @@ func (f *failing) stop(c *State) {
 // follow skips what comes after an item that failed or was skipped. If the failure was on the
 // item's own member, it gives up that member.
 func (f *failing) follow(n int) {
-	if c := f.s.GroupOf(n); c != nil {
+	for _, c := range f.s.groupsOf(n) {
 		lane := f.s.Items[n].Lane
 		own := f.cause >= 0 && lane == f.s.Items[f.cause].Lane && (c.ToleratesFailures() || n == f.cause && c.Member(lane).Serving)
 		if own && !f.given[c][lane] {
@@ -106,7 +106,8 @@ func (f *failing) rest(m *Member) {
 func (f *failing) after(n int) {
 	for _, m := range f.s.order.Next(n) {
 		m := int(m)
-		if c := f.s.between[m]; c != nil && !c.stopped && f.s.GroupOf(n) == c && c.ToleratesFailures() && f.given[c][f.s.Items[n].Lane] {
+		if c := f.s.between[m]; c != nil && !c.stopped && f.s.in(n, c) &&
+			c.ToleratesFailures() && f.given[c][f.s.Items[n].Lane] {
 			continue
 		}
 		f.skip(m)
@@ -129,7 +130,7 @@ func (f *failing) skip(n int) {
 func (f *failing) passOn(c *State) {
 	var free []int
 	for _, n := range append(slices.Clone(f.skipped), f.cause) {
-		if f.s.GroupOf(n) != c || !f.given[c][f.s.Items[n].Lane] {
+		if !f.s.in(n, c) || !f.given[c][f.s.Items[n].Lane] {
 			continue
 		}
 		for _, m := range f.s.order.Next(n) {
@@ -166,7 +167,9 @@ func (s *Schedule) Refuse() []Refusal {
 	var out []Refusal
 	for _, c := range s.Groups {
 		waits := slices.ContainsFunc(c.Members, func(m *Member) bool {
-			return slices.ContainsFunc(s.ready[m.Lane], func(n int) bool { return s.GroupOf(n) == c && s.held(n) })
+			return slices.ContainsFunc(s.ready[m.Lane], func(n int) bool {
+				return s.in(n, c) && !s.Items[n].Preinstall && c.holds(m.Lane)
+			})
 		})
 		if !waits {
 			continue
@@ -178,7 +181,7 @@ func (s *Schedule) Refuse() []Refusal {
 		slices.Sort(f.skipped)
 		lanes := map[string]bool{}
 		for _, n := range f.skipped {
-			if s.GroupOf(n) == c {
+			if s.in(n, c) {
 				lanes[s.Items[n].Lane] = true
 			}
 		}

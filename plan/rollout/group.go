@@ -18,8 +18,8 @@ import (
 // Item is what a schedule knows of one thing to do. The first nodes of its graph are the
 // items, in their order; the others are barriers.
 type Item struct {
-	Lane  string
-	Group string // that bounds the disruption, "" for none
+	Lane   string
+	Groups []string // that bound the disruption
 	// Todo: it changes something or waits. Every other item is done from the start.
 	Todo bool
 	// Preinstall: making it disturbs nobody, so that it need not wait for its member's batch.

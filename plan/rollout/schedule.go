@@ -83,12 +83,22 @@ func (s *Schedule) Ready() []string { return slices.Sorted(maps.Keys(s.ready)) }
 // Group is the state of the group with this name, nil for none.
 func (s *Schedule) Group(name string) *State { return s.group[name] }
 
-// GroupOf is the group that an item is worked on for, nil for none.
-func (s *Schedule) GroupOf(n int) *State {
+// groupsOf returns the groups that a node is worked on for.
+func (s *Schedule) groupsOf(n int) (out []*State) {
 	if n >= len(s.Items) {
 		return nil
 	}
-	return s.group[s.Items[n].Group]
+	for _, name := range s.Items[n].Groups {
+		if c := s.group[name]; c != nil {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// in reports whether a node is worked on for a group.
+func (s *Schedule) in(n int, c *State) bool {
+	return n >= 0 && n < len(s.Items) && slices.Contains(s.Items[n].Groups, c.Name)
 }
 
 // release takes nodes without open edges: items to be run become ready, all others are
@@ -158,7 +168,7 @@ func (s *Schedule) Resume(n int) {
 func (s *Schedule) Finish(n int, ok bool) (skipped []int) {
 	s.todo[n] = false
 	s.left--
-	if c := s.GroupOf(n); c != nil {
+	for _, c := range s.groupsOf(n) {
 		c.open[s.Items[n].Lane]--
 		c.bound = c.bound || c.Need == 0 || c.count() >= c.Need
 	}
@@ -237,15 +247,17 @@ func union(a, b []int) []int {
 
 // held reports whether an item belongs to a member that must not be begun now.
 func (s *Schedule) held(n int) bool {
-	c := s.GroupOf(n)
-	return c != nil && !s.Items[n].Preinstall && c.holds(s.Items[n].Lane)
+	holds := func(c *State) bool { return c.holds(s.Items[n].Lane) }
+	return !s.Items[n].Preinstall && slices.ContainsFunc(s.groupsOf(n), holds)
 }
 
 // handOut notes that an item is being worked on.
 func (s *Schedule) handOut(b *Batch, n int) {
 	s.flying[n] = true
-	if c := s.GroupOf(n); c != nil && !s.Items[n].Preinstall && !c.begun[b.Lane] {
-		c.begun[b.Lane], b.began = true, append(b.began, c)
+	for _, c := range s.groupsOf(n) {
+		if !s.Items[n].Preinstall && !c.begun[b.Lane] {
+			c.begun[b.Lane], b.began = true, append(b.began, c)
+		}
 	}
 }
 

@@ -121,7 +121,9 @@ func (sim *simulation) moment(n int, batches []*Batch) (Step, diag.List) {
 	for _, b := range batches {
 		step.Lanes = append(step.Lanes, b.Lane)
 		for _, node := range b.Nodes {
-			sim.add(working, node)
+			for _, c := range sim.s.groupsOf(node) {
+				sim.add(working, c, sim.s.Items[node])
+			}
 		}
 	}
 	sort.Strings(step.Lanes)
@@ -139,17 +141,8 @@ func (sim *simulation) moment(n int, batches []*Batch) (Step, diag.List) {
 	for _, b := range batches {
 		for _, node := range b.Nodes {
 			sim.s.Finish(node, true)
-			c, lane := sim.s.GroupOf(node), b.Lane
-			if c == nil || c.open[lane] > 0 {
-				continue
-			}
-			gs := &step.Groups[at[c]]
-			switch {
-			case c.Member(lane).Leaving:
-				gs.Gone = append(gs.Gone, lane)
-			case !sim.serving[c][lane] && sim.made[c][lane]:
-				sim.serving[c][lane] = true
-				gs.Up = append(gs.Up, lane)
+			for _, c := range sim.s.groupsOf(node) {
+				sim.ended(c, b.Lane, &step.Groups[at[c]])
 			}
 		}
 	}
@@ -158,6 +151,18 @@ func (sim *simulation) moment(n int, batches []*Batch) (Step, diag.List) {
 		sort.Strings(step.Groups[i].Gone)
 	}
 	return step, ds
+}
+
+// ended notes what became of a member when its last item is done.
+func (sim *simulation) ended(c *State, lane string, gs *GroupStep) {
+	switch {
+	case c.open[lane] > 0:
+	case c.Member(lane).Leaving:
+		gs.Gone = append(gs.Gone, lane)
+	case !sim.serving[c][lane] && sim.made[c][lane]:
+		sim.serving[c][lane] = true
+		gs.Up = append(gs.Up, lane)
+	}
 }
 
 // beginnings describes the groups of a timeline as they are at its start.
@@ -185,11 +190,7 @@ func beginnings(groups []*Group, steps []Step) []Start {
 	return out
 }
 
-func (sim *simulation) add(working map[*State]map[string]*work, node int) {
-	it, c := sim.s.Items[node], sim.s.GroupOf(node)
-	if c == nil {
-		return
-	}
+func (sim *simulation) add(working map[*State]map[string]*work, c *State, it Item) {
 	if working[c] == nil {
 		working[c] = map[string]*work{}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
@@ -32,7 +33,7 @@ type made struct {
 // machine. Where the bundle is used, they are only delivered.
 func (s *Session) bundleImages(ctx context.Context, m *bundle.Maker, o plan.Options) ([]bundle.Image, diag.List) {
 	byBuilder := map[string][]*images.Product{}
-	for _, r := range planner.Selected(o, s.config.Desired) {
+	for _, r := range depend.Selected(o, s.config.Desired) {
 		if i, ok := r.Spec.(image.Image); ok && i.Product.Alone() {
 			byBuilder[i.Builder.Name] = append(byBuilder[i.Builder.Name], i.Product)
 		}

@@ -13,8 +13,8 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/collect"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/distro"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -65,7 +65,7 @@ func (s *Session) systems(ctx context.Context, o Bundling) (map[string]collect.H
 		}
 	}
 	asked := map[string][]plan.Query{}
-	for _, r := range planner.Selected(o.Plan, s.config.Desired) {
+	for _, r := range depend.Selected(o.Plan, s.config.Desired) {
 		if _, known := out[r.Lane]; !known && s.config.Hosts[r.Lane] != nil {
 			asked[r.Lane] = []plan.Query{steps.System{}, steps.Sources(), aptStatus, aptPreferences}
 		}

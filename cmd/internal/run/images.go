@@ -19,6 +19,7 @@ import (
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/image"
+	"github.com/clusterform/clusterform/plan/depend"
 )
 
 // imageValues are the digests of images that other blocks refer to. They are read while the
@@ -236,7 +237,7 @@ func (o *opened) awaited(po plan.Options, all bool) []string {
 		}
 		return waits[r]
 	}
-	for _, r := range planner.Selected(po, o.config.Desired) {
+	for _, r := range depend.Selected(po, o.config.Desired) {
 		if !visit(r) && all && pending(r) {
 			out = append(out, string(r.Addr))
 		}

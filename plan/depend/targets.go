@@ -1,4 +1,4 @@
-package planner
+package depend
 
 import (
 	"slices"
@@ -7,8 +7,8 @@ import (
 	"github.com/clusterform/clusterform/plan"
 )
 
-// covers reports whether target names addr itself or something it is part of.
-func covers(target string, addr plan.Addr) bool {
+// Covers reports whether target names addr itself or something it is part of.
+func Covers(target string, addr plan.Addr) bool {
 	a := string(addr)
 	if !strings.HasPrefix(a, target) {
 		return false
@@ -20,7 +20,7 @@ func covers(target string, addr plan.Addr) bool {
 // to exclude.
 type limit struct{ keep, drop map[string]bool }
 
-func limits(o plan.Options) limit {
+func LimitOf(o plan.Options) limit {
 	l := limit{map[string]bool{}, map[string]bool{}}
 	for _, name := range o.Limit {
 		if out, not := strings.CutPrefix(name, "!"); not {
@@ -32,32 +32,32 @@ func limits(o plan.Options) limit {
 	return l
 }
 
-// has reports whether what is claimed on a lane is kept. Excluding a lane also excludes shared
+// Has reports whether what is claimed on a lane is kept. Excluding a lane also excludes shared
 // objects about it that belong to other lanes.
-func (l limit) has(lane string, c plan.Claim) bool {
+func (l limit) Has(lane string, c plan.Claim) bool {
 	return !l.drop[lane] && !l.drop[hostOf(c)] && (len(l.keep) == 0 || l.keep[lane])
 }
 
 // Selected returns the resources that Targets and Limit ask for.
 func Selected(o plan.Options, d *plan.Desired) []*plan.Resource {
-	kept, _ := selected(o, d.Resources)
+	kept, _ := Select(o, d.Resources)
 	return kept
 }
 
-// selected keeps the resources that Targets and Limit ask for. Unknown are the
+// Select keeps the resources that Targets and Limit ask for. Unknown are the
 // targets and lanes that match nothing.
-func selected(o plan.Options, rs []*plan.Resource) (kept []*plan.Resource, unknown []string) {
+func Select(o plan.Options, rs []*plan.Resource) (kept []*plan.Resource, unknown []string) {
 	if len(o.Targets) == 0 && len(o.Limit) == 0 {
 		return rs, nil
 	}
-	limit, hit := limits(o), map[string]bool{}
+	limit, hit := LimitOf(o), map[string]bool{}
 	want := make([]bool, len(rs))
 	for i, r := range rs {
 		if len(o.Targets) == 0 {
 			want[i] = true
 		}
 		for _, t := range o.Targets {
-			if covers(t, r.Addr) || r.Key() == t {
+			if Covers(t, r.Addr) || r.Key() == t {
 				want[i], hit[t] = true, true
 			}
 		}
@@ -73,7 +73,7 @@ func selected(o plan.Options, rs []*plan.Resource) (kept []*plan.Resource, unkno
 		if len(o.Limit) > 0 {
 			hit[r.Lane], hit["!"+r.Lane] = true, !limit.keep[r.Lane]
 		}
-		if want[i] = want[i] && limit.has(r.Lane, r.Spec.Claim()); want[i] {
+		if want[i] = want[i] && limit.Has(r.Lane, r.Spec.Claim()); want[i] {
 			kept = append(kept, r)
 		}
 	}
@@ -152,4 +152,12 @@ func closeOverDependents(rs []*plan.Resource, want []bool) {
 			delete(dependents, name)
 		}
 	}
+}
+
+// hostOf returns the host that a shared object belongs to, "" for none: "host" in its Data.
+func hostOf(c plan.Claim) string {
+	if !c.Shared {
+		return ""
+	}
+	return c.Data["host"]
 }

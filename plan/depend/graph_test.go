@@ -1,4 +1,4 @@
-package planner
+package depend
 
 import (
 	"fmt"
@@ -15,11 +15,11 @@ func TestFollows(t *testing.T) {
 	user := &plan.Resource{Addr: "user.u", Lane: "h"}
 	rs := []*plan.Resource{file, dir, user}
 	order := func() string {
-		ix := newIndex(rs)
-		if ds := ix.cycle(); ds != nil {
+		ix := New(rs)
+		if ds := ix.Cycle(); ds != nil {
 			return ds[0].Detail
 		}
-		list, _ := ix.g.Topo()
+		list, _ := ix.Edges.Topo()
 		return fmt.Sprint(list)
 	}
 	if got := order(); got != "[1 2 0]" {
@@ -47,14 +47,14 @@ func TestNearWaitsForItsLane(t *testing.T) {
 		make("file.g", "h1", true, true, "service.s"),
 		make("command.c", "h1", false, false, "directory.d"),
 	}
-	ix := newIndex(rs)
+	ix := New(rs)
 	before := func(k string) []string {
 		var out []string
 		seen := map[int]bool{}
 		var walk func(n int)
 		walk = func(n int) {
-			for a := range ix.g.Len() {
-				if slices.Contains(ix.g.Next(a), int32(n)) && !seen[a] {
+			for a := range ix.Edges.Len() {
+				if slices.Contains(ix.Edges.Next(a), int32(n)) && !seen[a] {
 					seen[a] = true
 					if a < len(rs) {
 						out = append(out, rs[a].Key())
@@ -63,7 +63,7 @@ func TestNearWaitsForItsLane(t *testing.T) {
 				}
 			}
 		}
-		walk(int(ix.node[k]))
+		walk(int(ix.Node[k]))
 		slices.Sort(out)
 		return out
 	}

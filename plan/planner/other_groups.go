@@ -1,0 +1,95 @@
+package planner
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/graph"
+)
+
+// A resource with OtherGroups takes down members of several groups at once. Its item belongs to the
+// member of each, so the batches of all of them bound it.
+
+// gateOtherGroups returns the resources with gates that also follow the resources which name their
+// group among OtherGroups.
+func gateOtherGroups(rs []*plan.Resource) []*plan.Resource {
+	triggers := map[string][]string{} // by member
+	for _, r := range rs {
+		for _, name := range r.OtherGroups {
+			member := plan.MemberKey(name, r.Lane)
+			triggers[member] = append(triggers[member], r.Key())
+		}
+	}
+	if len(triggers) == 0 {
+		return rs
+	}
+	rs = slices.Clone(rs)
+	for i, r := range rs {
+		if more := triggers[plan.MemberKey(r.Group, r.Lane)]; r.Gate && more != nil {
+			gate := *r
+			gate.Triggers, rs[i] = slices.Concat(r.Triggers, more), &gate
+		}
+	}
+	return rs
+}
+
+// freeGates lets the gates of a member wait only for its changes, if all of these have OtherGroups.
+// A master's gate usually comes after the whole ZooKeeper ensemble, whose next server must wait for
+// that gate here.
+func (p *Plan) freeGates() {
+	shared, own := map[string]bool{}, map[string]bool{} // by member
+	for _, it := range p.item {
+		for _, name := range it.Groups() {
+			if member := plan.MemberKey(name, it.Lane); it.Change.IsChange() {
+				shared[member], own[member] = true, own[member] || len(it.OtherGroups) == 0
+			}
+		}
+	}
+	var before *graph.Graph
+	for n, it := range p.item {
+		member := plan.MemberKey(it.Group, it.Lane)
+		if !it.Gate || !shared[member] || own[member] {
+			continue
+		}
+		if before == nil {
+			before = p.ix.Edges.Reversed()
+		}
+		for _, m := range before.Next(n) {
+			if int(m) >= len(p.item) || p.item[m].Lane != it.Lane || !p.item[m].Row().Todo {
+				p.ix.Edges.Cut(int(m), n)
+			}
+		}
+		for m, change := range p.item {
+			if change.Lane == it.Lane && change.Change.IsChange() && slices.Contains(change.Groups(), it.Group) {
+				p.ix.Edges.Edge(m, n)
+			}
+		}
+	}
+}
+
+// hostOrder ranks the hosts that several groups change together. The first group that has a host
+// decides: the ZooKeeper leader then comes last, even if the leading master doesn't.
+type hostOrder map[string]int
+
+// impose puts such hosts into their order, within the places that they have in a group's batches.
+// Members that don't serve keep their places, which matter for the quorum.
+func (rank hostOrder) impose(ms *members, batches [][]string) {
+	var places []*string
+	var hosts []string
+	for _, batch := range batches {
+		for i, lane := range batch {
+			if m := ms.lane[lane]; m == nil || !m.shared || !m.Serving || m.Leaving {
+				continue
+			}
+			if _, ranked := rank[lane]; !ranked {
+				rank[lane] = len(rank)
+			}
+			places, hosts = append(places, &batch[i]), append(hosts, lane)
+		}
+	}
+	slices.SortFunc(hosts, func(a, b string) int { return cmp.Compare(rank[a], rank[b]) })
+	for i, lane := range hosts {
+		*places[i] = lane
+	}
+}
