@@ -2,7 +2,10 @@ package steps
 
 import (
 	"encoding/base64"
+	"fmt"
+	"maps"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,13 +13,17 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
-// API is an HTTP API of one or more servers. One of them leads, and the others redirect to it.
-// The leader is found when the API is asked, not when a plan is made.
+// DirectLane is the name of the lane that reaches APIs from the workstation. A resource on it needs no
+// host, and sets NotAHost. No host can have this name.
+const DirectLane = "(workstation)"
+
+// API is an HTTP API of one or more servers. The server that leads is found when the API is asked,
+// not when a plan is made.
 type API struct {
 	Servers []Server
 	// Redirect is a path that every server answers with a redirect to the
-	// leader, such as /redirect. With "" any server may be asked, and a
-	// redirect is followed.
+	// leader, such as /redirect. With "" the servers are tried in order, and a
+	// redirect is followed. Leads and Ready apply only with a Redirect.
 	Redirect string
 	// Leads identifies the leader when a redirect names it by a name that no server is declared
 	// with, or when the servers don't know the Ready call; its zero value asks nothing.
@@ -30,7 +37,7 @@ type API struct {
 	// over a request; errors of the leader itself are JSON with a message.
 	Proxied bool `json:",omitempty"`
 	TLS     TLS
-	// Authorization is the value of the header of that name (see Basic). It
+	// Authorization is the value of the header of that name (see Basic and Bearer). It
 	// is sent to the servers named here and to nobody else.
 	Authorization secret.Text
 	// Credentials is like HTTP.Credentials, on the host that asks.
@@ -52,7 +59,42 @@ type Server struct {
 	URL string // http://10.0.0.11:5050, as seen from the lane's host
 	// Names are host:port as it announces itself in redirects.
 	Names []string
+	// Socket, if set, replaces the address in URL, which then only names the server: http://m1.
+	Socket Socket `json:",omitzero"`
 }
+
+// Socket is a unix socket.
+type Socket struct {
+	Host string // a declared host; "" for the workstation
+	Path string
+	// Command connects its standard input and output to the socket: "docker system dial-stdio". It
+	// runs on the host, with sudo, if sshd can't open the socket as the login user. May be "".
+	Command string
+}
+
+// TLS is how a client verifies servers and identifies itself. The zero value trusts the roots of the
+// system. Any other value allows only https URLs, unless it is Lenient.
+type TLS struct {
+	CA string // PEM text of the authorities to trust, instead of those of the system
+	// Certificate and Key are PEM text, for servers that require a client certificate. The key is
+	// part of no fact's key, and on a host it travels through pipes only.
+	Certificate string
+	Key         secret.Text
+	// ServerName is the name that the server's certificate must have, if not that in the URL. It has
+	// no effect on hosts whose sshd forwards nothing.
+	ServerName string `json:",omitempty"`
+	// Lenient, with a CA, accepts what Mesos clusters need. Names and dates of certificates aren't
+	// checked: daemons share one that need not have their addresses, and an expired one must be
+	// replaced through the same connection. For http URLs, the client tries TLS and falls back to
+	// plaintext, since a daemon may accept only one of them while its cluster switches.
+	Lenient bool `json:"-"`
+}
+
+// Strict reports whether plaintext is forbidden.
+func (t TLS) Strict() bool { return !t.Lenient && t != TLS{} }
+
+// Bearer is the value of an Authorization header for a token.
+func Bearer(token secret.Text) secret.Text { return secret.New("Bearer " + token.Reveal()) }
 
 // Basic is the value of an Authorization header for a name and a password.
 func Basic(name string, password secret.Text) secret.Text {
@@ -88,7 +130,8 @@ type Ask struct {
 	Path        string // with its query, as of the server's root
 	Body        string
 	ContentType string
-	Timeout     time.Duration // of each request; 0 means 5 s
+	Headers     map[string]string `json:",omitempty"`
+	Timeout     time.Duration     // of each request; 0 means 5 s
 }
 
 func (q Ask) Key() string {
@@ -96,15 +139,24 @@ func (q Ask) Key() string {
 	for i, s := range q.API.Servers {
 		urls[i] = s.URL
 	}
-	return "ask:" + strings.Join(urls, ",") + ":" + q.Method + ":" + q.Path + ":" + q.Body
+	key := "ask:" + strings.Join(urls, ",") + ":" + q.Method + ":" + q.Path + ":" + q.Body
+	if len(q.Headers) > 0 {
+		key += ":" + fmt.Sprint(q.Headers) // sorted by name
+	}
+	return key
 }
 func (q Ask) In(f plan.Facts) (HTTPFact, bool) { return fact[HTTPFact](q, f) }
 
 // Request returns the query to send to one of the servers.
 func (q Ask) Request(server string) HTTP {
-	h := HTTP{Method: q.Method, URL: server + q.Path, Body: q.Body, TLS: q.API.TLS, Authorization: q.API.Authorization, Timeout: q.Timeout}
+	h := HTTP{Method: q.Method, URL: server + q.Path, Body: q.Body, Headers: q.Headers, Timeout: q.Timeout,
+		TLS: q.API.TLS, Authorization: q.API.Authorization}
 	if q.ContentType != "" {
 		h.Headers = map[string]string{"Content-Type": q.ContentType, "Accept": "application/json"}
+		maps.Copy(h.Headers, q.Headers)
+	}
+	if i := slices.IndexFunc(q.API.Servers, func(s Server) bool { return s.URL == server }); i >= 0 {
+		h.Socket = q.API.Servers[i].Socket
 	}
 	return h
 }

@@ -11,6 +11,7 @@ package steps
 import (
 	"cmp"
 	"net"
+	"net/http"
 	"net/url"
 	"path"
 	"slices"
@@ -358,6 +359,7 @@ func (q Ran) answer(path string, facts plan.Facts) RanFact {
 type HTTP struct {
 	Method  string // GET when empty
 	URL     string // http or https
+	Socket  Socket `json:",omitzero"` // see Server
 	Body    string
 	Headers map[string]string
 	// Authorization is the value of that header. It is secret: it is part of
@@ -412,12 +414,9 @@ func (q HTTP) In(f plan.Facts) (HTTPFact, bool) { return fact[HTTPFact](q, f) }
 // still be up: Taken says that it accepted the connection, Late that no answer came in time,
 // and Untrusted that its certificate does not lead to the CA.
 type HTTPFact struct {
-	Status   int
-	Body     []byte
-	Location string
-	// Leader is host:port of the server that answered, if the request was passed on to it and
-	// the answer says so (X-LEADER).
-	Leader string
+	Status int
+	Body   []byte
+	Header http.Header
 	Error  string
 
 	Taken, Late, Untrusted bool

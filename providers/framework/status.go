@@ -98,7 +98,7 @@ func (f *Framework) answer(i Instance, facts plan.Facts, q steps.HTTP) (out said
 	case json.Unmarshal(a.Body, &out) != nil:
 		why = "the answer is unreadable"
 	case f.Headers:
-		out.Leader = cmp.Or(a.Leader, f.API.Servers[f.index(i)].Names[0])
+		out.Leader = cmp.Or(a.Header.Get("X-Leader"), f.API.Servers[f.index(i)].Names[0])
 	}
 	return out, why
 }

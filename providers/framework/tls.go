@@ -51,7 +51,7 @@ func (f *Framework) serveTLS(in *providers.Instance, b *TLS) diag.List {
 		return diag.Errorf(b.Only.At, "No authority to check with", "Without plain HTTP clusterform can only ask %s over TLS, and needs the authority that signed its certificate: ca = file(\"ca.pem\").", f.Title)
 	}
 	f.Flags.Set(f.NoHTTP[0], f.NoHTTP[1])
-	f.API.TLS = steps.TLS{CA: ca}
+	f.API.TLS = steps.TLS{CA: ca, Lenient: true}
 	for n, i := range f.Instances {
 		f.API.Servers[n] = steps.Server{URL: "https://" + net.JoinHostPort(i.address, strconv.Itoa(port)), Names: []string{net.JoinHostPort(i.hostname, strconv.Itoa(port))}}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
 	"github.com/clusterform/clusterform/steps/ssh/dial"
 	"github.com/clusterform/clusterform/steps/ssh/session"
 )
@@ -24,6 +25,9 @@ type lane struct {
 	name   string
 	target Target
 	count  *counters
+
+	route       *api.Route
+	credentials sync.Map // paths of the credentials files that were read
 
 	machine Machine // in tests, instead of a connection; see Over
 
@@ -143,6 +147,7 @@ func (h *lane) drop() {
 	h.count.out.Add(out)
 	h.sess.Close()
 	h.conn.Close()
+	h.route.Close()
 	h.conn, h.sess = nil, nil
 }
 

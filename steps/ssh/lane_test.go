@@ -55,7 +55,7 @@ func TestReadIsOneMessage(t *testing.T) {
 	if f, _ := get.In(r.Facts); f.Status != 200 || string(f.Body) != "hello me" {
 		t.Errorf("http: %+v", f)
 	}
-	if f, _ := moved.In(r.Facts); f.Status != 307 || f.Location != "/elsewhere" {
+	if f, _ := moved.In(r.Facts); f.Status != 307 || f.Header.Get("Location") != "/elsewhere" {
 		t.Errorf("redirect: %+v", f)
 	}
 	if f, _ := tcp.In(r.Facts); !f.Open || !strings.Contains(string(f.Answer), "hello ") {

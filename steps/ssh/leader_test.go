@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -14,6 +15,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
 )
 
 // council is an API of two servers that announce names nobody can resolve. The
@@ -143,7 +145,7 @@ func TestLeader(t *testing.T) {
 					}
 					return out[0]
 				}
-				c.set(func() { c.busy = 1 })
+				c.set(func() { c.busy = 2 })
 				if f := get(); !strings.Contains(f.Error, "503: No leader elected") {
 					t.Errorf("nobody leads: %+v", f)
 				}
@@ -205,10 +207,7 @@ func TestReadyLeader(t *testing.T) {
 	api := c.api("/redirect")
 	api.Ready = steps.Readiness{Path: "/ready", Body: "{}"}
 	asked := 0
-	request := func(q steps.HTTP) (steps.HTTPFact, error) {
-		asked++
-		return forwarded(t.Context(), (&net.Dialer{}).DialContext)(q)
-	}
+	count := func(steps.HTTP) { asked++ }
 	for _, x := range []struct {
 		name              string
 		reading, requests int
@@ -219,18 +218,18 @@ func TestReadyLeader(t *testing.T) {
 	} {
 		c.set(func() { c.reading = x.reading })
 		asked = 0
-		l := &leaders{}
-		if f, err := l.lead(steps.Ask{API: api, Path: "/weights"}, request); err != nil || string(f.Body) != "all of it" || asked != x.requests {
+		l := watched(t, count)
+		if f, err := l.Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err != nil || string(f.Body) != "all of it" || asked != x.requests {
 			t.Errorf("%s: %+v %v after %d requests, want %d", x.name, f, err, asked, x.requests)
 		}
 		// The leader is known from then on, and asked before a server that may be dead.
 		asked = 0
-		if f, err := l.lead(steps.Ask{API: api, Path: "/weights"}, request); err != nil || string(f.Body) != "all of it" || x.reading == 0 && asked != 2 {
+		if f, err := l.Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err != nil || string(f.Body) != "all of it" || x.reading == 0 && asked != 2 {
 			t.Errorf("%s, once more: %+v %v after %d requests", x.name, f, err, asked)
 		}
 	}
 	c.set(func() { c.reading = 100 })
-	if f, err := (&leaders{}).lead(steps.Ask{API: api, Path: "/weights"}, request); err == nil || !strings.Contains(err.Error(), "answered 503") {
+	if f, err := watched(t, count).Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err == nil || !strings.Contains(err.Error(), "answered 503") {
 		t.Errorf("never ready: %+v %v", f, err)
 	}
 }
@@ -247,19 +246,18 @@ func TestLeaderOfAnotherName(t *testing.T) {
 	}
 	api.Ready = steps.Readiness{Path: "/ready", Body: "{}"}
 	looked := 0
-	request := func(q steps.HTTP) (steps.HTTPFact, error) {
+	count := func(q steps.HTTP) {
 		if strings.HasSuffix(q.URL, "/metrics") {
 			looked++
 		}
-		return forwarded(t.Context(), (&net.Dialer{}).DialContext)(q)
 	}
-	l := &leaders{}
-	if _, err := l.lead(steps.Ask{API: api, Path: "/weights"}, request); err == nil || !strings.Contains(err.Error(), "isn't a declared server") {
+	l := watched(t, count)
+	if _, err := l.Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err == nil || !strings.Contains(err.Error(), "isn't a declared server") {
 		t.Errorf("a leader that nobody knows: %v", err)
 	}
 	api.Leads = steps.Metric{Path: "/metrics", Name: "elected"}
 	for range 3 {
-		if f, err := l.lead(steps.Ask{API: api, Path: "/weights"}, request); err != nil || string(f.Body) != "all of it" || looked != 1 {
+		if f, err := l.Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err != nil || string(f.Body) != "all of it" || looked != 1 {
 			t.Errorf("%+v %v, metrics were looked at %d times", f, err, looked)
 		}
 	}
@@ -272,13 +270,13 @@ func TestNobodyLeads(t *testing.T) {
 	c.value, c.reading, c.unled = "nothing", -1, true
 	api := c.api("/redirect")
 	api.Ready, api.Leads = steps.Readiness{Path: "/ready", Body: "{}"}, steps.Metric{Path: "/metrics", Name: "elected"}
-	request := forwarded(t.Context(), (&net.Dialer{}).DialContext)
-	l := &leaders{}
-	if f, err := l.lead(steps.Ask{API: api, Path: "/weights"}, request); err == nil || !strings.Contains(err.Error(), "does not lead") {
+	count := func(steps.HTTP) {}
+	l := watched(t, count)
+	if f, err := l.Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err == nil || !strings.Contains(err.Error(), "does not lead") {
 		t.Errorf("%+v %v", f, err)
 	}
 	c.set(func() { c.unled = false })
-	if f, err := l.lead(steps.Ask{API: api, Path: "/weights"}, request); err != nil || string(f.Body) != "nothing" {
+	if f, err := l.Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err != nil || string(f.Body) != "nothing" {
 		t.Errorf("%+v %v", f, err)
 	}
 }
@@ -344,5 +342,18 @@ func shows(q steps.Ask, body string) steps.Condition {
 	return func(f plan.Facts) (bool, string) {
 		a, _ := q.In(f)
 		return string(a.Body) == body, fmt.Sprintf("it is %q", a.Body)
+	}
+}
+
+// watched is a route that shows each request to a function.
+func watched(t *testing.T, see func(steps.HTTP)) *api.Route {
+	return &api.Route{
+		Client: new(api.Client),
+		Dial:   func(context.Context, string, string) (net.Conn, error) { return nil, api.ErrNoForwarding },
+		Probe: func(_ context.Context, qs []plan.Query) (plan.Facts, error) {
+			see(qs[0].(steps.HTTP))
+			f, err := direct(t, qs[0].(steps.HTTP))
+			return plan.Facts{qs[0].Key(): f}, err
+		},
 	}
 }

@@ -2,9 +2,11 @@ package ssh
 
 import (
 	"context"
+	"maps"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
 )
 
 // Machine replaces the shell and the network of a host in tests. As a lane it gets no Ask, no
@@ -18,7 +20,14 @@ type Machine interface {
 // Over returns a lane that waits, calls APIs and finds their leaders as it does over SSH, and
 // leaves everything else to a machine.
 func (l *Lanes) Over(name string, m Machine) plan.Lane {
-	return over{m, &lane{all: l, name: name, count: &counters{}, machine: m}}
+	h := &lane{all: l, name: name, count: &counters{}, machine: m}
+	h.noForward.Store(true)
+	request := func(_ context.Context, qs []plan.Query) (plan.Facts, error) { // one of an Ask
+		f, err := m.Request(qs[0].(steps.HTTP))
+		return plan.Facts{qs[0].Key(): f}, err
+	}
+	h.route = &api.Route{Client: &l.client, Dial: h.forward, Probe: request}
+	return over{m, h}
 }
 
 type over struct {
@@ -34,19 +43,26 @@ func (o over) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]
 	return o.h.Run(ctx, b, on)
 }
 
+func (o over) Send(ctx context.Context, q steps.Ask) (steps.HTTPFact, error) { return o.h.Send(ctx, q) }
+
+func (o over) Stream(ctx context.Context, q steps.Ask) (*api.Stream, error) {
+	return o.h.Stream(ctx, q)
+}
+
 func (h *lane) readMachine(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
-	var asks []steps.Ask
-	var rest []plan.Query
+	var asks, rest []plan.Query
 	for _, q := range qs {
-		if a, ok := q.(steps.Ask); ok {
-			asks = append(asks, a)
+		if _, ok := q.(steps.Ask); ok {
+			asks = append(asks, q)
 		} else {
 			rest = append(rest, q)
 		}
 	}
 	reading, err := h.machine.Read(ctx, rest)
-	for i := 0; i < len(asks) && err == nil; i++ {
-		reading.Facts[asks[i].Key()], err = h.all.leaders.ask(asks[i], h.machine.Request)
+	if err != nil {
+		return reading, err
 	}
+	answers, err := h.route.Read(ctx, asks)
+	maps.Copy(reading.Facts, answers.Facts)
 	return reading, err
 }

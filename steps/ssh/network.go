@@ -5,371 +5,172 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
-	"net/http/httptrace"
-	"sort"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
+	"github.com/clusterform/clusterform/steps/ssh/session"
 	cryptossh "golang.org/x/crypto/ssh"
 )
 
-// Limits of answers.
-const (
-	maxBody   = 128 << 20 // the list of agents of a large cluster has tens of megabytes
-	maxAnswer = 64 << 10
-)
+var _ api.Caller = (*lane)(nil)
 
-type netAnswers struct {
-	facts plan.Facts
-	// prohibited could not be asked because the host forbids forwarding.
-	prohibited []plan.Query
+// Send implements api.Caller.
+func (h *lane) Send(ctx context.Context, q steps.Ask) (steps.HTTPFact, error) {
+	if _, err := h.current(ctx); err != nil {
+		return steps.HTTPFact{}, err
+	}
+	return h.route.Send(ctx, q)
 }
 
-// errProhibited: the host's sshd forwards nothing.
-var errProhibited = errors.New("the SSH server doesn't allow forwarding")
-
-// ask answers the network queries through forwarded channels, all at the same
-// time.
-func (h *lane) ask(ctx context.Context, qs []plan.Query) <-chan netAnswers {
-	out := make(chan netAnswers, 1)
-	if len(qs) == 0 {
-		out <- netAnswers{}
-		return out
+// Stream implements api.Caller.
+func (h *lane) Stream(ctx context.Context, q steps.Ask) (*api.Stream, error) {
+	if _, err := h.current(ctx); err != nil {
+		return nil, err
 	}
-	dialer := h.dialer()
-	if dialer == nil {
-		out <- netAnswers{facts: plan.Facts{}, prohibited: qs}
-		return out
-	}
-	go func() {
-		a := netAnswers{facts: plan.Facts{}}
-		var mu sync.Mutex
-		var wg sync.WaitGroup
-		// sshd serves a channel each; more at a time help nobody.
-		slots := make(chan struct{}, 16)
-		for _, q := range qs {
-			wg.Go(func() {
-				slots <- struct{}{}
-				defer func() { <-slots }()
-				var fact any
-				var err error
-				switch q := q.(type) {
-				case steps.HTTP:
-					fact, err = h.all.secrets.try(forwarded(ctx, dialer))(q)
-				case steps.TCP:
-					fact, err = askTCP(ctx, q, dialer)
-				case steps.Ask:
-					fact, err = h.all.leaders.ask(q, h.all.secrets.try(forwarded(ctx, dialer)))
-				}
-				mu.Lock()
-				defer mu.Unlock()
-				if err != nil {
-					a.prohibited = append(a.prohibited, q)
-					return
-				}
-				a.facts[q.Key()] = fact
-			})
-		}
-		wg.Wait()
-		out <- a
-	}()
-	return out
+	return h.route.Stream(ctx, q)
 }
 
-// dialer connects through the host; nil when that cannot be done.
-func (h *lane) dialer() dialFunc {
+// Dial connects to an address as seen from a host, through the connection of its lane. It is for
+// protocols other than HTTP. Connections end with the lane at the latest.
+func (l *Lanes) Dial(ctx context.Context, host, network, address string) (net.Conn, error) {
+	h, err := l.open(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	c, err := h.forward(ctx, network, address)
+	if err != nil {
+		return nil, fmt.Errorf("through %s: %w", host, err)
+	}
+	return c, nil
+}
+
+// forward connects to an address as seen from the host.
+func (h *lane) forward(ctx context.Context, network, address string) (net.Conn, error) {
 	h.mu.Lock()
 	conn := h.conn
 	h.mu.Unlock()
-	if h.noForward.Load() || conn == nil {
-		return nil
+	switch {
+	case h.noForward.Load():
+		return nil, api.ErrNoForwarding
+	case conn == nil:
+		return nil, errClosed
 	}
-	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		c, err := conn.Client.DialContext(ctx, network, addr)
-		var refused *cryptossh.OpenChannelError
-		if errors.As(err, &refused) {
-			if refused.Reason == cryptossh.Prohibited || refused.Reason == cryptossh.UnknownChannelType {
-				return nil, errProhibited
-			}
-			return nil, fmt.Errorf("cannot connect to %s: %s", addr, cmp.Or(refused.Message, "refused"))
-		}
+	c, err := conn.Client.DialContext(ctx, network, address)
+	refused, ok := errors.AsType[*cryptossh.OpenChannelError](err)
+	switch {
+	case !ok:
 		return c, err
+	case refused.Reason == cryptossh.Prohibited || refused.Reason == cryptossh.UnknownChannelType:
+		return nil, api.ErrNoForwarding
 	}
+	return nil, fmt.Errorf("cannot connect to %s: %s", address, cmp.Or(refused.Message, "refused"))
 }
 
-func orTime(d, other time.Duration) time.Duration {
-	if d <= 0 {
-		return other
-	}
-	return d
-}
-
-type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
-
-// askHTTP's error means that forwarding is prohibited; everything else is a
-// fact.
-func askHTTP(ctx context.Context, q steps.HTTP, dialer dialFunc) (steps.HTTPFact, error) {
-	limit := orTime(q.Timeout, 5*time.Second)
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, cmp.Or(q.Method, http.MethodGet), q.URL, strings.NewReader(q.Body))
-	if err != nil {
-		return steps.HTTPFact{Error: err.Error()}, nil
-	}
-	for k, v := range q.Headers {
-		if strings.EqualFold(k, "host") {
-			req.Host = v
-			continue
-		}
-		req.Header.Set(k, v)
-	}
-	if q.Authorization.IsSet() {
-		req.Header.Set("Authorization", q.Authorization.Reveal())
-	}
-	var taken atomic.Bool // an attempt may go on after its time
-	tr, err := q.TLS.Transport(func(ctx context.Context, network, addr string) (net.Conn, error) {
-		c, err := dialer(ctx, network, addr)
-		if err == nil {
-			taken.Store(true)
-		}
-		return c, err
-	})
-	if err != nil {
-		return steps.HTTPFact{Error: err.Error()}, nil
-	}
-	tr.DisableKeepAlives = true
-	client := &http.Client{Transport: tr, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	var ready atomic.Bool // the connection is ready for the request
-	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { ready.Store(true) }}
-	res, err := client.Do(req.WithContext(httptrace.WithClientTrace(ctx, trace)))
-	if err != nil {
-		f := steps.HTTPFact{Taken: taken.Load()}
-		f.Unsent = f.Taken && !ready.Load()
-		if errors.Is(err, errProhibited) {
-			return steps.HTTPFact{}, errProhibited
-		}
-		if errors.Is(err, context.DeadlineExceeded) {
-			f.Error, f.Late = fmt.Sprintf("no answer within %s", limit), true
-			return f, nil
-		}
-		var untrusted *tls.CertificateVerificationError
-		var inner interface{ Unwrap() error }
-		if errors.As(err, &inner) && inner.Unwrap() != nil {
-			err = inner.Unwrap() // without the method and URL that the asker knows
-		}
-		f.Error, f.Untrusted = err.Error(), errors.As(err, &untrusted)
-		return f, nil
-	}
-	defer res.Body.Close()
-	f, err := factOf(res)
-	if err != nil {
-		f.Error = "the answer broke off: " + err.Error()
-	}
-	return f, nil
-}
-
-func askTCP(ctx context.Context, q steps.TCP, dialer dialFunc) (steps.TCPFact, error) {
-	limit := orTime(q.Timeout, 3*time.Second)
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	c, err := dialer(ctx, "tcp", q.Address)
-	if err != nil {
-		if errors.Is(err, errProhibited) {
-			return steps.TCPFact{}, err
-		}
-		if ctx.Err() != nil {
-			err = fmt.Errorf("no connection within %s", limit)
-		}
-		return steps.TCPFact{Error: err.Error(), Refused: refused(err.Error())}, nil
-	}
-	defer c.Close()
-	f := steps.TCPFact{Open: true}
-	if q.Send == "" {
-		return f, nil
-	}
-	stop := context.AfterFunc(ctx, func() { c.Close() })
-	defer stop()
-	if _, err := io.WriteString(c, q.Send); err != nil {
-		f.Error = err.Error()
-		return f, nil
-	}
-	if f.Answer, err = io.ReadAll(io.LimitReader(c, maxAnswer)); err != nil || ctx.Err() != nil {
-		f.Error = fmt.Sprintf("the answer didn't end within %s", limit)
-	}
-	return f, nil
-}
-
-// askThere asks with curl on the host, where forwarding is forbidden. Everything
-// travels in curl's configuration on its standard input, nothing on its command
-// line. It costs a message more.
-func (h *lane) askThere(ctx context.Context, qs []plan.Query, into plan.Facts) error {
+// curl answers HTTP and TCP queries with curl on the host, where sshd forwards nothing.
+func (h *lane) curl(ctx context.Context, qs []plan.Query) (plan.Facts, error) {
 	h.noForward.Store(true)
-	var m steps.Message
-	limit := 30 * time.Second
-	var plain []plan.Query
-	for _, q := range qs {
-		if a, ok := q.(steps.Ask); ok {
-			// What to ask next depends on the answer: a message each.
-			f, err := h.all.leaders.ask(a, h.all.secrets.try(h.curl(ctx)))
-			if err != nil {
-				return err
-			}
-			into[q.Key()] = f
-			continue
-		}
-		plain = append(plain, q)
-	}
-	if qs = plain; len(qs) == 0 {
-		return nil
-	}
-	for _, q := range qs {
-		switch q := q.(type) {
-		case steps.HTTP:
-			limit += orTime(q.Timeout, 5*time.Second)
-			m.Items = append(m.Items, steps.Item{Name: "curl " + q.URL, Script: curlHTTP(q)})
-		case steps.TCP:
-			limit += orTime(q.Timeout, 3*time.Second)
-			m.Items = append(m.Items, steps.Item{Name: "curl " + q.Address, Script: curlTCP(q)})
-		}
-	}
+	m, limit, decode := api.Curl(qs)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	rs, err := h.do(ctx, "checking the network from there", nil, m, false, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for i, q := range qs {
+	return decode(rs), nil
+}
+
+// retryRefused repeats the queries whose secret was refused, with the credentials that the host's
+// daemon was started with.
+func (h *lane) retryRefused(ctx context.Context, qs []plan.Query, f plan.Facts) error {
+	var refused, files []plan.Query
+	for _, q := range qs {
+		path := ""
 		switch q := q.(type) {
 		case steps.HTTP:
-			into[q.Key()] = curlHTTPFact(q, rs[i])
-		case steps.TCP:
-			into[q.Key()] = curlTCPFact(rs[i])
+			path = q.Credentials
+		case steps.Ask:
+			path = q.API.Credentials
 		}
-	}
-	return nil
-}
-
-const noCurl = "command -v curl >/dev/null || { echo 'the SSH server forbids forwarding, and the host has no curl' >&2; exit 127; }\n"
-
-// curlHTTP compares names and dates of certificates too, unlike steps.TLS: curl knows
-// no way between that and no check at all.
-func curlHTTP(q steps.HTTP) string {
-	var c strings.Builder
-	line := func(k, v string) string {
-		return fmt.Sprintf("%s = \"%s\"\n", k, strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`).Replace(v))
-	}
-	set := func(k, v string) { c.WriteString(line(k, v)) }
-	// Curl before 7.33 speaks nothing newer, and knows no such option: in a file of options
-	// it passes over that.
-	c.WriteString("http1.1\n")
-	set("request", cmp.Or(q.Method, "GET"))
-	keys := make([]string, 0, len(q.Headers))
-	for k := range q.Headers {
-		keys = append(keys, k)
-	}
-	sort.Strings(keys)
-	for _, k := range keys {
-		set("header", k+": "+q.Headers[k])
-	}
-	if q.Authorization.IsSet() {
-		set("header", "Authorization: "+q.Authorization.Reveal())
-	}
-	if q.Body != "" {
-		set("header", "Expect:")
-		set("data-binary", q.Body)
-	}
-	ask := func(url string) string {
-		return fmt.Sprintf("printf %%s %s | curl -q -sS -i --raw --max-time %d -K -", steps.Quote(line("url", url)+c.String()), seconds(orTime(q.Timeout, 5*time.Second)))
-	}
-	if at, plain := strings.CutPrefix(q.URL, "http://"); plain && q.TLS.CA != "" {
-		// No handshake, another name, not trusted: nothing was sent yet.
-		return noCurl + curlTLS(ask("https://"+at), q.TLS) + "s=$?\ncase $s in 35 | 51 | 60) ;; *) exit $s ;; esac\n" + ask(q.URL) + " || exit $s"
-	}
-	return noCurl + curlTLS(ask(q.URL), q.TLS)
-}
-
-// curlTLS gives curl its certificates without storing them. A shell may keep the text after <<
-// in a file for a moment, so the key goes through a pipe.
-func curlTLS(ask string, t steps.TLS) string {
-	here := func(fd int, text string) string {
-		return fmt.Sprintf("%s\ncf-end-%d\n", strings.TrimRight(text, "\n"), fd)
-	}
-	switch {
-	case t.CA == "":
-		return ask
-	case t.Certificate == "":
-		return ask + " --cacert /dev/fd/3 3<<'cf-end-3'\n" + here(3, t.CA)
-	}
-	return fmt.Sprintf("printf %%s %s | { %s --cacert /dev/fd/3 --cert /dev/fd/4 --key /dev/fd/5 3<<'cf-end-3' 4<<'cf-end-4'\n%s%s} 5<&0\n",
-		steps.Quote(t.Key.Reveal()), ask, here(3, t.CA), here(4, t.Certificate))
-}
-
-func curlTCP(q steps.TCP) string {
-	return noCurl + fmt.Sprintf("printf %%s %s | curl -q -sS -v --max-time %d %s", steps.Quote(q.Send), seconds(orTime(q.Timeout, 3*time.Second)), steps.Quote("telnet://"+q.Address))
-}
-
-func seconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
-
-func curlHTTPFact(q steps.HTTP, r steps.Result) steps.HTTPFact {
-	if r.Status != 0 && len(r.Stdout) == 0 {
-		const noProxy, noHost, noConnection, timedOut, noProgram = 5, 6, 7, 28, 127
-		const noHandshake, otherName, noTrust = 35, 51, 60
-		f := steps.HTTPFact{Error: strings.TrimSpace(string(r.Stderr)), Taken: true, Late: r.Status == timedOut, Untrusted: r.Status == noTrust}
-		switch r.Status {
-		case noProxy, noHost, noConnection, noProgram:
-			f.Taken = false
-		case noHandshake, otherName, noTrust:
-			// Under an http URL, the request is sent in plaintext after a failed handshake.
-			f.Unsent = strings.HasPrefix(q.URL, "https://")
-		}
-		return f
-	}
-	in := bufio.NewReader(bytes.NewReader(r.Stdout))
-	for {
-		res, err := http.ReadResponse(in, nil)
-		if err != nil {
-			return steps.HTTPFact{Error: "the answer isn't HTTP: " + err.Error(), Taken: true}
-		}
-		if res.StatusCode == http.StatusContinue {
+		if answer, _ := f[q.Key()].(steps.HTTPFact); path == "" || answer.Status != http.StatusUnauthorized {
 			continue
 		}
-		f, err := factOf(res)
-		if err != nil || r.Status != 0 {
-			f.Error = "the answer broke off: " + strings.TrimSpace(string(r.Stderr))
+		refused = append(refused, q)
+		if _, read := h.credentials.LoadOrStore(path, true); !read {
+			files = append(files, steps.File{Path: path, Content: 1 << 20})
 		}
-		return f
+	}
+	if len(files) > 0 {
+		got, err := h.shell(ctx, files)
+		if err != nil {
+			return err
+		}
+		for _, q := range files {
+			file, _ := q.(steps.File).In(got.Facts)
+			h.all.client.Learn(file.Content)
+		}
+	}
+	again, err := h.route.Read(ctx, refused)
+	maps.Copy(f, again.Facts)
+	return err
+}
+
+// dialSocket connects to a unix socket on a host. sshd opens it as the login user. If that fails, the
+// socket's command connects instead, with sudo where the host has that.
+func (l *Lanes) dialSocket(ctx context.Context, s steps.Socket) (net.Conn, error) {
+	c, err := l.Dial(ctx, s.Host, "unix", s.Path)
+	if err == nil || s.Command == "" {
+		return c, err
+	}
+	stdin, in := io.Pipe()
+	out, stdout := io.Pipe()
+	life, end := context.WithCancel(context.WithoutCancel(ctx))
+	mark := session.Nonce() // a login shell may print something first
+	go func() {
+		var stderr bytes.Buffer
+		line := "sh -c " + steps.Quote("echo "+mark+"; exec "+s.Command)
+		status, err := l.Execute(life, s.Host, line, Terminal{In: stdin, Out: stdout, Err: &stderr})
+		if status != 0 {
+			err = fmt.Errorf("%s failed on %s with status %d: %s", s.Command, s.Host, status, lastLine(stderr.String()))
+		}
+		stdout.CloseWithError(err)
+		stdin.CloseWithError(err)
+	}()
+	conn := &commandConn{out: bufio.NewReader(out), in: in, end: func() { end(); in.Close(); out.Close() }}
+	defer context.AfterFunc(ctx, conn.end)()
+	for {
+		switch line, err := conn.out.ReadString('\n'); {
+		case err != nil:
+			conn.end()
+			return nil, err
+		case strings.HasSuffix(line, mark+"\n"):
+			return conn, nil
+		}
 	}
 }
 
-func curlTCPFact(r steps.Result) steps.TCPFact {
-	// curl -v says "Connected to" once it is; 28 is its time-out, which a
-	// server that waits for more ends in.
-	open := r.Status == 0 || strings.Contains(string(r.Stderr), "Connected to")
-	f := steps.TCPFact{Open: open, Answer: r.Stdout[:min(len(r.Stdout), maxAnswer)]}
-	if !open {
-		lines := strings.Split(strings.TrimSpace(string(r.Stderr)), "\n")
-		f.Error = lines[len(lines)-1]
-		f.Refused = refused(f.Error)
-	}
-	return f
+// commandConn is a connection over the standard input and output of a command.
+type commandConn struct {
+	out *bufio.Reader
+	in  io.WriteCloser
+	end func()
 }
 
-// factOf reads an answer; with an error, the body isn't complete.
-func factOf(res *http.Response) (steps.HTTPFact, error) {
-	body, err := io.ReadAll(io.LimitReader(res.Body, maxBody))
-	return steps.HTTPFact{Status: res.StatusCode, Body: body, Location: res.Header.Get("Location"), Leader: res.Header.Get("X-Leader"), Taken: true}, err
-}
+func (c *commandConn) Read(p []byte) (int, error)  { return c.out.Read(p) }
+func (c *commandConn) Write(p []byte) (int, error) { return c.in.Write(p) }
+func (c *commandConn) CloseWrite() error           { return c.in.Close() }
+func (c *commandConn) Close() error                { c.end(); return nil }
 
-// refused reads why sshd or curl could not connect: both pass on the text of the error
-// alone, in English.
-func refused(text string) bool { return strings.Contains(strings.ToLower(text), "refused") }
+func (*commandConn) LocalAddr() net.Addr              { return &net.UnixAddr{} }
+func (*commandConn) RemoteAddr() net.Addr             { return &net.UnixAddr{} }
+func (*commandConn) SetDeadline(time.Time) error      { return errors.ErrUnsupported }
+func (*commandConn) SetReadDeadline(time.Time) error  { return errors.ErrUnsupported }
+func (*commandConn) SetWriteDeadline(time.Time) error { return errors.ErrUnsupported }

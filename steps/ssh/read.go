@@ -1,9 +1,11 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -35,7 +37,7 @@ func patient(ctx context.Context, qs []plan.Query) (context.Context, context.Can
 	limit := patience
 	for _, q := range qs {
 		if o, ok := q.(steps.Output); ok {
-			limit += orTime(o.Timeout, steps.OutputTimeout)
+			limit += cmp.Or(o.Timeout, steps.OutputTimeout)
 		}
 	}
 	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("it didn't answer within %s: %w", limit, context.DeadlineExceeded))
@@ -54,36 +56,23 @@ func (h *lane) read(ctx context.Context, qs []plan.Query) (plan.Reading, error) 
 	if _, err := h.current(ctx); err != nil {
 		return plan.Reading{}, err
 	}
-	network := h.ask(ctx, remote)
+	finish := h.route.Start(ctx, remote)
 	reading, err := h.shell(ctx, qs)
-	answers := <-network
+	if err != nil {
+		return plan.Reading{}, err
+	}
+	network, err := finish()
 	if err != nil {
 		return plan.Reading{}, err
 	}
 	if reading.Facts == nil {
 		reading.Facts = plan.Facts{}
 	}
-	if err := h.complete(ctx, answers, func(key string, v any) { reading.Facts[key] = v }); err != nil {
-		return plan.Reading{}, err
-	}
-	if err := h.askInForce(ctx, remote, reading.Facts); err != nil {
+	maps.Copy(reading.Facts, network)
+	if err := h.retryRefused(ctx, remote, reading.Facts); err != nil {
 		return plan.Reading{}, err
 	}
 	return reading, h.askElsewhere(ctx, remote, reading.Facts)
-}
-
-// complete returns the answers of the network, including those that curl on the host must get
-// because forwarding is prohibited.
-func (h *lane) complete(ctx context.Context, answers netAnswers, take func(key string, v any)) error {
-	if len(answers.prohibited) > 0 {
-		if err := h.askThere(ctx, answers.prohibited, answers.facts); err != nil {
-			return err
-		}
-	}
-	for k, v := range answers.facts {
-		take(k, v)
-	}
-	return nil
 }
 
 // askElsewhere repeats queries to daemons that listen at another address, according to the
@@ -98,10 +87,11 @@ func (h *lane) askElsewhere(ctx context.Context, qs []plan.Query, f plan.Facts) 
 			}
 		}
 	}
-	if len(moved) == 0 {
-		return nil
+	got, err := h.route.Read(ctx, moved)
+	for key, fact := range got.Facts {
+		f[meant[key]] = fact
 	}
-	return h.complete(ctx, <-h.ask(ctx, moved), func(key string, v any) { f[meant[key]] = v })
+	return err
 }
 
 // ahead is a reading that came with the lock.

@@ -23,7 +23,7 @@ type run struct {
 func (h *lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]plan.Outcome, error) {
 	h.count.batches.Add(1)
 	h.ahead, h.unused = nil, false
-	r := &run{api.Vantage{Read: h.read, Send: h.request, Mutexes: &h.all.mutexes}.Begin(b, on), h}
+	r := &run{h.all.client.Vantage(h.read, h.Send).Begin(b, on), h}
 	err := r.parts(ctx)
 	return r.Outcomes, err
 }

@@ -1,11 +1,9 @@
-// Package ssh is the lanes of hosts: it answers queries and carries out
-// operations over one SSH connection per host.
+// Package ssh runs queries and operations over SSH, with one connection per host.
 //
-// It owns connections, the session on them, the network queries that go through
-// forwarded channels, uploads, the lock, and the end of remote processes. What
-// is sent and what the answers mean is package steps; how a host is reached is
-// dial, with config and hostkey below it; the shell is session. Nothing else in
-// clusterform imports x/crypto/ssh or pkg/sftp.
+// It owns the connections, the shell on them, uploads, the lock, and the end of remote processes.
+// Package steps says what is sent and what the answers mean, and package api talks to APIs through
+// the connections. Below this package, dial reaches a host, config and hostkey read OpenSSH's files,
+// and session is the shell. Nothing else in clusterform imports x/crypto/ssh or pkg/sftp.
 //
 // Round trips of a plan of one host: seven to log in (see dial), one for the
 // session channel, one for the first message, which goes with the request for
@@ -81,15 +79,14 @@ type Stats struct {
 
 // Lanes implements plan.Lanes for hosts. Safe for concurrent use.
 type Lanes struct {
-	o       Options
-	dialer  *dial.Dialer
-	paths   steps.Paths
-	sudo    sudoPasswords
-	relays  relays
-	leaders leaders
-	secrets inForce
-	mutexes api.Mutexes
-	beat    time.Duration
+	o      Options
+	dialer *dial.Dialer
+	paths  steps.Paths
+	sudo   sudoPasswords
+	relays relays
+	client api.Client
+	direct api.Direct
+	beat   time.Duration
 
 	mu      sync.Mutex
 	targets map[string]Target
@@ -138,6 +135,8 @@ func New(targets map[string]Target, o Options) *Lanes {
 		}
 		l.targets[n] = t
 	}
+	l.client.DialSocket = l.dialSocket
+	l.direct = l.client.Direct()
 	l.paths = steps.PathsFor(o.Name, "")
 	l.dialer = dial.New(dial.Options{MaxDials: o.MaxDials, Prompt: o.Prompt, Log: o.Log, Lookup: l.jumpSpec, Keep: o.Keep})
 	return l
@@ -192,6 +191,9 @@ func (t Target) spec() dial.Spec {
 // Open dials the host, once per run; whoever comes later gets the same lane or
 // the same error. An unreachable host is a *plan.UnreachableError.
 func (l *Lanes) Open(ctx context.Context, name string) (plan.Lane, error) {
+	if name == steps.DirectLane {
+		return l.direct, nil
+	}
 	h, err := l.open(ctx, name)
 	if err != nil {
 		return nil, err
@@ -230,6 +232,7 @@ func (l *Lanes) open(ctx context.Context, name string) (*lane, error) {
 			return o.lane, o.err
 		}
 		h := &lane{all: l, name: name, target: t, count: count}
+		h.route = &api.Route{Client: &l.client, Dial: h.forward, Probe: h.curl}
 		if o.err = h.connect(ctx); o.err == nil {
 			o.lane = h
 		} else if ctx.Err() != nil {
@@ -298,6 +301,7 @@ func (l *Lanes) Close() {
 		})
 	}
 	wg.Wait()
+	l.direct.Close()
 	l.relays.clear()
 	l.dialer.Close()
 }

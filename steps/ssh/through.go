@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -13,7 +14,7 @@ import (
 // through carries a Tunnel out. What goes wrong in it is the step's failure.
 func (r *run) through(ctx context.Context, at api.Spot, o steps.Tunnel) error {
 	began := time.Now()
-	limit := orTime(o.Timeout, 10*time.Minute)
+	limit := cmp.Or(o.Timeout, 10*time.Minute)
 	work, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %s", limit))
 	defer cancel()
 	stop := make(chan struct{})
@@ -27,13 +28,11 @@ func (r *run) through(ctx context.Context, at api.Spot, o steps.Tunnel) error {
 		case <-stop:
 		}
 	}()
-	dialer := r.h.dialer()
-	err := error(errProhibited)
-	if dialer != nil {
-		r.On(plan.Progress{Step: at.Step, Op: at.Op, Waiting: o.What})
-		err = o.Do(stopping, steps.Dial(dialer), func(last string) {
-			r.On(plan.Progress{Step: at.Step, Op: at.Op, Waiting: o.What, Last: last})
-		})
+	say := func(last string) { r.On(plan.Progress{Step: at.Step, Op: at.Op, Waiting: o.What, Last: last}) }
+	err := api.ErrNoForwarding
+	if !r.h.noForward.Load() {
+		say("")
+		err = o.Do(stopping, r.h.forward, say)
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
 )
 
 // selfSigned is a certificate as many clusters have it: for a name, without addresses,
@@ -55,13 +56,13 @@ func TestTrust(t *testing.T) {
 		name, ca string
 		trusted  bool
 	}{{"its own", text, true}, {"another one", other, false}, {"the old one beside the new one", other + text, true}} {
-		f, err := askHTTP(t.Context(), steps.HTTP{URL: s.URL, TLS: steps.TLS{CA: c.ca}}, (&net.Dialer{}).DialContext)
+		f, err := direct(t, steps.HTTP{URL: s.URL, TLS: steps.TLS{CA: c.ca, Lenient: true}})
 		if err != nil || f.Untrusted == c.trusted || (f.Status == http.StatusOK) != c.trusted {
 			t.Errorf("%s: %+v %v", c.name, f, err)
 		}
 	}
-	gone := steps.HTTP{URL: "https://" + refusingAddress(t), TLS: steps.TLS{CA: other}}
-	if f, _ := askHTTP(t.Context(), gone, (&net.Dialer{}).DialContext); f.Untrusted || f.Late || f.Taken || f.Error == "" {
+	gone := steps.HTTP{URL: "https://" + refusingAddress(t), TLS: steps.TLS{CA: other, Lenient: true}}
+	if f, _ := direct(t, gone); f.Untrusted || f.Late || f.Taken || f.Error == "" {
 		t.Errorf("nobody is there: %+v", f)
 	}
 }
@@ -89,7 +90,7 @@ func TestYoungAuthority(t *testing.T) {
 	s.StartTLS()
 	defer s.Close()
 	text := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: root}))
-	if f, err := askHTTP(t.Context(), steps.HTTP{URL: s.URL, TLS: steps.TLS{CA: text}}, (&net.Dialer{}).DialContext); err != nil || f.Status != http.StatusOK {
+	if f, err := direct(t, steps.HTTP{URL: s.URL, TLS: steps.TLS{CA: text, Lenient: true}}); err != nil || f.Status != http.StatusOK {
 		t.Errorf("%+v %v", f, err)
 	}
 }
@@ -106,7 +107,7 @@ func TestCiphersOfMesos(t *testing.T) {
 	s.TLS = &tls.Config{Certificates: []tls.Certificate{own}, MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{tls.TLS_RSA_WITH_AES_128_CBC_SHA}}
 	s.StartTLS()
 	defer s.Close()
-	f, err := askHTTP(t.Context(), steps.HTTP{URL: s.URL, TLS: steps.TLS{CA: text}}, (&net.Dialer{}).DialContext)
+	f, err := direct(t, steps.HTTP{URL: s.URL, TLS: steps.TLS{CA: text, Lenient: true}})
 	if err != nil || f.Status != http.StatusOK {
 		t.Errorf("%+v %v", f, err)
 	}
@@ -143,7 +144,7 @@ func TestTakenConnections(t *testing.T) {
 				{"http://" + l.Addr().String(), true}, {"https://" + l.Addr().String(), true},
 				{"http://" + gone, false}, {"https://" + gone, false},
 			} {
-				q := steps.HTTP{URL: c.url, TLS: steps.TLS{CA: ca}}
+				q := steps.HTTP{URL: c.url, TLS: steps.TLS{CA: ca, Lenient: true}}
 				r, err := h.Read(testContext(t), []plan.Query{q})
 				if err != nil {
 					t.Fatal(err)
@@ -194,7 +195,7 @@ func TestEitherConnection(t *testing.T) {
 				{"TLS alone, and not trusted", only, other, "", true},
 				{"both, and not trusted", both, other, "Client sent an HTTP request to an HTTPS server.\n", false},
 			} {
-				q := steps.HTTP{URL: "http://" + c.to.Listener.Addr().String(), TLS: steps.TLS{CA: c.ca}}
+				q := steps.HTTP{URL: "http://" + c.to.Listener.Addr().String(), TLS: steps.TLS{CA: c.ca, Lenient: true}}
 				r, err := h.Read(testContext(t), []plan.Query{q})
 				if err != nil {
 					t.Fatal(err)
@@ -205,4 +206,11 @@ func TestEitherConnection(t *testing.T) {
 			}
 		})
 	}
+}
+
+// direct answers a query from the workstation.
+func direct(t *testing.T, q steps.HTTP) (steps.HTTPFact, error) {
+	r, err := new(api.Client).Direct().Read(t.Context(), []plan.Query{q})
+	f, _ := q.In(r.Facts)
+	return f, err
 }

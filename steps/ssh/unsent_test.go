@@ -66,7 +66,7 @@ func TestUnsentRequest(t *testing.T) {
 				{"no answer", plain.URL, "", lost, 1},
 				{"no answer to plaintext after a failed handshake", plain.URL, otherCA, lost, 1},
 			} {
-				api := steps.API{Servers: []steps.Server{{URL: c.url}}, TLS: steps.TLS{CA: c.ca}}
+				api := steps.API{Servers: []steps.Server{{URL: c.url}}, TLS: steps.TLS{CA: c.ca, Lenient: true}}
 				put := steps.Ask{API: api, Method: "PUT", Path: "/"}
 				call := steps.Call{What: "set it", Timeout: time.Nanosecond, Next: once(put)}
 				batch := plan.Batch{Steps: []plan.Step{{Key: "x", Ops: []plan.Operation{call}}}}

@@ -60,6 +60,7 @@ func newTLS(in *providers.Instance, b *Block, v *version.Version) (TLS, diag.Lis
 // that certificate to daemons that require one from clients.
 func (b *sslBlock) ownTLS() steps.TLS {
 	out := steps.TLS{CA: b.Certificate.V.Reveal(), Certificate: b.Certificate.V.Reveal(), Key: b.Key.V.Text}
+	out.Lenient = true
 	if b.CA.Set {
 		out.CA = b.CA.V.Reveal()
 	}

@@ -41,6 +41,7 @@ func (d *process) tls() (out steps.TLS) {
 	for _, prefix := range []string{"LIBPROCESS_SSL_", "SSL_"} {
 		if cert := d.file(d.env[prefix+"CERT_FILE"]); cert != "" {
 			out = steps.TLS{CA: cmp.Or(d.file(d.env[prefix+"CA_FILE"]), cert), Certificate: cert, Key: hidden.New(d.file(d.env[prefix+"KEY_FILE"]))}
+			out.Lenient = true
 			break
 		}
 	}

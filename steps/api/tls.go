@@ -1,4 +1,4 @@
-package steps
+package api
 
 import (
 	"context"
@@ -7,39 +7,25 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"time"
 
-	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/steps"
 )
 
-// TLS is how a client speaks TLS with the servers of a cluster. The zero value trusts
-// the client's own roots.
-//
-// With a CA, the client also tries TLS for http URLs and falls back to plaintext, as Mesos
-// daemons do: while a cluster changes from one to the other, a server may accept only one of
-// them.
-type TLS struct {
-	// CA is PEM text. The servers' certificates must lead to the authorities in it, or
-	// be among them. Names and dates are not compared: the servers of a cluster share a
-	// certificate that need not have their addresses, and one that has expired is there
-	// to be replaced through the same connection.
-	CA string
-	// Certificate and Key are PEM text, shown to servers that ask clients for a
-	// certificate. The key is part of no fact's key, and on a host it travels through
-	// pipes only.
-	Certificate string
-	Key         secret.Text
-}
+var errPlaintext = errors.New("it has TLS settings, so its URL must start with https://")
 
-// Transport makes connections with dial. It uses no proxy: the addresses are the
-// cluster's own.
-func (t TLS) Transport(dial Dial) (*http.Transport, error) {
-	if t.CA == "" {
-		return &http.Transport{DialContext: dial}, nil
-	}
-	conf, err := t.config()
+// Transport makes connections with dial, and keeps them for a while. It uses no proxy.
+func Transport(t steps.TLS, dial steps.Dial) (*http.Transport, error) {
+	conf, err := tlsConfig(t)
 	if err != nil {
 		return nil, err
 	}
+	out := &http.Transport{DialContext: dial, TLSClientConfig: conf}
+	out.MaxIdleConnsPerHost, out.IdleConnTimeout = 16, 30*time.Second
+	if !t.Lenient || t.CA == "" {
+		return out, nil
+	}
+	relax(conf)
 	secured := func(ctx context.Context, network, address string) (net.Conn, error) {
 		plain, err := dial(ctx, network, address)
 		if err != nil {
@@ -64,7 +50,8 @@ func (t TLS) Transport(dial Dial) (*http.Transport, error) {
 		}
 		return &unsecured{Conn: plain, since: failed}, nil
 	}
-	return &http.Transport{DialTLSContext: secured, DialContext: either}, nil
+	out.DialTLSContext, out.DialContext = secured, either
+	return out, nil
 }
 
 // noHandshake: the server accepted the connection, but the TLS handshake failed.
@@ -89,35 +76,40 @@ func (c *unsecured) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (t TLS) config() (*tls.Config, error) {
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM([]byte(t.CA)) {
-		return nil, errors.New("its CA file contains no certificate")
+func tlsConfig(t steps.TLS) (*tls.Config, error) {
+	conf := &tls.Config{ServerName: t.ServerName, MinVersion: tls.VersionTLS12}
+	if t.CA != "" {
+		conf.RootCAs = x509.NewCertPool()
+		if !conf.RootCAs.AppendCertsFromPEM([]byte(t.CA)) {
+			return nil, errors.New("its CA file contains no certificate")
+		}
 	}
-	var own []tls.Certificate
 	if t.Certificate != "" {
 		pair, err := tls.X509KeyPair([]byte(t.Certificate), []byte(t.Key.Reveal()))
 		if err != nil {
 			return nil, errors.New("its certificate and key don't match")
 		}
-		own = []tls.Certificate{pair}
+		conf.Certificates = []tls.Certificate{pair}
 	}
-	return &tls.Config{
-		Certificates:       own,
-		MinVersion:         tls.VersionTLS12,
-		CipherSuites:       suites(),
-		InsecureSkipVerify: true, // VerifyConnection does it
-		VerifyConnection: func(s tls.ConnectionState) error {
-			own, between := s.PeerCertificates[0], x509.NewCertPool()
-			for _, c := range s.PeerCertificates[1:] {
-				between.AddCert(c)
-			}
-			if err := trusted(own, x509.VerifyOptions{Roots: pool, Intermediates: between, CurrentTime: own.NotBefore}); err != nil {
-				return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
-			}
-			return nil
-		},
-	}, nil
+	return conf, nil
+}
+
+// relax makes a configuration lenient: it checks the chain of a certificate, but not its names and
+// dates.
+func relax(conf *tls.Config) {
+	conf.CipherSuites = suites()
+	conf.InsecureSkipVerify = true // VerifyConnection does it
+	conf.VerifyConnection = func(s tls.ConnectionState) error {
+		own, between := s.PeerCertificates[0], x509.NewCertPool()
+		for _, c := range s.PeerCertificates[1:] {
+			between.AddCert(c)
+		}
+		o := x509.VerifyOptions{Roots: conf.RootCAs, Intermediates: between, CurrentTime: own.NotBefore}
+		if err := trusted(own, o); err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
+		}
+		return nil
+	}
 }
 
 // trusted checks a certificate at a time at which all of its chain is valid. A certificate is valid

@@ -1,4 +1,4 @@
-package ssh
+package api
 
 import (
 	"os"

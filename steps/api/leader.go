@@ -1,8 +1,7 @@
-package ssh
+package api
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,37 +9,16 @@ import (
 	"net/url"
 	"slices"
 	"sync"
-	"time"
 
+	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/steps"
-	"github.com/clusterform/clusterform/steps/api"
 )
 
-// requester sends one HTTP request as seen from the host. An error means that the lane
-// cannot ask this way.
-type requester func(steps.HTTP) (steps.HTTPFact, error)
-
-// forwarded requests through the SSH connection.
-func forwarded(ctx context.Context, dialer dialFunc) requester {
-	return func(q steps.HTTP) (steps.HTTPFact, error) { return askHTTP(ctx, q, dialer) }
-}
-
-// curl requests with curl on the host, where forwarding is forbidden. What is
-// sent, credentials included, travels on its standard input.
-func (h *lane) curl(ctx context.Context) requester {
-	if h.machine != nil {
-		return h.machine.Request
-	}
-	return func(q steps.HTTP) (steps.HTTPFact, error) {
-		ctx, cancel := context.WithTimeout(ctx, 30*time.Second+orTime(q.Timeout, 5*time.Second))
-		defer cancel()
-		m := steps.Message{Items: []steps.Item{{Name: "curl " + q.URL, Script: curlHTTP(q)}}}
-		rs, err := h.do(ctx, "checking the network from there", nil, m, false, nil)
-		if err != nil {
-			return steps.HTTPFact{}, err
-		}
-		return curlHTTPFact(q, rs[0]), nil
-	}
+// exchange is how a request reaches its leader.
+type exchange struct {
+	search, send requester // for finding the leader, and for the request itself
+	// repeatable says that the request may go to the next server although one may have received it.
+	repeatable bool
 }
 
 // hops bounds how often a request is sent on: a leader that is just elected may
@@ -97,18 +75,31 @@ func (l *leaders) servers(a steps.API) []steps.Server {
 	return out
 }
 
-// lead sends a request to the leader of an API. A notLed error means that nobody
-// took it; another one, that the lane cannot ask this way.
-func (l *leaders) lead(q steps.Ask, request requester) (steps.HTTPFact, error) {
-	a := q.API
-	q.API.Servers = l.servers(a)
-	server, err := l.leaderOf(q, request)
-	if err != nil {
-		return steps.HTTPFact{}, err
+// lead sends a request to the leader of an API. It returns a NoLeader if no server took it.
+func (l *leaders) lead(q steps.Ask, x exchange) (f steps.HTTPFact, err error) {
+	declared := q.API
+	q.API.Servers = l.servers(declared)
+	candidates := q.API.Servers
+	if q.API.Redirect != "" {
+		leader, err := l.leaderOf(q, x.search)
+		if err != nil {
+			return f, err
+		}
+		candidates = []steps.Server{{URL: leader}}
 	}
-	f, at, err := follow(q, server, request)
-	if err == nil {
-		l.led(a, at)
+	err = NoLeader("the API has no servers")
+	for _, s := range candidates {
+		answer, at, failed := follow(q, s.URL, x.send)
+		if failed == nil && answer.Error == "" {
+			l.led(declared, at)
+			return answer, nil
+		}
+		if _, unsent := errors.AsType[NoLeader](failed); !unsent && (failed != nil || !x.repeatable) {
+			return answer, failed
+		}
+		if answer.Status != 0 || f.Status == 0 { // a server that answers gives the better reason
+			f, err = answer, failed
+		}
 	}
 	return f, err
 }
@@ -122,19 +113,19 @@ func follow(q steps.Ask, server string, request requester) (f steps.HTTPFact, at
 		case err != nil:
 			return f, server, err
 		case f.Error != "" && (!f.Taken || f.Unsent): // the server cannot have seen it
-			return f, server, api.NoLeader(server + ": " + f.Error)
+			return f, server, NoLeader(server + ": " + f.Error)
 		case f.Status == http.StatusServiceUnavailable:
-			return f, server, api.NoLeader(fmt.Sprintf("%s answered 503: %s", server, cmp.Or(text(f.Body), "it is not ready")))
+			return f, server, NoLeader(server + " answered 503: " + cmp.Or(excerpt(f.Body), "it is not ready"))
 		case q.API.Proxied && f.Status >= 500 && !explained(f.Body):
-			return f, server, api.NoLeader(fmt.Sprintf("%s answered %d: it doesn't know the leader", server, f.Status))
+			return f, server, NoLeader(fmt.Sprintf("%s answered %d: it doesn't know the leader", server, f.Status))
 		case !redirects(f.Status):
 			return f, server, nil
 		}
-		if server, err = named(q.API, server, f.Location); err != nil {
+		if server, err = named(q.API, server, f.Header.Get("Location")); err != nil {
 			return f, server, err
 		}
 	}
-	return steps.HTTPFact{}, server, api.NoLeader("the servers redirect to each other, and none answers")
+	return steps.HTTPFact{}, server, NoLeader("the servers redirect to each other, and none answers")
 }
 
 // explained reports whether an error is the leader's own, which gives a reason in JSON. A
@@ -150,7 +141,7 @@ func (l *leaders) leaderOf(q steps.Ask, request requester) (string, error) {
 	last := "the API has no servers"
 	for _, s := range q.API.Servers {
 		leader, old, err := readyLeader(q, s.URL, request)
-		var none api.NoLeader
+		var none NoLeader
 		switch {
 		case errors.As(err, &none):
 			last = none.Error()
@@ -165,35 +156,34 @@ func (l *leaders) leaderOf(q steps.Ask, request requester) (string, error) {
 			last = s.URL + " does not lead"
 			continue
 		}
-		if q.API.Redirect == "" {
-			if len(q.API.Servers) == 1 {
-				return s.URL, nil
-			}
-		}
-		path := cmp.Or(q.API.Redirect, "/")
-		f, err := request(steps.HTTP{URL: s.URL + path, TLS: q.API.TLS, Timeout: q.Timeout})
+		redirect := plain(q, q.API.Redirect).Request(s.URL)
+		redirect.Authorization = secret.Text{}
+		f, err := request(redirect)
 		switch {
 		case err != nil:
 			return "", err
 		case f.Error != "":
 			last = s.URL + ": " + f.Error
-		case q.API.Redirect == "":
-			return s.URL, nil // it answers: a redirect will be followed
 		case redirects(f.Status):
-			leader, err := named(q.API, s.URL, f.Location)
+			leader, err := named(q.API, s.URL, f.Header.Get("Location"))
 			if err == nil {
 				return leader, nil
 			}
 			if leads(q, s.URL, request) {
-				l.announces(s.URL, f.Location)
+				l.announces(s.URL, f.Header.Get("Location"))
 				return s.URL, nil
 			}
 			last = err.Error()
 		default:
-			last = fmt.Sprintf("%s answered %d: %s", s.URL, f.Status, cmp.Or(text(f.Body), "nothing more"))
+			last = fmt.Sprintf("%s answered %d: %s", s.URL, f.Status, cmp.Or(excerpt(f.Body), "nothing more"))
 		}
 	}
-	return "", api.NoLeader(last)
+	return "", NoLeader(last)
+}
+
+// plain returns a GET request to the same API.
+func plain(q steps.Ask, path string) steps.Ask {
+	return steps.Ask{API: q.API, Path: path, Timeout: q.Timeout}
 }
 
 // leads says that a server shows of itself that it is the leader.
@@ -201,7 +191,7 @@ func leads(q steps.Ask, server string, request requester) bool {
 	if q.API.Leads == (steps.Metric{}) {
 		return false
 	}
-	f, err := request(steps.Ask{API: q.API, Path: q.API.Leads.Path, Timeout: q.Timeout}.Request(server))
+	f, err := request(plain(q, q.API.Leads.Path).Request(server))
 	var shown map[string]float64
 	return err == nil && f.Status == http.StatusOK && json.Unmarshal(f.Body, &shown) == nil && shown[q.API.Leads.Name] == 1
 }
@@ -212,13 +202,14 @@ func readyLeader(q steps.Ask, server string, request requester) (leader string, 
 	if q.API.Ready == (steps.Readiness{}) {
 		return "", false, nil
 	}
-	ready := steps.Ask{API: q.API, Method: http.MethodPost, Path: q.API.Ready.Path, Body: q.API.Ready.Body, ContentType: "application/json", Timeout: q.Timeout}
+	ready := plain(q, q.API.Ready.Path)
+	ready.Method, ready.Body, ready.ContentType = http.MethodPost, q.API.Ready.Body, "application/json"
 	f, leader, err := follow(ready, server, request)
 	switch {
 	case err != nil:
 		return "", false, err
 	case f.Error != "":
-		return "", false, api.NoLeader(leader + ": " + f.Error)
+		return "", false, NoLeader(leader + ": " + f.Error)
 	case f.Status != http.StatusOK:
 		return "", f.Status == http.StatusNotFound, nil
 	}
@@ -239,16 +230,5 @@ func named(a steps.API, from, location string) (string, error) {
 	if s, ok := a.Find(location); ok {
 		return s, nil
 	}
-	return "", api.NoLeader(fmt.Sprintf("%s redirects to %s, which isn't a declared server", from, cmp.Or(location, "nobody")))
-}
-
-// ask answers an Ask. Its error means that forwarding is prohibited, or
-// that the lane is lost; everything else is a fact.
-func (l *leaders) ask(q steps.Ask, request requester) (steps.HTTPFact, error) {
-	f, err := l.lead(q, request)
-	var none api.NoLeader
-	if errors.As(err, &none) {
-		return steps.HTTPFact{Error: none.Error()}, nil
-	}
-	return f, err
+	return "", NoLeader(from + " redirects to " + cmp.Or(location, "nobody") + ", which isn't a declared server")
 }
