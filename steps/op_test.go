@@ -395,7 +395,7 @@ func TestReadingChangesNothing(t *testing.T) {
 func TestNoSecretIsPrinted(t *testing.T) {
 	for _, op := range []plan.Operation{
 		WriteFile{Path: "/a", Secret: secret.New("hunter2")},
-		Call{What: "x", Request: Ask{API: API{Authorization: Basic("hunter2", secret.New("hunter2"))}}},
+		Call{Watch: []plan.Query{Ask{API: API{Authorization: Basic("hunter2", secret.New("hunter2"))}}}},
 	} {
 		if s := fmt.Sprintf("%+v", op); strings.Contains(s, "hunter2") || strings.Contains(s, "aHVudGVyM") {
 			t.Error(s)

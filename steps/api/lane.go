@@ -34,7 +34,7 @@ func (d Direct) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) (
 }
 
 func (Direct) States([]plan.Operation, plan.Facts) []plan.ReplacedObject { return nil }
-func (Direct) Lock(context.Context, plan.Holder) error                   { return nil }
+func (Direct) Lock(context.Context, plan.Holder, []plan.Query) error     { return nil }
 func (Direct) Unlock(context.Context) error                              { return nil }
 
 // run carries out a batch that has only calls and waits.

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -139,14 +141,14 @@ func TestApplyWithoutHosts(t *testing.T) {
 	c, version := serveCounter(t, func() {})
 	r := &plan.Resource{Addr: "counter.main", Lane: steps.DirectLane, NotAHost: true, Spec: c}
 	desired, lanes := &plan.Desired{Name: "test", Resources: []*plan.Resource{r}}, &hosts{}
-	p, ds := plan.Make(limited(t), desired, lanes, plan.Options{})
+	p, ds := planner.Make(limited(t), desired, lanes, plan.Options{})
 	if ds.HasErrors() || p.NothingToDo() {
 		t.Fatal(ds)
 	}
-	if _, ds := plan.Walk(limited(t), p, lanes, plan.WalkOptions{}); ds.HasErrors() || version.Load() != 2 {
+	if _, ds := apply.Walk(limited(t), p, lanes, apply.Options{}); ds.HasErrors() || version.Load() != 2 {
 		t.Fatal(ds, version.Load())
 	}
-	if p, ds = plan.Make(limited(t), desired, lanes, plan.Options{}); len(ds) > 0 || !p.NothingToDo() {
+	if p, ds = planner.Make(limited(t), desired, lanes, plan.Options{}); len(ds) > 0 || !p.NothingToDo() {
 		t.Errorf("the second plan isn't empty: %v", ds)
 	}
 }

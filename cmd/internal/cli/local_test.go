@@ -27,7 +27,8 @@ import (
 // host in a directory of its own under $STATE. What the scripts manage lies below
 // their working directory. $DOWN and $LOCKED name hosts that do not answer, and
 // hosts whose lock somebody else holds; $ONLOCK is run by sh whenever a lock is
-// taken; $SLOW makes every batch take that many seconds.
+// taken; $SLOW makes every batch take that many seconds. $NOSHELL names hosts that accept
+// a login, but answer no query.
 type localWorld struct{ state string }
 
 func localHosts(*eval.Result, run.HostOptions) (run.Hosts, diag.List) {
@@ -122,6 +123,9 @@ func (l *localLane) Unlock(context.Context) error { return nil }
 func (l *localLane) Close() error                 { return nil }
 
 func (l *localLane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
+	if named("NOSHELL", l.name) {
+		return plan.Reading{}, &plan.UnreachableError{Lane: l.name, Reason: "No shell answers."}
+	}
 	m, decode := steps.CompileRead(qs, l.paths.Ledger)
 	rs, err := l.send(ctx, m)
 	if err != nil {

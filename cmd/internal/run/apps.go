@@ -70,7 +70,7 @@ func (s *Session) Act(ctx context.Context, name string, of Act, o plan.Options, 
 	var spec plan.Spec
 	if ds == nil {
 		var err error
-		if spec, err = of(r.Spec.(app.Resource), s.asking(ctx, r.Lane)); err != nil {
+		if spec, err = of(r.Spec.(app.Resource), s.asking(ctx, r)); err != nil {
 			ds = Ended(ctx, problem("App can't be changed", "%s: %s", r.Addr, Sentence(err)))
 		}
 	}
@@ -104,12 +104,12 @@ func (s *Session) alone(ctx context.Context, r *plan.Resource, spec plan.Spec, o
 	return ds
 }
 
-// asking queries an app's platform through a host. A query can depend on the answer to an earlier
-// one.
-func (o *opened) asking(ctx context.Context, lane string) app.Ask {
+// asking queries the platform of an app or a job. A query can depend on the answer to an earlier one.
+func (o *opened) asking(ctx context.Context, r *plan.Resource) app.Ask {
+	hosts := o.through(r)
 	return func(qs ...plan.Query) (plan.Facts, error) {
-		facts, errs := o.read(ctx, map[string][]plan.Query{lane: qs})
-		return facts[lane], errs[lane]
+		reading, err := hosts.Read(ctx, qs)
+		return reading.Facts, err
 	}
 }
 
@@ -131,7 +131,7 @@ func (s *Session) Exec(ctx context.Context, name string, which app.Which, comman
 	if !ok {
 		return 0, problem("No commands on hosts", "The hosts of this run can't run commands for a terminal.")
 	}
-	console := app.Console{Ask: s.asking(ctx, r.Lane), Terminal: t.Kind != "",
+	console := app.Console{Ask: s.asking(ctx, r), Terminal: t.Kind != "",
 		Shell: func(host []string, line string) (int, error) { return on.Execute(ctx, s.hostOf(host), line, t) }}
 	status, err := app.Exec(r.Spec.(app.Resource).App, console, which, command)
 	if err != nil {
@@ -161,7 +161,7 @@ func (s *Session) Logs(ctx context.Context, block, name string, o app.LogOptions
 	if ds != nil {
 		return ds
 	}
-	tasks, next, err := app.Logs(workload(r), s.asking(ctx, r.Lane), o)
+	tasks, next, err := app.Logs(workload(r), s.asking(ctx, r), o)
 	if err == nil && !slices.ContainsFunc(tasks, func(t app.Instance) bool { return !t.Ended() }) {
 		follow = 0
 		ds = diag.List{{Severity: diag.Warning, Summary: "Task has ended",

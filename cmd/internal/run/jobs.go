@@ -46,11 +46,11 @@ func (s *Session) runs(ctx context.Context, name string) (*plan.Resource, []app.
 
 func (s *Session) runsOf(ctx context.Context, r *plan.Resource) ([]app.Run, diag.List) {
 	j := r.Spec.(app.JobResource).Job
-	facts, errs := s.read(ctx, map[string][]plan.Query{r.Lane: app.QueriesOf(j.Runs)})
-	if err := errs[r.Lane]; err != nil {
+	facts, err := s.asking(ctx, r)(app.QueriesOf(j.Runs)...)
+	if err != nil {
 		return nil, Ended(ctx, diag.List{HostProblem(r.Lane, err)})
 	}
-	runs, err := j.Runs((&app.Replay{Facts: facts[r.Lane]}).Ask)
+	runs, err := j.Runs((&app.Replay{Facts: facts}).Ask)
 	if err != nil {
 		return nil, problem("Runs can't be read", "%s", Sentence(err))
 	}
@@ -75,12 +75,8 @@ func (s *Session) RunJob(ctx context.Context, name string, end time.Duration) ([
 		return nil, ds
 	}
 	j := r.Spec.(app.JobResource).Job
-	lane, err := s.lanes.Open(ctx, r.Lane)
-	if err != nil {
-		return nil, diag.List{HostProblem(r.Lane, err)}
-	}
 	told := ""
-	_, err = carryOut(ctx, lane, func(p plan.Progress) {
+	_, err := carryOut(ctx, s.through(r), func(p plan.Progress) {
 		if p.Last != "" && p.Last != told {
 			told = p.Last
 			s.view.Say(fmt.Sprintf("%s: %s", r.Addr, p.Last))
@@ -97,7 +93,7 @@ func (s *Session) RunJob(ctx context.Context, name string, end time.Duration) ([
 		ds = Ended(ctx, problem("Run hasn't ended", "Run %s of %s still goes on after %s. To stop it: clusterform job stop.", begun.ID, r.Addr, end))
 	case begun.State == "FAILED":
 		ds = problem("Run failed", "%s", strings.TrimSpace(fmt.Sprintf("Run %s of %s failed.\n%s",
-			begun.ID, r.Addr, app.LastLines(j, s.asking(ctx, r.Lane), begun.ID))))
+			begun.ID, r.Addr, app.LastLines(j, s.asking(ctx, r), begun.ID))))
 	}
 	return view.JobRuns([]app.Run{*begun}), ds
 }

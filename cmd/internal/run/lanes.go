@@ -40,8 +40,13 @@ func (l lanes) Close() {
 	l.Hosts.Close()
 }
 
+// runner is the part of a lane that carries out batches.
+type runner interface {
+	Run(context.Context, plan.Batch, func(plan.Progress)) ([]plan.Outcome, error)
+}
+
 // carryOut carries out operations as one step, and returns the last lines that they printed.
-func carryOut(ctx context.Context, l plan.Lane, on func(plan.Progress), ops ...plan.Operation) (output string, err error) {
+func carryOut(ctx context.Context, l runner, on func(plan.Progress), ops ...plan.Operation) (string, error) {
 	out, err := l.Run(ctx, plan.Batch{Steps: []plan.Step{{Key: "run", Ops: ops}}}, on)
 	if err != nil || len(out) == 0 {
 		return "", err

@@ -2,12 +2,14 @@ package run
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps/api"
 )
 
 // resourcesOf are the resources of a configuration with specs of one type.
@@ -40,11 +42,17 @@ func (o *opened) reached(ctx context.Context, list ...*plan.Resource) []*plan.Re
 	reachable := map[string]bool{}
 	return plan.AssignReachableLanes(list, func(lane string) bool {
 		if _, tried := reachable[lane]; !tried {
-			_, err := o.lanes.Open(ctx, lane)
-			reachable[lane] = err == nil
+			_, errs := o.read(ctx, map[string][]plan.Query{lane: nil}) // a login doesn't prove that the shell works
+			reachable[lane] = len(errs) == 0
 		}
 		return reachable[lane]
 	})
+}
+
+// through reaches the platform of an app or a job from any of its hosts, also if one is lost later.
+func (o *opened) through(r *plan.Resource) *api.Failover {
+	others := r.Via[slices.Index(r.Via, r.Lane)+1:]
+	return &api.Failover{Lanes: o.lanes.Hosts, Names: append([]string{r.Lane}, others...)}
 }
 
 // workload returns the app or the job of a resource.
