@@ -63,13 +63,13 @@ func Len(v any) int {
 // Repeated returns a value that two objects of a list have in a field, nil for none. The number 0
 // doesn't count: as a port, it means any.
 func Repeated(list []JSON, field string) any {
-	seen := map[any]bool{nil: false}
+	seen := map[string]bool{}
 	for _, o := range list {
-		v := o[field]
-		if seen[v] {
+		v, key := o[field], string(Encoded(o[field]))
+		if seen[key] {
 			return v
 		}
-		seen[v] = v != nil && v != 0.0
+		seen[key] = v != nil && v != 0.0
 	}
 	return nil
 }

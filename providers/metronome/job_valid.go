@@ -56,10 +56,9 @@ func split(json string) (parts []app.Part, err error) {
 func check(w *definition.Writer, v *version.Version) {
 	c := definition.Checker{Platform: "Metronome", Version: v, Say: w.Say, Ignored: w.Ignored,
 		IgnoresIn: lenient.MatchString}
-	if c.Check(fields(), w.Def, ""); !w.Diags.HasErrors() {
-		validate(w, v)
-		checkEnd(w, time.Now())
-	}
+	c.Check(fields(), w.Def, "")
+	validate(w, v)
+	checkEnd(w, time.Now())
 }
 
 // validate reports fields that are valid on their own, but which Metronome refuses or silently
@@ -148,7 +147,7 @@ func validateVolumes(w *definition.Writer, run definition.JSON, container bool) 
 }
 
 func validateNetworks(run definition.JSON, container bool, say definition.Say) {
-	nets, names := definition.Objects(run["networks"]), map[any]bool{}
+	nets, names := definition.Objects(run["networks"]), map[string]bool{}
 	for i, n := range nets {
 		at, own := fmt.Sprintf("run.networks[%d]", i), n["mode"] == "container"
 		switch {
@@ -158,9 +157,9 @@ func validateNetworks(run definition.JSON, container bool, say definition.Say) {
 			say(at, "needs a name with the mode container, and has none with others")
 		case len(nets) > 1 && (!own || run["docker"] != nil):
 			say("run.networks", "can have several networks only with the mode container and ucr")
-		case names[n["name"]]:
+		case names[fmt.Sprint(n["name"])]:
 			say(at, "is the second network %v", n["name"])
 		}
-		names[n["name"]] = true
+		names[fmt.Sprint(n["name"])] = true
 	}
 }
