@@ -86,7 +86,8 @@ func (w *walker) planRestore(r *restore, facts plan.Facts) *planner.Plan {
 		if !it.IsProcess() || !recorded {
 			continue
 		}
-		if past.Served && past.Unchanged(w.lanes[lane].States(it.Change.Ops, facts)) {
+		reloaded := it.Change.Risk.Level == plan.Reload // it has read the new files without a restart
+		if past.Served && !reloaded && past.Unchanged(w.lanes[lane].States(it.Change.Ops, facts)) {
 			same = append(same, it.Key())
 		} else {
 			unused = false
