@@ -42,6 +42,7 @@ var variables = map[string]map[string]string{
 	"production":     {"marathon_secret": "sesame-open"},
 	"access-rules":   {"secrets": `{ marathon = "sesame-two", operator = "sesame-three" }`},
 	"marathon":       {"secrets": `{ marathon = "sesame-one", api = "sesame-two" }`},
+	"services":       {"api_token": "sesame-open"},
 	"roles":          {"operator_secret": "sesame-open"},
 	// Nothing listens at this address, so the digest of the base image is unknown, and the plan
 	// says so.

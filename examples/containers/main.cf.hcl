@@ -35,10 +35,7 @@ host "a" {
 }
 
 # The agents bring Docker themselves; the master needs it as well.
-package "docker" {
-  on   = host.m
-  name = "docker.io"
-}
+docker "master" { on = host.m }
 
 package_source "mesos" {
   container {
@@ -57,7 +54,7 @@ mesos "dev" {
   version    = "1.11.0"
   source     = package_source.mesos
   zookeeper  = zookeeper.main
-  depends_on = [package.docker]
+  depends_on = [docker.master]
 
   masters {
     hosts = host.m

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
@@ -58,30 +57,4 @@ func (f *Framework) startScript(i Instance) linux.File {
 	}
 	text := fmt.Appendf(nil, startText, f.container(), strings.Join(passed, " | "), f.user(), strings.Join(words, " "))
 	return linux.File{Path: f.etc("start"), Content: text, Mode: 0o644, Parents: true}
-}
-
-// afterDocker makes the image of an instance wait for the resources that bring Docker to its host.
-func afterDocker(service *plan.Resource, rs []*plan.Resource) {
-	var pull *plan.Resource
-	var engine []string
-	for _, r := range rs {
-		if r.Lane != service.Lane {
-			continue
-		}
-		switch x := r.Spec.(type) {
-		case linux.Command:
-			if r.Group == service.Group {
-				pull = r
-			}
-		case linux.Package:
-			if strings.Contains(x.Name, "docker") {
-				engine = append(engine, r.Key())
-			}
-		case linux.Service:
-			if x.Name == "docker" && r.Group == "" {
-				engine = append(engine, r.Key())
-			}
-		}
-	}
-	pull.Follows = append(pull.Follows, engine...)
 }

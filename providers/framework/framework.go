@@ -21,6 +21,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
@@ -107,21 +108,11 @@ func New(in *providers.Instance, b *Block, s *Software) (*Framework, diag.List) 
 	return f, append(ds, more...)
 }
 
-// pick finds the declared hosts, each once.
+// pick makes an instance for each declared host.
 func (f *Framework) pick(in *providers.Instance, b *Block) diag.List {
-	var ds diag.List
-	seen := map[string]bool{}
-	for _, n := range b.Hosts.V {
-		h := in.World.Hosts[n]
-		switch {
-		case h == nil:
-			ds = append(ds, diag.Errorf(b.Hosts.At, "Unknown host", "There is no host %q.", n)...)
-			continue
-		case seen[n]:
-			ds = append(ds, diag.Errorf(b.Hosts.At, "Host named twice", "%s is listed twice; one host runs one instance.", n)...)
-			continue
-		}
-		seen[n] = true
+	hosts, ds := daemon.Hosts(in, b.Hosts, f.Title, "instance")
+	for _, h := range hosts {
+		n := h.Name
 		i := Instance{Host: h, address: cmp.Or(b.Addresses.V[n], h.Address)}
 		if ip, _, err := in.World.IPv4(i.address); err == nil {
 			i.ip = ip
@@ -129,9 +120,6 @@ func (f *Framework) pick(in *providers.Instance, b *Block) diag.List {
 		i.hostname = cmp.Or(b.Hostnames.V[n], i.address)
 		f.Instances = append(f.Instances, i)
 		f.API.Servers = append(f.API.Servers, steps.Server{URL: "http://" + net.JoinHostPort(i.address, strconv.Itoa(f.port)), Names: []string{net.JoinHostPort(i.hostname, strconv.Itoa(f.port))}})
-	}
-	if len(f.Instances) == 0 && !ds.HasErrors() {
-		ds = append(ds, diag.Errorf(b.Hosts.At, "No hosts", "%s needs at least one host, but hosts is empty.", f.Title)...)
 	}
 	return ds
 }

@@ -1,7 +1,6 @@
 package framework
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -9,90 +8,84 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
 )
 
-// resources are those of one instance, in the order they are made.
+// resources describes one instance.
 func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resource {
-	var out []*plan.Resource
 	host := i.Host.Name
-	add := func(sub string, spec plan.Spec, needs ...string) *plan.Resource {
-		if x, ok := spec.(linux.File); ok {
-			x.Keep = linux.OriginalPath(in.World.Name, x.Path)
-			spec = x
-		}
-		r := in.Resource(fmt.Sprintf("instance[%q].%s", host, sub), host, spec)
-		r.Group, r.Needs = string(in.Addr), needs
-		out = append(out, r)
-		return r
-	}
-	from := f.bring(host, add, &out)
-	needs := append(slices.Clone(from), f.mesosFor(host, add, &out)...)
+	d := daemon.New(in, host, fmt.Sprintf("instance[%q].", host), string(in.Addr), f.Name)
+	library := d.Fork(fmt.Sprintf("instance[%q].", host), d.Group, "")
+	f.install(d)
+	libraries := f.mesosFor(library)
 
-	changes := slices.Clone(from)
-	svc := linux.Service{Name: f.Name, Enabled: linux.On(), Running: linux.On()}
-	if !f.bare() {
-		svc.WatchPackages = []string{f.Name}
-	}
-	files, after := f.Files(i), map[string]string{} // by directory: key of the resource that makes it
+	files, makers := f.Files(i), map[string][]string{} // keys of what makes a directory, by its path
 	if f.directory() {
-		d := linux.Directory{Path: f.Directory, Exclusive: true, RemoveUnknown: true}
+		dir := linux.Directory{Path: f.Directory, Exclusive: true, RemoveUnknown: true}
 		for _, x := range files {
 			if path.Dir(x.Path) == f.Directory {
-				d.Entries = append(d.Entries, path.Base(x.Path))
+				dir.Entries = append(dir.Entries, path.Base(x.Path))
 			}
 		}
-		after[f.Directory] = add("flags", d, from[0]).Key()
-		changes = append(changes, after[f.Directory])
+		makers[f.Directory] = []string{d.Settings("flags", dir).Key()}
 	}
-	etc := from[0] // makes the directory of the other files, and removes it after them
+	var etc []string // makes the directory of the other files, and removes it after them
 	for _, x := range files {
-		r := add(x.sub, x.File, cmp.Or(after[path.Dir(x.Path)], from[0]))
+		r := d.Settings(x.sub, x.File, makers[path.Dir(x.Path)]...)
 		if x.Path == f.EnvironmentPath() || f.directory() && x.Path == f.Directory+"/mesos_role" {
 			r.Asks, r.Refuse = f.asksPast(), f.refusePast
 		}
 		if x.Path == f.SecretsPath() {
-			etc = r.Key()
+			etc = []string{r.Key()}
 		}
-		changes, svc.Watch = append(changes, r.Key()), append(svc.Watch, x.Path)
 	}
 	if f.backups != "" {
-		changes = append(changes, add("backups", linux.Directory{Path: f.backups, Mode: 0o700, Owner: f.user(), Group: f.user()}, from[0]).Key())
+		d.Settings("backups", linux.Directory{Path: f.backups, Mode: 0o700, Owner: f.user(), Group: f.user()})
 	}
 	own := map[string]linux.File{}
 	if f.Mesos != nil {
 		_, own = f.Mesos.TLS(f.tlsDir(), f.user())
 	}
 	if f.secret {
-		own["mesos_secret"] = linux.File{Path: f.secretPath(), Secret: f.password, Mode: 0o400, Owner: f.user(), Group: f.user(), Parents: true}
+		own["mesos_secret"] = linux.File{Path: f.secretPath(), Secret: f.password, Mode: 0o400,
+			Owner: f.user(), Group: f.user(), Parents: true}
 	}
 	if f.pluginConf != nil {
 		own["plugin_conf"] = *f.pluginConf
-		after[f.pluginDir()] = add("plugins", f.pluginDirectory(), etc).Key()
-		changes = append(changes, after[f.pluginDir()])
+		makers[f.pluginDir()] = []string{d.Settings("plugins", f.pluginDirectory(), etc...).Key()}
 		for name, x := range f.plugins {
 			own[plugin(name)] = x
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(own)) {
-		r := add(name, own[name], cmp.Or(after[path.Dir(own[name].Path)], etc))
-		changes, svc.Watch = append(changes, r.Key()), append(svc.Watch, own[name].Path)
+		d.Settings(name, own[name], slices.Concat(makers[path.Dir(own[name].Path)], etc)...)
 	}
 	if store := f.stores[host]; store != nil {
-		changes, svc.Watch = append(changes, store.Resource), append(svc.Watch, store.Path)
+		d.Reads(store.Resource, store.Path)
 	}
-	service := Service{Service: svc, f: f, i: i}
 	if !f.directory() {
-		service.delay = add("restart_delay", f.restartDelay(), from[0]).Key()
-		changes = append(changes, service.delay)
+		d.QuietDropIn("restart_delay", f.restartDelay())
+		d.Service.WithoutSystemd = f.withoutSystemd
 	}
-	s := add("service", service, needs...)
-	s.Triggers = changes
-
-	g := add("gate", gate{f, i}, s.Key())
-	g.Gate, g.Triggers, g.In = true, []string{s.Key()}, []string{f.Ready()}
-	if f.Mesos != nil {
+	d.Service.Role = Role{f, i}
+	d.Run("service", libraries...)
+	if g := d.Gate("gate", gate{f, i}, f.Ready()); f.Mesos != nil {
 		g.Triggers = append(g.Triggers, f.Mesos.Restarted)
 	}
-	return out
+	return d.Resources()
+}
+
+// restartDelay overrides the minute that the packages' unit waits after an exit. Instances exit
+// whenever ZooKeeper or the leading master restarts, and nobody replaces tasks until they are back.
+// The setting has a file of its own, because it needs no restart.
+func (s *Software) restartDelay() linux.File {
+	text := made + "[Service]\nRestartSec=5\n"
+	return linux.File{Path: s.RestartDelayPath(), Content: []byte(text), Mode: 0o644, Parents: true}
+}
+
+func (f *Framework) withoutSystemd(sys steps.SystemFact) string {
+	return fmt.Sprintf("%s %s is started by systemd, which this host doesn't have (its service manager is %s).",
+		f.Title, f.Version, sys.Init)
 }

@@ -7,21 +7,21 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Service is the service of an instance. It says what a plan means for the tasks.
-type Service struct {
-	linux.Service
-	f     *Framework
-	i     Instance
-	delay string // key of the resource with restartDelay
+// Role is the daemon.Role of an instance. It says what a restart means for tasks and stored data.
+type Role struct {
+	f *Framework
+	i Instance
 }
 
-func (s Service) Queries() []plan.Query {
-	qs := append(s.Service.Queries(), steps.System{})
-	qs = append(qs, s.f.asked(s.f.leader(s.i))...)
+var _ daemon.Returner = Role{}
+
+func (s Role) Queries() []plan.Query {
+	qs := s.f.asked(s.f.leader(s.i))
 	if s.f.seeksJava() {
 		qs = append(qs, Java)
 	}
@@ -31,17 +31,13 @@ func (s Service) Queries() []plan.Query {
 	return slices.Concat(qs, s.f.asksVersion(), s.f.asksPast())
 }
 
-func (s Service) Diff(in plan.Input) plan.Change {
-	if sys, ok := (steps.System{}).In(in.Facts); ok && !s.f.directory() && sys.Init != "systemd" && sys.Init != "" {
-		return plan.Change{Problem: fmt.Sprintf("%s %s is started by systemd, which this host doesn't have (its service manager is %s).", s.f.Title, s.f.Version, sys.Init)}
-	}
-	c := s.diffUnit(in)
+func (s Role) Weigh(c *plan.Change, in plan.Input) {
 	if !c.IsChange() {
-		return c
+		return
 	}
 	leads := s.f.leads(s.i.Host.Name, in.Facts)
 	if leads && c.Risk.Level >= plan.Restart {
-		s.outlast(&c, in.Facts)
+		s.outlast(c, in.Facts)
 	}
 	// Instances that don't lead restart earlier, and can still be rolled back.
 	if have := s.migrates(in.Facts); have != "" && (leads || s.f.leading(s.i.Host.Name, in.Facts) == "") {
@@ -49,12 +45,11 @@ func (s Service) Diff(in plan.Input) plan.Change {
 		c.Notes = append(c.Notes, fmt.Sprintf("point of no return: the first instance of %s %s that leads rewrites what is kept below %s, and %s can't read it afterwards. %s. Tasks keep running", s.f.Title, s.f.Version, s.f.Path(), have, s.f.backupAdvice()))
 		c.Risk = plan.Risk{Level: plan.Irreversible}
 	}
-	return c
 }
 
 // outlast refuses a restart of the leader that may take longer than Mesos keeps the tasks without
 // their framework: one start that fails, and another with the restored configuration.
-func (s Service) outlast(c *plan.Change, facts plan.Facts) {
+func (s Role) outlast(c *plan.Change, facts plan.Facts) {
 	worst := 2 * s.f.start
 	if s.f.failover <= worst && c.Problem == "" {
 		c.Unsafe, c.Problem = true, fmt.Sprintf("Mesos kills all tasks of %s when it is down for %s (failover_timeout), and this restart may take up to %s if it fails (twice start_timeout). Raise failover_timeout, or lower start_timeout.", s.f.Title, s.f.failover, worst)
@@ -68,7 +63,7 @@ func (s Service) outlast(c *plan.Change, facts plan.Facts) {
 
 // migrates returns the version on the host if the declared version rewrites its stored data, ""
 // otherwise.
-func (s Service) migrates(facts plan.Facts) string {
+func (s Role) migrates(facts plan.Facts) string {
 	have := s.f.runs(facts)
 	if v := upstream(have); v == nil || s.f.Migrates == nil || !s.f.Migrates(v) {
 		return ""
@@ -76,20 +71,9 @@ func (s Service) migrates(facts plan.Facts) string {
 	return linux.UpstreamVersion(have)
 }
 
-var (
-	_ linux.Starter = Service{}
-	_ plan.Reverter = Service{}
-)
-
-func (s Service) StartedFrom(t linux.Traces) plan.Spec {
-	t.Paths = slices.DeleteFunc(slices.Clone(t.Paths), func(p string) bool { return p == s.f.RestartDelayPath() })
-	s.Service = s.Service.With(t)
-	return s
-}
-
-// Note implements plan.Reverter: it records that a rollout migrates the stored data, because such
+// Note implements daemon.Returner: it records that a rollout migrates the stored data, because such
 // a rollout can't be undone.
-func (s Service) Note(in plan.Input) map[string]string {
+func (s Role) Note(in plan.Input) map[string]string {
 	if have := s.migrates(in.Facts); have != "" {
 		return map[string]string{migratedFrom: have}
 	}
@@ -98,14 +82,12 @@ func (s Service) Note(in plan.Input) map[string]string {
 
 const migratedFrom = "migrated from"
 
-func (s Service) Return(past plan.Snapshot) plan.Spec {
+func (s Role) Return(past plan.Snapshot) (daemon.Role, string) {
 	// An instance that failed before it led can go back alone; see plan.Change.Final.
 	if v := past.Noted[migratedFrom]; v != "" && !past.Alone {
-		return linux.Refused(fmt.Sprintf("The last rollout upgraded %s from %s, which can't read what the new version has written to ZooKeeper. To go back, declare the old version with another zk_path, and restore the copy from before the upgrade there.", s.f.Title, v))
+		return s, fmt.Sprintf("The last rollout upgraded %s from %s, which can't read what the new version has "+
+			"written to ZooKeeper. To go back, declare the old version with another zk_path, and restore the copy "+
+			"from before the upgrade there.", s.f.Title, v)
 	}
-	if own, ok := s.Service.Return(past).(linux.Service); ok {
-		s.Service = own
-		return s
-	}
-	return s.Service.Return(past)
+	return s, ""
 }

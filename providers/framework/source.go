@@ -11,22 +11,19 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 )
 
 func (f *Framework) findSource(in *providers.Instance, b *Block) diag.List {
-	if !b.Source.Set {
-		if f.Unpackaged {
-			return diag.Errorf(in.Range, "Package source is missing", "%s", f.sources())
-		}
-		return nil
-	}
-	s, ok := in.World.Handles[b.Source.V.ID].(*source.Source)
+	s, ds := daemon.Source(in, b.Source)
 	switch {
-	case !ok:
-		return diag.Errorf(b.Source.At, "Not a package source", "source must refer to a package_source block; %s isn't one.", b.Source.V.ID)
+	case !b.Source.Set && f.Unpackaged:
+		return diag.Errorf(in.Range, "Package source is missing", "%s", f.sources())
+	case s == nil:
+		return ds
 	case f.Unpackaged && !s.Bare():
 		return diag.Errorf(b.Source.At, "Unsuitable package source", "%s", f.sources())
 	case s.FilePackage != "" && s.FilePackage != f.Name:
@@ -97,72 +94,38 @@ func (f *Framework) checkArchive(b *Block) diag.List {
 	return nil
 }
 
-// bring installs the software and returns the keys of the resources that do it. All other
-// resources come after the first of them.
-func (f *Framework) bring(host string, add func(string, plan.Spec, ...string) *plan.Resource, out *[]*plan.Resource) []string {
+// install adds the package, or else the programs with the user and the unit that a package has.
+func (f *Framework) install(d *daemon.Daemon) {
+	var first *plan.Resource // that all other parts come after
 	if f.bare() {
-		return f.unpack(host, add)
+		programs := d.Programs(f.src, source.Program{Path: "bin/" + f.Name})
+		user := d.Add("user", linux.User{Name: f.Name, System: true, Shell: "/usr/sbin/nologin"})
+		user.Preinstall = true
+		unit := linux.File{Path: f.UnitPath(), Content: f.unit(), Mode: 0o644}
+		first = d.RestartOn(d.Add("unit_file", unit, programs.Key(), user.Key()))
+		d.RestartOn(programs)
+		d.Needs = []string{first.Key()}
+	} else {
+		first = d.Install(f.src, f.src.Package(f.Name, f.Version.Original()))
 	}
-	pkg, repository := linux.Package{Name: f.Name, Version: f.Version.Original(), NoStart: true, Purge: true}, []string(nil)
-	if f.src != nil {
-		pkg, repository = f.src.Package(f.Name, f.Version.Original()), repositoryOf(f.src, host, out)
-	}
-	p := add("package", pkg)
-	p.Triggers, p.Preinstall = repository, true
-	p.Asks, p.Refuse = f.asksVersion(), f.refuseVersion
-	return []string{p.Key()}
+	first.Asks, first.Refuse = f.asksVersion(), f.refuseVersion
 }
 
-// repositoryOf adds the repository of a source to a host, and returns its key.
-func repositoryOf(src *source.Source, host string, out *[]*plan.Resource) []string {
-	r, key := src.Repository(host)
-	if r != nil {
-		*out = append(*out, r)
-	}
-	if key == "" {
+// mesosFor installs libmesos on a host that is neither master nor agent, and returns the keys of
+// the resources that do it. Its package also contains both daemons, and enables them.
+func (f *Framework) mesosFor(d *daemon.Daemon) []string {
+	if f.Mesos == nil || f.Mesos.Runs(d.Host) || f.seeksLibrary(d.Host) || f.contained() {
 		return nil
 	}
-	return []string{key}
-}
-
-// unpack makes what a package would bring, and returns the keys of its resources.
-func (f *Framework) unpack(host string, add func(string, plan.Spec, ...string) *plan.Resource) []string {
-	a := add(f.src.Brings(), nil)
-	f.src.Programs(host, source.Program{Path: "bin/" + f.Name}, a)
-	u := add("user", linux.User{Name: f.Name, System: true, Shell: "/usr/sbin/nologin"})
-	unit := add("unit_file", linux.File{Path: f.UnitPath(), Content: f.unit(), Mode: 0o644}, a.Key(), u.Key())
-	a.Preinstall, u.Preinstall = true, true
-	unit.Asks, unit.Refuse = f.asksVersion(), f.refuseVersion
-	return []string{unit.Key(), a.Key()}
-}
-
-// mesosFor installs libmesos on a host that is neither master nor agent.
-func (f *Framework) mesosFor(host string, add func(string, plan.Spec, ...string) *plan.Resource, out *[]*plan.Resource) []string {
-	if f.Mesos == nil || f.Mesos.Runs(host) || f.seeksLibrary(host) || f.contained() {
-		return nil
-	}
-	return f.Mesos.Library(host, func() []string { return f.library(host, add, out) })
-}
-
-// library installs the package of Mesos. That also contains both daemons and enables them, so they
-// are disabled again.
-func (f *Framework) library(host string, add func(string, plan.Spec, ...string) *plan.Resource, out *[]*plan.Resource) []string {
-	src, v := f.Mesos.Source()
-	pkg := linux.Package{Name: "mesos", Version: v, NoStart: true, Purge: true}
-	var repository []string
-	if src != nil {
-		pkg = src.Package("mesos", v)
-		repository = repositoryOf(src, host, out)
-	}
-	p := add("mesos", pkg)
-	p.Triggers, p.Preinstall = repository, true
-	needs := []string{p.Key()}
-	for _, name := range []string{"mesos-master", "mesos-slave"} {
-		r := add(name, linux.Service{Name: name, Enabled: linux.Off(), Running: linux.Off()}, p.Key())
-		r.Triggers, r.Preinstall = []string{p.Key()}, true
-		needs = append(needs, r.Key())
-	}
-	return needs
+	return f.Mesos.Library(d.Host, func() []string {
+		src, v := f.Mesos.Source()
+		keys := []string{d.Package("mesos", src, src.Package("mesos", v)).Key()}
+		for _, name := range []string{"mesos-master", "mesos-slave"} {
+			r := d.Disable(name, name, keys[0])
+			r.Preinstall, keys = true, append(keys, r.Key())
+		}
+		return keys
+	})
 }
 
 // seeksLibrary reports whether no resource of this block brings libmesos to a host, so that it
@@ -198,15 +161,11 @@ func (f *Framework) lacks(host string, facts plan.Facts) string {
 var needed = regexp.MustCompile(`java|jdk|jre|mesos`)
 
 // Settle makes instances start after declared packages with Java or Mesos, and refuses to start
-// an instance that lacks them. Images are pulled after Docker is there.
+// an instance that lacks them.
 func (s *Software) Settle(rs []*plan.Resource) diag.List {
 	for _, r := range rs {
-		own, ok := r.Spec.(Service)
-		if !ok || own.f.Software != s {
-			continue
-		}
-		if own.f.contained() {
-			afterDocker(r, rs)
+		own, ok := daemon.RoleOf[Role](r.Spec)
+		if !ok || own.f.Software != s || own.f.contained() {
 			continue
 		}
 		var others []*plan.Resource

@@ -42,18 +42,31 @@ type maker struct {
 	h   *Handle
 }
 
+// HostsOf returns the names of the hosts in a block's argument on, each once.
+func HostsOf(in *providers.Instance) ([]string, diag.List) {
+	if in.On == nil {
+		return nil, diag.Errorf(in.Range, "Missing required argument", "The argument \"on\" is required: "+
+			"it selects the hosts, for example on = host.m or on = [host.a, host.b].")
+	}
+	names, seen := make([]string, 0, len(in.On)), make(map[string]bool, len(in.On))
+	for _, h := range in.On {
+		if !seen[h.Name] {
+			names, seen[h.Name] = append(names, h.Name), true
+		}
+	}
+	return names, nil
+}
+
 // forHosts calls f for every host the block is on.
 func forHosts(in *providers.Instance, f func(m *maker, lane string)) (providers.Expansion, diag.List) {
-	if in.On == nil {
-		return providers.Expansion{}, diag.Errorf(in.Range, "Missing required argument",
-			"The argument \"on\" is required: it selects the hosts, for example on = host.m or on = [host.a, host.b].")
+	hosts, ds := HostsOf(in)
+	if ds != nil {
+		return providers.Expansion{}, ds
 	}
-	m := &maker{in: in, h: &Handle{Lanes: make(map[string]*Traces, len(in.On))}}
-	for _, h := range in.On {
-		if m.h.Lanes[h.Name] == nil {
-			m.h.Lanes[h.Name] = &Traces{}
-			f(m, h.Name)
-		}
+	m := &maker{in: in, h: &Handle{Lanes: make(map[string]*Traces, len(hosts))}}
+	for _, host := range hosts {
+		m.h.Lanes[host] = &Traces{}
+		f(m, host)
 	}
 	m.out.Handle = m.h
 	return m.out, nil
@@ -73,27 +86,18 @@ func (m *maker) add(sub, lane string, spec plan.Spec) *plan.Resource {
 	return r
 }
 
-// reactions are what references mean on one lane.
-type reactions struct {
-	triggers, watch, packages []string
-	unseen                    []string // those of triggers that leave nothing to watch
-}
-
-// resolve finds what the references of an attribute mean on a lane. A block of another provider
+// Resolve finds what the references of an attribute mean on a lane. A block of another provider
 // triggers as a whole, whichever of its resources changes.
-func resolve(in *providers.Instance, lane string, refs providers.Refs) reactions {
-	out := reactions{watch: slices.Clone(refs.Paths)}
+func Resolve(in *providers.Instance, lane string, refs providers.Refs) Traces {
+	out := Traces{Paths: slices.Clone(refs.Paths)}
 	for _, id := range refs.IDs {
-		h, ok := in.World.Handles[id].(traced)
-		if !ok {
-			out.triggers, out.unseen = append(out.triggers, id), append(out.unseen, id)
-			continue
+		t := &Traces{Keys: []string{id}, Unseen: []string{id}}
+		if h, ok := in.World.Handles[id].(traced); ok {
+			t = h.On(lane)
 		}
-		if t := h.On(lane); t != nil {
-			out.triggers = append(out.triggers, t.Keys...)
-			out.watch = append(out.watch, t.Paths...)
-			out.packages = append(out.packages, t.Packages...)
-			out.unseen = append(out.unseen, t.Unseen...)
+		if t != nil {
+			out.Keys, out.Paths = append(out.Keys, t.Keys...), append(out.Paths, t.Paths...)
+			out.Packages, out.Unseen = append(out.Packages, t.Packages...), append(out.Unseen, t.Unseen...)
 		}
 	}
 	return out

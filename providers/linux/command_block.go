@@ -79,7 +79,7 @@ func expandCommand(in *providers.Instance, b *commandBlock) (providers.Expansion
 			s.Timeout = defaultTimeout
 		}
 		r := m.add("", lane, s)
-		r.Triggers = resolve(in, lane, b.RunOn.V).triggers
+		r.Triggers = Resolve(in, lane, b.RunOn.V).Keys
 		r.RecordedTriggers = r.Triggers
 	})
 	return out, append(ds, more...)

@@ -213,7 +213,7 @@ func expandDirectory(in *providers.Instance, b *directoryBlock) (providers.Expan
 			Path: b.Path.V, Mode: Mode(b.Mode), Owner: b.Owner.V, Group: b.Group.V,
 			Exclusive: b.Exclusive.V, RemoveUnknown: b.RemoveUnknown.V, RemoveAll: b.RemoveAll.V,
 		}
-		for _, p := range resolve(in, lane, b.Entries.V).watch {
+		for _, p := range Resolve(in, lane, b.Entries.V).Paths {
 			if path.Dir(p) == s.Path {
 				s.Entries = append(s.Entries, path.Base(p))
 			}

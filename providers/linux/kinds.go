@@ -24,7 +24,6 @@ func kinds() []kind {
 		{providers.Define("symlink", "A symbolic link", true, expandSymlink), removeSymlink},
 		{providers.Define("package", "A package of the host's package manager", true, expandPackage), removePackage},
 		{providers.Define("repository", "A repository of packages", true, expandRepository), removeRepository},
-		{providers.Define("service", "A service of the host's service manager", true, expandService), removeService},
 		{providers.Define("user", "A local user", true, expandUser), removeUser},
 		{providers.Define("group", "A local group", true, expandGroup), removeGroup},
 		{providers.Define("download", "A file that the host downloads itself", true, expandDownload), nil},
@@ -38,6 +37,7 @@ func kinds() []kind {
 // Provider returns the provider of ordinary Linux hosts.
 func Provider() providers.Provider {
 	p := providers.Provider{Name: "linux", Orphans: map[string]func(plan.Claim) plan.Spec{}, Back: Back, Settle: settle}
+	p.Orphans["service"] = removeService // package daemon defines the block
 	for _, k := range kinds() {
 		p.Blocks = append(p.Blocks, k.block)
 		if k.remove != nil {

@@ -52,7 +52,7 @@ func expandPackage(in *providers.Instance, b *packageBlock) (providers.Expansion
 		return providers.Expansion{}, ds
 	}
 	out, more := forHosts(in, func(m *maker, lane string) {
-		repo := resolve(in, lane, b.Repository.V)
+		repo := Resolve(in, lane, b.Repository.V)
 		for _, n := range names {
 			s := s
 			s.Name = n
@@ -60,7 +60,7 @@ func expandPackage(in *providers.Instance, b *packageBlock) (providers.Expansion
 			if b.Names.Set {
 				sub = fmt.Sprintf("name[%q]", n)
 			}
-			m.add(sub, lane, s).Triggers = repo.triggers
+			m.add(sub, lane, s).Triggers = repo.Keys
 		}
 	})
 	if !b.Names.Set {

@@ -17,22 +17,14 @@ import (
 // changed unit files isn't enough: every installation of a package clears it. Changes that
 // leave no file are recorded in the ledger (plan.Resource.RecordedTriggers).
 
-// Starter is the spec of a service that restarts when its triggers change. A spec with a
-// Service in it has its own StartedFrom.
+// Starter is a Service, or a spec that embeds one.
 type Starter interface {
-	plan.Spec
-	// StartedFrom is the spec that also compares the running process with what its
-	// triggers leave on the host.
-	StartedFrom(Traces) plan.Spec
+	// Edit returns the spec with its service changed by edit.
+	Edit(edit func(*Service)) plan.Spec
 }
 
-var _ Starter = Service{}
-
-func (s Service) StartedFrom(t Traces) plan.Spec { return s.With(t) }
-
-// With returns the service that also compares its process with these files and packages.
-func (s Service) With(t Traces) Service {
-	s.started = t
+func (s Service) Edit(edit func(*Service)) plan.Spec {
+	edit(&s)
 	return s
 }
 
@@ -75,9 +67,9 @@ func (s Service) pending(have steps.ServiceFact, f plan.Facts) []string {
 			why = append(why, fmt.Sprintf("%s changed after the service was started", p))
 		}
 	}
-	if len(s.Quiet) == 0 && (s.UnitFiles || len(files)+len(packages) > 0) {
+	if s.UnitFiles || len(files)+len(packages) > 0 {
 		for _, u := range have.Files {
-			if !slices.Contains(files, u.Path) {
+			if !slices.Contains(files, u.Path) && !slices.Contains(s.quietPaths, u.Path) {
 				changed(u.Path, u.ModTime)
 			}
 		}
@@ -150,24 +142,29 @@ func started(rs []*plan.Resource) {
 		}
 	}
 	for _, r := range rs {
-		var stays []string // triggers for which it is not restarted
-		if s, ok := r.Spec.(Service); ok {
-			s = s.of(r, units[object{r.Lane, s.Name}])
-			r.Spec, stays = s, slices.Concat(s.ReloadOn, s.Quiet)
-		}
-		s, ok := r.Spec.(Starter)
+		spec, ok := r.Spec.(Starter)
 		if !ok {
 			continue
 		}
-		var all Traces
-		for _, k := range r.Triggers {
-			if from := by[k]; from != nil && from.Lane == r.Lane && !slices.Contains(stays, k) {
+		r.Spec = spec.Edit(func(s *Service) {
+			if _, plain := spec.(Service); plain || r.Group == "" { // members of groups list their own units
+				*s = s.of(r, units[object{r.Lane, s.Name}])
+			}
+			for _, k := range r.Triggers {
+				from := by[k]
+				if from == nil || from.Lane != r.Lane || slices.Contains(s.ReloadOn, k) {
+					continue
+				}
 				t := traces(from)
-				all.Paths, all.Packages = union(all.Paths, t.Paths), union(all.Packages, t.Packages)
+				if slices.Contains(s.Quiet, k) {
+					s.quietPaths = union(s.quietPaths, t.Paths)
+					continue
+				}
+				s.started.Paths = union(s.started.Paths, t.Paths)
+				s.started.Packages = union(s.started.Packages, t.Packages)
 				r.RecordedTriggers = union(r.RecordedTriggers, t.Unseen)
 			}
-		}
-		r.Spec = s.StartedFrom(all)
+		})
 	}
 }
 

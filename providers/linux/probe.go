@@ -23,7 +23,7 @@ type probeBlock struct {
 }
 
 func expandProbe(in *providers.Instance, b *probeBlock) (providers.Expansion, diag.List) {
-	if u, err := url.Parse(b.URL.V); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if !IsURL(b.URL.V) {
 		return providers.Expansion{}, diag.Errorf(b.URL.At, "Invalid URL", "url must be a URL such as http://127.0.0.1:8080/health, not %q.", b.URL.V)
 	}
 	if len(b.WaitOn.V.Paths) > 0 {
@@ -36,20 +36,27 @@ func expandProbe(in *providers.Instance, b *probeBlock) (providers.Expansion, di
 		what = b.Host.V + " at " + what
 	}
 	wait := steps.WaitFor{What: what + " to answer", Queries: []plan.Query{ask}, Timeout: b.Timeout.Or(providers.Duration{Duration: time.Minute}).Duration,
-		Until: func(f plan.Facts) (bool, string) {
-			a, _ := ask.In(f)
-			accepted := a.Status >= 200 && a.Status < 400
-			if b.Status.Set {
-				accepted = slices.Contains(b.Status.V, a.Status)
-			}
-			if a.Error != "" || accepted {
-				return accepted, a.Error
-			}
-			return false, strings.TrimSpace(fmt.Sprintf("it answers %d %s", a.Status, http.StatusText(a.Status)))
-		}}
+		Until: func(f plan.Facts) (bool, string) { return Answers(ask, b.Status.V, f) }}
 	return forHosts(in, func(m *maker, lane string) {
 		r := m.add("", lane, Gate{Wait: wait})
 		r.Gate, r.WaitsOnOwnLane, r.Private = true, false, false // what it asks for may be anywhere
-		r.Triggers = resolve(in, lane, b.WaitOn.V).triggers
+		r.Triggers = Resolve(in, lane, b.WaitOn.V).Keys
 	})
+}
+
+// IsURL reports whether a text is an HTTP or HTTPS URL with a host.
+func IsURL(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
+}
+
+// Answers reports whether a request got an accepted status; nil accepts 200 to 399. why says what
+// it got instead.
+func Answers(ask steps.HTTP, accepted []int, f plan.Facts) (ok bool, why string) {
+	a, _ := ask.In(f)
+	ok = slices.Contains(accepted, a.Status) || accepted == nil && a.Status >= 200 && a.Status < 400
+	if a.Error != "" || ok {
+		return ok, a.Error
+	}
+	return false, strings.TrimSpace(fmt.Sprintf("it answers %d %s", a.Status, http.StatusText(a.Status)))
 }

@@ -39,12 +39,12 @@ type Service struct {
 	// declared.
 	Args []string `json:"-"`
 	// Unit are the keys of resources that write its unit file or drop-ins. Install are those of
-	// them that may say when it starts at boot. Quiet are those for which it doesn't restart,
-	// because it isn't declared to restart for anything. Dropped are barriers of removed
-	// drop-ins (plan.Removed).
+	// them that may say when it starts at boot. Quiet are those for which it doesn't restart.
+	// Dropped are barriers of removed drop-ins (plan.Removed).
 	Unit, Install, Quiet, Dropped []string `json:"-"`
-	// started is what its triggers leave on the host, see StartedFrom.
-	started Traces
+	// started is what its triggers leave on the host, and quietPaths are the files of Quiet.
+	started    Traces
+	quietPaths []string
 	// unit is its own name, when Name is an alias.
 	unit string
 	// ends says that the rollout that is being undone started it.

@@ -8,7 +8,8 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
-type serviceBlock struct {
+// ServiceBlock is the schema of the service block, without what package daemon adds to it.
+type ServiceBlock struct {
 	Name    providers.Attr[string]             `cf:"name" doc:"name of the unit or job, or an alias; default: the block's label"`
 	Enabled providers.Attr[bool]               `cf:"enabled" doc:"start it at boot; default: true"`
 	Running providers.Attr[bool]               `cf:"running" doc:"run it; default: true"`
@@ -25,7 +26,8 @@ type dropInBlock struct {
 	Content providers.Attr[string] `cf:"content,required" doc:"sections of the unit, such as [Service]"`
 }
 
-func expandService(in *providers.Instance, b *serviceBlock) (providers.Expansion, diag.List) {
+// Expand makes the service and its drop-ins on each host.
+func (b *ServiceBlock) Expand(in *providers.Instance) (providers.Expansion, diag.List) {
 	name := b.Name.Or(in.Label)
 	var ds diag.List
 	if name == "" || strings.ContainsAny(name, " \t\n/'\"$;&|") || strings.HasPrefix(name, "-") {
@@ -55,7 +57,7 @@ func expandService(in *providers.Instance, b *serviceBlock) (providers.Expansion
 	return named(out, name), append(ds, more...)
 }
 
-func (b *serviceBlock) add(m *maker, name, lane string) {
+func (b *ServiceBlock) add(m *maker, name, lane string) {
 	running, enabled := b.Running.Or(!b.Masked.V), b.Enabled.Or(!b.Masked.V)
 	s := Service{Name: name, Running: &running, Settle: b.Settle.V.Duration}
 	if !b.Masked.V {
@@ -64,10 +66,10 @@ func (b *serviceBlock) add(m *maker, name, lane string) {
 	if b.Masked.Set {
 		s.Masked = &b.Masked.V
 	}
-	restart, reload := resolve(m.in, lane, b.Restart.V), resolve(m.in, lane, b.Reload.V)
-	s.Watch, s.WatchPackages = restart.watch, restart.packages
-	s.ReloadWatch, s.ReloadOn = reload.watch, reload.triggers
-	triggers := append(restart.triggers, reload.triggers...)
+	restart, reload := Resolve(m.in, lane, b.Restart.V), Resolve(m.in, lane, b.Reload.V)
+	s.Watch, s.WatchPackages = restart.Paths, restart.Packages
+	s.ReloadWatch, s.ReloadOn = reload.Paths, reload.Keys
+	triggers := append(restart.Keys, reload.Keys...)
 	for _, d := range b.DropIns {
 		f := File{Path: dropInPath(name, d.Name), Content: []byte(d.Content.V), Parents: true}
 		r := m.add(fmt.Sprintf("drop_in[%q]", d.Name), lane, f)
@@ -76,7 +78,7 @@ func (b *serviceBlock) add(m *maker, name, lane string) {
 		s.Watch, s.UnitFiles = append(s.Watch, f.Path), true
 	}
 	r := m.add("", lane, s)
-	r.Triggers, r.RecordedTriggers = triggers, append(restart.unseen, reload.unseen...)
+	r.Triggers, r.RecordedTriggers = triggers, append(restart.Unseen, reload.Unseen...)
 }
 
 // dropInPath is where systemd reads additions to a unit (systemd.unit(5)); a

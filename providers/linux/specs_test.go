@@ -161,7 +161,7 @@ func TestWhatLeavesNoTrace(t *testing.T) {
 	}
 	refs := providers.Attr[providers.Refs]{Set: true, V: providers.Refs{IDs: []string{"file.a", "package.a", "symlink.a", "sysctl.a", "mesos.x"}}}
 	const all, some = "file.a@m1 package.a@m1 symlink.a@m1 sysctl.a@m1 mesos.x", "symlink.a@m1 sysctl.a@m1 mesos.x"
-	service, ds := expandService(at("service"), &serviceBlock{Restart: refs})
+	service, ds := (&ServiceBlock{Restart: refs}).Expand(at("service"))
 	command, more := expandCommand(at("command"), &commandBlock{RunOn: refs})
 	if ds = append(ds, more...); ds.HasErrors() {
 		t.Fatal(ds)
@@ -185,11 +185,11 @@ func TestReactToOthers(t *testing.T) {
 		"file.a":  &Handle{Lanes: map[string]*Traces{"m1": {Keys: []string{"file.a@m1"}, Paths: []string{"/a"}}, "m2": {Keys: []string{"file.a@m2"}, Paths: []string{"/a"}}}},
 		"mesos.x": struct{}{},
 	}}}
-	got := resolve(in, "m1", providers.Refs{IDs: []string{"file.a", "mesos.x"}, Paths: []string{"/b"}})
-	if strings.Join(got.triggers, " ") != "file.a@m1 mesos.x" || strings.Join(got.watch, " ") != "/b /a" {
+	got := Resolve(in, "m1", providers.Refs{IDs: []string{"file.a", "mesos.x"}, Paths: []string{"/b"}})
+	if strings.Join(got.Keys, " ") != "file.a@m1 mesos.x" || strings.Join(got.Paths, " ") != "/b /a" {
 		t.Errorf("%+v", got)
 	}
-	if got := resolve(in, "m3", providers.Refs{IDs: []string{"file.a"}}); got.triggers != nil {
+	if got := Resolve(in, "m3", providers.Refs{IDs: []string{"file.a"}}); got.Keys != nil {
 		t.Errorf("on a host where it is not: %+v", got)
 	}
 }

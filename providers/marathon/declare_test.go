@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/framework"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos"
@@ -48,7 +49,8 @@ func declare(t *testing.T, hosts int, blocks ...string) (m *marathon, res *eval.
 	for i := range hosts {
 		addresses[fmt.Sprint("m", i+1)] = fmt.Sprint("10.0.0.1", i+1)
 	}
-	res, ds = conformance.Evaluate(t, t.TempDir(), []providers.Provider{linux.Provider(), source.Provider(), tls.Provider(), mesos.Provider(), own}, addresses, blocks...)
+	res, ds = conformance.Evaluate(t, t.TempDir(), []providers.Provider{linux.Provider(), source.Provider(), tls.Provider(), mesos.Provider(),
+		docker.Provider(), own}, addresses, blocks...)
 	return m, res, ds
 }
 

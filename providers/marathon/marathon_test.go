@@ -15,6 +15,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/framework"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -201,7 +202,7 @@ func TestRollback(t *testing.T) {
 			t.Fatal(ds)
 		}
 		for _, r := range d.Resources {
-			if s, ok := r.Spec.(framework.Service); ok {
+			if s, ok := r.Spec.(daemon.Service); ok && s.Name == "marathon" {
 				noted := s.Note(plan.Input{Facts: m.hosts["m1"].Answer(s.Queries())})
 				c := s.Return(plan.Snapshot{Noted: noted}).Diff(plan.Input{})
 				if got := strings.Contains(c.Problem, "upgraded Marathon from "+from); got != refused {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/framework"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -44,7 +45,7 @@ func TestTLS(t *testing.T) {
 	}
 	restarts := false
 	for _, r := range resources {
-		if _, ok := r.Spec.(framework.Service); ok {
+		if _, ok := daemon.RoleOf[framework.Role](r.Spec); ok {
 			restarts = restarts || strings.Contains(strings.Join(r.Triggers, " "), "certificate.web@m1")
 		}
 	}

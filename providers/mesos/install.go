@@ -2,6 +2,7 @@ package mesos
 
 import (
 	"github.com/clusterform/clusterform/plan"
+	daemons "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/release"
@@ -13,11 +14,7 @@ func (r *hostResources) afterEngine() {
 	if r.image == nil {
 		return
 	}
-	for _, res := range r.out {
-		if _, ok := res.Spec.(dockerService); ok {
-			r.image.Needs, r.image.Preinstall = append(r.image.Needs, res.Key()), false
-		}
-	}
+	r.image.Follows = append(r.image.Follows, daemons.Engine(r.node.Host.Name))
 }
 
 // bring makes the programs and the start wrapper, and returns the key of the resource that

@@ -5,6 +5,8 @@ package registry
 import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/image"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/marathon"
@@ -21,6 +23,8 @@ func All() []providers.Provider {
 	marathons := &apps.Marathons{}
 	return []providers.Provider{
 		linux.Provider(),
+		daemon.Provider(),
+		docker.Provider(),
 		tls.Provider(),
 		mesos.Provider(),
 		marathons.Of(marathon.Provider()),

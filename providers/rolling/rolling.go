@@ -2,9 +2,9 @@
 // their members are changed one after the other: how many a majority is, what a
 // member is at the start of a rollout, and lists of members cut into batches.
 //
-// Which of these lists comes before which is not here: ZooKeeper wants new servers
-// before the others learn of them, masters want them last. Those rules are in the
-// packages that know the reason. It must import nothing of the project but plan.
+// Policy orders members that work independently, such as agents. The order of a quorum is in the
+// package that knows the reason: ZooKeeper wants new servers before the others learn of them,
+// masters want them last. It must not import any other provider.
 package rolling
 
 import (

@@ -22,16 +22,22 @@ var imageName = regexp.MustCompile(`^[a-z0-9][a-zA-Z0-9._:/@-]*$`)
 // ours are arguments of docker run that the start wrapper gives.
 var ours = map[string]bool{"--name": true, "--net": true, "--network": true, "--pid": true, "--restart": true, "--rm": true, "--detach": true, "-d": true, "--entrypoint": true}
 
-func checkImage(b *containerBlock) diag.List {
+// CheckImage refuses invalid image names, and images without a fixed version.
+func CheckImage(image providers.Attr[string]) diag.List {
 	var ds diag.List
-	if !imageName.MatchString(b.Image.V) {
-		ds = append(ds, diag.Errorf(b.Image.At, "Not the name of an image", "%q isn't an image name. Write one such as registry.example.com/mesos:1.11.0.", b.Image.V)...)
+	if !imageName.MatchString(image.V) {
+		ds = append(ds, diag.Errorf(image.At, "Not the name of an image", "%q isn't an image name. Write one such as registry.example.com/app:1.11.0.", image.V)...)
 	}
-	last := b.Image.V[strings.LastIndexByte(b.Image.V, '/')+1:]
+	last := image.V[strings.LastIndexByte(image.V, '/')+1:]
 	_, tag, tagged := strings.Cut(last, ":")
 	if !tagged || tag == "latest" {
-		ds = append(ds, diag.Errorf(b.Image.At, "Image without a version", "%s can change at any time, so hosts could run different versions. Use a tag other than latest, or a digest: image = \"%s:1.11.0\".", b.Image.V, strings.TrimSuffix(b.Image.V, ":latest"))...)
+		ds = append(ds, diag.Errorf(image.At, "Image without a version", "%s can change at any time, so hosts could run different versions. Use a tag other than latest, or a digest: image = \"%s:1.11.0\".", image.V, strings.TrimSuffix(image.V, ":latest"))...)
 	}
+	return ds
+}
+
+func checkImage(b *containerBlock) diag.List {
+	ds := CheckImage(b.Image)
 	for _, o := range b.Options.V {
 		name, _, _ := strings.Cut(o, "=")
 		if ours[name] {

@@ -104,7 +104,7 @@ func Provider() providers.Provider {
 // systems of that host use it, and returns its key. Sources without a repository
 // return nothing.
 func (s *Source) Repository(lane string) (res *plan.Resource, key string) {
-	if s.repository == nil {
+	if s == nil || s.repository == nil {
 		return nil, ""
 	}
 	addr := s.Addr + ".repository"
@@ -128,6 +128,9 @@ func (s *Source) Again() *Source {
 // by the block wins over the one asked for.
 func (s *Source) Package(name, version string) linux.Package {
 	p := linux.Package{Name: name, Version: version, NoStart: true, Purge: true}
+	if s == nil { // the hosts' own repositories
+		return p
+	}
 	if s.Version != "" {
 		p.Version = s.Version
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/reach"
 	"github.com/clusterform/clusterform/providers/rolling"
 )
@@ -165,7 +166,7 @@ func (e *ensemble) decide(ms []plan.Member, lanes map[string]plan.Facts) plan.De
 }
 
 func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*providers.Host, diag.List) {
-	hosts, ds := pickHosts(in, b.Hosts)
+	hosts, ds := daemon.Hosts(in, b.Hosts, "An ensemble", "server of an ensemble")
 	addresses, ips, resolved := map[string]string{}, map[string]string{}, map[string]string{}
 	for _, h := range hosts {
 		a, ok := b.Addresses.V[h.Name]
@@ -277,29 +278,6 @@ func (e *ensemble) check(b *Block) diag.List {
 		ds = append(ds, diag.Errorf(b.Config.Item("reconfigEnabled"), "Servers would rewrite zoo.cfg", "With reconfigEnabled, a server moves the list of servers from zoo.cfg to another file when it starts, and fails to start if it can't write to %s. Remove it: the servers come from hosts.", confDir)...)
 	}
 	return append(ds, checkExtra(b.Config)...)
-}
-
-// pickHosts finds the declared hosts, each once.
-func pickHosts(in *providers.Instance, names providers.Attr[providers.Hosts]) ([]*providers.Host, diag.List) {
-	var ds diag.List
-	var out []*providers.Host
-	seen := map[string]bool{}
-	for _, n := range names.V {
-		h := in.World.Hosts[n]
-		switch {
-		case h == nil:
-			ds = append(ds, diag.Errorf(names.At, "Unknown host", "There is no host %q.", n)...)
-		case seen[n]:
-			ds = append(ds, diag.Errorf(names.At, "Host named twice", "%s is listed twice; one host runs one server of an ensemble.", n)...)
-		default:
-			out = append(out, h)
-		}
-		seen[n] = true
-	}
-	if len(out) == 0 && !ds.HasErrors() {
-		ds = append(ds, diag.Errorf(names.Place(in.Range), "No hosts", "An ensemble needs at least one host, but hosts is empty.")...)
-	}
-	return out, ds
 }
 
 func (e *ensemble) handle(in *providers.Instance) *Handle {

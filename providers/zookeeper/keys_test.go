@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -38,7 +39,7 @@ func TestSecretsInZooCfg(t *testing.T) {
 				if s.Path == confDir+"/zoo.cfg" && (s.Secret.IsSet() != c.secret || (s.Mode == 0o600 && s.Owner == "zookeeper" && s.Content == nil) != c.secret) {
 					t.Errorf("%s: %+v", c.name, s)
 				}
-			case service:
+			case daemon.Service:
 				read = slices.ContainsFunc(s.Queries(), func(q plan.Query) bool {
 					f, ok := q.(steps.File)
 					return ok && f.Path == confDir+"/zoo.cfg" && f.Content > 0

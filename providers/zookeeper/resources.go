@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/reach"
 	"github.com/clusterform/clusterform/providers/rolling"
@@ -19,13 +20,10 @@ import (
 )
 
 func findSource(in *providers.Instance, b *Block) (*source.Source, diag.List) {
-	if !b.Source.Set {
-		return nil, nil
-	}
-	s, ok := in.World.Handles[b.Source.V.ID].(*source.Source)
+	s, ds := daemon.Source(in, b.Source)
 	switch {
-	case !ok:
-		return nil, diag.Errorf(b.Source.At, "Not a package source", "source must refer to a package_source block; %s isn't one.", b.Source.V.ID)
+	case s == nil:
+		return nil, ds
 	case s.Bare():
 		return nil, diag.Errorf(b.Source.At, "Unsuitable package source", "ZooKeeper is installed from packages, but %s contains only Mesos. Use a source with apt, yum, deb or rpm, or remove source to use the hosts' own repositories.", b.Source.V.ID)
 	case s.FilePackage != "" && s.FilePackage != b.Package.V && !strings.Contains(s.FilePackage, "zookeeper"):
@@ -34,78 +32,40 @@ func findSource(in *providers.Instance, b *Block) (*source.Source, diag.List) {
 	return s, nil
 }
 
-// resources are those of one server, in the order they are made.
+// resources describes one server.
 func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.Host, src *source.Source) []*plan.Resource {
-	var out []*plan.Resource
-	add := func(sub string, spec plan.Spec, needs ...string) string {
-		if f, ok := spec.(linux.File); ok {
-			f.Keep = linux.OriginalPath(in.World.Name, f.Path)
-			spec = f
-		}
-		r := in.Resource(fmt.Sprintf("server[%q].%s", host.Name, sub), host.Name, spec)
-		r.Group, r.Needs = string(in.Addr), needs
-		out = append(out, r)
-		return r.Key()
-	}
-	triggers := func(keys ...string) { out[len(out)-1].Triggers = keys }
 	me := e.member(host.Name)
-
-	pkg := linux.Package{Name: e.pkg, Version: b.Version.V, NoStart: true, Purge: true}
-	var repository []string
-	if src != nil {
-		pkg = src.Package(e.pkg, b.Version.V)
-		if r, key := src.Repository(host.Name); key != "" {
-			if r != nil {
-				out = append(out, r)
-			}
-			repository = append(repository, key)
+	d := daemon.New(in, host.Name, fmt.Sprintf("server[%q].", host.Name), string(in.Addr), "zookeeper")
+	d.Install(src, src.Package(e.pkg, b.Version.V))
+	for i, dir := range slices.Compact([]string{e.dataDir, e.dataLogDir}) {
+		// Only the package knows the owner of its own directory.
+		if dir != "" && (e.user != "" || dir != defaultDataDir) {
+			d.Directory([]string{"data_dir", "data_log_dir"}[i],
+				linux.Directory{Path: dir, Mode: 0o750, Owner: e.user, Group: e.user, RemoveAll: true, Keeps: true})
 		}
-	}
-	pkgKey := add("package", pkg)
-	triggers(repository...)
-	out[len(out)-1].Preinstall = true
-
-	needs := []string{pkgKey}
-	for _, d := range []struct{ name, path string }{{"data_dir", e.dataDir}, {"data_log_dir", e.dataLogDir}} {
-		if d.path == "" || d.name == "data_log_dir" && d.path == e.dataDir {
-			continue
-		}
-		if e.user == "" && d.path == defaultDataDir {
-			continue // the package's, with an owner that only it knows
-		}
-		needs = append(needs, add(d.name, linux.Directory{Path: d.path, Mode: 0o750, Owner: e.user, Group: e.user, RemoveAll: true, Keeps: true}, pkgKey))
 	}
 	linked := e.dataDir == defaultDataDir && e.layout.linked
-	changes := []string{pkgKey,
-		add("myid", myID{ID: me.id, DataDir: e.dataDir, LogDir: e.dataLogDir, Linked: linked, config: in.World.Name}, needs...),
-		add("zoo_cfg", e.zooCfg(), needs...),
-	}
-	out[len(out)-1].Refuse = e.refuse(host.Name)
-	svc := linux.Service{
-		Name: "zookeeper", Enabled: linux.On(), Running: linux.On(),
-		Watch: []string{confDir + "/zoo.cfg"}, WatchPackages: []string{e.pkg},
-	}
-	heapName, heap := e.heapFile()
-	changes = append(changes, add(heapName, heap, needs...))
-	if e.unit {
-		svc.UnitFiles, svc.Args = true, []string{"-Xmx" + javaHeap(e.heap)}
+	d.Settings("myid", myID{ID: me.id, DataDir: e.dataDir, LogDir: e.dataLogDir, Linked: linked, config: in.World.Name})
+	d.Settings("zoo_cfg", e.zooCfg()).Refuse = e.refuse(host.Name)
+	if name, heap := e.heapFile(); e.unit {
+		d.Unit(heap)
+		d.Service.Args, d.Service.WithoutSystemd = []string{"-Xmx" + javaHeap(e.heap)}, withoutSystemd
 	} else {
-		svc.Watch = append(svc.Watch, heap.Path)
+		d.Settings(name, heap)
 	}
-	svcKey := add("service", service{Service: svc, cfg: e.running(), own: srvr(me.client), spare: e.spare(me), unit: e.unit}, needs...)
-	triggers(changes...)
+	d.Service.Role = voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me)}
+	d.Run("service")
 
 	qs, until := e.healthy(me)
-	add("gate", gate{
-		own: srvr(me.client), others: e.rejoined(me), ensemble: e, ports: e.ports(me),
-		wait: steps.WaitFor{
-			What: fmt.Sprintf("ZooKeeper on %s to serve", host.Name), Queries: qs, Until: until, Timeout: e.start, Logs: "zookeeper",
-			Hint: fmt.Sprintf("Servers serve when %d of %d run and can reach each other on ports %d and %d.", rolling.Quorum(len(e.servers)), len(e.servers), e.peerPort, e.electionPort),
-		},
-	}, svcKey)
-	last := out[len(out)-1]
-	last.Gate, last.Triggers, last.In = true, []string{svcKey}, []string{string(in.Addr) + ".ready"}
-	return out
+	wait := steps.WaitFor{
+		What:    fmt.Sprintf("ZooKeeper on %s to serve", host.Name),
+		Queries: qs, Until: until, Timeout: e.start, Logs: "zookeeper",
+		Hint: fmt.Sprintf("Servers serve when %d of %d run and can reach each other on ports %d and %d.",
+			rolling.Quorum(len(e.servers)), len(e.servers), e.peerPort, e.electionPort),
+	}
+	d.Gate("gate", gate{own: srvr(me.client), others: e.rejoined(me), ensemble: e, ports: e.ports(me), wait: wait},
+		string(in.Addr)+".ready")
+	return d.Resources()
 }
 
 // zooCfg is the same file on every server.

@@ -5,67 +5,37 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/rolling"
 	"github.com/clusterform/clusterform/steps"
 )
 
-// service is the service of a server. Other servers may fail after the plan was made. So right
-// before a serving server restarts, the others are checked once more: the restart waits while
-// they need this server, and is given up before anything stops.
-type service struct {
-	linux.Service
+// voter is the role of a server. Other servers may fail after the plan was made. So right before a
+// serving server restarts, the others are checked once more: the restart waits while they need
+// this server, and is given up before anything stops.
+type voter struct {
 	cfg   steps.File
 	own   steps.TCP
 	spare steps.WaitFor
-	unit  bool // it is started by a unit that is made here
 }
 
-func (s service) Queries() []plan.Query {
-	return append(s.Service.Queries(), s.cfg, s.own, steps.System{})
+func (v voter) Queries() []plan.Query { return []plan.Query{v.cfg, v.own} }
+
+func (v voter) Weigh(c *plan.Change, in plan.Input) {
+	own, _ := v.own.In(in.Facts)
+	votes := slices.Contains([]Mode{Leader, Follower, Silent}, ParseMode(own.Answer))
+	if at := daemon.Stops(c.Ops); at >= 0 && votes && len(v.spare.Queries) > 2 {
+		c.Ops = slices.Insert(c.Ops, at, plan.Operation(v.spare))
+	}
 }
 
-func (s service) Diff(in plan.Input) plan.Change {
-	if sys, ok := (steps.System{}).In(in.Facts); s.unit && ok && sys.Init != "systemd" && sys.Init != "" {
-		own := "zookeeperd"
-		if sys.Packages != "apt" {
-			own = yumPackage
-		}
-		return plan.Change{Problem: fmt.Sprintf("clusterform's ZooKeeper unit needs systemd, but this host has %s. Set package = %q, which has its own service, and remove service.", sys.Init, own)}
+func withoutSystemd(sys steps.SystemFact) string {
+	own := "zookeeperd"
+	if sys.Packages != "apt" {
+		own = yumPackage
 	}
-	c := s.Service.Diff(in)
-	own, _ := s.own.In(in.Facts)
-	switch ParseMode(own.Answer) {
-	case Leader, Follower, Silent:
-	default:
-		return c // the ensemble doesn't depend on it
-	}
-	at := slices.IndexFunc(c.Ops, func(o plan.Operation) bool {
-		do, ok := o.(steps.ServiceDo)
-		return ok && (do.Verb == steps.RestartIt || do.Verb == steps.Stop)
-	})
-	if at >= 0 && len(s.spare.Queries) > 2 {
-		c.Ops = slices.Insert(c.Ops, at, plan.Operation(s.spare))
-	}
-	return c
-}
-
-var _ linux.Starter = service{}
-
-func (s service) StartedFrom(t linux.Traces) plan.Spec {
-	s.Service = s.Service.With(t)
-	return s
-}
-
-var _ plan.Reverter = service{}
-
-// Return implements plan.Reverter: a rollback also checks the other servers before a restart.
-func (s service) Return(past plan.Snapshot) plan.Spec {
-	if own, ok := s.Service.Return(past).(linux.Service); ok {
-		s.Service = own
-		return s
-	}
-	return s.Service.Return(past)
+	return fmt.Sprintf("clusterform's ZooKeeper unit needs systemd, but this host has %s. "+
+		"Set package = %q, which has its own service, and remove service.", sys.Init, own)
 }
 
 // spare waits until the ensemble can do without a server.

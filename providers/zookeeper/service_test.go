@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/rolling"
 	"github.com/clusterform/clusterform/steps"
@@ -91,7 +92,8 @@ func TestServiceLooksFirst(t *testing.T) {
 		{"it is down", 3, []string{"-"}, steps.ServiceFact{Loaded: true, Active: "inactive", Enabled: "enabled"}, nil, "start zookeeper"},
 	} {
 		e := ensembleOf(c.size)
-		s := service{Service: linux.Service{Name: "zookeeper", Enabled: linux.On(), Running: linux.On()}, own: srvr(e.servers[0].client), spare: e.spare(e.servers[0])}
+		s := daemon.Service{Service: linux.Service{Name: "zookeeper", Enabled: linux.On(), Running: linux.On()},
+			Role: voter{own: srvr(e.servers[0].client), spare: e.spare(e.servers[0])}}
 		f := answers(e, c.modes...)
 		f[steps.Service{Name: "zookeeper"}.Key()] = c.service
 		var ops []string
@@ -117,7 +119,10 @@ func TestServiceWithoutSystemd(t *testing.T) {
 		{steps.SystemFact{Init: "sysv", Packages: "yum"}, true, `package = "mesosphere-zookeeper"`},
 	} {
 		e := ensembleOf(1)
-		s := service{Service: linux.Service{Name: "zookeeper", Running: linux.On()}, own: srvr(e.servers[0].client), unit: c.unit}
+		s := daemon.Service{Service: linux.Service{Name: "zookeeper", Running: linux.On()}}
+		if c.unit {
+			s.WithoutSystemd = withoutSystemd
+		}
 		f := answers(e, "standalone")
 		f[steps.Service{Name: "zookeeper"}.Key()], f[steps.System{}.Key()] = steps.ServiceFact{Loaded: true, Active: "active"}, c.sys
 		if got := s.Diff(plan.Input{Facts: f}).Problem; !strings.Contains(got, c.want) || (got == "") != (c.want == "") {

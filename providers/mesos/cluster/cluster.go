@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
@@ -75,9 +76,9 @@ type Group struct {
 	Policy     string   // by which an agent recovers with other resources
 	// OnIncompatible is what happens to an agent that would not recover.
 	OnIncompatible string
-	Engine         *Engine   // nil where something else installs it
-	NeedsEngine    bool      // agents use Docker, and no block says what installs it
-	Networks       *Networks // nil for none
+	Engine         *docker.Engine // nil where something else installs it
+	NeedsEngine    bool           // agents use Docker, and no block says what installs it
+	Networks       *Networks      // nil for none
 	Registries     []reach.Server
 }
 

@@ -76,7 +76,7 @@ func (s *settling) cni(in *providers.Instance, a *agentsBlock, g *Group) {
 	n := &Networks{Dir: cniConfigDir}
 	s.cniPlugins(in, a.CNIPlugins, n)
 	s.set("network_cni_config_dir", cniConfigDir, a.CNI[0].Range)
-	s.set("network_cni_plugins_dir", n.Plugins, placeOf(a.CNIPlugins.Dir, a.CNIPlugins.Range))
+	s.set("network_cni_plugins_dir", n.Plugins, a.CNIPlugins.Dir.Place(a.CNIPlugins.Range))
 	programs := map[string]bool{}
 	seen := map[string]bool{}
 	for _, b := range a.CNI {
@@ -119,7 +119,7 @@ func (s *settling) network(in *providers.Instance, n cniBlock) (map[string]any, 
 		return nil, nil
 	case n.Config.Set:
 		from = n.Config.At
-		m, text, ds = jsonObject(n.Config)
+		m, text, ds = providers.JSONObject(n.Config)
 		if _, has := m["name"]; m != nil && !has {
 			m["name"] = n.Name
 			text = []byte(operator.Indented(m))

@@ -3,31 +3,9 @@ package cluster
 import (
 	"encoding/json"
 
-	"github.com/zclconf/go-cty/cty"
-	ctyjson "github.com/zclconf/go-cty/cty/json"
-
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 )
-
-// jsonObject renders an object of HCL as JSON, with its members in order.
-func jsonObject(a providers.Attr[cty.Value]) (map[string]any, []byte, diag.List) {
-	v, marks := a.V.UnmarkDeep()
-	switch {
-	case len(marks) > 0:
-		return nil, nil, diag.Errorf(a.At, "Secret in an open file", "This value is sensitive, but the file would be readable by everybody on the host.")
-	case !v.IsWhollyKnown():
-		return nil, nil, diag.Errorf(a.At, "Invalid value", "This value is only known after the hosts were read; such values can be used only in outputs.")
-	case !v.Type().IsObjectType() && !v.Type().IsMapType():
-		return nil, nil, diag.Errorf(a.At, "Invalid value", "This must be an object, such as { name = \"value\" }.")
-	}
-	text, err := ctyjson.Marshal(v, v.Type())
-	if err != nil {
-		return nil, nil, diag.Errorf(a.At, "Invalid value", "This can't be converted to JSON: %s.", err)
-	}
-	return parseObject(text, a.At)
-}
 
 // parseObject reads a JSON object, and writes it anew with its members in order.
 func parseObject(text []byte, at diag.Range) (map[string]any, []byte, diag.List) {

@@ -16,7 +16,7 @@ func (g *Group) servers(a *agentsBlock, hostOf func(address string) string) []re
 		names = append(names, r.Host)
 	}
 	if g.Engine != nil {
-		names = append(names, g.Engine.registries...)
+		names = append(names, g.Engine.Registries...)
 	}
 	if f := g.Flags["docker_registry"].Value; !strings.HasPrefix(f, "/") { // else a directory
 		names = append(names, f)

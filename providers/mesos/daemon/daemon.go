@@ -228,8 +228,8 @@ func Starts(ops []plan.Operation) bool {
 	})
 }
 
-func (s Daemon) StartedFrom(t linux.Traces) plan.Spec {
-	s.Service = s.Service.With(t)
+func (s Daemon) Edit(edit func(*linux.Service)) plan.Spec {
+	edit(&s.Service)
 	return s
 }
 

@@ -1,4 +1,4 @@
-package cluster
+package docker
 
 import (
 	"strings"
@@ -10,10 +10,10 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
-// dockerKeys are keys of daemon.json by the type that dockerd expects: it fails to start with any
+// keyTypes are keys of daemon.json by the type that dockerd expects: it fails to start with any
 // other type, also with a number instead of a string (moby daemon/config/config.go). Other keys are
 // passed on as they are.
-var dockerKeys = []struct {
+var keyTypes = []struct {
 	is    cty.Type
 	what  string
 	names string
@@ -25,27 +25,28 @@ var dockerKeys = []struct {
 	{cty.String, "a string", "bip bridge cgroup-parent containerd data-root default-runtime exec-root fixed-cidr fixed-cidr-v6 group log-driver log-level pidfile storage-driver tlscacert tlscert tlskey userns-remap"},
 }
 
-// dockerTyped converts values to the types that dockerd expects where the meaning is clear: 3
+// typed converts values to the types that dockerd expects where the meaning is clear: 3
 // becomes "3", and "true" becomes true.
-func dockerTyped(a providers.Attr[cty.Value]) (providers.Attr[cty.Value], diag.List) {
+func typed(a providers.Attr[cty.Value]) (providers.Attr[cty.Value], diag.List) {
 	v, marks := a.V.Unmark()
 	if !v.IsKnown() || v.IsNull() || !v.Type().IsObjectType() {
 		return a, nil
 	}
 	var ds diag.List
 	members := v.AsValueMap()
-	for _, row := range dockerKeys {
+	for _, row := range keyTypes {
 		for name := range strings.FieldsSeq(row.names) {
 			have, set := members[name]
 			if !set || have.IsNull() {
 				continue
 			}
-			typed, err := convert.Convert(have, row.is)
+			value, err := convert.Convert(have, row.is)
 			if err != nil {
-				ds = append(ds, diag.Errorf(a.Item(name), "Wrong type in daemon.json", "dockerd doesn't start unless %s is %s.", name, row.what)...)
+				ds = append(ds, diag.Errorf(a.Item(name), "Wrong type in daemon.json",
+					"dockerd doesn't start unless %s is %s.", name, row.what)...)
 				continue
 			}
-			members[name] = typed
+			members[name] = value
 		}
 	}
 	if len(members) > 0 {

@@ -1,0 +1,188 @@
+package daemon
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Service is the process of a daemon. All fields but the embedded one are optional.
+type Service struct {
+	linux.Service
+	// Check must pass after every start and reload.
+	Check Check `json:"-"`
+	Role  Role
+	// WithoutSystemd is set if the daemon needs systemd. It returns the error for other hosts.
+	WithoutSystemd func(steps.SystemFact) string `json:"-"`
+
+	// group is set by Roll: the resources of other blocks that trigger the service join it.
+	group string
+}
+
+// Role is what a daemon is to its cluster. It may also be a Comparer, a Returner and a Claimer.
+type Role interface {
+	Queries() []plan.Query
+	// Weigh completes the change of the service with its cost, and with the operations that must
+	// surround it. It refuses the change by setting Problem. It is also called for no change.
+	Weigh(c *plan.Change, in plan.Input)
+}
+
+// Comparer is a role that can read the settings of the running process. The process restarts if
+// they differ from the declared ones, and only then, whatever happened to their files.
+type Comparer interface {
+	Compare(plan.Facts) Comparison
+}
+
+// Comparison is the result of comparing a process with the declared settings.
+type Comparison struct {
+	// Known is false if the settings of the process can't be read. The times of Paths decide then.
+	Known   bool
+	Differs []plan.Delta
+	// Trigger is the key of the resource that writes the settings to Paths.
+	Trigger string
+	Paths   []string
+}
+
+// Returner is a role that has a say in rollbacks and restores.
+type Returner interface {
+	// Note returns what Return needs to know. The ledger stores it before a change: no secrets.
+	Note(plan.Input) map[string]string
+	// Return returns the role in its past state, or the reason why the daemon can't go back.
+	Return(plan.Snapshot) (role Role, refused string)
+}
+
+// Claimer is a role that adds to the ledger what it takes to remove the daemon from its cluster.
+type Claimer interface {
+	Claim(plan.Claim) plan.Claim
+}
+
+var (
+	_ linux.Starter       = Service{}
+	_ plan.Reverter       = Service{}
+	_ plan.StatusReporter = Service{}
+)
+
+// RoleOf returns the role of a spec, if the spec is a Service and its role has the type R.
+func RoleOf[R Role](spec plan.Spec) (role R, ok bool) {
+	s, _ := spec.(Service)
+	role, ok = s.Role.(R)
+	return role, ok
+}
+
+// Stops returns the index of the operation that stops or restarts a service, or -1.
+func Stops(ops []plan.Operation) int { return index(ops, steps.Stop, steps.RestartIt) }
+
+// Starts reports whether an operation starts or restarts a service.
+func Starts(ops []plan.Operation) bool { return index(ops, steps.Start, steps.RestartIt) >= 0 }
+
+func index(ops []plan.Operation, verbs ...steps.ServiceVerb) int {
+	return slices.IndexFunc(ops, func(o plan.Operation) bool {
+		do, ok := o.(steps.ServiceDo)
+		return ok && slices.Contains(verbs, do.Verb)
+	})
+}
+
+func (s Service) Queries() []plan.Query {
+	qs := append(s.Service.Queries(), s.Check.Queries()...)
+	if s.WithoutSystemd != nil {
+		qs = append(qs, steps.System{})
+	}
+	if s.Role != nil {
+		qs = append(qs, s.Role.Queries()...)
+	}
+	return qs
+}
+
+func (s Service) Claim() plan.Claim {
+	c := s.Check.record(s.Service.Claim())
+	if role, ok := s.Role.(Claimer); ok {
+		return role.Claim(c)
+	}
+	return c
+}
+
+func (s Service) Diff(in plan.Input) plan.Change {
+	if sys, _ := (steps.System{}).In(in.Facts); s.WithoutSystemd != nil && sys.Init != "systemd" && sys.Init != "" {
+		return plan.Change{Problem: s.WithoutSystemd(sys)}
+	}
+	c := s.diffProcess(in)
+	if c.Action == plan.Unknown || c.Problem != "" {
+		return c
+	}
+	s.await(&c, in)
+	if s.Role != nil {
+		s.Role.Weigh(&c, in)
+	}
+	return c
+}
+
+// diffProcess compares the service, and the settings of its process if the role can read them.
+func (s Service) diffProcess(in plan.Input) plan.Change {
+	role, ok := s.Role.(Comparer)
+	if !ok {
+		return s.Service.Diff(in)
+	}
+	now := role.Compare(in.Facts)
+	others := slices.DeleteFunc(slices.Clone(in.Changed), func(k string) bool { return k == now.Trigger })
+	if now.Known && len(now.Differs) == 0 {
+		in.Changed = others
+		return s.Service.Diff(in)
+	}
+	s.Watch = slices.Concat(s.Watch, now.Paths)
+	c := s.Service.Diff(in)
+	if len(now.Differs) == 0 || c.Action == plan.Unknown || c.Problem != "" || Starts(c.Ops) {
+		return c
+	}
+	c.Action, c.Risk = plan.Update, plan.Risk{Level: plan.Restart}
+	c.Deltas = append(c.Deltas, now.Differs...)
+	c.Why = append(c.Why, "the running process was started with other flags")
+	forced := s.Service.Diff(plan.Input{Facts: in.Facts, Owned: in.Owned, Changed: []string{now.Trigger}})
+	c.Ops = append(c.Ops, forced.Ops...)
+	return c
+}
+
+// MarshalJSON returns the declaration, whose digest tells drift from a changed configuration. A
+// Comparer holds the declared settings itself.
+func (s Service) MarshalJSON() ([]byte, error) {
+	if _, ok := s.Role.(Comparer); ok {
+		return json.Marshal(s.Role)
+	}
+	return json.Marshal(s.Service)
+}
+
+// Edit implements linux.Starter.
+func (s Service) Edit(edit func(*linux.Service)) plan.Spec {
+	edit(&s.Service)
+	return s
+}
+
+// Note implements plan.Reverter.
+func (s Service) Note(in plan.Input) map[string]string {
+	var noted map[string]string
+	if role, ok := s.Role.(Returner); ok {
+		noted = role.Note(in)
+	}
+	return s.Check.note(noted, in)
+}
+
+// Return implements plan.Reverter. The way back is weighed and checked like any other change.
+func (s Service) Return(past plan.Snapshot) plan.Spec {
+	back := s.Service.Return(past)
+	service, ok := back.(linux.Service)
+	if !ok {
+		return back
+	}
+	var refused string
+	s.Service = service
+	s.Check, refused = s.Check.before(past)
+	if role, ok := s.Role.(Returner); ok && refused == "" {
+		s.Role, refused = role.Return(past)
+	}
+	if refused != "" {
+		return linux.Refused(refused)
+	}
+	return s
+}

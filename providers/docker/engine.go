@@ -1,0 +1,138 @@
+package docker
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/source"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Engine is a declared Docker engine, and the handle of a docker block.
+type Engine struct {
+	Socket   string
+	External bool // something else installs it
+	// Ready is the barrier that is done when the engines of a docker block answer.
+	Ready      string
+	Registries []string // insecure registries and mirrors
+
+	service, pkg, version string
+	source                *source.Source
+	settings, dropIn      *linux.File
+	liveRestore           bool
+	hosts                 []string
+	clients               map[string]map[string]Client // by host and name
+}
+
+// Client depends on the engine of its host.
+type Client interface {
+	Queries() []plan.Query
+	// EngineRestarts adds to a restart of the engine what it costs the client, and the operations
+	// that wait until the client works again. endsContainers is false if the engine is down, or has
+	// live-restore.
+	EngineRestarts(c *plan.Change, before plan.Facts, endsContainers bool)
+}
+
+// Use adds a client on a host. It replaces an earlier client of the same name.
+func (e *Engine) Use(host, name string, c Client) {
+	if e.clients[host] == nil {
+		e.clients[host] = map[string]Client{}
+	}
+	e.clients[host][name] = c
+}
+
+// Describe adds the parts of the engine to a new daemon, and returns its service.
+func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
+	// Removal runs in the opposite order: first the engine, then its data.
+	for _, dir := range [][2]string{
+		{"data", "/var/lib/docker"}, {"containerd", "/var/lib/containerd"}, {"settings", "/etc/docker"},
+	} {
+		r := d.Add(dir[0], dataDir{linux.Directory{Path: dir[1], RemoveAll: true}})
+		r.Preinstall, d.Needs = true, append(d.Needs, r.Key())
+	}
+	if pkg := d.Install(e.source, e.source.Package(e.pkg, e.version)); e.pkg == debianPackage {
+		pkg.Refuse = func(facts map[string]plan.Facts) string { return notDebian(facts[d.Host]) }
+	}
+	if e.settings != nil {
+		d.Settings("daemon", *e.settings)
+	}
+	if e.dropIn != nil {
+		d.Settings("unit", *e.dropIn)
+		d.Service.UnitFiles = true
+	}
+	d.Service.Name, d.Service.Role = e.service, restart{e, d.Host}
+	r := d.Run("")
+	r.In = append(r.In, daemon.Engine(d.Host))
+	return r
+}
+
+func notDebian(f plan.Facts) string {
+	if sys, ok := (steps.System{}).In(f); !ok || sys.Packages == "apt" || sys.Packages == "" {
+		return ""
+	}
+	return "The Docker engine is the package " + debianPackage + " only on Debian and Ubuntu. Set the package of " +
+		"this host's repositories in the docker block: package = \"docker\" on CentOS 7, or package = \"docker-ce\" " +
+		"with Docker's own repository."
+}
+
+// dataDir is a directory in which the engine keeps images, volumes and its own key. Debian's
+// package leaves it behind when it is removed; destroy deletes it. A directory that existed before
+// clusterform stays, and so does another data-root of daemon.json.
+type dataDir struct{ linux.Directory }
+
+// Diff implements plan.Spec: the engine chooses the mode itself.
+func (s dataDir) Diff(in plan.Input) plan.Change {
+	if have, ok := (steps.File{Path: s.Path}).In(in.Facts); ok && have.Kind == steps.Dir {
+		return plan.NoChange()
+	}
+	return s.Directory.Diff(in)
+}
+
+// client is the command that calls the engine.
+func (e *Engine) client() string { return "docker -H unix://" + e.Socket }
+
+// query returns a command that asks the engine, and fails if it doesn't run. systemd starts a
+// stopped engine when somebody connects to its socket, and a plan must not do that.
+func (e *Engine) query(arguments string) string {
+	return fmt.Sprintf("{ [ ! -d /run/systemd/system ] || systemctl is-active --quiet %s; } && %s %s",
+		e.service, e.client(), arguments)
+}
+
+// check passes when the engine answers. The answer lists the running containers.
+func (e *Engine) check() daemon.Check {
+	return daemon.Check{Command: e.query("ps --format '{{.Names}}'"), What: "the engine answers"}
+}
+
+// restart is the role of the engine on one host: it says what a restart costs.
+type restart struct {
+	*Engine
+	host string
+}
+
+func (r restart) Queries() (qs []plan.Query) {
+	for _, name := range slices.Sorted(maps.Keys(r.clients[r.host])) {
+		qs = append(qs, r.clients[r.host][name].Queries()...)
+	}
+	return qs
+}
+
+func (r restart) Weigh(c *plan.Change, in plan.Input) {
+	if !daemon.Starts(c.Ops) && daemon.Stops(c.Ops) < 0 {
+		return
+	}
+	have, _ := steps.Service{Name: r.service}.In(in.Facts)
+	clients, ends := r.clients[r.host], have.Running() && !r.liveRestore
+	for _, name := range slices.Sorted(maps.Keys(clients)) {
+		clients[name].EngineRestarts(c, in.Facts, ends)
+	}
+	listed, _ := steps.Output{Script: r.check().Command}.In(in.Facts)
+	others := slices.DeleteFunc(strings.Fields(string(listed.Stdout)), func(n string) bool { return clients[n] != nil })
+	if len(others) > 0 && ends {
+		c.Notes = append(c.Notes, "restarting the engine stops these containers: "+strings.Join(others, ", "))
+	}
+}
