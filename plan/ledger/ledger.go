@@ -46,8 +46,8 @@ type Ledger struct {
 	// Last is what the last rollout replaced here, for taking it back.
 	Last *Rollout `json:"last,omitempty"`
 
-	Edited   bool // it differs from the ledger on the lane
-	Unusable bool // the ledger on the lane can't be used
+	Edited   bool `json:"-"` // it differs from the ledger on the lane
+	Unusable bool `json:"-"` // the ledger on the lane can't be used
 }
 
 // Parse reads a ledger; nil means that there is none, and gives an empty one. An empty
@@ -119,6 +119,7 @@ func (l *Ledger) EntryOf(r *plan.Resource, c plan.Claim) (plan.Entry, bool) {
 // Formerly is the new address of an entry whose old address now belongs to another object.
 func Formerly(addr string, e plan.Entry) string { return addr + WasSuffix + e.ID + ")" }
 
+// WasSuffix follows the old address in the result of Formerly.
 const WasSuffix = " (was "
 
 // Pending lists, by resource key, the lanes whose ledgers record a change that the resource
