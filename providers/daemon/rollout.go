@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -131,15 +130,23 @@ func settle(all []*plan.Resource) diag.List {
 
 // join adds a service to its group, with its triggers and all that comes between them and the
 // service. These wait for each other on their own host only: the other hosts have their turn later.
+// Services that share a trigger become one member, which obeys both groups and is restored whole.
 func join(service *plan.Resource, named map[string][]*plan.Resource) {
 	group := service.Spec.(Service).group
+	home := group
+	for _, key := range service.Triggers {
+		if r := named[key]; len(r) == 1 && r[0].Key() == key && r[0].Group != "" && r[0].Group != group {
+			home = r[0].Group
+		}
+	}
 	joins := map[*plan.Resource]bool{}
 	var visit func(r *plan.Resource) bool
 	visit = func(r *plan.Resource) bool {
 		if known, seen := joins[r]; seen {
 			return known
 		}
-		joins[r] = r == service || slices.Contains(service.Triggers, r.Key())
+		own := r == service || r.Group == group || slices.Contains(service.Triggers, r.Key())
+		joins[r] = own || slices.Contains(r.OtherGroups, group)
 		var needs []string
 		for i, name := range slices.Concat(r.Needs, r.Triggers, r.Follows) {
 			local, member := []string(nil), false
@@ -153,10 +160,16 @@ func join(service *plan.Resource, named map[string][]*plan.Resource) {
 				needs = append(needs, local...)
 			}
 		}
-		if joins[r] {
-			r.Needs, r.Group = needs, cmp.Or(r.Group, group)
+		if !joins[r] {
+			return false
 		}
-		return joins[r]
+		if r.Needs = needs; r.Group == "" || r.Group == group {
+			r.Group, own = home, true
+		}
+		if own && !slices.Contains(r.Groups(), group) {
+			r.OtherGroups = append(r.OtherGroups, group)
+		}
+		return true
 	}
 	visit(service)
 }

@@ -2,6 +2,7 @@ package daemon_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -244,6 +245,70 @@ func TestInvalidBlocks(t *testing.T) {
 		_, ds := evaluate(t, "service \"web\" {\non = host.a\n"+body+"\n}")
 		if len(ds) != 1 || !strings.Contains(ds[0].Detail, want) || ds[0].Subject == nil {
 			t.Errorf("%s: %v, want %q", body, ds, want)
+		}
+	}
+}
+
+// A file that two services read follows the stricter rollout, and a failure of either one restores both.
+func TestSharedFile(t *testing.T) {
+	const first = `
+service "first" {
+  on         = local.all
+  restart_on = [file.conf]
+  rollout { max_unavailable = "100%" }
+}`
+	for _, order := range []string{"", "depends_on = [service.first]\n"} {
+		f := newFleet(t, first+strings.Replace(web, "restart_on", order+"restart_on", 1))
+		for _, h := range f.hosts {
+			h.Services["first"] = h.Services["web"]
+		}
+		for _, word := range []string{"one", "two"} {
+			if _, errors := f.run(f.declare("80", word), plan.Options{}); errors != "" {
+				t.Fatal(errors)
+			}
+		}
+		f.breaks("80", "80 two", "restart")
+		if n := strings.Count(strings.Join(f.hosts["a"].Done, "\n"), "restart first"); n != 2 {
+			t.Errorf("the other service restarted %d times, so it doesn't run with the restored file", n)
+		}
+	}
+}
+
+// TestLongHistory mixes changes, broken changes, rollbacks, killed runs and stopped services.
+func TestLongHistory(t *testing.T) {
+	for seed := range uint64(2) {
+		f, random := newFleet(t, web), rand.New(rand.NewPCG(seed, 0))
+		f.apply("80", "0", "a+b+c")
+		now, before := "0", "" // before is what a rollback returns to; "" if it isn't tried
+		for step := 1; step <= 50 && !t.Failed(); step++ {
+			word, kind := fmt.Sprint(step), random.IntN(10)
+			t.Logf("seed %d, step %d: kind %d", seed, step, kind)
+			switch {
+			case kind < 3:
+				f.apply("80", word, "a b c")
+				now, before = word, now
+			case kind < 4:
+				f.hosts = conformance.Killed(t, f.declare("80", word), f.hosts)
+				now, before = word, now
+			case kind < 6:
+				f.breaks("80", "80 "+now, "restart")
+				before = ""
+			case kind < 7:
+				web := f.hosts["b"].Services["web"]
+				web.Active = "inactive"
+				f.hosts["b"].Services["web"] = web
+				f.apply("80", word, "b a c")
+				now, before = word, ""
+			case before != "":
+				if _, errors := f.run(f.declare("80", now), plan.Options{Rollback: true}); errors != "" {
+					t.Error(errors)
+				}
+				now, before = before, ""
+			}
+			f.has("80 " + now)
+			if p, ds := planner.Make(t.Context(), f.declare("80", now), f.hosts, plan.Options{}); len(ds) > 0 || !p.Empty() {
+				t.Errorf("the next plan isn't empty: %v\n%s", ds, conformance.Render(p))
+			}
 		}
 	}
 }

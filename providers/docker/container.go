@@ -80,6 +80,7 @@ func expandContainer(in *providers.Instance, b *containerBlock) (providers.Expan
 		d.Service.Check, d.Service.WithoutSystemd = check, withoutSystemd
 		d.Run("").RecordedTriggers = others.Unseen
 		e.Use(d.Host, name, container{d.Service})
+		e.TakesDown(d.Host, d.Group)
 	})
 	x.Exports = map[string]cty.Value{"name": cty.StringVal(name)}
 	return x, append(ds, more...)

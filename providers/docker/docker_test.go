@@ -1,10 +1,12 @@
 package docker
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/daemon"
@@ -17,23 +19,64 @@ func all() []providers.Provider {
 	return []providers.Provider{linux.Provider(), daemon.Provider(), source.Provider(), Provider()}
 }
 
-// TestScenarios runs on hosts whose engine answers while its service runs, and has all images.
-func TestScenarios(t *testing.T) {
+// withEngine makes the engines of hosts answer while their service runs. They have all images.
+func withEngine(hosts conformance.Hosts) {
 	e := &Engine{Socket: DefaultSocket, service: defaultService}
-	conformance.RunOn(t, all(), "testdata/*.txtar", func(hosts conformance.Hosts) {
-		for _, h := range hosts {
-			h.Offers[debianPackage] = []string{"20.10.24"}
-			h.Brings[debianPackage] = conformance.Brought{
-				Services: map[string]conformance.Service{"docker": {Active: "inactive", Enabled: "enabled"}}}
-			answer := func(h *conformance.Host) steps.OutputFact {
-				if h.Services["docker"].Active != "active" {
-					return steps.OutputFact{Status: 1}
-				}
-				return steps.OutputFact{Stdout: []byte("container-web\nby-hand\n")}
-			}
-			h.Outputs[e.check().Command], h.Outputs[e.pull("web:1").Unless] = answer, answer
+	answer := func(h *conformance.Host) steps.OutputFact {
+		if h.Services["docker"].Active != "active" {
+			return steps.OutputFact{Status: 1}
 		}
-	})
+		return steps.OutputFact{Stdout: []byte("container-web\nby-hand\n")}
+	}
+	for _, h := range hosts {
+		h.Offers[debianPackage] = []string{"20.10.24"}
+		h.Brings[debianPackage] = conformance.Brought{
+			Services: map[string]conformance.Service{"docker": {Active: "inactive", Enabled: "enabled"}}}
+		h.Outputs[e.check().Command], h.Outputs[e.pull("web:1").Unless] = answer, answer
+	}
+}
+
+func TestScenarios(t *testing.T) { conformance.RunOn(t, all(), "testdata/*.txtar", withEngine) }
+
+// Engines restart no faster than the rollouts of their containers allow.
+func TestEnginesObeyContainers(t *testing.T) {
+	const blocks = `
+docker "main" {
+  on     = [host.a, host.b, host.c]
+  daemon = { labels = [%q] }
+  rollout { max_unavailable = "100%%" }
+}
+container "web" {
+  on      = [host.a, host.b, host.c]
+  engine  = docker.main
+  image   = "web:1"
+  command = [%q]
+}`
+	hosts := conformance.Hosts{"a": conformance.NewHost(), "b": conformance.NewHost(), "c": conformance.NewHost()}
+	withEngine(hosts)
+	for i, step := range [][2]string{{"1", "1"}, {"2", "1"}, {"3", "2"}, {"3", "3"}} {
+		res, ds := conformance.Evaluate(t, t.TempDir(), all(), map[string]string{"a": "a", "b": "b", "c": "c"},
+			fmt.Sprintf(blocks, step[0], step[1]))
+		if ds.HasErrors() {
+			t.Fatal(ds)
+		}
+		p, ds := planner.Make(t.Context(), res.Desired, hosts, plan.Options{})
+		if ds.HasErrors() {
+			t.Fatal(step, ds)
+		}
+		most := 0
+		for _, moment := range p.Timeline {
+			for _, g := range moment.Groups {
+				if g.Group == "container.web" {
+					most = max(most, len(g.Down))
+				}
+			}
+		}
+		if i > 0 && most != 1 {
+			t.Errorf("%v: %d containers are down at a time", step, most)
+		}
+		hosts = conformance.Killed(t, res.Desired, hosts)
+	}
 }
 
 func TestInvalidBlocks(t *testing.T) {

@@ -27,6 +27,7 @@ type Engine struct {
 	liveRestore           bool
 	hosts                 []string
 	clients               map[string]map[string]Client // by host and name
+	services              map[string]*plan.Resource    // by host
 }
 
 // Client depends on the engine of its host.
@@ -44,6 +45,14 @@ func (e *Engine) Use(host, name string, c Client) {
 		e.clients[host] = map[string]Client{}
 	}
 	e.clients[host][name] = c
+}
+
+// TakesDown puts restarts of the engine on a host under the rules of a further group, whose member
+// runs in a container there.
+func (e *Engine) TakesDown(host, group string) {
+	if r := e.services[host]; r != nil {
+		r.OtherGroups = append(r.OtherGroups, group)
+	}
 }
 
 // Describe adds the parts of the engine to a new daemon, and returns its service.
@@ -67,6 +76,7 @@ func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
 	}
 	d.Service.Name, d.Service.Role = e.service, restart{e, d.Host}
 	r := d.Run("")
+	e.services[d.Host] = r
 	r.In = append(r.In, daemon.Engine(d.Host))
 	return r
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -61,7 +62,8 @@ func ineffective(at diag.Range, name string) diag.List {
 // Engine checks the settings, and returns the engine that they declare.
 func (s *Settings) Engine(in *providers.Instance) (*Engine, diag.List) {
 	e := &Engine{Socket: s.Socket.Or(DefaultSocket), External: s.External.V, service: s.Service.Or(defaultService),
-		pkg: s.Package.Or(debianPackage), version: s.Version.V, clients: map[string]map[string]Client{}}
+		pkg: s.Package.Or(debianPackage), version: s.Version.V,
+		clients: map[string]map[string]Client{}, services: map[string]*plan.Resource{}}
 	var ds diag.List
 	if !path.IsAbs(e.Socket) || path.Clean(e.Socket) != e.Socket || !unitWord.MatchString(e.Socket) {
 		ds = diag.Errorf(s.Socket.At, "Path is not absolute",
