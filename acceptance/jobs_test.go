@@ -86,10 +86,11 @@ func runJobs(t *testing.T, s *lab.State, d harness.Dir) {
 
 	// A change only updates the definition. A job that fails is noticed when it runs, and an
 	// invalid schedule when the configuration is validated.
-	edit(t, d, "jobs.cf.hcl", "&& sleep 1", "&& exit 3")
+	edit(t, d, "jobs.cf.hcl", "&& sleep 1", "&& echo no data && exit 3")
 	said(must(t, d, 0, "apply", "-auto-approve"), `job\.report`)
 	must(t, d, 0, "plan", "-detailed-exitcode")
-	said(must(t, d, 1, "job", "run", "reports.daily", "-wait=1m"), `Run \d{14}\w+ of job\.report failed`)
+	said(must(t, d, 1, "job", "run", "reports.daily", "-wait=1m"), `(?s)Run \d{14}\w+ of job\.report failed.*no data`)
+	said(must(t, d, 0, "job", "logs", "report"), "no data")
 	said(must(t, d, 2, "status"), "reports.daily: its last run failed", "Metronomes 2 of 2 well")
 	back := edit(t, d, "jobs.cf.hcl", "* * * * SUN-SAT", "* * 30 2 *")
 	said(must(t, d, 1, "validate"), `jobs\.cf\.hcl line \d+`, "a day that doesn't exist")

@@ -80,6 +80,9 @@ func (t thing) Note(Input) map[string]string { return nil }
 
 // Return keeps how it reacts.
 func (t thing) Return(p Snapshot) Spec {
+	if p.Failure != nil { // no API keeps its versions
+		return gone{}
+	}
 	if p.Objects[0].Was == "-" {
 		return gone{Claim{Kind: "thing", ID: t.Name}}
 	}

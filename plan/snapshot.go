@@ -24,7 +24,19 @@ type Snapshot struct {
 	// back don't apply. Unused: the member's processes are still the recorded ones, so they never
 	// read what replaced it.
 	Alone, Unused bool `json:"-"`
+	// Failure replaces all other fields for an object of an API whose change has just failed.
+	Failure *Failure `json:"-"`
 }
+
+// Failure is what Reverter.Return knows of a failed change. The API itself records what worked.
+type Failure struct {
+	Input Input // of the diff that decided the change
+	Drift bool  // the declaration had been applied before
+	Ask   Ask   // reads the lane as it is after the failure
+}
+
+// Ask answers queries, for work in which one question depends on the answer to another.
+type Ask = func(...Query) (Facts, error)
 
 // ReplacedObject is one file, package or service that operations replace. The states are opaque texts of
 // the lane, which can compare and restore them.

@@ -25,9 +25,6 @@ type Call struct {
 	// same name run one after the other.
 	Mutex string
 	Merge Merge
-	// Undo returns the call that takes this one back after a timeout, or nil. It can ask the API
-	// what to go back to. The step fails in either case.
-	Undo func(ask func(...plan.Query) (plan.Facts, error)) (*Call, error)
 }
 
 func (o Call) Describe() string { return o.What }

@@ -195,6 +195,8 @@ func (s *mesos) askAgent(m *machine, u *url.URL, body string) steps.HTTPFact {
 		return document(object{"get_tasks": object{"launched_tasks": running, "terminated_tasks": untold}})
 	case "GET_FRAMEWORKS":
 		return document(s.frameworksView(func(f *scheduler) bool { return users[f] }))
+	case "/state": // tasks in memory have no sandboxes
+		return document(object{})
 	default:
 		return s.w.unknown("%s of an agent", what)
 	}

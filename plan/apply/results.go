@@ -15,6 +15,7 @@ import (
 // finished processes the results of a batch.
 func (w *walker) finished(ctx context.Context, r batchResult) {
 	var failed *planner.Item
+	var reverts []*revert
 	at := 0
 	for i, n := range r.b.Nodes {
 		it := w.p.Node(n)
@@ -39,10 +40,15 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 		if it.Group != "" && r.err == nil {
 			failed, at = it, len(w.ds)-1
 		}
+		if back := w.newRevert(it, len(w.ds)-1); back != nil && r.err == nil {
+			reverts = append(reverts, back)
+		}
 	}
-	if failed != nil {
-		w.startRestore(ctx, failed, at)
-	}
+	w.startReverts(ctx, reverts, func() {
+		if failed != nil {
+			w.startRestore(ctx, failed, at)
+		}
+	})
 }
 
 // failed reports an item that failed, and the items that are skipped because of it, except

@@ -144,6 +144,7 @@ type batchResult struct {
 	noted    bool       // only the ledger was written: no batch of the plan
 	look     *look      // set if members were checked: no batch of the plan
 	renewal  *renewal   // set if members were read again before their batches
+	then     func()     // continues other work than a batch of the plan, in the walker's goroutine
 }
 
 func (w *walker) run(ctx context.Context) diag.List {
@@ -167,6 +168,8 @@ func (w *walker) run(ctx context.Context) diag.List {
 				w.s.Busy[r.b.Lane] = false
 			}
 			switch {
+			case r.then != nil:
+				r.then()
 			case r.look != nil:
 				w.looked(r.look)
 			case r.renewal != nil:

@@ -57,7 +57,7 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 				continue
 			}
 			spec := p.removal(e.Claim)
-			if !p.Options.Destroy {
+			if !p.Options.Destroy && !e.Shared {
 				if at == nil {
 					at = placesOf(p.Desired.Resources)
 				}

@@ -43,3 +43,16 @@ func (p *Plan) Restore(of *Item, pasts map[string]plan.Snapshot, facts plan.Fact
 	back.planApply(p.backResources(p.memberResources(of), pasts), nil)
 	return back
 }
+
+// Revert plans the way back of an object of an API whose change has just failed.
+func Revert(failed *Item, f *plan.Failure) *Item {
+	r := *failed.Resource
+	r.Spec, r.IgnoreChanges, r.Baseline = r.Spec.(plan.Reverter).Return(plan.Snapshot{Failure: f}), nil, ""
+	back, claim := &Item{Resource: &r}, r.Spec.Claim()
+	if facts, err := f.Ask(r.Spec.Queries()...); err != nil {
+		back.Change.Problem = err.Error() + "."
+	} else {
+		back.Change = back.Compare(plan.Input{Facts: facts, Owned: &claim})
+	}
+	return back
+}

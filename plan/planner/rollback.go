@@ -42,7 +42,8 @@ func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
 		p.Last.Hosts = append(p.Last.Hosts, lane)
 		maps.Copy(removed, l.Last.Removed)
 		for _, a := range inOrder(l.Last.Changed) {
-			if k, past := plan.Key(plan.Addr(a), lane), l.Last.Changed[a]; len(past.Objects) > 0 || past.Noted != nil && runs[k] {
+			k, past := plan.Key(plan.Addr(a), lane), l.Last.Changed[a]
+			if len(past.Objects) > 0 || past.Noted != nil && (runs[k] || p.returns(a, past)) {
 				todo[k] = past
 			} else {
 				stays = append(stays, k)
@@ -69,6 +70,15 @@ func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
 				"The rollout also changed these, which stay as they are: %s.", diag.Listed(stays, 12))})
 	}
 	return ds
+}
+
+// returns reports whether a rollback creates a removed object of an API again. It doesn't if another
+// object has replaced it, or another block declares it.
+func (p *Plan) returns(addr string, past plan.Snapshot) bool {
+	return past.Entry != nil && past.Entry.Shared && !strings.Contains(addr, ledger.WasSuffix) &&
+		!slices.ContainsFunc(p.declared.Resources, func(r *plan.Resource) bool {
+			return string(r.Addr) == addr || past.Entry.IsAbout(r.Spec.Claim())
+		})
 }
 
 // inOrder returns the keys of pasts in the order in which they were recorded.
@@ -128,7 +138,11 @@ func (p *Plan) backResources(kept []*plan.Resource, todo map[string]plan.Snapsho
 	return rs
 }
 
+// back returns the spec that goes back to a past state. s is nil if its block is gone.
 func (p *Plan) back(s plan.Spec, past plan.Snapshot) plan.Spec {
+	if s == nil && past.Entry != nil && past.Entry.Shared {
+		s = p.removal(past.Entry.Claim)
+	}
 	if r, ok := s.(plan.Reverter); ok {
 		return r.Return(past)
 	}

@@ -89,6 +89,10 @@ func (r scale) Diff(in plan.Input) plan.Change {
 	return r.decide(in, s)
 }
 
+func (r scale) Return(past plan.Snapshot) plan.Spec {
+	return r.afterFailure(r.State(past.Failure.Input), past.Failure)
+}
+
 // there reports whether the app can be acted on; if not, the change says why.
 func (r Resource) there(s State) (plan.Change, bool) {
 	problem := ""

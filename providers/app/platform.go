@@ -128,6 +128,12 @@ const (
 	Follow
 	// Restart replaces all tasks with new ones of the definition that the platform has.
 	Restart
+	// GoBack is Deploy for a Revision that replaces a failed version. It cancels the failed deployment,
+	// and doesn't record the failed version as healthy.
+	GoBack
+	// Cancel ends the deployment of an app that has nothing to go back to, so that it locks nothing.
+	// Without State.Forced, a deployment that still starts tasks of other apps goes on.
+	Cancel
 	// Remove deletes it, unless another configuration has taken it over.
 	Remove
 )
@@ -149,6 +155,9 @@ type State struct {
 	// Replaces says that the change replaces all tasks. Without it, only the number of
 	// instances changes.
 	Replaces bool
+	// Submitted says that the platform has this definition, apart from the number of instances and
+	// from settings that a deployment changes while it runs.
+	Submitted bool
 	// Running counts its tasks, or the active runs of a job. Instances is the number that the
 	// platform is set to, and Wanted the number after the change.
 	Running, Instances, Wanted int
@@ -263,8 +272,8 @@ type Console struct {
 	Shell func(host []string, line string) (status int, err error)
 }
 
-// Ask answers queries, for work in which one question depends on the answer to another.
-type Ask = func(...plan.Query) (plan.Facts, error)
+// Ask answers queries.
+type Ask = plan.Ask
 
 // Replay answers an Ask from facts that were already read, so that a diff can use it.
 type Replay struct {

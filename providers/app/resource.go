@@ -17,7 +17,8 @@ type managed struct {
 	kind  string // Apps or Jobs
 	id    string // of the claim
 	owner string // name of the configuration
-	gone  bool   // its block is gone
+	// gone says that its block is gone, and adopted that it existed before that block.
+	gone, adopted bool
 }
 
 func claimID(platform, name string) string { return platform + ":" + name }
@@ -66,7 +67,7 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}
-	case in.Owned != nil && in.Owned.Adopted:
+	case m.adopted || in.Owned != nil && in.Owned.Adopted:
 		return leave("it existed before clusterform, and stays")
 	case s.Declared:
 		return leave("another block declares it now")

@@ -2,24 +2,28 @@ package app
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 )
+
+// An app goes back by deploying a version that its platform has stored. apply -rollback takes the
+// version from the ledger. After a failure, the platform says which version was last healthy.
 
 // Keys of what the ledger notes of an app before it changes. The definition itself stays on the
 // platform, because it may have sensitive values.
 const (
 	notedID      = "id"
 	notedVersion = "version" // "" if the app didn't exist
-	notedFree    = "free"    // see State.Free
+	notedFree    = "free"    // see State.ExternallyScaled
 )
 
-// Note returns nil where a rollback has nothing to return to: the app was never healthy, or it
-// replaces another one, whose versions are deleted with it.
+// Note returns nil where a rollback has nothing to return to: the app was never healthy, it replaces
+// another one, or its removal deletes data.
 func (r Resource) Note(in plan.Input) map[string]string {
 	s := r.App.Compare(in)
 	replaces := s.Replacing || in.Owned != nil && in.Owned.ID != r.id
-	if !s.Asked || s.Unread != "" || s.Exists && s.Healthy == "" || !s.Exists && replaces {
+	if !s.Asked || s.Unread != "" || s.Exists && s.Healthy == "" || !s.Exists && replaces || r.gone && s.Persistent {
 		return nil
 	}
 	noted := map[string]string{notedID: r.id, notedVersion: s.Healthy}
@@ -29,9 +33,15 @@ func (r Resource) Note(in plan.Input) map[string]string {
 	return noted
 }
 
-// Return returns the app as it was before a rollout.
-func (r Resource) Return(past plan.Snapshot) plan.Spec { return returned{r, past.Noted} }
+// Return returns the app as it was before a rollout, or before its change failed.
+func (r Resource) Return(past plan.Snapshot) plan.Spec {
+	if f := past.Failure; f != nil {
+		return r.afterFailure(r.App.Compare(f.Input), f)
+	}
+	return returned{r, past.Noted}
+}
 
+// returned is an app as it was before the last rollout.
 type returned struct {
 	Resource
 	noted map[string]string
@@ -41,10 +51,19 @@ func (r returned) Queries() []plan.Query {
 	if r.noted[notedVersion] == "" {
 		return r.App.Queries()
 	}
-	return append(r.App.Queries(), QueriesOf(r.version)...)
+	return append(r.App.Queries(), QueriesOf(r.revision)...)
 }
 
-func (r returned) version(ask Ask) (App, error) { return r.App.Revision(ask, r.noted[notedVersion]) }
+func (r returned) revision(ask Ask) (App, error) { return r.App.Revision(ask, r.noted[notedVersion]) }
+
+// target returns the resource that declares the noted version, and the input for it.
+func (r returned) target(in plan.Input) (Resource, plan.Input, error) {
+	old, err := r.revision((&Replay{Facts: in.Facts}).Ask)
+	if r.App, r.gone = old, false; r.noted[notedFree] != "" {
+		in.Ignored = []string{"instances"}
+	}
+	return r.Resource, in, err
+}
 
 // Diff implements plan.Spec. A platform that doesn't answer may be the reason for the rollback, so
 // it doesn't keep the hosts from going back.
@@ -58,6 +77,8 @@ func (r returned) Diff(in plan.Input) plan.Change {
 		return plan.Change{Action: plan.Unknown}
 	case r.noted[notedID] != r.id:
 		return stays("the rollout changed %s, and the block declares another app now", r.noted[notedID])
+	case s.Unread != "" && r.gone:
+		return stays("the platform doesn't answer (%s); declare the app again, and apply", s.Unread)
 	case s.Unread != "":
 		return stays("the platform doesn't answer (%s); run clusterform app rollback when it does", s.Unread)
 	case version == "" && s.Persistent:
@@ -65,13 +86,101 @@ func (r returned) Diff(in plan.Input) plan.Change {
 	case version == "":
 		return r.removal(in, s)
 	}
-	old, err := r.version((&Replay{Facts: in.Facts}).Ask)
-	if err != nil {
+	old, in, err := r.target(in)
+	switch {
+	case err != nil && r.gone: // platforms drop the versions of removed apps at any time
+		return stays("%v; declare the app again, and apply", err)
+	case err != nil:
 		return plan.Change{Action: plan.None, Problem: fmt.Sprintf(
 			"The app can't be rolled back: %v. Declare the earlier version, and apply that.", err)}
 	}
-	if r.App = old; r.noted[notedFree] != "" {
+	return old.Diff(in)
+}
+
+// Return is the way back of a rollback that fails.
+func (r returned) Return(past plan.Snapshot) plan.Spec {
+	f := *past.Failure
+	old, in, err := r.target(f.Input)
+	if f.Input = in; err != nil {
+		return fallback{Resource: r.Resource}
+	}
+	return old.Return(plan.Snapshot{Failure: &f})
+}
+
+// fallback is an app whose change has just failed. With the goal GoBack, App is its last healthy version.
+type fallback struct {
+	Resource
+	goal    Goal // GoBack, Cancel, or neither
+	before  State
+	notes   []string
+	problem string
+}
+
+// afterFailure reads how the app is now, and chooses its way back. before is the state from which
+// the failed change started.
+func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
+	out, claim := fallback{Resource: r, before: before}, r.Claim()
+	facts, err := f.Ask(append(r.App.Queries(), QueriesOf(r.App.Endpoints)...)...)
+	now := r.App.Compare(plan.Input{Facts: facts, Owned: &claim, Ignored: f.Input.Ignored, Interrupted: true})
+	switch {
+	case err != nil:
+		out.problem = err.Error() + "."
+		return out
+	case now.Unread != "":
+		out.problem = now.platform() + " doesn't answer: " + now.Unread + "."
+		return out
+	case !now.Submitted: // the request had no effect, or somebody else has changed the app
+		return out
+	}
+	if lines := strings.TrimSpace(LastLines(r.App, f.Ask, "")); lines != "" {
+		out.notes = append(out.notes, lines)
+	}
+	switch version := lastGood(before, now, f.Drift); {
+	case version != "" && version != now.Version:
+		old, err := r.App.Revision(f.Ask, version)
+		if err != nil {
+			out.problem = err.Error() + "."
+			return out
+		}
+		out.App, out.goal = old, GoBack
+		return out
+	case now.Healthy == "":
+		out.notes = append(out.notes, "The app stays as it is: it has no earlier version that was healthy.")
+	}
+	if len(now.Deltas) == 0 && (len(before.Deltas) > 0 || before.Supersede) {
+		out.goal = Cancel
+	}
+	return out
+}
+
+// lastGood returns the version that an app goes back to, "" for none. Tasks may be unhealthy for other
+// reasons than their version. So a version is only given up if this run or an interrupted one deployed it.
+func lastGood(before, now State, drift bool) string {
+	deployed := before.Replaces || before.Unread != "" && !drift
+	unfinished := before.Interrupted && (before.Deployment == "" || before.Supersede)
+	switch {
+	case (deployed || unfinished) && now.Healthy != now.Version:
+		return now.Healthy
+	case before.Replaces: // it became healthy too late
+		return before.Healthy
+	case len(before.Deltas) > 0: // only its scale changed
+		return before.Version
+	}
+	return ""
+}
+
+func (r fallback) Diff(in plan.Input) plan.Change {
+	c := plan.Change{Action: plan.None, Notes: r.notes, Problem: r.problem}
+	if r.before.ExternallyScaled {
 		in.Ignored = []string{"instances"}
 	}
-	return r.Resource.Diff(in)
+	switch s := r.State(in); {
+	case r.goal == GoBack && len(s.Deltas) > 0:
+		s.Supersede, s.Forced = true, true
+		c.Action, c.Deltas, c.Ops = plan.Update, s.Deltas, r.App.Apply(GoBack, s)
+	case r.goal == Cancel && s.Deployment != "":
+		s.Forced = len(r.before.Deltas) > 0 // this run started the deployment
+		c.Action, c.Ops = plan.Wait, r.App.Apply(Cancel, s)
+	}
+	return c
 }

@@ -82,7 +82,7 @@ func (b *Batch) Call(ctx context.Context, at Spot, c steps.Call) error {
 	if err != nil {
 		return err
 	}
-	b.undo(ctx, all, releases)
+	b.try(ctx, releases)
 	for _, t := range all {
 		if !t.done {
 			b.Fail(t.at, t.err)
@@ -113,7 +113,7 @@ func (b *Batch) peers(at Spot, c steps.Call) []*task {
 // await gives tasks their turns until each is done or has failed. They expire together, because the
 // release of one may break off what the others wait for. It returns these releases.
 func (b *Batch) await(ctx context.Context, all []*task, interval time.Duration,
-	succeed func(Spot)) (releases map[*task]steps.Ask, err error) {
+	succeed func(Spot)) (releases []steps.Ask, err error) {
 	began, queries, open := time.Now(), watched(all), slices.Clone(all)
 	for _, t := range all {
 		t.deadline, t.retried = began.Add(t.Timeout), began
@@ -290,8 +290,7 @@ func (b *Batch) try(ctx context.Context, requests []steps.Ask) {
 }
 
 // expire gives tasks their last turn, and returns the requests that release what they block.
-func (b *Batch) expire(open []*task, f plan.Facts) map[*task]steps.Ask {
-	releases := map[*task]steps.Ask{}
+func (b *Batch) expire(open []*task, f plan.Facts) (releases []steps.Ask) {
 	for _, t := range open {
 		m := t.Next(f, steps.Turn{Sent: t.turn.Sent, Expired: true})
 		if t.done, t.expired = m.Done, !m.Done; t.done {
@@ -301,8 +300,8 @@ func (b *Batch) expire(open []*task, f plan.Facts) map[*task]steps.Ask {
 		}
 		t.err = cmp.Or(t.problem, fmt.Errorf("waited %s for %s; last state: %s%s",
 			t.Timeout, t.waiting, cmp.Or(t.last, "nothing"), sentence(t.Hint)))
-		if m.Try != nil {
-			releases[t] = *m.Try
+		if m.Try != nil && !slices.ContainsFunc(releases, func(q steps.Ask) bool { return q.Key() == m.Try.Key() }) {
+			releases = append(releases, *m.Try)
 		}
 	}
 	return releases

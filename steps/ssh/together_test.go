@@ -18,22 +18,20 @@ import (
 )
 
 // Calls that write items of a list are made as one, in the order of their dependencies. A call
-// that doesn't get done is undone without the others, and a refused one doesn't keep the others
+// that doesn't get done fails without the others, and a refused one doesn't keep the others
 // from succeeding.
 func TestCallsTogether(t *testing.T) {
 	t.Parallel()
 	h := open(t, lanes(t, startSSHD(t, "").target(), Options{}))
 	for name, c := range map[string]struct {
 		want   map[string]string // by item; d comes after a
-		undo   bool
 		failed string
 		sent   []string
 	}{
-		"all well":             {map[string]string{"a": "1", "b": "1", "c": "1", "d": "1"}, true, "", []string{"a=1 b=1 c=1", "d=1"}},
-		"two never get done":   {map[string]string{"a": "1", "b": "stuck", "c": "stuck", "d": "1"}, true, "b c", []string{"a=1 b=stuck c=stuck", "b=0 c=0", "d=1"}},
-		"new ones never do":    {map[string]string{"a": "1", "b": "stuck", "c": "stuck", "d": "1"}, false, "b c", []string{"a=1 b=stuck c=stuck", "release", "d=1"}},
-		"the first is refused": {map[string]string{"a": "bad", "b": "1", "c": "1", "d": "1"}, true, "a", []string{"a=bad b=1 c=1", "a=bad", "b=1", "c=1"}},
-		"the last is refused":  {map[string]string{"a": "1", "b": "1", "c": "bad", "d": "1"}, true, "c", []string{"a=1 b=1 c=bad", "a=1", "b=1", "c=bad", "d=1"}},
+		"all well":             {map[string]string{"a": "1", "b": "1", "c": "1", "d": "1"}, "", []string{"a=1 b=1 c=1", "d=1"}},
+		"two never get done":   {map[string]string{"a": "1", "b": "stuck", "c": "stuck", "d": "1"}, "b c", []string{"a=1 b=stuck c=stuck", "release", "d=1"}},
+		"the first is refused": {map[string]string{"a": "bad", "b": "1", "c": "1", "d": "1"}, "a", []string{"a=bad b=1 c=1", "a=bad", "b=1", "c=1"}},
+		"the last is refused":  {map[string]string{"a": "1", "b": "1", "c": "bad", "d": "1"}, "c", []string{"a=1 b=1 c=bad", "a=1", "b=1", "c=bad", "d=1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var mu sync.Mutex
@@ -90,11 +88,6 @@ func TestCallsTogether(t *testing.T) {
 					}
 					return write(c.want[id])(f, t)
 				}
-				if c.undo {
-					call.Undo = func(func(...plan.Query) (plan.Facts, error)) (*steps.Call, error) {
-						return &steps.Call{Watch: call.Watch, Next: write("0")}, nil
-					}
-				}
 				b.Steps = append(b.Steps, plan.Step{Key: id, Ops: []plan.Operation{call}})
 			}
 			b.Steps[3].After = []int{0}
@@ -106,9 +99,6 @@ func TestCallsTogether(t *testing.T) {
 			for i, o := range out {
 				if o.Err != nil {
 					failed = append(failed, b.Steps[i].Key)
-					if back := strings.Contains(o.Err.Error(), "The change was rolled back"); back != (c.undo && c.want[b.Steps[i].Key] == "stuck") {
-						t.Errorf("%s: %v", b.Steps[i].Key, o.Err)
-					}
 				}
 			}
 			if got := strings.Join(failed, " "); got != c.failed {

@@ -270,8 +270,8 @@ func (m *Marathon) listVersions(r *request) (*reply, error) {
 }
 
 func (m *Marathon) showVersion(r *request) (*reply, error) {
-	for _, a := range m.versions[r.id] {
-		if a.Version == r.last {
+	for _, a := range slices.Concat(m.versions[r.id], m.removed) {
+		if a.ID == r.id && a.Version == r.last {
 			return ok(a)
 		}
 	}

@@ -181,22 +181,9 @@ func TestAppFails(t *testing.T) {
 	}
 	c.apply(block("sleep 1000"))
 
-	// The request that undoes a failed change restores the previous version.
-	p, said := run("exit 4")
-	if !strings.Contains(said, "status 4") {
+	// A failed change goes back to the previous version.
+	if _, said := run("exit 4"); !strings.Contains(said, "status 4") || !strings.Contains(said, "was rolled back") {
 		t.Error(said)
-	}
-	for _, it := range p.Items {
-		m1 := c.hosts["m1"]
-		ask := func(qs ...plan.Query) (plan.Facts, error) { return m1.Answer(qs), nil }
-		back, err := it.Change.Ops[0].(host.Call).Undo(ask)
-		if err != nil || back == nil {
-			t.Fatal(back, err)
-		}
-		q := back.Next(m1.Answer(back.Watch), host.Turn{}).Send
-		if code, text := m1.Called(nil, q.Request(q.API.Servers[0].URL)); code != 200 {
-			t.Error(code, text)
-		}
 	}
 	if got := c.m.state.apps[0].Cmd; got != "sleep 1000" {
 		t.Errorf("Marathon runs %q", got)

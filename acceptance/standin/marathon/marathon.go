@@ -48,6 +48,7 @@ type Marathon struct {
 	last        time.Time // the newest version
 	state       *state
 	versions    map[string][]*App // by app, the newest last
+	removed     []*App            // versions of removed apps, which the real one collects much later
 	instances   []*instance
 	deployments []*deployment
 	failures    map[string]*failure // by app

@@ -171,10 +171,12 @@ func (m *Marathon) deletePod(r *request) (*reply, error) {
 
 func (m *Marathon) podVersions(r *request) (*reply, error) {
 	list := []string{}
-	for _, a := range m.versions[r.id] {
-		if a.Version == r.last {
+	for _, a := range slices.Concat(m.versions[r.id], m.removed) {
+		if a.ID == r.id && a.Version == r.last {
 			return ok(a.spec())
 		}
+	}
+	for _, a := range m.versions[r.id] {
 		list = append(list, a.Version)
 	}
 	if _, err := m.pod(r); err != nil {

@@ -213,6 +213,7 @@ func (m *Marathon) commit(next *state, version string, force bool, restarted ...
 			d.Pods = append(d.Pods, id)
 		}
 		if a == nil {
+			m.removed = append(m.removed, m.versions[id]...)
 			delete(m.versions, id)
 			m.store(appPath(id), nil)
 			continue

@@ -181,6 +181,10 @@ func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
 		call = a.follow
 	case app.Restart:
 		call = a.restart
+	case app.GoBack:
+		call = a.goBack
+	case app.Cancel:
+		call = a.cancel
 	case app.Remove:
 		call = a.remove
 	}

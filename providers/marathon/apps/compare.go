@@ -369,8 +369,11 @@ func (a App) Compare(in plan.Input) app.State {
 	}
 	out.Deltas = a.differs(s, in)
 	out.Replaces = slices.ContainsFunc(out.Deltas, func(d plan.Delta) bool { return d.Field != "instances" })
+	out.Submitted = onlyIn(out.Deltas, "upgradeStrategy") // see strategy
 	out.Version, out.Healthy = s.Version, s.Version
-	if out.Unhealthy != "" && (in.Interrupted || s.TasksRunning == 0) || len(s.Deployments) > 0 {
+	if _, exact := a.one().In(in.Facts); exact {
+		out.Healthy = s.lastHealthy(in.Interrupted)
+	} else if out.Unhealthy != "" && (in.Interrupted || s.TasksRunning == 0) || len(s.Deployments) > 0 {
 		out.Healthy = recordOf(s.def).healthy
 	}
 	return out

@@ -150,7 +150,6 @@ func (a App) deploy(s app.State) steps.Call {
 		}
 		return a.settled(now, f)
 	}
-	replaces := false // the request replaces tasks; a plan doesn't know that if Marathon was down
 	ensure := steps.Ensure(done, func(f plan.Facts) (steps.Ask, string) {
 		now, why := a.now(f)
 		if why != "" {
@@ -165,7 +164,6 @@ func (a App) deploy(s app.State) steps.Call {
 		if scales {
 			return a.put(now.scaled(s.Wanted), true), now.missing()
 		}
-		replaces = replaces || now.def != nil && !a.has(now)
 		return a.put(a.next(s, now), false), ""
 	})
 	call := a.call("deploy "+a.id, func(f plan.Facts, t steps.Turn) steps.Move {
@@ -173,11 +171,7 @@ func (a App) deploy(s app.State) steps.Call {
 		if t.Sent > 0 || a.fallback {
 			m.Settle = steady
 		}
-		if t.Expired {
-			if now, why := a.now(f); why == "" && len(a.differs(now, as)) == 0 {
-				m.Try = a.cancel(now)
-			}
-		} else if t.Stalled && t.Sent > 0 && !m.Done {
+		if t.Stalled && t.Sent > 0 && !m.Done {
 			m.Try = a.unblock(f, t.Earlier, s.Least)
 		}
 		return m
@@ -193,15 +187,6 @@ func (a App) deploy(s app.State) steps.Call {
 	if s.Replaces {
 		call.Retry = 2 * steady
 	}
-	call.Undo = a.undo(s, func(now shown) string {
-		switch {
-		case replaces:
-			return recordOf(now.def).healthy
-		case scales && now.Instances == s.Wanted:
-			return cmp.Or(unfinished(s, now), s.Version)
-		}
-		return unfinished(s, now)
-	})
 	return call
 }
 
@@ -264,29 +249,27 @@ func (a App) call(what string, next steps.Next) steps.Call {
 	return steps.Call{What: what, Watch: a.watched(), Next: next, Timeout: a.timeout}
 }
 
-// cancel returns the request that ends the deployment of an app, nil if there is none. The app stays
-// as it is. Otherwise the deployment would lock the other apps in it.
-func (a App) cancel(now shown) *steps.Ask {
-	if len(now.Deployments) == 0 {
-		return nil
+// cancel ends the deployment of an app, which stays as it is. Otherwise the deployment would lock
+// the other apps in it.
+func (a App) cancel(s app.State) steps.Call {
+	ended := func(f plan.Facts) (bool, string) {
+		now, why := a.now(f)
+		goesOn := len(now.Deployments) > 0 && now.Deployments[0].ID == s.Deployment
+		return why == "" && (!goesOn || !s.Forced && a.othersMove(now, f)), cmp.Or(why, "it goes on")
 	}
-	q := a.request(http.MethodDelete, "/v2/deployments/"+now.Deployments[0].ID+"?force=true", nil)
-	return &q
+	request := a.request(http.MethodDelete, "/v2/deployments/"+s.Deployment+"?force=true", nil)
+	return steps.Call{What: "cancel deployment " + s.Deployment, Watch: a.together(),
+		Next: steps.Ensure(ended, request.Always)}
 }
 
 // follow sends nothing while the deployment goes on, and only continues those
-// of this configuration. If that of an interrupted run fails, the app goes back.
+// of this configuration.
 func (a App) follow(s app.State) steps.Call {
 	call := a.call("finish the deployment of "+a.id, func(f plan.Facts, t steps.Turn) steps.Move {
 		now, why := a.now(f)
 		m := steps.Move{State: why, Settle: steady}
 		switch {
-		case why != "":
-			return m
-		case t.Expired:
-			if s.Supersede && !a.othersMove(now, f) {
-				m.Try = a.cancel(now)
-			}
+		case why != "" || t.Expired:
 			return m
 		case a.strategy(now, a.queued(f)) != nil:
 			m.State = "Marathon still waits for room for tasks of an earlier version"
@@ -301,7 +284,6 @@ func (a App) follow(s app.State) steps.Call {
 	})
 	call.Watch, call.Retry = a.together(), 2*steady
 	call.Merge = steps.Merge{Key: a.deployments().Key(), Limit: most}
-	call.Undo = a.undo(s, func(now shown) string { return unfinished(s, now) })
 	return call
 }
 

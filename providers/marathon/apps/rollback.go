@@ -109,11 +109,14 @@ func (a App) successor(now shown, interrupted bool) record {
 	return record{replaces: now.Version, healthy: now.lastHealthy(interrupted), restores: a.restores}
 }
 
-// has reports whether Marathon has this definition, except for the given fields and the scale.
-func (a App) has(now shown, except ...string) bool {
-	return now.def != nil && !slices.ContainsFunc(a.differs(now, plan.Input{}), func(d plan.Delta) bool {
+// has reports whether Marathon has this definition, except for the scale.
+func (a App) has(now shown) bool { return now.def != nil && onlyIn(a.differs(now, plan.Input{})) }
+
+// onlyIn reports whether all differences are in the scale or in the given fields.
+func onlyIn(deltas []plan.Delta, fields ...string) bool {
+	return !slices.ContainsFunc(deltas, func(d plan.Delta) bool {
 		field, _, _ := strings.Cut(d.Field, ".")
-		return field != "instances" && !slices.Contains(except, field)
+		return field != "instances" && !slices.Contains(fields, field)
 	})
 }
 
@@ -121,50 +124,12 @@ func (a App) has(now shown, except ...string) bool {
 // reason why its deployment failed.
 const leastPatience = 2 * time.Minute
 
-// undo returns the Undo of a call that deploys this app, or follows its deployment. target chooses
-// the version to go back to, "" for none. If Marathon has another definition than the declared
-// one, the call never took effect or somebody else has changed the app, and it stays as it is.
-func (a App) undo(s app.State, target func(now shown) string) func(app.Ask) (*steps.Call, error) {
-	return func(ask app.Ask) (*steps.Call, error) {
-		now, err := a.fetch(ask)
-		if err != nil || !a.has(now, "upgradeStrategy") { // see strategy
-			return nil, err
-		}
-		version := target(now)
-		if version == "" {
-			return nil, nil
-		}
-		f, err := ask(a.version(version))
-		if err != nil {
-			return nil, err
-		}
-		old, err := a.restored(f, version)
-		if err != nil {
-			return nil, err
-		}
-		if s.ExternallyScaled {
-			old.def["instances"] = float64(now.Instances)
-		}
-		if len(old.differs(now, plan.Input{})) == 0 {
-			return nil, nil
-		}
-		old.fallback, old.timeout = true, max(a.timeout, leastPatience)
-		n := int(number(old.def["instances"], 1))
-		back := app.State{Exists: true, Replaces: !old.has(now), Running: n, Wanted: n, Supersede: true, Forced: true}
-		back.Least, _ = old.least(back)
-		call := old.deploy(back)
-		call.What = fmt.Sprintf("roll %s back to its version %s", a.id, version)
-		return &call, nil
-	}
-}
-
-// unfinished returns the version to which an app goes back if the deployment of an earlier run
-// fails, "" if it stays.
-func unfinished(s app.State, now shown) string {
-	if !s.Interrupted || s.Deployment != "" && !s.Supersede || now.proved(true) {
-		return ""
-	}
-	return now.lastHealthy(true)
+// goBack deploys a stored version in the place of one that has failed.
+func (a App) goBack(s app.State) steps.Call {
+	a.fallback, a.timeout = true, max(a.timeout, leastPatience)
+	call := a.deploy(s)
+	call.What = fmt.Sprintf("roll %s back to its version %s", a.id, a.restores)
+	return call
 }
 
 // fetch reads the app.

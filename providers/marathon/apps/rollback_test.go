@@ -22,6 +22,9 @@ type stored struct {
 	healthy  []int  // the tasks, by the number of their version
 	ill      []int
 	deploys  bool
+	// spec made the last change, and failure has its input.
+	spec    plan.Spec
+	failure plan.Failure
 }
 
 func versionOf(n int) string { return fmt.Sprintf("2026-12-22T03:00:%02d.000Z", n) }
@@ -113,7 +116,8 @@ func (m *stored) input(spec plan.Spec, interrupted bool) plan.Input {
 // apply plans a spec and sends its request, if it has one.
 func (m *stored) apply(spec plan.Spec, interrupted bool) steps.Call {
 	m.t.Helper()
-	c := spec.Diff(m.input(spec, interrupted))
+	m.spec, m.failure = spec, plan.Failure{Input: m.input(spec, interrupted)}
+	c := spec.Diff(m.failure.Input)
 	if len(c.Ops) != 1 || strings.Contains(fmt.Sprintf("%+v", c), "sesame") {
 		m.t.Fatalf("%+v", c)
 	}
@@ -149,15 +153,20 @@ func (m *stored) succeed() {
 	m.healthy, m.ill, m.deploys = []int{len(m.versions), len(m.versions)}, nil, false
 }
 
-// fail lets a call run out of time, sends what undoes it, and expects a command and scale then.
-func (m *stored) fail(call steps.Call, want string) *steps.Call {
+// fail lets the last change fail, sends its way back, and expects a command and scale then.
+func (m *stored) fail(_ steps.Call, want string) (back steps.Call) {
 	m.t.Helper()
-	back, err := call.Undo(m.ask)
-	if err != nil {
-		m.t.Fatal(err)
+	m.failure.Ask = m.ask
+	spec := m.spec.(plan.Reverter).Return(plan.Snapshot{Failure: &m.failure})
+	c := spec.Diff(m.input(spec, false))
+	if c.Problem != "" {
+		m.t.Fatal(c.Problem)
 	}
-	if back != nil {
-		m.send(*back)
+	if len(c.Ops) > 0 {
+		back = c.Ops[0].(steps.Call)
+	}
+	if c.IsChange() {
+		m.send(back)
 	}
 	m.has(want)
 	return back
@@ -234,7 +243,21 @@ func TestWayBack(t *testing.T) {
 		"an app that was never healthy": func(m *stored) {
 			m.versions, m.healthy, m.ill = nil, nil, []int{1}
 			m.apply(m.declare("broken", 2), false)
-			m.fail(m.apply(m.declare("worse", 2), true), "worse 2")
+			if back := m.fail(m.apply(m.declare("worse", 2), true), "worse 2"); back.What != "cancel deployment d" {
+				m.t.Errorf("its deployment still locks it: %q", back.What)
+			}
+		},
+		"app scale that fails": func(m *stored) {
+			m.fail(m.apply(m.declare("two", 2).Scaled(9), false), "two 2")
+		},
+		"scaling that fails while its tasks are away": func(m *stored) {
+			m.healthy = nil
+			m.fail(m.apply(m.declare("two", 9), false), "two 2")
+		},
+		"apply -rollback that fails": func(m *stored) {
+			back := m.declare("two", 2).Return(plan.Snapshot{Noted: map[string]string{
+				"id": "marathon.main:/site", "version": versionOf(1)}})
+			m.fail(m.apply(back, false), "two 2")
 		},
 		"app rollback": func(m *stored) {
 			m.fail(m.apply(m.declare("broken", 2), false), "two 2")
@@ -304,7 +327,10 @@ func TestNoRecordWithoutChange(t *testing.T) {
 		m.apply(m.declare(command, 2), false)
 		m.succeed()
 	}
-	call := m.declare("two", 2).App.Apply(app.Deploy, app.State{Unread: "connection refused"})[0].(steps.Call)
+	r := m.declare("two", 2)
+	down := plan.Facts{r.Queries()[0].Key(): steps.HTTPFact{Error: "connection refused"}}
+	m.failure = plan.Failure{Input: plan.Input{Facts: down}, Drift: true}
+	call := r.Diff(m.failure.Input).Ops[0].(steps.Call)
 	m.healthy = nil
 	m.send(call)
 	if m.fail(call, "two 2"); m.changed != versionOf(2) {

@@ -33,6 +33,7 @@ func serve(hs conformance.Hosts) {
 	h := hs["m1"]
 	h.Services["marathon"] = conformance.Service{Active: "inactive", Enabled: "disabled"}
 	h.Files[store] = conformance.Node{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root"}
+	removed := map[string]object{} // the only versions that it keeps
 	shown := func(o object) object {
 		o = running(o)
 		delete(o, "tasks")
@@ -49,7 +50,8 @@ func serve(hs conformance.Hosts) {
 		path, _, _ := strings.Cut(ask.Path, "?")
 		all := apps(h)
 		var v any
-		switch id := strings.TrimPrefix(path, "/v2/apps"); {
+		id := strings.TrimPrefix(path, "/v2/apps")
+		switch name, _, version := strings.Cut(id, "/versions/"); {
 		case path == "/v2/deployments":
 			v = []any{}
 		case path == "/v2/queue":
@@ -60,6 +62,8 @@ func serve(hs conformance.Hosts) {
 				list = append(list, shown(all[id]))
 			}
 			v = object{"apps": list}
+		case removed[name] != nil && version:
+			v = removed[name]
 		case all[id] == nil:
 			return steps.HTTPFact{Status: 404}
 		default:
@@ -77,6 +81,9 @@ func serve(hs conformance.Hosts) {
 			return 401, ""
 		}
 		if q.Method == "DELETE" {
+			if all[id] != nil {
+				removed[id] = all[id]
+			}
 			delete(all, id)
 		} else {
 			var list []object

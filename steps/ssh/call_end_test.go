@@ -14,9 +14,8 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// A call whose purpose isn't reached in time is undone, and still fails. A state that holds
-// only for a moment doesn't count. It is called rolled back only when the old state holds again.
-func TestCallTakenBack(t *testing.T) {
+// A call whose purpose isn't reached in time fails. A state that holds only for a moment doesn't count.
+func TestCallSettles(t *testing.T) {
 	t.Parallel()
 	c := newCouncil(t)
 	h := open(t, lanes(t, startSSHD(t, "").target(), Options{}))
@@ -24,20 +23,14 @@ func TestCallTakenBack(t *testing.T) {
 	put := func(body string) steps.Ask {
 		return steps.Ask{API: read.API, Method: "PUT", Path: "/app", Body: body, ContentType: "application/json"}
 	}
-	calls, serves := 0, true
-	back := steps.Call{What: "go back", Watch: []plan.Query{read}, Timeout: time.Second}
-	back.Next = steps.Ensure(func(f plan.Facts) (bool, string) {
-		a, _ := read.In(f)
-		return string(a.Body) == "old" && serves, "it doesn't serve"
-	}, put("old").Always)
-	undo := func(func(...plan.Query) (plan.Facts, error)) (*steps.Call, error) { return &back, nil }
+	calls := 0
 	const settle = 300 * time.Millisecond
 	done := func(f plan.Facts) (bool, string) {
 		a, _ := read.In(f)
 		calls++
 		return string(a.Body) == "new" && calls%2 == 0, fmt.Sprintf("%q comes and goes", a.Body)
 	}
-	call := steps.Call{What: "deploy it", Watch: []plan.Query{read}, Timeout: 2 * time.Second, Undo: undo}
+	call := steps.Call{What: "deploy it", Watch: []plan.Query{read}, Timeout: 2 * time.Second}
 	call.Next = func(f plan.Facts, t steps.Turn) steps.Move {
 		m := steps.Ensure(done, put("new").Always)(f, t)
 		m.Settle = settle
@@ -50,19 +43,10 @@ func TestCallTakenBack(t *testing.T) {
 		}
 		return out[0]
 	}
-	if o := run(call); o.Failed != 0 || !strings.Contains(fmt.Sprint(o.Err), `"new" comes and goes. The change was rolled back`) {
+	if o := run(call); o.Failed != 0 || !strings.Contains(fmt.Sprint(o.Err), `"new" comes and goes`) {
 		t.Errorf("%+v", o)
 	}
-	c.set(func() {
-		if c.value != "old" {
-			t.Errorf("the API has %q", c.value)
-		}
-	})
-	serves = false
-	if err := fmt.Sprint(run(call).Err); strings.Contains(err, "was rolled back") ||
-		!strings.Contains(err, "The rollback failed: waited 1s for the API to go back; last state: it doesn't serve") {
-		t.Errorf("the old state doesn't return: %s", err)
-	}
+	c.set(func() { c.value = "old" })
 	began := time.Now()
 	done = shows(read, "new")
 	if o := run(call); o.Err != nil || time.Since(began) < settle {
@@ -75,8 +59,7 @@ func TestCallTakenBack(t *testing.T) {
 	})
 }
 
-// A stop ends the wait for a call, or for its turn, immediately. Nothing is undone: that is left
-// to the next run.
+// A stop ends the wait for a call, or for its turn, immediately.
 func TestCallStopped(t *testing.T) {
 	t.Parallel()
 	c := newCouncil(t)
@@ -93,11 +76,7 @@ func TestCallStopped(t *testing.T) {
 	<-holds
 	for _, alone := range []string{"", "taken"} {
 		call := steps.Call{What: "deploy it", Watch: []plan.Query{read}, Timeout: time.Hour, Mutex: alone,
-			Next: steps.Ensure(shows(read, "never"), steps.Ask{API: read.API, Method: "PUT", Path: "/app"}.Always),
-			Undo: func(func(...plan.Query) (plan.Facts, error)) (*steps.Call, error) {
-				t.Error("it is undone")
-				return nil, nil
-			}}
+			Next: steps.Ensure(shows(read, "never"), steps.Ask{API: read.API, Method: "PUT", Path: "/app"}.Always)}
 		stop := make(chan struct{})
 		press := sync.OnceFunc(func() { close(stop) })
 		b := plan.Batch{Stop: stop, Steps: []plan.Step{{Key: "x", Ops: []plan.Operation{call}}}}
