@@ -28,6 +28,7 @@ var layers = []struct {
 	{"providers/registry", 62},
 	{"providers", 60},
 	{"providers/conformance", 90}, // for tests: it evaluates what users write
+	{"providers/app/apptest", 90},
 	{"providers/mesos/attrtest", 90},
 	{"steps/ssh", 55},
 	{"steps/api", 52},
