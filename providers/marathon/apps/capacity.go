@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/mesos"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -34,31 +35,31 @@ func agentsOf(in *providers.Instance, s *app.Spec) (ask steps.Ask, declared meso
 	return ask, declared
 }
 
-// agent is an agent with all that it has, used or not.
-type agent struct {
-	Hostname   string
-	PID        string
-	Attributes map[string]any
-	Unreserved map[string]any            `json:"unreserved_resources"`
-	Reserved   map[string]map[string]any `json:"reserved_resources"`
-	Used       struct{ Ports string }    `json:"used_resources"`
-	Domain     struct {
-		Fault struct{ Region, Zone struct{ Name string } } `json:"fault_domain"`
+type agent = workload.Agent
+
+// anyRole stands for a role that may use all resources.
+const anyRole = ""
+
+// pools returns the resources of an agent that tasks of a role can use.
+func pools(g agent, role string) (common, own map[string]any) {
+	if role == anyRole {
+		return g.Resources, nil
 	}
+	return g.Unreserved, g.Reserved[role]
 }
 
-// has is how much of a resource the apps of a role could use.
-func (g agent) has(resource, role string) float64 {
-	n, _ := g.Unreserved[resource].(float64)
-	own, _ := g.Reserved[role][resource].(float64)
-	return n + own
+// amount is how much of a resource the apps of a role could use on an agent.
+func amount(g agent, resource, role string) float64 {
+	common, own := pools(g, role)
+	n, _ := common[resource].(float64)
+	more, _ := own[resource].(float64)
+	return n + more
 }
 
-// offers reports whether tasks of a role can use a port of the agent.
-func (g agent) offers(port int, role string) bool {
-	text, _ := g.Unreserved["ports"].(string)
-	own, _ := g.Reserved[role]["ports"].(string)
-	return inRanges(port, text+own)
+// offersPort reports whether tasks of a role can use a port of the agent.
+func offersPort(g agent, port int, role string) bool {
+	common, own := pools(g, role)
+	return inRanges(port, fmt.Sprint(common["ports"], own["ports"]))
 }
 
 // inRanges reports whether a port is in a text such as [80-80, 31000-32000].
@@ -75,15 +76,18 @@ func inRanges(port int, ranges string) bool {
 
 var portRange = regexp.MustCompile(`(\d+)-(\d+)`)
 
-// field is what a constraint looks at; ok is false where the agent doesn't have it.
-func (g agent) field(name string) (value string, ok bool) {
-	switch domain := g.Domain.Fault; name {
+// fieldOf is what a constraint looks at; ok is false where the agent doesn't have it.
+func fieldOf(g agent, name string) (value string, ok bool) {
+	switch name {
 	case "hostname", "@hostname":
 		return g.Hostname, true
-	case "@region":
-		return domain.Region.Name, domain.Region.Name != ""
-	case "@zone":
-		return domain.Zone.Name, domain.Zone.Name != ""
+	case "@region", "@zone":
+		var domain struct {
+			Fault map[string]struct{ Name string } `json:"fault_domain"`
+		}
+		_ = json.Unmarshal(g.Domain, &domain) // most agents have none
+		value = domain.Fault[name[1:]].Name
+		return value, value != ""
 	}
 	v, ok := g.Attributes[name]
 	if n, isNumber := v.(float64); isNumber {
@@ -94,8 +98,8 @@ func (g agent) field(name string) (value string, ok bool) {
 
 // fulfils reports whether a constraint lets a task run on the agent, as far as that doesn't
 // depend on other tasks (Constraints.scala).
-func (g agent) fulfils(c []string) bool {
-	v, has := g.field(c[0])
+func fulfils(g agent, c []string) bool {
+	v, has := fieldOf(g, c[0])
 	value := append(c, "")[2]
 	switch c[1] {
 	case "LIKE", "UNLIKE":

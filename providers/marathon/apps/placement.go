@@ -61,14 +61,39 @@ func (a App) unplaceable(in plan.Input, now shown, kept int) (why, unknown strin
 		return fmt.Sprintf("No agent could ever run %s: it has an image, and no agents block has %s. Add that first.",
 			a.id, lacks), ""
 	}
-	if left, why = suitable(left, def, role); why != "" {
-		return fmt.Sprintf("No agent could ever run %s: %s.%s", a.id, why, addAgents), ""
-	}
-	if room, because := capacity(left, def, role); n > room {
+	switch r := room(left, def, role, n); {
+	case r.unsuitable != "":
+		return fmt.Sprintf("No agent could ever run %s: %s.%s", a.id, r.unsuitable, addAgents), ""
+	case r.tasks < n:
 		return fmt.Sprintf("The cluster could never run all %d instances of %s: %s there is room for %d. "+
-			"Lower instances, or give the agents more room and apply that first.", n, a.id, because, room), ""
+			"Lower instances, or give the agents more room and apply that first.", n, a.id, r.limit, r.tasks), ""
+	case len(hostPorts(def)) == 0:
+		return "", ""
 	}
+	left, _ = suitable(left, def, role)
 	return a.portsTaken(in, now, left, n, kept), ""
+}
+
+// space is how many tasks of an app fit. unsuitable says why no agent can run one, and limit what
+// keeps the agents from running more.
+type space struct {
+	tasks             int
+	unsuitable, limit string
+}
+
+// room returns how many tasks of an app the agents could run if they ran nothing else, but no more
+// than enough. It looks at no more agents than it needs to: a large cluster has room for most apps.
+func room(agents []agent, def object, role string, enough int) (s space) {
+	for size := 8; ; size *= 4 {
+		var left []agent
+		if left, s.unsuitable = suitable(agents[:min(size, len(agents))], def, role); len(left) > 0 {
+			s.tasks, s.limit = capacity(left, def, role)
+		}
+		if s.tasks >= enough || size >= len(agents) {
+			s.tasks = min(s.tasks, enough)
+			return s
+		}
+	}
 }
 
 // imageSupport returns the setting that all declared agents lack for the images of a definition,
@@ -104,7 +129,8 @@ func constraintsOf(def object) (out [][]string) {
 }
 
 // suitable returns the agents that could run one task, or why none could.
-func suitable(left []agent, def object, role string) ([]agent, string) {
+func suitable(all []agent, def object, role string) ([]agent, string) {
+	left := slices.Clone(all)
 	none := func(fails func(agent) bool) bool {
 		left = slices.DeleteFunc(left, fails)
 		return len(left) == 0
@@ -112,20 +138,20 @@ func suitable(left []agent, def object, role string) ([]agent, string) {
 	for _, resource := range resources {
 		need, most := takes(def, resource), 0.0
 		for _, g := range left {
-			most = max(most, g.has(resource, role))
+			most = max(most, amount(g, resource, role))
 		}
-		if none(func(g agent) bool { return g.has(resource, role) < need }) {
+		if none(func(g agent) bool { return amount(g, resource, role) < need }) {
 			return nil, fmt.Sprintf("a task needs %v of %s, and the largest suitable agent has %v",
 				need, resource, most)
 		}
 	}
 	for _, c := range constraintsOf(def) {
-		if none(func(g agent) bool { return !g.fulfils(c) }) {
+		if none(func(g agent) bool { return !fulfils(g, c) }) {
 			return nil, fmt.Sprintf("none of those that are large enough fulfils the constraint %s", encoded(c))
 		}
 	}
 	for _, port := range hostPorts(def) {
-		if none(func(g agent) bool { return !g.offers(port, role) }) {
+		if none(func(g agent) bool { return !offersPort(g, port, role) }) {
 			return nil, fmt.Sprintf("none of the suitable ones offers the host port %d. "+
 				"Choose one of the ports in resources of the agents (31000-32000 unless set)", port)
 		}
@@ -148,7 +174,7 @@ func capacity(agents []agent, def object, role string) (room int, because string
 	for _, c := range constraintsOf(def) {
 		values := map[string]bool{}
 		for _, g := range agents {
-			v, _ := g.field(c[0])
+			v, _ := fieldOf(g, c[0])
 			values[v] = true
 		}
 		if c[1] == "UNIQUE" {
@@ -160,7 +186,7 @@ func capacity(agents []agent, def object, role string) (room int, because string
 	for _, resource := range resources {
 		if need, n := takes(def, resource), 0; need > 0 {
 			for _, g := range agents {
-				n += int(g.has(resource, role)/need + 1e-9)
+				n += int(amount(g, resource, role)/need + 1e-9)
 			}
 			limit(n, "each task needs %s, so", fmt.Sprint(need, " of ", resource))
 		}

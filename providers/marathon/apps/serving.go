@@ -124,7 +124,7 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 	out := workload.App{
 		App: rollout.App{Name: id, Wanted: n}, Tasks: tasks, UsesAgentAPI: isPod(def),
 		Prefix: taskPrefix(id),
-		Room:   func(agents []workload.Agent) int { return room(def, agents, n) },
+		Room:   func(agents []agent) int { return room(agents, def, anyRole, n).tasks },
 		End:    App{Platform: s.Platform, id: id, def: def}.end,
 	}
 	if def["upgradeStrategy"] != nil {
@@ -134,7 +134,7 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 		out.Room = func(agents []workload.Agent) (n int) {
 			for _, host := range hosts {
 				at := slices.IndexFunc(agents, func(g workload.Agent) bool { return g.Hostname == host })
-				if at >= 0 && room(def, agents[at:at+1], 1) > 0 {
+				if at >= 0 && room(agents[at:at+1], def, anyRole, 1).tasks > 0 {
 					n++
 				}
 			}
@@ -142,24 +142,6 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 		}
 	}
 	return out
-}
-
-// room returns how many tasks of an app these agents could run if they ran nothing else, but no more
-// than enough. It looks at no more agents than it needs to: a large cluster has room for most apps.
-func room(def object, listed []workload.Agent, enough int) int {
-	var agents []agent
-	for size := 8; len(agents) < len(listed); size *= 4 {
-		for _, x := range listed[len(agents):min(size, len(listed))] {
-			g := agent{Hostname: x.Hostname, Attributes: x.Attributes, Unreserved: x.Resources}
-			_ = json.Unmarshal(x.Domain, &g.Domain) // most agents have none
-			agents = append(agents, g)
-		}
-		left, _ := suitable(slices.Clone(agents), def, "")
-		if n, _ := capacity(left, def, ""); len(left) > 0 && (n >= enough || len(agents) == len(listed)) {
-			return min(n, enough)
-		}
-	}
-	return 0
 }
 
 // rejectsPod refuses a pod on a cluster whose agents would reject its executor.

@@ -69,11 +69,14 @@ const (
 	Failing
 )
 
-// Agent is an agent as the masters list it, with the resources of all roles.
+// Agent is an agent as the masters list it. Resources are those of all roles, used or not.
 type Agent struct {
-	ID, Hostname          string
+	ID, Hostname, PID     string
 	Attributes, Resources map[string]any
-	Domain                json.RawMessage `json:",omitempty"`
+	Unreserved            map[string]any            `json:"unreserved_resources,omitempty"`
+	Reserved              map[string]map[string]any `json:"reserved_resources,omitempty"` // by role
+	Used                  struct{ Ports string }    `json:"used_resources"`
+	Domain                json.RawMessage           `json:",omitempty"`
 	Deactivated           bool
 	Drain                 struct{ State string } `json:"drain_info"`
 }
