@@ -48,6 +48,11 @@ var layers = []struct {
 	{"examples", 5},
 }
 
+const behindContract = "platforms are reached through the contract in providers/app"
+
+// platformPackages are Marathon, Metronome, and the two packages that only they share.
+const platformPackages = "providers/marathon providers/metronome providers/framework providers/definition"
+
 // only lists packages that may only be imported in the places named, with the reason.
 var only = []struct {
 	imported, by, reason string
@@ -57,6 +62,10 @@ var only = []struct {
 	{"github.com/moby/buildkit", "images", "BuildKit stays behind one package"},
 	{module + "acceptance/standin", "acceptance", "nothing outside acceptance may know that the stand-in core exists"},
 	{module + "acceptance/lab", "acceptance cmd/internal/cli", "only the lab commands and the suites make hosts"},
+	{module + "providers/marathon", "providers/marathon providers/registry acceptance", behindContract},
+	{module + "providers/metronome", "providers/metronome providers/registry acceptance", behindContract},
+	{module + "providers/framework", platformPackages + " acceptance", "it is a part of Marathon and Metronome"},
+	{module + "providers/definition", platformPackages + " acceptance", "it is a part of Marathon and Metronome"},
 	{"text/template", "acceptance", "templates call methods by name, so the program would keep every method of every package"},
 	{"html/template", "acceptance", "templates call methods by name, so the program would keep every method of every package"},
 	{"github.com/hashicorp/hcl/v2", "hcl cmd/internal/cli", "providers and the plan see evaluated values, never syntax"},

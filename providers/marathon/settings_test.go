@@ -26,7 +26,7 @@ func TestTableFitsTheProgram(t *testing.T) {
 		if name == "help" {
 			continue
 		}
-		row, found := table().Lookup(release.Marathon, name, v)
+		row, found := table().Lookup(software.Component, name, v)
 		if !found.Accepted() {
 			t.Errorf("%s: %s", name, found.Problem())
 			continue
@@ -42,7 +42,7 @@ func TestTableFitsTheProgram(t *testing.T) {
 			t.Errorf("%s can't be turned off", name)
 		}
 	}
-	for _, row := range table().Of(release.Marathon, v) {
+	for _, row := range table().Of(software.Component, v) {
 		if !listed[row.Name] {
 			t.Errorf("%s is in the table and not listed", row.Name)
 		}

@@ -19,7 +19,7 @@ var software = &framework.Software{
 	Name: "marathon", Title: "Marathon", Keeps: "apps",
 	Oldest: version.Must(version.NewVersion("0.8.2")), // of the table
 	Newest: "1.10.26", Port: 8080, TLSPort: 8443,
-	Table: table, Component: release.Marathon,
+	Table: table, Component: "marathon",
 	Elsewhere: map[string]string{
 		"master": "mesos or master", "zk": "zookeeper and zk_path", "hostname": "hostnames", "mesos_role": "role", "http_port": "http_port",
 		"failover_timeout": "failover_timeout", "logging_level": "logging_level", "http_credentials": "the basic_auth block",

@@ -13,7 +13,6 @@ import (
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/attrtest"
-	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/source"
 )
 
@@ -106,7 +105,7 @@ func TestRefusedBlocks(t *testing.T) {
 func TestNames(t *testing.T) {
 	v := version.Must(version.NewVersion(software.Newest))
 	for _, name := range slices.AppendSeq(slices.Collect(maps.Values(software.Names)), maps.Keys(software.Elsewhere)) {
-		if _, found := table().Lookup(release.Metronome, name, v); !found.Accepted() {
+		if _, found := table().Lookup(software.Component, name, v); !found.Accepted() {
 			t.Error(found.Problem())
 		}
 	}

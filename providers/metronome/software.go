@@ -21,7 +21,7 @@ var software = &framework.Software{
 	Name: "metronome", Title: "Metronome", Keeps: "jobs", Unpackaged: true,
 	Oldest: version.Must(version.NewVersion("0.5.71")), // the first on Marathon 1.7
 	Newest: "0.6.48", Port: 9000, TLSPort: 9443,
-	Table: table, Component: release.Metronome, Words: true,
+	Table: table, Component: "metronome", Words: true,
 	Elsewhere: map[string]string{
 		"mesos_master_url": "mesos or master", "zk_url": "zookeeper and zk_path", "leader_election_hostname": "hostnames", "mesos_role": "role",
 		"play_server_http_port": "http_port", "mesos_failover_timeout": "failover_timeout",

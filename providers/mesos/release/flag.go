@@ -1,13 +1,14 @@
 package release
 
 import (
-	"cmp"
 	"slices"
+	"strings"
 
 	version "github.com/hashicorp/go-version"
 )
 
-// Component is the program that reads a flag.
+// Component is the program that reads a flag. A framework has a table of its own (see ReadFlags), with
+// its name as the component.
 type Component string
 
 const (
@@ -16,25 +17,24 @@ const (
 	// Env marks environment variables: those of libprocess and its TLS part, and
 	// (with Scope set) those that the packages' start wrapper turns into flags.
 	Env Component = "env"
-	// Marathon and Metronome read tables of their own; see ReadFlags.
-	Marathon  Component = "marathon"
-	Metronome Component = "metronome"
 	// both stands in the table for rows that master and agent share.
 	both Component = "both"
 )
 
-var frameworks = map[Component]string{Marathon: "Marathon", Metronome: "Metronome"}
-
 // program is the name of the daemon, product that of what it belongs to.
 func (c Component) program() string {
-	if name := frameworks[c]; name != "" {
+	if name := c.product(); name != "Mesos" {
 		return name
 	}
 	return "mesos-" + string(c)
 }
 
 func (c Component) product() string {
-	return cmp.Or(frameworks[c], "Mesos")
+	switch c {
+	case Master, Agent, Env, both, "":
+		return "Mesos"
+	}
+	return strings.ToUpper(string(c[:1])) + string(c[1:])
 }
 
 // Type is how a value is written.

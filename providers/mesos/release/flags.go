@@ -29,9 +29,12 @@ func ReadFlags(raw []byte) *Table {
 		about
 		Flags []Flag
 	}](raw)
-	t := &Table{flags: rows.Flags, byName: map[Component]map[string][]int{Master: {}, Agent: {}, Env: {}, Marathon: {}, Metronome: {}}}
+	t := &Table{flags: rows.Flags, byName: map[Component]map[string][]int{}}
 	for i, f := range t.flags {
 		for _, c := range t.readers(f) {
+			if t.byName[c] == nil {
+				t.byName[c] = map[string][]int{}
+			}
 			key := t.key(c, f.Name)
 			t.byName[c][key] = append(t.byName[c][key], i)
 		}
