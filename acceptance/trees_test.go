@@ -73,6 +73,7 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 	usual := core(t, "1.11.0", "")
 	cores := map[string]corePrograms{
 		"upgrade":      core(t, "0.27.3", ""),
+		"production":   unpacked(t, "1.11.0", clusterDPackage(t, "0.9.0"), "/usr/bin"),
 		"port-mapping": core(t, "1.11.0", "USE_SSL_SOCKET,ENABLE_PORT_MAPPING_ISOLATOR,WITH_NETWORK_ISOLATOR"),
 	}
 	started := map[string]int{}
@@ -102,7 +103,7 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 			seen := map[string]bool{}
 			for _, n := range slices.Sorted(maps.Keys(hosts)) {
 				h := hosts[n]
-				for _, service := range []string{"mesos-master", "mesos-slave"} {
+				for _, service := range []string{"mesos-master", "mesos-slave", "mesos-agent"} {
 					if h.Services[service].Active != "active" {
 						continue
 					}
@@ -150,18 +151,24 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 // core builds the doubles of a version, and reads the files of its package.
 func core(t *testing.T, version, options string) corePrograms {
 	t.Helper()
-	dir := t.TempDir()
 	deb, err := standin.BuildDeb(t.Context(), standin.Options{Version: version, BuildOptions: options, OutDir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
+	return unpacked(t, version, deb, "/usr/sbin")
+}
+
+// unpacked reads a package whose daemons are in the directory programs.
+func unpacked(t *testing.T, version, deb, programs string) corePrograms {
+	t.Helper()
+	dir := t.TempDir()
 	if out, err := exec.CommandContext(t.Context(), "dpkg-deb", "-x", deb, dir).CombinedOutput(); err != nil {
 		t.Fatalf("dpkg-deb: %v %s", err, out)
 	}
-	c := corePrograms{version: version, deb: deb, programs: filepath.Join(dir, "usr/sbin"), files: map[string]conformance.Node{}}
-	err = filepath.WalkDir(dir, func(p string, e fs.DirEntry, err error) error {
+	c := corePrograms{version: version, deb: deb, programs: filepath.Join(dir, programs), files: map[string]conformance.Node{}}
+	err := filepath.WalkDir(dir, func(p string, e fs.DirEntry, err error) error {
 		to := strings.TrimPrefix(p, dir)
-		if err != nil || to == "" || path.Dir(to) == "/usr/sbin" {
+		if err != nil || to == "" || path.Dir(to) == programs && path.Base(to) != "mesos-init-wrapper" {
 			return err
 		}
 		n := conformance.Node{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root"}
@@ -217,6 +224,10 @@ func written(t *testing.T, o eval.Options, core corePrograms) conformance.Hosts 
 		h.PackageFiles[digest(t, core.deb)] = conformance.PackageFile{Name: "mesos", Version: core.version + "-2.0.1"}
 		h.Brings["mesos"] = conformance.Brought{Files: core.files, Services: map[string]conformance.Service{
 			"mesos-master": {Active: "inactive", Enabled: "enabled"}, "mesos-slave": {Active: "inactive", Enabled: "enabled"},
+		}}
+		h.Offers["aventer-mesos"] = []string{"1.11.0-0.9.0.debian12", "1.11.0-0.9.0"}
+		h.Brings["aventer-mesos"] = conformance.Brought{Files: core.files, Services: map[string]conformance.Service{
+			"mesos-master": {Active: "inactive", Enabled: "disabled"}, "mesos-agent": {Active: "inactive", Enabled: "disabled"},
 		}}
 		h.Brings["zookeeper"] = conformance.Brought{Users: []string{"zookeeper"}, Files: map[string]conformance.Node{"/etc/zookeeper/conf": dir}}
 		h.Brings["docker-registry"] = conformance.Brought{Files: map[string]conformance.Node{"/etc/docker": dir, "/etc/docker/registry": dir},
@@ -296,7 +307,7 @@ func well(h *conformance.Host, q plan.Query) any {
 				lead = 0
 			}
 			return steps.HTTPFact{Status: 200, Body: fmt.Appendf(nil, `{"master/elected":%d,"registrar/log/recovered":1}`, lead)}
-		case strings.Contains(q.URL, ":5051/") && up("mesos-slave"):
+		case strings.Contains(q.URL, ":5051/") && (up("mesos-slave") || up("mesos-agent")):
 			return steps.HTTPFact{Status: 200, Body: []byte(`{"slave/registered":1.0,"slave/recovery_errors":0.0,"slave/tasks_running":0.0}`)}
 		}
 	}
@@ -326,6 +337,7 @@ const startScript = "/usr/local/libexec/clusterform-mesos"
 var ready = map[string][]string{
 	"mesos-master": {"Joining the ZK group", "Elected as the leading master!"},
 	"mesos-slave":  {"Finished recovery"},
+	"mesos-agent":  {"Finished recovery"},
 }
 
 // startOn starts a daemon with the files of a host and some more. The daemon runs in its own
@@ -335,7 +347,7 @@ func startOn(t *testing.T, h *conformance.Host, core corePrograms, service strin
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	command := "/usr/bin/mesos-init-wrapper " + map[string]string{"mesos-master": "master", "mesos-slave": "slave"}[service]
+	command := "/usr/bin/mesos-init-wrapper " + strings.TrimPrefix(service, "mesos-")
 	for line := range strings.Lines(h.Files["/etc/systemd/system/"+service+".service"].Content) {
 		if c, ok := strings.CutPrefix(line, "ExecStart="); ok {
 			command = c
@@ -372,6 +384,7 @@ mount -t tmpfs -o mode=755 tmpfs "$w"
 mkdir "$w/up" "$w/work" "$w/root" && tar -xf - -C "$w/up"
 mkdir -p "$w/up/usr/sbin" "$w/up/doubles" "$w/up/run/systemd/system" "$w/up/sys/fs/cgroup/systemd" "$w/up/var/lib/mesos"
 cp "$programs"/mesos-* "$w/up/usr/sbin/"
+mkdir -p "$w/up/usr/bin" && ln -sf /usr/sbin/mesos-master /usr/sbin/mesos-agent "$w/up/usr/bin/"
 cat >"$w/up/doubles/docker" <<'END'
 #!/bin/bash
 [ "$1" = run ] || exit 0

@@ -81,6 +81,7 @@ func TestExamples(t *testing.T) {
 				h.Offers["diamond"], h.Offers["curl"] = []string{"4.0.515-5"}, []string{"7.88.1-10"}
 				h.Offers["mesos"], h.Offers["marathon"] = []string{"1.11.0-2.0.1"}, []string{"1.10.26-1.debian9"}
 				h.Offers["haproxy"], h.Offers["openjdk-11-jre-headless"] = []string{"2.6.12-1"}, []string{"11.0.24+8-2"}
+				h.Offers["aventer-mesos"] = []string{"1.11.0-0.9.0.ubuntu2404"}
 				h.Offers["docker-registry"] = []string{"2.8.2+ds1-1"}
 				h.Offers["docker.io"], h.Offers["python3"] = []string{"20.10.24+dfsg1-1"}, []string{"3.11.2-1"}
 				if name == "apps" { // on hosts of a cluster

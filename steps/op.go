@@ -238,6 +238,8 @@ type Uninstall struct {
 	Names []string
 	Purge bool
 	Auto  bool
+	// NoStop keeps the packages' scripts from stopping services of systemd.
+	NoStop bool `json:",omitempty"`
 }
 
 func (o Uninstall) Describe() string { return "uninstall " + strings.Join(o.Names, ", ") }

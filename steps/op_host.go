@@ -84,7 +84,11 @@ func compileUninstall(o Uninstall) (string, error) {
 			return "", err
 		}
 	}
-	return fmt.Sprintf("cf_uninstall %s %s%s", flag(o.Purge), flag(o.Auto), words(o.Names)), nil
+	call := fmt.Sprintf("cf_uninstall %s %s%s", flag(o.Purge), flag(o.Auto), words(o.Names))
+	if o.NoStop {
+		call = "(SYSTEMD_OFFLINE=1; export SYSTEMD_OFFLINE; " + call + ")"
+	}
+	return call, nil
 }
 
 func compileRefresh(o RefreshPackages) (string, error) {

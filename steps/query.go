@@ -198,8 +198,12 @@ func (s ServiceFact) On() bool {
 func (s ServiceFact) Linked() bool { return s.Enabled == "enabled" || s.Enabled == "generated" }
 
 // Process asks for the command line and the names of the environment variables
-// of the main process of a service.
-type Process struct{ Service string }
+// of the main process of a service. Or is a service that may still run the same program: its
+// process is the answer while Service has none.
+type Process struct {
+	Service string
+	Or      string `json:",omitempty"`
+}
 
 func (q Process) Key() string                         { return "process:" + q.Service }
 func (q Process) In(f plan.Facts) (ProcessFact, bool) { return fact[ProcessFact](q, f) }
@@ -209,6 +213,8 @@ type ProcessFact struct {
 	PID  int
 	Args []string
 	Env  []string // names only
+	// Mesos has the values of the variables MESOS_…, which are flags like those in Args.
+	Mesos map[string]string `json:",omitempty"`
 }
 
 // Login asks which user the session's commands run as. It is a part of System that doesn't need

@@ -46,6 +46,9 @@ func (r *reader) compileServices() {
 	want := " "
 	for _, q := range procs {
 		want += strconv.Itoa(at(q.Service)) + " "
+		if q.Or != "" {
+			want += strconv.Itoa(at(q.Or)) + " "
+		}
 	}
 	if len(names) == 0 {
 		return
@@ -59,7 +62,11 @@ func (r *reader) compileServices() {
 			out.Facts[q.Key()] = units[index[q.Name]]
 		}
 		for _, q := range procs {
-			out.Facts[q.Key()] = processes[index[q.Service]]
+			p := processes[index[q.Service]]
+			if p.PID == 0 && q.Or != "" {
+				p = processes[index[q.Or]]
+			}
+			out.Facts[q.Key()] = p
 		}
 		return nil
 	})
@@ -165,7 +172,14 @@ func parseUnitsAnswer(head string) (unitsAnswer, error) {
 			}
 			proc = ProcessFact{PID: pid}
 		case key == "Env":
-			proc.Env = append(proc.Env, value)
+			name, text, shown := strings.Cut(value, "=")
+			proc.Env = append(proc.Env, name)
+			if shown {
+				if proc.Mesos == nil {
+					proc.Mesos = map[string]string{}
+				}
+				proc.Mesos[name] = strings.ReplaceAll(text, "\x01", "\n")
+			}
 		}
 	}
 	return a, endProcess()

@@ -17,21 +17,22 @@ import (
 	_ "github.com/goreleaser/nfpm/v2/rpm" // registers the format
 )
 
-// family is one of the two ways in which Mesos was packaged. They differ in what
+// family is one of the ways in which Mesos was packaged. They differ in what
 // their wrapper calls and reads for an agent.
 type family struct {
-	AgentVerb   string // of the wrapper
-	AgentDir    string // flag directory that the wrapper reads
-	AgentEnv    string // environment file that the wrapper reads
-	AgentBinary string
-	ULimit      string
-	UnitDir     string
-	Library     string // that schedulers on Mesos' Java interface load
+	AgentVerb    string // of the wrapper
+	AgentDir     string // flag directory that the wrapper reads
+	AgentEnv     string // environment file that the wrapper reads
+	AgentBinary  string
+	MasterBinary string
+	ULimit       string
+	UnitDir      string
+	Library      string // that schedulers on Mesos' Java interface load
 }
 
 var (
-	mesosphere = family{"slave", "/etc/mesos-slave", "/etc/default/mesos-slave", "/usr/sbin/mesos-slave", "-n 8192", "/lib/systemd/system", "/usr/lib/libmesos.so"}
-	apache     = family{"agent", "/etc/mesos-agent", "/etc/default/mesos-agent", "/usr/sbin/mesos-agent", "-n 16384", "/usr/lib/systemd/system", "/usr/lib64/libmesos.so"}
+	mesosphere = family{"slave", "/etc/mesos-slave", "/etc/default/mesos-slave", "/usr/sbin/mesos-slave", "/usr/sbin/mesos-master", "-n 8192", "/lib/systemd/system", "/usr/lib/libmesos.so"}
+	apache     = family{"agent", "/etc/mesos-agent", "/etc/default/mesos-agent", "/usr/sbin/mesos-agent", "/usr/sbin/mesos-master", "-n 16384", "/usr/lib/systemd/system", "/usr/lib64/libmesos.so"}
 )
 
 //go:embed layout
@@ -95,6 +96,22 @@ func (f family) layout() layout {
 		links:    map[string]string{"/usr/sbin/mesos-slave": "mesos-agent"},
 		dirs:     []string{"/var/lib/mesos", "/var/log/mesos", "/usr/lib/mesos/modules", "/usr/libexec/mesos"},
 		scripts:  []string{"postinst", "prerm", "postrm"},
+	}
+}
+
+// clusterD is the layout of ClusterD's packages: programs in /usr/bin, the unit mesos-agent, nothing
+// in /etc, and no scripts.
+func clusterD() layout {
+	f := apache
+	f.AgentBinary, f.MasterBinary = "/usr/bin/mesos-agent", "/usr/bin/mesos-master"
+	like := f.layout()
+	return layout{Name: "aventer-mesos", Of: "ClusterD", home: "https://github.com/m3scluster/clusterd", data: f,
+		description: like.description, binaries: []string{f.MasterBinary, f.AgentBinary},
+		items: []item{
+			{path: "/usr/bin/mesos-init-wrapper", from: "mesos-init-wrapper", mode: 0o755},
+			{path: f.UnitDir + "/mesos-master.service", from: "mesos-master.service", mode: 0o644},
+			{path: f.UnitDir + "/mesos-agent.service", from: "mesos-slave.service", mode: 0o644},
+		},
 	}
 }
 

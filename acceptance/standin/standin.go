@@ -30,6 +30,7 @@ import (
 	"sync"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	mesosrelease "github.com/clusterform/clusterform/providers/mesos/release"
 )
 
 // Options say what to build. Only OutDir has no default.
@@ -84,6 +85,15 @@ func BuildRPM(ctx context.Context, o Options) (string, error) {
 		arch := map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[o.Arch]
 		return fmt.Sprintf("mesos-%s-%s.%s.rpm", o.Version, o.Release, arch)
 	}, func(o Options, bin, out string) error { return pack("rpm", apache.layout(), o, bin, out) }, mesos...)
+}
+
+// BuildClusterDDeb is BuildDeb for a package laid out like ClusterD's, such as
+// aventer-mesos_1.11.0-0.9.0.debian12_amd64.deb.
+func BuildClusterDDeb(ctx context.Context, o Options) (string, error) {
+	o.Release = cmp.Or(o.Release, "0.9.0.debian12")
+	return build(ctx, o, "clusterd-deb", func(o Options) string {
+		return fmt.Sprintf("aventer-mesos_%s-%s_%s.deb", o.Version, o.Release, o.Arch)
+	}, func(o Options, bin, out string) error { return pack("deb", clusterD(), o, bin, out) }, mesos...)
 }
 
 // BuildMarathonDeb builds a Debian package laid out like Mesosphere's of Marathon,
@@ -185,7 +195,8 @@ func compile(ctx context.Context, o Options, dir string, doubles []string) error
 		return err
 	}
 	args := []string{"build", "-trimpath", "-buildvcs=false",
-		"-ldflags", fmt.Sprintf("-s -w -buildid= -X main.version=%s -X main.options=%s", o.Version, o.BuildOptions), "-o", dir + string(filepath.Separator)}
+		"-ldflags", fmt.Sprintf("-s -w -buildid= -X main.version=%s -X main.options=%s -X main.clusterD=%s", o.Version, o.BuildOptions,
+			mesosrelease.ClusterDRelease(o.Version+"-"+o.Release)), "-o", dir + string(filepath.Separator)}
 	for _, d := range doubles {
 		args = append(args, "./acceptance/standin/cmd/"+d)
 	}

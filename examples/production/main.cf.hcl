@@ -1,5 +1,5 @@
 # Three masters, twenty agents in two groups, TLS, a framework with a secret and
-# an access rule. Put in your own addresses, package and files of tls/ (those
+# an access rule. Put in your own addresses, repository and files of tls/ (those
 # here are for show: their key is public), then:
 #
 #   export CLUSTERFORM_VAR_marathon_secret=...
@@ -11,7 +11,7 @@ clusterform {
 
 variable "mesos_version" {
   type    = string
-  default = "1.11.0"
+  default = "1.11.0-0.9.0" # ClusterD 0.9.0
 }
 
 variable "marathon_secret" {
@@ -36,12 +36,20 @@ host "a" {
   labels  = { disk = count.index < 5 ? "ssd" : "hdd" }
 }
 
-# The hosts fetch the package themselves; the digest says which one it must be.
-package_source "mesos" {
-  deb {
-    url    = "https://mirror.example.com/mesos_1.11.0-1_amd64.deb"
-    sha256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+# ClusterD is the maintained fork of Mesos; this is its repository for Ubuntu 24.04.
+# Download the key once, check it, and put in its digest.
+package_source "clusterd" {
+  apt {
+    uri        = "http://rpm.aventer.biz/Ubuntu/noble"
+    suite      = "noble"
+    key_url    = "https://www.aventer.biz/assets/support_aventer.asc"
+    key_sha256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
   }
+}
+
+locals {
+  # On hosts with only cgroups v2, agents start only without systemd support.
+  agent_flags = { executor_registration_timeout = "5mins", systemd_enable_support = "false" }
 }
 
 zookeeper "main" {
@@ -50,7 +58,7 @@ zookeeper "main" {
 
 mesos "prod" {
   version   = var.mesos_version
-  source    = package_source.mesos
+  source    = package_source.clusterd
   zookeeper = zookeeper.main
 
   masters {
@@ -64,7 +72,7 @@ mesos "prod" {
     isolators      = ["cgroups/cpu", "cgroups/mem", "disk/du"]
     attributes     = { disk = "ssd" }
     resources      = { cpus = 4, mem = "14GB", disk = "200GB", ports = "31000-32000" }
-    flags          = { executor_registration_timeout = "5mins" }
+    flags          = local.agent_flags
 
     # The engine that the containerizer docker calls. live-restore keeps the
     # containers of tasks over a restart of it.
@@ -79,7 +87,7 @@ mesos "prod" {
     isolators      = ["cgroups/cpu", "cgroups/mem", "disk/du"]
     attributes     = { disk = "hdd" }
     resources      = { cpus = 8, mem = "30GB", disk = "2TB", ports = "31000-32000" }
-    flags          = { executor_registration_timeout = "5mins" }
+    flags          = local.agent_flags
 
     docker {
       daemon = { live-restore = true, log-driver = "local" }

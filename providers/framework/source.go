@@ -119,8 +119,8 @@ func (f *Framework) mesosFor(d *daemon.Daemon) []string {
 	}
 	return f.Mesos.Library(d.Host, func() []string {
 		src, v := f.Mesos.Source()
-		keys := []string{d.Package("mesos", src, src.Package("mesos", v)).Key()}
-		for _, name := range []string{"mesos-master", "mesos-slave"} {
+		keys := []string{d.Package("mesos", src, src.Mesos(v)).Key()}
+		for _, name := range []string{"mesos-master", src.FamilyFor(v).Layout().AgentService} {
 			r := d.Disable(name, name, keys[0])
 			r.Preinstall, keys = true, append(keys, r.Key())
 		}

@@ -1,6 +1,7 @@
 package linux
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"regexp"
@@ -37,6 +38,9 @@ type Package struct {
 	// isn't known, the host remembers by digest which file was installed. It follows from Source,
 	// so that it isn't part of the digests in ledgers.
 	Contents string `json:"-"`
+	// Alternatives are all packages that hold the same files, with Name among them. This one
+	// replaces the others. The first one names the claim, whichever is installed.
+	Alternatives []string `json:"-"`
 	// NoStart keeps the package's scripts from starting services.
 	NoStart bool
 	// Risk of replacing or removing it; the zero Risk is Restart, since
@@ -79,6 +83,9 @@ func (s Package) mark() string {
 
 func (s Package) Queries() []plan.Query {
 	qs := []plan.Query{s.query()}
+	for _, other := range s.others() {
+		qs = append(qs, other)
+	}
 	if s.query().Candidate {
 		qs = append(qs, steps.Clock{}, steps.System{})
 		for _, p := range aptLists {
@@ -100,8 +107,15 @@ func (s Package) Claim() plan.Claim {
 	case !strings.Contains(s.URL, "@"):
 		data["url"], data["sha256"] = s.URL, s.Digest
 	}
-	return plan.Claim{Kind: "package", ID: s.Name, Data: kept(data)}
+	id := s.Name
+	if len(s.Alternatives) > 0 && s.Alternatives[0] != id {
+		id, data["name"] = s.Alternatives[0], s.Name
+	}
+	return plan.Claim{Kind: "package", ID: id, Data: kept(data)}
 }
+
+// packageOf is the name of the package that a claim is about.
+func packageOf(c plan.Claim) string { return cmp.Or(c.Data["name"], c.ID) }
 
 func (s Package) risk() plan.Risk {
 	if s.Risk == (plan.Risk{}) {
@@ -132,7 +146,7 @@ func (s Package) Diff(in plan.Input) plan.Change {
 		if have.Version != "" {
 			c.Action, c.Risk = plan.Update, s.risk()
 			c.Why = append(c.Why, reason)
-		} else if in.Made() {
+		} else if in.Made() && packageOf(*in.Owned) == s.Name {
 			c.Why = append(c.Why, "somebody removed it since the last apply")
 		}
 		before, shown := have.Version, wanted
@@ -152,6 +166,7 @@ func (s Package) Diff(in plan.Input) plan.Change {
 			c.Ops = append(c.Ops, steps.Hold{Name: s.Name})
 		}
 		c.Ops = append(c.Ops, s.install(wanted, have)...)
+		s.replaceOthers(&c, in)
 	}
 	hold := is(s.Hold)
 	switch {
@@ -340,6 +355,7 @@ func removePackage(c plan.Claim) plan.Spec {
 	if c.Data["absent"] == "true" {
 		return declaredAbsent()
 	}
+	c.ID = packageOf(c)
 	pkg, purge, mark := steps.Package{Name: c.ID}, c.Data["purge"] == "true", c.Data["mark"]
 	r := providers.Removal{Asks: []plan.Query{pkg}}
 	if mark != "" {

@@ -40,7 +40,7 @@ type back struct {
 
 // from finds the source of the previous package, as the ledger recorded it.
 func (s *back) from(t plan.ReplacedObject) {
-	if s.Past.Entry == nil || s.Past.Entry.Kind != "package" || s.Past.Entry.ID != t.ID {
+	if s.Past.Entry == nil || s.Past.Entry.Kind != "package" || packageOf(s.Past.Entry.Claim) != t.ID {
 		return
 	}
 	d := s.Past.Entry.Data
@@ -259,7 +259,10 @@ func (s back) pkg(t plan.ReplacedObject, in plan.Input) plan.Change {
 	}
 	switch {
 	case t.Was == steps.Gone:
-		c.Ops = append(c.Ops, steps.Uninstall{Names: []string{t.ID}})
+		replaced := slices.ContainsFunc(s.Past.Objects, func(o plan.ReplacedObject) bool {
+			return o.Kind == steps.PackageThing && o.Was != steps.Gone
+		})
+		c.Ops = append(c.Ops, steps.Uninstall{Names: []string{t.ID}, NoStop: replaced})
 	case s.Lost != "":
 		return problem(fmt.Sprintf("%s %s was installed before the last rollout, and can't be restored. %s", t.ID, t.Was, s.Lost))
 	case s.URL != "" || s.Upload != nil:

@@ -9,9 +9,13 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
+// ServiceName is the key of a claim's data with the name of the service, where that isn't its ID.
+const ServiceName = "name"
+
 // removeService removes a service's declaration: what was started and enabled for it is
 // stopped and disabled, a mask comes off.
 func removeService(c plan.Claim) plan.Spec {
+	c.ID = cmp.Or(c.Data[ServiceName], c.ID)
 	service, mark := steps.Service{Name: c.ID}, reloadMark(c.ID)
 	return providers.Removal{Asks: []plan.Query{service, steps.Listing{Path: path.Dir(mark)}}, Decide: func(f plan.Facts) plan.Change {
 		have, _ := service.In(f)

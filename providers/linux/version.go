@@ -1,10 +1,15 @@
 package linux
 
 import (
+	"regexp"
 	"strings"
 
 	version "github.com/hashicorp/go-version"
 )
+
+// distributionTag matches a revision that ends with the distribution it was built for, as in
+// 1.11.0-0.9.0.debian12. Without it, one version serves hosts of several distributions.
+var distributionTag = regexp.MustCompile(`(-[0-9.]*[0-9])\.[a-z]\w*$`)
 
 // satisfies reports whether an installed or offered version, as the package
 // manager writes it, is within what was declared.
@@ -14,7 +19,8 @@ func satisfies(have, want string) bool {
 		return true
 	}
 	if exact := exactOf(want); exact != "" {
-		return sameVersion(have, exact) || withoutEpoch(upstream(have)) == withoutEpoch(exact)
+		return sameVersion(have, exact) || withoutEpoch(upstream(have)) == withoutEpoch(exact) ||
+			sameVersion(distributionTag.ReplaceAllString(have, "$1"), exact)
 	}
 	cons, err := version.NewConstraint(want)
 	if err != nil {

@@ -31,7 +31,7 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 	return gate{
 		own: own,
 		wait: steps.WaitFor{
-			What: "mesos-master on " + n.Host.Name + " to recover its log, and one to lead", Queries: daemon.Asked(own, daemon.MasterService), Timeout: c.Masters.Start, Logs: "mesos-master",
+			What: "mesos-master on " + n.Host.Name + " to recover its log, and one to lead", Queries: daemon.Asked(own, c.Masters.Service), Timeout: c.Masters.Start, Logs: c.Masters.Service,
 			Until: func(f plan.Facts) (bool, string) { return masterWell(f, own) },
 			Hint:  c.ElectionHint(),
 		},
@@ -159,7 +159,7 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 			return true, ""
 		}
 	}
-	unit := steps.Service{Name: g.From.Layout().AgentService}
+	unit := steps.Service{Name: g.Service}
 	before := w.AsBefore(own, agent.State{WorkDir: g.WorkDir}.Latest(), unit)
 	jump := c.jumpOf(n, g.From)
 	now := func(in plan.Input, wait steps.WaitFor) steps.WaitFor {
@@ -172,7 +172,7 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 		return until(wait, more, as)
 	}
 	return gate{own: own, now: now, wait: steps.WaitFor{
-		What: "mesos-agent on " + n.Host.Name + " to register", Queries: daemon.Asked(own, daemon.AgentService), Until: wellBut(0), Timeout: g.Start, Logs: g.From.Layout().AgentService,
+		What: "mesos-agent on " + n.Host.Name + " to register", Queries: daemon.Asked(own, g.Service), Until: wellBut(0), Timeout: g.Start, Logs: g.Service,
 		Hint: "An agent finds the leading master " + c.ElectedBy() + " and must reach it on port " + fmt.Sprint(c.Masters.Nodes[0].Port) + ", and the master the agent on port " + fmt.Sprint(n.Port) + ". If its log says that it was marked gone, or that its resources changed, remove this file to start it as a new agent: " + agent.State{WorkDir: g.WorkDir}.Latest().Path + ".",
 	}}
 }
@@ -284,7 +284,7 @@ func keepsTasks(w *agent.Window, byDraining bool, h operator.Health) bool {
 func (c *deployment) leaderNow(lanes map[string]plan.Facts) operator.Masters {
 	k := c.Leader()
 	for _, n := range c.Masters.Nodes {
-		proc, _ := daemon.Listener{Service: daemon.MasterService}.Process().In(lanes[n.Host.Name])
+		proc, _ := daemon.Listener{Service: c.Masters.Service}.Process().In(lanes[n.Host.Name])
 		running, comparable := settings.Running(proc)
 		at, _ := c.Metrics(n).Where(lanes[n.Host.Name])
 		u, err := url.Parse(at.URL)

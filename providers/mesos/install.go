@@ -1,7 +1,6 @@
 package mesos
 
 import (
-	"github.com/clusterform/clusterform/plan"
 	daemons "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
@@ -32,11 +31,20 @@ func bring(r *hostResources, version string) string {
 	return a.Key()
 }
 
-// start makes the unit of a role.
-func start(r *hostResources, ro role) *plan.Resource {
-	u := daemon.Unit{Service: ro.service, Title: "Mesos master", Verb: "master", Docker: r.from.Kind == source.Container, Config: r.in.World.Name}
+// start makes the unit of a role, and returns the keys of its resources.
+func start(r *hostResources, ro role) []string {
+	u := daemon.Unit{Service: ro.service, Title: "Mesos master", Verb: "master", Config: r.in.World.Name}
 	if ro.Of == release.Agent {
-		u.Title, u.Verb = "Mesos agent", "slave"
+		u.Title, u.Verb = "Mesos agent", r.from.Layout().AgentVerb
 	}
-	return r.add(ro.sub, "unit", u, ro.group, r.pkg)
+	if r.from.OwnUnits() {
+		u.Docker = r.from.Kind == source.Container
+	} else {
+		u.Packaged, u.Own = true, ro.service == ro.Packaged()
+	}
+	keys := []string{r.add(ro.sub, "unit", u, ro.group, r.pkg).Key()}
+	if ro.Foreign {
+		keys = append(keys, r.add(ro.sub, "drop_in", u.DropIn(ro.Of), ro.group, r.pkg).Key())
+	}
+	return keys
 }

@@ -31,6 +31,13 @@ func TestJump(t *testing.T) {
 		{name: "back within 1.x", has: "1.11.0", to: "1.9.0", note: "downgrades from 1.11.0 to 1.9.0"},
 		{name: "a default that changes", has: "1.1.0", to: "1.2.3", of: release.Agent, note: "the default of image_provisioner_backend changes to unset; it was copy"},
 		{name: "a default that is overridden", has: "1.1.0", to: "1.2.3", of: release.Agent, want: map[string]string{"image_provisioner_backend": "copy"}},
+		{name: "to ClusterD", has: "1.11.0-2.0.1", to: "1.11.0+clusterd.0.9.0", of: release.Agent,
+			note: "ClusterD 0.9.0 replaces Mesos 1.11.0\nClusterD 0.5.0 works with Docker 26"},
+		{name: "a later release", has: "1.11.0-0.7.1.debian12", to: "1.11.0+clusterd.0.9.0",
+			note: "replaces ClusterD 0.7.1\nClusterD 0.8.0 corrects"},
+		{name: "the same release", has: "1.11.0-0.9.0.ubuntu2404", to: "1.11.0+clusterd.0.9.0"},
+		{name: "any release, and a later flag", has: "1.11.0-0.9.0.el8", to: "1.11.0+clusterd",
+			want: map[string]string{"http_cors_allowed_origins": "*"}, problem: "ClusterD 0.9.0 doesn't have it"},
 		{name: "what runs tells", to: "1.11.0", running: `{"version":"0.28.2"}`, problem: "This host has Mesos 0.28.2, but 1.11.0 is declared."},
 		{name: "what runs says nothing", to: "1.11.0", running: `<html>`},
 	} {
@@ -39,7 +46,7 @@ func TestJump(t *testing.T) {
 			if c.of != "" {
 				j.Of = c.of
 			}
-			facts := plan.Facts{daemon.InstalledMesos.Key(): steps.PackageFact{Version: c.has}}
+			facts := plan.Facts{steps.Package{Name: "mesos"}.Key(): steps.PackageFact{Version: c.has}}
 			if c.running != "" {
 				j.Daemon = steps.HTTP{URL: "http://10.0.0.11:5050/version"}
 				facts[j.Daemon.Key()] = steps.HTTPFact{Status: 200, Body: []byte(c.running)}

@@ -72,8 +72,9 @@ func (c *deployment) leaving(cl plan.Claim) plan.Spec {
 	if cl.Kind != "service" || cl.Data[daemon.OfCluster] != string(c.in.Addr) {
 		return nil
 	}
+	unit := cmp.Or(cl.Data[linux.ServiceName], cl.ID)
 	l := agent.Departure{
-		Off: linux.Provider().Orphans["service"](cl), Unit: cl.ID, Drains: release.Draining.In(c.Version), MayKill: c.Rollout.AllowsKills, Masters: c.view,
+		Off: linux.Provider().Orphans["service"](cl), Unit: unit, Drains: release.Draining.In(c.Version), MayKill: c.Rollout.AllowsKills, Masters: c.view,
 		Latest:  agent.State{WorkDir: cl.Data[daemon.OfWorkDir]}.Latest(),
 		Metrics: c.MetricsAt(cl.Data[daemon.OfURL]),
 		Machine: agent.Machine{Hostname: cl.Data[daemon.OfName], IP: cl.Data[daemon.OfIP]},
@@ -84,7 +85,7 @@ func (c *deployment) leaving(cl plan.Claim) plan.Spec {
 			if n.Host.Name != cl.Data[daemon.OfHost] {
 				continue
 			}
-			if g.From.Layout().AgentService != cl.ID {
+			if g.Service != unit {
 				return nil // another unit takes over its tasks
 			}
 			return l

@@ -8,7 +8,6 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/master"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/providers/rolling"
@@ -45,7 +44,7 @@ func (c *deployment) masterServes(f plan.Facts) bool {
 	if h, ok := c.ownHealth(c.Masters.Nodes, f); ok {
 		return h.Recovered()
 	}
-	service, _ := steps.Service{Name: daemon.MasterService}.In(f)
+	service, _ := steps.Service{Name: c.Masters.Service}.In(f)
 	return service.Running()
 }
 
@@ -74,13 +73,13 @@ func (c *deployment) askMaster(lane string) []plan.Query {
 	if qs := c.askOne(c.Masters.Nodes)(lane); qs != nil {
 		return qs
 	}
-	return []plan.Query{steps.Service{Name: daemon.MasterService}}
+	return []plan.Query{steps.Service{Name: c.Masters.Service}}
 }
 
 // noMastersOrder says why the change is too large for one apply, if it is.
 func (c *deployment) noMastersOrder(ms []plan.Member) string {
 	otherQuorum := func(m plan.Member) bool {
-		proc, _ := (steps.Process{Service: daemon.MasterService}).In(m.Facts)
+		proc, _ := (steps.Process{Service: c.Masters.Service}).In(m.Facts)
 		running, ok := settings.Running(proc)
 		return ok && !m.Leaving && running["quorum"] != strconv.Itoa(c.Masters.Quorum)
 	}

@@ -61,13 +61,13 @@ func (c *deployment) observe(facts map[string]plan.Facts) observed {
 		return s, ok
 	}
 	for _, n := range c.Masters.Nodes {
-		if s, ok := look(n, nil, daemon.MasterService); ok {
+		if s, ok := look(n, nil, c.Masters.Service); ok {
 			out.masters = append(out.masters, s)
 		}
 	}
 	for _, g := range c.Groups {
 		for _, n := range g.Nodes {
-			if s, ok := look(n, g, g.From.Layout().AgentService); ok {
+			if s, ok := look(n, g, g.Service); ok {
 				out.agents = append(out.agents, s)
 			}
 		}

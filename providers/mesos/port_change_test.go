@@ -65,6 +65,7 @@ func TestListener(t *testing.T) {
 // name than declared, too.
 func movers(moved int) (*deployment, map[string]plan.Facts) {
 	c := &deployment{Cluster: &cluster.Cluster{Masters: cluster.Masters{Quorum: 2, Daemons: cluster.Daemons{WorkDir: "/w"}}}}
+	c.Masters.Service = daemon.MasterService
 	lanes := map[string]plan.Facts{}
 	for i := range 3 {
 		c.Masters.Nodes = append(c.Masters.Nodes, cluster.Node{Host: &providers.Host{Name: fmt.Sprint("m", i)}, IP: fmt.Sprint("10.0.0.", i), Hostname: fmt.Sprint("m", i), Port: 6050})

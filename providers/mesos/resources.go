@@ -37,7 +37,7 @@ type hostResources struct {
 	shared []string       // keys of the shared files
 	watch  []string       // their paths
 	dirs   map[string]string
-	roles  map[release.Component]bool
+	roles  map[release.Component]string // their services
 }
 
 // add makes a resource under the role sub, in its group.
@@ -59,7 +59,7 @@ func (r *hostResources) add(sub, name string, spec plan.Spec, group string, need
 
 func (c *deployment) newHost(d *cluster.Daemons, n cluster.Node) *hostResources {
 	ro := c.newRole(d, n)
-	r := &hostResources{in: c.in, node: n, from: d.From, at: d.At, group: ro.group, sub: ro.sub, dirs: map[string]string{}, roles: map[release.Component]bool{}}
+	r := &hostResources{in: c.in, node: n, from: d.From, at: d.At, group: ro.group, sub: ro.sub, dirs: map[string]string{}, roles: map[release.Component]string{}}
 	c.install(r)
 	for _, f := range c.SharedFiles() {
 		res := r.add(r.sub, f.Name, f.File, r.group, r.pkg)
@@ -79,10 +79,9 @@ func (c *deployment) install(r *hostResources) {
 		r.pkg = bring(r, c.Version.Original())
 		return
 	}
-	pkg := linux.Package{Name: "mesos", Version: c.Version.Original(), NoStart: true, Purge: true}
+	pkg := r.from.Mesos(c.Version.Original())
 	var needs []string
 	if r.from.Source != nil {
-		pkg = r.from.Package("mesos", c.Version.Original())
 		res, key := r.from.Repository(r.node.Host.Name)
 		if res != nil {
 			r.out = append(r.out, res)
@@ -124,9 +123,9 @@ type role struct {
 
 func (c *deployment) newRole(d *cluster.Daemons, n cluster.Node) role {
 	if d.Of == release.Master {
-		return role{Daemons: d, node: n, service: daemon.MasterService, group: c.mastersGroup(), ready: c.mastersReady(), sub: fmt.Sprintf("master[%q]", n.Host.Name)}
+		return role{Daemons: d, node: n, service: d.Service, group: c.mastersGroup(), ready: c.mastersReady(), sub: fmt.Sprintf("master[%q]", n.Host.Name)}
 	}
-	return role{Daemons: d, node: n, service: d.From.Layout().AgentService, group: c.agentsGroup(), ready: c.agentsReady(), sub: fmt.Sprintf("agent[%q]", n.Host.Name)}
+	return role{Daemons: d, node: n, service: d.Service, group: c.agentsGroup(), ready: c.agentsReady(), sub: fmt.Sprintf("agent[%q]", n.Host.Name)}
 }
 
 func (c *deployment) master(r *hostResources, n cluster.Node) {
@@ -142,7 +141,7 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 	svc.In = append(svc.In, c.mastersRestarted())
 	workDir := daemon.FlagFile(d.From.Layout().MasterDir + "/work_dir")
 	svc.Refuse = func(facts map[string]plan.Facts) string {
-		return cmp.Or(state.LosesLog(facts[n.Host.Name], workDir, c.othersServe(n, facts)), c.tooOld(facts))
+		return cmp.Or(state.LosesLog(facts[n.Host.Name], d.Service, workDir, c.othersServe(n, facts)), c.tooOld(facts))
 	}
 	if state.Rebuild != nil {
 		res := r.add(ro.sub, "registry", *state.Rebuild, "", ro.ready)
@@ -223,8 +222,8 @@ const settle = time.Second
 
 // run makes the resources of one daemon: its service, and the gate behind it.
 func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
-	r.roles[ro.Of] = true
-	d := daemon.Daemon{Role: ro.is}
+	r.roles[ro.Of] = ro.service
+	d := daemon.Daemon{Role: ro.is, Foreign: ro.Foreign}
 	d.Want, d.Secret = c.CommandLine(ro.Daemons, ro.node)
 	work := r.directory(linux.Directory{Path: ro.WorkDir, Keeps: true}, "work_dir", ro.sub, ro.group)
 	logs := r.directory(c.logDir(ro.node), "log_dir", ro.sub, ro.group)
@@ -241,11 +240,12 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	d.Service = linux.Service{
 		Name: ro.service, Enabled: linux.On(), Running: linux.On(), Watch: watch, Settle: settle,
 	}
-	if r.from.OwnUnits() {
-		triggers = append(triggers, start(r, ro).Key())
+	if r.from.OwnUnits() || ro.Foreign {
+		triggers = append(triggers, start(r, ro)...)
 		d.Service.UnitFiles = true
-	} else {
-		d.Service.WatchPackages = []string{"mesos"}
+	}
+	if !r.from.OwnUnits() {
+		d.Service.WatchPackages = []string{r.from.Mesos(r.from.Declared).Name}
 	}
 	d.Flags = flagDir.Key()
 	d.Dirs = []string{flags.Dir}
@@ -287,7 +287,7 @@ func (r *hostResources) otherRoleOff(elects map[string]bool) {
 	}
 	off := map[release.Component]string{release.Master: daemon.MasterService, release.Agent: r.from.Layout().AgentService}
 	for _, comp := range []release.Component{release.Master, release.Agent} {
-		if r.roles[comp] {
+		if r.roles[comp] == off[comp] {
 			continue
 		}
 		res := r.add(r.sub, "no_"+string(comp), linux.Service{Name: off[comp], Enabled: linux.Off(), Running: linux.Off()}, r.group, r.pkg)
@@ -331,7 +331,7 @@ var configured = regexp.MustCompile(`(?m)^(server\.\d+\s*=|# Made by clusterform
 // jumpOf is the version change of the daemon on n. Where from installs no packages, the daemon
 // itself is asked for its current version.
 func (c *deployment) jumpOf(n cluster.Node, from daemon.Origin) *daemon.VersionChange {
-	j := &daemon.VersionChange{To: c.Version}
+	j := &daemon.VersionChange{To: from.Release(c.Version)}
 	if from.OwnUnits() {
 		j.Daemon = c.VersionOf(n)
 	}

@@ -51,7 +51,7 @@ func (s *Source) file(in *providers.Instance, b *fileBlock, suffix string) diag.
 	s.FilePackage, s.FileVersion, s.contents = meta.Name, meta.Version, meta.Contents
 	// If the package has no wrapper or can't be opened, its family is found out on the host.
 	if wrapper, err := linux.PackageFileContent(up.Local, StartWrapper); err == nil && wrapper != nil {
-		s.detected = FamilyOf(string(wrapper))
+		s.detected = FamilyOf(string(wrapper), meta.Name, meta.Version)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ var systems = []system{
 // recognise finds where the programs on hosts came from.
 var recognise = &providers.Recognise{
 	Ask: func(s *providers.Survey, host string) []plan.Query {
-		qs := append(linux.AskOrigins(packages), wrapper)
+		qs := append(linux.AskOrigins(packages), AskFamily()...)
 		for _, name := range packages {
 			if o, ok := linux.OriginOf(s.Facts[host], packages, name); ok && o.KeyPath != "" {
 				qs = append(qs, keyFile(o))
@@ -57,8 +57,6 @@ var recognise = &providers.Recognise{
 		return out
 	},
 }
-
-var wrapper = steps.File{Path: StartWrapper, Content: 32 << 10}
 
 func keyFile(o linux.Origin) steps.File { return steps.File{Path: o.KeyPath, Content: 256 << 10} }
 
@@ -146,8 +144,8 @@ func repositoryOf(f plan.Facts, from linux.Origin, name, host string, out *provi
 		key, _ := keyFile(from).In(f)
 		b.SetText("key", linux.Armoured(key.Content), host+":"+from.KeyPath+".asc")
 	}
-	if text, _ := wrapper.In(f); name == "mesos" && FamilyOf(string(text.Content)) == Apache {
-		out.SetText("family", string(Apache), host+":"+StartWrapper)
+	if family := FamilyOn(f); name == "mesos" && family != Mesosphere {
+		out.SetText("family", string(family), host+":"+StartWrapper)
 	}
 	if from.Yum {
 		b.SetText("baseurl", from.URI, host+":/etc/yum.repos.d")

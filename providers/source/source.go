@@ -38,26 +38,6 @@ const (
 	Installed Kind = "installed"
 )
 
-// Family tells who made the packages of Mesos. The two families read different files (the start
-// wrapper of each names its directories).
-type Family string
-
-const (
-	Mesosphere Family = "mesosphere"
-	Apache     Family = "apache"
-)
-
-// StartWrapper is the script of Mesos' packages that turns files into flags.
-const StartWrapper = "/usr/bin/mesos-init-wrapper"
-
-// FamilyOf tells the family by the text of the start wrapper.
-func FamilyOf(wrapper string) Family {
-	if strings.Contains(wrapper, "/etc/mesos-agent") {
-		return Apache
-	}
-	return Mesosphere
-}
-
 // Source is an expanded package_source block, the Handle of its instance.
 type Source struct {
 	Addr    plan.Addr
@@ -65,6 +45,7 @@ type Source struct {
 	Kind    Kind
 	Family  Family
 	Version string // of the packages as the block pins it, "" for none
+	name    string // of the package of Mesos as the block gives it, "" for the family's
 
 	repository *linux.Repository
 	Upload     *steps.Upload // of deb, rpm and archive, when it is a local file
@@ -148,7 +129,8 @@ func (s *Source) archive() linux.Archive {
 // Block is the schema of package_source.
 type Block struct {
 	Version   providers.Attr[string] `cf:"version" doc:"version of the packages, as the package manager writes it"`
-	Family    providers.Attr[string] `cf:"family" doc:"layout of the Mesos packages: mesosphere or apache; default: detected from a local package, otherwise mesosphere"`
+	Family    providers.Attr[string] `cf:"family" doc:"who made the Mesos packages: clusterd, mesosphere or apache; default: detected from a local package, the address or the version, otherwise mesosphere"`
+	Package   providers.Attr[string] `cf:"package" doc:"name of the Mesos package in a repository; default: aventer-mesos for clusterd, otherwise mesos"`
 	APT       *aptBlock              `cf:"apt,block" doc:"a repository of Debian packages"`
 	YUM       *yumBlock              `cf:"yum,block" doc:"a repository of RPM packages"`
 	Deb       *fileBlock             `cf:"deb,block" doc:"one Debian package"`
@@ -193,7 +175,7 @@ type archiveBlock struct {
 }
 
 func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
-	s := &Source{Addr: in.Addr, Range: in.Range, Version: b.Version.V, Family: Mesosphere, emitted: map[string]bool{}}
+	s := &Source{Addr: in.Addr, Range: in.Range, Version: b.Version.V, name: b.Package.V, emitted: map[string]bool{}}
 	var ds diag.List
 	var builds []*plan.Resource
 	var kinds []string
@@ -220,13 +202,6 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 		return providers.Expansion{}, diag.Errorf(in.Range, "Several package sources",
 			"This package_source has %s, but it can have only one of them. Declare a package_source for each.", strings.Join(kinds, " and "))
 	}
-	if b.Family.Set {
-		s.Family = Family(b.Family.V)
-		if s.Family != Mesosphere && s.Family != Apache {
-			ds = append(ds, diag.Errorf(b.Family.At, "Unknown family of packages",
-				"family must be \"mesosphere\" or \"apache\" (the RPMs of the Apache project), not %q: they read different configuration files.", b.Family.V)...)
-		}
-	}
 	switch s.Kind {
 	case APT:
 		ds = append(ds, s.apt(in, b.APT)...)
@@ -250,12 +225,7 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 		s.Prefix = b.Installed.Prefix.V
 		ds = append(ds, checkPath(b.Installed.Prefix)...)
 	}
-	if s.detected != "" && b.Family.Set && s.Family != s.detected {
-		ds = append(ds, diag.Errorf(b.Family.At, "Another family of packages",
-			"This package belongs to the family %q, but %q is declared. They read different directories, so agents would start without their flags. Remove family, or set it to %q.", s.detected, s.Family, s.detected)...)
-	} else if s.detected != "" {
-		s.Family = s.detected
-	}
+	ds = append(ds, s.family(b)...)
 	return providers.Expansion{
 		Resources: builds,
 		Handle:    s,

@@ -110,3 +110,22 @@ func TestRepository(t *testing.T) {
 		t.Errorf("with a key of its own: %+v", own.repository)
 	}
 }
+
+func TestPackageOfFamily(t *testing.T) {
+	mirror := of("yum", "baseurl", "https://mirror.example.com")
+	for _, c := range []struct{ with, version, name, service string }{
+		{mirror, "1.11.0", "mesos", "mesos-slave"},
+		{mirror, "1.11.0-0.9.0", "aventer-mesos", "mesos-agent"},
+		{of("yum", "baseurl", "http://rpm.aventer.biz/AlmaLinux/8"), "1.11.0", "aventer-mesos", "mesos-agent"},
+		{"family = \"clusterd\"\npackage = \"mesos\"\n" + mirror, "1.11.0", "mesos", "mesos-agent"},
+	} {
+		s, _, ds := load(t, c.with)
+		if len(ds) > 0 {
+			t.Fatal(ds)
+		}
+		p, service := s.Mesos(c.version), s.FamilyFor(c.version).Layout().AgentService
+		if p.Name != c.name || service != c.service || p.Claim().ID != "mesos" {
+			t.Errorf("%s of %s: the package %s, claimed as %s, with %s", c.version, c.with, p.Name, p.Claim().ID, service)
+		}
+	}
+}

@@ -159,19 +159,14 @@ cf_apt_knows() { [ -n "$(apt-cache show -- "$1" 2>/dev/null)" ]; }
 # repositories have it as such alone: a plan that brings the repository could not
 # ask them.
 cf_apt_version() {
-  case $2 in
-  *-*) ;;
-  *)
-    if ! cf_apt_knows "$1=$2"; then
-      cf_v=$(apt-cache madison "$1" 2>/dev/null | while IFS='| ' read -r cf_o cf_q cf_e; do
-        case $cf_q in
-        "$2"-* | [0-9]*:"$2"-*) printf %s "$cf_q"; break ;;
-        esac
-      done)
-      if [ -n "$cf_v" ]; then printf %s "$cf_v"; return; fi
-    fi
-    ;;
-  esac
+  if ! cf_apt_knows "$1=$2"; then
+    cf_v=$(apt-cache madison "$1" 2>/dev/null | while IFS='| ' read -r cf_o cf_q cf_e; do
+      case $2:$cf_q in
+      *-*:"$2".[a-z]* | "$2:$2"-* | "$2":[0-9]*:"$2"-*) printf %s "$cf_q"; break ;;
+      esac
+    done)
+    if [ -n "$cf_v" ]; then printf %s "$cf_v"; return; fi
+  fi
   printf %s "$2"
 }
 

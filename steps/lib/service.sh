@@ -282,14 +282,14 @@ cf_early() {
 }
 
 # cf_process PID: the command line in hexadecimal, the names of the
-# environment variables. Values stay on the host: they may be secret.
+# environment variables. Values may be secret and stay on the host, except those that are flags of Mesos.
 cf_process() {
   if [ "$1" = 0 ]; then return 0; fi
   printf 'Process=%s\n' "$1"
   if [ -r "/proc/$1/cmdline" ]; then
     od -An -v -tx1 <"/proc/$1/cmdline"
     if [ -r "/proc/$1/environ" ]; then
-      tr '\n\0' '\001\n' <"/proc/$1/environ" | sed -n 's/^\([^=]*\)=.*/Env=\1/p'
+      tr '\n\0' '\001\n' <"/proc/$1/environ" | sed -n -e 's/^MESOS_[^=]*=/Env=&/p' -e t -e 's/^\([^=]*\)=.*/Env=\1/p'
     fi
   fi
 }

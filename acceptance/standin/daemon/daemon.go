@@ -19,6 +19,8 @@ import (
 	"unsafe"
 
 	version "github.com/hashicorp/go-version"
+
+	"github.com/clusterform/clusterform/providers/mesos/release"
 	"golang.org/x/sys/unix"
 )
 
@@ -26,6 +28,8 @@ import (
 // -ldflags.
 type Build struct {
 	Version string // such as 1.11.0
+	// ClusterD is the release of that fork, "" for Apache's Mesos. Only its flags show it.
+	ClusterD string
 	// Options are the build options whose flags exist, comma separated, named as
 	// in the flag table: USE_SSL_SOCKET,ENABLE_SECCOMP_ISOLATOR.
 	Options string
@@ -33,7 +37,12 @@ type Build struct {
 
 // Parsed returns the version for comparisons. A bad version is a bug of the
 // build, hence the panic.
-func (b Build) Parsed() *version.Version { return version.Must(version.NewVersion(b.Version)) }
+func (b Build) Parsed() *version.Version {
+	if b.ClusterD != "" {
+		return release.ClusterD(b.ClusterD)
+	}
+	return version.Must(version.NewVersion(b.Version))
+}
 
 // AtLeast reports whether the build is release v or later.
 func (b Build) AtLeast(v string) bool {

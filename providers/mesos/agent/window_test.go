@@ -130,9 +130,9 @@ func TestDrainedByDefault(t *testing.T) {
 	} {
 		a := State{WorkDir: "/w", Policy: "equal", Window: &Window{Marker: MarkerOf("x"), Drain: c.rule}, Metrics: steps.HTTP{URL: "http://x" + operator.MetricsPath}}
 		f := plan.Facts{
-			a.Latest().Key():            steps.FileFact{Kind: steps.Symlink, Target: "/w/meta/slaves/S1"},
-			a.Metrics.Key():             steps.HTTPFact{Status: 200, Body: []byte(`{"slave/registered":1,"slave/tasks_running":3}`)},
-			daemon.InstalledMesos.Key(): steps.PackageFact{Version: c.installed},
+			a.Latest().Key():                   steps.FileFact{Kind: steps.Symlink, Target: "/w/meta/slaves/S1"},
+			a.Metrics.Key():                    steps.HTTPFact{Status: 200, Body: []byte(`{"slave/registered":1,"slave/tasks_running":3}`)},
+			steps.Package{Name: "mesos"}.Key(): steps.PackageFact{Version: c.installed},
 		}
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
 		a.Recovery(daemon.Daemon{Want: map[string]string{}, Role: a, Jump: &daemon.VersionChange{To: version.Must(version.NewVersion(c.declared))}}, &change, map[string]string{}, plan.Input{Facts: f})

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -18,7 +19,7 @@ import (
 func (c *Cluster) Metrics(n Node) steps.HTTP {
 	q := c.MetricsAt(c.OwnURL(n))
 	q.Credentials, q.Daemon = CredentialsPath, daemon.Listener{Service: c.Service(n)}
-	if c.Service(n) == daemon.AgentService {
+	if !slices.Contains(c.Masters.Nodes, n) {
 		q.Credentials = httpCredentialsPath
 	}
 	return q
@@ -59,12 +60,12 @@ func (c *Cluster) URL(n Node) string {
 // be applied yet.
 func (c *Cluster) OwnURL(n Node) string { return fmt.Sprintf("http://%s:%d", n.IP, n.Port) }
 
-// Service is the unit of a daemon in the packages.
+// Service is the unit of a daemon.
 func (c *Cluster) Service(n Node) string {
 	if slices.Contains(c.Masters.Nodes, n) {
-		return daemon.MasterService
+		return c.Masters.Service
 	}
-	return daemon.AgentService
+	return cmp.Or(c.services[n], daemon.AgentService)
 }
 
 // API is the operator API of the masters. Followers redirect to the leader under the name that it

@@ -26,7 +26,7 @@ func (c *Cluster) check(b *Block) diag.List {
 	fromSSL := slices.DeleteFunc(c.tlsVariables(), byHand)
 	if b.Masters != nil {
 		d := settings.Daemon{Of: release.Master, Set: c.Masters.Flags, Given: b.Masters.Flags, Block: b.Masters.Range}
-		d, more := d.Check(b.Masters.Environment, fromSSL, c.Version)
+		d, more := d.Check(b.Masters.Environment, fromSSL, c.Masters.Version)
 		ds = append(ds, more...)
 		ds = append(ds, c.checkAgentCredentials(b, d)...)
 		masters = d
@@ -38,7 +38,7 @@ func (c *Cluster) check(b *Block) diag.List {
 		}
 		g := c.Groups[i]
 		d := settings.Daemon{Of: release.Agent, Set: g.Flags, Given: a.Flags, Block: a.Range}
-		d, more := d.Check(a.Environment, fromSSL, c.Version)
+		d, more := d.Check(a.Environment, fromSSL, g.Version)
 		ds = append(ds, more...)
 		if b.Masters != nil {
 			ds = append(ds, checkDomain(a, d, masters)...)

@@ -36,14 +36,20 @@ type Cluster struct {
 	noLogger bool   // the start wrapper doesn't pipe the daemons' output to syslog
 	// refuseUndeclared rejects plans for hosts with undeclared flags, instead of removing these.
 	refuseUndeclared bool
+	services         map[Node]string
 }
 
 // Daemons are the masters, or a group of agents: processes with the same settings.
 type Daemons struct {
-	Of      release.Component
-	At      diag.Range // of their block
-	Nodes   []Node
-	From    daemon.Origin
+	Of    release.Component
+	At    diag.Range // of their block
+	Nodes []Node
+	From  daemon.Origin
+	// Version is that of the cluster, with the release if they are ClusterD's.
+	Version *version.Version
+	// Service runs them. Foreign says that another tool made it.
+	Service string
+	Foreign bool
 	WorkDir string
 	Start   time.Duration // how long they may take to start
 	// Flags apply to all of them, own to single hosts, where they override Flags.
@@ -103,10 +109,10 @@ func New(in *providers.Instance, b *Block) (*Cluster, diag.List) {
 	if ds.HasErrors() {
 		return c, ds
 	}
-	c.Version = v
+	c.Version, c.services = v, map[Node]string{}
 	add := func(more diag.List) { ds = append(ds, more...) }
 	b = b.complete(v)
-	def, more := c.origin(in, b, b.Source, daemon.Origin{})
+	def, more := c.origin(in, b, b.Source, daemon.Origin{Declared: v.Original()})
 	add(more)
 	c.Election, more = newElection(in, b)
 	add(more)
@@ -161,6 +167,7 @@ func (c *Cluster) addMasters(in *providers.Instance, b *Block, def daemon.Origin
 	add(more)
 	d.From, more = c.origin(in, b, m.Source, def)
 	add(more)
+	add(c.runBy(d, m.Service))
 	names := map[string]bool{}
 	for _, n := range d.Nodes {
 		names[n.Host.Name] = true
@@ -198,6 +205,7 @@ func (c *Cluster) addAgents(in *providers.Instance, b *Block, a *agentsBlock, de
 	add(more)
 	g.From, more = c.origin(in, b, a.Source, def)
 	add(more)
+	add(c.runBy(&g.Daemons, a.Service))
 	add(absolute(a.WorkDir))
 	add(checkAttributes(a.Attributes, c.Version))
 	g.resources, more = amount.Declared(a.Resources)

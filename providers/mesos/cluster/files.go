@@ -87,7 +87,7 @@ func (c *Cluster) RoleDefaults(d *Daemons, n Node) daemon.NamedFile {
 func (c *Cluster) FlagDir(d *Daemons, n Node) daemon.FlagDir {
 	out := c.flagDir(d, n)
 	want, _ := c.CommandLine(d, n)
-	out.Reader = daemon.Reader{Of: d.Of, Version: c.Version, Want: want, Refuse: c.refuseUndeclared}
+	out.Reader = daemon.Reader{Of: d.Of, Version: d.Version, Want: want, Refuse: c.refuseUndeclared}
 	return out
 }
 
@@ -159,7 +159,7 @@ func values(f settings.Flags) (map[string]string, map[string]bool) {
 func (c *Cluster) Preflight(d *Daemons, n Node) *daemon.Preflight {
 	want, _ := c.CommandLine(d, n)
 	p := &daemon.Preflight{
-		Version: c.Version, Of: d.Of, IP: n.IP, Port: n.Port, Want: want, Files: daemon.HostFiles(d.Of, want, c.Version),
+		Version: d.Version, Of: d.Of, IP: n.IP, Port: n.Port, Want: want, Files: daemon.HostFiles(d.Of, want, c.Version),
 		Plain: c.withoutTLS(d.From), Trust: c.byTrustStore(d),
 	}
 	for _, f := range d.Files {

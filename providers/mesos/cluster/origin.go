@@ -1,12 +1,17 @@
 package cluster
 
 import (
+	"regexp"
+	"slices"
+	"strings"
+
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/source"
 )
 
@@ -20,13 +25,19 @@ func (c *Cluster) origin(in *providers.Instance, b *Block, at providers.Attr[pro
 	if !ok {
 		return def, diag.Errorf(at.At, "Not a package source", "source must refer to a package_source block; %s isn't one.", id)
 	}
-	if s.FilePackage != "" && s.FilePackage != "mesos" {
+	if s.FilePackage != "" && !slices.Contains(source.MesosPackages, s.FilePackage) {
 		return def, diag.Errorf(at.At, "Not a package of Mesos", "The package of %s is %s.", id, s.FilePackage)
 	}
 	if got, err := version.NewVersion(linux.UpstreamVersion(s.FileVersion)); s.FileVersion != "" && err == nil && !got.Core().Equal(c.Version.Core()) {
 		return def, diag.Errorf(b.Version.At, "Version and package don't match", "The package of %s contains Mesos %s, but the cluster is declared with version %s, which determines its flags. Make them equal.", id, s.FileVersion, c.Version)
 	}
-	return daemon.Origin{Source: s}, nil
+	declared := release.ClusterDRelease(def.Declared)
+	if declared != "" && s.FilePackage != "" && release.ClusterDRelease(s.FileVersion) != declared {
+		return def, diag.Errorf(b.Version.At, "Version and package don't match", "The package of %s has the version %s, "+
+			"but the cluster is declared with ClusterD %s. Make them equal, or set version = \"1.11.0\" for any release.",
+			id, s.FileVersion, declared)
+	}
+	return daemon.Origin{Source: s, Declared: def.Declared}, nil
 }
 
 // origins are those of the masters and of every group of agents.
@@ -52,4 +63,30 @@ func (c *Cluster) checkOrigins(b *Block) diag.List {
 		}
 	}
 	return ds
+}
+
+// runBy sets the service of daemons, and the version that their flags are checked against.
+func (c *Cluster) runBy(d *Daemons, service providers.Attr[string]) diag.List {
+	d.Version, d.Service, d.Foreign = d.From.Release(c.Version), d.Packaged(), service.Set
+	switch {
+	case !service.Set:
+	case !serviceName.MatchString(service.V):
+		return diag.Errorf(service.At, "Invalid service name", "%q isn't the name of a service.", service.V)
+	default:
+		d.Service = strings.TrimSuffix(service.V, ".service")
+	}
+	for _, n := range d.Nodes {
+		c.services[n] = d.Service
+	}
+	return nil
+}
+
+var serviceName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.@:-]*$`)
+
+// Packaged is the name that the packages have for the service of these daemons.
+func (d *Daemons) Packaged() string {
+	if d.Of == release.Master {
+		return daemon.MasterService
+	}
+	return d.From.Layout().AgentService
 }

@@ -11,7 +11,7 @@ import (
 
 // Block is the schema of mesos.
 type Block struct {
-	Version   providers.Attr[string]         `cf:"version,required" doc:"version of Mesos, such as 1.11.0: flags and isolators are checked against it"`
+	Version   providers.Attr[string]         `cf:"version,required" doc:"version of Mesos, such as 1.11.0, or 1.11.0-0.9.0 for a release of ClusterD: flags and isolators are checked against it"`
 	Source    providers.Attr[providers.Ref]  `cf:"source" doc:"a package_source; default: the hosts' own repositories"`
 	ZooKeeper providers.Attr[providers.Ref]  `cf:"zookeeper" doc:"the zookeeper block that elects the leading master"`
 	ZK        providers.Attr[providers.Text] `cf:"zk" doc:"a ZooKeeper that isn't declared here: zk://host:2181,host:2181/path"`
@@ -64,6 +64,7 @@ type mastersBlock struct {
 	Range        diag.Range                         `cf:",range"`
 	Hosts        providers.Attr[providers.Hosts]    `cf:"hosts,required" doc:"one, three or five hosts"`
 	Source       providers.Attr[providers.Ref]      `cf:"source" doc:"a package_source for these hosts; default: the cluster's"`
+	Service      providers.Attr[string]             `cf:"service" doc:"a service that another tool made for the daemon; clusterform makes it start the daemon with the declared flags"`
 	Quorum       providers.Attr[int]                `cf:"quorum" doc:"more than half of the masters; default: computed"`
 	WorkDir      providers.Attr[string]             `cf:"work_dir" doc:"replicated log; default: /var/lib/mesos"`
 	Port         providers.Attr[int]                `cf:"port" doc:"default: 5050"`
@@ -80,6 +81,7 @@ type agentsBlock struct {
 	Range          diag.Range                           `cf:",range"`
 	Hosts          providers.Attr[providers.Hosts]      `cf:"hosts,required" doc:"hosts of this group"`
 	Source         providers.Attr[providers.Ref]        `cf:"source" doc:"a package_source for these hosts; default: the cluster's"`
+	Service        providers.Attr[string]               `cf:"service" doc:"a service that another tool made for the daemon; clusterform makes it start the daemon with the declared flags"`
 	Containerizers providers.Attr[providers.StringList] `cf:"containerizers" doc:"mesos, docker; tried in this order"`
 	Isolators      providers.Attr[providers.StringList] `cf:"isolators" doc:"isolators of the Mesos containerizer"`
 	Launcher       providers.Attr[string]               `cf:"launcher" doc:"linux or posix"`

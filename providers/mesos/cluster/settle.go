@@ -35,7 +35,7 @@ type declared struct {
 }
 
 func (c *Cluster) settle(d *Daemons, flags providers.Attr[map[string]string]) (*settling, diag.List) {
-	given, ds := settings.Read(d.Of, flags, c.Version)
+	given, ds := settings.Read(d.Of, flags, d.Version)
 	return &settling{c: c, d: d, given: flags, byHand: given, joined: settings.Flags{}}, ds
 }
 
@@ -110,7 +110,7 @@ func (s *settling) fold() diag.List {
 				"The flag %q is already set by this block (line %d), and a daemon fails to start when a flag is set twice. Remove one of the two.", f.name, f.at.Start.Line)
 			continue
 		}
-		s.add(settings.Check(s.d.Of, f.name, f.value, f.at, s.c.Version))
+		s.add(settings.Check(s.d.Of, f.name, f.value, f.at, s.d.Version))
 		out.Set(f.name, f.value)
 	}
 	s.d.Flags = out

@@ -21,6 +21,8 @@ import (
 // times of the files say. For an agent it decides whether a change keeps the tasks.
 type Daemon struct {
 	Service linux.Service
+	// Foreign says that another tool made the service: the daemon needn't be its main process.
+	Foreign bool `json:",omitempty"`
 	// Flags is the key of the flag directory among the triggers, Dirs what is
 	// in it.
 	Flags string
@@ -71,36 +73,35 @@ type Running struct {
 	Read bool
 }
 
-func (s Daemon) Process() steps.Process { return steps.Process{Service: s.Service.Name} }
+func (s Daemon) Process() steps.Process { return Listener{s.Service.Name}.Process() }
 
 func (s Daemon) Queries() []plan.Query {
 	service := s.Service
 	service.Watch = append(slices.Clone(service.Watch), s.Dirs...)
-	qs := append(service.Queries(), s.Process())
+	qs := append(service.Queries(), s.serviceQueries()...)
 	if s.Host != nil {
 		qs = append(qs, s.Host.Queries()...)
 	}
 	if s.Jump != nil {
-		qs = append(qs, s.Jump.query())
+		qs = append(qs, s.Jump.queries()...)
 	}
 	return append(qs, s.Role.Queries()...)
 }
 
 func (s Daemon) Claim() plan.Claim {
-	return s.Role.Claim(s.Service.Claim())
+	return s.Role.Claim(s.serviceClaim())
 }
 
 func (s Daemon) Diff(in plan.Input) plan.Change {
-	proc, ok := s.Process().In(in.Facts)
+	now, ok := s.running(in.Facts)
 	if !ok {
 		return plan.Change{Action: plan.Unknown}
 	}
+	proc := now.ProcessFact
 	if p := s.switched(proc); p != "" {
 		return plan.Change{Action: plan.None, Problem: p, Unsafe: true}
 	}
 	service := s.Service
-	now := Running{ProcessFact: proc}
-	now.Flags, now.Read = settings.Running(proc)
 	var differs []plan.Delta
 	if now.Read && s.Unnoted {
 		s.Want = now.Flags // only the times of the files tell whether it must restart
@@ -121,6 +122,7 @@ func (s Daemon) Diff(in plan.Input) plan.Change {
 	if len(differs) > 0 {
 		s.restartPending(&c, differs, in)
 	}
+	s.takeOver(&c, now, in.Facts)
 	if !now.Read && c.IsChange() {
 		if why := s.Role.Barred(s, in); why != "" {
 			return plan.Change{Action: plan.None, Notes: []string{why}}

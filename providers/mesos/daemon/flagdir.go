@@ -49,12 +49,10 @@ const (
 	shownFlag = 4 << 10
 )
 
-func wrapper() steps.File { return steps.File{Path: WrapperPath, Content: 32 << 10} }
-
 func FlagFile(p string) steps.File { return steps.File{Path: p, Digest: true, Content: shownFlag} }
 
 func (s FlagDir) Queries() []plan.Query {
-	qs := []plan.Query{wrapper(), steps.Listing{Path: s.Dir}}
+	qs := append(source.AskFamily(), plan.Query(steps.Listing{Path: s.Dir}))
 	for _, n := range slices.Sorted(maps.Keys(s.Values)) {
 		qs = append(qs, FlagFile(path.Join(s.Dir, n)))
 	}
@@ -97,7 +95,7 @@ func (s FlagDir) Diff(in plan.Input) plan.Change {
 	if !ok {
 		return plan.Change{Action: plan.Unknown}
 	}
-	if bad := s.wrongFamily(in.Facts); bad != "" {
+	if bad := s.wrongFamily(in); bad != "" {
 		return plan.Change{Action: plan.None, Problem: bad}
 	}
 	c := plan.NoChange()
@@ -243,13 +241,10 @@ func (s FlagDir) Sweep() plan.Operation {
 }
 
 // wrongFamily compares the wrapper on the host with what the source says.
-func (s FlagDir) wrongFamily(f plan.Facts) string {
-	w, _ := wrapper().In(f)
-	if w.Kind != steps.Regular {
-		return ""
-	}
-	is := source.FamilyOf(string(w.Content))
-	if is == s.Family {
+func (s FlagDir) wrongFamily(in plan.Input) string {
+	is := source.FamilyOn(in.Facts)
+	moves := len(in.Changed) > 0 && (is == source.ClusterD || s.Family == source.ClusterD)
+	if is == "" || is == s.Family || moves {
 		return ""
 	}
 	return fmt.Sprintf("The start wrapper on this host belongs to packages of the family %q, but the package source is declared as %q. They read different directories, so the agent would start without its flags. Set family = %q in the package_source.", is, s.Family, is)
@@ -302,7 +297,7 @@ func removeFlags(c plan.Claim) plan.Spec {
 				back = back || was.Digest != have.Digest || was.Mode != have.Mode
 			} else if have.Kind != steps.Absent {
 				out.Deltas = append(out.Deltas, plan.Delta{Field: name, Before: "(set)"})
-				out.Ops = append(out.Ops, steps.Remove{Path: p})
+				out.Ops = append(out.Ops, steps.Remove{Path: p, Backup: true})
 			}
 		}
 		if back {

@@ -1,21 +1,6 @@
 package daemon
 
-import (
-	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/source"
-)
-
-// Layout is where the packages of a family keep their files.
-type Layout struct {
-	MasterDir, AgentDir         string
-	MasterDefault, AgentDefault string
-	AgentService                string
-}
-
-var layouts = map[source.Family]Layout{
-	source.Mesosphere: {"/etc/mesos-master", "/etc/mesos-slave", "/etc/default/mesos-master", "/etc/default/mesos-slave", AgentService},
-	source.Apache:     {"/etc/mesos-master", "/etc/mesos-agent", "/etc/default/mesos-master", "/etc/default/mesos-agent", AgentService},
-}
+import "github.com/clusterform/clusterform/providers/linux"
 
 // NamedFile is a file with the name it has in the address of its resource.
 type NamedFile struct {
@@ -27,7 +12,7 @@ const (
 	ZooKeeperPath = "/etc/mesos/zk"
 	DefaultsPath  = "/etc/default/mesos"
 	MasterService = "mesos-master"
-	AgentService  = "mesos-slave" // in the packages of every family
+	AgentService  = "mesos-slave" // in ledgers, whichever name the packages have for it
 	MadeHere      = "# Made by clusterform.\n"
 )
 

@@ -14,9 +14,11 @@ type Listener struct{ Service string }
 
 var _ steps.Daemon = Listener{}
 
-func (l Listener) Process() steps.Process { return steps.Process{Service: l.Service} }
+func (l Listener) Process() steps.Process {
+	return steps.Process{Service: l.Service, Or: otherName[l.Service]}
+}
 
-// Listens implements steps.Daemon. A port that is set only in the environment is unknown.
+// Listens implements steps.Daemon. A port that only LIBPROCESS_PORT sets is unknown.
 func (l Listener) Listens(f plan.Facts) (host, port string) {
 	proc, _ := l.Process().In(f)
 	running, comparable := settings.Running(proc)
@@ -27,7 +29,7 @@ func (l Listener) Listens(f plan.Facts) (host, port string) {
 		host = ""
 	}
 	usual := "5051"
-	if l.Service == MasterService {
+	if settings.IsMaster(proc) {
 		usual = "5050"
 	}
 	if slices.Contains(proc.Env, "MESOS_PORT") || slices.Contains(proc.Env, "LIBPROCESS_PORT") {

@@ -11,7 +11,6 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/release"
-	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -22,10 +21,11 @@ const (
 	NotedSecrets = "secret_flags"
 	notedVersion = "version"
 	NotedTLS     = "tls"
+	notedService = "service" // if it had the other name
 )
 
 func (s Daemon) component() release.Component {
-	if s.Service.Name == MasterService {
+	if s.Service.Name == MasterService || s.Jump != nil && s.Jump.Of == release.Master {
 		return release.Master
 	}
 	return release.Agent
@@ -33,13 +33,15 @@ func (s Daemon) component() release.Component {
 
 // Note implements plan.Reverter. For flags that may be secret it records only the names.
 func (s Daemon) Note(in plan.Input) map[string]string {
-	proc, _ := s.Process().In(in.Facts)
-	running, comparable := settings.Running(proc)
-	if !comparable {
+	now, _ := s.running(in.Facts)
+	if !now.Read {
 		return nil
 	}
-	out := map[string]string{NotedTLS: "false"}
-	if SpeaksTLS(proc.Env) {
+	running, out := now.Flags, map[string]string{NotedTLS: "false"}
+	if other := s.otherService(in.Facts); other != "" {
+		out[notedService] = other
+	}
+	if SpeaksTLS(now.Env) {
 		out[NotedTLS] = "true"
 	}
 	to := version.Must(version.NewVersion("0"))
@@ -70,7 +72,10 @@ func SpeaksTLS(env []string) bool {
 // Return implements plan.Reverter: the daemon with the flags that it had.
 func (s Daemon) Return(past plan.Snapshot) plan.Spec {
 	own, ok := s.Service.Return(past).(linux.Service)
-	if !ok {
+	if name := past.Noted[notedService]; name != "" {
+		own = s.Service
+		own.Name = name
+	} else if !ok {
 		return s.Service.Return(past)
 	}
 	s.Service, s.Host, s.Plain = own, nil, false

@@ -259,6 +259,7 @@ func older(have *version.Version, than string) bool {
 
 func (p *Preflight) kernel(sys steps.SystemFact, h hostFacts) string {
 	linuxLauncher := p.linuxLauncher()
+	_, fork := release.OfClusterD(p.Version) // its releases differ in what they accept
 	switch {
 	case sys.Cgroup2 == unified && !release.ControlGroups2.In(p.Version) && (linuxLauncher || p.docker() != ""):
 		what := "the launcher linux (the default for agents that run as root)"
@@ -266,7 +267,7 @@ func (p *Preflight) kernel(sys steps.SystemFact, h hostFacts) string {
 			what = "the Docker containerizer"
 		}
 		return fmt.Sprintf("This host has only cgroups v2, but Mesos %s supports only v1, which %s needs. Boot the host with systemd.unified_cgroup_hierarchy=0, or set launcher = \"posix\" and use isolators other than cgroups/….", p.Version, what)
-	case sys.Cgroup2 != "" && sys.Cgroup2 != unified && release.ControlGroups2.In(p.Version):
+	case sys.Cgroup2 != "" && sys.Cgroup2 != unified && release.ControlGroups2.In(p.Version) && !fork:
 		return fmt.Sprintf("This host has cgroups v1 and v2 (%s), with which an agent of Mesos %s fails to start, whatever its launcher. Boot the host with systemd.unified_cgroup_hierarchy=1.", sys.Cgroup2, p.Version)
 	}
 	have, err := version.NewVersion(linux.UpstreamVersion(sys.Kernel))

@@ -1,27 +1,41 @@
 package daemon
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
+	"github.com/hashicorp/go-version"
+
+	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // Origin is where the programs of a role's hosts come from: the cluster's package source, or the
 // role's own. A nil source means the repositories of the hosts.
-type Origin struct{ *source.Source }
-
-// Family says which packages' files the start wrapper reads. clusterform's own wrapper reads those
-// of Mesosphere's packages.
-func (o Origin) Family() source.Family {
-	if o.Source == nil || o.OwnUnits() {
-		return source.Mesosphere
-	}
-	return o.Source.Family
+type Origin struct {
+	*source.Source
+	// Declared is the version of the cluster.
+	Declared string
 }
 
-func (o Origin) Layout() Layout { return layouts[o.Family()] }
+// Family says which packages' files the start wrapper reads.
+func (o Origin) Family() source.Family { return o.FamilyFor(o.Declared) }
+
+func (o Origin) Layout() source.Layout { return o.Family().Layout() }
+
+// Release is the cluster's version v, with the release of ClusterD if the programs are ClusterD's.
+func (o Origin) Release(v *version.Version) *version.Version {
+	r := release.ClusterDRelease(o.Declared)
+	if o.Source != nil {
+		r = cmp.Or(release.ClusterDRelease(o.FileVersion), release.ClusterDRelease(o.Version), r)
+	}
+	if r == "" && o.Family() != source.ClusterD {
+		return v
+	}
+	return release.ClusterD(r)
+}
 
 // OwnUnits reports that the source contains only programs, so that clusterform writes the start
 // wrapper and the units.

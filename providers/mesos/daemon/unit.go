@@ -17,6 +17,9 @@ type Unit struct {
 	Service string // mesos-master, mesos-slave
 	Title   string // Mesos master
 	Verb    string // of the start wrapper: master, slave
+	// Packaged says that the start wrapper is that of a package. An existing unit of systemd then
+	// stays, and DropIn takes it over. Own says that the package has a unit of this name.
+	Packaged, Own bool `json:",omitempty"`
 	// Docker says that the daemon runs in a container.
 	Docker bool
 	// Config is the name of the configuration, which keeps a file that was there before; see
@@ -128,6 +131,13 @@ func unitPath(init, service string) string {
 
 var inits = []string{"systemd", "upstart", "sysv"}
 
+func (s Unit) wrapper() string {
+	if s.Packaged {
+		return WrapperPath
+	}
+	return StartPath
+}
+
 func (s Unit) File(init string) linux.File {
 	f := linux.File{Path: unitPath(init, s.Service)}
 	f.Keep = linux.OriginalPath(s.Config, f.Path)
@@ -138,14 +148,14 @@ func (s Unit) File(init string) linux.File {
 			// Docker's client ends with the status of the daemon that was stopped.
 			after, extra = " docker.service", "SuccessExitStatus=143\n"
 		}
-		if s.Verb == "slave" {
+		if s.Verb != "master" {
 			extra += "KillMode=process\nDelegate=true\n"
 		}
-		f.Content = fmt.Appendf(nil, systemdText, s.Title, StartPath, s.Verb, after, extra)
+		f.Content = fmt.Appendf(nil, systemdText, s.Title, s.wrapper(), s.Verb, after, extra)
 	case "upstart":
-		f.Content = fmt.Appendf(nil, upstartText, s.Title, StartPath, s.Verb)
+		f.Content = fmt.Appendf(nil, upstartText, s.Title, s.wrapper(), s.Verb)
 	case "sysv":
-		f.Content, f.Mode = fmt.Appendf(nil, sysvText, s.Title, StartPath, s.Verb, s.Service), 0o755
+		f.Content, f.Mode = fmt.Appendf(nil, sysvText, s.Title, s.wrapper(), s.Verb, s.Service), 0o755
 	}
 	return f
 }
@@ -154,6 +164,9 @@ func (s Unit) Queries() []plan.Query {
 	qs := []plan.Query{steps.System{}}
 	for _, i := range inits {
 		qs = append(qs, s.File(i).Queries()...)
+	}
+	if s.Packaged {
+		qs = append(qs, unitQuery("systemd", s.Service))
 	}
 	return qs
 }
@@ -174,6 +187,10 @@ func (s Unit) Diff(in plan.Input) plan.Change {
 		return plan.Change{Problem: "This host doesn't run Linux. Mesos masters and agents are supported on Linux only. On macOS you can build Mesos by hand: clusterform show -build-recipe macos prints the commands."}
 	case unitPath(sys.Init, s.Service) == "":
 		return plan.Change{Problem: "This host has no supported service manager: systemd, upstart or scripts in /etc/init.d. One is needed to start the daemons."}
+	}
+	have, _ := unitQuery("systemd", s.Service).In(in.Facts)
+	if s.Packaged && sys.Init == "systemd" && (s.Own || have.Kind != steps.Absent) {
+		return plan.NoChange()
 	}
 	return s.File(sys.Init).Diff(in)
 }

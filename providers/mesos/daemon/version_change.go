@@ -4,12 +4,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/release"
+	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -22,21 +25,22 @@ type VersionChange struct {
 	Daemon steps.HTTP        // asked for its version; without a URL the package tells
 }
 
-var InstalledMesos = steps.Package{Name: "mesos"}
-
-func (j *VersionChange) query() plan.Query {
+func (j *VersionChange) queries() []plan.Query {
 	if j.Daemon.URL != "" {
-		return j.Daemon
+		return []plan.Query{j.Daemon}
 	}
-	return InstalledMesos
+	return source.AskInstalled()
 }
 
 // From returns the version that the host has, nil if it is unknown.
 func (j *VersionChange) From(f plan.Facts) *version.Version {
 	text := ""
 	if j.Daemon.URL == "" {
-		p, _ := InstalledMesos.In(f)
-		text = linux.UpstreamVersion(p.Version)
+		name, installed := source.InstalledMesos(f)
+		if source.FamilyOf("", name, installed) == source.ClusterD {
+			return release.ClusterD(release.ClusterDRelease(installed))
+		}
+		text = linux.UpstreamVersion(installed)
 	} else if a, ok := j.Daemon.In(f); ok && a.Status == 200 {
 		var v struct {
 			Version string `json:"version"`
@@ -65,8 +69,11 @@ func (j *VersionChange) Drains(f plan.Facts) bool {
 // Look refuses a jump that Mesos doesn't allow, and notes what an allowed one silently changes.
 func (j *VersionChange) Look(f plan.Facts) (problem string, notes []string) {
 	from := j.From(f)
-	if from == nil || from.Core().Equal(j.To.Core()) {
+	if from == nil {
 		return "", nil
+	}
+	if problem, notes = j.clusterD(from); problem != "" || from.Core().Equal(j.To.Core()) {
+		return problem, notes
 	}
 	var r *release.Refusal
 	if err := release.CheckUpgrade(from, j.To); errors.As(err, &r) {
@@ -90,6 +97,38 @@ func (j *VersionChange) Look(f plan.Facts) (problem string, notes []string) {
 		}
 	}
 	return "", notes
+}
+
+// clusterD compares releases of ClusterD, which all have one version. If none is declared, the
+// installed one stays and must know the flags.
+func (j *VersionChange) clusterD(from *version.Version) (problem string, notes []string) {
+	to, is := release.OfClusterD(j.To)
+	_, was := release.OfClusterD(from)
+	switch {
+	case j.Daemon.URL != "": // a daemon doesn't tell its release
+	case was && is && to == "":
+		for _, name := range slices.Sorted(maps.Keys(j.Want)) {
+			if _, found := release.Flags().Lookup(j.Of, name, from); found.Status == release.NotYet {
+				return found.Problem() + " This host has that release. Declare a later one, such as " +
+					"version = \"1.11.0-0.9.0\".", nil
+			}
+		}
+	case (was || is) && release.Name(from) != release.Name(j.To):
+		notes = []string{fmt.Sprintf("%s replaces %s", release.Name(j.To), release.Name(from))}
+		notes = append(notes, release.ClusterDChanges(j.Of, from, j.To)...)
+	}
+	return "", notes
+}
+
+// changesFamily reports whether the host moves to ClusterD's packages, or away from them.
+func (j *VersionChange) changesFamily(f plan.Facts) bool {
+	from := j.From(f)
+	if from == nil || j.Daemon.URL != "" {
+		return false
+	}
+	_, was := release.OfClusterD(from)
+	_, is := release.OfClusterD(j.To)
+	return was != is
 }
 
 func unset(v string, has bool) string {

@@ -14,8 +14,8 @@ import (
 // LosesLog refuses a master that would start with an empty log because its work_dir changes, if
 // there are too few other masters to restore the log from. file is the flag work_dir as it is on
 // the host; a master that is down was started with that value.
-func (m State) LosesLog(f plan.Facts, file steps.File, others int) string {
-	proc, _ := steps.Process{Service: daemon.MasterService}.In(f)
+func (m State) LosesLog(f plan.Facts, service string, file steps.File, others int) string {
+	proc, _ := steps.Process{Service: service}.In(f)
 	running, comparable := settings.Running(proc)
 	was := running["work_dir"]
 	if !comparable {
@@ -31,5 +31,5 @@ func (m State) LosesLog(f plan.Facts, file steps.File, others int) string {
 	}
 	old := State{WorkDir: was}.Log().Path
 	return fmt.Sprintf("This master's registry is in %s, but the master would start with an empty one in %s. Weights, quotas and the maintenance schedule would be lost: restoring them takes %d other masters, and there are %d. Stop the master, move the registry by hand, then apply: systemctl stop %s && mkdir -p %s && cp -a %s %s/.",
-		old, m.WorkDir, m.Quorum, others, daemon.MasterService, m.WorkDir, old, m.WorkDir)
+		old, m.WorkDir, m.Quorum, others, service, m.WorkDir, old, m.WorkDir)
 }

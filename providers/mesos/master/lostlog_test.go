@@ -38,7 +38,7 @@ func TestMasterInAnotherDirectory(t *testing.T) {
 		if !x.down {
 			f[steps.Process{Service: daemon.MasterService}.Key()] = steps.ProcessFact{PID: 1, Args: []string{"mesos-master", "--work_dir=" + strings.TrimSpace(x.file)}}
 		}
-		if why := m.LosesLog(f, file, x.others); (why != "") != x.refused {
+		if why := m.LosesLog(f, daemon.MasterService, file, x.others); (why != "") != x.refused {
 			t.Errorf("%s: refused with %q", x.name, why)
 		}
 	}

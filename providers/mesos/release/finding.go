@@ -45,6 +45,9 @@ func (f Finding) Problem() string {
 	}
 	if f.Version != nil {
 		who += " " + f.Version.Core().String()
+		if _, is := OfClusterD(f.Version); is {
+			who = Name(f.Version)
+		}
 	}
 	switch f.Status {
 	case Unknown:
@@ -53,7 +56,7 @@ func (f Finding) Problem() string {
 		}
 		return fmt.Sprintf("%s doesn't exist in %s.", what, who)
 	case NotYet:
-		return fmt.Sprintf("%s was added in %s %s; %s doesn't have it.", what, product, f.Since, who)
+		return fmt.Sprintf("%s was added in %s; %s doesn't have it.", what, f.Since.of(product), who)
 	case Removed:
 		return fmt.Sprintf("%s was removed in %s %s; %s doesn't have it.", what, product, f.RemovedIn, who)
 	case Renamed:
@@ -74,7 +77,7 @@ func (f Finding) Advice() string {
 	case f.Instead != "":
 		return fmt.Sprintf("Use %s instead.", f.Instead)
 	case f.Status == NotYet:
-		return fmt.Sprintf("Remove it, or use %s %s or later.", f.Component.product(), f.Since)
+		return fmt.Sprintf("Remove it, or use %s or later.", f.Since.of(f.Component.product()))
 	case f.Status == Removed:
 		return "Leave it out."
 	case f.Nearest != "":

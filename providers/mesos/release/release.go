@@ -85,9 +85,15 @@ type Feature string
 
 // In reports whether a version has the feature. "" is a feature that every version has, and nil the
 // newest version. A release candidate and a package's revision count as the release: 1.11.0-2.0.1 is
-// a package of 1.11.0.
+// a package of 1.11.0. Releases of ClusterD differ in more than their numbers: see clusterd.go.
 func (f Feature) In(v *version.Version) bool {
-	return f == "" || v == nil || slices.Compare(v.Segments(), f.segments()) >= 0
+	if f == "" || v == nil {
+		return true
+	}
+	if since, own := f.clusterD(); own {
+		return atLeast(v, since)
+	}
+	return slices.Compare(v.Segments(), f.segments()) >= 0 || f == developmentHead && atLeast(v, mergedHead)
 }
 
 // Gone reports whether a version no longer has what ended with a release; "" never ends.
@@ -104,6 +110,7 @@ func (f *Feature) UnmarshalText(text []byte) error {
 // version.NewVersion matches a long pattern each time.
 func (f Feature) segments() []int {
 	core, _, _ := strings.Cut(string(f), "-")
+	core, _, _ = strings.Cut(core, "+")
 	var out []int
 	for part := range strings.SplitSeq(core, ".") {
 		n, _ := strconv.Atoi(part) // UnmarshalText has checked it

@@ -23,7 +23,7 @@ type files struct {
 }
 
 func place(f plan.Facts, of release.Component) files {
-	l := daemon.Origin{Source: &source.Source{Family: source.FamilyOf(content(f, daemon.WrapperPath))}}.Layout()
+	l := source.FamilyOf(content(f, daemon.WrapperPath), "", "").Layout()
 	if of == release.Master {
 		return files{of, l.MasterDir, l.MasterDefault, daemon.MasterService}
 	}

@@ -11,11 +11,12 @@ import (
 
 // Set by the linker, see acceptance/standin.Binaries.
 var (
-	version = "1.11.0"
-	options = "USE_SSL_SOCKET,ENABLE_SECCOMP_ISOLATOR"
+	version  = "1.11.0"
+	clusterD = ""
+	options  = "USE_SSL_SOCKET,ENABLE_SECCOMP_ISOLATOR"
 )
 
 func main() {
-	build := daemon.Build{Version: version, Options: options}
+	build := daemon.Build{Version: version, ClusterD: clusterD, Options: options}
 	os.Exit(agent.Main(build, os.Args[0], os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }
