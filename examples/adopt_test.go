@@ -26,6 +26,7 @@ import (
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/attrtest"
+	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/providers/registry"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -155,11 +156,11 @@ func TestAdoptByHand(t *testing.T) {
 	for _, n := range []string{"b1", "b2"} {
 		hosts[n], declared[n] = mesosHost(), &providers.Host{Name: n, Address: n}
 	}
-	hosts["b2"].Outputs["pgrep -l 'mesos-(master|agent|slave)'"] = func(*conformance.Host) steps.OutputFact {
-		return steps.OutputFact{Stdout: []byte("4711 mesos-agent\n")}
+	hosts["b2"].Outputs[settings.AskProcesses.Script] = func(*conformance.Host) steps.OutputFact {
+		return steps.OutputFact{Stdout: fmt.Appendf(nil, "4711 1 x%x x x x\n", "mesos-agent")}
 	}
 	_, left := found(t, declared, hosts)
-	if got, want := strings.Join(left, "\n"), `b2: Mesos runs there, but not as a service with the name mesos-master or mesos-slave
+	if got, want := strings.Join(left, "\n"), `b2: a Mesos agent runs there, but no service starts it
 b1: neither Mesos nor a ZooKeeper from a package runs there
 a1, a2: the masters at zk://10.0.0.11:2181/mesos aren't among the hosts`; got != want {
 		t.Errorf("left out:\n%s", got)
@@ -232,8 +233,10 @@ func TestAdoptBuilt(t *testing.T) {
 			}
 			return daemons(h, q)
 		}
-		h.Outputs["tr '\\n\\0' ' \\n' </proc/4711/environ"] = func(*conformance.Host) steps.OutputFact {
-			return steps.OutputFact{Stdout: []byte("PATH=/usr/bin\nMESOS_LOGGING_LEVEL=WARNING\nGLOG_v=1\n")}
+		for file, text := range map[string]string{
+			"environ": "PATH=/usr/bin\x00MESOS_LOGGING_LEVEL=WARNING\x00GLOG_v=1\x00", "limits": "Max open files  65536  65536  files\n",
+		} {
+			h.Outputs["cat /proc/4711/"+file] = func(*conformance.Host) steps.OutputFact { return steps.OutputFact{Stdout: []byte(text)} }
 		}
 	}
 	text := shown(takenOver(t, declared, hosts))

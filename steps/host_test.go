@@ -123,7 +123,7 @@ func TestServicesOfSystemd(t *testing.T) {
 		h := newFakeHost(t, map[string]string{"systemctl": strings.Replace(systemdNew, "MainPID=PID", "MainPID="+strconv.Itoa(os.Getpid()), 1)})
 		h.write(t, "run/systemd/system/x", "", 0o644)
 		h.write(t, "etc/init.d/d", "", 0o755)
-		facts := h.ask(t, sh, Service{"a"}, Service{"b"}, Service{"c.service"}, Service{"d"}, Process{"a"}, Process{"b"})
+		facts := h.ask(t, sh, Service{"a"}, Service{"b"}, Service{"c.service"}, Service{"d"}, Process{Service: "a"}, Process{Service: "b"})
 		want := map[string]ServiceFact{
 			"a": {Loaded: true, Unit: "a", Active: "active", Sub: "running", Enabled: "enabled", MainPID: os.Getpid(), NeedsReload: true, Restarts: 2,
 				StartedAt: time.Date(2024, 1, 2, 3, 4, 5, 123456000, time.UTC)},
@@ -137,7 +137,7 @@ func TestServicesOfSystemd(t *testing.T) {
 				t.Errorf("%s:\n got %+v\nwant %+v", n, got, w)
 			}
 		}
-		p, _ := Process{"a"}.In(facts)
+		p, _ := Process{Service: "a"}.In(facts)
 		if p.PID != os.Getpid() || !reflect.DeepEqual(p.Args, os.Args) {
 			t.Errorf("%+v, want %q", p, os.Args)
 		}
@@ -148,7 +148,7 @@ func TestServicesOfSystemd(t *testing.T) {
 		if !env["PATH"] || strings.Contains(strings.Join(p.Env, " "), "/bin") {
 			t.Errorf("environment %q", p.Env)
 		}
-		if p, ok := (Process{"b"}).In(facts); !ok || p.PID != 0 {
+		if p, ok := (Process{Service: "b"}).In(facts); !ok || p.PID != 0 {
 			t.Errorf("%+v", p)
 		}
 	})
@@ -214,7 +214,7 @@ version) echo "init (upstart 1.12.1)" ;;
 		h.write(t, "etc/init/off.override", "# kept off\nmanual\n", 0o644)
 		h.write(t, "etc/init.d/old", "#!/bin/sh\nexit 3\n", 0o755)
 		h.write(t, "etc/rc2.d/S20old", "", 0o755)
-		facts := h.ask(t, sh, Service{"on"}, Service{"off"}, Service{"old"}, Service{"none"}, Process{"on"}, System{})
+		facts := h.ask(t, sh, Service{"on"}, Service{"off"}, Service{"old"}, Service{"none"}, Process{Service: "on"}, System{})
 		if got, _ := (Service{"on"}).In(facts); !got.Loaded || !got.Running() || !got.On() || got.MainPID != os.Getpid() || time.Since(got.StartedAt) > time.Hour || got.StartedAt.After(time.Now().Add(time.Second)) {
 			t.Errorf("on: %+v", got)
 		}
@@ -227,7 +227,7 @@ version) echo "init (upstart 1.12.1)" ;;
 		if got, ok := (Service{"none"}).In(facts); !ok || got.Loaded || got.On() {
 			t.Errorf("none: %+v", got)
 		}
-		if got, _ := (Process{"on"}).In(facts); !reflect.DeepEqual(got.Args, os.Args) {
+		if got, _ := (Process{Service: "on"}).In(facts); !reflect.DeepEqual(got.Args, os.Args) {
 			t.Errorf("process: %+v", got)
 		}
 		if got, _ := (System{}).In(facts); got.Init != "upstart" {

@@ -53,7 +53,8 @@ func Configuration(s *providers.Survey, hosts []write.Host, ps []providers.Provi
 	c = write.Configuration{Name: s.Name, Hosts: hosts, Blocks: s.All(), Kinds: kinds(ps)}
 	used, by := c.Used(), map[string][]string{}
 	for _, h := range hosts {
-		if s.Facts[h.Name] != nil && (len(c.Blocks) == 0 || !slices.Contains(used, h.Name)) {
+		unused := len(c.Blocks) == 0 || !slices.Contains(used, h.Name)
+		if s.Facts[h.Name] != nil && (unused || s.Unclear[h.Name] != "") {
 			why := cmp.Or(s.Unclear[h.Name], "neither Mesos nor a ZooKeeper from a package runs there")
 			by[why] = append(by[why], h.Name)
 		}

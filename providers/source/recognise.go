@@ -1,7 +1,9 @@
 package source
 
 import (
+	"cmp"
 	"maps"
+	"path"
 	"reflect"
 	"slices"
 	"strconv"
@@ -11,11 +13,12 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // packages are those that distributions don't have, so that they came from somewhere else.
-var packages = []string{"mesos", "marathon"}
+var packages = append([]string{"marathon"}, MesosPackages...)
 
 // system has the services of a system that can do without packages, and the programs that they start
 // below a prefix.
@@ -28,7 +31,7 @@ type system struct {
 }
 
 var systems = []system{
-	{"mesos", []string{"mesos-master", "mesos-slave"}, []string{"mesos-master", "mesos-agent", "mesos-slave"}, false},
+	{"mesos", []string{"mesos-master", "mesos-slave", "mesos-agent"}, []string{"mesos-master", "mesos-agent", "mesos-slave"}, false},
 	{"marathon", []string{"marathon"}, []string{"marathon"}, true},
 	{"metronome", []string{"metronome"}, []string{"metronome"}, true},
 }
@@ -37,6 +40,7 @@ var systems = []system{
 var recognise = &providers.Recognise{
 	Ask: func(s *providers.Survey, host string) []plan.Query {
 		qs := append(linux.AskOrigins(packages), AskFamily()...)
+		qs = append(qs, settings.AskProcesses)
 		for _, name := range packages {
 			if o, ok := linux.OriginOf(s.Facts[host], packages, name); ok && o.KeyPath != "" {
 				qs = append(qs, keyFile(o))
@@ -60,18 +64,37 @@ var recognise = &providers.Recognise{
 
 func keyFile(o linux.Origin) steps.File { return steps.File{Path: o.KeyPath, Content: 256 << 10} }
 
-// origin is where a system on a host came from: a repository, or what its service starts.
+// origin is where a system on a host came from: a repository, or what its service starts. Of a package
+// file, only the family is known.
 type origin struct {
 	repository *linux.Origin
 	started    Started
+	family     Family // "" for the default
+	name       string // of the package, "" for that of the family
 }
 
 func (y system) origin(f plan.Facts) (o origin, ok bool) {
-	if r, known := linux.OriginOf(f, packages, y.name); known {
-		return origin{repository: &r}, true
+	name, prefix := y.name, ""
+	if y.name == "mesos" {
+		installed, _ := InstalledMesos(f)
+		name, prefix = cmp.Or(installed, name), prefixOfMesos(f)
+		if family := FamilyOn(f); family != Mesosphere {
+			o.family = family
+		}
+		if o.family != "" && o.family.Layout().Package != name {
+			o.name = name
+		}
 	}
-	if p, _ := (steps.Package{Name: y.name}).In(f); p.Version != "" {
-		return o, false // from a file
+	p, _ := steps.Package{Name: name}.In(f)
+	if prefix != "" && (p.Version == "" || prefix != "/usr") { // whatever is installed besides
+		return origin{started: Started{Prefix: prefix}}, true
+	}
+	if r, known := linux.OriginOf(f, packages, name); known {
+		o.repository = &r
+		return o, true
+	}
+	if p.Version != "" {
+		return o, o.family != ""
 	}
 	for _, service := range y.services {
 		if s, known := StartedBy(f, service); known {
@@ -82,6 +105,16 @@ func (y system) origin(f plan.Facts) (o origin, ok bool) {
 		}
 	}
 	return o, ok
+}
+
+// prefixOfMesos is the prefix of the daemons that run on the host itself, "" if none does.
+func prefixOfMesos(f plan.Facts) string {
+	for _, p := range settings.Processes(f) {
+		if dir := path.Dir(p.Program); p.Service != "" && path.Base(dir) == "sbin" {
+			return path.Dir(dir)
+		}
+	}
+	return ""
 }
 
 // from is the handle of a source that was found.
@@ -111,10 +144,16 @@ func (y system) sources(s *providers.Survey) (out []providers.Found) {
 		if i > 0 {
 			f.Labels[0] += strconv.Itoa(i + 1)
 		}
-		if o.repository != nil {
-			repositoryOf(s.Facts[hosts[i][0]], *o.repository, y.name, hosts[i][0], &f.Body)
-		} else {
+		f.Body.SetText("family", string(o.family), "")
+		f.Body.SetText("package", o.name, "")
+		switch {
+		case o.repository != nil:
+			repositoryOf(s.Facts[hosts[i][0]], *o.repository, hosts[i][0], &f.Body)
+		case o.family == "":
 			o.started.block(&f.Body)
+		default:
+			f.Notes = []string{"No repository of these hosts is known to have this package. " +
+				"Before you add a host, declare where it comes from."}
 		}
 		out = append(out, f)
 	}
@@ -138,14 +177,11 @@ func (s Started) block(out *providers.Body) {
 }
 
 // repositoryOf describes the repository of a package on a host.
-func repositoryOf(f plan.Facts, from linux.Origin, name, host string, out *providers.Body) {
+func repositoryOf(f plan.Facts, from linux.Origin, host string, out *providers.Body) {
 	var b providers.Body
 	if from.KeyPath != "" {
 		key, _ := keyFile(from).In(f)
 		b.SetText("key", linux.Armoured(key.Content), host+":"+from.KeyPath+".asc")
-	}
-	if family := FamilyOn(f); name == "mesos" && family != Mesosphere {
-		out.SetText("family", string(family), host+":"+StartWrapper)
 	}
 	if from.Yum {
 		b.SetText("baseurl", from.URI, host+":/etc/yum.repos.d")

@@ -36,6 +36,8 @@ const (
 	Container Kind = "container"
 	// Installed are programs that are on the hosts already.
 	Installed Kind = "installed"
+	// Repositories are those that the hosts have already.
+	Repositories Kind = "repositories"
 )
 
 // Source is an expanded package_source block, the Handle of its instance.
@@ -71,7 +73,7 @@ func Provider() providers.Provider {
 		Name: "source",
 		Blocks: []providers.Block{
 			providers.Define("package_source", "Where the packages of a system come from", false, expand).Exporting(map[string]string{
-				"kind":    "apt, yum, deb, rpm, archive, source, container or installed",
+				"kind":    "apt, yum, deb, rpm, archive, source, container, installed or repositories",
 				"version": "version of the package, as far as it is known",
 			}).Recognised(recognise),
 		},
@@ -193,11 +195,13 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	add(FromSource, b.Build != nil)
 	add(Container, b.Container != nil)
 	add(Installed, b.Installed != nil)
+	add(Repositories, len(kinds) == 0 && b.Family.Set)
 	switch len(kinds) {
 	case 1:
 	case 0:
 		return providers.Expansion{}, diag.Errorf(in.Range, "Package source is missing",
-			"A package_source needs one of these blocks: apt, yum, deb, rpm, archive, source, container or installed.")
+			"A package_source needs one of these blocks: apt, yum, deb, rpm, archive, source, container or installed. "+
+				"For the repositories that the hosts have already, set only family.")
 	default:
 		return providers.Expansion{}, diag.Errorf(in.Range, "Several package sources",
 			"This package_source has %s, but it can have only one of them. Declare a package_source for each.", strings.Join(kinds, " and "))

@@ -102,7 +102,8 @@ func (a *app) adopt(ctx context.Context, f hostFlags, from inventory.Sources, di
 	}
 	p, more := s.Plan(ctx, plan.Options{}, view.PlanOptions{})
 	if more.HasErrors() || !p.Empty() {
-		v.Say(fmt.Sprintf("The configuration doesn't match the hosts yet: apply would make the changes above. Correct the files in %s, then run: clusterform plan %[1]s", dir))
+		v.Say(fmt.Sprintf("apply would make the changes above. Read them and the comments in %s/main.cf.hcl, "+
+			"correct the files where needed, then run: clusterform plan %[1]s", dir))
 	} else {
 		v.Say(fmt.Sprintf("Read the files, then run: clusterform apply %s", dir))
 	}

@@ -37,8 +37,10 @@ func Wrap(h *conformance.Host, service string) []string {
 		}
 		switch path.Dir(p) {
 		case dir:
-			if path.Base(p) != "?no-logger" { // for the wrapper itself
-				args = append(args, "--"+path.Base(p)+"="+read(p))
+			if bare, is := strings.CutPrefix(path.Base(p), "?"); !is {
+				args = append(args, "--"+bare+"="+read(p))
+			} else if bare != "no-logger" { // that is for the wrapper itself
+				args = append(args, "--"+bare)
 			}
 		case dir + "/attributes", dir + "/resources":
 			sub := path.Base(path.Dir(p))

@@ -93,7 +93,8 @@ func (f Feature) In(v *version.Version) bool {
 	if since, own := f.clusterD(); own {
 		return atLeast(v, since)
 	}
-	return slices.Compare(v.Segments(), f.segments()) >= 0 || f == developmentHead && atLeast(v, mergedHead)
+	return slices.Compare(v.Segments(), f.segments()) >= 0 ||
+		strings.HasPrefix(string(f), string(developmentHead)) && atLeast(v, mergedHead)
 }
 
 // Gone reports whether a version no longer has what ended with a release; "" never ends.

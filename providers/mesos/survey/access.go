@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"maps"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/acl"
+	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -35,6 +37,10 @@ func (c *running) access(b *providers.Body) {
 	first := c.masters[0]
 	where := strings.TrimPrefix(first.flags["credentials"], "file://")
 	known := credentials(first.file(where))
+	if where != "" && len(known) == 0 {
+		first.note("has credentials in " + where + ", which can't be read: declare them in credential blocks")
+	}
+	c.known = known
 	for _, x := range known {
 		if plain, err := base64.StdEncoding.DecodeString(x.Secret); err == nil && !release.PlainSecrets.In(c.version) {
 			x.Secret = string(plain)
@@ -45,7 +51,9 @@ func (c *running) access(b *providers.Body) {
 	}
 	rules := c.rules(b, first)
 	for _, d := range c.all() {
-		d.take("credentials")
+		if own := d.take("credentials"); d.of == first.of && !slices.Equal(credentials(d.file(own)), known) {
+			d.note("has other credentials than " + first.host + ", whose are declared")
+		}
 		if acls := d.flags["acls"]; d.of == first.of || rules && acls == "file:///etc/mesos/agent-acls.json" {
 			d.take("acls")
 		}
@@ -55,13 +63,24 @@ func (c *running) access(b *providers.Body) {
 }
 
 // credential sets the argument of that name: the principal with which agents register.
-func (d *process) credential(b *providers.Body) {
-	var own credential
-	where := d.take("credential")
-	if text := d.file(where); json.Unmarshal([]byte(text), &own) != nil {
-		own.Principal, _, _ = strings.Cut(strings.TrimSpace(text), " ")
+func (c *running) credential(b *providers.Body, agents []*process) {
+	for _, d := range agents {
+		own, where := d.credential(), strings.TrimPrefix(d.take("credential"), "file://")
+		if where != "" && !slices.Contains(c.known, own) {
+			d.note("has a credential in " + where + " that the masters don't know; it isn't declared")
+		} else {
+			b.SetText("credential", own.Principal, d.host+":"+where)
+		}
 	}
-	b.SetText("credential", own.Principal, d.host+":"+strings.TrimPrefix(where, "file://"))
+}
+
+// credential reads the file of an agent, in JSON or as two words.
+func (d *process) credential() (own credential) {
+	text := d.file(d.flags["credential"])
+	if json.Unmarshal([]byte(text), &own) != nil && len(credentials(text)) > 0 {
+		own = credentials(text)[0]
+	}
+	return own
 }
 
 // rules are the acl blocks.
@@ -73,6 +92,9 @@ func (c *running) rules(b *providers.Body, d *process) bool {
 	}
 	var file map[string]json.RawMessage
 	if json.Unmarshal([]byte(text), &file) != nil {
+		if d.has("acls") {
+			d.note("has access rules that can't be read: declare them in acl blocks")
+		}
 		return false
 	}
 	if string(file["permissive"]) == "false" {
@@ -175,6 +197,9 @@ func (c *running) authentication(b *providers.Body, known []credential) {
 	if len(a.Attrs) == 0 {
 		return
 	}
+	if _, named := a.Attrs["operator"]; !named && len(c.agents) == 0 && len(known) > 0 {
+		a.SetText("operator", known[0].Principal, "") // only agents tell which one it is
+	}
 	for _, d := range c.all() {
 		for flag := range took {
 			d.take(flag)
@@ -182,6 +207,10 @@ func (c *running) authentication(b *providers.Body, known []credential) {
 	}
 	b.Block("authentication", a)
 }
+
+// ofBlock are the variables of TLS that become arguments of the ssl block. Others stay in environment.
+var ofBlock = []string{"ENABLED", "SUPPORT_DOWNGRADE", "CERT_FILE", "KEY_FILE", "CA_FILE",
+	"VERIFY_CERT", "VERIFY_SERVER_CERT", "REQUIRE_CERT", "REQUIRE_CLIENT_CERT"}
 
 // tls is the block ssl, from the variables of libprocess.
 func (c *running) tls(b *providers.Body) {
@@ -212,7 +241,7 @@ func (c *running) tls(b *providers.Body) {
 			s.Set(argument, cty.BoolVal(!usual), first.host+":"+first.defaults)
 		}
 	}
-	on("enabled", first.env[prefix+"ENABLED"], true)
+	on("enabled", cmp.Or(first.env[prefix+"ENABLED"], "false"), true)
 	on("support_downgrade", first.env[prefix+"SUPPORT_DOWNGRADE"], false)
 	for _, v := range []string{"VERIFY_SERVER_CERT", "VERIFY_CERT"} {
 		if text := first.env[prefix+v]; text != "" {
@@ -224,10 +253,19 @@ func (c *running) tls(b *providers.Body) {
 			s.Set("require_client", cty.BoolVal(text == "true" || text == "1"), "")
 		}
 	}
+	certificate := first.file(first.env[prefix+"CERT_FILE"])
 	for _, d := range c.all() {
-		tls := map[string]string{}
+		if d.file(d.env[prefix+"CERT_FILE"]) != certificate {
+			d.note("has another certificate than " + first.host + ", and gets that one at its next restart: " +
+				"an ssl block has one certificate for all hosts")
+		}
+		tls, ours := map[string]string{}, ""
+		if text := content(d.facts, daemon.DefaultsPath); strings.HasPrefix(text, daemon.MadeHere) {
+			ours = text
+		}
 		for _, name := range slices.Sorted(maps.Keys(d.env)) {
-			if strings.HasPrefix(name, prefix) {
+			setting, is := strings.CutPrefix(name, prefix)
+			if is && (slices.Contains(ofBlock, setting) || strings.Contains(ours, name+"="+d.env[name]+"\n")) {
 				tls[name] = d.variable(name)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -39,8 +40,8 @@ func (c *running) groups(b *providers.Body) {
 		d.registries(&a)
 		d.networks(&a)
 		d.offer(&a)
-		d.credential(&a)
-		a.SetMap("attributes", d.pairs["attributes"], d.at("attributes"))
+		c.credential(&a, g)
+		a.SetMap("attributes", d.attributes, d.at("attributes"))
 		d.plainly(&a)
 		c.companions(&a)
 		b.Block("agents", a, names[i])
@@ -53,10 +54,18 @@ func alike(a, b *process) bool {
 	without := func(m map[string]string) map[string]string {
 		m = maps.Clone(m)
 		delete(m, "domain")
+		delete(m, "resources")
 		return m
 	}
 	return a.source == b.source && maps.Equal(without(a.flags), without(b.flags)) && maps.Equal(a.env, b.env) &&
-		maps.Equal(a.pairs["attributes"], b.pairs["attributes"]) && maps.Equal(a.pairs["resources"], b.pairs["resources"])
+		a.credential() == b.credential() &&
+		a.service == b.service && a.foreign() == b.foreign() && maps.Equal(a.attributes, b.attributes) &&
+		sameResources(a.flags["resources"], b.flags["resources"])
+}
+
+// sameResources compares two flags; the order of pairs doesn't matter.
+func sameResources(a, b string) bool {
+	return slices.Equal(providers.SortedSet(strings.Split(a, ";")), providers.SortedSet(strings.Split(b, ";")))
 }
 
 // named chooses the names of groups: the values of an attribute that is different in each of them,
@@ -66,10 +75,10 @@ func named(all [][]*process) []string {
 	if len(all) < 2 {
 		return out
 	}
-	for _, name := range slices.Sorted(maps.Keys(all[0][0].pairs["attributes"])) {
+	for _, name := range slices.Sorted(maps.Keys(all[0][0].attributes)) {
 		out = nil
 		for _, g := range all {
-			if v := g[0].pairs["attributes"][name]; label.MatchString(v) && !slices.Contains(out, v) {
+			if v := g[0].attributes[name]; label.MatchString(v) && !slices.Contains(out, v) {
 				out = append(out, v)
 			}
 		}
@@ -86,7 +95,7 @@ func named(all [][]*process) []string {
 
 // offer sets the resources that agents offer.
 func (d *process) offer(b *providers.Body) {
-	declared := d.pairs["resources"]
+	var declared map[string]string
 	if text := d.flags["resources"]; text != "" {
 		var list []message.Resource
 		if json.Unmarshal([]byte(text), &list) == nil {

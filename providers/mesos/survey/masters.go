@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -43,8 +44,12 @@ func (d *process) plainly(b *providers.Body) {
 			b.SetText(a.name, v, at)
 		}
 	}
-	b.SetMap("flags", d.flags, d.host+":"+d.dir)
-	b.SetMap("environment", d.env, d.host+":"+d.defaults)
+	if d.foreign() {
+		b.SetText("service", d.service, "")
+	}
+	for name, values := range map[string]map[string]string{"flags": d.flags, "environment": d.env} {
+		b.SetMap(name, values, d.host+":the process of "+d.service)
+	}
 }
 
 func words(v string) []string {
@@ -69,15 +74,21 @@ func (c *running) master(b *providers.Body) {
 	}
 	for _, o := range c.masters {
 		o.take("quorum")
-		o.take("cluster")
-	}
-	c.domain(&m, c.masters)
-	d.modules(&m, "master-modules.json")
-	for _, o := range c.masters[1:] {
-		if !maps.Equal(o.flags, d.flags) {
-			c.notes = append(c.notes, fmt.Sprintf("%s and %s run with different flags: %s. The block has those of %[1]s.", d.host, o.host, strings.Join(differing(d.flags, o.flags), ", ")))
+		if o.take("cluster") == "" {
+			o.note("has no cluster name; it gets the label of this block at its next restart")
 		}
 	}
+	c.domain(&m, c.masters)
+	for _, o := range c.masters[1:] {
+		names := slices.Concat(differing(d.flags, o.flags), differing(d.env, o.env))
+		if o.service != d.service || o.foreign() != d.foreign() {
+			names = append(names, "its service")
+		}
+		if len(names) > 0 {
+			o.note("differs from " + d.host + ", whose settings are declared, in " + strings.Join(names, ", "))
+		}
+	}
+	d.modules(&m, "master-modules.json")
 	d.plainly(&m)
 	b.Block("masters", m)
 }
@@ -102,7 +113,7 @@ func merged(a, b map[string]string) map[string]string {
 func (c *running) domain(b *providers.Body, list []*process) {
 	zones, region := map[string]string{}, ""
 	for _, d := range list {
-		at, problem := settings.ReadDomain(d.flags["domain"])
+		at, problem := settings.ReadDomain(cmp.Or(d.file(d.flags["domain"]), d.flags["domain"]))
 		if d.flags["domain"] == "" || problem != "" || region != "" && region != at.Region {
 			return
 		}

@@ -35,8 +35,11 @@ func askEngine() []plan.Query {
 // docker makes the block of the Docker engine, if agents have both flags that the block sets.
 func (d *process) docker(b *providers.Body) {
 	uses := slices.Contains(words(d.flags["containerizers"]), "docker") || slices.Contains(words(strings.ToLower(d.flags["image_providers"])), "docker")
-	if uses && d.flags["executor_registration_timeout"] == "5mins" {
-		d.take("executor_registration_timeout") // the block's own default
+	switch timeout := "executor_registration_timeout"; {
+	case uses && d.flags[timeout] == "5mins":
+		d.take(timeout) // the block's own default
+	case uses && !d.has(timeout):
+		d.flags[timeout] = "1mins" // the default of Mesos
 	}
 	if d.flags["docker"] == "" || d.flags["docker_socket"] == "" {
 		return

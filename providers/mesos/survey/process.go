@@ -1,84 +1,205 @@
 package survey
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
+	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan"
+	secrets "github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/release"
+	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Daemons that were installed without packages have their settings in a unit, or in a script of
-// somebody's own. Whatever it is, the running process knows them.
-
-// environment asks for the variables of a process, one on each line.
-func environment(pid int) steps.Output {
-	return steps.Output{Script: fmt.Sprintf(`tr '\n\0' ' \n' </proc/%d/environ`, pid)}
+// askRunning asks for the daemons of a host: under the names of the packages, and under any other.
+func askRunning(f plan.Facts) []plan.Query {
+	qs := []plan.Query{settings.AskProcesses}
+	names := slices.Concat(services[release.Master], services[release.Agent])
+	for _, p := range settings.Processes(f) {
+		if p.Service != "" {
+			names = append(names, p.Service)
+		}
+	}
+	for _, name := range names {
+		qs = append(qs, steps.Service{Name: name}, steps.Process{Service: name})
+	}
+	return qs
 }
 
-var openFiles = regexp.MustCompile(`(?m)^LimitNOFILE=(\d+)`)
+// services are the names that packages have for the services of daemons.
+var services = map[release.Component][]string{
+	release.Master: {daemon.MasterService},
+	release.Agent:  {source.Mesosphere.Layout().AgentService, source.ClusterD.Layout().AgentService},
+}
 
-// relevant matches the variables that daemons read in addition to those of their flags.
-var relevant = regexp.MustCompile(`^(LIBPROCESS|SSL|GLOG)_`)
-
-// readProcess reads the settings with which the daemon runs. It returns false for a process that
-// isn't a daemon of Mesos.
-func (d *process) readProcess() bool {
-	started, ok := source.StartedBy(d.facts, d.job)
-	if !ok {
-		return false
+// runningOn finds a daemon and the service that owns it. unowned describes one that runs without a
+// service of its own, which clusterform couldn't restart.
+func runningOn(f plan.Facts, of release.Component) (p steps.ProcessFact, service, unowned string) {
+	for _, name := range services[of] {
+		p, _ = steps.Process{Service: name}.In(f)
+		unit, _ := steps.Service{Name: name}.In(f)
+		_, direct := settings.Running(p)
+		if started, ok := source.StartedBy(f, name); direct || ok && started.Image != "" {
+			return p, cmp.Or(unit.Unit, name), "" // the name may be an alias
+		}
 	}
-	unit := source.Unit(d.job)
-	d.unit = unit.Path
-	set := func(name, value string) {
-		if flag, is := strings.CutPrefix(name, "MESOS_"); is {
-			// The daemon ignores variables of flags that it doesn't have.
-			if row, _ := release.Flags().Lookup(d.of, strings.ToLower(flag), nil); row.Name != "" {
+	all := settings.Processes(f)
+	for _, found := range all {
+		if found.Of != of {
+			continue
+		}
+		for _, name := range services[of] { // only systemd tells the service of a process
+			if unit, _ := (steps.Service{Name: name}).In(f); unit.Running() {
+				found.Service = cmp.Or(found.Service, name)
+			}
+		}
+		main, _ := steps.Process{Service: found.Service}.In(f)
+		shared := slices.ContainsFunc(all, func(o settings.Process) bool { return o.Of != of && o.Service == found.Service })
+		switch {
+		case found.Service == "":
+			unowned = fmt.Sprintf("a Mesos %s runs there, but no service starts it", of)
+		case shared || main.PID != found.PID && !strings.Contains(found.Service, "mesos"):
+			unowned = fmt.Sprintf("a Mesos %s runs there below the service %s, and needs a service of its own", of, found.Service)
+		default:
+			return found.ProcessFact, found.Service, ""
+		}
+	}
+	return steps.ProcessFact{}, "", unowned
+}
+
+// environment asks for the variables of a process, each ended by a zero byte.
+func environment(pid int) steps.Output {
+	return steps.Output{Script: fmt.Sprintf("cat /proc/%d/environ", pid)}
+}
+
+// limits asks for the limits of a process.
+func limits(pid int) steps.Output {
+	return steps.Output{Script: fmt.Sprintf("cat /proc/%d/limits", pid)}
+}
+
+var openFiles = regexp.MustCompile(`(?m)^Max open files +(\d+)`)
+
+// variablesOf returns the variables of the process, or else those that its files set.
+func (d *process) variablesOf(p steps.ProcessFact) map[string]string {
+	out := map[string]string{}
+	said, _ := environment(p.PID).In(d.facts)
+	for variable := range strings.SplitSeq(string(said.Stdout), "\x00") {
+		if name, value, ok := strings.Cut(variable, "="); ok {
+			out[name] = value
+		}
+	}
+	if len(out) == 0 {
+		out = d.assigned()
+	}
+	maps.Copy(out, p.Mesos)
+	return out
+}
+
+// assigned are the variables that the files of the daemon set.
+func (d *process) assigned() map[string]string {
+	out := map[string]string{}
+	for _, file := range d.startFiles() {
+		maps.Copy(out, linux.Assignments(content(d.facts, file), func(p string) string { return content(d.facts, p) }))
+	}
+	return out
+}
+
+// inherited matches the variables that service managers, shells and start wrappers set by themselves.
+var inherited = regexp.MustCompile(`^(_|PATH|LANG|LANGUAGE|LC_\w+|HOME|LOGNAME|USER|SHELL|SHLVL|PWD|OLDPWD|TERM|MAIL|` +
+	`LD_LIBRARY_PATH|INVOCATION_ID|JOURNAL_STREAM|NOTIFY_SOCKET|PIDFILE|(SYSTEMD|MEMORY_PRESSURE|UPSTART|SUDO|SSH|XDG)_\w+|` +
+	`(RUNTIME|STATE|CACHE|LOGS|CONFIGURATION)_DIRECTORY|(RUN|PREV)LEVEL|JOB|INSTANCE|RESULT)$`)
+
+// wrapperOnly are variables that no daemon reads. The flags made of them are on its command line.
+var wrapperOnly = []string{"LOGS", "ZK", "MASTER", "IP", "PORT", "CLUSTER", "ISOLATION", "LIBPROCESS_PORT"}
+
+// read takes the settings from the command line and the variables of the process.
+func (d *process) read(p steps.ProcessFact) {
+	variables, assigned := d.variablesOf(p), d.assigned()
+	d.pid, d.flags = p.PID, settings.Arguments(p.Args[1:])
+	if started, _ := source.StartedBy(d.facts, d.service); started.Image != "" {
+		maps.Copy(variables, started.Env)
+		d.flags = settings.Arguments(started.Args)
+	}
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		value, flag := variables[name], settings.FlagOf(name)
+		row, _ := release.Flags().Lookup(d.of, flag, nil)
+		known, _ := release.Flags().Lookup(release.Env, name, nil)
+		switch isFlag := strings.HasPrefix(name, "MESOS_"); {
+		case isFlag && row.Name != "":
+			if !slices.ContainsFunc(append([]string{row.Name, row.RenamedTo}, row.OldNames...), d.has) {
 				d.flags[row.Name] = value
 			}
-		} else if relevant.MatchString(name) {
+		case slices.Contains(wrapperOnly, name), inherited.MatchString(name) && assigned[name] != value:
+		case isFlag, known.Name == "" && ofLibprocess.MatchString(name):
+			d.note("ignores the variable " + name + ", which isn't declared here")
+		case strings.Contains(value, "\n") || !variableName.MatchString(name):
+			d.note("has the variable " + name + ", which can't be declared: its name or value isn't plain")
+		default:
 			d.env[name] = value
 		}
 	}
-	d.env["ULIMIT"] = usualLimit
-	text, _ := unit.In(d.facts)
-	if m := openFiles.FindSubmatch(text.Content); m != nil {
-		d.env["ULIMIT"] = "-n " + string(m[1])
+	if ip := d.variable("LIBPROCESS_IP"); !d.has("ip") && ip != "" {
+		d.flags["ip"] = ip
 	}
-	process, _ := steps.Process{Service: d.job}.In(d.facts)
-	said, _ := environment(process.PID).In(d.facts)
-	for line := range strings.Lines(string(said.Stdout)) {
-		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
-		set(name, value)
-	}
-	for name, value := range started.Env {
-		set(name, value)
-	}
-	for _, a := range started.Args {
-		name, value, given := strings.Cut(strings.TrimPrefix(a, "--"), "=")
-		if off, no := strings.CutPrefix(name, "no-"); no && !given {
-			name, value = off, "false"
-		} else if !given {
-			value = "true"
+	said, _ := limits(p.PID).In(d.facts)
+	if _, set := d.env["ULIMIT"]; !set {
+		d.env["ULIMIT"] = usualLimit
+		if m := openFiles.FindSubmatch(said.Stdout); m != nil {
+			d.env["ULIMIT"] = "-n " + string(m[1])
 		}
-		d.flags[name] = value
 	}
-	for _, sub := range pairs {
-		if text := d.flags[sub]; text != "" && !strings.HasPrefix(text, "file://") && !slices.Contains([]byte("[{/"), text[0]) {
-			d.pairs[sub] = map[string]string{}
-			for pair := range strings.SplitSeq(d.take(sub), ";") {
-				name, value, _ := strings.Cut(pair, ":")
-				d.pairs[sub][strings.TrimSpace(name)] = strings.TrimSpace(value)
+}
+
+var (
+	ofLibprocess = regexp.MustCompile(`^(LIBPROCESS|SSL)_`)
+	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+)
+
+// endpoint asks the daemon itself, as a principal that it accepts.
+func (d *process) endpoint(s *providers.Survey, path string) steps.HTTP {
+	return steps.HTTP{URL: "http://" + d.listens(s) + ":" + d.port + path, TLS: d.tls(), Authorization: d.login()}
+}
+
+// login is the first credential that the daemon accepts over HTTP.
+func (d *process) login() (header secrets.Text) {
+	if known := credentials(d.file(cmp.Or(d.flags["http_credentials"], d.flags["credentials"]))); len(known) > 0 {
+		header = steps.Basic(known[0].Principal, secrets.New(known[0].Secret))
+	}
+	return header
+}
+
+// complete adds what only the daemon's endpoint /flags tells: its work_dir where that is a default of
+// its version, and the attributes and resources that it read from files, which may have changed since.
+func (d *process) complete(s *providers.Survey) {
+	var answer struct{ Flags map[string]string }
+	said, _ := d.endpoint(s, "/flags").In(d.facts)
+	_ = json.Unmarshal(said.Body, &answer) // without an answer, the files must do
+	if dir := answer.Flags["work_dir"]; !d.has("work_dir") && path.IsAbs(dir) {
+		d.flags["work_dir"] = dir
+	}
+	for _, name := range []string{"attributes", "resources"} {
+		for _, value := range []string{answer.Flags[name], d.file(d.flags[name])} {
+			if strings.HasPrefix(d.flags[name], "file://") && value != "" {
+				d.flags[name] = strings.TrimSpace(value)
 			}
 		}
 	}
-	return true
-}
-
-// said asks a daemon without a package for its version.
-func (d *process) said(listens string) steps.HTTP {
-	return steps.HTTP{URL: "http://" + listens + ":" + d.port + "/version", TLS: d.tls()}
+	d.attributes = map[string]string{}
+	for pair := range strings.FieldsFuncSeq(d.take("attributes"), func(r rune) bool { return r == ';' || r == '\n' }) {
+		name, value, _ := strings.Cut(pair, ":")
+		if name = strings.TrimSpace(name); d.attributes[name] != "" {
+			d.note("has the attribute " + name + " twice; only its last value is declared")
+		}
+		d.attributes[name] = strings.TrimSpace(value)
+	}
 }

@@ -17,9 +17,9 @@ import (
 // HTTP.
 func (c *running) api() (m operator.Masters) {
 	m.API = steps.API{Redirect: "/redirect", Leads: steps.Metric{Path: operator.MetricsPath, Name: "master/elected"}, Ready: steps.Readiness{Path: "/api/v1", Body: `{"type":"GET_HEALTH"}`}}
-	for _, d := range c.agents {
-		if known := credentials(d.file(d.flags["http_credentials"])); len(known) > 0 {
-			m.API.Authorization = steps.Basic(known[0].Principal, hidden.New(known[0].Secret))
+	for _, d := range c.all() {
+		if login := d.login(); login.IsSet() {
+			m.API.Authorization = login
 		}
 	}
 	for _, d := range c.masters {
@@ -48,11 +48,14 @@ func (d *process) tls() (out steps.TLS) {
 	return out
 }
 
-// askMasters asks the leading master of each cluster for what only it knows, through the host of
-// the first master.
+// askMasters asks each daemon about itself, and the leading master of each cluster for what only it
+// knows, through the host of the first master. Their certificates and credentials are known by now.
 func askMasters(s *providers.Survey) map[string][]plan.Query {
 	out := map[string][]plan.Query{}
 	for _, c := range clusters(s) {
+		for _, d := range c.all() {
+			out[d.host] = append(out[d.host], d.endpoint(s, "/flags"), d.endpoint(s, "/version"))
+		}
 		if len(c.masters) > 0 {
 			m, first := c.api(), c.masters[0].host
 			out[first] = append(append(out[first], state.AskRoles(m)...), state.AskReserved(m))

@@ -1,10 +1,10 @@
-// Package survey recognises running Mesos clusters. It reads the files from which the start wrapper
-// makes flags, or the running process where there is no wrapper, and the files that these refer to, and
+// Package survey recognises running Mesos clusters. It reads the command line and the variables of each
+// daemon's process, whatever started it, and the files that these refer to, and
 // turns them into the arguments of a mesos block. It is the inverse of package cluster: a flag that gets
 // an attribute there needs a row here. Without one it stays in flags, which also works.
 //
 // Everything is a pure function of facts. Start reading at find, then masters.go and agents.go;
-// daemon.go and process.go read the settings of daemons.
+// process.go and daemon.go read the settings of daemons.
 package survey
 
 import (
@@ -14,6 +14,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	version "github.com/hashicorp/go-version"
@@ -34,21 +35,13 @@ var Clusters = &providers.Recognise{Ask: ask, AskLast: askMasters, Find: find}
 
 func ask(s *providers.Survey, host string) []plan.Query {
 	f := s.Facts[host]
-	qs := []plan.Query{steps.Package{Name: "mesos"}, text(daemon.WrapperPath), text(daemon.StartPath), text(daemon.DefaultsPath), text(daemon.ZooKeeperPath)}
-	for _, of := range []release.Component{release.Master, release.Agent} {
-		qs = append(qs, place(f, of).queries(f)...)
+	qs := slices.Concat(source.AskFamily(), askRunning(f), askEngine(), []plan.Query{text(daemon.ZooKeeperPath)})
+	daemons, _ := daemonsOn(host, f)
+	for _, d := range daemons {
+		qs = append(qs, d.queries()...)
 	}
-	for _, d := range daemonsOn(host, f) {
-		qs = append(qs, d.named()...)
-		if pkg, _ := (steps.Package{Name: "mesos"}).In(f); pkg.Version == "" {
-			qs = append(qs, d.said(d.listens(s)))
-		}
-	}
-	return append(append(qs, others), askEngine()...)
+	return qs
 }
-
-// others asks for daemons, whichever way they were installed.
-var others = steps.Output{Script: "pgrep -l 'mesos-(master|agent|slave)'"}
 
 // text asks for a file with settings.
 func text(path string) steps.File { return steps.File{Path: path, Content: 256 << 10} }
@@ -65,44 +58,50 @@ type running struct {
 	version *version.Version
 	masters []*process
 	agents  []*process
+	known   []credential // to the masters
+	places  []string     // where its daemons meet
 	notes   []string
 	found   providers.Found
 }
 
-// clusters returns the running daemons by how they find their masters.
-func clusters(s *providers.Survey) map[string]*running {
-	by := map[string]*running{}
+// clusters returns the running daemons by the masters that they belong to. Masters come first: an
+// agent that names only some servers of ZooKeeper, or one master, finds its cluster then.
+func clusters(s *providers.Survey) (out []*running) {
+	var all []*process
 	for _, host := range slices.Sorted(maps.Keys(s.Facts)) {
-		for _, d := range daemonsOn(host, s.Facts[host]) {
-			c := by[d.masters]
-			if c == nil {
-				c = &running{s: s}
-				by[d.masters] = c
-			}
-			if d.of == release.Master {
-				c.masters = append(c.masters, d)
-			} else {
-				c.agents = append(c.agents, d)
-			}
+		daemons, _ := daemonsOn(host, s.Facts[host])
+		all = append(all, daemons...)
+	}
+	slices.SortStableFunc(all, func(a, b *process) int { return cmp.Compare(b.of, a.of) })
+	for _, d := range all {
+		places := d.meets(s)
+		at := slices.IndexFunc(out, func(c *running) bool {
+			return slices.ContainsFunc(places, func(p string) bool { return slices.Contains(c.places, p) })
+		})
+		if at < 0 {
+			at, out = len(out), append(out, &running{s: s})
+		}
+		c := out[at]
+		if c.places = providers.SortedSet(append(c.places, places...)); d.of == release.Master {
+			c.masters = append(c.masters, d)
+		} else {
+			c.agents = append(c.agents, d)
 		}
 	}
-	return by
+	return out
 }
 
-func find(s *providers.Survey) []providers.Found {
+func find(s *providers.Survey) (out []providers.Found) {
 	for host, f := range s.Facts {
-		if there, _ := others.In(f); len(there.Stdout) > 0 {
-			s.Unclear[host] = "Mesos runs there, but not as a service with the name mesos-master or mesos-slave"
+		if _, unowned := daemonsOn(host, f); len(unowned) > 0 {
+			s.Unclear[host] = strings.Join(unowned, "; ")
 		}
 	}
-	by := clusters(s)
-	var out []providers.Found
 	labels := map[string]bool{}
-	for _, at := range slices.Sorted(maps.Keys(by)) {
-		c := by[at]
+	for _, c := range clusters(s) {
 		if len(c.masters) == 0 {
 			for _, a := range c.agents {
-				s.Unclear[a.host] = "the masters at " + at[strings.LastIndex(at, "@")+1:] + " aren't among the hosts"
+				s.Unclear[a.host] = "the masters at " + withoutLogin(a.masters) + " aren't among the hosts"
 			}
 			continue
 		}
@@ -111,6 +110,8 @@ func find(s *providers.Survey) []providers.Found {
 	}
 	return out
 }
+
+func withoutLogin(address string) string { return address[strings.LastIndex(address, "@")+1:] }
 
 // label matches names that a block can have as its label.
 var label = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
@@ -130,9 +131,13 @@ func (c *running) block(labels map[string]bool) {
 	labels[own] = true
 	c.found.Labels = []string{own}
 	b := &c.found.Body
-	c.version = first.runs(c.s)
-	b.SetText("version", c.version.Original(), "")
+	c.versions(b)
 	for _, d := range c.all() {
+		d.complete(c.s)
+		if d.foreign() && !slices.Contains(d.startFiles(), daemon.DefaultsPath) {
+			files := strings.Join(slices.Concat(d.unitFiles(), d.startFiles()), ", ")
+			d.note("got its flags from " + files + "; from its next restart on, it gets those of this block")
+		}
 		d.source = source.RecognisedOn(c.s, "mesos", d.host)
 	}
 	if first.source != "" {
@@ -150,17 +155,53 @@ func (c *running) block(labels map[string]bool) {
 	c.groups(b)
 	c.addresses(b)
 	c.keeps(b, api)
-	c.found.Notes, c.found.Handle = c.notes, &Handle{Masters: first.masters}
+	c.found.Notes, c.found.Handle = append(c.notes, c.daemonNotes()...), &Handle{Masters: first.masters}
 }
 
-// runs is the version of a daemon. It tells itself where no package does.
+// daemonNotes are the notes of all daemons, each once with its hosts.
+func (c *running) daemonNotes() (out []string) {
+	for _, list := range [][]*process{c.masters, c.agents} {
+		hosts := map[string][]string{}
+		for _, d := range list {
+			for _, n := range d.notes {
+				hosts[n] = append(hosts[n], d.host)
+			}
+		}
+		for _, n := range slices.Sorted(maps.Keys(hosts)) {
+			out = append(out, fmt.Sprintf("The %s on %s %s.", list[0].of, strings.Join(hosts[n], ", "), n))
+		}
+	}
+	return out
+}
+
+// versions sets the version of the first master, with its release if all run the same one of ClusterD.
+func (c *running) versions(b *providers.Body) {
+	c.version = c.masters[0].runs(c.s)
+	declared, same := c.version.Core().String(), true
+	for _, d := range c.all()[1:] {
+		if name := release.Name(d.runs(c.s)); name != release.Name(c.version) {
+			same = false
+			d.note("runs " + name + ", unlike the first master")
+		}
+	}
+	if r, _ := release.OfClusterD(c.version); same && r != "" {
+		declared += "-" + string(r)
+	}
+	b.SetText("version", declared, "")
+}
+
+// runs is the version of a daemon. Only its package tells the release of ClusterD.
 func (d *process) runs(s *providers.Survey) *version.Version {
-	pkg, _ := steps.Package{Name: "mesos"}.In(d.facts)
-	said, _ := d.said(d.listens(s)).In(d.facts)
+	name, installed := source.InstalledMesos(d.facts)
+	if source.FamilyOf("", name, installed) == source.ClusterD {
+		return release.ClusterD(release.ClusterDRelease(installed))
+	}
+	said, _ := d.endpoint(s, "/version").In(d.facts)
 	var own struct{ Version string }
 	_ = json.Unmarshal(said.Body, &own) // nothing where it didn't answer
-	v, err := version.NewVersion(linux.UpstreamVersion(cmp.Or(pkg.Version, own.Version)))
+	v, err := version.NewVersion(linux.UpstreamVersion(cmp.Or(own.Version, installed)))
 	if err != nil {
+		d.note("doesn't tell its version; 1.11.0 is a guess")
 		return version.Must(version.NewVersion("1.11.0"))
 	}
 	return v
@@ -178,11 +219,21 @@ func (c *running) election(b *providers.Body) {
 		b.Set("standalone", cty.True, "")
 		return
 	}
+	// A master may find ZooKeeper on its own host, where agents don't.
+	if i := slices.IndexFunc(c.all(), func(d *process) bool { return d.zk != "" && !isLocal(d.zk) }); i >= 0 {
+		first = c.all()[i]
+	}
+	for _, d := range c.all() {
+		if d.masters != first.zk {
+			d.note("finds the masters at " + withoutLogin(d.masters) + "; its next restart changes that to the declared address")
+		}
+	}
+	at := first.at("zk")
 	for _, z := range c.s.Found("zookeeper") {
 		h, _ := z.Handle.(*zookeeper.Handle)
 		if path, ok := strings.CutPrefix(first.zk, h.URL("")); ok && strings.HasPrefix(path, "/") {
 			b.Set("zookeeper", providers.RefTo(z.Address()), "")
-			b.SetText("zk_path", path, first.host+":"+daemon.ZooKeeperPath)
+			b.SetText("zk_path", path, at)
 			return
 		}
 	}
@@ -190,26 +241,40 @@ func (c *running) election(b *providers.Body) {
 	if strings.Contains(first.zk, "@") {
 		v = v.Mark(providers.SensitiveMark)
 	}
-	b.Set("zk", v, first.host+":"+daemon.ZooKeeperPath)
+	b.Set("zk", v, at)
 }
 
 // usualLimit is the default of ulimit.
 const usualLimit = "-n 8192"
 
-// shared are the settings of both daemons.
+// shared are the settings that all daemons have in common. If they differ, the first log_dir and the
+// highest limit of open files count.
 func (c *running) shared(b *providers.Body) {
-	d := c.masters[0]
-	at := d.host + ":" + daemon.DefaultsPath
-	b.SetText("log_dir", d.take("log_dir"), at)
-	if limit := d.variable("ULIMIT"); limit != usualLimit {
-		b.Set("ulimit", cty.StringVal(limit), at)
+	dir, limit := "", c.masters[0].env["ULIMIT"]
+	files := func(limit string) int {
+		n, _ := strconv.Atoi(strings.TrimPrefix(limit, "-n "))
+		return n
 	}
-	for _, o := range c.all() {
-		o.take("log_dir")
-		o.variable("ULIMIT")
-		if _, silent := o.flags["?no-logger"]; silent {
-			b.Set("syslog", cty.False, o.at("?no-logger"))
-			delete(o.flags, "?no-logger")
+	for _, d := range c.all() {
+		if dir = cmp.Or(dir, d.flags["log_dir"]); files(d.env["ULIMIT"]) > files(limit) {
+			limit = d.env["ULIMIT"]
+		}
+	}
+	b.SetText("log_dir", dir, "")
+	if limit != usualLimit {
+		b.Set("ulimit", cty.StringVal(limit), "")
+	}
+	for _, d := range c.all() {
+		if own := d.take("log_dir"); own == "" {
+			d.note("has no log_dir; it gets one at its next restart")
+		} else if own != dir {
+			d.note("logs to " + own + " until its next restart: a cluster has one log_dir")
+		}
+		if own := d.variable("ULIMIT"); own != limit {
+			d.note("runs with ulimit " + own + " until its next restart: a cluster has one ulimit")
+		}
+		if slices.Contains(namesIn(d.facts, d.dir), "?no-logger") {
+			b.Set("syslog", cty.False, "")
 		}
 	}
 }
