@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	version "github.com/hashicorp/go-version"
@@ -208,6 +209,9 @@ func absolute(id string) string {
 	return "/" + strings.Join(out, "/")
 }
 
+// unnamedPort is the label of the block for a port without a name. The name alone is no reason to deploy.
+func unnamedPort(index int) string { return "port" + strconv.Itoa(index) }
+
 // assigned copies what Marathon chose into the declared definition, where that leaves the
 // choice: service ports, and the role, which is that of the platform or of the top group.
 func assigned(want, have object, role string) {
@@ -216,6 +220,9 @@ func assigned(want, have object, role string) {
 		for i, p := range objects(want) {
 			if i < len(had) && p[name] == 0.0 {
 				p[name] = had[i][name]
+			}
+			if i < len(had) && had[i]["name"] == nil && p["name"] == unnamedPort(i) {
+				delete(p, "name")
 			}
 		}
 	}

@@ -83,6 +83,11 @@ func essential(p Platform, have object) object {
 	if persistent, _ := volumesOf(have); persistent {
 		out["role"] = have["role"] // an app with persistent volumes must set its role
 	}
+	if out["requirePorts"] == true { // these ports aren't Marathon's choice
+		for i, port := range objects(out["portDefinitions"]) {
+			port["port"] = objects(have["portDefinitions"])[i]["port"]
+		}
+	}
 	return out
 }
 
@@ -101,6 +106,9 @@ func blockOf(p Platform, have object, platform string, labels map[string]bool) p
 	if image, ok := member(r.Def, "container", "docker")["image"].(string); ok {
 		b.SetText("image", image, r.At)
 		delete(member(r.Def, "container", "docker"), "image")
+	}
+	if !isPod(have) {
+		out.Notes = readServing(&r, have)
 	}
 	r.Task()
 	r.Take("instances")
