@@ -1,7 +1,13 @@
 package plan
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
+	"fmt"
+
+	"github.com/clusterform/clusterform/plan/secret"
 )
 
 // Baseline lists, by resource key, the differences between hosts and their configuration that
@@ -13,13 +19,15 @@ type Baseline map[string]Difference
 type Difference struct {
 	Fields []string `json:"fields"` // for people
 	Digest string   `json:"digest"`
+	// Secret says that the digest covers secrets. It is valid only with a Resource.BaselineKey.
+	Secret bool `json:"secret,omitempty"`
 }
 
 // DifferenceOf describes a change so that a later plan can recognize it; ok is false for a
 // change that a baseline can't cover. An unsafe change can be covered: it does no harm while
 // nobody makes it. A change that only has effects, such as an owed restart, can't: it isn't a
 // difference.
-func DifferenceOf(c Change) (Difference, bool) {
+func (r *Resource) DifferenceOf(c Change) (Difference, bool) {
 	if !c.IsChange() || c.Problem != "" && !c.Unsafe {
 		return Difference{}, false
 	}
@@ -28,7 +36,7 @@ func DifferenceOf(c Change) (Difference, bool) {
 	for _, x := range c.Deltas {
 		switch {
 		case x.Secret:
-			return Difference{}, false
+			d.Fields, said, d.Secret = append(d.Fields, x.Field), append(said, x.Field), true
 		case !x.Effect:
 			d.Fields, said = append(d.Fields, x.Field), append(said, x.Field, x.Before, x.After)
 		}
@@ -37,9 +45,30 @@ func DifferenceOf(c Change) (Difference, bool) {
 	if err != nil {
 		panic("plan: texts cannot be marshalled: " + err.Error())
 	}
+	if d.Secret {
+		text = append(text, r.secretsDigest()...)
+	}
 	d.Digest = Hash(text)[:32]
 	return d, len(d.Fields) > 0
 }
+
+// secretsDigest changes with the declared secrets, which deltas don't show. Baselines are kept in
+// version control, so it has a key: nobody can use it to test a guess.
+func (r *Resource) secretsDigest() string {
+	if !r.BaselineKey.IsSet() {
+		return ""
+	}
+	mac := hmac.New(sha256.New, []byte(r.BaselineKey.Reveal()))
+	if d, ok := r.Spec.(Digester); ok {
+		fmt.Fprintln(mac, d.Digest())
+	}
+	secret.Each(r.Spec, func(t secret.Text) { fmt.Fprintf(mac, "%q\n", t.Reveal()) })
+	return hex.EncodeToString(mac.Sum(nil))
+}
+
+// Revised is a spec that earlier releases of clusterform compared in another way. AsReleased finds the
+// differences that their baselines have.
+type Revised interface{ AsReleased() Spec }
 
 // baselined returns the change of a resource, or none if the baseline covers the difference.
 // Reactions to other changes are never left alone, and neither is anything that an apply has
@@ -50,12 +79,14 @@ func (r *Resource) baselined(in Input) Change {
 		return c
 	}
 	same := func(c Change) bool {
-		d, ok := DifferenceOf(c)
-		return ok && d.Digest == r.Baseline
+		d, ok := r.DifferenceOf(c)
+		return ok && d.Digest == r.Baseline && (!d.Secret || r.BaselineKey.IsSet())
 	}
 	unowned := in // as when the baseline was made
 	unowned.Owned = nil
-	if same(c) || in.Found && same(r.Spec.Diff(unowned)) {
+	released, revised := r.Spec.(Revised)
+	if same(c) || in.Found && same(r.Spec.Diff(unowned)) ||
+		revised && c.IsChange() && same(released.AsReleased().Diff(unowned)) {
 		return Change{Action: None, Left: true}
 	}
 	return c

@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret"
 )
 
 // Addr is the address of something declared, as the user would name it:
@@ -250,6 +251,8 @@ type Resource struct {
 	IgnoreChanges []string
 	// Baseline is the digest of a difference that is left alone, "" for none; see the type.
 	Baseline string
+	// BaselineKey is the key of that digest where it covers secrets.
+	BaselineKey secret.Text
 }
 
 // Groups returns Group and OtherGroups.

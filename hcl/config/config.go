@@ -43,6 +43,7 @@ type Settings struct {
 	RequiredVersion string
 	VersionRange    diag.Range
 	Baseline        string // a file of the directory; see plan.Baseline
+	BaselineKey     string // the name of a variable
 	BaselineRange   diag.Range
 	Range           diag.Range // zero when there is no such block
 }

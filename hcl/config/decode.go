@@ -85,6 +85,14 @@ func (d *decoder) settings(b *hcl.Block) {
 		d.literal(a, &s.Baseline)
 		s.BaselineRange = Range(a.Expr.Range())
 	}
+	if a := content.Attributes["baseline_key"]; a != nil {
+		if t, _ := hcl.AbsTraversalForExpr(a.Expr); len(t) == 2 && t.RootName() == "var" {
+			name, _ := t[1].(hcl.TraverseAttr)
+			s.BaselineKey = name.Name
+		} else {
+			d.errorf(Range(a.Expr.Range()), "Not a variable", "baseline_key must be a variable, such as var.baseline_key.")
+		}
+	}
 	if a := content.Attributes["name"]; a != nil {
 		d.literal(a, &s.Name)
 		s.NameRange = Range(a.Expr.Range())

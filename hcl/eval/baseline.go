@@ -8,7 +8,10 @@ import (
 	"path/filepath"
 	"regexp"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/plan/secret"
 )
 
 // lastComma is the comma that remains when somebody deletes the last difference of a baseline.
@@ -36,5 +39,24 @@ func (r *run) readBaseline(s config.Settings) {
 			line += bytes.Count(text[:min(int(at.Offset), len(text))], []byte("\n"))
 		}
 		r.errorf(s.BaselineRange, "Baseline can't be read", "%s isn't a baseline: line %d: %s. Restore the file, or remove baseline: the plan then shows all differences.", s.Baseline, line, err)
+	}
+}
+
+// readBaselineKey takes the key from the inputs: resources need it before any variable is evaluated.
+func (r *run) readBaselineKey(s config.Settings, p *program) {
+	if s.BaselineKey == "" {
+		return
+	}
+	variable := p.names["var."+s.BaselineKey]
+	if variable == nil {
+		r.errorf(s.Range, "Undeclared variable", "baseline_key refers to var.%s, but there is no variable of this name.",
+			s.BaselineKey)
+		return
+	}
+	variable.used = true
+	if in, given := r.inputs[s.BaselineKey]; given {
+		if v := unmark(in.value); v.Type() == cty.String && v.IsKnown() && !v.IsNull() {
+			r.baselineKey = secret.New(v.AsString())
+		}
 	}
 }

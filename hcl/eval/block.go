@@ -221,7 +221,7 @@ func (b *blockRun) adopt(in instance, addr plan.Addr, x providers.Expansion) {
 				res.Needs = join(res.Needs, b.needs)
 				res.PreventDestroy = res.PreventDestroy || meta.PreventDestroy
 				res.IgnoreChanges = join(res.IgnoreChanges, meta.IgnoreChanges)
-				res.Baseline = r.baseline[res.Key()].Digest
+				res.Baseline, res.BaselineKey = r.baseline[res.Key()].Digest, r.baselineKey
 			}
 		}
 		general(x.Resources)

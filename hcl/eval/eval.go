@@ -171,19 +171,20 @@ type run struct {
 	unread   bool             // a file of them cannot be read
 	stack    []*node
 
-	hosts     map[string]*providers.Host
-	endpoints map[string]*providers.Host // by address and port
-	handles   map[string]any
-	resources []*plan.Resource
-	groups    []*plan.Group
-	sequences []*plan.Sequence
-	gone      []func(string, plan.MemberRef) []*plan.Resource
-	outputs   []Output
-	deferred  []Deferred
-	late      map[plan.Addr]bool // see Waits; nil when nobody asks
-	removers  []func(plan.Claim) plan.Spec
-	checks    diag.List
-	baseline  plan.Baseline
+	hosts       map[string]*providers.Host
+	endpoints   map[string]*providers.Host // by address and port
+	handles     map[string]any
+	resources   []*plan.Resource
+	groups      []*plan.Group
+	sequences   []*plan.Sequence
+	gone        []func(string, plan.MemberRef) []*plan.Resource
+	outputs     []Output
+	deferred    []Deferred
+	late        map[plan.Addr]bool // see Waits; nil when nobody asks
+	removers    []func(plan.Claim) plan.Spec
+	checks      diag.List
+	baseline    plan.Baseline
+	baselineKey secret.Text
 
 	ds   diag.List
 	seen map[diagKey]bool
@@ -247,6 +248,7 @@ func (r *run) load() {
 	r.readBaseline(cfg.Settings)
 	prog := r.program(cfg, nil)
 	r.gatherInputs(prog)
+	r.readBaselineKey(cfg.Settings, prog)
 	r.root = r.newScope(prog, nil, nil, "")
 	r.root.evaluateHosts()
 	r.root.evaluateAll()

@@ -8,6 +8,7 @@
 package write
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -28,6 +29,24 @@ type Configuration struct {
 	Kinds  map[string]*providers.Schema // by type of block, host and ssh included
 	// Baseline are differences that are left alone.
 	Baseline plan.Baseline
+	// baselineKey is the key of its digests of secrets, "" while it needs none.
+	baselineKey string
+}
+
+// Leave adds differences to the baseline. At the first one in a secret it only makes a key: the
+// digests of the next plan count.
+func (c *Configuration) Leave(more plan.Baseline) {
+	if c.Baseline == nil {
+		c.Baseline = plan.Baseline{}
+	}
+	keyed := c.baselineKey != ""
+	for name, d := range more {
+		if !d.Secret || keyed {
+			c.Baseline[name] = d
+		} else if c.baselineKey == "" {
+			c.baselineKey = rand.Text()
+		}
+	}
 }
 
 // Host is a host with the settings in which it differs from SSH.
@@ -65,6 +84,11 @@ func (c Configuration) Files() []File {
 		w.files = append(w.files, File{Name: baselineFile, Content: lines(c.Baseline)})
 		head += "\n  # Plans leave alone what differed on the hosts when they were adopted. To have a difference\n" +
 			"  # removed, delete its entry in this file.\n  baseline = \"" + baselineFile + "\"\n"
+	}
+	if c.baselineKey != "" {
+		head += "  baseline_key = var.baseline_key\n"
+		about := "Keeps the digests in " + baselineFile + " from revealing secrets."
+		w.variables = append(w.variables, variable{name: "baseline_key", about: about, value: c.baselineKey, sensitive: true})
 	}
 	head += "}\n"
 	for _, v := range w.variables {

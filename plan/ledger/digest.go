@@ -6,9 +6,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"reflect"
-	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -32,38 +29,8 @@ func (l *Ledger) Digest(s plan.Spec) string {
 		}
 		mac.Write(b)
 		// JSON has none of the secrets.
-		eachSecret(reflect.ValueOf(s), func(t secret.Text) { fmt.Fprintf(mac, "\n%q", t.Reveal()) })
+		secret.Each(s, func(t secret.Text) { fmt.Fprintf(mac, "\n%q", t.Reveal()) })
 	}
 	// Every plan reads the ledgers, and half a digest is enough.
 	return hex.EncodeToString(mac.Sum(nil))[:32]
-}
-
-// eachSecret calls f for the secrets in a value's JSON fields, in a fixed order.
-func eachSecret(v reflect.Value, f func(secret.Text)) {
-	switch v.Kind() {
-	case reflect.Pointer, reflect.Interface:
-		if !v.IsNil() {
-			eachSecret(v.Elem(), f)
-		}
-	case reflect.Slice, reflect.Array:
-		for i := range v.Len() {
-			eachSecret(v.Index(i), f)
-		}
-	case reflect.Map:
-		keys := v.MapKeys()
-		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
-		for _, k := range keys {
-			eachSecret(v.MapIndex(k), f)
-		}
-	case reflect.Struct:
-		if v.Type() == reflect.TypeFor[secret.Text]() {
-			f(v.Interface().(secret.Text))
-			return
-		}
-		for i := range v.NumField() {
-			if t := v.Type().Field(i); (t.IsExported() || t.Anonymous) && t.Tag.Get("json") != "-" {
-				eachSecret(v.Field(i), f)
-			}
-		}
-	}
 }

@@ -5,7 +5,7 @@ import (
 )
 
 // Baseline returns the differences that the baseline lacks for the plan to be empty. It omits
-// secrets and resources that only react to another change: once that change is left alone, the
+// resources that only react to another change: once that change is left alone, the
 // next plan shows whether they still differ.
 func (p *Plan) Baseline() plan.Baseline { return p.differs }
 
@@ -16,7 +16,7 @@ func (p *Plan) differ() {
 		p.differs = plan.Baseline{}
 	}
 	for _, it := range p.Items {
-		if d, ok := plan.DifferenceOf(it.Change); ok && !it.Removal && !it.reacts {
+		if d, ok := it.DifferenceOf(it.Change); ok && !it.Removal && !it.reacts {
 			p.differs[it.Key()] = d
 		}
 	}

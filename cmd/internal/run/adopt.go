@@ -111,15 +111,12 @@ func Adopt(ctx context.Context, o Options, a *Adoption) (next *Session, ds diag.
 			return after, append(ds, wrong...)
 		}
 		after.Close()
-		if c.Baseline == nil {
-			c.Baseline = plan.Baseline{}
-		}
-		maps.Copy(c.Baseline, more)
+		c.Leave(more)
 	}
 }
 
 // rounds bounds how often a plan is made for a baseline.
-const rounds = 5
+const rounds = 6
 
 func ask(hosts []write.Host, q plan.Query) map[string][]plan.Query {
 	out := map[string][]plan.Query{}

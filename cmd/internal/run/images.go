@@ -14,12 +14,12 @@ import (
 	"github.com/clusterform/clusterform/images/buildkit"
 	"github.com/clusterform/clusterform/images/buildkit/registry"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/image"
-	"github.com/clusterform/clusterform/plan/depend"
 )
 
 // imageValues are the digests of images that other blocks refer to. They are read while the

@@ -23,6 +23,8 @@ type Daemon struct {
 	Service linux.Service
 	// Foreign says that another tool made the service: the daemon needn't be its main process.
 	Foreign bool `json:",omitempty"`
+	// onlyArguments ignores the flags in its variables; see AsReleased.
+	onlyArguments bool
 	// Flags is the key of the flag directory among the triggers, Dirs what is
 	// in it.
 	Flags string

@@ -54,11 +54,17 @@ func (s Daemon) running(f plan.Facts) (now Running, ok bool) {
 	proc.Mesos = maps.Clone(proc.Mesos)
 	maps.DeleteFunc(proc.Mesos, func(variable, _ string) bool {
 		_, declared := s.Want[settings.FlagOf(variable)]
-		return !declared
+		return !declared || s.onlyArguments
 	})
 	now.ProcessFact = proc
 	now.Flags, now.Read = settings.Running(proc)
 	return now, ok
+}
+
+// AsReleased implements plan.Revised: those releases read only the command line.
+func (s Daemon) AsReleased() plan.Spec {
+	s.onlyArguments = true
+	return s
 }
 
 // otherService returns the other name of the agent's service, if the agent runs under that one.
