@@ -37,6 +37,7 @@ func (w *walker) reacted(it *planner.Item) {
 	for _, lane := range w.p.pending[it.Key()] {
 		if b := w.books[lane]; b != nil {
 			delete(b.ledger.PendingTriggers, it.Key())
+			w.unnoted = append(w.unnoted, lane)
 		}
 	}
 }

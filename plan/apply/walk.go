@@ -6,7 +6,6 @@ package apply
 import (
 	"context"
 	"fmt"
-	"sort"
 	"strings"
 	"time"
 
@@ -73,6 +72,7 @@ func Walk(ctx context.Context, p *planner.Plan, lanes plan.Lanes, o Options) (*R
 	w := &walker{p: newRun(again, o.Holder), lanes: locked, o: o, s: again.Schedule(), books: map[string]*book{},
 		results: make(chan batchResult), res: res, disturbed: map[string]bool{}, restored: map[string]bool{},
 		rested: map[int]bool{}, looking: map[int]bool{}, silent: map[string]bool{}, all: lanes, current: true}
+	w.unnoted = touched
 	removed := w.p.removedHosts()
 	for _, n := range touched {
 		w.books[n] = w.p.book(n, o.Holder)
@@ -119,6 +119,7 @@ type walker struct {
 	cut     int // changes under way when the run was aborted
 	pauses  []pause
 	rested  map[int]bool // barriers whose pause is over
+	unnoted []string     // lanes whose ledgers may have changed since they were written
 	noting  int          // ledgers that are being written by themselves
 	looking map[int]bool // barriers before which the members are looked at
 	all     plan.Lanes
@@ -166,6 +167,9 @@ func (w *walker) run(ctx context.Context) diag.List {
 			w.running--
 			if r.b != nil {
 				w.s.Busy[r.b.Lane] = false
+			}
+			if r.b != nil && !r.noted {
+				w.unnoted = append(w.unnoted, r.b.Lane)
 			}
 			switch {
 			case r.then != nil:
@@ -279,32 +283,29 @@ func (w *walker) note(ctx context.Context, most int) {
 	if w.running == 0 && len(w.pauses) == 0 {
 		return // what comes next writes all ledgers
 	}
-	for _, lane := range sortedLanes(w.books) {
-		if w.running >= most {
-			return
+	var busy []string
+	for len(w.unnoted) > 0 && w.running < most {
+		lane := w.unnoted[0]
+		w.unnoted = w.unnoted[1:]
+		if w.s.Busy[lane] {
+			busy = append(busy, lane)
+		} else if b := w.books[lane]; !b.failed {
+			w.write(ctx, lane, b.changed())
 		}
-		if w.s.Busy[lane] || w.books[lane].failed {
-			continue
-		}
-		msg := w.books[lane].changed()
-		if msg.Ledger == nil {
-			continue
-		}
-		w.noting++
-		w.onLane(lane, func(l plan.Lane) batchResult {
-			_, err := l.Run(ctx, msg, func(plan.Progress) {})
-			return batchResult{noted: true, err: err}
-		})
 	}
+	w.unnoted = append(w.unnoted, busy...)
 }
 
-func sortedLanes(books map[string]*book) []string {
-	out := make([]string, 0, len(books))
-	for n := range books {
-		out = append(out, n)
+// write sends a ledger by itself, if it has changed.
+func (w *walker) write(ctx context.Context, lane string, msg plan.Batch) {
+	if msg.Ledger == nil {
+		return
 	}
-	sort.Strings(out)
-	return out
+	w.noting++
+	w.onLane(lane, func(l plan.Lane) batchResult {
+		_, err := l.Run(ctx, msg, func(plan.Progress) {})
+		return batchResult{noted: true, err: err}
+	})
 }
 
 // carryOut runs in the lane's goroutine: send the batch, then read again. items are those of the

@@ -151,7 +151,7 @@ func (s *Schedule) drop(n, because int) {
 	s.left--
 	s.failedBy[n] = because
 	lane := s.Items[n].Lane
-	s.ready[lane] = slices.DeleteFunc(s.ready[lane], func(m int) bool { return m == n })
+	s.setReady(lane, slices.DeleteFunc(s.ready[lane], func(m int) bool { return m == n }))
 }
 
 // Refusal lists the items of a group that weren't begun because too few members would serve.

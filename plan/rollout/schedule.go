@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan/graph"
@@ -25,6 +24,7 @@ type Schedule struct {
 	// failedBy is, for items that will not run, the node whose failure is why.
 	failedBy map[int]int
 	ready    map[string][]int // by lane: items that may run now, in order
+	lanes    []string         // that have such items, sorted
 	flying   []bool           // handed out already
 	left     int
 
@@ -78,7 +78,18 @@ func (s *Schedule) Todo(n int) bool { return n < len(s.todo) && s.todo[n] }
 func (s *Schedule) Remaining() int { return s.left }
 
 // Ready are the lanes that have something to do now, sorted.
-func (s *Schedule) Ready() []string { return slices.Sorted(maps.Keys(s.ready)) }
+func (s *Schedule) Ready() []string { return slices.Clone(s.lanes) }
+
+// setReady replaces the items that may run now on a lane.
+func (s *Schedule) setReady(lane string, items []int) {
+	switch at, listed := slices.BinarySearch(s.lanes, lane); {
+	case len(items) > 0 && !listed:
+		s.lanes = slices.Insert(s.lanes, at, lane)
+	case len(items) == 0 && listed:
+		s.lanes = slices.Delete(s.lanes, at, at+1)
+	}
+	s.ready[lane] = items
+}
 
 // Group is the state of the group with this name, nil for none.
 func (s *Schedule) Group(name string) *State { return s.group[name] }
@@ -116,7 +127,7 @@ func (s *Schedule) release(free []int) {
 		}
 		if s.Todo(n) {
 			if lane := s.Items[n].Lane; !s.flying[n] {
-				s.ready[lane] = insert(s.ready[lane], n)
+				s.setReady(lane, insert(s.ready[lane], n))
 			}
 			continue
 		}
@@ -193,7 +204,7 @@ func (s *Schedule) Next(lane string) *Batch {
 	queue := append([]int(nil), s.ready[lane]...)
 	var later []int // become ready by what is in the queue
 	var heavy *Item // is in the batch
-	s.ready[lane] = nil
+	s.setReady(lane, nil)
 	for len(queue)+len(later) > 0 {
 		if len(queue) == 0 {
 			queue, later = later, nil
@@ -207,7 +218,7 @@ func (s *Schedule) Next(lane string) *Batch {
 		if s.Todo(n) && s.held(n) || heavy != nil && !(s.Todo(n) && heavy.Joint != "" && heavy.Joint == s.Items[n].Joint) {
 			// What was ready stays so; what this batch would release comes with a later one.
 			if s.Todo(n) && s.deg[n] == 0 {
-				s.ready[lane] = append(s.ready[lane], n)
+				s.setReady(lane, append(s.ready[lane], n))
 			}
 			continue
 		}
@@ -269,7 +280,7 @@ func (s *Schedule) Withdraw(b *Batch) {
 	}
 	for _, n := range b.Nodes {
 		if s.flying[n] = false; s.todo[n] && s.deg[n] == 0 {
-			s.ready[b.Lane] = insert(s.ready[b.Lane], n)
+			s.setReady(b.Lane, insert(s.ready[b.Lane], n))
 		}
 	}
 }

@@ -102,7 +102,7 @@ func Simulate(order *graph.Graph, items []Item, groups []*Group) (steps []Step, 
 // all takes every batch that may run now.
 func (s *Schedule) all() []*Batch {
 	var out []*Batch
-	for lane := range s.ready {
+	for _, lane := range s.Ready() {
 		if b := s.Next(lane); b != nil {
 			out = append(out, b)
 		}

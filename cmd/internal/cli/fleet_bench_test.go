@@ -6,22 +6,27 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // BenchmarkPlanFleet runs plan, from its arguments to its output, on fleets of hosts whose facts
 // are generated: everything except talking to hosts. Cost per resource must not grow with the
-// number of hosts. heldB is the live heap when the plan is shown, allocB the total of allocations.
+// number of hosts. Hosts that have everything also have the ledgers that an apply has written, with
+// the record of its rollout. heldB is the live heap when the plan is shown, allocB the total of allocations.
 func BenchmarkPlanFleet(b *testing.B) {
 	for _, there := range []bool{true, false} {
 		for _, hosts := range []int{1000, 10000} {
@@ -37,24 +42,34 @@ func benchmarkFleet(b *testing.B, hosts int, there bool) {
 	if err := os.WriteFile(filepath.Join(dir, "fleet.cf.hcl"), []byte(fleetConfig(hosts)), 0o644); err != nil {
 		b.Fatal(err)
 	}
+	f := &fleet{}
+	clusterform := func(out io.Writer, args ...string) {
+		var errs bytes.Buffer
+		hosts := func(res *eval.Result, _ run.HostOptions) (run.Hosts, diag.List) { f.hosts = res.Hosts; return f, nil }
+		w := World{Args: append(args, dir), Stdin: strings.NewReader(""), Stdout: out, Stderr: &errs, Hosts: hosts}
+		if code := Main(context.Background(), w); code != exitOK {
+			b.Fatalf("exit code %d:\n%.2000s", code, errs.String())
+		}
+		f.hosts = nil
+	}
+	if there {
+		clusterform(io.Discard, "apply", "-auto-approve")
+	}
 	var start, end runtime.MemStats
 	var held, alloc uint64
 	for b.Loop() {
 		b.StopTimer()
 		runtime.GC()
 		runtime.ReadMemStats(&start)
-		f := &fleet{there: there}
 		out := &heapAt{b: b, text: "Nothing to do."}
 		if !there {
 			out.text = fmt.Sprintf("%d to add", hosts*perHost)
 		}
-		var errs bytes.Buffer
 		b.StartTimer()
-		code := Main(context.Background(), World{Args: []string{"plan", dir}, Stdin: strings.NewReader(""), Stdout: out, Stderr: &errs,
-			Hosts: func(res *eval.Result, _ run.HostOptions) (run.Hosts, diag.List) { f.res = res; return f, nil }})
+		clusterform(out, "plan")
 		b.StopTimer()
-		if code != exitOK || out.live == 0 {
-			b.Fatalf("exit code %d, %q is not in:\n%s\n%.2000s", code, out.text, out.buf.Bytes()[max(0, out.buf.Len()-500):], errs.String())
+		if out.live == 0 {
+			b.Fatalf("%q is not in:\n%s", out.text, out.buf.Bytes()[max(0, out.buf.Len()-500):])
 		}
 		held += out.live - start.HeapAlloc
 		runtime.ReadMemStats(&end)
@@ -105,10 +120,10 @@ func (h *heapAt) Write(p []byte) (int, error) {
 	return h.buf.Write(p)
 }
 
-// fleet answers for hosts that have everything as declared, or nothing.
+// fleet answers for hosts that have nothing, or everything as declared once they got a batch.
 type fleet struct {
-	there bool
-	res   *eval.Result
+	hosts   map[string]*providers.Host
+	ledgers sync.Map // by host
 }
 
 func (f *fleet) Open(_ context.Context, name string) (plan.Lane, error) {
@@ -131,14 +146,16 @@ type fleetLane struct {
 
 func (l fleetLane) Read(_ context.Context, qs []plan.Query) (plan.Reading, error) {
 	facts := make(plan.Facts, len(qs))
+	stored, there := l.f.ledgers.Load(l.name)
+	ledger, _ := stored.([]byte)
 	for _, q := range qs {
 		switch q := q.(type) {
 		case steps.File:
 			fact := steps.FileFact{}
-			if l.f.there {
+			if there {
 				content := "the same everywhere\n"
 				if (q.Path[len(q.Path)-1]-'0')%2 == 0 {
-					content = l.name + " at " + l.f.res.Hosts[l.name].Address + "\n"
+					content = l.name + " at " + l.f.hosts[l.name].Address + "\n"
 				}
 				sum := sha256.Sum256([]byte(content))
 				fact = steps.FileFact{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root", Size: int64(len(content)),
@@ -151,13 +168,20 @@ func (l fleetLane) Read(_ context.Context, qs []plan.Query) (plan.Reading, error
 			return plan.Reading{}, fmt.Errorf("no answer to %T", q)
 		}
 	}
-	return plan.Reading{Facts: facts}, nil
+	return plan.Reading{Facts: facts, Ledger: bytes.Clone(ledger)}, nil
 }
 
-func (l fleetLane) Run(context.Context, plan.Batch, func(plan.Progress)) ([]plan.Outcome, error) {
-	return nil, nil
+func (l fleetLane) Run(_ context.Context, b plan.Batch, _ func(plan.Progress)) ([]plan.Outcome, error) {
+	if _, there := l.f.ledgers.Load(l.name); b.Ledger != nil && (there || len(b.Steps) > 0) {
+		l.f.ledgers.Store(l.name, b.Ledger)
+	}
+	return slices.Repeat([]plan.Outcome{{Failed: -1}}, len(b.Steps)), nil
 }
-func (l fleetLane) States([]plan.Operation, plan.Facts) []plan.ReplacedObject { return nil }
-func (l fleetLane) Lock(context.Context, plan.Holder, []plan.Query) error     { return nil }
-func (l fleetLane) Unlock(context.Context) error                              { return nil }
-func (l fleetLane) Close() error                                              { return nil }
+
+func (l fleetLane) States(ops []plan.Operation, facts plan.Facts) []plan.ReplacedObject {
+	return steps.States(ops, facts)
+}
+
+func (l fleetLane) Lock(context.Context, plan.Holder, []plan.Query) error { return nil }
+func (l fleetLane) Unlock(context.Context) error                          { return nil }
+func (l fleetLane) Close() error                                          { return nil }
