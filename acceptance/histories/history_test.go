@@ -84,15 +84,9 @@ func allSteps(without []string) (out []step) {
 	return out
 }
 
-// leftOut are actions, changes or pairs of both that histories don't draw, because of open faults.
-var leftOut = []string{
-	// The change "host" never removes an agent that was stopped by hand: its tasks would stay
-	// until their executors give up.
-}
-
 // generate returns a history of so many steps, or up to a third more.
 func generate(seed, steps int) history {
-	all := allSteps(append(strings.FieldsFunc(*without, func(r rune) bool { return r == ',' }), leftOut...))
+	all := allSteps(strings.FieldsFunc(*without, func(r rune) bool { return r == ',' }))
 	// rapid prefers small numbers; bits are even.
 	number := rapid.Map(rapid.SliceOfN(rapid.Bool(), 20, 20), func(bits []bool) (n int) {
 		for _, set := range bits {

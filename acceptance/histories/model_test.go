@@ -30,7 +30,7 @@ var invariants = []struct {
 	{"a run that succeeds leaves everything serving", servesAtExit},
 	{"exactly the tasks of the apps run", noOrphans},
 	{"a second plan is empty", func(t *trial, o *outcome) string {
-		if !o.complete || o.released { // see trial.downgraded
+		if !o.complete {
 			return ""
 		}
 		out := &output{}
@@ -139,7 +139,9 @@ func (t *trial) restarts(o *outcome, daemon key) bool {
 	case "zookeeper":
 		return o.mayChange(zookeeper)
 	case "marathon", "metronome": // they exit when they lose ZooKeeper or the master
-		return t.downgraded || t.restarts(o, key{pidOf, "m1", "zookeeper"}) || t.restarts(o, key{pidOf, "m1", "mesos-master"})
+		return t.restarts(o, key{pidOf, "m1", "zookeeper"}) || t.restarts(o, key{pidOf, "m1", "mesos-master"})
+	case "mesos-master": // it exits when its session with the only ZooKeeper server expires
+		return o.mayChange(zookeeper) || o.mayChange(ofMesos(daemon.of))
 	case "haproxy":
 		return false
 	}

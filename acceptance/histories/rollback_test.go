@@ -48,7 +48,7 @@ func (t *trial) record(o *outcome) {
 	}
 	r.mayRefuse = r.mayRefuse || o.released || slices.ContainsFunc(agents, o.moves)
 	r.keepsApps = r.keepsApps || o.released || !o.before.runs("m1", "marathon")
-	t.unfinished, t.downgraded = !o.complete, o.released || t.downgraded
+	t.unfinished = !o.complete
 }
 
 // rollBack undoes the last rollout. The operator may also take back the last edit.

@@ -43,7 +43,7 @@ var changes = []change{
 	}, succeeds},
 	{"rack", 2, func(_ *trial, c *config, n int) { c.rack = next(c.rack, 3, n) }, succeeds},
 	{"host", 2, func(t *trial, c *config, n int) {
-		if agents[n%len(agents)] == t.stopped.of { // see leftOut
+		if agents[n%len(agents)] == t.stopped.of { // its tasks would stay, as the plan says
 			n++
 		}
 		full := len(c.agents) == len(agents)

@@ -26,9 +26,6 @@ type trial struct {
 	rollout rollout // the last one
 	// unfinished says that the last run failed or was cut short.
 	unfinished bool
-	// downgraded says that the released version has run. It removes the drop-ins of frameworks that
-	// it doesn't know, and leaves their restart to a later apply or rollback.
-	downgraded bool
 	stopped    key // the daemon that was stopped by hand
 	counter    int // gives values that nothing had before
 }

@@ -132,6 +132,7 @@ func (d *Daemon) Unit(spec plan.Spec) *plan.Resource {
 
 // QuietDropIn adds a drop-in that systemd reads again without a restart of the process.
 func (d *Daemon) QuietDropIn(name string, file linux.File) *plan.Resource {
+	file.Added = true
 	r := d.RestartOn(d.Add(name, file, d.Needs...))
 	d.Service.Unit, d.Service.Quiet = append(d.Service.Unit, r.Key()), append(d.Service.Quiet, r.Key())
 	return r

@@ -46,6 +46,9 @@ type File struct {
 	// Keep is the same for files of other providers' blocks. Original is part of the digest in
 	// ledgers (plan.Digester), and the ledgers of those blocks were written without one.
 	Keep string `json:"-"`
+	// Added: older releases don't declare the file for its block. It gets a kind of claim that they
+	// don't know, so they leave it alone. Otherwise they would remove it, and restart its daemon.
+	Added bool `json:"-"`
 	// Risk of replacing the content; the zero Risk is Safe.
 	Risk plan.Risk
 }
@@ -124,15 +127,20 @@ func (s File) Queries() []plan.Query {
 // Claim implements plan.Spec. It has the digest of files that aren't secret, so that the next
 // plan can tell a changed declaration from a changed host.
 func (s File) Claim() plan.Claim {
+	c := plan.Claim{Kind: "file", ID: s.Path, Owner: s.Owner, Group: s.Group}
+	if s.Added {
+		c.Kind = addedFile
+	}
 	sum := ""
 	if !s.Secret.IsSet() {
 		sum = s.digest()
 	}
-	return plan.Claim{
-		Kind: "file", ID: s.Path, Owner: s.Owner, Group: s.Group,
-		Data: kept(map[string]string{"sha256": sum, "original": s.original(), "parents": yes(s.Parents)}),
-	}
+	c.Data = kept(map[string]string{"sha256": sum, "original": s.original(), "parents": yes(s.Parents)})
+	return c
 }
+
+// addedFile is the kind of claim of a File with Added.
+const addedFile = "added_file"
 
 func (s File) Diff(in plan.Input) plan.Change {
 	have, ok := s.query().In(in.Facts)

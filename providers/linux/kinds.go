@@ -38,6 +38,7 @@ func kinds() []kind {
 func Provider() providers.Provider {
 	p := providers.Provider{Name: "linux", Orphans: map[string]func(plan.Claim) plan.Spec{}, Back: Back, Settle: settle}
 	p.Orphans["service"] = removeService // package daemon defines the block
+	p.Orphans[addedFile] = removeFile
 	for _, k := range kinds() {
 		p.Blocks = append(p.Blocks, k.block)
 		if k.remove != nil {
