@@ -51,7 +51,12 @@ func (l Departure) Diff(in plan.Input) plan.Change {
 		if l.Window != nil {
 			if way, _ := l.Window.Mark(in.Facts); way != "" {
 				c.Ops = append(c.Ops, l.after()...) // an earlier run was interrupted before this
+				return c
 			}
+		}
+		if latest, _ := l.Latest.In(in.Facts); latest.Kind != steps.Absent {
+			c.Notes = append(c.Notes, "the agent isn't running, so its tasks can't be moved. Any that still run "+
+				"end after recovery_timeout (default 15 minutes). To move them, start the agent first")
 		}
 		return c
 	}
