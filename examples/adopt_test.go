@@ -101,7 +101,7 @@ func planOf(t *testing.T, dir string, hosts conformance.Hosts) (*planner.Plan, d
 	if ds.HasErrors() {
 		t.Fatalf("%v\n%s", ds, shown(dir))
 	}
-	return planner.Make(context.Background(), res.Desired, hosts, plan.Options{})
+	return planner.Make(context.Background(), res.Desired, hosts, plan.Options{Baseline: true})
 }
 
 // TestAdoptByHand adopts hosts that were set up as Ansible roles do it. Differences from what

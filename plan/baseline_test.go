@@ -19,7 +19,7 @@ func TestBaseline(t *testing.T) {
 		r.Baseline = b[r.Key()].Digest
 		return desired(r)
 	}
-	b := mustMake(t, declare("1", nil), w, Options{}).Baseline()
+	b := mustMake(t, declare("1", nil), w, Options{Baseline: true}).Baseline()
 	if len(b) != 1 {
 		t.Fatalf("the baseline is %v", b)
 	}
@@ -59,7 +59,7 @@ func TestBaselineOfBlock(t *testing.T) {
 		x.Baseline = b[x.Key()].Digest
 		return desired(x, reacts)
 	}
-	b := mustMake(t, declare("1", nil), w, Options{}).Baseline()
+	b := mustMake(t, declare("1", nil), w, Options{Baseline: true}).Baseline()
 	if !mustMake(t, declare("1", b), w, Options{}).Empty() {
 		t.Fatal("the difference isn't left alone")
 	}
@@ -80,7 +80,7 @@ func TestBaselineFound(t *testing.T) {
 		r.Spec, r.Baseline = watched{thing{Name: "x", Value: value}, &in}, b[r.Key()].Digest
 		return desired(r)
 	}
-	b := mustMake(t, declare("1", nil), w, Options{}).Baseline()
+	b := mustMake(t, declare("1", nil), w, Options{Baseline: true}).Baseline()
 	mustWalk(t, mustMake(t, declare("1", b), w, Options{}), w)
 	p := mustMake(t, declare("2", b), w, Options{})
 	if !in.Found || p.Items[0].Drift {
@@ -122,7 +122,7 @@ func TestBaselineInterrupted(t *testing.T) {
 			file.Spec = thing{Name: "conf", Value: conf, heavy: true} // a batch of its own
 			return desired(file, service)
 		}
-		b := mustMake(t, declare("1", nil), w, Options{}).Baseline()
+		b := mustMake(t, declare("1", nil), w, Options{Baseline: true}).Baseline()
 		if owned {
 			mustWalk(t, mustMake(t, declare("1", b), w, Options{}), w)
 		}

@@ -26,6 +26,8 @@ type Options struct {
 	Force bool
 	// Rollback plans the rollback of the last rollout.
 	Rollback bool
+	// Baseline also collects the differences that a baseline could cover.
+	Baseline bool
 	// AllowUnreachable plans without the lanes that cannot be reached.
 	AllowUnreachable bool
 	// Lock, when set, locks each lane before it is read, for a run that carries the plan out at

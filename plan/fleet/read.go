@@ -153,6 +153,8 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 		err     error
 		locked  plan.Lane
 		held    bool
+		ledger  *ledger.Ledger
+		damage  error // of the ledger
 	}
 	answers := make([]answer, len(names))
 	var wg sync.WaitGroup
@@ -174,6 +176,10 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 			}
 			if a.err == nil {
 				a.reading, a.err = ReadOne(ctx, lanes, n, queries[n])
+			}
+			if a.err == nil {
+				a.ledger, a.damage = ledger.Parse(a.reading.Ledger)
+				a.reading.Ledger = nil
 			}
 			mu.Lock()
 			done++
@@ -210,7 +216,7 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 				Summary: "Host could not be read", Detail: detail})
 			continue
 		}
-		l, err := ledger.Parse(a.reading.Ledger)
+		l, err := a.ledger, a.damage
 		if err != nil {
 			file := ""
 			if a.reading.LedgerAt != "" {

@@ -6,7 +6,7 @@ import (
 
 // Baseline returns the differences that the baseline lacks for the plan to be empty. It omits
 // resources that only react to another change: once that change is left alone, the
-// next plan shows whether they still differ.
+// next plan shows whether they still differ. It needs Options.Baseline.
 func (p *Plan) Baseline() plan.Baseline { return p.differs }
 
 // differ records what the items would change. Differences that the baseline covers aren't among
@@ -25,7 +25,9 @@ func (p *Plan) differ() {
 // dropBaselines drops the baseline of everything that a changed resource reacts to: a daemon that
 // restarts picks up its whole declared configuration. It reports whether it dropped any.
 func (p *Plan) dropBaselines() bool {
-	p.differ()
+	if p.Options.Baseline {
+		p.differ()
+	}
 	left := map[string][]*Item{} // by key and by barrier
 	for _, it := range p.Items {
 		if it.Change.Left {

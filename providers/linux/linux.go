@@ -35,7 +35,8 @@ func problem(text string) plan.Change { return plan.Change{Action: plan.None, Pr
 
 func digestOf(b []byte) string {
 	h := sha256.Sum256(b)
-	return hex.EncodeToString(h[:])
+	var text [2 * sha256.Size]byte
+	return string(hex.AppendEncode(text[:0], h[:]))
 }
 
 func octal(m fs.FileMode) string { return fmt.Sprintf("0%03o", uint32(m)&0o7777) }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strconv"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
@@ -140,7 +140,7 @@ func prerequisites(rs []*plan.Resource) {
 			})
 		}
 		account := func(kind, name string, q plan.Query, exists func(plan.Facts) bool) {
-			if _, err := strconv.Atoi(name); name == "" || name == "root" || err == nil || g.names[kind+" "+name] {
+			if name == "root" || strings.Trim(name, "0123456789") == "" || g.names[kind+" "+name] {
 				return
 			}
 			ask(q, func(f plan.Facts) string {

@@ -104,7 +104,7 @@ func Adopt(ctx context.Context, o Options, a *Adoption) (next *Session, ds diag.
 		}
 		// Differences go into the baseline, so that plans leave them alone. A daemon may only
 		// differ once its files are in the baseline, so plan until there are no more differences.
-		p, _ := planner.Make(ctx, after.config.Desired, after.lanes, plan.Options{})
+		p, _ := planner.Make(ctx, after.config.Desired, after.lanes, plan.Options{Baseline: true})
 		more := p.Baseline()
 		if len(more) == 0 || round == rounds {
 			lanes.stay = false
