@@ -1,6 +1,6 @@
-// Package adopt makes a configuration of hosts that nobody has declared yet: it asks them what
-// the block kinds want to know, and has hcl/write write what these found. It changes nothing on
-// a host, and must not import cmd or a particular provider. Start reading at Read.
+// Package adopt writes a configuration for hosts that aren't declared yet. It runs the queries of
+// all block kinds on them, and hands what these recognise to hcl/write. It changes nothing on a
+// host, and must not import cmd or a particular provider. Start reading at Read.
 package adopt
 
 import (

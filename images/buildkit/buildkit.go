@@ -1,6 +1,5 @@
-// Package buildkit carries recipes out: it finds a builder or starts one, hands it
-// the graph with files, secrets and credentials, keeps what it made, and delivers
-// that to registries and files.
+// Package buildkit builds images with BuildKit: it finds or starts a builder, sends it the graph
+// with files, secrets and credentials, stores the result, and delivers it to registries and files.
 //
 // Other packages use Builders, which are lanes of a plan. The packages below are the only ones
 // that import BuildKit's client or a registry's client, or that start a builder: builder finds one

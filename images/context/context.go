@@ -1,5 +1,5 @@
-// Package context reads the directory that a build takes files from: which of them
-// count, what they hold, and a digest of it.
+// Package context reads the build context of an image: it selects the files, and computes their
+// digest.
 //
 // It owns the ignore list, the walk, the cache that makes the digest of an
 // unchanged directory cheap, and the form in which files are handed to a builder:

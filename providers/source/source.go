@@ -1,7 +1,5 @@
-// Package source is where packages of a system come from: the package_source
-// block. It is declared once and referred to by the blocks of systems, whose
-// providers take the Source from World.Handles and make the resources of their
-// hosts with it.
+// Package source implements the package_source block, which says where the packages of a system
+// come from. Other blocks refer to it; their providers take the Source from World.Handles.
 //
 // It composes the specs of providers/linux and must not import hcl/..., cmd or
 // steps/ssh. Start reading at Source.

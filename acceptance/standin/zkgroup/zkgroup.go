@@ -1,5 +1,5 @@
-// Package zkgroup is what the doubles do in a real ZooKeeper: join the group of
-// masters and that of log replicas, follow the leading master.
+// Package zkgroup lets the doubles join the groups of masters and of log replicas in a real
+// ZooKeeper, and follow the leading master.
 //
 // It belongs to the stand-in core, a test double of Apache Mesos. The ZooKeeper
 // client is github.com/go-zookeeper/zk, the maintained fork of the only complete

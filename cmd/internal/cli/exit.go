@@ -44,7 +44,7 @@ func problem(summary, format string, args ...any) diag.List {
 	return diag.Errorf(diag.Range{}, summary, format, args...)
 }
 
-// Package run words the errors of runs, and finds what they quote.
+// These turn the errors of runs into diagnostics, and find the sources that they quote.
 var (
 	asList      = run.Problems
 	hostProblem = run.HostProblem

@@ -1,5 +1,5 @@
-// Package run is what commands do with a configuration: evaluate it, reach its hosts and
-// builders, make a plan, carry it out in as many passes as it takes, and ask the hosts.
+// Package run implements plan, apply and the other commands: it evaluates a configuration, connects
+// to its hosts and builders, makes a plan, and applies it in as many passes as it takes.
 //
 // It knows neither flags nor exit codes, and prints nothing: what happens is told to a
 // view, what was found is returned. Rules about hosts and resources belong into plan or a

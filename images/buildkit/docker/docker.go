@@ -1,7 +1,6 @@
-// Package docker speaks Docker's API where BuildKit's cannot do: a daemon that keeps
-// images in its own store can build an image there and hand it out through that API
-// alone. A daemon that keeps them in containerd's store hands them out as any other
-// builder does, and needs nothing of this. It must not import a builder's client. Start reading at API.
+// Package docker builds and exports images through Docker's API. That is the only way with a daemon
+// that uses its classic image store; one that uses containerd's store works like any other builder.
+// The package must not import a builder's client. Start reading at API.
 package docker
 
 import (

@@ -1,5 +1,5 @@
-// Package output delivers images to files, directories and registries, and says what
-// stands there. Files appear whole or not at all, and a tag moves last.
+// Package output delivers images to files, directories and registries, and reads which image is
+// there. Files are written atomically, and a tag moves last.
 //
 // It owns the forms of an image outside of the store. It must not import a builder.
 // Start reading at Outputs.

@@ -1,4 +1,4 @@
-// Package registry asks registries what references mean and pushes images to them.
+// Package registry resolves image references and pushes images to registries.
 //
 // It owns how a registry is reached: names, credentials of the configuration and of
 // Docker, certificates, and the words for what a registry answers. It must not

@@ -1,7 +1,6 @@
-// Package solve has a builder solve the graphs of images: it resolves what they begin
-// with, opens the session through which the builder asks for files, secrets and
-// credentials, follows what it does, takes the result into the store, and turns what
-// goes wrong into the step, its place and its last output.
+// Package solve runs the build of an image on a builder. It resolves base images, serves files,
+// secrets and credentials to the builder, follows its progress, and stores the result. A failure
+// names the step, its position and its last output.
 //
 // It must not find or start builders, nor deliver anything. Start reading at
 // Solver.Build.

@@ -1,6 +1,5 @@
-// Package store keeps what was built on this machine, as an OCI layout: an image is
-// examined there before anybody else sees it, every output is made of it, and what a
-// builder sends twice is received once. All of it may be removed at any time.
+// Package store is the local cache of built images, as an OCI layout. Images are checked there
+// before they are delivered, and all outputs are made from it. It may be deleted at any time.
 //
 // It must not import a builder's client beyond the content store that BuildKit
 // writes to, and it decides nothing about outputs. Start reading at Store.

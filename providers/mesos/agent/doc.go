@@ -1,5 +1,5 @@
-// Package agent is what a change of an agent costs its tasks, and how an agent leaves service
-// and comes back.
+// Package agent drains, restarts and reactivates Mesos agents, and says what each change costs
+// their tasks.
 //
 // State decides what happens to the tasks: whether the agent recovers them after its restart
 // (Classify), or they have to move first. Window takes the agent out of service, Back returns it,

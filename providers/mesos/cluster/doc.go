@@ -1,5 +1,5 @@
-// Package cluster is a mesos block as a value: which daemons run on which hosts, with which
-// flags and files, and what is wrong with that.
+// Package cluster decodes and validates a mesos block: which daemons run on which hosts, with which
+// flags and files.
 //
 // It uses only the declaration. Its callers read the hosts, so it must not import package plan; it
 // only returns queries, such as Metrics, for them to ask.

@@ -1,7 +1,6 @@
-// Package master is about the replicated log that masters share, with their registry. A majority
-// must always have the log while masters change (Order), some changes of their number are
-// impossible in one step (TooMany), and a single master gives up its log to become one of several
-// (SoleRegistry).
+// Package master protects the replicated log of the Mesos masters. It orders their changes so that
+// a majority always has the log (Order), refuses changes of their number that need several steps
+// (TooMany), and rebuilds the registry when a single master becomes one of several (SoleRegistry).
 //
 // State says what the change of one master costs. The package must not know the blocks of mesos.
 // Start reading at Order.

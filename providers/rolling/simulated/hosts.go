@@ -1,8 +1,6 @@
-// Package simulated is a cluster in memory whose hosts are lanes of a plan: each
-// has one daemon that is installed, configured and restarted, and what the daemons
-// are together is a model that the package of a system brings. Plans for it are
-// made and walked by the real engine, with the real groups of a provider, so that
-// tests can end a run or lose a host at any operation and look at every moment.
+// Package simulated is a cluster in memory for tests. Each host has one daemon, and the package of
+// a system brings a model of what the daemons do together. The real engine plans and applies with
+// the provider's real groups, so tests can kill a run or lose a host at any operation.
 //
 // It is for tests alone. It must import nothing of the project but plan and its
 // leaves. Start reading at System, then Trial (trial.go).

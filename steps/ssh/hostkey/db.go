@@ -1,6 +1,5 @@
-// Package hostkey decides whether a host is the one it says it is: known_hosts
-// files with hashed names, ports, patterns, certificate authorities and
-// revoked keys, and the policy for hosts that are not known yet.
+// Package hostkey verifies SSH host keys. It reads known_hosts files with hashed names, ports,
+// patterns, certificate authorities and revoked keys, and applies the policy for unknown hosts.
 //
 // The libraries for this (x/crypto/ssh/knownhosts and the wrappers around it)
 // refuse a whole file for one line of a kind they do not know, take an
