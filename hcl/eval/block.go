@@ -423,6 +423,7 @@ func (s *scope) fill(dst *providers.Body, b *body, ctx *hcl.EvalContext, inst bo
 			ok = false
 			continue
 		}
+		s.run.noteLogins(v)
 		dst.Attrs[a.Name] = providers.Value{Value: v, At: a.ExprRange, Name: a.NameRange, Items: a.Items}
 	}
 	// Nested blocks keep their order, so they are evaluated together: once, or

@@ -48,6 +48,9 @@ type Options struct {
 	// them is left out and the Result has no Desired, but everything else is
 	// checked. For validate.
 	AllowMissing bool
+	// Logins returns the credentials that a command sends to APIs. If it is set, the command only reads:
+	// a sensitive variable needs no value unless it is part of these, or of a host or ssh block.
+	Logins func(*plan.Desired) []string
 	// Version of the program, for required_version; "" skips the check.
 	Version string
 	// Fetch brings a module that is in a repository or an archive to this
@@ -113,7 +116,8 @@ type Result struct {
 	Name string
 	Dir  string
 
-	run *run
+	run   *run
+	unset []string // sensitive variables that have placeholders; see Load
 }
 
 // Deferred is an attribute of a block's instance that is read from hosts.
@@ -123,11 +127,9 @@ type Deferred struct {
 	providers.Deferred
 }
 
-// Load reads and evaluates a configuration. The diagnostics are sorted and hold
-// warnings as well. On errors the Result is still returned, for the excerpts
-// and the redaction of messages; its Desired is nil then.
-func Load(o Options) (*Result, diag.List) {
-	r := newRun(o)
+// result evaluates the configuration once.
+func (r *run) result() (*Result, diag.List) {
+	o := r.opts
 	r.load()
 	res := &Result{Hosts: r.hosts, Secrets: r.secrets, Sources: r.sources, Dir: r.dir, Name: r.name, Missing: r.missing, run: r}
 	ds := r.finish()
@@ -171,6 +173,11 @@ type run struct {
 	unread   bool             // a file of them cannot be read
 	stack    []*node
 
+	optional func(variable string) bool // it may get a placeholder; see Load
+	unset    map[string]bool            // variables that have one
+	lacking  bool                       // a required variable has no value
+	logins   []string                   // the strings of host and ssh blocks
+
 	hosts       map[string]*providers.Host
 	endpoints   map[string]*providers.Host // by address and port
 	handles     map[string]any
@@ -213,6 +220,7 @@ func newRun(o Options) *run {
 		hosts:    map[string]*providers.Host{}, endpoints: map[string]*providers.Host{},
 		handles: map[string]any{},
 		seen:    map[diagKey]bool{},
+		unset:   map[string]bool{},
 	}
 	r.env = map[string]string{}
 	for _, e := range o.Environ {

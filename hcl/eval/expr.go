@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -57,6 +58,21 @@ func (e *expr) value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 		explain(e.Expression.(hclsyntax.Expression), ctx, ds)
 	}
 	return v, ds
+}
+
+// named evaluates an expression whose value gets a name, by which others can multiply it.
+func (e *expr) named(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
+	v, ds := e.value(ctx)
+	if e.plain() == "" && !ds.HasErrors() {
+		ds = append(ds, limits.Value(v, e.Range())...)
+	}
+	return v, ds
+}
+
+// constantOf evaluates an expression that has neither references nor functions.
+func constantOf(e hcl.Expression) (cty.Value, hcl.Diagnostics) {
+	limits.Bound(e)
+	return e.Value(nil)
 }
 
 // plain is the name that the whole expression consists of, "" when there is more
@@ -278,6 +294,7 @@ func (p *program) compile(e hcl.Expression, w within) (out *expr, ok bool) {
 	}
 	rw := &rewriter{p: p, w: w, out: out, ok: true}
 	_ = hclsyntax.Walk(native, rw)
+	limits.Bound(native)
 	return out, rw.ok
 }
 

@@ -248,7 +248,9 @@ func each(v reflect.Value, with func(hclsyntax.Expression) hclsyntax.Expression)
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if f := v.Field(i); f.CanSet() {
+			if f := v.Field(i); v.Type().Field(i).Anonymous && f.Kind() == reflect.Pointer { // see limits.Bound
+				each(f.Elem(), with)
+			} else if f.CanSet() {
 				each(f, with)
 			}
 		}

@@ -253,7 +253,7 @@ func (s *scope) evaluate(n *node) bool {
 	}
 	switch it.kind {
 	case localItem, outputItem:
-		v, ds := it.value.value(s.ctx)
+		v, ds := it.value.named(s.ctx)
 		if s.run.failed(ds) {
 			return false
 		}
@@ -313,7 +313,7 @@ func (s *scope) input(child *scope, a *boundAttr) (cty.Value, []string, bool) {
 	if !s.refs(a.expr) {
 		return cty.NilVal, nil, false
 	}
-	v, ds := a.expr.value(child.inst.context(s.ctx))
+	v, ds := a.expr.named(child.inst.context(s.ctx))
 	if s.run.failed(ds) {
 		return cty.NilVal, nil, false
 	}

@@ -32,7 +32,7 @@ func (p *program) compileVariable(it *item) {
 		it.typ, it.defaults = typ, defaults
 	}
 	if v.Default != nil {
-		def, ds := v.Default.Expr.Value(nil)
+		def, ds := constantOf(v.Default.Expr)
 		if p.run.failed(ds) {
 			it.broken = true
 			return
@@ -169,7 +169,7 @@ func (r *run) inputFile(p *program, vars *config.Vars, ds diag.List) {
 			r.errorf(a.NameRange, "Undeclared variable", "There is no variable named %q in this configuration.%s", a.Name, p.near("var", a.Name))
 			continue
 		}
-		v, hds := a.Expr.Value(nil)
+		v, hds := constantOf(a.Expr)
 		if it.variable.Sensitive {
 			r.addSecrets(v)
 		}
@@ -235,7 +235,7 @@ func constant(text, shown string) (v cty.Value, at diag.Range, why string) {
 	e, ds := config.ParseExpression([]byte(text), shown)
 	if !ds.HasErrors() {
 		var hds hcl.Diagnostics
-		if v, hds = e.Value(nil); !hds.HasErrors() {
+		if v, hds = constantOf(e); !hds.HasErrors() {
 			return v, config.Range(e.Range()), ""
 		}
 		ds = config.Diags(hds)
@@ -261,6 +261,10 @@ func (r *run) missingInputs(p *program) {
 			it.broken = true // the unreadable file may have its value
 			continue
 		}
+		if stand := standIn(it.typ, v.Name); v.Sensitive && r.optional(v.Name) && stand != cty.NilVal {
+			r.inputs[v.Name], r.unset[v.Name], it.rules = input{value: stand}, true, nil
+			continue
+		}
 		if r.opts.Prompt != nil {
 			text, err := r.opts.Prompt(v.Name, v.Description, v.Sensitive)
 			if err == nil {
@@ -273,6 +277,7 @@ func (r *run) missingInputs(p *program) {
 			r.missing = append(r.missing, v.Name)
 			continue
 		}
+		r.lacking = true
 		r.errorf(v.Range, "No value for a required variable", "The variable %q has no default and no value. Set it in a *.auto.cfvars.hcl file, with -var '%s=...', or in the environment as CLUSTERFORM_VAR_%s.", v.Name, v.Name, v.Name)
 	}
 }

@@ -1,5 +1,6 @@
 // Package limits reads and parses HCL within limits. HCL's parser and evaluator recurse without
-// one, and a stack overflow can't be turned into an error. It imports nothing of the project.
+// one, and a stack overflow can't be turned into an error; values.go bounds what expressions compute.
+// It imports nothing of the project.
 package limits
 
 import (
@@ -75,7 +76,11 @@ func Template(src []byte, name string) (hclsyntax.Expression, hcl.Diagnostics) {
 	if ds := nesting(src, name, hclsyntax.LexTemplate); ds != nil {
 		return nil, ds
 	}
-	return hclsyntax.ParseTemplate(src, name, hcl.InitialPos)
+	x, ds := hclsyntax.ParseTemplate(src, name, hcl.InitialPos)
+	if !ds.HasErrors() {
+		Bound(x)
+	}
+	return x, ds
 }
 
 type lexer func([]byte, string, hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics)

@@ -36,6 +36,7 @@ clusterform.`,
 		if which.Instance < 1 {
 			return a.fail(problem("Invalid flag value", "-instance=%d: must be at least 1.", which.Instance))
 		}
+		f.reads = true
 		s, code := a.open(ctx, hostFlags{loadFlags: f, timeout: timeout}, ".", "")
 		if s == nil {
 			return code

@@ -30,6 +30,7 @@ func (a *app) appList() *cobra.Command {
 		Long: "Shows for every app how many of its tasks run, whether they are healthy, and the\nURLs of the tasks."}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
+		f.reads = true
 		return list(ctx, a, f, ".", nil, func(s *session) ([]view.App, diag.List) { return s.Apps(s.ctx) })
 	})
 	return c
@@ -71,6 +72,7 @@ func (a *app) logs(block string, names func(*eval.Result) []string, c *cobra.Com
 			wait = time.Second
 		}
 		asJSON := f.objects()
+		f.reads = true
 		s, code := a.open(ctx, f, ".", "")
 		if s == nil {
 			return code

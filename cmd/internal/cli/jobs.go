@@ -25,6 +25,7 @@ func (a *app) jobList() *cobra.Command {
 		Long: "Shows for every job whether it runs now, how many runs succeeded and failed, and\nwhen the next one is due."}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
+		f.reads = true
 		return list(ctx, a, f, ".", nil, func(s *session) ([]view.Job, diag.List) { return s.Jobs(s.ctx) })
 	})
 	return c
@@ -59,6 +60,7 @@ func (a *app) jobHistory() *cobra.Command {
 	bound(c.Flags(), "last", false)
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.JobNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
+		f.reads = true
 		return list(ctx, a, f, ".", nil, func(s *session) ([]view.JobRun, diag.List) { return s.JobHistory(s.ctx, args[0], last) })
 	})
 	return c

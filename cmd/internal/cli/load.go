@@ -21,6 +21,8 @@ type loadFlags struct {
 	prompt func(name, description string, sensitive bool) (string, error)
 	// missing accepts required variables without a value.
 	missing bool
+	// reads says that the command needs no secrets except logins.
+	reads bool
 	// empty accepts a directory without a configuration.
 	empty bool
 }
@@ -59,6 +61,9 @@ var errNoAssignment = problem("Invalid flag value", "a variable is set as NAME=V
 func (a *app) evaluation(ctx context.Context, l loadFlags, dir string) eval.Options {
 	o := eval.Options{Dir: dir, Cwd: a.cwd, Providers: registry.All(), Vars: l.vars, Version: version, Environ: a.Environ, AllowMissing: l.missing, Empty: l.empty}
 	o.Fetch = func(s fetch.Source) (fetch.Tree, diag.List) { return a.modules.Fetch(ctx, s) }
+	if l.reads {
+		o.Logins = run.Logins
+	}
 	if !completing(a.Args) { // completions must not wait for DNS
 		o.Lookup = a.lookup(ctx)
 	}

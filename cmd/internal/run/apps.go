@@ -21,7 +21,7 @@ func (s *Session) Apps(ctx context.Context) ([]view.App, diag.List) {
 	list := s.reached(ctx, apps(s.config)...)
 	askApps(list, asked)
 	facts, errs := s.read(ctx, asked)
-	return appsIn(list, facts), Ended(ctx, hostProblems(errs))
+	return s.appsIn(list, facts), Ended(ctx, hostProblems(errs))
 }
 
 func askApps(list []*plan.Resource, asked map[string][]plan.Query) {
@@ -32,7 +32,7 @@ func askApps(list []*plan.Resource, asked map[string][]plan.Query) {
 }
 
 // appsIn are the apps whose hosts have answered.
-func appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out []view.App) {
+func (o *opened) appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out []view.App) {
 	for _, r := range list {
 		if facts[r.Lane] == nil {
 			continue
@@ -49,7 +49,7 @@ func appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out []view.App)
 			row.State = st.Unhealthy
 		}
 		row.Well = row.State == "healthy"
-		if st.Exists && len(st.Deltas) > 0 {
+		if st.Exists && o.config.Differs(st.Deltas) {
 			row.State += ", differs from the configuration"
 		}
 		row.URLs, _ = app.URLs(a, facts[r.Lane])

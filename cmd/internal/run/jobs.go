@@ -28,7 +28,7 @@ func (s *Session) Jobs(ctx context.Context) (out []view.Job, ds diag.List) {
 			j := workload(r)
 			st := j.Compare(plan.Input{Facts: facts[r.Lane]})
 			out = append(out, view.Job{Address: string(r.Addr), Name: j.Name(), Problem: st.Problem(),
-				Differs: st.Exists && len(st.Deltas) > 0, Active: st.Running, History: st.History})
+				Differs: st.Exists && s.config.Differs(st.Deltas), Active: st.Running, History: st.History})
 		}
 	}
 	return out, Ended(ctx, hostProblems(errs))

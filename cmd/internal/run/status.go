@@ -54,7 +54,7 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 		in := plan.Input{Facts: facts[r.Lane], Lanes: facts}
 		out = append(out, placed(r, status(r, in), errs[r.Lane] != nil)...)
 	}
-	for _, a := range appsIn(list, facts) {
+	for _, a := range s.appsIn(list, facts) {
 		out = append(out, a.Report())
 	}
 	out = append(append(out, clocks(facts, began, took)...), lastChange(read)...)

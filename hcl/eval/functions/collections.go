@@ -226,23 +226,3 @@ var transposeFunc = function.New(&function.Spec{
 		return cty.MapVal(vals), nil
 	},
 })
-
-// mostCombinations is the size of the largest result of setproduct.
-const mostCombinations = 1_000_000
-
-var setProductFunc = function.New(&function.Spec{
-	VarParam: stdlib.SetProductFunc.VarParam(),
-	Type:     stdlib.SetProductFunc.ReturnTypeForValues,
-	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-		n := 1
-		for _, arg := range args {
-			if arg, _ = arg.Unmark(); arg.IsKnown() && !arg.IsNull() && arg.CanIterateElements() {
-				n = min(n*arg.LengthInt(), mostCombinations+1)
-			}
-		}
-		if n > mostCombinations {
-			return cty.NilVal, fmt.Errorf("the result would have more than %d combinations, which is the limit", mostCombinations)
-		}
-		return stdlib.SetProductFunc.Call(args)
-	},
-})

@@ -104,7 +104,7 @@ func (e Env) read(p string) ([]byte, error) {
 		if inFS {
 			c.bytes, c.err = fs.ReadFile(e.FS, full)
 		} else {
-			c.bytes, c.err = os.ReadFile(full)
+			c.bytes, c.err = readFile(full)
 		}
 		e.Files.content[key] = c
 		if c.err == nil && !inFS {
@@ -112,6 +112,19 @@ func (e Env) read(p string) ([]byte, error) {
 		}
 	}
 	return c.bytes, e.explain(p, c.err)
+}
+
+// readFile reads a file. A device or a pipe may never end, so it has a limit.
+func readFile(path string) ([]byte, error) {
+	if info, err := os.Stat(path); err != nil || info.Mode().IsRegular() {
+		return os.ReadFile(path)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return limits.Read(f)
 }
 
 // explain says what is wrong with a file, and where it was looked for.

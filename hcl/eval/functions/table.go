@@ -54,7 +54,7 @@ func Table(e Env) map[string]function.Function {
 		"flatten": stdlib.FlattenFunc, "index": indexFunc, "keys": stdlib.KeysFunc, "length": lengthFunc,
 		"lookup": lookupFunc, "matchkeys": matchKeysFunc, "merge": stdlib.MergeFunc, "one": oneFunc,
 		"range": stdlib.RangeFunc, "reverse": stdlib.ReverseListFunc, "setintersection": stdlib.SetIntersectionFunc,
-		"setproduct": setProductFunc, "setsubtract": stdlib.SetSubtractFunc, "setunion": stdlib.SetUnionFunc,
+		"setproduct": stdlib.SetProductFunc, "setsubtract": stdlib.SetSubtractFunc, "setunion": stdlib.SetUnionFunc,
 		"slice": stdlib.SliceFunc, "sort": stdlib.SortFunc, "transpose": transposeFunc, "values": stdlib.ValuesFunc,
 		"zipmap": stdlib.ZipmapFunc,
 
@@ -73,6 +73,9 @@ func Table(e Env) map[string]function.Function {
 		"sensitive": sensitiveFunc(e), "nonsensitive": nonsensitiveFunc, "issensitive": isSensitiveFunc,
 
 		"uuidv5": uuidV5Func,
+	}
+	for name, check := range growth {
+		t[name] = bounded(t[name], check)
 	}
 	addHashes(t, e)
 	addFiles(t, e)

@@ -1,0 +1,100 @@
+package eval
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+)
+
+// Load reads and evaluates a configuration. The diagnostics are sorted and hold
+// warnings as well. On errors the Result is still returned, for the excerpts
+// and the redaction of messages; its Desired is nil then.
+//
+// With Options.Logins, sensitive variables without a value get placeholders first. Load starts again
+// and requires those that turn out to be needed, or all of them if placeholders cause errors.
+func Load(o Options) (*Result, diag.List) {
+	required, all := map[string]bool{}, o.Logins == nil
+	if prompt, answers := o.Prompt, map[string]string{}; prompt != nil {
+		o.Prompt = func(name, description string, sensitive bool) (text string, err error) {
+			if _, asked := answers[name]; !asked {
+				if text, err = prompt(name, description, sensitive); err != nil {
+					return "", err
+				}
+				answers[name] = text
+			}
+			return answers[name], nil
+		}
+	}
+	for {
+		r := newRun(o)
+		r.optional = func(name string) bool { return !all && !required[name] }
+		res, ds := r.result()
+		if len(r.unset) == 0 || r.lacking {
+			return res, ds
+		}
+		logins := r.logins
+		if all = res.Desired == nil; !all {
+			logins = append(logins, o.Logins(res.Desired)...)
+		}
+		before, sent := len(required), strings.Join(logins, "\n")
+		for name := range r.unset {
+			if strings.Contains(sent, placeholder(name)) {
+				required[name] = true
+			}
+		}
+		if !all && len(required) == before {
+			res.unset = slices.Sorted(maps.Keys(r.unset))
+			return res, ds
+		}
+	}
+}
+
+// Differs reports whether one of the deltas is known not to come from a placeholder.
+func (r *Result) Differs(deltas []plan.Delta) bool {
+	return slices.ContainsFunc(deltas, func(d plan.Delta) bool {
+		return !slices.ContainsFunc(r.unset, func(name string) bool {
+			return d.Secret || strings.Contains(d.After, placeholder(name))
+		})
+	})
+}
+
+func placeholder(variable string) string { return "unset-" + variable + "-secret" }
+
+// standIn returns a value of a type whose strings are the placeholder of a variable.
+func standIn(t cty.Type, variable string) cty.Value {
+	switch {
+	case t == cty.String || t == cty.DynamicPseudoType:
+		return cty.StringVal(placeholder(variable))
+	case t.IsObjectType():
+		attrs := map[string]cty.Value{}
+		for name, inner := range t.AttributeTypes() {
+			if attrs[name] = standIn(inner, variable); attrs[name] == cty.NilVal {
+				return cty.NilVal
+			}
+		}
+		return cty.ObjectVal(attrs)
+	case t.IsMapType() && t.ElementType() == cty.String:
+		return cty.MapValEmpty(cty.String)
+	}
+	return cty.NilVal // a number or a list may decide what is declared
+}
+
+// noteLogins records the strings in an attribute of a host or ssh block.
+func (r *run) noteLogins(v cty.Value) {
+	if len(r.unset) == 0 || len(r.stack) == 0 {
+		return
+	}
+	if kind := r.stack[len(r.stack)-1].it.kind; kind != hostItem && kind != sshItem {
+		return
+	}
+	for _, e := range cty.DeepValues(unmark(v)) {
+		if e.Type() == cty.String && e.IsKnown() && !e.IsNull() {
+			r.logins = append(r.logins, e.AsString())
+		}
+	}
+}
