@@ -34,8 +34,8 @@ output "b" { value = image.b.digest }
 	d := at(t, files)
 	r := must(t, d, 0, "apply", "-auto-approve")
 	want(t, r.Stdout, "Apply complete: 1 added.*Outputs", digestOf(t, filepath.Join(d.Path, "b")))
-	if strings.Contains(r.Stdout, "differs from the one shown before") {
-		t.Errorf("other changes followed than were shown:\n%s", r.Stdout)
+	if strings.Contains(r.Stdout, "differs from the one shown before") || strings.Count(r.Stdout, "\nPlan: ") != 1 {
+		t.Errorf("the plan must be shown once:\n%s", r.Stdout)
 	}
 	want(t, must(t, d, 0, "apply", "-auto-approve").Stdout, "Nothing to do")
 

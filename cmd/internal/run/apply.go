@@ -93,7 +93,7 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 	default:
 		s.view.Say(fmt.Sprintf("After building %s, the plan differs from the one shown before.", strings.Join(last.images, ", ")))
 	}
-	s.show(p, ds, view.PlanOptions{Expand: how.Expand})
+	s.show(p, ds, view.PlanOptions{Expand: how.Expand, Repeated: told && last.images != nil && !ds.HasErrors()})
 	if ds.HasErrors() {
 		return nil, ds
 	}

@@ -33,7 +33,9 @@ func (h *Human) Diagnostics(list diag.List) {
 // Plan shows a plan.
 func (h *Human) Plan(p *planfile.Outline, o PlanOptions) {
 	h.progress.rest()
-	h.Out.Print(h.Out.plan(p, o))
+	if !o.Repeated {
+		h.Out.Print(h.Out.plan(p, o))
+	}
 }
 
 // Say prints a remark.

@@ -19,6 +19,8 @@ type PlanOptions struct {
 	Expand bool
 	// Drift words the plan as what was found, not as what will be done.
 	Drift bool
+	// Repeated says that a plan with the same changes has just been shown. Only programs get it again.
+	Repeated bool
 }
 
 const (
