@@ -30,7 +30,7 @@ module "discovery" {
 const serveTask = `cat > /usr/local/bin/task <<'X'
 #!/bin/sh
 read -r method path version
-while read -r line && [ ${#line} -gt 1 ]; do :; done
+while read -r line && [ ${#line} -gt 1 ]; do [ "$path" != /headers ] || echo "$line" >> /root/headers; done
 echo "$method $path" >> /root/requests
 [ "$(hostname)$path" != a1/hang ] || exec sleep infinity
 printf 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\n%s' "$(hostname)"
@@ -53,6 +53,11 @@ func TestAcceptanceProxy(t *testing.T) {
 	eventually(t, "a health check with the whole path", func() bool {
 		return strings.Contains(on(t, s, "a1", "cat /root/requests"), "GET /editor's?by=a%20b\n")
 	})
+
+	until(t, s, "p", "curl -sf -H 'Host: web.example.com.' -H 'X-Forwarded-Proto: https' http://127.0.0.1/headers")
+	if got := on(t, s, "a1", "grep -i x-forwarded-proto /root/headers"); got != "x-forwarded-proto: http\r\n" {
+		t.Errorf("the task saw %q", got)
+	}
 
 	answers := map[string]chan string{}
 	for _, method := range []string{http.MethodGet, http.MethodPost} {

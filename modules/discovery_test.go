@@ -30,8 +30,11 @@ func TestRoutesOfHAProxy(t *testing.T) {
 	got := hosts["p"].Files["/etc/haproxy/haproxy.cfg"].Content
 	at := 0
 	for _, want := range []string{
-		"  use_backend shop-http if { req.hdr(host),field(1,:),lower -m str web.example.com } { path_beg /shop }\n",
-		"  use_backend web-http if { req.hdr(host),field(1,:),lower -m str web.example.com } { path_beg / }\n",
+		"  http-request set-header X-Forwarded-Proto http unless { ssl_fc }\n",
+		"  use_backend shop-http if { req.hdr(host),field(1,:),lower " +
+			"-m str web.example.com web.example.com. } { path_beg /shop }\n",
+		"  use_backend web-http if { req.hdr(host),field(1,:),lower " +
+			"-m str web.example.com web.example.com. } { path_beg / }\n",
 		"\nbackend web-http\n  option httpchk GET /health\n  option allbackups\n  server a1 10.0.0.21:10080\n  server a2 10.0.0.22:10080\n  server a1-open 10.0.0.21:10080 backup no-check track web-http-open/a1\n",
 		"\nbackend web-http-open\n  server a1 10.0.0.21:10080\n",
 		"\nbackend shop-http\n  server a1 10.0.0.21:10081\n",
@@ -65,6 +68,8 @@ module "discovery" {
   marathon       = ["http://10.0.0.11:8080", "http://10.0.0.12:8080"]
   marathon_login = { user = "ops", password = "sesame-open" }
   traefik        = { url = "https://mirror.example.com/traefik.tar.gz", sha256 = "0000000000000000000000000000000000000000000000000000000000000000" }
+  marathon_ca    = "PEM"
+  dns_any_subnet = true
   dns_hosts      = [host.p]
   domain         = "apps.example.com"
 }
@@ -73,8 +78,10 @@ module "discovery" {
 		t.Error("the plan shows the password")
 	}
 	files := hosts["p"].Files
-	want(t, files["/etc/traefik/traefik.yml"].Content, `"endpoint": "http://10.0.0.11:8080,http://10.0.0.12:8080"`, `"httpBasicPassword": "sesame-open"`)
-	want(t, files["/etc/dnsmasq.d/discovery.conf"].Content, "local=/apps.example.com/\naddress=/apps.example.com/10.0.0.5\n")
+	want(t, files["/etc/traefik/traefik.yml"].Content, `"endpoint": "http://10.0.0.11:8080,http://10.0.0.12:8080"`,
+		`"httpBasicPassword": "sesame-open"`, `"ca": "PEM"`, `"respectReadinessChecks": true`)
+	want(t, files["/etc/dnsmasq.d/discovery.conf"].Content,
+		"local=/apps.example.com/\ninterface=*\naddress=/apps.example.com/10.0.0.5\n")
 }
 
 func want(t *testing.T, text string, parts ...string) {

@@ -12,6 +12,12 @@ variable "domain" {
   default     = ""
 }
 
+variable "dns_any_subnet" {
+  description = "whether dnsmasq answers clients outside the subnets of its host; it then resolves any name for everybody who can reach it"
+  type        = bool
+  default     = false
+}
+
 check "domain" {
   assert {
     condition     = length(var.dns_hosts) == 0 || var.domain != ""
@@ -31,13 +37,13 @@ package "dnsmasq" {
 }
 
 # bind-dynamic leaves the address of systemd-resolved alone. With local, no other server is asked for
-# what isn't here, such as IPv6 addresses.
+# what isn't here, such as IPv6 addresses. Naming interfaces cancels the option --local-service, which Debian's service passes.
 file "dnsmasq" {
   for_each   = local.dns_hosts
   on         = each.value
   path       = "/etc/dnsmasq.d/discovery.conf"
   validate   = "dnsmasq --test -C %s"
-  content    = join("\n", concat(["bind-dynamic", "local=/${var.domain}/"], [for h in var.hosts : "address=/${var.domain}/${h.address}"], [""]))
+  content    = join("\n", concat(["bind-dynamic", "local=/${var.domain}/"], var.dns_any_subnet ? ["interface=*"] : [], [for h in var.hosts : "address=/${var.domain}/${h.address}"], [""]))
   depends_on = [package.dnsmasq]
 }
 

@@ -27,15 +27,20 @@ locals {
 locals {
   keepalive = !var.keepalive ? [] : ["srvtcpka-idle 2s", "srvtcpka-intvl 1s", "srvtcpka-cnt 4"]
 
-  https = !local.secured ? [] : [
-    "bind :443 ssl crt /etc/haproxy/certificate.pem",
+  https = !local.secured ? [] : ["bind :443 ssl crt /etc/haproxy/certificate.pem"]
+
+  # Apps trust X-Forwarded-Proto, so the value of a client never reaches them.
+  requests = [
     "http-request set-header X-Forwarded-Proto https if { ssl_fc }",
+    "http-request set-header X-Forwarded-Proto http unless { ssl_fc }",
+    "http-request disable-l7-retry unless { method GET HEAD OPTIONS }",
   ]
 
   # Quotes, spaces and # are syntax in HAProxy's file; a backslash makes them text.
   syntax = "/(['\"#\\\\ ])/"
 
-  choices = [for r in local.ordered : "use_backend ${r.name} if { req.hdr(host),field(1,:),lower -m str ${lower(r.host)} } { path_beg ${replace(r.path, local.syntax, "\\$1")} }"]
+  # A name with a final dot is the same name (RFC 3986, 3.2.2).
+  choices = [for r in local.ordered : "use_backend ${r.name} if { req.hdr(host),field(1,:),lower -m str ${lower(r.host)} ${lower(r.host)}. } { path_beg ${replace(r.path, local.syntax, "\\$1")} }"]
 
   # Where no task passes the health check, requests go to those that accept connections: while an app moves to
   # another path for its check, the proxy still asks for the old one.
@@ -115,7 +120,7 @@ file "haproxy" {
 
     frontend routes
       bind :${var.port}
-      ${indent(2, join("\n", concat(local.https, ["http-request disable-l7-retry unless { method GET HEAD OPTIONS }"], local.choices)))}
+      ${indent(2, join("\n", concat(local.https, local.requests, local.choices)))}
       default_backend none
 
     backend none

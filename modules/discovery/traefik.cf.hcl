@@ -13,6 +13,12 @@ variable "marathon_login" {
   sensitive   = true
 }
 
+variable "marathon_ca" {
+  description = "PEM text of the authority that signed Marathon's certificate, if the hosts don't trust it; for traefik"
+  type        = string
+  default     = ""
+}
+
 variable "traefik" {
   description = "archive of a release from 2.4 to 2.11, with the program traefik; needed for traefik"
   type        = object({ url = string, sha256 = string })
@@ -82,7 +88,8 @@ file "traefik" {
     ping = {}
     providers = merge(
       { marathon = merge(
-        { endpoint = join(",", var.marathon), exposedByDefault = false },
+        { endpoint = join(",", var.marathon), exposedByDefault = false, respectReadinessChecks = true },
+        var.marathon_ca == "" ? {} : { tls = { ca = var.marathon_ca } },
         !local.logged_in ? {} : { basic = { httpBasicAuthUser = var.marathon_login.user, httpBasicPassword = var.marathon_login.password } },
       ) },
       local.secured ? { file = { filename = "/etc/traefik/tls.yml" } } : {},

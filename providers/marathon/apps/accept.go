@@ -19,13 +19,13 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	if ds := p.rejectsPod(s); ds != nil {
 		return nil, ds
 	}
-	w := &writer{definition.Writer{In: in, Kind: "app"}, s, p}
+	w := &writer{Writer: definition.Writer{In: in, Kind: "app"}, s: s, p: p}
 	for _, step := range []func(){w.define, w.check, w.validate} {
 		if step(); w.Diags.HasErrors() {
 			return nil, w.Diags
 		}
 	}
-	a := App{Platform: p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: w.Hidden,
+	a := App{Platform: p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: w.Hidden, implied: w.implied,
 		timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
 	a.agents, a.declared = agentsOf(in, s)
 	if ignoredResidency(w.Def, p.Version) {

@@ -154,6 +154,8 @@ type App struct {
 	Platform
 	id  string
 	def object // as it is sent, but for sensitive values
+	// implied are labels that follow from other settings. Their absence alone replaces no tasks.
+	implied []string
 	// hidden are the sensitive environment variables.
 	hidden  map[string]secret.Text
 	timeout time.Duration

@@ -301,6 +301,11 @@ func (a App) compared(s shown, left func(string) bool) (have, want object) {
 			}
 		}
 	}
+	for _, name := range a.implied {
+		if member(have, "labels")[name] == nil {
+			delete(member(want, "labels"), name)
+		}
+	}
 	// The labels of clusterform are no reason to replace tasks.
 	for _, o := range []object{have, want} {
 		labels := member(o, "labels")

@@ -26,3 +26,20 @@ func labels(id string, index int, p app.Port) map[string]string {
 		service + ".loadbalancer.server.port": fmt.Sprintf("index:%d", index),
 	}
 }
+
+// checkLabels are the labels by which Traefik checks the tasks behind a route. Without them it uses
+// every task that runs, healthy or not.
+func checkLabels(id string, index int, p app.Port, h *app.Health) map[string]string {
+	if p.Route == nil || h == nil || !h.HTTP.Set || h.Port.V != p.Name && (h.Port.Set || index > 0) {
+		return nil
+	}
+	check := "traefik.http.services." + app.RouteName(id, p.Name) + ".loadbalancer.healthcheck."
+	out := map[string]string{check + "path": h.HTTP.V, check + "interval": "10s"}
+	if h.Interval.Set {
+		out[check+"interval"] = h.Interval.V.Duration.String()
+	}
+	if h.Timeout.Set {
+		out[check+"timeout"] = h.Timeout.V.Duration.String()
+	}
+	return out
+}

@@ -14,8 +14,9 @@ import (
 // writer puts a definition together from what is declared.
 type writer struct {
 	definition.Writer
-	s *app.Spec
-	p Platform
+	s       *app.Spec
+	p       Platform
+	implied []string // see App.implied
 }
 
 // define writes the whole definition. Sensitive variables are in it by name; see
@@ -129,6 +130,12 @@ func (w *writer) ports() {
 		}
 		for name, v := range labels(fmt.Sprint(w.Def["id"]), i, p) {
 			w.Put("labels", name, v, p.Route.Range)
+		}
+		for name, v := range checkLabels(fmt.Sprint(w.Def["id"]), i, p, w.s.Health) {
+			if member(w.Def, "labels")[name] == nil {
+				w.Put("labels", name, v, p.Route.Range)
+				w.implied = append(w.implied, name)
+			}
 		}
 		list = append(list, one)
 	}
