@@ -132,6 +132,10 @@ func TestAcceptanceAgents(t *testing.T) {
 			t.Errorf("the secret is in %s", out)
 		}
 	}
+	// The agent logs its flags, which hold the registry's login, only where others can't read them.
+	want(t, on(t, s, "a", "stat -c %a /var/log/mesos; grep -rl 'Flags at startup' /var/log/mesos"),
+		"^750\n/var/log/mesos/")
+	want(t, on(t, s, "a", "journalctl --sync; journalctl | grep -c 'Flags at startup' || :"), "^0\n$")
 	want(t, on(t, s, "a", "stat -c '%a %n' /etc/mesos/credential.json /etc/mesos/docker-config.json /etc/mesos/http-credentials.json"),
 		"^600 /etc/mesos/credential.json\n600 /etc/mesos/docker-config.json\n600 /etc/mesos/http-credentials.json\n$")
 	want(t, on(t, s, "a", "cat /etc/mesos-slave/domain /etc/mesos-slave/network_cni_config_dir /etc/default/mesos-slave"), `"name":"b"`, "/etc/mesos/cni", `MASTER=[0-9.]+:5050`)

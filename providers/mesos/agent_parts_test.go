@@ -205,6 +205,7 @@ func TestRegistries(t *testing.T) {
 	other := base64.StdEncoding.EncodeToString([]byte("ci:sesame-shut"))
 	s.wantFile("a1", "/etc/mesos/docker-config.json", "{\n  \"auths\": {\n    \"https://index.docker.io/v1/\": {\n      \"auth\": \""+auth+"\"\n    },\n    \"registry.example.com:5000\": {\n      \"auth\": \""+other+"\"\n    }\n  }\n}\n", 0o600)
 	s.wantFile("a1", "/etc/mesos-slave/docker_config", "file:///etc/mesos/docker-config.json\n", 0o644)
+	s.wantFile("a1", "/etc/mesos-slave/quiet", "true\n", 0o644)
 	if !strings.Contains(text, "shows the registry's credentials at /flags") {
 		t.Errorf("the plan does not say who sees them:\n%s", text)
 	}

@@ -101,6 +101,10 @@ cf_said() {
 
 # cf_logs UNIT: the last of its log.
 cf_logs() {
+  # With the flag quiet, Mesos writes the reason why it ends only to its log directory.
+  if [ -e "$cf_root/etc/${1%.service}/quiet" ] || [ -e "$cf_root/etc/${1%.service}/?quiet" ]; then
+    find -L "$cf_root/var/log/mesos" -name 'mesos-*.ERROR' -mmin -2 -exec tail -n 3 {} + 2>/dev/null
+  fi
   if [ -d "$cf_root/run/systemd/system" ]; then
     journalctl --sync 2>/dev/null
     if journalctl -u "$1" --no-pager -q -n 2000 -o cat 2>/dev/null | cf_said | grep ''; then return 0; fi

@@ -108,8 +108,15 @@ func (s *settling) registries(in *providers.Instance, a *agentsBlock) {
 	}
 	s.set("docker_config", "file://"+dockerConfigPath, first)
 	s.file("docker_config", secretFile(dockerConfigPath, operator.Indented(map[string]any{"auths": auths})))
-	s.note("the agent logs the registry's credentials at each start: only root may read log_dir, " +
-		"but they are also in the system's log")
+	// The agent logs its flags at each start, this one with the content of its file.
+	s.usual("quiet", true)
+	if v, ok := s.byHand["quiet"]; ok && settings.Truth(v.Value) != "true" {
+		s.note("the agent writes the registry's credentials to the system's log at each start: " +
+			"remove quiet from flags to prevent that")
+	} else {
+		s.note("the agent logs the registry's credentials at each start, so it logs only to log_dir, " +
+			"which only root may read")
+	}
 	if v, ok := s.byHand["authenticate_http_readonly"]; !(ok && settings.Truth(v.Value) == "true") && !s.c.asksReaders() {
 		s.note("the agent shows the registry's credentials at /flags to anybody who can reach it: http_readonly = true in an authentication block prevents that")
 	}

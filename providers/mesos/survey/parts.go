@@ -99,6 +99,9 @@ func (d *process) registries(b *providers.Body) {
 		return
 	}
 	d.take("docker_config")
+	if d.take("quiet") != "true" { // registry blocks would turn it on
+		d.flags["quiet"] = "false"
+	}
 	for _, host := range slices.Sorted(maps.Keys(file.Auths)) {
 		auth, err := base64.StdEncoding.DecodeString(file.Auths[host].Auth)
 		user, password, ok := strings.Cut(string(auth), ":")
