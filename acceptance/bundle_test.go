@@ -73,7 +73,10 @@ archive "tool" {
 func TestAcceptanceBundle(t *testing.T) {
 	inTurn(t)
 	files := t.TempDir()
-	ofHost := aptRepository(t, filepath.Join(files, "distribution"), smallDeb(t, "cf-tool", ":", "Depends: cf-base (>= 1)\n"), smallDeb(t, "cf-base", ":"), smallDeb(t, "cf-other", ":"), smallDeb(t, "cf-spare", ":"))
+	ofHost := aptRepository(t, filepath.Join(files, "distribution"),
+		smallDeb(t, "cf-tool", ":", "Depends: cf-base (>= 1), cf-broken | cf-pinned | cf-last\n"),
+		smallDeb(t, "cf-broken", ":", "Depends: cf-gone\n"), smallDeb(t, "cf-pinned", ":"), smallDeb(t, "cf-last", ":"),
+		smallDeb(t, "cf-base", ":"), smallDeb(t, "cf-other", ":"), smallDeb(t, "cf-spare", ":"))
 	key := aptRepository(t, filepath.Join(files, "apt"), smallDeb(t, "cf-own", ":", "Depends: cf-base\n"))
 	if err := os.WriteFile(filepath.Join(files, "notes.txt"), []byte("some notes\n"), 0o644); err != nil {
 		t.Fatal(err)
@@ -89,6 +92,7 @@ func TestAcceptanceBundle(t *testing.T) {
 	s := newLab(t, "accbundle", smallBase, "h1")
 	on(t, s, "h1", "ip route del default && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /etc/apt/sources.list /etc/apt/sources.list.d/*")
 	on(t, s, "h1", "cat >/etc/apt/keyrings/test.asc <<'E'\n"+ofHost+"E\necho 'deb [signed-by=/etc/apt/keyrings/test.asc] "+web.URL+"/distribution ./' >/etc/apt/sources.list")
+	on(t, s, "h1", `printf 'Package: cf-pinned\nPin: version *\nPin-Priority: -1\n' >/etc/apt/preferences.d/never`)
 	text := fmt.Sprintf(bundleHCL, web.URL, digest(t, files+"/module.tar.gz"), digest(t, files+"/notes.txt"), smallDeb(t, "cf-local", ":", "Depends: cf-other\n"))
 	d := configured(t, s, "bundle", text)
 	write(t, d, "key.asc", key)
@@ -96,7 +100,10 @@ func TestAcceptanceBundle(t *testing.T) {
 	r := must(t, d, 0, "bundle", "-out=site.bundle")
 	want(t, r.Stdout, "SHA-256 "+digest(t, filepath.Join(d.Path, "site.bundle")), "package +cf-base", "package +cf-local", "package +cf-other", "package +cf-own +1.0-1", "package +cf-tool",
 		"download +https://.*/notes.txt", "module +https://.*/module.tar.gz", "program +clusterform-linux")
+	want(t, r.Stdout, "package +cf-last")
+	d.Env = append(d.Env, "PATH="+t.TempDir()) // without apt on this machine, the host's answers
 	again := must(t, d, 0, "bundle", "-out=site.bundle")
+	d.Env = d.Env[:len(d.Env)-1]
 	want(t, again.Stdout, `downloaded \d kB`)
 	if list := func(r harness.Result) string { _, rest, _ := strings.Cut(r.Stdout, "-bundle="); return rest }; list(again) != list(r) {
 		t.Errorf("the second run found something else:\n%s\n%s", r, again)
