@@ -27,6 +27,8 @@ var (
 	cronName  = regexp.MustCompile(`\b[A-Z]{3}\b`)
 	cronZeros = regexp.MustCompile(`\b0+(\d)`)
 	cronEvery = regexp.MustCompile(`\*/1\b`) // answers have * instead
+	// cronSunday matches 7 where 0 means the same: not as a step, and not at the end of 0-7.
+	cronSunday = regexp.MustCompile(`(^|,|[1-6]-)7`)
 	// cronEntry is an entry of any field; those for days have more.
 	cronEntry    = regexp.MustCompile(`^(\*(/\d+)?|\d+(-\d+)?(/\d+)?)$`)
 	cronMonthDay = regexp.MustCompile(`^\d+W$`)
@@ -86,7 +88,7 @@ func parseCron(text string) (c cron, err error) {
 		return c, err
 	}
 	c.ends = len(f) > year && f[year] != "*"
-	f[weekday] = strings.ReplaceAll(f[weekday], "7", "0") // Sunday is both 0 and 7
+	f[weekday] = cronSunday.ReplaceAllString(strings.ReplaceAll(f[weekday], "7-7", "0-0"), "${1}0")
 	if c.normal = strings.Join(f, " "); len(c.next(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 1)) == 0 {
 		return c, errors.New("names a day that doesn't exist in these months")
 	}

@@ -2,6 +2,7 @@ package metronome
 
 import (
 	_ "embed"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -53,4 +54,23 @@ func TestCronAnswers(t *testing.T) {
 			t.Errorf("%s and %s differ: %q %q %v %v", sent, answered, a.normal, b.normal, err, err2)
 		}
 	}
+}
+
+// A schedule is refused, or its normal form has the same runs.
+func FuzzCron(f *testing.F) {
+	for line := range strings.Lines(runs) {
+		text, _, _ := strings.Cut(line, " | ")
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		c, err := parseCron(text)
+		if err != nil {
+			return
+		}
+		again, err := parseCron(c.normal)
+		from := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+		if err != nil || again.normal != c.normal || !slices.Equal(again.next(from, 3), c.next(from, 3)) {
+			t.Errorf("%q is %q, which has other runs (%v)", text, c.normal, err)
+		}
+	})
 }

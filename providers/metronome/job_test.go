@@ -1,6 +1,7 @@
 package metronome
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -32,7 +33,7 @@ func kept(h *conformance.Host) map[string]definition.JSON {
 func answered(o definition.JSON) definition.JSON {
 	o = fields().Fill(definition.Copied(o), nil).(definition.JSON)
 	run := definition.Member(o, "run")
-	if run["volumes"] = []any{}; run["restart"] == nil {
+	if run["volumes"] = cmp.Or(run["volumes"], any([]any{})); run["restart"] == nil {
 		run["restart"] = definition.JSON{"policy": "NEVER"}
 	}
 	for _, c := range definition.Objects(definition.Member(run, "placement")["constraints"]) {

@@ -235,14 +235,14 @@ func TestForce(t *testing.T) {
 // Fields of later versions are refused.
 func TestVersions(t *testing.T) {
 	for definition, want := range map[string]string{
-		`{"id":"/a","cmd":"x","role":"*"}`:                           "role needs Marathon 1.9",
-		`{"id":"/a","cmd":"x","resourceLimits":{"mem":"unlimited"}}`: "resourceLimits.mem needs Marathon 1.10",
+		`{"id":"/a","cmd":"xx","role":"*"}`:                           "role needs Marathon 1.9",
+		`{"id":"/a","cmd":"xx","resourceLimits":{"mem":"unlimited"}}`: "resourceLimits.mem needs Marathon 1.10",
 	} {
 		if _, ds := declare(t, "1.8.0", fromJSON(definition)); !ds.HasErrors() || !strings.Contains(ds[0].Detail, want) {
 			t.Errorf("%s: %v", definition, ds)
 		}
 	}
-	if _, ds := declare(t, "1.4.9", fromJSON(`{"id":"/a","cmd":"x"}`)); !ds.HasErrors() || !strings.Contains(ds[0].Detail, "need Marathon 1.5") {
+	if _, ds := declare(t, "1.4.9", fromJSON(`{"id":"/a","cmd":"xx"}`)); !ds.HasErrors() || !strings.Contains(ds[0].Detail, "need Marathon 1.5") {
 		t.Error(ds)
 	}
 }
@@ -280,7 +280,7 @@ func appOf(r *plan.Resource) App { return r.Spec.(app.Resource).App.(App) }
 func TestAppBesideGroup(t *testing.T) {
 	seen := &Marathons{}
 	for _, c := range []struct{ id, clash string }{{"/prod/back/db", ""}, {"/prod/web", ""}, {"/prod", "/prod/web"}, {"/prod/web/cache", "/prod/web"}, {"/production", ""}, {"/prod/web", ""}} {
-		r, ds := declare(t, "1.10.26", fromJSON(`{"id":"`+c.id+`","cmd":"x"}`))
+		r, ds := declare(t, "1.10.26", fromJSON(`{"id":"`+c.id+`","cmd":"xx"}`))
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
@@ -289,14 +289,14 @@ func TestAppBesideGroup(t *testing.T) {
 				t.Errorf("%s clashes with %s", c.id, other)
 			}
 		}
-		there := object{"id": "/prod/web", "cmd": "x", "instances": 0}
+		there := object{"id": "/prod/web", "cmd": "xx", "instances": 0}
 		got := r.Spec.Diff(plan.Input{Facts: listed(there)})
 		if refused := strings.Contains(got.Problem, "no app can have the name of a group"); refused != (c.clash != "") {
 			t.Errorf("%s on a Marathon with /prod/web: %q", c.id, got.Problem)
 		}
 	}
 	for _, id := range []string{"/prod", "/prod/web/cache"} {
-		r, _ := declare(t, "1.10.26", fromJSON(`{"id":"`+id+`","cmd":"x"}`))
+		r, _ := declare(t, "1.10.26", fromJSON(`{"id":"`+id+`","cmd":"xx"}`))
 		if seen.declare(appOf(r)) == "" {
 			t.Errorf("%s is accepted beside /prod/web", id)
 		}
@@ -307,7 +307,7 @@ func TestAppBesideGroup(t *testing.T) {
 func TestDependencyRing(t *testing.T) {
 	seen := &Marathons{}
 	for _, c := range []struct{ id, needs, other string }{{"/a", "b", ""}, {"/b", "/shop/c", ""}, {"/shop/c", "/d", ""}, {"/d", "/nosuch", ""}, {"/d", "/a", "/a"}} {
-		r, ds := declare(t, "1.10.26", fromJSON(`{"id":"`+c.id+`","cmd":"x","dependencies":["`+c.needs+`"]}`))
+		r, ds := declare(t, "1.10.26", fromJSON(`{"id":"`+c.id+`","cmd":"xx","dependencies":["`+c.needs+`"]}`))
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
@@ -342,16 +342,16 @@ func TestProgress(t *testing.T) {
 func TestGroupsThatRefuse(t *testing.T) {
 	const team, none = `{"id": "/", "apps": [], "groups": [{"id": "/team", "enforceRole": true, "apps": [], "groups": [{"id": "/team/old", "apps": [], "groups": []}]}]}`, `{"id": "/", "apps": [], "groups": []}`
 	for _, c := range []struct{ definition, groups, enforce, says string }{
-		{`{"id":"/team/a","cmd":"x","role":"*"}`, team, "Off", "The group /team enforces its role"},
-		{`{"id":"/team/a","cmd":"x","role":"team"}`, team, "Top", ""},
-		{`{"id":"/team/a","cmd":"x"}`, team, "Top", ""},
-		{`{"id":"/a","cmd":"x","role":"*"}`, team, "Top", ""},
-		{`{"id":"/team/a","cmd":"x","role":"*"}`, none, "Top", "The group /team would be new"},
-		{`{"id":"/team/a","cmd":"x","role":"*"}`, none, "Off", ""},
-		{`{"id":"/team/old","cmd":"x"}`, team, "Off", "DELETE /v2/groups/team/old"},
-		{`{"id":"/job","cmd":"x"}`, `{"id": "/", "apps": [], "pods": [{"id": "/job"}], "groups": []}`, "Off", "DELETE /v2/pods/job"},
-		{`{"id":"/a","cmd":"x"}`, `{"id": "/", "apps": [{"id": "/x", "role": "old"}], "groups": []}`, "Off", "the app /x still has \"old\""},
-		{`{"id":"/a","cmd":"x"}`, `{"id": "/", "apps": [{"id": "/x", "role": "*"}], "groups": [{"id": "/old", "apps": [{"id": "/old/x", "role": "old"}], "groups": []}]}`, "Off", ""},
+		{`{"id":"/team/a","cmd":"xx","role":"*"}`, team, "Off", "The group /team enforces its role"},
+		{`{"id":"/team/a","cmd":"xx","role":"team"}`, team, "Top", ""},
+		{`{"id":"/team/a","cmd":"xx"}`, team, "Top", ""},
+		{`{"id":"/a","cmd":"xx","role":"*"}`, team, "Top", ""},
+		{`{"id":"/team/a","cmd":"xx","role":"*"}`, none, "Top", "The group /team would be new"},
+		{`{"id":"/team/a","cmd":"xx","role":"*"}`, none, "Off", ""},
+		{`{"id":"/team/old","cmd":"xx"}`, team, "Off", "DELETE /v2/groups/team/old"},
+		{`{"id":"/job","cmd":"xx"}`, `{"id": "/", "apps": [], "pods": [{"id": "/job"}], "groups": []}`, "Off", "DELETE /v2/pods/job"},
+		{`{"id":"/a","cmd":"xx"}`, `{"id": "/", "apps": [{"id": "/x", "role": "old"}], "groups": []}`, "Off", "the app /x still has \"old\""},
+		{`{"id":"/a","cmd":"xx"}`, `{"id": "/", "apps": [{"id": "/x", "role": "*"}], "groups": [{"id": "/old", "apps": [{"id": "/old/x", "role": "old"}], "groups": []}]}`, "Off", ""},
 	} {
 		r, ds := declare(t, "1.10.26", fromJSON(c.definition))
 		if ds.HasErrors() {
@@ -391,7 +391,7 @@ func TestRemovalWithoutAnswer(t *testing.T) {
 
 // Progress counts the agents that can't run the next task, by reason.
 func TestDeclined(t *testing.T) {
-	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"x"}`))
+	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx"}`))
 	a := appOf(r)
 	for queue, want := range map[string]string{
 		`[]`: "",
@@ -408,7 +408,7 @@ func TestDeclined(t *testing.T) {
 // A task of an earlier version that waits for room blocks a deployment without over-capacity. The
 // app gets another strategy until Marathon has ended it.
 func TestLeftover(t *testing.T) {
-	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"x","instances":3,"healthChecks":[{"protocol":"MESOS_TCP"}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`))
+	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx","instances":3,"healthChecks":[{"protocol":"MESOS_TCP"}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`))
 	a := appOf(r)
 	const old, fresh = `{"id": "t1", "version": "2026-12-22T03:27:04.240Z", "state": "TASK_RUNNING"}`, `{"id": "t2", "version": "2026-12-22T03:31:12.476Z", "state": "TASK_STARTING"}`
 	for _, c := range []struct {
@@ -437,7 +437,7 @@ func TestLeftover(t *testing.T) {
 // of an earlier version, the end of a task that serves nobody, and the end of one that the app can
 // spare. Only the second needs force, so it waits while the deployment starts tasks of other apps.
 func TestUnblock(t *testing.T) {
-	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"x","instances":2,"healthChecks":[{"protocol":"MESOS_TCP"}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`))
+	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx","instances":2,"healthChecks":[{"protocol":"MESOS_TCP"}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`))
 	a := appOf(r)
 	const good, ill = `{"id": "t1", "version": "2026-12-22T03:27:04.240Z", "state": "TASK_RUNNING", "healthCheckResults": [{"alive": true}]}`, `{"id": "t2", "version": "2026-12-22T03:27:04.240Z", "state": "TASK_RUNNING"}`
 	const waits = `{"app": {"id": "/a"}, "count": 1, "since": "2026-12-22T03:29:00.000Z"}`
@@ -476,7 +476,7 @@ func TestUnblock(t *testing.T) {
 // A further change of an app waits while the deployment that takes several apps back starts tasks
 // of others.
 func TestChangeDuringRollback(t *testing.T) {
-	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"x","healthChecks":[{"protocol":"MESOS_TCP"}]}`))
+	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx","healthChecks":[{"protocol":"MESOS_TCP"}]}`))
 	a := appOf(r)
 	facts := func(other string) plan.Facts {
 		return plan.Facts{a.each().Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"apps": [{"id": "/b", "tasks": [{"state": "` + other + `"}], "deployments": [{"id": "d"}]},
@@ -494,7 +494,7 @@ func TestChangeDuringRollback(t *testing.T) {
 // A real Marathon stood still like this after a rollback: it tried to end a task that had failed just
 // before. The next old task ends if nothing has changed for a while.
 func TestEndlessRollback(t *testing.T) {
-	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"x","instances":3,"healthChecks":[{"protocol":"MESOS_TCP"}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`))
+	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx","instances":3,"healthChecks":[{"protocol":"MESOS_TCP"}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`))
 	a := appOf(r)
 	facts := func(last, instances string) plan.Facts {
 		task := func(id, version, state string) string {

@@ -25,27 +25,27 @@ const volume = `"container":{"type":"MESOS","volumes":[{"containerPath":"d","mod
 func TestCapacity(t *testing.T) {
 	ask := steps.Ask{API: steps.API{Servers: []steps.Server{{URL: "http://m1:5050"}}}, Path: "/slaves"}
 	for definition, want := range map[string]string{
-		`{"id":"/a","cmd":"x","cpus":4}`:                                                               "",
-		`{"id":"/a","cmd":"x","cpus":5}`:                                                               "a task needs 5 of cpus, and the largest suitable agent has 4",
-		`{"id":"/shop/a","cmd":"x","cpus":8,"role":"shop"}`:                                            "",
-		`{"id":"/a","cmd":"x","cpus":5,"instances":0}`:                                                 "",
-		`{"id":"/a","cmd":"x","constraints":[["rack","LIKE","r[12]"]]}`:                                "",
-		`{"id":"/a","cmd":"x","constraints":[["rack","LIKE","r"]]}`:                                    `fulfils the constraint ["rack","LIKE","r"]`,
-		`{"id":"/a","cmd":"x","constraints":[["disk","CLUSTER","hdd"]]}`:                               "could ever run",
-		`{"id":"/a","cmd":"x","constraints":[["disk","UNLIKE","ssd"]]}`:                                "",
-		`{"id":"/a","cmd":"x","cpus":3,"constraints":[["disk","UNLIKE","ssd"]]}`:                       "could ever run",
-		`{"id":"/a","cmd":"x","instances":2,"constraints":[["hostname","UNIQUE"]]}`:                    "",
-		`{"id":"/a","cmd":"x","instances":3,"constraints":[["hostname","UNIQUE"]]}`:                    "there is room for 2",
-		`{"id":"/a","cmd":"x","instances":4,"constraints":[["hostname","MAX_PER","2"]]}`:               "",
-		`{"id":"/a","cmd":"x","instances":5,"constraints":[["hostname","MAX_PER","2"]]}`:               "there is room for 4",
-		`{"id":"/a","cmd":"x","constraints":[["hostname","LIKE","(?!a1).*"]]}`:                         "",
-		`{"id":"/a","cmd":"x","constraints":[["rack","GROUP_BY"]]}`:                                    "",
-		`{"id":"/a","cmd":"x","mem":9000}`:                                                             "9000 of mem",
-		`{"id":"/a","cmd":"x","portDefinitions":[{"port":80}]}`:                                        "",
-		`{"id":"/a","cmd":"x","requirePorts":true,"portDefinitions":[{"port":80}]}`:                    "offers the host port 80",
-		`{"id":"/shop/a","cmd":"x","role":"shop","requirePorts":true,"portDefinitions":[{"port":80}]}`: "",
-		`{"id":"/a","cmd":"x","instances":2,"requirePorts":true,"portDefinitions":[{"port":31080}]}`:   "",
-		`{"id":"/a","cmd":"x","instances":3,"requirePorts":true,"portDefinitions":[{"port":31080}]}`:   "each task needs the port 31080 of its agent, so there is room for 2",
+		`{"id":"/a","cmd":"xx","cpus":4}`:                                                               "",
+		`{"id":"/a","cmd":"xx","cpus":5}`:                                                               "a task needs 5 of cpus, and the largest suitable agent has 4",
+		`{"id":"/shop/a","cmd":"xx","cpus":8,"role":"shop"}`:                                            "",
+		`{"id":"/a","cmd":"xx","cpus":5,"instances":0}`:                                                 "",
+		`{"id":"/a","cmd":"xx","constraints":[["rack","LIKE","r[12]"]]}`:                                "",
+		`{"id":"/a","cmd":"xx","constraints":[["rack","LIKE","r"]]}`:                                    `fulfils the constraint ["rack","LIKE","r"]`,
+		`{"id":"/a","cmd":"xx","constraints":[["disk","CLUSTER","hdd"]]}`:                               "could ever run",
+		`{"id":"/a","cmd":"xx","constraints":[["disk","UNLIKE","ssd"]]}`:                                "",
+		`{"id":"/a","cmd":"xx","cpus":3,"constraints":[["disk","UNLIKE","ssd"]]}`:                       "could ever run",
+		`{"id":"/a","cmd":"xx","instances":2,"constraints":[["hostname","UNIQUE"]]}`:                    "",
+		`{"id":"/a","cmd":"xx","instances":3,"constraints":[["hostname","UNIQUE"]]}`:                    "there is room for 2",
+		`{"id":"/a","cmd":"xx","instances":4,"constraints":[["hostname","MAX_PER","2"]]}`:               "",
+		`{"id":"/a","cmd":"xx","instances":5,"constraints":[["hostname","MAX_PER","2"]]}`:               "there is room for 4",
+		`{"id":"/a","cmd":"xx","constraints":[["hostname","LIKE","(?!a1).*"]]}`:                         "",
+		`{"id":"/a","cmd":"xx","constraints":[["rack","GROUP_BY"]]}`:                                    "",
+		`{"id":"/a","cmd":"xx","mem":9000}`:                                                             "9000 of mem",
+		`{"id":"/a","cmd":"xx","portDefinitions":[{"port":80}]}`:                                        "",
+		`{"id":"/a","cmd":"xx","requirePorts":true,"portDefinitions":[{"port":80}]}`:                    "offers the host port 80",
+		`{"id":"/shop/a","cmd":"xx","role":"shop","requirePorts":true,"portDefinitions":[{"port":80}]}`: "",
+		`{"id":"/a","cmd":"xx","instances":2,"requirePorts":true,"portDefinitions":[{"port":31080}]}`:   "",
+		`{"id":"/a","cmd":"xx","instances":3,"requirePorts":true,"portDefinitions":[{"port":31080}]}`:   "each task needs the port 31080 of its agent, so there is room for 2",
 		`{"id":"/a","instances":2,"container":{"docker":{"image":"x"},"portMappings":[{"containerPort":80,"hostPort":21000}]},"networks":[{"mode":"container/bridge"}]}`: "there is room for 1",
 		`{"id":"/a","instances":6,"container":{"docker":{"image":"x"},"portMappings":[{"containerPort":80}]},"networks":[{"mode":"container/bridge"}]}`:                  "",
 	} {
@@ -101,7 +101,7 @@ func TestRoom(t *testing.T) {
 		{`"role":"shop",` + volume, ""},
 		{`"role":"shop","disk":1,` + volume, "a task needs 1001 of disk"},
 	} {
-		a, f := onAgents(t, `{"id":"/shop/a","cmd":"x",`+c.settings+"}", agents, mesos.DeclaredAgents{})
+		a, f := onAgents(t, `{"id":"/shop/a","cmd":"xx",`+c.settings+"}", agents, mesos.DeclaredAgents{})
 		if got := (app.Resource{App: a}).State(plan.Input{Facts: f}).Impossible; !says(got, c.want) {
 			t.Errorf("%s: %q", c.settings, got)
 		}
@@ -139,7 +139,7 @@ func TestDeclaredAgents(t *testing.T) {
 		{docker, mesos.DeclaredAgents{Count: 2}, "", ""}, // the third may have Docker
 		{image, mesos.DeclaredAgents{Count: 3, Docker: true}, "image_providers", ""},
 		{image, mesos.DeclaredAgents{Count: 3, Images: true}, "", ""},
-		{`{"id":"/a","cmd":"x","cpus":5}`, mesos.DeclaredAgents{Count: 4}, "", "don't list one declared agent"},
+		{`{"id":"/a","cmd":"xx","cpus":5}`, mesos.DeclaredAgents{Count: 4}, "", "don't list one declared agent"},
 	} {
 		a, f := onAgents(t, c.definition, agents, c.declared)
 		if s := (app.Resource{App: a}).State(plan.Input{Facts: f}); !says(s.Impossible, c.refused) || !says(s.Unchecked, c.unchecked) {
@@ -153,7 +153,7 @@ func TestPortHeld(t *testing.T) {
 	const held = `{"slaves":[{"hostname":"a1","used_resources":{"ports":"[31080-31080]"},
 		"unreserved_resources":{"cpus":4,"mem":8000,"ports":"[31000-32000]"}}]}`
 	on := func(id string, port int) string {
-		return fmt.Sprintf(`{"id":%q,"cmd":"x","requirePorts":true,"portDefinitions":[{"port":%d}]}`, id, port)
+		return fmt.Sprintf(`{"id":%q,"cmd":"xx","requirePorts":true,"portDefinitions":[{"port":%d}]}`, id, port)
 	}
 	old := plan.Claim{Data: map[string]string{nameKey: "/old", serversKey: "http://m1:8080"}}
 	for name, c := range map[string]struct {
@@ -184,7 +184,7 @@ func TestPortHeld(t *testing.T) {
 
 // Marathon refuses other resources and ports beside persistent volumes, and a first such volume.
 func TestResidentChanges(t *testing.T) {
-	const plain = `{"id":"/shop/a","role":"shop","cmd":"x","instances":1`
+	const plain = `{"id":"/shop/a","role":"shop","cmd":"xx","instances":1`
 	const resident = plain + "," + volume
 	for _, c := range []struct{ have, want, says string }{
 		{resident, resident + `,"cpus":0.2`, "can't change cpus of /shop/a"},
@@ -217,8 +217,8 @@ func TestSameMeaning(t *testing.T) {
 		{"1.5.1", `"cpus":1`, `"unreachableStrategy":{"inactiveAfterSeconds":0,"expungeAfterSeconds":0}`, ""},
 		{"1.10.26", `"healthChecks":[{"path":"/up"}]`, `"healthChecks":[{"path":"/"}]`, "healthChecks[0].path / /up"},
 	} {
-		r, ds := declare(t, c.version, fromJSON(`{"id":"/shop/a","cmd":"x",`+c.sent+"}"))
-		have, err := parse([]byte(`{"id":"/shop/a","cmd":"x",` + c.answered + "}"))
+		r, ds := declare(t, c.version, fromJSON(`{"id":"/shop/a","cmd":"xx",`+c.sent+"}"))
+		have, err := parse([]byte(`{"id":"/shop/a","cmd":"xx",` + c.answered + "}"))
 		if ds.HasErrors() || err != nil || (len(ds) > 0) != strings.Contains(c.sent, "residency") {
 			t.Fatal(ds, err)
 		}

@@ -32,7 +32,8 @@ var legacyFields = sync.OnceValue(func() *definition.Field {
 var legacyRules = rules{
 	rule(":networks", "can't be combined with ipAddress or docker.network, its form of before Marathon 1.5",
 		func(o, _ object) bool {
-			return size(o["networks"]) > 0 && (o["ipAddress"] != nil || member(o, "container", "docker")["network"] != nil)
+			docker := member(o, "container", "docker")
+			return size(o["networks"]) > 0 && (o["ipAddress"] != nil || docker["network"] != nil)
 		}),
 	rule("container.docker:network", "is for type DOCKER. Use networks",
 		func(d, def object) bool { return !inDocker(def) && d["network"] != nil }),

@@ -340,7 +340,7 @@ func TestNoRecordWithoutChange(t *testing.T) {
 
 // Scaling sends the limits that the app has: Marathon would drop them, and replace all tasks.
 func TestScalingKeepsLimits(t *testing.T) {
-	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"x","instances":2,"resourceLimits":{"cpus":"unlimited"}}`))
+	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx","instances":2,"resourceLimits":{"cpus":"unlimited"}}`))
 	a := appOf(r)
 	have := running(a.def)
 	have["instances"] = 1
@@ -399,7 +399,7 @@ func TestSuccessorMustBeHealthy(t *testing.T) {
 
 // A check that succeeded before a task started was one of its predecessor.
 func TestStaleHealth(t *testing.T) {
-	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"x","instances":1,"healthChecks":[{"protocol":"TCP"}]}`))
+	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx","instances":1,"healthChecks":[{"protocol":"TCP"}]}`))
 	a := appOf(r)
 	for checked, want := range map[int]string{10: "0 of 1 healthy, 1 not healthy yet (TCP)", 30: ""} {
 		have := running(a.def)

@@ -54,6 +54,7 @@ var sharedRules = rules{
 }
 
 var appRules = slices.Concat(rules{
+	rule(":cmd", "must have at least two characters", func(o, _ object) bool { return len(text(o["cmd"])) == 1 }),
 	rule(":args", "can't be combined with cmd",
 		func(o, _ object) bool { return o["cmd"] != nil && size(o["args"]) > 0 }),
 	rule("", "needs something to run. Set command or image", func(o, _ object) bool {
@@ -89,7 +90,8 @@ var appRules = slices.Concat(rules{
 		func(h, def object) bool { return h["ipProtocol"] == "IPv6" && !(inDocker(def) && byMesos(h)) }),
 	rule(":healthChecks", "can have only one check with a protocol MESOS_…",
 		func(o, _ object) bool { return len(mesosChecks(o)) > 1 }),
-	rule(":readinessChecks", "can have only one check", func(o, _ object) bool { return size(o["readinessChecks"]) > 1 }),
+	rule(":readinessChecks", "can have only one check",
+		func(o, _ object) bool { return size(o["readinessChecks"]) > 1 }),
 	rule("readinessChecks[]", "needs a timeoutSeconds below intervalSeconds",
 		func(r, _ object) bool { return number(r["timeoutSeconds"], 10) >= number(r["intervalSeconds"], 30) }),
 	rule("readinessChecks[]:httpStatusCodesForReady", "must not be empty", func(r, _ object) bool {
@@ -120,7 +122,7 @@ var volumeRules = slices.Concat(rules{
 	rule("container.volumes[]:mode", "must be RW for this kind of volume", func(v, def object) bool {
 		return v["mode"] == "RO" && (v["persistent"] != nil || v["external"] != nil && !inDocker(def))
 	}),
-	rule("container.volumes[]:containerPath", `must be one name without a slash for a persistent volume, such as "data"`,
+	rule("container.volumes[]:containerPath", `must be one name without a slash for a persistent volume`,
 		func(v, _ object) bool {
 			return v["persistent"] != nil && strings.Contains(text(v["containerPath"]), "/")
 		}),
@@ -139,7 +141,7 @@ var volumeRules = slices.Concat(rules{
 	rule("container.volumes[].external.options", `must have names such as "dvdi/driver"`,
 		func(o, _ object) bool { return !allKeys(o, option) }),
 	rule("container.volumes[].external.options", "have a value that the driver rexray refuses", oddRexray),
-	rule("container.volumes[].external", `can't have size or other options than "dvdi/driver" in a container of type DOCKER`,
+	rule("container.volumes[].external", `can't have size or options besides "dvdi/driver" with type DOCKER`,
 		func(e, def object) bool { return inDocker(def) && (e["size"] != nil || size(e["options"]) > 1) }),
 }, persistentRules("container.volumes[].persistent"))
 
@@ -225,7 +227,7 @@ func persistentRules(at string) rules {
 		}),
 		rule(at+":constraints", `need type = "path" or "mount"`,
 			func(p, _ object) bool { return size(p["constraints"]) > 0 && cmp.Or(p["type"], "root") == "root" }),
-		rule(at+":constraints", `must each be "path", LIKE or UNLIKE, and a regular expression`, func(p, _ object) bool {
+		rule(at+":constraints", `must each be "path", LIKE or UNLIKE, and a pattern`, func(p, _ object) bool {
 			list, _ := p["constraints"].([]any)
 			return slices.ContainsFunc(list, func(v any) bool {
 				c, _ := v.([]any)
