@@ -169,6 +169,22 @@ func TestAcceptanceDocker(t *testing.T) {
 		want(t, on(t, s, "h", "cat /etc/docker/daemon.json; docker info --format '{{.Labels}}'"), `"log-driver"`, "shelf=two")
 	})
 	must(t, d, 0, "apply", "-auto-approve")
+	t.Run("the engine moves to a docker block", func(t *testing.T) {
+		const processes = "systemctl show -p MainPID --value docker mesos-slave"
+		before := on(t, s, "h", processes)
+		text, err := os.ReadFile(filepath.Join(d.Path, "main.cf.hcl"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		settings := regexp.MustCompile(`(?s)package = "docker.io".*?\n      }\n`).FindString(string(text))
+		edit(t, d, "main.cf.hcl", settings, "engine = docker.main\n")
+		edit(t, d, "main.cf.hcl", `mesos "dev" {`, "docker \"main\" {\non = host.h\n"+settings+"}\n\nmesos \"dev\" {")
+		must(t, d, 0, "apply", "-auto-approve")
+		must(t, d, 0, "plan", "-detailed-exitcode")
+		if now := on(t, s, "h", processes); now != before {
+			t.Errorf("the engine and the agent were %q, and are %q", before, now)
+		}
+	})
 	t.Run("networks", func(t *testing.T) {
 		want(t, on(t, s, "h", "cat /etc/mesos-slave/network_cni_plugins_dir /etc/mesos-slave/network_cni_config_dir; ls /etc/mesos/cni"), "^/usr/lib/cni\n/etc/mesos/cni\n")
 		defer on(t, s, "h", "ip netns del box 2>/dev/null; ip link del mesos0 2>/dev/null; rm -rf /var/lib/cni")

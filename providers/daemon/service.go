@@ -54,6 +54,13 @@ type Returner interface {
 	Return(plan.Snapshot) (role Role, refused string)
 }
 
+// NotedService is the key under which a Returner notes that the daemon ran as another service. The
+// way back then starts that one.
+const NotedService = "service"
+
+// Revised is a role that earlier releases compared in another way; see plan.Revised.
+type Revised interface{ AsReleased() Role }
+
 // Claimer is a role that adds to the ledger what it takes to remove the daemon from its cluster.
 type Claimer interface {
 	Claim(plan.Claim) plan.Claim
@@ -159,6 +166,14 @@ func (s Service) Edit(edit func(*linux.Service)) plan.Spec {
 	return s
 }
 
+// AsReleased implements plan.Revised.
+func (s Service) AsReleased() plan.Spec {
+	if role, ok := s.Role.(Revised); ok {
+		s.Role = role.AsReleased()
+	}
+	return s
+}
+
 // Note implements plan.Reverter.
 func (s Service) Note(in plan.Input) map[string]string {
 	var noted map[string]string
@@ -171,12 +186,14 @@ func (s Service) Note(in plan.Input) map[string]string {
 // Return implements plan.Reverter. The way back is weighed and checked like any other change.
 func (s Service) Return(past plan.Snapshot) plan.Spec {
 	back := s.Service.Return(past)
-	service, ok := back.(linux.Service)
-	if !ok {
+	if name := past.Noted[NotedService]; name != "" {
+		s.Name = name
+	} else if service, ok := back.(linux.Service); ok {
+		s.Service = service
+	} else {
 		return back
 	}
 	var refused string
-	s.Service = service
 	s.Check, refused = s.Check.before(past)
 	if role, ok := s.Role.(Returner); ok && refused == "" {
 		s.Role, refused = role.Return(past)

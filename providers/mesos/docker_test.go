@@ -1,7 +1,12 @@
 package mesos
 
 import (
+	"fmt"
 	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Other distributions name the engine's package differently from Debian, and no single name fits
@@ -12,4 +17,55 @@ func TestEngineElsewhere(t *testing.T) {
 	s.inAgents = []string{nestedBlock("docker", "", args{})}
 	s.w.hosts["a1"].System.Packages = "yum"
 	s.refused("only on Debian and Ubuntu", `package = "docker-ce"`)
+}
+
+// A restart of the engine ends tasks, whether the agents declare it or refer to a docker block.
+func TestEngineRestartEndsTasks(t *testing.T) {
+	const blocks = `
+%s
+mesos "prod" {
+  version    = "1.11.0"
+  standalone = true
+  masters { hosts = host.m1 }
+  agents "default" {
+    hosts          = host.a1
+    containerizers = ["docker"]
+    docker {
+      %s
+    }
+  }
+}`
+	const own, live, shared = `docker "main" { on = host.a1 }`, `daemon = { live-restore = true }`, "engine = docker.main"
+	for _, c := range []struct{ engine, settings, addr, want string }{
+		{"", "", `mesos.prod.agent["a1"].docker`, "kills 2 tasks"},
+		{"", live, `mesos.prod.agent["a1"].docker`, "restart"},
+		{own, shared, "docker.main", "kills 2 tasks"},
+		{own, shared + "\n" + live, "", "Engine is declared twice"},
+		{`docker "main" { on = host.m1 }`, shared, "", "No engine on this host"},
+	} {
+		res, ds := evaluate(t, fmt.Sprintf(blocks, c.engine, c.settings))
+		if c.addr == "" || ds.HasErrors() {
+			if !ds.HasErrors() || ds[0].Summary != c.want {
+				t.Errorf("%+v: %v", c, ds)
+			}
+			continue
+		}
+		h := conformance.NewHost()
+		h.Services["docker"] = conformance.Service{Active: "active", Enabled: "enabled"}
+		h.Remote = func(_ *conformance.Host, q plan.Query) any {
+			if _, ok := q.(steps.HTTP); !ok {
+				return nil
+			}
+			return steps.HTTPFact{Status: 200, Body: []byte(`{"slave/registered":1,"slave/tasks_running":2}`)}
+		}
+		got := "no such resource"
+		for _, r := range res.Desired.Resources {
+			if string(r.Addr) == c.addr {
+				got = r.Spec.Diff(plan.Input{Facts: h.Answer(r.Spec.Queries()), Changed: r.Triggers[:1]}).Risk.String()
+			}
+		}
+		if got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
 }

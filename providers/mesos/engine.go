@@ -5,26 +5,21 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // engine adds the Docker engine that an agents block declares, or else makes the agent a client of
 // a docker block. It returns what the agent must wait for.
-func (r *hostResources) engine(ro role, e *docker.Engine, a agent.State) string {
-	host := r.node.Host.Name
-	e.Use(host, ro.group, dockerTasks{a.Metrics, a.MayKill})
-	if e.Ready != "" {
+func (c *deployment) engine(r *hostResources, e *docker.Engine, a agent.State) string {
+	prefix, group, _ := c.member(release.Agent, r.node)
+	if e.Use(r.node.Host.Name, group, dockerTasks{a.Metrics, a.MayKill}); e.Ready != "" {
 		return e.Ready
 	}
-	d := daemon.New(r.in, host, ro.sub+".docker_", ro.group, "")
-	d.Source = r.at
-	service := e.Describe(d)
-	r.out = append(r.out, d.Resources()...)
-	return service.Key()
+	return e.Describe(r.empty.Fork(prefix+"docker_", group, "")).Key()
 }
 
 // dockerTasks is the docker.Client of an agent: a restart of the engine ends the containers of tasks.

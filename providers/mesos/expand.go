@@ -130,7 +130,6 @@ func (c *deployment) onHosts() providers.Expansion {
 			onHost[n.Host.Name] = r
 			all = append(all, r)
 		}
-		r.at = d.At
 		return r
 	}
 	for _, n := range c.Masters.Nodes {
@@ -144,7 +143,7 @@ func (c *deployment) onHosts() providers.Expansion {
 	elects := c.zooKeeperHosts(all)
 	for _, r := range all {
 		r.otherRoleOff(elects)
-		x.Resources = append(x.Resources, r.out...)
+		x.Resources = append(x.Resources, r.shared.Resources()...)
 	}
 	x.Groups = c.planGroups()
 	return x

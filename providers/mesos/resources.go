@@ -10,133 +10,96 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers"
+	generic "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/master"
 	"github.com/clusterform/clusterform/providers/mesos/release"
+	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 )
 
-// hostResources are the resources of one host. What both roles need is made
-// once, under the role that came first.
+// hostResources are the resources of one host. What both roles need is made once, under the role
+// that came first.
 type hostResources struct {
-	in    *providers.Instance
-	node  cluster.Node
-	from  daemon.Origin
-	at    diag.Range // of the block that the current role comes from
-	group string
-	sub   string // master["m1"]
-	out   []*plan.Resource
-
-	pkg    string         // key of the package
-	image  *plan.Resource // of daemons in containers, nil for others
-	shared []string       // keys of the shared files
-	watch  []string       // their paths
-	dirs   map[string]string
-	roles  map[release.Component]string // their services
+	node cluster.Node
+	from daemon.Origin
+	// Daemons are forked from shared, which has the programs and the files of both roles. Docker is
+	// forked from empty.
+	shared, empty *generic.Daemon
+	programs      string                       // key of the resource that installs them
+	dirs          map[string]string            // keys, by path
+	roles         map[release.Component]string // their services
 }
 
-// add makes a resource under the role sub, in its group.
-func (r *hostResources) add(sub, name string, spec plan.Spec, group string, needs ...string) *plan.Resource {
-	// destroy restores the files that were there before clusterform.
-	switch s := spec.(type) {
-	case linux.File:
-		s.Keep = linux.OriginalPath(r.in.World.Name, s.Path)
-		spec = s
-	case daemon.FlagDir:
-		s.Original = linux.OriginalPath(r.in.World.Name, s.Dir)
-		spec = s
+// member returns the prefix of a role's addresses, its group, and the barrier of its gates.
+func (c *deployment) member(of release.Component, n cluster.Node) (prefix, group, ready string) {
+	if of == release.Master {
+		return fmt.Sprintf("master[%q].", n.Host.Name), c.mastersGroup(), c.mastersReady()
 	}
-	res := r.in.Resource(sub+"."+name, r.node.Host.Name, spec)
-	res.Group, res.Needs, res.Source = group, needs, r.at
-	r.out = append(r.out, res)
-	return res
+	return fmt.Sprintf("agent[%q].", n.Host.Name), c.agentsGroup(), c.agentsReady()
 }
 
-func (c *deployment) newHost(d *cluster.Daemons, n cluster.Node) *hostResources {
-	ro := c.newRole(d, n)
-	r := &hostResources{in: c.in, node: n, from: d.From, at: d.At, group: ro.group, sub: ro.sub, dirs: map[string]string{}, roles: map[release.Component]string{}}
-	c.install(r)
+func (c *deployment) newHost(first *cluster.Daemons, n cluster.Node) *hostResources {
+	prefix, group, _ := c.member(first.Of, n)
+	d := generic.New(c.in, n.Host.Name, prefix, group, "")
+	d.Source = first.At
+	r := &hostResources{node: n, from: first.From, shared: d, empty: d.Fork(prefix, group, ""),
+		dirs: map[string]string{}, roles: map[release.Component]string{}}
+	if r.from.OwnUnits() {
+		programs := d.Programs(r.from.Source, source.Program{Path: "sbin/mesos-master", Version: c.Version.Original()})
+		d.Needs = []string{d.RestartOn(programs).Key()}
+		d.Settings("start", linux.File{Path: daemon.StartPath, Content: r.from.StartScript(), Mode: 0o755, Parents: true})
+	} else {
+		d.Install(r.from.Source, r.from.Mesos(c.Version.Original()))
+	}
+	r.programs = d.Needs[0]
 	for _, f := range c.SharedFiles() {
-		res := r.add(r.sub, f.Name, f.File, r.group, r.pkg)
-		if f.Name == "zk" && c.Election.Ready != "" {
+		if res := d.Settings(f.Name, f.File); f.Name == "zk" && c.Election.Ready != "" {
 			// Masters and agents get the new ZooKeeper servers once these serve.
 			res.Needs = append(res.Needs, c.Election.Ready)
 		}
-		r.shared = append(r.shared, res.Key())
-		r.watch = append(r.watch, f.File.Path)
 	}
 	return r
 }
 
-// install brings the programs, from packages or from an archive.
-func (c *deployment) install(r *hostResources) {
-	if r.from.OwnUnits() {
-		r.pkg = bring(r, c.Version.Original())
-		return
-	}
-	pkg := r.from.Mesos(c.Version.Original())
-	var needs []string
-	if r.from.Source != nil {
-		res, key := r.from.Repository(r.node.Host.Name)
-		if res != nil {
-			r.out = append(r.out, res)
-		}
-		if key != "" {
-			needs = append(needs, key)
-		}
-	}
-	res := r.add(r.sub, "package", pkg, r.group)
-	res.Triggers, res.Preinstall = needs, true
-	r.pkg = res.Key()
-}
-
 // directory makes a directory once per host, and returns the key of its resource. The directory is
 // removed with its contents; Keeps is for data (see linux.Directory).
-func (r *hostResources) directory(d linux.Directory, name, sub, group string) string {
-	if key, made := r.dirs[d.Path]; made {
-		return key
+func (r *hostResources) directory(d *generic.Daemon, name string, dir linux.Directory) string {
+	if dir.RemoveAll = true; r.dirs[dir.Path] == "" {
+		r.dirs[dir.Path] = d.Add(name, dir, r.programs).Key()
 	}
-	d.RemoveAll = true
-	res := r.add(sub, name, d, group, r.pkg)
-	r.dirs[d.Path] = res.Key()
-	return res.Key()
+	return r.dirs[dir.Path]
 }
 
 // role describes one daemon on a host.
 type role struct {
 	*cluster.Daemons
-	node     cluster.Node
-	service  string
-	sub      string // its address below that of the block
-	group    string
-	ready    string // barrier that its gates are in
-	is       daemon.Role
-	gate     gate
-	before   []string // what must be done before the daemon starts
-	triggers []string // changes that restart it
+	d      *generic.Daemon
+	node   cluster.Node
+	ready  string // barrier that its gates are in
+	is     daemon.Role
+	gate   gate
+	before []string // what must be done before the daemon starts
 }
 
-func (c *deployment) newRole(d *cluster.Daemons, n cluster.Node) role {
-	if d.Of == release.Master {
-		return role{Daemons: d, node: n, service: d.Service, group: c.mastersGroup(), ready: c.mastersReady(), sub: fmt.Sprintf("master[%q]", n.Host.Name)}
-	}
-	return role{Daemons: d, node: n, service: d.Service, group: c.agentsGroup(), ready: c.agentsReady(), sub: fmt.Sprintf("agent[%q]", n.Host.Name)}
+func (c *deployment) newRole(r *hostResources, of *cluster.Daemons, n cluster.Node) role {
+	prefix, group, ready := c.member(of.Of, n)
+	r.shared.Source, r.empty.Source, r.roles[of.Of] = of.At, of.At, of.Service
+	return role{Daemons: of, d: r.shared.Fork(prefix, group, of.Service), node: n, ready: ready}
 }
 
 func (c *deployment) master(r *hostResources, n cluster.Node) {
 	d := &c.Masters.Daemons
 	state := master.State{WorkDir: d.WorkDir, Quorum: c.Masters.Quorum, Metrics: c.Metrics(n), Rebuild: c.registryOn(n)}
-	ro := c.newRole(d, n)
+	ro := c.newRole(r, d, n)
 	ro.is, ro.gate = state, c.masterGate(n)
 	if c.Election.Ready != "" {
 		ro.before = append(ro.before, c.Election.Ready)
 	}
-	r.libraries(&ro)
+	ro.libraries()
 	svc, _ := c.run(r, ro)
 	svc.In = append(svc.In, c.mastersRestarted())
 	workDir := daemon.FlagFile(d.From.Layout().MasterDir + "/work_dir")
@@ -144,8 +107,8 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 		return cmp.Or(state.LosesLog(facts[n.Host.Name], d.Service, workDir, c.othersServe(n, facts)), c.tooOld(facts))
 	}
 	if state.Rebuild != nil {
-		res := r.add(ro.sub, "registry", *state.Rebuild, "", ro.ready)
-		res.Gate, res.Triggers = true, []string{svc.Key()}
+		res := ro.d.Add("registry", *state.Rebuild, ro.ready)
+		res.Group, res.Gate, res.Triggers = "", true, []string{svc.Key()}
 	}
 }
 
@@ -158,22 +121,22 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 	if window == nil || window.Drain != "always" {
 		state.Frameworks = agent.FrameworksOf(state.Metrics)
 	}
-	ro := c.newRole(&g.Daemons, n)
+	ro := c.newRole(r, &g.Daemons, n)
 	ro.is, ro.gate, ro.before = state, c.agentGate(n, g, window), []string{c.mastersReady()}
 	switch {
 	case g.NeedsEngine:
-		r.add(ro.sub, "docker_there", dockerThere{}, ro.group)
+		ro.d.Add("docker_there", dockerThere{})
 	case g.Engine != nil:
-		ro.before = append(ro.before, r.engine(ro, g.Engine, state))
+		ro.before = append(ro.before, c.engine(r, g.Engine, state))
 	}
 	if g.Networks != nil {
-		r.networks(&ro, g.Networks)
+		ro.networks(g.Networks)
 	}
-	r.libraries(&ro)
-	svc, last := c.run(r, ro)
+	ro.libraries()
+	_, last := c.run(r, ro)
 	returns := func(name string, spec plan.Spec) {
-		last = r.add(ro.sub, name, spec, ro.group, last.Key())
-		last.Gate, last.Return, last.Triggers, last.In = true, true, []string{svc.Key()}, []string{ro.ready}
+		last = ro.d.Gate(name, spec, ro.ready, last.Key())
+		last.Return = true
 	}
 	if window != nil {
 		returns("back", agent.Back{Window: *window, Latest: state.Latest(), Metrics: state.Metrics, Masters: state.Masters})
@@ -184,18 +147,19 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 }
 
 // libraries refuses hosts without the libraries of modules.
-func (r *hostResources) libraries(ro *role) {
-	for _, l := range ro.Daemons.Libraries {
-		res := r.add(ro.sub, "library."+path.Base(l), present{Path: l, Why: "The daemon needs this library for a module of this block and would fail to start. Module libraries work only with the Mesos version they were built with."}, ro.group, r.pkg)
-		ro.before = append(ro.before, res.Key())
+func (ro *role) libraries() {
+	const why = "The daemon needs this library for a module of this block and would fail to start. " +
+		"Module libraries work only with the Mesos version they were built with."
+	for _, l := range ro.Libraries {
+		ro.before = append(ro.before, ro.d.Add("library."+path.Base(l), present{Path: l, Why: why}, ro.d.Needs...).Key())
 	}
 }
 
 // networks makes the directory of networks, and brings the plugins that they use.
-func (r *hostResources) networks(ro *role, n *cluster.Networks) {
+func (ro *role) networks(n *cluster.Networks) {
 	// A stray file there would add a network or make the agent exit.
-	d := r.add(ro.sub, "cni_networks", linux.Directory{Path: n.Dir, Exclusive: true, Entries: n.Entries, RemoveUnknown: true, RemoveAll: true}, ro.group, r.pkg)
-	ro.triggers = append(ro.triggers, d.Key())
+	ro.d.Settings("cni_networks",
+		linux.Directory{Path: n.Dir, Exclusive: true, Entries: n.Entries, RemoveUnknown: true, RemoveAll: true})
 	var spec plan.Spec
 	switch {
 	case n.Package != nil:
@@ -205,12 +169,13 @@ func (r *hostResources) networks(ro *role, n *cluster.Networks) {
 	}
 	var needs []string
 	if spec != nil {
-		res := r.add(ro.sub, "cni_plugins", spec, ro.group)
-		res.Preinstall = true
-		needs = []string{res.Key()}
+		res := ro.d.Add("cni_plugins", spec)
+		res.Preinstall, needs = true, []string{res.Key()}
 	}
 	for _, name := range n.Programs {
-		res := r.add(ro.sub, "cni_plugin."+name, present{Path: path.Join(n.Plugins, name), Why: fmt.Sprintf("A network in this block uses the plugin %q, and containers that join it would fail. Correct type, or declare in cni_plugins where that program comes from.", name)}, ro.group, needs...)
+		why := fmt.Sprintf("A network in this block uses the plugin %q, and containers that join it would fail. "+
+			"Correct type, or declare in cni_plugins where that program comes from.", name)
+		res := ro.d.Add("cni_plugin."+name, present{Path: path.Join(n.Plugins, name), Why: why}, needs...)
 		ro.before = append(ro.before, res.Key())
 	}
 }
@@ -220,50 +185,53 @@ func (r *hostResources) networks(ro *role, n *cluster.Networks) {
 // time in which an agent is away.
 const settle = time.Second
 
-// run makes the resources of one daemon: its service, and the gate behind it.
+// run completes the description of one daemon, and returns its service and the gate behind it.
 func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
-	r.roles[ro.Of] = ro.service
-	d := daemon.Daemon{Role: ro.is, Foreign: ro.Foreign}
-	d.Want, d.Secret = c.CommandLine(ro.Daemons, ro.node)
-	work := r.directory(linux.Directory{Path: ro.WorkDir, Keeps: true}, "work_dir", ro.sub, ro.group)
-	logs := r.directory(c.logDir(ro.node), "log_dir", ro.sub, ro.group)
+	d := ro.d
+	work := r.directory(d, "work_dir", linux.Directory{Path: ro.WorkDir, Keeps: true})
+	logs := r.directory(d, "log_dir", c.logDir(ro.node))
 	flags := c.FlagDir(ro.Daemons, ro.node)
-	flagDir := r.add(ro.sub, "flags", flags, ro.group, r.pkg)
-	flagDir.Triggers = []string{r.pkg}
-	triggers := slices.Concat([]string{r.pkg}, r.shared, ro.triggers)
-	watch := slices.Clone(r.watch)
+	flags.Original = linux.OriginalPath(c.in.World.Name, flags.Dir)
+	flagDir := d.Add("flags", flags, r.programs)
+	flagDir.Triggers = []string{r.programs}
 	for _, f := range append([]daemon.NamedFile{c.RoleDefaults(ro.Daemons, ro.node)}, ro.Files...) {
-		res := r.add(ro.sub, f.Name, f.File, ro.group, r.pkg)
-		triggers = append(triggers, res.Key())
-		watch = append(watch, f.File.Path)
-	}
-	d.Service = linux.Service{
-		Name: ro.service, Enabled: linux.On(), Running: linux.On(), Watch: watch, Settle: settle,
+		d.Settings(f.Name, f.File)
 	}
 	if r.from.OwnUnits() || ro.Foreign {
-		triggers = append(triggers, start(r, ro)...)
-		d.Service.UnitFiles = true
+		c.unit(ro)
 	}
-	if !r.from.OwnUnits() {
-		d.Service.WatchPackages = []string{r.from.Mesos(r.from.Declared).Name}
-	}
-	d.Flags = flagDir.Key()
-	d.Dirs = []string{flags.Dir}
+	d.RestartOn(flagDir)
+	d.Service.Settle = settle
+
+	process := daemon.Daemon{Service: d.Service.Service, Role: ro.is, Foreign: ro.Foreign, Flags: flagDir.Key(),
+		Dirs: []string{flags.Dir}, Plain: c.Plain(ro.Daemons), Host: c.Preflight(ro.Daemons, ro.node),
+		Cluster: c.about, Jump: c.jumpOf(ro.node, r.from)}
+	process.Want, process.Secret = c.CommandLine(ro.Daemons, ro.node)
 	for _, sub := range slices.Sorted(maps.Keys(flags.Sub)) {
-		d.Dirs = append(d.Dirs, flags.Dir+"/"+sub)
+		process.Dirs = append(process.Dirs, flags.Dir+"/"+sub)
 	}
-	d.Plain = c.Plain(ro.Daemons)
-	d.Host, d.Cluster, d.Jump = c.Preflight(ro.Daemons, ro.node), c.about, c.jumpOf(ro.node, r.from)
-	if d.Host.Plain != nil {
-		d.Host.Plain.Programs = r.pkg
+	if process.Host.Plain != nil {
+		process.Host.Plain.Programs = r.programs
 	}
-	d.Jump.Of, d.Jump.Want = ro.Of, d.Want
-	svc = r.add(ro.sub, "service", d, ro.group, append([]string{work, logs}, ro.before...)...)
-	svc.Triggers = append(triggers, flagDir.Key())
-	ro.gate.watch = c.watched(ro, d.Host)
-	gate = r.add(ro.sub, "gate", ro.gate, ro.group)
-	gate.Gate, gate.Triggers, gate.In = true, []string{svc.Key()}, []string{ro.ready}
-	return svc, gate
+	process.Jump.Of, process.Jump.Want = ro.Of, process.Want
+	d.Service.Role, ro.gate.watch = process, c.watched(ro, process.Host)
+	return d.Run("service", append([]string{work, logs}, ro.before...)...), d.Gate("gate", ro.gate, ro.ready)
+}
+
+// unit adds the unit of a daemon that no package starts.
+func (c *deployment) unit(ro role) {
+	u := daemon.Unit{Service: ro.Service, Title: "Mesos master", Verb: "master", Config: c.in.World.Name}
+	if ro.Of == release.Agent {
+		u.Title, u.Verb = "Mesos agent", ro.From.Layout().AgentVerb
+	}
+	if ro.From.OwnUnits() {
+		u.Docker = ro.From.Kind == source.Container
+	} else {
+		u.Packaged, u.Own = true, ro.Service == ro.Packaged()
+	}
+	if ro.d.Unit(u); ro.Foreign {
+		ro.d.RestartOn(ro.d.Add("drop_in", u.DropIn(ro.Of), ro.d.Needs...))
+	}
 }
 
 // logDir is closed to other users where an agent has credentials for registries: it logs its flags
@@ -282,22 +250,17 @@ func (c *deployment) logDir(n cluster.Node) linux.Directory {
 // and ZooKeeper, except on the hosts in elects.
 func (r *hostResources) otherRoleOff(elects map[string]bool) {
 	if r.from.OwnUnits() {
-		r.afterEngine()
 		return // it brings no services
 	}
 	off := map[release.Component]string{release.Master: daemon.MasterService, release.Agent: r.from.Layout().AgentService}
 	for _, comp := range []release.Component{release.Master, release.Agent} {
-		if r.roles[comp] == off[comp] {
-			continue
+		if r.roles[comp] != off[comp] {
+			r.shared.Disable("no_"+string(comp), off[comp], r.programs)
 		}
-		res := r.add(r.sub, "no_"+string(comp), linux.Service{Name: off[comp], Enabled: linux.Off(), Running: linux.Off()}, r.group, r.pkg)
-		res.Triggers = []string{r.pkg}
 	}
-	if elects[r.node.Host.Name] {
-		return
+	if !elects[r.node.Host.Name] {
+		r.shared.Add("no_zookeeper", idleZooKeeper{}, r.programs).Triggers = []string{r.programs}
 	}
-	res := r.add(r.sub, "no_zookeeper", idleZooKeeper{}, r.group, r.pkg)
-	res.Triggers = []string{r.pkg}
 }
 
 // idleZooKeeper stops a ZooKeeper that was installed along with a package and serves nothing: its

@@ -18,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/source"
@@ -110,7 +111,7 @@ func (w *world) desired(change func(agents args)) (*plan.Desired, diag.List) {
 
 // evaluate is what blocks declare for the hosts of a world.
 func evaluate(t *testing.T, blocks ...string) (*eval.Result, diag.List) {
-	ps := []providers.Provider{linux.Provider(), source.Provider(), zookeeper.Provider(), Provider()}
+	ps := []providers.Provider{linux.Provider(), source.Provider(), zookeeper.Provider(), docker.Provider(), Provider()}
 	return conformance.Evaluate(t, t.TempDir(), ps, map[string]string{"m1": "10.0.0.11", "a1": "10.0.0.21"}, blocks...)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/providers/conformance"
 )
 
 // Ledgers and saved plans that the releases wrote on hosts of a cluster are read
@@ -59,5 +60,38 @@ func readsWhole(t *testing.T, release string, members, ofAgent, ofMaster int) {
 	}
 	if prints := s.Fingerprints(); len(s.Items) != strings.Count(string(text), `"address"`) || len(prints.Items) == 0 || prints.Config == "" {
 		t.Errorf("%d items, %+v", len(s.Items), prints)
+	}
+}
+
+// Services have the digests that a release stored. Otherwise drift would take one that stopped for
+// a change of the configuration, and not report it.
+func TestDigestsOfReleasedServices(t *testing.T) {
+	text, err := os.ReadFile("testdata/released/e5a773d5/ledger-master.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := ledger.Parse(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	res, ds := conformance.Evaluate(t, t.TempDir(), All(), map[string]string{"m1": "10.0.0.11"}, `
+zookeeper "main" { hosts = host.m1 }
+marathon "main" {
+  hosts     = host.m1
+  version   = "1.10.26"
+  master    = "10.0.0.11:5050"
+  zookeeper = zookeeper.main
+}`)
+	if ds.HasErrors() {
+		t.Fatal(ds)
+	}
+	same := 0
+	for _, r := range res.Desired.Resources {
+		if r.Spec.Claim().Kind == "service" && l.Digest(r.Spec) == l.Owned[string(r.Addr)].Digest {
+			same++
+		}
+	}
+	if same != 2 {
+		t.Errorf("%d of 2 services have the stored digest", same)
 	}
 }

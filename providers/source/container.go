@@ -53,7 +53,7 @@ func pull(image string) linux.Command {
 	return linux.Command{
 		Label: "pull " + image, ID: "pull " + image,
 		Script: `if ! command -v docker >/dev/null 2>&1; then
-  echo "Docker is not installed on this host: declare a package block for it, such as docker.io, and name it in depends_on" >&2
+  echo "Docker is not installed on this host: declare a docker block for it" >&2
   exit 1
 fi
 exec docker pull ` + steps.Quote(image),

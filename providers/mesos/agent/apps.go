@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	generic "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
@@ -20,13 +21,14 @@ func ChangeOf(m plan.Member, lanes map[string]plan.Facts) (x workload.Change, ch
 			if !changing && m.Leaving {
 				x.ID, x.Drains, changing = idOf(s.Latest, m.Facts), s.Window != nil, true
 			}
-		case daemon.Daemon:
-			if a, ok := s.Role.(State); ok {
-				proc, _ := s.Process().In(m.Facts)
+		case generic.Service:
+			d, _ := s.Role.(daemon.Daemon)
+			if a, ok := d.Role.(State); ok {
+				proc, _ := d.Process().In(m.Facts)
 				running, _ := settings.Running(proc)
-				x.ID, x.Flags, changing = a.Masters.idOf(a.Latest(), a.Metrics, m.Facts, lanes), s.Want, true
+				x.ID, x.Flags, changing = a.Masters.idOf(a.Latest(), a.Metrics, m.Facts, lanes), d.Want, true
 				x.Drains = a.Window != nil && a.Incompatible != "replace"
-				x.ClosesAPI = ClosesAPI(s.Want) && !ClosesAPI(running)
+				x.ClosesAPI = ClosesAPI(d.Want) && !ClosesAPI(running)
 			}
 		}
 	}

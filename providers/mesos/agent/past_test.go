@@ -7,6 +7,7 @@ import (
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
+	generic "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
@@ -20,7 +21,7 @@ func TestDaemonGoesBack(t *testing.T) {
 		Want: map[string]string{"port": "5051", "work_dir": "/w", "attributes": "rack:r2", "new": "1"}}
 	proc := steps.ProcessFact{PID: 7, Args: []string{"/usr/sbin/mesos-slave", "--port=5051", "--work_dir=/w", "--attributes=rack:r1",
 		"--reconfiguration_policy=additive", "--executor_environment_variables={\"TOKEN\":\"sesame\"}", "--unheard_of=sesame"}}
-	facts := plan.Facts{d.Process().Key(): proc}
+	facts := plan.Facts{d.Process().Key(): proc, steps.Service{Name: "mesos-slave"}.Key(): steps.ServiceFact{Loaded: true}}
 	noted := d.Note(plan.Input{Facts: facts})
 	if noted[daemon.NotedFlag+"attributes"] != "rack:r1" || noted[daemon.NotedTLS] != "false" {
 		t.Errorf("noted: %v", noted)
@@ -33,7 +34,9 @@ func TestDaemonGoesBack(t *testing.T) {
 	if !strings.Contains(noted[daemon.NotedSecrets], "unheard_of") {
 		t.Errorf("the name of a flag is lost: %v", noted)
 	}
-	back, ok := d.Return(plan.Snapshot{Noted: noted}).(daemon.Daemon)
+	service := generic.Service{Service: d.Service, Role: d}
+	returned := service.Return(plan.Snapshot{Noted: noted})
+	back, ok := generic.RoleOf[daemon.Daemon](returned)
 	if !ok || back.Role.(State).Policy != "additive" || back.Want["attributes"] != "rack:r1" || back.Want["new"] != "" {
 		t.Fatalf("it goes back to %+v", back)
 	}
@@ -46,13 +49,14 @@ func TestDaemonGoesBack(t *testing.T) {
 	}
 	for name, flag := range map[string]string{"port": "6051", "work_dir": "/elsewhere"} {
 		moved := map[string]string{daemon.NotedTLS: "false", daemon.NotedFlag + name: flag}
-		c := d.Return(plan.Snapshot{Noted: moved}).Diff(plan.Input{Facts: facts})
+		c := service.Return(plan.Snapshot{Noted: moved}).Diff(plan.Input{Facts: facts})
 		if !c.Unsafe || !strings.Contains(c.Problem, name+" = "+flag) {
 			t.Errorf("%s: %q", name, c.Problem)
 		}
 	}
 	proc.Env = []string{"LIBPROCESS_SSL_ENABLED"}
-	c := back.Diff(plan.Input{Facts: plan.Facts{d.Process().Key(): proc}})
+	facts[d.Process().Key()] = proc
+	c := returned.Diff(plan.Input{Facts: facts})
 	if !c.Unsafe || !strings.Contains(c.Problem, "switched TLS") {
 		t.Errorf("TLS: %q", c.Problem)
 	}

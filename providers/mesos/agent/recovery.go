@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	generic "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
@@ -327,7 +328,7 @@ func (a State) anew(s daemon.Daemon, c *plan.Change, id string, tasks int, reaso
 		steps.ServiceDo{Name: unit, Verb: steps.Stop},
 		steps.Remove{Path: a.Latest().Path},
 	)
-	if !daemon.Starts(c.Ops) {
+	if !generic.Starts(c.Ops) {
 		c.Ops = append(c.Ops, steps.ServiceDo{Name: unit, Verb: steps.Start, Settle: s.Service.Settle})
 	}
 	c.Ops = append(out, c.Ops...)

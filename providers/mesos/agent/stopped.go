@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	generic "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -19,7 +20,7 @@ func (a State) resume(s daemon.Daemon, c *plan.Change, in plan.Input) {
 	if in.Owned != nil {
 		left = a.leaves(in.Owned.Data) // the claim has the old work_dir under the name of the flag
 	}
-	if !daemon.Starts(c.Ops) || latest.Kind == steps.Absent && left == "" {
+	if !generic.Starts(c.Ops) || latest.Kind == steps.Absent && left == "" {
 		return
 	}
 	id, ops := path.Base(latest.Target), []plan.Operation{steps.Remove{Path: a.Latest().Path}}

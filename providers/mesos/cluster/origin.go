@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	generic "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/release"
@@ -17,14 +18,11 @@ import (
 
 // origin takes the source that at names; def where there is none.
 func (c *Cluster) origin(in *providers.Instance, b *Block, at providers.Attr[providers.Ref], def daemon.Origin) (daemon.Origin, diag.List) {
-	if !at.Set {
-		return def, nil
+	s, ds := generic.Source(in, at)
+	if s == nil {
+		return def, ds
 	}
 	id := at.V.ID
-	s, ok := in.World.Handles[id].(*source.Source)
-	if !ok {
-		return def, diag.Errorf(at.At, "Not a package source", "source must refer to a package_source block; %s isn't one.", id)
-	}
 	if s.FilePackage != "" && !slices.Contains(source.MesosPackages, s.FilePackage) {
 		return def, diag.Errorf(at.At, "Not a package of Mesos", "The package of %s is %s.", id, s.FilePackage)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	generic "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
 	"github.com/clusterform/clusterform/providers/mesos/message"
@@ -15,11 +16,10 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Daemon is the service of a master or an agent. Unlike linux.Service it knows the flags of the
-// running process: a changed flag directory costs a restart only when the process would start with
-// other flags, and a process that runs with other flags than declared is restarted whatever the
-// times of the files say. For an agent it decides whether a change keeps the tasks.
+// Daemon is the role of a master's or an agent's service. It compares the flags of the running
+// process with the declared ones, and refuses changes that the host or the cluster wouldn't accept.
 type Daemon struct {
+	// Service is a copy of the declaration, which the digest in ledgers covers.
 	Service linux.Service
 	// Foreign says that another tool made the service: the daemon needn't be its main process.
 	Foreign bool `json:",omitempty"`
@@ -78,9 +78,10 @@ type Running struct {
 func (s Daemon) Process() steps.Process { return Listener{s.Service.Name}.Process() }
 
 func (s Daemon) Queries() []plan.Query {
-	service := s.Service
-	service.Watch = append(slices.Clone(service.Watch), s.Dirs...)
-	qs := append(service.Queries(), s.serviceQueries()...)
+	qs := s.serviceQueries()
+	for _, dir := range s.Dirs {
+		qs = append(qs, steps.File{Path: dir})
+	}
 	if s.Host != nil {
 		qs = append(qs, s.Host.Queries()...)
 	}
@@ -90,52 +91,41 @@ func (s Daemon) Queries() []plan.Query {
 	return append(qs, s.Role.Queries()...)
 }
 
-func (s Daemon) Claim() plan.Claim {
-	return s.Role.Claim(s.serviceClaim())
+func (s Daemon) Claim(c plan.Claim) plan.Claim { return s.Role.Claim(s.serviceClaim(c)) }
+
+// Compare implements generic.Comparer. Without recorded flags, only the times of the files tell
+// whether a daemon must restart on its way back.
+func (s Daemon) Compare(f plan.Facts) generic.Comparison {
+	now, _ := s.running(f)
+	c := generic.Comparison{Known: now.Read && !s.Unnoted, Trigger: s.Flags, Paths: s.Dirs}
+	if c.Known {
+		c.Differs = s.Differences(now.Flags)
+	}
+	return c
 }
 
-func (s Daemon) Diff(in plan.Input) plan.Change {
-	now, ok := s.running(in.Facts)
-	if !ok {
-		return plan.Change{Action: plan.Unknown}
+func (s Daemon) Weigh(c *plan.Change, in plan.Input) {
+	now, _ := s.running(in.Facts)
+	if p := s.switched(now.ProcessFact); p != "" {
+		*c = plan.Change{Action: plan.None, Problem: p, Unsafe: true}
+		return
 	}
-	proc := now.ProcessFact
-	if p := s.switched(proc); p != "" {
-		return plan.Change{Action: plan.None, Problem: p, Unsafe: true}
-	}
-	service := s.Service
-	var differs []plan.Delta
 	if now.Read && s.Unnoted {
-		s.Want = now.Flags // only the times of the files tell whether it must restart
+		s.Want = now.Flags
 	}
-	if now.Read {
-		differs = s.Differences(now.Flags)
-	}
-	if now.Read && len(differs) == 0 && !s.Unnoted {
-		// The process already has the declared flags, whatever happened to the directory.
-		in.Changed = slices.DeleteFunc(slices.Clone(in.Changed), func(k string) bool { return k == s.Flags })
-	} else {
-		service.Watch = append(slices.Clone(service.Watch), s.Dirs...)
-	}
-	c := service.Diff(in)
-	if c.Action == plan.Unknown || c.Problem != "" {
-		return c
-	}
-	if len(differs) > 0 {
-		s.restartPending(&c, differs, in)
-	}
-	s.takeOver(&c, now, in.Facts)
+	s.takeOver(c, now, in.Facts)
 	if !now.Read && c.IsChange() {
 		if why := s.Role.Barred(s, in); why != "" {
-			return plan.Change{Action: plan.None, Notes: []string{why}}
+			*c = plan.Change{Action: plan.None, Notes: []string{why}}
+			return
 		}
 	}
 	if s.Host != nil {
 		unit, _ := steps.Service{Name: s.Service.Name}.In(in.Facts)
-		problem, notes := s.Host.Look(in.Facts, unit.Running() || proc.PID != 0, now.Read && len(differs) == 0)
-		if problem = cmp.Or(problem, s.Host.Plain.problem(in), s.Host.Trust.problem(in.Facts)); problem != "" {
-			c.Problem = problem
-			return c
+		asDeclared := now.Read && len(s.Differences(now.Flags)) == 0
+		problem, notes := s.Host.Look(in.Facts, unit.Running() || now.PID != 0, asDeclared)
+		if c.Problem = cmp.Or(problem, s.Host.Plain.problem(in), s.Host.Trust.problem(in.Facts)); c.Problem != "" {
+			return
 		}
 		c.Notes = append(c.Notes, notes...)
 	}
@@ -143,30 +133,15 @@ func (s Daemon) Diff(in plan.Input) plan.Change {
 		problem, notes := s.Jump.Look(in.Facts)
 		if problem != "" {
 			c.Problem, c.Unsafe = problem, true
-			return c
+			return
 		}
 		c.Notes = append(c.Notes, notes...)
 	}
-	if p := cmp.Or(s.refusal(proc), s.Role.Refusal(s, now, in.Facts)); p != "" && !s.Alone {
+	if p := cmp.Or(s.refusal(now.ProcessFact), s.Role.Refusal(s, now, in.Facts)); p != "" && !s.Alone {
 		c.Problem, c.Unsafe = p, true
-		return c
-	}
-	s.Role.Weigh(s, &c, now, in)
-	return c
-}
-
-// restartPending makes sure of a restart, and shows what the running process
-// was started with.
-func (s Daemon) restartPending(c *plan.Change, differs []plan.Delta, in plan.Input) {
-	if Starts(c.Ops) {
 		return
 	}
-	c.Action, c.Risk = plan.Update, plan.Risk{Level: plan.Restart}
-	c.Deltas = append(c.Deltas, differs...)
-	c.Why = append(c.Why, "the running process was started with other flags")
-	forced := s.Service
-	forced.Watch, forced.WatchPackages = nil, nil
-	c.Ops = append(c.Ops, forced.Diff(plan.Input{Facts: in.Facts, Owned: in.Owned, Changed: []string{s.Flags}}).Ops...)
+	s.Role.Weigh(s, c, now, in)
 }
 
 // Differences compares a running process with the declaration, flag by flag.
@@ -224,19 +199,6 @@ func (s Daemon) SwitchesOn(now Running, names ...string) string {
 	return names[i]
 }
 
-// Starts says whether operations start a daemon.
-func Starts(ops []plan.Operation) bool {
-	return slices.ContainsFunc(ops, func(o plan.Operation) bool {
-		do, ok := o.(steps.ServiceDo)
-		return ok && (do.Verb == steps.RestartIt || do.Verb == steps.Start)
-	})
-}
-
-func (s Daemon) Edit(edit func(*linux.Service)) plan.Spec {
-	edit(&s.Service)
-	return s
-}
-
 // Leaves implements linux.Leaving: the daemon compares its flags itself.
 func (s FlagDir) Leaves() []string { return nil }
 
@@ -244,8 +206,10 @@ func (s FlagDir) Leaves() []string { return nil }
 func (s Unit) Leaves() []string { return nil }
 
 var (
-	_ plan.Reverter = Daemon{}
-	_ linux.Starter = Daemon{}
-	_ linux.Leaving = FlagDir{}
-	_ linux.Leaving = Unit{}
+	_ generic.Comparer = Daemon{}
+	_ generic.Returner = Daemon{}
+	_ generic.Claimer  = Daemon{}
+	_ generic.Revised  = Daemon{}
+	_ linux.Leaving    = FlagDir{}
+	_ linux.Leaving    = Unit{}
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/linux"
+	generic "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -21,7 +21,6 @@ const (
 	NotedSecrets = "secret_flags"
 	notedVersion = "version"
 	NotedTLS     = "tls"
-	notedService = "service" // if it had the other name
 )
 
 func (s Daemon) component() release.Component {
@@ -31,7 +30,7 @@ func (s Daemon) component() release.Component {
 	return release.Agent
 }
 
-// Note implements plan.Reverter. For flags that may be secret it records only the names.
+// Note implements generic.Returner. For flags that may be secret it records only the names.
 func (s Daemon) Note(in plan.Input) map[string]string {
 	now, _ := s.running(in.Facts)
 	if !now.Read {
@@ -39,7 +38,7 @@ func (s Daemon) Note(in plan.Input) map[string]string {
 	}
 	running, out := now.Flags, map[string]string{NotedTLS: "false"}
 	if other := s.otherService(in.Facts); other != "" {
-		out[notedService] = other
+		out[generic.NotedService] = other
 	}
 	if SpeaksTLS(now.Env) {
 		out[NotedTLS] = "true"
@@ -69,16 +68,9 @@ func SpeaksTLS(env []string) bool {
 	return slices.ContainsFunc(env, func(n string) bool { return strings.HasSuffix(n, "SSL_ENABLED") })
 }
 
-// Return implements plan.Reverter: the daemon with the flags that it had.
-func (s Daemon) Return(past plan.Snapshot) plan.Spec {
-	own, ok := s.Service.Return(past).(linux.Service)
-	if name := past.Noted[notedService]; name != "" {
-		own = s.Service
-		own.Name = name
-	} else if !ok {
-		return s.Service.Return(past)
-	}
-	s.Service, s.Host, s.Plain = own, nil, false
+// Return implements generic.Returner: the daemon with the flags that it had.
+func (s Daemon) Return(past plan.Snapshot) (generic.Role, string) {
+	s.Service.Name, s.Host, s.Plain = cmp.Or(past.Noted[generic.NotedService], s.Service.Name), nil, false
 	s.Unnoted, s.Alone = past.Noted == nil, past.Alone
 	was := map[string]string{}
 	for name, v := range past.Noted {
@@ -88,10 +80,10 @@ func (s Daemon) Return(past plan.Snapshot) plan.Spec {
 	}
 	role, why := s.Role.Return(past, was, s.Want)
 	if why = cmp.Or(s.elsewhere(was), why); why != "" && !past.Alone {
-		return linux.Refused(why)
+		return s, why
 	}
 	if s.Role = role; s.Unnoted {
-		return s
+		return s, ""
 	}
 	if tls := past.Noted[NotedTLS] == "true"; !past.Alone {
 		s.WasTLS = &tls
@@ -111,7 +103,7 @@ func (s Daemon) Return(past plan.Snapshot) plan.Spec {
 		}
 		s.Jump = &j
 	}
-	return s
+	return s, ""
 }
 
 // elsewhere says why a rollback doesn't move a daemon back to its previous port, address or

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	generic "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
@@ -32,8 +33,7 @@ func (s Daemon) serviceQueries() []plan.Query {
 
 // serviceClaim is the same for both names of the packages' service, so that an agent that changes
 // packages stays a member.
-func (s Daemon) serviceClaim() plan.Claim {
-	c := s.Service.Claim()
+func (s Daemon) serviceClaim(c plan.Claim) plan.Claim {
 	if !s.Foreign && otherName[c.ID] == AgentService {
 		c.ID, c.Data[linux.ServiceName] = AgentService, c.ID
 	}
@@ -61,8 +61,8 @@ func (s Daemon) running(f plan.Facts) (now Running, ok bool) {
 	return now, ok
 }
 
-// AsReleased implements plan.Revised: those releases read only the command line.
-func (s Daemon) AsReleased() plan.Spec {
+// AsReleased implements generic.Revised: those releases read only the command line.
+func (s Daemon) AsReleased() generic.Role {
 	s.onlyArguments = true
 	return s
 }
@@ -100,7 +100,7 @@ done
 
 // takeOver makes a change that starts the daemon first stop the one that something else started.
 func (s Daemon) takeOver(c *plan.Change, now Running, f plan.Facts) {
-	if !Starts(c.Ops) {
+	if !generic.Starts(c.Ops) {
 		return
 	}
 	var first []plan.Operation

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	generic "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
@@ -23,14 +24,14 @@ func TestMasterThatDoesNotAnswer(t *testing.T) {
 	there := []steps.HTTPFact{{Error: "no answer", Late: true}, {Error: "connection reset", Taken: true}, {Status: 503}}
 	for _, a := range append(there, steps.HTTPFact{Error: "connection refused"}) {
 		f[metrics.Key()] = a
-		if c := d.Diff(plan.Input{Facts: f, Owned: &plan.Claim{}}); !c.IsChange() || c.Unsafe != (a.Error != "connection refused") {
+		if c := (generic.Service{Service: d.Service, Role: d}).Diff(plan.Input{Facts: f, Owned: &plan.Claim{}}); !c.IsChange() || c.Unsafe != (a.Error != "connection refused") {
 			t.Errorf("%+v: %+v", a, c)
 		}
 	}
 	// A master whose flags can't be read is running too.
 	f[d.Process().Key()] = steps.ProcessFact{PID: 4711, Args: []string{"/bin/sh", "/srv/start-master"}}
 	f[metrics.Key()] = there[0]
-	if c := d.Diff(plan.Input{Facts: f, Owned: &plan.Claim{}, Changed: []string{"x"}}); !c.IsChange() || !c.Unsafe {
+	if c := (generic.Service{Service: d.Service, Role: d}).Diff(plan.Input{Facts: f, Owned: &plan.Claim{}, Changed: []string{"x"}}); !c.IsChange() || !c.Unsafe {
 		t.Errorf("in a wrapper: %+v", c)
 	}
 }

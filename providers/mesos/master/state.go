@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	generic "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/steps"
@@ -116,7 +117,7 @@ func (m State) rebuild(s daemon.Daemon, c *plan.Change, now daemon.Running, f pl
 	if !c.IsChange() {
 		c.Action = plan.Update
 	}
-	if !daemon.Starts(c.Ops) {
+	if !generic.Starts(c.Ops) {
 		c.Ops = append(c.Ops, steps.ServiceDo{Name: s.Service.Name, Verb: steps.Start, Settle: s.Service.Settle})
 	}
 	c.Ops = append(first, c.Ops...)
