@@ -333,11 +333,7 @@ func (r *running) wait() harness.Result {
 func connectionKilled(t *testing.T, s *lab.State) {
 	d := configured(t, s, "killed", slow(15))
 	r := begin(t, s, d, "apply", "-auto-approve")
-	// This kills the server's process for this connection, not the server.
-	on(t, s, "h1", `for f in /proc/[0-9]*; do
-  c=$(tr '\0' ' ' <$f/cmdline 2>/dev/null) || continue
-  case $c in 'sshd: ops'*) kill -9 ${f#/proc/} ;; esac
-done`)
+	on(t, s, "h1", dropConnections)
 	res := r.wait()
 	if res.Code != 1 && res.Code != 5 || res.Elapsed > 60*time.Second {
 		t.Errorf("want an error soon: %s", res)
@@ -436,3 +432,9 @@ func noTerminal(t *testing.T, s *lab.State) {
 		t.Errorf("it was changed without consent: %s", out)
 	}
 }
+
+// dropConnections kills the processes that serve the connections of the user ops, but not sshd itself.
+const dropConnections = `for f in /proc/[0-9]*; do
+  c=$(tr '\0' ' ' <$f/cmdline 2>/dev/null) || continue
+  case $c in 'sshd: ops'*) kill -9 ${f#/proc/} ;; esac
+done`

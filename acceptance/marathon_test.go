@@ -173,6 +173,20 @@ func TestAcceptanceMarathon(t *testing.T) {
 	t.Run("commands go through the next host", func(t *testing.T) {
 		defer edit(t, d, "hosts.cf.hcl", `host "m1" {`, "host \"m1\" {\n  port = 1")()
 		want(t, must(t, d, 0, "job", "list").Stdout, `job\.`)
+		want(t, must(t, d, 0, "job", "run", "report").Stdout, "ACTIVE|STARTING")
+		want(t, must(t, d, 0, "job", "stop", "report", "-auto-approve").Stdout, "kills 1 task")
+		want(t, must(t, d, 0, "job", "history", "report").Stdout, "FAILED")
+	})
+
+	t.Run("a command survives the loss of its host", func(t *testing.T) {
+		waiting := start(t, d, "job", "run", "report", "-wait=3m")
+		eventually(t, "the run to begin", func() bool {
+			return strings.Contains(must(t, d, 0, "job", "list").Stdout, "1 running")
+		})
+		on(t, s, "m1", "mv ~ops/.ssh ~ops/.ssh.off\n"+dropConnections)
+		defer on(t, s, "m1", "mv ~ops/.ssh.off ~ops/.ssh")
+		must(t, d, 0, "job", "stop", "report", "-auto-approve")
+		want(t, waiting.wait().Stderr, `Run \w+ of job\.report failed`)
 	})
 
 	t.Run("a flag goes round, leader last", func(t *testing.T) {
