@@ -58,7 +58,6 @@ var only = []struct {
 	imported, by, reason string
 }{
 	{"golang.org/x/crypto/ssh", "steps/ssh", "SSH stays behind one package, so that it can be replaced and faked"},
-	{"github.com/pkg/sftp", "steps/ssh", "SSH stays behind one package, so that it can be replaced and faked"},
 	{"github.com/moby/buildkit", "images", "BuildKit stays behind one package"},
 	{module + "acceptance/standin", "acceptance", "nothing outside acceptance may know that the stand-in core exists"},
 	{module + "acceptance/lab", "acceptance cmd/internal/cli", "only the lab commands and the suites make hosts"},

@@ -1,11 +1,9 @@
-// Package steps is the vocabulary of a host: what can be asked of it (queries
-// and their facts) and what can be done to it (operations), all as values, and
-// their rendering to POSIX sh.
+// Package steps defines the queries and operations of hosts and APIs as values, and renders them as
+// POSIX sh.
 //
-// It performs no I/O and must not import steps/ssh, providers, hcl or cmd. Start
-// reading at the query types here, the operations in op.go, then compile.go (what
-// becomes of them), message.go (how a shell is told) and decode.go (how it
-// answers). The shell functions are in lib/*.sh.
+// It performs no I/O: steps/ssh and steps/api do. Start with the queries here, the operations in op.go
+// and the API calls in call.go. compile.go turns them into scripts, message.go sends those to a shell,
+// and decode.go reads its answers. The shell functions are in lib/*.sh.
 package steps
 
 import (

@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -423,27 +422,20 @@ func TestNoisyProfile(t *testing.T) {
 	home := "/home/" + user
 	writeFile(t, home+"/.bashrc", "echo hello from bashrc; echo oops >&2; printf 'no newline'\n")
 	sh(t, "chown "+user+" "+home+"/.bashrc")
-	s := startSSHD(t, "PrintMotd yes\nSubsystem sftp /usr/lib/openssh/sftp-server")
+	s := startSSHD(t, "PrintMotd yes")
 	target := s.target()
 	target.User = user
 	if got := output(t, open(t, lanes(t, target, Options{})), "id -un"); got != user {
 		t.Errorf("%q", got)
 	}
-	// Files by commands, since such a profile spoils SFTP.
-	h := open(t, lanes(t, target, Options{})).(*lane)
-	f, done, err := h.files(testContext(t))
+	var text strings.Builder
+	files, err := open(t, lanes(t, target, Options{})).(*lane).transfer(testContext(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer done()
-	r, err := f.open("/etc/passwd")
-	if err != nil {
-		t.Fatal(err)
+	if err := files.get(testContext(t), "/etc/passwd", &text); err != nil || text.String() != read(t, "/etc/passwd") {
+		t.Errorf("%q, %v", &text, err)
 	}
-	if text, err := io.ReadAll(r); err != nil || string(text) != read(t, "/etc/passwd") {
-		t.Errorf("%q, %v", text, err)
-	}
-	r.Close()
 	sh(t, "usermod -s /usr/sbin/nologin "+user)
 	wantText(t, reach(t, target), "no POSIX shell answered", "login shell")
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/clusterform/clusterform/steps/ssh/session"
 )
 
-// mostBorrowed bounds a file that is borrowed, in bytes: keys and certificates.
-const mostBorrowed = 1 << 20
+// maxBorrowed is the size limit of a borrowed file, such as a key or a certificate.
+const maxBorrowed = 1 << 20
 
-// borrow makes the operation that a borrower becomes.
+// borrow reads the files that an operation needs from other hosts, and returns the complete operation.
 func (h *lane) borrow(ctx context.Context, o steps.Borrower) (plan.Operation, error) {
 	var files []secret.Text
 	for _, b := range o.Borrows() {
@@ -34,15 +34,14 @@ func (h *lane) borrow(ctx context.Context, o steps.Borrower) (plan.Operation, er
 	return o.With(files)
 }
 
-// lend reads a file for another lane. This one may be at work meanwhile, so it is
-// read in a shell of its own.
+// lend reads a file for another lane. It uses a second shell, because this lane may be busy.
 func (h *lane) lend(ctx context.Context, file string) (secret.Text, error) {
-	sess, done, err := h.aside(ctx)
+	sess, done, err := h.secondShell(ctx)
 	if err != nil {
 		return secret.Text{}, err
 	}
 	defer done()
-	script := fmt.Sprintf("f=%s\n[ -f \"$f\" ] || { echo \"there is no file $f\" >&2; exit 1; }\n[ \"$(wc -c <\"$f\")\" -le %d ] || { echo \"$f is too large\" >&2; exit 1; }\ncat -- \"$f\"", steps.Quote(file), mostBorrowed)
+	script := fmt.Sprintf("f=%s\n[ -f \"$f\" ] || { echo \"there is no file $f\" >&2; exit 1; }\n[ \"$(wc -c <\"$f\")\" -le %d ] || { echo \"$f is too large\" >&2; exit 1; }\ncat -- \"$f\"", steps.Quote(file), maxBorrowed)
 	rs, err := sess.Do(ctx, nil, steps.Message{Items: []steps.Item{{Name: "reading " + file, Script: script}}}, false, nil)
 	if err != nil {
 		return secret.Text{}, &LostError{h.name, "reading " + file, err}
@@ -53,12 +52,10 @@ func (h *lane) lend(ctx context.Context, file string) (secret.Text, error) {
 	return secret.New(string(rs[0].Stdout)), nil
 }
 
-// aside starts another shell on this connection or, where sshd allows one session
-// only, on a second one.
-func (h *lane) aside(ctx context.Context) (*session.Session, func(), error) {
-	h.mu.Lock()
-	conn := h.conn
-	h.mu.Unlock()
+// secondShell starts another shell on this connection or, if sshd allows only one session, on a
+// second connection.
+func (h *lane) secondShell(ctx context.Context) (*session.Session, func(), error) {
+	conn := h.connection()
 	if conn != nil {
 		if sess, err := session.Start(ctx, conn.Client, h.elevation(conn)); err == nil {
 			return sess, func() { sess.Close() }, nil

@@ -1,97 +1,165 @@
 package ssh
 
 import (
+	"bufio"
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
+	"io/fs"
+	"strconv"
 	"strings"
+	"time"
 
+	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/ssh/dial"
-	"github.com/pkg/sftp"
+	"github.com/clusterform/clusterform/steps/ssh/session"
 	cryptossh "golang.org/x/crypto/ssh"
 )
 
-// files is what can be done with the files of a host as the user who is logged
-// in: over SFTP, or with commands where sshd does not offer that.
-type files interface {
-	// stage makes a private directory, or uses the existing one if it is private. If somebody
-	// else has the name, it uses another one.
-	stage(dir string) (string, error)
-	// private makes sure that a directory of this user is private, and says
-	// whether it is there.
-	private(dir string) bool
-	// put writes to part from an offset on, and gives it its final name when it
-	// is whole: size bytes.
-	put(part, final string, from, size int64, in io.Reader) error
-	// full reports whether no space is left for a directory.
-	full(dir string) bool
-	// open reads a file; one that is not there is fs.ErrNotExist.
-	open(path string) (io.ReadCloser, error)
+// transfer moves files to and from a host as the login user, with one command per session. Unlike SFTP,
+// that works with every sshd, and with login shells that print something.
+type transfer struct {
+	h    *lane
+	conn *dial.Conn
+	// second says that conn was dialled for this transfer, because the lane's takes no more sessions.
+	second bool
+	// used says that conn has accepted a session. It accepts the next as soon as sshd has ended that one.
+	used bool
 }
 
-// refusedError is the host's answer that something cannot be done; the connection
-// is well.
-type refusedError struct{ err error }
-
-func (e *refusedError) Error() string { return e.err.Error() }
-func (e *refusedError) Unwrap() error { return e.err }
-
-// files opens a way to the files on this connection or, where sshd allows one
-// session only, on a second one. The end of ctx ends what is going on.
-func (h *lane) files(ctx context.Context) (files, func(), error) {
-	h.mu.Lock()
-	conn := h.conn
-	h.mu.Unlock()
-	if conn != nil {
-		if f, done, err := h.filesOn(ctx, conn); err == nil {
-			return f, done, nil
-		}
+// transfer begins a transfer. The lane may be busy meanwhile.
+func (h *lane) transfer(ctx context.Context) (t *transfer, err error) {
+	t = &transfer{h: h, conn: h.connection()}
+	if t.second = t.conn == nil; t.second {
+		t.conn, err = h.dial(ctx, true)
 	}
-	h.all.o.Log.Debug("no second session, dialling again for files", "host", h.name)
-	for {
-		second, err := h.dial(ctx, true)
-		if err != nil {
-			return nil, nil, err
+	return t, err
+}
+
+func (t *transfer) close() {
+	if t.second {
+		t.conn.Close()
+	}
+}
+
+// commandError is the failure of a command on a working connection.
+type commandError string
+
+func (e commandError) Error() string { return string(e) }
+
+// stage creates a private directory and returns its path. An existing one is used if it is private and
+// belongs to the user; otherwise the path gets a random suffix.
+func (t *transfer) stage(ctx context.Context, dir string) (string, error) {
+	var out strings.Builder
+	err := t.run(ctx, nil, &out, `umask 077; d=$1
+if mkdir "$d" 2>/dev/null; then :
+elif [ -d "$d" ] && ! [ -L "$d" ] && [ -O "$d" ] && case $(ls -ld "$d") in drwx------*) ;; *) false ;; esac; then :
+else d=$2; mkdir "$d" || exit 1; fi
+printf %s "$d"`, dir, dir+"-"+session.Nonce()[:12])
+	return out.String(), err
+}
+
+// put writes to PATH.part from an offset on, and renames it when it has its full size. The end of the
+// input proves nothing: it also comes when the connection is lost.
+func (t *transfer) put(ctx context.Context, path string, from, size int64, in io.Reader) error {
+	return t.run(ctx, in, io.Discard, `umask 077; dd if=/dev/null of="$1.part" bs=1 seek="$2" 2>/dev/null
+cat >>"$1.part" && [ "$(wc -c <"$1.part")" -eq "$3" ] && mv -f "$1.part" "$1"`,
+		path, strconv.FormatInt(from, 10), strconv.FormatInt(size, 10))
+}
+
+// missingFile is the exit status of get for a file that doesn't exist.
+const missingFile = 44
+
+// get copies a file to out. A missing file is fs.ErrNotExist.
+func (t *transfer) get(ctx context.Context, path string, out io.Writer) error {
+	return t.run(ctx, nil, out, `[ -e "$1" ] || exit $2; exec cat "$1"`, path, strconv.Itoa(missingFile))
+}
+
+// run runs a script with arguments.
+func (t *transfer) run(ctx context.Context, in io.Reader, out io.Writer, script string, args ...string) error {
+	mark, head := session.Nonce(), "set --"
+	for _, a := range args {
+		head += " " + steps.Quote(a)
+	}
+	var stderr bytes.Buffer
+	var pipe io.Reader
+	s, err := t.session(ctx, func(s *cryptossh.Session) (err error) {
+		s.Stdin, s.Stderr = in, &stderr
+		if pipe, err = s.StdoutPipe(); err != nil {
+			return err
 		}
-		knew := h.noSFTP.Load()
-		f, done, err := h.filesOn(ctx, second)
+		return s.Start(session.Command(head + "\necho " + mark + "\n" + script))
+	})
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	defer context.AfterFunc(ctx, func() { s.Close() })()
+	stdout := bufio.NewReader(pipe)
+	unmarked := skipTo(stdout, mark)
+	if _, err := io.Copy(out, stdout); err != nil {
+		return err
+	}
+	err = s.Wait()
+	exit, exited := errors.AsType[*cryptossh.ExitError](err)
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case unmarked != nil:
+		return errors.Join(errors.New("no POSIX shell answered"), err)
+	case exited && exit.ExitStatus() == missingFile:
+		return fs.ErrNotExist
+	case exited:
+		return commandError(cmp.Or(lastLine(stderr.String()), exit.Error()))
+	}
+	return err
+}
+
+// session starts a command on the lane's connection or, if sshd allows no more sessions there, on a
+// second connection. A connection that ssh shares refuses the command, not the session.
+func (t *transfer) session(ctx context.Context, start func(*cryptossh.Session) error) (*cryptossh.Session, error) {
+	for tries := 0; ; tries++ {
+		s, err := t.conn.Client.NewSession()
 		if err == nil {
-			return f, func() { done(); second.Close() }, nil
+			if err = start(s); err == nil {
+				t.used = true
+				return s, nil
+			}
+			s.Close()
 		}
-		second.Close()
-		if h.noSFTP.Load() == knew {
-			return nil, nil, h.broken(second, "opening a session for files", err)
-		}
-		// Asking for SFTP took its one session.
-	}
-}
-
-// filesOn fails when the connection takes no further session.
-func (h *lane) filesOn(ctx context.Context, conn *dial.Conn) (files, func(), error) {
-	if !h.noSFTP.Load() {
-		c, err := sftp.NewClient(conn.Client, sftp.UseConcurrentWrites(true), sftp.MaxConcurrentRequestsPerFile(64))
-		var full *cryptossh.OpenChannelError
 		switch {
-		case err == nil:
-			stop := context.AfterFunc(ctx, func() { c.Close() })
-			return sftpFiles{c}, func() { stop(); c.Close() }, nil
-		case errors.As(err, &full) || conn.Cause() != nil || ctx.Err() != nil:
-			return nil, nil, err
+		case !t.used && !t.second:
+			if t.conn, err = t.h.dial(ctx, true); err != nil {
+				return nil, err
+			}
+			t.second = true
+		case t.used && t.conn.Cause() == nil && tries < 100 && ctx.Err() == nil:
+			time.Sleep(20 * time.Millisecond)
+		default:
+			return nil, t.h.broken(t.conn, "opening a session for files", err)
 		}
-		h.all.o.Log.Debug("sshd offers no SFTP: files go through commands", "host", h.name, "err", err)
-		h.noSFTP.Store(true)
 	}
-	c := commandFiles{ctx: ctx, client: conn.Client}
-	if _, err := c.run(":", nil); err != nil {
-		return nil, nil, err
-	}
-	c.took = true
-	return c, func() {}, nil
 }
 
-// stageDir is the directory that uploads of a user arrive in. Each configuration has its own, so
-// that runs of others never remove or write its files; its own runs take turns, and each goes on
-// with what the last one left.
+// skipTo reads up to the line that ends with a mark. A login shell may print something before it runs
+// a command, even an incomplete line.
+func skipTo(r *bufio.Reader, mark string) error {
+	for {
+		if line, err := r.ReadString('\n'); err != nil || strings.HasSuffix(line, mark+"\n") {
+			return err
+		}
+	}
+}
+
+func lastLine(text string) string {
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	return lines[len(lines)-1]
+}
+
+// stageDir is the directory for a user's uploads. Each configuration has its own, so runs of others
+// never touch its files. Its own runs hold the lock, and continue what the previous one left.
 func stageDir(user, configuration string) string {
 	return "/var/tmp/clusterform-" + strings.Map(func(r rune) rune {
 		if r == '/' || r == '\'' || r < ' ' {

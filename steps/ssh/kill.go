@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/steps"
-	"github.com/clusterform/clusterform/steps/ssh/dial"
 	"github.com/clusterform/clusterform/steps/ssh/session"
 )
 
@@ -17,7 +16,7 @@ const killWithin = 15 * time.Second
 // kill ends the shell of a session and everything it started, through a second
 // session. Closing the channel alone would leave a running command behind: sshd
 // sends no signal without a terminal.
-func (h *lane) kill(sess *session.Session, conn *dial.Conn) {
+func (h *lane) kill(sess *session.Session) {
 	sh, greeted := sess.Shell()
 	sess.Close()
 	if !greeted || sh.PID <= 1 {
@@ -26,21 +25,12 @@ func (h *lane) kill(sess *session.Session, conn *dial.Conn) {
 	ctx, cancel := context.WithTimeout(context.Background(), killWithin)
 	defer cancel()
 	m := steps.Message{Items: []steps.Item{{Name: "ending what runs", Script: killScript(sh)}}}
-	second, err := session.Start(ctx, conn.Client, h.elevation(conn))
+	second, done, err := h.secondShell(ctx)
 	if err != nil {
-		// One session only, or the connection is gone.
-		again, err := h.dial(ctx, true)
-		if err != nil {
-			h.all.o.Log.Warn("processes on the host can't be ended", "host", h.name, "err", err)
-			return
-		}
-		defer again.Close()
-		if second, err = session.Start(ctx, again.Client, h.elevation(again)); err != nil {
-			h.all.o.Log.Warn("processes on the host can't be ended", "host", h.name, "err", err)
-			return
-		}
+		h.all.o.Log.Warn("processes on the host can't be ended", "host", h.name, "err", err)
+		return
 	}
-	defer second.Close()
+	defer done()
 	if rs, err := second.Do(ctx, nil, m, false, nil); err != nil || rs[0].Status != 0 {
 		h.all.o.Log.Warn("processes on the host can't be ended", "host", h.name, "err", err)
 	}

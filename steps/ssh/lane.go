@@ -36,9 +36,7 @@ type lane struct {
 	sess   *session.Session
 	closed bool
 
-	// What the host's sshd doesn't support. Calls for other lanes may find that out too, hence
-	// atomic.
-	noForward, noSFTP atomic.Bool
+	noForward atomic.Bool // the host's sshd forwards no connections
 
 	last      []plan.Query      // of the last Read
 	seen      steps.DigestCache // by reads under the lock
@@ -134,6 +132,13 @@ func (h *lane) current(ctx context.Context) (*session.Session, error) {
 	return h.sess, nil
 }
 
+// connection returns the lane's connection, nil if it has none.
+func (h *lane) connection() *dial.Conn {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.conn
+}
+
 // drop forgets the connection.
 func (h *lane) drop() {
 	h.mu.Lock()
@@ -169,9 +174,7 @@ func (h *lane) do(ctx context.Context, doing string, before []byte, m steps.Mess
 	if err != nil {
 		return nil, err
 	}
-	h.mu.Lock()
-	conn := h.conn
-	h.mu.Unlock()
+	conn := h.connection()
 	h.count.messages.Add(1)
 	rs, err := sess.Do(ctx, before, m, open, on)
 	if err != nil && h.all.o.Prompt != nil && !h.target.SudoPassword.IsSet() && wantsPassword(err) {
@@ -191,7 +194,7 @@ func (h *lane) do(ctx context.Context, doing string, before []byte, m steps.Mess
 	}
 	if ctx.Err() != nil {
 		// Nothing of ours stays behind on the host.
-		h.kill(sess, conn)
+		h.kill(sess)
 		h.drop()
 		return rs, &stoppedError{h.name, under(m, rs, doing), context.Cause(ctx)}
 	}

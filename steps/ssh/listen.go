@@ -21,9 +21,7 @@ func (l *Lanes) Listen(ctx context.Context, name string) (net.Listener, error) {
 	if _, err := h.current(ctx); err != nil {
 		return nil, err
 	}
-	h.mu.Lock()
-	conn := h.conn
-	h.mu.Unlock()
+	conn := h.connection()
 	var own *dial.Conn
 	if conn.Borrowed { // ssh doesn't share forwarded ports
 		if own, err = h.dial(ctx, true); err != nil {

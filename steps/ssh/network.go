@@ -11,7 +11,6 @@ import (
 	"maps"
 	"net"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -55,9 +54,7 @@ func (l *Lanes) Dial(ctx context.Context, host, network, address string) (net.Co
 
 // forward connects to an address as seen from the host.
 func (h *lane) forward(ctx context.Context, network, address string) (net.Conn, error) {
-	h.mu.Lock()
-	conn := h.conn
-	h.mu.Unlock()
+	conn := h.connection()
 	switch {
 	case h.noForward.Load():
 		return nil, api.ErrNoForwarding
@@ -133,7 +130,7 @@ func (l *Lanes) dialSocket(ctx context.Context, s steps.Socket) (net.Conn, error
 	stdin, in := io.Pipe()
 	out, stdout := io.Pipe()
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
-	mark := session.Nonce() // a login shell may print something first
+	mark := session.Nonce()
 	go func() {
 		var stderr bytes.Buffer
 		line := "sh -c " + steps.Quote("echo "+mark+"; exec "+s.Command)
@@ -146,15 +143,11 @@ func (l *Lanes) dialSocket(ctx context.Context, s steps.Socket) (net.Conn, error
 	}()
 	conn := &commandConn{out: bufio.NewReader(out), in: in, end: func() { end(); in.Close(); out.Close() }}
 	defer context.AfterFunc(ctx, conn.end)()
-	for {
-		switch line, err := conn.out.ReadString('\n'); {
-		case err != nil:
-			conn.end()
-			return nil, err
-		case strings.HasSuffix(line, mark+"\n"):
-			return conn, nil
-		}
+	if err := skipTo(conn.out, mark); err != nil {
+		conn.end()
+		return nil, err
 	}
+	return conn, nil
 }
 
 // commandConn is a connection over the standard input and output of a command.

@@ -28,13 +28,13 @@ func (h *lane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error) 
 	return r, err
 }
 
-// patience is how long a read may take beyond the times its queries allow
+// readTimeout is how long a read may take beyond the times its queries allow
 // themselves: a file system that hangs must not hang the run.
-const patience = 2 * time.Minute
+const readTimeout = 2 * time.Minute
 
-// patient bounds a context by the time that queries may take.
-func patient(ctx context.Context, qs []plan.Query) (context.Context, context.CancelFunc) {
-	limit := patience
+// withReadTimeout bounds a context by the time that queries may take.
+func withReadTimeout(ctx context.Context, qs []plan.Query) (context.Context, context.CancelFunc) {
+	limit := readTimeout
 	for _, q := range qs {
 		if o, ok := q.(steps.Output); ok {
 			limit += cmp.Or(o.Timeout, steps.OutputTimeout)
@@ -72,12 +72,12 @@ func (h *lane) read(ctx context.Context, qs []plan.Query) (plan.Reading, error) 
 	if err := h.retryRefused(ctx, remote, reading.Facts); err != nil {
 		return plan.Reading{}, err
 	}
-	return reading, h.askElsewhere(ctx, remote, reading.Facts)
+	return reading, h.askMovedDaemons(ctx, remote, reading.Facts)
 }
 
-// askElsewhere repeats queries to daemons that listen at another address, according to the
+// askMovedDaemons repeats queries to daemons that listen at another address, according to the
 // other answers. It costs nothing if there are none.
-func (h *lane) askElsewhere(ctx context.Context, qs []plan.Query, f plan.Facts) error {
+func (h *lane) askMovedDaemons(ctx context.Context, qs []plan.Query, f plan.Facts) error {
 	var moved []plan.Query
 	meant := map[string]string{}
 	for _, q := range qs {
@@ -126,7 +126,7 @@ func (h *lane) shell(ctx context.Context, qs []plan.Query) (plan.Reading, error)
 		compile = h.seen.CompileRead
 	}
 	m, decode := compile(qs, h.all.paths.Ledger)
-	rctx, cancel := patient(ctx, qs)
+	rctx, cancel := withReadTimeout(ctx, qs)
 	defer cancel()
 	rs, err := h.do(rctx, fmt.Sprintf("answering %d queries", len(qs)), nil, m, true, nil)
 	if err != nil {

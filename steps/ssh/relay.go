@@ -144,20 +144,19 @@ func (l *Lanes) fetchFrom(ctx context.Context, name string, o steps.Relay) (*ste
 	if err != nil {
 		return nil, err
 	}
-	c, done, err := h.files(ctx)
+	c, err := h.transfer(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer done()
-	digest, err := readDigest(c, o.DigestPath())
-	if err != nil {
+	defer c.close()
+	var text strings.Builder
+	if err := c.get(ctx, o.DigestPath(), &text); err != nil {
 		return nil, err
 	}
-	remote, err := c.open(o.From)
-	if err != nil {
-		return nil, err
+	digest, _, _ := strings.Cut(strings.ToLower(strings.TrimSpace(text.String())), " ")
+	if raw, err := hex.DecodeString(digest); err != nil || len(raw) != sha256.Size {
+		return nil, fmt.Errorf("%s holds no SHA-256", o.DigestPath())
 	}
-	defer remote.Close()
 	local, err := l.relays.file(digest)
 	if err != nil {
 		return nil, err
@@ -168,32 +167,15 @@ func (l *Lanes) fetchFrom(ctx context.Context, name string, o steps.Relay) (*ste
 	}
 	defer f.Close()
 	sum := sha256.New()
-	n, err := io.Copy(io.MultiWriter(f, sum), remote)
-	if err == nil {
-		err = f.Close()
+	if err := c.get(ctx, o.From, io.MultiWriter(f, sum)); err != nil {
+		return nil, err
 	}
-	if err != nil {
+	n, err := f.Seek(0, io.SeekCurrent)
+	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, err
 	}
 	if got := hex.EncodeToString(sum.Sum(nil)); got != digest {
 		return nil, fmt.Errorf("it has the SHA-256 %s, and %s says %s", got, path.Base(o.DigestPath()), digest)
 	}
 	return &steps.Upload{Local: local, Digest: digest, Size: n}, nil
-}
-
-func readDigest(c files, p string) (string, error) {
-	f, err := c.open(p)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, 256))
-	if err != nil {
-		return "", err
-	}
-	word, _, _ := strings.Cut(strings.TrimSpace(string(b)), " ")
-	if raw, err := hex.DecodeString(word); err != nil || len(raw) != sha256.Size {
-		return "", fmt.Errorf("%s holds no SHA-256", p)
-	}
-	return strings.ToLower(word), nil
 }

@@ -17,12 +17,7 @@ import (
 // TestRelay brings a file from one lane to another: the first that has it, with
 // its digest proved, and fetched once for several lanes.
 func TestRelay(t *testing.T) {
-	for name, config := range map[string]string{"SFTP": "", "no SFTP": "Subsystem sftp /nowhere/sftp-server"} {
-		t.Run(name, func(t *testing.T) { relayed(t, startSSHD(t, config)) })
-	}
-}
-
-func relayed(t *testing.T, d *sshd) {
+	d := startSSHD(t, "")
 	builder, other, host := d.target(), d.target(), d.target()
 	builder.Name, other.Name, host.Name = "builder", "other", "host"
 	lanes := New(map[string]Target{"builder": builder, "other": other, "host": host}, Options{Name: fmt.Sprint("test-", os.Getpid())})

@@ -43,8 +43,8 @@ func (r *run) parts(ctx context.Context) error {
 		for o, op := range st.Ops {
 			w, waits := op.(steps.WaitFor)
 			c, calls := op.(steps.Call)
-			t, through := op.(steps.Tunnel)
-			if !waits && !calls && !through {
+			t, tunnels := op.(steps.Tunnel)
+			if !waits && !calls && !tunnels {
 				part = append(part, api.Spot{Step: s, Op: o})
 				continue
 			}
@@ -62,8 +62,8 @@ func (r *run) parts(ctx context.Context) error {
 			switch {
 			case calls:
 				err = r.Call(ctx, api.Spot{Step: s, Op: o}, c)
-			case through:
-				err = r.through(ctx, api.Spot{Step: s, Op: o}, t)
+			case tunnels:
+				err = r.tunnel(ctx, api.Spot{Step: s, Op: o}, t)
 			default:
 				err = r.Wait(ctx, api.Spot{Step: s, Op: o}, w)
 			}

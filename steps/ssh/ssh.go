@@ -3,7 +3,7 @@
 // It owns the connections, the shell on them, uploads, the lock, and the end of remote processes.
 // Package steps says what is sent and what the answers mean, and package api talks to APIs through
 // the connections. Below this package, dial reaches a host, config and hostkey read OpenSSH's files,
-// and session is the shell. Nothing else in clusterform imports x/crypto/ssh or pkg/sftp.
+// and session is the shell. Nothing else in clusterform imports x/crypto/ssh.
 //
 // Round trips of a plan of one host: seven to log in (see dial), one for the
 // session channel, one for the first message, which goes with the request for
@@ -121,7 +121,7 @@ func New(targets map[string]Target, o Options) *Lanes {
 		o.Name = "default"
 	}
 	if o.Prompt != nil {
-		o.Prompt = oneByOne(o.Prompt)
+		o.Prompt = serialized(o.Prompt)
 	}
 	l := &Lanes{o: o, beat: beat, targets: map[string]Target{}, lanes: map[string]*opening{}, stats: map[string]*counters{}}
 	for n, t := range targets {
@@ -142,8 +142,10 @@ func New(targets map[string]Target, o Options) *Lanes {
 	return l
 }
 
-// oneByOne keeps two hosts from asking at the same terminal at a time.
-func oneByOne(prompt func(context.Context, string, bool) (string, error)) func(context.Context, string, bool) (string, error) {
+type prompter = func(ctx context.Context, question string, echo bool) (string, error)
+
+// serialized keeps two hosts from asking at the same terminal at a time.
+func serialized(prompt prompter) prompter {
 	turn := make(chan struct{}, 1)
 	return func(ctx context.Context, question string, echo bool) (string, error) {
 		select {

@@ -138,9 +138,6 @@ func startSSHD(t *testing.T, config string, types ...string) *sshd {
 	}
 	conf := fmt.Sprintf("%s\n%sAuthorizedKeysFile %s/authorized_keys\nStrictModes no\nPidFile none\nUsePAM no\nPermitRootLogin yes\nLogLevel VERBOSE\n",
 		strings.ReplaceAll(config, "@", s.dir+"/"), text.String(), s.dir)
-	if !strings.Contains(config, "Subsystem") {
-		conf += "Subsystem sftp internal-sftp\n"
-	}
 	writeFile(t, filepath.Join(s.dir, "config"), conf)
 	s.listen()
 	return s

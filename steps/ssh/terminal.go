@@ -29,9 +29,7 @@ func (l *Lanes) Execute(ctx context.Context, host, line string, t Terminal) (int
 	if err != nil {
 		return 0, err
 	}
-	h.mu.Lock()
-	conn := h.conn
-	h.mu.Unlock()
+	conn := h.connection()
 	if conn == nil {
 		return 0, errClosed
 	}

@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -17,28 +18,23 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// window is how much of an interrupted upload is not trusted: writes are in
-// flight out of order, so the end of what arrived may have holes.
-const window = 4 << 20
-
-// want is one upload that the host does not have yet.
-type want struct {
+// pendingUpload is a file that a step needs on the host.
+type pendingUpload struct {
 	up   steps.Upload
 	step int
 	from int64 // bytes there already
 }
 
-// upload brings what a batch needs to the host and returns the directory it is
-// in, "" when there was nothing to bring. What is at its path already, or
-// arrived in an earlier run, is not sent again. failed has what went wrong by
-// step where the lane itself is well: no such local file, a full disk.
+// upload copies the files that a batch needs to the host, and returns their directory ("" for none). It
+// skips files that the host has already, and continues partial ones. failed has the errors that affect
+// only one step, such as a missing local file or a full disk.
 func (h *lane) upload(ctx context.Context, b plan.Batch, on func(step int, text string)) (stage string, failed map[int]error, err error) {
-	var all []want
+	var all []pendingUpload
 	var targets []string
 	for i, st := range b.Steps {
 		for _, op := range st.Ops {
 			if w, ok := op.(steps.WriteFile); ok && w.Upload != nil && w.Content == nil && !w.Secret.IsSet() {
-				all = append(all, want{up: *w.Upload, step: i})
+				all = append(all, pendingUpload{up: *w.Upload, step: i})
 				targets = append(targets, w.Path)
 			}
 		}
@@ -60,33 +56,29 @@ func (h *lane) upload(ctx context.Context, b plan.Batch, on func(step int, text 
 	if _, err := h.current(ctx); err != nil {
 		return "", nil, err
 	}
-	c, done, err := h.files(ctx)
+	c, err := h.transfer(ctx)
 	if err != nil {
 		return "", nil, err
 	}
-	defer done()
-	if h.stage == "" || !c.private(h.stage) {
-		if h.stage, err = c.stage(stageDir(h.user(), path.Base(h.all.paths.Dir))); err != nil {
-			return "", nil, fmt.Errorf("can't create a directory for uploads on %s: %w", h.name, err)
-		}
+	defer c.close()
+	dir, err := c.stage(ctx, cmp.Or(h.stage, stageDir(c.conn.User, path.Base(h.all.paths.Dir))))
+	if err != nil {
+		return "", nil, fmt.Errorf("can't create a directory for uploads on %s: %w", h.name, err)
 	}
-	missing, err := h.present(ctx, all, targets)
+	h.stage = dir
+	missing, err := h.missing(ctx, all, targets)
 	if err != nil {
 		return "", nil, err
 	}
 	for _, w := range missing {
 		err := h.send(ctx, c, w, on)
-		var answered *refusedError
+		var answered commandError
 		switch {
 		case err == nil:
 		case ctx.Err() != nil:
 			return "", nil, context.Cause(ctx)
 		case errors.As(err, &answered):
-			full := ""
-			if c.full(h.stage) {
-				full = ": no space is left there"
-			}
-			failed[w.step] = fmt.Errorf("the upload of %s to %s failed%s (%w)", w.up.Local, h.stage, full, err)
+			failed[w.step] = fmt.Errorf("the upload of %s to %s failed: %w", w.up.Local, h.stage, err)
 		default:
 			return "", nil, &LostError{h.name, "receiving " + w.up.Local, err}
 		}
@@ -94,17 +86,8 @@ func (h *lane) upload(ctx context.Context, b plan.Batch, on func(step int, text 
 	return h.stage, failed, nil
 }
 
-func (h *lane) user() string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.conn == nil {
-		return "user"
-	}
-	return h.conn.User
-}
-
-// present asks which uploads are there already, whole or in part.
-func (h *lane) present(ctx context.Context, all []want, targets []string) ([]want, error) {
+// missing returns the uploads that the host lacks, wholly or in part.
+func (h *lane) missing(ctx context.Context, all []pendingUpload, targets []string) ([]pendingUpload, error) {
 	var m steps.Message
 	for i, w := range all {
 		m.Items = append(m.Items, steps.Item{Name: "looking for " + w.up.Local, Script: fmt.Sprintf(`d=%s p=%s s=%s
@@ -112,23 +95,21 @@ sum() { set -- $(sha256sum); printf %%s "$1"; }
 if [ -f "$p" ] && ! [ -L "$p" ] && [ "$(sum <"$p")" = "$d" ]; then echo there; exit; fi
 if [ -f "$s/$d" ] && [ "$(sum <"$s/$d")" = "$d" ]; then echo there; exit; fi
 if [ -f "$s/$d.part" ]; then
-  n=$(wc -c <"$s/$d.part"); n=$((n - %d))
+  n=$(wc -c <"$s/$d.part")
   if [ "$n" -gt 0 ]; then echo part "$n" "$(head -c "$n" "$s/$d.part" | sum)"; exit; fi
 fi
-echo absent`, steps.Quote(w.up.Digest), steps.Quote(targets[i]), steps.Quote(h.stage), window)})
+echo absent`, steps.Quote(w.up.Digest), steps.Quote(targets[i]), steps.Quote(h.stage))})
 	}
 	rs, err := h.do(ctx, "looking for uploads", nil, m, false, nil)
 	if err != nil {
 		return nil, err
 	}
-	var missing []want
+	var missing []pendingUpload
 	seen := map[string]bool{}
 	for i, w := range all {
 		f := strings.Fields(string(rs[i].Stdout))
-		if len(f) == 0 || f[0] == "there" && rs[i].Status == 0 || seen[w.up.Digest] {
-			if len(f) > 0 {
-				continue
-			}
+		if seen[w.up.Digest] || len(f) > 0 && f[0] == "there" && rs[i].Status == 0 {
+			continue
 		}
 		seen[w.up.Digest] = true
 		if len(f) == 3 && f[0] == "part" {
@@ -156,15 +137,14 @@ func prefixDigest(up steps.Upload, n int64) string {
 
 // send uploads one file. It becomes visible under its digest when it is whole;
 // the digest itself is verified on the host, on the copy that is put into place.
-func (h *lane) send(ctx context.Context, c files, w want, on func(step int, text string)) error {
+func (h *lane) send(ctx context.Context, c *transfer, w pendingUpload, on func(step int, text string)) error {
 	local, err := os.Open(w.up.Local)
 	if err != nil {
 		return err
 	}
 	defer local.Close()
-	final := path.Join(h.stage, w.up.Digest)
 	in := &meter{r: io.NewSectionReader(local, w.up.At+w.from, w.up.Size-w.from), done: w.from, size: w.up.Size, name: path.Base(w.up.Local), at: time.Now(), on: func(t string) { on(w.step, t) }}
-	return c.put(final+".part", final, w.from, w.up.Size, in)
+	return c.put(ctx, path.Join(h.stage, w.up.Digest), w.from, w.up.Size, in)
 }
 
 // meter tells how far an upload is, every few seconds.

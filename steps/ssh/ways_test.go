@@ -292,8 +292,7 @@ func uploads(t *testing.T, target Target) {
 }
 
 func TestUploads(t *testing.T) {
-	for name, config := range map[string]string{"second channel": "", "MaxSessions 1": "MaxSessions 1",
-		"no SFTP": "Subsystem sftp /nowhere/sftp-server", "no SFTP, MaxSessions 1": "MaxSessions 1\nSubsystem sftp /nowhere/sftp-server"} {
+	for name, config := range map[string]string{"second channel": "", "MaxSessions 1": "MaxSessions 1"} {
 		t.Run(name, func(t *testing.T) { uploads(t, startSSHD(t, config).target()) })
 	}
 }
@@ -328,12 +327,7 @@ func TestUploadsOfTwoConfigurations(t *testing.T) {
 // A connection that dies in the middle of an upload leaves the old file, and the
 // next run goes on where it ended.
 func TestUploadInterrupted(t *testing.T) {
-	for name, config := range map[string]string{"SFTP": "", "no SFTP": "Subsystem sftp /nowhere/sftp-server"} {
-		t.Run(name, func(t *testing.T) { interruptedUpload(t, startSSHD(t, config)) })
-	}
-}
-
-func interruptedUpload(t *testing.T, s *sshd) {
+	s := startSSHD(t, "")
 	dir := t.TempDir()
 	to := writeFile(t, filepath.Join(dir, "to"), "old")
 	content := strings.Repeat("0123456789abcdef", 2<<20) // 32 MB

@@ -1,7 +1,6 @@
-// Package control uses the connection that a running OpenSSH client shares with others
-// (ControlMaster), so that nobody has to log in again. Connect gives something that looks like
-// an SSH server: a small server in this program, which has each session and each forwarded
-// connection carried by the client.
+// Package control reuses the connection of a running OpenSSH client (ControlMaster), so no second login
+// is needed. Connect returns a connection to a small in-process SSH server, which passes each session
+// and each forwarded connection on to that client.
 //
 // The protocol (PROTOCOL.mux of OpenSSH) has a mode that would carry all of SSH at once, for
 // which x/crypto/ssh has a function. But in that mode the client exits, with everybody's
@@ -56,7 +55,7 @@ func serve(c net.Conn, config *ssh.ServerConfig, path string) {
 	go func() {
 		for r := range reqs {
 			// This is a keep-alive request: only the host can answer it.
-			if p, err := request(ctx, path, session("true", false)); err == nil {
+			if p, err := request(ctx, path, session("true")); err == nil {
 				p.finish()
 			}
 			_ = r.Reply(false, nil)
@@ -82,14 +81,14 @@ func sessions(ctx context.Context, c ssh.NewChannel, path string) {
 	}
 	started := false
 	for r := range reqs {
-		if started || r.Type != "exec" && r.Type != "subsystem" {
+		if started || r.Type != "exec" {
 			_ = r.Reply(false, nil)
 			continue
 		}
 		var m struct{ Command string }
 		p, err := (*passenger)(nil), ssh.Unmarshal(r.Payload, &m)
 		if err == nil {
-			p, err = request(ctx, path, session(m.Command, r.Type == "subsystem"))
+			p, err = request(ctx, path, session(m.Command))
 		}
 		_ = r.Reply(err == nil, nil)
 		if err != nil {

@@ -15,7 +15,7 @@ var errNone = errors.New("this system has no shared connections")
 type message struct{}
 
 func alive() message                    { return message{} }
-func session(string, bool) message      { return message{} }
+func session(string) message            { return message{} }
 func connection(string, uint32) message { return message{} }
 
 type passenger struct{}

@@ -42,18 +42,14 @@ func alive() message {
 	return message{body: ssh.Marshal(struct{ Type, ID uint32 }{areYouAlive, 0})}
 }
 
-func session(command string, subsystem bool) message {
-	var sub uint32
-	if subsystem {
-		sub = 1
-	}
+func session(command string) message {
 	return message{files: 3, body: ssh.Marshal(struct {
 		Type, ID                uint32
 		Reserved                string
 		TTY, X11, Agent, System uint32
 		Escape                  uint32
 		Terminal, Command       string
-	}{newSession, 0, "", 0, 0, 0, sub, 0xffffffff, "", command})}
+	}{newSession, 0, "", 0, 0, 0, 0, 0xffffffff, "", command})}
 }
 
 // connection asks for one from the host to another. PROTOCOL.mux has the port as a string,

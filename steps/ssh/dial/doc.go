@@ -1,11 +1,9 @@
-// Package dial makes SSH connections: settings of a host (HCL over
-// ssh_config), the way there (TCP, jump hosts, a proxy command), host keys, and
-// authentication.
+// Package dial makes SSH connections. It combines a host's settings with ssh_config, connects directly
+// or through jump hosts or a proxy command, checks the host key, and authenticates.
 //
-// What is shared by the connections of a run lives in one Dialer: parsed keys,
-// the agent, known hosts, connections to jump hosts, and the bound on how many
-// handshakes are made at a time. It opens no channels; steps/ssh does. It must
-// not import steps or plan. Start reading at Dialer.Dial.
+// One Dialer holds what the connections of a run share: keys, the agent, known hosts, connections to
+// jump hosts, and the limit on concurrent handshakes. It opens no channels, and must not import steps
+// or plan. Start reading at Dialer.Dial.
 //
 // Round trips of a connection, the fewest that x/crypto/ssh allows:
 //

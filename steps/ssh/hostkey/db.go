@@ -1,13 +1,9 @@
-// Package hostkey verifies SSH host keys. It reads known_hosts files with hashed names, ports,
-// patterns, certificate authorities and revoked keys, and applies the policy for unknown hosts.
+// Package hostkey verifies host keys against known_hosts files, including hashed names, ports,
+// patterns, certificate authorities and revoked keys. It can record the keys of new hosts.
 //
-// The libraries for this (x/crypto/ssh/knownhosts and the wrappers around it)
-// refuse a whole file for one line of a kind they do not know, take an
-// authority's key for a host's, and assume that an authority signs only keys of
-// its own type; so the file format is read here and everything cryptographic is
-// left to x/crypto/ssh. It must not import anything of clusterform
-// but steps/ssh/pattern. Start
-// reading at Checker in check.go, then DB.
+// It parses the files itself and leaves the cryptography to x/crypto/ssh. The knownhosts libraries
+// reject a whole file for one unknown line, mistake an authority's key for a host's, and assume that an
+// authority signs only keys of its own type. Start reading at Checker, then DB.
 package hostkey
 
 import (

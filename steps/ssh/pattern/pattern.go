@@ -1,7 +1,5 @@
-// Package pattern matches the patterns of OpenSSH's files (ssh_config(5),
-// PATTERNS): "*" and "?", and lists in which "!" refuses.
-//
-// It is a leaf. Start reading at List.
+// Package pattern matches the patterns of OpenSSH (ssh_config(5), PATTERNS): "*", "?", and lists with
+// "!" for exclusions.
 package pattern
 
 import "strings"

@@ -1,9 +1,8 @@
-// Package session is one long-lived POSIX sh on a host: it starts the shell
-// (under sudo when asked), sends messages to it and takes the answers apart.
+// Package session runs one long-lived POSIX sh on a host, with sudo if needed. It sends messages to the
+// shell and splits its answers.
 //
-// It knows the framing of package steps and channels of x/crypto/ssh; it knows
-// no queries, no operations and no way to a host. It must not import plan.
-// Start reading at Start (start.go), then Session.Do.
+// It knows nothing about queries, operations or connecting, and must not import plan. Start reading at
+// Start, then Session.Do.
 package session
 
 import (

@@ -61,6 +61,10 @@ func TestLoginWord(t *testing.T) {
 		if cmd.ProcessState.ExitCode() != 7 || string(got) != string(want)+"more\n" {
 			t.Errorf("%s: %q, want %q (%v)", shell, got, want, err)
 		}
+		got, err = exec.Command(bin, append(args[1:], "-c", Command(text))...).Output()
+		if err != nil || string(got) != string(want) {
+			t.Errorf("%s, as a command: %q, want %q (%v)", shell, got, want, err)
+		}
 	}
 	if tried == 0 {
 		t.Error("there is no shell at all")

@@ -86,6 +86,11 @@ const (
 	goOn       = "go on\n"
 )
 
+// Command returns a command line that runs a script with sh, whatever the login shell is.
+func Command(script string) string {
+	return `exec sh -c 'eval "$(printf %b "$1")"' sh ` + loginWord([]byte(script))
+}
+
 // maxCommand keeps well below what Linux takes as one argument (128 kB) and what
 // sshd takes as one packet.
 const maxCommand = 60 << 10

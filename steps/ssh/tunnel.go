@@ -11,8 +11,8 @@ import (
 	"github.com/clusterform/clusterform/steps/api"
 )
 
-// through carries a Tunnel out. What goes wrong in it is the step's failure.
-func (r *run) through(ctx context.Context, at api.Spot, o steps.Tunnel) error {
+// tunnel carries out a Tunnel. Its error fails the step.
+func (r *run) tunnel(ctx context.Context, at api.Spot, o steps.Tunnel) error {
 	began := time.Now()
 	limit := cmp.Or(o.Timeout, 10*time.Minute)
 	work, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %s", limit))
