@@ -28,7 +28,8 @@ func TestNewRole(t *testing.T) {
 		t.Fatalf("%+v", c)
 	}
 	call := c.Ops[0].(steps.Call)
-	if q := call.Next(answer(before), steps.Turn{}).Send; q == nil || q.Body != `[{"id":"/a","role":"web"},{"id":"/b","role":"web"}]` {
+	q := call.Next(answer(before), steps.Turn{}).Send
+	if q == nil || q.Body != `[{"id":"/a","role":"web"},{"id":"/b","role":"web"}]` {
 		t.Errorf("%+v", q)
 	}
 	for text, want := range map[string]bool{before: false, strings.ReplaceAll(before, "*", "web"): true, `{"id": "/a", "role": "web", "deployments": [{}]}`: false} {

@@ -43,15 +43,15 @@ func Curl(qs []plan.Query) (m steps.Message, limit time.Duration, decode func([]
 	}
 }
 
-const noCurl = "command -v curl >/dev/null || { echo 'the SSH server forbids forwarding, and the host has no curl' >&2; exit 127; }\n"
+const noCurl = "command -v curl >/dev/null ||\n" +
+	"{ echo 'the SSH server forbids forwarding, and the host has no curl' >&2; exit 127; }\n"
 
 // curlHTTP checks names and dates of certificates even with TLS.Lenient: curl can only check all or
 // nothing.
 func curlHTTP(q steps.HTTP) string {
 	var c strings.Builder
-	line := func(k, v string) string {
-		return fmt.Sprintf("%s = \"%s\"\n", k, strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`).Replace(v))
-	}
+	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`)
+	line := func(k, v string) string { return k + ` = "` + escape.Replace(v) + "\"\n" }
 	set := func(k, v string) { c.WriteString(line(k, v)) }
 	// curl before 7.33 doesn't have this option, but ignores it in a file.
 	c.WriteString("http1.1\n")
@@ -72,7 +72,8 @@ func curlHTTP(q steps.HTTP) string {
 	}
 	if at, plain := strings.CutPrefix(q.URL, "http://"); plain && q.TLS.Lenient && q.TLS.CA != "" {
 		// No handshake, another name, not trusted: nothing was sent yet.
-		return noCurl + curlTLS(ask("https://"+at), q.TLS) + "s=$?\ncase $s in 35 | 51 | 60) ;; *) exit $s ;; esac\n" + ask(q.URL) + " || exit $s"
+		return noCurl + curlTLS(ask("https://"+at), q.TLS) +
+			"s=$?\ncase $s in 35 | 51 | 60) ;; *) exit $s ;; esac\n" + ask(q.URL) + " || exit $s"
 	}
 	return noCurl + curlTLS(ask(q.URL), q.TLS)
 }
@@ -105,7 +106,8 @@ func curlHTTPFact(q steps.HTTP, r steps.Result) steps.HTTPFact {
 	if r.Status != 0 && len(r.Stdout) == 0 {
 		const noProxy, noHost, noConnection, timedOut, noProgram = 5, 6, 7, 28, 127
 		const noHandshake, otherName, noTrust = 35, 51, 60
-		f := steps.HTTPFact{Error: strings.TrimSpace(string(r.Stderr)), Taken: true, Late: r.Status == timedOut, Untrusted: r.Status == noTrust}
+		f := steps.HTTPFact{Error: strings.TrimSpace(string(r.Stderr)), Taken: true}
+		f.Late, f.Untrusted = r.Status == timedOut, r.Status == noTrust
 		switch r.Status {
 		case noProxy, noHost, noConnection, noProgram:
 			f.Taken = false

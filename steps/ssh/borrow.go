@@ -41,7 +41,10 @@ func (h *lane) lend(ctx context.Context, file string) (secret.Text, error) {
 		return secret.Text{}, err
 	}
 	defer done()
-	script := fmt.Sprintf("f=%s\n[ -f \"$f\" ] || { echo \"there is no file $f\" >&2; exit 1; }\n[ \"$(wc -c <\"$f\")\" -le %d ] || { echo \"$f is too large\" >&2; exit 1; }\ncat -- \"$f\"", steps.Quote(file), maxBorrowed)
+	script := fmt.Sprintf(`f=%s
+[ -f "$f" ] || { echo "there is no file $f" >&2; exit 1; }
+[ "$(wc -c <"$f")" -le %d ] || { echo "$f is too large" >&2; exit 1; }
+cat -- "$f"`, steps.Quote(file), maxBorrowed)
 	rs, err := sess.Do(ctx, nil, steps.Message{Items: []steps.Item{{Name: "reading " + file, Script: script}}}, false, nil)
 	if err != nil {
 		return secret.Text{}, &LostError{h.name, "reading " + file, err}

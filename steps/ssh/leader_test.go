@@ -150,7 +150,7 @@ func TestLeader(t *testing.T) {
 					t.Errorf("nobody leads: %+v", f)
 				}
 				c.set(func() { c.busy, c.late = 2, 2 })
-				set := steps.Ask{API: api, Method: "PUT", Path: "/weights", Body: "prod=2", ContentType: "application/json"}
+				set := steps.Ask{API: api, Method: "PUT", Path: "/weights", Body: "prod=2"}
 				put := steps.Call{What: "set it", Watch: []plan.Query{read}}
 				put.Next = steps.Ensure(shows(read, "prod=2"), func(f plan.Facts) (steps.Ask, string) {
 					a, _ := read.In(f)
@@ -219,17 +219,17 @@ func TestReadyLeader(t *testing.T) {
 		c.set(func() { c.reading = x.reading })
 		asked = 0
 		l := watched(t, count)
-		if f, err := l.Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err != nil || string(f.Body) != "all of it" || asked != x.requests {
+		if f, err := weights(t, l, api); err != nil || string(f.Body) != "all of it" || asked != x.requests {
 			t.Errorf("%s: %+v %v after %d requests, want %d", x.name, f, err, asked, x.requests)
 		}
 		// The leader is known from then on, and asked before a server that may be dead.
 		asked = 0
-		if f, err := l.Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err != nil || string(f.Body) != "all of it" || x.reading == 0 && asked != 2 {
+		if f, err := weights(t, l, api); err != nil || string(f.Body) != "all of it" || x.reading == 0 && asked != 2 {
 			t.Errorf("%s, once more: %+v %v after %d requests", x.name, f, err, asked)
 		}
 	}
 	c.set(func() { c.reading = 100 })
-	if f, err := watched(t, count).Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err == nil || !strings.Contains(err.Error(), "answered 503") {
+	if f, err := weights(t, watched(t, count), api); err == nil || !strings.Contains(err.Error(), "answered 503") {
 		t.Errorf("never ready: %+v %v", f, err)
 	}
 }
@@ -252,12 +252,12 @@ func TestLeaderOfAnotherName(t *testing.T) {
 		}
 	}
 	l := watched(t, count)
-	if _, err := l.Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err == nil || !strings.Contains(err.Error(), "isn't a declared server") {
+	if _, err := weights(t, l, api); err == nil || !strings.Contains(err.Error(), "isn't a declared server") {
 		t.Errorf("a leader that nobody knows: %v", err)
 	}
 	api.Leads = steps.Metric{Path: "/metrics", Name: "elected"}
 	for range 3 {
-		if f, err := l.Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err != nil || string(f.Body) != "all of it" || looked != 1 {
+		if f, err := weights(t, l, api); err != nil || string(f.Body) != "all of it" || looked != 1 {
 			t.Errorf("%+v %v, metrics were looked at %d times", f, err, looked)
 		}
 	}
@@ -272,11 +272,11 @@ func TestNobodyLeads(t *testing.T) {
 	api.Ready, api.Leads = steps.Readiness{Path: "/ready", Body: "{}"}, steps.Metric{Path: "/metrics", Name: "elected"}
 	count := func(steps.HTTP) {}
 	l := watched(t, count)
-	if f, err := l.Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err == nil || !strings.Contains(err.Error(), "does not lead") {
+	if f, err := weights(t, l, api); err == nil || !strings.Contains(err.Error(), "does not lead") {
 		t.Errorf("%+v %v", f, err)
 	}
 	c.set(func() { c.unled = false })
-	if f, err := l.Send(t.Context(), steps.Ask{API: api, Path: "/weights"}); err != nil || string(f.Body) != "nothing" {
+	if f, err := weights(t, l, api); err != nil || string(f.Body) != "nothing" {
 		t.Errorf("%+v %v", f, err)
 	}
 }
@@ -356,4 +356,8 @@ func watched(t *testing.T, see func(steps.HTTP)) *api.Route {
 			return plan.Facts{qs[0].Key(): f}, err
 		},
 	}
+}
+
+func weights(t *testing.T, r *api.Route, of steps.API) (steps.HTTPFact, error) {
+	return r.Send(t.Context(), steps.Ask{API: of, Path: "/weights"})
 }

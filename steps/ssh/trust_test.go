@@ -90,7 +90,8 @@ func TestYoungAuthority(t *testing.T) {
 	s.StartTLS()
 	defer s.Close()
 	text := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: root}))
-	if f, err := direct(t, steps.HTTP{URL: s.URL, TLS: steps.TLS{CA: text, Lenient: true}}); err != nil || f.Status != http.StatusOK {
+	f, err := direct(t, steps.HTTP{URL: s.URL, TLS: steps.TLS{CA: text, Lenient: true}})
+	if err != nil || f.Status != http.StatusOK {
 		t.Errorf("%+v %v", f, err)
 	}
 }

@@ -192,7 +192,8 @@ func TestDrained(t *testing.T) {
 			t.Errorf("%s: the masters know it: %v", name, ok)
 		}
 	}
-	if call.Retry == 0 || heard.Retry == 0 || heard.Retry > time.Second || !heard.Next(nil, steps.Turn{Expired: true}).Done {
+	anyway := heard.Next(nil, steps.Turn{Expired: true}).Done
+	if call.Retry == 0 || heard.Retry == 0 || heard.Retry > time.Second || !anyway {
 		t.Errorf("an agent that is stuck is not told again at once: %+v", heard)
 	}
 }
