@@ -306,7 +306,8 @@ func TestLongHistory(t *testing.T) {
 				now, before = before, ""
 			}
 			f.has("80 " + now)
-			if p, ds := planner.Make(t.Context(), f.declare("80", now), f.hosts, plan.Options{}); len(ds) > 0 || !p.Empty() {
+			p, ds := planner.Make(t.Context(), f.declare("80", now), f.hosts, plan.Options{})
+			if len(ds) > 0 || !p.Empty() {
 				t.Errorf("the next plan isn't empty: %v\n%s", ds, conformance.Render(p))
 			}
 		}

@@ -91,7 +91,8 @@ func (s *Settings) daemonJSON(in *providers.Instance, e *Engine) (map[string]any
 	}
 	object, ds := typed(s.Daemon)
 	keys, text, more := providers.JSONObject(object)
-	e.settings = &linux.File{Path: settingsPath, Content: text, Original: linux.OriginalPath(in.World.Name, settingsPath)}
+	e.settings = &linux.File{Path: settingsPath, Content: text,
+		Original: linux.OriginalPath(in.World.Name, settingsPath)}
 	if _, has := keys["hosts"]; has {
 		more = append(more, diag.Errorf(s.Daemon.Item("hosts"), "Addresses in two places",
 			"The package's unit already starts dockerd with -H, and dockerd fails to start when daemon.json also "+

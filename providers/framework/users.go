@@ -71,7 +71,8 @@ func (s left) Find(q *plan.Inquiry, _ string) (out []plan.User, unknown string) 
 func (s left) api(declared []*plan.Resource) (api steps.API, block string) {
 	api.Servers = []steps.Server{{URL: "http://127.0.0.1:" + strconv.Itoa(s.of.Port)}}
 	for _, r := range declared {
-		if service, ok := daemon.RoleOf[Role](r.Spec); ok && service.f.Software == s.of && service.f.Path() == s.claim.ID {
+		service, ok := daemon.RoleOf[Role](r.Spec)
+		if ok && service.f.Software == s.of && service.f.Path() == s.claim.ID {
 			api, block = service.f.API, service.f.Addr
 		}
 	}

@@ -49,8 +49,9 @@ func declare(t *testing.T, hosts int, blocks ...string) (m *marathon, res *eval.
 	for i := range hosts {
 		addresses[fmt.Sprint("m", i+1)] = fmt.Sprint("10.0.0.1", i+1)
 	}
-	res, ds = conformance.Evaluate(t, t.TempDir(), []providers.Provider{linux.Provider(), source.Provider(), tls.Provider(), mesos.Provider(),
-		docker.Provider(), own}, addresses, blocks...)
+	ps := []providers.Provider{linux.Provider(), source.Provider(), tls.Provider(), mesos.Provider(),
+		docker.Provider(), own}
+	res, ds = conformance.Evaluate(t, t.TempDir(), ps, addresses, blocks...)
 	return m, res, ds
 }
 

@@ -35,7 +35,8 @@ mesos "prod" {
     }
   }
 }`
-	const own, live, shared = `docker "main" { on = host.a1 }`, `daemon = { live-restore = true }`, "engine = docker.main"
+	const own, live = `docker "main" { on = host.a1 }`, `daemon = { live-restore = true }`
+	const shared = "engine = docker.main"
 	for _, c := range []struct{ engine, settings, addr, want string }{
 		{"", "", `mesos.prod.agent["a1"].docker`, "kills 2 tasks"},
 		{"", live, `mesos.prod.agent["a1"].docker`, "restart"},

@@ -51,7 +51,8 @@ func (c *deployment) newHost(first *cluster.Daemons, n cluster.Node) *hostResour
 	if r.from.OwnUnits() {
 		programs := d.Programs(r.from.Source, source.Program{Path: "sbin/mesos-master", Version: c.Version.Original()})
 		d.Needs = []string{d.RestartOn(programs).Key()}
-		d.Settings("start", linux.File{Path: daemon.StartPath, Content: r.from.StartScript(), Mode: 0o755, Parents: true})
+		d.Settings("start",
+			linux.File{Path: daemon.StartPath, Content: r.from.StartScript(), Mode: 0o755, Parents: true})
 	} else {
 		d.Install(r.from.Source, r.from.Mesos(c.Version.Original()))
 	}

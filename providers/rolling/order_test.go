@@ -65,7 +65,8 @@ func TestAgentBatches(t *testing.T) {
 				for _, canary := range []int{0, 1, 2, 60} {
 					for _, racks := range []int{0, 1, 3} {
 						r := Policy{max: most, batches: list, canary: canary}
-						checkBatches(t, fmt.Sprintf("%d agents, list %d, at most %+v, %d canaries, %d racks", n, i, most, canary, racks), n, r, racks)
+						checkBatches(t, fmt.Sprintf("%d agents, list %d, at most %+v, %d canaries, %d racks",
+							n, i, most, canary, racks), n, r, racks)
 					}
 				}
 			}
@@ -165,19 +166,35 @@ func TestOrderAgents(t *testing.T) {
 		want string
 	}{
 		{"those that are down, those that leave, the canary, the others", []Server{
-			{Lane: "a", Serving: true, Changing: true}, {Lane: "b", Changing: true}, {Lane: "c", Serving: true, Changing: true},
+			{Lane: "a", Serving: true, Changing: true}, {Lane: "b", Changing: true},
+			{Lane: "c", Serving: true, Changing: true},
 			{Lane: "d", Serving: true, Changing: true, Leaving: true}, {Lane: "e", Serving: true},
 		}, Policy{max: Share{number: 2}, canary: 1}, "b d a c"},
-		{"a list", up("a b c d e f g h i j"), Policy{max: Share{percent: 100}, batches: []Share{{number: 1}, {percent: 30}, {percent: 100}}}, "a b+c+d e+f+g+h+i+j"},
-		{"its last size is repeated", up("a b c d e f g h"), Policy{max: Share{percent: 100}, batches: []Share{{number: 1}, {number: 2}}}, "a b+c d+e f+g h"},
-		{"within max_unavailable", up("a b c d e f g"), Policy{max: Share{number: 2}, batches: []Share{{number: 1}, {percent: 100}}}, "a b+c d+e f+g"},
-		{"rack by rack", up("a b c d e"), Policy{max: Share{number: 2}, label: "rack", hosts: inRacks(racks)}, "b+d e a+c"},
-		{"canaries of the first rack", up("a b c d e"), Policy{max: Share{number: 5}, canary: 1, label: "rack", hosts: inRacks(racks)}, "b d+e a+c"},
-		{"sizes go on from rack to rack", up("a b c d e"), Policy{max: Share{number: 5}, batches: []Share{{number: 1}, {number: 1}, {number: 5}}, label: "rack", hosts: inRacks(racks)}, "b d e a+c"},
-		{"one that is down comes before all racks", append(up("a b c"), Server{Lane: "d", Changing: true}, Server{Lane: "x", Changing: true}), Policy{max: Share{number: 1}, label: "rack", hosts: inRacks(map[string]string{"a": "r1", "b": "r1", "c": "r2", "d": "r2", "x": "r3"})}, "d x a b c"},
-		{"those that stay down are unavailable, too", append(up("a b c d e"), Server{Lane: "x"}), Policy{max: Share{number: 3}}, "a+b c+d e"},
-		{"and leave room for one at least, which the simulation judges", append(up("a b"), Server{Lane: "x"}), Policy{max: Share{number: 1}}, "a b"},
-		{"a host without a value comes last", up("x a b"), Policy{max: Share{number: 3}, label: "rack", hosts: inRacks(racks)}, "b a x"},
+		{"a list", up("a b c d e f g h i j"),
+			Policy{max: Share{percent: 100}, batches: []Share{{number: 1}, {percent: 30}, {percent: 100}}},
+			"a b+c+d e+f+g+h+i+j"},
+		{"its last size is repeated", up("a b c d e f g h"),
+			Policy{max: Share{percent: 100}, batches: []Share{{number: 1}, {number: 2}}}, "a b+c d+e f+g h"},
+		{"within max_unavailable", up("a b c d e f g"),
+			Policy{max: Share{number: 2}, batches: []Share{{number: 1}, {percent: 100}}}, "a b+c d+e f+g"},
+		{"rack by rack", up("a b c d e"),
+			Policy{max: Share{number: 2}, label: "rack", hosts: inRacks(racks)}, "b+d e a+c"},
+		{"canaries of the first rack", up("a b c d e"),
+			Policy{max: Share{number: 5}, canary: 1, label: "rack", hosts: inRacks(racks)}, "b d+e a+c"},
+		{"sizes go on from rack to rack", up("a b c d e"),
+			Policy{max: Share{number: 5}, batches: []Share{{number: 1}, {number: 1}, {number: 5}},
+				label: "rack", hosts: inRacks(racks)}, "b d e a+c"},
+		{"one that is down comes before all racks",
+			append(up("a b c"), Server{Lane: "d", Changing: true}, Server{Lane: "x", Changing: true}),
+			Policy{max: Share{number: 1},
+				label: "rack", hosts: inRacks(map[string]string{"a": "r1", "b": "r1", "c": "r2", "d": "r2", "x": "r3"})},
+			"d x a b c"},
+		{"those that stay down are unavailable, too", append(up("a b c d e"), Server{Lane: "x"}),
+			Policy{max: Share{number: 3}}, "a+b c+d e"},
+		{"and leave room for one at least, which the simulation judges", append(up("a b"), Server{Lane: "x"}),
+			Policy{max: Share{number: 1}}, "a b"},
+		{"a host without a value comes last", up("x a b"),
+			Policy{max: Share{number: 3}, label: "rack", hosts: inRacks(racks)}, "b a x"},
 	} {
 		if got := inWords(c.r.Order(c.all)); got != c.want {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
@@ -191,7 +208,8 @@ func TestAgentsThatKeepTheirTasksComeFirst(t *testing.T) {
 	server := func(lane string, moves, leaving bool) Server {
 		return Server{Lane: lane, Serving: true, Data: true, Changing: true, Moves: moves, Leaving: leaving}
 	}
-	all := []Server{server("a1", true, false), server("a2", false, false), server("a3", true, true), server("a4", false, false)}
+	all := []Server{server("a1", true, false), server("a2", false, false),
+		server("a3", true, true), server("a4", false, false)}
 	for label, want := range map[string]string{"": "[[a2] [a4] [a3] [a1]]", "rack": "[[a3] [a1] [a2] [a4]]"} {
 		r := Policy{max: Share{number: 1}, label: label}
 		if got := fmt.Sprint(r.Order(all)); got != want {

@@ -59,7 +59,8 @@ func ParseShare(text string, at diag.Range, name, noun string) (Share, diag.List
 			"%s must be a number such as 2 or a share such as \"10%%\"; this is %q.", name, text)
 	case n == 0:
 		return Share{}, diag.Errorf(at, "No "+noun+" may change",
-			"With %s in %s, no %s may be unavailable, so no %[3]s could be changed. Allow at least one.", text, name, noun)
+			"With %s in %s, no %s may be unavailable, so no %[3]s could be changed. Allow at least one.",
+			text, name, noun)
 	case percent:
 		return Share{percent: n}, nil
 	}

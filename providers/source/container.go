@@ -26,12 +26,16 @@ var ours = map[string]bool{"--name": true, "--net": true, "--network": true, "--
 func CheckImage(image providers.Attr[string]) diag.List {
 	var ds diag.List
 	if !imageName.MatchString(image.V) {
-		ds = append(ds, diag.Errorf(image.At, "Not the name of an image", "%q isn't an image name. Write one such as registry.example.com/app:1.11.0.", image.V)...)
+		ds = append(ds, diag.Errorf(image.At, "Not the name of an image",
+			"%q isn't an image name. Write one such as registry.example.com/app:1.11.0.", image.V)...)
 	}
 	last := image.V[strings.LastIndexByte(image.V, '/')+1:]
 	_, tag, tagged := strings.Cut(last, ":")
 	if !tagged || tag == "latest" {
-		ds = append(ds, diag.Errorf(image.At, "Image without a version", "%s can change at any time, so hosts could run different versions. Use a tag other than latest, or a digest: image = \"%s:1.11.0\".", image.V, strings.TrimSuffix(image.V, ":latest"))...)
+		ds = append(ds, diag.Errorf(image.At, "Image without a version",
+			"%s can change at any time, so hosts could run different versions. "+
+				"Use a tag other than latest, or a digest: image = \"%s:1.11.0\".",
+			image.V, strings.TrimSuffix(image.V, ":latest"))...)
 	}
 	return ds
 }

@@ -21,7 +21,8 @@ func TestDaemonGoesBack(t *testing.T) {
 		Want: map[string]string{"port": "5051", "work_dir": "/w", "attributes": "rack:r2", "new": "1"}}
 	proc := steps.ProcessFact{PID: 7, Args: []string{"/usr/sbin/mesos-slave", "--port=5051", "--work_dir=/w", "--attributes=rack:r1",
 		"--reconfiguration_policy=additive", "--executor_environment_variables={\"TOKEN\":\"sesame\"}", "--unheard_of=sesame"}}
-	facts := plan.Facts{d.Process().Key(): proc, steps.Service{Name: "mesos-slave"}.Key(): steps.ServiceFact{Loaded: true}}
+	facts := plan.Facts{d.Process().Key(): proc,
+		steps.Service{Name: "mesos-slave"}.Key(): steps.ServiceFact{Loaded: true}}
 	noted := d.Note(plan.Input{Facts: facts})
 	if noted[daemon.NotedFlag+"attributes"] != "rack:r1" || noted[daemon.NotedTLS] != "false" {
 		t.Errorf("noted: %v", noted)

@@ -17,6 +17,7 @@ func TestMasterThatDoesNotAnswer(t *testing.T) {
 	metrics := steps.HTTP{URL: "http://x" + operator.MetricsPath}
 	d := daemon.Daemon{Service: linux.Service{Name: daemon.MasterService, Running: linux.On()}, Want: map[string]string{"quorum": "2", "cluster": "new"},
 		Role: State{WorkDir: "/w", Quorum: 2, Metrics: metrics}}
+	s := generic.Service{Service: d.Service, Role: d}
 	f := plan.Facts{
 		d.Process().Key(): steps.ProcessFact{PID: 4711, Args: []string{"/usr/sbin/mesos-master", "--quorum=2", "--cluster=old"}},
 		steps.Service{Name: daemon.MasterService}.Key(): steps.ServiceFact{Loaded: true, Active: "active", Sub: "running", MainPID: 4711},
@@ -24,14 +25,15 @@ func TestMasterThatDoesNotAnswer(t *testing.T) {
 	there := []steps.HTTPFact{{Error: "no answer", Late: true}, {Error: "connection reset", Taken: true}, {Status: 503}}
 	for _, a := range append(there, steps.HTTPFact{Error: "connection refused"}) {
 		f[metrics.Key()] = a
-		if c := (generic.Service{Service: d.Service, Role: d}).Diff(plan.Input{Facts: f, Owned: &plan.Claim{}}); !c.IsChange() || c.Unsafe != (a.Error != "connection refused") {
+		c := s.Diff(plan.Input{Facts: f, Owned: &plan.Claim{}})
+		if !c.IsChange() || c.Unsafe != (a.Error != "connection refused") {
 			t.Errorf("%+v: %+v", a, c)
 		}
 	}
 	// A master whose flags can't be read is running too.
 	f[d.Process().Key()] = steps.ProcessFact{PID: 4711, Args: []string{"/bin/sh", "/srv/start-master"}}
 	f[metrics.Key()] = there[0]
-	if c := (generic.Service{Service: d.Service, Role: d}).Diff(plan.Input{Facts: f, Owned: &plan.Claim{}, Changed: []string{"x"}}); !c.IsChange() || !c.Unsafe {
+	if c := s.Diff(plan.Input{Facts: f, Owned: &plan.Claim{}, Changed: []string{"x"}}); !c.IsChange() || !c.Unsafe {
 		t.Errorf("in a wrapper: %+v", c)
 	}
 }
