@@ -114,7 +114,8 @@ func TestAcceptanceApps(t *testing.T) {
 	write(t, d, "api.cf.hcl", strings.NewReplacer("web", "api", "sleep 1000", "sleep 1005", "instances = 2", "instances = 1").Replace(appHCL))
 	back := edit(t, d, "app.cf.hcl", "sleep 1001", "echo no disk for $TOKEN >&2; exit 3")
 	said(must(t, d, 1, "apply", "-auto-approve"), "Command exited with status 3", "The change was rolled back",
-		`(?s)Last lines of stderr.*\n +no disk for `, "1 added, 0 changed, 0 destroyed, 1 failed")
+		`app\.web: roll /web back to its version`, `(?s)Last lines of stderr.*\n +no disk for `,
+		"1 added, 0 changed, 0 destroyed, 1 failed")
 	said(must(t, d, 0, "app", "logs", "web", "-failed", "-stderr"), `(?m)^  10\.\S+  no disk for `)
 	back()
 	must(t, d, 0, "apply", "-auto-approve")

@@ -14,8 +14,8 @@ import (
 
 // ofPlatforms matches the names of Marathon and Metronome, the paths of their APIs, and fields that only
 // their definitions have.
-var ofPlatforms = regexp.MustCompile(`(?i)marathon|metronome|^/v2/(apps|pods|groups|queue|deployments)|^/v[01]/.*jobs|` +
-	`upgradeStrategy|healthChecks|portDefinitions|acceptedResourceRoles|concurrencyPolicy`)
+var ofPlatforms = regexp.MustCompile(`(?i)marathon|metronome|^/v2/(apps|pods|groups|queue|deployments)|` +
+	`^/v[01]/.*jobs|upgradeStrategy|healthChecks|portDefinitions|acceptedResourceRoles|concurrencyPolicy`)
 
 // seenOnHosts are the files that recognise these programs on a host, whether they are declared or not.
 var seenOnHosts = map[string]string{

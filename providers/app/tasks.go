@@ -51,9 +51,10 @@ func chooseEnded(w Workload, ask Ask, o LogOptions) ([]Instance, error) {
 		return all, nil
 	}
 	// The containers of a task end together.
-	var last []Instance
+	last := []Instance{all[len(all)-1]}
 	for _, t := range slices.Backward(all) {
-		if !slices.ContainsFunc(last, func(l Instance) bool { return l.Container == t.Container }) {
+		known := slices.ContainsFunc(last, func(l Instance) bool { return l.Container == t.Container })
+		if !known && t.Container != "" && last[0].Container != "" {
 			last = append(last, t)
 		}
 	}

@@ -176,6 +176,8 @@ func (p *progress) event(e plan.Event) string {
 		return p.line(red, "!", fmt.Sprintf("%s on %s failed%s%s", e.Addr, e.Lane, took(e.Elapsed), reason(e.Line)))
 	case plan.Skipped:
 		return p.line(dim, "·", fmt.Sprintf("%s on %s not started, because of %s", e.Addr, e.Lane, e.Because))
+	case plan.PuttingBack:
+		return p.line(yellow, "<", oneLine(e.Line))
 	case plan.PauseStart:
 		l := p.lane(e.Lane, now)
 		l.what, l.since, l.said = "pause of "+seconds(e.Elapsed), now, now

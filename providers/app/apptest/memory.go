@@ -275,7 +275,8 @@ func (w workload) Endpoints(ask app.Ask) (out []app.Endpoint, err error) {
 	r, err := w.read(ask)
 	for _, t := range r.running() {
 		for _, port := range t.Ports {
-			out = append(out, app.Endpoint{Task: t.ID, Port: port, Address: fmt.Sprint("m1:", 31000+len(out)), Ready: true})
+			address := fmt.Sprint("m1:", 31000+len(out))
+			out = append(out, app.Endpoint{Task: t.ID, Port: port, Address: address, Ready: true})
 		}
 	}
 	return out, err
@@ -299,7 +300,8 @@ func (w workload) task(ask app.Ask, id string) (task, error) {
 	return task{}, cmp.Or(err, errors.New("there is no such task"))
 }
 
-func (w workload) Logs(ask app.Ask, tasks []app.Instance, stream string, last int) (func() ([]app.LogChunk, error), error) {
+func (w workload) Logs(ask app.Ask, tasks []app.Instance, stream string,
+	last int) (func() ([]app.LogChunk, error), error) {
 	return func() (out []app.LogChunk, err error) {
 		for ; len(tasks) > 0 && err == nil; tasks = tasks[1:] {
 			var t task
@@ -335,7 +337,9 @@ func (w workload) Start(known []app.Run, _ time.Duration) plan.Operation {
 		}
 		run := app.Run{ID: fmt.Sprint("run", len(r.tasks)), State: "ACTIVE", Started: time.Now()}
 		if t := r.start(run.ID); t.Ended() {
-			run.State, run.Finished = map[bool]string{true: "FAILED", false: "SUCCESS"}[t.State == app.Failed], time.Now()
+			if run.State, run.Finished = "SUCCESS", time.Now(); t.State == app.Failed {
+				run.State = "FAILED"
+			}
 		}
 		r.runs = slices.Insert(r.runs, 0, run)
 		return nil

@@ -1,6 +1,7 @@
 package apptest
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -27,4 +28,35 @@ func TestNeverHealthy(t *testing.T) {
 	s.fails(options{}, "Last lines of stderr of the task on m1:\n  err-broken\n", "no earlier version")
 	s.exists(true)
 	s.contains(s.output(app.LogOptions{Stream: app.Stdout}), "out-broken")
+}
+
+// containers is a workload with ended tasks that have these containers.
+type containers struct {
+	app.Workload
+	names []string
+}
+
+func (c containers) Tasks(_ app.Ask, ended bool) (out []app.Instance, _ error) {
+	for i := 0; ended && i < len(c.names); i++ {
+		out = append(out, app.Instance{ID: fmt.Sprint(i), Container: c.names[i], State: app.Failed})
+	}
+	return out, nil
+}
+
+func (containers) Logs(app.Ask, []app.Instance, string, int) (func() ([]app.LogChunk, error), error) {
+	return nil, nil
+}
+
+// Logs of an ended task include all its containers, and nothing of an earlier app with the same name.
+func TestLogsOfEndedContainers(t *testing.T) {
+	for want, names := range map[string][]string{"43": {"", "a", "b", "a", "b"}, "2": {"a", "", ""}} {
+		tasks, _, err := app.Logs(containers{names: names}, nil, app.LogOptions{})
+		got := ""
+		for _, task := range tasks {
+			got += task.ID
+		}
+		if got != want || err != nil {
+			t.Errorf("%q: tasks %s (%v), want %s", names, got, err, want)
+		}
+	}
 }
