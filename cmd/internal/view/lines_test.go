@@ -11,7 +11,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/cmd/internal/view/linestest"
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/metronome"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // The lines that the tests of this package expect fit the schema, and so do those of the
@@ -36,7 +36,8 @@ func TestLinesFitTheirSchema(t *testing.T) {
 	out := view.NewStream(&written)
 	view.NewJSON(out, nil, "0.1.0", "plan").Images([]view.Image{{Addr: "image.web", Digest: "sha256:0", Ref: "r@sha256:0", Outputs: []view.ImageOutput{{Kind: "registry", Where: "r:1"}}}})
 	now := time.Now()
-	view.List(out, []view.Row{view.App{}, view.AppLog{File: "stdout"}, view.Job{State: metronome.State{Next: now}}, view.JobRun{Finished: now}, view.BundleItem{},
+	view.List(out, []view.Row{view.App{}, view.AppLog{File: "stdout"}, view.Job{History: app.History{Next: now}},
+		view.JobRun{Finished: now}, view.BundleItem{},
 		view.Lock{State: plan.LockState{Held: true}}, view.Verified{}, view.LogLevel{}}, true)
 	view.Reports(out, "check", []plan.Report{{Findings: []plan.Finding{{}}, Facts: []plan.ReportField{{Name: "n", Value: 1}}}}, true)
 	for line := range strings.Lines(written.String()) {
