@@ -1,9 +1,9 @@
 # A small cluster: ZooKeeper and masters share hosts, agents have their own.
 #
-#   clusterform plan  -var-file=my.cfvars.hcl     what would be done
-#   clusterform apply -var-file=my.cfvars.hcl     do exactly that
-#   clusterform apply ...                         once more: nothing to do
-#   clusterform drift ...                         after somebody changed a host
+#   (set the variables in my.auto.cfvars.hcl)
+#   clusterform plan      show what would change
+#   clusterform apply     change it
+#   clusterform drift     show what somebody changed on the hosts
 
 clusterform {
   required_version = ">= 0.1"

@@ -26,21 +26,25 @@ that it supports this version of clusterform, and shows the next steps. It
 downloads missing modules to the user's cache, as every command does. There is no
 state to set up, and no need to run init again.
 
-With -from, it first writes one of the shipped examples to an empty directory.`,
+With -from, it first writes one of the shipped examples to an empty directory. If
+the example has variables without a default, it also writes my.auto.cfvars.hcl for
+you to fill in, and a .gitignore that keeps this file out of version control.`,
 		Example: `  clusterform init -from=quickstart try     a new directory with an example
   clusterform init`}
 	f.register(c.Flags())
 	c.Flags().StringVar(&from, "from", "", "begin with the example `NAME`: "+strings.Join(examples.Names(), ", "))
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		dir := dirOf(args)
+		dir, gap := dirOf(args), ""
 		if from != "" {
+			gap = "\n" // after the list of written files
 			if ds := a.writeExample(from, dir); ds != nil {
 				return a.fail(ds)
 			}
 		}
-		missing := ""
+		missing, form := "", ""
 		f.prompt = func(name, description string, _ bool) (string, error) {
 			missing += strings.TrimRight(fmt.Sprintf("\n  %-16s %s", name, description), " ")
+			form += fmt.Sprintf("\n# %s\n# %s =\n", description, name)
 			return "", errors.New("init asks nothing")
 		}
 		res, ds := a.load(ctx, f, dir, false)
@@ -50,20 +54,25 @@ With -from, it first writes one of the shipped examples to an empty directory.`,
 		}
 		// A configuration is fine if its only errors are variables without a value.
 		if n := strings.Count(missing, "\n"); n > 0 && errorsIn(ds) == n {
-			a.out.Print(fmt.Sprintf(`The configuration %s needs values for these variables:%s
+			if from != "" {
+				if ds := a.writeVariablesForm(dir, form); ds != nil {
+					return a.fail(ds)
+				}
+			}
+			a.out.Print(gap + fmt.Sprintf(`The configuration %s needs values for these variables:%s
 
 Next:
-  write them to %s, as name = value
+  set them in %s, as name = value
   clusterform plan%s      show what would change
   clusterform apply%s     change it
-`, res.Name, missing, filepath.Join(dir, "my.auto.cfvars.hcl"), at, at))
+`, res.Name, missing, filepath.Join(dir, variablesFile), at, at))
 			return exitOK
 		}
 		a.err.PrintDiagnostics(ds, sourcesOf(res))
 		if code := exitCode(ds); code != exitOK {
 			return code
 		}
-		a.out.Print(fmt.Sprintf(`The configuration %s is ready: %d hosts, %d resources.
+		a.out.Print(gap + fmt.Sprintf(`The configuration %s is ready: %d hosts, %d resources.
 
 Next:
   clusterform plan%s      show what would change
@@ -72,6 +81,27 @@ Next:
 		return exitOK
 	})
 	return c
+}
+
+const variablesFile = "my.auto.cfvars.hcl"
+
+// writeVariablesForm writes the file in which the user sets the variables of an example. The values
+// may be secrets, so only the user can read it, and git ignores it.
+func (a *app) writeVariablesForm(dir, form string) diag.List {
+	for _, f := range []struct {
+		name, text string
+		mode       fs.FileMode
+	}{
+		{variablesFile, "# Set each variable, and remove the # before its name.\n" + form, 0o600},
+		{".gitignore", variablesFile + "\n", 0o644},
+	} {
+		path := filepath.Join(dir, f.name)
+		if err := os.WriteFile(path, []byte(f.text), f.mode); err != nil {
+			return fileProblem(path, "Example cannot be written", err)
+		}
+		a.out.Println("wrote " + path)
+	}
+	return nil
 }
 
 func errorsIn(ds diag.List) int {
@@ -106,6 +136,5 @@ func (a *app) writeExample(name, dir string) diag.List {
 		}
 		return err
 	})
-	a.out.Println("")
 	return nil
 }
