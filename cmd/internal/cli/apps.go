@@ -27,7 +27,8 @@ app's name on its platform.`, a.appList(), a.appLogs(), a.appExec(), a.appRestar
 func (a *app) appList() *cobra.Command {
 	var f hostFlags
 	c := &cobra.Command{Use: "list", Short: "Shows how the apps are, and where they answer", Args: argsBetween(0, 0, "no arguments"),
-		Long: "Shows for every app how many of its tasks run, whether they are healthy, and the\nURLs of the tasks."}
+		Long:    "Shows for every app how many of its tasks run, whether they are healthy, and the\nURLs of the tasks.",
+		Example: "  clusterform app list\n  clusterform app list -json"}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
 		f.reads = true

@@ -123,6 +123,10 @@ func (a *app) root() *cobra.Command {
 		Long: `clusterform turns a directory of HCL files into a running Apache Mesos platform
 over SSH. plan reads the hosts and shows what would change, in which order and
 at what risk; apply does exactly that.`,
+		Example: `  clusterform init -from=quickstart try             start from an example
+  clusterform adopt -host='m[1-3]' -host=a1 prod    start from a running cluster
+  clusterform plan prod                             show what would change
+  clusterform apply prod                            change it`,
 		Args:              cobra.ArbitraryArgs,
 		SilenceErrors:     true,
 		SilenceUsage:      true,

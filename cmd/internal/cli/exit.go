@@ -21,6 +21,22 @@ const (
 	exitInterrupted = 130
 )
 
+// exitCodes explains the exit codes, for -help and the manual.
+var exitCodes = []struct {
+	code    int
+	meaning string
+}{
+	{exitOK, "done, or nothing to do"},
+	{exitError, "error"},
+	{exitChanges, "changes (plan -detailed-exitcode), drift (drift), problems (status, doctor)"},
+	{exitFormat, "files are not formatted (fmt -check)"},
+	{exitLocked, "another run holds the lock of a host"},
+	{exitUnreachable, "a host is unreachable"},
+	{exitStale, "the plan is stale: hosts or configuration changed since it was made"},
+	{exitRefused, "rejected by a check, or as unsafe"},
+	{exitInterrupted, "interrupted"},
+}
+
 // exitCode is the only place that turns errors into an exit code. If there are several errors, the
 // one that running again helps least decides. An interruption comes first, because it explains the
 // others.

@@ -11,9 +11,11 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/view"
 )
 
-// help renders the help of a command: what it does, its commands, its flags with
+func (a *app) help(c *cobra.Command, to *view.Stream) { to.Print(helpText(c)) }
+
+// helpText renders the help of a command: what it does, its commands, its flags with
 // the form and unit of their values, examples.
-func (a *app) help(c *cobra.Command, to *view.Stream) {
+func helpText(c *cobra.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Usage: %s\n", useLine(c))
 	text := c.Long
@@ -32,22 +34,13 @@ func (a *app) help(c *cobra.Command, to *view.Stream) {
 		b.WriteString("\nExamples:\n" + strings.TrimRight(c.Example, "\n") + "\n")
 	}
 	if !c.HasParent() {
-		b.WriteString(`
-Exit codes:
-  0    done, or nothing to do
-  1    error
-  2    changes (plan -detailed-exitcode), drift (drift), problems (status, doctor)
-  3    files are not formatted (fmt -check)
-  4    another run holds the lock of a host
-  5    a host is unreachable
-  6    the plan is stale: hosts or configuration changed since it was made
-  7    rejected by a check, or as unsafe
-  130  interrupted
-
-Every command explains itself: clusterform COMMAND -help
-`)
+		b.WriteString("\nExit codes:\n")
+		for _, e := range exitCodes {
+			fmt.Fprintf(&b, "  %-4d %s\n", e.code, e.meaning)
+		}
+		b.WriteString("\nEvery command explains itself: clusterform COMMAND -help\n")
 	}
-	to.Print(b.String())
+	return b.String()
 }
 
 // commands lists what is below a command, by group where there are groups.
@@ -146,10 +139,18 @@ func child(c *cobra.Command, name string) *cobra.Command {
 	return nil
 }
 
-// parentOf makes a command that only has commands below it.
+// parentOf makes a command that only has commands below it. Its examples are the first one of each.
 func (a *app) parentOf(use, short, long string, children ...*cobra.Command) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short, Long: long, Args: cobra.ArbitraryArgs}
 	c.AddCommand(children...)
+	for _, s := range children {
+		call := "clusterform " + use + " " + s.Name()
+		if _, rest, ok := strings.Cut(s.Example, call); ok {
+			rest, _, _ = strings.Cut(rest, "\n")
+			args, _, _ := strings.Cut(rest, "  ") // without the explanation
+			c.Example += "  " + call + args + "\n"
+		}
+	}
 	c.RunE = a.run(func(_ context.Context, args []string) int {
 		if len(args) > 0 {
 			return a.unknownCommand(c, args[0])

@@ -232,7 +232,8 @@ func (a *app) imageDoctor() *cobra.Command {
 	c := &cobra.Command{Use: "doctor", Short: "Checks whether this machine can build images", Args: argsBetween(0, 0, ""),
 		Long: `Looks for a builder as image build does, and shows the answer of each address. It also
 checks what buildkitd needs to run without root: user namespaces, newuidmap, subordinate
-ids, cgroups and access to sockets. The exit code is 1 if no builder works.`}
+ids, cgroups and access to sockets. The exit code is 1 if no builder works.`,
+		Example: "  clusterform image doctor"}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
 		asJSON := f.json

@@ -22,7 +22,8 @@ job's name on its platform.`, a.jobList(), a.jobRun(), a.jobHistory(), a.jobLogs
 func (a *app) jobList() *cobra.Command {
 	var f hostFlags
 	c := &cobra.Command{Use: "list", Short: "Shows how the jobs are, and when they run next", Args: argsBetween(0, 0, "no arguments"),
-		Long: "Shows for every job whether it runs now, how many runs succeeded and failed, and\nwhen the next one is due."}
+		Long:    "Shows for every job whether it runs now, how many runs succeeded and failed, and\nwhen the next one is due.",
+		Example: "  clusterform job list\n  clusterform job list -json"}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
 		f.reads = true

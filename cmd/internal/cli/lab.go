@@ -204,7 +204,8 @@ and files, including leftovers of an interrupted lab up.`,
 func (a *app) labStatus() *cobra.Command {
 	var name string
 	c := &cobra.Command{Use: "status", Short: "Shows the hosts and their state", Args: argsBetween(0, 0, ""),
-		Long: "Shows the hosts of a lab, their addresses, whether they run and whether their SSH\nserver answers."}
+		Long:    "Shows the hosts of a lab, their addresses, whether they run and whether their SSH\nserver answers.",
+		Example: "  clusterform lab status\n  clusterform lab status -name=quickstart"}
 	c.Flags().StringVar(&name, "name", defaultLab, "`NAME` of the lab")
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
 		s, err := lab.Find(name)

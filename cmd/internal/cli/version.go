@@ -18,7 +18,8 @@ const version = "0.1.0"
 
 func (a *app) versionCommand() *cobra.Command {
 	c := &cobra.Command{Use: "version", Short: "Shows the version", Args: argsBetween(0, 0, ""),
-		Long: "Shows the version of clusterform and the commit it was built from."}
+		Long:    "Shows the version of clusterform and the commit it was built from.",
+		Example: "  clusterform version\n  clusterform version -json"}
 	asJSON := c.Flags().Bool("json", false, "as a JSON object")
 	c.RunE = a.run(func(context.Context, []string) int { return a.printVersion(*asJSON) })
 	return c
