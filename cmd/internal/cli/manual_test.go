@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/providers/registry"
 )
 
 const checkout = "../../.."
@@ -17,7 +18,7 @@ const checkout = "../../.."
 func pages(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	for _, pattern := range []string{"README.md", "docs/*.md", ".github/*.md"} {
+	for _, pattern := range []string{"README.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md", ".github/*.md"} {
 		names, _ := filepath.Glob(filepath.Join(checkout, pattern))
 		if len(names) == 0 {
 			t.Fatalf("nothing matches %s", pattern)
@@ -39,23 +40,28 @@ var (
 	pageLink  = regexp.MustCompile(`\]\(([^):#]*)(?:#([^)]*))?\)`)
 )
 
-// Every link leads to a file and a heading, and the index lists every page of the manual.
+// Every link leads to a file and a heading, and an index lists every page of the manual.
 func TestLinksOfManual(t *testing.T) {
-	all := pages(t)
+	all, indexed := pages(t), map[string]bool{}
 	for name, text := range all {
 		for _, m := range pageLink.FindAllStringSubmatch(codeText.ReplaceAllString(text, ""), -1) {
 			to := name
 			if m[1] != "" {
 				to = filepath.Join(filepath.Dir(name), m[1])
 			}
+			inManual := filepath.Dir(name) != checkout
+			if filepath.Base(name) == "README.md" && (inManual || filepath.Base(to) == "README.md") {
+				indexed[to] = true
+			}
 			heading := regexp.MustCompile(`(?im)^#+ ` + strings.ReplaceAll(regexp.QuoteMeta(m[2]), "-", `\W+`) + `\W*$`)
 			if _, err := os.Stat(to); err != nil || m[2] != "" && !heading.MatchString(all[to]) {
 				t.Errorf("%s: the link %s leads nowhere", name, m[0][1:])
 			}
 		}
-		index := filepath.Join(checkout, "docs", "README.md")
-		if filepath.Dir(name) == filepath.Dir(index) && name != index && !strings.Contains(all[index], "("+filepath.Base(name)+")") {
-			t.Errorf("%s isn't in the index", name)
+	}
+	for name := range all {
+		if strings.HasPrefix(name, filepath.Join(checkout, "docs")) && !indexed[name] {
+			t.Errorf("%s isn't in an index", name)
 		}
 	}
 }
@@ -70,8 +76,48 @@ func TestSamplesOfManual(t *testing.T) {
 			}
 		}
 	}
-	dir, sample := t.TempDir(), hclSample.FindStringSubmatch(all[filepath.Join(checkout, "README.md")])
-	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(sample[1]), 0o600); err != nil {
+	mustValidate(t, hclSample.FindStringSubmatch(all[filepath.Join(checkout, "README.md")])[1])
+}
+
+// The page of each block begins with an example of that block. The example is valid together with the
+// hosts of the index and the examples of the blocks that it refers to.
+func TestExamplesOfBlocks(t *testing.T) {
+	all := pages(t)
+	exampleOf := func(page string) string {
+		m := hclSample.FindStringSubmatch(all[filepath.Join(checkout, "docs/reference/blocks", page+".md")])
+		if m == nil {
+			return ""
+		}
+		return m[1]
+	}
+	reference := regexp.MustCompile(`= (\w+)\.\w`)
+	for _, p := range registry.All() {
+		for _, b := range p.Blocks {
+			t.Run(b.Type, func(t *testing.T) {
+				text := exampleOf(b.Type)
+				if !declares(text, b.Type) {
+					t.Fatalf("docs/reference/blocks/%s.md has no example of its block", b.Type)
+				}
+				for before := ""; before != text; {
+					before = text
+					for _, m := range reference.FindAllStringSubmatch(text, -1) {
+						if !declares(text, m[1]) {
+							text += exampleOf(m[1])
+						}
+					}
+				}
+				mustValidate(t, exampleOf("README")+text)
+			})
+		}
+	}
+}
+
+func declares(text, blockType string) bool { return strings.Contains("\n"+text, "\n"+blockType+` "`) }
+
+func mustValidate(t *testing.T, text string) {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
