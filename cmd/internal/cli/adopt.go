@@ -23,7 +23,7 @@ import (
 func (a *app) adoptCommand() *cobra.Command {
 	var f hostFlags
 	s := inventory.Sources{ZooKeeper: inventory.FromZooKeeper}
-	c := &cobra.Command{Use: "adopt DIR", Short: "Writes a configuration for a cluster that runs already", Args: argsBetween(1, 1, "a directory for the new configuration"),
+	c := &cobra.Command{Use: "adopt DIR", Short: "Writes a configuration for a running cluster", Args: argsBetween(1, 1, "a directory for the new configuration"),
 		Long: `Reads hosts that somebody set up by hand or with another tool, and writes a
 configuration that declares what is on them: ZooKeeper, Mesos with its settings,
 credentials, access rules, certificates, networks, roles, quotas and reservations, and
@@ -35,7 +35,7 @@ secrets.auto.cfvars.hcl, that only you can read.
 
 Hosts come from -host, or with -from from an Ansible inventory (INI or YAML), an
 ssh_config file, or the ZooKeeper of the cluster.`,
-		Example: `  clusterform adopt -host=m[1-3] -host=a[1-40] prod
+		Example: `  clusterform adopt -host='m[1-3]' -host='a[1-40]' prod
   clusterform adopt -from=hosts.ini -limit=mesos prod
   clusterform adopt -from=zk://10.0.0.11:2181/mesos prod`}
 	fl := c.Flags()

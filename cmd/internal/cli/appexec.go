@@ -21,8 +21,8 @@ func (a *app) appExec() *cobra.Command {
 	c := &cobra.Command{Use: "exec NAME -- COMMAND [ARGUMENT...]", Short: "Runs a command beside a task of an app", Args: argsBetween(2, 1<<20, "the name of an app, -- and a command"),
 		Long: `Runs a command in the container of a running task or, without Docker, with the
 namespaces, directory, user and environment of the task. Its agent is reached over SSH.
-The command gets the terminal, if there is one, and its exit status is that of
-clusterform.`,
+The command gets the terminal, if there is one, and clusterform exits with
+its status.`,
 		Example: `  clusterform app exec web -- sh
   clusterform app exec web -instance=2 -- cat /etc/hosts
   clusterform app exec db -- pg_dump shop > shop.sql`}

@@ -31,29 +31,27 @@ With a saved plan, it applies that plan, or rejects it if hosts or configuration
 have changed since (exit code 6). A saved plan contains no secrets, so pass the
 variables again.
 
-The first ^C starts nothing new and finishes what runs; the second one aborts.
-After any interruption the same command goes on where the hosts are.
+The first ^C waits for running steps and starts no new ones; the second one aborts.
+After any interruption, run the same command again to continue.
 
-When something moves on the hosts between the plan and the locks, nothing is
-changed (exit code 6). With -auto-approve the locks are taken while the hosts are
-read; where another run holds one, and something moved until it is free, another
-plan is made, once.
+If a host changes between the plan and the locks, apply changes nothing (exit code 6).
+With -auto-approve, it locks the hosts while it reads them. If it had to wait for
+another run, and that run changed something, it plans once more.
 
-A change that would end tasks instead of moving them is refused (exit code 7) unless
--allow=kills is given, or was when the plan was saved, or its block agrees. A
-change that stops or removes something in use needs -allow=in-use.
+A change that would kill tasks instead of moving them is rejected (exit code 7),
+unless you consent with -allow=kills (also when the plan was saved) or in its block.
+A change that stops or removes something in use needs -allow=in-use.
 
-With -rollback it takes the last rollout back instead: hosts keep the files,
-package versions and states of services that their last rollout replaced, until
-the next one begins. They come back in the order of any rollout, drained and gated
-like one, and what cannot come back refuses the plan. The configuration still says
-what it said: the next apply without -rollback makes the changes again. What else
-was changed (commands, users, directories, what is kept in an API) stays, and so
-do members that joined or left a group.`,
-		Example: `  clusterform apply                              plan, ask, change
-  clusterform apply -auto-approve -lock-timeout=5m   in a pipeline
-  clusterform apply tonight.plan                 a plan saved with plan -out=tonight.plan
-  clusterform apply -rollback                    undo the last rollout`}
+With -rollback, it undoes the last rollout. Hosts keep the files, package versions
+and service states that a rollout replaced until the next one begins. apply restores
+them with the order, drains and health checks of any rollout, and rejects the plan
+if something can't be restored. It doesn't undo commands, users, data in the masters,
+or members that joined or left a group. The configuration is unchanged, so the next
+apply makes the changes again.`,
+		Example: `  clusterform apply                                   plan, ask, change
+  clusterform apply -auto-approve -lock-timeout=5m    in a pipeline
+  clusterform apply tonight.plan                      a plan saved with plan -out=tonight.plan
+  clusterform apply -rollback                         undo the last rollout`}
 	f.planFlags.register(c.Flags())
 	f.registerChange(c.Flags())
 	f.bundle.register(c.Flags())

@@ -26,7 +26,7 @@ app's name on its platform.`, a.appList(), a.appLogs(), a.appExec(), a.appRestar
 
 func (a *app) appList() *cobra.Command {
 	var f hostFlags
-	c := &cobra.Command{Use: "list", Short: "Shows how the apps are, and where they answer", Args: argsBetween(0, 0, "no arguments"),
+	c := &cobra.Command{Use: "list", Short: "Shows the health and the URLs of the apps", Args: argsBetween(0, 0, "no arguments"),
 		Long:    "Shows for every app how many of its tasks run, whether they are healthy, and the\nURLs of the tasks.",
 		Example: "  clusterform app list\n  clusterform app list -json"}
 	f.register(c.Flags())
@@ -40,9 +40,9 @@ func (a *app) appList() *cobra.Command {
 func (a *app) appLogs() *cobra.Command {
 	return a.logs(apps.Apps, run.AppNames, &cobra.Command{
 		Use: "logs NAME", Short: "Shows what the tasks of an app write", Args: argsBetween(1, 1, "the name of an app"),
-		Long: `Shows the end of the standard output of every running task, each line after the host
-of its task. If no task runs, it shows the task that ended last. Agents must show the
-sandboxes of their tasks to clusterform's user.`,
+		Long: `Shows the end of the standard output of every running task, each line prefixed
+with its host. If no task runs, it shows the task that ended last. clusterform's
+user needs access to the sandboxes on the agents.`,
 		Example: `  clusterform app logs web -follow
   clusterform app logs web -failed -stderr -bytes=100000`})
 }
@@ -107,8 +107,8 @@ func (a *app) logs(block string, names func(*eval.Result) []string, c *cobra.Com
 
 func (a *app) appRestart() *cobra.Command {
 	c := &cobra.Command{Use: "restart NAME", Short: "Replaces the tasks of an app by new ones", Args: argsBetween(1, 1, "the name of an app"),
-		Long: `Replaces all tasks of an app by others of the same definition, as many at a time as a
-new version would. Shows a plan and asks first.`,
+		Long: `Replaces all tasks of an app without changing its definition, at the same pace as a
+deployment. Shows a plan and asks first.`,
 		Example: `  clusterform app restart web`}
 	return a.acting(c, func([]string) (run.Act, diag.List) {
 		return func(r apps.Resource, _ apps.Ask) (plan.Spec, error) { return r.Restarted(), nil }, nil
@@ -126,7 +126,7 @@ version, and the next apply returns to it. Shows a plan and asks first.`,
 
 func (a *app) appScale() *cobra.Command {
 	c := &cobra.Command{Use: "scale NAME INSTANCES", Short: "Changes the number of tasks of an app", Args: argsBetween(2, 2, "the name of an app and a number"),
-		Long: `Starts or ends tasks of an app until there are so many. If the block of the app sets
+		Long: `Starts or stops tasks until the app has INSTANCES of them. If the block of the app sets
 instances, the next apply returns to that number. Shows a plan and asks first.`,
 		Example: `  clusterform app scale web 5`}
 	return a.acting(c, func(args []string) (run.Act, diag.List) {

@@ -26,7 +26,7 @@ one file: packages with their dependencies for each distribution, archives and o
 files, modules, images, and clusterform itself. apply -bundle=FILE uses it where hosts have no
 internet access. It contains no secrets, and not the configuration: copy that too.
 
-bundle asks the hosts what they run. -os says it for hosts that this machine can't reach.
+bundle asks the hosts what they run. Use -os for hosts that this machine can't reach.
 
 If the file exists, bundle downloads only what is new. The file keeps what it has for
 other configurations. An interrupted run continues.`,

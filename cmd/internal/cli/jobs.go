@@ -21,7 +21,7 @@ job's name on its platform.`, a.jobList(), a.jobRun(), a.jobHistory(), a.jobLogs
 
 func (a *app) jobList() *cobra.Command {
 	var f hostFlags
-	c := &cobra.Command{Use: "list", Short: "Shows how the jobs are, and when they run next", Args: argsBetween(0, 0, "no arguments"),
+	c := &cobra.Command{Use: "list", Short: "Shows the state and the next run of each job", Args: argsBetween(0, 0, "no arguments"),
 		Long:    "Shows for every job whether it runs now, how many runs succeeded and failed, and\nwhen the next one is due.",
 		Example: "  clusterform job list\n  clusterform job list -json"}
 	f.register(c.Flags())
@@ -72,7 +72,7 @@ func (a *app) jobLogs() *cobra.Command {
 		Use: "logs NAME [RUN]", Short: "Shows what a run of a job writes",
 		Args: argsBetween(1, 2, "the name of a job, and at most one run"),
 		Long: `Shows the end of the standard output of the run with this ID. Without an ID, it shows
-the runs that go on or, if there are none, the one that ended last.`,
+the active runs or, if there are none, the one that ended last.`,
 		Example: `  clusterform job logs report
   clusterform job logs report -failed -stderr`})
 }
@@ -80,9 +80,9 @@ the runs that go on or, if there are none, the one that ended last.`,
 func (a *app) jobStop() *cobra.Command {
 	var f hostFlags
 	var l lockFlags
-	c := &cobra.Command{Use: "stop NAME [RUN]", Short: "Stops the running runs of a job, or one of them", Args: argsBetween(1, 2, "the name of a job, and at most one run"),
-		Long: `Stops the runs of a job that go on, or the one with this ID. They count as failed, and
-the schedule goes on. Shows a plan and asks first.`,
+	c := &cobra.Command{Use: "stop NAME [RUN]", Short: "Stops the active runs of a job, or one of them", Args: argsBetween(1, 2, "the name of a job, and at most one run"),
+		Long: `Stops the active runs of a job, or the one with this ID. They count as failed, and
+the schedule stays enabled. Shows a plan and asks first.`,
 		Example: `  clusterform job stop report`}
 	f.register(c.Flags())
 	l.register(c.Flags())

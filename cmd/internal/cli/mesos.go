@@ -26,8 +26,8 @@ func (a *app) mesosLogLevel() *cobra.Command {
 -level. Each daemon returns to its previous level when the time is over or when it
 restarts. No file changes: for a permanent change, set logging_level in the
 configuration. Uses the configuration of this directory (or of -chdir).`,
-		Example: `  clusterform mesos log-level                               what they say now
-  clusterform mesos log-level -level=2 -duration=15mins m1   more, on one host
+		Example: `  clusterform mesos log-level                               the current levels
+  clusterform mesos log-level -level=2 -duration=15mins m1   more detail on one host
   clusterform mesos log-level -level=1 -service=mesos-slave  on all agents`}
 	f.register(c.Flags())
 	c.Flags().IntVar(&level, "level", -1, fmt.Sprintf("level to raise to, `0..%d`", mesos.MaxLogLevel))

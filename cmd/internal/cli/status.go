@@ -13,11 +13,11 @@ func (a *app) statusCommand() *cobra.Command {
 	var f hostFlags
 	var watch time.Duration
 	c := &cobra.Command{Use: "status [DIR]", Short: "Shows how the platform is doing, problems first", Args: argsBetween(0, 1, "at most one directory"),
-		Long: `Shows what needs a person, each problem with its remedy, and then how everything is
-doing: hosts, ZooKeeper, masters, agents with their free resources, frameworks,
+		Long: `Shows the problems that need attention, each with its remedy, and then the state
+of hosts, ZooKeeper, masters, agents with their free resources, frameworks,
 certificates, apps, and the last change. It asks every host once and changes nothing.
 
-The exit code is 2 if something needs a person. To find out why something can't work,
+The exit code is 2 if there is a problem. To find out why something can't work,
 use clusterform doctor.`,
 		Example: `  clusterform status
   clusterform status -watch=10s
