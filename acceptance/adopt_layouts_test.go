@@ -101,7 +101,6 @@ func TestAcceptanceAdoptLayouts(t *testing.T) {
 
 	d := adopted(t, s, "old")
 	text := declared(t, d)
-	t.Log(text)
 	for _, h := range agents {
 		want(t, text, `agents "(`+h+`|default)" \{[^}]*launcher += "posix"\s+attributes += \{ rack = "`+h+`" \}\s+`+
 			`resources += \{ cpus = 1, mem = "256MB" \}\s+work_dir += "/srv/mesos"\s+credential += "worker"`)
@@ -118,8 +117,8 @@ func TestAcceptanceAdoptLayouts(t *testing.T) {
 	restore()
 
 	write(t, d, "baseline.json", "{}")
-	r := must(t, d, 0, "apply", "-auto-approve")
-	t.Log(r.Stdout)
+	edit(t, d, "main.cf.hcl", "  masters {", "  rollout { drain = \"needed\" }\n  masters {")
+	must(t, d, 0, "apply", "-auto-approve")
 	must(t, d, 0, "plan", "-detailed-exitcode")
 	eventually(t, "all agents to be back", all)
 	undisturbed("the change of layout")

@@ -26,7 +26,7 @@ type process struct {
 	flags      map[string]string
 	attributes map[string]string
 	env        map[string]string // other variables
-	notes      []string          // each continues "the agent on a1"
+	notes      []string          // each continues "On a1, the agent"
 
 	given        string // the flag zk or master
 	zk, masters  string // how it finds the masters; zk is "" without ZooKeeper

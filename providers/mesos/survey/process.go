@@ -115,7 +115,7 @@ func (d *process) assigned() map[string]string {
 }
 
 // inherited matches the variables that service managers, shells and start wrappers set by themselves.
-var inherited = regexp.MustCompile(`^(_|PATH|LANG|LANGUAGE|LC_\w+|HOME|LOGNAME|USER|SHELL|SHLVL|PWD|OLDPWD|TERM|MAIL|` +
+var inherited = regexp.MustCompile(`^(_|f|file|PATH|LANG|LANGUAGE|LC_\w+|HOME|LOGNAME|USER|SHELL|SHLVL|PWD|OLDPWD|TERM|MAIL|` +
 	`LD_LIBRARY_PATH|INVOCATION_ID|JOURNAL_STREAM|NOTIFY_SOCKET|PIDFILE|(SYSTEMD|MEMORY_PRESSURE|UPSTART|SUDO|SSH|XDG)_\w+|` +
 	`(RUNTIME|STATE|CACHE|LOGS|CONFIGURATION)_DIRECTORY|(RUN|PREV)LEVEL|JOB|INSTANCE|RESULT)$`)
 

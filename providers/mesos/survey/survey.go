@@ -14,7 +14,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	version "github.com/hashicorp/go-version"
@@ -168,7 +167,7 @@ func (c *running) daemonNotes() (out []string) {
 			}
 		}
 		for _, n := range slices.Sorted(maps.Keys(hosts)) {
-			out = append(out, fmt.Sprintf("The %s on %s %s.", list[0].of, strings.Join(hosts[n], ", "), n))
+			out = append(out, fmt.Sprintf("On %s, the %s %s.", strings.Join(hosts[n], ", "), list[0].of, n))
 		}
 	}
 	return out
@@ -247,35 +246,28 @@ func (c *running) election(b *providers.Body) {
 // usualLimit is the default of ulimit.
 const usualLimit = "-n 8192"
 
-// shared are the settings that all daemons have in common. If they differ, the first log_dir and the
-// highest limit of open files count.
+// shared are the settings that all daemons have in common.
 func (c *running) shared(b *providers.Body) {
-	dir, limit := "", c.masters[0].env["ULIMIT"]
-	files := func(limit string) int {
-		n, _ := strconv.Atoi(strings.TrimPrefix(limit, "-n "))
-		return n
-	}
+	dir, limits := "", []string{}
 	for _, d := range c.all() {
-		if dir = cmp.Or(dir, d.flags["log_dir"]); files(d.env["ULIMIT"]) > files(limit) {
-			limit = d.env["ULIMIT"]
-		}
-	}
-	b.SetText("log_dir", dir, "")
-	if limit != usualLimit {
-		b.Set("ulimit", cty.StringVal(limit), "")
-	}
-	for _, d := range c.all() {
+		dir, limits = cmp.Or(dir, d.flags["log_dir"]), append(limits, d.variable("ULIMIT"))
 		if own := d.take("log_dir"); own == "" {
 			d.note("has no log_dir; it gets one at its next restart")
 		} else if own != dir {
 			d.note("logs to " + own + " until its next restart: a cluster has one log_dir")
 		}
-		if own := d.variable("ULIMIT"); own != limit {
-			d.note("runs with ulimit " + own + " until its next restart: a cluster has one ulimit")
-		}
 		if slices.Contains(namesIn(d.facts, d.dir), "?no-logger") {
 			b.Set("syslog", cty.False, "")
 		}
+	}
+	b.SetText("log_dir", dir, "")
+	if limits = providers.SortedSet(limits); len(limits) > 1 {
+		c.notes = append(c.notes, "The daemons run with different limits ("+strings.Join(limits, ", ")+"), and a "+
+			"cluster has one ulimit. With an empty one, each gets the limit of its service at its next restart.")
+		limits = []string{""}
+	}
+	if limits[0] != usualLimit {
+		b.Set("ulimit", cty.StringVal(limits[0]), "")
 	}
 }
 
