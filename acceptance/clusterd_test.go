@@ -121,5 +121,5 @@ func TestAcceptanceClusterD(t *testing.T) {
 
 	want(t, apply(0, newer, "cleanup_log_files = 7"), `ClusterD 0\.9\.0 replaces ClusterD 0\.7\.1`)
 	runs("the upgrade", "mesos-agent", "aventer-mesos")
-	want(t, adoptable(t, s, "prod"), `version += "1\.11\.0-0\.9\.0"`, `cleanup_log_files += "7"`)
+	want(t, adoptable(t, s, "prod"), `version += "1\.11\.0-0\.9\.0"`, `cleanup_log_files = 7`)
 }

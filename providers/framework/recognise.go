@@ -46,6 +46,9 @@ func (s *Software) asks(v *providers.Survey, host string) []plan.Query {
 			qs = append(qs, pastFile(path.Join(s.Directory, e.Name)))
 		}
 	}
+	if p, _ := (steps.Process{Service: s.Name}).In(f); p.PID != 0 {
+		qs = append(qs, survey.Environment(p.PID))
+	}
 	if r := s.reads(host, f); r != nil && s.runs(f) == "" {
 		qs = append(qs, r.said(v))
 	}
@@ -68,6 +71,8 @@ type Running struct {
 	Env   map[string]string
 
 	of *Software
+	// fixed says that its service passes flags on the command line, where they override declared ones.
+	fixed bool
 }
 
 // Take returns a setting and removes it.
@@ -110,10 +115,13 @@ func (s *Software) reads(host string, f plan.Facts) *Running {
 	for _, p := range append(s.variableFiles(f), s.SecretsPath()) {
 		maps.Copy(r.Env, linux.Assignments(content(f, p), func(p string) string { return content(f, p) }))
 	}
-	if started, _ := source.StartedBy(f, s.Name); started.Image != "" {
-		maps.Copy(r.Env, started.Env)
-		r.arguments(started.Args)
+	process, _ := steps.Process{Service: s.Name}.In(f)
+	started, _ := source.StartedBy(f, s.Name)
+	if started.Image == "" {
+		started.Env, started.Args = s.running(f, process, r.Env), ownArguments(process.Args)
+		r.fixed = slices.ContainsFunc(started.Args, func(a string) bool { return strings.HasPrefix(a, "--") })
 	}
+	maps.Copy(r.Env, started.Env)
 	if s.Directory != "" {
 		list, _ := steps.Listing{Path: s.Directory}.In(f)
 		for _, e := range list.Entries {
@@ -130,7 +138,35 @@ func (s *Software) reads(host string, f plan.Facts) *Running {
 			r.Flags[flag] = v
 		}
 	}
+	r.arguments(started.Args)
 	return r
+}
+
+// running returns the variables of the process that are settings, whatever set them. Settings in files
+// that it wasn't started with are removed from those.
+func (s *Software) running(f plan.Facts, p steps.ProcessFact, inFiles map[string]string) map[string]string {
+	variables := survey.Variables(f, p.PID)
+	isFlag := func(name, _ string) bool { return strings.HasPrefix(name, s.prefix()) }
+	if len(variables) > 0 {
+		maps.DeleteFunc(inFiles, isFlag)
+	}
+	maps.DeleteFunc(variables, func(name, _ string) bool {
+		_, written := inFiles[name]
+		return !written && !isFlag(name, "") && name != "JAVA_OPTS" && name != "LIBPROCESS_IP"
+	})
+	return variables
+}
+
+// ownArguments are the words of a command line that are for the software, and not for Java.
+func ownArguments(args []string) []string {
+	if len(args) == 0 || path.Base(args[0]) != "java" {
+		return args[min(1, len(args)):]
+	}
+	main := slices.IndexFunc(args, func(a string) bool { return a == "-jar" || strings.HasSuffix(a, ".Main") })
+	if main < 0 {
+		return nil
+	}
+	return args[main+1:]
 }
 
 // arguments reads the flags of a command line: --name value, --name=value or a switch.
@@ -275,6 +311,10 @@ func (s *Software) block(v *providers.Survey, all []*Running, label string, own 
 		if had {
 			out.Notes = append(out.Notes, part.what+" must be declared by hand: adopt doesn't recognise where its files come from.")
 		}
+	}
+	if r.fixed {
+		out.Notes = append(out.Notes, "Its service passes flags on the command line, which override this block. "+
+			"Remove them from the unit or start script before you apply a change here.")
 	}
 	r.rest(b, at)
 	out.Handle = r.Host

@@ -44,7 +44,7 @@ func assignIDs(hosts []*providers.Host, addresses map[string]string, ids provide
 				continue
 			}
 		}
-		if n < minID || n > maxID {
+		if (n < minID || n > maxID) && (n != 0 || !declared) { // ZooKeeper also runs with 0, which playbooks use
 			ds = append(ds, diag.Errorf(place, "Number of a ZooKeeper server out of range",
 				"%s would be server %d, but numbers must be from %d to %d. %s", h.Name, n, minID, maxID, declare(h.Name, declared))...)
 			continue

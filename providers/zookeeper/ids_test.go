@@ -49,6 +49,7 @@ func TestAssignIDs(t *testing.T) {
 		{name: "an IPv6 address neither", hosts: []string{"fd00::11"}, bad: "No number for a ZooKeeper server", line: 3},
 		{name: "a name with a number", hosts: []string{"m1.example.com"}, ids: map[string]string{"m1": "4"}, want: map[string]int{"m1": 4}},
 		{name: "zero", hosts: []string{"10.0.0.0"}, bad: "Number of a ZooKeeper server out of range", line: 3},
+		{name: "zero, declared", hosts: []string{"10.0.0.1"}, ids: map[string]string{"m1": "0"}, want: map[string]int{"m1": 0}},
 		{name: "too high", hosts: []string{"10.0.0.1"}, ids: map[string]string{"m1": "256"}, bad: "Number of a ZooKeeper server out of range", line: 8},
 		{name: "no number", hosts: []string{"10.0.0.1"}, ids: map[string]string{"m1": "one"}, bad: "Number of a ZooKeeper server out of range", line: 8},
 		{name: "two networks", hosts: []string{"10.0.0.11", "10.0.1.11"}, bad: "Two ZooKeeper servers with the same number", line: 3},

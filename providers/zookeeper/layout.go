@@ -65,6 +65,7 @@ func defaultPackage(src *source.Source) string {
 	case src == nil:
 	case src.FilePackage != "":
 		return src.FilePackage
+	case src.Family == source.ClusterD:
 	case src.Kind == source.YUM || src.Kind == source.RPM:
 		return yumPackage
 	}

@@ -54,7 +54,7 @@ func daemonsOn(host string, f plan.Facts) (out []*process, unowned []string) {
 }
 
 func (d *process) queries() []plan.Query {
-	qs := append(d.named(), environment(d.pid), limits(d.pid), ownName)
+	qs := append(d.named(), Environment(d.pid), limits(d.pid), ownName)
 	if d.of == release.Agent {
 		qs = append(qs, d.registered())
 	}

@@ -77,8 +77,8 @@ func runningOn(f plan.Facts, of release.Component) (p steps.ProcessFact, service
 	return steps.ProcessFact{}, "", unowned
 }
 
-// environment asks for the variables of a process, each ended by a zero byte.
-func environment(pid int) steps.Output {
+// Environment asks for the variables of a process, each ended by a zero byte.
+func Environment(pid int) steps.Output {
 	return steps.Output{Script: fmt.Sprintf("cat /proc/%d/environ", pid)}
 }
 
@@ -89,15 +89,21 @@ func limits(pid int) steps.Output {
 
 var openFiles = regexp.MustCompile(`(?m)^Max open files +(\d+)`)
 
-// variablesOf returns the variables of the process, or else those that its files set.
-func (d *process) variablesOf(p steps.ProcessFact) map[string]string {
+// Variables reads the answer to Environment; there are none if it can't be read.
+func Variables(f plan.Facts, pid int) map[string]string {
 	out := map[string]string{}
-	said, _ := environment(p.PID).In(d.facts)
+	said, _ := Environment(pid).In(f)
 	for variable := range strings.SplitSeq(string(said.Stdout), "\x00") {
 		if name, value, ok := strings.Cut(variable, "="); ok {
 			out[name] = value
 		}
 	}
+	return out
+}
+
+// variablesOf returns the variables of the process, or else those that its files set.
+func (d *process) variablesOf(p steps.ProcessFact) map[string]string {
+	out := Variables(d.facts, p.PID)
 	if len(out) == 0 {
 		out = d.assigned()
 	}
