@@ -122,4 +122,10 @@ func TestAcceptanceClusterD(t *testing.T) {
 	want(t, apply(0, newer, "cleanup_log_files = 7"), `ClusterD 0\.9\.0 replaces ClusterD 0\.7\.1`)
 	runs("the upgrade", "mesos-agent", "aventer-mesos")
 	want(t, adoptable(t, s, "prod"), `version += "1\.11\.0-0\.9\.0"`, `cleanup_log_files = 7`)
+
+	// Agents are drained between the change of the package and that of the service.
+	write(t, d, "main.cf.hcl", strings.Replace(fmt.Sprintf(movingHCL, mesosphere, ""), `"needed"`, `"always"`, 1))
+	want(t, must(t, d, 0, "apply", "-auto-approve").Stdout, `drains \d+ task`)
+	must(t, d, 0, "plan", "-detailed-exitcode")
+	wantAgents(t, s, "m1", "a1", "a2")
 }

@@ -106,7 +106,9 @@ func (s Daemon) takeOver(c *plan.Change, now Running, f plan.Facts) {
 	var first []plan.Operation
 	name := s.Service.Name
 	if main, _ := s.Process().In(f); now.Read && now.PID != main.PID {
-		first = append(first, steps.Command{Label: "stop the daemon of " + name, Script: fmt.Sprintf(stopChild, now.PID)})
+		// The script ends with the daemon. By then systemd must know the KillMode that spares executors.
+		first = append(first, steps.ServiceDo{Verb: steps.DaemonLoad},
+			steps.Command{Label: "stop the daemon of " + name, Script: fmt.Sprintf(stopChild, now.PID)})
 	}
 	if other := s.otherService(f); other != "" {
 		first = append(first, steps.Command{Label: "stop " + other, Script: fmt.Sprintf(stopOther, other, name)})
