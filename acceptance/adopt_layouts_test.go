@@ -105,8 +105,10 @@ func TestAcceptanceAdoptLayouts(t *testing.T) {
 		want(t, text, `agents "(`+h+`|default)" \{[^}]*launcher += "posix"\s+attributes += \{ rack = "`+h+`" \}\s+`+
 			`resources += \{ cpus = 1, mem = "256MB" \}\s+work_dir += "/srv/mesos"\s+credential += "worker"`)
 	}
-	want(t, oneLine(strings.ReplaceAll(text, "\n#", "")), "ignores the variable MESOS_NATIVE_JAVA_LIBRARY", "/etc/mesos/agent.env")
-	if baseline, _ := os.ReadFile(filepath.Join(d.Path, "baseline.json")); strings.Contains(text+string(baseline), "sesame") {
+	want(t, oneLine(strings.ReplaceAll(text, "\n#", "")),
+		"ignores the variable MESOS_NATIVE_JAVA_LIBRARY", "/etc/mesos/agent.env")
+	baseline, _ := os.ReadFile(filepath.Join(d.Path, "baseline.json"))
+	if strings.Contains(text+string(baseline), "sesame") {
 		t.Error("a secret is outside the file of secrets")
 	}
 	must(t, d, 0, "apply", "-auto-approve")

@@ -165,7 +165,8 @@ func unpacked(t *testing.T, version, deb, programs string) corePrograms {
 	if out, err := exec.CommandContext(t.Context(), "dpkg-deb", "-x", deb, dir).CombinedOutput(); err != nil {
 		t.Fatalf("dpkg-deb: %v %s", err, out)
 	}
-	c := corePrograms{version: version, deb: deb, programs: filepath.Join(dir, programs), files: map[string]conformance.Node{}}
+	c := corePrograms{version: version, deb: deb, programs: filepath.Join(dir, programs),
+		files: map[string]conformance.Node{}}
 	err := filepath.WalkDir(dir, func(p string, e fs.DirEntry, err error) error {
 		to := strings.TrimPrefix(p, dir)
 		if err != nil || to == "" || path.Dir(to) == programs && path.Base(to) != "mesos-init-wrapper" {
@@ -227,7 +228,8 @@ func written(t *testing.T, o eval.Options, core corePrograms) conformance.Hosts 
 		}}
 		h.Offers["aventer-mesos"] = []string{"1.11.0-0.9.0.debian12", "1.11.0-0.9.0"}
 		h.Brings["aventer-mesos"] = conformance.Brought{Files: core.files, Services: map[string]conformance.Service{
-			"mesos-master": {Active: "inactive", Enabled: "disabled"}, "mesos-agent": {Active: "inactive", Enabled: "disabled"},
+			"mesos-master": {Active: "inactive", Enabled: "disabled"},
+			"mesos-agent":  {Active: "inactive", Enabled: "disabled"},
 		}}
 		h.Brings["zookeeper"] = conformance.Brought{Users: []string{"zookeeper"}, Files: map[string]conformance.Node{"/etc/zookeeper/conf": dir}}
 		h.Brings["docker-registry"] = conformance.Brought{Files: map[string]conformance.Node{"/etc/docker": dir, "/etc/docker/registry": dir},

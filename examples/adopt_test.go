@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/examples"
 	"github.com/clusterform/clusterform/hcl/adopt"
@@ -149,6 +150,10 @@ func TestAdoptByHand(t *testing.T) {
 		write("/etc/mesos-slave/attributes/rack", "r1\n")
 		write("/etc/mesos-slave/resources/ports(*)", "[8000-9000, 31000-32000]\n")
 	}
+	// A file that is newer than its daemon is no reason to restart it.
+	edited := hosts["a2"].Files["/etc/default/mesos"]
+	edited.ModTime = hosts["a2"].Now.Add(time.Second)
+	hosts["a2"].Files["/etc/default/mesos"] = edited
 	takenOver(t, declared, hosts)
 
 	// Hosts that are left out are named with the reason.
@@ -234,9 +239,12 @@ func TestAdoptBuilt(t *testing.T) {
 			return daemons(h, q)
 		}
 		for file, text := range map[string]string{
-			"environ": "PATH=/usr/bin\x00MESOS_LOGGING_LEVEL=WARNING\x00GLOG_v=1\x00", "limits": "Max open files  65536  65536  files\n",
+			"environ": "PATH=/usr/bin\x00MESOS_LOGGING_LEVEL=WARNING\x00GLOG_v=1\x00",
+			"limits":  "Max open files  65536  65536  files\n",
 		} {
-			h.Outputs["cat /proc/4711/"+file] = func(*conformance.Host) steps.OutputFact { return steps.OutputFact{Stdout: []byte(text)} }
+			h.Outputs["cat /proc/4711/"+file] = func(*conformance.Host) steps.OutputFact {
+				return steps.OutputFact{Stdout: []byte(text)}
+			}
 		}
 	}
 	text := shown(takenOver(t, declared, hosts))
@@ -302,7 +310,8 @@ func mesosHost() *conformance.Host {
 	}, Services: map[string]conformance.Service{"mesos-master": off, "mesos-slave": off}}
 	h.Offers["aventer-mesos"] = []string{"1.11.0-0.9.0.debian12", "1.11.0-0.9.0"}
 	h.Brings["aventer-mesos"] = conformance.Brought{
-		Files:    map[string]conformance.Node{"/usr/bin/mesos-init-wrapper": file("#!/bin/sh\n"), "/etc/default/locale": file("")},
+		Files: map[string]conformance.Node{"/usr/bin/mesos-init-wrapper": file("#!/bin/sh\n"),
+			"/etc/default/locale": file("")},
 		Services: map[string]conformance.Service{"mesos-master": off, "mesos-agent": off},
 	}
 	h.Brings["docker.io"] = conformance.Brought{Services: map[string]conformance.Service{"docker": off}}

@@ -31,8 +31,10 @@ type family struct {
 }
 
 var (
-	mesosphere = family{"slave", "/etc/mesos-slave", "/etc/default/mesos-slave", "/usr/sbin/mesos-slave", "/usr/sbin/mesos-master", "-n 8192", "/lib/systemd/system", "/usr/lib/libmesos.so"}
-	apache     = family{"agent", "/etc/mesos-agent", "/etc/default/mesos-agent", "/usr/sbin/mesos-agent", "/usr/sbin/mesos-master", "-n 16384", "/usr/lib/systemd/system", "/usr/lib64/libmesos.so"}
+	mesosphere = family{"slave", "/etc/mesos-slave", "/etc/default/mesos-slave", "/usr/sbin/mesos-slave",
+		"/usr/sbin/mesos-master", "-n 8192", "/lib/systemd/system", "/usr/lib/libmesos.so"}
+	apache = family{"agent", "/etc/mesos-agent", "/etc/default/mesos-agent", "/usr/sbin/mesos-agent",
+		"/usr/sbin/mesos-master", "-n 16384", "/usr/lib/systemd/system", "/usr/lib64/libmesos.so"}
 )
 
 //go:embed layout

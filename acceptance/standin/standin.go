@@ -195,7 +195,8 @@ func compile(ctx context.Context, o Options, dir string, doubles []string) error
 		return err
 	}
 	args := []string{"build", "-trimpath", "-buildvcs=false",
-		"-ldflags", fmt.Sprintf("-s -w -buildid= -X main.version=%s -X main.options=%s -X main.clusterD=%s", o.Version, o.BuildOptions,
+		"-ldflags", fmt.Sprintf("-s -w -buildid= -X main.version=%s -X main.options=%s -X main.clusterD=%s",
+			o.Version, o.BuildOptions,
 			mesosrelease.ClusterDRelease(o.Version+"-"+o.Release)), "-o", dir + string(filepath.Separator)}
 	for _, d := range doubles {
 		args = append(args, "./acceptance/standin/cmd/"+d)

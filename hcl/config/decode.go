@@ -90,7 +90,8 @@ func (d *decoder) settings(b *hcl.Block) {
 			name, _ := t[1].(hcl.TraverseAttr)
 			s.BaselineKey = name.Name
 		} else {
-			d.errorf(Range(a.Expr.Range()), "Not a variable", "baseline_key must be a variable, such as var.baseline_key.")
+			d.errorf(Range(a.Expr.Range()), "Not a variable",
+				"baseline_key must be a variable, such as var.baseline_key.")
 		}
 	}
 	if a := content.Attributes["name"]; a != nil {

@@ -49,7 +49,8 @@ func (r *run) readBaselineKey(s config.Settings, p *program) {
 	}
 	variable := p.names["var."+s.BaselineKey]
 	if variable == nil {
-		r.errorf(s.Range, "Undeclared variable", "baseline_key refers to var.%s, but there is no variable of this name.",
+		r.errorf(s.Range, "Undeclared variable",
+			"baseline_key refers to var.%s, but there is no variable of this name.",
 			s.BaselineKey)
 		return
 	}

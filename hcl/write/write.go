@@ -88,7 +88,8 @@ func (c Configuration) Files() []File {
 	if c.baselineKey != "" {
 		head += "  baseline_key = var.baseline_key\n"
 		about := "Keeps the digests in " + baselineFile + " from revealing secrets."
-		w.variables = append(w.variables, variable{name: "baseline_key", about: about, value: c.baselineKey, sensitive: true})
+		w.variables = append(w.variables,
+			variable{name: "baseline_key", about: about, value: c.baselineKey, sensitive: true})
 	}
 	head += "}\n"
 	for _, v := range w.variables {

@@ -140,7 +140,13 @@ func (s Service) diffProcess(in plan.Input) plan.Change {
 	}
 	s.Watch = slices.Concat(s.Watch, now.Paths)
 	c := s.Service.Diff(in)
-	if len(now.Differs) == 0 || c.Action == plan.Unknown || c.Problem != "" || Starts(c.Ops) {
+	if len(now.Differs) == 0 || c.Action == plan.Unknown || c.Problem != "" {
+		return c
+	}
+	if Starts(c.Ops) {
+		if len(in.Changed) == 0 { // files are newer than the process: a baseline may cover what differs
+			c.Deltas = append(c.Deltas, now.Differs...)
+		}
 		return c
 	}
 	c.Action, c.Risk = plan.Update, plan.Risk{Level: plan.Restart}

@@ -30,7 +30,8 @@ func (s Package) replaceOthers(c *plan.Change, in plan.Input) {
 		c.Action, c.Risk = plan.Update, s.risk()
 		c.Why = append(c.Why, fmt.Sprintf("it replaces the package %s %s", q.Name, have.Version))
 		c.Deltas = append([]plan.Delta{{Field: "name", Before: q.Name, After: s.Name}}, c.Deltas...)
-		c.Notes = append(c.Notes, fmt.Sprintf("don't purge %s afterwards: that deletes files that %s uses", q.Name, s.Name))
+		c.Notes = append(c.Notes,
+			fmt.Sprintf("don't purge %s afterwards: that deletes files that %s uses", q.Name, s.Name))
 		remove := []plan.Operation{steps.Uninstall{Names: []string{q.Name}, NoStop: true}}
 		if have.Held {
 			remove = slices.Insert(remove, 0, plan.Operation(steps.Hold{Name: q.Name}))

@@ -31,7 +31,8 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 	return gate{
 		own: own,
 		wait: steps.WaitFor{
-			What: "mesos-master on " + n.Host.Name + " to recover its log, and one to lead", Queries: daemon.Asked(own, c.Masters.Service), Timeout: c.Masters.Start, Logs: c.Masters.Service,
+			What:    "mesos-master on " + n.Host.Name + " to recover its log, and one to lead",
+			Queries: daemon.Asked(own, c.Masters.Service), Timeout: c.Masters.Start, Logs: c.Masters.Service,
 			Until: func(f plan.Facts) (bool, string) { return masterWell(f, own) },
 			Hint:  c.ElectionHint(),
 		},
@@ -172,7 +173,8 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 		return until(wait, more, as)
 	}
 	return gate{own: own, now: now, wait: steps.WaitFor{
-		What: "mesos-agent on " + n.Host.Name + " to register", Queries: daemon.Asked(own, g.Service), Until: wellBut(0), Timeout: g.Start, Logs: g.Service,
+		What: "mesos-agent on " + n.Host.Name + " to register", Queries: daemon.Asked(own, g.Service),
+		Until: wellBut(0), Timeout: g.Start, Logs: g.Service,
 		Hint: "An agent finds the leading master " + c.ElectedBy() + " and must reach it on port " + fmt.Sprint(c.Masters.Nodes[0].Port) + ", and the master the agent on port " + fmt.Sprint(n.Port) + ". If its log says that it was marked gone, or that its resources changed, remove this file to start it as a new agent: " + agent.State{WorkDir: g.WorkDir}.Latest().Path + ".",
 	}}
 }

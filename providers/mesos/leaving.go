@@ -74,7 +74,8 @@ func (c *deployment) leaving(cl plan.Claim) plan.Spec {
 	}
 	unit := cmp.Or(cl.Data[linux.ServiceName], cl.ID)
 	l := agent.Departure{
-		Off: linux.Provider().Orphans["service"](cl), Unit: unit, Drains: release.Draining.In(c.Version), MayKill: c.Rollout.AllowsKills, Masters: c.view,
+		Off: linux.Provider().Orphans["service"](cl), Unit: unit,
+		Drains: release.Draining.In(c.Version), MayKill: c.Rollout.AllowsKills, Masters: c.view,
 		Latest:  agent.State{WorkDir: cl.Data[daemon.OfWorkDir]}.Latest(),
 		Metrics: c.MetricsAt(cl.Data[daemon.OfURL]),
 		Machine: agent.Machine{Hostname: cl.Data[daemon.OfName], IP: cl.Data[daemon.OfIP]},

@@ -21,7 +21,8 @@ func (c *deployment) registryOn(n cluster.Node) *master.SoleRegistry {
 		return nil
 	}
 	return &master.SoleRegistry{Masters: c.Leader(), Marker: steps.File{Path: path.Join("/var/lib/clusterform", c.in.World.Name, "registry"), Content: 1 << 20},
-		Master: master.State{WorkDir: c.Masters.WorkDir, Quorum: c.Masters.Quorum}, Unit: c.Masters.Service, V1: release.QuotaLimits.In(c.Version), Host: n.Host.Name}
+		Master: master.State{WorkDir: c.Masters.WorkDir, Quorum: c.Masters.Quorum}, Unit: c.Masters.Service,
+		V1: release.QuotaLimits.In(c.Version), Host: n.Host.Name}
 }
 
 // starting reports whether a registry is being given up, or was in a run that did not finish, so

@@ -31,7 +31,8 @@ type system struct {
 }
 
 var systems = []system{
-	{"mesos", []string{"mesos-master", "mesos-slave", "mesos-agent"}, []string{"mesos-master", "mesos-agent", "mesos-slave"}, false},
+	{"mesos", []string{"mesos-master", "mesos-slave", "mesos-agent"},
+		[]string{"mesos-master", "mesos-agent", "mesos-slave"}, false},
 	{"marathon", []string{"marathon"}, []string{"marathon"}, true},
 	{"metronome", []string{"metronome"}, []string{"metronome"}, true},
 }

@@ -125,7 +125,8 @@ func TestPackageOfFamily(t *testing.T) {
 		}
 		p, service := s.Mesos(c.version), s.FamilyFor(c.version).Layout().AgentService
 		if p.Name != c.name || service != c.service || p.Claim().ID != "mesos" {
-			t.Errorf("%s of %s: the package %s, claimed as %s, with %s", c.version, c.with, p.Name, p.Claim().ID, service)
+			t.Errorf("%s of %s: the package %s, claimed as %s, with %s",
+				c.version, c.with, p.Name, p.Claim().ID, service)
 		}
 	}
 }

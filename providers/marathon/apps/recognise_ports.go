@@ -46,7 +46,9 @@ func readServing(r *definition.Reader, have object) (notes []string) {
 }
 
 // portArguments maps the fields of ports to the arguments of their block.
-var portArguments = map[string]string{"containerPort": "container", "hostPort": "host", "port": "host", "protocol": "protocol"}
+var portArguments = map[string]string{
+	"containerPort": "container", "hostPort": "host", "port": "host", "protocol": "protocol",
+}
 
 // readPorts takes the ports out of the definition, if blocks can express all of them.
 func readPorts(r *definition.Reader, have object) []object {
@@ -56,7 +58,8 @@ func readPorts(r *definition.Reader, have object) []object {
 		in, field = member(r.Def, "container"), "portMappings"
 	}
 	ports := objects(in[field])
-	if host && in[field] == nil && slices.ContainsFunc(slices.Collect(maps.Keys(member(have, "labels"))), routeLabel.MatchString) {
+	routed := slices.ContainsFunc(slices.Collect(maps.Keys(member(have, "labels"))), routeLabel.MatchString)
+	if host && in[field] == nil && routed {
 		ports = []object{{"name": "default"}} // its route needs a block
 	}
 	_, image := r.Body.Attrs["image"]
@@ -66,7 +69,8 @@ func readPorts(r *definition.Reader, have object) []object {
 				return true
 			}
 		}
-		return !host && (p["containerPort"] == nil || !image) || host && (p["port"] != nil) != (in["requirePorts"] == true)
+		return !host && (p["containerPort"] == nil || !image) ||
+			host && (p["port"] != nil) != (in["requirePorts"] == true)
 	}
 	if len(ports) == 0 || slices.ContainsFunc(ports, unfit) {
 		return nil
@@ -144,14 +148,16 @@ func takeRouter(given object, id string, index int, port string) (route app.Rout
 		}
 		if plain && (to == "name:"+port || to == "index:"+strconv.Itoa(index)) {
 			maps.DeleteFunc(given, func(l string, _ any) bool { return ofTraefik2(l) || l == "traefik.enable" })
-			return route, fmt.Sprintf("The next deployment gives the router of the port %s another name in Traefik.", port)
+			return route, fmt.Sprintf("The next deployment renames Traefik's router for the port %s.", port)
 		}
 	}
 	return app.Route{}, ""
 }
 
 // healthTimes maps the fields of a check to the arguments of its block that are durations.
-var healthTimes = map[string]string{"intervalSeconds": "interval", "timeoutSeconds": "timeout", "gracePeriodSeconds": "grace"}
+var healthTimes = map[string]string{
+	"intervalSeconds": "interval", "timeoutSeconds": "timeout", "gracePeriodSeconds": "grace",
+}
 
 // readHealth takes the only health check out of the definition, if agents run it. Those that Marathon
 // runs itself (HTTP, TCP) have no block.

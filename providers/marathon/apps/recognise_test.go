@@ -73,33 +73,45 @@ func outline(b providers.Body) string {
 // Ports, health checks and routes become blocks where these mean the same. Only a route from the labels
 // of another proxy makes a difference, in labels.
 func TestServingBlocks(t *testing.T) {
-	const bridge = `"networks": [{"mode": "container/bridge"}], "container": {"type": "DOCKER", "docker": {"image": "nginx"}, `
+	const bridge = `"networks": [{"mode": "container/bridge"}],
+		"container": {"type": "DOCKER", "docker": {"image": "nginx"}, `
+	const rule = `.rule": "Host(\u0060a.org\u0060)"`
 	for _, c := range []struct {
 		fields, want string
 		relabels     bool
 	}{
-		{fields: bridge + `"portMappings": [{"name": "http", "containerPort": 80, "hostPort": 0, "servicePort": 10003}]},
+		{fields: bridge + `"portMappings": [{"name": "http", "containerPort": 80, "servicePort": 10003}]},
 			"healthChecks": [{"protocol": "MESOS_HTTP", "path": "/", "portIndex": 0}]`,
 			want: "port http(container=80) health(http=/)"},
-		{fields: bridge + `"portMappings": [{"containerPort": 53, "protocol": "udp", "hostPort": 53}, {"containerPort": 81}]},
-			"healthChecks": [{"protocol": "MESOS_TCP", "portIndex": 1, "intervalSeconds": 5, "maxConsecutiveFailures": 0}]`,
-			want: "port port0(container=53 host=53 protocol=udp) port port1(container=81) health(failures=0 interval=5s port=port1)"},
-		{fields: `"portDefinitions": [{"port": 8080, "name": "api"}], "requirePorts": true`, want: "port api(host=8080)"},
-		{fields: `"portDefinitions": [{"port": 10001, "name": "a", "labels": {"VIP_0": "/a:80"}}], "healthChecks": [{"protocol": "TCP"}]`,
+		{fields: bridge + `"portMappings": [{"containerPort": 53, "protocol": "udp", "hostPort": 53},
+			{"containerPort": 81}]}, "healthChecks": [{"protocol": "MESOS_TCP", "portIndex": 1,
+			"intervalSeconds": 5, "maxConsecutiveFailures": 0}]`,
+			want: "port port0(container=53 host=53 protocol=udp) port port1(container=81) " +
+				"health(failures=0 interval=5s port=port1)"},
+		{fields: `"portDefinitions": [{"port": 8080, "name": "api"}], "requirePorts": true`,
+			want: "port api(host=8080)"},
+		{fields: `"portDefinitions": [{"port": 10001, "name": "a", "labels": {"VIP_0": "/a:80"}}],
+			"healthChecks": [{"protocol": "TCP"}]`,
 			want: "marathon(healthChecks=[{protocol:TCP}] portDefinitions=[{labels:{VIP_0:/a:80},name:a}])"},
-		{fields: `"labels": {"HAPROXY_0_VHOST": "shop.example.com,example.com", "HAPROXY_0_PATH": "/cart"}`, relabels: true,
-			want: "labels={HAPROXY_0_PATH:/cart,HAPROXY_0_VHOST:shop.example.com,example.com} port default(route(host=shop.example.com path=/cart))"},
-		{fields: `"portDefinitions": [{"port": 1}, {"port": 2}], "labels": {"traefik.frontend.rule": "Host:a.org", "traefik.portIndex": "1"}`,
-			relabels: true, want: "labels={traefik.frontend.rule:Host:a.org,traefik.portIndex:1} port port0() port port1(route(host=a.org))"},
-		{fields: `"labels": {"traefik.http.routers.r.rule": "Host(\u0060a.org\u0060)"}`, relabels: true, want: "port default(route(host=a.org))"},
-		{fields: `"labels": {"traefik.enable": "true", "traefik.http.routers.web-default.rule": "Host(\u0060a.org\u0060)",
-			"traefik.http.routers.web-default.service": "web-default", "traefik.http.services.web-default.loadbalancer.server.port": "index:0"}`,
+		{fields: `"labels": {"HAPROXY_0_VHOST": "a.org,b.org", "HAPROXY_0_PATH": "/cart"}`, relabels: true,
+			want: "labels={HAPROXY_0_PATH:/cart,HAPROXY_0_VHOST:a.org,b.org} " +
+				"port default(route(host=a.org path=/cart))"},
+		{fields: `"portDefinitions": [{"port": 1}, {"port": 2}],
+			"labels": {"traefik.frontend.rule": "Host:a.org", "traefik.portIndex": "1"}`, relabels: true,
+			want: "labels={traefik.frontend.rule:Host:a.org,traefik.portIndex:1} " +
+				"port port0() port port1(route(host=a.org))"},
+		{fields: `"labels": {"traefik.http.routers.r` + rule + `}`, relabels: true,
 			want: "port default(route(host=a.org))"},
-		{fields: `"labels": {"traefik.http.routers.r.rule": "Host(\u0060a.org\u0060)", "traefik.http.routers.r.tls": "true"}`,
+		{fields: `"labels": {"traefik.enable": "true", "traefik.http.routers.web-default` + rule + `,
+			"traefik.http.routers.web-default.service": "web-default",
+			"traefik.http.services.web-default.loadbalancer.server.port": "index:0"}`,
+			want: "port default(route(host=a.org))"},
+		{fields: `"labels": {"traefik.http.routers.r` + rule + `, "traefik.http.routers.r.tls": "true"}`,
 			want: "labels={traefik.http.routers.r.rule:Host(`a.org`),traefik.http.routers.r.tls:true} port default()"},
 	} {
+		text := `{"id": "/web", "cmd": "serve", "instances": 1, ` + c.fields + `}`
 		var have object
-		if err := json.Unmarshal([]byte(`{"id": "/web", "cmd": "serve", "instances": 1, `+c.fields+`}`), &have); err != nil {
+		if err := json.Unmarshal([]byte(text), &have); err != nil {
 			t.Fatal(err)
 		}
 		p := Platform{Handle: handle("1.10.26")}

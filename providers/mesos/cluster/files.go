@@ -159,7 +159,8 @@ func values(f settings.Flags) (map[string]string, map[string]bool) {
 func (c *Cluster) Preflight(d *Daemons, n Node) *daemon.Preflight {
 	want, _ := c.CommandLine(d, n)
 	p := &daemon.Preflight{
-		Version: d.Version, Of: d.Of, IP: n.IP, Port: n.Port, Want: want, Files: daemon.HostFiles(d.Of, want, c.Version),
+		Version: d.Version, Of: d.Of, IP: n.IP, Port: n.Port, Want: want,
+		Files: daemon.HostFiles(d.Of, want, c.Version),
 		Plain: c.withoutTLS(d.From), Trust: c.byTrustStore(d),
 	}
 	for _, f := range d.Files {

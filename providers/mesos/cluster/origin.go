@@ -31,8 +31,9 @@ func (c *Cluster) origin(in *providers.Instance, b *Block, at providers.Attr[pro
 	}
 	declared := release.ClusterDRelease(def.Declared)
 	if declared != "" && s.FilePackage != "" && release.ClusterDRelease(s.FileVersion) != declared {
-		return def, diag.Errorf(b.Version.At, "Version and package don't match", "The package of %s has the version %s, "+
-			"but the cluster is declared with ClusterD %s. Make them equal, or set version = \"1.11.0\" for any release.",
+		return def, diag.Errorf(b.Version.At, "Version and package don't match",
+			"The package of %s has the version %s, but the cluster is declared with ClusterD %s. "+
+				"Make them equal, or set version = \"1.11.0\" for any release.",
 			id, s.FileVersion, declared)
 	}
 	return daemon.Origin{Source: s, Declared: def.Declared}, nil

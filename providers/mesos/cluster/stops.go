@@ -104,7 +104,8 @@ func (c *Cluster) StopAt(b *Block, v *version.Version) *Block {
 		}
 	}
 	pinned := slices.ContainsFunc(c.origins(), func(o daemon.Origin) bool {
-		return o.Source != nil && (o.Kind != source.APT && o.Kind != source.YUM && o.Kind != source.Repositories || o.Version != "")
+		return o.Source != nil &&
+			(o.Kind != source.APT && o.Kind != source.YUM && o.Kind != source.Repositories || o.Version != "")
 	})
 	if pinned {
 		return nil

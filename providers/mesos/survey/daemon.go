@@ -45,7 +45,8 @@ func daemonsOn(host string, f plan.Facts) (out []*process, unowned []string) {
 		if service == "" {
 			continue
 		}
-		d := &process{packaged: packagedOn(f, of), of: of, host: host, service: service, facts: f, env: map[string]string{}}
+		d := &process{packaged: packagedOn(f, of), of: of, host: host, service: service, facts: f,
+			env: map[string]string{}}
 		d.read(p)
 		d.settle()
 		out = append(out, d)

@@ -64,12 +64,15 @@ func runningOn(f plan.Facts, of release.Component) (p steps.ProcessFact, service
 			}
 		}
 		main, _ := steps.Process{Service: found.Service}.In(f)
-		shared := slices.ContainsFunc(all, func(o settings.Process) bool { return o.Of != of && o.Service == found.Service })
+		shared := slices.ContainsFunc(all, func(o settings.Process) bool {
+			return o.Of != of && o.Service == found.Service
+		})
 		switch {
 		case found.Service == "":
 			unowned = fmt.Sprintf("a Mesos %s runs there, but no service starts it", of)
 		case shared || main.PID != found.PID && !strings.Contains(found.Service, "mesos"):
-			unowned = fmt.Sprintf("a Mesos %s runs there below the service %s, and needs a service of its own", of, found.Service)
+			unowned = fmt.Sprintf("a Mesos %s runs there below the service %s, and needs a service of its own",
+				of, found.Service)
 		default:
 			return found.ProcessFact, found.Service, ""
 		}
@@ -121,9 +124,10 @@ func (d *process) assigned() map[string]string {
 }
 
 // inherited matches the variables that service managers, shells and start wrappers set by themselves.
-var inherited = regexp.MustCompile(`^(_|f|file|PATH|LANG|LANGUAGE|LC_\w+|HOME|LOGNAME|USER|SHELL|SHLVL|PWD|OLDPWD|TERM|MAIL|` +
-	`LD_LIBRARY_PATH|INVOCATION_ID|JOURNAL_STREAM|NOTIFY_SOCKET|PIDFILE|(SYSTEMD|MEMORY_PRESSURE|UPSTART|SUDO|SSH|XDG)_\w+|` +
-	`(RUNTIME|STATE|CACHE|LOGS|CONFIGURATION)_DIRECTORY|(RUN|PREV)LEVEL|JOB|INSTANCE|RESULT)$`)
+var inherited = regexp.MustCompile(`^(_|f|file|PATH|LANG|LANGUAGE|LC_\w+|HOME|LOGNAME|USER|SHELL|SHLVL|PWD|OLDPWD|` +
+	`TERM|MAIL|LD_LIBRARY_PATH|INVOCATION_ID|JOURNAL_STREAM|NOTIFY_SOCKET|PIDFILE|JOB|INSTANCE|RESULT|` +
+	`(SYSTEMD|MEMORY_PRESSURE|UPSTART|SUDO|SSH|XDG)_\w+|(RUNTIME|STATE|CACHE|LOGS|CONFIGURATION)_DIRECTORY|` +
+	`(RUN|PREV)LEVEL)$`)
 
 // wrapperOnly are variables that no daemon reads. The flags made of them are on its command line.
 var wrapperOnly = []string{"LOGS", "ZK", "MASTER", "IP", "PORT", "CLUSTER", "ISOLATION", "LIBPROCESS_PORT"}

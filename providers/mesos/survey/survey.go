@@ -224,7 +224,7 @@ func (c *running) election(b *providers.Body) {
 	}
 	for _, d := range c.all() {
 		if d.masters != first.zk {
-			d.note("finds the masters at " + withoutLogin(d.masters) + "; its next restart changes that to the declared address")
+			d.note("finds the masters at " + withoutLogin(d.masters) + " until its next restart")
 		}
 	}
 	at := first.at("zk")
