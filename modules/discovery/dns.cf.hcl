@@ -7,7 +7,7 @@ variable "dns_hosts" {
 }
 
 variable "domain" {
-  description = "domain whose names lead to the proxies; needed for dns_hosts"
+  description = "domain whose names resolve to the proxies; needed for dns_hosts"
   type        = string
   default     = ""
 }

@@ -1,5 +1,5 @@
-# Brings the metrics of masters and agents (/metrics/snapshot) to where they are
-# looked at: with Diamond to Graphite, or as a file for Prometheus' node exporter.
+# Exports the metrics of masters and agents (/metrics/snapshot):
+# with Diamond to Graphite, or as a file for Prometheus' node exporter.
 
 variable "masters" {
   description = "hosts of masters: a host block, or a list of hosts"
@@ -24,7 +24,7 @@ variable "method" {
 }
 
 variable "interval" {
-  description = "seconds between two looks"
+  description = "seconds between two samples"
   type        = number
   default     = 30
 }
@@ -79,6 +79,6 @@ check "hosts" {
 }
 
 output "daemons" {
-  description = "what is watched: addresses by host and role"
+  description = "the monitored daemons: addresses by host and role"
   value       = { for k, d in local.daemons : k => "${local.scheme}://${d.address}:${d.port}" }
 }

@@ -8,7 +8,7 @@ variable "textfile_directory" {
 }
 
 variable "fetcher" {
-  description = "package with a program to ask with: curl, or wget where there is no credential; null where one of them is there"
+  description = "package of the HTTP client: curl, or wget if there is no credential; null if one of them is already installed"
   type        = string
   default     = "curl"
 }

@@ -1,5 +1,4 @@
-# Computes what a group of hosts that decides by majority needs, and refuses
-# group sizes that only look safer than they are.
+# Computes the quorum of a group of hosts, and rejects an even number of members.
 
 variable "hosts" {
   description = "the members: a host block with for_each or count, or a list of hosts"
@@ -7,7 +6,7 @@ variable "hosts" {
 }
 
 variable "port" {
-  description = "port that endpoints name"
+  description = "port in the output endpoints"
   type        = number
   default     = 2181
 }

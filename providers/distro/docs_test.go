@@ -17,24 +17,24 @@ func document() string {
 
 Written from providers/distro/distros.json by a test (` + "`go test ./providers/distro -update`" + `).
 
-A ` + "`package_source`" + ` with a ` + "`source`" + ` block builds the archive of a release once on a host of each kind that is named in
-` + "`builders`" + `, packs what ` + "`make install`" + ` gives, and copies the pack to all other hosts of that kind. What is listed here is
+A ` + "`package_source`" + ` with a ` + "`source`" + ` block builds a release once for each kind of host, on one of the
+` + "`builders`" + `, packs what ` + "`make install`" + ` installs, and copies that to the other hosts of that kind. The packages listed here are
 installed on the builders and on the hosts; ` + "`build_packages` and `run_packages`" + ` replace the lists.
 
 Programs without a configure script, such as Marathon and Metronome, are built by commands of your own: set ` + "`script`" + `, as
 [jobs.md](jobs.md#metronome) does.
 
 ` + "`clusterform show -build-recipe macos`" + ` prints the commands of such a build, with the archive, arguments, jobs and
-digest of the configuration, for those who want to build by hand; any name of the table will do, such as ` + "`ubuntu-16.04` or `rocky-9`" + `.
+digest of the configuration, so that you can build by hand. It accepts any name from the table, such as ` + "`ubuntu-16.04` or `rocky-9`" + `.
 
-| distribution | name | services | packages | daemons start at boot after installing Mesos' packages |
+| distribution | name | services | packages | Mesos packages enable the daemons at boot |
 |---|---|---|---|---|
 `)
 	for _, r := range Rows() {
 		if r.BuildOnly {
 			continue
 		}
-		at := map[string]string{"yes": "yes", "no": "no", "": "no packages of Mesos are known for it"}[r.Enables]
+		at := map[string]string{"yes": "yes", "no": "no", "": "unknown"}[r.Enables]
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", r.Name, r.Label(), r.Init, r.Packages, at)
 	}
 	for _, r := range Rows() {
@@ -54,7 +54,7 @@ digest of the configuration, for those who want to build by hand; any name of th
 		}
 		fmt.Fprintf(&b, "- from: %s\n", r.Source)
 		if r.BuildOnly {
-			b.WriteString("\nclusterform applies to Linux alone: these commands are entered by hand.\n")
+			b.WriteString("\nclusterform manages Linux hosts only: run these commands by hand.\n")
 		}
 	}
 	return b.String()
