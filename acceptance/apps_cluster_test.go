@@ -69,6 +69,23 @@ app "web" {
 }
 `
 
+const groupHCL = `
+variable "token" { sensitive = true }
+
+app "shop" {
+  platform = marathon.main
+  env      = { TOKEN = var.token }
+  timeout  = "30s"
+
+  marathon {
+    json = jsonencode({ id = "shop", apps = [
+      { id = "front", cmd = "sleep 1006", cpus = 0.1, mem = 32, dependencies = ["db"], owner = "a pipeline" },
+      { id = "db", cmd = "sleep 1007", cpus = 0.1, mem = 32 },
+    ] })
+  }
+}
+`
+
 // TestAcceptanceApps takes an app through its life on a cluster that the same run made.
 func TestAcceptanceApps(t *testing.T) {
 	inTurn(t)
@@ -145,6 +162,14 @@ func TestAcceptanceApps(t *testing.T) {
 	said(must(t, d, 0, "app", "list"), "app.web  1 of 3  healthy, differs from the configuration")
 	said(must(t, d, 1, "app", "logs", "wep"), "Did you mean web")
 	said(must(t, d, 0, "status"), "Apps 2 of 2 well")
+
+	// A group becomes one resource for each app. Listing them needs no secret of theirs.
+	write(t, d, "group.cf.hcl", groupHCL)
+	const token = "-var=token=open-sesame-group"
+	said(must(t, d, 0, "apply", "-auto-approve", token), "/shop/front: owner is unknown")
+	must(t, d, 0, "plan", "-detailed-exitcode", token)
+	said(must(t, d, 0, "app", "list"), `app\.shop\.app\["/shop/front"\] +1 of 1 +healthy  `)
+	write(t, d, "group.cf.hcl", "")
 	on(t, s, "m1", "systemctl stop marathon")
 	said(must(t, d, 2, "status"), "! m1: Marathon: the service marathon isn't running", "Apps 0 of 2 well")
 
@@ -152,7 +177,7 @@ func TestAcceptanceApps(t *testing.T) {
 	write(t, d, "app.cf.hcl", "")
 	write(t, d, "api.cf.hcl", "")
 	said(must(t, d, 0, "apply", "-auto-approve"), `app\.web on m1: the platform doesn't answer, so the app keeps running`)
-	if now := tasks(); !strings.Contains(now, "sleep 1000") {
+	if now := tasks(); !strings.Contains(now, "sleep 1001") {
 		t.Errorf("these tasks run:\n%s", now)
 	}
 	said(must(t, d, 0, "apply", "-auto-approve"), `app\.web`)
