@@ -85,18 +85,25 @@ func Template(src []byte, name string) (hclsyntax.Expression, hcl.Diagnostics) {
 
 type lexer func([]byte, string, hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics)
 
-// nesting refuses text that is nested too deeply. It looks at growing beginnings of the text,
+// nesting refuses text that is nested too deeply. It looks at a few top-level items at a time,
 // because tokens need a hundred times the memory of their text.
 func nesting(src []byte, name string, lex lexer) hcl.Diagnostics {
-	for n := 256 << 10; len(src) > Deepest; n *= 8 {
-		tokens, _ := lex(src[:min(n, len(src))], name, hcl.InitialPos) // the parser reports these errors
-		if at := tooDeep(tokens); at != nil {
+	const piece = 256 << 10
+	for from, n := hcl.InitialPos, piece; len(src)-from.Byte > Deepest; {
+		end := min(from.Byte+n, len(src))
+		tokens, _ := lex(src[from.Byte:end], name, from) // the parser reports these errors
+		at, next := tooDeep(tokens)
+		switch {
+		case at != nil:
 			return hcl.Diagnostics{{Severity: hcl.DiagError, Summary: "Nested too deeply", Subject: at,
 				Detail: fmt.Sprintf("Brackets, blocks and operators are nested more than %d levels deep here. "+
 					"Move parts of the expression into local values.", Deepest)}}
-		}
-		if n >= len(src) {
-			break
+		case end == len(src):
+			return nil
+		case next.Byte > from.Byte:
+			from, n = next, piece
+		default:
+			n *= 8
 		}
 	}
 	return nil
@@ -108,12 +115,18 @@ type level struct {
 	operators int
 }
 
-// tooDeep returns the place of the first token beyond the limit, nil for none.
-func tooDeep(tokens hclsyntax.Tokens) *hcl.Range {
+// tooDeep returns the place of the first token beyond the limit, nil for none. next is where the
+// last top-level item begins.
+func tooDeep(tokens hclsyntax.Tokens) (at *hcl.Range, next hcl.Pos) {
 	stack := []level{{open: hclsyntax.TokenOBrace}}
 	depth, directives := 0, 0
+	inComment := false // one that ends beyond the tokens
 	for i, t := range tokens {
 		top := &stack[len(stack)-1]
+		inComment = inComment || i > 0 && t.Type == hclsyntax.TokenStar && tokens[i-1].Type == hclsyntax.TokenSlash
+		if len(stack) == 1 && t.Type == hclsyntax.TokenNewline && !inComment {
+			next = t.Range.End
+		}
 		switch t.Type {
 		case hclsyntax.TokenOBrace, hclsyntax.TokenOBrack, hclsyntax.TokenOParen,
 			hclsyntax.TokenTemplateInterp, hclsyntax.TokenTemplateControl:
@@ -140,10 +153,10 @@ func tooDeep(tokens hclsyntax.Tokens) *hcl.Range {
 			}
 		}
 		if depth+directives > Deepest {
-			return &t.Range
+			return &t.Range, next
 		}
 	}
-	return nil
+	return nil, next
 }
 
 // nests says how the directives of templates change the depth.

@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
 func TestNesting(t *testing.T) {
@@ -42,6 +45,19 @@ func TestNesting(t *testing.T) {
 		if !strings.Contains(text, "Nested too deeply") {
 			t.Error(text)
 		}
+	}
+}
+
+func TestNestingAtTheEndOfALargeFile(t *testing.T) {
+	const blocks = 50000
+	text := strings.Repeat("b {\n  x = 1\n}\n", blocks) + "x = " + strings.Repeat("[", 3*Deepest)
+	most := 0
+	ds := nesting([]byte(text), "a", func(src []byte, name string, at hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics) {
+		most = max(most, len(src))
+		return hclsyntax.LexConfig(src, name, at)
+	})
+	if len(ds) != 1 || ds[0].Subject.Start.Line != 3*blocks+1 || most > len(text)/2 {
+		t.Errorf("after a piece of %d bytes: %v", most, ds)
 	}
 }
 
