@@ -14,11 +14,12 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
-// offline measures what needs no hosts: planning 10,000 hosts whose facts are
+// offline measures what needs no hosts: planning 1,000 and 10,000 hosts whose facts are
 // generated, and validating a thousand lines.
 func offline(ctx context.Context, args []string) error {
 	flags := newFlags("offline")
-	runs := flags.Int("runs", 5, "runs of each; the median counts")
+	runs := flags.Int("runs", 5, "runs of validate; the median counts")
+	plans := flags.Int("plans", 3, "runs of each plan; the fastest counts")
 	many := flags.Int("terraform", 20000, "number of terraform_data resources to plan, since 300,000 take Terraform very long")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -36,7 +37,11 @@ func offline(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := planning(ctx, root, terraform, *many); err != nil {
+	if terraform != nil {
+		version, _ := exec.CommandContext(ctx, terraform.bin, "version", "-json").Output()
+		fmt.Printf("Terraform %s\n\n", regexp.MustCompile(`\d+\.\d+\.\d+`).Find(version))
+	}
+	if err := planning(ctx, root, terraform, *many, *plans); err != nil {
 		return err
 	}
 	fmt.Println()
@@ -47,8 +52,9 @@ func offline(ctx context.Context, args []string) error {
 var fleetLine = regexp.MustCompile(`BenchmarkPlanFleet/(\S+)-\d+\s.*?([\d.]+) allocB/resource\s+([\d.]+) heldB/resource\s+([\d.]+) ns/resource`)
 
 // planning runs the benchmark of the whole program without hosts, and Terraform.
-func planning(ctx context.Context, root string, terraform *terraform, many int) error {
-	cmd := exec.CommandContext(ctx, "go", "test", "-run", "^$", "-bench", "PlanFleet", "-benchtime", "1x", "-count", "3", "./cmd/internal/cli")
+func planning(ctx context.Context, root string, terraform *terraform, many, runs int) error {
+	cmd := exec.CommandContext(ctx, "go", "test", "-run", "^$", "-bench", "PlanFleet", "-benchtime", "1x",
+		"-count", strconv.Itoa(runs), "./cmd/internal/cli")
 	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -75,10 +81,13 @@ func planning(ctx context.Context, root string, terraform *terraform, many int) 
 	for _, name := range order {
 		fmt.Printf("%-44s %8.1f µs and %.0f bytes per resource\n", "plan, "+name, best[name][0]/1000, best[name][1])
 	}
-	last := best[order[len(order)-1]]
+	var worst [2]float64
+	for _, b := range best {
+		worst = [2]float64{max(worst[0], b[0]), max(worst[1], b[1])}
+	}
 	fmt.Println()
-	verdict("µs per resource", last[0]/1000, 30, true)
-	verdict("kB per resource", last[1]/1000, 2, true)
+	verdict("µs per resource, worst case", worst[0]/1000, 30, true)
+	verdict("kB per resource, worst case", worst[1]/1000, 2, true)
 	if terraform == nil {
 		fmt.Println("terraform is not in the PATH: nothing to compare with")
 		return nil
@@ -94,7 +103,7 @@ func planning(ctx context.Context, root string, terraform *terraform, many int) 
 	}
 	each := t[0] / time.Duration(many)
 	fmt.Printf("%-44s %8.1f µs per resource\n\n", "", float64(each)/1000)
-	verdict("terraform / clusterform, per resource", float64(each)/last[0], 20, false)
+	verdict("terraform / worst case, per resource", float64(each)/worst[0], 40, false)
 	return nil
 }
 
