@@ -90,7 +90,11 @@ func limits(pid int) steps.Output {
 	return steps.Output{Script: fmt.Sprintf("cat /proc/%d/limits", pid)}
 }
 
-var openFiles = regexp.MustCompile(`(?m)^Max open files +(\d+)`)
+var (
+	openFiles = regexp.MustCompile(`(?m)^Max open files +(\d+)`)
+	// A limit counts only if somebody chose it. Some programs raise their own, such as Docker's client.
+	setsLimit = regexp.MustCompile(`(?i)nofile|ulimit`)
+)
 
 // Variables reads the answer to Environment; there are none if it can't be read.
 func Variables(f plan.Facts, pid int) map[string]string {
@@ -164,7 +168,9 @@ func (d *process) read(p steps.ProcessFact) {
 	said, _ := limits(p.PID).In(d.facts)
 	if _, set := d.env["ULIMIT"]; !set {
 		d.env["ULIMIT"] = usualLimit
-		if m := openFiles.FindSubmatch(said.Stdout); m != nil {
+		sets := func(file string) bool { return setsLimit.MatchString(content(d.facts, file)) }
+		chosen := slices.ContainsFunc(slices.Concat(d.unitFiles(), d.startFiles()), sets)
+		if m := openFiles.FindSubmatch(said.Stdout); m != nil && chosen {
 			d.env["ULIMIT"] = "-n " + string(m[1])
 		}
 	}
