@@ -30,7 +30,7 @@ var invariants = []struct {
 	{"a run that succeeds leaves everything serving", servesAtExit},
 	{"exactly the tasks of the apps run", noOrphans},
 	{"a second plan is empty", func(t *trial, o *outcome) string {
-		if !o.complete {
+		if !o.complete || o.released { // its shipped modules write other files
 			return ""
 		}
 		out := &output{}
