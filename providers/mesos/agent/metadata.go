@@ -94,6 +94,10 @@ func (d metadata) beside(now Info, sys steps.SystemFact) (was, is Info) {
 	if domain, problem := settings.ReadDomain(now.Domain); problem == "" {
 		now.Domain = domain.String()
 	}
+	// An adopted agent may go back to flags without hostname. It then takes the name of its host.
+	if now.Hostname == "" && strings.HasPrefix(d.Hostname+".", sys.Hostname+".") {
+		now.Hostname = d.Hostname
+	}
 	measures := !strings.HasPrefix(strings.TrimSpace(now.Resources), "[")
 	list := []message.Resource{}
 	for _, r := range d.resources {
