@@ -19,11 +19,12 @@ func TestWaitForWhatIsFinished(t *testing.T) {
 		d := desired(res("a", "x", "1"))
 		walk := func(stop chan struct{}) (diag.List, []string) {
 			var told []string
-			_, ds := apply.Walk(t.Context(), mustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Who: "me"}, Stop: stop, Events: func(e Event) {
-				if e.Type == Waiting {
-					told = append(told, e.Op)
-				}
-			}})
+			_, ds := apply.Walk(t.Context(), mustMake(t, d, w, Options{}), w,
+				apply.Options{Holder: Holder{Who: "me"}, Stop: stop, Events: func(e Event) {
+					if e.Type == Waiting {
+						told = append(told, e.Op)
+					}
+				}})
 			return ds, told
 		}
 		a.held, a.finishes = &Holder{Who: "other", Run: "r0"}, "run it"

@@ -31,7 +31,8 @@ func TestKillsAreRefused(t *testing.T) {
 	make1 := func(agreed bool, o Options) (*planner.Plan, diag.List) {
 		w := newWorld("a1", "a2")
 		d := desired(res("a1", "x", "1"), res("a2", "y", "1"))
-		d.Groups = []*Group{{Name: "agents", Serving: func(Facts) bool { return true }, Decide: rule(0, oneByOne), Size: 2, What: "agents"}}
+		d.Groups = []*Group{{Name: "agents", Serving: func(Facts) bool { return true }, Decide: rule(0, oneByOne),
+			Size: 2, What: "agents"}}
 		for _, r := range d.Resources {
 			r.Group = "agents"
 		}
@@ -68,7 +69,8 @@ func TestTasksComeAndGo(t *testing.T) {
 	prints := func(level Level, tasks int, more ...Risk) planfile.Fingerprints {
 		p := &planner.Plan{}
 		for i, r := range append([]Risk{{Level: level, Tasks: tasks}}, more...) {
-			p.Items = append(p.Items, &planner.Item{Resource: &Resource{Addr: "thing.x", Lane: fmt.Sprint("a", i)}, Change: Change{Action: Update, Risk: r}})
+			p.Items = append(p.Items, &planner.Item{Resource: &Resource{Addr: "thing.x", Lane: fmt.Sprint("a", i)},
+				Change: Change{Action: Update, Risk: r}})
 		}
 		return p.Fingerprints()
 	}

@@ -146,10 +146,12 @@ func (e *LockedError) Error() string {
 		if e.Doing != "" {
 			doing = ": " + e.Doing
 		}
-		return "the run of " + e.Holder.Who + "@" + e.Holder.Host + " (pid " + strconv.Itoa(e.Holder.PID) + ") was killed, and " + e.Lane + " is still finishing what it started" + doing
+		return "the run of " + e.Holder.Who + "@" + e.Holder.Host + " (pid " + strconv.Itoa(e.Holder.PID) +
+			") was killed, and " + e.Lane + " is still finishing what it started" + doing
 	}
 	return "the lock on " + e.Lane + " is held by " + e.Holder.Who + "@" + e.Holder.Host +
-		" (pid " + strconv.Itoa(e.Holder.PID) + ", run " + e.Holder.Run + ") since " + e.Holder.Since.UTC().Format(time.RFC3339) +
+		" (pid " + strconv.Itoa(e.Holder.PID) + ", run " + e.Holder.Run + ") since " +
+		e.Holder.Since.UTC().Format(time.RFC3339) +
 		", last heartbeat " + e.Beat.Round(time.Second).String() + " ago"
 }
 

@@ -48,7 +48,8 @@ func TestLastPassMustNotHarmApps(t *testing.T) {
 			d.Problems = diag.List{{Kind: diag.Refused, Summary: "Pods would fail"}}
 		}
 	})
-	if _, ds := planner.Make(context.Background(), d, plainWorld(), Options{}); len(ds) != 1 || ds[0].Kind != diag.Refused {
+	if _, ds := planner.Make(context.Background(), d, plainWorld(), Options{}); len(ds) != 1 ||
+		ds[0].Kind != diag.Refused {
 		t.Errorf("the first pass isn't refused: %v", ds)
 	}
 }

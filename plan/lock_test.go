@@ -92,7 +92,9 @@ func TestRunsThatRaceForLocks(t *testing.T) {
 			var all sync.WaitGroup
 			var first, second diag.List
 			all.Go(func() { _, first = apply.Walk(t.Context(), mine, w, apply.Options{Holder: me, LockTimeout: wait}) })
-			all.Go(func() { _, second = apply.Walk(t.Context(), yours, w, apply.Options{Holder: you, LockTimeout: wait}) })
+			all.Go(func() {
+				_, second = apply.Walk(t.Context(), yours, w, apply.Options{Holder: you, LockTimeout: wait})
+			})
 			all.Wait()
 			if first.HasErrors() || len(second) != 1 || (second[0].Kind != diag.LockHeld) != (wait > 0) {
 				t.Errorf("waiting %s: %v; %v", wait, first, second)
@@ -132,7 +134,8 @@ func TestRunsForOneQuorum(t *testing.T) {
 		d.Groups[0].Together = together
 		other := &Holder{Who: "other", Run: "r0", Since: time.Now().Add(-time.Hour)}
 		w.lanes["m1"].held = other
-		_, ds := apply.Walk(t.Context(), mustMake(t, d, w, Options{Limit: []string{"m3"}}), w, apply.Options{Holder: Holder{Who: "me", Run: "r1", Since: time.Now()}})
+		_, ds := apply.Walk(t.Context(), mustMake(t, d, w, Options{Limit: []string{"m3"}}), w,
+			apply.Options{Holder: Holder{Who: "me", Run: "r1", Since: time.Now()}})
 		if held := len(ds) == 1 && ds[0].Kind == diag.LockHeld && ds[0].Host == "m1"; held != want || ds.HasErrors() != want {
 			t.Errorf("together %v: %v", together, ds)
 		}

@@ -34,7 +34,8 @@ func TestCommandsOfLostLedger(t *testing.T) {
 	mustWalk(t, mustMake(t, declare(), w, Options{}), w)
 	b := w.lanes["b"]
 	b.ledger = []byte{}
-	if _, ds := planner.Make(context.Background(), declare(), w, Options{}); len(ds) != 1 || ds[0].Summary != "Ledger cannot be used" {
+	if _, ds := planner.Make(context.Background(), declare(), w, Options{}); len(ds) != 1 ||
+		ds[0].Summary != "Ledger cannot be used" {
 		t.Errorf("a ledger without content: %v", ds)
 	}
 	b.ledger = nil
@@ -52,7 +53,8 @@ func TestEmptyLedger(t *testing.T) {
 	w := newWorld("a")
 	mustWalk(t, mustMake(t, desired(res("a", "x", "1")), w, Options{}), w)
 	w.lanes["a"].ledger = []byte{}
-	if _, ds := planner.Make(context.Background(), desired(res("a", "x", "1")), w, Options{}); !ds.HasErrors() || ds[0].Summary != "Ledger cannot be used" || !strings.Contains(ds[0].Detail, "the ledger is empty") {
+	if _, ds := planner.Make(context.Background(), desired(res("a", "x", "1")), w, Options{}); !ds.HasErrors() ||
+		ds[0].Summary != "Ledger cannot be used" || !strings.Contains(ds[0].Detail, "the ledger is empty") {
 		t.Errorf("%v", ds)
 	}
 }

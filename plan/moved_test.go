@@ -51,7 +51,8 @@ func TestReplacedMachine(t *testing.T) {
 	for _, o := range []Options{{Limit: []string{"a"}}, {Limit: []string{"b"}}, {AllowUnreachable: true}, {Targets: []string{"thing.x"}}} {
 		d.Resources[0].Spec = thing{Name: "x", Value: w.lanes["a"].vals["x"] + "1"}
 		mustWalk(t, mustMake(t, d, w, o), w)
-		if _, ds := planner.Make(context.Background(), d, w, Options{}); !strings.Contains(ds.Error(), "-forget=10.0.0.2") {
+		if _, ds := planner.Make(context.Background(), d, w, Options{}); !strings.Contains(ds.Error(),
+			"-forget=10.0.0.2") {
 			t.Fatalf("after %+v it is forgotten: %v", o, ds)
 		}
 	}
@@ -75,7 +76,9 @@ func TestMovedMachine(t *testing.T) {
 			d := at(map[string]string{"a": "10.0.0.1", "b": "b.example.com"}, things("2")...)
 			for _, o := range []Options{first, {}, {}} {
 				p, ds := planner.Make(context.Background(), d, w, o)
-				if ds.HasErrors() || len(ds) > 0 || slices.ContainsFunc(p.Items, func(it *planner.Item) bool { return it.Removal }) {
+				if ds.HasErrors() || len(ds) > 0 || slices.ContainsFunc(p.Items, func(it *planner.Item) bool {
+					return it.Removal
+				}) {
 					t.Fatalf("answers %v, first %+v: %v", answers, first, ds)
 				}
 				mustWalk(t, p, w)

@@ -343,7 +343,8 @@ func TestTriggersAndGates(t *testing.T) {
 }
 
 func TestCycleIsNamed(t *testing.T) {
-	_, ds := planner.Make(context.Background(), desired(res("a", "x", "1", "thing.y"), res("a", "y", "1", "thing.x")), newWorld("a"), Options{})
+	_, ds := planner.Make(context.Background(), desired(res("a", "x", "1", "thing.y"), res("a", "y", "1", "thing.x")),
+		newWorld("a"), Options{})
 	if len(ds) != 1 || ds[0].Summary != "Dependency cycle" {
 		t.Fatalf("%v", ds)
 	}

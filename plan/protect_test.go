@@ -29,7 +29,8 @@ func TestPreventDestroyOfWhatLeft(t *testing.T) {
 		d.Protected = protected
 		return d
 	}
-	_, ds := planner.Make(ctx, declare(Protected{Addr: "thing.data"}, Protected{Addr: "module.m.thing.data"}), w, Options{})
+	_, ds := planner.Make(ctx, declare(Protected{Addr: "thing.data"}, Protected{Addr: "module.m.thing.data"}), w,
+		Options{})
 	var refused []string
 	for _, d := range ds {
 		addr, _, _ := strings.Cut(d.Detail, " would be")

@@ -49,7 +49,8 @@ func TestReadOnlyHost(t *testing.T) {
 	if _, ds := planner.Make(context.Background(), desired(res("a", "one", "v")), w, Options{}); ds.HasErrors() {
 		t.Errorf("refused although nothing changes: %v", ds)
 	}
-	_, ds := planner.Make(context.Background(), desired(res("a", "one", "v"), res("a", "two", "v"), res("a", "three", "v")), w, Options{})
+	_, ds := planner.Make(context.Background(), desired(res("a", "one", "v"), res("a", "two", "v"),
+		res("a", "three", "v")), w, Options{})
 	if len(ds) != 1 || !ds.HasErrors() || ds[0].Host != "a" || ds[0].Detail != "Host a: No rights." {
 		t.Errorf("%v", ds)
 	}

@@ -72,7 +72,9 @@ func TestSuccessorsOfTwoGroups(t *testing.T) {
 		}
 		d := desired(rs...)
 		for _, name := range []string{"one", "two"} {
-			d.Groups = append(d.Groups, &Group{Name: name, Serving: func(Facts) bool { return true }, Decide: rule(0, oneByOne)})
+			d.Groups = append(d.Groups, &Group{Name: name, Serving: func(Facts) bool {
+				return true
+			}, Decide: rule(0, oneByOne)})
 		}
 		return d
 	}
@@ -93,7 +95,8 @@ func TestWhatHasNoPathDoesNotWait(t *testing.T) {
 	mustWalk(t, mustMake(t, desired(called("a", "user", "ann")), w, Options{}), w)
 	renamed := called("a", "user", "bob")
 	renamed.Spec = thing{Name: "bob", Value: "1", fail: true}
-	if _, ds := apply.Walk(context.Background(), mustMake(t, desired(renamed), w, Options{}), w, apply.Options{}); !ds.HasErrors() || len(w.lanes["a"].vals) != 0 {
+	if _, ds := apply.Walk(context.Background(), mustMake(t, desired(renamed), w, Options{}), w,
+		apply.Options{}); !ds.HasErrors() || len(w.lanes["a"].vals) != 0 {
 		t.Errorf("%v %v", w.lanes["a"].vals, ds)
 	}
 	mustWalk(t, mustMake(t, desired(called("a", "user", "bob")), w, Options{}), w)
@@ -197,7 +200,8 @@ func TestLeavingHostHasNoSuccessor(t *testing.T) {
 	mustWalk(t, mustMake(t, desired(res("a", "x", "1"), res("b", "x", "1")), w, Options{}), w)
 	broken := res("a", "x", "2")
 	broken.Spec = thing{Name: "x", Value: "2", fail: true}
-	if _, ds := apply.Walk(t.Context(), mustMake(t, desired(broken), w, Options{}), w, apply.Options{}); !ds.HasErrors() {
+	if _, ds := apply.Walk(t.Context(), mustMake(t, desired(broken), w, Options{}), w,
+		apply.Options{}); !ds.HasErrors() {
 		t.Fatal("the change was to fail")
 	}
 	if vals := w.lanes["b"].vals; len(vals) > 0 {
@@ -216,7 +220,8 @@ func TestReplacedObjectWaitsForItsUsers(t *testing.T) {
 	w := newWorld("a", "b")
 	mustWalk(t, mustMake(t, build("old", false), w, Options{}), w)
 	w.log = nil
-	if _, ds := apply.Walk(t.Context(), mustMake(t, build("new", true), w, Options{}), w, apply.Options{}); !ds.HasErrors() {
+	if _, ds := apply.Walk(t.Context(), mustMake(t, build("new", true), w, Options{}), w,
+		apply.Options{}); !ds.HasErrors() {
 		t.Fatal("the proxy was to fail")
 	}
 	mustWalk(t, mustMake(t, build("new", false), w, Options{}), w)

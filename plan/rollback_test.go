@@ -190,7 +190,8 @@ func TestRollbackAfterPutBack(t *testing.T) {
 			f.fail = map[string]string{"m1": "svc"}
 		}
 		d, _ := f.desired()
-		r, _ := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Run: f.value}})
+		r, _ := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w,
+			apply.Options{Holder: Holder{Run: f.value}})
 		if (f.value == "3") != (len(r.PutBack) == 1) {
 			t.Fatalf("%s: %+v", f.value, r)
 		}
@@ -225,7 +226,8 @@ func TestRollbackAfterLimit(t *testing.T) {
 		run := func(value string, fail map[string]string, o Options) bool {
 			f.value, f.fail = value, fail
 			d, _ := f.desired()
-			_, ds := apply.Walk(context.Background(), mustMake(t, d, w, o), w, apply.Options{Holder: Holder{Run: value}})
+			_, ds := apply.Walk(context.Background(), mustMake(t, d, w, o), w,
+				apply.Options{Holder: Holder{Run: value}})
 			return !ds.HasErrors()
 		}
 		if !run("1", nil, Options{}) || run("2", map[string]string{c.fails: "svc"}, Options{}) || !run("2", nil, Options{Limit: []string{c.fails}}) || !run(c.next, nil, Options{}) {

@@ -292,7 +292,8 @@ func TestRestoredTwice(t *testing.T) {
 				r.Spec = thing{Name: "svcm1", Value: "on", onTrigger: true, Risk: Restart, fail: value != "1"}
 			}
 		}
-		r, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Run: value}})
+		r, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w,
+			apply.Options{Holder: Holder{Run: value}})
 		if got := w.lanes["m1"].vals["filem1"]; got != "1" || (len(r.PutBack) == 1) != (value != "1") {
 			t.Fatalf("%s: m1 has %s: %v", value, got, ds)
 		}
@@ -314,7 +315,8 @@ func TestStoppedMemberIsRestored(t *testing.T) {
 			r.Spec = thing{Name: "svcm1", Value: "on", onTrigger: true, Risk: Restart, fail: true}
 		}
 	}
-	r, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Run: "two"}})
+	r, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w,
+		apply.Options{Holder: Holder{Run: "two"}})
 	if got := w.lanes["m1"].vals["filem1"]; got != "1" || len(r.PutBack) != 1 {
 		t.Errorf("m1 has %s: %v", got, ds)
 	}
@@ -333,7 +335,8 @@ func TestRepairedFileIsTheWorkingState(t *testing.T) {
 				r.Triggers = nil
 			}
 		}
-		_, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Run: name}})
+		_, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w,
+			apply.Options{Holder: Holder{Run: name}})
 		if ds.HasErrors() != (fails != "") {
 			t.Fatalf("%s: %v", name, ds)
 		}
@@ -389,7 +392,8 @@ func TestResumedMemberIsPutBack(t *testing.T) {
 			mustWalk(t, mustMake(t, mk("1", false), w, Options{}), w)
 			before, _ := ledger.Parse(w.lanes["m1"].ledger)
 			w.dieAfter = w.ops + kill
-			apply.Walk(context.Background(), mustMake(t, mk("2", false), w, Options{}), w, apply.Options{Holder: Holder{Run: "two"}})
+			apply.Walk(context.Background(), mustMake(t, mk("2", false), w, Options{}), w,
+				apply.Options{Holder: Holder{Run: "two"}})
 			w.dieAfter = 0
 			for _, l := range w.lanes {
 				l.held = nil
@@ -403,7 +407,8 @@ func TestResumedMemberIsPutBack(t *testing.T) {
 				good = "2"
 				before, _ = ledger.Parse(m1.ledger)
 			}
-			r, ds := apply.Walk(context.Background(), mustMake(t, mk(next, true), w, Options{}), w, apply.Options{Holder: Holder{Run: "three"}})
+			r, ds := apply.Walk(context.Background(), mustMake(t, mk(next, true), w, Options{}), w,
+				apply.Options{Holder: Holder{Run: "three"}})
 			if !ds.HasErrors() || next == good && w.lanes["m1"].vals["filem1"] == good {
 				continue // nothing was left to change there
 			}
@@ -433,7 +438,8 @@ func TestMemberGoesBackToTheBeginOfItsStep(t *testing.T) {
 	for kill := range 12 {
 		w := newWorld("m1", "m2", "m3")
 		run := func(name string, d *Desired) (*apply.Result, diag.List) {
-			return apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Run: name}})
+			return apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w,
+				apply.Options{Holder: Holder{Run: name}})
 		}
 		run("one", mk("1"))
 		run("two", mk("2", "m3")) // m1 and m2 end well, m3 is put back: the rollout goes on
@@ -480,7 +486,8 @@ func TestPutBackTellsOfTheOthers(t *testing.T) {
 				r.Spec = thing{Name: "svc" + lane, Value: "on", onTrigger: true, Risk: Restart, fail: true}
 			}
 		}
-		if _, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w, apply.Options{}); !strings.Contains(ds[0].Detail, want) {
+		if _, ds := apply.Walk(context.Background(), mustMake(t, d, w, Options{}), w,
+			apply.Options{}); !strings.Contains(ds[0].Detail, want) {
 			t.Errorf("%s fails: %v", lane, ds)
 		}
 	}

@@ -35,7 +35,8 @@ func TestSavedDigestOfConfiguration(t *testing.T) {
 	if moved := s.ChangedSince(mk(plain).Fingerprints()); moved != nil {
 		t.Errorf("the same: %v", moved)
 	}
-	if moved := s.ChangedSince(mk(Hash([]byte("two"))).Fingerprints()); !slices.Equal(moved, []string{"the configuration or its variables"}) {
+	if moved := s.ChangedSince(mk(Hash([]byte("two"))).Fingerprints()); !slices.Equal(moved,
+		[]string{"the configuration or its variables"}) {
 		t.Errorf("another: %v", moved)
 	}
 }

@@ -32,7 +32,8 @@ func twoPasses(lanes ...string) *Desired {
 		}
 		return out
 	}
-	d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true }, Decide: rule(len(lanes)-1, oneByOne), Size: len(lanes)}}
+	d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true }, Decide: rule(len(lanes)-1, oneByOne),
+		Size: len(lanes)}}
 	d.Sequences = []*Sequence{{Block: "block.a", Passes: func(facts map[string]Facts) ([]Pass, diag.List) {
 		for _, f := range facts {
 			if f["mode"] == "plain" {

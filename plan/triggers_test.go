@@ -124,7 +124,8 @@ func TestReactionsAndRollback(t *testing.T) {
 	mustWalk(t, mustMake(t, mk("2", "1"), w, Options{Targets: []string{"thing.file"}}), w)
 	mustWalk(t, mustMake(t, mk("2", "2"), w, Options{Targets: []string{"thing.other"}}), w)
 	mustWalk(t, back(t, mk("2", "2"), w), w)
-	if l, err := ledger.Parse(w.lanes["a"].ledger); err != nil || !slices.Equal(l.PendingTriggers["thing.svc@a"], []string{"thing.file@a"}) {
+	if l, err := ledger.Parse(w.lanes["a"].ledger); err != nil ||
+		!slices.Equal(l.PendingTriggers["thing.svc@a"], []string{"thing.file@a"}) {
 		t.Errorf("the ledger says %v, %v", l.PendingTriggers, err)
 	}
 }

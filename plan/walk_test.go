@@ -20,7 +20,8 @@ func TestUnconvergedTellsWhy(t *testing.T) {
 	w := newWorld("a")
 	w.lanes["a"].vals["log"] = "no such directory"
 	p := mustMake(t, desired(&Resource{Addr: "thing.x", Lane: "a", Spec: stubborn{thing{Name: "x", Value: "1"}}}), w, Options{})
-	if _, ds := apply.Walk(t.Context(), p, w, apply.Options{}); !strings.Contains(ds.Error(), "the host still differs from the configuration") || !strings.Contains(ds.Error(), "no such directory") {
+	if _, ds := apply.Walk(t.Context(), p, w, apply.Options{}); !strings.Contains(ds.Error(),
+		"the host still differs from the configuration") || !strings.Contains(ds.Error(), "no such directory") {
 		t.Errorf("%v", ds)
 	}
 }

@@ -103,7 +103,8 @@ func CompileRead(qs []plan.Query, ledgerPath string) (Message, func([]Result) (p
 	return compileRead(qs, ledgerPath, nil)
 }
 
-func compileRead(qs []plan.Query, ledgerPath string, seen *DigestCache) (Message, func([]Result) (plan.Reading, error)) {
+func compileRead(qs []plan.Query, ledgerPath string, seen *DigestCache) (Message,
+	func([]Result) (plan.Reading, error)) {
 	r := newReader(ledgerPath)
 	r.found = seen
 	r.msg.Vars = map[string]string{"cf_known": ""}

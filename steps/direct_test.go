@@ -48,7 +48,8 @@ func TestDirectServersAreVerified(t *testing.T) {
 		h.write(t, "var/lib/dpkg/status", "", 0o644)
 		h.env = append(h.env, "APT_CONFIG="+h.root+"/apt.conf")
 		asked.Store(0)
-		must(t, h.do(t, []string{"sh"}, RefreshPackages{Via: DownloadProxy{Proxy: proxy.URL, Direct: "other.example " + name}}))
+		must(t, h.do(t, []string{"sh"},
+			RefreshPackages{Via: DownloadProxy{Proxy: proxy.URL, Direct: "other.example " + name}}))
 		if n := asked.Load(); (n > 0) != trusted {
 			t.Errorf("the certificate is trusted: %v; the server was asked %d times", trusted, n)
 		}

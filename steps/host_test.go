@@ -123,7 +123,8 @@ func TestServicesOfSystemd(t *testing.T) {
 		h := newFakeHost(t, map[string]string{"systemctl": strings.Replace(systemdNew, "MainPID=PID", "MainPID="+strconv.Itoa(os.Getpid()), 1)})
 		h.write(t, "run/systemd/system/x", "", 0o644)
 		h.write(t, "etc/init.d/d", "", 0o755)
-		facts := h.ask(t, sh, Service{"a"}, Service{"b"}, Service{"c.service"}, Service{"d"}, Process{Service: "a"}, Process{Service: "b"})
+		facts := h.ask(t, sh, Service{"a"}, Service{"b"}, Service{"c.service"}, Service{"d"}, Process{Service: "a"},
+			Process{Service: "b"})
 		want := map[string]ServiceFact{
 			"a": {Loaded: true, Unit: "a", Active: "active", Sub: "running", Enabled: "enabled", MainPID: os.Getpid(), NeedsReload: true, Restarts: 2,
 				StartedAt: time.Date(2024, 1, 2, 3, 4, 5, 123456000, time.UTC)},
@@ -214,7 +215,8 @@ version) echo "init (upstart 1.12.1)" ;;
 		h.write(t, "etc/init/off.override", "# kept off\nmanual\n", 0o644)
 		h.write(t, "etc/init.d/old", "#!/bin/sh\nexit 3\n", 0o755)
 		h.write(t, "etc/rc2.d/S20old", "", 0o755)
-		facts := h.ask(t, sh, Service{"on"}, Service{"off"}, Service{"old"}, Service{"none"}, Process{Service: "on"}, System{})
+		facts := h.ask(t, sh, Service{"on"}, Service{"off"}, Service{"old"}, Service{"none"}, Process{Service: "on"},
+			System{})
 		if got, _ := (Service{"on"}).In(facts); !got.Loaded || !got.Running() || !got.On() || got.MainPID != os.Getpid() || time.Since(got.StartedAt) > time.Hour || got.StartedAt.After(time.Now().Add(time.Second)) {
 			t.Errorf("on: %+v", got)
 		}

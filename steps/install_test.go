@@ -30,7 +30,8 @@ esac`)
 
 // ledgerWith is a ledger as it is written, with one thing.
 func ledgerWith(kind, id string) string {
-	l := ledger.Ledger{Schema: ledger.Schema, Owned: map[string]plan.Entry{"x": {Claim: plan.Claim{Kind: kind, ID: id}}}}
+	l := ledger.Ledger{Schema: ledger.Schema,
+		Owned: map[string]plan.Entry{"x": {Claim: plan.Claim{Kind: kind, ID: id}}}}
 	return string(l.Bytes())
 }
 

@@ -37,7 +37,8 @@ func TestProcessesAfterATimer(t *testing.T) {
 			"off.service": "MainPID=0\nId=off.service\nNames=off.service\nLoadState=loaded\nActiveState=inactive\nUnitFileState=disabled\n",
 			"app.service": "MainPID=" + strconv.Itoa(os.Getpid()) + "\nId=app.service\nNames=app.service\nLoadState=loaded\nActiveState=active\nUnitFileState=static\n",
 		})
-		facts := h.ask(t, sh, Service{"clean.timer"}, Process{Service: "off"}, Process{Service: "clean.timer"}, Process{Service: "app"})
+		facts := h.ask(t, sh, Service{"clean.timer"}, Process{Service: "off"}, Process{Service: "clean.timer"},
+			Process{Service: "app"})
 		for n, want := range map[string]int{"clean.timer": 0, "off": 0, "app": os.Getpid()} {
 			if p, ok := (Process{Service: n}).In(facts); !ok || p.PID != want || (len(p.Args) > 0) != (want != 0) {
 				t.Errorf("%s: %+v", n, p)

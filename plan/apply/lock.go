@@ -29,7 +29,8 @@ const (
 
 // lock takes the locks of the lanes that a walk touches, except those taken while reading.
 // whole reports whether all of them were taken then.
-func lock(ctx context.Context, p *planner.Plan, touched []string, lanes plan.Lanes, o Options) (locked map[string]plan.Lane, whole bool, ds diag.List) {
+func lock(ctx context.Context, p *planner.Plan, touched []string, lanes plan.Lanes,
+	o Options) (locked map[string]plan.Lane, whole bool, ds diag.List) {
 	locked = map[string]plan.Lane{}
 	for _, n := range touched {
 		if l := p.Read.Locked[n]; l != nil {
@@ -91,7 +92,8 @@ func lockAll(ctx context.Context, names []string, got map[string]plan.Lane, lane
 
 // tryLocks tries the locks of all lanes once, at the same time, and returns those that it
 // didn't get, sorted by name.
-func tryLocks(ctx context.Context, names []string, got map[string]plan.Lane, lanes plan.Lanes, by plan.Holder) []fleet.Error {
+func tryLocks(ctx context.Context, names []string, got map[string]plan.Lane, lanes plan.Lanes,
+	by plan.Holder) []fleet.Error {
 	want := map[string]bool{}
 	for _, n := range names {
 		want[n] = true
@@ -189,10 +191,13 @@ func lockProblem(lane string, err error) diag.Diagnostic {
 	switch {
 	case errors.As(err, &held) && held.Gone:
 		return diag.Diagnostic{Kind: diag.LockHeld, Host: lane, Summary: "Host is still at work",
-			Detail: fmt.Sprintf("%s. Nothing was changed. Set a longer -lock-timeout, or omit it to wait until the host is done.", diag.Capitalize(held.Error()))}
+			Detail: fmt.Sprintf("%s. Nothing was changed. Set a longer -lock-timeout, or omit it to wait until the "+
+				"host is done.", diag.Capitalize(held.Error()))}
 	case errors.As(err, &held):
 		return diag.Diagnostic{Kind: diag.LockHeld, Host: lane, Summary: "Lock is held",
-			Detail: fmt.Sprintf("%s. Nothing was changed. Wait for that run with -lock-timeout. If you are certain that it is dead, release the lock with: clusterform lock break %s", diag.Capitalize(held.Error()), lane)}
+			Detail: fmt.Sprintf("%s. Nothing was changed. Wait for that run with -lock-timeout. "+
+				"If you are certain that it is dead, release the lock with: clusterform lock break %s",
+				diag.Capitalize(held.Error()), lane)}
 	case errors.As(err, &lost):
 		return diag.Diagnostic{Kind: diag.Unreachable, Host: lane, Summary: "Host could not be locked", Detail: fmt.Sprintf("Host %s: %s Nothing was changed.", lane, lost.Reason)}
 	}

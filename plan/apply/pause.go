@@ -57,7 +57,8 @@ func (w *walker) between(ctx context.Context) {
 				// The lane whose ledger is being written may be the one to look at.
 			case c.Pause > 0 && !w.rested[b]:
 				w.pauses = append(w.pauses, pause{b, c, time.Now().Add(c.Pause), time.NewTimer(c.Pause)})
-				w.emit(plan.Event{Type: plan.PauseStart, Lane: c.Name, Elapsed: c.Pause, Line: fmt.Sprintf("pausing for %s before the next batch", c.Pause)})
+				w.emit(plan.Event{Type: plan.PauseStart, Lane: c.Name, Elapsed: c.Pause,
+					Line: fmt.Sprintf("pausing for %s before the next batch", c.Pause)})
 			default:
 				w.look(ctx, c, b)
 			}

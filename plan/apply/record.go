@@ -99,7 +99,9 @@ func (b *book) pastIn(pasts map[string]plan.Snapshot, p *run, it *planner.Item) 
 // The whole member is recorded at once: its processes tell the next run how far this one came.
 func (b *book) recordWorking(p *run, first *planner.Item, l plan.Lane) {
 	last, group, lane, serves := b.ledger.Last, first.Group, first.Lane, first.Served
-	items := slices.DeleteFunc(slices.Clone(p.On(lane)), func(it *planner.Item) bool { return it.Group != group || it.Gate })
+	items := slices.DeleteFunc(slices.Clone(p.On(lane)), func(it *planner.Item) bool {
+		return it.Group != group || it.Gate
+	})
 	working := last.WorkingOf(group)
 	noRestart := len(working) > 0 && !slices.ContainsFunc(items, func(it *planner.Item) bool {
 		_, recorded := working[string(it.Addr)]

@@ -55,7 +55,8 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 // those that did says were done anyway. cut: the run was aborted.
 func (w *walker) failed(n int, out plan.Outcome, cut bool, did func(int) bool) {
 	it := w.p.Node(n)
-	e := plan.Event{Type: plan.ApplyError, Lane: it.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action, Elapsed: out.Elapsed, Line: out.Err.Error()}
+	e := plan.Event{Type: plan.ApplyError, Lane: it.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action,
+		Elapsed: out.Elapsed, Line: out.Err.Error()}
 	skipped := slices.DeleteFunc(w.s.Finish(n, false), did)
 	w.res.Failed++
 	if cut {
@@ -108,7 +109,8 @@ func (w *walker) succeeded(n int, out plan.Outcome, after plan.Facts) {
 		w.s.Finish(n, true)
 	}
 	w.res.Done++
-	w.emit(plan.Event{Type: plan.ApplyDone, Lane: it.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action, Elapsed: out.Elapsed})
+	w.emit(plan.Event{Type: plan.ApplyDone, Lane: it.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action,
+		Elapsed: out.Elapsed})
 }
 
 // skip reports items that aren't started because another item failed, or because of the state
@@ -117,7 +119,8 @@ func (w *walker) skip(nodes []int, because string) {
 	w.res.Skipped += len(nodes)
 	for _, m := range nodes {
 		s := w.p.Node(m)
-		w.emit(plan.Event{Type: plan.Skipped, Lane: s.Lane, Key: s.Key(), Addr: s.Addr, Action: s.Change.Action, Because: because})
+		w.emit(plan.Event{Type: plan.Skipped, Lane: s.Lane, Key: s.Key(), Addr: s.Addr, Action: s.Change.Action,
+			Because: because})
 	}
 }
 
@@ -174,7 +177,8 @@ func failure(it *planner.Item, out plan.Outcome, skipped int, more []string) dia
 		b.WriteString("\n" + text)
 	}
 	b.WriteString("\n\n" + advice)
-	d := diag.Diagnostic{Summary: "Change failed", Detail: b.String(), Subject: it.Source.Ptr(), Within: it.Within, Host: it.HostName()}
+	d := diag.Diagnostic{Summary: "Change failed", Detail: b.String(), Subject: it.Source.Ptr(), Within: it.Within,
+		Host: it.HostName()}
 	diag.Refine(&d, out.Err)
 	return d
 }

@@ -62,7 +62,8 @@ func Walk(ctx context.Context, p *planner.Plan, lanes plan.Lanes, o Options) (*R
 	if !whole {
 		again, ds = p.Again(ctx, lanes)
 		if moved := planfile.ChangedSincePlanned(p.Fingerprints(), again.Fingerprints()); len(moved) > 0 {
-			return res, diag.List{planfile.Stale("The hosts or the configuration have changed since this plan was made, so nothing was changed. Different now:", moved, "")}
+			return res, diag.List{planfile.Stale("The hosts or the configuration have changed since this plan was "+
+				"made, so nothing was changed. Different now:", moved, "")}
 		}
 		if ds.HasErrors() {
 			return res, ds
@@ -267,7 +268,8 @@ func (w *walker) begin(ctx context.Context, b *rollout.Batch) {
 		it := w.p.Node(n)
 		items = append(items, it)
 		msg.Steps = append(msg.Steps, plan.Step{Key: it.Key(), Ops: it.Change.Ops, After: b.After[i]})
-		w.emit(plan.Event{Type: plan.ApplyStart, Lane: b.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action, OpTotal: len(it.Change.Ops)})
+		w.emit(plan.Event{Type: plan.ApplyStart, Lane: b.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action,
+			OpTotal: len(it.Change.Ops)})
 	}
 	go func() {
 		r := carryOut(ctx, l, msg, items, func(p plan.Progress) { w.results <- batchResult{b: b, progress: &p} })
@@ -310,7 +312,8 @@ func (w *walker) write(ctx context.Context, lane string, msg plan.Batch) {
 
 // carryOut runs in the lane's goroutine: send the batch, then read again. items are those of the
 // batch's steps.
-func carryOut(ctx context.Context, l plan.Lane, msg plan.Batch, items []*planner.Item, on func(plan.Progress)) batchResult {
+func carryOut(ctx context.Context, l plan.Lane, msg plan.Batch, items []*planner.Item,
+	on func(plan.Progress)) batchResult {
 	r := batchResult{verdicts: make([]string, len(items))}
 	if r.outcomes, r.err = l.Run(ctx, msg, on); r.err == nil {
 		r.err = verify(ctx, l, items, &r)
@@ -346,7 +349,8 @@ func verify(ctx context.Context, l plan.Lane, items []*planner.Item, r *batchRes
 			if c.DiagnosticQuery == nil || r.outcomes[i].Output != "" {
 				continue
 			}
-			if more, err := l.Read(ctx, []plan.Query{c.DiagnosticQuery}); err == nil && more.Facts[c.DiagnosticQuery.Key()] != nil {
+			if more, err := l.Read(ctx, []plan.Query{c.DiagnosticQuery}); err == nil &&
+				more.Facts[c.DiagnosticQuery.Key()] != nil {
 				r.outcomes[i].Output = fmt.Sprint(more.Facts[c.DiagnosticQuery.Key()])
 			}
 		}
@@ -383,7 +387,8 @@ func (w *walker) progressed(b *rollout.Batch, p plan.Progress) {
 		return
 	}
 	it := w.p.Node(b.Nodes[p.Step])
-	e := plan.Event{Type: plan.ApplyLine, Lane: b.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action, OpN: p.Op + 1, OpTotal: len(it.Change.Ops), Line: p.Line}
+	e := plan.Event{Type: plan.ApplyLine, Lane: b.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action,
+		OpN: p.Op + 1, OpTotal: len(it.Change.Ops), Line: p.Line}
 	if p.Op < len(it.Change.Ops) {
 		e.Op = it.Change.Ops[p.Op].Describe()
 	}
@@ -421,7 +426,8 @@ func (w *walker) flush(ctx context.Context) {
 	settled = settled && len(errs) == 0
 	errs = append(errs, fleet.Each(stays, write)...)
 	for _, e := range errs {
-		w.ds = append(w.ds, diag.Diagnostic{Severity: diag.Warning, Summary: "Ledger could not be written", Host: e.Lane, Subject: w.p.Desired.HostSource[e.Lane].Ptr(),
+		w.ds = append(w.ds, diag.Diagnostic{Severity: diag.Warning, Summary: "Ledger could not be written",
+			Host: e.Lane, Subject: w.p.Desired.HostSource[e.Lane].Ptr(),
 			Detail: fmt.Sprintf("On host %s: %v. The changes are in place; the next run writes it.", e.Lane, e.Err)})
 	}
 }

@@ -21,7 +21,8 @@ type Graph struct {
 }
 
 func New(rs []*plan.Resource) *Graph {
-	ix := &Graph{Resources: rs, Node: make(map[string]int32, 2*len(rs)), Names: make([]string, len(rs)), Edges: graph.New(len(rs))}
+	ix := &Graph{Resources: rs, Node: make(map[string]int32, 2*len(rs)), Names: make([]string, len(rs)),
+		Edges: graph.New(len(rs))}
 	for i, r := range rs {
 		k := r.Key()
 		ix.Node[k], ix.Names[i] = int32(i), k
@@ -160,5 +161,6 @@ func (ix *Graph) Cycle() diag.List {
 		}
 	}
 	return diag.Errorf(at, "Dependency cycle",
-		"These depend on each other: %s. Remove one of the references or depends_on entries.", strings.Join(path, " -> "))
+		"These depend on each other: %s. Remove one of the references or depends_on entries.",
+		strings.Join(path, " -> "))
 }

@@ -11,7 +11,8 @@ import (
 // TestFollows: a resource comes after what it Follows, unless other dependencies demand the
 // opposite. Its remaining Follows still apply.
 func TestFollows(t *testing.T) {
-	dir, file := &plan.Resource{Addr: "directory.d", Lane: "h"}, &plan.Resource{Addr: "file.f", Lane: "h", Follows: []string{"directory.d@h", "user.u@h", "gone@h"}}
+	dir, file := &plan.Resource{Addr: "directory.d", Lane: "h"},
+		&plan.Resource{Addr: "file.f", Lane: "h", Follows: []string{"directory.d@h", "user.u@h", "gone@h"}}
 	user := &plan.Resource{Addr: "user.u", Lane: "h"}
 	rs := []*plan.Resource{file, dir, user}
 	order := func() string {
@@ -35,7 +36,8 @@ func TestFollows(t *testing.T) {
 // but for everything else.
 func TestNearWaitsForItsLane(t *testing.T) {
 	make := func(addr plan.Addr, lane string, private, near bool, needs ...string) *plan.Resource {
-		return &plan.Resource{Addr: addr, Lane: lane, In: []string{string(addr)}, Private: private, WaitsOnOwnLane: near, Needs: needs}
+		return &plan.Resource{Addr: addr, Lane: lane, In: []string{string(addr)}, Private: private,
+			WaitsOnOwnLane: near, Needs: needs}
 	}
 	rs := []*plan.Resource{
 		make("directory.d", "h1", true, true),

@@ -106,7 +106,8 @@ func QueriesByLane(rs []*plan.Resource) map[string][]plan.Query {
 }
 
 func Interrupted(ctx context.Context) diag.Diagnostic {
-	d := diag.Diagnostic{Kind: diag.Interrupted, Summary: "Interrupted", Detail: "The run was stopped before it was done."}
+	d := diag.Diagnostic{Kind: diag.Interrupted, Summary: "Interrupted",
+		Detail: "The run was stopped before it was done."}
 	if err := context.Cause(ctx); err != nil && err != context.Canceled {
 		d.Detail = "The run was stopped before it was done: " + err.Error() + "."
 		if err == context.DeadlineExceeded {

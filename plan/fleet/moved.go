@@ -34,7 +34,8 @@ func (r *State) replaced(d *plan.Desired, here map[plan.MemberRef]bool) diag.Lis
 		for _, name := range slices.Sorted(maps.Keys(l.Listed())) {
 			was := l.Members[name]
 			now, declared := d.Members[name]
-			if !declared || here[was.Endpoint()] || r.Ledgers[name] == nil || remembers(r.Ledgers[name], name, was, now) {
+			if !declared || here[was.Endpoint()] || r.Ledgers[name] == nil ||
+				remembers(r.Ledgers[name], name, was, now) {
 				continue
 			}
 			former := formerName(was)
@@ -43,7 +44,9 @@ func (r *State) replaced(d *plan.Desired, here map[plan.MemberRef]bool) diag.Lis
 			if !told[former] {
 				told[former] = true
 				ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Host: name, Subject: d.HostSource[name].Ptr(), Summary: "Another machine answers under this host's name",
-					Detail: fmt.Sprintf("%s was at %s. The machine now at %s has no record of that, so it is treated as a new host, and the old one as a host that left, named %s.", name, former, formerName(now), former)})
+					Detail: fmt.Sprintf("%s was at %s. The machine now at %s has no record of that, so it is treated "+
+						"as a new host, and the old one as a host that left, named %s.", name, former, formerName(now),
+						former)})
 			}
 		}
 	}

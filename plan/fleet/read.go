@@ -42,13 +42,16 @@ type State struct {
 }
 
 func Empty(beside map[string]bool) *State {
-	return &State{Facts: map[string]plan.Facts{}, Ledgers: map[string]*ledger.Ledger{}, Others: map[string][]byte{}, Errs: map[string]error{}, ReadOnly: map[string]string{},
-		Left: map[string]bool{}, Forgotten: map[string]plan.MemberRef{}, Beside: beside, Locked: map[string]plan.Lane{}, Held: map[string]bool{}}
+	return &State{Facts: map[string]plan.Facts{}, Ledgers: map[string]*ledger.Ledger{}, Others: map[string][]byte{},
+		Errs: map[string]error{}, ReadOnly: map[string]string{},
+		Left: map[string]bool{}, Forgotten: map[string]plan.MemberRef{}, Beside: beside, Locked: map[string]plan.Lane{},
+		Held: map[string]bool{}}
 }
 
 // Read asks every lane everything at once: one round trip each. Lanes that
 // only ledgers name are read in a second wave.
-func Read(ctx context.Context, d *plan.Desired, kept []*plan.Resource, lanes plan.Lanes, o plan.Options) (*State, diag.List) {
+func Read(ctx context.Context, d *plan.Desired, kept []*plan.Resource, lanes plan.Lanes, o plan.Options) (*State,
+	diag.List) {
 	queries, beside := QueriesByLane(kept), map[string]bool{}
 	if o.Partial() {
 		whole := QueriesByLane(withGroups(d, kept))
@@ -76,7 +79,9 @@ func Read(ctx context.Context, d *plan.Desired, kept []*plan.Resource, lanes pla
 		declared, indexed := len(r.Lanes), slices.ContainsFunc(r.Lanes, r.isIndex)
 		ds = append(ds, r.wave(ctx, d, r.departed(d, r.Lanes, here, lanes, o), lanes, o)...)
 		if !indexed {
-			former := slices.DeleteFunc(slices.Clone(r.Lanes[declared:]), func(lane string) bool { return !r.isIndex(lane) })
+			former := slices.DeleteFunc(slices.Clone(r.Lanes[declared:]), func(lane string) bool {
+				return !r.isIndex(lane)
+			})
 			ds = append(ds, r.wave(ctx, d, r.departed(d, former, here, lanes, o), lanes, o)...)
 			ds = append(ds, r.unindexed(d)...)
 		}
@@ -91,7 +96,8 @@ func (r *State) isIndex(lane string) bool { return r.Ledgers[lane] != nil && r.L
 
 // departed joins the hosts that the ledgers of these lanes list, and that are no longer declared.
 // It returns them without queries. here are the addresses of declared hosts.
-func (r *State) departed(d *plan.Desired, from []string, here map[plan.MemberRef]bool, lanes plan.Lanes, o plan.Options) map[string][]plan.Query {
+func (r *State) departed(d *plan.Desired, from []string, here map[plan.MemberRef]bool, lanes plan.Lanes,
+	o plan.Options) map[string][]plan.Query {
 	gone := map[string][]plan.Query{}
 	for _, lane := range from {
 		for m, ref := range r.Ledgers[lane].Listed() {
@@ -142,7 +148,8 @@ func withGroups(d *plan.Desired, kept []*plan.Resource) []*plan.Resource {
 	return out
 }
 
-func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]plan.Query, lanes plan.Lanes, o plan.Options) diag.List {
+func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]plan.Query, lanes plan.Lanes,
+	o plan.Options) diag.List {
 	names := make([]string, 0, len(queries))
 	for n := range queries {
 		names = append(names, n)
@@ -205,14 +212,16 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 			if o.AllowUnreachable || r.Beside[n] {
 				sev = diag.Warning
 			}
-			detail := fmt.Sprintf("Host %s: %s What would change there is unknown, and the host counts as down. Plan without it with -allow-unreachable, or plan only other hosts with -limit.", n, reason)
+			detail := fmt.Sprintf("Host %s: %s What would change there is unknown, and the host counts as down. "+
+				"Plan without it with -allow-unreachable, or plan only other hosts with -limit.", n, reason)
 			switch {
 			case r.Beside[n]:
 				detail = fmt.Sprintf("Host %s: %s %[1]s is left out of this plan, and counts as down.", n, reason)
 			case r.Left[n]:
 				detail += fmt.Sprintf(" It is no longer declared: if it is gone permanently, add -forget=%s.", n)
 			}
-			ds = append(ds, diag.Diagnostic{Severity: sev, Kind: diag.Unreachable, Host: n, Subject: d.HostSource[n].Ptr(),
+			ds = append(ds, diag.Diagnostic{Severity: sev, Kind: diag.Unreachable, Host: n,
+				Subject: d.HostSource[n].Ptr(),
 				Summary: "Host could not be read", Detail: detail})
 			continue
 		}
@@ -223,7 +232,9 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 				file = " It is " + a.reading.LedgerAt + "."
 			}
 			ds = append(ds, diag.Diagnostic{Host: n, Subject: d.HostSource[n].Ptr(), Summary: "Ledger cannot be used",
-				Detail: fmt.Sprintf("On host %s, %v.%s Without it clusterform doesn't know what it owns there. Restore the file from a backup, or remove it: the next apply then adopts what matches, but doesn't remove what has left the configuration since.", n, err, file)})
+				Detail: fmt.Sprintf("On host %s, %v.%s Without it clusterform doesn't know what it owns there. "+
+					"Restore the file from a backup, or remove it: the next apply then adopts what matches, but "+
+					"doesn't remove what has left the configuration since.", n, err, file)})
 			l, _ = ledger.Parse(nil)
 			l.Unusable = true
 		}
@@ -250,7 +261,8 @@ func ReasonOf(err error) string {
 
 // lockFirst takes the lock of a lane before it is read, if it can. An error means that the lane
 // is unreachable; reading or Walk reports any other problem.
-func lockFirst(ctx context.Context, lanes plan.Lanes, name string, by plan.Holder, qs []plan.Query) (locked plan.Lane, held bool, err error) {
+func lockFirst(ctx context.Context, lanes plan.Lanes, name string, by plan.Holder, qs []plan.Query) (locked plan.Lane,
+	held bool, err error) {
 	l, err := lanes.Open(ctx, name)
 	if err != nil {
 		return nil, false, err

@@ -64,7 +64,8 @@ func Parse(b []byte) (*Ledger, error) {
 		return nil, fmt.Errorf("the ledger is not readable: %w", err)
 	}
 	if l.Schema > Schema {
-		return nil, fmt.Errorf("the ledger has schema %d, and this clusterform reads schemas up to %d: use a newer clusterform", l.Schema, Schema)
+		return nil, fmt.Errorf("the ledger has schema %d, and this clusterform reads schemas up to %d: "+
+			"use a newer clusterform", l.Schema, Schema)
 	}
 	if l.Owned == nil {
 		l.Owned = map[string]plan.Entry{}

@@ -64,7 +64,8 @@ func Load(b []byte) (*Outline, error) {
 
 // Options are those the saved plan was made with.
 func (s *Outline) Options() plan.Options {
-	return plan.Options{Destroy: s.Destroy, Rollback: s.Rollback, Allow: s.Allow, Force: s.Force, Targets: s.Targets, Limit: s.Limit, Forget: s.Forget, AllowUnreachable: s.AllowLost}
+	return plan.Options{Destroy: s.Destroy, Rollback: s.Rollback, Allow: s.Allow, Force: s.Force, Targets: s.Targets,
+		Limit: s.Limit, Forget: s.Forget, AllowUnreachable: s.AllowLost}
 }
 
 // Fingerprints are the digests of a saved plan, that of the configuration sealed.
@@ -136,7 +137,8 @@ func ChangedSincePlanned(then, now Fingerprints) []string {
 			out = append(out, fmt.Sprintf("%s: %s, where it was %s", k, now.Risks[k], then.Risks[k]))
 		case n != d:
 			out = append(out, k+": would change otherwise")
-		case now.Risks[k].Level == plan.Kills && (then.Risks[k].Level < plan.Kills || now.Risks[k].Tasks > then.Risks[k].Tasks):
+		case now.Risks[k].Level == plan.Kills && (then.Risks[k].Level < plan.Kills ||
+			now.Risks[k].Tasks > then.Risks[k].Tasks):
 			out = append(out, fmt.Sprintf("%s: %s, where it was %s", k, now.Risks[k], then.Risks[k]))
 		}
 	}

@@ -198,7 +198,9 @@ func (ms *members) turn(d plan.Decision) (*rollout.Group, diag.List) {
 	}
 	if lost := g.Lost(); g.ToleratesFailures() && len(lost) > *g.Budget {
 		return g, diag.List{{Kind: diag.Refused, Summary: "Too many members are already down", Subject: g.Source.Ptr(),
-			Detail: fmt.Sprintf("%s: %s of its members may fail in one run, and %d could not be reached (%s), which counts as failed. Nothing was changed. Bring them back, remove them from the configuration, or allow more failures.",
+			Detail: fmt.Sprintf("%s: %s of its members may fail in one run, and %d could not be reached (%s), which "+
+				"counts as failed. Nothing was changed. Bring them back, remove them from the configuration, or allow "+
+				"more failures.",
 				g.Name, rollout.AtMost(*g.Budget), len(lost), strings.Join(lost, ", "))}}
 	}
 	g.Batches = d.Batches

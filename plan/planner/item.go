@@ -57,7 +57,8 @@ func (it *Item) Path() string {
 // forgetGone also drops something from the ledger when it is to be removed but is already gone.
 func (it *Item) forgetGone() {
 	if it.Removal && !it.New && it.Change.Action == plan.None && it.Change.Problem == "" {
-		it.Change = plan.Change{Action: plan.Forget, Why: []string{"it is already gone from the host"}, Notes: it.Change.Notes}
+		it.Change = plan.Change{Action: plan.Forget, Why: []string{"it is already gone from the host"},
+			Notes: it.Change.Notes}
 	}
 }
 
@@ -65,16 +66,19 @@ func (it *Item) forgetGone() {
 func (it *Item) Refusals() diag.List {
 	var ds diag.List
 	if it.Change.Problem != "" {
-		d := diag.Diagnostic{Summary: "Cannot be applied", Within: it.Within, Host: it.HostName(), Subject: it.Source.Ptr(),
-			Detail: fmt.Sprintf("%s on %s: %s", it.Addr, it.Where(), it.Change.Problem)}
+		d := diag.Diagnostic{Summary: "Cannot be applied", Within: it.Within, Host: it.HostName(),
+			Subject: it.Source.Ptr(),
+			Detail:  fmt.Sprintf("%s on %s: %s", it.Addr, it.Where(), it.Change.Problem)}
 		if it.Change.Unsafe {
 			d.Kind, d.Summary = diag.Refused, "Refused as unsafe"
 		}
 		ds = append(ds, d)
 	}
 	if it.PreventDestroy && (it.Change.Action == plan.Delete || it.Change.Action == plan.Replace) {
-		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Removal is prevented", Within: it.Within, Host: it.HostName(), Subject: it.Source.Ptr(),
-			Detail: fmt.Sprintf("%s on %s would be removed or replaced, but its lifecycle block has prevent_destroy = true. Remove that setting to allow it, or undo the change that causes this.", it.Addr, it.Where())})
+		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Removal is prevented", Within: it.Within,
+			Host: it.HostName(), Subject: it.Source.Ptr(),
+			Detail: fmt.Sprintf("%s on %s would be removed or replaced, but its lifecycle block has prevent_destroy = "+
+				"true. Remove that setting to allow it, or undo the change that causes this.", it.Addr, it.Where())})
 	}
 	return ds
 }
@@ -87,7 +91,8 @@ func (it *Item) Disturbs() bool {
 // Row is what the schedule of a rollout must know of an item.
 func (it *Item) Row() rollout.Item {
 	c := it.Change
-	row := rollout.Item{Lane: it.Lane, Groups: it.Groups(), Todo: c.IsChange() || c.Action == plan.Wait, Preinstall: it.Preinstall && c.Action == plan.Create,
+	row := rollout.Item{Lane: it.Lane, Groups: it.Groups(), Todo: c.IsChange() ||
+		c.Action == plan.Wait, Preinstall: it.Preinstall && c.Action == plan.Create,
 		Gate: it.Gate, Return: it.Return, Removal: it.Removal, Disturbs: c.Risk.Level >= plan.Restart}
 	row.Heavy, row.Joint = heavy(c.Ops)
 	switch c.Risk.Level {

@@ -29,7 +29,8 @@ func (p *Plan) kills() diag.List {
 		if n := p.stepOf(it); n > 0 {
 			at = fmt.Sprintf(" (step %d of the rollout)", n)
 		}
-		text := fmt.Sprintf("%s on %s%s would end %s instead of moving them.", it.Addr, it.Where(), at, plan.CountTasks(c.Risk.Tasks))
+		text := fmt.Sprintf("%s on %s%s would end %s instead of moving them.", it.Addr, it.Where(), at,
+			plan.CountTasks(c.Risk.Tasks))
 		if len(c.Why) > 0 {
 			text += " It changes because " + strings.Join(c.Why, "; ") + "."
 		}
@@ -37,7 +38,8 @@ func (p *Plan) kills() diag.List {
 		if c.Agree != "" {
 			text += ", or permanently: " + c.Agree
 		}
-		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Tasks would be lost", Within: it.Within, Host: it.HostName(), Subject: it.Source.Ptr(), Detail: text + "."})
+		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Tasks would be lost", Within: it.Within,
+			Host: it.HostName(), Subject: it.Source.Ptr(), Detail: text + "."})
 	}
 	return ds
 }

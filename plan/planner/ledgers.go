@@ -153,7 +153,8 @@ func (p *Plan) Release() {
 // NextLedger returns the ledger that a run of the plan begins with on a lane. final are its members
 // once everything has ended well; nil keeps them.
 func (p *Plan) NextLedger(lane string) (next *ledger.Ledger, final map[string]plan.MemberRef) {
-	next = &ledger.Ledger{Schema: ledger.Schema, Name: p.Name, Owned: map[string]plan.Entry{}, Members: map[string]plan.MemberRef{}}
+	next = &ledger.Ledger{Schema: ledger.Schema, Name: p.Name, Owned: map[string]plan.Entry{},
+		Members: map[string]plan.MemberRef{}}
 	if old := p.Read.Ledgers[lane]; old != nil {
 		maps.Copy(next.Owned, old.Owned)
 		maps.Copy(next.Members, old.Members)

@@ -43,7 +43,8 @@ func (p *Plan) reruns() diag.List {
 			names = append(names, string(it.Addr))
 		}
 		first := again[lane][0]
-		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Commands may run a second time", Within: first.Within, Host: first.HostName(), Subject: first.Source.Ptr(),
+		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Commands may run a second time",
+			Within: first.Within, Host: first.HostName(), Subject: first.Source.Ptr(),
 			Detail: fmt.Sprintf("%s has no ledger, but the ledger of %s names it, so it was probably lost. It is unknown whether these commands ran there: %s. Nothing was changed.\n\nRun them with -allow=reruns, for example after the host was reinstalled. With creates or unless, a command can tell whether it must run.",
 				diag.Capitalize(first.Where()), by, diag.Listed(names, 12))})
 	}
@@ -58,7 +59,8 @@ func (p *Plan) knownBy(lane string) string {
 	}
 	for _, other := range slices.Sorted(maps.Keys(p.Read.Ledgers)) {
 		l := p.Read.Ledgers[other]
-		if ref, named := l.Members[lane]; named && !l.Unsettled && ref.Endpoint() == p.declared.Members[lane].Endpoint() {
+		if ref, named := l.Members[lane]; named && !l.Unsettled &&
+			ref.Endpoint() == p.declared.Members[lane].Endpoint() {
 			return other
 		}
 	}

@@ -73,7 +73,8 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 	kept, unknown := depend.Select(o, d.Resources)
 	if len(unknown) > 0 {
 		return p, append(ds, diag.Diagnostic{Summary: "Nothing matches a target or limit",
-			Detail: fmt.Sprintf("No resource has this address and no host has this name: %s. plan -expand lists all addresses.", strings.Join(unknown, ", "))})
+			Detail: fmt.Sprintf("No resource has this address and no host has this name: %s. "+
+				"plan -expand lists all addresses.", strings.Join(unknown, ", "))})
 	}
 	if c := depend.New(kept).Cycle(); c != nil {
 		return p, append(ds, c...)
@@ -136,7 +137,8 @@ func (p *Plan) prove() diag.List {
 		ds = append(ds, it.Refusals()...)
 		if why := p.Read.ReadOnly[it.Lane]; why != "" && it.Change.IsChange() {
 			delete(p.Read.ReadOnly, it.Lane)
-			ds = append(ds, diag.Diagnostic{Summary: "Host cannot be changed", Host: it.Lane, Subject: p.declared.HostSource[it.Lane].Ptr(), Detail: fmt.Sprintf("Host %s: %s", it.Lane, why)})
+			ds = append(ds, diag.Diagnostic{Summary: "Host cannot be changed", Host: it.Lane,
+				Subject: p.declared.HostSource[it.Lane].Ptr(), Detail: fmt.Sprintf("Host %s: %s", it.Lane, why)})
 		}
 	}
 	p.repairsFirst()
@@ -239,7 +241,9 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 	if !it.New && !it.Removal && it.Change.IsChange() && it.Change.Action != plan.Forget {
 		it.digest = l.Digest(it.Spec)
 		it.Drift = !it.Entry.Applying && it.Entry.Digest != "" && it.Entry.Digest == it.digest
-		if it.Drift && (len(in.Late) > 0 || slices.ContainsFunc(in.Changed, func(t string) bool { return intended(p.ix.At(t)) })) {
+		if it.Drift && (len(in.Late) > 0 || slices.ContainsFunc(in.Changed, func(t string) bool {
+			return intended(p.ix.At(t))
+		})) {
 			// It follows an intended change; did it drift by itself, too?
 			in.Changed, in.Late = nil, nil
 			it.Drift = it.Compare(in).IsChange()

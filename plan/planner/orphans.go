@@ -68,9 +68,11 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 			}
 			keeps, renamed := named[plan.Key(plan.Addr(a), lane)]
 			if (e.HoldsData || keeps) && member[plan.MemberKey(e.Group, lane)] {
-				spec = forget{e.Claim, e.ID + " stays with its data; remove it by hand when the data is no longer needed"}
+				spec = forget{e.Claim, e.ID + " stays with its data; " +
+					"remove it by hand when the data is no longer needed"}
 			}
-			it := &Item{Removal: true, Entry: e, Resource: &plan.Resource{Addr: plan.Addr(a), Lane: lane, Spec: spec, Group: e.Group,
+			it := &Item{Removal: true, Entry: e, Resource: &plan.Resource{Addr: plan.Addr(a), Lane: lane, Spec: spec,
+				Group:  e.Group,
 				Source: p.declared.HostSource[lane], Within: "the ledger of " + lane}}
 			if by := protects(p.declared, plan.Addr(a)); by != nil {
 				it.PreventDestroy, it.Source, it.Within = true, by.Source, by.Within

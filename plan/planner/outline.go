@@ -13,9 +13,11 @@ import (
 // Outline is the plan as data.
 func (p *Plan) Outline() *planfile.Outline {
 	o := p.Options
-	out := &planfile.Outline{Format: planfile.Format, Name: p.Name, Destroy: o.Destroy, Rollback: o.Rollback, Allow: o.Allow, Force: o.Force, Last: p.Last,
+	out := &planfile.Outline{Format: planfile.Format, Name: p.Name, Destroy: o.Destroy, Rollback: o.Rollback,
+		Allow: o.Allow, Force: o.Force, Last: p.Last,
 		Targets: o.Targets, Limit: o.Limit, Forget: o.Forget, AllowLost: o.AllowUnreachable, Lanes: p.Lanes,
-		Timeline: p.Timeline, Groups: p.Groups, Unreachable: p.Unreachable, Passes: p.Passes, Items: []planfile.OutlineItem{}}
+		Timeline: p.Timeline, Groups: p.Groups, Unreachable: p.Unreachable, Passes: p.Passes,
+		Items: []planfile.OutlineItem{}}
 	for _, it := range p.Items {
 		c := it.Change
 		if it.New && p.Records(it) {
@@ -27,8 +29,9 @@ func (p *Plan) Outline() *planfile.Outline {
 		if c.Action == plan.None && len(c.Notes) == 0 {
 			continue
 		}
-		x := planfile.OutlineItem{Addr: it.Addr, Lane: it.Lane, Source: it.Source, Within: it.Within, Action: c.Action, Deltas: c.Deltas,
-			Why: c.Why, Notes: c.Notes, Risk: c.Risk, Removal: it.Removal, Drift: it.Drift, Group: it.Group}
+		x := planfile.OutlineItem{Addr: it.Addr, Lane: it.Lane, Source: it.Source, Within: it.Within, Action: c.Action,
+			Deltas: c.Deltas,
+			Why:    c.Why, Notes: c.Notes, Risk: c.Risk, Removal: it.Removal, Drift: it.Drift, Group: it.Group}
 		if c.IsChange() {
 			x.Path, x.UsedBy = it.Path(), c.UsedBy
 		}

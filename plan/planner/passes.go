@@ -26,7 +26,9 @@ func (p *Plan) pass(ctx context.Context, kept []*plan.Resource) ([]*plan.Resourc
 	for _, s := range d.Sequences {
 		passes, more := s.Passes(p.Read.Facts)
 		ds = append(ds, more...)
-		passes = slices.DeleteFunc(passes, func(x plan.Pass) bool { return len(x.First) > 0 && !p.othersChange(s.Block, kept) })
+		passes = slices.DeleteFunc(passes, func(x plan.Pass) bool {
+			return len(x.First) > 0 && !p.othersChange(s.Block, kept)
+		})
 		if len(passes) == 0 {
 			continue
 		}
@@ -36,7 +38,9 @@ func (p *Plan) pass(ctx context.Context, kept []*plan.Resource) ([]*plan.Resourc
 		}
 		note.Passes = append(note.Passes, planfile.PassText{Title: asDeclared})
 		p.Passes = append(p.Passes, note)
-		last := slices.DeleteFunc(slices.Clone(d.Resources), func(r *plan.Resource) bool { return !ofBlock(r, s.Block) })
+		last := slices.DeleteFunc(slices.Clone(d.Resources), func(r *plan.Resource) bool {
+			return !ofBlock(r, s.Block)
+		})
 		later := append(slices.Clone(passes[1:]), plan.Pass{Title: asDeclared, Resources: last, Groups: d.Groups})
 		ds = append(ds, p.provePasses(ctx, later)...)
 		held[string(s.Block)] = true
@@ -122,7 +126,8 @@ func (p *Plan) changes(kept []*plan.Resource, asked func(*plan.Resource) bool) b
 
 // beside returns all resources, with those of the pass in place of the declared ones. extra are
 // those that exist only in the pass.
-func beside(list []*plan.Resource, instead map[string]*plan.Resource, order []*plan.Resource) (all, extra []*plan.Resource) {
+func beside(list []*plan.Resource, instead map[string]*plan.Resource, order []*plan.Resource) (all,
+	extra []*plan.Resource) {
 	known := map[string]bool{}
 	for _, r := range list {
 		known[r.Key()] = true
@@ -177,7 +182,8 @@ func (p *Plan) Follows(before []planfile.PassNote) bool {
 	}
 	for _, n := range p.Passes {
 		then, ok := announced[n.Block]
-		if !ok || len(n.Passes) >= len(then) || !slices.Equal(titles(n.Passes), titles(then[len(then)-len(n.Passes):])) {
+		if !ok || len(n.Passes) >= len(then) ||
+			!slices.Equal(titles(n.Passes), titles(then[len(then)-len(n.Passes):])) {
 			return false
 		}
 	}

@@ -38,8 +38,9 @@ func (p *Plan) RestoreQueries(of *Item, pasts map[string]plan.Snapshot) []plan.Q
 
 // Restore plans the way back of the member of an item, from the present facts and ledger of its lane.
 func (p *Plan) Restore(of *Item, pasts map[string]plan.Snapshot, facts plan.Facts, l *ledger.Ledger) *Plan {
-	back := &Plan{Options: plan.Options{Rollback: true, Allow: p.Options.Allow}, declared: p.declared, Desired: p.Desired,
-		Read: p.Read.With(of.Lane, facts, l)}
+	back := &Plan{Options: plan.Options{Rollback: true, Allow: p.Options.Allow}, declared: p.declared,
+		Desired: p.Desired,
+		Read:    p.Read.With(of.Lane, facts, l)}
 	back.planApply(p.backResources(p.memberResources(of), pasts), nil)
 	return back
 }

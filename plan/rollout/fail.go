@@ -79,7 +79,8 @@ func (f *failing) stop(c *State) {
 func (f *failing) follow(n int) {
 	for _, c := range f.s.groupsOf(n) {
 		lane := f.s.Items[n].Lane
-		own := f.cause >= 0 && lane == f.s.Items[f.cause].Lane && (c.ToleratesFailures() || n == f.cause && c.Member(lane).Serving)
+		own := f.cause >= 0 && lane == f.s.Items[f.cause].Lane &&
+			(c.ToleratesFailures() || n == f.cause && c.Member(lane).Serving)
 		if own && !f.given[c][lane] {
 			if f.given[c] == nil {
 				f.given[c] = map[string]bool{}

@@ -14,7 +14,8 @@ func trio(batches string) (*graph.Graph, []Item, *Group) {
 	g := &Group{Name: "masters", Need: 2, Size: 3, What: "quorum"}
 	var items []Item
 	for i, lane := range []string{"a", "b", "c"} {
-		items = append(items, Item{Lane: lane, Groups: []string{g.Name}, Todo: true, Disturbs: true}, Item{Lane: lane, Groups: []string{g.Name}, Todo: true, Gate: true})
+		items = append(items, Item{Lane: lane, Groups: []string{g.Name}, Todo: true, Disturbs: true},
+			Item{Lane: lane, Groups: []string{g.Name}, Todo: true, Gate: true})
 		order.Edge(2*i, 2*i+1)
 		g.Add(&Member{Lane: lane, Serving: true, Disruptive: true, Items: []int{2 * i, 2*i + 1}})
 	}
@@ -50,7 +51,9 @@ func TestRemovalComesLast(t *testing.T) {
 	order, g := graph.New(6), &Group{Name: "masters", Need: 1, Size: 2, What: "quorum", Batches: [][]string{{"a"}, {"b"}}}
 	var items []Item
 	for i, lane := range []string{"a", "b"} {
-		items = append(items, Item{Lane: lane, Groups: []string{g.Name}, Todo: true, Disturbs: true}, Item{Lane: lane, Groups: []string{g.Name}, Todo: true, Gate: true}, Item{Lane: lane, Groups: []string{g.Name}, Todo: true, Removal: true})
+		items = append(items, Item{Lane: lane, Groups: []string{g.Name}, Todo: true, Disturbs: true},
+			Item{Lane: lane, Groups: []string{g.Name}, Todo: true, Gate: true},
+			Item{Lane: lane, Groups: []string{g.Name}, Todo: true, Removal: true})
 		order.Edge(3*i, 3*i+1)
 		order.Edge(3*i+1, 3*i+2)
 		g.Add(&Member{Lane: lane, Serving: true, Disruptive: true, Items: []int{3 * i, 3*i + 1, 3*i + 2}})

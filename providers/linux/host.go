@@ -63,7 +63,8 @@ func (h Host) Status(in plan.Input) []plan.Report {
 		left, _ := strconv.ParseInt(f[2], 10, 64)
 		if f[0] == "disk" && used > most {
 			most = used
-			fullest = plan.ReportField{Name: "disk_used_percent", Value: used, Text: fmt.Sprintf("%s %d%% full", f[3], used)}
+			fullest = plan.ReportField{Name: "disk_used_percent", Value: used,
+				Text: fmt.Sprintf("%s %d%% full", f[3], used)}
 		}
 		switch {
 		case used < fullDisk:

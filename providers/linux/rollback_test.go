@@ -26,7 +26,8 @@ func TestBack(t *testing.T) {
 	kept := steps.PathAs("/f", was)
 	kept.Left, kept.Kept, kept.Copy = steps.FileState(left), true, "run"
 	// older is the record of an older release, listed that of a file that was removed unread.
-	older, listed := plan.ReplacedObject{Kind: "path", ID: "/f", Was: kept.Was, Left: kept.Left, Kept: true}, plan.ReplacedObject{Kind: "path", ID: "/f", Kept: true, Copy: "run"}
+	older, listed := plan.ReplacedObject{Kind: "path", ID: "/f", Was: kept.Was, Left: kept.Left, Kept: true},
+		plan.ReplacedObject{Kind: "path", ID: "/f", Kept: true, Copy: "run"}
 	file := func(f steps.FileFact, k steps.KeptFact) plan.Facts {
 		return plan.Facts{fileNow("/f").Key(): f, fileWas(kept).Key(): k, fileWas(older).Key(): k}
 	}
@@ -63,7 +64,8 @@ func TestBack(t *testing.T) {
 	runs := func(at time.Time) plan.Facts {
 		return plan.Facts{steps.Service{Name: "s"}.Key(): steps.ServiceFact{Loaded: true, Active: "active", Enabled: "enabled", StartedAt: at}}
 	}
-	restarted := plan.ReplacedObject{Kind: "service", ID: "s", Was: service(true, now), Left: service(true, now.Add(time.Hour))}
+	restarted := plan.ReplacedObject{Kind: "service", ID: "s", Was: service(true, now),
+		Left: service(true, now.Add(time.Hour))}
 	started := plan.ReplacedObject{Kind: "service", ID: "s", Was: service(false, time.Time{}), Left: service(true, now)}
 	for _, c := range []struct {
 		name    string
@@ -72,13 +74,20 @@ func TestBack(t *testing.T) {
 		ops     string // what it does
 		problem string
 	}{
-		{"file", plan.Snapshot{Objects: []plan.ReplacedObject{kept}}, file(left, steps.KeptFact{File: was}), "put back /f", ""},
-		{"file that is back", plan.Snapshot{Objects: []plan.ReplacedObject{kept}}, file(was, steps.KeptFact{File: was}), "", ""},
-		{"file that somebody changed", plan.Snapshot{Objects: []plan.ReplacedObject{kept}}, file(other, steps.KeptFact{File: was}), "", "Somebody else changed"},
-		{"file that is gone", plan.Snapshot{Objects: []plan.ReplacedObject{kept}}, file(steps.FileFact{}, steps.KeptFact{File: was}), "put back /f", ""},
-		{"file without its copy", plan.Snapshot{Objects: []plan.ReplacedObject{kept}}, file(left, steps.KeptFact{}), "", "is missing on this host"},
-		{"file that was made", plan.Snapshot{Objects: []plan.ReplacedObject{made}}, file(left, steps.KeptFact{}), "remove /f", ""},
-		{"file that was made and is gone", plan.Snapshot{Objects: []plan.ReplacedObject{made}}, file(steps.FileFact{}, steps.KeptFact{}), "", ""},
+		{"file", plan.Snapshot{Objects: []plan.ReplacedObject{kept}}, file(left, steps.KeptFact{File: was}),
+			"put back /f", ""},
+		{"file that is back", plan.Snapshot{Objects: []plan.ReplacedObject{kept}}, file(was, steps.KeptFact{File: was}),
+			"", ""},
+		{"file that somebody changed", plan.Snapshot{Objects: []plan.ReplacedObject{kept}},
+			file(other, steps.KeptFact{File: was}), "", "Somebody else changed"},
+		{"file that is gone", plan.Snapshot{Objects: []plan.ReplacedObject{kept}},
+			file(steps.FileFact{}, steps.KeptFact{File: was}), "put back /f", ""},
+		{"file without its copy", plan.Snapshot{Objects: []plan.ReplacedObject{kept}}, file(left, steps.KeptFact{}), "",
+			"is missing on this host"},
+		{"file that was made", plan.Snapshot{Objects: []plan.ReplacedObject{made}}, file(left, steps.KeptFact{}),
+			"remove /f", ""},
+		{"file that was made and is gone", plan.Snapshot{Objects: []plan.ReplacedObject{made}},
+			file(steps.FileFact{}, steps.KeptFact{}), "", ""},
 		{"file that is noted as absent", one(kept), file(left, steps.KeptFact{Absence: true}), "", "only a note that it didn't exist"},
 		{"file with another copy", one(kept), file(left, steps.KeptFact{File: stale}), "", "isn't the one that the last rollout recorded"},
 		{"file of an older release", one(older), file(left, steps.KeptFact{File: was}), "put back /f", ""},
@@ -86,41 +95,82 @@ func TestBack(t *testing.T) {
 		{"file that equals its stale copy", one(older), file(left, steps.KeptFact{File: left}), "", "isn't the one"},
 		{"unread file", one(listed), file(steps.FileFact{}, steps.KeptFact{File: was}), "put back /f", ""},
 		{"unread file that wasn't removed", one(listed), file(was, steps.KeptFact{}), "", ""},
-		{"unread file of an older release", one(plan.ReplacedObject{Kind: "path", ID: "/f", Kept: true}), file(steps.FileFact{}, steps.KeptFact{File: was}), "", "may be from an earlier rollout"},
+		{"unread file of an older release", one(plan.ReplacedObject{Kind: "path", ID: "/f", Kept: true}),
+			file(steps.FileFact{}, steps.KeptFact{File: was}), "", "may be from an earlier rollout"},
 		{"mode", one(steps.PathAs("/f", was)), file(opened, steps.KeptFact{}), "set mode and owner of /f", ""},
 		{"mode, and then content", one(kept), file(left, steps.KeptFact{File: opened}), "put back /f, set mode and owner of /f", ""},
-		{"directory that was made", one(plan.ReplacedObject{Kind: "path", ID: "/f", Was: steps.Gone}), dir(), "remove /f", ""},
-		{"directory that is in use", one(plan.ReplacedObject{Kind: "path", ID: "/f", Was: steps.Gone}), dir(steps.Entry{Name: "x"}), "", ""},
-		{"hold", one(plan.ReplacedObject{Kind: "hold", ID: "p", Was: "false"}), at(plain, steps.PackageFact{Version: "1", Held: true}), "release p", ""},
-		{"sysctl", one(plan.ReplacedObject{Kind: "sysctl", ID: "k", Was: "1"}), plan.Facts{steps.Sysctl{Name: "k"}.Key(): steps.SysctlFact{Value: "2"}}, "k", ""},
+		{"directory that was made", one(plan.ReplacedObject{Kind: "path", ID: "/f", Was: steps.Gone}), dir(),
+			"remove /f", ""},
+		{"directory that is in use", one(plan.ReplacedObject{Kind: "path", ID: "/f", Was: steps.Gone}),
+			dir(steps.Entry{Name: "x"}), "", ""},
+		{"hold", one(plan.ReplacedObject{Kind: "hold", ID: "p", Was: "false"}),
+			at(plain, steps.PackageFact{Version: "1", Held: true}), "release p", ""},
+		{"sysctl", one(plan.ReplacedObject{Kind: "sysctl", ID: "k", Was: "1"}),
+			plan.Facts{steps.Sysctl{Name: "k"}.Key(): steps.SysctlFact{Value: "2"}}, "k", ""},
 		{"archive with a stale note", one(replaced), tree("b", steps.KeptFact{Absence: true}), "", "only a note that it didn't exist"},
 		{"archive with a stale copy", one(replaced), tree("b", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}, Tree: "z"}), "", "isn't the one"},
-		{"file that was removed", plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "path", ID: "/f", Was: steps.FileState(was), Left: steps.Gone, Kept: true}}}, file(steps.FileFact{}, steps.KeptFact{File: was}), "put back /f", ""},
-		{"file that was removed without a copy", plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "path", ID: "/f", Was: steps.FileState(was), Left: steps.Gone}}}, file(steps.FileFact{}, steps.KeptFact{}), "", "without keeping a copy"},
-		{"link that was removed", plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "path", ID: "/f", Was: "link to /g", Left: steps.Gone}}}, file(steps.FileFact{}, steps.KeptFact{}), "link /f to /g", ""},
-		{"link that is back", plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "path", ID: "/f", Was: "link to /g", Left: steps.Gone}}}, file(steps.FileFact{Kind: steps.Symlink, Target: "/g"}, steps.KeptFact{}), "", ""},
-		{"archive", plan.Snapshot{Objects: []plan.ReplacedObject{replaced}}, tree("b", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}, Tree: "a"}), "put back /a", ""},
-		{"archive that is back", plan.Snapshot{Objects: []plan.ReplacedObject{replaced}}, tree("a", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}, Tree: "a"}), "", ""},
-		{"archive that somebody replaced", plan.Snapshot{Objects: []plan.ReplacedObject{replaced}}, tree("c", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}, Tree: "a"}), "", "Somebody else unpacked"},
-		{"archive without what it replaced", plan.Snapshot{Objects: []plan.ReplacedObject{replaced}}, tree("b", steps.KeptFact{}), "", "is missing on this host"},
-		{"archive that was new", plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "tree", ID: "/a", Was: steps.Gone, Left: "b", Kept: true}}}, tree("b", steps.KeptFact{Absence: true}), "remove /a", ""},
-		{"package of a repository", plan.Snapshot{Objects: []plan.ReplacedObject{upgraded}}, at(repo, steps.PackageFact{Version: "2", Available: []string{"2", "1"}}), "install p=1", ""},
-		{"package that is held", plan.Snapshot{Objects: []plan.ReplacedObject{upgraded}}, at(repo, steps.PackageFact{Version: "2", Held: true, Available: []string{"1"}}), "release p, install p=1", ""},
-		{"package that is not offered", plan.Snapshot{Objects: []plan.ReplacedObject{upgraded}}, at(repo, steps.PackageFact{Version: "2", Available: []string{"2"}}), "", "no longer have it, only 2"},
-		{"package that is back", plan.Snapshot{Objects: []plan.ReplacedObject{upgraded}}, at(repo, steps.PackageFact{Version: "1"}), "", ""},
-		{"package that somebody changed", plan.Snapshot{Objects: []plan.ReplacedObject{upgraded}}, at(repo, steps.PackageFact{Version: "3"}), "", "is now 3"},
-		{"package of a file", plan.Snapshot{Entry: from(map[string]string{"file": deb, "sha256": sum}), Objects: []plan.ReplacedObject{upgraded}}, at(plain, steps.PackageFact{Version: "2"}), "install p", ""},
-		{"package of another file", plan.Snapshot{Entry: from(map[string]string{"file": deb, "sha256": strings.Repeat("0", 64)}), Objects: []plan.ReplacedObject{upgraded}}, at(plain, steps.PackageFact{Version: "2"}), "", "which is now another file"},
-		{"package of a lost file", plan.Snapshot{Entry: from(map[string]string{"file": deb + "x", "sha256": sum}), Objects: []plan.ReplacedObject{upgraded}}, at(plain, steps.PackageFact{Version: "2"}), "", "Copy it there"},
-		{"package of a URL", plan.Snapshot{Entry: from(map[string]string{"url": "https://x.example/p.deb", "sha256": sum}), Objects: []plan.ReplacedObject{upgraded}}, at(plain, steps.PackageFact{Version: "2"}), "download https://x.example/p.deb", ""},
-		{"package of a lost file with this version", plan.Snapshot{Entry: from(map[string]string{"file": deb + "x", "sha256": sum}), Objects: []plan.ReplacedObject{rebuilt}}, at(plain, steps.PackageFact{Version: "2"}), "", "Copy it there"},
-		{"package of a URL with this version", plan.Snapshot{Entry: from(map[string]string{"url": "https://x.example/p.deb", "sha256": sum}), Objects: []plan.ReplacedObject{rebuilt}}, marked(digestOf([]byte("new\n"))), "download https://x.example/p.deb", ""},
-		{"package of a URL with this version that is back", plan.Snapshot{Entry: from(map[string]string{"url": "https://x.example/p.deb", "sha256": sum}), Objects: []plan.ReplacedObject{rebuilt}}, marked(digestOf([]byte(sum + "\n"))), "", ""},
-		{"package that was installed", plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "package", ID: "p", Was: steps.Gone, Left: "2"}}}, at(plain, steps.PackageFact{Version: "2"}), "uninstall p", ""},
-		{"service with the process of the rollout", plan.Snapshot{Objects: []plan.ReplacedObject{restarted}}, runs(now.Add(time.Hour)), "restart s", ""},
-		{"service that was restarted since", plan.Snapshot{Objects: []plan.ReplacedObject{restarted}}, runs(now.Add(2 * time.Hour)), "", ""},
+		{"file that was removed",
+			plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "path", ID: "/f", Was: steps.FileState(was),
+				Left: steps.Gone, Kept: true}}}, file(steps.FileFact{}, steps.KeptFact{File: was}), "put back /f", ""},
+		{"file that was removed without a copy",
+			plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "path", ID: "/f", Was: steps.FileState(was),
+				Left: steps.Gone}}}, file(steps.FileFact{}, steps.KeptFact{}), "", "without keeping a copy"},
+		{"link that was removed", plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "path", ID: "/f",
+			Was: "link to /g", Left: steps.Gone}}}, file(steps.FileFact{}, steps.KeptFact{}), "link /f to /g", ""},
+		{"link that is back", plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "path", ID: "/f", Was: "link to /g",
+			Left: steps.Gone}}}, file(steps.FileFact{Kind: steps.Symlink, Target: "/g"}, steps.KeptFact{}), "", ""},
+		{"archive", plan.Snapshot{Objects: []plan.ReplacedObject{replaced}},
+			tree("b", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}, Tree: "a"}), "put back /a", ""},
+		{"archive that is back", plan.Snapshot{Objects: []plan.ReplacedObject{replaced}},
+			tree("a", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}, Tree: "a"}), "", ""},
+		{"archive that somebody replaced", plan.Snapshot{Objects: []plan.ReplacedObject{replaced}},
+			tree("c", steps.KeptFact{File: steps.FileFact{Kind: steps.Dir}, Tree: "a"}), "", "Somebody else unpacked"},
+		{"archive without what it replaced", plan.Snapshot{Objects: []plan.ReplacedObject{replaced}},
+			tree("b", steps.KeptFact{}), "", "is missing on this host"},
+		{"archive that was new", plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "tree", ID: "/a", Was: steps.Gone,
+			Left: "b", Kept: true}}}, tree("b", steps.KeptFact{Absence: true}), "remove /a", ""},
+		{"package of a repository", plan.Snapshot{Objects: []plan.ReplacedObject{upgraded}},
+			at(repo, steps.PackageFact{Version: "2", Available: []string{"2", "1"}}), "install p=1", ""},
+		{"package that is held", plan.Snapshot{Objects: []plan.ReplacedObject{upgraded}}, at(repo,
+			steps.PackageFact{Version: "2", Held: true, Available: []string{"1"}}), "release p, install p=1", ""},
+		{"package that is not offered", plan.Snapshot{Objects: []plan.ReplacedObject{upgraded}},
+			at(repo, steps.PackageFact{Version: "2", Available: []string{"2"}}), "", "no longer have it, only 2"},
+		{"package that is back", plan.Snapshot{Objects: []plan.ReplacedObject{upgraded}},
+			at(repo, steps.PackageFact{Version: "1"}), "", ""},
+		{"package that somebody changed", plan.Snapshot{Objects: []plan.ReplacedObject{upgraded}},
+			at(repo, steps.PackageFact{Version: "3"}), "", "is now 3"},
+		{"package of a file", plan.Snapshot{Entry: from(map[string]string{"file": deb, "sha256": sum}),
+			Objects: []plan.ReplacedObject{upgraded}}, at(plain, steps.PackageFact{Version: "2"}), "install p", ""},
+		{"package of another file",
+			plan.Snapshot{Entry: from(map[string]string{"file": deb, "sha256": strings.Repeat("0", 64)}),
+				Objects: []plan.ReplacedObject{upgraded}}, at(plain, steps.PackageFact{Version: "2"}), "",
+			"which is now another file"},
+		{"package of a lost file", plan.Snapshot{Entry: from(map[string]string{"file": deb + "x", "sha256": sum}),
+			Objects: []plan.ReplacedObject{upgraded}}, at(plain, steps.PackageFact{Version: "2"}), "", "Copy it there"},
+		{"package of a URL",
+			plan.Snapshot{Entry: from(map[string]string{"url": "https://x.example/p.deb", "sha256": sum}),
+				Objects: []plan.ReplacedObject{upgraded}}, at(plain, steps.PackageFact{Version: "2"}),
+			"download https://x.example/p.deb", ""},
+		{"package of a lost file with this version",
+			plan.Snapshot{Entry: from(map[string]string{"file": deb + "x", "sha256": sum}),
+				Objects: []plan.ReplacedObject{rebuilt}}, at(plain, steps.PackageFact{Version: "2"}), "",
+			"Copy it there"},
+		{"package of a URL with this version",
+			plan.Snapshot{Entry: from(map[string]string{"url": "https://x.example/p.deb", "sha256": sum}),
+				Objects: []plan.ReplacedObject{rebuilt}}, marked(digestOf([]byte("new\n"))),
+			"download https://x.example/p.deb", ""},
+		{"package of a URL with this version that is back",
+			plan.Snapshot{Entry: from(map[string]string{"url": "https://x.example/p.deb", "sha256": sum}),
+				Objects: []plan.ReplacedObject{rebuilt}}, marked(digestOf([]byte(sum + "\n"))), "", ""},
+		{"package that was installed", plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "package", ID: "p",
+			Was: steps.Gone, Left: "2"}}}, at(plain, steps.PackageFact{Version: "2"}), "uninstall p", ""},
+		{"service with the process of the rollout", plan.Snapshot{Objects: []plan.ReplacedObject{restarted}},
+			runs(now.Add(time.Hour)), "restart s", ""},
+		{"service that was restarted since", plan.Snapshot{Objects: []plan.ReplacedObject{restarted}},
+			runs(now.Add(2 * time.Hour)), "", ""},
 		{"service that was started", plan.Snapshot{Objects: []plan.ReplacedObject{started}}, runs(now), "stop s", ""},
-		{"member of a group", plan.Snapshot{Group: "g", Objects: []plan.ReplacedObject{started}}, runs(now), "", "added this host to g"},
+		{"member of a group", plan.Snapshot{Group: "g", Objects: []plan.ReplacedObject{started}}, runs(now), "",
+			"added this host to g"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := Back(c.past)
@@ -149,7 +199,8 @@ func TestBack(t *testing.T) {
 	if !plan.TraitsOf(Back(plan.Snapshot{Objects: []plan.ReplacedObject{started}})).Early {
 		t.Error("a service that ends does not come first")
 	}
-	same, ok := Service{Name: "s", Running: On(), Watch: []string{"/f"}}.Return(plan.Snapshot{Objects: []plan.ReplacedObject{restarted}}).(Service)
+	same, ok := Service{Name: "s", Running: On(),
+		Watch: []string{"/f"}}.Return(plan.Snapshot{Objects: []plan.ReplacedObject{restarted}}).(Service)
 	if !ok || len(same.Watch) != 1 || !is(same.Running) || !same.Stale.Equal(now.Add(time.Hour)) {
 		t.Errorf("a service goes back as %+v", same)
 	}
@@ -158,7 +209,8 @@ func TestBack(t *testing.T) {
 // A member that was down before a rollout isn't one that the rollout added. It keeps running, and
 // restarts with its previous files.
 func TestReturnOfStoppedMember(t *testing.T) {
-	past := plan.Snapshot{Group: "g", Entry: &plan.Entry{}, Objects: []plan.ReplacedObject{{Kind: "service", ID: "s", Was: "stopped 0 enabled", Left: "running 5 enabled"}}}
+	past := plan.Snapshot{Group: "g", Entry: &plan.Entry{}, Objects: []plan.ReplacedObject{{Kind: "service", ID: "s",
+		Was: "stopped 0 enabled", Left: "running 5 enabled"}}}
 	runs := plan.Facts{steps.Service{Name: "s"}.Key(): steps.ServiceFact{Loaded: true, Active: "active", Enabled: "enabled"}}
 	s := Service{Name: "s", Running: On()}.Return(past)
 	if c := s.Diff(plan.Input{Facts: runs}); c.IsChange() || c.Problem != "" {

@@ -166,7 +166,8 @@ func TestWhatLeavesNoTrace(t *testing.T) {
 	if ds = append(ds, more...); ds.HasErrors() {
 		t.Fatal(ds)
 	}
-	if r := service.Resources[0]; strings.Join(r.Triggers, " ") != all || strings.Join(r.RecordedTriggers, " ") != some {
+	if r := service.Resources[0]; strings.Join(r.Triggers, " ") != all ||
+		strings.Join(r.RecordedTriggers, " ") != some {
 		t.Errorf("service: %v, unseen %v", r.Triggers, r.RecordedTriggers)
 	}
 	if r := command.Resources[0]; strings.Join(r.Triggers, " ") != all || strings.Join(r.RecordedTriggers, " ") != all {

@@ -278,7 +278,9 @@ func TestFailoverTimeout(t *testing.T) {
 }
 
 func said(p *planner.Plan, note string) bool {
-	return slices.ContainsFunc(p.Items, func(it *planner.Item) bool { return strings.Contains(strings.Join(it.Change.Notes, " "), note) })
+	return slices.ContainsFunc(p.Items, func(it *planner.Item) bool {
+		return strings.Contains(strings.Join(it.Change.Notes, " "), note)
+	})
 }
 
 // The plan of an upgrade says where the stored data are copied to.

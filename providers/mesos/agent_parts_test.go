@@ -421,7 +421,8 @@ func TestAuthenticationInTwoPasses(t *testing.T) {
 	s.refused("mesos-slave runs without credentials, and authenticate_http_executors")
 	d, _ := s.desired()
 	d.Sequences = nil // the masters' part has passes of its own
-	if _, ds := planner.Make(t.Context(), d, s.w.hosts, plan.Options{}); !strings.Contains(ds.Error(), "mesos-master runs without credentials, and authenticate_agents") {
+	if _, ds := planner.Make(t.Context(), d, s.w.hosts, plan.Options{}); !strings.Contains(ds.Error(),
+		"mesos-master runs without credentials, and authenticate_agents") {
 		t.Errorf("masters without passes: %v", ds)
 	}
 	s.beside = []string{cred, nestedBlock("authentication", "", args{"jwt_key": hidden("sesame-jwt-key")})}

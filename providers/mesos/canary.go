@@ -150,20 +150,21 @@ func (k *Canary) Operation(host string, task scheduler.Task, limits scheduler.Li
 		return steps.Tunnel{}, false
 	}
 	agent := scheduler.Agent{Address: k.Agents[at].address, Name: host, URL: k.Agents[at].URL}
-	return steps.Tunnel{What: "a task to run on " + host, Timeout: limits.Most(), Do: func(ctx context.Context, dial steps.Dial, say func(string)) error {
-		transport, err := scheduler.Transport(dial, k.Masters.TLS)
-		if err != nil {
-			return err
-		}
-		defer transport.CloseIdleConnections()
-		results, err := scheduler.Run(ctx, scheduler.Spec{API: k.Masters, Principal: k.Principal, Secret: k.Secret, AgentAuthorization: k.Masters.Authorization,
-			HTTP: transport, Roles: []string{k.Agents[at].role}, Checkpoint: true, Task: task, Agents: []scheduler.Agent{agent}, Limits: limits,
-			Progress: func(w scheduler.Waiting) { say(strings.TrimSuffix(w.What+": "+w.Last, ": ")) }})
-		if err != nil {
-			return err
-		}
-		return passed(results[0], say)
-	}}, true
+	return steps.Tunnel{What: "a task to run on " + host, Timeout: limits.Most(),
+		Do: func(ctx context.Context, dial steps.Dial, say func(string)) error {
+			transport, err := scheduler.Transport(dial, k.Masters.TLS)
+			if err != nil {
+				return err
+			}
+			defer transport.CloseIdleConnections()
+			results, err := scheduler.Run(ctx, scheduler.Spec{API: k.Masters, Principal: k.Principal, Secret: k.Secret, AgentAuthorization: k.Masters.Authorization,
+				HTTP: transport, Roles: []string{k.Agents[at].role}, Checkpoint: true, Task: task, Agents: []scheduler.Agent{agent}, Limits: limits,
+				Progress: func(w scheduler.Waiting) { say(strings.TrimSuffix(w.What+": "+w.Last, ": ")) }})
+			if err != nil {
+				return err
+			}
+			return passed(results[0], say)
+		}}, true
 }
 
 // trial runs a task on an agent that was changed and is in service again. The rollout continues

@@ -89,7 +89,8 @@ func (g gate) Status(in plan.Input) []plan.Report {
 	var build struct{ Version string }
 	answer, _ := g.watch.version.In(in.Facts)
 	_ = json.Unmarshal(answer.Body, &build) // a master that doesn't answer has none
-	r.Facts = []plan.ReportField{{Name: "role", Value: role, Text: role}, {Name: "version", Value: build.Version, Text: build.Version}}
+	r.Facts = []plan.ReportField{{Name: "role", Value: role, Text: role},
+		{Name: "version", Value: build.Version, Text: build.Version}}
 	if well {
 		r.Facts = append(r.Facts, plan.ReportField{Name: "log_recovered", Value: true, Text: "log recovered"})
 	}

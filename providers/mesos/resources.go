@@ -152,7 +152,8 @@ func (ro *role) libraries() {
 	const why = "The daemon needs this library for a module of this block and would fail to start. " +
 		"Module libraries work only with the Mesos version they were built with."
 	for _, l := range ro.Libraries {
-		ro.before = append(ro.before, ro.d.Add("library."+path.Base(l), present{Path: l, Why: why}, ro.d.Needs...).Key())
+		ro.before = append(ro.before, ro.d.Add("library."+path.Base(l), present{Path: l, Why: why},
+			ro.d.Needs...).Key())
 	}
 }
 

@@ -114,11 +114,12 @@ type emptyBlock struct{}
 // standing is a provider whose metronome block is a service.
 func standing() providers.Provider {
 	p := app.Provider(Kind())
-	p.Blocks = append(p.Blocks, providers.Define("metronome", "", false, func(in *providers.Instance, _ *emptyBlock) (providers.Expansion, diag.List) {
-		h := handle()
-		h.Name, h.Ready = string(in.Addr), string(in.Addr)
-		return providers.Expansion{Handle: h, Orphan: h.orphan, Resources: []*plan.Resource{in.Resource("service", "m1", linux.Service{Name: "metronome", Enabled: linux.On(), Running: linux.On()})}}, nil
-	}))
+	p.Blocks = append(p.Blocks, providers.Define("metronome", "", false,
+		func(in *providers.Instance, _ *emptyBlock) (providers.Expansion, diag.List) {
+			h := handle()
+			h.Name, h.Ready = string(in.Addr), string(in.Addr)
+			return providers.Expansion{Handle: h, Orphan: h.orphan, Resources: []*plan.Resource{in.Resource("service", "m1", linux.Service{Name: "metronome", Enabled: linux.On(), Running: linux.On()})}}, nil
+		}))
 	return p
 }
 
@@ -176,7 +177,8 @@ func TestNextRuns(t *testing.T) {
 	first := j.Compare(plan.Input{Facts: facts}).Notes
 	now, _ := steps.Clock{}.In(facts)
 	facts[steps.Clock{}.Key()] = steps.ClockFact{Now: now.Now.AddDate(0, 1, 0)}
-	if later := j.Compare(plan.Input{Facts: facts}).Notes; len(first) != 1 || strings.Count(first[0], ", ") != 2 || !strings.Contains(first[0], " 02:00 CE") || first[0] == later[0] {
+	if later := j.Compare(plan.Input{Facts: facts}).Notes; len(first) != 1 || strings.Count(first[0], ", ") != 2 ||
+		!strings.Contains(first[0], " 02:00 CE") || first[0] == later[0] {
 		t.Errorf("%q, and a month later %q", first, later)
 	}
 }

@@ -77,7 +77,8 @@ func TestUpgradeWithoutSnapshot(t *testing.T) {
 					if p.Later() {
 						title = p.Passes[0].Passes[0].Title
 					}
-					if _, ds := apply.Walk(context.Background(), p, conformance.Hosts{"m1": h}, apply.Options{}); ds.HasErrors() {
+					if _, ds := apply.Walk(context.Background(), p, conformance.Hosts{"m1": h},
+						apply.Options{}); ds.HasErrors() {
 						return titles, ds
 					}
 					titles = append(titles, title)

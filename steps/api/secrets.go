@@ -50,7 +50,9 @@ func (c *Client) Learn(file []byte) {
 	}
 	for _, c := range f.Credentials {
 		value := steps.Basic(c.Principal, secret.New(c.Secret))
-		if !slices.ContainsFunc(s.known[c.Principal], func(x secret.Text) bool { return x.Reveal() == value.Reveal() }) {
+		if !slices.ContainsFunc(s.known[c.Principal], func(x secret.Text) bool {
+			return x.Reveal() == value.Reveal()
+		}) {
 			s.known[c.Principal] = append(s.known[c.Principal], value)
 		}
 	}

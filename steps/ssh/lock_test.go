@@ -74,7 +74,9 @@ func TestLock(t *testing.T) {
 			// The holder's end frees it, an orderly one as well as a dead
 			// connection.
 			b.(*lane).conn.Client.Conn.Close()
-			eventually(t, "the lock of a dead session is taken over", func() bool { return a.Lock(ctx, holder("r3"), nil) == nil })
+			eventually(t, "the lock of a dead session is taken over", func() bool {
+				return a.Lock(ctx, holder("r3"), nil) == nil
+			})
 			st, err = first.LockStatus(ctx, "m1")
 			if err != nil || st.Holder.Run != "r3" || !st.Held {
 				t.Errorf("%+v %v", st, err)
@@ -216,7 +218,9 @@ func TestLockOfSilentClient(t *testing.T) {
 	server := sh(t, fmt.Sprintf("ps -o ppid= -p %d", shell.PID))
 	sh(t, "kill -STOP "+server)
 	other := open(t, lanes(t, s.target(), Options{}))
-	eventually(t, "the lock of a silent client is free", func() bool { return other.Lock(testContext(t), holder("r2"), nil) == nil })
+	eventually(t, "the lock of a silent client is free", func() bool {
+		return other.Lock(testContext(t), holder("r2"), nil) == nil
+	})
 	sh(t, "kill -CONT "+server)
 	if err := other.Unlock(testContext(t)); err != nil {
 		t.Error(err)

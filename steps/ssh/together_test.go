@@ -28,10 +28,14 @@ func TestCallsTogether(t *testing.T) {
 		failed string
 		sent   []string
 	}{
-		"all well":             {map[string]string{"a": "1", "b": "1", "c": "1", "d": "1"}, "", []string{"a=1 b=1 c=1", "d=1"}},
-		"two never get done":   {map[string]string{"a": "1", "b": "stuck", "c": "stuck", "d": "1"}, "b c", []string{"a=1 b=stuck c=stuck", "release", "d=1"}},
-		"the first is refused": {map[string]string{"a": "bad", "b": "1", "c": "1", "d": "1"}, "a", []string{"a=bad b=1 c=1", "a=bad", "b=1", "c=1"}},
-		"the last is refused":  {map[string]string{"a": "1", "b": "1", "c": "bad", "d": "1"}, "c", []string{"a=1 b=1 c=bad", "a=1", "b=1", "c=bad", "d=1"}},
+		"all well": {map[string]string{"a": "1", "b": "1", "c": "1", "d": "1"}, "",
+			[]string{"a=1 b=1 c=1", "d=1"}},
+		"two never get done": {map[string]string{"a": "1", "b": "stuck", "c": "stuck", "d": "1"}, "b c",
+			[]string{"a=1 b=stuck c=stuck", "release", "d=1"}},
+		"the first is refused": {map[string]string{"a": "bad", "b": "1", "c": "1", "d": "1"}, "a",
+			[]string{"a=bad b=1 c=1", "a=bad", "b=1", "c=1"}},
+		"the last is refused": {map[string]string{"a": "1", "b": "1", "c": "bad", "d": "1"}, "c",
+			[]string{"a=1 b=1 c=bad", "a=1", "b=1", "c=bad", "d=1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var mu sync.Mutex
@@ -77,14 +81,17 @@ func TestCallsTogether(t *testing.T) {
 					return now[id]
 				}
 				write := func(v string) steps.Next {
-					done := func(f plan.Facts) (bool, string) { return value(f) == v && v != "stuck", "it has " + value(f) }
+					done := func(f plan.Facts) (bool, string) {
+						return value(f) == v && v != "stuck", "it has " + value(f)
+					}
 					return steps.Ensure(done, put(id, v).Always)
 				}
 				call := steps.Call{What: "write " + id, Watch: []plan.Query{read}, Timeout: time.Second,
 					Merge: steps.Merge{Key: "items", Limit: 4}}
 				call.Next = func(f plan.Facts, t steps.Turn) steps.Move {
 					if t.Expired {
-						return steps.Move{Try: &steps.Ask{API: api, Method: http.MethodDelete, Path: "/items", Body: "release"}}
+						return steps.Move{Try: &steps.Ask{API: api, Method: http.MethodDelete, Path: "/items",
+							Body: "release"}}
 					}
 					return write(c.want[id])(f, t)
 				}

@@ -57,7 +57,8 @@ func TestThrough(t *testing.T) {
 			h := open(t, lanes(t, startSSHD(t, c.config).target(), Options{}))
 			said := ""
 			out, err := h.Run(testContext(t), plan.Batch{Steps: []plan.Step{{Key: "x", Ops: []plan.Operation{
-				steps.Command{Label: "before", Script: ":"}, steps.Tunnel{What: "talk", Do: c.do, Timeout: c.limit, Hint: "Look there."}, steps.Command{Label: "after", Script: ":"}}}}},
+				steps.Command{Label: "before", Script: ":"}, steps.Tunnel{What: "talk", Do: c.do, Timeout: c.limit,
+					Hint: "Look there."}, steps.Command{Label: "after", Script: ":"}}}}},
 				func(p plan.Progress) { said += p.Last })
 			if err != nil {
 				t.Fatal(err)

@@ -23,7 +23,8 @@ import (
 func (a *app) adoptCommand() *cobra.Command {
 	var f hostFlags
 	s := inventory.Sources{ZooKeeper: inventory.FromZooKeeper}
-	c := &cobra.Command{Use: "adopt DIR", Short: "Writes a configuration for a running cluster", Args: argsBetween(1, 1, "a directory for the new configuration"),
+	c := &cobra.Command{Use: "adopt DIR", Short: "Writes a configuration for a running cluster",
+		Args: argsBetween(1, 1, "a directory for the new configuration"),
 		Long: `Reads hosts that somebody set up by hand or with another tool, and writes a
 configuration that declares what is on them: ZooKeeper, Mesos with its settings,
 credentials, access rules, certificates, networks, roles, quotas and reservations, and

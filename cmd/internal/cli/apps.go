@@ -26,7 +26,8 @@ app's name on its platform.`, a.appList(), a.appLogs(), a.appExec(), a.appRestar
 
 func (a *app) appList() *cobra.Command {
 	var f hostFlags
-	c := &cobra.Command{Use: "list", Short: "Shows the health and the URLs of the apps", Args: argsBetween(0, 0, "no arguments"),
+	c := &cobra.Command{Use: "list", Short: "Shows the health and the URLs of the apps",
+		Args:    argsBetween(0, 0, "no arguments"),
 		Long:    "Shows for every app how many of its tasks run, whether they are healthy, and the\nURLs of the tasks.",
 		Example: "  clusterform app list\n  clusterform app list -json"}
 	f.register(c.Flags())

@@ -21,8 +21,10 @@ job's name on its platform.`, a.jobList(), a.jobRun(), a.jobHistory(), a.jobLogs
 
 func (a *app) jobList() *cobra.Command {
 	var f hostFlags
-	c := &cobra.Command{Use: "list", Short: "Shows the state and the next run of each job", Args: argsBetween(0, 0, "no arguments"),
-		Long:    "Shows for every job whether it runs now, how many runs succeeded and failed, and\nwhen the next one is due.",
+	c := &cobra.Command{Use: "list", Short: "Shows the state and the next run of each job",
+		Args: argsBetween(0, 0, "no arguments"),
+		Long: "Shows for every job whether it runs now, how many runs succeeded and failed, and\n" +
+			"when the next one is due.",
 		Example: "  clusterform job list\n  clusterform job list -json"}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
@@ -80,7 +82,8 @@ the active runs or, if there are none, the one that ended last.`,
 func (a *app) jobStop() *cobra.Command {
 	var f hostFlags
 	var l lockFlags
-	c := &cobra.Command{Use: "stop NAME [RUN]", Short: "Stops the active runs of a job, or one of them", Args: argsBetween(1, 2, "the name of a job, and at most one run"),
+	c := &cobra.Command{Use: "stop NAME [RUN]", Short: "Stops the active runs of a job, or one of them",
+		Args: argsBetween(1, 2, "the name of a job, and at most one run"),
 		Long: `Stops the active runs of a job, or the one with this ID. They count as failed, and
 the schedule stays enabled. Shows a plan and asks first.`,
 		Example: `  clusterform job stop report`}

@@ -222,8 +222,9 @@ func (a *app) labStatus() *cobra.Command {
 func (a *app) labSSH() *cobra.Command {
 	var name string
 	c := &cobra.Command{Use: "ssh HOST [COMMAND...]", Short: "Logs in to a host, or runs a command there",
-		Args:    cobra.MinimumNArgs(1),
-		Long:    "Logs in to a host of a lab with ssh, or runs a command there and ends with its exit\ncode. Write flags before the host.",
+		Args: cobra.MinimumNArgs(1),
+		Long: "Logs in to a host of a lab with ssh, or runs a command there and ends with its exit\ncode. " +
+			"Write flags before the host.",
 		Example: "  clusterform lab ssh m1\n  clusterform lab ssh m1 systemctl --failed"}
 	c.Args = argsBetween(1, 1<<20, "the name of a host")
 	c.ValidArgsFunction = completions(func() []string { return labHosts(name) })

@@ -16,7 +16,8 @@ has a heartbeat, so you rarely need to break one.`, a.lockStatus(), a.lockBreak(
 func (a *app) lockStatus() *cobra.Command {
 	var f hostFlags
 	c := &cobra.Command{Use: "status [DIR]", Short: "Shows who holds the locks of the hosts", Args: argsBetween(0, 1, "at most one directory"),
-		Long:    "Shows for every host who holds its lock, from where, since when, and the age of the\nlast heartbeat. It changes nothing.",
+		Long: "Shows for every host who holds its lock, from where, since when, and the age of the\n" +
+			"last heartbeat. It changes nothing.",
 		Example: "  clusterform lock status"}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, args []string) int {

@@ -46,7 +46,8 @@ func TestContent(t *testing.T) {
 	packages := ""
 	for _, p := range []string{"web 1.2-1 lib", "web 2.0-1 lib", "lib 1-1 ", "other 1-1 gone"} {
 		f := strings.Split(p, " ")
-		packages += fmt.Sprintf("Package: %s\nArchitecture: all\nVersion: %s\nDepends: %s\nFilename: ./%s_%s.deb\n\n", f[0], f[1], f[2], f[0], f[1])
+		packages += fmt.Sprintf("Package: %s\nArchitecture: all\nVersion: %s\nDepends: %s\nFilename: ./%s_%s.deb\n\n",
+			f[0], f[1], f[2], f[0], f[1])
 	}
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -84,7 +85,8 @@ func TestContent(t *testing.T) {
 			}
 			defer m.Close()
 			at := diag.Range{File: "main.cf.hcl", Start: diag.Pos{Line: 7}}
-			items, ds := Content(t.Context(), Options{Maker: m, Hosts: map[string]Host{"h1": c.host}, Near: []string{"near.example"}, Fresh: answer, Say: func(string) {}, Apt: shell(t),
+			items, ds := Content(t.Context(), Options{Maker: m, Hosts: map[string]Host{"h1": c.host},
+				Near: []string{"near.example"}, Fresh: answer, Say: func(string) {}, Apt: shell(t),
 				Desired: &plan.Desired{Name: "test", Resources: []*plan.Resource{{Addr: "package.x", Lane: "h1", Source: at, Spec: c.spec}}}})
 			if ds.HasErrors() {
 				if c.want == "" || !strings.Contains(ds[0].Detail, c.want) || ds[0].Subject == nil || *ds[0].Subject != at {

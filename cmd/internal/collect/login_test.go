@@ -50,9 +50,10 @@ func TestLogin(t *testing.T) {
 			}
 			defer m.Close()
 			host := Host{System: steps.SystemFact{ID: "debian", VersionID: "12", Arch: "amd64", Packages: "apt"}, Entries: []linux.AptEntry{{URI: c.uri, Suite: "./", Trusted: true}}}
-			items, ds := Content(t.Context(), Options{Maker: m, Hosts: map[string]Host{"h1": host}, Fresh: answer, Say: func(string) {}, Apt: shell(t), Desired: &plan.Desired{Name: "test", Resources: []*plan.Resource{
-				{Addr: "file.login", Lane: "h1", Spec: linux.File{Path: "/etc/apt/auth.conf.d/own.conf", Secret: secret.New(c.login)}},
-				{Addr: "package.web", Lane: "h1", Spec: linux.Package{Name: "web"}}}}})
+			items, ds := Content(t.Context(), Options{Maker: m, Hosts: map[string]Host{"h1": host}, Fresh: answer,
+				Say: func(string) {}, Apt: shell(t), Desired: &plan.Desired{Name: "test", Resources: []*plan.Resource{
+					{Addr: "file.login", Lane: "h1", Spec: linux.File{Path: "/etc/apt/auth.conf.d/own.conf", Secret: secret.New(c.login)}},
+					{Addr: "package.web", Lane: "h1", Spec: linux.Package{Name: "web"}}}}})
 			told := fmt.Sprint(ds)
 			if strings.Contains(told, "topsecret") || ds.HasErrors() != (c.want != "") || !strings.Contains(told, c.want) {
 				t.Fatalf("%v, want %q", ds, c.want)

@@ -156,7 +156,8 @@ func question(o plan.Options, images bool) string {
 }
 
 func staleFile(file string, moved ...string) diag.Diagnostic {
-	return planfile.Stale("The saved plan "+file+" is stale, so nothing was changed. Different since it was made:", moved,
+	return planfile.Stale("The saved plan "+file+" is stale, so nothing was changed. Different since it was made:",
+		moved,
 		" If only variables differ: a saved plan doesn't contain their values, so pass the same -var and -var-file to apply.")
 }
 

@@ -38,7 +38,8 @@ func clocks(facts map[string]plan.Facts, began time.Time, took time.Duration) []
 	}
 	var out []plan.Report
 	tell := func(kind, name string, off time.Duration) {
-		r := plan.Report{Kind: kind, Name: name, Host: name, Facts: []plan.ReportField{{Name: "clock_offset_seconds", Value: off.Seconds()}}}
+		r := plan.Report{Kind: kind, Name: name, Host: name,
+			Facts: []plan.ReportField{{Name: "clock_offset_seconds", Value: off.Seconds()}}}
 		if off.Abs() > clockSkew {
 			side := map[bool]string{true: "ahead", false: "behind"}[off > 0]
 			r.Findings = []plan.Finding{{Problem: fmt.Sprintf("its clock is %s %s", off.Abs().Round(time.Second), side), Remedy: "Check its time synchronisation: timedatectl"}}

@@ -67,7 +67,9 @@ func (o *opened) undeclared(list []plan.Report) []plan.Report {
 		if o.config.Hosts[r.Host] != nil {
 			continue
 		}
-		if slices.ContainsFunc(o.config.Desired.Resources, func(x *plan.Resource) bool { return x.NotAHost && x.Lane == r.Host }) {
+		if slices.ContainsFunc(o.config.Desired.Resources, func(x *plan.Resource) bool {
+			return x.NotAHost && x.Lane == r.Host
+		}) {
 			r.Kind, r.Host = "builder", ""
 			continue
 		}

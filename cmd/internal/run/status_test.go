@@ -61,7 +61,8 @@ func TestHostsThatCannotBeRead(t *testing.T) {
 // Two resources can report the same about one thing, such as a certificate that two daemons use.
 func TestMerge(t *testing.T) {
 	report := func(findings ...string) plan.Report {
-		r := plan.Report{Kind: "certificate", Name: "/c", Host: "h1", Facts: []plan.ReportField{{Name: "names", Value: []string{"a"}}}}
+		r := plan.Report{Kind: "certificate", Name: "/c", Host: "h1",
+			Facts: []plan.ReportField{{Name: "names", Value: []string{"a"}}}}
 		for _, f := range findings {
 			r.Findings = append(r.Findings, plan.Finding{Problem: f})
 		}
@@ -76,7 +77,8 @@ func TestMerge(t *testing.T) {
 func TestLastChange(t *testing.T) {
 	at := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
 	ledger := func(run string, at time.Time, unsettled bool) plan.Reading {
-		return plan.Reading{Ledger: (&ledger.Ledger{Schema: ledger.Schema, Run: run, By: "ops@laptop", At: at, Unsettled: unsettled}).Bytes()}
+		return plan.Reading{Ledger: (&ledger.Ledger{Schema: ledger.Schema, Run: run, By: "ops@laptop", At: at,
+			Unsettled: unsettled}).Bytes()}
 	}
 	got := lastChange(map[string]plan.Reading{"h1": ledger("old", at.Add(-time.Hour), true), "h2": ledger("new", at, false), "h3": ledger("new", at, false), "h4": {}})
 	if len(got) != 2 || found(got) != "host h1: the last run didn't finish here" || got[1].Name != "2026-05-01T12:00:00Z" || got[1].Facts[0].Text != "by ops@laptop" || got[1].Facts[1].Value != 2 {
@@ -90,7 +92,8 @@ func TestResourcesOfDoctor(t *testing.T) {
 		return &planner.Item{Resource: &plan.Resource{Addr: "file.f", Lane: "h1", Spec: linux.File{}}, Change: c}
 	}
 	bad := item(plan.Change{Problem: "It is a directory."})
-	items := []*planner.Item{{Resource: &plan.Resource{Spec: linux.Host{}}}, item(plan.NoChange()), item(plan.Change{Action: plan.Unknown}), bad}
+	items := []*planner.Item{{Resource: &plan.Resource{Spec: linux.Host{}}}, item(plan.NoChange()),
+		item(plan.Change{Action: plan.Unknown}), bad}
 	ds := append(bad.Refusals(), diag.Diagnostic{Detail: "Host h1 is read-only."}, diag.Diagnostic{Kind: diag.Unreachable})
 	well := 0
 	got := resources(items, ds)

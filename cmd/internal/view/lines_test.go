@@ -39,7 +39,8 @@ func TestLinesFitTheirSchema(t *testing.T) {
 	view.List(out, []view.Row{view.App{}, view.AppLog{File: "stdout"}, view.Job{History: app.History{Next: now}},
 		view.JobRun{Finished: now}, view.BundleItem{},
 		view.Lock{State: plan.LockState{Held: true}}, view.Verified{}, view.LogLevel{}}, true)
-	view.Reports(out, "check", []plan.Report{{Findings: []plan.Finding{{}}, Facts: []plan.ReportField{{Name: "n", Value: 1}}}}, true)
+	view.Reports(out, "check",
+		[]plan.Report{{Findings: []plan.Finding{{}}, Facts: []plan.ReportField{{Name: "n", Value: 1}}}}, true)
 	for line := range strings.Lines(written.String()) {
 		if err := linestest.Check(line); err != nil {
 			t.Error(err)

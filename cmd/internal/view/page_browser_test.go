@@ -173,7 +173,9 @@ func TestHostilePageInBrowser(t *testing.T) {
 	b, url := newBrowser(t)
 	p := reviewed()
 	everywhere(reflect.ValueOf(p), hostile)
-	at := slices.IndexFunc(p.Items, func(it planfile.OutlineItem) bool { return strings.Contains(it.Addr.Block(), "</script>") })
+	at := slices.IndexFunc(p.Items, func(it planfile.OutlineItem) bool {
+		return strings.Contains(it.Addr.Block(), "</script>")
+	})
 	p.Blocks = []plan.BlockNeeds{{Block: p.Items[at].Addr.Block(), Needs: []string{"needed" + hostile}}, {Block: "needed" + hostile}}
 	b.page = pageOf(t, p)
 	b.do(chromedp.Navigate(url+"/plan"), chromedp.Click(chromedp.CSS("#fold")))

@@ -18,17 +18,21 @@ import (
 // of them a file of its own.
 func fleetPlan(hosts int) *planfile.Outline {
 	const group = "mesos.prod.agents"
-	p := &planfile.Outline{Name: "fleet", Blocks: []plan.BlockNeeds{{Block: "zookeeper.main"}, {Block: "mesos.prod", Needs: []string{"zookeeper.main"}}, {Block: "file.rack", Needs: []string{"mesos.prod"}}}}
+	p := &planfile.Outline{Name: "fleet", Blocks: []plan.BlockNeeds{{Block: "zookeeper.main"},
+		{Block: "mesos.prod", Needs: []string{"zookeeper.main"}}, {Block: "file.rack", Needs: []string{"mesos.prod"}}}}
 	for i := range hosts {
 		h := fmt.Sprintf("a%d", i+1)
 		p.Lanes = append(p.Lanes, h)
 		agent := plan.Addr(`mesos.prod.agent["` + h + `"]`)
 		p.Items = append(p.Items,
-			planfile.OutlineItem{Addr: agent + ".flags", Lane: h, Path: "/etc/mesos-slave", Source: src(48), Within: `mesos "prod"`, Group: group, Action: plan.Update,
+			planfile.OutlineItem{Addr: agent + ".flags", Lane: h, Path: "/etc/mesos-slave", Source: src(48),
+				Within: `mesos "prod"`, Group: group, Action: plan.Update,
 				Deltas: []plan.Delta{{Field: "executor_registration_timeout", Before: "5mins", After: "10mins"}}, Ops: []string{"write /etc/mesos-slave/executor_registration_timeout"}},
-			planfile.OutlineItem{Addr: agent + ".service", Lane: h, Source: src(48), Within: `mesos "prod"`, Group: group, Action: plan.Update, Risk: plan.Risk{Level: plan.Restart},
+			planfile.OutlineItem{Addr: agent + ".service", Lane: h, Source: src(48), Within: `mesos "prod"`,
+				Group: group, Action: plan.Update, Risk: plan.Risk{Level: plan.Restart},
 				Deltas: []plan.Delta{{Field: "restarted", Before: "false", After: "true"}}, Why: []string{string(agent) + ".flags changes"}, Ops: []string{"restart mesos-slave"}},
-			planfile.OutlineItem{Addr: plan.Addr(`file.rack["` + h + `"]`), Lane: h, Path: "/etc/rack", Source: src(90), Within: `file "rack"`, Action: plan.Update,
+			planfile.OutlineItem{Addr: plan.Addr(`file.rack["` + h + `"]`), Lane: h, Path: "/etc/rack", Source: src(90),
+				Within: `file "rack"`, Action: plan.Update,
 				Deltas: []plan.Delta{{Field: "content", Text: true, Before: fmt.Sprintf("rack=%d\nslot=%d\n", i/40, i%40), After: fmt.Sprintf("rack=%d\nslot=%d\nroom=7\n", i/40, i%40)}}})
 	}
 	p.Groups = []rollout.Start{{Group: group, Members: p.Lanes, Serving: p.Lanes}}
@@ -51,8 +55,11 @@ func reviewed() *planfile.Outline {
 	p := samplePlan()
 	p.Allow, p.Limit, p.Targets, p.Forget, p.AllowLost = []string{"kills"}, []string{"!a7"}, []string{"mesos.prod"}, []string{"a8"}, true
 	p.Blocks = []plan.BlockNeeds{{Block: "file.app", Needs: []string{"mesos.prod"}}, {Block: "mesos.prod", Needs: []string{"package.java", "zookeeper.main"}}, {Block: "package.java"}, {Block: "zookeeper.main"}}
-	p.Warnings = []planfile.Warning{{Summary: "Group is not settled", Detail: "m3 does not serve now.", Source: src(31)}}
-	p.Passes = []planfile.PassNote{{Block: "mesos.prod", Source: src(31), Passes: []planfile.PassText{{Title: "TLS beside plaintext", Why: "Frameworks must follow first."}, {Title: "as declared"}}}}
+	p.Warnings = []planfile.Warning{{Summary: "Group is not settled", Detail: "m3 does not serve now.",
+		Source: src(31)}}
+	p.Passes = []planfile.PassNote{{Block: "mesos.prod", Source: src(31),
+		Passes: []planfile.PassText{{Title: "TLS beside plaintext", Why: "Frameworks must follow first."},
+			{Title: "as declared"}}}}
 	return p
 }
 

@@ -24,26 +24,38 @@ func samplePlan() *planfile.Outline {
 	add := func(it planfile.OutlineItem) { p.Items = append(p.Items, it) }
 	for i := 1; i <= 3; i++ {
 		h := fmt.Sprintf("m%d", i)
-		add(planfile.OutlineItem{Addr: plan.Addr(`file.motd["` + h + `"]`), Lane: h, Path: "/etc/motd", Source: src(80), Within: `file "motd"`, Action: plan.Create,
+		add(planfile.OutlineItem{Addr: plan.Addr(`file.motd["` + h + `"]`), Lane: h, Path: "/etc/motd", Source: src(80),
+			Within: `file "motd"`, Action: plan.Create,
 			Deltas: []plan.Delta{{Field: "mode", After: "0644"}, {Field: "content", After: "master " + h + " of prod\n"}}, Ops: []string{"write /etc/motd"}})
-		add(planfile.OutlineItem{Addr: plan.Addr(`mesos.prod.master["` + h + `"].file["/etc/mesos-master/quorum"]`), Lane: h, Path: "/etc/mesos-master/quorum", Source: src(31), Within: `mesos "prod"`, Group: "mesos.prod.masters",
+		add(planfile.OutlineItem{Addr: plan.Addr(`mesos.prod.master["` + h + `"].file["/etc/mesos-master/quorum"]`),
+			Lane: h, Path: "/etc/mesos-master/quorum", Source: src(31), Within: `mesos "prod"`,
+			Group:  "mesos.prod.masters",
 			Action: plan.Update, Deltas: []plan.Delta{{Field: "content", Before: "1\n", After: "2\n"}}, Ops: []string{"write /etc/mesos-master/quorum"}})
-		add(planfile.OutlineItem{Addr: plan.Addr(`mesos.prod.master["` + h + `"].service["mesos-master"]`), Lane: h, Source: src(31), Within: `mesos "prod"`, Group: "mesos.prod.masters",
+		add(planfile.OutlineItem{Addr: plan.Addr(`mesos.prod.master["` + h + `"].service["mesos-master"]`), Lane: h,
+			Source: src(31), Within: `mesos "prod"`, Group: "mesos.prod.masters",
 			Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}, Why: []string{`its file mesos.prod.master["` + h + `"].file["/etc/mesos-master/quorum"] changes`},
 			Ops: []string{"restart mesos-master", "wait until mesos-master runs"}})
 	}
-	add(planfile.OutlineItem{Addr: `file.app`, Lane: "a1", Source: src(90), Within: `file "app"`, Action: plan.Update, Deltas: []plan.Delta{
-		{Field: "content", Text: true, Before: "listen 80;\nroot /srv;\nindex index.html;\n", After: "listen 8080;\nroot /srv;\nindex index.html;\n"}}})
-	add(planfile.OutlineItem{Addr: `file.conf`, Lane: "a1", Source: src(95), Within: `file "conf"`, Drift: true, Action: plan.Update, Why: []string{"changed on the host since it was applied"}, Deltas: []plan.Delta{
-		{Field: "content", Text: true, Before: "{\"a\": 1,\n \"list\": [1, 2, 3], \"b\": {\"c\": true}}\n", After: "{\"b\": {\"c\": false, \"d\": \"<x>\"},\n \"list\": [1, 3], \"a\": 1}\n"},
-		{Field: "mode", Before: "0600", After: "0644"}}})
-	add(planfile.OutlineItem{Addr: `file.token`, Lane: "a1", Source: src(99), Within: `file "token"`, Action: plan.Replace, Deltas: []plan.Delta{
-		{Field: "content", Secret: true}, {Field: "owner", Before: "", After: "root"}, {Field: "note", Before: " padded ", After: "uses hunter22"}}})
+	add(planfile.OutlineItem{Addr: `file.app`, Lane: "a1", Source: src(90), Within: `file "app"`, Action: plan.Update,
+		Deltas: []plan.Delta{
+			{Field: "content", Text: true, Before: "listen 80;\nroot /srv;\nindex index.html;\n", After: "listen 8080;\nroot /srv;\nindex index.html;\n"}}})
+	add(planfile.OutlineItem{Addr: `file.conf`, Lane: "a1", Source: src(95), Within: `file "conf"`, Drift: true,
+		Action: plan.Update, Why: []string{"changed on the host since it was applied"}, Deltas: []plan.Delta{
+			{Field: "content", Text: true, Before: "{\"a\": 1,\n \"list\": [1, 2, 3], \"b\": {\"c\": true}}\n", After: "{\"b\": {\"c\": false, \"d\": \"<x>\"},\n \"list\": [1, 3], \"a\": 1}\n"},
+			{Field: "mode", Before: "0600", After: "0644"}}})
+	add(planfile.OutlineItem{Addr: `file.token`, Lane: "a1", Source: src(99), Within: `file "token"`,
+		Action: plan.Replace, Deltas: []plan.Delta{
+			{Field: "content", Secret: true}, {Field: "owner", Before: "", After: "root"}, {Field: "note", Before: " padded ", After: "uses hunter22"}}})
 	long := strings.Repeat("line\n", 30)
-	add(planfile.OutlineItem{Addr: `file.long`, Lane: "a1", Source: src(100), Within: `file "long"`, Action: plan.Create, Deltas: []plan.Delta{{Field: "content", After: long, Text: true}}})
-	add(planfile.OutlineItem{Addr: `mesos.prod.agent["a2"].service["mesos-slave"]`, Lane: "a2", Removal: true, Group: "mesos.prod.agents.ssd", Action: plan.Delete, Risk: plan.Risk{Level: plan.Drains, Tasks: 12}, Notes: []string{"12 tasks of 2 frameworks run there now"}})
-	add(planfile.OutlineItem{Addr: `directory.conf`, Lane: "a1", Source: src(120), Within: `directory "conf"`, Action: plan.None, Notes: []string{"/etc/mesos-slave/work_dir.dpkg-dist isn't declared"}})
-	add(planfile.OutlineItem{Addr: `file.motd["a9"]`, Lane: "a9", Source: src(80), Within: `file "motd"`, Action: plan.Unknown})
+	add(planfile.OutlineItem{Addr: `file.long`, Lane: "a1", Source: src(100), Within: `file "long"`,
+		Action: plan.Create, Deltas: []plan.Delta{{Field: "content", After: long, Text: true}}})
+	add(planfile.OutlineItem{Addr: `mesos.prod.agent["a2"].service["mesos-slave"]`, Lane: "a2", Removal: true,
+		Group: "mesos.prod.agents.ssd", Action: plan.Delete, Risk: plan.Risk{Level: plan.Drains, Tasks: 12},
+		Notes: []string{"12 tasks of 2 frameworks run there now"}})
+	add(planfile.OutlineItem{Addr: `directory.conf`, Lane: "a1", Source: src(120), Within: `directory "conf"`,
+		Action: plan.None, Notes: []string{"/etc/mesos-slave/work_dir.dpkg-dist isn't declared"}})
+	add(planfile.OutlineItem{Addr: `file.motd["a9"]`, Lane: "a9", Source: src(80), Within: `file "motd"`,
+		Action: plan.Unknown})
 	p.Unreachable = map[string]string{"a9": "The address 10.0.1.19 did not answer within 20 s."}
 	const masters, agents = "mesos.prod.masters", "mesos.prod.agents.ssd"
 	master := func(m string, serving int) rollout.GroupStep {
@@ -74,7 +86,8 @@ func secrets() *secret.Set {
 func TestPlanHuman(t *testing.T) {
 	drift, _ := samplePlan().OnlyDrift()
 	none := &planfile.Outline{Name: "prod", Lanes: []string{"m1"}}
-	waits := &planfile.Outline{Name: "prod", Lanes: []string{"m1"}, Items: []planfile.OutlineItem{{Addr: "app.web", Lane: "m1", Removal: true, Action: plan.Unknown, Notes: []string{"the platform doesn't answer"}}}}
+	waits := &planfile.Outline{Name: "prod", Lanes: []string{"m1"}, Items: []planfile.OutlineItem{{Addr: "app.web",
+		Lane: "m1", Removal: true, Action: plan.Unknown, Notes: []string{"the platform doesn't answer"}}}}
 	for _, c := range []struct {
 		name string
 		p    *planfile.Outline
@@ -121,7 +134,8 @@ func TestTwentyHostsAreOneEntry(t *testing.T) {
 	var items []*planfile.OutlineItem
 	for i := range 20 {
 		h := fmt.Sprintf("a%d", i)
-		items = append(items, &planfile.OutlineItem{Addr: plan.Addr(fmt.Sprintf("file.x[%d]", i)), Lane: h, Source: src(1), Ops: []string{"drain the agent on " + h},
+		items = append(items, &planfile.OutlineItem{Addr: plan.Addr(fmt.Sprintf("file.x[%d]", i)), Lane: h,
+			Source: src(1), Ops: []string{"drain the agent on " + h},
 			Action: plan.Create, Deltas: []plan.Delta{{Field: "content", After: "same\nfor\nall\n"}}})
 	}
 	es := entries(items, false)

@@ -11,7 +11,8 @@ func TestReports(t *testing.T) {
 	full := []plan.Finding{{Problem: "/var is 97% full:\x1b[2J 9 MB are left", Remedy: "Free space there"}}
 	used := func(text string) []plan.ReportField { return []plan.ReportField{{Name: "used", Value: 97, Text: text}} }
 	agent := func(host, cpus string) plan.Report {
-		return plan.Report{Kind: "agent", Name: host, Host: host, Facts: []plan.ReportField{{Name: "cpus", Text: cpus}, {Name: "gpus"}, {Name: "state", Text: "in service"}}}
+		return plan.Report{Kind: "agent", Name: host, Host: host, Facts: []plan.ReportField{{Name: "cpus", Text: cpus},
+			{Name: "gpus"}, {Name: "state", Text: "in service"}}}
 	}
 	list := []plan.Report{
 		{Kind: "host", Name: "a1", Host: "a1", Facts: used("/var 97% full"), Findings: full},

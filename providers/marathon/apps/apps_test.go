@@ -242,7 +242,8 @@ func TestVersions(t *testing.T) {
 			t.Errorf("%s: %v", definition, ds)
 		}
 	}
-	if _, ds := declare(t, "1.4.9", fromJSON(`{"id":"/a","cmd":"xx"}`)); !ds.HasErrors() || !strings.Contains(ds[0].Detail, "need Marathon 1.5") {
+	if _, ds := declare(t, "1.4.9", fromJSON(`{"id":"/a","cmd":"xx"}`)); !ds.HasErrors() ||
+		!strings.Contains(ds[0].Detail, "need Marathon 1.5") {
 		t.Error(ds)
 	}
 }
@@ -349,9 +350,12 @@ func TestGroupsThatRefuse(t *testing.T) {
 		{`{"id":"/team/a","cmd":"xx","role":"*"}`, none, "Top", "The group /team would be new"},
 		{`{"id":"/team/a","cmd":"xx","role":"*"}`, none, "Off", ""},
 		{`{"id":"/team/old","cmd":"xx"}`, team, "Off", "DELETE /v2/groups/team/old"},
-		{`{"id":"/job","cmd":"xx"}`, `{"id": "/", "apps": [], "pods": [{"id": "/job"}], "groups": []}`, "Off", "DELETE /v2/pods/job"},
-		{`{"id":"/a","cmd":"xx"}`, `{"id": "/", "apps": [{"id": "/x", "role": "old"}], "groups": []}`, "Off", "the app /x still has \"old\""},
-		{`{"id":"/a","cmd":"xx"}`, `{"id": "/", "apps": [{"id": "/x", "role": "*"}], "groups": [{"id": "/old", "apps": [{"id": "/old/x", "role": "old"}], "groups": []}]}`, "Off", ""},
+		{`{"id":"/job","cmd":"xx"}`, `{"id": "/", "apps": [], "pods": [{"id": "/job"}], "groups": []}`, "Off",
+			"DELETE /v2/pods/job"},
+		{`{"id":"/a","cmd":"xx"}`, `{"id": "/", "apps": [{"id": "/x", "role": "old"}], "groups": []}`, "Off",
+			"the app /x still has \"old\""},
+		{`{"id":"/a","cmd":"xx"}`,
+			`{"id": "/", "apps": [{"id": "/x", "role": "*"}], "groups": [{"id": "/old", "apps": [{"id": "/old/x", "role": "old"}], "groups": []}]}`, "Off", ""},
 	} {
 		r, ds := declare(t, "1.10.26", fromJSON(c.definition))
 		if ds.HasErrors() {
@@ -408,7 +412,9 @@ func TestDeclined(t *testing.T) {
 // A task of an earlier version that waits for room blocks a deployment without over-capacity. The
 // app gets another strategy until Marathon has ended it.
 func TestLeftover(t *testing.T) {
-	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx","instances":3,"healthChecks":[{"protocol":"MESOS_TCP"}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`))
+	r, _ := declare(t, "1.10.26",
+		fromJSON(
+			`{"id":"/a","cmd":"xx","instances":3,"healthChecks":[{"protocol":"MESOS_TCP"}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`))
 	a := appOf(r)
 	const old, fresh = `{"id": "t1", "version": "2026-12-22T03:27:04.240Z", "state": "TASK_RUNNING"}`, `{"id": "t2", "version": "2026-12-22T03:31:12.476Z", "state": "TASK_STARTING"}`
 	for _, c := range []struct {
@@ -437,7 +443,9 @@ func TestLeftover(t *testing.T) {
 // of an earlier version, the end of a task that serves nobody, and the end of one that the app can
 // spare. Only the second needs force, so it waits while the deployment starts tasks of other apps.
 func TestUnblock(t *testing.T) {
-	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx","instances":2,"healthChecks":[{"protocol":"MESOS_TCP"}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`))
+	r, _ := declare(t, "1.10.26",
+		fromJSON(
+			`{"id":"/a","cmd":"xx","instances":2,"healthChecks":[{"protocol":"MESOS_TCP"}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`))
 	a := appOf(r)
 	const good, ill = `{"id": "t1", "version": "2026-12-22T03:27:04.240Z", "state": "TASK_RUNNING", "healthCheckResults": [{"alive": true}]}`, `{"id": "t2", "version": "2026-12-22T03:27:04.240Z", "state": "TASK_RUNNING"}`
 	const waits = `{"app": {"id": "/a"}, "count": 1, "since": "2026-12-22T03:29:00.000Z"}`
@@ -494,7 +502,9 @@ func TestChangeDuringRollback(t *testing.T) {
 // A real Marathon stood still like this after a rollback: it tried to end a task that had failed just
 // before. The next old task ends if nothing has changed for a while.
 func TestEndlessRollback(t *testing.T) {
-	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx","instances":3,"healthChecks":[{"protocol":"MESOS_TCP"}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`))
+	r, _ := declare(t, "1.10.26",
+		fromJSON(
+			`{"id":"/a","cmd":"xx","instances":3,"healthChecks":[{"protocol":"MESOS_TCP"}],"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`))
 	a := appOf(r)
 	facts := func(last, instances string) plan.Facts {
 		task := func(id, version, state string) string {

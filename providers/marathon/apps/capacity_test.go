@@ -142,7 +142,8 @@ func TestDeclaredAgents(t *testing.T) {
 		{`{"id":"/a","cmd":"xx","cpus":5}`, mesos.DeclaredAgents{Count: 4}, "", "don't list one declared agent"},
 	} {
 		a, f := onAgents(t, c.definition, agents, c.declared)
-		if s := (app.Resource{App: a}).State(plan.Input{Facts: f}); !says(s.Impossible, c.refused) || !says(s.Unchecked, c.unchecked) {
+		if s := (app.Resource{App: a}).State(plan.Input{Facts: f}); !says(s.Impossible, c.refused) ||
+			!says(s.Unchecked, c.unchecked) {
 			t.Errorf("%+v: %q, %q", c, s.Impossible, s.Unchecked)
 		}
 	}

@@ -18,9 +18,13 @@ func FuzzDefinition(f *testing.F) {
 		definition, _, _ := strings.Cut(l, "  ")
 		f.Add(definition)
 	}
-	for _, odd := range []string{`{"id":"/a","container":1}`, `{"id":"/a","cmd":"xx","networks":[1]}`, `{"id":"/a","cmd":"xx","constraints":[["a",1]]}`, `{"id":"/a","container":{"docker":"x"}}`,
-		`{"id":"/a","cmd":"xx","env":[],"labels":7}`, `{"id":"/a","cmd":"xx","healthChecks":[null]}`, `{"id":"/a","cmd":"xx","upgradeStrategy":[]}`, `{"id":"/a","cmd":"xx","container":{"volumes":[{}]},"ports":[null]}`,
-		`{"id":"/a","cmd":"xx","constraints":[null],"fetch":[[]]}`, `{"id":"/a","cmd":"xx","networks":[{"mode":"host"},null],"portDefinitions":null}`} {
+	for _, odd := range []string{`{"id":"/a","container":1}`, `{"id":"/a","cmd":"xx","networks":[1]}`,
+		`{"id":"/a","cmd":"xx","constraints":[["a",1]]}`, `{"id":"/a","container":{"docker":"x"}}`,
+		`{"id":"/a","cmd":"xx","env":[],"labels":7}`, `{"id":"/a","cmd":"xx","healthChecks":[null]}`,
+		`{"id":"/a","cmd":"xx","upgradeStrategy":[]}`,
+		`{"id":"/a","cmd":"xx","container":{"volumes":[{}]},"ports":[null]}`,
+		`{"id":"/a","cmd":"xx","constraints":[null],"fetch":[[]]}`,
+		`{"id":"/a","cmd":"xx","networks":[{"mode":"host"},null],"portDefinitions":null}`} {
 		f.Add(odd)
 	}
 	for _, v := range verdicts(f) {

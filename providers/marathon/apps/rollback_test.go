@@ -340,7 +340,8 @@ func TestNoRecordWithoutChange(t *testing.T) {
 
 // Scaling sends the limits that the app has: Marathon would drop them, and replace all tasks.
 func TestScalingKeepsLimits(t *testing.T) {
-	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx","instances":2,"resourceLimits":{"cpus":"unlimited"}}`))
+	r, _ := declare(t, "1.10.26",
+		fromJSON(`{"id":"/a","cmd":"xx","instances":2,"resourceLimits":{"cpus":"unlimited"}}`))
 	a := appOf(r)
 	have := running(a.def)
 	have["instances"] = 1

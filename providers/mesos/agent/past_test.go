@@ -147,7 +147,9 @@ func TestForgetfulFrameworks(t *testing.T) {
 			a.Frameworks.Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"type":"GET_FRAMEWORKS","get_frameworks":{"frameworks":[` + x.frameworks + `],"completed_frameworks":[]}}`)},
 		}
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
-		a.Recovery(daemon.Daemon{Want: map[string]string{}, Role: a, Jump: &daemon.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}, &change, map[string]string{}, plan.Input{Facts: f})
+		a.Recovery(daemon.Daemon{Want: map[string]string{}, Role: a,
+			Jump: &daemon.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}, &change, map[string]string{},
+			plan.Input{Facts: f})
 		if change.Risk.Level != x.want {
 			t.Errorf("%s: %+v", x.name, change)
 		}

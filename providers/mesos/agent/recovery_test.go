@@ -48,7 +48,9 @@ func TestAgentIsComparedWithItsRegistration(t *testing.T) {
 			if !restarts {
 				want = plan.None // an agent that goes on isn't compared
 			}
-			a.Recovery(daemon.Daemon{Want: flags(c.want), Role: a, Jump: &daemon.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}, &change, flags(c.runs), plan.Input{Facts: f})
+			a.Recovery(daemon.Daemon{Want: flags(c.want), Role: a,
+				Jump: &daemon.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}, &change, flags(c.runs),
+				plan.Input{Facts: f})
 			if why := strings.Join(change.Why, ", "); change.Action != want || restarts && !strings.Contains(why, c.why) || change.Problem != "" {
 				t.Errorf("%s, it restarts: %v: %s because %q %s", c.name, restarts, change.Action, why, change.Problem)
 			}

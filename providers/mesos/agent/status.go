@@ -33,10 +33,11 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 		if disconnected {
 			a.Used = a.Resources // it offers nothing
 		}
-		r := plan.Report{Kind: "agent", Name: cmp.Or(host, v.Machine.Hostname), Host: cmp.Or(host, v.Machine.Hostname), Facts: []plan.ReportField{
-			free("cpus", "CPUs", "%g", a.Used.CPUs, a.Resources.CPUs, 1), free("mem", "GB memory", "%.1f", a.Used.Mem, a.Resources.Mem, 1024),
-			free("disk", "GB disk", "%.0f", a.Used.Disk, a.Resources.Disk, 1024), free("gpus", "GPUs", "%g", a.Used.GPUs, a.Resources.GPUs, 1),
-		}}
+		r := plan.Report{Kind: "agent", Name: cmp.Or(host, v.Machine.Hostname), Host: cmp.Or(host, v.Machine.Hostname),
+			Facts: []plan.ReportField{
+				free("cpus", "CPUs", "%g", a.Used.CPUs, a.Resources.CPUs, 1), free("mem", "GB memory", "%.1f", a.Used.Mem, a.Resources.Mem, 1024),
+				free("disk", "GB disk", "%.0f", a.Used.Disk, a.Resources.Disk, 1024), free("gpus", "GPUs", "%g", a.Used.GPUs, a.Resources.GPUs, 1),
+			}}
 		state := "in service"
 		switch m := mode(v.Machine); {
 		case v.Deactivated:
@@ -55,7 +56,8 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 		case state != "in service" && state != "disconnected":
 			state += " by somebody else"
 		}
-		r.Facts = append(r.Facts, plan.ReportField{Name: "state", Value: state, Text: state}, plan.ReportField{Name: "version", Value: a.Version, Text: a.Version})
+		r.Facts = append(r.Facts, plan.ReportField{Name: "state", Value: state, Text: state},
+			plan.ReportField{Name: "version", Value: a.Version, Text: a.Version})
 		out = append(out, r)
 	}
 	slices.SortFunc(out, func(a, b plan.Report) int { return strings.Compare(a.Name, b.Name) })
@@ -82,7 +84,8 @@ func ofFrameworks(list []message.Registered) []plan.Report {
 			state = "disconnected"
 			r.Findings = []plan.Finding{{Problem: "isn't connected to the masters, which end its tasks after its failover_timeout", Remedy: "Start its scheduler again"}}
 		}
-		r.Facts = []plan.ReportField{{Name: "state", Value: state, Text: state}, {Name: "principal", Value: f.Principal, Text: "principal " + cmp.Or(f.Principal, "none")}, {Name: "id", Value: f.ID.Value}}
+		r.Facts = []plan.ReportField{{Name: "state", Value: state, Text: state}, {Name: "principal", Value: f.Principal,
+			Text: "principal " + cmp.Or(f.Principal, "none")}, {Name: "id", Value: f.ID.Value}}
 		out = append(out, r)
 	}
 	return out

@@ -135,7 +135,9 @@ func TestDrainedByDefault(t *testing.T) {
 			steps.Package{Name: "mesos"}.Key(): steps.PackageFact{Version: c.installed},
 		}
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
-		a.Recovery(daemon.Daemon{Want: map[string]string{}, Role: a, Jump: &daemon.VersionChange{To: version.Must(version.NewVersion(c.declared))}}, &change, map[string]string{}, plan.Input{Facts: f})
+		a.Recovery(daemon.Daemon{Want: map[string]string{}, Role: a,
+			Jump: &daemon.VersionChange{To: version.Must(version.NewVersion(c.declared))}}, &change,
+			map[string]string{}, plan.Input{Facts: f})
 		if change.Risk.Level != c.want || len(change.Ops) > 0 != (c.want == plan.Drains) {
 			t.Errorf("%+v: %+v", c, change)
 		}
@@ -159,7 +161,8 @@ func TestAnotherAgentIsNoted(t *testing.T) {
 			w.Marker.Key():   steps.FileFact{Kind: steps.Regular, Content: []byte(c.marker)},
 		}
 		running := map[string]string{"hostname": "a1", "ip": "10.0.0.21"}
-		s := daemon.Daemon{Want: map[string]string{"hostname": "a1", "ip": "10.0.0.21", "attributes": "rack:r2"}, Role: a, Jump: &daemon.VersionChange{To: version.Must(version.NewVersion(c.version))}}
+		s := daemon.Daemon{Want: map[string]string{"hostname": "a1", "ip": "10.0.0.21", "attributes": "rack:r2"},
+			Role: a, Jump: &daemon.VersionChange{To: version.Must(version.NewVersion(c.version))}}
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
 		a.Recovery(s, &change, running, plan.Input{Facts: f})
 		noted := slices.ContainsFunc(change.Ops, func(o plan.Operation) bool {
