@@ -124,7 +124,16 @@ type restart struct {
 	host string
 }
 
+// live asks whether the running engine has live-restore. The restart that switches it on still ends
+// containers.
+func (r restart) live() steps.Output {
+	return steps.Output{Script: r.query("info --format '{{.LiveRestoreEnabled}}'")}
+}
+
 func (r restart) Queries() (qs []plan.Query) {
+	if r.liveRestore {
+		qs = append(qs, r.live())
+	}
 	for _, name := range slices.Sorted(maps.Keys(r.clients[r.host])) {
 		qs = append(qs, r.clients[r.host][name].Queries()...)
 	}
@@ -136,7 +145,8 @@ func (r restart) Weigh(c *plan.Change, in plan.Input) {
 		return
 	}
 	have, _ := steps.Service{Name: r.service}.In(in.Facts)
-	clients, ends := r.clients[r.host], have.Running() && !r.liveRestore
+	live, _ := r.live().In(in.Facts)
+	clients, ends := r.clients[r.host], have.Running() && (!r.liveRestore || string(live.Stdout) == "false\n")
 	for _, name := range slices.Sorted(maps.Keys(clients)) {
 		clients[name].EngineRestarts(c, in.Facts, ends)
 	}

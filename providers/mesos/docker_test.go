@@ -2,6 +2,7 @@ package mesos
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -40,6 +41,7 @@ mesos "prod" {
 	for _, c := range []struct{ engine, settings, addr, want string }{
 		{"", "", `mesos.prod.agent["a1"].docker`, "kills 2 tasks"},
 		{"", live, `mesos.prod.agent["a1"].docker`, "restart"},
+		{"", live + " # not yet", `mesos.prod.agent["a1"].docker`, "kills 2 tasks"},
 		{own, shared, "docker.main", "kills 2 tasks"},
 		{own, shared + "\n" + live, "", "Engine is declared twice"},
 		{`docker "main" { on = host.m1 }`, shared, "", "No engine on this host"},
@@ -62,7 +64,13 @@ mesos "prod" {
 		got := "no such resource"
 		for _, r := range res.Desired.Resources {
 			if string(r.Addr) == c.addr {
-				got = r.Spec.Diff(plan.Input{Facts: h.Answer(r.Spec.Queries()), Changed: r.Triggers[:1]}).Risk.String()
+				facts := h.Answer(r.Spec.Queries())
+				for _, q := range r.Spec.Queries() {
+					if o, ok := q.(steps.Output); ok && strings.Contains(o.Script, "LiveRestoreEnabled") {
+						facts[q.Key()] = steps.OutputFact{Stdout: fmt.Appendln(nil, c.settings == live)}
+					}
+				}
+				got = r.Spec.Diff(plan.Input{Facts: facts, Changed: r.Triggers[:1]}).Risk.String()
 			}
 		}
 		if got != c.want {
