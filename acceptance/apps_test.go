@@ -166,7 +166,7 @@ func TestAppMistakes(t *testing.T) {
 		`networks = "host"`: "expected a list",
 		`healthChecks = [{ protocol = "TCP", portIndex = 2 }]`: "the app has 1",
 		`json = "{\"cpus\": \"1\"}"`:                           "cpus must be a number",
-		`json = "x"`:                                           "must hold the definition of the app",
+		`json = "x"`:                                           "json isn't valid JSON at line 1",
 	} {
 		_, ds := loadApps(t, "\napp \"web\" {\n  platform = marathon.main\n  command = \"sleep 5\"\n  marathon {\n    "+text+"\n  }\n}\n")
 		ds = slices.DeleteFunc(ds, func(d diag.Diagnostic) bool { return d.Severity == diag.Warning })

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
+	"net/netip"
 	"os"
 	"os/signal"
 	"slices"
@@ -29,7 +31,12 @@ func program() {
 		out = &checkedLines{Writer: out}
 	}
 	os.Exit(Main(context.Background(), World{Args: os.Args[1:], Stdin: os.Stdin, Stdout: out, Stderr: os.Stderr,
-		Environ: os.Environ(), Signals: signals, Hosts: localHosts, Machines: localMachines}))
+		Environ: os.Environ(), Signals: signals, Hosts: localHosts, Machines: localMachines, Lookup: noSuchName}))
+}
+
+// noSuchName is a resolver that knows no names.
+func noSuchName(_ context.Context, name string) ([]netip.Addr, error) {
+	return nil, &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
 }
 
 // checkedLines ends the program at a line of a run that its schema doesn't describe.
