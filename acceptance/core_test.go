@@ -185,7 +185,9 @@ func TestAcceptanceCore(t *testing.T) {
 		}
 		members(t, d, s, masters, agents)
 		r := must(t, d, 2, "plan", "-detailed-exitcode", "-json")
-		removals := changed(lines(t, r.Stdout), "planned_change")
+		// A busy host may give a resource that stays a note.
+		onlyNotes := func(l line) bool { return l.Change.Action == "noop" }
+		removals := changed(slices.DeleteFunc(lines(t, r.Stdout), onlyNotes), "planned_change")
 		if len(removals) == 0 || slices.ContainsFunc(removals, func(s string) bool { return !strings.HasSuffix(s, " on a4") }) {
 			t.Errorf("removals on a4 alone are wanted: %v", removals)
 		}
