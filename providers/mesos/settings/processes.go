@@ -13,10 +13,14 @@ import (
 
 // AskProcesses asks for the masters and agents on a host, whatever started them. Each is a line: its
 // pid and that of its parent, then in hexadecimal its command line, its variables (only those
-// called MESOS_… with their values), its control groups, and its program.
+// called MESOS_… with their values), its control groups, and its program. A container with an init
+// system of its own is another host, so its daemons are left out.
 var AskProcesses = steps.Output{Script: `hex() { printf ' x'; od -An -v -tx1 | tr -d ' \n'; }
 for f in $(grep -lsE '^(lt-)?mesos-(master|agent|slave)$' /proc/[0-9]*/comm); do
   p=${f%/comm}
+  if [ "$(readlink "$p/ns/pid")" != "$(readlink /proc/self/ns/pid)" ]; then
+    grep -qsxE 'systemd|init' "$p/root/proc/1/comm" && continue
+  fi
   printf '%s %s' "${p#/proc/}" "$(sed -n 's/^PPid:[[:space:]]*//p' "$p/status")"
   hex <"$p/cmdline"
   tr '\n\0' '\001\n' <"$p/environ" | sed -e '/^MESOS_/b' -e 's/=.*//' | hex
