@@ -115,6 +115,10 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 						continue
 					}
 					seen[like] = true
+					// A quiet daemon doesn't say that it has started.
+					maps.DeleteFunc(h.Files, func(p string, _ conformance.Node) bool {
+						return strings.TrimPrefix(path.Base(p), "?") == "quiet"
+					})
 					out, accepted := startOn(t, h, core, service, nil)
 					if !accepted {
 						t.Errorf("%s on %s is refused:\n%s", service, n, out)
@@ -240,6 +244,9 @@ func written(t *testing.T, o eval.Options, core corePrograms) conformance.Hosts 
 			h.Files[p] = file
 		}
 		h.Outputs["docker image inspect 'registry.example.com/mesos:1.11.0' >/dev/null 2>&1"] = func(*conformance.Host) steps.OutputFact { return steps.OutputFact{} }
+		const engine = "{ [ ! -d /run/systemd/system ] || systemctl is-active --quiet docker; } && " +
+			"docker -H unix:///var/run/docker.sock ps --format '{{.Names}}'"
+		h.Outputs[engine] = func(*conformance.Host) steps.OutputFact { return steps.OutputFact{} }
 		h.Remote = well
 		hosts[n] = h
 	}

@@ -75,12 +75,6 @@ func (c config) clone() config {
 // expected returns what a configuration decides. "" stands for something that must not exist.
 func (c config) expected(s site) snapshot {
 	out := snapshot{}
-	when := func(exists bool, value string) string {
-		if exists {
-			return value
-		}
-		return ""
-	}
 	setFlag := func(host, name, value string) {
 		k := key{flagOf, host, name}
 		out[k], out[k.file()] = value, value
@@ -108,7 +102,7 @@ func (c config) expected(s site) snapshot {
 		a := c.apps[name]
 		for platform := range marathons {
 			for field, value := range map[string]string{"version": a.version, "instances": strconv.Itoa(a.instances),
-				"limits": "64", "owner": "test"} {
+				"limits": when(!s.noLimits, "64"), "owner": "test"} {
 				out[key{appOf, platform + "/" + name, field}] = when(a.platform == platform, value)
 			}
 		}
@@ -244,7 +238,7 @@ app %q {
       { protocol = "MESOS_HTTP", path = "/", portIndex = 0, delaySeconds = 0, intervalSeconds = %.0f },
     ]
     upgradeStrategy = { minimumHealthCapacity = 0.5, maximumOverCapacity = %d }
-    resourceLimits  = { mem = 64 }
+    %s
   }
 }
 `
@@ -284,7 +278,8 @@ func (c config) hcl(s site) string {
 			routes = append(routes, "app."+name+".routes")
 		}
 		fmt.Fprintf(&blocks, appHCL, name, a.platform, task, a.version, a.attempt, s.startup.Seconds(), a.instances,
-			s.timeout(a.version == broken), port, s.interval.Seconds(), over)
+			s.timeout(a.version == broken), port, s.interval.Seconds(), over,
+			when(!s.noLimits, "resourceLimits = { mem = 64 }"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.jobs)) {
 		fmt.Fprintf(&blocks, jobHCL, name, c.jobs[name].version, c.jobs[name].cron)
@@ -302,4 +297,12 @@ func (c config) hcl(s site) string {
 		cluster += metronomeHCL
 	}
 	return s.hcl(append([]string{"m1", "m2"}, c.agents...)) + s.sources + cluster + blocks.String()
+}
+
+// when returns a value if a condition holds, and otherwise "".
+func when(exists bool, value string) string {
+	if exists {
+		return value
+	}
+	return ""
 }

@@ -92,7 +92,7 @@ func buildPrograms(t *testing.T) (p programs) {
 	case marathon != "":
 		p.at.sources += fmt.Sprintf(debSource, "marathon", must(filepath.Abs(marathon)))
 		p.base.Packages = append(p.base.Packages, "lsb-release", "unzip") // the real package needs them
-		p.at.noJobs, p.at.startup, p.at.limit = true, 20*time.Second, 2*time.Minute
+		p.at.noJobs, p.at.noLimits, p.at.startup, p.at.limit = true, true, 20*time.Second, 2*time.Minute
 	default:
 		p.at.sources += fmt.Sprintf(debSource, "marathon", must(standin.BuildMarathonDeb(ctx, o))) +
 			fmt.Sprintf(archiveSource, must(standin.BuildMetronomeArchive(ctx, o)))

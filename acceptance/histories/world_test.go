@@ -47,6 +47,7 @@ type site struct {
 	mesos     string // the version
 	archives  []string
 	noJobs    bool   // there is no Metronome
+	noLimits  bool   // a real agent drops tasks with limits, because it has no cgroups isolators here
 	noRelease string // why the released binary can't run, "" if it can
 	// A task needs startup until it answers, and is checked at an interval. After limit, clusterform
 	// gives up a broken app or agent.
