@@ -12,7 +12,7 @@ import (
 
 // Before a batch changes anything, the ledger of its lane records what is about to be replaced:
 // once for the whole rollout, and once as the working state of the member that it belongs to.
-// Every way back is a plan towards one of these records; see rollback.go and restore.go.
+// Every way back is a plan towards one of these records; see package planner.
 
 // rollout returns the lane's record of the plan's rollout. It replaces that of the previous one.
 func (b *book) rollout(p *run) *ledger.Rollout {
