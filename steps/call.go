@@ -64,6 +64,8 @@ type Move struct {
 	Send *Ask
 	// Try is a request whose answer doesn't matter.
 	Try *Ask
+	// Fail ends the call at once: the answers show that waiting won't help, for this reason.
+	Fail string
 }
 
 // Condition judges answers, and says what they show.

@@ -143,6 +143,8 @@ func (h *Host) call(o steps.Call) error {
 		switch {
 		case m.Done:
 			return nil
+		case m.Fail != "":
+			return fmt.Errorf("%s: %s", o.What, m.Fail)
 		case m.Needs != "":
 			return fmt.Errorf("%s: waited for %s", o.What, m.Needs)
 		case m.Send == nil:

@@ -228,6 +228,8 @@ func (b *Batch) apply(t *task, m steps.Move) {
 		t.done = true
 	case t.refused && !m.Done:
 		t.err = t.problem
+	case m.Fail != "":
+		t.err = fmt.Errorf("%s: %s", t.What, m.Fail)
 	case m.Send != nil && b.stopped():
 		t.err = fmt.Errorf("the run was stopped before %s", t.What)
 	case m.Send != nil:

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
@@ -134,6 +135,16 @@ func TestRefusalOfWhatIsDone(t *testing.T) {
 		if err != nil || strings.Contains(fmt.Sprint(out[0].Err), "answered 409") != fails {
 			t.Errorf("version %d: %+v %v", race, out, err)
 		}
+	}
+}
+
+func TestCallThatKnowsItsFailure(t *testing.T) {
+	call := steps.Call{What: "deploy web", Timeout: time.Hour,
+		Next: func(plan.Facts, steps.Turn) steps.Move { return steps.Move{Fail: "its task exits"} }}
+	batch := plan.Batch{Steps: []plan.Step{{Ops: []plan.Operation{call}}}}
+	out, err := direct(t).Run(limited(t), batch, func(plan.Progress) {})
+	if err != nil || fmt.Sprint(out[0].Err) != "deploy web: its task exits" {
+		t.Errorf("%+v %v", out, err)
 	}
 }
 
