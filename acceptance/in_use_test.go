@@ -172,7 +172,7 @@ app "shop" {
   marathon { dependencies = ["/db"] }
 }
 
-proxy "edge" {
+external_proxy "edge" {
   on     = host.m1
   routes = [{ name = "db", host = "db.example.com", path = "/", port = 31005, health = "" }]
 }
@@ -207,7 +207,7 @@ func TestAcceptanceAppsInUse(t *testing.T) {
 
 	write(t, d, "db.cf.hcl", "")
 	want(t, oneLine(must(t, d, 7, "apply", "-auto-approve").Stdout),
-		"in use by "+report+", the app /shop, the route db.example.com/ of proxy.edge ")
+		"in use by "+report+", the app /shop, the route db.example.com/ of external_proxy.edge ")
 	on(t, s, "m1", marathon+"/v2/apps/db")
 
 	// Users that the same plan changes don't count.

@@ -145,7 +145,7 @@ func (ks kinds) expandApp(in *providers.Instance, s *Spec) (providers.Expansion,
 		return providers.Expansion{}, ds
 	}
 	m := managed{kind: Apps, id: claimID(s.Platform.V.ID, a.Name()), owner: in.World.Name}
-	r := resource(in, p, Resource{a, m, s.declaredPorts(in.Addr, a.Name())})
+	r := resource(in, p, Resource{a, m, s.declaredPorts(in.Addr, s.Platform.V.ID, a.Name(), 100)})
 	for _, p := range s.programs() {
 		p.guard(r)
 	}

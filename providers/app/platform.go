@@ -7,6 +7,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // This file is the whole contract between clusterform and a platform. Package apptest tests that a
@@ -50,6 +51,19 @@ type AppPlatform interface {
 	// Accept turns a declaration into an app, or reports at its source what the platform would
 	// reject. The platform's own block is among the nested blocks of the instance.
 	Accept(*providers.Instance, *Spec) (App, diag.List)
+	// Feed says how the follower of a proxy reads the platform. The instance is the proxy's block.
+	Feed(*providers.Instance) (Feed, diag.List)
+}
+
+// Feed is a platform as the follower of a proxy reaches it; see package proxy/feed.
+type Feed struct {
+	// Kind names its feed.Source in providers/registry/follower.
+	Kind string
+	// API has the URLs of its servers as the proxy's hosts reach them, TLS and Authorization.
+	API steps.API
+	// Resources and Groups are added to the proxy's block, and come before its routes.
+	Resources []*plan.Resource
+	Groups    []*plan.Group
 }
 
 // JobPlatform runs jobs.

@@ -62,8 +62,9 @@ func (proxy) Diff(plan.Input) plan.Change { return plan.NoChange() }
 func (proxy) Claim() plan.Claim           { return plan.Claim{} }
 
 func proxyKind() providers.Block {
-	const doc = "The routes that a proxy serves, so that clashes are refused; the module discovery declares it"
-	return providers.Define("proxy", doc, true, expandProxy)
+	const doc = "The routes of a proxy that other blocks set up, so that clashes are refused; " +
+		"the module discovery declares it"
+	return providers.Define("external_proxy", doc, true, expandProxy)
 }
 
 func expandProxy(in *providers.Instance, b *proxyBlock) (providers.Expansion, diag.List) {

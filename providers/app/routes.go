@@ -56,6 +56,7 @@ type declaredPort struct {
 	platform, claim   string    // of the app
 	route, host, path string    // "" for a port without a route
 	port              int       // on the agents, 0 if it isn't fixed
+	share             int       // of the app's traffic, in percent
 	routeAt, portAt   diag.Range
 }
 
@@ -80,11 +81,12 @@ func (e declaredPort) named(at diag.Range) string {
 	return fmt.Sprintf("%s (%s:%d)", e.app, at.File, at.Start.Line)
 }
 
-// declaredPorts returns the ports of the app with this address and name.
-func (s *Spec) declaredPorts(addr plan.Addr, name string) (out []declaredPort) {
+// declaredPorts returns the ports of an app on one platform, where it has this name and gets share
+// percent of its traffic. Resources with the same addr are back ends of the same routes.
+func (s *Spec) declaredPorts(addr plan.Addr, platform, name string, share int) (out []declaredPort) {
 	for _, g := range s.programs() {
 		for _, p := range g.Ports {
-			e := declaredPort{app: addr, platform: s.Platform.V.ID, claim: claimID(s.Platform.V.ID, name),
+			e := declaredPort{app: addr, platform: platform, claim: claimID(platform, name), share: share,
 				port: p.Host.V, portAt: p.Host.At}
 			if r := p.Route; r != nil {
 				e.route, e.host, e.path, e.routeAt = RouteName(name, p.Name), r.Host.V, r.Path.Or("/"), r.Range

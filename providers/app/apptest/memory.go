@@ -159,6 +159,8 @@ type platform string
 
 func (platform) Reach() ([]string, string) { return []string{"m1"}, "" }
 
+func (platform) Feed(*providers.Instance) (app.Feed, diag.List) { return app.Feed{}, nil }
+
 func (p platform) workload(in *providers.Instance, name string, t app.Task) workload {
 	return workload{query{string(p), in.Type, cmp.Or(name, in.Label)}, definition{
 		Owner: in.World.Name, Command: t.Command.V.Line, Token: secret.New(t.Env.V.Values["TOKEN"]), CPUs: t.CPUs.V}}

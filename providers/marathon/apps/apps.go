@@ -141,6 +141,11 @@ func (m *Marathons) on(h *marathon.Handle) Platform {
 
 func (p Platform) Reach() ([]string, string) { return p.Hosts, p.Ready }
 
+// Feed implements app.AppPlatform.
+func (p Platform) Feed(*providers.Instance) (app.Feed, diag.List) {
+	return app.Feed{Kind: "marathon", API: p.API}, nil
+}
+
 // role returns the role of apps that don't set one.
 func (p Platform) role() string {
 	if p.Role == "" {
