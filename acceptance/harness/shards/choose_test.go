@@ -79,17 +79,20 @@ func TestCoreIsShort(t *testing.T) {
 
 func TestSchedule(t *testing.T) {
 	deadline := time.Unix(6000, 0)
-	before := func(minutes time.Duration) time.Time { return deadline.Add(-minutes * time.Minute) }
-	chosen, _ := sample(t).Choose("4", Changes{"jobs/a.go": 1})
+	before := func(minutes float64) time.Time { return deadline.Add(-time.Duration(minutes * float64(time.Minute))) }
+	table := sample(t)
+	table = append(table, Suite{Process: &Process{Package: "histories"}, Name: "History", Shard: Core, Takes: time.Minute})
+	chosen, _ := table.Choose("4", Changes{"jobs/a.go": 1})
 	want := []Batch{
-		// Jobs needs twice its 3 minutes, and must leave 4 for the shard in rotation.
-		{Package: "hosts", Tests: []string{"Core", "Jobs"}, Turns: Turns{{"Jobs", before(10)}}},
-		{Package: "images", Tests: []string{"Build"}, Latest: before(4)},
+		{Package: "histories", Tests: []string{"History"}},
+		// Jobs needs 4.5 minutes for its 3, and must leave 3.5 for the shard in rotation.
+		{Package: "hosts", Tests: []string{"Core", "Jobs"}, Turns: Turns{{"Jobs", before(8)}}},
+		{Package: "images", Tests: []string{"Build"}, Latest: before(3.5)},
 	}
 	if diff := cmp.Diff(want, Schedule(chosen, deadline)); diff != "" {
 		t.Error(diff)
 	}
-	if got, err := ParseTurns(want[0].Turns.String()); err != nil || !cmp.Equal(got, want[0].Turns) {
+	if got, err := ParseTurns(want[1].Turns.String()); err != nil || !cmp.Equal(got, want[1].Turns) {
 		t.Errorf("the turns arrive as %v, %v", got, err)
 	}
 	for _, b := range Schedule(sample(t).Shard("1", Required), deadline) {

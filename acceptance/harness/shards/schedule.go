@@ -52,9 +52,13 @@ func ParseTurns(text string) (Turns, error) {
 	return ts, nil
 }
 
+// reserve is the time that is kept for work that is expected to take d: machines differ.
+func reserve(d time.Duration) time.Duration { return d * 3 / 2 }
+
 // Schedule orders the chosen suites so that a slow machine drops the least important ones. No
 // suite is ever cut short, because that would hide one that hangs. Instead, a suite only begins
-// if it can end by the deadline, even at half speed.
+// if it can end by the deadline. Batches of required suites only come first: what they really
+// took is then known, and needs no reserve.
 func Schedule(chosen []Choice, deadline time.Time) []Batch {
 	chosen = slices.Clone(chosen)
 	slices.SortStableFunc(chosen, func(a, b Choice) int { return cmp.Compare(a.Reason, b.Reason) })
@@ -68,7 +72,10 @@ func Schedule(chosen []Choice, deadline time.Time) []Batch {
 		}
 		groups[i] = append(groups[i], c)
 	}
-	needs := func(g []Choice) time.Duration { return 2*Estimate(g) - g[0].Setup }
+	slices.SortStableFunc(groups, func(a, b []Choice) int {
+		return cmp.Or(cmp.Compare(a[0].Reason, b[0].Reason), cmp.Compare(a[len(a)-1].Reason, b[len(b)-1].Reason))
+	})
+	needs := func(g []Choice) time.Duration { return g[0].Setup + reserve(Estimate(g)-g[0].Setup) }
 	var batches []Batch
 	for i, g := range groups {
 		b := Batch{Package: g[0].Package}
@@ -80,7 +87,7 @@ func Schedule(chosen []Choice, deadline time.Time) []Batch {
 			if !c.Parallel || c.Reason == Required {
 				continue
 			}
-			latest := deadline.Add(-2 * c.Takes)
+			latest := deadline.Add(-reserve(c.Takes))
 			for _, later := range groups[i+1:] {
 				if later[0].Reason < c.Reason {
 					latest = latest.Add(-needs(later))
