@@ -95,7 +95,7 @@ func QueriesByLane(rs []*plan.Resource) map[string][]plan.Query {
 			seen[r.Lane] = have
 			out[r.Lane] = nil
 		}
-		for _, q := range slices.Concat(r.Spec.Queries(), r.Asks) {
+		for _, q := range append(slices.Clip(r.Spec.Queries()), r.Asks...) {
 			if k := q.Key(); !have[k] {
 				have[k] = true
 				out[r.Lane] = append(out[r.Lane], q)

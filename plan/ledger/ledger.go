@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"sort"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -87,16 +86,6 @@ func (l *Ledger) Bytes() []byte {
 		panic("ledger cannot be marshalled: " + err.Error())
 	}
 	return append(b, '\n')
-}
-
-// Addrs are the owned addresses in a stable order.
-func (l *Ledger) Addrs() []string {
-	out := make([]string, 0, len(l.Owned))
-	for a := range l.Owned {
-		out = append(out, a)
-	}
-	sort.Strings(out)
-	return out
 }
 
 // EntryOf finds the ledger's entry of a declared resource: by address, or by what it claims

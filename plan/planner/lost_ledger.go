@@ -34,8 +34,11 @@ func (p *Plan) reruns() diag.List {
 	}
 	var ds diag.List
 	for _, lane := range slices.Sorted(maps.Keys(again)) {
+		if !there[lane] {
+			continue
+		}
 		by := p.knownBy(lane)
-		if by == "" || !there[lane] {
+		if by == "" {
 			continue
 		}
 		var names []string

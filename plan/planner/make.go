@@ -152,8 +152,8 @@ func (p *Plan) prove() diag.List {
 }
 
 func (p *Plan) planApply(kept []*plan.Resource, orphans []*Item) {
-	p.Items = nil
 	all := make([]*plan.Resource, 0, len(kept)+len(orphans))
+	p.Items = make([]*Item, 0, cap(all))
 	all = append(all, gateOtherGroups(kept)...)
 	for _, it := range orphans {
 		all = append(all, it.Resource)

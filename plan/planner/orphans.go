@@ -1,11 +1,11 @@
 package planner
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"path"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -23,15 +23,19 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 	if len(p.Options.Targets) > 0 {
 		return nil, nil // a targeted plan leaves everything else alone
 	}
-	declared, named := map[claimKey]bool{}, map[string]bool{} // whether it keeps data
-	member := map[string]bool{}
+	owned := 0
+	for _, l := range p.Read.Ledgers {
+		owned += len(l.Owned)
+	}
+	declared, member := make(map[claimKey]bool, owned), map[string]bool{}
+	named := make(map[[2]string]bool, owned) // by address and lane: whether it keeps data
 	for _, r := range p.Desired.Resources {
 		if l := p.Read.Ledgers[r.Lane]; l == nil || len(l.Owned) == 0 {
 			continue // nothing is owned there, so nothing can be an orphan
 		}
 		c := r.Spec.Claim()
 		declared[claimKey{r.Lane, c.Kind, c.ID}] = true
-		named[r.Key()] = c.HoldsData
+		named[[2]string{string(r.Addr), r.Lane}] = c.HoldsData
 		if r.Group != "" && !p.Options.Destroy {
 			member[plan.MemberKey(r.Group, r.Lane)] = true
 		}
@@ -45,13 +49,17 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 		if l == nil {
 			continue
 		}
-		addrs := l.Addrs()
-		sort.SliceStable(addrs, func(i, j int) bool { return l.Owned[addrs[i]].Order > l.Owned[addrs[j]].Order })
+		var addrs []string
+		for a, e := range l.Owned {
+			if !declared[claimKey{lane, e.Kind, e.ID}] && limit.Has(lane, e.Claim) {
+				addrs = append(addrs, a)
+			}
+		}
+		slices.SortFunc(addrs, func(a, b string) int {
+			return cmp.Or(cmp.Compare(l.Owned[b].Order, l.Owned[a].Order), cmp.Compare(a, b))
+		})
 		for _, a := range addrs {
 			e := l.Owned[a]
-			if declared[claimKey{lane, e.Kind, e.ID}] || !limit.Has(lane, e.Claim) {
-				continue
-			}
 			if p.stay[e.Group] {
 				p.waits[lane] = true
 				continue
@@ -66,7 +74,7 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 			if at := elsewhere[claimKey{"", e.Kind, e.ID}]; e.Shared && at != "" {
 				spec = forget{e.Claim, "it is now managed through " + at}
 			}
-			keeps, renamed := named[plan.Key(plan.Addr(a), lane)]
+			keeps, renamed := named[[2]string{a, lane}]
 			if (e.HoldsData || keeps) && member[plan.MemberKey(e.Group, lane)] {
 				spec = forget{e.Claim, e.ID + " stays with its data; " +
 					"remove it by hand when the data is no longer needed"}
@@ -84,7 +92,7 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 			// A run that ended before the removal may have given it the address "... (was
 			// ...)".
 			block, _, _ := strings.Cut(a, ledger.WasSuffix)
-			if _, stays := named[plan.Key(plan.Addr(block), lane)]; stays && strings.HasPrefix(e.ID, "/") {
+			if _, stays := named[[2]string{block, lane}]; stays && strings.HasPrefix(e.ID, "/") {
 				it.successor = plan.Key(plan.Addr(block), lane)
 			}
 			out = append(out, it)

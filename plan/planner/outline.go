@@ -16,17 +16,24 @@ func (p *Plan) Outline() *planfile.Outline {
 	out := &planfile.Outline{Format: planfile.Format, Name: p.Name, Destroy: o.Destroy, Rollback: o.Rollback,
 		Allow: o.Allow, Force: o.Force, Last: p.Last,
 		Targets: o.Targets, Limit: o.Limit, Forget: o.Forget, AllowLost: o.AllowUnreachable, Lanes: p.Lanes,
-		Timeline: p.Timeline, Groups: p.Groups, Unreachable: p.Unreachable, Passes: p.Passes,
-		Items: []planfile.OutlineItem{}}
+		Timeline: p.Timeline, Groups: p.Groups, Unreachable: p.Unreachable, Passes: p.Passes}
+	shown := func(c *plan.Change) bool { return c.Action != plan.None || len(c.Notes) > 0 }
+	n := 0
 	for _, it := range p.Items {
-		c := it.Change
+		if shown(&it.Change) {
+			n++
+		}
+	}
+	out.Items = make([]planfile.OutlineItem, 0, n)
+	for _, it := range p.Items {
+		c := &it.Change
 		if it.New && p.Records(it) {
 			out.Adopted++
 		}
 		if c.Left {
 			out.Left++
 		}
-		if c.Action == plan.None && len(c.Notes) == 0 {
+		if !shown(c) {
 			continue
 		}
 		x := planfile.OutlineItem{Addr: it.Addr, Lane: it.Lane, Source: it.Source, Within: it.Within, Action: c.Action,

@@ -127,16 +127,29 @@ func (s File) Queries() []plan.Query {
 // Claim implements plan.Spec. It has the digest of files that aren't secret, so that the next
 // plan can tell a changed declaration from a changed host.
 func (s File) Claim() plan.Claim {
-	c := plan.Claim{Kind: "file", ID: s.Path, Owner: s.Owner, Group: s.Group}
-	if s.Added {
-		c.Kind = addedFile
-	}
-	sum := ""
+	c, sum := s.place(), ""
 	if !s.Secret.IsSet() {
 		sum = s.digest()
 	}
 	c.Data = kept(map[string]string{"sha256": sum, "original": s.original(), "parents": yes(s.Parents)})
 	return c
+}
+
+func (s File) place() plan.Claim {
+	c := plan.Claim{Kind: "file", ID: s.Path, Owner: s.Owner, Group: s.Group}
+	if s.Added {
+		c.Kind = addedFile
+	}
+	return c
+}
+
+// placeOf returns a claim of which only the paths and accounts are needed. It saves the digest of
+// a file.
+func placeOf(s plan.Spec) plan.Claim {
+	if f, ok := s.(File); ok {
+		return f.place()
+	}
+	return s.Claim()
 }
 
 // addedFile is the kind of claim of a File with Added.

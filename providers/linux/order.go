@@ -71,7 +71,7 @@ func settle(rs []*plan.Resource) (ds diag.List) {
 				after("group " + g)
 			}
 		}
-		c := r.Spec.Claim()
+		c := placeOf(r.Spec)
 		for _, p := range c.Paths() {
 			for p != "/" && p != "." {
 				// A file that makes its directory also removes it, which only works after the rest.
@@ -103,7 +103,7 @@ func replaced(whole map[object]*plan.Resource, rs []*plan.Resource) (ds diag.Lis
 		return nil
 	}
 	for _, r := range rs {
-		for p := r.Spec.Claim().ID; strings.HasPrefix(p, "/") && p != "/"; {
+		for p := placeOf(r.Spec).ID; strings.HasPrefix(p, "/") && p != "/"; {
 			p = path.Dir(p)
 			if a := whole[object{r.Lane, p}]; a != nil && a != r {
 				ds = append(ds, diag.Errorf(r.Source, "File inside an exclusive archive directory",

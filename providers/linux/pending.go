@@ -121,7 +121,7 @@ func traces(r *plan.Resource) (t Traces) {
 	case Archive:
 		t.Paths = []string{s.mark()}
 	case File, Download:
-		t.Paths = s.Claim().Paths()
+		t.Paths = placeOf(s).Paths()
 	default:
 		t.Unseen = []string{r.Key()}
 	}

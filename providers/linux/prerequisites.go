@@ -95,7 +95,7 @@ func neededBy(s plan.Spec) (w needed) {
 		}
 		return w
 	}
-	c := s.Claim()
+	c := placeOf(s)
 	w.users, w.groups = []string{c.Owner}, []string{c.Group}
 	return w
 }
