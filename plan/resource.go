@@ -122,8 +122,8 @@ type Input struct {
 	// Predecessors are the objects that this one replaces: see Claim.Coexists. They are removed
 	// when its change succeeds, or immediately if it has none.
 	Predecessors []Claim
-	// Replaced says, for a removal, that it is the predecessor of a declared object.
-	Replaced bool
+	// Successor is, for the removal of a predecessor, the declared object that replaces it.
+	Successor Spec
 }
 
 // Spec is the kind-specific part of a resource: what must be known, and the pure
@@ -163,6 +163,9 @@ type Claim struct {
 	// Coexists: a shared object can exist beside the one that its block declared before, such as
 	// an app with another name. That one is removed only when this one works.
 	Coexists bool `json:"-"`
+	// Exclusive reverses that order: the two must never exist at once. Its resource must need the
+	// barrier Vacated.
+	Exclusive bool `json:"-"`
 	// Configuration is, for a removal, the name of the configuration whose ledger has the claim.
 	// Another one may own a shared object by now.
 	Configuration string `json:"-"`
@@ -289,3 +292,6 @@ func Key(a Addr, lane string) string { return string(a) + "@" + lane }
 // service.app.drop_in["x"] out of service.app.drop_in, or a file out of its directory.
 // Resources that read all the parts must react to it.
 func Removed(from, lane string) string { return from + " (removed)@" + lane }
+
+// Vacated names the barrier of the removals that come before a resource whose claim is Exclusive.
+func Vacated(a Addr) string { return string(a) + " (vacated)" }

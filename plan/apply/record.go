@@ -83,7 +83,8 @@ func (b *book) pastIn(pasts map[string]plan.Snapshot, p *run, it *planner.Item) 
 		return past
 	}
 	past := plan.Snapshot{Group: it.Group, Served: it.Served, Order: len(pasts)}
-	in := plan.Input{Facts: p.Read.Facts[it.Lane], Predecessors: it.Predecessors, Ignored: it.IgnoreChanges}
+	in := plan.Input{Facts: p.Read.Facts[it.Lane], Predecessors: it.Predecessors, Ignored: it.IgnoreChanges,
+		Successor: it.Replacement}
 	if e, ok := b.old[string(it.Addr)]; ok {
 		past.Entry, in.Owned, in.Interrupted = &e, &e.Claim, e.Applying
 	}

@@ -25,6 +25,8 @@ type Item struct {
 	Served bool
 	// Predecessors are the objects that it replaces; see Input.
 	Predecessors []plan.Claim
+	// Replacement is the shared object that replaces a removed one; see Input.Successor.
+	Replacement plan.Spec
 
 	// asked is the input of its diff, kept if the diff must be repeated when its step of the
 	// rollout begins.
@@ -35,9 +37,8 @@ type Item struct {
 	// exists, but declares something else now.
 	successor string
 	// awaits are the keys of everything else that must succeed before this removal, because the
-	// object is in use until then. replaced says that one of them is a shared successor.
-	awaits   []string
-	replaced bool
+	// object is in use until then.
+	awaits []string
 	// taken are the operations that it took over from the removal of its predecessor.
 	taken []plan.Operation
 }

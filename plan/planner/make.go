@@ -134,6 +134,7 @@ func (p *Plan) prove() diag.List {
 		if it.Refuse != nil && it.Change.IsChange() && it.Change.Problem == "" {
 			it.Change.Problem = it.Refuse(p.Read.Facts)
 		}
+		p.refuseBlindStart(it)
 		ds = append(ds, it.Refusals()...)
 		if why := p.Read.ReadOnly[it.Lane]; why != "" && it.Change.IsChange() {
 			delete(p.Read.ReadOnly, it.Lane)
@@ -202,7 +203,8 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 		it.Change = plan.Change{Action: plan.Unknown}
 		return
 	}
-	in := plan.Input{Facts: p.Read.Facts[it.Lane], Lanes: p.Read.Facts, Force: p.Options.Force, Replaced: it.replaced}
+	in := plan.Input{Facts: p.Read.Facts[it.Lane], Lanes: p.Read.Facts, Force: p.Options.Force,
+		Successor: it.Replacement}
 	it.Predecessors = p.predecessors[it.Key()]
 	in.Predecessors = it.Predecessors
 	l := p.Read.Ledgers[it.Lane]

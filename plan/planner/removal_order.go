@@ -16,7 +16,7 @@ import (
 // once, the removal waits for its successor: when that fails, the old one is still there, and
 // still in the ledger. That holds for paths, for everything that moves to another host, and for
 // shared objects whose claim Coexists. Accounts and services on one host don't wait: two of them
-// may not have one id or port.
+// may not have one id or port. A successor whose claim is Exclusive waits for the removal instead.
 
 // orderRemovals ties removals to their successors and to each other. They are sorted by lane, and
 // within a lane in the reverse of the order in which their objects were made.
@@ -41,9 +41,14 @@ func (p *Plan) orderRemovals(removals []*Item) {
 	for _, it := range removals {
 		if _, stays := it.Spec.(forget); !stays && it.Group == "" && mayWait(it) {
 			block, _, _ := strings.Cut(string(it.Addr), ledger.WasSuffix)
-			p.findSuccessors(it, byAddr[block])
+			declared := byAddr[block]
+			if declared == nil && it.Entry.Shared { // a part that ends is replaced by its whole
+				parts := plan.Addr(block).Parts()
+				declared = byAddr[strings.Join(parts[:len(parts)-1], ".")]
+			}
+			p.findSuccessors(it, declared)
 		}
-		if it.replaced {
+		if it.Replacement != nil {
 			replaced = append(replaced, it.Key())
 		}
 	}
@@ -60,12 +65,14 @@ func (p *Plan) orderRemovals(removals []*Item) {
 				it.awaits = append(it.awaits, replaced...)
 			}
 		}
-		if it.replaced {
+		if it.Replacement != nil {
 			inUse = append(inUse, it.Key())
 		} else if len(it.awaits) > 0 {
 			inUse = []string{it.Key()}
 		}
-		order.add(it)
+		if it.Replacement == nil || len(it.awaits) > 0 { // otherwise its successor waits for it
+			order.add(it)
+		}
 	}
 	if len(replaced) > 0 {
 		p.afterDependents(removals)
@@ -77,7 +84,7 @@ func (p *Plan) orderRemovals(removals []*Item) {
 func (p *Plan) afterDependents(removals []*Item) {
 	ix := depend.New(p.Desired.Resources)
 	for _, it := range removals {
-		if !it.replaced {
+		if it.Replacement == nil {
 			continue
 		}
 		var next []int32
@@ -104,11 +111,25 @@ func (p *Plan) findSuccessors(it *Item, declared []*plan.Resource) {
 			if p.predecessors == nil {
 				p.predecessors = map[string][]plan.Claim{}
 			}
-			it.replaced, p.predecessors[r.Key()] = true, append(p.predecessors[r.Key()], it.Entry.Claim)
+			it.Replacement, p.predecessors[r.Key()] = r.Spec, append(p.predecessors[r.Key()], it.Entry.Claim)
+			if vacated := plan.Vacated(r.Addr); c.Exclusive { // it stays until its successor can start
+				it.In = []string{vacated}
+				it.Needs = slices.DeleteFunc(slices.Clone(r.Needs), func(n string) bool { return n == vacated })
+				continue
+			}
 		case it.Entry.Shared, r.Lane == it.Lane, !p.arrives(r, c):
 			continue
 		}
 		it.awaits = append(it.awaits, r.Key())
+	}
+}
+
+// refuseBlindStart refuses to create an exclusive object in a plan that may miss its predecessor.
+func (p *Plan) refuseBlindStart(it *Item) {
+	if it.Change.Action == plan.Create && !p.whole() && it.Spec.Claim().Exclusive {
+		it.Change.Unsafe = true
+		it.Change.Problem = "It must never run twice, and this plan can't see whether it still runs elsewhere. " +
+			"Apply without -target and -limit, when all hosts are reachable."
 	}
 }
 

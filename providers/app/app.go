@@ -4,6 +4,7 @@
 //
 // It depends on no platform: the registry passes each Kind to Provider. Start reading at
 // platform.go (the contract), then spec.go (what is declared) and resource.go (what a plan decides).
+// move.go has what changes when an app leaves its platform.
 package app
 
 import (
@@ -19,16 +20,13 @@ import (
 
 // Provider returns the provider of apps, proxies and jobs.
 func Provider(all ...Kind) providers.Provider {
-	of := func(block string) kinds {
-		return slices.DeleteFunc(slices.Clone(all), func(k Kind) bool { return k.Runs != block })
-	}
-	apps, jobs := of(Apps), of(Jobs)
-	app := define(apps, Apps, "A program that keeps running on a platform", apps.expandApp).
+	apps, jobs := kinds(all).of(Apps), kinds(all).of(Jobs)
+	app := define(apps, Apps, "A program that keeps running on a platform", kinds(all).expandApp).
 		Exporting(map[string]string{
 			urls:   "URLs of its running tasks, on their first port; in outputs only",
 			routes: "its routes, for the module discovery",
 		})
-	job := define(jobs, Jobs, "A program that a platform runs to its end, now or by a schedule", jobs.expandJob)
+	job := define(jobs, Jobs, "A program that a platform runs to its end, now or by a schedule", kinds(all).expandJob)
 	return providers.Provider{
 		Name:    "app",
 		Blocks:  []providers.Block{app, proxyKind(), job},
@@ -37,8 +35,13 @@ func Provider(all ...Kind) providers.Provider {
 	}
 }
 
-// kinds are the kinds of platforms that run one kind of block.
+// kinds are kinds of platforms.
 type kinds []Kind
+
+// of returns those that run one kind of block.
+func (ks kinds) of(block string) kinds {
+	return slices.DeleteFunc(slices.Clone(ks), func(k Kind) bool { return k.Runs != block })
+}
 
 // extended is a block whose schema also has the nested blocks of all platforms.
 type extended[S any] struct {
@@ -84,17 +87,17 @@ func (ks kinds) recognise() *providers.Recognise {
 	}
 }
 
-// platform returns the platform that a block refers to. what is the plural of its type.
-func (ks kinds) platform(in *providers.Instance, ref providers.Attr[providers.Ref], what string) (Platform, diag.List) {
+// platform returns the platform that a block refers to, and its kind.
+func (ks kinds) platform(in *providers.Instance, ref providers.Attr[providers.Ref]) (Platform, Kind, diag.List) {
 	var types []string
-	for _, k := range ks {
+	for _, k := range ks.of(in.Type) {
 		if p := k.Of(in.World.Handles[ref.V.ID]); p != nil {
-			return p, nil
+			return p, k, nil
 		}
 		types = append(types, k.Block)
 	}
-	return nil, diag.Errorf(ref.At, "Not a platform", "%s can't run %s. Set platform to a block of the type %s.",
-		ref.V.ID, what, strings.Join(types, " or "))
+	return nil, Kind{}, diag.Errorf(ref.At, "Not a platform", "%s can't run %ss. Set platform to a block of the type %s.",
+		ref.V.ID, in.Type, strings.Join(types, " or "))
 }
 
 func (ks kinds) orphan(c plan.Claim) plan.Spec {
@@ -133,25 +136,26 @@ type Handle struct {
 const urls = "urls"
 
 func (ks kinds) expandApp(in *providers.Instance, s *Spec) (providers.Expansion, diag.List) {
-	p, ds := ks.platform(in, s.Platform, "apps")
-	if p != nil {
-		ds = s.check(in)
+	d, ds := ks.declare(in, s.Platform)
+	if ds == nil && s.Move != nil {
+		d.other, ds = s.Move.check(ks, in, s)
 	}
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
-	a, ds := p.(AppPlatform).Accept(in, s)
+	r, ds := d.app(s, in.Addr, 100-s.Move.share())
+	list := []*plan.Resource{r}
+	if s.Move != nil && !ds.HasErrors() {
+		second, more := d.moved(s.Move)
+		list, ds = append(list, second), append(ds, more...)
+	}
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
-	m := managed{kind: Apps, id: claimID(s.Platform.V.ID, a.Name()), owner: in.World.Name}
-	r := resource(in, p, Resource{a, m, s.declaredPorts(in.Addr, s.Platform.V.ID, a.Name(), 100)})
-	for _, p := range s.programs() {
-		p.guard(r)
-	}
-	hosts, _ := p.Reach()
+	a := r.Spec.(Resource).App
+	hosts, _ := d.platform.Reach()
 	return providers.Expansion{
-		Resources: []*plan.Resource{r},
+		Resources: list,
 		Handle:    &Handle{App: a, Platform: s.Platform.V.ID},
 		Exports:   map[string]cty.Value{routes: s.routes(a.Name())},
 		Deferred: map[string]providers.Deferred{urls: {
@@ -170,6 +174,32 @@ func (ks kinds) expandApp(in *providers.Instance, s *Spec) (providers.Expansion,
 			},
 		}},
 	}, ds
+}
+
+// app returns the resource of an app on one platform. block is the address of its block, and share its
+// percentage of the traffic.
+func (d *declaration) app(s *Spec, block plan.Addr, share int) (*plan.Resource, diag.List) {
+	var a App
+	in := &d.in
+	notes, ds := d.admit(func() (ds diag.List) {
+		if ds = s.check(in); !ds.HasErrors() {
+			a, ds = d.platform.(AppPlatform).Accept(in, s)
+		}
+		return ds
+	})
+	if ds.HasErrors() {
+		return nil, ds
+	}
+	m := managed{kind: Apps, id: claimID(d.address, a.Name()), owner: in.World.Name, written: d}
+	how := moving{exclusive: !s.Overlap.Or(true), unscaled: !s.Instances.Set, share: share, differences: notes}
+	r := resource(in, d.platform, Resource{a, m, s.declaredPorts(block, d.address, a.Name(), share), how})
+	if how.exclusive {
+		r.Needs = append(r.Needs, plan.Vacated(r.Addr))
+	}
+	for _, p := range s.programs() {
+		p.guard(r)
+	}
+	return r, ds
 }
 
 // URLs reads the answers to the queries of App.Endpoints, and returns the first port of each task.

@@ -45,12 +45,12 @@ func (s *Spec) check(in *providers.Instance) diag.List {
 		errorf(s.Instances.At, "Negative number", "instances can't be less than 0.")
 	}
 	for _, id := range s.After.V.IDs {
-		if h, ok := in.World.Handles[id].(*Handle); !ok || h.Platform != s.Platform.V.ID {
-			errorf(s.After.At, "Not an app of this platform", "after needs apps on %s, and %s isn't one. Use depends_on for other blocks.", s.Platform.V.ID, id)
+		if _, ok := in.World.Handles[id].(*Handle); !ok {
+			errorf(s.After.At, "Not an app", "after needs apps, and %s isn't one. Use depends_on for other blocks.", id)
 		}
 	}
 	for _, path := range s.After.V.Paths {
-		errorf(s.After.At, "Not an app of this platform", "after needs references to apps, such as app.db, not the path %q.", path)
+		errorf(s.After.At, "Not an app", "after needs references to apps, such as app.db, not the path %q.", path)
 	}
 	return ds
 }

@@ -38,19 +38,22 @@ type Schedule struct {
 }
 
 func (ks kinds) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansion, diag.List) {
-	p, ds := ks.platform(in, s.Platform, "jobs")
-	if p != nil {
-		ds = s.check(in, in.Body)
+	d, ds := ks.declare(in, s.Platform)
+	if ds != nil {
+		return providers.Expansion{}, ds
 	}
+	var j Job
+	_, ds = d.admit(func() (ds diag.List) {
+		if ds = s.check(in, in.Body); !ds.HasErrors() {
+			j, ds = d.platform.(JobPlatform).AcceptJob(in, s)
+		}
+		return ds
+	})
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
-	j, ds := p.(JobPlatform).AcceptJob(in, s)
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
-	m := managed{kind: Jobs, id: claimID(s.Platform.V.ID, j.Name()), owner: in.World.Name}
-	r := resource(in, p, JobResource{j, m})
+	m := managed{kind: Jobs, id: claimID(s.Platform.V.ID, j.Name()), owner: in.World.Name, written: d}
+	r := resource(in, d.platform, JobResource{j, m})
 	s.guard(r)
 	return providers.Expansion{Resources: []*plan.Resource{r}}, ds
 }

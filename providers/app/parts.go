@@ -26,7 +26,7 @@ type Part struct {
 func (ks kinds) expandAll(in *providers.Instance,
 	expand func(*providers.Instance) (providers.Expansion, diag.List)) (providers.Expansion, diag.List) {
 	for _, k := range ks {
-		i := slices.IndexFunc(in.Body.Blocks, func(n providers.NestedBlock) bool { return n.Type == k.Block })
+		i := nested(in.Body, k.Block)
 		if i < 0 || k.Split == nil {
 			continue
 		}

@@ -36,6 +36,16 @@ type Kind struct {
 	Left func(platform string, c plan.Claim) Workload
 	// Recognise finds what already runs on such platforms; may be nil.
 	Recognise *providers.Recognise
+
+	// These three say how workloads move between kinds of platforms; see features.go.
+	// Describe returns the settings of the platform's own block, if the instance has one, and what the
+	// platform implies without it. If it is nil, no setting of that block has an equal elsewhere.
+	Describe func(*providers.Instance) ([]Setting, diag.List)
+	// Mentions are the names in commands and variables that only work on this platform.
+	Mentions []Mention
+	// Takes says what becomes of each feature here. Without a row, a setting in the block of another
+	// platform is impossible, and Accept decides on the others.
+	Takes map[Feature]Equal
 }
 
 // Platform is one cluster that runs apps or jobs.

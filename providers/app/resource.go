@@ -19,6 +19,8 @@ type managed struct {
 	owner string // name of the configuration
 	// gone says that its block is gone, and adopted that it existed before that block.
 	gone, adopted bool
+	// written is its block, nil if that is gone.
+	written *declaration
 }
 
 func claimID(platform, name string) string { return platform + ":" + name }
@@ -67,7 +69,7 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}
-	case m.adopted || in.Owned != nil && in.Owned.Adopted:
+	case (m.adopted || in.Owned != nil && in.Owned.Adopted) && !m.yields(in):
 		return leave("it existed before clusterform, and stays")
 	case s.Declared:
 		return leave("another block declares it now")
@@ -82,7 +84,7 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 		return plan.NoChange()
 	case m.foreign(s):
 		return leave(fmt.Sprintf("it now belongs to the configuration %q, and stays", s.Owner))
-	case in.Replaced && s.Persistent:
+	case in.Successor != nil && s.Persistent:
 		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf(
 			"The app %s has persistent volumes, which can't move to another name or platform: their data would be "+
 				"deleted. Declare the new app in a block with another label, move the data, then remove this block.",
@@ -100,13 +102,18 @@ type Resource struct {
 	App App
 	managed
 	ports []declaredPort
+	moving
 }
 
 var _ plan.Digester = Resource{}
 
 func (r Resource) Queries() []plan.Query { return r.App.Queries() }
 
-func (r Resource) Claim() plan.Claim { return r.claim(r.App) }
+func (r Resource) Claim() plan.Claim {
+	c := r.claim(r.App)
+	c.Exclusive = r.exclusive
+	return c
+}
 
 func (r Resource) Digest() string { return r.App.Declared() }
 
@@ -129,7 +136,7 @@ func (r Resource) State(in plan.Input) State {
 func (r Resource) decide(in plan.Input, s State) plan.Change {
 	c, final := r.begin(r.App, in, s)
 	if final {
-		return c
+		return r.arrival(c, in)
 	}
 	// The platform replaces each task that ends with one of the version that isn't healthy yet.
 	c.Repairs = s.Deployment != "" && s.Supersede && s.Healthy != "" && s.Healthy != s.Version
@@ -156,11 +163,11 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 
 func (r Resource) removal(in plan.Input, s State) plan.Change {
 	c := r.remove(r.App, in, s)
-	if c.Action != plan.Delete {
-		return c
+	if c.Action == plan.Delete {
+		c.Ends = r.ends()
 	}
-	if c.Ends = r.ends(); in.Replaced {
-		c.Why = []string{"its block declares another name or platform now; it keeps running until that app is healthy"}
+	if next, replaced := in.Successor.(Resource); replaced {
+		return r.departure(c, s, next)
 	}
 	return c
 }

@@ -19,11 +19,13 @@ const (
 )
 
 // Note returns nil where a rollback has nothing to return to: the app was never healthy, it replaces
-// another one, or its removal deletes data.
+// another one, its removal deletes data, or it must not run beside its successor.
 func (r Resource) Note(in plan.Input) map[string]string {
 	s := r.App.Compare(in)
 	replaces := s.Replacing || in.Owned != nil && in.Owned.ID != r.id
-	if !s.Asked || s.Unread != "" || s.Exists && s.Healthy == "" || !s.Exists && replaces || r.gone && s.Persistent {
+	next, _ := in.Successor.(Resource)
+	if !s.Asked || s.Unread != "" || s.Exists && s.Healthy == "" || !s.Exists && replaces ||
+		r.gone && (s.Persistent || next.exclusive) {
 		return nil
 	}
 	noted := map[string]string{notedID: r.id, notedVersion: s.Healthy}

@@ -24,6 +24,9 @@ type Spec struct {
 	Volumes   []Volume                           `cf:"volume,block" doc:"a directory that outlives a task, or that its containers share, by its path in the task"`
 	// Containers replace the app's own Program, except for its variables and labels.
 	Containers []Container `cf:"container,block" doc:"one of several programs that start, move and end together, on one host and in one network"`
+
+	Overlap providers.Attr[bool] `cf:"overlap" doc:"false stops the app before it starts on another platform or under another name; default: true"`
+	Move    *Move                `cf:"move,block" doc:"a second platform that also runs the app, with a share of its traffic"`
 }
 
 // Program is a task that serves.

@@ -51,6 +51,12 @@ func (w *Writer) Ignored(path, format string, args ...any) {
 	w.Say(path, format, args...)
 }
 
+// At returns where the field at a path was written.
+func (w *Writer) At(path string) diag.Range {
+	at, _ := w.source(path)
+	return at
+}
+
 // InJSON reports whether the field at a path comes from the attribute json.
 func (w *Writer) InJSON(path string) bool {
 	_, inJSON := w.source(path)

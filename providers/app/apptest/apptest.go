@@ -150,8 +150,8 @@ func (s *suite) open() session {
 	d := res.Desired
 	d.Groups, d.Sequences = nil, nil
 	d.Resources = slices.DeleteFunc(d.Resources, func(r *plan.Resource) bool {
-		r.Needs = nil
-		return string(r.Addr) != s.kind+".x"
+		r.Needs = []string{plan.Vacated(r.Addr)}
+		return r.Addr.Block() != s.kind+".x"
 	})
 	return session{d, s.Connect(res)}
 }

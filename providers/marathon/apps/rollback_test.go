@@ -373,7 +373,7 @@ func TestRemovalSpares(t *testing.T) {
 	}
 	resident := owned("shop")
 	resident["container"] = object{"volumes": []any{object{"persistent": object{"size": 10}}}}
-	if c := orphan.Diff(plan.Input{Facts: listed(resident), Replaced: true}); !c.Unsafe || len(c.Ops) > 0 {
+	if c := orphan.Diff(plan.Input{Facts: listed(resident), Successor: orphan}); !c.Unsafe || len(c.Ops) > 0 {
 		t.Errorf("with a persistent volume: %+v", c)
 	}
 }

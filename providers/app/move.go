@@ -1,0 +1,171 @@
+package app
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// An app with a move block is two resources: app.web and app.web.move. A claim has the platform and the
+// name, but not the address, so either side can become the whole app without a change on its platform.
+// The side that ends is the predecessor of the one that stays; see plan.Claim.Coexists.
+
+// Move is a second platform of an app. Its other arguments override those of the app there.
+type Move struct {
+	Range     diag.Range                           `cf:",range"`
+	To        providers.Attr[providers.Ref]        `cf:"to,required" doc:"the second platform, such as swarm.main"`
+	Traffic   providers.Attr[Percentage]           `cf:"traffic" doc:"share of the requests that proxies send there; default: 0%"`
+	Without   providers.Attr[providers.StringList] `cf:"without" doc:"settings of the first platform's block that the app can do without there, such as fetch"`
+	Name      providers.Attr[string]               `cf:"name" doc:"name there; default: that of the app"`
+	Instances providers.Attr[int]                  `cf:"instances" doc:"number of tasks there; default: that of the app"`
+	Program
+	Volumes []Volume `cf:"volume,block" doc:"a directory of the tasks there"`
+}
+
+const moveBlock = "move"
+
+// Percentage is a whole number from 0 to 100.
+type Percentage int
+
+func (p *Percentage) FromCty(v cty.Value) error {
+	if v.Type() == cty.String {
+		number, has := strings.CutSuffix(v.AsString(), "%")
+		if n, err := strconv.Atoi(strings.TrimSpace(number)); has && err == nil && n >= 0 && n <= 100 {
+			*p = Percentage(n)
+			return nil
+		}
+	}
+	return errors.New(`expected a whole percentage from "0%" to "100%"`)
+}
+
+func (m *Move) share() int {
+	if m == nil {
+		return 0
+	}
+	return int(m.Traffic.V)
+}
+
+// check returns the kind of the second platform.
+func (m *Move) check(ks kinds, in *providers.Instance, s *Spec) (Kind, diag.List) {
+	_, kind, ds := ks.platform(in, m.To)
+	switch {
+	case m.To.V.ID == s.Platform.V.ID:
+		ds = diag.Errorf(m.To.At, "Move to the same platform",
+			"The platform of the app is %s, too. If the move is over, remove the move block.", m.To.V.ID)
+	case !s.Overlap.Or(true):
+		ds = diag.Errorf(m.Range, "App must not run twice", "A move block runs the app on both platforms, and it has "+
+			"overlap = false. Remove the move block and set platform = %s: the plan then stops the app first.", m.To.V.ID)
+	}
+	return kind, ds
+}
+
+// moved returns the resource of the app on its second platform.
+func (d *declaration) moved(m *Move) (*plan.Resource, diag.List) {
+	in, at := d.in, nested(d.in.Body, moveBlock)
+	own := in.Body.Blocks[at].Body
+	in.Body = overridden(in.Body, own)
+	in.Body.Attrs["platform"] = own.Attrs["to"]
+	in.Body.Blocks = slices.Delete(in.Body.Blocks, at, at+1)
+	s := new(Spec)
+	if ds := providers.Decode(in.Body, s); ds.HasErrors() {
+		return nil, ds
+	}
+	side, _ := d.kinds.declare(&in, m.To) // Move.check has found the platform
+	side.other, side.move = d.kind, m
+	r, ds := side.app(s, in.Addr, m.share())
+	for _, p := range m.Ports {
+		if p.Route != nil {
+			ds = append(ds, diag.Errorf(p.Route.Range, "Route in a move block", "Both platforms serve the same routes. "+
+				"Write this one in the app's own port block, and apply that before you add the move block.")...)
+		}
+	}
+	if r != nil {
+		r.Addr += "." + moveBlock
+		r.Source = m.Range
+	}
+	return r, ds
+}
+
+// moving is what a resource knows for the case that it takes the place of an app elsewhere.
+type moving struct {
+	// exclusive says that it must not run twice, and unscaled that it doesn't set instances.
+	exclusive, unscaled bool
+	share               int      // percentage of the traffic
+	differences         []string // between other platforms and this one
+}
+
+// platformOf returns the address of the platform in the id of a claim.
+func platformOf(id string) string {
+	address, _, _ := strings.Cut(id, ":")
+	return address
+}
+
+// typeOf returns the type of the block with an address.
+func typeOf(address string) string {
+	parts := plan.Addr(address).Parts()
+	return parts[max(0, len(parts)-2)]
+}
+
+// yields reports whether an app that existed before clusterform must go for its successor. It would
+// otherwise keep running on the platform that it has left.
+func (m managed) yields(in plan.Input) bool {
+	next, replaced := in.Successor.(Resource)
+	return replaced && (next.exclusive || platformOf(next.id) != platformOf(m.id))
+}
+
+// arrival completes the creation of an app that comes from another platform.
+func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
+	if c.Action != plan.Create || r.written == nil {
+		return c
+	}
+	here, from := platformOf(r.id), ""
+	for _, old := range in.Predecessors {
+		if platformOf(old.ID) != here {
+			from = platformOf(old.ID)
+		}
+	}
+	switch {
+	case r.written.move != nil:
+		c.Why = append(c.Why, fmt.Sprintf("the app also runs on %s now; once it is healthy there, it gets %d%% of "+
+			"the traffic", here, r.share))
+	case from == "":
+		return c
+	case r.exclusive:
+		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s, and starts when it has stopped there", from, here))
+	default:
+		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s, and gets the traffic once it is healthy", from, here))
+	}
+	if r.unscaled && (r.written.move != nil || typeOf(from) != typeOf(here)) {
+		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The app doesn't set instances, so "+
+			"it would have one task on %s, however many it has now. Set instances; clusterform app list shows the "+
+			"number.", here)}
+	}
+	c.Notes = slices.Concat(c.Notes, r.differences)
+	return c
+}
+
+// departure completes the removal of an app that next replaces.
+func (r Resource) departure(c plan.Change, s State, next Resource) plan.Change {
+	there := next.App.Name() + " on " + platformOf(next.id)
+	switch {
+	case next.exclusive && c.Action == plan.Unknown:
+		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The app has overlap = false, so it must "+
+			"stop here before %s starts, but %s doesn't answer: %s.", there, s.platform(), s.Unread)}
+	case c.Action != plan.Delete:
+	case next.exclusive:
+		c.Why = []string{"it has overlap = false, so it stops before " + there + " starts"}
+		c.Notes = append(c.Notes, "downtime: no task runs from this step until "+there+" is healthy; "+
+			"if that fails, undo the change and apply again")
+	default:
+		c.Why = []string{"it keeps running until " + there + " is healthy and has the traffic"}
+	}
+	return c
+}
