@@ -204,3 +204,23 @@ func TestFrameworksAreBack(t *testing.T) {
 		}
 	}
 }
+
+// The restart of the only ZooKeeper server may end the leading master.
+func TestMastersLeadAgain(t *testing.T) {
+	client := soleServerMasters{"mesos.prod", steps.Ask{Path: "/api/v1"}}
+	leading := plan.Facts{client.ask.Key(): steps.HTTPFact{Status: 200, Body: []byte("{}")}}
+	down := plan.Facts{client.ask.Key(): steps.HTTPFact{Error: "connection refused"}}
+	if client.Restarts(down) != "" || client.Back(down) != nil {
+		t.Error("the step depends on masters that were down before it")
+	}
+	if name := client.Restarts(leading); !strings.Contains(name, "mesos.prod") {
+		t.Errorf("the timeline names %q", name)
+	}
+	wait := client.Back(leading)[0].(steps.WaitFor)
+	if ok, why := wait.Until(down); ok || why != "connection refused" {
+		t.Errorf("without a leader: %v, %q", ok, why)
+	}
+	if ok, why := wait.Until(leading); !ok {
+		t.Errorf("with a leader: %s", why)
+	}
+}

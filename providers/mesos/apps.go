@@ -2,14 +2,17 @@ package mesos
 
 import (
 	"slices"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/rollout"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
+	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // workload is what runs on the agents. Blocks of frameworks add themselves to it.
@@ -60,4 +63,36 @@ func (k connectedFrameworks) Restarts(plan.Facts) string { return "" }
 func (k connectedFrameworks) Back(before plan.Facts) []plan.Operation {
 	q := agent.AskFrameworks(k.masters)
 	return frameworksBack("the frameworks to be connected again", agent.ReadRegistered(before, q), q)
+}
+
+// soleServerMasters are the masters as clients of an ensemble of one server. They have no other
+// server to turn to, so the leader exits if that one is down for longer than zk_session_timeout.
+type soleServerMasters struct {
+	name string
+	ask  steps.Ask // only a leading master answers it
+}
+
+func (m soleServerMasters) Queries() []plan.Query { return []plan.Query{m.ask} }
+
+func (m soleServerMasters) leads(f plan.Facts) (bool, string) {
+	why, _ := operator.Read(f, m.ask, &message.Frameworks{})
+	return why == "", why
+}
+
+func (m soleServerMasters) Restarts(before plan.Facts) string {
+	if ok, _ := m.leads(before); !ok {
+		return ""
+	}
+	return "the leading master of " + m.name + " if its session times out"
+}
+
+func (m soleServerMasters) Back(before plan.Facts) []plan.Operation {
+	if ok, _ := m.leads(before); !ok {
+		return nil
+	}
+	return []plan.Operation{steps.WaitFor{
+		What: "a master of " + m.name + " to lead again", Queries: m.Queries(), Timeout: 3 * time.Minute, Until: m.leads,
+		Hint: "The leading master exits when its ZooKeeper session times out, and its service starts it again. " +
+			"Read its log: journalctl -u mesos-master.",
+	}}
 }

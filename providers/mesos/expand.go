@@ -101,6 +101,9 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 	h := &Handle{Name: string(in.Addr), ZK: c.Election.ZK, Ready: c.mastersReady(), Restarted: c.mastersRestarted(),
 		cluster: c.Cluster, apps: c.apps}
 	if c.Election.Clients != nil && c.AcceptsOperator() {
+		if len(c.Election.Servers) == 1 {
+			c.Election.Clients.Add(soleServerMasters{h.Name, agent.AskFrameworks(c.RunningLeader())})
+		}
 		c.Election.Clients.Add(connectedFrameworks{c.RunningLeader()})
 	}
 	for _, n := range c.Masters.Nodes {
