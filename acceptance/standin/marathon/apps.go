@@ -2,7 +2,6 @@ package marathon
 
 import (
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -56,37 +55,10 @@ func (m *Marathon) show(a *App, r *request, kind string) appView {
 	return v
 }
 
-var labelSelector = regexp.MustCompile(`^\s*([^\s=!,()]+)\s*(?:(==|!=|in|notin)\s*(\([^()]*\)|[^\s=!,()]+)\s*)?$`)
-
-// selects reports whether labels match a selector. Only the common forms are supported.
-func selects(selector string, labels Labels) (bool, error) {
-	f := labelSelector.FindStringSubmatch(selector)
-	if f == nil {
-		return false, say(422, "Can not parse label selector %s. Reason: end of input expected", selector)
-	}
-	value, there := labels[f[1]]
-	values := strings.FieldsFunc(f[3], func(r rune) bool { return strings.ContainsRune("(), ", r) })
-	switch f[2] {
-	case "":
-		return there, nil
-	case "==", "in":
-		return there && slices.Contains(values, value), nil
-	}
-	return there && !slices.Contains(values, value), nil
-}
-
 func (m *Marathon) listApps(r *request) (*reply, error) {
 	list := []appView{}
 	for _, a := range m.state.apps {
-		if s := r.query.Get("label"); s != "" {
-			if yes, err := selects(s, a.Labels); err != nil || !yes {
-				if err != nil {
-					return nil, err
-				}
-				continue
-			}
-		}
-		if a.Pod == nil && strings.Contains(a.ID, r.query.Get("id")) && strings.Contains(a.Cmd, r.query.Get("cmd")) {
+		if a.Pod == nil {
 			list = append(list, m.show(a, r, "apps"))
 		}
 	}
@@ -94,15 +66,6 @@ func (m *Marathon) listApps(r *request) (*reply, error) {
 }
 
 func (m *Marathon) showApp(r *request) (*reply, error) {
-	if group, all := strings.CutSuffix(r.id, "/*"); all {
-		list := []appView{}
-		for _, a := range m.state.apps {
-			if below(a.ID, group) {
-				list = append(list, m.show(a, r, "app"))
-			}
-		}
-		return ok(info.Object{{Name: "*", Value: list}})
-	}
 	a := m.state.app(r.id)
 	if a == nil || a.Pod != nil {
 		return nil, missing(r, true)
@@ -119,13 +82,22 @@ func missing(r *request, details bool) error {
 	return no
 }
 
-// posted tells the event stream about a call that changed an app.
-func (m *Marathon) posted(r *request, a *App, version string) {
-	client, _, _ := strings.Cut(r.RemoteAddr, ":")
-	m.emit("group_change_success", info.Object{{Name: "groupId", Value: "/"}, {Name: "version", Value: version}})
-	if a != nil {
-		m.emit("api_post_event", info.Object{{Name: "clientIp", Value: client}, {Name: "uri", Value: r.URL.Path}, {Name: "appDefinition", Value: a}})
+// deploy commits the state that a call asks for, and tells the event stream. id is the only app
+// that the call is about, if there is one.
+func (m *Marathon) deploy(r *request, next *state, id string, restarted ...string) (*reply, error) {
+	version := m.now()
+	deployment, err := m.commit(next, version, r.force(), restarted...)
+	if err != nil {
+		return nil, err
 	}
+	m.emit("group_change_success", info.Object{{Name: "groupId", Value: "/"}, {Name: "version", Value: version}})
+	if a := m.state.app(id); a != nil {
+		client, _, _ := strings.Cut(r.RemoteAddr, ":")
+		m.emit("api_post_event", info.Object{{Name: "clientIp", Value: client}, {Name: "uri", Value: r.URL.Path},
+			{Name: "appDefinition", Value: a}})
+	}
+	body := object{"deploymentId": deployment, "version": version}
+	return &reply{status: http.StatusOK, deployment: deployment, body: body}, nil
 }
 
 func (m *Marathon) createApp(r *request) (*reply, error) {
@@ -133,42 +105,31 @@ func (m *Marathon) createApp(r *request) (*reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	id := absolute("", text(body, "id"))
-	a, err := m.read(body, id, "", nil, false)
+	id := absolute(text(body, "id"))
+	a, err := m.read(body, id, nil, false)
 	if err != nil {
 		return nil, err
 	}
 	if m.state.app(id) != nil {
 		return nil, say(409, "An app with id [%s] already exists.", id)
 	}
-	next, version := m.state.clone(), m.now()
-	next.put(a, m.enforces(), version)
-	deployment, err := m.commit(next, version, r.force())
+	next := m.state.clone()
+	next.put(a, m.enforces())
+	out, err := m.deploy(r, next, id)
 	if err != nil {
 		return nil, err
 	}
-	m.posted(r, m.state.app(id), version)
-	a.Version = version
+	a.Version = m.state.app(id).Version
 	v := m.show(a, r, "")
-	v.Staged, v.Running, v.Deployments = 0, 0, []deployedID{{deployment}}
-	return &reply{status: http.StatusCreated, location: id, deployment: deployment, body: v}, nil
+	v.Staged, v.Running, v.Deployments = 0, 0, []deployedID{{out.deployment}}
+	out.status, out.body = http.StatusCreated, v
+	return out, nil
 }
 
 // revise puts one app of a request into next.
-func (m *Marathon) revise(next *state, body object, id, version string, partial bool) error {
+func (m *Marathon) revise(next *state, body object, id string, partial bool) error {
 	old := m.state.app(id)
-	if wanted, ok := body["version"]; ok {
-		if len(body) > 2 || len(body) == 2 && body["id"] == nil {
-			return notValid("/", "The 'version' field may only be combined with the 'id' field.")
-		}
-		at := slices.IndexFunc(m.versions[id], func(a *App) bool { return a.Version == wanted })
-		if at < 0 {
-			return say(404, "App '%s' does not exist", id)
-		}
-		next.put(m.versions[id][at], m.enforces(), version)
-		return nil
-	}
-	a, err := m.read(body, id, "", old, partial)
+	a, err := m.read(body, id, old, partial)
 	if err != nil {
 		return err
 	}
@@ -179,7 +140,7 @@ func (m *Marathon) revise(next *state, body object, id, version string, partial 
 			return nil
 		}
 	}
-	next.put(a, m.enforces(), version)
+	next.put(a, m.enforces())
 	return nil
 }
 
@@ -188,18 +149,13 @@ func (m *Marathon) changeApp(r *request) (*reply, error) {
 	if !isObject {
 		return nil, invalid("Invalid JSON", []problem{{"/", []string{"error.expected.jsobject"}}})
 	}
-	next, version, isNew := m.state.clone(), m.now(), m.state.app(r.id) == nil
-	if err := m.revise(next, body, r.id, version, r.partial()); err != nil {
+	next, isNew := m.state.clone(), m.state.app(r.id) == nil
+	if err := m.revise(next, body, r.id, r.partial()); err != nil {
 		return nil, err
 	}
-	deployment, err := m.commit(next, version, r.force())
-	if err != nil {
-		return nil, err
-	}
-	m.posted(r, m.state.app(r.id), version)
-	out, err := deployed(deployment, version)
-	if isNew {
-		out.status, out.location = http.StatusCreated, r.id
+	out, err := m.deploy(r, next, r.id)
+	if err == nil && isNew {
+		out.status = http.StatusCreated
 	}
 	return out, err
 }
@@ -209,52 +165,37 @@ func (m *Marathon) changeApps(r *request) (*reply, error) {
 	if !isList {
 		return nil, invalid("Invalid JSON", []problem{{"/", []string{"error.expected.jsarray"}}})
 	}
-	next, version := m.state.clone(), m.now()
+	next := m.state.clone()
 	for _, one := range list {
 		body, err := described(one)
 		if err != nil {
 			return nil, err
 		}
-		id := absolute("", text(body, "id"))
+		id := absolute(text(body, "id"))
 		if r.partial() && m.state.app(id) == nil && body["portDefinitions"] == nil && body["ports"] == nil && body["networks"] == nil && body["container"] == nil {
 			body["portDefinitions"] = []any{} // the real Marathon has this flaw, too
 		}
-		if err := m.revise(next, body, id, version, r.partial()); err != nil {
+		if err := m.revise(next, body, id, r.partial()); err != nil {
 			return nil, err
 		}
 	}
-	deployment, err := m.commit(next, version, r.force())
-	if err != nil {
-		return nil, err
-	}
-	m.posted(r, nil, version)
-	return deployed(deployment, version)
+	return m.deploy(r, next, "")
 }
 
 func (m *Marathon) deleteApp(r *request) (*reply, error) {
 	if m.state.app(r.id) == nil {
 		return nil, missing(r, false)
 	}
-	next, version := m.state.clone(), m.now()
+	next := m.state.clone()
 	next.drop(r.id)
-	deployment, err := m.commit(next, version, r.force())
-	if err != nil {
-		return nil, err
-	}
-	m.posted(r, nil, version)
-	return deployed(deployment, version)
+	return m.deploy(r, next, "")
 }
 
 func (m *Marathon) restartApp(r *request) (*reply, error) {
 	if m.state.app(r.id) == nil {
 		return nil, missing(r, false)
 	}
-	version := m.now()
-	deployment, err := m.commit(m.state.clone(), version, r.force(), r.id)
-	if err != nil {
-		return nil, err
-	}
-	return deployed(deployment, version)
+	return m.deploy(r, m.state.clone(), "", r.id)
 }
 
 func (m *Marathon) listVersions(r *request) (*reply, error) {

@@ -12,14 +12,12 @@ import (
 // deployment leads from one state to the next, step by step. Each step compares what exists
 // with what is missing, again after each event, so that a new leader can continue it.
 type deployment struct {
-	ID      string `json:"id"`
-	Version string `json:"version"`
-	Steps   []step `json:"steps"`
-	// Original are the apps concerned as they were; nil for a new one.
-	Original map[string]*App `json:"original"`
-	Pods     []string        `json:"pods"` // those of them that are pods
-	at       int             // the step
-	resumed  bool            // by a later leader
+	ID      string   `json:"id"`
+	Version string   `json:"version"`
+	Steps   []step   `json:"steps"`
+	Pods    []string `json:"pods"` // the affected apps that are pods
+	at      int      // the step
+	resumed bool     // by a later leader
 }
 
 type step struct {

@@ -39,7 +39,6 @@ func (m *Marathon) stream(w http.ResponseWriter, r *http.Request) {
 	l := &listener{only: r.URL.Query()["event_type"], events: make(chan string, m.flags.number("event_stream_max_outstanding_messages"))}
 	w.Header().Set("Content-Type", "text/event-stream;charset=utf-8")
 	w.Header().Set("Connection", "close")
-	w.Header().Del("Vary")
 	client, _, _ := net.SplitHostPort(r.RemoteAddr)
 	m.mu.Lock()
 	m.listeners = append(m.listeners, l)

@@ -14,8 +14,6 @@ import (
 	"github.com/clusterform/clusterform/acceptance/standin/task"
 )
 
-func newUUID() string { return uuid.NewString() }
-
 func itoa(i int) string { return strconv.Itoa(i) }
 
 // instance is one place of an app, in which one task after the other runs.
@@ -234,36 +232,26 @@ func (i *instance) addresses() any {
 
 // taskView is a task in the answers.
 type taskView struct {
-	App          string    `json:"appId"`
-	Health       []*result `json:"healthCheckResults"`
-	Host         string    `json:"host"`
-	ID           string    `json:"id"`
-	Addresses    any       `json:"ipAddresses"`
-	Ports        []int     `json:"ports"`
-	ServicePorts []int     `json:"servicePorts"`
-	Agent        string    `json:"slaveId"`
-	State        string    `json:"state"`
-	StagedAt     string    `json:"stagedAt,omitempty"`
-	StartedAt    string    `json:"startedAt,omitempty"`
-	Version      string    `json:"version,omitempty"`
-	LocalVolumes []any     `json:"localVolumes"`
-	Role         string    `json:"role"`
+	App       string    `json:"appId"`
+	Health    []*result `json:"healthCheckResults"`
+	Host      string    `json:"host"`
+	ID        string    `json:"id"`
+	Addresses any       `json:"ipAddresses"`
+	Ports     []int     `json:"ports"`
+	Agent     string    `json:"slaveId"`
+	State     string    `json:"state"`
+	StagedAt  string    `json:"stagedAt,omitempty"`
+	StartedAt string    `json:"startedAt,omitempty"`
+	Version   string    `json:"version,omitempty"`
+	Role      string    `json:"role"`
 }
 
-// view is a task in a list of its app; /v2/tasks adds the service ports.
+// view is a task in a list of its app.
 func (m *Marathon) view(i *instance) taskView {
-	app := i.Spec
 	v := taskView{App: i.App, Health: i.shown(), Host: i.Host, ID: i.task(), Addresses: i.addresses(),
-		Ports: []int{}, ServicePorts: []int{}, Agent: i.Agent, State: i.State, LocalVolumes: []any{}, Role: app.Role}
+		Ports: []int{}, Agent: i.Agent, State: i.State, Role: i.Spec.Role}
 	if i.active() {
 		v.Ports, v.StagedAt, v.StartedAt, v.Version = append(v.Ports, i.Ports...), i.StagedAt, i.StartedAt, i.Version
-	}
-	for _, vol := range volumesOf(app) {
-		if vol.Persistent != nil {
-			id := i.ID[strings.Index(i.ID, ".instance-")+len(".instance-"):]
-			v.LocalVolumes = append(v.LocalVolumes, info.Object{{Name: "runSpecId", Value: i.App}, {Name: "containerPath", Value: vol.ContainerPath},
-				{Name: "uuid", Value: id}, {Name: "persistenceId", Value: strings.ReplaceAll(i.App[1:], "/", "_") + "#" + vol.ContainerPath + "#" + id}})
-		}
 	}
 	return v
 }

@@ -100,13 +100,18 @@ func (m *Marathon) lead(g *zkgroup.Group) {
 	if err := m.migrate(context.Background()); err != nil {
 		m.exit(1, "Migration Failed: %s", err)
 	}
-	if err := m.load(context.Background()); err != nil {
-		m.exit(1, "Reading what is kept in ZooKeeper: %s", err)
-	}
+	m.load()
 	if m.frameworkID == "" && len(m.instances) > 0 {
 		m.log("ERROR", "Refusing to create a new Framework ID while there are existing instances.")
 		m.exit(108, "shutting down with exit code 108")
 	}
+	m.resume()
+	go m.register()
+	m.tick()
+}
+
+// resume continues to watch the tasks that were loaded, and lets requests in.
+func (m *Marathon) resume() {
 	for _, i := range m.instances {
 		if i.State == "TASK_RUNNING" {
 			m.watch(i, i.Spec)
@@ -116,6 +121,4 @@ func (m *Marathon) lead(g *zkgroup.Group) {
 		m.guest.Lead()
 	}
 	close(m.election.ready)
-	go m.register()
-	m.tick()
 }

@@ -1,8 +1,6 @@
 package marathon
 
 import (
-	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -79,25 +77,3 @@ func (m *Marathon) Kill(app string) {
 
 // Keep stores a value beside those of Marathon; nil removes it.
 func (m *Marathon) Keep(path string, value any) { m.store("state/"+path, value) }
-
-// Kept reads all values below a path.
-func Kept[T any](m *Marathon, path string) (out []*T) {
-	names, err := m.zk.Children(context.Background(), "state/"+path)
-	if err != nil {
-		m.exit(1, "Reading what is kept in ZooKeeper: %s", err)
-	}
-	for _, name := range names {
-		v := new(T)
-		at := "state/" + path + "/" + name
-		data, err := m.zk.Get(context.Background(), at)
-		if err == nil {
-			err = json.Unmarshal(data, v)
-		}
-		if err != nil {
-			m.exit(1, "Reading %s: %s", at, err)
-		}
-		m.stored[at] = string(data)
-		out = append(out, v)
-	}
-	return out
-}

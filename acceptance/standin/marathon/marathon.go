@@ -4,7 +4,7 @@
 // Marathon 1.10.26 was seen to answer, and nothing else.
 //
 // It belongs to the stand-in core, a test double. Nothing outside acceptance/ may
-// import it. Groups have no versions to go back to, a pod is one task, and persistent
+// import it. Groups only come with their apps, a pod is one task, and persistent
 // volumes last as long as their tasks.
 //
 // Start reading at Main. What is wanted is a state (state.go); deployments lead to it

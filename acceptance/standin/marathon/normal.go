@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"hash/fnv"
+	"path"
 	"reflect"
 	"slices"
 	"strings"
@@ -22,67 +23,22 @@ func member(o object, path ...string) object {
 	return o
 }
 
-// modernise rewrites the members that Marathon had before 1.5 and refuses mixtures.
+// modernise rewrites ipAddress, the only member from before Marathon 1.5 that clients still need.
 func modernise(o object) error {
-	container, docker, ip := member(o, "container"), member(o, "container", "docker"), member(o, "ipAddress")
-	network, _ := docker["network"].(string)
-	if o["networks"] != nil && (o["ipAddress"] != nil || network != "") {
+	if o["ipAddress"] == nil {
+		return nil
+	}
+	if o["networks"] != nil {
 		return notValid("/", "must not specify both networks and ipAddress")
 	}
-	named := []any{object{"name": ip["networkName"], "mode": "container"}}
-	switch strings.ToUpper(network) {
-	case "HOST":
-		o["networks"] = []any{object{"mode": "host"}}
-	case "BRIDGE":
-		o["networks"] = []any{object{"mode": "container/bridge"}}
-	case "USER":
-		o["networks"] = named
-	case "":
-		if o["ipAddress"] != nil {
-			o["networks"] = named
-		}
-	default:
-		return say(500, "No matching network")
-	}
-	if list := docker["portMappings"]; list != nil && container["portMappings"] == nil {
-		container["portMappings"] = list
-	}
-	if uris, _ := o["uris"].([]any); len(uris) > 0 {
-		if fetch, _ := o["fetch"].([]any); len(fetch) > 0 {
-			return notValid("/uris", "may not be set in conjunction with fetch")
-		}
-		list := []any{}
-		for _, u := range uris {
-			text, _ := u.(string) // checked as the uri of a fetch
-			archive := slices.ContainsFunc([]string{".tgz", ".tar.gz", ".tbz2", ".tar.bz2", ".txz", ".tar.xz", ".zip"}, func(s string) bool { return strings.HasSuffix(text, s) })
-			list = append(list, object{"uri": u, "extract": archive})
-		}
-		o["fetch"] = list
-	}
-	if ports, ok := o["ports"].([]any); ok {
-		list := []any{}
-		for _, p := range ports {
-			list = append(list, object{"port": p})
-		}
-		if given, ok := o["portDefinitions"].([]any); ok {
-			same := len(given) == len(ports)
-			for i := range min(len(given), len(ports)) {
-				same = same && member(object{"d": given[i]}, "d")["port"] == ports[i]
-			}
-			if !same || len(ports) == 0 {
-				return notValid("/ports", "may not be set in conjunction with portDefinitions")
-			}
-			list = given
-		}
-		o["portDefinitions"] = list
-	}
+	o["networks"] = []any{object{"name": member(o, "ipAddress")["networkName"], "mode": "container"}}
 	return nil
 }
 
 // indexed writes port index 0 into health checks, which happens only where the same
-// body has ports in the newer form.
+// body has ports.
 func indexed(o object) {
-	if o["portDefinitions"] == nil && member(o, "container")["portMappings"] == nil || o["ports"] != nil {
+	if o["portDefinitions"] == nil && member(o, "container")["portMappings"] == nil {
 		return
 	}
 	checks, _ := o["healthChecks"].([]any)
@@ -94,8 +50,8 @@ func indexed(o object) {
 }
 
 // read makes an app out of a request's body. With partial, members that the body leaves out
-// come from old, otherwise from the defaults. base is where relative dependencies start.
-func (m *Marathon) read(body object, id, base string, old *App, partial bool) (*App, error) {
+// come from old, otherwise from the defaults.
+func (m *Marathon) read(body object, id string, old *App, partial bool) (*App, error) {
 	mixed := modernise(body)
 	var found []problem
 	check(reflect.TypeFor[App](), body, "", "", partial && old != nil, &found)
@@ -125,12 +81,12 @@ func (m *Marathon) read(body object, id, base string, old *App, partial bool) (*
 		return nil, say(500, "%s", err) // check has already rejected everything that leads here
 	}
 	app.ID = id
-	m.complete(app, base)
+	m.complete(app)
 	return app, m.validate(app)
 }
 
 // complete fills in the defaults that depend on other members.
-func (m *Marathon) complete(a *App, base string) {
+func (m *Marathon) complete(a *App) {
 	if len(a.Networks) == 0 {
 		a.Networks = []Network{{Mode: "host"}}
 	}
@@ -181,7 +137,7 @@ func (m *Marathon) complete(a *App, base string) {
 	}
 	a.restore()
 	for i, d := range a.Dependencies {
-		a.Dependencies[i] = absolute(base, d)
+		a.Dependencies[i] = absolute(d)
 	}
 	for i := range a.HealthChecks {
 		c := &a.HealthChecks[i]
@@ -212,23 +168,8 @@ func (a *App) limits() {
 	}
 }
 
-// absolute is an id as seen from a group.
-func absolute(base, id string) string {
-	if !strings.HasPrefix(id, "/") {
-		id = base + "/" + id
-	}
-	var out []string
-	for part := range strings.SplitSeq(id, "/") {
-		switch part {
-		case "", ".":
-		case "..":
-			out = out[:max(0, len(out)-1)]
-		default:
-			out = append(out, part)
-		}
-	}
-	return "/" + strings.Join(out, "/")
-}
+// absolute is an id as seen from the root group.
+func absolute(id string) string { return path.Clean("/" + id) }
 
 // numbered gives service ports to an app that has 0 there: those of the app that it
 // replaces, or free ones.

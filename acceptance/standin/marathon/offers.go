@@ -37,33 +37,8 @@ var reasons = []string{"UnfulfilledRole", "UnfulfilledConstraint", "NoCorrespond
 
 // waiting is what an app with instances to start was offered.
 type waiting struct {
-	since             string
-	processed, unused int
-	unusedAt          string
-	last, all         [][2]int // declined and processed, by reason
-	offer             *offer   // the last unused one
-	why               string
-}
-
-func newWaiting(since string) *waiting {
-	return &waiting{since: since, last: make([][2]int, len(reasons)), all: make([][2]int, len(reasons))}
-}
-
-// note counts an offer. at is the reason for which it wasn't used, or len(reasons) if it was.
-func (w *waiting) note(o *offer, at int) {
-	w.processed++
-	for i := range min(at+1, len(reasons)) {
-		for _, counts := range [][][2]int{w.last, w.all} {
-			counts[i][1]++
-			if i == at {
-				counts[i][0]++
-			}
-		}
-	}
-	if at < len(reasons) {
-		w.unused++
-		w.unusedAt, w.offer, w.why = stamp(time.Now()), o, reasons[at]
-	}
+	since    string
+	declined map[string]int // the latest offers, by reason
 }
 
 // wanting lists the instances to start now. With late, it includes those whose delay isn't
@@ -80,7 +55,7 @@ func (m *Marathon) wanting(late bool) (out []*instance) {
 // offers uses what is offered and declines the rest.
 func (m *Marathon) offers(list []offer) {
 	for _, w := range m.queue {
-		w.last = make([][2]int, len(reasons))
+		clear(w.declined)
 	}
 	for n := range list {
 		o := &list[n]
@@ -95,9 +70,9 @@ func (m *Marathon) offers(list []offer) {
 				m.stuck = true // until the next start
 				break
 			}
-			used, rest, ports, at := m.match(i, o, left)
-			m.waitingFor(i.App).note(o, at)
-			if at < len(reasons) {
+			used, rest, ports, reason := m.match(i, o, left)
+			if reason != "" {
+				m.waitingFor(i.App).declined[reason]++
 				continue
 			}
 			left = rest
@@ -128,23 +103,23 @@ func (o *offer) attributes() map[string]string {
 	return out
 }
 
-// match looks for the resources of an instance in what is left of an offer. at is the reason
-// against the offer, or len(reasons) if it fits.
-func (m *Marathon) match(i *instance, o *offer, left []task.Resource) (used, rest []task.Resource, ports []int, at int) {
+// match looks for the resources of an instance in what is left of an offer. why is the reason
+// against the offer, or "" if it fits.
+func (m *Marathon) match(i *instance, o *offer, left []task.Resource) (used, rest []task.Resource, ports []int, why string) {
 	a := i.Spec
 	rest = slices.Clone(left)
 	if o.Allocation.Role != a.Role {
-		return nil, nil, nil, 0
+		return nil, nil, nil, "UnfulfilledRole"
 	}
 	for _, c := range a.Constraints {
 		if !m.fulfilled(c, i, o.attributes()) {
-			return nil, nil, nil, 1
+			return nil, nil, nil, "UnfulfilledConstraint"
 		}
 	}
 	if u := o.Unavailability; u != nil && m.flags.on("maintenance_mode") {
 		start := time.Unix(0, u.Start.Nanoseconds).Add(-time.Duration(m.flags.number("draining_seconds")) * time.Second)
 		if time.Now().After(start) && (u.Duration == nil || time.Now().Before(time.Unix(0, u.Start.Nanoseconds+u.Duration.Nanoseconds))) {
-			return nil, nil, nil, 3
+			return nil, nil, nil, "AgentMaintenance"
 		}
 	}
 	allowed := func(r task.Resource) bool {
@@ -163,16 +138,16 @@ func (m *Marathon) match(i *instance, o *offer, left []task.Resource) (used, res
 			}
 		}
 		if need.amount > 1e-6 {
-			return nil, nil, nil, 4 + n
+			return nil, nil, nil, reasons[4+n]
 		}
 	}
 	taken, ports, ok := pick(hostPorts(a), rest, allowed)
 	if !ok {
-		return nil, nil, nil, 8
+		return nil, nil, nil, "InsufficientPorts"
 	}
 	used = task.Sum(used, taken)
 	rest, _ = task.Subtract(rest, used) // it was found there
-	return used, rest, ports, len(reasons)
+	return used, rest, ports, ""
 }
 
 // hostPorts are the ports of hosts that an app needs; 0 stands for any.
@@ -263,13 +238,13 @@ func (m *Marathon) fulfilled(c []string, i *instance, has map[string]string) boo
 
 func (m *Marathon) waitingFor(app string) *waiting {
 	if m.queue[app] == nil {
-		m.queue[app] = newWaiting(stamp(time.Now()))
+		m.queue[app] = &waiting{stamp(time.Now()), map[string]int{}}
 	}
 	return m.queue[app]
 }
 
-// queued is /v2/queue.
-func (m *Marathon) queued(offers bool) info.Object {
+// showQueue lists the apps that wait for offers, and why they have declined the latest ones.
+func (m *Marathon) showQueue(*request) (*reply, error) {
 	list, counts := []any{}, map[string]int{}
 	for _, i := range m.instances { // also those of which no agent has said anything yet
 		if !i.Gone && (!i.active() || i.State == "TASK_STAGING") {
@@ -282,59 +257,20 @@ func (m *Marathon) queued(offers bool) info.Object {
 			delete(m.queue, a.ID)
 			continue
 		}
-		left := 0.0
-		if b := m.delays[a.ID]; b != nil {
-			left = max(0, time.Until(b.until).Seconds())
+		var summary []object
+		for _, reason := range reasons {
+			summary = append(summary, object{"reason": reason, "declined": w.declined[reason]})
 		}
-		summary := func(counts [][2]int) (out []info.Object) {
-			for i, c := range counts {
-				out = append(out, info.Object{{Name: "reason", Value: reasons[i]}, {Name: "declined", Value: c[0]}, {Name: "processed", Value: c[1]}})
-			}
-			return out
-		}
-		processed := info.Object{{Name: "processedOffersCount", Value: w.processed}, {Name: "unusedOffersCount", Value: w.unused}}
-		if w.unusedAt != "" {
-			processed = append(processed, info.Field{Name: "lastUnusedOfferAt", Value: w.unusedAt})
-		}
-		processed = append(processed, info.Field{Name: "rejectSummaryLastOffers", Value: summary(w.last)}, info.Field{Name: "rejectSummaryLaunchAttempt", Value: summary(w.all)})
-		o := info.Object{{Name: "count", Value: counts[a.ID]}, {Name: "role", Value: a.Role},
-			{Name: "delay", Value: info.Object{{Name: "timeLeftSeconds", Value: int(left)}, {Name: "overdue", Value: left == 0}}},
-			{Name: "since", Value: w.since}, {Name: "processedOffersSummary", Value: processed}}
-		if offers {
-			o = append(o, info.Field{Name: "lastUnusedOffers", Value: w.offers()})
-		}
+		o := object{"count": counts[a.ID], "since": w.since,
+			"processedOffersSummary": object{"rejectSummaryLastOffers": summary}}
 		if a.Pod != nil {
-			list = append(list, append(o, info.Field{Name: "pod", Value: a.spec()}))
-			continue
+			o["pod"] = a.spec()
+		} else {
+			o["app"] = a
 		}
-		list = append(list, append(o, info.Field{Name: "app", Value: a}))
+		list = append(list, o)
 	}
-	return info.Object{{Name: "queue", Value: list}}
-}
-
-func (w *waiting) offers() []any {
-	if w.offer == nil {
-		return []any{}
-	}
-	resources, attributes := []any{}, []any{}
-	value := func(o info.Object, v info.Value) info.Object {
-		switch v.Kind {
-		case info.Scalar:
-			return append(o, info.Field{Name: "scalar", Value: v.Scalar.Value})
-		case info.Ranges:
-			return append(o, info.Field{Name: "ranges", Value: v.Ranges.Range})
-		}
-		return append(o, info.Field{Name: "text", Value: v.String()})
-	}
-	for _, r := range w.offer.Resources {
-		resources = append(resources, value(info.Object{{Name: "name", Value: r.Name}, {Name: "role", Value: cmp.Or(r.For(), "*")}}, r.Value))
-	}
-	for _, a := range w.offer.Attributes {
-		attributes = append(attributes, value(info.Object{{Name: "name", Value: a.Name}}, a.Value))
-	}
-	return []any{info.Object{{Name: "offer", Value: info.Object{{Name: "id", Value: w.offer.ID.Value}, {Name: "hostname", Value: w.offer.Hostname},
-		{Name: "agentId", Value: w.offer.Agent.Value}, {Name: "resources", Value: resources}, {Name: "attributes", Value: attributes}}},
-		{Name: "reason", Value: []string{w.why}}, {Name: "timestamp", Value: w.unusedAt}}}
+	return ok(object{"queue": list})
 }
 
 func scalar(r task.Resource) float64 {

@@ -94,7 +94,7 @@ func (m *Marathon) readPod(pod object, id string) (*App, error) {
 	body := object{"id": id, "cmd": script + "wait", "instances": member(pod, "scaling")["instances"], "env": pod["environment"], "role": pod["role"],
 		"portDefinitions": ports, "requirePorts": fixed, "healthChecks": checks, "constraints": constraints, "upgradeStrategy": member(pod, "scheduling", "upgrade")}
 	maps.Copy(body, need)
-	a, err := m.read(decoded(string(endpoint.Encode(body))), id, "", nil, false)
+	a, err := m.read(decoded(string(endpoint.Encode(body))), id, nil, false)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func (m *Marathon) changePod(r *request) (*reply, error) {
 	} else if old != nil {
 		m.numbered(a, old, next)
 	}
-	next.put(a, m.enforces(), version)
+	next.put(a, m.enforces())
 	deployment, err := m.commit(next, version, r.force())
 	if err != nil {
 		return nil, err

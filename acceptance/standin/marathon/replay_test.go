@@ -30,9 +30,7 @@ func lead(t *testing.T, store memory, args ...string) *Marathon {
 	}
 	m := newMarathon(build, f, io.Discard)
 	m.zk = store
-	if err := m.load(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	m.load()
 	connect(m)
 	return m
 }
@@ -200,7 +198,7 @@ func (e *exchange) replay(t *testing.T, m *Marathon, named map[string]string) {
 	if e.status != http.StatusConflict && e.method == http.MethodPost && e.path == "/v2/apps" { // in the capture, an earlier app with this id was deleted in between
 		var a struct{ ID string }
 		_ = json.Unmarshal([]byte(e.body), &a) // it was accepted
-		m.api(httptest.NewRecorder(), httptest.NewRequest(http.MethodDelete, "/v2/apps/"+absolute("", a.ID), nil))
+		m.api(httptest.NewRecorder(), httptest.NewRequest(http.MethodDelete, "/v2/apps/"+absolute(a.ID), nil))
 		pump(t, m)
 	}
 	r := httptest.NewRequest(e.method, strings.ReplaceAll(swap(e.path), " ", "%20"), strings.NewReader(swap(e.body)))
@@ -242,6 +240,11 @@ func (e *exchange) replay(t *testing.T, m *Marathon, named map[string]string) {
 // identity matches ids and versions, which differ in each run.
 var identity = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}|\d{4}-\d\d-\d\dT[0-9:.]+Z`)
 
+// unread matches members of the captures that no client reads, and that the double leaves out.
+var unread = regexp.MustCompile(`/(servicePorts|localVolumes)$|^/queue/\d+/(role|delay)$|/processed$|` +
+	`/processedOffersSummary/|^/(buildref|elected|zookeeper_config|http_config)$|^/marathon_config/|` +
+	`^(/groups/\d+)*/(version|dependencies)$`)
+
 // compare checks got against want. "(absent)" stands for a member that is not there,
 // and a member "..." for others that were left out.
 func compare(t *testing.T, at string, want, got any, named map[string]string) {
@@ -258,7 +261,7 @@ func compare(t *testing.T, at string, want, got any, named map[string]string) {
 			return
 		}
 		_, cut := w["..."]
-		for _, sign := range []string{"executor", "pods", "servicePorts"} { // of an app, a group or a task, of which a capture may show a few members
+		for _, sign := range []string{"executor", "pods", "healthCheckResults"} { // of an app, a group or a task, of which a capture may show a few members
 			_, here := g[sign]
 			_, there := w[sign]
 			cut = cut || here && !there
@@ -269,7 +272,7 @@ func compare(t *testing.T, at string, want, got any, named map[string]string) {
 			}
 		}
 		for k, v := range w {
-			if k == "..." {
+			if _, there := g[k]; k == "..." || !there && unread.MatchString(at+"/"+k) {
 				continue
 			}
 			if _, there := g[k]; !there && v != "(absent)" && v != nil {

@@ -135,9 +135,8 @@ func TestLeftover(t *testing.T) {
 	do(t, m, "POST", "/v2/apps", `{"id":"/a","cmd":"sleep 1000","cpus":0.1,"instances":2,"healthChecks":[{"protocol":"COMMAND","command":{"value":"true"},"delaySeconds":3600}],
 		"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}}`)
 	pass(t, m)
-	good := m.state.app("/a").Version
 	do(t, m, "PUT", "/v2/apps//a", `{"cpus":100}`)
-	do(t, m, "PUT", "/v2/apps//a?force=true", `{"version":"`+good+`"}`)
+	do(t, m, "PUT", "/v2/apps//a?force=true", `{"cpus":0.1}`)
 	pass(t, m)
 	if a := do(t, m, "GET", "/v2/apps//a", ""); !strings.Contains(a, `"tasksRunning":1,`) || strings.Contains(a, `"deployments":[]`) {
 		t.Errorf("the rollback isn't blocked: %s", a)

@@ -9,11 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"html"
-	"io"
 	"net"
 	"net/http"
+	"net/http/httputil"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -131,43 +130,28 @@ func (m *Marathon) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// lowered are the headers that lose their capital letters on the way.
-var lowered = []string{"X-Frame-Options", "X-Xss-Protection", "Marathon-Deployment-Id"}
-
-// proxy asks the leader, with the protocol of this process. Its certificate is not checked: what
-// the real one trusts is in Java's own store.
+// proxy asks the leader, with the protocol of this process.
 func (m *Marathon) proxy(w http.ResponseWriter, r *http.Request, leader string) {
-	ctx, cancel := context.WithTimeout(r.Context(), time.Duration(m.flags.number("leader_proxy_read_timeout"))*time.Millisecond)
-	defer cancel()
 	_, address, _ := strings.Cut(leader, "://")
-	req, err := http.NewRequestWithContext(ctx, r.Method, strings.TrimSuffix(m.url(), m.address)+address+r.URL.RequestURI(), r.Body)
-	if err != nil {
-		page(w, r, http.StatusInternalServerError, "Server Error")
-		return
-	}
-	req.Header, req.ContentLength = r.Header.Clone(), r.ContentLength
-	resp, err := plain.Transport.RoundTrip(req)
-	if err != nil {
+	limit := time.Duration(m.flags.number("leader_proxy_read_timeout")) * time.Millisecond
+	Forward(w, r, strings.TrimSuffix(m.url(), "://"+m.address), address, limit, func(err error) {
 		if failed := new(net.OpError); errors.As(err, &failed) && failed.Op == "dial" {
 			page(w, r, http.StatusBadGateway, "Connection to leader refused.")
 			return
 		}
 		page(w, r, http.StatusInternalServerError, "Server Error")
-		return
+	})
+}
+
+// Forward passes a request on to the leader, and calls failed if no answer comes in time. The
+// leader's certificate is not checked: what the real programs trust is in Java's own store.
+func Forward(w http.ResponseWriter, r *http.Request, scheme, leader string, limit time.Duration, failed func(error)) {
+	ctx, cancel := context.WithTimeout(r.Context(), limit)
+	defer cancel()
+	proxy := httputil.ReverseProxy{
+		Transport:    plain.Transport,
+		Rewrite:      func(p *httputil.ProxyRequest) { p.Out.URL.Scheme, p.Out.URL.Host = scheme, leader },
+		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) { failed(err) },
 	}
-	defer resp.Body.Close()
-	for k, v := range resp.Header {
-		switch {
-		case slices.Contains(lowered, k):
-			k = strings.ToLower(k)
-		case k == "Expires":
-			v = []string{"Wed, 01 Jan 1800 00:00:00 GMT"}
-		case k == "Vary":
-			v = v[len(v)-1:]
-		}
-		w.Header()[k] = v
-	}
-	w.Header().Set("X-Marathon-Via", "1.1 "+m.address)
-	w.WriteHeader(resp.StatusCode)
-	_, _ = io.Copy(w, resp.Body) // either side may be gone
+	proxy.ServeHTTP(w, r.WithContext(ctx))
 }

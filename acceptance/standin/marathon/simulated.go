@@ -39,21 +39,13 @@ func Simulate(build daemon.Build, args []string, in Surroundings, guest func(*Ma
 		return nil
 	}
 	m.election.leader, m.election.own, m.election.ready = m.url(), true, make(chan struct{})
-	close(m.election.ready)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if err := m.load(context.Background()); err != nil {
-		return Simulated{}, err
-	}
-	for _, i := range m.instances {
-		if i.State == "TASK_RUNNING" {
-			m.watch(i, i.Spec)
-		}
-	}
 	if guest != nil {
 		m.guest = guest(m)
-		m.guest.Lead()
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.load()
+	m.resume()
 	return Simulated{m}, nil
 }
 

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/google/uuid"
 )
 
 // Group is a directory of apps.
 type Group struct {
-	ID           string   `json:"id"`
-	Dependencies []string `json:"dependencies"`
-	Version      string   `json:"version"`
-	EnforceRole  bool     `json:"enforceRole"`
+	ID          string `json:"id"`
+	EnforceRole bool   `json:"enforceRole"`
 }
 
 // state is the wanted state. A change makes a new one; apps and groups in it are never
@@ -36,8 +36,8 @@ func (s *state) drop(id string) {
 }
 
 // put adds or replaces an app, with the groups above it.
-func (s *state) put(a *App, enforce bool, version string) {
-	s.ensure(parent(a.ID), enforce, version)
+func (s *state) put(a *App, enforce bool) {
+	s.ensure(parent(a.ID), enforce)
 	if i := slices.IndexFunc(s.apps, func(b *App) bool { return a.ID == b.ID }); i >= 0 {
 		s.apps[i] = a
 		return
@@ -54,20 +54,17 @@ func (s *state) group(id string) *Group {
 
 // ensure makes the groups down to id; those at the top enforce their role where the
 // flag new_group_enforce_role says so.
-func (s *state) ensure(id string, enforce bool, version string) {
+func (s *state) ensure(id string, enforce bool) {
 	if s.group(id) != nil {
 		return
 	}
 	if id != "/" {
-		s.ensure(parent(id), enforce, version)
+		s.ensure(parent(id), enforce)
 	}
-	s.groups = append(s.groups, &Group{ID: id, Dependencies: []string{}, Version: version, EnforceRole: enforce && id != "/" && parent(id) == "/"})
+	s.groups = append(s.groups, &Group{ID: id, EnforceRole: enforce && id != "/" && parent(id) == "/"})
 }
 
-func parent(id string) string { return absolute("", id[:strings.LastIndexByte(id, '/')]) }
-
-// below reports whether id is in a group or in one of its groups.
-func below(id, group string) bool { return strings.HasPrefix(id, strings.TrimSuffix(group, "/")+"/") }
+func parent(id string) string { return absolute(id[:strings.LastIndexByte(id, '/')]) }
 
 // topOf is the name of the group at the top above an app, "" for none.
 func topOf(id string) string {
@@ -185,14 +182,13 @@ func (m *Marathon) commit(next *state, version string, force bool, restarted ...
 		return "", err
 	}
 	todo := steps(m.state, next, func(id string) bool { return slices.Contains(restarted, id) })
-	d := &deployment{ID: newUUID(), Version: version, Steps: todo, Original: map[string]*App{}}
+	d := &deployment{ID: uuid.NewString(), Version: version, Steps: todo}
 	var locks []*deployment
 	stops := true
 	for _, a := range d.actions() {
 		stops = stops && a.Action == "StopApplication"
-		d.Original[a.App] = m.state.app(a.App)
 		for _, other := range m.deployments {
-			if _, busy := other.Original[a.App]; busy && !slices.Contains(locks, other) {
+			if slices.Contains(other.affected(), a.App) && !slices.Contains(locks, other) {
 				locks = append(locks, other)
 			}
 		}
@@ -207,8 +203,8 @@ func (m *Marathon) commit(next *state, version string, force bool, restarted ...
 	for _, l := range locks {
 		m.finish(l, "The upgrade has been cancelled")
 	}
-	for id, old := range d.Original {
-		a := next.app(id)
+	for _, id := range d.affected() {
+		old, a := m.state.app(id), next.app(id)
 		if cmp.Or(a, old).Pod != nil {
 			d.Pods = append(d.Pods, id)
 		}
@@ -226,7 +222,7 @@ func (m *Marathon) commit(next *state, version string, force bool, restarted ...
 			m.numbered(&changed, old, next)
 			delete(m.delays, id)
 		}
-		next.put(&changed, false, version)
+		next.put(&changed, false)
 		m.versions[id] = append(m.versions[id], &changed)
 		if most := m.flags.number("zk_max_versions"); len(m.versions[id]) > most {
 			m.versions[id] = m.versions[id][1:]

@@ -94,34 +94,44 @@ func (m *Marathon) migrate(ctx context.Context) error {
 	return m.zk.Put(ctx, node, []byte(m.build.Version))
 }
 
+// recall reads a value, if there is one. A leader that can't read ends.
+func (m *Marathon) recall(path string, into any) {
+	data, err := m.zk.Get(context.Background(), path)
+	if text, ok := into.(*string); ok {
+		*text = string(data)
+	} else if err == nil && len(data) > 0 {
+		err = json.Unmarshal(data, into)
+	}
+	if err != nil {
+		m.exit(1, "Reading %s in ZooKeeper: %s", path, err)
+	}
+	m.stored[path] = string(data)
+}
+
+// Kept reads all values below a path of the state.
+func Kept[T any](m *Marathon, path string) (out []*T) {
+	names, err := m.zk.Children(context.Background(), "state/"+path)
+	if err != nil {
+		m.exit(1, "Reading %s in ZooKeeper: %s", path, err)
+	}
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		v := new(T)
+		m.recall("state/"+path+"/"+name, v)
+		out = append(out, v)
+	}
+	return out
+}
+
 // load reads what an earlier leader kept.
-func (m *Marathon) load(ctx context.Context) error {
-	read := func(path string, into any) error {
-		data, err := m.zk.Get(ctx, path)
-		if err != nil || len(data) == 0 {
-			return err
-		}
-		m.stored[path] = string(data)
-		if s, ok := into.(*string); ok {
-			*s = string(data)
-			return nil
-		}
-		return json.Unmarshal(data, into)
-	}
-	if err := read("state/framework-id", &m.frameworkID); err != nil {
-		return err
-	}
+func (m *Marathon) load() {
+	m.recall("state/framework-id", &m.frameworkID)
 	var groups groupNode
-	if err := read("state/group", &groups); err != nil {
-		return err
-	}
+	m.recall("state/group", &groups)
 	m.state = &state{groups: groups.Groups}
+	m.state.ensure("/", false)
 	for _, id := range groups.Apps {
 		var versions []*App
-		if err := read(appPath(id), &versions); err != nil {
-			return err
-		}
-		if len(versions) == 0 {
+		if m.recall(appPath(id), &versions); len(versions) == 0 {
 			continue
 		}
 		for _, a := range versions {
@@ -133,45 +143,19 @@ func (m *Marathon) load(ctx context.Context) error {
 		m.versions[id] = versions
 		m.state.apps = append(m.state.apps, versions[len(versions)-1])
 	}
-	for _, kind := range []string{"state/instance", "state/deployment"} {
-		names, err := m.zk.Children(ctx, kind)
-		if err != nil {
-			return err
-		}
-		slices.Sort(names)
-		for _, n := range names {
-			if kind == "state/deployment" {
-				d := &deployment{resumed: true}
-				if err := read(kind+"/"+n, d); err != nil {
-					return err
-				}
-				for _, a := range d.Original {
-					a.restore()
-				}
-				m.deployments = append(m.deployments, d)
-				continue
-			}
-			i := &instance{}
-			if err := read(kind+"/"+n, i); err != nil {
-				return err
-			}
-			i.Spec.restore()
-			m.instances = append(m.instances, i)
-		}
-	}
+	m.storeGroups()
+	m.instances, m.deployments = Kept[instance](m, "instance"), Kept[deployment](m, "deployment")
 	slices.SortStableFunc(m.instances, func(a, b *instance) int { return strings.Compare(a.StagedAt, b.StagedAt) })
-	if len(m.state.groups) == 0 {
-		m.state.ensure("/", false, m.now())
-		m.storeGroups()
+	for _, i := range m.instances {
+		i.Spec.restore()
 	}
-	return nil
+	for _, d := range m.deployments {
+		d.resumed = true
+	}
 }
 
 // restore brings back the types that JSON does not keep.
 func (a *App) restore() {
-	if a == nil {
-		return
-	}
 	if o, ok := a.Unreachable.(object); ok {
 		u := Unreachable{}
 		_ = json.Unmarshal(endpoint.Encode(o), &u) // our own

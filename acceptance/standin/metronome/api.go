@@ -1,7 +1,6 @@
 package metronome
 
 import (
-	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/standin/marathon"
 )
 
 type object = map[string]any
@@ -37,34 +38,16 @@ func (m *Metronome) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// leaders doesn't check certificates: what the real one trusts is in Java's own store.
-var leaders = &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
-
 func (m *Metronome) pass(w http.ResponseWriter, r *http.Request, leader string) {
 	scheme := "http"
 	if r.TLS != nil {
 		scheme = "https"
 	}
-	req, err := http.NewRequestWithContext(r.Context(), r.Method, scheme+"://"+leader+r.URL.RequestURI(), r.Body)
-	var resp *http.Response
-	if err == nil {
-		req.Header, req.ContentLength = r.Header.Clone(), r.ContentLength
-		req.Header.Set("X-LEADER", leader)
-		req.Header.Set("X-VIA", m.Address())
-		resp, err = leaders.Do(req)
-	}
-	if err != nil {
-		answer(w, http.StatusInternalServerError, object{"requestPath": r.URL.Path})
-		return
-	}
-	defer resp.Body.Close()
-	for k, v := range resp.Header {
-		w.Header()[k] = v
-	}
+	r.Header.Set("X-VIA", m.Address())
 	w.Header().Set("X-LEADER", leader)
-	w.Header().Set("X-VIA", m.Address())
-	w.WriteHeader(resp.StatusCode)
-	_, _ = io.Copy(w, resp.Body) // either side may be gone
+	marathon.Forward(w, r, scheme, leader, 30*time.Second, func(error) {
+		answer(w, http.StatusInternalServerError, object{"requestPath": r.URL.Path})
+	})
 }
 
 // api answers as the leader.
