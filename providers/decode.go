@@ -115,9 +115,7 @@ func SchemaOf(v any) *Schema {
 var schemas sync.Map // *Schema by reflect.Type
 
 func schemaOf(t reflect.Type) *Schema {
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
+	t = deref(t)
 	s := &Schema{Attrs: map[string]AttrSchema{}, Blocks: map[string]BlockSchema{}}
 	for _, f := range reflect.VisibleFields(t) {
 		name, opts, tagged := fieldTag(f)

@@ -140,11 +140,9 @@ func RefTo(address string) cty.Value {
 
 // HostsNamed is the value of an argument that names hosts.
 func HostsNamed(names []string) cty.Value {
-	list := make([]cty.Value, len(names))
-	for i, n := range names {
-		list[i] = cty.ObjectVal(map[string]cty.Value{"id": cty.StringVal("host." + n), "name": cty.StringVal(n)})
-	}
-	return cty.TupleVal(list)
+	return cty.TupleVal(Map(names, func(n string) cty.Value {
+		return cty.ObjectVal(map[string]cty.Value{"id": cty.StringVal("host." + n), "name": cty.StringVal(n)})
+	}))
 }
 
 // Set gives an argument a value that was read at a place; see Found.
@@ -164,26 +162,27 @@ func (b *Body) SetText(name, text, at string) {
 
 // SetMap is Set for texts by name, where there are any.
 func (b *Body) SetMap(name string, m map[string]string, at string) {
-	if len(m) == 0 {
-		return
-	}
+	b.SetSecrets(name, m, at, func(string, string) bool { return false })
+}
+
+// SetSecrets is SetMap for texts of which some are sensitive.
+func (b *Body) SetSecrets(name string, m map[string]string, at string, sensitive func(key, value string) bool) {
 	values := map[string]cty.Value{}
 	for k, v := range m {
-		values[k] = cty.StringVal(v)
+		if values[k] = cty.StringVal(v); sensitive(k, v) {
+			values[k] = values[k].Mark(SensitiveMark)
+		}
 	}
-	b.Set(name, cty.ObjectVal(values), at)
+	if len(values) > 0 {
+		b.Set(name, cty.ObjectVal(values), at)
+	}
 }
 
 // SetList is Set for texts in order, where there are any.
 func (b *Body) SetList(name string, list []string, at string) {
-	if len(list) == 0 {
-		return
+	if len(list) > 0 {
+		b.Set(name, cty.TupleVal(Map(list, cty.StringVal)), at)
 	}
-	values := make([]cty.Value, len(list))
-	for i, v := range list {
-		values[i] = cty.StringVal(v)
-	}
-	b.Set(name, cty.TupleVal(values), at)
 }
 
 var (

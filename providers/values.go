@@ -250,8 +250,7 @@ func (r *Refs) add(v cty.Value) error {
 	if !v.CanIterateElements() {
 		return fmt.Errorf("expected references to blocks, such as [file.motd, package.nginx]")
 	}
-	for it := v.ElementIterator(); it.Next(); {
-		_, e := it.Element()
+	for _, e := range v.AsValueSlice() {
 		if err := r.add(e); err != nil {
 			return err
 		}
@@ -284,8 +283,7 @@ func (h *Hosts) add(v cty.Value) error {
 	if v.IsNull() || !v.IsKnown() || !v.CanIterateElements() {
 		return fmt.Errorf("expected a host, a list of hosts, or a host block such as host.m")
 	}
-	for it := v.ElementIterator(); it.Next(); {
-		_, e := it.Element()
+	for _, e := range v.AsValueSlice() {
 		if err := h.add(e); err != nil {
 			return err
 		}

@@ -34,3 +34,32 @@ func Count(n int, what string) string {
 	}
 	return s + " " + what
 }
+
+// Map converts each element of a list. It returns nil for an empty one.
+func Map[T, U any](list []T, convert func(T) U) (out []U) {
+	for _, x := range list {
+		out = append(out, convert(x))
+	}
+	return out
+}
+
+// Filter returns the elements of a list that match, nil for none.
+func Filter[T any](list []T, match func(T) bool) (out []T) {
+	for _, x := range list {
+		if match(x) {
+			out = append(out, x)
+		}
+	}
+	return out
+}
+
+// First returns the first element of a list that matches.
+func First[T any](list []T, match func(T) bool) (found T, ok bool) {
+	if i := slices.IndexFunc(list, match); i >= 0 {
+		return list[i], true
+	}
+	return found, false
+}
+
+// Given counts the arguments that are set, among some that exclude each other.
+func Given(set ...bool) int { return len(Filter(set, func(b bool) bool { return b })) }

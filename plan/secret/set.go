@@ -27,7 +27,7 @@ type Set struct {
 // Add makes the set know t. Unset and very short secrets are ignored.
 func (s *Set) Add(t Text) {
 	v := t.Reveal()
-	if len(v) < shortest {
+	if s == nil || len(v) < shortest {
 		return
 	}
 	s.mu.Lock()

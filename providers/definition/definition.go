@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 )
 
 // JSON is a JSON object.
@@ -89,7 +90,7 @@ func empty(v any) bool {
 // Differences returns the fields in which two definitions in normal form differ, by path.
 func Differences(have, want any, path string) []plan.Delta {
 	before, after, inner := parts(have, want)
-	if inner == nil {
+	if len(inner) == 0 {
 		if a, b := shownAs(have), shownAs(want); a != b || have == nil != (want == nil) {
 			return []plan.Delta{{Field: path, Before: a, After: b}}
 		}
@@ -123,14 +124,7 @@ func parts(have, want any) (before, after JSON, names []string) {
 	default:
 		return nil, nil, nil
 	}
-	names = slices.Collect(maps.Keys(before))
-	for n := range after {
-		if _, both := before[n]; !both {
-			names = append(names, n)
-		}
-	}
-	slices.Sort(names)
-	return before, after, names
+	return before, after, providers.SortedSet(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)))
 }
 
 // shownAs formats a value for people.

@@ -71,19 +71,14 @@ func (r *Reader) Task() {
 			b.SetText(own, providers.Megabytes(n), r.At)
 		}
 	}
-	env, given := map[string]cty.Value{}, Member(r.Def, strings.Fields(r.Root+" env")...)
+	env, given := map[string]string{}, Member(r.Def, strings.Fields(r.Root+" env")...)
 	for name, v := range given {
 		if text, ok := v.(string); ok {
-			env[name] = cty.StringVal(text)
-			if providers.LikelySecret(name, text) {
-				env[name] = env[name].Mark(providers.SensitiveMark)
-			}
+			env[name] = text
 			delete(given, name)
 		}
 	}
-	if len(env) > 0 {
-		b.Set("env", cty.ObjectVal(env), r.At)
-	}
+	b.SetSecrets("env", env, r.At, providers.LikelySecret)
 	labels := map[string]string{}
 	for name, v := range Member(r.Def, "labels") {
 		if text, ok := v.(string); ok && name != OwnerLabel {

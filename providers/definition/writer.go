@@ -127,11 +127,7 @@ func (w *Writer) Task(t *app.Task) {
 		if t.Command.V.Args == nil {
 			w.Set(at("cmd"), t.Command.At, t.Command.V.Line)
 		} else {
-			list := []any{}
-			for _, s := range t.Command.V.Args {
-				list = append(list, s)
-			}
-			w.Set(at("args"), t.Command.At, list)
+			w.Set(at("args"), t.Command.At, Copied(JSON{"args": t.Command.V.Args})["args"])
 		}
 	}
 	w.Resources(at(""), t)
@@ -227,15 +223,6 @@ func (w *Writer) Label() string {
 // Withheld returns the placeholder for the value of a sensitive variable. The value replaces it
 // only when the definition is sent.
 func Withheld(name string) string { return "(sensitive value of " + name + ")" }
-
-// Reveal maps each placeholder to its sensitive value, both as JSON.
-func Reveal(hidden map[string]secret.Text) map[string]string {
-	out := map[string]string{}
-	for name, v := range hidden {
-		out[string(Encoded(Withheld(name)))] = string(Encoded(v.Reveal()))
-	}
-	return out
-}
 
 // List, Object and Value are the shapes of JSON values. Their content is checked by path.
 type (

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/rolling"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -29,9 +30,7 @@ func (c client) remote(i Instance) steps.HTTP {
 }
 
 func (c client) Queries() (qs []plan.Query) {
-	for _, i := range c.Instances {
-		qs = append(qs, c.remote(i))
-	}
+	qs = providers.Map(c.Instances, func(i Instance) plan.Query { return c.remote(i) })
 	if c.Mesos != nil {
 		qs = append(qs, c.Mesos.Summary())
 	}

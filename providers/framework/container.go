@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
@@ -51,10 +52,7 @@ func (f *Framework) startScript(i Instance) linux.File {
 	if f.stores[i.Host.Name] != nil {
 		share(path.Dir(f.runStore()), ":ro")
 	}
-	words = append(append(words, f.src.Options...), f.src.Image)
-	for n := range words {
-		words[n] = steps.Quote(words[n])
-	}
+	words = providers.Map(append(append(words, f.src.Options...), f.src.Image), steps.Quote)
 	text := fmt.Appendf(nil, startText, f.container(), strings.Join(passed, " | "), f.user(), strings.Join(words, " "))
 	return linux.File{Path: f.etc("start"), Content: text, Mode: 0o644, Parents: true}
 }

@@ -64,10 +64,10 @@ func (s *Software) read(given providers.Attr[providers.StringMap], v *version.Ve
 		}
 		switch {
 		case !found.Accepted():
-			ds = append(ds, diag.Errorf(at, "Unknown flag", "%s", sentences(found.Problem(), s.unstarted(), found.Advice()))...)
+			ds = append(ds, diag.Errorf(at, "Unknown flag", "%s", found.Text(s.unstarted()))...)
 			continue
 		case found.Status != release.Known:
-			ds = append(ds, diag.Warnf(at, "Flag is deprecated", "%s", sentences(found.Problem(), found.Advice()))...)
+			ds = append(ds, diag.Warnf(at, "Flag is deprecated", "%s", found.Text(""))...)
 		}
 		more := s.check(row, &value, at)
 		if ds = append(ds, more...); more.HasErrors() {
@@ -107,7 +107,7 @@ func (s *Software) check(row release.Flag, value *string, at diag.Range) diag.Li
 		return diag.Errorf(at, "Invalid value of a flag", "The flag %q is empty. %s Leave it out for its default.", row.Name, s.unstarted())
 	}
 	if err := row.Check(*value); err != nil {
-		return diag.Errorf(at, "Invalid value of a flag", "%s", sentences(err.Error(), s.unstarted()))
+		return diag.Errorf(at, "Invalid value of a flag", "%s", err.Error()+" "+s.unstarted())
 	}
 	return nil
 }
@@ -118,9 +118,4 @@ func count(d time.Duration, unit string) string {
 		return fmt.Sprint(d.Milliseconds())
 	}
 	return fmt.Sprint(int64(d.Seconds()))
-}
-
-// sentences joins those that aren't empty.
-func sentences(all ...string) string {
-	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "" }), " ")
 }

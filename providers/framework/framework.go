@@ -246,11 +246,13 @@ func (f *Framework) Describe(p workload.Platform) {
 func (f *Framework) frameworkName() string { return cmp.Or(f.Flags["framework_name"].Value, f.Name) }
 
 // Hosts are those of the instances, in order.
-func (f *Framework) Hosts() (out []string) {
-	for _, i := range f.Instances {
-		out = append(out, i.Host.Name)
-	}
-	return out
+func (f *Framework) Hosts() []string {
+	return providers.Map(f.Instances, func(i Instance) string { return i.Host.Name })
+}
+
+// on returns the instance on a host.
+func (f *Framework) on(host string) (Instance, bool) {
+	return providers.First(f.Instances, func(i Instance) bool { return i.Host.Name == host })
 }
 
 // Ready is the barrier that is done when an instance leads.

@@ -13,14 +13,6 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// registered is a framework that the masters list.
-type registered struct {
-	ID        string `json:"id"`
-	Name      string `json:"name"`
-	Active    bool   `json:"active"`
-	Connected *bool  `json:"connected"` // not in every version
-}
-
 // waits until an instance answers, one leads, and the masters list the framework. An instance that
 // is cut off from the leader only needs to answer.
 func (f *Framework) waits(i Instance, cutOff bool) steps.WaitFor {
@@ -84,7 +76,11 @@ func (f *Framework) connected(facts plan.Facts, masters steps.Ask, id string) (b
 		return true, "the masters don't show their frameworks"
 	}
 	var summary struct {
-		Frameworks []registered `json:"frameworks"`
+		Frameworks []struct {
+			ID, Name  string
+			Active    bool
+			Connected *bool // not in every version
+		}
 	}
 	if a.Status != http.StatusOK || json.Unmarshal(a.Body, &summary) != nil {
 		return false, "the masters don't say which frameworks are connected: " + strconv.Itoa(a.Status) + " " + a.Error

@@ -81,11 +81,8 @@ func (f *Framework) beginsAnew(facts plan.Facts) bool {
 // refuses.
 func (f *Framework) refusePast(facts map[string]plan.Facts) string {
 	for _, host := range slices.Sorted(maps.Keys(facts)) {
-		if !slices.Contains(f.Hosts(), host) {
-			continue
-		}
 		was := f.past(facts[host])
-		if was == nil || f.beginsAnew(facts[host]) {
+		if !slices.Contains(f.Hosts(), host) || was == nil || f.beginsAnew(facts[host]) {
 			continue
 		}
 		if p := was["mesos_authentication_principal"]; p != f.principal {

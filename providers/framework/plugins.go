@@ -19,10 +19,7 @@ func (f *Framework) addPlugins(in *providers.Instance, b *Plugins) diag.List {
 		return nil
 	}
 	var said struct {
-		Plugins map[string]struct {
-			Plugin         string `json:"plugin"`
-			Implementation string `json:"implementation"`
-		} `json:"plugins"`
+		Plugins map[string]struct{ Plugin, Implementation string }
 	}
 	if err := json.Unmarshal([]byte(b.Config.V.Reveal()), &said); err != nil || len(said.Plugins) == 0 {
 		return diag.Errorf(b.Config.At, "Not a configuration of plugins", "config must be JSON text with an object plugins that names at least one. %s would fail to start.", f.Title)

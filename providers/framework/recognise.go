@@ -280,9 +280,8 @@ func (s *Software) block(v *providers.Survey, all []*Running, label string, own 
 	r.masters(v, b, at)
 	b.SetMap("addresses", addresses, at)
 	b.SetMap("hostnames", names, at)
-	for _, name := range []string{"hostname", "mesos_authentication"} {
-		Take(r.Flags, name)
-	}
+	delete(r.Flags, "hostname")
+	delete(r.Flags, "mesos_authentication")
 	b.SetText("role", Take(r.Flags, "mesos_role"), at)
 	principal := Take(r.Flags, "mesos_authentication_principal")
 	if Take(r.Flags, "mesos_authentication_secret_file") != "" {
@@ -380,7 +379,7 @@ func (r *Running) rest(b *providers.Body, at string) {
 	if strings.HasPrefix(r.Flags[backupFlag], r.of.backupPrefix()) {
 		delete(r.Flags, backupFlag)
 	}
-	values := map[string]cty.Value{}
+	values, secrets := map[string]string{}, map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(r.Flags)) {
 		v := r.Flags[name]
 		row, is := r.of.Table().Lookup(r.of.Component, r.of.flag(name), r.Version)
@@ -389,15 +388,9 @@ func (r *Running) rest(b *providers.Body, at string) {
 		} else if row.Type == release.Bool {
 			v = cmp.Or(v, "true")
 		}
-		name = r.of.flag(name)
-		values[name] = cty.StringVal(v)
-		if row.Secret {
-			values[name] = values[name].Mark(providers.SensitiveMark)
-		}
+		values[r.of.flag(name)], secrets[r.of.flag(name)] = v, row.Secret
 	}
-	if len(values) > 0 {
-		b.Set("flags", cty.ObjectVal(values), at)
-	}
+	b.SetSecrets("flags", values, at, func(name, _ string) bool { return secrets[name] })
 	for name, usual := range map[string]string{"MESOS_NATIVE_JAVA_LIBRARY": Library, "JDK_JAVA_OPTIONS": JDKOptions} {
 		if r.Env[name] == usual {
 			delete(r.Env, name)

@@ -1,6 +1,7 @@
 package framework
 
 import (
+	"cmp"
 	"strings"
 
 	version "github.com/hashicorp/go-version"
@@ -46,12 +47,7 @@ type Software struct {
 }
 
 // flag returns this software's name for one of Marathon's flags. Other names stay as they are.
-func (s *Software) flag(name string) string {
-	if own := s.Names[name]; own != "" {
-		return own
-	}
-	return name
-}
+func (s *Software) flag(name string) string { return cmp.Or(s.Names[name], name) }
 
 // variable is how a flag is given in the environment.
 func (s *Software) variable(flag string) string {

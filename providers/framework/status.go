@@ -105,30 +105,25 @@ func (f *Framework) answer(i Instance, facts plan.Facts, q steps.HTTP) (out said
 
 // leading returns the host:port of the leader, according to the instance on a host.
 func (f *Framework) leading(host string, facts plan.Facts) string {
-	for _, i := range f.Instances {
-		if i.Host.Name == host {
-			out, _ := f.answer(i, facts, f.leader(i))
-			return out.Leader
-		}
+	i, ok := f.on(host)
+	if !ok {
+		return ""
 	}
-	return ""
+	out, _ := f.answer(i, facts, f.leader(i))
+	return out.Leader
 }
 
 // leads reports whether the instance on a host is the one that leads.
 func (f *Framework) leads(host string, facts plan.Facts) bool {
 	name, _, _ := net.SplitHostPort(f.leading(host, facts)) // "" matches no instance
-	return slices.ContainsFunc(f.Instances, func(i Instance) bool {
-		return i.Host.Name == host && (name == i.hostname || name == i.address)
-	})
+	i, ok := f.on(host)
+	return ok && (name == i.hostname || name == i.address)
 }
 
 // exports returns the attributes for other blocks: those that the configuration tells, and
 // those that only running instances know.
 func (f *Framework) exports(in *providers.Instance) (map[string]cty.Value, map[string]providers.Deferred) {
-	var urls []cty.Value
-	for _, s := range f.API.Servers {
-		urls = append(urls, cty.StringVal(s.URL))
-	}
+	urls := providers.Map(f.API.Servers, func(s steps.Server) cty.Value { return cty.StringVal(s.URL) })
 	return map[string]cty.Value{"name": cty.StringVal(in.Label), "version": cty.StringVal(f.Version.Original()), "role": cty.StringVal(f.Role), "urls": cty.ListVal(urls)},
 		map[string]providers.Deferred{"leader_url": {
 			Type: cty.String, Lanes: f.Hosts(),
@@ -154,10 +149,8 @@ func (f *Framework) group(in *providers.Instance) *plan.Group {
 		Serving: func(facts plan.Facts) bool { s, _ := service.In(facts); return s.Running() },
 		Ask: func(lane string) []plan.Query {
 			qs := []plan.Query{service}
-			for _, i := range f.Instances {
-				if i.Host.Name == lane {
-					qs = append(qs, f.asked(f.leader(i))...)
-				}
+			if i, ok := f.on(lane); ok {
+				qs = append(qs, f.asked(f.leader(i))...)
 			}
 			return qs
 		},

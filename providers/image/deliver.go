@@ -80,12 +80,7 @@ func (x *expander) templates() {
 			x.errorf(e.Range, "Envsubst without templates", "envsubst needs a template block.")
 		}
 		if e.From.Set {
-			names := map[string]bool{}
-			for _, s := range x.b.Stages {
-				names[s.Name] = true
-			}
-			o := x.origin(e.From, names)
-			x.r.Envsubst.From = &o
+			x.r.Envsubst.From = new(x.origin(e.From))
 		}
 	}
 }

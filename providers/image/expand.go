@@ -169,15 +169,12 @@ func (x *expander) leaveOut() {
 // configuration returns patterns of the files that clusterform itself reads, except those
 // that a step takes by name.
 func configuration(r *images.Recipe) []string {
-	var out []string
 	used, _ := r.Paths()
 	if r.Dockerfile != nil {
 		used = r.Dockerfile.Needs.Sources
 	}
 	suffixes := []string{".cf.hcl", ".cf.json", ".cfvars.hcl", ".cfvars.json"}
-	for _, s := range suffixes {
-		out = append(out, "**/*"+s)
-	}
+	out := providers.Map(suffixes, func(s string) string { return "**/*" + s })
 	for _, u := range used {
 		if slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix(u, s) }) {
 			out = append(out, "!"+images.Clean(u))
@@ -226,31 +223,23 @@ func ignore(r *images.Recipe, file string, always bool) {
 func (x *expander) secrets() {
 	seen := map[string]bool{}
 	for _, s := range x.b.Secrets {
-		n := 0
-		for _, set := range []bool{s.Value.Set, s.File.Set, s.Env.Set} {
-			if set {
-				n++
-			}
-		}
-		switch {
+		switch n := providers.Given(s.Value.Set, s.File.Set, s.Env.Set); {
 		case n != 1:
 			x.errorf(s.Range, "Unclear secret", "A secret needs exactly one of value, file and env, not %d.", n)
 		case seen[s.Name]:
 			x.errorf(s.Range, "Duplicate secret", "There are two secrets %q.", s.Name)
 		}
 		seen[s.Name] = true
-		if s.Value.Set {
-			x.in.World.Secrets.Add(s.Value.V)
-		}
+		x.in.World.Secrets.Add(s.Value.V)
 		x.r.Secrets = append(x.r.Secrets, images.Secret{Name: s.Name, At: s.Range, Value: images.SecretValue{Text: s.Value.V, File: x.path(s.File.V), Env: s.Env.V}, Version: s.Version.V})
 	}
 }
 
+func (x *expander) stageNames() []string {
+	return providers.SortedSet(providers.Map(x.b.Stages, func(s stageBlock) string { return s.Name }))
+}
+
 func (x *expander) stages() {
-	names := map[string]bool{}
-	for _, s := range x.b.Stages {
-		names[s.Name] = true
-	}
 	if !x.b.From.Set {
 		x.errorf(x.in.Range, "Missing required argument", "The argument \"from\" is required: scratch, a stage, an image with a tag, or another image block. To use an existing Dockerfile, add a dockerfile block.")
 	}
@@ -259,23 +248,24 @@ func (x *expander) stages() {
 		if !s.From.Set {
 			x.errorf(s.Range, "Missing required argument", "The argument \"from\" is required: the base of the stage.")
 		}
-		st := x.stage(&s.stageBody, names, s.Range)
+		st := x.stage(&s.stageBody, s.Range)
 		st.Name, st.Platform = s.Name, s.Platform.V
 		x.r.Stages = append(x.r.Stages, st)
 	}
-	x.r.Stages = append(x.r.Stages, x.stage(&x.b.stageBody, names, x.in.Range))
+	x.r.Stages = append(x.r.Stages, x.stage(&x.b.stageBody, x.in.Range))
 }
 
-func (x *expander) stage(b *stageBody, names map[string]bool, at diag.Range) *images.Stage {
-	s := &images.Stage{At: at, From: x.origin(b.From, names), Workdir: b.Workdir.V, Env: b.Env.V, Arg: b.Arg.V, Path: b.Path.V, Shell: b.Shell.V}
+func (x *expander) stage(b *stageBody, at diag.Range) *images.Stage {
+	s := &images.Stage{At: at, From: x.origin(b.From), Workdir: b.Workdir.V, Env: b.Env.V,
+		Arg: b.Arg.V, Path: b.Path.V, Shell: b.Shell.V}
 	if s.From.Kind == images.FromContext {
 		x.errorf(b.From.At, "Unsuitable beginning", "The context can't be the base of a stage. Write from = \"scratch\" and copy the files.")
 	}
 	for i := range b.Runs {
-		s.Steps = append(s.Steps, x.run(&b.Runs[i], names))
+		s.Steps = append(s.Steps, x.run(&b.Runs[i]))
 	}
 	for i := range b.Copies {
-		s.Steps = append(s.Steps, x.copy(&b.Copies[i], names))
+		s.Steps = append(s.Steps, x.copy(&b.Copies[i]))
 	}
 	for i := range b.Accounts {
 		s.Steps = append(s.Steps, x.account(&b.Accounts[i]))
@@ -289,13 +279,12 @@ func (x *expander) stage(b *stageBody, names map[string]bool, at diag.Range) *im
 	return s
 }
 
-func (x *expander) run(b *runBlock, names map[string]bool) images.Step {
+func (x *expander) run(b *runBlock) images.Step {
 	r := &images.Run{Command: b.Command.V.Line, Args: b.Command.V.Args, Env: b.Env.V, Workdir: b.Workdir.V, User: b.User.V, Network: b.Network.V}
 	for _, m := range b.Caches {
 		c := images.Mount{Kind: images.CacheMount, At: m.Range, Target: m.Target, ID: m.ID.Or(m.Target), Sharing: m.Sharing.V, Source: m.Source.V, UID: m.UID.V, GID: m.GID.V, Mode: bits(m.Mode)}
 		if m.From.Set {
-			o := x.origin(m.From, names)
-			c.From = &o
+			c.From = new(x.origin(m.From))
 		}
 		r.Mounts = append(r.Mounts, c)
 	}
@@ -315,24 +304,17 @@ func (x *expander) run(b *runBlock, names map[string]bool) images.Step {
 	for _, m := range b.Binds {
 		o := images.Origin{Kind: images.FromContext, At: m.Range}
 		if m.From.Set {
-			o = x.origin(m.From, names)
+			o = x.origin(m.From)
 		}
 		r.Mounts = append(r.Mounts, images.Mount{Kind: images.BindMount, At: m.Range, Target: m.Target, From: &o, Source: m.Source.Or("."), Writable: m.Writable.V})
 	}
 	return images.Step{At: b.Range, Run: r}
 }
 
-func (x *expander) copy(b *copyBlock, names map[string]bool) images.Step {
+func (x *expander) copy(b *copyBlock) images.Step {
 	c := &images.Copy{Sources: b.Source.V, At: b.Source.Place(b.Range), To: b.To.V, Owner: b.Owner.V, Exclude: b.Exclude.V, Link: b.Link.V, Unpack: b.Unpack.V, Mode: bits(b.Mode)}
-	var given []string
-	for _, k := range []struct {
-		name string
-		set  bool
-	}{{"from", b.From.Set}, {"content", b.Content.Set}, {"url", b.URL.Set}, {"git", b.Git.Set}} {
-		if k.set {
-			given = append(given, k.name)
-		}
-	}
+	set := map[string]bool{"from": b.From.Set, "content": b.Content.Set, "url": b.URL.Set, "git": b.Git.Set}
+	given := providers.Filter([]string{"from", "content", "url", "git"}, func(name string) bool { return set[name] })
 	if len(given) > 1 {
 		x.errorf(b.Range, "Unclear source of a copy", "A copy has one source, not %s.", strings.Join(given, " and "))
 	}
@@ -356,7 +338,7 @@ func (x *expander) copy(b *copyBlock, names map[string]bool) images.Step {
 		}
 		needsSource = false
 	case b.From.Set:
-		c.From = x.origin(b.From, names)
+		c.From = x.origin(b.From)
 	default:
 		c.From = images.Origin{Kind: images.FromContext, At: b.Range}
 	}
@@ -386,14 +368,13 @@ func bits(m providers.Attr[providers.Mode]) *uint32 {
 	if !m.Set {
 		return nil
 	}
-	v := uint32(m.V)
-	return &v
+	return new(uint32(m.V))
 }
 
 // origin says what a word means: scratch, the context, a stage, or else an image
 // in a registry.
-func (x *expander) origin(a providers.Attr[Origin], names map[string]bool) images.Origin {
-	o := images.Origin{Name: a.V.Text, At: a.At}
+func (x *expander) origin(a providers.Attr[Origin]) images.Origin {
+	o, names := images.Origin{Name: a.V.Text, At: a.At}, x.stageNames()
 	switch {
 	case a.V.ID != "":
 		h, ok := x.in.World.Handles[a.V.ID].(*Handle)
@@ -403,7 +384,7 @@ func (x *expander) origin(a providers.Attr[Origin], names map[string]bool) image
 		}
 		o.Kind, o.Name, o.Image = images.FromImage, "", h.Product.Recipe
 		h.Product.Inner = true
-	case names[o.Name]:
+	case slices.Contains(names, o.Name):
 		o.Kind = images.FromStage
 	case o.Name == string(images.FromScratch):
 		o.Kind, o.Name = images.FromScratch, ""
@@ -413,20 +394,11 @@ func (x *expander) origin(a providers.Attr[Origin], names map[string]bool) image
 		o.Kind = images.FromRegistry
 		if n, err := reference.ParseNormalizedNamed(o.Name); err == nil && !strings.ContainsAny(o.Name, "/:@") && len(names) > 0 {
 			// A single word is more likely a misspelled stage than an image without a tag.
-			if near := diag.Suggest(o.Name, keys(names)); near != "" {
+			if near := diag.Suggest(o.Name, names); near != "" {
 				x.errorf(a.At, "Unknown stage", "There is no stage %q. Did you mean %q? To use the image %s of a registry, write its tag.", o.Name, near, reference.FamiliarName(n))
 				o.Kind = images.FromScratch // already reported
 			}
 		}
 	}
 	return o
-}
-
-func keys(m map[string]bool) []string {
-	var out []string
-	for k := range m {
-		out = append(out, k)
-	}
-	slices.Sort(out)
-	return out
 }

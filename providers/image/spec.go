@@ -1,8 +1,6 @@
 package image
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 )
 
 // Image is an image that is built and delivered. It owns nothing on its lane: the image's own
@@ -76,9 +75,7 @@ func (s Image) Diff(in plan.Input) plan.Change {
 	for ref, why := range f.Unresolved {
 		c.Notes = append(c.Notes, fmt.Sprintf("what %s means now is not known: %s", ref, why))
 	}
-	slices.Sort(c.Notes)
-	c.Notes = slices.Compact(c.Notes)
-	c.Notes = append(c.Notes, refused...)
+	c.Notes = append(providers.SortedSet(c.Notes), refused...)
 	if len(s.Product.Outputs) == 0 && current == "" || len(stale) > 0 {
 		c.Action = plan.Create
 		if exists {
@@ -187,6 +184,5 @@ func RefWith(p *images.Product, digest string) string {
 
 // Standin returns a placeholder in the form of a digest, for an image that isn't built yet.
 func Standin(addr string) string {
-	h := sha256.Sum256([]byte("not built yet: " + addr))
-	return "sha256:" + hex.EncodeToString(h[:])
+	return "sha256:" + plan.Hash([]byte("not built yet: "+addr))
 }

@@ -3,6 +3,7 @@ package image
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/convert"
@@ -77,9 +78,7 @@ func (vs *Variables) FromCty(v cty.Value) error {
 		if err := names.FromCty(v); err != nil {
 			return fmt.Errorf("expected names, or an object of names such as { PORT = { default = \"80\" } }")
 		}
-		for _, n := range names {
-			*vs = append(*vs, images.Variable{Name: n})
-		}
+		*vs = providers.Map(names, func(n string) images.Variable { return images.Variable{Name: n} })
 		return nil
 	}
 	if !t.IsObjectType() && !t.IsMapType() {
@@ -109,11 +108,6 @@ func (vs *Variables) FromCty(v cty.Value) error {
 		}
 		*vs = append(*vs, one)
 	}
-	slices.SortFunc(*vs, func(a, b images.Variable) int {
-		if a.Name < b.Name {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(*vs, func(a, b images.Variable) int { return strings.Compare(a.Name, b.Name) })
 	return nil
 }

@@ -28,12 +28,7 @@ type Archive struct {
 // Foreign is set in the claim of a directory whose content somebody else installed.
 const Foreign = "foreign"
 
-func (s Archive) digest() string {
-	if s.Source != nil {
-		return s.Source.Digest
-	}
-	return s.Digest
-}
+func (s Archive) digest() string { return fileDigest(s.Source, s.Digest) }
 
 func (s Archive) mark() string { return s.Dir + "/" + steps.TreeMark }
 
@@ -78,7 +73,7 @@ func (s Archive) Diff(in plan.Input) plan.Change {
 		return problem(fmt.Sprintf("The archive can't be unpacked into %s: it isn't a directory. Remove it by hand, or choose another path.", s.Dir))
 	}
 	tmp := "/var/cache/clusterform/" + s.digest() + archiveSuffix(s.name())
-	if mark.Kind == steps.Regular && mark.Digest == digestOf(s.markContent()) {
+	if mark.Kind == steps.Regular && mark.Digest == plan.Hash(s.markContent()) {
 		if in.Interrupted {
 			return plan.Change{Action: plan.Update, Ops: cleared(tmp), Why: []string{"an earlier run may have left temporary files"}}
 		}
@@ -101,7 +96,7 @@ func (s Archive) Diff(in plan.Input) plan.Change {
 		c.Notes = append(c.Notes, "the package unzip is installed to unpack it")
 		c.Ops = append(c.Ops, steps.Install{Packages: []steps.PackageSpec{{Name: "unzip"}}, Refresh: true, NoStart: true})
 	}
-	c.Ops = append(c.Ops, makeParents(path.Dir(tmp)), bring(s.Source, s.URL, s.Digest, tmp))
+	c.Ops = append(c.Ops, makeParents(path.Dir(tmp)), Bring(s.Source, s.URL, s.Digest, tmp))
 	if s.Exclusive && (dir.Kind == steps.Absent || mark.Kind == steps.Regular) {
 		c.Ops = append(c.Ops, steps.Unpack{Archive: tmp, Dir: s.Dir, Strip: s.Strip, Anew: true, Owner: s.Owner, Group: s.Group, Mark: string(s.markContent())})
 		c.Ops = append(c.Ops, cleared(tmp)...)
@@ -123,24 +118,14 @@ func (s Archive) Diff(in plan.Input) plan.Change {
 	return c
 }
 
-func (s Archive) name() string {
-	if s.Source != nil {
-		return s.Source.Local
-	}
-	name, _, _ := strings.Cut(s.URL, "?")
-	return name
-}
+func (s Archive) name() string { return FileName(s.Source, s.URL) }
 
 // archiveSuffixes are the formats steps.Unpack knows, longest first.
 var archiveSuffixes = []string{".tar.bz2", ".tar.gz", ".tar.xz", ".tgz", ".tar", ".zip"}
 
 func archiveSuffix(name string) string {
-	for _, s := range archiveSuffixes {
-		if strings.HasSuffix(name, s) {
-			return s
-		}
-	}
-	return ""
+	suffix, _ := providers.First(archiveSuffixes, func(s string) bool { return strings.HasSuffix(name, s) })
+	return suffix
 }
 
 // removeArchive removes an unpacked archive: the directory where it is the archive's alone,
@@ -181,18 +166,14 @@ func expandArchive(in *providers.Instance, b *archiveBlock) (providers.Expansion
 	case b.File.Set == b.URL.Set:
 		ds = append(ds, diag.Errorf(in.Range, "One of file and url", "Set either file (a file on this workstation) or url (downloaded by the host).")...)
 	case b.URL.Set:
-		name, at = b.URL.V, b.URL.At
+		name, at = FileName(nil, b.URL.V), b.URL.At
 		s.URL, s.Digest = b.URL.V, strings.ToLower(b.SHA256.V)
-		name, _, _ = strings.Cut(name, "?")
 		if !b.SHA256.Set {
 			ds = append(ds, diag.Errorf(b.URL.At, "Download without a digest", "A download needs a digest: sha256 = \"...\".")...)
 		}
 	default:
-		up, more := localAttr(in, b.File)
+		up, more := verifiedAttr(in, b.File, b.SHA256)
 		s.Source, ds = up, append(ds, more...)
-		if up != nil && b.SHA256.Set && up.Digest != strings.ToLower(b.SHA256.V) {
-			ds = append(ds, diag.Errorf(b.SHA256.At, "Digest mismatch", "%s has the SHA-256 digest %s, which doesn't match. Either the file or the digest is wrong.", b.File.V, up.Digest)...)
-		}
 	}
 	if name != "" && archiveSuffix(name) == "" {
 		ds = append(ds, diag.Errorf(at, "Not an archive", "The name of an archive must end with its format, %s; this is %s.", strings.Join(archiveSuffixes, ", "), name)...)
@@ -203,9 +184,5 @@ func expandArchive(in *providers.Instance, b *archiveBlock) (providers.Expansion
 	if b.Exclusive.V && systemDirs[b.Path.V] {
 		ds = append(ds, diag.Errorf(b.Exclusive.At, "Removal of a system directory", "%s is a system directory: emptying it would destroy the host. Remove exclusive, or unpack into another directory.", b.Path.V)...)
 	}
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
-	out, more := forHosts(in, func(m *maker, lane string) { m.add("", lane, s) })
-	return out, append(ds, more...)
+	return forHosts(in, ds, same(s))
 }

@@ -57,10 +57,13 @@ func HostsOf(in *providers.Instance) ([]string, diag.List) {
 	return names, nil
 }
 
-// forHosts calls f for every host the block is on.
-func forHosts(in *providers.Instance, f func(m *maker, lane string)) (providers.Expansion, diag.List) {
-	hosts, ds := HostsOf(in)
-	if ds != nil {
+// forHosts calls f for every host the block is on, unless the diagnostics of the block have errors.
+func forHosts(in *providers.Instance, ds diag.List, f func(m *maker, lane string)) (providers.Expansion, diag.List) {
+	hosts, missing := HostsOf(in)
+	if !ds.HasErrors() {
+		ds = append(ds, missing...)
+	}
+	if ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
 	m := &maker{in: in, h: &Handle{Lanes: make(map[string]*Traces, len(hosts))}}
@@ -69,7 +72,12 @@ func forHosts(in *providers.Instance, f func(m *maker, lane string)) (providers.
 		f(m, host)
 	}
 	m.out.Handle = m.h
-	return m.out, nil
+	return m.out, ds
+}
+
+// same makes the same resource on every host.
+func same(s plan.Spec) func(*maker, string) {
+	return func(m *maker, lane string) { m.add("", lane, s) }
 }
 
 // add makes a resource on a lane; sub as in Instance.Resource.
@@ -179,4 +187,15 @@ func localAttr(in *providers.Instance, a providers.Attr[string]) (*steps.Upload,
 			"%s. The file must be on this workstation; a relative path starts at the module's directory.", err)
 	}
 	return up, nil
+}
+
+// verifiedAttr is localAttr for a file whose digest may be declared.
+func verifiedAttr(in *providers.Instance, file, sum providers.Attr[string]) (*steps.Upload, diag.List) {
+	up, ds := localAttr(in, file)
+	if up != nil && sum.Set && up.Digest != strings.ToLower(sum.V) {
+		return up, diag.Errorf(sum.At, "Digest mismatch",
+			"%s has the SHA-256 digest %s, which doesn't match. Either the file or the digest is wrong.",
+			file.V, up.Digest)
+	}
+	return up, ds
 }

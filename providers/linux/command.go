@@ -3,7 +3,8 @@ package linux
 import (
 	"cmp"
 	"fmt"
-	"sort"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -56,21 +57,16 @@ func (s Command) digest() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%q %q", s.Script, s.Dir)
 	for _, m := range []map[string]string{s.Env, s.Triggers} {
-		keys := make([]string, 0, len(m))
-		for k := range m {
-			keys = append(keys, k)
-		}
-		sort.Strings(keys)
-		for _, k := range keys {
+		for _, k := range slices.Sorted(maps.Keys(m)) {
 			fmt.Fprintf(&b, " %q=%q", k, m[k])
 		}
 		b.WriteString(";")
 	}
 	if s.guarded() {
 		// The script itself matters only if no guard tells whether it ran.
-		return digestOf([]byte(b.String()[strings.IndexByte(b.String(), ';'):]))
+		return plan.Hash([]byte(b.String()[strings.IndexByte(b.String(), ';'):]))
 	}
-	return digestOf([]byte(b.String()))
+	return plan.Hash([]byte(b.String()))
 }
 
 func (s Command) Queries() []plan.Query {

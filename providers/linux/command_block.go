@@ -1,6 +1,7 @@
 package linux
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -63,24 +64,16 @@ func expandCommand(in *providers.Instance, b *commandBlock) (providers.Expansion
 	if b.RunOn.Set && len(b.RunOn.V.Paths) > 0 {
 		ds = append(ds, diag.Errorf(b.RunOn.At, "A path cannot be watched here", "run_on doesn't accept paths, because the host doesn't record whether a command ran before or after a path changed. Refer to the block that writes the file.")...)
 	}
-	if in.World.Secrets != nil {
-		in.World.Secrets.Add(b.Stdin.V)
-	}
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
-	out, more := forHosts(in, func(m *maker, lane string) {
+	in.World.Secrets.Add(b.Stdin.V)
+	return forHosts(in, ds, func(m *maker, lane string) {
 		s := Command{
 			ID: string(in.Addr), Label: b.Label.Or(string(in.Addr)), Script: b.Command.V, Stdin: b.Stdin.V, Dir: b.Dir.V, Env: b.Env.V,
 			Creates: b.Creates.V, Unless: b.Unless.V, OnlyIf: b.OnlyIf.V, Triggers: b.Triggers.V, OnChange: b.RunOn.Set,
 			CheckTimeout: b.CheckTimeout.V.Duration, Timeout: b.Timeout.V.Duration, Risk: plan.Risk{Level: risk},
 		}
-		if s.Timeout == 0 {
-			s.Timeout = defaultTimeout
-		}
+		s.Timeout = cmp.Or(s.Timeout, defaultTimeout)
 		r := m.add("", lane, s)
 		r.Triggers = Resolve(in, lane, b.RunOn.V).Keys
 		r.RecordedTriggers = r.Triggers
 	})
-	return out, append(ds, more...)
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -54,7 +53,7 @@ func (s Directory) Diff(in plan.Input) plan.Change {
 	if !ok {
 		return unread()
 	}
-	owner, group := ownership(s.Owner, s.Group, in.Facts)
+	owner, group := Ownership(s.Owner, s.Group, in.Facts)
 	switch have.Kind {
 	case steps.Regular, steps.Other:
 		return problem(fmt.Sprintf("%s exists, but isn't a directory. clusterform doesn't replace it: remove it by hand, or choose another path.", s.Path))
@@ -93,10 +92,7 @@ func (s Directory) Diff(in plan.Input) plan.Change {
 // files of a package that contains the directory.
 func (s Directory) sweep(in plan.Input, c *plan.Change) {
 	if s.RemoveUnknown && len(in.Earlier) > 0 {
-		names := make([]string, len(in.Earlier))
-		for i, k := range in.Earlier {
-			names[i] = laneless(k)
-		}
+		names := providers.Map(in.Earlier, laneless)
 		c.Ops = append(c.Ops, steps.Sweep{Path: s.Path, Keep: s.Entries})
 		c.Notes = append(c.Notes, "what "+strings.Join(names, ", ")+" may bring into it and is not declared is removed")
 	}
@@ -115,18 +111,12 @@ func (s Directory) unknown(f plan.Facts, c *plan.Change) {
 		known[e] = true
 	}
 	list, _ := steps.Listing{Path: s.Path}.In(f)
-	unknown := slices.DeleteFunc(slices.Clone(list.Entries), func(e steps.Entry) bool { return known[e.Name] })
+	unknown := providers.Filter(list.Entries, func(e steps.Entry) bool { return !known[e.Name] })
 	if len(unknown) == 0 {
 		return
 	}
-	var names []string
-	for _, e := range unknown[:min(len(unknown), fewNames)] {
-		names = append(names, s.Path+"/"+e.Name)
-	}
-	text, verb := strings.Join(names, ", "), "is"
-	if more := len(unknown) - fewNames; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
+	names := providers.Map(unknown, func(e steps.Entry) string { return s.Path + "/" + e.Name })
+	text, verb := diag.Listed(names, fewNames), "is"
 	if len(unknown) > 1 {
 		verb = "are"
 	}
@@ -205,10 +195,7 @@ func expandDirectory(in *providers.Instance, b *directoryBlock) (providers.Expan
 			ds = append(ds, diag.Errorf(b.Entries.At, "Entry of another directory", "%s isn't directly inside %s.", p, b.Path.V)...)
 		}
 	}
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
-	out, more := forHosts(in, func(m *maker, lane string) {
+	return forHosts(in, ds, func(m *maker, lane string) {
 		s := Directory{
 			Path: b.Path.V, Mode: Mode(b.Mode), Owner: b.Owner.V, Group: b.Group.V,
 			Exclusive: b.Exclusive.V, RemoveUnknown: b.RemoveUnknown.V, RemoveAll: b.RemoveAll.V,
@@ -220,7 +207,6 @@ func expandDirectory(in *providers.Instance, b *directoryBlock) (providers.Expan
 		}
 		m.add("", lane, s)
 	})
-	return out, append(ds, more...)
 }
 
 // systemDirs are never emptied or removed as a whole.

@@ -37,7 +37,8 @@ func (s Download) Queries() []plan.Query {
 
 // file is the download as a file of the host, which it is once it is there.
 func (s Download) file() File {
-	return File{Path: s.Path, Source: &steps.Upload{Digest: s.Digest}, Parents: s.Parents, Original: s.Original}
+	up := &steps.Upload{Digest: s.Digest}
+	return File{Path: s.Path, Source: up, Mode: s.Mode, Parents: s.Parents, Original: s.Original}
 }
 
 // Claim implements plan.Spec. It is that of a file, so that two resources never
@@ -51,7 +52,7 @@ func (s Download) Diff(in plan.Input) plan.Change {
 	if !ok {
 		return unread()
 	}
-	owner, group := ownership(s.Owner, s.Group, in.Facts)
+	owner, group := Ownership(s.Owner, s.Group, in.Facts)
 	if have.Kind == steps.Regular {
 		s.Mode, owner, group = keptMeta(in, have, s.Mode, owner, group)
 		if in.Ignores("sha256") {
@@ -66,13 +67,8 @@ func (s Download) Diff(in plan.Input) plan.Change {
 		return problem(fmt.Sprintf("The file %s is unreadable: %s.", s.Path, have.Error))
 	case have.Kind == steps.Dir, have.Kind == steps.Other:
 		return problem(fmt.Sprintf("%s exists, but isn't a file. clusterform doesn't replace it: remove it by hand, or choose another path.", s.Path))
-	case have.Kind == steps.Regular && have.Digest == s.Digest && len(meta) == 0:
-		return plan.NoChange()
 	case have.Kind == steps.Regular && have.Digest == s.Digest:
-		return plan.Change{
-			Action: plan.Update, Deltas: meta, Why: []string{"mode or owner differ from the configuration"},
-			Ops: append(s.file().Preserve(have, in), set),
-		}
+		return s.file().metaOnly(meta, owner, group, s.file().Preserve(have, in))
 	case have.Kind == steps.Regular:
 		c.Action, c.Why = plan.Update, []string{"its digest differs from the configuration"}
 		c.Deltas = append([]plan.Delta{{Field: "sha256", Before: have.Digest, After: s.Digest}}, meta...)
@@ -108,15 +104,11 @@ type downloadBlock struct {
 func expandDownload(in *providers.Instance, b *downloadBlock) (providers.Expansion, diag.List) {
 	ds := append(checkPath(b.Path), checkDigest(b.SHA256)...)
 	ds = append(ds, checkURL(b.URL)...)
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
 	s := Download{
 		URL: b.URL.V, Path: b.Path.V, Digest: strings.ToLower(b.SHA256.V), Mode: Mode(b.Mode),
 		Owner: b.Owner.V, Group: b.Group.V, Parents: b.Parents.V, Original: OriginalPath(in.World.Name, b.Path.V),
 	}
-	out, more := forHosts(in, func(m *maker, lane string) { m.add("", lane, s) })
-	return out, append(ds, more...)
+	return forHosts(in, ds, same(s))
 }
 
 // checkURL refuses what a host cannot fetch, and credentials in addresses, which

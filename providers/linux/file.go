@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -57,7 +58,7 @@ type File struct {
 // first wrote there. The path is in the directory of the configuration's ledger, and is removed
 // with it.
 func OriginalPath(config, p string) string {
-	return "/var/lib/clusterform/" + config + "/original/" + digestOf([]byte(p))[:16]
+	return "/var/lib/clusterform/" + config + "/original/" + plan.Hash([]byte(p))[:16]
 }
 
 func (s File) mode() fs.FileMode {
@@ -70,11 +71,11 @@ func (s File) mode() fs.FileMode {
 func (s File) digest() string {
 	switch {
 	case s.Secret.IsSet():
-		return digestOf([]byte(s.Secret.Reveal()))
+		return plan.Hash([]byte(s.Secret.Reveal()))
 	case s.Source != nil:
 		return s.Source.Digest
 	}
-	return digestOf(s.Content)
+	return plan.Hash(s.Content)
 }
 
 // text returns the content if it can be shown. A source that not everybody may read isn't
@@ -99,14 +100,7 @@ func (s File) windowsLines(have steps.FileFact) []string {
 	return []string{"its lines end with CRLF: scripts fail, and many programs read the CR as part of a value. Save the file with LF line ends"}
 }
 
-func isText(b []byte) bool {
-	for _, c := range b {
-		if c == 0 {
-			return false
-		}
-	}
-	return utf8.Valid(b)
-}
+func isText(b []byte) bool { return !slices.Contains(b, 0) && utf8.Valid(b) }
 
 func (s File) query() steps.File {
 	q := steps.File{Path: s.Path, Digest: true}
@@ -166,7 +160,7 @@ func (s File) Diff(in plan.Input) plan.Change {
 	if in.Found {
 		in.Owned = nil // what is there was never written by clusterform
 	}
-	owner, group := ownership(s.Owner, s.Group, in.Facts)
+	owner, group := Ownership(s.Owner, s.Group, in.Facts)
 	var c plan.Change
 	switch have.Kind {
 	case steps.Dir:
@@ -292,10 +286,7 @@ func (s File) size() int64 {
 }
 
 func sized(digest string, size int64) string {
-	if len(digest) > 12 {
-		digest = digest[:12]
-	}
-	return fmt.Sprintf("sha256:%s, %d bytes", digest, size)
+	return fmt.Sprintf("sha256:%.12s, %d bytes", digest, size)
 }
 
 // parentOps makes the parent directory if Parents is set.
@@ -402,18 +393,12 @@ func expandFile(in *providers.Instance, b *fileBlock) (providers.Expansion, diag
 		ds = append(ds, diag.Errorf(in.Range, "Missing required argument", "A file needs content, or source for a file on this workstation. For an empty file, set content = \"\".")...)
 	case b.Content.V.Sensitive || b.Sensitive.V:
 		s.Secret = b.Content.V.Text
-		if in.World.Secrets != nil {
-			in.World.Secrets.Add(s.Secret)
-		}
+		in.World.Secrets.Add(s.Secret)
 	default:
 		s.Content = []byte(b.Content.V.Reveal())
 	}
 	if b.Validate.Set && !strings.Contains(b.Validate.V, "%s") {
 		ds = append(ds, diag.Errorf(b.Validate.At, "Validation without a path", "The command must contain %%s, which is replaced by the path of the new content. Without it, the command would check the old file.")...)
 	}
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
-	out, more := forHosts(in, func(m *maker, lane string) { m.add("", lane, s) })
-	return out, append(ds, more...)
+	return forHosts(in, ds, same(s))
 }

@@ -14,7 +14,8 @@ func TestFoundFileIsKept(t *testing.T) {
 	owned := s.Claim()
 	owned.Adopted = true
 	facts := plan.Facts{
-		s.query().Key():     steps.FileFact{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root", Content: []byte("found\n"), Digest: digestOf([]byte("found\n"))},
+		s.query().Key(): steps.FileFact{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root",
+			Content: []byte("found\n"), Digest: plan.Hash([]byte("found\n"))},
 		steps.Login{}.Key(): steps.LoginFact{User: "root"},
 	}
 	c := s.Diff(plan.Input{Facts: facts, Owned: &owned, Found: true})

@@ -88,9 +88,6 @@ func expandGroup(in *providers.Instance, b *groupBlock) (providers.Expansion, di
 	if b.GID.Set && b.GID.V <= 0 {
 		ds = append(ds, diag.Errorf(b.GID.At, "Not a number of a group", "The number of a group is greater than 0; 0 is root's.")...)
 	}
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
-	out, more := forHosts(in, func(m *maker, lane string) { m.add("", lane, s) })
-	return named(out, s.Name), append(ds, more...)
+	out, ds := forHosts(in, ds, same(s))
+	return named(out, s.Name), ds
 }

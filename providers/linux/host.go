@@ -2,6 +2,7 @@ package linux
 
 import (
 	"fmt"
+	"iter"
 	"strconv"
 	"strings"
 
@@ -93,13 +94,7 @@ func (h Host) Check(in plan.Input) []plan.Report {
 }
 
 // lines are those that a query printed.
-func lines(q steps.Output, f plan.Facts) func(yield func(string) bool) {
+func lines(q steps.Output, f plan.Facts) iter.Seq[string] {
 	out, _ := q.In(f)
-	return func(yield func(string) bool) {
-		for line := range strings.Lines(string(out.Stdout)) {
-			if !yield(strings.TrimRight(line, "\n")) {
-				return
-			}
-		}
-	}
+	return strings.FieldsFuncSeq(string(out.Stdout), func(r rune) bool { return r == '\n' })
 }

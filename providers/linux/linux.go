@@ -14,8 +14,6 @@
 package linux
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"io/fs"
 	"path"
@@ -32,12 +30,6 @@ import (
 func unread() plan.Change { return plan.Change{Action: plan.Unknown} }
 
 func problem(text string) plan.Change { return plan.Change{Action: plan.None, Problem: text} }
-
-func digestOf(b []byte) string {
-	h := sha256.Sum256(b)
-	var text [2 * sha256.Size]byte
-	return string(hex.AppendEncode(text[:0], h[:]))
-}
 
 func octal(m fs.FileMode) string { return fmt.Sprintf("0%03o", uint32(m)&0o7777) }
 
@@ -65,9 +57,9 @@ func cleanPath(p string) bool {
 	return strings.HasPrefix(p, "/") && path.Clean(p) == p && !strings.ContainsAny(p, "\x00\n")
 }
 
-// ownership returns the owner and group that a path must have. Without a declared owner, a root
+// Ownership returns the owner and group that a path must have. Without a declared owner, a root
 // session expects root; any other session can't change owners and leaves them.
-func ownership(owner, group string, f plan.Facts) (string, string) {
+func Ownership(owner, group string, f plan.Facts) (string, string) {
 	if owner == "" {
 		login, _ := steps.Login{}.In(f)
 		if login.User == "" || login.User == "root" {
@@ -164,10 +156,8 @@ func triggered(changed, late []string) string {
 // empty, as far as the listing of the directory shows them.
 func leftover(f plan.Facts, file string) []plan.Operation {
 	dir, _ := steps.Listing{Path: path.Dir(file)}.In(f)
-	for _, e := range dir.Entries {
-		if e.Name == path.Base(file) {
-			return cleared(file)
-		}
+	if slices.ContainsFunc(dir.Entries, func(e steps.Entry) bool { return e.Name == path.Base(file) }) {
+		return cleared(file)
 	}
 	if dir.Exists && len(dir.Entries) == 0 {
 		return cleared(file)[1:]

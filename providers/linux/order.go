@@ -1,6 +1,7 @@
 package linux
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -124,10 +125,8 @@ func tools(s plan.Spec) (names []string) {
 		return fetch
 	case Archive:
 		name := s.URL
-		if s.Source != nil {
-			name = s.Source.Local
-		} else {
-			names = fetch
+		if names = fetch; s.Source != nil {
+			name, names = s.Source.Local, nil
 		}
 		switch path.Ext(name) {
 		case ".zip":
@@ -151,11 +150,7 @@ func belongs(made map[object]*plan.Resource, r *plan.Resource) diag.List {
 		}
 	}
 	c := r.Spec.Claim()
-	paths := []string{c.ID}
-	for _, v := range c.Data {
-		paths = append(paths, v)
-	}
-	for _, p := range paths {
+	for _, p := range slices.AppendSeq([]string{c.ID}, maps.Values(c.Data)) {
 		for strings.HasPrefix(p, "/") && p != "/" {
 			name := path.Base(p)
 			p = path.Dir(p)

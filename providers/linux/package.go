@@ -50,12 +50,7 @@ type Package struct {
 
 func (s Package) fromFile() bool { return s.Source != nil || s.URL != "" }
 
-func (s Package) fileDigest() string {
-	if s.Source != nil {
-		return s.Source.Digest
-	}
-	return s.Digest
-}
+func (s Package) fileDigest() string { return fileDigest(s.Source, s.Digest) }
 
 // build names the file among others of its version.
 func (s Package) build() string {
@@ -117,12 +112,7 @@ func (s Package) Claim() plan.Claim {
 // packageOf is the name of the package that a claim is about.
 func packageOf(c plan.Claim) string { return cmp.Or(c.Data["name"], c.ID) }
 
-func (s Package) risk() plan.Risk {
-	if s.Risk == (plan.Risk{}) {
-		return plan.Risk{Level: plan.Restart}
-	}
-	return s.Risk
-}
+func (s Package) risk() plan.Risk { return cmp.Or(s.Risk, plan.Risk{Level: plan.Restart}) }
 
 func (s Package) Diff(in plan.Input) plan.Change {
 	have, ok := s.query().In(in.Facts)
@@ -226,10 +216,7 @@ func (s Package) decide(have steps.PackageFact, in plan.Input) (wanted, why, bad
 	if len(have.Available) == 0 {
 		return "", "", fmt.Sprintf("The repositories of this host have no package %s, and their lists are up to date. Check the name, or declare the repository that has it.", s.Name)
 	}
-	offered := have.Available
-	if len(offered) > 5 {
-		offered = offered[:5]
-	}
+	offered := have.Available[:min(len(have.Available), 5)]
 	return "", "", fmt.Sprintf("The repositories of this host have no version of %s that matches %q, only %s. Declare one of these, or the repository that has it.", s.Name, s.Version, strings.Join(offered, ", "))
 }
 
@@ -256,7 +243,7 @@ func (s Package) sameBuild(have steps.PackageFact, in plan.Input) bool {
 	}
 	switch mark, _ := (steps.File{Path: s.mark(), Digest: true}).In(in.Facts); {
 	case mark.Kind == steps.Regular:
-		return mark.Digest == digestOf(s.markContent())
+		return mark.Digest == plan.Hash(s.markContent())
 	case s.FileVersion == "" || in.Interrupted:
 		return false
 	case in.Owned == nil:
@@ -290,24 +277,34 @@ func (s Package) install(wanted string, have steps.PackageFact) []plan.Operation
 func (s Package) installFile(op steps.Install) []plan.Operation {
 	file := s.cached()
 	op.Packages = []steps.PackageSpec{{Name: s.Name, File: file}}
-	return append([]plan.Operation{makeParents(path.Dir(file)), bring(s.Source, s.URL, s.Digest, file), op}, cleared(file)...)
+	ops := []plan.Operation{makeParents(path.Dir(file)), Bring(s.Source, s.URL, s.Digest, file), op}
+	return append(ops, cleared(file)...)
 }
 
 // cached is where the file is on the host while it is installed.
 func (s Package) cached() string {
-	return "/var/cache/clusterform/" + s.fileDigest() + path.Ext(s.fileName())
+	return "/var/cache/clusterform/" + s.fileDigest() + path.Ext(FileName(s.Source, s.URL))
 }
 
-func (s Package) fileName() string {
-	if s.Source != nil {
-		return s.Source.Local
+// FileName is the name of a file that comes from the workstation, or else from a URL.
+func FileName(up *steps.Upload, url string) string {
+	if up != nil {
+		return up.Local
 	}
-	name, _, _ := strings.Cut(s.URL, "?")
+	name, _, _ := strings.Cut(url, "?")
 	return name
 }
 
-// bring copies a file from the workstation to a path on the host, or downloads it there.
-func bring(up *steps.Upload, url, digest, to string) plan.Operation {
+// fileDigest is the digest of such a file; that of a download is declared.
+func fileDigest(up *steps.Upload, declared string) string {
+	if up != nil {
+		return up.Digest
+	}
+	return declared
+}
+
+// Bring copies a file from the workstation to a path on the host, or downloads it there.
+func Bring(up *steps.Upload, url, digest, to string) plan.Operation {
 	if up != nil {
 		return steps.WriteFile{Path: to, Upload: up, Mode: 0o644}
 	}

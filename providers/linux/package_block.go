@@ -48,10 +48,7 @@ func expandPackage(in *providers.Instance, b *packageBlock) (providers.Expansion
 	}
 	ds = append(ds, b.check(in)...)
 	ds = append(ds, s.takeFile(in, b, names)...)
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
-	out, more := forHosts(in, func(m *maker, lane string) {
+	out, ds := forHosts(in, ds, func(m *maker, lane string) {
 		repo := Resolve(in, lane, b.Repository.V)
 		for _, n := range names {
 			s := s
@@ -66,7 +63,7 @@ func expandPackage(in *providers.Instance, b *packageBlock) (providers.Expansion
 	if !b.Names.Set {
 		out = named(out, names[0])
 	}
-	return out, append(ds, more...)
+	return out, ds
 }
 
 func (b *packageBlock) check(in *providers.Instance) diag.List {
@@ -97,7 +94,7 @@ func (s *Package) takeFile(in *providers.Instance, b *packageBlock, names []stri
 	if b.URL.Set {
 		s.URL, s.Digest = b.URL.V, strings.ToLower(b.SHA256.V)
 		s.FileVersion, s.Version = exactOf(s.Version), ""
-		return suffixOf(b.URL, s.fileName())
+		return suffixOf(b.URL, FileName(nil, s.URL))
 	}
 	if !b.File.Set {
 		return nil
@@ -105,12 +102,9 @@ func (s *Package) takeFile(in *providers.Instance, b *packageBlock, names []stri
 	if ds := suffixOf(b.File, b.File.V); ds.HasErrors() {
 		return ds
 	}
-	up, ds := localAttr(in, b.File)
+	up, ds := verifiedAttr(in, b.File, b.SHA256)
 	if ds.HasErrors() {
 		return ds
-	}
-	if b.SHA256.Set && up.Digest != strings.ToLower(b.SHA256.V) {
-		return diag.Errorf(b.SHA256.At, "Digest mismatch", "%s has the SHA-256 digest %s, which doesn't match. Either the file or the digest is wrong.", b.File.V, up.Digest)
 	}
 	meta, err := ReadPackageFile(up.Local)
 	switch {

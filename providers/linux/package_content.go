@@ -1,6 +1,7 @@
 package linux
 
 import (
+	"archive/tar"
 	"bufio"
 	"compress/gzip"
 	"errors"
@@ -38,37 +39,24 @@ func PackageFileContent(file, name string) ([]byte, error) {
 			return nil, err
 		}
 		files := cpio.NewReader(io.LimitReader(plain, contentMost))
-		return find(name, files, func() (string, error) {
-			h, err := files.Next()
-			if err != nil {
-				return "", err
-			}
-			return h.Name, nil
-		})
+		return find(name, files, files.Next, func(h *cpio.Header) string { return h.Name })
 	}
 	files, err := debMember(ar.NewReader(r), "data.tar")
 	if err != nil {
 		return nil, err
 	}
-	return find(name, files, func() (string, error) {
-		h, err := files.Next()
-		if err != nil {
-			return "", err
-		}
-		return h.Name, nil
-	})
+	return find(name, files, files.Next, func(h *tar.Header) string { return h.Name })
 }
 
 // find goes on to the file of that name and reads it.
-func find(name string, r io.Reader, next func() (string, error)) ([]byte, error) {
+func find[H any](name string, r io.Reader, next func() (H, error), nameOf func(H) string) ([]byte, error) {
 	for {
-		n, err := next()
-		switch {
+		switch h, err := next(); {
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			return nil, nil
 		case err != nil:
 			return nil, err
-		case path.Join("/", n) == name:
+		case path.Join("/", nameOf(h)) == name:
 			return io.ReadAll(io.LimitReader(r, 1<<20))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/blakesmith/ar"
+	"github.com/clusterform/clusterform/plan"
 )
 
 // Two builds of a package can have the same version. The package database of a host keeps the
@@ -38,7 +39,7 @@ func debContents(control map[string][]byte, members *ar.Reader) string {
 		}
 	}
 	if len(missing) == 0 {
-		return digestOf(all)
+		return plan.Hash(all)
 	}
 	files, err := debMember(members, "data.tar")
 	if err != nil {
@@ -60,7 +61,7 @@ func debContents(control map[string][]byte, members *ar.Reader) string {
 		}
 	}
 	slices.Sort(lines)
-	return digestOf(append(all, strings.Join(lines, "")...))
+	return plan.Hash(append(all, strings.Join(lines, "")...))
 }
 
 // Tags of an RPM header: names and digests of the files, and the scripts.
@@ -82,5 +83,5 @@ func rpmContents(tags map[uint32][]string) string {
 	for _, tag := range []uint32{rpmPreIn, rpmPostIn, rpmPreUn, rpmPostUn} {
 		all.WriteString(strings.Join(tags[tag], ""))
 	}
-	return digestOf(all.Bytes())
+	return plan.Hash(all.Bytes())
 }

@@ -79,7 +79,7 @@ func TestOtherBuilds(t *testing.T) {
 	remote := Package{Name: "p", URL: "https://x.example/p.deb", Digest: "new", FileVersion: "1-1"}
 	owned := func(digest string) *plan.Claim { return &plan.Claim{Data: map[string]string{"sha256": digest}} }
 	mark := func(digest string) steps.FileFact {
-		return steps.FileFact{Kind: steps.Regular, Digest: digestOf([]byte(digest + "\n"))}
+		return steps.FileFact{Kind: steps.Regular, Digest: plan.Hash([]byte(digest + "\n"))}
 	}
 	for _, c := range []struct {
 		name     string

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/blakesmith/ar"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
 )
@@ -81,9 +82,11 @@ func readDeb(r io.Reader) (PackageMeta, error) {
 	if parts["control"] == nil {
 		return PackageMeta{}, errors.New("it has no control file")
 	}
-	m, err := readControl(bytes.NewReader(parts["control"]))
+	m := PackageMeta{Control: strings.TrimSuffix(string(parts["control"]), "\n") + "\n"}
+	fields, _ := providers.First(stanzas(m.Control), func(f map[string]string) bool { return f != nil })
+	m.Name, m.Version, m.Arch = fields["package"], fields["version"], fields["architecture"]
 	m.Contents = debContents(parts, members)
-	return m, err
+	return m, nil
 }
 
 // debMember goes on to the archive that is the member with that prefix.
@@ -115,31 +118,6 @@ func decompress(name string, r io.Reader) (io.Reader, error) {
 		return r, nil
 	}
 	return nil, fmt.Errorf("%s has an unknown compression", name)
-}
-
-func readControl(r io.Reader) (PackageMeta, error) {
-	var m PackageMeta
-	var control strings.Builder
-	s := bufio.NewScanner(r)
-	s.Buffer(nil, 1<<20)
-	for s.Scan() {
-		control.WriteString(s.Text() + "\n")
-		key, val, ok := strings.Cut(s.Text(), ":")
-		if !ok {
-			continue
-		}
-		val = strings.TrimSpace(val)
-		switch strings.ToLower(key) {
-		case "package":
-			m.Name = val
-		case "version":
-			m.Version = val
-		case "architecture":
-			m.Arch = val
-		}
-	}
-	m.Control = control.String()
-	return m, s.Err()
 }
 
 // The tags of an RPM header that name the package (rpm's lib/rpmtag.h).

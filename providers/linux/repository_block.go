@@ -1,6 +1,7 @@
 package linux
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -39,18 +40,12 @@ func expandRepository(in *providers.Instance, b *repositoryBlock) (providers.Exp
 	if (b.APT == nil) == (b.YUM == nil) {
 		return providers.Expansion{}, diag.Errorf(in.Range, "One kind of repository", "A repository needs exactly one apt or yum block. For hosts of both kinds, declare two repositories.")
 	}
-	var s Repository
-	var ds diag.List
+	spec := b.YUM.spec
 	if b.APT != nil {
-		s, ds = b.APT.spec(in)
-	} else {
-		s, ds = b.YUM.spec(in)
+		spec = b.APT.spec
 	}
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
-	out, more := forHosts(in, func(m *maker, lane string) { m.add("", lane, s) })
-	return out, append(ds, more...)
+	s, ds := spec(in)
+	return forHosts(in, ds, same(s))
 }
 
 func (b *aptBlock) spec(in *providers.Instance) (Repository, diag.List) {
@@ -73,13 +68,7 @@ func (b *aptBlock) spec(in *providers.Instance) (Repository, diag.List) {
 
 // key decides where the signing key comes from and returns its path on the host.
 func (b *aptBlock) key(in *providers.Instance, s *Repository) (string, diag.List) {
-	given := 0
-	for _, set := range []bool{b.Key.Set, b.KeyFile.Set, b.KeyURL.Set, b.KeyPath.Set, b.Trusted.V} {
-		if set {
-			given++
-		}
-	}
-	if given != 1 {
+	if providers.Given(b.Key.Set, b.KeyFile.Set, b.KeyURL.Set, b.KeyPath.Set, b.Trusted.V) != 1 {
 		return "", diag.Errorf(b.Range, "One signing key",
 			"apt needs the signing key of a repository: set key, key_file, key_url or key_path. With trusted = true, apt accepts unsigned packages from anybody who answers at that address.")
 	}
@@ -130,13 +119,7 @@ func repositoryName(in *providers.Instance) string {
 	if rest := strings.TrimPrefix(string(in.Addr), string(in.Block)); rest != "" {
 		name += "-" + rest
 	}
-	return strings.Trim(strings.Map(func(r rune) rune {
-		switch {
-		case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9', r == '-', r == '_', r == '.':
-			return r
-		case r == '"':
-			return -1
-		}
-		return '-'
-	}, name), "-")
+	return strings.Trim(notInFileName.ReplaceAllString(strings.ReplaceAll(name, `"`, ""), "-"), "-")
 }
+
+var notInFileName = regexp.MustCompile(`[^A-Za-z0-9_.-]`)

@@ -18,7 +18,7 @@ func TestBack(t *testing.T) {
 	if err := os.WriteFile(deb, []byte("package"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	sum := digestOf([]byte("package"))
+	sum := plan.Hash([]byte("package"))
 	left := steps.FileFact{Kind: steps.Regular, ModTime: now, Size: 1, Mode: 0o644, Owner: "root", Group: "root", Digest: "b"}
 	was := steps.FileFact{Kind: steps.Regular, ModTime: now.Add(-time.Hour), Size: 1, Mode: 0o600, Owner: "root", Group: "root", Digest: "a"}
 	other := left
@@ -157,11 +157,11 @@ func TestBack(t *testing.T) {
 			"Copy it there"},
 		{"package of a URL with this version",
 			plan.Snapshot{Entry: from(map[string]string{"url": "https://x.example/p.deb", "sha256": sum}),
-				Objects: []plan.ReplacedObject{rebuilt}}, marked(digestOf([]byte("new\n"))),
+				Objects: []plan.ReplacedObject{rebuilt}}, marked(plan.Hash([]byte("new\n"))),
 			"download https://x.example/p.deb", ""},
 		{"package of a URL with this version that is back",
 			plan.Snapshot{Entry: from(map[string]string{"url": "https://x.example/p.deb", "sha256": sum}),
-				Objects: []plan.ReplacedObject{rebuilt}}, marked(digestOf([]byte(sum + "\n"))), "", ""},
+				Objects: []plan.ReplacedObject{rebuilt}}, marked(plan.Hash([]byte(sum + "\n"))), "", ""},
 		{"package that was installed", plan.Snapshot{Objects: []plan.ReplacedObject{{Kind: "package", ID: "p",
 			Was: steps.Gone, Left: "2"}}}, at(plain, steps.PackageFact{Version: "2"}), "uninstall p", ""},
 		{"service with the process of the rollout", plan.Snapshot{Objects: []plan.ReplacedObject{restarted}},

@@ -83,28 +83,16 @@ func (s Service) Claim() plan.Claim {
 // manager remembers that. A reboot removes it.
 func reloadMark(name string) string { return "/run/clusterform/" + name + ".reloaded" }
 
-func (s Service) settle() time.Duration {
-	if s.Settle == 0 {
-		return 2 * time.Second
-	}
-	return s.Settle
-}
-
 func (s Service) do(v steps.ServiceVerb) plan.Operation {
 	op := steps.ServiceDo{Name: cmp.Or(s.unit, s.Name), Verb: v}
 	switch v {
 	case steps.Start, steps.RestartIt, steps.ReloadIt:
-		op.Settle = s.settle()
+		op.Settle = cmp.Or(s.Settle, 2*time.Second)
 	}
 	return op
 }
 
-func (s Service) risk() plan.Risk {
-	if s.Risk == (plan.Risk{}) {
-		return plan.Risk{Level: plan.Restart}
-	}
-	return s.Risk
-}
+func (s Service) risk() plan.Risk { return cmp.Or(s.Risk, plan.Risk{Level: plan.Restart}) }
 
 func (s Service) Diff(in plan.Input) plan.Change {
 	have, ok := steps.Service{Name: s.Name}.In(in.Facts)
@@ -308,7 +296,9 @@ func (s Service) react(have steps.ServiceFact, in plan.Input, c *plan.Change) {
 		c.Why = append(c.Why, why...)
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "reloaded", Before: "false", After: "true"})
 		c.Ops = append(c.Ops, s.do(steps.ReloadIt))
-		c.Ops = append(c.Ops, s.markOps()...)
+		if mark := reloadMark(s.Name); len(s.ReloadWatch) > 0 {
+			c.Ops = append(c.Ops, makeParents(path.Dir(mark)), steps.WriteFile{Path: mark, Mode: 0o644})
+		}
 		c.Risk = plan.Risk{Level: plan.Reload}
 	}
 }
@@ -326,15 +316,4 @@ func (s Service) reloadPending(have steps.ServiceFact, f plan.Facts) []string {
 		}
 	}
 	return why
-}
-
-// markOps remembers a reload.
-func (s Service) markOps() []plan.Operation {
-	if len(s.ReloadWatch) == 0 {
-		return nil
-	}
-	return []plan.Operation{
-		makeParents(path.Dir(reloadMark(s.Name))),
-		steps.WriteFile{Path: reloadMark(s.Name), Mode: 0o644},
-	}
 }

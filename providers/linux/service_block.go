@@ -50,11 +50,8 @@ func (b *ServiceBlock) Expand(in *providers.Instance) (providers.Expansion, diag
 		}
 		seen[d.Name] = true
 	}
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
-	out, more := forHosts(in, func(m *maker, lane string) { b.add(m, name, lane) })
-	return named(out, name), append(ds, more...)
+	out, ds := forHosts(in, ds, func(m *maker, lane string) { b.add(m, name, lane) })
+	return named(out, name), ds
 }
 
 func (b *ServiceBlock) add(m *maker, name, lane string) {

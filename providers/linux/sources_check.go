@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -30,11 +31,7 @@ func (s sources) queries() []plan.Query {
 	if len(s) == 0 {
 		return nil
 	}
-	qs := []plan.Query{proxy}
-	for _, url := range s {
-		qs = append(qs, s.ask(url))
-	}
-	return qs
+	return append([]plan.Query{proxy}, providers.Map(s, func(url string) plan.Query { return s.ask(url) })...)
 }
 
 // check reports each source. Any answer but a server error is fine: the package manager reports

@@ -39,7 +39,8 @@ func TestContentShown(t *testing.T) {
 	} {
 		s := File{Path: "/x", Content: c.want}
 		q := s.query()
-		have := steps.FileFact{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root", Digest: digestOf(c.have), Size: int64(len(c.have))}
+		have := steps.FileFact{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root",
+			Digest: plan.Hash(c.have), Size: int64(len(c.have))}
 		if q.Content > 0 {
 			have.Content = c.have
 		}
@@ -133,7 +134,7 @@ func TestLocalFile(t *testing.T) {
 	t.Setenv("HOME", dir)
 	for _, name := range []string{"a", "./a", filepath.Join(dir, "a"), "~/a"} {
 		up, err := LocalFile(dir, name)
-		if err != nil || up.Local != filepath.Join(dir, "a") || up.Size != 5 || up.Digest != digestOf([]byte("hello")) {
+		if err != nil || up.Local != filepath.Join(dir, "a") || up.Size != 5 || up.Digest != plan.Hash([]byte("hello")) {
 			t.Errorf("%s: %+v, %v", name, up, err)
 		}
 	}
@@ -153,7 +154,7 @@ func TestWhatLeavesNoTrace(t *testing.T) {
 		return &providers.Instance{Type: typ, Label: "a", Addr: plan.Addr(typ + ".a"), On: on, World: w}
 	}
 	for typ, s := range map[string]plan.Spec{"file": File{Path: "/a"}, "package": Package{Name: "a"}, "symlink": Symlink{Path: "/b"}, "sysctl": Sysctl{Name: "c"}} {
-		out, ds := forHosts(at(typ), func(m *maker, lane string) { m.add("", lane, s) })
+		out, ds := forHosts(at(typ), nil, func(m *maker, lane string) { m.add("", lane, s) })
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}

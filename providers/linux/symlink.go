@@ -73,9 +73,5 @@ func expandSymlink(in *providers.Instance, b *symlinkBlock) (providers.Expansion
 	if b.Target.V == "" || strings.ContainsAny(b.Target.V, "\x00\n") {
 		ds = append(ds, diag.Errorf(b.Target.At, "Not a target of a symlink", "The target must be a path without line breaks.")...)
 	}
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
-	out, more := forHosts(in, func(m *maker, lane string) { m.add("", lane, Symlink{Path: b.Path.V, Target: b.Target.V}) })
-	return out, append(ds, more...)
+	return forHosts(in, ds, same(Symlink{Path: b.Path.V, Target: b.Target.V}))
 }

@@ -1,6 +1,7 @@
 package linux
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -24,10 +25,7 @@ func SysctlPath(name string) string {
 }
 
 func (s Sysctl) file() File {
-	p := s.Path
-	if p == "" {
-		p = SysctlPath(s.Name)
-	}
+	p := cmp.Or(s.Path, SysctlPath(s.Name))
 	return File{Path: p, Content: []byte(s.Name + " = " + s.Value + "\n"), Parents: true}
 }
 
@@ -104,9 +102,5 @@ func expandSysctl(in *providers.Instance, b *sysctlBlock) (providers.Expansion, 
 	if s.Value == "" || strings.Contains(s.Value, "\n") {
 		ds = append(ds, diag.Errorf(b.Value.At, "Not a value of a kernel parameter", "The value must be a single line.")...)
 	}
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
-	out, more := forHosts(in, func(m *maker, lane string) { m.add("", lane, s) })
-	return out, append(ds, more...)
+	return forHosts(in, ds, same(s))
 }

@@ -54,13 +54,7 @@ func (s User) Diff(in plan.Input) plan.Change {
 	if have.Exists {
 		s = s.less(in)
 	}
-	groups := slices.Clone(have.Groups)
-	for _, g := range s.Groups {
-		if !slices.Contains(groups, g) {
-			groups = append(groups, g)
-		}
-	}
-	slices.Sort(groups)
+	groups := slices.Sorted(slices.Values(union(have.Groups, s.Groups)))
 	var c plan.Change
 	field := func(name, have, want string) {
 		if want != "" && want != have {
@@ -186,15 +180,12 @@ func expandUser(in *providers.Instance, b *userBlock) (providers.Expansion, diag
 	if b.RemoveHome.V && (!b.Home.Set || systemDirs[b.Home.V]) {
 		ds = append(ds, diag.Errorf(b.RemoveHome.At, "Home directory is not set", "remove_home removes the directory in home with its contents: set home to a directory of this user.")...)
 	}
-	if ds.HasErrors() {
-		return providers.Expansion{}, ds
-	}
 	s := User{
 		Name: name, Absent: b.Absent.V, System: b.System.V, UID: b.UID.V, Group: b.Group.V, Groups: b.Groups.V,
 		Comment: b.Comment.V, Home: b.Home.V, Shell: b.Shell.V, MakeHome: b.MakeHome.V, RemoveHome: b.RemoveHome.V,
 	}
-	out, more := forHosts(in, func(m *maker, lane string) { m.add("", lane, s) })
-	return named(out, s.Name), append(ds, more...)
+	out, ds := forHosts(in, ds, same(s))
+	return named(out, s.Name), ds
 }
 
 // checkName refuses what useradd(8) would.

@@ -54,12 +54,7 @@ func upstream(v string) string {
 	return v
 }
 
-func withoutEpoch(v string) string {
-	if i := strings.IndexByte(v, ':'); i >= 0 {
-		return v[i+1:]
-	}
-	return v
-}
+func withoutEpoch(v string) string { return v[strings.IndexByte(v, ':')+1:] }
 
 // numeric turns an upstream version into what semantic constraints compare: the
 // leading numbers, with a pre-release where Debian writes one ("1.2~rc1").
@@ -70,12 +65,9 @@ func numeric(v string) string {
 	}
 	num := strings.TrimRight(v[:end], ".")
 	if v[end] == '~' {
-		return num + "-" + strings.Map(func(r rune) rune {
-			if r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' {
-				return r
-			}
-			return -1
-		}, v[end+1:])
+		return num + "-" + notAlphanumeric.ReplaceAllString(v[end+1:], "")
 	}
 	return num
 }
+
+var notAlphanumeric = regexp.MustCompile(`[^0-9A-Za-z]`)

@@ -21,7 +21,7 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
-	if in.World.Secrets != nil && b.Auth != nil {
+	if b.Auth != nil {
 		in.World.Secrets.Add(b.Auth.Password.V)
 	}
 	hosts := f.Hosts()

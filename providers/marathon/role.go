@@ -1,6 +1,7 @@
 package marathon
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -105,14 +106,8 @@ func (r newRole) done(f plan.Facts) (bool, string) {
 
 // formerRole refuses a change of the role unless former_role agrees to it.
 func (m *marathon) formerRole(was map[string]string) string {
-	r := was["mesos_role"]
-	if r == m.Role || r == "" && m.Role == "*" {
-		return ""
-	}
-	if r == "" {
-		r = "*"
-	}
-	if m.former == r {
+	r := cmp.Or(was["mesos_role"], "*")
+	if r == m.former || r == m.Role || was["mesos_role"] == m.Role {
 		return ""
 	}
 	return fmt.Sprintf("The role of Marathon would change from %q to %q. All apps outside of groups would get the new one in one deployment, which replaces their tasks. If you want that, write former_role = %q.", r, m.Role, r)

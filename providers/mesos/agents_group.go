@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
@@ -53,7 +54,7 @@ func (c *deployment) decideAgents(ms []plan.Member, lanes map[string]plan.Facts)
 		return plan.Effect{Takes: c.agentTakes(m), Works: ok && h.Up && h.Registered() && way == agent.Replacing}
 	})
 	if len(d.Effects) > 0 {
-		d.Batches = c.Rollout.Order(agentServers(ms))
+		d.Batches = c.Rollout.Order(providers.Map(ms, rolling.Of))
 	}
 	if c.view != nil && slices.ContainsFunc(ms, func(m plan.Member) bool { return m.Disruptive }) {
 		d.Apps, d.Problems = c.appCosts(ms, lanes)
@@ -89,12 +90,4 @@ func (c *deployment) agentTakes(m plan.Member) time.Duration {
 		}
 	}
 	return 0
-}
-
-func agentServers(ms []plan.Member) []rolling.Server {
-	out := make([]rolling.Server, len(ms))
-	for i, m := range ms {
-		out[i] = rolling.Of(m)
-	}
-	return out
 }

@@ -37,11 +37,10 @@ func (c *deployment) appCosts(ms []plan.Member, lanes map[string]plan.Facts) ([]
 // exitWithLeader names the declared frameworks that exit when this master restarts: they do when
 // they lose the leading master.
 func (c *deployment) exitWithLeader(m plan.Member, lanes map[string]plan.Facts) (names []string) {
-	if h, _ := c.ownHealth(c.Masters.Nodes, m.Facts); !h.Leads() || c.view == nil {
+	if h, _ := c.ownHealth(c.Masters.Nodes, m.Facts); !h.Leads() {
 		return nil
 	}
-	q := agent.AskFrameworks(c.view.Masters)
-	connected := agent.ConnectedNames(agent.ReadRegistered(c.view.Facts(lanes, q), q))
+	connected := agent.ConnectedNames(c.view.Frameworks(lanes))
 	for _, f := range c.apps.Frameworks {
 		if slices.Contains(connected, f.Name) {
 			names = append(names, f.Addr)

@@ -1,6 +1,7 @@
 package mesos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -60,10 +61,7 @@ func newCanary(c *cluster.Cluster) *Canary {
 // Host is the host on which an address of the cluster (ip:port) is served; other
 // addresses are asked for through the first master's.
 func (k *Canary) Host(address string) string {
-	if h, ok := k.hosts[address]; ok {
-		return h
-	}
-	return k.first
+	return cmp.Or(k.hosts[address], k.first)
 }
 
 // On reports whether the cluster has agents on one of the hosts, or at all when

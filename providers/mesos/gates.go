@@ -50,14 +50,12 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 				return nil
 			}
 			var agents map[string]agent.View
-			var frameworks []message.Registered
 			if c.view != nil {
-				q := agent.AskFrameworks(c.view.Masters)
-				agents, frameworks = c.view.All(in.Lanes), agent.ReadRegistered(c.view.Facts(in.Lanes, q), q)
+				agents = c.view.All(in.Lanes)
 			}
 			masters := c.leaderNow(in.Lanes)
 			const what = "the frameworks to register with the new leading master"
-			back := frameworksBack(what, frameworks, agent.AskFrameworks(masters))
+			back := frameworksBack(what, c.view.Frameworks(in.Lanes), agent.AskFrameworks(masters))
 			return append([]plan.Operation{c.agentsBack(agents, masters)}, back...)
 		},
 	}
@@ -243,10 +241,8 @@ func (c *deployment) ownHealth(nodes []cluster.Node, f plan.Facts) (operator.Hea
 // askOne asks the daemon of a lane about itself.
 func (c *deployment) askOne(nodes []cluster.Node) func(lane string) []plan.Query {
 	return func(lane string) []plan.Query {
-		for _, n := range nodes {
-			if n.Host.Name == lane {
-				return daemon.Asked(c.Metrics(n), c.Service(n))
-			}
+		if n, ok := providers.First(nodes, func(n cluster.Node) bool { return n.Host.Name == lane }); ok {
+			return daemon.Asked(c.Metrics(n), c.Service(n))
 		}
 		return nil
 	}

@@ -18,7 +18,6 @@ const MaxLogLevel = 3
 
 // Endpoint is a daemon of a configuration, for requests outside of plans.
 type Endpoint struct {
-	Cluster plan.Addr // address of the mesos block
 	Host    string
 	Service string     // mesos-master, mesos-slave
 	ask     steps.HTTP // its metrics, with everything it takes to be answered
@@ -28,35 +27,20 @@ type Endpoint struct {
 func Endpoints(rs []*plan.Resource) []Endpoint {
 	var out []Endpoint
 	for _, r := range rs {
-		g, ok := r.Spec.(gate)
-		if !ok {
-			continue
+		if g, ok := r.Spec.(gate); ok {
+			out = append(out, Endpoint{Host: r.Lane, Service: g.wait.Logs, ask: g.own})
 		}
-		e := Endpoint{Host: r.Lane, Service: g.wait.Logs, ask: g.own}
-		e.Cluster, _, _ = cutAddr(r.Addr)
-		out = append(out, e)
 	}
 	return out
-}
-
-// cutAddr splits the address of a resource into that of its block and the rest.
-func cutAddr(a plan.Addr) (block, rest plan.Addr, ok bool) {
-	for _, sub := range []string{".master[", ".agent["} {
-		if i := strings.LastIndex(string(a), sub); i > 0 {
-			return a[:i], a[i+1:], true
-		}
-	}
-	return a, "", false
 }
 
 // LogLevel raises the log level of a daemon for a limited time. Afterwards the daemon returns to
 // the level that it started with (Mesos docs/logging.md). Each daemon has to be asked itself. The
 // request changes only what the running process logs, and nothing on the host.
 func (e Endpoint) LogLevel(level int, d time.Duration) steps.HTTP {
-	q := e.ask
+	q := e.LogLevelIs()
 	v := url.Values{"level": {strconv.Itoa(level)}, "duration": {fmt.Sprintf("%dsecs", int(d.Seconds()))}}
-	q.Method = "POST"
-	q.URL = strings.TrimSuffix(q.URL, operator.MetricsPath) + "/logging/toggle?" + v.Encode()
+	q.Method, q.URL = "POST", q.URL+"?"+v.Encode()
 	return q
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/master"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
@@ -50,13 +51,9 @@ func (c *deployment) masterServes(f plan.Facts) bool {
 
 // othersServe is how many masters besides n take part.
 func (c *deployment) othersServe(n cluster.Node, facts map[string]plan.Facts) int {
-	others := 0
-	for _, m := range c.Masters.Nodes {
-		if f := facts[m.Host.Name]; m != n && f != nil && c.masterServes(f) {
-			others++
-		}
-	}
-	return others
+	return len(providers.Filter(c.Masters.Nodes, func(m cluster.Node) bool {
+		return m != n && facts[m.Host.Name] != nil && c.masterServes(facts[m.Host.Name])
+	}))
 }
 
 // tooOld refuses masters of a version that doesn't know the registry.

@@ -1,8 +1,7 @@
 package mesos
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -91,15 +90,10 @@ func fileOn(f plan.Facts, file linux.File) (have steps.FileFact, same bool) {
 	for _, q := range file.Queries() {
 		if q, ok := q.(steps.File); ok && q.Path == file.Path {
 			have, ok = q.In(f)
-			return have, ok && have.Kind == steps.Regular && have.Digest == sum(file.Content)
+			return have, ok && have.Kind == steps.Regular && have.Digest == plan.Hash(file.Content)
 		}
 	}
 	return have, false
-}
-
-func sum(content []byte) string {
-	h := sha256.Sum256(content)
-	return hex.EncodeToString(h[:])
 }
 
 // switched is one change in two passes: whether the first pass is still needed, and how its block
@@ -182,13 +176,7 @@ func (c *deployment) ruled(o observed) bool {
 // frameworks names the frameworks that are connected to the leading master, or counts them where
 // the master doesn't tell their names; "" for none.
 func (c *deployment) frameworks(o observed, facts map[string]plan.Facts) string {
-	if c.view != nil {
-		q := agent.AskFrameworks(c.view.Masters)
-		if names := agent.ConnectedNames(agent.ReadRegistered(c.view.Facts(facts, q), q)); len(names) > 0 {
-			return strings.Join(names, ", ")
-		}
-	}
-	return c.unnamed(o)
+	return cmp.Or(strings.Join(agent.ConnectedNames(c.view.Frameworks(facts)), ", "), c.unnamed(o))
 }
 
 // unnamed says how many frameworks are connected, "" for none.

@@ -94,7 +94,7 @@ func (c *deployment) newRole(r *hostResources, of *cluster.Daemons, n cluster.No
 
 func (c *deployment) master(r *hostResources, n cluster.Node) {
 	d := &c.Masters.Daemons
-	state := master.State{WorkDir: d.WorkDir, Quorum: c.Masters.Quorum, Metrics: c.Metrics(n), Rebuild: c.registryOn(n)}
+	state := master.State{WorkDir: d.WorkDir, Quorum: c.Masters.Quorum, Metrics: c.Metrics(n), Rebuild: c.registry()}
 	ro := c.newRole(r, d, n)
 	ro.is, ro.gate = state, c.masterGate(n)
 	if c.Election.Ready != "" {

@@ -22,7 +22,8 @@ import (
 
 // secretsInForce reads the credentials file on a master's host if it differs from the declared one.
 func (c *deployment) secretsInForce() steps.File {
-	return steps.File{Path: cluster.CredentialsPath, Content: 1 << 20, Unless: sum([]byte(c.Masters.File("credentials").Secret.Reveal()))}
+	declared := plan.Hash([]byte(c.Masters.File("credentials").Secret.Reveal()))
+	return steps.File{Path: cluster.CredentialsPath, Content: 1 << 20, Unless: declared}
 }
 
 // announcement is the file that records which frameworks the last run named.

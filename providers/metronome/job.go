@@ -2,9 +2,6 @@ package metronome
 
 import (
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -28,13 +25,6 @@ type Job struct {
 	was       string
 	abandoned bool
 }
-
-// Keys of a claim's data.
-const (
-	nameKey    = "name"
-	serversKey = "servers"
-	secretsKey = "sensitive"
-)
 
 // AcceptJob implements app.JobPlatform.
 func (h *Handle) AcceptJob(in *providers.Instance, b *app.JobSpec) (app.Job, diag.List) {
@@ -133,48 +123,24 @@ func defineSchedule(w *definition.Writer, s *app.Schedule) {
 // Name returns the job's name in Metronome.
 func (j Job) Name() string { return j.id }
 
-func (j Job) Data() map[string]string {
-	var urls []string
-	for _, s := range j.API.Servers {
-		urls = append(urls, s.URL)
-	}
-	data := map[string]string{nameKey: j.id, serversKey: strings.Join(urls, " ")}
-	if len(j.hidden) > 0 {
-		data[secretsKey] = strings.Join(slices.Sorted(maps.Keys(j.hidden)), " ")
-	}
-	return data
-}
+func (j Job) Data() map[string]string { return definition.Data(j.id, j.API, j.hidden) }
 
-func (j Job) Declared() string {
-	out := string(definition.Encoded(j.def))
-	for _, name := range slices.Sorted(maps.Keys(j.hidden)) {
-		out += "\n" + name + "=" + j.hidden[name].Reveal()
-	}
-	return out
-}
+func (j Job) Declared() string { return definition.Declared(j.def, j.hidden) }
 
 // orphan returns the removal of a job on this Metronome, even if the metronome block had
 // another name; nil for other claims.
 func (h *Handle) orphan(c plan.Claim) plan.Spec {
-	if c.Kind != app.Jobs {
+	if c.Kind != app.Jobs || !definition.On(h.API, c) {
 		return nil
 	}
-	for url := range strings.FieldsSeq(c.Data[serversKey]) {
-		if slices.ContainsFunc(h.API.Servers, func(s steps.Server) bool { return s.URL == url }) {
-			return app.Removal(Job{Handle: h, id: c.Data[nameKey], owner: c.Configuration, was: c.ID}, c)
-		}
-	}
-	return nil
+	return app.Removal(Job{Handle: h, id: c.Data[definition.NameKey], owner: c.Configuration, was: c.ID}, c)
 }
 
 // abandoned returns a job whose metronome block is gone, too.
 func abandoned(_ string, c plan.Claim) app.Workload {
-	h := &Handle{jobs: &jobs{}}
-	for url := range strings.FieldsSeq(c.Data[serversKey]) {
-		h.API.Servers = append(h.API.Servers, steps.Server{URL: url})
-	}
-	if h.API.Proxied = true; len(h.API.Servers) == 0 {
+	h := &Handle{jobs: &jobs{}, API: steps.API{Servers: definition.Servers(c), Proxied: true}}
+	if len(h.API.Servers) == 0 {
 		return nil
 	}
-	return Job{Handle: h, id: c.Data[nameKey], owner: c.Configuration, was: c.ID, abandoned: true}
+	return Job{Handle: h, id: c.Data[definition.NameKey], owner: c.Configuration, was: c.ID, abandoned: true}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -48,10 +49,7 @@ func (j Job) Apply(goal app.Goal, s app.State) (ops []plan.Operation) {
 }
 
 // owner returns the configuration that a job is labelled for, "" for none.
-func (s shown) owner() string {
-	name, _ := definition.Member(s.def, "labels")[definition.OwnerLabel].(string)
-	return name
-}
+func (s shown) owner() string { return definition.Owner(s.def) }
 
 // grace returns a field that API calls with schedules refuse, so that it needs its own call.
 func (j Job) grace() any { return definition.Member(j.def, "run")[graceField] }
@@ -122,12 +120,7 @@ func (j Job) replace() plan.Operation {
 
 // asDeclared reports whether the job is as declared, except for the field with its own call.
 func (j Job) asDeclared(s shown) bool {
-	for _, d := range j.differs(s, nil) {
-		if d.Field != "run."+graceField {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(j.differs(s, nil), func(d plan.Delta) bool { return d.Field != "run."+graceField })
 }
 
 func (j Job) replaceRun() plan.Operation {

@@ -93,20 +93,17 @@ func blockOf(h *Handle, have definition.JSON, platform string, labels map[string
 		b.SetText("description", text, r.At)
 	}
 	run := definition.Member(r.Def, "run")
-	if docker := definition.Member(run, "docker"); docker != nil {
-		if image, ok := docker["image"].(string); ok {
-			b.SetText("image", image, r.At)
-			delete(docker, "image")
-		}
+	if image, ok := definition.Member(run, "docker")["image"].(string); ok {
+		b.SetText("image", image, r.At)
+		delete(definition.Member(run, "docker"), "image")
 	}
 	r.Task()
 	if list := definition.Objects(r.Def["schedules"]); len(list) > 0 {
 		b.Block("schedule", scheduleOf(list[0], r.At))
 	}
-	delete(r.Def, "id")
-	delete(r.Def, "description")
-	delete(r.Def, "schedules")
-	delete(r.Def, "run")
+	for _, name := range []string{"id", "description", "schedules", "run"} {
+		delete(r.Def, name)
+	}
 	if len(r.Def) > 0 { // fields that the block has no arguments for
 		if run == nil {
 			run = definition.JSON{}
@@ -117,7 +114,7 @@ func blockOf(h *Handle, have definition.JSON, platform string, labels map[string
 	return out
 }
 
-// scheduleOf is the inverse of scheduleBlock.define.
+// scheduleOf is the inverse of defineSchedule.
 func scheduleOf(s definition.JSON, at string) (b providers.Body) {
 	text := func(name string) string { v, _ := s[name].(string); return v }
 	b.SetText("cron", text("cron"), at)

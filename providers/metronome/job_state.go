@@ -12,6 +12,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/definition"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -183,7 +184,7 @@ func (j Job) differs(s shown, owned *plan.Claim) []plan.Delta {
 			continue
 		}
 		_, hidden := j.hidden[name]
-		if hidden || owned != nil && slices.Contains(strings.Fields(owned.Data[secretsKey]), name) {
+		if hidden || owned != nil && slices.Contains(strings.Fields(owned.Data[definition.SecretsKey]), name) {
 			out[i] = plan.Delta{Field: d.Field, Secret: true}
 		} else if d.Before != "" && (owned == nil || d.After == "") {
 			out[i].Before = "(not shown)"
@@ -255,10 +256,8 @@ func (j Job) upcoming(f plan.Facts) string {
 	if err != nil {
 		return "" // it was checked
 	}
-	var next []string
-	for _, t := range c.next(clock.Now.In(place), 3) {
-		next = append(next, t.Format("Mon 2006-01-02 15:04 MST"))
-	}
+	shown := func(t time.Time) string { return t.Format("Mon 2006-01-02 15:04 MST") }
+	next := providers.Map(c.next(clock.Now.In(place), 3), shown)
 	if len(next) == 0 {
 		return "its schedule has no further runs"
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/distro"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -116,25 +117,21 @@ func (s Build) arguments(more []string) []string {
 
 func (s Build) ops(needs, configure []string, pack string) []plan.Operation {
 	work := s.dir() + "/work"
-	archive := s.dir() + "/source" + s.suffix()
-	var specs []steps.PackageSpec
-	for _, n := range needs {
-		specs = append(specs, steps.PackageSpec{Name: n})
-	}
+	archive := s.dir() + "/source" + tarSuffix(linux.FileName(s.Upload, s.URL))
 	root := work + "/root" + s.Prefix
 	run := func(label, dir, script string) plan.Operation {
 		return steps.Command{Label: label, Dir: dir, Script: script, Env: map[string]string{"LC_ALL": "C"}, Timeout: s.Timeout}
 	}
 	var ops []plan.Operation
-	if len(specs) > 0 {
-		ops = append(ops, steps.Install{Packages: specs, Refresh: true, NoStart: true})
+	if len(needs) > 0 {
+		ops = append(ops, installs(needs))
 	}
 	ops = append(ops,
 		steps.MakeDir{Path: s.dir(), Mode: 0o755, Owner: "root", Group: "root"},
 		// What an earlier attempt left.
 		steps.Remove{Path: work, Recursive: true},
 		steps.MakeDir{Path: work + "/build"},
-		s.bring(archive),
+		linux.Bring(s.Upload, s.URL, s.Digest, archive),
 		steps.Unpack{Archive: archive, Dir: work + "/source", Strip: 1},
 	)
 	if s.Script != "" {
@@ -157,10 +154,7 @@ printf '%%s\n' "${d%%%% *}" >"$p.sha256.part" && chmod 644 "$p.sha256.part" && m
 
 // make builds with configure and make.
 func (s Build) make(run func(label, dir, script string) plan.Operation, work string, configure []string) []plan.Operation {
-	var args []string
-	for _, a := range s.arguments(configure) {
-		args = append(args, steps.Quote(a))
-	}
+	args := providers.Map(s.arguments(configure), steps.Quote)
 	jobs := fmt.Sprint(s.Jobs)
 	if s.Jobs == 0 {
 		jobs = `"$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1)"`
@@ -179,32 +173,18 @@ exec ../source/configure `+strings.Join(args, " ")),
 	return append(ops, run("install "+s.Name+" for packing", work+"/build", "exec make install DESTDIR="+steps.Quote(work+"/root")))
 }
 
-func (s Build) bring(to string) plan.Operation {
-	if s.Upload != nil {
-		return steps.WriteFile{Path: to, Upload: s.Upload, Mode: 0o644}
-	}
-	return steps.Fetch{URL: s.URL, Path: to, Digest: s.Digest, Mode: 0o644}
-}
-
-// suffix is the format of the source's archive, which its name tells.
-func (s Build) suffix() string {
-	name := s.URL
-	if s.Upload != nil {
-		name = s.Upload.Local
-	}
-	return tarSuffix(name)
-}
-
 var tarSuffixes = []string{".tar.bz2", ".tar.gz", ".tar.xz", ".tgz", ".tar"}
 
 func tarSuffix(name string) string {
 	name, _, _ = strings.Cut(name, "?")
-	for _, x := range tarSuffixes {
-		if strings.HasSuffix(name, x) {
-			return x
-		}
-	}
-	return ""
+	suffix, _ := providers.First(tarSuffixes, func(x string) bool { return strings.HasSuffix(name, x) })
+	return suffix
+}
+
+// installs returns the operation that installs packages from the host's repositories.
+func installs(names []string) plan.Operation {
+	specs := providers.Map(names, func(n string) steps.PackageSpec { return steps.PackageSpec{Name: n} })
+	return steps.Install{Packages: specs, Refresh: true, NoStart: true}
 }
 
 // removeBuild removes what was built and packed.

@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/linux"
 )
 
 type buildBlock struct {
@@ -33,7 +34,7 @@ func (s *Source) build(in *providers.Instance, b *buildBlock) ([]*plan.Resource,
 	ds := s.file(in, &b.fileBlock, "")
 	name := b.File.V
 	if b.URL.Set {
-		name, _, _ = strings.Cut(b.URL.V, "?")
+		name = linux.FileName(nil, b.URL.V)
 	}
 	if name != "" && tarSuffix(name) == "" {
 		ds = append(ds, diag.Errorf(b.File.Place(b.URL.At), "Not an archive", "The name of a source archive must end with its format, %s; this is %s.", strings.Join(tarSuffixes, ", "), name)...)
@@ -112,11 +113,7 @@ func checkPrefix(p providers.Attr[string]) diag.List {
 // Bare reports whether the source brings programs without the packages' start
 // wrapper and units.
 func (s *Source) Bare() bool {
-	switch s.Kind {
-	case Archive, FromSource, Container, Installed:
-		return true
-	}
-	return false
+	return slices.Contains([]Kind{Archive, FromSource, Container, Installed}, s.Kind)
 }
 
 // Lacks reports whether this is a build that is configured without an option.

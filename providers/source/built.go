@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/distro"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -47,8 +48,7 @@ func (s Built) asked() []string {
 	for _, r := range distro.Rows() {
 		names = append(names, r.Run...)
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return providers.SortedSet(names)
 }
 
 func (s Built) Claim() plan.Claim { return s.archive().Claim() }
@@ -74,11 +74,7 @@ func (s Built) Diff(in plan.Input) plan.Change {
 		}
 	}
 	if missing := s.missing(sys, in.Facts); len(missing) > 0 {
-		var specs []steps.PackageSpec
-		for _, n := range missing {
-			specs = append(specs, steps.PackageSpec{Name: n})
-		}
-		c.Ops = append([]plan.Operation{steps.Install{Packages: specs, Refresh: true, NoStart: true}}, c.Ops...)
+		c.Ops = slices.Insert(c.Ops, 0, installs(missing))
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "libraries", After: strings.Join(missing, ", ")})
 		if c.Action == plan.None {
 			c.Action, c.Why = plan.Update, []string{"packages needed at run time are missing"}
@@ -93,13 +89,10 @@ func (s Built) missing(sys steps.SystemFact, f plan.Facts) []string {
 		row, _ := distro.Of(sys)
 		needs = row.Run
 	}
-	var out []string
-	for _, n := range needs {
-		if p, ok := (steps.Package{Name: n}).In(f); ok && p.Version == "" {
-			out = append(out, n)
-		}
-	}
-	return out
+	return providers.Filter(needs, func(n string) bool {
+		p, ok := steps.Package{Name: n}.In(f)
+		return ok && p.Version == ""
+	})
 }
 
 // refuse says that no builder is of a host's kind.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/steps"
@@ -67,11 +68,8 @@ func FamilyOf(wrapper, name, version string) Family {
 }
 
 // AskInstalled returns the queries of InstalledMesos.
-func AskInstalled() (qs []plan.Query) {
-	for _, name := range MesosPackages {
-		qs = append(qs, steps.Package{Name: name})
-	}
-	return qs
+func AskInstalled() []plan.Query {
+	return providers.Map(MesosPackages, func(name string) plan.Query { return steps.Package{Name: name} })
 }
 
 // InstalledMesos returns the package of Mesos that a host has; both are "" if it has none.

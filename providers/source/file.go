@@ -20,8 +20,7 @@ func (s *Source) file(in *providers.Instance, b *fileBlock, suffix string) diag.
 	case b.File.Set == b.URL.Set:
 		return diag.Errorf(b.Range, "One of file and url", "Set either file (a file on this workstation) or url (downloaded by the hosts).")
 	case b.URL.Set:
-		name, at = b.URL.V, b.URL.At
-		name, _, _ = strings.Cut(name, "?")
+		name, at = linux.FileName(nil, b.URL.V), b.URL.At
 		s.URL, s.Digest, s.FileVersion = b.URL.V, want, s.Version
 		if !b.SHA256.Set {
 			ds = append(ds, diag.Errorf(b.URL.At, "Download without a digest", "The package runs as root on the hosts, so a download needs a digest: sha256 = \"…\".")...)

@@ -7,23 +7,17 @@ import (
 	"slices"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
+
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/distro"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // linuxOnly are arguments with which Mesos' configure fails on OS X (configure.ac: isolators
 // that need Linux, and the libraries for them).
 var linuxOnly = regexp.MustCompile(`^--(?:with-network-isolator|enable-(?:port-mapping|network-ports|xfs-disk|seccomp)-?isolator|with-(?:nl|xfs|libseccomp))(?:=|$)`)
-
-// word is what a shell takes as one word without quoting.
-var word = regexp.MustCompile(`^[A-Za-z0-9@%:/._,=+-]+$`)
-
-func shellWord(s string) string {
-	if word.MatchString(s) {
-		return s
-	}
-	return steps.Quote(s)
-}
 
 // kegs are the Homebrew packages that arguments of configure need. Homebrew installs them
 // outside of the compiler's paths.
@@ -40,7 +34,7 @@ func (s Build) Recipe(row distro.Row) string {
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	line("# %s, built by hand on %s", s.Name, row.Name)
 	if row.Note != "" {
-		line("# %s%s.", strings.ToUpper(row.Note[:1]), row.Note[1:])
+		line("# %s.", diag.Capitalize(row.Note))
 	}
 	needs, configure := row.Build, row.Configure
 	if s.Packages != nil && !row.BuildOnly {
@@ -52,7 +46,7 @@ func (s Build) Recipe(row distro.Row) string {
 		}
 		s.recipeArchive(line, row)
 		line("cd .. && mkdir out && export OUT=\"$PWD/out\"\n%s", strings.TrimSpace(s.Script))
-		line("sudo mkdir -p %s && sudo cp -R \"$OUT/.\" %[1]s", shellWord(s.Prefix))
+		line("sudo mkdir -p %s && sudo cp -R \"$OUT/.\" %[1]s", shellescape.Quote(s.Prefix))
 		return b.String()
 	}
 	var args, left []string
@@ -61,7 +55,7 @@ func (s Build) Recipe(row distro.Row) string {
 			left = append(left, a)
 			continue
 		}
-		args = append(args, shellWord(a))
+		args = append(args, shellescape.Quote(a))
 		keg, has := kegs[a]
 		if !has || !row.BuildOnly || slices.ContainsFunc(s.Configure, func(o string) bool { return strings.HasPrefix(o, keg.place+"=") }) {
 			continue
@@ -99,13 +93,11 @@ func (s Build) Recipe(row distro.Row) string {
 // recipeArchive fetches, checks and unpacks the source, and goes to where it is
 // built.
 func (s Build) recipeArchive(line func(string, ...any), row distro.Row) {
-	from, _, _ := strings.Cut(s.URL, "?")
-	archive := path.Base(from)
+	archive := path.Base(linux.FileName(s.Upload, s.URL))
 	if s.Upload != nil {
-		archive = path.Base(s.Upload.Local)
 		line("\n# The archive is the workstation's %s: copy it here first.", s.Upload.Local)
 	} else {
-		line("\ncurl -fL -o %s %s", shellWord(archive), shellWord(s.URL))
+		line("\ncurl -fL -o %s %s", shellescape.Quote(archive), shellescape.Quote(s.URL))
 	}
 	sum := "sha256sum -c -"
 	if row.BuildOnly {
@@ -113,7 +105,8 @@ func (s Build) recipeArchive(line func(string, ...any), row distro.Row) {
 	}
 	line("echo %s | %s", steps.Quote(s.Digest+"  "+archive), sum)
 	dir := s.Name + "-build"
-	line("mkdir -p %s/build && tar -xf %s -C %s --strip-components=1 && cd %s/build", dir, shellWord(archive), dir, dir)
+	line("mkdir -p %s/build && tar -xf %s -C %[1]s --strip-components=1 && cd %[1]s/build",
+		dir, shellescape.Quote(archive))
 }
 
 // install is the command that installs packages there.

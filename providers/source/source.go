@@ -6,6 +6,7 @@
 package source
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"strings"
@@ -112,9 +113,7 @@ func (s *Source) Package(name, version string) linux.Package {
 	if s == nil { // the hosts' own repositories
 		return p
 	}
-	if s.Version != "" {
-		p.Version = s.Version
-	}
+	p.Version = cmp.Or(s.Version, version)
 	switch s.Kind {
 	case Deb, RPM:
 		p.Source, p.URL, p.Digest, p.FileVersion, p.Contents = s.Upload, s.URL, s.Digest, s.FileVersion, s.contents
@@ -218,8 +217,7 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 		s.Prefix, s.Strip = b.Archive.Prefix.Or("/opt/mesos"), b.Archive.Strip.V
 		ds = append(ds, checkPrefix(b.Archive.Prefix)...)
 	case FromSource:
-		rs, more := s.build(in, b.Build)
-		builds, ds = rs, append(ds, more...)
+		builds, ds = s.build(in, b.Build)
 	case Container:
 		s.Image, s.Options, s.Unprivileged = b.Container.Image.V, b.Container.Options.V, !b.Container.Privileged.Or(true)
 		ds = append(ds, checkImage(b.Container)...)
@@ -233,17 +231,9 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 		Handle:    s,
 		Exports: map[string]cty.Value{
 			"kind":    cty.StringVal(string(s.Kind)),
-			"version": cty.StringVal(s.known()),
+			"version": cty.StringVal(cmp.Or(s.FileVersion, s.Version)),
 		},
 	}, ds
-}
-
-// known is the version as far as it is known, "" otherwise.
-func (s *Source) known() string {
-	if s.FileVersion != "" {
-		return s.FileVersion
-	}
-	return s.Version
 }
 
 func (s *Source) apt(in *providers.Instance, b *aptBlock) diag.List {

@@ -1,6 +1,7 @@
 package tls
 
 import (
+	"cmp"
 	"net"
 	"path"
 	"slices"
@@ -69,7 +70,7 @@ const day = 24 * time.Hour
 func expand(in *providers.Instance, b *certificateBlock) (providers.Expansion, diag.List) {
 	s := Certificate{
 		Path: b.Path.V, KeyPath: b.KeyPath.V, Chain: b.ChainPath.V, Authorities: b.CAPath.V, CommonName: b.CommonName.V, Organization: b.Organization.V,
-		DNS: sortedNames(b.DNSNames.V), KeyType: b.KeyType.Or(KeyTypes[0]), IsCA: b.IsCA.V,
+		DNS: providers.SortedSet(b.DNSNames.V), KeyType: b.KeyType.Or(KeyTypes[0]), IsCA: b.IsCA.V,
 		Validity: b.Validity.Or(providers.Duration{Duration: 365 * day}).Duration, RenewBefore: b.RenewBefore.Or(providers.Duration{Duration: 30 * day}).Duration,
 		Mode: linux.Mode(b.Mode), KeyMode: linux.Mode(b.KeyMode), Owner: b.Owner.V, Group: b.Group.V, Parents: b.Parents.V,
 		Originals: linux.OriginalPath(in.World.Name, b.Path.V),
@@ -90,7 +91,7 @@ func expand(in *providers.Instance, b *certificateBlock) (providers.Expansion, d
 		}
 		s.IPs = append(s.IPs, ip.String())
 	}
-	s.IPs = sortedNames(s.IPs)
+	s.IPs = providers.SortedSet(s.IPs)
 	for _, name := range s.DNS {
 		if net.ParseIP(name) != nil || name == "" || strings.ContainsAny(name, " /:@") {
 			ds = append(ds, diag.Errorf(b.DNSNames.At, "Not a DNS name", "%q isn't a DNS name. Put addresses into ip_addresses: clients only look for them there.", name)...)
@@ -119,22 +120,17 @@ func (b *certificateBlock) onHosts(in *providers.Instance, s Certificate) provid
 	var out providers.Expansion
 	for _, host := range in.On {
 		s := s
-		if s.CommonName == "" {
-			s.CommonName = host.Name
-		}
+		s.CommonName = cmp.Or(s.CommonName, host.Name)
 		if !b.DNSNames.Set && !b.IPAddresses.Set && !s.IsCA {
 			s.DNS = []string{host.Name}
 			if ip := net.ParseIP(host.Address); ip != nil {
 				s.IPs = []string{ip.String()}
 			} else {
-				s.DNS = sortedNames(append(s.DNS, host.Address))
+				s.DNS = providers.SortedSet(append(s.DNS, host.Address))
 			}
 		}
 		r := in.Resource("", host.Name, s)
-		t := &linux.Traces{Keys: []string{r.Key()}}
-		for _, o := range s.outputs(nil) {
-			t.Paths = append(t.Paths, o.path)
-		}
+		t := &linux.Traces{Keys: []string{r.Key()}, Paths: s.paths()}
 		h.Lanes[host.Name], h.certificates[host.Name] = t, s
 		out.Resources = append(out.Resources, r)
 	}
@@ -167,9 +163,7 @@ func (b *certificateBlock) authority(in *providers.Instance, s *Certificate) dia
 		return nil
 	}
 	s.CA = &Authority{Certificate: strings.TrimSpace(b.CA.Certificate.V) + "\n", Key: b.CA.Key.V}
-	if in.World.Secrets != nil {
-		in.World.Secrets.Add(s.CA.Key)
-	}
+	in.World.Secrets.Add(s.CA.Key)
 	cert, err := parseCertificate([]byte(s.CA.Certificate))
 	if err != nil {
 		return diag.Errorf(b.CA.Certificate.At, "Not a certificate", "The authority's certificate is unreadable: %s. It must be PEM text, which starts with -----BEGIN CERTIFICATE-----.", err)
@@ -222,9 +216,7 @@ func (b *certificateBlock) keystore(in *providers.Instance, s *Certificate) diag
 	}
 	s.Keystore = &Keystore{Path: k.Path.V, Format: k.Format.Or(Formats[0]), Alias: k.Alias.Or(strings.ToLower(in.Label)), Password: k.Password.V}
 	s.Keystore.Verifier = verifier(k.Password.V, in.World.Name+" "+k.Path.V)
-	if in.World.Secrets != nil {
-		in.World.Secrets.Add(s.Keystore.Password)
-	}
+	in.World.Secrets.Add(s.Keystore.Password)
 	var ds diag.List
 	if !slices.Contains(Formats, s.Keystore.Format) {
 		ds = append(ds, diag.Errorf(k.Format.At, "Unknown form of keystore", "format must be one of %s, not %q.", strings.Join(Formats, ", "), s.Keystore.Format)...)

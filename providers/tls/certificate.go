@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"net"
 	"path"
 	"slices"
 	"strings"
@@ -60,9 +61,7 @@ type Certificate struct {
 // mostContent bounds what is read of a certificate file.
 const mostContent = 64 << 10
 
-func (s Certificate) query() steps.File {
-	return text(s.Path)
-}
+func (s Certificate) query() steps.File { return text(s.Path) }
 
 // text asks for a file with certificates.
 func text(p string) steps.File { return steps.File{Path: p, Content: mostContent} }
@@ -86,7 +85,7 @@ func (s Certificate) Queries() []plan.Query {
 // publicKey asks for the public half of the key, as far as the host can tell it: the
 // key itself stays where it is.
 func (s Certificate) publicKey() steps.Output {
-	return steps.Output{Script: "openssl pkey -passin pass: -pubout -in '" + strings.ReplaceAll(s.KeyPath, "'", `'\''`) + "'"}
+	return steps.Output{Script: "openssl pkey -passin pass: -pubout -in " + steps.Quote(s.KeyPath)}
 }
 
 // stray reports whether the key on the host is not that of the certificate.
@@ -103,38 +102,22 @@ func (s Certificate) stray(have steps.FileFact, f plan.Facts) bool {
 }
 
 func (s Certificate) Claim() plan.Claim {
-	c := plan.Claim{Kind: "certificate", ID: s.Path, Data: map[string]string{"key": s.KeyPath}, Owner: s.Owner, Group: s.Group}
-	for _, o := range s.outputs(nil) {
-		if o.path != s.Path {
-			c.Places = append(c.Places, o.path)
-		}
-	}
-	if s.Chain != "" {
-		c.Data["chain"] = s.Chain
-	}
-	if s.Authorities != "" {
-		c.Data["authorities"] = s.Authorities
-	}
+	c := plan.Claim{Kind: "certificate", ID: s.Path, Places: s.paths()[1:], Owner: s.Owner, Group: s.Group}
+	c.Data = map[string]string{"key": s.KeyPath, "chain": s.Chain, "authorities": s.Authorities,
+		"originals": s.Originals}
 	if s.Keystore != nil {
-		c.Data["keystore"] = s.Keystore.Path
-		c.Data[s.Keystore.made()] = "true"
+		c.Data["keystore"], c.Data[s.Keystore.made()] = s.Keystore.Path, "true"
 	}
-	if s.Originals != "" {
-		c.Data["originals"] = s.Originals
-	}
+	maps.DeleteFunc(c.Data, func(_, v string) bool { return v == "" })
 	return c
 }
 
-func (s Certificate) owner() (string, string) {
-	owner, group := s.Owner, s.Group
-	if owner == "" {
-		owner = "root"
-	}
-	if group == "" && owner == "root" {
-		group = "root"
-	}
-	return owner, group
+// paths are those of all its files, the certificate first.
+func (s Certificate) paths() []string {
+	return providers.Map(s.outputs(nil), func(o output) string { return o.path })
 }
+
+func (s Certificate) owner() (string, string) { return linux.Ownership(s.Owner, s.Group, nil) }
 
 func (s Certificate) mode() fs.FileMode    { return linux.Bits(s.Mode, 0o644) }
 func (s Certificate) keyMode() fs.FileMode { return linux.Bits(s.KeyMode, 0o600) }
@@ -327,7 +310,7 @@ func (s Certificate) less(in plan.Input, have steps.FileFact) Certificate {
 		case "organization":
 			s.Organization = f.before
 		case "dns_names":
-			s.DNS = sortedNames(cert.DNSNames)
+			s.DNS = providers.SortedSet(cert.DNSNames)
 		case "ip_addresses":
 			s.IPs = strings.FieldsFunc(f.before, func(r rune) bool { return r == ',' || r == ' ' })
 		case "key_type":
@@ -343,12 +326,10 @@ type field struct{ name, before, after string }
 func (s Certificate) fields(have *x509.Certificate, above string) []field {
 	var cn, org, dns, ips, key, ca, signer string
 	if have != nil {
-		cn, org, dns = have.Subject.CommonName, strings.Join(have.Subject.Organization, ", "), strings.Join(sortedNames(have.DNSNames), ", ")
-		var list []string
-		for _, ip := range have.IPAddresses {
-			list = append(list, ip.String())
-		}
-		ips, key, ca = strings.Join(sortedNames(list), ", "), keyTypeOf(have.PublicKey), fmt.Sprint(have.IsCA)
+		cn, org = have.Subject.CommonName, strings.Join(have.Subject.Organization, ", ")
+		dns = strings.Join(providers.SortedSet(have.DNSNames), ", ")
+		ips = strings.Join(providers.SortedSet(providers.Map(have.IPAddresses, net.IP.String)), ", ")
+		key, ca = keyTypeOf(have.PublicKey), fmt.Sprint(have.IsCA)
 		signer = s.signer(have, above)
 	}
 	isCA := ""
@@ -364,12 +345,6 @@ func (s Certificate) fields(have *x509.Certificate, above string) []field {
 		{"is_ca", ca, isCA},
 		{"ca", signer, s.authority(above)},
 	}
-}
-
-func sortedNames(names []string) []string {
-	out := slices.Clone(names)
-	slices.Sort(out)
-	return slices.Compact(out)
 }
 
 func nameOf(c *x509.Certificate) string { return c.Subject.String() }
@@ -422,10 +397,20 @@ func parseCertificate(text []byte) (*x509.Certificate, error) {
 // dirs are the directories of the files, for making the missing ones.
 func (s Certificate) dirs() []string {
 	var out []string
-	for _, o := range s.outputs(nil) {
-		if d := path.Dir(o.path); !slices.Contains(out, d) {
+	for _, p := range s.paths() {
+		if d := path.Dir(p); !slices.Contains(out, d) {
 			out = append(out, d)
 		}
 	}
 	return out
+}
+
+var _ plan.StatusReporter = Certificate{}
+
+func (s Certificate) StatusQueries() []plan.Query { return []plan.Query{s.query(), steps.Clock{}} }
+
+// Status reports how long the certificate is valid.
+func (s Certificate) Status(in plan.Input) []plan.Report {
+	have, _ := s.query().In(in.Facts)
+	return linux.CertificateStatus(s.Path, have.Content, in.Facts, s.RenewBefore, "Renew it: clusterform apply")
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -37,12 +38,7 @@ func (o Issue) Traits() plan.Traits { return plan.Traits{Heavy: o.Certificate.Is
 func (o Issue) Describe() string { return "make a key and issue the certificate " + o.Certificate.Path }
 
 // Replaces implements steps.Replacer.
-func (o Issue) Replaces() (paths []string) {
-	for _, out := range o.Certificate.outputs(nil) {
-		paths = append(paths, out.path)
-	}
-	return paths
-}
+func (o Issue) Replaces() []string { return o.Certificate.paths() }
 
 // backdate tolerates clocks that are behind.
 const backdate = time.Hour
@@ -148,9 +144,7 @@ func (s Certificate) sign(key crypto.Signer, now time.Time) (*x509.Certificate, 
 	if s.Organization != "" {
 		t.Subject.Organization = []string{s.Organization}
 	}
-	for _, ip := range s.IPs {
-		t.IPAddresses = append(t.IPAddresses, net.ParseIP(ip))
-	}
+	t.IPAddresses = providers.Map(s.IPs, net.ParseIP)
 	if _, ok := key.(*rsa.PrivateKey); ok {
 		t.KeyUsage |= x509.KeyUsageKeyEncipherment
 	}

@@ -2,8 +2,9 @@ package zookeeper
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -23,11 +24,9 @@ func assignIDs(hosts []*providers.Host, addresses map[string]string, ids provide
 	var ds diag.List
 	out := map[string]int{}
 	holder := map[int]string{}
-	known := map[string]bool{}
+	names := providers.Map(hosts, func(h *providers.Host) string { return h.Name })
 	var without []string // hosts whose address has no number
 	for _, h := range hosts {
-		known[h.Name] = true
-		known[h.Name] = true
 		written, declared := ids.V[h.Name]
 		place := ids.Item(h.Name)
 		n, err := strconv.Atoi(written)
@@ -69,18 +68,15 @@ func assignIDs(hosts []*providers.Host, addresses map[string]string, ids provide
 		ds = append(ds, diag.Errorf(at, "No number for a ZooKeeper server",
 			"The number of a ZooKeeper server is the last part of its IPv4 address, but this machine can't resolve the address of %s. Declare the numbers, and never change them afterwards:\n\n    ids = { %s }", strings.Join(has, ", "), strings.Join(numbers, ", "))...)
 	}
-	var unknown []string
-	for name := range ids.V {
-		if !known[name] {
-			unknown = append(unknown, name)
+	for _, name := range slices.Sorted(maps.Keys(ids.V)) {
+		if slices.Contains(names, name) {
+			continue
 		}
-	}
-	sort.Strings(unknown)
-	for _, name := range unknown {
 		// Numbers of former hosts may stay, so that nobody reuses them by mistake. A warning is
 		// enough.
 		ds = append(ds, diag.Warnf(ids.Item(name), "Number of a host that is no server",
-			"ids sets %s for %s, which isn't a host of this ensemble.%s", ids.V[name], name, hint(name, hosts))...)
+			"ids sets %s for %s, which isn't a host of this ensemble.%s", ids.V[name], name,
+			diag.DidYouMean(name, names))...)
 	}
 	return out, ds
 }
@@ -90,14 +86,6 @@ func declare(host string, declared bool) string {
 		return "Give it another number."
 	}
 	return "Declare its number: ids = { " + host + " = … }."
-}
-
-func hint(name string, hosts []*providers.Host) string {
-	var names []string
-	for _, h := range hosts {
-		names = append(names, h.Name)
-	}
-	return diag.DidYouMean(name, names)
 }
 
 func lastOctet(address string) (int, bool) {

@@ -19,13 +19,9 @@ var keysJSON []byte
 
 // keyTable is keys.json: the keys of zoo.cfg that have no attribute of their own.
 type keyTable struct {
-	Number        []string            `json:"number"`
-	Boolean       []string            `json:"boolean"`
-	Text          []string            `json:"text"`
-	Secret        []string            `json:"secret"`
-	Families      []string            `json:"families"`
-	WithoutEffect map[string]string   `json:"without_effect"`
-	Needs         map[string][]string `json:"needs"`
+	Number, Boolean, Text, Secret, Families []string
+	WithoutEffect                           map[string]string `json:"without_effect"`
+	Needs                                   map[string][]string
 }
 
 var keys = sync.OnceValue(func() keyTable {

@@ -51,12 +51,8 @@ var layouts = []layout{
 
 // layoutOf is the row of a package.
 func layoutOf(pkg string) layout {
-	for _, l := range layouts {
-		if l.pkg == pkg || l.pkg == "" {
-			return l
-		}
-	}
-	panic("zookeeper: the last row fits every package")
+	l, _ := providers.First(layouts, func(l layout) bool { return l.pkg == pkg || l.pkg == "" })
+	return l
 }
 
 // defaultPackage is the name that a source has for ZooKeeper.

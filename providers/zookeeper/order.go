@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/rolling"
 )
 
@@ -104,14 +105,8 @@ func (e *ensemble) apart(ms []plan.Member) string {
 
 // cut separates the servers that get another address from the others.
 func cut(all []rolling.Server, moved map[string]bool) (movers, others []rolling.Server) {
-	for _, s := range all {
-		if moved[s.Lane] {
-			movers = append(movers, s)
-		} else {
-			others = append(others, s)
-		}
-	}
-	return movers, others
+	movers = providers.Filter(all, func(s rolling.Server) bool { return moved[s.Lane] })
+	return movers, providers.Filter(all, func(s rolling.Server) bool { return !moved[s.Lane] })
 }
 
 // tooMany reports whether too many servers get another address. A server that starts with the
@@ -135,10 +130,7 @@ func (e *ensemble) refuseMoves(host string) func(map[string]plan.Facts) string {
 		if len(movers) == 0 || movers[0].Lane != host || !tooMany(movers, others, rolling.Quorum(r.Stay())) {
 			return ""
 		}
-		var names []string
-		for _, m := range movers {
-			names = append(names, m.Lane)
-		}
+		names := providers.Map(movers, func(m rolling.Server) string { return m.Lane })
 		return fmt.Sprintf("The servers on %s would get new addresses, and the others are too few without them. Until it restarts, a server listens for its peers only on its old address, so restarted servers wouldn't find it. Change the address of one server at a time, each in its own apply without adding servers. Or first make all servers listen on every address, in its own apply: config = { quorumListenOnAllIPs = \"true\" }.", strings.Join(names, ", "))
 	}
 }
@@ -165,37 +157,16 @@ func size(r rolling.Roles, runs int) int { return max(runs, r.Old()+len(r.Leavin
 
 // idleFirst sorts the leaving servers: those that serve come last.
 func idleFirst(leaving []rolling.Server) []rolling.Server {
-	out := slices.Clone(leaving)
-	slices.SortStableFunc(out, func(a, b rolling.Server) int {
-		switch {
-		case a.Serving == b.Serving:
-			return 0
-		case b.Serving:
-			return -1
-		}
-		return 1
-	})
-	return out
+	return slices.Concat(providers.Filter(leaving, isIdle), providers.Filter(leaving, isServing))
 }
 
-func countServing(list []rolling.Server) int {
-	n := 0
-	for _, s := range list {
-		if s.Serving {
-			n++
-		}
-	}
-	return n
-}
+func isServing(s rolling.Server) bool { return s.Serving }
+func isIdle(s rolling.Server) bool    { return !s.Serving }
+
+func countServing(list []rolling.Server) int { return len(providers.Filter(list, isServing)) }
 
 func countLost(list []rolling.Server) int {
-	n := 0
-	for _, s := range list {
-		if s.Lost {
-			n++
-		}
-	}
-	return n
+	return len(providers.Filter(list, func(s rolling.Server) bool { return s.Lost }))
 }
 
 // leaderLeaves reports whether the leader is one of the leaving servers: some remaining servers
@@ -253,15 +224,19 @@ func (e *ensemble) runs(ms []plan.Member) int {
 	return most
 }
 
+// keysOn reads the zoo.cfg of a host. It returns no keys if the file is as declared.
+func (e *ensemble) keysOn(f plan.Facts) map[string]string {
+	cfg, _ := e.running().In(f)
+	return keysIn(cfg.Content)
+}
+
 // listIn is the list of servers in the zoo.cfg of a host, by their numbers, where
 // that file is another one than declared.
 func (e *ensemble) listIn(f plan.Facts) map[string]string {
-	cfg, _ := e.running().In(f)
 	out := map[string]string{}
-	for line := range strings.Lines(string(cfg.Content)) {
-		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		if id, ok := strings.CutPrefix(strings.TrimSpace(key), "server."); ok {
-			out[id] = hostOf(strings.TrimSpace(value))
+	for key, value := range e.keysOn(f) {
+		if id, ok := strings.CutPrefix(key, "server."); ok {
+			out[id] = hostOf(value)
 		}
 	}
 	return out
@@ -270,20 +245,11 @@ func (e *ensemble) listIn(f plan.Facts) map[string]string {
 // addressIn is the address of a server in the zoo.cfg of a host; "" when it is not
 // told, or when the servers listen on all addresses they have.
 func (e *ensemble) addressIn(f plan.Facts, id int) string {
-	cfg, _ := e.running().In(f)
-	address := ""
-	for line := range strings.Lines(string(cfg.Content)) {
-		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		switch strings.TrimSpace(key) {
-		case listenOnAll:
-			if strings.TrimSpace(value) == "true" {
-				return ""
-			}
-		case fmt.Sprintf("server.%d", id):
-			address = hostOf(strings.TrimSpace(value))
-		}
+	config := e.keysOn(f)
+	if config[listenOnAll] == "true" {
+		return ""
 	}
-	return address
+	return hostOf(config[fmt.Sprintf("server.%d", id)])
 }
 
 // hostOf is the address at the beginning of a server's line: host:2888:3888 or

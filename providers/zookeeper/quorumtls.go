@@ -49,14 +49,7 @@ func (e *ensemble) config(f plan.Facts) map[string]string {
 	if cfg.Digest == e.running().Unless {
 		return e.extra
 	}
-	out := map[string]string{}
-	for line := range strings.Lines(string(cfg.Content)) {
-		key, value, ok := strings.Cut(line, "=")
-		if key = strings.TrimSpace(key); ok && !strings.HasPrefix(key, "#") {
-			out[key] = strings.TrimSpace(value)
-		}
-	}
-	return out
+	return keysIn(cfg.Content)
 }
 
 // quorumStages are the passes that running servers need to get to the declared mode, the
@@ -95,10 +88,7 @@ func (e *ensemble) quorumStages(packages map[string]linux.Package, facts map[str
 	var out []stage
 	for ; next != declared; next = toward(next) {
 		m := quorumModes[next]
-		config := maps.Clone(e.extra)
-		if config == nil {
-			config = map[string]string{}
-		}
+		config := maps.Collect(maps.All(e.extra))
 		if len(quorumTLS(config)) == 0 {
 			maps.Copy(config, tls) // the current certificates are needed until TLS is off
 		}

@@ -3,6 +3,7 @@ package zookeeper
 import (
 	"maps"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -81,24 +82,6 @@ func known(facts map[string]plan.Facts, client string) bool {
 // mentions reports whether a text contains an address, and not just as part of a longer one:
 // 10.0.0.1:2181 is not in 110.0.0.1:21811.
 func mentions(text, client string) bool {
-	for {
-		before, after, found := strings.Cut(text, client)
-		if !found {
-			return false
-		}
-		if !strings.HasSuffix(before, ".") && !endsInWord(before) && !beginsWithDigit(after) {
-			return true
-		}
-		text = after
-	}
+	return strings.Contains(text, client) &&
+		regexp.MustCompile(`(^|[^A-Za-z0-9.-])`+regexp.QuoteMeta(client)+`($|\D)`).MatchString(text)
 }
-
-func endsInWord(s string) bool {
-	if s == "" {
-		return false
-	}
-	c := s[len(s)-1]
-	return c == '-' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
-}
-
-func beginsWithDigit(s string) bool { return s != "" && s[0] >= '0' && s[0] <= '9' }

@@ -216,7 +216,7 @@ func settingsOf(b *providers.Body, o server, at string) {
 	if o.peer != "" {
 		config["peer_port"], config["election_port"] = o.peer, o.electing
 	}
-	extra := map[string]cty.Value{}
+	extra := map[string]string{}
 	for _, k := range slices.Sorted(maps.Keys(config)) {
 		v, name := config[k], cmp.Or(typed[k], k)
 		n, err := strconv.ParseInt(v, 10, 64)
@@ -235,15 +235,10 @@ func settingsOf(b *providers.Body, o server, at string) {
 		case name != k:
 			b.SetText(name, v, at)
 		default:
-			extra[k] = cty.StringVal(v)
-			if slices.Contains(keys().Secret, k) {
-				extra[k] = extra[k].Mark(providers.SensitiveMark)
-			}
+			extra[k] = v
 		}
 	}
-	if len(extra) > 0 {
-		b.Set("config", cty.ObjectVal(extra), at)
-	}
+	b.SetSecrets("config", extra, at, func(k, _ string) bool { return slices.Contains(keys().Secret, k) })
 }
 
 // missing has the values that apply if a zoo.cfg lacks a key, and that differ from the defaults

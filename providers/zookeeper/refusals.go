@@ -22,24 +22,11 @@ func (e *ensemble) refuse(host string) func(map[string]plan.Facts) string {
 	}
 }
 
-// settingIn returns the value of a key in the zoo.cfg of a host; "" if the file is as declared,
-// or lacks the key.
-func (e *ensemble) settingIn(f plan.Facts, key string) string {
-	cfg, _ := e.running().In(f)
-	out := ""
-	for line := range strings.Lines(string(cfg.Content)) {
-		if k, v, _ := strings.Cut(strings.TrimSpace(line), "="); strings.TrimSpace(k) == key {
-			out = strings.TrimSpace(v)
-		}
-	}
-	return out
-}
-
 // deafens refuses another client port for a running server. Its clients know only the old port.
 // Once the last server has changed, they would lose the ensemble: masters would exit, and
 // agents would be given up before all of them have the new address.
 func (e *ensemble) deafens(f plan.Facts) string {
-	was := e.settingIn(f, "clientPort")
+	was := e.keysOn(f)["clientPort"]
 	service, _ := steps.Service{Name: "zookeeper"}.In(f)
 	if was == "" || was == strconv.Itoa(e.clientPort) || !service.Running() {
 		return ""
@@ -51,11 +38,11 @@ func (e *ensemble) deafens(f plan.Facts) string {
 // has in the old one.
 func (e *ensemble) empties(host string, facts map[string]plan.Facts) string {
 	f := facts[host]
-	data := e.settingIn(f, "dataDir")
+	data := e.keysOn(f)["dataDir"]
 	if data == "" || !e.used(f) {
 		return ""
 	}
-	logs := cmp.Or(e.settingIn(f, "dataLogDir"), data)
+	logs := cmp.Or(e.keysOn(f)["dataLogDir"], data)
 	newLogs := cmp.Or(e.dataLogDir, e.dataDir)
 	if (data == e.dataDir || holds(f, e.dataDir, "snapshot.")) && (logs == newLogs || holds(f, newLogs, "log.")) {
 		return ""

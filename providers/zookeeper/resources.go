@@ -1,8 +1,6 @@
 package zookeeper
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,7 +32,7 @@ func findSource(in *providers.Instance, b *Block) (*source.Source, diag.List) {
 
 // resources describes one server.
 func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.Host, src *source.Source) []*plan.Resource {
-	me := e.member(host.Name)
+	me, _ := e.member(host.Name)
 	d := daemon.New(in, host.Name, fmt.Sprintf("server[%q].", host.Name), string(in.Addr), "zookeeper")
 	d.Install(src, src.Package(e.pkg, b.Version.V))
 	for i, dir := range slices.Compact([]string{e.dataDir, e.dataLogDir}) {
@@ -80,17 +78,12 @@ func (e *ensemble) zooCfg() linux.File {
 // running asks for the zoo.cfg on a host. The answer has the text only if it differs from the
 // declared one: the order of a rollout depends on it.
 func (e *ensemble) running() steps.File {
-	sum := sha256.Sum256(e.render(e.name, e.servers))
-	return steps.File{Path: confDir + "/zoo.cfg", Digest: true, Content: 32 << 10, Unless: hex.EncodeToString(sum[:])}
+	sum := plan.Hash(e.render(e.name, e.servers))
+	return steps.File{Path: confDir + "/zoo.cfg", Digest: true, Content: 32 << 10, Unless: sum}
 }
 
-func (e *ensemble) member(host string) member {
-	for _, s := range e.servers {
-		if s.host == host {
-			return s
-		}
-	}
-	panic("zookeeper: " + host + " is not in the ensemble")
+func (e *ensemble) member(host string) (member, bool) {
+	return providers.First(e.servers, func(s member) bool { return s.host == host })
 }
 
 // unitPath overrides the service that systemd makes of an init script. With this unit, systemd

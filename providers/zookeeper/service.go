@@ -40,13 +40,9 @@ func withoutSystemd(sys steps.SystemFact) string {
 
 // spare waits until the ensemble can do without a server.
 func (e *ensemble) spare(s member) steps.WaitFor {
-	var qs []plan.Query
-	for _, m := range e.servers {
-		qs = append(qs, srvr(m.client))
-	}
 	return steps.WaitFor{
 		What:    fmt.Sprintf("the other ZooKeeper servers to keep a quorum without %s", s.host),
-		Queries: qs, Timeout: e.start,
+		Queries: e.askAll(), Timeout: e.start,
 		Until: func(f plan.Facts) (bool, string) { return e.canSpare(s, f) },
 		Hint:  "This server wasn't restarted and still serves. Make the others serve, then run the same command again: it plans a new order.",
 	}

@@ -2,9 +2,11 @@ package zookeeper
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/rolling"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -31,11 +33,9 @@ func ParseMode(answer []byte) Mode {
 		return Silent
 	}
 	for _, line := range strings.Split(string(answer), "\n") {
-		if v, ok := strings.CutPrefix(strings.TrimSpace(line), "Mode: "); ok {
-			switch m := Mode(v); m {
-			case Leader, Follower, Observer, Standalone:
-				return m
-			}
+		v, ok := strings.CutPrefix(strings.TrimSpace(line), "Mode: ")
+		if ok && slices.Contains([]Mode{Leader, Follower, Observer, Standalone}, Mode(v)) {
+			return Mode(v)
 		}
 	}
 	return ""
@@ -45,24 +45,31 @@ func ParseMode(answer []byte) Mode {
 // default whitelist.
 func srvr(address string) steps.TCP { return steps.TCP{Address: address, Send: "srvr"} }
 
-// mode reads a member's own answer: of all servers' addresses, only its own was
-// asked on its lane.
-func (e *ensemble) mode(f plan.Facts) Mode {
+// own returns a member's own answer: of all servers' addresses, only its own was asked on its lane.
+func (e *ensemble) own(f plan.Facts) (a steps.TCPFact, asked bool) {
 	for _, s := range e.servers {
 		if a, ok := srvr(s.client).In(f); ok {
-			return ParseMode(a.Answer)
+			return a, true
 		}
 	}
-	return ""
+	return a, false
+}
+
+func (e *ensemble) mode(f plan.Facts) Mode {
+	a, _ := e.own(f)
+	return ParseMode(a.Answer)
+}
+
+// askAll asks every server what it does.
+func (e *ensemble) askAll() []plan.Query {
+	return providers.Map(e.servers, func(m member) plan.Query { return srvr(m.client) })
 }
 
 // serving reports whether a server serves. A leaving server isn't asked with srvr: it counts as
 // serving if its service runs.
 func (e *ensemble) serving(f plan.Facts) bool {
-	for _, s := range e.servers {
-		if a, ok := srvr(s.client).In(f); ok {
-			return ParseMode(a.Answer).serves()
-		}
+	if a, ok := e.own(f); ok {
+		return ParseMode(a.Answer).serves()
 	}
 	service, _ := steps.Service{Name: "zookeeper"}.In(f)
 	return service.Running()
@@ -91,10 +98,8 @@ func (e *ensemble) electing(ms []plan.Member) string {
 
 // ask is what serving must know of one member.
 func (e *ensemble) ask(host string) []plan.Query {
-	for _, s := range e.servers {
-		if s.host == host {
-			return []plan.Query{srvr(s.client)}
-		}
+	if s, ok := e.member(host); ok {
+		return []plan.Query{srvr(s.client)}
 	}
 	return []plan.Query{steps.Service{Name: "zookeeper"}}
 }
@@ -120,10 +125,7 @@ func hasData(f plan.Facts, versionDirs []string) (data, lost bool) {
 // healthy is the gate of one server: it serves; and where all servers are asked,
 // exactly one of them leads. Servers that are not up yet do not count against it.
 func (e *ensemble) healthy(s member) (qs []plan.Query, until func(plan.Facts) (bool, string)) {
-	for _, m := range e.servers {
-		qs = append(qs, srvr(m.client))
-	}
-	return qs, func(f plan.Facts) (bool, string) {
+	return e.askAll(), func(f plan.Facts) (bool, string) {
 		own, leaders, up, silent := Mode(""), 0, 0, false
 		seen := ""
 		for _, m := range e.servers {

@@ -77,13 +77,11 @@ func (e *ensemble) trusting(in *providers.Instance, b *Block, stages []stage, pa
 		return stages, nil
 	}
 	first := stage{config: e.extra}
+	rest := stages
 	if len(stages) > 0 {
-		first = stages[0]
+		first, rest = stages[0], stages[1:]
 	}
-	first.config = maps.Clone(first.config)
-	if first.config == nil {
-		first.config = map[string]string{}
-	}
+	first.config = maps.Collect(maps.All(first.config))
 	first.config[trustEmpty] = "true"
 	then := e.with(first.config)
 	needed := false
@@ -108,10 +106,7 @@ func (e *ensemble) trusting(in *providers.Instance, b *Block, stages []stage, pa
 	}
 	first.title = strings.TrimPrefix(first.title+"; servers start without a snapshot", "; ")
 	first.why = strings.TrimSpace(first.why + " ZooKeeper 3.4 may have kept a log and no snapshot, with which later versions don't start. In this pass they do (" + trustEmpty + "), and write one.")
-	if len(stages) > 0 {
-		stages = stages[1:]
-	}
-	return append([]stage{first}, stages...), nil
+	return append([]stage{first}, rest...), nil
 }
 
 // pass returns the pass that brings the hosts to a stage.

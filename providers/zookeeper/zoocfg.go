@@ -2,8 +2,10 @@ package zookeeper
 
 import (
 	"fmt"
+	"maps"
+	"net"
 	"slices"
-	"sort"
+	"strconv"
 	"strings"
 )
 
@@ -45,16 +47,12 @@ func (s settings) render(name string, servers []member) []byte {
 	if _, set := s.extra[listenOnAll]; !set && slices.ContainsFunc(servers, func(m member) bool { return m.resolved != "" }) {
 		line(listenOnAll, "true")
 	}
-	keys := make([]string, 0, len(s.extra))
-	for k := range s.extra {
-		keys = append(keys, k)
-	}
-	sort.Strings(keys)
-	for _, k := range keys {
+	for _, k := range slices.Sorted(maps.Keys(s.extra)) {
 		line(k, s.extra[k])
 	}
 	for _, m := range servers {
-		fmt.Fprintf(&b, "server.%d=%s:%d:%d\n", m.id, bracketed(m.address), s.peerPort, s.electionPort)
+		peers := net.JoinHostPort(m.address, strconv.Itoa(s.peerPort))
+		fmt.Fprintf(&b, "server.%d=%s:%d\n", m.id, peers, s.electionPort)
 	}
 	return []byte(b.String())
 }
@@ -64,14 +62,6 @@ func (s settings) render(name string, servers []member) []byte {
 // is 127.0.1.1 in Debian's /etc/hosts. Ensembles with declared numbers keep their current file,
 // because another one would restart each server.
 const listenOnAll = "quorumListenOnAllIPs"
-
-// bracketed writes an IPv6 address as zoo.cfg wants it.
-func bracketed(a string) string {
-	if strings.Contains(a, ":") {
-		return "[" + a + "]"
-	}
-	return a
-}
 
 // typed are the keys that have an attribute of their own.
 var typed = map[string]string{

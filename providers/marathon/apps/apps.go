@@ -10,6 +10,7 @@
 package apps
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -23,6 +24,7 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/definition"
 	"github.com/clusterform/clusterform/providers/marathon"
 	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/steps"
@@ -91,14 +93,12 @@ func (m *Marathons) Kind() app.Kind {
 			return nil
 		},
 		Left: func(platform string, c plan.Claim) app.Workload {
-			servers := strings.Fields(c.Data[serversKey])
+			servers := strings.Fields(c.Data[definition.ServersKey])
 			if len(servers) == 0 {
 				return nil
 			}
 			h, declared := &marathon.Handle{Version: oldest}, false
-			for _, url := range servers {
-				h.API.Servers = append(h.API.Servers, steps.Server{URL: url})
-			}
+			h.API.Servers = definition.Servers(c)
 			m.mu.Lock()
 			for _, key := range append(servers, platform) { // the block may have been renamed
 				if known := m.handles[key]; known != nil {
@@ -106,22 +106,18 @@ func (m *Marathons) Kind() app.Kind {
 				}
 			}
 			m.mu.Unlock()
-			def := object{"id": c.Data[nameKey], "labels": object{ownerLabel: c.Configuration}}
+			def := object{"id": c.Data[definition.NameKey], "labels": object{ownerLabel: c.Configuration}}
 			if c.Data[podKey] != "" {
 				def["containers"] = object{}
 			}
-			return App{Platform: m.on(h), id: c.Data[nameKey], def: def, timeout: app.Deadline, left: true, abandoned: !declared, was: platform}
+			return App{Platform: m.on(h), id: c.Data[definition.NameKey], def: def, timeout: app.Deadline,
+				left: true, abandoned: !declared, was: platform}
 		},
 	}
 }
 
-// Keys of a claim's data.
-const (
-	nameKey    = "name"
-	serversKey = "servers"
-	secretsKey = "sensitive"
-	podKey     = "pod"
-)
+// podKey marks the claim of a pod.
+const podKey = "pod"
 
 // oldest is the first version whose definitions have today's form.
 var oldest = version.Must(version.NewVersion("1.5.0"))
@@ -148,12 +144,7 @@ func (p Platform) Feed(*providers.Instance) (app.Feed, diag.List) {
 }
 
 // role returns the role of apps that don't set one.
-func (p Platform) role() string {
-	if p.Role == "" {
-		return "*"
-	}
-	return p.Role
-}
+func (p Platform) role() string { return cmp.Or(p.Role, "*") }
 
 // App is an app on a Marathon.
 type App struct {
@@ -201,33 +192,15 @@ func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
 
 // is reports whether a claim is about this app, whatever the name of its Marathon's block was.
 func (a App) is(c plan.Claim) bool {
-	urls := strings.Fields(c.Data[serversKey])
-	return c.Data[nameKey] == a.id &&
-		slices.ContainsFunc(a.API.Servers, func(s steps.Server) bool { return slices.Contains(urls, s.URL) })
+	return c.Data[definition.NameKey] == a.id && definition.On(a.API, c)
 }
 
-func (a App) Declared() string {
-	out := string(encoded(a.def))
-	for _, from := range slices.Sorted(maps.Keys(a.hidden)) {
-		out += "\n" + from + "=" + a.hidden[from].Reveal()
-	}
-	return out
-}
+func (a App) Declared() string { return definition.Declared(a.def, a.hidden) }
 
 func (a App) Data() map[string]string {
-	var urls, hidden []string
-	for _, s := range a.API.Servers {
-		urls = append(urls, s.URL)
-	}
-	for name := range a.hidden {
-		hidden = append(hidden, name)
-	}
-	out := map[string]string{nameKey: a.id, serversKey: strings.Join(urls, " ")}
+	out := definition.Data(a.id, a.API, a.hidden)
 	if isPod(a.def) {
 		out[podKey] = "true"
-	}
-	if len(hidden) > 0 {
-		out[secretsKey] = strings.Join(providers.SortedSet(hidden), " ")
 	}
 	return out
 }

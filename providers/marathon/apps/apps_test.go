@@ -383,7 +383,8 @@ func TestGroupsThatRefuse(t *testing.T) {
 func TestRemovalWithoutAnswer(t *testing.T) {
 	seen := &Marathons{}
 	silent := plan.Facts{Platform{Handle: handle("1.10.26")}.all().Key(): steps.HTTPFact{Error: "connection refused"}}
-	claim := plan.Claim{Kind: "app", ID: "marathon.main:/web", Data: map[string]string{nameKey: "/web", serversKey: "http://m1:8080"}}
+	claim := plan.Claim{Kind: "app", ID: "marathon.main:/web",
+		Data: map[string]string{"name": "/web", "servers": "http://m1:8080"}}
 	orphan := app.Provider(seen.Kind()).Orphans["app"]
 	for _, want := range []plan.Action{plan.Forget, plan.Unknown} {
 		if c := orphan(claim).Diff(plan.Input{Facts: silent, Owned: &claim}); c.Action != want || !strings.Contains(strings.Join(append(c.Why, c.Notes...), ""), "connection refused") {

@@ -126,13 +126,12 @@ func (a App) foreign() bool {
 
 // enforced says why the top group would refuse the role of a new app, "" where it wouldn't.
 func (a App) enforced(f plan.Facts) string {
-	answer, _ := a.all().In(f)
-	if !a.foreign() || problem(answer) != "" {
+	groups := a.overview(f, a.all()).groups
+	if !a.foreign() || groups == nil {
 		return ""
 	}
 	top := topGroup(a.id)
-	enforces, there := a.seen.read(a.all(), answer.Body).groups["/"+top]
-	switch {
+	switch enforces, there := groups["/"+top]; {
 	case enforces:
 		return fmt.Sprintf("The group /%s enforces its role: Marathon would refuse %s with the role %q. Remove role, or set it to %[1]q.", top, a.id, a.def["role"])
 	case !there && a.enforcesNew(f):

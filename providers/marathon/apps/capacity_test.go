@@ -156,7 +156,7 @@ func TestPortHeld(t *testing.T) {
 	on := func(id string, port int) string {
 		return fmt.Sprintf(`{"id":%q,"cmd":"xx","requirePorts":true,"portDefinitions":[{"port":%d}]}`, id, port)
 	}
-	old := plan.Claim{Data: map[string]string{nameKey: "/old", serversKey: "http://m1:8080"}}
+	old := plan.Claim{Data: map[string]string{"name": "/old", "servers": "http://m1:8080"}}
 	for name, c := range map[string]struct {
 		owner string
 		next  int // the port that its block declares, 0 without a block

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/definition"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -83,10 +85,7 @@ func (m *Marathons) ring(a App) string {
 		m.needs[a.Platform.Name] = needs
 	}
 	list, _ := normal(a.def, a.Version)["dependencies"].([]any)
-	needs[a.id] = nil
-	for _, id := range list {
-		needs[a.id] = append(needs[a.id], fmt.Sprint(id))
-	}
+	needs[a.id] = providers.Map(list, text)
 	passed := map[string]bool{}
 	var leads func(id string) bool
 	leads = func(id string) bool {
@@ -96,12 +95,8 @@ func (m *Marathons) ring(a App) string {
 		passed[id] = true
 		return slices.ContainsFunc(needs[id], leads)
 	}
-	for _, id := range needs[a.id] {
-		if leads(id) {
-			return id
-		}
-	}
-	return ""
+	id, _ := providers.First(needs[a.id], leads)
+	return id
 }
 
 // declares reports whether an app that is to be removed is declared on a Marathon whose block has
@@ -131,11 +126,7 @@ func nested(a, b string) bool {
 
 // taken says why Marathon would refuse the name of a new app, "" where it wouldn't.
 func (a App) taken(f plan.Facts) string {
-	answer, _ := a.all().In(f)
-	if problem(answer) != "" {
-		return ""
-	}
-	seen := a.seen.read(a.all(), answer.Body)
+	seen := a.overview(f, a.all())
 	for _, id := range slices.Sorted(maps.Keys(seen.apps)) {
 		if nested(a.id, id) {
 			return fmt.Sprintf("Marathon has the app %s, and no app can have the name of a group, so it would refuse %s. Use another name, or remove %s first.", id, a.id, id)
@@ -147,7 +138,7 @@ func (a App) taken(f plan.Facts) string {
 	if seen.apps[a.id] != nil {
 		return fmt.Sprintf("%s runs without container blocks, and Marathon can't add containers to it. Use another name: apply then removes the old app.", a.id)
 	}
-	own, _ := member(a.def, "labels")[ownerLabel].(string)
+	own := definition.Owner(a.def)
 	for _, role := range slices.Sorted(maps.Keys(seen.roles)) {
 		// Those of this configuration get the role of Marathon in the same request.
 		at := slices.IndexFunc(seen.roles[role], func(p placed) bool { return p.owner != own })
@@ -184,6 +175,15 @@ type group struct {
 	Apps        []json.RawMessage
 	Pods        []json.RawMessage
 	Groups      []group
+}
+
+// overview reads the answer to all or each. It is empty if Marathon didn't answer.
+func (p Platform) overview(f plan.Facts, q steps.Ask) overview {
+	answer, _ := q.In(f)
+	if problem(answer) != "" {
+		return overview{}
+	}
+	return p.seen.read(q, answer.Body)
 }
 
 func (m *Marathons) read(q steps.Ask, body []byte) overview {
@@ -341,7 +341,7 @@ func (a App) differs(s shown, in plan.Input) []plan.Delta {
 		if !isEnv {
 			continue
 		}
-		once := in.Owned != nil && slices.Contains(strings.Fields(in.Owned.Data[secretsKey]), name)
+		once := in.Owned != nil && slices.Contains(strings.Fields(in.Owned.Data[definition.SecretsKey]), name)
 		if _, secret := a.hidden[name]; secret || once {
 			*d = plan.Delta{Field: d.Field, Secret: true}
 		} else if _, declared := variables(want)[name]; d.Before != "" && (in.Owned == nil || !declared) {
@@ -364,7 +364,7 @@ func (a App) Compare(in plan.Input) app.State {
 		return out
 	}
 	out.Owner = s.owner()
-	out.Persistent, _ = volumesOf(s.def)
+	out.Persistent = hasPersistent(s.def)
 	out.Running, out.Instances, out.Wanted, out.Unhealthy = s.TasksRunning, s.Instances, s.Instances, s.unhealthy()
 	if len(s.Deployments) > 0 {
 		out.Deployment, out.Supersede, out.Forced = s.Deployments[0].ID, s.ours && in.Owned != nil || in.Force, in.Force
@@ -422,7 +422,7 @@ func (a App) least(s app.State) (int, bool) {
 	}
 	def := normal(a.def, a.Version)
 	n := keeps(def, s.Wanted)
-	persistent, _ := volumesOf(def)
+	persistent := hasPersistent(def)
 	if persistent && n == s.Wanted {
 		n--
 	}

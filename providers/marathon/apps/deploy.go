@@ -355,14 +355,11 @@ type waiting struct {
 func (a App) queued(f plan.Facts) waiting {
 	answer, _ := a.queue().In(f)
 	var q struct{ Queue []waiting }
-	if problem(answer) == "" && json.Unmarshal(answer.Body, &q) == nil {
-		for _, w := range q.Queue {
-			if cmp.Or(w.App.ID, w.Pod.ID) == a.id {
-				return w
-			}
-		}
+	if problem(answer) != "" || json.Unmarshal(answer.Body, &q) != nil {
+		return waiting{}
 	}
-	return waiting{}
+	w, _ := providers.First(q.Queue, func(w waiting) bool { return cmp.Or(w.App.ID, w.Pod.ID) == a.id })
+	return w
 }
 
 // declined says why no agent runs the next task of the app, "" where nothing is known.

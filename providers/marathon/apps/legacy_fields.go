@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/definition"
 )
 
@@ -84,13 +85,11 @@ func (w *writer) modernise() {
 	}
 	w.moderniseNetwork()
 	if uris, _ := o["uris"].([]any); len(uris) > 0 {
-		list := []any{}
-		for _, u := range uris {
+		o["fetch"] = providers.Map(uris, func(u any) any {
 			file := text(u)[:strings.IndexAny(text(u)+"?", "?#")]
 			archive := slices.ContainsFunc(archives, func(end string) bool { return strings.HasSuffix(file, end) })
-			list = append(list, object{"uri": u, "extract": archive})
-		}
-		o["fetch"] = list
+			return object{"uri": u, "extract": archive}
+		})
 	}
 	if ports, ok := o["ports"].([]any); ok && o["portDefinitions"] == nil {
 		list := []any{}

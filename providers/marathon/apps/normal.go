@@ -3,6 +3,7 @@ package apps
 import (
 	"bytes"
 	"cmp"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,14 +46,14 @@ func number(v any, otherwise float64) float64 {
 	return otherwise
 }
 
-// volumesOf reports whether an app has persistent volumes, or external ones, which only one
-// task can use.
-func volumesOf(o object) (persistent, external bool) {
-	for _, v := range volumes(o) {
-		persistent = persistent || v["persistent"] != nil
-		external = external || v["external"] != nil
-	}
-	return persistent, external
+// hasPersistent reports whether an app has persistent volumes.
+func hasPersistent(o object) bool {
+	return slices.ContainsFunc(volumes(o), func(v object) bool { return v["persistent"] != nil })
+}
+
+// hasExternal reports whether an app has external volumes, which only one task can use.
+func hasExternal(o object) bool {
+	return slices.ContainsFunc(volumes(o), func(v object) bool { return v["external"] != nil })
 }
 
 // normal returns the normal form of a definition, which is the same for all definitions with
@@ -63,7 +64,7 @@ func normal(o object, v *version.Version) object {
 	if len(objects(o["networks"])) == 0 {
 		o["networks"] = []any{object{"mode": "host"}}
 	}
-	persistent, external := volumesOf(o)
+	persistent := hasPersistent(o)
 	if isPod(o) {
 		normalContainers(o, v)
 	} else {
@@ -71,7 +72,7 @@ func normal(o object, v *version.Version) object {
 	}
 	if o["upgradeStrategy"] == nil {
 		o["upgradeStrategy"] = object{"minimumHealthCapacity": 1.0, "maximumOverCapacity": 1.0}
-		if persistent || external {
+		if persistent || hasExternal(o) {
 			o["upgradeStrategy"] = object{"minimumHealthCapacity": 0.5, "maximumOverCapacity": 0.0}
 		}
 	}
@@ -195,19 +196,7 @@ func normalCheck(h object) {
 
 // absolute is an id with a slash in front and none at the end. Relative ones start at the
 // root.
-func absolute(id string) string {
-	var out []string
-	for part := range strings.SplitSeq(id, "/") {
-		switch part {
-		case "", ".":
-		case "..":
-			out = out[:max(0, len(out)-1)]
-		default:
-			out = append(out, part)
-		}
-	}
-	return "/" + strings.Join(out, "/")
-}
+func absolute(id string) string { return path.Clean("/" + id) }
 
 // unnamedPort is the label of the block for a port without a name. The name alone is no reason to deploy.
 func unnamedPort(index int) string { return "port" + strconv.Itoa(index) }

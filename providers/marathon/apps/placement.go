@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -51,10 +52,7 @@ func (a App) unplaceable(in plan.Input, now shown, kept int) (why, unknown strin
 	if unknown != "" {
 		return "", unknown
 	}
-	role, _ := def["role"].(string)
-	if role == "" {
-		role = a.role()
-	}
+	role := cmp.Or(text(def["role"]), a.role())
 	// Tasks that run prove that the agents can do more than their declaration says.
 	runs := now.TasksRunning > 0 && a.imageSupport(now.def) != ""
 	if lacks := a.imageSupport(def); lacks != "" && declared && !runs {
@@ -198,17 +196,11 @@ func capacity(agents []agent, def object, role string) (room int, because string
 // those of other apps, or old ones of this app that are kept until a new one is healthy. Nothing
 // else makes old tasks take room: constraints count only new ones (ResourceMatcher.scala).
 func (a App) portsTaken(in plan.Input, now shown, agents []agent, instances, kept int) string {
-	answer, _ := a.all().In(in.Facts)
-	all := a.seen.read(a.all(), answer.Body)
+	all := a.overview(in.Facts, a.all())
 	for _, port := range hostPorts(normal(a.def, a.Version)) {
-		own, held := 0, 0
+		own, held := 0, len(providers.Filter(agents, func(g agent) bool { return inRanges(port, g.Used.Ports) }))
 		if slices.Contains(hostPorts(now.def), port) {
 			own = now.TasksRunning + now.TasksStaged
-		}
-		for _, g := range agents {
-			if inRanges(port, g.Used.Ports) {
-				held++
-			}
 		}
 		// During a deployment, tasks may hold ports that their definition no longer has.
 		if held -= own; held > 0 && !in.Interrupted && len(all.deployments) == 0 {

@@ -66,21 +66,16 @@ func (o overview) definitions() (out []object) {
 // essential removes everything from a definition that means the same without it.
 func essential(p Platform, have object) object {
 	out := copied(have)
-	for _, name := range readOnly {
-		delete(out, name)
-	}
-	for name := range out {
-		if !fieldsOf(have).Has(name) {
-			delete(out, name)
-		}
-	}
+	maps.DeleteFunc(out, func(name string, _ any) bool {
+		return slices.Contains(readOnly, name) || !fieldsOf(have).Has(name)
+	})
 	want := normal(have, p.Version)
 	definition.Trim(out, func() bool {
 		now := normal(out, p.Version)
 		assigned(now, want, p.role())
 		return len(differences(want, now, "")) == 0
 	})
-	if persistent, _ := volumesOf(have); persistent {
+	if hasPersistent(have) {
 		out["role"] = have["role"] // an app with persistent volumes must set its role
 	}
 	if out["requirePorts"] == true { // these ports aren't Marathon's choice

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -239,10 +240,7 @@ func (a App) history(ask app.Ask) (all []App, err error) {
 		return nil, err
 	}
 	slices.Sort(view.Versions) // times, in UTC and of one form
-	var qs []plan.Query
-	for _, v := range view.Versions {
-		qs = append(qs, a.version(v))
-	}
+	qs := providers.Map(view.Versions, func(v string) plan.Query { return a.version(v) })
 	if f, err = ask(qs...); err != nil {
 		return nil, err
 	}

@@ -357,7 +357,7 @@ func TestScalingKeepsLimits(t *testing.T) {
 // if its data would be lost by a move.
 func TestRemovalSpares(t *testing.T) {
 	claim := plan.Claim{Kind: "app", ID: "marathon.main:/web", Configuration: "shop",
-		Data: map[string]string{nameKey: "/web", serversKey: "http://m1:8080"}}
+		Data: map[string]string{"name": "/web", "servers": "http://m1:8080"}}
 	orphan := app.Provider((&Marathons{}).Kind()).Orphans["app"](claim)
 	owned := func(by string) object { return object{"id": "/web", "labels": object{ownerLabel: by}} }
 	c := orphan.Diff(plan.Input{Facts: listed(owned("other"))})
@@ -385,7 +385,7 @@ func TestSuccessorMustBeHealthy(t *testing.T) {
 	m.apply(r, false)
 	m.deploys = false
 	in := m.input(r, false)
-	other := plan.Claim{Data: map[string]string{nameKey: "/old", serversKey: "http://m1:8080"}}
+	other := plan.Claim{Data: map[string]string{"name": "/old", "servers": "http://m1:8080"}}
 	for want, predecessor := range map[plan.Action]plan.Claim{plan.Update: other, plan.None: r.Claim()} {
 		if in.Predecessors = []plan.Claim{predecessor}; r.Diff(in).Action != want {
 			t.Errorf("after %v: %+v", predecessor.Data, r.Diff(in))

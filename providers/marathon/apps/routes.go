@@ -2,7 +2,9 @@ package apps
 
 import (
 	"fmt"
+	"time"
 
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 )
 
@@ -34,10 +36,8 @@ func checkLabels(id string, index int, p app.Port, h *app.Health) map[string]str
 		return nil
 	}
 	check := "traefik.http.services." + app.RouteName(id, p.Name) + ".loadbalancer.healthcheck."
-	out := map[string]string{check + "path": h.HTTP.V, check + "interval": "10s"}
-	if h.Interval.Set {
-		out[check+"interval"] = h.Interval.V.Duration.String()
-	}
+	out := map[string]string{check + "path": h.HTTP.V}
+	out[check+"interval"] = h.Interval.Or(providers.Duration{Duration: 10 * time.Second}).String()
 	if h.Timeout.Set {
 		out[check+"timeout"] = h.Timeout.V.Duration.String()
 	}

@@ -277,16 +277,6 @@ func inDocker(def object) bool {
 	return c != nil && !strings.EqualFold(text(c["type"]), "MESOS")
 }
 
-func hasPersistent(def object) bool {
-	persistent, _ := volumesOf(def)
-	return persistent
-}
-
-func hasExternal(def object) bool {
-	_, external := volumesOf(def)
-	return external
-}
-
 func byMesos(check object) bool { return strings.HasPrefix(text(check["protocol"]), "MESOS_") }
 
 func mesosChecks(def object) []object {

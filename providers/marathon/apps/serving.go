@@ -130,7 +130,7 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 	if def["upgradeStrategy"] != nil {
 		out.Budget = n - keeps(def, n)
 	}
-	if persistent, _ := volumesOf(def); persistent { // each task stays with its volume
+	if hasPersistent(def) { // each task stays with its volume
 		out.Room = func(agents []workload.Agent) (n int) {
 			for _, host := range hosts {
 				at := slices.IndexFunc(agents, func(g workload.Agent) bool { return g.Hostname == host })

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/definition"
 )
 
 // shown is what an answer says of an app beside its definition.
@@ -79,10 +80,7 @@ func (s shown) missing() string {
 }
 
 // owner returns the configuration that an app is labelled for, "" for none.
-func (s shown) owner() string {
-	name, _ := member(s.def, "labels")[ownerLabel].(string)
-	return name
-}
+func (s shown) owner() string { return definition.Owner(s.def) }
 
 // unhealthy says what is wrong with the tasks of an app, "" for nothing.
 func (s shown) unhealthy() string {
@@ -127,27 +125,22 @@ func (s shown) generations() (good, old int) {
 
 // unchecked returns the number of running tasks with the current definition whose health check
 // hasn't succeeded.
-func (s shown) unchecked() (n int) {
-	for _, t := range s.Tasks {
-		if len(s.HealthChecks) > 0 && t.State == "TASK_RUNNING" && !s.isOld(t.Version) && !t.healthy() {
-			n++
-		}
-	}
-	return n
+func (s shown) unchecked() int {
+	return len(providers.Filter(s.Tasks, func(t task) bool {
+		return len(s.HealthChecks) > 0 && t.State == "TASK_RUNNING" && !s.isOld(t.Version) && !t.healthy()
+	}))
 }
 
 // check describes the first health check.
 func (s shown) check() string {
 	c, _ := s.HealthChecks[0].(object)
-	protocol, _ := c["protocol"].(string)
-	switch {
+	switch protocol := text(c["protocol"]); {
 	case protocol == "COMMAND":
 		return fmt.Sprint(member(c, "command")["value"])
 	case strings.HasSuffix(protocol, "TCP"):
 		return "TCP"
 	}
-	path, _ := c["path"].(string)
-	return "GET " + cmp.Or(path, "/")
+	return "GET " + cmp.Or(text(c["path"]), "/")
 }
 
 // isOld reports whether a task of this version is to be replaced. A scaled app has tasks of both
@@ -159,13 +152,9 @@ func (s shown) isOld(version string) bool {
 
 // launched reports whether agents have all tasks of the current definition.
 func (s shown) launched() bool {
-	n := 0
-	for _, t := range s.Tasks {
-		if slices.Contains([]string{"TASK_STAGING", "TASK_STARTING", "TASK_RUNNING"}, t.State) && !s.isOld(t.Version) {
-			n++
-		}
-	}
-	return n >= s.Instances
+	states := []string{"TASK_STAGING", "TASK_STARTING", "TASK_RUNNING"}
+	current := func(t task) bool { return slices.Contains(states, t.State) && !s.isOld(t.Version) }
+	return len(providers.Filter(s.Tasks, current)) >= s.Instances
 }
 
 func parse(raw []byte) (shown, error) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/mesos/sandbox"
 	"github.com/clusterform/clusterform/steps"
@@ -31,17 +32,13 @@ func (s shown) running() (out []task) {
 func (s shown) ready(t task) bool { return len(s.HealthChecks) == 0 || t.healthy() }
 
 // portNames returns the names of the ports that the tasks of an app have on their agents.
-func portNames(def object) (out []string) {
+func portNames(def object) []string {
 	ports := objects(def["portDefinitions"])
 	if !hostNetwork(def) {
 		ports = slices.DeleteFunc(objects(member(def, "container")["portMappings"]),
 			func(p object) bool { return p["hostPort"] == nil })
 	}
-	for _, p := range ports {
-		name, _ := p["name"].(string)
-		out = append(out, name)
-	}
-	return out
+	return providers.Map(ports, func(p object) string { return text(p["name"]) })
 }
 
 // Endpoints implements app.App.

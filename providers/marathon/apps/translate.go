@@ -108,10 +108,7 @@ func (w *writer) ports() {
 	host := hostNetwork(w.Def)
 	list, fixed := []any{}, 0
 	for i, p := range w.s.Ports {
-		one := object{"name": p.Name, "protocol": "tcp"}
-		if p.Protocol.Set {
-			one["protocol"] = p.Protocol.V
-		}
+		one := object{"name": p.Name, "protocol": p.Protocol.Or("tcp")}
 		switch {
 		case host && p.Container.Set:
 			w.Diags = append(w.Diags, diag.Errorf(p.Container.At, "No port in the container", "The app uses the network of its host (networks), where a container has no ports of its own. Remove container.")...)

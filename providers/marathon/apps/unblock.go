@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -60,11 +61,10 @@ func (a App) end(task string) steps.Ask {
 // othersMove reports whether the app's deployment is starting tasks of other apps. A forced change
 // of this app would cancel that.
 func (a App) othersMove(now shown, f plan.Facts) bool {
-	answer, asked := a.each().In(f)
-	if !asked || len(now.Deployments) == 0 || problem(answer) != "" {
+	if len(now.Deployments) == 0 {
 		return false
 	}
-	for id, raw := range a.seen.read(a.each(), answer.Body).apps {
+	for id, raw := range a.overview(f, a.each()).apps {
 		other, err := parse(raw)
 		if err == nil && id != a.id && slices.Contains(other.Deployments, now.Deployments[0]) && other.starts() {
 			return true
@@ -112,12 +112,8 @@ func (s shown) idle() string {
 	if len(s.Deployments) == 0 || len(s.HealthChecks) == 0 || good > 0 || s.TasksStaged > 0 || old != len(s.Tasks) {
 		return ""
 	}
-	for _, t := range s.Tasks {
-		if t.State == "TASK_RUNNING" && !t.healthy() {
-			return t.ID
-		}
-	}
-	return ""
+	t, _ := providers.First(s.Tasks, func(t task) bool { return t.State == "TASK_RUNNING" && !t.healthy() })
+	return t.ID
 }
 
 // next returns the old task that a deployment ends next, "" while it has to wait for anything. If an
@@ -129,12 +125,8 @@ func (s shown) next() string {
 		len(s.HealthChecks) > 0 && s.TasksHealthy < good+old || slices.ContainsFunc(s.Tasks, func(t task) bool { return t.State != "TASK_RUNNING" }) {
 		return ""
 	}
-	for _, t := range s.Tasks {
-		if s.isOld(t.Version) {
-			return t.ID
-		}
-	}
-	return ""
+	t, _ := providers.First(s.Tasks, func(t task) bool { return s.isOld(t.Version) })
+	return t.ID
 }
 
 // stuck returns a task to kill so that a blocked deployment continues, "" for none. Marathon

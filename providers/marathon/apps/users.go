@@ -17,9 +17,8 @@ func (a App) Usage(f plan.Facts) app.Usage {
 		return app.Usage{}
 	}
 	out := app.Usage{Dependents: map[string]string{}, Ports: hostPorts(s.def)}
-	answer, _ := a.all().In(f)
 	declared := a.seen.dependencies(a.Platform.Name)
-	for id, raw := range a.seen.read(a.all(), answer.Body).apps {
+	for id, raw := range a.overview(f, a.all()).apps {
 		var other struct {
 			Dependencies []string
 			Labels       map[string]any

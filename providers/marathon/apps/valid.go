@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/definition"
 )
 
@@ -87,8 +88,7 @@ func validateSecrets(def object, say definition.Say) {
 }
 
 func validateID(o object, say definition.Say) {
-	id, _ := o["id"].(string)
-	parts := strings.Split(strings.Trim(id, "/"), "/")
+	parts := strings.Split(strings.Trim(text(o["id"]), "/"), "/")
 	for _, p := range parts {
 		if !idPart.MatchString(p) {
 			say("id", "has the invalid part %q. Use lower case letters and digits, and dashes or dots between them", p)
@@ -139,11 +139,7 @@ func validatePorts(def object, say definition.Say) {
 // constraint says what is wrong with a constraint, "" for nothing.
 func constraint(v any) string {
 	list, _ := v.([]any)
-	var c []string
-	for _, x := range list {
-		s, _ := x.(string)
-		c = append(c, s)
-	}
+	c := providers.Map(list, text)
 	if len(c) < 2 || len(c) > 3 || c[0] == "" {
 		return "must have a field, an operator and, for most operators, a value"
 	}
@@ -182,9 +178,8 @@ func broken(text string) bool {
 }
 
 func validateRoles(o object, role string, say definition.Say) {
-	id, _ := o["id"].(string)
 	own, set := o["role"].(string)
-	top := topGroup(id)
+	top := topGroup(text(o["id"]))
 	if set && own != role && own != top {
 		allowed := strconv.Quote(role)
 		if top != "" {
@@ -192,7 +187,7 @@ func validateRoles(o object, role string, say definition.Say) {
 		}
 		say("role", "must be %s: the role of Marathon, or the name of the top group", allowed)
 	}
-	if persistent, _ := volumesOf(o); persistent && (own == "*" || !set && role == "*") {
+	if hasPersistent(o) && (own == "*" || !set && role == "*") {
 		say("role", "must be set for an app with a persistent volume, to something else than *, which nothing can be reserved for. Put the app into a group of that name")
 	}
 	accepted, given := o["acceptedResourceRoles"].([]any)

@@ -105,18 +105,6 @@ func (l Departure) after() []plan.Operation {
 	return []plan.Operation{l.Window.unschedule(), steps.Command{Label: "remove the note that it was drained", Script: "rm -f " + steps.Quote(l.Window.Marker.Path) + "\n"}}
 }
 
-// withData adds to a claim what leaving needs.
-func withData(cl plan.Claim, data map[string]string) plan.Claim {
-	if data != nil {
-		cl.Data = maps.Clone(cl.Data)
-		if cl.Data == nil {
-			cl.Data = map[string]string{}
-		}
-		maps.Copy(cl.Data, data)
-	}
-	return cl
-}
-
 // AgreeToKills tells how a block consents to the loss of tasks.
 const AgreeToKills = "allow_kills = true in the rollout block of the cluster"
 

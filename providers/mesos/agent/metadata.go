@@ -212,11 +212,7 @@ func (w *wire) value(scalar, ranges, set []field) amount.Value {
 		v.Ranges = amount.Joined(v.Ranges)
 		return v
 	case len(set) > 0:
-		v := amount.Value{Kind: amount.Set, Set: map[string]bool{}}
-		for _, item := range w.first(set)[1] {
-			v.Set[string(item.bytes)] = true
-		}
-		return v
+		return amount.SetOf(providers.Map(w.first(set)[1], func(item field) string { return string(item.bytes) }))
 	}
 	return amount.Value{}
 }

@@ -105,12 +105,7 @@ func Classify(policy string, old, now Info) (Verdict, []string) {
 	return Safe, added
 }
 
-func shown(s string) string {
-	if s == "" {
-		return "unset"
-	}
-	return s
-}
+func shown(s string) string { return cmp.Or(s, "unset") }
 
 // compare implements the two policies. equal requires identical entries. additive requires that
 // every old entry still exists, that scalar resources don't shrink, that ranges and sets contain
@@ -130,12 +125,11 @@ func compare(policy, what string, old, now map[string]amount.Value, moreIsFine b
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(now)) {
-		if _, had := old[name]; had {
-			continue
-		}
-		if policy == "additive" {
+		switch _, had := old[name]; {
+		case had:
+		case policy == "additive":
 			added = append(added, fmt.Sprintf("%s %s is added", what, name))
-		} else {
+		default:
 			bad = append(bad, fmt.Sprintf("%s %s is added", what, name))
 		}
 	}

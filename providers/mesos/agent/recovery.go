@@ -336,10 +336,7 @@ func (a State) anew(s daemon.Daemon, c *plan.Change, id string, tasks int, reaso
 
 // additiveHint suggests the policy additive where it would allow the change.
 func additiveHint(policy string, old, now Info) string {
-	if policy == "additive" {
-		return ","
-	}
-	if kind, _ := Classify("additive", old, now); kind == Safe {
+	if kind, _ := Classify("additive", old, now); policy != "additive" && kind == Safe {
 		return ", allow additions with flags = { reconfiguration_policy = \"additive\" } (Mesos 1.5 and later),"
 	}
 	return ","

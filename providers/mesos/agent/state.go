@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 
@@ -42,7 +43,14 @@ func (a State) Queries() []plan.Query {
 	return qs
 }
 
-func (a State) Claim(cl plan.Claim) plan.Claim { return withData(cl, a.Leave) }
+// Claim adds what leaving needs.
+func (a State) Claim(cl plan.Claim) plan.Claim {
+	if a.Leave != nil {
+		cl.Data = maps.Collect(maps.All(cl.Data))
+		maps.Copy(cl.Data, a.Leave)
+	}
+	return cl
+}
 
 // Refusal implements daemon.Role: executors must have tokens before agents require them (Mesos
 // docs/authentication.md).

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
@@ -147,12 +148,7 @@ func survived(before []taskID, after map[taskID]taskView, started time.Time) (ok
 	if len(lost) == 0 {
 		return true, ""
 	}
-	const most = 3
-	names := strings.Join(lost[:min(len(lost), most)], ", ")
-	if more := len(lost) - most; more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
-	}
-	text := fmt.Sprintf("%s ended with the agent (%s; %s)", providers.Count(len(lost), "task"), names,
+	text := fmt.Sprintf("%s ended with the agent (%s; %s)", providers.Count(len(lost), "task"), diag.Listed(lost, 3),
 		strings.TrimSuffix(why, "."))
 	if !left {
 		text += ": does its service also end executors because KillMode=process is missing?"
@@ -161,10 +157,15 @@ func survived(before []taskID, after map[taskID]taskView, started time.Time) (ok
 }
 
 // AskFrameworks asks the leading master which frameworks there are (Mesos 1.0).
-func AskFrameworks(m operator.Masters) steps.Ask {
-	q := m.Ask("/api/v1")
-	q.Method, q.ContentType, q.Body = "POST", operator.JSON, `{"type":"GET_FRAMEWORKS"}`
-	return q
+func AskFrameworks(m operator.Masters) steps.Ask { return m.Get("GET_FRAMEWORKS") }
+
+// Frameworks returns those that the masters knew when the plan was made; o may be nil.
+func (o *MastersView) Frameworks(lanes map[string]plan.Facts) []message.Registered {
+	if o == nil {
+		return nil
+	}
+	q := AskFrameworks(o.Masters)
+	return ReadRegistered(o.Facts(lanes, q), q)
 }
 
 // ReadRegistered returns the frameworks that the masters know.
@@ -199,13 +200,9 @@ type orphanTasks struct {
 }
 
 func (o *MastersView) orphanTasks(in plan.Input, metrics steps.HTTP) (out orphanTasks) {
-	if o == nil {
-		return out
-	}
 	tasks, _ := readTasks(in.Facts, metrics)
 	disconnected := map[string]string{}
-	q := AskFrameworks(o.Masters)
-	for _, x := range ReadRegistered(o.Facts(in.Lanes, q), q) {
+	for _, x := range o.Frameworks(in.Lanes) {
 		if !x.Connected {
 			disconnected[x.ID.Value] = x.Name
 		}

@@ -91,10 +91,8 @@ func readMachines(f plan.Facts, q steps.Ask) func(Machine) (mode string) {
 	}
 	_, _ = operator.Read(f, q, &answer) // free asks again where it matters
 	return func(m Machine) string {
-		for _, x := range answer.Down {
-			if m.is(x) {
-				return machineDown
-			}
+		if slices.ContainsFunc(answer.Down, m.is) {
+			return machineDown
 		}
 		for _, x := range answer.Draining {
 			if m.is(x.ID) {

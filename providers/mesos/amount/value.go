@@ -9,6 +9,8 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+
+	"github.com/clusterform/clusterform/providers"
 )
 
 // Kind says which field of a Value is used. The zero Kind is that of no amount.
@@ -28,8 +30,11 @@ type Value struct {
 	Text   string
 	Scalar float64
 	Ranges [][2]uint64 // sorted, joined
-	Set    map[string]bool
+	Set    []string    // sorted, each once
 }
+
+// SetOf returns the value that consists of some items.
+func SetOf(items []string) Value { return Value{Kind: Set, Set: providers.SortedSet(items)} }
 
 // String is the text that a value was parsed from.
 func (v Value) String() string { return v.Text }
@@ -40,13 +45,10 @@ func (v Value) Show() string {
 	case Scalar:
 		return Number(v.Scalar)
 	case Ranges:
-		var parts []string
-		for _, r := range v.Ranges {
-			parts = append(parts, fmt.Sprintf("%d-%d", r[0], r[1]))
-		}
+		parts := providers.Map(v.Ranges, func(r [2]uint64) string { return fmt.Sprintf("%d-%d", r[0], r[1]) })
 		return "[" + strings.Join(parts, ",") + "]"
 	case Set:
-		return "{" + strings.Join(slices.Sorted(maps.Keys(v.Set)), ",") + "}"
+		return "{" + strings.Join(v.Set, ",") + "}"
 	}
 	return ""
 }
@@ -67,13 +69,7 @@ func Plus(a, b Value) Value {
 	case Ranges:
 		return Value{Kind: Ranges, Ranges: Joined(append(slices.Clone(a.Ranges), b.Ranges...))}
 	}
-	out := Value{Kind: Set, Set: map[string]bool{}}
-	for _, m := range []map[string]bool{a.Set, b.Set} {
-		for x := range m {
-			out.Set[x] = true
-		}
-	}
-	return out
+	return SetOf(slices.Concat(a.Set, b.Set))
 }
 
 // Minus is what a has beyond b.
@@ -104,13 +100,7 @@ func Minus(a, b Value) Value {
 		}
 		return Value{Kind: Ranges, Ranges: left}
 	}
-	out := Value{Kind: Set, Set: map[string]bool{}}
-	for x := range a.Set {
-		if !b.Set[x] {
-			out.Set[x] = true
-		}
-	}
-	return out
+	return SetOf(providers.Filter(a.Set, func(x string) bool { return !slices.Contains(b.Set, x) }))
 }
 
 // Rounded is a scalar as Mesos keeps it: in thousandths.
@@ -146,11 +136,8 @@ func Parse(s string) Value {
 		v.Ranges = Joined(v.Ranges)
 		return v
 	case strings.HasPrefix(s, "{"):
-		v := Value{Kind: Set, Text: s, Set: map[string]bool{}}
-		for _, x := range strings.Split(strings.Trim(s, "{}"), ",") {
-			v.Set[strings.TrimSpace(x)] = true
-		}
-		return v
+		items := providers.Map(strings.Split(strings.Trim(s, "{}"), ","), strings.TrimSpace)
+		return Value{Kind: Set, Text: s, Set: providers.SortedSet(items)}
 	}
 	return Value{Kind: Text, Text: s}
 }
@@ -167,4 +154,24 @@ func Joined(rs [][2]uint64) [][2]uint64 {
 		out = append(out, r)
 	}
 	return out
+}
+
+// SamePairs says that two flags have the same in them, in whatever form or order.
+func SamePairs(a, b map[string]Value) bool { return maps.EqualFunc(a, b, Same) }
+
+// Same reports whether an agent treats two amounts as equal.
+func Same(a, b Value) bool { return Holds(a, b, false) && Holds(b, a, false) }
+
+// Holds reports whether b is contained in a.
+func Holds(a, b Value, moreIsFine bool) bool {
+	if a.Kind != b.Kind {
+		return false
+	}
+	switch a.Kind {
+	case Scalar:
+		return Rounded(a.Scalar) == Rounded(b.Scalar) || moreIsFine && a.Scalar > b.Scalar
+	case Ranges, Set:
+		return Minus(b, a).None()
+	}
+	return a.Text == b.Text
 }

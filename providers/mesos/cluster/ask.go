@@ -70,12 +70,10 @@ func (c *Cluster) Service(n Node) string {
 
 // API is the operator API of the masters. Followers redirect to the leader under the name that it
 // announces (Mesos docs/high-availability.md). That name need not resolve or be declared: without
-// the flag hostname it is what DNS returns for the leader's address. A leader that was just elected
-// and still reads its registry shows an empty schedule, no agents, weights or quotas (GET, status
-// 200), and would replace its schedule by one made from that. Until it is ready its v1 calls return
-// 503; masters before 1.0 have no v1 calls, and give no sign.
+// the flag hostname it is what DNS returns for the leader's address.
 func (c *Cluster) API() steps.API {
-	a := steps.API{Redirect: "/redirect", Leads: steps.Metric{Path: operator.MetricsPath, Name: "master/elected"}, Ready: steps.Readiness{Path: "/api/v1", Body: `{"type":"GET_HEALTH"}`}, TLS: c.TLS.client, Authorization: c.access.operator, Credentials: CredentialsPath}
+	a := operator.API()
+	a.TLS, a.Authorization, a.Credentials = c.TLS.client, c.access.operator, CredentialsPath
 	for _, n := range c.Masters.Nodes {
 		ip, port := n.Reached(c.Masters.Flags)
 		a.Servers = append(a.Servers, steps.Server{URL: c.URL(n), Names: []string{net.JoinHostPort(n.Hostname, port), net.JoinHostPort(ip, port)}})

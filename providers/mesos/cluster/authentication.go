@@ -39,16 +39,6 @@ const (
 	jwtKeyPath          = "/etc/mesos/jwt.key"
 )
 
-// known registers secrets with the redaction of output.
-func known(in *providers.Instance, list ...secret.Text) {
-	if in.World.Secrets == nil {
-		return
-	}
-	for _, s := range list {
-		in.World.Secrets.Add(s)
-	}
-}
-
 // basicText is user and password as HTTP and registries take them.
 func basicText(user, password string) secret.Text {
 	return secret.New(base64.StdEncoding.EncodeToString([]byte(user + ":" + password)))
@@ -70,11 +60,10 @@ type access struct {
 
 // Operator is the credential with which clusterform queries the daemons; "" for none.
 func (c *Cluster) Operator() (principal string, own secret.Text) {
-	if c.access.auth == nil || !c.access.auth.Operator.Set {
-		return "", own
-	}
-	if b := c.access.credential(c.access.auth.Operator.V); b != nil {
-		return b.Principal, b.Secret.V
+	if a := c.access.auth; a != nil && a.Operator.Set {
+		if b := c.access.credential(a.Operator.V); b != nil {
+			return b.Principal, b.Secret.V
+		}
 	}
 	return "", own
 }
@@ -82,7 +71,7 @@ func (c *Cluster) Operator() (principal string, own secret.Text) {
 func newAccess(in *providers.Instance, b *Block, v *version.Version) (access, diag.List) {
 	w := access{credentials: b.Credentials, agentACLs: acl.ForAgents(b.ACLs, v)}
 	for _, c := range b.Credentials {
-		known(in, c.Secret.V)
+		in.World.Secrets.Add(c.Secret.V)
 	}
 	var ds diag.List
 	w.acls, ds = acl.Render(b.ACLs, b.Permissive, v)
@@ -116,7 +105,7 @@ func (w *access) authenticate(in *providers.Instance, b *Block) diag.List {
 		if cred := find(a.Operator.V, a.Operator.At); cred != nil {
 			basic := basicText(cred.Principal, cred.Secret.V.Reveal())
 			w.operator = secret.New("Basic " + basic.Reveal())
-			known(in, basic)
+			in.World.Secrets.Add(basic)
 		}
 	}
 	principals := a.HTTPCredentials.V
@@ -151,7 +140,7 @@ func (w *access) authenticate(in *providers.Instance, b *Block) diag.List {
 	if a.HTTPExecutors.V && a.HTTPAuthenticators.V == "basic" {
 		ds = append(ds, diag.Errorf(a.HTTPAuthenticators.At, "Executor tokens are not accepted", "With http_authenticators = \"basic\", agents accept only passwords and would reject their executors, which use tokens (http_executors). Remove http_authenticators: agents then accept both.")...)
 	}
-	known(in, a.JWTKey.V)
+	in.World.Secrets.Add(a.JWTKey.V)
 	return ds
 }
 

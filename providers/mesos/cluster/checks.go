@@ -33,9 +33,6 @@ func (c *Cluster) check(b *Block) diag.List {
 	}
 	for i := range b.Agents {
 		a := &b.Agents[i]
-		if i >= len(c.Groups) {
-			break
-		}
 		g := c.Groups[i]
 		d := settings.Daemon{Of: release.Agent, Set: g.Flags, Given: a.Flags, Block: a.Range}
 		d, more := d.Check(a.Environment, fromSSL, g.Version)
@@ -113,12 +110,10 @@ func checkGPUs(a *agentsBlock, d settings.Daemon) diag.List {
 		return diag.Errorf(at, "Flag needs an isolator", "The agent doesn't start with nvidia_gpu_devices unless it has the isolator gpu/nvidia. Add it, with filesystem/linux and cgroups/devices.")
 	}
 	list := strings.Split(devices.Value, ",")
-	seen := map[string]bool{}
-	for _, one := range list {
-		if seen[one] {
+	for i, one := range list {
+		if slices.Contains(list[:i], one) {
 			return diag.Errorf(at, "Device named twice", "nvidia_gpu_devices lists %q twice; the agent would fail to start.", one)
 		}
-		seen[one] = true
 	}
 	if n, ok := a.Resources.V["gpus"]; !ok || n != strconv.Itoa(len(list)) {
 		return diag.Errorf(at, "GPU devices and gpus don't match", "nvidia_gpu_devices lists %s, so resources must have gpus = %d: otherwise the agent fails to start.", providers.Count(len(list), "device"), len(list))
@@ -151,20 +146,16 @@ func checkPEM(b *sslBlock) diag.List {
 	}
 	var ds diag.List
 	cert, key := []byte(b.Certificate.V.Reveal()), []byte(b.Key.V.Reveal())
-	good := true
 	if p, _ := pem.Decode(cert); p == nil || p.Type != "CERTIFICATE" {
-		good = false
 		ds = append(ds, diag.Errorf(b.Certificate.At, "Not a certificate", "certificate must be the content of a PEM file that starts with a certificate, such as file(\"tls/cert.pem\"), not its name. Daemons don't start without a valid certificate.")...)
 	}
 	switch p := privateKey(key); {
 	case p == nil:
-		good = false
 		ds = append(ds, diag.Errorf(b.Key.At, "Not a private key", "key must be the content of a PEM file that starts with a private key, such as sensitive(file(\"tls/key.pem\")), not its name. Daemons don't start without a valid key.")...)
 	case p.Type == "ENCRYPTED PRIVATE KEY" || strings.Contains(p.Headers["Proc-Type"], "ENCRYPTED"):
-		good = false
 		ds = append(ds, diag.Errorf(b.Key.At, "Private key has a passphrase", "The daemons can't ask for a passphrase, so they would fail to start. Use a key without one; clusterform writes it with mode 0600 and never shows it.")...)
 	}
-	if good {
+	if len(ds) == 0 {
 		if _, err := tls.X509KeyPair(cert, key); err != nil {
 			ds = append(ds, diag.Errorf(b.Key.At, "Certificate and key don't match", "The daemons would fail to start with this certificate and key: %s.", strings.TrimPrefix(err.Error(), "tls: "))...)
 		}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -247,10 +248,7 @@ func (c *Cluster) addAgents(in *providers.Instance, b *Block, a *agentsBlock, de
 	})
 	add(isolators.Check(a.isolation(), g.Flags, g.resources, c.Version))
 	add(c.closedMetrics(a.Flags))
-	g.Policy, g.OnIncompatible = "equal", a.OnIncompatible.Or("drain")
-	if f, set := g.Flags["reconfiguration_policy"]; set && f.Value != "" {
-		g.Policy = f.Value
-	}
+	g.Policy, g.OnIncompatible = cmp.Or(g.Flags["reconfiguration_policy"].Value, "equal"), a.OnIncompatible.Or("drain")
 	switch g.OnIncompatible {
 	case "drain", "replace", "refuse":
 	default:
@@ -274,27 +272,17 @@ func (c *Cluster) Agents() []Node {
 
 // Duration is the value of a flag, or what it is without.
 func (d *Daemons) Duration(name string, otherwise time.Duration) time.Duration {
-	if f, ok := d.Flags[name]; ok {
-		if v, err := release.ParseDuration(f.Value); err == nil {
-			return v
-		}
+	if v, err := release.ParseDuration(d.Flags[name].Value); err == nil {
+		return v
 	}
 	return otherwise
 }
 
 // On says that a switch is on, which may have several names.
-func (d *Daemons) On(names ...string) bool {
-	return slices.ContainsFunc(names, func(name string) bool {
-		f, set := d.Flags[name]
-		return set && settings.Truth(f.Value) == "true"
-	})
-}
+func (d *Daemons) On(names ...string) bool { return slices.ContainsFunc(names, d.Flags.On) }
 
 // File returns one of the files that they read at startup; its path is "" if there is none.
 func (d *Daemons) File(name string) linux.File {
-	i := slices.IndexFunc(d.Files, func(f daemon.NamedFile) bool { return f.Name == name })
-	if i < 0 {
-		return linux.File{}
-	}
-	return d.Files[i].File
+	f, _ := providers.First(d.Files, func(f daemon.NamedFile) bool { return f.Name == name })
+	return f.File
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"encoding/json"
 	"maps"
 	"os"
 	"path"
@@ -68,10 +69,10 @@ func (s *settling) cni(in *providers.Instance, a *agentsBlock, g *Group) {
 		s.errorf(a.CNIPlugins.Range, "Plugins without a network", "The agent needs both plugins and networks, but there is no network here. Add a cni block.")
 		return
 	}
-	for _, i := range a.Isolators.V {
-		if i == "network/port_mapping" {
-			s.errorf(a.Isolators.At, "Conflicting isolators", "CNI networks need the isolator network/cni. The agent adds it unless another isolator handles the network, such as network/port_mapping. Keep one of them.")
-		}
+	if slices.Contains(a.Isolators.V, "network/port_mapping") {
+		s.errorf(a.Isolators.At, "Conflicting isolators", "CNI networks need the isolator network/cni. "+
+			"The agent adds it unless another isolator handles the network, such as network/port_mapping. "+
+			"Keep one of them.")
 	}
 	n := &Networks{Dir: cniConfigDir}
 	s.cniPlugins(in, a.CNIPlugins, n)
@@ -135,7 +136,12 @@ func (s *settling) network(in *providers.Instance, n cniBlock) (map[string]any, 
 			s.errorf(from, "Local file cannot be read", "%s. The file must be on this workstation; a relative path starts at the module's directory.", err)
 			return nil, nil
 		}
-		m, text, ds = parseObject(raw, from)
+		if err := json.Unmarshal(raw, &m); err != nil {
+			s.errorf(from, "Not a JSON object",
+				"Mesos requires strict JSON here, without comments or trailing commas: %s.", err)
+			return nil, nil
+		}
+		text = []byte(operator.Indented(m))
 	default:
 		s.errorf(n.Range, "Network without a configuration", "Set config = { type = \"bridge\", … }, or config_file with a JSON file on this workstation.")
 		return nil, nil
@@ -163,12 +169,7 @@ func (s *settling) network(in *providers.Instance, n cniBlock) (map[string]any, 
 
 // cniPlugins sets where the plugins are, and what installs them.
 func (s *settling) cniPlugins(in *providers.Instance, b *cniPluginsBlock, n *Networks) {
-	ways := 0
-	for _, set := range []bool{b.Package.Set, b.URL.Set, b.File.Set} {
-		if set {
-			ways++
-		}
-	}
+	ways := providers.Given(b.Package.Set, b.URL.Set, b.File.Set)
 	s.add(absolute(b.Dir))
 	switch {
 	case ways > 1:

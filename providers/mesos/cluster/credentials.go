@@ -79,11 +79,7 @@ func (c *Cluster) Secret(principal providers.Attr[string], in string) (secret.Te
 }
 
 func nearPrincipal(given string, cs []credentialBlock) string {
-	var known []string
-	for _, c := range cs {
-		known = append(known, c.Principal)
-	}
-	return diag.DidYouMean(given, known)
+	return diag.DidYouMean(given, providers.Map(cs, func(c credentialBlock) string { return c.Principal }))
 }
 
 type credentialJSON struct {
@@ -103,11 +99,7 @@ func (c *Cluster) credentialText(b credentialBlock) credentialJSON {
 
 // credentialsText is the text of a file with several credentials.
 func (c *Cluster) credentialsText(of []credentialBlock) string {
-	list := []credentialJSON{}
-	for _, b := range of {
-		list = append(list, c.credentialText(b))
-	}
-	return operator.Indented(map[string]any{"credentials": list})
+	return operator.Indented(map[string]any{"credentials": providers.Map(of, c.credentialText)})
 }
 
 // ChangedPrincipals returns the principals in a credentials file whose secret differs from the

@@ -10,7 +10,6 @@ import (
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/release"
-	"github.com/clusterform/clusterform/providers/mesos/settings"
 )
 
 // dockerBlock is the Docker engine of a group of agents.
@@ -103,21 +102,22 @@ func (s *settling) registries(in *providers.Instance, a *agentsBlock) {
 			s.errorf(r.Username.At, "User with a colon", "The user must not contain a colon, because a colon separates it from the password.")
 		}
 		auth := basicText(r.Username.V, r.Password.V.Reveal())
-		known(in, r.Password.V, auth)
+		in.World.Secrets.Add(r.Password.V)
+		in.World.Secrets.Add(auth)
 		auths[host] = map[string]string{"auth": auth.Reveal()}
 	}
 	s.set("docker_config", "file://"+dockerConfigPath, first)
 	s.file("docker_config", secretFile(dockerConfigPath, operator.Indented(map[string]any{"auths": auths})))
 	// The agent logs its flags at each start, this one with the content of its file.
 	s.usual("quiet", true)
-	if v, ok := s.byHand["quiet"]; ok && settings.Truth(v.Value) != "true" {
+	if s.byHand.Has("quiet") && !s.byHand.On("quiet") {
 		s.note("the agent writes the registry's credentials to the system's log at each start: " +
 			"remove quiet from flags to prevent that")
 	} else {
 		s.note("the agent logs the registry's credentials at each start, so it logs only to log_dir, " +
 			"which only root may read")
 	}
-	if v, ok := s.byHand["authenticate_http_readonly"]; !(ok && settings.Truth(v.Value) == "true") && !s.c.asksReaders() {
+	if !s.byHand.On("authenticate_http_readonly") && !s.c.asksReaders() {
 		s.note("the agent shows the registry's credentials at /flags to anybody who can reach it: http_readonly = true in an authentication block prevents that")
 	}
 }

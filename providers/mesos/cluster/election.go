@@ -113,7 +113,9 @@ func (c *Cluster) leading() string {
 
 // ElectionHint says what the masters need to elect a leader.
 func (c *Cluster) ElectionHint() string {
-	return fmt.Sprintf("%s elect a leader %s; %d must start within a minute of each other, or they give up and restart.", capital(providers.Count(len(c.Masters.Nodes), "master")), c.ElectedBy(), c.Masters.Quorum)
+	return fmt.Sprintf("%s elect a leader %s; %d must start within a minute of each other, "+
+		"or they give up and restart.",
+		diag.Capitalize(providers.Count(len(c.Masters.Nodes), "master")), c.ElectedBy(), c.Masters.Quorum)
 }
 
 // ElectedBy says in hints how masters and agents find each other.

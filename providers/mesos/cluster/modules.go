@@ -53,7 +53,6 @@ func (s *settling) modules(blocks []moduleBlock, file string) {
 	}
 	var libraries []libraryJSON
 	seen := map[string]bool{}
-	var paths []string
 	for _, b := range blocks {
 		if seen[b.Name] {
 			s.errorf(b.Range, "Module declared twice", "There is another module %q in this block; the daemon would fail to start.", b.Name)
@@ -71,14 +70,13 @@ func (s *settling) modules(blocks []moduleBlock, file string) {
 		i := slices.IndexFunc(libraries, func(l libraryJSON) bool { return l.File == b.Library.V })
 		if i < 0 {
 			libraries, i = append(libraries, libraryJSON{File: b.Library.V}), len(libraries)
-			paths = append(paths, b.Library.V)
+			s.d.Libraries = append(s.d.Libraries, b.Library.V)
 		}
 		libraries[i].Modules = append(libraries[i].Modules, m)
 	}
 	where := "/etc/mesos/" + file
 	s.set("modules", "file://"+where, blocks[0].Range)
 	s.file("modules", linux.File{Path: where, Content: []byte(operator.Indented(map[string]any{"libraries": libraries}))})
-	s.d.Libraries = paths
 }
 
 func (s *settling) oversubscription(a *agentsBlock) {
@@ -87,29 +85,18 @@ func (s *settling) oversubscription(a *agentsBlock) {
 		return
 	}
 	loads := func(at providers.Attr[string]) {
-		if !at.Set || has(s.given.V, "modules") || s.byHand.Has("modules_dir") ||
-			slices.ContainsFunc(a.Modules, func(m moduleBlock) bool { return m.Name == at.V }) {
+		known := a.isolation().Modules
+		if !at.Set || has(s.given.V, "modules") || s.byHand.Has("modules_dir") || slices.Contains(known, at.V) {
 			return
-		}
-		var known []string
-		for _, m := range a.Modules {
-			known = append(known, m.Name)
 		}
 		s.errorf(at.At, "Module is not loaded", "%q is a module, but these agents have no module block for it: the agent would fail to start.%s", at.V, diag.DidYouMean(at.V, known))
 	}
 	loads(o.Estimator)
 	loads(o.Controller)
-	for _, f := range []struct {
-		name string
-		attr providers.Attr[string]
-	}{
-		{"resource_estimator", o.Estimator}, {"qos_controller", o.Controller},
-		{"oversubscribed_resources_interval", o.Interval}, {"qos_correction_interval_min", o.Correction},
-	} {
-		if f.attr.Set {
-			s.set(f.name, f.attr.V, f.attr.At)
-		}
-	}
+	s.text("resource_estimator", o.Estimator)
+	s.text("qos_controller", o.Controller)
+	s.text("oversubscribed_resources_interval", o.Interval)
+	s.text("qos_correction_interval_min", o.Correction)
 	if !o.Controller.Set {
 		s.note("without a qos_controller, nothing revokes resources when their owners need them")
 	}

@@ -29,7 +29,7 @@ func checkQuorum(q providers.Attr[int], masters int) diag.List {
 	}
 	return diag.Errorf(q.At, "Quorum doesn't match the number of masters",
 		"%s need%s a quorum of %d: %s.\n\nSet quorum = %d, or remove it: the default is right.",
-		capital(providers.Count(masters, "master")), map[bool]string{true: "s", false: ""}[masters == 1], want, why, want)
+		diag.Capitalize(providers.Count(masters, "master")), map[bool]string{true: "s"}[masters == 1], want, why, want)
 }
 
 // groups says how a set of masters can split into two that both have quorum q.
@@ -39,8 +39,6 @@ func groups(n, q int) string {
 	}
 	return fmt.Sprintf("two groups of %d masters", min(q, n/2))
 }
-
-func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
 // Node is one daemon of the cluster.
 type Node struct {
@@ -115,7 +113,11 @@ func checkRoles(b *Block, masters map[string]bool) diag.List {
 	}
 	if n := len(masters); n > 0 && n%2 == 0 {
 		ds = append(ds, diag.Warnf(b.Masters.Hosts.At, "Even number of masters",
-			"%s need a quorum of %d, so they tolerate the loss of %d, no more than %d masters do. Use an odd number.%s", capital(providers.Count(n, "master")), rolling.Quorum(n), n-rolling.Quorum(n), n-1, map[bool]string{true: " A new cluster of two masters is rejected, because two can't form a quorum."}[n == 2])...)
+			"%s need a quorum of %d, so they tolerate the loss of %d, no more than %d masters do. "+
+				"Use an odd number.%s",
+			diag.Capitalize(providers.Count(n, "master")), rolling.Quorum(n), n-rolling.Quorum(n), n-1,
+			map[bool]string{true: " A new cluster of two masters is rejected, " +
+				"because two can't form a quorum."}[n == 2])...)
 	}
 	return ds
 }

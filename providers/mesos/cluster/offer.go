@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"cmp"
-	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
 	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -97,11 +97,7 @@ func inPairs(m map[string]string) pairs {
 
 // joined is what the start wrapper makes of such a directory.
 func joined(m map[string]string) string {
-	var pairs []string
-	for _, k := range slices.Sorted(maps.Keys(m)) {
-		pairs = append(pairs, k+":"+m[k])
-	}
-	return strings.Join(pairs, ";")
+	return strings.Join(providers.Map(slices.Sorted(maps.Keys(m)), func(k string) string { return k + ":" + m[k] }), ";")
 }
 
 // offered is the flag resources. Disks need JSON.
@@ -130,11 +126,7 @@ func (g *Group) offeredJSON() string {
 		r.Disk = &message.Disk{Source: source}
 		list = append(list, r)
 	}
-	text, err := json.Marshal(list)
-	if err != nil {
-		panic("mesos: " + err.Error())
-	}
-	return string(text)
+	return operator.Compact(list)
 }
 
 // OfferedTo returns a role whose frameworks get CPUs and memory of these agents: any role if some

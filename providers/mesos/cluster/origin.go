@@ -41,11 +41,7 @@ func (c *Cluster) origin(in *providers.Instance, b *Block, at providers.Attr[pro
 
 // origins are those of the masters and of every group of agents.
 func (c *Cluster) origins() []daemon.Origin {
-	out := []daemon.Origin{c.Masters.From}
-	for _, g := range c.Groups {
-		out = append(out, g.From)
-	}
-	return out
+	return append(providers.Map(c.Groups, func(g *Group) daemon.Origin { return g.From }), c.Masters.From)
 }
 
 // checkOrigins refuses a host whose two daemons have different package sources.

@@ -1,20 +1,19 @@
 package cluster
 
 import (
+	"cmp"
 	"net"
 	"net/url"
 	"strings"
 
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/reach"
 )
 
 // servers returns the image registries that the agents of a group use. Entries that are ranges of
 // addresses are skipped.
 func (g *Group) servers(a *agentsBlock, hostOf func(address string) string) []reach.Server {
-	var names []string
-	for _, r := range a.Registries {
-		names = append(names, r.Host)
-	}
+	names := providers.Map(a.Registries, func(r registryBlock) string { return r.Host })
 	if g.Engine != nil {
 		names = append(names, g.Engine.Registries...)
 	}
@@ -30,13 +29,9 @@ func (g *Group) servers(a *agentsBlock, hostOf func(address string) string) []re
 		if err != nil || u.Hostname() == "" || strings.Trim(u.Path, "/") != "" && !strings.HasPrefix(u.Path, "/v") {
 			continue
 		}
-		port := u.Port()
-		switch {
-		case port != "":
-		case u.Scheme == "http":
-			port = "80"
-		default:
-			port = "443"
+		port := cmp.Or(u.Port(), "443")
+		if u.Scheme == "http" {
+			port = cmp.Or(u.Port(), "80")
 		}
 		out = append(out, reach.Server{Address: net.JoinHostPort(u.Hostname(), port), Host: hostOf(u.Hostname()), What: "image registry"})
 	}

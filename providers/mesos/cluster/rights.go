@@ -123,11 +123,12 @@ func (c *Cluster) checkRights(b *Block) diag.List {
 	}
 	var ds diag.List
 	for at, list := range lacks {
+		report, subject := diag.Errorf, "With these rules, the masters would"
 		if at.later {
-			ds = append(ds, diag.Warnf(at.at, "clusterform lacks rights", "With this change, the masters will reject clusterform. It needs these rules, before other rules of the same action:\n%s%s", strings.Join(list, ""), nobody)...)
-			continue
+			report, subject = diag.Warnf, "With this change, the masters will"
 		}
-		ds = append(ds, diag.Errorf(at.at, "clusterform lacks rights", "With these rules, the masters would reject clusterform. It needs these rules, before other rules of the same action:\n%s%s", strings.Join(list, ""), nobody)...)
+		ds = append(ds, report(at.at, "clusterform lacks rights", "%s reject clusterform. It needs these rules, "+
+			"before other rules of the same action:\n%s%s", subject, strings.Join(list, ""), nobody)...)
 	}
 	return ds.Sorted()
 }

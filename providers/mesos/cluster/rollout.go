@@ -67,10 +67,7 @@ func (c *Cluster) newRollout(in *providers.Instance, b *rolloutBlock) (Rollout, 
 	if b == nil {
 		b = &rolloutBlock{}
 	}
-	var hosts []*providers.Host
-	for _, n := range c.Agents() {
-		hosts = append(hosts, n.Host)
-	}
+	hosts := providers.Map(c.Agents(), func(n Node) *providers.Host { return n.Host })
 	policy, ds := b.Policy(in.World, hosts, "agent")
 	tasks, more := taskBudgets(b.Tasks)
 	r := Rollout{Policy: policy.For(len(hosts)), tasks: tasks, DrainTimeout: 10 * time.Minute}

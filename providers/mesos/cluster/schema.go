@@ -102,9 +102,7 @@ type agentsBlock struct {
 
 func (a *agentsBlock) isolation() isolators.Agents {
 	out := isolators.Agents{Isolators: a.Isolators, Containerizers: a.Containerizers, ImageProviders: a.ImageProviders, Launcher: a.Launcher, Flags: a.Flags}
-	for _, m := range a.Modules {
-		out.Modules = append(out.Modules, m.Name)
-	}
+	out.Modules = providers.Map(a.Modules, func(m moduleBlock) string { return m.Name })
 	return out
 }
 

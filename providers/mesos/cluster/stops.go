@@ -27,13 +27,10 @@ type stopBlock struct {
 func (b *Block) at(s stopBlock, v *version.Version) *Block {
 	out := *b
 	out.Version.V, out.Stops = s.Version, nil
-	if s.Source.Set {
-		out.Source = s.Source
-	}
 	masters := *b.Masters
 	masters.Flags = flagsAt(release.Master, b.Masters.Flags, v)
 	if s.Source.Set {
-		masters.Source = providers.Attr[providers.Ref]{}
+		out.Source, masters.Source = s.Source, providers.Attr[providers.Ref]{}
 	}
 	out.Masters, out.Agents = &masters, slices.Clone(b.Agents)
 	for i := range out.Agents {

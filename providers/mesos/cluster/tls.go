@@ -116,10 +116,7 @@ func (b *sslBlock) leaf() *x509.Certificate {
 	if block == nil {
 		return nil
 	}
-	cert, err := x509.ParseCertificate(block.Bytes)
-	if err != nil {
-		return nil
-	}
+	cert, _ := x509.ParseCertificate(block.Bytes)
 	return cert
 }
 
@@ -162,11 +159,7 @@ func namesHosts(in *providers.Instance, b *Block, v *version.Version) (bool, dia
 
 // tlsVariables are their names.
 func (c *Cluster) tlsVariables() []string {
-	var out []string
-	for _, s := range c.tlsSettings() {
-		out = append(out, s.name)
-	}
-	return out
+	return providers.Map(c.tlsSettings(), func(s setting) string { return s.name })
 }
 
 const executorVariables = "executor_environment_variables"

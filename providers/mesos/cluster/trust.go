@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -27,21 +28,16 @@ func (c *Cluster) byTrustStore(d *Daemons) *daemon.TrustStore {
 	if !c.TLS.On {
 		return nil
 	}
-	checks := false
-	look := func(name, value string) (authorities bool) {
-		checks = checks || checksCertificates.MatchString(name) && settings.Truth(value) == "true"
-		return namesAuthorities.MatchString(name)
-	}
-	for _, s := range c.tlsSettings() {
-		if look(s.name, s.value) {
-			return nil
-		}
-	}
+	all := c.tlsSettings()
 	for name, value := range d.environment {
-		if look(name, value) {
-			return nil
-		}
+		all = append(all, setting{name, value})
 	}
+	if slices.ContainsFunc(all, func(s setting) bool { return namesAuthorities.MatchString(s.name) }) {
+		return nil
+	}
+	checks := slices.ContainsFunc(all, func(s setting) bool {
+		return checksCertificates.MatchString(s.name) && settings.Truth(s.value) == "true"
+	})
 	chain := certificatesIn(c.TLS.block.Certificate.V.Reveal())
 	if !checks || len(chain) == 0 {
 		return nil

@@ -26,7 +26,6 @@ type SoleRegistry struct {
 	Master State
 	Unit   string
 	V1     bool
-	Host   string
 }
 
 func (s SoleRegistry) windows() steps.Ask { return s.Ask(agent.SchedulePath) }

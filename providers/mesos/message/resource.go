@@ -6,8 +6,6 @@ package message
 
 import (
 	"encoding/json"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/providers/mesos/amount"
@@ -91,7 +89,7 @@ func (r *Resource) Put(v amount.Value) {
 			r.Ranges.Range = append(r.Ranges.Range, span{x[0], x[1]})
 		}
 	case amount.Set:
-		r.Type, r.Set = "SET", &set{slices.Sorted(maps.Keys(v.Set))}
+		r.Type, r.Set = "SET", &set{v.Set}
 	}
 }
 
@@ -108,11 +106,7 @@ func (r *Resource) Amount() amount.Value {
 		v.Ranges = amount.Joined(v.Ranges)
 		return v
 	case r.Type == "SET" && r.Set != nil:
-		v := amount.Value{Kind: amount.Set, Set: map[string]bool{}}
-		for _, x := range r.Set.Item {
-			v.Set[x] = true
-		}
-		return v
+		return amount.SetOf(r.Set.Item)
 	}
 	return amount.Value{}
 }

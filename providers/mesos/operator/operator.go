@@ -89,3 +89,26 @@ func Compact(v any) string {
 	}
 	return string(b)
 }
+
+// Get is a question to the v1 API (Mesos 1.1), such as GET_TASKS. Older masters answer with an error.
+func (m Masters) Get(name string) steps.Ask {
+	return m.Request("POST", "/api/v1", JSON, `{"type":"`+name+`"}`)
+}
+
+// API returns the operator API of masters, without their addresses and credentials. A leader that was
+// just elected and still reads its registry shows an empty schedule, no agents, weights or quotas (GET,
+// status 200), and would replace its schedule by one made from that. Until it is ready its v1 calls
+// return 503; masters before 1.0 have no v1 calls, and give no sign.
+func API() steps.API {
+	return steps.API{Redirect: "/redirect", Leads: steps.Metric{Path: MetricsPath, Name: "master/elected"},
+		Ready: steps.Readiness{Path: "/api/v1", Body: `{"type":"GET_HEALTH"}`}}
+}
+
+// Indented is JSON for files that people read.
+func Indented(v any) string {
+	out, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		panic("mesos: " + err.Error())
+	}
+	return string(out) + "\n"
+}

@@ -2,6 +2,8 @@ package release
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	version "github.com/hashicorp/go-version"
 )
@@ -84,4 +86,10 @@ func (f Finding) Advice() string {
 		return fmt.Sprintf("Did you mean %q?", f.Nearest)
 	}
 	return ""
+}
+
+// Text says what is wrong, what follows from that ("" for nothing), and what to do.
+func (f Finding) Text(consequence string) string {
+	parts := []string{f.Problem(), consequence, f.Advice()}
+	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), " ")
 }

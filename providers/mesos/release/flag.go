@@ -54,19 +54,6 @@ const (
 	URL        Type = "url" // zk://… or host:port as the note says
 )
 
-// Restart says what a changed value costs.
-type Restart string
-
-const (
-	// RestartOnly means that a restart of the process is enough.
-	RestartOnly Restart = ""
-	// Recover means that the value is part of the agent info which the agent
-	// keeps: recovery may refuse it (Mesos docs/agent-recovery.md).
-	Recover Restart = "recover"
-	// Drain means that live containers depend on the old value.
-	Drain Restart = "drain"
-)
-
 // Flag is one row of a table of flags, with its Name without dashes; environment variables as they
 // are. Since is the first minor release with the flag. Without it or with SinceOrEarlier, the flag is
 // older than the table.
@@ -99,8 +86,11 @@ type Flag struct {
 	Percent    bool     // a String such as 100%
 	Unit       string   // of an Int that is a time: ms or s
 
-	Secret   bool // the value or the file it names may hold a secret
-	Restart  Restart
+	Secret bool // the value or the file it names may hold a secret
+
+	// Restart says what a changed value costs: "" a restart of the process; "recover" a change of the
+	// agent info, which recovery may refuse (Mesos docs/agent-recovery.md); "drain" the live containers.
+	Restart  string
 	Build    string // the build option without which the flag is missing
 	Platform string // the only platform that has it
 	Scope    string // the reader of an Env row when it is not libprocess

@@ -1,6 +1,7 @@
 package release
 
 import (
+	"slices"
 	"sort"
 	"strings"
 	"sync"
@@ -76,13 +77,9 @@ func (t *Table) Of(c Component, v *version.Version) []Flag {
 // Required returns the flags without which component c of version v does not
 // start, and those that a condition makes required (see Flag.RequiredIf).
 func (t *Table) Required(c Component, v *version.Version) []Flag {
-	var out []Flag
-	for _, f := range t.Of(c, v) {
-		if f.Required && f.RequiredSince.In(v) || !f.Required && f.RequiredIf != "" {
-			out = append(out, f)
-		}
-	}
-	return out
+	return slices.DeleteFunc(t.Of(c, v), func(f Flag) bool {
+		return f.Required && !f.RequiredSince.In(v) || !f.Required && f.RequiredIf == ""
+	})
 }
 
 // Lookup finds a flag of component c by name for version v (nil: the newest).

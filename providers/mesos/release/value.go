@@ -2,10 +2,13 @@ package release
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"math/bits"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,9 +16,6 @@ import (
 
 // ValueError says why a value does not fit its flag.
 type ValueError struct {
-	Flag  string
-	Value string // empty when the flag is Secret
-	Want  string // what the flag takes, as in "a duration such as 10secs"
 	// Problem is a full sentence; it shows the value unless the flag is Secret.
 	Problem string
 	// Daemon is what the daemon itself would say; empty when it would take the
@@ -34,20 +34,18 @@ func (f Flag) Check(value string) error {
 		return err
 	}
 	bad := func(format string, args ...any) error {
-		return &ValueError{Flag: f.Name, Value: value, Want: f.Want(),
-			Problem: fmt.Sprintf("The flag %q %s.", f.Name, fmt.Sprintf(format, args...))}
+		return &ValueError{Problem: fmt.Sprintf("The flag %q %s.", f.Name, fmt.Sprintf(format, args...))}
 	}
 	switch f.Type {
 	case Enum:
-		if !contains(f.Values, value, false) {
+		if !slices.Contains(f.Values, value) {
 			return bad("takes %s, not %q", alternatives(f.Values), value)
 		}
 	case List:
-		if len(f.Values) > 0 {
-			for _, item := range strings.Split(value, f.Separator) {
-				if !contains(f.Values, item, f.Name == "image_providers") {
-					return bad("lists %s, not %q", alternatives(f.Values), item)
-				}
+		for item := range strings.SplitSeq(value, f.Separator) {
+			same := func(v string) bool { return v == item || f.Name == "image_providers" && strings.EqualFold(v, item) }
+			if len(f.Values) > 0 && !slices.ContainsFunc(f.Values, same) {
+				return bad("lists %s, not %q", alternatives(f.Values), item)
 			}
 		}
 	}
@@ -64,10 +62,10 @@ func (f Flag) Check(value string) error {
 	if n, ok := got.(int64); ok && f.PowerOfTwo && (n <= 0 || bits.OnesCount64(uint64(n)) != 1) {
 		return bad("must be a power of two, not %s", value)
 	}
-	if f.Min != "" && f.less(got, f.Min) {
+	if f.Min != "" && f.compare(got, f.Min) < 0 {
 		return bad("must be at least %s, not %s", f.Min, value)
 	}
-	if f.Max != "" && f.less(f.parsed(f.Max), value) {
+	if f.Max != "" && f.compare(got, f.Max) > 0 {
 		return bad("must be at most %s, not %s", f.Max, value)
 	}
 	return nil
@@ -115,42 +113,32 @@ func (f Flag) Read(value string) (any, error) {
 }
 
 func (f Flag) refused(value string, err error) error {
-	e := &ValueError{Flag: f.Name, Want: f.Want()}
+	problem := fmt.Sprintf("Invalid value for the flag %q: expected %s", f.Name, f.Want())
 	if f.Secret {
-		e.Problem = fmt.Sprintf("Invalid value for the flag %q: expected %s.", f.Name, e.Want)
-		return e
+		return &ValueError{Problem: problem + "."}
 	}
-	e.Value = value
-	e.Problem = fmt.Sprintf("Invalid value for the flag %q: expected %s, but %q isn't: %s.", f.Name, e.Want, value, lowerFirst(err.Error()))
-	e.Daemon = fmt.Sprintf("Failed to load flag '%s': Failed to load value '%s': %s", f.Name, value, err)
-	return e
+	reason := strings.ToLower(err.Error()[:1]) + err.Error()[1:]
+	return &ValueError{
+		Problem: fmt.Sprintf("%s, but %q isn't: %s.", problem, value, reason),
+		Daemon:  fmt.Sprintf("Failed to load flag '%s': Failed to load value '%s': %s", f.Name, value, err),
+	}
 }
 
 // Want names what the flag takes, with an article and an example.
 func (f Flag) Want() string {
 	switch f.Type {
-	case Bool:
-		return "true or false"
-	case Int:
-		return "a whole number"
-	case Float:
-		return "a number"
-	case Duration:
-		return "a duration such as 30secs or 10mins"
-	case Bytes:
-		return "a size such as 512MB or 2GB"
 	case Enum:
 		return alternatives(f.Values)
 	case List:
 		return fmt.Sprintf("a list joined by %q", f.Separator)
-	case Path:
-		return "a path on the host"
-	case PathOrJSON:
-		return "JSON, or the path of a file that contains it"
-	case URL:
-		return "an address"
 	}
-	return "text"
+	return cmp.Or(wants[f.Type], "text")
+}
+
+var wants = map[Type]string{
+	Bool: "true or false", Int: "a whole number", Float: "a number",
+	Duration: "a duration such as 30secs or 10mins", Bytes: "a size such as 512MB or 2GB",
+	Path: "a path on the host", PathOrJSON: "JSON, or the path of a file that contains it", URL: "an address",
 }
 
 // errConversion is the daemon's own text for text that is no number.
@@ -163,32 +151,23 @@ func conversion(err error) error {
 	return nil
 }
 
-// parsed reads a limit of the table. It ignores errors, because a test checks that all limits can
-// be read.
-func (f Flag) parsed(limit string) any {
-	v, _ := f.Parse(limit)
-	return v
-}
-
-// less reports whether a < b, where either is parsed or still text.
-func (f Flag) less(a, b any) bool {
-	if s, ok := a.(string); ok {
-		a = f.parsed(s)
-	}
-	if s, ok := b.(string); ok {
-		b = f.parsed(s)
-	}
-	switch x := a.(type) {
+// compare orders a parsed value and a limit of the table. A test checks that all limits can be read.
+func (f Flag) compare(value any, limit string) int {
+	other, _ := f.Parse(limit)
+	switch x := value.(type) {
 	case int64:
-		return x < b.(int64)
+		return cmp.Compare(x, other.(int64))
 	case float64:
-		return x < b.(float64)
+		if math.IsNaN(x) { // no limit excludes it
+			return 0
+		}
+		return cmp.Compare(x, other.(float64))
 	case time.Duration:
-		return x < b.(time.Duration)
+		return cmp.Compare(x, other.(time.Duration))
 	case Size:
-		return x < b.(Size)
+		return cmp.Compare(x, other.(Size))
 	}
-	return false
+	return 0
 }
 
 func parseJSON(value string) (json.RawMessage, error) {
@@ -206,15 +185,6 @@ func parseJSON(value string) (json.RawMessage, error) {
 	return bytes.TrimSpace(out), nil
 }
 
-func contains(list []string, value string, fold bool) bool {
-	for _, v := range list {
-		if v == value || fold && strings.EqualFold(v, value) {
-			return true
-		}
-	}
-	return false
-}
-
 func alternatives(list []string) string {
 	q := make([]string, len(list))
 	for i, v := range list {
@@ -224,11 +194,4 @@ func alternatives(list []string) string {
 		return strings.Join(q, "")
 	}
 	return strings.Join(q[:len(q)-1], ", ") + " or " + q[len(q)-1]
-}
-
-func lowerFirst(s string) string {
-	if s == "" {
-		return s
-	}
-	return strings.ToLower(s[:1]) + s[1:]
 }

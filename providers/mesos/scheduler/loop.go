@@ -18,10 +18,9 @@ import (
 // States of a task that are looked at by name. The others that end a task are in
 // terminal.
 const (
-	running     = "TASK_RUNNING"
-	finished    = "TASK_FINISHED"
-	unreachable = "TASK_UNREACHABLE"
-	unknown     = "TASK_UNKNOWN"
+	running  = "TASK_RUNNING"
+	finished = "TASK_FINISHED"
+	unknown  = "TASK_UNKNOWN"
 )
 
 func terminal(state string) bool {
@@ -227,7 +226,7 @@ func (r *runner) update(ctx context.Context, s Status) {
 		return
 	}
 	j.uncertain = time.Time{}
-	j.result.State, j.result.Reason, j.result.Message, j.result.Source = s.State, s.Reason, s.Message, s.Source
+	j.result.State, j.result.Reason, j.result.Message = s.State, s.Reason, s.Message
 	j.last = s.State
 	if s.Message != "" {
 		j.last += ": " + s.Message
@@ -345,7 +344,7 @@ func (r *runner) deadlines(ctx context.Context) {
 }
 
 func (r *runner) kill(j *job) *Kill {
-	return &Kill{Task: message.ID{Value: j.task}, Agent: &message.ID{Value: j.agent.ID}, Policy: r.spec.Task.killPolicy()}
+	return &Kill{Task: message.ID{Value: j.task}, Agent: &message.ID{Value: j.agent.ID}, Policy: grace()}
 }
 
 // waits names what a job waits for, and how long it may.

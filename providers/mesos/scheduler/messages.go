@@ -88,17 +88,9 @@ type TaskInfo struct {
 
 type (
 	Command struct {
-		Shell       bool         `json:"shell"`
-		Value       string       `json:"value,omitempty"`
-		User        string       `json:"user,omitempty"`
-		Environment *Environment `json:"environment,omitempty"`
-	}
-	Environment struct {
-		Variables []Variable `json:"variables"`
-	}
-	Variable struct {
-		Name  string `json:"name"`
-		Value string `json:"value"`
+		Shell bool   `json:"shell"`
+		Value string `json:"value,omitempty"`
+		User  string `json:"user,omitempty"`
 	}
 	Container struct {
 		Type   string       `json:"type"`

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // maxOutput of a task is kept, from its beginning.
@@ -30,12 +31,10 @@ func Probe(targets ...string) string {
 	b.WriteString(probe)
 	for _, t := range targets {
 		host, port, _ := strings.Cut(t, ":")
-		fmt.Fprintf(&b, "reach %s %s\n", shellWord(host), shellWord(port))
+		fmt.Fprintf(&b, "reach %s %s\n", steps.Quote(host), steps.Quote(port))
 	}
 	return b.String()
 }
-
-func shellWord(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
 // probe reads limits of both cgroup versions, upwards from the task's own group:
 // a task without its own cgroup namespace sees the whole tree, one with it sees
@@ -99,10 +98,10 @@ reach() {
 }
 `
 
-// parseReport reads the lines of Probe; others are the task's own.
-func parseReport(output string) map[string]string {
+// Report is what the task found out about its environment: the lines of Probe.
+func (r Result) Report() map[string]string {
 	out := map[string]string{}
-	for line := range strings.Lines(output) {
+	for line := range strings.Lines(r.Output) {
 		if rest, ok := strings.CutPrefix(strings.TrimSpace(line), "cf:"); ok {
 			k, v, _ := strings.Cut(rest, " ")
 			out[k] = v
@@ -111,20 +110,19 @@ func parseReport(output string) map[string]string {
 	return out
 }
 
+// Printed is what the task printed itself: the output without the report, and
+// without what an executor says before the task runs.
+func (r Result) Printed() string {
+	lines := slices.DeleteFunc(slices.Collect(strings.Lines(r.Output)), func(line string) bool {
+		begins := func(prefix string) bool { return strings.HasPrefix(line, prefix) }
+		return begins("cf:") || slices.ContainsFunc(executorLines, begins)
+	})
+	return strings.Join(lines, "")
+}
+
 // executorLines begin what the executor of Mesos writes into the same file.
 var executorLines = []string{"Received SUBSCRIBED event", "Subscribed executor on", "Received LAUNCH event", "Starting task ", "Running '", "Forked command at", "Registered executor on",
 	"/usr/libexec/mesos/mesos-containerizer ", "Command exited with status", "Received SHUTDOWN event", "Shutting down", "Received KILL event"}
-
-func printed(output string) string {
-	var b strings.Builder
-	for line := range strings.Lines(output) {
-		if strings.HasPrefix(line, "cf:") || slices.ContainsFunc(executorLines, func(p string) bool { return strings.HasPrefix(line, p) }) {
-			continue
-		}
-		b.WriteString(line)
-	}
-	return b.String()
-}
 
 // read gets the task's output from its agent, beside the loop.
 func (r *runner) read(ctx context.Context, j *job) {
@@ -172,10 +170,7 @@ func output(ctx context.Context, c *Client, agent, framework, task string) (stri
 func readAll(ctx context.Context, c *Client, agent, file string) (string, error) {
 	var out strings.Builder
 	for out.Len() < maxOutput {
-		var piece struct {
-			Data   string `json:"data"`
-			Offset int64  `json:"offset"`
-		}
+		var piece struct{ Data string }
 		err := c.get(ctx, fmt.Sprintf("%s/files/read?path=%s&offset=%d&length=65536", agent, url.QueryEscape(file), out.Len()), &piece)
 		if err != nil {
 			return "", err

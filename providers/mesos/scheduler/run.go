@@ -31,10 +31,6 @@ type Spec struct {
 	Name  string   // of the framework; "" is clusterform-canary
 	User  string   // as whom tasks run; "" is that of the task, or root
 	Roles []string // empty is *
-	// Failover is how long the masters keep the framework when the connection is
-	// lost; 0 is 1 min. A run that is killed leaves the framework for that long,
-	// unless a later one with the same Store ends it.
-	Failover time.Duration
 	// Checkpoint lets tasks survive a restart of their agent.
 	Checkpoint bool
 
@@ -49,6 +45,10 @@ type Spec struct {
 	// Progress is called every 10 s with what the run waits for. It must not block.
 	Progress func(Waiting)
 }
+
+// failover is how long the masters keep the framework when the connection is lost. A run that is
+// killed leaves the framework for that long, unless a later one with the same Store ends it.
+const failover = time.Minute
 
 // Agent is one on which the task is to run.
 type Agent struct {
@@ -74,8 +74,6 @@ type Task struct {
 	Mem    float64 // MB; 0 is 32
 	Disk   float64 // MB; 0 asks for none
 	User   string  // "" is the framework's
-	Env    map[string]string
-	Grace  time.Duration // between SIGTERM and SIGKILL; 0 is 3 s
 }
 
 // Limits of the waits. Zero values are the defaults named.
@@ -140,12 +138,12 @@ func (e *Late) Error() string {
 // Result is how it went on one agent.
 type Result struct {
 	Agent Agent
-	// State is the last one of the task, "" when none was launched; Reason,
-	// Message and Source are those that came with it.
-	State, Reason, Message, Source string
-	Offered                        time.Duration // until the agent was offered
-	Started                        time.Duration // from launch to running; 0 when it did not run
-	Took                           time.Duration // from running to the end
+	// State is the last one of the task, "" when none was launched; Reason and
+	// Message are those that came with it.
+	State, Reason, Message string
+	Offered                time.Duration // until the agent was offered
+	Started                time.Duration // from launch to running; 0 when it did not run
+	Took                   time.Duration // from running to the end
 	// Output is what the task printed on its standard output, 1 MB at most;
 	// OutputErr why that is not known.
 	Output    string
@@ -174,13 +172,6 @@ func (r Result) Problem() error {
 	}
 	return fmt.Errorf("%w; %w", r.Err, end)
 }
-
-// Report is what the task found out about its environment: see Probe.
-func (r Result) Report() map[string]string { return parseReport(r.Output) }
-
-// Printed is what the task printed itself: the output without the report, and
-// without what an executor says before the task runs.
-func (r Result) Printed() string { return printed(r.Output) }
 
 // LeftBehind says that the framework could not be ended. The masters remove it by
 // themselves when its failover timeout is over.
@@ -228,10 +219,11 @@ func Run(ctx context.Context, spec Spec) ([]Result, error) {
 
 // all does everything that needs the masters.
 func (r *runner) all(ctx context.Context) error {
-	known, err := r.client.Version(ctx)
-	if err != nil && ctx.Err() == nil {
-		known, err = r.waitVersion(ctx)
-	}
+	var known string
+	err := r.wait(ctx, "a master to answer", r.spec.Limits.Subscribe, func(ctx context.Context) (err error) {
+		known, err = r.client.Version(ctx)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -250,15 +242,6 @@ func (r *runner) all(ctx context.Context) error {
 		return errors.Join(err, left)
 	}
 	return err
-}
-
-// waitVersion asks until a master answers.
-func (r *runner) waitVersion(ctx context.Context) (v string, err error) {
-	err = r.wait(ctx, "a master to answer", r.spec.Limits.Subscribe, func(ctx context.Context) error {
-		v, err = r.client.Version(ctx)
-		return err
-	})
-	return v, err
 }
 
 // wait tries until it works, an error is final, or the limit is over.
@@ -297,7 +280,8 @@ func (s Spec) framework(runs string) (message.Framework, error) {
 	if err != nil {
 		return message.Framework{}, fmt.Errorf("the masters' version %q: %w", runs, err)
 	}
-	f := message.Framework{User: cmp.Or(s.User, s.Task.User, "root"), Name: cmp.Or(s.Name, "clusterform-canary"), Checkpoint: s.Checkpoint, Principal: s.Principal, FailoverTimeout: s.failover().Seconds()}
+	f := message.Framework{User: cmp.Or(s.User, s.Task.User, "root"), Name: cmp.Or(s.Name, "clusterform-canary"),
+		Checkpoint: s.Checkpoint, Principal: s.Principal, FailoverTimeout: failover.Seconds()}
 	for _, c := range []struct {
 		name  string
 		since release.Feature
@@ -322,13 +306,6 @@ func (s Spec) framework(runs string) (message.Framework, error) {
 	}
 	f.Role = roles[0]
 	return f, nil
-}
-
-func (s Spec) failover() time.Duration {
-	if s.Failover <= 0 {
-		return time.Minute
-	}
-	return s.Failover
 }
 
 // clean ends the framework of an earlier run that was interrupted, with its tasks.
@@ -420,7 +397,7 @@ func (r *runner) teardown(ctx context.Context) error {
 	})
 	var refused *Refused
 	if err != nil && !(errors.As(err, &refused) && refused.Removed()) {
-		return &LeftBehind{id.Value, r.spec.failover(), err}
+		return &LeftBehind{id.Value, failover, err}
 	}
 	if r.spec.Store != nil {
 		return r.spec.Store.Save(ctx, "")

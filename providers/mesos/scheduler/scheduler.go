@@ -83,21 +83,13 @@ func (e *Refused) Error() string { return "the master rejects the framework: " +
 // and nothing is left of it.
 func (e *Refused) Removed() bool { return strings.Contains(e.Message, "has been removed") }
 
-func (c *Client) timeout() time.Duration {
-	if c.Timeout > 0 {
-		return c.Timeout
-	}
-	return 10 * time.Second
-}
+func (c *Client) timeout() time.Duration { return cmp.Or(c.Timeout, 10*time.Second) }
 
 func (c *Client) do(req *http.Request) (*http.Response, error) {
 	if c.API.Authorization.IsSet() {
 		req.Header.Set("Authorization", c.API.Authorization.Reveal())
 	}
-	if c.HTTP == nil {
-		return http.DefaultTransport.RoundTrip(req)
-	}
-	return c.HTTP.RoundTrip(req)
+	return cmp.Or(c.HTTP, http.DefaultTransport).RoundTrip(req)
 }
 
 func text(r io.Reader) string {

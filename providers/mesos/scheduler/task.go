@@ -60,21 +60,13 @@ func reserved(r message.Resource) int {
 	return 0
 }
 
-func (t Task) killPolicy() *KillPolicy {
-	return &KillPolicy{Span{int64(cmp.Or(t.Grace, 3*time.Second))}}
-}
+// grace is the time between SIGTERM and SIGKILL.
+func grace() *KillPolicy { return &KillPolicy{Span{int64(3 * time.Second)}} }
 
 // info is TaskInfo.
 func (t Task) info(id string, agent message.ID, resources []message.Resource) TaskInfo {
-	out := TaskInfo{Name: "clusterform canary", ID: message.ID{Value: id}, Agent: agent, Resources: resources, KillPolicy: t.killPolicy(),
-		Command: &Command{Shell: true, Value: t.Command, User: t.User}}
-	if len(t.Env) > 0 {
-		out.Command.Environment = &Environment{}
-		for k, v := range t.Env {
-			out.Command.Environment.Variables = append(out.Command.Environment.Variables, Variable{k, v})
-		}
-		slices.SortFunc(out.Command.Environment.Variables, func(a, b Variable) int { return cmp.Compare(a.Name, b.Name) })
-	}
+	out := TaskInfo{Name: "clusterform canary", ID: message.ID{Value: id}, Agent: agent, Resources: resources,
+		KillPolicy: grace(), Command: &Command{Shell: true, Value: t.Command, User: t.User}}
 	switch {
 	case t.Image == "":
 	case t.Docker:

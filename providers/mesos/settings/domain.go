@@ -1,6 +1,10 @@
 package settings
 
-import "encoding/json"
+import (
+	"encoding/json"
+
+	"github.com/clusterform/clusterform/providers/mesos/operator"
+)
 
 // Domain is the fault domain of a daemon. Hosts that fail together are in one zone.
 type Domain struct{ Region, Zone string }
@@ -21,11 +25,7 @@ type faultDomain struct {
 
 // String is the flag domain.
 func (d Domain) String() string {
-	text, err := json.Marshal(domainJSON{&faultDomain{named{d.Region}, named{d.Zone}}})
-	if err != nil {
-		panic("settings: " + err.Error())
-	}
-	return string(text)
+	return operator.Compact(domainJSON{&faultDomain{named{d.Region}, named{d.Zone}}})
 }
 
 // ReadDomain reads the flag; problem ends a sentence.

@@ -1,7 +1,7 @@
 package settings
 
 import (
-	"fmt"
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -57,10 +57,7 @@ func checkEnvironment(d Daemon, given providers.Attr[map[string]string], tls []s
 }
 
 func writtenAs(name string, tls []string) string {
-	if use, ok := wrapperVariables[name]; ok {
-		return use
-	}
-	if use, ok := libprocessVariables[name]; ok {
+	if use := cmp.Or(wrapperVariables[name], libprocessVariables[name]); use != "" {
 		return use
 	}
 	for _, s := range tls {
@@ -77,7 +74,8 @@ func checkFlagVariable(d Daemon, variable, name, value string, at diag.Range, v 
 	}
 	row, found := release.Flags().Lookup(d.Of, name, v)
 	if !found.Accepted() {
-		return diag.Errorf(at, "Unknown variable", "%s", join(fmt.Sprintf("%s sets the flag %q.", variable, name), found.Problem(), "Mesos would silently ignore the variable.", found.Advice()))
+		return diag.Errorf(at, "Unknown variable", "%s sets the flag %q. %s", variable, name,
+			found.Text("Mesos would silently ignore the variable."))
 	}
 	for _, other := range slices.Sorted(maps.Keys(d.Set)) {
 		if canonical(d.Of, other, v) == canonical(d.Of, name, v) {
@@ -91,7 +89,8 @@ func checkFlagVariable(d Daemon, variable, name, value string, at diag.Range, v 
 		return nil
 	}
 	if err := row.Check(value); err != nil {
-		return diag.Errorf(at, "Invalid variable value", "%s", join(err.Error(), fmt.Sprintf("The daemon would fail to start with this value of %s.", variable)))
+		return diag.Errorf(at, "Invalid variable value", "%s The daemon would fail to start with this value of %s.",
+			err, variable)
 	}
 	if p := formatProblem(name, value); p != "" {
 		return diag.Errorf(at, "Invalid variable value", "%s The daemon would fail to start with this value of %s.", p, variable)
@@ -102,13 +101,13 @@ func checkFlagVariable(d Daemon, variable, name, value string, at diag.Range, v 
 func checkLibprocessVariable(name, value string, at diag.Range, v *version.Version) diag.List {
 	row, found := release.Flags().Lookup(release.Env, name, v)
 	if !found.Accepted() {
-		return diag.Errorf(at, "Unknown variable", "%s", join(found.Problem(), "It would be silently ignored.", found.Advice()))
+		return diag.Errorf(at, "Unknown variable", "%s", found.Text("It would be silently ignored."))
 	}
 	if err := row.Check(value); err != nil {
-		return diag.Errorf(at, "Invalid variable value", "%s", join(err.Error(), "The daemon would fail to start."))
+		return diag.Errorf(at, "Invalid variable value", "%s The daemon would fail to start.", err)
 	}
 	if found.Status != release.Known {
-		return diag.Warnf(at, "Variable was renamed", "%s", join(found.Problem(), found.Advice()))
+		return diag.Warnf(at, "Variable was renamed", "%s", found.Text(""))
 	}
 	return nil
 }
@@ -116,11 +115,5 @@ func checkLibprocessVariable(name, value string, at diag.Range, v *version.Versi
 // canonical is the name under which a version knows a flag.
 func canonical(of release.Component, name string, v *version.Version) string {
 	row, found := release.Flags().Lookup(of, name, v)
-	switch {
-	case found.UseInstead != "":
-		return found.UseInstead
-	case row.Name != "":
-		return row.Name
-	}
-	return strings.ToLower(name)
+	return cmp.Or(found.UseInstead, row.Name, strings.ToLower(name))
 }

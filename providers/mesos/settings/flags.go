@@ -8,8 +8,9 @@ package settings
 
 import (
 	"io/fs"
+	"maps"
 	"slices"
-	"sort"
+	"strconv"
 	"strings"
 
 	version "github.com/hashicorp/go-version"
@@ -72,13 +73,8 @@ func Read(c release.Component, given providers.Attr[map[string]string], v *versi
 	var ds diag.List
 	out := Flags{}
 	table := release.Flags()
-	keys := make([]string, 0, len(given.V))
-	for k := range given.V {
-		keys = append(keys, k)
-	}
-	sort.Strings(keys)
 	canonical := map[string]string{}
-	for _, k := range keys {
+	for _, k := range slices.Sorted(maps.Keys(given.V)) {
 		at := given.Item(k)
 		if use, ok := elsewhere[c][strings.ToLower(k)]; ok {
 			ds = append(ds, diag.Errorf(at, "Flag is set elsewhere",
@@ -87,11 +83,11 @@ func Read(c release.Component, given providers.Attr[map[string]string], v *versi
 		}
 		row, found := table.Lookup(c, k, v)
 		if !found.Accepted() {
-			ds = append(ds, diag.Errorf(at, flagSummary[found.Status], "%s", join(found.Problem(), unknownCost(found), found.Advice()))...)
+			ds = append(ds, diag.Errorf(at, flagSummary[found.Status], "%s", found.Text(unknownCost(found)))...)
 			continue
 		}
 		if found.Status != release.Known {
-			ds = append(ds, diag.Warnf(at, flagSummary[found.Status], "%s", join(found.Problem(), found.Advice()))...)
+			ds = append(ds, diag.Warnf(at, flagSummary[found.Status], "%s", found.Text(""))...)
 		}
 		name := row.Name
 		if found.UseInstead != "" {
@@ -104,7 +100,7 @@ func Read(c release.Component, given providers.Attr[map[string]string], v *versi
 		}
 		canonical[name] = k
 		if err := row.Check(given.V[k]); err != nil {
-			ds = append(ds, diag.Errorf(at, "Invalid flag value", "%s", join(err.Error(), "The daemon would fail to start."))...)
+			ds = append(ds, diag.Errorf(at, "Invalid flag value", "%s The daemon would fail to start.", err)...)
 			continue
 		}
 		out[row.Name] = Flag{Value: given.V[k], Secret: row.Secret && row.Type != release.Path}
@@ -124,24 +120,14 @@ func unknownCost(f release.Finding) string {
 	return "A daemon fails to start with an unknown flag."
 }
 
-func join(parts ...string) string {
-	var out []string
-	for _, p := range parts {
-		if p != "" {
-			out = append(out, p)
-		}
-	}
-	return strings.Join(out, " ")
-}
-
 // Check checks a flag that comes from an attribute of its own.
 func Check(c release.Component, name, value string, at diag.Range, v *version.Version) diag.List {
 	row, found := release.Flags().Lookup(c, name, v)
 	if !found.Accepted() {
-		return diag.Errorf(at, flagSummary[found.Status], "%s", join(found.Problem(), found.Advice()))
+		return diag.Errorf(at, flagSummary[found.Status], "%s", found.Text(""))
 	}
 	if err := row.Check(value); err != nil {
-		return diag.Errorf(at, "Invalid flag value", "%s", join(err.Error(), "The daemon would fail to start."))
+		return diag.Errorf(at, "Invalid flag value", "%s The daemon would fail to start.", err)
 	}
 	if p := formatProblem(name, value); p != "" {
 		return diag.Errorf(at, "Invalid flag value", "%s The daemon would fail to start.", p)
@@ -151,11 +137,12 @@ func Check(c release.Component, name, value string, at diag.Range, v *version.Ve
 
 // Truth returns how a daemon reads a switch: "true", "false", or "" for an invalid value.
 func Truth(s string) string {
-	switch s {
-	case "true", "1", "":
-		return "true"
-	case "false", "0":
-		return "false"
+	on, err := release.ParseBool(s)
+	if err != nil {
+		return ""
 	}
-	return ""
+	return strconv.FormatBool(on)
 }
+
+// On reports whether a switch is set, and on.
+func (f Flags) On(name string) bool { return f.Has(name) && Truth(f[name].Value) == "true" }

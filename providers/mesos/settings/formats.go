@@ -111,9 +111,9 @@ func weightsProblem(v string) string {
 func limitsProblem(v string) string {
 	var l struct {
 		Limits []struct {
-			Principal string   `json:"principal"`
-			QPS       *float64 `json:"qps"`
-		} `json:"limits"`
+			Principal string
+			QPS       *float64
+		}
 		Default *float64 `json:"aggregate_default_qps"`
 	}
 	if json.Unmarshal([]byte(v), &l) != nil {

@@ -9,6 +9,8 @@ import (
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -24,7 +26,7 @@ func checkTogether(d Daemon, v *version.Version) diag.List {
 		if !set || r.When != "" && Truth(f.Value) != r.When || !r.Since.In(v) || r.Lists != "" && !listed(r, f.Value, d) {
 			continue
 		}
-		has := func(n string) bool { return d.Set.Has(n) }
+		has := d.Set.Has
 		other, otherSet := d.Set[r.Unless]
 		switch {
 		case r.Always != "" && free(r, f.Value): // this value is allowed
@@ -51,10 +53,7 @@ func free(r release.Rule, value string) bool {
 
 // listed reports whether a value has the item of the rule, and something uses it.
 func listed(r release.Rule, value string, d Daemon) bool {
-	return slices.Contains(strings.Split(value, ","), r.Lists) && slices.ContainsFunc(r.If, func(name string) bool {
-		f, set := d.Set[name]
-		return set && Truth(f.Value) == "true"
-	})
+	return slices.Contains(strings.Split(value, ","), r.Lists) && slices.ContainsFunc(r.If, d.Set.On)
 }
 
 // checkPairs are the rules that compare two values.
@@ -68,23 +67,21 @@ func checkPairs(d Daemon, v *version.Version) diag.List {
 		def, _ := row.DefaultAt(v)
 		return def
 	}
+	// either returns the place of the first of two flags that is set.
+	either := func(names ...string) (diag.Range, bool) {
+		name, set := providers.First(names, d.Set.Has)
+		return d.At(name), set
+	}
 	switch d.Of {
 	case release.Master:
-		if a, b := value("role_sorter"), value("framework_sorter"); (d.Set.Has("role_sorter") || d.Set.Has("framework_sorter")) && a != b {
-			at := d.At("framework_sorter")
-			if !d.Set.Has("framework_sorter") {
-				at = d.At("role_sorter")
-			}
+		a, b := value("role_sorter"), value("framework_sorter")
+		if at, set := either("framework_sorter", "role_sorter"); set && a != b {
 			ds = append(ds, diag.Errorf(at, "Sorters don't match", "role_sorter is %q and framework_sorter is %q: the master fails to start unless both are the same.", a, b)...)
 		}
 	case release.Agent:
 		long, err1 := release.ParseDuration(value("perf_duration"))
 		every, err2 := release.ParseDuration(value("perf_interval"))
-		if (d.Set.Has("perf_duration") || d.Set.Has("perf_interval")) && err1 == nil && err2 == nil && long > every {
-			at := d.At("perf_duration")
-			if !d.Set.Has("perf_duration") {
-				at = d.At("perf_interval")
-			}
+		if at, set := either("perf_duration", "perf_interval"); set && err1 == nil && err2 == nil && long > every {
 			ds = append(ds, diag.Errorf(at, "Samples overlap", "perf_duration is %s and perf_interval is %s: the agent fails to start unless the interval is at least as long as the duration.", value("perf_duration"), value("perf_interval"))...)
 		}
 		ds = append(ds, checkFeatures(d, v)...)
@@ -100,25 +97,14 @@ func checkFeatures(d Daemon, v *version.Version) diag.List {
 	if !set {
 		return nil
 	}
-	var given struct {
-		Capabilities []struct {
-			Type string `json:"type"`
-		} `json:"capabilities"`
-	}
+	var given struct{ Capabilities []message.Capability }
 	if json.Unmarshal([]byte(f.Value), &given) != nil {
 		return nil // a file, or reported as no JSON
 	}
 	var missing []string
 	for _, row := range release.Together().Features {
-		if !row.Since.In(v) {
-			continue
-		}
 		for _, n := range row.Names {
-			if !slices.ContainsFunc(given.Capabilities, func(c struct {
-				Type string `json:"type"`
-			}) bool {
-				return c.Type == n
-			}) {
+			if row.Since.In(v) && !slices.Contains(given.Capabilities, message.Capability{Type: n}) {
 				missing = append(missing, n)
 			}
 		}

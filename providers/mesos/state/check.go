@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
@@ -59,10 +60,7 @@ func (c Cluster) checkRole(role string, at diag.Range) diag.List {
 		return diag.Errorf(at, "Role of a later version", "Hierarchical roles need Mesos 1.4.0; %s doesn't accept the slash in %q.", c.Version, role)
 	}
 	if list, ok := c.Flags["roles"]; ok && role != "*" {
-		var known []string
-		for _, r := range strings.Split(list, ",") {
-			known = append(known, strings.TrimSpace(r))
-		}
+		known := providers.Map(strings.Split(list, ","), strings.TrimSpace)
 		if !slices.Contains(known, role) {
 			return diag.Errorf(at, "Role isn't allowed by the masters", "The masters accept only the roles in their flag roles, which doesn't include %q. Add it there, or remove the flag to allow all roles.%s", role, diag.DidYouMean(role, known))
 		}

@@ -129,19 +129,11 @@ func (s quota) have(f plan.Facts) (guarantees, limits map[string]float64, why st
 	var status Roles
 	why, asked = operator.Read(f, s.query(), &status)
 	if s.V1 {
-		for _, q := range status.Configs {
-			if q.Role == s.Role {
-				return plainScalars(q.Guarantees), plainScalars(q.Limits), why, asked
-			}
-		}
-		return nil, nil, why, asked
+		q, _ := providers.First(status.Configs, func(q quotaConfigJSON) bool { return q.Role == s.Role })
+		return plainScalars(q.Guarantees), plainScalars(q.Limits), why, asked
 	}
-	for _, q := range status.Infos {
-		if q.Role == s.Role {
-			return q.guarantees(), q.guarantees(), why, asked
-		}
-	}
-	return nil, nil, why, asked
+	q, _ := providers.First(status.Infos, func(q quotaInfoJSON) bool { return q.Role == s.Role })
+	return q.guarantees(), q.guarantees(), why, asked
 }
 
 // none reports whether a role has no quota: neither guarantees nor limits.

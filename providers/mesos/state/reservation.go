@@ -114,13 +114,9 @@ func (c Cluster) newReservations(in *providers.Instance, b *Parts, r *reservatio
 	}
 	s.Volumes, more = r.volumes(want)
 	ds = append(ds, more...)
-	byHost := map[string]Agent{}
-	for _, a := range c.Agents {
-		byHost[a.Host] = a
-	}
 	var out []reservation
 	for _, h := range r.Hosts.V {
-		a, ok := byHost[h]
+		a, ok := c.agent(h)
 		if !ok {
 			errorf(r.Hosts.At, "Host without an agent", "%s runs no agent of this cluster.", h)
 			continue
@@ -367,12 +363,9 @@ func (s reservation) moved(owned *plan.Claim) string {
 // deltas compares amounts. What volumes of others use beyond the declared amount can't be released,
 // and doesn't count.
 func (s reservation) deltas(at held) []plan.Delta {
-	var out []plan.Delta
-	missing, surplus := s.missing(at), s.surplus(at)
-	for _, n := range namesIn(missing, surplus) {
-		out = append(out, plan.Delta{Field: n, Before: at.total[n].Show(), After: s.Want[n]})
-	}
-	return out
+	return providers.Map(namesIn(s.missing(at), s.surplus(at)), func(n string) plan.Delta {
+		return plan.Delta{Field: n, Before: at.total[n].Show(), After: s.Want[n]}
+	})
 }
 
 // change is a call about the agent. The resources or volumes for the form field list are computed
@@ -424,22 +417,16 @@ func (s reservation) destroyVolume(v volume) plan.Operation {
 }
 
 func (s reservation) amounts() string {
-	var parts []string
-	for _, n := range slices.Sorted(maps.Keys(s.Want)) {
-		parts = append(parts, n+" "+s.Want[n])
-	}
-	return strings.Join(parts, ", ")
+	part := func(n string) string { return n + " " + s.Want[n] }
+	return strings.Join(providers.Map(slices.Sorted(maps.Keys(s.Want)), part), ", ")
 }
 
 // unreservation removes a reservation. It is made from the reservation's claim.
 func (c Cluster) unreservation(cl plan.Claim, consent map[string]string) plan.Spec {
-	var users func(plan.Facts, string) []string
-	i := slices.IndexFunc(c.Agents, func(a Agent) bool { return a.Host == cl.Data["host"] })
-	if i >= 0 {
-		users = c.Agents[i].Users
-	}
-	return reservation{users: users, former: []string{""}, creator: cl.Data["principal"],
+	a, declared := c.agent(cl.Data["host"])
+	return reservation{users: a.Users, former: []string{""}, creator: cl.Data["principal"],
 		Masters: c.Masters, ID: cl.ID, Role: cl.Data["role"], Principal: cl.Data["principal"],
 		Labels: labelsOf(cl.Data["labels"]),
-		Host:   cl.Data["host"], Agent: cl.Data["agent"], Refined: release.NestedRoles.In(c.Version), Gone: true, departed: i < 0 || c.Agents[i].Addr != cl.Data["agent"], Consent: consent}
+		Host:   cl.Data["host"], Agent: cl.Data["agent"], Refined: release.NestedRoles.In(c.Version), Gone: true,
+		departed: !declared || a.Addr != cl.Data["agent"], Consent: consent}
 }

@@ -43,18 +43,10 @@ func (h held) String() string {
 
 // without is what is held once a volume is destroyed: its disk is still reserved.
 func (h held) without(v volume) held {
-	out := held{id: h.id, total: h.total, used: h.used, busy: h.busy, principal: h.principal,
-		free: map[string]amount.Value{}, volumes: map[string]volume{}}
-	for n, a := range h.free {
-		out.free[n] = a
-	}
-	out.free["disk"] = amount.Plus(out.free["disk"], amount.Value{Kind: amount.Scalar, Scalar: v.Size})
-	for id, o := range h.volumes {
-		if id != v.ID {
-			out.volumes[id] = o
-		}
-	}
-	return out
+	h.free, h.volumes = maps.Clone(h.free), maps.Clone(h.volumes)
+	h.free["disk"] = amount.Plus(h.free["disk"], amount.Value{Kind: amount.Scalar, Scalar: v.Size})
+	delete(h.volumes, v.ID)
+	return h
 }
 
 // inUse refuses to change a volume that a task uses: masters answer 409 to a resize and 400 to its

@@ -58,6 +58,10 @@ type Agent struct {
 	Users func(f plan.Facts, volume string) []string
 }
 
+func (c Cluster) agent(host string) (Agent, bool) {
+	return providers.First(c.Agents, func(a Agent) bool { return a.Host == host })
+}
+
 // These are kinds of claims. Provider.Orphans doesn't handle them: without the cluster's block
 // there are no masters to ask, and what masters keep disappears with them.
 const (

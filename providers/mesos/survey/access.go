@@ -167,10 +167,7 @@ func (c *running) authentication(b *providers.Body, known []credential) {
 			}
 		}
 		if len(principals) > 1 {
-			var names []string
-			for _, p := range principals {
-				names = append(names, p.Principal)
-			}
+			names := providers.Map(principals, func(p credential) string { return p.Principal })
 			a.SetList("http_credentials", names, d.at("http_credentials"))
 		}
 		took["http_credentials"] = true
@@ -243,14 +240,11 @@ func (c *running) tls(b *providers.Body) {
 	}
 	on("enabled", cmp.Or(first.env[prefix+"ENABLED"], "false"), true)
 	on("support_downgrade", first.env[prefix+"SUPPORT_DOWNGRADE"], false)
-	for _, v := range []string{"VERIFY_SERVER_CERT", "VERIFY_CERT"} {
-		if text := first.env[prefix+v]; text != "" {
-			s.Set("verify_server", cty.BoolVal(text == "true" || text == "1"), "")
-		}
-	}
-	for _, v := range []string{"REQUIRE_CLIENT_CERT", "REQUIRE_CERT"} {
-		if text := first.env[prefix+v]; text != "" {
-			s.Set("require_client", cty.BoolVal(text == "true" || text == "1"), "")
+	for argument, names := range map[string][2]string{
+		"verify_server": {"VERIFY_CERT", "VERIFY_SERVER_CERT"}, "require_client": {"REQUIRE_CERT", "REQUIRE_CLIENT_CERT"},
+	} {
+		if text := cmp.Or(first.env[prefix+names[0]], first.env[prefix+names[1]]); text != "" {
+			s.Set(argument, cty.BoolVal(text == "true" || text == "1"), "")
 		}
 	}
 	certificate := first.file(first.env[prefix+"CERT_FILE"])

@@ -95,24 +95,22 @@ func named(all [][]*process) []string {
 
 // offer sets the resources that agents offer.
 func (d *process) offer(b *providers.Body) {
-	var declared map[string]string
+	declared := map[string]string{}
 	if text := d.flags["resources"]; text != "" {
 		var list []message.Resource
 		if json.Unmarshal([]byte(text), &list) == nil {
 			declared = d.disks(b, list)
 		} else {
-			declared = map[string]string{}
 			for name, v := range message.ParsePairs(text) {
 				declared[name] = v.String()
 			}
 		}
 		d.take("resources")
 	}
-	out := map[string]string{}
 	for name, v := range declared {
-		out[name] = state.Written(name, v)
+		declared[name] = state.Written(name, v)
 	}
-	b.SetMap("resources", out, d.at("resources"))
+	b.SetMap("resources", declared, d.at("resources"))
 }
 
 // disks makes blocks for additional disks, and returns the other resources.

@@ -57,11 +57,7 @@ func words(v string) []string {
 }
 
 func hostsOf(list []*process) []string {
-	var out []string
-	for _, d := range list {
-		out = append(out, d.host)
-	}
-	return out
+	return providers.Map(list, func(d *process) string { return d.host })
 }
 
 // master makes the masters block. There is only one, so it gets the settings of the first master.
@@ -94,19 +90,8 @@ func (c *running) master(b *providers.Body) {
 }
 
 func differing(a, b map[string]string) []string {
-	var out []string
-	for _, name := range slices.Sorted(maps.Keys(merged(a, b))) {
-		if a[name] != b[name] {
-			out = append(out, name)
-		}
-	}
-	return out
-}
-
-func merged(a, b map[string]string) map[string]string {
-	out := maps.Clone(a)
-	maps.Copy(out, b)
-	return out
+	names := providers.SortedSet(slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b)))
+	return providers.Filter(names, func(name string) bool { return a[name] != b[name] })
 }
 
 // domain makes the domain block. Only the zone may differ between daemons.

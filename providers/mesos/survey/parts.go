@@ -48,12 +48,10 @@ func (d *process) docker(b *providers.Body) {
 	e.SetText("program", d.take("docker"), d.at("docker"))
 	socket := d.take("docker_socket")
 	e.SetText("socket", socket, d.at("docker_socket"))
-	pkg := ""
-	for _, name := range engines {
-		if have, _ := (steps.Package{Name: name}).In(d.facts); pkg == "" && have.Version != "" {
-			pkg = name
-		}
-	}
+	pkg, _ := providers.First(engines, func(name string) bool {
+		have, _ := steps.Package{Name: name}.In(d.facts)
+		return have.Version != ""
+	})
 	e.SetText("package", pkg, "")
 	if pkg == "" {
 		e.Set("external", cty.True, "")

@@ -16,7 +16,7 @@ import (
 // api is the operator API of the masters. clusterform asks as a principal that agents accept over
 // HTTP.
 func (c *running) api() (m operator.Masters) {
-	m.API = steps.API{Redirect: "/redirect", Leads: steps.Metric{Path: operator.MetricsPath, Name: "master/elected"}, Ready: steps.Readiness{Path: "/api/v1", Body: `{"type":"GET_HEALTH"}`}}
+	m.API = operator.API()
 	for _, d := range c.all() {
 		if login := d.login(); login.IsSet() {
 			m.API.Authorization = login

@@ -60,7 +60,6 @@ type running struct {
 	known   []credential // to the masters
 	places  []string     // where its daemons meet
 	notes   []string
-	found   providers.Found
 }
 
 // clusters returns the running daemons by the masters that they belong to. Masters come first: an
@@ -104,8 +103,7 @@ func find(s *providers.Survey) (out []providers.Found) {
 			}
 			continue
 		}
-		c.block(labels)
-		out = append(out, c.found)
+		out = append(out, c.block(labels))
 	}
 	return out
 }
@@ -117,7 +115,7 @@ var label = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
 
 // block makes the mesos block of a cluster. Flags for which there are arguments become these; the
 // rest stays in flags.
-func (c *running) block(labels map[string]bool) {
+func (c *running) block(labels map[string]bool) (found providers.Found) {
 	first, api := c.masters[0], c.api()
 	name := first.flags["cluster"]
 	own := name
@@ -128,8 +126,8 @@ func (c *running) block(labels map[string]bool) {
 		own = fmt.Sprintf("main%d", n)
 	}
 	labels[own] = true
-	c.found.Labels = []string{own}
-	b := &c.found.Body
+	found.Labels = []string{own}
+	b := &found.Body
 	c.versions(b)
 	for _, d := range c.all() {
 		d.complete(c.s)
@@ -154,7 +152,8 @@ func (c *running) block(labels map[string]bool) {
 	c.groups(b)
 	c.addresses(b)
 	c.keeps(b, api)
-	c.found.Notes, c.found.Handle = append(c.notes, c.daemonNotes()...), &Handle{Masters: first.masters}
+	found.Notes, found.Handle = append(c.notes, c.daemonNotes()...), &Handle{Masters: first.masters}
+	return found
 }
 
 // daemonNotes are the notes of all daemons, each once with its hosts.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/rollout"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/steps"
@@ -66,7 +67,7 @@ func (t mesosTask) health() Health {
 
 // facts returns those of the lane through which a plan asked, nil if it didn't ask.
 func (c *Cluster) facts(lanes map[string]plan.Facts) plan.Facts {
-	key := c.call("GET_TASKS").Key()
+	key := c.Masters.Get("GET_TASKS").Key()
 	for _, lane := range c.Lanes {
 		if lanes[lane][key] != nil {
 			return lanes[lane]
@@ -152,8 +153,8 @@ func (n *census) readMasters(c *Cluster, f plan.Facts) []message.Registered {
 			Completed []mesosTask `json:"completed_tasks"`
 		} `json:"get_tasks"`
 	}
-	noFrameworks, _ := operator.Read(f, c.call("GET_FRAMEWORKS"), &frameworks)
-	noTasks, _ := operator.Read(f, c.call("GET_TASKS"), &tasks)
+	noFrameworks, _ := operator.Read(f, c.Masters.Get("GET_FRAMEWORKS"), &frameworks)
+	noTasks, _ := operator.Read(f, c.Masters.Get("GET_TASKS"), &tasks)
 	if n.noTasks = cmp.Or(noTasks, noFrameworks); n.noTasks != "" || frameworks.Get == nil {
 		return nil
 	}
@@ -208,10 +209,8 @@ func (n *census) app(k appKey) (App, bool) {
 }
 
 func (n *census) agent(id string) Agent {
-	if i := slices.IndexFunc(n.agents, func(g Agent) bool { return g.ID == id }); i >= 0 {
-		return n.agents[i]
-	}
-	return Agent{}
+	g, _ := providers.First(n.agents, func(g Agent) bool { return g.ID == id })
+	return g
 }
 
 // endedSince returns the tasks that match, and hadn't ended in an earlier census.
@@ -222,13 +221,9 @@ func (n *census) endedSince(before *census, match func(mesosTask) bool) []mesosT
 			old[[2]message.ID{t.Framework, t.ID}] = true
 		}
 	}
-	var out []mesosTask
-	for _, t := range n.ended {
-		if match(t) && !old[[2]message.ID{t.Framework, t.ID}] {
-			out = append(out, t)
-		}
-	}
-	return out
+	return providers.Filter(n.ended, func(t mesosTask) bool {
+		return match(t) && !old[[2]message.ID{t.Framework, t.ID}]
+	})
 }
 
 // finished counts the tasks of a framework that have completed their work. They need no successor.
@@ -285,13 +280,7 @@ func (a App) with(h Health) []Task {
 // on returns the tasks on an agent that serve or may serve: after a failover, a framework has no
 // health results for a while.
 func (a App) on(agent string) []Task {
-	var out []Task
-	for _, t := range a.Tasks {
-		if t.Agent == agent && t.Health != Failing {
-			out = append(out, t)
-		}
-	}
-	return out
+	return providers.Filter(a.Tasks, func(t Task) bool { return t.Agent == agent && t.Health != Failing })
 }
 
 // state describes the tasks of the app to somebody who waits for them.

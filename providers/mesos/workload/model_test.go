@@ -146,9 +146,10 @@ func (m *model) answers() plan.Facts {
 		return steps.HTTPFact{Status: 200, Body: []byte(operator.Compact(map[string]any{field: v}))}
 	}
 	f := plan.Facts{
-		m.Cluster.agents().Key():       answer("slaves", m.agents),
-		m.call("GET_FRAMEWORKS").Key(): answer("get_frameworks", map[string]any{"frameworks": frameworks}),
-		m.call("GET_TASKS").Key():      answer("get_tasks", map[string]any{"tasks": tasks, "completed_tasks": m.ended}),
+		m.Cluster.agents().Key():              answer("slaves", m.agents),
+		m.Masters.Get("GET_FRAMEWORKS").Key(): answer("get_frameworks", map[string]any{"frameworks": frameworks}),
+		m.Masters.Get("GET_TASKS").Key(): answer("get_tasks", map[string]any{
+			"tasks": tasks, "completed_tasks": m.ended}),
 	}
 	if !m.silent {
 		f["apps"] = apps

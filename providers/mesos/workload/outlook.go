@@ -128,7 +128,7 @@ func (c *Cluster) apiUsers(n *census, f plan.Facts) (names []string) {
 			}
 		} `json:"get_executors"`
 	}
-	_, _ = operator.Read(f, c.call("GET_EXECUTORS"), &answer) // older masters have no such executors
+	_, _ = operator.Read(f, c.Masters.Get("GET_EXECUTORS"), &answer) // older masters have no such executors
 	uses := map[string]bool{}
 	for _, e := range answer.Get.Executors {
 		uses[e.Info.Framework.Value] = uses[e.Info.Framework.Value] || e.Info.Type == "DEFAULT"

@@ -186,7 +186,7 @@ func TestAgentsThatWouldRejectExecutors(t *testing.T) {
 	m.run(modelApp{name: "other", wanted: 1, perAgent: 1}, "a1")
 	for kind, refused := range map[string]bool{"DEFAULT": true, "CUSTOM": false} {
 		lanes := m.lanes()
-		lanes["m1"][m.call("GET_EXECUTORS").Key()] = steps.HTTPFact{Status: 200, Body: fmt.Appendf(nil,
+		lanes["m1"][m.Masters.Get("GET_EXECUTORS").Key()] = steps.HTTPFact{Status: 200, Body: fmt.Appendf(nil,
 			`{"get_executors":{"executors":[{"executor_info":{"type":%q,"framework_id":{"value":"other"}}}]}}`, kind)}
 		closes := []Change{{Host: "a1", ID: "a1", Flags: map[string]string{}, ClosesAPI: true}}
 		_, ds := m.Outlook(lanes, closes, nil, diag.Range{})

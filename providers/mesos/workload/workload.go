@@ -115,7 +115,7 @@ type peakKey struct {
 }
 
 // Queries implements plan.Spec.
-func (c *Cluster) Queries() []plan.Query { return append(c.polled(), c.call("GET_EXECUTORS")) }
+func (c *Cluster) Queries() []plan.Query { return append(c.polled(), c.Masters.Get("GET_EXECUTORS")) }
 
 // Claim implements plan.Spec: nothing is owned.
 func (c *Cluster) Claim() plan.Claim { return plan.Claim{} }
@@ -125,7 +125,7 @@ func (c *Cluster) Diff(plan.Input) plan.Change { return plan.NoChange() }
 
 // polled are the queries that waits repeat.
 func (c *Cluster) polled() []plan.Query {
-	qs := []plan.Query{c.agents(), c.call("GET_FRAMEWORKS"), c.call("GET_TASKS")}
+	qs := []plan.Query{c.agents(), c.Masters.Get("GET_FRAMEWORKS"), c.Masters.Get("GET_TASKS")}
 	for _, f := range c.Frameworks {
 		if f.Platform != nil {
 			qs = append(qs, f.Platform.Queries()...)
@@ -135,10 +135,3 @@ func (c *Cluster) polled() []plan.Query {
 }
 
 func (c *Cluster) agents() steps.Ask { return c.Masters.Ask("/slaves") }
-
-// call is a question to the operator API (Mesos 1.1). Older masters answer with an error.
-func (c *Cluster) call(name string) steps.Ask {
-	q := c.Masters.Ask("/api/v1")
-	q.Method, q.ContentType, q.Body = "POST", operator.JSON, `{"type":"`+name+`"}`
-	return q
-}
