@@ -1,8 +1,10 @@
 package steps
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -97,16 +99,12 @@ func unheard(op plan.Operation, script string) string {
 }
 
 func compileLedger(ledger []byte, paths Paths) (string, error) {
-	for _, p := range []string{paths.Dir, paths.Ledger} {
-		if err := checkPath(p); err != nil {
-			return "", err
-		}
-	}
+	err := checkPath(paths.Dir, paths.Ledger)
 	if len(ledger) == 0 {
-		return fmt.Sprintf("cf_forget %s", word(paths.Dir)), nil
+		return fmt.Sprintf("cf_forget %s", word(paths.Dir)), err
 	}
 	return fmt.Sprintf("cf_state_dir\ncf_begin %s\numask 077\n%s >\"$cf_t\" || cf_full\ncf_flush\ncf_rename",
-		word(paths.Ledger), emit(ledger)), nil
+		word(paths.Ledger), emit(ledger)), err
 }
 
 // outcomes says how each step ended. by is what together returned.
@@ -148,14 +146,10 @@ func outcomes(b plan.Batch, items []Item, by []writers, rs []Result) []plan.Outc
 			o.Output = tail(string(r.Stdout)+string(r.Stderr), outputTail)
 		}
 	}
+	undone := func(a int) bool { return out[a].Skipped || out[a].Failed >= 0 }
 	for s, st := range b.Steps {
-		if len(st.Ops) > 0 || out[s].Skipped {
-			continue
-		}
-		for _, a := range st.After {
-			if out[a].Skipped || out[a].Failed >= 0 {
-				out[s].Skipped = true
-			}
+		if len(st.Ops) == 0 && slices.ContainsFunc(st.After, undone) {
+			out[s].Skipped = true
 		}
 	}
 	return out
@@ -164,23 +158,13 @@ func outcomes(b plan.Batch, items []Item, by []writers, rs []Result) []plan.Outc
 // aheadFailed reports whether an item was skipped only because its content could
 // not be written ahead of it.
 func aheadFailed(it Item, ahead int, rs []Result) bool {
-	if ahead < 0 || rs[ahead].Status == 0 {
-		return false
-	}
-	for _, a := range it.After {
-		if a != ahead && (rs[a].Skipped || rs[a].Status != 0) {
-			return false
-		}
-	}
-	return true
+	other := func(a int) bool { return a != ahead && (rs[a].Skipped || rs[a].Status != 0) }
+	return ahead >= 0 && rs[ahead].Status != 0 && !slices.ContainsFunc(it.After, other)
 }
 
 // reason says in a line why an item failed: the last thing it said about it.
 func reason(r Result) string {
-	text := tail(string(r.Stderr), 1)
-	if text == "" {
-		text = tail(string(r.Stdout), 1)
-	}
+	text := cmp.Or(tail(string(r.Stderr), 1), tail(string(r.Stdout), 1))
 	if text == "" {
 		return fmt.Sprintf("it ended with status %d, without any output", r.Status)
 	}
@@ -203,12 +187,11 @@ func madePath(op plan.Operation) string {
 // reasonFor is the reason why an item that worked on many things failed for one of
 // them: the last thing it said with its name.
 func reasonFor(r Result, name string) string {
-	lines := strings.Split(string(r.Stderr), "\n")
-	for i := len(lines) - 1; i >= 0; i-- {
-		_, rest, said := strings.Cut(lines[i], name)
+	for _, line := range slices.Backward(strings.Split(string(r.Stderr), "\n")) {
+		_, rest, said := strings.Cut(line, name)
 		// A message about a file in a directory isn't about the directory.
 		if said && !strings.HasPrefix(rest, "/") {
-			return strings.TrimSpace(lines[i])
+			return strings.TrimSpace(line)
 		}
 	}
 	return reason(r)
@@ -218,8 +201,5 @@ func reasonFor(r Result, name string) string {
 func tail(s string, n int) string {
 	s = strings.ToValidUTF8(strings.TrimRight(s, "\n \t\r"), "\uFFFD")
 	lines := strings.Split(s, "\n")
-	if len(lines) > n {
-		lines = lines[len(lines)-n:]
-	}
-	return strings.Join(lines, "\n")
+	return strings.Join(lines[max(0, len(lines)-n):], "\n")
 }

@@ -36,58 +36,25 @@ func Remote(q plan.Query) bool {
 // errLane rejects an operation that isn't carried out by a shell.
 var errLane = errors.New("this operation is carried out by the lane, not by a shell")
 
+// scripted is an operation that a shell carries out. Its script is only valid without an error.
+type scripted interface{ script() (string, error) }
+
 // CompileOp renders one operation as a script for an Item. It relies on the
 // library (Message.Encode adds what it uses) and on the variables that
 // CompileBatch sets. WaitFor, Relay, Borrower and Call are not shell; of a WriteFile
 // with an Upload it moves into place what the lane has brought to Paths.Stage.
 func CompileOp(op plan.Operation) (string, error) {
 	switch o := op.(type) {
-	case WriteFile:
-		return compileWriteFile(o)
-	case SetMeta:
-		return compileSetMeta(o)
-	case Remove:
-		return compileRemove(o)
-	case Sweep:
-		return "cf_sweep " + word(o.Path) + words(o.Keep), checkPath(o.Path)
-	case MakeDir:
-		return compileMakeDir(o)
-	case MakeLink:
-		return compileMakeLink(o)
-	case Copy:
-		return compileCopy(o)
-	case CopyAll:
-		return compileCopyAll(o)
-	case Borrower:
+	case Borrower, WaitFor, Relay, Call, Tunnel:
 		return "", errLane
 	case Expander:
 		return compileExpander(o)
-	case Restore:
-		return compileRestore(o)
-	case Install:
-		return compileInstall(o)
-	case Uninstall:
-		return compileUninstall(o)
-	case Hold:
-		return compileHold(o)
-	case RefreshPackages:
-		return compileRefresh(o)
-	case ServiceDo:
-		return compileServiceDo(o)
-	case Command:
-		return compileCommand(o)
-	case Fetch:
-		return compileFetch(o)
-	case UserDo:
-		return compileUserDo(o)
-	case GroupDo:
-		return compileGroupDo(o)
-	case SetSysctl:
-		return compileSetSysctl(o)
-	case Unpack:
-		return compileUnpack(o)
-	case WaitFor, Relay, Call, Tunnel:
-		return "", errLane
+	case scripted:
+		script, err := o.script()
+		if err != nil {
+			return "", err
+		}
+		return script, nil
 	}
 	return "", fmt.Errorf("%T isn't an operation of a host", op)
 }
@@ -105,8 +72,7 @@ func CompileRead(qs []plan.Query, ledgerPath string) (Message, func([]Result) (p
 
 func compileRead(qs []plan.Query, ledgerPath string, seen *DigestCache) (Message,
 	func([]Result) (plan.Reading, error)) {
-	r := newReader(ledgerPath)
-	r.found = seen
+	r := &reader{ledger: ledgerPath, seen: map[string]bool{}, found: seen}
 	r.msg.Vars = map[string]string{"cf_known": ""}
 	if ledgerPath != "" && seen == nil {
 		r.msg.Vars["cf_known"] = listOfDigests(ledgerPath)
@@ -121,7 +87,9 @@ func compileRead(qs []plan.Query, ledgerPath string, seen *DigestCache) (Message
 			}
 			made = append(made, func(f plan.Facts) { f[q.Key()] = q.answer(backup, f) })
 		case Ran:
-			r.askBoth(q.files(ledgerPath))
+			record, told := q.files(ledgerPath)
+			r.ask(record)
+			r.ask(told)
 			made = append(made, func(f plan.Facts) { f[q.Key()] = q.answer(ledgerPath, f) })
 		default:
 			if !Remote(q) {

@@ -35,7 +35,7 @@ func keep(p string, backup bool) string {
 	return fmt.Sprintf("cf_keep %s %s\n", word(p), word(kept(p)))
 }
 
-func compileRestore(o Restore) (string, error) {
+func (o Restore) script() (string, error) {
 	script := "cf_restore " + word(o.Path) + " " + word(Kept{Path: o.Path, Dir: o.From}.Name())
 	if o.Touch {
 		script += " touch"

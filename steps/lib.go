@@ -2,8 +2,8 @@ package steps
 
 import (
 	"embed"
+	"maps"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 )
@@ -16,15 +16,9 @@ var libFS embed.FS
 // one of them with a blank.
 var library = sync.OnceValue(func() map[string]string {
 	out := map[string]string{}
-	files, err := libFS.ReadDir("lib")
-	if err != nil {
-		panic(err)
-	}
+	files, _ := libFS.ReadDir("lib") // embedded files can always be read
 	for _, f := range files {
-		text, err := libFS.ReadFile("lib/" + f.Name())
-		if err != nil {
-			panic(err)
-		}
+		text, _ := libFS.ReadFile("lib/" + f.Name())
 		name := ""
 		for _, line := range strings.Split(string(text), "\n") {
 			switch t := strings.TrimSpace(line); {
@@ -102,13 +96,8 @@ func Library(scripts ...string) string {
 	for _, s := range scripts {
 		libNames(s, visit)
 	}
-	names := make([]string, 0, len(need))
-	for n := range need {
-		names = append(names, n)
-	}
-	sort.Strings(names)
 	var b strings.Builder
-	for _, n := range names {
+	for _, n := range slices.Sorted(maps.Keys(need)) {
 		b.WriteString(library()[n])
 	}
 	return b.String()

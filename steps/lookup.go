@@ -34,27 +34,26 @@ func asksAbout(key, p string) bool {
 }
 
 func anyPackage(name string, facts plan.Facts) (PackageFact, bool) {
-	if f, ok := (Package{Name: name}).In(facts); ok {
-		return f, true
-	}
-	for k, v := range facts {
-		if f, ok := v.(PackageFact); ok && strings.HasPrefix(k, "package:"+name+":") {
-			return f, true
-		}
-	}
-	return PackageFact{}, false
+	return anyFact(facts, Package{Name: name}, func(key string, _ PackageFact) bool {
+		return strings.HasPrefix(key, "package:"+name+":")
+	})
 }
 
 // anyService is what is known of a service by its own name, whether that or an alias
 // was asked for.
 func anyService(name string, facts plan.Facts) (ServiceFact, bool) {
-	if f, ok := (Service{name}).In(facts); ok {
+	return anyFact(facts, Service{name}, func(_ string, f ServiceFact) bool { return f.Unit == name })
+}
+
+// anyFact returns the answer to a query, or else another fact of its type that fits.
+func anyFact[T any](facts plan.Facts, q plan.Query, fits func(key string, f T) bool) (none T, ok bool) {
+	if f, ok := fact[T](q, facts); ok {
 		return f, true
 	}
-	for _, v := range facts {
-		if f, ok := v.(ServiceFact); ok && f.Unit == name {
+	for k, v := range facts {
+		if f, ok := v.(T); ok && fits(k, f) {
 			return f, true
 		}
 	}
-	return ServiceFact{}, false
+	return none, false
 }

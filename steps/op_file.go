@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -14,7 +15,7 @@ func octal(m fs.FileMode) string { return fmt.Sprintf("%04o", uint32(m)&0o7777) 
 
 func owner(user, group string) string { return user + ":" + group }
 
-func compileWriteFile(o WriteFile) (string, error) {
+func (o WriteFile) script() (string, error) {
 	if err := checkPath(o.Path); err != nil {
 		return "", err
 	}
@@ -76,10 +77,7 @@ func isDigest(s string) bool {
 	return err == nil && len(b) == sha256.Size && strings.ToLower(s) == s
 }
 
-func compileSetMeta(o SetMeta) (string, error) {
-	if err := checkPath(o.Path); err != nil {
-		return "", err
-	}
+func (o SetMeta) script() (string, error) {
 	var parts []string
 	if o.Owner != "" || o.Group != "" {
 		parts = append(parts, fmt.Sprintf("chown -h -- %s %s", word(owner(o.Owner, o.Group)), word(o.Path)))
@@ -87,69 +85,50 @@ func compileSetMeta(o SetMeta) (string, error) {
 	if o.SetMode {
 		parts = append(parts, fmt.Sprintf("chmod %s -- %s", octal(o.Mode), word(o.Path)))
 	}
-	if parts == nil {
-		return ":", nil
-	}
-	return strings.Join(parts, " && "), nil
+	return cmp.Or(strings.Join(parts, " && "), ":"), checkPath(o.Path)
 }
 
-func compileRemove(o Remove) (string, error) {
-	if err := checkPath(o.Path); err != nil {
-		return "", err
+func (o Remove) script() (string, error) {
+	format := "rm -f -- %s"
+	if o.OnlyEmpty {
+		format = "if [ -d %s ]; then rmdir -- %[1]s 2>/dev/null || :; fi"
+	} else if o.Recursive {
+		format = "rm -rf -- %s"
 	}
-	p, keep := word(o.Path), keep(o.Path, o.Backup)
-	switch {
-	case o.OnlyEmpty:
-		return fmt.Sprintf("%sif [ -d %s ]; then rmdir -- %s 2>/dev/null || :; fi", keep, p, p), nil
-	case o.Recursive:
-		return fmt.Sprintf("%srm -rf -- %s", keep, p), nil
-	}
-	return fmt.Sprintf("%srm -f -- %s", keep, p), nil
+	return keep(o.Path, o.Backup) + fmt.Sprintf(format, word(o.Path)), checkPath(o.Path)
 }
 
-func compileMakeDir(o MakeDir) (string, error) {
-	if err := checkPath(o.Path); err != nil {
-		return "", err
-	}
+func (o Sweep) script() (string, error) {
+	return "cf_sweep " + word(o.Path) + words(o.Keep), checkPath(o.Path)
+}
+
+func (o MakeDir) script() (string, error) {
 	if o.Mode == 0 {
-		return fmt.Sprintf("[ -d %s ] || cf_mkdir %[1]s", word(o.Path)), nil
+		return fmt.Sprintf("[ -d %s ] || cf_mkdir %[1]s", word(o.Path)), checkPath(o.Path)
 	}
-	return fmt.Sprintf("cf_dir %s %s %s", word(o.Path), octal(o.Mode), word(owner(o.Owner, o.Group))), nil
+	return "cf_dir" + words([]string{o.Path, octal(o.Mode), owner(o.Owner, o.Group)}), checkPath(o.Path)
 }
 
-func compileMakeLink(o MakeLink) (string, error) {
-	if err := checkPath(o.Path); err != nil {
-		return "", err
-	}
+func (o MakeLink) script() (string, error) {
 	if o.Target == "" || strings.ContainsRune(o.Target, 0) {
-		return "", fmt.Errorf("the link %s has no valid target", o.Path)
+		return "", cmp.Or(checkPath(o.Path), fmt.Errorf("the link %s has no valid target", o.Path))
 	}
-	return fmt.Sprintf("cf_link %s %s", word(o.Path), word(o.Target)), nil
+	return fmt.Sprintf("cf_link %s %s", word(o.Path), word(o.Target)), checkPath(o.Path)
 }
 
-func compileCopy(o Copy) (string, error) {
-	for _, p := range []string{o.From, o.To} {
-		if err := checkPath(p); err != nil {
-			return "", err
-		}
-	}
+func (o Copy) script() (string, error) {
 	script := fmt.Sprintf("cf_copy %s %s", word(o.From), word(o.To))
 	if o.IfAbsent {
 		script = fmt.Sprintf("[ -e %s ] || [ -L %[1]s ] || %s", word(o.To), script)
 	}
-	return keep(o.To, o.Backup) + script, nil
+	return keep(o.To, o.Backup) + script, checkPath(o.From, o.To)
 }
 
-func compileCopyAll(o CopyAll) (string, error) {
-	for _, p := range []string{o.From, o.To} {
-		if err := checkPath(p); err != nil {
-			return "", err
-		}
-	}
+func (o CopyAll) script() (string, error) {
 	if o.IfAbsent {
-		return fmt.Sprintf("cf_copy_dir %s %s", word(o.From), word(o.To)), nil
+		return fmt.Sprintf("cf_copy_dir %s %s", word(o.From), word(o.To)), checkPath(o.From, o.To)
 	}
-	return fmt.Sprintf("cf_copy_all %s %s %s", word(o.From), word(o.To), word(kept(o.To+"/"))), nil
+	return "cf_copy_all" + words([]string{o.From, o.To, kept(o.To + "/")}), checkPath(o.From, o.To)
 }
 
 // compileExpander renders the parts one after the other, each in a shell of its

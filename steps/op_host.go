@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -14,9 +15,11 @@ import (
 // separately, because apt-get would remove the package.
 var packageName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9+._:~-]*$`)
 
-func checkPackage(name string) error {
-	if !packageName.MatchString(name) || strings.HasSuffix(name, "-") {
-		return fmt.Errorf("%q isn't a valid package name", name)
+func checkPackage(names ...string) error {
+	for _, name := range names {
+		if !packageName.MatchString(name) || strings.HasSuffix(name, "-") {
+			return fmt.Errorf("%q isn't a valid package name", name)
+		}
 	}
 	return nil
 }
@@ -30,12 +33,12 @@ func flag(b bool) string {
 	return "0"
 }
 
-func compileInstall(o Install) (string, error) {
+func (o Install) script() (string, error) {
 	if len(o.Packages) == 0 {
 		return "", fmt.Errorf("no package to install")
 	}
 	var b strings.Builder
-	b.WriteString(o.Via.script())
+	b.WriteString(o.Via.variables())
 	if o.Hold != nil {
 		b.WriteString("( ")
 	}
@@ -59,62 +62,47 @@ func compileInstall(o Install) (string, error) {
 	if o.Hold != nil {
 		b.WriteString(" )\ncf_k=$?")
 		for _, n := range o.Hold {
-			hold, err := compileHold(Hold{Name: n, Hold: true})
-			if err != nil {
-				return "", err
-			}
-			b.WriteString("\n( " + hold + " ) || exit")
+			b.WriteString("\n( cf_hold " + word(n) + " 1 ) || exit")
 		}
 		b.WriteString("\nexit $cf_k")
 	}
-	return b.String(), nil
+	return b.String(), checkPackage(o.Hold...)
 }
 
-// script sets the variables that the library reads.
-func (v DownloadProxy) script() string {
+// variables sets those that the library reads.
+func (v DownloadProxy) variables() string {
 	if v == (DownloadProxy{}) {
 		return ""
 	}
 	return "cf_via=" + word(v.Proxy) + " cf_direct=" + word(v.Direct) + " cf_methods=" + word(v.Methods) + "\n"
 }
 
-func compileUninstall(o Uninstall) (string, error) {
-	for _, n := range o.Names {
-		if err := checkPackage(n); err != nil {
-			return "", err
-		}
-	}
+func (o Uninstall) script() (string, error) {
 	call := fmt.Sprintf("cf_uninstall %s %s%s", flag(o.Purge), flag(o.Auto), words(o.Names))
 	if o.NoStop {
 		call = "(SYSTEMD_OFFLINE=1; export SYSTEMD_OFFLINE; " + call + ")"
 	}
-	return call, nil
+	return call, checkPackage(o.Names...)
 }
 
-func compileRefresh(o RefreshPackages) (string, error) {
+func (o RefreshPackages) script() (string, error) {
 	if o.Source == "" {
-		return o.Via.script() + "cf_refresh ''", nil
+		return o.Via.variables() + "cf_refresh ''", nil
 	}
-	call := o.Via.script() + "cf_refresh " + word(o.Source)
+	call := o.Via.variables() + "cf_refresh " + word(o.Source)
 	for _, p := range o.Changed {
-		if err := checkPath(p); err != nil {
-			return "", err
-		}
 		call += " " + word(p) + " " + word(kept(p))
 	}
-	return call, checkPath(o.Source)
+	return call, cmp.Or(checkPath(o.Changed...), checkPath(o.Source))
 }
 
-func compileHold(o Hold) (string, error) {
-	if err := checkPackage(o.Name); err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("cf_hold %s %s", word(o.Name), flag(o.Hold)), nil
+func (o Hold) script() (string, error) {
+	return fmt.Sprintf("cf_hold %s %s", word(o.Name), flag(o.Hold)), checkPackage(o.Name)
 }
 
 var serviceName = regexp.MustCompile(`^[A-Za-z0-9_@:.\\][A-Za-z0-9_@:.\\-]*$`)
 
-func compileServiceDo(o ServiceDo) (string, error) {
+func (o ServiceDo) script() (string, error) {
 	switch o.Verb {
 	case DaemonLoad:
 		return "cf_service daemon-reload '' 0", nil
@@ -140,7 +128,7 @@ func Sources() Output { return Output{Script: Library("cf_sources") + "cf_source
 
 var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
-func compileCommand(o Command) (string, error) {
+func (o Command) script() (string, error) {
 	if strings.ContainsRune(o.Script, 0) {
 		return "", fmt.Errorf("the command contains a NUL byte")
 	}
@@ -185,7 +173,7 @@ func compileCommand(o Command) (string, error) {
 	return b.String(), nil
 }
 
-func compileFetch(o Fetch) (string, error) {
+func (o Fetch) script() (string, error) {
 	if err := checkPath(o.Path); err != nil {
 		return "", err
 	}
@@ -193,17 +181,15 @@ func compileFetch(o Fetch) (string, error) {
 		return "", fmt.Errorf("the download to %s has no SHA-256", o.Path)
 	}
 	if o.URL == "" || strings.ContainsAny(o.URL, "\n\r\x00") {
-		return "", fmt.Errorf("%q is no URL", o.URL)
+		return "", fmt.Errorf("%q isn't a URL", o.URL)
 	}
 	curl := `url = "` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(o.URL) + `"`
 	return keep(o.Path, o.Backup) + fmt.Sprintf("cf_fetch %s %s %s %s %s", word(o.URL), word(o.Path), o.Digest, octal(o.Mode), Quote(curl)), nil
 }
 
-func compileUnpack(o Unpack) (string, error) {
-	for _, p := range []string{o.Archive, o.Dir} {
-		if err := checkPath(p); err != nil {
-			return "", err
-		}
+func (o Unpack) script() (string, error) {
+	if err := checkPath(o.Archive, o.Dir); err != nil {
+		return "", err
 	}
 	kind := ""
 	for _, k := range []struct{ suffix, kind string }{
@@ -231,19 +217,16 @@ func compileUnpack(o Unpack) (string, error) {
 	return fmt.Sprintf("cf_unpack_anew %s %s %s %s", args, word(kept(o.Dir)), word(who), Quote(o.Mark)), nil
 }
 
-func compileSetSysctl(o SetSysctl) (string, error) {
+func (o SetSysctl) script() (string, error) {
 	p, err := sysctlPath(o.Name)
-	if err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("printf '%%s\\n' %s >%s", Quote(o.Value), word(p)), nil
+	return fmt.Sprintf("printf '%%s\\n' %s >%s", Quote(o.Value), word(p)), err
 }
 
 // accountName is what useradd and groupadd take with their usual settings, and
 // what a name in passwd may be in practice.
 var accountName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*\$?$`)
 
-func compileUserDo(o UserDo) (string, error) {
+func (o UserDo) script() (string, error) {
 	for _, n := range append([]string{o.Name}, o.Groups...) {
 		if !accountName.MatchString(n) {
 			return "", fmt.Errorf("%q isn't a valid user or group name", n)
@@ -284,7 +267,7 @@ func compileUserDo(o UserDo) (string, error) {
 	return script, nil
 }
 
-func compileGroupDo(o GroupDo) (string, error) {
+func (o GroupDo) script() (string, error) {
 	if !accountName.MatchString(o.Name) {
 		return "", fmt.Errorf("%q isn't a valid group name", o.Name)
 	}

@@ -53,18 +53,20 @@ func emit(content []byte) string {
 	return "{ " + b.String() + "; }"
 }
 
-// checkPath refuses a path that an operation must not be given: not absolute, not
+// checkPath refuses paths that an operation must not be given: not absolute, not
 // clean, the root itself, or with a NUL.
-func checkPath(p string) error {
-	switch {
-	case !strings.HasPrefix(p, "/"):
-		return fmt.Errorf("the path %q isn't absolute", p)
-	case strings.ContainsRune(p, 0):
-		return fmt.Errorf("the path %q contains a NUL byte", p)
-	case path.Clean(p) != p:
-		return fmt.Errorf("the path %q isn't in its shortest form", p)
-	case p == "/":
-		return fmt.Errorf("the root directory can't be changed")
+func checkPath(paths ...string) error {
+	for _, p := range paths {
+		switch {
+		case !strings.HasPrefix(p, "/"):
+			return fmt.Errorf("the path %q isn't absolute", p)
+		case strings.ContainsRune(p, 0):
+			return fmt.Errorf("the path %q contains a NUL byte", p)
+		case path.Clean(p) != p:
+			return fmt.Errorf("the path %q isn't in its shortest form", p)
+		case p == "/":
+			return fmt.Errorf("the root directory can't be changed")
+		}
 	}
 	return nil
 }

@@ -20,10 +20,6 @@ type reader struct {
 	decode []func(Result, *plan.Reading) error // per item
 }
 
-func newReader(ledger string) *reader {
-	return &reader{ledger: ledger, seen: map[string]bool{}}
-}
-
 func (r *reader) ask(q plan.Query) {
 	if r.seen[q.Key()] {
 		return
@@ -35,11 +31,6 @@ func (r *reader) ask(q plan.Query) {
 	default:
 		r.err = fmt.Errorf("%T (%s) isn't a query for a host", q, q.Key())
 	}
-}
-
-func (r *reader) askBoth(a, b File) {
-	r.ask(a)
-	r.ask(b)
 }
 
 // asked are the queries of one type, in the order they were asked.

@@ -2,10 +2,10 @@ package steps
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 
@@ -75,22 +75,17 @@ func (r *reader) compileFiles() {
 		r.compileFileGroup(group, got, contents, lines)
 	}
 	// The facts are made after the last group's items were decoded.
-	r.decode[len(r.decode)-1] = after(r.decode[len(r.decode)-1], func(out *plan.Reading) {
+	last := r.decode[len(r.decode)-1]
+	r.decode[len(r.decode)-1] = func(res Result, out *plan.Reading) error {
+		if err := last(res, out); err != nil {
+			return err
+		}
 		if r.found != nil {
 			r.found.add(got, lines)
 		}
 		for _, q := range files {
 			out.Facts[q.Key()] = fileFact(q, got[q.Path], contents[q.Path])
 		}
-	})
-}
-
-func after(d func(Result, *plan.Reading) error, then func(*plan.Reading)) func(Result, *plan.Reading) error {
-	return func(res Result, out *plan.Reading) error {
-		if err := d(res, out); err != nil {
-			return err
-		}
-		then(out)
 		return nil
 	}
 }
@@ -205,18 +200,14 @@ func split[T any](all []T, name func(T) string) [][]T {
 func complaints(stderr []byte, n int) []string {
 	out := make([]string, n)
 	lines := strings.Split(strings.TrimSpace(string(stderr)), "\n")
+	worst := ""
+	for _, l := range lines {
+		worst = cmp.Or(complaint(l), worst)
+	}
 	for i := range out {
-		switch {
-		case len(lines) == n:
+		// If other output is mixed in, lines can't be matched: report the worst error for all.
+		if out[i] = worst; len(lines) == n {
 			out[i] = complaint(lines[i])
-		default:
-			// Other output is mixed in, so lines can't be matched: report the worst error for
-			// all.
-			for _, l := range lines {
-				if c := complaint(l); c != "" {
-					out[i] = c
-				}
-			}
 		}
 	}
 	return out
@@ -284,15 +275,14 @@ func decodeHeads(res Result, paths []string, limit int64, got map[string]FileFac
 		f := got[p]
 		h := heading(i)
 		if !bytes.HasPrefix(rest, h) {
-			if f.Error == "" {
-				f.Error = "it cannot be read"
-				got[p] = f
-			}
+			f.Error = cmp.Or(f.Error, "it cannot be read")
+			got[p] = f
 			continue
 		}
 		rest = rest[len(h):]
 		n := int(min(f.Size, limit))
-		if !(n <= len(rest) && nextHeading(rest[n:], expect[i+1:])) {
+		follows := func(e string) bool { return bytes.HasPrefix(rest[n:], []byte("\n==> "+e+" <==\n")) }
+		if n > len(rest) || !slices.ContainsFunc(expect[i+1:], follows) {
 			n = len(rest)
 			for j := i + 1; j < len(expect); j++ {
 				if k := bytes.Index(rest, append([]byte("\n"), heading(j)...)); k >= 0 {
@@ -306,15 +296,6 @@ func decodeHeads(res Result, paths []string, limit int64, got map[string]FileFac
 		contents[p] = rest[:n]
 		rest = bytes.TrimPrefix(rest[n:], []byte("\n"))
 	}
-}
-
-func nextHeading(p []byte, expect []string) bool {
-	for _, e := range expect {
-		if bytes.HasPrefix(p, []byte("\n==> "+e+" <==\n")) {
-			return true
-		}
-	}
-	return false
 }
 
 // compileLists lists all directories with shell builtins alone.
@@ -355,8 +336,7 @@ func (r *reader) compileLists() {
 			return fmt.Errorf("%d lists of %d directories", i+1, len(facts))
 		}
 		for k, q := range lists {
-			es := facts[k].Entries
-			sort.Slice(es, func(a, b int) bool { return es[a].Name < es[b].Name })
+			slices.SortFunc(facts[k].Entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
 			out.Facts[q.Key()] = facts[k]
 		}
 		return nil

@@ -33,12 +33,10 @@ func (r *reader) compileServices() {
 	var names []string
 	index := map[string]int{}
 	at := func(name string) int {
-		if i, ok := index[name]; ok {
-			return i
+		if _, ok := index[name]; !ok {
+			index[name], names = len(names), append(names, unit(name))
 		}
-		index[name] = len(names)
-		names = append(names, unit(name))
-		return len(names) - 1
+		return index[name]
 	}
 	for _, q := range svcs {
 		at(q.Name)
@@ -225,10 +223,7 @@ func (a unitsAnswer) fact(b map[string]string, linked bool) ServiceFact {
 		NeedsReload: b["NeedDaemonReload"] == "yes",
 		NoReload:    b["CanReload"] == "no",
 	}
-	switch b["LoadState"] {
-	case "loaded", "masked", "merged", "error", "bad-setting":
-		f.Loaded = true
-	}
+	f.Loaded = slices.Contains([]string{"loaded", "masked", "merged", "error", "bad-setting"}, b["LoadState"])
 	f.MainPID, _ = strconv.Atoi(b["MainPID"])
 	f.Restarts, _ = strconv.Atoi(b["NRestarts"])
 	if b["LoadState"] == "masked" && f.Enabled == "" {
@@ -313,10 +308,9 @@ func (a unitsAnswer) files(f *ServiceFact, b map[string]string) {
 	}
 	// It starts at boot through others, which are enabled and disabled with it.
 	for _, u := range also {
-		switch a.starts[u] {
-		case "enabled", "static", "alias", "generated", "indirect":
+		if (ServiceFact{Enabled: a.starts[u]}).On() {
 			some = true
-		default:
+		} else {
 			f.Unlinked = append(f.Unlinked, u)
 		}
 	}
@@ -327,12 +321,8 @@ func (a unitsAnswer) files(f *ServiceFact, b map[string]string) {
 
 // systemdTime reads what --timestamp=us+utc prints.
 func systemdTime(s string) time.Time {
-	for _, layout := range []string{"Mon 2006-01-02 15:04:05.999999 MST", "Mon 2006-01-02 15:04:05 MST"} {
-		if t, err := time.Parse(layout, s); err == nil {
-			return t.UTC()
-		}
-	}
-	return time.Time{}
+	t, _ := time.Parse("Mon 2006-01-02 15:04:05.999999 MST", s) // the fraction is optional; zero after an error
+	return t.UTC()
 }
 
 // hostClock converts times since boot to dates. Both of its values are read after
@@ -367,9 +357,6 @@ func epoch(s string) time.Time {
 	if err != nil || n <= 0 {
 		return time.Time{}
 	}
-	ns, err := strconv.ParseInt((frac + "000000000")[:9], 10, 64)
-	if err != nil {
-		ns = 0
-	}
+	ns, _ := strconv.ParseInt((frac + "000000000")[:9], 10, 64) // 0 after an error
 	return time.Unix(n, ns).UTC()
 }

@@ -2,6 +2,7 @@ package steps
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -103,10 +104,7 @@ func statRecord(p []byte, paths []string, from int) (i int, f FileFact, n int, e
 	if len(fields) != statFields+1 {
 		return bad()
 	}
-	head := len(p)
-	if rest := len(strings.Join(fields[:statFields], "|")) + 1; rest <= len(p) {
-		head = rest
-	}
+	head := len(strings.Join(fields[:statFields], "|")) + 1
 	for i := from; i < len(paths); i++ {
 		if bytes.HasPrefix(p[head:], []byte(paths[i]+"\n")) {
 			f, ok := statFact(fields)
@@ -122,6 +120,12 @@ func statRecord(p []byte, paths []string, from int) (i int, f FileFact, n int, e
 // statFields is how many fields a line of cf_stat has before the path.
 const statFields = 10
 
+// The kinds of files, as stat and ls tell them.
+var (
+	statKinds = map[uint64]Kind{0o100000: Regular, 0o040000: Dir, 0o120000: Symlink}
+	lsKinds   = map[byte]Kind{'-': Regular, 'd': Dir, 'l': Symlink}
+)
+
 func statFact(v []string) (FileFact, bool) {
 	raw, err1 := strconv.ParseUint(v[2], 16, 32)
 	size, err2 := strconv.ParseInt(v[3], 10, 64)
@@ -129,19 +133,8 @@ func statFact(v []string) (FileFact, bool) {
 	if err1 != nil || err2 != nil || err3 != nil {
 		return FileFact{}, false
 	}
-	f := FileFact{Mode: uint32(raw) & 0o7777, Size: size, UID: v[0], GID: v[1]}
-	switch raw & 0o170000 {
-	case 0o100000:
-		f.Kind = Regular
-	case 0o040000:
-		f.Kind = Dir
-	case 0o120000:
-		f.Kind = Symlink
-	default:
-		f.Kind = Other
-	}
-	f.ModTime = fraction(sec, v[5])
-	return f, true
+	return FileFact{Kind: cmp.Or(statKinds[raw&0o170000], Other), Mode: uint32(raw) & 0o7777, Size: size,
+		UID: v[0], GID: v[1], ModTime: fraction(sec, v[5])}, true
 }
 
 // statTime is a time as stat prints it with %Y and %y.
@@ -176,17 +169,7 @@ func lsFact(line string) (FileFact, bool) {
 	if len(v) < 5 || len(v[0]) < 10 {
 		return FileFact{}, false
 	}
-	f := FileFact{Owner: v[2], Group: v[3]}
-	switch v[0][0] {
-	case '-':
-		f.Kind = Regular
-	case 'd':
-		f.Kind = Dir
-	case 'l':
-		f.Kind = Symlink
-	default:
-		f.Kind = Other
-	}
+	f := FileFact{Kind: cmp.Or(lsKinds[v[0][0]], Other), Owner: v[2], Group: v[3]}
 	if f.Kind != Other {
 		size, err := strconv.ParseInt(v[4], 10, 64)
 		if err != nil {

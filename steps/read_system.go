@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -130,9 +130,7 @@ func release(f *SystemFact, by map[string]string) {
 		v := assignments(text)
 		f.ID, f.VersionID = strings.ToLower(v["ID"]), v["VERSION_ID"]
 		f.Like = strings.Fields(v["ID_LIKE"])
-		if f.Codename = v["VERSION_CODENAME"]; f.Codename == "" {
-			f.Codename = v["UBUNTU_CODENAME"]
-		}
+		f.Codename = cmp.Or(v["VERSION_CODENAME"], v["UBUNTU_CODENAME"])
 	} else if text, ok := find("/etc/redhat-release"); ok {
 		// "CentOS release 6.10 (Final)"
 		v := strings.Fields(text)
@@ -154,9 +152,7 @@ func release(f *SystemFact, by map[string]string) {
 		if f.ID == "" {
 			f.ID, f.VersionID = strings.ToLower(v["DISTRIB_ID"]), v["DISTRIB_RELEASE"]
 		}
-		if f.Codename == "" {
-			f.Codename = v["DISTRIB_CODENAME"]
-		}
+		f.Codename = cmp.Or(f.Codename, v["DISTRIB_CODENAME"])
 	}
 }
 
@@ -206,15 +202,7 @@ func cpuCount(s string) int {
 func sysctlPath(name string) (string, error) {
 	swapped := name
 	if i := strings.IndexAny(name, "./"); i < 0 || name[i] == '.' {
-		swapped = strings.Map(func(c rune) rune {
-			switch c {
-			case '.':
-				return '/'
-			case '/':
-				return '.'
-			}
-			return c
-		}, name)
+		swapped = strings.NewReplacer(".", "/", "/", ".").Replace(name)
 	}
 	for _, part := range strings.Split(swapped, "/") {
 		if part == "" || part == "." || part == ".." || strings.ContainsAny(part, "\n\x00") {
@@ -272,7 +260,7 @@ func decodeAccounts(text string, users []User, groups []Group, facts plan.Facts)
 	locked := map[string]bool{}
 	group := map[string]GroupFact{}
 	nameOf := map[int]string{}
-	member := map[string]map[string]bool{}
+	member := map[string][]string{} // groups by user
 	for _, line := range strings.Split(text, "\n") {
 		v := strings.Split(line, ":")
 		switch {
@@ -288,20 +276,12 @@ func decodeAccounts(text string, users []User, groups []Group, facts plan.Facts)
 				continue
 			}
 			g := GroupFact{Exists: true, GID: gid}
-			for _, m := range strings.Split(v[4], ",") {
-				if m == "" {
-					continue
-				}
+			for _, m := range strings.FieldsFunc(v[4], func(r rune) bool { return r == ',' }) {
 				g.Members = append(g.Members, m)
-				if member[m] == nil {
-					member[m] = map[string]bool{}
-				}
-				member[m][v[1]] = true
+				member[m] = append(member[m], v[1])
 			}
 			group[v[1]] = g
-			if nameOf[gid] == "" {
-				nameOf[gid] = v[1]
-			}
+			nameOf[gid] = cmp.Or(nameOf[gid], v[1])
 		}
 	}
 	for _, q := range groups {
@@ -313,17 +293,14 @@ func decodeAccounts(text string, users []User, groups []Group, facts plan.Facts)
 			f.Exists = true
 			f.UID, _ = strconv.Atoi(v[2])
 			f.GID, _ = strconv.Atoi(v[3])
-			if f.Group = nameOf[f.GID]; f.Group == "" {
-				f.Group = v[3]
-			}
+			f.Group = cmp.Or(nameOf[f.GID], v[3])
 			f.Comment, f.Home, f.Shell = v[4], v[5], v[6]
 			f.Locked = locked[q.Name]
-			for g := range member[q.Name] {
+			for _, g := range slices.Compact(slices.Sorted(slices.Values(member[q.Name]))) {
 				if g != f.Group {
 					f.Groups = append(f.Groups, g)
 				}
 			}
-			sort.Strings(f.Groups)
 		}
 		facts[q.Key()] = f
 	}

@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -109,29 +110,17 @@ func States(ops []plan.Operation, facts plan.Facts) []plan.ReplacedObject {
 
 // passing reports whether a path is in a place for temporary files or for kept originals.
 func passing(p string) bool {
-	if rest, ok := strings.CutPrefix(path.Clean(p), "/var/lib/clusterform/"); ok && strings.Contains(rest, "/original/") {
-		return true
-	}
-	for _, dir := range []string{"/var/cache/clusterform/", "/run/clusterform/"} {
-		if strings.HasPrefix(path.Clean(p), dir) {
-			return true
-		}
-	}
-	return false
+	p = path.Clean(p)
+	rest, own := strings.CutPrefix(p, "/var/lib/clusterform/")
+	return own && strings.Contains(rest, "/original/") ||
+		strings.HasPrefix(p, "/var/cache/clusterform/") || strings.HasPrefix(p, "/run/clusterform/")
 }
 
 // TreeState tells by the TreeMark of a directory which archive is unpacked there.
 func TreeState(facts plan.Facts, dir string) string {
 	mark, ok := anyFile(dir+"/"+TreeMark, facts)
-	if !ok {
-		return ""
-	}
-	return markState(mark)
-}
-
-func markState(mark FileFact) string {
 	switch {
-	case mark.Error != "":
+	case !ok || mark.Error != "":
 		return ""
 	case mark.Kind == Absent:
 		return Gone
@@ -140,14 +129,10 @@ func markState(mark FileFact) string {
 }
 
 func packageState(name string, facts plan.Facts) string {
-	f, ok := anyPackage(name, facts)
-	switch {
-	case !ok:
-		return ""
-	case f.Version == "":
-		return Gone
+	if f, ok := anyPackage(name, facts); ok {
+		return cmp.Or(f.Version, Gone)
 	}
-	return f.Version
+	return ""
 }
 
 // ServiceState tells whether a service runs and since when, and whether it starts

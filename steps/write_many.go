@@ -101,19 +101,24 @@ func (t *togetherer) after(i, more int) []int {
 // run writes files together, the first of which is item i.
 func (t *togetherer) run(i int, run []WriteFile) {
 	groups := t.groups(i, run)
-	at := make([][]int, len(run)) // the group of a file, where it is one of several
+	grouped := make([]bool, len(run)) // a file is one of several in its group
 	for _, g := range groups {
 		for _, k := range g {
-			if len(g) > 1 {
-				at[k] = g
-			}
+			grouped[k] = len(g) > 1
 		}
 	}
-	ahead := t.add(-1, Item{Name: fmt.Sprintf("%d files", len(run)), Step: -1, Op: -1, Script: writeAhead(run, at), After: ledgerOf(t.old)}, writers{-1, -1})
+	var rooms []string // the directories of those
+	for k, o := range run {
+		if dir := parent(o.Path); grouped[k] && !slices.Contains(rooms, dir) {
+			rooms = append(rooms, dir)
+		}
+	}
+	ahead := t.add(-1, Item{Name: fmt.Sprintf("%d files", len(run)), Step: -1, Op: -1,
+		Script: writeAhead(run, grouped, rooms), After: ledgerOf(t.old)}, writers{-1, -1})
 	for len(groups) > 0 {
 		if g := groups[0]; len(g) == 1 {
 			it := t.old.Items[i+g[0]]
-			it.Script = putScript(run[g[0]])
+			it.Script = keep(run[g[0]].Path, run[g[0]].Backup) + "cf_put " + word(run[g[0]].Path)
 			t.add(i+g[0], it, writers{ahead, -1})
 			groups = groups[1:]
 			continue
@@ -121,12 +126,8 @@ func (t *togetherer) run(i int, run []WriteFile) {
 		groups = t.move(i, run, groups, ahead)
 	}
 	paths := make([]string, len(run))
-	var rooms []string
 	for k, o := range run {
 		paths[k] = o.Path
-		if dir := parent(o.Path); at[k] != nil && !slices.Contains(rooms, dir) {
-			rooms = append(rooms, dir)
-		}
 	}
 	clearing := "cf_clear" + words(paths)
 	if len(rooms) > 0 {
@@ -139,9 +140,13 @@ func (t *togetherer) run(i int, run []WriteFile) {
 // move renames the files of the first group in one item, with those of the following groups
 // that depend on nothing in this run. It returns the other groups.
 func (t *togetherer) move(i int, run []WriteFile, groups [][]int, ahead int) [][]int {
+	// decided reports whether all that a group comes after is before the run.
+	decided := func(g []int) bool {
+		return !slices.ContainsFunc(t.old.Items[i+g[0]].After, func(a int) bool { return a >= i })
+	}
 	var script, names []string
 	many := 0
-	for many < len(groups) && len(groups[many]) > 1 && (many == 0 || t.decided(i, groups[many])) {
+	for many < len(groups) && len(groups[many]) > 1 && (many == 0 || decided(groups[many])) {
 		g := groups[many]
 		dir := parent(run[g[0]].Path)
 		call := "cf_move " + word(dir)
@@ -166,16 +171,6 @@ func (t *togetherer) move(i int, run []WriteFile, groups [][]int, ahead int) [][
 		}
 	}
 	return groups[many:]
-}
-
-// decided reports whether all that a group comes after is before the run.
-func (t *togetherer) decided(i int, g []int) bool {
-	for _, a := range t.old.Items[i+g[0]].After {
-		if a >= i {
-			return false
-		}
-	}
-	return true
 }
 
 // dirsFrom are the plain directories that follow one another from item i on and
@@ -305,22 +300,16 @@ func runFrom(ops []plan.Operation, i int) []WriteFile {
 
 // writeAhead writes the content of files. Files of a group go into a temporary directory beside
 // them.
-func writeAhead(run []WriteFile, group [][]int) string {
+func writeAhead(run []WriteFile, grouped []bool, rooms []string) string {
 	var b strings.Builder
 	b.WriteString("cf_k=0 cf_n= cf_w=\n")
 	b.WriteString(`trap 'eval "rm -rf -- $cf_n $cf_w"; exit 143' HUP INT TERM` + "\n")
-	var rooms []string
-	for k, g := range group {
-		if dir := parent(run[k].Path); g != nil && !slices.Contains(rooms, dir) {
-			rooms = append(rooms, dir)
-		}
-	}
 	if len(rooms) > 0 {
 		b.WriteString("cf_rooms" + words(rooms) + "\n")
 	}
 	for k, o := range run {
 		begin := "cf_ahead"
-		if group[k] != nil {
+		if grouped[k] {
 			begin = "cf_within"
 		}
 		fmt.Fprintf(&b, "if %s %s; then umask %04o; %s >\"$cf_t\" || cf_full", begin, word(o.Path), 0o777&^(uint32(o.Mode)&0o7777), emit(o.Content))
@@ -331,8 +320,4 @@ func writeAhead(run []WriteFile, group [][]int) string {
 	}
 	b.WriteString("cf_flush_all")
 	return b.String()
-}
-
-func putScript(o WriteFile) string {
-	return keep(o.Path, o.Backup) + "cf_put " + word(o.Path)
 }

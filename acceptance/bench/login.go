@@ -12,7 +12,7 @@ import (
 // HOST true" without starting ssh for each host, and the least that any plan over SSH costs the
 // hosts.
 func (b *bench) logins(ctx context.Context) error {
-	d := dial.New(dial.Options{Log: dial.Discard()})
+	d := dial.New(dial.Options{})
 	defer d.Close()
 	all, ctx := errgroup.WithContext(ctx)
 	for _, h := range b.s.Hosts {

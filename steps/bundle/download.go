@@ -145,8 +145,6 @@ type meter struct {
 func (r *meter) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
 	r.silence.Reset(patience)
-	r.m.mu.Lock()
-	r.m.got += int64(n)
-	r.m.mu.Unlock()
+	r.m.got.Add(int64(n))
 	return n, err
 }

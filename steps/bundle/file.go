@@ -2,8 +2,6 @@ package bundle
 
 import (
 	"archive/tar"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,8 +24,7 @@ type File struct {
 	blobs map[string]blob
 	index ocispec.Index
 
-	mu sync.Mutex
-	ok map[string]bool // blobs whose digests were verified
+	ok sync.Map // blobs whose digests were verified
 }
 
 // blob is where the content with a digest is in the file.
@@ -42,7 +39,7 @@ func Open(name string) (*File, error) {
 	if err != nil {
 		return nil, err // names the file
 	}
-	b := &File{Name: name, f: f, blobs: map[string]blob{}, ok: map[string]bool{}}
+	b := &File{Name: name, f: f, blobs: map[string]blob{}}
 	if err := b.scan(); err != nil {
 		f.Close()
 		return nil, fmt.Errorf("the file %s %w", name, err)
@@ -173,23 +170,16 @@ func (b *File) Open(sum string) (*io.SectionReader, error) {
 	if !ok {
 		return nil, fmt.Errorf("%s has no content with the SHA-256 digest %s", b.Name, sum)
 	}
-	r := io.NewSectionReader(b.f, at.at, at.size)
-	b.mu.Lock()
-	known := b.ok[sum]
-	b.mu.Unlock()
-	if known {
-		return r, nil
+	if _, known := b.ok.Load(sum); !known {
+		got, _, err := copyDigest(io.Discard, io.NewSectionReader(b.f, at.at, at.size))
+		if err != nil {
+			return nil, err
+		}
+		if got != sum {
+			return nil, &DamagedError{b.Name, sum}
+		}
+		b.ok.Store(sum, true)
 	}
-	h := sha256.New()
-	if _, err := io.Copy(h, r); err != nil {
-		return nil, err
-	}
-	if hex.EncodeToString(h.Sum(nil)) != sum {
-		return nil, &DamagedError{b.Name, sum}
-	}
-	b.mu.Lock()
-	b.ok[sum] = true
-	b.mu.Unlock()
 	return io.NewSectionReader(b.f, at.at, at.size), nil
 }
 

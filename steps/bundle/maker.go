@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/singleflight"
 )
@@ -27,14 +28,13 @@ type Maker struct {
 
 	running singleflight.Group // downloads
 
-	mu   sync.Mutex
-	have map[string]int64 // sizes of the content in dir, by digest
-	got  int64
+	have sync.Map // sizes of the content in dir, by digest
+	got  atomic.Int64
 }
 
 // Make prepares a bundle that will be written to file. If the file exists, the bundle is extended.
 func Make(file string) (*Maker, error) {
-	m := &Maker{file: file, dir: file + ".part", have: map[string]int64{}, http: client()}
+	m := &Maker{file: file, dir: file + ".part", http: client()}
 	old, err := Open(file)
 	switch {
 	case err == nil:
@@ -56,48 +56,25 @@ func (m *Maker) Close() {
 }
 
 // Got is how many bytes were downloaded.
-func (m *Maker) Got() int64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.got
-}
+func (m *Maker) Got() int64 { return m.got.Load() }
 
 // Size returns the size of content that is there already, and verifies it.
 func (m *Maker) Size(sum string) (int64, bool) {
-	m.mu.Lock()
-	n, ok := m.have[sum]
-	m.mu.Unlock()
-	if ok {
-		return n, true
+	if n, ok := m.have.Load(sum); ok {
+		return n.(int64), true
 	}
-	if m.old != nil && m.old.Has(sum) {
+	if m.old != nil {
 		if r, err := m.old.Open(sum); err == nil {
 			return r.Size(), true
 		}
 	}
-	f, err := os.Open(filepath.Join(m.dir, sum))
-	if err != nil {
-		return 0, false
-	}
-	defer f.Close()
-	h := sha256.New()
-	if n, err = io.Copy(h, f); err != nil || hex.EncodeToString(h.Sum(nil)) != sum {
-		os.Remove(f.Name())
-		return 0, false
-	}
-	m.keep(sum, n)
-	return n, true
-}
-
-func (m *Maker) keep(sum string, n int64) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.have[sum] = n
+	_, n, err := m.take(filepath.Join(m.dir, sum), sum)
+	return n, err == nil
 }
 
 // Open reads content that was collected.
 func (m *Maker) Open(sum string) (io.ReadCloser, error) {
-	if m.old != nil && m.old.Has(sum) {
+	if m.old != nil {
 		if r, err := m.old.Open(sum); err == nil {
 			return io.NopCloser(r), nil
 		}
@@ -134,38 +111,31 @@ func (m *Maker) take(file, want string) (sum string, size int64, err error) {
 		return "", 0, err
 	}
 	defer f.Close()
-	h := sha256.New()
-	if size, err = io.Copy(h, f); err != nil {
+	if sum, size, err = copyDigest(io.Discard, f); err != nil {
 		return "", 0, err
 	}
-	sum = hex.EncodeToString(h.Sum(nil))
 	if want != "" && sum != want {
 		os.Remove(file)
 		return "", 0, fmt.Errorf("its SHA-256 digest is %s; expected %s", sum, want)
 	}
-	m.keep(sum, size)
+	m.have.Store(sum, size)
 	return sum, size, os.Rename(file, filepath.Join(m.dir, sum))
 }
 
 // Get returns the digest and size of what is at a URL. If the digest is given, other content is an
 // error, and content that is there already isn't downloaded.
 func (m *Maker) Get(ctx context.Context, address, want string) (sum string, size int64, err error) {
-	type got struct {
-		sum  string
-		size int64
-	}
 	// Several repositories may have the same file.
 	v, err, _ := m.running.Do(cmp.Or(want, address), func() (any, error) {
 		if want != "" {
 			if n, ok := m.Size(want); ok {
-				return got{want, n}, nil
+				return Item{Digest: want, Size: n}, nil
 			}
 		}
 		sum, size, err := m.get(ctx, address, want)
-		return got{sum, size}, m.spaced(err)
+		return Item{Digest: sum, Size: size}, m.spaced(err)
 	})
-	g, _ := v.(got) // always is one
-	return g.sum, g.size, err
+	return v.(Item).Digest, v.(Item).Size, err
 }
 
 func (m *Maker) get(ctx context.Context, address, want string) (sum string, size int64, err error) {
@@ -179,4 +149,11 @@ func (m *Maker) get(ctx context.Context, address, want string) (sum string, size
 		return "", 0, err
 	}
 	return m.take(part, want)
+}
+
+// copyDigest copies content, and returns its SHA-256 digest (hex) and size.
+func copyDigest(w io.Writer, r io.Reader) (sum string, size int64, err error) {
+	h := sha256.New()
+	size, err = io.Copy(io.MultiWriter(w, h), r)
+	return hex.EncodeToString(h.Sum(nil)), size, err
 }

@@ -94,19 +94,14 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // same below dists and pool: content of one stands for the others.
 func (p *proxy) find(host, at string) (Item, bool) {
 	at = path.Clean(at) // flat repositories are at ./
-	if dir, name, ok := strings.Cut(at, "/by-hash/"); ok {
-		kind, sum, _ := strings.Cut(name, "/")
-		i := slices.IndexFunc(p.items, func(it Item) bool {
-			return it.Kind == Index && path.Dir(tree(it.URL)) == tree(dir) && p.sum(it.Digest, kind) == sum
-		})
-		if i < 0 {
-			return Item{}, false
-		}
-		return p.items[i], true
-	}
 	name := strings.TrimSuffix(strings.TrimSuffix(host, ":80"), ":443")
 	i := slices.IndexFunc(p.items, func(it Item) bool { return withoutScheme(it.URL) == name+at })
-	if i < 0 && tree(at) != at {
+	if dir, file, ok := strings.Cut(at, "/by-hash/"); ok {
+		kind, sum, _ := strings.Cut(file, "/")
+		i = slices.IndexFunc(p.items, func(it Item) bool {
+			return it.Kind == Index && path.Dir(tree(it.URL)) == tree(dir) && p.sum(it.Digest, kind) == sum
+		})
+	} else if i < 0 && tree(at) != at {
 		i = slices.IndexFunc(p.items, func(it Item) bool { return tree(it.URL) == tree(at) })
 	}
 	if i < 0 {

@@ -27,12 +27,8 @@ type Saved struct {
 }
 
 // Save writes the bundle: what configuration needs, and what the existing bundle has for others.
-func (m *Maker) Save(ctx context.Context, configuration string, c Content) (Saved, error) {
-	s, err := m.save(ctx, configuration, c)
-	return s, m.spaced(err)
-}
-
-func (m *Maker) save(ctx context.Context, configuration string, c Content) (s Saved, err error) {
+func (m *Maker) Save(ctx context.Context, configuration string, c Content) (s Saved, err error) {
+	defer func() { err = m.spaced(err) }()
 	c.Items = slices.Clone(c.Items)
 	slices.SortFunc(c.Items, Compare)
 	c.Items = slices.Compact(c.Items)
@@ -77,13 +73,9 @@ func (m *Maker) save(ctx context.Context, configuration string, c Content) (s Sa
 	return s, os.RemoveAll(m.dir)
 }
 
-func indexOf(list ...ocispec.Descriptor) ocispec.Index {
-	return ocispec.Index{Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageIndex, Manifests: list}
-}
-
 // manifests makes the index, with a new manifest for a configuration.
 func (m *Maker) manifests(configuration string, c Content) (ocispec.Index, error) {
-	out := indexOf()
+	out := ocispec.Index{Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageIndex}
 	if m.old != nil {
 		for _, d := range m.old.index.Manifests {
 			if configurationOf(d) != configuration {
@@ -127,24 +119,19 @@ func (m *Maker) manifests(configuration string, c Content) (ocispec.Index, error
 // archive writes the entries: the layout and the index first, so that a reader knows early what
 // comes. Programs can be extracted by their names; their blobs are links to them.
 func (m *Maker) archive(ctx context.Context, w *tar.Writer, index ocispec.Index, needed map[string]int64, programs map[string]string) error {
-	layout, err := json.Marshal(ocispec.ImageLayout{Version: ocispec.ImageLayoutVersion})
-	if err != nil {
+	put := func(name string, v any) error {
+		text, err := json.Marshal(v)
+		if err == nil {
+			err = w.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(text))})
+		}
+		if err == nil {
+			_, err = w.Write(text)
+		}
 		return err
 	}
-	list, err := json.Marshal(index)
-	if err != nil {
+	layout := ocispec.ImageLayout{Version: ocispec.ImageLayoutVersion}
+	if err := cmp.Or(put(ocispec.ImageLayoutFile, layout), put(ocispec.ImageIndexFile, index)); err != nil {
 		return err
-	}
-	for _, e := range []struct {
-		name string
-		text []byte
-	}{{ocispec.ImageLayoutFile, layout}, {ocispec.ImageIndexFile, list}} {
-		if err := w.WriteHeader(&tar.Header{Name: e.name, Mode: 0o644, Size: int64(len(e.text))}); err != nil {
-			return err
-		}
-		if _, err := w.Write(e.text); err != nil {
-			return err
-		}
 	}
 	for _, sum := range slices.Sorted(maps.Keys(needed)) {
 		if ctx.Err() != nil {
@@ -176,12 +163,9 @@ func (m *Maker) entry(w *tar.Writer, h *tar.Header, sum string) error {
 	if err := w.WriteHeader(h); err != nil {
 		return err
 	}
-	s := sha256.New()
-	if _, err := io.Copy(io.MultiWriter(w, s), r); err != nil {
-		return err
-	}
-	if hex.EncodeToString(s.Sum(nil)) != sum {
+	got, _, err := copyDigest(w, r)
+	if err == nil && got != sum {
 		return &DamagedError{m.dir, sum}
 	}
-	return nil
+	return err
 }

@@ -25,14 +25,10 @@ func (h *lane) kill(sess *session.Session) {
 	ctx, cancel := context.WithTimeout(context.Background(), killWithin)
 	defer cancel()
 	m := steps.Message{Items: []steps.Item{{Name: "ending what runs", Script: killScript(sh)}}}
-	second, done, err := h.secondShell(ctx)
-	if err != nil {
-		h.all.o.Log.Warn("processes on the host can't be ended", "host", h.name, "err", err)
-		return
-	}
-	defer done()
-	if rs, err := second.Do(ctx, nil, m, false, nil); err != nil || rs[0].Status != 0 {
-		h.all.o.Log.Warn("processes on the host can't be ended", "host", h.name, "err", err)
+	// If the host is unreachable by now, the processes stay; the caller reports its own error.
+	if second, done, err := h.secondShell(ctx); err == nil {
+		defer done()
+		_, _ = second.Do(ctx, nil, m, false, nil)
 	}
 }
 

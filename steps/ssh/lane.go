@@ -80,7 +80,7 @@ func (h *lane) connect(ctx context.Context) error {
 // dial makes a connection; own rules out one that ssh shares.
 func (h *lane) dial(ctx context.Context, own bool) (*dial.Conn, error) {
 	h.count.dials.Add(1)
-	spec := h.target.spec()
+	spec := h.target
 	spec.Own = own
 	conn, err := h.all.dialer.Dial(ctx, spec)
 	if err != nil {

@@ -218,8 +218,7 @@ func (h *lane) lock(ctx context.Context, holder plan.Holder) (same bool, err err
 }
 
 func (h *lane) lockMessage() steps.Message {
-	script := strings.ReplaceAll(lockReport, "DIR", steps.Quote(h.all.paths.Dir))
-	return steps.Message{Items: []steps.Item{{Name: "lock", Script: script}}}
+	return single("lock", strings.ReplaceAll(lockReport, "DIR", steps.Quote(h.all.paths.Dir)))
 }
 
 // Unlock gives the lock back and ends the heartbeat.
@@ -238,7 +237,7 @@ func (h *lane) Unlock(ctx context.Context) error {
 	if !h.unused {
 		before = h.seen.Note(h.all.paths.Ledger) + "cf_lm=\n" + before
 	}
-	_, err := h.do(ctx, "giving the lock back", []byte(before), steps.Message{Items: []steps.Item{{Name: "unlock", Script: ":"}}}, false, nil)
+	_, err := h.do(ctx, "giving the lock back", []byte(before), single("unlock", ":"), false, nil)
 	return err
 }
 
@@ -290,7 +289,7 @@ func (l *Lanes) LockStatus(ctx context.Context, name string) (plan.LockState, er
 		return plan.LockState{}, err
 	}
 	script := strings.ReplaceAll(lockProbe+lockReport, "DIR", steps.Quote(l.paths.Dir))
-	rs, err := h.do(ctx, "reading who holds the lock", nil, steps.Message{Items: []steps.Item{{Name: "lock", Script: script}}}, false, nil)
+	rs, err := h.do(ctx, "reading who holds the lock", nil, single("lock", script), false, nil)
 	if err != nil {
 		return plan.LockState{}, err
 	}
@@ -314,14 +313,14 @@ func (l *Lanes) BreakLock(ctx context.Context, name string) (plan.LockState, err
 		return st, err
 	}
 	script := "set -- 0 0 0 0\n{ read -r l </proc/" + strconv.Itoa(st.PID) + "/stat; } 2>/dev/null && set -- ${l##*') '}\nprintf '%s\\n' \"$4\""
-	rs, err := h.do(ctx, "checking the holder of the lock", nil, steps.Message{Items: []steps.Item{{Name: "lock", Script: script}}}, false, nil)
+	rs, err := h.do(ctx, "checking the holder of the lock", nil, single("lock", script), false, nil)
 	if err != nil {
 		return st, err
 	}
 	sid, _ := strconv.Atoi(strings.TrimSpace(string(rs[0].Stdout)))
 	// The run may be alive and reconnect: it must find that it lost the lock.
 	kill := fmt.Sprintf("printf '\\n%%s\\n' %d >%s/lock\n", st.PID, steps.Quote(l.paths.Dir)) + killScript(steps.Shell{PID: st.PID, SID: sid})
-	if _, err := h.do(ctx, "ending the holder of the lock", nil, steps.Message{Items: []steps.Item{{Name: "kill", Script: kill}}}, false, nil); err != nil {
+	if _, err := h.do(ctx, "ending the holder of the lock", nil, single("kill", kill), false, nil); err != nil {
 		return st, err
 	}
 	after, err := l.LockStatus(ctx, name)
@@ -329,4 +328,9 @@ func (l *Lanes) BreakLock(ctx context.Context, name string) (plan.LockState, err
 		err = fmt.Errorf("the lock on %s is still held although its holder (process %d) was ended", name, st.PID)
 	}
 	return st, err
+}
+
+// single is a message of one script.
+func single(name, script string) steps.Message {
+	return steps.Message{Items: []steps.Item{{Name: name, Script: script}}}
 }

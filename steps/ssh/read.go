@@ -22,7 +22,6 @@ func (h *lane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error) 
 	var lost *LostError
 	if errors.As(err, &lost) && ctx.Err() == nil {
 		// Reading twice does no harm.
-		h.all.o.Log.Debug("reading again", "host", h.name, "err", err)
 		r, err = h.read(ctx, qs)
 	}
 	return r, err

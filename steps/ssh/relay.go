@@ -22,9 +22,10 @@ import (
 // workstation until the lanes are closed, so that each is fetched once however
 // many lanes need it.
 type relays struct {
+	got sync.Map // *fetched, by lanes and path
+
 	mu  sync.Mutex
 	dir string
-	got map[string]*fetched // by path and lanes
 }
 
 type fetched struct {
@@ -33,28 +34,16 @@ type fetched struct {
 	err  error
 }
 
-func (r *relays) of(o steps.Relay) *fetched {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+// relayed returns a file of other lanes. After a failed attempt, the next lane tries again.
+func (l *Lanes) relayed(ctx context.Context, o steps.Relay) (plan.Operation, error) {
 	key := strings.Join(o.Lanes, "\x00") + "\x00" + o.From
-	if r.got == nil {
-		r.got = map[string]*fetched{}
+	known, _ := l.relays.got.LoadOrStore(key, &fetched{})
+	f := known.(*fetched)
+	f.once.Do(func() { f.up, f.err = l.fetch(ctx, o) })
+	if f.err != nil {
+		l.relays.got.CompareAndDelete(key, f)
 	}
-	if r.got[key] == nil {
-		r.got[key] = &fetched{}
-	}
-	return r.got[key]
-}
-
-// drop forgets a failed attempt, so that the next lane tries again.
-func (r *relays) drop(f *fetched) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for k, v := range r.got {
-		if v == f {
-			delete(r.got, k)
-		}
-	}
+	return steps.WriteFile{Path: o.Path, Mode: o.Mode, Upload: f.up}, f.err
 }
 
 func (r *relays) file(digest string) (string, error) {
@@ -76,7 +65,8 @@ func (r *relays) clear() {
 	if r.dir != "" {
 		os.RemoveAll(r.dir)
 	}
-	r.dir, r.got = "", nil
+	r.dir = ""
+	r.got.Clear()
 }
 
 // relay turns the relays of a batch into uploads of what it fetched from other
@@ -85,33 +75,22 @@ func (h *lane) relay(ctx context.Context, b plan.Batch, on func(step int, text s
 	failed = map[int]error{}
 	for i, st := range b.Steps {
 		for j, op := range st.Ops {
-			if o, ok := op.(steps.Borrower); ok {
-				made, err := h.borrow(ctx, o)
-				switch {
-				case ctx.Err() != nil:
-					return nil, context.Cause(ctx)
-				case err != nil:
-					failed[i] = err
-				default:
-					st.Ops[j] = made
-				}
+			switch o := op.(type) {
+			case steps.Borrower:
+				op, err = h.borrow(ctx, o)
+			case steps.Relay:
+				on(i, "the file "+path.Base(o.From)+" of "+strings.Join(o.Lanes, " or "))
+				op, err = h.all.relayed(ctx, o)
+			default:
 				continue
 			}
-			o, ok := op.(steps.Relay)
-			if !ok {
-				continue
-			}
-			on(i, "the file "+path.Base(o.From)+" of "+strings.Join(o.Lanes, " or "))
-			f := h.all.relays.of(o)
-			f.once.Do(func() { f.up, f.err = h.all.fetch(ctx, o) })
 			switch {
 			case ctx.Err() != nil:
 				return nil, context.Cause(ctx)
-			case f.err != nil:
-				h.all.relays.drop(f)
-				failed[i] = f.err
+			case err != nil:
+				failed[i] = err
 			default:
-				st.Ops[j] = steps.WriteFile{Path: o.Path, Mode: o.Mode, Upload: f.up}
+				st.Ops[j] = op
 			}
 		}
 	}

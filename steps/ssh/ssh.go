@@ -14,47 +14,23 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/api"
 	"github.com/clusterform/clusterform/steps/ssh/dial"
 )
 
-// Target is how to reach one host. What is not set here comes from the user's
-// ssh_config, looked up under Address.
-type Target struct {
-	Name    string
-	Address string // "" means Name
-	Port    int    // 0: ssh_config, then 22
-	User    string
-	// Identities are private key files, or public ones whose private half an
-	// agent holds. IdentitiesOnly nil leaves it to ssh_config.
-	Identities     []string
-	IdentitiesOnly *bool
-	Certificate    string // of the user, beside an identity
-	Password       secret.Text
-	Passphrase     secret.Text // of the identities
-	Sudo           bool
-	SudoUser       string // "" is root
-	SudoPassword   secret.Text
-	ProxyJump      string // as in ssh_config; "none" goes there directly
-	KnownHosts     []string
-	HostKeyCheck   string // "" (ssh_config), "yes", "accept-new"
-	ConfigFile     string // "" is ~/.ssh/config and the system's; "none" reads none
-	ConnectTimeout time.Duration
-	KeepAlive      time.Duration
-	Source         diag.Range
-}
+// Target is how to reach one host.
+type Target = dial.Spec
 
 // Options of a run.
 type Options struct {
@@ -63,12 +39,10 @@ type Options struct {
 	// such as keys and passwords.
 	Left Target
 	// Prompt asks the person at the terminal; nil when there is none.
-	Prompt   func(ctx context.Context, question string, echo bool) (string, error)
-	Secrets  *secret.Set // is told passwords and passphrases; may be nil
-	MaxDials int         // handshakes at a time, 0 means 64
+	Prompt  func(ctx context.Context, question string, echo bool) (string, error)
+	Secrets *secret.Set // is told passwords and passphrases; may be nil
 	// Keep leaves connections open for later runs, until they are unused for so long.
 	Keep time.Duration
-	Log  *slog.Logger
 }
 
 // Stats counts what one lane did.
@@ -114,20 +88,13 @@ var _ plan.Lanes = (*Lanes)(nil)
 
 // New makes the lanes of targets; nothing is dialled yet.
 func New(targets map[string]Target, o Options) *Lanes {
-	if o.Log == nil {
-		o.Log = dial.Discard()
-	}
-	if o.Name == "" {
-		o.Name = "default"
-	}
+	o.Name = cmp.Or(o.Name, "default")
 	if o.Prompt != nil {
 		o.Prompt = serialized(o.Prompt)
 	}
 	l := &Lanes{o: o, beat: beat, targets: map[string]Target{}, lanes: map[string]*opening{}, stats: map[string]*counters{}}
 	for n, t := range targets {
-		if t.Name == "" {
-			t.Name = n
-		}
+		t.Name = cmp.Or(t.Name, n)
 		if o.Secrets != nil {
 			o.Secrets.Add(t.Password)
 			o.Secrets.Add(t.Passphrase)
@@ -138,7 +105,7 @@ func New(targets map[string]Target, o Options) *Lanes {
 	l.client.DialSocket = l.dialSocket
 	l.direct = l.client.Direct()
 	l.paths = steps.PathsFor(o.Name, "")
-	l.dialer = dial.New(dial.Options{MaxDials: o.MaxDials, Prompt: o.Prompt, Log: o.Log, Lookup: l.jumpSpec, Keep: o.Keep})
+	l.dialer = dial.New(dial.Options{Prompt: o.Prompt, Lookup: l.jumpSpec, Keep: o.Keep})
 	return l
 }
 
@@ -167,12 +134,7 @@ func (l *Lanes) Join(name string, ref plan.MemberRef) {
 	}
 	t := l.o.Left
 	t.Name, t.Address, t.Sudo = name, ref.Address, ref.Sudo
-	if ref.Port != 0 {
-		t.Port = ref.Port
-	}
-	if ref.User != "" {
-		t.User = ref.User
-	}
+	t.Port, t.User = cmp.Or(ref.Port, t.Port), cmp.Or(ref.User, t.User)
 	l.targets[name] = t
 }
 
@@ -181,13 +143,7 @@ func (l *Lanes) jumpSpec(name string) (dial.Spec, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t, ok := l.targets[name]
-	return t.spec(), ok
-}
-
-func (t Target) spec() dial.Spec {
-	return dial.Spec{Name: t.Name, Address: t.Address, Port: t.Port, User: t.User, Identities: t.Identities, IdentitiesOnly: t.IdentitiesOnly,
-		Certificate: t.Certificate, Password: t.Password, Passphrase: t.Passphrase, ProxyJump: t.ProxyJump, KnownHosts: t.KnownHosts,
-		HostKeyCheck: t.HostKeyCheck, ConfigFile: t.ConfigFile, ConnectTimeout: t.ConnectTimeout, KeepAlive: t.KeepAlive}
+	return t, ok
 }
 
 // Open dials the host, once per run; whoever comes later gets the same lane or

@@ -17,15 +17,13 @@ func (r *run) tunnel(ctx context.Context, at api.Spot, o steps.Tunnel) error {
 	limit := cmp.Or(o.Timeout, 10*time.Minute)
 	work, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %s", limit))
 	defer cancel()
-	stop := make(chan struct{})
-	defer close(stop)
 	stopping, end := context.WithCancelCause(work)
 	defer end(nil)
 	go func() {
 		select {
 		case <-r.Stop:
 			end(fmt.Errorf("the run was stopped"))
-		case <-stop:
+		case <-stopping.Done():
 		}
 	}()
 	say := func(last string) { r.On(plan.Progress{Step: at.Step, Op: at.Op, Waiting: o.What, Last: last}) }

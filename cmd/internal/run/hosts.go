@@ -66,7 +66,6 @@ func target(h *providers.Host, dir string) ssh.Target {
 		Sudo: s.Sudo.V, SudoUser: s.SudoUser.V, SudoPassword: s.SudoPassword.V,
 		ProxyJump: s.ProxyJump.V, KnownHosts: paths(s.KnownHosts.V), HostKeyCheck: s.HostKeyCheck.V,
 		ConfigFile: path(s.ConfigFile.V), ConnectTimeout: s.ConnectTimeout.V.Duration, KeepAlive: s.KeepAlive.V.Duration,
-		Source: h.Range,
 	}
 	if s.IdentitiesOnly.Set {
 		t.IdentitiesOnly = &s.IdentitiesOnly.V

@@ -140,23 +140,23 @@ func TestSameAsOpenSSH(t *testing.T) {
 				check(t, host, "user", []string{s.UserOrLocal}, want["user"])
 				check(t, host, "port", []string{itoa(s.Port)}, want["port"])
 				for _, k := range []string{"identityfile", "certificatefile"} {
-					if raw := s.Raw(k); raw != nil {
+					if raw := s.raw[k]; raw != nil {
 						check(t, host, k, raw, want[k])
 					} else if k == "certificatefile" && want[k] != nil {
 						t.Errorf("%s: %s: OpenSSH has %q", host, k, want[k])
 					}
 				}
-				if s.Raw("userknownhostsfile") != nil {
+				if s.raw["userknownhostsfile"] != nil {
 					check(t, host, "userknownhostsfile", []string{strings.Join(s.UserKnownHosts, " ")}, want["userknownhostsfile"])
 				}
-				if s.Raw("globalknownhostsfile") != nil && s.GlobalKnownHosts != nil {
+				if s.raw["globalknownhostsfile"] != nil && s.GlobalKnownHosts != nil {
 					check(t, host, "globalknownhostsfile", []string{strings.Join(s.GlobalKnownHosts, " ")}, want["globalknownhostsfile"])
 				}
 				if s.IdentityAgent != "" {
 					check(t, host, "identityagent", []string{s.IdentityAgent}, want["identityagent"])
 				}
 				for _, k := range []string{"hostkeyalias", "proxycommand", "proxyjump", "tag"} {
-					raw := s.Raw(k)
+					raw := s.raw[k]
 					if len(raw) == 1 && strings.EqualFold(raw[0], "none") {
 						raw = nil
 					}

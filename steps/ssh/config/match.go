@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -31,12 +32,8 @@ func (r *resolver) match(args []string, never bool) (bool, error) {
 			}
 			return result, nil
 		case "canonical", "final":
-			if word == "final" {
-				r.wantFinal = true
-			}
-			if r.final == negated {
-				result = false
-			}
+			r.wantFinal = r.wantFinal || word == "final"
+			result = result && r.final != negated
 			continue
 		}
 		i++
@@ -77,9 +74,7 @@ func (r *resolver) match(args []string, never bool) (bool, error) {
 		default:
 			return false, fmt.Errorf("unknown criterion %q of Match", word)
 		}
-		if is == negated {
-			result = false
-		}
+		result = result && is != negated
 	}
 	return result, nil
 }
@@ -155,10 +150,7 @@ func (r *resolver) exec(command string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	shell := os.Getenv("SHELL")
-	if shell == "" {
-		shell = "/bin/sh"
-	}
+	shell := cmp.Or(os.Getenv("SHELL"), "/bin/sh")
 	cmd := exec.CommandContext(r.ctx, shell, "-c", command)
 	err = cmd.Run()
 	var status *exec.ExitError

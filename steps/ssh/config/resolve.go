@@ -2,6 +2,7 @@ package config
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +11,6 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,8 +57,9 @@ func Resolve(ctx context.Context, q Query) (*Settings, error) {
 	if err := r.files(); err != nil {
 		return nil, err
 	}
-	if err := r.checkHostName(); err != nil {
-		return nil, err
+	// A HostName that can't be expanded is an error: the name as asked for may be another machine.
+	if _, err := (tokens{'h': q.Host}).expand(r.first("hostname"), "h"); err != nil {
+		return nil, fmt.Errorf("HostName %w", err)
 	}
 	if r.wantFinal || isYes(r.first("canonicalizehostname")) {
 		r.host = r.canonical(strings.ToLower(r.hostName()))
@@ -138,7 +139,7 @@ func (r *resolver) file(name string, userFile bool, depth int, active *bool, nev
 // checkOwner refuses files that others may write: a ssh_config can run commands.
 func checkOwner(f *os.File) error {
 	st, err := f.Stat()
-	if err != nil || runtime.GOOS == "windows" {
+	if err != nil {
 		return err
 	}
 	if mode := st.Mode().Perm(); mode&0o002 != 0 || mode&0o020 != 0 && !ownGroup(st) {
@@ -148,11 +149,7 @@ func checkOwner(f *os.File) error {
 }
 
 func isCommand(keyword string) bool {
-	switch keyword {
-	case "proxycommand", "localcommand", "remotecommand", "knownhostscommand":
-		return true
-	}
-	return false
+	return slices.Contains([]string{"proxycommand", "localcommand", "remotecommand", "knownhostscommand"}, keyword)
 }
 
 // oldNames are keywords that OpenSSH still takes for another one.
@@ -165,9 +162,7 @@ var oldNames = map[string]string{
 }
 
 func (r *resolver) line(name string, l line, userFile bool, depth int, active *bool, never bool) error {
-	if now, old := oldNames[l.keyword]; old {
-		l.keyword = now
-	}
+	l.keyword = cmp.Or(oldNames[l.keyword], l.keyword)
 	switch l.keyword {
 	case "host":
 		r.named = append(r.named, l.args...)
@@ -264,21 +259,14 @@ func (r *resolver) first(keyword string) string {
 	return ""
 }
 
-func (r *resolver) user() string {
-	if u := r.first("user"); u != "" {
-		return u
-	}
-	return r.localUser
-}
+func (r *resolver) user() string { return cmp.Or(r.first("user"), r.localUser) }
 
-// checkHostName refuses a HostName that cannot be expanded: the name as asked for
-// may well be another machine.
-func (r *resolver) checkHostName() error {
-	_, err := (tokens{'h': r.q.Host}).expand(r.first("hostname"), "h")
-	if err != nil {
-		return fmt.Errorf("HostName %w", err)
+// given is the first value of a keyword, "" for none and for "none".
+func (r *resolver) given(keyword string) string {
+	if v := r.first(keyword); !strings.EqualFold(v, "none") {
+		return v
 	}
-	return nil
+	return ""
 }
 
 // canonical completes a short name with the first of CanonicalDomains in which it
@@ -288,8 +276,7 @@ func (r *resolver) canonical(host string) string {
 	if n, err := strconv.Atoi(r.first("canonicalizemaxdots")); err == nil {
 		most = n
 	}
-	through := func(keyword string) bool { v := r.first(keyword); return v != "" && !strings.EqualFold(v, "none") }
-	if !isYes(r.first("canonicalizehostname")) || !always && (through("proxyjump") || through("proxycommand")) ||
+	if !isYes(r.first("canonicalizehostname")) || !always && r.given("proxyjump")+r.given("proxycommand") != "" ||
 		strings.Count(host, ".") > most || net.ParseIP(host) != nil {
 		return host
 	}
@@ -349,9 +336,5 @@ func localUser() string {
 }
 
 func isYes(s string) bool {
-	switch strings.ToLower(s) {
-	case "yes", "true", "always":
-		return true
-	}
-	return false
+	return slices.Contains([]string{"yes", "true", "always"}, strings.ToLower(s))
 }

@@ -9,12 +9,14 @@
 package config
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -57,7 +59,8 @@ type Settings struct {
 	BindAddress       string
 	AddressFamily     string // "tcp", "tcp4", "tcp6"
 	PreferredAuth     []string
-	raw               map[string][]string
+
+	raw map[string][]string // for the comparison with ssh -G
 }
 
 // Jump is one hop of ProxyJump.
@@ -77,9 +80,6 @@ func (j Jump) String() string {
 	return s
 }
 
-// Raw returns the words of a keyword (lower case) as they stand in the files.
-func (s *Settings) Raw(keyword string) []string { return s.raw[keyword] }
-
 func (r *resolver) settings() (*Settings, error) {
 	s := &Settings{
 		Host: r.q.Host, HostName: r.hostName(), User: r.first("user"), UserOrLocal: r.user(), Port: 22, raw: r.vals,
@@ -95,9 +95,7 @@ func (r *resolver) settings() (*Settings, error) {
 		StrictHostKey:     strict(r.first("stricthostkeychecking")),
 		ServerAliveCount:  3,
 	}
-	if s.AddressFamily == "" {
-		s.AddressFamily = "tcp"
-	}
+	s.AddressFamily = cmp.Or(s.AddressFamily, "tcp")
 	if v := r.first("preferredauthentications"); v != "" {
 		s.PreferredAuth = strings.Split(v, ",")
 	}
@@ -115,7 +113,7 @@ func (r *resolver) settings() (*Settings, error) {
 	num("port", &s.Port)
 	num("serveralivecountmax", &s.ServerAliveCount)
 	seconds := func(keyword string, into *time.Duration) {
-		if v := r.first(keyword); v != "" && strings.ToLower(v) != "none" && err == nil {
+		if v := r.given(keyword); v != "" && err == nil {
 			d, e := parseTime(v)
 			if e != nil {
 				err = fmt.Errorf("the ssh_config files give %s the invalid value %q for %s: expected a duration", keyword, v, r.q.Host)
@@ -157,12 +155,7 @@ func (r *resolver) settings() (*Settings, error) {
 	s.CertificateFiles, _ = paths("certificatefile")
 	s.UserKnownHosts, _ = paths("userknownhostsfile", "~/.ssh/known_hosts", "~/.ssh/known_hosts2")
 	s.GlobalKnownHosts, _ = paths("globalknownhostsfile", "/etc/ssh/ssh_known_hosts", "/etc/ssh/ssh_known_hosts2")
-	if v := r.first("revokedhostkeys"); v != "" && !strings.EqualFold(v, "none") {
-		s.RevokedHostKeys = path(v)
-	}
-	if v := r.first("controlpath"); v != "" && !strings.EqualFold(v, "none") {
-		s.ControlPath = path(v)
-	}
+	s.RevokedHostKeys, s.ControlPath = path(r.given("revokedhostkeys")), path(r.given("controlpath"))
 	switch v := r.first("identityagent"); {
 	case v == "" || v == "SSH_AUTH_SOCK":
 	case strings.EqualFold(v, "none"):
@@ -172,10 +165,10 @@ func (r *resolver) settings() (*Settings, error) {
 	default:
 		s.IdentityAgent = path(v)
 	}
-	if v := r.first("proxycommand"); v != "" && !strings.EqualFold(v, "none") && err == nil {
+	if v := r.given("proxycommand"); v != "" && err == nil {
 		s.ProxyCommand, err = tk.expand(v, "hnprCLdijklu")
 	}
-	if v := r.first("proxyjump"); v != "" && !strings.EqualFold(v, "none") && err == nil {
+	if v := r.given("proxyjump"); v != "" && err == nil {
 		s.ProxyJump, err = ParseJumps(v)
 		for i := range s.ProxyJump {
 			if err == nil {
@@ -232,13 +225,7 @@ func strict(v string) string {
 	return "ask"
 }
 
-func isNo(s string) bool {
-	switch strings.ToLower(s) {
-	case "no", "false":
-		return true
-	}
-	return false
-}
+func isNo(s string) bool { return strings.EqualFold(s, "no") || strings.EqualFold(s, "false") }
 
 // parseTime reads OpenSSH's time format: seconds, or a sum like 1h30m.
 func parseTime(v string) (time.Duration, error) {
@@ -266,9 +253,6 @@ func parseTime(v string) (time.Duration, error) {
 type tokens map[byte]string
 
 func (t tokens) expand(s, allowed string) (string, error) {
-	if !strings.Contains(s, "%") {
-		return s, nil
-	}
 	var b strings.Builder
 	for i := 0; i < len(s); i++ {
 		if s[i] != '%' {
@@ -297,21 +281,15 @@ func (r *resolver) tokens() tokens {
 	if n, err := strconv.Atoi(r.first("port")); err == nil {
 		port = n
 	}
-	return r.tokensFor(&Settings{HostName: r.hostName(), Port: port, UserOrLocal: r.user(), HostKeyAlias: r.first("hostkeyalias"), raw: r.vals})
+	return r.tokensFor(&Settings{HostName: r.hostName(), Port: port, UserOrLocal: r.user(),
+		HostKeyAlias: r.first("hostkeyalias")})
 }
 
 func (r *resolver) tokensFor(s *Settings) tokens {
 	hn, _ := os.Hostname()
 	short, _, _ := strings.Cut(hn, ".")
 	port := strconv.Itoa(s.Port)
-	key := s.HostKeyAlias
-	if key == "" {
-		key = r.q.Host
-	}
-	jump := r.first("proxyjump")
-	if strings.EqualFold(jump, "none") {
-		jump = ""
-	}
+	key, jump := cmp.Or(s.HostKeyAlias, r.q.Host), r.given("proxyjump")
 	sum := sha1.Sum([]byte(hn + s.HostName + port + s.UserOrLocal + jump))
 	return tokens{'h': s.HostName, 'n': r.q.Host, 'p': port, 'r': s.UserOrLocal, 'u': r.localUser, 'd': r.home,
 		'L': short, 'l': hn, 'k': key, 'i': strconv.Itoa(os.Getuid()), 'j': jump, 'C': hex.EncodeToString(sum[:])}
@@ -320,20 +298,10 @@ func (r *resolver) tokensFor(s *Settings) tokens {
 // env expands ${NAME}, as OpenSSH does in paths; nothing else that starts with
 // a dollar is touched.
 func env(s string) string {
-	for from := 0; ; {
-		i := strings.Index(s[from:], "${")
-		if i < 0 {
-			return s
-		}
-		i += from
-		j := strings.IndexByte(s[i:], '}')
-		if j < 0 {
-			return s
-		}
-		v := os.Getenv(s[i+2 : i+j])
-		s, from = s[:i]+v+s[i+j+1:], i+len(v)
-	}
+	return variable.ReplaceAllStringFunc(s, func(v string) string { return os.Getenv(v[2 : len(v)-1]) })
 }
+
+var variable = regexp.MustCompile(`\$\{[^}]*\}`)
 
 // DefaultIdentities are the key files tried when none is configured.
 func DefaultIdentities() []string {

@@ -5,15 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/clusterform/clusterform/steps/ssh/hostkey"
 	"golang.org/x/crypto/ssh"
+
+	"github.com/clusterform/clusterform/steps/ssh/hostkey"
 )
 
 // attempt is one connection being made, with what is needed to explain a
@@ -89,7 +89,6 @@ func (a *attempt) clientConfig(ctx context.Context) (*ssh.ClientConfig, error) {
 			a.mu.Lock()
 			a.banner = m
 			a.mu.Unlock()
-			a.d.log.Debug("banner", "host", h.String(), "text", m)
 			return nil
 		},
 		// It picks no method, it only learns what the host allows.
@@ -258,6 +257,3 @@ func (d *Dialer) knownHosts(h *host) (*hostkey.DB, error) {
 	d.known[id] = db
 	return db, nil
 }
-
-// Discard is a logger for callers that want none.
-func Discard() *slog.Logger { return slog.New(slog.DiscardHandler) }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,14 +21,12 @@ type Conn struct {
 
 	wire     *wire
 	distance time.Duration // to connect to the host took; 0 for a host behind others
-	once     sync.Once
-	done     chan struct{}
 	gone     chan struct{} // closed when the connection has ended
 	cause    atomic.Pointer[error]
 }
 
 func newConn(h *host, raw net.Conn) *Conn {
-	return &Conn{Host: h.String(), User: h.user(), wire: newWire(raw), done: make(chan struct{}), gone: make(chan struct{})}
+	return &Conn{Host: h.String(), User: h.user(), wire: newWire(raw), gone: make(chan struct{})}
 }
 
 // serve begins to use what the handshake gave.
@@ -40,12 +37,6 @@ func (c *Conn) serve(conn ssh.Conn, chans <-chan ssh.NewChannel, reqs <-chan *ss
 		close(c.gone)
 	}()
 	go c.watch(h.alive, h.aliveMax)
-}
-
-// Close ends the connection.
-func (c *Conn) Close() error {
-	c.once.Do(func() { close(c.done) })
-	return c.Client.Close()
 }
 
 // Bytes counts what went over the wire.
@@ -73,15 +64,12 @@ func (c *Conn) Alive() bool {
 // watch sends a keep-alive request whenever nothing was heard for a while, and closes the
 // connection when no answer comes.
 func (c *Conn) watch(every time.Duration, tries int) {
-	closed := c.gone
 	t := time.NewTimer(every)
 	defer t.Stop()
 	quiet := func() time.Duration { return time.Since(time.Unix(0, c.wire.last.Load())) }
 	for {
 		select {
-		case <-closed:
-			return
-		case <-c.done:
+		case <-c.gone:
 			return
 		case <-t.C:
 		}
@@ -99,9 +87,7 @@ func (c *Conn) watch(every time.Duration, tries int) {
 			select {
 			case <-answered: // an error means closed, which the next round sees
 				wait = 0
-			case <-closed:
-				return
-			case <-c.done:
+			case <-c.gone:
 				return
 			case <-time.After(wait):
 				// The answer may be behind an upload, on a slow line.

@@ -27,7 +27,7 @@ func TestHeardButNotAnswered(t *testing.T) {
 	here, there := net.Pipe()
 	defer there.Close()
 	b := busy{ended: make(chan struct{})}
-	c := &Conn{Client: &ssh.Client{Conn: b}, Host: "m1", wire: newWire(here), done: make(chan struct{}), gone: make(chan struct{})}
+	c := &Conn{Client: &ssh.Client{Conn: b}, Host: "m1", wire: newWire(here), gone: make(chan struct{})}
 	go func() {
 		for buf := make([]byte, 1); ; {
 			if _, err := c.wire.Read(buf); err != nil {

@@ -1,11 +1,11 @@
 package dial
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -14,14 +14,14 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/crypto/ssh"
+
 	"github.com/clusterform/clusterform/steps/ssh/config"
 	"github.com/clusterform/clusterform/steps/ssh/hostkey"
-	"golang.org/x/crypto/ssh"
 )
 
 // Dialer makes the connections of one run. Safe for concurrent use.
 type Dialer struct {
-	log    *slog.Logger
 	prompt func(ctx context.Context, question string, echo bool) (string, error)
 	// lookup finds the Spec of a jump host that is declared itself.
 	lookup func(name string) (Spec, bool)
@@ -55,20 +55,17 @@ func (j *jump) ended() bool {
 // Options of a Dialer. Prompt may be nil (no terminal), Lookup too; Prompt is
 // called by several goroutines at a time.
 type Options struct {
-	MaxDials int
-	Prompt   func(ctx context.Context, question string, echo bool) (string, error)
-	Lookup   func(name string) (Spec, bool)
-	Log      *slog.Logger
+	Prompt func(ctx context.Context, question string, echo bool) (string, error)
+	Lookup func(name string) (Spec, bool)
 	// Keep leaves connections open for later runs, until they are unused for so long.
 	Keep time.Duration
 }
 
 // New makes a Dialer; Close ends what its connections shared.
 func New(o Options) *Dialer {
-	if o.MaxDials <= 0 {
-		o.MaxDials = 64
-	}
-	d := &Dialer{log: o.Log, lookup: o.Lookup, slots: make(chan struct{}, o.MaxDials), known: map[string]*hostkey.DB{}, jumps: map[string]*jump{}, prompt: o.Prompt, keep: keeper{period: o.Keep}, turn: make(chan struct{}, 1)}
+	const maxDials = 64 // handshakes at a time
+	d := &Dialer{lookup: o.Lookup, slots: make(chan struct{}, maxDials), known: map[string]*hostkey.DB{},
+		jumps: map[string]*jump{}, prompt: o.Prompt, keep: keeper{period: o.Keep}, turn: make(chan struct{}, 1)}
 	d.keys = &keyring{prompt: d.prompt, patience: 10 * time.Second}
 	return d
 }
@@ -78,9 +75,7 @@ func (d *Dialer) Close() {
 	d.mu.Lock()
 	jumps := d.jumps
 	d.jumps = map[string]*jump{}
-	if err := d.keep.start(); err != nil {
-		d.log.Debug("connections can't be kept", "err", err)
-	}
+	d.keep.start()
 	d.mu.Unlock()
 	for _, j := range jumps {
 		<-j.done
@@ -94,7 +89,6 @@ func (d *Dialer) Close() {
 // Error says why a host could not be reached. Reason is a full sentence, or
 // several.
 type Error struct {
-	Host   string // name, user, address and port
 	Reason string
 	Step   string // as that of plan.UnreachableError
 	Err    error
@@ -118,10 +112,13 @@ func (d *Dialer) Dial(ctx context.Context, s Spec) (*Conn, error) { return d.dia
 func (d *Dialer) dial(ctx context.Context, s Spec, way []string) (*Conn, error) {
 	h, err := resolve(ctx, s)
 	if err != nil {
-		return nil, &Error{Host: s.Name, Reason: sentence("The SSH settings of " + s.Name + " cannot be used: " + err.Error()), Err: err}
+		return nil, &Error{Reason: sentence("The SSH settings of " + s.Name + " cannot be used: " + err.Error()),
+			Err: err}
 	}
 	if len(way) > maxHops || slices.Contains(way, h.addr()) {
-		return nil, &Error{Host: h.String(), Step: "jump host", Reason: fmt.Sprintf("The jump hosts of %s form a loop: %s. Set \"ProxyJump none\" for the jump host.", h, strings.Join(append(way, h.addr()), " -> "))}
+		return nil, &Error{Step: "jump host", Reason: fmt.Sprintf(
+			"The jump hosts of %s form a loop: %s. Set \"ProxyJump none\" for the jump host.",
+			h, strings.Join(append(way, h.addr()), " -> "))}
 	}
 	if c := d.borrow(ctx, h); c != nil {
 		return c, nil
@@ -158,7 +155,6 @@ func (d *Dialer) dial(ctx context.Context, s Spec, way []string) (*Conn, error) 
 		if !again {
 			return nil, err
 		}
-		d.log.Debug("dropped before authentication, trying again", "host", h.String(), "try", try+1, "wait", wait, "err", de.Err)
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
@@ -196,17 +192,9 @@ func (d *Dialer) through(ctx context.Context, h *host, way []string) (*Conn, err
 	spec := h.via(last, h.jumps[:len(h.jumps)-1])
 	if d.lookup != nil {
 		if declared, ok := d.lookup(last.Host); ok {
-			before := spec.ProxyJump
+			declared.User, declared.Port = cmp.Or(last.User, declared.User), cmp.Or(last.Port, declared.Port)
+			declared.ProxyJump = cmp.Or(spec.ProxyJump, declared.ProxyJump)
 			spec = declared
-			if last.User != "" {
-				spec.User = last.User
-			}
-			if last.Port != 0 {
-				spec.Port = last.Port
-			}
-			if before != "" {
-				spec.ProxyJump = before
-			}
 		}
 	}
 	if len(spec.Identities) == 0 {
@@ -218,7 +206,8 @@ func (d *Dialer) through(ctx context.Context, h *host, way []string) (*Conn, err
 	conn, err := d.shared(ctx, key, spec, way)
 	var de *Error
 	if errors.As(err, &de) {
-		return nil, &Error{Host: h.String(), Reason: fmt.Sprintf("%s is unreachable, because its jump host %s is. %s", h, last, de.Reason), Err: err}
+		return nil, &Error{Reason: fmt.Sprintf("%s is unreachable, because its jump host %s is. %s",
+			h, last, de.Reason), Err: err}
 	}
 	return conn, err
 }
@@ -293,7 +282,7 @@ func (d *Dialer) once(ctx context.Context, h *host, through *Conn, turn bool) (*
 	cfg, err := a.clientConfig(dctx)
 	if err != nil {
 		raw.Close()
-		return nil, &Error{Host: h.String(), Reason: sentence(err.Error()), Err: err}
+		return nil, &Error{Reason: sentence(err.Error()), Err: err}
 	}
 	c, chans, reqs, err := ssh.NewClientConn(conn.wire, h.addr(), cfg)
 	if !stop() && err == nil {

@@ -1,6 +1,7 @@
 package dial
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,8 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/clusterform/clusterform/steps/ssh/hostkey"
 	"golang.org/x/crypto/ssh"
+
+	"github.com/clusterform/clusterform/steps/ssh/hostkey"
 )
 
 // explain turns what went wrong into sentences: what was tried, what came of
@@ -22,7 +24,7 @@ func (a *attempt) explain(ctx, dctx context.Context, err error) error {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	e := &Error{Host: a.h.String(), Err: err}
+	e := &Error{Err: err}
 	var hop *hopError
 	var proxy *proxyError
 	var dns *net.DNSError
@@ -79,8 +81,8 @@ func (a *attempt) explain(ctx, dctx context.Context, err error) error {
 	}
 	if a.h.command != "" && proxy == nil {
 		e.Reason += " The way there is the ProxyCommand: " + a.h.command + "."
-		if text := commandErrors(err); text != "" {
-			e.Reason += " It said: " + text
+		if exit, ok := errors.AsType[*exitError](err); ok && strings.TrimSpace(exit.text) != "" {
+			e.Reason += " It said: " + strings.TrimSpace(exit.text)
 		}
 	}
 	return e
@@ -100,10 +102,7 @@ func (a *attempt) aboutHop(hop *hopError) string {
 }
 
 func (a *attempt) aboutHostKey() string {
-	files := strings.Join(a.h.known, ", ")
-	if files == "" {
-		files = "no file, since none is configured"
-	}
+	files := cmp.Or(strings.Join(a.h.known, ", "), "no file, since none is configured")
 	scan := "ssh-keyscan"
 	if a.h.set.Port != 22 {
 		scan += fmt.Sprintf(" -p %d", a.h.set.Port)
@@ -152,16 +151,14 @@ func (a *attempt) aboutHostKey() string {
 }
 
 func (a *attempt) aboutAuth(err error) string {
-	var b strings.Builder
-	var locked *LockedKeyError
-	if errors.As(a.locked, &locked) {
-		fmt.Fprintf(&b, "%s accepts the key %s, but %s. Set the passphrase, or load the key into an agent (ssh-add).", a.h, locked.Path, locked.Why)
-		return b.String()
+	if locked, ok := errors.AsType[*LockedKeyError](a.locked); ok {
+		return fmt.Sprintf("%s accepts the key %s, but %s. Set the passphrase, or load the key into an agent (ssh-add).",
+			a.h, locked.Path, locked.Why)
 	}
 	if a.locked != nil {
-		fmt.Fprintf(&b, "%s accepts the key %s, but signing with it failed: %v.", a.h, a.accepted, plain(a.locked))
-		return b.String()
+		return fmt.Sprintf("%s accepts the key %s, but signing with it failed: %v.", a.h, a.accepted, plain(a.locked))
 	}
+	var b strings.Builder
 	cut := dropped(err) || !slices.Contains(a.tried, "publickey") && len(a.offered) > 0
 	fmt.Fprintf(&b, "%s rejected the login of %s.", a.h, a.h.user())
 	switch {

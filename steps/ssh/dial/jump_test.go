@@ -27,7 +27,7 @@ func TestJumpIsCalledOff(t *testing.T) {
 			accepted <- c // and says nothing
 		}
 	}()
-	d := New(Options{Log: Discard()})
+	d := New(Options{})
 	defer d.Close()
 	reach := func(ctx context.Context) <-chan error {
 		ended := make(chan error, 1)

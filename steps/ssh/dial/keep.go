@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -73,18 +74,15 @@ func (k *keeper) later(h *host) {
 }
 
 // start logs in to the hosts, and doesn't wait for that.
-func (k *keeper) start() error {
-	var errs []error
+// If ssh can't be started, the next run logs in itself.
+func (k *keeper) start() {
 	for _, cmd := range k.ssh {
-		ownSession(cmd)
-		if err := cmd.Start(); err != nil {
-			errs = append(errs, err)
-			continue
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // it outlives this program and its terminal
+		if cmd.Start() == nil {
+			_ = cmd.Process.Release()
 		}
-		errs = append(errs, cmd.Process.Release())
 	}
 	k.ssh = nil
-	return errors.Join(errs...)
 }
 
 // sshArgs are the settings of a host for ssh, which must not read its own files: those of the

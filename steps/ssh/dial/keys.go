@@ -2,6 +2,7 @@ package dial
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,9 +15,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clusterform/clusterform/plan/secret"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
+
+	"github.com/clusterform/clusterform/plan/secret"
 )
 
 // A key is something that may be offered to a host.
@@ -87,38 +89,27 @@ func (k *keyring) agent(socket string) ([]key, error) {
 		k.agents = map[string]*agentKeys{}
 	}
 	k.agents[socket] = a
+	a.err = a.list(socket, k.patience)
+	return a.keys, a.err
+}
+
+func (a *agentKeys) list(socket string, patience time.Duration) error {
 	conn, err := net.Dial("unix", socket)
 	if err != nil {
-		a.err = err
-		return nil, err
+		return err
 	}
 	a.conn = conn
 	// A forwarded agent whose workstation is gone takes questions and never answers.
-	_ = conn.SetDeadline(time.Now().Add(k.patience))
+	_ = conn.SetDeadline(time.Now().Add(patience))
 	defer conn.SetDeadline(time.Time{})
-	client := agent.NewClient(conn)
-	listed, err := client.List()
-	if err != nil {
-		a.err = err
-		return nil, err
-	}
-	signers, err := client.Signers()
-	if err != nil {
-		a.err = err
-		return nil, err
-	}
-	for i, s := range signers {
+	signers, err := agent.NewClient(conn).Signers()
+	for _, s := range signers {
 		as, ok := s.(ssh.AlgorithmSigner)
-		if !ok {
-			continue
+		if listed, known := s.PublicKey().(*agent.Key); ok && known {
+			a.keys = append(a.keys, key{AlgorithmSigner: as, from: "the agent's " + listed.Comment})
 		}
-		comment := ""
-		if i < len(listed) {
-			comment = listed[i].Comment
-		}
-		a.keys = append(a.keys, key{AlgorithmSigner: as, from: "the agent's " + comment})
 	}
-	return a.keys, nil
+	return err
 }
 
 var errNoAgent = errors.New("no agent: SSH_AUTH_SOCK is not set")
@@ -233,18 +224,13 @@ type LockedKeyError struct{ Path, Why string }
 
 func (e *LockedKeyError) Error() string { return "the key " + e.Path + " cannot be used: " + e.Why }
 
-func same(a, b ssh.PublicKey) bool { return bytes.Equal(a.Marshal(), b.Marshal()) }
-
 // candidates lists the keys to offer a host, the likeliest first, since hosts
 // cut clients off after a few: certificates, chosen identities, the agent's
 // other keys, and the default files when nothing was chosen. notes says why
 // something chosen is not among them.
 func (d *Dialer) candidates(ctx context.Context, h *host) (out []key, notes []string) {
 	var held []key
-	socket := h.set.IdentityAgent
-	if socket == "" {
-		socket = os.Getenv("SSH_AUTH_SOCK")
-	}
+	socket := cmp.Or(h.set.IdentityAgent, os.Getenv("SSH_AUTH_SOCK"))
 	var agentErr error
 	if h.set.NoAgent {
 		agentErr = errors.New("\"IdentityAgent none\" disables the agent")
@@ -254,27 +240,11 @@ func (d *Dialer) candidates(ctx context.Context, h *host) (out []key, notes []st
 			notes = append(notes, fmt.Sprintf("the agent at %s doesn't answer (%v)", socket, agentErr))
 		}
 	}
-	fromAgent := func(pub ssh.PublicKey) (key, bool) {
-		for _, k := range held {
-			if same(k.PublicKey(), pub) {
-				return k, true
-			}
-		}
-		return key{}, false
-	}
 	var chosen []key
-	add := func(k key) {
-		for _, c := range chosen {
-			if same(c.PublicKey(), k.PublicKey()) {
-				return
-			}
-		}
-		chosen = append(chosen, k)
-	}
 	certFiles := h.certs
 	for _, path := range h.identities {
-		if k, why := d.identity(ctx, h, path, fromAgent, agentErr); why == "" {
-			add(k)
+		if k, why := d.identity(ctx, h, path, held, agentErr); why == "" {
+			chosen = with(chosen, k)
 			certFiles = append(certFiles[:len(certFiles):len(certFiles)], strings.TrimSuffix(path, ".pub")+"-cert.pub")
 		} else if h.explicit || d.keys.file(path).token {
 			notes = append(notes, why)
@@ -294,17 +264,9 @@ func (d *Dialer) candidates(ctx context.Context, h *host) (out []key, notes []st
 		out = append(out, chosen...)
 	}
 	if !h.only || !h.explicit && len(h.identities) == 0 {
-		for _, k := range held {
-			if !contains(out, k) {
-				out = append(out, k)
-			}
-		}
+		out = with(out, held...)
 	}
-	for _, k := range chosen {
-		if !contains(out, k) {
-			out = append(out, k)
-		}
-	}
+	out = with(out, chosen...)
 	// Locked keys come last: once a host accepts a key, no other is offered, even if that key
 	// can't be unlocked.
 	slices.SortStableFunc(out, func(a, b key) int {
@@ -319,16 +281,7 @@ func (d *Dialer) candidates(ctx context.Context, h *host) (out []key, notes []st
 	return out, notes
 }
 
-func contains(list []key, k key) bool {
-	for _, x := range list {
-		if same(x.PublicKey(), k.PublicKey()) {
-			return true
-		}
-	}
-	return false
-}
-
-func (d *Dialer) identity(ctx context.Context, h *host, path string, fromAgent func(ssh.PublicKey) (key, bool), agentErr error) (key, string) {
+func (d *Dialer) identity(ctx context.Context, h *host, path string, held []key, agentErr error) (key, string) {
 	f := d.keys.file(path)
 	if errors.Is(f.err, fs.ErrNotExist) {
 		return key{}, "the key file " + path + " does not exist"
@@ -337,8 +290,8 @@ func (d *Dialer) identity(ctx context.Context, h *host, path string, fromAgent f
 		return key{}, fmt.Sprintf("the key file %s can't be used: %v", path, f.err)
 	}
 	if f.pub != nil {
-		if k, ok := fromAgent(f.pub); ok {
-			return key{AlgorithmSigner: k.AlgorithmSigner, from: path + " (held by the agent)"}, ""
+		if i := find(held, f.pub); i >= 0 {
+			return key{AlgorithmSigner: held[i].AlgorithmSigner, from: path + " (held by the agent)"}, ""
 		}
 	}
 	if f.token {
@@ -380,10 +333,8 @@ func certificate(path string, keys []key) (key, string) {
 	if err != nil || !ok {
 		return key{}, path + " is not a certificate"
 	}
-	for _, k := range keys {
-		if !same(k.PublicKey(), cert.Key) {
-			continue
-		}
+	if i := find(keys, cert.Key); i >= 0 {
+		k := keys[i]
 		s, err := ssh.NewCertSigner(cert, k.AlgorithmSigner)
 		if err != nil {
 			return key{}, fmt.Sprintf("the certificate %s can't be used (%v)", path, err)
@@ -393,4 +344,19 @@ func certificate(path string, keys []key) (key, string) {
 		}
 	}
 	return key{}, "no key matches the certificate " + path + ": set identity to its private key, or load that into the agent"
+}
+
+// find returns the index of the key with a public half, -1 if there is none.
+func find(list []key, pub ssh.PublicKey) int {
+	return slices.IndexFunc(list, func(k key) bool { return bytes.Equal(k.PublicKey().Marshal(), pub.Marshal()) })
+}
+
+// with adds the keys that a list doesn't have yet.
+func with(list []key, more ...key) []key {
+	for _, k := range more {
+		if find(list, k.PublicKey()) < 0 {
+			list = append(list, k)
+		}
+	}
+	return list
 }

@@ -3,7 +3,6 @@ package dial
 import (
 	"context"
 	"crypto/ed25519"
-	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -11,10 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clusterform/clusterform/plan/secret"
-	"github.com/clusterform/clusterform/steps/ssh/config"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/steps/ssh/config"
 )
 
 func TestSilentHost(t *testing.T) {
@@ -63,7 +63,7 @@ func TestBusyHostLetsIn(t *testing.T) {
 	if err := os.WriteFile(known, []byte(knownhosts.Line([]string{l.Addr().String()}, signer.PublicKey())+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	d := New(Options{Log: slog.New(slog.DiscardHandler)})
+	d := New(Options{})
 	defer d.Close()
 	c, err := d.Dial(t.Context(), Spec{Name: "busy", Address: "127.0.0.1", Port: l.Addr().(*net.TCPAddr).Port, User: "ops",
 		Password: secret.New("word"), KnownHosts: []string{known}, ConfigFile: "none", ConnectTimeout: short})

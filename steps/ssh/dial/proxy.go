@@ -1,28 +1,26 @@
 package dial
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"net"
 	"os"
 	"os/exec"
-	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
 // command runs a ProxyCommand and is the connection to it.
 func command(line string) (net.Conn, error) {
-	shell := os.Getenv("SHELL")
-	if shell == "" {
-		shell = "/bin/sh"
-	}
+	shell := cmp.Or(os.Getenv("SHELL"), "/bin/sh")
 	// exec, so that ending the shell ends the command.
 	cmd := exec.Command(shell, "-c", "exec "+line)
 	c := &proxyConn{cmd: cmd}
 	cmd.Stderr = &c.tail
 	// A ^C at the terminal is this program's to handle.
-	ownGroup(cmd)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	var err error
 	if c.in, err = cmd.StdinPipe(); err != nil {
 		return nil, &proxyError{err}
@@ -60,25 +58,15 @@ type exitError struct {
 func (e *exitError) Error() string { return e.err.Error() }
 func (e *exitError) Unwrap() error { return e.err }
 
-func (c *proxyConn) Read(b []byte) (int, error) {
-	n, err := c.out.Read(b)
-	if err != nil {
-		err = c.ended(err)
-	}
-	return n, err
-}
-
-func (c *proxyConn) Write(b []byte) (int, error) {
-	n, err := c.in.Write(b)
-	if err != nil {
-		err = c.ended(err)
-	}
-	return n, err
-}
+func (c *proxyConn) Read(b []byte) (int, error)  { return c.ended(c.out.Read(b)) }
+func (c *proxyConn) Write(b []byte) (int, error) { return c.ended(c.in.Write(b)) }
 
 // ended adds what the command said on its standard error; that comes through
 // another pipe, so a moment is given to it.
-func (c *proxyConn) ended(err error) error {
+func (c *proxyConn) ended(n int, err error) (int, error) {
+	if err == nil {
+		return n, nil
+	}
 	for range 10 {
 		if c.tail.text() != "" {
 			break
@@ -88,22 +76,14 @@ func (c *proxyConn) ended(err error) error {
 	if errors.Is(err, os.ErrClosed) {
 		err = net.ErrClosed
 	}
-	return &exitError{err, c.tail.text()}
-}
-
-func commandErrors(err error) string {
-	var e *exitError
-	if errors.As(err, &e) {
-		return strings.TrimSpace(e.text)
-	}
-	return ""
+	return n, &exitError{err, c.tail.text()}
 }
 
 func (c *proxyConn) Close() error {
 	c.once.Do(func() {
 		c.in.Close()
 		c.out.Close()
-		end(c.cmd)
+		_ = syscall.Kill(-c.cmd.Process.Pid, syscall.SIGHUP) // with what it started
 		go c.cmd.Wait()
 	})
 	return nil
@@ -130,9 +110,7 @@ func (t *tail) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.b = append(t.b, b...)
-	if over := len(t.b) - 1000; over > 0 {
-		t.b = t.b[over:]
-	}
+	t.b = t.b[max(0, len(t.b)-1000):]
 	return len(b), nil
 }
 

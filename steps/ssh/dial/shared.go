@@ -30,7 +30,6 @@ func (d *Dialer) borrowAt(ctx context.Context, h *host, path string) *Conn {
 	defer cancel()
 	raw, key, err := control.Connect(ctx, path)
 	if err != nil {
-		d.log.Debug("no shared connection", "host", h.String(), "path", path, "err", err)
 		return nil
 	}
 	conn := newConn(h, raw)
@@ -41,7 +40,6 @@ func (d *Dialer) borrowAt(ctx context.Context, h *host, path string) *Conn {
 		User:   h.user(), HostKeyCallback: ssh.FixedHostKey(key)})
 	if err != nil {
 		raw.Close()
-		d.log.Debug("the shared connection can't be used", "host", h.String(), "err", err)
 		return nil
 	}
 	conn.serve(c, chans, reqs, h)

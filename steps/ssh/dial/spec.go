@@ -1,6 +1,7 @@
 package dial
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -15,25 +16,36 @@ import (
 	"github.com/clusterform/clusterform/steps/ssh/config"
 )
 
-// Spec is what is said about a host outside of ssh_config; what is set here
-// wins.
+// Spec is how to reach one host. What is not set here comes from the user's
+// ssh_config, looked up under Address.
 type Spec struct {
-	Name           string // for messages
-	Address        string // what a user would write after "ssh"
-	Port           int
-	User           string
+	Name    string // for messages
+	Address string // what a user would write after "ssh"; "" means Name
+	Port    int    // 0: ssh_config, then 22
+	User    string
+
+	// Identities are private key files, or public ones whose private half an
+	// agent holds. IdentitiesOnly nil leaves it to ssh_config.
 	Identities     []string
 	IdentitiesOnly *bool
-	Certificate    string
+	Certificate    string // of the user, beside an identity
 	Password       secret.Text
-	Passphrase     secret.Text
-	ProxyJump      string // "none" goes there directly
-	KnownHosts     []string
-	HostKeyCheck   string // "", "yes", "accept-new"
-	ConfigFile     string
+	Passphrase     secret.Text // of the identities
+
+	// These are for the sessions on the connection.
+	Sudo         bool
+	SudoUser     string // "" is root
+	SudoPassword secret.Text
+
+	ProxyJump    string // as in ssh_config; "none" goes there directly
+	KnownHosts   []string
+	HostKeyCheck string // "" (ssh_config), "yes", "accept-new"
+	ConfigFile   string // "" is ~/.ssh/config and the system's; "none" reads none
+
 	ConnectTimeout time.Duration
 	KeepAlive      time.Duration
-	Own            bool // not one that ssh shares
+
+	Own bool // a connection that ssh shares isn't enough
 }
 
 // Defaults of the times.
@@ -80,16 +92,16 @@ func (h *host) String() string {
 }
 
 func resolve(ctx context.Context, s Spec) (*host, error) {
-	if s.Address == "" {
-		s.Address = s.Name
-	}
+	s.Address = cmp.Or(s.Address, s.Name)
 	file := expandHome(s.ConfigFile)
 	set, err := config.Resolve(ctx, config.Query{Host: s.Address, User: s.User, Port: s.Port, File: file})
 	if err != nil {
 		return nil, err
 	}
 	h := &host{Spec: s, set: set, identities: set.IdentityFiles, explicit: len(set.IdentityFiles) > 0, only: set.IdentitiesOnly,
-		certs: set.CertificateFiles, jumps: set.ProxyJump, command: set.ProxyCommand, timeout: s.ConnectTimeout, alive: s.KeepAlive, aliveMax: set.ServerAliveCount}
+		certs: set.CertificateFiles, jumps: set.ProxyJump, command: set.ProxyCommand,
+		timeout: cmp.Or(s.ConnectTimeout, set.ConnectTimeout, ConnectTimeout),
+		alive:   cmp.Or(s.KeepAlive, set.ServerAlive, KeepAlive), aliveMax: cmp.Or(set.ServerAliveCount, 3)}
 	if len(s.Identities) > 0 {
 		h.identities, h.explicit = nil, true
 		for _, p := range s.Identities {
@@ -143,21 +155,6 @@ func resolve(ctx context.Context, s Spec) (*host, error) {
 	default:
 		return nil, fmt.Errorf("invalid host key check %q: expected \"yes\" or \"accept-new\"", s.HostKeyCheck)
 	}
-	if h.timeout == 0 {
-		h.timeout = set.ConnectTimeout
-	}
-	if h.timeout == 0 {
-		h.timeout = ConnectTimeout
-	}
-	if h.alive == 0 {
-		h.alive = set.ServerAlive
-	}
-	if h.alive == 0 {
-		h.alive = KeepAlive
-	}
-	if h.aliveMax == 0 {
-		h.aliveMax = 3
-	}
 	return h, nil
 }
 
@@ -167,16 +164,14 @@ func resolve(ctx context.Context, s Spec) (*host, error) {
 func (h *host) via(j config.Jump, before []config.Jump) Spec {
 	s := Spec{Name: j.Host, Address: j.Host, Port: j.Port, User: j.User, KnownHosts: h.KnownHosts, HostKeyCheck: h.HostKeyCheck,
 		ConfigFile: h.ConfigFile, ConnectTimeout: h.ConnectTimeout, KeepAlive: h.KeepAlive}
-	if len(before) > 0 {
-		list := make([]string, len(before))
-		for i, b := range before {
-			list[i] = b.String()
-			if strings.Contains(b.Host, ":") {
-				list[i] = (config.Jump{User: b.User, Host: "[" + b.Host + "]", Port: b.Port}).String()
-			}
+	list := make([]string, len(before))
+	for i, b := range before {
+		if strings.Contains(b.Host, ":") {
+			b.Host = "[" + b.Host + "]"
 		}
-		s.ProxyJump = strings.Join(list, ",")
+		list[i] = b.String()
 	}
+	s.ProxyJump = strings.Join(list, ",")
 	return s
 }
 

@@ -2,6 +2,7 @@ package hostkey
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,9 +14,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/clusterform/clusterform/steps/ssh/pattern"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"github.com/clusterform/clusterform/steps/ssh/pattern"
 )
 
 // Checker is the check of one host.
@@ -38,7 +40,6 @@ type Checker struct {
 type UnknownError struct {
 	Name   string
 	Key    ssh.PublicKey
-	Files  string   // what was looked through, filled by the caller
 	Unread []string // files that are there and could not be read, and why
 	// Authority is an entry that covers the host, although it sent no
 	// certificate of it.
@@ -95,22 +96,14 @@ func Fingerprint(k ssh.PublicKey) string {
 
 // Name is what the host is called in known_hosts files.
 func (c *Checker) Name() string {
-	if c.Alias != "" {
-		return strings.ToLower(c.Alias)
+	if c.bare() != "" {
+		return "[" + c.bare() + "]:" + strconv.Itoa(c.Port)
 	}
-	if c.Port != 22 && c.Port != 0 {
-		return "[" + strings.ToLower(c.Host) + "]:" + strconv.Itoa(c.Port)
-	}
-	return strings.ToLower(c.Host)
+	return c.principal()
 }
 
 // principal is the name a certificate must be for: without a port.
-func (c *Checker) principal() string {
-	if c.Alias != "" {
-		return strings.ToLower(c.Alias)
-	}
-	return strings.ToLower(c.Host)
-}
+func (c *Checker) principal() string { return strings.ToLower(cmp.Or(c.Alias, c.Host)) }
 
 // bare is the name without the port, under which a key is taken as well when
 // nothing is known with it ("" when that does not apply).
@@ -241,14 +234,14 @@ func (c *Checker) Check(_ string, _ net.Addr, key ssh.PublicKey) error {
 		}
 	}
 	if len(known) > 0 {
-		e := &ChangedError{Name: name, Key: key, Known: known, OtherType: true}
-		for _, k := range known {
-			e.OtherType = e.OtherType && k.Key.Type() != key.Type()
-		}
-		return e
+		sameType := slices.ContainsFunc(known, func(l Line) bool { return l.Key.Type() == key.Type() })
+		return &ChangedError{Name: name, Key: key, Known: known, OtherType: !sameType}
 	}
 	if c.AcceptNew && c.AppendTo != "" {
-		return c.record(key)
+		if err := c.record(key); err != nil {
+			return fmt.Errorf("the new host key of %s can't be recorded: %w", name, err)
+		}
+		return nil
 	}
 	if invalid != nil {
 		return invalid
@@ -290,33 +283,28 @@ var appending sync.Mutex
 func (c *Checker) record(key ssh.PublicKey) error {
 	appending.Lock()
 	defer appending.Unlock()
-	name := c.Name()
-	field := name
+	field := c.Name()
 	if c.Hash {
-		field = knownhosts.HashHostname(name)
+		field = knownhosts.HashHostname(field)
 	}
 	if err := os.MkdirAll(filepath.Dir(c.AppendTo), 0o700); err != nil {
-		return fmt.Errorf("the new host key of %s can't be recorded: %w", name, err)
+		return err
 	}
 	f, err := os.OpenFile(c.AppendTo, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
-		return fmt.Errorf("the new host key of %s can't be recorded: %w", name, err)
+		return err
 	}
 	defer f.Close()
 	l := Line{File: c.AppendTo, Key: key, hosts: field}
 	text := field + " " + string(ssh.MarshalAuthorizedKey(key))
-	if st, err := f.Stat(); err == nil && st.Size() > 0 {
-		last := make([]byte, 1)
-		if _, err := f.ReadAt(last, st.Size()-1); err == nil && last[0] != '\n' {
-			text = "\n" + text
-		}
+	before, _ := io.ReadAll(f) // only to end its last line, and for the number of the new one
+	if len(before) > 0 && before[len(before)-1] != '\n' {
+		text = "\n" + text
 	}
 	if _, err := io.WriteString(f, text); err != nil {
-		return fmt.Errorf("the new host key of %s can't be recorded: %w", name, err)
+		return err
 	}
-	if b, err := os.ReadFile(c.AppendTo); err == nil {
-		l.N = bytes.Count(b, []byte("\n"))
-	}
+	l.N = strings.Count(string(before)+text, "\n")
 	c.DB.add(l)
 	return nil
 }

@@ -12,12 +12,14 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/clusterform/clusterform/steps"
 	"golang.org/x/crypto/ssh"
+
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Session is a shell. Do is called by one goroutine at a time; everything else
@@ -342,10 +344,7 @@ func clean(text string, markers ...string) string {
 			out = append(out, l)
 		}
 	}
-	if over := len(out) - 8; over > 0 {
-		out = out[over:]
-	}
-	return strings.Join(out, "\n")
+	return strings.Join(out[max(0, len(out)-8):], "\n")
 }
 
 // tail keeps the last bytes of a stream.
@@ -353,14 +352,8 @@ type tail struct{ b []byte }
 
 func (t *tail) add(p []byte) {
 	const keep = 4 << 10
-	if len(p) >= keep {
-		t.b = append(t.b[:0], p[len(p)-keep:]...)
-		return
-	}
-	t.b = append(t.b, p...)
-	if over := len(t.b) - keep; over > 0 {
-		t.b = append(t.b[:0], t.b[over:]...)
-	}
+	t.b = append(t.b, p[max(0, len(p)-keep):]...)
+	t.b = slices.Delete(t.b, 0, max(0, len(t.b)-keep))
 }
 
 func (t *tail) String() string { return string(t.b) }

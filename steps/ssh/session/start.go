@@ -23,9 +23,7 @@ type Elevation struct {
 // Nonce is random, for framing.
 func Nonce() string {
 	var b [16]byte
-	if _, err := rand.Read(b[:]); err != nil {
-		panic(err) // crypto/rand does not fail
-	}
+	_, _ = rand.Read(b[:]) // doesn't fail
 	return hex.EncodeToString(b[:])
 }
 
@@ -149,7 +147,7 @@ func (e Elevation) command(prompt, ready string) string {
 	}
 	as := ""
 	if e.User != "" {
-		as = " -u '" + strings.ReplaceAll(e.User, "'", `'\''`) + "'"
+		as = " -u " + steps.Quote(e.User)
 	}
 	if !e.Password.IsSet() {
 		return "exec env LC_ALL=C sudo -n" + as + " sh"
