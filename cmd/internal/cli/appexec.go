@@ -37,30 +37,26 @@ its status.`,
 			return a.fail(problem("Invalid flag value", "-instance=%d: must be at least 1.", which.Instance))
 		}
 		f.reads = true
-		s, code := a.open(ctx, hostFlags{loadFlags: f, timeout: timeout}, ".", "")
-		if s == nil {
-			return code
-		}
-		defer s.close()
-		t := ssh.Terminal{In: a.Stdin, Out: a.Stdout, Err: a.Stderr}
-		if in, ok := a.Stdin.(*os.File); ok && a.interactive() && a.out.TTY {
-			fd := int(in.Fd())
-			t.Kind = cmp.Or(a.env("TERM"), "xterm")
-			t.Size = func() (columns, rows int) {
-				columns, rows, _ = term.GetSize(fd)
-				return columns, rows
+		return a.with(ctx, hostFlags{loadFlags: f, timeout: timeout}, ".", "", func(s *session) int {
+			t := ssh.Terminal{In: a.Stdin, Out: a.Stdout, Err: a.Stderr}
+			if in, ok := a.Stdin.(*os.File); ok && a.interactive() && a.out.TTY {
+				fd := int(in.Fd())
+				t.Kind = cmp.Or(a.env("TERM"), "xterm")
+				t.Size = func() (columns, rows int) {
+					columns, rows, _ = term.GetSize(fd)
+					return columns, rows
+				}
+				t.Raw = func() (func(), error) {
+					before, err := term.MakeRaw(fd)
+					return func() { _ = term.Restore(fd, before) }, err
+				}
 			}
-			t.Raw = func() (func(), error) {
-				before, err := term.MakeRaw(fd)
-				return func() { _ = term.Restore(fd, before) }, err
+			status, ds := s.Exec(s.ctx, args[0], which, args[1:], t)
+			if ds != nil {
+				return s.report(ds)
 			}
-		}
-		status, ds := s.Exec(s.ctx, args[0], which, args[1:], t)
-		if ds != nil {
-			s.view.Diagnostics(ds)
-			return exitCode(ds)
-		}
-		return status
+			return status
+		})
 	})
 	return c
 }

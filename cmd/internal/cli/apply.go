@@ -5,9 +5,6 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
-
-	"github.com/clusterform/clusterform/cmd/internal/run"
-	"github.com/clusterform/clusterform/plan/diag"
 )
 
 type applyFlags struct {
@@ -102,10 +99,8 @@ hosts from the configuration and apply it.`,
 func (a *app) apply(ctx context.Context, f applyFlags, dir, file string) int {
 	o := f.options()
 	o.Destroy = f.destroy
-	how := run.How{Approved: f.autoApprove, Through: f.through, LockTimeout: f.lockTimeout, Expand: f.expand, File: file,
-		Confirm: func(ctx context.Context, question string) diag.List {
-			return a.confirm(ctx, f.input && !f.json, question)
-		}}
+	how := a.how(f.hostFlags, f.lockFlags)
+	how.Through, how.Expand, how.File = f.through, f.expand, file
 	if file != "" {
 		saved, ds := loadSaved(file)
 		if ds == nil && (f.destroy || f.rollback || f.force || len(f.allow)+len(f.targets)+len(f.limit) > 0) {
@@ -121,16 +116,11 @@ func (a *app) apply(ctx context.Context, f applyFlags, dir, file string) int {
 	if o.Destroy {
 		operation = "destroy"
 	}
-	s, code := a.open(ctx, f.hostFlags, dir, operation)
-	if s == nil {
-		return code
-	}
-	defer s.close()
-	if code := exitCode(s.Apply(s.ctx, o, how)); code != exitOK || o.Destroy || o.Rollback {
-		return code
-	}
-	s.renew()
-	ds := s.describe()
-	s.view.Diagnostics(ds)
-	return exitCode(ds)
+	return a.with(ctx, f.hostFlags, dir, operation, func(s *session) int {
+		if code := exitCode(s.Apply(s.ctx, o, how)); code != exitOK || o.Destroy || o.Rollback {
+			return code
+		}
+		s.renew()
+		return s.report(s.describe())
+	})
 }

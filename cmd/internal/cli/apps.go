@@ -66,42 +66,36 @@ func (a *app) logs(block string, names func(*eval.Result) []string, c *cobra.Com
 		if stderr {
 			o.Stream = apps.Stderr
 		}
-		if len(args) > 1 {
-			o.Run = args[1]
-		}
+		o.Run = argument(args, 1)
 		var wait time.Duration
 		if follow {
 			wait = time.Second
 		}
 		asJSON := f.objects()
 		f.reads = true
-		s, code := a.open(ctx, f, ".", "")
-		if s == nil {
-			return code
-		}
-		defer s.close()
-		rest := map[string]view.AppLog{} // lines that aren't complete yet, by task
-		ds := s.Logs(s.ctx, block, args[0], o, wait, func(chunks []apps.LogChunk) {
-			var rows []view.AppLog
-			for _, c := range chunks {
-				t := c.Task
-				row := view.AppLog{Task: t.ID, Host: t.Host, Container: t.Container, File: o.Stream}
-				for row.Text = range strings.SplitSeq(rest[t.ID].Text+string(c.Text), "\n") {
-					rows = append(rows, row)
+		return a.with(ctx, f, ".", "", func(s *session) int {
+			rest := map[string]view.AppLog{} // lines that aren't complete yet, by task
+			ds := s.Logs(s.ctx, block, args[0], o, wait, func(chunks []apps.LogChunk) {
+				var rows []view.AppLog
+				for _, c := range chunks {
+					t := c.Task
+					row := view.AppLog{Task: t.ID, Host: t.Host, Container: t.Container, File: o.Stream}
+					for row.Text = range strings.SplitSeq(rest[t.ID].Text+string(c.Text), "\n") {
+						rows = append(rows, row)
+					}
+					rows, rest[t.ID] = rows[:len(rows)-1], rows[len(rows)-1]
 				}
-				rows, rest[t.ID] = rows[:len(rows)-1], rows[len(rows)-1]
+				view.List(a.out, rows, asJSON)
+			})
+			var open []view.AppLog // lines that don't end in a newline
+			for _, task := range slices.Sorted(maps.Keys(rest)) {
+				if rest[task].Text != "" {
+					open = append(open, rest[task])
+				}
 			}
-			view.List(a.out, rows, asJSON)
+			view.List(a.out, open, asJSON)
+			return s.report(ds)
 		})
-		var open []view.AppLog // lines that don't end in a newline
-		for _, task := range slices.Sorted(maps.Keys(rest)) {
-			if rest[task].Text != "" {
-				open = append(open, rest[task])
-			}
-		}
-		view.List(a.out, open, asJSON)
-		s.view.Diagnostics(ds)
-		return exitCode(ds)
 	})
 	return c
 }
@@ -153,12 +147,10 @@ func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.Lis
 		if ds != nil {
 			return a.fail(ds)
 		}
-		s, code := a.open(ctx, f, ".", "apply")
-		if s == nil {
-			return code
-		}
-		defer s.close()
-		return exitCode(s.Act(s.ctx, args[0], act, plan.Options{Parallelism: f.parallelism, Force: force}, a.how(f, l)))
+		return a.with(ctx, f, ".", "apply", func(s *session) int {
+			o := plan.Options{Parallelism: f.parallelism, Force: force}
+			return exitCode(s.Act(s.ctx, args[0], act, o, a.how(f, l)))
+		})
 	})
 	return c
 }

@@ -162,7 +162,7 @@ at what risk; apply does exactly that.`,
 	root.SetHelpCommand(a.helpCommand(root))
 	root.SetHelpFunc(func(c *cobra.Command, _ []string) { a.help(c, a.out) })
 	root.SetUsageFunc(func(c *cobra.Command) error { a.help(c, a.err); return nil })
-	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error { return &flagError{c, err} })
+	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error { return diag.List{flagProblem(c, err)} })
 	root.SetOut(a.Stdout)
 	root.SetErr(a.Stderr)
 	a.complement(root)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -27,9 +28,8 @@ line. It contacts no host.`,
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		f.input = f.input && a.interactive()
-		res, ds := a.load(ctx, f, dirOf(args), true)
-		a.err.PrintDiagnostics(ds, sourcesOf(res))
-		if code := exitCode(ds); code != exitOK {
+		res, code := a.loaded(ctx, f, dirOf(args), true)
+		if code != exitOK {
 			return code
 		}
 		if a.interactive() && a.out.TTY {
@@ -124,18 +124,12 @@ func complete(names []string, line string, pos int, key rune) (string, int, bool
 	word := line[start:pos]
 	common := ""
 	for _, n := range names {
-		if word == "" || !strings.HasPrefix(n, word) {
-			continue
+		if word != "" && strings.HasPrefix(n, word) {
+			common = cmp.Or(common, n)
+			for !strings.HasPrefix(n, common) {
+				common = common[:len(common)-1]
+			}
 		}
-		if common == "" {
-			common = n
-			continue
-		}
-		i := 0
-		for i < len(common) && i < len(n) && common[i] == n[i] {
-			i++
-		}
-		common = common[:i]
 	}
 	if len(common) <= len(word) {
 		return line, pos, true

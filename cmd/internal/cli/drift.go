@@ -24,17 +24,14 @@ as drift; plan shows them.`,
 
 // drift reads and compares. detailed asks for exit code 2 when there is drift.
 func (a *app) drift(ctx context.Context, f planFlags, dir string, detailed bool) int {
-	s, code := a.open(ctx, f.hostFlags, dir, "drift")
-	if s == nil {
-		return code
-	}
-	defer s.close()
-	found, ds := s.Drift(s.ctx, f.options(), f.expand)
-	if code := exitCode(ds); code != exitOK {
-		return code
-	}
-	if detailed && found {
-		return exitChanges
-	}
-	return exitOK
+	return a.with(ctx, f.hostFlags, dir, "drift", func(s *session) int {
+		found, ds := s.Drift(s.ctx, f.options(), f.expand)
+		if code := exitCode(ds); code != exitOK {
+			return code
+		}
+		if detailed && found {
+			return exitChanges
+		}
+		return exitOK
+	})
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"io/fs"
+	"slices"
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -41,15 +42,16 @@ var exitCodes = []struct {
 // one that running again helps least decides. An interruption comes first, because it explains the
 // others.
 func exitCode(ds diag.List) int {
-	codes := map[diag.Kind]int{
-		diag.General: exitError, diag.Refused: exitRefused, diag.Stale: exitStale,
-		diag.Unreachable: exitUnreachable, diag.LockHeld: exitLocked, diag.Interrupted: exitInterrupted,
-	}
-	for _, k := range []diag.Kind{diag.Interrupted, diag.General, diag.Unreachable, diag.Refused, diag.Stale, diag.LockHeld} {
-		for _, d := range ds {
-			if d.Severity == diag.Error && d.Kind == k {
-				return codes[k]
-			}
+	for _, k := range []struct {
+		kind diag.Kind
+		code int
+	}{
+		{diag.Interrupted, exitInterrupted}, {diag.General, exitError}, {diag.Unreachable, exitUnreachable},
+		{diag.Refused, exitRefused}, {diag.Stale, exitStale}, {diag.LockHeld, exitLocked},
+	} {
+		is := func(d diag.Diagnostic) bool { return d.Severity == diag.Error && d.Kind == k.kind }
+		if slices.ContainsFunc(ds, is) {
+			return k.code
 		}
 	}
 	return exitOK

@@ -20,9 +20,8 @@ language of Graphviz. It contacts no host.`,
 	f.register(c.Flags())
 	c.Flags().BoolVar(&expand, "expand", false, "every resource on every host instead of declarations")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		res, ds := a.load(ctx, f, dirOf(args), false)
-		a.err.PrintDiagnostics(ds, sourcesOf(res))
-		if code := exitCode(ds); code != exitOK {
+		res, code := a.loaded(ctx, f, dirOf(args), false)
+		if code != exitOK {
 			return code
 		}
 		if expand {

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,11 +20,7 @@ func (a *app) help(c *cobra.Command, to *view.Stream) { to.Print(helpText(c)) }
 func helpText(c *cobra.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Usage: %s\n", useLine(c))
-	text := c.Long
-	if text == "" {
-		text = c.Short + "."
-	}
-	b.WriteString("\n" + text + "\n")
+	b.WriteString("\n" + cmp.Or(c.Long, c.Short+".") + "\n")
 	commands(&b, c)
 	flags(&b, "Flags", c.LocalNonPersistentFlags())
 	if c.HasParent() {
@@ -118,25 +116,16 @@ func (a *app) helpCommand(root *cobra.Command) *cobra.Command {
 	c.RunE = a.run(func(_ context.Context, args []string) int {
 		at := root
 		for _, name := range args {
-			next := child(at, name)
-			if next == nil {
+			i := slices.IndexFunc(at.Commands(), func(s *cobra.Command) bool { return s.Name() == name })
+			if i < 0 {
 				return a.unknownCommand(at, name)
 			}
-			at = next
+			at = at.Commands()[i]
 		}
 		a.help(at, a.out)
 		return exitOK
 	})
 	return c
-}
-
-func child(c *cobra.Command, name string) *cobra.Command {
-	for _, s := range c.Commands() {
-		if s.Name() == name {
-			return s
-		}
-	}
-	return nil
 }
 
 // parentOf makes a command that only has commands below it. Its examples are the first one of each.

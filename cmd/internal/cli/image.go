@@ -71,16 +71,14 @@ itself, or Docker's; "clusterform image doctor" checks them.`,
 		defer s.close()
 		if load {
 			if ds := s.load(list, engine); ds != nil {
-				s.view.Diagnostics(ds)
-				return exitCode(ds)
+				return s.report(ds)
 			}
 		}
 		if code := s.showImages(list); code != exitOK {
 			return code
 		}
 		if ds := s.describe(); ds != nil {
-			s.view.Diagnostics(ds)
-			return exitCode(ds)
+			return s.report(ds)
 		}
 		if detailed && built {
 			return exitChanges
@@ -161,9 +159,8 @@ func (a *app) openImages(ctx context.Context, h hostFlags, args []string, operat
 	}
 	list, ds := chosenImages(run.Images(s.res), args)
 	if ds != nil {
-		s.view.Diagnostics(ds)
-		s.close()
-		return nil, nil, exitCode(ds)
+		defer s.close()
+		return nil, nil, s.report(ds)
 	}
 	return s, list, exitOK
 }
@@ -178,10 +175,7 @@ func chosenImages(all []*image.Handle, args []string) ([]*image.Handle, diag.Lis
 	if len(args) == 0 {
 		return slices.DeleteFunc(slices.Clone(all), func(h *image.Handle) bool { return !h.Product.Alone() }), nil
 	}
-	var names []string
-	for _, h := range all {
-		names = append(names, strings.TrimPrefix(h.Product.Recipe.Addr, "image."))
-	}
+	names := namesOf(all)
 	var out []*image.Handle
 	var ds diag.List
 	for _, arg := range args {
@@ -207,8 +201,7 @@ func (s *session) showImages(list []*image.Handle) int {
 	for _, byLane := range groupByBuilder(list) {
 		facts, ds := s.statusOf(byLane)
 		if ds != nil {
-			s.view.Diagnostics(ds)
-			return exitCode(ds)
+			return s.report(ds)
 		}
 		for i, h := range byLane {
 			f := facts[i]
@@ -309,7 +302,5 @@ func (s *session) reproduce(list []*image.Handle) int {
 			}
 		}
 	}
-	ds = ended(s.ctx, ds)
-	s.view.Diagnostics(ds)
-	return exitCode(ds)
+	return s.report(ended(s.ctx, ds))
 }

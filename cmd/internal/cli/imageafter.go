@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,37 +51,30 @@ The exit code is 7 if the image can't start or is larger than max_size.`,
   clusterform image inspect registry.example.com/web:1.0
   clusterform image inspect -json ./out/web`}
 	f.register(c.Flags())
-	c.ValidArgsFunction = func(_ *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
-		return startingWith(a.words(imageNames), begun), cobra.ShellCompDirectiveDefault // or a path
-	}
+	c.ValidArgsFunction = a.imageOrPath
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		asJSON := f.objects()
 		f.empty = true
-		s, code := a.open(ctx, f, ".", "image inspect")
-		if s == nil {
-			return code
-		}
-		defer s.close()
-		got, err := s.inspect(args[0])
-		if err != nil {
-			ds := ended(s.ctx, imageFault(err, "Image cannot be examined"))
-			s.view.Diagnostics(ds)
-			return exitCode(ds)
-		}
-		if asJSON || len(got.Platforms) == 0 {
-			a.out.PrintInspection(got, asJSON)
-		} else {
-			for i := range got.Platforms {
-				if i > 0 {
-					a.out.Print("\n")
-				}
-				a.out.PrintInspection(&got.Platforms[i], false)
+		return a.with(ctx, f, ".", "image inspect", func(s *session) int {
+			got, err := s.inspect(args[0])
+			if err != nil {
+				return s.report(ended(s.ctx, imageFault(err, "Image cannot be examined")))
 			}
-		}
-		if got.Worst() == minimal.Error {
-			return exitRefused
-		}
-		return exitOK
+			if asJSON || len(got.Platforms) == 0 {
+				a.out.PrintInspection(got, asJSON)
+			} else {
+				for i := range got.Platforms {
+					if i > 0 {
+						a.out.Print("\n")
+					}
+					a.out.PrintInspection(&got.Platforms[i], false)
+				}
+			}
+			if got.Worst() == minimal.Error {
+				return exitRefused
+			}
+			return exitOK
+		})
 	})
 	return c
 }
@@ -88,20 +82,33 @@ The exit code is 7 if the image can't start or is larger than max_size.`,
 // inspect examines the last build of an image of the configuration, or an image in a registry,
 // layout or archive.
 func (s *session) inspect(what string) (*buildkit.Inspection, error) {
+	builder, p := s.imageNamed(what)
+	if p == nil {
+		return s.Builders().InspectAt(s.ctx, builder, what)
+	}
+	got, err := s.Builders().InspectKept(s.ctx, p)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s isn't in the local store: it was never built here, or it was pruned. "+
+			"Build it with \"clusterform image build %s\"", p.Recipe.Addr, what)
+	}
+	return got, err
+}
+
+// imageNamed returns an image of the configuration with its builder. For a reference or a path,
+// it returns only a builder, whose settings for registries count.
+func (s *session) imageNamed(what string) (builder string, p *images.Product) {
 	all := run.Images(s.res)
-	list, ds := chosenImages(all, []string{what})
-	if ds == nil && len(list) == 1 {
-		got, err := s.Builders().InspectKept(s.ctx, list[0].Product)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("%s isn't in the local store: it was never built here, or it was pruned. Build it with \"clusterform image build %s\"", list[0].Product.Recipe.Addr, what)
-		}
-		return got, err
+	if list, ds := chosenImages(all, []string{what}); ds == nil && len(list) == 1 {
+		return list[0].Builder.Name, list[0].Product
+	} else if len(all) > 0 {
+		return all[0].Builder.Name, nil
 	}
-	name := images.DefaultBuilder
-	if len(all) > 0 {
-		name = all[0].Builder.Name
-	}
-	return s.Builders().InspectAt(s.ctx, name, what)
+	return images.DefaultBuilder, nil
+}
+
+// imageOrPath completes the names of images, and paths.
+func (a *app) imageOrPath(_ *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+	return startingWith(a.words(imageNames), begun), cobra.ShellCompDirectiveDefault
 }
 
 func (a *app) imagePush() *cobra.Command {
@@ -145,9 +152,7 @@ warns. It skips layers that the registry already has.`,
 			}
 			s.view.Images([]view.Image{v})
 		}
-		ds = ended(s.ctx, ds)
-		s.view.Diagnostics(ds)
-		return exitCode(ds)
+		return s.report(ended(s.ctx, ds))
 	})
 	return c
 }
@@ -185,7 +190,7 @@ slower too, so the command asks before it deletes such a cache.`,
 			return code
 		}
 		defer s.close()
-		var list []view.Freed
+		var list []buildkit.Pruned
 		var ds diag.List
 		for _, name := range s.Builders().Names() {
 			got, err := s.Builders().Prune(s.ctx, name, o, func(address string) error {
@@ -200,29 +205,21 @@ slower too, so the command asks before it deletes such a cache.`,
 				}
 				return nil
 			})
-			var refused diag.List
-			if errors.As(err, &refused) {
+			if refused, ok := errors.AsType[diag.List](err); ok {
 				ds = append(ds, refused...)
-				continue
-			}
-			if err != nil {
+			} else if err != nil {
 				ds = append(ds, builderProblem(name, err))
-				continue
 			}
-			for _, g := range got {
-				list = append(list, view.Freed{Where: g.Where, Bytes: g.Bytes, Items: g.Items})
-			}
+			list = append(list, got...)
 		}
 		kept, err := s.Builders().PruneKept(o)
 		if err != nil {
 			ds = append(ds, asList(err, "Kept images could not be freed")...)
 		} else {
-			list = append(list, view.Freed{Where: kept.Where, Bytes: kept.Bytes, Items: kept.Items})
+			list = append(list, kept)
 		}
 		a.out.PrintFreed(list, f.json)
-		ds = ended(s.ctx, ds)
-		s.view.Diagnostics(ds)
-		return exitCode(ds)
+		return s.report(ended(s.ctx, ds))
 	})
 	return c
 }
@@ -236,7 +233,6 @@ ids, cgroups and access to sockets. The exit code is 1 if no builder works.`,
 		Example: "  clusterform image doctor"}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
-		asJSON := f.json
 		b := buildkit.New([]images.Builder{{Name: images.DefaultBuilder}}, buildkit.Options{Env: a.env, Version: version})
 		ctx, end := withTimeout(ctx, f.timeout)
 		defer end()
@@ -245,11 +241,7 @@ ids, cgroups and access to sockets. The exit code is 1 if no builder works.`,
 		if err != nil {
 			return a.fail(ended(ctx, asList(err, "Builder failed")))
 		}
-		var out []view.Symptom
-		for _, x := range list {
-			out = append(out, view.Symptom(x))
-		}
-		a.out.PrintDoctor(out, usable, asJSON)
+		a.out.PrintDoctor(list, usable, f.json)
 		if !usable {
 			return exitError
 		}
@@ -262,8 +254,6 @@ ids, cgroups and access to sockets. The exit code is 1 if no builder works.`,
 func builderProblem(name string, err error) diag.Diagnostic {
 	d := hostProblem(name, err)
 	d.Summary = map[string]string{"Host cannot be reached": "No builder", "Host failed": "Builder failed"}[d.Summary]
-	if d.Summary == "" {
-		d.Summary = "Interrupted"
-	}
+	d.Summary = cmp.Or(d.Summary, "Interrupted")
 	return d
 }

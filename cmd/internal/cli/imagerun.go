@@ -76,10 +76,8 @@ command.`,
 			return code
 		}
 		fail := func(ds diag.List) int {
-			ds = ended(s.ctx, ds)
-			s.view.Diagnostics(ds)
-			s.close()
-			return exitCode(ds)
+			defer s.close()
+			return s.report(ended(s.ctx, ds))
 		}
 		if len(list) != 1 {
 			return fail(problem("Several images", "%s matches %d images. Choose one of them.", args[0], len(list)))
@@ -188,17 +186,22 @@ func (a *app) contain(ctx context.Context, engine string, options, args, environ
 	}()
 	err := cmd.Wait()
 	close(over)
-	var exit *exec.ExitError
-	if errors.As(err, &exit) && exit.ExitCode() >= 0 {
+	return a.statusOf(err, "Container could not be run")
+}
+
+// statusOf is the exit status of a program that ran for the user, or shows why it has none.
+func (a *app) statusOf(err error, summary string) int {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() >= 0 {
 		return exit.ExitCode()
 	}
-	return a.fail(asList(err, "Container could not be run"))
+	return a.fail(asList(err, summary))
 }
 
 // imageNames are what the commands of images take.
-func imageNames(res *eval.Result) []string {
-	var out []string
-	for _, h := range run.Images(res) {
+func imageNames(res *eval.Result) []string { return namesOf(run.Images(res)) }
+
+func namesOf(list []*image.Handle) (out []string) {
+	for _, h := range list {
 		out = append(out, strings.TrimPrefix(h.Product.Recipe.Addr, "image."))
 	}
 	return out

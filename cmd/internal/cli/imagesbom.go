@@ -7,8 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clusterform/clusterform/cmd/internal/run"
-	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/sbom"
 )
 
@@ -31,33 +29,19 @@ block.`,
 	f.register(c.Flags())
 	c.Flags().StringVar(&format, "format", format, "`FORMAT`: "+strings.Join(sbom.Formats, " or "))
 	c.Flags().StringVar(&platform, "platform", "", "`PLATFORM` of an image for several, such as linux/arm64; default: that of this machine")
-	c.ValidArgsFunction = func(_ *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
-		return startingWith(a.words(imageNames), begun), cobra.ShellCompDirectiveDefault // or a path
-	}
+	c.ValidArgsFunction = a.imageOrPath
 	_ = c.RegisterFlagCompletionFunc("format", completions(func() []string { return slices.Clone(sbom.Formats) }))
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		f.empty = true
-		s, code := a.open(ctx, f, ".", "image sbom")
-		if s == nil {
-			return code
-		}
-		defer s.close()
-		all := run.Images(s.res)
-		builder, where := images.DefaultBuilder, args[0]
-		var p *images.Product
-		if list, ds := chosenImages(all, args); ds == nil && len(list) == 1 {
-			builder, p = list[0].Builder.Name, list[0].Product
-		} else if len(all) > 0 {
-			builder = all[0].Builder.Name
-		}
-		text, err := s.Builders().Bill(s.ctx, builder, p, where, platform, format)
-		if err != nil {
-			ds := ended(s.ctx, imageFault(err, "Image cannot be examined"))
-			s.view.Diagnostics(ds)
-			return exitCode(ds)
-		}
-		a.out.Print(string(text))
-		return exitOK
+		return a.with(ctx, f, ".", "image sbom", func(s *session) int {
+			builder, p := s.imageNamed(args[0])
+			text, err := s.Builders().Bill(s.ctx, builder, p, args[0], platform, format)
+			if err != nil {
+				return s.report(ended(s.ctx, imageFault(err, "Image cannot be examined")))
+			}
+			a.out.Print(string(text))
+			return exitOK
+		})
 	})
 	return c
 }

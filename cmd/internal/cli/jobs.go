@@ -91,16 +91,10 @@ the schedule stays enabled. Shows a plan and asks first.`,
 	l.register(c.Flags())
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.JobNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		s, code := a.open(ctx, f, ".", "apply")
-		if s == nil {
-			return code
-		}
-		defer s.close()
-		one := ""
-		if len(args) > 1 {
-			one = args[1]
-		}
-		return exitCode(s.StopJob(s.ctx, args[0], one, plan.Options{Parallelism: f.parallelism}, a.how(f, l)))
+		return a.with(ctx, f, ".", "apply", func(s *session) int {
+			one := argument(args, 1)
+			return exitCode(s.StopJob(s.ctx, args[0], one, plan.Options{Parallelism: f.parallelism}, a.how(f, l)))
+		})
 	})
 	return c
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -222,11 +221,10 @@ func (a *app) labStatus() *cobra.Command {
 func (a *app) labSSH() *cobra.Command {
 	var name string
 	c := &cobra.Command{Use: "ssh HOST [COMMAND...]", Short: "Logs in to a host, or runs a command there",
-		Args: cobra.MinimumNArgs(1),
+		Args: argsBetween(1, 1<<20, "the name of a host"),
 		Long: "Logs in to a host of a lab with ssh, or runs a command there and ends with its exit\ncode. " +
 			"Write flags before the host.",
 		Example: "  clusterform lab ssh m1\n  clusterform lab ssh m1 systemctl --failed"}
-	c.Args = argsBetween(1, 1<<20, "the name of a host")
 	c.ValidArgsFunction = completions(func() []string { return labHosts(name) })
 	c.Flags().SetInterspersed(false)
 	c.Flags().StringVar(&name, "name", defaultLab, "`NAME` of the lab")
@@ -241,12 +239,7 @@ func (a *app) labSSH() *cobra.Command {
 		}
 		cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = a.Stdin, a.Stdout, a.Stderr
-		err = cmd.Run()
-		var exit *exec.ExitError
-		if errors.As(err, &exit) && exit.ExitCode() >= 0 {
-			return exit.ExitCode()
-		}
-		return a.fail(asList(err, "ssh could not be run"))
+		return a.statusOf(cmd.Run(), "ssh could not be run")
 	})
 	return c
 }

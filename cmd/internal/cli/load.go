@@ -88,6 +88,13 @@ func (a *app) load(ctx context.Context, l loadFlags, dir string, console bool) (
 	return res, ds
 }
 
+// loaded is load for commands that end if the configuration has errors. It shows the diagnostics.
+func (a *app) loaded(ctx context.Context, l loadFlags, dir string, console bool) (res *eval.Result, code int) {
+	res, ds := a.load(ctx, l, dir, console)
+	a.err.PrintDiagnostics(ds, sourcesOf(res))
+	return res, exitCode(ds)
+}
+
 // hide redacts the secrets of a configuration in all output from here on.
 func (a *app) hide(res *eval.Result) {
 	a.secrets = res.Secrets
@@ -100,4 +107,12 @@ func dirOf(args []string) string {
 		return args[0]
 	}
 	return "."
+}
+
+// argument is an optional argument, "" if it isn't given.
+func argument(args []string, i int) string {
+	if i < len(args) {
+		return args[i]
+	}
+	return ""
 }

@@ -60,16 +60,12 @@ directory (or of -chdir).`,
 // list shows what is found out about hosts, with what is wrong.
 func list[T view.Row](ctx context.Context, a *app, f hostFlags, dir string, hosts []string, find func(*session) ([]T, diag.List)) int {
 	asJSON := f.objects()
-	s, code := a.open(ctx, f, dir, "")
-	if s == nil {
-		return code
-	}
-	defer s.close()
-	if ds := s.Unknown(hosts); ds != nil {
-		return a.fail(ds)
-	}
-	rows, ds := find(s)
-	view.List(a.out, rows, asJSON)
-	s.view.Diagnostics(ds)
-	return exitCode(ds)
+	return a.with(ctx, f, dir, "", func(s *session) int {
+		if ds := s.Unknown(hosts); ds != nil {
+			return a.fail(ds)
+		}
+		rows, ds := find(s)
+		view.List(a.out, rows, asJSON)
+		return s.report(ds)
+	})
 }

@@ -2,13 +2,13 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/convert"
 
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
@@ -33,11 +33,7 @@ Sensitive outputs are only shown by name, with -raw or -json.`,
 	c.Flags().Lookup("json").Usage = "as one JSON object: by name sensitive, type and value; with NAME only the value, also a sensitive one"
 	c.Flags().BoolVar(&raw, "raw", false, "a string, number or boolean as it is, without quotes and without a newline")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		name := ""
-		if len(args) > 0 {
-			name = args[0]
-		}
-		return a.output(ctx, f, name, raw)
+		return a.output(ctx, f, argument(args, 0), raw)
 	})
 	return c
 }
@@ -75,7 +71,7 @@ func (a *app) output(ctx context.Context, f hostFlags, name string, raw bool) in
 		return exitCode(ds)
 	}
 	if raw {
-		return a.rawOutput(values, name)
+		return a.rawOutput(values[0])
 	}
 	switch {
 	case asJSON:
@@ -120,25 +116,12 @@ func unknownOutput(name string, names []string) diag.List {
 }
 
 // rawOutput shows a sensitive value too, because it was asked for by name.
-func (a *app) rawOutput(values []eval.Output, name string) int {
-	for _, o := range values {
-		if o.Name != name {
-			continue
-		}
-		v := o.Value
-		if !v.IsKnown() || v.IsNull() || !v.Type().IsPrimitiveType() {
-			return a.fail(problem("Output has no raw form", "The output %q is not a known string, number or boolean. Use -json.", name))
-		}
-		text := ""
-		switch v.Type() {
-		case cty.String:
-			text = v.AsString()
-		case cty.Bool:
-			text = fmt.Sprint(v.True())
-		default:
-			text = v.AsBigFloat().Text('f', -1)
-		}
-		a.out.Reveal(text)
+func (a *app) rawOutput(o eval.Output) int {
+	if !o.Value.IsKnown() || o.Value.IsNull() || !o.Value.Type().IsPrimitiveType() {
+		return a.fail(problem("Output has no raw form",
+			"The output %q is not a known string, number or boolean. Use -json.", o.Name))
 	}
+	text, _ := convert.Convert(o.Value, cty.String) // every primitive value converts
+	a.out.Reveal(text.AsString())
 	return exitOK
 }

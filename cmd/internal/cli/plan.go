@@ -67,27 +67,23 @@ func (a *app) plan(ctx context.Context, f planCommandFlags, dir string) int {
 		}
 		return a.drift(ctx, f.planFlags, dir, f.detailed)
 	}
-	s, code := a.open(ctx, f.hostFlags, dir, "plan")
-	if s == nil {
-		return code
-	}
-	defer s.close()
-	o := f.options()
-	o.Destroy = f.destroy
-	p, ds := s.Plan(s.ctx, o, view.PlanOptions{Expand: f.expand})
-	if ds.HasErrors() {
-		return exitCode(ds)
-	}
-	if f.out != "" || f.html != "" {
-		if ds := a.keep(s, s.Kept(p, dir, ds), f); ds != nil {
-			s.view.Diagnostics(ds)
+	return a.with(ctx, f.hostFlags, dir, "plan", func(s *session) int {
+		o := f.options()
+		o.Destroy = f.destroy
+		p, ds := s.Plan(s.ctx, o, view.PlanOptions{Expand: f.expand})
+		if ds.HasErrors() {
 			return exitCode(ds)
 		}
-	}
-	if f.detailed && !p.Empty() {
-		return exitChanges
-	}
-	return exitOK
+		if f.out != "" || f.html != "" {
+			if ds := a.keep(s, s.Kept(p, dir, ds), f); ds != nil {
+				return s.report(ds)
+			}
+		}
+		if f.detailed && !p.Empty() {
+			return exitChanges
+		}
+		return exitOK
+	})
 }
 
 // keep writes the files of a plan.

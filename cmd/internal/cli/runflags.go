@@ -151,6 +151,22 @@ type session struct {
 	end  context.CancelFunc
 }
 
+// report shows diagnostics and returns their exit code.
+func (s *session) report(ds diag.List) int {
+	s.view.Diagnostics(ds)
+	return exitCode(ds)
+}
+
+// with opens a session, runs the body of a command in it, and returns the exit code.
+func (a *app) with(ctx context.Context, h hostFlags, dir, operation string, body func(*session) int) int {
+	s, code := a.open(ctx, h, dir, operation)
+	if s == nil {
+		return code
+	}
+	defer s.close()
+	return body(s)
+}
+
 // open loads the configuration and prepares the connections to its hosts. If that fails, it shows
 // the errors and returns a nil session and the exit code.
 func (a *app) open(ctx context.Context, h hostFlags, dir, operation string) (s *session, code int) {

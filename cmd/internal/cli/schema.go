@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -119,12 +118,8 @@ writes a JSON Schema of the lines that plan, apply, destroy, drift and show writ
 			}
 			return exitOK
 		}
-		text, err := json.MarshalIndent(map[string]any{"clusterform_version": version, "blocks": blocks,
-			"flags": map[string][]flagSchema{"mesos-master": flagsOf(release.Master), "mesos-agent": flagsOf(release.Agent)}}, "", "  ")
-		if err != nil {
-			panic(err) // our own types
-		}
-		a.out.Println(string(text))
+		flags := map[string][]flagSchema{"mesos-master": flagsOf(release.Master), "mesos-agent": flagsOf(release.Agent)}
+		a.out.Println(view.Indented(map[string]any{"clusterform_version": version, "blocks": blocks, "flags": flags}))
 		return exitOK
 	})
 	return c

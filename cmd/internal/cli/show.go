@@ -84,9 +84,8 @@ func (a *app) buildRecipe(ctx context.Context, f loadFlags, on, dir string) int 
 		}
 		return a.fail(problem("No recipe for a build there", "%s: %s. There are recipes for %s.", on, why, strings.Join(names, ", ")))
 	}
-	res, ds := a.load(ctx, f, dir, false)
-	a.err.PrintDiagnostics(ds, sourcesOf(res))
-	if code := exitCode(ds); code != exitOK {
+	res, code := a.loaded(ctx, f, dir, false)
+	if code != exitOK {
 		return code
 	}
 	recipes := map[string]string{} // a build has a resource on each builder

@@ -27,33 +27,30 @@ use clusterform doctor.`,
 	bound(c.Flags(), "watch", true)
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		asJSON := f.objects()
-		s, code := a.open(ctx, f, dirOf(args), "")
-		if s == nil {
-			return code
-		}
-		defer s.close()
-		for {
-			rows, ds := s.Status(s.ctx)
-			if watch > 0 && !asJSON {
-				a.out.Page(time.Now().Format(time.TimeOnly))
-			}
-			problems := view.Reports(a.out, "status", rows, asJSON)
-			s.view.Diagnostics(ds)
-			switch {
-			case ds.HasErrors():
-				return exitCode(ds)
-			case watch > 0:
-				select {
-				case <-s.ctx.Done():
-					return exitOK
-				case <-time.After(watch):
+		return a.with(ctx, f, dirOf(args), "", func(s *session) int {
+			for {
+				rows, ds := s.Status(s.ctx)
+				if watch > 0 && !asJSON {
+					a.out.Page(time.Now().Format(time.TimeOnly))
 				}
-			case problems:
-				return exitChanges
-			default:
-				return exitOK
+				problems := view.Reports(a.out, "status", rows, asJSON)
+				s.view.Diagnostics(ds)
+				switch {
+				case ds.HasErrors():
+					return exitCode(ds)
+				case watch > 0:
+					select {
+					case <-s.ctx.Done():
+						return exitOK
+					case <-time.After(watch):
+					}
+				case problems:
+					return exitChanges
+				default:
+					return exitOK
+				}
 			}
-		}
+		})
 	})
 	return c
 }

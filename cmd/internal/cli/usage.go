@@ -43,62 +43,41 @@ func sshBefore(words []string) bool {
 	return false
 }
 
-// flagError is an error of flag parsing with the command it happened in.
-type flagError struct {
-	cmd *cobra.Command
-	err error
-}
-
-func (e *flagError) Error() string { return e.err.Error() }
-
-// argError is a wrong number of arguments.
-type argError struct {
-	cmd    *cobra.Command
-	detail string
-}
-
-func (e *argError) Error() string { return e.detail }
-
 // usageError shows what is wrong with the command line.
 func (a *app) usageError(err error) int {
-	var fe *flagError
-	var ae *argError
-	switch {
-	case errors.As(err, &fe):
-		return a.fail(diag.List{flagProblem(fe)})
-	case errors.As(err, &ae):
-		return a.fail(problem("Wrong arguments", "%s\n\nUsage: %s", ae.detail, useLine(ae.cmd)))
+	if ds, ok := errors.AsType[diag.List](err); ok {
+		return a.fail(ds)
 	}
 	return a.fail(problem("Wrong command line", "%s", run.Sentence(err)))
 }
 
-func flagProblem(fe *flagError) diag.Diagnostic {
-	path := fe.cmd.CommandPath()
+func flagProblem(c *cobra.Command, err error) diag.Diagnostic {
+	path := c.CommandPath()
 	hint := "\n\nAll flags: " + path + " -help"
 	var unknown *pflag.NotExistError
 	var missing *pflag.ValueRequiredError
 	var invalid *pflag.InvalidValueError
 	switch {
-	case errors.As(fe.err, &unknown):
+	case errors.As(err, &unknown):
 		name := unknown.GetSpecifiedName()
 		if s := unknown.GetSpecifiedShortnames(); s != "" {
 			name = s
 		}
 		d := diag.Diagnostic{Summary: "Unknown flag", Detail: path + " has no flag -" + name + "."}
-		if near := diag.Suggest(name, flagNames(fe.cmd)); near != "" {
+		if near := diag.Suggest(name, flagNames(c)); near != "" {
 			d.Detail += " Did you mean -" + near + "?"
 		}
 		d.Detail += hint
 		return d
-	case errors.As(fe.err, &missing):
+	case errors.As(err, &missing):
 		value, _ := pflag.UnquoteUsage(missing.GetFlag())
 		return diag.Diagnostic{Summary: "Flag without its value", Detail: "-" + missing.GetSpecifiedName() + " needs a value: -" + missing.GetSpecifiedName() + "=" + value + "." + hint}
-	case errors.As(fe.err, &invalid):
+	case errors.As(err, &invalid):
 		f := invalid.GetFlag()
 		value, usage := pflag.UnquoteUsage(f)
 		return diag.Diagnostic{Summary: "Invalid flag value", Detail: "-" + f.Name + " does not take \"" + invalid.GetValue() + "\". It takes " + value + ": " + usage + "." + hint}
 	}
-	return diag.Diagnostic{Summary: "Wrong command line", Detail: run.Sentence(fe.err) + hint}
+	return diag.Diagnostic{Summary: "Wrong command line", Detail: run.Sentence(err) + hint}
 }
 
 // bound rejects negative values of a flag, and 0 unless zero is set.
@@ -159,13 +138,16 @@ func (a *app) unknownCommand(parent *cobra.Command, name string) int {
 // args accepts between least and most arguments; names are as in the usage line.
 func argsBetween(least, most int, what string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
+		wrong := func(detail string) error {
+			return problem("Wrong arguments", "%s %s\n\nUsage: %s", c.CommandPath(), detail, useLine(c))
+		}
 		switch {
 		case len(args) < least:
-			return &argError{c, c.CommandPath() + " needs " + what + "."}
+			return wrong("needs " + what + ".")
 		case len(args) > most && most == 0:
-			return &argError{c, c.CommandPath() + " accepts no argument, but got \"" + args[0] + "\"."}
+			return wrong("accepts no argument, but got \"" + args[0] + "\".")
 		case len(args) > most:
-			return &argError{c, c.CommandPath() + " takes " + what + ", but got one more argument: \"" + args[most] + "\"."}
+			return wrong("takes " + what + ", but got one more argument: \"" + args[most] + "\".")
 		}
 		return nil
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"runtime"
@@ -10,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/clusterform/clusterform/cmd/internal/view"
 )
 
 // version of the program; the commit it was built from stands in the build
@@ -32,11 +33,8 @@ func (a *app) printVersion(asJSON bool) int {
 	}
 	platform := runtime.GOOS + "_" + runtime.GOARCH
 	if asJSON {
-		b, err := json.MarshalIndent(map[string]string{"clusterform_version": version, "platform": platform, "module": module, "commit": commit, "go": runtime.Version()}, "", "  ")
-		if err != nil {
-			panic(err)
-		}
-		a.out.Println(string(b))
+		a.out.Println(view.Indented(map[string]string{"clusterform_version": version, "platform": platform,
+			"module": module, "commit": commit, "go": runtime.Version()}))
 		return exitOK
 	}
 	text := fmt.Sprintf("clusterform %s on %s", version, platform)

@@ -18,9 +18,7 @@ import (
 // and by the agents that run containers.
 func (c *collector) attention(all []need) {
 	warn := func(n need, summary, format string, args ...any) {
-		d := diag.Errorf(n.Source, summary, format, args...)[0]
-		d.Severity = diag.Warning
-		c.report(d)
+		c.report(diag.Warnf(n.Source, summary, format, args...)[0])
 	}
 	for _, n := range all {
 		switch o := n.op.(type) {

@@ -64,10 +64,7 @@ func Declared(ctx context.Context, hosts []Host) (out []write.Host, common provi
 		if file != "" && file != "none" {
 			file, _ = filepath.Abs(inHome(file)) // the configuration is written elsewhere
 		}
-		address := h.Address
-		if address == "" {
-			address = h.Name
-		}
+		address := cmp.Or(h.Address, h.Name)
 		by, err := config.Resolve(ctx, config.Query{Host: address, User: h.User, Port: h.Port, File: file})
 		if err != nil {
 			return nil, common, broken(err, file)

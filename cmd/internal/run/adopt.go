@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -166,12 +167,7 @@ type kept struct {
 	stay  bool
 }
 
-func (k *kept) before(name string) string {
-	if old := k.names[name]; old != "" {
-		return old
-	}
-	return name
-}
+func (k *kept) before(name string) string { return cmp.Or(k.names[name], name) }
 
 func (k *kept) Open(ctx context.Context, name string) (plan.Lane, error) {
 	return k.Hosts.Open(ctx, k.before(name))

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -8,7 +9,7 @@ import (
 	"path"
 	"regexp"
 	"runtime"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/cmd/internal/collect"
@@ -60,16 +61,12 @@ func (s *Session) Bundle(ctx context.Context, o Bundling) ([]view.BundleItem, di
 	if more = Ended(ctx, more); more.HasErrors() {
 		return nil, append(ds, more...)
 	}
-	for _, add := range []func() ([]bundle.Item, error){
-		func() ([]bundle.Item, error) { return modules(ctx, m, o.Modules) },
-		func() ([]bundle.Item, error) { return program(m) },
-	} {
-		more, err := add()
-		if err != nil {
-			return nil, append(ds, Problems(err, "Bundle can't be written")...)
-		}
-		items = append(items, more...)
+	used, err := modules(ctx, m, o.Modules)
+	self, errSelf := program(m)
+	if err = cmp.Or(err, errSelf); err != nil {
+		return nil, append(ds, Problems(err, "Bundle can't be written")...)
 	}
+	items = slices.Concat(items, used, self)
 	saved, err := m.Save(ctx, s.config.Name, bundle.Content{Items: items, Images: pictures, Near: o.Near})
 	if err != nil {
 		return nil, append(ds, Ended(ctx, Problems(err, "Bundle can't be written"))...)
@@ -85,24 +82,13 @@ func (s *Session) Bundle(ctx context.Context, o Bundling) ([]view.BundleItem, di
 
 // downloading says every ten seconds how much was downloaded, until end is called.
 func (s *Session) downloading(m *bundle.Maker) (end func()) {
-	done := make(chan struct{})
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		tick := time.NewTicker(10 * time.Second)
-		defer tick.Stop()
-		for last := int64(0); ; {
-			select {
-			case <-done:
-				return
-			case <-tick.C:
-				if n := m.Got(); n != last {
-					s.view.Say("Downloaded " + view.Bytes(n) + " so far")
-					last = n
-				}
-			}
+	var last int64
+	return view.Every(10*time.Second, func() {
+		if n := m.Got(); n != last {
+			s.view.Say("Downloaded " + view.Bytes(n) + " so far")
+			last = n
 		}
 	})
-	return func() { close(done); wg.Wait() }
 }
 
 // modules adds the modules that the configuration uses from other places.

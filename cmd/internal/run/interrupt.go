@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -95,23 +96,13 @@ func WithTimeout(ctx context.Context, d time.Duration) (context.Context, context
 // Ended adds the reason if a run was cut short, because the errors that follow from it don't name
 // it. A run that -timeout ended doesn't count as interrupted: nobody asked to stop.
 func Ended(ctx context.Context, ds diag.List) diag.List {
+	interrupted := func(d diag.Diagnostic) bool { return d.Kind == diag.Interrupted }
 	var te *timeoutError
 	switch cause := context.Cause(ctx); {
 	case errors.As(cause, &te):
-		var out diag.List
-		for _, d := range ds {
-			if d.Kind != diag.Interrupted {
-				out = append(out, d)
-			}
-		}
-		return append(out, diag.Diagnostic{Summary: "Out of time",
+		return append(slices.DeleteFunc(slices.Clone(ds), interrupted), diag.Diagnostic{Summary: "Out of time",
 			Detail: fmt.Sprintf("The run stopped after -timeout=%s. Run the same command again to continue.", te.after)})
-	case errors.Is(cause, errStopped):
-		for _, d := range ds {
-			if d.Kind == diag.Interrupted {
-				return ds
-			}
-		}
+	case errors.Is(cause, errStopped) && !slices.ContainsFunc(ds, interrupted):
 		return append(ds, diag.Diagnostic{Kind: diag.Interrupted, Summary: "Interrupted",
 			Detail: "The run was interrupted. Run the same command again to continue."})
 	}

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net"
@@ -86,11 +87,7 @@ func buildersOf(res *eval.Result) []images.Builder {
 			seen[n.Builder.Name] = n.Builder
 		}
 	}
-	var out []images.Builder
-	for _, n := range slices.Sorted(maps.Keys(seen)) {
-		out = append(out, seen[n])
-	}
-	return out
+	return slices.SortedFunc(maps.Values(seen), func(a, b images.Builder) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // Images are the images of a configuration, by address.

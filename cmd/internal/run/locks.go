@@ -4,9 +4,9 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -15,14 +15,9 @@ func (s *Session) Unknown(hosts []string) diag.List {
 	known := slices.Sorted(maps.Keys(s.Config().Hosts))
 	var ds diag.List
 	for _, n := range hosts {
-		if slices.Contains(known, n) {
-			continue
+		if !slices.Contains(known, n) {
+			ds = append(ds, problem("Unknown host", "The configuration declares no host %q.%s", n, meant(n, known))...)
 		}
-		hint := ""
-		if near := diag.Suggest(n, known); near != "" {
-			hint = " Did you mean " + near + "?"
-		}
-		ds = append(ds, problem("Unknown host", "The configuration declares no host %q.%s", n, hint)...)
 	}
 	return ds
 }
@@ -39,24 +34,15 @@ func (s *Session) Locks(ctx context.Context, hosts []string, free bool) ([]view.
 	if len(hosts) == 0 {
 		hosts = slices.Sorted(maps.Keys(s.config.Hosts))
 	}
-	list := make([]view.Lock, len(hosts))
-	errs := make([]error, len(hosts))
-	var wg sync.WaitGroup
-	for i, n := range hosts {
-		wg.Go(func() {
-			st, err := ask(ctx, n)
-			list[i], errs[i] = view.Lock{Host: n, State: st, Broken: free && st.Held}, err
-		})
-	}
-	wg.Wait()
+	states, errs := atOnce(hosts, func(host string) (plan.LockState, error) { return ask(ctx, host) })
 	var ds diag.List
 	var known []view.Lock
-	for i, err := range errs {
-		if err != nil {
-			ds = append(ds, HostProblem(hosts[i], err))
-			continue
+	for _, n := range hosts {
+		if st, ok := states[n]; ok {
+			known = append(known, view.Lock{Host: n, State: st, Broken: free && st.Held})
+		} else {
+			ds = append(ds, HostProblem(n, errs[n]))
 		}
-		known = append(known, list[i])
 	}
 	return known, Ended(ctx, ds)
 }

@@ -75,9 +75,13 @@ func (o *opened) named(ctx context.Context, block, name string) (*plan.Resource,
 			return o.reached(ctx, r)[0], nil
 		}
 	}
-	hint := ""
+	return nil, problem("Unknown "+block, "The configuration declares no %s %q.%s", block, name, meant(name, known))
+}
+
+// meant suggests a name in the form in which commands take it, without quotes.
+func meant(name string, known []string) string {
 	if near := diag.Suggest(name, known); near != "" {
-		hint = " Did you mean " + near + "?"
+		return " Did you mean " + near + "?"
 	}
-	return nil, problem("Unknown "+block, "The configuration declares no %s %q.%s", block, name, hint)
+	return ""
 }

@@ -109,31 +109,37 @@ func factsOf(read map[string]plan.Reading) map[string]plan.Facts {
 }
 
 func (o *opened) readings(ctx context.Context, asked map[string][]plan.Query) (map[string]plan.Reading, map[string]error) {
-	read, errs := map[string]plan.Reading{}, map[string]error{}
+	return atOnce(slices.Collect(maps.Keys(asked)), func(name string) (plan.Reading, error) {
+		l, err := o.lanes.Open(ctx, name)
+		if err != nil {
+			return plan.Reading{}, err
+		}
+		seen := map[string]bool{}
+		return l.Read(ctx, slices.DeleteFunc(slices.Clone(asked[name]), func(q plan.Query) bool {
+			again := seen[q.Key()]
+			seen[q.Key()] = true
+			return again
+		}))
+	})
+}
+
+// atOnce calls f for all names at the same time. Each has a result or an error.
+func atOnce[T any](names []string, f func(name string) (T, error)) (map[string]T, map[string]error) {
+	results, errs := map[string]T{}, map[string]error{}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	for name, qs := range asked {
+	for _, name := range names {
 		wg.Go(func() {
-			seen := map[string]bool{}
-			qs = slices.DeleteFunc(slices.Clone(qs), func(q plan.Query) bool {
-				again := seen[q.Key()]
-				seen[q.Key()] = true
-				return again
-			})
-			var r plan.Reading
-			l, err := o.lanes.Open(ctx, name)
-			if err == nil {
-				r, err = l.Read(ctx, qs)
-			}
+			r, err := f(name)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
 				errs[name] = err
 			} else {
-				read[name] = r
+				results[name] = r
 			}
 		})
 	}
 	wg.Wait()
-	return read, errs
+	return results, errs
 }

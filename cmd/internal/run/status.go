@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -75,7 +76,7 @@ func (o *opened) hosts() []*plan.Resource {
 // reports how it works. Apps have their own reports, and image doctor covers builders.
 func watched(all []*plan.Resource) []*plan.Resource {
 	told := map[string]bool{}
-	var out []*plan.Resource
+	var gates, others []*plan.Resource
 	for _, r := range all {
 		if _, tells := r.Spec.(plan.StatusReporter); r.Gate && tells {
 			for _, key := range r.Triggers {
@@ -85,20 +86,15 @@ func watched(all []*plan.Resource) []*plan.Resource {
 	}
 	for _, r := range all {
 		_, isApp := r.Spec.(app.Resource)
-		if !r.NotAHost && !isApp && !r.Return && !told[r.Key()] && len(statusQueries(r)) > 0 {
-			out = append(out, r)
+		switch {
+		case r.NotAHost || isApp || r.Return || told[r.Key()] || len(statusQueries(r)) == 0:
+		case r.Gate:
+			gates = append(gates, r)
+		default:
+			others = append(others, r)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b *plan.Resource) int { return rank(a) - rank(b) })
-	return out
-}
-
-// rank puts daemons, which have gates, before what they keep and what they need.
-func rank(r *plan.Resource) int {
-	if r.Gate {
-		return 0
-	}
-	return 1
+	return append(gates, others...) // daemons, which have gates, before what they keep and what they need
 }
 
 func statusQueries(r *plan.Resource) []plan.Query {
@@ -132,9 +128,7 @@ func placed(r *plan.Resource, list []plan.Report, lost bool) []plan.Report {
 		if x.Host == "" && len(r.Via) == 0 {
 			x.Host = r.Lane
 		}
-		if x.Name == "" {
-			x.Name = x.Host
-		}
+		x.Name = cmp.Or(x.Name, x.Host)
 		if lost {
 			x.Facts, x.Findings, x.Unknown = nil, nil, true
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
@@ -76,15 +75,10 @@ func (s *Session) word(a *config.Attr) (string, diag.List) {
 
 // each does something on hosts, on all at the same time.
 func (s *Session) each(ctx context.Context, hosts []string, r *config.TestRun, do func(context.Context, string) error) (ds diag.List) {
-	errs := make([]error, len(hosts))
-	var wg sync.WaitGroup
-	for i, h := range hosts {
-		wg.Go(func() { errs[i] = do(ctx, h) })
-	}
-	wg.Wait()
-	for i, h := range hosts {
-		if errs[i] != nil {
-			d := HostProblem(h, errs[i])
+	_, errs := atOnce(hosts, func(host string) (any, error) { return nil, do(ctx, host) })
+	for _, h := range hosts {
+		if errs[h] != nil {
+			d := HostProblem(h, errs[h])
 			d.Subject = r.Range.Ptr()
 			if d.Kind == diag.General {
 				d.Summary = "Command failed"
@@ -124,7 +118,8 @@ func (s *Session) reboot(ctx context.Context, host string) error {
 	}
 	// The host may be gone before it can answer.
 	var lost *plan.UnreachableError
-	if err := s.exec(ctx, host, "systemctl --no-block reboot"); err != nil && !errors.As(err, &lost) && ctx.Err() == nil && !isLost(err) {
+	err = s.exec(ctx, host, "systemctl --no-block reboot")
+	if err != nil && !errors.As(err, &lost) && ctx.Err() == nil && diag.KindOf(err) != diag.Unreachable {
 		return err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, bootTimeout, fmt.Errorf("%s didn't come back within %s after a reboot", host, bootTimeout))
@@ -139,11 +134,6 @@ func (s *Session) reboot(ctx context.Context, host string) error {
 		case <-time.After(pollEvery):
 		}
 	}
-}
-
-// isLost reports whether a connection ended while something was under way.
-func isLost(err error) bool {
-	return diag.KindOf(err) == diag.Unreachable
 }
 
 // boot asks over a connection of its own which boot this is, and how far it has come.

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -176,9 +177,7 @@ func (t *Tests) check(ctx context.Context, f *config.Test) ([]Machine, *view.Tes
 			}
 		}
 		for name := range res.Hosts {
-			m := hosts[name]
-			m.Name = name
-			hosts[name] = m
+			hosts[name] = Machine{name, hosts[name].Engine}
 		}
 		if res.Desired == nil {
 			continue
@@ -192,11 +191,7 @@ func (t *Tests) check(ctx context.Context, f *config.Test) ([]Machine, *view.Tes
 	if failed.Diagnostics != nil {
 		return nil, &failed
 	}
-	var out []Machine
-	for _, n := range slices.Sorted(maps.Keys(hosts)) {
-		out = append(out, hosts[n])
-	}
-	return out, nil
+	return slices.SortedFunc(maps.Values(hosts), func(a, b Machine) int { return cmp.Compare(a.Name, b.Name) }), nil
 }
 
 // SourcesOf are the files of a configuration, as messages quote them.

@@ -27,7 +27,7 @@ func NewHuman(out, err *Stream, src Sources) *Human {
 
 // Diagnostics shows warnings and errors on the error stream, in source order.
 func (h *Human) Diagnostics(list diag.List) {
-	h.Err.Print(h.Err.diagnostics(list.Sorted(), h.Sources))
+	h.Err.PrintDiagnostics(list, h.Sources)
 }
 
 // Plan shows a plan.
@@ -47,13 +47,7 @@ func (h *Human) Close() { h.progress.close() }
 // Applied prints the last line of an apply.
 func (h *Human) Applied(a Applied) {
 	c, took := h.progress.rest()
-	head, st := "Apply complete: ", green
-	if a.Destroy {
-		head = "Destroy complete: "
-	}
-	if a.Rollback {
-		head = "Rollback complete: "
-	}
+	head, st := upperFirst(a.operation())+" complete: ", green
 	switch {
 	case a.Stopped:
 		head, st = "Stopped: ", yellow
@@ -95,10 +89,7 @@ func (s *Stream) outputs(list []eval.Output) string {
 		name = max(name, runewidth.StringWidth(o.Name))
 	}
 	for _, o := range list {
-		v := outputText(o)
-		if strings.Contains(v, "\n") {
-			v = strings.ReplaceAll(v, "\n", "\n  ")
-		}
+		v := strings.ReplaceAll(outputText(o), "\n", "\n  ")
 		fmt.Fprintf(&b, "  %s = %s\n", pad(o.Name, name), v)
 	}
 	return b.String()

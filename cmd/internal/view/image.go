@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/images/buildkit"
+	"github.com/clusterform/clusterform/images/buildkit/builder"
 	"github.com/clusterform/clusterform/images/minimal"
 )
 
@@ -110,22 +111,12 @@ func quoted(list []string) string {
 	if len(list) == 0 {
 		return ""
 	}
-	b, err := json.Marshal(list)
-	if err != nil {
-		return strings.Join(list, " ")
-	}
+	b, _ := json.Marshal(list) // strings always can be
 	return string(b)
 }
 
-// Freed is what was freed in one place.
-type Freed struct {
-	Where string `json:"where"`
-	Bytes int64  `json:"bytes"`
-	Items int    `json:"items"`
-}
-
 // PrintFreed lists what was freed.
-func (s *Stream) PrintFreed(list []Freed, asJSON bool) {
+func (s *Stream) PrintFreed(list []buildkit.Pruned, asJSON bool) {
 	var b strings.Builder
 	for _, f := range list {
 		if asJSON {
@@ -137,13 +128,8 @@ func (s *Stream) PrintFreed(list []Freed, asJSON bool) {
 	s.Print(b.String())
 }
 
-// Symptom is one thing that was looked at on this machine.
-type Symptom struct {
-	Name, State, Text, Do string
-}
-
 // PrintDoctor lists symptoms and the verdict.
-func (s *Stream) PrintDoctor(list []Symptom, usable, asJSON bool) {
+func (s *Stream) PrintDoctor(list []builder.Finding, usable, asJSON bool) {
 	if asJSON {
 		var out []map[string]string
 		for _, x := range list {

@@ -41,28 +41,19 @@ func (j *JSON) line(typ, level, text string, fields map[string]any) {
 
 func message(typ, level, text string, fields map[string]any) map[string]any {
 	o := map[string]any{"type": typ, "@level": level, "@message": text}
-	for k, v := range fields {
-		o[k] = v
-	}
+	maps.Copy(o, fields)
 	return o
 }
 
 // Diagnostics writes one line per message.
 func (j *JSON) Diagnostics(list diag.List) {
 	for _, d := range list.Sorted() {
-		level := "error"
+		level, word := "error", "Error: "
 		if d.Severity == diag.Warning {
-			level = "warn"
+			level, word = "warn", "Warning: "
 		}
-		j.line("diagnostic", level, severityWord(d.Severity)+": "+d.Summary, map[string]any{"diagnostic": diagnosticJSON(d, j.Sources)})
+		j.line("diagnostic", level, word+d.Summary, map[string]any{"diagnostic": diagnosticJSON(d, j.Sources)})
 	}
-}
-
-func severityWord(s diag.Severity) string {
-	if s == diag.Warning {
-		return "Warning"
-	}
-	return "Error"
 }
 
 // jsonDiagnostic is the form of a diagnostic in every -json output.
@@ -83,7 +74,8 @@ type jsonSnippet struct {
 }
 
 func diagnosticJSON(d diag.Diagnostic, src Sources) jsonDiagnostic {
-	out := jsonDiagnostic{Severity: d.Severity.String(), Summary: d.Summary, Detail: d.Detail, Kind: kindName(d.Kind), Host: d.Host, Range: d.Subject}
+	out := jsonDiagnostic{Severity: d.Severity.String(), Summary: d.Summary, Detail: d.Detail, Kind: kindNames[d.Kind],
+		Host: d.Host, Range: d.Subject}
 	if d.Subject != nil && src != nil {
 		if line, ok := lineOf(src(d.Subject.File), d.Subject.Start.Line); ok {
 			out.Snippet = &jsonSnippet{Context: d.Within, Code: line, StartLine: d.Subject.Start.Line}
@@ -92,21 +84,8 @@ func diagnosticJSON(d diag.Diagnostic, src Sources) jsonDiagnostic {
 	return out
 }
 
-func kindName(k diag.Kind) string {
-	switch k {
-	case diag.LockHeld:
-		return "lock_held"
-	case diag.Unreachable:
-		return "unreachable"
-	case diag.Stale:
-		return "stale"
-	case diag.Refused:
-		return "refused"
-	case diag.Interrupted:
-		return "interrupted"
-	}
-	return ""
-}
+var kindNames = map[diag.Kind]string{diag.LockHeld: "lock_held", diag.Unreachable: "unreachable",
+	diag.Stale: "stale", diag.Refused: "refused", diag.Interrupted: "interrupted"}
 
 type jsonResource struct {
 	Addr plan.Addr `json:"addr"`
@@ -132,8 +111,7 @@ func (j *JSON) change(it planfile.OutlineItem) jsonChange {
 		c.Risk, c.UsedBy = it.Risk.String(), it.UsedBy
 	}
 	for _, d := range it.Deltas {
-		d = d.Redacted()
-		c.Deltas = append(c.Deltas, d)
+		c.Deltas = append(c.Deltas, d.Redacted())
 	}
 	return c
 }
@@ -175,9 +153,7 @@ func (j *JSON) Plan(p *planfile.Outline, o PlanOptions) {
 
 func (j *JSON) summary(add, change, remove int, operation, message string, more map[string]any) {
 	c := map[string]any{"add": add, "change": change, "remove": remove, "operation": operation}
-	for k, v := range more {
-		c[k] = v
-	}
+	maps.Copy(c, more)
 	j.line("change_summary", "info", message, map[string]any{"changes": c})
 }
 
@@ -240,15 +216,8 @@ func (j *JSON) Event(e plan.Event) {
 
 // Applied writes the counts of a walk.
 func (j *JSON) Applied(a Applied) {
-	op := "apply"
-	if a.Destroy {
-		op = "destroy"
-	}
-	if a.Rollback {
-		op = "rollback"
-	}
 	c := j.counts
-	j.summary(c.added, c.changed, c.removed, op,
+	j.summary(c.added, c.changed, c.removed, a.operation(),
 		fmt.Sprintf("%d added, %d changed, %d destroyed", c.added, c.changed, c.removed),
 		map[string]any{"forget": c.forgotten, "failed": c.failed, "skipped": c.skipped, "stopped": a.Stopped, "hosts": len(c.hosts)})
 }

@@ -32,31 +32,19 @@ type Lab struct {
 	out  *Stream
 	mu   sync.Mutex
 	last string
-	from time.Time
-	stop chan struct{}
-	done chan struct{}
+	stop func()
 }
 
 // NewLab starts the view; Close ends it.
 func NewLab(out *Stream) *Lab {
-	l := &Lab{out: out, from: time.Now(), stop: make(chan struct{}), done: make(chan struct{})}
-	go func() {
-		defer close(l.done)
-		t := time.NewTicker(tick)
-		defer t.Stop()
-		for {
-			select {
-			case <-l.stop:
-				return
-			case <-t.C:
-				l.mu.Lock()
-				if l.last != "" {
-					l.out.Live([]string{"... " + l.last + " (" + seconds(time.Since(l.from)) + ")"})
-				}
-				l.mu.Unlock()
-			}
+	l, from := &Lab{out: out}, time.Now()
+	l.stop = Every(tick, func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.last != "" {
+			l.out.Live([]string{"... " + l.last + " (" + seconds(time.Since(from)) + ")"})
 		}
-	}()
+	})
 	return l
 }
 
@@ -64,18 +52,13 @@ func NewLab(out *Stream) *Lab {
 func (l *Lab) Event(e LabStep) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	what := e.Stage
-	if e.Host != "" {
-		what = e.Host + " " + e.Stage
-	}
-	l.last = what
+	l.last = strings.TrimPrefix(e.Host+" "+e.Stage, " ")
 	l.out.Println(fmt.Sprintf("%8s  %-8s %s", seconds(e.Elapsed), e.Stage, oneLine(strings.TrimSpace(e.Host+"  "+e.Detail))))
 }
 
 // Close ends the view.
 func (l *Lab) Close() {
-	close(l.stop)
-	<-l.done
+	l.stop()
 	l.out.Live(nil)
 }
 

@@ -3,6 +3,8 @@ package view
 import (
 	"fmt"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/mattn/go-runewidth"
 )
@@ -12,19 +14,12 @@ import (
 
 // Live replaces the live region by lines; on anything but a terminal it does
 // nothing.
-func (s *Stream) Live(lines []string) { s.printLive("", lines) }
+func (s *Stream) Live(lines []string) { s.PrintLive("", lines) }
 
 // PrintLive writes text above the live region and replaces the region.
 func (s *Stream) PrintLive(text string, lines []string) {
 	if !s.TTY {
 		s.Print(text)
-		return
-	}
-	s.printLive(text, lines)
-}
-
-func (s *Stream) printLive(text string, lines []string) {
-	if !s.TTY {
 		return
 	}
 	s.screen.mu.Lock()
@@ -36,6 +31,23 @@ func (s *Stream) printLive(text string, lines []string) {
 		o.write(o.erase())
 	}
 	s.write(s.erase() + s.Secrets.Redact(text) + s.draw(lines))
+}
+
+// Every calls f once per period. After stop has returned, it no longer does.
+func Every(period time.Duration, f func()) (stop func()) {
+	done := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for tick := time.Tick(period); ; {
+			select {
+			case <-done:
+				return
+			case <-tick:
+				f()
+			}
+		}
+	})
+	return sync.OnceFunc(func() { close(done); wg.Wait() })
 }
 
 // erase returns the escape sequences that remove the region from the screen. It counts rows at the

@@ -40,11 +40,7 @@ func (s *Stream) PrintOutputsJSON(list []eval.Output, name string) {
 			}
 		}
 	}
-	b, err := json.MarshalIndent(v, "", "  ")
-	if err != nil {
-		panic("view: outputs cannot be marshalled: " + err.Error())
-	}
-	s.Reveal(string(b) + "\n")
+	s.Reveal(Indented(v) + "\n")
 }
 
 func outputsObject(list []eval.Output) map[string]any {

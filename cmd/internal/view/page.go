@@ -16,9 +16,36 @@ import (
 // Page renders a plan as one HTML file for the reviewers of a change: it shows the same as the
 // human view, loads nothing, and can be printed. p must come from plan.Kept.
 func Page(p *planfile.Outline, secrets *secret.Set) ([]byte, error) {
-	g := &pager{p: p, s: NewStream(nil)}
+	g := &pager{p: p, s: NewStream(nil), ids: map[*entry]string{}}
 	g.s.Secrets = secrets
-	return g.page().render()
+	changed, noted := changedAndNoted(p, false)
+	g.sections = sectionsOf(changed)
+	for _, sec := range g.sections {
+		for _, e := range sec.es {
+			g.ids[e] = "c" + itoa(len(g.ids)+1)
+		}
+	}
+	var notes []shown
+	for _, e := range noted {
+		for _, n := range e.Notes {
+			notes = append(notes, g.text(fmt.Sprintf("%s on %s: %s", e.Addr, hostRanges(e.lanes), n)))
+		}
+	}
+	title := g.text("Changes to " + p.Name)
+	if p.Destroy {
+		title = g.text("Removal of " + p.Name)
+	} else if p.Rollback {
+		title = g.text("Rollback of " + p.Name)
+	}
+	const footer = "This page contains no secrets and no content of files that only some users of their host may " +
+		"read. It loads nothing."
+	return document(title, pageFile("page.css"), pageFile("dagre.js")+pageFile("page.js"),
+		el("a", class("skip"), attr{"href", "#changes"}, shown("Skip to the changes")), nl,
+		el("header", nl, el("p", class("kind"), shown("clusterform plan")), nl, el("h1", title), nl,
+			g.summary(), nl, g.made()), nl,
+		el("main", g.risks(), when(len(changed) > 0, g.hosts(), g.rollout(), g.blocks(), g.changes()),
+			when(len(notes) > 0, chapter("notes", "Notes", el("ul", items(notes))))), nl,
+		el("footer", el("p", shown(footer))), nl)
 }
 
 //go:embed page
@@ -37,78 +64,12 @@ func pageFile(name string) string {
 // words of this program become shown.
 type shown string
 
-// page is what render writes.
-type page struct {
-	Policy  string
-	Style   string
-	Script  string
-	Name    shown
-	Title   shown
-	Summary shown
-	Figures []pageFigure
-	Made    []shown // the options that the plan was made with
-	Risks   []pageRisk
-	Hosts   []pageGroup
-	Rollout pageRollout
-	Blocks  []pageBlock
-	Draw    bool // the blocks as a graph
-	Changes int
-	Changed []pageSection
-	Notes   []shown
-}
-
-// pageFigure is one number of the summary.
-type pageFigure struct {
-	Value shown
-	What  shown
-	Class string
-}
-
 // pager makes the parts of a page, with the same wording as on a terminal.
 type pager struct {
 	p        *planfile.Outline
 	s        *Stream
 	sections []*section
 	ids      map[*entry]string
-}
-
-func (g *pager) page() page {
-	style, script := pageFile("page.css"), pageFile("dagre.js")+pageFile("page.js")
-	out := page{Style: style, Script: script, Name: g.text(g.p.Name),
-		// A style or script runs if it has this digest. Nothing else does, and nothing is loaded.
-		Policy: fmt.Sprintf("default-src 'none'; style-src '%s'; script-src '%s'; img-src data:; base-uri 'none'; form-action 'none'", digestOf(style), digestOf(script))}
-	var changed, noted []*planfile.OutlineItem
-	for i := range g.p.Items {
-		it := &g.p.Items[i]
-		if it.Action.IsChange() {
-			changed = append(changed, it)
-		} else if len(it.Notes) > 0 {
-			noted = append(noted, it)
-		}
-	}
-	es := entries(changed, false)
-	g.sections, g.ids = sectionsOf(es), map[*entry]string{}
-	for _, sec := range g.sections {
-		for _, e := range sec.es {
-			g.ids[e] = "c" + itoa(len(g.ids)+1)
-		}
-	}
-	out.Changes = len(es)
-	out.Title, out.Summary, out.Figures = g.summary()
-	out.Made = g.made()
-	out.Risks = g.risks()
-	out.Hosts = g.hosts()
-	out.Rollout = g.rollout()
-	out.Blocks, out.Draw = g.blocks()
-	for i, sec := range g.sections {
-		out.Changed = append(out.Changed, g.section(i, sec))
-	}
-	for _, e := range entries(noted, false) {
-		for _, n := range e.Notes {
-			out.Notes = append(out.Notes, g.text(fmt.Sprintf("%s on %s: %s", e.Addr, hostRanges(e.lanes), n)))
-		}
-	}
-	return out
 }
 
 func digestOf(text string) string {
@@ -119,7 +80,7 @@ func digestOf(text string) string {
 // text makes text of a user or a host fit for a page.
 func (g *pager) text(t string) shown {
 	t = strings.ToValidUTF8(g.s.Secrets.Redact(t), "\uFFFD")
-	if strings.IndexFunc(t, shapeless) < 0 {
+	if !strings.ContainsFunc(t, shapeless) {
 		return shown(t)
 	}
 	var b strings.Builder
@@ -145,39 +106,24 @@ func (g *pager) texts(list []string) []shown {
 	return out
 }
 
-// summary is the title of the page with a sentence or the figures below it.
-func (g *pager) summary() (title, sentence shown, figures []pageFigure) {
+// summary is the figures below the title, or a sentence if nothing changes.
+func (g *pager) summary() part {
 	sum := g.p.Summary()
-	switch {
-	case g.p.Destroy:
-		title = g.text("Removal of " + g.p.Name)
-	case g.p.Rollback:
-		title = g.text("Rollback of " + g.p.Name)
-	default:
-		title = g.text("Changes to " + g.p.Name)
-	}
 	if !sum.Changes() {
-		return title, g.text(g.s.summaryLine(g.p, sum, PlanOptions{})), nil
+		return el("p", g.text(g.s.summaryLine(g.p, sum, PlanOptions{})))
 	}
-	add := func(n int, what, class string) {
-		if n > 0 {
-			figures = append(figures, pageFigure{shown(itoa(n)), shown(what), class})
-		}
+	figure := func(value, what shown, name string) part {
+		return el("div", class(name), el("dt", what), el("dd", value))
 	}
-	add(sum.Add, "to add", "create")
-	add(sum.Change, "to change", "update")
-	add(sum.Remove, "to destroy", "delete")
-	add(sum.Forget, "to forget", "")
-	hosts := "hosts"
+	count := func(n int, what shown, name string) part { return when(n > 0, figure(number(n), what, name)) }
+	hosts := shown("hosts")
 	if sum.Hosts == 1 {
 		hosts = "host"
 	}
-	add(sum.Hosts, hosts, "")
-	if n := len(g.p.Timeline); n > 1 {
-		add(n, "steps", "")
-	}
-	figures = append(figures, pageFigure{g.text(riskText(sum.Risk)), "highest risk", riskClass(sum.Risk)})
-	return title, "", figures
+	return el("dl", class("figures"), count(sum.Add, "to add", "create"), count(sum.Change, "to change", "update"),
+		count(sum.Remove, "to destroy", "delete"), count(sum.Forget, "to forget", ""), count(sum.Hosts, hosts, ""),
+		when(len(g.p.Timeline) > 1, count(len(g.p.Timeline), "steps", "")),
+		figure(g.text(riskText(sum.Risk)), "highest risk", riskClass(sum.Risk)))
 }
 
 // riskText words the risk of several changes. The number of drained tasks is a minimum: a task may
@@ -200,21 +146,22 @@ func riskClass(r plan.Risk) string {
 }
 
 // made are the options that decide what is in the plan.
-func (g *pager) made() []shown {
-	var out []shown
+func (g *pager) made() part {
+	var out parts
+	add := func(option string) { out = append(out, el("code", g.text(option)), sp) }
 	for _, o := range []struct {
 		flag string
 		list []string
 	}{{"-target", g.p.Targets}, {"-limit", g.p.Limit}, {"-forget", g.p.Forget}, {"-allow", g.p.Allow}} {
 		for _, v := range o.list {
-			out = append(out, g.text(o.flag+"="+v))
+			add(o.flag + "=" + v)
 		}
 	}
 	if g.p.AllowLost {
-		out = append(out, "-allow-unreachable")
+		add("-allow-unreachable")
 	}
 	if g.p.Force {
-		out = append(out, "-force")
+		add("-force")
 	}
-	return out
+	return when(out != nil, el("p", shown("Made with "), out), nl)
 }

@@ -2,20 +2,11 @@ package view
 
 import "github.com/clusterform/clusterform/plan"
 
-// pageBlock is a block of the configuration among those that it depends on.
-type pageBlock struct {
-	Name  shown
-	Class string // of its highest risk, "none" where nothing changes
-	Link  string // to its changes
-	Needs []shown
-}
-
 // drawnBlocks is the largest number of blocks for which a drawing is useful.
 const drawnBlocks = 60
 
-// blocks returns the blocks with what each of them needs. draw says whether a drawing of them is
-// useful.
-func (g *pager) blocks() (out []pageBlock, draw bool) {
+// blocks lists the blocks with what each of them needs, and has them drawn where that is useful.
+func (g *pager) blocks() part {
 	link, worst := map[string]string{}, map[string]plan.Risk{}
 	for i, sec := range g.sections {
 		for _, e := range sec.es {
@@ -32,27 +23,31 @@ func (g *pager) blocks() (out []pageBlock, draw bool) {
 	if len(near) > drawnBlocks {
 		near = g.related(link, 1)
 	}
+	var list parts
 	edges := 0
 	for _, b := range g.p.Blocks {
 		if !near[b.Block] {
 			continue
 		}
-		x := pageBlock{Name: g.text(b.Block), Class: "none", Link: link[b.Block]}
-		if x.Link != "" {
-			x.Class = riskClass(worst[b.Block])
+		name, risk := el("span", g.text(b.Block)), "none"
+		if to := link[b.Block]; to != "" {
+			name, risk = el("a", attr{"href", "#" + to}, g.text(b.Block)), riskClass(worst[b.Block])
 		}
+		var needs parts
 		for _, n := range b.Needs {
 			if near[n] {
-				x.Needs = append(x.Needs, g.text(n))
+				needs = append(needs, when(needs != nil, shown(", ")), el("b", g.text(n)))
 				edges++
 			}
 		}
-		out = append(out, x)
+		list = append(list, parts{nl, el("li", class(risk), name, when(needs != nil, shown(" needs "), needs))})
 	}
-	if edges == 0 {
-		return nil, false
-	}
-	return out, len(out) <= drawnBlocks
+	const legend = "An arrow leads from a block to those that need it. Blocks with a dashed border don't change."
+	draw, hidden := len(list) <= drawnBlocks, attr{"hidden", ""}
+	return when(edges > 0, chapter("needs", "What depends on what",
+		when(draw, el("p", id("legend"), hidden, shown(legend)), nl, el("div", id("graph"), hidden), nl),
+		el("details", id("blocks"), when(draw, attr{"open", ""}), el("summary", shown("As a list")), nl,
+			el("ul", class("blocks"), list, nl))))
 }
 
 // related are the blocks that change, and those within far dependencies of them.

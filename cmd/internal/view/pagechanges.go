@@ -2,61 +2,15 @@ package view
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/clusterform/clusterform/plan"
 )
 
-// pageSection are the changes of one block.
-type pageSection struct {
-	ID          string
-	Head, Place shown
-	Changes     []pageChange
-}
-
 // The page folds a series of changes of the same resource on different hosts if it has at least
 // this many, and shows only the first.
 const alikeChanges = 6
-
-// pageChange is one change, on one host or the same on several.
-type pageChange struct {
-	// Alike are more changes like this one, on the hosts AlikeOn.
-	Alike      []pageChange
-	AlikeOn    shown
-	ID         string
-	Class      string
-	Sign, Word shown
-	Addr, Path shown
-	Hosts      shown
-	On         int   // number of hosts
-	AllHosts   shown // each by its name, where Hosts has ranges
-	Risk       shown
-	RiskClass  string
-	Gist       shown // what changes, in a line
-	Fields     []pageField
-	OwnName    bool // <host> stands for the host's own name
-	Drift      bool
-	Why, Notes []shown
-	UsedBy     []shown
-	Ops        []shown
-}
-
-// pageField is a field of a change: a value before and after, or the lines of a text.
-type pageField struct {
-	Name          shown
-	Before, After shown
-	Lines         []pageLines
-	More          int     // lines that are left out
-	PerHost       []shown // where each host has its own value
-}
-
-// pageLines are lines of a diff with the same sign.
-type pageLines struct {
-	Class string
-	Text  shown
-}
 
 // Limits of a page: lines of one text, and columns of a change's summary.
 const (
@@ -64,25 +18,38 @@ const (
 	gistWidth     = 90
 )
 
-func (g *pager) section(i int, sec *section) pageSection {
-	out := pageSection{ID: "b" + itoa(i+1), Head: g.text(sec.head), Place: g.text(sec.place)}
-	for from := 0; from < len(sec.es); {
-		to, on := from+1, []string{}
-		for ; to < len(sec.es) && alike(sec.es[from], sec.es[to]); to++ {
-			on = append(on, sec.es[to].lanes...)
+// changes lists the changes by block, with the tools to search them.
+func (g *pager) changes() part {
+	var blocks parts
+	for i, sec := range g.sections {
+		blocks = append(blocks, nl, el("section", class("block"), id("b"+itoa(i+1)), nl,
+			el("h3", g.text(sec.head), sp, el("small", g.text(sec.place))), g.section(sec.es), nl))
+	}
+	return parts{nl, el("section", attr{"aria-labelledby", "changes"}, nl,
+		el("h2", id("changes"), attr{"tabindex", "-1"}, shown("Changes")), nl,
+		el("form", id("tools"), attr{"role", "search"}, attr{"hidden", ""}, nl,
+			el("label", attr{"for", "search"}, shown("Search")), nl,
+			el("input", id("search"), attr{"type", "search"}, attr{"autocomplete", "off"}, attr{"spellcheck", "false"},
+				attr{"placeholder", "words, or host:a1"}, attr{"aria-describedby", "found"}), nl,
+			el("button", attr{"type", "button"}, id("fold"), attr{"aria-pressed", "false"}, shown("Unfold all")), nl,
+			el("output", id("found"), attr{"for", "search"}), nl),
+		blocks, nl)}
+}
+
+func (g *pager) section(es []*entry) (out parts) {
+	for series := range runsOf(es, alike) {
+		if len(series) < alikeChanges {
+			out = append(out, each(series, g.change))
+			continue
 		}
-		if to-from < alikeChanges {
-			to = from + 1
+		var on []string
+		for _, e := range series[1:] {
+			on = append(on, e.lanes...)
 		}
-		c := g.change(sec.es[from])
-		for _, e := range sec.es[from+1 : to] {
-			c.Alike = append(c.Alike, g.change(e))
-		}
-		if len(c.Alike) > 0 {
-			c.AlikeOn = g.text(hostRanges(on))
-		}
-		out.Changes = append(out.Changes, c)
-		from = to
+		out = append(out, g.change(series[0]), nl, el("details", class("alike"),
+			el("summary", number(len(series)-1), shown(" more like this, each with its own content, on "),
+				g.text(hostRanges(on))),
+			each(series[1:], g.change)))
 	}
 	return out
 }
@@ -92,40 +59,49 @@ func alike(a, b *entry) bool {
 	return a.Action == b.Action && a.Risk.Level == b.Risk.Level && hostless(string(a.Addr), a.Lane) == hostless(string(b.Addr), b.Lane)
 }
 
-func (g *pager) change(e *entry) pageChange {
-	c := pageChange{ID: g.ids[e], Class: string(e.Action), Sign: shown(e.Action.Symbol()), Word: shown(e.Action), Addr: g.text(string(e.Addr)),
-		Hosts: g.text(hostRanges(e.lanes)), On: len(e.lanes), OwnName: e.ownName, Drift: e.Drift,
-		Why: g.texts(e.Why), Notes: g.texts(e.Notes), UsedBy: g.texts(e.UsedBy)}
-	if len(e.lanes) > listedHosts {
-		c.AllHosts = g.text(strings.Join(e.lanes, ", "))
-	}
-	if e.Path != "" && !strings.Contains(string(e.Addr), e.Path) {
-		c.Path = g.text(e.Path)
-	}
-	if e.Risk.Level > plan.Safe {
-		c.Risk, c.RiskClass = g.text(e.Risk.String()), riskClass(e.Risk)
-	}
-	for _, op := range e.Ops {
-		if len(e.lanes) > 1 {
-			op = ownName(op, e.Lane)
-		}
-		c.Ops = append(c.Ops, g.text(op))
-	}
-	var gist []string
+// change is one change, on one host or the same on several.
+func (g *pager) change(e *entry) part {
+	var fields parts
+	var gists []string
+	add := func(name string, value part) { fields = append(fields, nl, el("dt", g.text(name)), el("dd", value)) }
 	access := e.access()
 	for i, d := range e.Deltas {
 		if i == access {
-			f := pageField{Name: "access", After: g.text(fmt.Sprintf("%s %s:%s", d.After, e.Deltas[i+1].After, e.Deltas[i+2].After))}
-			c.Fields = append(c.Fields, f)
+			add("access", el("ins", g.text(d.After+" "+e.Deltas[i+1].After+":"+e.Deltas[i+2].After)))
 		}
-		if access >= 0 && i >= access && i < access+3 {
-			continue
+		if access < 0 || i < access || i >= access+3 {
+			value, gist := g.field(e, i)
+			add(d.Field, value)
+			gists = append(gists, d.Field+" "+gist)
 		}
-		f, short := g.field(e, i)
-		c.Fields, gist = append(c.Fields, f), append(gist, short)
 	}
-	c.Gist = g.gist(gist)
-	return c
+	ops := each(e.Ops, func(op string) part {
+		if len(e.lanes) > 1 {
+			op = ownName(op, e.Lane)
+		}
+		return el("li", g.text(op))
+	})
+	gist := g.gist(gists)
+	return parts{nl, el("details", class("change"), id(g.ids[e]), nl,
+		el("summary",
+			span("sign "+string(e.Action), attr{"title", string(e.Action)}, shown(e.Action.Symbol())), sp,
+			el("code", g.text(string(e.Addr))),
+			when(!strings.Contains(string(e.Addr), e.Path), sp, el("code", class("path"), g.text(e.Path))), sp,
+			span("on", shown("on "), span("names", g.text(hostRanges(e.lanes))),
+				when(len(e.lanes) > 1, shown(" ("), number(len(e.lanes)), shown(" hosts)"))),
+			when(e.Risk.Level > plan.Safe, sp, span("badge "+riskClass(e.Risk), g.text(e.Risk.String()))),
+			when(len(e.UsedBy) > 0, sp, span("badge high", shown("in use"))),
+			when(e.Drift, sp, span("badge medium", shown("changed on the host"))),
+			when(gist != "", span("gist", gist))), nl,
+		el("div", class("body"), nl,
+			when(fields != nil, el("dl", fields, nl), nl),
+			when(e.ownName, el("p", shown("<host> stands for the host's own name.")), nl),
+			each(e.Why, func(t string) part { return parts{el("p", shown("Because "), g.text(t)), nl} }),
+			each(e.Notes, func(t string) part { return parts{el("p", class("note"), shown("Note: "), g.text(t)), nl} }),
+			when(len(e.UsedBy) > 0, el("h4", shown("In use by")), el("ul", items(g.texts(e.UsedBy))), nl),
+			when(len(e.Ops) > 0, el("h4", shown("What runs on each host")), el("ol", ops), nl),
+			when(len(e.lanes) > listedHosts,
+				el("p", class("hosts"), shown("On "), span("names", g.text(strings.Join(e.lanes, ", ")))), nl)), nl)}
 }
 
 // gist says in a line which fields change, as far as they fit in.
@@ -148,25 +124,24 @@ func (g *pager) gist(fields []string) shown {
 	return shown(text)
 }
 
-// field is the i-th field of an entry, and what it is in a few words.
-func (g *pager) field(e *entry, i int) (f pageField, gist string) {
-	d := e.Deltas[i].Redacted()
-	f.Name = g.text(d.Field)
+// field is the value of the i-th field of an entry, and what it is in a few words.
+func (g *pager) field(e *entry, i int) (value part, gist string) {
 	if list := e.differ[i]; list != nil {
+		var perHost parts
 		for n, d := range list {
-			f.PerHost = append(f.PerHost, g.text(e.lanes[n]+": "+g.s.values(e.Action, d.Redacted())))
+			perHost = append(perHost, g.text(e.lanes[n]+": "+g.s.values(e.Action, d.Redacted())), nl)
 		}
-		return f, d.Field + " (each host its own)"
+		return el("pre", perHost), "(each host its own)"
 	}
+	d := e.Deltas[i].Redacted()
 	if d.Secret || !isLong(d) {
 		before, after := g.s.pair(e.Action, d)
-		f.Before, f.After = g.text(before), g.text(after)
+		arrow := ""
 		if before != "" && after != "" {
-			after = before + " → " + after
-		} else {
-			after = before + after
+			arrow = " → "
 		}
-		return f, d.Field + " " + after
+		return parts{when(before != "", el("del", g.text(before))), shown(arrow),
+			when(after != "", el("ins", g.text(after)))}, before + arrow + after
 	}
 	before, after := g.s.Secrets.Redact(d.Before), g.s.Secrets.Redact(d.After)
 	if e.ownName {
@@ -177,36 +152,29 @@ func (g *pager) field(e *entry, i int) (f pageField, gist string) {
 	for _, l := range lines {
 		count[l[0]]++
 	}
-	if f.More = len(lines) - pageTextLines; f.More > 0 {
-		lines = lines[:pageTextLines]
-	}
-	f.Lines = g.lines(lines)
 	switch {
 	case !diff:
-		gist = plural(len(lines)+max(0, f.More), "line")
+		gist = plural(len(lines), "line")
 	case count['+']+count['-'] > 0:
 		gist = fmt.Sprintf("+%d −%d lines", count['+'], count['-'])
 	default:
-		gist = plural(len(lines), "difference")
+		gist = plural(min(len(lines), pageTextLines), "difference")
 	}
-	return f, d.Field + " " + gist
+	more := len(lines) - pageTextLines
+	return parts{el("pre", g.lines(lines[:min(len(lines), pageTextLines)])), when(more > 0, el("p", number(more),
+		shown(" more lines: "), el("code", shown("clusterform plan -expand")), shown(" shows them.")))}, gist
 }
 
 // lines joins those with the same sign, so that a page stays small.
-func (g *pager) lines(lines []string) []pageLines {
+func (g *pager) lines(lines []string) (out parts) {
 	classes := map[byte]string{'+': "ins", '-': "del", '@': "at", '~': "mod"}
-	var out []pageLines
-	for from := 0; from < len(lines); {
-		to := from + 1
-		for to < len(lines) && classes[lines[to][0]] == classes[lines[from][0]] {
-			to++
+	for same := range runsOf(lines, func(a, b string) bool { return classes[a[0]] == classes[b[0]] }) {
+		text := g.text(strings.ReplaceAll(strings.Join(same, "\n")+"\n", "\r\n", "\n"))
+		if name := classes[same[0][0]]; name == "ins" || name == "del" {
+			out = append(out, el(name, text))
+		} else {
+			out = append(out, span(name, text))
 		}
-		part := slices.Clone(lines[from:to])
-		for i, l := range part {
-			part[i] = strings.TrimSuffix(l, "\r")
-		}
-		out = append(out, pageLines{classes[lines[from][0]], g.text(strings.Join(part, "\n") + "\n")})
-		from = to
 	}
 	return out
 }

@@ -11,28 +11,12 @@ import (
 	"github.com/clusterform/clusterform/plan"
 )
 
-// pageGroup is a card of the map: the members of a group, or the hosts in none.
-type pageGroup struct {
-	Name   shown
-	Size   int
-	States []pageState
-}
-
-// pageState are the hosts of a card to which the same happens.
-type pageState struct {
-	Class string
-	Text  shown
-	Hosts []shown
-	// Ranges names many hosts in few words; "" for few.
-	Ranges shown
-}
-
 // tiles is how many hosts of a state stand on the page by themselves.
 const tiles = 60
 
 // hosts is the map of groups and hosts. Each change counts for the group that bounds it,
 // so that a master's restart doesn't show among the ZooKeeper servers of the same hosts.
-func (g *pager) hosts() []pageGroup {
+func (g *pager) hosts() part {
 	worst := map[[2]string]plan.Risk{} // by group and host
 	changes := map[[2]string]bool{}
 	for _, it := range g.p.Items {
@@ -45,10 +29,9 @@ func (g *pager) hosts() []pageGroup {
 			worst[k] = it.Risk
 		}
 	}
-	var out []pageGroup
+	var cards parts
 	member := map[string]bool{}
 	card := func(group, name string, lanes []string) {
-		c := pageGroup{Name: g.text(name), Size: len(lanes)}
 		by := map[plan.Level][]string{}
 		for _, l := range lanes {
 			k := [2]string{group, l}
@@ -61,10 +44,12 @@ func (g *pager) hosts() []pageGroup {
 			}
 			by[level] = append(by[level], l)
 		}
+		var states parts
 		for _, level := range slices.Backward(slices.Sorted(maps.Keys(by))) {
-			c.States = append(c.States, g.state(level, by[level]))
+			states = append(states, nl, g.state(level, by[level]))
 		}
-		out = append(out, c)
+		cards = append(cards, nl,
+			el("div", class("card"), el("h3", g.text(name), sp, el("small", number(len(lanes)))), states, nl))
 	}
 	for _, s := range g.p.Groups {
 		for _, m := range s.Members {
@@ -90,7 +75,7 @@ func (g *pager) hosts() []pageGroup {
 		}
 		card("", name, others)
 	}
-	return out
+	return when(cards != nil, chapter("hosts", "Hosts", el("div", class("cards"), cards, nl)))
 }
 
 // States of a host beside the levels of risk.
@@ -99,30 +84,22 @@ const (
 	unreached plan.Level = 100
 )
 
-func (g *pager) state(level plan.Level, lanes []string) pageState {
-	s := pageState{Class: riskClass(plan.Risk{Level: level}), Hosts: g.texts(lanes)}
-	switch level {
-	case unchanged:
-		s.Class, s.Text = "none", "Unchanged"
-	case unreached:
-		s.Class, s.Text = "lost", "Unreachable"
-	case plan.Safe:
-		s.Text = "Change without a restart"
-	case plan.Reload:
-		s.Text = "Reload"
-	case plan.Restart:
-		s.Text = "Restart"
-	case plan.Drains:
-		s.Text = "Tasks move"
-	case plan.Kills:
-		s.Text = "Tasks end"
-	case plan.Irreversible:
-		s.Text = "Irreversible change"
-	}
+var stateTexts = map[plan.Level]shown{
+	unchanged: "Unchanged", unreached: "Unreachable", plan.Safe: "Change without a restart", plan.Reload: "Reload",
+	plan.Restart: "Restart", plan.Drains: "Tasks move", plan.Kills: "Tasks end",
+	plan.Irreversible: "Irreversible change",
+}
+
+// state shows the hosts of a card to which the same happens. Many are named by ranges, and folded.
+func (g *pager) state(level plan.Level, lanes []string) part {
+	name := cmp.Or(map[plan.Level]string{unchanged: "none", unreached: "lost"}[level],
+		riskClass(plan.Risk{Level: level}))
+	text, names := parts{stateTexts[level], shown(": "), number(len(lanes))}, el("ul", items(g.texts(lanes)))
 	if len(lanes) > tiles {
-		s.Ranges = g.text(hostRanges(lanes))
+		text = append(text, sp, el("small", g.text(hostRanges(lanes))))
+		names = el("details", el("summary", shown("Each host")), names)
 	}
-	return s
+	return el("div", class("state "+name), el("p", text), names)
 }
 
 var numbered = regexp.MustCompile(`^(.*?)(\d{1,9})(\D?)$`)
@@ -147,24 +124,20 @@ func hostRanges(names []string) string {
 	slices.SortFunc(hosts, func(a, b host) int {
 		return cmp.Or(cmp.Compare(a.before, b.before), cmp.Compare(a.after, b.after), cmp.Compare(a.n, b.n), cmp.Compare(a.name, b.name))
 	})
+	// a9 is followed by a10, and a09 too, but a09 is not followed by a010.
+	follows := func(a, b host) bool {
+		return a.n >= 0 && b.before == a.before && b.after == a.after && b.n == a.n+1 &&
+			b.digits == max(a.digits, len(itoa(b.n)))
+	}
 	var parts []string
-	for from := 0; from < len(hosts); {
-		to := from + 1
-		for ; to < len(hosts); to++ {
-			a, b := hosts[to-1], hosts[to]
-			// a9 is followed by a10, and a09 too, but a09 is not followed by a010.
-			if a.n < 0 || b.before != a.before || b.after != a.after || b.n != a.n+1 || b.digits != max(a.digits, len(strconv.Itoa(b.n))) {
-				break
-			}
+	for run := range runsOf(hosts, follows) {
+		if len(run) > 2 {
+			parts = append(parts, run[0].name+" to "+run[len(run)-1].name)
+			continue
 		}
-		if to-from > 2 {
-			parts = append(parts, hosts[from].name+" to "+hosts[to-1].name)
-		} else {
-			for _, h := range hosts[from:to] {
-				parts = append(parts, h.name)
-			}
+		for _, h := range run {
+			parts = append(parts, h.name)
 		}
-		from = to
 	}
 	return strings.Join(parts, ", ")
 }

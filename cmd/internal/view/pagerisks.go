@@ -9,36 +9,19 @@ import (
 	"github.com/clusterform/clusterform/plan"
 )
 
-// pageRisk is something that a reviewer should ask about.
-type pageRisk struct {
-	Class string // high, medium, low
-	Head  shown
-	Text  shown
-	Links []pageLink
-	More  int // changes that have no link here
-}
-
-type pageLink struct {
-	ID   string
-	Text shown
-}
-
 // linkedChanges is how many changes a risk names.
 const linkedChanges = 8
 
 // risks lists what stands out, the worst first.
-func (g *pager) risks() []pageRisk {
-	var out []pageRisk
-	add := func(class, head, text string, es []*entry) {
-		r := pageRisk{Class: class, Head: g.text(head), Text: g.text(text)}
-		for i, e := range es {
-			if i == linkedChanges {
-				r.More = len(es) - i
-				break
-			}
-			r.Links = append(r.Links, pageLink{g.ids[e], g.text(string(e.Addr))})
-		}
-		out = append(out, r)
+func (g *pager) risks() part {
+	by := map[string]parts{} // high, medium
+	add := func(level, head, text string, es []*entry) {
+		links := each(es[:min(len(es), linkedChanges)], func(e *entry) part {
+			return parts{el("a", attr{"href", "#" + g.ids[e]}, g.text(string(e.Addr))), sp}
+		})
+		by[level] = append(by[level], nl, el("li", class(level), el("strong", g.text(head)), sp, g.text(text),
+			when(len(es) > 0, span("links", links)),
+			when(len(es) > linkedChanges, shown(" and "), number(len(es)-linkedChanges), shown(" more"))))
 	}
 	g.riskyChanges(add)
 	g.riskySteps(add)
@@ -61,9 +44,12 @@ func (g *pager) risks() []pageRisk {
 		add("medium", fmt.Sprintf("%s takes %d passes", n.Block, len(n.Passes)),
 			"This plan is for the first of them: "+strings.Join(titles, "; then ")+". "+n.Passes[0].Why, nil)
 	}
-	order := map[string]int{"high": 0, "medium": 1, "low": 2}
-	slices.SortStableFunc(out, func(a, b pageRisk) int { return order[a.Class] - order[b.Class] })
-	return out
+	if len(by) > 0 {
+		return chapter("risks", "Ask about", el("ul", class("risks"), by["high"], by["medium"], nl))
+	}
+	const calm = "Nothing stands out: nothing is removed, no task moves, and every group tolerates a failure " +
+		"during the rollout."
+	return when(len(g.ids) > 0, chapter("risks", "Ask about", el("p", shown(calm))))
 }
 
 // riskyChanges finds changes that take something away.

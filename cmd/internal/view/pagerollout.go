@@ -2,18 +2,11 @@ package view
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/rollout"
 )
-
-// pageRollout is the timeline of a page.
-type pageRollout struct {
-	Steps []pageStep
-	Waits shown // how long it takes at least
-}
 
 // pageStep is what one step does to one group, or a run of steps that do the same to
 // other members.
@@ -21,22 +14,12 @@ type pageStep struct {
 	N        shown
 	Group    shown
 	Hosts    shown
-	Text     shown // who is down, and what that costs
-	Count    *pageCount
+	Text     shown      // who is down, and what that costs
+	Count    part       // how many members serve; nil for none
 	Each     []pageStep // of a run
 	same     string     // what a run has in common
 	from, to int
 	lanes    []string
-}
-
-// pageCount draws how many members serve.
-type pageCount struct {
-	Serving, Size, Need int
-	What                shown
-	Margin              int
-	Class               string
-	// Widths of the bar and where the bound is drawn, of barWidth.
-	Bar, Mark int
 }
 
 const (
@@ -45,43 +28,46 @@ const (
 	runSteps, longRollout = 4, 24
 )
 
-func (g *pager) rollout() pageRollout {
-	var out pageRollout
-	if d := waits(g.p.Timeline); d > 0 {
-		out.Waits = shown(seconds(d))
-	}
-	for i := 0; i < len(g.p.Timeline); i++ {
-		t := g.p.Timeline[i]
-		if len(t.Groups) > 0 {
-			for i, s := range t.Groups {
-				step := g.step(t, s)
-				if i > 0 {
-					step.N = ""
-				}
-				if last := len(out.Steps) - 1; last >= 0 && out.Steps[last].goesOn(step) {
-					out.Steps[last].to = step.to
-					out.Steps[last].N = stepNumbers(out.Steps[last].from, step.to)
-					continue
-				}
-				out.Steps = append(out.Steps, step)
-			}
-			continue
+func (g *pager) rollout() part {
+	var steps []pageStep
+	for run := range runsOf(g.p.Timeline, undisturbed) {
+		t := run[0]
+		if len(t.Groups) == 0 {
+			to := run[len(run)-1].N
+			steps = append(steps, pageStep{N: stepNumbers(t.N, to), from: t.N, to: to,
+				Hosts: g.text(hostRanges(lanesOf(run))), Text: "no group is disturbed"})
 		}
-		first, lanes := t, map[string]bool{}
-		for ; i < len(g.p.Timeline) && len(g.p.Timeline[i].Groups) == 0; i++ {
-			t = g.p.Timeline[i]
-			for _, l := range t.Lanes {
-				lanes[l] = true
+		for i, s := range t.Groups {
+			step := g.step(t, s)
+			if i > 0 {
+				step.N = ""
+			}
+			if last := len(steps) - 1; last >= 0 && steps[last].goesOn(step) {
+				steps[last].to, steps[last].N = step.to, stepNumbers(steps[last].from, step.to)
+			} else {
+				steps = append(steps, step)
 			}
 		}
-		i--
-		out.Steps = append(out.Steps, pageStep{N: stepNumbers(first.N, t.N), from: first.N, to: t.N,
-			Hosts: g.text(hostRanges(slices.Sorted(maps.Keys(lanes)))), Text: "no group is disturbed"})
 	}
-	if len(out.Steps) > longRollout {
-		out.Steps = runs(out.Steps, g)
+	if len(steps) > longRollout {
+		steps = g.folded(steps)
 	}
-	return out
+	least := waits(g.p.Timeline)
+	return when(steps != nil, chapter("rollout", "Rollout",
+		el("p", shown("Each step starts when the previous one is done and healthy."),
+			when(least > 0, shown(" Its waits take at least "+seconds(least)+".")),
+			shown(" The margin is how many more members may fail during the step.")), nl,
+		el("ol", class("steps"), each(steps, func(s pageStep) part { return parts{nl, s.item()} }), nl)))
+}
+
+func (s pageStep) item() part {
+	line := parts{span("n", s.N), sp,
+		span("who", el("b", s.Hosts), sp, s.Text, when(s.Group != "", span("group", s.Group))),
+		when(s.Count != nil, sp, s.Count)}
+	if s.Each == nil {
+		return el("li", line)
+	}
+	return el("li", el("details", el("summary", line), el("ol", each(s.Each, pageStep.item))))
 }
 
 // goesOn reports whether the next step does the same to the same members, alone.
@@ -120,30 +106,35 @@ func (g *pager) step(t rollout.Step, s rollout.GroupStep) pageStep {
 	}
 	out.Text = g.text(strings.Join(text, "; "))
 	if s.Size > 0 && s.Serving+len(s.Down) > 0 {
-		c := &pageCount{Serving: s.Serving, Size: s.Size, Need: s.Need, What: g.text(s.What), Margin: s.Margin(), Class: "low",
-			Bar: min(barWidth, barWidth*s.Serving/s.Size), Mark: barWidth * s.Need / s.Size}
-		switch {
-		case s.Need == 0 || len(s.Down) == 0:
-		case c.Margin < 0:
-			c.Class = "high"
-		case c.Margin == 0:
-			c.Class = "medium"
-		}
-		out.Count = c
+		out.Count = g.serving(s)
 	}
 	return out
 }
 
-// runs joins steps that follow each other and do the same to other members.
-func runs(steps []pageStep, g *pager) []pageStep {
-	var out []pageStep
-	for from := 0; from < len(steps); {
-		to := from + 1
-		for to < len(steps) && steps[to].same != "" && steps[to].same == steps[from].same {
-			to++
-		}
-		run := steps[from:to]
-		from = to
+// serving draws how many members serve, and where the bound is.
+func (g *pager) serving(s rollout.GroupStep) part {
+	level := "low"
+	switch {
+	case s.Need == 0 || len(s.Down) == 0:
+	case s.Margin() < 0:
+		level = "high"
+	case s.Margin() == 0:
+		level = "medium"
+	}
+	height := attr{"height", "10"}
+	bar := func(name string, width int) part { return el("rect", class(name), attr{"width", itoa(width)}, height) }
+	return span("count "+level,
+		el("svg", attr{"viewBox", "0 0 120 10"}, attr{"width", "120"}, height, attr{"aria-hidden", "true"},
+			bar("all", barWidth), bar("up", min(barWidth, barWidth*s.Serving/s.Size)),
+			when(s.Need > 0, el("path", attr{"d", "M" + itoa(barWidth*s.Need/s.Size) + " 0V10"}))),
+		sp, el("span", number(s.Serving), shown(" of "), number(s.Size), shown(" serve")),
+		when(s.Need > 0, sp, el("b", shown("margin "), number(s.Margin())), sp,
+			span("need", number(s.Need), shown(" needed ("), g.text(s.What), shown(")"))))
+}
+
+// folded joins steps that follow each other and do the same to other members.
+func (g *pager) folded(steps []pageStep) (out []pageStep) {
+	for run := range runsOf(steps, func(a, b pageStep) bool { return a.same != "" && a.same == b.same }) {
 		if len(run) < runSteps {
 			out = append(out, run...)
 			continue

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,15 +35,7 @@ const (
 func (s *Stream) plan(p *planfile.Outline, o PlanOptions) string {
 	var b strings.Builder
 	sum := p.Summary()
-	var changed, noted []*planfile.OutlineItem
-	for i := range p.Items {
-		it := &p.Items[i]
-		if it.Action.IsChange() {
-			changed = append(changed, it)
-		} else if len(it.Notes) > 0 {
-			noted = append(noted, it)
-		}
-	}
+	changed, noted := changedAndNoted(p, o.Expand)
 	if len(changed) > 0 {
 		switch {
 		case o.Drift:
@@ -54,14 +47,27 @@ func (s *Stream) plan(p *planfile.Outline, o PlanOptions) string {
 		default:
 			fmt.Fprintf(&b, "\nclusterform will change %s:\n", p.Name)
 		}
-		s.sections(&b, entries(changed, o.Expand), o)
+		s.sections(&b, changed, o)
 	}
 	s.timeline(&b, p, o)
 	s.passes(&b, p, o)
-	s.notes(&b, entries(noted, o.Expand))
+	s.notes(&b, noted)
 	s.unreachable(&b, p)
 	b.WriteString("\n" + s.summaryLine(p, sum, o) + "\n")
 	return b.String()
+}
+
+// changedAndNoted returns the entries of the resources that change, and of those that only have notes.
+func changedAndNoted(p *planfile.Outline, expand bool) (_, _ []*entry) {
+	var changed, noted []*planfile.OutlineItem
+	for i := range p.Items {
+		if it := &p.Items[i]; it.Action.IsChange() {
+			changed = append(changed, it)
+		} else if len(it.Notes) > 0 {
+			noted = append(noted, it)
+		}
+	}
+	return entries(changed, expand), entries(noted, expand)
 }
 
 // section holds the entries of one block.
@@ -76,10 +82,7 @@ func sectionsOf(es []*entry) []*section {
 	var order []*section
 	by := map[string]*section{}
 	for _, e := range es {
-		head, place := e.Within, "no longer declared"
-		if head == "" {
-			head = e.Addr.Block()
-		}
+		head, place := cmp.Or(e.Within, e.Addr.Block()), "no longer declared"
 		if !e.Source.IsZero() {
 			place = fmt.Sprintf("%s:%d", e.Source.File, e.Source.Start.Line)
 		}
@@ -142,11 +145,7 @@ func hostList(lanes []string, all bool) string {
 	if len(lanes) == 1 {
 		return lanes[0]
 	}
-	limit := listedHosts
-	if all {
-		limit = 0
-	}
-	return someOf(lanes, limit) + " (" + plural(len(lanes), "host") + ")"
+	return userList(lanes, all) + " (" + plural(len(lanes), "host") + ")"
 }
 
 // deltas writes the fields of an entry, their names and values aligned.
@@ -287,9 +286,7 @@ func (s *Stream) unreachable(b *strings.Builder, p *planfile.Outline) {
 	first := map[string]string{}
 	for _, h := range slices.Sorted(maps.Keys(p.Unreachable)) {
 		why := unaddressed(p.Unreachable[h], h)
-		if first[why] == "" {
-			first[why] = h
-		}
+		first[why] = cmp.Or(first[why], h)
 		same[first[why]] = append(same[first[why]], h)
 	}
 	for _, h := range slices.Sorted(maps.Keys(same)) {
@@ -359,17 +356,9 @@ func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOp
 	return s.paint(bold, head) + text + "."
 }
 
-func actionStyle(a plan.Action) style {
-	switch a {
-	case plan.Create:
-		return green
-	case plan.Delete, plan.Replace:
-		return red
-	case plan.Unknown:
-		return cyan
-	}
-	return yellow
-}
+func actionStyle(a plan.Action) style { return cmp.Or(actionStyles[a], yellow) }
+
+var actionStyles = map[plan.Action]style{plan.Create: green, plan.Delete: red, plan.Replace: red, plan.Unknown: cyan}
 
 func riskStyle(r plan.Risk) style {
 	switch {

@@ -1,8 +1,10 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
-	"sort"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -25,8 +27,7 @@ const (
 type progress struct {
 	out, err *Stream
 	now      func() time.Time
-	stop     chan struct{}
-	done     chan struct{}
+	stop     func() // the clock
 
 	mu       sync.Mutex
 	start    time.Time
@@ -37,7 +38,6 @@ type progress struct {
 	counts   counts
 	finished int
 	all      int
-	closed   bool
 }
 
 type laneProgress struct {
@@ -52,37 +52,13 @@ type laneProgress struct {
 }
 
 func newProgress(out, err *Stream, now func() time.Time) *progress {
-	p := &progress{out: out, err: err, now: now, lanes: map[string]*laneProgress{},
-		stop: make(chan struct{}), done: make(chan struct{})}
-	p.start = now()
-	go p.clock()
+	p := &progress{out: out, err: err, now: now, lanes: map[string]*laneProgress{}, start: now()}
+	p.stop = Every(tick, p.redraw)
 	return p
 }
 
-func (p *progress) clock() {
-	defer close(p.done)
-	t := time.NewTicker(tick)
-	defer t.Stop()
-	for {
-		select {
-		case <-p.stop:
-			return
-		case <-t.C:
-			p.redraw()
-		}
-	}
-}
-
 func (p *progress) close() {
-	p.mu.Lock()
-	if p.closed {
-		p.mu.Unlock()
-		return
-	}
-	p.closed = true
-	p.mu.Unlock()
-	close(p.stop)
-	<-p.done
+	p.stop()
 	p.rest()
 }
 
@@ -99,9 +75,7 @@ func (p *progress) rest() (counts, time.Duration) {
 }
 
 // Event shows one event.
-func (h *Human) Event(e plan.Event) {
-	h.progress.show(e)
-}
+func (h *Human) Event(e plan.Event) { h.progress.show(e) }
 
 // show processes an event, and writes its line and the updated live region in one piece.
 func (p *progress) show(e plan.Event) {
@@ -160,10 +134,7 @@ func (p *progress) event(e plan.Event) string {
 			l.what = "locked"
 		}
 		l.at(e)
-		l.waiting = oneLine(e.Op)
-		if e.Line != "" {
-			l.waiting += ": " + oneLine(e.Line)
-		}
+		l.waiting = oneLine(e.Op) + reason(e.Line)
 		l.op = ""
 	case plan.ApplyDone:
 		p.ended(e.Lane)
@@ -192,10 +163,7 @@ func (p *progress) event(e plan.Event) string {
 
 // at notes which operation of which resource is being carried out.
 func (l *laneProgress) at(e plan.Event) {
-	what, op := l.what, opText(e)
-	if e.Addr != "" {
-		what = string(e.Addr)
-	}
+	what, op := cmp.Or(string(e.Addr), l.what), opText(e)
 	if what != l.what || op != l.op {
 		l.line = ""
 	}
@@ -253,9 +221,6 @@ func opText(e plan.Event) string {
 func (p *progress) redraw() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed {
-		return
-	}
 	now := p.now()
 	ls := p.slowest()
 	to := p.out
@@ -276,17 +241,9 @@ func (p *progress) redraw() {
 
 // slowest are the busy hosts, the longest running first: the run waits for them.
 func (p *progress) slowest() []*laneProgress {
-	ls := make([]*laneProgress, 0, len(p.lanes))
-	for _, l := range p.lanes {
-		ls = append(ls, l)
-	}
-	sort.Slice(ls, func(i, j int) bool {
-		if !ls[i].since.Equal(ls[j].since) {
-			return ls[i].since.Before(ls[j].since)
-		}
-		return ls[i].lane < ls[j].lane
+	return slices.SortedFunc(maps.Values(p.lanes), func(a, b *laneProgress) int {
+		return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.lane, b.lane))
 	})
-	return ls
 }
 
 func (p *progress) region(ls []*laneProgress, now time.Time) []string {

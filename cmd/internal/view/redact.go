@@ -76,3 +76,12 @@ func redactString(secrets *secret.Set, quoted string) string {
 	}
 	return quoted
 }
+
+// Indented is a value of this program as JSON on several lines.
+func Indented(v any) string {
+	b, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		panic("view: a value cannot be marshalled: " + err.Error())
+	}
+	return string(b)
+}

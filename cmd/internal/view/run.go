@@ -35,6 +35,16 @@ type Applied struct {
 	Stopped bool
 }
 
+func (a Applied) operation() string {
+	switch {
+	case a.Rollback:
+		return "rollback"
+	case a.Destroy:
+		return "destroy"
+	}
+	return "apply"
+}
+
 // counts are the results of a walk, by action.
 type counts struct {
 	added, changed, removed, forgotten, failed, skipped int

@@ -104,7 +104,7 @@ const (
 
 // paint puts text in a style where the stream shows styles.
 func (s *Stream) paint(st style, text string) string {
-	if !s.Color || text == "" {
+	if !s.Color || text == "" || st == "" {
 		return text
 	}
 	return string(st) + text + reset

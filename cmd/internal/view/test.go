@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"strings"
@@ -243,9 +244,7 @@ func (j *TestsJUnit) Result(r TestResult) {
 	}
 	s := j.suites[len(j.suites)-1]
 	c := junitCase{Name: r.Name, Class: strings.TrimSuffix(r.File, ".cftest.hcl"), Time: fmt.Sprintf("%.3f", r.Elapsed.Seconds())}
-	if c.Name == "" {
-		c.Name = r.File
-	}
+	c.Name = cmp.Or(c.Name, r.File)
 	m := &junitMessage{Message: r.Why, Text: j.Redact(strings.TrimSpace(r.details(NewStream(nil))))}
 	if len(r.Diagnostics) > 0 {
 		m.Message, _, _ = strings.Cut(j.Redact(r.Diagnostics[0].Summary+": "+r.Diagnostics[0].Detail), "\n")

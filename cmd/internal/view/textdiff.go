@@ -3,7 +3,8 @@ package view
 import (
 	"encoding/json"
 	"fmt"
-	"sort"
+	"maps"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -21,24 +22,12 @@ func (s *Stream) text(b *strings.Builder, before, after, indent string, all bool
 			fmt.Fprintf(b, "%s… %d more lines (-expand shows all)\n", indent, len(lines)-i)
 			return
 		}
-		st := style("")
-		switch l[0] {
-		case '+':
-			st = green
-		case '-':
-			st = red
-		case '@':
-			st = cyan
-		case '~':
-			st = yellow
-		}
-		l = oneLine(l)
-		if st != "" {
-			l = s.paint(st, l)
-		}
-		b.WriteString(strings.TrimRight(indent+l, " ") + "\n")
+		b.WriteString(strings.TrimRight(indent+s.paint(signStyles[l[0]], oneLine(l)), " ") + "\n")
 	}
 }
+
+// signStyles are those of the lines of a diff.
+var signStyles = map[byte]style{'+': green, '-': red, '@': cyan, '~': yellow}
 
 // changedLines are the lines that say how long text changes, each after its sign. diff is
 // false where the text is all new or all gone.
@@ -133,23 +122,19 @@ func visible(lines []string) []string {
 			return r
 		}, l[1:])
 	}
-	for from := 0; from < len(lines); {
-		to := from
-		for to < len(lines) && (lines[to][0] == '-' || lines[to][0] == '+') {
-			to++
-		}
+	differs := func(l string) bool { return l[0] == '-' || l[0] == '+' }
+	for hunk := range runsOf(lines, func(a, b string) bool { return differs(a) && differs(b) }) {
 		signs := map[string]string{} // of the lines that look alike
-		for _, l := range lines[from:to] {
+		for _, l := range hunk {
 			if s := seen(l); !strings.Contains(signs[s], l[:1]) {
 				signs[s] += l[:1]
 			}
 		}
-		for i, l := range lines[from:to] {
+		for i, l := range hunk {
 			if len(signs[seen(l)]) == 2 {
-				lines[from+i] = l[:1] + marked(l[1:])
+				hunk[i] = l[:1] + marked(l[1:])
 			}
 		}
-		from = to + 1
 	}
 	return lines
 }
@@ -177,31 +162,22 @@ func marked(l string) string {
 // change of order or white space shows as none; nil when either is not JSON or
 // they differ in form alone.
 func jsonDiff(before, after string) []string {
-	b, ok := parseJSON(before)
-	if !ok {
-		return nil
-	}
-	a, ok := parseJSON(after)
-	if !ok {
-		return nil
-	}
 	var out []string
-	diffValue(&out, "", b, a)
+	if b, a := parseJSON(before), parseJSON(after); b != nil && a != nil {
+		diffValue(&out, "", b, a)
+	}
 	return out
 }
 
-func parseJSON(text string) (any, bool) {
+// parseJSON returns an object or a list, nil for other texts.
+func parseJSON(text string) (v any) {
 	t := strings.TrimSpace(text)
-	if t == "" || t[0] != '{' && t[0] != '[' {
-		return nil, false
-	}
 	dec := json.NewDecoder(strings.NewReader(t))
 	dec.UseNumber()
-	var v any
-	if dec.Decode(&v) != nil || dec.More() {
-		return nil, false
+	if t == "" || t[0] != '{' && t[0] != '[' || dec.Decode(&v) != nil || dec.More() {
+		return nil
 	}
-	return v, true
+	return v
 }
 
 func diffValue(out *[]string, path string, before, after any) {
@@ -223,19 +199,9 @@ func diffValue(out *[]string, path string, before, after any) {
 }
 
 func diffObject(out *[]string, path string, before, after map[string]any) {
-	keys := map[string]bool{}
-	for k := range before {
-		keys[k] = true
-	}
-	for k := range after {
-		keys[k] = true
-	}
-	sorted := make([]string, 0, len(keys))
-	for k := range keys {
-		sorted = append(sorted, k)
-	}
-	sort.Strings(sorted)
-	for _, k := range sorted {
+	both := maps.Clone(before)
+	maps.Copy(both, after)
+	for _, k := range slices.Sorted(maps.Keys(both)) {
 		b, inB := before[k]
 		a, inA := after[k]
 		at := strings.TrimPrefix(path+"."+k, ".")
@@ -280,15 +246,10 @@ func (s *Stream) PrintDiff(file, before, after string) {
 		if s.TTY { // patch needs the exact lines
 			l = Printable(l)
 		}
-		switch {
-		case strings.HasPrefix(l, "+++"), strings.HasPrefix(l, "---"):
+		if strings.HasPrefix(l, "+++") || strings.HasPrefix(l, "---") {
 			l = s.paint(bold, l)
-		case strings.HasPrefix(l, "+"):
-			l = s.paint(green, l)
-		case strings.HasPrefix(l, "-"):
-			l = s.paint(red, l)
-		case strings.HasPrefix(l, "@"):
-			l = s.paint(cyan, l)
+		} else if l != "" {
+			l = s.paint(signStyles[l[0]], l)
 		}
 		b.WriteString(l + "\n")
 	}

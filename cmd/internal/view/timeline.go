@@ -2,7 +2,6 @@ package view
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -93,7 +92,7 @@ func waits(steps []rollout.Step) time.Duration {
 	for _, t := range steps {
 		total += t.Seconds
 	}
-	return time.Duration(total * float64(time.Second))
+	return ofSeconds(total)
 }
 
 type timelineRow struct {
@@ -102,42 +101,36 @@ type timelineRow struct {
 	tight bool // one more failure would stop the group
 }
 
-func timelineRows(steps []rollout.Step, all bool) []timelineRow {
-	var rows []timelineRow
-	grouped := false
-	for i := 0; i < len(steps); i++ {
-		t := steps[i]
-		if len(t.Groups) == 0 {
-			from, lanes := t.N, map[string]bool{}
-			for ; i < len(steps) && len(steps[i].Groups) == 0; i++ {
-				t = steps[i]
-				for _, l := range t.Lanes {
-					lanes[l] = true
-				}
-			}
-			i--
-			n := itoa(from)
-			if t.N != from {
-				n += "-" + itoa(t.N)
-			}
-			rows = append(rows, timelineRow{cols: [3]string{n, "", hostList(slices.Sorted(maps.Keys(lanes)), all)}})
-			continue
-		}
-		grouped = true
-		for j, g := range t.Groups {
-			n := itoa(t.N)
-			if j > 0 {
-				n = ""
-			}
-			r := timelineRow{cols: [3]string{n, g.Group, hostList(g.Working, all)}}
-			r.rest, r.tight = stepText(g)
-			rows = append(rows, r)
-		}
-	}
-	if !grouped {
+func timelineRows(steps []rollout.Step, all bool) (rows []timelineRow) {
+	if !slices.ContainsFunc(steps, func(t rollout.Step) bool { return len(t.Groups) > 0 }) {
 		return nil
 	}
+	for run := range runsOf(steps, undisturbed) {
+		n := itoa(run[0].N)
+		if len(run) > 1 {
+			n += "-" + itoa(run[len(run)-1].N)
+		}
+		if len(run[0].Groups) == 0 {
+			rows = append(rows, timelineRow{cols: [3]string{n, "", hostList(lanesOf(run), all)}})
+		}
+		for _, g := range run[0].Groups {
+			r := timelineRow{cols: [3]string{n, g.Group, hostList(g.Working, all)}}
+			r.rest, r.tight = stepText(g)
+			rows, n = append(rows, r), ""
+		}
+	}
 	return rows
+}
+
+// undisturbed reports whether two steps do nothing to a group, so that they are shown together.
+func undisturbed(a, b rollout.Step) bool { return len(a.Groups)+len(b.Groups) == 0 }
+
+func lanesOf(steps []rollout.Step) (lanes []string) {
+	for _, t := range steps {
+		lanes = append(lanes, t.Lanes...)
+	}
+	slices.Sort(lanes)
+	return slices.Compact(lanes)
 }
 
 // stepText is what a step means for a group: who is down, what that leaves, what
@@ -189,12 +182,7 @@ func (s *Stream) picture(b *strings.Builder, p *planfile.Outline) {
 	if len(p.Groups) == 0 {
 		return
 	}
-	var steps []rollout.Step
-	for _, t := range p.Timeline {
-		if len(t.Groups) > 0 {
-			steps = append(steps, t)
-		}
-	}
+	steps := slices.DeleteFunc(slices.Clone(p.Timeline), func(t rollout.Step) bool { return len(t.Groups) == 0 })
 	name := len("step")
 	for _, g := range p.Groups {
 		for _, m := range g.Members {
@@ -220,19 +208,19 @@ func (s *Stream) picture(b *strings.Builder, p *planfile.Outline) {
 			b.WriteString("  " + g.Group + "\n")
 			lines := memberLines(g, steps)
 			for i, m := range g.Members {
-				b.WriteString(strings.TrimRight("    "+pad(m, name)+"  "+lines[i][from:to], " ") + "\n")
+				b.WriteString(strings.TrimRight("    "+pad(m, name)+"  "+string(lines[i][from:to]), " ") + "\n")
 			}
 		}
 	}
 }
 
 // memberLines has a line for each member of a group, a sign for each step.
-func memberLines(g rollout.Start, steps []rollout.Step) []string {
+func memberLines(g rollout.Start, steps []rollout.Step) [][]byte {
 	serving, gone := map[string]bool{}, map[string]bool{}
 	for _, m := range g.Serving {
 		serving[m] = true
 	}
-	lines := make([]strings.Builder, len(g.Members))
+	lines := make([][]byte, len(g.Members))
 	for _, t := range steps {
 		var at rollout.GroupStep
 		if i := slices.IndexFunc(t.Groups, func(x rollout.GroupStep) bool { return x.Group == g.Group }); i >= 0 {
@@ -257,7 +245,7 @@ func memberLines(g rollout.Start, steps []rollout.Step) []string {
 			case serving[m]:
 				sign = '.'
 			}
-			lines[i].WriteByte(sign)
+			lines[i] = append(lines[i], sign)
 		}
 		for _, m := range at.Up {
 			serving[m] = true
@@ -266,11 +254,7 @@ func memberLines(g rollout.Start, steps []rollout.Step) []string {
 			gone[m] = true
 		}
 	}
-	out := make([]string, len(lines))
-	for i := range lines {
-		out[i] = lines[i].String()
-	}
-	return out
+	return lines
 }
 
 // jsonStep is a step of a rollout as the JSON view writes it.
@@ -290,8 +274,7 @@ func stepOf(t rollout.Step) jsonStep {
 	for _, g := range t.Groups {
 		j := jsonGroupStep{GroupStep: g}
 		if g.Need > 0 {
-			m := g.Margin()
-			j.Margin = &m
+			j.Margin = new(g.Margin())
 		}
 		out.Groups = append(out.Groups, j)
 	}

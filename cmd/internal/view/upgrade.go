@@ -2,7 +2,6 @@ package view
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -120,9 +119,5 @@ func (s *Stream) printUpgradeJSON(u Upgrade) {
 		}
 		clusters[c.Name] = list
 	}
-	b, err := json.MarshalIndent(map[string]any{"from": u.From, "stops": u.Stops, "clusters": clusters, "source": u.Source}, "", "  ")
-	if err != nil {
-		panic("view: an upgrade cannot be marshalled: " + err.Error())
-	}
-	s.printJSON(string(b))
+	s.printJSON(Indented(map[string]any{"from": u.From, "stops": u.Stops, "clusters": clusters, "source": u.Source}))
 }

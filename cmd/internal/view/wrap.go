@@ -1,6 +1,7 @@
 package view
 
 import (
+	"iter"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
@@ -44,12 +45,7 @@ func writeLine(b *strings.Builder, prefix, line string) {
 }
 
 // pad fills text up to width columns.
-func pad(text string, width int) string {
-	if n := width - runewidth.StringWidth(text); n > 0 {
-		return text + strings.Repeat(" ", n)
-	}
-	return text
-}
+func pad(text string, width int) string { return runewidth.FillRight(text, width) }
 
 // plural returns "1 host" or "3 hosts".
 func plural(n int, noun string) string {
@@ -69,3 +65,18 @@ func someOf(names []string, limit int) string {
 
 // Wrap breaks text at width columns.
 func Wrap(text string, width int) string { return wrap(text, width, "") }
+
+// runsOf cuts a list into runs: an element stays with the one before it if they belong together.
+func runsOf[T any](list []T, together func(before, next T) bool) iter.Seq[[]T] {
+	return func(yield func([]T) bool) {
+		for from, to := 0, 1; from < len(list); to++ {
+			if to < len(list) && together(list[to-1], list[to]) {
+				continue
+			}
+			if !yield(list[from:to]) {
+				return
+			}
+			from = to
+		}
+	}
+}
