@@ -99,15 +99,12 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 	x.Sequence = c.sequence(&x)
 	x.Gone = c.gone()
 	h := &Handle{Name: string(in.Addr), ZK: c.Election.ZK, Ready: c.mastersReady(), Restarted: c.mastersRestarted(),
-		cluster: c.Cluster, apps: c.apps}
+		Masters: providers.Map(c.Masters.Nodes, c.URL), cluster: c.Cluster, apps: c.apps}
 	if c.Election.Clients != nil && c.AcceptsOperator() {
 		if len(c.Election.Servers) == 1 {
 			c.Election.Clients.Add(soleServerMasters{h.Name, agent.AskFrameworks(c.RunningLeader())})
 		}
 		c.Election.Clients.Add(connectedFrameworks{c.RunningLeader()})
-	}
-	for _, n := range c.Masters.Nodes {
-		h.Masters = append(h.Masters, c.URL(n))
 	}
 	x.Handle = h
 	return x, ds
@@ -161,11 +158,7 @@ func (c *deployment) kept(sub string, spec plan.Spec) *plan.Resource {
 }
 
 func (c *deployment) masterHosts() []string {
-	var out []string
-	for _, n := range c.Masters.Nodes {
-		out = append(out, n.Host.Name)
-	}
-	return out
+	return providers.Map(c.Masters.Nodes, func(n cluster.Node) string { return n.Host.Name })
 }
 
 func (c *deployment) mastersGroup() string { return string(c.in.Addr) + ".masters" }
@@ -189,10 +182,7 @@ func (c *deployment) planGroups() []*plan.Group {
 }
 
 func (c *deployment) exports() map[string]cty.Value {
-	urls := []cty.Value{}
-	for _, n := range c.Masters.Nodes {
-		urls = append(urls, cty.StringVal(c.URL(n)))
-	}
+	urls := providers.Map(providers.Map(c.Masters.Nodes, c.URL), cty.StringVal)
 	zk := cty.StringVal(c.Election.ZK.Reveal())
 	switch {
 	case c.Election.Standalone:

@@ -159,7 +159,7 @@ var switches = []switched{
 func (c *deployment) newDemands(o observed) []cluster.Demand {
 	return slices.DeleteFunc(c.block.Demands(), func(d cluster.Demand) bool {
 		return slices.ContainsFunc(o.masters, func(s seen) bool {
-			return slices.ContainsFunc(d.Flags, func(name string) bool { return s.flags[name] != "" && settings.Truth(s.flags[name]) == "true" })
+			return slices.ContainsFunc(d.Flags, func(name string) bool { return settings.IsOn(s.flags[name]) })
 		})
 	})
 }

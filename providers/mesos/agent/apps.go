@@ -37,8 +37,7 @@ func ChangeOf(m plan.Member, lanes map[string]plan.Facts) (x workload.Change, ch
 
 // ClosesAPI reports whether an agent with these flags rejects executors that call its operator API.
 func ClosesAPI(flags map[string]string) bool {
-	on := func(name string) bool { return flags[name] != "" && settings.Truth(flags[name]) == "true" }
-	return on("authenticate_http_readwrite") && !on("authenticate_http_executors")
+	return settings.IsOn(flags["authenticate_http_readwrite"]) && !settings.IsOn(flags["authenticate_http_executors"])
 }
 
 // idOf returns the id of the agent on a host. With a new work_dir, only the masters know it.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	generic "github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
@@ -189,14 +190,10 @@ func (s Daemon) refusal(proc steps.ProcessFact) string {
 // SwitchesOn returns the first of some switches that is declared to be on and isn't yet, "" for
 // none.
 func (s Daemon) SwitchesOn(now Running, names ...string) string {
-	on := func(flags map[string]string, name string) bool {
-		return flags[name] != "" && settings.Truth(flags[name]) == "true"
-	}
-	i := slices.IndexFunc(names, func(name string) bool { return on(s.Want, name) && !on(now.Flags, name) })
-	if i < 0 {
-		return ""
-	}
-	return names[i]
+	name, _ := providers.First(names, func(name string) bool {
+		return settings.IsOn(s.Want[name]) && !settings.IsOn(now.Flags[name])
+	})
+	return name
 }
 
 // Leaves implements linux.Leaving: the daemon compares its flags itself.

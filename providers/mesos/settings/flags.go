@@ -144,5 +144,8 @@ func Truth(s string) string {
 	return strconv.FormatBool(on)
 }
 
+// IsOn reports whether the value of a switch turns it on. "" stands for a switch that isn't set.
+func IsOn(value string) bool { return value != "" && Truth(value) == "true" }
+
 // On reports whether a switch is set, and on.
 func (f Flags) On(name string) bool { return f.Has(name) && Truth(f[name].Value) == "true" }
