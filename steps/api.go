@@ -70,6 +70,9 @@ type Socket struct {
 	// Command connects its standard input and output to the socket: "docker system dial-stdio". It
 	// runs on the host, with sudo, if sshd can't open the socket as the login user. May be "".
 	Command string
+	// Guard is a command that must succeed before each connection, because systemd starts a stopped
+	// service when somebody connects to its socket. Its output says why it fails. May be "".
+	Guard string `json:",omitempty"`
 }
 
 // TLS is how a client verifies servers and identifies itself. The zero value trusts the roots of the

@@ -29,6 +29,7 @@ type Client struct {
 	leaders leaders
 	secrets secrets
 	mutexes Mutexes
+	sockets pool // on hosts: every route reaches them through the same connection
 }
 
 // ErrNoForwarding is the error of a dial through a host whose sshd forwards no connections.

@@ -51,8 +51,11 @@ type connected struct{}
 
 // transport returns the transport for a request.
 func (r *Route) transport(q steps.HTTP, keep bool) (*http.Transport, error) {
-	key := poolKey{q.Socket, q.TLS}
-	if t, ok := r.kept.transports.Load(key); ok && keep {
+	key, kept := poolKey{q.Socket, q.TLS}, &r.kept
+	if q.Socket.Host != "" {
+		kept = &r.sockets
+	}
+	if t, ok := kept.transports.Load(key); ok && keep {
 		return t.(*http.Transport), nil
 	}
 	t, err := Transport(key.tls, func(ctx context.Context, network, address string) (c net.Conn, err error) {
@@ -80,7 +83,7 @@ func (r *Route) transport(q steps.HTTP, keep bool) (*http.Transport, error) {
 	if key.socket.Command != "" {
 		t.MaxConnsPerHost = 4 // each may need one of the ten sessions that sshd allows
 	}
-	stored, _ := r.kept.transports.LoadOrStore(key, t)
+	stored, _ := kept.transports.LoadOrStore(key, t)
 	return stored.(*http.Transport), nil
 }
 

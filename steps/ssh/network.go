@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -123,6 +124,9 @@ func (h *lane) retryRefused(ctx context.Context, qs []plan.Query, f plan.Facts) 
 // dialSocket connects to a unix socket on a host. sshd opens it as the login user. If that fails, the
 // socket's command connects instead, with sudo where the host has that.
 func (l *Lanes) dialSocket(ctx context.Context, s steps.Socket) (net.Conn, error) {
+	if err := l.guard(ctx, s); err != nil {
+		return nil, err
+	}
 	c, err := l.Dial(ctx, s.Host, "unix", s.Path)
 	if err == nil || s.Command == "" {
 		return c, err
@@ -148,6 +152,24 @@ func (l *Lanes) dialSocket(ctx context.Context, s steps.Socket) (net.Conn, error
 		return nil, err
 	}
 	return conn, nil
+}
+
+// guard runs the Guard of a socket. Connections that are made at the same time share one run, since
+// sshd allows only ten sessions.
+func (l *Lanes) guard(ctx context.Context, s steps.Socket) error {
+	if s.Guard == "" {
+		return nil
+	}
+	_, err, _ := l.guards.Do(s.Host+"\x00"+s.Guard, func() (any, error) {
+		var out bytes.Buffer
+		t := Terminal{In: strings.NewReader(""), Out: io.Discard, Err: &out}
+		status, err := l.Execute(ctx, s.Host, "sh -c "+steps.Quote("exec >&2; "+s.Guard), t)
+		if status != 0 {
+			err = errors.New(lastLine(out.String()))
+		}
+		return nil, err
+	})
+	return err
 }
 
 // commandConn is a connection over the standard input and output of a command.

@@ -22,6 +22,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/steps"
@@ -59,6 +61,7 @@ type Lanes struct {
 	sudo   sudoPasswords
 	relays relays
 	client api.Client
+	guards singleflight.Group
 	direct api.Direct
 	beat   time.Duration
 
