@@ -22,6 +22,10 @@ type Group struct {
 	// Shared are resources, on any lane, whose facts the diffs of members use, such as what the
 	// masters know about agents. A plan that disturbs no member doesn't read them.
 	Shared []*Resource
+	// Reads names the groups whose facts the diffs of members use. A partial plan reads them too.
+	Reads []string
+	// First: on hosts that it changes together with other groups, its order wins.
+	First bool
 	// Decide says how the group is rolled out. lanes are the facts of all lanes. It is a pure
 	// function. Without it, all members change in one batch, and none must serve.
 	Decide func(ms []Member, lanes map[string]Facts) Decision

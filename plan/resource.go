@@ -15,6 +15,7 @@
 package plan
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -295,3 +296,8 @@ func Removed(from, lane string) string { return from + " (removed)@" + lane }
 
 // Vacated names the barrier of the removals that come before a resource whose claim is Exclusive.
 func Vacated(a Addr) string { return string(a) + " (vacated)" }
+
+// Departed names the barrier of the removals with which a lane leaves a group: that of the object
+// with this id, or with "" all of them. Whatever takes the place of the member must come after them.
+// Removals that wait for a successor aren't among them.
+func Departed(id, lane string) string { return cmp.Or(id, "a member") + " (departed)@" + lane }

@@ -139,6 +139,11 @@ func withGroups(d *plan.Desired, kept []*plan.Resource) []*plan.Resource {
 			touched[name] = true
 		}
 	}
+	for _, g := range d.Groups {
+		for _, name := range g.Reads {
+			touched[name] = touched[name] || touched[g.Name]
+		}
+	}
 	out := slices.Clone(kept)
 	for _, r := range d.Resources {
 		if touched[r.Group] {

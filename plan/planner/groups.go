@@ -41,6 +41,11 @@ func (p *Plan) rollouts() diag.List {
 		p.rows[n] = it.Row()
 	}
 	for _, g := range p.Desired.Groups {
+		if g.First {
+			order.prefer(groups[g.Name].decide(p.Read.Facts).Batches)
+		}
+	}
+	for _, g := range p.Desired.Groups {
 		ms := groups[g.Name]
 		d := ms.decide(p.Read.Facts)
 		for lane, m := range ms.lane {

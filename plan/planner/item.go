@@ -39,6 +39,8 @@ type Item struct {
 	// awaits are the keys of everything else that must succeed before this removal, because the
 	// object is in use until then.
 	awaits []string
+	// departs: with this removal, its lane leaves a group.
+	departs bool
 	// taken are the operations that it took over from the removal of its predecessor.
 	taken []plan.Operation
 }

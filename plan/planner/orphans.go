@@ -82,6 +82,7 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 			it := &Item{Removal: true, Entry: e, Resource: &plan.Resource{Addr: plan.Addr(a), Lane: lane, Spec: spec,
 				Group:  e.Group,
 				Source: p.declared.HostSource[lane], Within: "the ledger of " + lane}}
+			it.departs = e.Group != "" && !member[plan.MemberKey(e.Group, lane)]
 			if by := protects(p.declared, plan.Addr(a)); by != nil {
 				it.PreventDestroy, it.Source, it.Within = true, by.Source, by.Within
 			}

@@ -72,6 +72,15 @@ func (p *Plan) freeGates() {
 // decides: the ZooKeeper leader then comes last, even if the leading master doesn't.
 type hostOrder map[string]int
 
+// prefer ranks hosts in the order of these batches, ahead of all that aren't ranked yet.
+func (rank hostOrder) prefer(batches [][]string) {
+	for _, lane := range slices.Concat(batches...) {
+		if _, ranked := rank[lane]; !ranked {
+			rank[lane] = len(rank)
+		}
+	}
+}
+
 // impose puts such hosts into their order, within the places that they have in a group's batches.
 // Members that don't serve keep their places, which matter for the quorum.
 func (rank hostOrder) impose(ms *members, batches [][]string) {

@@ -179,6 +179,8 @@ func (r *removing) add(it *Item) {
 		if r.grouped = r.grouped || it.Group != ""; !r.grouped {
 			// Nothing declared comes before it, so declared resources can react to it.
 			it.In = removedFrom(string(it.Addr), it.Entry, it.Lane)
+		} else if it.departs {
+			it.In = []string{plan.Departed("", it.Lane), plan.Departed(it.Entry.ID, it.Lane)}
 		}
 		return
 	}
