@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
@@ -74,6 +75,7 @@ type labUpFlags struct {
 	suite           string
 	packages        []string
 	installTools    bool
+	containers      bool
 }
 
 func (a *app) labUp() *cobra.Command {
@@ -99,6 +101,7 @@ configuration in DIR. Run it again to add missing hosts and repair killed ones.`
 	fl.DurationVar(&f.delay, "delay", 0, "hold every packet back for `DURATION` in each direction, such as 50ms")
 	fl.StringVar(&f.suite, "suite", "", "the `CODENAME` of the hosts' distribution, such as bookworm (default: this machine's)")
 	fl.StringSliceVar(&f.packages, "packages", nil, "`PACKAGES` to have on all hosts from the start, separated by commas")
+	fl.BoolVar(&f.containers, "containers", false, "let all hosts run Docker (default: those on which DIR installs it)")
 	fl.BoolVar(&f.installTools, "install-tools", true, "do not install what is missing on this machine (mmdebstrap, iptables, systemd-container or QEMU)")
 	f.vm.register(fl)
 	f.load.register(fl)
@@ -144,7 +147,7 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 		}
 		spec.Network = p
 	}
-	names := f.hosts
+	names, engines := f.hosts, map[string]bool{}
 	for i := 1; i <= f.masters; i++ {
 		names = append(names, fmt.Sprintf("m%d", i))
 	}
@@ -160,6 +163,7 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 			a.err.PrintDiagnostics(ds, sourcesOf(res))
 			return spec, problem("No hosts to make", "The configuration in %s has errors.", args[0])
 		}
+		engines = run.EngineHosts(res)
 		for _, n := range hostNames(res) {
 			names = append(names, n+"="+res.Hosts[n].Address)
 		}
@@ -168,7 +172,7 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 	}
 	for _, n := range names {
 		name, address, given := strings.Cut(n, "=")
-		h := lab.HostSpec{Name: name, Memory: memory}
+		h := lab.HostSpec{Name: name, Memory: memory, Containers: f.containers || engines[name]}
 		if given {
 			addr, err := netip.ParseAddr(address)
 			if err != nil && len(args) == 0 {

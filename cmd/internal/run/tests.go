@@ -47,6 +47,20 @@ type Machines struct {
 // engines are packages of container engines, which need hosts of their own kind.
 var engines = []string{"docker.io", "docker-ce", "moby-engine", "containerd", "containerd.io", "podman"}
 
+// EngineHosts returns the hosts on which a configuration installs a container engine.
+func EngineHosts(res *eval.Result) map[string]bool {
+	hosts := map[string]bool{}
+	if res.Desired == nil {
+		return hosts
+	}
+	for _, r := range res.Desired.Resources {
+		if c := r.Spec.Claim(); c.Kind == "package" && slices.Contains(engines, c.ID) {
+			hosts[r.Lane] = true
+		}
+	}
+	return hosts
+}
+
 // Run runs files one after the other, and reports whether all tests passed.
 func (t *Tests) Run(ctx context.Context, files []*config.Test) bool {
 	good := true
@@ -179,13 +193,8 @@ func (t *Tests) check(ctx context.Context, f *config.Test) ([]Machine, *view.Tes
 		for name := range res.Hosts {
 			hosts[name] = Machine{name, hosts[name].Engine}
 		}
-		if res.Desired == nil {
-			continue
-		}
-		for _, p := range res.Desired.Resources {
-			if c := p.Spec.Claim(); c.Kind == "package" && slices.Contains(engines, c.ID) {
-				hosts[p.Lane] = Machine{p.Lane, true}
-			}
+		for name := range EngineHosts(res) {
+			hosts[name] = Machine{name, true}
 		}
 	}
 	if failed.Diagnostics != nil {
