@@ -34,21 +34,29 @@ type engineBlock struct {
 	Rollout *rolling.Block                `cf:"rollout,block" doc:"how many engines restart at a time, and in which order"`
 }
 
-func expandEngine(in *providers.Instance, b *engineBlock) (providers.Expansion, diag.List) {
-	e, ds := b.Engine(in)
-	src, more := daemon.Source(in, b.Source)
-	switch ds = append(ds, more...); {
-	case e.External && b.Source.Set:
-		ds = append(ds, ineffective(b.Source.At, "source")...)
-	case e.External && b.Rollout != nil:
-		ds = append(ds, ineffective(b.Rollout.Range, "rollout")...)
+// EngineFrom is Engine for a block that also has the argument source.
+func (s *Settings) EngineFrom(in *providers.Instance, from providers.Attr[providers.Ref]) (*Engine, diag.List) {
+	e, ds := s.Engine(in)
+	src, more := daemon.Source(in, from)
+	switch e.source, ds = src, append(ds, more...); {
+	case e.External && from.Set:
+		ds = append(ds, ineffective(from.At, "source")...)
 	case src != nil && src.Bare():
-		ds = append(ds, diag.Errorf(b.Source.At, "Unsuitable package source",
+		ds = append(ds, diag.Errorf(from.At, "Unsuitable package source",
 			"Docker is installed from packages. Use a source with apt, yum, deb or rpm.")...)
 	}
+	return e, ds
+}
+
+func expandEngine(in *providers.Instance, b *engineBlock) (providers.Expansion, diag.List) {
+	e, ds := b.EngineFrom(in, b.Source)
+	if e.External && b.Rollout != nil {
+		ds = append(ds, ineffective(b.Rollout.Range, "rollout")...)
+	}
+	var more diag.List
 	var x providers.Expansion
 	if e.hosts, more = linux.HostsOf(in); !e.External {
-		e.source, e.Ready = src, string(in.Addr)+".ready"
+		e.Ready = string(in.Addr) + ".ready"
 		x, more = daemon.Roll(in, e.service, b.Rollout, func(d *daemon.Daemon) {
 			d.Service.Check = e.check()
 			r := e.Describe(d)

@@ -198,13 +198,13 @@ func (x container) Queries() []plan.Query { return x.service.StatusQueries() }
 
 // EngineRestarts implements Client: the next engine waits until the container is back. A container
 // that wasn't healthy before can't fail the engine's step.
-func (x container) EngineRestarts(c *plan.Change, before plan.Facts, _ bool) {
-	have, _ := steps.Service{Name: x.service.Name}.In(before)
+func (x container) EngineRestarts(c *plan.Change, in plan.Input, _ bool) {
+	have, _ := steps.Service{Name: x.service.Name}.In(in.Facts)
 	if !daemon.Starts(c.Ops) || !have.Running() && !have.Linked() {
 		return
 	}
 	wait := x.service.Wait()
-	healthy, _ := x.service.Healthy(before)
+	healthy, _ := x.service.Healthy(in.Facts)
 	wait.Anyway = !healthy
 	c.Ops = append(c.Ops, wait)
 	c.Notes = append(c.Notes, x.service.Name+" restarts with the engine, and apply waits for it")

@@ -3,6 +3,7 @@ package docker
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -20,11 +21,12 @@ type Engine struct {
 	// Ready is the barrier that is done when the engines of a docker block answer.
 	Ready      string
 	Registries []string // insecure registries and mirrors
+	// LiveRestore is declared: containers outlive the engine.
+	LiveRestore bool
 
 	service, pkg, version string
 	source                *source.Source
 	settings, dropIn      *linux.File
-	liveRestore           bool
 	hosts                 []string
 	clients               map[string]map[string]Client // by host and name
 	services              map[string]*plan.Resource    // by host
@@ -36,7 +38,7 @@ type Client interface {
 	// EngineRestarts adds to a restart of the engine what it costs the client, and the operations
 	// that wait until the client works again. endsContainers is false if the engine is down, or has
 	// live-restore.
-	EngineRestarts(c *plan.Change, before plan.Facts, endsContainers bool)
+	EngineRestarts(c *plan.Change, in plan.Input, endsContainers bool)
 }
 
 // Use adds a client on a host. It replaces an earlier client of the same name.
@@ -53,6 +55,30 @@ func (e *Engine) TakesDown(host, group string) {
 	if r := e.services[host]; r != nil {
 		r.OtherGroups = append(r.OtherGroups, group)
 	}
+}
+
+// Service returns the service of the engine on a host; nil if the engine is external.
+func (e *Engine) Service(host string) *plan.Resource { return e.services[host] }
+
+// API returns the socket of the engine's API, without a host. Connecting to it doesn't start a
+// stopped engine.
+func (e *Engine) API() steps.Socket {
+	return steps.Socket{Path: e.Socket, Command: e.client() + " system dial-stdio",
+		Guard: e.running() + ` || { echo "the engine isn't running"; exit 1; }`}
+}
+
+// TakeOver is Describe for a host whose engine another block may have declared until now. The
+// engine changes after the host has left that block, and restarts if it loses settings with it.
+func (e *Engine) TakeOver(d *daemon.Daemon) *plan.Resource {
+	lost := []string{plan.Departed(settingsPath, d.Host), plan.Departed(e.dropInPath(), d.Host)}
+	d.Needs, d.Service.Dropped = []string{plan.Departed("", d.Host)}, lost[1:]
+	r := e.Describe(d)
+	r.Triggers, r.RecordedTriggers = append(r.Triggers, lost...), lost
+	return r
+}
+
+func (e *Engine) dropInPath() string {
+	return "/etc/systemd/system/" + e.service + ".service.d/clusterform.conf"
 }
 
 // Describe adds the parts of the engine to a new daemon, and returns its service.
@@ -109,14 +135,20 @@ func (e *Engine) client() string { return "docker -H unix://" + e.Socket }
 // query returns a command that asks the engine, and fails if it doesn't run. systemd starts a
 // stopped engine when somebody connects to its socket, and a plan must not do that.
 func (e *Engine) query(arguments string) string {
-	return fmt.Sprintf("{ [ ! -d /run/systemd/system ] || systemctl is-active --quiet %s; } && %s %s",
-		e.service, e.client(), arguments)
+	return fmt.Sprintf("%s && %s %s", e.running(), e.client(), arguments)
+}
+
+func (e *Engine) running() string {
+	return "{ [ ! -d /run/systemd/system ] || systemctl is-active --quiet " + e.service + "; }"
 }
 
 // check passes when the engine answers. The answer lists the running containers.
 func (e *Engine) check() daemon.Check {
 	return daemon.Check{Command: e.query("ps --format '{{.Names}}'"), What: "the engine answers"}
 }
+
+// swarmTask matches the names of a swarm's containers, which end with the id of their task.
+var swarmTask = regexp.MustCompile(`\.[a-z0-9]{25}$`)
 
 // restart is the role of the engine on one host: it says what a restart costs.
 type restart struct {
@@ -131,7 +163,7 @@ func (r restart) live() steps.Output {
 }
 
 func (r restart) Queries() (qs []plan.Query) {
-	if r.liveRestore {
+	if r.LiveRestore {
 		qs = append(qs, r.live())
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.clients[r.host])) {
@@ -146,12 +178,14 @@ func (r restart) Weigh(c *plan.Change, in plan.Input) {
 	}
 	have, _ := steps.Service{Name: r.service}.In(in.Facts)
 	live, _ := r.live().In(in.Facts)
-	clients, ends := r.clients[r.host], have.Running() && (!r.liveRestore || string(live.Stdout) == "false\n")
+	clients, ends := r.clients[r.host], have.Running() && (!r.LiveRestore || string(live.Stdout) == "false\n")
 	for _, name := range slices.Sorted(maps.Keys(clients)) {
-		clients[name].EngineRestarts(c, in.Facts, ends)
+		clients[name].EngineRestarts(c, in, ends)
 	}
 	listed, _ := steps.Output{Script: r.check().Command}.In(in.Facts)
-	others := slices.DeleteFunc(strings.Fields(string(listed.Stdout)), func(n string) bool { return clients[n] != nil })
+	others := slices.DeleteFunc(strings.Fields(string(listed.Stdout)), func(n string) bool {
+		return clients[n] != nil || swarmTask.MatchString(n)
+	})
 	if len(others) > 0 && ends {
 		c.Notes = append(c.Notes, "restarting the engine stops these containers: "+strings.Join(others, ", "))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Settings is the schema of an engine. The docker block has it, and so has that of Mesos agents.
@@ -98,7 +99,7 @@ func (s *Settings) daemonJSON(in *providers.Instance, e *Engine) (map[string]any
 			"The package's unit already starts dockerd with -H, and dockerd fails to start when daemon.json also "+
 				"sets hosts. Set listen = [\"tcp://…\"] instead.")...)
 	}
-	e.liveRestore, _ = keys["live-restore"].(bool)
+	e.LiveRestore, _ = keys["live-restore"].(bool)
 	for _, key := range []string{"insecure-registries", "registry-mirrors"} {
 		list, _ := keys[key].([]any)
 		for _, r := range list {
@@ -145,7 +146,12 @@ func (s *Settings) arguments(e *Engine, keys map[string]any) (ds diag.List) {
 		args = append(args, "-H", l)
 	}
 	command := "/usr/bin/env dockerd " + strings.Join(append(args, s.Options.V...), " ")
-	e.dropIn = &linux.File{Path: "/etc/systemd/system/" + e.service + ".service.d/clusterform.conf", Parents: true,
+	e.dropIn = &linux.File{Path: e.dropInPath(), Parents: true,
 		Content: []byte(madeHere + "[Service]\nExecStart=\nExecStart=" + command + "\n")}
 	return ds
+}
+
+// DefaultAPI is Engine.API for an engine with the default settings.
+func DefaultAPI() steps.Socket {
+	return (&Engine{Socket: DefaultSocket, service: defaultService}).API()
 }

@@ -30,8 +30,8 @@ type dockerTasks struct {
 
 func (t dockerTasks) Queries() []plan.Query { return []plan.Query{t.metrics} }
 
-func (t dockerTasks) EngineRestarts(c *plan.Change, before plan.Facts, endsContainers bool) {
-	if n := operator.HealthOf(before, t.metrics).Tasks(); n > 0 && endsContainers {
+func (t dockerTasks) EngineRestarts(c *plan.Change, in plan.Input, endsContainers bool) {
+	if n := operator.HealthOf(in.Facts, t.metrics).Tasks(); n > 0 && endsContainers {
 		c.Risk, c.Agreed, c.Agree = plan.Risk{Level: plan.Kills, Tasks: n}, t.mayKill, agent.AgreeToKills
 		c.Notes = append(c.Notes, fmt.Sprintf("restarting the engine ends its containers, possibly those of all %s "+
 			"here; \"live-restore\" = true in daemon keeps them in future restarts", providers.Count(n, "task")))

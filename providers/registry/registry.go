@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/providers/metronome"
 	"github.com/clusterform/clusterform/providers/source"
+	"github.com/clusterform/clusterform/providers/swarm"
 	"github.com/clusterform/clusterform/providers/tls"
 	"github.com/clusterform/clusterform/providers/zookeeper"
 )
@@ -25,6 +26,7 @@ func All() []providers.Provider {
 		linux.Provider(),
 		daemon.Provider(),
 		docker.Provider(),
+		swarm.Provider(),
 		tls.Provider(),
 		mesos.Provider(),
 		marathons.Of(marathon.Provider()),

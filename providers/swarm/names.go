@@ -116,6 +116,7 @@ type object struct {
 	kind    Kind
 	name    string
 	value   secret.Text
+	network objectSpec
 	digests *sync.Map // of value, by the name of an object
 }
 

@@ -14,9 +14,11 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -33,9 +35,14 @@ type Swarm struct {
 	Nodes []Node
 	// Ready is the barrier that is done when all nodes, networks, secrets and configs are as declared.
 	Ready string
+	// RelayPort and RelayToken are those of the server that tells proxies the ports of tasks.
+	RelayPort  int
+	RelayToken secret.Text
 
 	socket  steps.Socket // without a host
 	objects []object
+	rules   rules
+	decoded sync.Map // see cached
 }
 
 // Node is a declared manager or worker.
@@ -72,6 +79,7 @@ func (s *Swarm) Data() map[string]string {
 // Restore returns the swarm of a claim whose block may be gone. It knows only how to reach the API.
 func Restore(c plan.Claim) *Swarm {
 	s := &Swarm{Name: c.Data["swarm"], Owner: c.Configuration}
+	s.rules.drainTimeout = defaultDrainTimeout
 	// Requests report an API without servers.
 	_ = json.Unmarshal([]byte(c.Data["managers"]), &s.Managers)
 	_ = json.Unmarshal([]byte(c.Data["socket"]), &s.socket)

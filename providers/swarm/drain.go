@@ -1,0 +1,259 @@
+package swarm
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Docker stops all tasks of a drained node at once, before their successors run. That is an outage
+// for a service that runs nowhere else. So the node is paused first, and such a service is updated
+// without a change: its tasks then move by the service's own rules, such as start-first. Nodes are
+// drained one at a time, or two of them could each count on the other's tasks.
+
+// drain returns the operation that moves the node's tasks, and adds its cost to a change.
+func (o operator) drain(c *plan.Change, in plan.Input, own info) steps.Call {
+	id := own.Swarm.NodeID
+	w, err := o.workload(in.Lanes)
+	if c.Risk = (plan.Risk{Level: plan.Drains, Tasks: own.ContainersRunning}); err == nil {
+		o.weigh(c, w, id, o.candidates(in.Lanes))
+	}
+	d := draining{operator: o, id: id, before: w.incomplete(), mayKill: o.rules.mayKill || c.Risk.Level == plan.Kills}
+	call := o.call("drain the node", d.next, append(askWorkload(o.api), askTasks(o.api, "node", id))...)
+	call.Timeout, call.Mutex = o.rules.drainTimeout, o.Swarm.Name+".drain"
+	call.Hint = "The node takes no new tasks until an apply succeeds there. See docker service ps on a manager"
+	return call
+}
+
+// candidates are the other declared nodes that take tasks, as they will be after the plan.
+func (m member) candidates(lanes map[string]plan.Facts) (out nodes) {
+	all := m.plannedView(lanes).nodes
+	for _, n := range m.Nodes {
+		own, _ := m.engine(n.Name, lanes[n.Name])
+		x, listed := all.of(n, own)
+		if n.Drained || n.Name == m.Node.Name || listed && !x.ready() && own.state() == active {
+			continue
+		}
+		if !listed {
+			x.Description.Hostname = n.Name
+		}
+		labels := map[string]string{}
+		maps.Copy(labels, x.Spec.Labels)
+		maps.Copy(labels, n.Labels)
+		if x.Spec = (nodeSpec{Labels: labels, Role: roleWorker}); n.Manager {
+			x.Spec.Role = roleManager
+		}
+		out = append(out, x)
+	}
+	return out
+}
+
+// weigh says what the drain of a node costs.
+func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes) {
+	var tasks, killed int
+	var stuck, gaps []string
+	for _, x := range w.services {
+		here, _ := w.serving(x, id)
+		tasks += here
+	}
+	for _, x := range w.stranded(id) {
+		switch here, _ := w.serving(x, id); {
+		case !x.fits(candidates):
+			stuck, killed = append(stuck, x.Spec.Name), killed+here
+		case !x.movesWithoutGap(here):
+			gaps = append(gaps, x.Spec.Name)
+		}
+	}
+	if c.Risk.Tasks = tasks; tasks == 0 {
+		c.Risk.Level = plan.Restart
+	}
+	if len(gaps) > 0 {
+		c.Notes = append(c.Notes, "these services have one task and stop it before its successor runs, so they have "+
+			"downtime: "+diag.Listed(gaps, 8))
+	}
+	if killed > 0 {
+		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: killed}, o.rules.mayKill
+		c.Agree = "allow_kills = true in the rollout block of the swarm"
+		c.Notes = append(c.Notes, "no other node can run these services, so they stop: "+diag.Listed(stuck, 8))
+	}
+}
+
+// movesWithoutGap reports whether an update keeps one of so many tasks running.
+func (x service) movesWithoutGap(tasks int) bool {
+	return x.Spec.Mode.Replicated != nil && (tasks > 1 || x.Spec.UpdateConfig.Order == "start-first")
+}
+
+// draining is a drain under way.
+type draining struct {
+	operator
+	id      string
+	before  map[string]string // the services that were incomplete
+	mayKill bool
+}
+
+func (d draining) next(f plan.Facts, _ info, all nodes) steps.Move {
+	w, err := readWorkload(f, d.api)
+	own, other := Read[[]task](f, askTasks(d.api, "node", d.id))
+	me, listed := all.find(func(n node) bool { return n.ID == d.id })
+	switch {
+	case !listed:
+		return steps.Move{Done: true}
+	case err != nil || other != nil:
+		return steps.Move{Needs: "the list of tasks"}
+	case me.Spec.Availability != drained:
+		return d.evacuate(f, w, me, all)
+	}
+	if left := len(slices.DeleteFunc(own, task.ended)); left > 0 && me.ready() {
+		return steps.Move{State: "the node still has " + plan.CountTasks(left)}
+	}
+	state := w.regressed(d.before)
+	return steps.Move{Done: state == "", State: state}
+}
+
+// evacuate moves the services that run only on this node, and then drains it.
+func (d draining) evacuate(f plan.Facts, w workload, me node, all nodes) steps.Move {
+	set := func(availability string) steps.Move {
+		return steps.Move{Send: d.update(me, func(spec *nodeSpec) { spec.Availability = availability })}
+	}
+	others := slices.DeleteFunc(slices.Clone(all), func(n node) bool {
+		return n.ID == d.id || !n.ready() || n.Spec.Availability != active
+	})
+	var waiting string
+	for _, x := range w.stranded(d.id) {
+		here, _ := w.serving(x, d.id)
+		tasks := w.tasks[x.ID]
+		unplaced := slices.IndexFunc(tasks, task.unplaced)
+		current := func(t task) bool { return t.Spec.ForceUpdate == x.Spec.TaskTemplate.ForceUpdate }
+		switch {
+		case d.mayKill && (!x.fits(others) || unplaced >= 0):
+		case !x.fits(others):
+			waiting = "no other node can run " + x.Spec.Name
+		case !x.movesWithoutGap(here):
+		case me.Spec.Availability != paused:
+			return set(paused)
+		case unplaced >= 0:
+			waiting = x.Spec.Name + ": " + tasks[unplaced].Status.Err
+		case x.UpdateStatus.State != "updating" && !x.failedAfter(me) &&
+			slices.ContainsFunc(tasks, func(t task) bool { return t.NodeID == d.id && current(t) }):
+			return steps.Move{Send: d.redeploy(f, x)}
+		default:
+			waiting = x.Spec.Name + " runs on no other node yet"
+		}
+	}
+	if waiting != "" {
+		return steps.Move{State: waiting}
+	}
+	return set(drained)
+}
+
+// failedAfter reports whether an update of the service has failed since the node was paused. Both
+// versions are positions in the managers' log.
+func (x service) failedAfter(n node) bool {
+	state := x.UpdateStatus.State
+	return state != "" && state != "completed" && x.Version.Index > n.Version.Index
+}
+
+// redeploy returns the request of docker service update --force. It keeps the fields that this
+// package doesn't know.
+func (d draining) redeploy(f plan.Facts, x service) *steps.Ask {
+	type fields = map[string]json.RawMessage
+	type raw struct {
+		ID   string
+		Spec fields
+	}
+	list, _ := Read[[]raw](f, Get(d.api, "/services")) // x is from the same answer
+	spec := list[slices.IndexFunc(list, func(r raw) bool { return r.ID == x.ID })].Spec
+	template := fields{}
+	_ = json.Unmarshal(spec["TaskTemplate"], &template)
+	template["ForceUpdate"] = fmt.Append(nil, x.Spec.TaskTemplate.ForceUpdate+1)
+	spec["TaskTemplate"], _ = json.Marshal(template)
+	q := Post(d.api, fmt.Sprintf("/services/%s/update?version=%d", x.ID, x.Version.Index), spec)
+	return &q
+}
+
+// engineClient is the docker.Client of a node.
+type engineClient struct{ m member }
+
+func (e engineClient) Queries() []plan.Query { return e.m.ask(e.m.Node.Name, e.m.Manager) }
+
+// EngineRestarts drains the node before its engine restarts, and unlocks it afterwards. The gate
+// returns it to service.
+func (e engineClient) EngineRestarts(c *plan.Change, in plan.Input, _ bool) {
+	own, _ := e.m.engine(e.m.Node.Name, in.Facts)
+	if own.state() == inactive || !daemon.Starts(c.Ops) {
+		return
+	}
+	v := e.m.view(in.Lanes)
+	o := operator{e.m, v.api}
+	me, _ := v.nodes.of(o.Node, own)
+	voters, reachable := v.nodes.votes()
+	locks := me.votes() && v.cluster.Spec.EncryptionConfig.AutoLockManagers
+	othersTell := !me.reachable() || voters > 2
+	var before []plan.Operation
+	if own.state() == active {
+		before = append(before, o.drain(c, in, own))
+	}
+	switch {
+	case !locks || othersTell:
+	case !o.rules.unlockKey.IsSet():
+		c.Unsafe, c.Problem = true, "The manager would be locked after its restart, and no other manager could tell "+
+			"the key. Set unlock_key. To print the key, run on the manager: docker swarm unlock-key"
+	default:
+		before = append([]plan.Operation{o.checkKey()}, before...)
+	}
+	if me.reachable() {
+		before = append(before, o.awaitSpare())
+	}
+	if me.reachable() && voters < 3 && reachable == voters {
+		c.Notes = append(c.Notes, "the swarm has no quorum while this manager restarts; tasks on other nodes keep running")
+	}
+	if c.Ops = append(before, c.Ops...); locks {
+		c.Ops = append(c.Ops, o.unlock(othersTell))
+	}
+}
+
+// gate returns a changed node to service, and waits until the services have all their tasks.
+type gate struct{ m member }
+
+func (gate) Queries() []plan.Query { return nil }
+func (gate) Claim() plan.Claim     { return plan.Claim{} }
+
+func (g gate) Diff(in plan.Input) plan.Change {
+	if len(in.Changed) == 0 {
+		return plan.NoChange()
+	}
+	o := g.m.operator(in.Lanes)
+	// Only a manager that has found the leader answers for itself.
+	through := o
+	if o.Manager {
+		through.api = o.Engines(o.Node.Name)
+	}
+	ready := through.onNode("see the node ready", func(own info, me node) steps.Move {
+		return steps.Move{Done: isActive(own) && me.ready() && (me.reachable() || !o.Manager),
+			State: fmt.Sprintf("the engine is %s, and the managers list the node as %s", own.state(), me.Status.State)}
+	})
+	c := plan.Change{Action: plan.Wait, Why: []string{"the node has changed"}, Ops: []plan.Operation{ready, o.configure(nil)}}
+	w, err := o.workload(in.Lanes)
+	if err != nil { // the plan disturbs no node
+		return c
+	}
+	before := w.incomplete()
+	complete := func(f plan.Facts) (bool, string) {
+		w, err := readWorkload(f, o.api)
+		if err != nil {
+			return false, err.Error()
+		}
+		state := w.regressed(before)
+		return state == "", state
+	}
+	c.Ops = append(c.Ops, steps.WaitFor{What: "the services to have all their tasks", Queries: askWorkload(o.api),
+		Until: complete, Settle: 2 * time.Second, Timeout: o.rules.drainTimeout})
+	return c
+}

@@ -1,0 +1,223 @@
+package swarm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
+)
+
+const objectClaim = "swarm-object"
+
+var kinds = []Kind{Network, Secret, Config}
+
+func (o object) Queries() []plan.Query { return []plan.Query{o.swarm.List(o.kind)} }
+
+func (o object) Digest() string { return fmt.Sprint(o.network, o.value.Reveal()) }
+
+func (o object) Claim() plan.Claim {
+	return plan.Claim{Kind: objectClaim, ID: fmt.Sprintf("%s %s of %s", o.kind, o.name, o.swarm.Name), Shared: true,
+		Data: map[string]string{"swarm": o.swarm.Name, "kind": string(o.kind), "name": o.name}}
+}
+
+func (o object) Diff(in plan.Input) plan.Change {
+	list, err := o.swarm.stored(in.Facts, o.kind)
+	if err != nil && len(in.Earlier) == 0 && !o.swarm.recovers(o.swarm.view(in.Lanes)) {
+		return plan.Change{Action: plan.Unknown, Notes: []string{err.Error()}}
+	}
+	ref := o.present(list)
+	if i := slices.IndexFunc(list, func(x stored) bool { return x.ID == ref.ID }); i >= 0 {
+		return o.compare(list[i])
+	}
+	c := plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "name", After: ref.Name}},
+		Ops: []plan.Operation{o.create()}}
+	if err != nil && len(o.swarm.view(in.Lanes).members) > 0 {
+		c.Notes = []string{"no declared manager can list it yet; it is created only if it is missing"}
+	}
+	value := plan.Delta{Field: "content", After: o.value.Reveal(), Text: true}
+	if i := slices.IndexFunc(list, o.owns); i >= 0 {
+		c.Action, c.Deltas[0].Before, value.Before = plan.Update, list[i].Name, string(list[i].Data)
+	}
+	switch o.kind {
+	case Secret:
+		c.Deltas = append(c.Deltas, plan.Delta{Field: "value", Secret: true})
+	case Config:
+		c.Deltas = append(c.Deltas, value)
+	}
+	return c
+}
+
+// properties describes what can't change in a network, but for its subnet.
+func (x objectSpec) properties() string {
+	_, encrypted := x.Options["encrypted"]
+	return fmt.Sprintf("driver = %v, encrypted = %t, attachable = %t, internal = %t",
+		x.Driver, encrypted, x.Attachable, x.Internal)
+}
+
+func (o object) compare(have stored) plan.Change {
+	want := o.network
+	if o.kind != Network ||
+		have.properties() == want.properties() && (want.IPAM.Config == nil || slices.Equal(want.IPAM.Config, have.IPAM.Config)) {
+		return plan.NoChange()
+	}
+	found := have.properties()
+	for _, s := range have.IPAM.Config {
+		found += ", subnet = " + s.Subnet
+	}
+	return refuse("The network exists with %s, and Docker can't change a network. Declare these values, or declare "+
+		"a network with another name and move the services to it.", found)
+}
+
+func (o object) create() steps.Call {
+	exists := func(f plan.Facts) (bool, string) {
+		list, _ := o.swarm.stored(f, o.kind)
+		return o.present(list).ID != "", "it isn't listed"
+	}
+	build := func(f plan.Facts) (steps.Ask, string) {
+		list, err := o.swarm.stored(f, o.kind)
+		if err != nil {
+			return steps.Ask{}, "a manager with a quorum (" + err.Error() + ")"
+		}
+		spec := o.network
+		spec.Name, spec.Data = o.present(list).Name, []byte(o.value.Reveal())
+		spec.Labels = map[string]string{OwnerLabel: o.swarm.Owner, nameLabel: o.name}
+		if o.kind == Secret {
+			spec.Labels[digestLabel] = o.digest(spec.Name)
+		}
+		return Post(o.swarm.API(), "/"+string(o.kind)+"s/create", spec), ""
+	}
+	return steps.Call{What: fmt.Sprintf("create the %s %s", o.kind, o.name), Watch: o.Queries(),
+		Next: steps.Ensure(exists, build), Timeout: callTimeout}
+}
+
+// leftover is an object that the configuration made, with the services that use it.
+type leftover struct {
+	kind Kind
+	stored
+	users []service
+}
+
+func (l leftover) String() string { return string(l.kind) + " " + l.Name }
+
+func (x service) uses(id string) bool {
+	t := x.Spec.TaskTemplate
+	for _, n := range slices.Concat(x.Spec.Networks, t.Networks) {
+		if n.Target == id {
+			return true
+		}
+	}
+	for _, file := range slices.Concat(t.ContainerSpec.Secrets, t.ContainerSpec.Configs) {
+		if file.SecretID == id || file.ConfigID == id {
+			return true
+		}
+	}
+	return false
+}
+
+// selector chooses among the objects of a kind. list has all of them.
+type selector func(kind Kind, x stored, list []stored) bool
+
+func (s *Swarm) askObjects() []plan.Query {
+	return []plan.Query{s.List(Network), s.List(Secret), s.List(Config), Get(s.API(), "/services")}
+}
+
+// leftovers returns the objects of the configuration that choose selects.
+func (s *Swarm) leftovers(f plan.Facts, choose selector) (out []leftover, err error) {
+	for _, kind := range kinds {
+		list, err := s.stored(f, kind)
+		if err != nil {
+			return nil, err
+		}
+		for _, x := range list {
+			if x.Labels[OwnerLabel] == s.Owner && x.Labels[nameLabel] != "" && choose(kind, x, list) {
+				out = append(out, leftover{kind: kind, stored: x})
+			}
+		}
+	}
+	if len(out) == 0 {
+		return nil, nil
+	}
+	services, err := Read[[]service](f, Get(s.API(), "/services"))
+	for i, l := range out {
+		out[i].users = slices.DeleteFunc(slices.Clone(services), func(x service) bool { return !x.uses(l.ID) })
+	}
+	slices.SortFunc(out, func(a, b leftover) int { return strings.Compare(a.String(), b.String()) })
+	return out, err
+}
+
+// deletion returns the change that deletes the chosen objects, unless services use them. With
+// planned, services of the configuration don't count, because the plan changes them first.
+func (s *Swarm) deletion(f plan.Facts, choose selector, planned bool) plan.Change {
+	c := plan.NoChange()
+	list, _ := s.leftovers(f, choose) // the next plan with a quorum finds them
+	for _, l := range list {
+		var users []string
+		for _, x := range l.users {
+			if !planned || x.Spec.Labels[OwnerLabel] != s.Owner {
+				users = append(users, x.Spec.Name)
+			}
+		}
+		if len(users) > 0 {
+			c.Notes = append(c.Notes, fmt.Sprintf("the %s stays while these services use it: %s", l, diag.Listed(users, 8)))
+		} else {
+			c.Deltas = append(c.Deltas, plan.Delta{Field: string(l.kind), Before: l.Name})
+		}
+	}
+	if len(c.Deltas) == 0 {
+		return c
+	}
+	// The engine refuses to delete a network until the tasks that used it have ended.
+	next := func(f plan.Facts, _ steps.Turn) steps.Move {
+		list, err := s.leftovers(f, choose)
+		if err != nil {
+			return steps.Move{Needs: "a manager with a quorum (" + err.Error() + ")"}
+		}
+		for _, l := range list {
+			if len(l.users) == 0 {
+				q := Delete(s.API(), "/"+string(l.kind)+"s/"+l.ID)
+				return steps.Move{Try: &q, State: "containers may still use the " + l.String()}
+			}
+		}
+		return steps.Move{Done: true}
+	}
+	c.Action = plan.Delete
+	c.Ops = []plan.Operation{steps.Call{What: "delete unused objects", Watch: s.askObjects(), Next: next,
+		Timeout: callTimeout}}
+	return c
+}
+
+// unused deletes old values of secrets and configs, and objects that are no longer declared.
+type unused struct{ *Swarm }
+
+func (u unused) Queries() []plan.Query { return u.askObjects() }
+func (unused) Claim() plan.Claim       { return plan.Claim{} }
+
+func (u unused) Diff(in plan.Input) plan.Change {
+	c := u.deletion(in.Facts, func(kind Kind, x stored, list []stored) bool {
+		return !slices.ContainsFunc(u.objects, func(o object) bool {
+			return o.kind == kind && (o.owns(x) || o.name == x.Name) && o.present(list).ID == x.ID
+		})
+	}, in.Lanes != nil)
+	if c.IsChange() {
+		c.Why = []string{"they are replaced or no longer declared, and go after the services have changed"}
+	}
+	return c
+}
+
+// removeObject returns the removal of an object's claim. If the object is still declared, everything
+// is being destroyed.
+func (s *Swarm) removeObject(c plan.Claim) plan.Spec {
+	kind, name := Kind(c.Data["kind"]), c.Data["name"]
+	if !slices.Contains(s.Declared(kind), name) {
+		return providers.Removal{Decide: func(plan.Facts) plan.Change {
+			return plan.Change{Action: plan.Forget, Why: []string{"it is no longer declared; see " + s.Name + ".unused"}}
+		}}
+	}
+	return providers.Removal{Asks: s.askObjects(), Decide: func(f plan.Facts) plan.Change {
+		return s.deletion(f, func(k Kind, x stored, _ []stored) bool { return k == kind && x.Labels[nameLabel] == name }, true)
+	}}
+}

@@ -1,0 +1,113 @@
+package swarm
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/rolling"
+)
+
+func (s *Swarm) groups(in *providers.Instance, policy rolling.Policy, tasks *plan.Resource) []*plan.Group {
+	size := len(s.Nodes) - len(s.Managers)
+	policy = policy.For(size)
+	shared := []*plan.Resource{tasks}
+	managers := &plan.Group{Name: s.managersGroup(), Source: in.Range, What: "quorum", Size: len(s.Managers),
+		Shared: shared, First: true, Together: true, Pause: policy.Pause, Serving: s.manages, Decide: s.orderManagers,
+		Ask: func(host string) []plan.Query { return s.ask(host, true) }}
+	workers := &plan.Group{Name: s.workersGroup(), Source: in.Range, What: "available workers", Size: size,
+		Shared: shared, First: true, Reads: []string{managers.Name}, Pause: policy.Pause, Budget: policy.Failures,
+		Ask: func(host string) []plan.Query { return s.ask(host, false) }}
+	workers.Serving = func(f plan.Facts) bool {
+		own, _ := Read[info](f, s.local("", "/info"))
+		return isActive(own)
+	}
+	workers.Decide = func(ms []plan.Member, _ map[string]plan.Facts) plan.Decision {
+		var all []rolling.Server
+		for _, m := range ms {
+			all = append(all, rolling.Of(m))
+		}
+		return plan.Decision{Need: max(0, size-policy.AtMost(size)), Batches: policy.Order(all)}
+	}
+	return []*plan.Group{managers, workers}
+}
+
+// manages reports whether a host is a manager with a quorum: no other engine lists the nodes.
+func (s *Swarm) manages(f plan.Facts) bool {
+	answer, _ := s.local("", "/nodes").In(f)
+	return answer.Succeeded()
+}
+
+// orderManagers raises the number of reachable managers first, and lowers it last: managers that
+// are down come back, dead ones leave, new ones join, then the others restart, and living ones
+// leave. The leader is the last of its kind.
+func (s *Swarm) orderManagers(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
+	v := s.view(lanes)
+	d := plan.Decision{Need: rolling.Need(len(s.Managers)), Unsettled: s.electing(v, lanes)}
+	var all []rolling.Server
+	nodeOf, restarts := map[string]node{}, map[string]bool{}
+	for _, m := range ms {
+		own, _ := s.engine(m.Lane, m.Facts)
+		declared, _ := s.node(m.Lane)
+		me, _ := v.nodes.of(declared, own)
+		x := rolling.Of(m)
+		x.Leads, x.Data = me.leads(), own.state() != inactive && (me.votes() || v.nodes == nil)
+		all, nodeOf[m.Lane], restarts[m.Lane] = append(all, x), me, m.Disruptive
+	}
+	of := rolling.Sort(all)
+	living := slices.DeleteFunc(slices.Clone(of.Leaving), func(x rolling.Server) bool { return !x.Serving })
+	dead := slices.DeleteFunc(of.Leaving, func(x rolling.Server) bool { return x.Serving })
+	var b rolling.Batches
+	b.Together(of.Down) // they may need each other for a quorum
+	b.OneByOne(slices.Concat(dead, of.New, rolling.LeaderLast(of.Serving), rolling.LeaderLast(living)))
+	if v.nodes != nil {
+		d.NoOrder = prove(v.nodes, slices.Concat(b...), all, nodeOf, restarts)
+	}
+	if d.NoOrder == "" {
+		d.Batches = b
+	}
+	return d
+}
+
+// prove counts the votes through an order, and says which step would cost the quorum. The
+// simulation knows only declared hosts and one size, but the quorum changes with every step, and
+// managers that nobody declares vote too.
+func prove(all nodes, order []string, members []rolling.Server, nodeOf map[string]node, restarts map[string]bool) string {
+	voters, reachable := all.votes()
+	for _, host := range order {
+		m := members[slices.IndexFunc(members, func(m rolling.Server) bool { return m.Lane == host })]
+		me, before, safe := nodeOf[host], fmt.Sprintf("%d of %d managers are reachable", reachable, voters), true
+		if me.reachable() && !m.Leaving && restarts[host] {
+			safe = canSpare(voters, reachable)
+		}
+		if me.votes() {
+			voters--
+		}
+		if me.reachable() {
+			reachable--
+		}
+		if !m.Leaving {
+			voters, reachable = voters+1, reachable+1
+		}
+		if !safe || reachable < rolling.Quorum(voters) {
+			return fmt.Sprintf("When %s has its turn, %s, and the others would have no quorum without it. Bring the "+
+				"unreachable managers back first. If one is gone permanently, remove it from managers and apply only "+
+				"that, with -forget.", host, before)
+		}
+	}
+	return ""
+}
+
+// electing says that enough managers run for a quorum, and none of them has one.
+func (s *Swarm) electing(v view, lanes map[string]plan.Facts) string {
+	voters := len(s.Managers)
+	for _, host := range v.running {
+		own, _ := s.engine(host, lanes[host])
+		voters = max(voters, len(own.Swarm.RemoteManagers))
+	}
+	if v.nodes != nil || s.rules.force || len(v.running) < rolling.Quorum(voters) {
+		return ""
+	}
+	return fmt.Sprintf("%d of its managers run, and none of them leads.", len(v.running))
+}

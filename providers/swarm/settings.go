@@ -1,0 +1,96 @@
+package swarm
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// settings is the spec of the swarm as a whole. The managers' own resources read its facts.
+type settings struct{ *Swarm }
+
+func (settings) Queries() []plan.Query { return nil }
+
+// Claim implements plan.Spec. Nothing is removed; the ledger only tells drift from a change.
+func (s settings) Claim() plan.Claim {
+	return plan.Claim{Kind: "swarm-settings", ID: s.Name, Shared: true}
+}
+
+func (s settings) Digest() string { return fmt.Sprint(s.rules.autolock.Set, s.rules.autolock.V) }
+
+func (s settings) Diff(in plan.Input) plan.Change {
+	v, r := s.view(in.Lanes), s.rules
+	have, size := v.cluster, cmp.Or(r.subnetSize, 24)
+	locks := have.Spec.EncryptionConfig.AutoLockManagers
+	switch {
+	case s.lost(v):
+		return unsafe("The swarm has lost its quorum: its tasks keep running, but nothing can change, and tasks "+
+			"that end aren't replaced. %s", wayBack(v))
+	case have.ID != "" && len(r.pool) > 0 && (!slices.Equal(r.pool, have.DefaultAddrPool) || size != have.SubnetSize):
+		return refuse("The swarm was created with the address pool %s and subnets of /%d, and Docker can't change "+
+			"that. Declare these values, or give each network a subnet.",
+			strings.Join(have.DefaultAddrPool, ", "), have.SubnetSize)
+	case in.Lanes == nil, !r.autolock.Set, r.autolock.V == locks, have.ID == "" && len(v.members) > 0:
+		return plan.NoChange()
+	}
+	c := plan.Change{Action: plan.Update, Ops: []plan.Operation{setAutolock(v.api, r.autolock.V)},
+		Deltas: []plan.Delta{{Field: "autolock", Before: fmt.Sprint(locks), After: fmt.Sprint(r.autolock.V)}}}
+	if r.autolock.V {
+		c.Notes = []string{"after this apply, run docker swarm unlock-key on a manager, and store the key. " +
+			"Without it, the swarm is lost if all managers restart"}
+	}
+	return c
+}
+
+// setAutolock sends the whole spec, because the engine resets the fields that are left out.
+func setAutolock(api steps.API, on bool) steps.Call {
+	get := Get(api, "/swarm")
+	next := func(f plan.Facts, t steps.Turn) steps.Move {
+		have, _ := Read[cluster](f, get)
+		whole, err := Read[struct {
+			Version version
+			Spec    map[string]json.RawMessage
+		}](f, get)
+		if err != nil || whole.Spec == nil {
+			return steps.Move{Needs: fmt.Sprintf("a manager with a quorum (%v)", err)}
+		}
+		if have.Spec.EncryptionConfig.AutoLockManagers == on {
+			return steps.Move{Done: true}
+		}
+		whole.Spec["EncryptionConfig"] = fmt.Appendf(nil, `{"AutoLockManagers":%t}`, on)
+		q := Post(api, fmt.Sprintf("/swarm/update?version=%d", whole.Version.Index), whole.Spec)
+		return patient(steps.Move{Send: &q}, t)
+	}
+	return steps.Call{What: fmt.Sprintf("set autolock to %t", on), Watch: []plan.Query{get}, Next: next,
+		Timeout: callTimeout, Retry: refusalLasts}
+}
+
+// recovery makes the one declared manager the only one, if the quorum is lost.
+type recovery struct{ *Swarm }
+
+func (r recovery) Queries() []plan.Query { return r.ask(r.Managers[0], true) }
+func (recovery) Claim() plan.Claim       { return plan.Claim{} }
+
+func (r recovery) Diff(in plan.Input) plan.Change {
+	if !r.recovers(r.view(in.Lanes)) {
+		return plan.NoChange()
+	}
+	o := operator{member{r.Swarm, r.Nodes[0]}, r.API()}
+	own, _ := r.engine(o.Node.Name, in.Facts)
+	o.Address = cmp.Or(own.Swarm.NodeAddr, o.Address)
+	body := o.addresses()
+	body["ForceNewCluster"] = true
+	delete(body, "Availability")
+	leads := func(own info) bool { return own.Swarm.Cluster.ID != "" }
+	return plan.Change{Action: plan.Replace, Risk: plan.Risk{Level: plan.Irreversible},
+		Why:    []string{"the quorum is lost, and force_new_cluster is set"},
+		Deltas: []plan.Delta{{Field: "managers", Before: "no quorum", After: o.Node.Name}},
+		Notes: []string{"services, secrets and running tasks stay. Changes that " + o.Node.Name + " hasn't received " +
+			"are lost. The other managers must never return with their old state"},
+		Ops: []plan.Operation{o.onEngine("force a new cluster", leads, o.toEngine("/swarm/init", body).Always)}}
+}

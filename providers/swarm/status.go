@@ -1,0 +1,142 @@
+package swarm
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/reach"
+	"github.com/clusterform/clusterform/providers/rolling"
+)
+
+var (
+	_ plan.StatusReporter = member{}
+	_ plan.StatusReporter = settings{}
+	_ plan.Checker        = member{}
+)
+
+func field(name, text string) plan.ReportField {
+	return plan.ReportField{Name: name, Value: text, Text: text}
+}
+
+func (m member) StatusQueries() []plan.Query { return m.Queries() }
+
+// Status reports one node, as its engine and the managers see it.
+func (m member) Status(in plan.Input) []plan.Report {
+	own, err := m.engine(m.Node.Name, in.Facts)
+	v := m.plannedView(in.Lanes)
+	me, listed := v.nodes.of(m.Node, own)
+	state, role := own.state(), me.Spec.Role
+	if listed && isActive(own) {
+		state = me.Status.State
+	}
+	if me.leads() {
+		role = "leader"
+	}
+	r := plan.Report{Kind: "swarm node", Facts: []plan.ReportField{field("role", role), field("state", state),
+		field("availability", me.Spec.Availability), field("version", own.ServerVersion),
+		{Name: "ipvs", Value: !LacksIPVS(in.Facts)}}}
+	found := func(problem, remedy string) { r.Findings = []plan.Finding{{Problem: problem, Remedy: remedy}} }
+	const apply, doctor = "Run clusterform apply.", "Run clusterform doctor to test its connections to the managers."
+	switch {
+	case err != nil:
+		found("its engine doesn't answer: "+err.Error(), "See journalctl -u docker on the host. clusterform apply starts it.")
+	case own.state() == inactive:
+		found("it isn't in the swarm", apply)
+	case own.state() == locked:
+		found("it is locked", "Run clusterform apply, or docker swarm unlock on the host.")
+	case v.nodes == nil: // the report of the swarm says why
+	case !listed:
+		found("the managers don't list it", "Run clusterform plan to see why.")
+	case !isActive(own):
+		found(fmt.Sprintf("it is %s: %s", own.state(), own.Swarm.Error), doctor+" If its certificate has expired, "+
+			"run docker swarm leave --force on the host, and apply.")
+	case !me.ready():
+		found("the managers list it as "+me.Status.State, doctor)
+	case me.votes() && !me.reachable():
+		found("the other managers can't reach it", doctor)
+	case me.votes() != m.Manager:
+		found("it is a "+me.Spec.Role+", unlike its declaration", apply)
+	case me.Spec.Availability != m.availability():
+		found("its availability is "+me.Spec.Availability+", unlike its declaration",
+			"Run clusterform apply, or change the argument drained.")
+	}
+	return []plan.Report{r}
+}
+
+func (s settings) StatusQueries() []plan.Query { return []plan.Query{joined} }
+
+// Status reports the quorum, and the nodes that no host of the block is.
+func (s settings) Status(in plan.Input) []plan.Report {
+	v := s.view(in.Lanes)
+	voters, reachable := v.nodes.votes()
+	r := plan.Report{Kind: "swarm", Name: s.Name}
+	found := func(remedy, format string, args ...any) {
+		r.Findings = append(r.Findings, plan.Finding{Problem: fmt.Sprintf(format, args...), Remedy: remedy})
+	}
+	switch {
+	case len(v.members) == 0:
+		found("Run clusterform apply.", "no reachable host is in a swarm")
+	case v.nodes == nil && len(v.waiting) > 0:
+		found("Run clusterform apply.", "it has no quorum; stopped or locked: %s", strings.Join(v.waiting, ", "))
+	case v.nodes == nil:
+		found(wayBack(v), "it has lost its quorum: tasks keep running, but nothing can change")
+	case reachable < voters:
+		found("Bring the others back, or replace them.", "%d of %d managers are reachable, and the quorum is %d",
+			reachable, voters, rolling.Quorum(voters))
+	}
+	declared := map[string]bool{}
+	for _, n := range s.Nodes {
+		own, _ := s.engine(n.Name, in.Lanes[n.Name])
+		me, _ := v.nodes.of(n, own)
+		declared[me.ID] = true
+	}
+	var versions []string
+	for _, n := range v.nodes {
+		if n.ready() {
+			versions = append(versions, n.Description.Engine.EngineVersion)
+		}
+		if !declared[n.ID] && (n.votes() || !n.ready()) {
+			found(fmt.Sprintf("Declare its host. If it is gone, run on a manager: docker node demote %s; docker node rm %[1]s",
+				n.ID), "the %s %s isn't declared, and is %s", n.Spec.Role, n.name(), cmp.Or(n.Status.State, "unknown"))
+		}
+	}
+	if v.nodes != nil {
+		r.Facts = []plan.ReportField{
+			{Name: "managers", Value: voters, Text: providers.Count(voters, "manager")},
+			{Name: "reachable_managers", Value: reachable},
+			{Name: "workers", Value: len(v.nodes) - voters, Text: providers.Count(len(v.nodes)-voters, "worker")},
+			field("versions", strings.Join(providers.SortedSet(versions), ", ")),
+		}
+	}
+	return []plan.Report{r}
+}
+
+// ports are the TCP ports between the node and the managers. All nodes gossip with each other, but
+// testing every pair would take as many connections.
+func (m member) ports() reach.Ports {
+	var p reach.Ports
+	for _, n := range m.Nodes {
+		for port, what := range map[string]string{managerPort: "swarm manager", gossipPort: "swarm gossip"} {
+			address := net.JoinHostPort(n.Address, port)
+			switch {
+			case port == managerPort && !n.Manager:
+			case n.Name == m.Node.Name:
+				p.Listens = append(p.Listens, address)
+			case n.Manager || m.Manager:
+				p.Needs = append(p.Needs, reach.Server{Address: address, Host: n.Name, What: what})
+			}
+		}
+	}
+	slices.Sort(p.Listens)
+	slices.SortFunc(p.Needs, func(a, b reach.Server) int { return strings.Compare(a.Address, b.Address) })
+	return p
+}
+
+func (m member) CheckQueries() []plan.Query { return m.ports().Queries() }
+
+func (m member) Check(in plan.Input) []plan.Report { return m.ports().Check(in) }

@@ -1,0 +1,178 @@
+package swarm
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// service is what drains and deletions must know of a service.
+type service struct {
+	ID           string
+	Version      version
+	UpdateStatus struct{ State string }
+	Spec         struct {
+		Name   string
+		Labels map[string]string
+		Mode   struct {
+			Replicated *struct{ Replicas int }
+			Global     *struct{}
+		}
+		UpdateConfig struct{ Order string }
+		Networks     []struct{ Target string } // before API 1.25
+		TaskTemplate struct {
+			ForceUpdate   uint64
+			Placement     struct{ Constraints []string }
+			Networks      []struct{ Target string }
+			ContainerSpec struct {
+				Secrets, Configs []struct{ SecretID, ConfigID string }
+			}
+		}
+	}
+}
+
+type task struct {
+	ServiceID, NodeID, DesiredState string
+	Spec                            struct{ ForceUpdate uint64 }
+	Status                          struct{ State, Err string }
+}
+
+func (t task) serves() bool { return t.DesiredState == "running" && t.Status.State == "running" }
+
+// unplaced reports whether the scheduler has found no node for a task.
+func (t task) unplaced() bool { return t.Status.State == "pending" && t.Status.Err != "" }
+
+func (t task) ended() bool {
+	return slices.Contains([]string{"complete", "shutdown", "failed", "rejected", "remove", "orphaned"}, t.Status.State)
+}
+
+// workload is what runs in a swarm.
+type workload struct {
+	services []service
+	tasks    map[string][]task // that should run, by the id of their service
+}
+
+func askTasks(api steps.API, filter, value string) steps.Ask {
+	return Get(api, "/tasks?filters="+url.QueryEscape(fmt.Sprintf(`{%q:[%q]}`, filter, value)))
+}
+
+func askWorkload(api steps.API) []plan.Query {
+	return []plan.Query{Get(api, "/services"), askTasks(api, "desired-state", "running")}
+}
+
+func newWorkload(services []service, tasks []task) workload {
+	w := workload{services, map[string][]task{}}
+	for _, t := range tasks {
+		w.tasks[t.ServiceID] = append(w.tasks[t.ServiceID], t)
+	}
+	return w
+}
+
+func readWorkload(f plan.Facts, api steps.API) (workload, error) {
+	services, err := Read[[]service](f, Get(api, "/services"))
+	tasks, other := Read[[]task](f, askTasks(api, "desired-state", "running"))
+	return newWorkload(services, tasks), cmp.Or(err, other)
+}
+
+// taskList only has the queries of a workload. Plans that disturb no node don't ask them.
+type taskList struct{ swarm *Swarm }
+
+func (l taskList) Queries() []plan.Query     { return askWorkload(l.swarm.API()) }
+func (taskList) Claim() plan.Claim           { return plan.Claim{} }
+func (taskList) Diff(plan.Input) plan.Change { return plan.NoChange() }
+
+// workload returns the answers to taskList, from the manager that was asked.
+func (s *Swarm) workload(lanes map[string]plan.Facts) (workload, error) {
+	for _, host := range s.Managers {
+		if tasks, err := cached[[]task](s, host, lanes[host], askTasks(s.API(), "desired-state", "running")); err == nil {
+			services, err := cached[[]service](s, host, lanes[host], Get(s.API(), "/services"))
+			return newWorkload(services, tasks), err
+		}
+	}
+	return workload{}, errors.New("no declared manager lists the tasks")
+}
+
+// serving counts the tasks of a service that run on a node, and those that run on others.
+func (w workload) serving(x service, id string) (here, elsewhere int) {
+	for _, t := range w.tasks[x.ID] {
+		if t.serves() && t.NodeID == id {
+			here++
+		} else if t.serves() {
+			elsewhere++
+		}
+	}
+	return here, elsewhere
+}
+
+// incomplete describes the services that have yet to start tasks, by id. Jobs end by themselves, and
+// a task that no node has room for can't be waited for.
+func (w workload) incomplete() map[string]string {
+	out := map[string]string{}
+	for _, x := range w.services {
+		wanted, settled := len(w.tasks[x.ID]), 0
+		if mode := x.Spec.Mode; mode.Replicated != nil {
+			wanted = mode.Replicated.Replicas
+		} else if mode.Global == nil {
+			continue
+		}
+		for _, t := range w.tasks[x.ID] {
+			if t.serves() || t.unplaced() {
+				settled++
+			}
+		}
+		if settled < wanted {
+			out[x.ID] = fmt.Sprintf("%s runs %d of %d tasks", x.Spec.Name, settled, wanted)
+		}
+	}
+	return out
+}
+
+// regressed describes the services that are incomplete now and weren't before; "" for none.
+func (w workload) regressed(before map[string]string) string {
+	var list []string
+	for id, state := range w.incomplete() {
+		if before[id] == "" {
+			list = append(list, state)
+		}
+	}
+	slices.Sort(list)
+	return strings.Join(list[:min(len(list), 5)], ", ")
+}
+
+// stranded returns the services that run on a node and on no other. Jobs don't count.
+func (w workload) stranded(id string) []service {
+	return slices.DeleteFunc(slices.Clone(w.services), func(x service) bool {
+		here, elsewhere := w.serving(x, id)
+		return here == 0 || elsewhere > 0 || x.Spec.Mode.Replicated == nil && x.Spec.Mode.Global == nil
+	})
+}
+
+// fits reports whether one of the nodes meets the constraints of a service.
+func (x service) fits(candidates nodes) bool {
+	return slices.ContainsFunc(candidates, func(n node) bool {
+		return !slices.ContainsFunc(x.Spec.TaskTemplate.Placement.Constraints, func(c string) bool { return !n.meets(c) })
+	})
+}
+
+// meets evaluates a constraint (swarmkit, manager/constraint). One that it can't judge is met.
+func (n node) meets(constraint string) bool {
+	key, value, equal := strings.Cut(constraint, "==")
+	if !equal {
+		key, value, _ = strings.Cut(constraint, "!=")
+	}
+	key = strings.TrimSpace(key)
+	have, known := map[string]string{"node.id": n.ID, "node.hostname": n.Description.Hostname,
+		"node.role": n.Spec.Role}[strings.ToLower(key)]
+	if label, ok := strings.CutPrefix(key, "node.labels."); ok {
+		have, known = n.Spec.Labels[label], true
+	} else if label, ok := strings.CutPrefix(key, "engine.labels."); ok && n.ID != "" {
+		have, known = n.Description.Engine.Labels[label], true
+	}
+	return !known || strings.EqualFold(have, strings.TrimSpace(value)) == equal
+}
