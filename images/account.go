@@ -1,6 +1,7 @@
 package images
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"path"
@@ -42,15 +43,9 @@ func (g *Graph) account(st *Step, b *built, opts []llb.ConstraintsOpt) error {
 	if a.UID == nil || !slices.ContainsFunc(groups, func(line string) bool { return field(line, 2) == gid }) {
 		groups = with(groups, a.Name, a.Name+":x:"+gid+":")
 	}
-	file := llb.Mkdir("/etc", 0o755, llb.WithParents(true), llb.WithCreatedTime(fileTime))
+	file := mkdir(nil, "/etc")
 	if a.UID != nil {
-		home, shell := a.Home, a.Shell
-		if home == "" {
-			home = "/"
-		}
-		if shell == "" {
-			shell = noShell
-		}
+		home, shell := cmp.Or(a.Home, "/"), cmp.Or(a.Shell, noShell)
 		users = with(users, a.Name, fmt.Sprintf("%s:x:%d:%d::%s:%s", a.Name, *a.UID, a.GID, home, shell))
 		for _, name := range a.Groups {
 			i := slices.IndexFunc(groups, func(line string) bool { return field(line, 0) == name })
@@ -108,9 +103,14 @@ func field(line string, n int) string {
 // Missing parents belong to root. It copies an empty directory, because only a copy changes the
 // mode and owner of an existing one.
 func owned(dir string, mode fs.FileMode, owner string) *llb.FileAction {
-	from := llb.Scratch().File(llb.Mkdir(path.Join("/made", path.Base(dir)), 0o755, llb.WithParents(true), llb.WithCreatedTime(fileTime)),
+	from := llb.Scratch().File(mkdir(nil, path.Join("/made", path.Base(dir))),
 		llb.WithCustomName("make an empty directory"))
 	above := path.Dir(dir)
-	return llb.Mkdir(above, 0o755, llb.WithParents(true), llb.WithCreatedTime(fileTime)).
+	return mkdir(nil, above).
 		Copy(from, "/made", above, &llb.CopyInfo{CopyDirContentsOnly: true, Mode: &llb.ChmodOpt{Mode: mode}, CreatedTime: &fileTime}, chown(owner))
+}
+
+// mkdir adds the making of a directory and its parents to an action, which may be nil.
+func mkdir(a *llb.FileAction, dir string) *llb.FileAction {
+	return a.Mkdir(dir, 0o755, llb.WithParents(true), llb.WithCreatedTime(fileTime))
 }

@@ -169,13 +169,7 @@ func (r *dockerfileReader) mounts(c *instructions.RunCommand, stage int, out *Do
 	for _, m := range instructions.GetMounts(c) {
 		switch m.Type {
 		case instructions.MountTypeSecret:
-			s := DockerfileSecret{ID: m.CacheID, Required: m.Required}
-			if s.ID == "" {
-				s.ID = m.Source
-			}
-			if s.ID == "" {
-				s.ID = path.Base(m.Target)
-			}
+			s := DockerfileSecret{ID: cmp.Or(m.CacheID, m.Source, path.Base(m.Target)), Required: m.Required}
 			if at := c.Location(); len(at) > 0 {
 				s.Line = at[0].Start.Line
 			}
@@ -216,14 +210,7 @@ func (g globals) Get(key string) (string, bool) {
 	return v, ok
 }
 
-func (g globals) Keys() []string {
-	var out []string
-	for k := range g {
-		out = append(out, k)
-	}
-	slices.Sort(out)
-	return out
-}
+func (g globals) Keys() []string { return slices.Sorted(maps.Keys(g)) }
 
 func (c *checker) dockerfile() {
 	d := c.r.Dockerfile

@@ -227,17 +227,9 @@ func (g *Graph) from(r *Recipe, o Origin, p, image ocispecs.Platform) (*built, e
 		b.config.RootFS.Type = "layers"
 		return b, nil
 	case FromStage:
-		s, err := g.stage(r, r.Stage(o.Name), p, image)
-		if err != nil {
-			return nil, err
-		}
-		return s.clone(), nil
+		return clone(g.stage(r, r.Stage(o.Name), p, image))
 	case FromImage:
-		s, err := g.final(o.Image, p)
-		if err != nil {
-			return nil, err
-		}
-		return s.clone(), nil
+		return clone(g.final(o.Image, p))
 	}
 	return g.base(o, p)
 }
@@ -270,28 +262,22 @@ func (g *Graph) base(o Origin, p ocispecs.Platform) (*built, error) {
 	return b, nil
 }
 
-func (b *built) clone() *built {
-	c := *b
-	c.config = dockerspec.DockerOCIImage{}
-	text, err := json.Marshal(b.config)
-	if err == nil {
-		err = json.Unmarshal(text, &c.config)
-	}
+// clone copies a stage that was made without an error.
+func clone(b *built, err error) (*built, error) {
 	if err != nil {
-		panic("images: can't copy a configuration: " + err.Error())
+		return nil, err
 	}
-	c.env = nil
-	return &c
+	c := *b
+	c.config, c.env = dockerspec.DockerOCIImage{}, nil
+	text, err := json.Marshal(b.config)
+	return &c, cmp.Or(err, json.Unmarshal(text, &c.config))
 }
 
 // enter applies the variables, arguments and working directory of a stage.
 func (g *Graph) enter(r *Recipe, s *Stage, b *built) {
 	c := &b.config.Config
 	if len(s.Path) > 0 {
-		old := lookup(c.Env, "PATH")
-		if old == "" {
-			old = defaultPath
-		}
+		old := cmp.Or(lookup(c.Env, "PATH"), defaultPath)
 		c.Env = setEnv(c.Env, "PATH", strings.Join(append(slices.Clone(s.Path), old), ":"))
 	}
 	for _, k := range slices.Sorted(maps.Keys(s.Env)) {
@@ -316,29 +302,18 @@ func (g *Graph) enter(r *Recipe, s *Stage, b *built) {
 			g.options(s.At, "make directory "+c.WorkingDir)...)
 		b.history("workdir "+c.WorkingDir, false)
 	}
-	b.env = maps.Clone(s.Arg)
+	b.env = map[string]string{}
 	if s.Platform != "" {
-		if b.env == nil {
-			b.env = map[string]string{}
-		}
-		for k, v := range platformArgs(g.Native, b.image) {
-			if _, own := b.env[k]; !own {
-				b.env[k] = v
-			}
-		}
+		b.env = platformArgs(g.Native, b.image)
 	}
-	c.Env = withPath(c.Env)
+	maps.Copy(b.env, s.Arg)
+	if lookup(c.Env, "PATH") == "" {
+		c.Env = append(c.Env, "PATH="+defaultPath)
+	}
 }
 
 // defaultPath is the PATH for images that don't set one.
 const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-
-func withPath(env []string) []string {
-	if lookup(env, "PATH") == "" {
-		return append(env, "PATH="+defaultPath)
-	}
-	return env
-}
 
 // platformArgs are the variables that Dockerfiles know for cross compilation.
 func platformArgs(build, target ocispecs.Platform) map[string]string {
@@ -418,24 +393,8 @@ func (g *Graph) finish(r *Recipe, b *built) error {
 	if own.Command != nil {
 		c.Cmd = own.Command
 	}
-	if own.User != "" {
-		c.User = own.User
-	}
-	if own.StopSignal != "" {
-		c.StopSignal = own.StopSignal
-	}
-	for _, e := range own.Expose {
-		if c.ExposedPorts == nil {
-			c.ExposedPorts = map[string]struct{}{}
-		}
-		c.ExposedPorts[e] = struct{}{}
-	}
-	for _, v := range own.Volumes {
-		if c.Volumes == nil {
-			c.Volumes = map[string]struct{}{}
-		}
-		c.Volumes[v] = struct{}{}
-	}
+	c.User, c.StopSignal = cmp.Or(own.User, c.User), cmp.Or(own.StopSignal, c.StopSignal)
+	c.ExposedPorts, c.Volumes = union(c.ExposedPorts, own.Expose), union(c.Volumes, own.Volumes)
 	if len(own.Labels) > 0 {
 		if c.Labels == nil {
 			c.Labels = map[string]string{}
@@ -457,4 +416,15 @@ func (g *Graph) finish(r *Recipe, b *built) error {
 		c.Entrypoint = entrypoint.Command(c.Entrypoint...)
 	}
 	return nil
+}
+
+// union adds to a set of an image's configuration, which may be nil.
+func union(set map[string]struct{}, more []string) map[string]struct{} {
+	for _, name := range more {
+		if set == nil {
+			set = map[string]struct{}{}
+		}
+		set[name] = struct{}{}
+	}
+	return set
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"maps"
 	"slices"
 	"sync"
 
@@ -134,12 +135,7 @@ func (in Input) Changed(was Input) []string {
 	if in.movedFrom(was) {
 		out = append(out, "it was built for "+was.Platform+", and this builder's own platform is "+in.Platform+" (platforms says for which it is to be)")
 	}
-	var refs []string
-	for ref := range in.Bases {
-		refs = append(refs, ref)
-	}
-	slices.Sort(refs)
-	for _, ref := range refs {
+	for _, ref := range slices.Sorted(maps.Keys(in.Bases)) {
 		if before, ok := was.Bases[ref]; ok && before != in.Bases[ref] {
 			out = append(out, ref+" is another image now")
 		} else if !ok && in.Recipe == was.Recipe {

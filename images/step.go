@@ -1,6 +1,7 @@
 package images
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -46,10 +47,8 @@ func (g *Graph) run(r *Recipe, s *Stage, st *Step, b *built, name string) error 
 		k, v, _ := strings.Cut(e, "=")
 		opts = append(opts, llb.AddEnv(k, v))
 	}
-	env := maps.Clone(b.env)
-	if env == nil {
-		env = map[string]string{}
-	}
+	env := map[string]string{}
+	maps.Copy(env, b.env)
 	maps.Copy(env, run.Env)
 	for _, k := range slices.Sorted(maps.Keys(env)) {
 		opts = append(opts, llb.AddEnv(k, env[k]))
@@ -96,10 +95,7 @@ func (g *Graph) mount(r *Recipe, m *Mount, b *built) (llb.RunOption, error) {
 		}
 		return llb.AddSecret(m.Target, opts...), nil
 	case SSHMount:
-		target := m.Target
-		if target == "" {
-			target = "/run/buildkit/ssh_agent"
-		}
+		target := cmp.Or(m.Target, "/run/buildkit/ssh_agent")
 		return withEnv{llb.AddSSHSocket(llb.SSHID(AgentID(m.ID)), llb.SSHSocketOpt(target, m.UID, m.GID, int(mode(m.Mode, 0o600)))), "SSH_AUTH_SOCK", target}, nil
 	case TmpfsMount:
 		return llb.AddMount(m.Target, llb.Scratch(), llb.Tmpfs(llb.TmpfsSize(m.Size))), nil
@@ -150,12 +146,7 @@ func (w withEnv) SetRunOption(e *llb.ExecInfo) {
 }
 
 // AgentID is what an SSH agent is called between us and the builder.
-func AgentID(id string) string {
-	if id == "" {
-		return "default"
-	}
-	return id
-}
+func AgentID(id string) string { return cmp.Or(id, "default") }
 
 // files is the file system that something is copied from.
 func (g *Graph) files(r *Recipe, o Origin, b *built) (llb.State, error) {
@@ -224,31 +215,20 @@ func (g *Graph) copy(r *Recipe, st *Step, b *built, name string) error {
 			return err
 		}
 		if link = ok; ok && there != "/" {
-			action = llb.Mkdir(there, 0o755, llb.WithParents(true), llb.WithCreatedTime(fileTime))
-		}
-	}
-	mkdir := func(dir string, opts ...llb.MkdirOption) {
-		if opts = append(opts, llb.WithParents(true)); action == nil {
-			action = llb.Mkdir(dir, 0o755, opts...)
-		} else {
-			action = action.Mkdir(dir, 0o755, opts...)
+			action = mkdir(nil, there)
 		}
 	}
 	owner := chown(c.Owner)
 	b.name(c.Owner, st.At)
 	if c.From.Kind == FromContent {
 		if dir := path.Dir(path.Clean(to)); dir != "/" {
-			mkdir(dir, owner)
+			action = action.Mkdir(dir, 0o755, owner, llb.WithParents(true))
 		}
 		var fileOpts []llb.MkfileOption
 		if c.Owner != "" {
 			fileOpts = append(fileOpts, owner)
 		}
-		file := llb.Mkfile(to, mode(c.Mode, 0o644), c.Content, fileOpts...)
-		if action != nil {
-			file = action.Mkfile(to, mode(c.Mode, 0o644), c.Content, fileOpts...)
-		}
-		b.apply(file, link, opts)
+		b.apply(action.Mkfile(to, mode(c.Mode, 0o644), c.Content, fileOpts...), link, opts)
 		return nil
 	}
 	from, err := g.files(r, c.From, b)
@@ -268,7 +248,7 @@ func (g *Graph) copy(r *Recipe, st *Step, b *built, name string) error {
 	if dir, _ := path.Split(to); c.Mode != nil && path.Clean(dir) != "/" {
 		// Create the directory first. The mode is meant for the files, but a builder would also
 		// give it to directories that it creates for them, and nobody could enter those.
-		mkdir(path.Clean(dir), owner)
+		action = action.Mkdir(path.Clean(dir), 0o755, owner, llb.WithParents(true))
 	}
 	for _, src := range sources {
 		one := info
@@ -276,13 +256,7 @@ func (g *Graph) copy(r *Recipe, st *Step, b *built, name string) error {
 		// has made sure that there is.
 		one.AllowEmptyWildcard = isPattern(src) && len(sources) > 1 &&
 			(c.From.Kind == FromContext || slices.ContainsFunc(sources, func(s string) bool { return !isPattern(s) }))
-		src = path.Join("/", c.Subdir, src)
-		co := []llb.CopyOption{&one, owner}
-		if action == nil {
-			action = llb.Copy(from, src, to, co...)
-		} else {
-			action = action.Copy(from, src, to, co...)
-		}
+		action = action.Copy(from, path.Join("/", c.Subdir, src), to, &one, owner)
 	}
 	b.apply(action, link, opts)
 	return nil
@@ -320,8 +294,7 @@ func (b *built) apply(a *llb.FileAction, link bool, opts []llb.ConstraintsOpt) {
 		return
 	}
 	layer := llb.Scratch().Platform(b.platform).File(a, opts...)
-	dir, env := b.state, b.platform
-	b.state = llb.Merge([]llb.State{dir, layer}, opts...).Platform(env)
+	b.state = llb.Merge([]llb.State{b.state, layer}, opts...).Platform(b.platform)
 }
 
 // chown returns the owner of copied files, which is root by default.

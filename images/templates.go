@@ -58,7 +58,7 @@ func (g *Graph) addTemplates(r *Recipe, b *built, filled bool) error {
 	}
 	text, err := all.Encode()
 	if err != nil {
-		return placed(err, at)
+		return placedList(err, at)
 	}
 	if c.Labels == nil {
 		c.Labels = map[string]string{}
@@ -72,7 +72,7 @@ func (g *Graph) addTemplates(r *Recipe, b *built, filled bool) error {
 	} else {
 		program, err := entrypoint.Binary(platforms.FormatAll(b.platform))
 		if err != nil {
-			return placed(err, at)
+			return placedList(err, at)
 		}
 		// A layer of its own, the same in all images.
 		g.write(b, at, "write the entrypoint", file{to: entrypoint.ProgramPath, content: program, mode: 0o755})
@@ -103,7 +103,7 @@ func (g *Graph) addScript(r *Recipe, b *built, all entrypoint.Spec) error {
 	}
 	script, err := entrypoint.Script(all, program)
 	if err != nil {
-		return placed(err, at)
+		return placedList(err, at)
 	}
 	g.write(b, at, "write the entrypoint", file{to: entrypoint.ProgramPath, content: []byte(script), mode: 0o755})
 	return nil
@@ -130,12 +130,9 @@ fi
 chmod 755 /out/envsubst /out/lib/*
 `
 
-// placed gives a diagnostic of the entrypoint's package its place.
-func placed(err error, at diag.Range) error { return placedList(err, at) }
-
+// placedList gives a diagnostic of the entrypoint's package its place.
 func placedList(err error, at diag.Range) diag.List {
-	var d diag.Diagnostic
-	if errors.As(err, &d) {
+	if d, ok := errors.AsType[diag.Diagnostic](err); ok {
 		d.Subject = at.Ptr()
 		return diag.List{d}
 	}
@@ -164,12 +161,7 @@ func (g *Graph) write(b *built, at diag.Range, what string, files ...file) {
 	var a *llb.FileAction
 	for _, f := range files {
 		dir := path.Dir(f.to)
-		if a == nil {
-			a = llb.Mkdir(dir, 0o755, llb.WithParents(true), llb.WithCreatedTime(fileTime))
-		} else {
-			a = a.Mkdir(dir, 0o755, llb.WithParents(true), llb.WithCreatedTime(fileTime))
-		}
-		a = a.Mkfile(f.to, f.mode, f.content, llb.WithCreatedTime(fileTime))
+		a = mkdir(a, dir).Mkfile(f.to, f.mode, f.content, llb.WithCreatedTime(fileTime))
 		b.name(f.owner, at)
 		if dir = path.Dir(f.target); f.target == "" || dir == "/" {
 			continue

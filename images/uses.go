@@ -1,6 +1,7 @@
 package images
 
 import (
+	"path"
 	"slices"
 	"strings"
 )
@@ -25,8 +26,8 @@ func (r *Recipe) Used() []*Stage {
 	return slices.DeleteFunc(slices.Clone(r.Stages), func(s *Stage) bool { return !used[s] })
 }
 
-// Origins are everything a stage takes something from.
-func (s *Stage) Origins() []Origin {
+// origins are everything a stage takes something from, for the final one with that of envsubst.
+func (r *Recipe) origins(s *Stage) []Origin {
 	out := []Origin{s.From}
 	for _, st := range s.Steps {
 		if st.Copy != nil {
@@ -39,16 +40,26 @@ func (s *Stage) Origins() []Origin {
 			}
 		}
 	}
-	return out
-}
-
-// origins are those of a stage, and for the final one that of envsubst.
-func (r *Recipe) origins(s *Stage) []Origin {
-	out := s.Origins()
 	if s == r.Final() && r.Envsubst != nil && r.Envsubst.From != nil {
 		out = append(out, *r.Envsubst.From)
 	}
 	return out
+}
+
+// Steps are those of the used stages.
+func (r *Recipe) Steps() (out []Step) {
+	for _, s := range r.Used() {
+		out = append(out, s.Steps...)
+	}
+	return out
+}
+
+// sources are the origins of one kind in the used stages.
+func (r *Recipe) sources(kind OriginKind) (out []Origin) {
+	for _, s := range r.Used() {
+		out = append(out, r.origins(s)...)
+	}
+	return slices.DeleteFunc(out, func(o Origin) bool { return o.Kind != kind })
 }
 
 // Paths are the patterns of files of the context that the image is made of; whole
@@ -65,16 +76,14 @@ func (r *Recipe) Paths() (patterns []string, whole bool) {
 			patterns = append(patterns, sources...)
 		}
 	}
-	for _, s := range r.Used() {
-		for _, st := range s.Steps {
-			if st.Copy != nil {
-				add(st.Copy.From, st.Copy.Sources...)
-				continue
-			}
-			for _, m := range st.Run.Mounts {
-				if m.From != nil {
-					add(*m.From, m.Source)
-				}
+	for _, st := range r.Steps() {
+		if st.Copy != nil {
+			add(st.Copy.From, st.Copy.Sources...)
+			continue
+		}
+		for _, m := range st.Run.Mounts {
+			if m.From != nil {
+				add(*m.From, m.Source)
 			}
 		}
 	}
@@ -84,28 +93,7 @@ func (r *Recipe) Paths() (patterns []string, whole bool) {
 
 // Clean returns a path of the context without slashes at its ends and without "." or "..", except
 // where it leads out of the context. "." is the whole context.
-func Clean(p string) string {
-	for strings.HasPrefix(p, "/") {
-		p = p[1:]
-	}
-	if p == "" {
-		return "."
-	}
-	var out []string
-	for _, part := range strings.Split(p, "/") {
-		switch {
-		case part == "" || part == ".":
-		case part == ".." && len(out) > 0 && out[len(out)-1] != "..":
-			out = out[:len(out)-1]
-		default:
-			out = append(out, part)
-		}
-	}
-	if len(out) == 0 {
-		return "."
-	}
-	return strings.Join(out, "/")
-}
+func Clean(p string) string { return path.Clean(strings.TrimLeft(p, "/")) }
 
 // Runs reports whether the image for a platform needs programs of that platform to
 // be run while it is built.
@@ -144,19 +132,10 @@ func (r *Recipe) Runs(platform string) bool {
 
 // HostNetwork reports whether a step asks for the network of the builder's host.
 func (r *Recipe) HostNetwork() bool {
-	for _, x := range r.All() {
-		if x.Dockerfile != nil && x.Dockerfile.Needs.HostNetwork {
-			return true
-		}
-		for _, s := range x.Used() {
-			for _, st := range s.Steps {
-				if st.Run != nil && st.Run.Network == "host" {
-					return true
-				}
-			}
-		}
-	}
-	return false
+	asks := func(st Step) bool { return st.Run != nil && st.Run.Network == "host" }
+	return slices.ContainsFunc(r.All(), func(x *Recipe) bool {
+		return x.Dockerfile != nil && x.Dockerfile.Needs.HostNetwork || slices.ContainsFunc(x.Steps(), asks)
+	})
 }
 
 // All are this recipe and those of other blocks that it is made of, each once,
@@ -168,12 +147,8 @@ func (r *Recipe) All() []*Recipe {
 		if slices.Contains(out, x) {
 			return
 		}
-		for _, s := range x.Used() {
-			for _, o := range x.origins(s) {
-				if o.Kind == FromImage {
-					visit(o.Image)
-				}
-			}
+		for _, o := range x.sources(FromImage) {
+			visit(o.Image)
 		}
 		out = append(out, x)
 	}
@@ -189,12 +164,8 @@ func (r *Recipe) Bases() []string {
 		if x.Dockerfile != nil {
 			out = append(out, x.Dockerfile.Needs.Bases...)
 		}
-		for _, s := range x.Used() {
-			for _, o := range x.origins(s) {
-				if o.Kind == FromRegistry {
-					out = append(out, o.Name)
-				}
-			}
+		for _, o := range x.sources(FromRegistry) {
+			out = append(out, o.Name)
 		}
 	}
 	slices.Sort(out)

@@ -80,8 +80,7 @@ func (s *Store) download(ctx context.Context, address string, to io.Writer) (sum
 	}
 	res, err := s.http.Do(req)
 	if err != nil {
-		var ue *url.Error // it would repeat the address
-		if errors.As(err, &ue) {
+		if ue, ok := errors.AsType[*url.Error](err); ok { // it would repeat the address
 			err = ue.Err
 		}
 		return "", "", err

@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"al.essio.dev/pkg/shellescape"
@@ -120,10 +122,7 @@ func (s *Store) unpinned(ctx context.Context, src Source) error {
 		}
 		names = append(names, name)
 	}
-	want := src.Ref
-	if want == "" {
-		want = "HEAD"
-	}
+	want := cmp.Or(src.Ref, "HEAD")
 	if id := refs[short(want)]; id != "" {
 		return refuse("a repository needs a full commit id. Currently, %s is:\n  ?ref=%s", given(src.Ref), id)
 	}
@@ -190,7 +189,9 @@ func (g *git) command(ctx context.Context, args ...string) (*exec.Cmd, *bytes.Bu
 		}
 	}
 	// git doesn't ask on the terminal: keys and passwords come from agents and helpers.
-	ownSession(cmd)
+	// It and what it starts end together.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	for _, e := range []string{"GIT_TERMINAL_PROMPT=0", "GIT_HTTP_LOW_SPEED_LIMIT=1", "GIT_HTTP_LOW_SPEED_TIME=30"} {
 		if name, _, _ := strings.Cut(e, "="); os.Getenv(name) == "" {
 			cmd.Env = append(cmd.Env, e)

@@ -2,6 +2,8 @@ package lsp
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/hashicorp/hcl-lang/decoder"
 	"github.com/hashicorp/hcl-lang/lang"
@@ -30,13 +32,7 @@ func (s *server) directories(open documents, origins bool) *directories {
 	return &directories{s.language, open, origins, map[lang.Path]*decoder.PathContext{}}
 }
 
-func (d *directories) Paths(context.Context) []lang.Path {
-	var out []lang.Path
-	for p := range d.read {
-		out = append(out, p)
-	}
-	return out
-}
+func (d *directories) Paths(context.Context) []lang.Path { return slices.Collect(maps.Keys(d.read)) }
 
 func (d *directories) PathContext(p lang.Path) (*decoder.PathContext, error) {
 	if c, ok := d.read[p]; ok {

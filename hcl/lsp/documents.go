@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -42,11 +41,7 @@ func (d documents) uri(path string) string {
 	if doc, ok := d[path]; ok {
 		return doc.uri
 	}
-	slashed := filepath.ToSlash(path)
-	if !strings.HasPrefix(slashed, "/") {
-		slashed = "/" + slashed // C:/…
-	}
-	return (&url.URL{Scheme: "file", Path: slashed}).String()
+	return (&url.URL{Scheme: "file", Path: path}).String()
 }
 
 // pathOf is the file that an address names; ok is false for what is on no disk.
@@ -55,11 +50,7 @@ func pathOf(uri string) (path string, ok bool) {
 	if err != nil || u.Scheme != "file" || u.Path == "" {
 		return "", false
 	}
-	path = u.Path
-	if runtime.GOOS == "windows" {
-		path = strings.TrimPrefix(path, "/")
-	}
-	return filepath.Clean(filepath.FromSlash(path)), true
+	return filepath.Clean(u.Path), true
 }
 
 // read returns the text of a file as the parser sees it; nil when it can't be read.

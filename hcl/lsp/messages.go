@@ -37,10 +37,6 @@ type textDocument struct {
 	Text    string `json:"text"`
 }
 
-type openParams struct {
-	TextDocument textDocument `json:"textDocument"`
-}
-
 type changeParams struct {
 	TextDocument   textDocument `json:"textDocument"`
 	ContentChanges []struct {
@@ -113,7 +109,6 @@ type completionItem struct {
 	Kind          int      `json:"kind,omitempty"`
 	Detail        string   `json:"detail,omitempty"`
 	Documentation *markup  `json:"documentation,omitempty"`
-	FilterText    string   `json:"filterText,omitempty"`
 	Format        int      `json:"insertTextFormat,omitempty"`
 	TextEdit      textEdit `json:"textEdit"`
 }

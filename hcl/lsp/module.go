@@ -1,6 +1,7 @@
 package lsp
 
 import (
+	"cmp"
 	"io/fs"
 	"slices"
 	"strings"
@@ -39,20 +40,13 @@ func calledModules(dir string, files map[string]*hcl.File, open documents) []*mo
 	var out []*module
 	for _, b := range blocksOf(files, "module") {
 		attrs, _ := b.Body.JustAttributes()
-		a := attrs["source"]
-		if a == nil {
-			continue
-		}
-		v, ds := a.Expr.Value(nil)
-		if ds.HasErrors() || v.IsNull() || v.Type() != cty.String {
-			continue
-		}
-		src, ok := eval.LocalModule(dir, v.AsString(), open.files)
-		if !ok {
+		source := textOf(attrs["source"])
+		src, ok := eval.LocalModule(dir, source, open.files)
+		if source == "" || !ok {
 			continue
 		}
 		m := moduleIn(src.FS, lang.Path{Path: src.Dir})
-		m.name, m.source = b.Labels[0], v.AsString()
+		m.name, m.source = b.Labels[0], source
 		out = append(out, m)
 	}
 	return out
@@ -107,10 +101,8 @@ func blocksOf(files map[string]*hcl.File, typ string) []*hcl.Block {
 		out = append(out, content.Blocks...)
 	}
 	slices.SortFunc(out, func(a, b *hcl.Block) int {
-		if c := strings.Compare(a.DefRange.Filename, b.DefRange.Filename); c != 0 {
-			return c
-		}
-		return a.DefRange.Start.Byte - b.DefRange.Start.Byte
+		x, y := a.DefRange, b.DefRange
+		return cmp.Or(strings.Compare(x.Filename, y.Filename), x.Start.Byte-y.Start.Byte)
 	})
 	return out
 }

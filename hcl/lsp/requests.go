@@ -1,6 +1,7 @@
 package lsp
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -82,10 +83,8 @@ var kinds = map[lang.CandidateKind]int{
 
 // item translates a candidate. added is how much of the text the editor doesn't have.
 func (s *server) item(at place, c lang.Candidate, added int) completionItem {
-	i := completionItem{Label: c.Label, Kind: kinds[c.Kind], Detail: c.Detail, Documentation: markdown(c.Description.Value)}
-	if i.Kind == 0 {
-		i.Kind = 12 // a value
-	}
+	i := completionItem{Label: c.Label, Detail: c.Detail, Documentation: markdown(c.Description.Value)}
+	i.Kind = cmp.Or(kinds[c.Kind], 12) // a value
 	start, end := c.TextEdit.Range.Start.Byte, c.TextEdit.Range.End.Byte
 	if name := at.pos.Byte + len(identifier.Find(at.text[at.pos.Byte:])); (i.Kind == 10 || i.Kind == 7) && end > name {
 		// The name of something that is written already: what follows it stays.

@@ -155,7 +155,7 @@ func (s *server) leave(context.Context) error {
 	return nil
 }
 
-func (s *server) opened(_ context.Context, p *openParams) error {
+func (s *server) opened(_ context.Context, p *documentParams) error {
 	s.keep(p.TextDocument, p.TextDocument.Text)
 	return nil
 }

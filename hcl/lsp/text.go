@@ -2,6 +2,7 @@ package lsp
 
 import (
 	"bytes"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/apparentlymart/go-textseg/v15/textseg"
@@ -35,7 +36,7 @@ func (t text) pos(p position) hcl.Pos {
 	n := 0
 	for units := 0; n < len(content) && units < p.Character; {
 		r, size := utf8.DecodeRune(content[n:])
-		units += width(r)
+		units += utf16.RuneLen(r)
 		n += size
 	}
 	clusters, _ := textseg.TokenCount(content[:n], textseg.ScanGraphemeClusters) // fails as its scanner does, which doesn't
@@ -47,17 +48,9 @@ func (t text) position(offset int) position {
 	before := t[:min(max(offset, 0), len(t))]
 	p := position{Line: bytes.Count(before, []byte("\n"))}
 	for _, r := range string(before[bytes.LastIndexByte(before, '\n')+1:]) {
-		p.Character += width(r)
+		p.Character += utf16.RuneLen(r)
 	}
 	return p
 }
 
 func (t text) span(start, end int) span { return span{t.position(start), t.position(end)} }
-
-// width is the number of UTF-16 code units of a character.
-func width(r rune) int {
-	if r > 0xffff {
-		return 2
-	}
-	return 1
-}

@@ -25,7 +25,7 @@ func (b *Builders) Bill(ctx context.Context, builder string, p *images.Product, 
 	if p != nil {
 		d, ok := b.store.Last(p.Recipe.Addr)
 		if !ok {
-			return nil, fmt.Errorf("%s isn't in the local store: it was never built here, or it was pruned. Build it with \"clusterform image build\"", p.Recipe.Addr)
+			return nil, notKept(p)
 		}
 		if where = p.Recipe.Addr; len(p.Tags) > 0 {
 			where = p.Tags[0]

@@ -19,7 +19,6 @@ import (
 	"os/user"
 	"path/filepath"
 	"slices"
-	"sort"
 	"sync"
 
 	"github.com/sirupsen/logrus"
@@ -98,14 +97,7 @@ func (b *Builders) Has(name string) bool {
 }
 
 // Names are the names of all builders, sorted.
-func (b *Builders) Names() []string {
-	var out []string
-	for n := range b.decl {
-		out = append(out, n)
-	}
-	sort.Strings(out)
-	return out
-}
+func (b *Builders) Names() []string { return slices.Sorted(maps.Keys(b.decl)) }
 
 // Open returns the lane of a builder. It does not reach the builder yet: whether
 // there is anything to build is found out without it.
@@ -130,13 +122,10 @@ func (b *Builders) lane(name string) (*lane, error) {
 		return nil, fmt.Errorf("there is no builder %s", name)
 	}
 	reg := registry.New(d.Registries, b.o.Version)
-	l := &lane{b: b, decl: d, reg: reg, results: map[string]string{}, known: maps.Clone(b.o.Known), facts: map[string]images.StatusFact{}, fit: map[string]string{},
+	l := &lane{b: b, decl: d, reg: reg, results: map[string]string{}, facts: map[string]images.StatusFact{},
 		finder: &builder.Finder{Decl: d, Env: b.o.Env, Dial: b.o.Dial, Cache: CacheDir(b.o.Env)},
 		solver: &solve.Solver{Env: b.o.Env, Registries: d.Registries, Store: b.store, Secrets: b.o.Secrets, Warn: b.warn, Bases: filepath.Join(CacheDir(b.o.Env), "bases")},
 		out:    &output.Outputs{Store: b.store, Registry: reg, Env: b.o.Env, Version: b.o.Version}}
-	if l.known == nil {
-		l.known = map[string]string{}
-	}
 	b.lanes[name] = l
 	return l, nil
 }
@@ -147,6 +136,15 @@ func (b *Builders) Expect(ctx context.Context, name string) {
 	if l, err := b.lane(name); err == nil {
 		l.expect(ctx)
 	}
+}
+
+// Status reads the state of images of one builder.
+func (b *Builders) Status(ctx context.Context, name string, ps ...*images.Product) ([]images.StatusFact, error) {
+	l, err := b.lane(name)
+	if err != nil {
+		return nil, err
+	}
+	return l.read(ctx, ps)
 }
 
 // Last returns what this run has last read about an image, if anything. After a build, that is the

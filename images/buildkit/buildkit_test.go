@@ -23,6 +23,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/random"
 
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/images/buildkit/output"
 	"github.com/clusterform/clusterform/images/buildkit/solve"
 	"github.com/clusterform/clusterform/images/buildkit/store"
 	"github.com/clusterform/clusterform/plan"
@@ -130,7 +131,7 @@ func TestOutputs(t *testing.T) {
 			t.Errorf("%s is examined as %+v, %v", o.Kind, got, err)
 		}
 	}
-	if err := l.b.Describe(p, d.String()); err != nil {
+	if err := output.Metadata(p, d.String()); err != nil {
 		t.Error(err)
 	}
 	if b, err := os.ReadFile(p.Metadata); err != nil || !strings.Contains(string(b), d.String()) {

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 
 	"github.com/containerd/containerd/v2/core/content"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
@@ -52,13 +51,10 @@ func (b *Builders) Keep(ctx context.Context, builder string, ps []*images.Produc
 		}
 		makes[i] = images.Make{Product: p, Input: facts[i].Input}
 	}
-	var mu sync.Mutex
-	var failed []error
+	failed := make([]error, len(ps))
 	l.build(ctx, makes, func(i int, line string) { say(ps[i].Recipe.Addr, line) }, func(i int, f *solve.Failure) {
 		if f != nil {
-			mu.Lock()
-			defer mu.Unlock()
-			failed = append(failed, fmt.Errorf("%s can't be built: %w", ps[i].Recipe.Addr, f.Err))
+			failed[i] = fmt.Errorf("%s can't be built: %w", ps[i].Recipe.Addr, f.Err)
 		}
 	})
 	if err := errors.Join(failed...); err != nil {

@@ -11,7 +11,6 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
-	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/clusterform/clusterform/images"
@@ -93,33 +92,14 @@ func (l *lane) openImage(ctx stdcontext.Context, where, tmp string) (store.Item,
 	case strings.HasPrefix(where, ".") || strings.HasPrefix(where, "/"):
 		return nil, err
 	}
-	n, err := l.reg.Parse(where)
-	if err != nil {
-		return nil, err
-	}
-	opts, err := l.reg.Options(ctx, n.Context().RegistryStr())
-	if err != nil {
-		return nil, err
-	}
-	d, err := remote.Get(n, opts...)
-	if err != nil {
-		return nil, l.reg.Explain(where, err)
-	}
-	if d.MediaType.IsIndex() {
-		return d.ImageIndex()
-	}
-	return d.Image()
+	return l.reg.Image(ctx, where, "")
 }
 
 // openLayout opens the one image of an OCI layout.
 func openLayout(dir, where string) (store.Item, error) {
-	p, err := layout.FromPath(dir)
+	idx, err := layout.ImageIndexFromPath(dir)
 	if err != nil {
 		return nil, fmt.Errorf("%s is no OCI layout: %w", where, err)
-	}
-	idx, err := p.ImageIndex()
-	if err != nil {
-		return nil, err
 	}
 	m, err := idx.IndexManifest()
 	if err != nil {
@@ -137,20 +117,12 @@ func inspect(ctx stdcontext.Context, where string, item store.Item, o minimal.Op
 		return nil, err
 	}
 	of := func(where string, it store.Item, img v1.Image) (*Inspection, error) {
-		digest, err := it.Digest()
-		if err != nil {
-			return nil, err
-		}
-		manifest, err := it.RawManifest()
+		f, err := store.FactOf(it)
 		if err != nil {
 			return nil, err
 		}
 		config, err := img.ConfigFile()
-		if err != nil {
-			return nil, err
-		}
-		f := images.OutputFactOf(digest.String(), manifest)
-		return &Inspection{Where: where, Digest: f.Digest, Input: f.Input, Parts: f.Parts, Config: config}, nil
+		return &Inspection{Where: where, Digest: f.Digest, Input: f.Input, Parts: f.Parts, Config: config}, err
 	}
 	out, err := of(where, item, list[0].Image)
 	if err != nil {
@@ -209,7 +181,7 @@ func (l *lane) kept(ctx stdcontext.Context, p *images.Product) (item store.Item,
 	if digest = facts[0].Stored; digest == "" {
 		d, ok := l.b.store.Last(p.Recipe.Addr)
 		if !ok {
-			return nil, "", false, fmt.Errorf("%s isn't in the local store: it was never built here, or it was pruned. Build it with \"clusterform image build\"", p.Recipe.Addr)
+			return nil, "", false, notKept(p)
 		}
 		digest, stale = d.Digest.String(), true
 	}
@@ -217,6 +189,11 @@ func (l *lane) kept(ctx stdcontext.Context, p *images.Product) (item store.Item,
 		err = l.examine(ctx, p, item, true)
 	}
 	return item, digest, stale, err
+}
+
+func notKept(p *images.Product) error {
+	return fmt.Errorf("%s isn't in the local store: it was never built here, or it was pruned. "+
+		"Build it with \"clusterform image build\"", p.Recipe.Addr)
 }
 
 // Loaded is an image that a container engine has.
@@ -262,9 +239,4 @@ func (b *Builders) Load(ctx stdcontext.Context, name string, p *images.Product, 
 	}
 	out.Config = config.Config
 	return out, nil
-}
-
-// Describe writes the file that says what an image is now.
-func (b *Builders) Describe(p *images.Product, digest string) error {
-	return output.Metadata(p, digest)
 }

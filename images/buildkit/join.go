@@ -41,9 +41,7 @@ func (l *lane) join(ctx context.Context, m images.Make, say func(string)) (strin
 		one := images.Make{Product: &p, Input: m.Input, Keep: m.Name() + " for " + where}
 		wg.Go(func() {
 			x.lane.build(ctx, map[int]images.Make{0: one}, func(_ int, line string) { say(where + ": " + line) }, func(_ int, f *solve.Failure) { x.failed = f })
-			x.lane.resultsMu.Lock()
-			x.digest = x.lane.results[one.Keep]
-			x.lane.resultsMu.Unlock()
+			x.digest = x.lane.result(one.Keep)
 		})
 		defer func() { _ = l.b.store.Forget(one.Keep) }()
 	}

@@ -1,6 +1,7 @@
 package buildkit
 
 import (
+	"cmp"
 	stdcontext "context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -8,10 +9,12 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/containerd/platforms"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/builder"
@@ -42,17 +45,21 @@ type lane struct {
 
 	// known maps references to their digests, for one run: what was planned is also built and
 	// verified, even if a tag moves meanwhile.
-	knownMu sync.Mutex
-	known   map[string]string
+	known sync.Map
+
+	fit sync.Map // digests of images that may be delivered, by address of the block and what was looked at
 
 	resultsMu sync.Mutex
 	facts     map[string]images.StatusFact // last read, by address of the block
-	fit       map[string]string            // digests of images that may be delivered, by address of the block and what was looked at
 	results   map[string]string            // digests of what the run built, by address of the block
 }
 
-// fromNothing reports whether to build without the builder's cache.
-func (l *lane) fromNothing() bool { return l.b.o.NoCache || l.fresh }
+// result is the digest of what the run built under a name, "" for nothing.
+func (l *lane) result(name string) string {
+	l.resultsMu.Lock()
+	defer l.resultsMu.Unlock()
+	return l.results[name]
+}
 
 var _ plan.Lane = (*lane)(nil)
 
@@ -68,8 +75,7 @@ func (l *lane) connect(ctx stdcontext.Context, say func(string)) (*builder.Conn,
 		connect, l.early = l.early.wait, nil
 	}
 	c, err := connect()
-	var none *builder.NotFound
-	if errors.As(err, &none) {
+	if none, ok := errors.AsType[*builder.NotFound](err); ok {
 		err = &plan.UnreachableError{Lane: l.decl.Name, Reason: none.Error(), Err: none}
 	}
 	if err != nil {
@@ -135,17 +141,25 @@ func (l *lane) Read(ctx stdcontext.Context, qs []plan.Query) (plan.Reading, erro
 		}
 		products = append(products, s.Product)
 	}
-	facts, err := l.status(ctx, products, l.reading)
+	facts, err := l.read(ctx, products)
+	for i, f := range facts {
+		out.Facts[qs[i].Key()] = f
+	}
+	return out, err
+}
+
+// read is status, and notes the facts as the last ones.
+func (l *lane) read(ctx stdcontext.Context, ps []*images.Product) ([]images.StatusFact, error) {
+	facts, err := l.status(ctx, ps, l.reading)
 	if err != nil {
-		return out, err
+		return nil, err
 	}
 	l.resultsMu.Lock()
 	defer l.resultsMu.Unlock()
-	for i, q := range qs {
-		out.Facts[q.Key()] = facts[i]
-		l.facts[products[i].Recipe.Addr] = facts[i]
+	for i, p := range ps {
+		l.facts[p.Recipe.Addr] = facts[i]
 	}
-	return out, nil
+	return facts, nil
 }
 
 // reading says how far the reading of a context is.
@@ -161,9 +175,8 @@ func (l *lane) status(ctx stdcontext.Context, ps []*images.Product, progress fun
 	facts := make([]images.StatusFact, len(ps))
 	var wg sync.WaitGroup
 	var bases map[string]string
-	var unresolved map[string]string
-	absent := map[string]string{}
-	wg.Go(func() { bases, unresolved, absent = l.bases(ctx, ps) })
+	var unresolved map[string]error
+	wg.Go(func() { bases, unresolved = l.bases(ctx, ps) })
 	wg.Go(func() { l.outputs(ctx, ps, facts) })
 	sent := l.sent(ps)
 	digests, err := l.contexts(ctx, slices.DeleteFunc(slices.Clone(ps), func(p *images.Product) bool { return sent[p] != nil }), progress)
@@ -184,34 +197,27 @@ func (l *lane) status(ctx stdcontext.Context, ps []*images.Product, progress fun
 			if d := digests[r]; d.digest != "" && sent[p] == nil {
 				f.Files += d.files
 				f.Bytes += d.bytes
-				if f.Input.Context != "" {
-					f.Input.Context += " "
-				}
-				f.Input.Context += d.digest
+				f.Input.Context = strings.TrimPrefix(f.Input.Context+" "+d.digest, " ")
 			}
 		}
 		for _, ref := range p.Recipe.Bases() {
 			f.Input.Bases[ref] = bases[ref]
 			why := unresolved[ref]
-			if gone := absent[ref]; gone != "" {
-				why = gone
-				if f.Problem == "" {
-					f.Problem = "Its base image doesn't exist: " + gone + "."
-				}
+			if why == nil {
+				continue
 			}
-			if why != "" {
-				if f.Unresolved == nil {
-					f.Unresolved = map[string]string{}
-				}
-				f.Unresolved[ref] = why
+			if _, gone := errors.AsType[*registry.AbsentError](why); gone {
+				f.Problem = cmp.Or(f.Problem, "Its base image doesn't exist: "+why.Error()+".")
 			}
+			if f.Unresolved == nil {
+				f.Unresolved = map[string]string{}
+			}
+			f.Unresolved[ref] = why.Error()
 		}
 		if len(f.Input.Bases) == 0 {
 			f.Input.Bases = nil
 		}
-		if why := l.solver.MissingSecret(p.Recipe); why != "" && f.Problem == "" {
-			f.Problem = why
-		}
+		f.Problem = cmp.Or(f.Problem, l.solver.MissingSecret(p.Recipe))
 		if d, ok := l.b.store.Find(p.Recipe.Addr, f.Input); ok {
 			f.Stored = d.Digest.String()
 		}
@@ -220,10 +226,7 @@ func (l *lane) status(ctx stdcontext.Context, ps []*images.Product, progress fun
 			// again, which reports why.
 			f.Stored = ""
 		}
-		l.resultsMu.Lock()
-		_, built := l.results[p.Recipe.Addr]
-		l.resultsMu.Unlock()
-		if l.b.o.NoCache && !built {
+		if l.b.o.NoCache && l.result(p.Recipe.Addr) == "" {
 			// With NoCache, the image is built again, whatever exists already.
 			f.Stored = ""
 			for k, o := range f.Outputs {
@@ -242,10 +245,7 @@ func (l *lane) sent(ps []*images.Product) map[*images.Product]*images.StatusFact
 	defer l.resultsMu.Unlock()
 	out := map[*images.Product]*images.StatusFact{}
 	for _, p := range ps {
-		if _, built := l.results[p.Recipe.Addr]; !built {
-			continue
-		}
-		if f, ok := l.facts[p.Recipe.Addr]; ok {
+		if f, ok := l.facts[p.Recipe.Addr]; ok && l.results[p.Recipe.Addr] != "" {
 			out[p] = &f
 		}
 	}
@@ -264,50 +264,43 @@ func (l *lane) remember(ps []*images.Product) {
 	}
 }
 
-// bases asks registries what references mean now. unresolved says why that is not
-// known, absent that a registry was asked and has no such image.
-func (l *lane) bases(ctx stdcontext.Context, ps []*images.Product) (digests, unresolved, absent map[string]string) {
-	digests, unresolved, absent = map[string]string{}, map[string]string{}, map[string]string{}
+// bases asks registries what references mean now. unresolved says why that is not known.
+func (l *lane) bases(ctx stdcontext.Context, ps []*images.Product) (map[string]string, map[string]error) {
+	digests, unresolved := map[string]string{}, map[string]error{}
 	var refs []string
 	for _, p := range ps {
 		refs = append(refs, p.Recipe.Bases()...)
 	}
 	slices.Sort(refs)
 	var mu sync.Mutex
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, 8)
+	var all errgroup.Group
+	all.SetLimit(8)
 	for _, ref := range slices.Compact(refs) {
-		wg.Go(func() {
-			l.knownMu.Lock()
-			d, err := l.known[ref], error(nil)
-			l.knownMu.Unlock()
-			if d == "" {
-				slots <- struct{}{}
-				defer func() { <-slots }()
-				ask, cancel := stdcontext.WithTimeout(ctx, 30*time.Second)
-				defer cancel()
-				d, err = l.reg.Digest(ask, ref)
-			}
-			if err == nil {
-				l.knownMu.Lock()
-				l.known[ref] = d
-				l.knownMu.Unlock()
-			}
+		all.Go(func() error {
+			d, err := l.base(ctx, ref)
 			mu.Lock()
 			defer mu.Unlock()
-			var gone *registry.AbsentError
-			switch {
-			case errors.As(err, &gone):
-				absent[ref] = err.Error()
-			case err != nil:
-				unresolved[ref] = err.Error()
-			default:
-				digests[ref] = d
-			}
+			digests[ref], unresolved[ref] = d, err
+			return nil
 		})
 	}
-	wg.Wait()
-	return digests, unresolved, absent
+	_ = all.Wait()
+	return digests, unresolved
+}
+
+func (l *lane) base(ctx stdcontext.Context, ref string) (string, error) {
+	if d, ok := l.known.Load(ref); ok {
+		return d.(string), nil
+	} else if d := l.b.o.Known[ref]; d != "" {
+		return d, nil
+	}
+	ctx, cancel := stdcontext.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	d, err := l.reg.Digest(ctx, ref)
+	if err == nil {
+		l.known.Store(ref, d)
+	}
+	return d, err
 }
 
 // contextDigest describes the files that one recipe uses.
@@ -341,7 +334,7 @@ func (l *lane) contexts(ctx stdcontext.Context, ps []*images.Product, progress f
 			} else {
 				var err error
 				if paths, err = context.Follow(r.Context.Dir, paths); err != nil {
-					return nil, fmt.Errorf("the files of %s is unreadable: %w", r.Context.Name, err)
+					return nil, fmt.Errorf("the files of %s are unreadable: %w", r.Context.Name, err)
 				}
 			}
 			taken[r] = paths
@@ -368,7 +361,7 @@ func (l *lane) contexts(ctx stdcontext.Context, ps []*images.Product, progress f
 		}
 		t, err := context.Read(ctx, o)
 		if err != nil {
-			return nil, fmt.Errorf("the files of %s is unreadable: %w", u.ctx.Name, err)
+			return nil, fmt.Errorf("the files of %s are unreadable: %w", u.ctx.Name, err)
 		}
 		for _, r := range u.recipes {
 			files, bytes := t.Size(taken[r])

@@ -1,9 +1,9 @@
 package buildkit
 
 import (
+	"cmp"
 	stdcontext "context"
 	"fmt"
-	"sync"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
@@ -37,7 +37,7 @@ func (b *Builders) Reproduce(ctx stdcontext.Context, builder string, ps []*image
 	out := make([]Reproduced, len(ps))
 	l.fresh = true
 	defer func() { l.fresh = false }()
-	digests := [2]map[string]string{{}, {}}
+	name := func(p *images.Product, round int) string { return fmt.Sprintf("%s (%d of 2)", p.Recipe.Addr, round+1) }
 	for round := range 2 {
 		makes := map[int]images.Make{}
 		for i, p := range ps {
@@ -49,26 +49,15 @@ func (b *Builders) Reproduce(ctx stdcontext.Context, builder string, ps []*image
 				plain := *p.Recipe
 				plain.SBOM, plain.Provenance = "", ""
 				once.Recipe = &plain
-				makes[i] = images.Make{Product: &once, Input: facts[i].Input, Keep: fmt.Sprintf("%s (%d of 2)", p.Recipe.Addr, round+1)}
+				makes[i] = images.Make{Product: &once, Input: facts[i].Input, Keep: name(p, round)}
 			}
 		}
-		fails := make([]*solve.Failure, len(ps))
-		var mu sync.Mutex
 		l.build(ctx, makes, func(i int, line string) { say(ps[i].Recipe.Addr, fmt.Sprintf("build %d of 2: %s", round+1, line)) },
 			func(i int, f *solve.Failure) {
-				mu.Lock()
-				defer mu.Unlock()
-				fails[i] = f
+				if f != nil {
+					out[i].Err, out[i].Output = f.Err, f.Output
+				}
 			})
-		for i := range makes {
-			if f := fails[i]; f != nil {
-				out[i].Err, out[i].Output = f.Err, f.Output
-				continue
-			}
-			l.resultsMu.Lock()
-			digests[round][ps[i].Recipe.Addr] = l.results[makes[i].Keep]
-			l.resultsMu.Unlock()
-		}
 		if ctx.Err() != nil {
 			return nil, stdcontext.Cause(ctx)
 		}
@@ -79,14 +68,14 @@ func (b *Builders) Reproduce(ctx stdcontext.Context, builder string, ps []*image
 		if r.Err != nil {
 			continue
 		}
-		r.First, r.Second = digests[0][r.Addr], digests[1][r.Addr]
+		r.First, r.Second = l.result(name(p, 0)), l.result(name(p, 1))
 		if r.First != r.Second {
 			r.Difference, r.Err = b.compare(ctx, r.First, r.Second)
 		}
 	}
 	for _, p := range ps {
 		for round := range 2 {
-			if err := b.store.Forget(fmt.Sprintf("%s (%d of 2)", p.Recipe.Addr, round+1)); err != nil {
+			if err := b.store.Forget(name(p, round)); err != nil {
 				return out, err
 			}
 		}
@@ -95,12 +84,9 @@ func (b *Builders) Reproduce(ctx stdcontext.Context, builder string, ps []*image
 }
 
 func (b *Builders) compare(ctx stdcontext.Context, first, second string) (*minimal.Difference, error) {
-	x, err := b.store.Item(first)
-	if err != nil {
-		return nil, err
-	}
-	y, err := b.store.Item(second)
-	if err != nil {
+	x, errX := b.store.Item(first)
+	y, errY := b.store.Item(second)
+	if err := cmp.Or(errX, errY); err != nil {
 		return nil, err
 	}
 	if xi, ok := x.(v1.ImageIndex); ok {
@@ -108,12 +94,9 @@ func (b *Builders) compare(ctx stdcontext.Context, first, second string) (*minim
 			return minimal.CompareIndexes(ctx, xi, yi)
 		}
 	}
-	xi, err := output.Single(x)
-	if err != nil {
-		return nil, err
-	}
-	yi, err := output.Single(y)
-	if err != nil {
+	xi, errX := output.Single(x)
+	yi, errY := output.Single(y)
+	if err := cmp.Or(errX, errY); err != nil {
 		return nil, err
 	}
 	return minimal.Compare(ctx, xi, yi)

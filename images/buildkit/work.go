@@ -1,6 +1,7 @@
 package buildkit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -167,8 +168,7 @@ func (l *lane) build(ctx context.Context, makes map[int]images.Make, say func(in
 	}
 	keys := slices.Sorted(maps.Keys(alone))
 	c, err := l.connect(ctx, func(line string) { say(keys[0], line) })
-	var none *builder.NotFound
-	if errors.As(err, &none) {
+	if none, ok := errors.AsType[*builder.NotFound](err); ok {
 		err = none
 	}
 	if err != nil {
@@ -177,7 +177,7 @@ func (l *lane) build(ctx context.Context, makes map[int]images.Make, say func(in
 		}
 		return
 	}
-	l.solver.Build(ctx, c, solve.Work{Makes: alone, Fresh: l.fromNothing(), Say: say, Done: finish})
+	l.solver.Build(ctx, c, solve.Work{Makes: alone, Fresh: l.b.o.NoCache || l.fresh, Say: say, Done: finish})
 }
 
 // ready returns an error if an image can't be signed, so that nobody waits for its build first.
@@ -192,13 +192,7 @@ func (l *lane) ready(m images.Make) error {
 // deliver brings an image to one output: the one just built, a kept one, or one that another
 // output holds.
 func (l *lane) deliver(ctx context.Context, op images.Deliver) error {
-	digest := op.Digest
-	l.resultsMu.Lock()
-	if built, ok := l.results[op.Product.Recipe.Addr]; ok {
-		digest = built
-	}
-	l.resultsMu.Unlock()
-	item, err := l.out.Open(ctx, digest, op.From)
+	item, err := l.out.Open(ctx, cmp.Or(l.result(op.Product.Recipe.Addr), op.Digest), op.From)
 	if err != nil {
 		return err
 	}
@@ -232,10 +226,7 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 		return err
 	}
 	key := fmt.Sprint(p.Recipe.Addr, " ", delivered)
-	l.resultsMu.Lock()
-	known := l.fit[key] == digest.String()
-	l.resultsMu.Unlock()
-	if known {
+	if known, _ := l.fit.Load(key); known == digest {
 		return nil
 	}
 	list, err := output.Platforms(item)
@@ -268,8 +259,6 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 				what, strings.Join(broken, "\n"), strings.Join(rules, ", "))}}
 		}
 	}
-	l.resultsMu.Lock()
-	defer l.resultsMu.Unlock()
-	l.fit[key] = digest.String()
+	l.fit.Store(key, digest)
 	return nil
 }

@@ -1,7 +1,6 @@
 package context
 
 import (
-	"bufio"
 	"bytes"
 	"fmt"
 	"hash/fnv"
@@ -11,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/containerd/continuity"
 )
 
 // stamp tells whether a file is as it was when it was last read. A change of
@@ -48,23 +49,13 @@ const cacheHeader = "clusterform context 1\n"
 
 func loadCache(file, dir string) *cache {
 	c := &cache{file: file, dir: dir, by: map[string]known{}}
-	if file == "" {
+	b, _ := os.ReadFile(file) // without it, all files are read
+	text, ok := strings.CutPrefix(string(b), cacheHeader+dir+"\n")
+	if !ok {
 		return c
 	}
-	b, err := os.ReadFile(file)
-	rest, ok := bytes.CutPrefix(b, []byte(cacheHeader))
-	if err != nil || !ok {
-		return c
-	}
-	text := string(rest)
-	head, text, ok := strings.Cut(text, "\n")
-	if !ok || head != dir {
-		return c
-	}
-	for text != "" {
-		var line string
-		line, text, _ = strings.Cut(text, "\n")
-		name, k, ok := parseLine(line)
+	for line := range strings.Lines(text) {
+		name, k, ok := parseLine(strings.TrimSuffix(line, "\n"))
 		if !ok {
 			return &cache{file: file, dir: dir, by: map[string]known{}} // cut off or meddled with
 		}
@@ -75,13 +66,9 @@ func loadCache(file, dir string) *cache {
 
 func parseLine(line string) (string, known, bool) {
 	var k known
-	var f [5]string
-	rest := line
-	for i := range f {
-		var ok bool
-		if f[i], rest, ok = strings.Cut(rest, " "); !ok {
-			return "", k, false
-		}
+	f := strings.SplitN(line, " ", 6)
+	if len(f) < 6 {
+		return "", k, false
 	}
 	var errs [4]error
 	k.digest = f[0]
@@ -89,13 +76,8 @@ func parseLine(line string) (string, known, bool) {
 	k.stamp.mtime, errs[1] = strconv.ParseInt(f[2], 10, 64)
 	k.stamp.ctime, errs[2] = strconv.ParseInt(f[3], 10, 64)
 	k.stamp.inode, errs[3] = strconv.ParseUint(f[4], 10, 64)
-	for _, err := range errs {
-		if err != nil {
-			return "", k, false
-		}
-	}
-	name, err := strconv.Unquote(rest)
-	return name, k, err == nil && len(k.digest) == 64
+	name, err := strconv.Unquote(f[5])
+	return name, k, err == nil && errs == [4]error{} && len(k.digest) == 64
 }
 
 func (c *cache) get(path string, s stamp) (string, bool) {
@@ -115,8 +97,7 @@ func (c *cache) put(now []found, began time.Time) {
 	}
 	young := began.Add(-2 * time.Second).UnixNano()
 	seen := map[string]bool{}
-	var b bytes.Buffer
-	w := bufio.NewWriter(&b)
+	w := &bytes.Buffer{}
 	fmt.Fprintf(w, "%s%s\n", cacheHeader, c.dir)
 	line := func(path, digest string, s stamp) {
 		if s.ctime < young && s.mtime < young && s.ctime != 0 {
@@ -137,22 +118,7 @@ func (c *cache) put(now []found, began time.Time) {
 			}
 		}
 	}
-	w.Flush()
-	if os.MkdirAll(filepath.Dir(c.file), 0o700) != nil {
-		return
-	}
-	tmp, err := os.CreateTemp(filepath.Dir(c.file), ".context-*")
-	if err != nil {
-		return
-	}
-	_, err = tmp.Write(b.Bytes())
-	if cerr := tmp.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = os.Rename(tmp.Name(), c.file)
-	}
-	if err != nil {
-		_ = os.Remove(tmp.Name())
+	if os.MkdirAll(filepath.Dir(c.file), 0o700) == nil {
+		_ = continuity.AtomicWriteFile(c.file, w.Bytes(), 0o600)
 	}
 }

@@ -63,9 +63,7 @@ type Entry struct {
 
 // Tree is what is in a context.
 type Tree struct {
-	Dir     string
 	Entries []Entry // sorted by path
-	Bytes   int64
 	// Hashed counts the files that had to be read.
 	Hashed int
 }
@@ -94,10 +92,9 @@ func Read(ctx stdcontext.Context, o Options) (*Tree, error) {
 	if err := w.hash(cache); err != nil {
 		return nil, err
 	}
-	t := &Tree{Dir: o.Dir, Hashed: int(w.hashed.Load())}
+	t := &Tree{Hashed: int(w.hashed.Load())}
 	for _, f := range w.found {
 		t.Entries = append(t.Entries, f.Entry)
-		t.Bytes += f.Size
 	}
 	slices.SortFunc(t.Entries, func(a, b Entry) int { return strings.Compare(a.Path, b.Path) })
 	return t, nil
@@ -203,8 +200,8 @@ func (w *walker) excepted(dir string) bool {
 // directory, on the way to one.
 func needed(p string, patterns []string, dir bool) bool {
 	for _, pat := range patterns {
-		pat = clean(pat)
-		if pat == "." || Matches(pat, p) {
+		pat = path.Clean(strings.TrimLeft(pat, "/"))
+		if Matches(pat, p) {
 			return true
 		}
 		if dir {
@@ -231,13 +228,6 @@ func Matches(pattern, p string) bool {
 	}
 	ok, err := path.Match(pattern, strings.Join(parts[:n], "/"))
 	return ok && err == nil
-}
-
-func clean(p string) string {
-	if p = strings.TrimLeft(path.Clean(strings.TrimLeft(p, "/")), "/"); p == "" {
-		return "."
-	}
-	return p
 }
 
 // Mode is the mode that builders are told. Only whether a file is executable counts, as in git.
@@ -272,7 +262,6 @@ func (w *walker) hash(cache *cache) error {
 		return nil
 	}
 	began := time.Now()
-	var done atomic.Int64
 	var bytes atomic.Int64
 	ctx, cancel := stdcontext.WithCancelCause(w.ctx)
 	defer cancel(nil)
@@ -289,7 +278,6 @@ func (w *walker) hash(cache *cache) error {
 				}
 				w.hashed.Add(1)
 				bytes.Add(n)
-				done.Add(1)
 			}
 		})
 	}
@@ -302,7 +290,7 @@ loop:
 			i++
 		case <-tick.C:
 			if w.o.Progress != nil {
-				w.o.Progress(Progress{Files: int(done.Load()), Total: len(files), Bytes: bytes.Load()})
+				w.o.Progress(Progress{Files: int(w.hashed.Load()), Total: len(files), Bytes: bytes.Load()})
 			}
 		case <-ctx.Done():
 			break loop
@@ -359,7 +347,7 @@ func (t *Tree) Size(patterns []string) (files int, bytes int64) {
 func (t *Tree) named(patterns []string) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		for _, e := range t.Entries {
-			if (patterns == nil || slices.ContainsFunc(patterns, func(p string) bool { return Matches(clean(p), e.Path) })) && !yield(e) {
+			if (patterns == nil || needed(e.Path, patterns, false)) && !yield(e) {
 				return
 			}
 		}

@@ -117,9 +117,6 @@ type Options struct {
 	BaseLayers int
 	// MaxSize is the largest Report.Size allowed, in bytes; 0 allows any.
 	MaxSize int64
-	// Programs are what the entrypoint starts in the end, when it is a program
-	// that only prepares the start: paths, or names to look for in PATH.
-	Programs []string
 	// Ignore names findings to leave out: a rule ("setuid"), or a rule and a glob
 	// of paths ("setuid:/usr/bin/*").
 	Ignore []string
@@ -146,7 +143,7 @@ func Check(ctx context.Context, img v1.Image, o Options) (Report, error) {
 		r.Compressed += l.Compressed
 	}
 	r.Paths, r.Visible = t.sizes()
-	r.Findings = slices.Concat(t.unneeded(), t.wasted(), t.risks(), t.missing(o.Programs), t.tooLarge(r))
+	r.Findings = slices.Concat(t.unneeded(), t.wasted(), t.risks(), t.missing(), t.tooLarge(r))
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool { return t.ignores(f.Rule, f.Path) })
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
 		return cmp.Or(

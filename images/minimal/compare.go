@@ -3,6 +3,7 @@ package minimal
 import (
 	"archive/tar"
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -10,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -82,50 +84,34 @@ func (d *Difference) explain() *Difference {
 // the last byte. Layers are looked at first, lowest first, file by file; then the
 // configuration, then the manifest. An error means that one could not be read.
 func Compare(ctx context.Context, a, b v1.Image) (*Difference, error) {
-	da, err := a.Digest()
-	if err != nil {
-		return nil, err
-	}
-	db, err := b.Digest()
+	da, db, err := both(a.Digest, b.Digest)
 	if err != nil || da == db {
 		return nil, err
 	}
 	if d, err := compareLayers(ctx, a, b); d != nil || err != nil {
 		return d, err
 	}
-	ca, err := a.RawConfigFile()
-	if err != nil {
-		return nil, err
-	}
-	cb, err := b.RawConfigFile()
-	if err != nil {
-		return nil, err
-	}
-	if d, err := compareJSON("config", ca, cb); d != nil || err != nil {
+	if d, err := compareJSON("config", a.RawConfigFile, b.RawConfigFile); d != nil || err != nil {
 		return d, err
 	}
-	ma, err := a.RawManifest()
-	if err != nil {
-		return nil, err
-	}
-	mb, err := b.RawManifest()
-	if err != nil {
-		return nil, err
-	}
-	if d, err := compareJSON("manifest", ma, mb); d != nil || err != nil {
+	if d, err := compareJSON("manifest", a.RawManifest, b.RawManifest); d != nil || err != nil {
 		return d, err
 	}
 	return &Difference{Where: "manifest", Field: "format of its text", A: da.String(), B: db.String()}, nil
 }
 
+// both reads the same thing of two images.
+func both[T any](a, b func() (T, error)) (x, y T, err error) {
+	if x, err = a(); err == nil {
+		y, err = b()
+	}
+	return x, y, err
+}
+
 // CompareIndexes does the same for images of several platforms, in the order of
 // the first.
 func CompareIndexes(ctx context.Context, a, b v1.ImageIndex) (*Difference, error) {
-	ma, err := a.IndexManifest()
-	if err != nil {
-		return nil, err
-	}
-	mb, err := b.IndexManifest()
+	ma, mb, err := both(a.IndexManifest, b.IndexManifest)
 	if err != nil {
 		return nil, err
 	}
@@ -156,15 +142,7 @@ func CompareIndexes(ctx context.Context, a, b v1.ImageIndex) (*Difference, error
 	if pa, pb := platforms(ma), platforms(mb); pa != pb {
 		return &Difference{Where: "platforms", A: pa, B: pb, Why: "The images have different platforms.", Do: "Name the platforms in the image."}, nil
 	}
-	ra, err := a.RawManifest()
-	if err != nil {
-		return nil, err
-	}
-	rb, err := b.RawManifest()
-	if err != nil {
-		return nil, err
-	}
-	return compareJSON("manifest", ra, rb)
+	return compareJSON("manifest", a.RawManifest, b.RawManifest)
 }
 
 func platforms(m *v1.IndexManifest) string {
@@ -180,11 +158,7 @@ func platforms(m *v1.IndexManifest) string {
 }
 
 func compareLayers(ctx context.Context, a, b v1.Image) (*Difference, error) {
-	la, err := a.Layers()
-	if err != nil {
-		return nil, err
-	}
-	lb, err := b.Layers()
+	la, lb, err := both(a.Layers, b.Layers)
 	if err != nil {
 		return nil, err
 	}
@@ -213,21 +187,16 @@ func compareLayers(ctx context.Context, a, b v1.Image) (*Difference, error) {
 }
 
 func compareLayer(ctx context.Context, a, b v1.Layer) (*Difference, error) {
-	var ids, digests [2]v1.Hash
-	for i, l := range []v1.Layer{a, b} {
-		var err error
-		if ids[i], err = l.DiffID(); err != nil {
-			return nil, err
-		}
-		if digests[i], err = l.Digest(); err != nil {
-			return nil, err
-		}
+	ida, idb, err := both(a.DiffID, b.DiffID)
+	if err != nil {
+		return nil, err
 	}
-	if ids[0] == ids[1] {
-		if digests[0] == digests[1] {
-			return nil, nil
+	if ida == idb {
+		da, db, err := both(a.Digest, b.Digest)
+		if err != nil || da == db {
+			return nil, err
 		}
-		return &Difference{Field: "format of the compressed bytes", A: digests[0].String(), B: digests[1].String()}, nil
+		return &Difference{Field: "format of the compressed bytes", A: da.String(), B: db.String()}, nil
 	}
 	ea, err := entries(ctx, a)
 	if err != nil {
@@ -263,7 +232,7 @@ func compareLayer(ctx context.Context, a, b v1.Layer) (*Difference, error) {
 			return &Difference{Path: ea[i].name, Field: "order of files", A: ea[i].name, B: eb[i].name}, nil
 		}
 	}
-	return &Difference{Field: "format of the archive", A: ids[0].String(), B: ids[1].String()}, nil
+	return &Difference{Field: "format of the archive", A: ida.String(), B: idb.String()}, nil
 }
 
 // entry is one file of a layer with everything an archive says about it.
@@ -314,12 +283,10 @@ func entries(ctx context.Context, l v1.Layer) ([]entry, error) {
 
 // compareJSON finds the first member, in the order of names, in which two texts
 // differ.
-func compareJSON(where string, a, b []byte) (*Difference, error) {
+func compareJSON(where string, readA, readB func() ([]byte, error)) (*Difference, error) {
 	var x, y any
-	if err := json.Unmarshal(a, &x); err != nil {
-		return nil, err
-	}
-	if err := json.Unmarshal(b, &y); err != nil {
+	a, b, err := both(readA, readB)
+	if err = cmp.Or(err, json.Unmarshal(a, &x), json.Unmarshal(b, &y)); err != nil {
 		return nil, err
 	}
 	field, va, vb, differ := differingMember("", x, y)
@@ -346,19 +313,9 @@ func differingMember(at string, a, b any) (field, va, vb string, differ bool) {
 		if !ok {
 			break
 		}
-		names := map[string]bool{}
-		for k := range x {
-			names[k] = true
-		}
-		for k := range y {
-			names[k] = true
-		}
-		sorted := make([]string, 0, len(names))
-		for k := range names {
-			sorted = append(sorted, k)
-		}
-		slices.Sort(sorted)
-		for _, k := range sorted {
+		names := maps.Clone(x)
+		maps.Copy(names, y)
+		for _, k := range slices.Sorted(maps.Keys(names)) {
 			if f, va, vb, differ := differingMember(strings.TrimPrefix(at+"."+k, "."), x[k], y[k]); differ {
 				return f, va, vb, true
 			}
@@ -384,9 +341,6 @@ func text(v any) string {
 	if v == nil {
 		return "nothing"
 	}
-	b, err := json.Marshal(v)
-	if err != nil {
-		return fmt.Sprint(v)
-	}
+	b, _ := json.Marshal(v) // it was JSON
 	return string(b)
 }

@@ -5,6 +5,7 @@ import (
 	"debug/buildinfo"
 	"debug/elf"
 	"runtime/debug"
+	"slices"
 	"strings"
 )
 
@@ -74,19 +75,11 @@ func readELF(data []byte) *object {
 		}
 		o.Modules = append(o.Modules, "stdlib "+strings.TrimPrefix(info.GoVersion, "go"))
 	}
+	mentions := func(marker string) bool { return bytes.Contains(data, []byte(marker)) }
 	for _, n := range needs {
-		o.Mentions = append(o.Mentions, mentions(data, n.markers))
+		o.Mentions = append(o.Mentions, slices.ContainsFunc(n.markers, mentions))
 	}
 	return o
-}
-
-func mentions(data []byte, markers []string) bool {
-	for _, m := range markers {
-		if bytes.Contains(data, []byte(m)) {
-			return true
-		}
-	}
-	return false
 }
 
 // machines are the ELF machines of the architectures that images name.

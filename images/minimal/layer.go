@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -140,13 +139,13 @@ func (e *member) read(r io.Reader) error {
 	head = head[:n]
 	sum.Write(head)
 	switch {
-	case bytes.HasPrefix(head, []byte("\x7fELF")) || e.Size <= mostKept && kept(e.Name):
+	case bytes.HasPrefix(head, []byte("\x7fELF")) || e.Size <= mostKept && fits(e.Name, keeps):
 		data := bytes.NewBuffer(make([]byte, 0, e.Size))
 		data.Write(head)
 		if _, err := io.Copy(io.MultiWriter(data, sum), r); err != nil {
 			return err
 		}
-		if kept(e.Name) {
+		if fits(e.Name, keeps) {
 			e.Text = data.Bytes()
 		} else {
 			e.ELF = readELF(data.Bytes())
@@ -162,11 +161,4 @@ func (e *member) read(r io.Reader) error {
 	}
 	e.Sum = sum.Sum64()
 	return nil
-}
-
-func kept(name string) bool {
-	return slices.ContainsFunc(keeps, func(pattern string) bool {
-		ok, err := path.Match(pattern, name)
-		return ok && err == nil
-	})
 }

@@ -31,7 +31,7 @@ type dependent struct {
 	object *object
 }
 
-func (t *tree) missing(programs []string) []Finding {
+func (t *tree) missing() []Finding {
 	c := &chain{t: t, reached: map[*node]bool{}}
 	c.user, c.out = t.user()
 	config := t.config.Config
@@ -42,9 +42,6 @@ func (t *tree) missing(programs []string) []Finding {
 	default:
 		c.command(argv[0], "The entrypoint", Error)
 		c.arguments(argv)
-	}
-	for _, p := range programs {
-		c.command(p, "The program that the entrypoint starts", Error)
 	}
 	if h := config.Healthcheck; h != nil && len(h.Test) > 1 {
 		switch h.Test[0] {

@@ -48,8 +48,9 @@ func TestPrograms(t *testing.T) {
 // TestProgramsOfAnEntrypoint follows what an entrypoint that only prepares the
 // start is told to start.
 func TestProgramsOfAnEntrypoint(t *testing.T) {
-	img := image(t, v1.Config{Entrypoint: []string{"/init"}, Cmd: []string{"server"}}, []f{{name: "init", text: "#!/init\n", mode: 0o755}})
-	if s := shown(only(check(t, img, Options{Programs: []string{"server"}}).Findings, "program")); s != "error program server\n" {
+	img := image(t, v1.Config{Entrypoint: []string{"/init", "--"}, Cmd: []string{"server"}},
+		[]f{{name: "init", text: "#!/init\n", mode: 0o755}})
+	if s := shown(only(check(t, img, Options{}).Findings, "program")); s != "error program server\n" {
 		t.Error(s)
 	}
 }

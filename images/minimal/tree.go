@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -310,11 +311,4 @@ func (n *node) walkFrom(at string, visit func(p string, n *node)) {
 	}
 }
 
-func sortedNames(n *node) []string {
-	names := make([]string, 0, len(n.children))
-	for k := range n.children {
-		names = append(names, k)
-	}
-	slices.Sort(names)
-	return names
-}
+func sortedNames(n *node) []string { return slices.Sorted(maps.Keys(n.children)) }

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"cmp"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -17,13 +18,8 @@ const doBase = "It's part of the base image, and later steps can't remove it. Be
 func (t *tree) unneeded() []Finding {
 	var out []Finding
 	seen := map[*node]bool{}
-	found := map[string]groups{}
+	g := groups{}
 	for i, r := range rules {
-		g := found[r.name]
-		if g == nil {
-			g = groups{}
-			found[r.name] = g
-		}
 		for _, dir := range t.expand(r.dirs) {
 			dir.walk(func(p string, n *node) {
 				if n.content == nil || n.content.size == 0 || seen[n] || !r.fits(n.name) {
@@ -41,8 +37,8 @@ func (t *tree) unneeded() []Finding {
 		for _, g := range g.sorted() {
 			out = append(out, t.finding(r.name, Unneeded, Warning, g, r.why, r.do))
 		}
+		clear(g)
 	}
-	g := groups{}
 	t.root.walk(func(p string, n *node) {
 		if n.content != nil && n.content.elf != nil && n.content.elf.Debug >= 64<<10 && !seen[n] && !t.ignores("debug-sections", p) {
 			g.add(n.layer, p, n.content.elf.Debug)
@@ -112,13 +108,8 @@ func (g groups) add(layer int, p string, size int64) {
 	g[layer].size += size
 }
 
-func (g groups) sorted() []group {
-	var out []group
-	for _, v := range g {
-		out = append(out, *v)
-	}
-	slices.SortFunc(out, func(a, b group) int { return cmp.Compare(a.layer, b.layer) })
-	return out
+func (g groups) sorted() []*group {
+	return slices.SortedFunc(maps.Values(g), func(a, b *group) int { return cmp.Compare(a.layer, b.layer) })
 }
 
 // largest names the biggest files of a group, and how many more there are.
@@ -159,7 +150,7 @@ func (g group) dir() string {
 }
 
 // finding is one about a group of files.
-func (t *tree) finding(rule string, k Kind, s Severity, g group, why, do string) Finding {
+func (t *tree) finding(rule string, k Kind, s Severity, g *group, why, do string) Finding {
 	f := Finding{Rule: rule, Kind: k, Severity: s, Path: g.paths[0], Layer: g.layer, Files: len(g.paths), Size: g.size, Why: why, Do: do}
 	if len(g.paths) > 1 {
 		f.Path = g.dir()
@@ -196,7 +187,7 @@ func (t *tree) wasted() []Finding {
 	var out []Finding
 	for k, gs := range found {
 		g := gs[k.layer]
-		f := t.finding(k.how.rule(), Wasted, Warning, *g, "", "")
+		f := t.finding(k.how.rule(), Wasted, Warning, g, "", "")
 		if g.size < 64<<10 {
 			f.Severity = Note
 		}

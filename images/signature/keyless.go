@@ -85,8 +85,7 @@ func (k *Keyless) certify(ctx context.Context, token string, key *ecdsa.PrivateK
 	}
 	body := map[string][]byte{"certificateSigningRequest": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: request})}
 	answer, err := ask(ctx, http.MethodPost, k.Fulcio+"/api/v2/signingCert", token, body)
-	var refused *refusedError
-	if errors.As(err, &refused) {
+	if _, ok := errors.AsType[*refusedError](err); ok {
 		return "", "", fmt.Errorf("the certificate authority %s refused the identity token: %w. Its audience must be %q", k.Fulcio, err, audience)
 	}
 	if err != nil {
@@ -116,8 +115,7 @@ func (k *Keyless) certify(ctx context.Context, token string, key *ecdsa.PrivateK
 // log has the log record a signature.
 func (k *Keyless) log(ctx context.Context, r record) (string, error) {
 	answer, err := ask(ctx, http.MethodPost, k.Rekor+"/api/v1/log/entries", "", r)
-	var refused *refusedError
-	if errors.As(err, &refused) {
+	if _, ok := errors.AsType[*refusedError](err); ok {
 		return "", fmt.Errorf("the transparency log %s refused the signature: %w", k.Rekor, err)
 	}
 	if err != nil {

@@ -105,8 +105,7 @@ func (m *Maker) attempt(ctx context.Context, address string, f *os.File) error {
 	}
 	res, err := m.http.Do(req)
 	if err != nil {
-		var ue *url.Error // it would repeat the address, which may contain credentials
-		if errors.As(err, &ue) {
+		if ue, ok := errors.AsType[*url.Error](err); ok { // it would repeat the address, which may contain credentials
 			err = ue.Err
 		}
 		return err

@@ -245,8 +245,7 @@ func (e *LostError) Unwrap() error { return e.Err }
 func (e *LostError) Refine(d *diag.Diagnostic) { d.Kind = diag.Unreachable }
 
 func (h *lane) unreachable(err error) error {
-	var de *dial.Error
-	if errors.As(err, &de) {
+	if de, ok := errors.AsType[*dial.Error](err); ok {
 		return &plan.UnreachableError{Lane: h.name, Reason: de.Reason, Step: de.Step, Err: err}
 	}
 	return err

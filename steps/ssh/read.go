@@ -19,8 +19,7 @@ func (h *lane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error) 
 	h.count.reads.Add(1)
 	h.last = qs
 	r, err := h.read(ctx, qs)
-	var lost *LostError
-	if errors.As(err, &lost) && ctx.Err() == nil {
+	if _, ok := errors.AsType[*LostError](err); ok && ctx.Err() == nil {
 		// Reading twice does no harm.
 		r, err = h.read(ctx, qs)
 	}

@@ -53,8 +53,7 @@ func (p *sudoPasswords) ask(ctx context.Context, l *Lanes, user, host string, tr
 			l.o.Secrets.Add(word)
 		}
 		err = try(word)
-		var sudo *session.SudoError
-		if errors.As(err, &sudo) && sudo.WrongPassword && left > 0 {
+		if sudo, ok := errors.AsType[*session.SudoError](err); ok && sudo.WrongPassword && left > 0 {
 			continue
 		}
 		if err != nil {

@@ -77,8 +77,7 @@ func (a *app) checkBundle(file string, asJSON bool) int {
 }
 
 func unusableBundle(file string, err error) diag.List {
-	var inaccessible *fs.PathError
-	if errors.As(err, &inaccessible) {
+	if _, ok := errors.AsType[*fs.PathError](err); ok {
 		return fileProblem(file, "Bundle can't be used", err)
 	}
 	return problem("Bundle can't be used", "%s", run.Sentence(err))

@@ -62,7 +62,7 @@ type app struct {
 
 // Main runs the command line and returns the exit code.
 func Main(ctx context.Context, w World) int {
-	a := &app{World: w, secrets: &secret.Set{}}
+	a := &app{World: w, secrets: &secret.Set{}, answers: map[string]string{}}
 	a.out, a.err = view.NewStreams(w.Stdout, w.Stderr)
 	a.prepare(a.out, w.Stdout)
 	a.prepare(a.err, w.Stderr)
@@ -90,11 +90,8 @@ func (a *app) prepare(s *view.Stream, w io.Writer) {
 	s.TTY = a.env("TERM") != "dumb"
 	s.Color = s.TTY && a.env("NO_COLOR") == ""
 	s.Columns = func() int {
-		width, _, err := term.GetSize(int(f.Fd()))
-		if err != nil {
-			return 0
-		}
-		return width
+		width, _, _ := term.GetSize(int(f.Fd()))
+		return max(width, 0)
 	}
 }
 

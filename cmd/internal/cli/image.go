@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
+	"iter"
 	"slices"
 	"strings"
 
@@ -64,7 +64,7 @@ itself, or Docker's; "clusterform image doctor" checks them.`,
 			defer s.close()
 			return s.reproduce(list)
 		}
-		s, list, built, code := a.buildImages(ctx, f, args, "image build", nil)
+		s, list, built, code := a.buildImages(ctx, f, args, "image build", func(*image.Handle) {})
 		if s == nil {
 			return code
 		}
@@ -89,7 +89,7 @@ itself, or Docker's; "clusterform image doctor" checks them.`,
 }
 
 // buildImages builds and delivers the named images, or all images, unless they are up to date.
-// adapt, if not nil, changes each image first. After an error, which was already shown, the
+// adapt changes each image first. After an error, which was already shown, the
 // session is nil.
 func (a *app) buildImages(ctx context.Context, f planFlags, args []string, operation string, adapt func(*image.Handle)) (_ *session, list []*image.Handle, built bool, code int) {
 	s, list, code := a.openImages(ctx, f.hostFlags, args, operation)
@@ -102,9 +102,7 @@ func (a *app) buildImages(ctx context.Context, f planFlags, args []string, opera
 	}
 	o := f.options()
 	for _, h := range list {
-		if adapt != nil {
-			adapt(h)
-		}
+		adapt(h)
 		s.Builders().Expect(ctx, h.Builder.Name)
 		o.Targets = append(o.Targets, h.Product.Recipe.Addr)
 	}
@@ -123,9 +121,7 @@ func (a *app) buildImages(ctx context.Context, f planFlags, args []string, opera
 		built = true
 		list, _ = chosenImages(run.Images(s.res), args)
 		for _, h := range list {
-			if adapt != nil {
-				adapt(h)
-			}
+			adapt(h)
 		}
 		p, ds = s.Plan(s.ctx, o, view.PlanOptions{Expand: f.expand})
 	}
@@ -198,7 +194,7 @@ func chosenImages(all []*image.Handle, args []string) ([]*image.Handle, diag.Lis
 // showImages says what the images are now.
 func (s *session) showImages(list []*image.Handle) int {
 	var out []view.Image
-	for _, byLane := range groupByBuilder(list) {
+	for byLane := range groupByBuilder(list) {
 		facts, ds := s.statusOf(byLane)
 		if ds != nil {
 			return s.report(ds)
@@ -229,48 +225,32 @@ func (s *session) statusOf(list []*image.Handle) ([]images.StatusFact, diag.List
 	if len(out) == len(list) {
 		return out, nil
 	}
-	l, err := s.Lanes().Open(s.ctx, name)
-	if err != nil {
-		return nil, ended(s.ctx, asList(err, "Builder failed"))
-	}
-	var qs []plan.Query
-	for _, h := range list {
-		qs = append(qs, images.Status{Product: h.Product})
-	}
-	r, err := l.Read(s.ctx, qs)
+	out, err := s.Builders().Status(s.ctx, name, productsOf(list)...)
 	if err != nil {
 		return nil, ended(s.ctx, asList(err, "Images could not be read"))
-	}
-	out = nil
-	for _, h := range list {
-		f, _ := images.Status{Product: h.Product}.In(r.Facts)
-		out = append(out, f)
 	}
 	return out, nil
 }
 
-// groupByBuilder keeps the order of images within a builder.
-func groupByBuilder(list []*image.Handle) [][]*image.Handle {
-	by := map[string][]*image.Handle{}
+func productsOf(list []*image.Handle) (out []*images.Product) {
 	for _, h := range list {
-		by[h.Builder.Name] = append(by[h.Builder.Name], h)
-	}
-	var out [][]*image.Handle
-	for _, n := range slices.Sorted(maps.Keys(by)) {
-		out = append(out, by[n])
+		out = append(out, h.Product)
 	}
 	return out
+}
+
+// groupByBuilder keeps the order of images within a builder.
+func groupByBuilder(list []*image.Handle) iter.Seq[[]*image.Handle] {
+	order := func(a, b *image.Handle) int { return cmp.Compare(a.Builder.Name, b.Builder.Name) }
+	sorted := slices.SortedStableFunc(slices.Values(list), order)
+	return view.RunsOf(sorted, func(a, b *image.Handle) bool { return order(a, b) == 0 })
 }
 
 // reproduce builds twice and compares.
 func (s *session) reproduce(list []*image.Handle) int {
 	var ds diag.List
-	for _, group := range groupByBuilder(list) {
-		var ps []*images.Product
-		for _, h := range group {
-			ps = append(ps, h.Product)
-		}
-		name := group[0].Builder.Name
+	for group := range groupByBuilder(list) {
+		name, ps := group[0].Builder.Name, productsOf(group)
 		for _, p := range ps {
 			s.view.Event(plan.Event{Type: plan.ApplyStart, Lane: name, Key: p.Recipe.Addr, Addr: plan.Addr(p.Recipe.Addr), Action: plan.None})
 		}

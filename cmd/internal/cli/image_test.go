@@ -86,7 +86,7 @@ func deliver(t *testing.T, s *session, addr string) string {
 		if h.Product.Recipe.Addr != addr {
 			continue
 		}
-		l, err := s.Lanes().Open(s.ctx, h.Builder.Name)
+		l, err := s.Builders().Open(s.ctx, h.Builder.Name)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit"
+	"github.com/clusterform/clusterform/images/buildkit/output"
 	"github.com/clusterform/clusterform/images/minimal"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
@@ -30,7 +31,7 @@ func (s *session) describe() diag.List {
 		if !read || digest == "" || h.Product.Metadata == "" {
 			continue
 		}
-		if err := s.Builders().Describe(h.Product, digest); err != nil {
+		if err := output.Metadata(h.Product, digest); err != nil {
 			ds = append(ds, diag.Errorf(h.Product.Recipe.At, "Metadata could not be written", "%s: %s.", h.Product.Metadata, reason(err))...)
 		}
 	}
@@ -212,8 +213,7 @@ slower too, so the command asks before it deletes such a cache.`,
 			}
 			list = append(list, got...)
 		}
-		kept, err := s.Builders().PruneKept(o)
-		if err != nil {
+		if kept, err := s.Builders().PruneKept(o); err != nil {
 			ds = append(ds, asList(err, "Kept images could not be freed")...)
 		} else {
 			list = append(list, kept)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -28,34 +29,21 @@ type loadFlags struct {
 }
 
 func (l *loadFlags) register(f *pflag.FlagSet) {
-	f.Var(&varFlag{list: &l.vars}, "var", "set a variable: `NAME=VALUE`; may be given several times")
-	f.Var(&varFlag{list: &l.vars, file: true}, "var-file", "read variables from `FILE`; of -var and -var-file the last one wins")
+	// Both go into one list, since their order counts.
+	f.Func("var", "set a variable: `NAME=VALUE`; may be given several times", func(text string) error {
+		name, value, ok := strings.Cut(text, "=")
+		if name = strings.TrimSpace(name); !ok || name == "" {
+			return errors.New("a variable is set as NAME=VALUE")
+		}
+		l.vars = append(l.vars, eval.Var{Name: name, Value: value})
+		return nil
+	})
+	f.Func("var-file", "read variables from `FILE`; of -var and -var-file the last one wins", func(file string) error {
+		l.vars = append(l.vars, eval.Var{File: file})
+		return nil
+	})
 	f.BoolVar(&l.input, "input", true, "never prompt, even on a terminal")
 }
-
-// varFlag collects -var and -var-file in one list, since their order counts.
-type varFlag struct {
-	list *[]eval.Var
-	file bool
-}
-
-func (v *varFlag) Set(text string) error {
-	if v.file {
-		*v.list = append(*v.list, eval.Var{File: text})
-		return nil
-	}
-	name, value, ok := strings.Cut(text, "=")
-	if name = strings.TrimSpace(name); !ok || name == "" {
-		return errNoAssignment
-	}
-	*v.list = append(*v.list, eval.Var{Name: name, Value: value})
-	return nil
-}
-
-func (v *varFlag) String() string { return "" }
-func (v *varFlag) Type() string   { return "assignment" }
-
-var errNoAssignment = problem("Invalid flag value", "a variable is set as NAME=VALUE")
 
 // evaluation says what to evaluate.
 func (a *app) evaluation(ctx context.Context, l loadFlags, dir string) eval.Options {

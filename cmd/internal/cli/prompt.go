@@ -81,9 +81,6 @@ func (a *app) askVariable(ctx context.Context, name, description string, sensiti
 		text = strings.TrimRight(text, "\r\n")
 	}
 	if err == nil {
-		if a.answers == nil {
-			a.answers = map[string]string{}
-		}
 		a.answers[name] = text
 	}
 	return text, err

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -32,13 +33,7 @@ func replaceFile(file string, text []byte, mode os.FileMode) error {
 		return os.WriteFile(file, text, mode) // only root can give a file to its owner
 	}
 	_, err = tmp.Write(text)
-	if cerr := tmp.Chmod(mode); err == nil {
-		err = cerr
-	}
-	if cerr := tmp.Close(); err == nil {
-		err = cerr
-	}
-	if err != nil {
+	if err = cmp.Or(err, tmp.Chmod(mode), tmp.Close()); err != nil {
 		return err
 	}
 	return os.Rename(tmp.Name(), file)

@@ -73,23 +73,18 @@ func (p *planFlags) register(f *pflag.FlagSet) {
 	f.BoolVar(&p.allowUnreachable, "allow-unreachable", false, "continue without unreachable hosts; groups count them as down")
 }
 
-// allowFlag is the value of -allow: the dangers to accept.
-type allowFlag struct{ list *[]string }
-
-func (a *allowFlag) Set(text string) error {
+// accept adds dangers, as -allow names them.
+func (p *planFlags) accept(text string) error {
 	for _, word := range strings.Split(text, ",") {
 		if !slices.Contains(plan.Dangers(), word) {
 			return problem("Invalid flag value", "-allow accepts %s, not %q", strings.Join(plan.Dangers(), ", "), word)
 		}
-		if !slices.Contains(*a.list, word) {
-			*a.list = append(*a.list, word)
+		if !slices.Contains(p.allow, word) {
+			p.allow = append(p.allow, word)
 		}
 	}
 	return nil
 }
-
-func (a *allowFlag) String() string { return "" }
-func (a *allowFlag) Type() string   { return "danger" }
 
 // registerChange adds the flags of the commands that plan a change of what runs.
 func (p *planFlags) registerChange(f *pflag.FlagSet) {
@@ -99,9 +94,9 @@ func (p *planFlags) registerChange(f *pflag.FlagSet) {
 }
 
 func (p *planFlags) registerAllow(f *pflag.FlagSet) {
-	f.Var(&allowFlag{&p.allow}, "allow", "accept a `DANGER` for this run: kills (end tasks that can't be moved), "+
+	f.Func("allow", "accept a `DANGER` for this run: kills (end tasks that can't be moved), "+
 		"in-use (stop or remove something that has users) or "+
-		"reruns (run commands again on a host that lost its ledger)")
+		"reruns (run commands again on a host that lost its ledger)", p.accept)
 }
 
 func registerForce(f *pflag.FlagSet, force *bool) {
@@ -114,12 +109,8 @@ func (p *planFlags) alone(others map[string]bool) diag.List {
 		return nil
 	}
 	others["-target"], others["-limit"], others["-forget"] = len(p.targets) > 0, len(p.limit) > 0, len(p.forget) > 0
-	var given []string
-	for _, name := range slices.Sorted(maps.Keys(others)) {
-		if others[name] {
-			given = append(given, name)
-		}
-	}
+	maps.DeleteFunc(others, func(_ string, set bool) bool { return !set })
+	given := slices.Sorted(maps.Keys(others))
 	if len(given) == 0 {
 		return nil
 	}

@@ -129,8 +129,7 @@ func (c *collector) notDownloaded(ctx context.Context, at diag.Range, address st
 
 // stopped reports whether an error isn't about what was downloaded. A full disk is reported once.
 func (c *collector) stopped(ctx context.Context, err error) bool {
-	var full *bundle.FullError
-	if errors.As(err, &full) {
+	if full, ok := errors.AsType[*bundle.FullError](err); ok {
 		c.fail(diag.Range{}, "Disk is full", "The bundle can't be written: %s.", full)
 		return true
 	}

@@ -46,8 +46,7 @@ func broken(err error, name string) diag.List {
 	if err == nil {
 		return nil
 	}
-	var wrong *config.Error
-	if errors.As(err, &wrong) {
+	if wrong, ok := errors.AsType[*config.Error](err); ok {
 		at := diag.Range{File: wrong.File, Start: diag.Pos{Line: wrong.Line, Column: 1}, End: diag.Pos{Line: wrong.Line, Column: 2}}
 		return diag.Errorf(at, "ssh_config isn't understood", "%s. ssh would reject the file, too: correct this line.", wrong.Msg)
 	}

@@ -131,17 +131,11 @@ func (v *imageValues) known(addr plan.Addr, x providers.Expansion) map[string]ct
 func (v *imageValues) read(h *image.Handle) images.StatusFact {
 	b := buildkit.New([]images.Builder{h.Builder}, buildkit.Options{Env: v.o.Env, Version: v.o.Version, Known: v.o.bases})
 	defer b.Close()
-	l, err := b.Open(v.ctx, h.Builder.Name)
+	facts, err := b.Status(v.ctx, h.Builder.Name, h.Product)
 	if err != nil {
 		return images.StatusFact{}
 	}
-	q := images.Status{Product: h.Product}
-	r, err := l.Read(v.ctx, []plan.Query{q})
-	if err != nil {
-		return images.StatusFact{}
-	}
-	f, _ := q.In(r.Facts)
-	return f
+	return facts[0]
 }
 
 // outline is a plan as it is shown, with words in place of the placeholders for digests.

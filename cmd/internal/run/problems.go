@@ -25,8 +25,7 @@ func Problems(err error, summary string) diag.List {
 	if errors.Is(err, context.Canceled) || errors.Is(err, errStopped) {
 		return diag.List{{Kind: diag.Interrupted, Summary: "Interrupted", Detail: "The command was interrupted."}}
 	}
-	var list diag.List
-	if errors.As(err, &list) {
+	if list, ok := errors.AsType[diag.List](err); ok {
 		return list
 	}
 	return problem(summary, "%s", Sentence(err))

@@ -129,10 +129,6 @@ func (s *Session) Config() *eval.Result { return s.current().config }
 // View is where the session tells what happens.
 func (s *Session) View() view.Run { return s.current().view }
 
-// Lanes are the hosts and builders of the configuration. One lane is used by one
-// goroutine at a time.
-func (s *Session) Lanes() plan.Lanes { return s.current().lanes }
-
 // Builders are those of the configuration's images.
 func (s *Session) Builders() *buildkit.Builders { return s.current().lanes.builders }
 

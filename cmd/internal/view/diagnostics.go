@@ -101,11 +101,11 @@ func (s *Stream) diagnostic(b *strings.Builder, d diag.Diagnostic, hosts []strin
 	d.Summary, d.Detail = clean(d.Summary), clean(d.Detail)
 	width := s.width()
 	b.WriteString("\n")
+	head := s.paint(bold+red, "Error: ")
 	if d.Severity == diag.Warning {
-		b.WriteString(s.paint(bold+yellow, "Warning: ") + s.paint(bold, d.Summary) + "\n")
-	} else {
-		b.WriteString(s.paint(bold+red, "Error: ") + s.paint(bold, d.Summary) + "\n")
+		head = s.paint(bold+yellow, "Warning: ")
 	}
+	b.WriteString(head + s.paint(bold, d.Summary) + "\n")
 	if d.Subject != nil {
 		b.WriteString("\n")
 		s.excerpt(b, d, src)
@@ -207,19 +207,18 @@ func (s *Stream) PrintDiagnostics(list diag.List, src Sources) {
 }
 
 // Printable makes one line safe for a terminal, like oneLine, but keeps its tabs.
-func Printable(line string) string {
-	parts := strings.Split(line, "\t")
+func Printable(line string) string { return oneLineEach(line, "\t") }
+
+// oneLineEach applies oneLine to the parts of a text between separators.
+func oneLineEach(text, separator string) string {
+	parts := strings.Split(text, separator)
 	for i, p := range parts {
 		parts[i] = oneLine(p)
 	}
-	return strings.Join(parts, "\t")
+	return strings.Join(parts, separator)
 }
 
 // clean makes text of several lines safe for a terminal; see oneLine.
 func clean(text string) string {
-	lines := strings.Split(text, "\n")
-	for i, l := range lines {
-		lines[i] = oneLine(strings.ReplaceAll(l, "\t", "    "))
-	}
-	return strings.Join(lines, "\n")
+	return oneLineEach(strings.ReplaceAll(text, "\t", "    "), "\n")
 }

@@ -37,7 +37,7 @@ func (g *pager) changes() part {
 }
 
 func (g *pager) section(es []*entry) (out parts) {
-	for series := range runsOf(es, alike) {
+	for series := range RunsOf(es, alike) {
 		if len(series) < alikeChanges {
 			out = append(out, each(series, g.change))
 			continue
@@ -168,7 +168,7 @@ func (g *pager) field(e *entry, i int) (value part, gist string) {
 // lines joins those with the same sign, so that a page stays small.
 func (g *pager) lines(lines []string) (out parts) {
 	classes := map[byte]string{'+': "ins", '-': "del", '@': "at", '~': "mod"}
-	for same := range runsOf(lines, func(a, b string) bool { return classes[a[0]] == classes[b[0]] }) {
+	for same := range RunsOf(lines, func(a, b string) bool { return classes[a[0]] == classes[b[0]] }) {
 		text := g.text(strings.ReplaceAll(strings.Join(same, "\n")+"\n", "\r\n", "\n"))
 		if name := classes[same[0][0]]; name == "ins" || name == "del" {
 			out = append(out, el(name, text))

@@ -130,7 +130,7 @@ func hostRanges(names []string) string {
 			b.digits == max(a.digits, len(itoa(b.n)))
 	}
 	var parts []string
-	for run := range runsOf(hosts, follows) {
+	for run := range RunsOf(hosts, follows) {
 		if len(run) > 2 {
 			parts = append(parts, run[0].name+" to "+run[len(run)-1].name)
 			continue

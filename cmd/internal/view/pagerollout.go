@@ -30,7 +30,7 @@ const (
 
 func (g *pager) rollout() part {
 	var steps []pageStep
-	for run := range runsOf(g.p.Timeline, undisturbed) {
+	for run := range RunsOf(g.p.Timeline, undisturbed) {
 		t := run[0]
 		if len(t.Groups) == 0 {
 			to := run[len(run)-1].N
@@ -134,7 +134,7 @@ func (g *pager) serving(s rollout.GroupStep) part {
 
 // folded joins steps that follow each other and do the same to other members.
 func (g *pager) folded(steps []pageStep) (out []pageStep) {
-	for run := range runsOf(steps, func(a, b pageStep) bool { return a.same != "" && a.same == b.same }) {
+	for run := range RunsOf(steps, func(a, b pageStep) bool { return a.same != "" && a.same == b.same }) {
 		if len(run) < runSteps {
 			out = append(out, run...)
 			continue

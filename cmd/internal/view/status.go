@@ -100,11 +100,7 @@ func (s *Stream) findings(list []plan.Report) string {
 
 // paragraph is text in the width of the stream, safe to print.
 func (s *Stream) paragraph(text, prefix string) string {
-	lines := strings.Split(text, "\n")
-	for i, l := range lines {
-		lines[i] = oneLine(l)
-	}
-	return wrap(strings.Join(lines, "\n"), s.width(), prefix)
+	return wrap(oneLineEach(text, "\n"), s.width(), prefix)
 }
 
 // subject names a thing beside its host.

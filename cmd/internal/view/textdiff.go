@@ -123,7 +123,7 @@ func visible(lines []string) []string {
 		}, l[1:])
 	}
 	differs := func(l string) bool { return l[0] == '-' || l[0] == '+' }
-	for hunk := range runsOf(lines, func(a, b string) bool { return differs(a) && differs(b) }) {
+	for hunk := range RunsOf(lines, func(a, b string) bool { return differs(a) && differs(b) }) {
 		signs := map[string]string{} // of the lines that look alike
 		for _, l := range hunk {
 			if s := seen(l); !strings.Contains(signs[s], l[:1]) {

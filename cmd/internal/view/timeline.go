@@ -105,7 +105,7 @@ func timelineRows(steps []rollout.Step, all bool) (rows []timelineRow) {
 	if !slices.ContainsFunc(steps, func(t rollout.Step) bool { return len(t.Groups) > 0 }) {
 		return nil
 	}
-	for run := range runsOf(steps, undisturbed) {
+	for run := range RunsOf(steps, undisturbed) {
 		n := itoa(run[0].N)
 		if len(run) > 1 {
 			n += "-" + itoa(run[len(run)-1].N)

@@ -66,8 +66,8 @@ func someOf(names []string, limit int) string {
 // Wrap breaks text at width columns.
 func Wrap(text string, width int) string { return wrap(text, width, "") }
 
-// runsOf cuts a list into runs: an element stays with the one before it if they belong together.
-func runsOf[T any](list []T, together func(before, next T) bool) iter.Seq[[]T] {
+// RunsOf cuts a list into runs: an element stays with the one before it if they belong together.
+func RunsOf[T any](list []T, together func(before, next T) bool) iter.Seq[[]T] {
 	return func(yield func([]T) bool) {
 		for from, to := 0, 1; from < len(list); to++ {
 			if to < len(list) && together(list[to-1], list[to]) {

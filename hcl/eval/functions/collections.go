@@ -1,6 +1,7 @@
 package functions
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
+	"github.com/zclconf/go-cty/cty/gocty"
 )
 
 // coalesceFunc differs from go-cty's in that it passes over empty strings.
@@ -37,45 +39,37 @@ var containsFunc = function.New(&function.Spec{
 	Impl:   func(args []cty.Value, _ cty.Type) (cty.Value, error) { return stdlib.Contains(args[0], args[1]) },
 })
 
-var sumFunc = function.New(&function.Spec{
-	Params: []function.Parameter{{Name: "list", Type: cty.DynamicPseudoType}},
-	Type:   function.StaticReturnType(cty.Number),
-	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-		if t := args[0].Type(); !t.IsListType() && !t.IsSetType() && !t.IsTupleType() || args[0].LengthInt() == 0 {
-			return cty.UnknownVal(cty.Number), function.NewArgErrorf(0, "must be a list or set with at least one number")
+var sumFunc = returning(cty.Number, of(anything, "list"), func(args []cty.Value) (cty.Value, error) {
+	if t := args[0].Type(); !t.IsListType() && !t.IsSetType() && !t.IsTupleType() || args[0].LengthInt() == 0 {
+		return cty.NilVal, function.NewArgErrorf(0, "must be a list or set with at least one number")
+	}
+	total := cty.Zero
+	for it := args[0].ElementIterator(); it.Next(); {
+		_, v := it.Element()
+		n, err := convert.Convert(v, cty.Number)
+		if err != nil || n.IsNull() {
+			return cty.NilVal, function.NewArgErrorf(0, "it contains something that isn't a number")
 		}
-		total := cty.Zero
-		for it := args[0].ElementIterator(); it.Next(); {
-			_, v := it.Element()
-			n, err := convert.Convert(v, cty.Number)
-			if err != nil || n.IsNull() {
-				return cty.UnknownVal(cty.Number), function.NewArgErrorf(0, "it contains something that isn't a number")
-			}
-			total = total.Add(n)
-		}
-		return total, nil
-	},
+		total = total.Add(n)
+	}
+	return total, nil
 })
 
-var indexFunc = function.New(&function.Spec{
-	Params: []function.Parameter{{Name: "list", Type: cty.DynamicPseudoType}, {Name: "value", Type: cty.DynamicPseudoType}},
-	Type:   function.StaticReturnType(cty.Number),
-	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-		if t := args[0].Type(); !t.IsListType() && !t.IsTupleType() {
-			return cty.UnknownVal(cty.Number), function.NewArgErrorf(0, "must be a list")
+var indexFunc = returning(cty.Number, of(anything, "list value"), func(args []cty.Value) (cty.Value, error) {
+	if t := args[0].Type(); !t.IsListType() && !t.IsTupleType() {
+		return cty.NilVal, function.NewArgErrorf(0, "must be a list")
+	}
+	for it := args[0].ElementIterator(); it.Next(); {
+		i, v := it.Element()
+		eq, err := stdlib.Equal(v, args[1])
+		if err != nil || !eq.IsKnown() {
+			return cty.UnknownVal(cty.Number), err
 		}
-		for it := args[0].ElementIterator(); it.Next(); {
-			i, v := it.Element()
-			eq, err := stdlib.Equal(v, args[1])
-			if err != nil || !eq.IsKnown() {
-				return cty.UnknownVal(cty.Number), err
-			}
-			if eq.True() {
-				return i, nil
-			}
+		if eq.True() {
+			return i, nil
 		}
-		return cty.UnknownVal(cty.Number), fmt.Errorf("the value is not in the list")
-	},
+	}
+	return cty.NilVal, fmt.Errorf("the value is not in the list")
 })
 
 var lengthFunc = function.New(&function.Spec{
@@ -149,12 +143,9 @@ var matchKeysFunc = function.New(&function.Spec{
 		if key == cty.NilType {
 			return cty.UnknownVal(typ), function.NewArgErrorf(2, "it contains something other than the keys")
 		}
-		keyList, err := convert.Convert(args[1], key)
-		if err != nil {
-			return cty.UnknownVal(typ), err
-		}
-		wantedList, err := convert.Convert(args[2], key)
-		if err != nil {
+		keyList, errKeys := convert.Convert(args[1], key)
+		wantedList, errWanted := convert.Convert(args[2], key)
+		if err := cmp.Or(errKeys, errWanted); err != nil {
 			return cty.UnknownVal(typ), err
 		}
 		var out []cty.Value
@@ -162,11 +153,8 @@ var matchKeysFunc = function.New(&function.Spec{
 		for i, v := range args[0].AsValueSlice() {
 			for _, w := range wanted {
 				eq, err := stdlib.Equal(keys[i], w)
-				if err != nil {
+				if err != nil || !eq.IsKnown() {
 					return cty.UnknownVal(typ), err
-				}
-				if !eq.IsKnown() {
-					return cty.UnknownVal(typ), nil
 				}
 				if eq.True() {
 					out = append(out, v)
@@ -181,22 +169,18 @@ var matchKeysFunc = function.New(&function.Spec{
 	},
 })
 
-var oneFunc = function.New(&function.Spec{
-	Params: []function.Parameter{{Name: "list", Type: cty.DynamicPseudoType}},
-	Type:   function.StaticReturnType(cty.DynamicPseudoType),
-	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-		v := args[0]
-		if t := v.Type(); !t.IsListType() && !t.IsSetType() && !t.IsTupleType() {
-			return cty.DynamicVal, function.NewArgErrorf(0, "must be a list or a set")
-		}
-		switch v.LengthInt() {
-		case 0:
-			return cty.NullVal(cty.DynamicPseudoType), nil
-		case 1:
-			return v.AsValueSlice()[0], nil
-		}
-		return cty.DynamicVal, function.NewArgErrorf(0, "it has %d elements; at most one is allowed", v.LengthInt())
-	},
+var oneFunc = returning(anything, of(anything, "list"), func(args []cty.Value) (cty.Value, error) {
+	v := args[0]
+	if t := v.Type(); !t.IsListType() && !t.IsSetType() && !t.IsTupleType() {
+		return cty.DynamicVal, function.NewArgErrorf(0, "must be a list or a set")
+	}
+	switch v.LengthInt() {
+	case 0:
+		return cty.NullVal(cty.DynamicPseudoType), nil
+	case 1:
+		return v.AsValueSlice()[0], nil
+	}
+	return cty.DynamicVal, function.NewArgErrorf(0, "it has %d elements; at most one is allowed", v.LengthInt())
 })
 
 var transposeFunc = function.New(&function.Spec{
@@ -206,23 +190,16 @@ var transposeFunc = function.New(&function.Spec{
 		if !args[0].IsWhollyKnown() {
 			return cty.UnknownVal(typ), nil
 		}
-		out := map[string][]cty.Value{}
+		out := map[string][]string{}
 		for it := args[0].ElementIterator(); it.Next(); {
 			k, l := it.Element()
 			for _, v := range l.AsValueSlice() {
 				if v.IsNull() {
 					return cty.UnknownVal(typ), function.NewArgErrorf(0, "it contains null")
 				}
-				out[v.AsString()] = append(out[v.AsString()], k)
+				out[v.AsString()] = append(out[v.AsString()], k.AsString())
 			}
 		}
-		if len(out) == 0 {
-			return cty.MapValEmpty(cty.List(cty.String)), nil
-		}
-		vals := map[string]cty.Value{}
-		for k, l := range out {
-			vals[k] = cty.ListVal(l)
-		}
-		return cty.MapVal(vals), nil
+		return gocty.ToCtyValue(out, typ)
 	},
 })

@@ -2,6 +2,7 @@ package functions
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/md5"
 	"crypto/sha1"
@@ -33,31 +34,15 @@ var (
 	base64GzipFunc = text("string", func(a []string) (string, error) {
 		var b bytes.Buffer
 		z := gzip.NewWriter(&b) // writes no time, so the bytes are always the same
-		if _, err := z.Write([]byte(a[0])); err != nil {
-			return "", err
-		}
-		if err := z.Close(); err != nil {
-			return "", err
-		}
-		return base64.StdEncoding.EncodeToString(b.Bytes()), nil
+		_, err := z.Write([]byte(a[0]))
+		err = cmp.Or(err, z.Close())
+		return base64.StdEncoding.EncodeToString(b.Bytes()), err
 	})
 	uuidV5Func = text("namespace name", func(a []string) (string, error) {
-		var space uuid.UUID
-		switch a[0] {
-		case "dns":
-			space = uuid.NameSpaceDNS
-		case "url":
-			space = uuid.NameSpaceURL
-		case "oid":
-			space = uuid.NameSpaceOID
-		case "x500":
-			space = uuid.NameSpaceX500
-		default:
-			u, err := uuid.Parse(a[0])
-			if err != nil {
-				return "", function.NewArgErrorf(0, "must be a UUID, dns, url, oid or x500")
-			}
-			space = u
+		space, named := map[string]uuid.UUID{"dns": uuid.NameSpaceDNS, "url": uuid.NameSpaceURL,
+			"oid": uuid.NameSpaceOID, "x500": uuid.NameSpaceX500}[a[0]]
+		if !named && space.UnmarshalText([]byte(a[0])) != nil {
+			return "", function.NewArgErrorf(0, "must be a UUID, dns, url, oid or x500")
 		}
 		return uuid.NewSHA1(space, []byte(a[1])).String(), nil
 	})
@@ -65,29 +50,19 @@ var (
 
 // addHashes adds each hash of a text and of a file, in hex and in base64.
 func addHashes(t map[string]function.Function, e Env) {
-	hashes := []struct {
-		name string
-		make func() hash.Hash
-	}{{"md5", md5.New}, {"sha1", sha1.New}, {"sha256", sha256.New}, {"sha512", sha512.New}}
-	for _, h := range hashes {
-		sum := func(b []byte) []byte {
-			x := h.make()
-			x.Write(b)
-			return x.Sum(nil)
+	add := func(name string, hash func() hash.Hash, encode func([]byte) string) {
+		sum := func(b []byte, err error) (string, error) {
+			h := hash()
+			h.Write(b)
+			return encode(h.Sum(nil)), err
 		}
-		t[h.name] = text("string", func(a []string) (string, error) { return hex.EncodeToString(sum([]byte(a[0]))), nil })
-		t["file"+h.name] = text("path", func(a []string) (string, error) {
-			b, err := e.read(a[0])
-			return hex.EncodeToString(sum(b)), err
-		})
-		if h.name == "sha256" || h.name == "sha512" {
-			t["base64"+h.name] = text("string", func(a []string) (string, error) {
-				return base64.StdEncoding.EncodeToString(sum([]byte(a[0]))), nil
-			})
-			t["filebase64"+h.name] = text("path", func(a []string) (string, error) {
-				b, err := e.read(a[0])
-				return base64.StdEncoding.EncodeToString(sum(b)), err
-			})
-		}
+		t[name] = text("string", func(a []string) (string, error) { return sum([]byte(a[0]), nil) })
+		t["file"+name] = text("path", func(a []string) (string, error) { return sum(e.read(a[0])) })
 	}
+	add("md5", md5.New, hex.EncodeToString)
+	add("sha1", sha1.New, hex.EncodeToString)
+	add("sha256", sha256.New, hex.EncodeToString)
+	add("sha512", sha512.New, hex.EncodeToString)
+	add("base64sha256", sha256.New, base64.StdEncoding.EncodeToString)
+	add("base64sha512", sha512.New, base64.StdEncoding.EncodeToString)
 }

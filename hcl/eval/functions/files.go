@@ -1,6 +1,7 @@
 package functions
 
 import (
+	"cmp"
 	stdcontext "context"
 	"crypto/sha256"
 	"encoding/base64"
@@ -8,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +23,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
+	"github.com/zclconf/go-cty/cty/gocty"
 
 	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images/commit"
@@ -52,10 +55,9 @@ func NewFiles() *Files {
 // Read lists what was read so far, in order of path.
 func (f *Files) Read() []FileRead {
 	out := make([]FileRead, 0, len(f.seen))
-	for p, d := range f.seen {
-		out = append(out, FileRead{p, d})
+	for _, p := range slices.Sorted(maps.Keys(f.seen)) {
+		out = append(out, FileRead{p, f.seen[p]})
 	}
-	sort.Slice(out, func(i, j int) bool { return out[i].Path < out[j].Path })
 	return out
 }
 
@@ -141,8 +143,7 @@ func (e Env) explain(p string, err error) error {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("the file %q isn't readable by this user%s", p, where)
 	}
-	var pe *fs.PathError
-	if errors.As(err, &pe) {
+	if pe, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pe.Err
 	}
 	return fmt.Errorf("the file %q cannot be read%s: %w", p, where, err)
@@ -165,30 +166,19 @@ func addFiles(t map[string]function.Function, e Env) {
 		b, err := e.read(a[0])
 		return base64.StdEncoding.EncodeToString(b), err
 	})
-	t["fileexists"] = function.New(&function.Spec{
-		Params: stringParams("path"),
-		Type:   function.StaticReturnType(cty.Bool),
-		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			ok, err := e.exists(args[0].AsString())
-			return cty.BoolVal(ok), err
-		},
+	t["fileexists"] = returning(cty.Bool, of(cty.String, "path"), func(args []cty.Value) (cty.Value, error) {
+		ok, err := e.exists(args[0].AsString())
+		return cty.BoolVal(ok), err
 	})
 	t["fileset"] = function.New(&function.Spec{
-		Params: stringParams("path pattern"),
+		Params: of(cty.String, "path pattern"),
 		Type:   function.StaticReturnType(cty.Set(cty.String)),
 		Impl: func(args []cty.Value, typ cty.Type) (cty.Value, error) {
 			names, err := e.glob(args[0].AsString(), args[1].AsString())
 			if err != nil {
 				return cty.UnknownVal(typ), err
 			}
-			if len(names) == 0 {
-				return cty.SetValEmpty(cty.String), nil
-			}
-			vals := make([]cty.Value, len(names))
-			for i, n := range names {
-				vals[i] = cty.StringVal(n)
-			}
-			return cty.SetVal(vals), nil
+			return gocty.ToCtyValue(append([]string{}, names...), typ)
 		},
 	})
 	t["abspath"] = text("path", func(a []string) (string, error) {
@@ -198,7 +188,7 @@ func addFiles(t map[string]function.Function, e Env) {
 		return filepath.Join(e.Dir, a[0]), nil
 	})
 	t["gitcommit"] = function.New(&function.Spec{
-		Params: stringParams("path"),
+		Params: of(cty.String, "path"),
 		Type:   function.StaticReturnType(cty.Object(map[string]cty.Type{"revision": cty.String, "created": cty.String, "source": cty.String})),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
 			c, err := e.commit(args[0].AsString())
@@ -264,9 +254,7 @@ func (e Env) commit(p string) (gitCommit, error) {
 	}
 	last, doubt := commit.Last(stdcontext.Background(), git, full)
 	if last.ID == "" {
-		if doubt == "" {
-			doubt = "no commit touched it"
-		}
+		doubt = cmp.Or(doubt, "no commit touched it")
 		return gitCommit{}, fmt.Errorf("the last commit of %q isn't known: %s", p, doubt)
 	}
 	c := gitCommit{last.ID, time.Unix(last.Time, 0).UTC().Format(time.RFC3339), commit.Source(stdcontext.Background(), git, full)}

@@ -33,25 +33,21 @@ var cidrHostFunc = function.New(&function.Spec{
 		}
 		ip, err := cidr.HostBig(n, num)
 		if err != nil {
-			return cty.UnknownVal(cty.String), fmt.Errorf("host number %s is outside of the network %s", args[0].AsString(), num)
+			return cty.NilVal, fmt.Errorf("host number %s is outside of the network %s", num, args[0].AsString())
 		}
 		return cty.StringVal(ip.String()), nil
 	},
 })
 
-var cidrNetmaskFunc = function.New(&function.Spec{
-	Params: []function.Parameter{{Name: "network", Type: cty.String}},
-	Type:   function.StaticReturnType(cty.String),
-	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-		n, err := network(args[0])
-		if err != nil {
-			return cty.UnknownVal(cty.String), err
-		}
-		if n.IP.To4() == nil {
-			return cty.UnknownVal(cty.String), function.NewArgErrorf(0, "IPv6 networks have no netmask")
-		}
-		return cty.StringVal(net.IP(n.Mask).String()), nil
-	},
+var cidrNetmaskFunc = returning(cty.String, of(cty.String, "network"), func(args []cty.Value) (cty.Value, error) {
+	n, err := network(args[0])
+	if err != nil {
+		return cty.UnknownVal(cty.String), err
+	}
+	if n.IP.To4() == nil {
+		return cty.NilVal, function.NewArgErrorf(0, "IPv6 networks have no netmask")
+	}
+	return cty.StringVal(net.IP(n.Mask).String()), nil
 })
 
 var cidrSubnetFunc = function.New(&function.Spec{
@@ -95,11 +91,11 @@ var cidrSubnetsFunc = function.New(&function.Spec{
 			if err := gocty.FromCtyValue(a, &bits); err != nil || bits < 1 || ones+bits > size {
 				return cty.UnknownVal(typ), function.NewArgErrorf(i+1, "a network of %d bits can't be split by this many more bits", ones)
 			}
-			next, over := &net.IPNet{}, false
 			if current == nil {
 				current, _ = cidr.PreviousSubnet(n, ones+bits)
 			}
-			if next, over = cidr.NextSubnet(current, ones+bits); over || !n.Contains(next.IP) {
+			next, over := cidr.NextSubnet(current, ones+bits)
+			if over || !n.Contains(next.IP) {
 				return cty.UnknownVal(typ), function.NewArgErrorf(i+1, "the network %s has no room left for this subnet", args[0].AsString())
 			}
 			current = next

@@ -14,36 +14,37 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
+// returning makes a function with a fixed type of result.
+func returning(t cty.Type, params []function.Parameter, impl func([]cty.Value) (cty.Value, error)) function.Function {
+	return function.New(&function.Spec{
+		Params: params,
+		Type:   function.StaticReturnType(t),
+		Impl:   func(args []cty.Value, _ cty.Type) (cty.Value, error) { return impl(args) },
+	})
+}
+
 // text makes a function from strings to a string.
 func text(names string, impl func(args []string) (string, error)) function.Function {
-	return function.New(&function.Spec{
-		Params: stringParams(names),
-		Type:   function.StaticReturnType(cty.String),
-		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			s, err := impl(goStrings(args))
-			if err != nil {
-				return cty.UnknownVal(cty.String), err
-			}
-			return cty.StringVal(s), nil
-		},
+	return returning(cty.String, of(cty.String, names), func(args []cty.Value) (cty.Value, error) {
+		s, err := impl(goStrings(args))
+		return cty.StringVal(s), err
 	})
 }
 
 // test makes a function from strings to a bool.
 func test(names string, impl func(args []string) bool) function.Function {
-	return function.New(&function.Spec{
-		Params: stringParams(names),
-		Type:   function.StaticReturnType(cty.Bool),
-		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			return cty.BoolVal(impl(goStrings(args))), nil
-		},
+	return returning(cty.Bool, of(cty.String, names), func(args []cty.Value) (cty.Value, error) {
+		return cty.BoolVal(impl(goStrings(args))), nil
 	})
 }
 
-func stringParams(names string) []function.Parameter {
+var anything = cty.DynamicPseudoType
+
+// of are parameters of one type, by their names with spaces between them.
+func of(t cty.Type, names string) []function.Parameter {
 	var out []function.Parameter
 	for _, n := range strings.Fields(names) {
-		out = append(out, function.Parameter{Name: n, Type: cty.String})
+		out = append(out, function.Parameter{Name: n, Type: t})
 	}
 	return out
 }
@@ -109,47 +110,41 @@ func semicolons(text string) string {
 	return ""
 }
 
-var timeCmpFunc = function.New(&function.Spec{
-	Params: stringParams("a b"),
-	Type:   function.StaticReturnType(cty.Number),
-	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-		var ts [2]time.Time
-		for i, a := range args {
-			t, err := time.Parse(time.RFC3339, a.AsString())
-			if err != nil {
-				return cty.UnknownVal(cty.Number), function.NewArgErrorf(i, "%q isn't a time in RFC 3339 format, such as 2026-01-02T15:04:05Z", a.AsString())
-			}
-			ts[i] = t
+var timeCmpFunc = returning(cty.Number, of(cty.String, "a b"), func(args []cty.Value) (cty.Value, error) {
+	var ts [2]time.Time
+	for i, a := range args {
+		t, err := time.Parse(time.RFC3339, a.AsString())
+		if err != nil {
+			return cty.NilVal, function.NewArgErrorf(i,
+				"%q isn't a time in RFC 3339 format, such as 2026-01-02T15:04:05Z",
+				a.AsString())
 		}
-		return cty.NumberIntVal(int64(ts[0].Compare(ts[1]))), nil
-	},
+		ts[i] = t
+	}
+	return cty.NumberIntVal(int64(ts[0].Compare(ts[1]))), nil
 })
 
 var (
-	allTrueFunc = boolFold("alltrue", true)
-	anyTrueFunc = boolFold("anytrue", false)
+	allTrueFunc = boolFold(true)
+	anyTrueFunc = boolFold(false)
 )
 
 // boolFold looks for the value that decides: a false in alltrue, a true in
 // anytrue. Null counts as false.
-func boolFold(_ string, all bool) function.Function {
-	return function.New(&function.Spec{
-		Params: []function.Parameter{{Name: "list", Type: cty.List(cty.Bool)}},
-		Type:   function.StaticReturnType(cty.Bool),
-		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			unknown := false
-			for _, v := range args[0].AsValueSlice() {
-				if !v.IsKnown() {
-					unknown = true
-				} else if b := !v.IsNull() && v.True(); b != all {
-					return cty.BoolVal(b), nil
-				}
+func boolFold(all bool) function.Function {
+	return returning(cty.Bool, of(cty.List(cty.Bool), "list"), func(args []cty.Value) (cty.Value, error) {
+		unknown := false
+		for _, v := range args[0].AsValueSlice() {
+			if !v.IsKnown() {
+				unknown = true
+			} else if b := !v.IsNull() && v.True(); b != all {
+				return cty.BoolVal(b), nil
 			}
-			if unknown {
-				return cty.UnknownVal(cty.Bool), nil
-			}
-			return cty.BoolVal(all), nil
-		},
+		}
+		if unknown {
+			return cty.UnknownVal(cty.Bool), nil
+		}
+		return cty.BoolVal(all), nil
 	})
 }
 

@@ -3,6 +3,7 @@ package functions
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -35,16 +36,11 @@ func templateFunc(all map[string]function.Function, first string, parse func(str
 				delete(inner, "templatestring")
 			}
 			ctx := &hcl.EvalContext{Variables: map[string]cty.Value{}, Functions: inner}
-			names := make([]string, 0, 8)
-			for it := vars.ElementIterator(); it.Next(); {
-				k, v := it.Element()
-				ctx.Variables[k.AsString()] = v
-				names = append(names, k.AsString())
-			}
+			maps.Copy(ctx.Variables, vars.AsValueMap())
 			for _, tr := range expr.Variables() {
 				if _, ok := ctx.Variables[tr.RootName()]; !ok {
 					hint := ""
-					if s := diag.Suggest(tr.RootName(), names); s != "" {
+					if s := diag.Suggest(tr.RootName(), slices.Sorted(maps.Keys(ctx.Variables))); s != "" {
 						hint = fmt.Sprintf(" (did you mean %q?)", s)
 					}
 					r := tr.SourceRange()

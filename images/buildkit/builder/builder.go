@@ -7,6 +7,7 @@
 package builder
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -23,16 +24,14 @@ import (
 	"time"
 
 	"github.com/moby/buildkit/client"
-	"github.com/moby/buildkit/session"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
-
-	// The connection helpers of buildctl: docker-container:// and its kin.
 	_ "github.com/moby/buildkit/client/connhelper/dockercontainer"
 	_ "github.com/moby/buildkit/client/connhelper/kubepod"
 	_ "github.com/moby/buildkit/client/connhelper/nerdctlcontainer"
 	_ "github.com/moby/buildkit/client/connhelper/podmancontainer"
 	_ "github.com/moby/buildkit/client/connhelper/ssh"
+	"github.com/moby/buildkit/session"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/docker"
@@ -263,15 +262,7 @@ func (f *Finder) dialer(address string) func(context.Context) (*Conn, error) {
 			return nil, fmt.Errorf("invalid address: expected tcp://HOST:PORT, unix:///PATH or docker-container://NAME")
 		}
 		var opts []client.ClientOpt
-		switch u.Scheme {
-		case "unix":
-			// Dial once first, because gRPC would silently keep trying.
-			c, err := (&net.Dialer{Timeout: patience}).DialContext(ctx, "unix", u.Path)
-			if err != nil {
-				return nil, err
-			}
-			_ = c.Close()
-		case "tcp":
+		if u.Scheme == "tcp" {
 			cfg, err := f.tls(u)
 			if err != nil {
 				return nil, err
@@ -280,7 +271,10 @@ func (f *Finder) dialer(address string) func(context.Context) (*Conn, error) {
 				opts = append(opts, client.WithGRPCDialOption(grpc.WithTransportCredentials(credentials.NewTLS(cfg))),
 					client.WithGRPCDialOption(grpc.WithAuthority(cfg.ServerName)))
 			}
-			c, err := (&net.Dialer{Timeout: patience}).DialContext(ctx, "tcp", u.Host)
+		}
+		if at, direct := map[string]string{"unix": u.Path, "tcp": u.Host}[u.Scheme]; direct {
+			// Dial once first, because gRPC would silently keep trying.
+			c, err := (&net.Dialer{Timeout: patience}).DialContext(ctx, u.Scheme, at)
 			if err != nil {
 				return nil, err
 			}
@@ -296,10 +290,7 @@ func (f *Finder) tls(u *url.URL) (*tls.Config, error) {
 	if d.CA == "" && d.Cert == "" {
 		return nil, nil
 	}
-	cfg := &tls.Config{ServerName: d.ServerName, MinVersion: tls.VersionTLS12}
-	if cfg.ServerName == "" {
-		cfg.ServerName = u.Hostname()
-	}
+	cfg := &tls.Config{ServerName: cmp.Or(d.ServerName, u.Hostname()), MinVersion: tls.VersionTLS12}
 	if d.CA != "" {
 		cfg.RootCAs = x509.NewCertPool()
 		if !cfg.RootCAs.AppendCertsFromPEM([]byte(d.CA)) {
@@ -365,4 +356,12 @@ func LookPath(env func(string) string, name string) (string, error) {
 	return "", exec.ErrNotFound
 }
 
-func (f *Finder) look(name string) (string, error) { return LookPath(f.Env, name) }
+// look finds the first of these programs that is installed.
+func (f *Finder) look(names ...string) (string, error) {
+	for _, name := range names {
+		if p, err := LookPath(f.Env, name); err == nil {
+			return p, nil
+		}
+	}
+	return "", exec.ErrNotFound
+}

@@ -79,14 +79,8 @@ func (f *Finder) start(ctx context.Context, say func(string), first, last int) (
 			}
 		}
 	}
-	runtime := ""
-	for _, r := range []string{"runc", "buildkit-runc", "crun"} {
-		if p, err := f.look(r); err == nil {
-			runtime = p
-			break
-		}
-	}
-	if runtime == "" {
+	runtime, err := f.look("runc", "buildkit-runc", "crun")
+	if err != nil {
 		return nil, fmt.Errorf("%s is installed, but it needs runc or crun on PATH to run steps", program)
 	}
 	d := &daemon{done: make(chan struct{}), log: &tail{max: 16 << 10}}
@@ -94,11 +88,10 @@ func (f *Finder) start(ctx context.Context, say func(string), first, last int) (
 	if err != nil {
 		return nil, err
 	}
-	if d.run, err = os.MkdirTemp("", "clusterform-buildkit-"); err != nil {
-		d.release()
-		return nil, err
-	}
 	config, err := f.config()
+	if err == nil {
+		d.run, err = os.MkdirTemp("", "clusterform-buildkit-")
+	}
 	if err == nil {
 		err = os.WriteFile(filepath.Join(d.run, "buildkitd.toml"), config, 0o600)
 	}
@@ -259,7 +252,7 @@ func (f *Finder) config() ([]byte, error) {
 			h["insecure"] = true
 		}
 		if r.CA != "" {
-			file := filepath.Join(f.scratch(), "ca-"+fileSafe(r.Host)+".pem")
+			file := filepath.Join(f.roots(), "certificates", "ca-"+fileSafe(r.Host)+".pem")
 			if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 				return nil, err
 			}
@@ -280,10 +273,6 @@ func (f *Finder) config() ([]byte, error) {
 		doc["registry"] = hosts
 	}
 	return toml.Marshal(doc)
-}
-
-func (f *Finder) scratch() string {
-	return filepath.Join(f.roots(), "certificates")
 }
 
 func fileSafe(s string) string {

@@ -66,14 +66,18 @@ func (f *Finder) dockerd(ctx context.Context, e engine) (*Conn, error) {
 		return nil, err
 	}
 	_ = probe.Close()
-	upgrade := func(ctx context.Context, path, proto string, meta map[string][]string) (net.Conn, error) {
+	upgrade := func(ctx context.Context, path, proto string, meta map[string][]string) (_ net.Conn, err error) {
 		c, err := dial(ctx)
 		if err != nil {
 			return nil, err
 		}
+		defer func() {
+			if err != nil {
+				_ = c.Close()
+			}
+		}()
 		req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://docker"+path, nil)
 		if err != nil {
-			_ = c.Close()
 			return nil, err
 		}
 		for k, vs := range meta {
@@ -85,18 +89,15 @@ func (f *Finder) dockerd(ctx context.Context, e engine) (*Conn, error) {
 		req.Header.Set("Upgrade", proto)
 		_ = c.SetDeadline(time.Now().Add(patience))
 		if err := req.Write(c); err != nil {
-			_ = c.Close()
 			return nil, err
 		}
 		r := bufio.NewReader(c)
 		res, err := http.ReadResponse(r, req)
 		if err != nil {
-			_ = c.Close()
 			return nil, err
 		}
 		if res.StatusCode != http.StatusSwitchingProtocols {
 			_ = res.Body.Close()
-			_ = c.Close()
 			return nil, fmt.Errorf("the Docker daemon has no BuildKit (it answers %s)", res.Status)
 		}
 		_ = c.SetDeadline(time.Time{})

@@ -1,7 +1,6 @@
 package builder
 
 import (
-	"bufio"
 	"fmt"
 	"os"
 	"os/user"
@@ -10,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/containerd/platforms"
+	"golang.org/x/sys/unix"
 )
 
 // Finding is one thing that was looked at on this machine.
@@ -52,10 +52,8 @@ func (f *Finder) Doctor(c *Conn, tried *NotFound) []Finding {
 
 func emulation(c *Conn) Finding {
 	var all []string
-	for _, w := range c.workers {
-		for _, p := range w.Platforms {
-			all = append(all, platforms.FormatAll(p))
-		}
+	for _, p := range c.runs() {
+		all = append(all, platforms.FormatAll(p))
 	}
 	f := Finding{"platforms", stateOK, "it runs programs for " + strings.Join(all, ", "), ""}
 	if !strings.Contains(f.Text, "arm64") || !strings.Contains(f.Text, "amd64") {
@@ -68,11 +66,9 @@ func emulation(c *Conn) Finding {
 func (f *Finder) programs() []Finding {
 	var out []Finding
 	one := func(name, use, do string, names ...string) {
-		for _, n := range names {
-			if p, err := f.look(n); err == nil {
-				out = append(out, Finding{name, stateOK, p, ""})
-				return
-			}
+		if p, err := f.look(names...); err == nil {
+			out = append(out, Finding{name, stateOK, p, ""})
+			return
 		}
 		out = append(out, Finding{name, stateMissing, "none on PATH: " + use, do})
 	}
@@ -132,15 +128,10 @@ func userNamespaces() Finding {
 
 // subordinate counts the ids that a user may map.
 func subordinate(file, who string) int {
-	f, err := os.Open(file)
-	if err != nil {
-		return 0
-	}
-	defer f.Close()
+	text, _ := os.ReadFile(file) // without it there are none
 	n := 0
-	s := bufio.NewScanner(f)
-	for s.Scan() {
-		parts := strings.Split(s.Text(), ":")
+	for line := range strings.SplitSeq(string(text), "\n") {
+		parts := strings.Split(line, ":")
 		if len(parts) == 3 && (parts[0] == who || parts[0] == strconv.Itoa(os.Getuid())) {
 			if c, err := strconv.Atoi(parts[2]); err == nil {
 				n += c
@@ -172,7 +163,7 @@ func sockets() Finding {
 		if err != nil {
 			continue
 		}
-		if writable(p) {
+		if unix.Access(p, unix.W_OK) == nil {
 			return Finding{f.Name, stateOK, p + " may be opened", ""}
 		}
 		f.State, f.Text = stateBad, fmt.Sprintf("%s exists (%s), but this user can't open it", p, info.Mode())

@@ -12,12 +12,15 @@ import (
 
 // Native is the platform that a builder runs on.
 func (c *Conn) Native() ocispecs.Platform {
+	return platforms.Normalize(append(c.runs(), platforms.DefaultSpec())[0])
+}
+
+// runs are the platforms whose programs the builder can run, its own first.
+func (c *Conn) runs() (all []ocispecs.Platform) {
 	for _, w := range c.workers {
-		if len(w.Platforms) > 0 {
-			return platforms.Normalize(w.Platforms[0])
-		}
+		all = append(all, w.Platforms...)
 	}
-	return platforms.Normalize(platforms.DefaultSpec())
+	return all
 }
 
 // Native is the builder's platform, as far as that is known before it is reached: that of this
@@ -43,12 +46,6 @@ func (c *Conn) Platforms(r *images.Recipe) ([]ocispecs.Platform, error) {
 	if len(r.Platforms) == 0 {
 		return []ocispecs.Platform{c.Native()}, nil
 	}
-	var have []string
-	for _, w := range c.workers {
-		for _, p := range w.Platforms {
-			have = append(have, platforms.FormatAll(platforms.Normalize(p)))
-		}
-	}
 	var out []ocispecs.Platform
 	for _, text := range r.Platforms {
 		p, err := platforms.Parse(text)
@@ -56,23 +53,12 @@ func (c *Conn) Platforms(r *images.Recipe) ([]ocispecs.Platform, error) {
 			return nil, err
 		}
 		p = platforms.Normalize(p)
-		if r.Runs(platforms.FormatAll(p)) && !slices.Contains(have, platforms.FormatAll(p)) && !runsNatively(c, p) {
+		// A processor also runs older variants.
+		fits := func(have ocispecs.Platform) bool { return platforms.Only(have).Match(p) }
+		if r.Runs(platforms.FormatAll(p)) && !slices.ContainsFunc(c.runs(), fits) {
 			return nil, &NoEmulation{platforms.FormatAll(p), platforms.FormatAll(c.Native())}
 		}
 		out = append(out, p)
 	}
 	return out, nil
-}
-
-// runsNatively reports whether a builder's own processor runs a platform, such as
-// an older variant.
-func runsNatively(c *Conn, p ocispecs.Platform) bool {
-	for _, w := range c.workers {
-		for _, have := range w.Platforms {
-			if platforms.Only(have).Match(p) {
-				return true
-			}
-		}
-	}
-	return false
 }

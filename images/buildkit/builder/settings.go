@@ -144,10 +144,7 @@ func (f *Finder) buildxDir() string {
 
 // chosen is the name of the builder that "docker buildx use" chose, "" for Docker's own.
 func (f *Finder) chosen() string {
-	key := f.context()
-	if key == "" {
-		key = cmp.Or(f.Env("DOCKER_HOST"), "unix:///var/run/docker.sock")
-	}
+	key := cmp.Or(f.context(), f.Env("DOCKER_HOST"), "unix:///var/run/docker.sock")
 	var current struct {
 		Key, Name string
 		Global    bool
@@ -156,10 +153,7 @@ func (f *Finder) chosen() string {
 		return current.Name
 	}
 	sum := sha256.Sum256([]byte(key))
-	name, err := os.ReadFile(filepath.Join(f.buildxDir(), "defaults", hex.EncodeToString(sum[:])[:20]))
-	if err != nil {
-		return ""
-	}
+	name, _ := os.ReadFile(filepath.Join(f.buildxDir(), "defaults", hex.EncodeToString(sum[:])[:20])) // or none
 	return string(name)
 }
 

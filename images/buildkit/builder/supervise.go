@@ -2,7 +2,9 @@ package builder
 
 import (
 	"bytes"
+	"cmp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -32,9 +34,7 @@ func (t *tail) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.buf = append(t.buf, p...)
-	if over := len(t.buf) - t.max; over > 0 {
-		t.buf = append([]byte(nil), t.buf[over:]...)
-	}
+	t.buf = slices.Delete(t.buf, 0, max(0, len(t.buf)-t.max))
 	return len(p), nil
 }
 
@@ -43,18 +43,13 @@ func (t *tail) Write(p []byte) (int, error) {
 func (t *tail) last() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	text := ""
+	text := "it said nothing"
 	for line := range bytes.Lines(t.buf) {
 		l := strings.TrimSpace(string(line))
 		if strings.HasPrefix(l, "buildkitd: ") {
 			return l
 		}
-		if l != "" {
-			text = l
-		}
-	}
-	if text == "" {
-		return "it said nothing"
+		text = cmp.Or(l, text)
 	}
 	return text
 }

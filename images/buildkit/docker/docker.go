@@ -5,6 +5,7 @@ package docker
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -66,12 +68,7 @@ func (a *API) Containerd(ctx context.Context) (bool, error) {
 	if err := json.NewDecoder(io.LimitReader(res.Body, 16<<20)).Decode(&info); err != nil {
 		return false, err
 	}
-	for _, s := range info.DriverStatus {
-		if s == [2]string{"driver-type", "io.containerd.snapshotter.v1"} {
-			return true, nil
-		}
-	}
-	return false, nil
+	return slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"}), nil
 }
 
 // Image describes the changes to make to an image that Docker built.
@@ -103,10 +100,7 @@ func (a *API) Fetch(ctx context.Context, name string, as Image, to *store.Store)
 	}
 	defer func() { _ = os.Remove(file.Name()) }()
 	_, err = io.Copy(file, res.Body)
-	if cerr := file.Close(); err == nil {
-		err = cerr
-	}
-	if err != nil {
+	if err = cmp.Or(err, file.Close()); err != nil {
 		return none, err
 	}
 	img, err := tarball.ImageFromPath(file.Name(), nil)

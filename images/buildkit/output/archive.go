@@ -4,7 +4,7 @@ import (
 	"archive/tar"
 	"context"
 	"encoding/json"
-	"os"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +15,7 @@ import (
 )
 
 // writeArchive makes a tar of a layout, the same bytes for the same image.
-func (x *Outputs) writeArchive(ctx context.Context, to string, o images.Output, digest string) error {
+func (x *Outputs) writeArchive(ctx context.Context, to io.Writer, o images.Output, digest string) error {
 	blobs, err := x.Store.Blobs(digest)
 	if err != nil {
 		return err
@@ -26,19 +26,7 @@ func (x *Outputs) writeArchive(ctx context.Context, to string, o images.Output, 
 	if err != nil {
 		return err
 	}
-	f, err := os.Create(to)
-	if err != nil {
-		return err
-	}
-	err = x.tarLayout(ctx, f, index, blobs)
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	return err
-}
-
-func (x *Outputs) tarLayout(ctx context.Context, f *os.File, index []byte, blobs []ocispecs.Descriptor) error {
-	w := tar.NewWriter(f)
+	w := tar.NewWriter(to)
 	header := func(name string, size int64) error {
 		return w.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: name, Size: size, Mode: 0o644, ModTime: time.Unix(0, 0), Format: tar.FormatUSTAR})
 	}

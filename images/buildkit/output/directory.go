@@ -2,6 +2,7 @@ package output
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -30,31 +31,22 @@ func (x *Outputs) writeDirectory(ctx context.Context, o images.Output, item stor
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(o.Path), 0o755); err != nil {
-		return err
-	}
-	tmp, err := os.MkdirTemp(filepath.Dir(o.Path), "."+filepath.Base(o.Path)+"-*")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.RemoveAll(tmp) }()
-	r := mutate.Extract(img)
-	err = unpack(stoppableReader{ctx, r}, filepath.Join(tmp, "new"))
-	if cerr := r.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		// Write the note before the directory moves, so that the next run recognises it if this
-		// one is killed.
-		err = x.note(o, item, filepath.Join(tmp, "new"))
-	}
-	if err != nil {
-		return err
-	}
-	if err := os.Rename(o.Path, filepath.Join(tmp, "old")); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return os.Rename(filepath.Join(tmp, "new"), o.Path)
+	return beside(o.Path, func(tmp string) error {
+		r := mutate.Extract(img)
+		err := cmp.Or(unpack(stoppableReader{ctx, r}, filepath.Join(tmp, "new")), r.Close())
+		if err == nil {
+			// Write the note before the directory moves, so that the next run recognises it if this
+			// one is killed.
+			err = x.note(o, item, filepath.Join(tmp, "new"))
+		}
+		if err != nil {
+			return err
+		}
+		if err := os.Rename(o.Path, filepath.Join(tmp, "old")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return os.Rename(filepath.Join(tmp, "new"), o.Path)
+	})
 }
 
 // stoppableReader stops reading when its context ends.
@@ -106,10 +98,8 @@ func unpack(r io.Reader, dir string) error {
 		if p == "" || p == "." {
 			continue
 		}
-		if d := path.Dir(p); d != "." {
-			if err := root.MkdirAll(d, 0o755); err != nil {
-				return err
-			}
+		if err := root.MkdirAll(path.Dir(p), 0o755); err != nil {
+			return err
 		}
 		m := h.FileInfo().Mode()
 		switch h.Typeflag {
@@ -125,10 +115,7 @@ func unpack(r io.Reader, dir string) error {
 				return err
 			}
 			_, err = io.Copy(f, t)
-			if cerr := f.Close(); err == nil {
-				err = cerr
-			}
-			if err != nil {
+			if err = cmp.Or(err, f.Close()); err != nil {
 				return err
 			}
 		case tar.TypeSymlink:

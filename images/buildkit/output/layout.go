@@ -1,6 +1,7 @@
 package output
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -45,7 +46,12 @@ func (x *Outputs) writeLayout(ctx context.Context, o images.Output, digest strin
 	entries, err := os.ReadDir(o.Path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		err := beside(o.Path, func(tmp string) error { return x.fill(ctx, tmp, o, blobs) })
+		err := beside(o.Path, func(tmp string) error {
+			if err := cmp.Or(x.fill(ctx, tmp, o, blobs), os.Chmod(tmp, 0o755)); err != nil {
+				return err
+			}
+			return os.Rename(tmp, o.Path)
+		})
 		if errors.Is(err, fs.ErrExist) || errors.Is(err, syscall.ENOTEMPTY) {
 			// Another run was quicker.
 			return x.fill(ctx, o.Path, o, blobs)
@@ -108,14 +114,14 @@ func (x *Outputs) fill(ctx context.Context, dir string, o images.Output, blobs [
 		if info, err := os.Stat(p); err == nil && info.Size() == d.Size {
 			continue
 		}
-		if err := atomically(p, func(tmp string) error { return x.copyBlob(ctx, tmp, d) }); err != nil {
+		if err := atomically(p, func(w io.Writer) error { return x.blobTo(ctx, w, d) }); err != nil {
 			return err
 		}
 		added = append(added, p)
 	}
 	header := filepath.Join(dir, ocispecs.ImageLayoutFile)
 	if _, err := os.Stat(header); errors.Is(err, fs.ErrNotExist) {
-		if err := atomically(header, func(tmp string) error { return os.WriteFile(tmp, []byte(layoutHeader), 0o644) }); err != nil {
+		if err := atomically(header, content([]byte(layoutHeader))); err != nil {
 			return err
 		}
 		added = append(added, header)
@@ -133,7 +139,7 @@ func (x *Outputs) fill(ctx context.Context, dir string, o images.Output, blobs [
 	if err != nil {
 		return err
 	}
-	if err := atomically(filepath.Join(dir, ocispecs.ImageIndexFile), func(tmp string) error { return os.WriteFile(tmp, b, 0o644) }); err != nil {
+	if err := atomically(filepath.Join(dir, ocispecs.ImageIndexFile), content(b)); err != nil {
 		return err
 	}
 	if locked {
@@ -167,18 +173,6 @@ func free(dir string, gone, left []ocispecs.Descriptor) {
 	}
 }
 
-func (x *Outputs) copyBlob(ctx context.Context, to string, d ocispecs.Descriptor) error {
-	f, err := os.Create(to)
-	if err != nil {
-		return err
-	}
-	err = x.blobTo(ctx, f, d)
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	return err
-}
-
 // blobTo writes a blob of the store. It stops when the context ends.
 func (x *Outputs) blobTo(ctx context.Context, w io.Writer, d ocispecs.Descriptor) error {
 	src, err := x.Store.Open(d)
@@ -201,15 +195,12 @@ func (x *Outputs) blobTo(ctx context.Context, w io.Writer, d ocispecs.Descriptor
 }
 
 // writeDocker makes the archive that docker load reads.
-func (x *Outputs) writeDocker(ctx context.Context, to string, o images.Output, item store.Item) error {
+func (x *Outputs) writeDocker(ctx context.Context, to io.Writer, o images.Output, item store.Item) error {
 	img, err := Single(item)
 	if err != nil {
 		return err
 	}
-	ref := o.Ref
-	if ref == "" {
-		ref = "image:latest"
-	}
+	ref := cmp.Or(o.Ref, "image:latest")
 	n, err := x.Registry.Parse(ref)
 	if err != nil {
 		return err
@@ -218,15 +209,7 @@ func (x *Outputs) writeDocker(ctx context.Context, to string, o images.Output, i
 	if !ok {
 		return fmt.Errorf("%s has a digest, but an archive for Docker needs a tag", ref)
 	}
-	f, err := os.Create(to)
-	if err != nil {
-		return err
-	}
-	err = tarball.Write(tag, img, stoppable{ctx, f})
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	return err
+	return tarball.Write(tag, img, stoppable{ctx, to})
 }
 
 // stoppable is a file that accepts no more writes when its context has ended.

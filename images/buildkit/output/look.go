@@ -194,11 +194,7 @@ func newest(dir string) (string, error) {
 // note remembers what an output was made of; dir is where a directory is made before it
 // is moved to its place.
 func (x *Outputs) note(o images.Output, item store.Item, dir string) error {
-	digest, err := item.Digest()
-	if err != nil {
-		return err
-	}
-	manifest, err := item.RawManifest()
+	f, err := store.FactOf(item)
 	if err != nil {
 		return err
 	}
@@ -210,7 +206,6 @@ func (x *Outputs) note(o images.Output, item store.Item, dir string) error {
 	if err != nil {
 		return err
 	}
-	f := images.OutputFactOf(digest.String(), manifest)
 	n := noteFile{Digest: f.Digest, Input: f.Input, Parts: f.Parts, Config: config.String()}
 	if dir != "" {
 		n.Dirs, n.Before = dirTimes(dir), dirTimes(o.Path)

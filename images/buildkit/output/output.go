@@ -7,10 +7,12 @@ package output
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -76,7 +78,7 @@ func (x *Outputs) Deliver(ctx context.Context, p *images.Product, o images.Outpu
 	case images.OCILayout, images.OCIArchive:
 		err = x.blobs(ctx, p, o, item)
 	case images.DockerArchive:
-		err = atomically(o.Path, func(tmp string) error { return x.writeDocker(ctx, tmp, o, item) })
+		err = atomically(o.Path, func(w io.Writer) error { return x.writeDocker(ctx, w, o, item) })
 		if err == nil {
 			err = x.note(o, item, "")
 		}
@@ -88,33 +90,24 @@ func (x *Outputs) Deliver(ctx context.Context, p *images.Product, o images.Outpu
 
 // blobs copies an image as it is, by way of the store.
 func (x *Outputs) blobs(ctx context.Context, p *images.Product, o images.Output, item store.Item) error {
-	h, err := item.Digest()
+	f, err := store.FactOf(item)
 	if err != nil {
 		return err
 	}
-	digest := h.String()
-	if _, err := x.Store.Item(digest); err != nil {
-		if err := x.keep(p, item); err != nil {
+	digest := f.Digest
+	if _, err := x.Store.Item(digest); err != nil { // another output holds it
+		d, err := x.Store.Put(item)
+		if err == nil {
+			err = x.Store.Add(p.Recipe.Addr, f.Parts, d)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	if o.Kind == images.OCILayout {
 		return x.writeLayout(ctx, o, digest)
 	}
-	return atomically(o.Path, func(tmp string) error { return x.writeArchive(ctx, tmp, o, digest) })
-}
-
-// keep takes an image that another output holds into the store.
-func (x *Outputs) keep(p *images.Product, item store.Item) error {
-	d, err := x.Store.Put(item)
-	if err != nil {
-		return err
-	}
-	manifest, err := item.RawManifest()
-	if err != nil {
-		return err
-	}
-	return x.Store.Add(p.Recipe.Addr, images.OutputFactOf(d.Digest.String(), manifest).Parts, d)
+	return atomically(o.Path, func(w io.Writer) error { return x.writeArchive(ctx, w, o, digest) })
 }
 
 // roomFor adds a remedy to the error of a full disk.
@@ -150,11 +143,11 @@ func Metadata(p *images.Product, digest string) error {
 	if was, err := os.ReadFile(p.Metadata); err == nil && bytes.Equal(was, b) {
 		return nil
 	}
-	return atomically(p.Metadata, func(tmp string) error { return os.WriteFile(tmp, b, 0o644) })
+	return atomically(p.Metadata, content(b))
 }
 
 // atomically writes a file beside its place and moves it there.
-func atomically(to string, write func(tmp string) error) error {
+func atomically(to string, write func(io.Writer) error) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 		return err
 	}
@@ -162,23 +155,22 @@ func atomically(to string, write func(tmp string) error) error {
 	if err != nil {
 		return err
 	}
-	tmp := f.Name()
-	_ = f.Close()
-	err = write(tmp)
-	if err == nil {
-		err = os.Chmod(tmp, 0o644)
+	defer os.Remove(f.Name()) // unless it was moved
+	if err := cmp.Or(write(f), f.Chmod(0o644), f.Close()); err != nil {
+		return err
 	}
-	if err == nil {
-		err = os.Rename(tmp, to)
-	}
-	if err != nil {
-		_ = os.Remove(tmp)
-	}
-	return err
+	return os.Rename(f.Name(), to)
 }
 
-// beside makes a directory beside its place and moves it there.
-func beside(to string, write func(tmp string) error) error {
+func content(b []byte) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := w.Write(b)
+		return err
+	}
+}
+
+// beside calls work with a temporary directory beside a place, from which things can be moved there.
+func beside(to string, work func(tmp string) error) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 		return err
 	}
@@ -186,17 +178,8 @@ func beside(to string, write func(tmp string) error) error {
 	if err != nil {
 		return err
 	}
-	err = write(tmp)
-	if err == nil {
-		err = os.Chmod(tmp, 0o755)
-	}
-	if err == nil {
-		err = os.Rename(tmp, to)
-	}
-	if err != nil {
-		_ = os.RemoveAll(tmp)
-	}
-	return err
+	defer os.RemoveAll(tmp)
+	return work(tmp)
 }
 
 // Platform is the image for one platform.

@@ -13,18 +13,13 @@ import (
 
 // Attached reports whether a document of a type is attached to an image in a registry.
 func (r *Client) Attached(ctx context.Context, ref, digest, kind string) (bool, error) {
-	n, err := r.Parse(ref)
-	if err != nil {
-		return false, err
-	}
-	t, err := r.talk(n.Context().RegistryStr())
+	n, t, err := r.talk(ref)
 	if err != nil {
 		return false, err
 	}
 	list, err := remote.Referrers(n.Context().Digest(digest), remote.Reuse(t.pull), remote.WithContext(ctx), remote.WithFilter("artifactType", kind))
 	if err != nil {
-		r.again(n.Context().RegistryStr())
-		return false, r.Explain(ref, err)
+		return false, r.failed(n, ref, err)
 	}
 	m, err := list.IndexManifest()
 	return err == nil && len(m.Manifests) > 0, err

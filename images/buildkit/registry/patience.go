@@ -38,11 +38,9 @@ func (p patient) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 		_, _ = io.Copy(io.Discard, io.LimitReader(res.Body, 64<<10))
 		_ = res.Body.Close()
-		timer := time.NewTimer(wait)
 		select {
-		case <-timer.C:
+		case <-time.After(wait):
 		case <-req.Context().Done():
-			timer.Stop()
 			return nil, req.Context().Err()
 		}
 		req = again

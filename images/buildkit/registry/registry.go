@@ -6,6 +6,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -98,60 +99,47 @@ func (r *Client) Parse(ref string) (name.Reference, error) {
 	return name.ParseReference(reference.TagNameOnly(n).String(), opts...)
 }
 
-// Options are those of every request to a registry.
-func (r *Client) Options(ctx context.Context, registry string) ([]remote.Option, error) {
+// talk parses a reference and returns the talk with its registry, which it begins if there is none.
+func (r *Client) talk(ref string) (name.Reference, *talk, error) {
+	n, err := r.Parse(ref)
+	if err != nil {
+		return nil, nil, err
+	}
+	registry := n.Context().RegistryStr()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if t := r.talks[registry]; t != nil {
+		return n, t, nil
+	}
 	way, err := r.way(registry)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return []remote.Option{remote.WithContext(ctx), remote.WithTransport(way), remote.WithAuthFromKeychain(r.keychain()),
-		remote.WithUserAgent("clusterform/" + r.version), remote.WithJobs(4)}, nil
+	opts := []remote.Option{remote.WithTransport(way), remote.WithAuthFromKeychain(r.keychain()),
+		remote.WithUserAgent("clusterform/" + r.version), remote.WithJobs(4)}
+	pull, errPull := remote.NewPuller(opts...)
+	push, errPush := remote.NewPusher(opts...)
+	if err := cmp.Or(errPull, errPush); err != nil {
+		return nil, nil, err
+	}
+	r.talks[registry] = &talk{pull, push}
+	return n, r.talks[registry], nil
 }
 
-// talk returns the talk with a registry, and begins it if there is none.
-func (r *Client) talk(registry string) (*talk, error) {
-	r.mu.Lock()
-	t := r.talks[registry]
-	r.mu.Unlock()
-	if t != nil {
-		return t, nil
-	}
-	opts, err := r.Options(context.Background(), registry)
-	if err != nil {
-		return nil, err
-	}
-	t = &talk{}
-	if t.pull, err = remote.NewPuller(opts...); err != nil {
-		return nil, err
-	}
-	if t.push, err = remote.NewPusher(opts...); err != nil {
-		return nil, err
-	}
+// failed explains an error, and discards the talk with the registry, which would remember it.
+func (r *Client) failed(n name.Reference, ref string, err error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.talks[registry] = t
-	return t, nil
-}
-
-// again discards the talk with a registry after an error, because a talk also remembers errors.
-func (r *Client) again(registry string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.talks, registry)
+	delete(r.talks, n.Context().RegistryStr())
+	return r.Explain(ref, err)
 }
 
 func (r *Client) way(registry string) (http.RoundTripper, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	if w := r.ways[registry]; w != nil {
 		return w, nil
 	}
-	t, ok := remote.DefaultTransport.(*http.Transport)
-	if !ok {
-		return nil, errors.New("the registry client has no transport of its own")
-	}
 	d, declared := r.about(registry)
-	t = t.Clone()
+	t := remote.DefaultTransport.(*http.Transport).Clone()
 	if !d.Plain && !IsLoopback(registry) {
 		t.RegisterProtocol("http", encryptedOnly(registry))
 	}
@@ -220,44 +208,37 @@ func (d declared) Resolve(res authn.Resource) (authn.Authenticator, error) {
 // Digest returns the current digest of a reference.
 func (r *Client) Digest(ctx context.Context, ref string) (string, error) {
 	n, err := r.Parse(ref)
-	if err != nil {
-		return "", err
-	}
-	if d, ok := n.(name.Digest); ok {
+	if d, ok := n.(name.Digest); ok && err == nil {
 		return d.DigestStr(), nil
 	}
-	t, err := r.talk(n.Context().RegistryStr())
+	n, t, err := r.talk(ref)
 	if err != nil {
 		return "", err
 	}
-	d, err := t.pull.Head(ctx, n)
-	if err != nil {
-		// Some registries answer HEAD requests incompletely.
-		g, gerr := t.pull.Get(ctx, n)
-		if gerr != nil {
-			r.again(n.Context().RegistryStr())
-			return "", r.Explain(ref, gerr)
-		}
-		return g.Digest.String(), nil
+	if d, err := t.pull.Head(ctx, n); err == nil {
+		return d.Digest.String(), nil
 	}
-	return d.Digest.String(), nil
+	// Some registries answer HEAD requests incompletely.
+	g, err := t.pull.Get(ctx, n)
+	if err != nil {
+		return "", r.failed(n, ref, err)
+	}
+	return g.Digest.String(), nil
 }
 
-// Image is the image or index with a digest, in the repository of a reference. Its
-// layers are fetched when they are read.
+// Image is the image or index with a digest, in the repository of a reference; without a digest, that of
+// the reference. Its layers are fetched when they are read.
 func (r *Client) Image(ctx context.Context, ref, digest string) (store.Item, error) {
-	n, err := r.Parse(ref)
+	n, t, err := r.talk(ref)
 	if err != nil {
 		return nil, err
 	}
-	t, err := r.talk(n.Context().RegistryStr())
-	if err != nil {
-		return nil, err
+	if digest != "" {
+		n = n.Context().Digest(digest)
 	}
-	g, err := t.pull.Get(ctx, n.Context().Digest(digest))
+	g, err := t.pull.Get(ctx, n)
 	if err != nil {
-		r.again(n.Context().RegistryStr())
-		return nil, r.Explain(ref, err)
+		return nil, r.failed(n, ref, err)
 	}
 	if g.MediaType.IsIndex() {
 		return g.ImageIndex()
@@ -268,26 +249,20 @@ func (r *Client) Image(ctx context.Context, ref, digest string) (store.Item, err
 // Look returns what a tag holds. It's no error if the tag doesn't exist, or if the registry denies
 // access: some registries do that for every repository that doesn't exist yet.
 func (r *Client) Look(ctx context.Context, ref string) (images.OutputFact, error) {
-	n, err := r.Parse(ref)
+	n, t, err := r.talk(ref)
 	if err != nil {
 		return images.OutputFact{}, err
 	}
-	t, err := r.talk(n.Context().RegistryStr())
-	if err != nil {
-		return images.OutputFact{}, err
+	switch g, err := t.pull.Get(ctx, n); {
+	case err == nil:
+		return images.OutputFactOf(g.Digest.String(), g.Manifest), nil
+	case isAbsent(err):
+		return images.OutputFact{}, nil
+	case isRefused(err):
+		return images.OutputFact{Refused: r.failed(n, ref, err).Error()}, nil
+	default:
+		return images.OutputFact{}, r.failed(n, ref, err)
 	}
-	g, err := t.pull.Get(ctx, n)
-	if err != nil {
-		if isAbsent(err) {
-			return images.OutputFact{}, nil
-		}
-		r.again(n.Context().RegistryStr())
-		if isRefused(err) {
-			return images.OutputFact{Refused: r.Explain(ref, err).Error()}, nil
-		}
-		return images.OutputFact{}, r.Explain(ref, err)
-	}
-	return images.OutputFactOf(g.Digest.String(), g.Manifest), nil
 }
 
 func isAbsent(err error) bool {
@@ -316,17 +291,12 @@ func (e *AbsentError) Error() string { return e.text }
 // Explain says which registry answered what.
 func (r *Client) Explain(ref string, err error) error {
 	h := host(ref)
-	var te *transport.Error
-	if errors.As(err, &te) {
+	if te, ok := errors.AsType[*transport.Error](err); ok {
 		said := te.Error()
 		if len(te.Errors) > 0 {
 			var parts []string
 			for _, d := range te.Errors {
-				if d.Message != "" {
-					parts = append(parts, d.Message)
-				} else {
-					parts = append(parts, string(d.Code))
-				}
+				parts = append(parts, cmp.Or(d.Message, string(d.Code)))
 			}
 			said = strings.Join(parts, "; ")
 		}
@@ -342,8 +312,7 @@ func (r *Client) Explain(ref string, err error) error {
 	if errors.As(err, &ce) {
 		return fmt.Errorf("the credentials for the registry %s are unavailable: %w. Correct Docker's config.json (in DOCKER_CONFIG or ~/.docker), or set username and password in a registry block of the builder", h, ce.error)
 	}
-	var hx x509.UnknownAuthorityError
-	if errors.As(err, &hx) {
+	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return fmt.Errorf("the certificate of the registry %s is signed by an unknown authority: set ca in a registry block of the builder", h)
 	}
 	return fmt.Errorf("the registry %s is unreachable: %w", h, err)
@@ -352,20 +321,17 @@ func (r *Client) Explain(ref string, err error) error {
 // Push sends an image or index under a reference. It sends only what the registry lacks, so that a
 // push that was interrupted continues where it stopped.
 func (r *Client) Push(ctx context.Context, ref string, item store.Item) error {
-	n, err := r.Parse(ref)
-	if err != nil {
-		return err
-	}
-	t, err := r.talk(n.Context().RegistryStr())
+	n, t, err := r.talk(ref)
 	if err != nil {
 		return err
 	}
 	if err := t.push.Push(ctx, n, item); err != nil {
-		r.again(n.Context().RegistryStr())
+		err = r.failed(n, ref, err)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		return fmt.Errorf("%w. The tag is unchanged. Run the same command again: it continues where the upload stopped", r.Explain(ref, err))
+		return fmt.Errorf("%w. The tag is unchanged. Run the same command again: "+
+			"it continues where the upload stopped", err)
 	}
 	return nil
 }

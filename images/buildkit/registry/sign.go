@@ -23,23 +23,17 @@ import (
 // signatures are where those of an image are: under a tag made of its digest, where cosign
 // looks for them. They are nil where there are none.
 func (r *Client) signatures(ctx context.Context, ref, digest string) (name.Tag, v1.Image, error) {
-	n, err := r.Parse(ref)
+	n, t, err := r.talk(ref)
 	if err != nil {
 		return name.Tag{}, nil, err
 	}
 	tag := n.Context().Tag(strings.Replace(digest, ":", "-", 1) + ".sig")
-	t, err := r.talk(n.Context().RegistryStr())
-	if err != nil {
-		return tag, nil, err
-	}
 	d, err := t.pull.Get(ctx, tag)
-	var answer *transport.Error
-	if errors.As(err, &answer) && answer.StatusCode == http.StatusNotFound {
+	if answer, ok := errors.AsType[*transport.Error](err); ok && answer.StatusCode == http.StatusNotFound {
 		return tag, nil, nil
 	}
 	if err != nil {
-		r.again(n.Context().RegistryStr())
-		return tag, nil, r.Explain(tag.String(), err)
+		return tag, nil, r.failed(n, tag.String(), err)
 	}
 	img, err := d.Image()
 	return tag, img, err
@@ -123,21 +117,6 @@ func artifact(kind types.MediaType) v1.Image {
 
 // refer has an artifact refer to an image, so that the registry lists it with that.
 func refer(made v1.Image, to store.Item) (v1.Image, error) {
-	digest, err := to.Digest()
-	if err != nil {
-		return nil, err
-	}
-	size, err := to.Size()
-	if err != nil {
-		return nil, err
-	}
-	kind, err := to.MediaType()
-	if err != nil {
-		return nil, err
-	}
-	of, ok := mutate.Subject(made, v1.Descriptor{MediaType: kind, Digest: digest, Size: size}).(v1.Image)
-	if !ok {
-		return nil, errors.New("can't attach anything to the image")
-	}
-	return of, nil
+	subject, err := store.Describe(to)
+	return mutate.Subject(made, subject).(v1.Image), err // an image stays one
 }

@@ -25,8 +25,7 @@ import (
 type bases struct {
 	dir    string // where configurations are kept that a digest names
 	asking singleflight.Group
-	mu     sync.Mutex
-	known  map[string]images.Base
+	known  sync.Map // images.Base by reference and platform
 }
 
 // pin is a reference with the digest that the plan saw.
@@ -51,11 +50,8 @@ func resolve(ctx context.Context, gw gateway.Client, ref, pinned string, p ocisp
 
 func (b *bases) get(ctx context.Context, gw gateway.Client, ref, pinned string, p ocispecs.Platform) (images.Base, error) {
 	key := pinned + " " + platforms.FormatAll(p)
-	b.mu.Lock()
-	known, ok := b.known[key]
-	b.mu.Unlock()
-	if ok {
-		return known, nil
+	if known, ok := b.known.Load(key); ok {
+		return known.(images.Base), nil
 	}
 	ask := func() (any, error) {
 		got, ok := b.kept(key)
@@ -67,12 +63,7 @@ func (b *bases) get(ctx context.Context, gw gateway.Client, ref, pinned string, 
 			got = images.Base{Digest: dgst, Config: config}
 			b.keep(key, got)
 		}
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		if b.known == nil {
-			b.known = map[string]images.Base{}
-		}
-		b.known[key] = got
+		b.known.Store(key, got)
 		return got, nil
 	}
 	v, err, together := b.asking.Do(key, ask)

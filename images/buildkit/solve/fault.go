@@ -35,8 +35,7 @@ func (l *Solver) fault(ctx stdcontext.Context, c *builder.Conn, r *images.Recipe
 		return &Failure{Err: err}
 	}
 	f := &Failure{}
-	var v *errdefs.VertexError
-	if errors.As(err, &v) {
+	if v, ok := errors.AsType[*errdefs.VertexError](err); ok {
 		d := digest.Digest(v.Vertex.Digest)
 		f.Output = t.last(d)
 	}

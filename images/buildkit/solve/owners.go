@@ -1,12 +1,10 @@
 package solve
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"strings"
 
-	"github.com/moby/buildkit/client/llb"
 	gateway "github.com/moby/buildkit/frontend/gateway/client"
 
 	"github.com/clusterform/clusterform/images"
@@ -17,15 +15,7 @@ import (
 // steps that the image needs anyway, with the same caches.
 func owners(ctx context.Context, gw gateway.Client, c *builder.Conn, img *images.Image, imports []gateway.CacheOptionsEntry) error {
 	for _, n := range img.Named {
-		def, err := n.Files.Marshal(ctx, llb.Platform(img.Platform))
-		if err != nil {
-			return err
-		}
-		res, err := gw.Solve(ctx, gateway.SolveRequest{Definition: def.ToPB(), CacheImports: imports})
-		if err != nil {
-			return err
-		}
-		ref, err := res.SingleRef()
+		ref, err := evaluate(ctx, gw, n.Files, img.Platform, imports)
 		if err != nil {
 			return err
 		}
@@ -40,20 +30,10 @@ func owners(ctx context.Context, gw gateway.Client, c *builder.Conn, img *images
 					return err
 				}
 			}
-			if !lists(text, who.name) {
+			if !strings.Contains("\n"+string(text), "\n"+who.name+":") {
 				return &StepError{At: n.At.Ptr(), Text: fmt.Sprintf("there is no %s %q in %s at this step, so that the files would belong to root. Create it in an earlier step, or write its number", who.kind, who.name, who.file)}
 			}
 		}
 	}
 	return nil
-}
-
-// lists reports whether a file in the form of /etc/passwd has a name.
-func lists(text []byte, name string) bool {
-	for line := range bytes.Lines(text) {
-		if first, _, ok := bytes.Cut(line, []byte(":")); ok && string(first) == name {
-			return true
-		}
-	}
-	return false
 }

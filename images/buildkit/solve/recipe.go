@@ -4,6 +4,7 @@ import (
 	stdcontext "context"
 	"encoding/json"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -27,9 +28,7 @@ import (
 func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c *builder.Conn, s *buildSession, m images.Make, want []ocispecs.Platform) (*gateway.Result, images.Input, error) {
 	r, input := m.Product.Recipe, m.Input
 	input.Bases = map[string]string{}
-	for ref, d := range m.Input.Bases {
-		input.Bases[ref] = d
-	}
+	maps.Copy(input.Bases, m.Input.Bases)
 	resolve := func(ref string, p ocispecs.Platform) (images.Base, error) {
 		b, err := g.bases.get(ctx, gw, ref, pin(ref, m.Input.Bases[ref]), p)
 		if err == nil && m.Input.Bases[ref] == "" {
@@ -56,11 +55,7 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 	}
 	res := gateway.NewResult()
 	list := exptypes.Platforms{}
-	type one struct {
-		id  string
-		img *images.Image
-	}
-	var all []one
+	var all []*images.Image
 	g.mu.Lock()
 	if g.graph == nil {
 		g.graph = images.NewGraph(c.Native(), resolve)
@@ -93,7 +88,7 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 		if img, err = g.graph.Image(r, p); err != nil {
 			break
 		}
-		all = append(all, one{platforms.FormatAll(p), img})
+		all = append(all, img)
 	}
 	g.mu.Unlock()
 	if err != nil {
@@ -113,8 +108,9 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 	if len(input.Bases) == 0 {
 		input.Bases = nil
 	}
-	for _, x := range all {
-		def, err := x.img.Marshal(ctx)
+	for _, img := range all {
+		id := platforms.FormatAll(img.Platform)
+		def, err := img.Marshal(ctx)
 		if err != nil {
 			return nil, input, err
 		}
@@ -122,10 +118,11 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 		both, bctx := errgroup.WithContext(ctx)
 		both.Go(func() (err error) {
 			// Evaluate the image at once only if owners looks for names at the same time.
-			sub, err = gw.Solve(bctx, gateway.SolveRequest{Definition: def.ToPB(), CacheImports: imports, Evaluate: len(x.img.Named) > 0})
+			sub, err = gw.Solve(bctx, gateway.SolveRequest{Definition: def.ToPB(), CacheImports: imports,
+				Evaluate: len(img.Named) > 0})
 			return err
 		})
-		both.Go(func() error { return owners(bctx, gw, c, x.img, imports) })
+		both.Go(func() error { return owners(bctx, gw, c, img, imports) })
 		if err := both.Wait(); err != nil {
 			return nil, input, err
 		}
@@ -133,19 +130,17 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 		if err != nil {
 			return nil, input, err
 		}
-		list.Platforms = append(list.Platforms, exptypes.Platform{ID: x.id, Platform: x.img.Platform})
+		list.Platforms = append(list.Platforms, exptypes.Platform{ID: id, Platform: img.Platform})
+		suffix := ""
 		if len(all) == 1 && r.SBOM == "" && r.Provenance == "" {
 			res.SetRef(ref)
-			res.AddMeta(exptypes.ExporterImageConfigKey, x.img.Config)
-			if x.img.Base != nil {
-				res.AddMeta(exptypes.ExporterImageBaseConfigKey, x.img.Base)
-			}
-			continue
+		} else {
+			suffix = "/" + id
+			res.AddRef(id, ref)
 		}
-		res.AddRef(x.id, ref)
-		res.AddMeta(exptypes.ExporterImageConfigKey+"/"+x.id, x.img.Config)
-		if x.img.Base != nil {
-			res.AddMeta(exptypes.ExporterImageBaseConfigKey+"/"+x.id, x.img.Base)
+		res.AddMeta(exptypes.ExporterImageConfigKey+suffix, img.Config)
+		if img.Base != nil {
+			res.AddMeta(exptypes.ExporterImageBaseConfigKey+suffix, img.Base)
 		}
 	}
 	text, err := json.Marshal(list)

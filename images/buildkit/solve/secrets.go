@@ -44,8 +44,7 @@ func (l *Solver) secretValue(s images.Secret) ([]byte, error) {
 	case s.Value.File != "":
 		b, err := os.ReadFile(s.Value.File)
 		if err != nil {
-			var pe *os.PathError
-			if errors.As(err, &pe) {
+			if pe, ok := errors.AsType[*os.PathError](err); ok {
 				err = pe.Err
 			}
 			return nil, fmt.Errorf("the secret %q is to be read from %s: %w", s.Name, s.Value.File, err)
@@ -90,18 +89,16 @@ func agentsOf(recipes []*images.Recipe, env func(string) string) []sshprovider.A
 				add(id)
 			}
 		}
-		for _, s := range r.Used() {
-			for _, st := range s.Steps {
-				if st.Run == nil {
-					if st.Copy.From.OverSSH() {
-						add(images.AgentID(""))
-					}
-					continue
+		for _, st := range r.Steps() {
+			if st.Run == nil {
+				if st.Copy.From.OverSSH() {
+					add(images.AgentID(""))
 				}
-				for _, m := range st.Run.Mounts {
-					if m.Kind == images.SSHMount {
-						add(images.AgentID(m.ID))
-					}
+				continue
+			}
+			for _, m := range st.Run.Mounts {
+				if m.Kind == images.SSHMount {
+					add(images.AgentID(m.ID))
 				}
 			}
 		}

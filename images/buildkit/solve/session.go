@@ -1,6 +1,7 @@
 package solve
 
 import (
+	"cmp"
 	stdcontext "context"
 	"fmt"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"github.com/docker/cli/cli/config/configfile"
 	"github.com/docker/cli/cli/config/types"
 	"github.com/moby/buildkit/session"
+	"github.com/moby/buildkit/session/auth"
 	"github.com/moby/buildkit/session/auth/authprovider"
 	sessioncontent "github.com/moby/buildkit/session/content"
 	"github.com/moby/buildkit/session/filesync"
@@ -167,7 +169,7 @@ func localDirs(recipes []*images.Recipe, since int64) (filesync.StaticDirSource,
 func (l *Solver) credentials() session.Attachable {
 	file := dockerConfig(l.Env)
 	docker := authprovider.LoadAuthConfig(file)
-	return tokens(l.Registries, authprovider.NewDockerAuthProvider(authprovider.DockerAuthProviderConfig{
+	provider := authprovider.NewDockerAuthProvider(authprovider.DockerAuthProviderConfig{
 		AuthConfigProvider: func(ctx stdcontext.Context, host string, scopes []string, fresh authprovider.ExpireCachedAuthCheck) (types.AuthConfig, error) {
 			for _, r := range l.Registries {
 				if r.Username != "" && isAt(r, host) {
@@ -176,16 +178,13 @@ func (l *Solver) credentials() session.Attachable {
 			}
 			return docker(ctx, host, scopes, fresh)
 		},
-	}))
+	})
+	return ownTokens{provider.(auth.AuthServer), l.Registries}
 }
 
 // dockerConfig is Docker's file of credentials; one that cannot be read has none.
 func dockerConfig(env func(string) string) *configfile.ConfigFile {
-	dir := env("DOCKER_CONFIG")
-	if dir == "" {
-		dir = filepath.Join(env("HOME"), ".docker")
-	}
-	f, err := config.Load(dir)
+	f, err := config.Load(cmp.Or(env("DOCKER_CONFIG"), filepath.Join(env("HOME"), ".docker")))
 	if err != nil || f == nil {
 		return configfile.New("")
 	}
@@ -226,10 +225,7 @@ func (l *Solver) commit(r *images.Recipe) commit.Commit {
 	if known {
 		return c
 	}
-	git, err := builder.LookPath(l.Env, "git")
-	if err != nil {
-		git = ""
-	}
+	git, _ := builder.LookPath(l.Env, "git") // Last tells if it is missing
 	c, doubt := commit.Last(stdcontext.Background(), git, r.Context.Dir)
 	if doubt != "" && l.Warn != nil {
 		l.Warn(diag.Warnf(r.Context.At, "Image may differ elsewhere", "Files get the time of the last commit that changed the context, which is uncertain here: %s.\n\n"+

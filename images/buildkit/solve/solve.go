@@ -193,6 +193,7 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	}
 	input := m.Input
 	var base []byte
+	var notes map[string]string
 	// The builder returns errors as text. This is the original, which has its place.
 	var placed *StepError
 	build := func(ctx stdcontext.Context, gw gateway.Client) (*gateway.Result, error) {
@@ -212,10 +213,11 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 		if err != nil {
 			return nil, err
 		}
+		notes = Annotations(r, input.Digest(), string(parts))
 		if base = res.Metadata[exptypes.ExporterImageBaseConfigKey]; c.Docker != nil {
 			return res, nil
 		}
-		for k, v := range Annotations(r, input.Digest(), string(parts)) {
+		for k, v := range notes {
 			res.AddMeta(exptypes.AnnotationManifestKey(nil, k), []byte(v))
 			if isIndex {
 				res.AddMeta(exptypes.AnnotationIndexKey(k), []byte(v))
@@ -236,11 +238,8 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	}
 	var desc ocispecs.Descriptor
 	if c.Docker != nil {
-		parts, merr := json.Marshal(input)
-		if merr != nil {
-			return "", merr
-		}
-		desc, err = c.Docker.Fetch(ctx, name, docker.Image{Base: base, Epoch: time.Unix(epoch, 0).UTC(), Annotations: Annotations(r, input.Digest(), string(parts))}, l.Store)
+		as := docker.Image{Base: base, Epoch: time.Unix(epoch, 0).UTC(), Annotations: notes}
+		desc, err = c.Docker.Fetch(ctx, name, as, l.Store)
 	} else {
 		desc, err = descriptor(res.ExporterResponse)
 	}
@@ -283,9 +282,7 @@ var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 // Annotations are those of an image: its own, and what it was made from.
 func Annotations(r *images.Recipe, input, parts string) map[string]string {
 	out := map[string]string{}
-	for k, v := range r.Config.Annotations {
-		out[k] = v
-	}
+	maps.Copy(out, r.Config.Annotations)
 	out[images.InputAnnotation], out[images.PartsAnnotation] = input, parts
 	return out
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moby/buildkit/session"
 	"github.com/moby/buildkit/session/auth"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -21,15 +20,6 @@ import (
 type ownTokens struct {
 	auth.AuthServer
 	registries []images.Registry
-}
-
-// tokens puts ownTokens before BuildKit's provider.
-func tokens(list []images.Registry, provider session.Attachable) session.Attachable {
-	server, ok := provider.(auth.AuthServer)
-	if !ok {
-		panic("solve: BuildKit's provider of credentials answers no questions")
-	}
-	return ownTokens{server, list}
 }
 
 func (t ownTokens) has(host string) bool {

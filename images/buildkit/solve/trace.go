@@ -2,7 +2,9 @@ package solve
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -22,13 +24,11 @@ type trace struct {
 }
 
 type stepTrace struct {
-	name     string
-	started  bool
-	done     bool
-	output   []byte // the end of it
-	partial  []byte
-	duration time.Duration
-	error    string
+	name    string
+	started bool
+	done    bool
+	output  []byte // the end of it
+	partial []byte
 }
 
 func newTrace(say func(string)) *trace {
@@ -50,15 +50,10 @@ func (t *trace) take(s *client.SolveStatus) []string {
 	var out []string
 	for _, v := range s.Vertexes {
 		st := t.step(v.Digest)
-		if v.Name != "" {
-			st.name = v.Name
-		}
+		st.name = cmp.Or(v.Name, st.name)
 		if v.Started != nil && !st.started && !v.Cached {
 			st.started = true
 			out = append(out, st.name)
-		}
-		if v.Error != "" {
-			st.error = v.Error
 		}
 		if v.Completed == nil || st.done {
 			continue
@@ -70,18 +65,14 @@ func (t *trace) take(s *client.SolveStatus) []string {
 		case v.Cached:
 			out = append(out, st.name+": cached")
 		default:
-			if v.Started != nil {
-				st.duration = v.Completed.Sub(*v.Started)
-			}
-			out = append(out, fmt.Sprintf("%s: done (%.1f s)", st.name, st.duration.Seconds()))
+			took := v.Completed.Sub(*cmp.Or(v.Started, v.Completed))
+			out = append(out, fmt.Sprintf("%s: done (%.1f s)", st.name, took.Seconds()))
 		}
 	}
 	for _, l := range s.Logs {
 		st := t.step(l.Vertex)
 		st.output = append(st.output, l.Data...)
-		if over := len(st.output) - keptOutput; over > 0 {
-			st.output = append([]byte(nil), st.output[over:]...)
-		}
+		st.output = slices.Delete(st.output, 0, max(0, len(st.output)-keptOutput))
 		st.partial = append(st.partial, l.Data...)
 		for {
 			line, rest, ok := bytes.Cut(st.partial, []byte("\n"))
@@ -131,10 +122,6 @@ const outputLines = 20
 func (t *trace) last(d digest.Digest) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	st := t.steps[d]
-	if st == nil {
-		return ""
-	}
-	lines := strings.Split(strings.TrimRight(string(st.output), "\n"), "\n")
+	lines := strings.Split(strings.TrimRight(string(t.step(d).output), "\n"), "\n")
 	return strings.Join(lines[max(0, len(lines)-outputLines):], "\n")
 }

@@ -6,6 +6,7 @@
 package store
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -128,29 +129,29 @@ func (s *Store) index() (ocispecs.Index, error) {
 // Find returns the last image that was made from this input, even if it was built for another
 // checkout of the same configuration.
 func (s *Store) Find(addr string, in images.Input) (ocispecs.Descriptor, bool) {
-	idx, err := s.index()
-	if err != nil {
-		return ocispecs.Descriptor{}, false
-	}
-	for _, d := range slices.Backward(idx.Manifests) {
+	return s.last(func(d ocispecs.Descriptor) bool {
 		var was images.Input
-		if d.Annotations[addrAnnotation] == addr && json.Unmarshal([]byte(d.Annotations[images.PartsAnnotation]), &was) == nil && in.Fits(was) {
-			if _, err := os.Stat(s.blob(d.Digest.Encoded())); err == nil {
-				return d, true
-			}
+		err := json.Unmarshal([]byte(d.Annotations[images.PartsAnnotation]), &was)
+		if err != nil || d.Annotations[addrAnnotation] != addr || !in.Fits(was) {
+			return false
 		}
-	}
-	return ocispecs.Descriptor{}, false
+		_, err = os.Stat(s.blob(d.Digest.Encoded()))
+		return err == nil
+	})
 }
 
 // Last returns the image of a block that was built last.
 func (s *Store) Last(addr string) (ocispecs.Descriptor, bool) {
+	return s.last(func(d ocispecs.Descriptor) bool { return blockOf(d) == block{s.For, addr} })
+}
+
+func (s *Store) last(fits func(ocispecs.Descriptor) bool) (ocispecs.Descriptor, bool) {
 	idx, err := s.index()
 	if err != nil {
 		return ocispecs.Descriptor{}, false
 	}
 	for _, d := range slices.Backward(idx.Manifests) {
-		if blockOf(d) == (block{s.For, addr}) {
+		if fits(d) {
 			return d, true
 		}
 	}
@@ -194,11 +195,8 @@ func (s *Store) Put(item Item) (ocispecs.Descriptor, error) {
 	if err := s.change(func(*ocispecs.Index) {}); err != nil {
 		return none, err
 	}
-	p, err := layout.FromPath(s.Dir)
-	if err != nil {
-		return none, err
-	}
-	switch x := item.(type) {
+	var err error
+	switch p := layout.Path(s.Dir); x := item.(type) {
 	case v1.Image:
 		err = p.WriteImage(x)
 	case v1.ImageIndex:
@@ -207,16 +205,24 @@ func (s *Store) Put(item Item) (ocispecs.Descriptor, error) {
 	if err != nil {
 		return none, err
 	}
-	kind, err := item.MediaType()
-	if err != nil {
-		return none, err
-	}
-	d, err := item.Digest()
-	if err != nil {
-		return none, err
-	}
-	n, err := item.Size()
-	return ocispecs.Descriptor{MediaType: string(kind), Digest: digest.Digest(d.String()), Size: n}, err
+	d, err := Describe(item)
+	sum := digest.Digest(d.Digest.String())
+	return ocispecs.Descriptor{MediaType: string(d.MediaType), Digest: sum, Size: d.Size}, err
+}
+
+// Describe returns the media type, digest and size of an item.
+func Describe(item Item) (v1.Descriptor, error) {
+	kind, errKind := item.MediaType()
+	sum, errSum := item.Digest()
+	size, errSize := item.Size()
+	return v1.Descriptor{MediaType: kind, Digest: sum, Size: size}, cmp.Or(errKind, errSum, errSize)
+}
+
+// FactOf says what an item is and what it was made from.
+func FactOf(item Item) (images.OutputFact, error) {
+	sum, errSum := item.Digest()
+	manifest, err := item.RawManifest()
+	return images.OutputFactOf(sum.String(), manifest), cmp.Or(errSum, err)
 }
 
 // change rewrites the index under a lock that other runs respect.
@@ -261,11 +267,7 @@ func (s *Store) Item(digest string) (Item, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := layout.FromPath(s.Dir)
-	if err != nil {
-		return nil, err
-	}
-	idx, err := p.ImageIndex()
+	idx, err := layout.ImageIndexFromPath(s.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -274,20 +276,16 @@ func (s *Store) Item(digest string) (Item, error) {
 		return nil, err
 	}
 	for _, d := range m.Manifests {
-		if d.Digest != h {
-			continue
+		if d.Digest == h {
+			return Of(idx, d)
 		}
-		return Of(idx, d)
 	}
 	return nil, fmt.Errorf("%s is not kept any more", digest)
 }
 
 // Recall returns what Remember kept for a layer, as long as an image with the layer is here.
 func (s *Store) Recall(layer string) []byte {
-	data, err := os.ReadFile(filepath.Join(s.Dir, layersDir, encoded(layer)))
-	if err != nil {
-		return nil
-	}
+	data, _ := os.ReadFile(filepath.Join(s.Dir, layersDir, encoded(layer))) // or it is found again
 	return data
 }
 

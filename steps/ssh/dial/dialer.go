@@ -204,8 +204,7 @@ func (d *Dialer) through(ctx context.Context, h *host, way []string) (*Conn, err
 	}
 	key := fmt.Sprintf("%s|%s|%d|%s|%s|%v", spec.User, spec.Address, spec.Port, spec.ProxyJump, spec.ConfigFile, spec.Identities)
 	conn, err := d.shared(ctx, key, spec, way)
-	var de *Error
-	if errors.As(err, &de) {
+	if de, ok := errors.AsType[*Error](err); ok {
 		return nil, &Error{Reason: fmt.Sprintf("%s is unreachable, because its jump host %s is. %s",
 			h, last, de.Reason), Err: err}
 	}

@@ -89,8 +89,7 @@ func (a *attempt) explain(ctx, dctx context.Context, err error) error {
 }
 
 func (a *attempt) aboutHop(hop *hopError) string {
-	var refused *ssh.OpenChannelError
-	if errors.As(hop.err, &refused) {
+	if refused, ok := errors.AsType[*ssh.OpenChannelError](hop.err); ok {
 		switch refused.Reason {
 		case ssh.Prohibited:
 			return fmt.Sprintf("The jump host %s doesn't forward connections (%s), so that %s is unreachable. Set AllowTcpForwarding in its sshd_config, and allow %s in PermitOpen.", hop.hop, refused.Message, a.h, a.h.addr())
