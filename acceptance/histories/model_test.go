@@ -28,6 +28,7 @@ var invariants = []struct {
 	{"tasks end only for a reason", tasksStay},
 	{"no app falls below its budget", budgets},
 	{"a run that succeeds leaves everything serving", servesAtExit},
+	{"a complete run leaves no agent drained", noneDrained},
 	{"exactly the tasks of the apps run", noOrphans},
 	{"a second plan is empty", func(t *trial, o *outcome) string {
 		if !o.complete || o.released { // its shipped modules write other files
@@ -240,6 +241,27 @@ func servesAtExit(t *trial, o *outcome) string {
 	}
 	if len(o.silent) > 0 {
 		return fmt.Sprintf("the Marathons %v answered before the run, and not when it ended", o.silent)
+	}
+	return ""
+}
+
+func noneDrained(t *trial, o *outcome) string {
+	var list struct {
+		Slaves []struct {
+			PID         string
+			Deactivated bool
+		}
+	}
+	at := t.w.site().addresses
+	if !o.complete || o.released || !get(t.w, "http://"+at["m1"]+":5050/slaves", &list) {
+		return ""
+	}
+	for _, a := range list.Slaves {
+		for _, host := range t.declared.agents {
+			if a.Deactivated && strings.Contains(a.PID, "@"+at[host]+":") {
+				return "the agent on " + host + " is deactivated"
+			}
+		}
 	}
 	return ""
 }

@@ -29,13 +29,13 @@ func (b Back) Diff(in plan.Input) plan.Change {
 	if _, ok := b.Window.Marker.In(in.Facts); !ok {
 		return plan.Change{Action: plan.Unknown}
 	}
-	way, id := b.Window.Mark(in.Facts)
-	if way == "" {
-		id = b.now(in.Facts)
-	}
+	// The marker of an earlier run may name an agent that has been replaced since. This run can only
+	// drain the one that the host has now.
+	way, marked := b.Window.Mark(in.Facts)
+	id := b.now(in.Facts)
 	ops := append(b.ops(id), b.Window.recovered(in, b.Masters.idOf(b.Latest, b.Metrics, in.Facts, in.Lanes))...)
-	if way == Drained || way == Replacing && b.now(in.Facts) == id {
-		ops = append([]plan.Operation{b.finish(id)}, ops...)
+	if way == Drained || way == Replacing && marked == id {
+		ops = append([]plan.Operation{b.finish(marked)}, ops...)
 	}
 	switch {
 	case len(in.Changed) > 0:
@@ -44,9 +44,9 @@ func (b Back) Diff(in plan.Input) plan.Change {
 			c.Notes = []string{"an earlier run took this agent out of service (" + way + ") and didn't return it; it returns to service after this change succeeds"}
 		}
 		return c
-	case way != "" && len(b.awaited(in, id)) > 0:
+	case way != "" && len(b.awaited(in, marked)) > 0:
 		c := plan.NoChange()
-		c.Notes = []string{"an earlier run drained this agent; the masters keep it out of service until these frameworks reconnect: " + strings.Join(b.awaited(in, id), ", ") + ". Apply again then"}
+		c.Notes = []string{"an earlier run drained this agent; the masters keep it out of service until these frameworks reconnect: " + strings.Join(b.awaited(in, marked), ", ") + ". Apply again then"}
 		return c
 	case way != "":
 		return plan.Change{Action: plan.Update, Ops: ops, Risk: plan.Risk{Level: plan.Safe},
@@ -94,7 +94,7 @@ func (b Back) finish(id string) plan.Operation {
 func (b Back) ops(id string) []plan.Operation {
 	w, agents := b.Window, AskAgents(b.Window.Keeper, id)
 	active := func(f plan.Facts) (bool, string) {
-		if way, _ := w.Mark(f); way != Drained && way != Replacing || b.now(f) != id {
+		if way, marked := w.Mark(f); way != Drained && way != Replacing || marked != id || b.now(f) != id {
 			return true, ""
 		}
 		a, why := readAgent(f, agents, id)

@@ -258,6 +258,13 @@ func TestBackInService(t *testing.T) {
 			}
 		}
 	}
+	// A run replaced the agent and ended before it removed the marker. The next run drains the new one.
+	stale := facts(Replacing, id, "agents")
+	stale[b.Window.Marker.Key()] = steps.FileFact{Kind: steps.Regular, Content: []byte(Replacing + " S-old\n")}
+	reactivate := b.Diff(plan.Input{Facts: stale, Changed: []string{"service"}}).Ops[0].(steps.Call)
+	if ok, _ := done(reactivate, facts(Drained, id, "agents-drained")); ok {
+		t.Error("the new agent stays drained")
+	}
 	if ops := b.Diff(plan.Input{Facts: plan.Facts{b.Window.Marker.Key(): steps.FileFact{Kind: steps.Absent}}, Changed: []string{"service"}}).Ops; len(ops) != 2 {
 		t.Errorf("a host without an agent: %v", ops)
 	}
