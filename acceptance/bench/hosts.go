@@ -2,14 +2,16 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
@@ -52,11 +54,7 @@ func hosts(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	if !*keep {
-		defer func() {
-			if e := lab.Down(context.WithoutCancel(ctx), *name, lab.DownOptions{}, func(lab.Event) {}); err == nil {
-				err = e
-			}
-		}()
+		defer func() { err = errors.Join(err, down(ctx, *name)) }()
 	}
 	if len(s.Hosts) != *n {
 		return fmt.Errorf("lab %s has %d hosts of an earlier run and %d are asked for: clusterform lab down -name %s", *name, len(s.Hosts), *n, *name)
@@ -77,12 +75,20 @@ func needAnsible(ctx context.Context) error {
 	if _, err := exec.LookPath("ansible-playbook"); err == nil {
 		return nil
 	}
-	cmd := exec.CommandContext(ctx, "apt-get", "install", "-y", "-q", "--no-install-recommends", "ansible-core")
-	cmd.Env = append(os.Environ(), "DEBIAN_FRONTEND=noninteractive")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("installing ansible-core: %w\n%s", err, out)
+	return lab.Install(ctx, "ansible-core")
+}
+
+func down(ctx context.Context, name string) error {
+	return lab.Down(context.WithoutCancel(ctx), name, lab.DownOptions{}, nil)
+}
+
+// workDir makes a directory for configurations. Without a binary, it builds clusterform there.
+func workDir(ctx context.Context, path, binary string) (harness.Dir, error) {
+	root, err := harness.Root()
+	if err = errors.Join(err, os.MkdirAll(path, 0o755)); err == nil && binary == "" {
+		binary, err = harness.Build(ctx, root, path, harness.Static)
 	}
-	return nil
+	return harness.Dir{Binary: binary, Path: path}, err
 }
 
 // bench is a directory with the configuration and the playbook.
@@ -92,20 +98,11 @@ type bench struct {
 }
 
 func newBench(ctx context.Context, s *lab.State, bin string) (*bench, error) {
-	path := filepath.Join(s.Dir, "work")
-	if err := os.MkdirAll(path, 0o755); err != nil {
+	dir, err := workDir(ctx, filepath.Join(s.Dir, "work"), bin)
+	if err != nil {
 		return nil, err
 	}
-	if bin == "" {
-		root, err := harness.Root()
-		if err != nil {
-			return nil, err
-		}
-		if bin, err = harness.Build(ctx, root, path, harness.Static); err != nil {
-			return nil, err
-		}
-	}
-	b := &bench{s: s, dir: harness.Dir{Binary: bin, Path: path}}
+	b := &bench{s: s, dir: dir}
 	for n, text := range map[string]string{"bench.cf.hcl": configuration(s), "play.yml": playbook(), "inventory": inventory(s)} {
 		if err := b.dir.Write(n, text); err != nil {
 			return nil, err
@@ -215,18 +212,14 @@ func succeeded(r harness.Result) error {
 }
 
 func (b *bench) everywhere(ctx context.Context, script string) error {
-	var wg sync.WaitGroup
-	errs := make([]error, len(b.s.Hosts))
-	for i, h := range b.s.Hosts {
-		wg.Go(func() { _, errs[i] = harness.OnWith(ctx, b.s, h.Name, script) })
+	var all errgroup.Group
+	for _, h := range b.s.Hosts {
+		all.Go(func() error {
+			_, err := harness.OnWith(ctx, b.s, h.Name, script)
+			return err
+		})
 	}
-	wg.Wait()
-	for _, e := range errs {
-		if e != nil {
-			return e
-		}
-	}
-	return nil
+	return all.Wait()
 }
 
 // playbook runs the playbook with Ansible's fastest settings: pipelining, all hosts at the same
@@ -248,11 +241,5 @@ func (b *bench) playbook(ctx context.Context, changes int, args ...string) error
 // countRecap counts the hosts whose line in the play recap contains text.
 func countRecap(out, text string) int {
 	_, recap, _ := strings.Cut(out, "PLAY RECAP")
-	n := 0
-	for _, line := range strings.Split(recap, "\n") {
-		if strings.Contains(line, text) {
-			n++
-		}
-	}
-	return n
+	return strings.Count(recap, text)
 }

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,6 +17,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness/workload"
 	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/acceptance/standin"
+	"github.com/clusterform/clusterform/providers/mesos/message"
 )
 
 // rolloutHCL is a master and agents; its variables are changed from run to run.
@@ -99,11 +100,7 @@ func rolloutCommand(ctx context.Context, args []string) (err error) {
 	if f.s, err = lab.Up(ctx, spec, func(lab.Event) {}); err != nil {
 		return err
 	}
-	defer func() {
-		if e := lab.Down(context.WithoutCancel(ctx), name, lab.DownOptions{}, func(lab.Event) {}); err == nil {
-			err = e
-		}
-	}()
+	defer func() { err = errors.Join(err, down(ctx, name)) }()
 	if err := f.prepare(ctx, *binary); err != nil {
 		return err
 	}
@@ -112,11 +109,7 @@ func rolloutCommand(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	f.tasks = workload.Start(workload.Config{Masters: []string{f.url("m1", 5050)}, Tasks: *n})
-	defer func() {
-		if e := f.tasks.Stop(); err == nil {
-			err = e
-		}
-	}()
+	defer func() { err = errors.Join(err, f.tasks.Stop()) }()
 	fmt.Printf("%d agents with %d tasks, median of %d runs\n", *n, *n, *runs)
 	for _, way := range []struct{ name, drain string }{{"restart in place", "needed"}, {"drain", "always"}} {
 		fmt.Println()
@@ -154,24 +147,14 @@ func (f *fleet) way(ctx context.Context, name, drain string, runs int) error {
 }
 
 func (f *fleet) prepare(ctx context.Context, bin string) error {
-	path := filepath.Join(f.s.Dir, "work")
-	if err := os.MkdirAll(path, 0o755); err != nil {
+	var err error
+	if f.dir, err = workDir(ctx, filepath.Join(f.s.Dir, "work"), bin); err != nil {
 		return err
 	}
-	if bin == "" {
-		root, err := harness.Root()
-		if err != nil {
-			return err
-		}
-		if bin, err = harness.Build(ctx, root, path, harness.Static); err != nil {
-			return err
-		}
-	}
-	pkg, err := standin.BuildDeb(ctx, standin.Options{Version: "1.11.0", OutDir: path})
+	pkg, err := standin.BuildDeb(ctx, standin.Options{Version: "1.11.0", OutDir: f.dir.Path})
 	if err != nil {
 		return err
 	}
-	f.dir = harness.Dir{Binary: bin, Path: path}
 	if err := f.dir.Write("main.cf.hcl", fmt.Sprintf(rolloutHCL, pkg, "host."+strings.Join(f.agents, ", host."))); err != nil {
 		return err
 	}
@@ -214,15 +197,15 @@ func (f *fleet) byHand(ctx context.Context, drain bool) error {
 			}
 			continue
 		}
-		id, err := f.id(a.Address.String())
+		agent, err := f.agent(a.Address.String())
 		if err != nil {
 			return err
 		}
-		if err := f.call("DRAIN_AGENT", "drain_agent", id); err != nil {
+		if err := f.call("DRAIN_AGENT", agent.ID); err != nil {
 			return err
 		}
-		for drained := false; !drained; time.Sleep(20 * time.Millisecond) {
-			if drained, err = f.drained(id); err != nil {
+		for ; agent.Drain.State != "DRAINED"; time.Sleep(20 * time.Millisecond) {
+			if agent, err = f.agent(agent.Hostname); err != nil {
 				return err
 			}
 		}
@@ -235,7 +218,7 @@ func (f *fleet) byHand(ctx context.Context, drain bool) error {
 		if _, err := harness.On(ctx, f.s, h, script); err != nil {
 			return err
 		}
-		if err := f.call("REACTIVATE_AGENT", "reactivate_agent", id); err != nil {
+		if err := f.call("REACTIVATE_AGENT", agent.ID); err != nil {
 			return err
 		}
 	}
@@ -244,78 +227,47 @@ func (f *fleet) byHand(ctx context.Context, drain bool) error {
 
 // executors is how many an agent has.
 func (f *fleet) executors(host string) (float64, error) {
-	c := http.Client{Timeout: 10 * time.Second}
-	r, err := c.Get(f.url(host, 5051) + "/metrics/snapshot")
-	if err != nil {
-		return 0, err
-	}
-	defer r.Body.Close()
 	var m map[string]float64
-	err = json.NewDecoder(r.Body).Decode(&m)
+	err := get(f.url(host, 5051)+"/metrics/snapshot", &m)
 	return m["slave/executors_running"] + m["slave/executors_registering"] + m["slave/executors_terminating"], err
 }
 
-func (f *fleet) post(body any, into any) error {
-	b, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
-	c := http.Client{Timeout: 10 * time.Second}
-	r, err := c.Post(f.url("m1", 5050)+"/api/v1", "application/json", bytes.NewReader(b))
+var client = http.Client{Timeout: 10 * time.Second}
+
+func get(url string, into any) error {
+	r, err := client.Get(url)
 	if err != nil {
 		return err
 	}
 	defer r.Body.Close()
-	text, err := io.ReadAll(r.Body)
-	switch {
-	case err != nil:
+	return json.NewDecoder(r.Body).Decode(into)
+}
+
+// call makes a call of the operator API about an agent.
+func (f *fleet) call(name, id string) error {
+	body := fmt.Sprintf(`{"type":%q,%q:{"agent_id":{"value":%q}}}`, name, strings.ToLower(name), id)
+	r, err := client.Post(f.url("m1", 5050)+"/api/v1", "application/json", strings.NewReader(body))
+	if err != nil {
 		return err
-	case r.StatusCode/100 != 2:
-		return fmt.Errorf("%s: %s %s", b, r.Status, text)
-	case into == nil:
-		return nil
 	}
-	return json.Unmarshal(text, into)
-}
-
-func (f *fleet) call(typ, field, id string) error {
-	return f.post(map[string]any{"type": typ, field: map[string]any{"agent_id": map[string]string{"value": id}}}, nil)
-}
-
-type agents struct {
-	Get struct {
-		Agents []struct {
-			Info struct {
-				Hostname string
-				ID       struct{ Value string }
-			} `json:"agent_info"`
-			Drain struct{ State string } `json:"drain_info"`
-		}
-	} `json:"get_agents"`
-}
-
-func (f *fleet) id(hostname string) (string, error) {
-	var a agents
-	if err := f.post(map[string]string{"type": "GET_AGENTS"}, &a); err != nil {
-		return "", err
+	defer r.Body.Close()
+	if r.StatusCode/100 != 2 {
+		text, _ := io.ReadAll(r.Body) // only shown
+		return fmt.Errorf("%s: %s %s", body, r.Status, text)
 	}
-	for _, x := range a.Get.Agents {
-		if x.Info.Hostname == hostname {
-			return x.Info.ID.Value, nil
+	return nil
+}
+
+// agent is what the master says about the agent of a host.
+func (f *fleet) agent(hostname string) (message.Agent, error) {
+	var view message.Agents
+	if err := get(f.url("m1", 5050)+"/slaves", &view); err != nil {
+		return message.Agent{}, err
+	}
+	for _, a := range view.Slaves {
+		if a.Hostname == hostname {
+			return a, nil
 		}
 	}
-	return "", fmt.Errorf("no agent of %s is registered", hostname)
-}
-
-func (f *fleet) drained(id string) (bool, error) {
-	var a agents
-	if err := f.post(map[string]string{"type": "GET_AGENTS"}, &a); err != nil {
-		return false, err
-	}
-	for _, x := range a.Get.Agents {
-		if x.Info.ID.Value == id {
-			return x.Drain.State == "DRAINED", nil
-		}
-	}
-	return false, fmt.Errorf("the agent %s is gone", id)
+	return message.Agent{}, fmt.Errorf("no agent of %s is registered", hostname)
 }

@@ -58,7 +58,4 @@ func TestACLs(t *testing.T) {
 	if a := request(t, http.MethodGet, o.base+"/maintenance/schedule", req.Header, ""); a.body != "{}" {
 		t.Errorf("a schedule that may not be seen: %s", a.body)
 	}
-	if a := request(t, http.MethodPost, o.base+"/machine/down", req.Header, `[{"hostname":"x","ip":"10.0.0.1"}]`); a.status != 403 {
-		t.Errorf("machine/down without permission: %d %s", a.status, a.body)
-	}
 }

@@ -36,7 +36,7 @@ func TestDrainCalls(t *testing.T) {
 			o.a.signal(syscall.SIGTERM)
 			o.a.status(5 * time.Second)
 			o.startAgent()
-			if got := o.ok("GET_AGENTS", ""); !strings.Contains(got, `"active":false,"deactivated":true`) || !strings.Contains(got, `"state":"DRAINED"`) {
+			if got := o.agents(); !strings.Contains(got, `"active":false,"deactivated":true`) || !strings.Contains(got, `"state":"DRAINED"`) {
 				t.Errorf("after a restart: %s", got)
 			}
 		}
@@ -55,12 +55,12 @@ func TestDrainCalls(t *testing.T) {
 	o.restartMaster()
 	o.a.signal(syscall.SIGKILL)
 	o.startAgent()
-	if got := o.ok("GET_AGENTS", ""); !strings.Contains(got, `"active":false,"deactivated":true`) {
+	if got := o.agents(); !strings.Contains(got, `"active":false,"deactivated":true`) {
 		t.Errorf("after a restart of the master: %s", got)
 	}
 }
 
-// Tasks get the grace period of the drain. The agent is drained once the ends of its tasks are
+// Tasks get their grace period. The agent is drained once the ends of its tasks are
 // acknowledged, and gets no tasks before it is reactivated.
 func TestDrainTasks(t *testing.T) {
 	t.Parallel()
@@ -73,18 +73,18 @@ func TestDrainTasks(t *testing.T) {
 		ready, _ := filepath.Glob(filepath.Join(o.work, "slaves/*/frameworks/*/executors/deaf/runs/latest/ready"))
 		return len(ready) == 1
 	})
-	o.ok("DRAIN_AGENT", `{"agent_id":{"value":"$AGENT"},"max_grace_period":{"seconds":1}}`)
+	o.ok("DRAIN_AGENT", `{"agent_id":{"value":"$AGENT"}}`)
 	start := time.Now()
-	if got := o.ok("GET_AGENTS", ""); !strings.Contains(got, `"drain_info":{"state":"DRAINING"`) {
+	if got := o.agents(); !strings.Contains(got, `"drain_info":{"state":"DRAINING"`) {
 		t.Errorf("while the task runs: %s", got)
 	}
 	if e := s.state("deaf", "TASK_KILLED"); e.Update.Status.Reason != "REASON_AGENT_DRAINING" {
 		t.Error(e.raw)
 	}
-	if d := time.Since(start); d < 900*time.Millisecond || d > 4*time.Second {
-		t.Errorf("a deaf task ended after %v, its grace was 1s", d)
+	if d := time.Since(start); d < 2900*time.Millisecond || d > 6*time.Second {
+		t.Errorf("a deaf task ended after %v, its grace was 3s", d)
 	}
-	waitFor(t, "the agent to be drained", func() bool { return strings.Contains(o.ok("GET_AGENTS", ""), `"drain_info":{"state":"DRAINED"`) })
+	waitFor(t, "the agent to be drained", func() bool { return strings.Contains(o.agents(), `"drain_info":{"state":"DRAINED"`) })
 	s.mu.Lock()
 	s.events = nil
 	s.mu.Unlock()
@@ -94,52 +94,29 @@ func TestDrainTasks(t *testing.T) {
 	s.state("next", "TASK_FINISHED")
 }
 
-// machine/down ends what runs, and so does marking an agent gone.
-func TestDownEndsTasks(t *testing.T) {
+// Marking an agent gone ends what runs on it.
+func TestGoneEndsTasks(t *testing.T) {
 	t.Parallel()
-	for _, way := range []string{"machine/down", "gone"} {
-		o := newOneOf(t, []string{"--allocation_interval=100ms"})
-		t.Cleanup(func() { killExecutors(o.work) })
-		s := subscribe(t, o.base, "", `,"checkpoint":true,`+capabilities)
-		s.launch("t", "sleep 1000")
-		s.state("t", "TASK_RUNNING")
-		because := "Agent has been marked gone"
-		if way == "gone" {
-			o.ok("MARK_AGENT_GONE", `{"agent_id":{"value":"$AGENT"}}`)
-		} else {
-			because = "Operator initiated 'Machine DOWN'"
-			const machine = `{"hostname":"127.0.0.1","ip":"127.0.0.1"}`
-			request(t, http.MethodPost, o.base+"/maintenance/schedule", nil, `{"windows":[{"machine_ids":[`+machine+`],"unavailability":{"start":{"nanoseconds":1}}}]}`)
-			request(t, http.MethodPost, o.base+"/machine/down", nil, `[`+machine+`]`)
-		}
-		s.state("t", "TASK_GONE_BY_OPERATOR")
-		o.ends(because)
-		pids, _ := filepath.Glob(filepath.Join(o.work, "meta/slaves/*/frameworks/*/executors/*/runs/*/pids/forked.pid"))
-		waitFor(t, way+": the executor to end", func() bool {
-			data, _ := os.ReadFile(strings.Join(pids, ""))
-			line, _ := os.ReadFile("/proc/" + string(data) + "/cmdline")
-			return !strings.Contains(string(line), "--container=")
-		})
-	}
+	o := newOneOf(t, []string{"--allocation_interval=100ms"})
+	t.Cleanup(func() { killExecutors(o.work) })
+	s := subscribe(t, o.base, "", `,"checkpoint":true,`+capabilities)
+	s.launch("t", "sleep 1000")
+	s.state("t", "TASK_RUNNING")
+	o.ok("MARK_AGENT_GONE", `{"agent_id":{"value":"$AGENT"}}`)
+	s.state("t", "TASK_GONE_BY_OPERATOR")
+	o.ends("Agent has been marked gone")
+	pids, _ := filepath.Glob(filepath.Join(o.work, "meta/slaves/*/frameworks/*/executors/*/runs/*/pids/forked.pid"))
+	waitFor(t, "the executor to end", func() bool {
+		data, _ := os.ReadFile(strings.Join(pids, ""))
+		line, _ := os.ReadFile("/proc/" + string(data) + "/cmdline")
+		return !strings.Contains(string(line), "--container=")
+	})
 }
 
-// Drain, then schedule, then down: down drops the drain state. Drained with
-// mark_gone an agent ends and may not come back.
+// An agent that is in the schedule can be deactivated, but not drained.
 func TestDrainAndMaintenance(t *testing.T) {
 	t.Parallel()
-	o := newOne(t)
-	o.replay("drain-and-maintenance.txtar", "", "03-machine-down-while-drained")
-	o.ends("Operator initiated 'Machine DOWN'")
-	o.replay("drain-and-maintenance.txtar", "04-up", "04-up")
-	o.startAgent()
-	o.replay("drain-and-maintenance.txtar", "05-reactivate", "12-drain-mark-gone")
-	o.ends("Agent has been marked gone")
-	o.a = start(t, "mesos-agent", nil, o.args...)
-	o.ends("Agent has been marked gone")
-	o.replay("drain-and-maintenance.txtar", "13-reactivate-gone", "")
-	o.restartMaster()
-	o.a = start(t, "mesos-agent", nil, o.args...)
-	o.ends("Agent has been marked gone")
+	newOne(t).replay("drain-and-maintenance.txtar", "", "")
 }
 
 func TestMarkGone(t *testing.T) {
@@ -149,21 +126,9 @@ func TestMarkGone(t *testing.T) {
 	o.replay("gone.txtar", "", "mark")
 	o.ends("Agent has been marked gone")
 	o.replay("gone.txtar", "mark-again", "")
-}
-
-// The grace period has the fields seconds and nanos. Mesos ignores nanoseconds, which leaves 0.
-func TestGracePeriod(t *testing.T) {
-	t.Parallel()
-	o := newOne(t)
-	for in, want := range map[string]string{
-		`{"seconds":600}`: `"max_grace_period":{"nanoseconds":600000000000}`, `{"nanoseconds":600000000000}`: `"max_grace_period":{"nanoseconds":0}`,
-		`{"seconds":1,"nanos":5}`: `"max_grace_period":{"nanoseconds":1000000005}`, `null`: `"config":{"mark_gone":false}`,
-	} {
-		o.ok("DRAIN_AGENT", `{"agent_id":{"value":"$AGENT"},"max_grace_period":`+in+`}`)
-		if got := o.ok("GET_AGENTS", ""); !strings.Contains(got, want) {
-			t.Errorf("%s: %s, want %s", in, got, want)
-		}
-	}
+	o.restartMaster()
+	o.a = start(t, "mesos-agent", nil, o.args...)
+	o.ends("Agent has been marked gone")
 }
 
 // The available calls depend on the version.

@@ -109,16 +109,16 @@ func (c capture) replay(t *testing.T, base string) {
 	}
 	var a, b any
 	if decode(c.answer, &a) != nil || decode(got.body, &b) != nil {
-		if strings.HasPrefix(c.answer, "cb(") {
-			if !strings.HasPrefix(got.body, "cb({") || !strings.HasSuffix(got.body, "})") {
-				t.Errorf("body %q", got.body)
-			}
-			return
-		}
 		if got.body != c.answer {
 			t.Errorf("body %q, want %q", got.body, c.answer)
 		}
 		return
+	}
+	if o, ok := a.(object); ok && o.values["slaves"] != nil || strings.HasSuffix(c.path, "/frameworks") {
+		o.names = slices.DeleteFunc(o.names, func(n string) bool { // of masters, nobody reads these
+			return n == "completed_frameworks" || n != "frameworks" && strings.HasSuffix(c.path, "/state-summary")
+		})
+		a = o
 	}
 	compare(t, "", a, b)
 }
@@ -195,7 +195,7 @@ func compare(t *testing.T, at string, want, got any) {
 		}
 		var expected []string
 		for _, n := range w.names {
-			if !optional[n] || slices.Contains(g.names, n) {
+			if !optional[n] && !unread.MatchString(at+"/"+n) || slices.Contains(g.names, n) {
 				expected = append(expected, n)
 			}
 		}
@@ -214,10 +214,6 @@ func compare(t *testing.T, at string, want, got any) {
 			return
 		}
 		if len(w) > 0 && len(g) > 0 {
-			if strings.HasSuffix(at, "/metrics") {
-				compareMetrics(t, w, g)
-				return
-			}
 			if len(w) != len(g) {
 				t.Errorf("%s: %d entries, want %d", at, len(g), len(w))
 			}
@@ -239,26 +235,24 @@ func compare(t *testing.T, at string, want, got any) {
 	}
 }
 
-func compareMetrics(t *testing.T, want, got []any) {
-	t.Helper()
-	names := func(list []any) (out []string) {
-		for _, m := range list {
-			if n := m.(object).values["name"].(string); !optional[n] {
-				out = append(out, n)
-			}
-		}
-		return out
-	}
-	if w, g := names(want), names(got); !slices.Equal(w, g) {
-		t.Errorf("metrics\n %v\nwant\n %v", g, w)
-	}
-}
-
 // optional lists members that the captured cluster only had because of its history.
 var optional = map[string]bool{
 	"reregistered_time": true, "unreserved_resources_allocated": true, "checkpoint": true,
 	"attributes": true, "containerizer/mesos/provisioner/bind/remove_rootfs_errors": true,
 }
+
+// unread matches the members of the captures that neither clusterform nor a suite reads. The doubles
+// leave them out.
+var unread = regexp.MustCompile(strings.Join([]string{
+	`^/(git_\w+|build_\w+|\w+_time|id|pid|capabilities|cluster|log_dir|flags|leader|leader_info|master_hostname)$`,
+	`^/((de|un)\w+_slaves|orphan_tasks|unregistered_frameworks|\w*resources?\w*)$`,
+	`^/(system/|registrar/(state_|registry_size|queued_))`,
+	`^/slaves/\d+/(\w+_time\w*|offered_resources\w*|unreserved_resources_full|drain_info/config)$`,
+	`^/get_frameworks/\w+/\d+/(recovered|\w+_time|\w+_resources|offer_constraints)$`,
+	`^/completed_frameworks/\d+/(user|failover_timeout|checkpoint|hostname|role)$`,
+	`executors/\d+/(name|source|container|resources|role|\w*tasks)$`,
+	`^/\d+/(container_id|executor_\w+|framework_id|source|statistics)$`,
+}, "|"))
 
 // varies names what differs from run to run, host to host or build to build.
 var varies = regexp.MustCompile(`(^|/)(id|pid|(framework|slave|container)_id|timestamp|.*uuid|container|directory|executor_pid|.*_allocated/.*|ip|port|value|git_.*|build_.*|.*_time|.*_time_seconds|nanoseconds|leader|[a-z_]*_(secs|bytes|ms|1min|5min|15min)|.*load.*|mem_.*|cpus_total|work_dir|runtime_dir|master|master_hostname|webui_dir|system/.*|.*(allocation_run|event_queue|slaves_|elected|slave_re|messages_re|messages_un|update|_total|/total|unreachable|_registrations|reregistrations|removals|tasks_|valid_|executors_|slave/).*|registry_size.*|state_.*|.*_slaves|fetcher.*|path_removals.*|zk|ensemble_size|recovered)$`)

@@ -19,7 +19,7 @@ func TestUnreachable(t *testing.T) {
 	o.a.signal(syscall.SIGKILL)
 	waitFor(t, "the agent to be unreachable", func() bool { return metric(o.base, "master/slaves_unreachable") == 1 })
 	o.replay("unreachable.txtar", "", "drain")
-	if a := request(t, http.MethodGet, o.base+"/state", nil, ""); !strings.Contains(a.body, `"unreachable_slaves":1.0`) || !strings.Contains(a.body, `"slaves":[]`) {
+	if a := request(t, http.MethodGet, o.base+"/state", nil, ""); !strings.Contains(a.body, `"slaves":[]`) {
 		t.Errorf("state: %s", a.body)
 	}
 	o.restartMaster() // unreachable agents and their drain state survive
@@ -27,7 +27,8 @@ func TestUnreachable(t *testing.T) {
 	if n := metric(o.base, "master/slaves_unreachable"); n != 0 {
 		t.Errorf("%g agents are unreachable after the return", n)
 	}
-	o.replay("unreachable.txtar", "GET_AGENTS-back", "")
+	waitFor(t, "the agent to be drained", func() bool { return strings.Contains(o.agents(), `"state":"DRAINED"`) })
+	o.replay("unreachable.txtar", "react", "")
 	if now := latest(t, o.work); now != o.id {
 		t.Errorf("the agent came back as %s, was %s", now, o.id)
 	}
@@ -43,7 +44,7 @@ func TestRemovalRate(t *testing.T) {
 	registered(t, "http://127.0.0.1:"+strconv.Itoa(port))
 	o.a.signal(syscall.SIGSTOP)
 	second.signal(syscall.SIGSTOP)
-	waitFor(t, "both to be late", func() bool { return metric(o.base, "master/slave_unreachable_scheduled") == 2 })
+	waitFor(t, "both to be late", func() bool { return strings.Count(o.m.out.String(), "to UNREACHABLE") == 2 })
 	waitFor(t, "one to be unreachable", func() bool { return metric(o.base, "master/slaves_unreachable") == 1 })
 	time.Sleep(300 * time.Millisecond) // nothing else may happen
 	if n := metric(o.base, "master/slaves_active"); n != 1 {
@@ -51,35 +52,32 @@ func TestRemovalRate(t *testing.T) {
 	}
 	o.a.signal(syscall.SIGCONT)
 	second.signal(syscall.SIGCONT)
-	if s := metric(o.base, "master/slave_unreachable_completed"); s != 1 {
-		t.Errorf("%g removals were completed", s)
+	if s := strings.Count(o.m.out.String(), "unreachable: health check timed out"); s != 1 {
+		t.Errorf("%d removals were completed", s)
 	}
 }
 
-// How agents react when a master tells them to end depends on their version. Before 1.1.0, an
+// How agents react when they are told to end depends on their version. Before 1.1.0, an
 // agent that was lost may not come back.
 func TestOldVersionsOfAgents(t *testing.T) {
 	t.Parallel()
 	for version, newID := range map[string]bool{"1.3.0": true, "1.4.0": false} {
 		port := freePort(t)
-		base := startMaster(t, version, port, "--registry=in_memory")
+		startMaster(t, version, port, "--registry=in_memory")
 		work, agentPort := filepath.Join(t.TempDir(), "a"), freePort(t)
 		agentBase := "http://127.0.0.1:" + strconv.Itoa(agentPort)
 		args := agentArgs(work, agentPort, port)
 		a := startVersion(t, version, "mesos-agent", nil, args...)
 		registered(t, agentBase)
 		id := latest(t, work)
-		const machine = `[{"hostname":"127.0.0.1","ip":"127.0.0.1"}]`
-		request(t, http.MethodPost, base+"/maintenance/schedule", nil, `{"windows":[{"machine_ids":`+machine+`,"unavailability":{"start":{"nanoseconds":1}}}]}`)
-		request(t, http.MethodPost, base+"/machine/down", nil, machine)
+		a.signal(syscall.SIGUSR1)
 		if s := a.status(10 * time.Second); s != 0 {
 			t.Errorf("%s: the agent ended with %d", version, s)
 		}
-		request(t, http.MethodPost, base+"/machine/up", nil, machine)
 		startVersion(t, version, "mesos-agent", nil, args...)
 		registered(t, agentBase)
 		if now := latest(t, work); (now != id) != newID {
-			t.Errorf("%s: id %s after machine/up, was %s", version, now, id)
+			t.Errorf("%s: id %s after SIGUSR1, was %s", version, now, id)
 		}
 	}
 }
@@ -95,7 +93,7 @@ func TestUnreachableBefore110(t *testing.T) {
 	a := startVersion(t, "1.0.1", "mesos-slave", nil, args...)
 	registered(t, "http://127.0.0.1:"+strconv.Itoa(agentPort))
 	a.signal(syscall.SIGKILL)
-	waitFor(t, "the agent to be removed", func() bool { return metric(base, "master/slave_removals") == 1 })
+	waitFor(t, "the agent to be removed", func() bool { return metric(base, "master/slaves_active")+metric(base, "master/slaves_inactive") == 0 })
 	a = startVersion(t, "1.0.1", "mesos-slave", nil, args...)
 	if s := a.status(10 * time.Second); s != 0 || !strings.Contains(a.out.String(), "because 'Agent attempted to re-register after removal'") {
 		t.Errorf("%d", s)

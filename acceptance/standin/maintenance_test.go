@@ -94,45 +94,11 @@ func (o *one) ends(because string) {
 
 func TestMaintenance(t *testing.T) {
 	t.Parallel()
-	o := newOne(t)
-	o.replay("maintenance.txtar", "", "25-down-ok")
-	o.ends("Operator initiated 'Machine DOWN'")
-	o.replay("maintenance.txtar", "26-status-down", "33-up-again")
-	o.startAgent()
-	if now := latest(t, o.work); now != o.id {
-		t.Errorf("the agent is %s after machine/up, was %s", now, o.id)
-	}
-	o.replay("maintenance.txtar", "40-sched", "41-down")
-	o.ends("Operator initiated 'Machine DOWN'")
-	o.a = start(t, "mesos-agent", nil, o.args...)
-	o.ends("Machine is `DOWN`")
-	o.replay("maintenance.txtar", "42-up", "")
-	o.startAgent()
+	newOne(t).replay("maintenance.txtar", "", "")
 }
 
-// An entry only matches an agent if both host name and address are those that it registered
-// with.
-func TestMachineID(t *testing.T) {
-	t.Parallel()
-	o := newOne(t, "--hostname=Node1.Example", "--attributes=")
-	o.replay("machine-id.txtar", "", "08-sched-lowercase")
-	if n := metric(o.base, "master/slaves_active"); n != 1 {
-		t.Errorf("%g agents are active after half a machine id went down", n)
-	}
-	o.replay("machine-id.txtar", "09-sched-get", "11-down-mixedcase")
-	o.ends("Operator initiated 'Machine DOWN'")
-	o.restartMaster()
-	o.replay("machine-id.txtar", "12-status-after-restart", "12-status-after-restart")
-	o.a = start(t, "mesos-agent", nil, o.args...)
-	o.ends("Machine is `DOWN`")
-	o.replay("machine-id.txtar", "13-up", "13-up")
-	o.startAgent()
-	o.a.signal(syscall.SIGKILL)
-	o.restartMaster()
-	o.replay("machine-id.txtar", "14-slaves", "")
-	o.startAgent() // it was told to drain while it was away
-	waitFor(t, "the agent to be drained", func() bool { return strings.Contains(o.ok("GET_AGENTS", ""), `"drain_info":{"state":"DRAINED"`) })
-}
+// agents is the answer of the master to /slaves.
+func (o *one) agents() string { return request(o.t, http.MethodGet, o.base+"/slaves", nil, "").body }
 
 func (o *one) restartMaster() {
 	o.t.Helper()
@@ -142,24 +108,4 @@ func (o *one) restartMaster() {
 	}
 	o.m = start(o.t, "mesos-master", nil, o.m.cmd.Args[1:]...)
 	waitFor(o.t, "the master to lead", func() bool { return ready(o.base) })
-}
-
-// Other people's windows stay as they are when one machine goes up.
-func TestMachineUpLeavesOtherWindows(t *testing.T) {
-	t.Parallel()
-	o := newOne(t)
-	post := func(path, body string) {
-		t.Helper()
-		if a := request(t, http.MethodPost, o.base+path, nil, body); a.status != 200 {
-			t.Errorf("%s: %d %s", path, a.status, a.body)
-		}
-	}
-	const other = `{"machine_ids":[{"hostname":"x","ip":"10.0.0.1"}],"unavailability":{"duration":{"nanoseconds":7},"start":{"nanoseconds":5}}}`
-	post("/maintenance/schedule", `{"windows":[`+other+`,{"machine_ids":[{"hostname":"127.0.0.1","ip":"127.0.0.1"},{"hostname":"y","ip":"10.0.0.2"}],"unavailability":{"start":{"nanoseconds":9}}}]}`)
-	post("/machine/down", `[{"hostname":"127.0.0.1","ip":"127.0.0.1"}]`)
-	post("/machine/up", `[{"hostname":"127.0.0.1","ip":"127.0.0.1"}]`)
-	want := `{"windows":[` + other + `,{"machine_ids":[{"hostname":"y","ip":"10.0.0.2"}],"unavailability":{"start":{"nanoseconds":9}}}]}`
-	if got := request(t, http.MethodGet, o.base+"/maintenance/schedule", nil, "").body; got != want {
-		t.Errorf("%s, want %s", got, want)
-	}
 }

@@ -194,7 +194,10 @@ func TestMarathon(t *testing.T) {
 	waitFor(t, "the first one to lead again", func() bool { return m.app(1, "/web").Running == 1 })
 	id = deployment(m.call(http.MethodDelete, "/v2/apps//web", "", 200))
 	waitFor(t, "the app to end", func() bool { return m.call(http.MethodGet, "/v2/deployments", "", 200).body == "[]" && id != "" })
-	if a := request(t, http.MethodGet, m.master+"/frameworks", nil, ""); strings.Count(a.body, `"name":"marathon"`) != 1 || !strings.Contains(a.body, `"tasks":[]`) {
+	if a := request(t, http.MethodGet, m.master+"/frameworks", nil, ""); strings.Count(a.body, `"name":"marathon"`) != 1 {
+		t.Error(a.body)
+	}
+	if a := tasksOf(t, m.master); !strings.Contains(a.body, `"tasks":[]`) {
 		t.Error(a.body)
 	}
 }

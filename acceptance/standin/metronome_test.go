@@ -77,6 +77,6 @@ func TestMetronome(t *testing.T) {
 	})
 	call(1, "DELETE", "/v1/jobs/a.b?stopCurrentJobRuns=true", "", 200)
 	waitFor(t, "its task to end", func() bool {
-		return strings.Contains(request(t, "GET", m.master+"/frameworks", nil, "").body, `"tasks":[]`)
+		return strings.Contains(tasksOf(t, m.master).body, `"tasks":[]`)
 	})
 }

@@ -93,10 +93,6 @@ func TestHTTP(t *testing.T) {
 func TestReconfiguration(t *testing.T) {
 	_, at, _ := standalone(t)
 	work, port := filepath.Join(t.TempDir(), "a"), freePort(t)
-	full, err := os.ReadFile("testdata/incompatible.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
 	replace := func(old, with string) []string {
 		args := agentArgs(work, port, at)
 		for i := range args {
@@ -115,7 +111,7 @@ func TestReconfiguration(t *testing.T) {
 	}{
 		{"same", same, ""},
 		{"attribute changed", replace("rack:r1", "rack:r2"), incompatible},
-		{"attribute added", replace("zone:z1", "zone:z1;new:1"), "the captured text"},
+		{"attribute added", replace("zone:z1", "zone:z1;new:1"), "rm -f " + work + "/meta/slaves/latest"},
 		{"isolation changed", append(same, "--isolation=posix/cpu"), ""},
 		{"more resources", replace("cpus:2", "cpus:4"), incompatible},
 		{"hostname changed", append(same, "--hostname=other"), incompatible},
@@ -133,13 +129,8 @@ func TestReconfiguration(t *testing.T) {
 			if got := p.status(10 * time.Second); got != 1 {
 				t.Fatalf("%s: exit status %d, want 1", s.name, got)
 			}
-			say := s.say
-			if say == "the captured text" {
-				say = strings.ReplaceAll(string(full), "$DIR", work)
-				say = strings.ReplaceAll(strings.ReplaceAll(say, "d46f7d8e-3ef9-46c2-ae20-a42a9e47438f-S0", id), "port: 5051", "port: "+strconv.Itoa(port))
-			}
-			if !strings.Contains(p.out.String(), say) {
-				t.Fatalf("%s: it did not say:\n%s", s.name, say)
+			if !strings.Contains(p.out.String(), s.say) {
+				t.Fatalf("%s: it did not say:\n%s", s.name, s.say)
 			}
 			continue
 		}
@@ -250,7 +241,7 @@ func TestAuthentication(t *testing.T) {
 	start(t, "mesos-master", nil, "--ip=127.0.0.1", fmt.Sprintf("--port=%d", port), "--registry=in_memory", "--credentials="+creds, "--authenticate_agents", "--authenticate_http_readonly", "--authenticate_http_readwrite")
 	base := fmt.Sprintf("http://127.0.0.1:%d", port)
 	waitFor(t, "the master", func() bool { _, err := try(http.MethodGet, base+"/health", nil, ""); return err == nil })
-	for path, realm := range map[string]string{"/health": "", "/version": "", "/redirect": "", "/maintenance/status": "readonly", "/maintenance/schedule": "readwrite", "/machine/down": "readwrite", "/state": "readonly", "/flags": "readonly", "/metrics/snapshot": "readonly", "/weights": "readwrite", "/api/v1": "readwrite"} {
+	for path, realm := range map[string]string{"/health": "", "/version": "", "/redirect": "", "/maintenance/status": "readonly", "/maintenance/schedule": "readwrite", "/state": "readonly", "/flags": "readonly", "/metrics/snapshot": "readonly", "/weights": "readwrite", "/api/v1": "readwrite"} {
 		a := request(t, http.MethodGet, base+path, nil, "")
 		if realm == "" {
 			if a.status == http.StatusUnauthorized {

@@ -85,7 +85,7 @@ func TestDrainWithoutFramework(t *testing.T) {
 	waitFor(t, "the task to be killed", func() bool { return metric(o.agent, "slave/tasks_killed") == 1 })
 	for range 2 {
 		o.ok("DRAIN_AGENT", `{"agent_id":{"value":"$AGENT"}}`)
-		if got := o.ok("GET_AGENTS", ""); !strings.Contains(got, `"drain_info":{"state":"DRAINING"`) {
+		if got := o.agents(); !strings.Contains(got, `"drain_info":{"state":"DRAINING"`) {
 			t.Errorf("nobody acknowledged, and it says %s", got)
 		}
 	}
@@ -94,5 +94,5 @@ func TestDrainWithoutFramework(t *testing.T) {
 	}
 	s = subscribe(t, o.base, s.id, info)
 	s.state("t", "TASK_KILLED")
-	waitFor(t, "the agent to be drained", func() bool { return strings.Contains(o.ok("GET_AGENTS", ""), `"drain_info":{"state":"DRAINED"`) })
+	waitFor(t, "the agent to be drained", func() bool { return strings.Contains(o.agents(), `"drain_info":{"state":"DRAINED"`) })
 }

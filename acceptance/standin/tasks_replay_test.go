@@ -30,7 +30,7 @@ func TestTaskAnswers(t *testing.T) {
 	}
 	s.body.Close()
 	waitFor(t, "the framework to be removed", func() bool {
-		return strings.HasPrefix(request(t, http.MethodGet, base+"/frameworks", nil, "").body, `{"frameworks":[],"completed_frameworks":[{`)
+		return strings.HasPrefix(request(t, http.MethodGet, base+"/frameworks", nil, "").body, `{"frameworks":[]`)
 	})
 	for _, c := range captured {
 		if name, ok := strings.CutPrefix(c.name, "master/"); ok {

@@ -229,6 +229,12 @@ func killExecutors(work string) {
 	}
 }
 
+// tasksOf asks a master for its tasks.
+func tasksOf(t *testing.T, base string) answer {
+	json := http.Header{"Content-Type": {"application/json"}}
+	return request(t, http.MethodPost, base+"/api/v1", json, `{"type":"GET_TASKS"}`)
+}
+
 // TestTask runs tasks to their different ends.
 func TestTask(t *testing.T) {
 	t.Parallel()
@@ -269,7 +275,7 @@ func TestTask(t *testing.T) {
 		t.Error(e.raw)
 	}
 	waitFor(t, "executors to end", func() bool {
-		return metric(agentBase, "slave/executors_terminated") == 3 && metric(base, "master/tasks_killed") == 1
+		return metric(agentBase, "slave/executors_terminated") == 3 && metric(agentBase, "slave/tasks_killed") == 1
 	})
 	s.launch("left", "sleep 1000")
 	s.state("left", "TASK_RUNNING")
@@ -279,8 +285,8 @@ func TestTask(t *testing.T) {
 	if a := s.post(`"type":"REVIVE"`); a.status != http.StatusBadRequest || a.body != "Framework cannot be found" {
 		t.Error(a)
 	}
-	a := request(t, http.MethodGet, base+"/frameworks", nil, "")
-	for _, want := range []string{`"id":"left"`, `"state":"TASK_KILLED"`, `"state":"TASK_FINISHED"`} {
+	a := tasksOf(t, base)
+	for _, want := range []string{`"task_id":{"value":"left"}`, `"state":"TASK_KILLED"`, `"state":"TASK_FINISHED"`} {
 		if !strings.Contains(a.body, want) {
 			t.Errorf("no %s in %s", want, a.body)
 		}
@@ -296,7 +302,6 @@ func TestRecovery(t *testing.T) {
 	without := subscribe(t, base, "", `,`+capabilities)
 	s.launch("stays", "echo pid $$; while [ ! -e go ]; do sleep 0.05; done; exit 4")
 	s.state("stays", "TASK_RUNNING")
-	s.call(`"type":"SUPPRESS"`)
 	without.launch("goes", "sleep 1000")
 	without.state("goes", "TASK_RUNNING")
 	p.signal(syscall.SIGTERM)

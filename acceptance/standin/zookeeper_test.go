@@ -261,7 +261,7 @@ func (c *cluster) stop(n int) int {
 	return next
 }
 
-// The state that operators set survives a failover: machines that are down, windows, agents
+// The state that operators set survives a failover: windows, agents
 // that are drained or gone, quota.
 func TestRegistrySurvives(t *testing.T) {
 	t.Parallel()
@@ -275,7 +275,6 @@ func TestRegistrySurvives(t *testing.T) {
 	}
 	leader := c.leader()
 	waitFor(t, "the registry", func() bool { return ready(c.base(leader)) })
-	down, _, _, downArgs := c.agentOf("--hostname=down.example")
 	_, _, work, _ := c.agentOf("--hostname=drained.example")
 	drained := latest(t, work)
 	gone, _, work, goneArgs := c.agentOf("--hostname=gone.example")
@@ -290,14 +289,11 @@ func TestRegistrySurvives(t *testing.T) {
 	}
 	const machine = `{"hostname":"down.example","ip":"127.0.0.1"}`
 	post("/maintenance/schedule", `{"windows":[{"machine_ids":[`+machine+`,{"hostname":"x","ip":"10.0.0.1"}],"unavailability":{"start":{"nanoseconds":5}}}]}`)
-	post("/machine/down", "["+machine+"]")
-	post("/api/v1", `{"type":"DRAIN_AGENT","drain_agent":{"agent_id":{"value":"`+drained+`"},"max_grace_period":{"seconds":7}}}`)
+	post("/api/v1", `{"type":"DRAIN_AGENT","drain_agent":{"agent_id":{"value":"`+drained+`"}}}`)
 	post("/api/v1", `{"type":"MARK_AGENT_GONE","mark_agent_gone":{"agent_id":{"value":"`+goneID+`"}}}`)
 	post("/api/v1", `{"type":"UPDATE_QUOTA","update_quota":{"force":true,"quota_configs":[{"role":"r","limits":{"cpus":{"value":1}}}]}}`)
-	for _, p := range []*process{down, gone} {
-		if s := p.status(10 * time.Second); s != 0 {
-			t.Errorf("an agent ended with %d", s)
-		}
+	if s := gone.status(10 * time.Second); s != 0 {
+		t.Errorf("the agent ended with %d", s)
 	}
 	paths := []string{"/maintenance/schedule", "/maintenance/status", "/quota"}
 	before := map[string]string{}
@@ -312,16 +308,14 @@ func TestRegistrySurvives(t *testing.T) {
 	}
 	c.waitMetric(leader, "master/slaves_inactive", 1)
 	agents := request(t, http.MethodGet, c.base(leader)+"/slaves", nil, "").body
-	for _, want := range []string{drained, `"deactivated":true`, `"drain_info":{"state":"DRAINED","config":{"max_grace_period":{"nanoseconds":7000000000},"mark_gone":false}}`, `"recovered_slaves":[]`} {
+	for _, want := range []string{drained, `"deactivated":true`, `"drain_info":{"state":"DRAINED"}`, `"recovered_slaves":[]`} {
 		if !strings.Contains(agents, want) {
 			t.Errorf("agents after the fail-over lack %s: %s", want, agents)
 		}
 	}
-	for say, args := range map[string][]string{"Machine is `DOWN`": downArgs, "Agent has been marked gone": goneArgs} {
-		p := start(t, "mesos-agent", nil, args...)
-		if s := p.status(10 * time.Second); s != 0 || !strings.Contains(p.out.String(), say) {
-			t.Errorf("%s: the agent ended with %d", say, s)
-		}
+	p := start(t, "mesos-agent", nil, goneArgs...)
+	if s := p.status(10 * time.Second); s != 0 || !strings.Contains(p.out.String(), "Agent has been marked gone") {
+		t.Errorf("the agent ended with %d", s)
 	}
 }
 

@@ -40,10 +40,8 @@ type Agent struct {
 	mu         sync.Mutex
 	info       info.Agent
 	recovered  bool
-	recovery   time.Duration
 	registered bool
 	master     string // pid of the master it is registered with
-	masterHost string
 	base       string // of that master
 	frameworks map[string]*framework
 	past       []*framework
@@ -51,17 +49,11 @@ type Agent struct {
 	counters   map[string]float64
 }
 
-func (a *Agent) capabilities() []string {
-	var out []string
-	for _, c := range []struct{ since, name string }{
-		{"1.3.0", "MULTI_ROLE"}, {"1.4.0", "HIERARCHICAL_ROLE"}, {"1.4.0", "RESERVATION_REFINEMENT"}, {"1.5.0", "RESOURCE_PROVIDER"},
-		{"1.6.0", "RESIZE_VOLUME"}, {"1.8.0", "AGENT_OPERATION_FEEDBACK"}, {"1.9.0", "AGENT_DRAINING"}, {"1.9.0", "TASK_RESOURCE_LIMITS"},
-	} {
-		if a.build.AtLeast(c.since) {
-			out = append(out, c.name)
-		}
-	}
-	return out
+// capabilities are those of agents, with the version that has them first.
+var capabilities = [][2]string{
+	{"1.3.0", "MULTI_ROLE"}, {"1.4.0", "HIERARCHICAL_ROLE"}, {"1.4.0", "RESERVATION_REFINEMENT"},
+	{"1.5.0", "RESOURCE_PROVIDER"}, {"1.6.0", "RESIZE_VOLUME"}, {"1.8.0", "AGENT_OPERATION_FEEDBACK"},
+	{"1.9.0", "AGENT_DRAINING"}, {"1.9.0", "TASK_RESOURCE_LIMITS"},
 }
 
 // terminate ends the agent in order, on SIGUSR1 or because a master told it to. Before 1.4.0,

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/standin/daemon"
 	"github.com/clusterform/clusterform/acceptance/standin/flags"
+	"github.com/clusterform/clusterform/acceptance/standin/info"
 )
 
 // isolators are those of a Linux build, with the version that has them first.
@@ -82,14 +83,9 @@ func checkContainerizers(log *daemon.Log, b daemon.Build, f *flags.Set) {
 func checkIsolation(log *daemon.Log, b daemon.Build, f *flags.Set, refuse func(string, ...any)) {
 	const mesos = "Could not create MesosContainerizer: "
 	names := strings.Split(f.String("isolation"), ",")
-	used := slices.Clone(names)
-	if !slices.ContainsFunc(names, func(n string) bool { return strings.HasPrefix(n, "filesystem/") }) {
-		used = append(used, "filesystem/posix")
-	}
 	if f.Has("image_providers") && !slices.Contains(names, "filesystem/linux") {
 		refuse(mesos + "The 'filesystem/linux' isolator must be enabled for container image support")
 	}
-	log.Infof("containerizer.cpp:325", "Using isolation { %s }", strings.Join(used, ", "))
 	launcher := f.String("launcher")
 	if launcher != "" && launcher != "posix" && launcher != "linux" {
 		refuse(mesos+"Failed to create launcher: Unknown or unsupported launcher: %s", launcher)
@@ -117,7 +113,7 @@ func (a *Agent) checkDocker() error {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	if err := cmd.Run(); err != nil {
-		return refusal("Collect failed: Failed to run '%s -H %s ps -a': exited with status %d; stderr='%s'", a.flags.String("docker"), socket, cmd.ProcessState.ExitCode(), stderr.String())
+		return info.Says("Collect failed: Failed to run '%s -H %s ps -a': exited with status %d; stderr='%s'", a.flags.String("docker"), socket, cmd.ProcessState.ExitCode(), stderr.String())
 	}
 	return nil
 }
@@ -126,9 +122,6 @@ func (a *Agent) checkDocker() error {
 // realms that ask for a password.
 func (a *Agent) readCredentials() map[string]map[string]string {
 	if path := a.flags.String("credential"); path != "" {
-		if daemon.OpenToOthers(path) {
-			a.log.Warnf("credentials.hpp:88", "Permissions on credential file '%s' are too open; it is recommended that your credential file is NOT accessible by others", path)
-		}
 		c, err := daemon.ReadCredential(a.build, path, "credential")
 		if err != nil {
 			a.log.Exit("slave.cpp:309", "%s", err)

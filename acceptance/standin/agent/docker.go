@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/standin/info"
 	"github.com/clusterform/clusterform/acceptance/standin/task"
 )
 
@@ -57,7 +58,7 @@ func (e engine) pull(t *task.Info, sandbox string) error {
 	}
 	said, err := e.command("--config", filepath.Join(sandbox, ".docker"), "pull", d.Image).CombinedOutput()
 	if err != nil {
-		return refusal("Failed to run 'docker -H unix://%s pull %s': exited with status 1; stderr='%s'", e.socket, d.Image, said)
+		return info.Says("Failed to run 'docker -H unix://%s pull %s': exited with status 1; stderr='%s'", e.socket, d.Image, said)
 	}
 	return nil
 }

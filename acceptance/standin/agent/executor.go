@@ -180,13 +180,7 @@ func outcome(ps *os.ProcessState, killed *wire.Order) task.Status {
 }
 
 // signalName is strsignal of the signals that end tasks.
-func signalName(s syscall.Signal) string {
-	if n, ok := map[syscall.Signal]string{syscall.SIGTERM: "Terminated", syscall.SIGKILL: "Killed", syscall.SIGSEGV: "Segmentation fault", syscall.SIGABRT: "Aborted",
-		syscall.SIGINT: "Interrupt", syscall.SIGHUP: "Hangup"}[s]; ok {
-		return n
-	}
-	return s.String()
-}
+func signalName(s syscall.Signal) string { return strings.ToUpper(s.String()[:1]) + s.String()[1:] }
 
 // launch starts the task's command in a session of its own.
 func (p *process) launch(t *task.Info) (*exec.Cmd, error) {
@@ -270,15 +264,8 @@ func (p *process) follow() {
 // it.
 func (p *process) tell() {
 	for s := range p.reports {
-		body := endpoint.Encode(wire.Report{Hello: p.hello, Status: s})
-		for {
-			resp, err := p.http.Post(p.base+wire.ExecutorUpdate, "application/json", bytes.NewReader(body))
-			if err == nil {
-				resp.Body.Close()
-				if resp.StatusCode == http.StatusOK {
-					break
-				}
-			}
+		report := wire.Report{Hello: p.hello, Status: s}
+		for endpoint.Ask(context.Background(), p.http, http.MethodPost, p.base+wire.ExecutorUpdate, report, nil) != nil {
 			time.Sleep(300 * time.Millisecond)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/clusterform/clusterform/acceptance/standin/info"
 	"github.com/clusterform/clusterform/acceptance/standin/task"
 )
 
@@ -24,7 +25,7 @@ func (p *process) fetch(t *task.Info) error {
 	for _, u := range t.Command.URIs {
 		if err := fetchInto(p.env["MESOS_SANDBOX"], u); err != nil {
 			fmt.Fprintf(os.Stderr, "Failed to fetch '%s': %s\n", u.Value, err)
-			return refusal("Failed to fetch all URIs for container '%s': exited with status 1", p.hello.Container)
+			return info.Says("Failed to fetch all URIs for container '%s': exited with status 1", p.hello.Container)
 		}
 	}
 	if inDocker(t) {

@@ -1,7 +1,7 @@
 package agent
 
 import (
-	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
@@ -34,8 +36,7 @@ func (a *Agent) run(in wire.Run) {
 		a.frameworks[fid] = f
 	}
 	f.info = in.Framework
-	e := &executor{framework: f, info: in.Task, task: task.New(fid, in.Task), wake: make(chan struct{}, 1),
-		hello: wire.Hello{Framework: fid, Executor: id, Container: task.NewName()}}
+	e := &executor{framework: f, info: in.Task, task: task.New(fid, in.Task), hello: wire.Hello{Framework: fid, Executor: id, Container: uuid.NewString()}}
 	f.executors[id] = e
 	runs := filepath.Join("slaves", a.info.ID.Value, "frameworks", fid, "executors", id, "runs")
 	e.dir = filepath.Join(a.flags.String("work_dir"), runs, e.hello.Container)
@@ -44,7 +45,6 @@ func (a *Agent) run(in wire.Run) {
 	}
 	if err := a.startExecutor(e, runs); err != nil {
 		e.exited = true
-		a.counters["slave/container_launch_errors"]++
 		a.log.Warnf("slave.cpp:6800", "Container '%s' for executor '%s' of framework %s failed to start: %s", e.hello.Container, id, fid, err)
 		a.status(e, task.Status{State: task.Failed, Source: task.FromAgent, Reason: "REASON_CONTAINER_LAUNCH_FAILED", Message: "Failed to launch container: " + err.Error()})
 	}
@@ -98,7 +98,7 @@ func (a *Agent) startExecutor(e *executor, runs string) error {
 		a.write(filepath.Join(e.meta, "pids", "forked.pid"), []byte(strconv.Itoa(e.hello.PID)))
 	}
 	a.log.Infof("containerizer.cpp:1400", "Launched executor '%s' of framework %s in container %s with pid %d", e.hello.Executor, e.hello.Framework, e.hello.Container, e.hello.PID)
-	e.order(wire.Order{Type: "launch", Task: &e.info})
+	e.orders.Line(wire.Order{Type: "launch", Task: &e.info})
 	go func() {
 		err := cmd.Wait()
 		how := "exited with status 0"
@@ -119,12 +119,12 @@ func (a *Agent) canRun(c *task.Container) error {
 		kind = "docker"
 	}
 	if !slices.Contains(enabled, kind) && !(c == nil && slices.Contains(enabled, "docker")) {
-		return refusal("None of the enabled containerizers (%s) could create a container for the provided TaskInfo/ExecutorInfo message", strings.Join(enabled, ", "))
+		return info.Says("None of the enabled containerizers (%s) could create a container for the provided TaskInfo/ExecutorInfo message", strings.Join(enabled, ", "))
 	}
 	if c != nil && c.Mesos != nil && c.Mesos.Image != nil {
 		wanted := c.Mesos.Image.Type
 		if !slices.Contains(strings.Split(strings.ToUpper(a.flags.String("image_providers")), ","), wanted) {
-			return refusal("Unsupported container image type: %s", wanted)
+			return info.Says("Unsupported container image type: %s", wanted)
 		}
 	}
 	return nil
@@ -132,16 +132,13 @@ func (a *Agent) canRun(c *task.Container) error {
 
 // user is whom the task runs as; nil for the agent's own user.
 func (a *Agent) user(e *executor) (*syscall.Credential, error) {
-	name := e.framework.info.User
-	if c := e.info.Command; c != nil && c.User != "" {
-		name = c.User
-	}
+	name := e.info.User(e.framework.info)
 	if name == "" || os.Geteuid() != 0 || !a.flags.Bool("switch_user") {
 		return nil, nil
 	}
 	u, err := user.Lookup(name)
 	if err != nil {
-		return nil, refusal("Failed to chown work directory: No such user '%s'", name)
+		return nil, info.Says("Failed to chown work directory: No such user '%s'", name)
 	}
 	uid, _ := strconv.ParseUint(u.Uid, 10, 32) // numbers, on Linux
 	gid, _ := strconv.ParseUint(u.Gid, 10, 32)
@@ -173,9 +170,9 @@ func (a *Agent) environment(e *executor) []string {
 	docker := a.engine()
 	out = append(out, executorMark+"=1", executorDocker+"="+docker.program+" "+docker.socket, "MESOS_AGENT_ENDPOINT="+at, "MESOS_SLAVE_PID="+a.pid, "MESOS_SLAVE_ID="+a.info.ID.Value, "MESOS_FRAMEWORK_ID="+e.hello.Framework,
 		"MESOS_EXECUTOR_ID="+e.hello.Executor, "MESOS_CONTAINER_ID="+e.hello.Container, "MESOS_DIRECTORY="+e.dir, "MESOS_SANDBOX="+e.dir,
-		"MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD="+or(a.flags.String("executor_shutdown_grace_period"), "5secs"))
+		"MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD="+cmp.Or(a.flags.String("executor_shutdown_grace_period"), "5secs"))
 	if e.framework.info.Checkpoint {
-		out = append(out, "MESOS_CHECKPOINT=1", "MESOS_RECOVERY_TIMEOUT="+or(a.flags.Duration("recovery_timeout"), 15*time.Minute).String())
+		out = append(out, "MESOS_CHECKPOINT=1", "MESOS_RECOVERY_TIMEOUT="+cmp.Or(a.flags.Duration("recovery_timeout"), 15*time.Minute).String())
 	} else {
 		out = append(out, "MESOS_CHECKPOINT=0")
 	}
@@ -185,30 +182,16 @@ func (a *Agent) environment(e *executor) []string {
 	return out
 }
 
-func or[T comparable](v, other T) T {
-	var zero T
-	if v == zero {
-		return other
-	}
-	return v
-}
-
 func relink(link, to string) {
 	_ = os.Remove(link)      // of the run before
 	_ = os.Symlink(to, link) // a convenience
-}
-
-func cutPID(pid string) (host, port string, ok bool) {
-	_, at, _ := strings.Cut(pid, "@")
-	return strings.Cut(at, ":")
 }
 
 // hello streams orders to one executor. If the stream ends, the executor may still run: either
 // it connects again, or the agent sees its process end.
 func (a *Agent) hello(w http.ResponseWriter, r *http.Request) {
 	var in wire.Hello
-	if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
-		endpoint.Text(w, http.StatusBadRequest, "%s", err)
+	if !endpoint.Decode(w, r, &in) {
 		return
 	}
 	a.mu.Lock()
@@ -219,35 +202,8 @@ func (a *Agent) hello(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.heard(e)
-	e.stream++
-	e.there = true
-	mine := e.stream
 	a.mu.Unlock()
-	flush := http.NewResponseController(w)
-	w.WriteHeader(http.StatusOK)
-	out := bufio.NewWriter(w)
-	for {
-		a.mu.Lock()
-		orders, stale := e.orders, e.stream != mine
-		if !stale {
-			e.orders = nil
-		}
-		a.mu.Unlock()
-		if stale {
-			return
-		}
-		for _, o := range orders {
-			_, _ = out.Write(append(endpoint.Encode(o), '\n')) // Flush tells
-		}
-		if out.Flush() != nil || flush.Flush() != nil {
-			return
-		}
-		select {
-		case <-e.wake:
-		case <-r.Context().Done():
-			return
-		}
-	}
+	e.orders.Serve(w, r)
 }
 
 // heard notes that an executor of an earlier run has connected.
@@ -261,8 +217,7 @@ func (a *Agent) heard(e *executor) {
 // report takes a status from an executor.
 func (a *Agent) report(w http.ResponseWriter, r *http.Request) {
 	var in wire.Report
-	if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
-		endpoint.Text(w, http.StatusBadRequest, "%s", err)
+	if !endpoint.Decode(w, r, &in) {
 		return
 	}
 	a.mu.Lock()
@@ -275,8 +230,6 @@ func (a *Agent) report(w http.ResponseWriter, r *http.Request) {
 	a.heard(e)
 	in.Status.Source = task.FromExecutor
 	a.status(e, in.Status)
-	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(endpoint.Encode(info.Object{})) // the executor asks again
 }
 
 // destroy kills what is left of an executor: its session and that of its task.

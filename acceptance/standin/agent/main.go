@@ -6,9 +6,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/standin/daemon"
+	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/flags"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
 	"github.com/clusterform/clusterform/providers/mesos/release"
@@ -17,10 +19,8 @@ import (
 // Main runs the double until it ends; it returns the exit status of the cases in
 // which nothing was started.
 func Main(build daemon.Build, argv0 string, args, environ []string, stdout, stderr io.Writer) int {
-	for _, e := range environ {
-		if e == executorMark+"=1" {
-			return executorMain(build, environ, stderr)
-		}
+	if slices.Contains(environ, executorMark+"=1") {
+		return executorMain(build, environ, stderr)
 	}
 	defaults := map[string]string{}
 	if build.AtLeast("1.1.0") {
@@ -60,9 +60,6 @@ func Main(build daemon.Build, argv0 string, args, environ []string, stdout, stde
 	a.pid = fmt.Sprintf("slave(1)@%s:%d", at.IP, at.Port)
 	log.Infof("slave.cpp:283", "Mesos agent started on (1)@%s:%d", at.IP, at.Port)
 	log.Infof("slave.cpp:284", "Flags at startup: %s", f.Line())
-	if daemon.Loopback(at.IP) {
-		log.Warnf("slave.cpp:287", "%s", daemon.Stars("Agent bound to loopback interface! Cannot communicate with remote master(s). You might want to set '--ip' flag to a routable IP address."))
-	}
 	realms := a.readCredentials()
 	a.describe(at)
 	daemon.Signals(log, a.decommission)
@@ -87,8 +84,8 @@ func (a *Agent) describe(at daemon.Address) {
 	if err != nil {
 		a.log.Abort("attributes.cpp:168", "%s", err)
 	}
-	a.log.Infof("slave.cpp:631", "Agent resources: %s", describeResources(rs))
-	a.log.Infof("slave.cpp:639", "Agent attributes: %s", info.Log(attrs))
+	a.log.Infof("slave.cpp:631", "Agent resources: %s", endpoint.Encode(rs))
+	a.log.Infof("slave.cpp:639", "Agent attributes: %s", endpoint.Encode(attrs))
 	a.log.Infof("slave.cpp:648", "Agent hostname: %s", at.Hostname)
 	if p := a.flags.String("reconfiguration_policy"); a.flags.Has("reconfiguration_policy") && p != "equal" && p != "additive" {
 		a.log.Exit("slave.cpp:966", "Unknown option for 'reconfiguration_policy' flag %s. Please run the agent with '--help' to see the valid options.", p)

@@ -5,23 +5,15 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/clusterform/clusterform/acceptance/standin/info"
 )
-
-type sentence string
-
-func (s sentence) Error() string { return string(s) }
-
-func refusal(format string, args ...any) error { return sentence(fmt.Sprintf(format, args...)) }
 
 // recover reads what an earlier run left below meta/ and decides whether this is
 // still the same agent: meta/slaves/latest links to the directory of its id, where
 // slave.info holds the agent info of its first registration, and meta/boot_id tells
 // whether the host was rebooted since.
 func (a *Agent) recover() {
-	start := time.Now()
 	a.log.Infof("state.cpp:68", "Recovering state from '%s'", a.meta)
 	old := a.checkpointed()
 	a.log.Infof("slave.cpp:7753", "Finished recovering checkpointed state from '%s', beginning agent recovery", a.meta)
@@ -31,15 +23,11 @@ func (a *Agent) recover() {
 	if old != nil {
 		a.compare(*old)
 	}
-	a.recoverTasks(a.flags.String("recover") == "cleanup")
-	if a.flags.String("recover") == "cleanup" {
-		a.log.Infof("slave.cpp:8000", "Recovery for cleanup is done")
-		a.terminate("Agent asked to clean up")
-	}
+	a.recoverTasks()
 	a.write("boot_id", []byte(bootID()))
 	a.log.Infof("slave.cpp:8388", "Finished recovery")
 	a.mu.Lock()
-	a.recovered, a.recovery = true, time.Since(start)
+	a.recovered = true
 	a.mu.Unlock()
 }
 
@@ -48,11 +36,7 @@ func (a *Agent) recover() {
 func (a *Agent) compare(old info.Agent) {
 	now := a.info
 	now.ID = old.ID
-	policy := "equal"
-	if a.flags.Has("reconfiguration_policy") {
-		policy = a.flags.String("reconfiguration_policy")
-	}
-	err := info.Compatible(policy, old, now)
+	err := info.Compatible(a.flags.String("reconfiguration_policy"), old, now)
 	kept, _ := os.ReadFile(filepath.Join(a.meta, "boot_id")) // missing: never booted here
 	rebooted := strings.TrimSpace(string(kept)) != bootID()
 	switch {
@@ -95,7 +79,7 @@ func (a *Agent) checkpointed() *info.Agent {
 	old, err := info.ReadMetadata(data)
 	if err != nil || old.ID == nil {
 		if a.flags.Bool("strict") {
-			a.failRecovery(refusal("Failed to read agent info from '%s': %v", filepath.Join(dir, "slave.info"), err))
+			a.failRecovery(info.Says("Failed to read agent info from '%s': %v", filepath.Join(dir, "slave.info"), err))
 		}
 		return nil
 	}

@@ -2,10 +2,9 @@ package agent
 
 import (
 	"bufio"
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"net"
 	"net/http"
 	"strings"
@@ -46,64 +45,22 @@ func detector(log *daemon.Log, f *flags.Set) func(*Agent) {
 	}
 }
 
+// followZooKeeper attaches to one leader after the other.
 func (a *Agent) followZooKeeper(u zkgroup.URL) {
-	timeout := 10 * time.Second
-	if a.flags.Has("zk_session_timeout") {
-		timeout = a.flags.Duration("zk_session_timeout")
-	}
-	go func() {
-		for {
-			g, err := zkgroup.Connect(u, timeout, func(format string, args ...any) { a.log.Infof("group.cpp:341", format, args...) })
-			if err != nil {
-				a.log.Exit("main.cpp:800", "Failed to create a master detector: %s", err)
-			}
-			a.followSession(g)
-			g.Close()
-			a.log.Infof("detector.cpp:152", "Detected a new leader: None")
-		}
-	}()
-}
-
-// followSession attaches to one leader after the other until the session ends.
-func (a *Agent) followSession(g *zkgroup.Group) {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go func() {
-		select {
-		case <-g.Expired:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	known, stop := "", context.CancelFunc(func() {})
-	g.Watch(ctx, "", "json.info_", func(ms []zkgroup.Member) {
-		var leader struct {
-			ID, PID string
-			Address struct {
-				IP   string
-				Port int
-			}
-		}
-		if len(ms) > 0 {
-			_ = json.Unmarshal(ms[0].Data, &leader) // an unreadable one is none
-		}
-		if leader.ID == known {
-			return
-		}
-		stop()
-		if known = leader.ID; known == "" {
+	timeout := cmp.Or(a.flags.Duration("zk_session_timeout"), 10*time.Second)
+	logf := func(format string, args ...any) { a.log.Infof("group.cpp:341", format, args...) }
+	stop := func() {}
+	err := zkgroup.FollowLeader(u, timeout, logf, func(address string) {
+		if stop(); address == "" {
 			a.log.Infof("detector.cpp:152", "Detected a new leader: None")
 			return
 		}
-		a.log.Infof("detector.cpp:152", "Detected a new leader: (id='%d')", ms[0].Sequence)
-		a.log.Infof("zookeeper.cpp:262", "A new leading master (UPID=%s) is detected", leader.PID)
-		a.log.Infof("slave.cpp:1475", "New master detected at %s", leader.PID)
-		var attached context.Context
-		attached, stop = context.WithCancel(ctx)
-		go a.attach(attached, fmt.Sprintf("%s:%d", leader.Address.IP, leader.Address.Port), time.Second)
+		a.log.Infof("slave.cpp:1475", "New master detected at master@%s", address)
+		attached, cancel := context.WithCancel(context.Background())
+		stop = cancel
+		go a.attach(attached, address, time.Second)
 	})
-	<-ctx.Done()
-	stop()
+	a.log.Exit("main.cpp:800", "Failed to create a master detector: %s", err)
 }
 
 // attach keeps this agent registered with one master until ctx ends. After a lost
@@ -116,7 +73,7 @@ func (a *Agent) attach(ctx context.Context, master string, patience time.Duratio
 	a.log.Infof("slave.cpp:1540", "Detecting new master")
 	for ctx.Err() == nil {
 		if !a.register(ctx, base) {
-			sleep(ctx, a.flags.Duration("registration_backoff_factor"))
+			endpoint.Sleep(ctx, max(a.flags.Duration("registration_backoff_factor"), 200*time.Millisecond))
 			continue
 		}
 		dropped := a.listen(ctx, base)
@@ -133,39 +90,20 @@ func (a *Agent) attach(ctx context.Context, master string, patience time.Duratio
 		default:
 			a.log.Infof("slave.cpp:6718", "Got exited event for %s", was)
 			a.log.Warnf("slave.cpp:6723", "Master disconnected! Waiting for a new master to be elected")
-			sleep(ctx, patience)
+			endpoint.Sleep(ctx, patience)
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(max(d, 200*time.Millisecond)):
 	}
 }
 
 func (a *Agent) post(ctx context.Context, url string, in, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(endpoint.Encode(in)))
-	if err != nil {
-		return err
-	}
-	resp, err := a.http.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if out == nil || resp.StatusCode != http.StatusOK {
-		return nil
-	}
-	return json.NewDecoder(resp.Body).Decode(out)
+	return endpoint.Ask(ctx, a.http, http.MethodPost, url, in, out)
 }
 
 func (a *Agent) register(ctx context.Context, base string) bool {
 	a.mu.Lock()
-	in := wire.Registration{Info: a.info, PID: a.pid, Version: a.build.Version, Capabilities: a.capabilities()}
+	in := wire.Registration{Info: a.info, PID: a.pid, Version: a.build.Version, Capabilities: a.build.Since(capabilities)}
 	in.Frameworks, in.Tasks = a.inventory()
 	stopping := a.stopping
 	a.mu.Unlock()
@@ -190,7 +128,7 @@ func (a *Agent) register(ctx context.Context, base string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.info.ID = &info.ID{Value: out.ID}
-	a.registered, a.master, a.masterHost, a.base = true, out.Master, out.Hostname, base
+	a.registered, a.master, a.base = true, out.Master, base
 	if out.Reregistered {
 		a.log.Infof("slave.cpp:1832", "Re-registered with master %s", out.Master)
 	} else {

@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"syscall"
 
-	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
 )
 
@@ -19,7 +18,7 @@ func (a *Agent) resources() ([]info.Resource, error) {
 	}
 	work := a.flags.String("work_dir")
 	if err := os.MkdirAll(work, 0o755); err != nil {
-		return nil, refusal("Failed to create work directory '%s'", work)
+		return nil, info.Says("Failed to create work directory '%s'", work)
 	}
 	detect := map[string]func() string{
 		"cpus":  func() string { return fmt.Sprint(runtime.NumCPU()) },
@@ -58,7 +57,9 @@ const (
 )
 
 func autoMemory() string {
-	total, _ := endpoint.Memory()
+	var host syscall.Sysinfo_t
+	_ = syscall.Sysinfo(&host) // it only fails for a bad pointer
+	total := uint64(host.Totalram) * uint64(host.Unit)
 	if total >= 2*gb {
 		return fmt.Sprint((total - gb) / mb)
 	}
@@ -76,6 +77,3 @@ func autoDisk(work string) string {
 	}
 	return fmt.Sprint(total / 2 / mb)
 }
-
-// describeResources is the form of the agent's log.
-func describeResources(rs []info.Resource) string { return string(endpoint.Encode(rs)) }

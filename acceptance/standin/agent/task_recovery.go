@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -50,8 +51,8 @@ func (a *Agent) sealMeta(e *executor) {
 }
 
 // recoverTasks finds the executors of an earlier run. Running executors have the reregistration
-// timeout to connect, and the tasks of the others have failed. With cleanup, all executors end.
-func (a *Agent) recoverTasks(cleanup bool) {
+// timeout to connect, and the tasks of the others have failed.
+func (a *Agent) recoverTasks() {
 	if a.info.ID == nil {
 		return
 	}
@@ -66,42 +67,19 @@ func (a *Agent) recoverTasks(cleanup bool) {
 		return
 	}
 	a.log.Infof("slave.cpp:8235", "Recovering executors")
-	if cleanup {
-		a.waitForExecutors(waiting)
-		a.stopAll()
-		return
-	}
 	for _, e := range waiting {
 		a.log.Infof("slave.cpp:8259", "Sending reconnect request to executor '%s' of framework %s", e.hello.Executor, e.hello.Framework)
 	}
-	a.waitForExecutors(nil)
+	time.Sleep(cmp.Or(a.flags.Duration("executor_reregistration_timeout"), 2*time.Second))
 	a.log.Infof("slave.cpp:5910", "Cleaning up un-reregistered executors")
 	for _, e := range waiting {
 		a.mu.Lock()
 		if e.recovering {
 			a.status(e, task.Status{State: task.Failed, Source: task.FromAgent, Reason: "REASON_EXECUTOR_REREGISTRATION_TIMEOUT",
-				Message: "Executor did not reregister within " + or(a.flags.String("executor_reregistration_timeout"), "2secs")})
+				Message: "Executor did not reregister within " + cmp.Or(a.flags.String("executor_reregistration_timeout"), "2secs")})
 			e.destroy()
 		}
 		a.mu.Unlock()
-	}
-}
-
-// waitForExecutors waits for the reregistration timeout, or only until these executors are
-// connected.
-func (a *Agent) waitForExecutors(these []*executor) {
-	end := time.Now().Add(or(a.flags.Duration("executor_reregistration_timeout"), 2*time.Second))
-	for time.Now().Before(end) {
-		time.Sleep(50 * time.Millisecond)
-		missing := len(these) == 0
-		a.mu.Lock()
-		for _, e := range these {
-			missing = missing || e.recovering && e.alive()
-		}
-		a.mu.Unlock()
-		if !missing {
-			return
-		}
 	}
 }
 
@@ -116,7 +94,7 @@ func (a *Agent) recoverRun(latest string) {
 		return err == nil && json.Unmarshal(data, into) == nil
 	}
 	executors := filepath.Dir(filepath.Dir(run))
-	e := &executor{wake: make(chan struct{}, 1), recovering: true, wait: firstRepeat}
+	e := &executor{recovering: true, wait: firstRepeat}
 	var i task.Framework
 	var u updates
 	id := filepath.Base(executors)

@@ -1,11 +1,16 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/google/uuid"
+
+	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
 	"github.com/clusterform/clusterform/acceptance/standin/task"
 	"github.com/clusterform/clusterform/acceptance/standin/wire"
@@ -34,10 +39,7 @@ type executor struct {
 	dir       string // sandbox
 	meta      string // of this run, "" without checkpoints
 	// orders are for the connected executor. They wait if it hasn't connected yet or was lost.
-	orders  []wire.Order
-	wake    chan struct{}
-	stream  int // counts connections, so that an old one ends
-	there   bool
+	orders  endpoint.Outbox
 	pending []task.Status // not acknowledged yet, the oldest first
 	repeat  *time.Timer
 	wait    time.Duration
@@ -49,44 +51,29 @@ type executor struct {
 	ending     time.Time // when it was told to shut down
 }
 
-func (e *executor) order(o wire.Order) {
-	e.orders = append(e.orders, o)
-	select {
-	case e.wake <- struct{}{}:
-	default: // a wake-up is already pending
-	}
-}
-
 // command carries out what the master says about tasks.
 func (a *Agent) command(c wire.Command) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch c.Type {
 	case wire.RunTask:
-		var in wire.Run
-		if json.Unmarshal(c.Body, &in) == nil {
-			a.run(in)
-		}
+		with(c.Body, a.run)
 	case wire.KillTask:
-		var in wire.Kill
-		if json.Unmarshal(c.Body, &in) == nil {
-			a.kill(in)
-		}
+		with(c.Body, a.kill)
 	case wire.AckStatus:
-		var in wire.Acknowledgement
-		if json.Unmarshal(c.Body, &in) == nil {
-			a.acknowledged(in)
-		}
+		with(c.Body, a.acknowledged)
 	case wire.ForgetThem:
-		var id info.ID
-		if json.Unmarshal(c.Body, &id) == nil {
-			a.forget(id.Value)
-		}
+		with(c.Body, func(id info.ID) { a.forget(id.Value) })
 	case "drain":
-		var in wire.Drain
-		if json.Unmarshal(c.Body, &in) == nil {
-			a.drain(in)
-		}
+		a.drain()
+	}
+}
+
+// with calls f with the body of a command.
+func with[T any](body []byte, f func(T)) {
+	var in T
+	if json.Unmarshal(body, &in) == nil {
+		f(in)
 	}
 }
 
@@ -106,10 +93,7 @@ func (a *Agent) all() []*executor {
 		}
 	}
 	slices.SortFunc(out, func(x, y *executor) int {
-		if x.hello.Framework+" "+x.hello.Executor < y.hello.Framework+" "+y.hello.Executor {
-			return -1
-		}
-		return 1
+		return cmp.Or(cmp.Compare(x.hello.Framework, y.hello.Framework), cmp.Compare(x.hello.Executor, y.hello.Executor))
 	})
 	return out
 }
@@ -135,24 +119,17 @@ func (a *Agent) kill(in wire.Kill) {
 			Message: "Attempted to kill an unknown task", Agent: a.info.ID, Timestamp: task.Now()})
 		return
 	}
-	policy := e.info.KillPolicy
-	if in.Policy != nil {
-		policy = in.Policy
-	}
+	policy := cmp.Or(in.Policy, e.info.KillPolicy)
 	a.log.Infof("slave.cpp:3650", "Asked to kill task %s of framework %s", in.Task, in.Framework)
-	e.order(wire.Order{Type: "kill", Policy: policy, Killing: e.framework.info.Can("TASK_KILLING_STATE")})
+	e.orders.Line(wire.Order{Type: "kill", Policy: policy, Killing: e.framework.info.Can("TASK_KILLING_STATE")})
 }
 
-// drain ends every task, each within its own grace period or the given one,
-// whichever is shorter.
-func (a *Agent) drain(in wire.Drain) {
+// drain ends every task, each within its own grace period.
+func (a *Agent) drain() {
 	for _, e := range a.all() {
-		policy := &task.KillPolicy{GracePeriod: &task.Span{Nanoseconds: int64(e.info.KillPolicy.Grace())}}
-		if in.MaxGracePeriod != nil {
-			policy.GracePeriod.Nanoseconds = min(policy.GracePeriod.Nanoseconds, *in.MaxGracePeriod)
-		}
+		policy := e.info.KillPolicy
 		a.log.Infof("slave.cpp:1100", "Killing task %s of framework %s because the agent is draining", e.hello.Executor, e.hello.Framework)
-		e.order(wire.Order{Type: "kill", Policy: policy, Reason: "REASON_AGENT_DRAINING", Killing: e.framework.info.Can("TASK_KILLING_STATE")})
+		e.orders.Line(wire.Order{Type: "kill", Policy: policy, Reason: "REASON_AGENT_DRAINING", Killing: e.framework.info.Can("TASK_KILLING_STATE")})
 	}
 }
 
@@ -180,12 +157,8 @@ func (a *Agent) shutdown(e *executor) {
 	}
 	a.log.Infof("slave.cpp:7484", "Shutting down executor '%s' of framework %s", e.hello.Executor, e.hello.Framework)
 	e.ending = time.Now()
-	e.order(wire.Order{Type: "shutdown"})
-	grace := a.flags.Duration("executor_shutdown_grace_period")
-	if !a.flags.Has("executor_shutdown_grace_period") {
-		grace = 5 * time.Second
-	}
-	time.AfterFunc(grace, func() { e.destroy() })
+	e.orders.Line(wire.Order{Type: "shutdown"})
+	time.AfterFunc(cmp.Or(a.flags.Duration("executor_shutdown_grace_period"), 5*time.Second), e.destroy)
 }
 
 // status records a new status of a task, and sends it until it is acknowledged.
@@ -193,17 +166,17 @@ func (a *Agent) status(e *executor, s task.Status) {
 	if task.Terminal(e.task.State) {
 		return
 	}
-	s.Task, s.Agent, s.Timestamp, s.UUID = e.info.ID, a.info.ID, task.Now(), task.UUID()
+	id := uuid.New()
+	s.Task, s.Agent, s.Timestamp, s.UUID = e.info.ID, a.info.ID, task.Now(), id[:]
 	if s.Source == task.FromExecutor {
 		s.Executor = &info.ID{Value: e.hello.Executor}
 	}
-	host, _, _ := cutPID(a.pid)
+	host := a.pid[strings.IndexByte(a.pid, '@')+1 : strings.LastIndexByte(a.pid, ':')]
 	s.Container = &task.ContainerStatus{Container: info.ID{Value: e.hello.Container}, PID: e.hello.PID,
 		Networks: []task.NetworkStatus{{Addresses: []task.NetworkAddress{{Protocol: "IPv4", IP: host}}}}}
 	a.log.Infof("slave.cpp:5992", "Handling status update %s for task %s of framework %s", s.State, s.Task.Value, e.hello.Framework)
 	e.task.Add(s)
 	a.countEnd(s.State)
-	a.counters["slave/valid_status_updates"]++
 	if e.forgotten {
 		return
 	}
@@ -216,8 +189,8 @@ func (a *Agent) status(e *executor, s task.Status) {
 }
 
 func (a *Agent) countEnd(state string) {
-	if name, ok := map[string]string{task.Finished: "finished", task.Failed: "failed", task.Killed: "killed", task.Lost: "lost"}[state]; ok {
-		a.counters["slave/tasks_"+name]++
+	if task.Terminal(state) {
+		a.counters["slave/"+task.Metric(state)]++
 	}
 }
 
@@ -296,7 +269,7 @@ func (a *Agent) gone(e *executor, how string) {
 		return
 	}
 	a.log.Infof("slave.cpp:7118", "Executor '%s' of framework %s %s", e.hello.Executor, e.hello.Framework, how)
-	e.exited, e.there = true, false
+	e.exited = true
 	if inDocker(&e.info) {
 		go a.engine().remove(e.hello.Container)
 	}

@@ -20,17 +20,16 @@ type Address struct {
 	Hostname string
 }
 
-// AddressFlags are the flags that decide an Address; both daemons have them.
-type AddressFlags interface {
+// Flags are those of a daemon.
+type Flags interface {
 	String(name string) string
 	Bool(name string) bool
 	Int(name string) int
-	Has(name string) bool
 }
 
 // Listen binds as libprocess does and finds the announced names. It ends the
 // process where the daemons do.
-func Listen(log *Log, f AddressFlags) Address {
+func Listen(log *Log, f Flags) Address {
 	ip := f.String("ip")
 	if cmd := f.String("ip_discovery_command"); cmd != "" {
 		out, err := exec.Command("/bin/sh", "-c", cmd).Output()
@@ -45,7 +44,7 @@ func Listen(log *Log, f AddressFlags) Address {
 	}
 	l, err := net.Listen("tcp4", net.JoinHostPort(bind, f.String("port")))
 	if err != nil {
-		log.Abort("process.cpp:1124", "Failed to initialize: Failed to bind on %s:%s: %s", bind, f.String("port"), bindReason(err))
+		log.Abort("process.cpp:1124", "Failed to initialize: Failed to bind on %s:%s: %s", bind, f.String("port"), Reason(err))
 	}
 	a := Address{Listener: l, IP: ip, Port: f.Int("port")}
 	if a.IP == "" || a.IP == "0.0.0.0" {
@@ -67,7 +66,8 @@ func Listen(log *Log, f AddressFlags) Address {
 	return a
 }
 
-func bindReason(err error) string {
+// Reason is the operating system's own text for an error, as strerror gives it.
+func Reason(err error) string {
 	var no syscall.Errno
 	if errors.As(err, &no) {
 		t := no.Error()
@@ -99,16 +99,4 @@ func reverse(ip string) string {
 		return ip
 	}
 	return strings.TrimSuffix(names[0], ".")
-}
-
-// Loopback reports whether ip cannot be reached from other hosts.
-func Loopback(ip string) bool {
-	p := net.ParseIP(ip)
-	return p != nil && p.IsLoopback()
-}
-
-// Stars frames a warning that must not be overlooked.
-func Stars(text string) string {
-	line := strings.Repeat("*", 50)
-	return "\n" + line + "\n" + text + "\n" + line
 }

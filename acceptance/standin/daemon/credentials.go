@@ -2,10 +2,10 @@ package daemon
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"strings"
 
+	"github.com/clusterform/clusterform/acceptance/standin/info"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -31,7 +31,7 @@ func ReadCredentials(b Build, path, flag string) (map[string]string, error) {
 		for _, line := range strings.Split(strings.TrimSpace(string(data)), "\n") {
 			f := strings.Fields(line)
 			if len(f) != 2 {
-				return nil, said("Invalid credential format at line: %s (see --%s flag)", line, flag)
+				return nil, info.Says("Invalid credential format at line: %s (see --%s flag)", line, flag)
 			}
 			file.Credentials = append(file.Credentials, Credential{f[0], f[1]})
 		}
@@ -62,31 +62,15 @@ func ReadCredential(b Build, path, flag string) (Credential, error) {
 
 func readSecret(path, flag, what string) ([]byte, error) {
 	data, err := os.ReadFile(path)
-	if os.IsNotExist(err) {
-		return nil, said("Failed to read %s file '%s': No such file or directory (see --%s flag)", what, path, flag)
-	}
 	if err != nil {
-		return nil, said("Failed to read %s file '%s': %s (see --%s flag)", what, path, err, flag)
+		return nil, info.Says("Failed to read %s file '%s': %s (see --%s flag)", what, path, Reason(err), flag)
 	}
 	return data, nil
 }
 
 func parseSecret(data []byte, flag string, into any) error {
 	if _, err := (release.Flag{Type: release.PathOrJSON}).Read(string(data)); err != nil {
-		return said("Invalid json format: %s (see --%s flag)", strings.TrimSpace(err.Error()), flag)
+		return info.Says("Invalid json format: %s (see --%s flag)", strings.TrimSpace(err.Error()), flag)
 	}
 	return json.Unmarshal(data, into)
-}
-
-type sentence string
-
-func (s sentence) Error() string { return string(s) }
-
-func said(format string, args ...any) error { return sentence(fmt.Sprintf(format, args...)) }
-
-// OpenToOthers reports whether a file can be read by others than its owner's
-// group, which the daemons warn about.
-func OpenToOthers(path string) bool {
-	st, err := os.Stat(path)
-	return err == nil && st.Mode().Perm()&0o007 != 0
 }

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -19,9 +20,9 @@ import (
 	"unsafe"
 
 	version "github.com/hashicorp/go-version"
+	"golang.org/x/sys/unix"
 
 	"github.com/clusterform/clusterform/providers/mesos/release"
-	"golang.org/x/sys/unix"
 )
 
 // Build says which version of Mesos the double behaves like. Mains fill it from
@@ -51,15 +52,17 @@ func (b Build) AtLeast(v string) bool {
 
 // Has reports whether the build has a build option; the empty one is in all.
 func (b Build) Has(option string) bool {
-	if option == "" {
-		return true
-	}
-	for _, o := range strings.Split(b.Options, ",") {
-		if o == option {
-			return true
+	return option == "" || slices.Contains(strings.Split(b.Options, ","), option)
+}
+
+// Since returns the names that the build has, of pairs of a first version and a name.
+func (b Build) Since(pairs [][2]string) (names []string) {
+	for _, p := range pairs {
+		if b.AtLeast(p[0]) {
+			names = append(names, p[1])
 		}
 	}
-	return false
+	return names
 }
 
 // Notice is the sentence by which each double says what it is.
@@ -76,15 +79,9 @@ type Log struct {
 // NewLog logs to w.
 func NewLog(w io.Writer) *Log { return &Log{out: w} }
 
-// LogFlags are the flags that decide where a log goes; both daemons have them.
-type LogFlags interface {
-	String(name string) string
-	Bool(name string) bool
-}
-
 // OpenLog logs to w and, with --log_dir, to a file there that the link
 // <program>.INFO names. With --quiet only errors go to w.
-func OpenLog(w io.Writer, f LogFlags, program string) *Log {
+func OpenLog(w io.Writer, f Flags, program string) *Log {
 	l := &Log{out: w, quiet: f.Bool("quiet")}
 	dir := f.String("log_dir")
 	if dir == "" {

@@ -23,18 +23,12 @@ type TLS struct {
 // libprocess does. The old SSL_ prefix is read where the new one is not set.
 func ReadTLS(log *Log, b Build, environ []string) *TLS {
 	vars := map[string]string{}
-	for _, e := range environ {
-		k, v, _ := strings.Cut(e, "=")
-		if n, ok := strings.CutPrefix(k, "SSL_"); ok {
-			if _, set := vars[n]; !set {
-				vars[n] = v
+	for _, prefix := range []string{"SSL_", "LIBPROCESS_SSL_"} {
+		for _, e := range environ {
+			if rest, ok := strings.CutPrefix(e, prefix); ok {
+				name, value, _ := strings.Cut(rest, "=")
+				vars[name] = value
 			}
-		}
-	}
-	for _, e := range environ {
-		k, v, _ := strings.Cut(e, "=")
-		if n, ok := strings.CutPrefix(k, "LIBPROCESS_SSL_"); ok {
-			vars[n] = v
 		}
 	}
 	on := func(n string) bool { return vars[n] == "1" || vars[n] == "true" }

@@ -106,15 +106,10 @@ func Encode(v any) []byte {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
 
-// JSON answers 200 with v; jsonp= in the query wraps it.
-func JSON(w http.ResponseWriter, r *http.Request, v any) {
-	body := Encode(v)
+// JSON answers 200 with v.
+func JSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
-	if cb := r.URL.Query().Get("jsonp"); cb != "" {
-		w.Header().Set("Content-Type", "text/javascript")
-		body = append(append([]byte(cb+"("), body...), ')')
-	}
-	_, _ = w.Write(body) // the reader may be gone
+	_, _ = w.Write(Encode(v)) // the reader may be gone
 }
 
 // Empty answers 200 without a body.

@@ -3,7 +3,6 @@ package endpoint
 import (
 	"net/http"
 	"os"
-	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -13,72 +12,29 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
-// Build information that answers must have, although a double has none.
-const (
-	gitSHA    = "0000000000000000000000000000000000000000"
-	buildDate = "1970-01-01 00:00:00 UTC"
-)
-
-// VersionFields are the members that /version and /state share, in the order of
-// /state.
-func VersionFields(b daemon.Build) info.Object {
-	return info.Object{
-		{Name: "version", Value: b.Version}, {Name: "git_sha", Value: gitSHA}, {Name: "git_branch", Value: "refs/heads/stand-in"},
-		{Name: "build_date", Value: buildDate}, {Name: "build_time", Value: info.Number(0)}, {Name: "build_user", Value: "stand-in"},
+// Zeros returns metrics, named one per line, that are all 0.
+func Zeros(names string) map[string]info.Number {
+	out := map[string]info.Number{}
+	for _, n := range strings.Fields(names) {
+		out[n] = 0
 	}
+	return out
 }
 
-// Version answers /version, whose members are sorted by name.
-func Version(b daemon.Build) http.HandlerFunc {
-	f := VersionFields(b)
-	return func(w http.ResponseWriter, r *http.Request) {
-		JSON(w, r, info.Object{f[3], f[4], f[5], f[2], f[1], f[0]})
+// Usage adds the metrics that say how much of its resources a daemon has, and uses.
+func Usage(out map[string]info.Number, prefix string, total, used []info.Resource) {
+	for _, r := range []string{"cpus", "mem", "disk", "gpus"} {
+		out[prefix+r+"_total"] = info.Number(info.Total(total, r))
+		out[prefix+r+"_used"] = info.Number(info.Total(used, r))
 	}
-}
-
-// System returns the system/* metrics of this host.
-func System() map[string]info.Number {
-	m := map[string]info.Number{"system/cpus_total": info.Number(runtime.NumCPU())}
-	if data, err := os.ReadFile("/proc/loadavg"); err == nil {
-		for i, n := range []string{"1min", "5min", "15min"} {
-			if f := strings.Fields(string(data)); i < len(f) {
-				v, _ := strconv.ParseFloat(f[i], 64)
-				m["system/load_"+n] = info.Number(v)
-			}
-		}
-	}
-	total, free := Memory()
-	m["system/mem_total_bytes"], m["system/mem_free_bytes"] = info.Number(total), info.Number(free)
-	return m
-}
-
-// Memory returns total and free bytes of this host.
-func Memory() (total, free uint64) {
-	data, err := os.ReadFile("/proc/meminfo")
-	if err != nil {
-		return 0, 0
-	}
-	for _, line := range strings.Split(string(data), "\n") {
-		f := strings.Fields(line)
-		if len(f) < 2 {
-			continue
-		}
-		kb, _ := strconv.ParseUint(f[1], 10, 64)
-		switch f[0] {
-		case "MemTotal:":
-			total = kb * 1024
-		case "MemFree:":
-			free = kb * 1024
-		}
-	}
-	return total, free
 }
 
 // Globals are the endpoints that libprocess itself has.
 func Globals(b daemon.Build, metrics func() map[string]info.Number) map[string]Route {
+	version := func(w http.ResponseWriter, _ *http.Request) { JSON(w, map[string]string{"version": b.Version}) }
 	return map[string]Route{
-		"version":          {Handle: Version(b)},
-		"metrics/snapshot": {Realm: "readonly", Handle: limited(func(w http.ResponseWriter, r *http.Request) { JSON(w, r, metrics()) })},
+		"version":          {Handle: version},
+		"metrics/snapshot": {Realm: "readonly", Handle: limited(func(w http.ResponseWriter, r *http.Request) { JSON(w, metrics()) })},
 		"logging/toggle":   {Realm: "readwrite", Handle: toggle},
 	}
 }

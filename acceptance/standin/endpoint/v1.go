@@ -24,31 +24,8 @@ func V1(daemon string, calls map[string]Call) http.HandlerFunc {
 // request.
 func V1As(daemon string, calls map[string]Call, as func(r *http.Request, name string, c Call) Call) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !Method(w, r, http.MethodPost) {
-			return
-		}
-		ct := r.Header.Get("Content-Type")
-		if ct == "" {
-			Text(w, http.StatusBadRequest, "Expecting 'Content-Type' to be present")
-			return
-		}
-		kind, _, _ := mime.ParseMediaType(ct)
-		switch kind {
-		case "application/json":
-		case "application/x-protobuf":
-			Text(w, http.StatusNotImplemented, "This stand-in speaks JSON only")
-			return
-		default:
-			Text(w, http.StatusUnsupportedMediaType, "Expecting 'Content-Type' of application/json or application/x-protobuf")
-			return
-		}
-		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 1<<24))
-		if err != nil {
-			Text(w, http.StatusBadRequest, "Failed to read body: %s", err)
-			return
-		}
-		if err := Syntax(body); err != nil {
-			Text(w, http.StatusBadRequest, "Failed to parse body into JSON: %s", err)
+		body, ok := Posted(w, r)
+		if !ok {
 			return
 		}
 		var head struct {
@@ -62,38 +39,37 @@ func V1As(daemon string, calls map[string]Call, as func(r *http.Request, name st
 			Text(w, http.StatusBadRequest, "Failed to validate %s::Call: Expecting 'type' to be present", daemon)
 			return
 		}
-		if !Accepts(r.Header.Values("Accept")) {
-			Text(w, http.StatusNotAcceptable, "Expecting 'Accept' to allow 'application/x-protobuf' or 'application/json'")
-			return
-		}
 		as(r, head.Type, call)(w, body)
 	}
 }
 
-// Accepts reports whether an Accept header, if any, allows JSON.
-func Accepts(values []string) bool {
-	if len(values) == 0 {
-		return true
+// Posted returns the JSON that a request to an API brings, or refuses it and returns false.
+func Posted(w http.ResponseWriter, r *http.Request) ([]byte, bool) {
+	body, err := io.ReadAll(r.Body)
+	if err == nil {
+		_, err = (release.Flag{Type: release.PathOrJSON}).Read(string(body)) // has the daemons' texts
 	}
-	for _, v := range strings.Split(strings.Join(values, ","), ",") {
-		kind, _, _ := mime.ParseMediaType(v)
-		switch kind {
-		case "*/*", "application/*", "application/json":
-			return true
-		}
+	ct, accept := r.Header.Get("Content-Type"), r.Header.Get("Accept")
+	switch kind, _, _ := mime.ParseMediaType(ct); {
+	case !Method(w, r, http.MethodPost):
+	case ct == "":
+		Text(w, http.StatusBadRequest, "Expecting 'Content-Type' to be present")
+	case kind != "application/json":
+		Text(w, http.StatusUnsupportedMediaType,
+			"Expecting 'Content-Type' of application/json or application/x-protobuf")
+	case err != nil:
+		Text(w, http.StatusBadRequest, "Failed to parse body into JSON: %s", err)
+	case accept != "" && !strings.Contains(accept, "/*") && !strings.Contains(accept, "application/json"):
+		Text(w, http.StatusNotAcceptable, "Expecting 'Accept' to allow 'application/x-protobuf' or 'application/json'")
+	default:
+		return body, true
 	}
-	return false
+	return nil, false
 }
 
-// Reply answers a call: {"type":T,"<t>":value}; a nil value leaves the second
-// member out.
+// Reply answers a call: {"type":T,"<t>":value}.
 func Reply(w http.ResponseWriter, name string, value any) {
-	o := info.Object{{Name: "type", Value: name}}
-	if value != nil {
-		o = append(o, info.Field{Name: strings.ToLower(name), Value: value})
-	}
-	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(Encode(o)) // the reader may be gone
+	JSON(w, info.Object{{Name: "type", Value: name}, {Name: strings.ToLower(name), Value: value}})
 }
 
 // Static is a call whose answer never changes.
@@ -114,10 +90,4 @@ func Argument(w http.ResponseWriter, name string, body json.RawMessage, into any
 		Text(w, http.StatusBadRequest, "Failed to convert JSON into Call protobuf: %s", err)
 	}
 	return err == nil
-}
-
-// Syntax checks that data is JSON. The error is the daemons' text.
-func Syntax(data []byte) error {
-	_, err := (release.Flag{Type: release.PathOrJSON}).Read(string(data))
-	return err
 }

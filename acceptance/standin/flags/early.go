@@ -3,7 +3,8 @@ package flags
 import (
 	"fmt"
 	"io"
-	"sort"
+	"maps"
+	"slices"
 
 	"github.com/clusterform/clusterform/acceptance/standin/daemon"
 )
@@ -14,22 +15,8 @@ func Early(s *Set, err error, b daemon.Build, program string, stdout, stderr io.
 	switch {
 	case s.Bool("help"):
 		fmt.Fprintf(stdout, "%s\n\nUsage: %s [options]\n\n", daemon.Notice, program)
-		names := []string{}
-		for n := range s.defs {
-			names = append(names, n)
-		}
-		sort.Strings(names)
-		for _, n := range names {
-			f := s.defs[n]
-			note := f.Note
-			if d, ok := s.shown[n]; ok && !s.Given(n) {
-				note = fmt.Sprintf("%s (default: %s)", note, d)
-			}
-			arg := "=VALUE"
-			if f.Name == "help" || f.Type == "bool" {
-				n, arg = "[no-]"+n, ""
-			}
-			fmt.Fprintf(stdout, "  --%-50s %s\n", n+arg, note)
+		for _, n := range slices.Sorted(maps.Keys(s.defs)) {
+			fmt.Fprintf(stdout, "  --%-50s %s\n", n, s.defs[n].Note)
 		}
 		return true, 0
 	case s.Bool("version"):

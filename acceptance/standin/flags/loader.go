@@ -8,15 +8,16 @@ package flags
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
+	"maps"
 	"os"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/standin/daemon"
+	"github.com/clusterform/clusterform/acceptance/standin/info"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -79,12 +80,7 @@ func Load(args []string, o Options) (*Set, error) {
 		}
 		byName[name] = append(byName[name], given{name: name, value: &value, fromEnv: true})
 	}
-	names := make([]string, 0, len(byName))
-	for n := range byName {
-		names = append(names, n)
-	}
-	sort.Strings(names)
-	for _, n := range names {
+	for _, n := range slices.Sorted(maps.Keys(byName)) {
 		for _, g := range byName[n] {
 			if err := s.set(g.name, g.value, canon); err != nil {
 				return s, err
@@ -93,7 +89,7 @@ func Load(args []string, o Options) (*Set, error) {
 	}
 	for _, f := range release.Flags().Required(o.Component, o.Build.Parsed()) {
 		if _, ok := s.values[f.Name]; !ok && f.Required && f.RequiredIf == "" {
-			return s, said("Flag '%s' is required, but it was not provided", f.Name)
+			return s, info.Says("Flag '%s' is required, but it was not provided", f.Name)
 		}
 	}
 	return s, nil
@@ -150,31 +146,31 @@ func (s *Set) set(written string, value *string, canon map[string]string) error 
 		if negated {
 			via = " via '" + written + "'"
 		}
-		return said("Failed to load unknown flag '%s'%s", name, via)
+		return info.Says("Failed to load unknown flag '%s'%s", name, via)
 	}
 	if via, dup := s.name[to]; dup {
-		return said("Flag '%s' is already loaded via name '%s'", to, via)
+		return info.Says("Flag '%s' is already loaded via name '%s'", to, via)
 	}
 	f := s.defs[to]
 	var text string
 	switch {
 	case f.Type == release.Bool && negated:
 		if value != nil && *value != "" {
-			return said("Failed to load boolean flag '%s' via '%s' with value '%s'", name, written, *value)
+			return info.Says("Failed to load boolean flag '%s' via '%s' with value '%s'", name, written, *value)
 		}
 		text = "false"
 	case f.Type == release.Bool && value == nil:
 		text = "true"
 	case negated:
-		return said("Failed to load non-boolean flag '%s' via '%s'", name, written)
+		return info.Says("Failed to load non-boolean flag '%s' via '%s'", name, written)
 	case value == nil:
-		return said("Failed to load non-boolean flag '%s': Missing value", name)
+		return info.Says("Failed to load non-boolean flag '%s': Missing value", name)
 	default:
 		text = *value
 	}
 	v, shown, err := s.read(f, text)
 	if err != nil {
-		return said("Failed to load flag '%s': Failed to load value '%s': %s", name, text, err)
+		return info.Says("Failed to load flag '%s': Failed to load value '%s': %s", name, text, err)
 	}
 	s.values[to], s.shown[to], s.name[to] = v, shown, written
 	if negated {
@@ -207,7 +203,7 @@ func (s *Set) read(f release.Flag, text string) (any, string, error) {
 	if file != "" {
 		data, err := os.ReadFile(file)
 		if err != nil {
-			return nil, "", said("Error reading file '%s': %s", file, Reason(err))
+			return nil, "", info.Says("Error reading file '%s': %s", file, daemon.Reason(err))
 		}
 		text = string(data)
 	}
@@ -219,19 +215,6 @@ func (s *Set) read(f release.Flag, text string) (any, string, error) {
 		return nil, "", err
 	}
 	return v, show(v, text), nil
-}
-
-// Reason is the operating system's own text for an error, as strerror gives it.
-func Reason(err error) string {
-	var pe *os.PathError
-	if errors.As(err, &pe) {
-		err = pe.Err
-	}
-	t := err.Error()
-	if t == "" {
-		return t
-	}
-	return strings.ToUpper(t[:1]) + t[1:]
 }
 
 func show(v any, text string) string {
@@ -251,9 +234,3 @@ func show(v any, text string) string {
 	}
 	return text
 }
-
-type sentence string
-
-func (e sentence) Error() string { return string(e) }
-
-func said(format string, args ...any) error { return sentence(fmt.Sprintf(format, args...)) }

@@ -6,9 +6,10 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"sort"
 	"strings"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/standin/info"
 )
 
 // Has reports whether a flag is set or has a default.
@@ -58,20 +59,12 @@ func (s *Set) Map() map[string]string {
 
 // Line returns the flags as the start line of the log shows them.
 func (s *Set) Line() string {
-	var names []string
-	for n := range s.shown {
-		names = append(names, n)
+	var words []string
+	for name, v := range s.Map() {
+		words = append(words, fmt.Sprintf(`--%s="%s"`, name, v))
 	}
-	sort.Strings(names)
-	var b strings.Builder
-	for _, n := range names {
-		as := n
-		if l, ok := s.name[n]; ok {
-			as = l
-		}
-		fmt.Fprintf(&b, " --%s=\"%s\"", as, s.shown[n])
-	}
-	return strings.TrimPrefix(b.String(), " ")
+	slices.Sort(words)
+	return strings.Join(words, " ")
 }
 
 // protobuf makes the few checks that the daemons make while they turn JSON into
@@ -97,7 +90,7 @@ func protobuf(name string, v any) error {
 		for i, r := range rules {
 			for _, field := range []string{"principals", objects[action]} {
 				if _, ok := r[field]; !ok {
-					return said("Missing required fields: %s[%d].%s", action, i, field)
+					return info.Says("Missing required fields: %s[%d].%s", action, i, field)
 				}
 			}
 		}

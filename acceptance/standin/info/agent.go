@@ -3,8 +3,9 @@ package info
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"sort"
 	"strings"
 )
@@ -46,12 +47,9 @@ func ParseAttributes(s string) ([]Attribute, error) {
 	var out []Attribute
 	for _, token := range strings.FieldsFunc(s, func(r rune) bool { return r == ';' || r == '\n' }) {
 		name, value, ok := strings.Cut(token, ":")
-		if !ok || name == "" || value == "" {
-			return nil, sentence(fmt.Sprintf("Invalid attribute key:value pair '%s'", token))
-		}
 		v, err := parseValue(value)
-		if err != nil {
-			return nil, sentence(fmt.Sprintf("Invalid attribute key:value pair '%s'", token))
+		if !ok || name == "" || value == "" || err != nil {
+			return nil, Says("Invalid attribute key:value pair '%s'", token)
 		}
 		out = append(out, Attribute{strings.TrimSpace(name), v})
 	}
@@ -68,19 +66,19 @@ func ParseResources(s, role string) ([]Resource, error) {
 	for _, token := range strings.FieldsFunc(s, func(r rune) bool { return r == ';' }) {
 		pair := strings.FieldsFunc(token, func(r rune) bool { return r == ':' })
 		if len(pair) != 2 {
-			return nil, sentence(fmt.Sprintf("Bad value for resources, missing or extra ':' in %s", token))
+			return nil, Says("Bad value for resources, missing or extra ':' in %s", token)
 		}
 		name, in := pair[0], role
 		if i := strings.IndexByte(name, '('); i >= 0 {
 			j := strings.IndexByte(name, ')')
 			if j < i {
-				return nil, sentence(fmt.Sprintf("Bad value for resources, mismatched parentheses in %s", token))
+				return nil, Says("Bad value for resources, mismatched parentheses in %s", token)
 			}
 			name, in = strings.TrimSpace(name[:i]), strings.TrimSpace(name[i+1:j])
 		}
 		v, err := parseValue(pair[1])
 		if err == nil && v.Kind == Text {
-			err = sentence(fmt.Sprintf("Bad type for resource %s value %s type TEXT", name, strings.TrimSpace(pair[1])))
+			err = Says("Bad type for resource %s value %s type TEXT", name, strings.TrimSpace(pair[1]))
 		}
 		if err != nil {
 			return nil, err
@@ -97,7 +95,7 @@ func parseJSONResources(s, role string) ([]Resource, error) {
 		Disk         *Disk
 	}
 	if err := json.Unmarshal([]byte(s), &in); err != nil {
-		return nil, sentence(fmt.Sprintf("Some JSON resources were not formatted properly: %s", err))
+		return nil, Says("Some JSON resources were not formatted properly: %s", err)
 	}
 	var out []Resource
 	for _, r := range in {
@@ -120,10 +118,15 @@ func unstar(role string) string {
 	return role
 }
 
+// addsTo reports whether two resources differ in their amounts alone.
+func (r Resource) addsTo(o Resource) bool {
+	return r.Name == o.Name && r.Role == o.Role && r.Kind == o.Kind && r.Disk.root() == o.Disk.root()
+}
+
 // add sums up scalars and joins ranges of one name and role.
 func add(list []Resource, r Resource) []Resource {
 	for i := range list {
-		if list[i].Name != r.Name || list[i].Role != r.Role || list[i].Kind != r.Kind || list[i].Disk.root() != r.Disk.root() {
+		if !r.addsTo(list[i]) {
 			continue
 		}
 		switch r.Kind {
@@ -187,12 +190,7 @@ func Summary(rs []Resource) Object {
 		out = append(out, Field{n, sum[n]})
 		delete(sum, n)
 	}
-	var names []string
-	for n := range sum {
-		names = append(names, n)
-	}
-	sort.Strings(names)
-	for _, n := range names {
+	for _, n := range slices.Sorted(maps.Keys(sum)) {
 		out = append(out, Field{n, sum[n]})
 	}
 	return append(out, other...)
@@ -209,40 +207,6 @@ func Total(rs []Resource, name string) float64 {
 	return t
 }
 
-// WithRole returns the resources with their role spelt out, "*" included, as the
-// master lists them.
-func WithRole(rs []Resource) []Resource {
-	out := append([]Resource{}, rs...)
-	for i := range out {
-		if out[i].Role == "" {
-			out[i].Role = "*"
-		}
-	}
-	return out
-}
-
-// Reserved groups the resources of roles other than "*" by role.
-func Reserved(rs []Resource) map[string][]Resource {
-	out := map[string][]Resource{}
-	for _, r := range rs {
-		if r.Role != "" {
-			out[r.Role] = append(out[r.Role], r)
-		}
-	}
-	return out
-}
-
-// Unreserved returns the resources of role "*".
-func Unreserved(rs []Resource) []Resource {
-	out := []Resource{}
-	for _, r := range rs {
-		if r.Role == "" {
-			out = append(out, r)
-		}
-	}
-	return out
-}
-
 // AttributeMap is the form of attributes in /state.
 func AttributeMap(as []Attribute) Object {
 	out := Object{}
@@ -254,15 +218,6 @@ func AttributeMap(as []Attribute) Object {
 		out = append(out, Field{a.Name, a.Value.String()})
 	}
 	return out
-}
-
-// Log is the form of attributes in the agent's log.
-func Log(as []Attribute) string {
-	parts := make([]string, len(as))
-	for i, a := range as {
-		parts[i] = a.Name + "=" + a.Value.String()
-	}
-	return "[ " + strings.Join(parts, ", ") + " ]"
 }
 
 // same compares without regard to order, as Mesos compares resources and

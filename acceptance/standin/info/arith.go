@@ -1,5 +1,7 @@
 package info
 
+import "slices"
+
 // Minus returns v without w, both of one kind, and whether v contains w at all.
 func (v Value) Minus(w Value) (Value, bool) {
 	if v.Kind != w.Kind || v.Kind == Text || !w.within(v) {
@@ -28,16 +30,7 @@ func (v Value) Minus(w Value) (Value, bool) {
 		}
 		return Value{Kind: Ranges, Ranges: &RangesOf{left}}, true
 	}
-	gone := map[string]bool{}
-	for _, i := range w.Set.Item {
-		gone[i] = true
-	}
-	left := []string{}
-	for _, i := range v.Set.Item {
-		if !gone[i] {
-			left = append(left, i)
-		}
-	}
+	left := slices.DeleteFunc(slices.Clone(v.Set.Item), func(i string) bool { return slices.Contains(w.Set.Item, i) })
 	return Value{Kind: SetOf, Set: &Items{left}}, true
 }
 

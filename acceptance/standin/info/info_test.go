@@ -2,6 +2,7 @@ package info
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
 	"testing/quick"
 )
@@ -31,7 +32,7 @@ func TestParse(t *testing.T) {
 		}
 	}
 	as, err := ParseAttributes("rack:r1;n:3;r:[1-2]")
-	if err != nil || Log(as) != "[ rack=r1, n=3, r=[1-2] ]" {
+	if err != nil || fmt.Sprint(AttributeMap(as)) != "[{rack r1} {n 3} {r [1-2]}]" {
 		t.Errorf("%v %v", as, err)
 	}
 	for _, bad := range []string{"rack", "rack:", ":x", "a:b;c"} {

@@ -1,9 +1,11 @@
 package info
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"math"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -54,15 +56,6 @@ var (
 	disks = []string{"UNKNOWN", "PATH", "MOUNT"}
 )
 
-func number[T comparable](of T, in []T) uint64 {
-	for i, x := range in {
-		if x == of {
-			return uint64(i)
-		}
-	}
-	return 0
-}
-
 type message []byte
 
 func (m *message) bytes(field protowire.Number, b []byte) {
@@ -77,7 +70,7 @@ func (m *message) varint(field protowire.Number, v uint64) {
 
 // value writes a value; the fields of sets and texts differ between messages.
 func (m *message) value(v Value, set, text protowire.Number) {
-	m.varint(2, number(v.Kind, kinds))
+	m.varint(2, uint64(slices.Index(kinds, v.Kind)))
 	var x message
 	switch v.Kind {
 	case Scalar:
@@ -110,14 +103,10 @@ func (a Agent) Metadata() []byte {
 		var x message
 		x.text(1, r.Name)
 		x.value(r.Value, 5, 0)
-		role := r.Role
-		if role == "" {
-			role = "*"
-		}
-		x.text(6, role)
+		x.text(6, cmp.Or(r.Role, "*"))
 		if r.Disk != nil {
 			var source, disk message
-			source.varint(1, number(r.Disk.Source.Type, disks))
+			source.varint(1, uint64(max(0, slices.Index(disks, r.Disk.Source.Type))))
 			for field, root := range map[protowire.Number]*Root{2: r.Disk.Source.Path, 3: r.Disk.Source.Mount} {
 				if root != nil {
 					var at message
@@ -155,157 +144,43 @@ func (a Agent) Metadata() []byte {
 		domain.bytes(1, fault)
 		m.bytes(10, domain)
 	}
+	own := ownCopy{Agent: a}
+	for _, r := range a.Resources {
+		own.Disks = append(own.Disks, r.Disk)
+	}
+	text, _ := json.Marshal(own) // plain data
+	m.bytes(ownField, text)
 	return append(binary.LittleEndian.AppendUint32(nil, uint32(len(m))), m...)
 }
 
-const errMetadata = sentence("Failed to read the message")
-
-// fields calls f for each field of a message.
-func fields(b []byte, f func(field protowire.Number, n uint64, b []byte)) error {
-	for len(b) > 0 {
-		field, kind, size := protowire.ConsumeTag(b)
-		if size < 0 {
-			return errMetadata
-		}
-		b = b[size:]
-		var n uint64
-		var in []byte
-		switch kind {
-		case protowire.VarintType:
-			n, size = protowire.ConsumeVarint(b)
-		case protowire.Fixed64Type:
-			n, size = protowire.ConsumeFixed64(b)
-		case protowire.BytesType:
-			in, size = protowire.ConsumeBytes(b)
-		default:
-			size = -1
-		}
-		if size < 0 {
-			return errMetadata
-		}
-		f(field, n, in)
-		b = b[size:]
-	}
-	return nil
+// ownCopy is agent info in JSON. It stands in a field that SlaveInfo doesn't have and that other
+// readers skip, so the double needs no decoder for the others.
+type ownCopy struct {
+	Agent
+	Disks []*Disk // of the resources
 }
 
-// readMessage reads what has been written here; the first error is kept.
-type readMessage struct{ err error }
-
-func (r *readMessage) each(b []byte, f func(field protowire.Number, n uint64, b []byte)) {
-	if err := fields(b, f); err != nil && r.err == nil {
-		r.err = err
-	}
-}
-
-// text is the string in field 1 of a message.
-func (r *readMessage) text(b []byte) (s string) {
-	r.each(b, func(_ protowire.Number, _ uint64, b []byte) { s = string(b) })
-	return s
-}
-
-func (r *readMessage) value(v *Value, field protowire.Number, n uint64, b []byte, set, text protowire.Number) {
-	switch field {
-	case 2:
-		v.Kind = kinds[min(n, uint64(len(kinds)-1))]
-	case 3:
-		r.each(b, func(_ protowire.Number, n uint64, _ []byte) { v.Scalar = &ScalarOf{Number(math.Float64frombits(n))} })
-	case 4:
-		v.Ranges = &RangesOf{}
-		r.each(b, func(_ protowire.Number, _ uint64, b []byte) {
-			var one Range
-			r.each(b, func(field protowire.Number, n uint64, _ []byte) {
-				if field == 1 {
-					one.Begin = n
-				} else {
-					one.End = n
-				}
-			})
-			v.Ranges.Range = append(v.Ranges.Range, one)
-		})
-	case set:
-		v.Set = &Items{}
-		r.each(b, func(_ protowire.Number, _ uint64, b []byte) { v.Set.Item = append(v.Set.Item, string(b)) })
-	case text:
-		v.Text = &TextOf{r.text(b)}
-	}
-}
+const ownField = 1000
 
 // ReadMetadata reads what Metadata wrote.
 func ReadMetadata(data []byte) (Agent, error) {
-	var a Agent
-	if len(data) < 4 || uint32(len(data)-4) != binary.LittleEndian.Uint32(data) {
-		return a, errMetadata
+	var own ownCopy
+	var text []byte
+	for rest := data[min(4, len(data)):]; len(rest) > 0; {
+		field, _, size := protowire.ConsumeField(rest)
+		if size < 0 {
+			break
+		}
+		if field == ownField {
+			text, _ = protowire.ConsumeBytes(rest[protowire.SizeTag(ownField):])
+		}
+		rest = rest[size:]
 	}
-	var r readMessage
-	r.each(data[4:], func(field protowire.Number, n uint64, b []byte) {
-		switch field {
-		case 1:
-			a.Hostname = string(b)
-		case 3:
-			a.Resources = append(a.Resources, r.resource(b))
-		case 5:
-			var x Attribute
-			r.each(b, func(field protowire.Number, n uint64, b []byte) {
-				if field == 1 {
-					x.Name = string(b)
-				} else {
-					r.value(&x.Value, field, n, b, 6, 5)
-				}
-			})
-			a.Attributes = append(a.Attributes, x)
-		case 6:
-			a.ID = &ID{r.text(b)}
-		case 7:
-			a.Checkpoint = n == 1
-		case 8:
-			a.Port = int(n)
-		case 10:
-			a.Domain = r.domain(b)
-		}
-	})
-	return a, r.err
-}
-
-func (r *readMessage) resource(b []byte) (x Resource) {
-	r.each(b, func(field protowire.Number, n uint64, b []byte) {
-		switch field {
-		case 1:
-			x.Name = string(b)
-		case 6:
-			x.Role = unstar(string(b))
-		case 7:
-			x.Disk = &Disk{}
-			r.each(b, func(_ protowire.Number, _ uint64, b []byte) {
-				r.each(b, func(field protowire.Number, n uint64, b []byte) {
-					switch field {
-					case 1:
-						x.Disk.Source.Type = disks[min(n, uint64(len(disks)-1))]
-					case 2:
-						x.Disk.Source.Path = &Root{r.text(b)}
-					case 3:
-						x.Disk.Source.Mount = &Root{r.text(b)}
-					}
-				})
-			})
-		default:
-			r.value(&x.Value, field, n, b, 5, 0)
-		}
-	})
-	return x
-}
-
-func (r *readMessage) domain(b []byte) json.RawMessage {
-	var d Domain
-	r.each(b, func(_ protowire.Number, _ uint64, b []byte) {
-		r.each(b, func(field protowire.Number, _ uint64, b []byte) {
-			if field == 1 {
-				d.Fault.Region.Name = r.text(b)
-			} else {
-				d.Fault.Zone.Name = r.text(b)
-			}
-		})
-	})
-	out, _ := json.Marshal(d) // plain data
-	return out
+	if json.Unmarshal(text, &own) != nil || len(own.Disks) != len(own.Resources) {
+		return Agent{}, Says("Failed to read the message")
+	}
+	for i, d := range own.Disks {
+		own.Resources[i].Disk = d
+	}
+	return own.Agent, nil
 }

@@ -9,6 +9,7 @@ package info
 import (
 	"fmt"
 	"math"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -71,7 +72,7 @@ func parseValue(s string) (Value, error) {
 	switch {
 	case strings.HasPrefix(s, "["):
 		if !strings.HasSuffix(s, "]") {
-			return Value{}, sentence("Expecting one or more \"ranges\"")
+			return Value{}, Says("Expecting one or more \"ranges\"")
 		}
 		var rs []Range
 		for _, p := range strings.FieldsFunc(s[1:len(s)-1], func(r rune) bool { return r == ',' }) {
@@ -79,7 +80,7 @@ func parseValue(s string) (Value, error) {
 			begin, err1 := strconv.ParseUint(strings.TrimSpace(a), 10, 64)
 			end, err2 := strconv.ParseUint(strings.TrimSpace(b), 10, 64)
 			if !ok || err1 != nil || err2 != nil {
-				return Value{}, sentence(fmt.Sprintf("Expecting non-negative integers in '%s'", p))
+				return Value{}, Says("Expecting non-negative integers in '%s'", p)
 			}
 			rs = append(rs, Range{begin, end})
 		}
@@ -130,27 +131,11 @@ func (v Value) within(w Value) bool {
 	case Scalar:
 		return v.Scalar.Value <= w.Scalar.Value
 	case Ranges:
-		for _, r := range v.Ranges.Range {
-			held := false
-			for _, s := range w.Ranges.Range {
-				held = held || s.Begin <= r.Begin && r.End <= s.End
-			}
-			if !held {
-				return false
-			}
-		}
-		return true
+		return !slices.ContainsFunc(v.Ranges.Range, func(r Range) bool {
+			return !slices.ContainsFunc(w.Ranges.Range, func(s Range) bool { return s.Begin <= r.Begin && r.End <= s.End })
+		})
 	case SetOf:
-		have := map[string]bool{}
-		for _, i := range w.Set.Item {
-			have[i] = true
-		}
-		for _, i := range v.Set.Item {
-			if !have[i] {
-				return false
-			}
-		}
-		return true
+		return !slices.ContainsFunc(v.Set.Item, func(i string) bool { return !slices.Contains(w.Set.Item, i) })
 	}
 	return v.Text.Value == w.Text.Value
 }

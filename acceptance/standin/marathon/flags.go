@@ -2,7 +2,6 @@ package marathon
 
 import (
 	_ "embed"
-	"fmt"
 	"os"
 	"os/user"
 	"regexp"
@@ -13,17 +12,11 @@ import (
 	"github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/acceptance/standin/daemon"
+	"github.com/clusterform/clusterform/acceptance/standin/info"
 )
 
 //go:embed flags.txt
 var flagTable string
-
-// sentence is a text of Marathon, with its capital letter.
-type sentence string
-
-func (s sentence) Error() string { return string(s) }
-
-func said(format string, args ...any) error { return sentence(fmt.Sprintf(format, args...)) }
 
 // flag is a row of the table.
 type flag struct{ kind, def string }
@@ -64,7 +57,7 @@ func read(build daemon.Build, args, environ []string) (*settings, error) {
 			name, words = on, append([]string{"\x00"}, words...)
 		}
 		if _, known := s.rows[name]; !known {
-			return said("Unknown option '%s'", name)
+			return info.Says("Unknown option '%s'", name)
 		}
 		if got[name] == nil {
 			order = append(order, name)
@@ -104,13 +97,13 @@ func read(build daemon.Build, args, environ []string) (*settings, error) {
 		}
 	}
 	if !s.given["master"] {
-		return nil, said("Required option 'master' not found")
+		return nil, info.Says("Required option 'master' not found")
 	}
 	if s.given["plugin_dir"] != s.given["plugin_conf"] {
-		return nil, said("Either all or none of the following options should be supplied, because they are co-dependent: plugin_conf, plugin_dir")
+		return nil, info.Says("Either all or none of the following options should be supplied, because they are co-dependent: plugin_conf, plugin_dir")
 	}
 	if s.on("mesos_authentication") && !s.given["mesos_authentication_principal"] {
-		return nil, said("When specifying 'mesos_authentication', all of the following options must also be provided: mesos_authentication_principal")
+		return nil, info.Says("When specifying 'mesos_authentication', all of the following options must also be provided: mesos_authentication_principal")
 	}
 	s.defaults()
 	return s, nil
@@ -124,7 +117,7 @@ func (s *settings) take(name string, mentions [][]string) error {
 		if len(mentions) > 1 && shown == "" {
 			shown = " "
 		}
-		return said("Bad arguments for option '%s': '%s' - %s", name, shown, why)
+		return info.Says("Bad arguments for option '%s': '%s' - %s", name, shown, why)
 	}
 	if strings.HasPrefix(f.kind, "switch") {
 		off := slices.Equal(words, []string{"\x00"})

@@ -62,25 +62,16 @@ func (m *Marathon) masters() <-chan string {
 		m.exit(1, "%s", err)
 	}
 	go func() {
-		for {
-			g := m.connect(u)
-			g.Watch(context.Background(), "", "json.info_", func(members []zkgroup.Member) {
-				var leader struct {
-					Address struct {
-						IP   string `json:"ip"`
-						Port int    `json:"port"`
-					} `json:"address"`
-				}
-				if len(members) > 0 && json.Unmarshal(members[0].Data, &leader) == nil {
-					select {
-					case <-out: // drop the old address if nobody has read it
-					default:
-					}
-					out <- fmt.Sprintf("%s:%d", leader.Address.IP, leader.Address.Port)
-				}
-			})
-			g.Close()
-		}
+		m.exit(1, "%s", zkgroup.FollowLeader(u, m.sessionTimeout(), m.logInfo, func(address string) {
+			if address == "" {
+				return
+			}
+			select {
+			case <-out: // drop the old address if nobody has read it
+			default:
+			}
+			out <- address
+		}))
 	}()
 	return out
 }

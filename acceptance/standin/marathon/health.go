@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
 	"github.com/clusterform/clusterform/acceptance/standin/task"
 )
@@ -154,12 +155,7 @@ func (m *Marathon) watch(i *instance, a *App) {
 }
 
 func sleep(ctx context.Context, seconds int) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(time.Duration(max(seconds, 1)) * time.Second):
-		return true
-	}
+	return endpoint.Sleep(ctx, time.Duration(max(seconds, 1))*time.Second)
 }
 
 // repeat makes one check again and again.

@@ -1,7 +1,6 @@
 package marathon
 
 import (
-	"context"
 	"sync"
 	"time"
 
@@ -25,15 +24,11 @@ func (e *election) leave() {
 	}
 }
 
-func (m *Marathon) connect(u zkgroup.URL) *zkgroup.Group {
-	g, err := zkgroup.Connect(u, time.Duration(m.flags.number("zk_session_timeout"))*time.Millisecond, func(format string, args ...any) {
-		m.log("INFO", format, args...)
-	})
-	if err != nil {
-		m.exit(1, "%s", err)
-	}
-	return g
+func (m *Marathon) sessionTimeout() time.Duration {
+	return time.Duration(m.flags.number("zk_session_timeout")) * time.Millisecond
 }
+
+func (m *Marathon) logInfo(format string, args ...any) { m.log("INFO", format, args...) }
 
 func (m *Marathon) url() string {
 	if m.flags.on("disable_http") {
@@ -52,7 +47,10 @@ func (m *Marathon) contend() {
 	m.election.ready = make(chan struct{})
 	var open sync.Once
 	for {
-		g := m.connect(u)
+		g, err := zkgroup.Connect(u, m.sessionTimeout(), m.logInfo)
+		if err != nil {
+			m.exit(1, "%s", err)
+		}
 		m.election.mu.Lock()
 		m.election.group = g
 		m.election.mu.Unlock()
@@ -60,11 +58,11 @@ func (m *Marathon) contend() {
 			<-g.Suspended // the real one doesn't wait for another server, whether it leads or not
 			m.exit(101, "ZooKeeper connection has been dropped. Shutting down with exit code 101")
 		}()
-		node, err := g.Join(context.Background(), "leader-curator", "latch-", []byte(m.url()))
+		node, err := g.Join("leader-curator", "latch-", []byte(m.url()))
 		if err != nil {
 			m.exit(1, "%s", err)
 		}
-		g.Watch(context.Background(), "leader-curator", "latch-", func(members []zkgroup.Member) {
+		g.Watch("leader-curator", "latch-", func(members []zkgroup.Member) {
 			if len(members) == 0 {
 				return
 			}
@@ -97,7 +95,7 @@ func (m *Marathon) lead(g *zkgroup.Group) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.zk = g
-	if err := m.migrate(context.Background()); err != nil {
+	if err := m.migrate(); err != nil {
 		m.exit(1, "Migration Failed: %s", err)
 	}
 	m.load()

@@ -109,9 +109,9 @@ func (s Simulated) Stop() {
 // stored is a ZooKeeper for one client.
 type stored map[string]string
 
-func (s stored) Get(_ context.Context, path string) ([]byte, error) { return []byte(s[path]), nil }
+func (s stored) Get(path string) ([]byte, error) { return []byte(s[path]), nil }
 
-func (s stored) Children(_ context.Context, path string) (out []string, err error) {
+func (s stored) Children(path string) (out []string, err error) {
 	for k := range s {
 		if name, ok := strings.CutPrefix(k, path+"/"); ok {
 			out = append(out, name)
@@ -120,7 +120,7 @@ func (s stored) Children(_ context.Context, path string) (out []string, err erro
 	return out, nil
 }
 
-func (s stored) Put(_ context.Context, path string, data []byte) error {
+func (s stored) Put(path string, data []byte) error {
 	if s[path] = string(data); len(data) == 0 {
 		delete(s, path)
 	}

@@ -1,7 +1,6 @@
 package marathon
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,9 +27,9 @@ import (
 
 // nodes is where that is, a zkgroup.Group. Put without data removes a node.
 type nodes interface {
-	Get(ctx context.Context, path string) ([]byte, error)
-	Children(ctx context.Context, path string) ([]string, error)
-	Put(ctx context.Context, path string, data []byte) error
+	Get(path string) ([]byte, error)
+	Children(path string) ([]string, error)
+	Put(path string, data []byte) error
 }
 
 func appPath(id string) string { return "state/apps/" + url.PathEscape(id) }
@@ -49,7 +48,7 @@ func (m *Marathon) storeText(path, text string) {
 	if m.stored[path] == text {
 		return
 	}
-	if err := m.zk.Put(context.Background(), path, []byte(text)); err != nil {
+	if err := m.zk.Put(path, []byte(text)); err != nil {
 		m.log("ERROR", "Writing %s: %v", path, err)
 		return
 	}
@@ -72,9 +71,9 @@ func (m *Marathon) storeGroups() {
 
 // migrate takes over what another minor version has stored. It first copies that to
 // backup_location, where that is a file; the copy only has the names of the apps.
-func (m *Marathon) migrate(ctx context.Context) error {
+func (m *Marathon) migrate() error {
 	const node = "state/internal:storage:version"
-	text, err := m.zk.Get(ctx, node)
+	text, err := m.zk.Get(node)
 	if err != nil {
 		return err
 	}
@@ -85,18 +84,18 @@ func (m *Marathon) migrate(ctx context.Context) error {
 		case order > 0:
 			return fmt.Errorf("migration from %s is not supported as it is newer than %s", stored, own)
 		case order < 0 && local:
-			apps, err := m.zk.Children(ctx, "state/apps")
+			apps, err := m.zk.Children("state/apps")
 			if err := errors.Join(err, os.WriteFile(to, endpoint.Encode(apps), 0o644)); err != nil {
 				return err
 			}
 		}
 	}
-	return m.zk.Put(ctx, node, []byte(m.build.Version))
+	return m.zk.Put(node, []byte(m.build.Version))
 }
 
 // recall reads a value, if there is one. A leader that can't read ends.
 func (m *Marathon) recall(path string, into any) {
-	data, err := m.zk.Get(context.Background(), path)
+	data, err := m.zk.Get(path)
 	if text, ok := into.(*string); ok {
 		*text = string(data)
 	} else if err == nil && len(data) > 0 {
@@ -110,7 +109,7 @@ func (m *Marathon) recall(path string, into any) {
 
 // Kept reads all values below a path of the state.
 func Kept[T any](m *Marathon, path string) (out []*T) {
-	names, err := m.zk.Children(context.Background(), "state/"+path)
+	names, err := m.zk.Children("state/" + path)
 	if err != nil {
 		m.exit(1, "Reading %s in ZooKeeper: %s", path, err)
 	}

@@ -1,12 +1,9 @@
 package master
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
@@ -19,17 +16,13 @@ type agent struct {
 	pid          string
 	version      string
 	capabilities []string
-	registered   time.Time
-	reregistered time.Time // zero: never
 	connected    bool
-	deactivated  bool      // by the operator
-	drainStart   time.Time // as this master saw it
-	waiting      bool      // for a pong
-	missed       int       // pings without an answer, one after the other
-	doomed       bool      // it is to be marked unreachable
-	link         int       // counts links; an older one is stale
-	queue        []wire.Command
-	wake         chan struct{} // the queue has something
+	deactivated  bool            // by the operator
+	waiting      bool            // for a pong
+	missed       int             // pings without an answer, one after the other
+	doomed       bool            // it is to be marked unreachable
+	link         int             // counts links; an older one is stale
+	out          endpoint.Outbox // commands for the link
 }
 
 // active reports whether an agent may get offers.
@@ -39,11 +32,7 @@ func (a *agent) active() bool { return a.connected && !a.deactivated }
 // caller holds the master's mu. If the agent registers again, queued commands are dropped, like
 // messages on a broken connection.
 func (a *agent) tell(c wire.Command) bool {
-	a.queue = append(a.queue, c)
-	select {
-	case a.wake <- struct{}{}:
-	default: // a wake-up is already pending
-	}
+	a.out.Line(c)
 	return a.connected
 }
 
@@ -61,19 +50,18 @@ func (m *Master) private() map[string]endpoint.Route {
 		wire.Unregister: {Methods: []string{http.MethodPost}, Handle: m.unregister},
 		wire.Replica:    {Handle: m.registrar.serve},
 		wire.Update:     {Methods: []string{http.MethodPost}, Handle: m.taskUpdate},
-		wire.Scheduler:  {Realm: "frameworks", Handle: m.leaderOnly(m.scheduler("authenticate_frameworks"))},
+		wire.Scheduler:  m.scheduler("frameworks", "authenticate_frameworks"),
 	}
 }
 
 func (m *Master) register(w http.ResponseWriter, r *http.Request) {
 	var in wire.Registration
-	if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
-		endpoint.Text(w, http.StatusBadRequest, "%s", err)
+	if !endpoint.Decode(w, r, &in) {
 		return
 	}
 	out := m.admit(in)
-	out.Master, out.Hostname = m.info.PID, m.info.Hostname
-	endpoint.JSON(w, r, out)
+	out.Master = m.info.PID
+	endpoint.JSON(w, out)
 }
 
 func (m *Master) admit(in wire.Registration) wire.Admission {
@@ -99,10 +87,6 @@ func (m *Master) admit(in wire.Registration) wire.Admission {
 		m.log.Warnf("master.cpp:6500", "Refusing registration of agent at %s because it is not authorized", in.PID)
 		return wire.Admission{Retry: "agent is not authorized"}
 	}
-	if why := m.refusedDown(in); why != "" {
-		m.log.Warnf("master.cpp:6600", "Refusing registration of agent at %s because %s", in.PID, why)
-		return wire.Admission{Shutdown: why}
-	}
 	if in.Info.ID != nil {
 		return m.readmit(in)
 	}
@@ -111,47 +95,42 @@ func (m *Master) admit(in wire.Registration) wire.Admission {
 		if a.pid == in.PID {
 			m.log.Infof("master.cpp:6700", "Removing old disconnected agent %s at %s because a registration attempt occurred", id, a.pid)
 			m.mu.Unlock()
-			m.remove(id, replaced, "reason_registered")
+			m.remove(id, replaced)
 			m.mu.Lock()
 			break
 		}
 	}
 	id := fmt.Sprintf("%s-S%d", m.info.ID, m.next)
 	m.next++
-	m.count("master/messages_register_slave")
-	m.count("master/slave_registrations")
 	m.mu.Unlock()
 	in.Info.ID = &info.ID{Value: id}
 	m.registrar.mustChange(func(r *Registry) { r.Agents[id] = in.Info })
-	m.enter(in, time.Now(), registeredNew)
+	m.enter(in)
 	m.log.Infof("master.cpp:6950", "Registered agent %s at %s (%s)", id, in.PID, in.Info.Hostname)
 	return wire.Admission{ID: id}
 }
 
 // enter adds an agent to those that this master knows, or updates it.
-func (m *Master) enter(in wire.Registration, now time.Time, how admission) {
+func (m *Master) enter(in wire.Registration) {
 	id := in.Info.ID.Value
 	reg := m.registrar.read()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	a := m.agents[id]
 	if a == nil {
-		a = &agent{registered: now, wake: make(chan struct{}, 1)}
+		a = &agent{}
 		m.agents[id] = a
 		go m.observe(id, a)
 	}
-	if how != registeredNew {
-		a.reregistered = now
-	}
 	a.info, a.pid, a.version, a.capabilities = in.Info, in.PID, in.Version, in.Capabilities
-	a.connected, a.waiting, a.missed, a.queue = true, true, 0, nil
+	a.connected, a.waiting, a.missed = true, true, 0
+	a.out.Clear()
 	a.deactivated = reg.Deactivated[id]
 	delete(m.returning, id)
-	m.meet(a.machine())
-	if d, ok := reg.Draining[id]; ok && d.State == agentDraining {
-		a.tell(d.command())
+	if reg.Draining[id] == agentDraining {
+		a.tell(wire.Command{Type: "drain"})
 	}
-	m.work.admitted(id, in, how)
+	m.admitted(id, in)
 }
 
 func (m *Master) readmit(in wire.Registration) wire.Admission {
@@ -164,7 +143,6 @@ func (m *Master) readmit(in wire.Registration) wire.Admission {
 	old, admitted := reg.Agents[id]
 	m.mu.Lock()
 	known := m.agents[id]
-	m.count("master/messages_reregister_slave")
 	if known != nil {
 		probe := agent{pid: in.PID}
 		if probe.ip() != known.ip() || in.Info.Hostname != known.info.Hostname {
@@ -173,26 +151,19 @@ func (m *Master) readmit(in wire.Registration) wire.Admission {
 			return wire.Admission{Shutdown: "Agent attempted to reregister with different IP / hostname"}
 		}
 	}
-	how := reregistered
-	switch {
-	case lost && !m.build.AtLeast("1.1.0"):
+	if lost && !m.build.AtLeast("1.1.0") {
 		m.log.Warnf("master.cpp:7100", "Agent %s at %s attempted to re-register after removal; shutting it down", id, in.PID)
 		m.mu.Unlock()
 		return wire.Admission{Shutdown: "Agent attempted to re-register after removal"}
-	case lost:
-		how = wasUnreachable
-	case !admitted:
-		how = returnsUnknown
 	}
-	m.count("master/slave_reregistrations")
 	m.mu.Unlock()
-	if how != reregistered || string(endpoint.Encode(old)) != string(endpoint.Encode(in.Info)) {
+	if lost || !admitted || string(endpoint.Encode(old)) != string(endpoint.Encode(in.Info)) {
 		m.registrar.mustChange(func(r *Registry) {
 			delete(r.Unreachable, id)
 			r.Agents[id] = in.Info
 		})
 	}
-	m.enter(in, time.Now(), how)
+	m.enter(in)
 	m.log.Infof("master.cpp:7300", "Re-registered agent %s at %s (%s)", id, in.PID, in.Info.Hostname)
 	m.settle(id)
 	return wire.Admission{ID: id, Reregistered: true}
@@ -211,41 +182,12 @@ func (m *Master) link(w http.ResponseWriter, r *http.Request) {
 	}
 	a.link++
 	mine := a.link
-	a.connected, a.queue = true, slices.Insert(a.queue, 0, wire.Command{Type: "ping"})
-	m.work.changed(id)
+	a.connected = true
+	a.tell(wire.Command{Type: "ping"})
+	m.changed(id)
 	m.mu.Unlock()
-
-	flush := http.NewResponseController(w)
-	send := func(c wire.Command) bool {
-		_ = flush.SetWriteDeadline(time.Now().Add(10 * time.Second)) // a stuck reader counts as gone
-		_, err := w.Write(append(endpoint.Encode(c), '\n'))
-		return err == nil && flush.Flush() == nil
-	}
-	for {
-		m.mu.Lock()
-		if a.link != mine {
-			m.mu.Unlock()
-			return
-		}
-		commands := a.queue
-		a.queue = nil
-		m.mu.Unlock()
-		for _, c := range commands {
-			if !send(c) || c.Type == "shutdown" || c.Type == "drop" { // these two end the link
-				m.disconnected(id, a, mine)
-				return
-			}
-		}
-		if len(commands) > 0 {
-			continue
-		}
-		select {
-		case <-a.wake:
-		case <-r.Context().Done():
-			m.disconnected(id, a, mine)
-			return
-		}
-	}
+	a.out.Serve(w, r)
+	m.disconnected(id, a, mine)
 }
 
 func (m *Master) disconnected(id string, a *agent, link int) {
@@ -256,38 +198,36 @@ func (m *Master) disconnected(id string, a *agent, link int) {
 	}
 	a.connected = false
 	m.log.Infof("master.cpp:1300", "Agent %s at %s (%s) disconnected", id, a.pid, a.info.Hostname)
-	m.work.changed(id)
+	m.changed(id)
 }
 
 func (m *Master) unregister(_ http.ResponseWriter, r *http.Request) {
 	id := r.URL.Query().Get("id")
 	m.mu.Lock()
 	known := m.agents[id] != nil
-	m.count("master/messages_unregister_slave")
 	m.mu.Unlock()
 	if known {
-		m.remove(id, unregistered, "reason_unregistered")
+		m.remove(id, unregistered)
 	}
 }
 
 // remove removes an agent that ended by itself from the registry.
-func (m *Master) remove(id string, why removal, reason string) {
+func (m *Master) remove(id string, why removal) {
 	m.registrar.mustChange(func(r *Registry) { r.forget(id) })
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.count("master/slave_removals/" + reason)
-	m.end(id, why, "")
-	m.log.Infof("master.cpp:11000", "Removed agent %s: %s", id, reason)
+	m.end(id, why, wire.Command{})
+	m.log.Infof("master.cpp:11000", "Removed agent %s: %s", id, why.message)
 }
 
-// end forgets a registration; the caller holds mu and has changed the registry. If shutdown
-// gives a reason, the agent is told to shut down.
-func (m *Master) end(id string, why removal, shutdown string) {
-	if a := m.agents[id]; a != nil && shutdown != "" {
-		a.tell(wire.Command{Type: "shutdown", Message: shutdown})
+// end forgets a registration; the caller holds mu and has changed the registry. A last command,
+// if it has a type, ends the agent's link.
+func (m *Master) end(id string, why removal, last wire.Command) {
+	if a := m.agents[id]; a != nil && last.Type != "" {
+		a.tell(last)
+		a.out.Close()
 	}
-	m.count("master/slave_removals")
 	delete(m.agents, id)
 	delete(m.returning, id)
-	m.work.removed(id, why)
+	m.removed(id, why)
 }

@@ -1,13 +1,14 @@
 package master
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
+	"github.com/clusterform/clusterform/acceptance/standin/task"
 	"github.com/clusterform/clusterform/acceptance/standin/zkgroup"
 )
 
@@ -46,28 +47,20 @@ func (m *Master) connect(u zkgroup.URL) *zkgroup.Group {
 func (m *Master) contendOnce(u zkgroup.URL) {
 	g := m.connect(u)
 	defer g.Close()
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go func() { // whatever happens, an expired session is handled at once
-		select {
-		case <-g.Expired:
-			m.lostSession()
-			cancel()
-		case <-ctx.Done():
+	go func() { // apart, so that an expired session is handled at once, whatever blocks here
+		m.log.Infof("contender.cpp:152", "Joining the ZK group")
+		own, err := g.Join("", zkgroup.Masters, endpoint.Encode(m.info))
+		if err != nil {
+			if g.Session.Err() == nil {
+				m.log.Exit("master.cpp:2130", "Failed to contend: %s", err)
+			}
+			return
 		}
+		m.log.Infof("contender.cpp:268", "New candidate (id='%d') has entered the contest for leadership", own)
+		g.Watch("", zkgroup.Masters, func(members []zkgroup.Member) { m.detected(members, own) })
 	}()
-	m.log.Infof("contender.cpp:152", "Joining the ZK group")
-	data, _ := json.Marshal(m.info) // plain data
-	own, err := g.Join(ctx, "", "json.info_", data)
-	if err != nil {
-		if ctx.Err() == nil {
-			m.log.Exit("master.cpp:2130", "Failed to contend: %s", err)
-		}
-		return
-	}
-	m.log.Infof("contender.cpp:268", "New candidate (id='%d') has entered the contest for leadership", own)
-	g.Watch(ctx, "", "json.info_", func(members []zkgroup.Member) { m.detected(members, own) })
-	<-ctx.Done()
+	<-g.Session.Done()
+	m.lostSession()
 }
 
 // lostSession handles the end of a master's ZooKeeper session.
@@ -120,9 +113,6 @@ func (m *Master) detected(members []zkgroup.Member, own int) {
 // becomeLeader reads the registry, within the time that the flags give, and then
 // waits for the agents it names. term grows from leader to leader.
 func (m *Master) becomeLeader(term int64) {
-	m.mu.Lock()
-	m.elected = time.Now()
-	m.mu.Unlock()
 	m.log.Infof("master.cpp:1670", "Recovering from registrar")
 	reg, err := m.registrar.fetch(term)
 	if err != nil {
@@ -136,20 +126,17 @@ func (m *Master) becomeLeader(term int64) {
 	for id, a := range reg.Agents {
 		m.returning[id] = a
 	}
-	for _, x := range reg.Machines {
-		m.meet(x.ID)
-	}
 	m.recovered = true
 	m.mu.Unlock()
 	wait := m.flags.Duration("agent_reregister_timeout")
-	m.log.Infof("master.cpp:1823", "Recovered %d agents from the registry (%dB); allowing %s for agents to reregister", len(reg.Agents), m.registrar.size(), m.flags.String("agent_reregister_timeout"))
+	m.log.Infof("master.cpp:1823", "Recovered %d agents from the registry; allowing %s for agents to reregister", len(reg.Agents), m.flags.String("agent_reregister_timeout"))
 	time.AfterFunc(wait, func() { m.giveUpReturning(len(reg.Agents)) })
 }
 
 func (m *Master) lacks(capabilities []string) string {
 	var missing []string
 	for _, c := range capabilities {
-		if !slices.Contains(m.info.Capabilities, Capability{c}) {
+		if !slices.Contains(m.info.Capabilities, task.Capability{Type: c}) {
 			missing = append(missing, c)
 		}
 	}
@@ -164,21 +151,12 @@ func (m *Master) replicaGroup(u zkgroup.URL) {
 	go m.registrar.recover()
 	for {
 		g := m.connect(u)
-		ctx, cancel := context.WithCancel(context.Background())
-		go func() {
-			select {
-			case <-g.Expired:
-				cancel()
-			case <-ctx.Done():
-			}
-		}()
 		m.log.Infof("log.cpp:108", "Attempting to join replica to ZooKeeper group")
 		pid := fmt.Sprintf("log-replica(1)@%s:%d", m.info.Address.IP, m.info.Port)
-		if _, err := g.Join(ctx, "log_replicas", "", []byte(pid)); err == nil {
-			g.Watch(ctx, "log_replicas", "", m.registrar.members)
+		if _, err := g.Join("log_replicas", "", []byte(pid)); err == nil {
+			g.Watch("log_replicas", "", m.registrar.members)
 		}
-		<-ctx.Done()
-		cancel()
+		<-g.Session.Done()
 		g.Close()
 	}
 }

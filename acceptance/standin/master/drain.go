@@ -19,31 +19,8 @@ const (
 	agentDrained  = "DRAINED"
 )
 
-// Drain is the drain state of an agent.
-type Drain struct {
-	State          string `json:"state"`
-	MaxGracePeriod *int64 `json:"max_grace_period,omitempty"` // nanoseconds
-	MarkGone       bool   `json:"mark_gone"`
-}
-
-func (d Drain) command() wire.Command {
-	return wire.Command{Type: "drain", Body: endpoint.Encode(wire.Drain{MaxGracePeriod: d.MaxGracePeriod, MarkGone: d.MarkGone})}
-}
-
-// drainInfo is how answers show a drain state.
-func (d Drain) view() info.Object {
-	config := info.Object{}
-	if d.MaxGracePeriod != nil {
-		config = append(config, info.Field{Name: "max_grace_period", Value: Nanos{*d.MaxGracePeriod}})
-	}
-	config = append(config, info.Field{Name: "mark_gone", Value: d.MarkGone})
-	return info.Object{{Name: "state", Value: d.State}, {Name: "config", Value: config}}
-}
-
-// drain ends the tasks of an agent and keeps new ones away. It may be repeated; the
-// last one counts.
-func (m *Master) drain(id string, grace *int64, gone bool) error {
-	d := Drain{State: agentDraining, MaxGracePeriod: grace, MarkGone: gone}
+// drain ends the tasks of an agent and keeps new ones away. It may be repeated.
+func (m *Master) drain(id string) error {
 	err := m.registrar.attempt(func(reg *Registry) error {
 		if !reg.knows(id) {
 			return says("Unknown agent")
@@ -51,14 +28,14 @@ func (m *Master) drain(id string, grace *int64, gone bool) error {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if a := m.agents[id]; a != nil {
-			if under := reg.under(a); under != "" {
-				return says("Agent %s is part of a maintenance schedule under Machine %s", id, under)
+			if at := a.machine(); reg.unavailability(at) != nil {
+				return says("Agent %s is part of a maintenance schedule under Machine %s (%s)", id, at.Hostname, at.IP)
 			}
 			if !slices.Contains(a.capabilities, "AGENT_DRAINING") {
 				return says("Agent %s does not have the AGENT_DRAINING capability", id)
 			}
 		}
-		reg.Draining[id], reg.Deactivated[id], reg.Drains = d, true, true
+		reg.Draining[id], reg.Deactivated[id], reg.Drains = agentDraining, true, true
 		return nil
 	})
 	if err != nil {
@@ -66,9 +43,9 @@ func (m *Master) drain(id string, grace *int64, gone bool) error {
 	}
 	m.mu.Lock()
 	if a := m.agents[id]; a != nil {
-		a.deactivated, a.drainStart = true, time.Now()
-		a.tell(d.command())
-		m.work.changed(id)
+		a.deactivated = true
+		a.tell(wire.Command{Type: "drain"})
+		m.changed(id)
 	}
 	m.mu.Unlock()
 	m.settle(id)
@@ -76,37 +53,31 @@ func (m *Master) drain(id string, grace *int64, gone bool) error {
 }
 
 // nothing means that a request doesn't change the registry.
-const nothing = sentence("nothing to change")
+var nothing = says("nothing to change")
 
 // settle marks a draining agent as drained if it is registered and has no tasks left. It is
 // called when an agent registers, when it is told to drain, and after each acknowledged end of
 // a task. It isn't called when a framework disappears with its tasks: like with the real
 // master, such an agent stays DRAINING until it is told to drain again.
 func (m *Master) settle(id string) {
-	if m.registrar.read().Draining[id].State != agentDraining {
+	if m.registrar.read().Draining[id] != agentDraining {
 		return
 	}
 	m.mu.Lock()
-	ready := m.agents[id] != nil && m.work.unfinished(id) == 0
+	ready := m.agents[id] != nil && m.unfinished(id) == 0
 	m.mu.Unlock()
 	if !ready {
 		return
 	}
-	gone := false
 	err := m.registrar.attempt(func(reg *Registry) error {
-		d, ok := reg.Draining[id]
-		if gone = d.MarkGone; !ok || d.State != agentDraining || gone {
+		if reg.Draining[id] != agentDraining {
 			return nothing
 		}
-		d.State = agentDrained
-		reg.Draining[id] = d
+		reg.Draining[id] = agentDrained
 		return nil
 	})
-	switch {
-	case err == nil:
+	if err == nil {
 		m.log.Infof("master.cpp:6400", "Agent %s successfully drained", id)
-	case gone:
-		_ = m.markGone(id) // it may be gone already
 	}
 }
 
@@ -129,7 +100,7 @@ func (m *Master) reactivate(id string) error {
 		if !reg.Deactivated[id] {
 			return says("Agent is not deactivated")
 		}
-		if reg.Draining[id].State == agentDraining {
+		if reg.Draining[id] == agentDraining {
 			return says("Agent is still in the DRAINING state")
 		}
 		delete(reg.Deactivated, id)
@@ -148,7 +119,7 @@ func (m *Master) activate(id string, on bool) {
 	defer m.mu.Unlock()
 	if a := m.agents[id]; a != nil {
 		a.deactivated = !on
-		m.work.changed(id)
+		m.changed(id)
 	}
 }
 
@@ -160,7 +131,7 @@ func (m *Master) markGone(id string) error {
 			return nothing
 		}
 		if !reg.knows(id) {
-			return says("Agent '%s' not found", id)
+			return refuse(http.StatusNotFound, "Agent '%s' not found", id)
 		}
 		delete(reg.Agents, id)
 		delete(reg.Unreachable, id)
@@ -176,7 +147,7 @@ func (m *Master) markGone(id string) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.end(id, markedGone, "Agent has been marked gone")
+	m.end(id, markedGone, wire.Command{Type: "shutdown", Message: "Agent has been marked gone"})
 	m.log.Infof("master.cpp:8900", "Marked agent %s gone", id)
 	return nil
 }
@@ -184,44 +155,23 @@ func (m *Master) markGone(id string) error {
 // drainCalls are the v1 calls of this file with the versions that have them.
 func (m *Master) drainCalls() map[string]endpoint.Call {
 	out := map[string]endpoint.Call{}
-	one := func(name string, do func(id string) error, status int) endpoint.Call {
+	one := func(name string, do func(id string) error) endpoint.Call {
 		return func(w http.ResponseWriter, body json.RawMessage) {
 			var in struct {
 				Agent info.ID `json:"agent_id"`
 			}
-			if !endpoint.Argument(w, name, body, &in) {
-				return
-			}
-			if err := do(in.Agent.Value); err != nil {
-				endpoint.Text(w, status, "%s", err)
+			if endpoint.Argument(w, name, body, &in) {
+				done(w, do(in.Agent.Value))
 			}
 		}
 	}
 	if m.build.AtLeast("1.5.0") {
-		out["MARK_AGENT_GONE"] = one("mark_agent_gone", m.markGone, http.StatusNotFound)
+		out["MARK_AGENT_GONE"] = one("mark_agent_gone", m.markGone)
 	}
-	if !m.build.AtLeast("1.9.0") {
-		return out
-	}
-	out["DEACTIVATE_AGENT"] = one("deactivate_agent", m.deactivate, http.StatusBadRequest)
-	out["REACTIVATE_AGENT"] = one("reactivate_agent", m.reactivate, http.StatusBadRequest)
-	// The grace period has seconds and nanos; anything else in it is dropped like
-	// every unknown member, which leaves a grace period of 0.
-	out["DRAIN_AGENT"] = func(w http.ResponseWriter, body json.RawMessage) {
-		var in struct {
-			Agent info.ID                         `json:"agent_id"`
-			Grace *struct{ Seconds, Nanos int64 } `json:"max_grace_period"`
-			Gone  bool                            `json:"mark_gone"`
-		}
-		if !endpoint.Argument(w, "drain_agent", body, &in) {
-			return
-		}
-		var grace *int64
-		if in.Grace != nil {
-			ns := in.Grace.Seconds*int64(time.Second) + in.Grace.Nanos
-			grace = &ns
-		}
-		done(w, m.drain(in.Agent.Value, grace, in.Gone))
+	if m.build.AtLeast("1.9.0") {
+		out["DEACTIVATE_AGENT"] = one("deactivate_agent", m.deactivate)
+		out["REACTIVATE_AGENT"] = one("reactivate_agent", m.reactivate)
+		out["DRAIN_AGENT"] = one("drain_agent", m.drain)
 	}
 	return out
 }

@@ -2,14 +2,15 @@ package master
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
-	"github.com/clusterform/clusterform/acceptance/standin/info"
 )
 
 // routes are the endpoints of the master process. What only the leader answers
@@ -17,24 +18,23 @@ import (
 func (m *Master) routes() map[string]endpoint.Route {
 	view := func(f func(*http.Request) any) endpoint.Route {
 		return endpoint.Route{Realm: "readonly", Handle: m.leaderOnly(func(w http.ResponseWriter, r *http.Request) {
-			endpoint.JSON(w, r, f(r))
+			endpoint.JSON(w, f(r))
 		})}
 	}
 	routes := map[string]endpoint.Route{
-		"":              {Handle: m.page},
 		"health":        {Handle: endpoint.Empty},
-		"flags":         m.guarded("/flags", endpoint.Route{Realm: "readonly", Handle: func(w http.ResponseWriter, r *http.Request) { endpoint.JSON(w, r, flagsView(m)) }}),
+		"flags":         m.guarded("/flags", endpoint.Route{Realm: "readonly", Handle: func(w http.ResponseWriter, r *http.Request) { endpoint.JSON(w, flagsView(m)) }}),
 		"redirect":      {Handle: m.redirect},
 		"state":         view(m.stateView),
-		"state-summary": view(m.summaryView),
+		"state-summary": view(m.frameworksView),
 		"slaves":        view(m.slavesView),
 		"frameworks":    view(m.frameworksView),
-		"weights":       {Realm: "readwrite", Handle: m.leaderOnly(m.weights)},
+		"weights":       m.setting(m.weights, http.MethodPut, m.updateWeights),
 		"api/v1":        {Realm: "readwrite", Handle: m.leaderOnly(m.v1())},
 	}
 	maps.Copy(routes, m.operators())
 	maps.Copy(routes, m.maintenance())
-	maps.Copy(routes, m.schedulerRoutes())
+	routes["api/v1/scheduler"] = m.scheduler("scheduler", "authenticate_http_frameworks")
 	if !m.build.AtLeast("1.0.0") {
 		delete(routes, "weights")
 		delete(routes, "api/v1")
@@ -80,64 +80,63 @@ func (m *Master) redirect(w http.ResponseWriter, _ *http.Request) {
 	endpoint.Redirect(w, fmt.Sprintf("//%s:%d", leader.Hostname, leader.Port))
 }
 
-func (m *Master) page(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path != "/" {
-		endpoint.Text(w, http.StatusNotFound, "404 Not Found.")
-		return
-	}
-	w.Header().Set("Content-Type", "text/html")
-	fmt.Fprintf(w, "<!DOCTYPE html>\n<title>Mesos</title>\n<p>mesos-master %s on %s. This is a stand-in for tests.</p>\n", m.build.Version, m.info.Hostname)
+// rejection is an error with the status of its answer.
+type rejection struct {
+	error
+	status int
 }
 
-// weights answers GET and PUT /weights.
-func (m *Master) weights(w http.ResponseWriter, r *http.Request) {
-	if !endpoint.Method(w, r, http.MethodGet, http.MethodPut) {
-		return
+func refuse(status int, format string, args ...any) error {
+	return rejection{fmt.Errorf(format, args...), status}
+}
+
+// says rejects a bad request, in the words of the daemon.
+func says(format string, args ...any) error { return refuse(http.StatusBadRequest, format, args...) }
+
+// done answers with an error, or with 200 and no body.
+func done(w http.ResponseWriter, err error) {
+	if no := (rejection{status: http.StatusBadRequest}); err != nil {
+		errors.As(err, &no)
+		endpoint.Text(w, no.status, "%s", err)
 	}
-	if r.Method == http.MethodGet {
-		list := []info.Object{}
-		for _, x := range m.registrar.read().Weights {
-			list = append(list, info.Object{{Name: "role", Value: x.Role}, {Name: "weight", Value: x.Weight}})
+}
+
+// setting is an endpoint that shows something, and changes it by another method.
+func (m *Master) setting(show func(who) any, method string, change func(who, []byte) error) endpoint.Route {
+	return endpoint.Route{Realm: "readwrite", Handle: m.leaderOnly(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Method == http.MethodGet:
+			endpoint.JSON(w, show(m.caller(r)))
+		case endpoint.Method(w, r, http.MethodGet, method):
+			body, err := io.ReadAll(r.Body)
+			if err == nil {
+				err = change(m.caller(r), body)
+			}
+			done(w, err)
 		}
-		endpoint.JSON(w, r, list)
-		return
-	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 1<<20))
-	if err != nil {
-		endpoint.Text(w, http.StatusBadRequest, "Failed to read body: %s", err)
-		return
-	}
+	})}
+}
+
+func (m *Master) weights(who) any { return append([]Weight{}, m.registrar.read().Weights...) }
+
+func (m *Master) updateWeights(_ who, body []byte) error {
 	var update []Weight
-	if err := json.Unmarshal(body, &update); err != nil {
-		endpoint.Text(w, http.StatusBadRequest, "Failed to parse update weights request JSON '%s': Unexpected JSON type parsed", body)
-		return
+	if json.Unmarshal(body, &update) != nil {
+		return says("Failed to parse update weights request JSON '%s': Unexpected JSON type parsed", body)
 	}
-	m.updateWeights(w, update)
-}
-
-func (m *Master) updateWeights(w http.ResponseWriter, update []Weight) {
-	for _, x := range update {
-		if strings.ContainsAny(x.Role, " \t\b\n/\\") {
-			endpoint.Text(w, http.StatusBadRequest, "Failed to validate update weights request JSON: Invalid role '%s': Role component '%s' is invalid because it contains backspace or whitespace", x.Role, x.Role)
-			return
-		}
-		if x.Weight <= 0 {
-			endpoint.Text(w, http.StatusBadRequest, "Failed to validate update weights request JSON for role '%s': Invalid weight '%v': Weights must be positive", x.Role, float64(x.Weight))
-			return
-		}
-	}
-	m.registrar.mustChange(func(reg *Registry) {
+	const invalid = "Failed to validate update weights request JSON"
+	return m.registrar.attempt(func(reg *Registry) error {
 		for _, x := range update {
-			found := false
-			for i := range reg.Weights {
-				if reg.Weights[i].Role == x.Role {
-					reg.Weights[i], found = x, true
-				}
+			if strings.ContainsAny(x.Role, " \t\b\n/\\") {
+				return says(invalid+": Invalid role '%s': Role component '%[1]s' is invalid "+
+					"because it contains backspace or whitespace", x.Role)
 			}
-			if !found {
-				reg.Weights = append(reg.Weights, x)
+			if x.Weight <= 0 {
+				return says(invalid+" for role '%s': Invalid weight '%v': Weights must be positive", x.Role, x.Weight)
 			}
+			reg.Weights = append(slices.DeleteFunc(reg.Weights, func(w Weight) bool { return w.Role == x.Role }), x)
 		}
-		sortWeights(reg.Weights)
+		slices.SortFunc(reg.Weights, func(a, b Weight) int { return strings.Compare(a.Role, b.Role) })
+		return nil
 	})
 }

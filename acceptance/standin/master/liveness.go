@@ -34,7 +34,7 @@ func (m *Master) observe(id string, a *agent) {
 		late := a.missed >= limit && !a.doomed
 		if late {
 			a.doomed = true
-			m.count("master/slave_unreachable_scheduled")
+			m.log.Infof("master.cpp:280", "Scheduling transition of agent %s to UNREACHABLE", id)
 		}
 		m.mu.Unlock()
 		if late {
@@ -49,13 +49,10 @@ func (m *Master) doom(id string, a *agent) {
 	m.limit()
 	m.mu.Lock()
 	still := a.doomed && m.agents[id] == a
-	if !still {
-		m.count("master/slave_unreachable_canceled")
-	}
 	m.mu.Unlock()
 	if still {
 		m.log.Infof("master.cpp:300", "Marking agent %s unreachable: health check timed out", id)
-		m.lose(id, "reason_unhealthy")
+		m.lose(id)
 	}
 }
 
@@ -81,11 +78,11 @@ func removalInterval(s string) time.Duration {
 	if !ok || err != nil || count <= 0 {
 		return 0
 	}
-	d, err := (release.Flag{Type: release.Duration}).Read(per)
+	d, err := release.ParseDuration(per)
 	if err != nil {
 		return 0
 	}
-	return d.(time.Duration) / time.Duration(count)
+	return d / time.Duration(count)
 }
 
 func (m *Master) pong(_ http.ResponseWriter, r *http.Request) {
@@ -97,19 +94,14 @@ func (m *Master) pong(_ http.ResponseWriter, r *http.Request) {
 }
 
 // lose marks an agent unreachable. Its drain state stays with it.
-func (m *Master) lose(id, reason string) {
+func (m *Master) lose(id string) {
 	m.registrar.mustChange(func(r *Registry) {
 		delete(r.Agents, id)
 		r.Unreachable[id] = time.Now()
 	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if a := m.agents[id]; a != nil {
-		a.tell(wire.Command{Type: "drop"}) // if it still lives, it has to come back
-	}
-	m.count("master/slave_unreachable_completed")
-	m.count("master/slave_removals/" + reason)
-	m.end(id, unreachable, "")
+	m.end(id, unreachable, wire.Command{Type: "drop"}) // if it still lives, it has to come back
 }
 
 // giveUpReturning marks agents unreachable that did not come back in time after a
@@ -132,9 +124,6 @@ func (m *Master) giveUpReturning(of int) {
 			continue
 		}
 		m.log.Warnf("master.cpp:1850", "Agent %s did not reregister in time; marking it unreachable", id)
-		m.lose(id, "reason_unhealthy")
-		m.mu.Lock()
-		m.count("master/recovery_slave_removals")
-		m.mu.Unlock()
+		m.lose(id)
 	}
 }

@@ -1,10 +1,8 @@
 package master
 
 import (
-	"encoding/binary"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,10 +10,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/clusterform/clusterform/acceptance/standin/daemon"
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/flags"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
+	"github.com/clusterform/clusterform/acceptance/standin/task"
 	"github.com/clusterform/clusterform/acceptance/standin/zkgroup"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
@@ -39,17 +40,12 @@ func Main(build daemon.Build, argv0 string, args, environ []string, stdout, stde
 	at := daemon.Listen(log, f)
 	log.Infof("main.cpp:243", "Build: stand-in. %s", daemon.Notice)
 	log.Infof("main.cpp:244", "Version: %s", build.Version)
-	log.Infof("main.cpp:345", "Using '%s' allocator", f.String("allocator"))
 	zkURL := checkRegistry(log, f)
 
-	m := &Master{build: build, log: log, flags: f, start: time.Now(), agents: map[string]*agent{}, returning: map[string]info.Agent{}, counters: map[string]float64{}, sched: newAllocation()}
-	m.machines, m.work = map[string]MachineID{}, tasks{m}
+	m := &Master{build: build, log: log, flags: f, start: time.Now(), agents: map[string]*agent{}, returning: map[string]info.Agent{}, sched: newAllocation()}
 	m.info = newInfo(build, at)
 	log.Infof("master.cpp:448", "Master %s (%s) started on %s:%d", m.info.ID, m.info.Hostname, at.IP, at.Port)
 	log.Infof("master.cpp:451", "Flags at startup: %s", f.Line())
-	if daemon.Loopback(at.IP) {
-		log.Warnf("master.cpp:454", "%s", daemon.Stars("Master bound to loopback interface! Cannot communicate with remote schedulers or agents. You might want to set '--ip' flag to a routable IP address."))
-	}
 	checkValues(log, f)
 	m.secrets = checkCredentials(log, build, f)
 	m.registrar = newRegistrar(m, zkURL != nil, tls)
@@ -59,9 +55,6 @@ func Main(build daemon.Build, argv0 string, args, environ []string, stdout, stde
 		err := server.Serve(tls.Wrap(at.Listener))
 		log.Abort("process.cpp:1124", "Failed to serve: %v", err)
 	}()
-	if f.Has("roles") {
-		log.Warnf("master.cpp:700", "The '--roles' flag is deprecated. This flag will be removed in the future. See the Mesos 0.27 upgrade notes for more information")
-	}
 	go m.allocate()
 	if zkURL == nil {
 		m.standalone()
@@ -72,12 +65,12 @@ func Main(build daemon.Build, argv0 string, args, environ []string, stdout, stde
 }
 
 func newInfo(build daemon.Build, at daemon.Address) Info {
-	packed := uint32(0)
-	if v4 := net.ParseIP(at.IP).To4(); v4 != nil {
-		packed = binary.LittleEndian.Uint32(v4)
+	i := Info{ID: uuid.NewString(), PID: fmt.Sprintf("master@%s:%d", at.IP, at.Port), Port: at.Port,
+		Hostname: at.Hostname, Version: build.Version, Address: Address{at.Hostname, at.IP, at.Port}}
+	for _, name := range build.Since(capabilities) {
+		i.Capabilities = append(i.Capabilities, task.Capability{Type: name})
 	}
-	return Info{ID: uuid(), IP: packed, Port: at.Port, PID: fmt.Sprintf("master@%s:%d", at.IP, at.Port), Hostname: at.Hostname,
-		Version: build.Version, Address: Address{at.Hostname, at.IP, at.Port}, Capabilities: capabilities(build)}
+	return i
 }
 
 // checkRegistry checks what the registry needs and returns the ZooKeeper address,
@@ -85,7 +78,7 @@ func newInfo(build daemon.Build, at daemon.Address) Info {
 func checkRegistry(log *daemon.Log, f *flags.Set) *zkgroup.URL {
 	zk, err := f.Address("zk")
 	if err != nil {
-		log.Exit("main.cpp:365", "Failed to read from file: %s", flags.Reason(err))
+		log.Exit("main.cpp:365", "Failed to read from file: %s", daemon.Reason(err))
 	}
 	switch f.String("registry") {
 	case "in_memory":
@@ -100,7 +93,7 @@ func checkRegistry(log *daemon.Log, f *flags.Set) *zkgroup.URL {
 			log.Exit("main.cpp:374", "Need to specify --quorum for replicated log based registry when using ZooKeeper")
 		}
 		if err := os.MkdirAll(f.String("work_dir"), 0o755); err != nil {
-			log.Exit("main.cpp:365", "Failed to create work directory '%s': %s", f.String("work_dir"), flags.Reason(err))
+			log.Exit("main.cpp:365", "Failed to create work directory '%s': %s", f.String("work_dir"), daemon.Reason(err))
 		}
 	default:
 		log.Exit("main.cpp:400", "'%s' is not a supported option for registry persistence", f.String("registry"))
@@ -149,9 +142,6 @@ func checkCredentials(log *daemon.Log, build daemon.Build, f *flags.Set) map[str
 	var secrets map[string]string
 	if path := f.String("credentials"); path != "" {
 		log.Infof("credentials.hpp:37", "Loading credentials for authentication from '%s'", path)
-		if daemon.OpenToOthers(path) {
-			log.Warnf("credentials.hpp:52", "Permissions on credentials file '%s' are too open; it is recommended that your credentials file is NOT accessible by others", path)
-		}
 		var err error
 		if secrets, err = daemon.ReadCredentials(build, path, "credentials"); err != nil {
 			log.Exit("master.cpp:525", "%s", err)
@@ -188,6 +178,6 @@ func (m *Master) server() *endpoint.Server {
 	for _, name := range []string{"metrics/snapshot", "logging/toggle"} {
 		global[name] = m.guarded("/"+name, global[name])
 	}
-	global["registrar(1)/registry"] = endpoint.Route{Realm: "readonly", Handle: func(w http.ResponseWriter, r *http.Request) { endpoint.JSON(w, r, m.registryView()) }}
+	global["registrar(1)/registry"] = endpoint.Route{Realm: "readonly", Handle: func(w http.ResponseWriter, r *http.Request) { endpoint.JSON(w, m.registryView()) }}
 	return &endpoint.Server{Process: "master", Daemon: "master", Own: m.routes(), Global: global, Private: m.private(), Realms: m.realms()}
 }

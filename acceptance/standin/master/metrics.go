@@ -2,12 +2,11 @@ package master
 
 import (
 	_ "embed"
-	"maps"
-	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
+	"github.com/clusterform/clusterform/acceptance/standin/task"
 )
 
 // metricNames lists what /metrics/snapshot of a master always shows, most of it
@@ -17,34 +16,33 @@ import (
 var metricNames string
 
 func (m *Master) metrics() map[string]info.Number {
-	out := map[string]info.Number{}
-	for _, n := range strings.Fields(metricNames) {
-		out[n] = 0
-	}
-	maps.Copy(out, endpoint.System())
+	out := endpoint.Zeros(metricNames)
 	m.mu.Lock()
-	for n, v := range m.counters {
-		out[n] = info.Number(v)
-	}
+	defer m.mu.Unlock()
 	out["master/uptime_secs"] = info.Number(time.Since(m.start).Seconds())
 	if m.leading() {
 		out["master/elected"] = 1
 	}
+	active := map[bool]string{true: "active", false: "inactive"}
+	connected := map[bool]string{true: "connected", false: "disconnected"}
+	var total []info.Resource
 	for _, a := range m.agents {
-		state := map[bool]string{true: "master/slaves_active", false: "master/slaves_inactive"}
-		out[state[a.active()]]++
-		state = map[bool]string{true: "master/slaves_connected", false: "master/slaves_disconnected"}
-		out[state[a.connected]]++
-		for _, r := range []string{"cpus", "mem", "disk", "gpus"} {
-			t := info.Number(info.Total(a.info.Resources, r))
-			out["master/"+r+"_total"] += t
-			if r != "gpus" {
-				out["allocator/mesos/resources/"+r+"/total"] += t
+		out["master/slaves_"+active[a.active()]]++
+		out["master/slaves_"+connected[a.connected]]++
+		total = append(total, a.info.Resources...)
+	}
+	endpoint.Usage(out, "master/", total, task.Plain(m.used("", nil)))
+	for _, f := range m.sched.frameworks {
+		out["master/frameworks_"+active[f.stream != nil]]++
+		out["master/frameworks_"+connected[f.stream != nil]]++
+		for _, t := range f.tasks {
+			if !task.Terminal(t.State) {
+				out["master/"+task.Metric(t.State)]++
 			}
 		}
+		out["master/tasks_unreachable"] += info.Number(len(f.unreachable))
 	}
-	m.schedulerMetrics(out)
-	m.mu.Unlock()
+	out["master/outstanding_offers"] = info.Number(len(m.sched.offers))
 	m.registrar.metrics(out, m.build.AtLeast("1.4.0"))
 	if !m.build.AtLeast("1.2.0") {
 		delete(out, "master/slaves_unreachable")
@@ -57,18 +55,12 @@ func (m *Master) metrics() map[string]info.Number {
 func (r *registrar) metrics(out map[string]info.Number, log bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out["registrar/queued_operations"] = 0
 	if log && r.file != "" {
 		out["registrar/log/ensemble_size"] = info.Number(max(1, len(r.peers)))
 		out["registrar/log/recovered"] = 0
 		if r.state.Status == "VOTING" {
 			out["registrar/log/recovered"] = 1
 		}
-	}
-	if r.fetched {
-		out["registrar/registry_size_bytes"] = info.Number(r.bytes)
-		out["registrar/state_fetch_ms"] = info.Number(float64(r.took.fetch.Microseconds()) / 1000)
-		out["registrar/state_store_ms"] = info.Number(float64(r.took.store.Microseconds()) / 1000)
 	}
 	out["master/slaves_unreachable"] = info.Number(len(r.current.Unreachable))
 }

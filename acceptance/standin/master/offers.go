@@ -17,16 +17,13 @@ type allocation struct {
 	frameworks    map[string]*framework
 	completed     []*framework
 	offers        map[string]*offer
-	inverse       map[string]*inverseOffer
-	answered      map[string][]inverseAnswer // by machine
 	nextFramework int
 	nextOffer     int
 	wake          chan struct{}
 }
 
 func newAllocation() allocation {
-	return allocation{frameworks: map[string]*framework{}, offers: map[string]*offer{}, inverse: map[string]*inverseOffer{},
-		answered: map[string][]inverseAnswer{}, wake: make(chan struct{}, 1)}
+	return allocation{frameworks: map[string]*framework{}, offers: map[string]*offer{}, wake: make(chan struct{}, 1)}
 }
 
 // offer holds resources of one agent for one role of one framework.
@@ -76,7 +73,6 @@ func (m *Master) allocate() {
 		}
 		m.mu.Lock()
 		if m.leading() && m.recovered {
-			m.count("allocator/mesos/allocation_runs")
 			m.expireOffers()
 			m.makeOffers()
 			m.makeInverse()
@@ -88,20 +84,19 @@ func (m *Master) allocate() {
 // total is what an agent has, reservations marked.
 func (m *Master) total(reg *Registry, a *agent) []task.Resource {
 	var out []task.Resource
-	dynamic := reg.Dynamic[a.info.ID.Value]
-	for _, r := range unreserved(a.info, dynamic) {
-		out = append(out, task.Resource{Name: r.Name, Value: r.Value})
-	}
-	for role, list := range info.Reserved(a.info.Resources) {
-		for _, r := range list {
-			out = append(out, task.Resource{Name: r.Name, Value: r.Value, Reservations: []task.Reserved{{Type: "STATIC", Role: role}}})
+	for _, r := range a.info.Resources {
+		x := task.Resource{Name: r.Name, Value: r.Value}
+		if r.Role != "" {
+			x.Reservations = []task.Reserved{{Type: "STATIC", Role: r.Role}}
 		}
+		out = append(out, x)
 	}
+	out = slices.DeleteFunc(task.Sum(out), task.Resource.None)
+	dynamic := reg.Dynamic[a.info.ID.Value]
 	for _, d := range dynamic {
-		r := task.Reserved{Type: "DYNAMIC", Role: d.Reservation.Role, Principal: d.Reservation.Principal, Labels: d.Reservation.Labels}
-		out = append(out, task.Resource{Name: d.Name, Value: d.Value, Reservations: []task.Reserved{r}, Disk: d.Disk})
+		out, _ = task.Subtract(out, []task.Resource{unreserved(d)}) // unless the agent has shrunk
 	}
-	return out
+	return append(out, dynamic...)
 }
 
 // used lists what tasks of an agent hold; of all frameworks when f is nil.
@@ -189,7 +184,7 @@ func (m *Master) makeOffers() {
 func (m *Master) byShare() []*framework {
 	var out []*framework
 	for _, f := range m.sched.frameworks {
-		if f.stream != nil && !f.suppressed {
+		if f.stream != nil {
 			out = append(out, f)
 		}
 	}
@@ -222,9 +217,6 @@ func (m *Master) offerEvent(reg *Registry, a *agent, o *offer) info.Object {
 		{Name: "url", Value: info.Object{{Name: "scheme", Value: "http"},
 			{Name: "address", Value: info.Object{{Name: "hostname", Value: a.info.Hostname}, {Name: "ip", Value: ip}, {Name: "port", Value: a.info.Port}}},
 			{Name: "path", Value: "/" + host}}},
-	}
-	if len(a.info.Domain) > 0 {
-		out = append(out, info.Field{Name: "domain", Value: a.info.Domain})
 	}
 	out = append(out, info.Field{Name: "resources", Value: shown(o.framework, o.role, o.resources)}, info.Field{Name: "attributes", Value: a.info.Attributes})
 	if u := reg.unavailability(a.machine()); u != nil {
@@ -269,11 +261,7 @@ func (m *Master) rescindAll(f *framework) {
 			delete(m.sched.offers, name)
 		}
 	}
-	for name, o := range m.sched.inverse {
-		if o.framework == f {
-			delete(m.sched.inverse, name)
-		}
-	}
+	clear(f.asked)
 }
 
 // expireOffers withdraws offers of agents that may no longer get any, and those that were not

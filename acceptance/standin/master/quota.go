@@ -3,7 +3,6 @@ package master
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -17,9 +16,9 @@ import (
 
 // Quota of a role: scalars by name.
 type Quota struct {
-	Role       string                 `json:"role"`
-	Guarantees map[string]info.Number `json:"guarantees,omitempty"`
-	Limits     map[string]info.Number `json:"limits,omitempty"`
+	Role       string                   `json:"role"`
+	Guarantees map[string]info.ScalarOf `json:"guarantees,omitempty"`
+	Limits     map[string]info.ScalarOf `json:"limits,omitempty"`
 	// V2 is set when a master of 1.9.0 or later wrote it: older ones cannot read it.
 	V2 bool `json:"v2,omitempty"`
 }
@@ -30,106 +29,58 @@ func (q Quota) empty() bool { return len(q.Guarantees) == 0 && len(q.Limits) == 
 
 // quotaInfo is the older form of a quota, in requests and answers.
 type quotaInfo struct {
-	Role      string `json:"role"`
-	Guarantee []struct {
-		Name   string        `json:"name"`
-		Type   string        `json:"type"`
-		Scalar info.ScalarOf `json:"scalar"`
-	} `json:"guarantee"`
-	Force bool `json:"force"`
+	Role      string          `json:"role"`
+	Guarantee []info.Resource `json:"guarantee,omitempty"`
+	Force     bool            `json:"force,omitempty"`
 }
 
-type quotaConfig struct {
-	Role       string                   `json:"role"`
-	Guarantees map[string]info.ScalarOf `json:"guarantees"`
-	Limits     map[string]info.ScalarOf `json:"limits"`
-}
-
-// quotaStatus is the answer of GET /quota and of GET_QUOTA, newest first.
-func (m *Master) quotaStatus() info.Object {
-	infos, configs := []any{}, []any{}
-	qs := m.registrar.read().Quotas
-	for i := len(qs) - 1; i >= 0; i-- {
-		q := qs[i]
-		guarantee := []any{}
+// quotaStatus is the answer of GET /quota, newest first.
+func (m *Master) quotaStatus(who) any {
+	var out struct {
+		Infos   []quotaInfo `json:"infos,omitempty"`
+		Configs []Quota     `json:"configs,omitempty"`
+	}
+	for _, q := range slices.Backward(m.registrar.read().Quotas) {
+		i := quotaInfo{Role: q.Role}
 		for _, n := range slices.Sorted(maps.Keys(q.Guarantees)) {
-			guarantee = append(guarantee, info.Object{{Name: "name", Value: n}, {Name: "type", Value: "SCALAR"}, {Name: "scalar", Value: info.ScalarOf{Value: q.Guarantees[n]}}})
+			value := info.Value{Kind: info.Scalar, Scalar: new(q.Guarantees[n])}
+			i.Guarantee = append(i.Guarantee, info.Resource{Name: n, Value: value})
 		}
-		i := info.Object{{Name: "role", Value: q.Role}}
-		if len(guarantee) > 0 {
-			i = append(i, info.Field{Name: "guarantee", Value: guarantee})
+		out.Infos = append(out.Infos, i)
+		if q.V2 = false; m.build.AtLeast("1.9.0") {
+			out.Configs = append(out.Configs, q)
 		}
-		infos = append(infos, i)
-		c := info.Object{{Name: "role", Value: q.Role}}
-		for _, part := range []struct {
-			name string
-			of   map[string]info.Number
-		}{{"guarantees", q.Guarantees}, {"limits", q.Limits}} {
-			o := info.Object{}
-			for _, n := range slices.Sorted(maps.Keys(part.of)) {
-				o = append(o, info.Field{Name: n, Value: info.ScalarOf{Value: part.of[n]}})
-			}
-			if len(o) > 0 {
-				c = append(c, info.Field{Name: part.name, Value: o})
-			}
-		}
-		configs = append(configs, c)
 	}
-	if len(infos) == 0 {
-		return info.Object{}
-	}
-	o := info.Object{{Name: "infos", Value: infos}}
-	if m.build.AtLeast("1.9.0") {
-		o = append(o, info.Field{Name: "configs", Value: configs})
-	}
-	return o
+	return out
 }
 
-// quota answers GET and POST /quota.
-func (m *Master) quota(w http.ResponseWriter, r *http.Request) {
-	if !endpoint.Method(w, r, http.MethodGet, http.MethodPost) {
-		return
-	}
-	if r.Method == http.MethodGet {
-		endpoint.JSON(w, r, m.quotaStatus())
-		return
-	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 1<<20))
+// setQuota answers POST /quota.
+func (m *Master) setQuota(_ who, body []byte) error {
 	var in quotaInfo
-	if err != nil || json.Unmarshal(body, &in) != nil || in.Role == "" {
-		endpoint.Text(w, http.StatusBadRequest, "Failed to parse set quota request JSON '%s'", body)
-		return
+	if json.Unmarshal(body, &in) != nil || in.Role == "" {
+		return says("Failed to parse set quota request JSON '%s'", body)
 	}
-	q := Quota{Role: in.Role, Guarantees: map[string]info.Number{}, Limits: map[string]info.Number{}, V2: m.build.AtLeast("1.9.0")}
+	all := map[string]info.ScalarOf{}
 	for _, g := range in.Guarantee {
-		q.Guarantees[g.Name], q.Limits[g.Name] = g.Scalar.Value, g.Scalar.Value
+		all[g.Name] = info.ScalarOf{Value: info.Number(info.Total(in.Guarantee, g.Name))}
 	}
-	if q.empty() {
-		endpoint.Text(w, http.StatusBadRequest, "Failed to validate set quota request: QuotaInfo with empty 'guarantee'")
-		return
-	}
-	status, text := 0, ""
-	m.registrar.mustChange(func(reg *Registry) {
-		for _, old := range reg.Quotas {
-			if old.Role == q.Role {
-				status, text = http.StatusBadRequest, fmt.Sprintf("Failed to validate set quota request: Cannot set quota for role '%s' which already has quota", q.Role)
-				return
-			}
+	const invalid = "Failed to validate set quota request: "
+	return m.registrar.attempt(func(reg *Registry) error {
+		switch {
+		case len(all) == 0:
+			return says(invalid + "QuotaInfo with empty 'guarantee'")
+		case reg.dropQuota(in.Role):
+			return says(invalid+"Cannot set quota for role '%s' which already has quota", in.Role)
+		case strings.Contains(in.Role, "/"):
+			return says("Setting quota on nested role '%s' is not supported yet", in.Role)
 		}
-		if strings.Contains(q.Role, "/") {
-			status, text = http.StatusBadRequest, fmt.Sprintf("Setting quota on nested role '%s' is not supported yet", q.Role)
-			return
+		reg.Quotas = append(reg.Quotas, Quota{in.Role, all, all, m.build.AtLeast("1.9.0")})
+		if over := m.overcommit(reg.Quotas); over != "" && !in.Force {
+			return refuse(http.StatusConflict,
+				"Quota guarantees overcommit the cluster (use 'force' to bypass this check): Total %s", over)
 		}
-		next := append(reg.Quotas, q)
-		if over := m.overcommit(next); over != "" && !in.Force {
-			status, text = http.StatusConflict, "Quota guarantees overcommit the cluster (use 'force' to bypass this check): Total "+over
-			return
-		}
-		reg.Quotas = next
+		return nil
 	})
-	if status != 0 {
-		endpoint.Text(w, status, "%s", text)
-	}
 }
 
 // removeQuota answers DELETE /quota/<role>.
@@ -147,66 +98,40 @@ func (m *Master) removeQuota(w http.ResponseWriter, r *http.Request) {
 }
 
 func (r *Registry) dropQuota(role string) bool {
-	for i, q := range r.Quotas {
-		if q.Role == role {
-			r.Quotas = append(r.Quotas[:i:i], r.Quotas[i+1:]...)
-			return true
-		}
-	}
-	return false
+	before := len(r.Quotas)
+	r.Quotas = slices.DeleteFunc(r.Quotas, func(q Quota) bool { return q.Role == role })
+	return len(r.Quotas) < before
 }
 
 // updateQuota replaces the quota of the roles that are listed, all or none.
 func (m *Master) updateQuota(w http.ResponseWriter, body json.RawMessage) {
 	var in struct {
-		Update struct {
-			Force   bool          `json:"force"`
-			Configs []quotaConfig `json:"quota_configs"`
-		} `json:"update_quota"`
+		Force   bool    `json:"force"`
+		Configs []Quota `json:"quota_configs"`
 	}
-	if err := json.Unmarshal(body, &in); err != nil {
-		endpoint.Text(w, http.StatusBadRequest, "Failed to validate master::Call: %s", err)
+	if !endpoint.Argument(w, "update_quota", body, &in) {
 		return
 	}
-	for _, c := range in.Update.Configs {
-		if strings.Contains(c.Role, "/") {
-			endpoint.Text(w, http.StatusBadRequest, "Updating quota on nested role '%s' is not supported yet", c.Role)
-			return
-		}
-		for n, g := range c.Guarantees {
-			if l, limited := c.Limits[n]; limited && g.Value > l.Value {
-				endpoint.Text(w, http.StatusBadRequest, "Invalid QuotaConfig: 'QuotaConfig.guarantees' { %s } is not contained within the 'QuotaConfig.limits' { %s }", scalars(c.Guarantees), scalars(c.Limits))
-				return
+	done(w, m.registrar.attempt(func(reg *Registry) error {
+		for _, q := range in.Configs {
+			if strings.Contains(q.Role, "/") {
+				return says("Updating quota on nested role '%s' is not supported yet", q.Role)
 			}
+			for n, g := range q.Guarantees {
+				if l, limited := q.Limits[n]; limited && g.Value > l.Value {
+					return says("Invalid QuotaConfig: 'QuotaConfig.guarantees' { %s } is not contained within "+
+						"the 'QuotaConfig.limits' { %s }", scalars(q.Guarantees), scalars(q.Limits))
+				}
+			}
+			q.V2 = !q.empty()
+			reg.dropQuota(q.Role)
+			reg.Quotas = append(reg.Quotas, q)
 		}
-	}
-	text := ""
-	m.registrar.mustChange(func(reg *Registry) {
-		next := Registry{Quotas: append([]Quota(nil), reg.Quotas...)}
-		for _, c := range in.Update.Configs {
-			next.dropQuota(c.Role)
-			next.Quotas = append(next.Quotas, c.quota())
+		if over := m.overcommit(reg.Quotas); over != "" && !in.Force {
+			return says("Invalid QuotaConfig: total %s (use 'force' flag to bypass this check)", over)
 		}
-		if over := m.overcommit(next.Quotas); over != "" && !in.Update.Force {
-			text = "Invalid QuotaConfig: total " + over + " (use 'force' flag to bypass this check)"
-			return
-		}
-		reg.Quotas = next.Quotas
-	})
-	if text != "" {
-		endpoint.Text(w, http.StatusBadRequest, "%s", text)
-	}
-}
-
-func (c quotaConfig) quota() Quota {
-	q := Quota{Role: c.Role, Guarantees: map[string]info.Number{}, Limits: map[string]info.Number{}, V2: len(c.Guarantees)+len(c.Limits) > 0}
-	for n, v := range c.Guarantees {
-		q.Guarantees[n] = v.Value
-	}
-	for n, v := range c.Limits {
-		q.Limits[n] = v.Value
-	}
-	return q
+		return nil
+	}))
 }
 
 func scalars(m map[string]info.ScalarOf) string {
@@ -222,7 +147,7 @@ func (m *Master) overcommit(qs []Quota) string {
 	want, have := map[string]float64{}, map[string]float64{}
 	for _, q := range qs {
 		for n, v := range q.Guarantees {
-			want[n] += float64(v)
+			want[n] += float64(v.Value)
 		}
 	}
 	m.mu.Lock()

@@ -2,24 +2,26 @@ package master
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
+	"github.com/clusterform/clusterform/acceptance/standin/task"
 )
 
 // Registry is what survives a fail-over.
 type Registry struct {
-	Agents      map[string]info.Agent `json:"agents"`
-	Unreachable map[string]time.Time  `json:"unreachable"`
-	Gone        map[string]time.Time  `json:"gone"`
-	Weights     []Weight              `json:"weights"`
-	Quotas      []Quota               `json:"quotas,omitempty"`
-	Dynamic     map[string][]Dynamic  `json:"dynamic,omitempty"`     // by agent
-	Schedule    []Window              `json:"schedule,omitempty"`    // of maintenance
-	Machines    []Machine             `json:"machines,omitempty"`    // those that are not up
-	Draining    map[string]Drain      `json:"draining,omitempty"`    // by agent, DRAINED ones too
-	Deactivated map[string]bool       `json:"deactivated,omitempty"` // by agent, draining ones too
+	Agents      map[string]info.Agent      `json:"agents,omitempty"`
+	Unreachable map[string]time.Time       `json:"unreachable,omitempty"`
+	Gone        map[string]time.Time       `json:"gone,omitempty"`
+	Weights     []Weight                   `json:"weights"`
+	Quotas      []Quota                    `json:"quotas,omitempty"`
+	Dynamic     map[string][]task.Resource `json:"dynamic,omitempty"`     // reservations by agent
+	Schedule    []Window                   `json:"schedule,omitempty"`    // of maintenance
+	Draining    map[string]string          `json:"draining,omitempty"`    // by agent: DRAINING or DRAINED
+	Deactivated map[string]bool            `json:"deactivated,omitempty"` // by agent, draining ones too
 	// Drains means that masters need to support draining to read this registry. It is cleared
 	// when the last agent that is out of service is reactivated, but not when that agent is
 	// removed (src/master/registry_operations.cpp).
@@ -28,47 +30,15 @@ type Registry struct {
 
 // Weight of a role.
 type Weight struct {
-	Role   string
-	Weight info.Number
-}
-
-type weightJSON struct {
-	Weight info.Number `json:"weight"`
 	Role   string      `json:"role"`
+	Weight info.Number `json:"weight"`
 }
 
-// MarshalJSON writes the v1 form, weight first.
-func (w Weight) MarshalJSON() ([]byte, error) { return json.Marshal(weightJSON{w.Weight, w.Role}) }
-
-// UnmarshalJSON reads both forms.
-func (w *Weight) UnmarshalJSON(b []byte) error {
-	var j weightJSON
-	if err := json.Unmarshal(b, &j); err != nil {
-		return err
-	}
-	*w = Weight{j.Role, j.Weight}
-	return nil
-}
-
+// clone returns a deep copy whose maps can be written to.
 func (r Registry) clone() Registry {
-	data, _ := json.Marshal(r) // plain data
-	var out Registry
-	_ = json.Unmarshal(data, &out)
-	if out.Agents == nil {
-		out.Agents = map[string]info.Agent{}
-	}
-	if out.Unreachable == nil {
-		out.Unreachable = map[string]time.Time{}
-	}
-	if out.Gone == nil {
-		out.Gone = map[string]time.Time{}
-	}
-	if out.Draining == nil {
-		out.Draining = map[string]Drain{}
-	}
-	if out.Deactivated == nil {
-		out.Deactivated = map[string]bool{}
-	}
+	out := Registry{Agents: map[string]info.Agent{}, Unreachable: map[string]time.Time{}, Gone: map[string]time.Time{},
+		Dynamic: map[string][]task.Resource{}, Draining: map[string]string{}, Deactivated: map[string]bool{}}
+	_ = json.Unmarshal(endpoint.Encode(r), &out) // plain data
 	return out
 }
 
@@ -123,14 +93,6 @@ func (m *Master) registryView() info.Object {
 // of agents that are gone, and roles whose quota was removed.
 func (r *Registry) settle() {
 	r.Quotas = slices.DeleteFunc(r.Quotas, Quota.empty)
-	for id := range r.Draining {
-		if !r.knows(id) {
-			delete(r.Draining, id)
-		}
-	}
-	for id := range r.Deactivated {
-		if !r.knows(id) {
-			delete(r.Deactivated, id)
-		}
-	}
+	maps.DeleteFunc(r.Draining, func(id, _ string) bool { return !r.knows(id) })
+	maps.DeleteFunc(r.Deactivated, func(id string, _ bool) bool { return !r.knows(id) })
 }

@@ -1,7 +1,6 @@
 package master
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/standin/daemon"
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
+	"github.com/clusterform/clusterform/acceptance/standin/info"
 	"github.com/clusterform/clusterform/acceptance/standin/wire"
 	"github.com/clusterform/clusterform/acceptance/standin/zkgroup"
 )
@@ -31,14 +31,11 @@ type registrar struct {
 	http   *http.Client
 
 	mu      sync.Mutex
-	state   wire.State // of this master's replica
-	peers   []string   // base URLs of all replicas of the group, this one included
-	term    int64      // of this leader
-	last    int64      // position of this leader's last write, which its own replica may lack
-	fetched bool
-	current Registry // of the leader
-	bytes   int
-	took    struct{ fetch, store time.Duration }
+	state   wire.State    // of this master's replica
+	peers   []string      // base URLs of all replicas of the group, this one included
+	term    int64         // of this leader
+	last    int64         // position of this leader's last write, which its own replica may lack
+	current Registry      // of the leader
 	changes sync.Mutex    // one change after the other
 	ready   chan struct{} // closed when the registry was read
 }
@@ -124,7 +121,7 @@ func (r *registrar) ask(term int64) []wire.State {
 	for _, p := range peers {
 		go func() {
 			var s wire.State
-			if r.call(ctx, http.MethodGet, fmt.Sprintf("%s?term=%d", p, term), nil, &s) != nil {
+			if endpoint.Ask(ctx, r.http, http.MethodGet, fmt.Sprintf("%s?term=%d", p, term), nil, &s) != nil {
 				results <- nil
 				return
 			}
@@ -140,26 +137,6 @@ func (r *registrar) ask(term int64) []wire.State {
 	return out
 }
 
-func (r *registrar) call(ctx context.Context, method, url string, in, out any) error {
-	body, _ := json.Marshal(in) // plain data
-	req, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	resp, err := r.http.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", url, resp.Status)
-	}
-	if out == nil {
-		return nil
-	}
-	return json.NewDecoder(resp.Body).Decode(out)
-}
-
 func (r *registrar) own(term int64) wire.State {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -170,6 +147,18 @@ func (r *registrar) own(term int64) wire.State {
 	return r.state
 }
 
+// poll counts the replicas in each status, and returns the voting one that is furthest.
+func (r *registrar) poll(term int64) (n map[wire.Status]int, best wire.State) {
+	n, best = map[wire.Status]int{}, wire.State{Position: -1}
+	for _, s := range r.ask(term) {
+		n[s.Status]++
+		if s.Status == wire.Voting && s.Position > best.Position {
+			best = s
+		}
+	}
+	return n, best
+}
+
 // recover brings this replica to VOTING and then ends.
 func (r *registrar) recover() {
 	for {
@@ -177,15 +166,7 @@ func (r *registrar) recover() {
 		if status == wire.Voting {
 			return
 		}
-		all := r.ask(0)
-		n := map[wire.Status]int{}
-		best := wire.State{Position: -1}
-		for _, s := range all {
-			n[s.Status]++
-			if s.Status == wire.Voting && s.Position > best.Position {
-				best = s
-			}
-		}
+		n, best := r.poll(0)
 		size := 2*r.quorum - 1
 		next := status
 		r.mu.Lock()
@@ -217,16 +198,8 @@ func (r *registrar) fetch(term int64) (Registry, error) {
 	start := time.Now()
 	limit := r.m.flags.Duration("registry_fetch_timeout")
 	for time.Since(start) < limit {
-		best, voting := wire.State{Position: -1}, 0
-		for _, s := range r.ask(term) {
-			if s.Status == wire.Voting {
-				voting++
-				if s.Position > best.Position {
-					best = s
-				}
-			}
-		}
-		if voting < r.quorum {
+		n, best := r.poll(term)
+		if n[wire.Voting] < r.quorum {
 			time.Sleep(min(500*time.Millisecond, limit))
 			continue
 		}
@@ -238,22 +211,17 @@ func (r *registrar) fetch(term int64) (Registry, error) {
 		}
 		reg.settle()
 		r.mu.Lock()
-		r.term, r.fetched, r.current = term, true, reg.clone()
+		r.term, r.current = term, reg.clone()
 		r.last = max(r.state.Position, best.Position)
-		r.took.fetch = time.Since(start)
 		r.mu.Unlock()
-		if err := r.store(reg, start); err != nil {
+		if err := r.store(reg); err != nil {
 			return Registry{}, err
 		}
 		close(r.ready)
 		return reg.clone(), nil
 	}
-	return Registry{}, fetchTimeout(r.m.flags.String("registry_fetch_timeout"))
+	return Registry{}, info.Says("Failed to perform fetch within %s", r.m.flags.String("registry_fetch_timeout"))
 }
-
-type fetchTimeout string
-
-func (f fetchTimeout) Error() string { return "Failed to perform fetch within " + string(f) }
 
 // attempt applies f to a copy of the registry and stores the result on a quorum. If f returns
 // an error, attempt returns it, and nothing changes. Changes are made one after the other.
@@ -272,12 +240,11 @@ func (r *registrar) attempt(f func(*Registry) error) error {
 	}
 	r.changes.Lock()
 	defer r.changes.Unlock()
-	start := time.Now()
 	next := r.read()
 	if err := f(&next); err != nil {
 		return err
 	}
-	if err := r.store(next, start); err != nil {
+	if err := r.store(next); err != nil {
 		r.m.log.Abort("registrar.cpp:500", "Failed to update the registry: %s", err)
 	}
 	return nil
@@ -288,7 +255,7 @@ func (r *registrar) mustChange(f func(*Registry)) {
 	_ = r.attempt(func(reg *Registry) error { f(reg); return nil }) // f gives no error
 }
 
-func (r *registrar) store(next Registry, start time.Time) error {
+func (r *registrar) store(next Registry) error {
 	r.mu.Lock()
 	data, _ := json.Marshal(next) // plain data
 	w := wire.Write{Term: r.term, Position: r.last + 1, Data: data}
@@ -306,7 +273,7 @@ func (r *registrar) store(next Registry, start time.Time) error {
 	} else {
 		results := make(chan bool, len(peers))
 		for _, p := range peers {
-			go func() { results <- r.call(ctx, http.MethodPut, p, w, nil) == nil }()
+			go func() { results <- endpoint.Ask(ctx, r.http, http.MethodPut, p, w, nil) == nil }()
 		}
 		for range peers {
 			if <-results {
@@ -322,8 +289,7 @@ func (r *registrar) store(next Registry, start time.Time) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.current, r.bytes, r.took.store = next, len(data), time.Since(start)
-	r.last = w.Position
+	r.current, r.last = next, w.Position
 	return nil
 }
 
@@ -344,12 +310,6 @@ func (r *registrar) read() Registry {
 	return r.current.clone()
 }
 
-func (r *registrar) size() int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.bytes
-}
-
 // serve answers other masters.
 func (r *registrar) serve(w http.ResponseWriter, req *http.Request) {
 	if req.Method == http.MethodPut {
@@ -361,5 +321,5 @@ func (r *registrar) serve(w http.ResponseWriter, req *http.Request) {
 	}
 	var term int64
 	_, _ = fmt.Sscan(req.URL.Query().Get("term"), &term) // absent is 0
-	endpoint.JSON(w, req, r.own(term))
+	endpoint.JSON(w, r.own(term))
 }

@@ -25,8 +25,7 @@ func newMaster(t *testing.T, args ...string) *Master {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &Master{build: build, log: daemon.NewLog(io.Discard), flags: f, agents: map[string]*agent{}, returning: map[string]info.Agent{},
-		counters: map[string]float64{}, machines: map[string]MachineID{}, work: idle{}}
+	m := &Master{build: build, log: daemon.NewLog(io.Discard), flags: f, agents: map[string]*agent{}, returning: map[string]info.Agent{}}
 	m.registrar = newRegistrar(m, true, nil)
 	return m
 }
@@ -212,7 +211,7 @@ func TestFormerLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.holds("b", 2, 1, 2)
-	if err := l.up["a"].store(Registry{}, time.Now()); err == nil {
+	if err := l.up["a"].store(Registry{}); err == nil {
 		t.Error("the former leader wrote")
 	}
 	l.holds("c", 3, 2, 3)
@@ -230,14 +229,11 @@ func TestGiveUpReturning(t *testing.T) {
 		m.returning[id] = a
 		m.registrar.mustChange(func(r *Registry) { r.Agents[id] = a })
 	}
-	m.enter(wire.Registration{Info: m.returning["S1"], PID: "slave(1)@10.0.0.1:5051"}, time.Now(), reregistered)
+	m.enter(wire.Registration{Info: m.returning["S1"], PID: "slave(1)@10.0.0.1:5051"})
 	m.giveUpReturning(2)
 	reg := m.registrar.read()
 	if _, lost := reg.Unreachable["S0"]; !lost || len(reg.Unreachable) != 1 || len(reg.Agents) != 1 || len(m.returning) != 0 {
 		t.Errorf("unreachable %v, agents %v, returning %v", reg.Unreachable, reg.Agents, m.returning)
-	}
-	if n := m.counters["master/recovery_slave_removals"]; n != 1 {
-		t.Errorf("%g removals", n)
 	}
 }
 

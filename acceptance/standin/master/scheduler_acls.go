@@ -82,5 +82,3 @@ func (m *Master) roleAllowed(role string) bool {
 	}
 	return slices.Contains(strings.Split(m.flags.String("roles"), ","), role)
 }
-
-func joined(list []string) string { return strings.Join(list, ", ") }

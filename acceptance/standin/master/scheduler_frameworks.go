@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/standin/info"
@@ -13,18 +14,14 @@ import (
 
 // framework is one scheduler with what runs for it.
 type framework struct {
-	info         task.Framework
-	stream       *stream // nil: not connected
-	registered   time.Time
-	reregistered time.Time
-	unregistered time.Time
-	recovered    bool // known from agents only, since a fail-over of masters
-	tasks        map[string]*assigned
-	unreachable  map[string]*assigned
-	done         []*task.Task
-	refused      []refusal
-	suppressed   bool
-	epoch        int // counts subscriptions, so that an old timer does nothing
+	info        task.Framework
+	stream      *stream // nil: not connected
+	tasks       map[string]*assigned
+	unreachable map[string]*assigned
+	done        []*task.Task
+	refused     []refusal
+	asked       map[string]time.Time // when it was last asked to leave, by agent and window
+	epoch       int                  // counts subscriptions, so that an old timer does nothing
 }
 
 // assigned is a task on its agent. kill is a kill that couldn't be sent yet.
@@ -34,7 +31,8 @@ type assigned struct {
 }
 
 func newFramework(i task.Framework) *framework {
-	return &framework{info: i, registered: time.Now(), tasks: map[string]*assigned{}, unreachable: map[string]*assigned{}}
+	return &framework{info: i, tasks: map[string]*assigned{}, unreachable: map[string]*assigned{},
+		asked: map[string]time.Time{}}
 }
 
 func (f *framework) id() string { return f.info.ID.Value }
@@ -50,45 +48,38 @@ func (f *framework) send(event any) {
 func (f *framework) String() string { return fmt.Sprintf("%s (%s)", f.id(), f.info.Name) }
 
 // subscribe admits a scheduler, new or back, or ends its stream with the reason.
-func (m *Master) subscribe(s *stream, i task.Framework, force bool) {
+func (m *Master) subscribe(s *stream, i task.Framework) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if why := m.refuseFramework(i); why != "" {
 		m.log.Infof("master.cpp:2600", "Refusing subscription of framework '%s': %s", i.Name, why)
-		s.end(failure(why))
+		s.fail(why)
 		return
 	}
 	if i.Role == "" && !i.Can("MULTI_ROLE") {
 		i.Role = "*"
 	}
-	now := time.Now()
-	var f *framework
-	if i.ID != nil && i.ID.Value != "" {
-		f = m.sched.frameworks[i.ID.Value]
-	}
+	f := m.sched.frameworks[id(i.ID)]
 	switch {
 	case f == nil:
-		if i.ID == nil || i.ID.Value == "" {
+		if id(i.ID) == "" {
 			i.ID = &info.ID{Value: fmt.Sprintf("%s-%04d", m.info.ID, m.sched.nextFramework)}
 			m.sched.nextFramework++
 		}
 		f = newFramework(i)
 		m.sched.frameworks[f.id()] = f
-	case f.stream != nil && !force:
-		s.end(failure("Framework already subscribed"))
-		return
 	case f.info.Principal != i.Principal:
-		s.end(failure("Changing framework's principal is not allowed."))
+		s.fail("Changing framework's principal is not allowed.")
 		return
 	default:
 		if f.stream != nil {
-			f.stream.end(failure("Framework failed over"))
+			f.stream.fail("Framework failed over")
 		}
 		m.rescindAll(f) // the scheduler knows nothing of them any more
-		f.info, f.reregistered, f.recovered = i, now, false
+		f.info = i
 	}
 	m.log.Infof("master.cpp:2900", "Subscribed framework %s", f)
-	f.stream, f.refused, f.suppressed = s, nil, false
+	f.stream, f.refused = s, nil
 	f.epoch++
 	s.send(event("SUBSCRIBED", info.Object{{Name: "framework_id", Value: f.info.ID},
 		{Name: "heartbeat_interval_seconds", Value: info.Number(heartbeats.Seconds())}, {Name: "master_info", Value: m.info}}))
@@ -113,7 +104,7 @@ func (m *Master) refuseFramework(i task.Framework) string {
 		}
 	}
 	if !m.acls().allows("register_frameworks", i.Principal, "roles", i.InRoles()) {
-		return fmt.Sprintf("Not authorized to use roles '{ %s }'", joined(i.InRoles()))
+		return fmt.Sprintf("Not authorized to use roles '{ %s }'", strings.Join(i.InRoles(), ", "))
 	}
 	return ""
 }
@@ -157,21 +148,18 @@ func (m *Master) removeFramework(f *framework) {
 	m.log.Infof("master.cpp:9950", "Removing framework %s", f)
 	m.rescindAll(f)
 	if f.stream != nil {
-		f.stream.end(nil)
+		f.stream.Close()
 		f.stream = nil
 	}
 	for _, list := range []map[string]*assigned{f.tasks, f.unreachable} {
 		for _, name := range slices.Sorted(maps.Keys(list)) {
 			t := list[name]
-			if !task.Terminal(t.State) {
-				m.count("master/tasks_killed")
-			}
 			t.Add(task.Status{Task: t.ID, State: task.Killed, Message: "Framework " + f.id() + " removed", Source: task.FromMaster,
 				Reason: "REASON_FRAMEWORK_REMOVED", Agent: &t.Agent, Timestamp: task.Now()})
 			f.done = append(f.done, t.Task)
 		}
 	}
-	f.tasks, f.unreachable, f.unregistered = map[string]*assigned{}, map[string]*assigned{}, time.Now()
+	f.tasks, f.unreachable = nil, nil
 	delete(m.sched.frameworks, f.id())
 	m.sched.completed = append(m.sched.completed, f)
 	for _, a := range m.agents {

@@ -2,7 +2,6 @@ package master
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -40,7 +39,6 @@ func aware(f *framework, state string) string {
 func (m *Master) launch(f *framework, a *agent, role string, left []task.Resource, i task.Info) []task.Resource {
 	agentID := i.Agent
 	refuse := func(reason, format string, args ...any) []task.Resource {
-		m.count("master/tasks_error")
 		m.say(f, i.ID, &agentID, task.Error, reason, fmt.Sprintf(format, args...))
 		return left
 	}
@@ -53,6 +51,7 @@ func (m *Master) launch(f *framework, a *agent, role string, left []task.Resourc
 		}
 	}
 	rest, enough := task.Subtract(left, i.Resources)
+	user := i.User(f.info)
 	switch {
 	case i.ID.Value == "":
 		return refuse("REASON_TASK_INVALID", "ID must not be empty")
@@ -60,16 +59,14 @@ func (m *Master) launch(f *framework, a *agent, role string, left []task.Resourc
 		return refuse("REASON_TASK_INVALID", "Task has duplicate ID: %s", i.ID.Value)
 	case i.Agent.Value != a.info.ID.Value:
 		return refuse("REASON_TASK_INVALID", "Task uses invalid agent %s while agent %s is expected", i.Agent.Value, a.info.ID.Value)
-	case i.Executor != nil && i.Command != nil || i.Executor == nil && i.Command == nil:
-		return refuse("REASON_TASK_INVALID", "Task should have at least one (but not both) of CommandInfo or ExecutorInfo present")
-	case i.Executor != nil:
+	case i.Command == nil:
 		return refuse("REASON_TASK_INVALID", "This stand-in runs command tasks only")
 	case len(i.Resources) == 0:
 		return refuse("REASON_TASK_INVALID", "Task uses no resources")
 	case !enough:
 		return refuse("REASON_TASK_INVALID", "Task uses more resources %s than available %s", listed(i.Resources), listed(left))
-	case !m.acls().allows("run_tasks", f.info.Principal, "users", []string{userOf(f, i)}):
-		return refuse("REASON_TASK_UNAUTHORIZED", "Not authorized to launch as user '%s'", userOf(f, i))
+	case !m.acls().allows("run_tasks", f.info.Principal, "users", []string{user}):
+		return refuse("REASON_TASK_UNAUTHORIZED", "Not authorized to launch as user '%s'", user)
 	}
 	t := &assigned{Task: task.New(f.id(), i)}
 	f.tasks[i.ID.Value] = t
@@ -80,13 +77,6 @@ func (m *Master) launch(f *framework, a *agent, role string, left []task.Resourc
 		return left
 	}
 	return rest
-}
-
-func userOf(f *framework, i task.Info) string {
-	if i.Command != nil && i.Command.User != "" {
-		return i.Command.User
-	}
-	return f.info.User
 }
 
 func listed(rs []task.Resource) string {
@@ -132,41 +122,27 @@ func (m *Master) acknowledge(f *framework, agentID, name string, uuid []byte) {
 // taskUpdate takes a status from an agent.
 func (m *Master) taskUpdate(w http.ResponseWriter, r *http.Request) {
 	var in wire.StatusUpdate
-	if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
-		endpoint.Text(w, http.StatusBadRequest, "%s", err)
+	if !endpoint.Decode(w, r, &in) {
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.count("master/messages_status_update")
 	f, a := m.sched.frameworks[in.Framework], m.agents[in.Agent]
 	if f == nil || a == nil {
-		m.count("master/invalid_status_updates")
 		m.log.Warnf("master.cpp:8000", "Ignoring status update %s for task %s: framework or agent is unknown", in.Status.State, in.Status.Task.Value)
 		return
 	}
-	m.count("master/valid_status_updates")
 	if t := f.tasks[in.Status.Task.Value]; t != nil {
 		if !bytes.Equal(t.StatusUUID, in.Status.UUID) { // not a repetition
 			was := task.Terminal(t.State)
 			t.Add(in.Status)
 			t.Task.StatusState, t.Task.StatusUUID = in.Status.State, in.Status.UUID
 			if task.Terminal(t.State) && !was {
-				m.countEnd(t.State)
 				m.allocateSoon()
 			}
 		}
 	}
 	f.send(event("UPDATE", info.Object{{Name: "status", Value: in.Status}}))
-}
-
-func (m *Master) countEnd(state string) {
-	for s, name := range map[string]string{task.Finished: "finished", task.Failed: "failed", task.Killed: "killed", task.Lost: "lost",
-		task.Error: "error", task.Dropped: "dropped", task.Gone: "gone", task.GoneByOperator: "gone_by_operator"} {
-		if s == state {
-			m.count("master/tasks_" + name)
-		}
-	}
 }
 
 // reconcile answers what is known of the named tasks, or of all.

@@ -4,18 +4,26 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clusterform/clusterform/acceptance/standin/info"
 	"github.com/clusterform/clusterform/acceptance/standin/task"
 	"github.com/clusterform/clusterform/acceptance/standin/wire"
 )
 
-// tasks is the workload of a master: what it does about frameworks and their
-// tasks when something happens to an agent.
-type tasks struct{ *Master }
+// What the master does about frameworks and their tasks when something happens to an agent. All
+// of it is called with mu held, and neither blocks nor changes the registry.
 
-var _ workload = tasks{}
+// removal is why a registration ended, as frameworks hear of it.
+type removal struct{ state, reason, message string }
 
-func (m tasks) unfinished(agentID string) int {
+var (
+	unreachable  = removal{task.Unreachable, "REASON_AGENT_REMOVED", "health check timed out"}
+	markedGone   = removal{task.GoneByOperator, "REASON_AGENT_REMOVED_BY_OPERATOR", "Agent marked gone by operator"}
+	unregistered = removal{task.Gone, "REASON_AGENT_REMOVED", "the agent unregistered"}
+	replaced     = removal{task.Gone, "REASON_AGENT_REMOVED", "a new agent registered at the same address"}
+)
+
+// unfinished counts the tasks of an agent that run, wait, or have ended without an
+// acknowledgement by their framework.
+func (m *Master) unfinished(agentID string) int {
 	n := 0
 	for _, f := range m.sched.frameworks {
 		for _, t := range f.tasks {
@@ -29,7 +37,7 @@ func (m tasks) unfinished(agentID string) int {
 
 // admitted compares the tasks that an agent reports with those that this master knows. After a
 // failover, the master learns about its tasks here; otherwise it notices lost tasks.
-func (m tasks) admitted(agentID string, in wire.Registration, how admission) {
+func (m *Master) admitted(agentID string, in wire.Registration) {
 	a := m.agents[agentID]
 	for _, i := range in.Frameworks {
 		f := m.sched.frameworks[i.ID.Value]
@@ -40,7 +48,6 @@ func (m tasks) admitted(agentID string, in wire.Registration, how admission) {
 		default:
 			m.log.Infof("master.cpp:9000", "Recovered framework %s from agent %s", i.ID.Value, agentID)
 			f = newFramework(i)
-			f.recovered = true
 			m.sched.frameworks[f.id()] = f
 		}
 	}
@@ -57,7 +64,7 @@ func (m tasks) admitted(agentID string, in wire.Registration, how admission) {
 		for _, name := range slices.Sorted(maps.Keys(f.tasks)) {
 			t := f.tasks[name]
 			if t.Agent.Value == agentID && !brought[f.id()+" "+name] {
-				m.lose(f, t, aware(f, task.Gone), "REASON_RECONCILIATION", "Reconciliation: Task is unknown to the agent")
+				m.loseTask(f, t, aware(f, task.Gone), "REASON_RECONCILIATION", "Reconciliation: Task is unknown to the agent")
 			}
 		}
 	}
@@ -65,7 +72,7 @@ func (m tasks) admitted(agentID string, in wire.Registration, how admission) {
 }
 
 // bring adds a task that an agent reported when it registered.
-func (m tasks) bring(f *framework, a *agent, t task.Task) {
+func (m *Master) bring(f *framework, a *agent, t task.Task) {
 	name := t.ID.Value
 	if old := f.unreachable[name]; old != nil {
 		delete(f.unreachable, name)
@@ -92,48 +99,36 @@ func (m tasks) bring(f *framework, a *agent, t task.Task) {
 	}
 }
 
-// lose ends a task that will get no more updates.
-func (m tasks) lose(f *framework, t *assigned, state, reason, why string) {
+// loseTask ends a task that will get no more updates.
+func (m *Master) loseTask(f *framework, t *assigned, state, reason, why string) {
 	if !task.Terminal(t.State) {
-		m.countEnd(state)
 		t.Add(m.say(f, t.ID, &t.Agent, state, reason, why))
 	}
 	f.finish(t.Task)
 }
 
-func (m tasks) removed(agentID string, why removal) {
+func (m *Master) removed(agentID string, why removal) {
 	for _, f := range m.sched.frameworks {
 		for _, name := range slices.Sorted(maps.Keys(f.tasks)) {
 			t := f.tasks[name]
 			if t.Agent.Value != agentID {
 				continue
 			}
-			switch why {
-			case unreachable:
-				s := m.say(f, t.ID, &t.Agent, aware(f, task.Unreachable), "REASON_AGENT_REMOVED", "health check timed out")
-				t.Statuses = append(t.Statuses, s)
-				t.State = s.State
-				if s.State == task.Lost {
-					m.count("master/tasks_lost")
-				}
-				delete(f.tasks, name)
-				f.unreachable[name] = t
-			case markedGone, machineDown:
-				m.lose(f, t, aware(f, task.GoneByOperator), "REASON_AGENT_REMOVED_BY_OPERATOR", map[removal]string{
-					markedGone: "Agent marked gone by operator", machineDown: "Operator initiated 'Machine DOWN'"}[why])
-			case unregistered:
-				m.lose(f, t, aware(f, task.Gone), "REASON_AGENT_REMOVED", "the agent unregistered")
-			default:
-				m.lose(f, t, aware(f, task.Gone), "REASON_AGENT_REMOVED", "a new agent registered at the same address")
+			if why != unreachable {
+				m.loseTask(f, t, aware(f, why.state), why.reason, why.message)
+				continue
 			}
+			s := m.say(f, t.ID, &t.Agent, aware(f, why.state), why.reason, why.message)
+			t.Statuses, t.State = append(t.Statuses, s), s.State
+			delete(f.tasks, name)
+			f.unreachable[name] = t
 		}
-		f.send(event("FAILURE", info.Object{{Name: "agent_id", Value: info.ID{Value: agentID}}}))
 	}
 	m.dropOffers(agentID)
 }
 
 // changed ends the tasks without checkpoints of an agent whose process is gone.
-func (m tasks) changed(agentID string) {
+func (m *Master) changed(agentID string) {
 	a := m.agents[agentID]
 	if a == nil || !a.active() {
 		m.dropOffers(agentID)
@@ -142,7 +137,7 @@ func (m tasks) changed(agentID string) {
 		for _, f := range m.sched.frameworks {
 			for _, name := range slices.Sorted(maps.Keys(f.tasks)) {
 				if t := f.tasks[name]; t.Agent.Value == agentID && !f.info.Checkpoint {
-					m.lose(f, t, aware(f, task.Gone), "REASON_AGENT_DISCONNECTED", "Agent disconnected")
+					m.loseTask(f, t, aware(f, task.Gone), "REASON_AGENT_DISCONNECTED", "Agent disconnected")
 				}
 			}
 		}
@@ -150,7 +145,7 @@ func (m tasks) changed(agentID string) {
 	m.allocateSoon()
 }
 
-func (m tasks) dropOffers(agentID string) {
+func (m *Master) dropOffers(agentID string) {
 	for _, o := range m.sched.offers {
 		if o.agent == agentID {
 			m.rescind(o)
@@ -160,14 +155,12 @@ func (m tasks) dropOffers(agentID string) {
 
 // scheduled withdraws offers whose maintenance window has changed. They are made again with the
 // new one.
-func (m tasks) scheduled() {
+func (m *Master) scheduled() {
+	reg := m.registrar.read()
 	for _, o := range m.sched.offers {
-		if a := m.agents[o.agent]; a == nil || window(m.unavailability(a)) != o.window {
+		if a := m.agents[o.agent]; a == nil || window(reg.unavailability(a.machine())) != o.window {
 			m.rescind(o)
 		}
 	}
-	m.withdrawInverse()
 	m.allocateSoon()
 }
-
-func (m tasks) answers(machine Machine) []inverseAnswer { return m.sched.answered[machine.ID.key()] }

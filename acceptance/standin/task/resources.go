@@ -3,6 +3,7 @@ package task
 import (
 	"encoding/json"
 	"math"
+	"reflect"
 	"slices"
 
 	"github.com/clusterform/clusterform/acceptance/standin/info"
@@ -16,7 +17,7 @@ type Resource struct {
 	info.Value
 	Role         string          `json:"role,omitempty"`
 	Allocation   *Allocation     `json:"allocation_info,omitempty"`
-	Reservation  json.RawMessage `json:"reservation,omitempty"`
+	Reservation  *Reserved       `json:"reservation,omitempty"`
 	Reservations []Reserved      `json:"reservations,omitempty"`
 	Disk         json.RawMessage `json:"disk,omitempty"`
 }
@@ -29,7 +30,7 @@ type Allocation struct {
 // Reserved is one level of reservation.
 type Reserved struct {
 	Type      string          `json:"type,omitempty"`
-	Role      string          `json:"role"`
+	Role      string          `json:"role,omitempty"`
 	Principal string          `json:"principal,omitempty"`
 	Labels    json.RawMessage `json:"labels,omitempty"`
 }
@@ -45,8 +46,13 @@ func (r Resource) For() string {
 	return r.Role
 }
 
-// volume is the id of a persistent volume, "" for none.
-func (r Resource) volume() string {
+// Dynamic reports whether a resource was reserved while its agent ran.
+func (r Resource) Dynamic() bool {
+	return len(r.Reservations) > 0 && r.Reservations[0].Type == "DYNAMIC"
+}
+
+// Volume is the id of a persistent volume, "" for none.
+func (r Resource) Volume() string {
 	var disk struct {
 		Persistence struct {
 			ID string `json:"id"`
@@ -56,8 +62,12 @@ func (r Resource) volume() string {
 	return disk.Persistence.ID
 }
 
+// same reports whether two resources add up. Labels are compared as they were written.
 func (r Resource) same(o Resource) bool {
-	return r.Name == o.Name && r.Kind == o.Kind && r.For() == o.For() && r.volume() == o.volume()
+	if len(r.Reservations) > 0 && len(o.Reservations) > 0 && !reflect.DeepEqual(r.Reservations, o.Reservations) {
+		return false
+	}
+	return r.Name == o.Name && r.Kind == o.Kind && r.For() == o.For() && r.Volume() == o.Volume()
 }
 
 // Subtract takes resources out of a list; false means that the list does not

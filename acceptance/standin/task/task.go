@@ -1,16 +1,16 @@
 // Package task holds what schedulers, masters and agents tell each other about
-// frameworks and tasks, in the JSON of the v1 protocol, and the two forms in
-// which tasks stand in the endpoints. Masters and agents keep the same record.
+// frameworks and tasks, in the JSON of the v1 protocol.
+// Masters and agents keep the same record.
 //
 // It belongs to the stand-in core, a test double of Apache Mesos. It does no I/O
 // and knows neither masters nor agents. Start reading at Task and Info.
 package task
 
 import (
-	"crypto/rand"
+	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/standin/info"
@@ -44,6 +44,11 @@ const (
 // Terminal reports whether a task in this state has ended.
 func Terminal(state string) bool {
 	return slices.Contains([]string{Finished, Failed, Killed, Error, Lost, Dropped, Gone, GoneByOperator}, state)
+}
+
+// Metric is the name under which tasks in a state are counted.
+func Metric(state string) string {
+	return "tasks_" + strings.ToLower(strings.TrimPrefix(state, "TASK_"))
 }
 
 // Framework is FrameworkInfo. What the doubles do not read is kept as it came.
@@ -84,17 +89,22 @@ func (f Framework) InRoles() []string {
 
 // Info is TaskInfo.
 type Info struct {
-	Name       string          `json:"name"`
-	ID         info.ID         `json:"task_id"`
-	Agent      info.ID         `json:"agent_id"`
-	Resources  []Resource      `json:"resources"`
-	Executor   json.RawMessage `json:"executor,omitempty"`
-	Command    *Command        `json:"command,omitempty"`
-	Container  *Container      `json:"container,omitempty"`
-	KillPolicy *KillPolicy     `json:"kill_policy,omitempty"`
-	Labels     json.RawMessage `json:"labels,omitempty"`
-	Discovery  json.RawMessage `json:"discovery,omitempty"`
-	Check      *HealthCheck    `json:"health_check,omitempty"`
+	Name       string       `json:"name"`
+	ID         info.ID      `json:"task_id"`
+	Agent      info.ID      `json:"agent_id"`
+	Resources  []Resource   `json:"resources"`
+	Command    *Command     `json:"command,omitempty"`
+	Container  *Container   `json:"container,omitempty"`
+	KillPolicy *KillPolicy  `json:"kill_policy,omitempty"`
+	Check      *HealthCheck `json:"health_check,omitempty"`
+}
+
+// User is whom a task runs as: its own user, or that of its framework.
+func (i Info) User(f Framework) string {
+	if i.Command == nil {
+		return f.User
+	}
+	return cmp.Or(i.Command.User, f.User)
 }
 
 // HealthCheck is one that the executor runs. Times are in seconds.
@@ -188,8 +198,6 @@ type Status struct {
 	UUID      []byte           `json:"uuid,omitempty"` // without one there is nothing to acknowledge
 	Container *ContainerStatus `json:"container_status,omitempty"`
 	Healthy   *bool            `json:"healthy,omitempty"`
-	// Unreachable is the time since which the task is unreachable.
-	Unreachable *Span `json:"unreachable_time,omitempty"`
 }
 
 // ContainerStatus says where a task runs.
@@ -213,35 +221,18 @@ type NetworkAddress struct {
 // Now is the time of a status.
 func Now() info.Number { return info.Number(float64(time.Now().UnixMicro()) / 1e6) }
 
-// UUID is a random one, as bytes.
-func UUID() []byte {
-	b := make([]byte, 16)
-	_, _ = rand.Read(b) // never fails
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return b
-}
-
-// NewName is a random UUID as text, as containers are named.
-func NewName() string {
-	b := UUID()
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
-
 // Task is the record of a task, in the order of GET_TASKS.
 type Task struct {
-	Name      string          `json:"name"`
-	ID        info.ID         `json:"task_id"`
-	Framework info.ID         `json:"framework_id"`
-	Executor  *info.ID        `json:"executor_id,omitempty"`
-	Agent     info.ID         `json:"agent_id"`
-	State     string          `json:"state"`
-	Resources []Resource      `json:"resources,omitempty"`
-	Statuses  []Status        `json:"statuses,omitempty"`
-	Labels    json.RawMessage `json:"labels,omitempty"`
-	Discovery json.RawMessage `json:"discovery,omitempty"`
-	Container *Container      `json:"container,omitempty"`
-	Check     *HealthCheck    `json:"health_check,omitempty"`
-	User      string          `json:"user,omitempty"`
+	Name      string       `json:"name"`
+	ID        info.ID      `json:"task_id"`
+	Framework info.ID      `json:"framework_id"`
+	Agent     info.ID      `json:"agent_id"`
+	State     string       `json:"state"`
+	Resources []Resource   `json:"resources,omitempty"`
+	Statuses  []Status     `json:"statuses,omitempty"`
+	Container *Container   `json:"container,omitempty"`
+	Check     *HealthCheck `json:"health_check,omitempty"`
+	User      string       `json:"user,omitempty"`
 	// The newest status that the scheduler was sent.
 	StatusState string `json:"status_update_state,omitempty"`
 	StatusUUID  []byte `json:"status_update_uuid,omitempty"`
@@ -250,7 +241,7 @@ type Task struct {
 // New is the record of a task that was just asked for.
 func New(framework string, i Info) *Task {
 	return &Task{Name: i.Name, ID: i.ID, Framework: info.ID{Value: framework}, Agent: i.Agent, State: Staging, Resources: i.Resources,
-		Labels: i.Labels, Discovery: i.Discovery, Container: i.Container, Check: i.Check}
+		Container: i.Container, Check: i.Check}
 }
 
 // Add writes a status into the record. A task that has ended keeps its state.
@@ -259,45 +250,4 @@ func (t *Task) Add(s Status) {
 	if !Terminal(t.State) {
 		t.State = s.State
 	}
-}
-
-// Role is the role to which the task's resources were given.
-func (t *Task) Role() string {
-	for _, r := range t.Resources {
-		if r.Allocation != nil {
-			return r.Allocation.Role
-		}
-	}
-	return "*"
-}
-
-// Short is the form of /state and /tasks.
-func (t *Task) Short() info.Object {
-	executor := ""
-	if t.Executor != nil {
-		executor = t.Executor.Value
-	}
-	statuses := []any{}
-	for _, s := range t.Statuses {
-		o := info.Object{{Name: "state", Value: s.State}, {Name: "timestamp", Value: s.Timestamp}}
-		if s.Healthy != nil {
-			o = append(o, info.Field{Name: "healthy", Value: *s.Healthy})
-		}
-		if s.Container != nil {
-			o = append(o, info.Field{Name: "container_status", Value: ContainerStatus{Container: s.Container.Container, Networks: s.Container.Networks}})
-		}
-		statuses = append(statuses, o)
-	}
-	o := info.Object{
-		{Name: "id", Value: t.ID.Value}, {Name: "name", Value: t.Name}, {Name: "framework_id", Value: t.Framework.Value},
-		{Name: "executor_id", Value: executor}, {Name: "slave_id", Value: t.Agent.Value}, {Name: "state", Value: t.State},
-		{Name: "resources", Value: info.Summary(Plain(t.Resources))}, {Name: "role", Value: t.Role()}, {Name: "statuses", Value: statuses},
-	}
-	if t.Labels != nil {
-		o = append(o, info.Field{Name: "labels", Value: t.Labels})
-	}
-	if t.Container != nil {
-		o = append(o, info.Field{Name: "container", Value: t.Container})
-	}
-	return o
 }

@@ -44,26 +44,18 @@ type Admission struct {
 	// Reregistered is set when the id was the agent's own.
 	Reregistered bool   `json:"reregistered,omitempty"`
 	Master       string `json:"master,omitempty"`   // pid of the master
-	Hostname     string `json:"hostname,omitempty"` // of the master
 	Shutdown     string `json:"shutdown,omitempty"` // the agent must end, for this reason
 	Refused      bool   `json:"refused,omitempty"`  // authentication failed
 	Retry        string `json:"retry,omitempty"`    // not now, for this reason
 }
 
 // Command travels on a link: "ping"; "shutdown", by which the agent ends; "drop",
-// after which the link ends and the agent has to register again; "drain", whose
-// Body is a Drain. The part with tasks has commands of its own.
+// after which the link ends and the agent has to register again; "drain", by which
+// its tasks end, and which is repeated whenever a draining agent registers. The part with tasks has commands of its own.
 type Command struct {
 	Type    string          `json:"type"`
 	Message string          `json:"message,omitempty"`
 	Body    json.RawMessage `json:"body,omitempty"`
-}
-
-// Drain asks an agent to end its tasks, each within its own grace period or this
-// one, whichever is shorter. It is sent again whenever a draining agent registers.
-type Drain struct {
-	MaxGracePeriod *int64 `json:"max_grace_period,omitempty"` // nanoseconds
-	MarkGone       bool   `json:"mark_gone,omitempty"`
 }
 
 // Status of a replica of the registry's log, as the replicated log of Mesos has

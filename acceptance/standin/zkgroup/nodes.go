@@ -1,7 +1,6 @@
 package zkgroup
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,9 +9,9 @@ import (
 )
 
 // Get reads a node below the group's path; a missing one is empty.
-func (g *Group) Get(ctx context.Context, sub string) ([]byte, error) {
+func (g *Group) Get(sub string) ([]byte, error) {
 	var data []byte
-	err := g.insist(ctx, func() (err error) {
+	err := g.insist(func() (err error) {
 		data, _, err = g.conn.Get(g.url.Path + "/" + sub)
 		return err
 	})
@@ -23,9 +22,9 @@ func (g *Group) Get(ctx context.Context, sub string) ([]byte, error) {
 }
 
 // Children lists the names below a node; a missing one has none.
-func (g *Group) Children(ctx context.Context, sub string) ([]string, error) {
+func (g *Group) Children(sub string) ([]string, error) {
 	var names []string
-	err := g.insist(ctx, func() (err error) {
+	err := g.insist(func() (err error) {
 		names, _, err = g.conn.Children(g.url.Path + "/" + sub)
 		return err
 	})
@@ -36,9 +35,9 @@ func (g *Group) Children(ctx context.Context, sub string) ([]string, error) {
 }
 
 // Put writes a node that stays, with those above it; without data it is removed.
-func (g *Group) Put(ctx context.Context, sub string, data []byte) error {
+func (g *Group) Put(sub string, data []byte) error {
 	node := g.url.Path + "/" + sub
-	err := g.insist(ctx, func() error {
+	err := g.insist(func() error {
 		if len(data) == 0 {
 			if err := g.conn.Delete(node, -1); !errors.Is(err, zk.ErrNoNode) {
 				return err
@@ -64,21 +63,12 @@ func (g *Group) Put(ctx context.Context, sub string, data []byte) error {
 }
 
 // insist repeats a request until it gets an answer.
-func (g *Group) insist(ctx context.Context, f func() error) error {
-	if err := g.Wait(ctx); err != nil {
+func (g *Group) insist(f func() error) error {
+	if err := g.wait(); err != nil {
 		return err
 	}
 	for {
-		err := f()
-		if err == nil || !again(err) {
-			return err
-		}
-		select {
-		case <-g.Expired:
-			return err
-		default:
-		}
-		if pause(ctx) != nil {
+		if err := f(); !again(err) || !g.pause() {
 			return err
 		}
 	}

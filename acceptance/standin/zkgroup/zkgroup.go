@@ -8,6 +8,7 @@ package zkgroup
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -20,6 +21,9 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+
+	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
+	"github.com/clusterform/clusterform/acceptance/standin/info"
 )
 
 // URL is a parsed zk:// address.
@@ -30,23 +34,18 @@ type URL struct {
 	Path     string // /mesos
 }
 
-// sentence is a text of the daemon, with its capital letter.
-type sentence string
-
-func (s sentence) Error() string { return string(s) }
-
 // Parse reads zk://[user:password@]host:port,host:port/path.
 func Parse(s string) (URL, error) {
 	rest, ok := strings.CutPrefix(s, "zk://")
 	if !ok {
-		return URL{}, sentence("Expecting 'zk://' at the beginning of the URL")
+		return URL{}, info.Says("Expecting 'zk://' at the beginning of the URL")
 	}
 	var u URL
 	if i := strings.LastIndexByte(rest, '@'); i >= 0 {
 		auth := rest[:i]
 		rest = rest[i+1:]
 		if u.User, u.Password, ok = strings.Cut(auth, ":"); !ok {
-			return URL{}, sentence("Expecting 'username:password' before '@'")
+			return URL{}, info.Says("Expecting 'username:password' before '@'")
 		}
 		if p, err := url.PathUnescape(u.Password); err == nil {
 			u.Password = p
@@ -64,7 +63,7 @@ func Parse(s string) (URL, error) {
 		u.Servers = append(u.Servers, h)
 	}
 	if len(u.Servers) == 0 {
-		return URL{}, sentence("Expecting at least one host in the URL")
+		return URL{}, info.Says("Expecting at least one host in the URL")
 	}
 	return u, nil
 }
@@ -73,8 +72,8 @@ func Parse(s string) (URL, error) {
 type Group struct {
 	conn *zk.Conn
 	url  URL
-	// Expired is closed when the session is lost for good.
-	Expired chan struct{}
+	// Session ends when the session is lost for good.
+	Session context.Context
 	// Suspended is closed when a connection is lost for the first time.
 	Suspended chan struct{}
 	up        chan struct{}
@@ -89,17 +88,17 @@ func Connect(u URL, timeout time.Duration, logf func(format string, args ...any)
 	if err != nil {
 		return nil, err
 	}
-	g := &Group{conn: conn, url: u, Expired: make(chan struct{}), Suspended: make(chan struct{}),
-		up: make(chan struct{})}
-	go g.follow(events, timeout, logf)
+	session, expire := context.WithCancel(context.Background())
+	g := &Group{conn: conn, url: u, Session: session, Suspended: make(chan struct{}), up: make(chan struct{})}
+	go g.follow(events, timeout, expire, logf)
 	return g, nil
 }
 
-// follow turns the client's events into up and Expired. Like the daemons, it doesn't wait for a
+// follow turns the client's events into up and Session. Like the daemons, it doesn't wait for a
 // server to report that the session is over: the session counts as lost after its timeout
 // without a connection.
-func (g *Group) follow(events <-chan zk.Event, timeout time.Duration, logf func(format string, args ...any)) {
-	connected, lost := false, false
+func (g *Group) follow(events <-chan zk.Event, timeout time.Duration, expire func(), logf func(string, ...any)) {
+	connected := false
 	var silence <-chan time.Time
 	suspend := sync.OnceFunc(func() { close(g.Suspended) })
 	for {
@@ -117,7 +116,7 @@ func (g *Group) follow(events <-chan zk.Event, timeout time.Duration, logf func(
 					close(g.up)
 				}
 			case zk.StateDisconnected:
-				if connected && silence == nil && !lost {
+				if connected && silence == nil {
 					logf("Lost connection to ZooKeeper, attempting to reconnect ...")
 					silence = time.After(timeout)
 					if !g.closed.Load() {
@@ -125,19 +124,13 @@ func (g *Group) follow(events <-chan zk.Event, timeout time.Duration, logf func(
 					}
 				}
 			case zk.StateExpired:
-				if !lost {
-					lost = true
-					logf("ZooKeeper session expired")
-					close(g.Expired)
-				}
+				logf("ZooKeeper session expired")
+				expire()
 			}
 		case <-silence:
 			silence = nil
-			if !lost {
-				lost = true
-				logf("Timed out waiting to connect to ZooKeeper. Forcing ZooKeeper session expiration")
-				close(g.Expired)
-			}
+			logf("Timed out waiting to connect to ZooKeeper. Forcing ZooKeeper session expiration")
+			expire()
 		}
 	}
 }
@@ -177,18 +170,21 @@ func (g *Group) Close() {
 	g.conn.Close()
 }
 
-// Wait blocks until there is a session.
-func (g *Group) Wait(ctx context.Context) error {
+// wait blocks until there is a session.
+func (g *Group) wait() error {
 	select {
 	case <-g.up:
 		if g.url.User != "" { // before anything is read or made; the client repeats it after a reconnect
 			g.auth.Do(func() { _ = g.conn.AddAuth("digest", []byte(g.url.User+":"+g.url.Password)) })
 		}
 		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+	case <-g.Session.Done():
+		return g.Session.Err()
 	}
 }
+
+// pause waits before a request is repeated, and reports whether the session goes on.
+func (g *Group) pause() bool { return endpoint.Sleep(g.Session, 300*time.Millisecond) }
 
 func (g *Group) acl() []zk.ACL {
 	if g.url.User == "" {
@@ -199,8 +195,8 @@ func (g *Group) acl() []zk.ACL {
 
 // Join creates an ephemeral sequential node <path>/<sub>/<label> holding data and
 // returns its sequence number.
-func (g *Group) Join(ctx context.Context, sub, label string, data []byte) (int, error) {
-	if err := g.Wait(ctx); err != nil {
+func (g *Group) Join(sub, label string, data []byte) (int, error) {
+	if err := g.wait(); err != nil {
 		return 0, err
 	}
 	dir := strings.TrimSuffix(g.url.Path+"/"+sub, "/")
@@ -215,11 +211,8 @@ func (g *Group) Join(ctx context.Context, sub, label string, data []byte) (int, 
 		if n, ok := g.mine(dir, label); ok { // the answer was lost, not the node
 			return n, nil
 		}
-		if !again(err) {
+		if !again(err) || !g.pause() {
 			return 0, fmt.Errorf("creating %s/%s: %w", dir, label, err)
-		}
-		if err := pause(ctx); err != nil {
-			return 0, err
 		}
 	}
 }
@@ -257,22 +250,17 @@ type Member struct {
 }
 
 // Watch calls f with the members whose name starts with prefix, lowest sequence
-// first, now and after each change, until ctx ends or the session expires.
-func (g *Group) Watch(ctx context.Context, sub, prefix string, f func([]Member)) {
+// first, now and after each change, until the session ends.
+func (g *Group) Watch(sub, prefix string, f func([]Member)) {
 	dir := strings.TrimSuffix(g.url.Path+"/"+sub, "/")
-	if g.Wait(ctx) != nil {
+	if g.wait() != nil {
 		return
 	}
 	_ = g.mkdirs(dir) // a reader alone may find nothing yet
 	for {
 		names, _, changed, err := g.conn.ChildrenW(dir)
 		if err != nil {
-			select {
-			case <-g.Expired:
-				return
-			default:
-			}
-			if pause(ctx) != nil {
+			if !g.pause() {
 				return
 			}
 			continue
@@ -291,7 +279,7 @@ func (g *Group) Watch(ctx context.Context, sub, prefix string, f func([]Member))
 			members = append(members, Member{Sequence(n), data})
 		}
 		if !whole {
-			if pause(ctx) != nil {
+			if !g.pause() {
 				return
 			}
 			continue
@@ -300,11 +288,44 @@ func (g *Group) Watch(ctx context.Context, sub, prefix string, f func([]Member))
 		f(members)
 		select {
 		case <-changed:
-		case <-g.Expired:
-			return
-		case <-ctx.Done():
+		case <-g.Session.Done():
 			return
 		}
+	}
+}
+
+// Masters begins the names of the nodes of masters.
+const Masters = "json.info_"
+
+// FollowLeader calls f with the address of each new leading master, and with "" when there is
+// none any more. It opens one session after the other, and only returns if it can't.
+func FollowLeader(u URL, timeout time.Duration, logf func(string, ...any), f func(address string)) error {
+	known := ""
+	found := func(members []Member) {
+		var leader struct {
+			ID      string
+			Address struct {
+				IP   string
+				Port int
+			}
+		}
+		address := ""
+		if len(members) > 0 && json.Unmarshal(members[0].Data, &leader) == nil {
+			address = fmt.Sprintf("%s:%d", leader.Address.IP, leader.Address.Port)
+		}
+		if leader.ID != known {
+			known = leader.ID
+			f(address)
+		}
+	}
+	for {
+		g, err := Connect(u, timeout, logf)
+		if err != nil {
+			return err
+		}
+		g.Watch("", Masters, found)
+		g.Close()
+		found(nil)
 	}
 }
 
@@ -323,13 +344,4 @@ func Sequence(node string) int {
 // again reports whether a request failed without an answer and can be repeated.
 func again(err error) bool {
 	return errors.Is(err, zk.ErrConnectionClosed) || errors.Is(err, zk.ErrNoServer) || errors.Is(err, zk.ErrSessionMoved)
-}
-
-func pause(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(300 * time.Millisecond):
-		return nil
-	}
 }
