@@ -45,14 +45,11 @@ func imagesCommand(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	root, err := harness.Root()
+	built, err := workDir(ctx, dir, "")
 	if err != nil {
 		return err
 	}
-	b := imageBench{dir: dir, runs: *runs}
-	if b.binary, err = harness.Build(ctx, root, dir, harness.Static); err != nil {
-		return err
-	}
+	b := imageBench{dir: dir, binary: built.Binary, runs: *runs}
 	if b.Rig, err = rig.Start(ctx, func(s string) { fmt.Println(s) }); err != nil {
 		return err
 	}

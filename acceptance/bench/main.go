@@ -12,7 +12,7 @@
 // compared is run in turn, and each figure is the median of several runs;
 // docs/speed.md holds the figures seen. Lab hosts need root.
 //
-// It imports the lab, the rig of images, the stand-in core and the harness only:
+// It imports the lab, the rig of images, the stand-in core, the harness and Mesos' messages only:
 // clusterform is the built binary. The one exception is the graph that buildctl is handed, which is
 // made of the same configuration by the same packages. Start reading at commands,
 // then hosts.go, offline.go, images.go and rollout.go; what is compared is made in data.go.

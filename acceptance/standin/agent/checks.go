@@ -113,7 +113,8 @@ func (a *Agent) checkDocker() error {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	if err := cmd.Run(); err != nil {
-		return info.Says("Collect failed: Failed to run '%s -H %s ps -a': exited with status %d; stderr='%s'", a.flags.String("docker"), socket, cmd.ProcessState.ExitCode(), stderr.String())
+		return info.Says("Collect failed: Failed to run '%s -H %s ps -a': exited with status %d; stderr='%s'",
+			a.flags.String("docker"), socket, cmd.ProcessState.ExitCode(), stderr.String())
 	}
 	return nil
 }

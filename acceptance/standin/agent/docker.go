@@ -58,7 +58,8 @@ func (e engine) pull(t *task.Info, sandbox string) error {
 	}
 	said, err := e.command("--config", filepath.Join(sandbox, ".docker"), "pull", d.Image).CombinedOutput()
 	if err != nil {
-		return info.Says("Failed to run 'docker -H unix://%s pull %s': exited with status 1; stderr='%s'", e.socket, d.Image, said)
+		return info.Says("Failed to run 'docker -H unix://%s pull %s': exited with status 1; stderr='%s'", e.socket,
+			d.Image, said)
 	}
 	return nil
 }

@@ -91,6 +91,11 @@ func (p *process) run() int {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) // it may have ended
 		force = time.After(o.Policy.Grace())
 	}
+	abort := func(state, reason, message string) { // the task doesn't start
+		p.reports <- task.Status{State: state, Reason: reason, Message: message}
+		close(p.reports)
+		killed, cmd = nil, &exec.Cmd{}
+	}
 	grace := time.Duration(0)
 	health := make(chan bool)
 	checks, stopChecks := context.WithCancel(context.Background())
@@ -100,14 +105,10 @@ func (p *process) run() int {
 		case o := <-p.orders:
 			switch {
 			case o.Type == "launch" && killed != nil:
-				p.reports <- task.Status{State: task.Killed, Reason: "REASON_TASK_KILLED_DURING_LAUNCH", Message: "Command terminated before it was launched"}
-				close(p.reports)
-				killed, cmd = nil, &exec.Cmd{}
+				abort(task.Killed, "REASON_TASK_KILLED_DURING_LAUNCH", "Command terminated before it was launched")
 			case o.Type == "launch" && cmd == nil:
 				if err := p.fetch(o.Task); err != nil {
-					p.reports <- task.Status{State: task.Failed, Reason: "REASON_CONTAINER_LAUNCH_FAILED", Message: "Failed to launch container: " + err.Error()}
-					close(p.reports)
-					cmd = &exec.Cmd{}
+					abort(task.Failed, "REASON_CONTAINER_LAUNCH_FAILED", "Failed to launch container: "+err.Error())
 					continue
 				}
 				p.reports <- task.Status{State: task.Starting}
@@ -116,9 +117,7 @@ func (p *process) run() int {
 					start = p.contained
 				}
 				if cmd, err = start(o.Task); err != nil {
-					p.reports <- task.Status{State: task.Failed, Message: "Failed to launch task: " + err.Error()}
-					close(p.reports)
-					cmd = &exec.Cmd{}
+					abort(task.Failed, "", "Failed to launch task: "+err.Error())
 					continue
 				}
 				p.reports <- task.Status{State: task.Running}
@@ -265,7 +264,8 @@ func (p *process) follow() {
 func (p *process) tell() {
 	for s := range p.reports {
 		report := wire.Report{Hello: p.hello, Status: s}
-		for endpoint.Ask(context.Background(), p.http, http.MethodPost, p.base+wire.ExecutorUpdate, report, nil) != nil {
+		for endpoint.Ask(context.Background(), p.http, http.MethodPost, p.base+wire.ExecutorUpdate, report,
+			nil) != nil {
 			time.Sleep(300 * time.Millisecond)
 		}
 	}

@@ -18,13 +18,10 @@ import (
 var metricNames string
 
 func (a *Agent) server(realms map[string]map[string]string) *endpoint.Server {
-	read := func(v func() any) endpoint.Route {
-		return endpoint.Route{Realm: "readonly", Handle: func(w http.ResponseWriter, r *http.Request) { endpoint.JSON(w, v()) }}
-	}
 	own := map[string]endpoint.Route{
 		"health":     {Handle: endpoint.Empty},
-		"flags":      read(func() any { return info.Object{{Name: "flags", Value: a.flags.Map()}} }),
-		"containers": read(func() any { return a.containers() }),
+		"flags":      endpoint.View(func() any { return info.Object{{Name: "flags", Value: a.flags.Map()}} }),
+		"containers": endpoint.View(func() any { return a.containers() }),
 		"state": {Realm: "readonly", Handle: func(w http.ResponseWriter, r *http.Request) {
 			a.mu.Lock()
 			ready := a.recovered

@@ -36,7 +36,8 @@ func (a *Agent) run(in wire.Run) {
 		a.frameworks[fid] = f
 	}
 	f.info = in.Framework
-	e := &executor{framework: f, info: in.Task, task: task.New(fid, in.Task), hello: wire.Hello{Framework: fid, Executor: id, Container: uuid.NewString()}}
+	e := &executor{framework: f, info: in.Task, task: task.New(fid, in.Task), hello: wire.Hello{Framework: fid,
+		Executor: id, Container: uuid.NewString()}}
 	f.executors[id] = e
 	runs := filepath.Join("slaves", a.info.ID.Value, "frameworks", fid, "executors", id, "runs")
 	e.dir = filepath.Join(a.flags.String("work_dir"), runs, e.hello.Container)
@@ -119,7 +120,8 @@ func (a *Agent) canRun(c *task.Container) error {
 		kind = "docker"
 	}
 	if !slices.Contains(enabled, kind) && !(c == nil && slices.Contains(enabled, "docker")) {
-		return info.Says("None of the enabled containerizers (%s) could create a container for the provided TaskInfo/ExecutorInfo message", strings.Join(enabled, ", "))
+		return info.Says("None of the enabled containerizers (%s) could create a container for the provided "+
+			"TaskInfo/ExecutorInfo message", strings.Join(enabled, ", "))
 	}
 	if c != nil && c.Mesos != nil && c.Mesos.Image != nil {
 		wanted := c.Mesos.Image.Type

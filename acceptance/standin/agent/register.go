@@ -103,7 +103,8 @@ func (a *Agent) post(ctx context.Context, url string, in, out any) error {
 
 func (a *Agent) register(ctx context.Context, base string) bool {
 	a.mu.Lock()
-	in := wire.Registration{Info: a.info, PID: a.pid, Version: a.build.Version, Capabilities: a.build.Since(capabilities)}
+	in := wire.Registration{Info: a.info, PID: a.pid, Version: a.build.Version,
+		Capabilities: a.build.Since(capabilities)}
 	in.Frameworks, in.Tasks = a.inventory()
 	stopping := a.stopping
 	a.mu.Unlock()

@@ -76,7 +76,8 @@ func (a *Agent) recoverTasks() {
 		a.mu.Lock()
 		if e.recovering {
 			a.status(e, task.Status{State: task.Failed, Source: task.FromAgent, Reason: "REASON_EXECUTOR_REREGISTRATION_TIMEOUT",
-				Message: "Executor did not reregister within " + cmp.Or(a.flags.String("executor_reregistration_timeout"), "2secs")})
+				Message: "Executor did not reregister within " +
+					"" + cmp.Or(a.flags.String("executor_reregistration_timeout"), "2secs")})
 			e.destroy()
 		}
 		a.mu.Unlock()

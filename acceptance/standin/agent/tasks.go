@@ -93,7 +93,8 @@ func (a *Agent) all() []*executor {
 		}
 	}
 	slices.SortFunc(out, func(x, y *executor) int {
-		return cmp.Or(cmp.Compare(x.hello.Framework, y.hello.Framework), cmp.Compare(x.hello.Executor, y.hello.Executor))
+		return cmp.Or(cmp.Compare(x.hello.Framework, y.hello.Framework), cmp.Compare(x.hello.Executor,
+			y.hello.Executor))
 	})
 	return out
 }
@@ -129,7 +130,8 @@ func (a *Agent) drain() {
 	for _, e := range a.all() {
 		policy := e.info.KillPolicy
 		a.log.Infof("slave.cpp:1100", "Killing task %s of framework %s because the agent is draining", e.hello.Executor, e.hello.Framework)
-		e.orders.Line(wire.Order{Type: "kill", Policy: policy, Reason: "REASON_AGENT_DRAINING", Killing: e.framework.info.Can("TASK_KILLING_STATE")})
+		e.orders.Line(wire.Order{Type: "kill", Policy: policy, Reason: "REASON_AGENT_DRAINING",
+			Killing: e.framework.info.Can("TASK_KILLING_STATE")})
 	}
 }
 

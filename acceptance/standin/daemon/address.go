@@ -44,7 +44,8 @@ func Listen(log *Log, f Flags) Address {
 	}
 	l, err := net.Listen("tcp4", net.JoinHostPort(bind, f.String("port")))
 	if err != nil {
-		log.Abort("process.cpp:1124", "Failed to initialize: Failed to bind on %s:%s: %s", bind, f.String("port"), Reason(err))
+		log.Abort("process.cpp:1124", "Failed to initialize: Failed to bind on %s:%s: %s", bind, f.String("port"),
+			Reason(err))
 	}
 	a := Address{Listener: l, IP: ip, Port: f.Int("port")}
 	if a.IP == "" || a.IP == "0.0.0.0" {

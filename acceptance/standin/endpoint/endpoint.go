@@ -112,6 +112,11 @@ func JSON(w http.ResponseWriter, v any) {
 	_, _ = w.Write(Encode(v)) // the reader may be gone
 }
 
+// View is an endpoint of the realm readonly that answers with JSON.
+func View(v func() any) Route {
+	return Route{Realm: "readonly", Handle: func(w http.ResponseWriter, _ *http.Request) { JSON(w, v()) }}
+}
+
 // Empty answers 200 without a body.
 func Empty(w http.ResponseWriter, _ *http.Request) {}
 

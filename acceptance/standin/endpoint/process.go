@@ -34,7 +34,7 @@ func Globals(b daemon.Build, metrics func() map[string]info.Number) map[string]R
 	version := func(w http.ResponseWriter, _ *http.Request) { JSON(w, map[string]string{"version": b.Version}) }
 	return map[string]Route{
 		"version":          {Handle: version},
-		"metrics/snapshot": {Realm: "readonly", Handle: limited(func(w http.ResponseWriter, r *http.Request) { JSON(w, metrics()) })},
+		"metrics/snapshot": {Realm: "readonly", Handle: limited(View(func() any { return metrics() }).Handle)},
 		"logging/toggle":   {Realm: "readwrite", Handle: toggle},
 	}
 }

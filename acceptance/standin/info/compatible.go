@@ -62,9 +62,11 @@ func additive(old, current Agent) error {
 		case Scalar:
 			return Says(quote+": Value of scalar resource '%s' decreased from %s to %s", r.Name, r.Value, now.Value)
 		case Ranges:
-			return Says(quote+": Previous value of range resource '%s' (%s) not included in current %s", r.Name, r.Value, now.Value)
+			return Says(quote+": Previous value of range resource '%s' (%s) not included in current %s", r.Name,
+				r.Value, now.Value)
 		default:
-			return Says(quote+": Previous value of set resource '%s' (%s) not included in current %s", r.Name, r.Value, now.Value)
+			return Says(quote+": Previous value of set resource '%s' (%s) not included in current %s", r.Name,
+				r.Value, now.Value)
 		}
 	}
 	for _, a := range old.Attributes {
@@ -80,7 +82,8 @@ func additive(old, current Agent) error {
 		case a.Kind == Text && a.Value.String() != now.Value.String():
 			return Says(quote+": Value of text attribute '%s' changed from %s to %s", a.Name, a.Value, now.Value)
 		case a.Kind == Ranges && !a.Value.within(now.Value):
-			return Says("Previous value of ranges resource '%s' (%s) not included in current %s", a.Name, a.Value, now.Value)
+			return Says("Previous value of ranges resource '%s' (%s) not included in current %s", a.Name, a.Value,
+				now.Value)
 		}
 	}
 	return nil

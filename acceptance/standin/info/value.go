@@ -132,7 +132,8 @@ func (v Value) within(w Value) bool {
 		return v.Scalar.Value <= w.Scalar.Value
 	case Ranges:
 		return !slices.ContainsFunc(v.Ranges.Range, func(r Range) bool {
-			return !slices.ContainsFunc(w.Ranges.Range, func(s Range) bool { return s.Begin <= r.Begin && r.End <= s.End })
+			return !slices.ContainsFunc(w.Ranges.Range,
+				func(s Range) bool { return s.Begin <= r.Begin && r.End <= s.End })
 		})
 	case SetOf:
 		return !slices.ContainsFunc(v.Set.Item, func(i string) bool { return !slices.Contains(w.Set.Item, i) })

@@ -100,10 +100,12 @@ func read(build daemon.Build, args, environ []string) (*settings, error) {
 		return nil, info.Says("Required option 'master' not found")
 	}
 	if s.given["plugin_dir"] != s.given["plugin_conf"] {
-		return nil, info.Says("Either all or none of the following options should be supplied, because they are co-dependent: plugin_conf, plugin_dir")
+		return nil, info.Says("Either all or none of the following options should be supplied, because they are " +
+			"co-dependent: plugin_conf, plugin_dir")
 	}
 	if s.on("mesos_authentication") && !s.given["mesos_authentication_principal"] {
-		return nil, info.Says("When specifying 'mesos_authentication', all of the following options must also be provided: mesos_authentication_principal")
+		return nil, info.Says("When specifying 'mesos_authentication', all of the following options must also be " +
+			"provided: mesos_authentication_principal")
 	}
 	s.defaults()
 	return s, nil

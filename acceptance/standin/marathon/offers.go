@@ -105,7 +105,8 @@ func (o *offer) attributes() map[string]string {
 
 // match looks for the resources of an instance in what is left of an offer. why is the reason
 // against the offer, or "" if it fits.
-func (m *Marathon) match(i *instance, o *offer, left []task.Resource) (used, rest []task.Resource, ports []int, why string) {
+func (m *Marathon) match(i *instance, o *offer, left []task.Resource) (used, rest []task.Resource, ports []int,
+	why string) {
 	a := i.Spec
 	rest = slices.Clone(left)
 	if o.Allocation.Role != a.Role {

@@ -34,7 +34,8 @@ var actions = map[string]struct{ since, objects string }{
 	"update_maintenance_schedules": {"1.4.0", "machines"}, "get_maintenance_schedules": {"1.4.0", "machines"},
 	"get_maintenance_statuses": {"1.4.0", "machines"},
 	"mark_agents_gone":         {"1.5.0", "agents"},
-	"drain_agents":             {"1.9.0", "agents"}, "deactivate_agents": {"1.9.0", "agents"}, "reactivate_agents": {"1.9.0", "agents"},
+	"drain_agents":             {"1.9.0", "agents"}, "deactivate_agents": {"1.9.0", "agents"},
+	"reactivate_agents": {"1.9.0", "agents"},
 }
 
 // may reports whether an action is allowed on an object. Most actions don't distinguish

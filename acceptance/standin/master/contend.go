@@ -129,7 +129,8 @@ func (m *Master) becomeLeader(term int64) {
 	m.recovered = true
 	m.mu.Unlock()
 	wait := m.flags.Duration("agent_reregister_timeout")
-	m.log.Infof("master.cpp:1823", "Recovered %d agents from the registry; allowing %s for agents to reregister", len(reg.Agents), m.flags.String("agent_reregister_timeout"))
+	m.log.Infof("master.cpp:1823", "Recovered %d agents from the registry; allowing %s for agents to reregister",
+		len(reg.Agents), m.flags.String("agent_reregister_timeout"))
 	time.AfterFunc(wait, func() { m.giveUpReturning(len(reg.Agents)) })
 }
 

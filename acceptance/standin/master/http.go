@@ -23,7 +23,7 @@ func (m *Master) routes() map[string]endpoint.Route {
 	}
 	routes := map[string]endpoint.Route{
 		"health":        {Handle: endpoint.Empty},
-		"flags":         m.guarded("/flags", endpoint.Route{Realm: "readonly", Handle: func(w http.ResponseWriter, r *http.Request) { endpoint.JSON(w, flagsView(m)) }}),
+		"flags":         m.guarded("/flags", endpoint.View(m.flagsView)),
 		"redirect":      {Handle: m.redirect},
 		"state":         view(m.stateView),
 		"state-summary": view(m.frameworksView),

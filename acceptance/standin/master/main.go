@@ -42,7 +42,8 @@ func Main(build daemon.Build, argv0 string, args, environ []string, stdout, stde
 	log.Infof("main.cpp:244", "Version: %s", build.Version)
 	zkURL := checkRegistry(log, f)
 
-	m := &Master{build: build, log: log, flags: f, start: time.Now(), agents: map[string]*agent{}, returning: map[string]info.Agent{}, sched: newAllocation()}
+	m := &Master{build: build, log: log, flags: f, start: time.Now(), agents: map[string]*agent{},
+		returning: map[string]info.Agent{}, sched: newAllocation()}
 	m.info = newInfo(build, at)
 	log.Infof("master.cpp:448", "Master %s (%s) started on %s:%d", m.info.ID, m.info.Hostname, at.IP, at.Port)
 	log.Infof("master.cpp:451", "Flags at startup: %s", f.Line())
@@ -93,7 +94,8 @@ func checkRegistry(log *daemon.Log, f *flags.Set) *zkgroup.URL {
 			log.Exit("main.cpp:374", "Need to specify --quorum for replicated log based registry when using ZooKeeper")
 		}
 		if err := os.MkdirAll(f.String("work_dir"), 0o755); err != nil {
-			log.Exit("main.cpp:365", "Failed to create work directory '%s': %s", f.String("work_dir"), daemon.Reason(err))
+			log.Exit("main.cpp:365", "Failed to create work directory '%s': %s", f.String("work_dir"),
+				daemon.Reason(err))
 		}
 	default:
 		log.Exit("main.cpp:400", "'%s' is not a supported option for registry persistence", f.String("registry"))
@@ -178,6 +180,6 @@ func (m *Master) server() *endpoint.Server {
 	for _, name := range []string{"metrics/snapshot", "logging/toggle"} {
 		global[name] = m.guarded("/"+name, global[name])
 	}
-	global["registrar(1)/registry"] = endpoint.Route{Realm: "readonly", Handle: func(w http.ResponseWriter, r *http.Request) { endpoint.JSON(w, m.registryView()) }}
+	global["registrar(1)/registry"] = endpoint.View(m.registryView)
 	return &endpoint.Server{Process: "master", Daemon: "master", Own: m.routes(), Global: global, Private: m.private(), Realms: m.realms()}
 }

@@ -37,7 +37,8 @@ func (m *Master) makeInverse() {
 			id := fmt.Sprintf("%s-O%d", m.info.ID, m.sched.nextOffer)
 			m.sched.nextOffer++
 			f.send(event("INVERSE_OFFERS", info.Object{{Name: "inverse_offers", Value: []any{info.Object{
-				{Name: "id", Value: info.ID{Value: id}}, {Name: "framework_id", Value: f.info.ID}, {Name: "agent_id", Value: a.info.ID},
+				{Name: "id", Value: info.ID{Value: id}}, {Name: "framework_id", Value: f.info.ID}, {Name: "agent_id",
+					Value: a.info.ID},
 				{Name: "unavailability", Value: u}, {Name: "resources", Value: []any{}}}}}}))
 		}
 	}

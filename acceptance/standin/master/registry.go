@@ -72,7 +72,7 @@ func (r *Registry) minimum() []string {
 }
 
 // registryView is what the registrar shows: nothing on masters that don't lead.
-func (m *Master) registryView() info.Object {
+func (m *Master) registryView() any {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.leading() {

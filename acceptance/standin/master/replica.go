@@ -105,36 +105,36 @@ func (r *registrar) members(ms []zkgroup.Member) {
 // ask gets the state of every replica of the group; a positive term makes each
 // promise to take no writes of earlier terms.
 func (r *registrar) ask(term int64) []wire.State {
-	r.mu.Lock()
-	peers := append([]string(nil), r.peers...)
-	alone := len(peers) == 0
-	r.mu.Unlock()
-	if alone {
-		if r.quorum > 1 {
-			return nil
-		}
-		return []wire.State{r.own(term)}
-	}
-	results := make(chan *wire.State, len(peers))
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
-	for _, p := range peers {
-		go func() {
-			var s wire.State
-			if endpoint.Ask(ctx, r.http, http.MethodGet, fmt.Sprintf("%s?term=%d", p, term), nil, &s) != nil {
-				results <- nil
-				return
-			}
-			results <- &s
-		}()
+	answers, n := r.all(ctx, http.MethodGet, fmt.Sprintf("?term=%d", term), nil)
+	if n == 0 && r.quorum == 1 {
+		return []wire.State{r.own(term)}
 	}
 	var out []wire.State
-	for range peers {
-		if s := <-results; s != nil {
+	for range n {
+		if s := <-answers; s != nil {
 			out = append(out, *s)
 		}
 	}
 	return out
+}
+
+// all sends a request to the n replicas of the group at once. The answer of one that fails is nil.
+func (r *registrar) all(ctx context.Context, method, query string, in any) (answers chan *wire.State, n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	answers = make(chan *wire.State, len(r.peers))
+	for _, p := range r.peers {
+		go func() {
+			s := new(wire.State)
+			if endpoint.Ask(ctx, r.http, method, p+query, in, s) != nil {
+				s = nil
+			}
+			answers <- s
+		}()
+	}
+	return answers, len(r.peers)
 }
 
 func (r *registrar) own(term int64) wire.State {
@@ -259,29 +259,18 @@ func (r *registrar) store(next Registry) error {
 	r.mu.Lock()
 	data, _ := json.Marshal(next) // plain data
 	w := wire.Write{Term: r.term, Position: r.last + 1, Data: data}
-	peers := append([]string(nil), r.peers...)
 	r.mu.Unlock()
-
 	acks := 0
 	limit := r.m.flags.Duration("registry_store_timeout")
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	if len(peers) == 0 {
-		if r.accept(w) {
-			acks = 1
-		}
-	} else {
-		results := make(chan bool, len(peers))
-		for _, p := range peers {
-			go func() { results <- endpoint.Ask(ctx, r.http, http.MethodPut, p, w, nil) == nil }()
-		}
-		for range peers {
-			if <-results {
-				acks++
-			}
-			if acks >= r.quorum {
-				break
-			}
+	answers, n := r.all(ctx, http.MethodPut, "", w)
+	if n == 0 && r.accept(w) {
+		acks++
+	}
+	for ; n > 0 && acks < r.quorum; n-- {
+		if <-answers != nil {
+			acks++
 		}
 	}
 	if acks < r.quorum {
@@ -316,6 +305,8 @@ func (r *registrar) serve(w http.ResponseWriter, req *http.Request) {
 		var in wire.Write
 		if json.NewDecoder(req.Body).Decode(&in) != nil || !r.accept(in) {
 			endpoint.Text(w, http.StatusConflict, "refused")
+		} else {
+			endpoint.JSON(w, wire.State{}) // only that it came counts
 		}
 		return
 	}

@@ -64,7 +64,8 @@ func (m *Master) admitted(agentID string, in wire.Registration) {
 		for _, name := range slices.Sorted(maps.Keys(f.tasks)) {
 			t := f.tasks[name]
 			if t.Agent.Value == agentID && !brought[f.id()+" "+name] {
-				m.loseTask(f, t, aware(f, task.Gone), "REASON_RECONCILIATION", "Reconciliation: Task is unknown to the agent")
+				m.loseTask(f, t, aware(f, task.Gone), "REASON_RECONCILIATION",
+					"Reconciliation: Task is unknown to the agent")
 			}
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/standin/task"
 )
 
-func flagsView(m *Master) any { return info.Object{{Name: "flags", Value: m.flags.Map()}} }
+func (m *Master) flagsView() any { return info.Object{{Name: "flags", Value: m.flags.Map()}} }
 
 // sortedAgents lists the admitted agents by id, S2 before S10; the caller holds mu.
 func (m *Master) sortedAgents() []*agent {
