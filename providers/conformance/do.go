@@ -1,9 +1,11 @@
 package conformance
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -100,7 +102,7 @@ func (h *Host) do(op plan.Operation) error {
 		p.Held = o.Hold
 		h.Packages[o.Name] = p
 	case steps.RefreshPackages:
-		h.refresh()
+		maps.Copy(h.Offers, h.Unlisted)
 	case steps.ServiceDo:
 		return h.service(o)
 	case steps.Command:
@@ -172,12 +174,7 @@ func (h *Host) put(p string, n Node, owner, group string) error {
 	return nil
 }
 
-func orRoot(name string) string {
-	if name == "" {
-		return "root"
-	}
-	return name
-}
+func orRoot(name string) string { return cmp.Or(name, "root") }
 
 func (h *Host) setMeta(o steps.SetMeta) error {
 	n, ok := h.Files[o.Path]
@@ -276,7 +273,7 @@ func (h *Host) install(p steps.PackageSpec, o steps.Install) error {
 		name, version, contents = f.Name, f.Version, f.Contents
 	} else {
 		if o.Refresh && len(h.Offers[name]) == 0 {
-			h.refresh()
+			maps.Copy(h.Offers, h.Unlisted)
 		}
 		have := h.Offers[name]
 		if version == "" && len(have) > 0 {
@@ -326,12 +323,6 @@ func (h *Host) uninstall(name string) {
 	}
 }
 
-func (h *Host) refresh() {
-	for n, v := range h.Unlisted {
-		h.Offers[n] = v
-	}
-}
-
 func (h *Host) setUser(o steps.UserDo) {
 	if o.Absent {
 		delete(h.Users, o.Name)
@@ -341,21 +332,12 @@ func (h *Host) setUser(o steps.UserDo) {
 	if !u.Exists {
 		u = steps.UserFact{Exists: true, UID: 1001, GID: 1001, Group: o.Name, Home: "/home/" + o.Name, Shell: "/bin/sh"}
 	}
-	set := func(p *string, v string) {
-		if v != "" {
-			*p = v
-		}
-	}
-	set(&u.Group, h.group(o.Group))
 	if o.Group != "" {
+		u.Group = h.group(o.Group)
 		u.GID = h.Groups[u.Group].GID
 	}
-	set(&u.Comment, o.Comment)
-	set(&u.Home, o.Home)
-	set(&u.Shell, o.Shell)
-	if o.UID != 0 {
-		u.UID = o.UID
-	}
+	u.UID, u.Comment = cmp.Or(o.UID, u.UID), cmp.Or(o.Comment, u.Comment)
+	u.Home, u.Shell = cmp.Or(o.Home, u.Home), cmp.Or(o.Shell, u.Shell)
 	u.Groups = o.Groups
 	h.Users[o.Name] = u
 	if _, there := h.Files[u.Home]; o.MakeHome && !there {
@@ -372,9 +354,7 @@ func (h *Host) setGroup(o steps.GroupDo) {
 	if !g.Exists {
 		g = steps.GroupFact{Exists: true, GID: 1001}
 	}
-	if o.GID != 0 {
-		g.GID = o.GID
-	}
+	g.GID = cmp.Or(o.GID, g.GID)
 	h.Groups[o.Name] = g
 }
 

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"reflect"
 	"strings"
-	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -83,16 +82,10 @@ func fields(b *strings.Builder, v reflect.Value) {
 
 func field(v reflect.Value) string {
 	switch x := v.Interface().(type) {
-	case []byte:
-		return fmt.Sprintf("%q", x)
-	case string:
+	case []byte, string:
 		return fmt.Sprintf("%q", x)
 	case fs.FileMode:
 		return fmt.Sprintf("%#o", uint32(x))
-	case time.Duration:
-		return x.String()
-	case secret.Text:
-		return x.String()
 	case fmt.Stringer:
 		return x.String()
 	}

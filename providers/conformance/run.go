@@ -150,7 +150,7 @@ func (s *scenario) stage(n int) bool {
 	if ds.HasErrors() || planOnly {
 		return true
 	}
-	undisturbed := s.walked(p)
+	undisturbed := s.walked()
 	s.twice(d, undisturbed)
 	s.killed(d, undisturbed, plan.Options{})
 	s.rolledBack(d, undisturbed)
@@ -251,18 +251,23 @@ func (s *scenario) copies() Hosts {
 	return out
 }
 
+// carryOut makes a plan and, unless that fails, walks it.
+func carryOut(d *plan.Desired, hosts Hosts, o plan.Options) (*planner.Plan, diag.List) {
+	p, ds := planner.Make(context.Background(), d, hosts, o)
+	if !ds.HasErrors() {
+		_, ds = apply.Walk(context.Background(), p, hosts, apply.Options{})
+	}
+	return p, ds
+}
+
 // walked carries a plan out on copies of the hosts and returns them. A second plan must find
 // nothing left to do.
-func (s *scenario) walked(p *planner.Plan) Hosts {
+func (s *scenario) walked() Hosts {
 	s.t.Helper()
 	d, _ := s.desired()
 	hosts := s.copies()
-	again, ds := planner.Make(context.Background(), d, hosts, plan.Options{})
-	if !ds.HasErrors() {
-		_, ds = apply.Walk(context.Background(), again, hosts, apply.Options{})
-	}
-	if ds.HasErrors() {
-		s.t.Fatalf("walking the plan failed: %v\n%s", ds, Render(again))
+	if p, ds := carryOut(d, hosts, plan.Options{}); ds.HasErrors() {
+		s.t.Fatalf("walking the plan failed: %v\n%s", ds, Render(p))
 	}
 	s.settled(d, hosts, plan.Options{}, "after the walk")
 	return hosts
@@ -287,8 +292,7 @@ func (s *scenario) twice(d *plan.Desired, want Hosts) {
 	for _, h := range hosts {
 		h.twice = true
 	}
-	p, _ := planner.Make(context.Background(), d, hosts, plan.Options{})
-	if _, ds := apply.Walk(context.Background(), p, hosts, apply.Options{}); ds.HasErrors() {
+	if _, ds := carryOut(d, hosts, plan.Options{}); ds.HasErrors() {
 		s.t.Errorf("doing every operation twice fails: %v", ds)
 		return
 	}
@@ -304,11 +308,7 @@ func Killed(t *testing.T, d *plan.Desired, hosts Hosts) Hosts {
 	hosts.reads(d)
 	s := &scenario{t: t, hosts: hosts}
 	done := s.copies()
-	p, ds := planner.Make(context.Background(), d, done, plan.Options{})
-	if !ds.HasErrors() {
-		_, ds = apply.Walk(context.Background(), p, done, apply.Options{})
-	}
-	if ds.HasErrors() {
+	if p, ds := carryOut(d, done, plan.Options{}); ds.HasErrors() {
 		t.Fatalf("%v\n%s", ds, Render(p))
 	}
 	s.killed(d, done, plan.Options{})
@@ -324,8 +324,7 @@ func (s *scenario) killed(d *plan.Desired, want Hosts, o plan.Options) {
 		for k := range ops + 1 {
 			hosts := s.copies()
 			hosts[name].killAt = k
-			p, _ := planner.Make(context.Background(), d, hosts, o)
-			apply.Walk(context.Background(), p, hosts, apply.Options{})
+			carryOut(d, hosts, o)
 			hosts[name].killAt = -1
 			what := fmt.Sprintf("killed on %s before operation %d of %d and run again", name, k+1, ops)
 			if k%2 == 0 {
@@ -333,11 +332,7 @@ func (s *scenario) killed(d *plan.Desired, want Hosts, o plan.Options) {
 				hosts[name].service(steps.ServiceDo{Verb: steps.DaemonLoad})
 				what += " after somebody had all unit files read"
 			}
-			p, ds := planner.Make(context.Background(), d, hosts, o)
-			if !ds.HasErrors() {
-				_, ds = apply.Walk(context.Background(), p, hosts, apply.Options{})
-			}
-			if ds.HasErrors() {
+			if _, ds := carryOut(d, hosts, o); ds.HasErrors() {
 				s.t.Errorf("%s: %v", what, ds)
 				continue
 			}
@@ -376,8 +371,7 @@ func (s *scenario) destroy() {
 	}
 	s.compareIf("destroy.txt", Render(p))
 	hosts := s.copies()
-	p, _ = planner.Make(context.Background(), d, hosts, o)
-	if _, ds := apply.Walk(context.Background(), p, hosts, apply.Options{}); ds.HasErrors() {
+	if p, ds := carryOut(d, hosts, o); ds.HasErrors() {
 		s.t.Fatalf("destroying: %v\n%s", ds, Render(p))
 	}
 	for n, h := range hosts {
@@ -392,26 +386,20 @@ func (s *scenario) destroy() {
 
 // differences lists the lines that only one of two texts has.
 func differences(want, got string) string {
+	if want == got {
+		return ""
+	}
 	var b strings.Builder
-	lines := func(text string) map[string]bool {
-		m := map[string]bool{}
-		for _, l := range strings.Split(text, "\n") {
-			m[l] = true
-		}
-		return m
-	}
-	has := lines(got)
-	for _, l := range strings.Split(want, "\n") {
-		if !has[l] {
-			b.WriteString("- " + l + "\n")
+	only := func(sign, text, other string) {
+		others := strings.Split(other, "\n")
+		for l := range strings.SplitSeq(text, "\n") {
+			if !slices.Contains(others, l) {
+				b.WriteString(sign + l + "\n")
+			}
 		}
 	}
-	has = lines(want)
-	for _, l := range strings.Split(got, "\n") {
-		if !has[l] {
-			b.WriteString("+ " + l + "\n")
-		}
-	}
+	only("- ", want, got)
+	only("+ ", got, want)
 	return b.String()
 }
 

@@ -3,6 +3,7 @@ package conformance
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -20,7 +21,6 @@ import (
 // hostFile is host.yaml: what differs from an empty Debian.
 type hostFile struct {
 	System   *steps.SystemFact
-	Now      string // RFC 3339
 	Files    map[string]nodeFile
 	Gone     []string // paths
 	Packages map[string]steps.PackageFact
@@ -99,13 +99,6 @@ func (f *hostFile) apply(h *Host) error {
 	if f.System != nil {
 		h.System = *f.System
 	}
-	if f.Now != "" {
-		t, err := time.Parse(time.RFC3339, f.Now)
-		if err != nil {
-			return err
-		}
-		h.Now = t
-	}
 	h.Now = h.Now.Add(time.Hour)
 	for p, n := range f.Files {
 		node, err := n.node(h.Now)
@@ -121,15 +114,15 @@ func (f *hostFile) apply(h *Host) error {
 	for _, p := range f.Volatile {
 		h.Volatile[p] = true
 	}
-	set(h.Packages, f.Packages)
-	set(h.Offers, f.Offers)
-	set(h.Unlisted, f.Unlisted)
-	set(h.PackageFiles, f.PackageFiles)
-	set(h.Archives, f.Archives)
-	set(h.Aliases, f.Aliases)
-	set(h.Users, f.Users)
-	set(h.Groups, f.Groups)
-	set(h.Sysctls, f.Sysctls)
+	maps.Copy(h.Packages, f.Packages)
+	maps.Copy(h.Offers, f.Offers)
+	maps.Copy(h.Unlisted, f.Unlisted)
+	maps.Copy(h.PackageFiles, f.PackageFiles)
+	maps.Copy(h.Archives, f.Archives)
+	maps.Copy(h.Aliases, f.Aliases)
+	maps.Copy(h.Users, f.Users)
+	maps.Copy(h.Groups, f.Groups)
+	maps.Copy(h.Sysctls, f.Sysctls)
 	for n, s := range f.Services {
 		h.Services[n] = s.service(h.Now)
 		h.load(n)
@@ -171,12 +164,6 @@ func (f *hostFile) apply(h *Host) error {
 
 func (s serviceFile) service(now time.Time) Service {
 	return Service{Active: s.Active, Enabled: s.Enabled, Started: now.Add(-time.Duration(s.Ago) * time.Second)}
-}
-
-func set[T any](into, from map[string]T) {
-	for k, v := range from {
-		into[k] = v
-	}
 }
 
 // decodeYAML reads YAML into a Go value; unknown names are errors.

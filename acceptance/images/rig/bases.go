@@ -1,14 +1,10 @@
 package rig
 
 import (
-	"archive/tar"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -174,7 +170,7 @@ func imageOf(base v1.Image, layer v1.Layer, by string, env ...string) (v1.Image,
 const goCache = "/usr/local/go-cache"
 
 // packGo writes the parts of Go that builds need into a tar file.
-func packGo(ctx context.Context, file string) (err error) {
+func packGo(ctx context.Context, file string) error {
 	root, err := run(ctx, "", nil, "go", "env", "GOROOT")
 	if err != nil {
 		return err
@@ -185,58 +181,13 @@ func packGo(ctx context.Context, file string) (err error) {
 	if _, err := run(ctx, root, []string{"CGO_ENABLED=0", "GOFLAGS=", "GOCACHE=" + cache}, "go", "build", "-trimpath", "net/http", "os/signal"); err != nil {
 		return err
 	}
-	out, err := os.Create(file)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, out.Close()) }()
-	w := tar.NewWriter(out)
-	leaveOut := func(rel string, e fs.DirEntry) bool {
-		return slices.Contains([]string{"api", "doc", "misc", "test", "src/cmd"}, rel) || e.Name() == "testdata" || strings.HasSuffix(rel, "_test.go")
-	}
-	err = pack(w, root, "usr/local/go/", leaveOut)
-	if err == nil {
-		err = pack(w, cache, goCache[1:]+"/", func(string, fs.DirEntry) bool { return false })
-	}
-	return errors.Join(err, w.Close())
-}
-
-// pack writes a directory's files into a tar file, below a path.
-func pack(w *tar.Writer, dir, below string, leaveOut func(rel string, e fs.DirEntry) bool) error {
-	return filepath.WalkDir(dir, func(p string, e fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		rel, err := filepath.Rel(dir, p)
-		if err != nil {
-			return err
-		}
-		switch {
-		case leaveOut(rel, e) && e.IsDir():
-			return filepath.SkipDir
-		case leaveOut(rel, e) || !e.IsDir() && !e.Type().IsRegular():
-			return nil
-		}
-		info, err := e.Info()
-		if err != nil {
-			return err
-		}
-		h, err := tar.FileInfoHeader(info, "")
-		if err != nil {
-			return err
-		}
-		h.Name, h.Uid, h.Gid, h.Uname, h.Gname = below+filepath.ToSlash(rel), 0, 0, "", ""
-		if err := w.WriteHeader(h); err != nil || e.IsDir() {
-			return err
-		}
-		in, err := os.Open(p)
-		if err != nil {
-			return err
-		}
-		defer in.Close()
-		_, err = io.Copy(w, in)
-		return err
-	})
+	_, err = run(ctx, root, nil, "sh", "-ec", `
+tar --create --file="$1" --owner=0 --group=0 --numeric-owner --transform='s,^\.,usr/local/go,S' \
+--exclude=./api --exclude=./doc --exclude=./misc --exclude=./test --exclude=./src/cmd \
+--exclude=testdata --exclude='*_test.go' .
+tar --append --file="$1" --owner=0 --group=0 --numeric-owner --transform="s,^\.,$3,S" --directory="$2" .`,
+		"sh", file, cache, goCache[1:])
+	return err
 }
 
 func (r *Rig) push(ctx context.Context, img v1.Image, ref string) error {

@@ -1,11 +1,8 @@
 package rig
 
 import (
-	"archive/tar"
-	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 
@@ -27,37 +24,16 @@ func PushBusybox(ctx context.Context, ref string) error {
 	if err := os.Chmod(dir, 0o777); err != nil {
 		return err
 	}
-	if _, err := run(ctx, dir, nil, "apt-get", "-q", "download", "busybox-static"); err != nil {
+	if _, err := run(ctx, dir, nil, "sh", "-ec", `
+apt-get -q download busybox-static
+dpkg-deb -x busybox-static_*.deb files
+cd files
+ln -s busybox bin/sh
+mkdir -m 1777 tmp
+tar --create --file=../layer.tar --owner=0 --group=0 --numeric-owner --mtime=@0 --sort=name bin tmp`); err != nil {
 		return err
 	}
-	if _, err := run(ctx, dir, nil, "sh", "-c", "dpkg-deb -x busybox-static_*.deb files"); err != nil {
-		return err
-	}
-	program, err := os.ReadFile(filepath.Join(dir, "files", "bin", "busybox"))
-	if err != nil {
-		return err
-	}
-	var files bytes.Buffer
-	w := tar.NewWriter(&files)
-	for _, f := range []tar.Header{
-		{Name: "bin/", Typeflag: tar.TypeDir, Mode: 0o755},
-		{Name: "bin/busybox", Typeflag: tar.TypeReg, Mode: 0o755, Size: int64(len(program))},
-		{Name: "bin/sh", Typeflag: tar.TypeSymlink, Linkname: "busybox"},
-		{Name: "tmp/", Typeflag: tar.TypeDir, Mode: 0o1777},
-	} {
-		if err := w.WriteHeader(&f); err != nil {
-			return err
-		}
-		if f.Size > 0 {
-			if _, err := w.Write(program); err != nil {
-				return err
-			}
-		}
-	}
-	if err := w.Close(); err != nil {
-		return err
-	}
-	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(files.Bytes())), nil })
+	layer, err := tarball.LayerFromFile(filepath.Join(dir, "layer.tar"))
 	if err != nil {
 		return err
 	}

@@ -47,31 +47,23 @@ func (b *buffer) String() string {
 // StartDaemon starts a buildkitd of its own in a directory of the rig. It ends
 // with Stop, at the latest with the process that started it.
 func (r *Rig) StartDaemon(ctx context.Context, name string) (*Daemon, error) {
-	dir := filepath.Join(r.Dir, name)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
-	}
-	config := filepath.Join(dir, "buildkitd.toml")
-	if err := os.WriteFile(config, []byte(r.DaemonConfig()), 0o600); err != nil {
-		return nil, err
-	}
-	root, address := filepath.Join(dir, "root"), "unix://"+filepath.Join(dir, "buildkitd.sock")
-	return start(ctx, root, address, r.Tools.Buildkitd, "--config", config, "--root", root, "--addr", address, "--oci-worker=true", "--containerd-worker=false", "--oci-worker-binary=runc")
+	return r.startBuilder(ctx, name, "unix://"+filepath.Join(r.Dir, name, "buildkitd.sock"))
 }
 
 // StartDaemonTLS starts a buildkitd that listens on a port of the loopback address
 // and wants certificates that this authority signed.
 func (r *Rig) StartDaemonTLS(ctx context.Context, name string, port int, ca, cert, key string) (*Daemon, error) {
-	root, address := filepath.Join(r.Dir, name, "root"), fmt.Sprintf("tcp://127.0.0.1:%d", port)
-	config := filepath.Join(r.Dir, name, "buildkitd.toml")
-	if err := os.MkdirAll(root, 0o700); err != nil {
+	address := fmt.Sprintf("tcp://127.0.0.1:%d", port)
+	return r.startBuilder(ctx, name, address, "--tlscacert", ca, "--tlscert", cert, "--tlskey", key)
+}
+
+func (r *Rig) startBuilder(ctx context.Context, name, address string, args ...string) (*Daemon, error) {
+	root, config := filepath.Join(r.Dir, name, "root"), filepath.Join(r.Dir, name, "buildkitd.toml")
+	if err := errors.Join(os.MkdirAll(root, 0o700), os.WriteFile(config, []byte(r.DaemonConfig()), 0o600)); err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(config, []byte(r.DaemonConfig()), 0o600); err != nil {
-		return nil, err
-	}
-	return start(ctx, root, address, r.Tools.Buildkitd, "--config", config, "--root", root, "--addr", address, "--tlscacert", ca, "--tlscert", cert, "--tlskey", key,
-		"--oci-worker=true", "--containerd-worker=false", "--oci-worker-binary=runc")
+	return start(ctx, root, address, r.Tools.Buildkitd, append(args, "--config", config, "--root", root,
+		"--addr", address, "--oci-worker=true", "--containerd-worker=false", "--oci-worker-binary=runc")...)
 }
 
 // StartDocker starts a Docker daemon of its own in a directory of the rig, which

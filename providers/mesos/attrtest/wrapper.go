@@ -1,6 +1,7 @@
 package attrtest
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -26,12 +27,7 @@ func Wrap(h *conformance.Host, service string) []string {
 	}
 	dir := "/etc/" + service
 	joined := map[string][]string{}
-	var files []string
-	for p := range h.Files {
-		files = append(files, p)
-	}
-	slices.Sort(files)
-	for _, p := range files {
+	for _, p := range slices.Sorted(maps.Keys(h.Files)) {
 		if h.Files[p].Kind == steps.Dir {
 			continue
 		}
