@@ -25,6 +25,13 @@ type UserFinder interface {
 	Find(q *Inquiry, lane string) (users []User, unknown string)
 }
 
+// Retainer is a spec that uses shared objects without referring to their blocks, as a proxy uses apps.
+// The removal of an object that it retains waits for its change. The facts are those of its own lane,
+// and empty if that couldn't be read.
+type Retainer interface {
+	Retains(Claim, Facts) bool
+}
+
 // User is something that depends on what a change ends.
 type User struct {
 	Name string // for people: "the service mesos-master on m1"

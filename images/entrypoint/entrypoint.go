@@ -24,7 +24,7 @@ import (
 	"github.com/clusterform/clusterform/images/entrypoint/rules"
 )
 
-//go:generate go run ./generate
+//go:generate go run ./generate ./program linux/386 linux/amd64 linux/arm linux/arm64 linux/ppc64le linux/riscv64 linux/s390x
 
 // What callers need of package rules.
 type (

@@ -25,7 +25,11 @@ func (p *Plan) orderRemovals(removals []*Item) {
 		return
 	}
 	byAddr, reactedTo := map[string][]*plan.Resource{}, map[string]bool{}
+	var retainers []*plan.Resource
 	for _, r := range p.Desired.Resources {
+		if _, ok := r.Spec.(plan.Retainer); ok {
+			retainers = append(retainers, r)
+		}
 		byAddr[string(r.Addr)] = append(byAddr[string(r.Addr)], r)
 		for _, name := range r.Triggers {
 			reactedTo[name] = true
@@ -47,8 +51,9 @@ func (p *Plan) orderRemovals(removals []*Item) {
 				declared = byAddr[strings.Join(parts[:len(parts)-1], ".")]
 			}
 			p.findSuccessors(it, declared)
+			p.findRetainers(it, retainers)
 		}
-		if it.Replacement != nil {
+		if it.lingers() {
 			replaced = append(replaced, it.Key())
 		}
 	}
@@ -65,7 +70,7 @@ func (p *Plan) orderRemovals(removals []*Item) {
 				it.awaits = append(it.awaits, replaced...)
 			}
 		}
-		if it.Replacement != nil {
+		if it.lingers() {
 			inUse = append(inUse, it.Key())
 		} else if len(it.awaits) > 0 {
 			inUse = []string{it.Key()}
@@ -76,6 +81,19 @@ func (p *Plan) orderRemovals(removals []*Item) {
 	}
 	if len(replaced) > 0 {
 		p.afterDependents(removals)
+	}
+}
+
+// lingers reports whether a shared object stays until other changes are done.
+func (it *Item) lingers() bool { return it.Replacement != nil || it.Entry.Shared && len(it.awaits) > 0 }
+
+// findRetainers makes the removal of a shared object wait for those that retain it. One that is replaced
+// has its own order.
+func (p *Plan) findRetainers(it *Item, retainers []*plan.Resource) {
+	for _, r := range retainers {
+		if it.Entry.Shared && it.Replacement == nil && r.Spec.(plan.Retainer).Retains(it.Entry.Claim, p.Read.Facts[r.Lane]) {
+			it.awaits = append(it.awaits, r.Key())
+		}
 	}
 }
 

@@ -71,13 +71,8 @@ func (g *Program) check(in *providers.Instance, b providers.Body, taken map[stri
 		case p.Container.Set && !g.Image.Set:
 			errorf(p.Container.At, "No container", "The task has no container of its own without an image, so it can't have a port in one. Remove container.")
 		}
-		if r := p.Route; r != nil {
-			if !hostName.MatchString(r.Host.V) {
-				errorf(r.Host.At, "Invalid host name", "%q isn't a host name. Write one such as web.example.com.", r.Host.V)
-			}
-			if r.Path.Set && !routePath.MatchString(r.Path.V) {
-				errorf(r.Path.At, "Invalid path", "path must start with a slash and have no spaces, such as \"/shop\"; this is %q.", r.Path.V)
-			}
+		if p.Route != nil {
+			ds = append(ds, p.Route.check(p)...)
 		}
 		for _, n := range []providers.Attr[int]{p.Container, p.Host} {
 			if n.Set && (n.V < 1 || n.V > 65535) {

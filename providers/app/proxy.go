@@ -84,7 +84,8 @@ func expandProxy(in *providers.Instance, b *proxyBlock) (providers.Expansion, di
 // routing has the ports of all declared apps, and the resources of all proxies.
 type routing struct {
 	ports   []declaredPort
-	proxies []*plan.Resource
+	proxies []*plan.Resource // external ones
+	routers []Router
 }
 
 func routingOf(rs []*plan.Resource) (out routing) {
@@ -94,6 +95,8 @@ func routingOf(rs []*plan.Resource) (out routing) {
 			out.ports = append(out.ports, s.ports...)
 		case proxy:
 			out.proxies = append(out.proxies, r)
+		case Router:
+			out.routers = append(out.routers, s)
 		}
 	}
 	return out
@@ -124,9 +127,6 @@ func (g routing) served(p proxy) []declaredPort {
 // checkRoutes finds routes whose requests would reach another app, or none.
 func checkRoutes(rs []*plan.Resource) diag.List {
 	g := routingOf(rs)
-	if len(g.proxies) == 0 {
-		return nil
-	}
 	var ds diag.List
 	var fixed []declaredPort // routes on fixed ports
 	reached := map[portKey]bool{}
@@ -142,21 +142,14 @@ func checkRoutes(rs []*plan.Resource) diag.List {
 		}
 	}
 	for _, e := range g.ports {
-		if reached[e.key()] {
-			continue
-		}
 		at := slices.IndexFunc(fixed, func(r declaredPort) bool { return e.port != 0 && r.port == e.port })
-		switch {
-		case at >= 0 && fixed[at].platform == e.platform && fixed[at].app != e.app:
+		if !reached[e.key()] && at >= 0 && fixed[at].platform == e.platform && fixed[at].app != e.app {
 			ds = append(ds, diag.Warnf(e.portAt, "Host port of another app's route",
 				"%s has the host port %d, as %s has. The proxy knows tasks by agent and port only: if this app runs on "+
 					"one of its agents, it gets requests for %s. Use another port.",
 				e.app, e.port, fixed[at].named(fixed[at].portAt), fixed[at].address())...)
-		case at < 0 && e.route != "":
-			ds = append(ds, diag.Warnf(e.routeAt, "Route isn't served",
-				"No proxy of this configuration serves %s. Add %s.routes to routes of the module discovery.",
-				e.address(), e.app)...)
 		}
+		ds = append(ds, g.unfollowed(e, reached[e.key()] || at >= 0)...)
 	}
 	return unique(ds)
 }

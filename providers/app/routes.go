@@ -34,7 +34,7 @@ func (s *Spec) routes(name string) cty.Value {
 
 func (g *Program) routes(name string) (out []cty.Value) {
 	for i, p := range g.Ports {
-		if p.Route == nil {
+		if p.Route == nil || !p.Route.Host.Set {
 			continue
 		}
 		port, health := cty.NullVal(cty.Number), ""
@@ -58,6 +58,12 @@ type declaredPort struct {
 	port              int       // on the agents, 0 if it isn't fixed
 	share             int       // of the app's traffic, in percent
 	routeAt, portAt   diag.Range
+
+	name        string // of the port
+	index       int    // among the app's ports
+	inContainer bool
+	declared    *Route
+	labels      map[string]string // of the app
 }
 
 type portKey struct {
@@ -84,11 +90,14 @@ func (e declaredPort) named(at diag.Range) string {
 // declaredPorts returns the ports of an app on one platform, where it has this name and gets share
 // percent of its traffic. Resources with the same addr are back ends of the same routes.
 func (s *Spec) declaredPorts(addr plan.Addr, platform, name string, share int) (out []declaredPort) {
-	for _, g := range s.programs() {
+	index := 0
+	for i, g := range s.programs() {
 		for _, p := range g.Ports {
 			e := declaredPort{app: addr, platform: platform, claim: claimID(platform, name), share: share,
-				port: p.Host.V, portAt: p.Host.At}
-			if r := p.Route; r != nil {
+				port: p.Host.V, portAt: p.Host.At, name: p.Name, index: index, inContainer: i > 0, declared: p.Route,
+				labels: s.Labels.V}
+			index++
+			if r := p.Route; r != nil && r.Host.Set {
 				e.route, e.host, e.path, e.routeAt = RouteName(name, p.Name), r.Host.V, r.Path.Or("/"), r.Range
 			}
 			if p.Route != nil || p.Protocol.V != "udp" {

@@ -80,13 +80,6 @@ type Port struct {
 	Route     *Route                 `cf:"route,block" doc:"address under which a proxy serves it"`
 }
 
-// Route is where a proxy offers a port.
-type Route struct {
-	Range diag.Range             `cf:",range"`
-	Host  providers.Attr[string] `cf:"host,required" doc:"host name, such as web.example.com"`
-	Path  providers.Attr[string] `cf:"path" doc:"path that requests must start with; default: all"`
-}
-
 // Health is a health check.
 type Health struct {
 	Range    diag.Range                         `cf:",range"`

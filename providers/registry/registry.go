@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/providers/marathon/apps"
 	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/providers/metronome"
+	"github.com/clusterform/clusterform/providers/proxy"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/providers/swarm"
 	"github.com/clusterform/clusterform/providers/tls"
@@ -22,6 +23,7 @@ import (
 // All returns every provider that this program knows.
 func All() []providers.Provider {
 	marathons := &apps.Marathons{}
+	platforms := []app.Kind{marathons.Kind(), metronome.Kind()}
 	return []providers.Provider{
 		linux.Provider(),
 		daemon.Provider(),
@@ -34,6 +36,7 @@ func All() []providers.Provider {
 		source.Provider(),
 		zookeeper.Provider(),
 		image.Provider(),
-		app.Provider(marathons.Kind(), metronome.Kind()),
+		app.Provider(platforms...),
+		proxy.Provider(platforms...),
 	}
 }

@@ -177,6 +177,13 @@ func (b *certificateBlock) authority(in *providers.Instance, s *Certificate) dia
 	return nil
 }
 
+// SignerOf returns the authority that an attribute of another block refers to; nil if it isn't set.
+func SignerOf(in *providers.Instance, ref providers.Attr[providers.Ref]) (*Signer, diag.List) {
+	var c Certificate
+	ds := (&certificateBlock{SignedBy: ref}).signer(in, &c)
+	return c.Signer, ds
+}
+
 // signer finds the authority that another block makes.
 func (b *certificateBlock) signer(in *providers.Instance, s *Certificate) diag.List {
 	if !b.SignedBy.Set {

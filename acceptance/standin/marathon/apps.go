@@ -44,7 +44,7 @@ func (m *Marathon) show(a *App, r *request, kind string) appView {
 		}
 	}
 	if r.embeds(kind + ".readiness") {
-		v.Readiness = []any{}
+		v.Readiness = m.readiness(a, len(v.Deployments) > 0)
 	}
 	if r.embeds(kind + ".lastTaskFailure") {
 		v.Failure = m.failures[a.ID]

@@ -108,6 +108,7 @@ func (m *Marathon) subscribe(ctx context.Context, s *session) error {
 	f := task.Framework{User: m.flags.text("mesos_user"), Name: m.flags.text("framework_name"), FailoverTimeout: info.Number(m.flags.number("failover_timeout")),
 		Checkpoint: m.flags.on("checkpoint"), Roles: s.roles, Hostname: m.flags.text("hostname"), Principal: m.flags.text("mesos_authentication_principal"),
 		WebUIURL: m.flags.text("webui_url"), Capabilities: []task.Capability{{Type: "MULTI_ROLE"}, {Type: "PARTITION_AWARE"}, {Type: "RESERVATION_REFINEMENT"}}}
+	m.announcing(&f)
 	body := info.Object{{Name: "type", Value: "SUBSCRIBE"}}
 	if m.frameworkID != "" {
 		f.ID = &info.ID{Value: m.frameworkID}

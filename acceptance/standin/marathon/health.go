@@ -213,6 +213,7 @@ func (m *Marathon) checked(i *instance, c HealthCheck, r *result, err error, gra
 		m.kill(i)
 	}
 	if i.healthy() != before {
+		m.emitHealth(i)
 		m.advance()
 	}
 }

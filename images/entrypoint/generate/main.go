@@ -1,9 +1,10 @@
-// Command generate builds the entrypoint program for every platform, packs it and
-// writes it where package entrypoint embeds it, with a list of what was built by
-// which toolchain. It must be run again, by go generate, after every change to the
-// program or the rules; the test beside it says so.
+// Command generate builds a program that clusterform embeds, packs it for every platform, and
+// writes it to the directory binaries, with a list of what was built by which toolchain:
 //
-// The same source and toolchain give the same bytes on every machine.
+//	generate PACKAGE PLATFORM...
+//
+// go generate must run it after every change to the source of the entrypoint or the follower; the
+// test beside it says so. The same source and toolchain give the same bytes on every machine.
 package main
 
 import (
@@ -17,36 +18,33 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-
-	"github.com/clusterform/clusterform/images/entrypoint"
 )
 
-const (
-	source = "github.com/clusterform/clusterform/images/entrypoint/program"
-	// sums lists the toolchain and a digest of the source in its first line, then a
-	// digest and a platform per line, of the programs before they are packed.
-	sums = "SHA256SUMS"
-)
+// sums lists the toolchain and a digest of the source in its first line, then a
+// digest and a platform per line, of the programs before they are packed.
+const sums = "SHA256SUMS"
 
 func main() {
 	log.SetFlags(0)
-	// go generate runs this in the directory of package entrypoint.
-	if err := generate("binaries"); err != nil {
+	if len(os.Args) < 3 {
+		log.Fatal("usage: generate PACKAGE PLATFORM...")
+	}
+	if err := generate("binaries", os.Args[1], os.Args[2:]); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func generate(dir string) error {
+func generate(dir, source string, platforms []string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	from, err := origin()
+	from, err := origin(source)
 	if err != nil {
 		return err
 	}
 	list := from + "\n"
-	for _, platform := range entrypoint.Platforms() {
-		program, err := build(platform)
+	for _, platform := range platforms {
+		program, err := build(source, platform)
 		if err != nil {
 			return err
 		}
@@ -65,13 +63,13 @@ func generate(dir string) error {
 
 // origin is what the programs are made by and from: the toolchain, and a digest of all
 // files of the project that are compiled into them.
-func origin() (string, error) {
+func origin(source string) (string, error) {
 	const files = `{{if not .Standard}}{{$dir := .Dir}}{{range .GoFiles}}{{$dir}}/{{.}}{{"\n"}}{{end}}{{range .SFiles}}{{$dir}}/{{.}}{{"\n"}}{{end}}{{end}}`
 	cmd := exec.Command("go", "list", "-deps", "-f", files, source)
 	cmd.Env = append(os.Environ(), "GOOS=linux", "GOFLAGS=")
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("listing the files of the entrypoint: %w", err)
+		return "", fmt.Errorf("listing the files of %s: %w", source, err)
 	}
 	all := sha256.New()
 	for file := range strings.Lines(string(out)) {
@@ -95,8 +93,8 @@ func line(program []byte, platform string) string {
 
 // build compiles the program for a platform. Everything that may change its bytes
 // is set here, so that the caller's environment does not matter.
-func build(platform string) ([]byte, error) {
-	dir, err := os.MkdirTemp("", "entrypoint")
+func build(source, platform string) ([]byte, error) {
+	dir, err := os.MkdirTemp("", "program")
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +111,7 @@ func build(platform string) ([]byte, error) {
 		"GOTOOLCHAIN="+runtime.Version(),
 	)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("building the entrypoint for %s: %w\n%s", platform, err, out)
+		return nil, fmt.Errorf("building %s for %s: %w\n%s", source, platform, err, out)
 	}
 	return os.ReadFile(file)
 }

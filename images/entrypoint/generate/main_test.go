@@ -9,29 +9,47 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/images/entrypoint"
+	"github.com/clusterform/clusterform/providers/proxy/program"
 )
 
-// TestTheSourceGivesTheEmbeddedPrograms builds the program for this machine again, and
-// for every platform with CLUSTERFORM_ACCEPTANCE_LONG in the environment: that compiles
+// embedded is a program that a package embeds. Its directories are relative to the project.
+type embedded struct {
+	dir, source string
+	platforms   []string
+	binary      func(platform string) ([]byte, error)
+	quick       bool // it uses few of Go's own packages
+}
+
+// TestTheSourceGivesTheEmbeddedPrograms builds the entrypoint for this machine again, and all
+// programs for every platform with CLUSTERFORM_ACCEPTANCE_LONG in the environment: that compiles
 // Go's own packages for each. It needs the toolchain that built the embedded ones, since
 // another gives other bytes.
 func TestTheSourceGivesTheEmbeddedPrograms(t *testing.T) {
-	data, err := os.ReadFile(filepath.Join("../binaries", sums))
+	t.Chdir("../../..")
+	t.Run("entrypoint", embedded{"./images/entrypoint", "./images/entrypoint/program",
+		entrypoint.Platforms(), entrypoint.Binary, true}.test)
+	t.Run("follower", embedded{"./providers/proxy/program", "./providers/registry/follower",
+		[]string{"linux/amd64", "linux/arm64"},
+		func(platform string) ([]byte, error) { return program.Binary(filepath.Base(platform)) }, false}.test)
+}
+
+func (e embedded) test(t *testing.T) {
+	data, err := os.ReadFile(filepath.Join(e.dir, "binaries", sums))
 	if err != nil {
 		t.Fatal(err)
 	}
 	made, list, _ := strings.Cut(string(data), "\n")
 	toolchain, from, _ := strings.Cut(made, " ")
-	now, err := origin()
+	now, err := origin(e.source)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.HasSuffix(now, " "+from) {
-		t.Error("the source is not that of the embedded programs: run go generate ./images/entrypoint")
+		t.Errorf("the source is not that of the embedded programs: run go generate %s", e.dir)
 	}
 	want := ""
-	for _, platform := range entrypoint.Platforms() {
-		program, err := entrypoint.Binary(platform)
+	for _, platform := range e.platforms {
+		program, err := e.binary(platform)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -41,19 +59,19 @@ func TestTheSourceGivesTheEmbeddedPrograms(t *testing.T) {
 		t.Errorf("%s does not list what is embedded:\n got %swant %s", sums, list, want)
 	}
 	if toolchain != runtime.Version() {
-		t.Skipf("the programs were built by %s, this is %s: run GOTOOLCHAIN=%s go test ./images/entrypoint/generate", toolchain, runtime.Version(), toolchain)
+		t.Skipf("the programs were built by %s, this is %s: run GOTOOLCHAIN=%[1]s go test ./images/entrypoint/generate",
+			toolchain, runtime.Version())
 	}
-	platforms := []string{"linux/" + runtime.GOARCH}
-	if os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") != "" || !entrypoint.Supports(platforms[0]) {
-		platforms = entrypoint.Platforms()
-	}
-	for _, platform := range platforms {
-		program, err := build(platform)
+	for _, platform := range e.platforms {
+		if os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") == "" && !(e.quick && platform == "linux/"+runtime.GOARCH) {
+			continue
+		}
+		program, err := build(e.source, platform)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := line(program, platform); !strings.Contains(list, got) {
-			t.Errorf("the source gives another program than the embedded one: run go generate ./images/entrypoint\n%s", got)
+			t.Errorf("the source gives another program than the embedded one: run go generate %s\n%s", e.dir, got)
 		}
 		packed, err := pack(program)
 		again, _ := pack(program)

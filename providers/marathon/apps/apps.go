@@ -26,6 +26,7 @@ import (
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/definition"
 	"github.com/clusterform/clusterform/providers/marathon"
+	"github.com/clusterform/clusterform/providers/marathon/tasks"
 	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -139,8 +140,12 @@ func (m *Marathons) on(h *marathon.Handle) Platform {
 func (p Platform) Reach() ([]string, string) { return p.Hosts, p.Ready }
 
 // Feed implements app.AppPlatform.
-func (p Platform) Feed(*providers.Instance) (app.Feed, diag.List) {
-	return app.Feed{Kind: "marathon", API: p.API}, nil
+func (p Platform) Feed(in *providers.Instance) (f app.Feed, ds diag.List) {
+	if !strings.Contains(p.Features, "task_killing") {
+		ds = diag.Warnf(in.Range, "Tasks stop without being drained", "%s announces the end of a task only after it "+
+			"has ended, so requests may be cut off. Add task_killing to its flag enable_features.", p.Name)
+	}
+	return app.Feed{Kind: tasks.Kind, API: p.API}, ds
 }
 
 // role returns the role of apps that don't set one.

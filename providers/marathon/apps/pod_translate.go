@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/app"
 )
 
@@ -80,7 +79,7 @@ func (w *writer) endpoints(container string, ports []app.Port) {
 		if p.Host.Set {
 			one["hostPort"] = float64(p.Host.V)
 		} else if p.Route != nil {
-			w.Diags = append(w.Diags, diag.Errorf(p.Route.Range, "Route without a host port", "Traefik doesn't find the tasks of pods, and HAProxy finds them only on a fixed port. Set host in this port.")...)
+			one["hostPort"] = 0.0 // any free one
 		}
 		w.Place(fmt.Sprintf("%s.endpoints[%d]", container, i), p.Range)
 		list = append(list, one)

@@ -12,7 +12,7 @@ import (
 // providers/marathon and routing/providers/marathon). index is the port's among those of the
 // app.
 func labels(id string, index int, p app.Port) map[string]string {
-	if p.Route == nil {
+	if p.Route == nil || p.Route.Host.V == "" {
 		return nil
 	}
 	name := app.RouteName(id, p.Name)
@@ -32,7 +32,8 @@ func labels(id string, index int, p app.Port) map[string]string {
 // checkLabels are the labels by which Traefik checks the tasks behind a route. Without them it uses
 // every task that runs, healthy or not.
 func checkLabels(id string, index int, p app.Port, h *app.Health) map[string]string {
-	if p.Route == nil || h == nil || !h.HTTP.Set || h.Port.V != p.Name && (h.Port.Set || index > 0) {
+	if p.Route == nil || p.Route.Host.V == "" ||
+		h == nil || !h.HTTP.Set || h.Port.V != p.Name && (h.Port.Set || index > 0) {
 		return nil
 	}
 	check := "traefik.http.services." + app.RouteName(id, p.Name) + ".loadbalancer.healthcheck."

@@ -1,0 +1,214 @@
+//go:build acceptance
+
+package acceptance
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/acceptance/standin"
+)
+
+const edgeHCL = `
+certificate "ca" {
+  on       = host.m1
+  path     = "/etc/ssl/ca.pem"
+  key_path = "/etc/ssl/ca.key"
+  is_ca    = true
+}
+
+proxy "edge" {
+  on        = host.p
+  platforms = [marathon.main]
+  groups    = ["external"]
+  https { authority = certificate.ca }
+}
+`
+
+// serverPerl answers with its argument, and keeps serving for a moment after SIGTERM.
+const serverPerl = `use IO::Socket::INET;
+$SIG{PIPE} = 'IGNORE';
+$SIG{TERM} = sub { alarm 2 };
+my $server = IO::Socket::INET->new(LocalPort => $ENV{PORT0}, Listen => 128, ReuseAddr => 1) or die $@;
+while (1) {
+    my $client = $server->accept or next;
+    while (<$client>) { last if /^\r?$/ }
+    print $client "HTTP/1.0 200 OK\r\nContent-Length: " . length($ARGV[0]) . "\r\n\r\n$ARGV[0]";
+    close $client;
+}
+`
+
+// routedApp declares an app whose tasks answer with its name and "-1".
+func routedApp(name string, instances int, more string) string {
+	return fmt.Sprintf(`
+app %q {
+  platform  = marathon.main
+  command   = "exec perl -e \"$PROGRAM\" %[1]s-1"
+  instances = %d
+  cpus      = 0.1
+  memory    = "16MiB"
+  env       = { PROGRAM = file("server.pl") }
+  health {
+    http     = "/"
+    interval = "1s"
+  }
+  %s
+}
+`, name, instances, more)
+}
+
+func routeTo(settings ...string) string {
+	return "port \"http\" {\nroute {\n" + strings.Join(settings, "\n") + "\n}\n}"
+}
+
+// routeClient asks a proxy for a host 50 times a second, and counts the answers.
+type routeClient struct {
+	mu      sync.Mutex
+	answers map[string]int
+	end     func()
+}
+
+func askRoute(t *testing.T, proxy, host string) *routeClient {
+	v, done := &routeClient{answers: map[string]int{}}, make(chan struct{})
+	var requests sync.WaitGroup
+	requests.Go(func() {
+		for ticks := time.Tick(20 * time.Millisecond); ; <-ticks {
+			select {
+			case <-done:
+				return
+			default:
+				requests.Go(func() { v.ask(proxy, host) })
+			}
+		}
+	})
+	v.end = sync.OnceFunc(func() { close(done); requests.Wait() })
+	t.Cleanup(v.end)
+	return v
+}
+
+func (v *routeClient) ask(proxy, host string) {
+	q, _ := http.NewRequest(http.MethodGet, "http://"+proxy+"/", nil) // the address is valid
+	q.Host = host
+	a, err := (&http.Client{Timeout: time.Minute}).Do(q)
+	answer := fmt.Sprint("failed: ", err)
+	if err == nil {
+		body, _ := io.ReadAll(a.Body)
+		a.Body.Close()
+		if answer = string(body); a.StatusCode != http.StatusOK {
+			answer = "failed: " + a.Status
+		}
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.answers[answer]++
+}
+
+// saw waits for all these answers, and fails if there were others since the last call.
+func (v *routeClient) saw(t *testing.T, during string, answers ...string) {
+	t.Helper()
+	var got map[string]int
+	eventually(t, fmt.Sprint(answers, " during ", during), func() bool {
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		for _, a := range answers {
+			if v.answers[a] == 0 {
+				return false
+			}
+		}
+		got = maps.Clone(v.answers)
+		clear(v.answers)
+		return true
+	})
+	if t.Logf("%s: %v", during, got); len(got) != len(answers) {
+		t.Errorf("%s: want only %q", during, answers)
+	}
+}
+
+// TestAcceptanceRoutes changes apps, agents and the proxy itself while a client sends requests.
+func TestAcceptanceRoutes(t *testing.T) {
+	inTurn(t)
+	s := newLab(t, "accroutes", javaBase, "m1", "a1", "p")
+	core, err := corePackage()
+	if err != nil {
+		t.Fatal(err)
+	}
+	packages := filepath.Join(filepath.Dir(binary), "packages")
+	pkg, err := standin.BuildMarathonDeb(t.Context(), standin.Options{OutDir: packages})
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster := strings.NewReplacer("hosts          = host.m1", "hosts = [host.m1, host.a1]",
+		"basic_auth {", "flags = { enable_features = \"task_killing\" }\nbasic_auth {").Replace(appsHCL)
+	web := `host = "web.example.com"`
+	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(cluster, core, pkg), "edge.cf.hcl": edgeHCL,
+		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "server.pl": serverPerl,
+		"web.cf.hcl": routedApp("web", 4, routeTo(web, "weight = 1")),
+		"others.cf.hcl": routedApp("tcp", 1, routeTo("listen = 5432")) + routedApp("old", 1, `port "http" {}
+  labels = { HAPROXY_GROUP = "external", HAPROXY_0_VHOST = "old.example.com", HAPROXY_0_BACKEND_HEAD = "x" }`)})
+	run := func(code int, args string, patterns ...string) {
+		t.Helper()
+		r := must(t, d, code, strings.Fields(args)...)
+		if want(t, oneLine(r.Stdout+r.Stderr), patterns...); strings.Contains(r.Stdout+r.Stderr, "open-sesame") {
+			t.Errorf("a secret shows in\n%s", r)
+		}
+	}
+	const apply = "apply -auto-approve"
+	run(0, apply, `app.old has labels that the proxy ignores: \["HAPROXY_0_BACKEND_HEAD"\]`)
+	run(0, "plan -detailed-exitcode")
+	on(t, s, "p", "cat >/root/ca.pem <<X\n"+on(t, s, "m1", "cat /etc/ssl/ca.pem")+"X")
+	want(t, on(t, s, "p", `curl -fsS --cacert /root/ca.pem --resolve web.example.com:443:127.0.0.1 https://web.example.com/
+curl -fsS http://127.0.0.1:5432/
+curl -fsS -H 'Host: old.example.com' http://127.0.0.1/
+! su -s /bin/sh -c 'cat /etc/clusterform-proxy/platforms.json' haproxy 2>/dev/null`), "^web-1tcp-1old-1$")
+
+	v := askRoute(t, address(t, s, "p"), "web.example.com")
+	worker := func() string { return on(t, s, "p", "pgrep -x haproxy") }
+	first := worker()
+	edit(t, d, "web.cf.hcl", "web-1", "web-2")
+	run(0, apply)
+	v.saw(t, "a rolling update", "web-1", "web-2")
+	edit(t, d, "main.cf.hcl", "[host.m1, host.a1]", "host.m1")
+	run(0, apply)
+	v.saw(t, "a drain", "web-2")
+	if worker() != first {
+		t.Error("HAProxy was reloaded for a change of tasks")
+	}
+
+	write(t, d, "next.cf.hcl", routedApp("next", 1, routeTo(web, "weight = 1")))
+	edit(t, d, "others.cf.hcl", "listen = 5432", "listen = 5433")
+	edit(t, d, "edge.cf.hcl", "groups ", "timeout = \"2m\"\ngroups ")
+	run(0, apply, `/next:http on marathon.main 50%, /web:http on marathon.main 50%`)
+	v.saw(t, "changes of the proxy", "web-2", "next-1")
+
+	// The app that leaves a route is removed after its successor serves.
+	write(t, d, "web.cf.hcl", "")
+	write(t, d, "next.cf.hcl", routedApp("last", 1, routeTo(web)))
+	run(0, apply)
+	v.saw(t, "a handover", "web-2", "next-1", "last-1")
+
+	on(t, s, "m1", "systemctl stop marathon")
+	on(t, s, "p", "systemctl restart clusterform-follower")
+	v.saw(t, "an outage of Marathon", "last-1")
+	v.end()
+	on(t, s, "p", "touch /run/before && systemd-run -q --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot")
+	eventually(t, "the reboot", func() bool {
+		_, err := harness.On(t.Context(), s, "p", "! test -e /run/before")
+		return err == nil
+	})
+	until(t, s, "p", "curl -fs -H 'Host: web.example.com' http://127.0.0.1/ && /usr/local/lib/clusterform/follower check")
+	run(2, "status", "marathon.main doesn't answer, so the proxy keeps its servers of", "HAPROXY_0_BACKEND_HEAD")
+	run(0, apply)
+
+	write(t, d, "edge.cf.hcl", "")
+	run(0, apply, "No proxy of this configuration serves the port 5433")
+	on(t, s, "p", "! pgrep -x 'haproxy|follower' && ! ls -d /etc/clusterform-proxy && ! ls -d /var/lib/clusterform-proxy")
+}

@@ -1,0 +1,250 @@
+package follower
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/clusterform/clusterform/providers/proxy/feed"
+	"github.com/clusterform/clusterform/providers/proxy/table"
+)
+
+// side is a back end with its tasks.
+type side struct {
+	table.Backend
+	wanted int
+	ready  []string // IP:PORT, sorted
+}
+
+func (f *follower) side(b table.Backend) side {
+	s, platform := side{Backend: b}, f.state.Answers[b.Platform]
+	at, found := slices.BinarySearchFunc(platform.Apps, b.App,
+		func(a feed.App, name string) int { return strings.Compare(a.Name, name) })
+	if !found {
+		s.wanted = 1
+		return s
+	}
+	app := platform.Apps[at]
+	port := slices.IndexFunc(app.Ports, func(p feed.Port) bool { return b.Port != "" && p.Name == b.Port })
+	if s.wanted = app.Wanted; port < 0 {
+		port = b.Index
+	}
+	for _, e := range app.Endpoints {
+		if e.Port != port || !e.Ready {
+			continue
+		}
+		if address := platform.address(e); address != "" {
+			s.ready = append(s.ready, address)
+		} else {
+			f.problem("%s has a task at %q, which this host can't resolve", b, e.Address)
+		}
+	}
+	slices.Sort(s.ready)
+	return s
+}
+
+func (f *follower) sides(backends []table.Backend) (out []side) {
+	for _, b := range backends {
+		out = append(out, f.side(b))
+	}
+	return out
+}
+
+func (f *follower) problem(format string, args ...any) {
+	f.status.Problems = append(f.status.Problems, fmt.Sprintf(format, args...))
+}
+
+func serves(s side) bool { return s.Share > 0 && len(s.ready) > 0 }
+
+// maxWeight is HAProxy's limit.
+const maxWeight = 256
+
+// weights gives each side its share, however many tasks it has. If a share is too small for all its
+// tasks to get a weight, some of them get no traffic. All sides are servers of one backend, so that a
+// request that fails on one side is retried on the other.
+func weights(sides []side) map[string]int {
+	if !slices.ContainsFunc(sides, serves) {
+		sides = slices.Clone(sides)
+		for i := range sides {
+			sides[i].Share = 1
+		}
+	}
+	scale := math.Inf(1) // weight per percent
+	for _, s := range sides {
+		if serves(s) {
+			scale = min(scale, maxWeight*float64(len(s.ready))/s.Share)
+		}
+	}
+	out := map[string]int{}
+	for _, s := range sides {
+		if !serves(s) {
+			continue
+		}
+		total, n := max(1, int(math.Round(scale*s.Share))), len(s.ready)
+		for i, address := range s.ready {
+			if weight := (total + n - 1 - i) / n; weight > 0 {
+				out[address] = weight
+			}
+		}
+	}
+	return out
+}
+
+// declared returns the routes of the table. One whose back ends have changed keeps the previous
+// ones until the proxy can reach those that get more traffic.
+func (f *follower) declared() []table.Route {
+	routes, before := slices.Clone(f.state.Routes), f.state.InForce
+	f.state.InForce, f.status.Waiting = map[string][]table.Backend{}, map[string]string{}
+	for i, r := range routes {
+		name := r.Name()
+		f.status.Backends = append(f.status.Backends, r.Backends...)
+		if f.state.InForce[name] = r.Backends; slices.Equal(before[name], r.Backends) {
+			continue
+		}
+		serving := len(weights(f.sides(before[name]))) > 0
+		if why := f.obstacle(before[name], f.sides(r.Backends), serving); why != "" {
+			f.state.InForce[name], f.status.Waiting[name] = before[name], why
+			f.status.Backends = append(f.status.Backends, before[name]...)
+			if serving {
+				routes[i].Backends = before[name]
+			}
+		}
+	}
+	f.dials.start()
+	return routes
+}
+
+// obstacle says why traffic can't shift to these sides yet. A side without tasks is only in the way
+// if the previous back ends are serving: one broken app must not hold up a new proxy.
+func (f *follower) obstacle(before []table.Backend, sides []side, serving bool) string {
+	for _, s := range sides {
+		gains := !slices.ContainsFunc(before, func(b table.Backend) bool {
+			share := b.Share
+			b.Share = s.Share
+			return b == s.Backend && share >= s.Share
+		})
+		switch a := f.state.Answers[s.Platform]; {
+		case s.Share == 0 || !gains:
+		case len(s.ready) > 0:
+			if err := f.dials.reach(s.ready); err != nil {
+				return fmt.Sprintf("the proxy can't connect to %s: %v", s.Backend, err)
+			}
+		case a.Begun.Before(f.tableRead):
+			return fmt.Sprintf("%s hasn't answered yet: %s", s.Platform, cmp.Or(a.err, "it is being read"))
+		case serving && (s.wanted > 0 || !slices.ContainsFunc(sides, serves)):
+			return s.Backend.String() + " has no ready task"
+		}
+	}
+	return ""
+}
+
+// dialer tries connections in the background, so that an unreachable host delays nothing else.
+type dialer struct {
+	mu      sync.Mutex
+	results map[string]error // of the last round
+	wanted  []string
+	busy    bool
+}
+
+var errTrying = errors.New("it is still trying")
+
+// reach reports whether one of some addresses accepted a connection in the last round.
+func (d *dialer) reach(addresses []string) (err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, address := range addresses[:min(len(addresses), 5)] {
+		result, tried := d.results[address]
+		if tried && result == nil {
+			return nil
+		}
+		d.wanted, err = append(d.wanted, address), cmp.Or(err, result)
+	}
+	return cmp.Or(err, errTrying)
+}
+
+// start begins a round with the addresses that reach was asked about in vain.
+func (d *dialer) start() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	addresses := d.wanted
+	if d.wanted = nil; len(addresses) == 0 {
+		d.results = nil
+	}
+	if d.busy || len(addresses) == 0 {
+		return
+	}
+	d.busy = true
+	go func() {
+		errs := make([]error, len(addresses))
+		var dials sync.WaitGroup
+		for i, address := range addresses {
+			dials.Go(func() {
+				conn, err := net.DialTimeout("tcp", address, time.Second)
+				if errs[i] = err; err == nil {
+					conn.Close()
+				}
+			})
+		}
+		dials.Wait()
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.results, d.busy = map[string]error{}, false
+		for i, address := range addresses {
+			d.results[address] = errs[i]
+		}
+	}()
+}
+
+// labelled returns the routes that come from labels, those of older apps first.
+func (f *follower) labelled() (routes []table.Route) {
+	if len(f.settings.Groups) == 0 {
+		return nil
+	}
+	byApp, order := map[string][]table.Route{}, f.state.Seniors
+	for _, p := range f.platforms {
+		for _, a := range f.state.Answers[p.name].Apps {
+			own, problems := f.settings.Labelled(p.name, a)
+			app := table.Backend{Platform: p.name, App: a.Name}.String()
+			for _, text := range problems {
+				f.problem("%s %s", app, text)
+			}
+			byApp[app], order = own, append(order, app)
+		}
+	}
+	f.state.Seniors = nil
+	for _, app := range order {
+		if own := byApp[app]; len(own) > 0 {
+			routes, f.state.Seniors = append(routes, own...), append(f.state.Seniors, app)
+			delete(byApp, app)
+		}
+	}
+	return routes
+}
+
+// distinct gives each address to the first route that has it. usable says why a route can't listen.
+func (f *follower) distinct(all []table.Route, usable func(table.Route) error) (routes []table.Route) {
+	owners := table.Owners{}
+	for _, r := range all {
+		if err := usable(r); err != nil {
+			f.problem("%s doesn't get the port %d: %v", r.Backends[0], r.Listen, err)
+			if _, declared := f.state.InForce[r.Name()]; declared {
+				f.status.Waiting[r.Name()] = err.Error()
+			}
+			r.Listen = 0
+		}
+		r, problems := owners.Take(r)
+		for _, text := range problems {
+			f.problem("%s %s", r.Backends[0], text)
+		}
+		if len(r.Hosts) > 0 || r.Listen != 0 {
+			routes = append(routes, r)
+		}
+	}
+	return routes
+}

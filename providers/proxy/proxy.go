@@ -1,0 +1,292 @@
+// Package proxy has the block proxy: HAProxy, and a follower that keeps its servers equal to the
+// ready tasks of routed apps.
+//
+// This file describes the two daemons. settle.go makes each proxy's table of the routes of all apps,
+// and routes.go is the resource that puts it in force. The packages below run on the hosts; start
+// reading them at follower.
+package proxy
+
+import (
+	cryptotls "crypto/tls"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/proxy/feed"
+	"github.com/clusterform/clusterform/providers/proxy/program"
+	"github.com/clusterform/clusterform/providers/proxy/table"
+	"github.com/clusterform/clusterform/providers/rolling"
+	"github.com/clusterform/clusterform/providers/source"
+	"github.com/clusterform/clusterform/providers/tls"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Provider returns the provider of proxies that follow platforms of these kinds.
+func Provider(kinds ...app.Kind) providers.Provider {
+	const doc = "HAProxy with a follower that sends the requests for routes to the ready tasks of their apps"
+	block := providers.Define("proxy", doc, true,
+		func(in *providers.Instance, b *Block) (providers.Expansion, diag.List) { return b.expand(in, kinds) })
+	return providers.Provider{Name: "proxy", Blocks: []providers.Block{block}, Settle: settle}
+}
+
+// Block is the schema of proxy.
+type Block struct {
+	Platforms    providers.Attr[providers.Refs]       `cf:"platforms,required" doc:"platforms whose apps it serves, such as [marathon.main]"`
+	Groups       providers.Attr[providers.StringList] `cf:"groups" doc:"also serve routes with one of these groups, and apps that have one in the label HAPROXY_GROUP of marathon-lb; \"*\" means all apps"`
+	Address      providers.Attr[string]               `cf:"address" doc:"IP address to listen on; default: 0.0.0.0. \"::\" includes IPv6"`
+	Port         providers.Attr[int]                  `cf:"port" doc:"port for HTTP; default: 80"`
+	HealthPort   providers.Attr[int]                  `cf:"health_port" doc:"port on which /_haproxy_health_check answers, for a load balancer in front"`
+	Timeout      providers.Attr[providers.Duration]   `cf:"timeout" doc:"how long a client or a task may be silent during a request; default: 1m"`
+	DrainTimeout providers.Attr[providers.Duration]   `cf:"drain_timeout" doc:"how long apply waits for the connections to an app that leaves a route; default: 30s"`
+	Source       providers.Attr[providers.Ref]        `cf:"source" doc:"package_source of HAProxy; default: the hosts' own repositories"`
+	Version      providers.Attr[string]               `cf:"version" doc:"version of the package haproxy; default: \">= 2.6\""`
+	HTTPS        *httpsBlock                          `cf:"https,block" doc:"serve all routes with a host over HTTPS, too"`
+	Rollout      *rolling.Block                       `cf:"rollout,block" doc:"how many hosts change at a time, and in which order"`
+}
+
+type httpsBlock struct {
+	Range        diag.Range                           `cf:",range"`
+	Port         providers.Attr[int]                  `cf:"port" doc:"default: 443"`
+	Certificates providers.Attr[providers.StringList] `cf:"certificates" doc:"PEM texts, each with a certificate, its chain and its private key; the first is for unknown names"`
+	Authority    providers.Attr[providers.Ref]        `cf:"authority" doc:"a certificate block with is_ca, which signs a certificate for the hosts of all route blocks"`
+}
+
+// proxy is an expanded block.
+type proxy struct {
+	addr      plan.Addr
+	settings  table.Settings
+	platforms []string
+	access    []feed.Access
+	needs     []string // keys of the platforms' resources
+
+	pkg          linux.Package
+	from         *source.Source
+	certificates []secret.Text
+	signer       *tls.Signer
+	// signed and tables are resources that settle completes.
+	signed, tables []*plan.Resource
+}
+
+func (b *Block) expand(in *providers.Instance, kinds []app.Kind) (providers.Expansion, diag.List) {
+	p := &proxy{addr: in.Addr, platforms: providers.SortedSet(b.Platforms.V.IDs)}
+	feeds, ds := p.follow(in, b, kinds)
+	from, more := daemon.Source(in, b.Source)
+	p.from, p.pkg = from, from.Package("haproxy", b.Version.Or(">= 2.6"))
+	p.pkg.Risk = plan.Risk{Level: plan.Reload}
+	if ds = slices.Concat(ds, more, p.listen(b), p.secure(in, b.HTTPS)); ds.HasErrors() {
+		return providers.Expansion{}, ds
+	}
+	var hosts []string
+	x, more := daemon.Roll(in, followerService, b.Rollout, func(d *daemon.Daemon) {
+		hosts = append(hosts, d.Host)
+		p.describe(d)
+	})
+	for _, host := range hosts {
+		r := in.Resource("routes", host, routes{proxy: p})
+		r.Needs = append([]string{plan.Key(in.Addr+".follower", host), p.routedApps()}, p.needs...)
+		p.tables = append(p.tables, r)
+	}
+	x.Resources, x.Groups = slices.Concat(feeds.Resources, x.Resources, p.tables), append(x.Groups, feeds.Groups...)
+	return x, append(ds, more...)
+}
+
+// routedApps names the barrier of the apps that the proxy serves.
+func (p *proxy) routedApps() string { return "apps of " + string(p.addr) }
+
+// follow asks each platform how it is reached, and returns what they need on their hosts.
+func (p *proxy) follow(in *providers.Instance, b *Block, kinds []app.Kind) (all app.Feed, ds diag.List) {
+	if len(p.platforms) == 0 || len(b.Platforms.V.Paths) > 0 {
+		return all, diag.Errorf(b.Platforms.At, "No platform", "platforms needs references, such as [marathon.main].")
+	}
+	for _, id := range p.platforms {
+		var platform app.AppPlatform
+		for _, k := range kinds {
+			if found, ok := k.Of(in.World.Handles[id]).(app.AppPlatform); ok {
+				platform = found
+			}
+		}
+		if platform == nil {
+			ds = append(ds, diag.Errorf(b.Platforms.At, "Not a platform", "%s can't run apps. Remove it here.", id)...)
+			continue
+		}
+		f, more := platform.Feed(in)
+		all.Resources, all.Groups = append(all.Resources, f.Resources...), append(all.Groups, f.Groups...)
+		p.access, ds = append(p.access, accessTo(id, f)), append(ds, more...)
+	}
+	for _, r := range all.Resources {
+		p.needs = append(p.needs, r.Key())
+	}
+	return all, ds
+}
+
+func accessTo(platform string, f app.Feed) feed.Access {
+	t := f.API.TLS
+	a := feed.Access{Name: platform, Kind: f.Kind, Authorization: f.API.Authorization.Reveal(), CA: t.CA,
+		Certificate: t.Certificate, Key: t.Key.Reveal(), ServerName: t.ServerName, Lenient: t.Lenient}
+	for _, s := range f.API.Servers {
+		a.URLs, a.Aliases = append(a.URLs, s.URL), append(a.Aliases, s.Names...)
+	}
+	return a
+}
+
+// listen makes the settings.
+func (p *proxy) listen(b *Block) (ds diag.List) {
+	seconds := func(a providers.Attr[providers.Duration], usual time.Duration) table.Seconds {
+		if a.Set && (a.V.Duration < time.Second || a.V.Duration > 24*time.Hour) {
+			ds = append(ds, diag.Errorf(a.At, "Invalid time", "The time must be from 1s to 24h.")...)
+		}
+		return table.Seconds(a.Or(providers.Duration{Duration: usual}).Seconds())
+	}
+	s := &p.settings
+	port := func(a providers.Attr[int], usual int, block diag.Range) int {
+		if n := a.Or(usual); a.Set && (n < 1 || n > 65535) {
+			ds = append(ds, diag.Errorf(a.At, "Invalid port", "A port is a number from 1 to 65535, not %d.", n)...)
+		} else if slices.Contains(s.OwnPorts(), n) {
+			ds = append(ds, diag.Errorf(a.Place(block), "Port used twice",
+				"The proxy already listens on the port %d. Use another one.", n)...)
+		}
+		return a.Or(usual)
+	}
+	*s = table.Settings{Address: b.Address.Or("0.0.0.0"), Groups: b.Groups.V,
+		Timeout: seconds(b.Timeout, time.Minute), DrainTimeout: seconds(b.DrainTimeout, 30*time.Second)}
+	s.Port = port(b.Port, 80, b.Port.At)
+	s.HealthPort = port(b.HealthPort, 0, b.HealthPort.At)
+	if b.HTTPS != nil {
+		s.HTTPSPort = port(b.HTTPS.Port, 443, b.HTTPS.Range)
+	}
+	if a, err := netip.ParseAddr(s.Address); err != nil || a.Zone() != "" {
+		ds = append(ds, diag.Errorf(b.Address.At, "Not an IP address", "%q isn't an IP address. "+
+			"Remove address to listen on all IPv4 addresses.", s.Address)...)
+	}
+	return ds
+}
+
+// secure reads the certificates.
+func (p *proxy) secure(in *providers.Instance, b *httpsBlock) (ds diag.List) {
+	if b == nil {
+		return nil
+	}
+	if len(b.Certificates.V) == 0 && !b.Authority.Set {
+		return diag.Errorf(b.Range, "HTTPS without a certificate", "Set certificates, authority, or both.")
+	}
+	p.signer, ds = tls.SignerOf(in, b.Authority)
+	for i, text := range b.Certificates.V {
+		p.certificates = append(p.certificates, secret.New(text))
+		in.World.Secrets.Add(p.certificates[i])
+		if _, err := cryptotls.X509KeyPair([]byte(text), []byte(text)); err != nil {
+			ds = append(ds, diag.Errorf(b.Certificates.At, "Unusable certificate", "Element %d is unusable: %s. It must "+
+				"be PEM text with the certificate first, then its chain and its private key.", i, err)...)
+		}
+	}
+	return ds
+}
+
+// The follower has its own user, so that HAProxy, which faces the clients, can't read the credentials
+// of platforms. It is in HAProxy's group to reach its socket and to check its certificates.
+const (
+	followerService = "clusterform-follower"
+	haproxyService  = "clusterform-haproxy"
+	followerUser    = followerService
+	haproxyUser     = "haproxy" // the package makes it, and a group with this name
+	followerPath    = program.Dir + "/follower"
+	certificatesDir = table.ConfigDir + "/" + table.CertificatesDir
+)
+
+// unit is the same for both daemons apart from the lines in the middle.
+func unit(service, description, user, lines string) linux.File {
+	return linux.File{Path: "/etc/systemd/system/" + service + ".service", Content: fmt.Appendf(nil, `# Made by clusterform.
+[Unit]
+Description=%s
+After=network-online.target
+Wants=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+User=%s
+Group=haproxy
+%s
+RuntimeDirectory=%s
+AmbientCapabilities=CAP_NET_BIND_SERVICE
+NoNewPrivileges=true
+Restart=always
+RestartSec=1
+
+[Install]
+WantedBy=multi-user.target
+`, description, user, lines, service)}
+}
+
+// HAProxy starts with the follower's last file, so it serves after a reboot whatever else is down.
+const (
+	haproxyFiles = "-f " + table.ConfigDir + "/haproxy.cfg -f " + table.StateDir
+	haproxyLines = `Type=notify
+ExecStart=/usr/sbin/haproxy -Ws ` + haproxyFiles + ` -S ` + table.MasterPath + `,mode,660
+ExecReload=/usr/sbin/haproxy -c -q ` + haproxyFiles + `
+ExecReload=/bin/kill -USR2 $MAINPID
+KillMode=mixed
+SuccessExitStatus=143`
+	haproxyConfig = "# Made by clusterform. The routes are in " + table.StateDir + ".\n" +
+		"global\n  stats socket /run/" + haproxyService + "/admin.sock mode 660 level admin\n"
+)
+
+func jsonOf(v any) []byte {
+	text, _ := json.MarshalIndent(v, "", "  ") // strings and numbers only
+	return append(text, '\n')
+}
+
+// describe adds the daemons of one host. Only a change of HAProxy's unit interrupts traffic: the
+// follower restarts beside it, and reloads it.
+func (p *proxy) describe(d *daemon.Daemon) {
+	const settle = 500 * time.Millisecond
+	d.Service.Settle, d.Service.WithoutSystemd = settle, func(s steps.SystemFact) string {
+		return "A proxy needs systemd, and this host runs " + s.Init + ". Use another host."
+	}
+	pkg := d.Package("package", p.from, p.pkg)
+	user := d.Add("user", linux.User{Name: followerUser, System: true, Group: haproxyUser,
+		Home: table.StateDir, Shell: "/usr/sbin/nologin"}, pkg.Key())
+	d.Needs = []string{user.Key()}
+	d.Directory("config_dir", linux.Directory{Path: table.ConfigDir})
+	d.Directory("state_dir", linux.Directory{Path: table.StateDir, Mode: 0o750, Owner: followerUser, Group: haproxyUser,
+		RemoveAll: true})
+
+	h := d.Fork("haproxy_", d.Group, haproxyService)
+	base := h.Settings("config", linux.File{Path: table.ConfigDir + "/haproxy.cfg", Content: []byte(haproxyConfig)})
+	h.Unit(unit(haproxyService, "HAProxy of clusterform", haproxyUser, haproxyLines))
+	h.Reads(pkg.Key())
+	h.Service.ReloadOn, h.Service.ReloadWatch, h.Service.Watch = []string{pkg.Key(), base.Key()}, h.Service.Watch, nil
+	haproxy := h.Run("")
+
+	d.Reads(d.Add("program", program.File{Path: followerPath}).Key(), followerPath)
+	d.Settings("settings", linux.File{Path: table.ConfigDir + "/" + table.SettingsFile, Content: jsonOf(p.settings)})
+	d.Settings("platforms", linux.File{Path: table.ConfigDir + "/" + table.PlatformsFile,
+		Secret: secret.New(string(jsonOf(p.access))), Owner: followerUser})
+	if p.settings.HTTPSPort != 0 {
+		p.describeCertificates(d)
+	}
+	d.Unit(unit(followerService, "Follower of clusterform's proxy", followerUser, "ExecStart="+followerPath+" follow"))
+	d.Service.Check = daemon.Check{Command: followerPath + " check", What: "HAProxy runs its configuration"}
+	d.Run("follower", haproxy.Key())
+}
+
+func (p *proxy) describeCertificates(d *daemon.Daemon) {
+	d.Directory("certificates", linux.Directory{Path: certificatesDir, Mode: 0o750, Group: haproxyUser})
+	for i, text := range p.certificates {
+		d.Settings(fmt.Sprintf("certificate[%d]", i), linux.File{Path: fmt.Sprintf("%s/%03d.pem", certificatesDir, i),
+			Secret: text, Mode: 0o640, Group: haproxyUser})
+	}
+	if p.signer != nil {
+		const day, path = 24 * time.Hour, certificatesDir + "/signed"
+		p.signed = append(p.signed, d.Settings("signed_certificate", tls.Certificate{
+			Path: path + ".crt", Chain: path + ".pem", KeyPath: path + ".pem.key", KeyMode: 0o640, Group: haproxyUser,
+			CommonName: d.Host, KeyType: tls.KeyTypes[0], Validity: 365 * day, RenewBefore: 30 * day, Signer: p.signer}))
+	}
+}

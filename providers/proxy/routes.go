@@ -1,0 +1,234 @@
+package proxy
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/proxy/table"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// routes is the table of one proxy on one host. Its change is done when the follower has it in force,
+// can reach its back ends, and has drained those that left.
+type routes struct {
+	*proxy
+	list []table.Route
+	file linux.File
+	// unfollowed are declared routes whose apps run on platforms that this proxy doesn't follow, by name.
+	unfollowed map[string]app.Routed
+}
+
+var (
+	_ plan.StatusReporter = routes{}
+	_ plan.Retainer       = routes{}
+	_ app.Router          = routes{}
+)
+
+const (
+	tablePath = table.ConfigDir + "/" + table.TableFile
+	mostBytes = 16 << 20
+	// reachTimeout is how long apply waits for the proxy to reach apps that are healthy already.
+	reachTimeout = time.Minute
+)
+
+var statusFile = steps.File{Path: table.StatusPath, Content: mostBytes}
+
+// fileOf writes one route a line.
+func fileOf(list []table.Route) linux.File {
+	var lines []string
+	for _, r := range list {
+		text, _ := json.Marshal(r) // strings and numbers only
+		lines = append(lines, "\n"+string(text))
+	}
+	return linux.File{Path: tablePath, Content: []byte("[" + strings.Join(lines, ",") + "\n]\n")}
+}
+
+// statusIn returns the follower's status; ok is false while it has none.
+func statusIn(f plan.Facts) (s table.Status, ok bool) {
+	have, _ := statusFile.In(f)
+	return s, json.Unmarshal(have.Content, &s) == nil
+}
+
+// present asks for the table on the host, unless it is the declared one.
+func (s routes) present() steps.File {
+	return steps.File{Path: tablePath, Digest: true, Content: mostBytes, Unless: table.Digest(s.file.Content)}
+}
+
+func (s routes) Queries() []plan.Query { return append(s.file.Queries(), s.present(), statusFile) }
+func (s routes) Claim() plan.Claim     { return s.file.Claim() }
+func (s routes) Digest() string        { return string(s.file.Content) }
+
+// Retains implements plan.Retainer: an app is removed only after the proxy has stopped using it.
+func (s routes) Retains(c plan.Claim, f plan.Facts) bool {
+	platform, _, _ := strings.Cut(c.ID, ":")
+	status, running := statusIn(f)
+	if !running {
+		have, read := s.present().In(f)
+		return c.Kind == app.Apps && slices.Contains(s.platforms, platform) && (!read || have.Kind != steps.Absent)
+	}
+	return c.Kind == app.Apps && (status.Draining > 0 ||
+		slices.ContainsFunc(status.Backends, func(b table.Backend) bool { return app.ClaimID(b) == c.ID }))
+}
+
+func (s routes) Diff(in plan.Input) plan.Change {
+	c := s.file.Diff(in)
+	if c.Action == plan.Unknown || c.Problem != "" {
+		return c
+	}
+	status, running := statusIn(in.Facts)
+	done, why := s.inForce(in.Facts)
+	switch {
+	case c.IsChange():
+		s.describe(&c, in.Facts)
+	case len(status.Waiting) > 0, in.Interrupted && !done:
+		c.Action, c.Why = plan.Update, []string{"its last change isn't in force: " + why}
+	}
+	if c.IsChange() {
+		c.Ops = append(c.Ops, steps.WaitFor{What: "the routes to be in force", Queries: []plan.Query{statusFile},
+			Until: s.inForce, Timeout: reachTimeout + time.Duration(s.settings.DrainTimeout)*time.Second,
+			Logs: followerService, Hint: "Until then, a route keeps its previous back ends. " +
+				"Check that this host can connect to the platforms and to the ports of their tasks."})
+	}
+	if running {
+		for _, f := range findings(status) {
+			c.Notes = append(c.Notes, f.Problem)
+		}
+	}
+	return c
+}
+
+// inForce reports whether the follower has finished the change to this table.
+func (s routes) inForce(f plan.Facts) (ok bool, why string) {
+	switch status, running := statusIn(f); {
+	case !running:
+		return false, "the follower doesn't run"
+	case status.Error != "":
+		return false, status.Error
+	case status.Table != table.Digest(s.file.Content):
+		return false, "the follower hasn't read the table yet"
+	case len(status.Waiting) > 0:
+		name := slices.Min(slices.Collect(maps.Keys(status.Waiting)))
+		return false, name + ": " + status.Waiting[name]
+	case status.Draining > 0:
+		return false, "tasks that left a route still have " + providers.Count(status.Draining, "connection")
+	}
+	return true, ""
+}
+
+// describe shows the routes that change instead of the lines of the file.
+func (s routes) describe(c *plan.Change, f plan.Facts) {
+	have, _ := s.present().In(f)
+	var list []table.Route
+	if have.Kind != steps.Absent && json.Unmarshal(have.Content, &list) != nil {
+		return // only its mode differs, or somebody has damaged it
+	}
+	var deltas []plan.Delta
+	before, after := summaries(list), summaries(s.list)
+	names := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
+	for _, name := range providers.SortedSet(names) {
+		if before[name] != after[name] {
+			deltas = append(deltas, plan.Delta{Field: name, Before: before[name], After: after[name]})
+		}
+		if r, declared := s.unfollowed[name]; declared && after[name] == "" {
+			c.Unsafe, c.Problem = true, fmt.Sprintf("The proxy would stop serving %s, because it doesn't follow %s. "+
+				"Add that to its platforms, or first remove the route from %s.", name, r.Backends[0].Platform, r.App)
+		}
+	}
+	if len(deltas) > 0 || have.Kind == steps.Absent {
+		c.Deltas = deltas
+	}
+}
+
+// summaries describes routes by name: "/web on marathon.main 90%, web on swarm.main 10%; sticky".
+func summaries(list []table.Route) map[string]string {
+	out := map[string]string{}
+	for _, r := range list {
+		if r.Check() != nil {
+			continue
+		}
+		var backends []string
+		for _, b := range r.Backends {
+			text := fmt.Sprintf("%s:%s on %s", b.App, b.Port, b.Platform)
+			if len(r.Backends) > 1 {
+				text += fmt.Sprintf(" %g%%", b.Share)
+			}
+			backends = append(backends, text)
+		}
+		parts := []string{strings.Join(backends, ", ")}
+		if others := r.Addresses()[1:]; len(others) > 0 {
+			parts = append(parts, "also "+strings.Join(others, ", "))
+		}
+		if r.HTTPSOnly {
+			parts = append(parts, "HTTPS only")
+		}
+		if r.Sticky {
+			parts = append(parts, "sticky")
+		}
+		out[r.Name()] = strings.Join(parts, "; ")
+	}
+	return out
+}
+
+func (s routes) StatusQueries() []plan.Query { return []plan.Query{statusFile} }
+
+// Status reports what the follower knows. Its service reports if it doesn't run, or HAProxy refuses it.
+func (s routes) Status(in plan.Input) []plan.Report {
+	status, running := statusIn(in.Facts)
+	if !running {
+		return nil
+	}
+	servers, all := 0, findings(status)
+	for _, r := range status.Routes {
+		servers += r.Servers
+	}
+	if _, why := s.inForce(in.Facts); len(status.Waiting) > 0 {
+		all = append(all, plan.Finding{Problem: "a changed route isn't in force: " + why,
+			Remedy: "Its previous back ends keep serving. Remove the cause, or undo the change: clusterform apply"})
+	}
+	return []plan.Report{{Kind: "proxy", Name: string(s.addr), Findings: all, Facts: []plan.ReportField{
+		{Name: "routes", Value: len(status.Routes), Text: providers.Count(len(status.Routes), "route")},
+		{Name: "servers", Value: servers, Text: providers.Count(servers, "server")},
+	}}}
+}
+
+func findings(s table.Status) (out []plan.Finding) {
+	for _, p := range s.Platforms {
+		since := "has never answered"
+		if !p.Read.IsZero() {
+			since = "doesn't answer, so the proxy keeps its servers of " + p.Read.UTC().Format("2006-01-02 15:04:05 MST")
+		}
+		if p.Error != "" {
+			out = append(out, plan.Finding{Problem: fmt.Sprintf("%s %s: %s", p.Name, since, p.Error),
+				Remedy: "Check the platform, and that this host can connect to it."})
+		}
+	}
+	var empty, down []string
+	for _, r := range s.Routes {
+		if r.Servers == 0 && r.Wanted > 0 {
+			empty = append(empty, r.Name)
+		} else if r.Down > 0 {
+			down = append(down, fmt.Sprintf("%s (%d of %d)", r.Name, r.Down, r.Servers))
+		}
+	}
+	if len(empty) > 0 {
+		out = append(out, plan.Finding{Problem: "no task is ready for " + diag.Listed(empty, 12),
+			Remedy: "Look at their apps: clusterform app status"})
+	}
+	if len(down) > 0 {
+		out = append(out, plan.Finding{Problem: "the proxy can't connect to ready tasks of " + diag.Listed(down, 12),
+			Remedy: "Check the network and the firewalls between this host and those of the tasks."})
+	}
+	for _, text := range s.Problems {
+		out = append(out, plan.Finding{Problem: text, Remedy: "Change the app; docs/routes.md has the rules."})
+	}
+	return out
+}

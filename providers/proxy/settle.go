@@ -1,0 +1,177 @@
+package proxy
+
+import (
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/proxy/table"
+	"github.com/clusterform/clusterform/providers/tls"
+)
+
+// Serves implements app.Router.
+func (p *proxy) Serves(platform string, r *app.Route) bool {
+	return slices.Contains(p.platforms, platform) && (!r.Group.Set || p.settings.InGroup([]string{r.Group.V}))
+}
+
+// settle gives each proxy the routes that it serves. Apps and proxies don't refer to each other.
+func settle(rs []*plan.Resource) (ds diag.List) {
+	var proxies []*proxy
+	for _, r := range rs {
+		if s, ok := r.Spec.(routes); ok && !slices.Contains(proxies, s.proxy) {
+			proxies = append(proxies, s.proxy)
+		}
+	}
+	if len(proxies) == 0 {
+		return nil
+	}
+	all, said := app.Routes(rs), map[string]bool{}
+	for _, p := range proxies {
+		for _, d := range p.serve(all, rs) {
+			if !said[d.Error()] { // several proxies may say the same
+				said[d.Error()], ds = true, append(ds, d)
+			}
+		}
+	}
+	return ds
+}
+
+func (p *proxy) serve(all []app.Routed, rs []*plan.Resource) (ds diag.List) {
+	spec := routes{proxy: p, unfollowed: map[string]app.Routed{}}
+	var groups [][]app.Routed // each becomes one route
+	owners := map[string]int{}
+	for _, r := range all {
+		served := func(b table.Backend) bool { return p.Serves(b.Platform, r.Declared) }
+		if !slices.ContainsFunc(r.Backends, served) {
+			if !slices.Contains(p.platforms, r.Backends[0].Platform) {
+				spec.unfollowed[r.Name()] = r
+			}
+			continue
+		}
+		more := p.check(r)
+		if more == nil {
+			groups, more = join(groups, owners, r)
+		}
+		ds = append(ds, more...)
+		for _, res := range r.Resources {
+			res.In = append(slices.Clip(res.In), p.routedApps())
+		}
+	}
+	var names []string
+	for _, g := range groups {
+		r := weighted(g)
+		spec.list, names = append(spec.list, r), slices.Concat(names, r.Hosts, r.Redirects)
+	}
+	slices.SortFunc(spec.list, func(a, b table.Route) int { return strings.Compare(a.Name(), b.Name()) })
+	spec.file = fileOf(spec.list)
+	for _, r := range p.tables {
+		r.Spec = spec
+	}
+	for _, r := range p.signed {
+		c := r.Spec.(tls.Certificate)
+		c.DNS = providers.SortedSet(names)
+		r.Spec = c
+	}
+	return append(ds, p.checkLabels(spec.list, rs)...)
+}
+
+// check finds what this proxy can't do for a route.
+func (p *proxy) check(r app.Routed) diag.List {
+	for _, b := range r.Backends {
+		if !slices.Contains(p.platforms, b.Platform) {
+			return diag.Errorf(r.Declared.Range, "Proxy doesn't follow the platform",
+				"%s serves %s, but can't send requests to %s. Add %s to its platforms.", p.addr, r.Name(), b, b.Platform)
+		}
+	}
+	switch d := r.Declared; {
+	case slices.Contains(p.settings.OwnPorts(), r.Listen):
+		return diag.Errorf(d.Listen.At, "Port of the proxy", "%s uses the port %d itself. Use another one.",
+			p.addr, r.Listen)
+	case r.HTTPSOnly && p.settings.HTTPSPort == 0:
+		return diag.Errorf(d.HTTPSOnly.At, "Proxy without HTTPS", "%s has no https block, so it can't serve %s. "+
+			"Add one, or remove https_only.", p.addr, r.Name())
+	case len(providers.SortedSet(r.Addresses())) < len(r.Addresses()):
+		return diag.Errorf(d.RedirectFrom.At, "Host named twice", "redirect_from must not repeat a name, or have "+
+			"that of host. Remove it.")
+	}
+	return nil
+}
+
+// join adds a route to the group of those with the same addresses. owners has the group of each address.
+func join(groups [][]app.Routed, owners map[string]int, r app.Routed) ([][]app.Routed, diag.List) {
+	for _, address := range r.Addresses() {
+		at, taken := owners[address]
+		if !taken {
+			continue
+		}
+		first := groups[at][0]
+		both := fmt.Sprintf("Both %s and %s (%s:%d) serve %s", r.App, first.App, first.Declared.Range.File,
+			first.Declared.Range.Start.Line, address)
+		a, b := r.Route, first.Route
+		switch a.Backends, b.Backends = nil, nil; {
+		case !r.Declared.Weight.Set || !first.Declared.Weight.Set:
+			return groups, diag.Errorf(r.Declared.Range, "Two routes with one address", "%s, and one of them would get "+
+				"all requests. Change one route, or set weight in both to share the traffic.", both)
+		case !reflect.DeepEqual(a, b):
+			return groups, diag.Errorf(r.Declared.Range, "Shared route with different settings",
+				"%s, but their routes differ in more than weight. Give them the same settings.", both)
+		}
+		groups[at] = append(groups[at], r)
+		return groups, nil
+	}
+	for _, address := range r.Addresses() {
+		owners[address] = len(groups)
+	}
+	return append(groups, []app.Routed{r}), nil
+}
+
+// weighted makes one route of those of several apps. If all weights are 0, they count as equal.
+func weighted(group []app.Routed) table.Route {
+	out, total := group[0].Route, 0
+	for _, r := range group {
+		total += r.Declared.Weight.V
+	}
+	out.Backends = nil
+	for _, r := range group {
+		part := 1 / float64(len(group))
+		if total > 0 {
+			part = float64(r.Declared.Weight.V) / float64(total)
+		}
+		for _, b := range r.Backends {
+			b.Share = math.Round(b.Share*part*1000) / 1000
+			out.Backends = append(out.Backends, b)
+		}
+	}
+	slices.SortStableFunc(out.Backends, func(a, b table.Backend) int { return strings.Compare(a.String(), b.String()) })
+	return out
+}
+
+// checkLabels says before an app is deployed what the follower will say of its labels.
+func (p *proxy) checkLabels(declared []table.Route, rs []*plan.Resource) (ds diag.List) {
+	owners := table.Owners{}
+	for _, r := range declared {
+		owners.Take(r)
+	}
+	for _, res := range rs {
+		platform, a := app.Labelled(res)
+		if !slices.Contains(p.platforms, platform) {
+			continue
+		}
+		own, problems := p.settings.Labelled(platform, a)
+		for _, r := range own {
+			_, more := owners.Take(r)
+			problems = append(problems, more...)
+		}
+		for _, text := range problems {
+			ds = append(ds, diag.Warnf(res.Source, "Labels without effect", "%s %s. Correct or remove the labels; "+
+				"docs/routes.md lists those that work.", res.Addr, text)...)
+		}
+	}
+	return ds
+}
