@@ -33,7 +33,7 @@ type Daemon struct {
 	// Want are the flags that the process shall have been started with.
 	Want   map[string]string
 	Secret map[string]bool // of these, the ones that are not shown
-	// For a rollback, Hidden are flags of which only the names are known, and WasTLS says whether
+	// For a rollback, Hidden are flags whose values after it aren't known, and WasTLS says whether
 	// the daemon used TLS.
 	Hidden map[string]bool `json:",omitempty"`
 	WasTLS *bool           `json:",omitempty"`

@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -19,6 +20,7 @@ import (
 const (
 	NotedFlag    = "flag:" // and the name
 	NotedSecrets = "secret_flags"
+	notedUnread  = "unread_flags"
 	notedVersion = "version"
 	NotedTLS     = "tls"
 )
@@ -60,7 +62,31 @@ func (s Daemon) Note(in plan.Input) map[string]string {
 		out[NotedFlag+name] = running[name]
 	}
 	out[NotedSecrets] = strings.Join(secrets, ",")
+	if names := s.unread(running, in.Facts); len(names) > 0 {
+		out[notedUnread] = strings.Join(names, ",")
+	}
 	return out
+}
+
+// unread names the flags whose files were edited or added after the process started. The way back
+// restores these files, so the daemon then doesn't get the values that it runs with now.
+func (s Daemon) unread(running map[string]string, f plan.Facts) (names []string) {
+	if len(s.Dirs) == 0 {
+		return nil
+	}
+	list, _ := steps.Listing{Path: s.Dirs[0]}.In(f)
+	for _, e := range list.Entries {
+		name, isSwitch := strings.CutPrefix(e.Name, "?")
+		if isSwitch {
+			name = strings.TrimPrefix(name, "no-")
+		}
+		value, set := running[name]
+		file, read := FlagFile(path.Join(s.Dirs[0], e.Name)).In(f)
+		if e.Kind != steps.Dir && (!set || read && !sameFlag(name, value, strings.TrimSpace(string(file.Content)))) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // SpeaksTLS reports whether the variables of a process switch TLS on. env has only their names.
@@ -89,7 +115,7 @@ func (s Daemon) Return(past plan.Snapshot) (generic.Role, string) {
 		s.WasTLS = &tls
 	}
 	s.Hidden = map[string]bool{}
-	for _, name := range strings.Split(past.Noted[NotedSecrets], ",") {
+	for _, name := range strings.Split(past.Noted[NotedSecrets]+","+past.Noted[notedUnread], ",") {
 		if name != "" {
 			s.Hidden[name] = true
 		}
