@@ -20,6 +20,7 @@ var ofPlatforms = regexp.MustCompile(`(?i)marathon|metronome|^/v2/(apps|pods|gro
 // seenOnHosts are the files that recognise these programs on a host, whether they are declared or not.
 var seenOnHosts = map[string]string{
 	"providers/source/recognise.go":       "adopt finds where their programs came from",
+	"providers/app/variables.go":          "apps keep the variables of Marathon on other platforms",
 	"providers/linux/users.go":            "a task names its app in its environment",
 	"providers/mesos/daemon/preflight.go": "the package of Marathon reads a file of Mesos",
 }

@@ -79,8 +79,17 @@ func (ks kinds) recognise() *providers.Recognise {
 			return out
 		},
 		Find: func(s *providers.Survey) (out []providers.Found) {
+			labels := map[string]bool{}
 			for _, k := range ks {
-				out = append(out, k.Recognise.Find(s)...)
+				for _, f := range k.Recognise.Find(s) {
+					for labels[f.Labels[0]] { // another platform has a workload of this name
+						if _, named := f.Body.Attrs["name"]; !named {
+							f.Body.SetText("name", f.Labels[0], "")
+						}
+						f.Labels[0] = k.Block + "-" + f.Labels[0]
+					}
+					out, labels[f.Labels[0]] = append(out, f), true
+				}
 			}
 			return out
 		},
@@ -96,8 +105,14 @@ func (ks kinds) platform(in *providers.Instance, ref providers.Attr[providers.Re
 		}
 		types = append(types, k.Block)
 	}
-	return nil, Kind{}, diag.Errorf(ref.At, "Not a platform", "%s can't run %ss. Set platform to a block of the type %s.",
-		ref.V.ID, in.Type, strings.Join(types, " or "))
+	why := ""
+	for _, k := range ks {
+		if k.Lacks != "" && k.Of(in.World.Handles[ref.V.ID]) != nil {
+			why = " " + k.Lacks
+		}
+	}
+	return nil, Kind{}, diag.Errorf(ref.At, "Not a platform", "%s can't run %ss. Set platform to a block of the type %s.%s",
+		ref.V.ID, in.Type, strings.Join(types, " or "), why)
 }
 
 func (ks kinds) orphan(c plan.Claim) plan.Spec {

@@ -22,6 +22,8 @@ const (
 // Kind is a kind of platform. One that runs both apps and jobs has a Kind for each.
 type Kind struct {
 	Runs string // Apps or Jobs
+	// Lacks says why the platform doesn't run the other kind of block, and what else to do; may be "".
+	Lacks string
 	// Block is the name of the nested block with the settings that only this platform has. Schema
 	// points to its struct, and Doc explains it.
 	Block, Doc string

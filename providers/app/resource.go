@@ -211,7 +211,9 @@ func (s State) risk() (plan.Risk, bool) {
 // traffic says what the change means to those who use the app.
 func (s State) traffic() string {
 	switch {
-	case !s.Replaces && s.Wanted >= s.Running:
+	case !s.Replaces && s.Wanted == s.Running:
+		return "no task is replaced"
+	case !s.Replaces && s.Wanted > s.Running:
 		return fmt.Sprintf("scales from %d to %d; no task is replaced", s.Running, s.Wanted)
 	case !s.Replaces:
 		return fmt.Sprintf("scales from %d to %d; the others aren't replaced", s.Running, s.Wanted)

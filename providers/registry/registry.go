@@ -16,19 +16,20 @@ import (
 	"github.com/clusterform/clusterform/providers/proxy"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/providers/swarm"
+	"github.com/clusterform/clusterform/providers/swarm/services"
 	"github.com/clusterform/clusterform/providers/tls"
 	"github.com/clusterform/clusterform/providers/zookeeper"
 )
 
 // All returns every provider that this program knows.
 func All() []providers.Provider {
-	marathons := &apps.Marathons{}
-	platforms := []app.Kind{marathons.Kind(), metronome.Kind()}
+	marathons, swarms := &apps.Marathons{}, &services.Swarms{}
+	platforms := []app.Kind{marathons.Kind(), swarms.Kind(), metronome.Kind()}
 	return []providers.Provider{
 		linux.Provider(),
 		daemon.Provider(),
 		docker.Provider(),
-		swarm.Provider(),
+		swarms.Of(swarm.Provider()),
 		tls.Provider(),
 		mesos.Provider(),
 		marathons.Of(marathon.Provider()),

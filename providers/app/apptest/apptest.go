@@ -35,6 +35,9 @@ type Target struct {
 	Apps, Second, Jobs string
 	// Settings are added to the app and the job, such as an image that has sh.
 	Settings string
+	// Slow gives a broken version a minute to start a task, and health checks more time than their
+	// interval. Container engines need that on a busy machine.
+	Slow bool
 	// Connect reaches the hosts for one run.
 	Connect func(*eval.Result) Hosts
 }
@@ -84,15 +87,18 @@ type block struct {
 	absent    bool
 }
 
-func (b block) hcl(settings string) string {
+func (b block) hcl(t Target) string {
 	text := fmt.Sprintf("clusterform {\n  name = %q\n}\n", b.owner)
 	if b.absent {
 		return text
 	}
-	end, timeout := "sleep 1000", "3m"
+	end, timeout, giveUp, check := "sleep 1000", "3m", "10s", "1s"
+	if t.Slow {
+		timeout, giveUp, check = "6m", "1m", "30s"
+	}
 	switch {
 	case strings.HasPrefix(b.version, "broken"):
-		end, timeout = "exit 3", "10s"
+		end, timeout = "exit 3", giveUp
 	case b.kind == app.Jobs && b.version != "endless":
 		end = "exit 0"
 	}
@@ -107,7 +113,7 @@ func (b block) hcl(settings string) string {
   memory   = "32MiB"
   %s
   %s
-`, b.kind, b.platform, b.name, b.version, end, b.secret, b.more, settings)
+`, b.kind, b.platform, b.name, b.version, end, b.secret, b.more, t.Settings)
 	if b.kind == app.Apps {
 		text += fmt.Sprintf(`  instances = %d
   timeout   = %q
@@ -115,9 +121,9 @@ func (b block) hcl(settings string) string {
   health {
     command  = "test '%s' != 'exit 3'"
     interval = "2s"
-    timeout  = "1s"
+    timeout  = %q
   }
-`, b.instances, timeout, end)
+`, b.instances, timeout, end, check)
 	}
 	return text + "}\n"
 }
@@ -140,7 +146,7 @@ type session struct {
 // open evaluates the declaration, and keeps only the app or the job of it.
 func (s *suite) open() session {
 	s.Helper()
-	if err := os.WriteFile(filepath.Join(s.dir, "main.cf.hcl"), []byte(s.Config+s.hcl(s.Settings)), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(s.dir, "main.cf.hcl"), []byte(s.Config+s.hcl(s.Target)), 0o600); err != nil {
 		s.Fatal(err)
 	}
 	res, ds := eval.Load(eval.Options{Dir: s.dir, Providers: s.Providers()})

@@ -19,15 +19,19 @@ import (
 	"github.com/clusterform/clusterform/providers/proxy/follower"
 	"github.com/clusterform/clusterform/providers/proxy/haproxy"
 	"github.com/clusterform/clusterform/providers/proxy/table"
+	"github.com/clusterform/clusterform/providers/swarm/relay"
 )
 
 // sources has the platforms, by app.Feed.Kind.
 var sources = map[string]func(feed.Access) (feed.Source, error){
 	tasks.Kind: tasks.New,
+	relay.Kind: relay.New,
 }
 
 var commands = map[string]func(args []string) error{
 	"follow": follow,
+	"relay":  relay.Serve,
+	"probe":  relay.Probe,
 	"check":  func([]string) error { return follower.Check(table.StatusPath) },
 }
 

@@ -1,0 +1,238 @@
+//go:build acceptance
+
+package acceptance
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-containerregistry/pkg/authn"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/images/rig"
+	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/providers/app/apptest"
+	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/steps/ssh"
+)
+
+const appsSwarmHCL = `
+variable "drained" { default = false }
+variable "secret" { default = "first" }
+
+swarm "main" {
+  managers     = host.s1
+  workers      = host.s2
+  drained      = var.drained ? [host.s2] : []
+  address_pool = ["172.28.0.0/16"]
+  docker {
+    daemon = { insecure-registries = [%q] }
+  }
+  secret "word" { value = var.secret }
+}
+`
+
+// swarmAppHCL runs wordServer, which ends at once on SIGTERM, in an image without an HTTP client.
+const swarmAppHCL = `
+variable "word" { default = "" }
+variable "publish" { default = "host" }
+
+proxy "edge" {
+  on        = host.s1
+  platforms = [swarm.main]
+}
+
+app "web" {
+  platform  = swarm.main
+  name      = "/shop/web"
+  image     = %q
+  command   = "echo $MARATHON_APP_ID on $HOST:$PORT_HTTP says$WORD; exec /app"
+  env       = { WORD = var.word, TOKEN = "{{.Task.ID}}" }
+  instances = 2
+
+  port "http" {
+    container = 8080
+    route { host = "web.example.com" }
+  }
+  health {
+    http     = "/"
+    interval = "2s"
+    grace    = var.word == "broken" ? "0s" : "5m"
+  }
+  swarm {
+    publish_mode   = var.publish
+    update_monitor = "2s"
+    secret "word" { target = var.word == "" ? "/etc/word" : "/etc/unused" }
+    %s
+  }
+}
+`
+
+const pullLoginHCL = `login {
+      username = "ci"
+      password = "sesame-pull"
+    }`
+
+// TestAcceptanceSwarmApps runs apps on Debian's Docker engines.
+func TestAcceptanceSwarmApps(t *testing.T) {
+	inTurn(t)
+	swarmApps(t, newLabAs(t, lab.Spec{Name: "accswarmapps", InstallTools: true, Base: smallBase,
+		Hosts: []lab.HostSpec{{Name: "s1", Containers: true}, {Name: "s2", Containers: true}}}))
+}
+
+func swarmApps(t *testing.T, s *lab.State) {
+	image := shellImage(t, s)
+	server, _, _ := strings.Cut(image, "/")
+	cluster := harness.HostsHCL(s, lab.UserOps, true) + fmt.Sprintf(appsSwarmHCL, server)
+	d := at(t, map[string]string{"main.cf.hcl": "clusterform {\n  name = \"shop\"\n}\n" + cluster +
+		fmt.Sprintf(swarmAppHCL, image, pullLoginHCL)})
+	must(t, d, 0, "apply", "-auto-approve")
+	must(t, d, 0, "plan", "-detailed-exitcode")
+
+	t.Run("changes lose no request", func(t *testing.T) { swarmChanges(t, s, d) })
+	t.Run("commands", func(t *testing.T) {
+		want(t, must(t, d, 0, "app", "logs", "web").Stdout, `/shop/web on s[12]:8080 says`)
+		want(t, must(t, d, 0, "app", "exec", "web", "--", "sh", "-c", "echo $MESOS_TASK_ID").Stdout, `^\w{25}\n$`)
+		want(t, must(t, d, 0, "status").Stdout, `web`)
+		if _, err := os.Stat("/proc/net/ip_vs"); err != nil {
+			want(t, must(t, d, 1, "plan", "-var=publish=ingress").Stderr, `no\s+IPVS`, `publish_mode\s+=\s+"host"`)
+		}
+		on(t, s, "s1", "docker service update -qd --no-resolve-image --label-add by=hand shop-web")
+		want(t, must(t, d, 2, "drift").Stdout, `app\.web`, `labels\.by`)
+		const tasks = "docker service ps -qf desired-state=running shop-web"
+		before := on(t, s, "s1", tasks)
+		if must(t, d, 0, "apply", "-auto-approve"); on(t, s, "s1", tasks) != before {
+			t.Error("the change of a label replaced tasks")
+		}
+	})
+	t.Run("contract", func(t *testing.T) { swarmContract(t, cluster, image) })
+	t.Run("adopt", func(t *testing.T) {
+		on(t, s, "s1", "docker service create -qd --no-resolve-image --name hand --replicas 0 --env A=b "+
+			"--publish mode=host,target=80 --mount type=tmpfs,dst=/run --reserve-memory 64M "+image+" sleep 1000")
+		must(t, adopted(t, s, "shop"), 0, "validate")
+	})
+}
+
+func swarmChanges(t *testing.T, s *lab.State, d harness.Dir) {
+	c := askOften(t, "http://"+s.Hosts[0].Address.String()+"/", "web.example.com")
+	answers := func(pattern string) {
+		t.Helper()
+		text, err := c.get()
+		want(t, fmt.Sprint(text, err), pattern)
+	}
+	answers(`^first \{\{\.Task\.ID\}\}`)
+	must(t, d, 0, "apply", "-auto-approve", "-var=secret=second")
+	answers("^second")
+	want(t, on(t, s, "s1", "docker secret ls --format '{{.Name}}'"), "^word-2\n$")
+	failed := must(t, d, 1, "apply", "-auto-approve", "-var=secret=second", "-var=word=broken")
+	want(t, failed.Stderr, `unhealthy\s+container`, "saysbroken", `The\s+change\s+was\s+rolled\s+back`)
+	must(t, d, 0, "plan", "-detailed-exitcode", "-var=secret=second")
+	must(t, d, 0, "apply", "-auto-approve", "-var=secret=second", "-var=drained=true")
+	want(t, on(t, s, "s2", "docker ps -q"), "^$")
+	must(t, d, 0, "apply", "-auto-approve", "-var=word=new")
+	answers("^new")
+	must(t, d, 0, "app", "rollback", "-auto-approve", "web") // with the value that the secret has now
+	answers("^first")
+	must(t, d, 0, "app", "scale", "-auto-approve", "web", "1")
+	must(t, d, 0, "app", "restart", "-auto-approve", "web")
+	must(t, d, 0, "apply", "-auto-approve")
+}
+
+// frequentClient asks a route until the end of its test, which fails if a request does.
+type frequentClient struct{ url, host string }
+
+func askOften(t *testing.T, url, host string) frequentClient {
+	c, count, failures := frequentClient{url, host}, 0, []string(nil)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for tick := time.Tick(20 * time.Millisecond); t.Context().Err() == nil; <-tick {
+			if _, err := c.get(); err != nil {
+				failures = append(failures, time.Now().Format("15:04:05.000 ")+err.Error())
+			}
+			count++
+		}
+	})
+	t.Cleanup(func() {
+		wg.Wait()
+		if t.Logf("%d of %d requests failed", len(failures), count); len(failures) > 0 {
+			t.Errorf("the first ones: %q", failures[:min(10, len(failures))])
+		}
+	})
+	return c
+}
+
+func (c frequentClient) get() (string, error) {
+	r, _ := http.NewRequest(http.MethodGet, c.url, nil)
+	r.Host, r.Close = c.host, true
+	answer, err := (&http.Client{Timeout: time.Minute, Transport: &http.Transport{}}).Do(r)
+	if err != nil {
+		return "", err
+	}
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	if answer.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s", answer.Status, text)
+	}
+	return string(text), err
+}
+
+// shellImage returns an image with sh, sleep and wordServer, in a registry that requires a login.
+func shellImage(t *testing.T, s *lab.State) string {
+	r, err := rig.StartRegistryAt(s.Gateway.String(), filepath.Join(t.TempDir(), "registry"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = r.Stop() })
+	r.Require("ci", "sesame-pull")
+	files, err := exec.Command("sh", "-c", `cd "${0%/*}" && ln -s "$0" app &&
+		tar -ch app /bin/sh /bin/sleep $(ldd /bin/sh /bin/sleep | grep -o '[[:space:]]/[^ ]*' | sort -u)`,
+		buildWordServer(t)).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(files)), nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	pushLayer(t, r.Host+"/shell:1", layer, v1.Config{}, &authn.Basic{Username: "ci", Password: "sesame-pull"})
+	return r.Host + "/shell:1"
+}
+
+// allHosts reaches the lab hosts by their names.
+type allHosts struct {
+	*ssh.Lanes
+	ctx context.Context
+}
+
+func (h allHosts) Shell(host []string, line string) (int, error) {
+	return h.Execute(h.ctx, host[0], line, ssh.Terminal{In: strings.NewReader(""), Out: io.Discard, Err: io.Discard})
+}
+
+// swarmContract holds swarm.main to the contract for platforms.
+func swarmContract(t *testing.T, config, image string) {
+	settings := fmt.Sprintf("image = %q\nswarm {\nstop_grace = 1\nupdate_monitor = 2\n%s\n}", image, pullLoginHCL)
+	apptest.Run(t, apptest.Target{Providers: registry.All, Apps: "swarm.main", Config: config, Settings: settings,
+		Slow: true, Connect: func(res *eval.Result) apptest.Hosts {
+			targets := map[string]ssh.Target{}
+			for name, h := range res.Hosts {
+				targets[name] = ssh.Target{Name: h.Name, Address: h.Address, User: h.SSH.User.V, Sudo: true,
+					Identities: h.SSH.Identity.V, KnownHosts: h.SSH.KnownHosts.V, ConfigFile: h.SSH.ConfigFile.V}
+			}
+			return allHosts{ssh.New(targets, ssh.Options{Name: res.Name, Secrets: res.Secrets}), t.Context()}
+		}})
+}

@@ -1,0 +1,98 @@
+package relay
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/clusterform/clusterform/providers/proxy/feed"
+)
+
+// serve starts a relay with one client file. Its socket replays answers of a real engine, after edit.
+func serve(t *testing.T, client string, edit func([]byte) []byte) string {
+	var answers map[string]json.RawMessage
+	data, err := os.ReadFile("../services/testdata/engine.json")
+	if err != nil || json.Unmarshal(data, &answers) != nil {
+		t.Fatal("no answers: ", err)
+	}
+	dir := t.TempDir()
+	l, err := net.Listen("unix", filepath.Join(dir, "s"))
+	if err == nil {
+		err = os.WriteFile(filepath.Join(dir, "a.json"), []byte(client), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { w.Write(edit(answers[r.URL.Path])) }))
+	s := httptest.NewServer(newRelay(l.Addr().String(), dir))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+func TestStoppingTasksLeave(t *testing.T) {
+	var stop atomic.Bool
+	s, _ := New(feed.Access{URLs: []string{serve(t, `{"addresses":["127.0.0.1"]}`, func(b []byte) []byte {
+		if stop.Load() {
+			return bytes.ReplaceAll(b, []byte(`"DesiredState":"running"`), []byte(`"DesiredState":"shutdown"`))
+		}
+		return b
+	})}})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var seen []string
+	_ = s.Watch(ctx, func() {
+		apps, err := s.Read(ctx)
+		if seen = append(seen, fmt.Sprint(apps, err)); stop.Swap(true) {
+			cancel()
+		}
+	})
+	if len(seen) != 2 || !strings.Contains(seen[0], "{plain map[team:a] 1 [{ 0}] [{0 10.77.0.11:8080 true}]}") ||
+		!strings.Contains(seen[0], "2 [{http 0}] [{0 10.77.0.1") || strings.Contains(seen[1], "10.77.") {
+		t.Errorf("%q", seen)
+	}
+}
+
+func TestAdmission(t *testing.T) {
+	for _, c := range []struct {
+		client, sent string
+		admitted     bool
+	}{
+		{`{"addresses":["127.0.0.1"]}`, "", true},
+		{`{"addresses":["127.0.0.2"]}`, "", false},
+		{`{"authorization":"Bearer a"}`, "Bearer a", true},
+		{`{"authorization":"Bearer a","addresses":["127.0.0.1"]}`, "Bearer b", false},
+		{`{`, "", false},
+	} {
+		s, _ := New(feed.Access{URLs: []string{serve(t, c.client, bytes.Clone)}, Authorization: c.sent})
+		apps, err := s.Read(t.Context())
+		if (err == nil) != c.admitted || strings.Contains(fmt.Sprint(apps), "hunter2") {
+			t.Errorf("%+v: %v, %v", c, apps, err)
+		}
+	}
+}
+
+func TestProbe(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(map[string]int{"/": 200, "/moved": 302, "/ill": 503}[r.URL.Path])
+	}))
+	_, port, _ := net.SplitHostPort(s.Listener.Addr().String())
+	for args, passes := range map[string]bool{"": true, "/": true, "/moved": true, "/ill": false} {
+		if err := Probe(strings.Fields(port + " " + args)); (err == nil) != passes {
+			t.Errorf("%q: %v", args, err)
+		}
+	}
+	if s.Close(); Probe([]string{port}) == nil {
+		t.Error("a closed port passes")
+	}
+}

@@ -1,0 +1,185 @@
+package services
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/swarm"
+	"github.com/clusterform/clusterform/providers/swarm/relay"
+)
+
+// constraint follows SwarmKit's manager/constraint/constraint.go.
+var constraint = regexp.MustCompile(`(?i)^\s*(node\.(?:id|hostname|ip|role|platform\.os|platform\.arch)|` +
+	`(?:node|engine)\.labels\.[\w.-]+)\s*([=!]=)\s*([\w:\s.*()?+\[\]\\^$|/-]+?)\s*$`)
+
+func (n node) meets(condition string) bool {
+	m := constraint.FindStringSubmatch(condition)
+	if m == nil {
+		return true
+	}
+	d, key := n.Description, m[1]
+	value := map[string]string{"node.id": n.ID, "node.hostname": d.Hostname, "node.role": n.Spec.Role,
+		"node.ip": n.Status.Addr, "node.platform.os": d.Platform.OS,
+		"node.platform.arch": d.Platform.Architecture}[strings.ToLower(key)]
+	if name, ok := strings.CutPrefix(key, "node.labels."); ok {
+		value = n.Spec.Labels[name]
+	} else if name, ok := strings.CutPrefix(key, "engine.labels."); ok {
+		value = d.Engine.Labels[name]
+	}
+	subnet, _ := netip.ParsePrefix(m[3])
+	address, _ := netip.ParseAddr(value)
+	return (strings.EqualFold(value, m[3]) || key == "node.ip" && subnet.Contains(address)) == (m[2] == "==")
+}
+
+// eligible returns the nodes that take new tasks of a spec.
+func eligible(spec object, nodes map[string]node) (out []node) {
+	conditions := as[[]string](get(spec, template+"Placement.Constraints"))
+	for _, n := range nodes {
+		fails := slices.ContainsFunc(conditions, func(c string) bool { return !n.meets(c) })
+		if n.Status.State == "ready" && n.Spec.Availability == "active" && !fails {
+			out = append(out, n)
+		}
+	}
+	return out
+}
+
+// Capacity implements app.App.
+func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
+	v, _ := a.view(in.Facts, a.everything())
+	want, missing := a.resolved(in.Facts)
+	if len(s.Deltas) == 1 && s.Deltas[0].Field == "instances" && s.Exists && !s.Replaces {
+		want, missing = v.Spec, ""
+	}
+	c.Least, c.Accepted = min(s.Running, s.Wanted), s.Wanted == 0 || a.acceptsGaps
+	c.NoHealthCheck = get(want, health+"Test") == nil
+	startsFirst := s.Replaces && text(want, updateOrder) == "start-first"
+	if s.Replaces && !startsFirst {
+		c.Least = max(0, c.Least-cmp.Or(int(amount(want, "UpdateConfig.Parallelism")), c.Least))
+	}
+	isGlobal := get(want, global) != nil
+	switch c.Impossible = a.withoutIPVS(in, want); {
+	case c.Impossible != "":
+	case s.Unread != "":
+		c.Unchecked = "the swarm doesn't answer"
+	case missing != "":
+		c.Impossible = fmt.Sprintf("The swarm has no %s. Declare it in %s.", missing, a.swarm.Name)
+	case s.Exists && isGlobal != (get(v.Spec, global) != nil):
+		c.Impossible = "Swarm can't switch a service between global and a number of instances. " +
+			"Also change name: apply then removes the old service when the new one is healthy."
+	case s.Exists && isGlobal && s.Wanted != s.Instances:
+		c.Impossible = "A global app has one task on each node, so it can't be scaled. Change its constraints."
+	case s.Exists && !s.Replaces && s.Wanted <= s.Instances:
+	default:
+		c.Impossible = a.unplaceable(in.Facts, v, want, s.Wanted, startsFirst && s.Running > 0)
+		if c.Impossible != "" && slices.Contains(in.Earlier, a.swarm.Ready) {
+			c.Impossible, c.Unchecked = "", "they don't fit now, but this plan changes the swarm first"
+		}
+	}
+	return c
+}
+
+// withoutIPVS says what to declare instead of settings that need IPVS, if a node lacks it.
+func (a App) withoutIPVS(in plan.Input, want object) string {
+	var lacking []string
+	for _, n := range a.swarm.Nodes {
+		if swarm.LacksIPVS(in.Lanes[n.Name]) {
+			lacking = append(lacking, n.Name)
+		}
+	}
+	ingress := slices.ContainsFunc(items(want, ports), func(p object) bool { return p["PublishMode"] != "host" })
+	joins := slices.ContainsFunc(items(want, networks), func(n object) bool {
+		return n["Target"] != drainNetwork && n["Target"] != hostNetwork
+	})
+	const problem = "The kernel of %s has no IPVS, so %s would refuse connections while the tasks look healthy. " +
+		"Install the module ip_vs, or set %s."
+	switch hosts := strings.Join(lacking, ", "); {
+	case hosts == "":
+	case ingress:
+		return fmt.Sprintf(problem, hosts, "ingress ports", `publish_mode = "host" and serve the app through a route`)
+	case joins && text(want, "EndpointSpec.Mode") != "dnsrr":
+		return fmt.Sprintf(problem, hosts, "its virtual IP", `endpoint_mode = "dnsrr"`)
+	}
+	return ""
+}
+
+// unplaceable says why the nodes can't run this many tasks of a spec, "" if they can. spare says that a
+// new task must also fit beside the old ones.
+func (a App) unplaceable(f plan.Facts, v view, want object, tasks int, spare bool) string {
+	services, _ := read[[]service](a.Platform, f, a.everything().services)
+	all, _ := read[[]task](a.Platform, f, a.everything().tasks)
+	holders := map[string]bool{} // ids of the services that have one of its fixed ports
+	for _, p := range fixedPorts(want, "host", "ingress") {
+		for _, s := range services {
+			at := slices.IndexFunc(s.Endpoint.Ports, func(x relay.Port) bool {
+				return x.PublishedPort == p.PublishedPort && x.Protocol == cmp.Or(p.Protocol, "tcp")
+			})
+			if at >= 0 && s.ID != v.ID && (p.PublishMode != "host" || s.Endpoint.Ports[at].PublishMode != "host") {
+				return fmt.Sprintf("The service %s has the port %d. Use another one.", s.Spec["Name"], p.PublishedPort)
+			}
+			holders[s.ID] = holders[s.ID] || at >= 0 && p.PublishMode == "host"
+		}
+	}
+	others, present := map[string][]task{}, map[string][]task{}
+	for _, t := range all {
+		if t.DesiredState != "remove" {
+			if present[t.NodeID] = append(present[t.NodeID], t); t.ServiceID != v.ID {
+				others[t.NodeID] = append(others[t.NodeID], t)
+			}
+		}
+	}
+	nodes, fit, beside, limits := eligible(want, v.nodes), 0, 0, []string(nil)
+	for _, n := range nodes {
+		room, limit := n.room(want, v.ID, others[n.ID], holders)
+		if get(want, global) != nil {
+			room, tasks = min(room, 1), len(nodes)
+		}
+		more, _ := n.room(want, v.ID, present[n.ID], holders)
+		fit, beside, limits = fit+room, beside+more, append(limits, limit)
+	}
+	limit := strings.Join(providers.SortedSet(limits), " and ")
+	switch {
+	case tasks == 0:
+	case len(nodes) == 0:
+		return "No active node meets the app's constraints. Change them, or the labels of the nodes."
+	case fit < tasks:
+		return fmt.Sprintf("The nodes have room for %d of the app's %s, because of %s. Ask for less, or add nodes.",
+			fit, providers.Count(tasks, "task"), limit)
+	case spare && beside == 0:
+		return fmt.Sprintf("No new task fits beside the old ones, because of %s, so the update would never end. "+
+			`Set update_order = "stop-first" in swarm { … }, or add a node.`, limit)
+	}
+	return ""
+}
+
+// room returns how many tasks of a service fit on the node beside some tasks, and what limits that.
+func (n node) room(want object, id string, tasks []task, holders map[string]bool) (room int, limit string) {
+	room = math.MaxInt16
+	bound := func(what string, need, have float64, uses func(task) float64) {
+		for _, t := range tasks {
+			have -= uses(t)
+		}
+		if need > 0 && have/need < float64(room) {
+			room, limit = max(0, int(have/need)), what
+		}
+	}
+	one := func(is bool) float64 { return map[bool]float64{true: 1}[is] }
+	reserves := func(field string) func(task) float64 {
+		return func(t task) float64 { return amount(t.Spec, "Resources.Reservations."+field) }
+	}
+	total, most := n.Description.Resources, amount(want, maxPerNode)
+	bound("cpus", amount(want, reserved+"NanoCPUs"), total.NanoCPUs, reserves("NanoCPUs"))
+	bound("memory", amount(want, reserved+"MemoryBytes"), total.MemoryBytes, reserves("MemoryBytes"))
+	bound("max_per_node", one(most > 0), most, func(t task) float64 { return one(t.ServiceID == id) })
+	bound("its fixed port", one(len(fixedPorts(want, "host")) > 0), 1, func(t task) float64 {
+		return one(holders[t.ServiceID])
+	})
+	return room, limit
+}

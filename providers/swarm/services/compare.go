@@ -1,0 +1,125 @@
+package services
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/swarm"
+)
+
+// resolved returns the spec with the secrets and configs that its names stand for now. missing names
+// the first object that the swarm neither has nor declares.
+func (a App) resolved(f plan.Facts) (spec object, missing string) {
+	spec = a.spec()
+	for _, n := range items(spec, networks) {
+		if name := text(n, "Target"); name != hostNetwork && name != drainNetwork {
+			if _, ok := a.swarm.Resolve(f, swarm.Network, name); !ok {
+				missing = fmt.Sprintf("network %q", name)
+			}
+		}
+	}
+	for _, prefix := range []string{"Secret", "Config"} {
+		for _, file := range items(spec, container+prefix+"s") {
+			name := text(file, prefix+"Name")
+			ref, ok := a.swarm.Resolve(f, fileKinds[prefix], name)
+			if at := strings.LastIndex(name, "-"); !ok && a.restores != "" && at > 0 {
+				ref, ok = a.swarm.Resolve(f, fileKinds[prefix], name[:at]) // that value is deleted
+			}
+			if file[prefix+"ID"], file[prefix+"Name"] = ref.ID, ref.Name; !ok {
+				missing = fmt.Sprintf("%s %q", fileKinds[prefix], name)
+			}
+		}
+	}
+	return spec, missing
+}
+
+// Compare implements app.Workload.
+func (a App) Compare(in plan.Input) app.State {
+	shown := a.everything()
+	if _, exact := a.alone().tasks.In(in.Facts); exact { // see Endpoints
+		shown = a.alone()
+	}
+	v, err := a.view(in.Facts, shown)
+	want, _ := a.resolved(in.Facts)
+	s := app.State{Platform: "the swarm", Exists: err == nil && v.ID != "", Interrupted: in.Interrupted,
+		ExternallyScaled: get(want, replicas) == nil || in.Ignores("instances"), Wanted: int(amount(want, replicas)),
+		Replacing: slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return !a.is(c) }),
+		Declared:  a.renamed(), Abandoned: a.abandoned}
+	if _, s.Asked = shown.services.In(in.Facts); err != nil {
+		s.Unread = err.Error()
+	}
+	if !s.Exists {
+		s.Deltas = a.deltas(nil, normal(want), in)
+		if get(want, replicas) == nil {
+			s.Wanted = 1
+		} else if in.Owned == nil || !s.ExternallyScaled {
+			s.Deltas = append(s.Deltas, plan.Delta{Field: "instances", After: fmt.Sprint(s.Wanted)})
+		}
+		return s
+	}
+	s.Owner, _ = member(v.Spec, "Labels")[swarm.OwnerLabel].(string)
+	s.Running, s.Instances, s.Unhealthy = v.serving(), v.wanted(), v.unhealthy()
+	s.Version, s.Healthy = v.version(), v.lastHealthy(in.Interrupted)
+	if v.updating() {
+		// Swarm locks nothing: a new update takes the place of the one that runs.
+		s.Deployment = "of " + v.UpdateStatus.StartedAt.UTC().Format(time.RFC3339)
+		s.Supersede, s.Forced = true, in.Force
+	}
+	have, wanted := normal(v.Spec), normal(want)
+	paths := different(have, wanted)
+	s.Deltas, s.Replaces = a.deltas(have, wanted, in), slices.ContainsFunc(paths, replacesTasks)
+	s.Submitted = len(paths) == 0 || in.Interrupted && v.rolledBack()
+	if s.ExternallyScaled {
+		s.Wanted = s.Instances
+	} else if s.Wanted != s.Instances {
+		s.Deltas = append(s.Deltas, plan.Delta{Field: "instances", Before: fmt.Sprint(s.Instances),
+			After: fmt.Sprint(s.Wanted)})
+	}
+	return s
+}
+
+func replacesTasks(path string) bool {
+	return strings.HasPrefix(path, template) || strings.HasPrefix(path, "EndpointSpec.") || path == global
+}
+
+// deltas describes the differences between two normal forms. It hides the values of variables that
+// others have set, or that are or were sensitive.
+func (a App) deltas(have, want map[string]any, in plan.Input) (out []plan.Delta) {
+	paths := different(have, want)
+	declared := slices.DeleteFunc(slices.Clone(paths), func(path string) bool {
+		return slices.Contains(a.implied, path)
+	})
+	if slices.ContainsFunc(declared, replacesTasks) {
+		paths = declared
+	}
+	for _, path := range paths {
+		var d plan.Delta
+		if d.Field, d.After = shown(path, want[path]); have != nil {
+			_, d.Before = shown(path, have[path])
+		}
+		if name, isVariable := strings.CutPrefix(path, variables+"."); isVariable {
+			public := slices.Contains(a.public, name)
+			once := in.Owned != nil && slices.Contains(strings.Fields(in.Owned.Data[sensitiveKey]), name)
+			if once || !public && want[path] != nil {
+				d = plan.Delta{Field: d.Field, Secret: true}
+			} else if d.Before != "" && (in.Owned == nil || !public) {
+				d.Before = "(not shown)"
+			}
+		}
+		out = append(out, d)
+	}
+	return out
+}
+
+// Usage implements app.App.
+func (a App) Usage(f plan.Facts) (u app.Usage) {
+	v, _ := a.view(f, a.everything())
+	for _, p := range fixedPorts(v.Spec, "host", "ingress") {
+		u.Ports = append(u.Ports, p.PublishedPort)
+	}
+	return u
+}

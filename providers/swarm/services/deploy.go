@@ -1,0 +1,229 @@
+package services
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/swarm"
+	"github.com/clusterform/clusterform/steps"
+)
+
+const (
+	// steady is how long tasks must stay healthy if Swarm doesn't watch them, which it does only in updates.
+	steady = 3 * time.Second
+	// leastPatience is how long a rollback may take at least. The timeout of the app may be the very
+	// reason why its deployment failed.
+	leastPatience = 2 * time.Minute
+	// atOnce is how many apps of a swarm change at the same time.
+	atOnce = 10
+)
+
+// Apply implements app.Workload.
+func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
+	watch := append(append(a.queries(a.alone()), a.lists()...), a.versions())
+	c := steps.Call{What: "deploy " + a.name, Watch: watch, Timeout: a.timeout,
+		Merge: steps.Merge{Key: a.swarm.Name, Limit: atOnce}}
+	next := change{a, goal, s}.deploy
+	switch goal {
+	case app.Cancel: // an update locks nothing
+		return nil
+	case app.Follow:
+		c.What = "finish the update of " + a.name
+		next = func(_ plan.Facts, _ steps.Turn, v view) steps.Move { return v.converged() }
+	case app.Restart:
+		c.What, next = "restart "+a.name, a.restart
+	case app.GoBack:
+		c.What, c.Timeout = "roll "+a.name+" back to its version "+a.restores, max(a.timeout, leastPatience)
+	case app.Remove:
+		c.What, c.Watch, next = "remove "+a.name, append(watch, a.everything().tasks, a.get("/services")), a.remove
+	}
+	c.Next = func(f plan.Facts, t steps.Turn) steps.Move {
+		switch v, err := a.view(f, a.alone()); {
+		case t.Expired:
+			return steps.Move{}
+		case err != nil:
+			return steps.Move{State: err.Error()}
+		case v.ID == "" && (goal == app.Follow || goal == app.Restart):
+			return steps.Move{Fail: "somebody has removed the service"}
+		default:
+			return next(f, t, v)
+		}
+	}
+	return []plan.Operation{c}
+}
+
+// converged waits until exactly the wanted tasks run, all of them with the present spec.
+func (v view) converged() steps.Move {
+	stopping := v.count(func(t task) bool { return v.stops(t) })
+	m := steps.Move{State: v.unhealthy()}
+	switch {
+	case m.State != "" && v.paused():
+		m.Fail = m.State
+	case m.State != "":
+	case v.updating():
+		m.State = "all tasks are healthy, and Swarm still watches them"
+	case stopping > 0 || v.serving() > v.wanted() && get(v.Spec, global) == nil:
+		m.State = "waiting for " + providers.Count(stopping+v.serving()-v.wanted(), "task") + " to stop"
+	case v.UpdateStatus.State == "completed":
+		m.Done = true
+	default:
+		m.Done, m.Settle = true, steady
+	}
+	return m
+}
+
+// stops reports whether a task is being stopped. A node that is down doesn't report its end.
+func (v view) stops(t task) bool {
+	return t.Runs() && !t.Serves() && v.nodes[t.NodeID].Status.State == "ready"
+}
+
+// change is a deployment with the state that it was planned from.
+type change struct {
+	App
+	goal app.Goal
+	app.State
+}
+
+// deploy creates what the service needs, sends its spec, and waits. The requests before the spec are
+// tries, so Turn.Sent says whether the spec was accepted.
+func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
+	want, missing := c.resolved(f)
+	scales := c.Exists && !c.Replaces && !slices.ContainsFunc(c.Deltas, func(d plan.Delta) bool {
+		return d.Field != "instances"
+	})
+	if scales && v.ID != "" {
+		want, missing = as[object](v.Spec), ""
+	}
+	switch {
+	case get(want, global) != nil:
+	case c.ExternallyScaled && v.ID != "":
+		set(want, replicas, v.wanted())
+	default:
+		set(want, replicas, c.Wanted)
+	}
+	paths := different(normal(v.Spec), normal(want))
+	switch owner := v.label(swarm.OwnerLabel); {
+	case v.ID != "" && len(paths) == 0 && get(want, replicas) == get(v.Spec, replicas):
+		return v.converged()
+	case t.Sent > 0:
+		return v.undone(paths)
+	case owner != "" && owner != c.swarm.Owner:
+		return steps.Move{Fail: fmt.Sprintf("the service belongs to the configuration %q", owner)}
+	case missing != "":
+		return steps.Move{Fail: "the swarm has no " + missing}
+	}
+	joins := slices.ContainsFunc(items(want, networks), func(n object) bool { return n["Target"] == drainNetwork })
+	if _, exists := c.swarm.Resolve(f, swarm.Network, drainNetwork); joins && !exists {
+		bridge := object{"Name": drainNetwork, "Driver": "bridge", "Scope": "swarm", "CheckDuplicate": true}
+		return steps.Move{Needs: "the network " + drainNetwork,
+			Try: new(swarm.Post(c.swarm.API(), "/networks/create", bridge))}
+	}
+	if v.ID == "" {
+		delete(made(want, "Labels"), healthyLabel)
+		return steps.Move{Send: c.submit("/services/create", want)}
+	}
+	if m, ok := c.kept(f, v, keptVersions); !ok && len(paths) > 0 {
+		return m
+	}
+	return steps.Move{Send: c.update(v, c.successor(v, want, paths))}
+}
+
+// successor completes the spec that replaces the present one, from which it differs at some paths.
+func (c change) successor(v view, want object, paths []string) object {
+	// Swarm compares these parts literally, so they stay as they are unless they must change.
+	for _, part := range []string{"TaskTemplate", "EndpointSpec"} {
+		if len(within(paths, part+".")) == 0 {
+			set(want, part, v.Spec[part])
+		}
+	}
+	set(want, forceUpdate, get(v.Spec, forceUpdate))
+	labels, healthy := made(want, "Labels"), v.lastHealthy(c.Interrupted)
+	switch labels[swarm.OwnerLabel], labels[healthyLabel] = c.swarm.Owner, healthy; {
+	case c.goal == app.GoBack:
+		labels[healthyLabel] = c.restores
+	case len(paths) == 0:
+		labels[previousLabel] = v.label(previousLabel)
+	case c.restores == "": // a copy keeps its own, so that each rollback goes further back
+		labels[previousLabel] = healthy
+	}
+	return want
+}
+
+// undone explains why the service differs at some paths although Swarm has accepted the spec.
+func (v view) undone(paths []string) steps.Move {
+	switch {
+	case v.rolledBack() && v.updating():
+		return steps.Move{State: "Swarm rolls the update back" + v.lastError()}
+	case v.rolledBack():
+		return steps.Move{Fail: "Swarm has rolled the update back" + v.lastError()}
+	case v.ID == "":
+		return steps.Move{State: "the service doesn't exist"}
+	}
+	for i, path := range paths {
+		paths[i], _ = shown(path, nil)
+	}
+	return steps.Move{Fail: "the service has other values than were sent, for " +
+		cmp.Or(strings.Join(paths, ", "), "instances") +
+		". Either this version of Docker doesn't support them, or somebody else has changed the service"}
+}
+
+// kept reports whether the present version is stored; if not, the move works towards that.
+func (a App) kept(f plan.Facts, v view, keep int) (steps.Move, bool) {
+	q, err := a.keeping(f, v, keep)
+	if err != nil {
+		return steps.Move{Needs: "its stored versions: " + err.Error()}, false
+	}
+	return steps.Move{Needs: "a stored copy of its present version", Try: q}, q == nil
+}
+
+func (a App) update(v view, spec object) *steps.Ask {
+	return a.submit(fmt.Sprintf("/services/%s/update?version=%d", v.ID, v.Version.Index), spec)
+}
+
+func (a App) submit(path string, spec object) *steps.Ask {
+	q := swarm.Post(a.swarm.API(), path, spec)
+	if a.login.IsSet() {
+		q.Headers = map[string]string{"X-Registry-Auth": a.login.Reveal()}
+	}
+	return &q
+}
+
+func (a App) restart(_ plan.Facts, t steps.Turn, v view) steps.Move {
+	if t.Sent > 0 {
+		return v.converged()
+	}
+	set(v.Spec, forceUpdate, amount(v.Spec, forceUpdate)+1)
+	made(v.Spec, "Labels")[healthyLabel] = v.lastHealthy(false)
+	return steps.Move{Send: a.update(v, v.Spec)}
+}
+
+// remove keeps the last version for a rollback, deletes the service, and waits for the end of its tasks.
+func (a App) remove(f plan.Facts, t steps.Turn, v view) steps.Move {
+	if owner := v.label(swarm.OwnerLabel); owner != "" && owner != a.swarm.Owner {
+		return steps.Move{Done: true}
+	}
+	if v.ID != "" && t.Sent == 0 {
+		if m, ok := a.kept(f, v, 0); !ok {
+			return m
+		}
+		return steps.Move{Send: new(swarm.Delete(a.swarm.API(), "/services/"+v.ID))}
+	}
+	// Tasks know only the id of their service, so this waits for those of all removed services.
+	services, err1 := read[[]service](a.Platform, f, a.get("/services"))
+	tasks, err2 := read[[]task](a.Platform, f, a.everything().tasks)
+	if err := cmp.Or(err1, err2); err != nil {
+		return steps.Move{State: err.Error()}
+	}
+	v.tasks = tasks
+	left := v.count(func(t task) bool {
+		return t.Runs() && t.Spec["ContainerSpec"] != nil && v.nodes[t.NodeID].Status.State == "ready" &&
+			!slices.ContainsFunc(services, func(s service) bool { return s.ID == t.ServiceID })
+	})
+	return steps.Move{Done: v.ID == "" && left == 0, State: "waiting for " + providers.Count(left, "task") + " to stop"}
+}

@@ -1,0 +1,133 @@
+package services
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/proxy/program"
+	"github.com/clusterform/clusterform/providers/swarm"
+	"github.com/clusterform/clusterform/providers/swarm/relay"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Apps put two copies of the follower on hosts: the probe on all nodes, and the relay on managers.
+const (
+	probePath   = program.Dir + "/probe"
+	probeInside = "/.clusterform/follower"
+
+	relayName    = "clusterform-relay"
+	relayPath    = program.Dir + "/relay"
+	relayClients = "/etc/" + relayName
+)
+
+// Of returns the provider of the swarm block, changed so that m knows the declared swarms, and so that
+// their nodes get the probe. The probe is a part of the swarm's block, because a new node needs it before
+// tasks move there. Only Settle knows whether any app uses it.
+func (m *Swarms) Of(p providers.Provider) providers.Provider {
+	p.Blocks = slices.Clone(p.Blocks)
+	for i, b := range p.Blocks {
+		p.Blocks[i].Expand = func(in *providers.Instance, v any) (providers.Expansion, diag.List) {
+			x, ds := b.Expand(in, v)
+			if s, ok := x.Handle.(*swarm.Swarm); ok {
+				m.handles.Store(s.Name, s)
+				m.probed.Delete(s.Name) // its apps are evaluated after it
+				for _, n := range s.Nodes {
+					x.Resources = append(x.Resources, in.Resource(fmt.Sprintf("probe[%q]", n.Name), n.Name, unused{s.Name}))
+				}
+			}
+			return x, ds
+		}
+	}
+	settle := p.Settle
+	p.Settle = func(all []*plan.Resource) diag.List {
+		for _, r := range all {
+			if u, ok := r.Spec.(unused); ok {
+				if _, needed := m.probed.Load(u.swarm); needed {
+					r.Spec = program.File{Path: probePath}
+				}
+			}
+		}
+		if settle == nil {
+			return nil
+		}
+		return settle(all)
+	}
+	return p
+}
+
+// unused stands for the probe of a swarm whose apps don't need it.
+type unused struct{ swarm string }
+
+func (unused) Queries() []plan.Query       { return nil }
+func (unused) Diff(plan.Input) plan.Change { return plan.NoChange() }
+func (unused) Claim() plan.Claim           { return plan.Claim{} }
+
+// relayUnit stops with the engine, which it would otherwise start again through its socket.
+const relayUnit = `# Written by clusterform.
+[Unit]
+Description=Endpoints of Swarm services for proxies
+After=docker.service
+PartOf=docker.service
+StartLimitIntervalSec=0
+
+[Service]
+ExecStart=%s relay :%d %q %s
+Restart=always
+RestartSec=1
+NoNewPrivileges=yes
+CapabilityBoundingSet=
+
+[Install]
+WantedBy=multi-user.target docker.service
+`
+
+// Feed implements app.AppPlatform. All proxies share the relays, and each has a file that admits it.
+func (p Platform) Feed(in *providers.Instance) (out app.Feed, ds diag.List) {
+	s, managers := p.swarm, *in
+	out.Kind, managers.On = relay.Kind, nil
+	managers.Addr += plan.Addr(fmt.Sprintf(".relay[%q]", s.Name))
+	managers.Block = managers.Addr
+	var client relay.Client
+	if s.RelayToken.IsSet() {
+		out.API.Authorization = steps.Bearer(s.RelayToken)
+		client.Authorization = out.API.Authorization.Reveal()
+	}
+	for _, h := range in.On {
+		client.Addresses = append(client.Addresses, h.Address)
+		if at := slices.IndexFunc(s.Nodes, func(n swarm.Node) bool { return n.Name == h.Name }); at >= 0 {
+			client.Addresses = append(client.Addresses, s.Nodes[at].Address)
+		}
+	}
+	client.Addresses = providers.SortedSet(client.Addresses)
+	admission := linux.File{Path: fmt.Sprintf("%s/%.12s.json", relayClients, plan.Hash([]byte(string(in.Addr)))),
+		Secret: secret.New(encoded(client) + "\n"), Parents: true}
+	for _, n := range s.Nodes[:len(s.Managers)] {
+		managers.On = append(managers.On, in.World.Hosts[n.Name])
+		url := "http://" + net.JoinHostPort(n.Address, strconv.Itoa(s.RelayPort))
+		out.API.Servers = append(out.API.Servers, steps.Server{URL: url})
+		out.Resources = append(out.Resources, managers.Resource("client", n.Name, admission))
+	}
+	key := "relay of " + s.Name
+	if in.World.Handles[key] != nil {
+		return out, nil
+	}
+	in.World.Handles[key] = true
+	unit := fmt.Appendf(nil, relayUnit, relayPath, s.RelayPort, s.API().Servers[0].Socket.Path, relayClients)
+	x, ds := daemon.Roll(&managers, relayName, nil, func(d *daemon.Daemon) {
+		d.Reads(d.Add("program", program.File{Path: relayPath}).Key(), relayPath)
+		d.Unit(linux.File{Path: "/etc/systemd/system/" + relayName + ".service", Content: unit})
+		d.Service.Check = daemon.Check{Address: fmt.Sprint("127.0.0.1:", s.RelayPort)}
+		d.Run("service")
+	})
+	out.Resources, out.Groups = append(out.Resources, x.Resources...), x.Groups
+	return out, ds
+}

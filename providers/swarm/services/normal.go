@@ -1,0 +1,280 @@
+package services
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"math"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/zclconf/go-cty/cty"
+	ctyjson "github.com/zclconf/go-cty/cty/json"
+
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/swarm"
+)
+
+// Specs are plain JSON, so that fields of newer engines are compared and restored too. A path names a
+// field, with dots between the names of its objects.
+
+type object = map[string]any
+
+func encoded(v any) string {
+	var out strings.Builder
+	e := json.NewEncoder(&out)
+	if e.SetEscapeHTML(false); e.Encode(v) != nil {
+		panic("services: a value isn't JSON")
+	}
+	return strings.TrimSpace(out.String())
+}
+
+// as converts a value through JSON. What doesn't fit T is left out.
+func as[T any](v any) (out T) {
+	_ = json.Unmarshal([]byte(encoded(v)), &out)
+	return out
+}
+
+func get(o object, path string) (v any) {
+	for name := range strings.SplitSeq(path, ".") {
+		v = o[name]
+		o, _ = v.(object)
+	}
+	return v
+}
+
+func text(o object, path string) string { s, _ := get(o, path).(string); return s }
+
+func amount(o object, path string) float64 { n, _ := get(o, path).(float64); return n }
+
+func member(o object, path string) object { m, _ := get(o, path).(object); return m }
+
+func list(o object, path string) []any { l, _ := get(o, path).([]any); return l }
+
+// items returns the objects of a list.
+func items(o object, path string) (out []object) {
+	for _, v := range list(o, path) {
+		if item, ok := v.(object); ok {
+			out = append(out, item)
+		}
+	}
+	return out
+}
+
+// made returns the object at a path, and makes what is missing of it.
+func made(o object, path string) object {
+	for name := range strings.FieldsFuncSeq(path, func(r rune) bool { return r == '.' }) {
+		if member(o, name) == nil {
+			o[name] = object{}
+		}
+		o = member(o, name)
+	}
+	return o
+}
+
+// set writes a copy of a value; nil deletes the field.
+func set(o object, path string, v any) {
+	at := strings.LastIndex(path, ".") + 1
+	if v = as[any](v); v != nil {
+		made(o, path[:at])[path[at:]] = v
+	} else if get(o, path) != nil {
+		delete(made(o, path[:at]), path[at:])
+	}
+}
+
+func add(o object, path string, v any) { set(o, path, append(list(o, path), v)) }
+
+func nano(cpus float64) float64 { return math.Round(cpus * 1e9) }
+
+// Paths that several files use.
+const (
+	replicas    = "Mode.Replicated.Replicas"
+	global      = "Mode.Global"
+	forceUpdate = template + "ForceUpdate"
+	networks    = template + "Networks"
+	reserved    = template + "Resources.Reservations."
+	maxPerNode  = template + "Placement.MaxReplicas"
+	health      = container + "Healthcheck."
+	mounts      = container + "Mounts"
+	variables   = container + "Env"
+	ports       = "EndpointSpec.Ports"
+	updateOrder = "UpdateConfig.Order"
+)
+
+// defaults are the values of missing fields, if they aren't zero or empty. A name after [] is a field of
+// each item of a list. Sources: api/defaults/service.go of SwarmKit, daemon/health.go of Docker.
+var defaults = as[object](object{
+	template + "Runtime": "container", container + "Isolation": "default",
+	container + "StopGracePeriod": 10 * time.Second,
+	health + "Interval":           30 * time.Second, health + "Timeout": 30 * time.Second, health + "Retries": 3,
+	template + "RestartPolicy.Condition": "any", template + "RestartPolicy.Delay": 5 * time.Second,
+	"UpdateConfig.Parallelism": 1, "UpdateConfig.Order": "stop-first",
+	"UpdateConfig.FailureAction": "pause", "UpdateConfig.Monitor": 5 * time.Second,
+	"RollbackConfig.Parallelism": 1, "RollbackConfig.Order": "stop-first",
+	"RollbackConfig.FailureAction": "pause", "RollbackConfig.Monitor": 5 * time.Second,
+	"EndpointSpec.Mode": "vip", ports + "[]Protocol": "tcp", ports + "[]PublishMode": "ingress",
+	mounts + "[]Type": "bind", mounts + "[]Consistency": "default",
+})
+
+// unordered are the lists whose order means nothing.
+var unordered = []string{ports, mounts, networks, container + "Secrets", container + "Configs",
+	template + "Placement.Constraints", container + "CapabilityAdd", container + "CapabilityDrop"}
+
+// pruned returns a copy of a value without the fields that have their default; nil if nothing remains.
+// The values of variables, labels and options are kept even if they are empty.
+func pruned(v any, path string) any {
+	switch x := v.(type) {
+	case object:
+		out, free := object{}, strings.HasSuffix(path, "Labels.") || strings.HasSuffix(path, ".Options.")
+		for name, inner := range x {
+			if _, isText := inner.(string); !free || !isText {
+				inner = pruned(inner, path+name+".")
+			}
+			if inner != nil {
+				out[name] = inner
+			}
+		}
+		if len(out) > 0 || path == global+"." {
+			return out
+		}
+	case []any:
+		out, path := slices.Clone(x), strings.TrimSuffix(path, ".")
+		for i, item := range out {
+			if _, ok := item.(object); ok {
+				out[i] = pruned(item, path+"[]")
+			}
+		}
+		if len(out) > 0 {
+			return out
+		}
+	case nil:
+	default:
+		usual, known := defaults[strings.TrimSuffix(path, ".")]
+		if known && v != usual && v != "" || !known && !reflect.ValueOf(v).IsZero() {
+			return v
+		}
+	}
+	return nil
+}
+
+// essential returns a copy of a spec without defaults, and without the fields that no declaration
+// decides.
+func essential(spec object) object {
+	out := as[object](spec)
+	for _, path := range []string{"Name", replicas, forceUpdate, template + "Placement.Platforms"} {
+		set(out, path, nil)
+	}
+	for _, label := range []string{swarm.OwnerLabel, healthyLabel, previousLabel} {
+		delete(member(out, "Labels"), label)
+	}
+	for _, kind := range []string{"Secret", "Config"} {
+		for _, ref := range items(out, container+kind+"s") {
+			delete(ref, kind+"ID")
+		}
+	}
+	out, _ = pruned(out, "").(object)
+	return out
+}
+
+// normal returns the essential fields of a spec by their paths. Two specs run the same tasks in the same
+// way if their normal forms are equal.
+func normal(spec object) map[string]any {
+	out := map[string]any{}
+	var walk func(v any, path string)
+	walk = func(v any, path string) {
+		inner, _ := v.(object)
+		for name, x := range inner {
+			walk(x, strings.TrimPrefix(path+"."+name, "."))
+		}
+		switch l, _ := v.([]any); {
+		case len(inner) > 0 || path == "":
+		case path == variables:
+			for _, pair := range as[[]string](l) {
+				name, value, _ := strings.Cut(pair, "=")
+				out[path+"."+name] = value
+			}
+		case slices.Contains(unordered, path):
+			slices.SortFunc(l, func(a, b any) int { return cmp.Compare(encoded(a), encoded(b)) })
+			fallthrough
+		default:
+			out[path] = v
+		}
+	}
+	walk(essential(spec), "")
+	return out
+}
+
+// different returns the paths at which two normal forms differ, in order.
+func different(have, want map[string]any) []string {
+	all := providers.SortedSet(slices.AppendSeq(slices.Collect(maps.Keys(have)), maps.Keys(want)))
+	return slices.DeleteFunc(all, func(path string) bool { return reflect.DeepEqual(have[path], want[path]) })
+}
+
+// within returns the paths that start with a prefix.
+func within(paths []string, prefix string) []string {
+	return slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !strings.HasPrefix(path, prefix) })
+}
+
+// common names the fields that aren't arguments of Block, with the type of their argument.
+var common = map[string]struct {
+	name string
+	like any
+}{
+	container + "Image": {name: "image"}, container + "Args": {name: "command"}, variables: {name: "env"},
+	"Labels": {name: "labels"}, ports: {name: "ports"}, mounts: {name: "volumes"},
+	reserved + "NanoCPUs": {"cpus", cores{}}, reserved + "MemoryBytes": {"memory", size{}},
+	health + "Test": {name: "health"}, health + "Retries": {name: "health.failures"},
+	health + "Interval": {"health.interval", duration{}}, health + "Timeout": {"health.timeout", duration{}},
+	health + "StartPeriod": {"health.grace", duration{}}, global: {name: "swarm.global"},
+	networks: {name: "swarm.networks"}, template + "Placement.Preferences": {name: "swarm.spread"},
+	container + "Secrets": {name: "swarm.secret"}, container + "Configs": {name: "swarm.config"},
+}
+
+// shown returns a field of a normal form under the name of its argument, and its value as text.
+func shown(path string, v any) (field, value string) {
+	if v == nil {
+		v = defaults[path]
+	}
+	field, w := "swarm.spec."+path, written(nil, v)
+	under := func(prefix string) bool { return path == prefix || strings.HasPrefix(path, prefix+".") }
+	for prefix, c := range common {
+		if under(prefix) {
+			field, w = c.name+path[len(prefix):], written(c.like, v)
+		}
+	}
+	for _, a := range arguments() {
+		if a.path != "" && under(a.path) {
+			field, w = "swarm."+a.name+path[len(a.path):], a.written(v)
+		}
+	}
+	switch {
+	case v == nil:
+		return field, ""
+	case path == global:
+		return field, "true"
+	case w.Type() == cty.String:
+		return field, w.AsString()
+	case w.Type() == cty.Number:
+		return field, w.AsBigFloat().Text('f', -1)
+	}
+	return field, encoded(v)
+}
+
+// written returns a value of the API as it is written in an argument of the type of like.
+func written(like, v any) cty.Value {
+	n, _ := v.(float64)
+	switch like.(type) {
+	case duration:
+		return cty.StringVal(time.Duration(n).String())
+	case size:
+		return cty.StringVal(providers.Megabytes(n / (1 << 20)))
+	case cores:
+		return cty.MustParseNumberVal(strconv.FormatFloat(n/1e9, 'f', -1, 64))
+	}
+	var out ctyjson.SimpleJSONValue
+	_ = out.UnmarshalJSON([]byte(encoded(v))) // it takes all JSON
+	return out.Value
+}

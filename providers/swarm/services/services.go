@@ -1,0 +1,134 @@
+// Package services runs apps on Docker Swarm: it implements app.Platform with the API of the managers.
+//
+// An app becomes the spec of a service (translate.go). It is compared with the engine's answer in a
+// normal form (normal.go), because Swarm replaces all tasks when a spec differs only in a default.
+// Swarm remembers only one earlier spec, so this package stores earlier versions in configs
+// (versions.go). Start reading at Platform.Accept, then App.Compare and deploy.go.
+//
+// It must not import hcl, cmd or steps/ssh.
+package services
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/swarm"
+)
+
+// Keys of a claim's data, besides those of the swarm.
+const (
+	nameKey      = "service"
+	sensitiveKey = "sensitive"
+)
+
+// Swarms are the swarms of one evaluation, with what their apps share.
+type Swarms struct {
+	handles  sync.Map // *swarm.Swarm, by the address of its block
+	declared sync.Map // the address of a swarm's block, by [2]string{manager, service}
+	probed   sync.Map // true, by the address of a swarm's block whose apps need the probe
+	answers  sync.Map // the last decoded answer, by query
+}
+
+// Kind is Docker Swarm as a kind of platform.
+func (m *Swarms) Kind() app.Kind {
+	return app.Kind{
+		Runs: app.Apps, Block: "swarm", Schema: &Block{}, Recognise: recognise, Left: m.left,
+		Doc: "settings of Docker Swarm that other platforms don't have",
+		Lacks: "Swarm has no schedules, and starts a job again whenever its definition changes. " +
+			"Without such a platform, start the job from a systemd timer on a host.",
+		Of: func(handle any) app.Platform {
+			if s, ok := handle.(*swarm.Swarm); ok {
+				return Platform{s, m}
+			}
+			return nil
+		},
+	}
+}
+
+// left prefers the declared swarm to the one in the claim, whose managers may have been replaced.
+func (m *Swarms) left(platform string, c plan.Claim) app.Workload {
+	if c.Data[nameKey] == "" {
+		return nil
+	}
+	a := App{Platform: Platform{swarm.Restore(c), m}, name: c.Data[nameKey], timeout: app.Deadline, abandoned: true}
+	if s, ok := m.handles.Load(platform); ok && a.swarm.Owner == s.(*swarm.Swarm).Owner {
+		a.swarm, a.abandoned = s.(*swarm.Swarm), false
+	}
+	return a
+}
+
+// Platform is a swarm.
+type Platform struct {
+	swarm  *swarm.Swarm
+	shared *Swarms
+}
+
+var _ app.AppPlatform = Platform{}
+
+func (p Platform) Reach() ([]string, string) { return p.swarm.Managers, p.swarm.Ready }
+
+// App is a service of a swarm.
+type App struct {
+	Platform
+	name string
+	// text is the spec in JSON. It has sensitive values, and names instead of the ids of networks,
+	// secrets and configs.
+	text secret.Text
+	// public are the variables whose values may show, and sensitive those that are declared as sensitive.
+	public, sensitive []string
+	// implied are the fields of the normal form that follow from other settings.
+	implied []string
+	login   secret.Text // the header X-Registry-Auth
+	timeout time.Duration
+	// acceptsGaps says that the declaration chooses the order of updates, even if that means downtime.
+	acceptsGaps bool
+	// restores is the version that the spec was copied from, "" for a declared one.
+	restores string
+	// abandoned says that its block is gone, and that of its swarm too.
+	abandoned bool
+}
+
+var _ app.App = App{}
+
+// spec returns a copy of the spec.
+func (a App) spec() object {
+	out := object{}
+	_ = json.Unmarshal([]byte(a.text.Reveal()), &out) // an app whose block is gone has none
+	return out
+}
+
+func (a App) Name() string { return a.name }
+
+func (a App) Declared() string { return a.text.Reveal() }
+
+func (a App) Images() []string { return []string{text(a.spec(), container+"Image")} }
+
+func (a App) Data() map[string]string {
+	out := maps.Clone(a.swarm.Data())
+	if out[nameKey] = a.name; len(a.sensitive) > 0 {
+		out[sensitiveKey] = strings.Join(a.sensitive, " ")
+	}
+	return out
+}
+
+// is reports whether a claim is about this service, whatever the name of its swarm's block was.
+func (a App) is(c plan.Claim) bool {
+	return c.Data[nameKey] == a.name && slices.ContainsFunc(swarm.Restore(c).Managers, func(host string) bool {
+		return slices.Contains(a.swarm.Managers, host)
+	})
+}
+
+// renamed reports whether the service is declared on the same swarm under another address.
+func (a App) renamed() bool {
+	return slices.ContainsFunc(a.swarm.Managers, func(host string) bool {
+		block, ok := a.shared.declared.Load([2]string{host, a.name})
+		return ok && block != a.swarm.Name
+	})
+}

@@ -1,0 +1,134 @@
+package services
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/swarm"
+	"github.com/clusterform/clusterform/providers/swarm/relay"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Endpoints implements app.App.
+func (a App) Endpoints(ask app.Ask) (out []app.Endpoint, err error) {
+	v, err := a.fetch(ask)
+	if err == nil && v.ID == "" {
+		err = errNotDeployed
+	}
+	for _, t := range v.tasks {
+		for _, p := range relay.Named(as[map[string]string](get(t.Spec, "ContainerSpec.Labels")), v.Endpoint.Ports) {
+			if n := t.Published(p, v.Endpoint.Ports); n != 0 && (t.Serves() || v.stops(t)) {
+				address := net.JoinHostPort(v.nodes[t.NodeID].Address(), strconv.Itoa(n))
+				out = append(out, app.Endpoint{Task: t.ID, Port: p.Name, Address: address, Ready: t.Serves()})
+			}
+		}
+	}
+	return out, err
+}
+
+// instanceStates has the states of tasks whose container exists or existed. A task is starting until it
+// passes its health check.
+var instanceStates = map[string]app.InstanceState{"running": app.Running, "starting": app.Unhealthy,
+	"complete": app.Stopped, "shutdown": app.Stopped, "failed": app.Failed}
+
+// Tasks implements app.Workload.
+func (a App) Tasks(ask app.Ask, ended bool) (out []app.Instance, err error) {
+	v, err := a.fetch(ask)
+	for _, t := range v.tasks {
+		state, known := instanceStates[t.Status.State]
+		one := app.Instance{ID: t.ID, Host: v.host(t), Node: t.NodeID, State: state, Outdated: v.superseded(t)}
+		if known && t.Status.ContainerStatus.ContainerID != "" && one.Ended() && ended ||
+			known && !one.Ended() && t.DesiredState == "running" {
+			out = append(out, one)
+		}
+	}
+	return out, err
+}
+
+// Logs implements app.Workload. Managers collect the lines from the nodes.
+func (a App) Logs(ask app.Ask, tasks []app.Instance, stream string, last int) (func() ([]app.LogChunk, error), error) {
+	seen := make([]time.Time, len(tasks)) // of the last line of each task
+	return func() (out []app.LogChunk, err error) {
+		var qs []plan.Query
+		for i, t := range tasks {
+			from := fmt.Sprint("tail=", last)
+			if !seen[i].IsZero() {
+				from = fmt.Sprintf("since=%d.%09d", seen[i].Unix(), seen[i].Nanosecond())
+			}
+			qs = append(qs, a.get(fmt.Sprintf("/tasks/%s/logs?%s=1&timestamps=1&%s", t.ID, stream, from)))
+		}
+		f, err := ask(qs...)
+		for i := 0; i < len(tasks) && err == nil; i++ {
+			answer, _ := qs[i].(steps.Ask).In(f)
+			if answer.Error != "" || !answer.Succeeded() {
+				_, err = swarm.Read[any](f, qs[i].(steps.Ask))
+				break
+			}
+			first, written := seen[i].IsZero(), []byte(nil)
+			if written, seen[i], err = linesAfter(answer.Body, seen[i]); first {
+				written = written[max(0, len(written)-last):]
+			}
+			if len(written) > 0 {
+				out = append(out, app.LogChunk{Task: tasks[i], Text: written})
+			}
+		}
+		return out, err
+	}, nil
+}
+
+// linesAfter returns the text that a log has after a time, and the time of its last line. Each message
+// begins with its time. It is a frame with a header of 8 bytes, or a line if the task has a terminal.
+func linesAfter(log []byte, after time.Time) (text []byte, last time.Time, err error) {
+	const systemError = 3 // the first byte of a header; see Docker's pkg/stdcopy
+	for last = after; len(log) > 0; {
+		start, end := 0, len(log)
+		if len(log) >= 8 && log[0] <= systemError {
+			start, end = 8, min(end, 8+int(binary.BigEndian.Uint32(log[4:])))
+		} else if at := bytes.IndexByte(log, '\n'); at >= 0 {
+			end = at + 1
+		}
+		if log[0] == systemError {
+			return text, last, fmt.Errorf("%s", bytes.TrimSpace(log[start:end]))
+		}
+		stamp, line, _ := bytes.Cut(log[start:end], []byte(" "))
+		if at, err := time.Parse(time.RFC3339Nano, string(stamp)); err == nil && at.After(after) {
+			text, last = append(text, line...), at
+		}
+		log = log[end:]
+	}
+	return text, last, nil
+}
+
+// Exec implements app.App. Only the engine of the task's node can run a command in it.
+func (a App) Exec(c app.Console, in app.Instance, command []string) (int, error) {
+	v, err := a.fetch(c.Ask)
+	at := slices.IndexFunc(v.tasks, func(t task) bool { return t.ID == in.ID })
+	if err != nil {
+		return 0, err
+	} else if at < 0 {
+		return 0, fmt.Errorf("the task %s has ended", in.ID)
+	}
+	line := "docker exec -i "
+	if c.Terminal {
+		line += "-t "
+	}
+	line += steps.Quote(v.tasks[at].Status.ContainerStatus.ContainerID)
+	for _, word := range command {
+		line += " " + steps.Quote(word)
+	}
+	host := []string{in.Host, v.nodes[in.Node].Address()}
+	for _, n := range a.swarm.Nodes {
+		if n.Address == host[1] {
+			host = []string{n.Name}
+			break
+		}
+	}
+	return c.Shell(host, line)
+}
