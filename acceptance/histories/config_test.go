@@ -42,7 +42,14 @@ type app struct {
 	instances         int
 	port              int    // fixed; 0 for any
 	route             string // needs a port
+	moving            bool   // it also runs on the other Marathon
 }
+
+// otherMarathon has the second Marathon for the first one.
+var otherMarathon = map[string]string{"main": "spare", "spare": "main"}
+
+// runsAs reports whether the app is declared on the platform in an id.
+func (a app) runsAs(id string) bool { return a.moving || strings.HasPrefix(id, a.platform+"/") }
 
 type job struct {
 	version int
@@ -103,7 +110,7 @@ func (c config) expected(s site) snapshot {
 		for platform := range marathons {
 			for field, value := range map[string]string{"version": a.version, "instances": strconv.Itoa(a.instances),
 				"limits": when(!s.noLimits, "64"), "owner": "test"} {
-				out[key{appOf, platform + "/" + name, field}] = when(a.platform == platform, value)
+				out[key{appOf, platform + "/" + name, field}] = when(a.runsAs(platform+"/"), value)
 			}
 		}
 		if a.route != "" {
@@ -240,6 +247,7 @@ app %q {
     upgradeStrategy = { minimumHealthCapacity = 0.5, maximumOverCapacity = %d }
     %s
   }
+  %s
 }
 `
 
@@ -279,7 +287,8 @@ func (c config) hcl(s site) string {
 		}
 		fmt.Fprintf(&blocks, appHCL, name, a.platform, task, a.version, a.attempt, s.startup.Seconds(), a.instances,
 			s.timeout(a.version == broken), port, s.interval.Seconds(), over,
-			when(!s.noLimits, "resourceLimits = { mem = 64 }"))
+			when(!s.noLimits, "resourceLimits = { mem = 64 }"),
+			when(a.moving, "move { to = marathon."+otherMarathon[a.platform]+" }"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.jobs)) {
 		fmt.Fprintf(&blocks, jobHCL, name, c.jobs[name].version, c.jobs[name].cron)

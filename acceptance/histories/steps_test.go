@@ -31,8 +31,16 @@ func next(value, of, n int) int { return (value + 1 + n%(of-1)) % of }
 
 var changes = []change{
 	{"banner", 2, func(_ *trial, c *config, n int) { c.banner = next(c.banner, 5, n) }, succeeds},
-	{"timeout", 4, func(_ *trial, c *config, n int) { c.timeout = next(c.timeout, 5, n) }, succeeds},
-	{"version", 3, func(t *trial, c *config, n int) {
+	{"timeout", 3, func(_ *trial, c *config, n int) { c.timeout = next(c.timeout, 5, n) }, succeeds},
+	{"move", 2, func(_ *trial, c *config, n int) { // it begins, ends, or is taken back
+		if c.apps["web"].moving && n%2 == 0 {
+			c.moveWeb("")
+		}
+		web := c.apps["web"]
+		web.moving = !web.moving
+		c.apps["web"] = web
+	}, succeeds},
+	{"version", 2, func(t *trial, c *config, n int) {
 		c.editApp(n, func(a *app) { a.version = t.fresh() })
 	}, succeeds},
 	{"archive", 2, func(_ *trial, c *config, n int) { c.files = next(c.files, releases, n) }, succeeds},
@@ -96,7 +104,7 @@ func (c *config) editApp(n int, edit func(*app)) {
 // moveWeb moves the app web to the other Marathon, with another version unless that is "".
 func (c *config) moveWeb(version string) {
 	web := c.apps["web"]
-	web.platform = map[string]string{"main": "spare", "spare": "main"}[web.platform]
+	web.platform = otherMarathon[web.platform]
 	web.version = cmp.Or(version, web.version)
 	c.apps["web"] = web
 }
@@ -286,7 +294,7 @@ func (t *trial) goesBack(o *outcome, want snapshot) {
 					o.may(snapshot{k: o.before[k]})
 				}
 			}
-		case k.kind == appOf && a.version == broken && k.of != a.platform+"/"+name:
+		case k.kind == appOf && a.version == broken && !a.runsAs(k.of):
 			o.must(snapshot{k: o.before[k]}) // its successor failed
 		case k.kind == appOf && a.version == broken && t.working[key{appOf, k.of, "version"}] != "":
 			o.must(snapshot{k: t.working[k]})
@@ -347,7 +355,7 @@ func (t *trial) handOver() {
 // applyReleased makes a change with the released version.
 func (t *trial) applyReleased(c change, n int) {
 	t.repair()
-	if why := t.w.site().noRelease; why != "" {
+	if why := cmp.Or(t.w.site().noRelease, when(t.declared.apps["web"].moving, "it has no move block")); why != "" {
 		t.log("    the released version is skipped: %s", why)
 		t.change(c, n, cut{})
 		return
