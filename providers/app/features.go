@@ -35,11 +35,11 @@ const (
 
 // The features of the platforms' own blocks. Comments say what is in Setting.Key and Setting.Value.
 const (
-	User           Feature = "user"      // name or number
-	Terminal       Feature = "terminal"  // true
-	CPULimit       Feature = "CPU limit" // number
-	MemoryLimit    Feature = "memory limit above the reservation"
-	GPUs           Feature = "GPUs" // number
+	User           Feature = "user"         // name or number
+	Terminal       Feature = "terminal"     // true
+	CPULimit       Feature = "CPU limit"    // number
+	MemoryLimit    Feature = "memory limit" // megabytes, or "unlimited"
+	GPUs           Feature = "GPUs"         // number
 	Fetch          Feature = "files fetched at the start"
 	StoredSecret   Feature = "secret from the platform's store"
 	ExternalVolume Feature = "external volume"
@@ -68,7 +68,8 @@ const (
 	AttributeIsNot Feature = "hosts without a label"               // label, value
 	HostPattern    Feature = "hosts chosen by a pattern"           // label, regular expression
 	Together       Feature = "all tasks with one value of a label" // label
-	Spread         Feature = "tasks spread over a label"           // label
+	SpreadHosts    Feature = "tasks spread over hosts"
+	Spread         Feature = "tasks spread over a label" // label
 )
 
 // Setting is one thing that is declared of a workload.

@@ -39,6 +39,7 @@ func TestLinesFitTheirSchema(t *testing.T) {
 	view.List(out, []view.Row{view.App{}, view.AppLog{File: "stdout"}, view.Job{History: app.History{Next: now}},
 		view.JobRun{Finished: now}, view.BundleItem{},
 		view.Lock{State: plan.LockState{Held: true}}, view.Verified{}, view.LogLevel{}}, true)
+	out.PrintMove(view.Move{Outlooks: []app.Outlook{{Kind: app.Apps, Findings: []app.Finding{{Fit: app.Differs}}}}}, true)
 	view.Reports(out, "check",
 		[]plan.Report{{Findings: []plan.Finding{{}}, Facts: []plan.ReportField{{Name: "n", Value: 1}}}}, true)
 	for line := range strings.Lines(written.String()) {

@@ -62,9 +62,8 @@ var mentions = []app.Mention{
 	{Pattern: regexp.MustCompile(`[\w}]:10\d\d\d\b`), Equal: app.Equal{Fit: app.Differs,
 		Says: "It has a port that may be a service port of Marathon, which ends when the app behind it moves. " +
 			"Give that app a route with listen."}},
-	{Pattern: regexp.MustCompile(`\b(MARATHON_APP_VERSION|MESOS_SANDBOX)\b|/mnt/mesos/sandbox`), Equal: app.Equal{
-		Fit: app.Impossible, Says: "It uses the sandbox or the version of a Marathon task, and other platforms " +
-			"have neither. Set your own variable in env, or use a directory of the image."}},
+	{Pattern: regexp.MustCompile(`\bMARATHON_APP_VERSION\b`), Equal: app.Equal{Fit: app.Impossible,
+		Says: "It uses MARATHON_APP_VERSION, which other platforms don't set. Set your own variable in env."}},
 }
 
 // describer takes a definition apart into settings.
@@ -295,7 +294,7 @@ var operators = map[string][2]app.Feature{
 	"CLUSTER":  {app.AttributeIs, app.OnHost},
 	"LIKE":     {app.AttributeIs, app.OnHost},
 	"UNLIKE":   {app.AttributeIsNot, app.NotOnHost},
-	"GROUP_BY": {app.Spread, app.Spread},
+	"GROUP_BY": {app.Spread, app.SpreadHosts},
 }
 
 var plainName = regexp.MustCompile(`^[\w.-]+$`)

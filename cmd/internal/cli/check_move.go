@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clusterform/clusterform/cmd/internal/view"
+	apps "github.com/clusterform/clusterform/providers/app"
+)
+
+func (a *app) appCheckMove() *cobra.Command {
+	f := loadFlags{reads: true}
+	var to, page string
+	var asJSON bool
+	c := &cobra.Command{Use: "check-move -to=PLATFORM", Short: "Shows what it takes to move to another platform",
+		Args: argsBetween(0, 0, "no arguments"),
+		Long: `Tells for every app and job whether it moves as it is, moves with differences, or
+needs work first. PLATFORM is a kind of platform, which doesn't have to exist yet,
+or the address of a platform's block. It contacts no host.`,
+		Example: `  clusterform app check-move -to=swarm
+  clusterform app check-move -to=swarm.main -html=move.html`}
+	f.register(c.Flags())
+	c.Flags().StringVar(&to, "to", "", "the `PLATFORM` to move to")
+	c.Flags().StringVar(&page, "html", "", "also write the report to `FILE` as one HTML page")
+	c.Flags().BoolVar(&asJSON, "json", false, "one JSON object per line, the summary first")
+	c.RunE = a.run(func(ctx context.Context, _ []string) int {
+		if to == "" {
+			return a.fail(problem("Missing flag", "Name the platform to move to, such as -to=swarm."))
+		}
+		res, ds := a.load(ctx, f, ".", false)
+		if a.err.PrintDiagnostics(ds, sourcesOf(res)); ds.HasErrors() {
+			return exitCode(ds)
+		}
+		list, err := apps.CheckMove(res.Desired.Resources, to)
+		if err != nil {
+			return a.fail(problem("Unknown platform", "%v", err))
+		}
+		m := view.Move{Name: res.Name, To: to, Outlooks: list}
+		if a.out.PrintMove(m, asJSON); page == "" {
+			return exitOK
+		}
+		b, err := view.MovePage(m, a.secrets)
+		if err == nil {
+			err = replaceFile(page, b, 0o644)
+		}
+		if err != nil {
+			return a.fail(fileProblem(page, "Page cannot be written", err))
+		}
+		return exitOK
+	})
+	return c
+}

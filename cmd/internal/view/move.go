@@ -1,0 +1,176 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers/app"
+)
+
+// Move is the report of app check-move.
+type Move struct {
+	Name, To string // of the configuration, and the platform
+	Outlooks []app.Outlook
+}
+
+// verdict is one of the outcomes of a move: its word in JSON, its words for people, and its class on a page.
+type verdict struct{ word, text, class string }
+
+var (
+	verdicts = [...]verdict{
+		app.Same:       {"same", "moves as it is", "low"},
+		app.Differs:    {"differs", "moves with differences", "medium"},
+		app.Impossible: {"needs_work", "needs work", "high"},
+	}
+	alreadyThere = verdict{"there", "is already there", "none"}
+	// headings are those of the findings, in the order of the report.
+	headings = []struct {
+		fit   app.Fit
+		title string
+	}{{app.Impossible, "Work before the move"}, {app.Differs, "Differences after the move"}}
+)
+
+const editsTitle = "Lines that replace the block of the present platform"
+
+func verdictOf(o app.Outlook) verdict {
+	if o.There {
+		return alreadyThere
+	}
+	return verdicts[o.Fit]
+}
+
+// with returns the outlooks that have a verdict.
+func (m Move) with(v verdict) []app.Outlook {
+	return slices.DeleteFunc(slices.Clone(m.Outlooks), func(o app.Outlook) bool { return verdictOf(o) != v })
+}
+
+// shownVerdicts has alreadyThere only if it occurs.
+func (m Move) shownVerdicts() []verdict {
+	if len(m.with(alreadyThere)) == 0 {
+		return verdicts[:]
+	}
+	return append(verdicts[:], alreadyThere)
+}
+
+func (m Move) title() string {
+	count := map[string]int{}
+	for _, o := range m.Outlooks {
+		count[o.Kind]++
+	}
+	return fmt.Sprintf("Moving %s and %s of %s to %s",
+		plural(count[app.Apps], "app"), plural(count[app.Jobs], "job"), m.Name, m.To)
+}
+
+// finding is one difference or obstacle, with everything that it concerns.
+type finding struct {
+	says   string
+	places []string
+}
+
+// findings groups the findings with a fit, the most frequent first.
+func (m Move) findings(fit app.Fit) (out []finding) {
+	for _, o := range m.Outlooks {
+		for _, f := range o.Findings {
+			if f.Fit != fit {
+				continue
+			}
+			at := slices.IndexFunc(out, func(r finding) bool { return r.says == f.Says })
+			if at < 0 {
+				at, out = len(out), append(out, finding{says: f.Says})
+			}
+			out[at].places = append(out[at].places, fmt.Sprintf("%s: %s (%s)", o.Addr, f.Name, fileAndLine(f.At)))
+		}
+	}
+	slices.SortStableFunc(out, func(a, b finding) int { return len(b.places) - len(a.places) })
+	return out
+}
+
+func fileAndLine(at diag.Range) string { return fmt.Sprintf("%s:%d", at.File, at.Start.Line) }
+
+func (m Move) edited() []app.Outlook {
+	return slices.DeleteFunc(slices.Clone(m.Outlooks), func(o app.Outlook) bool { return o.Write == nil })
+}
+
+// PrintMove shows the report, the summary first.
+func (s *Stream) PrintMove(m Move, asJSON bool) {
+	if asJSON {
+		s.printMoveJSON(m)
+		return
+	}
+	var b strings.Builder
+	b.WriteString(s.paint(bold, m.title()) + "\n")
+	for _, v := range m.shownVerdicts() {
+		var names []string
+		for _, o := range m.with(v) {
+			names = append(names, string(o.Addr))
+		}
+		fmt.Fprintf(&b, "\n  %s: %d\n", v.text, len(names))
+		if names != nil {
+			b.WriteString(wrap(strings.Join(names, ", "), s.width(), "    "))
+		}
+	}
+	for _, h := range headings {
+		for i, r := range m.findings(h.fit) {
+			if i == 0 {
+				b.WriteString("\n" + s.paint(bold, h.title) + "\n")
+			}
+			b.WriteString("\n" + wrap(r.says, s.width(), "  ") + wrap(strings.Join(r.places, "\n"), 0, "    "))
+		}
+	}
+	for i, o := range m.edited() {
+		if i == 0 {
+			b.WriteString("\n" + s.paint(bold, editsTitle) + "\n")
+		}
+		fmt.Fprintf(&b, "\n  %s\n%s", o.Addr, wrap(strings.Join(o.Write, "\n"), 0, "    "))
+	}
+	s.Print(b.String())
+}
+
+func (s *Stream) printMoveJSON(m Move) {
+	summary := map[string]any{"type": "move_summary", "to": m.To}
+	for _, v := range append(verdicts[:], alreadyThere) {
+		summary[v.word] = len(m.with(v))
+	}
+	s.object(summary)
+	for _, o := range m.Outlooks {
+		findings := []map[string]any{}
+		for _, f := range o.Findings {
+			findings = append(findings, map[string]any{"setting": f.Name, "verdict": verdicts[f.Fit].word,
+				"text": f.Says, "file": f.At.File, "line": f.At.Start.Line})
+		}
+		s.object(map[string]any{"type": "move", "address": o.Addr, "kind": o.Kind, "name": o.Name, "platform": o.Platform,
+			"verdict": verdictOf(o).word, "findings": findings, "write": strings.Join(o.Write, "\n")})
+	}
+}
+
+// MovePage renders the report as one HTML file, in the style of Page.
+func MovePage(m Move, secrets *secret.Set) ([]byte, error) {
+	g := &pager{s: NewStream(nil)}
+	g.s.Secrets = secrets
+	title := g.text(m.title())
+	figures := each(m.shownVerdicts(), func(v verdict) part {
+		return el("div", class(v.class), el("dt", shown(v.text)), el("dd", number(len(m.with(v)))))
+	})
+	body := parts{chapter("apps", "Apps and jobs", el("div", class("cards"), each(m.shownVerdicts(), func(v verdict) part {
+		names := each(m.with(v), func(o app.Outlook) part { return el("li", g.text(string(o.Addr))) })
+		return el("div", class("card "+v.class), el("h3", shown(diag.Capitalize(v.text))), el("ul", names))
+	})))}
+	for _, h := range headings {
+		v, list := verdicts[h.fit], m.findings(h.fit)
+		body = append(body, when(list != nil, chapter(v.word, shown(h.title), el("ul", class("risks"),
+			each(list, func(r finding) part {
+				return el("li", class(v.class), g.text(r.says), el("details", when(len(r.places) < 6, attr{"open", ""}),
+					el("summary", shown(plural(len(r.places), "setting"))), el("pre", g.text(strings.Join(r.places, "\n")))))
+			})))))
+	}
+	edits := each(m.edited(), func(o app.Outlook) part {
+		return parts{el("h3", g.text(string(o.Addr))), el("pre", g.text(strings.Join(o.Write, "\n")))}
+	})
+	return document(title, pageFile("page.css"), "",
+		el("header", el("p", class("kind"), shown("clusterform app check-move")), el("h1", title),
+			el("dl", class("figures"), figures)),
+		el("main", body, when(len(m.edited()) > 0, chapter("edits", editsTitle, edits))))
+}
