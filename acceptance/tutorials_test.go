@@ -28,16 +28,32 @@ var tutorialBlock = regexp.MustCompile("(?s)```(?:hcl\n# (\\S+)|console)\n(.*?)`
 // tutorialShell runs a command of a tutorial in the directory that the previous one left. It takes
 // the program of "go run MODULE/PATH@latest" from the checkout.
 const tutorialShell = `set -eo pipefail
-go() { local p=${2%@latest}; command go -C "$ROOT" run "./${p#github.com/clusterform/clusterform/}" -out "$PWD"; }
+go() { local p=${2%@latest}; command go -C "$ROOT" run "./${p#github.com/clusterform/clusterform/}" -out "$PWD" "${@:3}"; }
 cd "$(cat "$DIR_FILE")"
 eval "$1"
 pwd >"$DIR_FILE"`
 
-// TestAcceptanceTutorials follows the tutorials as a reader does: it saves their files and runs their
-// commands. Each command must succeed, and print the lines below it, in which … stands for any text.
 func TestAcceptanceTutorials(t *testing.T) {
 	inTurn(t)
-	const name = "tutorial"
+	followTutorials(t, "tutorial", []string{"first-cluster.md", "adopting.md"}, func(command string, shell runner) string {
+		out := shell(command)
+		if *picture && command == "clusterform plan" && strings.Contains(out, "Rollout") {
+			screen := shell("NO_COLOR= TERM=xterm script -qec 'clusterform plan' /dev/null")
+			if err := os.WriteFile("../docs/plan.svg", terminalPicture("$ clusterform plan\n", screen), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return out
+	})
+}
+
+// runner runs a command in the reader's shell, and returns its output.
+type runner func(command string) string
+
+// followTutorials does what a reader does, on the lab with a name: it saves the files of the pages, and
+// passes their commands to run. Each command must succeed, and print the lines below it, in which … stands
+// for any text.
+func followTutorials(t *testing.T, name string, pages []string, run func(command string, shell runner) string) {
 	alone(t, name)
 	root, err := harness.Root()
 	if err != nil {
@@ -66,7 +82,7 @@ func TestAcceptanceTutorials(t *testing.T) {
 		}
 		return string(out)
 	}
-	for _, page := range []string{"first-cluster.md", "adopting.md"} {
+	for _, page := range pages {
 		text, err := os.ReadFile(filepath.Join(root, "docs", "tutorials", page))
 		blocks := tutorialBlock.FindAllStringSubmatch(string(text), -1)
 		if err != nil || len(blocks) == 0 || 2*len(blocks) != strings.Count(string(text), "```") {
@@ -81,16 +97,9 @@ func TestAcceptanceTutorials(t *testing.T) {
 			}
 			for _, step := range strings.Split("\n"+strings.TrimSpace(b[2]), "\n$ ")[1:] {
 				lines := strings.Split(step, "\n")
-				out := shell(lines[0])
+				out := run(lines[0], shell)
 				for _, line := range lines[1:] {
 					want(t, out, "(?m)^"+strings.ReplaceAll(regexp.QuoteMeta(line), "…", `[^\n]*`)+"$")
-				}
-				if *picture && lines[0] == "clusterform plan" && strings.Contains(out, "Rollout") {
-					screen := shell("NO_COLOR= TERM=xterm script -qec 'clusterform plan' /dev/null")
-					svg := terminalPicture("$ clusterform plan\n", screen)
-					if err := os.WriteFile(filepath.Join(root, "docs", "plan.svg"), svg, 0o644); err != nil {
-						t.Fatal(err)
-					}
 				}
 			}
 		}
