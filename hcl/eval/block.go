@@ -105,7 +105,7 @@ func (it *item) schema() *providers.Schema {
 }
 
 // bodyRefs adds the references of a body, except those in attributes that the schema marks as
-// Loose. schema is nil for nested bodies.
+// Loose. schema may be nil.
 func bodyRefs(into []ref, b *body, schema *providers.Schema) []ref {
 	for _, a := range b.attrs {
 		if schema == nil || !schema.Attrs[a.Name].Loose {
@@ -119,7 +119,11 @@ func bodyRefs(into []ref, b *body, schema *providers.Schema) []ref {
 		for _, l := range nb.labelers {
 			into = append(into, l.refs...)
 		}
-		into = bodyRefs(into, nb.body, nil)
+		var inner *providers.Schema
+		if schema != nil {
+			inner = schema.Blocks[nb.typ].Schema
+		}
+		into = bodyRefs(into, nb.body, inner)
 	}
 	return into
 }
