@@ -180,7 +180,12 @@ func (r restart) Weigh(c *plan.Change, in plan.Input) {
 	live, _ := r.live().In(in.Facts)
 	clients, ends := r.clients[r.host], have.Running() && (!r.LiveRestore || string(live.Stdout) == "false\n")
 	for _, name := range slices.Sorted(maps.Keys(clients)) {
+		was := *c
 		clients[name].EngineRestarts(c, in, ends)
+		// One client must not hide what the restart costs another, or agree in its place.
+		if was.Risk.Level > c.Risk.Level || was.Risk.Level == plan.Kills && !was.Agreed {
+			c.Risk, c.Agreed, c.Agree = was.Risk, was.Agreed, was.Agree
+		}
 	}
 	listed, _ := steps.Output{Script: r.check().Command}.In(in.Facts)
 	others := slices.DeleteFunc(strings.Fields(string(listed.Stdout)), func(n string) bool {
