@@ -163,14 +163,14 @@ func (x service) failedAfter(n node) bool {
 // redeploy returns the request of docker service update --force. It keeps the fields that this
 // package doesn't know.
 func (d draining) redeploy(f plan.Facts, x service) *steps.Ask {
-	type fields = map[string]json.RawMessage
+	type members = map[string]json.RawMessage
 	type raw struct {
 		ID   string
-		Spec fields
+		Spec members
 	}
 	list, _ := Read[[]raw](f, Get(d.api, "/services")) // x is from the same answer
 	spec := list[slices.IndexFunc(list, func(r raw) bool { return r.ID == x.ID })].Spec
-	template := fields{}
+	template := members{}
 	_ = json.Unmarshal(spec["TaskTemplate"], &template)
 	template["ForceUpdate"] = fmt.Append(nil, x.Spec.TaskTemplate.ForceUpdate+1)
 	spec["TaskTemplate"], _ = json.Marshal(template)

@@ -101,13 +101,14 @@ func prove(all nodes, order []string, members []rolling.Server, nodeOf map[strin
 
 // electing says that enough managers run for a quorum, and none of them has one.
 func (s *Swarm) electing(v view, lanes map[string]plan.Facts) string {
-	voters := len(s.Managers)
-	for _, host := range v.running {
-		own, _ := s.engine(host, lanes[host])
-		voters = max(voters, len(own.Swarm.RemoteManagers))
+	voters, running := len(s.Managers), 0
+	for _, host := range s.Managers {
+		if own, _ := s.engine(host, lanes[host]); own.Swarm.ControlAvailable {
+			voters, running = max(voters, len(own.Swarm.RemoteManagers)), running+1
+		}
 	}
-	if v.nodes != nil || s.rules.force || len(v.running) < rolling.Quorum(voters) {
+	if v.nodes != nil || s.rules.force || running < rolling.Quorum(voters) {
 		return ""
 	}
-	return fmt.Sprintf("%d of its managers run, and none of them leads.", len(v.running))
+	return fmt.Sprintf("%d of its managers run, and none of them leads.", running)
 }

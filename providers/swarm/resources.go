@@ -69,8 +69,11 @@ func (s *Swarm) nodeResources(in *providers.Instance, e *docker.Engine, n Node) 
 	if e.Ready != "" {
 		e.TakesDown(n.Name, group)
 	} else if !e.External {
-		if service := e.TakeOver(d.Fork(prefix+"docker_", group, "")); !n.Manager {
-			service.Follows = append(service.Follows, after)
+		e.TakeOver(d.Fork(prefix+"docker_", group, ""))
+	}
+	if !n.Manager { // a change that fails on a manager must not reach the files of a worker
+		for _, part := range d.Resources() {
+			part.Follows = append(part.Follows, after)
 		}
 	}
 	e.Use(n.Name, s.Name, engineClient{m})
@@ -81,7 +84,8 @@ func (s *Swarm) nodeResources(in *providers.Instance, e *docker.Engine, n Node) 
 	last := d.Add("node", m, after, plan.Departed("", n.Name))
 	last.In, last.Triggers, triggers = ready, triggers, append(slices.Clone(triggers), last.Key())
 	if n.Manager {
-		last = d.Add("role", role{m}, last.Key(), s.forgotten())
+		last.Needs = append(last.Needs, s.forgotten())
+		last = d.Add("role", role{m}, last.Key())
 		last.In, triggers = ready, append(triggers, last.Key())
 	}
 	g := d.Add("gate", gate{m})
