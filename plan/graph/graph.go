@@ -48,6 +48,19 @@ func (g *Graph) Cut(before, after int) {
 // Next returns the nodes directly after n; not to be changed.
 func (g *Graph) Next(n int) []int32 { return g.next[n] }
 
+// Reach marks the nodes that a path of at least one edge leads to from one of these.
+func (g *Graph) Reach(from ...int) []bool {
+	seen := make([]bool, g.Len())
+	for todo := slices.Clone(from); len(todo) > 0; todo = todo[1:] {
+		for _, n := range g.next[todo[0]] {
+			if !seen[n] {
+				seen[n], todo = true, append(todo, int(n))
+			}
+		}
+	}
+	return seen
+}
+
 // Degrees returns a fresh copy of the number of incoming edges by node.
 func (g *Graph) Degrees() []int32 { return append([]int32(nil), g.prevN...) }
 

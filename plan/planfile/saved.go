@@ -165,3 +165,28 @@ func Stale(why string, moved []string, more string) diag.Diagnostic {
 	return diag.Diagnostic{Kind: diag.Stale, Summary: "Plan is stale",
 		Detail: why + "\n  " + list + "\n\nMake a new plan and review it." + more}
 }
+
+// Digest hashes what a plan shows of a change: while nothing changes on the hosts, two
+// plans have the same digest. The number of tasks to move isn't part of it, since tasks come
+// and go all the time. For tasks that would be lost see Fingerprints.
+func Digest(key string, c plan.Change) string {
+	type shown struct {
+		Key    string
+		Action plan.Action
+		Deltas []plan.Delta
+		Ops    []string
+		Risk   plan.Risk
+	}
+	s := shown{Key: key, Action: c.Action, Deltas: c.Deltas, Risk: c.Risk}
+	if s.Risk.Level == plan.Drains || s.Risk.Level == plan.Kills {
+		s.Risk = plan.Risk{Level: plan.Restart}
+	}
+	for _, o := range c.Ops {
+		s.Ops = append(s.Ops, o.Describe())
+	}
+	b, err := json.Marshal(s)
+	if err != nil {
+		panic("plan: a change cannot be marshalled: " + err.Error())
+	}
+	return plan.Hash(b)
+}

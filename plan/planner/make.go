@@ -142,6 +142,7 @@ func (p *Plan) prove() diag.List {
 				Subject: p.declared.HostSource[it.Lane].Ptr(), Detail: fmt.Sprintf("Host %s: %s", it.Lane, why)})
 		}
 	}
+	p.departuresFirst()
 	p.repairsFirst()
 	ds = append(ds, p.rollouts()...)
 	ds = append(ds, p.kills()...)

@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"encoding/json"
 	"maps"
 	"slices"
 
@@ -99,33 +98,8 @@ func (p *Plan) Fingerprints() planfile.Fingerprints {
 	out := planfile.Fingerprints{Config: p.ConfigDigest, Items: map[string]string{}, Risks: map[string]plan.Risk{}}
 	for _, it := range p.Items {
 		if it.Change.IsChange() || it.Change.Action == plan.Wait || it.Change.Action == plan.Unknown {
-			out.Add(it.Key(), changeDigest(it), it.Change.Risk)
+			out.Add(it.Key(), planfile.Digest(it.Key(), it.Change), it.Change.Risk)
 		}
 	}
 	return out
-}
-
-// changeDigest hashes what a plan shows of a change: while nothing changes on the hosts, two
-// plans have the same digest. The number of tasks to move isn't part of it, since tasks come
-// and go all the time. For tasks that would be lost see Fingerprints.
-func changeDigest(it *Item) string {
-	type shown struct {
-		Key    string
-		Action plan.Action
-		Deltas []plan.Delta
-		Ops    []string
-		Risk   plan.Risk
-	}
-	s := shown{Key: it.Key(), Action: it.Change.Action, Deltas: it.Change.Deltas, Risk: it.Change.Risk}
-	if s.Risk.Level == plan.Drains || s.Risk.Level == plan.Kills {
-		s.Risk = plan.Risk{Level: plan.Restart}
-	}
-	for _, o := range it.Change.Ops {
-		s.Ops = append(s.Ops, o.Describe())
-	}
-	b, err := json.Marshal(s)
-	if err != nil {
-		panic("plan: a change cannot be marshalled: " + err.Error())
-	}
-	return plan.Hash(b)
 }

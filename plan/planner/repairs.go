@@ -10,14 +10,13 @@ import (
 // on its cluster, so it would come last. A repair keeps its place if it needs a change outside the
 // rollouts, such as an image.
 func (p *Plan) repairsFirst() {
-	endsTasks := func(it *Item) bool { return it.Disturbs() && it.Change.Risk.Level >= plan.Drains }
 	repairs := func(it *Item) bool { return it.Change.Repairs }
-	if !slices.ContainsFunc(p.item, endsTasks) || !slices.ContainsFunc(p.item, repairs) {
+	if !slices.ContainsFunc(p.item, (*Item).endsTasks) || !slices.ContainsFunc(p.item, repairs) {
 		return
 	}
 	before := p.ix.Edges.Reversed()
 	for n, it := range p.item {
-		if !repairs(it) || p.needsOtherChange(before.Next, n) {
+		if !repairs(it) || p.needsOtherChange(before.Reach(n)) {
 			continue
 		}
 		for _, earlier := range before.Next(n) {
@@ -33,18 +32,35 @@ func (p *Plan) repairsFirst() {
 	}
 }
 
-// needsOtherChange reports whether a node comes after a change that belongs to no group.
-func (p *Plan) needsOtherChange(before func(int) []int32, node int) bool {
-	seen := make([]bool, p.ix.Edges.Len())
-	for todo := slices.Clone(before(node)); len(todo) > 0; todo = todo[1:] {
-		n := int(todo[0])
-		if seen[n] {
-			continue
-		}
-		if seen[n] = true; n < len(p.item) && p.item[n].Group == "" && p.item[n].Change.IsChange() {
-			return true
-		}
-		todo = append(todo, before(n)...)
+// needsOtherChange reports whether one of the marked nodes is a change that belongs to no group.
+func (p *Plan) needsOtherChange(earlier []bool) bool {
+	return len(p.nodes(func(n int, it *Item) bool { return earlier[n] && it.Group == "" && it.Change.IsChange() })) > 0
+}
+
+// departuresFirst orders deployments after the members that leave with tasks. Each of them counts
+// on the whole budget of an app, so they can't run at the same time.
+func (p *Plan) departuresFirst() {
+	leaving := p.nodes(func(_ int, it *Item) bool { return it.Removal && it.endsTasks() && p.Rules(it.Group) != nil })
+	if len(leaving) == 0 {
+		return
 	}
-	return false
+	earlier := p.ix.Edges.Reversed().Reach(leaving...)
+	for n, it := range p.item {
+		if it.Group == "" && !it.Removal && !earlier[n] && it.Change.Risk.Level == plan.Drains {
+			for _, member := range leaving {
+				p.ix.Edges.Edge(member, n)
+			}
+		}
+	}
+}
+
+func (it *Item) endsTasks() bool { return it.Disturbs() && it.Change.Risk.Level >= plan.Drains }
+
+func (p *Plan) nodes(fits func(int, *Item) bool) (out []int) {
+	for n, it := range p.item {
+		if fits(n, it) {
+			out = append(out, n)
+		}
+	}
+	return out
 }
