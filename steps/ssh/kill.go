@@ -16,20 +16,22 @@ const killWithin = 15 * time.Second
 // kill ends the shell of a session and everything it started, through a second
 // session. Closing the channel alone would leave a running command behind: sshd
 // sends no signal without a terminal.
-func (h *lane) kill(sess *session.Session) {
+func (h *lane) kill(sess *session.Session) error {
 	sh, greeted := sess.Shell()
 	sess.Close()
 	if !greeted || sh.PID <= 1 {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), killWithin)
 	defer cancel()
 	m := steps.Message{Items: []steps.Item{{Name: "ending what runs", Script: killScript(sh)}}}
-	// If the host is unreachable by now, the processes stay; the caller reports its own error.
-	if second, done, err := h.secondShell(ctx); err == nil {
-		defer done()
-		_, _ = second.Do(ctx, nil, m, false, nil)
+	second, done, err := h.secondShell(ctx)
+	if err != nil {
+		return err
 	}
+	defer done()
+	_, err = second.Do(ctx, nil, m, false, nil)
+	return err
 }
 
 // killScript ends a shell, the processes of its session (which catches those

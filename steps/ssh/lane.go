@@ -194,9 +194,9 @@ func (h *lane) do(ctx context.Context, doing string, before []byte, m steps.Mess
 	}
 	if ctx.Err() != nil {
 		// Nothing of ours stays behind on the host.
-		h.kill(sess)
+		left := h.kill(sess)
 		h.drop()
-		return rs, &stoppedError{h.name, under(m, rs, doing), context.Cause(ctx)}
+		return rs, &stoppedError{h.name, under(m, rs, doing), context.Cause(ctx), left}
 	}
 	h.drop()
 	return rs, h.broken(conn, under(m, rs, doing), err)
@@ -219,14 +219,20 @@ func under(m steps.Message, rs []steps.Result, doing string) string {
 type stoppedError struct {
 	lane, doing string
 	cause       error
+	left        error // why its processes couldn't be ended
 }
 
 func (e *stoppedError) Error() string {
+	how, processes := "was stopped", "clusterform ended the processes there"
 	if errors.Is(e.cause, context.DeadlineExceeded) {
-		return fmt.Sprintf("%s timed out while %s; clusterform ended the processes there", e.lane, e.doing)
+		how = "timed out"
 	}
-	return fmt.Sprintf("%s was stopped while %s; clusterform ended the processes there", e.lane, e.doing)
+	if e.left != nil {
+		processes = fmt.Sprintf("the processes there may still run, because clusterform couldn't end them (%v)", e.left)
+	}
+	return fmt.Sprintf("%s %s while %s; %s", e.lane, how, e.doing, processes)
 }
+
 func (e *stoppedError) Unwrap() error { return e.cause }
 
 // LostError says that a connection went away while something was under way.
