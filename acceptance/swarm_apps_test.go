@@ -30,13 +30,13 @@ import (
 )
 
 const appsSwarmHCL = `
-variable "drained" { default = false }
+variable "drained" { default = "" }
 variable "secret" { default = "first" }
 
 swarm "main" {
   managers     = host.s1
   workers      = host.s2
-  drained      = var.drained ? [host.s2] : []
+  drained      = [for h in [host.s1, host.s2] : h if h.name == var.drained]
   address_pool = ["172.28.0.0/16"]
   docker {
     daemon = { insecure-registries = [%q] }
@@ -140,8 +140,9 @@ func swarmChanges(t *testing.T, s *lab.State, d harness.Dir) {
 	failed := must(t, d, 1, "apply", "-auto-approve", "-var=secret=second", "-var=word=broken")
 	want(t, failed.Stderr, `unhealthy\s+container`, "saysbroken", `The\s+change\s+was\s+rolled\s+back`)
 	must(t, d, 0, "plan", "-detailed-exitcode", "-var=secret=second")
-	must(t, d, 0, "apply", "-auto-approve", "-var=secret=second", "-var=drained=true")
-	want(t, on(t, s, "s2", "docker ps -q"), "^$")
+	busy := strings.Fields(on(t, s, "s1", "docker service ps -f desired-state=running --format {{.Node}} shop-web"))[0]
+	must(t, d, 0, "apply", "-auto-approve", "-var=secret=second", "-var=drained="+busy)
+	want(t, on(t, s, busy, "docker ps -q"), "^$")
 	must(t, d, 0, "apply", "-auto-approve", "-var=word=new")
 	answers("^new")
 	must(t, d, 0, "app", "rollback", "-auto-approve", "web") // with the value that the secret has now

@@ -111,8 +111,8 @@ func (ks kinds) platform(in *providers.Instance, ref providers.Attr[providers.Re
 			why = " " + k.Lacks
 		}
 	}
-	return nil, Kind{}, diag.Errorf(ref.At, "Not a platform", "%s can't run %ss. Set platform to a block of the type %s.%s",
-		ref.V.ID, in.Type, strings.Join(types, " or "), why)
+	return nil, Kind{}, diag.Errorf(ref.At, "Not a platform",
+		"%s can't run %ss. Set platform to a block of the type %s.%s", ref.V.ID, in.Type, strings.Join(types, " or "), why)
 }
 
 func (ks kinds) orphan(c plan.Claim) plan.Spec {

@@ -34,7 +34,8 @@ func serve(t *testing.T, client string, edit func([]byte) []byte) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
-	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { w.Write(edit(answers[r.URL.Path])) }))
+	replay := func(w http.ResponseWriter, r *http.Request) { w.Write(edit(answers[r.URL.Path])) }
+	go http.Serve(l, http.HandlerFunc(replay))
 	s := httptest.NewServer(newRelay(l.Addr().String(), dir))
 	t.Cleanup(s.Close)
 	return s.URL

@@ -110,6 +110,20 @@ func (a App) withoutIPVS(in plan.Input, want object) string {
 	return ""
 }
 
+// withoutProbe returns a note for each node that may get tasks which need the probe, and isn't declared.
+func (a App) withoutProbe(v view, want object) (notes []string) {
+	if !has(want, mounts, "Source", probePath) {
+		return nil
+	}
+	for _, n := range eligible(want, v.nodes) {
+		if !slices.ContainsFunc(a.swarm.Nodes, func(x swarm.Node) bool { return x.Address == n.Address() }) {
+			notes = append(notes, fmt.Sprintf("tasks can't start on %s: only declared nodes get the program for "+
+				"health checks; declare the node, or exclude it with a constraint", n.Description.Hostname))
+		}
+	}
+	return providers.SortedSet(notes)
+}
+
 // unplaceable says why the nodes can't run this many tasks of a spec, "" if they can. spare says that a
 // new task must also fit beside the old ones.
 func (a App) unplaceable(f plan.Facts, v view, want object, tasks int, spare bool) string {
@@ -122,7 +136,7 @@ func (a App) unplaceable(f plan.Facts, v view, want object, tasks int, spare boo
 				return x.PublishedPort == p.PublishedPort && x.Protocol == cmp.Or(p.Protocol, "tcp")
 			})
 			if at >= 0 && s.ID != v.ID && (p.PublishMode != "host" || s.Endpoint.Ports[at].PublishMode != "host") {
-				return fmt.Sprintf("The service %s has the port %d. Use another one.", s.Spec["Name"], p.PublishedPort)
+				return fmt.Sprintf("The service %s has the port %d. Use another one.", s.name(), p.PublishedPort)
 			}
 			holders[s.ID] = holders[s.ID] || at >= 0 && p.PublishMode == "host"
 		}

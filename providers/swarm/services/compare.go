@@ -52,7 +52,7 @@ func (a App) Compare(in plan.Input) app.State {
 	if _, s.Asked = shown.services.In(in.Facts); err != nil {
 		s.Unread = err.Error()
 	}
-	if !s.Exists {
+	if s.Notes = a.withoutProbe(v, want); !s.Exists {
 		s.Deltas = a.deltas(nil, normal(want), in)
 		if get(want, replicas) == nil {
 			s.Wanted = 1

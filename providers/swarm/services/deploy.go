@@ -60,7 +60,7 @@ func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
 
 // converged waits until exactly the wanted tasks run, all of them with the present spec.
 func (v view) converged() steps.Move {
-	stopping := v.count(func(t task) bool { return v.stops(t) })
+	stopping := v.count(v.stops)
 	m := steps.Move{State: v.unhealthy()}
 	switch {
 	case m.State != "" && v.paused():
@@ -118,7 +118,7 @@ func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 	case missing != "":
 		return steps.Move{Fail: "the swarm has no " + missing}
 	}
-	joins := slices.ContainsFunc(items(want, networks), func(n object) bool { return n["Target"] == drainNetwork })
+	joins := has(want, networks, "Target", drainNetwork)
 	if _, exists := c.swarm.Resolve(f, swarm.Network, drainNetwork); joins && !exists {
 		bridge := object{"Name": drainNetwork, "Driver": "bridge", "Scope": "swarm", "CheckDuplicate": true}
 		return steps.Move{Needs: "the network " + drainNetwork,

@@ -41,7 +41,8 @@ func (m *Swarms) Of(p providers.Provider) providers.Provider {
 				m.handles.Store(s.Name, s)
 				m.probed.Delete(s.Name) // its apps are evaluated after it
 				for _, n := range s.Nodes {
-					x.Resources = append(x.Resources, in.Resource(fmt.Sprintf("probe[%q]", n.Name), n.Name, unused{s.Name}))
+					probe := in.Resource(fmt.Sprintf("probe[%q]", n.Name), n.Name, unused{s.Name})
+					x.Resources = append(x.Resources, probe)
 				}
 			}
 			return x, ds

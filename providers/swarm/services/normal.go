@@ -64,6 +64,11 @@ func items(o object, path string) (out []object) {
 	return out
 }
 
+// has reports whether an item of a list has a value in a field.
+func has(o object, path, field, value string) bool {
+	return slices.ContainsFunc(items(o, path), func(item object) bool { return item[field] == value })
+}
+
 // made returns the object at a path, and makes what is missing of it.
 func made(o object, path string) object {
 	for name := range strings.FieldsFuncSeq(path, func(r rune) bool { return r == '.' }) {

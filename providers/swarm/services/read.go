@@ -27,6 +27,8 @@ type service struct {
 	}
 }
 
+func (s service) name() string { return text(s.Spec, "Name") }
+
 type task = relay.Task[object]
 
 type node struct {
@@ -124,7 +126,7 @@ func (a App) view(f plan.Facts, s scope) (view, error) {
 	for _, n := range nodes {
 		v.nodes[n.ID] = n
 	}
-	at := slices.IndexFunc(services, func(s service) bool { return s.Spec["Name"] == a.name })
+	at := slices.IndexFunc(services, func(s service) bool { return s.name() == a.name })
 	if err := cmp.Or(err1, err2, err3); err != nil || at < 0 {
 		return v, err
 	}

@@ -30,11 +30,11 @@ var recognise = &providers.Recognise{
 			p := Platform{h, &Swarms{}}
 			all, _ := read[[]service](p, s.Facts[host], p.everything().services)
 			names, _ := p.networkNames(s.Facts[host])
-			slices.SortFunc(all, func(x, y service) int { return cmp.Compare(text(x.Spec, "Name"), text(y.Spec, "Name")) })
+			slices.SortFunc(all, func(x, y service) int { return cmp.Compare(x.name(), y.name()) })
 			for _, x := range all {
 				isJob := get(x.Spec, global) == nil && get(x.Spec, "Mode.Replicated") == nil
-				if !isJob && s.Adoptable("the app "+text(x.Spec, "Name"), member(x.Spec, "Labels")[swarm.OwnerLabel]) {
-					out = append(out, blockOf(named(x.Spec, names), f.Address(), host+": docker service inspect"))
+				if !isJob && s.Adoptable("the app "+x.name(), member(x.Spec, "Labels")[swarm.OwnerLabel]) {
+					out = append(out, blockOf(named(x.Spec, names), f.Address(), host+":docker service inspect"))
 				}
 			}
 		}
@@ -137,7 +137,7 @@ func (r *reader) environment() {
 // ports writes port blocks if they can express all ports.
 func (r *reader) ports() {
 	all, mode := as[[]relay.Port](get(r.rest, ports)), "dnsrr"
-	onHost := slices.ContainsFunc(items(r.rest, networks), func(n object) bool { return n["Target"] == hostNetwork })
+	onHost := has(r.rest, networks, "Target", hostNetwork)
 	if len(all) > 0 && !onHost && !slices.ContainsFunc(all, func(p relay.Port) bool {
 		return p.PublishMode != all[0].PublishMode || p.Protocol == "sctp" || p.Name != ""
 	}) {
@@ -187,16 +187,20 @@ func (r *reader) each(path, fields string, read func(object) bool) {
 }
 
 func (r *reader) lists() {
-	for name, field := range map[string][3]string{"networks": {networks, "Target", "Target"},
-		"spread": {template + "Placement.Preferences", "Spread", "Spread.SpreadDescriptor"}} {
+	names := func(argument, path, field, value string) {
 		var values []string
-		r.each(field[0], field[1], func(o object) bool { values = append(values, text(o, field[2])); return true })
-		r.own.SetList(name, values, r.at)
+		r.each(path, field, func(o object) bool { values = append(values, text(o, value)); return true })
+		r.own.SetList(argument, values, r.at)
 	}
+	names("networks", networks, "Target", "Target")
+	names("spread", template+"Placement.Preferences", "Spread", "Spread.SpreadDescriptor")
 	r.each(mounts, "Type Source Target ReadOnly", func(m object) bool {
 		var b providers.Body
 		source, target := text(m, "Source"), text(m, "Target")
-		switch r.flag(&b, "read_only", m["ReadOnly"]); {
+		if m["ReadOnly"] == true {
+			b.Set("read_only", cty.True, r.at)
+		}
+		switch {
 		case source == "" || strings.Contains(source+target, "{{") || m["Type"] != nil && m["Type"] != "volume":
 			return false
 		case m["Type"] == nil:
@@ -221,11 +225,5 @@ func (r *reader) lists() {
 			r.own.Block(string(fileKinds[prefix]), b, name)
 			return true
 		})
-	}
-}
-
-func (r *reader) flag(b *providers.Body, name string, v any) {
-	if v == true {
-		b.Set(name, cty.True, r.at)
 	}
 }

@@ -10,7 +10,6 @@ package services
 
 import (
 	"encoding/json"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -111,7 +110,7 @@ func (a App) Declared() string { return a.text.Reveal() }
 func (a App) Images() []string { return []string{text(a.spec(), container+"Image")} }
 
 func (a App) Data() map[string]string {
-	out := maps.Clone(a.swarm.Data())
+	out := a.swarm.Data()
 	if out[nameKey] = a.name; len(a.sensitive) > 0 {
 		out[sensitiveKey] = strings.Join(a.sensitive, " ")
 	}

@@ -35,7 +35,8 @@ func load(t *testing.T, text string) (*eval.Result, diag.List) {
 	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(cluster+text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return eval.Load(eval.Options{Dir: dir, Providers: []providers.Provider{m.Of(swarm.Provider()), app.Provider(m.Kind())}})
+	both := []providers.Provider{m.Of(swarm.Provider()), app.Provider(m.Kind())}
+	return eval.Load(eval.Options{Dir: dir, Providers: both})
 }
 
 func block(body string) string {
@@ -208,26 +209,31 @@ func TestAdoptedServicesAreUnchanged(t *testing.T) {
 
 func TestDeltas(t *testing.T) {
 	e := captured(t)
-	for change, want := range map[[2]string]string{
-		{"", ""}:             "",
-		{"hunter2", "other"}: "replaces; env.DB_PASSWORD secret",
-		{`, DB_PASSWORD = sensitive("hunter2")`, ""}:                                       "replaces; env.DB_PASSWORD (not shown)>",
-		{`team = "a"`, `team = "b"`}:                                                       "; labels.team a>b",
-		{"labels", "instances = 2\nlabels"}:                                                "; instances 1>2",
-		{"labels", "memory = \"1GB\"\ncpus = 0.1\nlabels"}:                                 "replaces; cpus >0.1; memory >1GB",
-		{"variables = false", "\nvariables = false\nstop_grace = 10\nrestart = \"any\"\n"}: "",
-		{"variables = false", "\nvariables = false\nstop_grace = 0\n"}:                     "replaces; swarm.stop_grace 10s>0s",
+	const off = "variables = false"
+	for _, c := range []struct{ old, new, want string }{
+		{"", "", ""},
+		{"hunter2", "other", "replaces; env.DB_PASSWORD secret"},
+		{`, DB_PASSWORD = sensitive("hunter2")`, "", "replaces; env.DB_PASSWORD (not shown)>"},
+		{`team = "a"`, `team = "b"`, "; labels.team a>b"},
+		{"labels", "instances = 2\nlabels", "; instances 1>2"},
+		{"labels", "memory = \"1GB\"\ncpus = 0.1\nlabels", "replaces; cpus >0.1; memory >1GB"},
+		{off, "\n" + off + "\nstop_grace = 10\nrestart = \"any\"\n", ""},
+		{off, "\n" + off + "\nstop_grace = 0\n", "replaces; swarm.stop_grace 10s>0s"},
 	} {
-		s, got := e.state(declare(t, strings.Replace(plain, change[0], change[1], 1)), plan.Input{Owned: &plan.Claim{}}), ""
+		s, got := e.state(declare(t, strings.Replace(plain, c.old, c.new, 1)), plan.Input{Owned: &plan.Claim{}}), ""
 		if s.Replaces {
 			got = "replaces"
 		}
 		slices.SortFunc(s.Deltas, func(a, b plan.Delta) int { return strings.Compare(a.Field, b.Field) })
 		for _, d := range s.Deltas {
-			got += fmt.Sprintf("; %s %s", d.Field, map[bool]string{true: "secret", false: d.Before + ">" + d.After}[d.Secret])
+			if got += "; " + d.Field + " "; d.Secret {
+				got += "secret" + d.Before + d.After
+			} else {
+				got += d.Before + ">" + d.After
+			}
 		}
-		if got != want {
-			t.Errorf("%q: %q, want %q", change, got, want)
+		if got != c.want {
+			t.Errorf("%q: %q, want %q", c.new, got, c.want)
 		}
 	}
 }
@@ -257,7 +263,7 @@ func TestLabelChangeKeepsTheTemplate(t *testing.T) {
 }
 
 func TestFailuresEndTheWait(t *testing.T) {
-	for state, want := range map[string]string{"rollback_completed": "has rolled the update back", "": "for labels.team"} {
+	for state, want := range map[string]string{"rollback_completed": "has rolled the update", "": "for labels.team"} {
 		e, a := captured(t), declare(t, strings.Replace(plain, `team = "a"`, `team = "b"`, 1))
 		set(e.service("plain"), "UpdateStatus.State", state)
 		if m := e.move(a, app.Deploy, e.state(a, plan.Input{}), steps.Turn{Sent: 1}); !strings.Contains(m.Fail, want) {
@@ -271,8 +277,8 @@ func TestCapacity(t *testing.T) {
 	lanes := map[string]plan.Facts{"s2": {swarm.IPVS().Key(): steps.OutputFact{Status: 1}}}
 	for body, want := range map[string]string{
 		"instances = 2\ncpus = 1.5":                                  "",
-		"instances = 3\ncpus = 1.5":                                  "room for 2 of the app's three tasks, because of cpus",
-		"instances = 2\nport \"a\" { host = 8080 }":                  "room for 1 of the app's two tasks, because of its fixed port",
+		"instances = 3\ncpus = 1.5":                                  "2 of the app's three tasks, because of cpus",
+		"instances = 2\nport \"a\" { host = 8080 }":                  "two tasks, because of its fixed port",
 		"instances = 3\nswarm { max_per_node = 1 }":                  "because of max_per_node",
 		`swarm { constraints = ["node.labels.disk==SSD"] }`:          "",
 		`swarm { constraints = ["node.ip==10.78.0.0/16"] }`:          "No active node",
@@ -300,7 +306,8 @@ func TestLines(t *testing.T) {
 	const one, two = "2026-01-02T03:04:05.000000001Z one\n", "2026-01-02T03:04:05.000000002Z two 2\n"
 	for _, log := range []string{frame(1, one) + frame(1, two), one + two} {
 		_, first, _ := linesAfter([]byte(one), task{}.CreatedAt)
-		if got, last, err := linesAfter([]byte(log), first); string(got) != "two 2\n" || !last.After(first) || err != nil {
+		got, last, err := linesAfter([]byte(log), first)
+		if string(got) != "two 2\n" || !last.After(first) || err != nil {
 			t.Errorf("%q: %q, %v, %v", log, got, last, err)
 		}
 	}

@@ -44,8 +44,11 @@ func (a App) Tasks(ask app.Ask, ended bool) (out []app.Instance, err error) {
 	for _, t := range v.tasks {
 		state, known := instanceStates[t.Status.State]
 		one := app.Instance{ID: t.ID, Host: v.host(t), Node: t.NodeID, State: state, Outdated: v.superseded(t)}
-		if known && t.Status.ContainerStatus.ContainerID != "" && one.Ended() && ended ||
-			known && !one.Ended() && t.DesiredState == "running" {
+		listed := t.DesiredState == "running"
+		if one.Ended() {
+			listed = ended && t.Status.ContainerStatus.ContainerID != ""
+		}
+		if known && listed {
 			out = append(out, one)
 		}
 	}
@@ -55,11 +58,15 @@ func (a App) Tasks(ask app.Ask, ended bool) (out []app.Instance, err error) {
 // Logs implements app.Workload. Managers collect the lines from the nodes.
 func (a App) Logs(ask app.Ask, tasks []app.Instance, stream string, last int) (func() ([]app.LogChunk, error), error) {
 	seen := make([]time.Time, len(tasks)) // of the last line of each task
+	first := true
 	return func() (out []app.LogChunk, err error) {
+		defer func() { first = false }()
 		var qs []plan.Query
 		for i, t := range tasks {
-			from := fmt.Sprint("tail=", last)
-			if !seen[i].IsZero() {
+			from := "tail=all"
+			if first {
+				from = fmt.Sprint("tail=", last+1) // lines
+			} else if !seen[i].IsZero() {
 				from = fmt.Sprintf("since=%d.%09d", seen[i].Unix(), seen[i].Nanosecond())
 			}
 			qs = append(qs, a.get(fmt.Sprintf("/tasks/%s/logs?%s=1&timestamps=1&%s", t.ID, stream, from)))
@@ -71,7 +78,7 @@ func (a App) Logs(ask app.Ask, tasks []app.Instance, stream string, last int) (f
 				_, err = swarm.Read[any](f, qs[i].(steps.Ask))
 				break
 			}
-			first, written := seen[i].IsZero(), []byte(nil)
+			var written []byte
 			if written, seen[i], err = linesAfter(answer.Body, seen[i]); first {
 				written = written[max(0, len(written)-last):]
 			}

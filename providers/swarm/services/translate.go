@@ -76,7 +76,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	for _, host := range p.swarm.Managers {
 		p.shared.declared.Store([2]string{host, w.name}, p.swarm.Name)
 	}
-	if strings.Contains(encoded(get(w.out, mounts)), probePath) {
+	if has(w.out, mounts, "Source", probePath) {
 		p.shared.probed.Store(p.swarm.Name, true)
 	}
 	return w.App, w.ds
@@ -193,7 +193,6 @@ func (w *writer) environment() {
 			facts.Ports = append(facts.Ports, w.s.Ports[i].Host.Or(p.TargetPort))
 		}
 		env = w.s.Variables(facts)
-		add(w.out, mounts, object{"Type": "volume", "Target": app.Sandbox})
 	}
 	for name := range env {
 		if _, declared := w.s.Env.V.Values[name]; !declared {
@@ -277,6 +276,9 @@ func (w *writer) volumes() {
 	}
 	for _, v := range w.b.Volumes {
 		mount(v.Range, "volume", v.Name.V, v.Path, v.ReadOnly.V)
+	}
+	if w.b.Variables.Or(true) && !has(w.out, mounts, "Target", app.Sandbox) {
+		add(w.out, mounts, object{"Type": "volume", "Target": app.Sandbox})
 	}
 }
 
