@@ -32,6 +32,9 @@ type API struct {
 	// has just been elected may answer other questions as if there were nothing to
 	// tell, and take changes that are based on such an answer.
 	Ready Readiness
+	// Serves is a path that a server must answer before it gets the request; "" asks nothing. It is
+	// for requests that a server outside the cluster answers too, with its own state.
+	Serves string `json:",omitempty"`
 	// Proxied says that every server passes requests on to the leader. While none leads, they may
 	// answer with an error page (HTML) instead of 503, or with an empty 500 when the leader ends
 	// over a request; errors of the leader itself are JSON with a message.
@@ -63,9 +66,12 @@ type Server struct {
 	Socket Socket `json:",omitzero"`
 }
 
+// OwnHost, as the host of a socket, is the host that asks. No host can have this name.
+const OwnHost = "(own host)"
+
 // Socket is a unix socket.
 type Socket struct {
-	Host string // a declared host; "" for the workstation
+	Host string // a declared host, or OwnHost; "" for the workstation
 	Path string
 	// Command connects its standard input and output to the socket: "docker system dial-stdio". It
 	// runs on the host, with sudo, if sshd can't open the socket as the login user. May be "".

@@ -43,6 +43,7 @@ func (e NoLeader) Error() string { return string(e) }
 // Route reaches APIs from one place: a host, or the workstation.
 type Route struct {
 	*Client
+	Host string // "" for the workstation
 	Dial steps.Dial
 	// Probe answers HTTP and TCP queries on the host, if Dial returns ErrNoForwarding. An error means
 	// that the host is lost.

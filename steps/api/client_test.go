@@ -189,6 +189,20 @@ func TestNextServer(t *testing.T) {
 	}
 }
 
+func TestServerOutsideTheCluster(t *testing.T) {
+	outside := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/members" {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})
+	member := serve(t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "all") })
+	q := steps.Ask{API: apiOf(outside, member), Path: "/list"}
+	q.API.Serves = "/members"
+	if f := ask(t, direct(t), q); string(f.Body) != "all" {
+		t.Errorf("%+v", f)
+	}
+}
+
 func TestStreams(t *testing.T) {
 	events := make(chan string, 1)
 	s := serve(t, func(w http.ResponseWriter, r *http.Request) {

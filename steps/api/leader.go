@@ -89,6 +89,12 @@ func (l *leaders) lead(q steps.Ask, x exchange) (f steps.HTTPFact, err error) {
 	}
 	err = NoLeader("the API has no servers")
 	for _, s := range candidates {
+		if q.API.Serves != "" {
+			if probe, _ := x.search(plain(q, q.API.Serves).Request(s.URL)); !probe.Succeeded() {
+				err = NoLeader(s.URL + ": " + cmp.Or(probe.Error, refusal(q, probe)))
+				continue
+			}
+		}
 		answer, at, failed := follow(q, s.URL, x.send)
 		if failed == nil && answer.Error == "" {
 			l.led(declared, at)

@@ -51,6 +51,9 @@ type connected struct{}
 
 // transport returns the transport for a request.
 func (r *Route) transport(q steps.HTTP, keep bool) (*http.Transport, error) {
+	if q.Socket.Host == steps.OwnHost {
+		q.Socket.Host = r.Host
+	}
 	key, kept := poolKey{q.Socket, q.TLS}, &r.kept
 	if q.Socket.Host != "" {
 		kept = &r.sockets

@@ -26,7 +26,7 @@ func (l *Lanes) Over(name string, m Machine) plan.Lane {
 		f, err := m.Request(qs[0].(steps.HTTP))
 		return plan.Facts{qs[0].Key(): f}, err
 	}
-	h.route = &api.Route{Client: &l.client, Dial: h.forward, Probe: request}
+	h.route = &api.Route{Client: &l.client, Host: h.name, Dial: h.forward, Probe: request}
 	return over{m, h}
 }
 

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
@@ -37,11 +38,23 @@ func TestSocketOnHost(t *testing.T) {
 		"through m1: cannot connect": {Host: "m1", Path: path + "x"},
 		"with status 3: no engine":   {Host: "m1", Path: path + "x", Command: "sh -c 'echo no engine >&2; exit 3'"},
 		`No host "m9" is declared`:   {Host: "m9", Path: path, Command: answers},
+		"it is stopped":              {Host: "m1", Path: path, Guard: "echo it is stopped; false"},
 	} {
 		q := steps.Ask{API: steps.API{Servers: []steps.Server{{URL: "http://engine", Socket: socket}}}, Path: "/"}
+		q.Timeout = time.Minute
 		r, err := workstation.Read(testContext(t), []plan.Query{q})
 		if f, _ := q.In(r.Facts); err != nil || string(f.Body) != want && !strings.Contains(f.Error, want) {
 			t.Errorf("want %q: %+v %v", want, f, err)
 		}
+	}
+	m1, err := all.Open(testContext(t), "m1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	own := steps.Server{URL: "http://own", Socket: steps.Socket{Host: steps.OwnHost, Path: path, Guard: "true"}}
+	q := steps.Ask{API: steps.API{Servers: []steps.Server{own}}, Path: "/", Timeout: time.Minute}
+	r, err := m1.Read(testContext(t), []plan.Query{q})
+	if f, _ := q.In(r.Facts); err != nil || string(f.Body) != "sshd" {
+		t.Errorf("its own socket: %+v %v", f, err)
 	}
 }

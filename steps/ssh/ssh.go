@@ -193,7 +193,7 @@ func (l *Lanes) open(ctx context.Context, name string) (*lane, error) {
 			return o.lane, o.err
 		}
 		h := &lane{all: l, name: name, target: t, count: count}
-		h.route = &api.Route{Client: &l.client, Dial: h.forward, Probe: h.curl}
+		h.route = &api.Route{Client: &l.client, Host: name, Dial: h.forward, Probe: h.curl}
 		if o.err = h.connect(ctx); o.err == nil {
 			o.lane = h
 		} else if ctx.Err() != nil {
