@@ -34,8 +34,8 @@ const importBusybox = `mkdir -p /run/image/bin && cp /bin/busybox /run/image/bin
 for p in sh date sleep; do ln -s busybox bin/$p; done && tar -c . | docker import - 127.0.0.1:1/busybox:1`
 
 // heartbeat is a service of one task, which writes the times of its start and its end to its host.
-const heartbeat = `docker service create -d --name one --no-resolve-image --endpoint-mode dnsrr --update-order start-first \
---secret db-1 --mount type=bind,src=/srv,dst=/srv 127.0.0.1:1/busybox:1 sh -c \
+const heartbeat = `docker service create -d --name one --no-resolve-image --endpoint-mode dnsrr \
+--update-order start-first --secret db-1 --mount type=bind,src=/srv,dst=/srv 127.0.0.1:1/busybox:1 sh -c \
 'trap "echo \$(date +%s) stop >>/srv/life; exit" TERM; echo $(date +%s) start >>/srv/life; sleep 9999 & wait'`
 
 // swarmLab is a swarm on lab hosts, of which some may be dead.
@@ -55,7 +55,9 @@ func (l *swarmLab) alive() *lab.State {
 }
 
 func (l *swarmLab) declare(managers, workers string) {
-	refs := func(names string) string { return "[" + regexp.MustCompile(`\w+`).ReplaceAllString(names, "host.$0,") + "]" }
+	refs := func(names string) string {
+		return "[" + regexp.MustCompile(`\w+`).ReplaceAllString(names, "host.$0,") + "]"
+	}
 	write(l.t, l.dir, "hosts.cf.hcl", harness.HostsHCL(l.alive(), lab.UserOps, true))
 	write(l.t, l.dir, "main.cf.hcl", fmt.Sprintf(swarmHCL, refs(managers), refs(workers), l.password, l.more))
 }
@@ -83,7 +85,8 @@ func (l *swarmLab) apply(managers, workers string, flags ...string) string {
 		}
 	}
 	slices.Sort(roles)
-	const list = `docker node inspect -f '{{.Description.Hostname}} {{.Spec.Role}} {{.Spec.Availability}}' $(docker node ls -q) | sort`
+	const list = `docker node inspect -f '{{.Description.Hostname}} {{.Spec.Role}} {{.Spec.Availability}}' \
+$(docker node ls -q) | sort`
 	if got := on(l.t, l.s, managers[:2], list); got != strings.Join(roles, "") {
 		l.t.Fatalf("the nodes are\n%s", got)
 	}
@@ -128,7 +131,8 @@ func (l *swarmLab) wantNoGap() {
 // TestAcceptanceSwarm takes a swarm of Debian's engines through its life.
 func TestAcceptanceSwarm(t *testing.T) {
 	inTurn(t)
-	spec := lab.Spec{Name: "accswarm", InstallTools: true, Base: lab.BaseSpec{Packages: []string{"docker.io", "busybox-static"}}}
+	spec := lab.Spec{Name: "accswarm", InstallTools: true,
+		Base: lab.BaseSpec{Packages: []string{"docker.io", "busybox-static"}}}
 	for i := range 5 {
 		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: fmt.Sprint("s", i+1), Containers: true})
 	}
@@ -251,8 +255,10 @@ func TestAcceptanceAgentBecomesWorker(t *testing.T) {
 	edit(t, d, "main.cf.hcl", regexp.MustCompile(`(?s)agents "docker".*?\n  }\n`).FindString(text), "")
 	edit(t, d, "main.cf.hcl", "= []", "= host.a")
 	r := must(t, d, 0, "apply", "-auto-approve")
-	want(t, r.Stdout, `(?s)\d+/\d+ - +mesos.old.agent\["a"\].*\d+/\d+ ~ +swarm.new.worker\["a"\].docker .*\d+/\d+ \+ +swarm.new.worker\["a"\].node`)
-	want(t, on(t, s, "a", "docker info -f '{{.Swarm.LocalNodeState}} {{.LiveRestoreEnabled}}'; docker volume ls -q; pidof mesos-agent; ls /etc | grep mesos; :"),
+	want(t, r.Stdout, `(?s)\d+/\d+ - +mesos.old.agent\["a"\].*\d+/\d+ ~ +swarm.new.worker\["a"\].docker .*`+
+		`\d+/\d+ \+ +swarm.new.worker\["a"\].node`)
+	want(t, on(t, s, "a", "docker info -f '{{.Swarm.LocalNodeState}} {{.LiveRestoreEnabled}}'; "+
+		"docker volume ls -q; pidof mesos-agent; ls /etc | grep mesos; :"),
 		"^active false\nkept\n$")
 	must(t, d, 0, "plan", "-detailed-exitcode")
 

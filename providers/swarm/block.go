@@ -170,7 +170,8 @@ func (r *reader) nodes(s *Swarm) (workers []*providers.Host) {
 	known := func(host string, at diag.Range) {
 		if _, ok := s.node(host); !ok {
 			names := slices.Concat(r.Managers.V, r.Workers.V)
-			r.errorf(at, "Not a node", "%q is neither in managers nor in workers.%s", host, diag.DidYouMean(host, names))
+			r.errorf(at, "Not a node", "%q is neither in managers nor in workers.%s",
+				host, diag.DidYouMean(host, names))
 		}
 	}
 	for _, host := range r.Drained.V {
@@ -182,7 +183,7 @@ func (r *reader) nodes(s *Swarm) (workers []*providers.Host) {
 	for _, host := range slices.Sorted(maps.Keys(r.Labels.V)) {
 		known(host, r.Labels.Item(host))
 		if _, set := r.Labels.V[host][hostLabel]; set {
-			r.errorf(r.Labels.Item(host), "Reserved label", "clusterform sets the label %s itself. Remove it.", hostLabel)
+			r.errorf(r.Labels.Item(host), "Reserved label", "clusterform sets %s itself. Remove it.", hostLabel)
 		}
 	}
 	if n := len(managers); n > 0 && n%2 == 0 {
@@ -223,7 +224,7 @@ func (r *reader) rules(s *Swarm) {
 		r.errorf(r.Subnet.At, "Invalid subnet size", "subnet_size must be from 1 to 29; it is %d.", size)
 	}
 	if r.Subnet.Set && len(r.Pool.V) == 0 {
-		r.errorf(r.Subnet.At, "Subnet size without a pool", "The engine ignores subnet_size without address_pool. Set both.")
+		r.errorf(r.Subnet.At, "Subnet size without a pool", "subnet_size has no effect alone. Set address_pool too.")
 	}
 	for _, text := range r.Pool.V {
 		if p, ok := r.prefix(text, r.Pool.At); ok && p.Bits() > size {

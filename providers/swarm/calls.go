@@ -26,7 +26,7 @@ type operator struct {
 
 func (m member) operator(lanes map[string]plan.Facts) operator { return operator{m, m.view(lanes).api} }
 
-func (o operator) info() steps.Ask  { return o.local(o.Node.Name, "/info") }
+func (o operator) info() steps.Ask  { return o.local("/info") }
 func (o operator) nodes() steps.Ask { return Get(o.api, "/nodes") }
 
 // toEngine returns a request to the node's own engine.
@@ -91,7 +91,8 @@ func (o operator) onEngine(what string, done func(info) bool, build steps.Builde
 		}
 		return done(own), cmp.Or(own.Swarm.Error, "the node is "+own.state())
 	}
-	return steps.Call{What: what, Watch: append(watch, o.info()), Next: steps.Ensure(reached, build), Timeout: callTimeout}
+	return steps.Call{What: what, Watch: append(watch, o.info()), Next: steps.Ensure(reached, build),
+		Timeout: callTimeout}
 }
 
 func isActive(own info) bool { return own.state() == active }

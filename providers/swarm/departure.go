@@ -14,12 +14,9 @@ func (s *Swarm) orphan(c plan.Claim) plan.Spec {
 	if c.Data["swarm"] != s.Name {
 		return nil
 	}
-	n, declared := s.node(c.Data["host"])
 	switch c.Kind {
-	case nodeClaim:
-		return departure{s, c, declared}
-	case managerClaim:
-		return departure{s, c, n.Manager}
+	case nodeClaim, managerClaim:
+		return departure{swarm: s, claim: c}
 	case objectClaim:
 		return s.removeObject(c)
 	}
@@ -30,27 +27,24 @@ func (s *Swarm) orphan(c plan.Claim) plan.Spec {
 type departure struct {
 	swarm *Swarm
 	claim plan.Claim
-	// dissolves: the whole block is destroyed or removed, so there is nowhere to move tasks.
-	dissolves bool
-}
-
-func (d departure) member() member {
-	return member{d.swarm, Node{Name: d.claim.Data["host"], Address: d.claim.Data["address"]}}
+	// blockless: the whole block was removed, so there is nowhere to move tasks.
+	blockless bool
 }
 
 func (d departure) Claim() plan.Claim { return plan.Claim{} }
 
-func (d departure) Queries() []plan.Query { return d.swarm.ask(d.claim.Data["host"], true) }
+func (d departure) Queries() []plan.Query { return d.swarm.ask(true) }
 
 func (d departure) Diff(in plan.Input) plan.Change {
-	m := d.member()
+	m := member{d.swarm, Node{Name: d.claim.Data["host"], Address: d.claim.Data["address"]}}
 	own, _ := m.engine(m.Node.Name, in.Facts)
 	v := m.view(in.Lanes)
 	o, c := operator{m, v.api}, plan.Change{Action: plan.Delete, Why: []string{"it is no longer declared"}}
-	switch {
-	case d.dissolves && (d.claim.Adopted || d.claim.Existed):
+	// Destroy has no other lanes, and neither has a verification.
+	switch dissolves := d.blockless || in.Lanes == nil; {
+	case dissolves && (d.claim.Adopted || d.claim.Existed):
 		return providers.Stays("it was in the swarm before clusterform")
-	case d.dissolves, in.Lanes == nil: // destroy has no other lanes, and neither has a verification
+	case dissolves:
 		o.dissolve(&c, d.claim.Kind, own, in.Facts)
 	case v.nodes == nil && len(v.waiting) == 0 && !m.recovers(v) && own.state() != inactive:
 		return unsafe("The node can't leave in a safe way, because no manager has a quorum.")
@@ -90,7 +84,7 @@ func (o operator) depart(c *plan.Change, in plan.Input, own info, v view, demote
 // dissolve takes a node out without moving its tasks. The swarm may be older than the node and
 // outlive it, so a manager still gives up its vote first.
 func (o operator) dissolve(c *plan.Change, kind string, own info, f plan.Facts) {
-	all, _ := Read[nodes](f, o.local(o.Node.Name, "/nodes"))
+	all, _ := Read[nodes](f, o.local("/nodes"))
 	ours := own.Swarm.Cluster.Spec.Labels[OwnerLabel] == o.Owner
 	switch voters, _ := all.votes(); {
 	case own.state() == inactive || own.state() == stopped:
@@ -115,7 +109,7 @@ func (o operator) dissolve(c *plan.Change, kind string, own info, f plan.Facts) 
 
 // Find implements plan.UserFinder: the users of a swarm are the services of others.
 func (o operator) Find(q *plan.Inquiry, lane string) (users []plan.User, unknown string) {
-	list := o.local(lane, "/services")
+	list := o.local("/services")
 	f, _ := q.Facts(lane, list)
 	services, err := Read[[]service](f, list)
 	if err != nil {

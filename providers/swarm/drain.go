@@ -26,7 +26,7 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info) steps.Call {
 		o.weigh(c, w, id, o.candidates(in.Lanes))
 	}
 	d := draining{operator: o, id: id, before: w.incomplete(), mayKill: o.rules.mayKill || c.Risk.Level == plan.Kills}
-	call := o.call("drain the node", d.next, append(askWorkload(o.api), askTasks(o.api, "node", id))...)
+	call := o.call("drain the node", d.next, append(askWorkload(o.api), d.own())...)
 	call.Timeout, call.Mutex = o.rules.drainTimeout, o.Swarm.Name+".drain"
 	call.Hint = "The node takes no new tasks until an apply succeeds there. See docker service ps on a manager"
 	return call
@@ -38,7 +38,7 @@ func (m member) candidates(lanes map[string]plan.Facts) (out nodes) {
 	for _, n := range m.Nodes {
 		own, _ := m.engine(n.Name, lanes[n.Name])
 		x, listed := all.of(n, own)
-		if n.Drained || n.Name == m.Node.Name || listed && !x.ready() && own.state() == active {
+		if n.Drained || n.Address == m.Address || listed && !x.ready() && own.state() == active {
 			continue
 		}
 		if !listed {
@@ -98,9 +98,11 @@ type draining struct {
 	mayKill bool
 }
 
+func (d draining) own() steps.Ask { return Get(d.api, "/tasks"+filter("node", d.id)) }
+
 func (d draining) next(f plan.Facts, _ info, all nodes) steps.Move {
 	w, err := readWorkload(f, d.api)
-	own, other := Read[[]task](f, askTasks(d.api, "node", d.id))
+	own, other := Read[[]task](f, d.own())
 	me, listed := all.find(func(n node) bool { return n.ID == d.id })
 	switch {
 	case !listed:
@@ -181,7 +183,7 @@ func (d draining) redeploy(f plan.Facts, x service) *steps.Ask {
 // engineClient is the docker.Client of a node.
 type engineClient struct{ m member }
 
-func (e engineClient) Queries() []plan.Query { return e.m.ask(e.m.Node.Name, e.m.Manager) }
+func (e engineClient) Queries() []plan.Query { return e.m.ask(e.m.Manager) }
 
 // EngineRestarts drains the node before its engine restarts, and unlocks it afterwards. The gate
 // returns it to service.
@@ -212,7 +214,7 @@ func (e engineClient) EngineRestarts(c *plan.Change, in plan.Input, _ bool) {
 		before = append(before, o.awaitSpare())
 	}
 	if me.reachable() && voters < 3 && reachable == voters {
-		c.Notes = append(c.Notes, "the swarm has no quorum while this manager restarts; tasks on other nodes keep running")
+		c.Notes = append(c.Notes, "the swarm has no quorum while this manager restarts; other tasks keep running")
 	}
 	if c.Ops = append(before, c.Ops...); locks {
 		c.Ops = append(c.Ops, o.unlock(othersTell))
@@ -239,7 +241,8 @@ func (g gate) Diff(in plan.Input) plan.Change {
 		return steps.Move{Done: isActive(own) && me.ready() && (me.reachable() || !o.Manager),
 			State: fmt.Sprintf("the engine is %s, and the managers list the node as %s", own.state(), me.Status.State)}
 	})
-	c := plan.Change{Action: plan.Wait, Why: []string{"the node has changed"}, Ops: []plan.Operation{ready, o.configure(nil)}}
+	c := plan.Change{Action: plan.Wait, Why: []string{"the node has changed"},
+		Ops: []plan.Operation{ready, o.configure(nil)}}
 	w, err := o.workload(in.Lanes)
 	if err != nil { // the plan disturbs no node
 		return c

@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,6 +34,8 @@ type model struct {
 	objects  map[string][]map[string]any // by path
 	cluster  map[string]any
 	index    uint64
+	// machines has the hosts of lanes with other names.
+	machines map[string]string
 
 	log    []string
 	broken []string
@@ -109,7 +112,8 @@ func (m *model) schedule(x *modelService, move func(*modelNode) bool) {
 		x.tasks[i] = ""
 		for _, n := range m.nodes {
 			fits := !slices.ContainsFunc(x.constraints, func(c string) bool { return c != "node.hostname=="+n.host })
-			if m.up(n) && n.spec.Availability == active && fits && (x.tasks[i] == "" || !slices.Contains(x.tasks, n.id)) {
+			if m.up(n) && n.spec.Availability == active && fits &&
+				(x.tasks[i] == "" || !slices.Contains(x.tasks, n.id)) {
 				x.tasks[i] = n.id
 			}
 		}
@@ -119,7 +123,8 @@ func (m *model) schedule(x *modelService, move func(*modelNode) bool) {
 // stops notes that the tasks of a node end.
 func (m *model) stops(n *modelNode) {
 	for _, x := range m.services {
-		if slices.Contains(x.tasks, n.id) && !slices.ContainsFunc(x.tasks, func(id string) bool { return id != n.id && id != "" }) {
+		if slices.Contains(x.tasks, n.id) &&
+			!slices.ContainsFunc(x.tasks, func(id string) bool { return id != n.id && id != "" }) {
 			m.broken = append(m.broken, x.name+" had no task")
 		}
 	}
@@ -178,10 +183,12 @@ func (m *model) get(u *url.URL) any {
 	case "/nodes":
 		for _, n := range m.nodes {
 			state := map[bool][2]string{true: {"ready", "reachable"}, false: {"down", "unreachable"}}[m.up(n)]
-			x := fields{"ID": n.id, "Spec": n.spec, "Version": version{n.version}, "Description": fields{"Hostname": n.host},
-				"Status": fields{"State": state[0], "Addr": address(n.host)}}
+			x := fields{"ID": n.id, "Spec": n.spec, "Version": version{n.version},
+				"Description": fields{"Hostname": n.host},
+				"Status":      fields{"State": state[0], "Addr": address(n.host)}}
 			if n.spec.Role == roleManager {
-				x["ManagerStatus"] = fields{"Leader": n == up[0], "Reachability": state[1], "Addr": address(n.host) + ":2377"}
+				x["ManagerStatus"] = fields{"Leader": n == up[0], "Reachability": state[1],
+					"Addr": address(n.host) + ":2377"}
 			}
 			list = append(list, x)
 		}
@@ -191,8 +198,10 @@ func (m *model) get(u *url.URL) any {
 			for _, id := range x.secrets {
 				secrets = append(secrets, fields{"SecretID": id})
 			}
-			list = append(list, fields{"ID": x.name, "Spec": fields{"Name": x.name, "Labels": fields{OwnerLabel: x.owner},
-				"Mode": fields{"Replicated": fields{"Replicas": len(x.tasks)}}, "UpdateConfig": fields{"Order": x.order},
+			list = append(list, fields{"ID": x.name, "Spec": fields{"Name": x.name,
+				"Labels":       fields{OwnerLabel: x.owner},
+				"Mode":         fields{"Replicated": fields{"Replicas": len(x.tasks)}},
+				"UpdateConfig": fields{"Order": x.order},
 				"TaskTemplate": fields{"ForceUpdate": x.forced, "Placement": fields{"Constraints": x.constraints},
 					"ContainerSpec": fields{"Secrets": secrets}}}})
 		}
@@ -206,8 +215,9 @@ func (m *model) get(u *url.URL) any {
 					status = fields{"State": "pending", "Err": "no suitable node"}
 				}
 				if filters.Node == nil || filters.Node[0] == id {
-					list = append(list, fields{"ServiceID": x.name, "NodeID": id, "DesiredState": "running", "Status": status,
-						"Spec": fields{"ForceUpdate": x.forced}})
+					list = append(list, fields{"ServiceID": x.name, "NodeID": id, "DesiredState": "running",
+						"Status": status,
+						"Spec":   fields{"ForceUpdate": x.forced}})
 				}
 			}
 		}
@@ -228,7 +238,8 @@ func (m *model) toEngine(host string, u *url.URL, body fields) (did, refusal str
 	n := m.node(e.id)
 	add := func(role string) {
 		e.id = m.id()
-		m.nodes = append(m.nodes, &modelNode{id: e.id, host: host, spec: nodeSpec{Role: role, Availability: body["Availability"].(string)}})
+		m.nodes = append(m.nodes, &modelNode{id: e.id, host: host,
+			spec: nodeSpec{Role: role, Availability: body["Availability"].(string)}})
 	}
 	voters, _ := m.managers()
 	switch {
@@ -255,7 +266,8 @@ func (m *model) toEngine(host string, u *url.URL, body fields) (did, refusal str
 			m.broken = append(m.broken, host+" created a second swarm")
 		}
 		add(roleManager)
-		m.cluster = fields{"ID": "c", "Spec": body["Spec"], "DefaultAddrPool": body["DefaultAddrPool"], "SubnetSize": body["SubnetSize"]}
+		m.cluster = fields{"ID": "c", "Spec": body["Spec"],
+			"DefaultAddrPool": body["DefaultAddrPool"], "SubnetSize": body["SubnetSize"]}
 		return "init " + host, ""
 	case u.Path == "/swarm/join" && body["JoinToken"] == modelToken && m.quorum():
 		add(roleWorker)
@@ -287,7 +299,8 @@ func (m *model) toManager(q steps.Ask, u *url.URL, body fields) (did, refusal st
 		return fmt.Sprint("create ", body["Name"]), ""
 	case kind != "nodes":
 		i := slices.IndexFunc(m.objects["/"+kind], func(x fields) bool { return x["ID"] == id })
-		if i < 0 || slices.ContainsFunc(m.services, func(x *modelService) bool { return slices.Contains(x.secrets, id) }) {
+		if i < 0 ||
+			slices.ContainsFunc(m.services, func(x *modelService) bool { return slices.Contains(x.secrets, id) }) {
 			return "", "not found, or in use"
 		}
 		name := m.objects["/"+kind][i]["Spec"].(fields)["Name"]
@@ -322,12 +335,12 @@ func (m *model) toManager(q steps.Ask, u *url.URL, body fields) (did, refusal st
 }
 
 // ask answers a request from the first server that takes it.
-func (m *model) ask(q steps.Ask) steps.HTTPFact {
+func (m *model) ask(from string, q steps.Ask) steps.HTTPFact {
 	u, _ := url.Parse(q.Path)
 	var body fields
 	_ = json.Unmarshal([]byte(q.Body), &body)
 	for _, server := range q.API.Servers {
-		host := server.Socket.Host
+		host := strings.Replace(m.machine(server.Socket.Host), steps.OwnHost, from, 1)
 		n := m.node(m.engines[host].id)
 		var answer any
 		var did, refusal string
@@ -359,8 +372,10 @@ func (m *model) ask(q steps.Ask) steps.HTTPFact {
 	return steps.HTTPFact{Error: "no engine answers"}
 }
 
+func (m *model) machine(lane string) string { return cmp.Or(m.machines[lane], lane) }
+
 func (m *model) Open(ctx context.Context, name string) (plan.Lane, error) {
-	if m.engines[name].dead {
+	if name = m.machine(name); m.engines[name].dead {
 		return nil, &plan.UnreachableError{Lane: name, Reason: "It is dead."}
 	}
 	l, err := m.hosts.Open(ctx, name)
@@ -384,7 +399,7 @@ func (l modelLane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, err
 	for _, q := range qs {
 		switch q := q.(type) {
 		case steps.Ask:
-			r.Facts[q.Key()] = l.m.ask(q)
+			r.Facts[q.Key()] = l.m.ask(l.host, q)
 		case steps.Output:
 			if q == joined && l.m.engines[l.host].id != "" || q != joined && l.m.runs(l.host) {
 				r.Facts[q.Key()] = steps.OutputFact{}
@@ -415,7 +430,8 @@ func (l modelLane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)
 	}
 	for i, s := range all {
 		o := &out[i]
-		o.Failed, o.Skipped = -1, slices.ContainsFunc(s.After, func(a int) bool { return out[a].Skipped || out[a].Err != nil })
+		o.Failed, o.Skipped = -1,
+			slices.ContainsFunc(s.After, func(a int) bool { return out[a].Skipped || out[a].Err != nil })
 		for j := 0; j < len(s.Ops) && !o.Skipped && o.Err == nil; j++ {
 			if o.Err = l.run(ctx, b.Into, s.Ops[j]); errors.Is(o.Err, errKilled) {
 				return nil, o.Err
@@ -466,8 +482,8 @@ func (l modelLane) call(ctx context.Context, c steps.Call) error {
 		}
 		err := l.m.do(func() {
 			if move.Try != nil {
-				l.m.ask(*move.Try)
-			} else if move.Send != nil && l.m.ask(*move.Send).Succeeded() {
+				l.m.ask(l.host, *move.Try)
+			} else if move.Send != nil && l.m.ask(l.host, *move.Send).Succeeded() {
 				turn.Sent++
 			}
 			if len(l.m.log) > seen {

@@ -64,11 +64,16 @@ type subnet struct{ Subnet string }
 
 // List returns the query that Resolve needs.
 func (s *Swarm) List(kind Kind) steps.Ask {
-	path := "/" + string(kind) + "s"
-	if kind == Network {
-		path += "?filters=" + url.QueryEscape(`{"scope":["swarm"]}`)
+	q := Get(s.API(), "/"+string(kind)+"s")
+	if kind == Network { // every engine lists networks, but only a manager with a quorum has all of them
+		q.Path += filter("scope", "swarm")
+		q.API.Serves = "/nodes" + filter("role", roleManager)
 	}
-	return Get(s.API(), path)
+	return q
+}
+
+func filter(name, value string) string {
+	return "?filters=" + url.QueryEscape(fmt.Sprintf(`{%q:[%q]}`, name, value))
 }
 
 func (s *Swarm) stored(f plan.Facts, kind Kind) ([]stored, error) {

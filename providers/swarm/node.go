@@ -25,7 +25,7 @@ type member struct {
 	Node
 }
 
-func (m member) Queries() []plan.Query { return append(m.ask(m.Node.Name, m.Manager), IPVS()) }
+func (m member) Queries() []plan.Query { return append(m.ask(m.Manager), IPVS()) }
 
 func (m member) Digest() string { return fmt.Sprint(m.Node) }
 
@@ -208,7 +208,7 @@ func (m member) adjust(in plan.Input, own info, me node) plan.Change {
 // becomes a worker leaves the group of the managers under its rules.
 type role struct{ m member }
 
-func (r role) Queries() []plan.Query { return r.m.ask(r.m.Node.Name, true) }
+func (r role) Queries() []plan.Query { return r.m.ask(true) }
 func (r role) Claim() plan.Claim     { return r.m.claim(managerClaim) }
 func (r role) Digest() string        { return roleManager }
 

@@ -60,8 +60,8 @@ func (x objectSpec) properties() string {
 
 func (o object) compare(have stored) plan.Change {
 	want := o.network
-	if o.kind != Network ||
-		have.properties() == want.properties() && (want.IPAM.Config == nil || slices.Equal(want.IPAM.Config, have.IPAM.Config)) {
+	sameSubnet := want.IPAM.Config == nil || slices.Equal(want.IPAM.Config, have.IPAM.Config)
+	if o.kind != Network || have.properties() == want.properties() && sameSubnet {
 		return plan.NoChange()
 	}
 	found := have.properties()
@@ -162,7 +162,8 @@ func (s *Swarm) deletion(f plan.Facts, choose selector, planned bool) plan.Chang
 			}
 		}
 		if len(users) > 0 {
-			c.Notes = append(c.Notes, fmt.Sprintf("the %s stays while these services use it: %s", l, diag.Listed(users, 8)))
+			c.Notes = append(c.Notes,
+				fmt.Sprintf("the %s stays while these services use it: %s", l, diag.Listed(users, 8)))
 		} else {
 			c.Deltas = append(c.Deltas, plan.Delta{Field: string(l.kind), Before: l.Name})
 		}
@@ -214,10 +215,11 @@ func (s *Swarm) removeObject(c plan.Claim) plan.Spec {
 	kind, name := Kind(c.Data["kind"]), c.Data["name"]
 	if !slices.Contains(s.Declared(kind), name) {
 		return providers.Removal{Decide: func(plan.Facts) plan.Change {
-			return plan.Change{Action: plan.Forget, Why: []string{"it is no longer declared; see " + s.Name + ".unused"}}
+			return plan.Change{Action: plan.Forget, Why: []string{s.Name + ".unused deletes it"}}
 		}}
 	}
 	return providers.Removal{Asks: s.askObjects(), Decide: func(f plan.Facts) plan.Change {
-		return s.deletion(f, func(k Kind, x stored, _ []stored) bool { return k == kind && x.Labels[nameLabel] == name }, true)
+		all := func(k Kind, x stored, _ []stored) bool { return k == kind && x.Labels[nameLabel] == name }
+		return s.deletion(f, all, true)
 	}}
 }

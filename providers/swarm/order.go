@@ -15,12 +15,12 @@ func (s *Swarm) groups(in *providers.Instance, policy rolling.Policy, tasks *pla
 	shared := []*plan.Resource{tasks}
 	managers := &plan.Group{Name: s.managersGroup(), Source: in.Range, What: "quorum", Size: len(s.Managers),
 		Shared: shared, First: true, Together: true, Pause: policy.Pause, Serving: s.manages, Decide: s.orderManagers,
-		Ask: func(host string) []plan.Query { return s.ask(host, true) }}
+		Ask: func(string) []plan.Query { return s.ask(true) }}
 	workers := &plan.Group{Name: s.workersGroup(), Source: in.Range, What: "available workers", Size: size,
 		Shared: shared, First: true, Reads: []string{managers.Name}, Pause: policy.Pause, Budget: policy.Failures,
-		Ask: func(host string) []plan.Query { return s.ask(host, false) }}
+		Ask: func(string) []plan.Query { return s.ask(false) }}
 	workers.Serving = func(f plan.Facts) bool {
-		own, _ := Read[info](f, s.local("", "/info"))
+		own, _ := Read[info](f, s.local("/info"))
 		return isActive(own)
 	}
 	workers.Decide = func(ms []plan.Member, _ map[string]plan.Facts) plan.Decision {
@@ -35,7 +35,7 @@ func (s *Swarm) groups(in *providers.Instance, policy rolling.Policy, tasks *pla
 
 // manages reports whether a host is a manager with a quorum: no other engine lists the nodes.
 func (s *Swarm) manages(f plan.Facts) bool {
-	answer, _ := s.local("", "/nodes").In(f)
+	answer, _ := s.local("/nodes").In(f)
 	return answer.Succeeded()
 }
 
@@ -73,7 +73,8 @@ func (s *Swarm) orderManagers(ms []plan.Member, lanes map[string]plan.Facts) pla
 // prove counts the votes through an order, and says which step would cost the quorum. The
 // simulation knows only declared hosts and one size, but the quorum changes with every step, and
 // managers that nobody declares vote too.
-func prove(all nodes, order []string, members []rolling.Server, nodeOf map[string]node, restarts map[string]bool) string {
+func prove(all nodes, order []string, members []rolling.Server, nodeOf map[string]node,
+	restarts map[string]bool) string {
 	voters, reachable := all.votes()
 	for _, host := range order {
 		m := members[slices.IndexFunc(members, func(m rolling.Server) bool { return m.Lane == host })]

@@ -31,7 +31,7 @@ func askHost(survey *providers.Survey, host string) []plan.Query {
 	if own.state() == inactive {
 		return []plan.Query{joined}
 	}
-	qs := s.ask(host, own.Swarm.ControlAvailable)
+	qs := s.ask(own.Swarm.ControlAvailable)
 	for _, name := range packages {
 		qs = append(qs, steps.Package{Name: name})
 	}
@@ -46,7 +46,7 @@ func askHost(survey *providers.Survey, host string) []plan.Query {
 func On(survey *providers.Survey, host string) (*Swarm, bool) {
 	s := surveyed(host)
 	id := func(host string) string {
-		own, _ := Read[info](survey.Facts[host], s.local(host, "/info"))
+		own, _ := Read[info](survey.Facts[host], s.local("/info"))
 		return own.Swarm.Cluster.ID
 	}
 	if id(host) == "" {
@@ -65,7 +65,7 @@ func findSwarms(survey *providers.Survey) (out []providers.Found) {
 	placed := map[string]bool{}
 	for _, host := range hosts {
 		if s, manages := On(survey, host); manages {
-			all, _ := Read[nodes](survey.Facts[host], s.local(host, "/nodes"))
+			all, _ := Read[nodes](survey.Facts[host], s.local("/nodes"))
 			label := "main"
 			if len(out) > 0 {
 				label = fmt.Sprintf("swarm%d", len(out)+1)
@@ -152,7 +152,8 @@ func (s *Swarm) foundSettings(b *providers.Body, f plan.Facts) {
 		var network providers.Body
 		at := s.Managers[0] + ": docker network inspect"
 		_, encrypted := x.Options["encrypted"]
-		for name, on := range map[string]bool{"encrypted": encrypted, "attachable": x.Attachable, "internal": x.Internal} {
+		switches := map[string]bool{"encrypted": encrypted, "attachable": x.Attachable, "internal": x.Internal}
+		for name, on := range switches {
 			if on {
 				network.Set(name, cty.True, at)
 			}

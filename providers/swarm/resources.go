@@ -59,7 +59,8 @@ func (s *Swarm) describe(in *providers.Instance, x *providers.Expansion, e *dock
 // nodeResources are those of one host: its engine, its node, its role as a manager, and the gate
 // that returns it to service.
 func (s *Swarm) nodeResources(in *providers.Instance, e *docker.Engine, n Node) []*plan.Resource {
-	prefix, group, after, ready := fmt.Sprintf("worker[%q].", n.Name), s.workersGroup(), s.managersReady(), []string{s.Ready}
+	prefix, group, after := fmt.Sprintf("worker[%q].", n.Name), s.workersGroup(), s.managersReady()
+	ready := []string{s.Ready}
 	if n.Manager {
 		prefix, group, after = fmt.Sprintf("manager[%q].", n.Name), s.managersGroup(), s.recovered()
 		ready = append(ready, s.managersReady())
@@ -102,9 +103,10 @@ func settle(all []*plan.Resource) diag.List {
 			continue
 		}
 		names := append(slices.Clone(r.In), u.Ready)
+		ofBlock := func(name string) bool { return slices.Contains(names, name) }
 		r.In = nil
 		for _, other := range all {
-			if other != r && slices.ContainsFunc(other.Needs, func(n string) bool { return slices.Contains(names, n) }) {
+			if other != r && slices.ContainsFunc(other.Needs, ofBlock) {
 				// The key of a resource changes with the lane that reaches its API.
 				other.In = append(slices.Clone(other.In), u.Name+".users")
 			}

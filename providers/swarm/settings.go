@@ -73,7 +73,7 @@ func setAutolock(api steps.API, on bool) steps.Call {
 // recovery makes the one declared manager the only one, if the quorum is lost.
 type recovery struct{ *Swarm }
 
-func (r recovery) Queries() []plan.Query { return r.ask(r.Managers[0], true) }
+func (r recovery) Queries() []plan.Query { return r.ask(true) }
 func (recovery) Claim() plan.Claim       { return plan.Claim{} }
 
 func (r recovery) Diff(in plan.Input) plan.Change {

@@ -136,11 +136,10 @@ func (ns nodes) votes() (voters, reachable int) {
 	return voters, reachable
 }
 
-// local returns a query to the engine of a host, which only that host asks. Its key is the same on
-// all hosts of the swarm, so that facts can be read without knowing whose they are.
-func (s *Swarm) local(host, path string) steps.Ask {
+// local returns a query to the engine of the host that asks. Its key tells swarms apart.
+func (s *Swarm) local(path string) steps.Ask {
 	server := steps.Server{URL: "http://engine-" + plan.Hash([]byte(s.Name))[:8], Socket: s.socket}
-	server.Socket.Host = host
+	server.Socket.Host = steps.OwnHost
 	return Get(steps.API{Servers: []steps.Server{server}}, path)
 }
 
@@ -149,10 +148,10 @@ var joined = steps.Output{Script: `root=$(sed -n 's/.*"data-root" *: *"\([^"]*\)
 [ -e "${root:-/var/lib/docker}/swarm/docker-state.json" ]`}
 
 // ask returns what a plan reads of a host.
-func (s *Swarm) ask(host string, manager bool) []plan.Query {
-	qs := []plan.Query{joined, s.local(host, "/info")}
+func (s *Swarm) ask(manager bool) []plan.Query {
+	qs := []plan.Query{joined, s.local("/info")}
 	if manager {
-		qs = append(qs, s.local(host, "/nodes"))
+		qs = append(qs, s.local("/nodes"))
 	}
 	return qs
 }
@@ -181,7 +180,7 @@ func cached[T any](s *Swarm, host string, f plan.Facts, q steps.Ask) (T, error) 
 
 // engine returns what the engine of a host says. If it doesn't answer, the disk tells its state.
 func (s *Swarm) engine(host string, f plan.Facts) (info, error) {
-	own, err := cached[info](s, host, f, s.local(host, "/info"))
+	own, err := cached[info](s, host, f, s.local("/info"))
 	if err != nil {
 		own.Swarm.LocalNodeState = inactive
 		if state, asked := joined.In(f); asked && (state.Status == 0 || state.Late) {
@@ -212,7 +211,7 @@ func (s *Swarm) view(lanes map[string]plan.Facts) view {
 	hosts := slices.DeleteFunc(slices.Sorted(maps.Keys(lanes)), s.declaresManager)
 	for _, host := range slices.Concat(s.Managers, hosts) {
 		own, _ := s.engine(host, lanes[host])
-		if _, asked := s.local(host, "/info").In(lanes[host]); !asked || own.state() == inactive {
+		if _, asked := s.local("/info").In(lanes[host]); !asked || own.state() == inactive {
 			continue
 		}
 		v.members = append(v.members, host)
@@ -223,7 +222,7 @@ func (s *Swarm) view(lanes map[string]plan.Facts) view {
 			v.running = append(v.running, host)
 		}
 		// A host may manage a swarm of its own by mistake: the largest one counts.
-		list, _ := cached[nodes](s, host, lanes[host], s.local(host, "/nodes"))
+		list, _ := cached[nodes](s, host, lanes[host], s.local("/nodes"))
 		if len(list) > len(v.nodes) {
 			v.nodes, v.cluster = list, own.Swarm.Cluster
 		}

@@ -1,7 +1,6 @@
 package swarm
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -44,7 +43,8 @@ func (m member) Status(in plan.Input) []plan.Report {
 	const apply, doctor = "Run clusterform apply.", "Run clusterform doctor to test its connections to the managers."
 	switch {
 	case err != nil:
-		found("its engine doesn't answer: "+err.Error(), "See journalctl -u docker on the host. clusterform apply starts it.")
+		found("its engine doesn't answer: "+err.Error(),
+			"See journalctl -u docker on the host. clusterform apply starts it.")
 	case own.state() == inactive:
 		found("it isn't in the swarm", apply)
 	case own.state() == locked:
@@ -101,8 +101,9 @@ func (s settings) Status(in plan.Input) []plan.Report {
 			versions = append(versions, n.Description.Engine.EngineVersion)
 		}
 		if !declared[n.ID] && (n.votes() || !n.ready()) {
-			found(fmt.Sprintf("Declare its host. If it is gone, run on a manager: docker node demote %s; docker node rm %[1]s",
-				n.ID), "the %s %s isn't declared, and is %s", n.Spec.Role, n.name(), cmp.Or(n.Status.State, "unknown"))
+			found(fmt.Sprintf("Declare its host. If it is gone, run on a manager: "+
+				"docker node demote %s; docker node rm %[1]s", n.ID),
+				"the %s %s isn't declared, and is %s", n.Spec.Role, n.name(), n.Status.State)
 		}
 	}
 	if v.nodes != nil {

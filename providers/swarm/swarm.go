@@ -136,7 +136,7 @@ func withoutURL(message string, api steps.API) string {
 	for _, s := range api.Servers {
 		message = strings.ReplaceAll(message, s.URL, s.Socket.Host)
 	}
-	return message
+	return strings.TrimPrefix(message, steps.OwnHost+": ")
 }
 
 // IPVS is asked on every node. Without IPVS, ingress ports and virtual IPs refuse connections while

@@ -34,7 +34,8 @@ func newTrial(t *testing.T) *trial {
 	for _, name := range strings.Fields("m1 m2 m3 m4 m5 w1 w2 w3") {
 		h := conformance.NewHost()
 		h.Offers["docker.io"] = []string{"20.10"}
-		h.Brings["docker.io"] = conformance.Brought{Services: map[string]conformance.Service{"docker": {Active: "inactive", Enabled: "enabled"}}}
+		h.Brings["docker.io"] = conformance.Brought{
+			Services: map[string]conformance.Service{"docker": {Active: "inactive", Enabled: "enabled"}}}
 		m.hosts[name], m.engines[name] = h, &modelEngine{}
 	}
 	return &trial{t, m, t.TempDir()}
@@ -49,7 +50,8 @@ func refs(names string) string {
 }
 
 func swarmOf(managers, workers string, more ...string) string {
-	return fmt.Sprintf("swarm \"main\" {\nmanagers = %s\nworkers = %s\n%s\n}\n", refs(managers), refs(workers), strings.Join(more, "\n"))
+	return fmt.Sprintf("swarm \"main\" {\nmanagers = %s\nworkers = %s\n%s\n}\n",
+		refs(managers), refs(workers), strings.Join(more, "\n"))
 }
 
 const (
@@ -63,7 +65,7 @@ func (t *trial) desired(text string) *plan.Desired {
 	hosts := map[string]string{}
 	for name := range t.hosts {
 		if strings.Contains(text, "host."+name) {
-			hosts[name] = address(name)
+			hosts[name] = address(t.machine(name))
 		}
 	}
 	res, ds := conformance.Evaluate(t.T, t.dir, testProviders, hosts, text)
@@ -78,7 +80,8 @@ func (t *trial) run(d *plan.Desired, o plan.Options) diag.List {
 	p, ds := planner.Make(t.Context(), d, t.model, o)
 	shown := fmt.Sprintf("%+v", p.Outline())
 	if !ds.HasErrors() {
-		_, ds = apply.Walk(t.Context(), p, t.model, apply.Options{Holder: plan.Holder{Run: fmt.Sprint(t.reads), Since: time.Now()}})
+		_, ds = apply.Walk(t.Context(), p, t.model,
+			apply.Options{Holder: plan.Holder{Run: fmt.Sprint(t.reads), Since: time.Now()}})
 	}
 	for _, h := range t.hosts {
 		shown += string(h.Ledger)
@@ -105,7 +108,8 @@ func (t *trial) apply(text string, options ...plan.Options) string {
 	if p, ds := planner.Make(t.Context(), d, t.model, o); !p.Empty() || ds.HasErrors() {
 		t.Fatalf("a second plan isn't empty: %v\n%s", ds, conformance.Render(p))
 	}
-	return strings.Join(slices.DeleteFunc(slices.Clone(t.log), func(s string) bool { return strings.HasPrefix(s, "label") }), ", ")
+	return strings.Join(slices.DeleteFunc(slices.Clone(t.log),
+		func(s string) bool { return strings.HasPrefix(s, "label") }), ", ")
 }
 
 func (t *trial) does(want, text string, options ...plan.Options) {
@@ -118,7 +122,8 @@ func (t *trial) does(want, text string, options ...plan.Options) {
 func (t *trial) refuses(want, text string, options ...plan.Options) {
 	t.Helper()
 	ds := t.run(t.desired(text), append(options, plan.Options{})[0])
-	said := slices.ContainsFunc(ds, func(d diag.Diagnostic) bool { return d.Severity == diag.Error && strings.Contains(d.Detail, want) })
+	said := slices.ContainsFunc(ds,
+		func(d diag.Diagnostic) bool { return d.Severity == diag.Error && strings.Contains(d.Detail, want) })
 	if !said || t.log != nil {
 		t.Fatalf("want a refusal with %q; got %v after %v", want, ds, t.log)
 	}
@@ -180,6 +185,13 @@ func TestReplaceManagers(tt *testing.T) {
 	t.refuses("as ready", swarmOf("m2 m4", ""), plan.Options{Forget: []string{"m5"}})
 }
 
+func TestAnotherMachineUnderTheName(tt *testing.T) {
+	t := newTrial(tt)
+	t.apply(swarmOf("m1 m2 m3", ""))
+	t.machines = map[string]string{"m3": "m5", address("m3"): "m3"}
+	t.does("join m5, promote m5, demote m3, drain m3, leave m3, remove m3", swarmOf("m1 m2 m3", ""))
+}
+
 // A manager that nobody declares has a vote too.
 func TestUndeclaredVoter(tt *testing.T) {
 	t := newTrial(tt)
@@ -215,7 +227,8 @@ func TestLockedAndStopped(tt *testing.T) {
 	const key = `unlock_key = "` + modelKey + `"`
 	t.apply(swarmOf("m1", "", autolock))
 	t.refuses("Set unlock_key", swarmOf("m1", "", autolock, logLevel))
-	if ds := t.run(t.desired(swarmOf("m1", "", autolock, logLevel, `unlock_key = "SWMKEY-1-old"`)), plan.Options{}); !ds.HasErrors() || t.log != nil {
+	if ds := t.run(t.desired(swarmOf("m1", "", autolock, logLevel, `unlock_key = "SWMKEY-1-old"`)),
+		plan.Options{}); !ds.HasErrors() || t.log != nil {
 		t.Fatalf("a wrong key: %v after %v", ds, t.log)
 	}
 	t.does("drain m1, restart m1, unlock m1, active m1", swarmOf("m1", "", autolock, logLevel, key))
@@ -236,7 +249,8 @@ func TestLostQuorum(tt *testing.T) {
 	const force = "force_new_cluster = true"
 	t.apply(swarmOf("m1 m2 m3", "w1"))
 	t.engines["m1"].dead, t.engines["m3"].dead = true, true
-	t.refuses("force_new_cluster = true. That is irreversible", swarmOf("m1 m2 m3", "w1"), plan.Options{AllowUnreachable: true})
+	t.refuses("force_new_cluster = true. That is irreversible",
+		swarmOf("m1 m2 m3", "w1"), plan.Options{AllowUnreachable: true})
 	forget := plan.Options{Forget: []string{"m1", "m3"}}
 	t.refuses("lost its quorum", swarmOf("m2", "w1"), forget)
 	t.does("force m2, remove m1, remove m3", swarmOf("m2", "w1", force), forget)
@@ -276,7 +290,8 @@ func TestNodes(tt *testing.T) {
 	t.serve("db", "w2").constraints = []string{"node.hostname==w2"}
 	drain := swarmOf("m1", "w1 w2", "drained = [host.w2]")
 	t.refuses("would end 1 task", drain)
-	if ds := t.run(t.desired(drain), plan.Options{Allow: []string{plan.AllowKills}}); ds.HasErrors() || !slices.Equal(t.broken, []string{"db had no task"}) {
+	if ds := t.run(t.desired(drain), plan.Options{Allow: []string{plan.AllowKills}}); ds.HasErrors() ||
+		!slices.Equal(t.broken, []string{"db had no task"}) {
 		t.Errorf("%v %v", ds, t.broken)
 	}
 }
@@ -391,7 +406,8 @@ func TestMistakes(t *testing.T) {
 		`rollout { max_unavailable = 0 }`:               "No worker may change",
 		`config "a" { content = sensitive("private") }`: "Invalid value",
 	} {
-		_, ds := conformance.Evaluate(t, t.TempDir(), testProviders, map[string]string{"m1": "10.0.0.1", "w1": "10.0.0.2"},
+		_, ds := conformance.Evaluate(t, t.TempDir(), testProviders,
+			map[string]string{"m1": "10.0.0.1", "w1": "10.0.0.2"},
 			"swarm \"main\" {\nmanagers = host.m1\n"+text+"\n}")
 		if len(ds) != 1 || ds[0].Summary != want || ds[0].Subject == nil {
 			t.Errorf("%s: %v", text, ds)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -58,12 +57,10 @@ type workload struct {
 	tasks    map[string][]task // that should run, by the id of their service
 }
 
-func askTasks(api steps.API, filter, value string) steps.Ask {
-	return Get(api, "/tasks?filters="+url.QueryEscape(fmt.Sprintf(`{%q:[%q]}`, filter, value)))
-}
+func askTasks(api steps.API) steps.Ask { return Get(api, "/tasks"+filter("desired-state", "running")) }
 
 func askWorkload(api steps.API) []plan.Query {
-	return []plan.Query{Get(api, "/services"), askTasks(api, "desired-state", "running")}
+	return []plan.Query{Get(api, "/services"), askTasks(api)}
 }
 
 func newWorkload(services []service, tasks []task) workload {
@@ -76,7 +73,7 @@ func newWorkload(services []service, tasks []task) workload {
 
 func readWorkload(f plan.Facts, api steps.API) (workload, error) {
 	services, err := Read[[]service](f, Get(api, "/services"))
-	tasks, other := Read[[]task](f, askTasks(api, "desired-state", "running"))
+	tasks, other := Read[[]task](f, askTasks(api))
 	return newWorkload(services, tasks), cmp.Or(err, other)
 }
 
@@ -90,7 +87,7 @@ func (taskList) Diff(plan.Input) plan.Change { return plan.NoChange() }
 // workload returns the answers to taskList, from the manager that was asked.
 func (s *Swarm) workload(lanes map[string]plan.Facts) (workload, error) {
 	for _, host := range s.Managers {
-		if tasks, err := cached[[]task](s, host, lanes[host], askTasks(s.API(), "desired-state", "running")); err == nil {
+		if tasks, err := cached[[]task](s, host, lanes[host], askTasks(s.API())); err == nil {
 			services, err := cached[[]service](s, host, lanes[host], Get(s.API(), "/services"))
 			return newWorkload(services, tasks), err
 		}
@@ -155,8 +152,9 @@ func (w workload) stranded(id string) []service {
 
 // fits reports whether one of the nodes meets the constraints of a service.
 func (x service) fits(candidates nodes) bool {
+	constraints := x.Spec.TaskTemplate.Placement.Constraints
 	return slices.ContainsFunc(candidates, func(n node) bool {
-		return !slices.ContainsFunc(x.Spec.TaskTemplate.Placement.Constraints, func(c string) bool { return !n.meets(c) })
+		return !slices.ContainsFunc(constraints, func(c string) bool { return !n.meets(c) })
 	})
 }
 
