@@ -221,7 +221,7 @@ func findings(s table.Status) (out []plan.Finding) {
 	}
 	if len(empty) > 0 {
 		out = append(out, plan.Finding{Problem: "no task is ready for " + diag.Listed(empty, 12),
-			Remedy: "Look at their apps: clusterform app status"})
+			Remedy: "Look at their apps: clusterform app list"})
 	}
 	if len(down) > 0 {
 		out = append(out, plan.Finding{Problem: "the proxy can't connect to ready tasks of " + diag.Listed(down, 12),

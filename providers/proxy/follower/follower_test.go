@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/providers/proxy/feed"
+	"github.com/clusterform/clusterform/providers/proxy/haproxy"
 	"github.com/clusterform/clusterform/providers/proxy/table"
 )
 
@@ -179,6 +181,19 @@ func TestLastKnownServers(t *testing.T) {
 	r.until("the status after a restart", down)
 	r.serves("b")
 	r.must(Check(r.root + table.StatusPath))
+
+	// A port that another program takes while HAProxy is down costs only its own route.
+	other := table.Route{Listen: r.freePort(), TCP: true, Backends: []table.Backend{to("old", "/web", 100)}}
+	r.route(web(other.Backends...), other)
+	r.stopProxy()
+	l, err := net.Listen("tcp", haproxy.Listener(r.settings, other))
+	r.must(err)
+	r.must(os.RemoveAll(string(r.master())))
+	r.until("the reason", func() bool { return len(r.status().Waiting) == 1 })
+	r.startProxy()
+	r.serves("b")
+	l.Close()
+	r.route(web(other.Backends...), other)
 
 	r.put(table.TableFile, `[{"hosts": ["a b"]}]`)
 	r.until("a refusal", func() bool { return Check(r.root+table.StatusPath) != nil })

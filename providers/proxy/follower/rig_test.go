@@ -57,7 +57,7 @@ func newRig(t testing.TB) *rig {
 	}
 	r.put(table.SettingsFile, r.settings)
 	r.put(table.PlatformsFile, []feed.Access{{Name: "old", Kind: "memory"}, {Name: "new", Kind: "memory"}})
-	r.put("haproxy.cfg", "global\n  stats socket "+root+"/admin.sock\n  maxconn 1000\n")
+	r.put("haproxy.cfg", "global\n  stats socket "+root+"/admin.sock\n")
 	r.startProxy()
 	return r
 }

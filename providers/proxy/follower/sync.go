@@ -30,8 +30,8 @@ type refusal struct {
 func (f *follower) sync(ctx context.Context) {
 	last := f.status
 	f.status = table.Status{Table: last.Table}
-	c := f.config()
-	err := f.enforce(ctx, c)
+	c, unusable := f.config()
+	err := f.enforce(ctx, c, unusable)
 	if f.tableErr != nil {
 		err = errors.Join(err, fmt.Errorf("the table of routes is unusable, so the previous one stays: %w", f.tableErr))
 	}
@@ -56,12 +56,12 @@ func (f *follower) sync(ctx context.Context) {
 	}
 }
 
-func (f *follower) config() haproxy.Config {
+// config returns what HAProxy must serve. The error is about the proxy's own ports.
+func (f *follower) config() (haproxy.Config, error) {
 	c := haproxy.Config{Settings: f.settings, Servers: map[string]map[string]int{},
 		Handover: filepath.Join(filepath.Dir(string(f.Master)), "handover.sock")}
 	f.certificates(&c)
-	running, _ := os.ReadFile(filepath.Join(f.StateDir, configFile)) // there is none at the first start
-	bound := haproxy.Listeners(string(running))
+	probe := f.prober()
 	c.Routes = f.distinct(append(f.declared(), f.labelled()...), func(r table.Route) error {
 		switch {
 		case r.Listen == 0:
@@ -70,15 +70,8 @@ func (f *follower) config() haproxy.Config {
 			return errors.New("it is one of the proxy's own ports")
 		case r.TLS && c.CertificateList == "":
 			return errors.New("it needs TLS, and the proxy has no certificate")
-		case slices.Contains(bound, haproxy.Listener(f.settings, r)):
-			return nil
 		}
-		// A reload that can't bind one port fails for all routes.
-		l, err := net.Listen("tcp", haproxy.Listener(f.settings, r))
-		if err == nil {
-			l.Close()
-		}
-		return err
+		return probe(r)
 	})
 	for _, r := range c.Routes {
 		sides, wanted := f.sides(r.Backends), 0
@@ -89,7 +82,35 @@ func (f *follower) config() haproxy.Config {
 		c.Servers[haproxy.Backend(r)] = servers
 		f.status.Routes = append(f.status.Routes, table.RouteStatus{Name: r.Name(), Wanted: wanted, Servers: len(servers)})
 	}
-	return c
+	var err error
+	for _, port := range c.OwnPorts() {
+		if port != c.HTTPSPort || c.CertificateList != "" {
+			err = errors.Join(err, probe(table.Route{Listen: port}))
+		}
+	}
+	return c, err
+}
+
+// prober returns a function that tries whether HAProxy can listen for a route. One port that it
+// can't have would make its start or reload fail for all routes.
+func (f *follower) prober() func(table.Route) error {
+	var held []int
+	if _, err := os.Stat(string(f.Master)); err == nil { // systemd removes it when HAProxy ends
+		running, _ := os.ReadFile(filepath.Join(f.StateDir, configFile)) // there is none at the first start
+		held = haproxy.Ports(string(running))
+	}
+	return func(r table.Route) error {
+		if slices.Contains(held, r.Listen) {
+			if r.Listen = 0; r.Bind == "" && slices.Contains([]string{"0.0.0.0", "::"}, f.settings.Address) {
+				return nil
+			}
+		}
+		l, err := net.Listen("tcp", haproxy.Listener(f.settings, r))
+		if err == nil {
+			l.Close()
+		}
+		return err
+	}
 }
 
 // certificates lists the files for HAProxy. The first one is for names that none of them has.
@@ -115,9 +136,12 @@ func (f *follower) certificates(c *haproxy.Config) {
 }
 
 // enforce writes the file that HAProxy starts with, and changes its running processes. Servers still
-// change if the file can't be written, or if HAProxy refuses its new routes.
-func (f *follower) enforce(ctx context.Context, c haproxy.Config) error {
+// change if the file can't be written, or if the rest of it is unusable.
+func (f *follower) enforce(ctx context.Context, c haproxy.Config, unusable error) error {
 	text, shape := c.Text()
+	if unusable != nil {
+		f.refused = refusal{shape, unusable, time.Now()}
+	}
 	running := ""
 	workers, err := f.Master.Workers()
 	if err == nil {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -50,6 +51,7 @@ const defaults = `global
   description %s
   log /dev/log local0
   hard-stop-after 1h
+  fd-hard-limit 100000
 
 defaults
   log global
@@ -147,11 +149,13 @@ func Listener(s table.Settings, r table.Route) string {
 	return net.JoinHostPort(cmp.Or(r.Bind, s.Address), strconv.Itoa(r.Listen))
 }
 
-// Listeners returns the addresses that a file from Text listens on.
-func Listeners(text string) (out []string) {
+// Ports returns the ports that a file from Text listens on.
+func Ports(text string) (out []int) {
 	for line := range strings.Lines(text) {
 		if rest, ok := strings.CutPrefix(line, "  bind "); ok {
-			out = append(out, strings.Fields(rest)[0])
+			if at, err := netip.ParseAddrPort(strings.Fields(rest)[0]); err == nil {
+				out = append(out, int(at.Port()))
+			}
 		}
 	}
 	return out

@@ -38,11 +38,11 @@ func (m Master) ask(commands ...string) (string, error) {
 // accept no changes.
 type Worker struct {
 	master Master
-	pid    string
+	PID    string
 }
 
 func (w Worker) ask(commands ...string) (string, error) {
-	return w.master.ask(append([]string{"@!" + w.pid}, commands...)...)
+	return w.master.ask(append([]string{"@!" + w.PID}, commands...)...)
 }
 
 // Workers returns the present worker, and after it the earlier ones.

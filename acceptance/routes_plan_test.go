@@ -1,0 +1,131 @@
+package acceptance
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/proxy/table"
+	"github.com/clusterform/clusterform/steps"
+)
+
+const twoMarathons = `
+marathon "next" {
+  version = "1.10.26"
+  mesos   = mesos.prod
+  hosts   = host.a["a1"]
+  flags   = { enable_features = "task_killing", framework_name = "next", zk = null }
+}
+`
+
+func proxyOf(platforms, more string) string {
+	return fmt.Sprintf("proxy \"edge\" {\non = host.m\nplatforms = [%s]\n%s\n}\n", platforms, more)
+}
+
+// appRouted declares an app. Semicolons separate the settings of its route.
+func appRouted(name, route, more string) string {
+	return fmt.Sprintf("app %q {\nplatform = marathon.main\ncommand = \"serve\"\nport \"http\" {\nroute {\n%s\n}\n}\n%s\n}\n",
+		name, strings.ReplaceAll(route, ";", "\n"), more)
+}
+
+func TestRouteMistakes(t *testing.T) {
+	edge, web := proxyOf("marathon.main", `groups = ["external"]`), `host = "web.example.com"`
+	for _, c := range [][2]string{
+		{edge, "Add task_killing"},
+		{edge + appRouted("a", web, "") + appRouted("b", `host = "WEB.example.com"; path = "/"`, ""),
+			"serve web.example.com/, and one of them would get all"},
+		{edge + appRouted("a", "listen = 5432", "") + appRouted("b", web+"; listen = 5432", ""), "serve :5432"},
+		{edge + appRouted("a", web, "") + appRouted("b", `host = "b"; redirect_from = ["web.example.com"]`, ""),
+			"Two routes with one address"},
+		{edge + appRouted("a", web+"; weight = 1", "") + appRouted("b", web+"; weight = 1; sticky = true", ""),
+			"differ in more than weight"},
+		{edge + appRouted("a", web+`; redirect_from = ["web.example.com"]`, ""), "Host named twice"},
+		{edge + appRouted("a", "listen = 80", ""), "proxy.edge uses the port 80 itself"},
+		{edge + appRouted("a", web+"; https_only = true", ""), "has no https block"},
+		{edge + appRouted("a", web+`; group = "internal"`, ""), `a proxy block that has "internal" in groups`},
+		{edge + appRouted("a", `path = "/a"`, ""), "Route without a host"},
+		{edge + appRouted("a", web+`; path = "/a\u0001"`, ""), "Invalid path"},
+		{appRouted("a", "listen = 5432", ""), "No proxy of this configuration serves the port 5432"},
+		{edge + twoMarathons + appRouted("a", web, "move { to = marathon.next }"), "Add marathon.next to its platforms"},
+		{edge + appRouted("a", web, "") + appRouted("b", `host = "b"`,
+			`labels = { HAPROXY_GROUP = "external", HAPROXY_0_VHOST = "web.example.com" }`),
+			"app.b doesn't get web.example.com/, which belongs to /a"},
+		{proxyOf("mesos.prod", ""), "mesos.prod can't run apps"},
+		{proxyOf("marathon.main", "https { port = 80 }"), "already listens on the port 80"},
+		{proxyOf("marathon.main", `https { certificates = ["x"] }`), "Element 0 is unusable"},
+	} {
+		if _, ds := loadApps(t, c[0]); !strings.Contains(fmt.Sprint(ds), c[1]) {
+			t.Errorf("%s\nwant %s\ngot  %v", c[0], c[1], ds)
+		}
+	}
+}
+
+// routesOn returns the table of the proxy, and the facts of a host with this table and status.
+func routesOn(t *testing.T, text, present string, status *table.Status) (plan.Spec, plan.Input) {
+	t.Helper()
+	res, ds := loadApps(t, text)
+	if ds.HasErrors() {
+		t.Fatal(ds)
+	}
+	for _, r := range res.Desired.Resources {
+		if r.Addr != "proxy.edge.routes" {
+			continue
+		}
+		facts := plan.Facts{}
+		for _, q := range r.Spec.Queries() {
+			f := steps.FileFact{Kind: steps.Regular, Mode: 0o644, Content: []byte(present), Digest: plan.Hash([]byte(present))}
+			if file, ok := q.(steps.File); ok && file.Path == table.StatusPath {
+				f.Content, _ = json.Marshal(status)
+			}
+			facts[q.Key()] = f
+		}
+		return r.Spec, plan.Input{Facts: facts}
+	}
+	t.Fatal("the proxy has no table")
+	return nil, plan.Input{}
+}
+
+func TestTableOfRoutes(t *testing.T) {
+	web := `host = "web"; weight = `
+	text := twoMarathons + proxyOf("marathon.main, marathon.next", "") + appRouted("b", web+"1", "") +
+		appRouted("a", web+"3", "move {\nto = marathon.next\ntraffic = \"10%\"\n}")
+	spec, in := routesOn(t, text, "[]", &table.Status{})
+	c := spec.Diff(in)
+	const shares = "/a:http on marathon.main 67.5%, /a:http on marathon.next 7.5%, /b:http on marathon.main 25%"
+	if len(c.Deltas) != 1 || c.Deltas[0].After != shares {
+		t.Fatalf("%+v", c.Deltas)
+	}
+	var written string
+	for _, op := range c.Ops {
+		if w, ok := op.(steps.WriteFile); ok {
+			written = string(w.Content)
+		}
+	}
+	digest := table.Digest([]byte(written))
+
+	// A run that was killed after it wrote the table is finished by the next one.
+	old := plan.Claim{Kind: "app", ID: "marathon.main:/old"}
+	for _, c := range []struct {
+		status               table.Status
+		interrupted, changes bool
+		retains              bool
+	}{
+		{status: table.Status{Table: digest}, interrupted: true},
+		{status: table.Status{Table: digest, Draining: 1}, interrupted: true, changes: true, retains: true},
+		{status: table.Status{Table: digest, Waiting: map[string]string{"web/": "refused"},
+			Backends: []table.Backend{{Platform: "marathon.main", App: "/old"}}}, changes: true, retains: true},
+	} {
+		spec, in := routesOn(t, text, written, &c.status)
+		in.Interrupted = c.interrupted
+		if spec.Diff(in).IsChange() != c.changes || spec.(plan.Retainer).Retains(old, in.Facts) != c.retains {
+			t.Errorf("%+v: %+v", c, spec.Diff(in))
+		}
+	}
+
+	spec, in = routesOn(t, twoMarathons+proxyOf("marathon.next", "")+appRouted("a", web+"1", ""), written, nil)
+	if c := spec.Diff(in); !strings.Contains(c.Problem, "would stop serving web/") {
+		t.Errorf("%+v", c)
+	}
+}
