@@ -176,8 +176,8 @@ curl -fsS -H 'Host: old.example.com' http://127.0.0.1/
 	edit(t, d, "web.cf.hcl", "web-1", "web-2")
 	run(0, apply)
 	v.saw(t, "a rolling update", "web-1", "web-2")
-	edit(t, d, "main.cf.hcl", "[host.m1, host.a1]", "host.m1")
-	run(0, apply)
+	edit(t, d, "main.cf.hcl", `mem = "512MB"`, `mem = "500MB"`)
+	run(0, apply, `drains \d+ tasks`)
 	v.saw(t, "a drain", "web-2")
 	if worker() != first {
 		t.Error("HAProxy was reloaded for a change of tasks")
@@ -194,10 +194,12 @@ curl -fsS -H 'Host: old.example.com' http://127.0.0.1/
 	write(t, d, "next.cf.hcl", routedApp("last", 1, routeTo(web)))
 	run(0, apply)
 	v.saw(t, "a handover", "web-2", "next-1", "last-1")
+	run(0, apply+" -rollback")
+	v.saw(t, "its rollback", "web-2", "next-1", "last-1")
 
 	on(t, s, "m1", "systemctl stop marathon")
 	on(t, s, "p", "systemctl restart clusterform-follower")
-	v.saw(t, "an outage of Marathon", "last-1")
+	v.saw(t, "an outage of Marathon", "web-2", "next-1")
 	v.end()
 	on(t, s, "p", "touch /run/before && systemd-run -q --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot")
 	eventually(t, "the reboot", func() bool {

@@ -131,12 +131,33 @@ func (p *Plan) backResources(kept []*plan.Resource, todo map[string]plan.Snapsho
 		rs = append(rs, &c)
 	}
 	rs = append(rs, removed...)
+	handBack(rs, removed, todo)
 	for _, r := range rs {
 		if first := early[r.Lane]; len(first) > 0 && !slices.Contains(first, r.Key()) {
 			r.Needs = slices.Concat(r.Needs, first)
 		}
 	}
 	return rs
+}
+
+// handBack puts each Retainer that goes back after the shared objects that return, and before those
+// that the rollout created. A proxy then never names an app that doesn't run.
+func handBack(rs, removed []*plan.Resource, todo map[string]plan.Snapshot) {
+	for _, r := range rs {
+		if _, retains := r.Spec.(plan.Retainer); !retains {
+			continue
+		}
+		for _, o := range rs {
+			switch past, changed := todo[o.Key()]; {
+			case !changed || !o.Spec.Claim().Shared:
+			case slices.Contains(removed, o):
+				r.Follows = append(slices.Clip(r.Follows), o.Key())
+			case past.Entry == nil:
+				o.In = slices.DeleteFunc(slices.Clone(o.In), func(b string) bool { return slices.Contains(r.Needs, b) })
+				o.Follows = append(slices.Clip(o.Follows), r.Key())
+			}
+		}
+	}
 }
 
 // back returns the spec that goes back to a past state. s is nil if its block is gone.

@@ -252,7 +252,7 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	}
 	pkg := d.Package("package", p.from, p.pkg)
 	user := d.Add("user", linux.User{Name: followerUser, System: true, Group: haproxyUser,
-		Home: table.StateDir, Shell: "/usr/sbin/nologin"}, pkg.Key())
+		Shell: "/usr/sbin/nologin"}, pkg.Key())
 	d.Needs = []string{user.Key()}
 	d.Directory("config_dir", linux.Directory{Path: table.ConfigDir})
 	d.Directory("state_dir", linux.Directory{Path: table.StateDir, Mode: 0o750, Owner: followerUser, Group: haproxyUser,
@@ -274,7 +274,20 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	}
 	d.Unit(unit(followerService, "Follower of clusterform's proxy", followerUser, "ExecStart="+followerPath+" follow"))
 	d.Service.Check = daemon.Check{Command: followerPath + " check", What: "HAProxy runs its configuration"}
+	d.Service.Role = besideHAProxy{}
 	d.Run("follower", haproxy.Key())
+}
+
+// besideHAProxy is the role of the follower. It still restarts host by host, so that a change that
+// fails reaches only one of them.
+type besideHAProxy struct{}
+
+func (besideHAProxy) Queries() []plan.Query { return nil }
+
+func (besideHAProxy) Weigh(c *plan.Change, _ plan.Input) {
+	if c.Risk.Level == plan.Restart {
+		c.Notes = append(c.Notes, "HAProxy keeps serving while the follower restarts")
+	}
 }
 
 func (p *proxy) describeCertificates(d *daemon.Daemon) {

@@ -30,6 +30,7 @@ type routes struct {
 var (
 	_ plan.StatusReporter = routes{}
 	_ plan.Retainer       = routes{}
+	_ plan.Reverter       = routes{}
 	_ app.Router          = routes{}
 )
 
@@ -60,7 +61,7 @@ func statusIn(f plan.Facts) (s table.Status, ok bool) {
 
 // present asks for the table on the host, unless it is the declared one.
 func (s routes) present() steps.File {
-	return steps.File{Path: tablePath, Digest: true, Content: mostBytes, Unless: table.Digest(s.file.Content)}
+	return steps.File{Path: tablePath, Digest: true, Content: mostBytes, Unless: s.digest()}
 }
 
 func (s routes) Queries() []plan.Query { return append(s.file.Queries(), s.present(), statusFile) }
@@ -85,7 +86,7 @@ func (s routes) Diff(in plan.Input) plan.Change {
 		return c
 	}
 	status, running := statusIn(in.Facts)
-	done, why := s.inForce(in.Facts)
+	done, why := inForce(s.digest(), in.Facts)
 	switch {
 	case c.IsChange():
 		s.describe(&c, in.Facts)
@@ -93,10 +94,7 @@ func (s routes) Diff(in plan.Input) plan.Change {
 		c.Action, c.Why = plan.Update, []string{"its last change isn't in force: " + why}
 	}
 	if c.IsChange() {
-		c.Ops = append(c.Ops, steps.WaitFor{What: "the routes to be in force", Queries: []plan.Query{statusFile},
-			Until: s.inForce, Timeout: reachTimeout + time.Duration(s.settings.DrainTimeout)*time.Second,
-			Logs: followerService, Hint: "Until then, a route keeps its previous back ends. " +
-				"Check that this host can connect to the platforms and to the ports of their tasks."})
+		c.Ops = append(c.Ops, s.wait(s.digest()))
 	}
 	if running {
 		for _, f := range findings(status) {
@@ -106,14 +104,55 @@ func (s routes) Diff(in plan.Input) plan.Change {
 	return c
 }
 
-// inForce reports whether the follower has finished the change to this table.
-func (s routes) inForce(f plan.Facts) (ok bool, why string) {
+func (s routes) digest() string { return table.Digest(s.file.Content) }
+
+func (s routes) wait(digest string) steps.WaitFor {
+	return steps.WaitFor{What: "the routes to be in force", Queries: []plan.Query{statusFile},
+		Until:   func(f plan.Facts) (bool, string) { return inForce(digest, f) },
+		Timeout: reachTimeout + time.Duration(s.settings.DrainTimeout)*time.Second, Logs: followerService,
+		Hint: "Until then, a route keeps its previous back ends. " +
+			"Check that this host can connect to the platforms and to the ports of their tasks."}
+}
+
+const notedTable = "table"
+
+// Note implements plan.Reverter.
+func (s routes) Note(in plan.Input) map[string]string {
+	have, _ := s.present().In(in.Facts)
+	return map[string]string{notedTable: have.Digest}
+}
+
+// Return implements plan.Reverter.
+func (s routes) Return(past plan.Snapshot) plan.Spec {
+	if past.Noted[notedTable] == "" { // the rollout made the proxy
+		return linux.Back(past)
+	}
+	return returned{linux.Back(past), s, s.wait(past.Noted[notedTable])}
+}
+
+// returned is the table as it was before a rollout.
+type returned struct {
+	plan.Spec
+	plan.Retainer
+	wait steps.WaitFor
+}
+
+func (r returned) Diff(in plan.Input) plan.Change {
+	c := r.Spec.Diff(in)
+	if c.IsChange() {
+		c.Ops = append(c.Ops, r.wait)
+	}
+	return c
+}
+
+// inForce reports whether the follower has finished the change to the table with this digest.
+func inForce(digest string, f plan.Facts) (ok bool, why string) {
 	switch status, running := statusIn(f); {
 	case !running:
 		return false, "the follower doesn't run"
 	case status.Error != "":
 		return false, status.Error
-	case status.Table != table.Digest(s.file.Content):
+	case status.Table != digest:
 		return false, "the follower hasn't read the table yet"
 	case len(status.Waiting) > 0:
 		name := slices.Min(slices.Collect(maps.Keys(status.Waiting)))
@@ -190,7 +229,7 @@ func (s routes) Status(in plan.Input) []plan.Report {
 	for _, r := range status.Routes {
 		servers += r.Servers
 	}
-	if _, why := s.inForce(in.Facts); len(status.Waiting) > 0 {
+	if _, why := inForce(s.digest(), in.Facts); len(status.Waiting) > 0 {
 		all = append(all, plan.Finding{Problem: "a changed route isn't in force: " + why,
 			Remedy: "Its previous back ends keep serving. Remove the cause, or undo the change: clusterform apply"})
 	}

@@ -146,10 +146,16 @@ type task struct {
 	ID, Host, State, Version, StartedAt string
 	Ports                               []int
 	IPAddresses                         []struct{ IPAddress string }
-	HealthCheckResults                  []struct {
-		Alive               bool
-		ConsecutiveFailures int
-	}
+	HealthCheckResults                  []result
+}
+
+type result struct {
+	Alive               bool
+	ConsecutiveFailures int
+}
+
+func (t task) passes() bool {
+	return slices.ContainsFunc(t.HealthCheckResults, func(r result) bool { return r.Alive })
 }
 
 func (s *source) app(ctx context.Context, a app, now *memory) feed.App {
@@ -165,7 +171,7 @@ func (s *source) app(ctx context.Context, a app, now *memory) feed.App {
 		d := s.definition(ctx, a, t, now)
 		switch t.State {
 		case "TASK_RUNNING":
-			now.ready[t.ID] = s.healthy(d, t) && s.prepared(a, d, t)
+			now.ready[t.ID] = s.healthy(a, d, t) && s.prepared(a, d, t)
 			out.Endpoints = append(out.Endpoints, t.endpoints(d.ports(), ports, now.ready[t.ID])...)
 		case "TASK_UNREACHABLE":
 			now.ready[t.ID] = s.last.ready[t.ID]
@@ -203,8 +209,9 @@ func (s *source) definition(ctx context.Context, a app, t task, now *memory) def
 }
 
 // healthy evaluates the health checks. A new leader has no results until it has run them again, so a
-// task without results stays as it was. If it is unknown, it counts as healthy after its grace period.
-func (s *source) healthy(d definition, t task) bool {
+// task without results stays as it was. If it is unknown, it counts as healthy after its grace period,
+// or if the follower has just started and the app has neither results nor a deployment.
+func (s *source) healthy(a app, d definition, t task) bool {
 	alive, grace := 0, 0.0
 	for _, r := range t.HealthCheckResults {
 		if r.Alive {
@@ -215,6 +222,9 @@ func (s *source) healthy(d definition, t task) bool {
 	}
 	if was, known := s.last.ready[t.ID]; known || alive >= len(d.HealthChecks) {
 		return was || alive >= len(d.HealthChecks)
+	}
+	if s.last.ready == nil && len(a.Deployments) == 0 && !slices.ContainsFunc(a.Tasks, task.passes) {
+		return true
 	}
 	for _, c := range d.HealthChecks {
 		grace = max(grace, c.GracePeriodSeconds)

@@ -92,8 +92,10 @@ func TestReadyTasks(t *testing.T) {
 			checked + running("a "+failing), ""},
 		"a new leader has no results": {checked + running("a "+alive, "b"), "http/10=a:1",
 			checked + running("a "+pending, "b"), "http/10=a:1"},
-		"nor has a new follower": {checked + running(`a , "startedAt": "2020-01-01T00:00:00.000Z"`, "b"), "http/10=a:1"},
-		"readiness":              {readiness + running("a", "b", "c", `d , "version": "1"`), "http/10=a:1 http/10=d:1"},
+		"nor has a new follower": {checked + running("a"), "http/10=a:1", checked + running("a", "b"), "http/10=a:1"},
+		"during a deployment": {checked + `, "deployments": [{}]` +
+			running(`a , "startedAt": "2020-01-01T00:00:00.000Z"`, "b"), "http/10=a:1"},
+		"readiness": {readiness + running("a", "b", "c", `d , "version": "1"`), "http/10=a:1 http/10=d:1"},
 		"unreachable": {http10 + running("a", "b"), "http/10=a:1 http/10=b:1", http10 + running("a", "b "+lost),
 			"http/10=a:1", http10 + running("a "+lost, "b "+lost, "c "+lost), "http/10=a:1 http/10=b:1"},
 		"mappings": {`"container": {"portMappings": [{"name": "own", "containerPort": 80, "servicePort": 10},
