@@ -12,16 +12,18 @@ import (
 )
 
 const twoMarathons = `
+host "m2" { address = "10.0.0.12" }
+
 marathon "next" {
   version = "1.10.26"
   mesos   = mesos.prod
-  hosts   = host.a["a1"]
-  flags   = { enable_features = "task_killing", framework_name = "next", zk = null }
+  hosts   = host.m2
+  flags   = { enable_features = "task_killing", framework_name = "next" }
 }
 `
 
 func proxyOf(platforms, more string) string {
-	return fmt.Sprintf("proxy \"edge\" {\non = host.m\nplatforms = [%s]\n%s\n}\n", platforms, more)
+	return fmt.Sprintf("proxy \"edge\" {\non = host.m1\nplatforms = [%s]\n%s\n}\n", platforms, more)
 }
 
 // appRouted declares an app. Semicolons separate the settings of its route.
@@ -54,7 +56,7 @@ func TestRouteMistakes(t *testing.T) {
 			"app.b doesn't get web.example.com/, which belongs to /a"},
 		{proxyOf("mesos.prod", ""), "mesos.prod can't run apps"},
 		{proxyOf("marathon.main", "https { port = 80 }"), "already listens on the port 80"},
-		{proxyOf("marathon.main", `https { certificates = ["x"] }`), "Element 0 is unusable"},
+		{proxyOf("marathon.main", `https { certificates = { a = sensitive("x") } }`), `"a" is unusable`},
 	} {
 		if _, ds := loadApps(t, c[0]); !strings.Contains(fmt.Sprint(ds), c[1]) {
 			t.Errorf("%s\nwant %s\ngot  %v", c[0], c[1], ds)

@@ -10,6 +10,7 @@ import (
 	cryptotls "crypto/tls"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -54,10 +55,10 @@ type Block struct {
 }
 
 type httpsBlock struct {
-	Range        diag.Range                           `cf:",range"`
-	Port         providers.Attr[int]                  `cf:"port" doc:"default: 443"`
-	Certificates providers.Attr[providers.StringList] `cf:"certificates" doc:"PEM texts, each with a certificate, its chain and its private key; the first is for unknown names"`
-	Authority    providers.Attr[providers.Ref]        `cf:"authority" doc:"a certificate block with is_ca, which signs a certificate for the hosts of all route blocks"`
+	Range        diag.Range                          `cf:",range"`
+	Port         providers.Attr[int]                 `cf:"port" doc:"default: 443"`
+	Certificates providers.Attr[providers.StringMap] `cf:"certificates" doc:"PEM texts by any name, each with a certificate, its chain and its private key. The first by name is for hosts that none covers"`
+	Authority    providers.Attr[providers.Ref]       `cf:"authority" doc:"a certificate block with is_ca, which signs a certificate for the hosts of all route blocks"`
 }
 
 // proxy is an expanded block.
@@ -70,7 +71,7 @@ type proxy struct {
 
 	pkg          linux.Package
 	from         *source.Source
-	certificates []secret.Text
+	certificates map[string]string
 	signer       *tls.Signer
 	// signed and tables are resources that settle completes.
 	signed, tables []*plan.Resource
@@ -175,16 +176,20 @@ func (p *proxy) secure(in *providers.Instance, b *httpsBlock) (ds diag.List) {
 	if b == nil {
 		return nil
 	}
-	if len(b.Certificates.V) == 0 && !b.Authority.Set {
+	if len(b.Certificates.V.Values) == 0 && !b.Authority.Set {
 		return diag.Errorf(b.Range, "HTTPS without a certificate", "Set certificates, authority, or both.")
 	}
 	p.signer, ds = tls.SignerOf(in, b.Authority)
-	for i, text := range b.Certificates.V {
-		p.certificates = append(p.certificates, secret.New(text))
-		in.World.Secrets.Add(p.certificates[i])
-		if _, err := cryptotls.X509KeyPair([]byte(text), []byte(text)); err != nil {
-			ds = append(ds, diag.Errorf(b.Certificates.At, "Unusable certificate", "Element %d is unusable: %s. It must "+
-				"be PEM text with the certificate first, then its chain and its private key.", i, err)...)
+	p.certificates = b.Certificates.V.Values
+	for _, name := range slices.Sorted(maps.Keys(p.certificates)) {
+		text := p.certificates[name]
+		in.World.Secrets.Add(secret.New(text))
+		if !table.HostName.MatchString(name) || len(name) > 200 {
+			ds = append(ds, diag.Errorf(b.Certificates.At, "Invalid name of a certificate", "%q becomes a file name. "+
+				"Use lower case letters, digits, dots and dashes.", name)...)
+		} else if _, err := cryptotls.X509KeyPair([]byte(text), []byte(text)); err != nil {
+			ds = append(ds, diag.Errorf(b.Certificates.At, "Unusable certificate", "%q is unusable: %s. It must be "+
+				"PEM text with the certificate first, then its chain and its private key.", name, err)...)
 		}
 	}
 	return ds
@@ -292,9 +297,9 @@ func (besideHAProxy) Weigh(c *plan.Change, _ plan.Input) {
 
 func (p *proxy) describeCertificates(d *daemon.Daemon) {
 	d.Directory("certificates", linux.Directory{Path: certificatesDir, Mode: 0o750, Group: haproxyUser})
-	for i, text := range p.certificates {
-		d.Settings(fmt.Sprintf("certificate[%d]", i), linux.File{Path: fmt.Sprintf("%s/%03d.pem", certificatesDir, i),
-			Secret: text, Mode: 0o640, Group: haproxyUser})
+	for _, name := range slices.Sorted(maps.Keys(p.certificates)) {
+		d.Settings(fmt.Sprintf("certificate[%q]", name), linux.File{Path: certificatesDir + "/given-" + name + ".pem",
+			Secret: secret.New(p.certificates[name]), Mode: 0o640, Group: haproxyUser})
 	}
 	if p.signer != nil {
 		const day, path = 24 * time.Hour, certificatesDir + "/signed"

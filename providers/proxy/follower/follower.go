@@ -16,6 +16,7 @@ import (
 	"log"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,6 +36,8 @@ type Options struct {
 
 // state survives a restart.
 type state struct {
+	// Answers also has platforms that the settings no longer name, as long as a route does: apply
+	// changes the settings first, and the table only when the apps run elsewhere.
 	Answers map[string]answer `json:"platforms"`
 	Routes  []table.Route     `json:"routes"` // of the last valid table
 	// InForce has, by name of a declared route, the last back ends that the proxy could reach.
@@ -67,11 +70,10 @@ func Run(ctx context.Context, o Options) error {
 		load(filepath.Join(o.ConfigDir, table.PlatformsFile), &access)); err != nil {
 		return err
 	}
-	var last state
-	if err := load(filepath.Join(o.StateDir, stateFile), &last); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	f.state.Answers = map[string]answer{}
+	if err := load(filepath.Join(o.StateDir, stateFile), &f.state); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		o.Log.Printf("the last known servers are lost: %v", err)
 	}
-	f.state, f.state.Answers = last, map[string]answer{}
 
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -87,11 +89,9 @@ func Run(ctx context.Context, o Options) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", a.Name, err)
 		}
-		p := &platform{name: a.Name, source: source, again: make(chan struct{}, 1)}
+		p := &platform{name: a.Name, source: source, again: make(chan struct{}, 1),
+			hosts: f.state.Answers[a.Name].Hosts}
 		f.platforms = append(f.platforms, p)
-		if known, ok := last.Answers[a.Name]; ok {
-			f.state.Answers[a.Name], p.hosts = known, known.Hosts
-		}
 		running.Go(func() { p.watch(ctx) })
 		running.Go(func() { p.read(ctx, answers) })
 	}
@@ -119,7 +119,7 @@ func (f *follower) loop(ctx context.Context, answers <-chan answer) {
 			}
 		}
 		// Without any answer of a platform, HAProxy may still know more than the follower does.
-		if len(f.state.Answers) == len(f.platforms) {
+		if !slices.ContainsFunc(f.platforms, func(p *platform) bool { _, ok := f.state.Answers[p.name]; return !ok }) {
 			f.sync(ctx)
 		}
 	}

@@ -158,6 +158,24 @@ func TestSharesAndShifts(t *testing.T) {
 	r.serves("new")
 }
 
+// One apply may take a platform from the proxy and move its apps.
+func TestPlatformLeavesBeforeItsRoutes(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.platforms["old"].set(appOf("/web", r.task("old")))
+	r.platforms["new"].set(appOf("web", r.task("new")))
+	r.follow()
+	r.route(web(to("old", "/web", 100)))
+	r.traffic("POST")
+	r.stop()
+	r.put(table.PlatformsFile, []feed.Access{{Name: "new", Kind: "memory"}})
+	r.follow()
+	r.route(web(to("old", "/web", 100)))
+	r.serves("old")
+	r.route(web(to("new", "web", 100)))
+	r.serves("new")
+}
+
 func TestLastKnownServers(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -298,6 +316,16 @@ func TestLabels(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+
+	// A route block takes the address when its app can serve.
+	dead := r.task("dead")
+	dead.Close()
+	r.platforms["new"].set(appOf("next", dead))
+	r.put(table.TableFile, []table.Route{web(to("new", "next", 100))})
+	r.until("the reason", func() bool { return strings.Contains(r.status().Waiting["web/"], "refused") })
+	r.want("GET http://web/", "200 web")
+	r.platforms["new"].set(appOf("next", r.task("next")))
+	r.serves("next")
 }
 
 // annsHash is from: openssl passwd -5 -salt salt secret

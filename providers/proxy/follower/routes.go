@@ -97,27 +97,32 @@ func weights(sides []side) map[string]int {
 }
 
 // declared returns the routes of the table. One whose back ends have changed keeps the previous
-// ones until the proxy can reach those that get more traffic.
-func (f *follower) declared() []table.Route {
-	routes, before := slices.Clone(f.state.Routes), f.state.InForce
-	f.state.InForce, f.status.Waiting = map[string][]table.Backend{}, map[string]string{}
-	for i, r := range routes {
-		name := r.Name()
-		f.status.Backends = append(f.status.Backends, r.Backends...)
-		if f.state.InForce[name] = r.Backends; slices.Equal(before[name], r.Backends) {
-			continue
+// ones until the proxy can reach those that get more traffic. If none of them serves, it is unproven:
+// it doesn't take its address from a labelled app yet.
+func (f *follower) declared() (routes, unproven []table.Route) {
+	inForce := map[string][]table.Backend{}
+	f.status.Waiting = map[string]string{}
+	for _, r := range f.state.Routes {
+		name, why, serving := r.Name(), "", false
+		before := f.state.InForce[name]
+		if !slices.Equal(before, r.Backends) {
+			serving = len(weights(f.sides(before))) > 0
+			why = f.obstacle(before, f.sides(r.Backends), serving)
 		}
-		serving := len(weights(f.sides(before[name]))) > 0
-		if why := f.obstacle(before[name], f.sides(r.Backends), serving); why != "" {
-			f.state.InForce[name], f.status.Waiting[name] = before[name], why
-			f.status.Backends = append(f.status.Backends, before[name]...)
-			if serving {
-				routes[i].Backends = before[name]
-			}
+		inForce[name], f.status.Backends = r.Backends, append(f.status.Backends, r.Backends...)
+		if why != "" {
+			inForce[name], f.status.Backends, f.status.Waiting[name] = before, append(f.status.Backends, before...), why
+		}
+		if why != "" && !serving {
+			unproven = append(unproven, r)
+		} else {
+			r.Backends = inForce[name]
+			routes = append(routes, r)
 		}
 	}
+	f.state.InForce = inForce
 	f.dials.start()
-	return routes
+	return routes, unproven
 }
 
 // obstacle says why traffic can't shift to these sides yet. A side without tasks is only in the way

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
@@ -35,6 +36,10 @@ func (f *follower) sync(ctx context.Context) {
 	if f.tableErr != nil {
 		err = errors.Join(err, fmt.Errorf("the table of routes is unusable, so the previous one stays: %w", f.tableErr))
 	}
+	maps.DeleteFunc(f.state.Answers, func(name string, _ answer) bool {
+		return !slices.ContainsFunc(f.platforms, func(p *platform) bool { return p.name == name }) &&
+			!slices.ContainsFunc(f.status.Backends, func(b table.Backend) bool { return b.Platform == name })
+	})
 	state, _ := json.Marshal(f.state) // it has nothing that JSON can't express
 	if err = errors.Join(err, f.write(filepath.Join(f.StateDir, stateFile), state, nil)); err != nil {
 		f.status.Error = strings.ReplaceAll(err.Error(), "\n", "; ")
@@ -62,7 +67,8 @@ func (f *follower) config() (haproxy.Config, error) {
 		Handover: filepath.Join(filepath.Dir(string(f.Master)), "handover.sock")}
 	f.certificates(&c)
 	probe := f.prober()
-	c.Routes = f.distinct(append(f.declared(), f.labelled()...), func(r table.Route) error {
+	declared, unproven := f.declared()
+	c.Routes = f.distinct(slices.Concat(declared, f.labelled(), unproven), func(r table.Route) error {
 		switch {
 		case r.Listen == 0:
 			return nil

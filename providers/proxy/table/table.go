@@ -131,15 +131,19 @@ func (o Owners) Take(r Route) (rest Route, problems []string) {
 		return slices.ContainsFunc(part.Addresses(), func(address string) bool {
 			owner, taken := o[address]
 			// An app may have a route block and, from its time with marathon-lb, labels that say the same.
-			if taken && !slices.ContainsFunc(owner.Backends, func(b Backend) bool { return b.App == r.Backends[0].App }) {
+			same := len(r.Login)+len(r.Allow) == 0 &&
+				slices.ContainsFunc(owner.Backends, func(b Backend) bool { return b.App == r.Backends[0].App })
+			if taken && !same {
 				problems = append(problems, fmt.Sprintf("doesn't get %s, which belongs to %s", address, owner.Backends[0]))
 			}
 			return taken
 		})
 	}
-	r.Hosts = slices.DeleteFunc(slices.Clone(r.Hosts), func(host string) bool {
-		return taken(Route{Hosts: []string{host}, Paths: r.Paths})
-	})
+	hostTaken := func(host string) bool { return taken(Route{Hosts: []string{host}, Paths: r.Paths}) }
+	r.Redirects = slices.DeleteFunc(slices.Clone(r.Redirects), hostTaken)
+	if r.Hosts = slices.DeleteFunc(slices.Clone(r.Hosts), hostTaken); len(r.Hosts) == 0 {
+		r.Redirects = nil
+	}
 	if taken(Route{Listen: r.Listen}) {
 		r.Listen = 0
 	}
