@@ -28,8 +28,8 @@ func proxyOf(platforms, more string) string {
 
 // appRouted declares an app. Semicolons separate the settings of its route.
 func appRouted(name, route, more string) string {
-	return fmt.Sprintf("app %q {\nplatform = marathon.main\ncommand = \"serve\"\nport \"http\" {\nroute {\n%s\n}\n}\n%s\n}\n",
-		name, strings.ReplaceAll(route, ";", "\n"), more)
+	const text = "app %q {\nplatform = marathon.main\ncommand = \"x\"\nport \"http\" {\nroute {\n%s\n}\n}\n%s\n}\n"
+	return fmt.Sprintf(text, name, strings.ReplaceAll(route, ";", "\n"), more)
 }
 
 func TestRouteMistakes(t *testing.T) {

@@ -208,7 +208,8 @@ const (
 
 // unit is the same for both daemons apart from the lines in the middle.
 func unit(service, description, user, lines string) linux.File {
-	return linux.File{Path: "/etc/systemd/system/" + service + ".service", Content: fmt.Appendf(nil, `# Made by clusterform.
+	path := "/etc/systemd/system/" + service + ".service"
+	return linux.File{Path: path, Content: fmt.Appendf(nil, `# Made by clusterform.
 [Unit]
 Description=%s
 After=network-online.target

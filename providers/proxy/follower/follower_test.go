@@ -224,8 +224,8 @@ func TestKindsOfRoutes(t *testing.T) {
 	secure := httptest.NewTLSServer(nil)
 	secure.Close()
 	key, _ := x509.MarshalPKCS8PrivateKey(secure.TLS.Certificates[0].PrivateKey)
-	r.put("certificates/0.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw}))+
-		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})
+	r.put("certificates/0.pem", string(certificate)+string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
 	a, b := r.task("a"), r.task("b")
 	r.platforms["old"].set(appOf("/a", a), appOf("/b", b), appOf("/web", a))
 	r.follow()
@@ -246,7 +246,8 @@ func TestKindsOfRoutes(t *testing.T) {
 	r.want("POST http://bank/x", fmt.Sprintf("308 https://bank:%d/x", r.settings.HTTPSPort))
 	r.want("GET https://bank/", "200 a")
 	r.want(fmt.Sprintf("GET http://127.0.0.1:%d/echo", tcp), "200 b /echo []")
-	if got, _ := r.ask(fmt.Sprintf("GET http://127.0.0.1:%d/_haproxy_health_check", r.settings.HealthPort)); got[:3] != "200" {
+	got, _ := r.ask(fmt.Sprintf("GET http://127.0.0.1:%d/_haproxy_health_check", r.settings.HealthPort))
+	if got[:3] != "200" {
 		t.Errorf("health: %s", got)
 	}
 
