@@ -28,7 +28,7 @@ func proxyOf(platforms, more string) string {
 
 // appRouted declares an app. Semicolons separate the settings of its route.
 func appRouted(name, route, more string) string {
-	const text = "app %q {\nplatform = marathon.main\ncommand = \"x\"\nport \"http\" {\nroute {\n%s\n}\n}\n%s\n}\n"
+	const text = "app %q {\nplatform = marathon.main\ncommand = \"go\"\nport \"http\" {\nroute {\n%s\n}\n}\n%s\n}\n"
 	return fmt.Sprintf(text, name, strings.ReplaceAll(route, ";", "\n"), more)
 }
 
@@ -77,7 +77,8 @@ func routesOn(t *testing.T, text, present string, status *table.Status) (plan.Sp
 		}
 		facts := plan.Facts{}
 		for _, q := range r.Spec.Queries() {
-			f := steps.FileFact{Kind: steps.Regular, Mode: 0o644, Content: []byte(present), Digest: plan.Hash([]byte(present))}
+			f := steps.FileFact{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root",
+				Content: []byte(present), Digest: plan.Hash([]byte(present))}
 			if file, ok := q.(steps.File); ok && file.Path == table.StatusPath {
 				f.Content, _ = json.Marshal(status)
 			}
