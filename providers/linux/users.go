@@ -109,6 +109,9 @@ func (h holders) Find(q *plan.Inquiry, lane string) ([]plan.User, string) {
 	here := activityOn(q, lane, Holders(h.dir))
 	var out []plan.User
 	for _, pid := range here.holds {
+		if here.processes[pid].name == "" { // it ended while the host was read, as health checks do
+			continue
+		}
 		u := here.user(pid)
 		u.UntilRestart = true
 		out = append(out, u)
