@@ -66,7 +66,7 @@ type Options struct {
 	// Files gives the files of a directory on this machine; nil reads them from disk.
 	// An editor has newer ones.
 	Files func(dir string) fs.FS
-	// Values keeps the value of every block, referred to or not: for console.
+	// Values keeps the value and the handle of every block, referred to or not: for console and check-move.
 	Values bool
 	// Empty accepts a directory without a configuration.
 	Empty bool
@@ -148,7 +148,9 @@ func (r *run) result() (*Result, diag.List) {
 		res.Deferred = r.deferred
 	}
 	// Only the evaluation of blocks needs the handles, and there may be as many as resources.
-	clear(r.handles)
+	if !r.opts.Values {
+		clear(r.handles)
+	}
 	return res, ds.Sorted()
 }
 

@@ -58,7 +58,8 @@ func (d *declaration) findings(from Kind) (out []Finding, whole providers.Body, 
 		ds = append(ds, more...)
 		for _, s := range settings {
 			f := d.find(s, k)
-			f.block, out = k.Block, append(out, f)
+			f.block = k.Block
+			out = append(out, f)
 			whole = overridden(whole, missing(whole, s.Common))
 		}
 	}

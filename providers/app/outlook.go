@@ -52,10 +52,11 @@ func CheckMove(rs []*plan.Resource, to string) (out []Outlook, _ error) {
 		}
 		handle := d.in.World.Handles[to]
 		target := &declaration{kinds: d.kinds, in: d.in, address: to}
+		lacks := ""
 		for _, k := range d.kinds {
 			p := k.Of(handle)
 			if known = append(known, k.Block); p != nil || k.Block == to {
-				if found = true; k.Runs == m.kind {
+				if found, lacks = true, k.Lacks; k.Runs == m.kind {
 					target.kind, target.platform = k, p
 				}
 			}
@@ -65,8 +66,8 @@ func CheckMove(rs []*plan.Resource, to string) (out []Outlook, _ error) {
 			o.There = true
 		case target.kind.Block == "":
 			o.Fit = Impossible
-			o.Findings = []Finding{{Setting: Setting{Name: "platform", At: d.in.Range}, Fit: Impossible, Says: fmt.Sprintf(
-				"%s doesn't run %ss. Choose another platform for it, or run it as a service on a host.", to, m.kind)}}
+			o.Findings = []Finding{{Setting: Setting{Name: "platform", At: d.in.Range}, Fit: Impossible,
+				Says: strings.TrimSpace(fmt.Sprintf("%s doesn't run %ss. %s", to, m.kind, lacks))}}
 		default:
 			target.judge(&o, d.kind)
 		}
@@ -85,6 +86,10 @@ func (d *declaration) judge(o *Outlook, from Kind) {
 		from = Kind{}
 	}
 	list, whole, ds := d.findings(from)
+	if o.Kind == Apps && whole.Attrs["instances"].Value.IsNull() && from.Block != "" {
+		list = append(list, Finding{Setting: Setting{Name: "instances", At: d.in.Range}, Fit: Impossible,
+			Says: "Without instances, the app would start with one task. Set it to the present number."})
+	}
 	var write providers.Body
 	for _, f := range list {
 		if d.move != nil && f.block != "" && slices.Contains(d.move.Without.V, f.Name) {

@@ -28,13 +28,17 @@ or the address of a platform's block. It contacts no host.`,
 		if to == "" {
 			return a.fail(problem("Missing flag", "Name the platform to move to, such as -to=swarm."))
 		}
-		res, ds := a.load(ctx, f, ".", false)
+		res, ds := a.load(ctx, f, ".", true)
 		if a.err.PrintDiagnostics(ds, sourcesOf(res)); ds.HasErrors() {
 			return exitCode(ds)
 		}
 		list, err := apps.CheckMove(res.Desired.Resources, to)
 		if err != nil {
 			return a.fail(problem("Unknown platform", "%v", err))
+		}
+		if len(list) == 0 {
+			return a.fail(problem("Nothing to move", "The configuration in this directory declares no app or job. "+
+				"clusterform adopt writes them for a running cluster."))
 		}
 		m := view.Move{Name: res.Name, To: to, Outlooks: list}
 		if a.out.PrintMove(m, asJSON); page == "" {

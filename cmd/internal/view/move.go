@@ -33,7 +33,7 @@ var (
 	}{{app.Impossible, "Work before the move"}, {app.Differs, "Differences after the move"}}
 )
 
-const editsTitle = "Lines that replace the block of the present platform"
+const editsTitle = "Lines to write, instead of the block of the present platform"
 
 func verdictOf(o app.Outlook) verdict {
 	if o.There {

@@ -38,7 +38,7 @@ type Swarms struct {
 // Kind is Docker Swarm as a kind of platform.
 func (m *Swarms) Kind() app.Kind {
 	return app.Kind{
-		Runs: app.Apps, Block: "swarm", Schema: &Block{}, Recognise: recognise, Left: m.left,
+		Takes: takes, Runs: app.Apps, Block: "swarm", Schema: &Block{}, Recognise: recognise, Left: m.left,
 		Doc: "settings of Docker Swarm that other platforms don't have",
 		Lacks: "Swarm has no schedules, and starts a job again whenever its definition changes. " +
 			"Without such a platform, start the job from a systemd timer on a host.",
