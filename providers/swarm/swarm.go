@@ -79,7 +79,6 @@ func (s *Swarm) Data() map[string]string {
 // Restore returns the swarm of a claim whose block may be gone. It knows only how to reach the API.
 func Restore(c plan.Claim) *Swarm {
 	s := &Swarm{Name: c.Data["swarm"], Owner: c.Configuration}
-	s.rules.drainTimeout = defaultDrainTimeout
 	// Requests report an API without servers.
 	_ = json.Unmarshal([]byte(c.Data["managers"]), &s.Managers)
 	_ = json.Unmarshal([]byte(c.Data["socket"]), &s.socket)
