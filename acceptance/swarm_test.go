@@ -19,7 +19,7 @@ swarm "main" {
   managers     = %s
   workers      = %s
   address_pool = ["172.28.0.0/16"]
-  autolock     = true
+  autolock     = %t
   labels       = { s2 = { disk = "ssd" } }
 
   network "back" {}
@@ -46,6 +46,7 @@ type swarmLab struct {
 	password string
 	more     string
 	dead     []string
+	unlocked bool
 }
 
 func (l *swarmLab) alive() *lab.State {
@@ -59,7 +60,8 @@ func (l *swarmLab) declare(managers, workers string) {
 		return "[" + regexp.MustCompile(`\w+`).ReplaceAllString(names, "host.$0,") + "]"
 	}
 	write(l.t, l.dir, "hosts.cf.hcl", harness.HostsHCL(l.alive(), lab.UserOps, true))
-	write(l.t, l.dir, "main.cf.hcl", fmt.Sprintf(swarmHCL, refs(managers), refs(workers), l.password, l.more))
+	write(l.t, l.dir, "main.cf.hcl", fmt.Sprintf(swarmHCL, refs(managers), refs(workers),
+		!l.unlocked, l.password, l.more))
 }
 
 var swarmSecrets = regexp.MustCompile(`SWMTKN-|SWMKEY-|sesame-`)
@@ -178,6 +180,7 @@ func TestAcceptanceSwarm(t *testing.T) {
 	want(t, adoptable(t, s, "found"), `swarm "main"`, `autolock += true`, `disk = "ssd"`, `network "back"`)
 	l.kill("s5")
 	l.await("s1", "docker node ls | grep 's5 .*Down'")
+	l.unlocked = true // Docker can't force a new cluster with autolock
 	l.apply("s2 s3 s4", "", "-forget=s5")
 	want(t, on(t, s, "s1", "docker info -f '{{.Swarm.LocalNodeState}}'"), "^inactive")
 	l.run(0, "plan", "-detailed-exitcode")

@@ -90,12 +90,16 @@ func unsafe(format string, args ...any) plan.Change {
 func (m member) Diff(in plan.Input) plan.Change {
 	own, err := m.engine(m.Node.Name, in.Facts)
 	declared, set := m.rules.addresses[m.Node.Name]
+	disk, asked := joined.In(in.Facts)
 	switch {
 	case err != nil && len(in.Changed)+len(in.Earlier) == 0:
 		return refuse("The Docker engine doesn't answer: %s. Start it, or let the swarm block install it.", err)
 	case own.LiveRestoreEnabled && len(in.Changed) == 0:
 		return refuse("The engine runs with live-restore, so it can't be in a swarm. Declare its settings without " +
 			"that key, such as docker { daemon = {} }. The restart that follows stops its containers.")
+	case own.state() == inactive && asked && disk.Status == 0:
+		return unsafe("The engine says that it is in no swarm, but has the state of one on its disk, which a join " +
+			"could delete. Restart the engine.")
 	case own.state() == inactive:
 		return m.enter(in)
 	case own.state() == stopped || own.state() == locked:

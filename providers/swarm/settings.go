@@ -73,12 +73,17 @@ func setAutolock(api steps.API, on bool) steps.Call {
 // recovery makes the one declared manager the only one, if the quorum is lost.
 type recovery struct{ *Swarm }
 
-func (r recovery) Queries() []plan.Query { return r.ask(true) }
+func (r recovery) Queries() []plan.Query { return append(r.ask(true), encrypted) }
 func (recovery) Claim() plan.Claim       { return plan.Claim{} }
 
 func (r recovery) Diff(in plan.Input) plan.Change {
 	if !r.recovers(r.view(in.Lanes)) {
 		return plan.NoChange()
+	}
+	// The engine would start the node again without its key, and fail (Docker 20.10).
+	if key, _ := encrypted.In(in.Facts); key.Status == 0 {
+		return unsafe("Docker can't force a new cluster on a manager with autolock, and the attempt would stop " +
+			"this manager too. Bring the other managers back.")
 	}
 	o := operator{member{r.Swarm, r.Nodes[0]}, r.API()}
 	own, _ := r.engine(o.Node.Name, in.Facts)

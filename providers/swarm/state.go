@@ -143,9 +143,15 @@ func (s *Swarm) local(path string) steps.Ask {
 	return Get(steps.API{Servers: []steps.Server{server}}, path)
 }
 
-// joined succeeds on a host that has the state of a swarm on its disk.
-var joined = steps.Output{Script: `root=$(sed -n 's/.*"data-root" *: *"\([^"]*\)".*/\1/p' /etc/docker/daemon.json)
-[ -e "${root:-/var/lib/docker}/swarm/docker-state.json" ]`}
+const inStateDir = `root=$(sed -n 's/.*"data-root" *: *"\([^"]*\)".*/\1/p' /etc/docker/daemon.json)
+cd "${root:-/var/lib/docker}/swarm" && `
+
+var (
+	// joined succeeds on a host that has the state of a swarm on its disk.
+	joined = steps.Output{Script: inStateDir + "[ -e docker-state.json ]"}
+	// encrypted succeeds on a manager with autolock, which can't tell that without a quorum.
+	encrypted = steps.Output{Script: inStateDir + "grep -q ENCRYPTED certificates/swarm-node.key"}
+)
 
 // ask returns what a plan reads of a host.
 func (s *Swarm) ask(manager bool) []plan.Query {
@@ -269,5 +275,6 @@ func wayBack(v view) string {
 	}
 	return "Bring the other managers back. If they are gone permanently, the only way back is to list one " +
 		"surviving manager in managers and to set force_new_cluster = true. That is irreversible: changes that " +
-		"the survivor hasn't received are lost, and the other managers must never return with their old state."
+		"the survivor hasn't received are lost, and the other managers must never return with their old state. " +
+		"It doesn't work with autolock."
 }

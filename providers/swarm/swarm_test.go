@@ -253,6 +253,10 @@ func TestLostQuorum(tt *testing.T) {
 		swarmOf("m1 m2 m3", "w1"), plan.Options{AllowUnreachable: true})
 	forget := plan.Options{Forget: []string{"m1", "m3"}}
 	t.refuses("lost its quorum", swarmOf("m2", "w1"), forget)
+	spec := t.cluster["Spec"]
+	t.cluster["Spec"] = fields{"EncryptionConfig": fields{"AutoLockManagers": true}}
+	t.refuses("on a manager with autolock", swarmOf("m2", "w1", force), forget)
+	t.cluster["Spec"] = spec
 	t.does("force m2, remove m1, remove m3", swarmOf("m2", "w1", force), forget)
 	t.engines["m2"].dead = true
 	t.refuses("restore /var/lib/docker/swarm", swarmOf("m4", "w1"), plan.Options{Forget: []string{"m2"}})
