@@ -156,6 +156,11 @@ func TestSharesAndShifts(t *testing.T) {
 	r.serves("old")
 	r.platforms["old"].set(appOf("/web"))
 	r.serves("new")
+
+	// Two back ends arrive at once.
+	r.platforms["old"].set(appOf("/a", r.task("a")), appOf("/b", r.task("b")))
+	r.route(web(to("old", "/a", 50), to("old", "/b", 50)))
+	r.serves("a", "b")
 }
 
 // One apply may take a platform from the proxy and move its apps.

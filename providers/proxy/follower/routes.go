@@ -152,14 +152,14 @@ func (f *follower) obstacle(before []table.Backend, sides []side, serving bool) 
 // dialer tries connections in the background, so that an unreachable host delays nothing else.
 type dialer struct {
 	mu      sync.Mutex
-	results map[string]error // of the last round
+	results map[string]error // of all rounds since a route began to wait
 	wanted  []string
 	busy    bool
 }
 
 var errTrying = errors.New("it is still trying")
 
-// reach reports whether one of some addresses accepted a connection in the last round.
+// reach reports whether one of some addresses has accepted a connection.
 func (d *dialer) reach(addresses []string) (err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -199,7 +199,9 @@ func (d *dialer) start() {
 		dials.Wait()
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		d.results, d.busy = map[string]error{}, false
+		if d.busy = false; d.results == nil {
+			d.results = map[string]error{}
+		}
 		for i, address := range addresses {
 			d.results[address] = errs[i]
 		}
