@@ -101,6 +101,7 @@ func swarmApps(t *testing.T, s *lab.State) {
 		fmt.Sprintf(swarmAppHCL, image, pullLoginHCL)})
 	must(t, d, 0, "apply", "-auto-approve")
 	must(t, d, 0, "plan", "-detailed-exitcode")
+	on(t, s, "s1", "docker swarm update --dispatcher-heartbeat 1m") // a busy machine isn't a lost node
 
 	t.Run("changes lose no request", func(t *testing.T) { swarmChanges(t, s, d) })
 	t.Run("commands", func(t *testing.T) {

@@ -101,6 +101,9 @@ func (a App) deltas(have, want map[string]any, in plan.Input) (out []plan.Delta)
 		if d.Field, d.After = shown(path, want[path]); have != nil {
 			_, d.Before = shown(path, have[path])
 		}
+		if d.Before == d.After { // they differ in a detail
+			d.Before, d.After = encoded(have[path]), encoded(want[path])
+		}
 		if name, isVariable := strings.CutPrefix(path, variables+"."); isVariable {
 			public := slices.Contains(a.public, name)
 			once := in.Owned != nil && slices.Contains(strings.Fields(in.Owned.Data[sensitiveKey]), name)

@@ -3,6 +3,7 @@ package services
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"math"
 	"reflect"
@@ -265,7 +266,27 @@ func shown(path string, v any) (field, value string) {
 	case w.Type() == cty.Number:
 		return field, w.AsBigFloat().Text('f', -1)
 	}
-	return field, encoded(v)
+	return field, listed(v, itemFields[path])
+}
+
+// itemFields are the fields that a plan shows of the items of a list, in the order of Docker's flags.
+var itemFields = map[string][]string{ports: {"PublishedPort", "TargetPort", "Protocol"}, networks: {"Target"},
+	mounts: {"Source", "Target"}, container + "Secrets": {"SecretName", "File.Name"},
+	container + "Configs": {"ConfigName", "File.Name"}}
+
+// listed returns a list as in 8080:80, 53:udp; without fields, as JSON.
+func listed(v any, fields []string) string {
+	if fields == nil {
+		return encoded(v)
+	}
+	return strings.Join(providers.Map(as[[]object](v), func(item object) (out string) {
+		for _, field := range fields {
+			if part := get(item, field); part != nil {
+				out += fmt.Sprint(":", part)
+			}
+		}
+		return strings.TrimPrefix(out, ":")
+	}), ", ")
 }
 
 // written returns a value of the API as it is written in an argument of the type of like.

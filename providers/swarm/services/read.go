@@ -205,7 +205,13 @@ func (v view) wanted() int {
 	if get(v.Spec, global) == nil {
 		return int(amount(v.Spec, replicas))
 	}
-	return len(eligible(v.Spec, v.nodes))
+	wanted := len(eligible(v.Spec, v.nodes))
+	for _, n := range v.nodes {
+		if n.Status.State != "ready" { // a service whose nodes are all down isn't healthy
+			return max(wanted, 1)
+		}
+	}
+	return wanted
 }
 
 func (v view) updating() bool {

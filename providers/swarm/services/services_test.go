@@ -215,6 +215,7 @@ func TestDeltas(t *testing.T) {
 		{"hunter2", "other", "replaces; env.DB_PASSWORD secret"},
 		{`, DB_PASSWORD = sensitive("hunter2")`, "", "replaces; env.DB_PASSWORD (not shown)>"},
 		{`team = "a"`, `team = "b"`, "; labels.team a>b"},
+		{"8080", "8081", "replaces; ports 8080:80>8081:80"},
 		{"labels", "instances = 2\nlabels", "; instances 1>2"},
 		{"labels", "memory = \"1GB\"\ncpus = 0.1\nlabels", "replaces; cpus >0.1; memory >1GB"},
 		{off, "\n" + off + "\nstop_grace = 10\nrestart = \"any\"\n", ""},
@@ -268,6 +269,16 @@ func TestFailuresEndTheWait(t *testing.T) {
 		set(e.service("plain"), "UpdateStatus.State", state)
 		if m := e.move(a, app.Deploy, e.state(a, plan.Input{}), steps.Turn{Sent: 1}); !strings.Contains(m.Fail, want) {
 			t.Errorf("%s: %+v", state, m)
+		}
+	}
+}
+
+func TestGlobalServiceWithoutLivingNodes(t *testing.T) {
+	e, a := captured(t), declare(t, "name = \"everywhere\"\nswarm { global = true }")
+	for state, want := range map[string]string{"ready": "", "down": "0 of 1 tasks are healthy"} {
+		set(items(e, "/nodes")[0], "Status.State", state)
+		if got := e.state(a, plan.Input{}).Unhealthy; got != want {
+			t.Errorf("%s: %q", state, got)
 		}
 	}
 }

@@ -277,6 +277,9 @@ func (w *writer) volumes() {
 	for _, v := range w.b.Volumes {
 		mount(v.Range, "volume", v.Name.V, v.Path, v.ReadOnly.V)
 	}
+	if len(w.s.Volumes)+len(w.b.Volumes) == 0 {
+		w.implied = append(w.implied, mounts)
+	}
 	if w.b.Variables.Or(true) && !has(w.out, mounts, "Target", app.Sandbox) {
 		add(w.out, mounts, object{"Type": "volume", "Target": app.Sandbox})
 	}
