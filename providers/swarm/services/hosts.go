@@ -2,6 +2,7 @@ package services
 
 import (
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -31,7 +32,7 @@ const (
 
 // Of returns the provider of the swarm block, changed so that m knows the declared swarms, and so that
 // their nodes get the probe. The probe is a part of the swarm's block, because a new node needs it before
-// tasks move there. Only Settle knows whether any app uses it.
+// tasks move there.
 func (m *Swarms) Of(p providers.Provider) providers.Provider {
 	p.Blocks = slices.Clone(p.Blocks)
 	for i, b := range p.Blocks {
@@ -41,36 +42,48 @@ func (m *Swarms) Of(p providers.Provider) providers.Provider {
 				m.handles.Store(s.Name, s)
 				m.probed.Delete(s.Name) // its apps are evaluated after it
 				for _, n := range s.Nodes {
-					probe := in.Resource(fmt.Sprintf("probe[%q]", n.Name), n.Name, unused{s.Name})
-					x.Resources = append(x.Resources, probe)
+					r := in.Resource(fmt.Sprintf("probe[%q]", n.Name), n.Name, probe{probeFile, Platform{s, m}})
+					x.Resources = append(x.Resources, r)
 				}
 			}
 			return x, ds
 		}
 	}
-	settle := p.Settle
-	p.Settle = func(all []*plan.Resource) diag.List {
-		for _, r := range all {
-			if u, ok := r.Spec.(unused); ok {
-				if _, needed := m.probed.Load(u.swarm); needed {
-					r.Spec = program.File{Path: probePath}
-				}
-			}
-		}
-		if settle == nil {
-			return nil
-		}
-		return settle(all)
+	p.Orphans = maps.Clone(p.Orphans)
+	p.Orphans[probeKind] = func(c plan.Claim) plan.Spec {
+		// Adopted apps stay, so an adopted probe must. A probe that was claimed before any app needed it
+		// also counts as adopted.
+		file := probeFile.Claim()
+		file.Adopted = c.Adopted
+		return linux.Provider().Orphans[file.Kind](file)
 	}
 	return p
 }
 
-// unused stands for the probe of a swarm whose apps don't need it.
-type unused struct{ swarm string }
+const probeKind = "swarm-probe"
 
-func (unused) Queries() []plan.Query       { return nil }
-func (unused) Diff(plan.Input) plan.Change { return plan.NoChange() }
-func (unused) Claim() plan.Claim           { return plan.Claim{} }
+var probeFile = program.File{Path: probePath}
+
+// probe is the program for health checks on a node. It is installed when the first app needs it, and
+// then stays with the node: running tasks and earlier versions of apps may still mount it.
+type probe struct {
+	program.File
+	Platform
+}
+
+// needed is known when all apps are evaluated.
+func (p probe) needed() bool { _, is := p.shared.probed.Load(p.swarm.Name); return is }
+
+func (p probe) Digest() string { return fmt.Sprint(p.File.Digest(), p.needed()) }
+
+func (p probe) Claim() plan.Claim { return plan.Claim{Kind: probeKind, ID: p.Path} }
+
+func (p probe) Diff(in plan.Input) plan.Change {
+	if !p.needed() {
+		return plan.NoChange()
+	}
+	return p.File.Diff(in)
+}
 
 // relayUnit stops with the engine, which it would otherwise start again through its socket.
 const relayUnit = `# Written by clusterform.

@@ -14,7 +14,6 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/proxy/program"
 	"github.com/clusterform/clusterform/providers/swarm"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -180,10 +179,10 @@ func TestProbeOnlyWhereNeeded(t *testing.T) {
 	for body, want := range map[string]int{`health { command = "true" }`: 0, "port \"a\" {}\nhealth {}": 2} {
 		res, _ := load(t, block(body))
 		probes := providers.Filter(res.Desired.Resources, func(r *plan.Resource) bool {
-			_, is := r.Spec.(program.File)
-			return is && len(r.Needs) == 0
+			p, is := r.Spec.(probe)
+			return is && p.needed() && len(r.Needs) == 0
 		})
-		if len(probes) != want {
+		if len(probes) != want || res.Desired.Orphan(probe{File: probeFile}.Claim()) == nil {
 			t.Errorf("%s: %d probes", body, len(probes))
 		}
 	}
