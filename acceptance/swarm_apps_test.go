@@ -111,7 +111,8 @@ func swarmApps(t *testing.T, s *lab.State) {
 		if _, err := os.Stat("/proc/net/ip_vs"); err != nil {
 			want(t, must(t, d, 1, "plan", "-var=publish=ingress").Stderr, `no\s+IPVS`, `publish_mode\s+=\s+"host"`)
 		}
-		on(t, s, "s1", "docker service update -qd --no-resolve-image --label-add by=hand shop-web")
+		// Docker's client rewrites the template, which replaces the tasks. Without -d, it waits for that.
+		on(t, s, "s1", "docker service update -q --no-resolve-image --label-add by=hand shop-web")
 		want(t, must(t, d, 2, "drift").Stdout, `app\.web`, `labels\.by`)
 		const tasks = "docker service ps -qf desired-state=running shop-web"
 		before := on(t, s, "s1", tasks)
