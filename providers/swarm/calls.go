@@ -232,7 +232,7 @@ func (o operator) remove(id string) steps.Call {
 			return steps.Move{Done: true}
 		case old.ready() && old.ID != id:
 			return steps.Move{State: "the managers still list it as ready"}
-		case old.votes() || old.Spec.Role == roleManager:
+		case old.votes(): // after a forced recovery, old managers have no vote and can't be demoted
 			return o.setRole(old, roleWorker)
 		}
 		q := Delete(o.api, "/nodes/"+old.ID+"?force=true")
