@@ -59,7 +59,8 @@ func WithoutKey(part string) string {
 // Block is an address as the user wrote its block: the first two names, without keys,
 // and the modules around them.
 func (a Addr) Block() string {
-	parts := a.Parts()
+	now, _, _ := strings.Cut(string(a), " (was ") // see ledger.Formerly
+	parts := Addr(now).Parts()
 	n := 2
 	for n < len(parts) && parts[n-2] == "module" {
 		n += 2

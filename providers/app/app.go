@@ -112,7 +112,8 @@ func (ks kinds) platform(in *providers.Instance, ref providers.Attr[providers.Re
 		}
 	}
 	return nil, Kind{}, diag.Errorf(ref.At, "Not a platform",
-		"%s can't run %ss. Set platform to a block of the type %s.%s", ref.V.ID, in.Type, strings.Join(types, " or "), why)
+		"%s can't run %ss. Set platform to a block of the type %s.%s",
+		ref.V.ID, in.Type, strings.Join(types, " or "), why)
 }
 
 func (ks kinds) orphan(c plan.Claim) plan.Spec {

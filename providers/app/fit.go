@@ -190,7 +190,8 @@ func (d *declaration) mentions(texts []Setting) (out []Finding) {
 		for _, m := range k.Mentions {
 			for _, t := range texts {
 				if k.Block != d.kind.Block && m.Pattern.MatchString(t.Value.(string)) {
-					out = append(out, Finding{Setting: Setting{Name: t.Name, At: t.At}, Fit: m.Fit, Says: m.Says, guess: true})
+					t.Value = nil
+					out = append(out, Finding{Setting: t, Fit: m.Fit, Says: m.Says, guess: true})
 				}
 			}
 		}
@@ -216,7 +217,8 @@ func (d *declaration) admit(accept func() diag.List) (notes []string, _ diag.Lis
 		case f.Fit == Impossible && f.guess:
 			ds = append(ds, diag.Warnf(f.At, "Name doesn't move", "%s: %s", f.Name, f.Says)...)
 		case f.Fit == Impossible:
-			late = append(late, diag.Errorf(f.At, "Not possible on this platform", "%s on %s: %s", f.Name, d.address, f.Says)...)
+			late = append(late, diag.Errorf(f.At, "Not possible on this platform", "%s on %s: %s",
+				f.Name, d.address, f.Says)...)
 		case f.Fit == Differs:
 			notes = append(notes, f.Name+": "+f.Says)
 		}

@@ -62,7 +62,8 @@ func (m *Move) check(ks kinds, in *providers.Instance, s *Spec) (Kind, diag.List
 			"The platform of the app is %s, too. If the move is over, remove the move block.", m.To.V.ID)
 	case !s.Overlap.Or(true):
 		ds = diag.Errorf(m.Range, "App must not run twice", "A move block runs the app on both platforms, and it has "+
-			"overlap = false. Remove the move block and set platform = %s: the plan then stops the app first.", m.To.V.ID)
+			"overlap = false. Remove the move block and set platform = %s: the plan then stops the app first.",
+			m.To.V.ID)
 	}
 	return kind, ds
 }
@@ -83,8 +84,8 @@ func (d *declaration) moved(m *Move) (*plan.Resource, diag.List) {
 	r, ds := side.app(s, in.Addr, m.share())
 	for _, p := range m.Ports {
 		if p.Route != nil {
-			ds = append(ds, diag.Errorf(p.Route.Range, "Route in a move block", "Both platforms serve the same routes. "+
-				"Write this one in the app's own port block, and apply that before you add the move block.")...)
+			ds = append(ds, diag.Errorf(p.Route.Range, "Route in a move block", "Both platforms serve the same "+
+				"routes. Write this one in the app's own port block, and apply that before you add the move block.")...)
 		}
 	}
 	if r != nil {
@@ -141,7 +142,8 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 	case r.exclusive:
 		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s, and starts when it has stopped there", from, here))
 	default:
-		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s, and gets the traffic once it is healthy", from, here))
+		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s, and gets the traffic once it is healthy",
+			from, here))
 	}
 	if r.unscaled && (r.written.move != nil || typeOf(from) != typeOf(here)) {
 		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The app doesn't set instances, so "+
@@ -157,8 +159,8 @@ func (r Resource) departure(c plan.Change, s State, next Resource) plan.Change {
 	there := next.App.Name() + " on " + platformOf(next.id)
 	switch {
 	case next.exclusive && c.Action == plan.Unknown:
-		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The app has overlap = false, so it must "+
-			"stop here before %s starts, but %s doesn't answer: %s.", there, s.platform(), s.Unread)}
+		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The app has overlap = false, so it "+
+			"must stop here before %s starts, but %s doesn't answer: %s.", there, s.platform(), s.Unread)}
 	case c.Action != plan.Delete:
 	case next.exclusive:
 		c.Why = []string{"it has overlap = false, so it stops before " + there + " starts"}
@@ -166,6 +168,7 @@ func (r Resource) departure(c plan.Change, s State, next Resource) plan.Change {
 			"if that fails, undo the change and apply again")
 	default:
 		c.Why = []string{"it keeps running until " + there + " is healthy and has the traffic"}
+		c.Risk.Level = min(c.Risk.Level, plan.Drains)
 	}
 	return c
 }

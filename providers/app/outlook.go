@@ -110,8 +110,8 @@ func (d *declaration) judge(o *Outlook, from Kind) {
 	}
 	for _, e := range ds {
 		if e.Severity == diag.Error {
-			at := cmp.Or(e.Subject, &d.in.Range)
-			o.Findings = append(o.Findings, Finding{Setting: Setting{Name: e.Summary, At: *at}, Fit: Impossible, Says: e.Detail})
+			s := Setting{Name: e.Summary, At: *cmp.Or(e.Subject, &d.in.Range)}
+			o.Findings = append(o.Findings, Finding{Setting: s, Fit: Impossible, Says: e.Detail})
 			o.Fit = Impossible
 		}
 	}

@@ -141,8 +141,9 @@ func (s *Stream) printMoveJSON(m Move) {
 			findings = append(findings, map[string]any{"setting": f.Name, "verdict": verdicts[f.Fit].word,
 				"text": f.Says, "file": f.At.File, "line": f.At.Start.Line})
 		}
-		s.object(map[string]any{"type": "move", "address": o.Addr, "kind": o.Kind, "name": o.Name, "platform": o.Platform,
-			"verdict": verdictOf(o).word, "findings": findings, "write": strings.Join(o.Write, "\n")})
+		s.object(map[string]any{"type": "move", "address": o.Addr, "kind": o.Kind, "name": o.Name,
+			"platform": o.Platform, "verdict": verdictOf(o).word, "findings": findings,
+			"write": strings.Join(o.Write, "\n")})
 	}
 }
 
@@ -154,16 +155,18 @@ func MovePage(m Move, secrets *secret.Set) ([]byte, error) {
 	figures := each(m.shownVerdicts(), func(v verdict) part {
 		return el("div", class(v.class), el("dt", shown(v.text)), el("dd", number(len(m.with(v)))))
 	})
-	body := parts{chapter("apps", "Apps and jobs", el("div", class("cards"), each(m.shownVerdicts(), func(v verdict) part {
+	cards := each(m.shownVerdicts(), func(v verdict) part {
 		names := each(m.with(v), func(o app.Outlook) part { return el("li", g.text(string(o.Addr))) })
 		return el("div", class("card "+v.class), el("h3", shown(diag.Capitalize(v.text))), el("ul", names))
-	})))}
+	})
+	body := parts{chapter("apps", "Apps and jobs", el("div", class("cards"), cards))}
 	for _, h := range headings {
 		v, list := verdicts[h.fit], m.findings(h.fit)
 		body = append(body, when(list != nil, chapter(v.word, shown(h.title), el("ul", class("risks"),
 			each(list, func(r finding) part {
 				return el("li", class(v.class), g.text(r.says), el("details", when(len(r.places) < 6, attr{"open", ""}),
-					el("summary", shown(plural(len(r.places), "setting"))), el("pre", g.text(strings.Join(r.places, "\n")))))
+					el("summary", shown(plural(len(r.places), "setting"))),
+					el("pre", g.text(strings.Join(r.places, "\n")))))
 			})))))
 	}
 	edits := each(m.edited(), func(o app.Outlook) part {

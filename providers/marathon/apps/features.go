@@ -136,7 +136,7 @@ func setPlace(b *providers.Body, at diag.Range) {
 
 // written returns the app's own blocks of a type.
 func (d *describer) written(typ string) []providers.NestedBlock {
-	return slices.DeleteFunc(slices.Clone(d.In.Body.Blocks), func(n providers.NestedBlock) bool { return n.Type != typ })
+	return providers.Filter(d.In.Body.Blocks, func(n providers.NestedBlock) bool { return n.Type == typ })
 }
 
 func (d *describer) task() {
@@ -281,8 +281,8 @@ var options = map[string]app.Feature{"user": app.User, "cap-add": app.Capability
 
 func (d *describer) engine() {
 	for i, p := range objects(take(d.Def, "container.docker.parameters")) {
-		key := text(p["key"])
-		d.add(fmt.Sprintf("container.docker.parameters[%d]", i), cmp.Or(options[key], app.EngineOption), key, p["value"])
+		key, path := text(p["key"]), fmt.Sprintf("container.docker.parameters[%d]", i)
+		d.add(path, cmp.Or(options[key], app.EngineOption), key, p["value"])
 	}
 }
 
