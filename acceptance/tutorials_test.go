@@ -28,18 +28,23 @@ var tutorialBlock = regexp.MustCompile("(?s)```(?:hcl\n# (\\S+)|console)\n(.*?)`
 // tutorialShell runs a command of a tutorial in the directory that the previous one left. It takes
 // the program of "go run MODULE/PATH@latest" from the checkout.
 const tutorialShell = `set -eo pipefail
-go() { local p=${2%@latest}; command go -C "$ROOT" run "./${p#github.com/clusterform/clusterform/}" -out "$PWD" "${@:3}"; }
+go() {
+  local p=${2%@latest}
+  command go -C "$ROOT" run "./${p#github.com/clusterform/clusterform/}" -out "$PWD" "${@:3}"
+}
 cd "$(cat "$DIR_FILE")"
 eval "$1"
 pwd >"$DIR_FILE"`
 
 func TestAcceptanceTutorials(t *testing.T) {
 	inTurn(t)
-	followTutorials(t, "tutorial", []string{"first-cluster.md", "adopting.md"}, func(command string, shell runner) string {
+	pages := []string{"first-cluster.md", "adopting.md"}
+	followTutorials(t, "tutorial", pages, func(command string, shell runner) string {
 		out := shell(command)
 		if *picture && command == "clusterform plan" && strings.Contains(out, "Rollout") {
 			screen := shell("NO_COLOR= TERM=xterm script -qec 'clusterform plan' /dev/null")
-			if err := os.WriteFile("../docs/plan.svg", terminalPicture("$ clusterform plan\n", screen), 0o644); err != nil {
+			svg := terminalPicture("$ clusterform plan\n", screen)
+			if err := os.WriteFile("../docs/plan.svg", svg, 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -43,6 +43,7 @@ var variables = map[string]map[string]string{
 	"access-rules":   {"secrets": `{ marathon = "sesame-two", operator = "sesame-three" }`},
 	"marathon":       {"secrets": `{ marathon = "sesame-one", api = "sesame-two" }`},
 	"services":       {"api_token": "sesame-open"},
+	"leaving-mesos":  {"mesos_deb": "deb", "mesos_version": "1.11.0", "marathon_deb": "marathon"},
 	"roles":          {"operator_secret": "sesame-open"},
 	// Nothing listens at this address, so the digest of the base image is unknown, and the plan
 	// says so.

@@ -32,13 +32,17 @@ func TestTestsOfExamples(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var out, errs bytes.Buffer
 			asked := false
-			w := World{Args: []string{"test", dir}, Stdout: &out, Stderr: &errs, Environ: []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t)}, Hosts: localHosts,
+			w := World{Args: []string{"test", dir}, Stdout: &out, Stderr: &errs, Hosts: localHosts,
 				Machines: func(context.Context, []run.Machine) (*run.Machines, error) {
 					asked = true
 					return nil, errors.New("there are none here")
 				}}
-			if name != "quickstart" {
-				w.Environ = nil
+			switch name {
+			case "quickstart":
+				w.Environ = []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t, "mesos", "1.11.0-2.0.1")}
+			case "leaving-mesos":
+				w.Environ = []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t, "mesos", "1.12.0-2.0.1"),
+					"CLUSTERFORM_VAR_marathon_deb=" + deb(t, "marathon", "1.10.26-1")}
 			}
 			code := Main(t.Context(), w)
 			if want := name == "quickstart"; asked != want || (code != exitOK) != want {
@@ -73,12 +77,12 @@ func TestTestingPage(t *testing.T) {
 }
 
 // deb makes a package that has a name and a version only.
-func deb(t *testing.T) string {
+func deb(t *testing.T, name, version string) string {
 	t.Helper()
 	var control, out bytes.Buffer
 	z := gzip.NewWriter(&control)
 	w := tar.NewWriter(z)
-	text := "Package: mesos\nVersion: 1.11.0-2.0.1\nArchitecture: amd64\n"
+	text := "Package: " + name + "\nVersion: " + version + "\nArchitecture: amd64\n"
 	err := w.WriteHeader(&tar.Header{Name: "./control", Size: int64(len(text)), Mode: 0o644})
 	if err == nil {
 		_, err = w.Write([]byte(text))
@@ -93,7 +97,7 @@ func deb(t *testing.T) string {
 			out.WriteByte('\n')
 		}
 	}
-	file := filepath.Join(t.TempDir(), "mesos.deb")
+	file := filepath.Join(t.TempDir(), name+".deb")
 	if err := os.WriteFile(file, out.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
