@@ -161,7 +161,7 @@ func TestAcceptanceAppsWayBack(t *testing.T) {
 
 	// An app that moves, or gets another name, stays until its successor is healthy.
 	s.declare("broken", "platform = marathon.second")
-	s.run(1, apply, "it keeps running until that app is healthy", "1 change that depends on this one was not started")
+	s.run(1, apply, "it keeps running until /site on marathon.second is healthy", "1 change that depends on this one was not started")
 	s.declare("broken", `name = "renamed"`)
 	s.run(1, apply, "2 changes that depend on this one were not started")
 	want(t, strings.Join(s.servers(), " "), `\b`+first+`\b`)
