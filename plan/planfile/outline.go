@@ -170,3 +170,38 @@ type LastRollout struct {
 	Begun time.Time `json:"begun"`
 	Hosts []string  `json:"hosts"`
 }
+
+// Redact applies redact to every text that came from a host or the configuration, except names,
+// and adds the warnings in ds. It changes nothing that the outline shares with its plan.
+func (o *Outline) Redact(redact func(string) string, ds diag.List) {
+	all := func(texts []string) []string {
+		texts = slices.Clone(texts)
+		for i, t := range texts {
+			texts[i] = redact(t)
+		}
+		return texts
+	}
+	for i := range o.Items {
+		it := &o.Items[i]
+		it.Path, it.UsedBy = redact(it.Path), all(it.UsedBy)
+		it.Deltas, it.Ops, it.Why, it.Notes = slices.Clone(it.Deltas), all(it.Ops), all(it.Why), all(it.Notes)
+		for n, d := range it.Deltas {
+			d = d.Redacted()
+			d.Before, d.After = redact(d.Before), redact(d.After)
+			it.Deltas[n] = d
+		}
+	}
+	o.Unreachable = maps.Clone(o.Unreachable)
+	for lane, why := range o.Unreachable {
+		o.Unreachable[lane] = redact(why)
+	}
+	for _, d := range ds.Sorted() {
+		if d.Severity == diag.Warning {
+			w := Warning{Summary: d.Summary, Detail: redact(d.Detail), Host: d.Host}
+			if d.Subject != nil {
+				w.Source = *d.Subject
+			}
+			o.Warnings = append(o.Warnings, w)
+		}
+	}
+}

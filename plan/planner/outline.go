@@ -1,9 +1,6 @@
 package planner
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
@@ -52,44 +49,16 @@ func (p *Plan) Outline() *planfile.Outline {
 // Summary counts what the plan does.
 func (p *Plan) Summary() planfile.Summary { return p.Outline().Summary() }
 
-// Redacted returns the outline in a form that may be stored and shared. dir is the directory of the
-// configuration. redact is applied to every text that came from a host or the configuration,
-// except names. The outline includes the warnings in ds.
+// Redacted returns the outline in a form that may be stored and shared; see Outline.Redact. dir is
+// the directory of the configuration.
 func (p *Plan) Redacted(dir string, redact func(string) string, ds diag.List) *planfile.Outline {
-	all := func(texts []string) []string {
-		texts = slices.Clone(texts)
-		for i, t := range texts {
-			texts[i] = redact(t)
-		}
-		return texts
-	}
 	s, prints := p.Outline(), p.Fingerprints()
 	s.Directory, s.ConfigDigest = dir, prints.Sealed(prints.Items).Config
 	s.Blocks = p.declared.Blocks()
-	for i := range s.Items {
-		it := &s.Items[i]
-		it.Digest = prints.Items[plan.Key(it.Addr, it.Lane)]
-		it.Path, it.UsedBy = redact(it.Path), all(it.UsedBy)
-		it.Deltas, it.Ops, it.Why, it.Notes = slices.Clone(it.Deltas), all(it.Ops), all(it.Why), all(it.Notes)
-		for n, d := range it.Deltas {
-			d = d.Redacted()
-			d.Before, d.After = redact(d.Before), redact(d.After)
-			it.Deltas[n] = d
-		}
+	for i, it := range s.Items {
+		s.Items[i].Digest = prints.Items[plan.Key(it.Addr, it.Lane)]
 	}
-	s.Unreachable = maps.Clone(s.Unreachable)
-	for lane, why := range s.Unreachable {
-		s.Unreachable[lane] = redact(why)
-	}
-	for _, d := range ds.Sorted() {
-		if d.Severity == diag.Warning {
-			w := planfile.Warning{Summary: d.Summary, Detail: redact(d.Detail), Host: d.Host}
-			if d.Subject != nil {
-				w.Source = *d.Subject
-			}
-			s.Warnings = append(s.Warnings, w)
-		}
-	}
+	s.Redact(redact, ds)
 	return s
 }
 
