@@ -225,6 +225,7 @@ func TestKnownHistories(t *testing.T) {
 		"apply route 0, rollback 0, apply app 1, rollback 0",
 		"edit 703, apply broken-app 759, apply broken-agents 0",
 		"stop 450, apply broken-agents 0",
+		"stop 639, stop 297, rollback 717, interrupt broken-agents 617",
 		"apply version 737, kill version 305, kill host 495, kill host 216",
 		"edit 465, apply timeout 331, rollback 73",
 		"kill broken-app 616, apply timeout 0, interrupt broken-app 617, apply broken-app 1",

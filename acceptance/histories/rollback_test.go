@@ -70,7 +70,8 @@ func (t *trial) rollBack(n int, at cut) {
 	}
 	t.judge(o)
 	for k := range o.before.where(kind(pidOf)) {
-		if !killed && o.after[k] == "" && !o.moves(k.of) {
+		// A stopped Marathon decides what later runs may refuse, so another daemon doesn't replace it.
+		if !killed && o.after[k] == "" && !o.moves(k.of) && t.stopped.name != "marathon" {
 			t.stopped = k // as it was before the rollout
 		}
 	}
