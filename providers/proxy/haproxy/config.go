@@ -126,7 +126,7 @@ func (c Config) Text() (text, shape string) {
 	for i, r := range c.Routes {
 		backends[i] = c.backend(r)
 	}
-	shape = table.Digest(fmt.Append(nil, defaults, serverOptions, c.Timeout, c.Certificates, shaped, backends))
+	shape = table.Digest(fmt.Append(nil, []any{defaults, serverOptions, c.Timeout, c.Certificates, shaped, backends}))
 	var f file
 	f.line("# Made by the follower of clusterform, which overwrites it.\n"+defaults+"%[3]s", shape, c.Timeout, shaped)
 	for i, r := range c.Routes {
