@@ -90,7 +90,7 @@ func TestExamplesOfBlocks(t *testing.T) {
 		}
 		return m[1]
 	}
-	reference := regexp.MustCompile(`= (\w+)\.\w`)
+	reference := regexp.MustCompile(`= \[?(\w+)\.\w`)
 	for _, p := range registry.All() {
 		for _, b := range p.Blocks {
 			t.Run(b.Type, func(t *testing.T) {
