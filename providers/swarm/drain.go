@@ -42,7 +42,7 @@ func (m member) candidates(lanes map[string]plan.Facts) (out nodes) {
 			continue
 		}
 		if !listed {
-			x.Description.Hostname = n.Name
+			x.Description.Hostname, x.Status.Addr = n.Name, n.Address
 		}
 		labels := map[string]string{}
 		maps.Copy(labels, x.Spec.Labels)

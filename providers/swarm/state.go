@@ -62,16 +62,10 @@ type version struct{ Index uint64 }
 
 // node is what the managers know of a node.
 type node struct {
-	ID          string
-	Version     version
-	Spec        nodeSpec
-	Description struct {
-		Hostname string
-		Engine   struct {
-			EngineVersion string
-			Labels        map[string]string
-		}
-	}
+	ID            string
+	Version       version
+	Spec          nodeSpec
+	Description   Description
 	Status        struct{ State, Addr string }
 	ManagerStatus *struct { // nil unless it has a vote
 		Leader             bool

@@ -152,25 +152,8 @@ func (w workload) stranded(id string) []service {
 
 // fits reports whether one of the nodes meets the constraints of a service.
 func (x service) fits(candidates nodes) bool {
-	constraints := x.Spec.TaskTemplate.Placement.Constraints
 	return slices.ContainsFunc(candidates, func(n node) bool {
-		return !slices.ContainsFunc(constraints, func(c string) bool { return !n.meets(c) })
+		traits := Traits{n.ID, n.address(), n.Spec.Role, n.Spec.Labels, n.Description}
+		return traits.Meet(x.Spec.TaskTemplate.Placement.Constraints)
 	})
-}
-
-// meets evaluates a constraint (swarmkit, manager/constraint). One that it can't judge is met.
-func (n node) meets(constraint string) bool {
-	key, value, equal := strings.Cut(constraint, "==")
-	if !equal {
-		key, value, _ = strings.Cut(constraint, "!=")
-	}
-	key = strings.TrimSpace(key)
-	have, known := map[string]string{"node.id": n.ID, "node.hostname": n.Description.Hostname,
-		"node.role": n.Spec.Role}[strings.ToLower(key)]
-	if label, ok := strings.CutPrefix(key, "node.labels."); ok {
-		have, known = n.Spec.Labels[label], true
-	} else if label, ok := strings.CutPrefix(key, "engine.labels."); ok && n.ID != "" {
-		have, known = n.Description.Engine.Labels[label], true
-	}
-	return !known || strings.EqualFold(have, strings.TrimSpace(value)) == equal
 }

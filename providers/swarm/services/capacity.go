@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,35 +14,13 @@ import (
 	"github.com/clusterform/clusterform/providers/swarm/relay"
 )
 
-// constraint follows SwarmKit's manager/constraint/constraint.go.
-var constraint = regexp.MustCompile(`(?i)^\s*(node\.(?:id|hostname|ip|role|platform\.os|platform\.arch)|` +
-	`(?:node|engine)\.labels\.[\w.-]+)\s*([=!]=)\s*([\w:\s.*()?+\[\]\\^$|/-]+?)\s*$`)
-
-func (n node) meets(condition string) bool {
-	m := constraint.FindStringSubmatch(condition)
-	if m == nil {
-		return true
-	}
-	d, key := n.Description, m[1]
-	value := map[string]string{"node.id": n.ID, "node.hostname": d.Hostname, "node.role": n.Spec.Role,
-		"node.ip": n.Status.Addr, "node.platform.os": d.Platform.OS,
-		"node.platform.arch": d.Platform.Architecture}[strings.ToLower(key)]
-	if name, ok := strings.CutPrefix(key, "node.labels."); ok {
-		value = n.Spec.Labels[name]
-	} else if name, ok := strings.CutPrefix(key, "engine.labels."); ok {
-		value = d.Engine.Labels[name]
-	}
-	subnet, _ := netip.ParsePrefix(m[3])
-	address, _ := netip.ParseAddr(value)
-	return (strings.EqualFold(value, m[3]) || key == "node.ip" && subnet.Contains(address)) == (m[2] == "==")
-}
-
 // eligible returns the nodes that take new tasks of a spec.
 func eligible(spec object, nodes map[string]node) (out []node) {
 	conditions := as[[]string](get(spec, template+"Placement.Constraints"))
 	for _, n := range nodes {
-		fails := slices.ContainsFunc(conditions, func(c string) bool { return !n.meets(c) })
-		if n.Status.State == "ready" && n.Spec.Availability == "active" && !fails {
+		traits := swarm.Traits{ID: n.ID, Address: n.Address(), Role: n.Spec.Role, Labels: n.Spec.Labels,
+			Description: n.Description}
+		if n.Status.State == "ready" && n.Spec.Availability == "active" && traits.Meet(conditions) {
 			out = append(out, n)
 		}
 	}

@@ -37,12 +37,7 @@ type node struct {
 		Role, Availability string
 		Labels             map[string]string
 	}
-	Description struct {
-		Hostname  string
-		Platform  struct{ Architecture, OS string }
-		Resources struct{ NanoCPUs, MemoryBytes float64 }
-		Engine    struct{ Labels map[string]string }
-	}
+	Description swarm.Description
 }
 
 type network struct{ ID, Name string }

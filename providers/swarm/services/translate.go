@@ -313,7 +313,7 @@ func (w *writer) placement() {
 		set(w.out, replicas, instances.V)
 	}
 	for _, c := range w.b.Constraints.V {
-		if !constraint.MatchString(c) {
+		if !swarm.Constraint.MatchString(c) {
 			w.errorf(w.b.Constraints.At, "Invalid constraint", "Swarm doesn't understand %q. Compare node.id, "+
 				"node.hostname, node.ip, node.role, node.platform.os, node.platform.arch, node.labels.NAME or "+
 				"engine.labels.NAME with == or !=, such as \"node.labels.disk==ssd\".", c)
