@@ -187,6 +187,7 @@ func TestAcceptanceSwarm(t *testing.T) {
 
 	t.Log("the quorum is lost")
 	l.kill("s3", "s4")
+	l.await("s2", "! docker node ls") // a leader goes on answering until it notices
 	l.declare("s2", "")
 	want(t, l.run(7, "apply", "-auto-approve", "-forget=s3,s4"), `lost its quorum`, `force_new_cluster`)
 	l.more += "\nforce_new_cluster = true"
