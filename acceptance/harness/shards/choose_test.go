@@ -85,15 +85,21 @@ func TestSchedule(t *testing.T) {
 	chosen, _ := table.Choose("4", Changes{"jobs/a.go": 1})
 	want := []Batch{
 		{Package: "histories", Tests: []string{"History"}},
-		// Jobs needs 4.5 minutes for its 3, and must leave 3.5 for the shard in rotation.
-		{Package: "hosts", Tests: []string{"Core", "Jobs"}, Turns: Turns{{"Jobs", before(8)}}},
+		{Package: "hosts", Tests: []string{"Core"}},
 		{Package: "images", Tests: []string{"Build"}, Latest: before(3.5)},
+		// Jobs needs 4.5 minutes for its 3, of those that the shard in rotation has left.
+		{Package: "hosts", Tests: []string{"Jobs"}, Latest: before(4.5), Turns: Turns{{"Jobs", before(4.5)}}},
 	}
 	if diff := cmp.Diff(want, Schedule(chosen, deadline)); diff != "" {
 		t.Error(diff)
 	}
-	if got, err := ParseTurns(want[1].Turns.String()); err != nil || !cmp.Equal(got, want[1].Turns) {
+	if got, err := ParseTurns(want[3].Turns.String()); err != nil || !cmp.Equal(got, want[3].Turns) {
 		t.Errorf("the turns arrive as %v, %v", got, err)
+	}
+	chosen = slices.DeleteFunc(chosen, func(c Choice) bool { return c.Reason == Rotation })
+	want = []Batch{want[0], {Package: "hosts", Tests: []string{"Core", "Jobs"}, Turns: want[3].Turns}}
+	if diff := cmp.Diff(want, Schedule(chosen, deadline)); diff != "" {
+		t.Errorf("with nothing between them, suites don't share their process: %s", diff)
 	}
 	for _, b := range Schedule(sample(t).Shard("1", Required), deadline) {
 		if !b.Latest.IsZero() || len(b.Turns) > 0 {

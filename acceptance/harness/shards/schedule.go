@@ -57,43 +57,44 @@ func reserve(d time.Duration) time.Duration { return d * 3 / 2 }
 
 // Schedule orders the chosen suites so that a slow machine drops the least important ones. No
 // suite is ever cut short, because that would hide one that hangs. Instead, a suite only begins
-// if it can end by the deadline. Batches of required suites only come first: what they really
-// took is then known, and needs no reserve.
+// if it can end by the deadline. No suite runs before another process with a better reason, so
+// none has to leave time for later ones.
 func Schedule(chosen []Choice, deadline time.Time) []Batch {
+	// The parallel process is the last of the required ones, so that further suites can join it.
+	rank := func(c Choice) int {
+		if c.Reason == Required && !c.Parallel {
+			return -1
+		}
+		return int(c.Reason)
+	}
 	chosen = slices.Clone(chosen)
-	slices.SortStableFunc(chosen, func(a, b Choice) int { return cmp.Compare(a.Reason, b.Reason) })
+	slices.SortStableFunc(chosen, func(a, b Choice) int { return cmp.Compare(rank(a), rank(b)) })
 	var groups [][]Choice
 	for _, c := range chosen {
-		i := slices.IndexFunc(groups, func(g []Choice) bool {
-			return g[0].Process == c.Process && (c.Parallel || g[0].Reason == c.Reason)
-		})
-		if i < 0 {
-			i, groups = len(groups), append(groups, nil)
+		at := len(groups) - 1
+		for at >= 0 && groups[at][0].Process != c.Process && groups[at][0].Reason == c.Reason {
+			at--
 		}
-		groups[i] = append(groups[i], c)
+		if at < 0 || groups[at][0].Process != c.Process || !c.Parallel && groups[at][0].Reason != c.Reason {
+			at, groups = len(groups), append(groups, nil)
+		}
+		groups[at] = append(groups[at], c)
 	}
-	slices.SortStableFunc(groups, func(a, b []Choice) int {
-		return cmp.Or(cmp.Compare(a[0].Reason, b[0].Reason), cmp.Compare(a[len(a)-1].Reason, b[len(b)-1].Reason))
-	})
-	needs := func(g []Choice) time.Duration { return g[0].Setup + reserve(Estimate(g)-g[0].Setup) }
 	var batches []Batch
-	for i, g := range groups {
+	for _, g := range groups {
 		b := Batch{Package: g[0].Package}
-		if g[0].Reason != Required {
-			b.Latest = deadline.Add(-needs(g))
-		}
 		for _, c := range g {
 			b.Tests = append(b.Tests, c.Name)
-			if !c.Parallel || c.Reason == Required {
-				continue
+			if c.Parallel && c.Reason != Required {
+				b.Turns = append(b.Turns, Turn{c.Name, deadline.Add(-reserve(c.Takes))})
 			}
-			latest := deadline.Add(-reserve(c.Takes))
-			for _, later := range groups[i+1:] {
-				if later[0].Reason < c.Reason {
-					latest = latest.Add(-needs(later))
-				}
-			}
-			b.Turns = append(b.Turns, Turn{c.Name, latest})
+		}
+		switch first := g[0]; {
+		case first.Reason == Required:
+		case first.Parallel: // its suites decide one by one
+			b.Latest = slices.MaxFunc(b.Turns, func(x, y Turn) int { return x.Latest.Compare(y.Latest) }).Latest
+		default:
+			b.Latest = deadline.Add(-first.Setup - reserve(Estimate(g)-first.Setup))
 		}
 		batches = append(batches, b)
 	}
