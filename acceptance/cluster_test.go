@@ -270,6 +270,8 @@ const (
 	// electionMesos is longer than the session of a dead master lasts.
 	electionZK    = 8 * time.Second
 	electionMesos = 25 * time.Second
+	// startTogether is how long three servers may take to start at the same time on a busy machine.
+	startTogether = 20 * time.Second
 )
 
 func watch(t *testing.T, s *lab.State, hosts ...string) *watcher {

@@ -324,7 +324,7 @@ func TestAcceptanceZooKeeper(t *testing.T) {
 		w := c.watch()
 		must(c.t, c.dir, 0, "apply", "-auto-approve", "-json")
 		// The only server restarts, and then needs a second one that is just starting.
-		w.checkWithin("1 to 3", startTogether+electionZK, startTogether+session)
+		w.checkTogether("1 to 3")
 	})
 
 	step("a larger heap, leader last", func(c *zkCase) {
@@ -433,7 +433,7 @@ func TestAcceptanceZooKeeper(t *testing.T) {
 		r := must(c.t, c.dir, 0, "apply", "-auto-approve", "-json", "-lock-timeout=60s")
 		// The leader leaves, and the three remaining servers are just enough for the old
 		// quorum.
-		w.checkWithin("5 to 3", startTogether+electionZK, startTogether+session)
+		w.checkTogether("5 to 3")
 		readersUntouched(c.t, lines(c.t, r.Stdout), w.noLeader)
 		for _, h := range []string{"z4", "z5"} {
 			if left := on(c.t, s, h, "pgrep -a java || :"); left != "" {

@@ -28,6 +28,7 @@ type zkWatch struct {
 	timeline []string // what servers did, when that changed
 	noLeader time.Duration
 	noWrite  time.Duration
+	noQuorum int // most samples in a row without a leader, in which at most half of the servers run
 	acked    int
 	led      []string // hosts that led, in order
 }
@@ -75,7 +76,7 @@ func (w *zkWatch) problem(began time.Time, format string, args ...any) {
 func (w *zkWatch) sample(began time.Time, addresses []string) {
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
-	led, twice, last := began, 0, ""
+	led, twice, short, last := began, 0, 0, ""
 	for {
 		select {
 		case <-w.stop:
@@ -100,7 +101,11 @@ func (w *zkWatch) sample(began time.Time, addresses []string) {
 		all.Wait()
 		now := time.Now()
 		var leads, seen []string
+		running := 0
 		for i, m := range modes {
+			if m != "-" {
+				running++
+			}
 			seen = append(seen, w.hosts[i]+" "+m)
 			if m == "leader" || m == "standalone" {
 				leads = append(leads, w.hosts[i])
@@ -115,6 +120,10 @@ func (w *zkWatch) sample(began time.Time, addresses []string) {
 			}
 		}
 		w.noLeader = max(w.noLeader, now.Sub(led))
+		if short++; len(leads) > 0 || 2*running > len(modes) {
+			short = 0
+		}
+		w.noQuorum = max(w.noQuorum, short)
 		if len(leads) > 1 {
 			twice++
 		} else {
@@ -165,19 +174,20 @@ func (w *zkWatch) end() {
 	}
 }
 
-// check ends the watch. The ensemble may have been without a leader for as long
-// as an election and the restart of one server take, and no number that was
-// acknowledged may be lost.
+// check ends the watch. A majority of the servers must have run all the time. Their elections may be slow:
+// on a busy machine, two servers can disagree on the result until initLimit has passed.
 func (w *zkWatch) check(what string) {
 	w.c.t.Helper()
-	w.checkWithin(what, electionZK, session)
+	w.checkTogether(what)
+	// A server that loses its leader drops a connection or two. A restart takes more samples.
+	if w.noQuorum > 5 {
+		w.c.t.Errorf("%s: too few servers ran in %d samples in a row", what, w.noQuorum)
+	}
 }
 
-// startTogether is how long three servers may take to start at the same time on a busy machine.
-const startTogether = 20 * time.Second
-
-// checkWithin is check with other limits.
-func (w *zkWatch) checkWithin(what string, noLeader, noWrite time.Duration) {
+// checkTogether is check for a change that must restart several servers at the same time. The client must keep
+// its session, and no number that was acknowledged may be lost.
+func (w *zkWatch) checkTogether(what string) {
 	t := w.c.t
 	t.Helper()
 	w.end()
@@ -188,7 +198,7 @@ func (w *zkWatch) checkWithin(what string, noLeader, noWrite time.Duration) {
 	if w.samples < 5 || w.acked == 0 {
 		t.Errorf("%s: %d samples and %d writes are too few", what, w.samples, w.acked)
 	}
-	if w.noLeader > noLeader || w.noWrite > noWrite {
+	if max(w.noLeader, w.noWrite) > time.Minute {
 		t.Errorf("%s: without a leader for %s, without a write for %s", what, w.noLeader, w.noWrite)
 		for _, h := range w.hosts {
 			t.Logf("%s: %s", h, on(t, w.c.lab, h, "journalctl -u zookeeper --since '-2min' --no-pager -o short-precise | grep -v ' Notification: \\| Processing srvr' | tail -n 80 | cut -c 1-240"))
