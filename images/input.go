@@ -133,7 +133,7 @@ func (in Input) Changed(was Input) []string {
 		out = append(out, "files of the context changed")
 	}
 	if in.movedFrom(was) {
-		out = append(out, "it was built for "+was.Platform+", and this builder's own platform is "+in.Platform+" (platforms says for which it is to be)")
+		out = append(out, "it was built for "+was.Platform+", and this builder's own platform is "+in.Platform+" (set platforms to choose one)")
 	}
 	for _, ref := range slices.Sorted(maps.Keys(in.Bases)) {
 		if before, ok := was.Bases[ref]; ok && before != in.Bases[ref] {

@@ -156,7 +156,7 @@ func (w *fakeWorld) Join(name string, ref MemberRef) { w.joined[name] = ref }
 func (w *fakeWorld) Open(_ context.Context, name string) (Lane, error) {
 	l, ok := w.lanes[name]
 	if !ok || w.down[name] {
-		return nil, &UnreachableError{Lane: name, Reason: "nobody answers at its address."}
+		return nil, &UnreachableError{Lane: name, Reason: "nothing answers at its address."}
 	}
 	return l, nil
 }

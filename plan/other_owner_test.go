@@ -31,7 +31,7 @@ func TestOwnedByAnotherConfiguration(t *testing.T) {
 	for _, unnamed := range []bool{true, false} {
 		_, ds := planner.Make(context.Background(), declare("prod2", unnamed), w, Options{})
 		if len(ds) != 1 || ds.HasErrors() != unnamed || unnamed && ds[0].Kind != diag.Refused ||
-			!strings.Contains(ds[0].Detail, `"prod" made things that are declared here as well: the thing x on host a, the thing x on host b.`) {
+			!strings.Contains(ds[0].Detail, `"prod" owns resources that this one also declares: the thing x on host a, the thing x on host b.`) {
 			t.Errorf("unnamed %v: %v", unnamed, ds)
 		}
 	}

@@ -117,11 +117,11 @@ func ParseDuration(s string) (time.Duration, error) {
 	for rest != "" {
 		n := strings.IndexFunc(rest, func(r rune) bool { return r != '.' && (r < '0' || r > '9') })
 		if n <= 0 {
-			return 0, fmt.Errorf("%q is no duration: write a number and a unit, such as \"30s\" or \"5mins\"", s)
+			return 0, fmt.Errorf("%q isn't a duration: write a number and a unit, such as \"30s\" or \"5mins\"", s)
 		}
 		f, err := strconv.ParseFloat(rest[:n], 64)
 		if err != nil {
-			return 0, fmt.Errorf("%q is no duration: %q is no number", s, rest[:n])
+			return 0, fmt.Errorf("%q isn't a duration: %q isn't a number", s, rest[:n])
 		}
 		rest = strings.TrimLeft(rest[n:], " ")
 		u := strings.IndexFunc(rest, func(r rune) bool { return r < 'a' || r > 'z' })
@@ -130,7 +130,7 @@ func ParseDuration(s string) (time.Duration, error) {
 		}
 		unit, ok := durationUnits[rest[:u]]
 		if !ok {
-			return 0, fmt.Errorf("%q is no duration: the unit %q is not known; use s, m (mins), h (hrs) or days", s, rest[:u])
+			return 0, fmt.Errorf("%q isn't a duration: the unit %q is unknown; use s, m (mins), h (hrs) or days", s, rest[:u])
 		}
 		if err := total.add(f, unit); err != nil {
 			return 0, err
@@ -177,7 +177,7 @@ func ParseSize(s string) (Size, error) {
 	f, err := strconv.ParseFloat(t[:n], 64)
 	unit, ok := sizeUnits[strings.ToUpper(strings.TrimSpace(t[n:]))]
 	if err != nil || !ok {
-		return 0, fmt.Errorf("%q is no size: write a number and a unit (B, KB, MB, GB, TB), such as \"14GB\"", s)
+		return 0, fmt.Errorf("%q isn't a size: write a number and a unit (B, KB, MB, GB, TB), such as \"14GB\"", s)
 	}
 	return Size(f * float64(unit)), nil
 }
@@ -194,7 +194,7 @@ func (m *Mode) FromCty(v cty.Value) error {
 	}
 	n, err := strconv.ParseUint(v.AsString(), 8, 32)
 	if err != nil || n > 0o7777 {
-		return fmt.Errorf("%q is no mode: write three or four octal digits, such as \"0644\"", v.AsString())
+		return fmt.Errorf("%q isn't a mode: write three or four octal digits, such as \"0644\"", v.AsString())
 	}
 	*m = Mode(n)
 	return nil
@@ -242,7 +242,7 @@ func (r *Refs) add(v cty.Value) error {
 	}
 	if v.Type() == cty.String {
 		if !strings.HasPrefix(v.AsString(), "/") {
-			return fmt.Errorf("%q is no path on a host: write a reference without quotes, such as file.motd, or a path that begins with a slash", v.AsString())
+			return fmt.Errorf("%q isn't a path on a host: write a reference without quotes, such as file.motd, or a path that begins with a slash", v.AsString())
 		}
 		r.Paths = append(r.Paths, v.AsString())
 		return nil
@@ -275,7 +275,7 @@ func (h *Hosts) add(v cty.Value) error {
 		}
 		name, ok := textAttr(v, "name")
 		if !ok {
-			return fmt.Errorf("%s has no name here, by which hosts are found. Where a type is given, it must keep both: object({ id = string, name = string })", id)
+			return fmt.Errorf("%s has lost its name, which identifies a host. The type of the variable must keep both: object({ id = string, name = string })", id)
 		}
 		*h = append(*h, name)
 		return nil

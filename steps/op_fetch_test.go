@@ -123,7 +123,7 @@ func TestUnpackAnew(t *testing.T) {
 		if err := os.WriteFile(bad.Archive, []byte("no archive"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if o := do(t, sh, dir, bad); o.Err == nil || !strings.Contains(o.Err.Error(), "what was there is untouched") {
+		if o := do(t, sh, dir, bad); o.Err == nil || !strings.Contains(o.Err.Error(), "previous content is unchanged") {
 			t.Errorf("%+v", o)
 		}
 		is("one")

@@ -201,7 +201,7 @@ func (o Unpack) script() (string, error) {
 		}
 	}
 	if kind == "" {
-		return "", fmt.Errorf("the format of %s can't be told from its name", o.Archive)
+		return "", fmt.Errorf("the format of %s can't be determined from its name", o.Archive)
 	}
 	if o.Strip < 0 {
 		return "", fmt.Errorf("can't drop %d path elements", o.Strip)

@@ -150,7 +150,7 @@ exit 1`})
 			h.write(t, "var/lib/yum/yumdb/f/0a1b-free-extras-1.0-1.el7-x86_64/reason", "dep", 0o644)
 			for _, name := range []string{"base", "deep"} { // deep is needed by what their-tool needs
 				o := h.do(t, sh, Uninstall{Names: []string{name}})
-				if log := h.log(t); o.Err == nil || !strings.Contains(o.Err.Error(), "This would remove their-tool as well") || log != "" {
+				if log := h.log(t); o.Err == nil || !strings.Contains(o.Err.Error(), "This would also remove their-tool") || log != "" {
 					t.Errorf("%s, %s: %v\n%s", manager, name, o.Err, log)
 				}
 			}

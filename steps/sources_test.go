@@ -60,7 +60,7 @@ func TestSourcesForOldApt(t *testing.T) {
 		key = h.root + "/key"
 		h.write(t, "key", "-----BEGIN PGP PUBLIC KEY BLOCK-----\n", 0o644)
 		h.write(t, list, "Types: deb\nSigned-By: "+key+"\n", 0o644)
-		if o := h.do(t, sh, RefreshPackages{Source: list}); o.Err == nil || !strings.Contains(o.Err.Error(), "no keys that are text, as "+key) {
+		if o := h.do(t, sh, RefreshPackages{Source: list}); o.Err == nil || !strings.Contains(o.Err.Error(), "ASCII-armoured keys such as "+key) {
 			t.Errorf("%v", o.Err)
 		}
 	})

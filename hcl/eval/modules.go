@@ -118,7 +118,7 @@ func (r *run) source(p *program, it *item) (config.Source, bool) {
 	if t := r.tree(p.cfg.Source.Dir); t != nil {
 		name, ok := t.Path(src.Dir)
 		if !ok {
-			r.errorf(at, "Unusable module source", "This path leads out of %s, and nothing else was fetched.", t.Name)
+			r.errorf(at, "Unusable module source", "This path is outside of %s, and nothing outside it was downloaded.", t.Name)
 		}
 		src.Prefix = name + "/"
 		return src, ok

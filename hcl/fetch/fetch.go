@@ -197,7 +197,7 @@ func lookFor(src Source, t Tree) diag.List {
 	slices.Sort(dirs)
 	dirs = slices.Compact(dirs)
 	const most = 5
-	hint := "Its other directories have none either: a module is a directory with *.cf.hcl files."
+	hint := "No other directory has one either: a module is a directory with *.cf.hcl files."
 	if near := diag.Suggest(src.Sub, dirs); near != "" {
 		hint = fmt.Sprintf("Did you mean //%s?", near)
 	} else if len(dirs) > most {

@@ -81,7 +81,7 @@ func Parse(text, digest string) (Source, diag.List) {
 		}
 		return s, unusable("Unknown kind of source %q. Use a path that starts with ./ or ../ (relative to this module), clusterform://NAME (a module shipped with clusterform), git::URL?ref=COMMIT (a git repository) or https://HOST/FILE (an archive, with its digest in sha256).%s", text, hint)
 	case qerr == nil && args.Has("checksum"):
-		return s, unusable("The digest of an archive stands beside its source, not in it: sha256 = \"...\".")
+		return s, unusable("The digest of an archive is a separate argument, not part of source: sha256 = \"...\".")
 	}
 	if s.URL = address; query != "" {
 		s.URL += "?" + query

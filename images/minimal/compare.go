@@ -75,7 +75,7 @@ func (d *Difference) explain() *Difference {
 	field, _, _ := strings.Cut(d.Field, " ")
 	d.Why, d.Do = causes[field].why, causes[field].do
 	if d.Why == "" {
-		d.Why, d.Do = "A step does not do the same every time.", "Look at the step that writes the file."
+		d.Why, d.Do = "A step isn't deterministic.", "Look at the step that writes the file."
 	}
 	return d
 }

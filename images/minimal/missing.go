@@ -286,7 +286,7 @@ func (c *chain) unreached() {
 			why += fmt.Sprintf(" So do %d other files, such as %s.", len(m.who)-1, m.who[1])
 		}
 		n, _ := c.t.lookup(m.who[0], false)
-		c.out = append(c.out, Finding{Rule: m.rule, Kind: Missing, Severity: Note, Path: m.who[0], Layer: n.layer, Files: len(m.who), Why: why + " The entrypoint does not lead there.", Do: "Remove the file, or add what it needs."})
+		c.out = append(c.out, Finding{Rule: m.rule, Kind: Missing, Severity: Note, Path: m.who[0], Layer: n.layer, Files: len(m.who), Why: why + " The entrypoint doesn't run it.", Do: "Remove the file, or add what it needs."})
 	}
 }
 

@@ -38,7 +38,7 @@ func Write(format string, img Image, packages []minimal.Package) ([]byte, error)
 	case "cyclonedx":
 		doc = cyclonedx(img, packages)
 	default:
-		return nil, fmt.Errorf("a software bill of materials is written as %v, not as %q", Formats, format)
+		return nil, fmt.Errorf("the format of a software bill of materials must be one of %v, not %q", Formats, format)
 	}
 	b, err := json.MarshalIndent(doc, "", "  ")
 	return append(b, '\n'), err

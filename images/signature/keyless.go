@@ -146,7 +146,7 @@ func (k *Keyless) check(payload []byte, annotations map[string]string) error {
 	}
 	sum, err := base64.StdEncoding.DecodeString(annotations[signatureAnnotation])
 	if err != nil || !signed(leaf.PublicKey, payload, sum) {
-		return errors.New("it's of another key than the certificate")
+		return errors.New("its key doesn't match the certificate")
 	}
 	var e entry
 	if err := json.Unmarshal([]byte(annotations[entryAnnotation]), &e); err != nil {

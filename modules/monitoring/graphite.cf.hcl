@@ -49,7 +49,7 @@ check "graphite" {
   }
   assert {
     condition     = var.method != "graphite" || length(local.daemons) == length(local.hosts)
-    error_message = "Diamond's collector watches one daemon of a host, and a host is among masters and agents here. Use the method textfile."
+    error_message = "Diamond's collector monitors one daemon per host, but a host is both a master and an agent. Use the method textfile."
   }
 }
 

@@ -74,7 +74,7 @@ locals {
 check "hosts" {
   assert {
     condition     = length(local.hosts) > 0
-    error_message = "Neither masters nor agents are given, so that there is nothing to watch."
+    error_message = "There is nothing to monitor. Set masters, agents or both."
   }
 }
 

@@ -21,7 +21,7 @@ locals {
 check "fetcher" {
   assert {
     condition     = !local.secured || var.fetcher != "wget"
-    error_message = "wget takes a credential on its command line alone, where everybody sees it. Take curl."
+    error_message = "wget accepts a credential only on its command line, where all users can see it. Use curl."
   }
 }
 

@@ -25,7 +25,7 @@ locals {
 check "odd" {
   assert {
     condition     = var.allow_even || local.size % 2 == 1
-    error_message = "${local.size} members survive no more failures than ${local.size - 1}: take an odd number, or set allow_even."
+    error_message = "${local.size} members survive no more failures than ${local.size - 1}: use an odd number, or set allow_even."
   }
 }
 

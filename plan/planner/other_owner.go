@@ -49,13 +49,13 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 	slices.Sort(names)
 	for _, name := range names {
 		d := diag.Diagnostic{Severity: diag.Warning, Summary: "Owned by another configuration",
-			Detail: fmt.Sprintf("The configuration %q made things that are declared here as well: %s. "+
+			Detail: fmt.Sprintf("The configuration %q owns resources that this one also declares: %s. "+
 				"Each run of one would undo the other. If %[1]q is a former name of this configuration, keep using "+
 				"it: a new name doesn't take over what was made under the old one. "+
 				"Otherwise declare each thing in one configuration only.", name, diag.Listed(things[name], 5))}
 		if p.declared.Unnamed {
 			d.Severity, d.Kind = diag.Error, diag.Refused
-			d.Detail = fmt.Sprintf("The configuration %q made things that are declared here as well: %s. "+
+			d.Detail = fmt.Sprintf("The configuration %q owns resources that this one also declares: %s. "+
 				"This configuration has no name, so it is called %q after its directory. "+
 				"If both are the same configuration in two directories, set the name so that they share ledgers and "+
 				"locks:\n\nclusterform {\n  name = %[1]q\n}\n\nIf they are two configurations, give this one "+

@@ -114,7 +114,7 @@ func (d *declaration) find(s Setting, from Kind) Finding {
 	case listed:
 		f.Fit, f.Says = row.Fit, row.Says
 	case !common:
-		f.Fit, f.Says = Impossible, fmt.Sprintf("It has no equal there. Check that the %s works without it.", d.in.Type)
+		f.Fit, f.Says = Impossible, fmt.Sprintf("It has no equivalent there. Check that the %s works without it.", d.in.Type)
 	}
 	return f
 }

@@ -33,7 +33,7 @@ type Schedule struct {
 	Cron       providers.Attr[string]             `cf:"cron,required" doc:"minute, hour, day of month, month and day of week, such as \"0 2 * * *\"; with both kinds of days, both must match"`
 	Timezone   providers.Attr[string]             `cf:"timezone" doc:"IANA time zone, such as Europe/Berlin; default: UTC"`
 	Deadline   providers.Attr[providers.Duration] `cf:"starting_deadline" doc:"time in which a run must find an agent; otherwise it fails; default: 15m"`
-	Concurrent providers.Attr[bool]               `cf:"concurrent" doc:"a run starts even if the one before it still runs; default: true"`
+	Concurrent providers.Attr[bool]               `cf:"concurrent" doc:"a run starts even if the previous one is still active; default: true"`
 	Enabled    providers.Attr[bool]               `cf:"enabled" doc:"false keeps the schedule without following it"`
 }
 
@@ -91,9 +91,9 @@ func (r JobResource) Diff(in plan.Input) plan.Change {
 	case len(s.Deltas) == 0:
 		return plan.NoChange()
 	case s.Running == 1:
-		c.Notes = append(c.Notes, "one run goes on now, as it was defined before")
+		c.Notes = append(c.Notes, "one run is active, and keeps its previous definition")
 	case s.Running > 1:
-		c.Notes = append(c.Notes, providers.Count(s.Running, "run")+" go on now, as it was defined before")
+		c.Notes = append(c.Notes, providers.Count(s.Running, "run")+" are active, and keep their previous definition")
 	}
 	c.Ops = r.Job.Apply(Deploy, s)
 	return c

@@ -19,8 +19,8 @@ func (f *Framework) waits(i Instance, cutOff bool) steps.WaitFor {
 	info := f.info(i)
 	w := steps.WaitFor{
 		What: fmt.Sprintf("%s on %s to answer and to be registered", f.Title, i.Host.Name), Queries: f.asked(info), Timeout: f.start, Logs: f.Name,
-		Hint: "A service that ends tells by its exit status: 1 a flag is wrong; 106 Mesos doesn't allow another principal; 107 libmesos is missing; 108 and 110 Mesos removed the framework, for instance because nothing was connected for failover_timeout. " +
-			"After 108 or 110 stop all instances, delete state/framework-id and state/instance below " + f.Path() + " in ZooKeeper, and apply again: the " + f.Keeps + " are still defined, and their tasks start anew.",
+		Hint: "The exit status of the service gives the cause: 1 a flag is wrong; 106 Mesos doesn't allow another principal; 107 libmesos is missing; 108 and 110 Mesos removed the framework, for instance because nothing was connected for failover_timeout. " +
+			"After 108 or 110 stop all instances, delete state/framework-id and state/instance below " + f.Path() + " in ZooKeeper, and apply again: the " + f.Keeps + " are still defined, and their tasks start again.",
 	}
 	var masters steps.Ask
 	if f.Mesos != nil {

@@ -56,5 +56,5 @@ type TLS struct {
 type Plugins struct {
 	Range  diag.Range                           `cf:",range"`
 	Jars   providers.Attr[providers.StringList] `cf:"jars,required" doc:"files of the workstation, built for the same minor version of Marathon"`
-	Config providers.Attr[providers.Text]       `cf:"config,required" doc:"JSON text that says which plugins there are: jsonencode({ plugins = { authenticator = { plugin = \"…\", implementation = \"…\" } } })"`
+	Config providers.Attr[providers.Text]       `cf:"config,required" doc:"JSON text that lists the plugins: jsonencode({ plugins = { authenticator = { plugin = \"…\", implementation = \"…\" } } })"`
 }

@@ -150,10 +150,10 @@ func (f *Framework) seeksJava() bool { return f.bare() && !f.contained() }
 // doesn't contain: Java or libmesos.
 func (f *Framework) lacks(host string, facts plan.Facts) string {
 	if have, asked := Java.In(facts); f.seeksJava() && asked && have.Status != 0 {
-		return "There is no Java runtime on this host, and nothing that is declared brings one. Declare its package, such as package \"default-jre-headless\" { on = … }."
+		return "There is no Java runtime on this host, and no block installs one. Declare its package, such as package \"default-jre-headless\" { on = … }."
 	}
 	if lib, asked := (steps.File{Path: Library}).In(facts); f.seeksLibrary(host) && asked && lib.Kind == steps.Absent {
-		return fmt.Sprintf("There is no %s on this host, which %s needs to talk to Mesos, and nothing that is declared brings it. Declare the package mesos with the version of the masters.", Library, f.Title)
+		return fmt.Sprintf("There is no %s on this host, which %s needs to talk to Mesos, and no block installs it. Declare the package mesos with the version of the masters.", Library, f.Title)
 	}
 	return ""
 }

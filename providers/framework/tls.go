@@ -22,7 +22,7 @@ func (f *Framework) serveTLS(in *providers.Instance, b *TLS) diag.List {
 	}
 	port := b.Port.Or(f.TLSPort)
 	if port < 1 || port > 65535 || port == f.port && !b.Only.V {
-		return diag.Errorf(b.Port.At, "Not a port for TLS", "The port must be from 1 to 65535 and another one than http_port; this is %d.", port)
+		return diag.Errorf(b.Port.At, "Not a port for TLS", "The port must be from 1 to 65535 and differ from http_port; this is %d.", port)
 	}
 	f.stores = map[string]*tls.Store{}
 	ca := b.CA.V

@@ -154,7 +154,7 @@ type copyBlock struct {
 	Secret  providers.Attr[string]               `cf:"secret" doc:"secret of the image with the token for a private repository over HTTPS; over SSH, the user's agent is used"`
 	Mode    providers.Attr[providers.Mode]       `cf:"mode" doc:"permission bits; default: those of the source, of which the context only keeps whether it's executable"`
 	Owner   providers.Attr[string]               `cf:"owner" doc:"user or user:group; default: root"`
-	Exclude providers.Attr[providers.StringList] `cf:"exclude" doc:"patterns of what is not copied"`
+	Exclude providers.Attr[providers.StringList] `cf:"exclude" doc:"patterns of files to leave out"`
 	Link    providers.Attr[bool]                 `cf:"link" doc:"create a layer that doesn't depend on those below it, unless it would change the owner or mode of a directory there"`
 	Unpack  providers.Attr[bool]                 `cf:"unpack" doc:"take an archive apart"`
 }
@@ -254,7 +254,7 @@ type registryBlock struct {
 	Range    diag.Range                  `cf:",range"`
 	Username providers.Attr[string]      `cf:"username" doc:"user to log in as; default: the login of docker login"`
 	Password providers.Attr[secret.Text] `cf:"password" doc:"password or token"`
-	Insecure providers.Attr[bool]        `cf:"insecure" doc:"do not look at its certificate"`
+	Insecure providers.Attr[bool]        `cf:"insecure" doc:"don't verify its certificate"`
 	Plain    providers.Attr[bool]        `cf:"plain_http" doc:"use HTTP; always true for registries on this machine"`
 	CA       providers.Attr[string]      `cf:"ca" doc:"the authority of its certificate (PEM)"`
 }

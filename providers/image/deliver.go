@@ -91,7 +91,7 @@ func (x *expander) outputs() {
 	for _, t := range b.Tags.V {
 		n, err := reference.ParseNormalizedNamed(t)
 		if err != nil {
-			x.errorf(b.Tags.At, "Not the name of an image", "%q cannot be the name of an image: %v.", t, err)
+			x.errorf(b.Tags.At, "Not the name of an image", "%q isn't a valid image name: %v.", t, err)
 			continue
 		}
 		if _, ok := n.(reference.Digested); ok {

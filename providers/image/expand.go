@@ -379,7 +379,7 @@ func (x *expander) origin(a providers.Attr[Origin]) images.Origin {
 	case a.V.ID != "":
 		h, ok := x.in.World.Handles[a.V.ID].(*Handle)
 		if !ok {
-			x.errorf(a.At, "Not an image", "%s is no image.", a.V.ID)
+			x.errorf(a.At, "Not an image", "%s isn't an image.", a.V.ID)
 			return o
 		}
 		o.Kind, o.Name, o.Image = images.FromImage, "", h.Product.Recipe

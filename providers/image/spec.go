@@ -46,7 +46,7 @@ func (s Image) Diff(in plan.Input) plan.Change {
 	for _, o := range s.Product.Outputs {
 		have := f.Outputs[o.Key()]
 		if have.Problem != "" {
-			return plan.Change{Problem: "What is at " + o.String() + " cannot be found out: " + have.Problem + "."}
+			return plan.Change{Problem: "What is at " + o.String() + " is unknown: " + have.Problem + "."}
 		}
 		exists = exists || have.Exists
 		if have.Holds(input) {
@@ -73,7 +73,7 @@ func (s Image) Diff(in plan.Input) plan.Change {
 	}
 	stale = append(stale, incomplete...)
 	for ref, why := range f.Unresolved {
-		c.Notes = append(c.Notes, fmt.Sprintf("what %s means now is not known: %s", ref, why))
+		c.Notes = append(c.Notes, fmt.Sprintf("the current digest of %s is unknown: %s", ref, why))
 	}
 	c.Notes = append(providers.SortedSet(c.Notes), refused...)
 	if len(s.Product.Outputs) == 0 && current == "" || len(stale) > 0 {

@@ -60,7 +60,7 @@ func TestDiff(t *testing.T) {
 		"somebody else's": {fact: images.StatusFact{Input: wanted, Outputs: map[string]images.OutputFact{push: {Exists: true, Digest: "x"}, file: made(wanted, "x")}}, action: plan.Update,
 			ops: "build image.web; push r.example.com/team/web:1; write OCI layout out/web.tar", why: "wasn't built from this configuration"},
 		"base not known now": {fact: images.StatusFact{Input: offline, Unresolved: map[string]string{"debian:12": "no network"}, Outputs: map[string]images.OutputFact{push: made(wanted, "x"), file: made(wanted, "x")}},
-			action: plan.None, note: "debian:12 means now is not known: no network"},
+			action: plan.None, note: "the current digest of debian:12 is unknown: no network"},
 		"base not known, files changed": {fact: images.StatusFact{Input: offline, Unresolved: map[string]string{"debian:12": "no network"}, Outputs: map[string]images.OutputFact{push: made(old, "x"), file: made(old, "x")}},
 			action: plan.Update, ops: "build image.web; push r.example.com/team/web:1; write OCI layout out/web.tar"},
 		"no base": {fact: images.StatusFact{Input: wanted, Problem: "It begins with an image that does not exist."}, bad: "does not exist"},
@@ -75,7 +75,7 @@ func TestDiff(t *testing.T) {
 		"not to be seen": {fact: images.StatusFact{Input: wanted, Outputs: map[string]images.OutputFact{push: {Refused: "no access"}}}, action: plan.Create,
 			ops: "build image.web; push r.example.com/team/web:1; write OCI layout out/web.tar", note: "no access"},
 		"place taken": {fact: images.StatusFact{Input: wanted, Outputs: map[string]images.OutputFact{file: {Exists: true, Taken: "it holds a"}}}, bad: "it holds a"},
-		"no registry": {fact: images.StatusFact{Input: wanted, Outputs: map[string]images.OutputFact{push: {Problem: "refused"}}}, bad: "r.example.com/team/web:1 cannot be found out: refused"},
+		"no registry": {fact: images.StatusFact{Input: wanted, Outputs: map[string]images.OutputFact{push: {Problem: "refused"}}}, bad: "r.example.com/team/web:1 is unknown: refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := plan.Input{Facts: plan.Facts{s.Queries()[0].Key(): c.fact}}

@@ -152,7 +152,7 @@ type archiveBlock struct {
 	SHA256    providers.Attr[string] `cf:"sha256" doc:"digest; needed with url, checked with file"`
 	Path      providers.Attr[string] `cf:"path,required" doc:"directory it is unpacked into"`
 	Strip     providers.Attr[int]    `cf:"strip" doc:"leading path elements to drop"`
-	Owner     providers.Attr[string] `cf:"owner" doc:"user all of it belongs to; default: root"`
+	Owner     providers.Attr[string] `cf:"owner" doc:"owner of all files; default: root"`
 	Group     providers.Attr[string] `cf:"group" doc:"group all of it belongs to"`
 	Exclusive providers.Attr[bool]   `cf:"exclusive" doc:"the directory holds nothing else: another archive replaces it as a whole, and it is removed with the block"`
 }

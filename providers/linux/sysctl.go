@@ -67,7 +67,7 @@ func (s Sysctl) Diff(in plan.Input) plan.Change {
 		// file at the next boot.
 		c.Ops = append([]plan.Operation{steps.SetSysctl{Name: s.Name, Value: s.Value}}, c.Ops...)
 		if !have.Exists {
-			c.Notes = append(c.Notes, "this kernel has no "+s.Name+" yet: something that comes before must bring it")
+			c.Notes = append(c.Notes, "this kernel has no "+s.Name+" yet: an earlier step must provide it")
 		}
 		if c.Action == plan.None {
 			c.Action = plan.Update

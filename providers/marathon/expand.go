@@ -67,7 +67,7 @@ func (m *marathon) basicAuth(a *authBlock) diag.List {
 		at          diag.Range
 	}{{"user", user, a.User.At}, {"password", password, a.Password.At}} {
 		if x.value == "" || strings.ContainsAny(x.value, ":\n\r\x00") {
-			return diag.Errorf(x.at, "Unusable "+x.name, "Marathon takes user and password as one text with a colon between them, and rejects every login when there is another one. The %s must be one line without a colon, and not empty.", x.name)
+			return diag.Errorf(x.at, "Unusable "+x.name, "Marathon joins user and password with a colon, and rejects every login if either contains one. The %s must be one line without a colon, and not empty.", x.name)
 		}
 	}
 	m.Flags["http_credentials"] = framework.Flag{Value: fmt.Sprintf("%s:%s", user, password), Secret: true}

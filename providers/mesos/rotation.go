@@ -97,7 +97,7 @@ func (c *deployment) rotation(o observed, facts map[string]plan.Facts, declared 
 	begun := slices.ContainsFunc(o.masters, func(s seen) bool { return knows(s) && changes(s, cluster.CredentialsPath) == nil })
 	if names := c.needNewSecrets(o, facts); len(names) > 0 && !begun {
 		list, file := strings.Join(names, ", "), announcement(c.in)
-		text := "The next run gives the masters new secrets. These frameworks must have them by then: " + list + "\n"
+		text := "The next run gives the masters new secrets. Give them to these frameworks first: " + list + "\n"
 		if was, _ := file.In(c.view.Facts(facts, file)); string(was.Content) != text {
 			if len(p.Resources) == 0 {
 				p.Title, p.Why = "frameworks need new secrets", "Masters accept one secret per principal."

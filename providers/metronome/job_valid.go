@@ -154,7 +154,7 @@ func validateNetworks(run definition.JSON, container bool, say definition.Say) {
 		case !container && n["mode"] != "host":
 			say(at, "needs an image: tasks without a container use the network of their agent")
 		case own != (n["name"] != nil):
-			say(at, "needs a name with the mode container, and has none with others")
+			say(at, "needs a name with the mode container, and can't have one with other modes")
 		case len(nets) > 1 && (!own || run["docker"] != nil):
 			say("run.networks", "can have several networks only with the mode container and ucr")
 		case names[fmt.Sprint(n["name"])]:

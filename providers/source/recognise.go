@@ -153,7 +153,7 @@ func (y system) sources(s *providers.Survey) (out []providers.Found) {
 		case o.family == "":
 			o.started.block(&f.Body)
 		default:
-			f.Notes = []string{"No repository of these hosts is known to have this package. " +
+			f.Notes = []string{"adopt found no repository with this package on these hosts. " +
 				"Before you add a host, declare where it comes from."}
 		}
 		out = append(out, f)

@@ -43,7 +43,7 @@ type certificateBlock struct {
 	IsCA         providers.Attr[bool]                 `cf:"is_ca" doc:"allow it to sign certificates"`
 	Mode         providers.Attr[providers.Mode]       `cf:"mode" doc:"permission bits of the certificate; default: \"0644\""`
 	KeyMode      providers.Attr[providers.Mode]       `cf:"key_mode" doc:"permission bits of key and keystore; default: \"0600\""`
-	Owner        providers.Attr[string]               `cf:"owner" doc:"user the files belong to; default: root"`
+	Owner        providers.Attr[string]               `cf:"owner" doc:"owner of the files; default: root"`
 	Group        providers.Attr[string]               `cf:"group" doc:"group the files belong to"`
 	Parents      providers.Attr[bool]                 `cf:"parents" doc:"make missing directories"`
 	SignedBy     providers.Attr[providers.Ref]        `cf:"signed_by" doc:"a certificate block with is_ca on one host, which signs it"`

@@ -74,7 +74,7 @@ func assignIDs(hosts []*providers.Host, addresses map[string]string, ids provide
 		}
 		// Numbers of former hosts may stay, so that nobody reuses them by mistake. A warning is
 		// enough.
-		ds = append(ds, diag.Warnf(ids.Item(name), "Number of a host that is no server",
+		ds = append(ds, diag.Warnf(ids.Item(name), "Number for a host outside the ensemble",
 			"ids sets %s for %s, which isn't a host of this ensemble.%s", ids.V[name], name,
 			diag.DidYouMean(name, names))...)
 	}

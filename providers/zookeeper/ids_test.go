@@ -55,7 +55,7 @@ func TestAssignIDs(t *testing.T) {
 		{name: "no number", hosts: []string{"10.0.0.1"}, ids: map[string]string{"m1": "one"}, bad: "Number of a ZooKeeper server out of range", line: 8},
 		{name: "two networks", hosts: []string{"10.0.0.11", "10.0.1.11"}, bad: "Two ZooKeeper servers with the same number", line: 3},
 		{name: "declared like another's", hosts: []string{"10.0.0.11", "10.0.0.12"}, ids: map[string]string{"m2": "11"}, bad: "Two ZooKeeper servers with the same number", line: 8},
-		{name: "of nobody", hosts: []string{"10.0.0.11"}, ids: map[string]string{"m9": "9"}, want: map[string]int{"m1": 11}, bad: "Number of a host that is no server", line: 8},
+		{name: "of nobody", hosts: []string{"10.0.0.11"}, ids: map[string]string{"m9": "9"}, want: map[string]int{"m1": 11}, bad: "Number for a host outside the ensemble", line: 8},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			hs, by := hostsOf(c.hosts...)

@@ -377,9 +377,9 @@ func refusal(q steps.Ask, f steps.HTTPFact) string {
 	case f.Status != http.StatusUnauthorized:
 		return fmt.Sprintf("the API answered %d: %s", f.Status, cmp.Or(excerpt(f.Body), http.StatusText(f.Status)))
 	case q.API.Authorization.IsSet():
-		return "the API asks for credentials, and does not take those it was given (401)"
+		return "the API rejects the credentials (401)"
 	}
-	return "the API asks for credentials, and it was given none (401)"
+	return "the API requires credentials, but none are configured (401)"
 }
 
 // halted is the failure of a wait that was ended by a stop of the run.

@@ -147,7 +147,7 @@ cf_install() {
   case $cf_i in
   apt) cf_install_apt "$@" ;;
   dnf | yum) cf_install_rpm "$@" ;;
-  *) cf_die "This host has none of the package managers that are known: apt, dnf, yum." ;;
+  *) cf_die "This host has no supported package manager: apt, dnf or yum." ;;
   esac
 }
 
@@ -212,7 +212,7 @@ cf_install_apt() {
         cf_x=$(eval "cf_left_over $cf_d install $cf_n $cf_f")
         if [ -n "$cf_x" ]; then
           cf_x=$(printf '%s\n' "$cf_x" | cf_wanted)
-          [ -z "$cf_x" ] || cf_die "This would remove$cf_x, which somebody asked for. Remove that first if it may go."
+          [ -z "$cf_x" ] || cf_die "This would remove$cf_x, which somebody installed explicitly. If it is no longer needed, remove it first."
           cf_k=0
           eval "cf_apt $cf_d install $cf_n $cf_f" || cf_k=$?
         fi
@@ -311,7 +311,7 @@ cf_uninstall() {
       esac
       ;;
     dnf | yum) if rpm -q --quiet -- "$cf_o"; then cf_n="$cf_n \"\${$cf_k}\""; fi ;;
-    *) cf_die "This host has none of the package managers that are known: apt, dnf, yum." ;;
+    *) cf_die "This host has no supported package manager: apt, dnf or yum." ;;
     esac
   done
   [ -n "$cf_n" ] || return 0
@@ -320,7 +320,7 @@ cf_uninstall() {
     cf_apt_ready
     cf_a=remove cf_b=
     cf_x=$(eval "cf_left_over remove $cf_n" | cf_wanted "$@")
-    [ -z "$cf_x" ] || cf_die "This would remove$cf_x as well, which somebody asked for and which does not work without it. Remove that first if it may go."
+    [ -z "$cf_x" ] || cf_die "This would also remove$cf_x, which depends on it and was installed explicitly. If it is no longer needed, remove it first."
     if [ "$cf_pg" = 1 ]; then cf_a=purge; fi
     if [ "$cf_au" = 1 ]; then
       cf_x=$(cf_left_over autoremove)
@@ -337,7 +337,7 @@ cf_uninstall() {
     ;;
   *)
     cf_x=$(eval "cf_needing $cf_n")
-    [ -z "$cf_x" ] || cf_die "This would remove$cf_x as well, which somebody asked for and which does not work without it. Remove that first if it may go."
+    [ -z "$cf_x" ] || cf_die "This would also remove$cf_x, which depends on it and was installed explicitly. If it is no longer needed, remove it first."
     # Rpm leaves configuration files that were changed under another name.
     if [ "$cf_pg" = 1 ]; then cf_state_dir; cf_spare before; fi
     eval "$cf_i -y --setopt=clean_requirements_on_remove=$cf_au remove $cf_n"
@@ -364,7 +364,7 @@ cf_hold() {
       [ "$cf_l" = 0 ] || "$cf_i" -q versionlock delete "$1"
     fi
     ;;
-  *) cf_die "This host has none of the package managers that are known: apt, dnf, yum." ;;
+  *) cf_die "This host has no supported package manager: apt, dnf or yum." ;;
   esac
 }
 
@@ -393,7 +393,7 @@ cf_refresh() {
     cf_o=${1##*/}
     [ -z "$1" ] || "$cf_i" -y -q --disablerepo='*' --enablerepo="${cf_o%.repo}" makecache || return
     ;;
-  *) cf_die "This host has none of the package managers that are known: apt, dnf, yum." ;;
+  *) cf_die "This host has no supported package manager: apt, dnf or yum." ;;
   esac
   printf 'The lists of some repositories could not be updated.\n' >&2
 }

@@ -26,7 +26,7 @@ cf_begin() {
 # cf_undone WHY: removes the temporary file and ends the item.
 cf_undone() {
   rm -f -- "$cf_t"
-  cf_die "$cf_p was not written, what was there is untouched: $1."
+  cf_die "$cf_p wasn't written, and its previous content is unchanged: $1."
 }
 
 # cf_full: the content could not be written; says so in terms of space, the usual reason.
@@ -296,7 +296,7 @@ cf_note() {
 }
 
 # cf_flush_all: brings all of them to the disk. An old sync flushes everything.
-cf_flush_all() { [ "$cf_k" = 0 ] || eval "sync $cf_n 2>/dev/null" || cf_die "They could not be brought to the disk."; }
+cf_flush_all() { [ "$cf_k" = 0 ] || eval "sync $cf_n 2>/dev/null" || cf_die "They couldn't be flushed to disk."; }
 
 # cf_put PATH: renames what was written ahead.
 cf_put() {

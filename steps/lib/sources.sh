@@ -28,7 +28,7 @@ cf_twins() {
 cf_key_read() {
   cf_k=$(sed -n 's/^Signed-By: //p' "$cf_root$1" 2>/dev/null)
   if [ -n "$cf_k" ] && grep -q -s '^-----BEGIN PGP' "$cf_k"; then
-    case $(apt-get --version) in 'apt 1.'[123].*) cf_die "Apt of this host reads no keys that are text, as $cf_k is. Give the address of a binary one, or the key itself with key." ;; esac
+    case $(apt-get --version) in 'apt 1.'[123].*) cf_die "apt on this host can't read ASCII-armoured keys such as $cf_k. Use the URL of a binary key, or set key." ;; esac
   fi
 }
 

@@ -63,7 +63,7 @@ func TestControlPath(t *testing.T) {
 		t.Errorf("%d logins for the host behind", logins())
 	}
 	far.Port = closedPort(t)
-	wantText(t, reach(t, far), "The jump host", "a shared connection doesn't tell")
+	wantText(t, reach(t, far), "The jump host", "a shared connection doesn't report")
 	// ssh may have inherited that it ignores an interrupt.
 	if err := master.Process.Kill(); err != nil {
 		t.Error(err)

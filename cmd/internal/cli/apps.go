@@ -41,7 +41,7 @@ func (a *app) appList() *cobra.Command {
 
 func (a *app) appLogs() *cobra.Command {
 	return a.logs(apps.Apps, run.AppNames, &cobra.Command{
-		Use: "logs NAME", Short: "Shows what the tasks of an app write", Args: argsBetween(1, 1, "the name of an app"),
+		Use: "logs NAME", Short: "Shows the logs of an app's tasks", Args: argsBetween(1, 1, "the name of an app"),
 		Long: `Shows the end of the standard output of every running task, each line prefixed
 with its host. If no task runs, it shows the task that ended last. clusterform's
 user needs access to the sandboxes on the agents.`,
@@ -55,7 +55,7 @@ func (a *app) logs(block string, names func(*eval.Result) []string, c *cobra.Com
 	var follow, stderr bool
 	o := apps.LogOptions{Stream: apps.Stdout, Bytes: 4096}
 	f.register(c.Flags())
-	c.Flags().BoolVar(&follow, "follow", false, "go on with what the tasks write from now on, until ^C")
+	c.Flags().BoolVar(&follow, "follow", false, "keep showing new output, until ^C")
 	c.Flags().BoolVar(&stderr, "stderr", false, "the standard error instead")
 	c.Flags().BoolVar(&o.Failed, "failed", false, "the task that failed last, instead of those that run")
 	c.Flags().IntVar(&o.Bytes, "bytes", o.Bytes, "begin at most `N` bytes before the end")

@@ -10,7 +10,7 @@ import (
 
 func (a *app) doctorCommand() *cobra.Command {
 	var f hostFlags
-	c := &cobra.Command{Use: "doctor [DIR]", Short: "Finds what keeps the configuration from working", Args: argsBetween(0, 1, "at most one directory"),
+	c := &cobra.Command{Use: "doctor [DIR]", Short: "Finds out why the configuration can't work", Args: argsBetween(0, 1, "at most one directory"),
 		Long: `Checks what apply and the platform depend on: the connection from this machine to every
 host (name, port, host key, login, sudo), free space, clocks, package sources, kernels,
 and whether the hosts reach each other on the ports they need. Run it before the first

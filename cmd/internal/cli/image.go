@@ -274,7 +274,7 @@ func (s *session) reproduce(list []*image.Handle) int {
 				ds = append(ds, d)
 			case r.Difference != nil:
 				x := r.Difference
-				ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Image is not the same bytes twice", Subject: at.Ptr(), Within: ps[i].Recipe.Within,
+				ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Image isn't reproducible", Subject: at.Ptr(), Within: ps[i].Recipe.Within,
 					Detail: fmt.Sprintf("%s was built twice from the same recipe and files, and became %s and %s. The first difference: %s.\n\n%s %s",
 						r.Addr, images.ShortDigest(r.First), images.ShortDigest(r.Second), x, x.Why, x.Do)})
 			default:

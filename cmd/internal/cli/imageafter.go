@@ -141,7 +141,7 @@ warns. It skips layers that the registry already has.`,
 			}
 			digest, stale, err := s.Builders().PushKept(s.ctx, h.Builder.Name, h.Product, refs)
 			if stale {
-				ds = append(ds, diag.Warnf(h.Product.Recipe.At, "Image is out of date", "%s was built from something else than the configuration says now. What was built is pushed; \"clusterform image build\" builds it anew.", h.Product.Recipe.Addr)...)
+				ds = append(ds, diag.Warnf(h.Product.Recipe.At, "Image is out of date", "%s doesn't match the present configuration. clusterform pushes the earlier build; \"clusterform image build\" builds it again.", h.Product.Recipe.Addr)...)
 			}
 			if err != nil {
 				ds = append(ds, imageFault(err, "Image could not be pushed")...)

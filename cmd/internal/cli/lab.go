@@ -143,7 +143,7 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 	if f.network != "" {
 		p, err := netip.ParsePrefix(f.network)
 		if err != nil {
-			return spec, problem("Invalid flag value", "-network does not take %q. It takes an IPv4 prefix, such as 10.77.0.0/16.", f.network)
+			return spec, problem("Invalid flag value", "Invalid value %q for -network: expected an IPv4 prefix, such as 10.77.0.0/16.", f.network)
 		}
 		spec.Network = p
 	}

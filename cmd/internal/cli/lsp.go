@@ -17,7 +17,7 @@ import (
 )
 
 func (a *app) lspCommand() *cobra.Command {
-	c := &cobra.Command{Use: "lsp", Short: "Serves editors: mistakes as you type, completion, explanations", Args: argsBetween(0, 0, "no arguments"),
+	c := &cobra.Command{Use: "lsp", Short: "Runs a language server: errors, completion and help in editors", Args: argsBetween(0, 0, "no arguments"),
 		Long: `Speaks the Language Server Protocol on standard input and output, for any editor that
 starts language servers: mistakes as you type, completion, explanations, definitions
 and formatting. It writes no file and contacts no host. docs/editors.md shows the
@@ -50,7 +50,7 @@ func (a *app) evaluateOffline(ctx context.Context, dir string, files func(string
 		for i, d := range ds {
 			if d.Kind == diag.Interrupted {
 				ds[i] = diag.Diagnostic{Severity: diag.Warning, Summary: "Module isn't on this machine yet",
-					Detail: "What depends on it isn't checked. Run clusterform validate once, which downloads it."}
+					Detail: "Blocks that depend on it aren't checked. Run clusterform validate once, which downloads it."}
 			}
 		}
 		return t, ds

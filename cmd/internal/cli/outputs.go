@@ -110,7 +110,7 @@ func unknownOutput(name string, names []string) diag.List {
 	case hint != "":
 		return problem("Unknown output", "There is no output %q.%s", name, hint)
 	case len(names) == 0:
-		return problem("Unknown output", "There is no output %q: the configuration has none.", name)
+		return problem("Unknown output", "There is no output %q: the configuration declares no outputs.", name)
 	}
 	return problem("Unknown output", "There is no output %q; there are: %s.", name, strings.Join(names, ", "))
 }

@@ -28,14 +28,14 @@ Agents that are drained or in maintenance accept no tasks, and are reported.`,
   clusterform verify -reach=10.0.0.5:5000        can tasks reach the registry?
   clusterform verify -command='nvidia-smi'       something of your own`}
 	f.register(c.Flags())
-	c.Flags().StringVar(&t.Task.Command, "command", "", "run this shell `COMMAND` besides looking around; its output is shown")
+	c.Flags().StringVar(&t.Task.Command, "command", "", "also run this shell `COMMAND` in each task, and show its output")
 	c.Flags().StringVar(&t.Task.Image, "image", "", "run in a container of this Docker `IMAGE`, which must have a shell")
 	c.Flags().BoolVar(&t.Task.Docker, "docker", false, "the Docker containerizer runs the image, instead of Mesos' own")
-	c.Flags().StringVar(&t.Task.User, "user", "", "run as this `USER` of the agents' hosts; root when left out")
-	c.Flags().StringVar(&t.Role, "role", "", "take resources that are offered to this `ROLE`; the one that an agent is set aside for, or *, when left out")
+	c.Flags().StringVar(&t.Task.User, "user", "", "run as this `USER` of the agents' hosts; default: root")
+	c.Flags().StringVar(&t.Role, "role", "", "take resources that are offered to this `ROLE`; default: the role that an agent is reserved for, or *")
 	c.Flags().Float64Var(&t.Task.CPUs, "cpus", t.Task.CPUs, "CPUs of the task")
 	c.Flags().Float64Var(&t.Task.Mem, "mem", t.Task.Mem, "memory of the task in MB")
-	c.Flags().StringSliceVar(&t.Reach, "reach", nil, "try to reach `HOST:PORT` from the tasks as well; may be given several times")
+	c.Flags().StringSliceVar(&t.Reach, "reach", nil, "also try to reach `HOST:PORT` from the tasks; may be given several times")
 	c.Flags().DurationVar(&t.Start, "start-timeout", t.Start, "how long a task may take to run, with the pull of its image")
 	c.Flags().DurationVar(&t.Offer, "offer-timeout", t.Offer, "how long to wait for an offer of an agent")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {

@@ -26,7 +26,7 @@ const patience = 15 * time.Second
 func FromZooKeeper(ctx context.Context, address string) ([]Host, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || strings.Trim(u.Path, "/") == "" {
-		return nil, errors.New("write zk://HOST:2181,HOST:2181/mesos, with the path at which the masters meet")
+		return nil, errors.New("write zk://HOST:2181,HOST:2181/mesos, with the path of the masters")
 	}
 	masters, err := registered(ctx, u)
 	if err != nil {
@@ -35,7 +35,7 @@ func FromZooKeeper(ctx context.Context, address string) ([]Host, error) {
 	slices.SortFunc(masters, func(a, b master) int { return cmp.Compare(a.node, b.node) })
 	agents, err := agentsOf(ctx, masters[0])
 	if err != nil {
-		return nil, fmt.Errorf("the leading master, %s, doesn't tell its agents: %w. Name the hosts with -host", masters[0].Address.IP, err)
+		return nil, fmt.Errorf("the leading master, %s, doesn't list its agents: %w. Name the hosts with -host", masters[0].Address.IP, err)
 	}
 	var out []Host
 	for _, m := range masters {
@@ -87,7 +87,7 @@ func registered(ctx context.Context, u *url.URL) ([]master, error) {
 	}
 	names, _, err := conn.Children(strings.TrimRight(u.Path, "/"))
 	if errors.Is(err, zk.ErrNoNode) {
-		return nil, fmt.Errorf("ZooKeeper has no %s: no masters meet there", u.Path)
+		return nil, fmt.Errorf("ZooKeeper has no %s: no masters use that path", u.Path)
 	}
 	var out []master
 	for _, name := range names {

@@ -73,7 +73,7 @@ func (o *opened) undeclared(list []plan.Report) []plan.Report {
 			r.Kind, r.Host = "builder", ""
 			continue
 		}
-		r.Findings = append(r.Findings, plan.Finding{Problem: "it is no longer declared, but clusterform made things there", Remedy: "If it is gone permanently: clusterform apply -forget=" + r.Host})
+		r.Findings = append(r.Findings, plan.Finding{Problem: "it is no longer declared, but clusterform still owns resources there", Remedy: "If it is gone permanently: clusterform apply -forget=" + r.Host})
 	}
 	return list
 }

@@ -90,7 +90,7 @@ func (s *Session) RunJob(ctx context.Context, name string, end time.Duration) ([
 	case ds != nil || begun == nil:
 		return nil, ds
 	case err != nil && begun.Active():
-		ds = Ended(ctx, problem("Run hasn't ended", "Run %s of %s still goes on after %s. To stop it: clusterform job stop.", begun.ID, r.Addr, end))
+		ds = Ended(ctx, problem("Run hasn't ended", "Run %s of %s is still running after %s. To stop it: clusterform job stop.", begun.ID, r.Addr, end))
 	case begun.State == "FAILED":
 		ds = problem("Run failed", "%s", strings.TrimSpace(fmt.Sprintf("Run %s of %s failed.\n%s",
 			begun.ID, r.Addr, app.LastLines(j, s.asking(ctx, r), begun.ID))))

@@ -111,7 +111,7 @@ func TestLanesThatAreNotDeclaredHosts(t *testing.T) {
 	o := &opened{config: &eval.Result{Hosts: map[string]*providers.Host{"a": {}},
 		Desired: &plan.Desired{Resources: []*plan.Resource{{Lane: "builder.ci", NotAHost: true}}}}}
 	got := found(o.undeclared(lost(map[string]error{"a": errors.New("down"), "builder.ci": errors.New("down"), "old": errors.New("down")})))
-	if got != "host a: Down.; builder builder.ci: Down.; host old: Down.; host old: it is no longer declared, but clusterform made things there" {
+	if got != "host a: Down.; builder builder.ci: Down.; host old: Down.; host old: it is no longer declared, but clusterform still owns resources there" {
 		t.Error(got)
 	}
 }

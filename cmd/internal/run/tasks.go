@@ -106,7 +106,7 @@ func (o *opened) verify(ctx context.Context, k *mesos.Canary, t Tasks, through d
 				ds = append(ds, diag.Diagnostic{Summary: "Task did not pass", Host: r.Agent.Name, Detail: Sentence(r.Problem())})
 			}
 			if r.OutputErr != nil {
-				ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Summary: "Nothing is known of the task's surroundings", Host: r.Agent.Name, Detail: Sentence(r.OutputErr)})
+				ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Summary: "The task's environment is unknown", Host: r.Agent.Name, Detail: Sentence(r.OutputErr)})
 			}
 		}
 		if ds = append(ds, Problems(err, "Scheduler failed")...); ctx.Err() != nil {

@@ -85,7 +85,7 @@ func (s *Stream) PrintInspection(i *buildkit.Inspection, asJSON bool) {
 	}
 	b.WriteString("\n")
 	if len(i.Report.Findings) == 0 {
-		b.WriteString(s.paint(green, "Nothing is in it that nothing needs, and nothing is missing.") + "\n")
+		b.WriteString(s.paint(green, "It contains nothing unneeded, and nothing is missing.") + "\n")
 	}
 	for _, f := range i.Report.Findings {
 		st := dim

@@ -64,7 +64,7 @@ func outputText(o eval.Output) string {
 	case o.Sensitive:
 		return "(sensitive)"
 	case b == nil:
-		return "(not known: it waits for a host that could not tell)"
+		return "(unknown: it depends on a host that didn't answer)"
 	}
 	var buf bytes.Buffer
 	_ = json.Indent(&buf, b, "", "  ") // it is JSON

@@ -138,7 +138,7 @@ func (g *pager) riskySteps(add func(class, head, text string, es []*entry)) {
 			if s.Need == 0 && len(s.Down) > 0 && (s.Serving == 0 || s.What == "quorum") && !down[s.Group] {
 				down[s.Group] = true
 				add("high", s.Group+" has downtime", fmt.Sprintf(
-					"In step %d, %d of %d members serve. Is this downtime agreed on?", t.N, s.Serving, s.Size), nil)
+					"In step %d, %d of %d members serve. Has this downtime been agreed?", t.N, s.Serving, s.Size), nil)
 			}
 			if s.Need == 0 || len(s.Down) == 0 || s.Margin() > 0 {
 				continue
@@ -157,7 +157,7 @@ func (g *pager) riskySteps(add func(class, head, text string, es []*entry)) {
 	for _, name := range slices.Sorted(maps.Keys(by)) {
 		x := by[name]
 		if x.margin < 0 {
-			add("high", name+" falls below what it needs", fmt.Sprintf("In step %d too few members serve (%s). Is this downtime agreed on?", x.at, x.what), nil)
+			add("high", name+" falls below what it needs", fmt.Sprintf("In step %d too few members serve (%s). Has this downtime been agreed?", x.at, x.what), nil)
 			continue
 		}
 		add("medium", name+" tolerates no further failure", fmt.Sprintf("During %s, the loss of one more member would break its bound (%s). Are all members healthy now?", plural(x.steps, "step"), x.what), nil)

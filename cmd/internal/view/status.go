@@ -17,7 +17,7 @@ func (a App) Report() plan.Report {
 		{Name: "state", Value: a.State, Text: a.State},
 	}}
 	if !a.Well {
-		r.Findings = []plan.Finding{{Problem: a.State, Remedy: "What its tasks say: clusterform app logs " + r.Name}}
+		r.Findings = []plan.Finding{{Problem: a.State, Remedy: "Read the logs of its tasks: clusterform app logs " + r.Name}}
 	}
 	return r
 }

@@ -39,7 +39,7 @@ func (s *Stream) PrintUpgrade(u Upgrade, src Sources, asJSON bool) {
 	}
 	switch {
 	case src == nil:
-		b.WriteString("\nThere is no configuration here: what changes on the way is shown for one.\n")
+		b.WriteString("\nThere is no configuration here. Run this beside one to see which of its settings must change.\n")
 	case len(u.Clusters) == 0:
 		b.WriteString("\nThe configuration has no mesos block, so there is nothing to compare.\n")
 	}

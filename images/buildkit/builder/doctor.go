@@ -148,7 +148,7 @@ func cgroups() Finding {
 	if list, err := os.ReadDir("/sys/fs/cgroup"); err == nil && len(list) > 0 {
 		f := Finding{"cgroups", stateOK, "version 1", ""}
 		if os.Getuid() != 0 {
-			f.State, f.Do = stateMissing, "Without root steps have no limits of their own with version 1; boot with systemd.unified_cgroup_hierarchy=1 for version 2."
+			f.State, f.Do = stateMissing, "With version 1, steps of a rootless builder have no resource limits; boot with systemd.unified_cgroup_hierarchy=1 for version 2."
 		}
 		return f
 	}

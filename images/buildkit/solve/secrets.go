@@ -47,7 +47,7 @@ func (l *Solver) secretValue(s images.Secret) ([]byte, error) {
 			if pe, ok := errors.AsType[*os.PathError](err); ok {
 				err = pe.Err
 			}
-			return nil, fmt.Errorf("the secret %q is to be read from %s: %w", s.Name, s.Value.File, err)
+			return nil, fmt.Errorf("the secret %q can't be read from %s: %w", s.Name, s.Value.File, err)
 		}
 		return b, nil
 	case s.Value.Env != "":

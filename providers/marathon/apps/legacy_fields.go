@@ -31,7 +31,7 @@ var legacyFields = sync.OnceValue(func() *definition.Field {
 
 // legacyRules come from validateOldAppAPI and AppNormalization.scala.
 var legacyRules = rules{
-	rule(":networks", "can't be combined with ipAddress or docker.network, its form of before Marathon 1.5",
+	rule(":networks", "can't be combined with ipAddress or docker.network, its form before Marathon 1.5",
 		func(o, _ object) bool {
 			docker := member(o, "container", "docker")
 			return size(o["networks"]) > 0 && (o["ipAddress"] != nil || docker["network"] != nil)

@@ -188,7 +188,7 @@ func validateRoles(o object, role string, say definition.Say) {
 		say("role", "must be %s: the role of Marathon, or the name of the top group", allowed)
 	}
 	if hasPersistent(o) && (own == "*" || !set && role == "*") {
-		say("role", "must be set for an app with a persistent volume, to something else than *, which nothing can be reserved for. Put the app into a group of that name")
+		say("role", "must be set for an app with a persistent volume, and can't be *, because that role has no reservations. Put the app into a group of that name")
 	}
 	accepted, given := o["acceptedResourceRoles"].([]any)
 	switch {

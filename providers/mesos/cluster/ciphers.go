@@ -39,7 +39,7 @@ func (c *Cluster) checkCurves(b *Block) diag.List {
 	if set {
 		return nil
 	}
-	return diag.Errorf(b.SSL.Key.At, "Key is not one of RSA", "Daemons of Mesos %s don't support key exchange over elliptic curves, and all their other ciphers need an RSA key: with this key (%s), they couldn't connect to each other. Use a certificate with an RSA key. If your build has a cipher for this key, set it as %s in environment, for both masters and agents.", c.Version.Original(), cert.PublicKeyAlgorithm, name)
+	return diag.Errorf(b.SSL.Key.At, "Key isn't an RSA key", "Daemons of Mesos %s don't support key exchange over elliptic curves, and all their other ciphers need an RSA key: with this key (%s), they couldn't connect to each other. Use a certificate with an RSA key. If your build has a cipher for this key, set it as %s in environment, for both masters and agents.", c.Version.Original(), cert.PublicKeyAlgorithm, name)
 }
 
 // These variables of the ssl block may be overridden by hand.

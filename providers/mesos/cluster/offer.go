@@ -74,7 +74,7 @@ func (c *Cluster) checkOffer(a *agentsBlock) diag.List {
 		errorf(a.Resources.Item(keys[i]), "Role of a later version", "Hierarchical roles need Mesos 1.4.0; %s doesn't accept the slash in %q.", c.Version, keys[i])
 	}
 	if _, root := a.Resources.V["disk"]; len(a.Disks) > 0 && !root {
-		ds = append(ds, diag.Warnf(a.Disks[0].Range, "Disk of the sandboxes is not offered", "An agent with declared disks doesn't measure the disk of its work_dir, so no task could request disk space for its sandbox. Declare it: resources = { disk = \"20GB\" }.")...)
+		ds = append(ds, diag.Warnf(a.Disks[0].Range, "No disk is offered for sandboxes", "An agent with declared disks doesn't measure the disk of its work_dir, so no task could request disk space for its sandbox. Declare it: resources = { disk = \"20GB\" }.")...)
 	}
 	return ds
 }

@@ -76,7 +76,7 @@ func TestExecutorsSpeakTLS(t *testing.T) {
 		{"1.11.0", "", "{" + ours + "}", ""},
 		{"1.11.0", `{"PATH": "/usr/bin", "A": "b"}`, `{"A":"b",` + ours + `,"PATH":"/usr/bin"}`, ""},
 		{"1.11.0", `{"LIBPROCESS_SSL_KEY_FILE": "/srv/key.pem"}`, `{"LIBPROCESS_SSL_CERT_FILE":"/etc/mesos/ssl/cert.pem","LIBPROCESS_SSL_CIPHERS":"` + list + `","LIBPROCESS_SSL_ENABLED":"true","LIBPROCESS_SSL_KEY_FILE":"/srv/key.pem","LIBPROCESS_SSL_SUPPORT_DOWNGRADE":"false"}`, ""},
-		{"1.11.0", "file:///srv/env.json", "file:///srv/env.json", "11 warning Executors need the variables of TLS: LIBPROCESS_SSL_KEY_FILE"},
+		{"1.11.0", "file:///srv/env.json", "file:///srv/env.json", "11 warning Executors need the TLS variables: LIBPROCESS_SSL_KEY_FILE"},
 		{"0.28.2", "", "", ""}, // they inherit them
 	} {
 		cl := &Cluster{Version: version.Must(version.NewVersion(c.version)), TLS: TLS{On: true, block: &sslBlock{}}}

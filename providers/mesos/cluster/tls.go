@@ -183,7 +183,7 @@ func (s *settling) executors() {
 		return
 	case given && json.Unmarshal([]byte(flag.Value), &env) != nil:
 		if s.c.TLS.On {
-			s.add(diag.Warnf(s.given.Item(executorVariables), "Executors need the variables of TLS", "Executors don't inherit the agent's environment, and tasks end at once without the TLS variables. clusterform can't add them to a file: make sure that it has %s, or write the variables here.", strings.Join(s.c.tlsVariables(), ", ")))
+			s.add(diag.Warnf(s.given.Item(executorVariables), "Executors need the TLS variables", "Executors don't inherit the agent's environment, and tasks end at once without the TLS variables. clusterform can't add them to a file: make sure that it has %s, or write the variables here.", strings.Join(s.c.tlsVariables(), ", ")))
 		}
 		return
 	}

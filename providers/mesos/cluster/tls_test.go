@@ -83,7 +83,7 @@ func TestCiphersSuitTheCertificate(t *testing.T) {
 	}
 	ofRSA := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: raw}))
 	own := func(name string) map[string]string { return map[string]string{name: "ECDH+AES"} }
-	const refused = "8 error Key is not one of RSA: "
+	const refused = "8 error Key isn't an RSA key: "
 	for _, c := range []struct {
 		version, cert   string
 		masters, agents map[string]string

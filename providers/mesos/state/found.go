@@ -102,7 +102,7 @@ func Reserved(f plan.Facts, m operator.Masters, agents map[string]string, own st
 		for _, role := range slices.Sorted(maps.Keys(s.Reserved)) {
 			for _, r := range reservationsOf(role, s.Reserved[role]) {
 				if r.Principal != "" && r.Principal != own {
-					notes = append(notes, fmt.Sprintf("The role %s has resources on %s that were reserved by %s. Masters take them only from that principal, so they aren't here.", role, host, r.Principal))
+					notes = append(notes, fmt.Sprintf("The role %s has resources on %s that were reserved by %s. Only that principal can change them, so they aren't declared here.", role, host, r.Principal))
 					continue
 				}
 				r.Masters, r.Agent = m, at

@@ -70,7 +70,7 @@ func (c *running) keeps(b *providers.Body, m operator.Masters) {
 	f := c.s.Facts[c.masters[0].host]
 	roles, err := state.ReadRoles(f, m)
 	if err != nil {
-		c.notes = append(c.notes, fmt.Sprintf("Weights, quotas and reservations aren't here, because the masters didn't tell them: %v.", err))
+		c.notes = append(c.notes, fmt.Sprintf("Weights, quotas and reservations are missing here, because the masters didn't report them: %v.", err))
 		return
 	}
 	agents := map[string]string{}

@@ -140,7 +140,7 @@ func (c *running) block(labels map[string]bool) (found providers.Found) {
 	if first.source != "" {
 		b.Set("source", providers.RefTo(first.source), "")
 	} else {
-		c.notes = append(c.notes, "No repository of these hosts is known to have the packages of Mesos. Before you add a host, declare where they come from: source = package_source.NAME.")
+		c.notes = append(c.notes, "adopt found no repository with Mesos packages on these hosts. Before you add a host, declare where they come from: source = package_source.NAME.")
 	}
 	c.election(b)
 	if name != own {
@@ -199,7 +199,7 @@ func (d *process) runs(s *providers.Survey) *version.Version {
 	_ = json.Unmarshal(said.Body, &own) // nothing where it didn't answer
 	v, err := version.NewVersion(linux.UpstreamVersion(cmp.Or(own.Version, installed)))
 	if err != nil {
-		d.note("doesn't tell its version; 1.11.0 is a guess")
+		d.note("doesn't report its version; 1.11.0 is a guess")
 		return version.Must(version.NewVersion("1.11.0"))
 	}
 	return v

@@ -115,7 +115,7 @@ func (h *Hosts) Open(_ context.Context, name string) (plan.Lane, error) {
 func (h *Hosts) Join(string, plan.MemberRef) {}
 
 func gone(name string) error {
-	return &plan.UnreachableError{Lane: name, Reason: "nobody answers at its address."}
+	return &plan.UnreachableError{Lane: name, Reason: "nothing answers at its address."}
 }
 
 // back brings a lost host back, with what is on its disk.

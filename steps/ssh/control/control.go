@@ -120,7 +120,7 @@ func forward(ctx context.Context, c ssh.NewChannel, path string) {
 	if err != nil {
 		// The client doesn't pass on the reason. A caller that takes this for a ban on
 		// forwarding asks in another way.
-		_ = c.Reject(ssh.Prohibited, "or nothing listens there; a shared connection doesn't tell")
+		_ = c.Reject(ssh.Prohibited, "or nothing listens there; a shared connection doesn't report the cause")
 		return
 	}
 	ch, reqs, err := c.Accept()

@@ -88,7 +88,7 @@ func request(ctx context.Context, path string, m message) (_ *passenger, err err
 	if kind, body, err := p.receive(); err != nil {
 		return nil, err
 	} else if kind != hello || len(body) < 4 || binary.BigEndian.Uint32(body) != version {
-		return nil, errors.New("whatever listens there is no OpenSSH client that shares its connection")
+		return nil, errors.New("the program that listens there isn't an OpenSSH client with a shared connection")
 	}
 	if err := p.send(m.body); err != nil {
 		return nil, err

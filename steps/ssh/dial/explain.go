@@ -80,7 +80,7 @@ func (a *attempt) explain(ctx, dctx context.Context, err error) error {
 		}
 	}
 	if a.h.command != "" && proxy == nil {
-		e.Reason += " The way there is the ProxyCommand: " + a.h.command + "."
+		e.Reason += " The connection uses the ProxyCommand: " + a.h.command + "."
 		if exit, ok := errors.AsType[*exitError](err); ok && strings.TrimSpace(exit.text) != "" {
 			e.Reason += " It said: " + strings.TrimSpace(exit.text)
 		}
