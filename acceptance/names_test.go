@@ -80,7 +80,14 @@ func TestAcceptanceHostsByName(t *testing.T) {
 		t.Errorf("no agent announces n2: %v", agents)
 	}
 	want(t, on(t, s, "n1", "cat /etc/zookeeper/conf/zoo.cfg /etc/mesos/zk /etc/mesos-master/ip /etc/mesos-master/hostname"),
-		"server.11=n1:2888:3888", "zk://n1:2181,n2:2181,n3:2181/mesos", address(t, s, "n1")+"\nn1")
+		"server.11=0.0.0.0:2888:3888", "server.12=n2:2888:3888",
+		"zk://n1:2181,n2:2181,n3:2181/mesos", address(t, s, "n1")+"\nn1")
+	// A server that restarts must find a leader with a higher number.
+	larger := strings.Replace(fmt.Sprintf(namedHCL, pkg), "64MB", "72MB", 1)
+	if err := d.Write("main.cf.hcl", larger); err != nil {
+		t.Fatal(err)
+	}
+	must(t, d, 0, "apply", "-auto-approve")
 	must(t, d, 0, "plan", "-detailed-exitcode")
 	must(t, d, 0, "drift")
 	must(t, d, 0, "destroy", "-auto-approve")

@@ -20,6 +20,8 @@ func TestLogsTellTheReason(t *testing.T) {
 		{"an abort", many(30, info) + "F1120 19:33:15.909147 19867 attributes.cpp:168] Invalid attribute key:value pair 'rack'\n*** Check failure stack trace: ***\n" + many(40, frame) + ended, "pair 'rack'", "@"},
 		{"an end after others", "E1120 19:45:57.093212 15595 slave.cpp:8366] EXIT with status 1: long ago\n" + many(60, "resources {") + "Started Mesos Agent.\nFailed to load unknown flag 'x'\n", "unknown flag 'x'", "long ago"},
 		{"a daemon that runs", "E1120 19:45:57.093212 15595 slave.cpp:8366] long ago\n" + many(30, info) + "last\n", info + "\nlast", "long ago"},
+		{"a server that a gate asks", "Cannot open channel to 3\n" +
+			many(60, "INFO  [NIOServerCnxn@517] - Processing srvr command from /127.0.0.1:5"), "channel to 3", "srvr"},
 		{"another program", many(30, "nothing") + "no such file: x\n", "no such file: x", "\x00"},
 	}
 	eachShell(t, func(t *testing.T, sh []string) {

@@ -5,11 +5,14 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
 )
 
 func hostsOf(addresses ...string) ([]*providers.Host, map[string]string) {
@@ -126,5 +129,38 @@ func TestServersByName(t *testing.T) {
 	cfg := string(e.render("main", e.servers))
 	if !strings.Contains(cfg, "\nserver.11=m1.example.com:2888:3888\n") || !strings.Contains(cfg, "\nquorumListenOnAllIPs=true\n") {
 		t.Error(cfg)
+	}
+	e.servers = append(e.servers[:1], member{host: "m2", id: 12, address: "10.0.0.12"})
+	for i, want := range []string{"server.11=0.0.0.0:", "server.11=m1.example.com:"} {
+		cfg := e.zooCfgOf(e.servers[i])
+		if !strings.Contains(string(cfg), want) || !strings.Contains(string(cfg), "server.12=10.0.0.12:") {
+			t.Errorf("server %d: no %q in:\n%s", i, want, cfg)
+		}
+		file := steps.FileFact{Content: cfg, Digest: plan.Hash(cfg)}
+		if keys := e.keysOn(plan.Facts{e.running().Key(): file}); keys != nil {
+			t.Errorf("server %d: its declared file counts as an earlier one", i)
+		}
+	}
+}
+
+func TestWildcardsInAdoptedLists(t *testing.T) {
+	var all []server
+	for _, group := range []string{"a", "b"} {
+		for own := 1; own <= 3; own++ {
+			s := server{id: strconv.Itoa(own), address: wildcard}
+			for id := 1; id <= 3; id++ {
+				address := map[bool]string{true: wildcard, false: group + strconv.Itoa(id)}[id == own]
+				s.ensemble += fmt.Sprintf("server.%d=%s:2888:3888\n", id, address)
+			}
+			all = append(all, s)
+		}
+	}
+	for i := range all {
+		all[i].identify(all, "its host")
+		group := []string{"a", "b"}[i/3]
+		want := fmt.Sprintf("server.1=%s1:2888:3888\nserver.2=%[1]s2:2888:3888\nserver.3=%[1]s3:2888:3888\n", group)
+		if all[i].ensemble != want || all[i].address != group+all[i].id {
+			t.Errorf("server %d is at %s, with the list:\n%s", i, all[i].address, all[i].ensemble)
+		}
 	}
 }

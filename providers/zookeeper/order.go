@@ -227,6 +227,9 @@ func (e *ensemble) runs(ms []plan.Member) int {
 // keysOn reads the zoo.cfg of a host. It returns no keys if the file is as declared.
 func (e *ensemble) keysOn(f plan.Facts) map[string]string {
 	cfg, _ := e.running().In(f)
+	if e.declares(cfg) {
+		return nil
+	}
 	return keysIn(cfg.Content)
 }
 
@@ -246,10 +249,11 @@ func (e *ensemble) listIn(f plan.Facts) map[string]string {
 // told, or when the servers listen on all addresses they have.
 func (e *ensemble) addressIn(f plan.Facts, id int) string {
 	config := e.keysOn(f)
-	if config[listenOnAll] == "true" {
+	address := hostOf(config[fmt.Sprintf("server.%d", id)])
+	if config[listenOnAll] == "true" || address == wildcard {
 		return ""
 	}
-	return hostOf(config[fmt.Sprintf("server.%d", id)])
+	return address
 }
 
 // hostOf is the address at the beginning of a server's line: host:2888:3888 or

@@ -46,7 +46,7 @@ func quorumMode(config map[string]string) int {
 // config is what the zoo.cfg of a host has besides what this block writes of its own.
 func (e *ensemble) config(f plan.Facts) map[string]string {
 	cfg, _ := e.running().In(f)
-	if cfg.Digest == e.running().Unless {
+	if e.declares(cfg) {
 		return e.extra
 	}
 	return keysIn(cfg.Content)

@@ -86,6 +86,11 @@ func found(s *providers.Survey) []providers.Found {
 			all = append(all, one)
 		}
 	}
+	for i := range all {
+		if all[i].address == wildcard {
+			all[i].identify(all, s.Hosts[all[i].host].Address)
+		}
+	}
 	var out []providers.Found
 	for len(all) > 0 {
 		list := all[0].ensemble
@@ -99,6 +104,27 @@ func found(s *providers.Survey) []providers.Found {
 		out[i].Labels = []string{fmt.Sprintf("main%d", i+1)}
 	}
 	return out
+}
+
+// identify replaces the wildcard in a server's own line by the address that its peers have for it.
+func (s *server) identify(all []server, hostAddress string) {
+	prefix := "server." + s.id + "="
+	withAddress := func(address string) string {
+		if strings.Contains(address, ":") {
+			address = "[" + address + "]"
+		}
+		return strings.Replace(s.ensemble, prefix+wildcard, prefix+address, 1)
+	}
+	s.address = hostAddress
+	for _, peer := range all {
+		theirs, mine := keysIn([]byte(peer.ensemble)), keysIn([]byte(s.ensemble))
+		address := hostOf(theirs["server."+s.id])
+		same := func(a, b string) bool { return a == b || hostOf(a) == wildcard || hostOf(b) == wildcard }
+		if peer.id != s.id && maps.EqualFunc(theirs, mine, same) {
+			s.address = address
+		}
+	}
+	s.ensemble = withAddress(s.address)
 }
 
 func serverOn(host, address string, f plan.Facts) (server, bool) {

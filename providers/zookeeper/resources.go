@@ -44,7 +44,7 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	}
 	linked := e.dataDir == defaultDataDir && e.layout.linked
 	d.Settings("myid", myID{ID: me.id, DataDir: e.dataDir, LogDir: e.dataLogDir, Linked: linked, config: in.World.Name})
-	d.Settings("zoo_cfg", e.zooCfg()).Refuse = e.refuse(host.Name)
+	d.Settings("zoo_cfg", e.zooCfg(me)).Refuse = e.refuse(host.Name)
 	if name, heap := e.heapFile(); e.unit {
 		d.Unit(heap)
 		d.Service.Args, d.Service.WithoutSystemd = []string{"-Xmx" + javaHeap(e.heap)}, withoutSystemd
@@ -66,20 +66,24 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	return d.Resources()
 }
 
-// zooCfg is the same file on every server.
-func (e *ensemble) zooCfg() linux.File {
-	text := e.render(e.name, e.servers)
+func (e *ensemble) zooCfg(me member) linux.File {
+	text := e.zooCfgOf(me)
 	if e.secret {
 		return linux.File{Path: confDir + "/zoo.cfg", Secret: secret.New(string(text)), Mode: 0o600, Owner: e.user, Group: e.user}
 	}
 	return linux.File{Path: confDir + "/zoo.cfg", Content: text}
 }
 
-// running asks for the zoo.cfg on a host. The answer has the text only if it differs from the
-// declared one: the order of a rollout depends on it.
+// running asks for the zoo.cfg on a host. The answer has the text unless it is the one that servers
+// with IP addresses share: the order of a rollout depends on it.
 func (e *ensemble) running() steps.File {
 	sum := plan.Hash(e.render(e.name, e.servers))
 	return steps.File{Path: confDir + "/zoo.cfg", Digest: true, Content: 32 << 10, Unless: sum}
+}
+
+// declares reports whether an answer to running is the declared file of a server.
+func (e *ensemble) declares(cfg steps.FileFact) bool {
+	return slices.ContainsFunc(e.servers, func(s member) bool { return cfg.Digest == plan.Hash(e.zooCfgOf(s)) })
 }
 
 func (e *ensemble) member(host string) (member, bool) {

@@ -96,7 +96,7 @@ func (e *ensemble) trusting(in *providers.Instance, b *Block, stages []stage, pa
 			continue
 		case !since(v, "3.5.6"):
 			return nil, diag.Errorf(b.Version.Place(in.Range), "ZooKeeper would not start", "The server on %s has a transaction log and no snapshot, as 3.4 leaves it. ZooKeeper %s doesn't start with that. Install 3.5.6 or later.", s.host, v)
-		case !changes && cfg.Digest == then.running().Unless && e.serving(f):
+		case !changes && then.declares(cfg) && e.serving(f):
 			return nil, diag.Errorf(b.Config.Place(in.Range), "ZooKeeper has no snapshot yet", "The server on %s was upgraded and has written no snapshot so far. Without %s it wouldn't start again. Set it in config until there is a file snapshot.* in %s/version-2: config = { %q = true }.", s.host, trustEmpty, e.dataDir, trustEmpty)
 		}
 		needed = true

@@ -23,8 +23,7 @@ type settings struct {
 	secret                     bool // extra has values that nobody else may read
 }
 
-// render writes zoo.cfg. All servers of an ensemble get the same bytes. The
-// AdminServer is off: its port is that of Marathon, and nothing asks it.
+// render writes zoo.cfg. The AdminServer is off: its port is that of Marathon, and nothing asks it.
 func (s settings) render(name string, servers []member) []byte {
 	var b strings.Builder
 	line := func(k string, v any) { fmt.Fprintf(&b, "%s=%v\n", k, v) }
@@ -56,6 +55,19 @@ func (s settings) render(name string, servers []member) []byte {
 	}
 	return []byte(b.String())
 }
+
+// zooCfgOf is the zoo.cfg of one server. A server tells peers with a higher number at which address to call it
+// back, and some versions, such as 3.8.0, resolve its name for that. With 127.0.1.1, a restarted server would
+// never hear from the leader. For a wildcard, the peers use their own lists (ZOOKEEPER-2164).
+func (e *ensemble) zooCfgOf(me member) []byte {
+	servers := slices.Clone(e.servers)
+	if me.resolved != "" && len(servers) > 1 {
+		servers[slices.Index(servers, me)].address = wildcard
+	}
+	return e.render(e.name, servers)
+}
+
+const wildcard = "0.0.0.0"
 
 // listenOnAll makes a server listen for its peers on all its addresses. Otherwise a server that
 // is declared with a name listens only on the address that its own host has for the name, which

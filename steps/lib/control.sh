@@ -83,10 +83,11 @@ cf_dead() {
 }
 
 # cf_said: of a log, the last lines, or those that tell why a daemon ended: an error of
-# glog's that pages of advice follow, or what stands before a usage. Frames of a stack
-# tell nothing.
+# glog's that pages of advice follow, or what stands before a usage. It leaves out stack
+# frames, and ZooKeeper's line for each question that a gate asks.
 cf_said() {
   awk '/@ +(0x[0-9a-f]+|\(nil\)) / { next }
+  / - Processing [a-z][a-z][a-z][a-z] command from / { next }
   { l[++n] = $0 }
   /^Start(ed|ing) / { g = u = e = 0 }
   /(^|: )[IWEF][0-9][0-9][0-9][0-9]+ [0-9][0-9]:/ { g = n; e = /(^|: )[EF][0-9]/ }
