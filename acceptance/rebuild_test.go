@@ -5,6 +5,7 @@ package acceptance
 import (
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 )
@@ -28,7 +29,15 @@ func TestAcceptanceOneMasterBecomesThree(t *testing.T) {
 	edit(t, d, "main.cf.hcl", "  masters {\n", "  masters {\n    rebuild_registry = true\n")
 	r = must(t, d, 0, "plan")
 	want(t, r.Stdout, "irreversible", "a registry of all masters", "weights, quotas")
-	must(t, d, 0, "apply", "-auto-approve")
+	// The master exits if ZooKeeper takes longer to grow than its session lasts.
+	text, code := applied(t, d, func(l line, _ *os.Process) {
+		if l.Type == "apply_complete" && l.Hook.Resource.Addr == `zookeeper.main.server["m1"].gate` {
+			on(t, s, "m1", "systemctl stop mesos-master")
+		}
+	})
+	if code != 0 {
+		t.Fatalf("apply ended with %d:\n%s", code, text)
+	}
 	must(t, d, 0, "plan", "-detailed-exitcode")
 
 	leads := leader(t, s, masters...)

@@ -245,7 +245,7 @@ func readersUntouched(t *testing.T, ls []line, without time.Duration) {
 // applied runs apply and passes its events to see as they come.
 func applied(t *testing.T, d harness.Dir, see func(line, *os.Process)) (text string, code int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	cmd := d.Command(ctx, "apply", "-auto-approve", "-json")
 	out, err := cmd.StdoutPipe()

@@ -125,6 +125,8 @@ type Change struct {
 	// Final: once this change has begun, its member can't run with its old configuration, for
 	// example because a new version rewrites its data. If the member fails, it isn't restored.
 	Final bool
+	// Fixed: the diff isn't repeated when its step begins. It rests on facts that earlier steps may hide.
+	Fixed bool
 	// Repairs: until this change is made, a task of the resource that ends may not start again.
 	// It comes before rollouts that end tasks.
 	Repairs bool

@@ -133,6 +133,9 @@ func (it *Item) Renews() bool { return it.asked != nil }
 // Renew repeats the diff of an item that disturbs its member, with the facts as they are now. It
 // returns why the item must not begin, or "".
 func (p *Plan) Renew(it *Item) string {
+	if it.Change.Fixed {
+		return ""
+	}
 	in := *it.asked
 	in.Facts, in.Lanes = p.Read.Facts[it.Lane], p.Read.Facts
 	now := it.Compare(in)

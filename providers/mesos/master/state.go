@@ -107,7 +107,8 @@ func (m State) rebuild(s daemon.Daemon, c *plan.Change, now daemon.Running, f pl
 			return // reported by SoleRegistry
 		}
 		first = r.giveUp(k, s.Service.Name)
-		c.Risk = plan.Risk{Level: plan.Irreversible}
+		// The master exits if ZooKeeper grows in the same run, and may be down when its step begins.
+		c.Risk, c.Fixed = plan.Risk{Level: plan.Irreversible}, true
 		c.Why = append(c.Why, "its registry is rebuilt: agents register again with their tasks; weights, quotas and the maintenance schedule are restored")
 	case !now.Read && mark.Kind == steps.Regular && log.Kind != steps.Absent:
 		first = []plan.Operation{steps.Remove{Path: m.Log().Path, Recursive: true}}
