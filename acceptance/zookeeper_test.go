@@ -357,7 +357,8 @@ func TestAcceptanceZooKeeper(t *testing.T) {
 		// Either the host notices right before the restart, or clusterform notices when it
 		// checks all servers before it begins with the next one.
 		if code == 1 {
-			want(c.t, text, "the other ZooKeeper servers to keep a quorum without "+next, "1 of the 2 others serve, but the quorum is 2", "wasn't restarted and still serves")
+			want(c.t, text, "the other ZooKeeper servers to keep a quorum without "+next,
+				"1 of the 2 others (serve|run), but the quorum is 2", "wasn't restarted and still serves")
 		} else {
 			want(c.t, text, "Rollout stopped", leads+" no longer serves")
 		}

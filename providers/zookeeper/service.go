@@ -52,7 +52,7 @@ func (e *ensemble) spare(s member) steps.WaitFor {
 // quorum of that list serve even with it, the ensemble of the new size doesn't run yet, and the
 // servers that begin it start together.
 func (e *ensemble) canSpare(s member, f plan.Facts) (bool, string) {
-	own, others, led := Mode(""), 0, false
+	own, others, running, led := Mode(""), 0, 0, false
 	for _, m := range e.servers {
 		a, _ := srvr(m.client).In(f)
 		mode := ParseMode(a.Answer)
@@ -62,10 +62,16 @@ func (e *ensemble) canSpare(s member, f plan.Facts) (bool, string) {
 			own = mode
 		case mode.serves():
 			others++
+			running++
+		case a.Open:
+			running++
 		}
 	}
 	quorum := rolling.Quorum(len(e.servers))
 	switch {
+	case own == "" && !led && running < quorum: // it served when its step began, and has lost its leader since
+		return false, fmt.Sprintf("the election needs this server: %d of the %d others run, but the quorum is %d",
+			running, len(e.servers)-1, quorum)
 	case own == "", others+1 < quorum:
 		return true, ""
 	case others < quorum:

@@ -55,6 +55,8 @@ func TestCanSpare(t *testing.T) {
 		{"another one was lost since", []string{"follower", "leader", "-"}, "1 of the 2 others serve, but the quorum is 2"},
 		{"another one lost the quorum", []string{"follower", "leader", ""}, "1 of the 2 others"},
 		{"it does not serve itself", []string{"", "leader", "-"}, ""},
+		{"the leader was lost since", []string{"", "-", ""}, "the election needs this server: 1 of the 2 others run"},
+		{"the others can elect a leader", []string{"", "", ""}, ""},
 		{"one of five lost", []string{"follower", "leader", "follower", "follower", "-"}, ""},
 		{"two of five lost", []string{"follower", "leader", "follower", "-", "-"}, "2 of the 4 others serve, but the quorum is 3"},
 		{"1 to 3: the ensemble of three does not run yet", []string{"standalone", "-", "-"}, ""},
