@@ -17,7 +17,7 @@ func TestForgottenHost(t *testing.T) {
 	mustWalk(t, mustMake(t, desired(res("a", "x", "1"), res("b", "y", "1")), w, Options{}), w)
 	w.down["b"] = true
 	d := desired(res("a", "x", "1"))
-	if _, ds := planner.Make(ctx, d, w, Options{}); !ds.HasErrors() || !strings.Contains(ds.Error(), "nobody answers") {
+	if _, ds := planner.Make(ctx, d, w, Options{}); !ds.HasErrors() || !strings.Contains(ds.Error(), "nothing answers") {
 		t.Errorf("without being forgotten: %v", ds)
 	}
 	for _, name := range []string{"a", "c"} {

@@ -175,7 +175,7 @@ func TestLeader(t *testing.T) {
 					t.Errorf("a refusal: %+v", o)
 				}
 				set.API.Authorization = secret.Text{}
-				if o := run(put); o.Failed != 1 || !strings.Contains(fmt.Sprint(o.Err), "asks for credentials") {
+				if o := run(put); o.Failed != 1 || !strings.Contains(fmt.Sprint(o.Err), "requires credentials") {
 					t.Errorf("without credentials: %+v", o)
 				}
 				// A leader that is not among the servers gets no credentials.
