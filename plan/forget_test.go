@@ -44,6 +44,23 @@ func TestForgottenHost(t *testing.T) {
 	}
 }
 
+// A declared host that has no resources any more still has a list of members.
+func TestIdleHostForgetsToo(t *testing.T) {
+	w := newWorld("a", "b", "idle")
+	mustWalk(t, mustMake(t, desired(res("a", "x", "1"), res("b", "y", "1"), res("idle", "z", "1")), w, Options{}), w)
+	withIdle := func(d *Desired) *Desired {
+		d.Members["idle"] = MemberRef{Address: "idle"}
+		return d
+	}
+	mustWalk(t, mustMake(t, withIdle(desired(res("a", "x", "1"), res("b", "y", "1"))), w, Options{}), w)
+	w.down["b"] = true
+	d := withIdle(desired(res("a", "x", "1")))
+	mustWalk(t, mustMake(t, d, w, Options{Forget: []string{"b"}}), w)
+	if !mustMake(t, d, w, Options{}).NothingToDo() {
+		t.Error("the next plan has something to do")
+	}
+}
+
 // A host that is declared under another name now is the same host: nothing of it
 // is removed.
 func TestRenamedHost(t *testing.T) {

@@ -40,7 +40,7 @@ func (p *Plan) Touched() []string {
 				if len(l.Owned)+len(l.Members) > 0 {
 					set[lane] = true
 				}
-			case len(l.Owned) > 0 && !p.listsMembers(lane, l):
+			case len(l.Owned)+len(l.Members) > 0 && !p.listsMembers(lane, l):
 				set[lane] = true
 			}
 		}
