@@ -137,7 +137,9 @@ type Variable struct {
 	Description string
 	Type        *Attr // nil means any
 	Default     *Attr // nil means that a value is required
+	From        *Body // nil without a from block
 	Sensitive   bool
+	Public      bool // sensitive = false is written out
 	Nullable    bool
 	Validations []*Rule
 	Range       diag.Range // of the header

@@ -1,6 +1,9 @@
 package config
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 
@@ -42,8 +45,9 @@ type variableSpec struct {
 	Type        providers.Attr[cty.Value] `cf:"type" doc:"type constraint, such as string, number, list(string) or object({ name = string }); default: any"`
 	Default     providers.Attr[cty.Value] `cf:"default" doc:"value when none is given; a variable without one is required"`
 	Description providers.Attr[string]    `cf:"description" doc:"what the value is for; prompts show it"`
-	Sensitive   providers.Attr[bool]      `cf:"sensitive" doc:"hide the value in plans, logs and ledgers; default: false"`
+	Sensitive   providers.Attr[bool]      `cf:"sensitive" doc:"hide the value in plans, logs and ledgers; default: false, but true for values from SOPS, Vault and commands"`
 	Nullable    providers.Attr[bool]      `cf:"nullable" doc:"accept null; default: true"`
+	From        *From                     `cf:"from,block" doc:"where to read the value when none is given"`
 	Validation  []ruleSpec                `cf:"validation,block" doc:"a condition that the value must meet"`
 }
 
@@ -78,7 +82,7 @@ func coreSchema(of any) *hcl.BodySchema {
 	for _, n := range s.Names() {
 		out.Attributes = append(out.Attributes, hcl.AttributeSchema{Name: n, Required: s.Attrs[n].Required})
 	}
-	for t := range s.Blocks { // none has several
+	for _, t := range slices.Sorted(maps.Keys(s.Blocks)) {
 		out.Blocks = append(out.Blocks, hcl.BlockHeaderSchema{Type: t})
 	}
 	return out

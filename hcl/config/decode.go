@@ -137,12 +137,15 @@ func (d *decoder) variable(b *hcl.Block) {
 			v.Broken = !d.literal(a, &v.Description) || v.Broken
 		case "sensitive":
 			v.Broken = !d.literal(a, &v.Sensitive) || v.Broken
+			v.Public = !v.Sensitive
 		case "nullable":
 			v.Broken = !d.literal(a, &v.Nullable) || v.Broken
 		}
 	}
 	for _, nb := range content.Blocks {
-		if r := d.rule(nb); r != nil {
+		if nb.Type == "from" {
+			v.Broken = !d.from(nb, v) || v.Broken
+		} else if r := d.rule(nb); r != nil {
 			v.Validations = append(v.Validations, r)
 		} else {
 			v.Broken = true

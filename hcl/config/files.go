@@ -39,7 +39,7 @@ func IsConfigFile(name string) bool {
 	return !ignored(name) && (strings.HasSuffix(name, extHCL) || strings.HasSuffix(name, extJSON))
 }
 
-// IsVarsFile reports whether a file of this name holds values of variables.
+// IsVarsFile reports whether a file of this name holds values of variables in one of HCL's syntaxes.
 func IsVarsFile(name string) bool {
 	return !ignored(name) && (strings.HasSuffix(name, extVars) || strings.HasSuffix(name, extVarsJSON))
 }
@@ -56,11 +56,8 @@ func ignored(name string) bool {
 	return strings.HasPrefix(b, ".") || strings.HasSuffix(b, "~") || strings.HasPrefix(b, "#")
 }
 
-// isAutoVars reports whether a variables file is read automatically.
-func isAutoVars(name string) bool {
-	return name == "clusterform"+extVars || name == "clusterform"+extVarsJSON ||
-		IsVarsFile(name) && (strings.HasSuffix(name, ".auto"+extVars) || strings.HasSuffix(name, ".auto"+extVarsJSON))
-}
+// autoVars matches the variables files that are read automatically.
+var autoVars = regexp.MustCompile(`^(clusterform|.*\.auto)\.cfvars\.(hcl|json|ya?ml)$`)
 
 // FormatFiles lists the files in dir that fmt rewrites, in order. With recursive, it includes
 // those of all directories below, except hidden ones.
@@ -104,9 +101,9 @@ func list(src Source) (listing, diag.List) {
 		case e.IsDir() || ignored(n) || IsTestFile(n):
 		case IsConfigFile(n):
 			l.config = append(l.config, n)
-		case n == "clusterform"+extVars || n == "clusterform"+extVarsJSON:
+		case autoVars.MatchString(n) && !strings.Contains(n, ".auto."):
 			named = append(named, n)
-		case isAutoVars(n):
+		case autoVars.MatchString(n):
 			auto = append(auto, n)
 		case foreignVars.MatchString(n):
 			l.foreign = append(l.foreign, n)

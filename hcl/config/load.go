@@ -70,7 +70,7 @@ func Parse(src []byte, name string) *hcl.File {
 }
 
 func parse(src []byte, name string) (hcl.Body, diag.List) {
-	if strings.HasSuffix(name, ".json") {
+	if strings.HasSuffix(strings.ToLower(name), ".json") {
 		body, ds := limits.JSON(src, name)
 		return body, Diags(ds)
 	}

@@ -15,7 +15,7 @@ var habits = map[string]string{
 	"terraform":             `Set the version in a clusterform block: clusterform { required_version = ">= 0.1" }. There is no backend: the hosts hold the state.`,
 	"provider":              "All providers are built in. Set how to reach hosts in host and ssh blocks.",
 	"resource":              `The type of a thing is the type of its block: file "motd" { … }.`,
-	"data":                  "Read values of this workstation with functions such as file, csvdecode and jsondecode.",
+	"data":                  "Read files with functions such as file, csvdecode and jsondecode, and other sources with the from block of a variable.",
 	"moved":                 "Leave it out: files, packages and services are known by their path or name on the host, whatever the block is called.",
 	"import":                "Leave it out: a block takes over what is on the host already, and plan shows what differs.",
 	"removed":               "Leave it out: plan shows what is removed because no block declares it any more.",

@@ -1,9 +1,14 @@
 package config
 
 import (
+	"bytes"
 	"io/fs"
+	"path"
+	"slices"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2"
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -14,6 +19,8 @@ type Vars struct {
 	Name   string // of the file
 	Source []byte
 	Attrs  []*Attr // constants, in order of appearance
+	// Encrypted are the names whose values SOPS has encrypted, wholly or in part.
+	Encrypted map[string]bool
 }
 
 // LoadVars reads a variables file: name within fsys, shown as shown.
@@ -32,15 +39,53 @@ func ParseVars(src []byte, name string) (*Vars, diag.List) {
 	if ds.HasErrors() {
 		return out, ds
 	}
+	ext := strings.ToLower(path.Ext(name))
+	switch ext {
+	case ".yaml", ".yml":
+		out.Attrs, ds = yamlVars(src, name)
+	default:
+		out.Attrs, ds = hclVars(src, name)
+	}
+	out.findEncrypted()
+	if ds.HasErrors() && ext != ".json" && bytes.HasPrefix(src, []byte("{")) && bytes.Contains(src, []byte(sopsValue)) {
+		ds = diag.Errorf(diag.Range{}, "Encrypted file isn't supported", "SOPS has encrypted %s as a whole. "+
+			"Write the variables in YAML or JSON and encrypt that file: its names stay readable without a key.", name)
+	}
+	return out, ds
+}
+
+func hclVars(src []byte, name string) (out []*Attr, ds diag.List) {
 	body, ds := parse(src, name)
 	if ds.HasErrors() {
-		return out, ds
+		return nil, ds
 	}
 	attrs, hds := body.JustAttributes()
 	for _, a := range attributes(attrs) {
-		out.Attrs = append(out.Attrs, attr(a))
+		out = append(out, attr(a))
 	}
 	return out, append(ds, Diags(hds)...)
+}
+
+// sopsValue begins each value that SOPS has encrypted.
+const sopsValue = "ENC[AES256_GCM,"
+
+// findEncrypted sets Encrypted, and drops the metadata of SOPS. A value counts even if the metadata
+// is lost, so that sops reports the damage, and the ciphertext doesn't become a password.
+func (v *Vars) findEncrypted() {
+	v.Encrypted = map[string]bool{}
+	if !bytes.Contains(v.Source, []byte(sopsValue)) {
+		return
+	}
+	for _, a := range v.Attrs {
+		limits.Bound(a.Expr)
+		value, _ := a.Expr.Value(nil) // the evaluation reports errors
+		for _, x := range cty.DeepValues(value) {
+			if x.Type() == cty.String && x.IsKnown() && !x.IsNull() && strings.HasPrefix(x.AsString(), sopsValue) {
+				v.Encrypted[a.Name] = true
+			}
+		}
+	}
+	v.Attrs = slices.DeleteFunc(v.Attrs, func(a *Attr) bool { return a.Name == "sops" && v.Encrypted[a.Name] })
 }
 
 // ParseExpression reads one expression, such as the value of -var. name stands

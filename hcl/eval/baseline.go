@@ -42,7 +42,7 @@ func (r *run) readBaseline(s config.Settings) {
 	}
 }
 
-// readBaselineKey takes the key from the inputs: resources need it before any variable is evaluated.
+// readBaselineKey evaluates the variable with the key first, because all resources need it.
 func (r *run) readBaselineKey(s config.Settings, p *program) {
 	if s.BaselineKey == "" {
 		return
@@ -55,8 +55,11 @@ func (r *run) readBaselineKey(s config.Settings, p *program) {
 		return
 	}
 	variable.used = true
-	if in, given := r.inputs[s.BaselineKey]; given {
-		if v := unmark(in.value); v.Type() == cty.String && v.IsKnown() && !v.IsNull() {
+	if _, given := r.inputs[s.BaselineKey]; !given && variable.variable.From == nil {
+		return
+	}
+	if _, ok := r.root.demand(variable.name); ok {
+		if v := unmark(r.root.ctx.Variables[variable.name]); v.Type() == cty.String && v.IsKnown() && !v.IsNull() {
 			r.baselineKey = secret.New(v.AsString())
 		}
 	}

@@ -3,7 +3,7 @@
 // every block becomes resources through its provider.
 //
 // It performs no I/O beyond reading the configuration's own files and what
-// Options.Fetch does for modules from elsewhere, and gives the same result for the
+// Options.Fetch and Options.Read do for modules and values from elsewhere, and gives the same result for the
 // same input. It imports hcl/config below it and the
 // contract of the providers; it must not import cmd, steps/ssh or a particular
 // provider. Start reading at Load; then program.go (names and references, once
@@ -56,6 +56,9 @@ type Options struct {
 	// Fetch brings a module that is in a repository or an archive to this
 	// machine; nil refuses such modules.
 	Fetch func(fetch.Source) (fetch.Tree, diag.List)
+	// Read returns the value that a from block names, with relative paths from dir. cty.NilVal
+	// without an error means that this command doesn't read such sources; nil reads none.
+	Read func(from *config.From, dir string) (cty.Value, diag.List)
 	// Lookup gives the IPv4 address of a host that is declared with a name, where a block
 	// needs it; nil knows none.
 	Lookup func(name string) (netip.Addr, error)
@@ -258,8 +261,8 @@ func (r *run) load() {
 	r.readBaseline(cfg.Settings)
 	prog := r.program(cfg, nil)
 	r.gatherInputs(prog)
-	r.readBaselineKey(cfg.Settings, prog)
 	r.root = r.newScope(prog, nil, nil, "")
+	r.readBaselineKey(cfg.Settings, prog)
 	r.root.evaluateHosts()
 	r.root.evaluateAll()
 	r.evaluateChecks()

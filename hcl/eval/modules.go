@@ -187,7 +187,11 @@ func (p *program) checkInputs(it *item) {
 	}
 	for _, v := range it.child.cfg.Variables {
 		if v.Default == nil && !given[v.Name] {
-			p.run.errorf(it.at, "Missing input", "The module requires a value for %q, which is declared at %s without a default.", v.Name, v.Range)
+			hint := ""
+			if v.From != nil {
+				hint = " Its from block isn't read in a module: move it to a variable of the calling configuration."
+			}
+			p.run.errorf(it.at, "Missing input", "The module requires a value for %q, which is declared at %s without a default.%s", v.Name, v.Range, hint)
 			it.broken = true
 		}
 	}

@@ -52,13 +52,15 @@ type item struct {
 	count   *expr
 	on      *expr
 	value   *expr // of a local or an output
-	body    *body // of a block, or the inputs of a call
+	body    *body // of a block, the inputs of a call, or the from block of a variable
 	rules   []rule
 	after   []ref // depends_on
 
 	typ      cty.Type // of a variable
 	defaults *typeexpr.Defaults
 	def      cty.Value // default of a variable, NilVal when there is none
+	// fromNeeds are the names that its from block refers to. They aren't needed if it gets a value.
+	fromNeeds []string
 
 	needs  []string // every name it refers to, once each, in order
 	used   bool     // something refers to its value

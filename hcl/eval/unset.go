@@ -63,6 +63,17 @@ func (r *Result) Differs(deltas []plan.Delta) bool {
 	})
 }
 
+// placeholderFor returns the placeholder of a sensitive variable that the command may not need.
+func (r *run) placeholderFor(it *item) (input, bool) {
+	v := it.variable
+	stand := standIn(it.typ, v.Name)
+	if !v.Sensitive || !r.optional(v.Name) || stand == cty.NilVal {
+		return input{}, false
+	}
+	r.unset[v.Name], it.rules = true, nil
+	return input{value: stand}, true
+}
+
 func placeholder(variable string) string { return "unset-" + variable + "-secret" }
 
 // standIn returns a value of a type whose strings are the placeholder of a variable.

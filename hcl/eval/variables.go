@@ -49,6 +49,10 @@ func (p *program) compileVariable(it *item) {
 		}
 		it.def = def
 	}
+	if v.From != nil {
+		it.body = p.compileBody(it, v.From, within{self: it.name, what: it.heading})
+		it.fromNeeds, it.needs = it.needs, nil
+	}
 	used := it.used
 	// A validation may refer to the variable itself, and does not use it.
 	it.rules = p.compileRules(it, v.Validations, within{what: it.heading})
@@ -93,6 +97,8 @@ type input struct {
 	value cty.Value
 	at    diag.Range
 	from  string // for messages without a place
+	// encrypted is set instead of value for a variables file of SOPS.
+	encrypted *config.From
 }
 
 // gatherInputs collects the values of the root module's variables, in rising
@@ -169,6 +175,11 @@ func (r *run) inputFile(p *program, vars *config.Vars, ds diag.List) {
 			r.errorf(a.NameRange, "Undeclared variable", "There is no variable named %q in this configuration.%s", a.Name, p.near("var", a.Name))
 			continue
 		}
+		if vars.Encrypted[a.Name] {
+			it.variable.Sensitive = !it.variable.Public
+			r.inputs[a.Name] = input{at: a.NameRange, encrypted: config.FromSOPS(vars.Name, a)}
+			continue
+		}
 		v, hds := constantOf(a.Expr)
 		if it.variable.Sensitive {
 			r.addSecrets(v)
@@ -188,7 +199,7 @@ func (r *run) inputFile(p *program, vars *config.Vars, ds diag.List) {
 func covered(p *program, vars *config.Vars) []byte {
 	src := bytes.Clone(vars.Source)
 	for _, a := range vars.Attrs {
-		if it := p.names["var."+a.Name]; it != nil && !it.variable.Sensitive {
+		if it := p.names["var."+a.Name]; it != nil && !it.variable.Sensitive && !vars.Encrypted[a.Name] {
 			continue
 		}
 		for i := a.ExprRange.Start.Byte; i < len(src) && (i < a.ExprRange.End.Byte || src[i] != '\n'); i++ {
@@ -261,8 +272,11 @@ func (r *run) missingInputs(p *program) {
 			it.broken = true // the unreadable file may have its value
 			continue
 		}
-		if stand := standIn(it.typ, v.Name); v.Sensitive && r.optional(v.Name) && stand != cty.NilVal {
-			r.inputs[v.Name], r.unset[v.Name], it.rules = input{value: stand}, true, nil
+		if v.From != nil {
+			continue
+		}
+		if stand, ok := r.placeholderFor(it); ok {
+			r.inputs[v.Name] = stand
 			continue
 		}
 		if r.opts.Prompt != nil {
@@ -288,7 +302,13 @@ func (s *scope) variable(n *node) bool {
 	name := it.variable.Name
 	at, from := it.at, ""
 	if s.parent == nil {
-		if in, ok := s.run.inputs[name]; ok {
+		in, ok := s.run.inputs[name]
+		if in.encrypted != nil || !ok && it.variable.From != nil {
+			if in, ok = s.read(it, in); !ok {
+				return false
+			}
+		}
+		if ok {
 			v, at, from = in.value, in.at, in.from
 		}
 	} else if a := s.call.input(name); a != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/clusterform/clusterform/cmd/internal/from"
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/eval"
@@ -57,6 +58,7 @@ type app struct {
 	code     int
 	editor   *term.Terminal // of the console
 	modules  *fetch.Store
+	sources  *from.Reader
 	answers  map[string]string // to questions for variables
 }
 
@@ -68,7 +70,7 @@ func Main(ctx context.Context, w World) int {
 	a.prepare(a.err, w.Stderr)
 	ctx, a.int = run.Listen(ctx, w.Signals, a.remark)
 	defer a.int.Close()
-	a.modules = a.moduleCache()
+	a.modules, a.sources = a.moduleCache(), &from.Reader{Environ: w.Environ}
 	if completing(w.Args) {
 		return a.complete(ctx)
 	}

@@ -6,8 +6,10 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
+	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/hcl/fetch"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -22,6 +24,8 @@ type loadFlags struct {
 	prompt func(name, description string, sensitive bool) (string, error)
 	// missing accepts required variables without a value.
 	missing bool
+	// offline runs no program for the value of a variable.
+	offline bool
 	// reads says that the command needs no secrets except logins.
 	reads bool
 	// empty accepts a directory without a configuration.
@@ -38,7 +42,7 @@ func (l *loadFlags) register(f *pflag.FlagSet) {
 		l.vars = append(l.vars, eval.Var{Name: name, Value: value})
 		return nil
 	})
-	f.Func("var-file", "read variables from `FILE`; of -var and -var-file the last one wins", func(file string) error {
+	f.Func("var-file", "read variables from `FILE` in HCL, JSON or YAML; of -var and -var-file the last one wins", func(file string) error {
 		l.vars = append(l.vars, eval.Var{File: file})
 		return nil
 	})
@@ -49,6 +53,9 @@ func (l *loadFlags) register(f *pflag.FlagSet) {
 func (a *app) evaluation(ctx context.Context, l loadFlags, dir string) eval.Options {
 	o := eval.Options{Dir: dir, Cwd: a.cwd, Providers: registry.All(), Vars: l.vars, Version: version, Environ: a.Environ, AllowMissing: l.missing, Empty: l.empty}
 	o.Fetch = func(s fetch.Source) (fetch.Tree, diag.List) { return a.modules.Fetch(ctx, s) }
+	o.Read = func(f *config.From, dir string) (cty.Value, diag.List) {
+		return a.sources.Read(ctx, f, dir, l.offline || completing(a.Args))
+	}
 	if l.reads {
 		o.Logins = run.Logins
 	}

@@ -1,0 +1,181 @@
+//go:build acceptance
+
+package acceptance
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
+)
+
+// TestAcceptanceSources reads variables with the real programs. It needs no hosts.
+func TestAcceptanceSources(t *testing.T) {
+	inTurn(t)
+	t.Run("sops", sopsSource)
+	t.Run("vault", vaultSource)
+}
+
+// withPrograms is like at, for a test that needs programs. They get an empty home directory, so that
+// they find none of the user's keys and logins.
+func withPrograms(t *testing.T, files map[string]string, programs ...string) harness.Dir {
+	t.Helper()
+	for _, name := range programs {
+		if _, err := exec.LookPath(name); err != nil {
+			t.Skipf("%s is not installed: micromamba create -p DIR -c conda-forge age go-sops vault opentofu, "+
+				"and add DIR/bin to PATH", name)
+		}
+	}
+	d, home := at(t, files), t.TempDir()
+	d.Env = []string{"HOME=" + home, "XDG_CONFIG_HOME=" + home}
+	return d
+}
+
+// tool runs another program in the directory, and returns its output.
+func tool(t *testing.T, d harness.Dir, program string, args ...string) string {
+	t.Helper()
+	d.Binary = program
+	r := d.Run(t.Context(), args...)
+	if r.Code != 0 {
+		t.Fatalf("%s %s: %s%s", program, args[0], r.Stdout, r.Stderr)
+	}
+	return r.Stdout
+}
+
+func wantOutput(t *testing.T, d harness.Dir, name, value string, flags ...string) {
+	t.Helper()
+	if got := must(t, d, 0, append([]string{"output", "-raw", name}, flags...)...).Stdout; got != value {
+		t.Errorf("the output %s is %q, want %q", name, got, value)
+	}
+}
+
+func sopsSource(t *testing.T) {
+	d := withPrograms(t, map[string]string{
+		"a.auto.cfvars.yaml": "token: " + planted + "\nport_unencrypted: 80\n",
+		"other.json":         `{"token": "from-json"}`,
+		"db.env":             "PASSWORD=from-dotenv\n",
+		"key.pem":            "line 1\nline 2\n",
+		"main.cf.hcl": `
+variable "token" { type = string }
+variable "port_unencrypted" { type = number }
+variable "password" {
+  from {
+    sops  = "db.env"
+    field = "PASSWORD"
+  }
+}
+variable "key" {
+  from {
+    sops  = "key.pem"
+    field = "data"
+  }
+}
+output "port" { value = var.port_unencrypted }
+output "secret" { value = issensitive(var.token) && issensitive(var.key) }
+output "all" {
+  value     = "${var.token} ${var.password} ${var.key}"
+  sensitive = true
+}`}, "sops", "age-keygen")
+	key := filepath.Join(t.TempDir(), "key")
+	tool(t, d, "age-keygen", "-o", key)
+	recipient := strings.TrimSpace(tool(t, d, "age-keygen", "-y", key))
+	for _, file := range []string{"a.auto.cfvars.yaml", "other.json", "db.env", "key.pem"} {
+		tool(t, d, "sops", "--encrypt", "--in-place", "--age", recipient, file)
+	}
+	want(t, must(t, d, 0, "validate").Stdout, "without values for: token, password, key")
+	want(t, must(t, d, 1, "plan").Stderr, "on a.auto.cfvars.yaml line 1", "Failed to get the data key")
+
+	d.Env = append(d.Env, "SOPS_AGE_KEY_FILE="+key)
+	wantOutput(t, d, "all", planted+" from-dotenv line 1\nline 2\n")
+	wantOutput(t, d, "all", "from-json from-dotenv line 1\nline 2\n", "-var-file=other.json")
+	wantOutput(t, d, "port", "80")
+	wantOutput(t, d, "secret", "true")
+	must(t, d, 0, "plan", "-out=saved.plan")
+	secretIn(t, planted, d.Path)
+	tool(t, d, "sops", "--set", `["token"] "rotated"`, "a.auto.cfvars.yaml")
+	must(t, d, 6, "apply", "saved.plan")
+
+	text, err := os.ReadFile(filepath.Join(d.Path, "a.auto.cfvars.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	write(t, d, "a.auto.cfvars.yaml", strings.Replace(string(text), ": 80", ": 81", 1))
+	want(t, must(t, d, 1, "plan").Stderr, "MAC mismatch")
+	write(t, d, "whole.cfvars.hcl", `token = "x"`)
+	tool(t, d, "sops", "--encrypt", "--in-place", "--age", recipient, "whole.cfvars.hcl")
+	want(t, must(t, d, 1, "validate", "-var-file=whole.cfvars.hcl").Stderr, "Write the variables in YAML or JSON")
+}
+
+func vaultSource(t *testing.T) {
+	d := withPrograms(t, map[string]string{"main.cf.hcl": `
+variable "path" { default = "secret/prod/db" }
+variable "pinned" { default = null }
+variable "password" {
+  from {
+    vault   = var.path
+    field   = "password"
+    version = var.pinned
+  }
+}
+output "password" {
+  value     = var.password
+  sensitive = true
+}`}, "vault")
+	d.Env = append(d.Env, "VAULT_ADDR=http://"+startVault(t, d, "root-token"), "VAULT_TOKEN=wrong-token")
+	must(t, d, 0, "validate")
+	want(t, must(t, d, 1, "plan").Stderr, "on main.cf.hcl line 6", "permission denied")
+
+	d.Env = append(d.Env, "VAULT_TOKEN=root-token")
+	want(t, must(t, d, 1, "plan").Stderr, "No value found at secret/data/prod/db")
+	tool(t, d, "vault", "kv", "put", "secret/prod/db", "password="+planted, "user=ops")
+	wantOutput(t, d, "password", planted)
+	must(t, d, 0, "plan", "-out=saved.plan")
+	secretIn(t, planted, d.Path)
+	must(t, d, 0, "apply", "saved.plan")
+	tool(t, d, "vault", "kv", "put", "secret/prod/db", "password=rotated")
+	must(t, d, 6, "apply", "saved.plan")
+	wantOutput(t, d, "password", planted, "-var=pinned=1")
+	tool(t, d, "vault", "kv", "delete", "secret/prod/db")
+	want(t, must(t, d, 1, "plan").Stderr, "secret/prod/db is deleted")
+
+	tool(t, d, "vault", "secrets", "enable", "-path=old", "-version=1", "kv")
+	tool(t, d, "vault", "kv", "put", "old/db", "password=from-kv1")
+	wantOutput(t, d, "password", "from-kv1", "-var=path=old/db")
+}
+
+// startVault starts a server in development mode on the loopback interface, and returns its address.
+func startVault(t *testing.T, d harness.Dir, token string) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.Close()
+	d.Binary = "vault"
+	server := d.Command(t.Context(), "server", "-dev", "-dev-no-store-token", "-dev-root-token-id="+token,
+		"-dev-listen-address="+l.Addr().String())
+	out, err := server.StdoutPipe()
+	if err == nil {
+		err = server.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = server.Wait() }) // the end of the test's context kills it
+	defer time.AfterFunc(3*time.Minute, func() { _ = server.Process.Kill() }).Stop()
+	for lines := bufio.NewScanner(out); lines.Scan(); {
+		if strings.HasPrefix(lines.Text(), "Root Token:") {
+			go func() { _, _ = io.Copy(io.Discard, out) }()
+			return l.Addr().String()
+		}
+	}
+	t.Fatal("Vault didn't start")
+	return ""
+}
