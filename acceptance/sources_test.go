@@ -21,6 +21,11 @@ func TestAcceptanceSources(t *testing.T) {
 	inTurn(t)
 	t.Run("sops", sopsSource)
 	t.Run("vault", vaultSource)
+	t.Run("tofu", func(t *testing.T) { terraformSource(t, "tofu") })
+	if _, err := exec.LookPath("terraform"); err == nil { // acceptance/check installs OpenTofu only
+		t.Run("terraform", func(t *testing.T) { terraformSource(t, "terraform") })
+	}
+	t.Run("ansible", ansibleSource)
 }
 
 // withPrograms is like at, for a test that needs programs. They get an empty home directory, so that
@@ -29,12 +34,12 @@ func withPrograms(t *testing.T, files map[string]string, programs ...string) har
 	t.Helper()
 	for _, name := range programs {
 		if _, err := exec.LookPath(name); err != nil {
-			t.Skipf("%s is not installed: micromamba create -p DIR -c conda-forge age go-sops vault opentofu, "+
-				"and add DIR/bin to PATH", name)
+			t.Skipf("%s is not installed: it is in Debian's age or ansible-core, "+
+				"or in conda-forge's go-sops, vault or opentofu", name)
 		}
 	}
 	d, home := at(t, files), t.TempDir()
-	d.Env = []string{"HOME=" + home, "XDG_CONFIG_HOME=" + home}
+	d.Env = []string{"HOME=" + home, "XDG_CONFIG_HOME=" + home, "CHECKPOINT_DISABLE=1"}
 	return d
 }
 
@@ -178,4 +183,85 @@ func startVault(t *testing.T, d harness.Dir, token string) string {
 	}
 	t.Fatal("Vault didn't start")
 	return ""
+}
+
+func terraformSource(t *testing.T, program string) {
+	d := withPrograms(t, map[string]string{"infra/main.tf": `
+variable "n" { default = 2 }
+resource "terraform_data" "agent" {
+  count = var.n
+  input = "10.0.0.${21 + count.index}"
+}
+output "agents" { value = { for i, a in terraform_data.agent : "a${i}" => a.output } }
+output "token" {
+  value     = "` + planted + `"
+  sensitive = true
+}`, "main.cf.hcl": `
+variable "infra" { default = "infra" }
+variable "field" { default = "agents" }
+variable "workspace" { default = "default" }
+variable "agents" {
+  type = map(string)
+  from {
+    terraform   = var.infra
+    field       = var.field
+    program     = "` + program + `"
+    environment = { TF_WORKSPACE = var.workspace }
+  }
+}
+host "a" {
+  for_each = var.agents
+  address  = each.value
+}
+output "hosts" { value = join(" ", [for h in host.a : "${h.name}=${h.address}"]) }`}, program)
+	want(t, must(t, d, 0, "validate").Stdout, "without values for: agents")
+	want(t, must(t, d, 1, "output").Stderr, "infra has no outputs")
+	tool(t, d, program, "-chdir=infra", "apply", "-auto-approve")
+	const two = "a0=10.0.0.21 a1=10.0.0.22"
+	wantOutput(t, d, "hosts", two)
+	r := must(t, d, 1, "output", "-var=field=token")
+	if want(t, r.Stderr, "Add sensitive = true"); strings.Contains(r.Stderr, planted) {
+		t.Errorf("the sensitive output shows: %s", r)
+	}
+
+	write(t, d, "outputs.json", tool(t, d, program, "-chdir=infra", "output", "-json"))
+	write(t, d, "one.json", tool(t, d, program, "-chdir=infra", "output", "-json", "agents"))
+	wantOutput(t, d, "hosts", two, "-var=infra=outputs.json")
+	wantOutput(t, d, "hosts", two, "-var=infra=infra/terraform.tfstate")
+	want(t, must(t, d, 1, "validate", "-var=infra=one.json").Stderr, "without the name of an output")
+
+	tool(t, d, program, "-chdir=infra", "workspace", "new", "staging")
+	tool(t, d, program, "-chdir=infra", "apply", "-auto-approve", "-var=n=1")
+	wantOutput(t, d, "hosts", "a0=10.0.0.21", "-var=workspace=staging")
+	wantOutput(t, d, "hosts", two)
+}
+
+// ansibleSource reads an inventory by itself and through ansible-inventory, with the same result.
+func ansibleSource(t *testing.T) {
+	d := withPrograms(t, map[string]string{
+		"hosts.ini":             "[agents]\na[1:2] rack=r1\nb ansible_host=10.0.0.9 ansible_port=2222\n[masters]\nm1\n",
+		"group_vars/agents.yml": "ansible_user: ops\nrack: r0\n",
+		"dynamic":               "#!/bin/sh\nexit 1\n",
+		"main.cf.hcl": `
+variable "program" { default = null }
+variable "more" { default = null }
+variable "agents" {
+  from {
+    ansible = compact(["hosts.ini", var.more])
+    groups  = ["agents", "!a2"]
+    labels  = ["rack"]
+    program = var.program
+  }
+}
+output "hosts" {
+  value = join(" ", [for h in var.agents : "${h.user}@${h.address}:${coalesce(h.port, 22)}/${h.labels.rack}"])
+}`}, "ansible-inventory")
+	const hosts, program = "ops@a1:22/r1 ops@10.0.0.9:2222/r0", "-var=program=ansible-inventory"
+	wantOutput(t, d, "hosts", hosts)
+	wantOutput(t, d, "hosts", hosts, program)
+	if err := os.Chmod(filepath.Join(d.Path, "dynamic"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	want(t, must(t, d, 1, "validate", "-var=more=dynamic").Stderr, `set program = "ansible-inventory"`)
+	want(t, must(t, d, 1, "output", "-var=more=dynamic", program).Stderr, "ansible-inventory failed")
 }

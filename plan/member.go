@@ -14,6 +14,8 @@ type MemberRef struct {
 	// Groups are the names of the groups that it is a member of, sorted and separated by
 	// commas. They tell which group a host left while it was unreachable.
 	Groups string `json:"groups,omitempty"`
+	// From is the variable whose from block gave the host; "" if the configuration itself names it.
+	From string `json:"from,omitempty"`
 }
 
 // In returns the member with further groups.

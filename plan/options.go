@@ -41,7 +41,7 @@ type Options struct {
 }
 
 // Dangers returns all values of Options.Allow.
-func Dangers() []string { return []string{AllowKills, AllowInUse, AllowReruns} }
+func Dangers() []string { return []string{AllowKills, AllowInUse, AllowReruns, AllowShrink} }
 
 func (o Options) Emit(e Event) {
 	if o.Events == nil {
@@ -81,3 +81,7 @@ const AllowInUse = "in-use"
 
 // AllowReruns is the value of Options.Allow that permits this.
 const AllowReruns = "reruns"
+
+// AllowShrink is the value of Options.Allow that permits a run to remove many hosts that a source
+// no longer lists.
+const AllowShrink = "shrink"

@@ -34,6 +34,9 @@ type Provider struct {
 	// Settle gets all resources of a configuration once, to relate those that don't refer to
 	// each other, for example by their paths; nil for a provider that doesn't need this.
 	Settle func([]*plan.Resource) diag.List
+	// Reach returns the hosts on which the provider keeps ledgers for things that refer to the
+	// block with this handle; may be nil.
+	Reach func(handle any) []string
 }
 
 // Block is one kind of block.
@@ -143,6 +146,12 @@ type Host struct {
 	Range   diag.Range
 	SSH     SSH // host block over the ssh block it follows
 	Value   cty.Value
+	// From is the variable whose from block gave the host; "" for none.
+	From string
+	// External hosts belong to another configuration. Dir is where the relative paths of SSH start;
+	// "" means the directory of this configuration.
+	External bool
+	Dir      string
 }
 
 // SSH are the connection settings of an ssh block, or of a host block over it.

@@ -169,8 +169,9 @@ type Output struct {
 	Broken      bool
 }
 
-// Call is a module block.
+// Call is a module or configuration block.
 type Call struct {
+	Type   string
 	Name   string
 	Source *Attr
 	// SourceText is the source itself; it must be a constant.
@@ -183,6 +184,9 @@ type Call struct {
 	Span   diag.Range
 	Broken bool
 }
+
+// External reports whether the block uses another configuration, which is applied on its own.
+func (c *Call) External() bool { return c.Type == "configuration" }
 
 // Check is a check block: conditions that must hold before anything is changed.
 type Check struct {

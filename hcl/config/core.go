@@ -30,6 +30,8 @@ func Core() []CoreBlock {
 		{Type: "locals", Doc: "Named expressions, referred to as local.NAME", Of: struct{}{}, Open: "a local value"},
 		{Type: "output", Doc: "A value for the user, or for the configuration that calls the module", Labels: 1, Of: outputSpec{}},
 		{Type: "module", Doc: "Blocks from another directory, with values for its variables", Labels: 1, Of: callSpec{}, Open: "a value for the module's variable of this name"},
+		{Type: "configuration", Doc: "Another configuration, whose outputs this one uses without changing it", Labels: 1,
+			Of: configurationSpec{}, Open: "a value for its variable of this name"},
 		{Type: "check", Doc: "Conditions that must hold before anything is changed", Labels: 1, Of: checkSpec{}},
 	}
 }
@@ -69,6 +71,11 @@ type callSpec struct {
 	ForEach   providers.Attr[cty.Value] `cf:"for_each" doc:"a map or set: one instance of the module for each entry"`
 	Count     providers.Attr[int]       `cf:"count" doc:"number of instances"`
 	DependsOn providers.Attr[cty.Value] `cf:"depends_on" doc:"blocks that must be done before the module"`
+}
+
+type configurationSpec struct {
+	Source providers.Attr[string] `cf:"source,required" doc:"where the configuration is: a path that starts with ./ or ../, or a git or archive URL"`
+	SHA256 providers.Attr[string] `cf:"sha256" doc:"digest of the archive that source names"`
 }
 
 type checkSpec struct {

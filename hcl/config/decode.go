@@ -42,7 +42,7 @@ func (d *decoder) root(body hcl.Body, schema *hcl.BodySchema) {
 			d.locals(b)
 		case "output":
 			d.output(b)
-		case "module":
+		case "module", "configuration":
 			d.call(b)
 		case "check":
 			d.check(b)
@@ -195,9 +195,13 @@ func (d *decoder) output(b *hcl.Block) {
 
 func (d *decoder) call(b *hcl.Block) {
 	name, ok := d.label(b)
-	c := &Call{Name: name, Range: Range(b.DefRange), Span: span(b), Broken: !ok}
+	c := &Call{Type: b.Type, Name: name, Range: Range(b.DefRange), Span: span(b), Broken: !ok}
 	d.m.Calls = append(d.m.Calls, c)
-	content, rest, ds := b.Body.PartialContent(coreSchema(callSpec{}))
+	schema := coreSchema(callSpec{})
+	if c.External() {
+		schema = coreSchema(configurationSpec{})
+	}
+	content, rest, ds := b.Body.PartialContent(schema)
 	c.Broken = d.add(ds) || c.Broken
 	for _, a := range attributes(content.Attributes) {
 		switch a.Name {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -13,12 +14,16 @@ import (
 
 // From is the from block of a variable: the place outside the configuration that has its value.
 type From struct {
-	SOPS    providers.Attr[string]               `cf:"sops" doc:"a file that is encrypted with SOPS"`
-	Vault   providers.Attr[string]               `cf:"vault" doc:"path of a secret in a KV engine of Vault or OpenBao, with its mount, as for vault kv get"`
-	Command providers.Attr[providers.StringList] `cf:"command" doc:"a program and its arguments; the value is its output"`
+	SOPS      providers.Attr[string]               `cf:"sops" doc:"a file that is encrypted with SOPS"`
+	Vault     providers.Attr[string]               `cf:"vault" doc:"path of a secret in a KV engine of Vault or OpenBao, with its mount, as for vault kv get"`
+	Command   providers.Attr[providers.StringList] `cf:"command" doc:"a program and its arguments; the value is its output"`
+	Terraform providers.Attr[string]               `cf:"terraform" doc:"a directory of Terraform or OpenTofu, or a file that output -json wrote"`
+	Ansible   providers.Attr[providers.StringList] `cf:"ansible" doc:"files and directories of an Ansible inventory; the value is its hosts by name"`
 
 	Field       providers.Attr[providers.StringList] `cf:"field" doc:"the key to take, or a list of nested keys; default: the whole document"`
 	Format      providers.Attr[string]               `cf:"format" doc:"the output of command: text (default), line for its first line, json or yaml"`
+	Groups      providers.Attr[providers.StringList] `cf:"groups" doc:"groups or hosts of the inventory to take; !NAME leaves one out; default: all"`
+	Labels      providers.Attr[providers.StringList] `cf:"labels" doc:"variables of the inventory that become the labels of its hosts"`
 	Version     providers.Attr[int]                  `cf:"version" doc:"version of the secret in Vault; default: the latest"`
 	Program     providers.Attr[string]               `cf:"program" doc:"the program to run instead of the usual one"`
 	Environment providers.Attr[map[string]string]    `cf:"environment" doc:"further environment variables of the program"`
@@ -39,6 +44,8 @@ var fromKinds = []fromKind{
 	{"sops", true, "field program environment timeout"},
 	{"vault", true, "field version program environment timeout"},
 	{"command", true, "field format environment timeout"},
+	{"terraform", false, "field program environment timeout"},
+	{"ansible", false, "groups labels program environment timeout"},
 }
 
 // from decodes the from block of a variable, and reports whether it is valid.
@@ -87,4 +94,6 @@ func FromSOPS(file string, a *Attr) *From {
 }
 
 // At is the place of the argument that names the source.
-func (f *From) At() diag.Range { return f.SOPS.Place(f.Vault.Place(f.Command.At)) }
+func (f *From) At() diag.Range {
+	return cmp.Or(f.SOPS.At, f.Vault.At, f.Command.At, f.Terraform.At, f.Ansible.At)
+}

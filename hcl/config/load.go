@@ -130,7 +130,7 @@ func (d *decoder) duplicates() {
 		o.Broken = check("output."+o.Name, "An output named \""+o.Name+"\"", o.Range) || o.Broken
 	}
 	for _, c := range d.m.Calls {
-		c.Broken = check("module."+c.Name, "A module named \""+c.Name+"\"", c.Range) || c.Broken
+		c.Broken = check(c.Type+"."+c.Name, "A "+c.Type+" named \""+c.Name+"\"", c.Range) || c.Broken
 	}
 	for _, c := range d.m.Checks {
 		c.Broken = check("check."+c.Name, "A check named \""+c.Name+"\"", c.Range) || c.Broken

@@ -17,6 +17,7 @@ import (
 // Vars are the assignments of a variables file.
 type Vars struct {
 	Name   string // of the file
+	Path   string // by which other programs open it
 	Source []byte
 	Attrs  []*Attr // constants, in order of appearance
 	// Encrypted are the names whose values SOPS has encrypted, wholly or in part.
@@ -35,7 +36,7 @@ func LoadVars(fsys fs.FS, name, shown string) (*Vars, diag.List) {
 // ParseVars reads the text of a variables file. Its name decides the syntax.
 func ParseVars(src []byte, name string) (*Vars, diag.List) {
 	src, ds := Text(src, name)
-	out := &Vars{Name: name, Source: src}
+	out := &Vars{Name: name, Path: name, Source: src}
 	if ds.HasErrors() {
 		return out, ds
 	}

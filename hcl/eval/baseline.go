@@ -55,7 +55,7 @@ func (r *run) readBaselineKey(s config.Settings, p *program) {
 		return
 	}
 	variable.used = true
-	if _, given := r.inputs[s.BaselineKey]; !given && variable.variable.From == nil {
+	if _, given := p.inputs[s.BaselineKey]; !given && variable.variable.From == nil {
 		return
 	}
 	if _, ok := r.root.demand(variable.name); ok {

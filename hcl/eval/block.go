@@ -44,6 +44,9 @@ func (s *scope) block(n *node) bool {
 	}
 	b.needs = b.needs[:len(b.needs):len(b.needs)]
 	b.world = &providers.World{Name: s.run.name, Dir: s.dir(), Hosts: s.run.hosts, Secrets: s.run.secrets, Handles: s.run.handles, Digest: s.run.opts.Digest, Lookup: s.run.opts.Lookup}
+	if e := s.external; e != nil {
+		b.world.Name, b.world.Handles = e.name, e.handles
+	}
 	b.keep = it.used || s.run.opts.Values
 	if !b.start(insts) {
 		return false
@@ -199,7 +202,7 @@ func (b *blockRun) instance(in instance) (good, usable bool) {
 		}
 		x = providers.Expansion{Handle: x.Handle, Exports: x.Exports, Deferred: x.Deferred}
 	}
-	b.adopt(in, addr, x)
+	b.adopt(in, addr, s.withoutResources(addr, x))
 	return !ds.HasErrors(), true
 }
 
@@ -259,7 +262,7 @@ func (b *blockRun) adopt(in instance, addr plan.Addr, x providers.Expansion) {
 			r.opts.Expanded(x.Handle)
 		}
 	}
-	if b.n.it.early && r.opts.Known != nil && len(x.Deferred) > 0 {
+	if b.n.it.early && r.opts.Known != nil && len(x.Deferred) > 0 && b.scope.external == nil {
 		x = early(x, r.opts.Known(addr, x))
 	}
 	for _, name := range slices.Sorted(maps.Keys(x.Deferred)) {
@@ -356,61 +359,6 @@ func join(own, shared []string) []string {
 		own = appendNew(own, s)
 	}
 	return own
-}
-
-// onHosts evaluates the argument on. If it names no host, as a host block without instances does,
-// the list is empty but not nil. A false good is passed on, so that an earlier error stays.
-func (s *scope) onHosts(e *expr, ctx *hcl.EvalContext, good bool) ([]*providers.Host, bool) {
-	if n := s.nodes[e.plain()]; n != nil && n.it.kind == hostItem {
-		return n.hosts, good
-	}
-	v, ds := e.value(ctx)
-	if s.run.failed(ds) {
-		return nil, false
-	}
-	if h := s.run.singleHost(v); h != nil {
-		return []*providers.Host{h}, good
-	}
-	v = unmark(v)
-	if !v.IsWhollyKnown() {
-		s.run.errorf(e.at, "Unsuitable hosts", "%s", unknownDetail)
-		return nil, false
-	}
-	var names providers.Hosts
-	if err := names.FromCty(v); err != nil {
-		s.run.errorf(e.at, "Unsuitable hosts", "Invalid value for \"on\": %s.", err)
-		return nil, false
-	}
-	out, seen := make([]*providers.Host, 0, len(names)), make(map[string]bool, len(names))
-	for _, n := range names {
-		h := s.run.hosts[n]
-		if h == nil {
-			s.run.errorf(e.at, "Unsuitable hosts", "Invalid value for \"on\": there is no host named %q.", n)
-			return nil, false
-		}
-		if !seen[n] {
-			seen[n] = true
-			out = append(out, h)
-		}
-	}
-	return out, good
-}
-
-// singleHost is the host that v is the value of, the usual case with for_each.
-func (r *run) singleHost(v cty.Value) *providers.Host {
-	if v.IsMarked() || v.IsNull() || !v.IsKnown() || !v.Type().IsObjectType() || !v.Type().HasAttribute("id") || !v.Type().HasAttribute("name") {
-		return nil
-	}
-	id, name := v.GetAttr("id"), v.GetAttr("name")
-	for _, x := range []cty.Value{id, name} {
-		if x.IsMarked() || !x.IsKnown() || x.IsNull() || x.Type() != cty.String {
-			return nil
-		}
-	}
-	if h := r.hosts[name.AsString()]; h != nil && string(h.Addr) == id.AsString() {
-		return h
-	}
-	return nil
 }
 
 // fill evaluates the attributes and nested blocks of a body: those that differ

@@ -38,8 +38,8 @@ func (r *run) desired() *plan.Desired {
 			d.Back = p.Back
 		}
 	}
-	for n, h := range r.hosts {
-		d.Members[n] = member(h)
+	for _, n := range r.members() {
+		d.Members[n] = member(r.hosts[n])
 	}
 	for _, res := range r.resources {
 		if ref, ok := d.Members[res.Lane]; ok && res.Group != "" {
@@ -62,7 +62,7 @@ func (r *run) desired() *plan.Desired {
 func (p *program) protected(prefix string, into []plan.Protected) []plan.Protected {
 	for _, it := range p.items {
 		addr := prefix + it.name
-		if it.child != nil {
+		if it.child != nil && !it.call.External() {
 			into = it.child.protected(addr+".", into)
 		}
 		if it.meta().PreventDestroy {
@@ -106,7 +106,7 @@ func (r *run) orphan() func(plan.Claim) plan.Spec {
 }
 
 // digest covers everything that the result was made from: the sources, the files that functions
-// read, and the values of the root module's variables. Sensitive values are hashed with a key made
+// read, and the values of the root modules' variables. Sensitive values are hashed with a key made
 // of the names of the configuration and the variable, so that equal secrets don't give equal
 // hashes.
 func (r *run) digest() string {
@@ -135,11 +135,19 @@ func (r *run) digest() string {
 	for _, f := range r.files.Read() {
 		add("file", r.shorten(f.Path), []byte(f.Digest))
 	}
-	for _, it := range r.root.prog.items {
+	r.root.digestVariables(add)
+	for _, s := range r.externals {
+		s.digestVariables(add)
+	}
+	return hex.EncodeToString(h.Sum(nil))
+}
+
+func (s *scope) digestVariables(add func(kind, name string, content []byte)) {
+	for _, it := range s.prog.items {
 		if it.kind != variableItem {
 			continue
 		}
-		v, ok := r.root.ctx.Variables[it.name]
+		v, ok := s.ctx.Variables[it.name]
 		if !ok {
 			continue
 		}
@@ -149,13 +157,12 @@ func (r *run) digest() string {
 			b = []byte(fmt.Sprintf("%#v", v))
 		}
 		if it.variable.Sensitive {
-			m := hmac.New(sha256.New, []byte("clusterform "+r.name+" "+it.name))
+			m := hmac.New(sha256.New, []byte("clusterform "+s.run.name+" "+it.name))
 			m.Write(b)
 			b = m.Sum(nil)
 		}
-		add("variable", it.name, b)
+		add("variable", s.address(it.name), b)
 	}
-	return hex.EncodeToString(h.Sum(nil))
 }
 
 // shorten makes a path independent of the checkout: relative to the configuration or to the

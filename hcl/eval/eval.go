@@ -170,13 +170,13 @@ type run struct {
 	files   *functions.Files
 	table   map[string]bool // names of functions
 
-	programs map[string]*program // by directory, or by name for modules that aren't the user's
-	fetched  []fetch.Tree
-	root     *scope
-	inputs   map[string]input // values of the root module's variables
-	missing  []string         // those that have none
-	unread   bool             // a file of them cannot be read
-	stack    []*node
+	programs  map[string]*program // by directory, or by name for modules that aren't the user's
+	fetched   []fetch.Tree
+	root      *scope
+	externals []*scope // the root modules of other configurations
+	missing   []string // variables that have no value
+	unread    bool     // a file of them cannot be read
+	stack     []*node
 
 	optional func(variable string) bool // it may get a placeholder; see Load
 	unset    map[string]bool            // variables that have one
@@ -185,6 +185,7 @@ type run struct {
 
 	hosts       map[string]*providers.Host
 	endpoints   map[string]*providers.Host // by address and port
+	reached     []string                   // hosts of other configurations through which their platforms are reached
 	handles     map[string]any
 	resources   []*plan.Resource
 	groups      []*plan.Group

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/zclconf/go-cty/cty"
@@ -49,12 +50,36 @@ func (s *scope) read(it *item, in input) (input, bool) {
 		in.value = v
 	}
 	switch {
+	case in.value != cty.NilVal && isSensitive(in.value) && !it.variable.Sensitive && !it.variable.Public:
+		r.errorf(in.at, "Value is sensitive", "The source marks this value, or a part of it, as sensitive. "+
+			"Add sensitive = true to the variable %q, or select another part with field.", name)
 	case in.value != cty.NilVal:
+		in.value = unmark(in.value)
 		return in, true
 	case r.opts.AllowMissing:
-		r.missing = append(r.missing, name)
+		r.missing = append(r.missing, s.variableName(name))
 	default:
 		r.errorf(in.at, "No value for a required variable", "This command doesn't read the source of %q. Set it with -var.", name)
 	}
 	return in, false
+}
+
+// passOn tells the node that is being evaluated which from block one of its references depends on.
+func (r *run) passOn(n *node) {
+	if n.from != "" && len(r.stack) > 0 {
+		by := r.stack[len(r.stack)-1]
+		by.from = cmp.Or(by.from, n.from)
+	}
+}
+
+// fromOf returns the first variable with a from block that evaluated expressions depend on; they may be nil.
+func (s *scope) fromOf(list ...*expr) string {
+	for _, e := range list {
+		for i := 0; e != nil && i < len(e.refs); i++ {
+			if from := s.nodes[e.refs[i].name].from; from != "" {
+				return from
+			}
+		}
+	}
+	return ""
 }

@@ -1,11 +1,13 @@
 package eval
 
 import (
+	"cmp"
 	"net"
 	"reflect"
 	"strconv"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/hcl/config"
@@ -85,6 +87,9 @@ func (r *run) checkSSH(c providers.SSH) bool {
 // baseSSH returns the SSH settings that hosts of this module use by default: those of its own ssh
 // "default", or of the nearest calling module that has one.
 func (s *scope) baseSSH() (providers.SSH, bool) {
+	if s.borrowsSSH() {
+		s = s.run.root
+	}
 	for c := s; c != nil; c = c.parent {
 		if c.prog.names["ssh.default"] == nil {
 			continue
@@ -110,6 +115,10 @@ func (s *scope) hostBlock(n *node) bool {
 	if !ok {
 		return false
 	}
+	if n.from = s.fromOf(it.forEach, it.count, it.input("address").expr); len(insts) == 0 && n.from != "" {
+		s.run.report(diag.Warnf(it.at, "Source gives no hosts",
+			"This block has no hosts with the present value of %s. If it should have some, check that source.", n.from))
+	}
 	n.barriers = s.after(s.waits(nil, allRefs(it)), it)
 	body := providers.Body{Attrs: make(map[string]providers.Value, len(it.body.attrs)), Range: it.at}
 	if len(insts) > 0 && !s.fill(&body, it.body, insts[0].context(s.ctx), false) {
@@ -124,6 +133,7 @@ func (s *scope) hostBlock(n *node) bool {
 		} else if h := s.host(it, in, body, base); h == nil {
 			failed++
 		} else {
+			h.From = cmp.Or(n.from, s.from)
 			keys, values, n.hosts = append(keys, in.name()), append(values, h.Value), append(n.hosts, h)
 		}
 		if failed == maxBroken {
@@ -161,6 +171,9 @@ func (s *scope) host(it *item, in instance, body providers.Body, base providers.
 		Labels:  spec.Labels.V,
 		Range:   it.at,
 		SSH:     over(spec.SSH, base),
+	}
+	if h.External = s.external != nil; h.External && (spec.Follow.Set || !s.borrowsSSH()) {
+		h.Dir = s.external.dir()
 	}
 	if !spec.Name.Set {
 		h.Name = in.name()
@@ -237,7 +250,7 @@ func validHostName(s string) bool {
 
 // member is how the host is reached without its block.
 func member(h *providers.Host) plan.MemberRef {
-	return plan.MemberRef{Address: h.Address, Port: h.SSH.Port.V, User: h.SSH.User.V, Sudo: h.SSH.Sudo.V}
+	return plan.MemberRef{Address: h.Address, Port: h.SSH.Port.V, User: h.SSH.User.V, Sudo: h.SSH.Sudo.V, From: h.From}
 }
 
 // hostSources are the places of all hosts.
@@ -247,4 +260,59 @@ func (r *run) hostSources() map[string]diag.Range {
 		out[n] = h.Range
 	}
 	return out
+}
+
+// onHosts evaluates the argument on. If it names no host, as a host block without instances does,
+// the list is empty but not nil. A false good is passed on, so that an earlier error stays.
+func (s *scope) onHosts(e *expr, ctx *hcl.EvalContext, good bool) ([]*providers.Host, bool) {
+	if n := s.nodes[e.plain()]; n != nil && n.it.kind == hostItem {
+		return n.hosts, good
+	}
+	v, ds := e.value(ctx)
+	if s.run.failed(ds) {
+		return nil, false
+	}
+	if h := s.run.singleHost(v); h != nil {
+		return []*providers.Host{h}, good
+	}
+	v = unmark(v)
+	if !v.IsWhollyKnown() {
+		s.run.errorf(e.at, "Unsuitable hosts", "%s", unknownDetail)
+		return nil, false
+	}
+	var names providers.Hosts
+	if err := names.FromCty(v); err != nil {
+		s.run.errorf(e.at, "Unsuitable hosts", "Invalid value for \"on\": %s.", err)
+		return nil, false
+	}
+	out, seen := make([]*providers.Host, 0, len(names)), make(map[string]bool, len(names))
+	for _, n := range names {
+		h := s.run.hosts[n]
+		if h == nil {
+			s.run.errorf(e.at, "Unsuitable hosts", "Invalid value for \"on\": there is no host named %q.", n)
+			return nil, false
+		}
+		if !seen[n] {
+			seen[n] = true
+			out = append(out, h)
+		}
+	}
+	return out, good
+}
+
+// singleHost is the host that v is the value of, the usual case with for_each.
+func (r *run) singleHost(v cty.Value) *providers.Host {
+	if v.IsMarked() || v.IsNull() || !v.IsKnown() || !v.Type().IsObjectType() || !v.Type().HasAttribute("id") || !v.Type().HasAttribute("name") {
+		return nil
+	}
+	id, name := v.GetAttr("id"), v.GetAttr("name")
+	for _, x := range []cty.Value{id, name} {
+		if x.IsMarked() || !x.IsKnown() || x.IsNull() || x.Type() != cty.String {
+			return nil
+		}
+	}
+	if h := r.hosts[name.AsString()]; h != nil && string(h.Addr) == id.AsString() {
+		return h
+	}
+	return nil
 }

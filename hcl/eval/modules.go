@@ -181,12 +181,12 @@ func (p *program) checkInputs(it *item) {
 		given[a.Name] = true
 		if it.child.names["var."+a.Name] == nil {
 			hint := diag.DidYouMean(a.Name, append(known, "source", "sha256", "for_each", "count", "depends_on"))
-			p.run.errorf(a.NameRange, "Unknown input", "The module %q has no variable named %q.%s", it.call.Name, a.Name, hint)
+			p.run.errorf(a.NameRange, "Unknown input", "The %s %q has no variable named %q.%s", it.call.Type, it.call.Name, a.Name, hint)
 			it.broken = true
 		}
 	}
 	for _, v := range it.child.cfg.Variables {
-		if v.Default == nil && !given[v.Name] {
+		if v.Default == nil && !given[v.Name] && !it.call.External() {
 			hint := ""
 			if v.From != nil {
 				hint = " Its from block isn't read in a module: move it to a variable of the calling configuration."

@@ -61,7 +61,7 @@ func (p *program) resolve(t hcl.Traversal, w within, out *expr) (flat string, us
 		// doesn't wait for the module's other outputs.
 		o, _ := step(t, 2)
 		if child := it.child; child != nil && child.names["output."+o] == nil {
-			p.run.errorf(config.Range(t[2].SourceRange()), "Unknown name", "The module %q has no output named %q.%s", second, o, child.near("output", o))
+			p.run.errorf(config.Range(t[2].SourceRange()), "Unknown name", "The %s %q has no output named %q.%s", root, second, o, child.near("output", o))
 			return "", 0, false
 		}
 		name, used = name+"."+o, 3
@@ -97,7 +97,8 @@ func (p *program) looksInto(rest hcl.Traversal, w within, out *expr) bool {
 }
 
 // nameKinds are the first words of references, besides the types of blocks.
-var nameKinds = map[string]string{"var": "a variable", "local": "a local value", "module": "a module"}
+var nameKinds = map[string]string{"var": "a variable", "local": "a local value", "module": "a module",
+	"configuration": "a configuration"}
 
 // step is the name that the i-th step of a traversal gives.
 func step(t hcl.Traversal, i int) (string, bool) {
@@ -152,7 +153,7 @@ func (p *program) path(second string, at diag.Range) (string, int, bool) {
 // unknownRoot reports a reference whose first word is unknown. A single word may have been meant
 // as text, or as a shell variable within a text.
 func (p *program) unknownRoot(root string, alone bool, at diag.Range, w within) {
-	known := []string{"var", "local", "module", "path", "each", "count"}
+	known := []string{"var", "local", "module", "configuration", "path", "each", "count"}
 	if alone { // none of these can stand alone
 		known = nil
 	}
@@ -215,4 +216,26 @@ func (p *program) example(root string) string {
 func (r *run) inText(at diag.Range) bool {
 	src := r.sources[at.File]
 	return at.Start.Byte <= len(src) && bytes.HasSuffix(bytes.TrimRight(src[:at.Start.Byte], " \t~"), []byte("${"))
+}
+
+// unused warns of variables and local values that nothing refers to.
+func (r *run) unused() {
+	if r.ds.HasErrors() {
+		return
+	}
+	for _, key := range slices.Sorted(maps.Keys(r.programs)) {
+		p := r.programs[key]
+		if p.cfg.Source.Dir == "" || r.tree(p.cfg.Source.Dir) != nil || p.inputs != nil && !p.root {
+			continue // nobody here can change it
+		}
+		for _, it := range p.items {
+			switch {
+			case it.used:
+			case it.kind == variableItem:
+				r.report(diag.Warnf(it.at, "Unused variable", "Nothing refers to the variable %q. Remove it, or use it as var.%s.", it.variable.Name, it.variable.Name))
+			case it.kind == localItem:
+				r.report(diag.Warnf(it.at, "Unused local value", "Nothing refers to %s. Remove it, or use it.", it.name))
+			}
+		}
+	}
 }

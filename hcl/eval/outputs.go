@@ -34,6 +34,9 @@ func (r *run) collectOutputs() {
 		if !ok || r.root.nodes[it.name].state != done { // broken, or not asked for
 			continue
 		}
+		if it.value.plain() != "" {
+			v = shownBlock(v)
+		}
 		if isSensitive(v) && !it.output.Sensitive {
 			r.errorf(it.value.at, "Output shows a sensitive value", "The output %q would show sensitive values. Add sensitive = true, or use nonsensitive() if this part isn't secret.", it.output.Name)
 			continue

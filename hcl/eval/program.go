@@ -18,6 +18,8 @@ type program struct {
 	items []*item          // in order of declaration, by kind
 	names map[string]*item // "var.x", "local.y", "file.motd", "module.z", "output.o"
 	root  bool             // it is the root module
+	// inputs are the values of its variables, if it is the root module of this or another configuration.
+	inputs map[string]input
 }
 
 type itemKind int
@@ -151,7 +153,7 @@ func (p *program) declare() {
 		for _, s := range fetch.Secrets(c.SourceText) {
 			p.run.secrets.Add(s)
 		}
-		p.add(&item{kind: callItem, name: "module." + c.Name, heading: heading("module", c.Name), at: c.Range, span: c.Span, call: c, broken: c.Broken})
+		p.add(&item{kind: callItem, name: c.Type + "." + c.Name, heading: heading(c.Type, c.Name), at: c.Range, span: c.Span, call: c, broken: c.Broken})
 	}
 	for _, b := range p.cfg.Blocks {
 		kind := blockItem

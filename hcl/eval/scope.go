@@ -1,18 +1,16 @@
 package eval
 
 import (
+	"cmp"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/hcl/eval/functions"
-	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -35,6 +33,13 @@ type scope struct {
 	lists map[string][]instance
 	// filled: something in it, or in a module it calls, became a resource.
 	filled bool
+	// from is like node.from, for the for_each or count of the module blocks around.
+	from string
+	// external is the root module of the other configuration that it is part of; nil in this one.
+	// That scope has the configuration's name, and the handles of its blocks.
+	external *scope
+	name     string
+	handles  map[string]any
 }
 
 type state int
@@ -57,9 +62,11 @@ type node struct {
 	// barriers are the addresses that anything referring to this node must wait for.
 	barriers []string
 	// filled says that the node has resources. empty has the suffixes of instances without any.
-	filled   bool
-	empty    map[string]bool
-	hosts    []*providers.Host // of a host block; empty and not nil when it has no instance
+	filled bool
+	empty  map[string]bool
+	hosts  []*providers.Host // of a host block; empty and not nil when it has no instance
+	// from is the first variable with a from block that its value depends on. Secrets don't count.
+	from     string
 	children []*scope
 	late     []lateInstance // instances with attributes read from hosts
 }
@@ -74,6 +81,15 @@ func (r *run) newScope(p *program, parent *scope, call *item, suffix string) *sc
 			s.barriers = append(s.barriers, s.addr)
 		}
 	}
+	root := r.dir
+	if parent != nil {
+		if s.external = parent.external; call.call.External() {
+			s.external = s
+		}
+	}
+	if s.external != nil {
+		root = s.external.dir()
+	}
 	dir := p.cfg.Source.Dir
 	env := functions.Env{Dir: absolute(dir), Files: r.files, Secret: r.addSecrets, Home: r.env["HOME"]}
 	module := env.Dir
@@ -85,7 +101,7 @@ func (r *run) newScope(p *program, parent *scope, call *item, suffix string) *sc
 		Functions: functions.Table(env),
 		Variables: map[string]cty.Value{
 			"path.module": cty.StringVal(module),
-			"path.root":   cty.StringVal(absolute(r.dir)),
+			"path.root":   cty.StringVal(absolute(root)),
 			"path.cwd":    cty.StringVal(absolute(r.opts.Cwd)),
 		},
 	}
@@ -128,6 +144,7 @@ func (s *scope) demand(name string) (*node, bool) {
 				s.run.late[l.addr] = true
 			}
 		}
+		s.run.passOn(n)
 		return n, true
 	case broken:
 		return n, false
@@ -143,15 +160,16 @@ func (s *scope) demand(name string) (*node, bool) {
 	if !ok {
 		n.state = broken
 	}
+	s.run.passOn(n)
 	return n, ok
 }
 
 // itemName is the declaration behind a node's name.
 func itemName(name string) string {
 	name = strings.TrimLeft(name, "*+")
-	if rest, ok := strings.CutPrefix(name, "module."); ok {
-		mod, _, _ := strings.Cut(rest, ".")
-		return "module." + mod
+	if root, rest, _ := strings.Cut(name, "."); root == "module" || root == "configuration" {
+		label, _, _ := strings.Cut(rest, ".")
+		return root + "." + label
 	}
 	return name
 }
@@ -279,7 +297,9 @@ func (s *scope) evaluateHosts() {
 	for _, it := range s.prog.items {
 		switch it.kind {
 		case sshItem, hostItem:
-			s.demand(it.name)
+			if it.kind == hostItem || s.external == nil {
+				s.demand(it.name)
+			}
 		case callItem:
 			if n, ok := s.demand("*" + it.name); ok {
 				for _, c := range n.children {
@@ -290,9 +310,13 @@ func (s *scope) evaluateHosts() {
 	}
 }
 
-// evaluateAll evaluates everything there is, referred to or not.
+// evaluateAll evaluates everything there is, referred to or not. Of another configuration it
+// evaluates only what the outputs need, so that its other secrets and files aren't required.
 func (s *scope) evaluateAll() {
 	for _, it := range s.prog.items {
+		if s.external != nil && it.kind != outputItem {
+			continue
+		}
 		switch it.kind {
 		case checkItem:
 		case callItem:
@@ -355,7 +379,10 @@ func (s *scope) expand(n *node) bool {
 	needs := s.after(s.needs[:len(s.needs):len(s.needs)], it)
 	for _, in := range insts {
 		c := s.run.newScope(it.child, s, it, in.suffix)
-		c.inst, c.needs = in, needs
+		c.inst, c.needs, c.from = in, needs, cmp.Or(n.from, s.from)
+		if c == c.external && !c.openExternal() {
+			return false
+		}
 		n.children = append(n.children, c)
 	}
 	return true
@@ -437,25 +464,4 @@ func (s *scope) moduleValue(n *node) bool {
 		s.ctx.Variables[n.name] = collect(n.it, keys, vals)
 	}
 	return ok
-}
-
-func (r *run) unused() {
-	if r.ds.HasErrors() {
-		return
-	}
-	for _, key := range slices.Sorted(maps.Keys(r.programs)) {
-		p := r.programs[key]
-		if p.cfg.Source.Dir == "" || r.tree(p.cfg.Source.Dir) != nil {
-			continue // nobody here can change it
-		}
-		for _, it := range p.items {
-			switch {
-			case it.used:
-			case it.kind == variableItem:
-				r.report(diag.Warnf(it.at, "Unused variable", "Nothing refers to the variable %q. Remove it, or use it as var.%s.", it.variable.Name, it.variable.Name))
-			case it.kind == localItem:
-				r.report(diag.Warnf(it.at, "Unused local value", "Nothing refers to %s. Remove it, or use it.", it.name))
-			}
-		}
-	}
 }

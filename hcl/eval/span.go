@@ -38,7 +38,7 @@ func (res *Result) Blocks(refs []config.Reference) (spans []Span, ds diag.List) 
 			continue
 		}
 		s := Span{it.name, []diag.Range{it.span}}
-		if in, given := r.inputs[second]; given && it.kind == variableItem {
+		if in, given := r.root.prog.inputs[second]; given && it.kind == variableItem {
 			s.parts = append(s.parts, in.at)
 		}
 		spans = append(spans, s)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -105,12 +106,9 @@ type input struct {
 // precedence: environment, clusterform.cfvars.hcl, *.auto.cfvars.hcl, then -var
 // and -var-file in their order. Defaults come last, where they are used.
 func (r *run) gatherInputs(p *program) {
-	r.inputs = map[string]input{}
+	p.inputs = map[string]input{}
 	r.inputEnvironment(p)
-	for _, n := range p.cfg.AutoVars {
-		vars, ds := config.LoadVars(p.cfg.Source.FS, strings.TrimPrefix(n, p.cfg.Source.Prefix), n)
-		r.inputFile(p, vars, ds)
-	}
+	r.inputAutoFiles(p)
 	for _, o := range r.opts.Vars {
 		if o.Parsed != nil {
 			r.inputFile(p, o.Parsed, nil)
@@ -162,6 +160,17 @@ func (r *run) inputEnvironment(p *program) {
 	}
 }
 
+func (r *run) inputAutoFiles(p *program) {
+	for _, shown := range p.cfg.AutoVars {
+		name := strings.TrimPrefix(shown, p.cfg.Source.Prefix)
+		vars, ds := config.LoadVars(p.cfg.Source.FS, name, shown)
+		if vars != nil {
+			vars.Path = filepath.Join(p.cfg.Source.Dir, name)
+		}
+		r.inputFile(p, vars, ds)
+	}
+}
+
 func (r *run) inputFile(p *program, vars *config.Vars, ds diag.List) {
 	r.report(ds)
 	if vars == nil || ds.HasErrors() {
@@ -177,7 +186,7 @@ func (r *run) inputFile(p *program, vars *config.Vars, ds diag.List) {
 		}
 		if vars.Encrypted[a.Name] {
 			it.variable.Sensitive = !it.variable.Public
-			r.inputs[a.Name] = input{at: a.NameRange, encrypted: config.FromSOPS(vars.Name, a)}
+			p.inputs[a.Name] = input{at: a.NameRange, encrypted: config.FromSOPS(vars.Path, a)}
 			continue
 		}
 		v, hds := constantOf(a.Expr)
@@ -188,7 +197,7 @@ func (r *run) inputFile(p *program, vars *config.Vars, ds diag.List) {
 			it.broken = true
 			continue
 		}
-		r.inputs[a.Name] = input{value: v, at: a.ExprRange}
+		p.inputs[a.Name] = input{value: v, at: a.ExprRange}
 	}
 }
 
@@ -238,7 +247,7 @@ func (r *run) inputText(p *program, name, text, from string) {
 		}
 		in.value, in.at = v, at
 	}
-	r.inputs[name] = in
+	p.inputs[name] = in
 }
 
 // constant reads an expression without references; why says what is wrong.
@@ -265,7 +274,7 @@ func (r *run) missingInputs(p *program) {
 			continue
 		}
 		v := it.variable
-		if _, ok := r.inputs[v.Name]; ok {
+		if _, ok := p.inputs[v.Name]; ok {
 			continue
 		}
 		if r.unread {
@@ -276,7 +285,7 @@ func (r *run) missingInputs(p *program) {
 			continue
 		}
 		if stand, ok := r.placeholderFor(it); ok {
-			r.inputs[v.Name] = stand
+			p.inputs[v.Name] = stand
 			continue
 		}
 		if r.opts.Prompt != nil {
@@ -301,15 +310,22 @@ func (s *scope) variable(n *node) bool {
 	it, v := n.it, cty.NilVal
 	name := it.variable.Name
 	at, from := it.at, ""
-	if s.parent == nil {
-		in, ok := s.run.inputs[name]
-		if in.encrypted != nil || !ok && it.variable.From != nil {
-			if in, ok = s.read(it, in); !ok {
-				return false
-			}
+	if s.parent == nil || s == s.external && s.call.input(name) == nil {
+		in, given := s.prog.inputs[name]
+		switch {
+		case in.encrypted != nil || !given && it.variable.From != nil:
+			in, given = s.read(it, in)
+		case !given && it.variable.Default == nil:
+			in, given = s.unsetExternal(it)
 		}
-		if ok {
+		if given {
 			v, at, from = in.value, in.at, in.from
+		}
+		if it.variable.From != nil && !it.variable.Sensitive {
+			n.from = s.address(it.name)
+		}
+		if !given && (in.encrypted != nil || it.def == cty.NilVal) {
+			return false
 		}
 	} else if a := s.call.input(name); a != nil {
 		var ok bool

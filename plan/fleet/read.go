@@ -88,6 +88,7 @@ func Read(ctx context.Context, d *plan.Desired, kept []*plan.Resource, lanes pla
 		r.reachedTwice(d)
 	}
 	ds = append(ds, r.forget(d, o)...)
+	ds = append(ds, r.shrunk(d, o)...)
 	sort.Strings(r.Lanes)
 	return r, ds
 }

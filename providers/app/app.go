@@ -31,12 +31,23 @@ func Provider(all ...Kind) providers.Provider {
 		Name:    "app",
 		Blocks:  []providers.Block{app, proxyKind(), job},
 		Settle:  checkRoutes,
+		Reach:   kinds(all).reach,
 		Orphans: map[string]func(plan.Claim) plan.Spec{Apps: apps.orphan, Jobs: jobs.orphan},
 	}
 }
 
 // kinds are kinds of platforms.
 type kinds []Kind
+
+// reach returns the hosts through which the platform with this handle is reached.
+func (ks kinds) reach(handle any) (hosts []string) {
+	for _, k := range ks {
+		if p := k.Of(handle); p != nil {
+			hosts, _ = p.Reach()
+		}
+	}
+	return hosts
+}
 
 // of returns those that run one kind of block.
 func (ks kinds) of(block string) kinds {

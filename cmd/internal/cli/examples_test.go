@@ -52,6 +52,17 @@ func TestTestsOfExamples(t *testing.T) {
 	}
 }
 
+// TestEnvironments checks the configurations that this example has in further directories.
+func TestEnvironments(t *testing.T) {
+	dir := filepath.Join(checkout, "examples", "environments")
+	for _, args := range [][]string{{"validate", dir + "/production"}, {"test", dir + "/shop"}} {
+		var out, errs bytes.Buffer
+		if code := Main(t.Context(), World{Args: args, Stdout: &out, Stderr: &errs}); code != exitOK || errs.Len() > 0 {
+			t.Errorf("%v: exit code %d:\n%s%s", args, code, &out, &errs)
+		}
+	}
+}
+
 // TestTestingPage checks the example of docs/testing.md as far as it needs no hosts.
 func TestTestingPage(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "testing.md"))

@@ -95,8 +95,9 @@ func (p *planFlags) registerChange(f *pflag.FlagSet) {
 
 func (p *planFlags) registerAllow(f *pflag.FlagSet) {
 	f.Func("allow", "accept a `DANGER` for this run: kills (end tasks that can't be moved), "+
-		"in-use (stop or remove something that has users) or "+
-		"reruns (run commands again on a host that lost its ledger)", p.accept)
+		"in-use (stop or remove something that has users), "+
+		"reruns (run commands again on a host that lost its ledger) or "+
+		"shrink (remove many hosts that an inventory no longer lists)", p.accept)
 }
 
 func registerForce(f *pflag.FlagSet, force *bool) {

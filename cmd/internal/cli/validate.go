@@ -51,7 +51,7 @@ no errors, it checks the *.cftest.hcl files too.`,
 			}
 			return fmt.Sprintf("%d %s", n, noun)
 		}
-		a.out.Println(fmt.Sprintf("The configuration %s is valid: %s, %s of %s.", res.Name, count(len(res.Hosts), "host"), count(len(res.Desired.Resources), "resource"), count(len(blocks), "block")))
+		a.out.Println(fmt.Sprintf("The configuration %s is valid: %s, %s of %s.", res.Name, count(len(res.Members()), "host"), count(len(res.Desired.Resources), "resource"), count(len(blocks), "block")))
 		return exitOK
 	})
 	return c

@@ -32,13 +32,17 @@ type Reader struct {
 // Read returns the value of a source. Relative paths start at dir. With offline, it runs no program,
 // and returns cty.NilVal for sources that need one.
 func (r *Reader) Read(ctx context.Context, f *config.From, dir string, offline bool) (cty.Value, diag.List) {
-	if ds := check(f); ds != nil || offline {
+	s, read := source{r, f, dir}, source.command
+	if ds := check(f); ds != nil || offline && !s.isFile() {
 		return cty.NilVal, ds
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s, read := source{r, f, dir}, source.command
 	switch {
+	case f.Terraform.Set:
+		read = source.terraform
+	case f.Ansible.Set:
+		read = source.ansible
 	case f.SOPS.Set:
 		read = source.sops
 	case f.Vault.Set:
@@ -166,6 +170,8 @@ func member(v cty.Value, name string) cty.Value {
 // field returns the part of a document that the block selects.
 func (s source) field(v cty.Value) (cty.Value, diag.List) {
 	for _, name := range s.Field.V {
+		whole, marks := v.Unmark()
+		v = whole
 		if !v.Type().IsObjectType() {
 			return cty.NilVal, diag.Errorf(s.Field.At, "Unknown field",
 				"The source has no field %q: the value at this level isn't an object. Correct field.", name)
@@ -178,7 +184,7 @@ func (s source) field(v cty.Value) (cty.Value, diag.List) {
 			}
 			return cty.NilVal, diag.Errorf(s.Field.At, "Unknown field", "The source has no field %q.%s", name, hint)
 		}
-		v = v.GetAttr(name)
+		v = v.GetAttr(name).WithMarks(marks)
 	}
 	return v, nil
 }

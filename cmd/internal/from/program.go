@@ -30,9 +30,8 @@ func (s source) program(names ...string) string {
 	return s.Program.Or(names[max(i, 0)])
 }
 
-// run returns the standard output of a program.
-func (s source) run(ctx context.Context, line []string) ([]byte, diag.List) {
-	var env []string
+// run returns the standard output of a program. The block's environment overrides env.
+func (s source) run(ctx context.Context, line []string, env ...string) ([]byte, diag.List) {
 	for _, name := range slices.Sorted(maps.Keys(s.Environment.V)) {
 		env = append(env, name+"="+s.Environment.V[name])
 	}

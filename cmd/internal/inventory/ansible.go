@@ -51,6 +51,9 @@ type ansible struct {
 	dirs   []source             // where group_vars and host_vars may be
 	files  map[string]variables // those that were read there, by path
 	ds     diag.List
+
+	remedies remedies
+	labels   []string // variables that hosts get as Labels
 }
 
 // source is a file or directory: its name for messages, and its path.
@@ -68,14 +71,23 @@ func (s source) place(line, column, length int) diag.Range {
 
 func newAnsible(texts map[string][]byte) *ansible {
 	return &ansible{texts: texts, hosts: map[string]*ansibleHost{}, groups: map[string]*group{},
-		files: map[string]variables{}}
+		files: map[string]variables{}, remedies: forAdopt}
 }
 
-const (
-	notUnderstood = "Inventory isn't understood"
-	useList       = "Let Ansible read it, and pass the result to -from:\n\n" +
-		"  ansible-inventory -i %s --list >hosts.json"
-)
+const notUnderstood = "Inventory isn't understood"
+
+// remedies end the messages about an inventory. They depend on who reads it.
+type remedies struct {
+	list     string // for what only Ansible can read; %s is the inventory
+	leaveOut string // for a host that can't be reached as Ansible would; %s is the host
+	notSSH   string
+}
+
+var forAdopt = remedies{
+	list:     "Let Ansible read it, and pass the result to -from:\n\n  ansible-inventory -i %s --list >hosts.json",
+	leaveOut: "leave the host out with -limit='!%s' and name it with -host",
+	notSSH:   "To read it over SSH, name it with -host.",
+}
 
 func (a *ansible) errorf(at diag.Range, format string, args ...any) {
 	a.ds = append(a.ds, diag.Errorf(at, notUnderstood, format, args...)...)
@@ -143,7 +155,7 @@ func (a *ansible) file(s source, text []byte) {
 		a.ini(s, text)
 	}
 	if kind != "" {
-		a.errorf(s.place(1, 1, 1), "This inventory "+kind+". "+useList, s.name)
+		a.errorf(s.place(1, 1, 1), "This inventory "+kind+". "+a.remedies.list, s.name)
 	}
 }
 
@@ -246,8 +258,8 @@ func (a *ansible) listed() ([]Host, diag.List) {
 		a.beside(vars, "group_vars", groups[1:])
 		maps.Copy(vars, a.hosts[name].vars)
 		a.beside(vars, "host_vars", []string{name})
-		h := Host{Name: name, Groups: groups, At: a.hosts[name].at}
-		h.connect(vars)
+		h := Host{Name: name, Groups: groups, At: a.hosts[name].at, remedies: &a.remedies}
+		h.connect(vars, a.labels)
 		out = append(out, h)
 	}
 	return out, a.ds
@@ -289,7 +301,7 @@ func (a *ansible) variablesAt(s source, into variables, depth int) {
 	case !ok:
 	case encrypted(text):
 		a.ds = append(a.ds, diag.Warnf(s.place(1, 1, 1), "Encrypted variables aren't read",
-			"If this file sets addresses, users or ports, clusterform uses other ones than Ansible. "+useList,
+			"If this file sets addresses, users or ports, clusterform uses other ones than Ansible. "+a.remedies.list,
 			"INVENTORY --ask-vault-pass")...)
 	default:
 		f := yamlFile{ansible: a, source: s}

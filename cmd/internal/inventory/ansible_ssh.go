@@ -13,9 +13,9 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
-// connect reads the variables by which Ansible reaches a host. Of two names for one setting, that
-// with ssh in it wins (the connection plugin ssh of ansible-core).
-func (h *Host) connect(vars variables) {
+// connect reads the variables by which Ansible reaches a host, and its labels. Of two names for one
+// setting, that with ssh in it wins (the connection plugin ssh of ansible-core).
+func (h *Host) connect(vars variables, labels []string) {
 	get := func(names ...string) variable {
 		for _, name := range names {
 			v := vars[name]
@@ -41,8 +41,8 @@ func (h *Host) connect(vars variables) {
 	}
 	way := get("ansible_connection")
 	if kind := way.value[strings.LastIndex(way.value, ".")+1:]; !slices.Contains(overSSH, kind) {
-		h.problems = diag.Warnf(way.at, "Host is left out", "Ansible reaches %s by %s, and clusterform only uses SSH. "+
-			"To read it over SSH, name it with -host.", h.Name, way.value)
+		h.problems = diag.Warnf(way.at, "Host is left out", "Ansible reaches %s by %s, and clusterform only uses SSH. %s",
+			h.Name, way.value, h.remedies.notSSH)
 		h.skip = true
 		return
 	}
@@ -59,6 +59,11 @@ func (h *Host) connect(vars variables) {
 	for _, name := range []string{"ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args"} {
 		h.arguments(name, get(name))
 	}
+	for _, name := range labels {
+		if value := get(name).value; value != "" {
+			h.Labels = append(h.Labels, [2]string{name, value})
+		}
+	}
 }
 
 // overSSH are the values of ansible_connection that mean SSH.
@@ -66,7 +71,7 @@ var overSSH = []string{"", "ssh", "smart", "paramiko", "paramiko_ssh"}
 
 // refuse records why a host can't be reached as Ansible would. The text ends with a remedy.
 func (h *Host) refuse(at diag.Range, format string, args ...any) {
-	format += ", or leave the host out with -limit='!%s' and name it with -host."
+	format += ", or " + h.remedies.leaveOut + "."
 	h.problems = append(h.problems, diag.Errorf(at, notUnderstood, format, append(args, h.Name)...)...)
 }
 

@@ -64,7 +64,7 @@ func (a *ansible) yaml(s source, text []byte) {
 	for _, e := range entries {
 		switch {
 		case e.key.Value == "plugin" && e.value.Kind == yaml.ScalarNode && e.value.Tag != "!!null":
-			f.errorf(f.node(e.value), "This inventory needs the plugin %s. "+useList, e.value.Value, s.name)
+			f.errorf(f.node(e.value), "This inventory needs the plugin %s. "+a.remedies.list, e.value.Value, s.name)
 			return
 		case e.key.Value != "_meta":
 			f.groupAt(e.key.Value, e.value, listed, 0)

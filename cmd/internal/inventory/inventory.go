@@ -27,14 +27,16 @@ type Host struct {
 	User     string
 	Port     int
 	Identity string
-	Config   string   // ssh_config file that names it, "" for the user's own
-	Groups   []string // of an inventory
-	Jump     string   // jump hosts, as for ProxyJump
+	Config   string      // ssh_config file that names it, "" for the user's own
+	Groups   []string    // of an inventory
+	Jump     string      // jump hosts, as for ProxyJump
+	Labels   [][2]string // names and values; see Ansible.Labels
 	At       diag.Range
 
 	// problems count only if the host is selected. With skip, it isn't reached over SSH.
 	problems diag.List
 	skip     bool
+	remedies *remedies
 }
 
 // Sources say where hosts come from.
@@ -85,8 +87,20 @@ func Read(ctx context.Context, s Sources) (hosts []Host, texts map[string][]byte
 			at[h.Name], hosts = len(hosts), append(hosts, h)
 		}
 	}
+	if hosts, ds = selected(hosts, s.Limit, ds); len(hosts) == 0 && !ds.HasErrors() {
+		ds = append(ds, diag.Diagnostic{Summary: "No hosts", Detail: "Nothing names a host. Use -host=m1 -host=a[1-40], or -from with an inventory."})
+	}
+	if ds.HasErrors() {
+		hosts = nil
+	}
+	return hosts, a.texts, ds
+}
+
+// selected returns the hosts of a limit that are reached over SSH, and adds their problems to ds.
+func selected(hosts []Host, limit []string, ds diag.List) ([]Host, diag.List) {
 	if !ds.HasErrors() {
-		hosts, more = limited(hosts, s.Limit)
+		var more diag.List
+		hosts, more = limited(hosts, limit)
 		ds = append(ds, more...)
 	}
 	told := map[string]bool{} // many hosts share a variable
@@ -97,13 +111,7 @@ func Read(ctx context.Context, s Sources) (hosts []Host, texts map[string][]byte
 			}
 		}
 	}
-	if hosts = slices.DeleteFunc(hosts, func(h Host) bool { return h.skip }); len(hosts) == 0 && !ds.HasErrors() {
-		ds = append(ds, diag.Diagnostic{Summary: "No hosts", Detail: "Nothing names a host. Use -host=m1 -host=a[1-40], or -from with an inventory."})
-	}
-	if ds.HasErrors() {
-		hosts = nil
-	}
-	return hosts, a.texts, ds
+	return slices.DeleteFunc(hosts, func(h Host) bool { return h.skip }), ds
 }
 
 // read returns the hosts of a source. An inventory of Ansible goes into a instead.

@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"fmt"
-	"maps"
 	"os/exec"
 	"path"
 	"runtime"
@@ -48,7 +47,7 @@ func (s *Session) withApt(ctx context.Context, hosts []string, script string) (s
 // systems says what the hosts run: as given, or as they answer.
 func (s *Session) systems(ctx context.Context, o Bundling) (map[string]collect.Host, diag.List) {
 	out := map[string]collect.Host{}
-	names := slices.Sorted(maps.Keys(s.config.Hosts))
+	names := s.config.Members()
 	for _, text := range o.Systems {
 		h, which, ds := systemOf(text)
 		if ds != nil {

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"path/filepath"
 	"strings"
@@ -36,7 +37,7 @@ type HostOptions struct {
 func SSH(res *eval.Result, o HostOptions) (Hosts, diag.List) {
 	targets := map[string]ssh.Target{}
 	for name, h := range res.Hosts {
-		targets[name] = target(h, res.Dir)
+		targets[name] = target(h, cmp.Or(h.Dir, res.Dir))
 	}
 	left := target(&providers.Host{SSH: res.SSH}, res.Dir)
 	return ssh.New(targets, ssh.Options{Name: res.Name, Secrets: res.Secrets, Left: left, Prompt: o.Ask, Keep: o.Keep}), nil

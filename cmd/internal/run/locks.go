@@ -32,7 +32,7 @@ func (s *Session) Locks(ctx context.Context, hosts []string, free bool) ([]view.
 		ask = s.lanes.BreakLock
 	}
 	if len(hosts) == 0 {
-		hosts = slices.Sorted(maps.Keys(s.config.Hosts))
+		hosts = s.config.Members()
 	}
 	states, errs := atOnce(hosts, func(host string) (plan.LockState, error) { return ask(ctx, host) })
 	var ds diag.List

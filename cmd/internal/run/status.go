@@ -65,7 +65,7 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 // hosts are resources with the queries that every host gets, whatever is declared on it.
 func (o *opened) hosts() []*plan.Resource {
 	var out []*plan.Resource
-	for _, name := range slices.Sorted(maps.Keys(o.config.Hosts)) {
+	for _, name := range o.config.Members() {
 		h := o.config.Hosts[name]
 		out = append(out, &plan.Resource{Addr: h.Addr, Lane: name, Source: h.Range, Spec: linux.Host{}})
 	}

@@ -1,0 +1,42 @@
+# The cluster of every environment. Its variables are all that may differ between them.
+
+variable "masters" {
+  description = "Hosts for ZooKeeper, the masters and Marathon."
+}
+
+variable "agents" {
+  description = "Hosts that run tasks."
+}
+
+variable "mesos_version" {
+  description = "Version of Mesos; raise it on staging first."
+  type        = string
+}
+
+zookeeper "main" {
+  hosts = var.masters
+}
+
+mesos "main" {
+  version   = var.mesos_version
+  zookeeper = zookeeper.main
+
+  masters {
+    hosts = var.masters
+  }
+
+  agents "default" {
+    hosts = var.agents
+  }
+}
+
+marathon "main" {
+  hosts   = var.masters
+  version = "1.10.26"
+  mesos   = mesos.main
+}
+
+output "marathon" {
+  description = "The platform for apps."
+  value       = marathon.main
+}

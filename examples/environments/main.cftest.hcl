@@ -1,0 +1,10 @@
+# clusterform test: needs no hosts, since it only plans.
+
+run "the module makes the whole cluster" {
+  command = plan
+
+  assert {
+    condition     = alltrue([for c in plan.changes : startswith(c.address, "module.cluster.")])
+    error_message = "Staging has nothing that production lacks."
+  }
+}

@@ -1,0 +1,28 @@
+clusterform {
+  name = "production"
+}
+
+# For outputs of Terraform or OpenTofu, write: from { terraform = "../infra" }
+variable "hosts" {
+  from {
+    ansible = "hosts.ini"
+  }
+}
+
+host "all" {
+  for_each = var.hosts
+  address  = each.value.address
+  user     = each.value.user
+}
+
+module "cluster" {
+  source        = "../cluster"
+  masters       = [for name, h in host.all : h if contains(var.hosts[name].groups, "masters")]
+  agents        = [for name, h in host.all : h if contains(var.hosts[name].groups, "agents")]
+  mesos_version = "1.11.0"
+}
+
+output "marathon" {
+  description = "The platform for the apps of other configurations."
+  value       = module.cluster.marathon
+}

@@ -1,0 +1,18 @@
+clusterform {
+  name = "shop"
+}
+
+# This team's runs read production's files, and never change its cluster.
+configuration "production" {
+  source = "../production"
+}
+
+app "shop" {
+  platform  = configuration.production.marathon
+  command   = "exec python3 -m http.server $PORT_HTTP"
+  instances = 2
+  cpus      = 0.1
+  memory    = "32MB"
+
+  port "http" {}
+}

@@ -1,0 +1,10 @@
+# clusterform test shop: needs no hosts, since it only plans.
+
+run "changes only the app" {
+  command = plan
+
+  assert {
+    condition     = [for c in plan.changes : c.address] == ["app.shop"]
+    error_message = "The cluster belongs to production."
+  }
+}
