@@ -223,7 +223,10 @@ func TestFailedMemberIsPutBack(t *testing.T) {
 	if after.Last == nil || len(after.Last.Changed) > 0 || !after.Unsettled {
 		t.Errorf("the rollout that failed: %+v", after.Last)
 	}
-	if after.Last, after.Unsettled = nil, false; string(after.Bytes()) != string(before.Bytes()) {
+	if r := after.History[len(after.History)-1]; r.Outcome != ledger.Failed || !r.Restored || r.Changes[0].Outcome != ledger.Failed {
+		t.Errorf("its record: %+v", r)
+	}
+	if after.Last, after.Unsettled, after.History = nil, false, before.History; string(after.Bytes()) != string(before.Bytes()) {
 		t.Errorf("ledger: %s", w.lanes["m1"].ledger)
 	}
 }

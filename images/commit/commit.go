@@ -68,6 +68,27 @@ func Last(ctx context.Context, git, dir string) (c Commit, doubt string) {
 	return c, ""
 }
 
+// Head returns the commit that is checked out around a directory, "" if git can't tell, and whether
+// tracked files differ from it.
+func Head(ctx context.Context, git, dir string) (id string, modified bool) {
+	if abs, err := filepath.Abs(dir); err != nil || !inRepository(abs) {
+		return "", false
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	out, err := run(ctx, git, dir, "--no-optional-locks", "status", "--porcelain=v2", "--branch", "--untracked-files=no")
+	for line := range strings.Lines(out) {
+		if oid, ok := strings.CutPrefix(line, "# branch.oid "); ok {
+			id = strings.TrimSpace(oid)
+		}
+		modified = modified || !strings.HasPrefix(line, "#")
+	}
+	if err != nil || id == "(initial)" {
+		return "", false
+	}
+	return id, modified
+}
+
 func run(ctx context.Context, git, dir string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, git, args...)
 	cmd.Dir = dir

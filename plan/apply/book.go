@@ -35,7 +35,8 @@ type book struct {
 	intended map[string]bool
 	// failed: the ledger could not be written on its own. note doesn't try that again, or it
 	// would ask an unreachable lane forever.
-	failed bool
+	failed  bool
+	history history
 }
 
 func (p *run) book(lane string, by plan.Holder) *book {
@@ -151,6 +152,9 @@ func (b *book) put(it *planner.Item, applying bool) {
 // begin writes down the intent of a batch and returns the batch that writes the ledger.
 func (b *book) begin(p *run, ba *rollout.Batch, l plan.Lane) plan.Batch {
 	b.ledger.Unsettled = true
+	for _, n := range ba.Nodes {
+		b.history.begin(p.Node(n))
+	}
 	if b.back {
 		if b.ledger.Last != nil {
 			b.ledger.Last.Working = nil
@@ -227,6 +231,7 @@ func (b *book) done(it *planner.Item) {
 // changed returns a batch without steps. It has the ledger if that is not what the lane has.
 func (b *book) changed() plan.Batch {
 	out := plan.Batch{Into: b.into}
+	b.ledger.History = b.history.records()
 	if now := b.ledger.Bytes(); !bytes.Equal(now, b.written) {
 		b.written, out.Ledger, out.Copies = now, now, b.ledger.Last.Copies()
 	}

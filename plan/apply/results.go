@@ -20,6 +20,7 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 	for i, n := range r.b.Nodes {
 		it := w.p.Node(n)
 		out := r.outcome(i)
+		w.books[it.Lane].history.end(it, outcomeOf(out, r.err != nil))
 		switch {
 		case out.Skipped:
 			// After Stop, the item counts as not started. After a failure in the batch, the

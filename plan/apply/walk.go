@@ -21,6 +21,9 @@ import (
 // Options say how a plan is carried out.
 type Options struct {
 	Holder plan.Holder
+	// Commit and Modified are for the history; see ledger.Record.
+	Commit   string
+	Modified bool
 	// Stop, when closed, starts nothing new; what runs is finished.
 	Stop <-chan struct{}
 	// LockTimeout is how long to wait for locks that others hold; 0 gives up
@@ -78,6 +81,7 @@ func Walk(ctx context.Context, p *planner.Plan, lanes plan.Lanes, o Options) (*R
 	for _, n := range touched {
 		w.books[n] = w.p.book(n, o.Holder)
 		w.books[n].recordRemoved(w.p, removed)
+		w.books[n].openHistory(w.p, n, o, removed)
 	}
 	ds = w.run(ctx)
 	res.Elapsed = time.Since(began)
@@ -401,9 +405,10 @@ func (w *walker) progressed(b *rollout.Batch, p plan.Progress) {
 // flush writes the ledgers that changed since they were last written. It has its own deadline,
 // so that even an interrupted run leaves correct ledgers.
 func (w *walker) flush(ctx context.Context) {
+	settled := w.res.Failed+w.res.Skipped+w.s.Remaining() == 0
+	w.endHistories(ctx, settled)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 20*time.Second)
 	defer cancel()
-	settled := w.res.Failed+w.res.Skipped+w.s.Remaining() == 0
 	gone, stays := map[string]*book{}, map[string]*book{}
 	for lane, b := range w.books {
 		if b.gone {

@@ -44,6 +44,9 @@ type Ledger struct {
 	PendingTriggers map[string][]string `json:"owed,omitempty"`
 	// Last is what the last rollout replaced here, for taking it back.
 	Last *Rollout `json:"last,omitempty"`
+	// History has the latest runs that did something here, the oldest first. Releases that don't
+	// know it drop it when they write the ledger.
+	History []*Record `json:"history,omitempty"`
 
 	Edited   bool `json:"-"` // it differs from the ledger on the lane
 	Unusable bool `json:"-"` // the ledger on the lane can't be used

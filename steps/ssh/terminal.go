@@ -20,6 +20,8 @@ type Terminal struct {
 	Size func() (columns, rows int)
 	// Raw hands the terminal over to the command, until back is called; nil without a terminal.
 	Raw func() (back func(), err error)
+	// Login runs the command without sudo. An empty command line is then the user's shell.
+	Login bool
 }
 
 // Execute runs a command line on a host, as the user that everything is done as there, and
@@ -33,15 +35,18 @@ func (l *Lanes) Execute(ctx context.Context, host, line string, t Terminal) (int
 	if conn == nil {
 		return 0, errClosed
 	}
-	if conn.Borrowed && t.Kind != "" { // it gives no terminals
+	var s *cryptossh.Session
+	if !conn.Borrowed || t.Kind == "" { // a shared connection gives no terminals
+		s, _ = conn.Client.NewSession() // sshd may allow only one session
+	}
+	if s == nil {
 		if conn, err = h.dial(ctx, true); err != nil {
 			return 0, err
 		}
 		defer conn.Close()
-	}
-	s, err := conn.Client.NewSession()
-	if err != nil {
-		return 0, err
+		if s, err = conn.Client.NewSession(); err != nil {
+			return 0, err
+		}
 	}
 	defer s.Close()
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
@@ -71,7 +76,7 @@ func (l *Lanes) Execute(ctx context.Context, host, line string, t Terminal) (int
 			}
 		}()
 	}
-	if e := h.elevation(conn); e.Sudo {
+	if e := h.elevation(conn); e.Sudo && !t.Login {
 		sudo := []string{"sudo"}
 		if e.User != "" {
 			sudo = append(sudo, "-u", steps.Quote(e.User))
@@ -81,13 +86,19 @@ func (l *Lanes) Execute(ctx context.Context, host, line string, t Terminal) (int
 		case e.Password.IsSet():
 			// Where it needs none, the password is still there.
 			sudo = append(sudo, "-S", "-p", "''", "sh", "-c", steps.Quote(`while IFS= read -r l && [ "$l" != clusterform ]; do :; done; exec "$@"`), "sh")
-			_, _ = io.WriteString(in, e.Password.Reveal()+"\nclusterform\n")
+			// sshd takes no input before the command has started.
+			t.In = io.MultiReader(strings.NewReader(e.Password.Reveal()+"\nclusterform\n"), t.In)
 		default:
 			sudo = append(sudo, "-n")
 		}
 		line = strings.Join(sudo, " ") + " " + line
 	}
-	if err := s.Start(line); err != nil {
+	if line == "" {
+		err = s.Shell()
+	} else {
+		err = s.Start(line)
+	}
+	if err != nil {
 		return 0, err
 	}
 	if t.Raw != nil {

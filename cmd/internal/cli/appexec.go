@@ -38,20 +38,7 @@ its status.`,
 		}
 		f.reads = true
 		return a.with(ctx, hostFlags{loadFlags: f, timeout: timeout}, ".", "", func(s *session) int {
-			t := ssh.Terminal{In: a.Stdin, Out: a.Stdout, Err: a.Stderr}
-			if in, ok := a.Stdin.(*os.File); ok && a.interactive() && a.out.TTY {
-				fd := int(in.Fd())
-				t.Kind = cmp.Or(a.env("TERM"), "xterm")
-				t.Size = func() (columns, rows int) {
-					columns, rows, _ = term.GetSize(fd)
-					return columns, rows
-				}
-				t.Raw = func() (func(), error) {
-					before, err := term.MakeRaw(fd)
-					return func() { _ = term.Restore(fd, before) }, err
-				}
-			}
-			status, ds := s.Exec(s.ctx, args[0], which, args[1:], t)
+			status, ds := s.Exec(s.ctx, args[0], which, args[1:], a.terminal())
 			if ds != nil {
 				return s.report(ds)
 			}
@@ -59,4 +46,22 @@ its status.`,
 		})
 	})
 	return c
+}
+
+// terminal connects a command on a host with the user's streams, and with the terminal if there is one.
+func (a *app) terminal() ssh.Terminal {
+	t := ssh.Terminal{In: a.Stdin, Out: a.Stdout, Err: a.Stderr}
+	if in, ok := a.Stdin.(*os.File); ok && a.interactive() && a.out.TTY {
+		fd := int(in.Fd())
+		t.Kind = cmp.Or(a.env("TERM"), "xterm")
+		t.Size = func() (columns, rows int) {
+			columns, rows, _ = term.GetSize(fd)
+			return columns, rows
+		}
+		t.Raw = func() (func(), error) {
+			before, err := term.MakeRaw(fd)
+			return func() { _ = term.Restore(fd, before) }, err
+		}
+	}
+	return t
 }

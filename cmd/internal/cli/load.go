@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/hcl/fetch"
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/registry"
 )
@@ -28,6 +29,8 @@ type loadFlags struct {
 	offline bool
 	// reads says that the command needs no secrets except logins.
 	reads bool
+	// hostsOnly says that it needs no secrets except the logins to hosts.
+	hostsOnly bool
 	// empty accepts a directory without a configuration.
 	empty bool
 }
@@ -58,6 +61,8 @@ func (a *app) evaluation(ctx context.Context, l loadFlags, dir string) eval.Opti
 	}
 	if l.reads {
 		o.Logins = run.Logins
+	} else if l.hostsOnly {
+		o.Logins = func(*plan.Desired) []string { return nil }
 	}
 	if !completing(a.Args) { // completions must not wait for DNS
 		o.Lookup = a.lookup(ctx)

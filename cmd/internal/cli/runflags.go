@@ -25,7 +25,7 @@ type hostFlags struct {
 	keep        time.Duration
 	// noCache builds images without the cache. Only image build has this flag.
 	noCache bool
-	// anyway opens a configuration in spite of errors. Only doctor sets it.
+	// anyway opens a configuration in spite of errors. Only doctor and ssh set it.
 	anyway bool
 	bundle bundleFlag
 	// apart sends everything that a session says to the error stream; see objects.
@@ -67,10 +67,14 @@ type planFlags struct {
 func (p *planFlags) register(f *pflag.FlagSet) {
 	p.hostFlags.register(f)
 	f.StringArrayVar(&p.targets, "target", nil, "only the block, instance or resource with this `ADDRESS`, and what it needs; can be repeated")
-	f.StringSliceVar(&p.limit, "limit", nil, "only these `HOSTS`, names separated by commas; !NAME leaves one out")
+	registerLimit(f, &p.limit)
 	f.BoolVar(&p.expand, "expand", false, "show every resource with its operations")
 	f.StringSliceVar(&p.forget, "forget", nil, "forget these `HOSTS`, which are no longer declared and gone permanently")
 	f.BoolVar(&p.allowUnreachable, "allow-unreachable", false, "continue without unreachable hosts; groups count them as down")
+}
+
+func registerLimit(f *pflag.FlagSet, limit *[]string) {
+	f.StringSliceVar(limit, "limit", nil, "only these `HOSTS`, names separated by commas; !NAME leaves one out")
 }
 
 // accept adds dangers, as -allow names them.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/images/commit"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -216,7 +217,8 @@ func (s *Session) walk(ctx context.Context, p *planner.Plan, how How, again bool
 	if p.Options.Lock != nil {
 		by = *p.Options.Lock
 	}
-	res, ds := apply.Walk(ctx, p, s.lanes, apply.Options{
+	head, modified := commit.Head(ctx, "git", s.config.Dir)
+	res, ds := apply.Walk(ctx, p, s.lanes, apply.Options{Commit: head, Modified: modified,
 		Holder: by, Stop: stop, LockTimeout: how.LockTimeout, Parallelism: p.Options.Parallelism, Events: s.view.Event})
 	end()
 	ds = Ended(ctx, ds)

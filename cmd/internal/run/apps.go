@@ -127,9 +127,9 @@ func (s *Session) Exec(ctx context.Context, name string, which app.Which, comman
 	if ds != nil {
 		return 0, ds
 	}
-	on, ok := s.lanes.Hosts.(executor)
-	if !ok {
-		return 0, problem("No commands on hosts", "The hosts of this run can't run commands for a terminal.")
+	on, ds := s.executor()
+	if ds != nil {
+		return 0, ds
 	}
 	console := app.Console{Ask: s.asking(ctx, r), Terminal: t.Kind != "",
 		Shell: func(host []string, line string) (int, error) { return on.Execute(ctx, s.hostOf(host), line, t) }}

@@ -38,7 +38,8 @@ func TestLinesFitTheirSchema(t *testing.T) {
 	now := time.Now()
 	view.List(out, []view.Row{view.App{}, view.AppLog{File: "stdout"}, view.Job{History: app.History{Next: now}},
 		view.JobRun{Finished: now}, view.BundleItem{},
-		view.Lock{State: plan.LockState{Held: true}}, view.Verified{}, view.LogLevel{}}, true)
+		view.Lock{State: plan.LockState{Held: true}}, view.Verified{}, view.LogLevel{},
+		view.ExecOutput{Stream: "stdout"}, view.ExecResult{}}, true)
 	out.PrintMove(view.Move{Outlooks: []app.Outlook{{Kind: app.Apps, Findings: []app.Finding{{Fit: app.Differs}}}}}, true)
 	view.Reports(out, "check",
 		[]plan.Report{{Findings: []plan.Finding{{}}, Facts: []plan.ReportField{{Name: "n", Value: 1}}}}, true)

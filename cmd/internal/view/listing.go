@@ -136,3 +136,24 @@ func (v Verified) cells() []string {
 	}
 	return []string{v.Host, outcome, text}
 }
+
+// ExecOutput is a line that a command wrote on a host.
+type ExecOutput struct{ Host, Stream, Text string }
+
+func (l ExecOutput) object() map[string]any {
+	return map[string]any{"type": "exec_output", "host": l.Host, "stream": l.Stream, "text": l.Text}
+}
+
+func (l ExecOutput) cells() []string { return []string{l.Host, clean(l.Text)} }
+
+// ExecResult is the end of a command on a host.
+type ExecResult struct {
+	Host   string
+	Status int
+}
+
+func (r ExecResult) object() map[string]any {
+	return map[string]any{"type": "exec_result", "host": r.Host, "exit_status": r.Status}
+}
+
+func (r ExecResult) cells() []string { return []string{r.Host, "exit status " + itoa(r.Status)} }

@@ -1,0 +1,131 @@
+//go:build acceptance
+
+package acceptance
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/lab"
+)
+
+// TestAcceptanceOperators runs history, ssh and exec, and takes hosts from an inventory.
+func TestAcceptanceOperators(t *testing.T) {
+	inTurn(t)
+	s := newLab(t, "accops", smallBase, "h1", "h2", "h3")
+	for _, c := range []struct {
+		name string
+		run  func(*testing.T, *lab.State)
+	}{{"history", historyOfRuns}, {"ssh and exec", commandsOnHosts}, {"inventory", inventoryShrinks}} {
+		t.Run(c.name, func(t *testing.T) { c.run(t, s) })
+	}
+}
+
+func historyOfRuns(t *testing.T, s *lab.State) {
+	d := configured(t, s, "history", `file "motd" {
+  on      = [host.h1, host.h2]
+  path    = "/etc/history"
+  content = "one"
+}
+`)
+	git := func(args ...string) string {
+		return tool(t, d, "git", append([]string{"-c", "user.name=ops", "-c", "user.email=ops@example.com"}, args...)...)
+	}
+	git("init")
+	git("add", ".")
+	git("commit", "-m", "one")
+	commit := "commit " + git("rev-parse", "HEAD")[:12]
+	must(t, d, 0, "apply", "-auto-approve")
+	edit(t, d, "main.cf.hcl", "one", "two")
+	must(t, d, 0, "apply", "-auto-approve")
+	must(t, d, 0, "apply", "-auto-approve", "-rollback")
+
+	write(t, d, "slow.cf.hcl", slow(4))
+	for _, signal := range []os.Signal{os.Interrupt, os.Kill} {
+		r := begin(t, s, d, "apply", "-auto-approve", "-target=command.second")
+		if err := r.cmd.Process.Signal(signal); err != nil {
+			t.Fatal(err)
+		}
+		r.wait()
+	}
+	must(t, d, 0, "apply", "-auto-approve")
+	shown := must(t, d, 0, "history").Stdout
+	t.Log("\n" + shown)
+	want(t, shown, "apply succeeded.*apply unfinished.*command.first  on h1: unfinished.*apply interrupted"+
+		".*rollback succeeded.*apply succeeded[^\n]*"+commit+" with uncommitted changes"+
+		".*apply succeeded[^\n]*"+commit+"  on 2 hosts[^\n]*\n  \\+   file.motd  on h1, h2\n$")
+	gone(t, d)
+}
+
+func commandsOnHosts(t *testing.T, s *lab.State) {
+	d := configured(t, s, "exec", "")
+	want(t, must(t, d, 3, "ssh", "h2", "--", "id -un;", "hostname; exit 3").Stdout, "^ops\nh2\n$")
+	shell := d.Command(t.Context(), "ssh", "h1")
+	shell.Stdin = strings.NewReader("echo $((6 * 7))\n")
+	if out, err := shell.Output(); err != nil || !strings.HasSuffix(string(out), "42\n") {
+		t.Errorf("the shell printed %q: %v", out, err)
+	}
+
+	want(t, must(t, d, 0, "exec", "-limit=h1", "--", "printf", "%s|", "a b", "$HOME", "it's").Stdout, `^  h1  a b\|\$HOME\|it's\|\n$`)
+	r := must(t, d, 1, "exec", "-auto-approve", "--", "sh", "-c", `cat; id -un; echo oh >&2; [ $(hostname) != h2 ] || exit 4`)
+	want(t, r.Stdout, "h1  root", "h2  root", "h3  root")
+	want(t, r.Stderr, "h3  oh", `1 of 3 hosts: h2 \(exit status 4\)`)
+	want(t, must(t, d, 1, "exec", "-limit=h1", "-json", "--", "no-such-program").Stdout,
+		`"stream":"stderr"`, `\{"exit_status":127,"host":"h1","type":"exec_result"\}`)
+
+	// A command doesn't outlive the run, however that ends.
+	for _, signal := range []os.Signal{os.Interrupt, os.Kill} {
+		r := start(t, d, "exec", "-limit=h1", "--", "sh", "-c", "sleep 4321; :")
+		until(t, s, "h1", "grep -ax 'sleep.4321.' /proc/[0-9]*/cmdline -l")
+		if err := r.cmd.Process.Signal(signal); err != nil {
+			t.Fatal(err)
+		}
+		r.wait()
+		until(t, s, "h1", "! grep -asx 'sleep.4321.' /proc/[0-9]*/cmdline | grep -aq . && echo ended")
+	}
+
+	// With a password for sudo, with one session per connection, and with errors in other blocks.
+	write(t, d, "hosts.cf.hcl", harness.HostsHCL(s, lab.UserOpsPassword, true))
+	want(t, must(t, d, 5, "exec", "-limit=h3", "--", "id").Stderr, "sudo_password")
+	edit(t, d, "hosts.cf.hcl", "sudo ", fmt.Sprintf("sudo_password = trimspace(file(%q))\n  sudo ", s.PasswordFile))
+	on(t, s, "h3", "echo MaxSessions 1 >/etc/ssh/sshd_config.d/one.conf; systemctl reload ssh")
+	want(t, must(t, d, 0, "exec", "-limit=h3", "--", "sh", "-c", "cat; id -un").Stdout, "^  h3  root\n$")
+	write(t, d, "main.cf.hcl", `file "broken" {}`)
+	want(t, must(t, d, 0, "ssh", "h3", "--", "id -un").Stdout, "^opspw\n$")
+}
+
+func inventoryShrinks(t *testing.T, s *lab.State) {
+	login, _, _ := strings.Cut(harness.HostsHCL(s, lab.UserOps, true), "\nhost ")
+	d := at(t, map[string]string{"main.cf.hcl": login + `
+variable "hosts" {
+  from { ansible = "hosts.ini" }
+}
+host "all" {
+  for_each = var.hosts
+  address  = each.value.address
+}
+file "mark" {
+  on      = host.all
+  path    = "/etc/mark"
+  content = "x"
+}`})
+	list := func(n int) {
+		text := ""
+		for _, h := range s.Hosts[:n] {
+			text += h.Name + " ansible_host=" + h.Address.String() + "\n"
+		}
+		write(t, d, "hosts.ini", text)
+	}
+	list(3)
+	must(t, d, 0, "apply", "-auto-approve")
+	list(1)
+	want(t, must(t, d, 7, "apply", "-auto-approve").Stderr, "2 of the 3 hosts of var.hosts")
+	on(t, s, "h2", "test -f /etc/mark")
+	must(t, d, 0, "apply", "-auto-approve", "-allow=shrink")
+	on(t, s, "h2", "test ! -f /etc/mark")
+	want(t, must(t, d, 0, "history").Stdout, "hosts to remove: h2, h3")
+	gone(t, d)
+}

@@ -1,0 +1,49 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+)
+
+// History returns the runs that these hosts have recorded, the newest first. It reads each host
+// once, and returns what the others know if some fail.
+func (s *Session) History(ctx context.Context, hosts []string) ([]*view.PastRun, diag.List) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	asked := map[string][]plan.Query{}
+	for _, host := range hosts {
+		asked[host] = nil
+	}
+	read, errs := s.readings(ctx, asked)
+	runs := map[string]*view.PastRun{}
+	for _, host := range slices.Sorted(maps.Keys(read)) {
+		l, err := ledger.Parse(read[host].Ledger)
+		if err != nil {
+			errs[host] = err
+			continue
+		}
+		if len(l.History) == 0 && !l.At.IsZero() { // a release without history wrote it last
+			l.History = []*ledger.Record{{Run: l.Run, By: l.By, Begun: l.At}}
+		}
+		for _, r := range l.History {
+			if r == nil {
+				continue
+			}
+			if runs[r.Run] == nil {
+				runs[r.Run] = &view.PastRun{}
+			}
+			runs[r.Run].Add(host, r)
+		}
+	}
+	return slices.SortedFunc(maps.Values(runs), func(a, b *view.PastRun) int {
+		return cmp.Or(b.Begun.Compare(a.Begun), strings.Compare(a.Run, b.Run))
+	}), Ended(ctx, hostProblems(errs))
+}

@@ -1,0 +1,66 @@
+package ledger
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// The ledger travels with every plan, so its history is small.
+const (
+	// HistoryBytes bounds the records of earlier runs in a ledger.
+	HistoryBytes = 16 << 10
+	// ListedChanges is how many changes a record names.
+	ListedChanges = 12
+)
+
+// The outcomes of runs and of changes.
+const (
+	Succeeded   = "succeeded"
+	Failed      = "failed"
+	Interrupted = "interrupted"
+	Unfinished  = "unfinished" // it is still running, was killed, or lost its connection
+)
+
+// Record is what a run did on one lane. It contains no values, so no secrets.
+type Record struct {
+	Run       string    `json:"run"`
+	By        string    `json:"by"` // user@workstation
+	Begun     time.Time `json:"begun"`
+	Ended     time.Time `json:"ended,omitzero"`
+	Operation string    `json:"operation"` // apply, rollback or destroy
+	// Commit is HEAD of the configuration's repository. Modified: tracked files differed from it.
+	Commit   string `json:"commit,omitempty"`
+	Modified bool   `json:"modified,omitempty"`
+	// Outcome is that of the whole run.
+	Outcome string `json:"outcome"`
+	// Changes are the first of the changes that it began, those that didn't succeed first. More
+	// counts the others, and Adopted the objects that it took over unchanged.
+	Changes []Change `json:"changes,omitempty"`
+	More    int      `json:"more,omitempty"`
+	Adopted int      `json:"adopted,omitempty"`
+	// Restored: the lane failed, and went back to its last working configuration.
+	Restored bool `json:"restored,omitempty"`
+	// Removed are hosts that the run set out to remove; they lose their own records.
+	Removed []string `json:"removed,omitempty"`
+}
+
+// Change is a change of one resource in a Record.
+type Change struct {
+	Addr    plan.Addr   `json:"address"`
+	Action  plan.Action `json:"action"`
+	Outcome string      `json:"outcome,omitempty"` // "" if it succeeded
+}
+
+// Recent returns the last records that fit into HistoryBytes.
+func Recent(history []*Record) []*Record {
+	size := 0
+	for i := len(history) - 1; i >= 0; i-- {
+		text, _ := json.MarshalIndent(history[i], "", "") // it was read from JSON
+		if size += len(text); size > HistoryBytes {
+			return history[i+1:]
+		}
+	}
+	return history
+}
