@@ -50,7 +50,8 @@ func yamlVars(src []byte, name string) ([]*Attr, diag.List) {
 			break
 		}
 		if v := root.Content[i+1]; v.Tag == "!!null" && v.Value == "" {
-			f.errorf(key, "%s has no value. Write one, or null. If it is text that begins with #, put it in quotes.", key.Value)
+			f.errorf(key, "%s has no value. Write one, or null. If it is text that begins with #, put it in quotes.",
+				key.Value)
 		}
 		if i+2 < len(root.Content) {
 			end = f.start(root.Content[i+2]).Byte
@@ -102,7 +103,8 @@ func parseYAML(src []byte, name string) (*yamlFile, *yaml.Node) {
 			if strings.Contains(why, "anchor") { // the message has its name, which may be a password
 				why = "a value begins with *, but no anchor has that name"
 			}
-			f.errorf(at, "This isn't valid YAML: %s. Indent with spaces, and put text with special characters in quotes.", why)
+			f.errorf(at, "This isn't valid YAML: %s. "+
+				"Indent with spaces, and put text with special characters in quotes.", why)
 			return f, root
 		case doc.Content[0].Tag == "!!null":
 		case root.Tag != "!!null":
@@ -141,7 +143,8 @@ func (f *yamlFile) value(n *yaml.Node, depth int) cty.Value {
 	case n.Kind == yaml.AliasNode:
 		return f.value(n.Alias, depth+1)
 	case n.Style&yaml.TaggedStyle != 0 && !strings.HasPrefix(n.Tag, "!!") || n.Tag == "!!binary":
-		f.errorf(n, "Tags such as !vault and !!binary aren't supported. If this is text that begins with !, put it in quotes.")
+		f.errorf(n, "Tags such as !vault and !!binary aren't supported. "+
+			"If this is text that begins with !, put it in quotes.")
 	case n.Anchor != "" && n.Tag == "!!null":
 		f.errorf(n, "This is an anchor without a value. If it is text that begins with &, put it in quotes.")
 	case n.Kind == yaml.MappingNode:

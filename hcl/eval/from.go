@@ -11,12 +11,14 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
-// read completes the input of a variable whose value is in an encrypted variables file, or, if it has
-// no input, in the source that its from block names. Sources are read only when their values are needed.
+// read gets the value of a variable from its encrypted variables file, or else from the source that
+// its from block names. Sources are read only when their values are needed.
 func (s *scope) read(it *item, in input) (input, bool) {
 	r, name, dir := s.run, it.variable.Name, "."
-	if stand, ok := r.placeholderFor(it); ok {
-		return stand, true
+	if !it.typ.IsMapType() && !it.typ.IsObjectType() { // the placeholder of a map is empty, and could hide hosts
+		if stand, ok := r.placeholderFor(it); ok {
+			return stand, true
+		}
 	}
 	from := in.encrypted
 	if from == nil {
@@ -59,7 +61,8 @@ func (s *scope) read(it *item, in input) (input, bool) {
 	case r.opts.AllowMissing:
 		r.missing = append(r.missing, s.variableName(name))
 	default:
-		r.errorf(in.at, "No value for a required variable", "This command doesn't read the source of %q. Set it with -var.", name)
+		r.errorf(in.at, "No value for a required variable",
+			"This command doesn't read the source of %q. Set it with -var.", name)
 	}
 	return in, false
 }

@@ -181,7 +181,8 @@ func (p *program) checkInputs(it *item) {
 		given[a.Name] = true
 		if it.child.names["var."+a.Name] == nil {
 			hint := diag.DidYouMean(a.Name, append(known, "source", "sha256", "for_each", "count", "depends_on"))
-			p.run.errorf(a.NameRange, "Unknown input", "The %s %q has no variable named %q.%s", it.call.Type, it.call.Name, a.Name, hint)
+			p.run.errorf(a.NameRange, "Unknown input", "The %s %q has no variable named %q.%s",
+				it.call.Type, it.call.Name, a.Name, hint)
 			it.broken = true
 		}
 	}
@@ -191,7 +192,9 @@ func (p *program) checkInputs(it *item) {
 			if v.From != nil {
 				hint = " Its from block isn't read in a module: move it to a variable of the calling configuration."
 			}
-			p.run.errorf(it.at, "Missing input", "The module requires a value for %q, which is declared at %s without a default.%s", v.Name, v.Range, hint)
+			p.run.errorf(it.at, "Missing input",
+				"The module requires a value for %q, which is declared at %s without a default.%s",
+				v.Name, v.Range, hint)
 			it.broken = true
 		}
 	}

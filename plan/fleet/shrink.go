@@ -60,7 +60,8 @@ func (r *State) shrunk(d *plan.Desired, o plan.Options) diag.List {
 			return diag.List{{Kind: diag.Refused, Summary: "Source gives far fewer hosts", Detail: fmt.Sprintf(
 				"%d of the %d hosts of %s would be removed, because %s no longer lists them: %s. The source may be "+
 					"incomplete, or that of another environment. Check it. If these hosts must leave, add -allow=%s.",
-				len(names), len(names)+stay[set], set, departed[names[0]].From, diag.Listed(names, 10), plan.AllowShrink)}}
+				len(names), len(names)+stay[set], set, departed[names[0]].From,
+				diag.Listed(names, 10), plan.AllowShrink)}}
 		}
 	}
 	return nil

@@ -148,9 +148,10 @@ at what risk; apply does exactly that.`,
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Hosts", []*cobra.Command{a.planCommand(), a.applyCommand(), a.driftCommand(), a.destroyCommand(), a.statusCommand(), a.doctorCommand(),
-			a.historyCommand(), a.sshCommand(), a.execCommand(),
-			a.outputCommand(), a.showCommand(), a.lockCommand(), a.verifyCommand(), a.mesosCommand(), a.appCommand(), a.jobCommand(), a.imageCommand(), a.adoptCommand()}},
+		{"Hosts", []*cobra.Command{a.planCommand(), a.applyCommand(), a.driftCommand(), a.destroyCommand(),
+			a.statusCommand(), a.doctorCommand(), a.historyCommand(), a.sshCommand(), a.execCommand(),
+			a.outputCommand(), a.showCommand(), a.lockCommand(), a.verifyCommand(), a.mesosCommand(),
+			a.appCommand(), a.jobCommand(), a.imageCommand(), a.adoptCommand()}},
 		{"Configuration", []*cobra.Command{a.initCommand(), a.validateCommand(), a.fmtCommand(), a.testCommand(), a.bundleCommand(), a.consoleCommand(), a.graphCommand(), a.lspCommand()}},
 		{"Other", []*cobra.Command{a.labCommand(), a.schemaCommand(), a.versionCommand(), a.completionCommand()}},
 	} {

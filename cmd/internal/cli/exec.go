@@ -64,9 +64,11 @@ confirmation unless -limit names the hosts. The exit code is 1 if the command fa
 			case ds != nil || sure || named:
 			case !f.input || asJSON || !a.interactive():
 				ds = problem("Nobody to ask", "The command would run on %s, and there is no terminal to confirm that "+
-					"(or -input=false or -json is set). Name the hosts with -limit, or add -auto-approve.", diag.Listed(hosts, 10))
+					"(or -input=false or -json is set). Name the hosts with -limit, or add -auto-approve.",
+					diag.Listed(hosts, 10))
 			default:
-				ds = a.confirm(s.ctx, true, fmt.Sprintf("Run %s on %s?", strings.Join(args, " "), diag.Listed(hosts, 10)))
+				question := fmt.Sprintf("Run %s on %s?", strings.Join(args, " "), diag.Listed(hosts, 10))
+				ds = a.confirm(s.ctx, true, question)
 			}
 			if ds != nil {
 				return s.report(ds)

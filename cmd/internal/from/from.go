@@ -65,7 +65,8 @@ func check(f *config.From) diag.List {
 	case f.Command.Set && (len(f.Command.V) == 0 || f.Command.V[0] == ""):
 		return diag.Errorf(f.At(), "Invalid value", `The command is empty. Write it like ["pass", "show", "prod/db"].`)
 	case !slices.Contains(formats, format):
-		return diag.Errorf(f.Format.At, "Invalid value", "Unknown format %q. Use one of: %s.", format, strings.Join(formats, ", "))
+		return diag.Errorf(f.Format.At, "Invalid value", "Unknown format %q. Use one of: %s.",
+			format, strings.Join(formats, ", "))
 	case f.Command.Set && f.Field.Set && format != "json" && format != "yaml":
 		return diag.Errorf(f.Field.At, "Invalid value", `Text has no fields. Set format = "json" or "yaml".`)
 	case f.Version.Or(1) < 1:
@@ -104,7 +105,8 @@ func (s source) vault(ctx context.Context) (cty.Value, diag.List) {
 		data = member(data, "data")
 	}
 	if data.IsNull() {
-		return data, s.errorf("This version of the secret %s is deleted. Undelete it, or write a new version.", s.Vault.V)
+		return data, s.errorf("This version of the secret %s is deleted. Undelete it, or write a new version.",
+			s.Vault.V)
 	}
 	return data, nil
 }

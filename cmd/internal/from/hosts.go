@@ -63,7 +63,8 @@ func (s source) terraform(ctx context.Context) (cty.Value, diag.List) {
 		}
 	}
 	if len(outputs) == 0 {
-		return all, s.errorf("%s has no outputs. Check the backend and the workspace, and apply it first.", s.Terraform.V)
+		return all, s.errorf("%s has no outputs. Check the backend and the workspace, and apply it first.",
+			s.Terraform.V)
 	}
 	return cty.ObjectVal(outputs), nil
 }

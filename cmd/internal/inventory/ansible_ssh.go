@@ -41,8 +41,8 @@ func (h *Host) connect(vars variables, labels []string) {
 	}
 	way := get("ansible_connection")
 	if kind := way.value[strings.LastIndex(way.value, ".")+1:]; !slices.Contains(overSSH, kind) {
-		h.problems = diag.Warnf(way.at, "Host is left out", "Ansible reaches %s by %s, and clusterform only uses SSH. %s",
-			h.Name, way.value, h.remedies.notSSH)
+		h.problems = diag.Warnf(way.at, "Host is left out",
+			"Ansible reaches %s by %s, and clusterform only uses SSH. %s", h.Name, way.value, h.remedies.notSSH)
 		h.skip = true
 		return
 	}

@@ -159,7 +159,8 @@ func question(o plan.Options, images bool) string {
 func staleFile(file string, moved ...string) diag.Diagnostic {
 	return planfile.Stale("The saved plan "+file+" is stale, so nothing was changed. Different since it was made:",
 		moved,
-		" If only variables differ: a saved plan doesn't contain their values, so pass the same -var and -var-file to apply."+
+		" If only variables differ: a saved plan doesn't contain their values, "+
+			"so pass the same -var and -var-file to apply."+
 			" A value from an encrypted file or a from block may also have changed.")
 }
 
