@@ -87,6 +87,8 @@ func commandsOnHosts(t *testing.T, s *lab.State) {
 		until(t, s, "h1", "! grep -asx 'sleep.4321.' /proc/[0-9]*/cmdline | grep -aq . && echo ended")
 	}
 
+	want(t, must(t, d, 1, "exec", "-limit=h1", "-timeout=1s", "--", "sleep", "4321").Stderr, "Out of time.*didn't finish on h1")
+
 	// With a password for sudo, with one session per connection, and with errors in other blocks.
 	write(t, d, "hosts.cf.hcl", harness.HostsHCL(s, lab.UserOpsPassword, true))
 	want(t, must(t, d, 5, "exec", "-limit=h3", "--", "id").Stderr, "sudo_password")

@@ -47,7 +47,10 @@ func TestRollback(t *testing.T) {
 	if after.Last == nil || !after.Last.Back || len(after.Last.Changed) > 0 || after.Unsettled || w.lanes["a"].kept {
 		t.Errorf("something is kept of a rollout that was taken back: %+v", after)
 	}
-	after.Last, before.Last, after.Run, before.Run = nil, nil, "", ""
+	if r := after.History[len(after.History)-1]; r.Operation != "rollback" || r.Outcome != ledger.Succeeded {
+		t.Errorf("its record: %+v", r)
+	}
+	after.Last, before.Last, after.Run, before.Run, after.History = nil, nil, "", "", before.History
 	if string(after.Bytes()) != string(before.Bytes()) {
 		t.Errorf("ledger\n%s\nwas\n%s", after.Bytes(), before.Bytes())
 	}

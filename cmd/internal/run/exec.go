@@ -99,11 +99,18 @@ func (s *Session) RunOnHosts(ctx context.Context, hosts, command []string, paral
 			failed = append(failed, fmt.Sprintf("%s (exit status %d)", host, statuses[host]))
 		}
 	}
-	if ds = hostProblems(errs); failed != nil {
+	if ctx.Err() != nil && len(errs) > 0 {
+		ds = Ended(ctx, diag.List{{Kind: diag.Interrupted, Summary: "Interrupted"}})
+		// Unlike an apply, a second run wouldn't continue this one.
+		ds[0].Detail = "The command didn't finish on " + diag.Listed(slices.Sorted(maps.Keys(errs)), 20) + "."
+	} else {
+		ds = hostProblems(errs)
+	}
+	if failed != nil {
 		ds = append(ds, problem("Command failed", "The command failed on %d of %d hosts: %s.",
 			len(failed), len(hosts), diag.Listed(failed, 20))...)
 	}
-	return Ended(ctx, ds)
+	return ds
 }
 
 func (o *opened) runOnHost(ctx context.Context, on executor, host, line string, tell func(view.Row)) (int, error) {
