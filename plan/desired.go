@@ -14,6 +14,9 @@ type Desired struct {
 	// Sequences are blocks that may need several passes.
 	Sequences []*Sequence
 	Members   map[string]MemberRef // every host lane and how to reach it
+	// APIs are the lanes that keep a ledger and a lock without being hosts, such as Kubernetes clusters.
+	// Each value tells the lane's implementation how to reach it.
+	APIs map[string]any
 	// Protected are the blocks with prevent_destroy. What they made isn't removed, even on
 	// instances and hosts that they no longer name. A block that was itself removed protects
 	// nothing.
@@ -30,6 +33,12 @@ type Desired struct {
 	Checks diag.List
 	// HostSource is where each host lane is declared, for diagnostics.
 	HostSource map[string]diag.Range
+}
+
+// Declares reports whether a lane is a declared host or API.
+func (d *Desired) Declares(lane string) bool {
+	_, host := d.Members[lane]
+	return host || d.APIs[lane] != nil
 }
 
 // Protected is a block with prevent_destroy.

@@ -138,6 +138,8 @@ type LockedError struct {
 	// it had begun. Doing names that, "" where it is not known.
 	Gone  bool
 	Doing string
+	// Expires: the holder is known to be alive, and its lock ends by itself soon after it does.
+	Expires bool
 }
 
 func (e *LockedError) Error() string {
@@ -163,6 +165,8 @@ type UnreachableError struct {
 	// isn't known.
 	Step string
 	Err  error
+	// API: the lane is one of Desired.APIs.
+	API bool
 }
 
 func (e *UnreachableError) Error() string { return e.Lane + " cannot be reached: " + e.Reason }

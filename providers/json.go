@@ -31,3 +31,21 @@ func JSONObject(a Attr[cty.Value]) (map[string]any, []byte, diag.List) {
 	text, _ = json.MarshalIndent(members, "", "  ")
 	return members, append(text, '\n'), nil
 }
+
+// MergeJSON adds the members of one object to another. It merges objects, appends to lists, and replaces other values.
+func MergeJSON(into, more map[string]any) {
+	for name, v := range more {
+		switch x := v.(type) {
+		case map[string]any:
+			inner, _ := into[name].(map[string]any)
+			if inner != nil {
+				MergeJSON(inner, x)
+				continue
+			}
+		case []any:
+			before, _ := into[name].([]any)
+			v = append(before, x...)
+		}
+		into[name] = v
+	}
+}

@@ -190,6 +190,8 @@ type Expansion struct {
 	// Handle is Go data for blocks that refer to this one. Together with errors it lets these
 	// blocks be checked too: nothing else of the expansion is used then but its attributes.
 	Handle any
+	// API, when not nil, makes the block a lane that has its address as a name; see plan.Desired.APIs.
+	API any
 	// Gone makes what cleans up after a host that was forgotten; may be nil.
 	Gone func(host string, ref plan.MemberRef) []*plan.Resource
 	// Orphan makes the removal of something that this block once owned, or that

@@ -253,6 +253,12 @@ func (b *blockRun) adopt(in instance, addr plan.Addr, x providers.Expansion) {
 		}
 	}
 	r.groups = append(r.groups, x.Groups...)
+	if x.API != nil {
+		if r.apis == nil {
+			r.apis = map[string]any{}
+		}
+		r.apis[string(addr)] = x.API
+	}
 	if x.Orphan != nil {
 		r.removers = append(r.removers, x.Orphan)
 	}

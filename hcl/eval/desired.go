@@ -29,6 +29,7 @@ func (r *run) desired() *plan.Desired {
 		Sequences:  r.sequences,
 		Members:    make(map[string]plan.MemberRef, len(r.hosts)),
 		Orphan:     r.orphan(),
+		APIs:       r.apis,
 		Checks:     r.checks,
 		HostSource: r.hostSources(),
 		Protected:  r.root.prog.protected("", nil),

@@ -195,6 +195,7 @@ type run struct {
 	deferred    []Deferred
 	late        map[plan.Addr]bool // see Waits; nil when nobody asks
 	removers    []func(plan.Claim) plan.Spec
+	apis        map[string]any // see plan.Desired.APIs
 	checks      diag.List
 	baseline    plan.Baseline
 	baselineKey secret.Text

@@ -60,7 +60,7 @@ func (p *run) book(lane string, by plan.Holder) *book {
 		b.back = true
 		return b
 	}
-	_, declared := p.Desired.Members[lane]
+	declared := p.Desired.Declares(lane)
 	b.gone, b.lastIndex = p.Options.Destroy || !declared, b.ledger.Index && !declared
 	for _, e := range b.ledger.Owned {
 		b.next = max(b.next, e.Order+1)

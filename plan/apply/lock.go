@@ -193,6 +193,12 @@ func lockProblem(lane string, err error) diag.Diagnostic {
 		return diag.Diagnostic{Kind: diag.LockHeld, Host: lane, Summary: "Host is still at work",
 			Detail: fmt.Sprintf("%s. Nothing was changed. Set a longer -lock-timeout, or omit it to wait until the "+
 				"host is done.", diag.Capitalize(held.Error()))}
+	case errors.As(err, &held) && held.Expires:
+		return diag.Diagnostic{Kind: diag.LockHeld, Summary: "Lock is held", Detail: fmt.Sprintf(
+			"%s. Nothing was changed. Wait for that run with -lock-timeout.", diag.Capitalize(held.Error()))}
+	case errors.As(err, &lost) && lost.API:
+		return diag.Diagnostic{Kind: diag.Unreachable, Summary: "Cluster could not be locked",
+			Detail: fmt.Sprintf("%s: %s Nothing was changed.", lane, lost.Reason)}
 	case errors.As(err, &held):
 		return diag.Diagnostic{Kind: diag.LockHeld, Host: lane, Summary: "Lock is held",
 			Detail: fmt.Sprintf("%s. Nothing was changed. Wait for that run with -lock-timeout. "+

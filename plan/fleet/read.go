@@ -66,6 +66,9 @@ func Read(ctx context.Context, d *plan.Desired, kept []*plan.Resource, lanes pla
 				queries[name] = nil // for its ledger
 			}
 		}
+		for name := range d.APIs {
+			queries[name] = slices.Clip(queries[name]) // likewise
+		}
 	}
 	r := Empty(beside)
 	r.desired, r.options, r.all = d, o, lanes
@@ -220,7 +223,12 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 			}
 			detail := fmt.Sprintf("Host %s: %s What would change there is unknown, and the host counts as down. "+
 				"Plan without it with -allow-unreachable, or plan only other hosts with -limit.", n, reason)
+			summary := "Host could not be read"
 			switch {
+			case d.APIs[n] != nil:
+				summary = "Cluster could not be read"
+				detail = fmt.Sprintf("%s: %s What would change there is unknown. "+
+					"Plan without it with -allow-unreachable.", n, reason)
 			case r.Beside[n]:
 				detail = fmt.Sprintf("Host %s: %s %[1]s is left out of this plan, and counts as down.", n, reason)
 			case r.Left[n]:
@@ -228,7 +236,7 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 			}
 			ds = append(ds, diag.Diagnostic{Severity: sev, Kind: diag.Unreachable, Host: n,
 				Subject: d.HostSource[n].Ptr(),
-				Summary: "Host could not be read", Detail: detail})
+				Summary: summary, Detail: detail})
 			continue
 		}
 		l, err := a.ledger, a.damage

@@ -22,8 +22,8 @@ func (p *Plan) planDestroy(ctx context.Context, kept []*plan.Resource, orphans [
 	for _, r := range kept {
 		claim := r.Spec.Claim()
 		it := &Item{Removal: true, Resource: &plan.Resource{Addr: r.Addr, Lane: r.Lane, Source: r.Source,
-			Within: r.Within,
-			Group:  "", PreventDestroy: r.PreventDestroy}}
+			Within: r.Within, NotAHost: p.declared.APIs[r.Lane] != nil,
+			Group: "", PreventDestroy: r.PreventDestroy}}
 		// Without a ledger entry, the object may be older than clusterform: remove it as
 		// carefully as an adopted one.
 		claim.Adopted = true

@@ -31,16 +31,16 @@ func (p *Plan) Touched() []string {
 	}
 	if p.whole() && !p.Options.Rollback {
 		for lane, l := range p.Read.Ledgers {
-			_, declared := p.declared.Members[lane]
+			_, host := p.declared.Members[lane]
 			switch {
 			case l.Unsettled, len(p.stillPending(l.PendingTriggers)) < len(l.PendingTriggers):
 				set[lane] = true
-			case p.Options.Destroy || !declared:
+			case p.Options.Destroy || !p.declared.Declares(lane):
 				// Nothing is owned there any more, or soon won't be: the ledger goes too.
 				if len(l.Owned)+len(l.Members) > 0 {
 					set[lane] = true
 				}
-			case len(l.Owned)+len(l.Members) > 0 && !p.listsMembers(lane, l):
+			case host && len(l.Owned)+len(l.Members) > 0 && !p.listsMembers(lane, l):
 				set[lane] = true
 			}
 		}

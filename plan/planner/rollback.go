@@ -106,7 +106,7 @@ func (p *Plan) backResources(kept []*plan.Resource, todo map[string]plan.Snapsho
 		at := strings.LastIndexByte(k, '@')
 		addr, lane, member := k[:at], k[at+1:], plan.MemberKey(todo[k].Group, k[at+1:])
 		removed = append(removed, &plan.Resource{Addr: plan.Addr(addr), Lane: lane, Group: todo[k].Group,
-			Needs:  lastRemoved[member],
+			Needs: lastRemoved[member], NotAHost: p.declared.APIs[lane] != nil,
 			Source: p.declared.HostSource[lane], Within: "the ledger of " + lane, Spec: p.back(nil, todo[k])})
 		lastRemoved[member] = []string{k}
 	}

@@ -150,8 +150,17 @@ func Removal(w Workload, c plan.Claim) plan.Spec {
 func resource(in *providers.Instance, p Platform, spec plan.Spec) *plan.Resource {
 	hosts, ready := p.Reach()
 	r := in.Resource("", hosts[0], spec)
-	r.Via, r.Needs = hosts[1:], []string{ready}
+	r.Via, r.Needs, r.NotAHost = hosts[1:], []string{ready}, in.World.Hosts[hosts[0]] == nil
 	return r
+}
+
+// DefaultName returns the label of a block, followed by the key of its instance.
+func DefaultName(in *providers.Instance) string {
+	key, keyed := strings.CutPrefix(string(in.Addr), string(in.Block)+"[")
+	if key, _, _ = strings.Cut(key, "]"); keyed {
+		return in.Label + "-" + strings.Trim(key, `["`)
+	}
+	return in.Label
 }
 
 // Handle is what other blocks may know of an app.
@@ -218,8 +227,13 @@ func (d *declaration) app(s *Spec, block plan.Addr, share int) (*plan.Resource, 
 		return nil, ds
 	}
 	m := managed{kind: Apps, id: claimID(d.address, a.Name()), owner: in.World.Name, written: d}
-	how := moving{exclusive: !s.Overlap.Or(true), unscaled: !s.Instances.Set, share: share, differences: notes}
-	r := resource(in, d.platform, Resource{a, m, s.declaredPorts(block, d.address, a.Name(), share), how})
+	how := moving{exclusive: !s.Overlap.Or(true), unscaled: !s.Instances.Set, share: share, differences: notes,
+		unproxied: d.kind.OwnRoutes && s.routed()}
+	var ports []declaredPort
+	if !d.kind.OwnRoutes {
+		ports = s.declaredPorts(block, d.address, a.Name(), share)
+	}
+	r := resource(in, d.platform, Resource{a, m, ports, how})
 	if how.exclusive {
 		r.Needs = append(r.Needs, plan.Vacated(r.Addr))
 	}

@@ -112,18 +112,25 @@ func (t *Task) check(in *providers.Instance, b providers.Body) diag.List {
 	if t.CPUs.Set && t.CPUs.V < 0 {
 		ds = append(ds, diag.Errorf(t.CPUs.At, "Negative number", "cpus can't be less than 0.")...)
 	}
-	switch i := &t.Image.V; {
-	case !t.Pin.V:
-	case !t.Image.Set:
+	if t.Pin.V && !t.Image.Set {
 		ds = append(ds, diag.Errorf(t.Pin.At, "Nothing to pin", "pin needs image beside it. Set image, or remove pin.")...)
-	case !i.fixed && !strings.Contains(i.Ref, "@") && in.World.Digest != nil:
-		if digest, err := in.World.Digest(i.Ref); err != nil {
-			i.unpinned = fmt.Sprintf("The image %s can't be pinned: %s. Try again when its registry answers, or write the digest into image.", i.Ref, err)
-		} else {
-			i.Ref += "@" + digest
-		}
 	}
+	t.pin(in)
 	return ds
+}
+
+// pin adds the digest to the name of the image, if the task asks for that.
+func (t *Task) pin(in *providers.Instance) {
+	i := &t.Image.V
+	if !t.Pin.V || !t.Image.Set || i.fixed || strings.Contains(i.Ref, "@") || in.World.Digest == nil {
+		return
+	}
+	if digest, err := in.World.Digest(i.Ref); err != nil {
+		i.unpinned = fmt.Sprintf("The image %s can't be pinned: %s. Try again when its registry answers, "+
+			"or write the digest into image.", i.Ref, err)
+	} else {
+		i.Ref += "@" + digest
+	}
 }
 
 // guard makes a resource refuse to change if the task's image couldn't be pinned. A registry that is

@@ -26,6 +26,7 @@ const (
 	SecretValue   Feature = "sensitive variable"
 	ChosenPort    Feature = "port that the platform chooses"
 	HostPort      Feature = "fixed host port"
+	RoutedPort    Feature = "route"
 	NetworkCheck  Feature = "HTTP or TCP health check"
 	HarmlessCheck Feature = "health check that never replaces a task"
 	HostVolume    Feature = "directory of the host"
@@ -162,6 +163,7 @@ func (g *Program) describe(d *description) {
 	for _, p := range g.Ports {
 		d.add(!p.Container.Set && !p.Host.Set, ChosenPort, fmt.Sprintf("port %q", p.Name), p.Range)
 		d.add(p.Host.Set, HostPort, fmt.Sprintf("port %q", p.Name), p.Host.At)
+		d.add(p.Route != nil, RoutedPort, fmt.Sprintf("route of port %q", p.Name), p.Range)
 	}
 	if h := g.Health; h != nil {
 		d.add(!h.Command.Set, NetworkCheck, "health", h.Range)

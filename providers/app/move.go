@@ -64,8 +64,21 @@ func (m *Move) check(ks kinds, in *providers.Instance, s *Spec) (Kind, diag.List
 		ds = diag.Errorf(m.Range, "App must not run twice", "A move block runs the app on both platforms, and it has "+
 			"overlap = false. Remove the move block and set platform = %s: the plan then stops the app first.",
 			m.To.V.ID)
+	case ds == nil && s.routed():
+		_, first, _ := ks.platform(in, s.Platform)
+		if kind.OwnRoutes && m.share() > 0 || first.OwnRoutes && !kind.OwnRoutes && m.share() < 100 {
+			ds = diag.Errorf(m.Traffic.Place(m.Range), "Traffic can't be shared", "A proxy block can't send requests "+
+				"to one of these platforms yet. Give the other one all of the proxy's traffic, and move the clients "+
+				"by changing the address of the route's host name.")
+		}
 	}
 	return kind, ds
+}
+
+func (s *Spec) routed() bool {
+	return slices.ContainsFunc(s.programs(), func(g *Program) bool {
+		return slices.ContainsFunc(g.Ports, func(p Port) bool { return p.Route != nil })
+	})
 }
 
 // moved returns the resource of the app on its second platform.
@@ -100,6 +113,7 @@ type moving struct {
 	// exclusive says that it must not run twice, and unscaled that it doesn't set instances.
 	exclusive, unscaled bool
 	share               int      // percentage of the traffic
+	unproxied           bool     // it has routes, and no proxy can serve them on its platform
 	differences         []string // between other platforms and this one
 }
 
@@ -141,6 +155,8 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 		return c
 	case r.exclusive:
 		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s, and starts when it has stopped there", from, here))
+	case r.unproxied:
+		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s", from, here))
 	default:
 		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s, and gets the traffic once it is healthy",
 			from, here))
@@ -166,6 +182,10 @@ func (r Resource) departure(c plan.Change, s State, next Resource) plan.Change {
 		c.Why = []string{"it has overlap = false, so it stops before " + there + " starts"}
 		c.Notes = append(c.Notes, "downtime: no task runs from this step until "+there+" is healthy; "+
 			"if that fails, undo the change and apply again")
+	case next.unproxied && typeOf(platformOf(r.id)) != typeOf(platformOf(next.id)):
+		c.Why = []string{"it keeps running until " + there + " is healthy"}
+		c.Notes = append(c.Notes, "downtime for clients of the proxy: it can't send requests to "+platformOf(next.id)+
+			"; point the host names of the routes at that platform first")
 	default:
 		c.Why = []string{"it keeps running until " + there + " is healthy and has the traffic"}
 		c.Risk.Level = min(c.Risk.Level, plan.Drains)

@@ -2,6 +2,7 @@ package app
 
 import (
 	"errors"
+	"io"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -48,6 +49,10 @@ type Kind struct {
 	// Takes says what becomes of each feature here. Without a row, a setting in the block of another
 	// platform is impossible, and Accept decides on the others.
 	Takes map[Feature]Equal
+
+	// OwnRoutes says that proxies can't follow the platform. Accept serves or rejects the routes of an app.
+	OwnRoutes bool
+	Export    Export
 }
 
 // Platform is one cluster that runs apps or jobs.
@@ -296,7 +301,12 @@ type Console struct {
 	Terminal bool
 	// Shell runs a line for a POSIX shell as root, on the host with one of these names or addresses.
 	Shell func(host []string, line string) (status int, err error)
+	// Attach sends a request whose answer is a stream, and lets a protocol connect that with the user.
+	Attach func(steps.Ask, Protocol) (status int, err error)
 }
+
+// Protocol passes input and output on until a command ends. size is nil without a terminal.
+type Protocol func(stream io.ReadWriter, in io.Reader, out, errs io.Writer, size func() (columns, rows int)) (int, error)
 
 // Ask answers queries.
 type Ask = plan.Ask

@@ -59,8 +59,8 @@ func (r *Route) check(p Port) (ds diag.List) {
 	return ds
 }
 
-// needsFollower reports whether it has a setting that only a proxy block knows.
-func (r *Route) needsFollower() bool {
+// NeedsFollower reports whether it has a setting that only a proxy block knows.
+func (r *Route) NeedsFollower() bool {
 	return r.Listen.Set || r.RedirectFrom.Set || r.HTTPSOnly.V || r.Sticky.V || r.Weight.Set
 }
 
@@ -141,10 +141,10 @@ func (g routing) unfollowed(e declaredPort, reached bool) diag.List {
 	case e.inContainer && e.port == 0:
 		return diag.Errorf(r.Range, "Route without a host port", "Only a proxy block finds the tasks of an app with "+
 			"containers on any port. Set host in this port, or declare a proxy that follows %s.", e.platform)
-	case reached && r.needsFollower():
+	case reached && r.NeedsFollower():
 		return diag.Warnf(r.Range, "Route is served in part", "The module discovery ignores listen, redirect_from, "+
 			"https_only, sticky and weight. Declare a proxy block that follows %s.", e.platform)
-	case reached || len(g.routers)+len(g.proxies) == 0 && !r.needsFollower(): // another tool may read its labels
+	case reached || len(g.routers)+len(g.proxies) == 0 && !r.NeedsFollower(): // another tool may read its labels
 		return nil
 	case !r.Host.Set:
 		address = "the port " + strconv.Itoa(r.Listen.V)
@@ -152,7 +152,7 @@ func (g routing) unfollowed(e declaredPort, reached bool) diag.List {
 	remedy := "Add " + e.platform + " to platforms of a proxy block"
 	if r.Group.Set {
 		remedy += " that has " + strconv.Quote(r.Group.V) + " in groups"
-	} else if len(g.routers) == 0 && !r.needsFollower() {
+	} else if len(g.routers) == 0 && !r.NeedsFollower() {
 		remedy = "Add " + string(e.app) + ".routes to routes of the module discovery"
 	}
 	return diag.Warnf(r.Range, "Route isn't served", "No proxy of this configuration serves %s. %s.", address, remedy)

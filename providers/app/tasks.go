@@ -84,12 +84,16 @@ func LastLines(w Workload, ask Ask, run string) string {
 		return ""
 	}
 	out, of := "", fmt.Sprintf("%s on %s", cmp.Or(task.Container, "the task"), task.Host)
+	previous := ""
 	for _, stream := range []string{Stderr, Stdout} {
 		text, err := tail(w, ask, task, stream)
 		if err != nil {
 			return out + fmt.Sprintf("The output of %s can't be read: %v", of, err)
 		}
-		if text != "" {
+		if text != "" && text == previous { // the platform doesn't separate the streams
+			return fmt.Sprintf("Last lines of %s:\n%s", of, text)
+		}
+		if previous = text; text != "" {
 			out += fmt.Sprintf("Last lines of %s of %s:\n%s", stream, of, text)
 		}
 	}

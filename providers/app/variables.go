@@ -24,11 +24,31 @@ type TaskFacts struct {
 
 var notInName = regexp.MustCompile(`[^A-Z0-9_]`)
 
+// VariableName returns a text as it appears in the name of a variable.
+func VariableName(text string) string { return notInName.ReplaceAllString(strings.ToUpper(text), "_") }
+
+// PortNumbers gives each port a constant number in a task that has its own network. Those that declare none
+// count up from 10000.
+func PortNumbers(ports []Port) []int {
+	out, next := make([]int, len(ports)), 10000
+	for i, p := range ports {
+		out[i] = p.Container.Or(p.Host.V)
+	}
+	for i := range out {
+		for ; out[i] == 0; next++ {
+			if !slices.Contains(out, next) {
+				out[i] = next
+			}
+		}
+	}
+	return out
+}
+
 // Variables returns the environment that Marathon and Mesos give each task, so that an app finds it on
 // other platforms too. MARATHON_APP_VERSION is missing: it would replace all tasks with every change.
 // Source: Marathon's TaskBuilder.scala and EnvironmentHelper.scala.
 func (s *Spec) Variables(t TaskFacts) map[string]string {
-	name := func(text string) string { return notInName.ReplaceAllString(strings.ToUpper(text), "_") }
+	name := VariableName
 	env := map[string]string{
 		"MARATHON_APP_ID":           "/" + strings.Trim(t.Name, "/"),
 		"MARATHON_APP_DOCKER_IMAGE": s.Image.V.Ref,

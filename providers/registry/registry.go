@@ -8,6 +8,8 @@ import (
 	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/image"
+	"github.com/clusterform/clusterform/providers/kubernetes"
+	"github.com/clusterform/clusterform/providers/kubernetes/workloads"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/marathon"
 	"github.com/clusterform/clusterform/providers/marathon/apps"
@@ -24,12 +26,14 @@ import (
 // All returns every provider that this program knows.
 func All() []providers.Provider {
 	marathons, swarms := &apps.Marathons{}, &services.Swarms{}
-	platforms := []app.Kind{marathons.Kind(), swarms.Kind(), metronome.Kind()}
+	clusters := &kubernetes.Clusters{}
+	platforms := append([]app.Kind{marathons.Kind(), swarms.Kind(), metronome.Kind()}, workloads.Kinds(clusters)...)
 	return []providers.Provider{
 		linux.Provider(),
 		daemon.Provider(),
 		docker.Provider(),
 		swarms.Of(swarm.Provider()),
+		clusters.Provider(),
 		tls.Provider(),
 		mesos.Provider(),
 		marathons.Of(marathon.Provider()),

@@ -30,15 +30,15 @@ func (c *Client) Direct() Direct {
 
 // Run carries out a batch of calls and waits.
 func (d Direct) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]plan.Outcome, error) {
-	return d.Vantage(d.Read, d.Send).Begin(b, on).run(ctx)
+	return d.Vantage(d.Read, d.Send).Begin(b, on).Run(ctx)
 }
 
 func (Direct) States([]plan.Operation, plan.Facts) []plan.ReplacedObject { return nil }
 func (Direct) Lock(context.Context, plan.Holder, []plan.Query) error     { return nil }
 func (Direct) Unlock(context.Context) error                              { return nil }
 
-// run carries out a batch that has only calls and waits.
-func (b *Batch) run(ctx context.Context) ([]plan.Outcome, error) {
+// Run carries out a batch that has only calls and waits.
+func (b *Batch) Run(ctx context.Context) ([]plan.Outcome, error) {
 	for s, step := range b.Steps {
 		for b.MayBegin(s) && !b.complete(s) {
 			at := Spot{s, b.Finished[s]}
@@ -126,5 +126,5 @@ func (f *Failover) Stream(ctx context.Context, q steps.Ask) (*Stream, error) {
 
 // Run carries out a batch of calls and waits.
 func (f *Failover) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]plan.Outcome, error) {
-	return new(Client).Vantage(f.Read, f.Send).Begin(b, on).run(ctx)
+	return new(Client).Vantage(f.Read, f.Send).Begin(b, on).Run(ctx)
 }

@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
@@ -10,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/ssh"
 )
 
@@ -56,6 +58,33 @@ func (o *opened) appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out
 		out = append(out, row)
 	}
 	return out
+}
+
+// Export writes the apps and jobs with these addresses, or all, in the format of another tool.
+func (s *Session) Export(format string, addresses []string) (string, diag.List) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	unused := slices.Clone(addresses)
+	text, ds := app.ExportAll(s.config.Desired.Resources, format, func(r *plan.Resource) bool {
+		names := func(a string) bool { return a == string(r.Addr) || a == r.Addr.Block() }
+		unused = slices.DeleteFunc(unused, names)
+		return len(addresses) == 0 || slices.ContainsFunc(addresses, names)
+	})
+	for addr, placeholder := range s.pending {
+		if strings.Contains(text, placeholder) {
+			return "", problem("Image isn't built", "The digest of %s is unknown. Build it first: clusterform image "+
+				"build", addr)
+		}
+	}
+	switch {
+	case len(unused) > 0:
+		return "", problem("Unknown app or job", "The configuration doesn't declare %s. Use addresses such as "+
+			"app.web or job.backup.", strings.Join(unused, ", "))
+	case text == "" && ds == nil:
+		return "", problem("Nothing to export", "The configuration in this directory declares no app or job. "+
+			"clusterform adopt writes them for a running cluster.")
+	}
+	return text, ds
 }
 
 // Act returns a changed spec of an app, for a plan for this app alone. It can query the app's
@@ -133,6 +162,21 @@ func (s *Session) Exec(ctx context.Context, name string, which app.Which, comman
 	}
 	console := app.Console{Ask: s.asking(ctx, r), Terminal: t.Kind != "",
 		Shell: func(host []string, line string) (int, error) { return on.Execute(ctx, s.hostOf(host), line, t) }}
+	console.Attach = func(q steps.Ask, talk app.Protocol) (int, error) {
+		stream, err := s.through(r).Stream(ctx, q)
+		if err != nil {
+			return 0, err
+		}
+		defer stream.Close()
+		if t.Raw != nil {
+			back, err := t.Raw()
+			if err != nil {
+				return 0, err
+			}
+			defer back()
+		}
+		return talk(stream, t.In, t.Out, t.Err, t.Size)
+	}
 	status, err := app.Exec(r.Spec.(app.Resource).App, console, which, command)
 	if err != nil {
 		ds = Ended(ctx, problem("Command can't run beside the task", "%s: %s", r.Addr, Sentence(err)))

@@ -64,7 +64,7 @@ func resources(items []*planner.Item, ds diag.List) []plan.Report {
 func (o *opened) undeclared(list []plan.Report) []plan.Report {
 	for i := range list {
 		r := &list[i]
-		if o.config.Hosts[r.Host] != nil {
+		if r.Host == "" || o.config.Hosts[r.Host] != nil {
 			continue
 		}
 		if slices.ContainsFunc(o.config.Desired.Resources, func(x *plan.Resource) bool {

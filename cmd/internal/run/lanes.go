@@ -15,18 +15,23 @@ import (
 	"github.com/clusterform/clusterform/images/buildkit"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/image"
+	"github.com/clusterform/clusterform/steps/kube"
 )
 
-// lanes are hosts and builders: what a plan is made and carried out on.
+// lanes are hosts, builders and clusters: what a plan is made and carried out on.
 type lanes struct {
 	Hosts
 	builders *buildkit.Builders
+	clusters kube.Clusters
 	bundle   *bundled // nil for none
 }
 
 func (l lanes) Open(ctx context.Context, name string) (plan.Lane, error) {
 	if l.builders.Has(name) {
 		return l.builders.Open(ctx, name)
+	}
+	if l.clusters.Has(name) {
+		return l.clusters.Open(name)
 	}
 	host, err := l.Hosts.Open(ctx, name)
 	if err != nil || l.bundle == nil || l.bundle.of == nil {
@@ -35,9 +40,10 @@ func (l lanes) Open(ctx context.Context, name string) (plan.Lane, error) {
 	return l.bundle.wrap(host, l.Hosts, name), nil
 }
 
-// Close ends the builders first: one of them may be reached through a host.
+// Close ends the hosts last: builders and clusters may be reached through them.
 func (l lanes) Close() {
 	l.builders.Close()
+	l.clusters.Close()
 	l.Hosts.Close()
 }
 
@@ -57,7 +63,7 @@ func carryOut(ctx context.Context, l runner, on func(plan.Progress), ops ...plan
 
 func ignore(plan.Progress) {}
 
-// withBuilders adds the builders of a configuration to its hosts.
+// withBuilders adds the builders and clusters of a configuration to its hosts.
 func (o *Options) withBuilders(res *eval.Result, hosts Hosts, events plan.Sink) lanes {
 	dir, err := filepath.Abs(o.Dir) // as every run names it
 	if err != nil {
@@ -67,10 +73,16 @@ func (o *Options) withBuilders(res *eval.Result, hosts Hosts, events plan.Sink) 
 	b.Reading = func(lane, what string) {
 		events(plan.Event{Type: plan.ApplyLine, Lane: lane, Line: what, At: time.Now()})
 	}
+	var dial kube.HostDial
 	if d, ok := hosts.(dialer); ok {
-		b.Dial = d.Dial
+		b.Dial, dial = d.Dial, d.Dial
 	}
-	return lanes{hosts, buildkit.New(buildersOf(res), b), newBundled(o.Bundle, res.Name)}
+	clusters := kube.New(res.Desired, res.Secrets, dial)
+	if o.testing {
+		clusters.Forbid("clusterform test never connects to an existing cluster. Leave the block out of the test, " +
+			"for example with count")
+	}
+	return lanes{hosts, buildkit.New(buildersOf(res), b), clusters, newBundled(o.Bundle, res.Name)}
 }
 
 // dialer is implemented by hosts that forward connections.

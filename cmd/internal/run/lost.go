@@ -24,7 +24,10 @@ func lost(errs map[string]error) []plan.Report {
 	for _, name := range slices.Sorted(maps.Keys(errs)) {
 		f := plan.Finding{Problem: HostProblem(name, errs[name]).Detail}
 		var on *plan.UnreachableError
-		if errors.As(errs[name], &on) && on.Step != "" {
+		if errors.As(errs[name], &on) && on.API {
+			out = append(out, plan.Report{Kind: "cluster", Name: name, Findings: []plan.Finding{{Problem: on.Reason}}})
+			continue
+		} else if on != nil && on.Step != "" {
 			f = plan.Finding{Problem: failure(on.Step), Remedy: on.Reason}
 		}
 		out = append(out, plan.Report{Kind: "host", Name: name, Host: name, Findings: []plan.Finding{f}})

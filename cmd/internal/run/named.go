@@ -52,7 +52,9 @@ func (o *opened) reached(ctx context.Context, list ...*plan.Resource) []*plan.Re
 // through reaches the platform of an app or a job from any of its hosts, also if one is lost later.
 func (o *opened) through(r *plan.Resource) *api.Failover {
 	others := r.Via[slices.Index(r.Via, r.Lane)+1:]
-	return &api.Failover{Lanes: o.lanes.Hosts, Names: append([]string{r.Lane}, others...)}
+	lanes := o.lanes
+	lanes.bundle = nil // its hosts don't send requests
+	return &api.Failover{Lanes: lanes, Names: append([]string{r.Lane}, others...)}
 }
 
 // workload returns the app or the job of a resource.

@@ -35,6 +35,9 @@ func Problems(err error, summary string) diag.List {
 func HostProblem(host string, err error) diag.Diagnostic {
 	var lost *plan.UnreachableError
 	switch {
+	case errors.As(err, &lost) && lost.API:
+		return diag.Diagnostic{Kind: diag.Unreachable, Summary: "Cluster cannot be reached",
+			Detail: host + ": " + lost.Reason}
 	case errors.As(err, &lost):
 		return diag.Diagnostic{Kind: diag.Unreachable, Summary: "Host cannot be reached", Host: host, Detail: lost.Reason}
 	case errors.Is(err, context.Canceled), errors.Is(err, errStopped):

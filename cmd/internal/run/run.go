@@ -34,9 +34,10 @@ type Options struct {
 	// Anyway opens a configuration with errors too, for looking at the hosts in it.
 	Anyway bool
 	// Bundle has what hosts would download; nil lets them download it.
-	Bundle *bundle.File
-	bases  map[string]string // digests of base images that the images of Bundle were made from
-	pinned map[string]string // digests of the images that blocks pin
+	Bundle  *bundle.File
+	bases   map[string]string // digests of base images that the images of Bundle were made from
+	pinned  map[string]string // digests of the images that blocks pin
+	testing bool              // the hosts are throw-away ones, so nothing real may change
 }
 
 // Session is a configuration with the way to its hosts and builders. Its methods may be

@@ -26,7 +26,7 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 	if s.lost {
 		s.reconnect()
 	}
-	rs := append(s.hosts(), watched(s.config.Desired.Resources)...)
+	rs := append(s.hosts(), watched(s.config.Desired)...)
 	asked := map[string][]plan.Query{}
 	ask := func(rs []*plan.Resource) {
 		for _, r := range rs {
@@ -74,8 +74,8 @@ func (o *opened) hosts() []*plan.Resource {
 
 // watched are the resources that have a status to report. A service is left out if its gate
 // reports how it works. Apps have their own reports, and image doctor covers builders.
-func watched(all []*plan.Resource) []*plan.Resource {
-	told := map[string]bool{}
+func watched(d *plan.Desired) []*plan.Resource {
+	all, told := d.Resources, map[string]bool{}
 	var gates, others []*plan.Resource
 	for _, r := range all {
 		if _, tells := r.Spec.(plan.StatusReporter); r.Gate && tells {
@@ -87,7 +87,7 @@ func watched(all []*plan.Resource) []*plan.Resource {
 	for _, r := range all {
 		_, isApp := r.Spec.(app.Resource)
 		switch {
-		case r.NotAHost || isApp || r.Return || told[r.Key()] || len(statusQueries(r)) == 0:
+		case r.NotAHost && d.APIs[r.Lane] == nil || isApp || r.Return || told[r.Key()] || len(statusQueries(r)) == 0:
 		case r.Gate:
 			gates = append(gates, r)
 		default:
@@ -126,9 +126,11 @@ func placed(r *plan.Resource, list []plan.Report, lost bool) []plan.Report {
 	for i := range list {
 		x := &list[i]
 		if x.Host == "" && len(r.Via) == 0 {
-			x.Host = r.Lane
+			x.Host = r.HostName()
 		}
-		x.Name = cmp.Or(x.Name, x.Host)
+		if x.Name = cmp.Or(x.Name, x.Host); r.NotAHost {
+			x.Name = cmp.Or(x.Name, r.Lane)
+		}
 		if lost {
 			x.Facts, x.Findings, x.Unknown = nil, nil, true
 		}

@@ -163,7 +163,7 @@ func (o Options) forRun(f *config.Test, i int) (Options, *config.TestRun) {
 	r := again.Runs[i]
 	vars := &config.Vars{Name: f.File, Source: f.Source, Attrs: slices.Concat(again.Vars, r.Vars)}
 	o.Vars = append(slices.Clone(o.Vars), eval.Var{Parsed: vars})
-	o.Values, o.Prompt, o.Lookup = true, nil, nil
+	o.Values, o.Prompt, o.Lookup, o.testing = true, nil, nil, true
 	return o, r
 }
 

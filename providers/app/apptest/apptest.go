@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,8 @@ import (
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
 )
 
 // Target is a platform that already runs. The suite changes only its own app and job, both named
@@ -38,6 +41,11 @@ type Target struct {
 	// Slow gives a broken version a minute to start a task, and health checks more time than their
 	// interval. Container engines need that on a busy machine.
 	Slow bool
+	// NoHosts says that the platform has no host for tasks. The app then has no instances, except in a broken
+	// version, and the cases that need a running task are left out.
+	NoHosts bool
+	// Forgets says that the platform deletes the tasks of a version that was rolled back, with their output.
+	Forgets bool
 	// Connect reaches the hosts for one run.
 	Connect func(*eval.Result) Hosts
 }
@@ -60,6 +68,9 @@ func Run(t *testing.T, target Target) {
 		s := &suite{Target: target, dir: t.TempDir(),
 			block: block{kind: kind, owner: "apptest", platform: platform, name: "apptest", secret: secretText}}
 		for _, c := range cases {
+			if target.NoHosts && slices.Contains(needTasks, c.name) {
+				continue
+			}
 			if !t.Run(kind+"/"+c.name, func(t *testing.T) { s.T = t; c.run(s) }) {
 				return
 			}
@@ -101,6 +112,9 @@ func (b block) hcl(t Target) string {
 		end, timeout = "exit 3", giveUp
 	case b.kind == app.Jobs && b.version != "endless":
 		end = "exit 0"
+	}
+	if t.NoHosts && end != "exit 3" {
+		b.instances = 0
 	}
 	if b.more == "" {
 		b.more = "cpus = 0.05"
@@ -302,6 +316,12 @@ func (s *suite) connect() live {
 		s.check(err)
 		s.check(out[0].Err)
 	}}
+	l.Attach = func(q steps.Ask, talk app.Protocol) (int, error) {
+		stream, err := s.lane(c).(api.Caller).Stream(s.Context(), q)
+		s.check(err)
+		defer stream.Close()
+		return talk(stream, strings.NewReader(""), io.Discard, io.Discard, nil)
+	}
 	switch r := c.desired.Resources[0].Spec.(type) {
 	case app.Resource:
 		l.Workload = r.App

@@ -10,6 +10,9 @@ import (
 	"github.com/clusterform/clusterform/providers/app"
 )
 
+// needTasks are the cases that Target.NoHosts leaves out.
+var needTasks = []string{"endpoints", "logs", "exec", "scale", "run", "failed run"}
+
 var appCases = []testCase{
 	{"create", func(s *suite) {
 		s.version, s.instances = "one", 2
@@ -72,17 +75,19 @@ var appCases = []testCase{
 	}},
 	{"failed update is rolled back", func(s *suite) {
 		s.version = "broken"
-		s.fails(options{}, "err-broken", "out-broken", "The change was rolled back")
+		s.fails(options{}, s.written("err-broken"), s.written("out-broken"), "The change was rolled back")
 		s.serves("two", 2)
 		s.hasSecret()
-		s.contains(s.output(app.LogOptions{Stream: app.Stderr, Failed: true}), "err-broken")
+		if !s.Forgets {
+			s.contains(s.output(app.LogOptions{Stream: app.Stderr, Failed: true}), "err-broken")
+		}
 		s.version = "two"
 		s.apply("")
 	}},
 	{"killed run", func(s *suite) {
 		s.version = "broken-again"
 		s.fails(options{fault: killed})
-		s.fails(options{}, "err-broken-again", "The change was rolled back")
+		s.fails(options{}, s.written("err-broken-again"), "The change was rolled back")
 		s.serves("two", 2)
 	}},
 	{"lost answer", func(s *suite) {
@@ -111,8 +116,9 @@ var appCases = []testCase{
 		} else {
 			s.name += "-moved"
 		}
-		s.fails(options{}, "err-broken")
-		s.output(app.LogOptions{Stream: app.Stdout}) // logs can be read also while no task runs
+		if s.fails(options{}, s.written("err-broken")); !s.NoHosts {
+			s.output(app.LogOptions{Stream: app.Stdout}) // logs can be read also while no task runs
+		}
 		s.as(old, func() { s.keeps(before, 2) })
 		s.version = "moved"
 		s.apply("update delete")
@@ -155,11 +161,14 @@ var jobCases = []testCase{
 		s.apply("")
 	}},
 	{"stop", func(s *suite) {
-		run, l := s.runJob(""), s.connect()
+		run, l, all := s.runJob(""), s.connect(), 4
+		if s.NoHosts {
+			all = 1
+		}
 		s.must("update", options{instead: func(r plan.Spec, _ app.Ask) plan.Spec {
 			return r.(app.JobResource).Stopped([]app.Run{run})
 		}})
-		if runs, err := l.Workload.(app.Job).Runs(l.Ask); len(runs) != 4 || slices.ContainsFunc(runs, app.Run.Active) {
+		if runs, err := l.Workload.(app.Job).Runs(l.Ask); len(runs) != all || slices.ContainsFunc(runs, app.Run.Active) {
 			s.Errorf("%+v, %v", runs, err)
 		}
 	}},
@@ -226,7 +235,7 @@ func (s *suite) keeps(before []string, n int) {
 	s.Helper()
 	now := s.tasks()
 	kept := slices.DeleteFunc(slices.Clone(before), func(id string) bool { return !slices.Contains(now, id) })
-	if len(kept) != n {
+	if len(kept) != n && !s.NoHosts {
 		s.Errorf("%d tasks of %q are among %q, want %d", len(kept), before, now, n)
 	}
 }
@@ -245,9 +254,29 @@ func (s *suite) output(o app.LogOptions) (text string) {
 	return text
 }
 
-// serves expects that exactly n tasks run, all of them with a version.
+// written returns a text that tasks write, or "" if none can run.
+func (s *suite) written(text string) string {
+	if s.NoHosts {
+		return ""
+	}
+	return text
+}
+
+// serves expects that exactly n tasks run, all of them with a version. Without hosts, it expects that the
+// platform has that version.
 func (s *suite) serves(version string, n int) {
 	s.Helper()
+	if b := s.block; s.NoHosts {
+		b.version, b.absent = version, false
+		s.as(b, func() {
+			l := s.connect()
+			f, err := l.Ask(l.Queries()...)
+			if state := l.Compare(plan.Input{Facts: f}); err != nil || !state.Exists || len(state.Deltas) > 0 {
+				s.Fatalf("want the version %s: %+v, %v", version, state, err)
+			}
+		})
+		return
+	}
 	text := s.output(app.LogOptions{Stream: app.Stdout})
 	if len(s.tasks()) != n || strings.Count(text, "out-"+version+"\n") != n {
 		s.Fatalf("want %d tasks of the version %s; %q wrote:\n%s", n, version, s.tasks(), text)
@@ -256,7 +285,9 @@ func (s *suite) serves(version string, n int) {
 
 // hasSecret expects that a command in a task sees the sensitive variable.
 func (s *suite) hasSecret() {
-	s.Helper()
+	if s.Helper(); s.NoHosts {
+		return
+	}
 	l := s.connect()
 	command := []string{"sh", "-c", `test "$TOKEN" = "$0" && exit 7`, s.secret}
 	if status, err := app.Exec(l.Workload.(app.App), l.Console, app.Which{Instance: 2}, command); status != 7 {

@@ -54,7 +54,7 @@ type reader struct {
 func blockOf(spec object, platform, at string) providers.Found {
 	name := text(spec, "Name")
 	r := &reader{rest: object{}, at: at}
-	merge(r.rest, essential(spec))
+	providers.MergeJSON(r.rest, essential(spec))
 	r.app.Set("platform", providers.RefTo(platform), "")
 	label := name
 	if name[0] >= '0' && name[0] <= '9' {

@@ -21,8 +21,6 @@ import (
 )
 
 const (
-	// firstPort is the port in the container for the first port that declares no number.
-	firstPort = 10000
 	// drainNetwork is a bridge on each node. Docker waits 2 s before it stops a task that has joined a
 	// network (Shutdown in daemon/cluster/executor/container/controller.go), and proxies need that time.
 	drainNetwork = "clusterform-tasks"
@@ -53,8 +51,8 @@ func (w *writer) errorf(at diag.Range, summary, detail string, args ...any) {
 	w.ds = append(w.ds, diag.Errorf(at, summary, detail, args...)...)
 }
 
-// Accept implements app.AppPlatform.
-func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
+// translate writes the spec of an app.
+func translate(p Platform, in *providers.Instance, s *app.Spec) *writer {
 	w := &writer{App: App{Platform: p}, in: in, s: s, out: object{}}
 	for _, b := range in.Body.Blocks {
 		if b.Type == "swarm" {
@@ -62,13 +60,20 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 		}
 	}
 	if len(s.Containers) > 0 {
-		return nil, diag.Errorf(s.Containers[0].Range, "Swarm has no pods", "A task on Swarm is one container. "+
+		w.errorf(s.Containers[0].Range, "Swarm has no pods", "A task on Swarm is one container. "+
 			"Declare an app for each container and join them with a network, or put the programs into one image.")
+		return w
 	}
 	for _, step := range []func(){w.identity, w.program, w.resources, w.publish, w.environment, w.health, w.volumes,
 		w.references, w.placement, w.arguments} {
 		step()
 	}
+	return w
+}
+
+// Accept implements app.AppPlatform.
+func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
+	w := translate(p, in, s)
 	if w.ds.HasErrors() {
 		return nil, w.ds
 	}
@@ -83,12 +88,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 }
 
 func (w *writer) identity() {
-	w.id = w.in.Label
-	if key := strings.TrimPrefix(string(w.in.Addr), string(w.in.Block)); strings.HasPrefix(key, "[") {
-		key, _, _ = strings.Cut(key, "]")
-		w.id += "-" + strings.Trim(key, `["`)
-	}
-	w.id = w.s.Name.Or(w.id)
+	w.id = w.s.Name.Or(app.DefaultName(w.in))
 	w.name = strings.NewReplacer("/", "-", ".", "-").Replace(strings.Trim(w.id, "/"))
 	if !serviceName.MatchString(w.name) || len(w.name) > 63 {
 		w.errorf(w.s.Name.Place(w.in.Range), "Invalid name of a service", "Swarm doesn't accept the name %q. "+
@@ -145,19 +145,10 @@ func (w *writer) resources() {
 // publish gives each port a constant number in the container. Docker picks the number on the node,
 // unless that is fixed.
 func (w *writer) publish() {
-	mode, taken := w.b.PublishMode.Or("host"), map[int]bool{}
-	for _, p := range w.s.Ports {
-		taken[p.Container.Or(p.Host.V)] = true
-	}
-	next := firstPort
-	for _, p := range w.s.Ports {
-		port := relay.Port{Protocol: p.Protocol.Or("tcp"), TargetPort: p.Container.Or(p.Host.V),
-			PublishedPort: p.Host.V, PublishMode: mode}
-		for ; port.TargetPort == 0; next++ {
-			if !taken[next] {
-				port.TargetPort = next
-			}
-		}
+	mode, numbers := w.b.PublishMode.Or("host"), app.PortNumbers(w.s.Ports)
+	for i, p := range w.s.Ports {
+		port := relay.Port{Protocol: p.Protocol.Or("tcp"), TargetPort: numbers[i], PublishedPort: p.Host.V,
+			PublishMode: mode}
 		if slices.Contains(w.b.Networks.V, hostNetwork) && port.PublishedPort != port.TargetPort {
 			w.errorf(p.Range, "Port isn't fixed", "Swarm can't pick or map a port in the network of the host. "+
 				"Set host to the port that the task listens on, and remove container.")
@@ -355,27 +346,10 @@ func (w *writer) arguments() {
 	if w.b.Spec.Set {
 		more, _, ds := providers.JSONObject(w.b.Spec)
 		w.ds = append(w.ds, ds...)
-		merge(w.out, more)
+		providers.MergeJSON(w.out, more)
 	}
 	if get(w.out, "RollbackConfig") != nil && get(w.out, "RollbackConfig.Parallelism") == nil {
 		set(w.out, "RollbackConfig.Parallelism", 1)
-	}
-}
-
-func merge(into, more object) {
-	for name, v := range more {
-		switch x := v.(type) {
-		case object:
-			inner, _ := into[name].(object)
-			if inner != nil {
-				merge(inner, x)
-				continue
-			}
-		case []any:
-			before, _ := into[name].([]any)
-			v = append(before, x...)
-		}
-		into[name] = v
 	}
 }
 

@@ -1,0 +1,147 @@
+package app
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// Export is a format in which other tools deploy to a kind of platform. The zero value is none.
+type Export struct {
+	Format string
+	// Head begins the file.
+	Head string
+	// Write returns the part of the file for a *Spec or a *JobSpec. It never has a sensitive value.
+	// The platform is the one that runs the workload now, of any kind.
+	Write func(p Platform, in *providers.Instance, spec any) (Exported, diag.List)
+}
+
+// Exported is the text of one workload, and its name in the file.
+type Exported struct{ Name, Text string }
+
+// ExportAll writes the chosen apps and jobs in a format. Settings of other platforms are translated by the same
+// tables as in a move. A workload that would lose a setting is an error, and is left out.
+func ExportAll(rs []*plan.Resource, format string, chosen func(*plan.Resource) bool) (text string, ds diag.List) {
+	var all []*declaration
+	var addrs []plan.Addr
+	for _, r := range rs {
+		var d *declaration
+		switch s := r.Spec.(type) {
+		case Resource:
+			d = s.written
+		case JobResource:
+			d = s.written
+		}
+		switch {
+		case d == nil:
+		case d.move == nil && chosen(r):
+			all, addrs = append(all, d), append(addrs, r.Addr)
+		case d.move != nil && d.kind.Export.Format == format && len(all) > 0 && all[len(all)-1].in.Addr == d.in.Addr:
+			all[len(all)-1] = d // the app as it runs on the platform that it moves to
+		}
+	}
+	names := map[string]plan.Addr{}
+	for i, d := range all {
+		ks := providers.Filter(d.kinds, func(k Kind) bool { return k.Export.Format == format && format != "" })
+		if ks == nil {
+			known := providers.SortedSet(providers.Map(d.kinds, func(k Kind) string { return k.Export.Format }))
+			return "", diag.List{{Summary: "Unknown format", Detail: fmt.Sprintf("clusterform can't export to %q. Use %s.",
+				format, strings.Join(slices.DeleteFunc(known, func(s string) bool { return s == "" }), " or "))}}
+		}
+		own := kinds(ks).of(d.in.Type)
+		if len(own) == 0 {
+			ds = append(ds, diag.Warnf(d.in.Range, "Left out", "The format %s has no %ss, so %s isn't exported.",
+				format, d.in.Type, addrs[i])...)
+			continue
+		}
+		out, more := d.export(own[0], addrs[i])
+		if other := names[d.in.Type+" "+out.Name]; other != "" && !more.HasErrors() {
+			more = diag.Errorf(d.in.Range, "Duplicate name", "%s and %s would have the same name. Change name in "+
+				"one of them, or export them separately.", addrs[i], other)
+		}
+		if ds = append(ds, more...); !more.HasErrors() {
+			text, names[d.in.Type+" "+out.Name] = cmp.Or(text, own[0].Export.Head)+out.Text, addrs[i]
+		}
+	}
+	return text, ds
+}
+
+func (d *declaration) export(to Kind, addr plan.Addr) (Exported, diag.List) {
+	target, from := &declaration{kinds: d.kinds, in: d.in, address: to.Export.Format, kind: to}, d.kind
+	if d.move != nil {
+		target, from = d, d.other
+	}
+	if from.Block == to.Block {
+		from = Kind{}
+	}
+	list, whole, ds := target.findings(from)
+	for _, f := range list {
+		switch waived := d.move != nil && slices.Contains(d.move.Without.V, f.Name); {
+		case f.Fit != Impossible || waived:
+		case f.guess || f.Feature == Persistent && to.Takes[Persistent].Fit != Impossible:
+			ds = append(ds, diag.Warnf(f.At, "Setting doesn't move", "%s of %s: %s", f.Name, addr, f.Says)...)
+		default:
+			ds = append(ds, diag.Errorf(cmp.Or(f.At, d.in.Range), "Setting can't be exported", "%s of %s: %s",
+				f.Name, addr, f.Says)...)
+		}
+	}
+	in, s, job := d.in, new(Spec), new(JobSpec)
+	spec, tasks := any(s), []*Task{&job.Task}
+	if in.Body = whole; in.Type == Jobs {
+		spec = job
+	}
+	ds = append(ds, providers.Decode(whole, spec)...)
+	for _, p := range s.programs() {
+		tasks = append(tasks, &p.Task)
+	}
+	for _, t := range tasks {
+		if t.pin(&in); t.Image.V.unpinned != "" {
+			ds = append(ds, diag.Errorf(t.Image.At, "Image can't be pinned", "%s", t.Image.V.unpinned)...)
+		}
+	}
+	if ds.HasErrors() {
+		return Exported{}, ds
+	}
+	out, more := to.Export.Write(d.platform, &in, spec)
+	return out, append(ds, more...)
+}
+
+// leading are the keys that people expect first.
+var leading = []string{"apiVersion", "kind", "name", "namespace", "metadata", "image", "command", "args"}
+
+// YAML writes a value of JSON as people do.
+func YAML(v any) string {
+	text, _ := json.Marshal(v) // it has only values of JSON
+	var root yaml.Node
+	_ = yaml.Unmarshal(text, &root) // JSON is YAML
+	plain(&root)
+	var out strings.Builder
+	e := yaml.NewEncoder(&out)
+	e.SetIndent(2)
+	_ = e.Encode(&root) // into memory
+	return out.String()
+}
+
+// plain drops the braces and quotes of JSON, and sorts the keys.
+func plain(n *yaml.Node) {
+	if n.Style = 0; n.Kind == yaml.ScalarNode && n.Tag == "!!str" {
+		_ = n.Encode(n.Value) // it quotes what YAML 1.1 reads as another type, such as "no"
+	}
+	for _, inner := range n.Content {
+		plain(inner)
+	}
+	if n.Kind == yaml.MappingNode {
+		rank := func(pair []*yaml.Node) uint { return uint(slices.Index(leading, pair[0].Value)) }
+		pairs := slices.Collect(slices.Chunk(n.Content, 2))
+		slices.SortStableFunc(pairs, func(a, b []*yaml.Node) int { return cmp.Compare(rank(a), rank(b)) })
+		n.Content = slices.Concat(pairs...)
+	}
+}

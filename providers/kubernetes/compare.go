@@ -1,0 +1,245 @@
+package kubernetes
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+// Only the server's dry run tells what an apply changes, but it costs a request for each object. An object needs
+// none if it has the digest of its declaration, and the declared fields are still ours: the server takes a field
+// away from its manager when somebody else changes or removes it.
+
+const (
+	// OwnerLabel has the name of the configuration. Nothing without it is ever deleted.
+	OwnerLabel = "clusterform.owner"
+	// Bookkeeping begins the names of the annotations that plans don't show.
+	Bookkeeping      = "clusterform."
+	digestAnnotation = Bookkeeping + "digest"
+)
+
+// Owned lists the objects of a configuration.
+func Owned(kind kube.Kind, namespace, owner string) kube.List {
+	return kube.List{Kind: kind, Namespace: namespace, Labels: OwnerLabel + "=" + owner}
+}
+
+// Stamp adds the owner and the digest to a declared object.
+func Stamp(o kube.Object, owner string) {
+	o.Make("metadata.labels")[OwnerLabel] = owner
+	digest := plan.Hash([]byte(o.JSON()))[:16]
+	o.Make("metadata.annotations")[digestAnnotation] = digest
+}
+
+// Applied reports whether the last apply of an object was that of a stamped declaration.
+func Applied(want, live kube.Object) bool {
+	return live != nil && live.Annotation(digestAnnotation) == want.Annotation(digestAnnotation)
+}
+
+// Settled reports whether applying a stamped object is certain to change nothing.
+func Settled(want, live kube.Object) bool {
+	if !Applied(want, live) || live.Deleting() {
+		return false
+	}
+	fields, metadata := maps.Clone(want), maps.Clone(want.Part("metadata"))
+	delete(metadata, "namespace") // the kind may have none
+	fields["metadata"] = metadata
+	return !overwritten(fields, OurFields(live), live)
+}
+
+// OurFields returns the fields that we have applied and still own, in the format FieldsV1.
+func OurFields(live kube.Object) kube.Object {
+	for _, m := range live.Items("metadata.managedFields") {
+		if m["manager"] == kube.Manager && m["operation"] == "Apply" {
+			return m.Part("fieldsV1")
+		}
+	}
+	return nil
+}
+
+// Autoscaler returns the controller that set the replicas of an object last, "" for none.
+func Autoscaler(live kube.Object) string {
+	for _, m := range live.Items("metadata.managedFields") {
+		name := m.Text("manager")
+		if m["subresource"] == "scale" && m.Get("fieldsV1.f:spec.f:replicas") != nil &&
+			!strings.HasPrefix(name, "kubectl") {
+			return name
+		}
+	}
+	return ""
+}
+
+// overwritten reports whether a declared value differs in a field that isn't ours. In our own fields, a difference
+// is the server's spelling, such as 500m for 0.5.
+func overwritten(want any, ours kube.Object, live any) bool {
+	if ours == nil {
+		return !contains(live, want)
+	}
+	list, _ := want.([]any)
+	for name, v := range kube.AsObject(want) {
+		if overwritten(v, kube.AsObject(ours["f:"+name]), kube.AsObject(live)[name]) {
+			return true
+		}
+	}
+	if len(ours) == 0 { // a value, or a list that is owned as a whole
+		return false
+	}
+	items, _ := live.([]any)
+	return slices.ContainsFunc(list, func(item any) bool {
+		if slices.ContainsFunc(items, func(have any) bool { return contains(have, item) }) {
+			return false
+		}
+		for field, fields := range ours {
+			var key map[string]any
+			_ = json.Unmarshal([]byte(strings.TrimPrefix(field, "k:")), &key) // other fields have no key
+			if key == nil || !hasKey(kube.AsObject(item), key) {
+				continue
+			}
+			if at := slices.IndexFunc(items, func(have any) bool { return contains(have, key) }); at >= 0 {
+				return overwritten(item, kube.AsObject(fields), items[at])
+			}
+		}
+		return true
+	})
+}
+
+// hasKey ignores the fields of a key that the item leaves to a default.
+func hasKey(item kube.Object, key map[string]any) bool {
+	for name, v := range key {
+		if item[name] != nil && !reflect.DeepEqual(item[name], v) {
+			return false
+		}
+	}
+	return true
+}
+
+// contains reports whether a value has all that is declared of it. The server omits empty values.
+func contains(live, want any) bool {
+	if list, ok := want.([]any); ok {
+		have, _ := live.([]any)
+		return slices.EqualFunc(have, list, contains)
+	}
+	for name, v := range kube.AsObject(want) {
+		if !contains(kube.AsObject(live)[name], v) {
+			return false
+		}
+	}
+	return kube.AsObject(want) != nil || live == want || live == nil && reflect.ValueOf(want).IsZero()
+}
+
+// unshown are the fields that the server keeps, or that repeat others.
+var unshown = []string{"apiVersion", "kind", "status", "metadata.name", "metadata.namespace", "metadata.uid",
+	"metadata.managedFields", "metadata.resourceVersion", "metadata.generation", "metadata.creationTimestamp",
+	"metadata.annotations.kubectl.kubernetes.io/last-applied-configuration"}
+
+// flatten lists values by their paths. Items of lists go by their names, if they have any.
+func flatten(into map[string]string, path string, v any) map[string]string {
+	if v == nil || slices.Contains(unshown, path) || strings.HasPrefix(path, "metadata.annotations."+Bookkeeping) {
+		return into
+	}
+	list, _ := v.([]any)
+	text, isText := v.(string)
+	switch o := kube.AsObject(v); {
+	case o != nil:
+		for name, field := range o {
+			flatten(into, strings.TrimPrefix(path+"."+name, "."), field)
+		}
+	case len(list) > 0 && kube.AsObject(list[0]) != nil:
+		seen := map[string]bool{"": true}
+		for i, item := range list {
+			fields, key := maps.Clone(kube.AsObject(item)), kube.AsObject(item).Text("name")
+			if seen[key] {
+				key = fmt.Sprint(i)
+			} else if seen[key] = true; len(fields) > 1 {
+				delete(fields, "name")
+			}
+			flatten(into, path+"["+key+"]", fields)
+		}
+	case isText:
+		into[path] = text
+	default:
+		var encoded strings.Builder
+		e := json.NewEncoder(&encoded)
+		e.SetEscapeHTML(false)
+		_ = e.Encode(v) // it was decoded from JSON
+		into[path] = strings.TrimSpace(encoded.String())
+	}
+	return into
+}
+
+// Deltas compares an object with the result of its dry run or, if merged is nil, with its declaration. It leaves
+// out the defaults that the server adds. The values of a Secret never show.
+func Deltas(want, live, merged kube.Object) (out []plan.Delta) {
+	flat := func(o kube.Object) map[string]string { return flatten(map[string]string{}, "", o) }
+	declared, before := flat(want), flat(live)
+	after := maps.Clone(before)
+	if maps.Copy(after, declared); merged != nil && live != nil {
+		after = flat(merged)
+	}
+	maps.Copy(declared, before)
+	for _, path := range slices.Sorted(maps.Keys(declared)) {
+		d := plan.Delta{Field: path, Before: before[path], After: after[path]}
+		if d.Before == d.After || live == nil && path == "metadata.labels."+OwnerLabel {
+			continue
+		}
+		if d.Text = strings.Contains(d.Before+d.After, "\n"); want["kind"] == "Secret" && strings.HasPrefix(path, "data.") {
+			d = plan.Delta{Field: path, Secret: true}
+		}
+		out = append(out, d)
+	}
+	return out
+}
+
+// Reapplied is the difference of an object whose declaration has changed, although none of its values does.
+var Reapplied = plan.Delta{Field: "managed fields", Before: "as applied before", After: "as declared"}
+
+// Rollout is how far a Deployment, a StatefulSet or a DaemonSet is.
+type Rollout struct {
+	Wanted, Pods, Updated, Available int
+	// Unseen says that its controller hasn't acted on its latest change yet.
+	Unseen bool
+}
+
+// RolloutOf returns a finished rollout for other kinds.
+func RolloutOf(o kube.Object) (r Rollout) {
+	if o.Ref().Kind.Group() != "apps" {
+		return r
+	}
+	s := o.Part("status")
+	switch o["kind"] {
+	case "Deployment", "StatefulSet":
+		r = Rollout{Wanted: o.Int("spec.replicas"), Pods: s.Int("replicas"), Updated: s.Int("updatedReplicas"),
+			Available: s.Int("availableReplicas")}
+	case "DaemonSet":
+		r = Rollout{Wanted: s.Int("desiredNumberScheduled"), Pods: s.Int("currentNumberScheduled"),
+			Updated: s.Int("updatedNumberScheduled"), Available: s.Int("numberAvailable")}
+	default:
+		return r
+	}
+	if u := o.Part("spec.updateStrategy"); u["type"] == "OnDelete" || u.Int("rollingUpdate.partition") > 0 {
+		r.Updated = r.Pods // somebody else replaces the pods
+	}
+	r.Unseen = s.Int("observedGeneration") < o.Int("metadata.generation")
+	return r
+}
+
+// Replacing reports whether pods of an earlier version may still run.
+func (r Rollout) Replacing() bool { return r.Unseen || r.Pods > r.Updated }
+
+// Problem says what the rollout lacks, "" for nothing.
+func (r Rollout) Problem() string {
+	switch {
+	case r.Unseen:
+		return "its controller hasn't seen the change yet"
+	case r.Replacing():
+		return fmt.Sprintf("%d of %d pods are updated, and %d older ones still run", r.Updated, r.Wanted, r.Pods-r.Updated)
+	case r.Available < r.Wanted:
+		return fmt.Sprintf("%d of %d pods are ready", r.Available, r.Wanted)
+	}
+	return ""
+}

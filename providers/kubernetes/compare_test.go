@@ -1,0 +1,87 @@
+package kubernetes
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+func one(t *testing.T, text string) kube.Object {
+	t.Helper()
+	all, err := parse(text, "shop", false)
+	if err != nil || len(all) != 1 {
+		t.Fatalf("%v, %v", all, err)
+	}
+	return all[0]
+}
+
+const head = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\n"
+
+// The live objects and their fields are those of an API server, with the changes by others that the names say.
+func TestSettled(t *testing.T) {
+	const cpu, port = `"f:cpu":{}`, `"k:{\"port\":80,\"protocol\":\"TCP\"}":{".":{},"f:port":{},"f:to":{}}`
+	for _, c := range []struct {
+		name, live, fields string
+		settled            bool
+	}{
+		{"spelling and defaults", `{cpu: 500m, ports: [{port: 80, protocol: TCP, to: "8"}]}`, cpu + `,"f:ports":{` + port + `}`, true},
+		{"added item", `{cpu: 500m, ports: [{port: 1}, {port: 80, protocol: TCP, to: 8}]}`, cpu + `,"f:ports":{` + port + `}`, true},
+		{"changed back", `{cpu: 0.5, ports: [{port: 80, to: 8}]}`, ``, true},
+		{"changed value", `{cpu: "1", ports: [{port: 80, protocol: TCP, to: 8}]}`, `"f:ports":{` + port + `}`, false},
+		{"changed item", `{cpu: 500m, ports: [{port: 80, protocol: TCP, to: 9}]}`,
+			cpu + `,"f:ports":{` + strings.Replace(port, `,"f:to":{}`, "", 1) + `}`, false},
+		{"removed list", `{cpu: 500m}`, cpu, false},
+	} {
+		want := one(t, head+"spec: {cpu: 0.5, ports: [{port: 80, to: 8}], args: [], tty: false}")
+		Stamp(want, "shop")
+		live := one(t, head+"spec: "+c.live)
+		fields := one(t, head+`spec: {"f:spec": {`+c.fields+`}}`)["spec"]
+		live["metadata"] = want.Clone()["metadata"]
+		delete(live.Part("metadata"), "namespace")
+		live.Add("metadata.managedFields", kube.Object{"manager": kube.Manager, "operation": "Apply", "fieldsV1": fields})
+		if got := Settled(want, live); got != c.settled {
+			t.Errorf("%s: settled is %v", c.name, got)
+		}
+		if Stamp(want, "other"); Settled(want, live) {
+			t.Errorf("%s: another declaration is settled too", c.name)
+		}
+	}
+}
+
+func TestDeltas(t *testing.T) {
+	want := one(t, head+"spec: {containers: [{name: a, image: new}]}")
+	live := one(t, head+"spec: {containers: [{name: a, image: old, tty: true}], restartPolicy: Always}")
+	merged := one(t, head+"spec: {containers: [{name: a, image: new, random: 7}], restartPolicy: Always}")
+	var got []string
+	for _, d := range Deltas(want, live, merged) {
+		got = append(got, fmt.Sprintf("%s %s>%s", d.Field, d.Before, d.After))
+	}
+	if fmt.Sprint(got) != "[spec.containers[a].image old>new spec.containers[a].tty true>]" {
+		t.Error(got)
+	}
+	secret := one(t, "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {key: sesame}}")
+	if d := Deltas(secret, nil, nil); len(d) != 1 || !d[0].Secret || d[0].After != "" || d[0].Field != "data.key" {
+		t.Errorf("%+v", d)
+	}
+}
+
+func TestParse(t *testing.T) {
+	for text, want := range map[string]string{
+		"# nothing\n---\n":                         "",
+		head + "---\n" + head:                      "declares the Pod a again",
+		"- sesame":                                 "document 1 isn't a valid object",
+		head + "---\na: [sesame":                   "document 2 isn't a valid object",
+		"{apiVersion: v1, kind: List, items: [1]}": "needs a valid apiVersion",
+		"{apiVersion: v1/../x, kind: Pod, metadata: {name: a}}":            "needs a valid apiVersion",
+		"{apiVersion: v1, kind: Pod, metadata: {name: ../a}}":              "needs a valid apiVersion",
+		"{apiVersion: v1, kind: Pod, metadata: {generateName: a}}":         "metadata.name",
+		"{apiVersion: v1, kind: Pod, metadata: {name: a, namespace: a/b}}": "invalid metadata.namespace",
+	} {
+		_, err := parse(text, "shop", true)
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
+	}
+}

@@ -1,0 +1,166 @@
+// Package kubernetes has the blocks kubernetes, which names a cluster, and manifest, which applies objects to it.
+// It also has the rules that all objects follow: who owns them, when they may differ, and how a difference shows.
+//
+// Each cluster is a lane of its own (package steps/kube). Package workloads runs apps and jobs on it. Start reading
+// at Cluster, then compare.go and manifest.go.
+package kubernetes
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+// Clusters are the clusters of an evaluation. The zero value is ready to use.
+type Clusters struct{ byLane sync.Map }
+
+func (cs *Clusters) of(lane string) *Cluster {
+	v, _ := cs.byLane.Load(lane)
+	c, _ := v.(*Cluster)
+	return c
+}
+
+// Provider returns the provider, which adds the declared clusters to cs.
+func (cs *Clusters) Provider() providers.Provider {
+	return providers.Provider{
+		Name: "kubernetes",
+		Blocks: []providers.Block{
+			providers.Define("kubernetes", "An existing Kubernetes cluster that runs apps, jobs and manifests", false,
+				cs.expand),
+			providers.Define("manifest", "Objects of a Kubernetes cluster, from YAML or JSON", false, cs.expandManifest),
+		},
+		Orphans: map[string]func(plan.Claim) plan.Spec{objectKind: cs.orphan},
+	}
+}
+
+type block struct {
+	Kubeconfig providers.Attr[string]          `cf:"kubeconfig" doc:"path of the kubeconfig file; default: the files in KUBECONFIG, or ~/.kube/config"`
+	Context    providers.Attr[string]          `cf:"context" doc:"context in the kubeconfig; it must be set, because the current context may be another cluster"`
+	Namespace  providers.Attr[string]          `cf:"namespace" doc:"existing namespace for the ledger, the lock, and objects that name none; default: default"`
+	Via        providers.Attr[providers.Hosts] `cf:"via" doc:"hosts whose SSH server forwards the connections to the API server, tried in order; default: connect directly"`
+}
+
+// Cluster is the handle of a kubernetes block.
+type Cluster struct {
+	// Lane is the address of the block. It is also the barrier that is done when the cluster accepts changes.
+	Lane      string
+	Owner     string // name of the configuration
+	Namespace string
+
+	access   kube.Access
+	declared map[identity][]declaration
+}
+
+// identity is what two references to the same object have in common, apart from a namespace.
+type identity struct{ group, kind, name string }
+
+type declaration struct {
+	namespace, claim string
+	by               plan.Addr
+}
+
+var (
+	// DNSLabel matches the names of namespaces, containers and ports.
+	DNSLabel   = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+	labelValue = regexp.MustCompile(`^[a-zA-Z0-9]([\w.-]{0,61}[a-zA-Z0-9])?$`)
+)
+
+// CheckNamespace reports an invalid name of a namespace.
+func CheckNamespace(a providers.Attr[string]) diag.List {
+	if !a.Set || DNSLabel.MatchString(a.V) {
+		return nil
+	}
+	return diag.Errorf(a.At, "Invalid namespace", "%q isn't a valid name. Use up to 63 lower case letters and "+
+		"digits, with dashes between them.", a.V)
+}
+
+func (cs *Clusters) expand(in *providers.Instance, b *block) (providers.Expansion, diag.List) {
+	c := &Cluster{Lane: string(in.Addr), Owner: in.World.Name, Namespace: b.Namespace.Or("default")}
+	c.access = kube.Access{Kubeconfig: b.Kubeconfig.V, Context: b.Context.V, Namespace: c.Namespace, Via: b.Via.V}
+	home, _ := os.UserHomeDir() // without one, the file isn't found
+	if rest, ok := strings.CutPrefix(b.Kubeconfig.V, "~/"); ok {
+		c.access.Kubeconfig = filepath.Join(home, rest)
+	} else if b.Kubeconfig.V != "" && !filepath.IsAbs(b.Kubeconfig.V) {
+		c.access.Kubeconfig = filepath.Join(in.World.Dir, b.Kubeconfig.V)
+	}
+	ds := CheckNamespace(b.Namespace)
+	switch {
+	case strings.Contains(b.Kubeconfig.V, "\n"):
+		ds = diag.Errorf(b.Kubeconfig.At, "Invalid path", "kubeconfig is the path of a file, not its content.")
+	case b.Context.V == "":
+		ds = diag.Errorf(b.Context.Place(in.Range), "Missing context", "clusterform doesn't use the current context "+
+			"of kubectl, which may be another cluster. Set context to a name from: kubectl config get-contexts")
+	case !labelValue.MatchString(c.Owner):
+		ds = diag.Errorf(in.Range, "Unsuitable name", "The name of the configuration, %q, becomes a label. Set name "+
+			"in the clusterform block to at most 63 characters that begin and end with a letter or a digit.", c.Owner)
+	}
+	for _, handle := range in.World.Handles {
+		if other, ok := handle.(*Cluster); ok && reflect.DeepEqual(other.access, c.access) {
+			ds = diag.Errorf(in.Range, "Cluster is declared twice", "%s has the same context and namespace, so "+
+				"both would use one ledger. Remove one block, or set another namespace.", other.Lane)
+		}
+	}
+	cs.byLane.Store(c.Lane, c)
+	return providers.Expansion{Resources: []*plan.Resource{c.resource(in, "", server{})}, Handle: c, API: c.access}, ds
+}
+
+func (c *Cluster) resource(in *providers.Instance, sub string, spec plan.Spec) *plan.Resource {
+	r := in.Resource(sub, c.Lane, spec)
+	r.NotAHost = true
+	return r
+}
+
+// Declare records that the resource with a claim manages an object. It is an error if another one does.
+func (c *Cluster) Declare(in *providers.Instance, ref kube.Ref, claim string) diag.List {
+	if c.declared == nil {
+		c.declared = map[identity][]declaration{}
+	}
+	id := identity{ref.Kind.Group(), ref.Kind.Name, ref.Name}
+	for _, d := range c.declared[id] {
+		if d.namespace == ref.Namespace && d.by != in.Addr {
+			return diag.Errorf(in.Range, "Object is declared twice", "%s also declares the %s in the namespace %s. "+
+				"Remove or rename one of them.", d.by, ref, ref.Namespace)
+		}
+	}
+	c.declared[id] = append(c.declared[id], declaration{ref.Namespace, claim, in.Addr})
+	return nil
+}
+
+// Inherited reports whether an object of a claim is now declared with another claim, so that it must stay. That
+// happens when the block of the cluster is renamed, or when the object moves between an app and a manifest.
+func (cs *Clusters) Inherited(found kube.Objects, ref kube.Ref, claim string) bool {
+	c := cs.of(found.Lane)
+	return c != nil && slices.ContainsFunc(c.declared[identity{ref.Kind.Group(), ref.Kind.Name, ref.Name}],
+		func(d declaration) bool {
+			return d.claim != claim && (d.namespace == ref.Namespace || !found.Namespaced)
+		})
+}
+
+// server changes nothing. It reports the state of the API server.
+type server struct{}
+
+var readiness = steps.Ask{Path: "/readyz"}
+
+func (server) Queries() []plan.Query       { return nil }
+func (server) Diff(plan.Input) plan.Change { return plan.NoChange() }
+func (server) Claim() plan.Claim           { return plan.Claim{} }
+func (server) StatusQueries() []plan.Query { return []plan.Query{readiness} }
+
+func (server) Status(in plan.Input) []plan.Report {
+	out := plan.Report{Kind: "API server"}
+	if f, asked := readiness.In(in.Facts); asked && !f.Succeeded() {
+		out.Findings = []plan.Finding{{Problem: "it isn't ready: " + kube.Refusal(f),
+			Remedy: "kubectl get --raw '/readyz?verbose'"}}
+	}
+	return []plan.Report{out}
+}

@@ -1,0 +1,164 @@
+package kubernetes
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	yamlutil "k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+type manifestBlock struct {
+	Cluster   providers.Attr[providers.Ref]      `cf:"cluster,required" doc:"cluster that gets the objects, such as kubernetes.main"`
+	Content   providers.Attr[providers.Text]     `cf:"content,required" doc:"one or more objects in YAML or JSON, such as file(\"web.yaml\"); if it is sensitive, plans show no values"`
+	Namespace providers.Attr[string]             `cf:"namespace" doc:"namespace of objects that name none; default: that of the cluster's block"`
+	Wait      providers.Attr[bool]               `cf:"wait" doc:"wait until Deployments, StatefulSets and DaemonSets are rolled out; default: true"`
+	Timeout   providers.Attr[providers.Duration] `cf:"timeout" doc:"time for each object; default: 10m"`
+}
+
+// stages has the kinds that come before others, because the server refuses objects that refer to missing ones.
+var stages = [][]string{
+	{"Namespace", "CustomResourceDefinition"},
+	{"ServiceAccount", "Role", "ClusterRole", "Secret", "ConfigMap", "PriorityClass", "RuntimeClass", "StorageClass"},
+	{"RoleBinding", "ClusterRoleBinding", "Service", "PersistentVolume", "PersistentVolumeClaim"},
+}
+
+func stageOf(kind kube.Kind) (i int) {
+	for i < len(stages) && !slices.Contains(stages[i], kind.Name) {
+		i++
+	}
+	return i
+}
+
+func (cs *Clusters) expandManifest(in *providers.Instance, b *manifestBlock) (x providers.Expansion, ds diag.List) {
+	c, ok := in.World.Handles[b.Cluster.V.ID].(*Cluster)
+	if !ok {
+		return x, diag.Errorf(b.Cluster.At, "Not a cluster", "%s isn't a Kubernetes cluster. Set cluster to a "+
+			"kubernetes block.", b.Cluster.V.ID)
+	}
+	if ds = CheckNamespace(b.Namespace); ds != nil {
+		return x, ds
+	}
+	objects, err := parse(b.Content.V.Reveal(), b.Namespace.Or(c.Namespace), b.Content.V.Sensitive)
+	if err != nil {
+		return x, diag.Errorf(b.Content.At, "Invalid manifest", "%s.", diag.Capitalize(err.Error()))
+	}
+	slices.SortStableFunc(objects, func(a, b kube.Object) int { return stageOf(a.Ref().Kind) - stageOf(b.Ref().Kind) })
+	barriers := []string{c.Lane}
+	for _, o := range objects {
+		hideData(o, in.World.Secrets)
+		Stamp(o, c.Owner)
+		spec := object{clusters: cs, ref: o.Ref(), owner: c.Owner, text: secret.New(o.JSON()), wait: b.Wait.Or(true),
+			sensitive: b.Content.V.Sensitive, timeout: cmp.Or(b.Timeout.V.Duration, 10*time.Minute)}
+		kind, name := strings.TrimSuffix(spec.ref.Kind.Name+"."+spec.ref.Kind.Group(), "."), spec.ref.Name
+		spec.id = kind + "/" + spec.ref.Namespace + "/" + name
+		if spec.ref.Namespace != b.Namespace.Or(c.Namespace) {
+			name = spec.ref.Namespace + "/" + name
+		}
+		r := c.resource(in, fmt.Sprintf("object[%q]", strings.ToLower(kind)+"/"+name), spec)
+		stage := fmt.Sprintf("%s (stage %d)", in.Addr, stageOf(spec.ref.Kind))
+		if !slices.Contains(barriers, stage) {
+			barriers = append(barriers, stage)
+		}
+		r.Needs, r.In = slices.Clone(barriers[:len(barriers)-1]), []string{stage}
+		x.Resources, ds = append(x.Resources, r), append(ds, c.Declare(in, spec.ref, spec.id)...)
+	}
+	return x, ds
+}
+
+var (
+	apiVersion = regexp.MustCompile(`^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[a-z0-9]+$`)
+	objectName = regexp.MustCompile(`^[^/%.\s][^/%\s]*$`)
+)
+
+// parse reads the objects of a manifest with the parser of kubectl. Its errors don't quote a sensitive text.
+func parse(text, namespace string, sensitive bool) (out []kube.Object, _ error) {
+	seen, d := map[kube.Ref]bool{}, yamlutil.NewYAMLOrJSONDecoder(strings.NewReader(text), 4096)
+	for n := 1; ; n++ {
+		var document kube.Object
+		var wrongType *json.UnmarshalTypeError
+		switch err := d.Decode(&document); {
+		case errors.Is(err, io.EOF):
+			return out, nil
+		case errors.As(err, &wrongType) || err != nil && sensitive:
+			return nil, fmt.Errorf("document %d isn't a valid object in YAML or JSON", n)
+		case err != nil:
+			return nil, fmt.Errorf("document %d: %w", n, err)
+		case document == nil:
+			continue
+		}
+		items := []kube.Object{document}
+		if strings.HasSuffix(document.Text("kind"), "List") && document["items"] != nil {
+			items = document.Items("items")
+		}
+		for _, o := range items {
+			switch ref := o.Ref(); {
+			case !apiVersion.MatchString(ref.Kind.APIVersion) || ref.Kind.Name == "" || !objectName.MatchString(ref.Name):
+				return nil, fmt.Errorf("document %d needs a valid apiVersion, kind and metadata.name", n)
+			case !DNSLabel.MatchString(cmp.Or(ref.Namespace, namespace)):
+				return nil, fmt.Errorf("document %d has an invalid metadata.namespace", n)
+			}
+			if normalise(o, namespace); seen[o.Ref()] {
+				return nil, fmt.Errorf("document %d declares the %s again. Remove one", n, o.Ref())
+			}
+			out, seen[o.Ref()] = append(out, o), true
+		}
+	}
+}
+
+// normalise removes what only the server writes, so that the output of kubectl get can be applied.
+func normalise(o kube.Object, namespace string) {
+	dropNulls(map[string]any(o))
+	delete(o, "status")
+	for _, name := range []string{"uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"} {
+		delete(o.Part("metadata"), name)
+	}
+	o.Set("metadata.namespace", cmp.Or(o.Ref().Namespace, namespace))
+	// The server stores stringData as data, and doesn't notice when others change it there.
+	for key, v := range o.Part("stringData") {
+		if text, ok := v.(string); ok && o["kind"] == "Secret" {
+			o.Make("data")[key] = base64.StdEncoding.EncodeToString([]byte(text))
+			if delete(o.Part("stringData"), key); len(o.Part("stringData")) == 0 {
+				delete(o, "stringData")
+			}
+		}
+	}
+}
+
+func dropNulls(v any) {
+	list, _ := v.([]any)
+	maps.DeleteFunc(kube.AsObject(v), func(_ string, field any) bool { return field == nil })
+	for _, inner := range slices.AppendSeq(slices.Clone(list), maps.Values(kube.AsObject(v))) {
+		dropNulls(inner)
+	}
+}
+
+// hideData keeps the values of a Secret out of messages, such as those of the server.
+func hideData(o kube.Object, secrets *secret.Set) {
+	for _, v := range o.Part("data") {
+		if text, ok := v.(string); ok && o["kind"] == "Secret" {
+			secrets.Add(secret.New(text))
+		}
+	}
+}
+
+// orphan returns the removal of an object that is no longer declared.
+func (cs *Clusters) orphan(c plan.Claim) plan.Spec {
+	kind := kube.Kind{APIVersion: c.Data["apiVersion"], Name: c.Data["kind"]}
+	return removal{object{clusters: cs, id: c.ID, owner: c.Configuration, timeout: 10 * time.Minute,
+		ref: kube.Ref{Kind: kind, Namespace: c.Data["namespace"], Name: c.Data["name"]}}, c.Adopted || c.Existed}
+}

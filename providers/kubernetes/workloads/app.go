@@ -1,0 +1,102 @@
+package workloads
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kubernetes"
+)
+
+// App is a Deployment or a StatefulSet, with the objects around it.
+type App struct {
+	workload
+	instances int // -1 if they aren't declared
+	ports     []port
+	// acceptsGaps says that the declaration chooses how many pods an update takes away, even if that means downtime.
+	acceptsGaps bool
+}
+
+var _ app.App = App{}
+
+// Declared implements app.Workload.
+func (a App) Declared() string { return fmt.Sprint(a.workload.Declared(), a.instances) }
+
+// Compare implements app.Workload.
+func (a App) Compare(in plan.Input) app.State {
+	s, v := a.compare(in)
+	s.Wanted, s.ExternallyScaled = a.instances, a.instances < 0 || in.Ignores("instances")
+	s.Replacing = len(in.Predecessors) > 0
+	if v.main == nil {
+		if s.Wanted < 0 {
+			s.Wanted = 1
+		} else if !s.Exists {
+			s.Deltas = append(s.Deltas, plan.Delta{Field: "instances", After: fmt.Sprint(s.Wanted)})
+		}
+		return s
+	}
+	r := kubernetes.RolloutOf(v.main)
+	s.Running, s.Instances, s.Unhealthy = r.Available, r.Wanted, r.Problem()
+	s.Version, s.Healthy = versionOf(v.main), lastHealthy(v.main, in.Interrupted)
+	if s.Persistent = v.main["kind"] == statefulSet.Name; r.Replacing() {
+		// Kubernetes locks nothing: a new rollout takes the place of the one that runs.
+		s.Deployment, s.Supersede, s.Forced = fmt.Sprint("of generation ", v.main.Int("metadata.generation")), true, in.Force
+	}
+	if by := kubernetes.Autoscaler(v.main); by != "" && !s.ExternallyScaled {
+		if s.ExternallyScaled = true; len(s.Deltas) > 0 {
+			s.Notes = append(s.Notes, by+" scales it, so instances has no effect")
+		}
+	}
+	if s.ExternallyScaled {
+		s.Wanted = s.Instances
+	} else if s.Wanted != s.Instances {
+		s.Deltas = append(s.Deltas, plan.Delta{Field: "instances", Before: fmt.Sprint(s.Instances),
+			After: fmt.Sprint(s.Wanted)})
+	}
+	return s
+}
+
+// Capacity implements app.App. It doesn't add up the nodes: many clusters add nodes when pods don't fit.
+func (a App) Capacity(_ plan.Input, s app.State) app.Capacity {
+	c := app.Capacity{Impossible: s.Impossible, Least: min(s.Running, s.Wanted),
+		Accepted: s.Wanted == 0 || a.acceptsGaps}
+	d := a.definition()
+	if len(d.Objects) == 0 {
+		return c
+	}
+	main := d.Objects[0]
+	c.NoHealthCheck = !slices.ContainsFunc(templateOf(main).Items("spec.containers"), func(c object) bool {
+		return c["readinessProbe"] != nil
+	})
+	if s.Replaces {
+		c.Least = max(0, min(c.Least, s.Wanted-unavailable(main, s.Wanted)))
+		c.Accepted = c.Accepted || main["kind"] == statefulSet.Name
+	}
+	if s.Exists && slices.ContainsFunc(s.Deltas, func(d plan.Delta) bool {
+		return strings.Contains(d.Field, "resources.requests") || strings.HasPrefix(d.Field, "affinity")
+	}) {
+		c.Unchecked = "the scheduler of Kubernetes decides that"
+	}
+	return c
+}
+
+// unavailable returns how many of n pods an update may take away. Source: ResolveFenceposts in
+// pkg/controller/deployment/util.
+func unavailable(main object, n int) int {
+	update := main.Part("spec.strategy.rollingUpdate")
+	amount := update.Int("maxUnavailable")
+	if percent, err := strconv.Atoi(strings.TrimSuffix(update.Text("maxUnavailable"), "%")); err == nil {
+		amount = n * percent / 100
+	}
+	if update.Int("maxSurge") == 0 && strings.TrimRight(update.Text("maxSurge"), "0%") == "" {
+		return cmp.Or(amount, 1)
+	}
+	return amount
+}
+
+// Usage implements app.App. No proxy sends requests to its ports.
+func (App) Usage(plan.Facts) app.Usage { return app.Usage{} }

@@ -1,0 +1,177 @@
+package workloads
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kubernetes"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+// leastPatience is how long a rollback may take at least. The timeout of the app may be the very reason why its
+// deployment failed.
+const leastPatience = 2 * time.Minute
+
+// mostRequests is more than any change needs. It ends a change that something in the cluster keeps undoing.
+const mostRequests = 30
+
+type next func(plan.Facts, steps.Turn, view) steps.Move
+
+// call returns an operation that watches the objects of the workload, and more.
+func (w workload) call(what string, more []kube.List, decide next) steps.Call {
+	return steps.Call{What: what, Watch: queries(append(w.lists(w.own), more...)...), Timeout: w.timeout,
+		Merge: kubernetes.AtOnce, Next: func(f plan.Facts, t steps.Turn) steps.Move {
+			if t.Expired {
+				return steps.Move{}
+			} else if t.Sent > mostRequests {
+				return steps.Move{Fail: "the cluster keeps changing its objects back"}
+			}
+			v := w.view(f, w.own)
+			if owner := v.main.Label(kubernetes.OwnerLabel); owner != "" && owner != w.owner {
+				return steps.Move{Done: v.wantMain == nil, Fail: fmt.Sprintf("it belongs to the configuration %q", owner)}
+			}
+			return decide(f, t, v)
+		}}
+}
+
+// Apply implements app.Workload.
+func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
+	what, decide := "deploy "+a.shown, change{a, goal, s}.deploy
+	scales := s.Exists && !s.Replaces && !slices.ContainsFunc(s.Deltas, func(d plan.Delta) bool {
+		return d.Field != "instances"
+	})
+	switch {
+	case goal == app.Cancel: // a rollout locks nothing
+		return nil
+	case goal == app.Remove:
+		return a.removal()
+	case goal == app.Follow:
+		if what = "finish the rollout of " + a.shown; !s.Submitted {
+			decide = a.patching(func(steps.Turn, object) object { return nil })
+		}
+	case goal == app.Restart:
+		what, decide = "restart "+a.shown, a.patching(func(t steps.Turn, main object) object {
+			if t.Sent > 0 {
+				return nil
+			}
+			restarted := object{kubernetes.Bookkeeping + "restarted": fmt.Sprint(main.Int("metadata.generation"))}
+			return object{"template": object{"metadata": object{"annotations": restarted}}}
+		})
+	case goal == app.GoBack:
+		what, a.timeout = "roll "+a.shown+" back to its version "+a.restores, max(a.timeout, leastPatience)
+	case scales: // it keeps the definition that it has, which may not be the declared one
+		what, decide = "scale "+a.shown, a.patching(func(_ steps.Turn, main object) object {
+			if main.Int("spec.replicas") == s.Wanted {
+				return nil
+			}
+			return object{"replicas": s.Wanted}
+		})
+	}
+	watch := []kube.List{a.history(), a.own(podKind), a.own(replicaSet), a.warnings()}
+	return []plan.Operation{a.call(what, watch, decide)}
+}
+
+// patching changes fields of the main object's spec until spec returns nil, and waits for the pods.
+func (a App) patching(spec func(steps.Turn, object) object) next {
+	return func(f plan.Facts, t steps.Turn, v view) steps.Move {
+		if v.main == nil {
+			return steps.Move{Fail: "somebody has removed it"}
+		}
+		patch := object{"spec": spec(t, v.main)}
+		if patch.Part("spec") == nil {
+			return a.rolledOut(f, v.main)
+		}
+		patch.Make("metadata.annotations")[healthyAnnotation] = lastHealthy(v.main, false)
+		return steps.Move{Send: v.found[v.main.Ref().Kind].Patch(a.name, patch)}
+	}
+}
+
+// change is a deployment with the state that it was planned from.
+type change struct {
+	App
+	goal app.Goal
+	app.State
+}
+
+// deploy creates the missing objects, applies the main one, and waits for its pods. Only then does it change or
+// delete the other objects, which the old pods may still need.
+func (c change) deploy(f plan.Facts, _ steps.Turn, v view) steps.Move {
+	live := v.live(v.wantMain)
+	scaled := live != nil && (c.ExternallyScaled || live.Int("spec.replicas") == c.Wanted)
+	if m, ok := v.applying(func(o object) bool { return templateOf(o) == nil && v.live(o) == nil }); ok {
+		return m
+	}
+	if v.settled(v.wantMain) && scaled {
+		m := c.rolledOut(f, live)
+		if m.Done {
+			return c.completing(v, true)
+		}
+		return m
+	}
+	healthy := lastHealthy(live, c.Interrupted)
+	if q := c.recording(f, v, healthy); q != nil {
+		return steps.Move{Send: q}
+	}
+	if c.goal == app.GoBack {
+		healthy = fmt.Sprintf("%sx%d", v.version, c.Wanted)
+	}
+	v.wantMain.Make("metadata.annotations")[healthyAnnotation] = healthy
+	switch {
+	case !c.ExternallyScaled || !c.Exists:
+		v.wantMain.Set("spec.replicas", c.Wanted)
+	case kubernetes.OurFields(live).Get("f:spec.f:replicas") != nil: // a field that we drop returns to its default
+		v.wantMain.Set("spec.replicas", live.Int("spec.replicas"))
+	}
+	return steps.Move{Send: v.found[v.wantMain.Ref().Kind].Apply(v.wantMain)}
+}
+
+// applying returns the move that applies the first of the chosen objects that isn't settled.
+func (v view) applying(chosen func(object) bool) (_ steps.Move, ok bool) {
+	for _, o := range v.want {
+		if !chosen(o) || v.settled(o) {
+			continue
+		} else if v.live(o).Deleting() {
+			return steps.Move{Needs: "the end of the deletion of the " + o.Ref().String()}, true
+		}
+		return steps.Move{Send: v.found[o.Ref().Kind].Apply(o)}, true
+	}
+	return steps.Move{}, false
+}
+
+// completing applies all objects, and then deletes those that are no longer wanted; Secrets only if no pod can
+// still need them.
+func (w workload) completing(v view, secrets bool) steps.Move {
+	if m, ok := v.applying(func(object) bool { return true }); ok {
+		return m
+	}
+	m := steps.Move{Done: true}
+	for _, o := range w.surplus(v) {
+		switch {
+		case o["kind"] == secretKind.Name && !secrets:
+		case !o.Deleting():
+			return steps.Move{Send: v.found[o.Ref().Kind].Delete(o)}
+		default:
+			m = steps.Move{State: "waiting for the end of the " + o.Ref().String()}
+		}
+	}
+	return m
+}
+
+// removal deletes the objects, and waits for the end of the pods. The history of an app keeps only the version that
+// a rollback needs.
+func (w workload) removal() []plan.Operation {
+	w.text = secret.Text{}
+	remove := func(f plan.Facts, _ steps.Turn, v view) steps.Move {
+		all, healthy := w.versions(f), digestOf(lastHealthy(v.main, false))
+		if last := find(all, healthy); v.main != nil && w.kind == app.Apps && len(all) > 1 {
+			return steps.Move{Send: w.store(f, []stored{last})}
+		}
+		return w.completing(v, true)
+	}
+	return []plan.Operation{w.call("remove "+w.shown, []kube.List{w.history()}, remove)}
+}

@@ -1,0 +1,377 @@
+package workloads
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"net/url"
+	"path"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+// put sets a field unless its value is empty.
+func put(o object, path string, v any) {
+	r := reflect.ValueOf(v)
+	if sized := r.Kind() == reflect.Map || r.Kind() == reflect.Slice; !r.IsZero() && (!sized || r.Len() > 0) {
+		o.Set(path, v)
+	}
+}
+
+// escaped protects text from the kubelet, which replaces $(NAME) and $$ in commands and variables.
+func escaped(text string) string {
+	var out strings.Builder
+	for i := range len(text) {
+		if out.WriteByte(text[i]); strings.HasPrefix(text[i:], "$$") || strings.HasPrefix(text[i:], "$(") {
+			out.WriteByte('$')
+		}
+	}
+	return out.String()
+}
+
+func shell(line string) []string { return []string{"/bin/sh", "-c", escaped(line)} }
+
+// programs adds the containers of an app. It returns how long they keep running after they have left the Service.
+func (w *writer) programs(s *app.Spec, b *Block) (drain time.Duration) {
+	all, declared := s.Containers, slices.Clone(s.Ports)
+	if len(all) == 0 {
+		all = []app.Container{{Name: w.name, Range: w.in.Range, Program: s.Program}}
+	} else if s.Image.Set || s.Command.Set || s.CPUs.Set || s.Memory.Set || s.Disk.Set || s.Health != nil ||
+		len(s.Ports) > 0 {
+		w.errorf(all[0].Range, "Program outside the containers", "In an app with container blocks, move image, "+
+			"command, cpus, memory, disk, port and health into one of them.")
+		return 0
+	}
+	for _, c := range s.Containers {
+		declared, w.containers = append(declared, c.Ports...), append(w.containers, c.Name)
+	}
+	for i, n := range app.PortNumbers(declared) {
+		p := port{declared[i], n, dashed(declared[i].Name)}
+		taken := slices.ContainsFunc(w.ports, func(other port) bool { return other.inPod == p.inPod })
+		if taken || len(p.inPod) > 15 || !portName.MatchString(p.inPod) {
+			p.inPod = fmt.Sprint("port-", i)
+		}
+		w.ports, drain = append(w.ports, p), b.Drain.Or(providers.Duration{Duration: 5 * time.Second}).Duration
+	}
+	rest := w.ports
+	for _, c := range all {
+		own := rest[:len(c.Ports)]
+		rest = rest[len(own):]
+		env := w.variables(w.implicit(s, c, own), &s.Task, w.in.Body, "")
+		if len(s.Containers) > 0 {
+			env = w.variables(env, &c.Task, c.Body(w.in.Body), c.Name+".")
+		}
+		out := w.container(c.Name, c.Range, &c.Task, env)
+		for _, p := range own {
+			one := object{"name": p.inPod, "containerPort": p.number, "protocol": p.protocol()}
+			put(one, "hostPort", p.Host.V)
+			out.Add("ports", one)
+		}
+		if w.probes(out, c.Health, own); drain > 0 {
+			// Nodes learn late that a pod has left, and send it requests until then.
+			out.Set("lifecycle.preStop.sleep.seconds", seconds(drain))
+		}
+	}
+	return drain
+}
+
+var (
+	portName     = regexp.MustCompile(`^[a-z](-?[a-z0-9])*$`)
+	variableName = regexp.MustCompile(`^[-._a-zA-Z][-._a-zA-Z0-9]*$`)
+)
+
+// implicit returns the variables that the container would get on Marathon, by name.
+func (w *writer) implicit(s *app.Spec, c app.Container, own []port) map[string]object {
+	env := map[string]object{}
+	if !w.b.Variables.Or(true) {
+		return env
+	}
+	const host, id = "\x00host", "\x00id"
+	one, address := app.Spec{Program: c.Program}, "status.podIP"
+	facts := app.TaskFacts{Name: w.id, Host: host, ID: id, Escape: escaped}
+	for _, p := range own {
+		if facts.Ports = append(facts.Ports, p.Host.Or(p.number)); p.Host.Set {
+			address = "status.hostIP" // so that $HOST:$PORT reaches the task
+		}
+	}
+	one.Labels = s.Labels
+	values := one.Variables(facts)
+	for _, p := range w.ports {
+		if len(s.Containers) > 0 {
+			values["ENDPOINT_"+app.VariableName(p.Name)] = strconv.Itoa(p.number)
+		}
+	}
+	for name, value := range values {
+		if field := map[string]string{host: address, id: "metadata.name"}[value]; field != "" {
+			env[name] = object{"valueFrom": object{"fieldRef": object{"apiVersion": "v1", "fieldPath": field}}}
+		} else if value != "" {
+			env[name] = object{"value": value}
+		}
+		w.implied = append(w.implied, name)
+	}
+	return env
+}
+
+// variables adds those of a task, which is written in b. Sensitive ones go into the Secret, under a key with prefix.
+func (w *writer) variables(env map[string]object, t *app.Task, b providers.Body, prefix string) map[string]object {
+	if env == nil {
+		env = map[string]object{}
+	}
+	hidden := t.SecretEnv(b)
+	for _, name := range slices.Sorted(maps.Keys(t.Env.V.Values)) {
+		if !variableName.MatchString(name) {
+			w.errorf(t.Env.Item(name), "Invalid name of a variable", "Kubernetes doesn't accept %q. Use letters, "+
+				"digits, dots, dashes and underscores, and no digit first.", name)
+		}
+		w.implied = slices.DeleteFunc(w.implied, func(other string) bool { return other == name })
+		if env[name] = (object{"value": escaped(t.Env.V.Values[name])}); hidden[name].IsSet() {
+			if w.out.Secret == nil {
+				w.out.Secret = map[string][]byte{}
+			}
+			w.out.Secret[prefix+name] = []byte(hidden[name].Reveal())
+			env[name] = object{"valueFrom": object{"secretKeyRef": object{"name": w.secretName(), "key": prefix + name}}}
+		}
+	}
+	return env
+}
+
+// container adds a container to the pod.
+func (w *writer) container(name string, at diag.Range, t *app.Task, env map[string]object) object {
+	c, b := object{"name": name, "image": t.Image.V.Ref}, w.b
+	if !t.Image.Set {
+		w.errorf(at, "Kubernetes needs an image", "Kubernetes runs only containers, so the %s can't use the programs "+
+			"of its host. Set image, for example to an image block with the packages and files that it needs.", w.kind)
+	}
+	put(c, "command", providers.Map(b.Entrypoint.V, escaped))
+	put(c, "args", providers.Map(t.Command.V.Args, escaped))
+	if line := t.Command.V.Line; line != "" {
+		if c["command"] = shell(line); b.Entrypoint.Set {
+			w.errorf(b.Entrypoint.At, "Entrypoint with a command line",
+				"A command line runs in /bin/sh instead of the entrypoint. Write command as a list of arguments.")
+		}
+	}
+	for _, variable := range slices.Sorted(maps.Keys(env)) {
+		env[variable]["name"] = variable
+		c.Add("env", env[variable])
+	}
+	for _, from := range b.EnvSecrets.V {
+		c.Add("envFrom", object{"secretRef": object{"name": from}})
+	}
+	for field, cpus := range map[string]float64{"requests": t.CPUs.V, "limits": b.CPULimit.V} {
+		if milli := int(math.Ceil(cpus*1000 - 1e-6)); milli%1000 != 0 {
+			c.Set("resources."+field+".cpu", fmt.Sprint(milli, "m"))
+		} else if milli != 0 {
+			c.Set("resources."+field+".cpu", fmt.Sprint(milli/1000))
+		}
+	}
+	for field, n := range map[string]providers.Size{"requests.memory": t.Memory.V,
+		"limits.memory": b.MemoryLimit.Or(t.Memory.V), "requests.ephemeral-storage": t.Disk.V} {
+		if n > 0 {
+			c.Set("resources."+field, quantity(n))
+		}
+	}
+	put(c, "imagePullPolicy", b.PullPolicy.V)
+	put(c, "tty", b.TTY.V)
+	put(c, "securityContext.privileged", b.Privileged.V)
+	put(c, "securityContext.capabilities.add", b.CapAdd.V)
+	w.pod.Add("containers", c)
+	return c
+}
+
+// probes turns a health check into probes. The defaults are Marathon's, except for the shorter interval.
+func (w *writer) probes(c object, h *app.Health, ports []port) {
+	if h == nil {
+		return
+	}
+	check := object{"timeoutSeconds": seconds(cmp.Or(h.Timeout.V.Duration, 20*time.Second))}
+	at := max(0, slices.IndexFunc(ports, func(p port) bool { return p.Name == h.Port.V }))
+	switch {
+	case h.Command.Set:
+		check.Set("exec.command", shell(h.Command.V))
+	case len(ports) == 0 || ports[at].protocol() != "TCP":
+		w.errorf(h.Range, "Health check without a port", "This check needs a TCP port. Declare one, or set command.")
+	case h.HTTP.Set:
+		check["httpGet"] = object{"path": h.HTTP.V, "port": ports[at].inPod}
+	default:
+		check["tcpSocket"] = object{"port": ports[at].inPod}
+	}
+	probe := func(field string, period, failures int) {
+		c[field] = object{"periodSeconds": period, "failureThreshold": failures}
+		maps.Copy(c.Part(field), check)
+	}
+	period, failures := max(1, seconds(cmp.Or(h.Interval.V.Duration, 10*time.Second))), h.Failures.Or(3)
+	if probe("readinessProbe", period, cmp.Or(failures, 3)); failures == 0 {
+		return // the check never restarts a container
+	}
+	probe("livenessProbe", period, failures)
+	// The grace ends with the first success. Checking more often until then shortens rollouts.
+	grace, short := seconds(h.Grace.Or(providers.Duration{Duration: 5 * time.Minute}).Duration), min(period, 2)
+	probe("startupProbe", short, (grace+failures*period+short-1)/short)
+}
+
+var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+
+// mount mounts a volume in all containers, and returns its name. The name depends only on the path, because it
+// is a part of the names of persistent volumes.
+func (w *writer) mount(v app.Volume) string {
+	if !path.IsAbs(v.Path) {
+		v.Path = path.Join(app.Sandbox, v.Path)
+	}
+	name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(path.Base(v.Path)), "-"), "-")
+	name = strings.TrimPrefix(fmt.Sprintf("%.20s-%.4s", name, plan.Hash([]byte(v.Path))), "-")
+	switch {
+	case v.Host.Set && !path.IsAbs(v.Host.V):
+		w.errorf(v.Host.At, "Relative path of a volume", "Kubernetes needs an absolute path on the host.")
+	case v.Host.Set:
+		w.pod.Add("volumes", object{"name": name, "hostPath": object{"path": v.Host.V}})
+	case !v.Size.Set:
+		w.pod.Add("volumes", object{"name": name, "emptyDir": object{}})
+	}
+	for _, c := range w.pod.Items("containers") {
+		m := object{"name": name, "mountPath": v.Path}
+		put(m, "readOnly", v.ReadOnly.V)
+		c.Add("volumeMounts", m)
+	}
+	return name
+}
+
+var constraint = regexp.MustCompile(`^\s*([\w./-]+)\s*(!=|==?)\s*([\w.-]*)\s*$`)
+
+// place writes where pods may run. Like Marathon's constraints, the rules ignore pods of other versions; otherwise
+// an update would need a spare node.
+func (w *writer) place(unique, spread []string) {
+	term := object{}
+	for _, text := range w.b.Constraints.V {
+		if m := constraint.FindStringSubmatch(text); m == nil {
+			w.errorf(w.b.Constraints.At, "Invalid constraint", "Kubernetes doesn't understand %q. Compare a label of "+
+				"nodes with = or !=, such as \"disk=ssd\".", text)
+		} else {
+			operator := cmp.Or(map[string]string{"!=": "NotIn"}[m[2]], "In")
+			term.Add("matchExpressions", object{"key": m[1], "operator": operator, "values": []string{m[3]}})
+		}
+	}
+	const required = "requiredDuringSchedulingIgnoredDuringExecution"
+	if len(term) > 0 {
+		w.pod.Add("affinity.nodeAffinity."+required+".nodeSelectorTerms", term)
+	}
+	peers := func(label string) object {
+		return object{"topologyKey": label, "labelSelector": object{"matchLabels": w.selector()},
+			"matchLabelKeys": []string{"pod-template-hash"}}
+	}
+	for _, label := range unique {
+		w.pod.Add("affinity.podAntiAffinity."+required, peers(label))
+	}
+	for _, label := range spread {
+		rule := peers(label)
+		rule["maxSkew"], rule["whenUnsatisfiable"], rule["nodeTaintsPolicy"] = 1, "DoNotSchedule", "Honor"
+		w.pod.Add("topologySpreadConstraints", rule)
+	}
+}
+
+var (
+	archive = regexp.MustCompile(`\.(tar|tgz|tbz2|txz|tar\.(gz|bz2|xz))$`)
+	user    = regexp.MustCompile(`^(\d{1,9})(?::(\d{1,9}))?$`)
+)
+
+// fetch adds the init container that downloads files into the sandbox, which is the volume with this name.
+func (w *writer) fetch(sandbox string) {
+	script := "set -e"
+	for _, address := range w.b.Fetch.V {
+		u, err := url.Parse(address)
+		if err != nil || !slices.Contains([]string{"http", "https", "ftp"}, u.Scheme) || strings.Trim(u.Path, "/.") == "" {
+			w.errorf(w.b.Fetch.At, "Invalid URL", "fetch needs http, https or ftp URLs that end with a file name. "+
+				"Put other files into the image. For the login to a registry, use image_pull_secrets.")
+			continue
+		}
+		name, then := path.Base(u.Path), "chmod +x"
+		if archive.MatchString(name) {
+			then = "tar -xf"
+		} else if strings.HasSuffix(name, ".zip") {
+			then = "unzip -oq"
+		}
+		script += fmt.Sprintf("\nwget -q -O %s %s\n%s %[1]s", steps.Quote("./"+name), steps.Quote(address), then)
+	}
+	w.pod.Add("initContainers", object{"name": "sandbox-fetch", "image": w.b.FetchImage.Or("busybox:1.37"),
+		"command": shell(script), "workingDir": app.Sandbox,
+		"volumeMounts": []object{{"name": sandbox, "mountPath": app.Sandbox}}})
+}
+
+// template completes the pod.
+func (w *writer) template(drain time.Duration) object {
+	b, pod := w.b, w.pod
+	if b.Variables.Or(true) && w.kind == app.Apps || len(b.Fetch.V) > 0 {
+		var sandbox string
+		for _, c := range pod.Items("containers") {
+			for _, m := range c.Items("volumeMounts") {
+				if m["mountPath"] == app.Sandbox {
+					sandbox = m.Text("name")
+				}
+			}
+		}
+		if sandbox == "" {
+			sandbox = w.mount(app.Volume{Path: app.Sandbox})
+		}
+		if len(b.Fetch.V) > 0 {
+			w.fetch(sandbox)
+		}
+	}
+	// Links are variables such as WEB_PORT=tcp://…, which apps mistake for their own settings.
+	pod["enableServiceLinks"], pod["automountServiceAccountToken"] = false, b.ServiceAccount.Set
+	grace := b.StopGrace.Or(providers.Duration{Duration: 10 * time.Second}).Duration
+	pod["terminationGracePeriodSeconds"] = seconds(grace) + seconds(drain)
+	put(pod, "serviceAccountName", b.ServiceAccount.V)
+	for _, name := range b.PullSecrets.V {
+		pod.Add("imagePullSecrets", object{"name": name})
+	}
+	w.oneOf(b.PullPolicy, "Always", "IfNotPresent", "Never")
+	if m := user.FindStringSubmatch(b.User.V); m == nil && b.User.Set {
+		w.errorf(b.User.At, "User isn't a number", "Kubernetes knows users only by number. Use the number that %q "+
+			"has in the image, or set the user in the image.", b.User.V)
+	} else if m != nil {
+		for i, field := range []string{"runAsUser", "runAsGroup"} {
+			if n, err := strconv.Atoi(m[i+1]); err == nil {
+				pod.Set("securityContext."+field, n)
+			}
+		}
+	}
+	pod = pod.Clone()
+	w.override(b.ContainerSpec, pod.Items("containers")...)
+	w.override(b.PodSpec, pod)
+	out := object{"spec": pod}
+	for name, value := range b.PodLabels.V {
+		if out.Make("metadata.labels")[name] = value; w.selector()[name] != nil {
+			w.errorf(b.PodLabels.Item(name), "Reserved label", "clusterform finds the pods by %s. Remove it.", name)
+		}
+	}
+	maps.Copy(out.Make("metadata.labels"), w.selector())
+	put(out, "metadata.annotations", b.PodAnnotations.V)
+	return out
+}
+
+// override merges the fields of an argument into objects.
+func (w *writer) override(a fields, into ...object) {
+	if !a.Set {
+		return
+	} else if a.V.ContainsMarked() {
+		w.errorf(a.At, "Sensitive value in a pod", "Everybody who can list pods could read this value. "+
+			"Put it into env, whose sensitive values go into a Secret.")
+		return
+	}
+	more, _, ds := providers.JSONObject(a)
+	w.ds = append(w.ds, ds...)
+	for _, o := range into {
+		providers.MergeJSON(o, kube.Object(more).Clone())
+	}
+}

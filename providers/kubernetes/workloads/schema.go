@@ -1,0 +1,75 @@
+package workloads
+
+import (
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/providers"
+)
+
+// The types of arguments.
+type (
+	flag     = providers.Attr[bool]
+	word     = providers.Attr[string]
+	number   = providers.Attr[int]
+	words    = providers.Attr[providers.StringList]
+	pairs    = providers.Attr[map[string]string]
+	duration = providers.Attr[providers.Duration]
+	size     = providers.Attr[providers.Size]
+	fields   = providers.Attr[cty.Value]
+)
+
+// Pod has the arguments of the nested block kubernetes that apps and jobs share.
+type Pod struct {
+	Namespace      word `cf:"namespace" doc:"namespace of its objects; default: that of the cluster's block"`
+	ServiceAccount word `cf:"service_account" doc:"service account of the pods; without one, they get no token for the API"`
+
+	Constraints words `cf:"constraints" doc:"conditions on the labels of nodes, such as \"disk=ssd\" or \"kubernetes.io/hostname!=n1\""`
+
+	CPULimit    providers.Attr[float64] `cf:"cpu_limit" doc:"most CPUs that a container can use; cpus only reserves them"`
+	MemoryLimit size                    `cf:"memory_limit" doc:"most memory that a container can use, 0 for no limit; default: memory"`
+
+	PullSecrets words    `cf:"image_pull_secrets" doc:"Secrets with which nodes pull the images"`
+	PullPolicy  word     `cf:"image_pull_policy" doc:"Always, IfNotPresent or Never; default: Always for the tag latest, otherwise IfNotPresent"`
+	Entrypoint  words    `cf:"entrypoint" doc:"replaces the entrypoint of the image; a list in command has its arguments"`
+	User        word     `cf:"user" doc:"number of the user, or user:group as numbers"`
+	Privileged  flag     `cf:"privileged" doc:"containers have all capabilities and the devices of the node"`
+	CapAdd      words    `cf:"cap_add" doc:"capabilities to add, such as \"NET_ADMIN\""`
+	TTY         flag     `cf:"tty" doc:"containers have a terminal"`
+	StopGrace   duration `cf:"stop_grace" doc:"time between SIGTERM and SIGKILL; default: 10s"`
+
+	Variables  flag  `cf:"variables" doc:"false leaves out PORT, HOST and the other variables that tasks get on Marathon; default: true"`
+	EnvSecrets words `cf:"env_secrets" doc:"existing Secrets whose keys all become variables"`
+	Fetch      words `cf:"fetch" doc:"URLs that an init container downloads into $MESOS_SANDBOX; it unpacks archives, and makes other files executable"`
+	FetchImage word  `cf:"fetch_image" doc:"image of that container, with sh, wget, tar and unzip; default: busybox:1.37"`
+
+	PodLabels      pairs  `cf:"pod_labels" doc:"labels of the pods"`
+	PodAnnotations pairs  `cf:"pod_annotations" doc:"annotations of the pods"`
+	PodSpec        fields `cf:"pod_spec" doc:"other fields of the pod's spec, under the names of the API, such as { tolerations = [{ operator = \"Exists\" }] }; lists are appended to"`
+	ContainerSpec  fields `cf:"container_spec" doc:"other fields of each container, such as { volumeMounts = [{ name = \"config\", mountPath = \"/etc/web\" }] }"`
+}
+
+// Block is the nested block kubernetes of an app.
+type Block struct {
+	Pod
+	Unique words `cf:"unique" doc:"labels of nodes of which no two pods may share a value, such as \"kubernetes.io/hostname\""`
+	Spread words `cf:"spread" doc:"labels of nodes over whose values the pods spread evenly, such as \"topology.kubernetes.io/zone\""`
+
+	MaxSurge       word     `cf:"max_surge" doc:"pods that an update may add, as a number or a percentage; default: 25%, but 0 with a fixed host port"`
+	MaxUnavailable word     `cf:"max_unavailable" doc:"pods that an update may take away; default: 0, but 1 if max_surge is 0"`
+	Drain          duration `cf:"drain" doc:"time that a pod with ports keeps running after it has left its Service; default: 5s"`
+	StorageClass   word     `cf:"storage_class" doc:"storage class of volumes with size; default: that of the cluster"`
+
+	ServiceType        word  `cf:"service_type" doc:"ClusterIP (default), NodePort or LoadBalancer"`
+	ServiceAnnotations pairs `cf:"service_annotations" doc:"annotations of the Service"`
+	Ingress            flag  `cf:"ingress" doc:"the routes of its ports become an Ingress; the cluster needs an ingress controller"`
+	IngressClass       word  `cf:"ingress_class" doc:"class of the Ingress; default: that of the cluster"`
+	IngressTLS         word  `cf:"ingress_tls" doc:"Secret with the certificate for the hosts of its routes"`
+	IngressAnnotations pairs `cf:"ingress_annotations" doc:"annotations of the Ingress"`
+}
+
+// JobBlock is the nested block kubernetes of a job.
+type JobBlock struct {
+	Pod
+	Retries  number   `cf:"retries" doc:"how often a failed pod is replaced before the run fails; default: 0"`
+	Deadline duration `cf:"deadline" doc:"time after which a run is stopped, and fails"`
+}

@@ -1,0 +1,282 @@
+package workloads
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kubernetes"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+// writer puts the definition of a workload together.
+type writer struct {
+	workload
+	in    *providers.Instance
+	id    string // the name as declared
+	b     Pod
+	pod   object // the spec of the pod
+	ports []port
+	out   definition
+	ds    diag.List
+}
+
+// port is a declared port with its number and its name in the pod.
+type port struct {
+	app.Port
+	number int
+	inPod  string
+}
+
+func (w *writer) errorf(at diag.Range, summary, detail string, args ...any) {
+	w.ds = append(w.ds, diag.Errorf(at, summary, detail, args...)...)
+}
+
+// begin decodes the nested block into own, of which pod is a part, and names the workload. namespace is the default.
+func begin(in *providers.Instance, own any, pod *Pod, name word, namespace string) *writer {
+	w := &writer{in: in, id: name.Or(app.DefaultName(in)), pod: object{}}
+	for _, b := range in.Body.Blocks {
+		if b.Type == blockName {
+			w.ds = providers.Decode(b.Body, own)
+		}
+	}
+	w.b, w.kind, w.namespace, w.timeout = *pod, in.Type, pod.Namespace.Or(namespace), app.Deadline
+	w.ds = append(w.ds, kubernetes.CheckNamespace(pod.Namespace)...)
+	w.name = dashed(w.id)
+	// Controllers append up to 11 characters, and the result must fit into a label.
+	if !kubernetes.DNSLabel.MatchString(w.name) || w.name[0] < 'a' || len(w.name) > 52 {
+		w.errorf(name.Place(in.Range), "Invalid name on Kubernetes", "Kubernetes doesn't accept the name %q. Set name "+
+			"to at most 52 letters, digits and dashes, with a letter first.", w.name)
+	}
+	if w.shown = w.name; w.namespace != namespace {
+		w.shown = w.namespace + "/" + w.name
+	}
+	return w
+}
+
+func dashed(name string) string {
+	return strings.NewReplacer("/", "-", ".", "-", "_", "-").Replace(strings.ToLower(strings.Trim(name, "/")))
+}
+
+// add adds an object to the definition.
+func (w *writer) add(kind kube.Kind, annotations map[string]string, spec object) {
+	o := w.ref(kind).New()
+	o.Set("metadata.labels", w.selector())
+	put(o, "metadata.annotations", annotations)
+	o["spec"] = spec
+	w.out.Objects = append(w.out.Objects, o)
+}
+
+// finish places the workload on a cluster.
+func (w *writer) finish(p Platform) {
+	w.clusters, w.owner, w.claim = p.clusters, p.cluster.Owner, p.cluster.Lane+":"+w.shown
+	text, _ := json.Marshal(w.out) // it has only values of JSON
+	w.text = secret.New(string(text))
+	for _, o := range w.out.Objects {
+		if !w.ds.HasErrors() {
+			w.ds = append(w.ds, p.cluster.Declare(w.in, o.Ref(), w.claim)...)
+		}
+	}
+}
+
+// Accept implements app.AppPlatform.
+func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
+	w, b := writeApp(in, s, p.cluster.Namespace, false)
+	if w.finish(p); w.ds.HasErrors() {
+		return nil, w.ds
+	}
+	a := App{workload: w.workload, ports: w.ports, instances: -1, acceptsGaps: b.MaxUnavailable.Set}
+	if a.timeout = cmp.Or(s.Timeout.V.Duration, app.Deadline); s.Instances.Set {
+		a.instances = s.Instances.V
+	}
+	return a, w.ds
+}
+
+// writeApp translates an app. With routed, its routes become an Ingress even if its block doesn't say so.
+func writeApp(in *providers.Instance, s *app.Spec, namespace string, routed bool) (*writer, *Block) {
+	b := new(Block)
+	w := begin(in, b, &b.Pod, s.Name, namespace)
+	drain := w.programs(s, b)
+	w.place(b.Unique.V, b.Spread.V)
+	spec, kind := object{"selector": object{"matchLabels": w.selector()}}, deployment
+	for _, v := range s.Volumes {
+		if name := w.mount(v); v.Size.Set {
+			claim := object{"accessModes": []string{"ReadWriteOnce"}}
+			claim.Set("resources.requests.storage", quantity(v.Size.V))
+			put(claim, "storageClassName", b.StorageClass.V)
+			spec.Add("volumeClaimTemplates", object{"metadata": object{"name": name}, "spec": claim})
+			kind = statefulSet
+		}
+	}
+	spec["template"] = w.template(drain)
+	if s.Health == nil && !slices.ContainsFunc(s.Containers, func(c app.Container) bool { return c.Health != nil }) {
+		spec["minReadySeconds"] = 3 // otherwise a pod that fails at once counts as available
+	}
+	if kind == deployment {
+		w.strategy(spec, b)
+	} else {
+		// With the default policy, a pod that never becomes ready would also block the rollback.
+		spec["serviceName"], spec["podManagementPolicy"] = w.name, "Parallel"
+		if b.MaxSurge.Set || b.MaxUnavailable.Set {
+			w.errorf(b.MaxSurge.Place(b.MaxUnavailable.At), "Setting doesn't apply to persistent volumes",
+				"A StatefulSet replaces one pod at a time. Remove max_surge and max_unavailable.")
+		}
+	}
+	w.add(kind, s.Labels.V, spec)
+	w.service(b)
+	w.add(budget, nil, object{"maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow",
+		"selector": object{"matchLabels": w.selector()}})
+	w.routes(b, routed)
+	return w, b
+}
+
+var amount = regexp.MustCompile(`^\d{1,6}%?$`)
+
+func (w *writer) strategy(spec object, b *Block) {
+	surge, unavailable := "25%", "0"
+	if slices.ContainsFunc(w.ports, func(p port) bool { return p.Host.Set }) {
+		surge = "0" // the successor may need the same node
+	}
+	if strings.TrimRight(b.MaxSurge.Or(surge), "0%") == "" {
+		unavailable = "1"
+	}
+	for _, row := range []struct {
+		field, fallback string
+		word
+	}{{"maxSurge", surge, b.MaxSurge}, {"maxUnavailable", unavailable, b.MaxUnavailable}} {
+		var v any = row.Or(row.fallback)
+		if !amount.MatchString(v.(string)) {
+			w.errorf(row.At, "Invalid number of pods", "Expected a whole number or a percentage, such as 1 or \"25%%\".")
+		} else if n, err := strconv.Atoi(v.(string)); err == nil {
+			v = n
+		}
+		spec.Set("strategy.rollingUpdate."+row.field, v)
+	}
+	spec.Set("strategy.type", "RollingUpdate")
+}
+
+func (w *writer) service(b *Block) {
+	spec := object{"selector": w.selector()}
+	for _, p := range w.ports {
+		spec.Add("ports", object{"name": p.inPod, "port": p.number, "targetPort": p.inPod, "protocol": p.protocol()})
+	}
+	w.oneOf(b.ServiceType, "ClusterIP", "NodePort", "LoadBalancer")
+	if put(spec, "type", b.ServiceType.V); w.ports != nil {
+		w.add(service, b.ServiceAnnotations.V, spec)
+	}
+}
+
+func (p port) protocol() string { return strings.ToUpper(p.Protocol.Or("tcp")) }
+
+func (w *writer) oneOf(a word, values ...string) {
+	if a.Set && !slices.Contains(values, a.V) {
+		w.errorf(a.At, "Invalid value", "Expected one of %s, not %q.", strings.Join(values, ", "), a.V)
+	}
+}
+
+func (w *writer) routes(b *Block, routed bool) {
+	spec, hosts := object{}, []string(nil)
+	for _, p := range w.ports {
+		switch r := p.Route; {
+		case r == nil:
+		case !b.Ingress.V && !routed:
+			w.errorf(r.Range, "Proxies can't route to Kubernetes yet", "A proxy block can't send requests to pods, so "+
+				"nothing would serve this route. Set ingress = true in the kubernetes block of the app, and point "+
+				"the host name at the cluster's ingress controller.")
+		case r.NeedsFollower():
+			w.errorf(r.Range, "An Ingress can't serve this route", "An Ingress has only host and path. Remove listen, "+
+				"redirect_from, https_only, sticky and weight. Use service_type for TCP, and ingress_annotations "+
+				"for the features of your ingress controller.")
+		default:
+			path := object{"path": r.Path.Or("/"), "pathType": "Prefix"}
+			path.Set("backend.service", object{"name": w.name, "port": object{"name": p.inPod}})
+			hosts = append(hosts, strings.ToLower(r.Host.V))
+			spec.Add("rules", object{"host": strings.ToLower(r.Host.V), "http": object{"paths": []object{path}}})
+		}
+	}
+	if put(spec, "ingressClassName", b.IngressClass.V); b.IngressTLS.Set {
+		spec.Add("tls", object{"hosts": providers.SortedSet(hosts), "secretName": b.IngressTLS.V})
+	}
+	if hosts != nil {
+		w.add(ingress, b.IngressAnnotations.V, spec)
+	} else if b.Ingress.V && !w.ds.HasErrors() {
+		w.errorf(b.Ingress.At, "Ingress without a route", "Add a route block to a port of the app, or remove ingress.")
+	}
+}
+
+// AcceptJob implements app.JobPlatform.
+func (p Platform) AcceptJob(in *providers.Instance, s *app.JobSpec) (app.Job, diag.List) {
+	w := writeJob(in, s, p.cluster.Namespace)
+	if w.finish(p); w.ds.HasErrors() {
+		return nil, w.ds
+	}
+	return Job{w.workload}, w.ds
+}
+
+// keptRuns is how many successful runs of a job stay with their logs, and how many failed ones.
+const keptRuns = 5
+
+func writeJob(in *providers.Instance, s *app.JobSpec, namespace string) *writer {
+	b := new(JobBlock)
+	w := begin(in, b, &b.Pod, s.Name, namespace)
+	w.container(w.name, in.Range, &s.Task, w.variables(nil, &s.Task, in.Body, ""))
+	w.place(nil, nil)
+	for _, v := range s.Volumes {
+		w.mount(app.Volume{Path: v.Path, Range: v.Range, Host: v.Host, ReadOnly: v.ReadOnly})
+	}
+	w.pod["restartPolicy"] = "Never"
+	run := object{"backoffLimit": b.Retries.V, "template": w.template(0)}
+	put(run, "activeDeadlineSeconds", seconds(b.Deadline.V.Duration))
+	// A CronJob needs a schedule, so a job without one is suspended.
+	spec := object{"schedule": "0 0 1 1 *", "suspend": true, "successfulJobsHistoryLimit": keptRuns,
+		"failedJobsHistoryLimit": keptRuns,
+		"jobTemplate":            object{"metadata": object{"labels": w.selector()}, "spec": run}}
+	if c := s.Schedule; c != nil {
+		parts := strings.Fields(c.Cron.V)
+		every := func(i int) bool { return parts[i] == "*" || parts[i] == "?" }
+		if len(parts) != 5 || !cronField.MatchString(strings.Join(parts, ",")) {
+			w.errorf(c.Cron.At, "Invalid schedule", "Kubernetes needs five fields, such as \"0 2 * * *\", without L, "+
+				"W or #.")
+		} else if !every(2) && !every(4) {
+			w.errorf(c.Cron.At, "Schedule has another meaning on Kubernetes", "Kubernetes runs a job when the day "+
+				"of the month or the day of the week matches, not only when both do. Set one of them to *, and "+
+				"check the other in the command.")
+		}
+		spec["schedule"], spec["timeZone"] = strings.Join(parts, " "), c.Timezone.Or("Etc/UTC")
+		spec["suspend"], spec["concurrencyPolicy"] = !c.Enabled.Or(true), "Allow"
+		spec["startingDeadlineSeconds"] = seconds(cmp.Or(c.Deadline.V.Duration, 15*time.Minute))
+		if !c.Concurrent.Or(true) {
+			spec["concurrencyPolicy"] = "Forbid"
+		}
+	}
+	annotations := map[string]string{}
+	if maps.Copy(annotations, s.Labels.V); s.Description.Set {
+		annotations["kubernetes.io/description"] = s.Description.V
+	}
+	w.add(cronJob, annotations, spec)
+	return w
+}
+
+var cronField = regexp.MustCompile(`^([\d*?,/-]|[a-zA-Z]{3})+$`)
+
+// seconds rounds up.
+func seconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
+
+// quantity writes a size as the server does.
+func quantity(s providers.Size) string {
+	units := []string{"", "Ki", "Mi", "Gi", "Ti"}
+	for ; s%1024 == 0 && s > 0 && len(units) > 1; s /= 1024 {
+		units = units[1:]
+	}
+	return fmt.Sprint(int64(s), units[0])
+}

@@ -1,0 +1,131 @@
+package services
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/swarm"
+	"github.com/clusterform/clusterform/providers/swarm/relay"
+	"github.com/clusterform/clusterform/steps"
+)
+
+var compose = app.Export{Format: "compose", Head: "services:\n", Write: writeCompose}
+
+// composeFields has the place in a stack file for fields of a service's spec. Source: the schema of the file
+// format 3.13 in Docker's cli/compose/schema.
+var composeFields = map[string]string{
+	"C.Image": "image", "C.Command": "entrypoint", "C.Args": "command", "C.User": "user", "C.Dir": "working_dir",
+	"C.Hostname": "hostname", "C.Init": "init", "C.TTY": "tty", "C.ReadOnly": "read_only", "C.Sysctls": "sysctls",
+	"C.CapabilityAdd": "cap_add", "C.CapabilityDrop": "cap_drop", "C.StopSignal": "stop_signal", "C.Labels": "labels",
+	"C.StopGracePeriod": "stop_grace_period", "T.LogDriver.Name": "logging.driver",
+	"T.LogDriver.Options": "logging.options", "C.Healthcheck.Test": "healthcheck.test",
+	"C.Healthcheck.Interval": "healthcheck.interval", "C.Healthcheck.Timeout": "healthcheck.timeout",
+	"C.Healthcheck.StartPeriod": "healthcheck.start_period", "C.Healthcheck.Retries": "healthcheck.retries",
+	"Labels": "deploy.labels", replicas: "deploy.replicas", "EndpointSpec.Mode": "deploy.endpoint_mode",
+	"T.Placement.Constraints":              "deploy.placement.constraints",
+	"T.Placement.MaxReplicas":              "deploy.placement.max_replicas_per_node",
+	"T.Resources.Limits.NanoCPUs":          "deploy.resources.limits.cpus",
+	"T.Resources.Limits.MemoryBytes":       "deploy.resources.limits.memory",
+	"T.Resources.Reservations.NanoCPUs":    "deploy.resources.reservations.cpus",
+	"T.Resources.Reservations.MemoryBytes": "deploy.resources.reservations.memory",
+	"T.RestartPolicy.Condition":            "deploy.restart_policy.condition",
+	"T.RestartPolicy.Delay":                "deploy.restart_policy.delay",
+	"UpdateConfig.Order":                   "deploy.update_config.order",
+	"UpdateConfig.Parallelism":             "deploy.update_config.parallelism",
+	"UpdateConfig.Delay":                   "deploy.update_config.delay",
+	"UpdateConfig.Monitor":                 "deploy.update_config.monitor",
+	"UpdateConfig.FailureAction":           "deploy.update_config.failure_action",
+}
+
+var composeDuration = regexp.MustCompile(`(period|interval|timeout|delay|monitor)$`)
+
+// writeCompose writes the spec of a service as an entry of a stack file.
+func writeCompose(_ app.Platform, in *providers.Instance, spec any) (app.Exported, diag.List) {
+	w := translate(Platform{swarm: &swarm.Swarm{}}, in, spec.(*app.Spec))
+	b := w.b
+	if b.Spec.Set || b.Networks.Set || b.Login != nil || len(b.Secrets)+len(b.Configs)+len(b.Volumes) > 0 {
+		w.errorf(b.Range, "Setting can't be exported", "The export has no spec, networks, secret, config, volume or "+
+			"login of a swarm block. Export the app without them, and add them to the stack file.")
+	}
+	if w.ds.HasErrors() {
+		return app.Exported{}, w.ds
+	}
+	from, out := as[object](w.out), object{}
+	delete(made(from, "Labels"), swarm.OwnerLabel)
+	delete(made(from, container+"Labels"), relay.PortsLabel)
+	for path, place := range composeFields {
+		v := get(from, strings.NewReplacer("C.", container, "T.", template).Replace(path))
+		switch n, _ := v.(float64); {
+		case v == nil || encoded(v) == "{}":
+		case strings.HasSuffix(place, "cpus") && n > 0:
+			set(out, place, fmt.Sprint(n/1e9))
+		case strings.HasSuffix(place, "memory") && n > 0:
+			set(out, place, fmt.Sprintf("%.0fM", math.Ceil(n/(1<<20))))
+		case composeDuration.MatchString(place):
+			set(out, place, time.Duration(n).String())
+		case !strings.Contains(place, ".resources."):
+			set(out, place, v)
+		}
+	}
+	w.composeLists(from, out)
+	// Compose replaces $NAME everywhere. That is wanted for sensitive variables alone.
+	_ = json.Unmarshal([]byte(strings.ReplaceAll(encoded(out), "$", "$$")), &out) // it was just written
+	for _, name := range w.sensitive {
+		made(out, "environment")[name] = "${" + app.VariableName(w.name+"_"+name) + ":?}"
+	}
+	var text strings.Builder
+	for line := range strings.Lines(app.YAML(object{w.name: out})) {
+		text.WriteString("  " + line)
+	}
+	return app.Exported{Name: w.name, Text: text.String()}, w.ds
+}
+
+// composeLists writes the fields that have another shape in a stack file.
+func (w *writer) composeLists(from, out object) {
+	for _, pair := range as[[]string](get(from, variables)) {
+		if name, value, _ := strings.Cut(pair, "="); !slices.Contains(w.sensitive, name) {
+			made(out, "environment")[name] = value
+		}
+	}
+	for i, p := range w.ports {
+		port := object{"target": p.TargetPort, "protocol": p.Protocol, "mode": p.PublishMode}
+		if p.PublishedPort != 0 {
+			port["published"] = p.PublishedPort
+		}
+		if add(out, "ports", port); w.s.Ports[i].Route != nil {
+			w.ds = append(w.ds, diag.Warnf(w.s.Ports[i].Route.Range, "Route isn't exported",
+				"A stack file has no routes. Configure your proxy for this one.")...)
+		}
+	}
+	for _, m := range items(from, mounts) {
+		volume := object{"type": m["Type"], "target": m["Target"], "source": m["Source"], "read_only": m["ReadOnly"]}
+		maps.DeleteFunc(volume, func(_ string, v any) bool { return v == nil || v == false })
+		if m["Source"] != probePath {
+			add(out, "volumes", volume)
+		}
+	}
+	if test := as[[]string](get(from, health+"Test")); len(test) > 3 && test[1] == probeInside {
+		line := "nc -z 127.0.0.1 " + test[3]
+		if len(test) > 4 {
+			line = "wget -q -O /dev/null " + steps.Quote("http://127.0.0.1:"+test[3]+test[4])
+		}
+		set(out, "healthcheck.test", []string{"CMD-SHELL", line})
+		w.ds = append(w.ds, diag.Warnf(w.s.Health.Range, "Health check needs a program", "Docker only runs commands, "+
+			"so the exported check needs sh and %s in the image.", strings.Fields(line)[0])...)
+	}
+	for _, label := range w.b.Spread.V {
+		add(out, "deploy.placement.preferences", object{"spread": label})
+	}
+	if w.b.Global.V {
+		set(out, "deploy.mode", "global")
+	}
+}

@@ -1,0 +1,173 @@
+// Package kube is the lane of a Kubernetes cluster. It answers List, Preview and steps.Ask, carries out calls,
+// and keeps the configuration's ledger and lock in the cluster. Queries and requests name no server and no
+// credentials: the lane adds those of the kubeconfig, which it reads when it is first opened.
+//
+// It is the only package that imports client-go. Start reading at Clusters, then query.go.
+package kube
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
+)
+
+// requestTimeout allows for admission webhooks, which may take 30 s each.
+const requestTimeout = 40 * time.Second
+
+// Access says how a cluster is reached. It is the value of the cluster in plan.Desired.APIs.
+type Access struct {
+	Kubeconfig string // "" for the files that kubectl reads
+	Context    string
+	Namespace  string   // of the ledger and the lock
+	Via        []string // hosts that forward the connections, in order; none to connect directly
+}
+
+// HostDial connects to an address as seen from a host.
+type HostDial func(ctx context.Context, host, network, address string) (net.Conn, error)
+
+// Clusters are the lanes of a configuration's clusters.
+type Clusters struct{ lanes map[string]*lane }
+
+// New connects to nothing yet. dial is nil if hosts forward no connections. Credentials are added to secrets.
+func New(d *plan.Desired, secrets *secret.Set, dial HostDial) Clusters {
+	c := Clusters{map[string]*lane{}}
+	for name, v := range d.APIs {
+		if a, ok := v.(Access); ok {
+			c.lanes[name] = &lane{name: name, owner: d.Name, access: a, secrets: secrets,
+				route: &api.Route{Client: new(api.Client), Dial: a.dialer(dial)}}
+		}
+	}
+	return c
+}
+
+func (a Access) dialer(through HostDial) steps.Dial {
+	if len(a.Via) == 0 {
+		return new(net.Dialer).DialContext
+	}
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		err := errors.New("the hosts of this run forward no connections")
+		for i := 0; i < len(a.Via) && through != nil; i++ {
+			c, failed := through(ctx, a.Via[i], network, address)
+			if failed == nil {
+				return c, nil
+			}
+			// It doesn't wrap api.ErrNoForwarding: curl on the host would get the credentials.
+			err = errors.New(failed.Error())
+		}
+		return nil, err
+	}
+}
+
+// Forbid makes all clusters unreachable, for a reason.
+func (c Clusters) Forbid(why string) {
+	for _, l := range c.lanes {
+		l.opened.Do(func() { l.invalid = errors.New(why) })
+	}
+}
+
+// Has reports whether a lane is one of the clusters.
+func (c Clusters) Has(name string) bool { return c.lanes[name] != nil }
+
+// Open reads the kubeconfig of a cluster, once.
+func (c Clusters) Open(name string) (plan.Lane, error) {
+	l := c.lanes[name]
+	l.opened.Do(func() { l.login, l.invalid = newLogin(l.access, l.secrets) })
+	if l.invalid != nil {
+		return nil, l.unreachable(l.invalid)
+	}
+	return l, nil
+}
+
+// Close releases the locks, and ends the connections.
+func (c Clusters) Close() {
+	for _, l := range c.lanes {
+		_ = l.Close() // a lock that stays expires
+	}
+}
+
+type lane struct {
+	name, owner string
+	access      Access
+	secrets     *secret.Set
+	route       *api.Route
+
+	opened  sync.Once
+	login   *login
+	invalid error
+
+	groups sync.Map // the resources of an API version, by kind
+	lease  *lease   // nil unless the lane is locked
+}
+
+var (
+	_ plan.Lane  = (*lane)(nil)
+	_ api.Caller = (*lane)(nil)
+)
+
+func (l *lane) unreachable(err error) error {
+	return &plan.UnreachableError{Lane: l.name, API: true, Reason: err.Error() + ".", Err: err}
+}
+
+// Read implements plan.Lane.
+func (l *lane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
+	stored := One(l.ledger())
+	r, err := l.answer(ctx, append([]plan.Query{stored}, qs...))
+	if err != nil {
+		return r, l.unreachable(err)
+	}
+	found, _ := stored.In(r.Facts)
+	r.LedgerAt = fmt.Sprintf("the Secret %s in the namespace %s", stored.Name, stored.Namespace)
+	r.Ledger = unpack(found.ByName[stored.Name])
+	return r, nil
+}
+
+// Run implements plan.Lane.
+func (l *lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]plan.Outcome, error) {
+	if b.Ledger != nil {
+		if err := l.store(ctx, b.Ledger); err != nil {
+			return nil, fmt.Errorf("the ledger can't be written: %w", err)
+		}
+	}
+	return l.route.Vantage(l.answer, l.Send).Begin(b, on).Run(ctx)
+}
+
+// Send implements api.Caller. It sends nothing after another run has taken the lock.
+func (l *lane) Send(ctx context.Context, q steps.Ask) (steps.HTTPFact, error) {
+	q, err := l.login.sign(ctx, q)
+	if err == nil {
+		err = l.lease.confirm(ctx)
+	}
+	if err != nil {
+		return steps.HTTPFact{}, err
+	}
+	f, err := l.route.Send(ctx, q)
+	if f.Error == "" && err == nil && !f.Succeeded() {
+		f.Body = []byte(Refusal(f))
+	}
+	return f, err
+}
+
+// Stream implements api.Caller.
+func (l *lane) Stream(ctx context.Context, q steps.Ask) (*api.Stream, error) {
+	q, err := l.login.sign(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return l.route.Stream(ctx, q)
+}
+
+func (*lane) States([]plan.Operation, plan.Facts) []plan.ReplacedObject { return nil }
+
+func (l *lane) Close() error {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	return errors.Join(l.Unlock(ctx), l.route.Close())
+}

@@ -1,0 +1,127 @@
+package kube
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Manager is the field manager of all changes.
+const Manager = "clusterform"
+
+// List asks for objects of one kind. If the server refuses, the whole reading fails.
+type List struct {
+	Kind           Kind
+	Namespace      string
+	Name           string // "" for all that the selectors match
+	Labels, Fields string
+	// Optional turns a refusal into an empty answer.
+	Optional bool
+}
+
+// One asks for a single object.
+func One(r Ref) List { return List{Kind: r.Kind, Namespace: r.Namespace, Name: r.Name} }
+
+func (q List) Key() string {
+	return strings.Join([]string{"kube", q.Kind.APIVersion, q.Kind.Name, q.Namespace, q.Name, q.Labels, q.Fields}, ":")
+}
+
+// In returns the answer, which has no objects if the query wasn't asked.
+func (q List) In(f plan.Facts) (Objects, bool) { o, ok := f[q.Key()].(Objects); return o, ok }
+
+// Objects is the answer to a List. Many resources share it, so nobody changes its objects.
+type Objects struct {
+	// Lane is the cluster that answered.
+	Lane string
+	// Path is that of the collection, "" if the cluster doesn't have the kind.
+	Path       string
+	Namespaced bool
+	ByName     map[string]Object
+	// ByLabel has the objects by their NameLabel, sorted by name.
+	ByLabel map[string][]Object
+}
+
+// Apply returns the request for a server-side apply. It takes over the fields of the object from other managers.
+func (c Objects) Apply(o Object) *steps.Ask {
+	if o = maps.Clone(o); !c.Namespaced {
+		o["metadata"] = maps.Clone(o.Part("metadata"))
+		delete(o.Part("metadata"), "namespace")
+	}
+	return c.patch(o.Name(), "&force=true", "application/apply-patch+yaml", o.JSON())
+}
+
+// Patch returns the request that changes some fields of an object, and leaves all others as they are.
+func (c Objects) Patch(name string, fields Object) *steps.Ask {
+	return c.patch(name, "", "application/merge-patch+json", fields.JSON())
+}
+
+func (c Objects) patch(name, options, contentType, body string) *steps.Ask {
+	return &steps.Ask{Method: http.MethodPatch, ContentType: contentType, Body: body,
+		Path: c.pathOf(name) + "?fieldValidation=Strict&fieldManager=" + Manager + options}
+}
+
+// Delete returns the request that deletes exactly this object. If it has pods, it disappears after them.
+func (c Objects) Delete(o Object) *steps.Ask {
+	options := Object{"propagationPolicy": "Background", "preconditions": Object{"uid": o.Text("metadata.uid")}}
+	if o.Get("spec.template") != nil || o.Get("spec.jobTemplate") != nil {
+		options["propagationPolicy"] = "Foreground"
+	}
+	return &steps.Ask{Method: http.MethodDelete, Path: c.pathOf(o.Name()), ContentType: jsonType, Body: options.JSON()}
+}
+
+func (c Objects) pathOf(name string) string { return c.Path + "/" + url.PathEscape(name) }
+
+const jsonType = "application/json"
+
+// Preview asks what a server-side apply would make of objects. The lane answers Lists first, and sends a dry run
+// only for the objects that Choose then returns. So unchanged objects cost no request.
+type Preview struct {
+	ID     string
+	Lists  []List
+	Choose func(plan.Facts) []Object // pure
+}
+
+func (q Preview) Key() string { return "kube preview:" + q.ID }
+
+func (q Preview) In(f plan.Facts) map[Ref]DryRun { m, _ := f[q.Key()].(map[Ref]DryRun); return m }
+
+// DryRun is the answer of a Preview for one object.
+type DryRun struct {
+	Live, Merged Object // nil if it doesn't exist, and if the server refuses
+	Refusal      string
+	// Lacks says that the refusal may end when another object exists: a namespace, a definition of the kind,
+	// a service account.
+	Lacks bool
+}
+
+// Refusal returns why a request failed, "" if it didn't.
+func Refusal(f steps.HTTPFact) string {
+	var status struct{ Message string }
+	switch _ = json.Unmarshal(f.Body, &status); { // proxies answer with other things
+	case f.Error != "":
+		return f.Error
+	case f.Succeeded():
+		return ""
+	case f.Status == http.StatusUnauthorized:
+		return "the server doesn't accept the credentials of the kubeconfig (401)"
+	}
+	return cmp.Or(status.Message, fmt.Sprintf("the server answered %d %s", f.Status, http.StatusText(f.Status)))
+}
+
+// index adds objects to the answer.
+func (c *Objects) index(kind Kind, items []Object) {
+	c.ByName, c.ByLabel = make(map[string]Object, len(items)), map[string][]Object{}
+	slices.SortFunc(items, func(a, b Object) int { return strings.Compare(a.Name(), b.Name()) })
+	for _, o := range items {
+		o["apiVersion"], o["kind"] = kind.APIVersion, kind.Name // items of a list lack them
+		c.ByName[o.Name()], c.ByLabel[o.Label(NameLabel)] = o, append(c.ByLabel[o.Label(NameLabel)], o)
+	}
+}

@@ -1,0 +1,194 @@
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// atOnce is how many requests of a reading are under way at a time.
+const atOnce = 16
+
+// ask sends a request that may be repeated, over a connection that is kept.
+func (l *lane) ask(ctx context.Context, q steps.Ask) steps.HTTPFact {
+	var r plan.Reading
+	q, err := l.login.sign(ctx, q)
+	if err == nil {
+		r, err = l.route.Read(ctx, []plan.Query{q})
+	}
+	if err != nil {
+		return steps.HTTPFact{Error: err.Error()}
+	}
+	f, _ := q.In(r.Facts)
+	return f
+}
+
+// decoded reads an answer into v. It leaves v as it is if the server has no such path.
+func decoded(f steps.HTTPFact, v any) error {
+	if f.Status == http.StatusNotFound {
+		return nil
+	} else if why := Refusal(f); why != "" {
+		return errors.New(why)
+	}
+	return json.Unmarshal(f.Body, v)
+}
+
+// resource is a kind as the server's discovery describes it.
+type resource struct {
+	Name, Kind string
+	Namespaced bool
+}
+
+// reading answers the queries of one call.
+type reading struct {
+	*lane
+	ctx context.Context
+
+	mu         sync.Mutex
+	discovered map[string]func() error // by API version
+}
+
+// collection finds the path of a kind. It asks for each API version at most once in a reading, and only while
+// the kind is unknown: an earlier step may have defined it.
+func (r *reading) collection(k Kind, namespace string) (Objects, error) {
+	out, base := Objects{Lane: r.name}, "/apis/"+k.APIVersion
+	if k.Group() == "" {
+		base = "/api/" + k.APIVersion
+	}
+	r.mu.Lock()
+	if r.discovered[base] == nil {
+		r.discovered[base] = sync.OnceValue(func() error {
+			var list struct{ Resources []resource }
+			err := decoded(r.ask(r.ctx, steps.Ask{Path: base}), &list)
+			for _, one := range list.Resources {
+				if !strings.Contains(one.Name, "/") {
+					r.groups.Store(Kind{k.APIVersion, one.Kind}, one)
+				}
+			}
+			return err
+		})
+	}
+	discover := r.discovered[base]
+	r.mu.Unlock()
+	if _, known := r.groups.Load(k); !known {
+		if err := discover(); err != nil {
+			return out, err
+		}
+	}
+	if v, known := r.groups.Load(k); known {
+		if out.Namespaced = v.(resource).Namespaced; out.Namespaced {
+			base += "/namespaces/" + url.PathEscape(namespace)
+		}
+		out.Path = base + "/" + v.(resource).Name
+	}
+	return out, nil
+}
+
+func (r *reading) list(q List) (Objects, error) {
+	out, err := r.collection(q.Kind, q.Namespace)
+	var list struct{ Items []Object }
+	switch {
+	case err != nil || out.Path == "":
+	case q.Name != "":
+		var one Object
+		if err = decoded(r.ask(r.ctx, steps.Ask{Path: out.pathOf(q.Name)}), &one); one != nil {
+			list.Items = []Object{one}
+		}
+	default:
+		selectors := url.Values{"labelSelector": {q.Labels}, "fieldSelector": {q.Fields}}
+		err = decoded(r.ask(r.ctx, steps.Ask{Path: out.Path + "?" + selectors.Encode()}), &list)
+	}
+	if out.index(q.Kind, list.Items); q.Optional {
+		err = nil
+	}
+	return out, err
+}
+
+func (r *reading) dryRun(o Object) (DryRun, error) {
+	ref := o.Ref()
+	found, err := r.list(One(ref))
+	out := DryRun{Live: found.ByName[ref.Name]}
+	if err != nil || found.Path == "" {
+		out.Refusal = fmt.Sprintf("the cluster has no kind %s in %s", ref.Kind.Name, ref.Kind.APIVersion)
+		out.Lacks = true
+		return out, err
+	}
+	q := found.Apply(o)
+	q.Path += "&dryRun=All"
+	f := r.ask(r.ctx, *q)
+	if out.Refusal = Refusal(f); f.Error != "" {
+		return out, errors.New(f.Error)
+	} else if out.Refusal != "" {
+		out.Lacks = f.Status == http.StatusNotFound || f.Status == http.StatusForbidden
+		return out, nil
+	}
+	return out, json.Unmarshal(f.Body, &out.Merged)
+}
+
+// answer answers all lists and requests, and then the previews.
+func (l *lane) answer(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
+	r := &reading{lane: l, ctx: ctx, discovered: map[string]func() error{}}
+	facts, seen, previews := plan.Facts{}, map[string]bool{}, []Preview(nil)
+	var g errgroup.Group
+	g.SetLimit(atOnce)
+	var start func(plan.Query)
+	start = func(q plan.Query) {
+		key := q.Key()
+		if seen[key] {
+			return
+		}
+		seen[key] = true
+		if p, ok := q.(Preview); ok {
+			previews = append(previews, p)
+			for _, list := range p.Lists {
+				start(list)
+			}
+			return
+		}
+		g.Go(func() (err error) {
+			var fact any
+			switch q := q.(type) {
+			case List:
+				fact, err = r.list(q)
+			case steps.Ask:
+				fact = l.ask(ctx, q)
+			default:
+				err = fmt.Errorf("a cluster can't answer %s", key)
+			}
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			facts[key] = fact
+			return err
+		})
+	}
+	for _, q := range qs {
+		start(q)
+	}
+	if err := g.Wait(); err != nil {
+		return plan.Reading{}, err
+	}
+	for _, p := range previews {
+		results := map[Ref]DryRun{}
+		for _, o := range p.Choose(facts) {
+			g.Go(func() error {
+				result, err := r.dryRun(o)
+				r.mu.Lock()
+				defer r.mu.Unlock()
+				results[o.Ref()] = result
+				return err
+			})
+		}
+		facts[p.Key()] = results
+	}
+	return plan.Reading{Facts: facts}, g.Wait()
+}
