@@ -23,6 +23,8 @@ type List struct {
 	Namespace      string
 	Name           string // "" for all that the selectors match
 	Labels, Fields string
+	// Of also selects by NameLabel. Lists that differ only in it share one request, and its answer.
+	Of string
 	// Optional turns a refusal into an empty answer.
 	Optional bool
 }
@@ -31,7 +33,8 @@ type List struct {
 func One(r Ref) List { return List{Kind: r.Kind, Namespace: r.Namespace, Name: r.Name} }
 
 func (q List) Key() string {
-	return strings.Join([]string{"kube", q.Kind.APIVersion, q.Kind.Name, q.Namespace, q.Name, q.Labels, q.Fields}, ":")
+	parts := []string{"kube", q.Kind.APIVersion, q.Kind.Name, q.Namespace, q.Name, q.Labels, q.Fields, q.Of}
+	return strings.Join(parts, ":")
 }
 
 // In returns the answer, which has no objects if the query wasn't asked.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 
@@ -135,44 +136,67 @@ func (r *reading) dryRun(o Object) (DryRun, error) {
 	return out, json.Unmarshal(f.Body, &out.Merged)
 }
 
-// answer answers all lists and requests, and then the previews.
-func (l *lane) answer(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
-	r := &reading{lane: l, ctx: ctx, discovered: map[string]func() error{}}
-	facts, seen, previews := plan.Facts{}, map[string]bool{}, []Preview(nil)
-	var g errgroup.Group
-	g.SetLimit(atOnce)
-	var start func(plan.Query)
-	start = func(q plan.Query) {
-		key := q.Key()
+// several stands for the values of List.Of that share a request.
+const several = "*"
+
+// sorted divides queries by their types, each once. It returns each list with its values of List.Of.
+func sorted(qs []plan.Query) (lists map[List][]string, asks []steps.Ask, previews []Preview) {
+	lists, seen := map[List][]string{}, map[string]bool{}
+	for qs = slices.Clone(qs); len(qs) > 0; qs = qs[1:] {
+		key := qs[0].Key()
 		if seen[key] {
-			return
+			continue
 		}
 		seen[key] = true
-		if p, ok := q.(Preview); ok {
-			previews = append(previews, p)
-			for _, list := range p.Lists {
-				start(list)
+		switch q := qs[0].(type) {
+		case List:
+			of := q.Of
+			if of != "" {
+				q.Of = several
 			}
-			return
+			lists[q] = append(lists[q], of)
+		case steps.Ask:
+			asks = append(asks, q)
+		case Preview:
+			previews = append(previews, q)
+			for _, list := range q.Lists {
+				qs = append(qs, list)
+			}
 		}
-		g.Go(func() (err error) {
-			var fact any
-			switch q := q.(type) {
-			case List:
-				fact, err = r.list(q)
-			case steps.Ask:
-				fact = l.ask(ctx, q)
-			default:
-				err = fmt.Errorf("a cluster can't answer %s", key)
+	}
+	return lists, asks, previews
+}
+
+// answer answers all lists and requests, and then the previews.
+func (l *lane) answer(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
+	r, facts := &reading{lane: l, ctx: ctx, discovered: map[string]func() error{}}, plan.Facts{}
+	lists, asks, previews := sorted(qs)
+	var g errgroup.Group
+	g.SetLimit(atOnce)
+	for q, names := range lists {
+		g.Go(func() error {
+			all := q
+			if q.Of == several {
+				named := fmt.Sprintf("%s in (%s),", NameLabel, strings.Join(names, ","))
+				all.Labels = strings.TrimSuffix(named+q.Labels, ",")
 			}
+			found, err := r.list(all)
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			facts[key] = fact
+			for _, q.Of = range names {
+				facts[q.Key()] = found
+			}
 			return err
 		})
 	}
-	for _, q := range qs {
-		start(q)
+	for _, q := range asks {
+		g.Go(func() error {
+			f := l.ask(ctx, q)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			facts[q.Key()] = f
+			return nil
+		})
 	}
 	if err := g.Wait(); err != nil {
 		return plan.Reading{}, err

@@ -47,7 +47,7 @@ var takes = map[app.Feature]app.Equal{
 	app.Containers: differs("Kubernetes restarts a failed container alone, and the others keep running."),
 	app.CPUShare:   {},
 	app.NoMemory:   differs("Kubernetes has no default for memory, so it neither reserves nor limits any. Set memory."),
-	app.Disk:       differs("Kubernetes reserves the disk space, and doesn't limit it."),
+	app.Disk:       differs("Kubernetes doesn't limit disk space. It reserves space only with the argument disk."),
 	app.ChosenPort: differs("The pod has its own address, and PORT_NAME is a port there. Only the cluster's network " +
 		"reaches $HOST:$PORT_NAME, and localhost is no longer the host."),
 	app.HostPort: differs("With a fixed port, an update stops each pod before its successor starts. On a host of " +

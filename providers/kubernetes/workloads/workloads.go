@@ -160,11 +160,12 @@ func (w workload) selector() object { return object{kube.NameLabel: w.name, comp
 
 // own lists the objects of one kind that have the labels of the workload.
 func (w workload) own(kind kube.Kind) kube.List {
-	return kube.List{Kind: kind, Namespace: w.namespace,
-		Labels: kube.NameLabel + "=" + w.name + "," + componentLabel + "=" + w.kind}
+	q := w.all(kind)
+	q.Of = w.name
+	return q
 }
 
-// all lists the pods or the runs of all apps, or of all jobs, in the namespace.
+// all lists the objects of one kind of all apps, or of all jobs, in the namespace.
 func (w workload) all(kind kube.Kind) kube.List {
 	return kube.List{Kind: kind, Namespace: w.namespace, Labels: componentLabel + "=" + w.kind}
 }
