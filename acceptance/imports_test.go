@@ -60,7 +60,8 @@ var only = []struct {
 }{
 	{"golang.org/x/crypto/ssh", "steps/ssh", "SSH stays behind one package, so that it can be replaced and faked"},
 	{"github.com/moby/buildkit", "images", "BuildKit stays behind one package"},
-	{"k8s.io/client-go", "steps/kube", "credentials of clusters stay in one package, and typed clients out of the program"},
+	{"k8s.io/client-go", "steps/kube",
+		"credentials of clusters stay in one package, and typed clients out of the program"},
 	{module + "acceptance/standin", "acceptance", "nothing outside acceptance may know that the stand-in core exists"},
 	{module + "acceptance/lab", "acceptance cmd/internal/cli", "only the lab commands and the suites make hosts"},
 	{module + "providers/marathon", "providers/marathon providers/registry acceptance", behindContract},

@@ -38,7 +38,8 @@ func kubernetesPrograms(t *testing.T) string {
 			t.Skipf("micromamba is not installed; the suite installs %q from conda-forge with it", kubernetesPackages)
 		}
 		args := []string{"create", "-y", "-q", "-p", dir, "--override-channels", "-c", "conda-forge"}
-		out, err := exec.CommandContext(t.Context(), "micromamba", append(args, kubernetesPackages...)...).CombinedOutput()
+		out, err := exec.CommandContext(t.Context(), "micromamba",
+			append(args, kubernetesPackages...)...).CombinedOutput()
 		if err == nil {
 			err = os.WriteFile(filepath.Join(dir, "complete"), nil, 0o644)
 		}
@@ -101,7 +102,8 @@ func newControlPlane(t *testing.T) controlPlane {
 	} else if err := os.WriteFile(c.kubeconfig, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c.start(t, "etcd", "--data-dir=etcd", "--listen-client-urls=http://"+client, "--advertise-client-urls=http://"+client,
+	c.start(t, "etcd", "--data-dir=etcd", "--listen-client-urls=http://"+client,
+		"--advertise-client-urls=http://"+client,
 		"--listen-peer-urls=http://"+peer)
 	_, port, _ := net.SplitHostPort(server)
 	c.start(t, "kube-apiserver", "--etcd-servers=http://"+client, "--bind-address=127.0.0.1", "--secure-port="+port,
@@ -130,7 +132,8 @@ func freeAddress(t *testing.T) string {
 func (c controlPlane) start(t *testing.T, name string, args ...string) {
 	var log bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), filepath.Join(c.bin, name), args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = c.dir, &log, &log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.Dir, cmd.Stdout, cmd.Stderr = c.dir, &log, &log
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

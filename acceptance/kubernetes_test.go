@@ -35,7 +35,9 @@ func TestAcceptanceKubernetes(t *testing.T) {
 	t.Run("all", func(t *testing.T) {
 		for name, test := range map[string]func(*testing.T, controlPlane){"manifests": kubernetesManifests,
 			"apps": kubernetesApps, "lock": kubernetesLock,
-			"contract": func(t *testing.T, c controlPlane) { kubernetesContract(t, c.kubeconfig, "admin", "shell:1", true) },
+			"contract": func(t *testing.T, c controlPlane) {
+				kubernetesContract(t, c.kubeconfig, "admin", "shell:1", true)
+			},
 		} {
 			t.Run(name, func(t *testing.T) { t.Parallel(); test(t, c) })
 		}
@@ -142,7 +144,8 @@ func kubernetesManifests(t *testing.T, c controlPlane) {
 	d := c.configuration(t, "objects", "token", manifestsHCL)
 	page, err := os.ReadFile("../docs/reference/blocks/manifest.md")
 	example := regexp.MustCompile(`(?s)manifest "pods".*\n}\n`).FindString(string(page))
-	if example == "" || d.Write("pods.cf.hcl", strings.ReplaceAll(example, "kubernetes.lab", "kubernetes.main")) != nil {
+	if example == "" ||
+		d.Write("pods.cf.hcl", strings.ReplaceAll(example, "kubernetes.lab", "kubernetes.main")) != nil {
 		t.Fatalf("the example of the reference is missing: %v", err)
 	}
 	kubectl := func(args ...string) string { return c.kubectl(t, append(args, "-n", "objects")...) }
@@ -179,8 +182,10 @@ func kubernetesManifests(t *testing.T, c controlPlane) {
 	if log, _ := os.ReadFile(filepath.Join(c.dir, "plugin.log")); string(log) != "ran\n" {
 		t.Errorf("the plugin should run once: %q", log)
 	}
-	for context, words := range map[string]string{"wrong": `\(401\)`, "nobody": `"nobody"\s+cannot`, "typo": `no\s+context`} {
-		if r := d.Run(t.Context(), "plan", "-var=context="+context); r.Code == 0 || strings.Contains(r.Stderr, c.token) {
+	for context, words := range map[string]string{"wrong": `\(401\)`, "nobody": `"nobody"\s+cannot`,
+		"typo": `no\s+context`} {
+		if r := d.Run(t.Context(), "plan", "-var=context="+context); r.Code == 0 ||
+			strings.Contains(r.Stderr, c.token) {
 			t.Errorf("context %s: %s", context, r)
 		} else {
 			want(t, r.Stderr, words)
@@ -298,7 +303,8 @@ func kubernetesApps(t *testing.T, c controlPlane) {
 	if strings.Contains(exported, "sesame") || strings.Contains(exported, "clusterform") {
 		t.Errorf("the export has a secret, or marks of clusterform:\n%s", exported)
 	}
-	const strictly = "apply --server-side --force-conflicts --dry-run=server --validate=strict --warnings-as-errors -f -"
+	const strictly = "apply --server-side --force-conflicts --dry-run=server --validate=strict " +
+		"--warnings-as-errors -f -"
 	if out, err := c.try(t, exported, strings.Fields(strictly)...); err != nil {
 		t.Errorf("the server refuses the export: %v\n%s\n%s", err, out, exported)
 	}

@@ -23,6 +23,8 @@ var seenOnHosts = map[string]string{
 	"providers/app/variables.go":          "apps keep the variables of Marathon on other platforms",
 	"providers/linux/users.go":            "a task names its app in its environment",
 	"providers/mesos/daemon/preflight.go": "the package of Marathon reads a file of Mesos",
+
+	"providers/kubernetes/workloads/translate.go": "a CronJob has a concurrencyPolicy too",
 }
 
 // Code outside the platforms doesn't depend on them by name. Sentences for people may mention them.

@@ -53,8 +53,9 @@ func ExportAll(rs []*plan.Resource, format string, chosen func(*plan.Resource) b
 		ks := providers.Filter(d.kinds, func(k Kind) bool { return k.Export.Format == format && format != "" })
 		if ks == nil {
 			known := providers.SortedSet(providers.Map(d.kinds, func(k Kind) string { return k.Export.Format }))
-			return "", diag.List{{Summary: "Unknown format", Detail: fmt.Sprintf("clusterform can't export to %q. Use %s.",
-				format, strings.Join(slices.DeleteFunc(known, func(s string) bool { return s == "" }), " or "))}}
+			return "", diag.List{{Summary: "Unknown format",
+				Detail: fmt.Sprintf("clusterform can't export to %q. Use %s.",
+					format, strings.Join(slices.DeleteFunc(known, func(s string) bool { return s == "" }), " or "))}}
 		}
 		own := kinds(ks).of(d.in.Type)
 		if len(own) == 0 {

@@ -306,7 +306,8 @@ type Console struct {
 }
 
 // Protocol passes input and output on until a command ends. size is nil without a terminal.
-type Protocol func(stream io.ReadWriter, in io.Reader, out, errs io.Writer, size func() (columns, rows int)) (int, error)
+type Protocol func(stream io.ReadWriter, in io.Reader, out, errs io.Writer,
+	size func() (columns, rows int)) (int, error)
 
 // Ask answers queries.
 type Ask = plan.Ask

@@ -187,7 +187,8 @@ func Deltas(want, live, merged kube.Object) (out []plan.Delta) {
 		if d.Before == d.After || live == nil && path == "metadata.labels."+OwnerLabel {
 			continue
 		}
-		if d.Text = strings.Contains(d.Before+d.After, "\n"); want["kind"] == "Secret" && strings.HasPrefix(path, "data.") {
+		d.Text = strings.Contains(d.Before+d.After, "\n")
+		if want["kind"] == "Secret" && strings.HasPrefix(path, "data.") {
 			d = plan.Delta{Field: path, Secret: true}
 		}
 		out = append(out, d)
@@ -237,7 +238,8 @@ func (r Rollout) Problem() string {
 	case r.Unseen:
 		return "its controller hasn't seen the change yet"
 	case r.Replacing():
-		return fmt.Sprintf("%d of %d pods are updated, and %d older ones still run", r.Updated, r.Wanted, r.Pods-r.Updated)
+		return fmt.Sprintf("%d of %d pods are updated, and %d older ones still run",
+			r.Updated, r.Wanted, r.Pods-r.Updated)
 	case r.Available < r.Wanted:
 		return fmt.Sprintf("%d of %d pods are ready", r.Available, r.Wanted)
 	}

@@ -26,8 +26,10 @@ func TestSettled(t *testing.T) {
 		name, live, fields string
 		settled            bool
 	}{
-		{"spelling and defaults", `{cpu: 500m, ports: [{port: 80, protocol: TCP, to: "8"}]}`, cpu + `,"f:ports":{` + port + `}`, true},
-		{"added item", `{cpu: 500m, ports: [{port: 1}, {port: 80, protocol: TCP, to: 8}]}`, cpu + `,"f:ports":{` + port + `}`, true},
+		{"spelling and defaults", `{cpu: 500m, ports: [{port: 80, protocol: TCP, to: "8"}]}`,
+			cpu + `,"f:ports":{` + port + `}`, true},
+		{"added item", `{cpu: 500m, ports: [{port: 1}, {port: 80, protocol: TCP, to: 8}]}`,
+			cpu + `,"f:ports":{` + port + `}`, true},
 		{"changed back", `{cpu: 0.5, ports: [{port: 80, to: 8}]}`, ``, true},
 		{"changed value", `{cpu: "1", ports: [{port: 80, protocol: TCP, to: 8}]}`, `"f:ports":{` + port + `}`, false},
 		{"changed item", `{cpu: 500m, ports: [{port: 80, protocol: TCP, to: 9}]}`,
@@ -40,7 +42,8 @@ func TestSettled(t *testing.T) {
 		fields := one(t, head+`spec: {"f:spec": {`+c.fields+`}}`)["spec"]
 		live["metadata"] = want.Clone()["metadata"]
 		delete(live.Part("metadata"), "namespace")
-		live.Add("metadata.managedFields", kube.Object{"manager": kube.Manager, "operation": "Apply", "fieldsV1": fields})
+		live.Add("metadata.managedFields",
+			kube.Object{"manager": kube.Manager, "operation": "Apply", "fieldsV1": fields})
 		if got := Settled(want, live); got != c.settled {
 			t.Errorf("%s: settled is %v", c.name, got)
 		}

@@ -37,7 +37,8 @@ func (cs *Clusters) Provider() providers.Provider {
 		Blocks: []providers.Block{
 			providers.Define("kubernetes", "An existing Kubernetes cluster that runs apps, jobs and manifests", false,
 				cs.expand),
-			providers.Define("manifest", "Objects of a Kubernetes cluster, from YAML or JSON", false, cs.expandManifest),
+			providers.Define("manifest", "Objects of a Kubernetes cluster, from YAML or JSON", false,
+				cs.expandManifest),
 		},
 		Orphans: map[string]func(plan.Claim) plan.Spec{objectKind: cs.orphan},
 	}

@@ -107,7 +107,8 @@ func parse(text, namespace string, sensitive bool) (out []kube.Object, _ error) 
 		}
 		for _, o := range items {
 			switch ref := o.Ref(); {
-			case !apiVersion.MatchString(ref.Kind.APIVersion) || ref.Kind.Name == "" || !objectName.MatchString(ref.Name):
+			case !apiVersion.MatchString(ref.Kind.APIVersion) || ref.Kind.Name == "" ||
+				!objectName.MatchString(ref.Name):
 				return nil, fmt.Errorf("document %d needs a valid apiVersion, kind and metadata.name", n)
 			case !DNSLabel.MatchString(cmp.Or(ref.Namespace, namespace)):
 				return nil, fmt.Errorf("document %d has an invalid metadata.namespace", n)

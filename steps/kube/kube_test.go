@@ -39,7 +39,8 @@ func TestAttach(t *testing.T) {
 		}
 		var out, errs bytes.Buffer
 		in := strings.Repeat("x", size)
-		if status, err := Attach(stream, strings.NewReader(in), &out, &errs, nil); status != 7 || out.String() != in || errs.String() != "warning" {
+		if status, err := Attach(stream, strings.NewReader(in), &out, &errs, nil); status != 7 ||
+			out.String() != in || errs.String() != "warning" {
 			t.Errorf("%d bytes: status %d, %d bytes, %q, %v", size, status, out.Len(), &errs, err)
 		}
 	}

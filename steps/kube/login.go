@@ -48,7 +48,8 @@ func newLogin(a Access, secrets *secret.Set) (*login, error) {
 		names := slices.Sorted(maps.Keys(file.Contexts))
 		return nil, fmt.Errorf("the kubeconfig has no context %q. It has: %s", a.Context, diag.Listed(names, 8))
 	}
-	c, err := clientcmd.NewNonInteractiveClientConfig(*file, a.Context, &clientcmd.ConfigOverrides{}, nil).ClientConfig()
+	chosen := clientcmd.NewNonInteractiveClientConfig(*file, a.Context, &clientcmd.ConfigOverrides{}, nil)
+	c, err := chosen.ClientConfig()
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("its kubeconfig is invalid: %w", err)

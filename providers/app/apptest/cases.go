@@ -168,7 +168,8 @@ var jobCases = []testCase{
 		s.must("update", options{instead: func(r plan.Spec, _ app.Ask) plan.Spec {
 			return r.(app.JobResource).Stopped([]app.Run{run})
 		}})
-		if runs, err := l.Workload.(app.Job).Runs(l.Ask); len(runs) != all || slices.ContainsFunc(runs, app.Run.Active) {
+		runs, err := l.Workload.(app.Job).Runs(l.Ask)
+		if len(runs) != all || slices.ContainsFunc(runs, app.Run.Active) {
 			s.Errorf("%+v, %v", runs, err)
 		}
 	}},

@@ -44,7 +44,8 @@ func (a App) Compare(in plan.Input) app.State {
 	s.Version, s.Healthy = versionOf(v.main), lastHealthy(v.main, in.Interrupted)
 	if s.Persistent = v.main["kind"] == statefulSet.Name; r.Replacing() {
 		// Kubernetes locks nothing: a new rollout takes the place of the one that runs.
-		s.Deployment, s.Supersede, s.Forced = fmt.Sprint("of generation ", v.main.Int("metadata.generation")), true, in.Force
+		s.Deployment = fmt.Sprint("of generation ", v.main.Int("metadata.generation"))
+		s.Supersede, s.Forced = true, in.Force
 	}
 	if by := kubernetes.Autoscaler(v.main); by != "" && !s.ExternallyScaled {
 		if s.ExternallyScaled = true; len(s.Deltas) > 0 {

@@ -33,7 +33,8 @@ func (w workload) call(what string, more []kube.List, decide next) steps.Call {
 			}
 			v := w.view(f, w.own)
 			if owner := v.main.Label(kubernetes.OwnerLabel); owner != "" && owner != w.owner {
-				return steps.Move{Done: v.wantMain == nil, Fail: fmt.Sprintf("it belongs to the configuration %q", owner)}
+				return steps.Move{Done: v.wantMain == nil,
+					Fail: fmt.Sprintf("it belongs to the configuration %q", owner)}
 			}
 			return decide(f, t, v)
 		}}

@@ -127,7 +127,9 @@ func (j Job) Start(known []app.Run, wait time.Duration) plan.Operation {
 func (j Job) Stop(r app.Run) plan.Operation {
 	return j.call("stop run "+r.ID, []kube.List{j.own(jobKind)}, func(f plan.Facts, t steps.Turn, _ view) steps.Move {
 		found, _ := j.own(jobKind).In(f)
-		active := slices.ContainsFunc(j.runs(f, j.own(jobKind)), func(x app.Run) bool { return x.ID == r.ID && x.Active() })
+		active := slices.ContainsFunc(j.runs(f, j.own(jobKind)), func(x app.Run) bool {
+			return x.ID == r.ID && x.Active()
+		})
 		if active && t.Sent == 0 {
 			return steps.Move{Send: found.Patch(r.ID, object{"spec": object{"activeDeadlineSeconds": 1}})}
 		}

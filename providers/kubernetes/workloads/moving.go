@@ -55,7 +55,7 @@ var takes = map[app.Feature]app.Equal{
 	app.RoutedPort: differs("A proxy block can't send requests to Kubernetes yet. With ingress = true in the " +
 		"kubernetes block, an ingress controller serves the route; point the host name at it."),
 	app.SecretValue:   {},
-	app.NetworkCheck:  differs("The check connects to the address of the pod, so the task can't listen on 127.0.0.1 only."),
+	app.NetworkCheck:  differs("The check connects to the address of the pod, not to 127.0.0.1."),
 	app.HarmlessCheck: differs("A pod that fails its check keeps running, but gets no requests through its Service."),
 	app.HostVolume:    differs("The directory is on the node of each pod. Many clusters forbid such volumes."),
 	app.Persistent:    {},
@@ -98,7 +98,7 @@ var takes = map[app.Feature]app.Equal{
 	app.AlwaysPull:   {Argument: "image_pull_policy", Value: func(app.Setting) any { return "Always" }},
 	app.Network:      differs("All pods share the cluster's network. It doesn't reach the tasks of other platforms."),
 	app.StopGrace:    {Argument: "stop_grace"},
-	app.Backoff:      differs("Kubernetes restarts a failed container on its node after 10 s, doubling up to 5 minutes."),
+	app.Backoff:      differs("Kubernetes restarts a failed container in place after 10 s, doubling up to 5 minutes."),
 	app.Unreachable:  differs("Kubernetes replaces a pod 5 minutes after its node has become unreachable."),
 	app.StopOrder:    differs("Kubernetes chooses the pods that end when an app shrinks."),
 	app.Role:         differs("Kubernetes has no roles or reserved resources: pods may run on every node."),

@@ -141,7 +141,8 @@ func (w *writer) variables(env map[string]object, t *app.Task, b providers.Body,
 				w.out.Secret = map[string][]byte{}
 			}
 			w.out.Secret[prefix+name] = []byte(hidden[name].Reveal())
-			env[name] = object{"valueFrom": object{"secretKeyRef": object{"name": w.secretName(), "key": prefix + name}}}
+			env[name] = object{"valueFrom": object{"secretKeyRef": object{"name": w.secretName(),
+				"key": prefix + name}}}
 		}
 	}
 	return env
@@ -290,7 +291,8 @@ func (w *writer) fetch(sandbox string) {
 	script := "set -e"
 	for _, address := range w.b.Fetch.V {
 		u, err := url.Parse(address)
-		if err != nil || !slices.Contains([]string{"http", "https", "ftp"}, u.Scheme) || strings.Trim(u.Path, "/.") == "" {
+		if err != nil || !slices.Contains([]string{"http", "https", "ftp"}, u.Scheme) ||
+			strings.Trim(u.Path, "/.") == "" {
 			w.errorf(w.b.Fetch.At, "Invalid URL", "fetch needs http, https or ftp URLs that end with a file name. "+
 				"Put other files into the image. For the login to a registry, use image_pull_secrets.")
 			continue

@@ -7,7 +7,8 @@ import (
 )
 
 func TestEscaped(t *testing.T) {
-	for text, want := range map[string]string{"$A ${B} $": "$A ${B} $", "$(date)": "$$(date)", "$$": "$$$", "$$(a)": "$$$$(a)"} {
+	for text, want := range map[string]string{"$A ${B} $": "$A ${B} $", "$(date)": "$$(date)",
+		"$$": "$$$", "$$(a)": "$$$$(a)"} {
 		if got := escaped(text); got != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}
@@ -22,8 +23,10 @@ func TestCause(t *testing.T) {
 	}{
 		{`"conditions":[{"type":"Ready","status":"True"}]`, "", false},
 		{`"conditions":[{"type":"PodScheduled","status":"False","message":"no cpu"}]`, "unschedulable: no cpu", false},
-		{scheduled + `"containerStatuses":[{"state":{"waiting":{"reason":"ImagePullBackOff"}}}]`, "can't get its image", false},
-		{scheduled + `"containerStatuses":[{"state":{"waiting":{"reason":"InvalidImageName"}}}]`, "can't get its image", true},
+		{scheduled + `"containerStatuses":[{"state":{"waiting":{"reason":"ImagePullBackOff"}}}]`,
+			"can't get its image", false},
+		{scheduled + `"containerStatuses":[{"state":{"waiting":{"reason":"InvalidImageName"}}}]`,
+			"can't get its image", true},
 		{scheduled + `"initContainerStatuses":[{"name":"a","restartCount":3,"lastState":{"terminated":` +
 			`{"exitCode":137,"reason":"OOMKilled"}}}]`, "container a of pod p ended with status 137 (OOMKilled)", true},
 	} {
@@ -31,14 +34,16 @@ func TestCause(t *testing.T) {
 		if err := json.Unmarshal([]byte(`{"metadata":{"name":"p"},"status":{`+c.status+`}}`), &pod); err != nil {
 			t.Fatal(err)
 		}
-		if got, final := (workload{}).cause(nil, pod); !strings.Contains(got, c.want) || (got == "") != (c.want == "") || final != c.final {
+		if got, final := (workload{}).cause(nil, pod); !strings.Contains(got, c.want) ||
+			(got == "") != (c.want == "") || final != c.final {
 			t.Errorf("%s: %q, %v", c.status, got, final)
 		}
 	}
 }
 
 func TestUnavailable(t *testing.T) {
-	for update, want := range map[string]int{`{"maxSurge":"25%","maxUnavailable":0}`: 0, `{"maxSurge":0,"maxUnavailable":"5%"}`: 1,
+	for update, want := range map[string]int{`{"maxSurge":"25%","maxUnavailable":0}`: 0,
+		`{"maxSurge":0,"maxUnavailable":"5%"}`:  1,
 		`{"maxSurge":1,"maxUnavailable":"55%"}`: 5, `{"maxSurge":1,"maxUnavailable":2}`: 2, `null`: 1} {
 		var main object
 		if err := json.Unmarshal([]byte(`{"spec":{"strategy":{"rollingUpdate":`+update+`}}}`), &main); err != nil {

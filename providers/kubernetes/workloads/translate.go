@@ -156,7 +156,7 @@ func (w *writer) strategy(spec object, b *Block) {
 	}{{"maxSurge", surge, b.MaxSurge}, {"maxUnavailable", unavailable, b.MaxUnavailable}} {
 		var v any = row.Or(row.fallback)
 		if !amount.MatchString(v.(string)) {
-			w.errorf(row.At, "Invalid number of pods", "Expected a whole number or a percentage, such as 1 or \"25%%\".")
+			w.errorf(row.At, "Invalid number of pods", "Expected a number or a percentage, such as 1 or \"25%%\".")
 		} else if n, err := strconv.Atoi(v.(string)); err == nil {
 			v = n
 		}

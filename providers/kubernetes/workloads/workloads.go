@@ -65,8 +65,9 @@ func (p Platform) Reach() ([]string, string) { return []string{p.cluster.Lane}, 
 
 // Feed implements app.AppPlatform.
 func (p Platform) Feed(in *providers.Instance) (app.Feed, diag.List) {
-	return app.Feed{}, diag.Errorf(in.Range, "Proxies can't follow Kubernetes yet", "A proxy block can't send requests "+
-		"to pods. Remove %s from platforms, and set ingress = true in the kubernetes block of its apps.", p.cluster.Lane)
+	return app.Feed{}, diag.Errorf(in.Range, "Proxies can't follow Kubernetes yet", "A proxy block can't send "+
+		"requests to pods. Remove %s from platforms, and set ingress = true in the kubernetes block of its apps.",
+		p.cluster.Lane)
 }
 
 // Keys of a claim's data.
