@@ -101,9 +101,9 @@ func (w workload) cause(f plan.Facts, pod object) (text string, final bool) {
 		switch reason := waits.Text("reason"); {
 		case c["ready"] == true:
 		case strings.Contains(reason, "Image"):
-			return fmt.Sprintf("%s can't get its image: %s: %s", name, reason, cmp.Or(warning, waits.Text("message"))),
+			return fmt.Sprintf("%s can't get its image: %s: %s", name, reason, cmp.Or(waits.Text("message"), warning)),
 				reason == "InvalidImageName" || reason == "ErrImageNeverPull"
-		case ended != nil:
+		case ended != nil && (ended.Int("exitCode") != 0 || c.Int("restartCount") > 0):
 			how := strings.Trim(fmt.Sprintf("%s; %s", ended["reason"], cmp.Or(ended.Text("message"), warning)), "; ")
 			return fmt.Sprintf("container %s of %s ended with status %d (%s)", c["name"], name, ended.Int("exitCode"),
 				how), c.Int("restartCount") >= mostRestarts
