@@ -73,7 +73,7 @@ func (s *scope) withoutResources(addr plan.Addr, x providers.Expansion) provider
 			s.run.reached = append(s.run.reached, p.Reach(x.Handle)...)
 		}
 	}
-	return providers.Expansion{Handle: x.Handle, Exports: x.Exports, Deferred: x.Deferred}
+	return providers.Expansion{Handle: x.Handle, Exports: x.Exports, Deferred: x.Deferred, API: x.API}
 }
 
 // Members are the sorted names of the hosts that a plan reads: those of this configuration, and those
