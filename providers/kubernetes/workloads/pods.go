@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -106,7 +107,7 @@ func (w workload) cause(f plan.Facts, pod object) (text string, final bool) {
 		case ended != nil && (ended.Int("exitCode") != 0 || c.Int("restartCount") > 0):
 			how := strings.Trim(fmt.Sprintf("%s; %s", ended["reason"], cmp.Or(ended.Text("message"), warning)), "; ")
 			return fmt.Sprintf("container %s of %s ended with status %d (%s)", c["name"], name, ended.Int("exitCode"),
-				how), c.Int("restartCount") >= mostRestarts
+				how), c.Int("restartCount") >= mostRestarts && c.Get("state.running") == nil
 		case waits.Text("message") != "":
 			return fmt.Sprintf("%s can't start: %s: %s", name, reason, waits["message"]), false
 		}
@@ -178,12 +179,14 @@ func (w workload) Tasks(ask app.Ask, ended bool) (out []app.Instance, err error)
 	return out, err
 }
 
+var stamped = regexp.MustCompile(`^\d{4}-`)
+
 // Logs implements app.Workload. Kubernetes doesn't separate the two streams, so each has both.
 func (w workload) Logs(ask app.Ask, tasks []app.Instance, _ string, last int) (func() ([]app.LogChunk, error), error) {
 	seen, first := make([]time.Time, len(tasks)), true
 	return func() (out []app.LogChunk, err error) {
 		defer func() { first = false }()
-		var qs []plan.Query
+		var qs, others []plan.Query
 		for i, t := range tasks {
 			pod, restarted := strings.CutSuffix(t.ID, previous)
 			options := url.Values{"container": {cmp.Or(t.Container, w.name)}, "timestamps": {"true"},
@@ -193,12 +196,21 @@ func (w workload) Logs(ask app.Ask, tasks []app.Instance, _ string, last int) (f
 			} else if !seen[i].IsZero() {
 				options.Set("sinceTime", seen[i].UTC().Format(time.RFC3339))
 			}
-			path := fmt.Sprintf("/api/v1/namespaces/%s/pods/%s/log?%s", w.namespace, pod, options.Encode())
-			qs = append(qs, steps.Ask{Path: path})
+			path := fmt.Sprintf("/api/v1/namespaces/%s/pods/%s/log?", w.namespace, pod)
+			qs = append(qs, steps.Ask{Path: path + options.Encode()})
+			options.Set("previous", fmt.Sprint(!restarted))
+			others = append(others, steps.Ask{Path: path + options.Encode()})
 		}
 		f, err := ask(qs...)
 		for i := 0; i < len(tasks) && err == nil; i++ {
 			answer, _ := qs[i].(steps.Ask).In(f)
+			// A container may have restarted since it was listed, and the kubelet keeps only one that has ended.
+			if first && tasks[i].Ended() && !stamped.Match(answer.Body) {
+				more, _ := ask(others[i]) // the first answer counts if there is no second
+				if other, _ := others[i].(steps.Ask).In(more); stamped.Match(other.Body) {
+					answer = other
+				}
+			}
 			if why := kube.Refusal(answer); why != "" && (first || answer.Status != http.StatusNotFound) {
 				return out, errors.New(why)
 			}
