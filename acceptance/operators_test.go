@@ -93,7 +93,7 @@ func commandsOnHosts(t *testing.T, s *lab.State) {
 	write(t, d, "hosts.cf.hcl", harness.HostsHCL(s, lab.UserOpsPassword, true))
 	want(t, must(t, d, 5, "exec", "-limit=h3", "--", "id").Stderr, "sudo_password")
 	edit(t, d, "hosts.cf.hcl", "sudo ", fmt.Sprintf("sudo_password = trimspace(file(%q))\n  sudo ", s.PasswordFile))
-	on(t, s, "h3", "echo MaxSessions 1 >/etc/ssh/sshd_config.d/one.conf; systemctl reload ssh")
+	on(t, s, "h3", "echo MaxSessions 1 >/etc/ssh/sshd_config.d/one.conf; systemctl restart ssh")
 	want(t, must(t, d, 0, "exec", "-limit=h3", "--", "sh", "-c", "cat; id -un").Stdout, "^  h3  root\n$")
 	write(t, d, "main.cf.hcl", `file "broken" {}`)
 	want(t, must(t, d, 0, "ssh", "h3", "--", "id -un").Stdout, "^opspw\n$")
