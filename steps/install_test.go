@@ -39,7 +39,7 @@ func ledgerWith(kind, id string) string {
 func TestPackagesOfOthersStay(t *testing.T) {
 	eachShell(t, func(t *testing.T, sh []string) {
 		for _, c := range []struct{ gone, refused string }{
-			{"brought", ""}, {"ours", ""}, {"brought asked:amd64", "would also remove asked"},
+			{"brought", ""}, {"ours", ""}, {"brought asked:amd64", "remove asked, which"},
 		} {
 			h := aptHost(t, "2.6.1", `case "$*" in *--no-remove*) exit 100 ;; esac`)
 			h.write(t, "state/c/ledger.json", ledgerWith("package", "ours"), 0o600)
