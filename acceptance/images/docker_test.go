@@ -133,6 +133,10 @@ func TestDockerContainer(t *testing.T) {
 			t.Logf("%s", log)
 		}
 	})
+	const listens = "until [ -S /run/buildkit/buildkitd.sock ]; do sleep 0.1; done"
+	if out, err := docker("exec", "buildx_buildkit_bk0", "timeout", "60", "sh", "-c", listens); err != nil {
+		t.Fatalf("buildkitd doesn't listen: %v\n%s", err, out)
+	}
 	files := smallImage(t)
 	files["main.cf.hcl"] = "builder \"bk\" { address = \"docker-container://buildx_buildkit_bk0\" }\n" +
 		strings.Replace(strings.ReplaceAll(files["main.cf.hcl"], "team/small", "team/container"), "image \"small\" {", "image \"small\" {\n  builder = builder.bk", 1)
