@@ -120,7 +120,8 @@ func (w *fleetWatch) run(ctx context.Context) {
 		if len(zk) > 1 && !w.f.together {
 			note("ZooKeeper servers are down: %v", zk)
 		}
-		if len(s.leaders) > 1 {
+		// The masters don't answer at the same moment, so one sample may have a leader and its successor.
+		if len(s.leaders) > 1 && now.After(since) {
 			note("masters lead beside each other: %v", s.leaders)
 		}
 		if now.Sub(led) > electionMesos {
@@ -206,6 +207,9 @@ func (w *fleetWatch) check(what string, a announced) {
 		group string
 		seen  int
 	}{{".agents", w.agentsDown}, {".masters", w.mastersDown}} {
+		if w.f.together && g.group == ".masters" {
+			continue // their sessions may expire while the whole ensemble restarts
+		}
 		if said := a.together(g.group); g.seen > said {
 			t.Errorf("%s: %d of %s were down together, and the plan says %d at most", what, g.seen, g.group, said)
 		}
