@@ -58,9 +58,15 @@ var never = when{event: -1}
 // applyAndKill runs apply and kills it -9.
 func applyAndKill(t *testing.T, d harness.Dir, at when) killed {
 	t.Helper()
+	return runAndKill(t, d, at, "apply")
+}
+
+// runAndKill is applyAndKill for any command that changes hosts.
+func runAndKill(t *testing.T, d harness.Dir, at when, command string, more ...string) killed {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	cmd := d.Command(ctx, "apply", "-auto-approve", "-json", "-lock-timeout=60s")
+	cmd := d.Command(ctx, append([]string{command, "-auto-approve", "-json", "-lock-timeout=60s"}, more...)...)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Error(err)

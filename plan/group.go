@@ -107,6 +107,9 @@ type Member struct {
 	// Leaving: it is no longer declared, and its resources are to be removed. Without Facts it
 	// was unreachable: it stays as it is, and may still run.
 	Leaving bool
+	// Maintained: its host is taken out of service as a whole, and Specs are all that it declares.
+	// Parked: it stays out when the run ends.
+	Maintained, Parked bool
 	// LeftOut: this plan doesn't change it, whatever there is to do. If it is also Leaving, it
 	// wasn't read.
 	LeftOut bool

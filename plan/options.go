@@ -26,6 +26,11 @@ type Options struct {
 	Force bool
 	// Rollback plans the rollback of the last rollout.
 	Rollback bool
+	// Maintenance names the command, if the plan works on hosts without applying the configuration:
+	// patch, reboot, exec, drain or undrain. It removes nothing, and adds only history to ledgers.
+	Maintenance string
+	// Drain is what the command drain records, or what undrain deletes.
+	Drain *Drain
 	// Baseline also collects the differences that a baseline could cover.
 	Baseline bool
 	// AllowUnreachable plans without the lanes that cannot be reached.

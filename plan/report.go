@@ -28,6 +28,8 @@ type ReportField struct {
 type Finding struct {
 	Problem string // what is wrong
 	Remedy  string // how to fix it, with the command where there is one
+	// OutOfService: a run has left it out of service. That is no problem on a drained host.
+	OutOfService bool `json:"-"`
 }
 
 // StatusReporter is implemented by specs that can tell how the declared thing is doing.

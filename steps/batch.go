@@ -86,7 +86,7 @@ func CompileBatch(b plan.Batch, paths Paths) (Message, func([]Result) []plan.Out
 // did.
 func toTheEnd(op plan.Operation) bool {
 	switch o := op.(type) {
-	case Install, Uninstall:
+	case Install, Uninstall, Upgrade:
 		return true
 	case Command:
 		return o.Long

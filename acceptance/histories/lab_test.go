@@ -196,6 +196,7 @@ func (w *labHosts) run(c command, signals <-chan os.Signal, out io.Writer) int {
 // finished waits until the hosts have finished what a run that was cut short had sent to them.
 func (w *labHosts) finished() {
 	for _, h := range hosts {
+		w.booted(h, "true") // the run may have asked for a reboot
 		w.on(h, `lock=/var/lib/clusterform/test/lock; [ ! -f $lock ] || flock -w 120 $lock true`)
 		w.listening(h)
 	}
@@ -318,7 +319,12 @@ func (w *labHosts) reboot(host string) {
 	w.on(host, "touch /run/before-reboot")
 	// The host may be gone before it answers.
 	_, _ = harness.On(w.t.Context(), w.lab, host, "systemctl --no-block reboot")
-	const booted = "[ ! -e /run/before-reboot ] && systemctl is-system-running --wait | grep -qE 'running|degraded'"
+	w.booted(host, "[ ! -e /run/before-reboot ]")
+}
+
+// booted waits until a host has started everything, and a condition holds.
+func (w *labHosts) booted(host, condition string) {
+	booted := condition + " && systemctl is-system-running --wait | grep -qE 'running|degraded'"
 	for limit := time.Now().Add(3 * time.Minute); ; time.Sleep(500 * time.Millisecond) {
 		if _, err := harness.On(w.t.Context(), w.lab, host, booted); err == nil {
 			return
@@ -327,3 +333,8 @@ func (w *labHosts) reboot(host string) {
 		}
 	}
 }
+
+func (w *labHosts) boot(host string) string { return w.on(host, "cat /proc/sys/kernel/random/boot_id") }
+
+// offerUpgrade offers nothing: TestAcceptanceMaintenance has a repository for that.
+func (w *labHosts) offerUpgrade(string) bool { return false }

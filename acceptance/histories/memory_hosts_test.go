@@ -31,7 +31,12 @@ type machine struct {
 	started   map[string]time.Time // when the service manager last started each service
 	proxy     string               // the configuration that HAProxy has read
 	agent     agent
+	boots     int
+	// An outdated host has an upgrade pending, which asks for a reboot on every other boot.
+	outdated, wantsReboot bool
 }
+
+func (m *machine) bootID() string { return fmt.Sprint("boot-", m.boots) }
 
 func regular(content string) conformance.Node {
 	return conformance.Node{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root", Content: content}
@@ -61,6 +66,12 @@ func newMachine(w *memory, name string, latency time.Duration) *machine {
 				"/etc/mesos-master/work_dir": regular(""), "/etc/mesos-slave/work_dir": regular("")}},
 	}
 	m.Outputs[framework.Java.Script] = func(*conformance.Host) steps.OutputFact { return steps.OutputFact{} }
+	prints := func(q steps.Output, text func() string) {
+		m.Outputs[q.Script] = func(*conformance.Host) steps.OutputFact { return steps.OutputFact{Stdout: []byte(text())} }
+	}
+	prints(steps.Boot, m.bootID)
+	prints(steps.RebootReasons, func() string { return when(m.wantsReboot, "a package asks for a reboot") })
+	m.Upgrades = func() string { return when(m.outdated, "libc6 2.36-10 2.36-9") }
 	m.Remote = func(_ *conformance.Host, q plan.Query) any {
 		switch q := q.(type) {
 		case steps.HTTP:
@@ -86,6 +97,9 @@ func (m *machine) runs(service string) bool { return m.processes[service].pid !=
 func (m *machine) do(op plan.Operation, carryOut func() error) error {
 	if c, ok := op.(steps.Command); ok {
 		m.script(c)
+	}
+	if _, ok := op.(steps.Upgrade); ok {
+		m.outdated, m.wantsReboot = false, m.wantsReboot || m.outdated && m.boots%2 == 0
 	}
 	m.Now = time.Now().Add(-time.Second) // the host adds a second
 	err := carryOut()
@@ -135,7 +149,7 @@ func (m *machine) script(c steps.Command) {
 		m.w.mesos.shutDown(m)
 	} else if strings.Contains(c.Script, "--kill-who=all") {
 		m.w.mesos.endTasks(m, "TASK_LOST")
-	} else if !strings.Contains(c.Script, "haproxy -c") {
+	} else if !strings.Contains(c.Script, "haproxy -c") && !strings.HasPrefix(c.Script, "exec sync ") {
 		m.w.unknown("%s:\n%s", c.Label, c.Script)
 	}
 }

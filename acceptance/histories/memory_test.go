@@ -135,7 +135,8 @@ func (w *memory) run(c command, signals <-chan os.Signal, out io.Writer) int {
 		case <-ctx.Done():
 		}
 	}()
-	code := inprocess.Run(ctx, s, interrupts, out, append(slices.Clone(c.args), dir)...)
+	dashes := slices.Index(append(slices.Clone(c.args), "--"), "--")
+	code := inprocess.Run(ctx, s, interrupts, out, slices.Insert(slices.Clone(c.args), dashes, dir)...)
 	if s.killed.Load() {
 		return -1
 	}
@@ -212,6 +213,15 @@ func (l lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]
 		out[i].Skipped = slices.ContainsFunc(s.After, func(a int) bool { return out[a].Skipped || out[a].Err != nil })
 		for n := 0; n < len(s.Ops) && !out[i].Skipped && out[i].Err == nil; n++ {
 			part.Steps = []plan.Step{{Key: s.Key, Ops: s.Ops[n : n+1]}}
+			if op, reboots := s.Ops[n].(steps.Reboot); reboots {
+				begins := false
+				if lost := l.send(func() { begins = op.From == l.m.bootID() }); lost != nil {
+					return nil, lost
+				} else if begins {
+					l.s.w.reboot(l.m.name)
+				}
+				continue
+			}
 			if lost := l.send(func() {
 				out[i].Err = l.m.do(s.Ops[n], func() error {
 					one, err := l.Lane.Run(ctx, part, on)
@@ -293,6 +303,8 @@ func (w *memory) reboot(host string) {
 	}
 	w.mu.Lock()
 	w.mesos.reboot(w.machines[host])
+	w.machines[host].boots++
+	w.machines[host].wantsReboot = false
 	services := maps.Clone(w.machines[host].Services)
 	w.mu.Unlock()
 	for _, service := range daemons {
@@ -300,6 +312,19 @@ func (w *memory) reboot(host string) {
 			w.systemctl(host, "start", service)
 		}
 	}
+}
+
+func (w *memory) boot(host string) string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.machines[host].bootID()
+}
+
+func (w *memory) offerUpgrade(host string) (offered bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.machines[host].outdated = true
+	return true
 }
 
 var refused = steps.HTTPFact{Error: "connection refused"}

@@ -157,6 +157,9 @@ var actions = []action{
 		t.w.reboot(members[n%len(members)])
 		t.rebooted()
 	}},
+	{"maintain", 2, nil, func(t *trial, _ change, n int) { t.maintain(n, cut{}) }},
+	{"kill-maintain", 1, nil, func(t *trial, _ change, n int) { t.maintain(n, cutAt(os.Kill, n)) }},
+	{"drain", 1, nil, func(t *trial, _ change, n int) { t.drain(n) }},
 	{"other", 1, nil, func(t *trial, _ change, _ int) { t.applyOther() }},
 	{"hand-over", 1, nil, func(t *trial, _ change, _ int) { t.handOver() }},
 	{"released", 1, harmless, func(t *trial, c change, n int) { t.applyReleased(c, n) }},

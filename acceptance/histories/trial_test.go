@@ -48,6 +48,8 @@ type outcome struct {
 
 	exits   []int
 	allowed map[key][]string // values, where they may differ from those before
+	// maintained are the hosts that the run may take down.
+	maintained []string
 	// complete says that the run must leave nothing to do.
 	complete bool
 }

@@ -37,6 +37,10 @@ type world interface {
 	write(host, path, content string)
 	systemctl(host, verb, service string)
 	reboot(host string)
+	// boot returns the id of the host's present boot.
+	boot(host string) string
+	// offerUpgrade makes a package of the host outdated, if this world can.
+	offerUpgrade(host string) (offered bool)
 }
 
 // site is what differs between the configurations of two worlds.

@@ -25,6 +25,10 @@ type book struct {
 	begun map[string]bool
 	// back: the run is a rollback.
 	back bool
+	// aside: the run is maintenance. It must not replace the record of the last rollout, or settle it.
+	aside bool
+	// undrain is the host whose drain ends if the run succeeds.
+	undrain string
 	// gone: nothing of this configuration stays on the lane.
 	gone bool
 	// lastIndex: an index host leaves. Other hosts that leave may be found through it alone, so it
@@ -41,7 +45,7 @@ type book struct {
 
 func (p *run) book(lane string, by plan.Holder) *book {
 	old := p.Read.Ledgers[lane]
-	b := &book{}
+	b := &book{aside: p.Options.Maintenance != ""}
 	b.ledger, b.members = p.NextLedger(lane)
 	b.ledger.Run, b.ledger.By, b.ledger.At = by.Run, by.Who+"@"+by.Host, by.Since.UTC().Truncate(time.Second)
 	// The run's ID is random, and the lane's name makes this one unique within the run.
@@ -56,6 +60,7 @@ func (p *run) book(lane string, by plan.Holder) *book {
 		}
 	}
 	b.into, b.begun = plan.Hash(append([]byte(by.Run), b.written...))[:12], map[string]bool{}
+	b.drains(p, old)
 	if p.Options.Rollback {
 		b.back = true
 		return b
@@ -79,6 +84,20 @@ func (p *run) book(lane string, by plan.Holder) *book {
 		}
 	}
 	return b
+}
+
+// drains keeps the drains of declared hosts, and adds that of this run.
+func (b *book) drains(p *run, old *ledger.Ledger) {
+	b.ledger.Drained = map[string]plan.Drain{}
+	if old != nil {
+		maps.Copy(b.ledger.Drained, old.Drained)
+	}
+	maps.DeleteFunc(b.ledger.Drained, func(host string, _ plan.Drain) bool { return !p.Desired.Declares(host) })
+	if d := p.Options.Drain; p.Options.Maintenance == plan.Undrain {
+		b.undrain = d.Host
+	} else if d != nil && (b.ledger.Index || p.Read.Ledgers[d.Host] == old) {
+		b.ledger.Drained[d.Host] = *d
+	}
 }
 
 // before returns the entry of a shared object in another lane's ledger.
@@ -151,10 +170,13 @@ func (b *book) put(it *planner.Item, applying bool) {
 
 // begin writes down the intent of a batch and returns the batch that writes the ledger.
 func (b *book) begin(p *run, ba *rollout.Batch, l plan.Lane) plan.Batch {
-	b.ledger.Unsettled = true
 	for _, n := range ba.Nodes {
 		b.history.begin(p.Node(n))
 	}
+	if b.aside {
+		return b.changed()
+	}
+	b.ledger.Unsettled = true
 	if b.back {
 		if b.ledger.Last != nil {
 			b.ledger.Last.Working = nil
@@ -244,6 +266,12 @@ func (b *book) unwritten() { b.written, b.failed = nil, true }
 // final is like changed, but removes the ledger of a lane where nothing is left. settled:
 // everything ended well on all lanes.
 func (b *book) final(settled bool) plan.Batch {
+	if b.aside {
+		if settled {
+			delete(b.ledger.Drained, b.undrain)
+		}
+		return b.changed()
+	}
 	if b.gone && len(b.ledger.Owned) == 0 && (settled || !b.lastIndex) {
 		return plan.Batch{Ledger: []byte{}}
 	}

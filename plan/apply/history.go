@@ -29,6 +29,8 @@ func (b *book) openHistory(p *run, lane string, o Options, removed map[string]st
 		h.record.Operation = "destroy"
 	case p.Options.Rollback:
 		h.record.Operation = "rollback"
+	case b.aside:
+		h.record.Operation = p.Options.Maintenance
 	}
 	if old := p.Read.Ledgers[lane]; old != nil {
 		h.earlier = ledger.Recent(old.History)

@@ -130,7 +130,7 @@ func (w *walker) renewed(ctx context.Context, r *renewal) {
 			continue
 		}
 		w.failed(n, plan.Outcome{Failed: -1, Err: err}, false, func(int) bool { return false })
-		if _, worked := w.disturbed[plan.MemberKey(it.Group, it.Lane)]; worked {
+		if _, worked := w.disturbed[plan.MemberKey(it.Group, it.Lane)]; worked && w.p.Options.Maintenance == "" {
 			w.startRestore(ctx, it, len(w.ds)-1)
 		}
 	}

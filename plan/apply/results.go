@@ -38,7 +38,7 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 			continue
 		}
 		w.worked(it)
-		if it.Group != "" && r.err == nil {
+		if it.Group != "" && r.err == nil && w.p.Options.Maintenance == "" {
 			failed, at = it, len(w.ds)-1
 		}
 		if back := w.newRevert(it, len(w.ds)-1); back != nil && r.err == nil {

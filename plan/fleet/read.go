@@ -35,6 +35,8 @@ type State struct {
 	Forgotten map[string]plan.MemberRef
 	// Beside are lanes that the plan doesn't change, but whose groups it must know.
 	Beside map[string]bool
+	// Drained hosts count as down; see plan.Drain. Paused are those of them that the plan leaves out.
+	Drained, Paused map[string]bool
 	// Locked are the lanes that were read under their lock, held those that another run has
 	// locked.
 	Locked map[string]plan.Lane
@@ -45,7 +47,7 @@ func Empty(beside map[string]bool) *State {
 	return &State{Facts: map[string]plan.Facts{}, Ledgers: map[string]*ledger.Ledger{}, Others: map[string][]byte{},
 		Errs: map[string]error{}, ReadOnly: map[string]string{},
 		Left: map[string]bool{}, Forgotten: map[string]plan.MemberRef{}, Beside: beside, Locked: map[string]plan.Lane{},
-		Held: map[string]bool{}}
+		Held: map[string]bool{}, Drained: map[string]bool{}, Paused: map[string]bool{}}
 }
 
 // Read asks every lane everything at once: one round trip each. Lanes that
@@ -55,6 +57,11 @@ func Read(ctx context.Context, d *plan.Desired, kept []*plan.Resource, lanes pla
 	queries, beside := QueriesByLane(kept), map[string]bool{}
 	if o.Partial() {
 		whole := QueriesByLane(withGroups(d, kept))
+		for name := range d.Members {
+			if o.Drain != nil {
+				whole[name] = slices.Clip(whole[name]) // any host may be an index host, and record the drain
+			}
+		}
 		for name := range whole {
 			_, asked := queries[name]
 			beside[name] = !asked
@@ -93,7 +100,7 @@ func Read(ctx context.Context, d *plan.Desired, kept []*plan.Resource, lanes pla
 	ds = append(ds, r.forget(d, o)...)
 	ds = append(ds, r.shrunk(d, o)...)
 	sort.Strings(r.Lanes)
-	return r, ds
+	return r, r.drains(d, o, ds)
 }
 
 func (r *State) isIndex(lane string) bool { return r.Ledgers[lane] != nil && r.Ledgers[lane].Index }

@@ -44,6 +44,9 @@ type Ledger struct {
 	PendingTriggers map[string][]string `json:"owed,omitempty"`
 	// Last is what the last rollout replaced here, for taking it back.
 	Last *Rollout `json:"last,omitempty"`
+	// Drained has the ledger's own host while it is drained. Index hosts list all drained hosts, so
+	// that status can tell why one is switched off.
+	Drained map[string]plan.Drain `json:"drained,omitempty"`
 	// History has the latest runs that did something here, the oldest first. Releases that don't
 	// know it drop it when they write the ledger.
 	History []*Record `json:"history,omitempty"`
@@ -122,6 +125,19 @@ func Pending(ledgers map[string]*Ledger) map[string][]string {
 	for lane, l := range ledgers {
 		for key := range l.PendingTriggers {
 			out[key] = append(out[key], lane)
+		}
+	}
+	return out
+}
+
+// Drains returns the drained hosts. A host's own ledger decides, if it was read.
+func Drains(ledgers map[string]*Ledger) map[string]plan.Drain {
+	out := map[string]plan.Drain{}
+	for lane, l := range ledgers {
+		for host, d := range l.Drained {
+			if host == lane || ledgers[host] == nil && !d.At.Before(out[host].At) {
+				out[host] = d
+			}
 		}
 	}
 	return out

@@ -23,6 +23,7 @@ type Outline struct {
 	ConfigDigest string            `json:"config_digest"` // sealed
 	Destroy      bool              `json:"destroy,omitempty"`
 	Rollback     bool              `json:"rollback,omitempty"`
+	Maintenance  string            `json:"-"` // such plans aren't saved
 	Allow        []string          `json:"allow,omitempty"`
 	Force        bool              `json:"force,omitempty"`
 	Last         *LastRollout      `json:"last_rollout,omitempty"`

@@ -118,7 +118,7 @@ func (p *Plan) groupMembers() map[string]*members {
 	for _, ms := range groups {
 		for lane, m := range ms.lane {
 			_, lost := p.Read.Errs[lane]
-			m.Serving = !lost && m.Facts != nil && ms.Serving != nil && ms.Serving(m.Facts)
+			m.Serving = !lost && !p.Read.Drained[lane] && m.Facts != nil && ms.Serving != nil && ms.Serving(m.Facts)
 			m.Leaving = m.away || len(m.nodes) > 0 && !m.stays
 			m.lost = lost && !m.away
 		}

@@ -29,6 +29,11 @@ func (p *Plan) Touched() []string {
 	for lane := range p.Read.Held {
 		set[lane] = true
 	}
+	for lane, l := range p.Read.Ledgers {
+		if p.Options.Drain != nil && l.Index {
+			set[lane] = true
+		}
+	}
 	if p.whole() && !p.Options.Rollback {
 		for lane, l := range p.Read.Ledgers {
 			_, host := p.declared.Members[lane]
@@ -104,11 +109,10 @@ func (p *Plan) late(it *Item) []string {
 }
 
 // stillPending returns the reactions that a ledger lists, without those of resources that this
-// plan doesn't change or that are no longer declared. A rollback decides about neither and
-// keeps them.
+// plan doesn't change or that are no longer declared. Rollbacks and maintenance keep them.
 func (p *Plan) stillPending(owed map[string][]string) map[string][]string {
 	out := maps.Clone(owed)
-	if p.Options.Rollback {
+	if p.Options.Rollback || p.Options.Maintenance != "" {
 		return out
 	}
 	maps.DeleteFunc(out, func(key string, _ []string) bool {

@@ -100,10 +100,10 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 	if !o.Destroy {
 		ds = append(ds, p.settle(ctx)...)
 		var pds diag.List
-		kept = p.gone(kept)
+		kept = p.Read.Unpaused(p.gone(kept))
 		p.forgets = len(p.Read.Forgotten) > 0
 		kept, pds = p.pass(ctx, kept)
-		ds = append(ds, pds...)
+		kept, ds = p.Read.Unpaused(kept), append(ds, pds...)
 	}
 
 	orphans, ods := p.orphans(ctx)
@@ -134,6 +134,9 @@ func (p *Plan) prove() diag.List {
 		if it.Refuse != nil && it.Change.IsChange() && it.Change.Problem == "" {
 			it.Change.Problem = it.Refuse(p.Read.Facts)
 		}
+		if p.Options.Rollback && it.Change.IsChange() && p.Read.Pauses(it.Lane, it.Spec.Claim()) {
+			it.Change.Unsafe, it.Change.Problem = true, "The host is drained. First run: clusterform undrain "+it.Lane
+		}
 		p.refuseBlindStart(it)
 		ds = append(ds, it.Refusals()...)
 		if why := p.Read.ReadOnly[it.Lane]; why != "" && it.Change.IsChange() {
@@ -149,7 +152,9 @@ func (p *Plan) prove() diag.List {
 	ds = append(ds, p.inUse()...)
 	ds = append(ds, p.reruns()...)
 	ds = append(ds, p.refusedLater(ds)...)
-	p.Lanes = slices.DeleteFunc(slices.Clone(p.Read.Lanes), func(lane string) bool { return p.Read.Beside[lane] })
+	p.Lanes = slices.DeleteFunc(slices.Clone(p.Read.Lanes), func(lane string) bool {
+		return p.Read.Beside[lane] || p.Read.Paused[lane] && len(p.On(lane)) == 0
+	})
 	return ds
 }
 

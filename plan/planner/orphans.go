@@ -46,12 +46,12 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 	var out []*Item
 	for _, lane := range p.Read.Lanes {
 		l := p.Read.Ledgers[lane]
-		if l == nil {
+		if l == nil || p.Options.Maintenance != "" {
 			continue
 		}
 		var addrs []string
 		for a, e := range l.Owned {
-			if !declared[claimKey{lane, e.Kind, e.ID}] && limit.Has(lane, e.Claim) {
+			if !declared[claimKey{lane, e.Kind, e.ID}] && limit.Has(lane, e.Claim) && !p.Read.Pauses(lane, e.Claim) {
 				addrs = append(addrs, a)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 func (p *Plan) Outline() *planfile.Outline {
 	o := p.Options
 	out := &planfile.Outline{Format: planfile.Format, Name: p.Name, Destroy: o.Destroy, Rollback: o.Rollback,
-		Allow: o.Allow, Force: o.Force, Last: p.Last,
+		Allow: o.Allow, Force: o.Force, Last: p.Last, Maintenance: o.Maintenance,
 		Targets: o.Targets, Limit: o.Limit, Forget: o.Forget, AllowLost: o.AllowUnreachable, Lanes: p.Lanes,
 		Timeline: p.Timeline, Groups: p.Groups, Unreachable: p.Unreachable, Passes: p.Passes}
 	shown := func(c *plan.Change) bool { return c.Action != plan.None || len(c.Notes) > 0 }

@@ -101,7 +101,7 @@ func (h *Host) do(op plan.Operation) error {
 		}
 		p.Held = o.Hold
 		h.Packages[o.Name] = p
-	case steps.RefreshPackages:
+	case steps.RefreshPackages, steps.RefreshAll:
 		maps.Copy(h.Offers, h.Unlisted)
 	case steps.ServiceDo:
 		return h.service(o)
@@ -127,6 +127,7 @@ func (h *Host) do(op plan.Operation) error {
 		return h.unpack(o)
 	case steps.Call:
 		return h.call(o)
+	case steps.Upgrade: // see Upgrades
 	case steps.Tunnel: // there is no network here
 	case steps.WaitFor:
 		if ok, last := o.Until(h.Answer(o.Queries)); !ok {

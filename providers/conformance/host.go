@@ -53,6 +53,8 @@ type Host struct {
 	// Outputs answer Output queries by script; a function, so that they can
 	// follow what operations did. Others fail with status 1.
 	Outputs map[string]func(*Host) steps.OutputFact
+	// Upgrades answers the query of an Upgrade.
+	Upgrades func() string
 	// Scripts are the effects of Command operations by script; others succeed
 	// and do nothing.
 	Scripts map[string]func(*Host) error
@@ -231,6 +233,9 @@ func (h *Host) answer(q plan.Query) any {
 	case steps.Output:
 		if q == steps.Sources() {
 			return steps.OutputFact{Stdout: []byte(h.sources())}
+		}
+		if h.Upgrades != nil && strings.Contains(q.Script, "check-update") {
+			return steps.OutputFact{Stdout: []byte(h.Upgrades())}
 		}
 		if o := h.Outputs[q.Script]; o != nil {
 			return o(h)

@@ -55,7 +55,7 @@ func (h Host) Status(in plan.Input) []plan.Report {
 	for line := range lines(conditions, in.Facts) {
 		f := strings.SplitN(line, " ", 4)
 		if f[0] == "reboot" {
-			r.Findings = append(r.Findings, plan.Finding{Problem: "updates wait for a reboot", Remedy: "Reboot one host at a time: sudo systemctl reboot"})
+			r.Findings = append(r.Findings, plan.Finding{Problem: "updates wait for a reboot", Remedy: "Reboot the hosts that need it, one at a time: clusterform reboot -if-needed"})
 		}
 		if len(f) < 4 {
 			continue

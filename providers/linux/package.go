@@ -50,6 +50,9 @@ type Package struct {
 
 func (s Package) fromFile() bool { return s.Source != nil || s.URL != "" }
 
+// Pinned reports whether the declaration says which version is installed.
+func (s Package) Pinned() bool { return !s.Absent && (s.Version != "" || s.fromFile() || is(s.Hold)) }
+
 func (s Package) fileDigest() string { return fileDigest(s.Source, s.Digest) }
 
 // build names the file among others of its version.

@@ -185,20 +185,32 @@ type engineClient struct{ m member }
 
 func (e engineClient) Queries() []plan.Query { return e.m.ask(e.m.Manager) }
 
-// EngineRestarts drains the node before its engine restarts, and unlocks it afterwards. The gate
-// returns it to service.
 func (e engineClient) EngineRestarts(c *plan.Change, in plan.Input, _ bool) {
-	own, _ := e.m.engine(e.m.Node.Name, in.Facts)
-	if own.state() == inactive || !daemon.Starts(c.Ops) {
-		return
+	if daemon.Starts(c.Ops) {
+		before, after := e.m.aroundRestart(c, in)
+		c.Ops = slices.Concat(before, c.Ops, after)
 	}
-	v := e.m.view(in.Lanes)
-	o := operator{e.m, v.api}
+}
+
+// Evacuate implements daemon.Evacuator.
+func (m member) Evacuate(in plan.Input) (e daemon.Evacuation) {
+	e.Ops, e.Started = m.aroundRestart(&e.Change, in)
+	return e
+}
+
+// aroundRestart drains the node before its engine restarts, and unlocks it afterwards. The gate
+// returns it to service.
+func (m member) aroundRestart(c *plan.Change, in plan.Input) (before, after []plan.Operation) {
+	own, _ := m.engine(m.Node.Name, in.Facts)
+	if own.state() == inactive {
+		return nil, nil
+	}
+	v := m.view(in.Lanes)
+	o := operator{m, v.api}
 	me, _ := v.nodes.of(o.Node, own)
 	voters, reachable := v.nodes.votes()
 	locks := me.votes() && v.cluster.Spec.EncryptionConfig.AutoLockManagers
 	othersTell := !me.reachable() || voters > 2
-	var before []plan.Operation
 	if own.state() == active {
 		before = append(before, o.drain(c, in, own))
 	}
@@ -216,9 +228,10 @@ func (e engineClient) EngineRestarts(c *plan.Change, in plan.Input, _ bool) {
 	if me.reachable() && voters < 3 && reachable == voters {
 		c.Notes = append(c.Notes, "the swarm has no quorum while this manager restarts; other tasks keep running")
 	}
-	if c.Ops = append(before, c.Ops...); locks {
-		c.Ops = append(c.Ops, o.unlock(othersTell))
+	if locks || own.state() == locked {
+		after = append(after, o.unlock(othersTell))
 	}
+	return before, after
 }
 
 // gate returns a changed node to service, and waits until the services have all their tasks.

@@ -64,6 +64,7 @@ func (m member) Status(in plan.Input) []plan.Report {
 	case me.Spec.Availability != m.availability():
 		found("its availability is "+me.Spec.Availability+", unlike its declaration",
 			"Run clusterform apply, or change the argument drained.")
+		r.Findings[0].OutOfService = true
 	}
 	return []plan.Report{r}
 }

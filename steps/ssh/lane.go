@@ -47,6 +47,7 @@ type lane struct {
 	unused    bool              // nothing was carried out under such a lock yet
 	stage     string            // directory of uploads, once it is known
 	own       bool              // a connection that ssh shares isn't enough
+	rebooting bool              // the host may be away, and the lock is given up meanwhile
 }
 
 var _ plan.Lane = (*lane)(nil)

@@ -23,7 +23,7 @@ type run struct {
 func (h *lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]plan.Outcome, error) {
 	h.count.batches.Add(1)
 	h.ahead, h.unused = nil, false
-	r := &run{h.all.client.Vantage(h.read, h.Send).Begin(b, on), h}
+	r := &run{h.all.client.Vantage(h.poll, h.Send).Begin(b, on), h}
 	err := r.parts(ctx)
 	return r.Outcomes, err
 }
@@ -44,7 +44,9 @@ func (r *run) parts(ctx context.Context) error {
 			w, waits := op.(steps.WaitFor)
 			c, calls := op.(steps.Call)
 			t, tunnels := op.(steps.Tunnel)
-			if !waits && !calls && !tunnels {
+			boot, reboots := op.(steps.Reboot)
+			reboots = reboots && r.h.machine == nil
+			if !waits && !calls && !tunnels && !reboots {
 				part = append(part, api.Spot{Step: s, Op: o})
 				continue
 			}
@@ -64,6 +66,8 @@ func (r *run) parts(ctx context.Context) error {
 				err = r.Call(ctx, api.Spot{Step: s, Op: o}, c)
 			case tunnels:
 				err = r.tunnel(ctx, api.Spot{Step: s, Op: o}, t)
+			case reboots:
+				err = r.reboot(ctx, api.Spot{Step: s, Op: o}, boot)
 			default:
 				err = r.Wait(ctx, api.Spot{Step: s, Op: o}, w)
 			}

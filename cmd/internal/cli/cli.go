@@ -150,6 +150,7 @@ at what risk; apply does exactly that.`,
 	}{
 		{"Hosts", []*cobra.Command{a.planCommand(), a.applyCommand(), a.driftCommand(), a.destroyCommand(),
 			a.statusCommand(), a.doctorCommand(), a.historyCommand(), a.sshCommand(), a.execCommand(),
+			a.patchCommand(), a.rebootCommand(), a.drainCommand(), a.undrainCommand(),
 			a.outputCommand(), a.showCommand(), a.lockCommand(), a.verifyCommand(), a.mesosCommand(),
 			a.appCommand(), a.jobCommand(), a.imageCommand(), a.adoptCommand()}},
 		{"Configuration", []*cobra.Command{a.initCommand(), a.validateCommand(), a.fmtCommand(), a.testCommand(), a.bundleCommand(), a.consoleCommand(), a.graphCommand(), a.lspCommand()}},

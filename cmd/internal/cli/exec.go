@@ -10,12 +10,18 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/maintenance"
 )
 
 func (a *app) sshCommand() *cobra.Command {
 	f := hostFlags{loadFlags: loadFlags{hostsOnly: true}, anyway: true, apart: true}
 	c := &cobra.Command{Use: "ssh HOST [-- COMMAND...]", Short: "Opens a shell on a host",
-		Args: commandAfter(1, false),
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) != 1 && c.ArgsLenAtDash() != 1 {
+				return wrongArguments(c, "needs the name of one host, and -- before a command.")
+			}
+			return nil
+		},
 		Long: `Logs in to a host with the address, user, keys and jump hosts of the configuration in
 this directory (or of -chdir), without sudo. As with ssh, the user's shell runs the
 command, and clusterform exits with its status. Errors in other blocks don't stop it.`,
@@ -39,29 +45,49 @@ command, and clusterform exits with its status. Errors in other blocks don't sto
 }
 
 func (a *app) execCommand() *cobra.Command {
-	f := hostFlags{loadFlags: loadFlags{hostsOnly: true}}
-	var limit []string
-	var sure bool
-	c := &cobra.Command{Use: "exec -- COMMAND [ARGUMENT...]", Short: "Runs a command on several hosts at once",
-		Args: commandAfter(0, true),
-		Long: `Runs a command on the hosts of the configuration in this directory (or of -chdir), with
-sudo if the configuration uses it, and shows each line of output with its host. The
-command gets no input and no shell: for pipes, use sh -c. ^C and -timeout end it.
+	var f maintenanceFlags
+	var rolling bool
+	c := &cobra.Command{Use: "exec [DIR] -- COMMAND [ARGUMENT...]", Short: "Runs a command on hosts, at once or as a rollout",
+		Args: func(c *cobra.Command, args []string) error {
+			if dash := c.ArgsLenAtDash(); dash < 0 || dash > 1 || dash == len(args) {
+				return wrongArguments(c, "needs -- and then a command.")
+			}
+			return nil
+		},
+		Long: `Runs a command on the hosts of the configuration, with sudo if the configuration uses
+it, and shows each line of output with its host. The command gets no input and no
+shell: for pipes, use sh -c. ^C and -timeout end it.
 
-exec takes no lock, drains nothing and doesn't protect a quorum. It therefore asks for
-confirmation unless -limit names the hosts. The exit code is 1 if the command fails on a host.`,
+Without -rolling, exec takes no lock, drains nothing and doesn't protect a quorum. It
+therefore asks for confirmation unless -limit names the hosts. The exit code is 1 if the
+command fails on a host.
+
+With -rolling, exec is a rollout like reboot: it drains a host, runs the command, and
+continues when the host is healthy again. ^C waits for a running command. The first
+failure ends the run, and the same command line continues it.`,
 		Example: `  clusterform exec -limit=m1,m2,m3 -- df -h /var/lib
-  clusterform exec -auto-approve -json -- uname -r    on all hosts, one object per line`}
-	f.register(c.Flags())
-	registerLimit(c.Flags(), &limit)
-	c.Flags().BoolVar(&sure, "auto-approve", false, "run on all hosts without asking")
+  clusterform exec -auto-approve -json -- uname -r    on all hosts, one object per line
+  clusterform exec -rolling -- systemctl restart docker`}
+	f.registerRolling(c.Flags())
+	c.Flags().BoolVar(&rolling, "rolling", false, "drain each host first, and wait until it is healthy afterwards")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
+		dir, args := dirOf(args[:c.ArgsLenAtDash()]), args[c.ArgsLenAtDash():]
+		if rolling {
+			return a.maintain(ctx, f, dir, maintenance.Request{Operation: maintenance.Exec, Command: args})
+		}
+		for _, name := range []string{"dry-run", "expand", "allow", "allow-unreachable", "lock-timeout"} {
+			if c.Flags().Changed(name) {
+				return a.fail(problem("Flag needs -rolling", "Without -rolling, exec makes no plan. "+
+					"Add -rolling, or remove -%s.", name))
+			}
+		}
+		f.hostsOnly = true
 		asJSON := f.objects()
-		return a.with(ctx, f, ".", "", func(s *session) int {
-			hosts, ds := s.Limited(limit)
-			named := slices.ContainsFunc(limit, func(name string) bool { return !strings.HasPrefix(name, "!") })
+		return a.with(ctx, f.hostFlags, dir, "", func(s *session) int {
+			hosts, ds := s.Limited(f.limit)
+			named := slices.ContainsFunc(f.limit, func(name string) bool { return !strings.HasPrefix(name, "!") })
 			switch {
-			case ds != nil || sure || named:
+			case ds != nil || f.autoApprove || named:
 			case !f.input || asJSON || !a.interactive():
 				ds = problem("Nobody to ask", "The command would run on %s, and there is no terminal to confirm that "+
 					"(or -input=false or -json is set). Name the hosts with -limit, or add -auto-approve.",
@@ -93,17 +119,8 @@ confirmation unless -limit names the hosts. The exit code is 1 if the command fa
 	return c
 }
 
-// commandAfter accepts so many arguments, then -- and a command. Without the dashes, the flags of
-// the command would be taken for ours.
-func commandAfter(before int, required bool) cobra.PositionalArgs {
-	return func(c *cobra.Command, args []string) error {
-		if c.ArgsLenAtDash() == before && len(args) > before || len(args) == before && !required {
-			return nil
-		}
-		what := "needs -- and then a command."
-		if before > 0 {
-			what = "needs the name of one host, and -- before a command."
-		}
-		return problem("Wrong arguments", "%s %s\n\nUsage: %s", c.CommandPath(), what, useLine(c))
-	}
+// wrongArguments rejects a command line. A command for hosts comes after --, or its flags would be
+// taken for ours.
+func wrongArguments(c *cobra.Command, needs string) error {
+	return problem("Wrong arguments", "%s %s\n\nUsage: %s", c.CommandPath(), needs, useLine(c))
 }

@@ -34,6 +34,8 @@ type How struct {
 	Through     bool
 	LockTimeout time.Duration
 	Expand      bool
+	// Echo shows the output of the command that a rolling exec runs.
+	Echo bool
 }
 
 // pass is what one pass leaves for the next one.
@@ -114,7 +116,7 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 	if !p.NothingToDo() {
 		ds, moved := s.walk(ctx, p, how, last.again)
 		if moved {
-			s.view.Say("The hosts changed before they were locked. Nothing was changed yet: planning again.")
+			s.view.Say(replanning)
 			last.again = false
 			return last, nil
 		}
@@ -124,6 +126,8 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 	}
 	return s.after(ctx, p, how)
 }
+
+const replanning = "The hosts changed before they were locked. Nothing was changed yet: planning again."
 
 // after reports the result of a plan that was carried out, and returns the next pass.
 func (s *Session) after(ctx context.Context, p *planner.Plan, how How) (next *pass, ds diag.List) {
@@ -219,15 +223,20 @@ func (s *Session) walk(ctx context.Context, p *planner.Plan, how How, again bool
 		by = *p.Options.Lock
 	}
 	head, modified := commit.Head(ctx, "git", s.config.Dir)
+	events := s.view.Event
+	if how.Echo {
+		events = s.echo
+	}
 	res, ds := apply.Walk(ctx, p, s.lanes, apply.Options{Commit: head, Modified: modified,
-		Holder: by, Stop: stop, LockTimeout: how.LockTimeout, Parallelism: p.Options.Parallelism, Events: s.view.Event})
+		Holder: by, Stop: stop, LockTimeout: how.LockTimeout, Parallelism: p.Options.Parallelism, Events: events})
 	end()
 	ds = Ended(ctx, ds)
 	if again && len(ds) == 1 && ds[0].Kind == diag.Stale {
 		return nil, true
 	}
 	s.view.Diagnostics(append(ds, s.lanes.builders.Warnings()...))
-	s.view.Applied(view.Applied{Destroy: p.Options.Destroy, Rollback: p.Options.Rollback, Failed: ds.HasErrors(), Stopped: res.Stopped})
+	s.view.Applied(view.Applied{Destroy: p.Options.Destroy, Rollback: p.Options.Rollback,
+		Maintenance: p.Options.Maintenance, Failed: ds.HasErrors(), Stopped: res.Stopped})
 	return ds, false
 }
 

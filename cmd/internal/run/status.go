@@ -59,7 +59,7 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 		out = append(out, a.Report())
 	}
 	out = append(append(out, clocks(facts, began, took)...), lastChange(read)...)
-	return merge(append(out, lost(errs)...)), Ended(ctx, nil)
+	return withDrains(merge(append(out, lost(errs)...)), read), Ended(ctx, nil)
 }
 
 // hosts are resources with the queries that every host gets, whatever is declared on it.

@@ -2,7 +2,6 @@ package run
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -91,67 +90,31 @@ func (s *Session) each(ctx context.Context, hosts []string, r *config.TestRun, d
 
 // exec runs a script on a host as root.
 func (s *Session) exec(ctx context.Context, host, script string) error {
+	return s.perform(ctx, host, steps.Command{Label: "script of a test", Script: script})
+}
+
+// perform carries out one operation on a host, without a plan and without its lock.
+func (s *Session) perform(ctx context.Context, host string, op plan.Operation) error {
 	l, err := s.lanes.Open(ctx, host)
 	if err != nil {
 		return err
 	}
-	said, err := carryOut(ctx, l, ignore, steps.Command{Label: "script of a test", Script: script})
+	said, err := carryOut(ctx, l, ignore, op)
 	if said = strings.TrimSpace(said); err != nil && said != "" {
 		return fmt.Errorf("the command ended with an error:\n    %s", strings.ReplaceAll(said, "\n", "\n    "))
 	}
 	return err
 }
 
-// booted tells one boot from another, and whether a host is done with it.
-var booted = steps.Output{Script: "cat /proc/sys/kernel/random/boot_id; systemctl is-system-running"}
-
-const (
-	bootTimeout = 10 * time.Minute // a virtual machine without KVM may need most of it
-	pollEvery   = 300 * time.Millisecond
-)
+// bootTimeout is long, because a virtual machine without KVM may need most of it.
+const bootTimeout = 10 * time.Minute
 
 // reboot restarts a host and returns when it has started everything.
 func (s *Session) reboot(ctx context.Context, host string) error {
-	before, _, err := s.boot(ctx, host)
-	if err != nil {
-		return err
+	facts, errs := s.read(ctx, map[string][]plan.Query{host: {steps.Boot}})
+	if errs[host] != nil {
+		return errs[host]
 	}
-	// The host may be gone before it can answer.
-	var lost *plan.UnreachableError
-	err = s.exec(ctx, host, "systemctl --no-block reboot")
-	if err != nil && !errors.As(err, &lost) && ctx.Err() == nil && diag.KindOf(err) != diag.Unreachable {
-		return err
-	}
-	ctx, cancel := context.WithTimeoutCause(ctx, bootTimeout, fmt.Errorf("%s didn't come back within %s after a reboot", host, bootTimeout))
-	defer cancel()
-	for {
-		if id, state, err := s.boot(ctx, host); err == nil && id != before && (state == "running" || state == "degraded") {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(pollEvery):
-		}
-	}
-}
-
-// boot asks over a connection of its own which boot this is, and how far it has come.
-func (s *Session) boot(ctx context.Context, host string) (id, state string, err error) {
-	hosts, ds := s.o.Hosts(s.config, s.o.HostOptions)
-	if ds.HasErrors() {
-		return "", "", ds
-	}
-	defer hosts.Close()
-	l, err := hosts.Open(ctx, host)
-	if err != nil {
-		return "", "", err
-	}
-	r, err := l.Read(ctx, []plan.Query{booted})
-	if err != nil {
-		return "", "", err
-	}
-	f, _ := booted.In(r.Facts)
-	id, state, _ = strings.Cut(f.String(), "\n")
-	return id, state, nil
+	id, _ := steps.BootOf(facts[host])
+	return s.perform(ctx, host, steps.Reboot{From: id, Timeout: bootTimeout})
 }

@@ -23,6 +23,8 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
+const pollEvery = 300 * time.Millisecond
+
 // answers holds what conditions have asked for, and the answers.
 type answers struct {
 	known map[factKey]cty.Value

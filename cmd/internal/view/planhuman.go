@@ -320,6 +320,10 @@ func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOp
 		if p.Rollback {
 			return s.paint(bold+green, "Nothing to roll back.") + fmt.Sprintf(" None of the %s has a record of a rollout of %s.", plural(len(p.Lanes), "host"), p.Name)
 		}
+		if p.Maintenance != "" {
+			return s.paint(bold+green, "Nothing to do.") +
+				fmt.Sprintf(" Of %s, none needs a %s.", plural(len(p.Lanes), "host"), p.Maintenance)
+		}
 		if p.Destroy {
 			return s.paint(bold+green, "Nothing to remove.") + fmt.Sprintf(" %s owns nothing on %s.", p.Name, plural(len(p.Lanes), "host"))
 		}

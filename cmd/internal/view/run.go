@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -30,7 +31,9 @@ type Run interface {
 type Applied struct {
 	Destroy  bool
 	Rollback bool
-	Failed   bool
+	// Maintenance is plan.Options.Maintenance.
+	Maintenance string
+	Failed      bool
 	// Stopped says that the user asked to stop and the rest was not started.
 	Stopped bool
 }
@@ -42,7 +45,7 @@ func (a Applied) operation() string {
 	case a.Destroy:
 		return "destroy"
 	}
-	return "apply"
+	return cmp.Or(a.Maintenance, "apply")
 }
 
 // counts are the results of a walk, by action.

@@ -29,6 +29,12 @@ func ChangeOf(m plan.Member, lanes map[string]plan.Facts) (x workload.Change, ch
 				x.ID, x.Flags, changing = a.Masters.idOf(a.Latest(), a.Metrics, m.Facts, lanes), d.Want, true
 				x.Drains = a.Window != nil && a.Incompatible != "replace"
 				x.ClosesAPI = ClosesAPI(d.Want) && !ClosesAPI(running)
+				if m.Maintained { // the configuration isn't applied
+					x.Flags, x.Drains, x.ClosesAPI = running, a.Window != nil, false
+				}
+				if m.Maintained && m.Parked {
+					x.Flags = nil
+				}
 			}
 		}
 	}

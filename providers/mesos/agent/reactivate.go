@@ -115,7 +115,7 @@ func (b Back) ops(id string) []plan.Operation {
 	}
 	watch := []plan.Query{w.Marker, b.Latest, agents}
 	reactivate := w.Keeper.Call("take the agent on "+w.Host+" back into service", watch, active, request)
-	ops := []plan.Operation{w.unschedule(), steps.Command{Label: "note that the agent is in service", Script: "rm -f " + steps.Quote(w.Marker.Path) + "\n"}}
+	ops := []plan.Operation{w.unschedule(), steps.Unmark("note that the agent is in service", w.Marker.Path)}
 	if id == "" {
 		return ops // there was no agent to drain
 	}

@@ -66,9 +66,7 @@ func (w Window) Mark(f plan.Facts) (way, of string) {
 }
 
 func (w Window) set(way, of string) plan.Operation {
-	p := w.Marker.Path
-	return steps.Command{Label: "note that the agent leaves service", Script: fmt.Sprintf(
-		"umask 077\nmkdir -p %s && printf '%%s\\n' %s >%s && mv %s %s\n", steps.Quote(path.Dir(p)), steps.Quote(way+" "+of), steps.Quote(p+".new"), steps.Quote(p+".new"), steps.Quote(p))}
+	return steps.Mark("note that the agent leaves service", w.Marker.Path, way+" "+of)
 }
 
 // Drains reports whether to have the masters drain an agent whose declared version supports it. The

@@ -145,6 +145,21 @@ func (s Daemon) Weigh(c *plan.Change, in plan.Input) {
 	s.Role.Weigh(s, c, now, in)
 }
 
+// Evacuator is a Role with work that must move; see generic.Evacuator.
+type Evacuator interface {
+	Evacuate(Daemon, Running, plan.Input) generic.Evacuation
+}
+
+// Evacuate implements generic.Evacuator.
+func (s Daemon) Evacuate(in plan.Input) generic.Evacuation {
+	role, ok := s.Role.(Evacuator)
+	if !ok {
+		return generic.Evacuation{}
+	}
+	now, _ := s.running(in.Facts)
+	return role.Evacuate(s, now, in)
+}
+
 // Differences compares a running process with the declaration, flag by flag.
 func (s Daemon) Differences(running map[string]string) []plan.Delta {
 	var ds []plan.Delta

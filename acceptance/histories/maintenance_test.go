@@ -1,0 +1,94 @@
+package histories
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+)
+
+// settle applies the configuration if a rollback or a hand edit has left differences, with which a
+// daemon would start.
+func (t *trial) settle() {
+	if t.repair(); t.w.run(t.command("plan", "-detailed-exitcode"), nil, &output{}) != 0 {
+		t.apply(succeeds, cut{})
+	}
+}
+
+// maintain reboots or patches hosts, or runs a command on them. The operator repeats a killed run.
+// Nothing that a rollback would undo may be forgotten, so the rollout of the model stays.
+func (t *trial) maintain(n int, at cut) {
+	t.settle()
+	targets := slices.Concat(t.declared.agents, []string{"m1", "m2"})
+	if n/3%2 == 1 {
+		targets = targets[n/6%len(targets):][:1]
+	}
+	flags := []string{"-auto-approve", "-lock-timeout=2m", "-limit=" + strings.Join(targets, ",")}
+	c := t.command(append([]string{"reboot"}, flags...)...)
+	switch {
+	case n%3 == 1 && t.w.offerUpgrade(targets[0]):
+		c.args[0], targets = "patch", targets[:1]
+	case n%3 != 0:
+		c.args = append(append([]string{"exec"}, c.args[1:]...), "-rolling", "--", "sync")
+	}
+	before := t.boots()
+	for {
+		o := t.run(c, at)
+		o.maintained, o.exits, o.complete = targets, []int{0}, true
+		if at.signal == os.Kill && o.exit == -1 {
+			o.exits, o.complete = []int{-1}, false
+		}
+		if t.judge(o); o.complete {
+			break
+		}
+		at = cut{}
+	}
+	for host, id := range t.boots() {
+		may := c.args[0] != "exec" && slices.Contains(targets, host)
+		if rebooted := id != before[host]; rebooted && !may || !rebooted && may && c.args[0] == "reboot" {
+			panic(violation{"the right hosts reboot", fmt.Sprintf("after %q, %s has rebooted: %v", c.args, host, rebooted)})
+		}
+	}
+}
+
+func (t *trial) boots() map[string]string {
+	out := map[string]string{}
+	for _, h := range hosts {
+		out[h] = t.w.boot(h)
+	}
+	return out
+}
+
+// drain takes an agent out of service. A change must leave it alone, and reach it after undrain.
+func (t *trial) drain(n int) {
+	t.settle()
+	host := t.declared.agents[n%len(t.declared.agents)]
+	o := t.run(t.command("drain", host, "-reason=a test", "-auto-approve"), cut{})
+	o.maintained, o.exits = []string{host}, []int{0, 7} // apps with a host port may have nowhere to run
+	if t.judge(o); o.exit == 7 {
+		return
+	}
+	idle := func() {
+		for k, on := range t.seen.where(kind(taskOf)) {
+			if on == host {
+				panic(violation{"a drained host has no tasks", fmt.Sprintf("%s runs on %s", k, host)})
+			}
+		}
+	}
+	idle()
+
+	t.earlier = t.declared
+	t.edit(func(c *config) { c.banner = next(c.banner, 5, n) })
+	o = t.run(t.command("apply"), cut{})
+	o.exits = []int{0}
+	o.must(t.declared.expected(t.w.site()).where(func(k key) bool { return k.of != host }))
+	t.judge(o)
+	t.record(o)
+	t.unfinished = false
+	idle()
+
+	o = t.run(t.command("undrain", host, "-auto-approve"), cut{})
+	o.exits = []int{0}
+	t.judge(o)
+	t.apply(succeeds, cut{})
+}

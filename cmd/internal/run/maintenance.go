@@ -1,0 +1,119 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/providers/maintenance"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Maintenance is work on whole hosts. Without Hosts, Options.Limit selects them.
+type Maintenance struct {
+	maintenance.Request
+	Reason  string // of a drain
+	Refresh bool   // update the package lists first
+	DryRun  bool
+}
+
+// Maintain plans maintenance, shows it, and carries it out. The view has already shown all errors.
+func (s *Session) Maintain(ctx context.Context, m Maintenance, o plan.Options, how How) (ds diag.List) {
+	one := m.Hosts != nil
+	if one {
+		o.Limit = m.Hosts
+	}
+	if m.Hosts, ds = s.Limited(o.Limit); ds == nil && m.Refresh {
+		ds = s.refresh(ctx, m.Hosts, o)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ds.HasErrors() {
+		s.view.Diagnostics(ds)
+		return ds
+	}
+	// A limit keeps the plan away from hosts that have left the configuration.
+	o.Maintenance, o.Limit, o.Events = m.Operation, m.Hosts, s.view.Event
+	if one {
+		by := Holder()
+		o.Drain = &plan.Drain{Host: m.Hosts[0], By: by.Who + "@" + by.Host, At: m.Now.UTC().Truncate(time.Second),
+			Reason: m.Reason}
+	}
+	d := m.Desired(s.config.Desired)
+	for again := how.Approved; ; again = false {
+		p, ds := planner.Make(ctx, d, s.lanes, o)
+		ds, p.Timeline = Ended(ctx, ds), maintenance.Turns(p.Timeline)
+		s.show(p, ds, view.PlanOptions{Expand: how.Expand})
+		if ds.HasErrors() || m.DryRun || p.NothingToDo() {
+			return ds
+		}
+		if !how.Approved && !p.Empty() {
+			if ds := how.Confirm(ctx, question(o, false)); ds != nil {
+				s.view.Diagnostics(ds)
+				return ds
+			}
+		}
+		if ds, moved := s.walk(ctx, p, how, again); !moved {
+			return ds
+		}
+		s.view.Say(replanning)
+	}
+}
+
+// refresh updates the package lists of hosts. The plan reports those that are unreachable.
+func (s *Session) refresh(ctx context.Context, hosts []string, o plan.Options) (ds diag.List) {
+	s.View().Say("Updating the package lists of " + diag.Listed(hosts, 10) + ".")
+	slots := make(chan struct{}, o.Workers())
+	_, errs := atOnce(hosts, func(host string) (bool, error) {
+		slots <- struct{}{}
+		defer func() { <-slots }()
+		return true, s.perform(ctx, host, steps.RefreshAll{})
+	})
+	for _, host := range slices.Sorted(maps.Keys(errs)) {
+		if diag.KindOf(errs[host]) != diag.Unreachable {
+			ds = append(ds, diag.Diagnostic{Summary: "Package lists could not be updated", Host: host,
+				Detail: fmt.Sprintf("On host %s: %v\n\nNo package was changed. Repair the repository, or use the lists "+
+					"that the hosts have: -refresh=false.", host, errs[host])})
+		}
+	}
+	return Ended(ctx, ds)
+}
+
+// echo passes an event on, and shows the output of the user's command.
+func (s *Session) echo(e plan.Event) {
+	if s.view.Event(e); e.Type == plan.ApplyLine && e.Line != "" && e.Addr.Block() == maintenance.CommandStep {
+		s.view.Say(e.Lane + " | " + e.Line)
+	}
+}
+
+// withDrains adds to the reports of status who drained a host, when and why.
+func withDrains(list []plan.Report, read map[string]plan.Reading) []plan.Report {
+	ledgers := map[string]*ledger.Ledger{}
+	for host, r := range read {
+		if l, err := ledger.Parse(r.Ledger); err == nil && r.Facts != nil {
+			ledgers[host] = l
+		}
+	}
+	drains := ledger.Drains(ledgers)
+	for i := range list {
+		r := &list[i]
+		d, drained := drains[r.Host]
+		if !drained {
+			continue
+		}
+		r.Findings = slices.DeleteFunc(r.Findings, func(f plan.Finding) bool { return f.OutOfService })
+		if r.Kind == "host" {
+			r.Facts = append(r.Facts, plan.ReportField{Name: "drained", Value: d})
+			r.Findings = append([]plan.Finding{{Problem: d.String(),
+				Remedy: "When the work is done, return it to service: clusterform undrain " + r.Host}}, r.Findings...)
+		}
+	}
+	return list
+}

@@ -1,0 +1,26 @@
+package daemon
+
+import "github.com/clusterform/clusterform/plan"
+
+// Evacuator is a spec, or the role of a Service, whose work must move to other hosts before its own
+// host is taken out of service. A gate with Return takes it back.
+type Evacuator interface {
+	Evacuate(plan.Input) Evacuation
+}
+
+// Evacuation has the operations that move the work, and their cost. Its Action isn't used.
+type Evacuation struct {
+	plan.Change
+	// Moved waits until the work serves elsewhere. It is for a host that stays away.
+	Moved []plan.Operation
+	// Started follows the next start of the host's services, before the gates.
+	Started []plan.Operation
+}
+
+// Evacuate implements Evacuator.
+func (s Service) Evacuate(in plan.Input) Evacuation {
+	if role, ok := s.Role.(Evacuator); ok {
+		return role.Evacuate(in)
+	}
+	return Evacuation{}
+}

@@ -1,0 +1,296 @@
+package maintenance
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"al.essio.dev/pkg/shellescape"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// host is one of the hosts of a job, with what is declared on it.
+type host struct {
+	*job
+	name       string
+	groups     []string
+	services   []service
+	evacuators []daemon.Evacuator
+	reads      []plan.Query // of the evacuators
+	gates      []*plan.Resource
+	upgrade    steps.Upgrade
+}
+
+// service is declared to run.
+type service struct {
+	daemon.Service
+	member bool // of a group, which counts on it afterwards
+}
+
+// progress is the content of a host's marker. The next run with the same request continues from it.
+type progress struct {
+	Work  string    `json:"work"`
+	Stage string    `json:"stage"`
+	At    time.Time `json:"at"`
+	// Boot is the boot that a reboot must end.
+	Boot string `json:"boot"`
+	// Healthy are the services that worked before the host's turn. No other service can fail it,
+	// except a member of a group.
+	Healthy []string `json:"healthy,omitempty"`
+}
+
+// The stages of a host. It has none before its turn.
+const (
+	drained = "drained"
+	worked  = "worked" // its packages are upgraded, or the command has succeeded
+	done    = "done"
+)
+
+// memory is how long a marker counts. After that, the same request is new work.
+const memory = 24 * time.Hour
+
+func (h *host) Queries() []plan.Query {
+	qs := append([]plan.Query{h.marker, steps.Boot}, h.reads...)
+	if h.Reboot == Needed {
+		qs = append(qs, steps.RebootReasons)
+	}
+	if h.Operation == Patch {
+		qs = append(qs, h.upgrade.Query())
+	}
+	for _, s := range h.services {
+		qs = append(append(qs, steps.Service{Name: s.Name}), s.Check.Queries()...)
+	}
+	return qs
+}
+
+// progress returns the marker, or what a new one would record.
+func (h *host) progress(f plan.Facts) progress {
+	var p progress
+	if file, _ := h.marker.In(f); json.Unmarshal(file.Content, &p) != nil || p.Work != h.work || h.Now.Sub(p.At) > memory {
+		p = progress{Work: h.work, At: h.Now.UTC().Truncate(time.Second)}
+		for _, s := range h.services {
+			if ok, _ := s.Healthy(f); ok {
+				p.Healthy = append(p.Healthy, s.Name)
+			}
+		}
+	}
+	if p.Stage != worked {
+		p.Boot, _ = steps.BootOf(f)
+	}
+	return p
+}
+
+func (h *host) mark(p progress, stage string) steps.Command {
+	p.Stage = stage
+	text, _ := json.Marshal(p) // strings and a time
+	return steps.Mark("note the progress", h.marker.Path, string(text))
+}
+
+// reboots reports whether the host reboots or has rebooted, with the reasons if it has any.
+func (h *host) reboots(f plan.Facts) (yes bool, reasons []string) {
+	if answer, _ := steps.RebootReasons.In(f); h.Reboot == Needed && len(answer.Stdout) > 0 {
+		reasons = strings.Split(strings.TrimSpace(string(answer.Stdout)), "\n")
+	}
+	return h.Reboot == Always || reasons != nil || h.rebooted(f), reasons
+}
+
+func (h *host) rebooted(f plan.Facts) bool {
+	now, _ := steps.BootOf(f)
+	return h.progress(f).Boot != now
+}
+
+// active reports whether the host has work. One whose turn has begun must finish it.
+func (h *host) active(f plan.Facts) bool {
+	if _, read := h.marker.In(f); !read {
+		return false
+	}
+	if stage := h.progress(f).Stage; stage != "" {
+		return stage != done
+	}
+	switch reboots, _ := h.reboots(f); h.Operation {
+	case Patch:
+		pending, _ := h.upgrade.Pending(f)
+		return reboots || len(pending) > 0
+	case Reboot:
+		return reboots
+	}
+	return true
+}
+
+// evacuation combines what all members on the host need before it goes down.
+func (h *host) evacuation(in plan.Input) (all daemon.Evacuation) {
+	for _, x := range h.evacuators {
+		e := x.Evacuate(in)
+		all.Ops, all.Moved = append(all.Ops, e.Ops...), append(all.Moved, e.Moved...)
+		all.Started = append(all.Started, e.Started...)
+		all.Why, all.Notes = append(all.Why, e.Why...), append(all.Notes, e.Notes...)
+		all.Problem, all.Unsafe = cmp.Or(all.Problem, e.Problem), all.Unsafe || e.Unsafe
+		if e.Risk.Level > all.Risk.Level || e.Risk.Level == plan.Kills && !e.Agreed {
+			all.Risk, all.Agreed, all.Agree = e.Risk, e.Agreed, e.Agree
+		}
+	}
+	return all
+}
+
+// drain moves the host's tasks away.
+func (h *host) drain(in plan.Input) plan.Change {
+	p := h.progress(in.Facts)
+	if p.Stage == done {
+		return plan.Change{Action: plan.None, Notes: []string{fmt.Sprintf("it is skipped: the unfinished run of %s "+
+			"has done this here", p.At.Format(time.RFC3339))}}
+	}
+	if _, err := h.upgrade.Pending(in.Facts); err != nil {
+		return plan.Change{Action: plan.None, Problem: fmt.Sprintf("Its upgrades are unknown: %v.", err)}
+	}
+	if !h.active(in.Facts) || h.rebooted(in.Facts) {
+		return plan.NoChange()
+	}
+	e := h.evacuation(in)
+	c := e.Change
+	c.Action, c.Deltas = plan.Update, []plan.Delta{{Field: "in_service", Before: "true", After: "false"}}
+	if len(c.Ops) > 0 && c.Risk.Level < plan.Restart {
+		c.Risk.Level = plan.Restart
+	}
+	if h.Operation == Drain {
+		c.Ops = append(c.Ops, e.Moved...)
+		return c
+	}
+	c.Problem = cmp.Or(c.Problem, h.missing(in.Facts))
+	stage := cmp.Or(p.Stage, drained)
+	if h.Operation == Reboot {
+		stage = worked
+	}
+	// A drain may take long. Ending the batch here makes the next step read the quorums again.
+	note := h.mark(p, stage)
+	note.Long = true
+	c.Ops = append(c.Ops, note)
+	return c
+}
+
+// missing refuses a host whose gates could never pass.
+func (h *host) missing(f plan.Facts) string {
+	for _, s := range h.services {
+		if have, _ := (steps.Service{Name: s.Name}).In(f); s.member && !have.Loaded {
+			return fmt.Sprintf("The service %s is declared, but isn't installed. Apply the configuration first, or "+
+				"skip the host: -limit='!%s'.", s.Name, h.name)
+		}
+	}
+	if id, _ := steps.BootOf(f); id == "" && h.Reboot != Never {
+		return "The host has no boot id in /proc, so clusterform can't tell when it has rebooted."
+	}
+	return ""
+}
+
+func (h *host) patch(in plan.Input) plan.Change {
+	pending, _ := h.upgrade.Pending(in.Facts) // drain reports the error
+	c := h.workOnce(in, h.upgrade)
+	if c.IsChange() && len(pending) == 0 && h.progress(in.Facts).Stage == "" {
+		c.Why = append(c.Why, "no upgrades are pending")
+	} else if c.IsChange() {
+		c.Deltas = pending
+	}
+	return c
+}
+
+func (h *host) run(in plan.Input) plan.Change {
+	line := shellescape.QuoteCommand(h.Command)
+	c := h.workOnce(in, steps.Command{Label: "run " + h.Command[0], Script: "exec " + line + " </dev/null", Long: true})
+	if c.IsChange() {
+		c.Deltas = []plan.Delta{{Field: "command", After: line}}
+	}
+	return c
+}
+
+// workOnce carries out an operation, unless an earlier run has seen it succeed.
+func (h *host) workOnce(in plan.Input, op plan.Operation) plan.Change {
+	p := h.progress(in.Facts)
+	if !h.active(in.Facts) || p.Stage == worked {
+		return plan.NoChange()
+	}
+	return h.guarded(in, plan.Change{Ops: []plan.Operation{op, h.mark(p, worked)}})
+}
+
+// start reboots the host or restarts its services, and waits for those that must work. After a
+// patch, the diff is repeated when the step begins, and only then knows if a reboot is needed.
+func (h *host) start(in plan.Input) plan.Change {
+	if !h.active(in.Facts) {
+		return plan.NoChange()
+	}
+	var c plan.Change
+	p, verb := h.progress(in.Facts), steps.Start
+	switch reboots, reasons := h.reboots(in.Facts); {
+	case reboots && h.Reboot != Never:
+		c.Why, c.Ops = reasons, []plan.Operation{steps.Reboot{From: p.Boot, Timeout: h.BootTimeout}}
+		c.Deltas = []plan.Delta{{Field: "rebooted", Before: "false", After: "true"}}
+		if h.rebooted(in.Facts) {
+			c.Why, c.Deltas = []string{"an earlier run rebooted it, and didn't see it healthy"}, nil
+		}
+	case h.Operation == Patch:
+		verb, c.Why = steps.RestartIt, []string{"the declared services must restart to use new libraries"}
+		if h.Reboot == Needed {
+			c.Notes = []string{"the host reboots instead if the upgrade makes that necessary"}
+		}
+	default:
+		c.Why = []string{"its services must run, and pass their checks"}
+	}
+	var checks []plan.Operation
+	for _, s := range h.services {
+		if s.member || slices.Contains(p.Healthy, s.Name) {
+			c.Ops = append(c.Ops, steps.ServiceDo{Name: s.Name, Verb: verb, Settle: cmp.Or(s.Settle, time.Second)})
+			checks = append(checks, s.Wait())
+		}
+	}
+	c.Ops = slices.Concat(c.Ops, h.evacuation(in).Started, checks)
+	if h.Operation == Undrain {
+		c.Action, c.Deltas = plan.Update, []plan.Delta{{Field: "in_service", Before: "false", After: "true"}}
+		return c
+	}
+	return h.guarded(in, c)
+}
+
+// guarded completes a change that takes the host down. The plan has proved the quorums; once the
+// host's turn has begun, another member may have failed since.
+func (h *host) guarded(in plan.Input, c plan.Change) plan.Change {
+	c.Action, c.Risk = plan.Update, plan.Risk{Level: plan.Restart}
+	if h.progress(in.Facts).Stage == "" || h.rebooted(in.Facts) {
+		return c
+	}
+	for _, g := range h.declared.Groups {
+		if !isQuorum(g) || g.Size < 3 || !slices.Contains(h.groups, g.Name) || !g.Serving(in.Facts) {
+			continue
+		}
+		others := 0
+		for _, lane := range h.members[g.Name] {
+			if lane != h.name && in.Lanes[lane] != nil && g.Serving(in.Lanes[lane]) {
+				others++
+			}
+		}
+		if others <= g.Size/2 {
+			c.Unsafe, c.Problem = true, fmt.Sprintf("Without %s, only %d of the %d members of %s would serve, which "+
+				"is no quorum. Bring the others back first.", h.name, others, g.Size, g.Name)
+		}
+	}
+	return c
+}
+
+// finish notes that the host has passed its gates.
+func (h *host) finish(in plan.Input) plan.Change {
+	if !h.active(in.Facts) {
+		return plan.NoChange()
+	}
+	return plan.Change{Action: plan.Wait, Ops: []plan.Operation{h.mark(h.progress(in.Facts), done)}}
+}
+
+// forget removes the marker when all hosts are done.
+func (h *host) forget(in plan.Input) plan.Change {
+	if !h.active(in.Facts) && h.progress(in.Facts).Stage == "" {
+		return plan.NoChange()
+	}
+	return plan.Change{Action: plan.Wait, Ops: []plan.Operation{steps.Unmark("note the end", h.marker.Path)}}
+}

@@ -1,0 +1,206 @@
+// Package maintenance takes whole hosts through a rollout: to patch them, reboot them, run a command
+// on them, or drain them. It has no block. It turns a configuration into another plan.Desired, in
+// which the declared resources are only read, and each host has a few steps under the rules and the
+// gates of all its groups. Start reading at Request.Desired.
+package maintenance
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// The operations, as commands and the history name them.
+const (
+	Patch   = "patch"
+	Reboot  = "reboot"
+	Exec    = "exec"
+	Drain   = "drain"
+	Undrain = plan.Undrain
+)
+
+// When says which hosts reboot.
+type When string
+
+const (
+	Never  When = "never"
+	Needed When = "needed"
+	Always When = "always"
+)
+
+// Request is what to do on which hosts.
+type Request struct {
+	Operation string
+	Hosts     []string
+	Command   []string // of Exec
+	Reboot    When     // of Patch and Reboot
+	// BootTimeout bounds a reboot, until the host has started its services.
+	BootTimeout time.Duration
+	Now         time.Time
+}
+
+// CommandStep is the block of the step that runs Request.Command.
+const CommandStep = "maintenance.command"
+
+// allHosts is the group that puts the hosts of all other groups into one order.
+const allHosts = "hosts"
+
+// finished is the barrier of the last steps on all hosts.
+const finished = "maintenance finished"
+
+// job is a request for one configuration.
+type job struct {
+	Request
+	declared *plan.Desired
+	marker   steps.File
+	work     string // digest of what is asked; a marker of other work doesn't count
+	hosts    map[string]*host
+	members  map[string][]string // hosts by group, as declared
+	specs    map[string][]plan.Spec
+}
+
+// Desired returns what the planner needs to carry out a request on the hosts of d.
+func (r Request) Desired(d *plan.Desired) *plan.Desired {
+	j := &job{Request: r, declared: d, hosts: map[string]*host{}, members: map[string][]string{},
+		specs:  map[string][]plan.Spec{},
+		marker: steps.File{Path: path.Join(steps.PathsFor(d.Name, "").Dir, "maintenance"), Content: 64 << 10},
+		work:   plan.Hash(fmt.Appendf(nil, "%s %s %q", r.Operation, r.Reboot, r.Command))[:16]}
+	for _, name := range r.Hosts {
+		j.hosts[name] = &host{job: j, name: name}
+	}
+	out := &plan.Desired{Name: d.Name, Unnamed: d.Unnamed, Digest: d.Digest, Members: d.Members, APIs: d.APIs,
+		Checks: d.Checks, HostSource: d.HostSource}
+	for _, res := range d.Resources {
+		if !j.take(res) && res.Group != "" {
+			out.Resources = append(out.Resources, &plan.Resource{Addr: res.Addr, Lane: res.Lane, Via: res.Via,
+				Source: res.Source, Group: res.Group, OtherGroups: res.OtherGroups, Spec: reading(res.Spec.Queries())})
+		}
+	}
+	for _, name := range r.Hosts {
+		out.Resources = append(out.Resources, j.hosts[name].resources()...)
+	}
+	out.Groups = j.groups()
+	return out
+}
+
+// take notes what a declared resource means for its host. It reports whether the resource is a gate
+// that will follow the host's steps.
+func (j *job) take(r *plan.Resource) bool {
+	if len(r.Via) > 0 {
+		return false
+	}
+	h := j.hosts[r.Lane]
+	for _, group := range r.Groups() {
+		member := plan.MemberKey(group, r.Lane)
+		if j.specs[member] == nil {
+			if j.members[group] = append(j.members[group], r.Lane); h != nil {
+				h.groups = append(h.groups, group)
+			}
+		}
+		j.specs[member] = append(j.specs[member], r.Spec)
+	}
+	if h == nil {
+		return false
+	}
+	if p, ok := r.Spec.(linux.Package); ok && p.Pinned() {
+		h.upgrade.Keep = append(append(h.upgrade.Keep, p.Name), p.Alternatives...)
+	}
+	if e, ok := r.Spec.(daemon.Evacuator); ok {
+		h.evacuators, h.reads = append(h.evacuators, e), append(h.reads, r.Spec.Queries()...)
+	}
+	s, ok := r.Spec.(daemon.Service)
+	if !ok {
+		s.Service, ok = r.Spec.(linux.Service)
+	}
+	if ok && s.Running != nil && *s.Running {
+		h.services = append(h.services, service{s, r.Group != ""})
+	}
+	if !r.Gate || r.Group == "" || j.Operation == Drain {
+		return false
+	}
+	h.gates = append(h.gates, r)
+	return true
+}
+
+// resources are the steps of a host, each after the one before.
+func (h *host) resources() (list []*plan.Resource) {
+	add := func(name string, diff func(plan.Input) plan.Change) *plan.Resource {
+		r := &plan.Resource{Addr: plan.Addr(fmt.Sprintf("maintenance.%s[%q]", name, h.name)), Lane: h.name,
+			Within: h.Operation, Spec: step{h, diff}, Group: allHosts, OtherGroups: h.groups}
+		if len(list) > 0 {
+			r.Needs = []string{list[len(list)-1].Key()}
+		}
+		list = append(list, r)
+		return r
+	}
+	if h.Operation != Undrain {
+		add("drain", h.drain)
+	}
+	last := "services"
+	switch h.Operation {
+	case Drain:
+		return list
+	case Patch:
+		add("packages", h.patch)
+		last = "restart"
+	case Exec:
+		add(strings.TrimPrefix(CommandStep, "maintenance."), h.run)
+	case Reboot:
+		last = "reboot"
+	}
+	started := add(last, h.start).Key()
+	stays := slices.DeleteFunc(slices.Clone(h.gates), func(g *plan.Resource) bool { return g.Return })
+	returns := slices.DeleteFunc(slices.Clone(h.gates), func(g *plan.Resource) bool { return !g.Return })
+	for _, g := range append(stays, returns...) {
+		list = append(list, &plan.Resource{Addr: g.Addr, Lane: g.Lane, Source: g.Source, Within: g.Within,
+			Spec: triggered{g.Spec}, Gate: true, Return: g.Return, Group: g.Group, OtherGroups: []string{allHosts},
+			Needs: []string{list[len(list)-1].Key()}, Triggers: []string{started}})
+	}
+	if h.Operation != Undrain {
+		done := add("done", h.finish)
+		done.Gate, done.Return, done.OtherGroups, done.In = true, true, nil, []string{finished}
+		tidy := add("end", h.forget)
+		tidy.Gate, tidy.Group, tidy.OtherGroups, tidy.Needs = true, "", nil, []string{finished}
+	}
+	return list
+}
+
+// reading is a spec that only has queries: groups and gates judge by their answers.
+type reading []plan.Query
+
+func (r reading) Queries() []plan.Query     { return r }
+func (reading) Claim() plan.Claim           { return plan.Claim{} }
+func (reading) Diff(plan.Input) plan.Change { return plan.NoChange() }
+
+// triggered is a gate that does nothing on a host without work.
+type triggered struct{ plan.Spec }
+
+func (g triggered) Diff(in plan.Input) plan.Change {
+	if len(in.Changed) == 0 {
+		return plan.NoChange()
+	}
+	return g.Spec.Diff(in)
+}
+
+// step is the spec of one step on a host.
+type step struct {
+	*host
+	diff func(plan.Input) plan.Change
+}
+
+func (step) Claim() plan.Claim { return plan.Claim{} }
+
+// Diff implements plan.Spec. A step is an action, not a state, so there is nothing to verify.
+func (s step) Diff(in plan.Input) plan.Change {
+	if in.Lanes == nil {
+		return plan.NoChange()
+	}
+	return s.diff(in)
+}

@@ -1,0 +1,43 @@
+package agent
+
+import (
+	"fmt"
+
+	"github.com/clusterform/clusterform/plan"
+	generic "github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/operator"
+)
+
+// Evacuate implements daemon.Evacuator. No task survives its host, so the agent is drained whatever
+// the rollout block says about restarts.
+func (a State) Evacuate(s daemon.Daemon, now daemon.Running, in plan.Input) (e generic.Evacuation) {
+	f, c := in.Facts, &e.Change
+	h, id := operator.HealthOf(f, a.Metrics), idOf(a.Latest(), f)
+	if a.Window == nil || id == "" || !h.Registered() || h.Closed {
+		switch {
+		case h.Tasks() > 0:
+			c.Why = append(c.Why, "no master can move the tasks of this agent")
+			a.ends(c, h.Tasks())
+		case (h.Hidden || h.Closed) && !a.MayKill:
+			c.Unsafe, c.Problem = true, fmt.Sprintf("The number of tasks on this agent is unknown (%s), and they "+
+				"can't be moved. Find out why the agent doesn't answer, or set %s.", h.Last, AgreeToKills)
+		case now.PID == 0 && id != "":
+			c.Notes = append(c.Notes, "the agent is down, so tasks that have outlived it can't be moved")
+		}
+		return e
+	}
+	known := a.known(s, id, now.Flags, in.Lanes)
+	byDraining := a.Window.Drains(s.Jump.Drains(f), known.View, f)
+	if c.Problem = a.foreign(known, byDraining, f); c.Problem != "" {
+		c.Unsafe = true
+		return e
+	}
+	if a.drained(c, h.Tasks()); byDraining {
+		a.Masters.orphanTasks(in, a.Metrics).cost(c, a.MayKill)
+	}
+	metrics, _ := a.Metrics.Where(f)
+	c.Ops = a.Window.Leave(in, id, known.Machine, metrics, wayOut(byDraining, Drained, Vacating), !a.MayKill)
+	e.Moved = a.Window.recovered(in, id)
+	return e
+}

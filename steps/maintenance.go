@@ -1,0 +1,155 @@
+package steps
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// Mark writes one line to a file that only root may read. Such a file tells the next run how far a
+// killed one came, so it has no backup and no place in a rollback.
+func Mark(label, file, line string) Command {
+	return Command{Label: label, Script: fmt.Sprintf("umask 077\nmkdir -p %s && printf '%%s\\n' %s >%s && mv %[3]s %s\n",
+		Quote(path.Dir(file)), Quote(line), Quote(file+".new"), Quote(file))}
+}
+
+// Unmark removes the file of Mark.
+func Unmark(label, file string) Command {
+	return Command{Label: label, Script: "rm -f " + Quote(file) + "\n"}
+}
+
+const bootID = "/proc/sys/kernel/random/boot_id"
+
+// Boot asks which boot this is, and how far it has come.
+var Boot = Output{Script: "cat " + bootID + "; systemctl is-system-running 2>/dev/null"}
+
+// BootOf reads the answer to Boot. The id is "" if it is unknown.
+func BootOf(f plan.Facts) (id, state string) {
+	answer, _ := Boot.In(f)
+	id, state, _ = strings.Cut(strings.TrimSpace(string(answer.Stdout)), "\n")
+	return id, state
+}
+
+// Reboot ends a boot, and waits until the next one has started everything. The lane connects again,
+// and takes its lock again.
+type Reboot struct {
+	From    string // the id of the boot; if it has ended already, Reboot only waits
+	Timeout time.Duration
+}
+
+func (Reboot) Describe() string { return "reboot" }
+
+func (Reboot) Traits() plan.Traits { return plan.Traits{Heavy: true} }
+
+// Script asks the host to go down.
+func (o Reboot) Script() string {
+	return `[ "$(cat ` + bootID + `)" = ` + Quote(o.From) + ` ] || exit 0
+sync
+if [ -d /run/systemd/system ]; then systemctl --no-block reboot; else shutdown -r now; fi`
+}
+
+// Wait is the second half of the operation. While the host is away, the lane answers Boot with the
+// reason in Stderr.
+func (o Reboot) Wait() WaitFor {
+	return WaitFor{What: "the host to boot", Queries: []plan.Query{Boot}, Timeout: o.Timeout, Interval: 2 * time.Second,
+		Hint: "Look at its console. If it answers, systemctl list-jobs shows what it waits for.",
+		Until: func(f plan.Facts) (bool, string) {
+			switch id, state := BootOf(f); {
+			case id == "":
+				answer, _ := Boot.In(f)
+				return false, string(answer.Stderr)
+			case id == o.From:
+				return false, "it hasn't gone down yet"
+			default:
+				return state != "initializing" && state != "starting", "it is starting its services"
+			}
+		}}
+}
+
+// RebootReasons asks why the host needs a reboot, one reason in each line. Debian writes
+// reboot-required only if unattended-upgrades is installed, so the kernels are checked too.
+var RebootReasons = Output{Script: `[ ! -e /run/reboot-required ] || echo 'a package asks for a reboot'
+booted=$(sed -n 's/^btime //p' /proc/stat)
+for k in /boot/vmlinuz-*; do
+  if [ -f "$k" ] && [ "$(stat -c %Z "$k")" -gt "$booted" ]; then echo "${k#/boot/} was installed after the last boot"; fi
+done
+if command -v needs-restarting >/dev/null && needs-restarting -r 2>/dev/null | grep -q 'Reboot is required'; then
+  echo 'needs-restarting asks for a reboot'
+fi
+exit 0`}
+
+// RefreshAll updates the lists of available packages. Unlike RefreshPackages, it fails if any
+// repository does.
+type RefreshAll struct{}
+
+func (RefreshAll) Describe() string { return "update the package lists" }
+
+func (RefreshAll) script() (string, error) { return "cf_refresh_all", nil }
+
+// Upgrade installs the newest versions of all packages except Keep and those on hold, and new packages
+// that these need. Apt removes none.
+type Upgrade struct{ Keep []string }
+
+func (Upgrade) Describe() string { return "upgrade the packages" }
+
+func (Upgrade) Traits() plan.Traits { return plan.Traits{Heavy: true} }
+
+func (o Upgrade) script() (string, error) {
+	return o.keeping() + `cf_upgrade "$@"`, checkPackage(o.Keep...)
+}
+
+// keeping returns a script that sets its arguments to the options with which the package manager
+// leaves Keep alone. Apt gets pins in a temporary file: holds would outlast a killed run.
+func (o Upgrade) keeping() string {
+	var names strings.Builder
+	for _, name := range o.Keep {
+		names.WriteString(" " + Quote(name))
+	}
+	return `set --
+if command -v apt-get >/dev/null; then
+  pins=$(mktemp) || exit
+  trap 'rm -f "$pins"' EXIT
+  for p in` + names.String() + `; do
+    dpkg-query -W -f='Package: ${Package}\nPin: version ${Version}\nPin-Priority: 1001\n\n' -- "$p" 2>/dev/null
+  done >"$pins"
+  [ ! -f /etc/apt/preferences ] || cat /etc/apt/preferences >>"$pins"
+  set -- -o Dir::Etc::Preferences="$pins" --with-new-pkgs
+else
+  for p in` + names.String() + `; do set -- "$@" --exclude="$p"; done
+fi
+`
+}
+
+// Query asks what the operation would install, according to the lists that the host has.
+func (o Upgrade) Query() Output {
+	return Output{Timeout: 2 * time.Minute, Script: o.keeping() + `export LC_ALL=C
+if command -v apt-get >/dev/null; then
+  list=$(apt-get -s -q -o Debug::NoLocking=1 "$@" upgrade) || exit
+  printf '%s\n' "$list" | sed -n 's/^Inst \([^ ]*\) \(\[\([^]]*\)\] \)\{0,1\}(\([^ ]*\) .*/\1 \4 \3/p'
+  exit
+fi
+manager=$(command -v dnf || command -v yum) || { echo 'it has neither apt, dnf nor yum' >&2; exit 1; }
+list=$("$manager" -q -C "$@" check-update)
+case $? in 0 | 100) ;; *) exit 1 ;; esac
+printf '%s\n' "$list" | sed '/^Obsoleting/,$d; /: /d' | xargs -r -n 3 | while read -r p version _; do
+  echo "${p%.*} $version $(rpm -q --qf '%{VERSION}-%{RELEASE}\n' -- "$p" | tail -n 1)"
+done`}
+}
+
+// Pending reads the answer to Query: the versions before and after, by package.
+func (o Upgrade) Pending(f plan.Facts) (list []plan.Delta, err error) {
+	answer, _ := o.Query().In(f)
+	if answer.Status != 0 {
+		return nil, fmt.Errorf("%s", cmp.Or(tail(string(answer.Stderr), 1), "the package manager doesn't answer"))
+	}
+	for line := range strings.Lines(string(answer.Stdout)) {
+		if words := append(strings.Fields(line), ""); len(words) > 2 {
+			list = append(list, plan.Delta{Field: words[0], After: words[1], Before: words[2]})
+		}
+	}
+	return list, nil
+}
