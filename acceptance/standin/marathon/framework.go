@@ -270,7 +270,8 @@ func (m *Marathon) revive() {
 	}
 }
 
-// reconcile asks for the state of all tasks.
+// reconcile asks for the state of all tasks. An empty list asks for those that only the master
+// knows, which update then kills (MarathonSchedulerActor.scala, reconcileTasks).
 func (m *Marathon) reconcile() {
 	list := []any{}
 	for _, i := range m.instances {
@@ -284,6 +285,7 @@ func (m *Marathon) reconcile() {
 	if len(list) > 0 {
 		m.call("RECONCILE", info.Object{{Name: "tasks", Value: list}})
 	}
+	m.call("RECONCILE", info.Object{{Name: "tasks", Value: []any{}}})
 }
 
 func (m *Marathon) kill(i *instance) {
