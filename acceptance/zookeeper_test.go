@@ -245,9 +245,15 @@ func readersUntouched(t *testing.T, ls []line, without time.Duration) {
 // applied runs apply and passes its events to see as they come.
 func applied(t *testing.T, d harness.Dir, see func(line, *os.Process)) (text string, code int) {
 	t.Helper()
+	return followed(t, d, see, "apply", "-auto-approve", "-json")
+}
+
+// followed is applied for any command that writes the same lines.
+func followed(t *testing.T, d harness.Dir, see func(line, *os.Process), args ...string) (text string, code int) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	cmd := d.Command(ctx, "apply", "-auto-approve", "-json")
+	cmd := d.Command(ctx, args...)
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()

@@ -3,7 +3,9 @@ package steps
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"os"
 	"strings"
 	"time"
 
@@ -37,6 +39,17 @@ type Upload struct {
 	At     int64  `json:"-"` // where the content begins in it
 	Digest string // SHA-256, hex
 	Size   int64
+	// Content, when not nil, is read instead of the file Local, such as its decrypted content.
+	Content io.ReaderAt `json:"-"`
+}
+
+// Open returns what At and Size refer to, and the function that closes it.
+func (u Upload) Open() (io.ReaderAt, func() error, error) {
+	if u.Content != nil {
+		return u.Content, func() error { return nil }, nil
+	}
+	f, err := os.Open(u.Local)
+	return f, f.Close, err
 }
 
 func (o WriteFile) Describe() string { return "write " + o.Path }

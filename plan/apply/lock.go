@@ -43,6 +43,13 @@ func lock(ctx context.Context, p *planner.Plan, touched []string, lanes plan.Lan
 	return locked, whole, lockAll(ctx, touched, locked, lanes, o)
 }
 
+// Lock takes the locks of lanes for work that has no plan. names must be sorted. The caller releases
+// the locks with fleet.Unlock.
+func Lock(ctx context.Context, names []string, lanes plan.Lanes, o Options) (map[string]plan.Lane, diag.List) {
+	locked := map[string]plan.Lane{}
+	return locked, lockAll(ctx, names, locked, lanes, o)
+}
+
 // lockAll takes the locks of all lanes, or releases those in got, which it has.
 //
 // Two runs that begin together may each get some of the locks. A run that waits for a lane

@@ -17,6 +17,12 @@ type Service struct {
 	Role  Role
 	// WithoutSystemd is set if the daemon needs systemd. It returns the error for other hosts.
 	WithoutSystemd func(steps.SystemFact) string `json:"-"`
+	// Store is its data for backups; see With. Caches names the store of another daemon
+	// whose data it has in memory: it must stop while that store is restored.
+	Store  *Store `json:"-"`
+	Caches string `json:"-"`
+	// Restored: this plan starts it with the data of a backup.
+	Restored bool `json:"-"`
 
 	// group is set by Roll: the resources of other blocks that trigger the service join it.
 	group string
@@ -57,6 +63,9 @@ type Returner interface {
 // NotedService is the key under which a Returner notes that the daemon ran as another service. The
 // way back then starts that one.
 const NotedService = "service"
+
+// notedRestore is the key that marks the start of a service after a restore.
+const notedRestore = "restored"
 
 // Revised is a role that earlier releases compared in another way; see plan.Revised.
 type Revised interface{ AsReleased() Role }
@@ -100,6 +109,9 @@ func (s Service) Queries() []plan.Query {
 	if s.Role != nil {
 		qs = append(qs, s.Role.Queries()...)
 	}
+	if s.Store != nil {
+		qs = append(qs, s.Store.unfinished)
+	}
 	return qs
 }
 
@@ -122,6 +134,9 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	s.await(&c, in)
 	if s.Role != nil {
 		s.Role.Weigh(&c, in)
+	}
+	if s.Store != nil {
+		s.Store.guard(&c, in.Facts)
 	}
 	return c
 }
@@ -182,6 +197,9 @@ func (s Service) AsReleased() plan.Spec {
 
 // Note implements plan.Reverter.
 func (s Service) Note(in plan.Input) map[string]string {
+	if s.Restored {
+		return map[string]string{notedRestore: "true"}
+	}
 	var noted map[string]string
 	if role, ok := s.Role.(Returner); ok {
 		noted = role.Note(in)
@@ -191,6 +209,10 @@ func (s Service) Note(in plan.Input) map[string]string {
 
 // Return implements plan.Reverter. The way back is weighed and checked like any other change.
 func (s Service) Return(past plan.Snapshot) plan.Spec {
+	if past.Noted[notedRestore] != "" {
+		return linux.Refused("The last rollout restored a backup, and a rollback can't undo that. " +
+			"The replaced data is in the directories *.before-restore-* on the members.")
+	}
 	back := s.Service.Return(past)
 	if name := past.Noted[NotedService]; name != "" {
 		s.Name = name

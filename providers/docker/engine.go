@@ -18,6 +18,7 @@ import (
 type Engine struct {
 	Socket   string
 	External bool // something else installs it
+	DataRoot string
 	// Ready is the barrier that is done when the engines of a docker block answer.
 	Ready      string
 	Registries []string // insecure registries and mirrors

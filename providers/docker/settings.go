@@ -63,7 +63,7 @@ func ineffective(at diag.Range, name string) diag.List {
 // Engine checks the settings, and returns the engine that they declare.
 func (s *Settings) Engine(in *providers.Instance) (*Engine, diag.List) {
 	e := &Engine{Socket: s.Socket.Or(DefaultSocket), External: s.External.V, service: s.Service.Or(defaultService),
-		pkg: s.Package.Or(debianPackage), version: s.Version.V,
+		pkg: s.Package.Or(debianPackage), version: s.Version.V, DataRoot: "/var/lib/docker",
 		clients: map[string]map[string]Client{}, services: map[string]*plan.Resource{}}
 	var ds diag.List
 	if !path.IsAbs(e.Socket) || path.Clean(e.Socket) != e.Socket || !unitWord.MatchString(e.Socket) {
@@ -82,6 +82,9 @@ func (s *Settings) Engine(in *providers.Instance) (*Engine, diag.List) {
 		return e, ds
 	}
 	keys, more := s.daemonJSON(in, e)
+	if root, set := keys["data-root"].(string); set {
+		e.DataRoot = root
+	}
 	return e, append(append(ds, more...), s.arguments(e, keys)...)
 }
 

@@ -70,6 +70,9 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 		d.Service.WithoutSystemd = f.withoutSystemd
 	}
 	d.Service.Role = Role{f, i}
+	if f.clients != nil {
+		d.Service.Caches = f.clients.Group
+	}
 	d.Run("service", libraries...)
 	if g := d.Gate("gate", gate{f, i}, f.Ready()); f.Mesos != nil {
 		g.Triggers = append(g.Triggers, f.Mesos.Restarted)

@@ -100,6 +100,12 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 	if c.Election.Ready != "" {
 		ro.before = append(ro.before, c.Election.Ready)
 	}
+	if c.Election.Clients != nil {
+		ro.d.Service.Caches = c.Election.Clients.Group
+	}
+	if d.Flags["registry"].Value != "in_memory" {
+		ro.d.Service = ro.d.Service.With(state.Store(c.mastersGroup()), c.in.World.Name)
+	}
 	ro.libraries()
 	svc, _ := c.run(r, ro)
 	svc.In = append(svc.In, c.mastersRestarted())

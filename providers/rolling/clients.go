@@ -15,6 +15,7 @@ type Client interface {
 // Clients are those of one group. Blocks that refer to the group add themselves. As a plan.Spec it
 // only has queries, and is among the group's Shared resources.
 type Clients struct {
+	Group string   // its name
 	Lanes []string // of the members
 	list  []Client
 }

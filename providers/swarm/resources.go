@@ -80,7 +80,9 @@ func (s *Swarm) nodeResources(in *providers.Instance, e *docker.Engine, n Node) 
 	e.Use(n.Name, s.Name, engineClient{m})
 	var triggers []string
 	if service := e.Service(n.Name); service != nil {
-		triggers = []string{service.Key()}
+		if triggers = []string{service.Key()}; n.Manager {
+			service.Spec = service.Spec.(daemon.Service).With(m.store(e), in.World.Name)
+		}
 	}
 	last := d.Add("node", m, after, plan.Departed("", n.Name))
 	last.In, last.Triggers, triggers = ready, triggers, append(slices.Clone(triggers), last.Key())

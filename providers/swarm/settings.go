@@ -88,14 +88,19 @@ func (r recovery) Diff(in plan.Input) plan.Change {
 	o := operator{member{r.Swarm, r.Nodes[0]}, r.API()}
 	own, _ := r.engine(o.Node.Name, in.Facts)
 	o.Address = cmp.Or(own.Swarm.NodeAddr, o.Address)
-	body := o.addresses()
-	body["ForceNewCluster"] = true
-	delete(body, "Availability")
-	leads := func(own info) bool { return own.Swarm.Cluster.ID != "" }
 	return plan.Change{Action: plan.Replace, Risk: plan.Risk{Level: plan.Irreversible},
 		Why:    []string{"the quorum is lost, and force_new_cluster is set"},
 		Deltas: []plan.Delta{{Field: "managers", Before: "no quorum", After: o.Node.Name}},
 		Notes: []string{"services, secrets and running tasks stay. Changes that " + o.Node.Name + " hasn't received " +
 			"are lost. The other managers must never return with their old state"},
-		Ops: []plan.Operation{o.onEngine("force a new cluster", leads, o.toEngine("/swarm/init", body).Always)}}
+		Ops: []plan.Operation{o.force()}}
+}
+
+// force makes a manager without a quorum the only one.
+func (o operator) force() steps.Call {
+	body := o.addresses()
+	body["ForceNewCluster"] = true
+	delete(body, "Availability")
+	leads := func(own info) bool { return own.Swarm.Cluster.ID != "" }
+	return o.onEngine("force a new cluster", leads, o.toEngine("/swarm/init", body).Always)
 }

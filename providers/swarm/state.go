@@ -263,8 +263,8 @@ func (s *Swarm) recovers(v view) bool {
 // wayBack says what to do about a lost quorum.
 func wayBack(v view) string {
 	if len(v.running)+len(v.waiting) == 0 {
-		return "Bring a manager back, or restore /var/lib/docker/swarm on one from a backup. To start a new swarm " +
-			"without any of the services and secrets, run docker swarm leave --force on " +
+		return "Bring a manager back, or restore /var/lib/docker/swarm on one from a backup (clusterform restore). " +
+			"To start a new swarm without any of the services and secrets, run docker swarm leave --force on " +
 			strings.Join(v.members, ", ") + "."
 	}
 	return "Bring the other managers back. If they are gone permanently, the only way back is to list one " +

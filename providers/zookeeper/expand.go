@@ -184,7 +184,7 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 	ids, ids_ := assignIDs(hosts, ips, b.IDs, b.Hosts.At)
 	ds = append(ds, ids_...)
 	e := &ensemble{
-		clients: &rolling.Clients{},
+		clients: &rolling.Clients{Group: string(in.Addr)},
 		name:    in.Label, pkg: b.Package.Or(pkg), heap: b.Heap.Or(512 << 20),
 		start: b.StartTimeout.Or(providers.Duration{Duration: 90 * time.Second}).Duration,
 		settings: settings{

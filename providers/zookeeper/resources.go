@@ -52,6 +52,7 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 		d.Settings(name, heap)
 	}
 	d.Service.Role = voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me)}
+	d.Service = d.Service.With(e.store(string(in.Addr), me), in.World.Name)
 	d.Run("service")
 
 	qs, until := e.healthy(me)

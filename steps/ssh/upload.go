@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path"
 	"strconv"
 	"strings"
@@ -44,10 +43,10 @@ func (h *lane) upload(ctx context.Context, b plan.Batch, on func(step int, text 
 	}
 	failed = map[int]error{}
 	for _, w := range all {
-		if f, err := os.Open(w.up.Local); err != nil {
+		if _, done, err := w.up.Open(); err != nil {
 			failed[w.step] = fmt.Errorf("the file to upload is unreadable: %w", err)
 		} else {
-			f.Close()
+			done()
 		}
 	}
 	if len(failed) > 0 {
@@ -123,11 +122,11 @@ echo absent`, steps.Quote(w.up.Digest), steps.Quote(targets[i]), steps.Quote(h.s
 }
 
 func prefixDigest(up steps.Upload, n int64) string {
-	f, err := os.Open(up.Local)
+	f, done, err := up.Open()
 	if err != nil {
 		return ""
 	}
-	defer f.Close()
+	defer done()
 	sum := sha256.New()
 	if _, err := io.Copy(sum, io.NewSectionReader(f, up.At, n)); err != nil {
 		return ""
@@ -138,11 +137,11 @@ func prefixDigest(up steps.Upload, n int64) string {
 // send uploads one file. It becomes visible under its digest when it is whole;
 // the digest itself is verified on the host, on the copy that is put into place.
 func (h *lane) send(ctx context.Context, c *transfer, w pendingUpload, on func(step int, text string)) error {
-	local, err := os.Open(w.up.Local)
+	local, done, err := w.up.Open()
 	if err != nil {
 		return err
 	}
-	defer local.Close()
+	defer done()
 	in := &meter{r: io.NewSectionReader(local, w.up.At+w.from, w.up.Size-w.from), done: w.from, size: w.up.Size, name: path.Base(w.up.Local), at: time.Now(), on: func(t string) { on(w.step, t) }}
 	return c.put(ctx, path.Join(h.stage, w.up.Digest), w.from, w.up.Size, in)
 }

@@ -59,13 +59,16 @@ func commands(b *strings.Builder, c *cobra.Command) {
 	}
 }
 
+// onlyParent reports whether a command does nothing without a subcommand.
+func onlyParent(c *cobra.Command) bool { return c.HasAvailableSubCommands() && c.Use == c.Name() }
+
 func useLine(c *cobra.Command) string {
 	if !c.HasParent() {
 		return "clusterform [-chdir=DIR] COMMAND [flags] [DIR]"
 	}
 	path := strings.TrimPrefix(c.CommandPath(), "clusterform ")
 	_, args, _ := strings.Cut(c.Use, " ")
-	if c.HasAvailableSubCommands() {
+	if onlyParent(c) {
 		args = "COMMAND [flags]"
 	} else if c.LocalNonPersistentFlags().HasAvailableFlags() {
 		args = strings.TrimSpace("[flags] " + args)

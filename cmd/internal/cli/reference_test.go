@@ -43,7 +43,7 @@ func TestHelpHasExamples(t *testing.T) {
 			if err == nil {
 				err = called.ValidateArgs(called.Flags().Args())
 			}
-			if err != nil || called.HasAvailableSubCommands() {
+			if err != nil || onlyParent(called) {
 				t.Errorf("%s -help: the example %q is invalid: %v", c.CommandPath(), m[0], err)
 			}
 		}

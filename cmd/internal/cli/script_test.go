@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -70,10 +71,12 @@ func TestScripts(t *testing.T) {
 		RequireExplicitExec: true,
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("STATE", e.WorkDir+"/.state")
+			backups, err := filepath.Abs("../../../steps/backup/testdata")
+			e.Setenv("BACKUPS", backups)
 			// Programs built with the race detector sleep for a second before they exit, to catch
 			// late races. That's too slow for two hundred short runs.
 			e.Setenv("GORACE", "atexit_sleep_ms=0")
-			return nil
+			return err
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){"code": expectCode},
 	})

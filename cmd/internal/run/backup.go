@@ -1,0 +1,234 @@
+package run
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/images/commit"
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/fleet"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/providers/stores"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/backup"
+	"github.com/clusterform/clusterform/steps/ssh"
+)
+
+// Backup writes the data of all stores and the ledgers of all hosts. It fails unless it gets every
+// store; a ledger that can't be read is a warning. It locks the hosts of the stores.
+func (s *Session) Backup(ctx context.Context, to *backup.Writer, lockTimeout time.Duration) (backup.Manifest,
+	diag.List) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	by := Holder()
+	m := backup.Manifest{Format: backup.Format, Configuration: s.config.Name, By: by.Who + "@" + by.Host,
+		Clusterform: s.o.Version}
+	m.Commit, _ = commit.Head(ctx, "git", s.config.Dir)
+	on, ds := s.executor()
+	if ds != nil {
+		return m, ds
+	}
+	all := stores.Of(s.config.Desired)
+	sources, locked, ds := s.lockSources(ctx, all, apply.Options{Holder: by, LockTimeout: lockTimeout})
+	defer fleet.Unlock(locked)
+	if ds.HasErrors() {
+		return m, Ended(ctx, ds)
+	}
+	defer removeCopies(ctx, all, locked)
+	m.Created = time.Now().UTC().Truncate(time.Second)
+	for _, name := range slices.Sorted(maps.Keys(sources)) {
+		e, err := s.pack(ctx, sources[name], locked[sources[name].Host])
+		if err != nil {
+			return m, Ended(ctx, diag.List{HostProblem(e.Host, fmt.Errorf("the copy of %s failed: %w", name, err))})
+		}
+		if caveat := sources[name].Caveat; caveat != "" {
+			ds = append(ds, diag.Warnf(diag.Range{}, "Backup is of limited use", "%s: %s", name, caveat)...)
+		}
+		e.Members = all[name].Hosts()
+		m.Entries = append(m.Entries, e)
+	}
+	ledgers, unread := s.ledgers(ctx, &m)
+	if ds = append(ds, unread...); len(m.Entries) == 0 {
+		ds = append(ds, problem("Nothing to back up", "The configuration declares no data that a backup "+
+			"covers, and no host that answered has a ledger.")...)
+	}
+	if ds.HasErrors() || ctx.Err() != nil {
+		return m, Ended(ctx, append(ds, Problems(ctx.Err(), "Backup failed")...))
+	}
+	err := to.Write(m, func(e backup.Entry) io.ReadCloser {
+		if e.Kind == backup.Ledger {
+			return io.NopCloser(bytes.NewReader(ledgers[e.Host]))
+		}
+		return s.download(ctx, on, e, sources[e.Name].Archive.Path)
+	})
+	return m, Ended(ctx, append(ds, Problems(err, "Backup failed")...))
+}
+
+// lockSources locks the members that answer, and chooses one of each store to copy. It asks them
+// again under the locks, because the run that it has waited for may have changed the leaders.
+func (s *Session) lockSources(ctx context.Context, all map[string]stores.Members, o apply.Options) (
+	sources map[string]stores.Member, locked map[string]plan.Lane, ds diag.List) {
+	asked := map[string][]plan.Query{}
+	for _, members := range all {
+		for _, m := range members {
+			asked[m.Host] = append(asked[m.Host], m.Ask)
+		}
+	}
+	facts, errs := s.read(ctx, asked)
+	o.Events = s.view.Event
+	if locked, ds = apply.Lock(ctx, slices.Sorted(maps.Keys(facts)), s.lanes, o); ds.HasErrors() {
+		return nil, nil, ds
+	}
+	maps.DeleteFunc(asked, func(host string, _ []plan.Query) bool { return locked[host] == nil })
+	facts, _ = s.read(ctx, asked)
+	sources = map[string]stores.Member{}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		var err error
+		if sources[name], err = all[name].Source(facts); err != nil {
+			ds = append(ds, problem("No member to copy", "%s\n\nNo backup was written. Run clusterform status "+
+				"to find the cause.", diag.Capitalize(err.Error()))...)
+		}
+	}
+	if ds != nil {
+		ds = append(ds, hostProblems(errs)...)
+	}
+	return sources, locked, ds
+}
+
+// pack makes the copy of a store on its host.
+func (s *Session) pack(ctx context.Context, m stores.Member, l plan.Lane) (backup.Entry, error) {
+	e := backup.Entry{Kind: backup.Data, Name: m.Name, Host: m.Host, Address: m.Address}
+	op := m.Pack()
+	s.tell(plan.ApplyStart, e, "")
+	s.tell(plan.ApplyLine, e, op.Describe())
+	if said, err := carryOut(ctx, l, ignore, op); err != nil {
+		return e, fmt.Errorf("%w\n%s", err, said)
+	}
+	got, err := l.Read(ctx, []plan.Query{m.Archive, m.Ask})
+	if err != nil {
+		return e, err
+	}
+	if rank, why := m.Current(got.Facts); rank == 0 {
+		return e, fmt.Errorf("the member lost its role meanwhile (%s). Run the same command again", why)
+	}
+	file, _ := m.Archive.In(got.Facts)
+	e.Size, e.Digest = file.Size, file.Digest
+	return e, nil
+}
+
+// removeCopies also removes those that a killed run left on other members. It has its own deadline,
+// so that an interrupted run cleans up too.
+func removeCopies(ctx context.Context, all map[string]stores.Members, locked map[string]plan.Lane) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 20*time.Second)
+	defer cancel()
+	ops := map[string][]plan.Operation{}
+	for _, m := range slices.Concat(slices.Collect(maps.Values(all))...) {
+		ops[m.Host] = append(ops[m.Host], steps.Remove{Path: m.Archive.Path})
+	}
+	fleet.Each(locked, func(host string, l plan.Lane) error {
+		_, err := carryOut(ctx, l, ignore, ops[host]...)
+		return err
+	})
+}
+
+// ledgers reads the ledgers of all hosts, and lists them in the manifest.
+func (s *Session) ledgers(ctx context.Context, m *backup.Manifest) (texts map[string][]byte, ds diag.List) {
+	asked := map[string][]plan.Query{}
+	for _, host := range s.config.Members() {
+		asked[host] = nil
+	}
+	read, errs := s.readings(ctx, asked)
+	texts = map[string][]byte{}
+	for _, host := range slices.Sorted(maps.Keys(read)) {
+		text := read[host].Ledger
+		if l, err := ledger.Parse(text); err != nil {
+			errs[host] = err
+		} else if text != nil {
+			texts[host] = text
+			m.Entries = append(m.Entries, backup.Entry{Kind: backup.Ledger, Name: host, Host: host, ID: l.ID,
+				Size: int64(len(text)), Digest: plan.Hash(text)})
+		}
+	}
+	m.Unread = slices.Sorted(maps.Keys(errs))
+	for _, d := range hostProblems(errs) {
+		d.Severity, d.Detail = diag.Warning, d.Detail+" The backup lacks the ledger of "+d.Host+"."
+		ds = append(ds, d)
+	}
+	return texts, ds
+}
+
+// tell shows the progress of an entry.
+func (s *Session) tell(what plan.EventType, e backup.Entry, doing string) {
+	s.view.Event(plan.Event{Type: what, At: time.Now(), Lane: e.Host, Addr: plan.Addr(e.Name), Action: plan.Create,
+		Op: doing})
+}
+
+// download streams a file of a host, as the user that applies changes there.
+func (s *Session) download(ctx context.Context, on executor, e backup.Entry, file string) io.ReadCloser {
+	ctx, cancel := context.WithCancel(ctx)
+	from, to := io.Pipe()
+	d := &download{in: bufio.NewReader(from), mark: rand.Text(), over: make(chan struct{})}
+	d.progress = func() { s.tell(plan.ApplyLine, e, fmt.Sprintf("download: %d of %d MB", d.got>>20, e.Size>>20)) }
+	d.end = func() {
+		cancel()
+		from.Close()
+		if <-d.over; d.got == e.Size {
+			s.tell(plan.ApplyDone, e, "")
+		}
+	}
+	go func() {
+		defer close(d.over)
+		var said strings.Builder
+		line := "sh -c " + steps.Quote("echo "+d.mark+"; exec cat -- "+steps.Quote(file))
+		status, err := on.Execute(ctx, e.Host, line, ssh.Terminal{In: strings.NewReader(""), Out: to, Err: &said})
+		if status != 0 {
+			err = fmt.Errorf("the download ended with status %d: %s", status, strings.TrimSpace(said.String()))
+		}
+		to.CloseWithError(cmp.Or(err, io.EOF))
+	}()
+	return d
+}
+
+type download struct {
+	in *bufio.Reader
+	// mark ends the line before the content, because login shells may print something first.
+	mark          string
+	got           int64
+	told          time.Time
+	progress, end func()
+	over          chan struct{}
+}
+
+func (d *download) Read(p []byte) (int, error) {
+	for d.mark != "" {
+		line, err := d.in.ReadString('\n')
+		if err != nil {
+			return 0, err
+		}
+		if strings.HasSuffix(line, d.mark+"\n") {
+			d.mark = ""
+		}
+	}
+	n, err := d.in.Read(p)
+	if d.got += int64(n); time.Since(d.told) > time.Second {
+		d.told = time.Now()
+		d.progress()
+	}
+	return n, err
+}
+
+func (d *download) Close() error {
+	d.end()
+	return nil
+}

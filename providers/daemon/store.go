@@ -1,0 +1,61 @@
+package daemon
+
+import (
+	"fmt"
+	"path"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Store describes data that the members of a group replicate. A backup copies it from one member
+// while that one runs, and a restore gives the copy to all members. Package stores does both.
+type Store struct {
+	// Name is the same on all hosts, and identifies the data in a backup.
+	Name string
+	// Dirs are the paths of the directories with the data. Their keys name them in backups, and are
+	// variables in Copy and Prepare. Several keys may have the same path. A restore replaces the whole
+	// directory, and gives it to the owner of its parent.
+	Dirs map[string]string
+	// Current reads from the answer to Ask whether this member has all data. The member with the
+	// highest rank is copied. With rank 0 it can't be copied, and why says so.
+	Ask     plan.Query
+	Current func(plan.Facts) (rank int, why string)
+	// Copy is a script for sh -e that copies the files into the empty directories ./KEY. It is tried
+	// again if it fails. For a file that the daemon appends to, it calls: appended FILE DIRECTORY.
+	Copy string
+	// Prepare is an optional script that edits the unpacked copy before the daemon reads it. $age
+	// is the age of the backup in seconds.
+	Prepare string
+	// Loses says in sentences what a restore costs. Caveat, if any, is a warning for every backup.
+	Loses, Caveat string
+	// Address is set if the copy includes the identity of its member. It is then restored to a single
+	// member with the same Address, and a later apply adds the others. Started are operations that
+	// follow the start of that member.
+	Address string
+	Started []plan.Operation
+
+	unfinished steps.File
+}
+
+// With returns the service with data that belongs into backups.
+func (s Service) With(store Store, configuration string) Service {
+	store.unfinished = steps.File{Path: Unfinished(configuration, s.Name)}
+	s.Store = &store
+	return s
+}
+
+// Unfinished is the path of a file that exists from the moment when a restore stops a service until
+// all members have the data of the backup.
+func Unfinished(configuration, service string) string {
+	return path.Join(steps.PathsFor(configuration, "").Dir, "restoring-"+service)
+}
+
+// guard refuses to start a member of a group in which some may have restored data and others not.
+func (s *Store) guard(c *plan.Change, f plan.Facts) {
+	if mark, _ := s.unfinished.In(f); mark.Kind == steps.Regular && Starts(c.Ops) {
+		c.Unsafe, c.Problem = true, fmt.Sprintf("A restore of %s didn't finish, so its members may have "+
+			"different data. Run clusterform restore again. If you have repaired the data by hand, remove %s.",
+			s.Name, s.unfinished.Path)
+	}
+}
