@@ -31,6 +31,8 @@ type Options struct {
 	Maintenance string
 	// Drain is what the command drain records, or what undrain deletes.
 	Drain *Drain
+	// EvenIfDrained names hosts that the plan must not leave out.
+	EvenIfDrained []string
 	// Baseline also collects the differences that a baseline could cover.
 	Baseline bool
 	// AllowUnreachable plans without the lanes that cannot be reached.

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -23,14 +24,13 @@ type history struct {
 func (b *book) openHistory(p *run, lane string, o Options, removed map[string]string) {
 	h := &b.history
 	h.record = ledger.Record{Run: b.ledger.Run, By: b.ledger.By, Begun: o.Holder.Since.UTC().Truncate(time.Millisecond),
-		Operation: "apply", Commit: o.Commit, Modified: o.Modified, Outcome: ledger.Unfinished}
+		Operation: cmp.Or(o.Operation, p.Options.Maintenance, "apply"), Commit: o.Commit, Modified: o.Modified,
+		Outcome: ledger.Unfinished}
 	switch {
 	case p.Options.Destroy:
 		h.record.Operation = "destroy"
 	case p.Options.Rollback:
 		h.record.Operation = "rollback"
-	case b.aside:
-		h.record.Operation = p.Options.Maintenance
 	}
 	if old := p.Read.Ledgers[lane]; old != nil {
 		h.earlier = ledger.Recent(old.History)

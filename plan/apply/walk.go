@@ -21,9 +21,9 @@ import (
 // Options say how a plan is carried out.
 type Options struct {
 	Holder plan.Holder
-	// Commit and Modified are for the history; see ledger.Record.
-	Commit   string
-	Modified bool
+	// These are for the history; see ledger.Record. The plan's options give the default of Operation.
+	Operation, Commit string
+	Modified          bool
 	// Stop, when closed, starts nothing new; what runs is finished.
 	Stop <-chan struct{}
 	// LockTimeout is how long to wait for locks that others hold; 0 gives up

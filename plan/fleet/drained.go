@@ -18,7 +18,7 @@ func (r *State) drains(d *plan.Desired, o plan.Options, ds diag.List) diag.List 
 		if !drained || !d.Declares(host) || o.Destroy {
 			continue
 		}
-		if r.Drained[host] = true; o.Drain == nil || o.Drain.Host != host {
+		if r.Drained[host] = true; !slices.Contains(o.EvenIfDrained, host) {
 			r.Paused[host] = true
 			ds = slices.DeleteFunc(ds, func(x diag.Diagnostic) bool { return x.Kind == diag.Unreachable && x.Host == host })
 			ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Summary: "Host is drained", Host: host,

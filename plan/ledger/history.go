@@ -29,7 +29,7 @@ type Record struct {
 	By        string    `json:"by"` // user@workstation
 	Begun     time.Time `json:"begun"`
 	Ended     time.Time `json:"ended,omitzero"`
-	Operation string    `json:"operation"` // apply, rollback, destroy, or plan.Options.Maintenance
+	Operation string    `json:"operation"` // apply, rollback, destroy, restore, or plan.Options.Maintenance
 	// Commit is HEAD of the configuration's repository. Modified: tracked files differed from it.
 	Commit   string `json:"commit,omitempty"`
 	Modified bool   `json:"modified,omitempty"`

@@ -135,8 +135,8 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	if s.Role != nil {
 		s.Role.Weigh(&c, in)
 	}
-	if s.Store != nil {
-		s.Store.guard(&c, in.Facts)
+	if why := s.MustNotStart(in.Facts); why != "" && Starts(c.Ops) {
+		c.Unsafe, c.Problem = true, why
 	}
 	return c
 }

@@ -51,11 +51,15 @@ func Unfinished(configuration, service string) string {
 	return path.Join(steps.PathsFor(configuration, "").Dir, "restoring-"+service)
 }
 
-// guard refuses to start a member of a group in which some may have restored data and others not.
-func (s *Store) guard(c *plan.Change, f plan.Facts) {
-	if mark, _ := s.unfinished.In(f); mark.Kind == steps.Regular && Starts(c.Ops) {
-		c.Unsafe, c.Problem = true, fmt.Sprintf("A restore of %s didn't finish, so its members may have "+
-			"different data. Run clusterform restore again. If you have repaired the data by hand, remove %s.",
-			s.Name, s.unfinished.Path)
+// MustNotStart says why a service must not start, "" if it may: some members of its group may have
+// restored data, and others not.
+func (s Service) MustNotStart(f plan.Facts) string {
+	if s.Store == nil {
+		return ""
 	}
+	if mark, _ := s.Store.unfinished.In(f); mark.Kind != steps.Regular {
+		return ""
+	}
+	return fmt.Sprintf("A restore of %s didn't finish, so its members may have different data. Run clusterform "+
+		"restore again. If you have repaired the data by hand, remove %s.", s.Store.Name, s.Store.unfinished.Path)
 }

@@ -241,6 +241,9 @@ func (h *host) start(in plan.Input) plan.Change {
 	}
 	var checks []plan.Operation
 	for _, s := range h.services {
+		if why := s.MustNotStart(in.Facts); why != "" {
+			c.Unsafe, c.Problem = true, why
+		}
 		if s.member || slices.Contains(p.Healthy, s.Name) {
 			c.Ops = append(c.Ops, steps.ServiceDo{Name: s.Name, Verb: verb, Settle: cmp.Or(s.Settle, time.Second)})
 			checks = append(checks, s.Wait())

@@ -46,6 +46,10 @@ type Request struct {
 	Now         time.Time
 }
 
+func (r Request) digest() string {
+	return plan.Hash(fmt.Appendf(nil, "%s %s %q", r.Operation, r.Reboot, r.Command))[:16]
+}
+
 // CommandStep is the block of the step that runs Request.Command.
 const CommandStep = "maintenance.command"
 
@@ -71,7 +75,7 @@ func (r Request) Desired(d *plan.Desired) *plan.Desired {
 	j := &job{Request: r, declared: d, hosts: map[string]*host{}, members: map[string][]string{},
 		specs:  map[string][]plan.Spec{},
 		marker: steps.File{Path: path.Join(steps.PathsFor(d.Name, "").Dir, "maintenance"), Content: 64 << 10},
-		work:   plan.Hash(fmt.Appendf(nil, "%s %s %q", r.Operation, r.Reboot, r.Command))[:16]}
+		work:   r.digest()}
 	for _, name := range r.Hosts {
 		j.hosts[name] = &host{job: j, name: name}
 	}

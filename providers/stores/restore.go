@@ -87,6 +87,16 @@ func (r Restore) Desired(declared *plan.Desired) (d *plan.Desired, targets []str
 	return &now, slices.Compact(targets)
 }
 
+// Restarted returns the hosts on which the result of Desired stops a daemon.
+func Restarted(d *plan.Desired) (hosts []string) {
+	for _, res := range d.Resources {
+		if s, ok := res.Spec.(daemon.Service); ok && s.Restored {
+			hosts = append(hosts, res.Lane)
+		}
+	}
+	return hosts
+}
+
 func (r Restore) replaces(s daemon.Service) bool {
 	return s.Store != nil && r.Copies[s.Store.Name] != nil
 }

@@ -36,6 +36,8 @@ type How struct {
 	Expand      bool
 	// Echo shows the output of the command that a rolling exec runs.
 	Echo bool
+
+	operation string // see apply.Options
 }
 
 // pass is what one pass leaves for the next one.
@@ -227,7 +229,7 @@ func (s *Session) walk(ctx context.Context, p *planner.Plan, how How, again bool
 	if how.Echo {
 		events = s.echo
 	}
-	res, ds := apply.Walk(ctx, p, s.lanes, apply.Options{Commit: head, Modified: modified,
+	res, ds := apply.Walk(ctx, p, s.lanes, apply.Options{Commit: head, Modified: modified, Operation: how.operation,
 		Holder: by, Stop: stop, LockTimeout: how.LockTimeout, Parallelism: p.Options.Parallelism, Events: events})
 	end()
 	ds = Ended(ctx, ds)

@@ -43,6 +43,7 @@ func (s *Session) Maintain(ctx context.Context, m Maintenance, o plan.Options, h
 	o.Maintenance, o.Limit, o.Events = m.Operation, m.Hosts, s.view.Event
 	if one {
 		by := Holder()
+		o.EvenIfDrained = m.Hosts
 		o.Drain = &plan.Drain{Host: m.Hosts[0], By: by.Who + "@" + by.Host, At: m.Now.UTC().Truncate(time.Second),
 			Reason: m.Reason}
 	}

@@ -26,6 +26,7 @@ func (s *Session) Restore(ctx context.Context, f *backup.File, o plan.Options, h
 	var desired *plan.Desired
 	if !ds.HasErrors() {
 		desired, o.Targets = r.Desired(s.config.Desired)
+		o.EvenIfDrained = stores.Restarted(desired)
 		if images := s.awaited(o, false); len(images) > 0 {
 			ds = append(ds, problem("Images aren't built", "The daemons need %s. Run clusterform image build first.",
 				strings.Join(images, ", "))...)
@@ -34,7 +35,7 @@ func (s *Session) Restore(ctx context.Context, f *backup.File, o plan.Options, h
 	if s.view.Diagnostics(ds); ds.HasErrors() {
 		return ds
 	}
-	o.Events = s.view.Event
+	o.Events, how.operation = s.view.Event, "restore"
 	for again := how.Approved; ; again = false { // see pass.again
 		p, ds := s.planRestore(ctx, f, r, desired, o, how)
 		if ds.HasErrors() {
@@ -42,7 +43,7 @@ func (s *Session) Restore(ctx context.Context, f *backup.File, o plan.Options, h
 		}
 		ds, moved := s.walk(ctx, p, how, again)
 		if moved {
-			s.view.Say("The hosts changed before they were locked. Nothing was changed yet: planning again.")
+			s.view.Say(replanning)
 			continue
 		}
 		if !ds.HasErrors() {
