@@ -187,6 +187,8 @@ func (b *bench) keep(ctx context.Context) error {
 	if err := b.planKept(ctx); err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
 	for {
 		kept, err := filepath.Glob(filepath.Join(b.dir.Path, "clusterform", "ssh", strings.Repeat("?", 16)))
 		if err != nil || len(kept) == len(b.s.Hosts) {
@@ -195,7 +197,7 @@ func (b *bench) keep(ctx context.Context) error {
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
-			return context.Cause(ctx)
+			return fmt.Errorf("ssh keeps %d of %d connections: %w", len(kept), len(b.s.Hosts), context.Cause(ctx))
 		}
 	}
 }
