@@ -225,6 +225,9 @@ const (
 	attrItems
 )
 
+// MissingArgument is the summary of the diagnostic for a required argument that isn't set.
+const MissingArgument = "Missing required argument"
+
 func decodeInto(body Body, s *Schema, dst reflect.Value) diag.List {
 	var ds diag.List
 	for _, name := range s.Names() {
@@ -236,7 +239,7 @@ func decodeInto(body Body, s *Schema, dst reflect.Value) diag.List {
 		}
 		if !ok {
 			if a.Required {
-				ds = append(ds, diag.Errorf(body.Range, "Missing required argument",
+				ds = append(ds, diag.Errorf(body.Range, MissingArgument,
 					"The argument %q is required here, and it is missing or null.", name)...)
 			}
 			continue

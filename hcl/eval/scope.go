@@ -267,6 +267,9 @@ func (s *scope) evaluate(n *node) bool {
 		return s.moduleValue(n)
 	}
 	if !s.all(it.needs) {
+		if it.kind == blockItem {
+			s.checkLiterals(it)
+		}
 		return false
 	}
 	switch it.kind {
