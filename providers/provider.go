@@ -34,6 +34,9 @@ type Provider struct {
 	// Settle gets all resources of a configuration once, to relate those that don't refer to
 	// each other, for example by their paths; nil for a provider that doesn't need this.
 	Settle func([]*plan.Resource) diag.List
+	// Sequences gets the settled resources, and returns the passes of changes that concern several
+	// blocks. The Block of such a sequence is a barrier that it adds to its resources. May be nil.
+	Sequences func([]*plan.Resource) []*plan.Sequence
 	// Reach returns the hosts on which the provider keeps ledgers for things that refer to the
 	// block with this handle; may be nil.
 	Reach func(handle any) []string

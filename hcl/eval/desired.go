@@ -38,6 +38,9 @@ func (r *run) desired() *plan.Desired {
 		if p.Back != nil {
 			d.Back = p.Back
 		}
+		if p.Sequences != nil {
+			d.Sequences = append(d.Sequences, p.Sequences(r.resources)...)
+		}
 	}
 	for _, n := range r.members() {
 		d.Members[n] = member(r.hosts[n])

@@ -153,7 +153,9 @@ func (s *scenario) stage(n int) bool {
 	undisturbed := s.walked()
 	s.twice(d, undisturbed)
 	s.killed(d, undisturbed, plan.Options{})
-	s.rolledBack(d, undisturbed)
+	if !p.Later() { // a rollback undoes the last pass only
+		s.rolledBack(d, undisturbed)
+	}
 	s.hosts = undisturbed
 	return true
 }
@@ -251,13 +253,17 @@ func (s *scenario) copies() Hosts {
 	return out
 }
 
-// carryOut makes a plan and, unless that fails, walks it.
+// carryOut makes a plan and, unless that fails, walks it. So it does for each further pass.
 func carryOut(d *plan.Desired, hosts Hosts, o plan.Options) (*planner.Plan, diag.List) {
-	p, ds := planner.Make(context.Background(), d, hosts, o)
-	if !ds.HasErrors() {
-		_, ds = apply.Walk(context.Background(), p, hosts, apply.Options{})
+	for {
+		p, ds := planner.Make(context.Background(), d, hosts, o)
+		if !ds.HasErrors() {
+			_, ds = apply.Walk(context.Background(), p, hosts, apply.Options{})
+		}
+		if ds.HasErrors() || !p.Later() || p.Empty() {
+			return p, ds
+		}
 	}
-	return p, ds
 }
 
 // walked carries a plan out on copies of the hosts and returns them. A second plan must find

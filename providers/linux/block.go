@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -109,6 +110,17 @@ func Resolve(in *providers.Instance, lane string, refs providers.Refs) Traces {
 		}
 	}
 	return out
+}
+
+// Writer finds the block that writes a file on a lane, among those that are expanded before this one.
+// It returns the block's handle and the keys of its resources there; nil if there is none.
+func Writer(in *providers.Instance, lane, path string) (handle any, keys []string) {
+	for _, id := range slices.Sorted(maps.Keys(in.World.Handles)) {
+		if h, ok := in.World.Handles[id].(traced); ok && h.On(lane) != nil && slices.Contains(h.On(lane).Paths, path) {
+			return h, h.On(lane).Keys
+		}
+	}
+	return nil, nil
 }
 
 // named exports the name of a block that may have taken it from its label.

@@ -3,6 +3,7 @@ package linux
 import (
 	"fmt"
 	"iter"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,7 +15,10 @@ import (
 
 // Host checks what every host needs whatever runs there, such as free space. No block declares
 // it, and it changes nothing.
-type Host struct{}
+type Host struct {
+	// Dirs are the declared directories, whose file systems are checked beside the usual ones.
+	Dirs []string
+}
 
 var (
 	_ plan.StatusReporter = Host{}
@@ -24,13 +28,20 @@ var (
 // fullDisk is the usage of a file system, in percent, from which on it is reported as full.
 const fullDisk = 90
 
+// usualDirs are where systems and daemons write by default.
+var usualDirs = []string{"/", "/var", "/var/lib", "/var/log", "/tmp",
+	"/var/lib/docker", "/var/lib/mesos", "/var/lib/zookeeper"}
+
 // conditions tells one thing in each line: file systems as "disk" (or "inodes"), percent,
 // kilobytes (or inodes) left and path, and whether the host waits for a reboot.
-var conditions = steps.Output{Script: `for k in disk inodes; do
+func (h Host) conditions() steps.Output {
+	dirs := shellescape.QuoteCommand(slices.Concat(usualDirs, h.Dirs))
+	return steps.Output{Script: `for k in disk inodes; do
   o=-Pk; [ $k = disk ] || o=-Pi
-  df $o / /var /var/lib /var/log /tmp 2>/dev/null | awk -v k=$k 'NR > 1 && $5 ~ /%/ { sub("%", "", $5); at = k " " $5 " " $4; $1 = $2 = $3 = $4 = $5 = ""; sub(/^ */, " "); print at $0 }' | sort -u
+  df $o ` + dirs + ` 2>/dev/null | awk -v k=$k 'NR > 1 && $5 ~ /%/ { sub("%", "", $5); at = k " " $5 " " $4; $1 = $2 = $3 = $4 = $5 = ""; sub(/^ */, " "); print at $0 }' | sort -u
 done
 [ ! -e /run/reboot-required ] || echo reboot`}
+}
 
 // ownName prints the host's name where the host can't resolve it.
 var ownName = steps.Output{Script: `n=$(cat /proc/sys/kernel/hostname)
@@ -44,15 +55,17 @@ func (Host) Claim() plan.Claim { return plan.Claim{} }
 // Diff implements plan.Spec: nothing changes.
 func (Host) Diff(plan.Input) plan.Change { return plan.NoChange() }
 
-func (Host) StatusQueries() []plan.Query { return []plan.Query{conditions, steps.Clock{}} }
+func (h Host) StatusQueries() []plan.Query { return []plan.Query{h.conditions(), steps.Clock{}} }
 
-func (Host) CheckQueries() []plan.Query { return []plan.Query{conditions, ownName, steps.Clock{}} }
+func (h Host) CheckQueries() []plan.Query {
+	return []plan.Query{h.conditions(), ownName, steps.Clock{}}
+}
 
 func (h Host) Status(in plan.Input) []plan.Report {
 	r := plan.Report{Kind: "host"}
 	var fullest plan.ReportField
 	most := -1
-	for line := range lines(conditions, in.Facts) {
+	for line := range lines(h.conditions(), in.Facts) {
 		f := strings.SplitN(line, " ", 4)
 		if f[0] == "reboot" {
 			r.Findings = append(r.Findings, plan.Finding{Problem: "updates wait for a reboot", Remedy: "Reboot the hosts that need it, one at a time: clusterform reboot -if-needed"})

@@ -96,6 +96,21 @@ func (s Service) pending(have steps.ServiceFact, f plan.Facts) []string {
 	return why
 }
 
+// Behind reports whether the service runs with an older version of one of these files. It may, if
+// it reads one of them and the facts don't have the service.
+func (s Service) Behind(f plan.Facts, paths ...string) bool {
+	among := func(list []string) []string {
+		return slices.DeleteFunc(slices.Clone(list), func(p string) bool { return !slices.Contains(paths, p) })
+	}
+	only := Service{Name: s.Name, Watch: among(s.files()), ReloadWatch: among(s.ReloadWatch)}
+	have, read := steps.Service{Name: s.Name}.In(f)
+	if !read || !have.Running() {
+		return !read && len(only.Watch)+len(only.ReloadWatch) > 0
+	}
+	have.Files, have.NeedsReload = nil, false
+	return len(only.pending(have, f))+len(only.reloadPending(have, f)) > 0
+}
+
 // Later compares times of which either may be known to the second only.
 func Later(changed, started time.Time) bool {
 	if changed.IsZero() || started.IsZero() {

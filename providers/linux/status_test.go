@@ -5,14 +5,17 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/pem"
 	"math/big"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -34,7 +37,7 @@ func TestConditionsOfHosts(t *testing.T) {
 		{"disk 42 1048576 /\ninodes 100 0 /var\nreboot\n", "", "/var has 0 free inodes left (100% used); updates wait for a reboot"},
 		{"", "h1\n", "can't resolve its own name h1, and Java programs need that to start"},
 	} {
-		f := plan.Facts{conditions.Key(): steps.OutputFact{Stdout: []byte(c.output)}, ownName.Key(): steps.OutputFact{Stdout: []byte(c.name)}}
+		f := plan.Facts{Host{}.conditions().Key(): steps.OutputFact{Stdout: []byte(c.output)}, ownName.Key(): steps.OutputFact{Stdout: []byte(c.name)}}
 		if got := problems(Host{}.Check(plan.Input{Facts: f})); got != c.want {
 			t.Errorf("%q %q: %q", c.output, c.name, got)
 		}
@@ -43,7 +46,7 @@ func TestConditionsOfHosts(t *testing.T) {
 
 // The scripts are run where the tests run: each line must be one that is understood.
 func TestScriptsOfHosts(t *testing.T) {
-	out, err := exec.Command("sh", "-c", conditions.Script).CombinedOutput()
+	out, err := exec.Command("sh", "-c", Host{Dirs: []string{t.TempDir(), "/no such 'place'"}}.conditions().Script).CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "disk ") {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -93,7 +96,7 @@ func TestEndOfCertificates(t *testing.T) {
 		}
 		text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 		s := File{Path: "/etc/web.pem", Content: text}
-		f := plan.Facts{s.StatusQueries()[0].Key(): steps.FileFact{Content: text}, steps.Clock{}.Key(): steps.ClockFact{Now: now}}
+		f := plan.Facts{s.StatusQueries()[0].Key(): steps.OutputFact{Stdout: text}, steps.Clock{}.Key(): steps.ClockFact{Now: now}}
 		got := s.Status(plan.Input{Facts: f})
 		if len(got) != 1 || problems(got) != c.want || got[0].Facts[0].Text != c.text {
 			t.Errorf("%s left: %+v", c.left, got)
@@ -128,5 +131,38 @@ func TestSourcesThatAnswer(t *testing.T) {
 	}
 	if qs := (Package{URL: "https://user:secret@c.example/x"}).CheckQueries(); qs != nil {
 		t.Errorf("an address with a password is asked for: %v", qs)
+	}
+}
+
+// The key of a secret file stays on its host, and an authority that ends first is reported too.
+func TestEndOfSecretChain(t *testing.T) {
+	now := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ca := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "ca"}, IsCA: true,
+		BasicConstraintsValid: true, NotAfter: now.AddDate(0, 0, 5)}
+	text := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: []byte("key")})
+	for _, c := range []*x509.Certificate{{SerialNumber: big.NewInt(2), NotAfter: now.AddDate(1, 0, 0)}, ca} {
+		der, err := x509.CreateCertificate(rand.Reader, c, ca, &key.PublicKey, key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
+	}
+	s := File{Path: t.TempDir() + "/it's.pem", Secret: secret.New(string(text))}
+	if err := os.WriteFile(s.Path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	q := s.StatusQueries()[0].(steps.Output)
+	out, err := exec.Command("sh", "-c", q.Script).Output()
+	if err != nil || strings.Contains(string(out), "KEY") {
+		t.Fatalf("%v: %s", err, out)
+	}
+	f := plan.Facts{q.Key(): steps.OutputFact{Stdout: out}, steps.Clock{}.Key(): steps.ClockFact{Now: now}}
+	got := s.Status(plan.Input{Facts: f})
+	if len(got) != 2 || !got[0].Well() || got[1].Name != s.Path+" (CN=ca)" || problems(got) != "expires in 5 days" {
+		t.Errorf("%+v", got)
 	}
 }

@@ -8,8 +8,10 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/reach"
 	"github.com/clusterform/clusterform/providers/rolling"
+	"github.com/clusterform/clusterform/steps"
 )
 
 var (
@@ -22,7 +24,31 @@ func field(name, text string) plan.ReportField {
 	return plan.ReportField{Name: name, Value: text, Text: text}
 }
 
-func (m member) StatusQueries() []plan.Query { return m.Queries() }
+var (
+	nodeCertificate = steps.Output{Script: inStateDir + "cat certificates/swarm-node.crt"}
+	rootCertificate = steps.Output{Script: inStateDir + "cat certificates/swarm-root-ca.crt"}
+)
+
+func (m member) StatusQueries() []plan.Query {
+	return append(m.Queries(), nodeCertificate, rootCertificate, steps.Clock{})
+}
+
+// certificates reports the certificate of a node, and on managers that of the swarm's authority.
+// Docker renews a node's certificate between 50% and 80% of its life (swarmkit, ca/config.go), so
+// only a later one is a problem.
+func (m member) certificates(f plan.Facts) (out []plan.Report) {
+	own, _ := nodeCertificate.In(f)
+	if chain := linux.Certificates(own.Stdout); chain != nil {
+		out = linux.CertificateStatus("swarm-node.crt", chain[:1], f, chain[0].NotAfter.Sub(chain[0].NotBefore)/100*15,
+			"Docker hasn't renewed it. Run clusterform doctor to test the connections to the managers, "+
+				"and see journalctl -u docker on the host.")
+	}
+	if root, _ := rootCertificate.In(f); m.Manager {
+		out = append(out, linux.CertificateStatus("swarm-root-ca.crt", linux.Certificates(root.Stdout), f,
+			linux.Renewal, "Replace it on a manager: docker swarm ca --rotate")...)
+	}
+	return out
+}
 
 // Status reports one node, as its engine and the managers see it.
 func (m member) Status(in plan.Input) []plan.Report {
@@ -66,7 +92,7 @@ func (m member) Status(in plan.Input) []plan.Report {
 			"Run clusterform apply, or change the argument drained.")
 		r.Findings[0].OutOfService = true
 	}
-	return []plan.Report{r}
+	return append([]plan.Report{r}, m.certificates(in.Facts)...)
 }
 
 func (s settings) StatusQueries() []plan.Query { return []plan.Query{joined} }

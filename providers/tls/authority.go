@@ -1,7 +1,6 @@
 package tls
 
 import (
-	"bytes"
 	"crypto/x509"
 	"fmt"
 	"strings"
@@ -25,6 +24,7 @@ type Signer struct {
 	Addr        string // of its block
 	Lane        string
 	Certificate Certificate
+	ignored     []string // its ignore_changes
 }
 
 // above returns the certificates of the authority and of those above it, as PEM. known is false
@@ -54,7 +54,7 @@ func (g Signer) remade(lanes map[string]plan.Facts) bool {
 	if !ok {
 		return false
 	}
-	for _, op := range g.Certificate.Diff(plan.Input{Facts: f, Lanes: lanes}).Ops {
+	for _, op := range g.Certificate.Diff(plan.Input{Facts: f, Lanes: lanes, Ignored: g.ignored}).Ops {
 		switch op.(type) {
 		case Issue, Sign:
 			return true
@@ -81,7 +81,7 @@ func (s Certificate) authority(above string) string {
 // authority.
 func (s Certificate) signer(have *x509.Certificate, above string) string {
 	if s.CA == nil && s.Signer == nil {
-		if have.CheckSignature(have.SignatureAlgorithm, have.RawTBSCertificate, have.Signature) == nil {
+		if selfSigned(have) {
 			return "itself"
 		}
 	} else if ca, err := parseCertificate([]byte(above)); err == nil {
@@ -89,7 +89,11 @@ func (s Certificate) signer(have *x509.Certificate, above string) string {
 			return s.authority(above)
 		}
 	}
-	return have.Issuer.String() + " with another key"
+	return shown(have.Issuer) + " with another key"
+}
+
+func selfSigned(c *x509.Certificate) bool {
+	return c.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
 }
 
 // capped reports whether a certificate ends early because its authority ends. If the authority
@@ -132,28 +136,30 @@ func (o Sign) Replaces() []string { return Issue(o).Replaces() }
 // Borrows implements steps.Borrower: the key, then the certificates from the
 // authority's own upwards.
 func (o Sign) Borrows() []steps.Borrowed {
-	out := []steps.Borrowed{{Lane: o.Certificate.Signer.Lane, Path: o.Certificate.Signer.Certificate.KeyPath}}
-	for g := o.Certificate.Signer; g != nil; g = g.Certificate.Signer {
+	g := o.Certificate.Signer
+	return append([]steps.Borrowed{{Lane: g.Lane, Path: g.Certificate.KeyPath}}, o.Certificate.signers()...)
+}
+
+// signers are the files of the authorities on hosts, from its own upwards.
+func (s Certificate) signers() (out []steps.Borrowed) {
+	for g := s.Signer; g != nil; g = g.Certificate.Signer {
 		out = append(out, steps.Borrowed{Lane: g.Lane, Path: g.Certificate.Path})
 	}
 	return out
 }
 
+// aboveFrom is above, from the contents of signers.
+func (s Certificate) aboveFrom(files []secret.Text) (pem string) {
+	for _, f := range files {
+		pem, s = pem+lines(f.Reveal()), s.Signer.Certificate
+	}
+	rest, _ := s.above(nil)
+	return pem + rest
+}
+
 func (o Sign) With(files []secret.Text) (plan.Operation, error) {
-	s := o.Certificate
-	var pem bytes.Buffer
-	top := s.Signer
-	for _, f := range files[1:] {
-		pem.WriteString(lines(f.Reveal()))
-	}
-	for top.Certificate.Signer != nil {
-		top = top.Certificate.Signer
-	}
-	if ca := top.Certificate.CA; ca != nil {
-		pem.WriteString(lines(ca.Certificate))
-	}
-	addr := s.Signer.Addr
-	s.CA, s.Signer = &Authority{Certificate: pem.String(), Key: files[0]}, nil
+	s, addr := o.Certificate, o.Certificate.Signer.Addr
+	s.CA, s.Signer = &Authority{Certificate: s.aboveFrom(files[1:]), Key: files[0]}, nil
 	if _, _, err := s.CA.load(); err != nil {
 		return nil, fmt.Errorf("%s cannot sign: %w", addr, err)
 	}

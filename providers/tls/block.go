@@ -18,7 +18,7 @@ import (
 // Provider returns the provider of certificates.
 func Provider() providers.Provider {
 	return providers.Provider{
-		Name: "tls",
+		Name: "tls", Sequences: rotations,
 		Blocks: []providers.Block{
 			providers.Define("certificate", "A certificate with its private key, made on the host", true, expand),
 		},

@@ -7,12 +7,14 @@
 // A certificate that is on the host is kept as long as it is what was declared
 // and not near its end by the host's own clock. The package performs no I/O on
 // hosts; it must not import hcl/..., cmd or steps/ssh. Start reading at
-// Certificate.Diff, then Issue; authority.go has the authorities.
+// Certificate.Diff, then Issue; authority.go has the authorities, and rotation.go the
+// passes in which one replaces another.
 package tls
 
 import (
 	"crypto"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
 	"io/fs"
@@ -56,6 +58,10 @@ type Certificate struct {
 	// Originals is a directory for the files that were at its paths before, to be restored when
 	// the block is gone; "" keeps none.
 	Originals string
+	// Phase is set in the passes of a rotation, except for authorities. kept are the authorities that
+	// ca_path keeps in them.
+	Phase Phase `json:",omitempty"`
+	kept  string
 }
 
 // mostContent bounds what is read of a certificate file.
@@ -142,7 +148,7 @@ func (s Certificate) outputs(f plan.Facts) []output {
 		out = append(out, output{"chain_path", s.Chain, s.mode(), fact(text(s.Chain)), func(cert, above string) string { return lines(cert) + above }})
 	}
 	if s.Authorities != "" {
-		out = append(out, output{"ca_path", s.Authorities, s.mode(), fact(text(s.Authorities)), func(_, above string) string { return above }})
+		out = append(out, output{"ca_path", s.Authorities, s.mode(), fact(text(s.Authorities)), func(_, above string) string { return s.trusting(above) }})
 	}
 	if s.Keystore != nil {
 		out = append(out, output{"keystore", s.Keystore.Path, s.keyMode(), fact(steps.File{Path: s.Keystore.Path}), nil})
@@ -155,11 +161,14 @@ func (s Certificate) Diff(in plan.Input) plan.Change {
 		in.Owned = nil // its files were never written by clusterform
 	}
 	c := s.diff(in)
-	if len(c.Ops) > 0 {
+	if len(c.Ops) > 0 || s.holds(in) {
 		if first := s.keepOriginals(in); first != nil {
 			c.Ops = append(first, c.Ops...)
-			if c.Action == plan.Create {
+			switch c.Action {
+			case plan.Create:
 				c.Action, c.Why = plan.Update, append(c.Why, "some of its files exist, but don't belong to a certificate")
+			case plan.None:
+				c.Action, c.Why = plan.Update, append(c.Why, "its files are copied, because a later pass replaces them")
 			}
 		}
 	}
@@ -186,13 +195,32 @@ func (s Certificate) diff(in plan.Input) plan.Change {
 		}
 		return c
 	}
+	if s.holds(in) {
+		return s.dropped(in.Owned, s.hold(in, have, outputs))
+	}
 	s = s.less(in, have)
 	deltas, why, notes := s.compare(have, now.Now, above, known)
 	if s.Signer != nil && s.Signer.remade(in.Lanes) && !slices.ContainsFunc(deltas, func(d plan.Delta) bool { return d.Field == "ca" }) {
 		deltas = append(deltas, plan.Delta{Field: "ca", Before: s.authority(above), After: "(made anew)"})
 		why = append(why, "its authority "+s.Signer.Addr+" is replaced by a new one")
 	}
-	for _, o := range outputs[1:] {
+	broken, because := s.broken(in, have)
+	deltas, why = append(deltas, broken...), append(why, because...)
+	if len(deltas) > 0 {
+		c := plan.Change{Action: plan.Update, Deltas: deltas, Why: why, Ops: []plan.Operation{s.issue()}}
+		if s.IsCA {
+			c.Notes = append(c.Notes, "clients that trust only the new authority reject certificates signed by the old one")
+		}
+		return s.dropped(in.Owned, c)
+	}
+	c := s.dropped(in.Owned, s.keep(have, outputs, above, known))
+	c.Notes = append(c.Notes, notes...)
+	return c
+}
+
+// broken returns the reasons why the files on the host can't serve as they are.
+func (s Certificate) broken(in plan.Input, have steps.FileFact) (deltas []plan.Delta, why []string) {
+	for _, o := range s.outputs(in.Facts)[1:] {
 		if o.fact.Kind == steps.Absent && o.made == nil {
 			deltas = append(deltas, plan.Delta{Field: o.field, After: o.path})
 			why = append(why, fmt.Sprintf("%s doesn't exist, and only this host has the key: a new one is made", o.path))
@@ -206,16 +234,7 @@ func (s Certificate) diff(in plan.Input) plan.Change {
 		deltas = append(deltas, plan.Delta{Field: "keystore", Before: "another password, format or alias", After: s.Keystore.Path})
 		why = append(why, "the keystore has another password, format or alias, and only this host has the key: a new one is made")
 	}
-	if len(deltas) > 0 {
-		c := plan.Change{Action: plan.Update, Deltas: deltas, Why: why, Ops: []plan.Operation{s.issue()}}
-		if s.IsCA {
-			c.Notes = append(c.Notes, "clients that trust only the new authority reject certificates signed by the old one")
-		}
-		return s.dropped(in.Owned, c)
-	}
-	c := s.dropped(in.Owned, s.keep(have, outputs, above, known))
-	c.Notes = append(c.Notes, notes...)
-	return c
+	return deltas, why
 }
 
 // dropped adds the removal of files that are no longer declared: they may hold
@@ -250,7 +269,11 @@ func (s Certificate) keep(have steps.FileFact, outputs []output, above string, k
 		if o.made != nil && known {
 			if want := o.made(string(have.Content), above); string(o.fact.Content) != want {
 				c.Deltas = append(c.Deltas, plan.Delta{Field: o.field, Text: true, Before: string(o.fact.Content), After: want})
-				c.Why = append(c.Why, o.path+" doesn't match the certificate")
+				why := " doesn't match the certificate"
+				if o.path == s.Authorities && others(string(o.fact.Content), want) != "" {
+					why = " has an authority that isn't declared"
+				}
+				c.Why = append(c.Why, o.path+why)
 				c.Ops = append(c.Ops, s.write(o.path, want))
 				continue
 			}
@@ -347,7 +370,13 @@ func (s Certificate) fields(have *x509.Certificate, above string) []field {
 	}
 }
 
-func nameOf(c *x509.Certificate) string { return c.Subject.String() }
+func nameOf(c *x509.Certificate) string { return shown(c.Subject) }
+
+// shown is a name without the number that tells the generations of an authority apart.
+func shown(n pkix.Name) string {
+	n.SerialNumber = ""
+	return n.String()
+}
 
 // compare returns the reasons why the certificate on the host must be replaced. If the
 // authority isn't known, the certificate is assumed to be signed by it.
@@ -403,14 +432,4 @@ func (s Certificate) dirs() []string {
 		}
 	}
 	return out
-}
-
-var _ plan.StatusReporter = Certificate{}
-
-func (s Certificate) StatusQueries() []plan.Query { return []plan.Query{s.query(), steps.Clock{}} }
-
-// Status reports how long the certificate is valid.
-func (s Certificate) Status(in plan.Input) []plan.Report {
-	have, _ := s.query().In(in.Facts)
-	return linux.CertificateStatus(s.Path, have.Content, in.Facts, s.RenewBefore, "Renew it: clusterform apply")
 }

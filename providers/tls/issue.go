@@ -150,6 +150,9 @@ func (s Certificate) sign(key crypto.Signer, now time.Time) (*x509.Certificate, 
 	}
 	if s.IsCA {
 		t.IsCA, t.ExtKeyUsage = true, nil
+		// An authority and its successor are trusted side by side, and ZooKeeper keeps only one
+		// certificate of each subject (PemReader.loadTrustStore).
+		t.Subject.SerialNumber = fmt.Sprintf("%08x", uint32(serial.Uint64()))
 		t.KeyUsage |= x509.KeyUsageCertSign | x509.KeyUsageCRLSign
 	}
 	parent, signer := t, key

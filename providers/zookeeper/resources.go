@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/providers/reach"
 	"github.com/clusterform/clusterform/providers/rolling"
 	"github.com/clusterform/clusterform/providers/source"
+	"github.com/clusterform/clusterform/providers/tls"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -53,6 +54,7 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	}
 	d.Service.Role = voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me)}
 	d.Service = d.Service.With(e.store(string(in.Addr), me), in.World.Name)
+	given := e.readStores(in, d)
 	d.Run("service")
 
 	qs, until := e.healthy(me)
@@ -62,8 +64,8 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 		Hint: fmt.Sprintf("Servers serve when %d of %d run and can reach each other on ports %d and %d.",
 			rolling.Quorum(len(e.servers)), len(e.servers), e.peerPort, e.electionPort),
 	}
-	d.Gate("gate", gate{own: srvr(me.client), others: e.rejoined(me), ensemble: e, ports: e.ports(me), wait: wait},
-		string(in.Addr)+".ready")
+	d.Gate("gate", gate{own: srvr(me.client), others: e.rejoined(me), ensemble: e, ports: e.ports(me), wait: wait,
+		stores: given}, string(in.Addr)+".ready")
 	return d.Resources()
 }
 
@@ -133,6 +135,7 @@ type gate struct {
 
 	ensemble *ensemble
 	ports    reach.Ports
+	stores   []tls.GivenStore
 }
 
 func (g gate) Queries() []plan.Query { return []plan.Query{g.own} }

@@ -42,10 +42,14 @@ func (g gate) CheckQueries() []plan.Query { return g.ports.Queries() }
 func (g gate) Check(in plan.Input) []plan.Report { return g.ports.Check(in) }
 
 func (g gate) StatusQueries() []plan.Query {
-	return []plan.Query{g.own, steps.Service{Name: "zookeeper"}}
+	qs := []plan.Query{g.own, steps.Service{Name: "zookeeper"}, g.mntr(), g.ensemble.files()}
+	for _, s := range g.stores {
+		qs = append(qs, s.StatusQueries()...)
+	}
+	return qs
 }
 
-// Status reports one server, and how far it is behind the leader.
+// Status reports one server, how far it is behind the leader, its data and its certificates.
 func (g gate) Status(in plan.Input) []plan.Report {
 	have, _ := g.own.In(in.Facts)
 	mode := ParseMode(have.Answer)
@@ -65,7 +69,11 @@ func (g gate) Status(in plan.Input) []plan.Report {
 			}
 		}
 	}
-	return []plan.Report{r}
+	out := append([]plan.Report{r}, g.data(in.Facts)...)
+	for _, s := range g.stores {
+		out = append(out, s.Status(in)...)
+	}
+	return out
 }
 
 // lag is how many transactions a server is behind the leader. Both were asked at nearly the

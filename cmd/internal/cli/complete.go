@@ -125,7 +125,9 @@ func addresses(res *eval.Result) []string {
 	if res.Desired != nil {
 		for _, r := range res.Desired.Resources {
 			for _, in := range r.In {
-				seen[in] = true
+				if !strings.HasSuffix(in, ")") { // a barrier that isn't a block
+					seen[in] = true
+				}
 			}
 		}
 	}

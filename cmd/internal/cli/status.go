@@ -2,16 +2,21 @@ package cli
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 )
 
 func (a *app) statusCommand() *cobra.Command {
 	var f hostFlags
 	var watch time.Duration
+	var metrics string
 	c := &cobra.Command{Use: "status [DIR]", Short: "Shows how the platform is doing, problems first", Args: argsBetween(0, 1, "at most one directory"),
 		Long: `Shows the problems that need attention, each with its remedy, and then the state
 of hosts, ZooKeeper, masters, agents with their free resources, frameworks,
@@ -21,19 +26,31 @@ The exit code is 2 if there is a problem. To find out why something can't work,
 use clusterform doctor.`,
 		Example: `  clusterform status
   clusterform status -watch=10s
-  clusterform status -json       one object per line: status`}
+  clusterform status -json       one object per line: status
+  clusterform status -prometheus=/var/lib/prometheus/node-exporter/clusterform.prom`}
 	f.register(c.Flags())
 	c.Flags().DurationVar(&watch, "watch", 0, "show it again every `DURATION`, until ^C")
 	bound(c.Flags(), "watch", true)
+	c.Flags().StringVar(&metrics, "prometheus", "",
+		"also write metrics in the text format of Prometheus to `FILE`; - prints only them")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		asJSON := f.objects()
+		if asJSON && metrics == "-" {
+			return a.fail(problem("Wrong command line",
+				"-json and -prometheus=- both write to standard output. Give -prometheus a file."))
+		}
 		return a.with(ctx, f, dirOf(args), "", func(s *session) int {
 			for {
 				rows, ds := s.Status(s.ctx)
-				if watch > 0 && !asJSON {
-					a.out.Page(time.Now().Format(time.TimeOnly))
+				if metrics != "-" {
+					if watch > 0 && !asJSON {
+						a.out.Page(time.Now().Format(time.TimeOnly))
+					}
+					view.Reports(a.out, "status", rows, asJSON)
 				}
-				problems := view.Reports(a.out, "status", rows, asJSON)
+				if metrics != "" && !ds.HasErrors() {
+					ds = append(ds, a.writeMetrics(metrics, s.Config().Desired.Name, rows)...)
+				}
 				s.view.Diagnostics(ds)
 				switch {
 				case ds.HasErrors():
@@ -44,7 +61,7 @@ use clusterform doctor.`,
 						return exitOK
 					case <-time.After(watch):
 					}
-				case problems:
+				case slices.ContainsFunc(rows, func(r plan.Report) bool { return len(r.Findings) > 0 }):
 					return exitChanges
 				default:
 					return exitOK
@@ -53,4 +70,16 @@ use clusterform doctor.`,
 		})
 	})
 	return c
+}
+
+// writeMetrics replaces a file at once, because node exporter may read it at any time.
+func (a *app) writeMetrics(file, configuration string, rows []plan.Report) diag.List {
+	text := a.out.Metrics(configuration, rows, time.Now())
+	if file == "-" {
+		a.out.Reveal(text)
+	} else if err := replaceFile(file, []byte(text), 0o644); err != nil {
+		return diag.List{{Summary: "Cannot write the metrics", Detail: fmt.Sprintf("Writing %s failed: %s. "+
+			"Give -prometheus a file in a directory that you may write to.", file, err)}}
+	}
+	return nil
 }

@@ -65,9 +65,17 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 // hosts are resources with the queries that every host gets, whatever is declared on it.
 func (o *opened) hosts() []*plan.Resource {
 	var out []*plan.Resource
+	dirs := map[string][]string{}
+	if d := o.config.Desired; d != nil { // doctor also runs on a configuration with errors
+		for _, r := range d.Resources {
+			if dir, ok := r.Spec.(linux.Directory); ok {
+				dirs[r.Lane] = append(dirs[r.Lane], dir.Path)
+			}
+		}
+	}
 	for _, name := range o.config.Members() {
 		h := o.config.Hosts[name]
-		out = append(out, &plan.Resource{Addr: h.Addr, Lane: name, Source: h.Range, Spec: linux.Host{}})
+		out = append(out, &plan.Resource{Addr: h.Addr, Lane: name, Source: h.Range, Spec: linux.Host{Dirs: dirs[name]}})
 	}
 	return out
 }

@@ -1,0 +1,91 @@
+package linux
+
+import (
+	"bytes"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+)
+
+const (
+	// Renewal is how long before its end a certificate is reported that clusterform can't renew:
+	// authorities may take weeks. Replace is the remedy.
+	Renewal = 30 * 24 * time.Hour
+	Replace = "Get a new one, put it into the configuration and apply"
+)
+
+// certificates asks for the certificates in the file, without a key that it may also have. ok says
+// that the declared content has any.
+func (s File) certificates() (q steps.Output, ok bool) {
+	const begin = "-----BEGIN CERTIFICATE-----"
+	q.Script = "sed -n '/^" + begin + "/,/^-----END /p' " + steps.Quote(s.Path)
+	for _, text := range [][]byte{s.Content, s.Shown, []byte(s.Secret.Reveal())} {
+		ok = ok || bytes.Contains(text, []byte(begin))
+	}
+	return q, ok
+}
+
+// StatusQueries implements plan.StatusReporter: certificates have an end.
+func (s File) StatusQueries() []plan.Query {
+	if q, ok := s.certificates(); ok {
+		return []plan.Query{q, steps.Clock{}}
+	}
+	return nil
+}
+
+func (s File) Status(in plan.Input) []plan.Report {
+	q, _ := s.certificates()
+	have, _ := q.In(in.Facts)
+	return CertificateStatus(s.Path, Certificates(have.Stdout), in.Facts, Renewal, Replace)
+}
+
+// Certificates returns the readable certificates of a PEM text.
+func Certificates(text []byte) (out []*x509.Certificate) {
+	for {
+		var block *pem.Block
+		if block, text = pem.Decode(text); block == nil {
+			return out
+		}
+		if c, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
+			out = append(out, c)
+		}
+	}
+}
+
+// CertificateStatus reports how long the first certificate of a file is valid, by the clock of its
+// host, and the authorities in its chain that end earlier. It reports nothing about a file without
+// a certificate: the plan does that.
+func CertificateStatus(name string, chain []*x509.Certificate, f plan.Facts, early time.Duration,
+	remedy string) []plan.Report {
+	now, _ := steps.Clock{}.In(f)
+	if len(chain) == 0 || now.Now.IsZero() {
+		return nil
+	}
+	report := func(name string, end time.Time) plan.Report {
+		left, date := end.Sub(now.Now), end.UTC().Format(time.DateOnly)
+		days := int(left / (24 * time.Hour))
+		r := plan.Report{Kind: "certificate", Name: name, Facts: []plan.ReportField{
+			{Name: "days_left", Value: days, Text: fmt.Sprintf("%d days left", days)},
+			{Name: "not_after", Value: end.UTC().Format(time.RFC3339), Text: "until " + date},
+		}}
+		switch {
+		case left <= 0:
+			r.Facts[0].Text = "expired"
+			r.Findings = []plan.Finding{{Problem: "expired on " + date, Remedy: remedy}}
+		case left < early:
+			r.Findings = []plan.Finding{{Problem: fmt.Sprintf("expires in %d days", days), Remedy: remedy}}
+		}
+		return r
+	}
+	out := []plan.Report{report(name, chain[0].NotAfter)}
+	for i := 1; i < len(chain) && chain[i-1].CheckSignatureFrom(chain[i]) == nil; i++ {
+		if c := chain[i]; c.NotAfter.Before(chain[0].NotAfter) {
+			out = append(out, report(fmt.Sprintf("%s (%s)", name, c.Subject), c.NotAfter))
+		}
+	}
+	return out
+}
