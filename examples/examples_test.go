@@ -28,6 +28,8 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
+var mirrored = `{ url = "https://mirror.example.com/file", sha256 = "` + strings.Repeat("1", 64) + `" }`
+
 // variables are values for what an example leaves open. "deb" and "marathon"
 // stand for the paths of packages made for the test, "registry" for the address of a registry.
 var variables = map[string]map[string]string{
@@ -44,13 +46,16 @@ var variables = map[string]map[string]string{
 	"marathon":       {"secrets": `{ marathon = "sesame-one", api = "sesame-two" }`},
 	"services":       {"api_token": "sesame-open"},
 	"leaving-mesos":  {"mesos_deb": "deb", "mesos_version": "1.11.0", "marathon_deb": "marathon"},
-	"roles":          {"operator_secret": "sesame-open"},
+	"jenkins": {"admin_password": "sesame-open", "war": mirrored,
+		"plugins": "{ configuration-as-code = " + mirrored + ", mesos = " + mirrored + " }"},
+	"roles": {"operator_secret": "sesame-open"},
 	// Nothing listens at this address, so the digest of the base image is unknown, and the plan
 	// says so.
 	"image-builder-pattern": {"images": "127.0.0.1:1/library"},
 	"image-c":               {"images": "127.0.0.1:1/library"},
 	"image-go":              {"images": "127.0.0.1:1/library"},
 	"image-java":            {"images": "127.0.0.1:1/library"},
+	"image-localstack":      {"images": "127.0.0.1:1/library"},
 	"image-nginx":           {"images": "127.0.0.1:1/library"},
 	"image-python":          {"images": "127.0.0.1:1/library"},
 }
@@ -89,6 +94,9 @@ func TestExamples(t *testing.T) {
 					h.Files["/usr/lib/libmesos.so"] = conformance.Node{Kind: steps.Regular}
 				}
 				h.Offers["containernetworking-plugins"] = []string{"1.1.1-1"}
+				for _, name := range []string{"default-jre-headless", "fontconfig", "socat"} {
+					h.Offers[name] = []string{"1.0-1"}
+				}
 				hosts[n] = h
 			}
 			cache := t.TempDir()

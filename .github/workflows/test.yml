@@ -53,8 +53,8 @@ jobs:
           go-version-file: go.mod
       - name: Allow user namespaces, for the builder without root
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - name: Install micromamba, with which suites install Kubernetes, SOPS, Vault and OpenTofu
-        if: matrix.shard == '19' || matrix.shard == '20'
+      - name: Install micromamba, with which suites install Kubernetes, Python, SOPS, Vault and OpenTofu
+        if: matrix.shard == '19' || matrix.shard == '20' || matrix.shard == '22'
         uses: mamba-org/setup-micromamba@v2
       - run: sudo --preserve-env=CI env "PATH=$PATH" sh acceptance/check shard "$SHARD"
         env:

@@ -1,0 +1,36 @@
+# LocalStack from PyPI, for the module localstack. 2026.3.0 is its last open version, and it doesn't
+# start with newer versions of the three packages that are pinned here, or without time zones.
+
+variable "images" {
+  type        = string
+  default     = "docker.io/library"
+  description = "where the images come from that this one begins with"
+}
+
+image "localstack" {
+  from = "${var.images}/python:3.13-slim"
+
+  run {
+    command = <<-EOT
+      python3 -m venv /opt/localstack
+      /opt/localstack/bin/pip install --no-compile 'localstack-core[runtime]==2026.3.0' \
+        'cbor2<6' pyopenssl==26.0.0 localstack-twisted==25.5.0 tzdata
+    EOT
+    cache "/root/.cache/pip" {}
+  }
+
+  account "localstack" {
+    uid  = 65532
+    home = "/var/lib/localstack"
+  }
+
+  user       = "65532"
+  env        = { FILESYSTEM_ROOT = "/var/lib/localstack", OVERRIDE_IN_DOCKER = "0" }
+  expose     = [4566]
+  entrypoint = ["/opt/localstack/bin/python", "-m", "localstack.runtime.main"]
+
+  output "oci" {
+    path = "image"
+    name = "localstack:2026.3.0"
+  }
+}

@@ -1,0 +1,23 @@
+# S3 and SQS for tests, from LocalStack on a swarm. examples/image-localstack builds the image. Traps:
+#
+# - aws.example.com must resolve to the proxy, also in the tasks that use it;
+# - a new task starts empty, so tests must create their buckets and queues.
+
+host "dev" { address = "10.0.0.11" }
+
+swarm "main" { managers = host.dev }
+
+proxy "edge" {
+  on        = host.dev
+  platforms = [swarm.main]
+}
+
+module "aws" {
+  source   = "clusterform://localstack"
+  platform = swarm.main
+  image    = "registry.example.com/localstack:2026.3.0"
+  host     = "aws.example.com"
+  services = ["s3", "sqs"]
+}
+
+output "environment" { value = module.aws.environment }

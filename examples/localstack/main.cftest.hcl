@@ -1,0 +1,15 @@
+# clusterform test: needs no hosts, since it only plans.
+
+run "tells clients the route" {
+  command = plan
+
+  assert {
+    condition     = output.environment.AWS_ENDPOINT_URL == "http://aws.example.com"
+    error_message = "Clients must use the route."
+  }
+
+  assert {
+    condition     = contains(plan.changes[*].address, "module.aws.app.localstack")
+    error_message = "The swarm must run LocalStack."
+  }
+}
