@@ -77,7 +77,7 @@ func (c *cluster) wantTurns(hosts, want string) {
 	c.t.Helper()
 	p, ds := c.plan(hosts)
 	var turns []string
-	for _, s := range Turns(p.Timeline) {
+	for _, s := range Turns(p.Timeline, c.d) {
 		turns = append(turns, strings.Join(s.Lanes, "+"))
 	}
 	if got := strings.Join(turns, " "); got != want || ds.HasErrors() {

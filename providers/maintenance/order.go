@@ -32,7 +32,9 @@ func (j *job) groups() []*plan.Group {
 		g.Budget = nil // a host that doesn't come back ends the run
 		g.Decide = func(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 			d := j.decide(declared, ms, lanes)
-			d.Batches = j.among(slices.Concat(d.Batches...), lanes)
+			if d.Batches = j.among(slices.Concat(d.Batches...), lanes); j.Operation == Drain {
+				d.Effects = nil // no daemon stops
+			}
 			return d
 		}
 		if isQuorum(declared) { // see host.guarded

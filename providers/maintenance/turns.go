@@ -3,14 +3,24 @@ package maintenance
 import (
 	"slices"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/rollout"
 	"github.com/clusterform/clusterform/providers"
 )
 
 // Turns shortens a timeline for people: one step for each turn of hosts, with the worst moment of
 // each of their groups.
-func Turns(timeline []rollout.Step) (turns []rollout.Step) {
+func Turns(timeline []rollout.Step, declared *plan.Desired) (turns []rollout.Step) {
+	runsTasks := map[string]bool{}
+	for _, r := range declared.Resources {
+		runsTasks[r.Group] = runsTasks[r.Group] || r.Return
+	}
 	for _, s := range timeline {
+		for i, g := range s.Groups {
+			if !runsTasks[g.Group] {
+				s.Groups[i].Drains, s.Groups[i].Kills = 0, 0
+			}
+		}
 		if len(s.Groups) > 1 {
 			s.Groups = providers.Filter(s.Groups, func(g rollout.GroupStep) bool { return g.Group != allHosts })
 		}

@@ -50,7 +50,7 @@ func (s *Session) Maintain(ctx context.Context, m Maintenance, o plan.Options, h
 	d := m.Desired(s.config.Desired)
 	for again := how.Approved; ; again = false {
 		p, ds := planner.Make(ctx, d, s.lanes, o)
-		ds, p.Timeline = Ended(ctx, ds), maintenance.Turns(p.Timeline)
+		ds, p.Timeline = Ended(ctx, ds), maintenance.Turns(p.Timeline, s.config.Desired)
 		s.show(p, ds, view.PlanOptions{Expand: how.Expand})
 		if ds.HasErrors() || m.DryRun || p.NothingToDo() {
 			return ds

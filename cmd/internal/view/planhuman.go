@@ -85,6 +85,8 @@ func sectionsOf(es []*entry) []*section {
 		head, place := cmp.Or(e.Within, e.Addr.Block()), "no longer declared"
 		if !e.Source.IsZero() {
 			place = fmt.Sprintf("%s:%d", e.Source.File, e.Source.Start.Line)
+		} else if e.Addr.Parts()[0] == "maintenance" {
+			place = "" // a command asks for it, not a block
 		}
 		sec := by[head+"\x00"+place]
 		if sec == nil {
@@ -99,7 +101,7 @@ func sectionsOf(es []*entry) []*section {
 
 func (s *Stream) sections(b *strings.Builder, es []*entry, o PlanOptions) {
 	for _, sec := range sectionsOf(es) {
-		b.WriteString("\n" + s.paint(bold, sec.head+s.paint(dim, "  "+sec.place)) + "\n")
+		b.WriteString("\n" + s.paint(bold, sec.head+s.paint(dim, strings.TrimRight("  "+sec.place, " "))) + "\n")
 		for _, e := range sec.es {
 			s.entry(b, e, o)
 		}
