@@ -28,6 +28,9 @@ type Snapshot struct {
 	Failure *Failure `json:"-"`
 }
 
+// WasOwned reports whether the resource was complete and in the ledger before its change.
+func (p Snapshot) WasOwned() bool { return p.Entry != nil && !p.Entry.Applying }
+
 // Failure is what Reverter.Return knows of a failed change. The API itself records what worked.
 type Failure struct {
 	Input Input // of the diff that decided the change

@@ -231,6 +231,8 @@ func TestKnownHistories(t *testing.T) {
 		"kill broken-app 616, apply timeout 0, interrupt broken-app 617, apply broken-app 1",
 		"apply host 0, kill rack 600, apply broken-agents 0, apply host 1, rollback 0",
 		"apply broken-platform 0, hand-over 0, apply port-clash 0, apply bad-schedule 0, apply zookeeper 0",
+		"kill host 412, rollback 135",
+		"edit 1, apply broken-agents 316",
 		"apply timeout 0, maintain 0, rollback 0, kill-maintain 351, kill-maintain 540, drain 1, maintain 2",
 		"apply move 0, apply move 1, kill move 40, apply broken-app 1, apply platform 0, kill move 260, rollback 0",
 	} {

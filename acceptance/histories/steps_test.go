@@ -296,6 +296,9 @@ func (t *trial) goesBack(o *outcome, want snapshot) {
 				if o.before[k] != brokenValue {
 					o.may(snapshot{k: o.before[k]})
 				}
+				if k.kind == flagOf && o.before[k.file()] != brokenValue { // its file may have been edited by hand
+					o.may(snapshot{k: o.before[k.file()]})
+				}
 			}
 		case k.kind == appOf && a.version == broken && !a.runsAs(k.of):
 			o.must(snapshot{k: o.before[k]}) // its successor failed

@@ -110,6 +110,10 @@ func (p *Plan) backResources(kept []*plan.Resource, todo map[string]plan.Snapsho
 			Source: p.declared.HostSource[lane], Within: "the ledger of " + lane, Spec: p.back(nil, todo[k])})
 		lastRemoved[member] = []string{k}
 	}
+	joined := func(key string) bool { // it goes back to not being a member
+		past, changed := todo[key]
+		return changed && !past.Alone && !past.Served && !past.WasOwned()
+	}
 	early := map[string][]string{} // by lane: what comes first
 	for _, r := range kept {
 		c := *r
@@ -124,7 +128,8 @@ func (p *Plan) backResources(kept []*plan.Resource, todo map[string]plan.Snapsho
 			} else if _, runs := r.Spec.(plan.Reverter); runs {
 				c.Needs = slices.Concat(c.Needs, lastRemoved[plan.MemberKey(c.Group, c.Lane)])
 			}
-		case r.Gate && r.Group != "": // other gates, such as probes, wait for what is declared now
+		case r.Gate && r.Group != "" && !slices.ContainsFunc(r.Triggers, joined):
+			// Other gates, such as probes, wait for what is declared now.
 		default:
 			c.Spec, c.Refuse = nothing{}, nil
 		}

@@ -62,9 +62,6 @@ func (s *back) from(t plan.ReplacedObject) {
 	}
 }
 
-// owned reports whether a resource was complete and in the ledger before its change.
-func owned(past plan.Snapshot) bool { return past.Entry != nil && !past.Entry.Applying }
-
 // memberRefusal says why a rollout that added or removed a member of a group can't be undone here.
 func memberRefusal(past plan.Snapshot) string {
 	for _, t := range past.Objects {
@@ -72,7 +69,7 @@ func memberRefusal(past plan.Snapshot) string {
 			continue
 		}
 		was, left := steps.ParseServiceState(t.Was), steps.ParseServiceState(t.Left)
-		switch added := !was.Running && left.Running && !owned(past); {
+		switch added := !was.Running && left.Running && !past.WasOwned(); {
 		case added && past.Served:
 			return fmt.Sprintf("The last rollout added the service %s to this member of %s. "+
 				"A rollback doesn't remove it: restore the previous configuration, and apply.", t.ID, past.Group)
@@ -320,7 +317,7 @@ func (s Service) Return(past plan.Snapshot) plan.Spec {
 	if !slices.ContainsFunc(past.Objects, own) { // Name is an alias
 		own = func(t plan.ReplacedObject) bool { return t.Kind == steps.ServiceThing }
 	}
-	member := past.Group != "" && owned(past) && is(s.Running)
+	member := past.Group != "" && past.WasOwned() && is(s.Running)
 	for _, t := range past.Objects {
 		if own(t) {
 			s = s.past(t)
