@@ -91,8 +91,13 @@ func TestAcceptanceExpiry(t *testing.T) {
 		t.Helper()
 		must(t, c.dir, 0, "plan", "-detailed-exitcode")
 		for _, h := range c.servers {
-			on(t, s, h, `cd /etc/quorum && [ "$(grep -c BEGIN ca.pem)" = 1 ] && openssl verify -CAfile ca.pem server.pem &&
-openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl x509 | cmp - server.pem`)
+			on(
+				t,
+				s,
+				h,
+				`cd /etc/quorum && [ "$(grep -c BEGIN ca.pem)" = 1 ] && openssl verify -CAfile ca.pem server.pem &&
+openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl x509 | cmp - server.pem`,
+			)
 		}
 		return on(t, s, "z3", "cat /etc/quorum/ca.pem")
 	}
@@ -107,7 +112,11 @@ openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl
 	want(t, must(t, c.dir, 2, "status").Stdout, `quorum-ca.pem: expires in 39 days\s+Renew it`)
 	want(t, must(t, c.dir, 0, "plan").Stdout, "takes 3 passes", "peers trust both authorities")
 	w := c.watch()
-	k := applyAndKill(t, c.dir, when{event: 2, of: func(e line) bool { return e.Hook.Operation == "restart zookeeper" }})
+	k := applyAndKill(
+		t,
+		c.dir,
+		when{event: 2, of: func(e line) bool { return e.Hook.Operation == "restart zookeeper" }},
+	)
 	if k.over {
 		t.Fatalf("the run wasn't killed:\n%s", k.text)
 	}
@@ -143,8 +152,15 @@ openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl
 	conn.Close()
 	report := must(t, c.dir, 2, "status", "-prometheus=zk.prom").Stdout
 	t.Log(report)
-	want(t, report, `given-shop.pem: expires in 9 days`, `z2: /srv/small is 9\d% full`, `its 24 MB fill 25% of the heap`,
-		`swarm-node.crt on z1 +(89|90) days left`, `swarm-root-ca.crt on z1 +7\d\d\d days left`)
+	want(
+		t,
+		report,
+		`given-shop.pem: expires in 9 days`,
+		`z2: /srv/small is 9\d% full`,
+		`its 24 MB fill 25% of the heap`,
+		`swarm-node.crt on z1 +(89|90) days left`,
+		`swarm-root-ca.crt on z1 +7\d\d\d days left`,
+	)
 
 	metrics, err := os.ReadFile(filepath.Join(c.dir.Path, "zk.prom"))
 	if err != nil {
@@ -157,10 +173,15 @@ openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl
 	}
 	promtool(t, regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(string(manual))[1],
 		"check", "rules", "/dev/stdin")
-	want(t, until(t, s, "z2", "cat >/var/lib/prometheus/node-exporter/zk.prom <<'EOF'\n"+string(metrics)+
-		"EOF\ncurl -fsS http://127.0.0.1:9100/metrics | grep -e ^clusterform -e textfile_scrape"),
-		`node_textfile_scrape_error 0`, `clusterform_zookeeper_data_bytes\{[^}]*"z3"\} 2.6\d*e\+07`,
-		`clusterform_problems\{[^}]*given-shop.pem"\} 1`, `clusterform_certificate_expiry_timestamp_seconds\{[^}]*swarm-node`)
+	want(
+		t,
+		until(t, s, "z2", "cat >/var/lib/prometheus/node-exporter/zk.prom <<'EOF'\n"+string(metrics)+
+			"EOF\ncurl -fsS http://127.0.0.1:9100/metrics | grep -e ^clusterform -e textfile_scrape"),
+		`node_textfile_scrape_error 0`,
+		`clusterform_zookeeper_data_bytes\{[^}]*"z3"\} 2.6\d*e\+07`,
+		`clusterform_problems\{[^}]*given-shop.pem"\} 1`,
+		`clusterform_certificate_expiry_timestamp_seconds\{[^}]*swarm-node`,
+	)
 }
 
 func promtool(t *testing.T, input string, args ...string) {

@@ -96,7 +96,13 @@ func TestAcceptanceLocalStack(t *testing.T) {
 	d = at(t, map[string]string{"image.cf.hcl": string(image), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
 		"swarm.cf.hcl": oneNodeHCL("dev"), "main.cf.hcl": fmt.Sprintf(localStackHCL, registry.Host)})
 	d.Env = append(env, "CLUSTERFORM_VAR_images="+r.Bases())
-	edit(t, d, "swarm.cf.hcl", "  address_pool", fmt.Sprintf("  docker {\n daemon = { insecure-registries = [%q] }\n}\n  address_pool", registry.Host))
+	edit(
+		t,
+		d,
+		"swarm.cf.hcl",
+		"  address_pool",
+		fmt.Sprintf("  docker {\n daemon = { insecure-registries = [%q] }\n}\n  address_pool", registry.Host),
+	)
 	edit(t, d, "image.cf.hcl", "  output \"oci\" {\n    path = \"image\"\n    name = \"localstack:2026.3.0\"\n  }",
 		fmt.Sprintf("  builder = builder.local\n  tags = [\"%s/localstack:2026.3.0\"]", registry.Host))
 	must(t, d, 0, "apply", "-auto-approve")

@@ -130,7 +130,15 @@ func TestAcceptancePatch(t *testing.T) {
 	want(t, must(t, d, 1, "patch", "-auto-approve").Stderr, "could not be updated", "-refresh=false")
 
 	t.Log("a command fails on the second host, and the next run skips the first")
-	count := []string{"exec", "-rolling", "-auto-approve", "--", "sh", "-c", "echo ran | tee -a /srv/runs; [ ! -e /srv/no ]"}
+	count := []string{
+		"exec",
+		"-rolling",
+		"-auto-approve",
+		"--",
+		"sh",
+		"-c",
+		"echo ran | tee -a /srv/runs; [ ! -e /srv/no ]",
+	}
 	on(t, s, "r", "touch /srv/no")
 	want(t, must(t, d, 1, count...).Stdout, `d \| ran`)
 	on(t, s, "r", "rm /srv/no")
@@ -153,13 +161,21 @@ func TestAcceptanceReboot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pkg, err := standin.BuildMarathonDeb(t.Context(), standin.Options{OutDir: filepath.Join(filepath.Dir(binary), "packages")})
+	pkg, err := standin.BuildMarathonDeb(
+		t.Context(),
+		standin.Options{OutDir: filepath.Join(filepath.Dir(binary), "packages")},
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
 	all := strings.NewReplacer("= host.m1", "= [host.m1, host.m2, host.m3]")
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
-		"main.cf.hcl": all.Replace(fmt.Sprintf(appsHCL, core, pkg)), "app.cf.hcl": strings.Replace(appHCL, "30s", "3m", 1)})
+	d := at(t, map[string]string{
+		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
+		"main.cf.hcl": all.Replace(
+			fmt.Sprintf(appsHCL, core, pkg),
+		),
+		"app.cf.hcl": strings.Replace(appHCL, "30s", "3m", 1),
+	})
 	must(t, d, 0, "apply", "-auto-approve")
 	tasks := func(hosts ...string) (n int) {
 		for _, h := range hosts {

@@ -20,7 +20,11 @@ import (
 
 // dockerLab makes hosts on which Docker runs already.
 func dockerLab(t *testing.T, name string, hosts ...string) *lab.State {
-	spec := lab.Spec{Name: name, InstallTools: true, Base: lab.BaseSpec{Packages: []string{"docker.io", "busybox-static"}}}
+	spec := lab.Spec{
+		Name:         name,
+		InstallTools: true,
+		Base:         lab.BaseSpec{Packages: []string{"docker.io", "busybox-static"}},
+	}
 	for _, h := range hosts {
 		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: h, Containers: true})
 	}
@@ -104,8 +108,10 @@ post() { ask "$@" -X POST -H "Jenkins-Crumb: $(ask crumbIssuer/api/json | sed 's
 // changeDuringBuild changes the password, which restarts Jenkins, while a build runs.
 func (c *jenkinsCase) changeDuringBuild(arguments string) {
 	c.Helper()
-	c.asAdmin(`post 'createItem?name=slow' -H 'Content-Type: application/xml' -d '<project><builders><hudson.tasks.Shell>` +
-		`<command>sleep 40</command></hudson.tasks.Shell></builders></project>'; post job/slow/build`)
+	c.asAdmin(
+		`post 'createItem?name=slow' -H 'Content-Type: application/xml' -d '<project><builders><hudson.tasks.Shell>` +
+			`<command>sleep 40</command></hudson.tasks.Shell></builders></project>'; post job/slow/build`,
+	)
 	c.asAdmin(`ask computer/api/json | grep '"busyExecutors":1'`)
 	c.declare("sesame-two", arguments)
 	c.run(0, "apply", "-auto-approve")
@@ -160,7 +166,11 @@ func realJenkins(c *jenkinsCase, dir string) {
 	arguments := "host = host.ci\nwar = " + declared(dir+"/jenkins.war") + "\nplugins = {\n"
 	files, _ := filepath.Glob(dir + "/plugins/*.[hj]pi")
 	for _, file := range files {
-		arguments += fmt.Sprintf("%q = %s\n", strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)), declared(file))
+		arguments += fmt.Sprintf(
+			"%q = %s\n",
+			strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)),
+			declared(file),
+		)
 	}
 	c.declare(jenkinsPassword, arguments+"}")
 	c.run(0, "apply", "-auto-approve")
@@ -174,7 +184,11 @@ func jenkinsOnHost(c *jenkinsCase) {
 	mesos := "mesos = " + c.archive("mesos.hpi", pluginNeeding(t, "")) + "\n"
 	yaml := pluginNeeding(t, "")
 	c.archive("yaml.hpi", yaml)
-	dependency := fmt.Sprintf("snakeyaml-api = { url = %q, sha256 = \"%x\" }\n", serve(t, c.s, c.d.Path)+"/yaml.hpi", sha256.Sum256(yaml))
+	dependency := fmt.Sprintf(
+		"snakeyaml-api = { url = %q, sha256 = \"%x\" }\n",
+		serve(t, c.s, c.d.Path)+"/yaml.hpi",
+		sha256.Sum256(yaml),
+	)
 	from := "war = " + c.archive("jenkins.war", []byte("war"))
 	with := func(plugins string) string {
 		return "host = host.ci\npackages = []\nstart_timeout = 20\njava_options = [\"-Dx=$y%z\\\"\"]\n" + from +
@@ -202,9 +216,13 @@ func jenkinsOnHost(c *jenkinsCase) {
 	want(t, c.run(7, "plan"), `declared\s+sha256:\s+\S*git.hpi`)
 
 	t.Log("a package replaces the war, and the jobs stay")
-	deb := exec.Command("sh", "-ec", `umask 022; mkdir -p deb/DEBIAN deb/usr/share/java; cp jenkins.war deb/usr/share/java
+	deb := exec.Command(
+		"sh",
+		"-ec",
+		`umask 022; mkdir -p deb/DEBIAN deb/usr/share/java; cp jenkins.war deb/usr/share/java
 printf 'Package: jenkins\nVersion: 2.479.1\nArchitecture: all\nMaintainer: test\nDescription: double\n' >deb/DEBIAN/control
-dpkg-deb --root-owner-group -b deb jenkins.deb`)
+dpkg-deb --root-owner-group -b deb jenkins.deb`,
+	)
 	deb.Dir = c.d.Path
 	if out, err := deb.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -213,7 +231,12 @@ dpkg-deb --root-owner-group -b deb jenkins.deb`)
 	c.declare(c.pass, with(code+mesos+dependency))
 	c.run(0, "apply", "-auto-approve")
 	c.run(0, "plan", "-detailed-exitcode")
-	want(t, c.asAdmin("ask job/slow/lastBuild/api/json; pgrep -af jenkins.war || ps ax"), "SUCCESS", "/usr/share/java/jenkins.war")
+	want(
+		t,
+		c.asAdmin("ask job/slow/lastBuild/api/json; pgrep -af jenkins.war || ps ax"),
+		"SUCCESS",
+		"/usr/share/java/jenkins.war",
+	)
 	want(t, on(t, c.s, "ci", "journalctl -u jenkins | grep -c 'closed: false' || :"), "^0")
 	c.run(0, "destroy", "-auto-approve")
 	leavesNothing(t, c.s, "ci", bare)
@@ -239,7 +262,11 @@ image = "127.0.0.1:1/jenkins:1"
 resources = { cpus = 0.1, memory = "128MiB" }`
 	c.declare(jenkinsPassword, arguments)
 	c.run(0, "apply", "-auto-approve")
-	want(t, until(t, c.s, "ci", "curl -s -H 'Host: ci.example.com' -w '%{http_code}' "+c.url+"/api/json | grep 403"), "403")
+	want(
+		t,
+		until(t, c.s, "ci", "curl -s -H 'Host: ci.example.com' -w '%{http_code}' "+c.url+"/api/json | grep 403"),
+		"403",
+	)
 	c.changeDuringBuild(arguments)
 	c.run(0, "destroy", "-auto-approve")
 	want(t, on(t, c.s, "ci", "docker ps -q; docker volume ls -q | grep home"), `^jenkins-home\s*$`)
@@ -296,25 +323,56 @@ func TestAcceptanceClassicSwarm(t *testing.T) {
 	for _, h := range s.Hosts {
 		bare[h.Name] = snapshot(t, s, h.Name, false)
 	}
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": classicSwarmHCL})
+	d := at(
+		t,
+		map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": classicSwarmHCL},
+	)
 	must(t, d, 0, "apply", "-auto-approve")
 	must(t, d, 0, "plan", "-detailed-exitcode")
 	want(t, must(t, d, 0, "status").Stdout, "Certificates 5 of 5 well")
 
 	client := must(t, d, 0, "output", "-raw", "environment").Stdout
-	want(t, on(t, s, "m1", strings.TrimSpace(client)+" docker info"), "Offers: 0", "Masters: zk://", "mesos.address: "+address(t, s, "m1"))
+	want(
+		t,
+		on(t, s, "m1", strings.TrimSpace(client)+" docker info"),
+		"Offers: 0",
+		"Masters: zk://",
+		"mesos.address: "+address(t, s, "m1"),
+	)
 	agent := " docker -H tcp://" + address(t, s, "a1")
-	want(t, on(t, s, "m1", "echo 'sleep 2; echo done' | DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH=/etc/classic-swarm/manager"+agent+
-		":2376 run -i --rm --network=none 127.0.0.1:1/busybox:1 sh"), "^done")
+	want(
+		t,
+		on(
+			t,
+			s,
+			"m1",
+			"echo 'sleep 2; echo done' | DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH=/etc/classic-swarm/manager"+agent+
+				":2376 run -i --rm --network=none 127.0.0.1:1/busybox:1 sh",
+		),
+		"^done",
+	)
 	for _, port := range []string{"2376", "3376"} {
-		on(t, s, "m1", "! docker --tlsverify --tlscacert=/etc/classic-swarm/ca.pem -H tcp://"+address(t, s, "m1")+":"+port+" info >/dev/null 2>&1")
+		on(
+			t,
+			s,
+			"m1",
+			"! docker --tlsverify --tlscacert=/etc/classic-swarm/ca.pem -H tcp://"+address(
+				t,
+				s,
+				"m1",
+			)+":"+port+" info >/dev/null 2>&1",
+		)
 	}
 
 	t.Log("the authority's key is lost")
 	on(t, s, "m1", "rm /etc/classic-swarm/ca.key")
 	want(t, must(t, d, 0, "apply", "-auto-approve").Stdout, "takes 3 passes")
 	must(t, d, 0, "plan", "-detailed-exitcode")
-	want(t, on(t, s, "m1", "DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH=/etc/classic-swarm/manager"+agent+":2376 info"), "Name: a1")
+	want(
+		t,
+		on(t, s, "m1", "DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH=/etc/classic-swarm/manager"+agent+":2376 info"),
+		"Name: a1",
+	)
 
 	want(t, must(t, d, 0, "apply", "-auto-approve", "-var=tls=false").Stderr, `Without\s+TLS`)
 	want(t, on(t, s, "m1", agent+":2375 info"), "Name: a1")

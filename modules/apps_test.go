@@ -73,7 +73,8 @@ module "ci" {
 		"host = host.m\nwar = { file = \"none\", sha256 = \"0\" }": "These files are missing",
 	} {
 		problems, addresses := evaluated(t, platforms+fmt.Sprintf(call, arguments))
-		if !strings.Contains(problems, want) || want == "" && (problems != "" || !strings.Contains(addresses, "app.jenkins")) {
+		if !strings.Contains(problems, want) ||
+			want == "" && (problems != "" || !strings.Contains(addresses, "app.jenkins")) {
 			t.Errorf("%s: want %q, got %q", arguments, want, problems)
 		}
 	}

@@ -75,7 +75,9 @@ func (o Reboot) Wait() WaitFor {
 var RebootReasons = Output{Script: `[ ! -e /run/reboot-required ] || echo 'a package asks for a reboot'
 booted=$(sed -n 's/^btime //p' /proc/stat)
 for k in /boot/vmlinuz-*; do
-  if [ -f "$k" ] && [ "$(stat -c %Z "$k")" -gt "$booted" ]; then echo "${k#/boot/} was installed after the last boot"; fi
+  if [ -f "$k" ] && [ "$(stat -c %Z "$k")" -gt "$booted" ]; then
+    echo "${k#/boot/} was installed after the last boot"
+  fi
 done
 if command -v needs-restarting >/dev/null && needs-restarting -r 2>/dev/null | grep -q 'Reboot is required'; then
   echo 'needs-restarting asks for a reboot'

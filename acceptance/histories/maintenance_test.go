@@ -46,7 +46,12 @@ func (t *trial) maintain(n int, at cut) {
 	for host, id := range t.boots() {
 		may := c.args[0] != "exec" && slices.Contains(targets, host)
 		if rebooted := id != before[host]; rebooted && !may || !rebooted && may && c.args[0] == "reboot" {
-			panic(violation{"the right hosts reboot", fmt.Sprintf("after %q, %s has rebooted: %v", c.args, host, rebooted)})
+			panic(
+				violation{
+					"the right hosts reboot",
+					fmt.Sprintf("after %q, %s has rebooted: %v", c.args, host, rebooted),
+				},
+			)
 		}
 	}
 }

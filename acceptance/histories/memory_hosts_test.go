@@ -67,7 +67,9 @@ func newMachine(w *memory, name string, latency time.Duration) *machine {
 	}
 	m.Outputs[framework.Java.Script] = func(*conformance.Host) steps.OutputFact { return steps.OutputFact{} }
 	prints := func(q steps.Output, text func() string) {
-		m.Outputs[q.Script] = func(*conformance.Host) steps.OutputFact { return steps.OutputFact{Stdout: []byte(text())} }
+		m.Outputs[q.Script] = func(*conformance.Host) steps.OutputFact {
+			return steps.OutputFact{Stdout: []byte(text())}
+		}
 	}
 	prints(steps.Boot, m.bootID)
 	prints(steps.RebootReasons, func() string { return when(m.wantsReboot, "a package asks for a reboot") })

@@ -24,7 +24,8 @@ func literals(b *body) providers.Body {
 	}
 	for _, nb := range b.blocks {
 		if nb.forEach == nil {
-			out.Blocks = append(out.Blocks, providers.NestedBlock{Type: nb.typ, Labels: nb.labels, Body: literals(nb.body)})
+			out.Blocks = append(out.Blocks,
+				providers.NestedBlock{Type: nb.typ, Labels: nb.labels, Body: literals(nb.body)})
 		}
 	}
 	return out

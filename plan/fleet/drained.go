@@ -20,7 +20,9 @@ func (r *State) drains(d *plan.Desired, o plan.Options, ds diag.List) diag.List 
 		}
 		if r.Drained[host] = true; !slices.Contains(o.EvenIfDrained, host) {
 			r.Paused[host] = true
-			ds = slices.DeleteFunc(ds, func(x diag.Diagnostic) bool { return x.Kind == diag.Unreachable && x.Host == host })
+			ds = slices.DeleteFunc(ds, func(x diag.Diagnostic) bool {
+				return x.Kind == diag.Unreachable && x.Host == host
+			})
 			ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Summary: "Host is drained", Host: host,
 				Detail: fmt.Sprintf("Host %s was %s\n\nIt is left out of this plan, and counts as down. "+
 					"To return it to service: clusterform undrain %[1]s", host, drain)})

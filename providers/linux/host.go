@@ -68,7 +68,8 @@ func (h Host) Status(in plan.Input) []plan.Report {
 	for line := range lines(h.conditions(), in.Facts) {
 		f := strings.SplitN(line, " ", 4)
 		if f[0] == "reboot" {
-			r.Findings = append(r.Findings, plan.Finding{Problem: "updates wait for a reboot", Remedy: "Reboot the hosts that need it, one at a time: clusterform reboot -if-needed"})
+			r.Findings = append(r.Findings, plan.Finding{Problem: "updates wait for a reboot",
+				Remedy: "Reboot the hosts that need it, one at a time: clusterform reboot -if-needed"})
 		}
 		if len(f) < 4 {
 			continue

@@ -72,7 +72,8 @@ func (h *host) Queries() []plan.Query {
 // progress returns the marker, or what a new one would record.
 func (h *host) progress(f plan.Facts) progress {
 	var p progress
-	if file, _ := h.marker.In(f); json.Unmarshal(file.Content, &p) != nil || p.Work != h.work || h.Now.Sub(p.At) > memory {
+	file, _ := h.marker.In(f)
+	if json.Unmarshal(file.Content, &p) != nil || p.Work != h.work || h.Now.Sub(p.At) > memory {
 		p = progress{Work: h.work, At: h.Now.UTC().Truncate(time.Second)}
 		for _, s := range h.services {
 			if ok, _ := s.Healthy(f); ok {

@@ -135,7 +135,13 @@ func TestNextRunContinues(t *testing.T) {
 	c.mark("h3", worked)
 	c.wantTurns("h1 h2 h3", "h3 h2")
 	p, _ := c.plan("h1 h2 h3")
-	if _, ds := apply.Walk(t.Context(), p, c.hosts, apply.Options{}); ds.HasErrors() || !slices.Equal(c.ran, []string{"h2"}) {
+	if _, ds := apply.Walk(
+		t.Context(),
+		p,
+		c.hosts,
+		apply.Options{},
+	); ds.HasErrors() ||
+		!slices.Equal(c.ran, []string{"h2"}) {
 		t.Errorf("the command ran on %v, want only h2: %v", c.ran, ds)
 	}
 	c.now = c.now.Add(memory + time.Minute)

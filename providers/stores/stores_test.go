@@ -136,7 +136,11 @@ func TestForeign(t *testing.T) {
 	made := time.Now()
 	f := &backup.File{Manifest: backup.Manifest{Created: made, Unread: []string{"down"},
 		Entries: []backup.Entry{{Kind: backup.Ledger, ID: "ours"}}}}
-	old := &ledger.Ledger{ID: "theirs", At: made.Add(time.Hour), History: []*ledger.Record{{Begun: made.Add(-time.Hour)}}}
+	old := &ledger.Ledger{
+		ID:      "theirs",
+		At:      made.Add(time.Hour),
+		History: []*ledger.Record{{Begun: made.Add(-time.Hour)}},
+	}
 	for name, ledgers := range map[string]map[string]*ledger.Ledger{
 		"new hosts":                   {"m1": {}},
 		"hosts installed since then":  {"m1": {ID: "new", At: made.Add(time.Hour)}},

@@ -148,7 +148,8 @@ func (s Certificate) outputs(f plan.Facts) []output {
 		out = append(out, output{"chain_path", s.Chain, s.mode(), fact(text(s.Chain)), func(cert, above string) string { return lines(cert) + above }})
 	}
 	if s.Authorities != "" {
-		out = append(out, output{"ca_path", s.Authorities, s.mode(), fact(text(s.Authorities)), func(_, above string) string { return s.trusting(above) }})
+		out = append(out, output{"ca_path", s.Authorities, s.mode(), fact(text(s.Authorities)),
+			func(_, above string) string { return s.trusting(above) }})
 	}
 	if s.Keystore != nil {
 		out = append(out, output{"keystore", s.Keystore.Path, s.keyMode(), fact(steps.File{Path: s.Keystore.Path}), nil})

@@ -190,7 +190,10 @@ func TestRotation(t *testing.T) {
 	h := conformance.NewHost()
 	given := func() string {
 		ca := authority(t, h, "given")
-		return fmt.Sprintf(peerBlocks, fmt.Sprintf("ca {\ncertificate = %q\nkey = %q\n}", ca.Certificate, ca.Key.Reveal()))
+		return fmt.Sprintf(
+			peerBlocks,
+			fmt.Sprintf("ca {\ncertificate = %q\nkey = %q\n}", ca.Certificate, ca.Key.Reveal()),
+		)
 	}
 	one, two := authorityBlock("root", `common_name = "one"`), authorityBlock("root", `common_name = "two"`)
 	mid := authorityBlock("mid", "signed_by = certificate.root")
@@ -217,7 +220,11 @@ func TestRotation(t *testing.T) {
 				p.apply(after, plan.Options{})
 				for host, id := range p.loaded {
 					if id != p.files(host) || others(old, id.trusts) != old {
-						t.Errorf("killed after %d steps: %s runs with old files, or trusts the old authority", steps, host)
+						t.Errorf(
+							"killed after %d steps: %s runs with old files, or trusts the old authority",
+							steps,
+							host,
+						)
 					}
 				}
 			}

@@ -30,7 +30,10 @@ func TestStatusOfStores(t *testing.T) {
 		s.Validity, s.CA = 80*day, ca
 		s.Keystore = &Keystore{Path: "/etc/store", Format: format, Alias: "x", Password: password}
 		issue(t, h, s)
-		if got := statusOf(h, GivenStore{"/etc/store", password}); got != "/etc/store: 9 days left\n"+linux.Replace+"\n" {
+		if got := statusOf(
+			h,
+			GivenStore{"/etc/store", password},
+		); got != "/etc/store: 9 days left\n"+linux.Replace+"\n" {
 			t.Errorf("%s: %q", format, got)
 		}
 		if got := statusOf(h, GivenStore{"/etc/store", secret.New("another")}); got != "" {

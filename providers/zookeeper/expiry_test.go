@@ -32,7 +32,13 @@ func TestStatusOfData(t *testing.T) {
 		g := gate{ensemble: &ensemble{heap: 512 << 20, settings: settings{purgeInterval: c.purge, purgeRetain: 3}}}
 		got := g.data(plan.Facts{g.ensemble.files().Key(): steps.OutputFact{Stdout: []byte(c.files)},
 			g.mntr().Key(): steps.TCPFact{Answer: []byte(c.mntr)}})
-		if text := providers.Map(got[0].Findings, func(f plan.Finding) string { return f.Problem }); strings.Join(text, "; ") != c.want {
+		if text := providers.Map(
+			got[0].Findings,
+			func(f plan.Finding) string { return f.Problem },
+		); strings.Join(
+			text,
+			"; ",
+		) != c.want {
 			t.Errorf("%q %q: %q", c.files, c.mntr, text)
 		}
 	}

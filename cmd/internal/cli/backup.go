@@ -109,7 +109,8 @@ afterwards. After any interruption, run the same command again.`,
 	f.bundle.register(c.Flags())
 	lock.register(c.Flags())
 	keys.registerIdentities(c.Flags())
-	c.Flags().StringArrayVar(&f.targets, "target", nil, "only the data of the block with this `ADDRESS`; can be repeated")
+	c.Flags().StringArrayVar(&f.targets, "target", nil,
+		"only the data of the block with this `ADDRESS`; can be repeated")
 	c.Flags().BoolVar(&f.expand, "expand", false, "show every resource with its operations")
 	c.Flags().BoolVar(&f.allowUnreachable, "allow-unreachable", false,
 		"continue without unreachable hosts, unless their data must be replaced")

@@ -47,7 +47,8 @@ command, and clusterform exits with its status. Errors in other blocks don't sto
 func (a *app) execCommand() *cobra.Command {
 	var f maintenanceFlags
 	var rolling bool
-	c := &cobra.Command{Use: "exec [DIR] -- COMMAND [ARGUMENT...]", Short: "Runs a command on hosts, at once or as a rollout",
+	c := &cobra.Command{Use: "exec [DIR] -- COMMAND [ARGUMENT...]",
+		Short: "Runs a command on hosts, at once or as a rollout",
 		Args: func(c *cobra.Command, args []string) error {
 			if dash := c.ArgsLenAtDash(); dash < 0 || dash > 1 || dash == len(args) {
 				return wrongArguments(c, "needs -- and then a command.")

@@ -51,8 +51,9 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 		case !declared:
 			state += ", not declared"
 		case state != "in service" && state != "disconnected" && o.ours(in.Lanes[host]):
-			r.Findings = []plan.Finding{{Problem: "a run took it out of service, and didn't bring it back", OutOfService: true,
-				Remedy: "If no run is at work (clusterform lock status), return it to service: clusterform apply"}}
+			r.Findings = []plan.Finding{{Problem: "a run took it out of service, and didn't bring it back",
+				OutOfService: true,
+				Remedy:       "If no run is at work (clusterform lock status), return it to service: clusterform apply"}}
 		case state != "in service" && state != "disconnected":
 			state += " by somebody else"
 		}
