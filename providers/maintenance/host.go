@@ -261,8 +261,10 @@ func (h *host) start(in plan.Input) plan.Change {
 // guarded completes a change that takes the host down. The plan has proved the quorums; once the
 // host's turn has begun, another member may have failed since.
 func (h *host) guarded(in plan.Input, c plan.Change) plan.Change {
-	c.Action, c.Risk = plan.Update, plan.Risk{Level: plan.Restart}
-	if h.progress(in.Facts).Stage == "" || h.rebooted(in.Facts) {
+	if c.Action = plan.Update; h.rebooted(in.Facts) && h.Reboot != Never {
+		return c // it only waits
+	}
+	if c.Risk.Level = plan.Restart; h.progress(in.Facts).Stage == "" {
 		return c
 	}
 	for _, g := range h.declared.Groups {
@@ -293,7 +295,7 @@ func (h *host) finish(in plan.Input) plan.Change {
 
 // forget removes the marker when all hosts are done.
 func (h *host) forget(in plan.Input) plan.Change {
-	if !h.active(in.Facts) && h.progress(in.Facts).Stage == "" {
+	if h.more || !h.active(in.Facts) && h.progress(in.Facts).Stage == "" {
 		return plan.NoChange()
 	}
 	return plan.Change{Action: plan.Wait, Ops: []plan.Operation{steps.Unmark("note the end", h.marker.Path)}}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -44,6 +45,22 @@ type Request struct {
 	// BootTimeout bounds a reboot, until the host has started its services.
 	BootTimeout time.Duration
 	Now         time.Time
+
+	// more: other hosts follow, so the markers stay.
+	more bool
+}
+
+// Begun returns the part of a request that an earlier run began and didn't finish; ok is false if
+// that is nothing, or all of it. It needs a plan of its own: until those hosts are back, the daemons
+// of the others may be electing or restarting, and no further step could be proved.
+func (r Request) Begun(d *plan.Desired, lanes map[string]plan.Facts) (part Request, ok bool) {
+	h := host{job: r.job(d)}
+	part = r
+	part.more, part.Hosts = true, providers.Filter(r.Hosts, func(name string) bool {
+		stage := h.progress(lanes[name]).Stage
+		return stage != "" && stage != done
+	})
+	return part, len(part.Hosts) > 0 && len(part.Hosts) < len(r.Hosts)
 }
 
 func (r Request) digest() string {
@@ -70,12 +87,16 @@ type job struct {
 	specs    map[string][]plan.Spec
 }
 
-// Desired returns what the planner needs to carry out a request on the hosts of d.
-func (r Request) Desired(d *plan.Desired) *plan.Desired {
-	j := &job{Request: r, declared: d, hosts: map[string]*host{}, members: map[string][]string{},
+func (r Request) job(d *plan.Desired) *job {
+	return &job{Request: r, declared: d, hosts: map[string]*host{}, members: map[string][]string{},
 		specs:  map[string][]plan.Spec{},
 		marker: steps.File{Path: path.Join(steps.PathsFor(d.Name, "").Dir, "maintenance"), Content: 64 << 10},
 		work:   r.digest()}
+}
+
+// Desired returns what the planner needs to carry out a request on the hosts of d.
+func (r Request) Desired(d *plan.Desired) *plan.Desired {
+	j := r.job(d)
 	for _, name := range r.Hosts {
 		j.hosts[name] = &host{job: j, name: name}
 	}

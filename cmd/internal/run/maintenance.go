@@ -39,18 +39,34 @@ func (s *Session) Maintain(ctx context.Context, m Maintenance, o plan.Options, h
 		s.view.Diagnostics(ds)
 		return ds
 	}
-	// A limit keeps the plan away from hosts that have left the configuration.
-	o.Maintenance, o.Limit, o.Events = m.Operation, m.Hosts, s.view.Event
+	o.Maintenance, o.Events = m.Operation, s.view.Event
 	if one {
 		by := Holder()
 		o.EvenIfDrained = m.Hosts
 		o.Drain = &plan.Drain{Host: m.Hosts[0], By: by.Who + "@" + by.Host, At: m.Now.UTC().Truncate(time.Second),
 			Reason: m.Reason}
 	}
-	d := m.Desired(s.config.Desired)
-	for again := how.Approved; ; again = false {
+	return s.maintain(ctx, m, o, how)
+}
+
+// maintain carries out a request, after the part of it that an earlier run has begun.
+func (s *Session) maintain(ctx context.Context, m Maintenance, o plan.Options, how How) diag.List {
+	declared := s.config.Desired
+	d, resumed := m.Desired(declared), false
+	for again := how.Approved; ; {
+		o.Limit = m.Hosts // also keeps the plan away from hosts that have left the configuration
 		p, ds := planner.Make(ctx, d, s.lanes, o)
-		ds, p.Timeline = Ended(ctx, ds), maintenance.Turns(p.Timeline, s.config.Desired)
+		if part, begun := m.Begun(declared, p.Read.Facts); begun && !resumed && ctx.Err() == nil {
+			s.view.Say("An earlier run didn't finish on " + diag.Listed(part.Hosts, 10) +
+				". This plan finishes it; the other hosts follow in the next one.")
+			first := m
+			first.Request, resumed = part, true
+			if ds := s.maintain(ctx, first, o, how); ds.HasErrors() || m.DryRun {
+				return ds
+			}
+			continue
+		}
+		ds, p.Timeline = Ended(ctx, ds), maintenance.Turns(p.Timeline, declared)
 		s.show(p, ds, view.PlanOptions{Expand: how.Expand})
 		if ds.HasErrors() || m.DryRun || p.NothingToDo() {
 			return ds
@@ -64,6 +80,7 @@ func (s *Session) Maintain(ctx context.Context, m Maintenance, o plan.Options, h
 		if ds, moved := s.walk(ctx, p, how, again); !moved {
 			return ds
 		}
+		again = false
 		s.view.Say(replanning)
 	}
 }
