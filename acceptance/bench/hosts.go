@@ -178,9 +178,12 @@ func (b *bench) plan(ctx context.Context) error {
 
 func (b *bench) planKept(ctx context.Context) error {
 	d := b.dir
-	d.Env = append(slices.Clip(d.Env), "XDG_RUNTIME_DIR="+b.dir.Path)
+	d.Env = append(slices.Clip(d.Env), "XDG_RUNTIME_DIR="+b.runtimeDir())
 	return succeeded(d.Run(ctx, "plan", "-detailed-exitcode", "-keep-connections=10m"))
 }
+
+// runtimeDir is where connections are kept. In the directory above, the program has the name that they need.
+func (b *bench) runtimeDir() string { return filepath.Join(b.dir.Path, "run") }
 
 // keep makes a plan that leaves connections, and waits for them.
 func (b *bench) keep(ctx context.Context) error {
@@ -190,7 +193,7 @@ func (b *bench) keep(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {
-		kept, err := filepath.Glob(filepath.Join(b.dir.Path, "clusterform", "ssh", strings.Repeat("?", 16)))
+		kept, err := filepath.Glob(filepath.Join(b.runtimeDir(), "clusterform", "ssh", strings.Repeat("?", 16)))
 		if err != nil || len(kept) == len(b.s.Hosts) {
 			return err
 		}
