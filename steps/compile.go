@@ -41,11 +41,11 @@ type scripted interface{ script() (string, error) }
 
 // CompileOp renders one operation as a script for an Item. It relies on the
 // library (Message.Encode adds what it uses) and on the variables that
-// CompileBatch sets. WaitFor, Relay, Borrower and Call are not shell; of a WriteFile
+// CompileBatch sets. WaitFor, Relay, Borrower, Call and Delegate are not shell; of a WriteFile
 // with an Upload it moves into place what the lane has brought to Paths.Stage.
 func CompileOp(op plan.Operation) (string, error) {
 	switch o := op.(type) {
-	case Borrower, WaitFor, Relay, Call, Tunnel, Reboot:
+	case Borrower, WaitFor, Relay, Call, Delegate, Tunnel, Reboot:
 		return "", errLane
 	case Expander:
 		return compileExpander(o)

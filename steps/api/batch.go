@@ -19,6 +19,7 @@ type Vantage struct {
 	// Send returns a NoLeader if no server took the request.
 	Send    func(context.Context, steps.Ask) (steps.HTTPFact, error)
 	Mutexes *Mutexes
+	Aside   Aside
 }
 
 // Batch keeps the outcomes of a running batch, and carries out its calls and waits. The lane carries

@@ -25,6 +25,8 @@ import (
 type Client struct {
 	// DialSocket connects to a unix socket on a host; nil if there are no hosts.
 	DialSocket func(context.Context, steps.Socket) (net.Conn, error)
+	// Aside opens the lanes of steps.Delegate; nil if there are none.
+	Aside Aside
 
 	leaders leaders
 	secrets secrets
@@ -210,5 +212,5 @@ func (r *Route) Stream(ctx context.Context, q steps.Ask) (*Stream, error) {
 // Vantage returns a place from which calls and waits read and send with these functions.
 func (c *Client) Vantage(read func(context.Context, []plan.Query) (plan.Reading, error),
 	send func(context.Context, steps.Ask) (steps.HTTPFact, error)) Vantage {
-	return Vantage{Read: read, Send: send, Mutexes: &c.mutexes}
+	return Vantage{Read: read, Send: send, Mutexes: &c.mutexes, Aside: c.Aside}
 }

@@ -37,7 +37,7 @@ func (Direct) States([]plan.Operation, plan.Facts) []plan.ReplacedObject { retur
 func (Direct) Lock(context.Context, plan.Holder, []plan.Query) error     { return nil }
 func (Direct) Unlock(context.Context) error                              { return nil }
 
-// Run carries out a batch that has only calls and waits.
+// Run carries out a batch that has only calls, waits and delegated operations.
 func (b *Batch) Run(ctx context.Context) ([]plan.Outcome, error) {
 	for s, step := range b.Steps {
 		for b.MayBegin(s) && !b.complete(s) {
@@ -49,8 +49,13 @@ func (b *Batch) Run(ctx context.Context) ([]plan.Outcome, error) {
 				err = b.Call(ctx, at, op)
 			case steps.WaitFor:
 				err = b.Wait(ctx, at, op)
+			case steps.Delegate:
+				var then plan.Operation
+				if then, err = b.Delegate(ctx, at, op); then != nil {
+					b.Fail(at, needsHost(then))
+				}
 			default:
-				b.Fail(at, fmt.Errorf("%s: this operation needs a host", op.Describe()))
+				b.Fail(at, needsHost(op))
 			}
 			if err != nil {
 				return b.Outcomes, err
@@ -58,6 +63,10 @@ func (b *Batch) Run(ctx context.Context) ([]plan.Outcome, error) {
 		}
 	}
 	return b.Outcomes, nil
+}
+
+func needsHost(op plan.Operation) error {
+	return fmt.Errorf("%s: this operation needs a host", op.Describe())
 }
 
 // Failover reaches an API from the first of several lanes that answers, and moves on to the next one

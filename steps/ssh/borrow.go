@@ -8,7 +8,6 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/steps"
-	"github.com/clusterform/clusterform/steps/ssh/session"
 )
 
 // maxBorrowed is the size limit of a borrowed file, such as a key or a certificate.
@@ -36,7 +35,7 @@ func (h *lane) borrow(ctx context.Context, o steps.Borrower) (plan.Operation, er
 
 // lend reads a file for another lane. It uses a second shell, because this lane may be busy.
 func (h *lane) lend(ctx context.Context, file string) (secret.Text, error) {
-	sess, done, err := h.secondShell(ctx)
+	sess, _, done, err := h.secondShell(ctx)
 	if err != nil {
 		return secret.Text{}, err
 	}
@@ -53,25 +52,4 @@ cat -- "$f"`, steps.Quote(file), maxBorrowed)
 		return secret.Text{}, fmt.Errorf("can't read %s on %s: %s", file, h.name, strings.TrimSpace(string(rs[0].Stderr)))
 	}
 	return secret.New(string(rs[0].Stdout)), nil
-}
-
-// secondShell starts another shell on this connection or, if sshd allows only one session, on a
-// second connection.
-func (h *lane) secondShell(ctx context.Context) (*session.Session, func(), error) {
-	conn := h.connection()
-	if conn != nil {
-		if sess, err := session.Start(ctx, conn.Client, h.elevation(conn)); err == nil {
-			return sess, func() { sess.Close() }, nil
-		}
-	}
-	second, err := h.dial(ctx, true)
-	if err != nil {
-		return nil, nil, err
-	}
-	sess, err := session.Start(ctx, second.Client, h.elevation(second))
-	if err != nil {
-		second.Close()
-		return nil, nil, h.broken(second, "starting a shell", err)
-	}
-	return sess, func() { sess.Close(); second.Close() }, nil
 }

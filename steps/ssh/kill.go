@@ -25,7 +25,7 @@ func (h *lane) kill(sess *session.Session) error {
 	ctx, cancel := context.WithTimeout(context.Background(), killWithin)
 	defer cancel()
 	m := steps.Message{Items: []steps.Item{{Name: "ending what runs", Script: killScript(sh)}}}
-	second, done, err := h.secondShell(ctx)
+	second, _, done, err := h.secondShell(ctx)
 	if err != nil {
 		return err
 	}

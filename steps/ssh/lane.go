@@ -47,6 +47,7 @@ type lane struct {
 	unused    bool              // nothing was carried out under such a lock yet
 	stage     string            // directory of uploads, once it is known
 	own       bool              // a connection that ssh shares isn't enough
+	second    bool              // it only has a second shell of another lane; see Lanes.Aside
 	rebooting bool              // the host may be away, and the lock is given up meanwhile
 }
 
@@ -115,6 +116,8 @@ func (h *lane) current(ctx context.Context) (*session.Session, error) {
 	}
 	if sess != nil && sess.Err() == nil {
 		return sess, nil
+	} else if h.second {
+		return nil, &LostError{h.name, "working for another host", sess.Err()}
 	}
 	h.drop()
 	if err := h.connect(ctx); err != nil {
@@ -144,7 +147,7 @@ func (h *lane) connection() *dial.Conn {
 func (h *lane) drop() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.conn == nil {
+	if h.conn == nil || h.second {
 		return
 	}
 	h.count.current.Store(nil)
@@ -188,7 +191,7 @@ func (h *lane) do(ctx context.Context, doing string, before []byte, m steps.Mess
 		return rs, nil
 	}
 	var ended *session.EndedError
-	if conn.Borrowed && ctx.Err() == nil && errors.As(err, &ended) && !ended.Greeted && ended.Status == "" {
+	if conn.Borrowed && !h.second && ctx.Err() == nil && errors.As(err, &ended) && !ended.Greeted && ended.Status == "" {
 		h.own = true // no session was left
 		h.drop()
 		return h.do(ctx, doing, before, m, open, on)

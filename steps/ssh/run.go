@@ -3,6 +3,7 @@ package ssh
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,7 +47,8 @@ func (r *run) parts(ctx context.Context) error {
 			t, tunnels := op.(steps.Tunnel)
 			boot, reboots := op.(steps.Reboot)
 			reboots = reboots && r.h.machine == nil
-			if !waits && !calls && !tunnels && !reboots {
+			d, delegates := op.(steps.Delegate)
+			if !waits && !calls && !tunnels && !reboots && !delegates {
 				part = append(part, api.Spot{Step: s, Op: o})
 				continue
 			}
@@ -64,6 +66,14 @@ func (r *run) parts(ctx context.Context) error {
 			switch {
 			case calls:
 				err = r.Call(ctx, api.Spot{Step: s, Op: o}, c)
+			case delegates:
+				var then plan.Operation
+				if then, err = r.Delegate(ctx, api.Spot{Step: s, Op: o}, d); then != nil {
+					// The plan keeps its own operations, because this one may have secrets.
+					r.Steps = slices.Clone(r.Steps)
+					r.Steps[s].Ops = slices.Replace(slices.Clone(r.Steps[s].Ops), o, o+1, then)
+					part = append(part, api.Spot{Step: s, Op: o})
+				}
 			case tunnels:
 				err = r.tunnel(ctx, api.Spot{Step: s, Op: o}, t)
 			case reboots:

@@ -97,9 +97,9 @@ func (h *lane) withPassword(ctx context.Context, conn *dial.Conn) (*session.Sess
 			return nil, err
 		}
 	}
-	h.target.SudoPassword = word
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.target.SudoPassword = word
 	if h.closed {
 		sess.Close()
 		return nil, errClosed
