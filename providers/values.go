@@ -304,3 +304,22 @@ func textAttr(v cty.Value, name string) (string, bool) {
 	}
 	return a.AsString(), true
 }
+
+// HostLabels are labels by the name of a host.
+type HostLabels map[string]map[string]string
+
+func (l *HostLabels) FromCty(v cty.Value) error {
+	invalid := fmt.Errorf(`expected labels by host, such as { w1 = { disk = "ssd" } }`)
+	if !v.Type().IsObjectType() && !v.Type().IsMapType() {
+		return invalid
+	}
+	*l = HostLabels{}
+	for host, labels := range v.AsValueMap() {
+		var m StringMap
+		if labels.IsNull() || m.FromCty(labels) != nil {
+			return invalid
+		}
+		(*l)[host] = m.Values
+	}
+	return nil
+}

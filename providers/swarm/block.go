@@ -2,7 +2,6 @@ package swarm
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"net/netip"
 	"regexp"
@@ -35,7 +34,7 @@ type block struct {
 	Managers  providers.Attr[providers.Hosts]      `cf:"managers,required" doc:"the hosts that manage the swarm: one, three or five. They also run tasks, unless they are drained"`
 	Workers   providers.Attr[providers.Hosts]      `cf:"workers" doc:"the hosts that only run tasks"`
 	Drained   providers.Attr[providers.Hosts]      `cf:"drained" doc:"managers and workers that must not run tasks"`
-	Labels    providers.Attr[labelsByHost]         `cf:"labels" doc:"labels of nodes by host, such as { w1 = { disk = \"ssd\" } }. Labels that others set stay"`
+	Labels    providers.Attr[providers.HostLabels] `cf:"labels" doc:"labels of nodes by host, such as { w1 = { disk = \"ssd\" } }. Labels that others set stay"`
 	Addresses providers.Attr[map[string]string]    `cf:"addresses" doc:"IP addresses that nodes advertise, by host; default: the host's address"`
 	Pool      providers.Attr[providers.StringList] `cf:"address_pool" doc:"ranges from which overlay networks get their subnets; fixed when the swarm is created; default: 10.0.0.0/8"`
 	Subnet    providers.Attr[int]                  `cf:"subnet_size" doc:"prefix length of these subnets; fixed when the swarm is created; default: 24"`
@@ -88,25 +87,6 @@ type rolloutBlock struct {
 	rolling.Block
 	DrainTimeout providers.Attr[providers.Duration] `cf:"drain_timeout" doc:"how long the tasks of a node may take to run elsewhere; default: 10m"`
 	AllowKills   providers.Attr[bool]               `cf:"allow_kills" doc:"stop services whose tasks can't run on any other node, instead of refusing the plan"`
-}
-
-// labelsByHost is the value of the argument labels.
-type labelsByHost map[string]map[string]string
-
-func (l *labelsByHost) FromCty(v cty.Value) error {
-	invalid := fmt.Errorf(`expected labels by host, such as { w1 = { disk = "ssd" } }`)
-	if !v.Type().IsObjectType() && !v.Type().IsMapType() {
-		return invalid
-	}
-	*l = labelsByHost{}
-	for host, labels := range v.AsValueMap() {
-		var m providers.StringMap
-		if labels.IsNull() || m.FromCty(labels) != nil {
-			return invalid
-		}
-		(*l)[host] = m.Values
-	}
-	return nil
 }
 
 // rules are the settings of a block that its resources share.

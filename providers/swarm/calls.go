@@ -247,15 +247,9 @@ func (o operator) awaitSpare() steps.Call {
 	return o.call("have a quorum without this manager", func(_ plan.Facts, own info, all nodes) steps.Move {
 		me, _ := all.of(o.Node, own)
 		voters, reachable := all.votes()
-		return steps.Move{Done: !me.reachable() || canSpare(voters, reachable),
+		return steps.Move{Done: !me.reachable() || rolling.CanSpare(voters, reachable),
 			State: fmt.Sprintf("%d of %d managers are reachable", reachable, voters)}
 	})
-}
-
-// canSpare reports whether a reachable manager may restart. One or two managers tolerate no loss:
-// a restart interrupts their API in any order, while tasks keep running.
-func canSpare(voters, reachable int) bool {
-	return reachable > rolling.Quorum(voters) || reachable == voters
 }
 
 // optional lets a call succeed after a short time, whatever it has reached.

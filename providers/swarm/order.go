@@ -46,14 +46,15 @@ func (s *Swarm) orderManagers(ms []plan.Member, lanes map[string]plan.Facts) pla
 	v := s.view(lanes)
 	d := plan.Decision{Need: rolling.Need(len(s.Managers)), Unsettled: s.electing(v, lanes)}
 	var all []rolling.Server
-	nodeOf, restarts := map[string]node{}, map[string]bool{}
+	votes := map[string]rolling.Vote{}
 	for _, m := range ms {
 		own, _ := s.engine(m.Lane, m.Facts)
 		declared, _ := s.node(m.Lane)
 		me, _ := v.nodes.of(declared, own)
 		x := rolling.Of(m)
 		x.Leads, x.Data = me.leads(), own.state() != inactive && (me.votes() || v.nodes == nil)
-		all, nodeOf[m.Lane], restarts[m.Lane] = append(all, x), me, m.Disruptive
+		all, votes[m.Lane] = append(all, x), rolling.Vote{Votes: me.votes(), Reachable: me.reachable(),
+			Leaving: m.Leaving, Restarts: m.Disruptive}
 	}
 	of := rolling.Sort(all)
 	living := slices.DeleteFunc(slices.Clone(of.Leaving), func(x rolling.Server) bool { return !x.Serving })
@@ -61,43 +62,15 @@ func (s *Swarm) orderManagers(ms []plan.Member, lanes map[string]plan.Facts) pla
 	var b rolling.Batches
 	b.Together(of.Down) // they may need each other for a quorum
 	b.OneByOne(slices.Concat(dead, of.New, rolling.LeaderLast(of.Serving), rolling.LeaderLast(living)))
-	if v.nodes != nil {
-		d.NoOrder = prove(v.nodes, slices.Concat(b...), all, nodeOf, restarts)
-	}
-	if d.NoOrder == "" {
+	voters, reachable := v.nodes.votes()
+	if host, before := b.Prove(voters, reachable, votes); host != "" && v.nodes != nil {
+		d.NoOrder = fmt.Sprintf("When %s has its turn, %s managers are reachable, and the others would have no quorum "+
+			"without it. Bring the unreachable managers back first. If one is gone permanently, remove it from "+
+			"managers and apply only that, with -forget.", host, before)
+	} else {
 		d.Batches = b
 	}
 	return d
-}
-
-// prove counts the votes through an order, and says which step would cost the quorum. The
-// simulation knows only declared hosts and one size, but the quorum changes with every step, and
-// managers that nobody declares vote too.
-func prove(all nodes, order []string, members []rolling.Server, nodeOf map[string]node,
-	restarts map[string]bool) string {
-	voters, reachable := all.votes()
-	for _, host := range order {
-		m := members[slices.IndexFunc(members, func(m rolling.Server) bool { return m.Lane == host })]
-		me, before, safe := nodeOf[host], fmt.Sprintf("%d of %d managers are reachable", reachable, voters), true
-		if me.reachable() && !m.Leaving && restarts[host] {
-			safe = canSpare(voters, reachable)
-		}
-		if me.votes() {
-			voters--
-		}
-		if me.reachable() {
-			reachable--
-		}
-		if !m.Leaving {
-			voters, reachable = voters+1, reachable+1
-		}
-		if !safe || reachable < rolling.Quorum(voters) {
-			return fmt.Sprintf("When %s has its turn, %s, and the others would have no quorum without it. Bring the "+
-				"unreachable managers back first. If one is gone permanently, remove it from managers and apply only "+
-				"that, with -forget.", host, before)
-		}
-	}
-	return ""
 }
 
 // electing says that enough managers run for a quorum, and none of them has one.
