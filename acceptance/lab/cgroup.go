@@ -37,12 +37,15 @@ func hierarchies(root string) []string {
 	return out
 }
 
+// unified reports whether the machine has only control groups of version 2.
+func unified() bool { return slices.Equal(hierarchies(cgroupRoot), []string{cgroupRoot}) }
+
 func labGroups(lab string) []string {
 	var out []string
 	for _, h := range hierarchies(cgroupRoot) {
 		out = append(out, filepath.Join(h, cgroupParent, lab))
 	}
-	return out
+	return append(out, kubeletGroups(lab)...)
 }
 
 // hostGroups lists the group of a host in each hierarchy. Processes are never in
@@ -50,10 +53,10 @@ func labGroups(lab string) []string {
 // version 2 forbids processes beside groups that have controllers.
 func hostGroups(lab, host string) []string {
 	var out []string
-	for _, g := range labGroups(lab) {
-		out = append(out, filepath.Join(g, host))
+	for _, h := range hierarchies(cgroupRoot) {
+		out = append(out, filepath.Join(h, cgroupParent, lab, host))
 	}
-	return out
+	return append(out, kubeletGroups(lab, host)...)
 }
 
 // ensureGroups makes a host's groups and sets its memory limit.
@@ -93,6 +96,16 @@ func ensureGroups(lab, host string, memory int64) error {
 		return failHost(host, "No memory controller", "Host %q has a memory limit, but this machine's kernel offers no memory controller to containers. Leave the limit out.", host)
 	}
 	return nil
+}
+
+// Favour lets a host have the processors before the other hosts of its lab. A proxy under steady load needs that:
+// with an equal share of a busy machine, it falls behind until it drops connections.
+func Favour(lab, host string) {
+	for _, g := range hostGroups(lab, host) {
+		for name, weight := range map[string]string{"cpu.shares": "20480", "cpu.weight": "2000"} {
+			_ = os.WriteFile(filepath.Join(g, name), []byte(weight), 0o644) // one hierarchy has one of them
+		}
+	}
 }
 
 // groupProcesses lists the processes in groups and all groups below them.

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,7 +18,7 @@ func (containers) String() string { return "containers" }
 func (containers) tools() []string { return []string{"systemd-nspawn", "mmdebstrap"} }
 
 func (containers) base(ctx context.Context, spec Spec, s *State, note func(stage, detail string)) error {
-	if _, err := os.Stat(filepath.Join(cgroupRoot, "cgroup.controllers")); err == nil {
+	if unified() {
 		s.Cgroup1 = false // containers can only have what the machine has
 	}
 	return chooseBase(ctx, spec, s, note)
@@ -55,12 +56,12 @@ func (containers) disk(ctx context.Context, s *State, h Host, f furnishing) erro
 	if furnished {
 		return updateHosts(root, f.hosts)
 	}
-	if s.Cgroup1 {
+	if s.Cgroup1 || h.Kubelet { // with version 1, systemd in a container may miss the end of a service
 		if err := writeIn(root, "/etc/systemd/system.conf.d/lab.conf", "[Manager]\nDefaultTimeoutStopSec=10s\n", 0o644); err != nil {
 			return err
 		}
 	}
-	if err := ownFiles(ctx, root, h, f); err != nil {
+	if err := errors.Join(ownFiles(ctx, root, h, f), prepareKubelet(s, h)); err != nil {
 		return err
 	}
 	return os.WriteFile(done, nil, 0o644)
@@ -96,10 +97,15 @@ func (containers) command(s *State, h Host) []string {
 		"--resolv-conf=off", "--timezone=off", "--link-journal=no", "--console=read-only",
 	}
 	if h.Engine {
-		settings = append(settings, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1")
 		args = append(args, "--system-call-filter=@keyring bpf", "--bind="+engineDir(s.Dir, h.Name)+":/var/lib/docker")
 	}
-	if s.Cgroup1 && !h.Engine {
+	if h.Kubelet {
+		args = append(args, "--bind="+containerdDir(s.Dir, h.Name)+":/var/lib/containerd")
+	}
+	switch {
+	case h.Engine && (!h.Kubelet || unified()): // the kubelet needs the controllers, wherever the machine has them
+		settings = append(settings, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1")
+	case s.Cgroup1 || h.Kubelet:
 		settings = append(settings, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=0")
 	}
 	return append(append(settings, args...), "--boot")

@@ -101,8 +101,8 @@ func dismantle(ctx context.Context, name string, o DownOptions, note func(host, 
 	if err != nil {
 		return err
 	}
-	for _, h := range hierarchies(cgroupRoot) {
-		os.Remove(filepath.Join(h, cgroupParent)) // fails while another lab runs
+	for _, g := range labGroups("") {
+		os.Remove(g) // the parent of all labs; it fails while another one runs
 	}
 	if err := removeDir(o.Dir); err != nil {
 		return err

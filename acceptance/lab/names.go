@@ -38,6 +38,7 @@ func rootDir(dir, host string) string       { return filepath.Join(hostDir(dir, 
 func netnsPath(dir, host string) string     { return filepath.Join(hostDir(dir, host), "net") }
 func scriptPath(dir, host string) string    { return filepath.Join(hostDir(dir, host), "run.sh") }
 func consolePath(dir, host string) string   { return filepath.Join(hostDir(dir, host), "console.log") }
+func containerdDir(dir, host string) string { return filepath.Join(hostDir(dir, host), "containerd") }
 func engineDir(dir, host string) string     { return filepath.Join(hostDir(dir, host), "docker") }
 func furnishedPath(dir, host string) string { return filepath.Join(hostDir(dir, host), "furnished") }
 

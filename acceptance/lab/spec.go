@@ -78,6 +78,8 @@ type HostSpec struct {
 	// control groups are those of version 2 alone, and /var/lib/docker is a
 	// directory of the machine, since no overlay can be laid over the host's own.
 	Containers bool
+	// Kubelet lets a node of Kubernetes run on the host, and Docker too; see kubelet.go.
+	Kubelet bool
 }
 
 // BaseSpec says what the file system of the hosts is made from.

@@ -48,8 +48,9 @@ type Host struct {
 	Address netip.Addr    `json:"address"`
 	Index   int           `json:"index"` // never used twice in a lab; part of link names
 	Memory  int64         `json:"memory,omitempty"`
-	Delay   time.Duration `json:"delay,omitempty"`  // nanoseconds, each direction
-	Engine  bool          `json:"engine,omitempty"` // a container engine can run on it
+	Delay   time.Duration `json:"delay,omitempty"`   // nanoseconds, each direction
+	Engine  bool          `json:"engine,omitempty"`  // a container engine can run on it
+	Kubelet bool          `json:"kubelet,omitempty"` // a node of Kubernetes can, too
 }
 
 // Host finds a host by its name.
@@ -101,7 +102,8 @@ func (s *State) merge(spec Spec, addresses map[string]netip.Addr) {
 		if w.Delay > 0 {
 			delay = w.Delay
 		}
-		s.Hosts = append(s.Hosts, Host{Name: w.Name, Address: addresses[w.Name], Index: s.Next, Memory: w.Memory, Delay: delay, Engine: w.Containers})
+		s.Hosts = append(s.Hosts, Host{Name: w.Name, Address: addresses[w.Name], Index: s.Next, Memory: w.Memory,
+			Delay: delay, Engine: w.Containers || w.Kubelet, Kubelet: w.Kubelet})
 		s.Next++
 	}
 }

@@ -192,6 +192,9 @@ func setUp(ctx context.Context, spec Spec, s *State, h Host, f furnishing) (bool
 		return false, err
 	}
 	// Before the network: a relay has a group of the host too.
+	if err := ensureKubeletGroups(s.Name, h); err != nil {
+		return false, err
+	}
 	if err := ensureGroups(s.Name, h.Name, s.driver().memoryLimit(h)); err != nil {
 		return false, err
 	}

@@ -120,6 +120,9 @@ func qemu(s *State, h Host, megabytes int64, disk string, more ...string) []stri
 	if h.Engine {
 		megabytes = 1024
 	}
+	if h.Kubelet {
+		megabytes = 2048
+	}
 	if h.Memory > 0 {
 		megabytes = h.Memory >> 20
 	}
