@@ -40,7 +40,7 @@ func (h Host) conditions() steps.Output {
   o=-Pk; [ $k = disk ] || o=-Pi
   df $o ` + dirs + ` 2>/dev/null | awk -v k=$k 'NR > 1 && $5 ~ /%/ { sub("%", "", $5); at = k " " $5 " " $4; $1 = $2 = $3 = $4 = $5 = ""; sub(/^ */, " "); print at $0 }' | sort -u
 done
-[ ! -e /run/reboot-required ] || echo reboot`}
+[ -z "$(` + steps.RebootReasons.Script + `)" ] || echo reboot`}
 }
 
 // ownName prints the host's name where the host can't resolve it.
