@@ -4,27 +4,22 @@ package acceptance
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/empty"
-	"github.com/google/go-containerregistry/pkg/v1/mutate"
-	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/clusterform/clusterform/acceptance/images/rig"
+	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -59,6 +54,7 @@ func TestAcceptanceLeavingMesos(t *testing.T) {
 				command += " -packages=" + strings.Join(append(mesos.Needs, "lsb-release", "unzip"), ",")
 			}
 			out := shell(exports + command)
+			lab.Favour("leaving", "edge")
 			exports += "export CLUSTERFORM_VAR_registry=" + perlRegistry(t, leavingGateway) + "; "
 			return out
 		case is("curl") && client == nil:
@@ -91,20 +87,11 @@ func perlRegistry(t *testing.T, address string) string {
 	if out, err := exec.Command("sh", "-c", pack, file).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	layer, err1 := tarball.LayerFromFile(file)
-	base, err2 := mutate.ConfigFile(empty.Image, &v1.ConfigFile{OS: "linux", Architecture: runtime.GOARCH,
-		RootFS: v1.RootFS{Type: "layers"}})
-	ref, err3 := name.ParseReference(registry.Host+"/library/debian:12-slim", name.Insecure)
-	if err := errors.Join(err1, err2, err3); err != nil {
-		t.Fatal(err)
-	}
-	image, err := mutate.AppendLayers(base, layer)
-	if err == nil {
-		err = remote.Write(ref, image)
-	}
+	layer, err := tarball.LayerFromFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
+	pushImage(t, registry.Host+"/library/debian:12-slim", v1.Config{}, layer)
 	return registry.Host
 }
 

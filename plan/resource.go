@@ -171,6 +171,8 @@ type Claim struct {
 	// Configuration is, for a removal, the name of the configuration whose ledger has the claim.
 	// Another one may own a shared object by now.
 	Configuration string `json:"-"`
+	// Removal is, for one of Input.Predecessors, the resource that removes it.
+	Removal *Resource `json:"-"`
 	// HoldsData: a member of a group has its data there. It is removed with the member, or when
 	// everything is destroyed. It stays when the declaration moves the member's data elsewhere,
 	// because it may be the only copy.
@@ -302,3 +304,6 @@ func Vacated(a Addr) string { return string(a) + " (vacated)" }
 // with this id, or with "" all of them. Whatever takes the place of the member must come after them.
 // Removals that wait for a successor aren't among them.
 func Departed(id, lane string) string { return cmp.Or(id, "a member") + " (departed)@" + lane }
+
+// IsDeparture reports whether a barrier is one of Departed.
+func IsDeparture(name string) bool { return strings.Contains(name, " (departed)@") }

@@ -54,7 +54,7 @@ jobs:
       - name: Allow user namespaces, for the builder without root
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - name: Install micromamba, with which suites install Kubernetes, Python, SOPS, Vault and OpenTofu
-        if: matrix.shard == '19' || matrix.shard == '20' || matrix.shard == '22'
+        if: contains(fromJSON('["19", "20", "22", "24", "25", "26"]'), matrix.shard)
         uses: mamba-org/setup-micromamba@v2
       - run: sudo --preserve-env=CI env "PATH=$PATH" sh acceptance/check shard "$SHARD"
         env:

@@ -129,7 +129,9 @@ func (p *Plan) findSuccessors(it *Item, declared []*plan.Resource) {
 			if p.predecessors == nil {
 				p.predecessors = map[string][]plan.Claim{}
 			}
-			it.Replacement, p.predecessors[r.Key()] = r.Spec, append(p.predecessors[r.Key()], it.Entry.Claim)
+			old := it.Entry.Claim
+			old.Removal = it.Resource
+			it.Replacement, p.predecessors[r.Key()] = r.Spec, append(p.predecessors[r.Key()], old)
 			if vacated := plan.Vacated(r.Addr); c.Exclusive { // it stays until its successor can start
 				it.In = []string{vacated}
 				it.Needs = slices.DeleteFunc(slices.Clone(r.Needs), func(n string) bool { return n == vacated })

@@ -141,7 +141,7 @@ func (ks kinds) orphan(c plan.Claim) plan.Spec {
 func Removal(w Workload, c plan.Claim) plan.Spec {
 	m := managed{kind: c.Kind, id: c.ID, owner: c.Configuration, gone: true, adopted: c.Adopted}
 	if c.Kind == Jobs {
-		return JobResource{w.(Job), m}
+		return JobResource{Job: w.(Job), managed: m}
 	}
 	return Resource{App: w.(App), managed: m}
 }
@@ -183,7 +183,9 @@ func (ks kinds) expandApp(in *providers.Instance, s *Spec) (providers.Expansion,
 	list := []*plan.Resource{r}
 	if s.Move != nil && !ds.HasErrors() {
 		second, more := d.moved(s.Move)
-		list, ds = append(list, second), append(ds, more...)
+		if list, ds = append(list, second), append(ds, more...); !ds.HasErrors() {
+			ds = append(ds, s.Move.checkShares(list)...)
+		}
 	}
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
@@ -227,10 +229,11 @@ func (d *declaration) app(s *Spec, block plan.Addr, share int) (*plan.Resource, 
 		return nil, ds
 	}
 	m := managed{kind: Apps, id: claimID(d.address, a.Name()), owner: in.World.Name, written: d}
+	self, may := a.(SelfRouted)
 	how := moving{exclusive: !s.Overlap.Or(true), unscaled: !s.Instances.Set, share: share, differences: notes,
-		unproxied: d.kind.OwnRoutes && s.routed()}
+		unproxied: may && self.ServesRoutes()}
 	var ports []declaredPort
-	if !d.kind.OwnRoutes {
+	if !how.unproxied {
 		ports = s.declaredPorts(block, d.address, a.Name(), share)
 	}
 	r := resource(in, d.platform, Resource{a, m, ports, how})

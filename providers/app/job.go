@@ -53,7 +53,7 @@ func (ks kinds) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansi
 		return providers.Expansion{}, ds
 	}
 	m := managed{kind: Jobs, id: claimID(s.Platform.V.ID, j.Name()), owner: in.World.Name, written: d}
-	r := resource(in, d.platform, JobResource{j, m})
+	r := resource(in, d.platform, JobResource{j, m, s.Schedule != nil && !s.Schedule.Concurrent.Or(true)})
 	s.guard(r)
 	return providers.Expansion{Resources: []*plan.Resource{r}}, ds
 }
@@ -62,6 +62,7 @@ func (ks kinds) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansi
 type JobResource struct {
 	Job Job
 	managed
+	alone bool // a run doesn't start while another is active
 }
 
 var (
@@ -79,7 +80,9 @@ func (r JobResource) Diff(in plan.Input) plan.Change {
 	s := r.Job.Compare(in)
 	if r.gone {
 		c := r.remove(r.Job, in, s)
-		if c.Action == plan.Delete {
+		if next, _ := in.Successor.(JobResource); c.Action == plan.Delete && r.yields(in) {
+			return r.handOver(c, next)
+		} else if c.Action == plan.Delete {
 			c.Why = []string{"it is no longer declared"}
 		}
 		return c
@@ -87,7 +90,7 @@ func (r JobResource) Diff(in plan.Input) plan.Change {
 	c, final := r.begin(r.Job, in, s)
 	switch {
 	case final:
-		return c
+		return r.takeOver(c, in)
 	case len(s.Deltas) == 0:
 		return plan.NoChange()
 	case s.Running == 1:
@@ -96,7 +99,7 @@ func (r JobResource) Diff(in plan.Input) plan.Change {
 		c.Notes = append(c.Notes, providers.Count(s.Running, "run")+" are active, and keep their previous definition")
 	}
 	c.Ops = r.Job.Apply(Deploy, s)
-	return c
+	return r.takeOver(c, in)
 }
 
 // Problem says why nothing is known of a workload, or that it doesn't exist; "" otherwise.

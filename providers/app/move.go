@@ -64,21 +64,21 @@ func (m *Move) check(ks kinds, in *providers.Instance, s *Spec) (Kind, diag.List
 		ds = diag.Errorf(m.Range, "App must not run twice", "A move block runs the app on both platforms, and it has "+
 			"overlap = false. Remove the move block and set platform = %s: the plan then stops the app first.",
 			m.To.V.ID)
-	case ds == nil && s.routed():
-		_, first, _ := ks.platform(in, s.Platform)
-		if kind.OwnRoutes && m.share() > 0 || first.OwnRoutes && !kind.OwnRoutes && m.share() < 100 {
-			ds = diag.Errorf(m.Traffic.Place(m.Range), "Traffic can't be shared", "A proxy block can't send requests "+
-				"to one of these platforms yet. Give the other one all of the proxy's traffic, and move the clients "+
-				"by changing the address of the route's host name.")
-		}
 	}
 	return kind, ds
 }
 
-func (s *Spec) routed() bool {
-	return slices.ContainsFunc(s.programs(), func(g *Program) bool {
-		return slices.ContainsFunc(g.Ports, func(p Port) bool { return p.Route != nil })
-	})
+// checkShares refuses traffic for a side that proxies don't serve, while they serve the other one.
+func (m *Move) checkShares(sides []*plan.Resource) diag.List {
+	for i, r := range sides {
+		own, other := r.Spec.(Resource), sides[1-i].Spec.(Resource)
+		if own.unproxied && !other.unproxied && own.share > 0 {
+			return diag.Errorf(m.Traffic.Place(m.Range), "Traffic can't be shared", "%s serves the routes of the app "+
+				"itself, so proxies send it nothing. Give the other platform all of their traffic, and move the "+
+				"clients by changing the address of the route's host name.", platformOf(own.id))
+		}
+	}
+	return nil
 }
 
 // moved returns the resource of the app on its second platform.
@@ -113,7 +113,7 @@ type moving struct {
 	// exclusive says that it must not run twice, and unscaled that it doesn't set instances.
 	exclusive, unscaled bool
 	share               int      // percentage of the traffic
-	unproxied           bool     // it has routes, and no proxy can serve them on its platform
+	unproxied           bool     // its platform serves its routes; see SelfRouted
 	differences         []string // between other platforms and this one
 }
 
@@ -129,11 +129,16 @@ func typeOf(address string) string {
 	return parts[max(0, len(parts)-2)]
 }
 
-// yields reports whether an app that existed before clusterform must go for its successor. It would
+// yields reports whether a workload that existed before clusterform must go for its successor. It would
 // otherwise keep running on the platform that it has left.
 func (m managed) yields(in plan.Input) bool {
-	next, replaced := in.Successor.(Resource)
-	return replaced && (next.exclusive || platformOf(next.id) != platformOf(m.id))
+	switch next := in.Successor.(type) {
+	case Resource:
+		return next.exclusive || platformOf(next.id) != platformOf(m.id)
+	case JobResource:
+		return platformOf(next.id) != platformOf(m.id)
+	}
+	return false
 }
 
 // arrival completes the creation of an app that comes from another platform.
@@ -184,7 +189,7 @@ func (r Resource) departure(c plan.Change, s State, next Resource) plan.Change {
 			"if that fails, undo the change and apply again")
 	case next.unproxied && typeOf(platformOf(r.id)) != typeOf(platformOf(next.id)):
 		c.Why = []string{"it keeps running until " + there + " is healthy"}
-		c.Notes = append(c.Notes, "downtime for clients of the proxy: it can't send requests to "+platformOf(next.id)+
+		c.Notes = append(c.Notes, "downtime for clients of the proxy: it sends no requests to "+platformOf(next.id)+
 			"; point the host names of the routes at that platform first")
 	default:
 		c.Why = []string{"it keeps running until " + there + " is healthy and has the traffic"}

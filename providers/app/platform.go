@@ -8,6 +8,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -50,9 +51,7 @@ type Kind struct {
 	// platform is impossible, and Accept decides on the others.
 	Takes map[Feature]Equal
 
-	// OwnRoutes says that proxies can't follow the platform. Accept serves or rejects the routes of an app.
-	OwnRoutes bool
-	Export    Export
+	Export Export
 }
 
 // Platform is one cluster that runs apps or jobs.
@@ -81,6 +80,9 @@ type Feed struct {
 	// Resources and Groups are added to the proxy's block, and come before its routes.
 	Resources []*plan.Resource
 	Groups    []*plan.Group
+	// Login replaces API if only the platform can tell how it is reached. It returns the spec that fills a file on
+	// each host, after Resources. May be nil.
+	Login func(linux.File) plan.Spec
 }
 
 // JobPlatform runs jobs.
@@ -133,6 +135,9 @@ type App interface {
 	Exec(c Console, task Instance, command []string) (status int, err error)
 }
 
+// SelfRouted is an app whose platform may serve its routes, so that proxies don't.
+type SelfRouted interface{ ServesRoutes() bool }
+
 // Previous is the version before the present one that was last healthy, without its number of instances.
 const Previous = "previous"
 
@@ -144,6 +149,8 @@ type Job interface {
 	// Start starts a run, unless there is one that isn't in known. It waits until the run has
 	// begun or, if wait isn't 0, up to that long for its end.
 	Start(known []Run, wait time.Duration) plan.Operation
+	// Pause stops the schedule, if the job exists and has one. Active runs go on.
+	Pause() plan.Operation
 	// Stop ends a run.
 	Stop(Run) plan.Operation
 }

@@ -1,8 +1,9 @@
-// Package kubernetes has the blocks kubernetes, which names a cluster, and manifest, which applies objects to it.
-// It also has the rules that all objects follow: who owns them, when they may differ, and how a difference shows.
+// Package kubernetes has the blocks kubernetes, which names or installs a cluster, and manifest, which applies objects
+// to it. It also has the rules that all objects follow: who owns them, when they may differ, and how a difference
+// shows.
 //
-// Each cluster is a lane of its own (package steps/kube). Package workloads runs apps and jobs on it. Start reading
-// at Cluster, then compare.go and manifest.go.
+// Each cluster is a lane of its own (package steps/kube). Package kubeadm installs it, and package workloads runs
+// apps and jobs on it. Start reading at Cluster, then compare.go and manifest.go.
 package kubernetes
 
 import (
@@ -17,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kubernetes/kubeadm"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/kube"
 )
@@ -35,20 +37,33 @@ func (cs *Clusters) Provider() providers.Provider {
 	return providers.Provider{
 		Name: "kubernetes",
 		Blocks: []providers.Block{
-			providers.Define("kubernetes", "An existing Kubernetes cluster that runs apps, jobs and manifests", false,
-				cs.expand),
+			providers.Define("kubernetes", "A Kubernetes cluster, existing or installed on hosts", false, cs.expand).
+				Exporting(map[string]string{kubeadm.KubeconfigOutput: "kubeconfig of an administrator, for a " +
+					"cluster with control_planes; sensitive, and in outputs only"}),
 			providers.Define("manifest", "Objects of a Kubernetes cluster, from YAML or JSON", false,
 				cs.expandManifest),
 		},
-		Orphans: map[string]func(plan.Claim) plan.Spec{objectKind: cs.orphan},
+		Settle:  cs.settle,
+		Orphans: map[string]func(plan.Claim) plan.Spec{objectKind: cs.orphan, kubeadm.NodeClaim: kubeadm.Dissolve},
 	}
+}
+
+func (cs *Clusters) settle(all []*plan.Resource) diag.List {
+	for _, c := range cs.byLane.Range {
+		if installed := c.(*Cluster).installed; installed != nil {
+			installed.Settle(all)
+		}
+	}
+	return nil
 }
 
 type block struct {
 	Kubeconfig providers.Attr[string]          `cf:"kubeconfig" doc:"path of the kubeconfig file; default: the files in KUBECONFIG, or ~/.kube/config"`
-	Context    providers.Attr[string]          `cf:"context" doc:"context in the kubeconfig; it must be set, because the current context may be another cluster"`
+	Context    providers.Attr[string]          `cf:"context" doc:"context of an existing cluster in the kubeconfig; there is no default, because the current context may be another cluster"`
 	Namespace  providers.Attr[string]          `cf:"namespace" doc:"existing namespace for the ledger, the lock, and objects that name none; default: default"`
 	Via        providers.Attr[providers.Hosts] `cf:"via" doc:"hosts whose SSH server forwards the connections to the API server, tried in order; default: connect directly"`
+	NodePorts  providers.Attr[bool]            `cf:"node_ports" doc:"proxies can't reach the addresses of pods, so apps with routes get node ports"`
+	kubeadm.Block
 }
 
 // Cluster is the handle of a kubernetes block.
@@ -57,9 +72,12 @@ type Cluster struct {
 	Lane      string
 	Owner     string // name of the configuration
 	Namespace string
+	NodePorts bool
 
-	access   kube.Access
-	declared map[identity][]declaration
+	all       *Clusters
+	installed *kubeadm.Cluster // nil for an existing one
+	access    kube.Access
+	declared  map[identity][]declaration
 }
 
 // identity is what two references to the same object have in common, apart from a namespace.
@@ -86,7 +104,40 @@ func CheckNamespace(a providers.Attr[string]) diag.List {
 }
 
 func (cs *Clusters) expand(in *providers.Instance, b *block) (providers.Expansion, diag.List) {
-	c := &Cluster{Lane: string(in.Addr), Owner: in.World.Name, Namespace: b.Namespace.Or("default")}
+	c := &Cluster{Lane: string(in.Addr), Owner: in.World.Name, Namespace: b.Namespace.Or("default"),
+		NodePorts: b.NodePorts.V, all: cs}
+	expand := c.connect
+	if b.ControlPlanes.Set {
+		expand = c.install
+	}
+	x, ds := expand(in, b)
+	if !labelValue.MatchString(c.Owner) {
+		ds = diag.Errorf(in.Range, "Unsuitable name", "The name of the configuration, %q, becomes a label. Set name "+
+			"in the clusterform block to at most 63 characters that begin and end with a letter or a digit.", c.Owner)
+	}
+	cs.byLane.Store(c.Lane, c)
+	x.Resources, x.Handle, x.API = append(x.Resources, c.resource(in, "", server{})), c, c.access
+	return x, ds
+}
+
+// existing are the arguments that name an existing cluster.
+var existing = []string{"kubeconfig", "context", "namespace", "via"}
+
+// install expands a block with control planes.
+func (c *Cluster) install(in *providers.Instance, b *block) (x providers.Expansion, ds diag.List) {
+	c.installed, x, ds = b.Block.Expand(in)
+	c.access = kube.Access{Namespace: c.Namespace, Via: b.ControlPlanes.V, OnHosts: &kubeadm.OnHosts}
+	for _, name := range existing {
+		if a, set := in.Body.Attrs[name]; set && !a.Value.IsNull() {
+			ds = append(ds, diag.Errorf(a.Name, "Argument of an existing cluster", "%s isn't used for a cluster "+
+				"that clusterform installs. Remove it, or remove control_planes.", name)...)
+		}
+	}
+	return x, ds
+}
+
+// connect expands a block that names an existing cluster.
+func (c *Cluster) connect(in *providers.Instance, b *block) (providers.Expansion, diag.List) {
 	c.access = kube.Access{Kubeconfig: b.Kubeconfig.V, Context: b.Context.V, Namespace: c.Namespace, Via: b.Via.V}
 	home, _ := os.UserHomeDir() // without one, the file isn't found
 	if rest, ok := strings.CutPrefix(b.Kubeconfig.V, "~/"); ok {
@@ -96,14 +147,14 @@ func (cs *Clusters) expand(in *providers.Instance, b *block) (providers.Expansio
 	}
 	ds := CheckNamespace(b.Namespace)
 	switch {
+	case !reflect.ValueOf(b.Block).IsZero():
+		ds = diag.Errorf(in.Range, "Missing control planes", "This block has settings for installing a cluster. Set "+
+			"control_planes, or keep only %s and node_ports.", strings.Join(existing, ", "))
 	case strings.Contains(b.Kubeconfig.V, "\n"):
 		ds = diag.Errorf(b.Kubeconfig.At, "Invalid path", "kubeconfig is the path of a file, not its content.")
 	case b.Context.V == "":
 		ds = diag.Errorf(b.Context.Place(in.Range), "Missing context", "clusterform doesn't use the current context "+
 			"of kubectl, which may be another cluster. Set context to a name from: kubectl config get-contexts")
-	case !labelValue.MatchString(c.Owner):
-		ds = diag.Errorf(in.Range, "Unsuitable name", "The name of the configuration, %q, becomes a label. Set name "+
-			"in the clusterform block to at most 63 characters that begin and end with a letter or a digit.", c.Owner)
 	}
 	for _, handle := range in.World.Handles {
 		if other, ok := handle.(*Cluster); ok && reflect.DeepEqual(other.access, c.access) {
@@ -111,8 +162,7 @@ func (cs *Clusters) expand(in *providers.Instance, b *block) (providers.Expansio
 				"both would use one ledger. Remove one block, or set another namespace.", other.Lane)
 		}
 	}
-	cs.byLane.Store(c.Lane, c)
-	return providers.Expansion{Resources: []*plan.Resource{c.resource(in, "", server{})}, Handle: c, API: c.access}, ds
+	return providers.Expansion{}, ds
 }
 
 func (c *Cluster) resource(in *providers.Instance, sub string, spec plan.Spec) *plan.Resource {

@@ -57,12 +57,19 @@ func (cs *Clusters) expandManifest(in *providers.Instance, b *manifestBlock) (x 
 	if err != nil {
 		return x, diag.Errorf(b.Content.At, "Invalid manifest", "%s.", diag.Capitalize(err.Error()))
 	}
+	x.Resources, ds = c.objects(in, b, objects)
+	return x, ds
+}
+
+// objects returns the resources that apply objects, with the settings of a block.
+func (c *Cluster) objects(in *providers.Instance, b *manifestBlock, objects []kube.Object) (all []*plan.Resource,
+	ds diag.List) {
 	slices.SortStableFunc(objects, func(a, b kube.Object) int { return stageOf(a.Ref().Kind) - stageOf(b.Ref().Kind) })
 	barriers := []string{c.Lane}
 	for _, o := range objects {
 		hideData(o, in.World.Secrets)
 		Stamp(o, c.Owner)
-		spec := object{clusters: cs, ref: o.Ref(), owner: c.Owner, text: secret.New(o.JSON()), wait: b.Wait.Or(true),
+		spec := object{clusters: c.all, ref: o.Ref(), owner: c.Owner, text: secret.New(o.JSON()), wait: b.Wait.Or(true),
 			sensitive: b.Content.V.Sensitive, timeout: cmp.Or(b.Timeout.V.Duration, 10*time.Minute)}
 		kind, name := strings.TrimSuffix(spec.ref.Kind.Name+"."+spec.ref.Kind.Group(), "."), spec.ref.Name
 		spec.id = kind + "/" + spec.ref.Namespace + "/" + name
@@ -75,9 +82,9 @@ func (cs *Clusters) expandManifest(in *providers.Instance, b *manifestBlock) (x 
 			barriers = append(barriers, stage)
 		}
 		r.Needs, r.In = slices.Clone(barriers[:len(barriers)-1]), []string{stage}
-		x.Resources, ds = append(x.Resources, r), append(ds, c.Declare(in, spec.ref, spec.id)...)
+		all, ds = append(all, r), append(ds, c.Declare(in, spec.ref, spec.id)...)
 	}
-	return x, ds
+	return all, ds
 }
 
 var (

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -160,6 +161,11 @@ func (s Package) Diff(in plan.Input) plan.Change {
 		}
 		c.Ops = append(c.Ops, s.install(wanted, have)...)
 		s.replaceOthers(&c, in)
+	}
+	// A host that leaves a group also loses the dependencies of that group's packages.
+	if !install && in.Owned == nil && !s.fromFile() && slices.ContainsFunc(in.Earlier, plan.IsDeparture) {
+		c.Why = append(c.Why, "an earlier removal may uninstall it as a dependency")
+		c.Ops = s.install(have.Version, have)
 	}
 	hold := is(s.Hold)
 	switch {

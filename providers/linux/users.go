@@ -168,6 +168,9 @@ func (a *activity) user(pid string) plan.User {
 	for _, id := range a.lineage(pid) {
 		p.task, p.app = p.task || a.processes[id].task, cmp.Or(p.app, a.processes[id].app)
 		u.Is = append(u.Is, plan.Ident{Lane: a.lane, Kind: "process", ID: id})
+		if a.processes[id].unit == "containerd" { // the shim of a container
+			u.Is = append(u.Is, plan.Ident{Lane: a.lane, Kind: "service", ID: "containerd"})
+		}
 	}
 	switch {
 	case p.app != "":

@@ -127,6 +127,25 @@ func (j Job) replaceRun() plan.Operation {
 	return j.call("set "+graceField+" of the job "+j.id, http.MethodPut, "/v1/jobs/"+j.id, func(s shown) bool { return len(j.differs(s, nil)) == 0 })
 }
 
+// Pause implements app.Job.
+func (j Job) Pause() plan.Operation {
+	paused := func(f plan.Facts) (bool, string) {
+		now, why := j.now(f)
+		return why == "" && now.history().Next.IsZero(), cmp.Or(why, "its schedule is enabled")
+	}
+	request := func(f plan.Facts) (q steps.Ask, why string) {
+		now, why := j.now(f)
+		for _, s := range definition.Objects(now.def["schedules"]) {
+			delete(s, "nextRunAt")
+			s["enabled"], q = false, j.ask(fmt.Sprint("/v1/jobs/", j.id, "/schedules/", s["id"]))
+			q.Method, q.Body, q.ContentType = http.MethodPut, definition.Revealed(s, nil), "application/json"
+		}
+		return q, why
+	}
+	return steps.Call{What: "disable the schedule of " + j.id, Watch: []plan.Query{j.one()},
+		Next: steps.Ensure(paused, request)}
+}
+
 // remove deletes the job and ends its runs, unless another configuration has taken it over.
 func (j Job) remove() plan.Operation {
 	request := j.ask("/v1/jobs/" + j.id + "?stopCurrentJobRuns=true")

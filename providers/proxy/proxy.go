@@ -121,12 +121,27 @@ func (p *proxy) follow(in *providers.Instance, b *Block, kinds []app.Kind) (all 
 		}
 		f, more := platform.Feed(in)
 		all.Resources, all.Groups = append(all.Resources, f.Resources...), append(all.Groups, f.Groups...)
-		p.access, ds = append(p.access, accessTo(id, f)), append(ds, more...)
+		a := accessTo(id, f)
+		if f.Login != nil {
+			a.Login = fmt.Sprintf("%s/login-%.12s.json", table.ConfigDir, plan.Hash([]byte(id)))
+			all.Resources = append(all.Resources, logins(in, a, f)...)
+		}
+		p.access, ds = append(p.access, a), append(ds, more...)
 	}
 	for _, r := range all.Resources {
 		p.needs = append(p.needs, r.Key())
 	}
 	return all, ds
+}
+
+// logins returns the files with which the followers log in to a platform. They read them without a restart.
+func logins(in *providers.Instance, a feed.Access, f app.Feed) []*plan.Resource {
+	return providers.Map(in.On, func(h *providers.Host) *plan.Resource {
+		spec := f.Login(linux.File{Path: a.Login, Owner: followerUser})
+		r := in.Resource(fmt.Sprintf("login[%q]", a.Name), h.Name, spec)
+		r.Needs = append(providers.Map(f.Resources, (*plan.Resource).Key), plan.Key(in.Addr+".follower", h.Name))
+		return r
+	})
 }
 
 func accessTo(platform string, f app.Feed) feed.Access {

@@ -53,6 +53,13 @@ func TestAttach(t *testing.T) {
 	}
 }
 
+// closedHosts forward no connections.
+type closedHosts struct{ Hosts }
+
+func (closedHosts) Dial(context.Context, string, string, string) (net.Conn, error) {
+	return nil, api.ErrNoForwarding
+}
+
 // A setting that would be ignored must not let a run connect in another way than kubectl does.
 func TestUnsupportedKubeconfigs(t *testing.T) {
 	for cluster, want := range map[string]string{
@@ -68,9 +75,7 @@ func TestUnsupportedKubeconfigs(t *testing.T) {
 			t.Fatal(err)
 		}
 		d := &plan.Desired{APIs: map[string]any{"k": Access{Kubeconfig: file, Context: "a", Via: []string{"h"}}}}
-		l, err := New(d, nil, func(context.Context, string, string, string) (net.Conn, error) {
-			return nil, api.ErrNoForwarding
-		}).Open("k")
+		l, err := New(d, nil, closedHosts{}).Open("k")
 		if err == nil {
 			_, err = l.Read(t.Context(), nil)
 		}

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -28,34 +29,57 @@ type Access struct {
 	Context    string
 	Namespace  string   // of the ledger and the lock
 	Via        []string // hosts that forward the connections, in order; none to connect directly
+	// OnHosts is set for a cluster that the configuration installs; see installed.go.
+	OnHosts *OnHosts
 }
 
-// HostDial connects to an address as seen from a host.
-type HostDial func(ctx context.Context, host, network, address string) (net.Conn, error)
+// Hosts are those of the configuration.
+type Hosts interface {
+	// Dial connects to an address as seen from a host.
+	Dial(ctx context.Context, host, network, address string) (net.Conn, error)
+	Aside(ctx context.Context, host string) (api.Worker, func(), error)
+}
 
 // Clusters are the lanes of a configuration's clusters.
-type Clusters struct{ lanes map[string]*lane }
+type Clusters struct {
+	lanes map[string]*lane
+	hosts Hosts
+}
 
-// New connects to nothing yet. dial is nil if hosts forward no connections. Credentials are added to secrets.
-func New(d *plan.Desired, secrets *secret.Set, dial HostDial) Clusters {
-	c := Clusters{map[string]*lane{}}
+var errNoHosts = errors.New("the hosts of this run forward no connections")
+
+// New connects to nothing yet. hosts is nil if they forward no connections. Credentials are added to secrets.
+func New(d *plan.Desired, secrets *secret.Set, hosts Hosts) Clusters {
+	c := Clusters{map[string]*lane{}, hosts}
 	for name, v := range d.APIs {
 		if a, ok := v.(Access); ok {
-			c.lanes[name] = &lane{name: name, owner: d.Name, access: a, secrets: secrets,
-				route: &api.Route{Client: new(api.Client), Dial: a.dialer(dial)}}
+			c.lanes[name] = &lane{name: name, owner: d.Name, access: a, secrets: secrets, all: c,
+				route: &api.Route{Client: &api.Client{Aside: c.Aside}, Dial: a.dialer(hosts)}}
 		}
 	}
 	return c
 }
 
-func (a Access) dialer(through HostDial) steps.Dial {
+// Aside implements api.Aside for clusters and hosts. The lane of a cluster can do several things at a time.
+func (c Clusters) Aside(ctx context.Context, name string) (api.Worker, func(), error) {
+	switch {
+	case c.Has(name):
+		l, err := c.Open(name)
+		return l, func() {}, err
+	case c.hosts == nil:
+		return nil, nil, errNoHosts
+	}
+	return c.hosts.Aside(ctx, name)
+}
+
+func (a Access) dialer(through Hosts) steps.Dial {
 	if len(a.Via) == 0 {
 		return new(net.Dialer).DialContext
 	}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		err := errors.New("the hosts of this run forward no connections")
+		err := errNoHosts
 		for i := 0; i < len(a.Via) && through != nil; i++ {
-			c, failed := through(ctx, a.Via[i], network, address)
+			c, failed := through.Dial(ctx, a.Via[i], network, address)
 			if failed == nil {
 				return c, nil
 			}
@@ -66,10 +90,12 @@ func (a Access) dialer(through HostDial) steps.Dial {
 	}
 }
 
-// Forbid makes all clusters unreachable, for a reason.
+// Forbid makes all existing clusters unreachable, for a reason.
 func (c Clusters) Forbid(why string) {
 	for _, l := range c.lanes {
-		l.opened.Do(func() { l.invalid = errors.New(why) })
+		if l.access.OnHosts == nil {
+			l.opened.Do(func() { l.invalid = errors.New(why) })
+		}
 	}
 }
 
@@ -79,7 +105,11 @@ func (c Clusters) Has(name string) bool { return c.lanes[name] != nil }
 // Open reads the kubeconfig of a cluster, once.
 func (c Clusters) Open(name string) (plan.Lane, error) {
 	l := c.lanes[name]
-	l.opened.Do(func() { l.login, l.invalid = newLogin(l.access, l.secrets) })
+	l.opened.Do(func() {
+		if l.access.OnHosts == nil {
+			l.invalid = l.logIn(loadKubeconfig(l.access.Kubeconfig))
+		}
+	})
 	if l.invalid != nil {
 		return nil, l.unreachable(l.invalid)
 	}
@@ -98,10 +128,13 @@ type lane struct {
 	access      Access
 	secrets     *secret.Set
 	route       *api.Route
+	all         Clusters
 
 	opened  sync.Once
-	login   *login
 	invalid error
+	login   atomic.Pointer[login] // nil while a cluster with OnHosts doesn't exist
+	finding sync.Mutex
+	holder  *plan.Holder // takes the lock when the cluster exists
 
 	groups sync.Map // the resources of an API version, by kind
 	lease  *lease   // nil unless the lane is locked
@@ -119,6 +152,9 @@ func (l *lane) unreachable(err error) error {
 // Read implements plan.Lane.
 func (l *lane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
 	stored := One(l.ledger())
+	if err := l.find(ctx); err != nil {
+		return plan.Reading{}, l.unreachable(err)
+	}
 	r, err := l.answer(ctx, append([]plan.Query{stored}, qs...))
 	if err != nil {
 		return r, l.unreachable(err)
@@ -131,8 +167,16 @@ func (l *lane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error) 
 
 // Run implements plan.Lane.
 func (l *lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]plan.Outcome, error) {
+	switch err := l.find(ctx); {
+	case err != nil:
+		return nil, l.unreachable(err)
+	case l.absent() && len(b.Steps) > 0:
+		return nil, l.unreachable(errAbsent)
+	case l.absent():
+		return nil, nil
+	}
 	if b.Ledger != nil {
-		if err := l.store(ctx, b.Ledger); err != nil {
+		if err := l.store(ctx, b.Ledger); err != nil && !(len(b.Steps) == 0 && l.destroyed(ctx)) {
 			return nil, fmt.Errorf("the ledger can't be written: %w", err)
 		}
 	}
@@ -141,7 +185,7 @@ func (l *lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([
 
 // Send implements api.Caller. It sends nothing after another run has taken the lock.
 func (l *lane) Send(ctx context.Context, q steps.Ask) (steps.HTTPFact, error) {
-	q, err := l.login.sign(ctx, q)
+	q, err := l.login.Load().sign(ctx, q)
 	if err == nil {
 		err = l.lease.confirm(ctx)
 	}
@@ -157,7 +201,7 @@ func (l *lane) Send(ctx context.Context, q steps.Ask) (steps.HTTPFact, error) {
 
 // Stream implements api.Caller.
 func (l *lane) Stream(ctx context.Context, q steps.Ask) (*api.Stream, error) {
-	q, err := l.login.sign(ctx, q)
+	q, err := l.login.Load().sign(ctx, q)
 	if err != nil {
 		return nil, err
 	}

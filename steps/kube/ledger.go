@@ -90,6 +90,16 @@ type lease struct {
 
 // Lock implements plan.Lane. It waits until it knows whether another holder is alive.
 func (l *lane) Lock(ctx context.Context, h plan.Holder, _ []plan.Query) error {
+	if err := l.find(ctx); err != nil {
+		return l.unreachable(err)
+	} else if l.absent() {
+		l.holder = &h
+		return nil
+	}
+	return l.lock(ctx, h)
+}
+
+func (l *lane) lock(ctx context.Context, h plan.Holder) error {
 	if l.lease != nil {
 		return nil
 	}
@@ -196,10 +206,12 @@ func (s *lease) confirm(ctx context.Context) (err error) {
 // Unlock implements plan.Lane.
 func (l *lane) Unlock(ctx context.Context) error {
 	s := l.lease
-	if l.lease = nil; s == nil {
+	if l.lease, l.holder = nil, nil; s == nil {
 		return nil
 	}
-	s.stop()
+	if s.stop(); l.absent() {
+		return nil
+	}
 	version, err := s.renew(ctx)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+	kubeconfig "k8s.io/client-go/tools/clientcmd/api"
 	"k8s.io/client-go/transport"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -34,21 +35,33 @@ type login struct {
 	known map[string]secret.Text // one value for each text, because connections are kept by their TLS settings
 }
 
-func newLogin(a Access, secrets *secret.Set) (*login, error) {
+func loadKubeconfig(path string) (*kubeconfig.Config, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
-	rules.ExplicitPath, rules.MigrationRules, rules.WarnIfAllMissing = a.Kubeconfig, nil, false
-	file, err := rules.Load()
+	rules.ExplicitPath, rules.MigrationRules, rules.WarnIfAllMissing = path, nil, false
+	return rules.Load()
+}
+
+// logIn takes the result of reading a kubeconfig.
+func (l *lane) logIn(file *kubeconfig.Config, err error) error {
 	if err != nil {
-		return nil, fmt.Errorf("its kubeconfig can't be read: %w", err)
+		return fmt.Errorf("its kubeconfig can't be read: %w", err)
 	}
+	in, err := newLogin(file, cmp.Or(l.access.Context, file.CurrentContext), l.secrets)
+	if err == nil {
+		l.login.Store(in)
+	}
+	return err
+}
+
+func newLogin(file *kubeconfig.Config, context string, secrets *secret.Set) (*login, error) {
 	if len(file.Contexts) == 0 {
 		return nil, errors.New("no kubeconfig with a context was found. Set kubeconfig, or the variable KUBECONFIG")
 	}
-	if file.Contexts[a.Context] == nil {
+	if file.Contexts[context] == nil {
 		names := slices.Sorted(maps.Keys(file.Contexts))
-		return nil, fmt.Errorf("the kubeconfig has no context %q. It has: %s", a.Context, diag.Listed(names, 8))
+		return nil, fmt.Errorf("the kubeconfig has no context %q. It has: %s", context, diag.Listed(names, 8))
 	}
-	chosen := clientcmd.NewNonInteractiveClientConfig(*file, a.Context, &clientcmd.ConfigOverrides{}, nil)
+	chosen := clientcmd.NewNonInteractiveClientConfig(*file, context, &clientcmd.ConfigOverrides{}, nil)
 	c, err := chosen.ClientConfig()
 	switch {
 	case err != nil:
@@ -81,6 +94,9 @@ func (echo) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // sign addresses a request to the server, with credentials that are valid now.
 func (l *login) sign(ctx context.Context, q steps.Ask) (steps.Ask, error) {
+	if l == nil {
+		return q, errAbsent
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, l.server, nil)

@@ -105,6 +105,14 @@ type DryRun struct {
 	Lacks bool
 }
 
+// Server asks how the lane reaches the API server, and is also the answer.
+type Server struct{ URL, CA, Name string }
+
+func (Server) Key() string { return "kube server" }
+
+// In returns false if the cluster doesn't exist yet.
+func (q Server) In(f plan.Facts) (Server, bool) { s, ok := f[q.Key()].(Server); return s, ok }
+
 // Refusal returns why a request failed, "" if it didn't.
 func Refusal(f steps.HTTPFact) string {
 	var status struct{ Message string }

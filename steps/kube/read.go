@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -22,8 +23,11 @@ const atOnce = 16
 
 // ask sends a request that may be repeated, over a connection that is kept.
 func (l *lane) ask(ctx context.Context, q steps.Ask) steps.HTTPFact {
+	if l.absent() {
+		return steps.HTTPFact{Status: http.StatusNotFound}
+	}
 	var r plan.Reading
-	q, err := l.login.sign(ctx, q)
+	q, err := l.login.Load().sign(ctx, q)
 	if err == nil {
 		r, err = l.route.Read(ctx, []plan.Query{q})
 	}
@@ -121,7 +125,9 @@ func (r *reading) dryRun(o Object) (DryRun, error) {
 	out := DryRun{Live: found.ByName[ref.Name]}
 	if err != nil || found.Path == "" {
 		out.Refusal = fmt.Sprintf("the cluster has no kind %s in %s", ref.Kind.Name, ref.Kind.APIVersion)
-		out.Lacks = true
+		if out.Lacks = true; r.absent() {
+			out.Refusal = errAbsent.Error()
+		}
 		return out, err
 	}
 	q := found.Apply(o)
@@ -171,6 +177,10 @@ func sorted(qs []plan.Query) (lists map[List][]string, asks []steps.Ask, preview
 func (l *lane) answer(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
 	r, facts := &reading{lane: l, ctx: ctx, discovered: map[string]func() error{}}, plan.Facts{}
 	lists, asks, previews := sorted(qs)
+	facts[steps.Clock{}.Key()] = steps.ClockFact{Now: time.Now()}
+	if in := l.login.Load(); in != nil {
+		facts[Server{}.Key()] = Server{in.server, string(in.config.TLS.CAData), in.config.TLS.ServerName}
+	}
 	var g errgroup.Group
 	g.SetLimit(atOnce)
 	for q, names := range lists {

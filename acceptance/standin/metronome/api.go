@@ -67,6 +67,8 @@ func (m *Metronome) api(w http.ResponseWriter, r *http.Request) {
 		answer(w, http.StatusNotFound, object{"message": fmt.Sprintf("Job '%s' does not exist", parts[2])})
 	case parts[3] == "runs":
 		m.runsOf(w, r, j, parts[4], parts[5])
+	case parts[3] == "schedules" && r.Method == http.MethodPut:
+		m.reschedule(w, r, j, parts[4])
 	case r.Method == http.MethodPost || r.Method == http.MethodPut:
 		m.write(w, r, j, parts[0] == "v0")
 	case r.Method == http.MethodDelete:
@@ -106,6 +108,23 @@ func (m *Metronome) shown(j *Job, r *http.Request) object {
 		}
 	}
 	return out
+}
+
+// reschedule replaces the schedule of a job, and creates none.
+func (m *Metronome) reschedule(w http.ResponseWriter, r *http.Request, old *Job, id string) {
+	s := new(Schedule)
+	switch err := json.NewDecoder(r.Body).Decode(s); {
+	case err != nil:
+		answer(w, http.StatusUnprocessableEntity, object{"message": "Object is not valid"})
+	case len(old.Schedules) == 0 || old.Schedules[0].ID != id:
+		answer(w, http.StatusNotFound, object{"message": fmt.Sprintf("Schedule '%s' does not exist", id)})
+	default:
+		j := *old
+		j.Schedules, m.jobs[j.ID] = []*Schedule{s}, &j
+		m.keep(&j)
+		m.follow(&j)
+		answer(w, http.StatusOK, s)
+	}
 }
 
 func (m *Metronome) write(w http.ResponseWriter, r *http.Request, old *Job, v0 bool) {

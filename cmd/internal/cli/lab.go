@@ -76,6 +76,7 @@ type labUpFlags struct {
 	packages        []string
 	installTools    bool
 	containers      bool
+	kubernetes      bool
 }
 
 func (a *app) labUp() *cobra.Command {
@@ -102,6 +103,8 @@ configuration in DIR. Run it again to add missing hosts and repair killed ones.`
 	fl.StringVar(&f.suite, "suite", "", "the `CODENAME` of the hosts' distribution, such as bookworm (default: this machine's)")
 	fl.StringSliceVar(&f.packages, "packages", nil, "`PACKAGES` to have on all hosts from the start, separated by commas")
 	fl.BoolVar(&f.containers, "containers", false, "let all hosts run Docker (default: those on which DIR installs it)")
+	fl.BoolVar(&f.kubernetes, "kubernetes", false,
+		"let all hosts run Kubernetes (default: those on which DIR installs it)")
 	fl.BoolVar(&f.installTools, "install-tools", true, "do not install what is missing on this machine (mmdebstrap, iptables, systemd-container or QEMU)")
 	f.vm.register(fl)
 	f.load.register(fl)
@@ -147,7 +150,7 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 		}
 		spec.Network = p
 	}
-	names, engines := f.hosts, map[string]bool{}
+	names, needs := f.hosts, map[string]run.Machine{}
 	for i := 1; i <= f.masters; i++ {
 		names = append(names, fmt.Sprintf("m%d", i))
 	}
@@ -163,7 +166,7 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 			a.err.PrintDiagnostics(ds, sourcesOf(res))
 			return spec, problem("No hosts to make", "The configuration in %s has errors.", args[0])
 		}
-		engines = run.EngineHosts(res)
+		run.AddMachines(needs, res)
 		for _, n := range hostNames(res) {
 			names = append(names, n+"="+res.Hosts[n].Address)
 		}
@@ -172,7 +175,8 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 	}
 	for _, n := range names {
 		name, address, given := strings.Cut(n, "=")
-		h := lab.HostSpec{Name: name, Memory: memory, Containers: f.containers || engines[name]}
+		h := lab.HostSpec{Name: name, Memory: memory, Containers: f.containers || needs[name].Engine,
+			Kubelet: f.kubernetes || needs[name].Kubelet}
 		if given {
 			addr, err := netip.ParseAddr(address)
 			if err != nil && len(args) == 0 {

@@ -62,7 +62,7 @@ declares stay as they are, and so do packages on hold.` + continues,
 	f.registerRolling(c.Flags())
 	registerBootTimeout(c.Flags(), &r)
 	c.Flags().BoolVar(&f.Refresh, "refresh", true, "use the package lists that the hosts have")
-	c.Flags().Func("reboot", "`WHEN` hosts reboot: needed (the default), always or never", func(text string) error {
+	c.Flags().Func("reboot", "the `RULE` for reboots: needed (the default), always or never", func(text string) error {
 		all := []maintenance.When{maintenance.Needed, maintenance.Always, maintenance.Never}
 		if r.Reboot = maintenance.When(text); !slices.Contains(all, r.Reboot) {
 			return problem("Invalid flag value", "-reboot accepts needed, always or never, not %q", text)

@@ -187,7 +187,7 @@ func (a *app) makeHosts(v view.Tests, spec lab.Spec) func(context.Context, []run
 		spec := spec
 		spec.Name = fmt.Sprintf("test-%d-%d", os.Getpid(), made)
 		for _, h := range hosts {
-			spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: h.Name, Containers: h.Engine})
+			spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: h.Name, Containers: h.Engine, Kubelet: h.Kubelet})
 		}
 		s, err := lab.Up(ctx, spec, func(e lab.Event) {
 			v.Running("hosts", strings.TrimSpace(e.Host+" "+e.Detail))

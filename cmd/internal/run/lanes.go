@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"net"
 	"path/filepath"
 	"slices"
 	"sort"
@@ -15,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/images/buildkit"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/image"
+	"github.com/clusterform/clusterform/steps/api"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
@@ -73,11 +73,12 @@ func (o *Options) withBuilders(res *eval.Result, hosts Hosts, events plan.Sink) 
 	b.Reading = func(lane, what string) {
 		events(plan.Event{Type: plan.ApplyLine, Lane: lane, Line: what, At: time.Now()})
 	}
-	var dial kube.HostDial
-	if d, ok := hosts.(dialer); ok {
-		b.Dial, dial = d.Dial, d.Dial
+	connected, ok := hosts.(connector)
+	clusters := kube.New(res.Desired, res.Secrets, connected)
+	if ok {
+		b.Dial = connected.Dial
+		connected.DelegateTo(clusters.Aside)
 	}
-	clusters := kube.New(res.Desired, res.Secrets, dial)
 	if o.testing {
 		clusters.Forbid("clusterform test never connects to an existing cluster. Leave the block out of the test, " +
 			"for example with count")
@@ -85,9 +86,10 @@ func (o *Options) withBuilders(res *eval.Result, hosts Hosts, events plan.Sink) 
 	return lanes{hosts, buildkit.New(buildersOf(res), b), clusters, newBundled(o.Bundle, res.Name)}
 }
 
-// dialer is implemented by hosts that forward connections.
-type dialer interface {
-	Dial(ctx context.Context, host, network, address string) (net.Conn, error)
+// connector is implemented by hosts that forward connections, and work for other lanes.
+type connector interface {
+	kube.Hosts
+	DelegateTo(api.Aside)
 }
 
 // buildersOf are the builders that images of a configuration are built by.

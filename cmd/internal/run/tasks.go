@@ -35,7 +35,7 @@ func (t *Tasks) on(host string) bool { return len(t.Hosts) == 0 || slices.Contai
 func (s *Session) Verify(ctx context.Context, t Tasks) (list []view.Verified, ds diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	through, ok := s.lanes.Hosts.(dialer)
+	through, ok := s.lanes.Hosts.(connector)
 	if !ok {
 		return nil, problem("No connections through hosts", "The hosts of this run forward no connections, and a scheduler needs one.")
 	}
@@ -53,7 +53,8 @@ func (s *Session) Verify(ctx context.Context, t Tasks) (list []view.Verified, ds
 	return list, Ended(ctx, ds)
 }
 
-func (o *opened) verify(ctx context.Context, k *mesos.Canary, t Tasks, through dialer) (list []view.Verified, ds diag.List) {
+func (o *opened) verify(ctx context.Context, k *mesos.Canary, t Tasks,
+	through connector) (list []view.Verified, ds diag.List) {
 	agents, missing, err := o.agentsOf(ctx, k)
 	if err != nil {
 		return nil, problem("Agents are not known", "%s", Sentence(err))

@@ -16,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/providers/kubernetes/kubeadm"
 )
 
 // Tests runs test files: each on hosts of its own, which have the names of the
@@ -33,8 +34,9 @@ type Tests struct {
 
 // Machine is a host to be made.
 type Machine struct {
-	Name   string
-	Engine bool // a container engine runs on it
+	Name    string
+	Engine  bool // a container engine runs on it
+	Kubelet bool // it is a node of Kubernetes
 }
 
 // Machines are hosts that were made.
@@ -47,18 +49,22 @@ type Machines struct {
 // engines are packages of container engines, which need hosts of their own kind.
 var engines = []string{"docker.io", "docker-ce", "moby-engine", "containerd", "containerd.io", "podman"}
 
-// EngineHosts returns the hosts on which a configuration installs a container engine.
-func EngineHosts(res *eval.Result) map[string]bool {
-	hosts := map[string]bool{}
+// AddMachines adds the hosts of a configuration to machines, with what it needs of them.
+func AddMachines(machines map[string]Machine, res *eval.Result) {
+	for name := range res.Hosts {
+		machines[name] = cmp.Or(machines[name], Machine{Name: name})
+	}
 	if res.Desired == nil {
-		return hosts
+		return
 	}
 	for _, r := range res.Desired.Resources {
-		if c := r.Spec.Claim(); c.Kind == "package" && slices.Contains(engines, c.ID) {
-			hosts[r.Lane] = true
+		if m, isHost := machines[r.Lane]; isHost {
+			c := r.Spec.Claim()
+			m.Engine = m.Engine || c.Kind == "package" && slices.Contains(engines, c.ID)
+			m.Kubelet = m.Kubelet || c.Kind == kubeadm.NodeClaim
+			machines[r.Lane] = m
 		}
 	}
-	return hosts
 }
 
 // Run runs files one after the other, and reports whether all tests passed.
@@ -190,12 +196,7 @@ func (t *Tests) check(ctx context.Context, f *config.Test) ([]Machine, *view.Tes
 				failed.Sources = SourcesOf(res)
 			}
 		}
-		for name := range res.Hosts {
-			hosts[name] = Machine{name, hosts[name].Engine}
-		}
-		for name := range EngineHosts(res) {
-			hosts[name] = Machine{name, true}
-		}
+		AddMachines(hosts, res)
 	}
 	if failed.Diagnostics != nil {
 		return nil, &failed

@@ -327,6 +327,10 @@ func (w workload) Exec(c app.Console, in app.Instance, command []string) (int, e
 	return c.Shell([]string{t.Host}, line)
 }
 
+func (w workload) Pause() plan.Operation {
+	return operation{w.query, func(*record) error { return nil }} // it has no schedules
+}
+
 func (w workload) Runs(ask app.Ask) ([]app.Run, error) {
 	r, err := w.read(ask)
 	return r.runs, err

@@ -19,6 +19,7 @@ type App struct {
 	ports     []port
 	// acceptsGaps says that the declaration chooses how many pods an update takes away, even if that means downtime.
 	acceptsGaps bool
+	ingress     bool
 }
 
 var _ app.App = App{}
@@ -99,5 +100,8 @@ func unavailable(main object, n int) int {
 	return amount
 }
 
-// Usage implements app.App. No proxy sends requests to its ports.
+// ServesRoutes implements app.SelfRouted.
+func (a App) ServesRoutes() bool { return a.ingress }
+
+// Usage implements app.App. Only proxy blocks send requests to its ports, and they retain it themselves.
 func (App) Usage(plan.Facts) app.Usage { return app.Usage{} }

@@ -20,7 +20,11 @@ func export(p app.Platform, in *providers.Instance, spec any) (app.Exported, dia
 	var w *writer
 	switch s := spec.(type) {
 	case *app.Spec:
-		if w, _ = writeApp(in, s, namespace, true); s.Instances.Set {
+		var b *Block
+		if w, b = writeApp(in, s, namespace, false); !b.Ingress.V {
+			w.routes(b) // no proxy follows an exported app
+		}
+		if s.Instances.Set {
 			w.out.Objects[0].Set("spec.replicas", s.Instances.V)
 		}
 	case *app.JobSpec:

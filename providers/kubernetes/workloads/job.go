@@ -65,6 +65,16 @@ func (j Job) Apply(goal app.Goal, _ app.State) []plan.Operation {
 	return []plan.Operation{j.call("deploy "+j.shown, []kube.List{j.own(jobKind)}, deploy)}
 }
 
+// Pause implements app.Job.
+func (j Job) Pause() plan.Operation {
+	return j.call("suspend "+j.shown, nil, func(_ plan.Facts, _ steps.Turn, v view) steps.Move {
+		if v.main == nil || v.main.Get("spec.suspend") == true {
+			return steps.Move{Done: true}
+		}
+		return steps.Move{Send: v.found[cronJob].Patch(j.name, object{"spec": object{"suspend": true}})}
+	})
+}
+
 func (j Job) runs(f plan.Facts, q kube.List) []app.Run {
 	out := providers.Map(j.among(f, q), func(o object) app.Run {
 		r := app.Run{ID: o.Name(), State: "STARTING", Started: timeOf(o.Text("metadata.creationTimestamp"))}

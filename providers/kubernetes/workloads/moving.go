@@ -52,8 +52,8 @@ var takes = map[app.Feature]app.Equal{
 		"reaches $HOST:$PORT_NAME, and localhost is no longer the host."),
 	app.HostPort: differs("With a fixed port, an update stops each pod before its successor starts. On a host of " +
 		"both platforms, only one of them can have the port."),
-	app.RoutedPort: differs("A proxy block can't send requests to Kubernetes yet. With ingress = true in the " +
-		"kubernetes block, an ingress controller serves the route; point the host name at it."),
+	app.RoutedPort: differs("A proxy block serves the route. If its hosts can't reach the addresses of pods, set " +
+		"node_ports = true in the block of the cluster."),
 	app.SecretValue:   {},
 	app.NetworkCheck:  differs("The check connects to the address of the pod, not to 127.0.0.1."),
 	app.HarmlessCheck: differs("A pod that fails its check keeps running, but gets no requests through its Service."),

@@ -59,9 +59,9 @@ type Block struct {
 	Drain          duration `cf:"drain" doc:"time that a pod with ports keeps running after it has left its Service; default: 5s"`
 	StorageClass   word     `cf:"storage_class" doc:"storage class of volumes with size; default: that of the cluster"`
 
-	ServiceType        word  `cf:"service_type" doc:"ClusterIP (default), NodePort or LoadBalancer"`
+	ServiceType        word  `cf:"service_type" doc:"ClusterIP (default), NodePort or LoadBalancer; with the last two, proxies use the node ports"`
 	ServiceAnnotations pairs `cf:"service_annotations" doc:"annotations of the Service"`
-	Ingress            flag  `cf:"ingress" doc:"the routes of its ports become an Ingress; the cluster needs an ingress controller"`
+	Ingress            flag  `cf:"ingress" doc:"the routes of its ports become an Ingress, and proxies leave them to the cluster's ingress controller"`
 	IngressClass       word  `cf:"ingress_class" doc:"class of the Ingress; default: that of the cluster"`
 	IngressTLS         word  `cf:"ingress_tls" doc:"Secret with the certificate for the hosts of its routes"`
 	IngressAnnotations pairs `cf:"ingress_annotations" doc:"annotations of the Ingress"`

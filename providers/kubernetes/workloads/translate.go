@@ -91,19 +91,20 @@ func (w *writer) finish(p Platform) {
 
 // Accept implements app.AppPlatform.
 func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
-	w, b := writeApp(in, s, p.cluster.Namespace, false)
+	w, b := writeApp(in, s, p.cluster.Namespace, p.cluster.NodePorts)
 	if w.finish(p); w.ds.HasErrors() {
 		return nil, w.ds
 	}
-	a := App{workload: w.workload, ports: w.ports, instances: -1, acceptsGaps: b.MaxUnavailable.Set}
+	a := App{workload: w.workload, ports: w.ports, instances: -1, acceptsGaps: b.MaxUnavailable.Set,
+		ingress: b.Ingress.V}
 	if a.timeout = cmp.Or(s.Timeout.V.Duration, app.Deadline); s.Instances.Set {
 		a.instances = s.Instances.V
 	}
 	return a, w.ds
 }
 
-// writeApp translates an app. With routed, its routes become an Ingress even if its block doesn't say so.
-func writeApp(in *providers.Instance, s *app.Spec, namespace string, routed bool) (*writer, *Block) {
+// writeApp translates an app. With nodePorts, proxies need node ports to reach it.
+func writeApp(in *providers.Instance, s *app.Spec, namespace string, nodePorts bool) (*writer, *Block) {
 	b := new(Block)
 	w := begin(in, b, &b.Pod, s.Name, namespace)
 	drain := w.programs(s, b)
@@ -133,10 +134,12 @@ func writeApp(in *providers.Instance, s *app.Spec, namespace string, routed bool
 		}
 	}
 	w.add(kind, s.Labels.V, spec)
-	w.service(b)
+	w.service(b, nodePorts)
 	w.add(budget, nil, object{"maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow",
 		"selector": object{"matchLabels": w.selector()}})
-	w.routes(b, routed)
+	if b.Ingress.V {
+		w.routes(b)
+	}
 	return w, b
 }
 
@@ -165,9 +168,12 @@ func (w *writer) strategy(spec object, b *Block) {
 	spec.Set("strategy.type", "RollingUpdate")
 }
 
-func (w *writer) service(b *Block) {
+func (w *writer) service(b *Block, nodePorts bool) {
 	spec := object{"selector": w.selector()}
 	for _, p := range w.ports {
+		if nodePorts && p.Route != nil && !b.Ingress.V {
+			spec["type"] = "NodePort"
+		}
 		spec.Add("ports", object{"name": p.inPod, "port": p.number, "targetPort": p.inPod, "protocol": p.protocol()})
 	}
 	w.oneOf(b.ServiceType, "ClusterIP", "NodePort", "LoadBalancer")
@@ -184,15 +190,12 @@ func (w *writer) oneOf(a word, values ...string) {
 	}
 }
 
-func (w *writer) routes(b *Block, routed bool) {
+// routes adds the Ingress.
+func (w *writer) routes(b *Block) {
 	spec, hosts := object{}, []string(nil)
 	for _, p := range w.ports {
 		switch r := p.Route; {
 		case r == nil:
-		case !b.Ingress.V && !routed:
-			w.errorf(r.Range, "Proxies can't route to Kubernetes yet", "A proxy block can't send requests to pods, so "+
-				"nothing would serve this route. Set ingress = true in the kubernetes block of the app, and point "+
-				"the host name at the cluster's ingress controller.")
 		case r.NeedsFollower():
 			w.errorf(r.Range, "An Ingress can't serve this route", "An Ingress has only host and path. Remove listen, "+
 				"redirect_from, https_only, sticky and weight. Use service_type for TCP, and ingress_annotations "+

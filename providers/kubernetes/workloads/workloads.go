@@ -24,7 +24,7 @@ const blockName = "kubernetes"
 
 // Kinds returns Kubernetes as a kind of platform for apps, and as one for jobs.
 func Kinds(clusters *kubernetes.Clusters) []app.Kind {
-	apps := app.Kind{Runs: app.Apps, Block: blockName, Schema: &Block{}, Takes: takes, OwnRoutes: true,
+	apps := app.Kind{Runs: app.Apps, Block: blockName, Schema: &Block{}, Takes: takes,
 		Doc:    "settings of Kubernetes that other platforms don't have",
 		Export: app.Export{Format: blockName, Write: export},
 		Of: func(handle any) app.Platform {
@@ -64,11 +64,7 @@ var (
 func (p Platform) Reach() ([]string, string) { return []string{p.cluster.Lane}, p.cluster.Lane }
 
 // Feed implements app.AppPlatform.
-func (p Platform) Feed(in *providers.Instance) (app.Feed, diag.List) {
-	return app.Feed{}, diag.Errorf(in.Range, "Proxies can't follow Kubernetes yet", "A proxy block can't send "+
-		"requests to pods. Remove %s from platforms, and set ingress = true in the kubernetes block of its apps.",
-		p.cluster.Lane)
-}
+func (p Platform) Feed(in *providers.Instance) (app.Feed, diag.List) { return p.cluster.Feed(in) }
 
 // Keys of a claim's data.
 const (

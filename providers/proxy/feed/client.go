@@ -32,6 +32,8 @@ type Access struct {
 	Key         string `json:"key,omitempty"`
 	ServerName  string `json:"server_name,omitempty"`
 	Lenient     bool   `json:"lenient,omitempty"`
+	// Login is the path of a file that replaces the fields above, for a Source that says so.
+	Login string `json:"login,omitempty"`
 }
 
 // Client sends requests to the servers of a platform. It stays with a server until that one fails.

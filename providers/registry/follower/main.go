@@ -14,6 +14,8 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/clusterform/clusterform/providers/kubernetes/endpoints"
+	"github.com/clusterform/clusterform/providers/kubernetes/kubeadm/balancer"
 	"github.com/clusterform/clusterform/providers/marathon/tasks"
 	"github.com/clusterform/clusterform/providers/proxy/feed"
 	"github.com/clusterform/clusterform/providers/proxy/follower"
@@ -24,15 +26,17 @@ import (
 
 // sources has the platforms, by app.Feed.Kind.
 var sources = map[string]func(feed.Access) (feed.Source, error){
-	tasks.Kind: tasks.New,
-	relay.Kind: relay.New,
+	tasks.Kind:     tasks.New,
+	relay.Kind:     relay.New,
+	endpoints.Kind: endpoints.New,
 }
 
 var commands = map[string]func(args []string) error{
-	"follow": follow,
-	"relay":  relay.Serve,
-	"probe":  relay.Probe,
-	"check":  func([]string) error { return follower.Check(table.StatusPath) },
+	"follow":  follow,
+	"relay":   relay.Serve,
+	"probe":   relay.Probe,
+	"balance": balancer.Serve,
+	"check":   func([]string) error { return follower.Check(table.StatusPath) },
 }
 
 func main() {

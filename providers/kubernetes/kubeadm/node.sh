@@ -1,0 +1,204 @@
+#!/bin/sh
+# The operations on nodes. One of these functions is called after this text, with its arguments in variables.
+set -e
+PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin
+etc=/etc/kubernetes
+# On a memory file system, for files with tokens and keys.
+work=$(mktemp -d -p /run)
+trap 'rm -rf "$work"' EXIT
+invitation=/run/clusterform-invitation-$NODE
+
+fail() { echo "$*" >&2; exit 1; }
+
+# adm ends a failure with its cause, because the last line becomes the message.
+adm() {
+  kubeadm "$@" 2>"$work/errors" && return
+  grep -v 'stack trace' "$work/errors" >&2
+  grep -m 1 -o '\[ERROR .*' "$work/errors" >&2 || true
+  exit 1
+}
+
+admin() { kubectl --kubeconfig=$etc/admin.conf --cache-dir=/run/clusterform/kubectl "$@"; }
+
+etcd() {
+  kubectl --kubeconfig=/dev/null --server=https://127.0.0.1:2379 --certificate-authority=$etc/pki/etcd/ca.crt \
+    --client-certificate=$etc/pki/etcd/healthcheck-client.crt --client-key=$etc/pki/etcd/healthcheck-client.key \
+    create --raw "/v3/$1" -f -
+}
+
+# again repeats a command for a minute: servers restart, and etcd refuses changes shortly after others.
+again() {
+  n=0
+  until "$@"; do
+    n=$((n + 1))
+    [ "$n" -lt 30 ] || return 1
+    sleep 2
+  done
+}
+
+check_version() {
+  have=$(kubeadm version -o short)
+  [ "$have" = "v$VERSION" ] || fail "kubeadm has the version $have, but $VERSION is declared."
+}
+
+write_record() {
+  printf %s "$RECORD" >$etc/clusterform.new
+  sync
+  mv $etc/clusterform.new $etc/clusterform.json
+}
+
+# reset removes the node from its host. It doesn't talk to the cluster, which may be gone.
+reset() {
+  rm -f $etc/admin.conf
+  adm reset --force --cri-socket=unix:///run/containerd/containerd.sock
+  systemctl disable --now kubelet 2>/dev/null || true
+  rm -rf /var/lib/cni/networks/pods
+  ip link delete cni0 2>/dev/null || true
+  ip route flush proto 108
+  iptables-save >"$work/rules"
+  grep -v -e KUBE- -e CNI- "$work/rules" | iptables-restore
+  rm -f $etc/clusterform.json $etc/clusterform.joining
+}
+
+# begin undoes an earlier attempt. The mark tells the next run that what it finds is unfinished.
+begin() {
+  cat >"$work/input"
+  check_version
+  if [ -e $etc/clusterform.joining ] || [ -e $etc/clusterform.json ]; then reset; fi
+  mkdir -p $etc/pki
+  : >$etc/clusterform.joining
+  systemctl daemon-reload
+  systemctl enable --quiet kubelet
+}
+
+finish() {
+  write_record
+  rm $etc/clusterform.joining
+}
+
+create() {
+  begin
+  adm init --config="$work/input" --skip-token-print --skip-phases=show-join-command
+  finish
+}
+
+# join reads the keys that control planes share from the first line, and kubeadm's configuration from the others.
+join() {
+  begin
+  sed 1d "$work/input" >"$work/config"
+  if [ "$ROLE" != worker ]; then sed 1q "$work/input" | base64 -d | tar -C $etc/pki -x; fi
+  adm join --config="$work/config"
+  finish
+}
+
+# invite leaves a token for a node, and for a control plane also the shared keys.
+invite() {
+  umask 077
+  again kubeadm token create --kubeconfig=$etc/admin.conf --ttl=20m --description="for-$NODE" --print-join-command \
+    >"$invitation"
+  if [ "$ROLE" != worker ]; then
+    tar -C $etc/pki -cf "$work/keys" ca.crt ca.key sa.key sa.pub front-proxy-ca.crt front-proxy-ca.key \
+      etcd/ca.crt etcd/ca.key
+    base64 -w 0 "$work/keys" >>"$invitation"
+  fi
+}
+
+revoke() {
+  rm -f "$invitation"
+  again kubeadm token list --kubeconfig=$etc/admin.conf >"$work/tokens"
+  # The part before the dot is public.
+  awk -v note="for-$NODE" '$5 == note { print substr($1, 1, 6) }' "$work/tokens" | while read -r id; do
+    again kubeadm token delete --kubeconfig=$etc/admin.conf "$id"
+  done
+}
+
+# snapshot saves etcd, and keeps the last five copies. A copy ends with the digest of the rest.
+snapshot() {
+  umask 077
+  dir=/var/backups/etcd
+  mkdir -p $dir
+  echo '{}' | etcd maintenance/snapshot | sed -n 's/.*"blob":"\([^"]*\)".*/\1/p' | base64 -d >$dir/new
+  [ "$(head -c -32 $dir/new | sha256sum | cut -c 1-64)" = "$(tail -c 32 $dir/new | od -An -v -tx1 | tr -d ' \n')" ] ||
+    fail "The snapshot of etcd is incomplete. Check the space in $dir."
+  file=$dir/$(date -u +%Y-%m-%dT%H%M%SZ).db
+  mv $dir/new "$file"
+  echo "saved $file"
+  find $dir -name '*Z.db' | sort -r | tail -n +6 | xargs -r rm
+}
+
+drop_member() {
+  echo '{}' | etcd cluster/member/list >"$work/members" || return
+  id=$(tr '{' '\n' <"$work/members" | grep -F -e "\"name\":\"$NODE\"" -e "\"https://$ADDRESS:2380\"" |
+    sed -n '1s/.*"ID":"\([0-9]*\)".*/\1/p')
+  [ -z "$id" ] || echo "{\"ID\":\"$id\"}" | etcd cluster/member/remove >/dev/null
+}
+
+remove_member() { again drop_member; }
+
+delete_node() { again admin delete node "$NODE" --ignore-not-found; }
+
+# drain first restarts the Deployments that run only on this node, so that their new pods serve before the old ones end.
+drain() {
+  found=$(again admin get node "$NODE" --ignore-not-found -o 'jsonpath={.metadata.name} {.spec.unschedulable}')
+  case $found in
+  '') return ;;
+  *' true') ;;
+  *) again admin patch node "$NODE" \
+    -p '{"metadata":{"annotations":{"clusterform.cordoned":"true"}},"spec":{"unschedulable":true}}' ;;
+  esac
+  for one in $RESTART; do
+    again admin rollout restart -n "${one%/*}" "deployment/${one#*/}"
+  done
+  for one in $RESTART; do
+    admin rollout status --timeout="$TIMEOUT" -n "${one%/*}" "deployment/${one#*/}" || [ -n "$FLAGS" ] ||
+      fail "The Deployment $one didn't start on another node in $TIMEOUT. Look at its pods, or set allow_kills."
+  done
+  # shellcheck disable=SC2086 # a list of flags
+  admin drain "$NODE" --ignore-daemonsets --delete-emptydir-data --skip-wait-for-delete-timeout=120 \
+    --timeout="$TIMEOUT" $FLAGS
+}
+
+uncordon() {
+  marked=$(again admin get node "$NODE" -o 'jsonpath={.metadata.annotations.clusterform\.cordoned}')
+  [ -z "$marked" ] || again admin patch node "$NODE" \
+    -p '{"metadata":{"annotations":{"clusterform.cordoned":null}},"spec":{"unschedulable":null}}'
+}
+
+label() {
+  again admin patch node "$NODE" -p "$LABELS"
+  [ -z "$TAINT" ] || again admin taint node "$NODE" --overwrite "$TAINT"
+}
+
+# publish stores the settings in the cluster, from where kubeadm takes them on each node.
+publish() {
+  cat >"$work/config"
+  check_version
+  adm init phase upload-config all --config="$work/config"
+  if [ -n "$NEW_NAMES" ]; then # kubeadm keeps an existing certificate; the server notices the new one
+    sed "s|^  \"kind\": \"ClusterConfiguration\",|&\"certificatesDir\": \"$work\",|" "$work/config" >"$work/beside"
+    cp $etc/pki/ca.crt $etc/pki/ca.key "$work"
+    adm init phase certs apiserver --config="$work/beside"
+    cp "$work/apiserver.crt" "$work/apiserver.key" $etc/pki
+  fi
+}
+
+upgrade() {
+  check_version
+  # shellcheck disable=SC2086 # a subcommand with its flags
+  adm upgrade $HOW --ignore-preflight-errors="$IGNORE"
+  write_record
+}
+
+stopped() { ! ctr -n k8s.io tasks ls | grep -q "^$1 .* RUNNING"; }
+
+# renew ends the programs that read their certificates only when they start; the kubelet starts them again.
+renew() {
+  cat >"$work/config"
+  adm certs renew all --config="$work/config"
+  for name in kube-controller-manager kube-scheduler kube-apiserver; do
+    for id in $(ctr -n k8s.io containers ls -q "labels.\"io.kubernetes.container.name\"==$name"); do
+      stopped "$id" || ctr -n k8s.io tasks kill "$id"
+      again stopped "$id" || ctr -n k8s.io tasks kill -s KILL "$id"
+    done
+  done
+}
