@@ -6,6 +6,7 @@
 //	go run ./acceptance/bench hosts -hosts 1 -delay 50ms   100 ms there and back
 //	go run ./acceptance/bench offline                 no hosts, against Terraform where it is installed
 //	go run ./acceptance/bench images                  builds, against buildctl with the same graph
+//	go run ./acceptance/bench kubernetes -context=C   500 apps on a throw-away cluster, against kubectl diff
 //	go run ./acceptance/bench rollout                 agents restarted and drained, against the same by hand
 //
 // It is a program and not a test because a slow machine is no failure. What is
@@ -30,11 +31,12 @@ import (
 )
 
 var commands = map[string]func(ctx context.Context, args []string) error{
-	"hosts":   hosts,
-	"images":  imagesCommand,
-	"offline": offline,
-	"rollout": rolloutCommand,
-	"relay":   relay, // hosts starts it for -delay where the kernel cannot delay
+	"hosts":      hosts,
+	"images":     imagesCommand,
+	"offline":    offline,
+	"kubernetes": kubernetes,
+	"rollout":    rolloutCommand,
+	"relay":      relay, // hosts starts it for -delay where the kernel cannot delay
 }
 
 func main() {
