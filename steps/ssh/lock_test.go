@@ -32,7 +32,7 @@ func eventually(t *testing.T, what string, ok func() bool) {
 
 func TestLock(t *testing.T) {
 	t.Parallel()
-	for name, path := range map[string]string{"flock": "", "no flock": "SetEnv PATH=@bin"} {
+	for name, path := range map[string]string{"flock": "", "no flock": "SetEnv HOME=@ PATH=@bin"} {
 		t.Run(name, func(t *testing.T) {
 			s := startSSHD(t, path)
 			if path != "" {

@@ -136,6 +136,8 @@ func startSSHD(t *testing.T, config string, types ...string) *sshd {
 	if err := os.Chmod(writeFile(t, filepath.Join(s.dir, "authorized_keys"), read(t, s.client+".pub")), 0o644); err != nil {
 		t.Fatal(err)
 	}
+	// The shell must not run the profile of this machine's user, which may be slow and may print anything.
+	fmt.Fprintf(&text, "SetEnv HOME=%s\n", s.dir)
 	conf := fmt.Sprintf("%s\n%sAuthorizedKeysFile %s/authorized_keys\nStrictModes no\nPidFile none\nUsePAM no\nPermitRootLogin yes\nLogLevel VERBOSE\n",
 		strings.ReplaceAll(config, "@", s.dir+"/"), text.String(), s.dir)
 	writeFile(t, filepath.Join(s.dir, "config"), conf)
