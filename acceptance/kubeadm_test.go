@@ -103,6 +103,13 @@ func (l *nodeLab) apply(flags ...string) string {
 
 func (l *nodeLab) edit(pairs ...string) { l.t.Helper(); rewrite(l.t, l.dir, "main.cf.hcl", pairs...) }
 
+// forgetHost removes the block of a host.
+func (l *nodeLab) forgetHost(name string) {
+	others := *l.s
+	others.Hosts = slices.DeleteFunc(slices.Clone(others.Hosts), func(h lab.Host) bool { return h.Name == name })
+	write(l.t, l.dir, "hosts.cf.hcl", harness.HostsHCL(&others, lab.UserOps, true))
+}
+
 // refused expects that the plan of an edit fails, and undoes the edit.
 func (l *nodeLab) refused(from, to, words string) {
 	l.t.Helper()
@@ -318,9 +325,7 @@ kubernetes "main" {
 		want(t, r.Stderr, `quorum`)
 	}
 	l.kubectl("k2", "wait node/k1 --for=condition=Ready=Unknown --timeout=5m")
-	alive := *l.s
-	alive.Hosts = slices.DeleteFunc(slices.Clone(alive.Hosts), func(h lab.Host) bool { return h.Name == "k1" })
-	write(t, l.dir, "hosts.cf.hcl", harness.HostsHCL(&alive, lab.UserOps, true))
+	l.forgetHost("k1")
 	l.edit("[host.k1,", "[host.k4,")
 	l.apply("-forget=k1")
 	l.wantNodes(newerKubernetes, "k2", "k3", "k4", "w1")

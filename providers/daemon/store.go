@@ -30,10 +30,14 @@ type Store struct {
 	// Loses says in sentences what a restore costs. Caveat, if any, is a warning for every backup.
 	Loses, Caveat string
 	// Address is set if the copy includes the identity of its member. It is then restored to a single
-	// member with the same Address, and a later apply adds the others. Started are operations that
-	// follow the start of that member.
+	// member with the same Address, and a later apply adds the others.
 	Address string
-	Started []plan.Operation
+	// These are optional operations of a restore. Stopped follow the stop of the service, and Replaced the
+	// arrival of the data; run identifies the attempt. Started follow the start of all members.
+	Stopped, Started []plan.Operation
+	Replaced         func(run string) []plan.Operation
+	// Instead has the keys of resources whose work these operations do. A restore leaves them alone.
+	Instead []string
 
 	unfinished steps.File
 }

@@ -29,6 +29,7 @@ import (
 const unpacked, stopped = "backup unpacked", "stopped for the restore"
 
 func replaced(store string) string { return store + " restored" }
+func started(store string) string  { return store + " started" }
 
 // Restore is one attempt to restore a backup.
 type Restore struct {
@@ -49,11 +50,11 @@ func (r Restore) Aside() string {
 // stop. Being targeted, the plan removes nothing. It leaves out the objects of APIs, such as apps,
 // because they can only be compared with the restored data.
 func (r Restore) Desired(declared *plan.Desired) (d *plan.Desired, targets []string) {
-	now, groups := *declared, map[string]bool{}
+	now, groups, instead := *declared, map[string]bool{}, map[string]bool{}
 	// Passes protect members that run, and would replace the resources that are edited here.
 	now.Resources, now.Sequences = nil, nil
 	for _, res := range declared.Resources {
-		if res.Spec.Claim().Shared {
+		if res.Spec.Claim().Shared || declared.APIs[res.Lane] != nil {
 			continue
 		}
 		res := new(*res)
@@ -62,6 +63,11 @@ func (r Restore) Desired(declared *plan.Desired) (d *plan.Desired, targets []str
 			target := blockOf(res)
 			if r.replaces(s) && s.Store.Address != "" { // the rest of its block would begin a new cluster
 				target = added[len(added)-1].Key()
+			}
+			if r.replaces(s) {
+				for _, key := range s.Store.Instead {
+					instead[key] = true
+				}
 			}
 			now.Resources, groups[res.Group], targets = append(now.Resources, added...), true, append(targets, target)
 		}
@@ -74,6 +80,8 @@ func (r Restore) Desired(declared *plan.Desired) (d *plan.Desired, targets []str
 		// The stop of a member would wait for installations on the others, which wait for ZooKeeper.
 		if res.Preinstall = false; res.Gate {
 			res.Spec = firstStart{res.Spec}
+		} else if instead[res.Key()] {
+			res.Spec = untouched{res.Spec}
 		}
 	}
 	now.Groups = slices.Clone(declared.Groups)
@@ -112,6 +120,11 @@ func (g firstStart) Diff(in plan.Input) plan.Change {
 	return g.Spec.Diff(in)
 }
 
+// untouched is a resource whose work the restore does.
+type untouched struct{ plan.Spec }
+
+func (untouched) Diff(plan.Input) plan.Change { return plan.NoChange() }
+
 // blockOf returns the address of the block's instance that a resource comes from.
 func blockOf(res *plan.Resource) (block string) {
 	for _, name := range res.In {
@@ -138,12 +151,12 @@ func (r Restore) surround(configuration string, service *plan.Resource, s daemon
 	}
 	store, restored := s.Store, r.replaces(s)
 	if !restored {
-		add("stop", stop(s.Name), stopped, unpacked)
+		add("stop", stop(s.Name, nil), stopped, unpacked)
 	} else {
 		mark := daemon.Unfinished(configuration, s.Name)
 		// Without a group, its failure leaves the running member alone.
 		add("unpack", r.unpack(store, own(configuration, "restore-"+s.Name+".tar.gz")), unpacked).Group = ""
-		add("stop", stop(s.Name, steps.WriteFile{Path: mark, Mode: 0o600}), stopped, unpacked)
+		add("stop", stop(s.Name, store.Stopped, steps.WriteFile{Path: mark, Mode: 0o600}), stopped, unpacked)
 		add("data", r.data(store, s.Name), replaced(store.Name),
 			slices.Concat(service.Needs, service.Triggers, []string{stopped})...)
 		add("release", release(mark), "", replaced(store.Name))
@@ -154,7 +167,10 @@ func (r Restore) surround(configuration string, service *plan.Resource, s daemon
 	service.Triggers = append(slices.Clip(service.Triggers), list[len(list)-1].Key())
 	if restored && store.Address != "" {
 		s.Role = nil // it has no cluster to consider
-		add("lead", always("it continues as the only member", store.Started...), "", service.Key())
+	}
+	if restored && store.Started != nil {
+		service.In = append(slices.Clip(service.In), started(store.Name))
+		add("join", always("it takes its place in the restored cluster", store.Started...), "", started(store.Name))
 	}
 	s.Restored = true
 	service.Spec, service.Baseline = s, ""
@@ -232,13 +248,14 @@ func (r Restore) unpack(s *daemon.Store, archive string) step {
 		command("unpack the backup", unpack+s.Prepare, s, map[string]string{"archive": archive, "age": age}))
 }
 
-// stop stops a service after some other operations.
-func stop(name string, first ...plan.Operation) step {
+// stop stops a service between other operations.
+func stop(name string, last []plan.Operation, first ...plan.Operation) step {
 	service := steps.Service{Name: name}
 	return step{queries: []plan.Query{service}, change: func(f plan.Facts) plan.Change {
 		c := plan.Change{Ops: slices.Clip(first), Why: []string{name + " must not run while the data is replaced"}}
 		if have, _ := service.In(f); have.Loaded {
-			c.Ops, c.Risk.Level = append(c.Ops, steps.ServiceDo{Name: name, Verb: steps.Stop}), plan.Restart
+			c.Ops = append(append(c.Ops, steps.ServiceDo{Name: name, Verb: steps.Stop}), last...)
+			c.Risk.Level = plan.Restart
 		}
 		return c
 	}}
@@ -267,10 +284,12 @@ func (r Restore) data(s *daemon.Store, service string) step {
 	}
 	out.change = func(f plan.Facts) plan.Change {
 		// Its package may have started the service since it was stopped.
-		c := plan.Change{Risk: plan.Risk{Level: plan.Irreversible}, Ops: []plan.Operation{
-			steps.ServiceDo{Name: service, Verb: steps.Stop},
-			command("replace the data", swap, s, map[string]string{"aside": r.Aside()}),
-		}}
+		c := plan.Change{Risk: plan.Risk{Level: plan.Irreversible}}
+		c.Ops = append([]plan.Operation{steps.ServiceDo{Name: service, Verb: steps.Stop}}, s.Stopped...)
+		c.Ops = append(c.Ops, command("replace the data", swap, s, map[string]string{"aside": r.Aside()}))
+		if s.Replaced != nil {
+			c.Ops = append(c.Ops, s.Replaced(r.Run)...)
+		}
 		for _, dir := range dirs {
 			d := plan.Delta{Field: dir, After: "the backup of " + r.Created.UTC().Format(time.RFC3339)}
 			if have, _ := (steps.File{Path: dir}).In(f); have.Kind != steps.Absent {

@@ -137,7 +137,7 @@ func (w *Writer) Write(m Manifest, content func(Entry) io.ReadCloser) error {
 		from := content(e)
 		err := e.check(io.TeeReader(from, archive))
 		if from.Close(); err != nil {
-			return fmt.Errorf("%s from %s: %w", e.Name, e.Host, err)
+			return fmt.Errorf("the copy of %s from %s: %w", e.Name, e.Host, err)
 		}
 	}
 	for _, finish := range []func() error{archive.Close, w.plain.Close, w.file.Sync} {

@@ -22,9 +22,9 @@ func (a *app) backupCommand() *cobra.Command {
 	c := &cobra.Command{Use: "backup [DIR]", Short: "Writes the state of the cluster to one encrypted file",
 		Args: argsBetween(0, 1, "at most one directory"),
 		Long: `Copies the data of ZooKeeper, with the state of Marathon and Metronome in it, the
-registry of the Mesos masters, the raft log of swarms, and the ledgers of all hosts.
-Nothing stops. The file is always encrypted with age: give public keys, or a
-passphrase in a file or in the variable ` + passphraseVariable + `.
+registry of the Mesos masters, the raft log of swarms, the etcd of Kubernetes, and the
+ledgers of all hosts. Nothing stops. The file is always encrypted with age: give public
+keys, or a passphrase in a file or in the variable ` + passphraseVariable + `.
 
 backup locks the hosts that have such data. It writes no file unless it gets all
 data, and never replaces an existing file.`,
@@ -94,14 +94,14 @@ func (a *app) restoreCommand() *cobra.Command {
 	c := &cobra.Command{Use: "restore FILE [DIR]", Short: "Replaces the state of the cluster with a backup",
 		Args: argsBetween(1, 2, "the file of a backup, and at most one directory"),
 		Long: `Verifies a backup, makes a plan, says what will be lost, asks for confirmation and
-applies the plan. It stops all ZooKeeper servers, masters and frameworks, gives each
-member the data of the backup, and starts them together. New hosts are installed on
-the way, and agents get the addresses of new servers. The replaced data stays on
-each host, beside the new data. A swarm is restored onto a single manager.
+applies the plan. It stops all ZooKeeper servers, masters, frameworks and control
+planes, gives each member the data of the backup, and starts them together. New hosts
+are installed on the way, and agents and workers get their addresses. The replaced data
+stays on each host, beside the new data. A swarm is restored onto a single manager.
 
-Tasks keep running, but Marathon and Metronome kill those that started after the
-backup. restore removes nothing and leaves apps as the backup has them: run plan
-afterwards. After any interruption, run the same command again.`,
+Tasks keep running, but the platforms end those that started after the backup.
+restore removes nothing and leaves apps as the backup has them: run plan afterwards.
+After any interruption, run the same command again.`,
 		Example: `  clusterform restore -identity=key.txt prod.backup
   clusterform restore -passphrase-file=pass -target=zookeeper.main prod.backup`}
 	f.hostFlags.register(c.Flags())

@@ -15,11 +15,12 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// table is a query for some fields of objects in all namespaces.
+// table is a query for some fields of objects in all namespaces. It asks one short question first, because kubectl
+// tries five times to list the kinds of a server that doesn't answer.
 func table(arguments string, paths ...string) steps.Output {
-	return steps.Output{Timeout: time.Minute, Script: asAdmin + "get --all-namespaces " + arguments +
-		` -o 'jsonpath={range .items[*]}{.metadata.namespace}/{.metadata.name}|{` + strings.Join(paths, "}|{") +
-		`}{"\n"}{end}'`}
+	return steps.Output{Timeout: time.Minute, Script: asAdmin + "get --raw /version >/dev/null || exit\n" + asAdmin +
+		"get --all-namespaces " + arguments + ` -o 'jsonpath={range .items[*]}{.metadata.namespace}/{.metadata.name}|{` +
+		strings.Join(paths, "}|{") + `}{"\n"}{end}'`}
 }
 
 const isReady = `.status.conditions[?(@.type=="Ready")].status`

@@ -155,7 +155,8 @@ func (m member) exists(lanes map[string]plan.Facts) string {
 	switch {
 	case len(nodes) > 0:
 		return "these hosts are still in the previous one: " + diag.Listed(nodes, 5) + ". Keep one of its control " +
-			"planes in control_planes until the new ones have joined. If it is lost, run on these hosts: kubeadm reset"
+			"planes in control_planes until the new ones have joined. If all are lost, run clusterform restore. " +
+			"Without a backup, run on these hosts: kubeadm reset"
 	case len(unread) > 0 && lanes != nil:
 		return "one may exist on " + diag.Listed(unread, 5) + ", which couldn't be read"
 	}

@@ -112,14 +112,19 @@ revoke() {
   done
 }
 
-# snapshot saves etcd, and keeps the last five copies. A copy ends with the digest of the rest.
+# save writes a snapshot of etcd into a file. A snapshot ends with the digest of the rest.
+save() {
+  echo '{}' | etcd maintenance/snapshot | sed -n 's/.*"blob":"\([^"]*\)".*/\1/p' | base64 -d >"$1"
+  [ "$(head -c -32 "$1" | sha256sum | cut -c 1-64)" = "$(tail -c 32 "$1" | od -An -v -tx1 | tr -d ' \n')" ] ||
+    fail "The snapshot of etcd is incomplete. Check the space in $(dirname "$1")."
+}
+
+# snapshot saves etcd, and keeps the last five copies.
 snapshot() {
   umask 077
   dir=/var/backups/etcd
   mkdir -p $dir
-  echo '{}' | etcd maintenance/snapshot | sed -n 's/.*"blob":"\([^"]*\)".*/\1/p' | base64 -d >$dir/new
-  [ "$(head -c -32 $dir/new | sha256sum | cut -c 1-64)" = "$(tail -c 32 $dir/new | od -An -v -tx1 | tr -d ' \n')" ] ||
-    fail "The snapshot of etcd is incomplete. Check the space in $dir."
+  save $dir/new
   file=$dir/$(date -u +%Y-%m-%dT%H%M%SZ).db
   mv $dir/new "$file"
   echo "saved $file"
@@ -191,14 +196,76 @@ upgrade() {
 
 stopped() { ! ctr -n k8s.io tasks ls | grep -q "^$1 .* RUNNING"; }
 
-# renew ends the programs that read their certificates only when they start; the kubelet starts them again.
-renew() {
-  cat >"$work/config"
-  adm certs renew all --config="$work/config"
-  for name in kube-controller-manager kube-scheduler kube-apiserver; do
-    for id in $(ctr -n k8s.io containers ls -q "labels.\"io.kubernetes.container.name\"==$name"); do
+# end stops programs of the control plane. A running kubelet starts them again.
+end() {
+  for name; do
+    for id in $(ctr -n k8s.io containers ls -q "labels.\"io.kubernetes.container.name\"==$name,$in_system"); do
       stopped "$id" || ctr -n k8s.io tasks kill "$id"
       again stopped "$id" || ctr -n k8s.io tasks kill -s KILL "$id"
     done
+  done
+}
+in_system='labels."io.kubernetes.pod.namespace"==kube-system'
+
+# renew ends the programs that read their certificates only when they start.
+renew() {
+  cat >"$work/config"
+  adm certs renew all --config="$work/config"
+  end kube-controller-manager kube-scheduler kube-apiserver
+}
+
+# copy_data fills the directories of a backup. It leaves out the certificates that name this host.
+copy_data() {
+  save "$PWD/member/snapshot.db"
+  sed -n 's/^  "version": "\([0-9]*\.[0-9]*\).*/\1/p' $etc/clusterform.json >member/version
+  cp -RLp $etc/pki/. pki
+  for name in apiserver apiserver-etcd-client apiserver-kubelet-client front-proxy-client etcd/server etcd/peer \
+    etcd/healthcheck-client; do
+    rm -f pki/$name.crt pki/$name.key
+  done
+}
+
+check_copy() {
+  have=$(cat "${member:?}/version")
+  [ "$have" = "$MINOR" ] ||
+    fail "The backup is of Kubernetes $have, but $MINOR is declared. Restore it with its own minor version."
+}
+
+stop_plane() {
+  [ ! -e $etc/manifests/etcd.yaml ] || end kube-controller-manager kube-scheduler kube-apiserver etcd
+}
+
+# revive makes a control plane from the copy in $DIR. It needs no other node. The token gives etcd a new identity, so
+# that it rejects former members. The higher revision makes clients drop what they have cached.
+revive() {
+  cat >"$work/config"
+  check_version
+  image=$(kubeadm config images list --config="$work/config" | grep '/etcd:')
+  ctr -n k8s.io images ls -q | grep -qxF "$image" || adm config images pull --config="$work/config"
+  ctr -n k8s.io run --rm --mount "type=bind,src=$DIR,dst=/copy,options=rbind:rw" "$image" "restore-$RUN" \
+    etcdutl snapshot restore /copy/snapshot.db --data-dir=/copy/new --name="$NODE" --initial-cluster="$PEERS" \
+    --initial-advertise-peer-urls="https://$ADDRESS:2380" --initial-cluster-token="$RUN" \
+    --bump-revision=1000000000 --mark-compacted
+  mv "$DIR"/new/member/* "$DIR"
+  rm -r "$DIR/new" "$DIR/snapshot.db" "$DIR/version"
+  chmod 700 "$DIR/.."
+  rm -f $etc/admin.conf $etc/super-admin.conf $etc/controller-manager.conf $etc/scheduler.conf $etc/kubelet.conf \
+    /var/lib/kubelet/pki/kubelet-client-*.pem $etc/clusterform.joining
+  write_record
+  systemctl daemon-reload
+  systemctl enable --quiet kubelet
+  for phase in 'certs all' 'kubeconfig all' 'etcd local' 'control-plane all' kubelet-start; do
+    # shellcheck disable=SC2086 # a phase with its part
+    adm init phase $phase --config="$work/config"
+  done
+}
+
+# settle does the rest of kubeadm init, which needs a running cluster.
+settle() {
+  cat >"$work/config"
+  again admin get node "$NODE"
+  for phase in mark-control-plane 'upload-config all' 'kubelet-finalize all'; do
+    # shellcheck disable=SC2086 # a phase with its part
+    again kubeadm init phase $phase --config="$work/config"
   done
 }

@@ -101,6 +101,9 @@ func (m member) resources(in *providers.Instance) []*plan.Resource {
 	}
 	joined := d.Add("membership", m, slices.Concat(parts, m.describePlugins(d, tools))...)
 	d.Service.Role, d.Service.Settle = kubeletRole{}, time.Second
+	if m.ControlPlane && m.hasEtcd() {
+		d.Service = d.Service.With(m.store(upgraded.Key(), joined.Key()), in.World.Name)
+	}
 	service := d.Run("service", joined.Key())
 	last := d.Add("labels", attributes{m}, service.Key())
 	g := d.Add("gate", gate{m})
