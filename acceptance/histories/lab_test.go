@@ -149,7 +149,7 @@ func newHosts(t *testing.T, p programs) *labHosts {
 		t.Fatalf("lab up: %v", err)
 	}
 	w.at.ssh, _, _ = strings.Cut(harness.HostsHCL(w.lab, lab.UserOps, true), "\nhost ")
-	w.at.addresses = map[string]string{}
+	w.at.addresses, w.at.backups = map[string]string{}, t.TempDir()
 	for _, h := range w.lab.Hosts {
 		w.at.addresses[h.Name] = h.Address.String()
 	}

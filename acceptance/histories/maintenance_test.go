@@ -32,28 +32,29 @@ func (t *trial) maintain(n int, at cut) {
 		c.args = append(append([]string{"exec"}, c.args[1:]...), "-rolling", "--", "sync")
 	}
 	before := t.boots()
-	for {
+	for ; ; at = (cut{}) {
 		o := t.run(c, at)
-		o.maintained, o.exits, o.complete = targets, []int{0}, true
-		if at.signal == os.Kill && o.exit == -1 {
-			o.exits, o.complete = []int{-1}, false
-		}
-		if t.judge(o); o.complete {
+		if o.maintained = targets; t.finishes(o, at) {
 			break
 		}
-		at = cut{}
 	}
 	for host, id := range t.boots() {
 		may := c.args[0] != "exec" && slices.Contains(targets, host)
 		if rebooted := id != before[host]; rebooted && !may || !rebooted && may && c.args[0] == "reboot" {
-			panic(
-				violation{
-					"the right hosts reboot",
-					fmt.Sprintf("after %q, %s has rebooted: %v", c.args, host, rebooted),
-				},
-			)
+			text := fmt.Sprintf("after %q, %s has rebooted: %v", c.args, host, rebooted)
+			panic(violation{"the right hosts reboot", text})
 		}
 	}
+}
+
+// finishes judges a run that must succeed unless it is killed, and reports whether it has.
+func (t *trial) finishes(o *outcome, at cut) bool {
+	o.exits, o.complete = []int{0}, true
+	if at.signal == os.Kill && o.exit == -1 {
+		o.exits, o.complete = []int{-1}, false
+	}
+	t.judge(o)
+	return o.complete
 }
 
 func (t *trial) boots() map[string]string {

@@ -51,6 +51,7 @@ func newMachine(w *memory, name string, latency time.Duration) *machine {
 		m.Files[p] = n
 	}
 	m.Files["/etc/default"] = m.Files["/etc"]
+	m.put(steps.PathsFor("test", "").Dir, m.Files["/etc"]) // the lock of a real host makes it
 	enabled := conformance.Service{Active: "inactive", Enabled: "enabled"}
 	m.Offers = map[string][]string{"zookeeper": {"3.8.0-11"}, "haproxy": {"2.6.12-1"}}
 	m.PackageFiles[fmt.Sprintf("%064d", 1)] = conformance.PackageFile{Name: "mesos", Version: "1.11.0-2.0.1"}
@@ -147,12 +148,40 @@ func (m *machine) script(c steps.Command) {
 				return path.Dir(p) == word(loop[1]) && n.Kind == steps.Regular && !kept
 			})
 		}
+	} else if c.Env["keys"] != "" {
+		m.onStore(c)
 	} else if strings.Contains(c.Script, "kill -USR1") {
 		m.w.mesos.shutDown(m)
 	} else if strings.Contains(c.Script, "--kill-who=all") {
 		m.w.mesos.endTasks(m, "TASK_LOST")
 	} else if !strings.Contains(c.Script, "haproxy -c") && !strings.HasPrefix(c.Script, "exec sync ") {
 		m.w.unknown("%s:\n%s", c.Label, c.Script)
+	}
+}
+
+// onStore does the commands of backups and restores. The daemons have no data here, but the order must be right.
+func (m *machine) onStore(c steps.Command) {
+	copied := archiveOf(c.Env["keys"])
+	switch archive := c.Env["archive"]; c.Label {
+	case "copy the data":
+		m.put(archive, regular(string(copied)))
+	case "unpack the backup":
+		if m.Files[archive].Digest != plan.Hash(copied) {
+			m.w.t.Errorf("%s isn't the copy of its store", archive)
+		}
+		delete(m.Files, archive)
+	default:
+		stopped := []string{"zookeeper", "marathon", "metronome"}
+		if c.Env["keys"] == "log" {
+			stopped = []string{"mesos-master"}
+		}
+		for _, other := range m.w.machines {
+			for _, service := range stopped {
+				if other.runs(service) {
+					m.w.t.Errorf("%s runs on %s while its data is replaced", service, other.name)
+				}
+			}
+		}
 	}
 }
 

@@ -10,12 +10,15 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/google/shlex"
 
 	"github.com/clusterform/clusterform/cmd/inprocess"
 	"github.com/clusterform/clusterform/plan"
@@ -71,7 +74,7 @@ func newMemory(t *testing.T, archives []string) *memory {
 		disks: map[string]conformance.Hosts{"test": {}, "other": {}}}
 	w.at = site{addresses: map[string]string{}, sources: fmt.Sprintf(memorySources, 1, 2, 3), mesos: "1.11.0",
 		archives: archives, noRelease: "it needs hosts", startup: 20 * time.Second, interval: 5 * time.Second,
-		limit: 90 * time.Second}
+		limit: 90 * time.Second, backups: t.TempDir()}
 	w.mesos = newMesos(w)
 	contents := map[string][]string{fmt.Sprintf("%064d", 3): {"bin/metronome"}}
 	for n, path := range archives {
@@ -159,6 +162,24 @@ func (s *session) Open(ctx context.Context, name string) (plan.Lane, error) {
 		return nil, err
 	}
 	return s.calls.Over(name, lane{l, s, s.w.machines[name]}), nil
+}
+
+var download = regexp.MustCompile(`^echo (\w+); exec cat -- (\S+)$`)
+
+// Execute sends a file, as a backup asks for it.
+func (s *session) Execute(_ context.Context, host, line string, t ssh.Terminal) (int, error) {
+	words, _ := shlex.Split(line) // nothing matches after an error
+	found := download.FindStringSubmatch(words[len(words)-1])
+	if found == nil {
+		s.w.unknown("the command %s", line)
+		return 1, nil
+	}
+	l, content := lane{s: s, m: s.w.machines[host]}, ""
+	err := l.send(func() { content = l.m.Files[strings.Trim(found[2], "'")].Content })
+	if err == nil {
+		_, err = io.WriteString(t.Out, found[1]+"\n"+content)
+	}
+	return 0, err
 }
 
 type lane struct {

@@ -141,11 +141,11 @@ func (t *trial) restarts(o *outcome, daemon key) bool {
 	}
 	switch daemon.name {
 	case "zookeeper":
-		return o.mayChange(zookeeper)
+		return o.restores || o.mayChange(zookeeper)
 	case "marathon", "metronome": // they exit when they lose ZooKeeper or the master
 		return t.restarts(o, key{pidOf, "m1", "zookeeper"}) || t.restarts(o, key{pidOf, "m1", "mesos-master"})
 	case "mesos-master": // it exits when its session with the only ZooKeeper server expires
-		return o.mayChange(zookeeper) || o.mayChange(ofMesos(daemon.of))
+		return o.restores || o.mayChange(zookeeper) || o.mayChange(ofMesos(daemon.of))
 	case "haproxy":
 		return false
 	}

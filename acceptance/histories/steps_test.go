@@ -160,9 +160,18 @@ var actions = []action{
 	{"maintain", 2, nil, func(t *trial, _ change, n int) { t.maintain(n, cut{}) }},
 	{"kill-maintain", 1, nil, func(t *trial, _ change, n int) { t.maintain(n, cutAt(os.Kill, n)) }},
 	{"drain", 1, nil, func(t *trial, _ change, n int) { t.drain(n) }},
+	{"backup", 1, nil, func(t *trial, _ change, n int) { t.backUp(killedIfOdd(n)) }},
+	{"restore", 1, nil, func(t *trial, _ change, n int) { t.restore(killedIfOdd(n)) }},
 	{"other", 1, nil, func(t *trial, _ change, _ int) { t.applyOther() }},
 	{"hand-over", 1, nil, func(t *trial, _ change, _ int) { t.handOver() }},
 	{"released", 1, harmless, func(t *trial, c change, n int) { t.applyReleased(c, n) }},
+}
+
+func killedIfOdd(n int) cut {
+	if n%2 == 0 {
+		return cut{}
+	}
+	return cutAt(os.Kill, n)
 }
 
 // harmless selects changes that the released version makes without its known faults.

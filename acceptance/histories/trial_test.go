@@ -50,6 +50,8 @@ type outcome struct {
 	allowed map[key][]string // values, where they may differ from those before
 	// maintained are the hosts that the run may take down.
 	maintained []string
+	// restores says that the run may restart the daemons that have the data of a backup.
+	restores bool
 	// complete says that the run must leave nothing to do.
 	complete bool
 }

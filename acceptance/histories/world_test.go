@@ -50,6 +50,7 @@ type site struct {
 	sources   string // the blocks package_source
 	mesos     string // the version
 	archives  []string
+	backups   string // a directory
 	noJobs    bool   // there is no Metronome
 	noLimits  bool   // a real agent drops tasks with limits, because it has no cgroups isolators here
 	noRelease string // why the released binary can't run, "" if it can
@@ -272,20 +273,25 @@ func get(w world, url string, into any) bool {
 	return status == http.StatusOK && json.Unmarshal(answer, into) == nil
 }
 
+// archiveOf returns an archive with one file, whose content is its name.
+func archiveOf(name string) []byte {
+	var b bytes.Buffer
+	z := gzip.NewWriter(&b)
+	a := tar.NewWriter(z)
+	// Writing to memory doesn't fail.
+	_ = a.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(name))})
+	_, _ = io.WriteString(a, name)
+	_, _ = a.Close(), z.Close()
+	return b.Bytes()
+}
+
 // writeArchives writes the releases of the site, and returns their paths.
 func writeArchives(t *testing.T) (paths []string) {
 	dir := t.TempDir()
 	for n := range releases {
 		name := fmt.Sprint("release-", n)
-		var b bytes.Buffer
-		z := gzip.NewWriter(&b)
-		a := tar.NewWriter(z)
-		// Writing to memory doesn't fail.
-		_ = a.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(name))})
-		_, _ = io.WriteString(a, name)
-		_, _ = a.Close(), z.Close()
 		paths = append(paths, filepath.Join(dir, name+".tar.gz"))
-		if err := os.WriteFile(paths[n], b.Bytes(), 0o644); err != nil {
+		if err := os.WriteFile(paths[n], archiveOf(name), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}

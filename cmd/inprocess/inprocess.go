@@ -14,17 +14,24 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/steps/ssh"
 )
 
+// Lanes are the hosts of a test.
+type Lanes interface {
+	plan.Lanes
+	Execute(ctx context.Context, host, line string, t ssh.Terminal) (int, error)
+}
+
 // Run runs clusterform without a terminal, and returns its exit code.
-func Run(ctx context.Context, lanes plan.Lanes, signals <-chan os.Signal, out io.Writer, args ...string) int {
+func Run(ctx context.Context, lanes Lanes, signals <-chan os.Signal, out io.Writer, args ...string) int {
 	return cli.Main(ctx, cli.World{
 		Args: args, Stdin: strings.NewReader(""), Stdout: out, Stderr: out, Signals: signals,
 		Hosts: func(*eval.Result, run.HostOptions) (run.Hosts, diag.List) { return hosts{lanes}, nil },
 	})
 }
 
-type hosts struct{ plan.Lanes }
+type hosts struct{ Lanes }
 
 func (hosts) LockStatus(context.Context, string) (plan.LockState, error) {
 	return plan.LockState{}, errors.ErrUnsupported
