@@ -51,6 +51,7 @@ const (
 	Network        Feature = "named network" // name
 	StopGrace      Feature = "time to stop"  // duration, as text
 	Backoff        Feature = "growing delay between restarts"
+	Retries        Feature = "failed runs that are tried again"
 	Unreachable    Feature = "wait for unreachable hosts"
 	StopOrder      Feature = "order of scaling down"
 	Role           Feature = "role for resources"

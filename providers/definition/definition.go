@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -136,4 +137,31 @@ func shownAs(v any) string {
 		return x
 	}
 	return string(Encoded(v))
+}
+
+// Take removes the value at a path, and the objects that held nothing else.
+func Take(o JSON, path string) any {
+	first, rest, deeper := strings.Cut(path, ".")
+	v := o[first]
+	if inner := Member(o, first); deeper {
+		if v = Take(inner, rest); inner == nil || len(inner) > 0 {
+			return v
+		}
+	}
+	delete(o, first)
+	return v
+}
+
+// Place sets the value at a path, unless it is nil.
+func Place(o JSON, path string, v any) {
+	switch first, rest, deeper := strings.Cut(path, "."); {
+	case v == nil:
+	case !deeper:
+		o[first] = v
+	default:
+		if Member(o, first) == nil {
+			o[first] = JSON{}
+		}
+		Place(Member(o, first), rest, v)
+	}
 }

@@ -28,7 +28,7 @@ func Provider() providers.Provider {
 func Kind() app.Kind {
 	return app.Kind{
 		Runs: app.Jobs, Block: "metronome", Schema: &nativeBlock{}, Recognise: recognise, Left: abandoned,
-		Doc: "other settings of a run, under Metronome's names", Split: split,
+		Doc: "other settings of a run, under Metronome's names", Split: split, Describe: describe,
 		Of: func(handle any) app.Platform {
 			if h, ok := handle.(*Handle); ok {
 				return h

@@ -130,5 +130,9 @@ func jobTakes() map[app.Feature]app.Equal {
 	out := maps.Clone(takes)
 	out[app.Scheduled] = differs("starting_deadline limits only how late a run is created; its pod can wait for a " +
 		"node without a limit. concurrent = false doesn't count manual runs, or runs on another platform.")
+	out[app.Retries] = app.Equal{Fit: app.Differs, Says: "Kubernetes counts the attempts of a run instead of their " +
+		"time. Its deadline also stops a pod that still runs.", Argument: "retries",
+		Value: func(app.Setting) any { return 6.0 }} // the default of backoffLimit
+	out[app.Backoff] = differs("Kubernetes replaces a failed pod after 10 s, doubling up to 6 minutes.")
 	return out
 }

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -18,39 +17,35 @@ import (
 	"github.com/clusterform/clusterform/providers/marathon"
 )
 
-// plainFeatures are the fields that are one feature each. usual are the values, as JSON, that ask for nothing:
-// the defaults of fields.txt and normal.go in any version.
-var plainFeatures = []struct {
-	path    string
-	feature app.Feature
-	usual   string
-}{
-	{"user", app.User, ""},
-	{"tty", app.Terminal, ""},
-	{"disk", app.Disk, "0"},
-	{"gpus", app.GPUs, "0"},
-	{"resourceLimits.cpus", app.CPULimit, `"unlimited"`},
-	{"resourceLimits.mem", app.MemoryLimit, ""},
-	{"fetch", app.Fetch, ""},
-	{"secrets", app.StoredSecret, ""},
-	{"env", app.StoredSecret, ""},
-	{"container.docker.pullConfig", app.StoredSecret, ""},
-	{"container.docker.privileged", app.Privileged, ""},
-	{"container.docker.forcePullImage", app.AlwaysPull, ""},
-	{"taskKillGracePeriodSeconds", app.StopGrace, ""},
-	{"backoffSeconds", app.Backoff, "1"},
-	{"backoffFactor", app.Backoff, "1.15"},
-	{"maxLaunchDelaySeconds", app.Backoff, "300 3600"},
-	{"unreachableStrategy", app.Unreachable, `{"expungeAfterSeconds":0,"inactiveAfterSeconds":0} ` +
-		`{"expungeAfterSeconds":600,"inactiveAfterSeconds":300}`},
-	{"residency", app.Unreachable, ""},
-	{"killSelection", app.StopOrder, `"YOUNGEST_FIRST"`},
-	{"role", app.Role, `"*"`},
-	{"acceptedResourceRoles", app.Role, `["*"]`},
-	{"dependencies", app.Dependencies, ""},
-	{"readinessChecks", app.Readiness, ""},
-	{"check", app.OtherChecks, ""},
-	{"executor", "", `"//cmd"`},
+// plainFeatures has as usual values the defaults of fields.txt and normal.go in any version.
+var plainFeatures = []definition.Plain{
+	{Path: "user", Feature: app.User},
+	{Path: "tty", Feature: app.Terminal},
+	{Path: "disk", Feature: app.Disk, Usual: "0"},
+	{Path: "gpus", Feature: app.GPUs, Usual: "0"},
+	{Path: "resourceLimits.cpus", Feature: app.CPULimit, Usual: `"unlimited"`},
+	{Path: "resourceLimits.mem", Feature: app.MemoryLimit},
+	{Path: "fetch", Feature: app.Fetch},
+	{Path: "secrets", Feature: app.StoredSecret},
+	{Path: "env", Feature: app.StoredSecret},
+	{Path: "container.docker.pullConfig", Feature: app.StoredSecret},
+	{Path: "container.docker.privileged", Feature: app.Privileged},
+	{Path: "container.docker.forcePullImage", Feature: app.AlwaysPull},
+	{Path: "taskKillGracePeriodSeconds", Feature: app.StopGrace},
+	{Path: "backoffSeconds", Feature: app.Backoff, Usual: "1"},
+	{Path: "backoffFactor", Feature: app.Backoff, Usual: "1.15"},
+	{Path: "maxLaunchDelaySeconds", Feature: app.Backoff, Usual: "300 3600"},
+	{Path: "unreachableStrategy", Feature: app.Unreachable,
+		Usual: `{"expungeAfterSeconds":0,"inactiveAfterSeconds":0} ` +
+			`{"expungeAfterSeconds":600,"inactiveAfterSeconds":300}`},
+	{Path: "residency", Feature: app.Unreachable},
+	{Path: "killSelection", Feature: app.StopOrder, Usual: `"YOUNGEST_FIRST"`},
+	{Path: "role", Feature: app.Role, Usual: `"*"`},
+	{Path: "acceptedResourceRoles", Feature: app.Role, Usual: `["*"]`},
+	{Path: "dependencies", Feature: app.Dependencies},
+	{Path: "readinessChecks", Feature: app.Readiness},
+	{Path: "check", Feature: app.OtherChecks},
+	{Path: "executor", Usual: `"//cmd"`},
 }
 
 // mentions are the names that only Mesos and Marathon provide.
@@ -66,92 +61,49 @@ var mentions = []app.Mention{
 		Says: "It uses MARATHON_APP_VERSION, which other platforms don't set. Set your own variable in env."}},
 }
 
-// describer takes a definition apart into settings.
-type describer struct {
-	writer
-	out []app.Setting
-}
+type describer struct{ definition.Describer }
 
 // describe implements app.Kind.Describe. What it doesn't know stays a setting without a feature.
 func describe(in *providers.Instance) ([]app.Setting, diag.List) {
-	d := &describer{writer: writer{Writer: definition.Writer{In: in, Kind: "app"}, s: &app.Spec{},
-		p: Platform{Handle: &marathon.Handle{Version: oldest}}}}
-	if d.Native("marathon", readOnly); !d.Diags.HasErrors() && !isPod(d.Def) {
-		d.modernise()
+	w := &writer{Writer: definition.Writer{In: in, Kind: "app"}, s: &app.Spec{},
+		p: Platform{Handle: &marathon.Handle{Version: oldest}}}
+	if w.Native("marathon", readOnly); !w.Diags.HasErrors() && !isPod(w.Def) {
+		w.modernise()
 	}
-	if d.Diags.HasErrors() {
-		return nil, d.Diags
+	if w.Diags.HasErrors() {
+		return nil, w.Diags
 	}
+	d := &describer{definition.Describer{Writer: &w.Writer}}
 	if isPod(d.Def) {
 		d.Def = fromPod(d.Def)
-		d.add("containers", app.Containers, "", take(d.Def, "containers"))
+		d.Add("containers", app.Containers, "", take(d.Def, "containers"))
 	}
 	tidy(d.Def)
-	for _, step := range []func(){d.ports, d.task, d.checks, d.volumes, d.engine, d.constraints, d.upgrade} {
-		step()
-	}
+	d.ports()
+	d.Argument("id", "name")
+	d.Argument("container.docker.image", "image")
+	d.Argument("instances", "instances")
+	d.Task()
+	d.checks()
+	d.Volumes("container.volumes")
+	d.Parameters("container.docker.parameters")
+	d.constraints()
+	d.upgrade()
 	tidy(d.Def)
-	for _, row := range plainFeatures {
-		if v := take(d.Def, row.path); v != nil && !slices.Contains(strings.Fields(row.usual), string(encoded(v))) {
-			if row.feature == app.StopGrace {
-				v = fmt.Sprint(v, "s")
-			}
-			d.add(row.path, row.feature, "", v)
-		}
-	}
+	d.Plain(plainFeatures)
 	take(d.Def, "container.type")
-	for _, name := range slices.Sorted(maps.Keys(member(d.Def, "container"))) {
-		d.add("container."+name, "", "", nil)
-	}
+	d.Rest("container")
 	for _, name := range slices.Sorted(maps.Keys(d.Def)) {
-		if name != "container" && (fields().Has(name) || podFields().Has(name)) { // Marathon ignores others
-			d.add(name, "", "", nil)
+		if fields().Has(name) || podFields().Has(name) { // Marathon ignores others
+			d.Add(name, "", "", nil)
 		}
 	}
-	return d.out, nil
-}
-
-func (d *describer) add(path string, f app.Feature, key string, value any) {
-	d.out = append(d.out, app.Setting{Name: path, At: d.At(path), Feature: f, Key: key, Value: value})
-}
-
-// common adds a setting that all platforms have an argument or a block for.
-func (d *describer) common(path string, write func(b *providers.Body, at string)) {
-	s := app.Setting{Name: path, At: d.At(path)}
-	write(&s.Common, "")
-	if setPlace(&s.Common, s.At); len(s.Common.Attrs)+len(s.Common.Blocks) > 0 {
-		d.out = append(d.out, s)
-	}
-}
-
-func setPlace(b *providers.Body, at diag.Range) {
-	b.Range = at
-	for name, a := range b.Attrs {
-		b.Attrs[name] = providers.Value{Value: a.Value, At: at}
-	}
-	for i := range b.Blocks {
-		setPlace(&b.Blocks[i].Body, at)
-	}
+	return d.Settings, nil
 }
 
 // written returns the app's own blocks of a type.
 func (d *describer) written(typ string) []providers.NestedBlock {
 	return providers.Filter(d.In.Body.Blocks, func(n providers.NestedBlock) bool { return n.Type == typ })
-}
-
-func (d *describer) task() {
-	for _, f := range [][2]string{{"id", "name"}, {"container.docker.image", "image"}, {"instances", "instances"}} {
-		if v := take(d.Def, f[0]); v != nil {
-			d.common(f[0], func(b *providers.Body, at string) { b.Set(f[1], definition.ToCty(v), at) })
-		}
-	}
-	for _, field := range []string{"cmd", "args", "cpus", "mem", "env", "labels"} {
-		d.common(field, func(b *providers.Body, at string) {
-			own := object{field: take(d.Def, field)}
-			(&definition.Reader{Def: own, Body: b, At: at}).Task()
-			place(d.Def, "env", own["env"]) // what refers to secrets
-		})
-	}
 }
 
 var (
@@ -169,7 +121,7 @@ func (d *describer) ports() {
 	if len(own) == 0 && defined == nil && mapped == nil && d.usesDefaultPort() {
 		ports = []object{{"name": "default"}}
 	}
-	d.common(path, func(b *providers.Body, at string) {
+	d.Common(path, func(b *providers.Body, at string) {
 		for i, p := range ports {
 			if host && !fixed {
 				p["servicePort"] = take(p, "port")
@@ -184,25 +136,21 @@ func (d *describer) ports() {
 			}
 			b.Block("port", port, cmp.Or(text(take(p, "name")), unnamedPort(i)))
 			if n := number(take(p, "servicePort"), 0); n > 0 {
-				d.add(fmt.Sprintf("%s[%d]", path, i), app.ServicePort, "", n)
+				d.Add(fmt.Sprintf("%s[%d]", path, i), app.ServicePort, "", n)
 			}
 			for _, field := range slices.Sorted(maps.Keys(p)) {
-				d.add(fmt.Sprintf("%s[%d].%s", path, i, field), "", "", nil)
+				d.Add(fmt.Sprintf("%s[%d].%s", path, i, field), "", "", nil)
 			}
 		}
 	})
-	for i, n := range objects(take(d.Def, "networks")) {
-		if modeOf(n) == "container" {
-			d.add(fmt.Sprintf("networks[%d]", i), app.Network, "", text(n["name"]))
-		}
-	}
+	d.Networks("networks")
 	labels := slices.Collect(maps.Keys(member(d.Def, "labels")))
 	if given, _ := d.In.Body.Attrs["labels"].Value.UnmarkDeep(); !given.IsNull() {
 		labels = slices.AppendSeq(labels, maps.Keys(given.AsValueMap()))
 	}
 	routed := slices.ContainsFunc(own, func(p providers.NestedBlock) bool { return len(p.Body.Blocks) > 0 })
 	if !routed && slices.ContainsFunc(labels, ofProxies.MatchString) {
-		d.out = append(d.out, app.Setting{Name: "labels", Feature: app.LabelledRoute,
+		d.Settings = append(d.Settings, app.Setting{Name: "labels", Feature: app.LabelledRoute,
 			At: cmp.Or(d.In.Body.Attrs["labels"].At, d.At("labels"))})
 	}
 }
@@ -224,7 +172,7 @@ func (d *describer) usesDefaultPort() bool {
 func (d *describer) checks() {
 	var ports []string
 	own := d.written("port")
-	for _, s := range d.out {
+	for _, s := range d.Settings {
 		if len(own) == 0 {
 			own = s.Common.Blocks
 		}
@@ -243,80 +191,20 @@ func (d *describer) checks() {
 		})
 		left := object{"healthChecks": []any{h}}
 		if i == 0 {
-			d.common(path, func(b *providers.Body, at string) {
+			d.Common(path, func(b *providers.Body, at string) {
 				readHealth(&definition.Reader{Def: left, Body: b, At: at}, ports)
 			})
 		}
 		if len(left) > 0 {
-			d.add(path, app.OtherChecks, "", nil)
+			d.Add(path, app.OtherChecks, "", nil)
 		}
 	}
 }
-
-func (d *describer) volumes() {
-	for i, v := range objects(take(d.Def, "container.volumes")) {
-		switch path := fmt.Sprintf("container.volumes[%d]", i); {
-		case v["persistent"] != nil:
-			d.add(path, app.Persistent, "", nil)
-		case v["external"] != nil:
-			d.add(path, app.ExternalVolume, "", nil)
-		case v["secret"] != nil:
-			d.add(path, app.StoredSecret, "", nil)
-		case !strings.HasPrefix(text(v["hostPath"]), "/"): // in the sandbox
-			d.add(path, "", "", nil)
-		default:
-			d.common(path, func(b *providers.Body, at string) {
-				var volume providers.Body
-				if volume.SetText("host", text(v["hostPath"]), at); v["mode"] == "RO" {
-					volume.Set("read_only", cty.True, at)
-				}
-				b.Block("volume", volume, text(v["containerPath"]))
-			})
-		}
-	}
-}
-
-// options are the parameters of docker run that are features.
-var options = map[string]app.Feature{"user": app.User, "cap-add": app.Capability}
-
-func (d *describer) engine() {
-	for i, p := range objects(take(d.Def, "container.docker.parameters")) {
-		key, path := text(p["key"]), fmt.Sprintf("container.docker.parameters[%d]", i)
-		d.add(path, cmp.Or(options[key], app.EngineOption), key, p["value"])
-	}
-}
-
-// operators has the features of constraints: for an attribute, and for the host name.
-var operators = map[string][2]app.Feature{
-	"UNIQUE":   {app.PerAttribute, app.PerHost},
-	"MAX_PER":  {app.PerAttribute, app.PerHost},
-	"IS":       {app.AttributeIs, app.OnHost},
-	"CLUSTER":  {app.AttributeIs, app.OnHost},
-	"LIKE":     {app.AttributeIs, app.OnHost},
-	"UNLIKE":   {app.AttributeIsNot, app.NotOnHost},
-	"GROUP_BY": {app.Spread, app.SpreadHosts},
-}
-
-var plainName = regexp.MustCompile(`^[\w.-]+$`)
 
 func (d *describer) constraints() {
 	for i, c := range constraintsOf(d.Def) {
 		c = append(c, "", "", "")
-		key, operator, value := strings.TrimPrefix(c[0], "@"), strings.ToUpper(c[1]), any(c[2])
-		f := operators[operator][0]
-		if key == "hostname" {
-			f = operators[operator][1]
-		}
-		switch {
-		case f == app.PerHost || f == app.PerAttribute:
-			n, _ := strconv.Atoi(c[2])
-			value = float64(max(1, n))
-		case operator == "CLUSTER" && c[2] == "":
-			f = app.Together
-		case strings.HasSuffix(operator, "LIKE") && !plainName.MatchString(c[2]):
-			f = app.HostPattern
-		}
-		d.add(fmt.Sprintf("constraints[%d]", i), f, key, value)
+		d.Constraint(fmt.Sprintf("constraints[%d]", i), c[0], c[1], c[2])
 	}
 	delete(d.Def, "constraints")
 }
@@ -324,8 +212,8 @@ func (d *describer) constraints() {
 func (d *describer) upgrade() {
 	u, _ := take(d.Def, "upgradeStrategy").(object)
 	if healthy := number(u["minimumHealthCapacity"], 1); healthy < 1 {
-		d.add("upgradeStrategy", app.StopFirst, "", 1-healthy)
+		d.Add("upgradeStrategy", app.StopFirst, "", 1-healthy)
 	} else if number(u["maximumOverCapacity"], 1) < 1 {
-		d.add("upgradeStrategy", app.StartFirst, "", u["maximumOverCapacity"])
+		d.Add("upgradeStrategy", app.StartFirst, "", u["maximumOverCapacity"])
 	}
 }

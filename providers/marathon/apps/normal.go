@@ -21,6 +21,7 @@ const ownerLabel = definition.OwnerLabel
 var (
 	copied, encoded, member, objects = definition.Copied, definition.Encoded, definition.Member, definition.Objects
 	differences, withheld, size      = definition.Differences, definition.Withheld, definition.Len
+	take, place                      = definition.Take, definition.Place
 )
 
 // tidy removes fields that mean the same as missing ones. Empty lists of ports stay: an app

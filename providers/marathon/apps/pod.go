@@ -29,33 +29,6 @@ var moved = map[string]string{
 	"unreachableStrategy":   "scheduling.unreachableStrategy",
 }
 
-// take removes the value at a path, and the objects that held nothing else.
-func take(o object, path string) any {
-	first, rest, deeper := strings.Cut(path, ".")
-	v := o[first]
-	if inner := member(o, first); deeper {
-		if v = take(inner, rest); inner == nil || len(inner) > 0 {
-			return v
-		}
-	}
-	delete(o, first)
-	return v
-}
-
-// place sets the value at a path, unless it is nil.
-func place(o object, path string, v any) {
-	switch first, rest, deeper := strings.Cut(path, "."); {
-	case v == nil:
-	case !deeper:
-		o[first] = v
-	default:
-		if member(o, first) == nil {
-			o[first] = object{}
-		}
-		place(member(o, first), rest, v)
-	}
-}
-
 // fromPod returns the definition of a pod in the form of this package. Fields that have that form
 // already override the others. Whatever is malformed stays, for the checks to name.
 func fromPod(pod object) object {
