@@ -179,6 +179,36 @@ func TestOldRecoveryErrors(t *testing.T) {
 	}
 }
 
+// The gate must see an executor fail that the restarted agent has given up, or whose calls it rejects.
+func TestExecutorsSettle(t *testing.T) {
+	n := cluster.Node{Host: &providers.Host{Name: "a1"}, IP: "10.0.0.21", Port: 5051}
+	v := version.Must(version.NewVersion("1.11.0"))
+	cl := &deployment{Cluster: &cluster.Cluster{Version: v, Masters: onePlace()}}
+	facts := func(terminating, tasks string) plan.Facts {
+		own, list := cl.Metrics(n), agent.FrameworksOf(cl.Metrics(n))
+		list.Body = `{"type":"GET_TASKS"}`
+		metrics := `{"slave/registered":1,"slave/tasks_running":1,"slave/executors_terminating":` + terminating + `}`
+		return plan.Facts{own.Key(): steps.HTTPFact{Status: 200, Body: []byte(metrics)},
+			list.Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"get_tasks":{"launched_tasks":[` + tasks + `]}}`)}}
+	}
+	const plain, inPod = `{"task_id":{"value":"a"}}`, `{"task_id":{"value":"b"},"executor_id":{"value":"pod"}}`
+	gate := cl.agentGate(n, &cluster.Group{Daemons: cluster.Daemons{WorkDir: "/w"}}, nil)
+	wait := func(tasks string) steps.WaitFor {
+		return gate.Diff(plan.Input{Facts: facts("1", tasks), Changed: []string{"service"}}).Ops[0].(steps.WaitFor)
+	}
+	settles := map[string]time.Duration{plain: tasksSettle, plain + "," + inPod: podsSettle, "": podsSettle}
+	for tasks, want := range settles {
+		if got := wait(tasks).Settle; got != want {
+			t.Errorf("the tasks %s must run for %s, want %s", tasks, got, want)
+		}
+	}
+	for terminating, want := range map[string]bool{"1": true, "2": false} {
+		if ok, last := wait(plain).Until(facts(terminating, plain)); ok != want {
+			t.Errorf("with %s terminating executors: %v %s", terminating, ok, last)
+		}
+	}
+}
+
 // The gate also waits for the frameworks that were connected: Marathon exits when the leading
 // master does.
 func TestFrameworksAreBack(t *testing.T) {

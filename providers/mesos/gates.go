@@ -135,9 +135,12 @@ func masterWell(f plan.Facts, own steps.HTTP) (bool, string) {
 	return true, ""
 }
 
-// executorsSettle is how long the tasks of a restarted agent must keep running. An executor that
-// the agent rejects registers first, and exits a moment later.
-const executorsSettle = 2 * time.Second
+// These say how long the tasks of a restarted agent must keep running. The executor of a pod registers first, and
+// exits a moment later if the agent rejects its calls. An executor of a single task is either back or terminating
+// when the agent registers (reregisterExecutorTimeout in src/slave/slave.cpp), so a second reading is enough.
+const podsSettle, tasksSettle = 2 * time.Second, 200 * time.Millisecond
+
+const terminating = "slave/executors_terminating"
 
 // agentGate waits for an agent to be registered.
 func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window) gate {
@@ -162,11 +165,17 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 	before := w.AsBefore(own, agent.State{WorkDir: g.WorkDir}.Latest(), unit)
 	jump := c.jumpOf(n, g.From)
 	now := func(in plan.Input, wait steps.WaitFor) steps.WaitFor {
+		wait.Until = wellBut(operator.HealthOf(in.Facts, own).Metrics["slave/recovery_errors"])
 		if keepsTasks(w, jump.Drains(in.Facts), operator.HealthOf(in.Facts, own)) {
 			wait.Timeout = min(wait.Timeout, c.inTime())
-			wait.Settle = executorsSettle
+			if wait.Settle = podsSettle; agent.OnlyPlainTasks(in.Facts, own) {
+				wait.Settle, wait.Interval = tasksSettle, tasksSettle
+				wait = until(wait, nil, func(f plan.Facts) (bool, string) {
+					return operator.Metric(f, own, terminating) <= operator.Metric(in.Facts, own, terminating),
+						"it is ending an executor"
+				})
+			}
 		}
-		wait.Until = wellBut(operator.HealthOf(in.Facts, own).Metrics["slave/recovery_errors"])
 		more, as := before(in.Facts)
 		return until(wait, more, as)
 	}

@@ -98,6 +98,16 @@ func readTasks(f plan.Facts, metrics steps.HTTP) (tasks map[taskID]taskView, kno
 	return out, true
 }
 
+// OnlyPlainTasks reports whether the agent has listed its tasks, and all run in Mesos' executors for single tasks.
+func OnlyPlainTasks(f plan.Facts, metrics steps.HTTP) bool {
+	var answer message.Tasks
+	if got, _ := tasksOf(metrics).In(f); json.Unmarshal(got.Body, &answer) != nil || answer.Get == nil {
+		return false
+	}
+	all := slices.Concat(answer.Get.Pending, answer.Get.Queued, answer.Get.Launched)
+	return len(all) > 0 && !slices.ContainsFunc(all, func(t message.Task) bool { return t.Executor.Value != "" })
+}
+
 // UsersOf names the tasks that an agent runs with a persistent volume.
 func UsersOf(metrics steps.HTTP) func(f plan.Facts, volume string) []string {
 	return func(f plan.Facts, volume string) (names []string) {

@@ -133,6 +133,7 @@ type Task struct {
 	ID        ID `json:"task_id"`
 	Framework ID `json:"framework_id"`
 	Agent     ID `json:"agent_id"`
+	Executor  ID `json:"executor_id"` // only in pods, and with an executor of the framework
 	State     string
 	Statuses  []struct {
 		Reason, Message string
