@@ -4,13 +4,11 @@ package acceptance
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
-	"github.com/clusterform/clusterform/acceptance/standin"
 )
 
 const appsHCL = `
@@ -90,14 +88,7 @@ app "shop" {
 func TestAcceptanceApps(t *testing.T) {
 	inTurn(t)
 	s := newLab(t, "accapps", javaBase, "m1")
-	core, err := corePackage()
-	if err != nil {
-		t.Fatal(err)
-	}
-	pkg, err := standin.BuildMarathonDeb(t.Context(), standin.Options{OutDir: filepath.Join(filepath.Dir(binary), "packages")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	core, pkg := standIns(t)
 	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(appsHCL, core, pkg), "app.cf.hcl": appHCL, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
 	said := func(r harness.Result, patterns ...string) {
 		t.Helper()

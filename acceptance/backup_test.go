@@ -19,7 +19,6 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
-	"github.com/clusterform/clusterform/acceptance/standin"
 )
 
 // With this snapCount, the servers write snapshots and begin new logs while they are copied.
@@ -36,7 +35,7 @@ zookeeper "main" {
 }
 
 mesos "prod" {
-  version   = "1.11.0"
+  version   = %q
   source    = package_source.mesos
   zookeeper = zookeeper.main
 
@@ -59,7 +58,7 @@ marathon "main" {
   version = "1.10.26"
   source  = package_source.marathon
   mesos   = mesos.prod
-  heap    = "128MB"
+  heap    = "256MB"
   flags   = { reconciliation_interval = 10000 }
 }
 
@@ -172,21 +171,14 @@ func (l *backupLab) backUp(args ...string) int {
 // restores over the running cluster.
 func TestAcceptanceBackup(t *testing.T) {
 	inTurn(t)
+	mesos, marathon := packages(t)
 	s := newLab(t, "accbackup", javaBase, "m1", "m2", "m3", "n1", "n2", "n3", "a1", "a2")
-	core, err := corePackage()
-	if err != nil {
-		t.Fatal(err)
-	}
-	pkg, err := standin.BuildMarathonDeb(t.Context(),
-		standin.Options{OutDir: filepath.Join(filepath.Dir(binary), "packages")})
-	if err != nil {
-		t.Fatal(err)
-	}
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(backupHCL, core, pkg), "key": key.String()})
+	d := at(t, map[string]string{"key": key.String(),
+		"main.cf.hcl": fmt.Sprintf(backupHCL, mesos.File, marathon, mesos.Version)})
 	l := &backupLab{t: t, s: s, d: d}
 	l.declare("m1", "m2", "m3")
 	must(t, d, 0, "apply", "-auto-approve")

@@ -12,7 +12,6 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
-	"github.com/clusterform/clusterform/acceptance/standin"
 )
 
 // firstCluster sets up a daemon as many first clusters have it. Both hosts get Debian's ZooKeeper
@@ -183,15 +182,7 @@ external_proxy "edge" {
 func TestAcceptanceAppsInUse(t *testing.T) {
 	inTurn(t)
 	s := newLab(t, "accappsinuse", javaBase, "m1")
-	core, err := corePackage()
-	if err != nil {
-		t.Fatal(err)
-	}
-	packages := filepath.Join(filepath.Dir(binary), "packages")
-	pkg, err := standin.BuildMarathonDeb(t.Context(), standin.Options{OutDir: packages})
-	if err != nil {
-		t.Fatal(err)
-	}
+	core, pkg := standIns(t)
 	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(appsHCL, core, pkg), "db.cf.hcl": databaseHCL,
 		"users.cf.hcl": databaseUsersHCL, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
 	must(t, d, 0, "apply", "-auto-approve")

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -30,14 +29,8 @@ const leavingGateway, leavingProxy = "10.75.0.1", "10.75.0.12"
 // TestAcceptanceLeavingMesos follows the tutorial while a client asks every route 50 times a second.
 func TestAcceptanceLeavingMesos(t *testing.T) {
 	inTurn(t)
-	mesos, err := realMesos()
-	marathon := os.Getenv("CLUSTERFORM_ACCEPTANCE_MARATHON")
-	switch {
-	case err != nil:
-		t.Fatal(err)
-	case (mesos.File == "") != (marathon == ""):
-		t.Skip("set both CLUSTERFORM_ACCEPTANCE_MESOS and CLUSTERFORM_ACCEPTANCE_MARATHON, or neither")
-	case mesos.File != "" && !standin.RunsDocker(mesos.Version):
+	mesos, marathon := realPackages(t)
+	if mesos.File != "" && !standin.RunsDocker(mesos.Version) {
 		t.Skipf("Mesos %s can't run Docker on lab hosts", mesos.Version)
 	}
 	var client *steadyClient
@@ -48,8 +41,7 @@ func TestAcceptanceLeavingMesos(t *testing.T) {
 		switch is := func(start string) bool { return strings.HasPrefix(command, start) }; {
 		case is("clusterform lab up"):
 			if mesos.File != "" {
-				file, _ := filepath.Abs(marathon) // it fails only without a working directory
-				shell(fmt.Sprintf("cp %s mesos.deb; cp %s marathon.deb", steps.Quote(mesos.File), steps.Quote(file)))
+				shell(fmt.Sprintf("cp %s mesos.deb; cp %s marathon.deb", steps.Quote(mesos.File), steps.Quote(marathon)))
 				exports = "export CLUSTERFORM_VAR_mesos_version=" + mesos.Version + "; "
 				command += " -packages=" + strings.Join(append(mesos.Needs, "lsb-release", "unzip"), ",")
 			}

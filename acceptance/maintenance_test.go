@@ -4,13 +4,11 @@ package acceptance
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
-	"github.com/clusterform/clusterform/acceptance/standin"
 )
 
 // boots returns the boot id of each host.
@@ -157,17 +155,7 @@ func TestAcceptancePatch(t *testing.T) {
 func TestAcceptanceReboot(t *testing.T) {
 	inTurn(t)
 	s := newLab(t, "accreboot", javaBase, "m1", "m2", "m3")
-	core, err := corePackage()
-	if err != nil {
-		t.Fatal(err)
-	}
-	pkg, err := standin.BuildMarathonDeb(
-		t.Context(),
-		standin.Options{OutDir: filepath.Join(filepath.Dir(binary), "packages")},
-	)
-	if err != nil {
-		t.Fatal(err)
-	}
+	core, pkg := standIns(t)
 	all := strings.NewReplacer("= host.m1", "= [host.m1, host.m2, host.m3]")
 	d := at(t, map[string]string{
 		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),

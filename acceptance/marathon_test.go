@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
-	"github.com/clusterform/clusterform/acceptance/standin"
 )
 
 // packagesHCL are the sources of the doubles.
@@ -146,14 +144,7 @@ func TestAcceptanceMarathon(t *testing.T) {
 	for _, h := range hosts {
 		bare[h] = snapshot(t, s, h, false)
 	}
-	core, err := corePackage()
-	if err != nil {
-		t.Fatal(err)
-	}
-	pkg, err := standin.BuildMarathonDeb(t.Context(), standin.Options{OutDir: filepath.Join(filepath.Dir(binary), "packages")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	core, pkg := standIns(t)
 	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(marathonHCL, core, pkg), "jobs.cf.hcl": fmt.Sprintf(metronomeHCL, metronomePackage(t)), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
 	r := must(t, d, 0, "apply", "-auto-approve")
 	want(t, r.Stdout, `marathon\.main`, `metronome\.main`, `next runs: \w{3} [\d-]+ [\d:]+ CES?T, `)

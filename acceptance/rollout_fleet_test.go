@@ -99,6 +99,47 @@ var realMesos = sync.OnceValues(func() (standin.Package, error) {
 	return standin.PackageOf(context.Background(), file, standin.Options{})
 })
 
+// realPackages returns the real Mesos and the file of a real Marathon, which only work together. Both are empty for
+// the stand-ins.
+func realPackages(t *testing.T) (mesos standin.Package, marathon string) {
+	t.Helper()
+	mesos, err := realMesos()
+	if marathon = os.Getenv("CLUSTERFORM_ACCEPTANCE_MARATHON"); marathon != "" && err == nil {
+		marathon, err = filepath.Abs(marathon)
+	}
+	if err != nil {
+		t.Fatal(err)
+	} else if (mesos.File == "") != (marathon == "") {
+		t.Skip("set both CLUSTERFORM_ACCEPTANCE_MESOS and CLUSTERFORM_ACCEPTANCE_MARATHON, or neither")
+	}
+	return mesos, marathon
+}
+
+// packages returns the real Mesos and Marathon if there are any, and otherwise the stand-ins.
+func packages(t *testing.T) (mesos standin.Package, marathon string) {
+	t.Helper()
+	if mesos, marathon = realPackages(t); mesos.File != "" {
+		return mesos, marathon
+	}
+	mesos.File, marathon = standIns(t)
+	mesos.Version = coreVersion
+	return mesos, marathon
+}
+
+// standIns returns the packages of the stand-ins for Mesos and Marathon.
+func standIns(t *testing.T) (mesos, marathon string) {
+	t.Helper()
+	mesos, err := corePackage()
+	if err == nil {
+		marathon, err = standin.BuildMarathonDeb(t.Context(),
+			standin.Options{OutDir: filepath.Join(filepath.Dir(binary), "packages")})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return mesos, marathon
+}
+
 // packageOf builds the package of a version, once for all tests. With a real package, tests
 // that need another version are skipped.
 func packageOf(t *testing.T, version string) string {

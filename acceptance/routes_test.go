@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
-	"github.com/clusterform/clusterform/acceptance/standin"
 )
 
 const edgeHCL = `
@@ -137,15 +135,7 @@ func (v *routeClient) saw(t *testing.T, during string, answers ...string) {
 func TestAcceptanceRoutes(t *testing.T) {
 	inTurn(t)
 	s := newLab(t, "accroutes", javaBase, "m1", "a1", "p")
-	core, err := corePackage()
-	if err != nil {
-		t.Fatal(err)
-	}
-	packages := filepath.Join(filepath.Dir(binary), "packages")
-	pkg, err := standin.BuildMarathonDeb(t.Context(), standin.Options{OutDir: packages})
-	if err != nil {
-		t.Fatal(err)
-	}
+	core, pkg := standIns(t)
 	cluster := strings.NewReplacer("hosts          = host.m1", "hosts = [host.m1, host.a1]",
 		"basic_auth {", "flags = { enable_features = \"task_killing\" }\nbasic_auth {").Replace(appsHCL)
 	web := `host = "web.example.com"`

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
-	"github.com/clusterform/clusterform/acceptance/standin"
 )
 
 const servingHCL = `
@@ -120,15 +118,7 @@ app "pod" {
 func TestAcceptanceAppsKeepServing(t *testing.T) {
 	inTurn(t)
 	s := newLab(t, "accserving", javaBase, "m1", "a1", "a2", "a3")
-	core, err := corePackage()
-	if err != nil {
-		t.Fatal(err)
-	}
-	packages := standin.Options{OutDir: filepath.Join(filepath.Dir(binary), "packages")}
-	pkg, err := standin.BuildMarathonDeb(t.Context(), packages)
-	if err != nil {
-		t.Fatal(err)
-	}
+	core, pkg := standIns(t)
 	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(servingHCL, core, pkg),
 		"apps.cf.hcl": fmt.Sprintf(slowAppsHCL, slowServer), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
 	must(t, d, 0, "apply", "-auto-approve")

@@ -4,27 +4,18 @@ package acceptance
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
-	"github.com/clusterform/clusterform/acceptance/standin"
 )
 
 // TestAcceptanceTeams deploys an app on the Marathon of another configuration.
 func TestAcceptanceTeams(t *testing.T) {
 	inTurn(t)
 	s := newLab(t, "accteams", javaBase, "m1")
-	core, err := corePackage()
-	if err != nil {
-		t.Fatal(err)
-	}
-	pkg, err := standin.BuildMarathonDeb(t.Context(), standin.Options{OutDir: filepath.Join(filepath.Dir(binary), "packages")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	core, pkg := standIns(t)
 	d := at(t, map[string]string{
 		"platform/main.cf.hcl":    fmt.Sprintf(appsHCL, core, pkg),
 		"platform/hosts.cf.hcl":   harness.HostsHCL(s, lab.UserOps, true),

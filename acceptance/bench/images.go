@@ -37,6 +37,7 @@ type imageBench struct {
 func imagesCommand(ctx context.Context, args []string) (err error) {
 	flags := newFlags("images")
 	runs := flags.Int("runs", 5, "runs of each; the median counts")
+	binary := flags.String("binary", "", "clusterform to measure; it is built from the sources by default")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -45,7 +46,7 @@ func imagesCommand(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	built, err := workDir(ctx, dir, "")
+	built, err := workDir(ctx, dir, *binary)
 	if err != nil {
 		return err
 	}
