@@ -34,7 +34,7 @@ app "site" {
   }
 }
 
-# Two of it would send each mail twice.
+# It must never run on both platforms. For updates on one of them, set that platform's own strategy.
 app "mailer" {
   platform  = marathon.main
   overlap   = false

@@ -24,7 +24,7 @@ func Hosts(in *providers.Instance, names providers.Attr[providers.Hosts],
 		}
 	}
 	if len(names.V) == 0 {
-		ds = diag.Errorf(names.Place(in.Range), "No hosts", "%s needs at least one host, but hosts is empty.", whole)
+		ds = diag.Errorf(names.Place(in.Range), "No hosts", "%s needs at least one host, but this list is empty.", whole)
 	}
 	return hosts, ds
 }

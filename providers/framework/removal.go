@@ -35,7 +35,9 @@ func (s left) Claim() plan.Claim     { return s.claim }
 func (s left) Diff(plan.Input) plan.Change {
 	ends := []plan.End{{Kind: s.of.Name, ID: s.of.Title, Shared: true, Users: s}}
 	return plan.Change{Action: plan.Forget, Ends: ends, Why: []string{fmt.Sprintf(
-		"running tasks go on without %[1]s, and Mesos kills them after %[2]s (failover_timeout). The %[3]s stay defined below %[4]s in ZooKeeper: a %[1]s that starts with that path in time takes both over. To end the tasks now, delete the %[3]s first",
+		"if it has %[3]s left, their running tasks go on without %[1]s, and Mesos kills them after %[2]s "+
+			"(failover_timeout). Unless ZooKeeper is removed too, they stay defined there below %[4]s: a %[1]s "+
+			"that starts with that path in time takes both over. To end the tasks now, delete the %[3]s first",
 		s.of.Title, s.claim.Data["failover_timeout"], s.of.Keeps, s.claim.ID)}}
 }
 

@@ -19,8 +19,9 @@ import (
 // error that names the flag to use instead.
 func (a *app) confirm(ctx context.Context, canAsk bool, question string) diag.List {
 	if !canAsk || !a.interactive() {
-		return problem("Nobody to ask",
-			"This command asks for confirmation, but there is no terminal (or -input=false or -json is set). Review a saved plan first (clusterform plan -out=FILE, then clusterform apply FILE), or add -auto-approve.")
+		return problem("Nobody to ask", "This command asks for confirmation, but there is no terminal (or "+
+			"-input=false or -json is set). Add -auto-approve. With apply, you can review a saved plan instead: "+
+			"clusterform plan -out=FILE.")
 	}
 	a.err.Print("\n" + question + "\nOnly \"yes\" goes on: ")
 	line, err := a.readLine(ctx)

@@ -314,7 +314,8 @@ func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOp
 			return s.paint(bold, fmt.Sprintf("No differences on the %s that answered; %d unreachable.", plural(len(p.Lanes)-lost, "host"), lost))
 		}
 		if o.Drift {
-			return s.paint(bold+green, "No drift.") + fmt.Sprintf(" %s is as declared on %s.", p.Name, plural(len(p.Lanes), "host"))
+			return s.paint(bold+green, "No drift.") +
+				fmt.Sprintf(" %s is as it was last applied on %s.", p.Name, plural(len(p.Lanes), "host"))
 		}
 		if p.Rollback && p.Last != nil {
 			return s.paint(bold+green, "Nothing to restore.") + fmt.Sprintf(" Everything that the last rollout of %s replaced is already restored.", p.Name)

@@ -189,7 +189,8 @@ func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes 
 		}
 	}
 	if have, ok := curl.In(f); ok && have.Kind == steps.Absent {
-		notes = append(notes, "the program curl isn't on this host yet: without it, tasks with an HTTP health check never get healthy. Add a package block for it")
+		notes = append(notes, "HTTP health checks of tasks need curl, which isn't on this host yet. "+
+			"Add a package block for it, unless this plan installs it")
 	}
 	if sys.Enforcing && p.docker() != "" {
 		notes = append(notes, "SELinux is enforcing on this host: if the Docker engine runs with --selinux-enabled (the default of CentOS 7's docker package, in /etc/sysconfig/docker), tasks can't access their sandbox")

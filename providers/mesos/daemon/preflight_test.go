@@ -121,7 +121,7 @@ func TestPreflight(t *testing.T) {
 		{name: "overlay on an old kernel", system: steps.SystemFact{Kernel: "3.16.0-4-amd64"}, want: map[string]string{"image_provisioner_backend": "overlay"}, problem: "needs Linux 4.0"},
 		{name: "no Docker", want: map[string]string{"containerizers": "docker,mesos", "executor_registration_timeout": "5mins"}, notes: []string{"Docker does not listen at /var/run/docker.sock"}},
 		{name: "pulls within a minute", want: map[string]string{"containerizers": "docker,mesos"}, there: []string{"/var/run/docker.sock"}, notes: []string{"5mins is safer"}},
-		{name: "no curl", bare: true, notes: []string{"tasks with an HTTP health check never get healthy"}},
+		{name: "no curl", bare: true, notes: []string{"HTTP health checks of tasks need curl"}},
 		{name: "modules file missing", files: map[string]string{"modules": "/nonexistent.json"}, notes: []string{"modules refers to /nonexistent.json"}},
 		{name: "modules file there", files: map[string]string{"modules": "/m.json"}, there: []string{"/m.json"}},
 		{name: "notes are for starts", files: map[string]string{"modules": "/nonexistent.json"}, settled: true, up: true},

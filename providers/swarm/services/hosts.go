@@ -82,7 +82,11 @@ func (p probe) Diff(in plan.Input) plan.Change {
 	if !p.needed() {
 		return plan.NoChange()
 	}
-	return p.File.Diff(in)
+	c := p.File.Diff(in)
+	if c.Action == plan.Create { // its claim is older than the need, so it may never have existed
+		c.Why = []string{"the health check of an app needs it"}
+	}
+	return c
 }
 
 // relayUnit stops with the engine, which it would otherwise start again through its socket.
