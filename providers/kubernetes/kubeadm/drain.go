@@ -109,6 +109,11 @@ func (m member) hasRoom(admin plan.Facts) bool {
 	})
 }
 
+// canMove reports whether a drain would start all pods of the node elsewhere.
+func (m member) canMove(admin state) bool {
+	return admin.unhealthy() == "" && m.hasRoom(admin.facts) && loadOf(admin.facts, m.name()).bare == nil
+}
+
 // drain returns the operation that moves the pods of the node, and adds its cost to a change. It evicts them, so it
 // respects their disruption budgets.
 func (m member) drain(c *plan.Change, in plan.Input) plan.Operation {

@@ -139,8 +139,11 @@ func TestPlans(t *testing.T) {
 		"an upgrade begins with a snapshot": {lines: three + next, want: "k1: save a snapshot of etcd, drain k1, " +
 			"upgrade the cluster\nk2: save a snapshot of etcd, drain k2, upgrade the node\n"},
 		"an app of one pod is restarted first": {lines: three + next, want: "restarted on other nodes: shop/web"},
-		"a patch needs no drain":               {lines: three + `version = "1.33.5"`, want: "w1: upgrade the node"},
-		"a minor version is skipped":           {lines: three + `version = "1.35.0"`, want: "can't skip", fails: true},
+		"a patch drains workers":               {lines: three + `version = "1.33.5"`, want: "w1: drain w1, upgrade the node"},
+		"a patch leaves the others":            {lines: three + `version = "1.33.5"`, want: "k3: save a snapshot of etcd, upgrade"},
+		"a patch leaves a pod without a controller": {lines: three + `version = "1.33.5"`,
+			edit: on("k1", podsTable, printed("shop/debug|w1|||True\n")), want: "w1: upgrade the node"},
+		"a minor version is skipped": {lines: three + `version = "1.35.0"`, want: "can't skip", fails: true},
 		"a downgrade": {lines: three + `version = "1.32.9"`,
 			want: "can't go back", fails: true},
 		"an upgrade with a sick member": {lines: three + next, edit: sick("k3"), want: "k3 isn't", fails: true},

@@ -103,8 +103,13 @@ func (u upgrade) Diff(in plan.Input) plan.Change {
 			label, how = "upgrade the cluster", "apply --yes v"+want.Version
 		}
 	}
-	if own.version().minor != m.version.minor { // pods don't survive a kubelet of another minor version
+	// Pods don't survive a kubelet of another minor version. They survive other restarts, but may count as not ready
+	// until their next probe (issue 100277 of Kubernetes), and then get no requests.
+	switch {
+	case own.version().minor != m.version.minor, m.Worker && m.canMove(cluster):
 		c.Ops = append(c.Ops, m.drain(&c, in))
+	case m.Worker:
+		c.Notes = append(c.Notes, "its pods can't move; they keep running, but may get no requests for a moment")
 	}
 	if configures || upgrades {
 		c.Ops = append(c.Ops, m.kubeadm(label, "upgrade", "", "HOW", how, "IGNORE", strings.Join(m.ignored, ",")))
