@@ -113,6 +113,8 @@ func running(t *testing.T, lines string) world {
 			ownNode.Key(): printed(`{"status": {"conditions": [{"type": "Ready", "status": "True"}]}}`)}
 		if w.facts[n.Host] = f; n.ControlPlane {
 			f[etcdHealth.Key()], f[serverReady.Key()] = printed(`{"health":"true"}`), printed("ok")
+			f[ownNode.Key()] = printed(`{"metadata": {"labels": {"` + planeLabel + `": ""}}, "spec": {"taints": ` +
+				`[{"key": "` + planeLabel + `"}]}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}`)
 			f[etcdMembers.Key()] = printed(string(members))
 			f[podsTable.Key()] = printed("shop/web-5d-x|w1|ReplicaSet|web-5d|True\nshop/log-x|w1|DaemonSet|log|True\n")
 			f[appsTable.Key()] = printed("shop/web|Deployment|1|1|\n")
@@ -140,7 +142,9 @@ func TestPlans(t *testing.T) {
 			"upgrade the cluster\nk2: save a snapshot of etcd, drain k2, upgrade the node\n"},
 		"an app of one pod is restarted first": {lines: three + next, want: "restarted on other nodes: shop/web"},
 		"a patch drains workers":               {lines: three + `version = "1.33.5"`, want: "w1: drain w1, upgrade the node"},
-		"a patch leaves the others":            {lines: three + `version = "1.33.5"`, want: "k3: save a snapshot of etcd, upgrade"},
+		"labels change after a drain": {lines: three + `version = "1.33.5"; labels = { w1 = { a = "b" } }`,
+			want: "label w1, wait for the node to be ready, uncordon w1"},
+		"a patch leaves the others": {lines: three + `version = "1.33.5"`, want: "k3: save a snapshot of etcd, upgrade"},
 		"a patch leaves a pod without a controller": {lines: three + `version = "1.33.5"`,
 			edit: on("k1", podsTable, printed("shop/debug|w1|||True\n")), want: "w1: upgrade the node"},
 		"a minor version is skipped": {lines: three + `version = "1.35.0"`, want: "can't skip", fails: true},
@@ -180,7 +184,7 @@ func TestPlans(t *testing.T) {
 			var said []string
 			for _, it := range p.Items {
 				switch it.Spec.(type) {
-				case member, upgrade:
+				case member, attributes, upgrade:
 					ops := providers.Map(it.Change.Ops, plan.Operation.Describe)
 					said = append(append(said, it.Lane+": "+strings.Join(ops, ", ")), it.Change.Notes...)
 				}

@@ -282,6 +282,8 @@ func (a attributes) Diff(in plan.Input) plan.Change {
 	if _, byUs := own.cordoned(); byUs {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "cordoned", Before: "true", After: "false"})
 		c.Why, c.Ops = []string{"an earlier run has left it cordoned"}, append(c.Ops, m.healthy(), m.uncordon(in))
+	} else if own.joined && len(c.Ops) > 0 && len(in.Earlier) > 0 { // this run may have cordoned it by then
+		c.Ops = append(c.Ops, m.healthy(), m.uncordon(in))
 	}
 	if len(c.Ops) == 0 {
 		return plan.NoChange()
