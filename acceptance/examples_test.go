@@ -52,7 +52,7 @@ var notApplied = map[string]string{
 	"packages-centos":   "there is no CentOS to be had; TestAcceptanceInstallMethods installs with dnf on a Debian host",
 	"port-mapping":      "packages are built without the isolator, and the plan refuses to change local ports of a kernel that is shared",
 	"upgrade":           "thirteen hosts; the tree is started by TestAcceptanceExampleTrees, with a stand-in of that version",
-	"monitoring":        "Diamond is no package of Debian; TestAcceptanceAgents applies the other method of the module",
+	"monitoring":        "its hosts have no Mesos; TestAcceptanceMonitoring has one like it",
 }
 
 // exampleEdits make an example fit the lab: fewer hosts.

@@ -4,25 +4,28 @@ package acceptance
 
 import (
 	"archive/tar"
+	"cmp"
 	"compress/gzip"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/lab"
 )
 
-// monitoringHCL sends a master's metrics to Graphite and an agent's to Debian's node exporter.
-// The same configuration installs the exporter and carbon.
+// monitoringHCL exports the metrics of a master and an agent by all methods. The same configuration
+// installs Debian's node exporter on both, and Graphite and Prometheus on a third host.
 const monitoringHCL = `
 package_source "mesos" {
   deb { file = %q }
 }
 
 mesos "dev" {
-  version    = "1.11.0"
+  version    = %q
   source     = package_source.mesos
   standalone = true
 
@@ -34,29 +37,41 @@ mesos "dev" {
   }
 }
 
-module "graphite" {
+module "diamond" {
   source          = "clusterform://monitoring"
   method          = "graphite"
   masters         = [host.m]
   interval        = 2
+  path_prefix     = "diamond"
   graphite_host   = host.g.address
   diamond_archive = { url = "%s/diamond.tar.gz", sha256 = %q }
+}
+
+module "graphite" {
+  source        = "clusterform://monitoring"
+  method        = "carbon"
+  masters       = [host.m]
+  agents        = [host.a]
+  interval      = 2
+  graphite_host = host.g.address
+  fetcher       = null
 }
 
 module "prometheus" {
   source   = "clusterform://monitoring"
   method   = "textfile"
+  masters  = [host.m]
   agents   = [host.a]
   interval = 2
 }
 
 package "exporter" {
-  on   = host.a
+  on   = [host.m, host.a]
   name = "prometheus-node-exporter"
 }
 
 service "exporter" {
-  on         = host.a
+  on         = [host.m, host.a]
   name       = "prometheus-node-exporter"
   depends_on = [package.exporter]
 }
@@ -97,6 +112,58 @@ service "carbon" {
   name       = "carbon-cache"
   restart_on = [file.carbon, file.carbon_conf]
 }
+
+package "servers" {
+  on         = host.g
+  names      = ["graphite-web", "prometheus"]
+  no_start   = true
+  depends_on = [package.carbon]
+}
+
+file "graphite_web" {
+  on      = host.g
+  path    = "/etc/systemd/system/graphite-web.service"
+  content = <<-EOT
+    [Service]
+    User=_graphite
+    ExecStartPre=/usr/bin/graphite-manage migrate --run-syncdb
+    ExecStart=/usr/bin/django-admin runserver --settings graphite.settings --noreload 127.0.0.1:8080
+    TimeoutStartSec=300
+
+    [Install]
+    WantedBy=multi-user.target
+  EOT
+}
+
+service "graphite-web" {
+  on         = host.g
+  restart_on = [package.servers, file.graphite_web]
+
+  health {
+    http    = "http://127.0.0.1:8080/version"
+    timeout = "5m"
+  }
+}
+
+file "prometheus" {
+  on         = host.g
+  path       = "/etc/prometheus/prometheus.yml"
+  validate   = "promtool check config %%s"
+  depends_on = [package.servers]
+  content = yamlencode({
+    scrape_configs = [{ job_name = "mesos", scrape_interval = "3s", static_configs = [{ targets = module.prometheus.targets }] }]
+  })
+}
+
+service "prometheus" {
+  on         = host.g
+  restart_on = [file.prometheus]
+
+  health {
+    http    = "http://127.0.0.1:9090/-/ready"
+    timeout = "5m"
+  }
+}
 `
 
 // diamondDouble replaces Diamond, which needs Python 2. It reads the same settings, asks the
@@ -123,24 +190,23 @@ while :; do
 done
 `
 
-// TestAcceptanceMonitoring checks that the metrics of the daemons arrive in Debian's carbon and
-// in the answers of Debian's node exporter.
+// TestAcceptanceMonitoring checks that the metrics of the daemons can be read from Debian's Graphite
+// and Debian's Prometheus.
 func TestAcceptanceMonitoring(t *testing.T) {
 	inTurn(t)
 	dir := t.TempDir()
-	deb, err := corePackage()
-	if err != nil {
-		t.Fatal(err)
-	}
+	deb, version := anyMesos(t)
 	diamond := filepath.Join(dir, "diamond.tar.gz")
 	packFiles(t, diamond, map[string]string{"bin/diamond": diamondDouble, "share/diamond/collectors/mesos/mesos.py": "# stands for the collector\n"})
-	s := newLab(t, "accmon", smallBase, "m", "a", "g")
+	base := smallBase
+	base.Offers = append([]string{"graphite-web", "prometheus"}, offers...)
+	s := newLab(t, "accmon", base, "m", "a", "g")
 	bare := map[string]string{}
 	// The host of carbon isn't compared, because Debian's package leaves files there.
 	for _, h := range []string{"m", "a"} {
 		bare[h] = snapshot(t, s, h, false)
 	}
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(monitoringHCL, deb, serve(t, s, dir), digest(t, diamond))})
+	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(monitoringHCL, deb, version, serve(t, s, dir), digest(t, diamond))})
 	must(t, d, 0, "apply", "-auto-approve")
 	must(t, d, 0, "plan", "-detailed-exitcode")
 
@@ -149,21 +215,62 @@ func TestAcceptanceMonitoring(t *testing.T) {
 	want(t, on(t, s, "a", scrape), `mesos_up\{daemon="agent"\} 1\n`, `mesos_slave_cpus_total\{daemon="agent"\}`, `node_textfile_scrape_error 0\n`,
 		`node_textfile_mtime_seconds\{file="[^"]*/mesos_agent.prom"\}`)
 
-	wsp := "/var/lib/graphite/whisper/servers/m/mesos/master/elected.wsp"
-	want(t, until(t, s, "g", "whisper-fetch --pretty --drop=nulls "+wsp+" | grep -w 1.000000"), "1.000000")
-	want(t, on(t, s, "g", "ls /var/lib/graphite/whisper/servers/m/mesos/master | wc -l"), `^[1-9]\d+`)
+	// Both functions wait until the newest value of a query is this one.
+	graphite := func(t *testing.T, target, value string) {
+		t.Helper()
+		eventuallyOn(t, s, "g", "curl -fsS -G -d format=raw -d noCache=1 -d from=-10min --data-urlencode 'target="+target+
+			"' http://127.0.0.1:8080/render", `[|,]`+value+`\.0(,None)*\n`)
+	}
+	prometheus := func(t *testing.T, query, value string) {
+		t.Helper()
+		eventuallyOn(t, s, "g", "promtool query instant http://127.0.0.1:9090 '"+query+"'", ` => `+value+` @`)
+	}
+	graphite(t, "servers.m.mesos.master.elected", "1")
+	graphite(t, "servers.m.mesos.master.slaves_active", "1")
+	graphite(t, "servers.a.mesos.slave.registered", "1")
+	graphite(t, "diamond.m.mesos.master.elected", "1")
+	prometheus(t, `sum(up{job="mesos"})`, "2")
+	prometheus(t, `mesos_master_slaves_active{instance="`+address(t, s, "m")+`:9100"}`, "1")
+	prometheus(t, `mesos_slave_registered{instance="`+address(t, s, "a")+`:9100"}`, "1")
+	prometheus(t, `sum(node_textfile_scrape_error)`, "0")
 
 	t.Run("an agent that is down", func(t *testing.T) {
-		on(t, s, "a", "systemctl stop mesos-slave")
-		until(t, s, "a", scrape+` | grep '^mesos_up{daemon="agent"} 0'`)
-		on(t, s, "a", "systemctl start mesos-slave")
-		until(t, s, "a", scrape+` | grep '^mesos_up{daemon="agent"} 1'`)
+		for _, step := range []struct{ verb, up string }{{"stop", "0"}, {"start", "1"}} {
+			on(t, s, "a", "systemctl "+step.verb+" mesos-slave")
+			prometheus(t, `mesos_up{daemon="agent"}`, step.up)
+			graphite(t, "servers.a.mesos.up.agent", step.up)
+		}
 	})
 
 	r := must(t, d, 0, "destroy", "-auto-approve")
 	for h, before := range bare {
 		if diff := difference(before, snapshot(t, s, h, false)); diff != "" {
 			t.Errorf("destroy left traces on %s:\n%s\n%s", h, diff, r)
+		}
+	}
+}
+
+// anyMesos returns the package of the real Mesos if the suites have one, or else that of the stand-in core.
+func anyMesos(t *testing.T) (file, version string) {
+	t.Helper()
+	real, err := realMesos()
+	if err != nil {
+		t.Fatal(err)
+	}
+	version = cmp.Or(real.Version, coreVersion)
+	return packageOf(t, version), version
+}
+
+// eventuallyOn repeats a script on a host until its output matches a pattern.
+func eventuallyOn(t *testing.T, s *lab.State, host, script, pattern string) {
+	t.Helper()
+	for end := time.Now().Add(3 * time.Minute); ; time.Sleep(2 * time.Second) {
+		out, err := harness.On(t.Context(), s, host, script)
+		if err == nil && regexp.MustCompile(pattern).MatchString(out) {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatalf("%s: %q isn't found (%v) in:\n%s", script, pattern, err, out)
 		}
 	}
 }

@@ -48,7 +48,8 @@ var variables = map[string]map[string]string{
 	"leaving-mesos":  {"mesos_deb": "deb", "mesos_version": "1.11.0", "marathon_deb": "marathon"},
 	"jenkins": {"admin_password": "sesame-open", "war": mirrored,
 		"plugins": "{ configuration-as-code = " + mirrored + ", mesos = " + mirrored + " }"},
-	"roles": {"operator_secret": "sesame-open"},
+	"roles":  {"operator_secret": "sesame-open"},
+	"sysdig": {"secret": "sesame-open"},
 	// Nothing listens at this address, so the digest of the base image is unknown, and the plan
 	// says so.
 	"image-builder-pattern": {"images": "127.0.0.1:1/library"},
@@ -84,7 +85,7 @@ func TestExamples(t *testing.T) {
 			for n := range res.Hosts {
 				h := conformance.NewHost()
 				h.Offers["zookeeper"] = []string{"3.8.0-11"}
-				h.Offers["diamond"], h.Offers["curl"] = []string{"4.0.515-5"}, []string{"7.88.1-10"}
+				h.Offers["curl"] = []string{"7.88.1-10"}
 				h.Offers["mesos"], h.Offers["marathon"] = []string{"1.11.0-2.0.1"}, []string{"1.10.26-1.debian9"}
 				h.Offers["haproxy"], h.Offers["openjdk-11-jre-headless"] = []string{"2.6.12-1"}, []string{"11.0.24+8-2"}
 				h.Offers["aventer-mesos"] = []string{"1.11.0-0.9.0.ubuntu2404"}
@@ -94,7 +95,8 @@ func TestExamples(t *testing.T) {
 					h.Files["/usr/lib/libmesos.so"] = conformance.Node{Kind: steps.Regular}
 				}
 				h.Offers["containernetworking-plugins"] = []string{"1.1.1-1"}
-				for _, name := range []string{"default-jre-headless", "fontconfig", "socat"} {
+				for _, name := range []string{"default-jre-headless", "fontconfig", "socat", "prometheus",
+					"prometheus-node-exporter", "sysdig", "falcosecurity-scap-dkms", "linux-headers-amd64"} {
 					h.Offers[name] = []string{"1.0-1"}
 				}
 				hosts[n] = h

@@ -2,13 +2,19 @@ package modules_test
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
@@ -41,6 +47,9 @@ func load(t *testing.T, text string) (conformance.Hosts, string) {
 	p, hosts := planned(t, text)
 	for _, it := range p.Items {
 		for _, op := range it.Change.Ops {
+			if _, waits := op.(steps.WaitFor); waits {
+				continue // hosts in memory don't run health checks
+			}
 			if err := hosts[it.Lane].Do(op); err != nil {
 				t.Fatal(err)
 			}
@@ -70,7 +79,10 @@ func planned(t *testing.T, text string) (*planner.Plan, conformance.Hosts) {
 			h.Brings[name] = conformance.Brought{Files: map[string]conformance.Node{d: dir}, Services: map[string]conformance.Service{name: {Active: "inactive", Enabled: "disabled"}}}
 		}
 		h.Remote = func(*conformance.Host, plan.Query) any { return steps.HTTPFact{Status: 200} }
-		h.Services["mesos-metrics.timer"] = conformance.Service{Active: "inactive", Enabled: "disabled"}
+		for _, name := range []string{"mesos-metrics.timer", "mesos-carbon.timer", "sysdig-driver"} {
+			h.Services[name] = conformance.Service{Active: "inactive", Enabled: "disabled"}
+		}
+		h.Offers["sysdig"] = []string{"0.29.3-1"}
 		hosts[n] = h
 	}
 	p, ds := planner.Make(context.Background(), res.Desired, hosts, plan.Options{})
@@ -106,19 +118,11 @@ func TestTextfile(t *testing.T) {
 	}))
 	defer web.Close()
 	conf, out := t.TempDir(), filepath.Join(t.TempDir(), "out")
-	write := func(name, text string, mode os.FileMode) {
-		t.Helper()
-		p := filepath.Join(conf, name)
-		if err := os.MkdirAll(filepath.Dir(p), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(p, []byte(text), mode); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write("curlrc", m.Files["/etc/mesos-metrics/curlrc"].Content, 0o600)
-	write("daemons/master", web.URL+"/metrics/snapshot\n", 0o644)
-	write("script", m.Files["/usr/local/libexec/mesos-metrics"].Content, 0o755)
+	writeFiles(t, conf, map[string]string{
+		"curlrc":         m.Files["/etc/mesos-metrics/curlrc"].Content,
+		"daemons/master": web.URL + "/metrics/snapshot\n",
+		"script":         m.Files["/usr/local/libexec/mesos-metrics"].Content,
+	})
 	for _, shell := range []string{"sh", "bash", "busybox"} {
 		bin, err := exec.LookPath(shell)
 		if err != nil {
@@ -175,5 +179,100 @@ module "metrics" {
 	}
 	if a.Services["diamond"].Active != "active" || a.Packages["diamond"].Version == "" {
 		t.Errorf("diamond is %+v", a.Services["diamond"])
+	}
+}
+
+// TestTextfileAsReleased checks that an upgrade of clusterform doesn't change hosts with this method.
+func TestTextfileAsReleased(t *testing.T) {
+	hosts, _ := load(t, monitored)
+	var text string
+	for _, path := range []string{
+		"/usr/local/libexec/mesos-metrics",
+		"/etc/systemd/system/mesos-metrics.service",
+		"/etc/systemd/system/mesos-metrics.timer",
+	} {
+		text += hosts["m"].Files[path].Content
+	}
+	if sum := fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))); sum != "cc2b961ca0e25e12" {
+		t.Errorf("the files have the digest %s:\n%s", sum, text)
+	}
+}
+
+// TestCarbon runs the script of the method carbon for a master that answers and an agent that doesn't.
+func TestCarbon(t *testing.T) {
+	hosts, _ := load(t, monitored+`
+module "graphite" {
+  source        = "clusterform://monitoring"
+  method        = "carbon"
+  masters       = [host.m]
+  graphite_host = "graphite.example.com"
+  fetcher       = null
+}`)
+	files := hosts["m"].Files
+	unit := files["/etc/systemd/system/mesos-carbon.service"].Content
+	if !strings.Contains(unit, "/mesos-carbon /etc/mesos-carbon graphite.example.com 2003 servers\n") {
+		t.Errorf("the unit is\n%s", unit)
+	}
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/master" {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		fmt.Fprint(w, `{"master\/elected":1.0,"master/frameworks/a%20b/tasks":2,"registrar/size":1e+06}`)
+	}))
+	defer web.Close()
+	carbon, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer carbon.Close()
+	conf := t.TempDir()
+	writeFiles(t, conf, map[string]string{
+		"script":         files["/usr/local/libexec/mesos-carbon"].Content,
+		"daemons/master": web.URL + "/master\n",
+		"daemons/agent":  web.URL + "/agent\n",
+	})
+	host, port, _ := net.SplitHostPort(carbon.Addr().String())
+	send := func() ([]byte, error) {
+		return exec.Command("sh", filepath.Join(conf, "script"), conf, host, port, "dc1.servers").CombinedOutput()
+	}
+	if out, err := send(); err == nil {
+		t.Errorf("an agent that is down isn't a failure: %s", out)
+	}
+	if err := carbon.SetDeadline(time.Now().Add(time.Minute)); err != nil {
+		t.Fatal(err)
+	}
+	conn, err := carbon.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	sent, _ := io.ReadAll(conn)
+	got := regexp.MustCompile(`(?m)^dc1\.servers\.[^.]+\.mesos\.(.*) \d{10}$`).ReplaceAllString(string(sent), "$1")
+	want := "up.agent 0\nup.master 1\nmaster.elected 1.0\nmaster.frameworks.a_20b.tasks 2\nregistrar.size 1e+06\n"
+	if got != want {
+		t.Errorf("carbon receives\n%s\nwant\n%s", sent, want)
+	}
+
+	writeFiles(t, conf, map[string]string{"daemons/agent": web.URL + "/master\n"})
+	if out, err := send(); err != nil {
+		t.Errorf("with both daemons: %v: %s", err, out)
+	}
+	carbon.Close()
+	if out, err := send(); err == nil {
+		t.Errorf("a carbon that is down isn't a failure: %s", out)
+	}
+}
+
+// writeFiles writes executable files below a directory.
+func writeFiles(t *testing.T, dir string, files map[string]string) {
+	t.Helper()
+	for name, text := range files {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

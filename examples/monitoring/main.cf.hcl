@@ -1,14 +1,11 @@
-# Metrics of masters and agents, for Graphite and for Prometheus (Mesos Cookbook,
-# chapter 3, "Monitoring"). By hand Diamond comes from pip, with a handler and a
-# collector configured on every host. Traps:
+# Metrics of masters and agents, for Graphite and for a Prometheus beside it (Mesos Cookbook,
+# chapter 3, "Monitoring"). Traps:
 #
-# - the daemons listen on the host's address and not on 127.0.0.1, where Diamond's
-#   collector looks unless told otherwise;
-# - told that it watches an agent, it also asks for documents that are gone from
-#   Mesos 1.8.0 on; the module has it take the snapshot alone;
-# - Diamond needs Python 2 and is not in today's distributions: say with
-#   diamond_package or diamond_archive where yours is. The second way needs no
-#   more than a shell, curl and a timer.
+# - the daemons listen on the host's address, not on 127.0.0.1;
+# - the book uses Diamond, which needs Python 2 and isn't in today's distributions. The method
+#   carbon sends the same names with a shell, curl and a timer. If you have a Diamond, use the
+#   method graphite with diamond_package or diamond_archive;
+# - carbon creates only MAX_CREATES_PER_MINUTE new metrics a minute, and a master has hundreds.
 
 host "m" {
   for_each = { m1 = "10.0.0.11", m2 = "10.0.0.12", m3 = "10.0.0.13" }
@@ -20,18 +17,47 @@ host "a" {
   address = cidrhost("10.0.1.0/24", 10 + count.index)
 }
 
+host "monitor" { address = "10.0.0.5" }
+
 # To Graphite, as servers.HOST.mesos.….
 module "graphite" {
   source        = "clusterform://monitoring"
-  method        = "graphite"
+  method        = "carbon"
   masters       = host.m
+  agents        = host.a
   graphite_host = "graphite.example.com"
+  fetcher       = null # the other call installs curl
+  depends_on    = [module.prometheus]
 }
 
 # For the textfile collector of node exporter: mesos_….{daemon="agent"}.
 module "prometheus" {
   source   = "clusterform://monitoring"
   method   = "textfile"
+  masters  = host.m
   agents   = host.a
   interval = 15
+}
+
+package "prometheus-node-exporter" {
+  on = concat(values(host.m), host.a)
+}
+
+package "prometheus" { on = host.monitor }
+
+file "prometheus" {
+  on         = host.monitor
+  path       = "/etc/prometheus/prometheus.yml"
+  validate   = "promtool check config %s"
+  depends_on = [package.prometheus]
+  content = yamlencode({
+    scrape_configs = [{ job_name = "mesos", static_configs = [{ targets = module.prometheus.targets }] }]
+  })
+}
+
+service "prometheus" {
+  on         = host.monitor
+  restart_on = [package.prometheus, file.prometheus]
+
+  health { http = "http://127.0.0.1:9090/-/ready" }
 }

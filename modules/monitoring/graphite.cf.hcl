@@ -1,7 +1,7 @@
 # Diamond asks the daemons of its host and sends what they say to Graphite.
 
 variable "graphite_host" {
-  description = "host that Graphite's carbon listens on; needed for the method graphite"
+  description = "host that Graphite's carbon listens on; needed for the methods carbon and graphite"
   type        = string
   default     = ""
 }
@@ -40,16 +40,16 @@ locals {
 
 check "graphite" {
   assert {
-    condition     = var.method != "graphite" || var.graphite_host != ""
-    error_message = "The method graphite needs graphite_host."
+    condition     = var.method == "textfile" || var.graphite_host != ""
+    error_message = "The method ${var.method} needs graphite_host."
   }
   assert {
     condition     = var.method != "graphite" || (var.ca == "" && !local.secured)
-    error_message = "Diamond's collector speaks plain HTTP without a credential. Use the method textfile, or leave ca and credential out."
+    error_message = "Diamond's collector speaks plain HTTP without a credential. Use the method carbon, or leave ca and credential out."
   }
   assert {
     condition     = var.method != "graphite" || length(local.daemons) == length(local.hosts)
-    error_message = "Diamond's collector monitors one daemon per host, but a host is both a master and an agent. Use the method textfile."
+    error_message = "Diamond's collector monitors one daemon per host, but a host is both a master and an agent. Use the method carbon."
   }
 }
 

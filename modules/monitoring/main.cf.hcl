@@ -1,5 +1,5 @@
-# Exports the metrics of masters and agents (/metrics/snapshot):
-# with Diamond to Graphite, or as a file for Prometheus' node exporter.
+# Exports the metrics of masters and agents (/metrics/snapshot): to Graphite, or as a file for
+# Prometheus' node exporter. For both, call the module twice, and set `fetcher = null` in one call.
 
 variable "masters" {
   description = "hosts of masters: a host block, or a list of hosts"
@@ -14,12 +14,12 @@ variable "agents" {
 }
 
 variable "method" {
-  description = "graphite (Diamond sends them) or textfile (a timer writes them for node exporter)"
+  description = "textfile (a timer writes them for node exporter), carbon (a timer sends them to Graphite) or graphite (Diamond sends them, and needs Python 2)"
   type        = string
 
   validation {
-    condition     = contains(["graphite", "textfile"], var.method)
-    error_message = "The method is graphite or textfile."
+    condition     = contains(["textfile", "carbon", "graphite"], var.method)
+    error_message = "The method must be textfile, carbon or graphite."
   }
 }
 
