@@ -34,7 +34,7 @@ app "site" {
   }
 }
 
-# It must never run on both platforms. For updates on one of them, set that platform's own strategy.
+# It must never run twice.
 app "mailer" {
   platform  = marathon.main
   overlap   = false

@@ -222,6 +222,8 @@ func (s State) traffic() string {
 	case s.Persistent:
 		return fmt.Sprintf("replaces %s; each ends before its successor starts, which needs its volumes; "+
 			"at least %d of %d keep serving", providers.Count(s.Running, "task"), s.Least, s.Running)
+	case s.Least == 0:
+		return fmt.Sprintf("stops %s before others start, so the app has downtime", providers.Count(s.Running, "task"))
 	case s.NoHealthCheck:
 		return fmt.Sprintf("replaces %s as soon as others have started, even if those fail at once: "+
 			"the app has no health check", providers.Count(s.Running, "task"))

@@ -25,7 +25,7 @@ type Spec struct {
 	// Containers replace the app's own Program, except for its variables and labels.
 	Containers []Container `cf:"container,block" doc:"one of several programs that start, move and end together, on one host and in one network"`
 
-	Overlap providers.Attr[bool] `cf:"overlap" doc:"false stops the app before it starts on another platform or under another name; updates on one platform may still overlap; default: true"`
+	Overlap providers.Attr[bool] `cf:"overlap" doc:"false stops a task before its successor starts: in updates, on another platform, and under another name; default: true"`
 	Move    *Move                `cf:"move,block" doc:"a second platform that also runs the app, with a share of its traffic"`
 }
 

@@ -108,6 +108,15 @@ var appCases = []testCase{
 		s.version = "two"
 		s.apply("")
 	}},
+	{"update without overlap", func(s *suite) {
+		s.version, s.instances, s.more = "alone", 1, "cpus = 0.05\noverlap = false"
+		if c := s.apply("update").Items[0].Change; !s.NoHosts {
+			s.contains(strings.Join(c.Notes, "\n"), "downtime")
+		}
+		s.serves("alone", 1)
+		s.version, s.instances, s.more = "two", 2, ""
+		s.apply("update")
+	}},
 	{"foreign owner", foreignOwner},
 	{"move", func(s *suite) {
 		old, before := s.block, s.tasks()

@@ -48,7 +48,7 @@ func memoryProviders() []providers.Provider {
 		return app.Kind{Runs: runs, Block: "memory", Schema: &struct{}{}, Doc: "nothing",
 			Of: func(handle any) app.Platform { p, _ := handle.(app.Platform); return p },
 			Left: func(address string, c plan.Claim) app.Workload {
-				return workload{query{address, c.Kind, c.Data["name"]}, definition{Owner: c.Configuration}}
+				return workload{query: query{address, c.Kind, c.Data["name"]}, def: definition{Owner: c.Configuration}}
 			}}
 	}
 	return []providers.Provider{{Blocks: []providers.Block{block}}, app.Provider(kind(app.Apps), kind(app.Jobs))}
@@ -162,13 +162,13 @@ func (platform) Reach() ([]string, string) { return []string{"m1"}, "" }
 func (platform) Feed(*providers.Instance) (app.Feed, diag.List) { return app.Feed{}, nil }
 
 func (p platform) workload(in *providers.Instance, name string, t app.Task) workload {
-	return workload{query{string(p), in.Type, cmp.Or(name, in.Label)}, definition{
+	return workload{query: query{string(p), in.Type, cmp.Or(name, in.Label)}, def: definition{
 		Owner: in.World.Name, Command: t.Command.V.Line, Token: secret.New(t.Env.V.Values["TOKEN"]), CPUs: t.CPUs.V}}
 }
 
 func (p platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
 	w := p.workload(in, s.Name.V, s.Task)
-	w.def.Instances = s.Instances.Or(-1)
+	w.def.Instances, w.stopsFirst = s.Instances.Or(-1), !s.Overlap.Or(true)
 	for _, port := range s.Ports {
 		w.def.Ports = append(w.def.Ports, port.Name)
 	}
@@ -182,7 +182,8 @@ func (p platform) AcceptJob(in *providers.Instance, s *app.JobSpec) (app.Job, di
 // workload is an app or a job.
 type workload struct {
 	query
-	def definition
+	def        definition
+	stopsFirst bool
 }
 
 func (w workload) Name() string               { return w.name }
@@ -229,6 +230,8 @@ func (w workload) Compare(in plan.Input) app.State {
 func (w workload) Capacity(_ plan.Input, s app.State) app.Capacity {
 	if w.def.CPUs > 8 {
 		return app.Capacity{Impossible: "No host has more than 8 CPUs."}
+	} else if w.stopsFirst && s.Replaces {
+		return app.Capacity{Accepted: true}
 	}
 	return app.Capacity{Least: min(s.Running, s.Wanted), Accepted: s.Wanted == 0}
 }

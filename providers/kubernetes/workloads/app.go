@@ -89,6 +89,9 @@ func (a App) Capacity(_ plan.Input, s app.State) app.Capacity {
 // unavailable returns how many of n pods an update may take away. Source: ResolveFenceposts in
 // pkg/controller/deployment/util.
 func unavailable(main object, n int) int {
+	if main.Text("spec.strategy.type") == recreate {
+		return n
+	}
 	update := main.Part("spec.strategy.rollingUpdate")
 	amount := update.Int("maxUnavailable")
 	if percent, err := strconv.Atoi(strings.TrimSuffix(update.Text("maxUnavailable"), "%")); err == nil {

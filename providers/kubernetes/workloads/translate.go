@@ -95,8 +95,8 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	if w.finish(p); w.ds.HasErrors() {
 		return nil, w.ds
 	}
-	a := App{workload: w.workload, ports: w.ports, instances: -1, acceptsGaps: b.MaxUnavailable.Set,
-		ingress: b.Ingress.V}
+	a := App{workload: w.workload, ports: w.ports, instances: -1, ingress: b.Ingress.V,
+		acceptsGaps: b.MaxUnavailable.Set || !s.Overlap.Or(true)}
 	if a.timeout = cmp.Or(s.Timeout.V.Duration, app.Deadline); s.Instances.Set {
 		a.instances = s.Instances.V
 	}
@@ -124,7 +124,7 @@ func writeApp(in *providers.Instance, s *app.Spec, namespace string, nodePorts b
 		spec["minReadySeconds"] = 3 // otherwise a pod that fails at once counts as available
 	}
 	if kind == deployment {
-		w.strategy(spec, b)
+		w.strategy(spec, b, s.Overlap.Or(true))
 	} else {
 		// With the default policy, a pod that never becomes ready would also block the rollback.
 		spec["serviceName"], spec["podManagementPolicy"] = w.name, "Parallel"
@@ -143,9 +143,15 @@ func writeApp(in *providers.Instance, s *app.Spec, namespace string, nodePorts b
 	return w, b
 }
 
+const recreate = "Recreate"
+
 var amount = regexp.MustCompile(`^\d{1,6}%?$`)
 
-func (w *writer) strategy(spec object, b *Block) {
+func (w *writer) strategy(spec object, b *Block, overlap bool) {
+	if !overlap && !b.MaxSurge.Set && !b.MaxUnavailable.Set {
+		spec.Set("strategy.type", recreate) // a rolling update doesn't wait for a pod that is ending
+		return
+	}
 	surge, unavailable := "25%", "0"
 	if slices.ContainsFunc(w.ports, func(p port) bool { return p.Host.Set }) {
 		surge = "0" // the successor may need the same node

@@ -57,6 +57,9 @@ func (w *writer) common() {
 	if s.Instances.Set {
 		w.Set("instances", s.Instances.At, float64(s.Instances.V))
 	}
+	if !s.Overlap.Or(true) && w.Def["upgradeStrategy"] == nil {
+		w.Set("upgradeStrategy", s.Overlap.At, object{"minimumHealthCapacity": 0.0, "maximumOverCapacity": 0.0})
+	}
 	w.Task(&s.Task)
 	w.ports()
 	w.health()

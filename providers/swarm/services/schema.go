@@ -62,7 +62,7 @@ type Block struct {
 	Restart      word     `cf:"restart" api:"T.RestartPolicy.Condition" in:"any on-failure none" doc:"which tasks that end are replaced: any (default), on-failure or none"`
 	RestartDelay duration `cf:"restart_delay" api:"T.RestartPolicy.Delay" doc:"time before a task that ended is replaced; default: 5s"`
 
-	UpdateOrder       word     `cf:"update_order" api:"UpdateConfig.Order" in:"start-first stop-first" doc:"start-first or stop-first; default: start-first, but stop-first with a fixed port, max_per_node or a named volume"`
+	UpdateOrder       word     `cf:"update_order" api:"UpdateConfig.Order" in:"start-first stop-first" doc:"start-first or stop-first; default: start-first, but stop-first with overlap = false, a fixed port, max_per_node or a named volume"`
 	UpdateParallelism number   `cf:"update_parallelism" api:"UpdateConfig.Parallelism" doc:"tasks that are replaced at a time, 0 for all; default: 1"`
 	UpdateDelay       duration `cf:"update_delay" api:"UpdateConfig.Delay" doc:"pause after each replaced task"`
 	UpdateMonitor     duration `cf:"update_monitor" api:"UpdateConfig.Monitor" doc:"time after its start in which a task's failure fails the update; default: 5s"`

@@ -319,10 +319,11 @@ func (w *writer) placement() {
 	}
 	// A missing Parallelism means all tasks at once.
 	set(w.out, "UpdateConfig", object{"Parallelism": 1, "Order": "start-first"})
-	if len(fixedPorts(w.out, "host")) > 0 || w.b.MaxPerNode.V > 0 || len(w.b.Volumes) > 0 {
+	exclusive := !w.s.Overlap.Or(true) || len(w.b.Volumes) > 0
+	if exclusive || len(fixedPorts(w.out, "host")) > 0 || w.b.MaxPerNode.V > 0 {
 		set(w.out, updateOrder, "stop-first")
 	}
-	w.acceptsGaps = w.b.UpdateOrder.Set || len(w.b.Volumes) > 0
+	w.acceptsGaps = exclusive || w.b.UpdateOrder.Set
 }
 
 // arguments writes the arguments that are one field each, and then spec.
