@@ -80,8 +80,7 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 					"remove it by hand when the data is no longer needed"}
 			}
 			it := &Item{Removal: true, Entry: e, Resource: &plan.Resource{Addr: plan.Addr(a), Lane: lane, Spec: spec,
-				Group: e.Group, NotAHost: p.declared.APIs[lane] != nil,
-				Source: p.declared.HostSource[lane], Within: "the ledger of " + lane}}
+				Group: e.Group, NotAHost: p.declared.APIs[lane] != nil, Source: p.declared.HostSource[lane]}}
 			it.departs = e.Group != "" && !member[plan.MemberKey(e.Group, lane)]
 			if by := protects(p.declared, plan.Addr(a)); by != nil {
 				it.PreventDestroy, it.Source, it.Within = true, by.Source, by.Within

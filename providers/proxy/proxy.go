@@ -307,6 +307,7 @@ func (besideHAProxy) Queries() []plan.Query { return nil }
 
 func (besideHAProxy) Weigh(c *plan.Change, _ plan.Input) {
 	if c.Risk.Level == plan.Restart {
+		c.Risk.Level = plan.Reload
 		c.Notes = append(c.Notes, "HAProxy keeps serving while the follower restarts")
 	}
 }

@@ -89,7 +89,7 @@ func (g *pager) change(e *entry) part {
 			when(!strings.Contains(string(e.Addr), e.Path), sp, el("code", class("path"), g.text(e.Path))), sp,
 			span("on", shown("on "), span("names", g.text(hostRanges(e.lanes))),
 				when(len(e.lanes) > 1, shown(" ("), number(len(e.lanes)), shown(" hosts)"))),
-			when(e.Risk.Level > plan.Safe, sp, span("badge "+riskClass(e.Risk), g.text(e.Risk.String()))),
+			when(e.Risk.Level > plan.Safe, sp, span("badge "+riskClass(e.Risk), g.text(e.risk()))),
 			when(len(e.UsedBy) > 0, sp, span("badge high", shown("in use"))),
 			when(e.Drift, sp, span("badge medium", shown("changed on the host"))),
 			when(gist != "", span("gist", gist))), nl,

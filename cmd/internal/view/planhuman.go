@@ -83,7 +83,7 @@ func sectionsOf(es []*entry) []*section {
 	by := map[string]*section{}
 	for _, e := range es {
 		head, place := cmp.Or(e.Within, e.Addr.Block()), "no longer declared"
-		if !e.Source.IsZero() {
+		if !e.Source.IsZero() && e.Within != "" { // what only a ledger knows has the position of its host
 			place = fmt.Sprintf("%s:%d", e.Source.File, e.Source.Start.Line)
 		} else if e.Addr.Parts()[0] == "maintenance" {
 			place = "" // a command asks for it, not a block
@@ -116,7 +116,7 @@ func (s *Stream) entry(b *strings.Builder, e *entry, o PlanOptions) {
 	}
 	b.WriteString(s.paint(dim, "  on "+hostList(e.lanes, o.Expand)))
 	if e.Risk.Level > plan.Safe {
-		b.WriteString("  " + s.paint(riskStyle(e.Risk), "("+e.Risk.String()+")"))
+		b.WriteString("  " + s.paint(riskStyle(e.Risk), "("+e.risk()+")"))
 	}
 	b.WriteString("\n")
 	s.deltas(b, e, o)
@@ -134,6 +134,14 @@ func (s *Stream) entry(b *strings.Builder, e *entry, o PlanOptions) {
 			fmt.Fprintf(b, "        %s\n", s.paint(dim, fmt.Sprintf("%d. %s", i+1, d)))
 		}
 	}
+}
+
+// risk words the risk of an entry. A service that is removed doesn't start again.
+func (e *entry) risk() string {
+	if e.Action == plan.Delete && e.Risk.Level == plan.Restart {
+		return "stop"
+	}
+	return e.Risk.String()
 }
 
 func userList(users []string, all bool) string {

@@ -111,7 +111,7 @@ func timelineRows(steps []rollout.Step, all bool) (rows []timelineRow) {
 			n += "-" + itoa(run[len(run)-1].N)
 		}
 		if len(run[0].Groups) == 0 {
-			rows = append(rows, timelineRow{cols: [3]string{n, "", hostList(lanesOf(run), all)}})
+			rows = append(rows, timelineRow{cols: [3]string{n, "other changes", hostList(lanesOf(run), all)}})
 		}
 		for _, g := range run[0].Groups {
 			r := timelineRow{cols: [3]string{n, g.Group, hostList(g.Working, all)}}
