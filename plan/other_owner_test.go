@@ -39,3 +39,22 @@ func TestOwnedByAnotherConfiguration(t *testing.T) {
 		t.Errorf("the same name: %v", ds)
 	}
 }
+
+// Two configurations that adopted the same daemon would restart it without knowing of each other.
+func TestAdoptedByAnotherConfiguration(t *testing.T) {
+	w := newWorld("a")
+	declare := func(name string) *Desired {
+		d := desired(res("a", "x", "1"))
+		d.Name, d.Resources[0].Group = name, "g"
+		d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true }}}
+		return d
+	}
+	l := w.lanes["a"]
+	l.vals["x"] = "1"
+	mustWalk(t, mustMake(t, declare("prod"), w, Options{}), w)
+	l.others, l.ledger = l.ledger, nil
+	_, ds := planner.Make(context.Background(), declare("prod2"), w, Options{})
+	if len(ds) != 1 || ds[0].Summary != "Owned by another configuration" {
+		t.Errorf("got %v", ds)
+	}
+}

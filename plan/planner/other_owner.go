@@ -26,7 +26,7 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 				break
 			}
 			for _, e := range l.Owned {
-				if l.Name != p.Name && !e.Adopted {
+				if l.Name != p.Name && (!e.Adopted || e.Group != "") { // both may have found a package, but not a daemon
 					owner[claimKey{lane, e.Kind, e.ID}] = l.Name
 				}
 			}

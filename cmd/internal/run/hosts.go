@@ -3,7 +3,12 @@ package run
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,11 +41,21 @@ type HostOptions struct {
 // SSH are the hosts of a configuration over SSH.
 func SSH(res *eval.Result, o HostOptions) (Hosts, diag.List) {
 	targets := map[string]ssh.Target{}
-	for name, h := range res.Hosts {
+	var ds diag.List
+	checked := map[string]bool{"": true, "none": true}
+	for _, name := range slices.Sorted(maps.Keys(res.Hosts)) {
+		h := res.Hosts[name]
 		targets[name] = target(h, cmp.Or(h.Dir, res.Dir))
+		if file := targets[name].ConfigFile; !checked[file] && !strings.HasPrefix(file, "~") {
+			checked[file] = true
+			if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+				ds = append(ds, diag.Warnf(h.SSH.ConfigFile.At, "SSH configuration is missing", "%s doesn't exist, "+
+					"so the hosts that use it are unreachable. Correct config_file, or remove it.", file)...)
+			}
+		}
 	}
 	left := target(&providers.Host{SSH: res.SSH}, res.Dir)
-	return ssh.New(targets, ssh.Options{Name: res.Name, Secrets: res.Secrets, Left: left, Prompt: o.Ask, Keep: o.Keep}), nil
+	return ssh.New(targets, ssh.Options{Name: res.Name, Secrets: res.Secrets, Left: left, Prompt: o.Ask, Keep: o.Keep}), ds
 }
 
 // target takes the connection settings of a host block. Relative paths are

@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/registry"
 	"github.com/clusterform/clusterform/steps"
@@ -107,5 +108,21 @@ func TestSharedSession(t *testing.T) {
 	wg.Wait()
 	if n := strings.Count(text.String(), "2 added"); n != 1 {
 		t.Errorf("it was applied %d times:\n%s", n, text)
+	}
+}
+
+func TestMissingSSHConfiguration(t *testing.T) {
+	dir := t.TempDir()
+	with := func(file string) *providers.Host {
+		return &providers.Host{SSH: providers.SSH{ConfigFile: providers.Attr[string]{V: file, Set: true}}}
+	}
+	if err := os.WriteFile(filepath.Join(dir, "there"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	hosts, ds := SSH(&eval.Result{Dir: dir, Hosts: map[string]*providers.Host{
+		"a": with("gone"), "b": with("gone"), "c": with("there"), "d": with("none"), "e": {}}}, HostOptions{})
+	defer hosts.Close()
+	if len(ds) != 1 || ds.HasErrors() || !strings.Contains(ds[0].Detail, filepath.Join(dir, "gone")) {
+		t.Errorf("want one warning about the file gone, got %v", ds)
 	}
 }
