@@ -63,7 +63,10 @@ func (a State) Recovery(s daemon.Daemon, c *plan.Change, running map[string]stri
 	if len(reasons) > 0 {
 		c.Notes = append(c.Notes, "the agent keeps its id: "+strings.Join(reasons, ", "))
 	}
-	if !h.Registered() || h.Closed || a.Window == nil {
+	// An agent counts as registered as long as it knows any leader. After a restore onto new hosts,
+	// that is one of the former masters.
+	elsewhere := running["master"] != s.Want["master"] && known.Address == ""
+	if !h.Registered() || elsewhere || h.Closed || a.Window == nil {
 		if len(moves) > 0 && tasks > 0 {
 			c.Why = append(c.Why, moves...)
 			a.ends(c, tasks) // nobody could move them

@@ -144,6 +144,26 @@ func TestDrainedByDefault(t *testing.T) {
 	}
 }
 
+// After a restore onto new hosts, the declared masters can't drain an agent that still follows the former ones.
+func TestAgentOfFormerMastersIsNotDrained(t *testing.T) {
+	a := State{WorkDir: "/w", Policy: "equal", Window: &Window{Marker: MarkerOf("x")},
+		Metrics: steps.HTTP{URL: "http://x" + operator.MetricsPath}}
+	f := plan.Facts{
+		a.Latest().Key():                   steps.FileFact{Kind: steps.Symlink, Target: "/w/meta/slaves/S1"},
+		a.Metrics.Key():                    steps.HTTPFact{Status: 200, Body: []byte(`{"slave/registered":1,"slave/tasks_running":3}`)},
+		steps.Package{Name: "mesos"}.Key(): steps.PackageFact{Version: "1.9.0"},
+	}
+	for master, want := range map[string]plan.Level{"zk://old/mesos": plan.Drains, "zk://new/mesos": plan.Restart} {
+		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
+		a.Recovery(daemon.Daemon{Want: map[string]string{"master": master}, Role: a,
+			Jump: &daemon.VersionChange{To: version.Must(version.NewVersion("1.9.0"))}}, &change,
+			map[string]string{"master": "zk://old/mesos"}, plan.Input{Facts: f})
+		if change.Risk.Level != want {
+			t.Errorf("with %s: %+v", master, change)
+		}
+	}
+}
+
 // The marker records that an agent comes back as a new one, and its maintenance window: the gate
 // then expects a new id, and the window is closed.
 func TestAnotherAgentIsNoted(t *testing.T) {
