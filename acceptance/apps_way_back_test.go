@@ -149,6 +149,14 @@ func TestAcceptanceAppsWayBack(t *testing.T) {
 		eventually(t, "the end of the tasks", func() bool { return len(s.servers()) == 0 })
 	}
 
+	// An app that becomes healthy succeeds, although another one holds up their deployment.
+	write(t, s.dir, "later.cf.hcl", laterAppHCL)
+	s.declare("broken-third", "instances = 1")
+	s.run(1, apply, "1 added, 0 changed, 0 destroyed, 1 failed")
+	write(t, s.dir, "later.cf.hcl", "")
+	write(t, s.dir, "site.cf.hcl", "")
+	s.run(0, apply)
+
 	// Scaling keeps the tasks and their limits.
 	const limits = "marathon {\nresourceLimits = { cpus = 1 }\n}"
 	s.declare("one", "instances = 1", limits)

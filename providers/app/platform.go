@@ -211,6 +211,8 @@ type State struct {
 	// -force. Forced says the latter: the deployment is cancelled even while it starts tasks.
 	Deployment        string
 	Supersede, Forced bool
+	// Shared says that the deployment has other apps too. It only ends when all of them are healthy.
+	Shared bool
 	// Unhealthy says what is wrong with its tasks, "" for nothing.
 	Unhealthy string
 	// Declared says, if its block is gone, that another block declares it now. Abandoned says that

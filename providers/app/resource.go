@@ -150,7 +150,7 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 		c.Notes = append(append(c.Notes, s.traffic()), s.unchecked()...)
 	case s.Replacing && (s.Unhealthy != "" || in.Interrupted):
 		c.Why = []string{"it must be healthy before the app that it replaces is removed"}
-	case s.Unhealthy == "" && s.Deployment == "":
+	case s.Unhealthy == "" && (s.Deployment == "" || s.Shared && !in.Interrupted):
 		return plan.NoChange()
 	case in.Interrupted || s.Deployment != "":
 		c.Why = []string{"its last deployment isn't finished: " + cmp.Or(s.Unhealthy, "deployment "+s.Deployment)}

@@ -192,6 +192,8 @@ func TestStates(t *testing.T) {
 		"unhealthy":                {listed(with("tasksRunning", 1)), false, plan.None, "1 of 2 running"},
 		"never got healthy":        {listed(with("tasksRunning", 1)), true, plan.Update, "its last deployment isn't finished: 1 of 2 running"},
 		"still deployed":           {listed(with("deployments", deployment)), false, plan.Update, "isn't finished"},
+		"done before another":      {listed(with("deployments", deployment), object{"id": "/d", "deployments": deployment}), false, plan.None, ""},
+		"interrupted with another": {listed(with("deployments", deployment), object{"id": "/d", "deployments": deployment}), true, plan.Update, "isn't finished"},
 		"changed while deployed":   {listed(with("deployments", deployment, "cmd", "x")), false, plan.Update, "this cancels deployment d1"},
 		"deployed with another":    {listed(with("deployments", deployment, "cmd", "x"), object{"id": "/d", "deployments": deployment}), false, plan.Update, "deployment d1 locks it, and apply waits for its end; -force cancels it"},
 		"scaled by somebody":       {listed(with("instances", 5, "tasksRunning", 5)), false, plan.Update, "scales from 5 to 2"},

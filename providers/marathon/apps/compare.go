@@ -265,6 +265,7 @@ func (a App) read(f plan.Facts) (s shown, why string, asked bool) {
 			owners := l.deployments[d.ID]
 			return len(owners) > 1 && slices.ContainsFunc(owners, func(name string) bool { return name != own })
 		})
+		s.shared = len(s.Deployments) > 0 && len(l.deployments[s.Deployments[0].ID]) > 1
 	}
 	if err != nil {
 		return s, "its answer is unreadable: " + err.Error(), true
@@ -368,6 +369,7 @@ func (a App) Compare(in plan.Input) app.State {
 	out.Running, out.Instances, out.Wanted, out.Unhealthy = s.TasksRunning, s.Instances, s.Instances, s.unhealthy()
 	if len(s.Deployments) > 0 {
 		out.Deployment, out.Supersede, out.Forced = s.Deployments[0].ID, s.ours && in.Owned != nil || in.Force, in.Force
+		out.Shared = s.shared
 	}
 	if !out.ExternallyScaled {
 		out.Wanted = int(a.def["instances"].(float64))

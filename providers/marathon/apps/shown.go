@@ -28,6 +28,8 @@ type shown struct {
 	def  object // as answered; nil when there is no such app
 	pod  object // def in the form of /v2/pods, nil for an app
 	ours bool   // all other apps that have the same deployment are of this configuration, too
+	// shared: its deployment has other apps too.
+	shared bool
 }
 
 type task struct {
