@@ -73,7 +73,7 @@ mesos "dev" {
     cni_plugins { dir = "/opt/cni/bin" }
 
     cni "apps" {
-      config = { cniVersion = "0.3.1", type = "bridge", bridge = "mesos0" }
+      config = { cniVersion = "0.2.0", type = "bridge", bridge = "mesos0" }
     }
   }
 

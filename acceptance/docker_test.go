@@ -74,7 +74,7 @@ mesos "dev" {
 
     cni "apps" {
       config = {
-        cniVersion = "0.3.1"
+        cniVersion = "0.2.0"
         type       = "bridge"
         bridge     = "mesos0"
         isGateway  = true
@@ -88,7 +88,7 @@ mesos "dev" {
     }
 
     cni "lo" {
-      config = { cniVersion = "0.3.1", type = "loopback" }
+      config = { cniVersion = "0.2.0", type = "loopback" }
     }
   }
 }

@@ -6,6 +6,7 @@
 #   together;
 # - every file in the directory of networks is one: a backup that an editor left
 #   there stops the agent. The directory holds declared networks alone;
+# - Mesos only finds a task's address in answers of cniVersion 0.2.0 or older;
 # - tasks ask for the name within the file, not for that of the file.
 
 host "m" { address = "10.0.0.11" }
@@ -38,7 +39,7 @@ mesos "prod" {
     # Marathon's name for container/bridge.
     cni "mesos-bridge" {
       config = {
-        cniVersion = "0.3.1"
+        cniVersion = "0.2.0"
         type       = "bridge"
         bridge     = "mesos0"
         isGateway  = true

@@ -226,7 +226,7 @@ func TestRegistries(t *testing.T) {
 func TestCNI(t *testing.T) {
 	s := newSite(t)
 	bridge := func(kv ...string) string {
-		a := args{"cniVersion": str("0.3.1"), "bridge": str("mesos0"), "ipam": object1("type", "host-local", "subnet", "10.22.0.0/16")}
+		a := args{"cniVersion": str("0.2.0"), "bridge": str("mesos0"), "ipam": object1("type", "host-local", "subnet", "10.22.0.0/16")}
 		for i := 0; i < len(kv); i += 2 {
 			a[kv[i]] = str(kv[i+1])
 		}
@@ -237,7 +237,7 @@ func TestCNI(t *testing.T) {
 	s.apply()
 	s.wantFile("a1", "/etc/mesos-slave/network_cni_config_dir", "/etc/mesos/cni\n", 0o644)
 	s.wantFile("a1", "/etc/mesos-slave/network_cni_plugins_dir", "/usr/lib/cni\n", 0o644)
-	s.wantFile("a1", "/etc/mesos/cni/apps.json", "{\n  \"bridge\": \"mesos0\",\n  \"cniVersion\": \"0.3.1\",\n  \"ipam\": {\n    \"subnet\": \"10.22.0.0/16\",\n    \"type\": \"host-local\"\n  },\n  \"name\": \"apps\",\n  \"type\": \"bridge\"\n}\n", 0o644)
+	s.wantFile("a1", "/etc/mesos/cni/apps.json", "{\n  \"bridge\": \"mesos0\",\n  \"cniVersion\": \"0.2.0\",\n  \"ipam\": {\n    \"subnet\": \"10.22.0.0/16\",\n    \"type\": \"host-local\"\n  },\n  \"name\": \"apps\",\n  \"type\": \"bridge\"\n}\n", 0o644)
 
 	// A stray network is removed, and the agent restarts without it.
 	s.w.hosts["a1"].Files["/etc/mesos/cni/apps.json~"] = conformance.Node{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root"}

@@ -161,8 +161,10 @@ func (s *settling) network(in *providers.Instance, n cniBlock) (map[string]any, 
 		s.errorf(from, "Network without a type", "The configuration of a network needs type: the name of a plugin, such as \"bridge\".")
 		return nil, nil
 	}
-	if v, ok := m["cniVersion"].(string); ok && !strings.HasPrefix(v, "0.1.") && !strings.HasPrefix(v, "0.2.") && !strings.HasPrefix(v, "0.3.") {
-		s.add(diag.Warnf(from, "Unsupported CNI version", "Mesos supports CNI up to 0.3, but cniVersion is %s. Set cniVersion = \"0.3.1\".", v))
+	// From 0.3 on, plugins answer with "ips", and Mesos only reads "ip4" and "ip6" (NetworkInfo in cni/spec.proto).
+	if v, ok := m["cniVersion"].(string); ok && !strings.HasPrefix(v, "0.1.") && !strings.HasPrefix(v, "0.2.") {
+		s.add(diag.Warnf(from, "Unsupported CNI version", "Mesos can't read a task's address from a plugin "+
+			"that answers in version %s. Executors then fail to start. Set cniVersion = \"0.2.0\".", v))
 	}
 	return m, text
 }
