@@ -19,7 +19,6 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/images/rig"
 	"github.com/clusterform/clusterform/acceptance/lab"
-	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -30,8 +29,8 @@ const leavingGateway, leavingProxy = "10.75.0.1", "10.75.0.12"
 func TestAcceptanceLeavingMesos(t *testing.T) {
 	inTurn(t)
 	mesos, marathon := realPackages(t)
-	if mesos.File != "" && !standin.RunsDocker(mesos.Version) {
-		t.Skipf("Mesos %s can't run Docker on lab hosts", mesos.Version)
+	if mesos.File != "" && !lab.HasCgroup1() {
+		t.Skip("a real Mesos needs control groups of version 1 for Docker")
 	}
 	var client *steadyClient
 	exports, tasks := "", ""
@@ -43,7 +42,7 @@ func TestAcceptanceLeavingMesos(t *testing.T) {
 			if mesos.File != "" {
 				shell(fmt.Sprintf("cp %s mesos.deb; cp %s marathon.deb", steps.Quote(mesos.File), steps.Quote(marathon)))
 				exports = "export CLUSTERFORM_VAR_mesos_version=" + mesos.Version + "; "
-				command += " -packages=" + strings.Join(append(mesos.Needs, "lsb-release", "unzip"), ",")
+				command += " -kubernetes -packages=" + strings.Join(mesos.Needs, ",") // for control groups of version 1
 			}
 			out := shell(exports + command)
 			lab.Favour("leaving", "edge")

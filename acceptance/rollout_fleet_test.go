@@ -96,7 +96,9 @@ var realMesos = sync.OnceValues(func() (standin.Package, error) {
 	if file == "" {
 		return standin.Package{}, nil
 	}
-	return standin.PackageOf(context.Background(), file, standin.Options{})
+	mesos, err := standin.PackageOf(context.Background(), file, standin.Options{})
+	mesos.Needs = append(mesos.Needs, "lsb-release", "unzip") // for a real Marathon beside it
+	return mesos, err
 })
 
 // realPackages returns the real Mesos and the file of a real Marathon, which only work together. Both are empty for

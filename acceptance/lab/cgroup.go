@@ -40,6 +40,9 @@ func hierarchies(root string) []string {
 // unified reports whether the machine has only control groups of version 2.
 func unified() bool { return slices.Equal(hierarchies(cgroupRoot), []string{cgroupRoot}) }
 
+// HasCgroup1 reports whether hosts with HostSpec.Kubelet get writable control groups of version 1.
+func HasCgroup1() bool { return !unified() }
+
 func labGroups(lab string) []string {
 	var out []string
 	for _, h := range hierarchies(cgroupRoot) {

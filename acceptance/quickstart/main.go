@@ -37,7 +37,7 @@ func main() {
 	}
 }
 
-// withDocker is the first version whose agents run Docker on lab hosts; see standin.RunsDocker.
+// withDocker is the first version whose stand-in runs Docker on lab hosts; see standin.KnowsCgroup2.
 const withDocker = "1.12.0"
 
 func run(ctx context.Context) error {
@@ -60,7 +60,8 @@ func run(ctx context.Context) error {
 			return err
 		}
 	}
-	docker := standin.RunsDocker(core.Version)
+	// A real agent needs control groups of version 1 for Docker. The lab gives them to hosts for a kubelet.
+	docker := standin.KnowsCgroup2(core.Version) && (*deb == "" || lab.HasCgroup1())
 	masters, agents := 1, 2
 	if *full {
 		masters, agents = 3, 3
@@ -70,7 +71,8 @@ func run(ctx context.Context) error {
 		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: fmt.Sprintf("m%d", i+1)})
 	}
 	for i := range agents {
-		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: fmt.Sprintf("a%d", i+1), Containers: docker})
+		spec.Hosts = append(spec.Hosts,
+			lab.HostSpec{Name: fmt.Sprintf("a%d", i+1), Containers: docker, Kubelet: docker && *deb != ""})
 	}
 	say("Making %d lab hosts (the first time their file system is built, which takes a minute or two)", len(spec.Hosts))
 	state, err := lab.Up(ctx, spec, func(e lab.Event) {

@@ -54,13 +54,11 @@ func PackageOf(ctx context.Context, deb string, o Options) (Package, error) {
 
 // WantsCgroup1 reports whether agents of that version refuse hosts with control groups of both
 // versions.
-func WantsCgroup1(mesos string) bool { return knowsCgroup2(mesos) }
+func WantsCgroup1(mesos string) bool { return KnowsCgroup2(mesos) }
 
-// RunsDocker reports whether agents of that version can run Docker on hosts that only have
-// control groups of version 2, like lab hosts with an engine.
-func RunsDocker(mesos string) bool { return knowsCgroup2(mesos) }
-
-func knowsCgroup2(mesos string) bool {
+// KnowsCgroup2 reports whether a plan accepts agents of that version with Docker on hosts that
+// only have control groups of version 2, like lab hosts with an engine. Only the stand-in starts there.
+func KnowsCgroup2(mesos string) bool {
 	v, err := version.NewVersion(mesos)
 	return err == nil && v.GreaterThanOrEqual(version.Must(version.NewVersion("1.12.0")))
 }

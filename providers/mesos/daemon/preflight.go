@@ -195,6 +195,11 @@ func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes 
 	if sys.Enforcing && p.docker() != "" {
 		notes = append(notes, "SELinux is enforcing on this host: if the Docker engine runs with --selinux-enabled (the default of CentOS 7's docker package, in /etc/sysconfig/docker), tasks can't access their sandbox")
 	}
+	// Only a note, because 1.12 was never released and builds differ (Docker::create in src/docker/docker.cpp).
+	if _, fork := release.OfClusterD(p.Version); sys.Cgroup2 == unified && p.docker() != "" && !fork {
+		notes = append(notes, "Apache's Docker containerizer needs cgroups v1, and this host has only v2. "+
+			"If the agent doesn't start, boot the host with systemd.unified_cgroup_hierarchy=0")
+	}
 	if n := p.ephemeralPorts(f); n != "" {
 		notes = append(notes, n)
 	}
