@@ -291,6 +291,8 @@ type Config struct {
 	Command     []string
 	Healthcheck *Healthcheck `json:",omitempty"`
 	StopSignal  string       `json:",omitempty"`
+	// Docker gives the manifest Docker's media types instead of OCI's.
+	Docker bool `json:",omitempty"`
 }
 
 // Healthcheck as Docker knows it; times are in nanoseconds.

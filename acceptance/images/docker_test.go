@@ -39,16 +39,29 @@ func dockerd(t *testing.T) (*rig.Daemon, func(args ...string) (string, error)) {
 	}
 }
 
-// TestPulledByDocker has Docker pull and load what was built, and run it.
+// TestPulledByDocker has Docker pull and load what was built in each format, and run it.
 func TestPulledByDocker(t *testing.T) {
 	needBuildKit(t)
 	_, docker := dockerd(t)
+	for _, format := range []string{"oci", "docker"} {
+		t.Run(format, func(t *testing.T) { pulledByDocker(t, docker, format) })
+	}
+}
+
+func pulledByDocker(t *testing.T, docker func(...string) (string, error), format string) {
 	files := smallImage(t)
-	files["main.cf.hcl"] = strings.ReplaceAll(files["main.cf.hcl"], "team/small", "team/pulled")
+	files["main.cf.hcl"] = strings.NewReplacer("team/small", "team/pulled-"+format,
+		`image "small" {`, fmt.Sprintf("image \"small\" {\n  format = %q", format)).Replace(files["main.cf.hcl"])
 	d := at(t, files)
 	must(t, d, 0, "image", "build")
-	tag := shared.Registry.Host + "/team/pulled:1.0"
+	must(t, d, 0, "plan", "-detailed-exitcode")
+	tag := shared.Registry.Host + "/team/pulled-" + format + ":1.0"
 	digest := digestOf(t, filepath.Join(d.Path, "out/layout"))
+	manifest, err := os.ReadFile(filepath.Join(d.Path, "out/layout/blobs", strings.Replace(digest, ":", "/", 1)))
+	if types := strings.Count(string(manifest), "application/vnd."); err != nil || types < 3 ||
+		strings.Count(string(manifest), "application/vnd."+format) != types {
+		t.Errorf("want only media types of %s: %v\n%s", format, err, manifest)
+	}
 	for _, step := range [][]string{
 		{"pull", "-q", tag},
 		{"run", "--rm", "--network=none", tag},

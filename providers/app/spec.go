@@ -125,7 +125,11 @@ type Image struct {
 	// tag isn't known.
 	fixed    bool
 	unpinned string
+	oci      bool
 }
+
+// OCI reports whether it is known to have a manifest in OCI's format.
+func (i Image) OCI() bool { return i.oci }
 
 var _ providers.Reference = (*Image)(nil)
 
@@ -142,6 +146,7 @@ func (i *Image) FromCty(v cty.Value) error {
 	}
 	ref := v.GetAttr("ref")
 	i.fixed = true
+	i.oci = v.Type().HasAttribute("format") && v.GetAttr("format").RawEquals(cty.StringVal("oci"))
 	if ref.IsNull() || !ref.IsKnown() {
 		i.Ref = "(known after " + r.ID + " is built)"
 		return nil

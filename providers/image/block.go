@@ -39,6 +39,7 @@ type imageBlock struct {
 	Ignore      providers.Attr[providers.StringList] `cf:"ignore" doc:"patterns of files to ignore, after those of the ignore file"`
 	IgnoreFile  providers.Attr[string]               `cf:"ignore_file" doc:"ignore file in the context; default: .dockerignore"`
 	Tags        providers.Attr[providers.StringList] `cf:"tags" doc:"names of the image, with registry and tag"`
+	Format      providers.Attr[string]               `cf:"format" doc:"format of the manifest: \"oci\" (default), or \"docker\", which the Mesos containerizer needs"`
 	Push        providers.Attr[bool]                 `cf:"push" doc:"push the tags to their registries; default: true"`
 	Outputs     []outputBlock                        `cf:"output,block" doc:"a file or directory: oci (an OCI layout), oci-archive, docker-archive or directory"`
 	Caches      []cacheBlock                         `cf:"cache,block" doc:"shares the build cache with other builders: registry, local, inline (in the image, read from its tags), s3, azblob or gha (GitHub Actions, ignored elsewhere)"`

@@ -15,6 +15,20 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
+// format sets the format of the manifest. Docker's is only for Mesos, which can't read an index.
+func (x *expander) format() {
+	switch f := x.b.Format; {
+	case !f.Set || f.V == "oci":
+	case f.V != "docker":
+		x.errorf(f.At, "Unknown format", "format is \"oci\" or \"docker\", not %q.", f.V)
+	case len(x.r.Platforms) > 1 || x.r.SBOM != "" || x.r.Provenance != "":
+		x.errorf(f.At, "Format holds only one image", "Several platforms, provenance and the list of a scanner need "+
+			"the format \"oci\". Remove them, or declare a second image for the Mesos containerizer.")
+	default:
+		x.r.Config.Docker = true
+	}
+}
+
 // config is what a container is started with.
 func (x *expander) config() {
 	b := x.b

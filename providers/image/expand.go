@@ -58,6 +58,7 @@ func expand(in *providers.Instance, b *imageBlock) (providers.Expansion, diag.Li
 	x.templates()
 	x.outputs()
 	x.sbom()
+	x.format()
 	x.sign()
 	x.caches()
 	x.leaveOut()
@@ -85,14 +86,14 @@ func (x *expander) expansion(builder images.Builder) providers.Expansion {
 				return cty.StringVal(text), text != ""
 			}}
 	}
-	tag := cty.NullVal(cty.String)
+	tag, format := cty.NullVal(cty.String), cty.StringVal(x.b.Format.Or("oci"))
 	if len(x.b.Tags.V) > 0 {
 		tag = cty.StringVal(x.b.Tags.V[0])
 	}
 	return providers.Expansion{
 		Resources: []*plan.Resource{res},
 		Handle:    &Handle{x.p, builder},
-		Exports:   map[string]cty.Value{"name": cty.StringVal(x.in.Label), "tag": tag},
+		Exports:   map[string]cty.Value{"name": cty.StringVal(x.in.Label), "tag": tag, "format": format},
 		Deferred: map[string]providers.Deferred{
 			"digest": known(func(f images.StatusFact) string { return DigestOf(x.p, f) }),
 			"ref":    known(func(f images.StatusFact) string { return RefOf(x.p, f) }),

@@ -18,6 +18,7 @@ func Provider() providers.Provider {
 			providers.Define("image", "An image for containers, built in stages by BuildKit", false, expand).Exporting(map[string]string{
 				"name":   "the label",
 				"tag":    "the first of its tags, null without any",
+				"format": "format of the manifest",
 				"digest": "digest of the built image",
 				"ref":    "reference with the digest, to run the image",
 			}),

@@ -243,6 +243,9 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	} else {
 		desc, err = descriptor(res.ExporterResponse)
 	}
+	if err == nil && r.Config.Docker { // BuildKit's own option would drop the annotations
+		desc, err = l.Store.AsDocker(desc)
+	}
 	if err != nil {
 		return "", err
 	}

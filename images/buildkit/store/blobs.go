@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/containerd/continuity"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+	"github.com/opencontainers/go-digest"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
@@ -36,6 +39,30 @@ func (s *Store) Blobs(digest string) ([]ocispecs.Descriptor, error) {
 // Open opens a blob.
 func (s *Store) Open(d ocispecs.Descriptor) (*os.File, error) {
 	return os.Open(s.blob(d.Digest.Encoded()))
+}
+
+// AsDocker stores the manifest of an image again, with Docker's media types.
+func (s *Store) AsDocker(d ocispecs.Descriptor) (ocispecs.Descriptor, error) {
+	var m ocispecs.Manifest
+	b, err := os.ReadFile(s.blob(d.Digest.Encoded()))
+	if err == nil {
+		err = json.Unmarshal(b, &m)
+	}
+	if err != nil {
+		return d, err
+	}
+	m.MediaType, m.Config.MediaType = string(types.DockerManifestSchema2), string(types.DockerConfigJSON)
+	for i, layer := range m.Layers {
+		if layer.MediaType != ocispecs.MediaTypeImageLayerGzip && layer.MediaType != string(types.DockerLayer) {
+			return d, fmt.Errorf("the format \"docker\" needs layers in gzip, but the base image has %s", layer.MediaType)
+		}
+		m.Layers[i].MediaType = string(types.DockerLayer)
+	}
+	if b, err = json.Marshal(m); err != nil {
+		return d, err
+	}
+	d.MediaType, d.Digest, d.Size = m.MediaType, digest.FromBytes(b), int64(len(b))
+	return d, continuity.AtomicWriteFile(s.blob(d.Digest.Encoded()), b, 0o600)
 }
 
 // Walk visits what a descriptor leads to, and last the descriptor itself.

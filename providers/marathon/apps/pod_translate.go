@@ -47,6 +47,7 @@ func (w *writer) container(c app.Container) {
 	if c.Image.Set {
 		w.Set(at+".image.id", c.Image.At, c.Image.V.Ref)
 		w.Set(at+".image.kind", c.Image.At, cmp.Or(take(w.Def, at+".image.kind"), "DOCKER"))
+		w.pulledByMesos(c.Image)
 	}
 	switch command := c.Command; {
 	case command.V.Args != nil:

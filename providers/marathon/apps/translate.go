@@ -33,6 +33,17 @@ func (w *writer) define() {
 	w.common()
 	w.volumes()
 	w.dropUnusedPorts()
+	if strings.EqualFold(text(member(w.Def, "container")["type"]), "MESOS") {
+		w.pulledByMesos(w.s.Image)
+	}
+}
+
+// pulledByMesos warns of an image that the Mesos containerizer can't read (src/uri/fetchers/docker.cpp).
+func (w *writer) pulledByMesos(image providers.Attr[app.Image]) {
+	if image.V.OCI() {
+		w.Diags = append(w.Diags, diag.Warnf(image.At, "Mesos can't pull this image", "The Mesos containerizer only "+
+			"reads Docker's manifests, so no task would start. Set format = \"docker\" in the image block.")...)
+	}
 }
 
 // readOnly are fields that answers have beside the definition.
