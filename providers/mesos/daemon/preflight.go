@@ -195,10 +195,8 @@ func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes 
 	if sys.Enforcing && p.docker() != "" {
 		notes = append(notes, "SELinux is enforcing on this host: if the Docker engine runs with --selinux-enabled (the default of CentOS 7's docker package, in /etc/sysconfig/docker), tasks can't access their sandbox")
 	}
-	// Only a note, because 1.12 was never released and builds differ (Docker::create in src/docker/docker.cpp).
-	if _, fork := release.OfClusterD(p.Version); sys.Cgroup2 == unified && p.docker() != "" && !fork {
-		notes = append(notes, "Apache's Docker containerizer needs cgroups v1, and this host has only v2. "+
-			"If the agent doesn't start, boot the host with systemd.unified_cgroup_hierarchy=0")
+	if _, fork := release.OfClusterD(p.Version); sys.Cgroup2 == unified && !fork {
+		notes = append(notes, p.onlyCgroups2()...)
 	}
 	if n := p.ephemeralPorts(f); n != "" {
 		notes = append(notes, n)
@@ -208,6 +206,20 @@ func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes 
 		notes = append(notes, fmt.Sprintf("added the isolator %s, which images need", n))
 	}
 	return "", append(notes, p.isolatorNotes()...)
+}
+
+// onlyCgroups2 names what fails in Apache's 1.12 (src/docker/docker.cpp, src/slave/main.cpp). These
+// are only notes, because 1.12 was never released and builds differ.
+func (p *Preflight) onlyCgroups2() (notes []string) {
+	if p.docker() != "" {
+		notes = append(notes, "Apache's Docker containerizer needs cgroups v1, and this host has only v2. "+
+			"If the agent doesn't start, boot the host with systemd.unified_cgroup_hierarchy=0")
+	}
+	if p.linuxLauncher() && p.Want["agent_subsystems"] == "" {
+		notes = append(notes, "with cgroups v2 and the launcher linux, Apache's agent crashes at its first task. "+
+			`Add agent_subsystems = "cpu,memory" to flags`)
+	}
+	return notes
 }
 
 func (p *Preflight) isolatorNotes() []string {
