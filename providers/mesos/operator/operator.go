@@ -5,6 +5,7 @@
 package operator
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -67,7 +68,7 @@ func Read(f plan.Facts, q steps.Ask, into any) (why string, asked bool) {
 	case a.Status == http.StatusForbidden:
 		return "access control of the masters forbids reading it: " + string(a.Body), true
 	case a.Status != http.StatusOK:
-		return fmt.Sprintf("the leading master answered %d: %s", a.Status, a.Body), true
+		return fmt.Sprintf("the answer was %d: %s", a.Status, cmp.Or(string(a.Body), http.StatusText(a.Status))), true
 	}
 	if err := json.Unmarshal(a.Body, into); err != nil {
 		return "the answer is unreadable: " + err.Error(), true
