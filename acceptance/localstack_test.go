@@ -61,24 +61,9 @@ print(queue, sqs.receive_message(QueueUrl=queue)["Messages"][0]["Body"])`
 // TestAcceptanceLocalStack builds the real LocalStack from PyPI, and uses it through its route.
 func TestAcceptanceLocalStack(t *testing.T) {
 	inTurn(t)
-	python, note := fromConda(t, "python=3.13"), func(text string) { t.Log(text) }
+	python := fromConda(t, "python=3.13")
 	copyFile(t, "/etc/ssl/certs/ca-certificates.crt", filepath.Join(python, "trusted.pem"))
-	r, err := rig.StartSmall(t.Context(), note)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := r.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	if r.Tools, err = rig.BuildTools(t.Context(), note); err != nil {
-		t.Fatal(err)
-	}
-	if r.Daemon, err = r.StartDaemon(t.Context(), "main"); err != nil {
-		t.Fatal(err)
-	}
-	env := []string{"BUILDKIT_HOST=" + r.Daemon.Address, "XDG_CACHE_HOME=" + t.TempDir()}
+	r, env := withBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(pythonHCL, r.Bases(), python)})
 	d.Env = env
 	must(t, d, 0, "image", "build")
@@ -113,4 +98,25 @@ func TestAcceptanceLocalStack(t *testing.T) {
 		`b'hello'`, `aws.example.com\S*/orders one`)
 	must(t, d, 0, "destroy", "-auto-approve")
 	want(t, on(t, s, "dev", "docker ps -q | wc -l"), "^0")
+}
+
+// withBuildKit starts BuildKit, and returns the environment with which clusterform uses it.
+func withBuildKit(t *testing.T) (*rig.Rig, []string) {
+	note := func(text string) { t.Log(text) }
+	r, err := rig.StartSmall(t.Context(), note)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := r.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	if r.Tools, err = rig.BuildTools(t.Context(), note); err != nil {
+		t.Fatal(err)
+	}
+	if r.Daemon, err = r.StartDaemon(t.Context(), "main"); err != nil {
+		t.Fatal(err)
+	}
+	return r, []string{"BUILDKIT_HOST=" + r.Daemon.Address, "XDG_CACHE_HOME=" + t.TempDir()}
 }

@@ -31,12 +31,15 @@ type Registry struct {
 // in dir.
 func StartRegistry(dir string) (*Registry, error) { return StartRegistryAt("127.0.0.1", dir) }
 
-// StartRegistryAt is StartRegistry on another address of the machine.
+// StartRegistryAt is StartRegistry on another address of the machine, with or without a port.
 func StartRegistryAt(address, dir string) (*Registry, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	l, err := net.Listen("tcp", net.JoinHostPort(address, "0"))
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		address = net.JoinHostPort(address, "0")
+	}
+	l, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, err
 	}
