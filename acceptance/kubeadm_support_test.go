@@ -87,7 +87,7 @@ func layerOf(t *testing.T, files map[string][]byte) v1.Layer {
 	return static.NewLayer(all.Bytes(), types.DockerUncompressedLayer)
 }
 
-// pushKubernetes puts the images that kubeadm lists for some versions into REGISTRY/k8s.
+// pushKubernetes puts the images that kubeadm lists for some versions, and kubectl, into REGISTRY/k8s.
 func pushKubernetes(t *testing.T, registry string, versions ...string) {
 	var base v1.Layer
 	var coredns []byte
@@ -111,7 +111,7 @@ mkdir usr/bin && ln -s busybox usr/bin/sh && tar -cf layer.tar usr`)
 		bin := nodePrograms(t, version)
 		list := shellIn(t, bin, `./kubeadm config images list --kubernetes-version="$1" --image-repository="$2"`,
 			version, registry+"/k8s")
-		for image := range strings.FieldsSeq(list) {
+		for image := range strings.FieldsSeq(list + registry + "/k8s/kubectl:v" + version) {
 			config, layers := v1.Config{Env: []string{"PATH=/usr/local/bin:/usr/bin:/usr/sbin"}}, []v1.Layer{base}
 			switch program, _, _ := strings.Cut(path.Base(image), ":"); program {
 			case "etcd":
@@ -124,6 +124,7 @@ mkdir usr/bin && ln -s busybox usr/bin/sh && tar -cf layer.tar usr`)
 				layers = append(layers, layerOf(t, map[string][]byte{"Corefile": []byte(corefile)}),
 					layerOf(t, map[string][]byte{"coredns": coredns}))
 			default:
+				config.Entrypoint = []string{program}
 				layers = append(layers,
 					layerOf(t, map[string][]byte{"usr/local/bin/" + program: contentOf(t, bin+"/"+program)}))
 			}

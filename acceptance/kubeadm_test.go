@@ -211,6 +211,9 @@ func TestAcceptanceKubeadm(t *testing.T) {
 	want(t, l.kubectl("k1", `exec deployment/api -- perl -MIO::Socket::INET -e `+
 		`'$s = IO::Socket::INET->new("www:10000") or die $@; print $s "GET /\n\n"; print <$s>'`), `/www 1`)
 
+	t.Log("pods use volumes, downloads and the API")
+	l.runPods()
+
 	t.Log("apps roll, by the addresses of pods and by node ports")
 	rewrite(t, l.dir, "apps.cf.hcl", `VERSION = "1"`, `VERSION = "2"`)
 	l.apply()
@@ -329,6 +332,11 @@ kubernetes "main" {
 	l.edit("[host.k1,", "[host.k4,")
 	l.apply("-forget=k1")
 	l.wantNodes(newerKubernetes, "k2", "k3", "k4", "w1")
+	wantMembers("k2", "k3", "k4")
+
+	t.Log("a join that failed after etcd had taken the member is repeated")
+	on(t, l.s, "k4", "mv /etc/kubernetes/clusterform.json /etc/kubernetes/clusterform.joining")
+	want(t, l.apply(), `kubeadm didn't finish there`)
 	wantMembers("k2", "k3", "k4")
 
 	t.Log("two control planes leave")

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -142,12 +141,7 @@ manifest "more" {
 
 func kubernetesManifests(t *testing.T, c controlPlane) {
 	d := c.configuration(t, "objects", "token", manifestsHCL)
-	page, err := os.ReadFile("../docs/reference/blocks/manifest.md")
-	example := regexp.MustCompile(`(?s)manifest "pods".*\n}\n`).FindString(string(page))
-	if example == "" ||
-		d.Write("pods.cf.hcl", strings.ReplaceAll(example, "kubernetes.lab", "kubernetes.main")) != nil {
-		t.Fatalf("the example of the reference is missing: %v", err)
-	}
+	write(t, d, "pods.cf.hcl", manifestExample(t))
 	kubectl := func(args ...string) string { return c.kubectl(t, append(args, "-n", "objects")...) }
 	kubectl("create", "configmap", "foreign", "--from-literal=a=1")
 	kubectl("create", "configmap", "map-0", "--from-literal=a=0", "--from-literal=theirs=1")
