@@ -3,6 +3,7 @@
 # work. They need Sysdig 0.9 to 0.34, because 0.35 dropped the Mesos client; Debian 12 has 0.29. With another version,
 # or if no master answers, they warn and capture without these fields. Sysdig recognizes tasks by their Docker
 # container or control group, and those of the Mesos containerizer only if their id contains `.` or `_`.
+# After a removal, apt keeps the headers of the running kernel, and DKMS its signing key.
 
 variable "agents" {
   description = "hosts of agents, with systemd: a host block, or a list of hosts"
