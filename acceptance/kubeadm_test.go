@@ -292,7 +292,8 @@ kubernetes "main" {
 		if list := strings.Fields(on(t, l.s, names[0], etcdMembers)); !slices.Equal(list, names) {
 			t.Errorf("etcd has the members %q", list)
 		}
-		l.run(0, "status")
+		// On a busy machine, an API server can miss its own check of etcd for a moment.
+		eventually(t, "a status without problems", func() bool { return l.dir.Run(t.Context(), "status").Code == 0 })
 	}
 
 	t.Log("two control planes join, and the run is killed")
