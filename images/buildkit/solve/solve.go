@@ -243,7 +243,7 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	} else {
 		desc, err = descriptor(res.ExporterResponse)
 	}
-	if err == nil && r.Config.Docker { // BuildKit's own option would drop the annotations
+	if err == nil && r.Config.Docker { // here, so that all builders give the same manifest
 		desc, err = l.Store.AsDocker(desc)
 	}
 	if err != nil {
