@@ -14,15 +14,7 @@ import (
 )
 
 // isolationHCL combines the examples cgroups, disk-quota, networks, oversubscription, container-images and docker.
-const isolationHCL = `
-package_source "mesos" {
-  deb { file = %q }
-}
-
-package_source "marathon" {
-  deb { file = %q }
-}
-
+const isolationHCL = packagesHCL + `
 locals {
   version  = %q
   registry = %q

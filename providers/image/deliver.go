@@ -22,8 +22,8 @@ func (x *expander) format() {
 	case f.V != "docker":
 		x.errorf(f.At, "Unknown format", "format is \"oci\" or \"docker\", not %q.", f.V)
 	case len(x.r.Platforms) > 1 || x.r.SBOM != "" || x.r.Provenance != "":
-		x.errorf(f.At, "Format holds only one image", "Several platforms, provenance and the list of a scanner need "+
-			"the format \"oci\". Remove them, or declare a second image for the Mesos containerizer.")
+		x.errorf(f.At, "Format holds only one image", "format = \"docker\" can't be combined with several platforms, "+
+			"provenance, or a scanner image in sbom. Remove these, or declare a second image for the Mesos containerizer.")
 	default:
 		x.r.Config.Docker = true
 	}
