@@ -122,6 +122,10 @@ type Change struct {
 	// puts the names into UsedBy.
 	Ends   []End
 	UsedBy []string
+	// Effects are what the change does to data, addresses and other people's things. The plan adds
+	// those that Finders find.
+	Effects []Effect
+	Finders []EffectFinder
 	// Final: once this change has begun, its member can't run with its old configuration, for
 	// example because a new version rewrites its data. If the member fails, it isn't restored.
 	Final bool

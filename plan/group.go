@@ -59,16 +59,16 @@ type Decision struct {
 	// members are missing, the plan is refused: NoOrder says why in full sentences, and what to do.
 	Batches [][]string
 	NoOrder string
-	// Effects are by lane.
-	Effects map[string]Effect
+	// Impacts are by lane.
+	Impacts map[string]Impact
 	// Apps says what the rollout costs the apps that run on the members. An error among Problems
 	// refuses the plan.
 	Apps     []rollout.AppCost
 	Problems diag.List
 }
 
-// Effect is what a rollout means for one member.
-type Effect struct {
+// Impact is what a rollout means for one member.
+type Impact struct {
 	// Takes is the minimum time that a disrupted member is down because of its software, such as a
 	// session that must time out before another member leads.
 	Takes time.Duration
@@ -80,9 +80,9 @@ type Effect struct {
 	Works bool
 }
 
-// EffectsOf returns the effects on the members that change.
-func EffectsOf(ms []Member, of func(Member) Effect) map[string]Effect {
-	out := map[string]Effect{}
+// ImpactsOf returns the impacts on the members that change.
+func ImpactsOf(ms []Member, of func(Member) Impact) map[string]Impact {
+	out := map[string]Impact{}
 	for _, m := range ms {
 		if m.Changing {
 			out[m.Lane] = of(m)

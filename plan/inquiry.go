@@ -43,7 +43,7 @@ type User struct {
 	UntilRestart bool
 }
 
-// Inquiry gives a UserFinder the facts of all lanes.
+// Inquiry gives a UserFinder or an EffectFinder the facts of all lanes.
 type Inquiry struct {
 	Name  string   // of the configuration
 	Hosts []string // those that could be read, sorted
@@ -51,6 +51,8 @@ type Inquiry struct {
 	Declared []*Resource
 	// Rollback says that the plan undoes a rollout, and with it some of what is declared.
 	Rollback bool
+	// Destroy says that the user asked to remove what is declared.
+	Destroy bool
 	// Known are the facts by lane. Ended is what the plan stops, removes or deletes, and Removed has
 	// the keys of the resources that it removes.
 	Known   map[string]Facts

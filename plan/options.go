@@ -48,7 +48,10 @@ type Options struct {
 }
 
 // Dangers returns all values of Options.Allow.
-func Dangers() []string { return []string{AllowKills, AllowInUse, AllowReruns, AllowShrink} }
+func Dangers() []string {
+	return []string{AllowKills, AllowInUse, AllowDataLoss, AllowAccess, AllowDrops, AllowTakeover, AllowReruns,
+		AllowShrink}
+}
 
 func (o Options) Emit(e Event) {
 	if o.Events == nil {
@@ -92,3 +95,21 @@ const AllowReruns = "reruns"
 // AllowShrink is the value of Options.Allow that permits a run to remove many hosts that a source
 // no longer lists.
 const AllowShrink = "shrink"
+
+// These values of Options.Allow permit effects; see Effect.Needs.
+const (
+	AllowDataLoss = "data-loss" // delete data, or go on without it
+	AllowAccess   = "access"    // open, close or expose an address
+	AllowDrops    = "drops"     // drop a setting that the configuration lacks
+	AllowTakeover = "takeover"  // change or remove what another tool or configuration made
+)
+
+// RefusedEffects returns the effects of a change that need a consent which the run doesn't give.
+func (o Options) RefusedEffects(c Change) []Effect {
+	if !c.IsChange() {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(c.Effects), func(e Effect) bool {
+		return e.Needs == "" || slices.Contains(o.Allow, e.Needs)
+	})
+}

@@ -65,22 +65,23 @@ func (o *Outline) Diagnostics() diag.List {
 
 // OutlineItem is one resource of a plan that changes or has something to note.
 type OutlineItem struct {
-	Addr    plan.Addr    `json:"address"`
-	Lane    string       `json:"host"`
-	Path    string       `json:"path,omitempty"` // of the file or directory that changes
-	Source  diag.Range   `json:"source,omitzero"`
-	Within  string       `json:"within,omitempty"` // of the block: mesos "prod"
-	Action  plan.Action  `json:"action"`
-	Deltas  []plan.Delta `json:"deltas,omitempty"`
-	Ops     []string     `json:"operations,omitempty"`
-	Why     []string     `json:"why,omitempty"`
-	Notes   []string     `json:"notes,omitempty"`
-	UsedBy  []string     `json:"used_by,omitempty"`
-	Risk    plan.Risk    `json:"risk"`
-	Removal bool         `json:"removal,omitempty"`
-	Drift   bool         `json:"drift,omitempty"`
-	Group   string       `json:"group,omitempty"`
-	Digest  string       `json:"digest,omitempty"`
+	Addr    plan.Addr     `json:"address"`
+	Lane    string        `json:"host"`
+	Path    string        `json:"path,omitempty"` // of the file or directory that changes
+	Source  diag.Range    `json:"source,omitzero"`
+	Within  string        `json:"within,omitempty"` // of the block: mesos "prod"
+	Action  plan.Action   `json:"action"`
+	Deltas  []plan.Delta  `json:"deltas,omitempty"`
+	Ops     []string      `json:"operations,omitempty"`
+	Why     []string      `json:"why,omitempty"`
+	Notes   []string      `json:"notes,omitempty"`
+	UsedBy  []string      `json:"used_by,omitempty"`
+	Effects []plan.Effect `json:"effects,omitempty"`
+	Risk    plan.Risk     `json:"risk"`
+	Removal bool          `json:"removal,omitempty"`
+	Drift   bool          `json:"drift,omitempty"`
+	Group   string        `json:"group,omitempty"`
+	Digest  string        `json:"digest,omitempty"`
 }
 
 // OnlyDrift keeps what changed on the hosts since the last apply, and counts the changes that
@@ -186,6 +187,11 @@ func (o *Outline) Redact(redact func(string) string, ds diag.List) {
 		it := &o.Items[i]
 		it.Path, it.UsedBy = redact(it.Path), all(it.UsedBy)
 		it.Deltas, it.Ops, it.Why, it.Notes = slices.Clone(it.Deltas), all(it.Ops), all(it.Why), all(it.Notes)
+		it.Effects = slices.Clone(it.Effects)
+		for n, e := range it.Effects {
+			it.Effects[n].Object = redact(e.Object)
+			it.Effects[n].Detail = redact(e.Detail)
+		}
 		for n, d := range it.Deltas {
 			d = d.Redacted()
 			d.Before, d.After = redact(d.Before), redact(d.After)

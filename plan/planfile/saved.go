@@ -70,10 +70,10 @@ func (s *Outline) Options() plan.Options {
 
 // Fingerprints are the digests of a saved plan, that of the configuration sealed.
 func (s *Outline) Fingerprints() Fingerprints {
-	p := Fingerprints{Config: s.ConfigDigest, Items: map[string]string{}, Risks: map[string]plan.Risk{}}
+	p := NewFingerprints(s.ConfigDigest)
 	for _, it := range s.Items {
 		if it.Digest != "" {
-			p.Add(plan.Key(it.Addr, it.Lane), it.Digest, it.Risk)
+			p.Add(plan.Key(it.Addr, it.Lane), it.Digest, it.Risk, it.Effects)
 		}
 	}
 	return p
@@ -84,9 +84,22 @@ type Fingerprints struct {
 	Config string
 	Items  map[string]string    // by key, of what changes or could not be read
 	Risks  map[string]plan.Risk `json:"-"` // by key
+	// Effects are by key, too. They aren't in the digests: a plan that loses less isn't stale.
+	Effects map[string][]plan.Effect `json:"-"`
 }
 
-func (p Fingerprints) Add(key, digest string, r plan.Risk) { p.Items[key], p.Risks[key] = digest, r }
+// NewFingerprints returns those of a plan without changes.
+func NewFingerprints(config string) Fingerprints {
+	return Fingerprints{Config: config, Items: map[string]string{}, Risks: map[string]plan.Risk{},
+		Effects: map[string][]plan.Effect{}}
+}
+
+// Add records one change.
+func (p Fingerprints) Add(key, digest string, r plan.Risk, effects []plan.Effect) {
+	p.Items[key] = digest
+	p.Risks[key] = r
+	p.Effects[key] = effects
+}
 
 // highest is the highest of the risks, with its tasks counted together.
 func (p Fingerprints) highest() plan.Risk {
@@ -145,6 +158,9 @@ func ChangedSincePlanned(then, now Fingerprints) []string {
 	for k := range now.Items {
 		if _, ok := then.Items[k]; !ok {
 			out = append(out, k+": would change now too")
+		}
+		for _, e := range plan.Unannounced(then.Effects[k], now.Effects[k]) {
+			out = append(out, k+": now also "+e.Name())
 		}
 	}
 	sort.Strings(out)

@@ -51,7 +51,7 @@ func (p *Plan) rollouts() diag.List {
 		for lane, m := range ms.lane {
 			for _, n := range m.nodes {
 				if it := p.item[n]; it.Group == g.Name {
-					it.Served = m.Serving || !m.lost && d.Effects[lane].Works
+					it.Served = m.Serving || !m.lost && d.Impacts[lane].Works
 				}
 			}
 		}
@@ -191,7 +191,7 @@ func (ms *members) turn(d plan.Decision) (*rollout.Group, diag.List) {
 		Together: ms.Together, Budget: ms.Budget, Pause: ms.Pause, Watched: ms.Ask != nil && ms.Serving != nil}
 	var changing []string
 	for _, lane := range ms.names {
-		m, effect := ms.lane[lane], d.Effects[lane]
+		m, effect := ms.lane[lane], d.Impacts[lane]
 		if m.Changing {
 			changing = append(changing, lane)
 		}

@@ -139,6 +139,7 @@ func (p *Plan) Renew(it *Item) string {
 	in := *it.asked
 	in.Facts, in.Lanes = p.Read.Facts[it.Lane], p.Read.Facts
 	now := it.Compare(in)
+	unannounced := plan.Unannounced(it.Change.Effects, now.Effects)
 	switch {
 	case now.Problem != "":
 		return now.Problem
@@ -147,7 +148,10 @@ func (p *Plan) Renew(it *Item) string {
 			plan.CountTasks(now.Risk.Tasks), it.Change.Risk)
 	case !now.IsChange():
 		it.Change.Ops = it.taken // somebody did the rest meanwhile
+	case len(unannounced) > 0:
+		return fmt.Sprintf("it now %s, which the plan didn't say. Make a new plan to see why", unannounced[0].Name())
 	default:
+		now.Effects = it.Change.Effects
 		it.Change = now
 		it.Change.Ops = append(slices.Clone(now.Ops), it.taken...)
 	}

@@ -30,7 +30,7 @@ func (p *Plan) provePasses(ctx context.Context, later []plan.Pass) diag.List {
 			ds = append(ds, sds...)
 			trial.planApply(rs, nil)
 		}
-		found := append(trial.kills(), trial.harmsApps()...)
+		found := slices.Concat(trial.kills(), trial.losses(), trial.harmsApps())
 		for _, it := range trial.Items {
 			if !it.reacts {
 				found = append(found, it.Refusals()...)

@@ -94,7 +94,7 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		_, sds := p.readShared(ctx, p.Desired.Groups)
 		ds = append(ds, sds...)
 		ds = append(ds, p.planBack(ctx, kept)...)
-		ds = append(ds, p.findUsers(ctx)...)
+		ds = append(ds, p.inquire(ctx)...)
 		return p, append(ds, p.prove()...)
 	}
 	if !o.Destroy {
@@ -119,7 +119,7 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 			p.planApply(kept, orphans)
 		}
 	}
-	ds = append(ds, p.findUsers(ctx)...)
+	ds = append(ds, p.inquire(ctx)...)
 	return p, append(ds, p.prove()...)
 }
 
@@ -150,6 +150,7 @@ func (p *Plan) prove() diag.List {
 	ds = append(ds, p.rollouts()...)
 	ds = append(ds, p.kills()...)
 	ds = append(ds, p.inUse()...)
+	ds = append(ds, p.losses()...)
 	ds = append(ds, p.reruns()...)
 	ds = append(ds, p.refusedLater(ds)...)
 	p.Lanes = slices.DeleteFunc(slices.Clone(p.Read.Lanes), func(lane string) bool {

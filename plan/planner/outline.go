@@ -37,6 +37,7 @@ func (p *Plan) Outline() *planfile.Outline {
 			Why:    c.Why, Notes: c.Notes, Risk: c.Risk, Removal: it.Removal, Drift: it.Drift, Group: it.Group}
 		if c.IsChange() {
 			x.Path, x.UsedBy = it.Path(), c.UsedBy
+			x.Effects = c.Effects
 		}
 		for _, op := range c.Ops {
 			x.Ops = append(x.Ops, op.Describe())
@@ -64,10 +65,10 @@ func (p *Plan) Redacted(dir string, redact func(string) string, ds diag.List) *p
 
 // Fingerprints are the digests of the plan.
 func (p *Plan) Fingerprints() planfile.Fingerprints {
-	out := planfile.Fingerprints{Config: p.ConfigDigest, Items: map[string]string{}, Risks: map[string]plan.Risk{}}
+	out := planfile.NewFingerprints(p.ConfigDigest)
 	for _, it := range p.Items {
 		if it.Change.IsChange() || it.Change.Action == plan.Wait || it.Change.Action == plan.Unknown {
-			out.Add(it.Key(), planfile.Digest(it.Key(), it.Change), it.Change.Risk)
+			out.Add(it.Key(), planfile.Digest(it.Key(), it.Change), it.Change.Risk, it.Change.Effects)
 		}
 	}
 	return out

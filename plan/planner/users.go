@@ -15,12 +15,12 @@ import (
 // that ends nothing asks nothing. Users come and go, so they aren't part of any digest: other
 // users never make a plan stale.
 
-// findUsers fills in Change.UsedBy. It costs a round trip on the lanes that finders ask about,
-// and another one if the answers lead to further lanes.
-func (p *Plan) findUsers(ctx context.Context) diag.List {
+// inquire fills in Change.UsedBy, and completes Change.Effects. It costs a round trip on the lanes
+// that finders ask about, and another one if the answers lead to further questions.
+func (p *Plan) inquire(ctx context.Context) diag.List {
 	var ending []*Item
 	for _, it := range p.Items {
-		if it.Change.IsChange() && len(it.Change.Ends) > 0 {
+		if it.Change.IsChange() && len(it.Change.Ends)+len(it.Change.Finders) > 0 {
 			ending = append(ending, it)
 		}
 	}
@@ -36,11 +36,14 @@ func (p *Plan) findUsers(ctx context.Context) diag.List {
 	var ds diag.List
 	fates, tried := p.fates(), map[string]bool{}
 	users, unknown := map[*Item][]plan.User{}, map[*Item][]string{}
+	effects := map[*Item][]plan.Effect{}
 	for {
 		q := &plan.Inquiry{Name: p.Name, Hosts: hosts, Declared: p.Desired.Resources, Rollback: p.Options.Rollback,
-			Known: p.Read.Facts, Ended: fates.ended, Removed: fates.removed, Missing: map[string][]plan.Query{}}
+			Destroy: p.Options.Destroy, Known: p.Read.Facts, Ended: fates.ended, Removed: fates.removed,
+			Missing: map[string][]plan.Query{}}
 		for _, it := range ending {
 			users[it], unknown[it] = it.users(q)
+			effects[it] = it.findEffects(q)
 		}
 		more := map[string][]plan.Query{}
 		for lane, qs := range q.Missing {
@@ -57,6 +60,7 @@ func (p *Plan) findUsers(ctx context.Context) diag.List {
 	}
 	for _, it := range ending {
 		it.Change.Notes = slices.Concat(it.Change.Notes, unknown[it])
+		it.Change.Effects = slices.Concat(it.Change.Effects, effects[it])
 		fates.name(it, users[it])
 	}
 	return ds

@@ -46,6 +46,12 @@ func renderChange(c plan.Change) string {
 	for _, w := range c.Why {
 		fmt.Fprintf(&b, "    because %s\n", w)
 	}
+	for _, e := range c.Effects {
+		fmt.Fprintf(&b, "    %s\n", e)
+		if e.Needs != "" {
+			fmt.Fprintf(&b, "      needs -allow=%s\n", e.Needs)
+		}
+	}
 	for _, n := range c.Notes {
 		fmt.Fprintf(&b, "    note: %s\n", n)
 	}

@@ -131,6 +131,8 @@ func (h *host) evacuation(in plan.Input) (all daemon.Evacuation) {
 		all.Ops, all.Moved = append(all.Ops, e.Ops...), append(all.Moved, e.Moved...)
 		all.Started = append(all.Started, e.Started...)
 		all.Why, all.Notes = append(all.Why, e.Why...), append(all.Notes, e.Notes...)
+		all.Effects = append(all.Effects, e.Effects...)
+		all.Finders = append(all.Finders, e.Finders...)
 		all.Problem, all.Unsafe = cmp.Or(all.Problem, e.Problem), all.Unsafe || e.Unsafe
 		if e.Risk.Level > all.Risk.Level || e.Risk.Level == plan.Kills && !e.Agreed {
 			all.Risk, all.Agreed, all.Agree = e.Risk, e.Agreed, e.Agree

@@ -33,7 +33,7 @@ func (j *job) groups() []*plan.Group {
 		g.Decide = func(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 			d := j.decide(declared, ms, lanes)
 			if d.Batches = j.among(slices.Concat(d.Batches...), lanes); j.Operation == Drain {
-				d.Effects = nil // no daemon stops
+				d.Impacts = nil // no daemon stops
 			}
 			return d
 		}

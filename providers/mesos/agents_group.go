@@ -47,13 +47,13 @@ func (c *deployment) agentsRules() *plan.Group {
 func (c *deployment) decideAgents(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 	agents, window := c.Agents(), agent.Window{Marker: agent.MarkerOf(c.in.World.Name)}
 	d := plan.Decision{Unsettled: c.unled(agents, ms), Need: len(agents) - c.Rollout.AtMost(len(agents))}
-	d.Effects = plan.EffectsOf(ms, func(m plan.Member) plan.Effect {
+	d.Impacts = plan.ImpactsOf(ms, func(m plan.Member) plan.Impact {
 		// An agent that came back as a new one gets tasks at once: nobody has drained its new id.
 		h, ok := c.ownHealth(agents, m.Facts)
 		way, _ := window.Mark(m.Facts)
-		return plan.Effect{Takes: c.agentTakes(m), Works: ok && h.Up && h.Registered() && way == agent.Replacing}
+		return plan.Impact{Takes: c.agentTakes(m), Works: ok && h.Up && h.Registered() && way == agent.Replacing}
 	})
-	if len(d.Effects) > 0 {
+	if len(d.Impacts) > 0 {
 		d.Batches = c.Rollout.Order(providers.Map(ms, rolling.Of))
 	}
 	if c.view != nil && slices.ContainsFunc(ms, func(m plan.Member) bool { return m.Disruptive }) {

@@ -27,8 +27,8 @@ func (c *deployment) mastersRules() *plan.Group {
 func (c *deployment) decideMasters(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 	servers := c.masterServers(ms)
 	d := plan.Decision{Need: master.Need(servers), NoOrder: c.noMastersOrder(ms)}
-	d.Effects = plan.EffectsOf(ms, func(m plan.Member) plan.Effect {
-		return plan.Effect{Takes: c.masterTakes(m), Restarts: c.exitWithLeader(m, lanes)}
+	d.Impacts = plan.ImpactsOf(ms, func(m plan.Member) plan.Impact {
+		return plan.Impact{Takes: c.masterTakes(m), Restarts: c.exitWithLeader(m, lanes)}
 	})
 	switch {
 	case c.starting(ms):

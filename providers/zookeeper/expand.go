@@ -156,10 +156,10 @@ func (e *ensemble) group(in *providers.Instance) *plan.Group {
 
 func (e *ensemble) decide(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 	d := plan.Decision{Unsettled: e.electing(ms), Need: need(e.members(ms), e.runs(ms)), NoOrder: e.apart(ms)}
-	d.Effects = plan.EffectsOf(ms, func(m plan.Member) plan.Effect {
-		return plan.Effect{Restarts: e.clients.Restarts(m, lanes)}
+	d.Impacts = plan.ImpactsOf(ms, func(m plan.Member) plan.Impact {
+		return plan.Impact{Restarts: e.clients.Restarts(m, lanes)}
 	})
-	if d.NoOrder == "" && len(d.Effects) > 0 {
+	if d.NoOrder == "" && len(d.Impacts) > 0 {
 		d.Batches = order(e.members(ms), e.moved(ms), e.runs(ms))
 	}
 	return d

@@ -100,6 +100,10 @@ func (p *planFlags) registerChange(f *pflag.FlagSet) {
 func (p *planFlags) registerAllow(f *pflag.FlagSet) {
 	f.Func("allow", "accept a `DANGER` for this run: kills (end tasks that can't be moved), "+
 		"in-use (stop or remove something that has users), "+
+		"data-loss (delete data, or go on without it), "+
+		"access (open, close or expose an address), "+
+		"drops (drop a setting that the configuration lacks), "+
+		"takeover (change what another tool or configuration made), "+
 		"reruns (run commands again on a host that lost its ledger) or "+
 		"shrink (remove many hosts that an inventory no longer lists)", p.accept)
 }

@@ -68,7 +68,7 @@ func groupKey(it *planfile.OutlineItem, pattern string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\x00%s\x00%s\x00%v\x00", pattern, it.Action, it.Source, it.Risk)
 	// Reasons and notes are the same if they differ only in the host's key.
-	for _, list := range [][]string{it.Why, it.Notes, it.UsedBy} {
+	for _, list := range [][]string{it.Why, it.Notes, it.UsedBy, effectTexts(it.Effects)} {
 		for _, t := range list {
 			b.WriteString(hostless(t, it.Lane) + "\x00")
 		}

@@ -93,22 +93,24 @@ type jsonResource struct {
 }
 
 type jsonChange struct {
-	Resource jsonResource `json:"resource"`
-	Path     string       `json:"path,omitempty"`
-	Action   plan.Action  `json:"action"`
-	Deltas   []plan.Delta `json:"deltas,omitempty"`
-	Why      []string     `json:"reasons,omitempty"`
-	Risk     string       `json:"risk,omitempty"`
-	Does     []string     `json:"operations,omitempty"`
-	Notes    []string     `json:"notes,omitempty"`
-	UsedBy   []string     `json:"used_by,omitempty"`
-	Range    *diag.Range  `json:"range,omitempty"`
+	Resource jsonResource  `json:"resource"`
+	Path     string        `json:"path,omitempty"`
+	Action   plan.Action   `json:"action"`
+	Deltas   []plan.Delta  `json:"deltas,omitempty"`
+	Why      []string      `json:"reasons,omitempty"`
+	Risk     string        `json:"risk,omitempty"`
+	Does     []string      `json:"operations,omitempty"`
+	Notes    []string      `json:"notes,omitempty"`
+	UsedBy   []string      `json:"used_by,omitempty"`
+	Effects  []plan.Effect `json:"effects,omitempty"`
+	Range    *diag.Range   `json:"range,omitempty"`
 }
 
 func (j *JSON) change(it planfile.OutlineItem) jsonChange {
 	c := jsonChange{Resource: jsonResource{it.Addr, it.Lane}, Path: it.Path, Action: it.Action, Why: it.Why, Does: it.Ops, Notes: it.Notes, Range: it.Source.Ptr()}
 	if it.Action.IsChange() {
 		c.Risk, c.UsedBy = it.Risk.String(), it.UsedBy
+		c.Effects = it.Effects
 	}
 	for _, d := range it.Deltas {
 		c.Deltas = append(c.Deltas, d.Redacted())

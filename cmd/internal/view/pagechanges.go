@@ -99,6 +99,7 @@ func (g *pager) change(e *entry) part {
 			each(e.Why, func(t string) part { return parts{el("p", shown("Because "), g.text(t)), nl} }),
 			each(e.Notes, func(t string) part { return parts{el("p", class("note"), shown("Note: "), g.text(t)), nl} }),
 			when(len(e.UsedBy) > 0, el("h4", shown("In use by")), el("ul", items(g.texts(e.UsedBy))), nl),
+			when(len(e.Effects) > 0, el("h4", shown("Effects")), el("ul", items(g.texts(effectTexts(e.Effects)))), nl),
 			when(len(e.Ops) > 0, el("h4", shown("What runs on each host")), el("ol", ops), nl),
 			when(len(e.lanes) > listedHosts,
 				el("p", class("hosts"), shown("On "), span("names", g.text(strings.Join(e.lanes, ", ")))), nl)), nl)}

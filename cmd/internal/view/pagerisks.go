@@ -54,7 +54,7 @@ func (g *pager) risks() part {
 
 // riskyChanges finds changes that take something away.
 func (g *pager) riskyChanges(add func(class, head, text string, es []*entry)) {
-	var kills, final, drains, removed, replaced, drifted, used []*entry
+	var kills, final, drains, removed, replaced, drifted, used, losing []*entry
 	var users []string
 	lost, moved := 0, 0
 	for _, sec := range g.sections {
@@ -76,6 +76,9 @@ func (g *pager) riskyChanges(add func(class, head, text string, es []*entry)) {
 			if len(e.UsedBy) > 0 {
 				used, users = append(used, e), append(users, e.UsedBy...)
 			}
+			if slices.ContainsFunc(e.Effects, needsConsent) {
+				losing = append(losing, e)
+			}
 			if e.Drift && e.Action != plan.Create {
 				drifted = append(drifted, e)
 			}
@@ -87,6 +90,10 @@ func (g *pager) riskyChanges(add func(class, head, text string, es []*entry)) {
 	if slices.Sort(users); len(used) > 0 {
 		add("high", "Stops or removes "+plural(count(used), "resource")+" in use",
 			"In use by "+userList(slices.Compact(users), false)+". Do the owners know?", used)
+	}
+	if len(losing) > 0 {
+		add("high", "Affects data, access or other people's things",
+			"Each change lists its effects. Do the owners know?", losing)
 	}
 	if len(final) > 0 {
 		add("high", "Changes that can't be undone", "Is there a backup, and has a restore been tried?", final)

@@ -126,6 +126,7 @@ func (s *Stream) entry(b *strings.Builder, e *entry, o PlanOptions) {
 	if len(e.UsedBy) > 0 {
 		b.WriteString(s.paint(bold+red, wrap("in use by "+userList(e.UsedBy, o.Expand), s.width(), "        ")))
 	}
+	s.effects(b, e.Effects, o)
 	for _, n := range e.Notes {
 		b.WriteString(s.paint(yellow, wrap("note: "+n, s.width(), "        ")))
 	}

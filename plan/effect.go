@@ -1,0 +1,65 @@
+package plan
+
+import "slices"
+
+// Effect is what a change does to data, addresses or other people's things, as read from the live
+// system. Deltas say what differs from the declaration; effects say what follows from that.
+type Effect struct {
+	Kind EffectKind `json:"kind"`
+	// Object names the thing as its users know it, such as "the volume pgdata" or
+	// "http://shop.example.com/api". It identifies the effect, so it has no sizes or counts.
+	Object string `json:"object"`
+	// Detail is a phrase with more: the contents, the reason, the new place.
+	Detail string `json:"detail,omitempty"`
+	// Needs is the one of Dangers that the run must allow. It is "" if nothing is lost, or if the
+	// user asked for exactly this.
+	Needs string `json:"needs,omitempty"`
+	// Remedy is a sentence that says how to avoid an effect that needs consent.
+	Remedy string `json:"-"`
+}
+
+// EffectKind is the verb of an effect.
+type EffectKind string
+
+const (
+	Deletes      EffectKind = "deletes"       // data or an object is gone permanently
+	LeavesBehind EffectKind = "leaves behind" // data stays where it is, and its user goes on without it
+	SetsAside    EffectKind = "sets aside"    // data moves to the place that Detail names
+	Drops        EffectKind = "drops"         // a setting that the configuration lacks no longer applies
+	Opens        EffectKind = "opens"         // an address begins to answer
+	Closes       EffectKind = "closes"        // an address no longer answers
+	Exposes      EffectKind = "exposes"       // an address loses the protection that Detail names
+	TakesOver    EffectKind = "takes over"    // an object of another tool or configuration becomes ours
+	Stops        EffectKind = "stops"         // an app or a job ends
+	Starts       EffectKind = "starts"        // an app or a job that had ended runs again
+	Restarts     EffectKind = "restarts"      // an app's tasks are replaced
+)
+
+// Name identifies the effect among those of its change.
+func (e Effect) Name() string { return string(e.Kind) + " " + e.Object }
+
+func (e Effect) String() string {
+	if e.Detail == "" {
+		return e.Name()
+	}
+	return e.Name() + ": " + e.Detail
+}
+
+// EffectFinder finds effects from facts that are too costly to read for every plan, such as the
+// contents of a directory. It is a value and performs no I/O.
+type EffectFinder interface {
+	// Effects is called again once the facts that it asked the Inquiry for are read. If they can't be
+	// read, its last result counts, so without them it must return an effect that needs consent.
+	Effects(q *Inquiry, lane string) []Effect
+}
+
+// Unannounced returns the effects that need consent now, and didn't in the plan that was shown.
+func Unannounced(shown, now []Effect) []Effect {
+	announced := map[string]bool{}
+	for _, e := range shown {
+		if e.Needs != "" {
+			announced[e.Name()] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(now), func(e Effect) bool { return e.Needs == "" || announced[e.Name()] })
+}
