@@ -47,6 +47,7 @@ var layers = []struct {
 	{"plan/diag", 5},
 	{"plan/secret", 5},
 	{"examples", 5},
+	{"acceptance/harness/observer", 0}, // it judges the product, so it shares no code with it
 }
 
 const behindContract = "platforms are reached through the contract in providers/app"
