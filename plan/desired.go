@@ -11,6 +11,9 @@ type Desired struct {
 	Digest    string // of the configuration's sources and variable values
 	Resources []*Resource
 	Groups    []*Group
+	// Origin says where the files come from. It may take some time, and is nil for commands that
+	// don't apply the configuration.
+	Origin func() Origin
 	// Sequences are blocks that may need several passes.
 	Sequences []*Sequence
 	Members   map[string]MemberRef // every host lane and how to reach it
@@ -33,6 +36,14 @@ type Desired struct {
 	Checks diag.List
 	// HostSource is where each host lane is declared, for diagnostics.
 	HostSource map[string]diag.Range
+}
+
+// Origin tells configurations with the same default name apart. Its fields are digests.
+type Origin struct {
+	// Repository covers the directory's repository and its path there. All clones share it.
+	Repository  string `json:"repository,omitempty"`
+	Path        string `json:"path"`
+	Workstation string `json:"workstation"`
 }
 
 // Declares reports whether a lane is a declared host or API.

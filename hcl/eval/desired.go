@@ -23,6 +23,7 @@ func (r *run) desired() *plan.Desired {
 	d := &plan.Desired{
 		Name:       r.name,
 		Unnamed:    r.root.prog.cfg.Settings.Name == "",
+		Origin:     r.opts.Origin,
 		Digest:     r.digest(),
 		Resources:  r.resources,
 		Groups:     r.groups,

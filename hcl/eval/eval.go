@@ -44,6 +44,8 @@ type Options struct {
 	// Prompt asks for the value of a required variable; nil means that
 	// missing values are errors.
 	Prompt func(name, description string, sensitive bool) (string, error)
+	// Origin becomes that of the result; may be nil.
+	Origin func() plan.Origin
 	// AllowMissing accepts that required variables have no value: what needs
 	// them is left out and the Result has no Desired, but everything else is
 	// checked. For validate.

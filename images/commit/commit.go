@@ -122,6 +122,25 @@ func Source(ctx context.Context, git, dir string) string {
 	return page(remote)
 }
 
+// Place names an absolute directory in the same way in all clones of its repository: by the Source,
+// or else the first commit, and the path within. It is "" if git can't tell.
+func Place(ctx context.Context, git, dir string) string {
+	if !inRepository(dir) {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	within, err := run(ctx, git, dir, "rev-parse", "--show-prefix")
+	repository := Source(ctx, git, dir)
+	if err == nil && repository == "" {
+		repository, err = run(ctx, git, dir, "rev-list", "--first-parent", "--max-parents=0", "HEAD")
+	}
+	if err != nil {
+		return ""
+	}
+	return repository + "//" + within
+}
+
 func page(remote string) string {
 	if !strings.Contains(remote, "://") {
 		host, path, ok := strings.Cut(remote, ":") // git@example.com:team/web.git

@@ -31,6 +31,8 @@ type Ledger struct {
 	// ledgers of the first release.
 	By string    `json:"by,omitempty"`
 	At time.Time `json:"at,omitzero"`
+	// Origin is that of the last configuration that was applied. Releases that don't know it drop it.
+	Origin plan.Origin `json:"origin,omitzero"`
 	// Unsettled: a run that worked here has not ended well yet.
 	Unsettled bool `json:"unsettled,omitempty"`
 	// Index: Members are all hosts of the configuration. Other ledgers list only a few.

@@ -163,11 +163,15 @@ func (p *Plan) NextLedger(lane string) (next *ledger.Ledger, final map[string]pl
 		maps.Copy(next.Owned, old.Owned)
 		maps.Copy(next.Members, old.Members)
 		next.Index, next.Unsettled, next.PendingTriggers = old.Index, old.Unsettled, p.stillPending(old.PendingTriggers)
+		next.Origin = old.Origin
 		if old.Last != nil {
 			last := *old.Last
 			last.Changed, last.Working = maps.Clone(last.Changed), maps.Clone(last.Working)
 			next.Last = &last
 		}
+	}
+	if p.declared.Origin != nil {
+		next.Origin = p.declared.Origin()
 	}
 	// A host that leaves keeps its list: until the run has ended well, it may be the only index.
 	if _, stays := p.declared.Members[lane]; stays && !p.Options.Rollback && !p.Options.Destroy {

@@ -90,6 +90,7 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 	ds = append(ds, rds...)
 
 	ds = append(ds, p.claimed(kept)...)
+	ds = append(ds, p.namesakes()...)
 	if o.Rollback {
 		_, sds := p.readShared(ctx, p.Desired.Groups)
 		ds = append(ds, sds...)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
@@ -53,6 +54,7 @@ func Load(ctx context.Context, o eval.Options) (*eval.Result, diag.List) {
 // pinned images.
 func (v *imageValues) load() (*eval.Result, diag.List) {
 	o := v.o.Options
+	o.Origin = sync.OnceValue(func() plan.Origin { return originOf(context.WithoutCancel(v.ctx), o.Dir) })
 	if v.ask {
 		first := v.o.images(v.ctx, false)
 		pins, registries := false, []images.Registry(nil)

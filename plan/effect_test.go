@@ -1,0 +1,79 @@
+package plan_test
+
+import (
+	"strings"
+	"testing"
+
+	. "github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/planner"
+)
+
+// filled removes a thing with the words in the value "contents".
+type filled struct{ gone }
+
+func (f filled) Diff(in Input) Change {
+	c := f.gone.Diff(in)
+	c.Finders = []EffectFinder{f}
+	return c
+}
+
+func (filled) Effects(q *Inquiry, lane string) (effects []Effect) {
+	ask := get{"contents"}
+	facts, _ := q.Facts(lane, ask)
+	contents, _ := facts[ask.Key()].(string)
+	for word := range strings.FieldsSeq(contents) {
+		effects = append(effects, Effect{Kind: Deletes, Object: word, Needs: AllowDataLoss, Remedy: "Copy it first."})
+	}
+	return effects
+}
+
+// withContents returns a world with the thing db, and a configuration without it.
+func withContents(t *testing.T, contents string) (*fakeWorld, *Desired) {
+	w := newWorld("h")
+	mustWalk(t, mustMake(t, desired(res("h", "db", "1"), res("h", "web", "1")), w, Options{}), w)
+	w.lanes["h"].vals["contents"] = contents
+	d := desired(res("h", "web", "1"))
+	d.Orphan = func(c Claim) Spec { return filled{gone{c}} }
+	return w, d
+}
+
+func TestLossNeedsConsent(t *testing.T) {
+	w, d := withContents(t, "orders users")
+	const want = "  deletes orders\n  deletes users\n\n" +
+		"Nothing was changed. Copy it first. To accept this for one run, add -allow=data-loss."
+	for _, o := range []Options{{}, {Destroy: true}, {Allow: []string{AllowKills, AllowInUse}}} {
+		_, ds := planner.Make(t.Context(), d, w, o)
+		if !ds.HasErrors() || ds[0].Kind != diag.Refused || !strings.HasSuffix(ds[0].Detail, want) {
+			t.Errorf("with %+v: %v", o, ds)
+		}
+	}
+	w.lanes["h"].vals["contents"] = ""
+	mustWalk(t, mustMake(t, d, w, Options{}), w)
+}
+
+func TestConsentCoversOnlyWhatWasShown(t *testing.T) {
+	allowed := Options{Allow: []string{AllowDataLoss}}
+	for contents, stale := range map[string]bool{"orders users": false, "orders": false, "orders invoices": true} {
+		w, d := withContents(t, "orders users")
+		shown := mustMake(t, d, w, allowed)
+		file, err := shown.Redacted(".", strings.Clone, nil).Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		saved, err := planfile.Load(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.lanes["h"].vals["contents"] = contents
+		if moved := saved.ChangedSince(mustMake(t, d, w, saved.Options()).Fingerprints()); (moved != nil) != stale {
+			t.Errorf("%s: the saved plan differs in %q", contents, moved)
+		}
+		_, ds := apply.Walk(t.Context(), shown, w, apply.Options{})
+		if _, stays := w.lanes["h"].vals["db"]; ds.HasErrors() != stale || stays != stale {
+			t.Errorf("%s: db stays: %t, %v", contents, stays, ds)
+		}
+	}
+}

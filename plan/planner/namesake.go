@@ -1,0 +1,98 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+)
+
+// Two configurations in directories of the same name share their ledgers, so each would remove the
+// other's work as no longer declared. Ledgers record where the files of their last run came from.
+
+// namesakes refuses a configuration without a name if its ledgers list the work of another one.
+func (p *Plan) namesakes() diag.List {
+	if !p.declared.Unnamed || p.declared.Origin == nil || slices.Contains(p.Options.Allow, plan.AllowTakeover) {
+		return nil
+	}
+	o := p.overlap()
+	var things []string
+	var last *ledger.Ledger
+	for _, lane := range slices.Sorted(maps.Keys(o.undeclared)) {
+		if l := p.Read.Ledgers[lane]; o.isForeign(l.Origin, p.declared.Origin()) {
+			things = append(things, o.undeclared[lane]...)
+			last = l
+		}
+	}
+	if last == nil {
+		return nil
+	}
+	slices.Sort(things)
+	return diag.List{{Kind: diag.Refused, Summary: "Another configuration may have this name",
+		Detail: fmt.Sprintf("This configuration has no name, so it is called %q after its directory. The last run "+
+			"under that name, by %s, seems to come from another directory or repository. It owns resources that "+
+			"this configuration doesn't declare and would remove: %s. Nothing was changed.\n\n"+
+			"If they are two configurations, give this one its own name:\n\nclusterform {\n  name = \"…\"\n}\n\n"+
+			"If they are the same, set name = %[1]q, or add -allow=takeover for one run.",
+			p.Name, cmp.Or(last.By, "an unknown user"), diag.Listed(things, listedEffects))}}
+}
+
+// overlap compares the objects in all ledgers with the declared ones.
+type overlap struct {
+	undeclared           map[string][]string // in words, by lane
+	kept, removed, added int
+}
+
+func (p *Plan) overlap() overlap {
+	keyOf := func(lane string, c plan.Claim) claimKey {
+		if c.Shared {
+			lane = ""
+		}
+		return claimKey{lane, c.Kind, c.ID}
+	}
+	o := overlap{undeclared: map[string][]string{}}
+	if !slices.ContainsFunc(p.Read.Lanes, p.ownsOn) {
+		return o
+	}
+	declared := map[claimKey]bool{}
+	for _, r := range p.declared.Resources {
+		if c := r.Spec.Claim(); !c.IsZero() {
+			declared[keyOf(r.Lane, c)] = true
+		}
+	}
+	for lane, l := range p.Read.Ledgers {
+		for _, e := range l.Owned {
+			if declared[keyOf(lane, e.Claim)] {
+				o.kept++
+				continue
+			}
+			o.removed++
+			o.undeclared[lane] = append(o.undeclared[lane], fmt.Sprintf("the %s %s on %s", e.Kind, e.ID, lane))
+		}
+	}
+	o.added = len(declared) - o.kept
+	return o
+}
+
+func (p *Plan) ownsOn(lane string) bool {
+	l := p.Read.Ledgers[lane]
+	return l != nil && len(l.Owned) > 0
+}
+
+// isForeign reports whether a ledger with an origin is that of another configuration. If the origins
+// can't tell, the contents decide: another configuration has its own objects, and lacks many of these.
+func (o overlap) isForeign(recorded, own plan.Origin) bool {
+	switch {
+	case recorded.Repository != "" && own.Repository != "":
+		return recorded.Repository != own.Repository
+	case recorded.Path != "" && recorded.Path != own.Path:
+		return true
+	case recorded.Workstation == own.Workstation:
+		return false
+	}
+	return o.added > 0 && o.removed >= o.kept
+}
