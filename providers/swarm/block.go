@@ -46,7 +46,7 @@ type block struct {
 	Networks []networkBlock `cf:"network,block" doc:"an overlay network"`
 	Secrets  []secretBlock  `cf:"secret,block" doc:"a secret for services"`
 	Configs  []configBlock  `cf:"config,block" doc:"a configuration file for services"`
-	Relay    *relayBlock    `cf:"relay,block" doc:"the server on the managers that tells proxies the ports of tasks"`
+	Relay    *relayBlock    `cf:"relay,block" doc:"the server on each node that tells proxies the ports of tasks"`
 	Rollout  *rolloutBlock  `cf:"rollout,block" doc:"how many workers change at a time, and how nodes are drained. Managers always change one by one"`
 }
 

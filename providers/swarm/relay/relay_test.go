@@ -25,6 +25,10 @@ func serve(t *testing.T, client string, edit func([]byte) []byte) string {
 	if err != nil || json.Unmarshal(data, &answers) != nil {
 		t.Fatal("no answers: ", err)
 	}
+	return serveAnswers(t, client, func(path string) []byte { return edit(answers[path]) })
+}
+
+func serveAnswers(t *testing.T, client string, answer func(path string) []byte) string {
 	dir := t.TempDir()
 	l, err := net.Listen("unix", filepath.Join(dir, "s"))
 	if err == nil {
@@ -34,7 +38,7 @@ func serve(t *testing.T, client string, edit func([]byte) []byte) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
-	replay := func(w http.ResponseWriter, r *http.Request) { w.Write(edit(answers[r.URL.Path])) }
+	replay := func(w http.ResponseWriter, r *http.Request) { w.Write(answer(r.URL.Path)) }
 	go http.Serve(l, http.HandlerFunc(replay))
 	s := httptest.NewServer(newRelay(l.Addr().String(), dir))
 	t.Cleanup(s.Close)
@@ -62,6 +66,48 @@ func TestStoppingTasksLeave(t *testing.T) {
 		!strings.Contains(seen[0], "2 [{http 0}] [{0 10.77.0.1") || strings.Contains(seen[1], "10.77.") {
 		t.Errorf("%q", seen)
 	}
+}
+
+// After a change of leader, the managers list running tasks without the ports that Docker picked.
+func TestManagersLosePorts(t *testing.T) {
+	const (
+		services = `[{"ID":"s","Spec":{"Name":"web"},
+			"Endpoint":{"Ports":[{"Protocol":"tcp","TargetPort":80,"PublishMode":"host"}]}}]`
+		nodes = `[{"ID":"n","Status":{"State":"ready","Addr":"127.0.0.1"}}]`
+		tasks = `[{"ID":"t","ServiceID":"s","NodeID":"n","DesiredState":"running",
+			"Status":{"State":"running","PortStatus":{"Ports":[%s]}}}]`
+		containers = `[{"Labels":{"com.docker.swarm.task.id":"t"},"Ports":[
+			{"IP":"::","PrivatePort":80,"PublicPort":32001,"Type":"tcp"},
+			{"IP":"0.0.0.0","PrivatePort":80,"PublicPort":32000,"Type":"tcp"}]}]`
+	)
+	connect := func(ports, containers string) *source {
+		answers := map[string]string{"/services": services, "/nodes": nodes, "/tasks": fmt.Sprintf(tasks, ports),
+			ContainersPath: containers}
+		url := serveAnswers(t, `{"authorization":"a"}`, func(path string) []byte { return []byte(answers[path]) })
+		s, _ := New(feed.Access{URLs: []string{url}, Authorization: "a"})
+		return s.(*source)
+	}
+	want := func(when string, s *source, endpoints string) {
+		t.Helper()
+		if apps, err := s.Read(t.Context()); err != nil || fmt.Sprint(apps[0].Endpoints) != endpoints {
+			t.Errorf("%s: %v, %v", when, apps, err)
+		}
+	}
+	const served = "[{0 127.0.0.1:32000 true}]"
+	want("a new proxy", connect("", containers), served)
+
+	silent := connect("", "")
+	running := connect(`{"Protocol":"tcp","TargetPort":80,"PublishedPort":32000}`, "")
+	want("before the change", running, served)
+	running.managers = silent.managers
+	want("a running proxy that can't ask the node", running, served)
+
+	for range nodeAttempts {
+		if _, err := silent.Read(t.Context()); err == nil {
+			t.Fatal("a restart of the node's relay drops its tasks")
+		}
+	}
+	want("a node that stays silent", silent, "[]")
 }
 
 func TestAdmission(t *testing.T) {

@@ -71,6 +71,9 @@ func (s *relay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case !s.admits(r):
 		http.Error(w, "this host isn't a proxy of the swarm", http.StatusForbidden)
 		return
+	case r.Method == http.MethodGet && r.URL.Path == portsPath:
+		s.servePorts(w, r)
+		return
 	case r.Method != http.MethodGet || r.URL.Path != appsPath && r.URL.Path != eventsPath:
 		http.NotFound(w, r)
 		return
@@ -137,7 +140,7 @@ func (s *relay) read() ([]byte, error) {
 		}
 	}
 	if !slices.EqualFunc(inputs[:], s.inputs[:], bytes.Equal) {
-		var apps []feed.App
+		var apps []service
 		if apps, s.err = appsOf(inputs[0], inputs[1], inputs[2]); s.err != nil {
 			return nil, s.err
 		}
@@ -170,7 +173,7 @@ type labelled struct {
 }
 
 // appsOf reads Docker's lists. It leaves out tasks that are to stop, so the proxies drain them.
-func appsOf(taskList, serviceList, nodeList []byte) (apps []feed.App, err error) {
+func appsOf(taskList, serviceList, nodeList []byte) (apps []service, err error) {
 	var tasks []Task[labelled]
 	var nodes []NodeStatus
 	var services []struct {
@@ -196,7 +199,7 @@ func appsOf(taskList, serviceList, nodeList []byte) (apps []feed.App, err error)
 		byService[t.ServiceID] = append(byService[t.ServiceID], t)
 	}
 	for _, s := range services {
-		a := feed.App{Name: s.Spec.Name, Labels: s.Spec.Labels, Wanted: len(byService[s.ID])}
+		a := service{App: feed.App{Name: s.Spec.Name, Labels: s.Spec.Labels, Wanted: len(byService[s.ID])}}
 		if r := s.Spec.Mode.Replicated; r != nil {
 			a.Wanted = r.Replicas
 		}
@@ -208,16 +211,20 @@ func appsOf(taskList, serviceList, nodeList []byte) (apps []feed.App, err error)
 				if p.Name != "" { // an old task may have other ports
 					i = slices.Index(a.Ports, feed.Port{Name: p.Name})
 				}
-				number, host := t.Published(p, s.Endpoint.Ports), addresses[t.NodeID]
+				host := addresses[t.NodeID]
+				if !t.Serves() || p.Protocol != "tcp" || host == "" || i < 0 || i >= len(a.Ports) {
+					continue
+				}
+				number := t.Published(p, s.Endpoint.Ports)
+				a.Bindings = append(a.Bindings, binding{taskPort{t.ID, p.TargetPort}, i, host, number})
 				e := feed.Endpoint{Port: i, Address: net.JoinHostPort(host, strconv.Itoa(number)), Ready: true}
-				if t.Serves() && p.Protocol == "tcp" && number != 0 && host != "" && i >= 0 && i < len(a.Ports) &&
-					!slices.Contains(a.Endpoints, e) {
+				if number != 0 && !slices.Contains(a.Endpoints, e) {
 					a.Endpoints = append(a.Endpoints, e)
 				}
 			}
 		}
 		apps = append(apps, a)
 	}
-	slices.SortFunc(apps, func(a, b feed.App) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(apps, func(a, b service) int { return cmp.Compare(a.Name, b.Name) })
 	return apps, err
 }

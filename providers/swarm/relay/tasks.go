@@ -41,10 +41,17 @@ func (t Task[S]) Runs() bool { return t.Status.State == "running" }
 // Serves reports whether the task runs, and isn't being stopped.
 func (t Task[S]) Serves() bool { return t.Runs() && t.DesiredState == "running" }
 
-// Published returns the number of a port on the task's node, 0 if it has none. all are the ports of its
+// Published returns the number of a port on the task's node, 0 if it is unknown. all are the ports of its
 // service: a task doesn't report ingress ports, or any port in the host's network.
 func (t Task[S]) Published(p Port, all []Port) int {
-	for _, known := range slices.Concat(t.Status.PortStatus.Ports, all) {
+	if p.PublishMode == "host" { // during an update, the service may have another number than an old task
+		all = []Port{p}
+	}
+	return published(p, slices.Concat(t.Status.PortStatus.Ports, all))
+}
+
+func published(p Port, among []Port) int {
+	for _, known := range among {
 		if known.TargetPort == p.TargetPort && known.Protocol == p.Protocol && known.PublishedPort != 0 {
 			return known.PublishedPort
 		}

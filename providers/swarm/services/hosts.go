@@ -20,7 +20,7 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Apps put two copies of the follower on hosts: the probe on all nodes, and the relay on managers.
+// Apps put two copies of the follower on the nodes: the probe and the relay.
 const (
 	probePath   = program.Dir + "/probe"
 	probeInside = "/.clusterform/follower"
@@ -110,10 +110,12 @@ WantedBy=multi-user.target docker.service
 
 // Feed implements app.AppPlatform. All proxies share the relays, and each has a file that admits it.
 func (p Platform) Feed(in *providers.Instance) (out app.Feed, ds diag.List) {
-	s, managers := p.swarm, *in
-	out.Kind, managers.On = relay.Kind, nil
-	managers.Addr += plan.Addr(fmt.Sprintf(".relay[%q]", s.Name))
-	managers.Block = managers.Addr
+	s := p.swarm
+	out.Kind = relay.Kind
+	nodes := *in
+	nodes.On = nil
+	nodes.Addr += plan.Addr(fmt.Sprintf(".relay[%q]", s.Name))
+	nodes.Block = nodes.Addr
 	var client relay.Client
 	if s.RelayToken.IsSet() {
 		out.API.Authorization = steps.Bearer(s.RelayToken)
@@ -128,11 +130,13 @@ func (p Platform) Feed(in *providers.Instance) (out app.Feed, ds diag.List) {
 	client.Addresses = providers.SortedSet(client.Addresses)
 	admission := linux.File{Path: fmt.Sprintf("%s/%.12s.json", relayClients, plan.Hash([]byte(string(in.Addr)))),
 		Secret: secret.New(encoded(client) + "\n"), Parents: true}
-	for _, n := range s.Nodes[:len(s.Managers)] {
-		managers.On = append(managers.On, in.World.Hosts[n.Name])
-		url := "http://" + net.JoinHostPort(n.Address, strconv.Itoa(s.RelayPort))
-		out.API.Servers = append(out.API.Servers, steps.Server{URL: url})
-		out.Resources = append(out.Resources, managers.Resource("client", n.Name, admission))
+	for _, n := range s.Nodes {
+		nodes.On = append(nodes.On, in.World.Hosts[n.Name])
+		if n.Manager {
+			url := "http://" + net.JoinHostPort(n.Address, strconv.Itoa(s.RelayPort))
+			out.API.Servers = append(out.API.Servers, steps.Server{URL: url})
+		}
+		out.Resources = append(out.Resources, nodes.Resource("client", n.Name, admission))
 	}
 	key := "relay of " + s.Name
 	if in.World.Handles[key] != nil {
@@ -140,7 +144,7 @@ func (p Platform) Feed(in *providers.Instance) (out app.Feed, ds diag.List) {
 	}
 	in.World.Handles[key] = true
 	unit := fmt.Appendf(nil, relayUnit, relayPath, s.RelayPort, s.API().Servers[0].Socket.Path, relayClients)
-	x, ds := daemon.Roll(&managers, relayName, nil, func(d *daemon.Daemon) {
+	x, ds := daemon.Roll(&nodes, relayName, nil, func(d *daemon.Daemon) {
 		d.Reads(d.Add("program", program.File{Path: relayPath}).Key(), relayPath)
 		d.Unit(linux.File{Path: "/etc/systemd/system/" + relayName + ".service", Content: unit})
 		d.Service.Check = daemon.Check{Address: fmt.Sprint("127.0.0.1:", s.RelayPort)}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -18,11 +19,24 @@ import (
 
 // Endpoints implements app.App.
 func (a App) Endpoints(ask app.Ask) (out []app.Endpoint, err error) {
-	v, err := a.fetch(ask)
+	engines := a.containers()
+	f, err := ask(append(a.queries(a.alone()), engines...)...)
+	if err != nil {
+		return nil, err
+	}
+	v, err := a.view(f, a.alone())
 	if err == nil && v.ID == "" {
 		err = errNotDeployed
 	}
+	picked := relay.TaskPorts{}
+	for _, q := range engines {
+		list, _ := read[[]relay.Container](a.Platform, f, q.(steps.Ask)) // the node may be down
+		maps.Copy(picked, relay.PortsOf(list))
+	}
 	for _, t := range v.tasks {
+		if len(t.Status.PortStatus.Ports) == 0 {
+			t.Status.PortStatus.Ports = picked[t.ID]
+		}
 		for _, p := range relay.Named(as[map[string]string](get(t.Spec, "ContainerSpec.Labels")), v.Endpoint.Ports) {
 			if n := t.Published(p, v.Endpoint.Ports); n != 0 && (t.Serves() || v.stops(t)) {
 				address := net.JoinHostPort(v.nodes[t.NodeID].Address(), strconv.Itoa(n))
@@ -31,6 +45,19 @@ func (a App) Endpoints(ask app.Ask) (out []app.Endpoint, err error) {
 		}
 	}
 	return out, err
+}
+
+// containers returns the queries for the containers of all nodes, if Docker picks a port of the app. The
+// managers lose such ports; see package relay.
+func (a App) containers() (qs []plan.Query) {
+	picked := func(p relay.Port) bool { return p.PublishMode == "host" && p.PublishedPort == 0 }
+	if !slices.ContainsFunc(as[[]relay.Port](get(a.spec(), ports)), picked) {
+		return nil
+	}
+	for _, n := range a.swarm.Nodes {
+		qs = append(qs, swarm.Get(a.swarm.Engines(n.Name), relay.ContainersPath))
+	}
+	return qs
 }
 
 // instanceStates has the states of tasks whose container exists or existed. A task is starting until it
