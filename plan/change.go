@@ -126,6 +126,9 @@ type Change struct {
 	// those that Finders find.
 	Effects []Effect
 	Finders []EffectFinder
+	// Cluster is the id of the cluster that the diff has read, also for the action None; "" if it is
+	// unknown. A removal is dropped if its claim is from another cluster.
+	Cluster string
 	// Final: once this change has begun, its member can't run with its old configuration, for
 	// example because a new version rewrites its data. If the member fails, it isn't restored.
 	Final bool

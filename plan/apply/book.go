@@ -2,6 +2,7 @@ package apply
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"time"
 
@@ -165,6 +166,12 @@ func (b *book) put(it *planner.Item, applying bool) {
 			delete(b.ledger.Owned, a)
 		}
 	}
+	// In another cluster, the object is a new one: this run either makes it or finds it.
+	if plan.OtherCluster(it.Entry.Cluster(), it.Change.Cluster) {
+		e.Existed = it.Change.Action != plan.Create && it.Change.Action != plan.Replace
+		e.Adopted = e.Adopted && e.Existed
+	}
+	e.Claim = e.InCluster(cmp.Or(it.Change.Cluster, it.Entry.Cluster()))
 	b.ledger.Owned[string(it.Addr)] = e
 }
 

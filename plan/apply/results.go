@@ -27,6 +27,9 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 			// Finish of the failed item skips it.
 			continue
 		case out.Err == nil:
+			if id := r.clusters[i]; id != "" { // a new cluster had none when the plan was made
+				it.Change.Cluster = id
+			}
 			w.succeeded(n, out, r.facts)
 			continue
 		case !w.s.Todo(n):

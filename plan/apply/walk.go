@@ -143,7 +143,8 @@ type batchResult struct {
 	b        *rollout.Batch
 	progress *plan.Progress
 	outcomes []plan.Outcome
-	verdicts []string // by position: why an item is not as it should be, "" when it is
+	verdicts []string       // by position: why an item is not as it should be, "" when it is
+	clusters map[int]string // by position: the cluster in which an item was verified
 	err      error
 	facts    plan.Facts // of the lane, after the batch
 	restore  *restore   // set if a failed member was read or restored: no batch of the plan
@@ -342,12 +343,14 @@ func verify(ctx context.Context, l plan.Lane, items []*planner.Item, r *batchRes
 		return fmt.Errorf("the changes were made but could not be verified: %w", err)
 	}
 	r.facts = got.Facts
+	r.clusters = map[int]string{}
 	for i, it := range items {
 		if r.outcomes[i].Skipped || r.outcomes[i].Err != nil || it.Gate {
 			continue
 		}
 		claim := it.Spec.Claim()
 		c := it.Compare(plan.Input{Facts: got.Facts, Owned: &claim})
+		r.clusters[i] = c.Cluster
 		if c.IsChange() && c.Action != plan.Forget || c.Problem != "" {
 			r.verdicts[i] = unconverged(c)
 			if c.DiagnosticQuery == nil || r.outcomes[i].Output != "" {

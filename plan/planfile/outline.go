@@ -81,6 +81,7 @@ type OutlineItem struct {
 	Removal bool          `json:"removal,omitempty"`
 	Drift   bool          `json:"drift,omitempty"`
 	Group   string        `json:"group,omitempty"`
+	Cluster string        `json:"cluster,omitempty"`
 	Digest  string        `json:"digest,omitempty"`
 }
 

@@ -74,6 +74,7 @@ func (s *Outline) Fingerprints() Fingerprints {
 	for _, it := range s.Items {
 		if it.Digest != "" {
 			p.Add(plan.Key(it.Addr, it.Lane), it.Digest, it.Risk, it.Effects)
+			p.InCluster(plan.Key(it.Addr, it.Lane), it.Cluster)
 		}
 	}
 	return p
@@ -86,12 +87,14 @@ type Fingerprints struct {
 	Risks  map[string]plan.Risk `json:"-"` // by key
 	// Effects are by key, too. They aren't in the digests: a plan that loses less isn't stale.
 	Effects map[string][]plan.Effect `json:"-"`
+	// clusterOf has Change.Cluster by key. Plans of the first releases lack it.
+	clusterOf map[string]string
 }
 
 // NewFingerprints returns those of a plan without changes.
 func NewFingerprints(config string) Fingerprints {
 	return Fingerprints{Config: config, Items: map[string]string{}, Risks: map[string]plan.Risk{},
-		Effects: map[string][]plan.Effect{}}
+		Effects: map[string][]plan.Effect{}, clusterOf: map[string]string{}}
 }
 
 // Add records one change.
@@ -100,6 +103,9 @@ func (p Fingerprints) Add(key, digest string, r plan.Risk, effects []plan.Effect
 	p.Risks[key] = r
 	p.Effects[key] = effects
 }
+
+// InCluster records the cluster of a change.
+func (p Fingerprints) InCluster(key, id string) { p.clusterOf[key] = id }
 
 // highest is the highest of the risks, with its tasks counted together.
 func (p Fingerprints) highest() plan.Risk {
@@ -146,6 +152,9 @@ func ChangedSincePlanned(then, now Fingerprints) []string {
 		switch n, ok := now.Items[k]; {
 		case !ok:
 			out = append(out, k+": has nothing to change any more")
+		case plan.OtherCluster(then.clusterOf[k], now.clusterOf[k]):
+			out = append(out, fmt.Sprintf("%s: reaches the cluster %s, where it was %s",
+				k, now.clusterOf[k], then.clusterOf[k]))
 		case n != d && now.Risks[k].Level > then.Risks[k].Level:
 			out = append(out, fmt.Sprintf("%s: %s, where it was %s", k, now.Risks[k], then.Risks[k]))
 		case n != d:

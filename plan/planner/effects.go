@@ -21,6 +21,15 @@ func (it *Item) findEffects(q *plan.Inquiry) []plan.Effect {
 	return found
 }
 
+// unannounced returns the effects of an item that need consent now, and that the plan didn't show.
+func (p *Plan) unannounced(it *Item, now []plan.Effect) []plan.Effect {
+	return slices.DeleteFunc(plan.Unannounced(it.Change.Effects, now), func(e plan.Effect) bool {
+		return e.FollowsTask && slices.ContainsFunc(p.Items, func(other *Item) bool {
+			return len(plan.Unannounced(other.Change.Effects, []plan.Effect{e})) == 0
+		})
+	})
+}
+
 // losses refuses changes with effects that need a consent which the run doesn't give.
 func (p *Plan) losses() diag.List {
 	var ds diag.List

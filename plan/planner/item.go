@@ -65,6 +65,14 @@ func (it *Item) forgetGone() {
 	}
 }
 
+// forgetOtherCluster keeps a removal from deleting an object that only has the name of the claimed one.
+func (it *Item) forgetOtherCluster() {
+	if then, now := it.Entry.Cluster(), it.Change.Cluster; it.Removal && plan.OtherCluster(then, now) {
+		why := fmt.Sprintf("it was in the cluster %s, and %s answers now, so nothing is removed", then, now)
+		it.Change = plan.Change{Action: plan.Forget, Why: []string{why}, Cluster: now}
+	}
+}
+
 // Refusals says why the item's change can't be applied.
 func (it *Item) Refusals() diag.List {
 	var ds diag.List
@@ -139,7 +147,7 @@ func (p *Plan) Renew(it *Item) string {
 	in := *it.asked
 	in.Facts, in.Lanes = p.Read.Facts[it.Lane], p.Read.Facts
 	now := it.Compare(in)
-	unannounced := plan.Unannounced(it.Change.Effects, now.Effects)
+	unannounced := p.unannounced(it, now.Effects)
 	switch {
 	case now.Problem != "":
 		return now.Problem

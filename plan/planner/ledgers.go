@@ -91,6 +91,9 @@ func (p *Plan) Records(it *Item) bool {
 	if it.New || it.Entry.Applying || it.Entry.Left && !it.Change.Left {
 		return true
 	}
+	if it.Change.Cluster != "" && it.Change.Cluster != it.Entry.Cluster() {
+		return true
+	}
 	at, ok := p.Read.Ledgers[it.Lane].Owned[string(it.Addr)]
 	return !ok || !at.IsAbout(it.Spec.Claim()) // its block was renamed
 }

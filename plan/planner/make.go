@@ -242,6 +242,7 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 		}
 	}
 	it.Change = it.Compare(in)
+	it.forgetOtherCluster()
 	p.postpone(it)
 	if it.Disturbs() {
 		again := in

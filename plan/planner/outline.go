@@ -38,6 +38,7 @@ func (p *Plan) Outline() *planfile.Outline {
 		if c.IsChange() {
 			x.Path, x.UsedBy = it.Path(), c.UsedBy
 			x.Effects = c.Effects
+			x.Cluster = c.Cluster
 		}
 		for _, op := range c.Ops {
 			x.Ops = append(x.Ops, op.Describe())
@@ -69,6 +70,7 @@ func (p *Plan) Fingerprints() planfile.Fingerprints {
 	for _, it := range p.Items {
 		if it.Change.IsChange() || it.Change.Action == plan.Wait || it.Change.Action == plan.Unknown {
 			out.Add(it.Key(), planfile.Digest(it.Key(), it.Change), it.Change.Risk, it.Change.Effects)
+			out.InCluster(it.Key(), it.Change.Cluster)
 		}
 	}
 	return out

@@ -36,7 +36,7 @@ func (r restart) Diff(in plan.Input) plan.Change {
 	s.Capacity = r.App.Capacity(in, s)
 	s.NoHealthCheck = false // the definition is known to work
 	c := plan.Change{Action: plan.Update, Ops: r.App.Apply(Restart, s), Notes: []string{s.traffic()},
-		Deltas: []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}}}
+		Deltas: []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}}, Effects: s.Effects}
 	if c.Risk, c.Agreed = s.risk(); s.Deployment != "" {
 		c.Notes = append(c.Notes, s.locked())
 	}

@@ -184,7 +184,9 @@ type State struct {
 	Unread string
 	// Platform is what messages call it; default: the platform.
 	Platform string
-	Exists   bool
+	// Cluster is the id of the platform, if it has one; see plan.Change.Cluster.
+	Cluster string
+	Exists  bool
 	// Owner is the configuration that it is marked with, "" for none.
 	Owner  string
 	Deltas []plan.Delta
@@ -220,6 +222,8 @@ type State struct {
 	Declared, Abandoned bool
 	// Persistent says that it has volumes whose data is deleted with it.
 	Persistent bool
+	// RemovalEffects are those of its removal in favour of Input.Successor, which may be nil.
+	RemovalEffects []plan.Effect
 	// Replacing says that another app is removed as soon as this one is healthy.
 	Replacing bool
 	// History summarises the runs of a job.
@@ -239,6 +243,8 @@ type Capacity struct {
 	Accepted bool
 	// NoHealthCheck says that nothing checks whether a new task serves before an old one ends.
 	NoHealthCheck bool
+	// Effects are those of the change, such as data that its new tasks go on without.
+	Effects []plan.Effect
 }
 
 // Endpoint is a port of a running task.

@@ -36,7 +36,7 @@ func (s State) platform() string { return cmp.Or(s.Platform, "the platform") }
 // begin starts the change of a declared workload. final says that there is nothing more to decide:
 // the workload is new, unknown or refused.
 func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final bool) {
-	c = plan.Change{Action: plan.Update, Deltas: s.Deltas, Notes: s.Notes}
+	c = plan.Change{Action: plan.Update, Deltas: s.Deltas, Notes: s.Notes, Effects: s.Effects}
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}, true
@@ -90,7 +90,7 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 				"deleted. Declare the new app in a block with another label, move the data, then remove this block.",
 			w.Name())}
 	}
-	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s)}
+	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s), Effects: s.RemovalEffects}
 	if s.Running > 0 {
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: s.Running}, true
 	}
@@ -119,9 +119,17 @@ func (r Resource) Digest() string { return r.App.Declared() }
 
 func (r Resource) Diff(in plan.Input) plan.Change {
 	if r.gone {
-		return r.removal(in, r.App.Compare(in))
+		s := r.App.Compare(in)
+		return s.locate(r.removal(in, s))
 	}
-	return r.decide(in, r.State(in))
+	s := r.State(in)
+	return s.locate(r.decide(in, s))
+}
+
+// locate adds the id of the platform to a change.
+func (s State) locate(c plan.Change) plan.Change {
+	c.Cluster = s.Cluster
+	return c
 }
 
 // State compares the app, and checks the capacity for its change.
