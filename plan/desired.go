@@ -29,6 +29,8 @@ type Desired struct {
 	Orphan func(Claim) Spec
 	// Back returns the spec that restores the things that a change replaced; may be nil.
 	Back func(Snapshot) Spec
+	// Effects add to the effects of changes.
+	Effects []JointEffects
 	// Gone returns the resources that clean up after a forgotten host; may be nil.
 	Gone func(host string, ref MemberRef) []*Resource
 	// Checks are conditions of the configuration that must hold before any

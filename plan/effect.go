@@ -56,6 +56,19 @@ type EffectFinder interface {
 	Effects(q *Inquiry, lane string) []Effect
 }
 
+// JointEffects is like an EffectFinder, for effects that no change has alone: what a proxy serves follows
+// from its settings, its routes and the labels of apps. It returns them by keys of Inquiry.Planned.
+type JointEffects func(*Inquiry) map[string][]Effect
+
+// Planned is a change that a plan makes.
+type Planned struct {
+	*Resource
+	Change Change
+	// Predecessors are as in Input. Replaced says that it removes a predecessor.
+	Predecessors []Claim
+	Replaced     bool
+}
+
 // Unannounced returns the effects that need consent now, and didn't in the plan that was shown.
 func Unannounced(shown, now []Effect) []Effect {
 	announced := map[string]bool{}

@@ -49,6 +49,8 @@ type Inquiry struct {
 	Hosts []string // those that could be read, sorted
 	// Declared are the resources of the configuration, also those that the plan destroys.
 	Declared []*Resource
+	// Planned are the changes of the plan.
+	Planned []Planned
 	// Rollback says that the plan undoes a rollout, and with it some of what is declared.
 	Rollback bool
 	// Destroy says that the user asked to remove what is declared.

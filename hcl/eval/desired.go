@@ -39,6 +39,9 @@ func (r *run) desired() *plan.Desired {
 		if p.Back != nil {
 			d.Back = p.Back
 		}
+		if p.Effects != nil {
+			d.Effects = append(d.Effects, p.Effects(r.resources))
+		}
 		if p.Sequences != nil {
 			d.Sequences = append(d.Sequences, p.Sequences(r.resources)...)
 		}

@@ -30,6 +30,26 @@ func (p *Plan) unannounced(it *Item, now []plan.Effect) []plan.Effect {
 	})
 }
 
+func (p *Plan) planned() (out []plan.Planned) {
+	for _, it := range p.Items {
+		if it.Change.IsChange() {
+			out = append(out, plan.Planned{Resource: it.Resource, Change: it.Change, Predecessors: it.Predecessors,
+				Replaced: it.Replacement != nil})
+		}
+	}
+	return out
+}
+
+func (p *Plan) jointEffects(q *plan.Inquiry) map[string][]plan.Effect {
+	all := map[string][]plan.Effect{}
+	for _, find := range p.declared.Effects {
+		for key, effects := range find(q) {
+			all[key] = append(all[key], effects...)
+		}
+	}
+	return all
+}
+
 // losses refuses changes with effects that need a consent which the run doesn't give.
 func (p *Plan) losses() diag.List {
 	var ds diag.List

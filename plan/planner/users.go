@@ -24,7 +24,8 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 			ending = append(ending, it)
 		}
 	}
-	if len(ending) == 0 {
+	planned := p.planned()
+	if len(planned) == 0 {
 		return nil
 	}
 	var hosts []string
@@ -37,10 +38,12 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 	fates, tried := p.fates(), map[string]bool{}
 	users, unknown := map[*Item][]plan.User{}, map[*Item][]string{}
 	effects := map[*Item][]plan.Effect{}
+	var joint map[string][]plan.Effect
 	for {
 		q := &plan.Inquiry{Name: p.Name, Hosts: hosts, Declared: p.Desired.Resources, Rollback: p.Options.Rollback,
 			Destroy: p.Options.Destroy, Known: p.Read.Facts, Ended: fates.ended, Removed: fates.removed,
-			Missing: map[string][]plan.Query{}}
+			Planned: planned, Missing: map[string][]plan.Query{}}
+		joint = p.jointEffects(q)
 		for _, it := range ending {
 			users[it], unknown[it] = it.users(q)
 			effects[it] = it.findEffects(q)
@@ -62,6 +65,11 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 		it.Change.Notes = slices.Concat(it.Change.Notes, unknown[it])
 		it.Change.Effects = slices.Concat(it.Change.Effects, effects[it])
 		fates.name(it, users[it])
+	}
+	for _, it := range p.Items {
+		if len(joint) > 0 && it.Change.IsChange() {
+			it.Change.Effects = slices.Concat(it.Change.Effects, joint[it.Key()])
+		}
 	}
 	return ds
 }
