@@ -234,7 +234,7 @@ func (d *declaration) app(s *Spec, block plan.Addr, share int) (*plan.Resource, 
 		unproxied: may && self.ServesRoutes()}
 	var ports []declaredPort
 	if !how.unproxied {
-		ports = s.declaredPorts(block, d.address, a.Name(), share)
+		ports = s.declaredPorts(block, d.address, a.Name(), share, s.labelsOf(a))
 	}
 	r := resource(in, d.platform, Resource{a, m, ports, how})
 	if how.exclusive {

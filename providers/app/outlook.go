@@ -90,6 +90,9 @@ func (d *declaration) judge(o *Outlook, from Kind) {
 		list = append(list, Finding{Setting: Setting{Name: "instances", At: d.in.Range}, Fit: Impossible,
 			Says: "Without instances, the app would start with one task. Set it to the present number."})
 	}
+	if o.Kind == Apps && from.Block != "" {
+		list = append(list, labelFindings(whole)...)
+	}
 	var write providers.Body
 	for _, f := range list {
 		if d.move != nil && f.block != "" && slices.Contains(d.move.Without.V, f.Name) {

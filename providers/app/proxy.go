@@ -134,7 +134,12 @@ func checkRoutes(rs []*plan.Resource) diag.List {
 		p := r.Spec.(proxy)
 		served := g.served(p)
 		ds = append(ds, clashes(served, p.follows)...)
+		var enforced []string
+		if p.follows {
+			enforced = Traefik2Labels()
+		}
 		for _, e := range served {
+			ds = append(ds, e.unprotectedBy(string(r.Addr), enforced...)...)
 			reached[e.key()] = true
 		}
 		if !p.follows {

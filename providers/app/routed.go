@@ -4,11 +4,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/proxy/feed"
 	"github.com/clusterform/clusterform/providers/proxy/table"
 )
 
@@ -23,6 +24,36 @@ type Route struct {
 	Sticky       providers.Attr[bool]                 `cf:"sticky" doc:"keep each client on one task: by a cookie, or for TCP by its address"`
 	Weight       providers.Attr[int]                  `cf:"weight" doc:"lets several apps have the same route: each gets traffic in proportion to its weight"`
 	Group        providers.Attr[string]               `cf:"group" doc:"only proxies with this group serve it; default: all"`
+
+	Aliases     providers.Attr[providers.StringList] `cf:"aliases" doc:"further host names that are served like host"`
+	StripPrefix providers.Attr[string]               `cf:"strip_prefix" doc:"removed from the start of paths before the app gets them"`
+	HSTS        providers.Attr[bool]                 `cf:"hsts" doc:"tell browsers to use only HTTPS for six months"`
+	Networks    providers.Attr[providers.StringList] `cf:"networks" doc:"IP addresses and networks of the clients that may use it; default: all"`
+	OpenPort    providers.Attr[bool]                 `cf:"listen_without_login" doc:"ask for no login on the port in listen, as on a service port of marathon-lb"`
+	Login       *Login                               `cf:"login,block" doc:"basic authentication for its hosts and path, also where other routes serve longer paths"`
+}
+
+// Login is the user who may use a route.
+type Login struct {
+	User  providers.Attr[string]      `cf:"user,required" doc:"name of the user"`
+	Hash  providers.Attr[secret.Text] `cf:"password_hash,required" doc:"hash of the password, as openssl passwd -6 prints it"`
+	Realm providers.Attr[string]      `cf:"realm" doc:"name that browsers show; default: the host"`
+}
+
+func (l *Login) check() (ds diag.List) {
+	for _, a := range []providers.Attr[string]{l.User, l.Realm} {
+		invalid := strings.ContainsFunc(a.V, func(c rune) bool { return c == ':' || unicode.IsControl(c) })
+		if a.Set && (invalid || a.V == "" || len(a.V) > 255) {
+			ds = append(ds, diag.Errorf(a.At, "Invalid name in a login",
+				"Use 1 to 255 characters, without colons or control characters.")...)
+		}
+	}
+	if hash := l.Hash.V.Reveal(); !table.Hash.MatchString(hash) || hash[0] != '$' || len(hash) > 255 {
+		// The position of the hash would show it, and it may be a password.
+		ds = append(ds, diag.Errorf(l.User.At, "Invalid password hash", "password_hash of this user must be a hash "+
+			"of crypt(3); HAProxy doesn't support $apr1$. Make one with: openssl passwd -6")...)
+	}
+	return ds
 }
 
 func (r *Route) check(p Port) (ds diag.List) {
@@ -37,18 +68,38 @@ func (r *Route) check(p Port) (ds diag.List) {
 	for _, name := range r.RedirectFrom.V {
 		host(r.RedirectFrom.At, name)
 	}
+	for _, name := range r.Aliases.V {
+		host(r.Aliases.At, name)
+	}
+	for _, network := range r.Networks.V {
+		if !table.Network(network).IsValid() {
+			errorf(r.Networks.At, "Invalid network", "%q isn't an IP address or a network such as 10.0.0.0/8.", network)
+		}
+	}
+	if r.Networks.Set && len(r.Networks.V) == 0 {
+		errorf(r.Networks.At, "No networks", "Name at least one network, or remove networks to admit all clients.")
+	}
+	if r.OpenPort.V && !r.Listen.Set {
+		errorf(r.OpenPort.At, "Route without listen", "Set listen, or remove listen_without_login.")
+	}
+	if r.Login != nil {
+		ds = append(ds, r.Login.check()...)
+	}
 	switch {
 	case r.Host.Set:
 		host(r.Host.At, r.Host.V)
-	case !r.Listen.Set || r.Path.Set || r.RedirectFrom.Set || r.HTTPSOnly.Set:
+	case !r.Listen.Set || r.Path.Set || r.RedirectFrom.Set || r.HTTPSOnly.Set,
+		r.Aliases.Set || r.StripPrefix.Set || r.HSTS.Set || r.Login != nil:
 		errorf(r.Range, "Route without a host", "Set host. A route for TCP has listen instead, "+
-			"and no path, redirect_from or https_only.")
+			"and no path, aliases, redirect_from, https_only, hsts, strip_prefix or login.")
 	case p.Protocol.V == "udp":
 		errorf(r.Listen.At, "Route for UDP", "The proxy passes only TCP on. Remove the route, and set a fixed host port.")
 	}
-	if v := r.Path.V; r.Path.Set && (!routePath.MatchString(v) || !table.Path.MatchString(v) || len(v) > 1000) {
-		errorf(r.Path.At, "Invalid path", "path must start with a slash and have no spaces, such as \"/shop\"; "+
-			"this is %q.", v)
+	for _, a := range []providers.Attr[string]{r.Path, r.StripPrefix} {
+		if a.Set && (!routePath.MatchString(a.V) || !table.Path.MatchString(a.V) || len(a.V) > 1000) {
+			errorf(a.At, "Invalid path", "A path must start with a slash and have no spaces, such as \"/shop\"; "+
+				"this is %q.", a.V)
+		}
 	}
 	if r.Listen.Set && (r.Listen.V < 1 || r.Listen.V > 65535) {
 		errorf(r.Listen.At, "Invalid port", "A port is a number from 1 to 65535, not %d.", r.Listen.V)
@@ -59,9 +110,16 @@ func (r *Route) check(p Port) (ds diag.List) {
 	return ds
 }
 
+// IsAddress reports whether a route block accepts these hosts and this path.
+func IsAddress(hosts []string, path string) bool {
+	return routePath.MatchString(path) &&
+		!slices.ContainsFunc(hosts, func(host string) bool { return !hostName.MatchString(host) })
+}
+
 // NeedsFollower reports whether it has a setting that only a proxy block knows.
 func (r *Route) NeedsFollower() bool {
-	return r.Listen.Set || r.RedirectFrom.Set || r.HTTPSOnly.V || r.Sticky.V || r.Weight.Set
+	return r.Listen.Set || r.RedirectFrom.Set || r.HTTPSOnly.V || r.Sticky.V || r.Weight.Set ||
+		r.Aliases.Set || r.StripPrefix.Set || r.HSTS.V || r.Networks.Set || r.Login != nil
 }
 
 // Routed is the route of one port, with a back end for each platform that the app runs on.
@@ -75,6 +133,8 @@ type Routed struct {
 // Router is the spec of a resource that serves routes by following their tasks.
 type Router interface {
 	Serves(platform string, r *Route) bool
+	// Excludes says why the labels of an app keep the port with this index from the router.
+	Excludes(labels map[string]string, index int) error
 }
 
 // Routes returns the routes of all apps among the resources.
@@ -92,16 +152,24 @@ func Routes(rs []*plan.Resource) (out []Routed) {
 			}
 			o := &out[index[key]]
 			o.Resources, o.Backends = append(o.Resources, res), append(o.Backends, table.Backend{
-				Platform: e.platform, App: s.App.Name(), Port: e.name, Index: e.index, Share: float64(e.share)})
+				Platform: e.platform, App: s.App.Name(), Port: e.name, Index: e.index, Share: float64(e.share),
+				Labels: table.Limiting(e.labels, e.index)})
 		}
 	}
 	return out
 }
 
 func (r *Route) inTable() table.Route {
-	t := table.Route{Listen: r.Listen.V, TCP: !r.Host.Set, HTTPSOnly: r.HTTPSOnly.V, Sticky: r.Sticky.V}
+	t := table.Route{Listen: r.Listen.V, TCP: !r.Host.Set, HTTPSOnly: r.HTTPSOnly.V, Sticky: r.Sticky.V,
+		HSTS: r.HSTS.V, Strip: r.StripPrefix.V, Allow: r.Networks.V, OpenPort: r.OpenPort.V}
 	if r.Host.Set {
 		t.Hosts = []string{strings.ToLower(r.Host.V)}
+	}
+	for _, host := range r.Aliases.V {
+		t.Hosts = append(t.Hosts, strings.ToLower(host))
+	}
+	if l := r.Login; l != nil {
+		t.Login = []string{l.Realm.Or(r.Host.V), l.User.V, l.Hash.V.Reveal()}
 	}
 	if r.Path.Or("/") != "/" {
 		t.Paths = []string{r.Path.V}
@@ -110,17 +178,6 @@ func (r *Route) inTable() table.Route {
 		t.Redirects = append(t.Redirects, strings.ToLower(host))
 	}
 	return t
-}
-
-// Labelled returns an app as its platform will show it to a proxy, as far as its labels and port
-// blocks tell. The platform is "" for other resources, and for apps without ports.
-func Labelled(r *plan.Resource) (platform string, a feed.App) {
-	s, _ := r.Spec.(Resource)
-	if len(s.ports) == 0 {
-		return "", a
-	}
-	last := s.ports[len(s.ports)-1]
-	return last.platform, feed.App{Name: s.App.Name(), Labels: last.labels, Ports: make([]feed.Port, last.index+1)}
 }
 
 // ClaimID is the ID in the claim of a back end's app.
@@ -132,20 +189,37 @@ func (g routing) followed(e declaredPort) bool {
 		slices.ContainsFunc(g.routers, func(r Router) bool { return r.Serves(e.platform, e.declared) })
 }
 
+// excluded reports a route whose labels keep it from all proxy blocks that would serve it.
+func (g routing) excluded(e declaredPort) diag.List {
+	var why error
+	for _, r := range g.routers {
+		if !r.Serves(e.platform, e.declared) {
+			continue
+		}
+		if why = r.Excludes(e.labels, e.index); why == nil {
+			return nil
+		}
+	}
+	return diag.Warnf(e.declared.Range, "Route isn't served", "No proxy block serves %s: %v. To serve it, change "+
+		"the labels or the proxy. Otherwise remove the route.", e.declared.inTable().Name(), why)
+}
+
 // unfollowed reports a route that no proxy block serves. reached says that another proxy does.
 func (g routing) unfollowed(e declaredPort, reached bool) diag.List {
 	r, address := e.declared, e.address()
 	switch {
-	case r == nil || g.followed(e):
+	case r == nil:
 		return nil
+	case g.followed(e):
+		return g.excluded(e)
 	case e.inContainer && e.port == 0:
 		return diag.Errorf(r.Range, "Route without a host port", "Only a proxy block finds the tasks of an app with "+
 			"containers on any port. Set host in this port, or declare a proxy that follows %s.", e.platform)
 	case reached && r.NeedsFollower():
-		return diag.Warnf(r.Range, "Route is served in part", "The module discovery ignores listen, redirect_from, "+
-			"https_only, sticky and weight. Declare a proxy block that follows %s.", e.platform)
-	case reached || len(g.routers)+len(g.proxies) == 0 && !r.NeedsFollower(): // another tool may read its labels
-		return nil
+		return diag.Warnf(r.Range, "Route is served in part", "The module discovery knows only host and path. "+
+			"Declare a proxy block that follows %s.", e.platform)
+	case reached || len(g.routers)+len(g.proxies) == 0 && (!r.NeedsFollower() || e.read().ForMarathonLB()):
+		return nil // another tool may read its labels
 	case !r.Host.Set:
 		address = "the port " + strconv.Itoa(r.Listen.V)
 	}

@@ -89,13 +89,14 @@ func (e declaredPort) named(at diag.Range) string {
 
 // declaredPorts returns the ports of an app on one platform, where it has this name and gets share
 // percent of its traffic. Resources with the same addr are back ends of the same routes.
-func (s *Spec) declaredPorts(addr plan.Addr, platform, name string, share int) (out []declaredPort) {
+func (s *Spec) declaredPorts(addr plan.Addr, platform, name string, share int,
+	labels map[string]string) (out []declaredPort) {
 	index := 0
 	for i, g := range s.programs() {
 		for _, p := range g.Ports {
 			e := declaredPort{app: addr, platform: platform, claim: claimID(platform, name), share: share,
 				port: p.Host.V, portAt: p.Host.At, name: p.Name, index: index, inContainer: i > 0, declared: p.Route,
-				labels: s.Labels.V}
+				labels: labels}
 			index++
 			if r := p.Route; r != nil && r.Host.Set {
 				e.route, e.host, e.path, e.routeAt = RouteName(name, p.Name), r.Host.V, r.Path.Or("/"), r.Range

@@ -2,8 +2,8 @@
 // ready tasks of routed apps.
 //
 // This file describes the two daemons. settle.go makes each proxy's table of the routes of all apps,
-// and routes.go is the resource that puts it in force. The packages below run on the hosts; start
-// reading them at follower.
+// and routes.go is the resource that puts it in force. forecast.go finds what a plan does to
+// addresses. The packages below run on the hosts; start reading them at follower.
 package proxy
 
 import (
@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"path"
 	"slices"
 	"time"
 
@@ -36,13 +37,15 @@ func Provider(kinds ...app.Kind) providers.Provider {
 	const doc = "HAProxy with a follower that sends the requests for routes to the ready tasks of their apps"
 	block := providers.Define("proxy", doc, true,
 		func(in *providers.Instance, b *Block) (providers.Expansion, diag.List) { return b.expand(in, kinds) })
-	return providers.Provider{Name: "proxy", Blocks: []providers.Block{block}, Settle: settle}
+	return providers.Provider{Name: "proxy", Blocks: []providers.Block{block}, Settle: settle, Effects: effectsOn}
 }
 
 // Block is the schema of proxy.
 type Block struct {
 	Platforms    providers.Attr[providers.Refs]       `cf:"platforms,required" doc:"platforms whose apps it serves, such as [marathon.main]"`
 	Groups       providers.Attr[providers.StringList] `cf:"groups" doc:"also serve routes with one of these groups, and apps that have one in the label HAPROXY_GROUP of marathon-lb; \"*\" means all apps"`
+	Strict       providers.Attr[bool]                 `cf:"strict" doc:"serve a port with labels for marathon-lb only if HAPROXY_n_ENABLED is true, like its --strict-mode"`
+	IgnoreLabels providers.Attr[providers.StringList] `cf:"ignore_labels" doc:"unsupported labels of marathon-lb or Traefik that don't restrict access, so that their ports get routes; * matches any text"`
 	Address      providers.Attr[string]               `cf:"address" doc:"IP address to listen on; default: 0.0.0.0. \"::\" includes IPv6"`
 	Port         providers.Attr[int]                  `cf:"port" doc:"port for HTTP; default: 80"`
 	HealthPort   providers.Attr[int]                  `cf:"health_port" doc:"port on which /_haproxy_health_check answers, for a load balancer in front"`
@@ -66,6 +69,7 @@ type proxy struct {
 	addr      plan.Addr
 	settings  table.Settings
 	platforms []string
+	followed  map[string]app.AppPlatform // by address
 	access    []feed.Access
 	needs     []string // keys of the platforms' resources
 
@@ -108,6 +112,7 @@ func (p *proxy) follow(in *providers.Instance, b *Block, kinds []app.Kind) (all 
 	if len(p.platforms) == 0 || len(b.Platforms.V.Paths) > 0 {
 		return all, diag.Errorf(b.Platforms.At, "No platform", "platforms needs references, such as [marathon.main].")
 	}
+	p.followed = map[string]app.AppPlatform{}
 	for _, id := range p.platforms {
 		var platform app.AppPlatform
 		for _, k := range kinds {
@@ -119,6 +124,7 @@ func (p *proxy) follow(in *providers.Instance, b *Block, kinds []app.Kind) (all 
 			ds = append(ds, diag.Errorf(b.Platforms.At, "Not a platform", "%s can't run apps. Remove it here.", id)...)
 			continue
 		}
+		p.followed[id] = platform
 		f, more := platform.Feed(in)
 		all.Resources, all.Groups = append(all.Resources, f.Resources...), append(all.Groups, f.Groups...)
 		a := accessTo(id, f)
@@ -173,11 +179,18 @@ func (p *proxy) listen(b *Block) (ds diag.List) {
 		return a.Or(usual)
 	}
 	*s = table.Settings{Address: b.Address.Or("0.0.0.0"), Groups: b.Groups.V,
+		Strict: b.Strict.V, IgnoreLabels: b.IgnoreLabels.V,
 		Timeout: seconds(b.Timeout, time.Minute), DrainTimeout: seconds(b.DrainTimeout, 30*time.Second)}
 	s.Port = port(b.Port, 80, b.Port.At)
 	s.HealthPort = port(b.HealthPort, 0, b.HealthPort.At)
 	if b.HTTPS != nil {
 		s.HTTPSPort = port(b.HTTPS.Port, 443, b.HTTPS.Range)
+	}
+	for _, pattern := range s.IgnoreLabels {
+		if _, err := path.Match(pattern, ""); err != nil || !table.IsLabel(pattern) {
+			ds = append(ds, diag.Errorf(b.IgnoreLabels.At, "Invalid label", "%q isn't a label of marathon-lb or "+
+				"Traefik. Write one such as HAPROXY_0_BACKEND_HEAD or HAPROXY_*_BACKEND_HEAD.", pattern)...)
+		}
 	}
 	if a, err := netip.ParseAddr(s.Address); err != nil || a.Zone() != "" {
 		ds = append(ds, diag.Errorf(b.Address.At, "Not an IP address", "%q isn't an IP address. "+
@@ -287,8 +300,8 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	haproxy := h.Run("")
 
 	d.Reads(d.Add("program", program.File{Path: followerPath}).Key(), followerPath)
-	d.Settings("settings", linux.File{Path: table.ConfigDir + "/" + table.SettingsFile, Content: jsonOf(p.settings)})
-	d.Settings("platforms", linux.File{Path: table.ConfigDir + "/" + table.PlatformsFile,
+	d.Settings("settings", linux.File{Path: settingsPath, Content: jsonOf(p.settings)})
+	d.Settings("platforms", linux.File{Path: platformsPath,
 		Secret: secret.New(string(jsonOf(p.access))), Owner: followerUser})
 	if p.settings.HTTPSPort != 0 {
 		p.describeCertificates(d)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -21,10 +22,12 @@ import (
 // can reach its back ends, and has drained those that left.
 type routes struct {
 	*proxy
-	list []table.Route
+	list table.Table
 	file linux.File
 	// unfollowed are declared routes whose apps run on platforms that this proxy doesn't follow, by name.
 	unfollowed map[string]app.Routed
+	// blocks are all declared routes, by address. Those that this proxy serves come first.
+	blocks map[string]app.Routed
 }
 
 var (
@@ -43,14 +46,11 @@ const (
 
 var statusFile = steps.File{Path: table.StatusPath, Content: mostBytes}
 
-// fileOf writes one route a line.
-func fileOf(list []table.Route) linux.File {
-	var lines []string
-	for _, r := range list {
-		text, _ := json.Marshal(r) // strings and numbers only
-		lines = append(lines, "\n"+string(text))
+func fileOf(list table.Table) linux.File {
+	if list.Sensitive() {
+		return linux.File{Path: tablePath, Secret: secret.New(string(list.Text())), Owner: followerUser}
 	}
-	return linux.File{Path: tablePath, Content: []byte("[" + strings.Join(lines, ",") + "\n]\n")}
+	return linux.File{Path: tablePath, Content: list.Text()}
 }
 
 // statusIn returns the follower's status; ok is false while it has none.
@@ -66,7 +66,7 @@ func (s routes) present() steps.File {
 
 func (s routes) Queries() []plan.Query { return append(s.file.Queries(), s.present(), statusFile) }
 func (s routes) Claim() plan.Claim     { return s.file.Claim() }
-func (s routes) Digest() string        { return string(s.file.Content) }
+func (s routes) Digest() string        { return string(s.list.Text()) }
 
 // Retains implements plan.Retainer: an app is removed only after the proxy has stopped using it.
 func (s routes) Retains(c plan.Claim, f plan.Facts) bool {
@@ -104,7 +104,7 @@ func (s routes) Diff(in plan.Input) plan.Change {
 	return c
 }
 
-func (s routes) digest() string { return table.Digest(s.file.Content) }
+func (s routes) digest() string { return table.Digest(s.list.Text()) }
 
 func (s routes) wait(digest string) steps.WaitFor {
 	return steps.WaitFor{What: "the routes to be in force", Queries: []plan.Query{statusFile},
@@ -166,7 +166,7 @@ func inForce(digest string, f plan.Facts) (ok bool, why string) {
 // describe shows the routes that change instead of the lines of the file.
 func (s routes) describe(c *plan.Change, f plan.Facts) {
 	have, _ := s.present().In(f)
-	var list []table.Route
+	var list table.Table
 	if have.Kind != steps.Absent && json.Unmarshal(have.Content, &list) != nil {
 		return // only its mode differs, or somebody has damaged it
 	}
@@ -184,6 +184,8 @@ func (s routes) describe(c *plan.Change, f plan.Facts) {
 	}
 	if len(deltas) > 0 || have.Kind == steps.Absent {
 		c.Deltas = deltas
+	} else if list.Sensitive() {
+		c.Deltas = []plan.Delta{{Field: "content", Secret: true}}
 	}
 }
 
@@ -211,6 +213,21 @@ func summaries(list []table.Route) map[string]string {
 		}
 		if r.Sticky {
 			parts = append(parts, "sticky")
+		}
+		if r.HSTS {
+			parts = append(parts, "HSTS")
+		}
+		if r.Login != nil {
+			parts = append(parts, "login of "+r.Login[1])
+		}
+		if len(r.Allow) > 0 {
+			parts = append(parts, "from "+strings.Join(r.Allow, ", "))
+		}
+		if r.Strip != "" {
+			parts = append(parts, "without the prefix "+r.Strip)
+		}
+		if labels := r.Backends[0].Labels; labels != nil {
+			parts = append(parts, "limited by "+strings.Join(slices.Sorted(maps.Keys(labels)), ", "))
 		}
 		out[r.Name()] = strings.Join(parts, "; ")
 	}

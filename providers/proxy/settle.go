@@ -17,7 +17,16 @@ import (
 
 // Serves implements app.Router.
 func (p *proxy) Serves(platform string, r *app.Route) bool {
-	return slices.Contains(p.platforms, platform) && (!r.Group.Set || p.settings.InGroup([]string{r.Group.V}))
+	return slices.Contains(p.platforms, platform) && inGroup(p.settings, r)
+}
+
+func inGroup(s table.Settings, r *app.Route) bool {
+	return !r.Group.Set || s.InGroup([]string{r.Group.V})
+}
+
+// Excludes implements app.Router.
+func (p *proxy) Excludes(labels map[string]string, index int) error {
+	return p.settings.Exclusion(p.settings.ReadLabels(labels, index, 0))
 }
 
 // settle gives each proxy the routes that it serves. Apps and proxies don't refer to each other.
@@ -43,12 +52,19 @@ func settle(rs []*plan.Resource) (ds diag.List) {
 }
 
 func (p *proxy) serve(all []app.Routed, rs []*plan.Resource) (ds diag.List) {
-	spec := routes{proxy: p, unfollowed: map[string]app.Routed{}}
+	spec := routes{proxy: p, unfollowed: map[string]app.Routed{}, blocks: map[string]app.Routed{}}
 	var groups [][]app.Routed // each becomes one route
 	owners := map[string]int{}
 	for _, r := range all {
-		served := func(b table.Backend) bool { return p.Serves(b.Platform, r.Declared) }
-		if !slices.ContainsFunc(r.Backends, served) {
+		serves := slices.ContainsFunc(r.Backends, func(b table.Backend) bool {
+			return p.Serves(b.Platform, r.Declared) && p.Excludes(b.Labels, b.Index) == nil
+		})
+		for _, address := range r.Addresses() {
+			if _, taken := spec.blocks[address]; serves || !taken {
+				spec.blocks[address] = r
+			}
+		}
+		if !serves {
 			if !slices.Contains(p.platforms, r.Backends[0].Platform) {
 				spec.unfollowed[r.Name()] = r
 			}
@@ -97,8 +113,8 @@ func (p *proxy) check(r app.Routed) diag.List {
 		return diag.Errorf(d.HTTPSOnly.At, "Proxy without HTTPS", "%s has no https block, so it can't serve %s. "+
 			"Add one, or remove https_only.", p.addr, r.Name())
 	case len(providers.SortedSet(r.Addresses())) < len(r.Addresses()):
-		return diag.Errorf(d.RedirectFrom.At, "Host named twice", "redirect_from must not repeat a name, or have "+
-			"that of host. Remove it.")
+		return diag.Errorf(d.RedirectFrom.Place(d.Aliases.At), "Host named twice",
+			"host, aliases and redirect_from must not repeat a name. Remove it.")
 	}
 	return nil
 }
@@ -154,24 +170,19 @@ func weighted(group []app.Routed) table.Route {
 
 // checkLabels says before an app is deployed what the follower will say of its labels.
 func (p *proxy) checkLabels(declared []table.Route, rs []*plan.Resource) (ds diag.List) {
-	owners := table.Owners{}
-	for _, r := range declared {
-		owners.Take(r)
-	}
+	in := inputs{settings: p.settings, table: declared, apps: map[string]app.Deployed{}}
+	blocks := map[string]*plan.Resource{}
 	for _, res := range rs {
-		platform, a := app.Labelled(res)
-		if !slices.Contains(p.platforms, platform) {
-			continue
+		if a, ok := app.DeployedBy(res.Spec, nil); ok && slices.Contains(p.platforms, a.Platform) {
+			in.apps[a.ID()] = a
+			blocks[a.ID()] = res
 		}
-		own, problems := p.settings.Labelled(platform, a)
-		for _, r := range own {
-			_, more := owners.Take(r)
-			problems = append(problems, more...)
-		}
-		for _, text := range problems {
-			ds = append(ds, diag.Warnf(res.Source, "Labels without effect", "%s %s. Correct or remove the labels; "+
-				"docs/routes.md lists those that work.", res.Addr, text)...)
-		}
+	}
+	for _, problem := range in.compile().problems {
+		res := blocks[app.ClaimID(problem.Backend)]
+		ds = append(ds, diag.Warnf(res.Source, "Problem with labels", "%s %s. Correct the labels or the route; "+
+			"docs/routes.md has the rules. If an unsupported label restricts nothing, name it in ignore_labels of "+
+			"the proxy.", res.Addr, problem.Text)...)
 	}
 	return ds
 }

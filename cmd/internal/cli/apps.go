@@ -140,9 +140,13 @@ func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.Lis
 	var f hostFlags
 	var l lockFlags
 	var force bool
+	var consent planFlags
 	f.register(c.Flags())
 	l.register(c.Flags())
 	registerForce(c.Flags(), &force)
+	if c.Name() == "rollback" { // the others keep the definition
+		consent.registerAllow(c.Flags())
+	}
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.AppNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		act, ds := of(args)
@@ -150,7 +154,7 @@ func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.Lis
 			return a.fail(ds)
 		}
 		return a.with(ctx, f, ".", "apply", func(s *session) int {
-			o := plan.Options{Parallelism: f.parallelism, Force: force}
+			o := plan.Options{Parallelism: f.parallelism, Force: force, Allow: consent.allow}
 			return exitCode(s.Act(s.ctx, args[0], act, o, a.how(f, l)))
 		})
 	})

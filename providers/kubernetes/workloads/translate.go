@@ -139,6 +139,7 @@ func writeApp(in *providers.Instance, s *app.Spec, namespace string, nodePorts b
 		"selector": object{"matchLabels": w.selector()}})
 	if b.Ingress.V {
 		w.routes(b)
+		w.ds = append(w.ds, s.RefuseRestricted("An Ingress")...)
 	}
 	return w, b
 }
@@ -203,8 +204,8 @@ func (w *writer) routes(b *Block) {
 		switch r := p.Route; {
 		case r == nil:
 		case r.NeedsFollower():
-			w.errorf(r.Range, "An Ingress can't serve this route", "An Ingress has only host and path. Remove listen, "+
-				"redirect_from, https_only, sticky and weight. Use service_type for TCP, and ingress_annotations "+
+			w.errorf(r.Range, "An Ingress can't serve this route", "An Ingress has only host and path. Remove the "+
+				"other settings of the route. Use service_type for TCP, and ingress_annotations "+
 				"for the features of your ingress controller.")
 		default:
 			path := object{"path": r.Path.Or("/"), "pathType": "Prefix"}

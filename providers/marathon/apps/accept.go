@@ -26,7 +26,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 		}
 	}
 	a := App{Platform: p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: w.Hidden, implied: w.implied,
-		timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
+		omitted: w.omitted, timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
 	a.agents, a.declared = agentsOf(in, s)
 	if ignoredResidency(w.Def, p.Version) {
 		w.Diags = append(w.Diags, diag.Warnf(in.Range, "Setting has no effect",

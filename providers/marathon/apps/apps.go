@@ -158,6 +158,9 @@ type App struct {
 	def object // as it is sent, but for sensitive values
 	// implied are labels that follow from other settings. Their absence alone replaces no tasks.
 	implied []string
+	// omitted are the labels for Traefik that a restricted route doesn't get. Their presence alone
+	// replaces no tasks.
+	omitted []string
 	// hidden are the sensitive environment variables.
 	hidden  map[string]secret.Text
 	timeout time.Duration

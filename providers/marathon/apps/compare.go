@@ -307,6 +307,11 @@ func (a App) compared(s shown, left func(string) bool) (have, want object) {
 			delete(member(want, "labels"), name)
 		}
 	}
+	for _, name := range a.omitted {
+		if member(want, "labels")[name] == nil {
+			delete(member(have, "labels"), name)
+		}
+	}
 	// The labels of clusterform are no reason to replace tasks.
 	for _, o := range []object{have, want} {
 		labels := member(o, "labels")

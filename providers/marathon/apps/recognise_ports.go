@@ -10,15 +10,21 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/definition"
+	"github.com/clusterform/clusterform/providers/proxy/feed"
+	"github.com/clusterform/clusterform/providers/proxy/table"
 )
 
 // readServing makes port, route and health blocks: the inverse of writer.ports and writer.health.
 // Ports and checks that these blocks can't express stay in the definition. have is the whole of it.
 func readServing(r *definition.Reader, have object) (notes []string) {
 	ports := readPorts(r, have)
+	shown := shownToProxies(have)
+	notes = labelNotes(shown, len(ports))
 	var names []string
 	for i, p := range ports {
 		name, _ := p["name"].(string)
@@ -29,15 +35,12 @@ func readServing(r *definition.Reader, have object) (notes []string) {
 				b.Set(argument, definition.ToCty(p[field]), r.At)
 			}
 		}
-		route, note := readRoute(member(r.Def, "labels"), fmt.Sprint(have["id"]), i, names[i])
-		if route.Host.V != "" {
-			var to providers.Body
-			to.SetText("host", route.Host.V, r.At)
-			to.SetText("path", route.Path.V, r.At)
-			b.Block("route", to)
-		}
-		if note != "" {
-			notes = append(notes, note)
+		route, note := readRoute(r, shown, i, names[i])
+		if len(route.Attrs) > 0 && p["protocol"] != "udp" {
+			b.Block("route", route)
+			if note != "" {
+				notes = append(notes, note)
+			}
 		}
 		r.Body.Block("port", b, names[i])
 	}
@@ -83,39 +86,76 @@ func readPorts(r *definition.Reader, have object) []object {
 	return ports
 }
 
-var (
-	routeLabel = regexp.MustCompile(`^(HAPROXY_0_VHOST|traefik\..*\.rule)$`)
-	// The rules of Traefik 1 and 2 that a route block can express (its manual, routing/routers).
-	rule1 = regexp.MustCompile(`^Host: *([a-zA-Z0-9.-]+)(?: *; *PathPrefix: *(/[^\s,;{]*))?$`)
-	rule2 = regexp.MustCompile("^Host\\(`([a-zA-Z0-9.-]+)`\\)(?: *&& *PathPrefix\\(`(/[^\\s`{]*)`\\))?$")
-)
+var routeLabel = regexp.MustCompile(`^(HAPROXY_(GROUP|0_GROUP|0_VHOST)|traefik\..*\.rule)$`)
 
-// readRoute finds the route of a port in the labels of an app; its host is "" for none. The labels for
-// marathon-lb and Traefik 1 stay, because the proxy that runs now reads them.
-func readRoute(given object, id string, index int, port string) (route app.Route, note string) {
-	label := func(format string, args ...any) string {
-		text, _ := given[fmt.Sprintf(format, args...)].(string)
-		return strings.TrimSpace(text)
+func readLabels(a feed.App, index int) table.Labels {
+	service := 0
+	if index < len(a.Ports) {
+		service = a.Ports[index].Service
 	}
-	var m []string
-	switch vhost, _, _ := strings.Cut(label("HAPROXY_%d_VHOST", index), ","); {
-	case label("traefik.enable") == "false":
-	case slices.ContainsFunc(slices.Collect(maps.Keys(given)), ofTraefik2):
-		return takeRouter(given, id, index, port)
-	case vhost != "" && label("HAPROXY_%d_ENABLED", index) != "false":
-		if path := label("HAPROXY_%d_PATH", index); path != "" {
-			vhost += ";PathPrefix:" + path
+	return table.Settings{}.ReadLabels(a.Labels, index, service)
+}
+
+// labelNotes names the labels and addresses that no route block has. blocks counts the port blocks.
+func labelNotes(a feed.App, blocks int) (notes []string) {
+	for i := range a.Ports {
+		l := readLabels(a, i)
+		switch err := l.Refusal(); {
+		case l.DisabledBy != "":
+		case err != nil:
+			notes = append(notes, fmt.Sprintf("A proxy block doesn't serve the port with the index %d: %v.", i, err))
+		case l.ForMarathonLB() && len(l.Addresses()) > 0 && (i >= blocks || len(l.Paths) > 1):
+			notes = append(notes, fmt.Sprintf("A proxy block serves %s from the labels. No route block has all "+
+				"of these addresses, so they may close when the app moves.", strings.Join(l.Addresses(), ", ")))
 		}
-		m = rule1.FindStringSubmatch("Host:" + vhost)
+		if len(l.Ignored) > 0 {
+			notes = append(notes, fmt.Sprintf("A proxy block ignores the labels %q.", l.Ignored))
+		}
+	}
+	return slices.Compact(notes)
+}
+
+// readRoute returns the route block with the addresses in the labels of a port, empty for none. The labels
+// for marathon-lb and Traefik 1 stay: the proxy that runs now reads them, and they limit the block.
+func readRoute(r *definition.Reader, a feed.App, index int, port string) (b providers.Body, note string) {
+	l := readLabels(a, index)
+	given := member(r.Def, "labels")
+	label := func(name string) string { return strings.TrimSpace(a.Labels[name]) }
+	note = fmt.Sprintf("The route of the port %s comes from labels for marathon-lb or Traefik 1. Keep them: "+
+		"their groups, logins, networks and other settings also apply to the route block.", port)
+	var route app.Route
+	switch {
+	case l.DisabledBy != "":
+		return b, ""
+	case label("traefik.enable") == "false": // a host in the block would switch Traefik on
+	case slices.ContainsFunc(slices.Collect(maps.Keys(given)), ofTraefik2):
+		route, note = takeRouter(given, a.Name, index, port)
+	case l.Refusal() != nil:
+	case len(l.Hosts) > 0:
+		if len(l.Paths) <= 1 && !l.TCP && app.IsAddress(l.Hosts, l.Prefixes()[0]) {
+			route.Host.V = l.Hosts[0]
+			route.Path.V = strings.Join(l.Paths, "")
+			route.Aliases.V = providers.Filter(providers.SortedSet(l.Hosts), func(h string) bool {
+				return h != route.Host.V
+			})
+		}
 	case label("traefik.port") == "" && cmp.Or(label("traefik.portIndex"), "0") == strconv.Itoa(index):
-		m = rule1.FindStringSubmatch(label("traefik.frontend.rule"))
+		if m := table.TraefikRule1.FindStringSubmatch(label("traefik.frontend.rule")); m != nil {
+			route.Host.V, route.Path.V = m[1], m[2]
+		}
 	}
-	if m == nil {
-		return route, ""
+	b.SetText("host", route.Host.V, r.At)
+	b.SetText("path", route.Path.V, r.At)
+	if len(route.Aliases.V) > 0 {
+		b.Set("aliases", cty.ListVal(providers.Map(route.Aliases.V, cty.StringVal)), r.At)
 	}
-	route.Host.V, route.Path.V = m[1], m[2]
-	return route, fmt.Sprintf("The route of the port %s comes from labels for marathon-lb or Traefik 1. Keep them "+
-		"while that proxy runs. The next deployment adds the labels of the route block.", port)
+	if l.ForMarathonLB() && l.Listen > 0 {
+		b.Set("listen", cty.NumberIntVal(int64(l.Listen)), r.At)
+		if l.Login != nil {
+			b.Set("listen_without_login", cty.True, r.At)
+		}
+	}
+	return b, note
 }
 
 func ofTraefik2(label string) bool { return strings.HasPrefix(label, "traefik.http.") }
@@ -125,8 +165,8 @@ func ofTraefik2(label string) bool { return strings.HasPrefix(label, "traefik.ht
 func takeRouter(given object, id string, index int, port string) (route app.Route, note string) {
 	for _, label := range slices.Sorted(maps.Keys(given)) {
 		router, is := strings.CutSuffix(label, ".rule")
-		m := rule2.FindStringSubmatch(fmt.Sprint(given[label]))
-		if !is || m == nil {
+		m := table.TraefikRule2.FindStringSubmatch(fmt.Sprint(given[label]))
+		if !is || m == nil || strings.Contains(m[2], "{") {
 			continue
 		}
 		route.Host.V, route.Path.V = m[1], m[2]

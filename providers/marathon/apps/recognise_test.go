@@ -95,7 +95,14 @@ func TestServingBlocks(t *testing.T) {
 			want: "marathon(healthChecks=[{protocol:TCP}] portDefinitions=[{labels:{VIP_0:/a:80},name:a}])"},
 		{fields: `"labels": {"HAPROXY_0_VHOST": "a.org,b.org", "HAPROXY_0_PATH": "/cart"}`, relabels: true,
 			want: "labels={HAPROXY_0_PATH:/cart,HAPROXY_0_VHOST:a.org,b.org} " +
-				"port default(route(host=a.org path=/cart))"},
+				"port default(route(aliases=[b.org] host=a.org path=/cart))"},
+		{fields: `"portDefinitions": [{"port": 10001}, {"port": 10002}, {"port": 10003}], "labels": {"HAPROXY_GROUP": "g",
+			"HAPROXY_0_VHOST": "a.org", "HAPROXY_0_AUTH": "r:u:xx", "HAPROXY_2_ENABLED": "False"}`,
+			want: "labels={HAPROXY_0_AUTH:r:u:xx,HAPROXY_0_VHOST:a.org,HAPROXY_2_ENABLED:False,HAPROXY_GROUP:g} " +
+				"port port0(route(host=a.org listen=10001 listen_without_login=true)) " +
+				"port port1(route(listen=10002)) port port2()"},
+		{fields: `"labels": {"traefik.frontend.rule": "Host:a.org", "traefik.tags": "x"}`,
+			want: "labels={traefik.frontend.rule:Host:a.org,traefik.tags:x} port default()"},
 		{fields: `"portDefinitions": [{"port": 1}, {"port": 2}],
 			"labels": {"traefik.frontend.rule": "Host:a.org", "traefik.portIndex": "1"}`, relabels: true,
 			want: "labels={traefik.frontend.rule:Host:a.org,traefik.portIndex:1} " +

@@ -2,11 +2,37 @@ package apps
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 )
+
+// labelRoute writes the labels for Traefik, unless Traefik would serve the route without its restrictions.
+func (w *writer) labelRoute(index int, p app.Port) {
+	if p.Route == nil {
+		return
+	}
+	id := fmt.Sprint(w.Def["id"])
+	route := labels(id, index, p)
+	check := checkLabels(id, index, p, w.s.Health)
+	if len(p.Route.Restrictions(textLabels(w.Def), index, app.Traefik2Labels()...)) > 0 {
+		w.omitted = slices.AppendSeq(w.omitted, maps.Keys(route))
+		w.omitted = slices.AppendSeq(w.omitted, maps.Keys(check))
+		return
+	}
+	for name, v := range route {
+		w.Put("labels", name, v, p.Route.Range)
+	}
+	for name, v := range check {
+		if member(w.Def, "labels")[name] == nil {
+			w.Put("labels", name, v, p.Route.Range)
+			w.implied = append(w.implied, name)
+		}
+	}
+}
 
 // labels are those by which Traefik 2.4 and later finds the route of a port (its manual,
 // providers/marathon and routing/providers/marathon). index is the port's among those of the

@@ -17,6 +17,7 @@ type writer struct {
 	s       *app.Spec
 	p       Platform
 	implied []string // see App.implied
+	omitted []string // see App.omitted
 }
 
 // define writes the whole definition. Sensitive variables are in it by name; see
@@ -139,15 +140,7 @@ func (w *writer) ports() {
 		if p.Host.Set {
 			fixed++
 		}
-		for name, v := range labels(fmt.Sprint(w.Def["id"]), i, p) {
-			w.Put("labels", name, v, p.Route.Range)
-		}
-		for name, v := range checkLabels(fmt.Sprint(w.Def["id"]), i, p, w.s.Health) {
-			if member(w.Def, "labels")[name] == nil {
-				w.Put("labels", name, v, p.Route.Range)
-				w.implied = append(w.implied, name)
-			}
-		}
+		w.labelRoute(i, p)
 		list = append(list, one)
 	}
 	if !host {

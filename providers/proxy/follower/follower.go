@@ -39,14 +39,12 @@ type state struct {
 	// Answers also has platforms that the settings no longer name, as long as a route does: apply
 	// changes the settings first, and the table only when the apps run elsewhere.
 	Answers map[string]answer `json:"platforms"`
-	Routes  []table.Route     `json:"routes"` // of the last valid table
+	Routes  table.Table       `json:"routes"` // of the last valid table
 	// InForce has, by name of a declared route, the last back ends that the proxy could reach.
 	InForce map[string][]table.Backend `json:"in_force"`
 	// Seniors are the apps with labelled routes, oldest first: a new app can't take an address away.
 	Seniors []string `json:"seniors"`
 }
-
-const stateFile = "state.json"
 
 type follower struct {
 	Options
@@ -71,7 +69,8 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	f.state.Answers = map[string]answer{}
-	if err := load(filepath.Join(o.StateDir, stateFile), &f.state); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	err := load(filepath.Join(o.StateDir, table.StateFile), &f.state)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		o.Log.Printf("the last known servers are lost: %v", err)
 	}
 
@@ -154,7 +153,7 @@ func (f *follower) readTable() bool {
 	if digest == f.status.Table {
 		return false
 	}
-	var routes []table.Route
+	var routes table.Table
 	f.tableErr = json.Unmarshal(text, &routes)
 	for _, r := range routes {
 		f.tableErr = errors.Join(f.tableErr, r.Check())

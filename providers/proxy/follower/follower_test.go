@@ -285,7 +285,8 @@ func TestLabels(t *testing.T) {
 	}
 	busy := r.task("another program")
 	apps := []feed.App{
-		labelled("web", service, "VHOST", "web,Web.example.com", "BALANCE", "leastconn", "BACKEND_HEAD", "x\nfrontend y"),
+		labelled("web", service, "VHOST", "web,Web.example.com", "BALANCE", "leastconn",
+			"HTTP_BACKEND_REVPROXY_PATH", "/x"),
 		labelled("api", 0, "VHOST", "web", "PATH", "-i /api /v2", "HTTP_BACKEND_PROXYPASS_PATH", "/v2"),
 		labelled("first", 0, "VHOST", "web", "PATH", "/v", "BACKEND_WEIGHT", "-1"),
 		labelled("login", 0, "VHOST", "login", "AUTH", "Our staff:ann:"+annsHash, "HTTP_BACKEND_REDIR", "/a%20'b"),
@@ -317,7 +318,7 @@ func TestLabels(t *testing.T) {
 		r.want("GET http://"+host+"/", "404")
 	}
 	for i, want := range []string{"a-newcomer on old doesn't get web/, which belongs to web on old",
-		"address already in use", "text on old has no route", `ignores: ["HAPROXY_0_BACKEND_HEAD"]`} {
+		"address already in use", "text on old has no route", `ignores: ["HAPROXY_0_HTTP_BACKEND_REVPROXY_PATH"]`} {
 		if got := r.status().Problems[i]; !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}

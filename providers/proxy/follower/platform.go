@@ -98,7 +98,7 @@ func (p *platform) once(ctx context.Context) answer {
 		return answer{platform: p.name, err: err.Error()}
 	}
 	for _, a := range apps {
-		maps.DeleteFunc(a.Labels, func(name, _ string) bool { return !strings.HasPrefix(name, table.LabelPrefix) })
+		maps.DeleteFunc(a.Labels, func(name, _ string) bool { return !table.IsLabel(name) })
 	}
 	slices.SortFunc(apps, func(a, b feed.App) int { return strings.Compare(a.Name, b.Name) })
 	p.resolve(ctx, apps)

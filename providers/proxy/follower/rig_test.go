@@ -140,7 +140,7 @@ func (r *rig) until(what string, ok func() bool) {
 // route writes the table, and waits until it is in force.
 func (r *rig) route(routes ...table.Route) {
 	r.Helper()
-	digest := r.put(table.TableFile, routes)
+	digest := r.put(table.TableFile, table.Table(routes))
 	r.until("the table", func() bool {
 		s := r.status()
 		return s.Table == digest && s.Error == "" && len(s.Waiting) == 0

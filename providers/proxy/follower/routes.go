@@ -22,19 +22,25 @@ type side struct {
 	ready  []string // IP:PORT, sorted
 }
 
-func (f *follower) side(b table.Backend) side {
-	s, platform := side{Backend: b}, f.state.Answers[b.Platform]
-	at, found := slices.BinarySearchFunc(platform.Apps, b.App,
+// app returns the zero value if the platform has no such app.
+func (f *follower) app(b table.Backend) feed.App {
+	apps := f.state.Answers[b.Platform].Apps
+	at, found := slices.BinarySearchFunc(apps, b.App,
 		func(a feed.App, name string) int { return strings.Compare(a.Name, name) })
 	if !found {
-		s.wanted = 1
-		return s
+		return feed.App{}
 	}
-	app := platform.Apps[at]
-	port := slices.IndexFunc(app.Ports, func(p feed.Port) bool { return b.Port != "" && p.Name == b.Port })
-	if s.wanted = app.Wanted; port < 0 {
-		port = b.Index
+	return apps[at]
+}
+
+func (f *follower) side(b table.Backend) side {
+	app := f.app(b)
+	if app.Name == "" {
+		return side{Backend: b, wanted: 1}
 	}
+	s := side{Backend: b, wanted: app.Wanted}
+	platform := f.state.Answers[b.Platform]
+	port := b.PortIn(app)
 	for _, e := range app.Endpoints {
 		if e.Port != port || !e.Ready {
 			continue
@@ -105,7 +111,7 @@ func (f *follower) declared() (routes, unproven []table.Route) {
 	for _, r := range f.state.Routes {
 		name, why, serving := r.Name(), "", false
 		before := f.state.InForce[name]
-		if !slices.Equal(before, r.Backends) {
+		if !slices.EqualFunc(before, r.Backends, sameShare) {
 			serving = len(weights(f.sides(before))) > 0
 			why = f.obstacle(before, f.sides(r.Backends), serving)
 		}
@@ -121,18 +127,19 @@ func (f *follower) declared() (routes, unproven []table.Route) {
 		}
 	}
 	f.state.InForce = inForce
+	f.status.Backends = table.WithoutLabels(f.status.Backends)
 	f.dials.start()
 	return routes, unproven
 }
+
+func sameShare(a, b table.Backend) bool { return a.SamePort(b) && a.Share == b.Share }
 
 // obstacle says why traffic can't shift to these sides yet. A side without tasks is only in the way
 // if the previous back ends are serving: one broken app must not hold up a new proxy.
 func (f *follower) obstacle(before []table.Backend, sides []side, serving bool) string {
 	for _, s := range sides {
 		gains := !slices.ContainsFunc(before, func(b table.Backend) bool {
-			share := b.Share
-			b.Share = s.Share
-			return b == s.Backend && share >= s.Share
+			return b.SamePort(s.Backend) && b.Share >= s.Share
 		})
 		switch a := f.state.Answers[s.Platform]; {
 		case s.Share == 0 || !gains:
@@ -208,50 +215,47 @@ func (d *dialer) start() {
 	}()
 }
 
-// labelled returns the routes that come from labels, those of older apps first.
-func (f *follower) labelled() (routes []table.Route) {
-	if len(f.settings.Groups) == 0 {
-		return nil
-	}
-	byApp, order := map[string][]table.Route{}, f.state.Seniors
-	for _, p := range f.platforms {
-		for _, a := range f.state.Answers[p.name].Apps {
-			own, problems := f.settings.Labelled(p.name, a)
-			app := table.Backend{Platform: p.name, App: a.Name}.String()
-			for _, text := range problems {
-				f.problem("%s %s", app, text)
-			}
-			byApp[app], order = own, append(order, app)
+// compile returns the routes of the table and of labels. usable says why a route can't listen.
+func (f *follower) compile(usable func(table.Route) error) []table.Route {
+	declared, unproven := f.declared()
+	c := &table.Compiler{Settings: f.settings, App: f.app, Usable: func(r table.Route) error {
+		err := usable(r)
+		ofBlock := r.Backends[0].Port != "" // labels know a port by its index alone
+		if err != nil && ofBlock {
+			f.status.Waiting[r.Name()] = err.Error()
 		}
+		return err
+	}}
+	for _, r := range declared {
+		c.Declare(r)
 	}
-	f.state.Seniors = nil
-	for _, app := range order {
-		if own := byApp[app]; len(own) > 0 {
-			routes, f.state.Seniors = append(routes, own...), append(f.state.Seniors, app)
-			delete(byApp, app)
-		}
+	f.addLabelled(c)
+	for _, r := range unproven {
+		c.Declare(r)
+	}
+	routes := c.Routes()
+	for _, p := range c.Problems {
+		f.problem("%s %s", p.Backend, p.Text)
 	}
 	return routes
 }
 
-// distinct gives each address to the first route that has it. usable says why a route can't listen.
-func (f *follower) distinct(all []table.Route, usable func(table.Route) error) (routes []table.Route) {
-	owners := table.Owners{}
-	for _, r := range all {
-		if err := usable(r); err != nil {
-			f.problem("%s doesn't get the port %d: %v", r.Backends[0], r.Listen, err)
-			if _, declared := f.state.InForce[r.Name()]; declared {
-				f.status.Waiting[r.Name()] = err.Error()
-			}
-			r.Listen = 0
-		}
-		r, problems := owners.Take(r)
-		for _, text := range problems {
-			f.problem("%s %s", r.Backends[0], text)
-		}
-		if len(r.Hosts) > 0 || r.Listen != 0 {
-			routes = append(routes, r)
+// addLabelled adds the routes that come from labels, those of older apps first.
+func (f *follower) addLabelled(c *table.Compiler) {
+	if len(f.settings.Groups) == 0 {
+		return
+	}
+	var apps []table.Backend
+	for _, p := range f.platforms {
+		for _, a := range f.state.Answers[p.name].Apps {
+			apps = append(apps, table.Backend{Platform: p.name, App: a.Name})
 		}
 	}
-	return routes
+	apps = table.ByAge(apps, f.state.Seniors)
+	f.state.Seniors = nil
+	for _, b := range apps {
+		if c.Labelled(b.Platform, f.app(b)) {
+			f.state.Seniors = append(f.state.Seniors, b.String())
+		}
+	}
 }

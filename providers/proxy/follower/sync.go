@@ -30,7 +30,7 @@ type refusal struct {
 // sync makes HAProxy serve what the follower knows, and records that.
 func (f *follower) sync(ctx context.Context) {
 	last := f.status
-	f.status = table.Status{Table: last.Table}
+	f.status = table.Status{Table: last.Table, Guards: true}
 	c, unusable := f.config()
 	err := f.enforce(ctx, c, unusable)
 	if f.tableErr != nil {
@@ -41,7 +41,7 @@ func (f *follower) sync(ctx context.Context) {
 			!slices.ContainsFunc(f.status.Backends, func(b table.Backend) bool { return b.Platform == name })
 	})
 	state, _ := json.Marshal(f.state) // it has nothing that JSON can't express
-	if err = errors.Join(err, f.write(filepath.Join(f.StateDir, stateFile), state, nil)); err != nil {
+	if err = errors.Join(err, f.write(filepath.Join(f.StateDir, table.StateFile), state, nil)); err != nil {
 		f.status.Error = strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
 	for _, p := range f.platforms {
@@ -67,14 +67,8 @@ func (f *follower) config() (haproxy.Config, error) {
 		Handover: filepath.Join(filepath.Dir(string(f.Master)), "handover.sock")}
 	f.certificates(&c)
 	probe := f.prober()
-	declared, unproven := f.declared()
-	c.Routes = f.distinct(slices.Concat(declared, f.labelled(), unproven), func(r table.Route) error {
-		switch {
-		case r.Listen == 0:
-			return nil
-		case slices.Contains(f.settings.OwnPorts(), r.Listen):
-			return errors.New("it is one of the proxy's own ports")
-		case r.TLS && c.CertificateList == "":
+	c.Routes = f.compile(func(r table.Route) error {
+		if r.TLS && c.CertificateList == "" {
 			return errors.New("it needs TLS, and the proxy has no certificate")
 		}
 		return probe(r)

@@ -207,37 +207,59 @@ func (c Config) frontends(f *file) {
 
 // choices writes the rules that find the route of a request. The first one that matches wins.
 func (c Config) choices(f *file) {
-	type choice struct {
-		*table.Route
-		path string
-	}
-	var all []choice
-	for i := range c.Routes {
-		for _, path := range c.Routes[i].Prefixes() {
-			all = append(all, choice{&c.Routes[i], path})
-		}
-	}
-	// marathon-lb gives a route with a path the priority 1 by default.
-	priority := func(c choice) int { return cmp.Or(c.Priority, min(len(c.path)-1, 1)) }
-	slices.SortStableFunc(all, func(a, b choice) int { return cmp.Or(priority(b)-priority(a), len(b.path)-len(a.path)) })
-	for _, r := range all {
-		path := ""
-		if r.IgnoreCase {
-			path = " { path_beg -i " + quote(r.path) + " }"
-		} else if r.path != "/" {
-			path = " { path_beg " + quote(r.path) + " }"
-		}
+	for _, r := range table.Choices(c.Routes) {
+		path := pathCondition(r.Path, r.IgnoreCase)
 		for _, host := range slices.Concat(r.Hosts, r.Redirects) {
 			f.line("  use_backend %s if { var(txn.host) -m str %s }%s", Backend(*r.Route), host, path)
 		}
 	}
 }
 
+func pathCondition(path string, ignoreCase bool) string {
+	switch {
+	case path == "/":
+		return ""
+	case ignoreCase:
+		return " { path_beg -i " + quote(path) + " }"
+	}
+	return " { path_beg " + quote(path) + " }"
+}
+
+// forHost is the condition that a request didn't come to a route's own port.
+const forHost = " { var(txn.host) -m found }"
+
+// rule is a protection for the requests that meet a condition, "" for all.
+type rule struct {
+	table.Guard
+	condition string
+}
+
+func rulesOf(r table.Route) []rule {
+	rules := []rule{{Guard: table.Guard{Login: r.Login, HTTPSOnly: r.HTTPSOnly}}}
+	if r.OpenPort {
+		rules[0].condition = forHost
+	}
+	for _, g := range r.Guards {
+		for _, host := range g.Hosts {
+			for _, path := range (table.Route{Paths: g.Paths}).Prefixes() {
+				condition := " { var(txn.host) -m str " + host + " }" + pathCondition(path, g.IgnoreCase)
+				rules = append(rules, rule{g, condition})
+			}
+		}
+	}
+	return rules
+}
+
+func userlist(r table.Route, rule int) string { return fmt.Sprintf("%s_%d", Backend(r), rule) }
+
 func (c Config) backend(r table.Route) string {
 	var f file
 	name, balance := Backend(r), cmp.Or(r.Balance, "roundrobin")
-	if r.Login != nil {
-		f.line("\nuserlist %s\n  user %s password %s", name, quote(r.Login[1]), quote(r.Login[2]))
+	rules := rulesOf(r)
+	for i, rule := range rules {
+		if rule.Login != nil {
+			f.line("\nuserlist %s\n  user %s password %s", userlist(r, i), quote(rule.Login[1]), quote(rule.Login[2]))
+		}
 	}
 	if r.Sticky && r.TCP {
 		balance = "source"
@@ -251,7 +273,7 @@ func (c Config) backend(r table.Route) string {
 	}
 	switch {
 	case !r.TCP:
-		c.requests(&f, r)
+		c.requests(&f, r, rules)
 	case len(r.Allow) > 0:
 		f.line("  tcp-request content reject unless allowed")
 	}
@@ -268,7 +290,7 @@ func origin(scheme, host string, port int) string {
 }
 
 // requests writes the rules for the requests of a route.
-func (c Config) requests(f *file, r table.Route) {
+func (c Config) requests(f *file, r table.Route, rules []rule) {
 	if len(r.Allow) > 0 {
 		f.line("  http-request deny unless allowed")
 	}
@@ -279,18 +301,29 @@ func (c Config) requests(f *file, r table.Route) {
 		}
 		f.line(rule, origin("https", r.Hosts[0], c.HTTPSPort), host, "")
 	}
-	if r.HTTPSOnly {
-		f.line("  http-request redirect prefix %s code 308 if %s { var(txn.host) -m found }",
-			origin("https", "%[var(txn.host)]", c.HTTPSPort), plaintext)
+	for _, rule := range rules {
+		if rule.Closed {
+			f.line("  http-request deny deny_status 404 if%s", rule.condition)
+		} else if rule.HTTPSOnly {
+			f.line("  http-request redirect prefix %s code 308 if %s%s",
+				origin("https", "%[var(txn.host)]", c.HTTPSPort), plaintext, cmp.Or(rule.condition, forHost))
+		}
 	}
-	if r.Login != nil {
-		f.line("  http-request auth realm %s unless { http_auth(%s) }", quote(r.Login[0]), Backend(r))
+	for i, rule := range rules { // after all redirects, so that no client sends its password in plain text
+		if rule.Login != nil {
+			f.line("  http-request auth realm %s if%s !{ http_auth(%s) }",
+				quote(rule.Login[0]), rule.condition, userlist(r, i))
+		}
 	}
 	if r.Root != "" {
 		f.line("  http-request redirect location %s code 301 if { path / }", literal(r.Root))
 	}
 	if prefix := strings.TrimSuffix(r.Strip, "/"); prefix != "" {
-		f.line(`  http-request replace-path %s '/\1'`, quote("^"+regexp.QuoteMeta(prefix)+"/?(.*)"))
+		pattern := "^" + regexp.QuoteMeta(prefix) + "/?(.*)"
+		if r.IgnoreCase {
+			pattern = "(?i)" + pattern
+		}
+		f.line(`  http-request replace-path %s '/\1'`, quote(pattern))
 	}
 	if r.HSTS {
 		f.line("  http-response set-header Strict-Transport-Security max-age=15768000")

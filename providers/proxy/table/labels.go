@@ -3,48 +3,169 @@ package table
 import (
 	"fmt"
 	"maps"
+	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/clusterform/clusterform/providers/proxy/feed"
 )
 
 // LabelPrefix begins the labels of marathon-lb.
 const LabelPrefix = "HAPROXY_"
 
+const groupLabel = LabelPrefix + "GROUP"
+
+// IsLabel reports whether a label is for marathon-lb or Traefik.
+func IsLabel(name string) bool {
+	return strings.HasPrefix(name, LabelPrefix) || strings.HasPrefix(strings.ToLower(name), traefikPrefix)
+}
+
+// Labels is what the labels of an app say of one of its ports.
+type Labels struct {
+	Route // without back ends
+	// Groups are those of the proxies that may serve it.
+	Groups []string
+	// Enabled says that a label switches it on. DisabledBy names one that switches it off.
+	Enabled    bool
+	DisabledBy string
+	// Each label for a proxy is in at most one of these lists. Used ones have an effect. Ignored ones
+	// can't restrict access. All that no table knows are Unknown, and leave the port without a route.
+	Used, Ignored, Unknown []string
+
+	mode string
+	// traefikPaths limit route blocks, and don't change the route of marathon-lb.
+	traefikPaths []string
+}
+
 // portLabels are the labels HAPROXY_n_NAME that have an effect, where n is the index of a port
-// (config.py of marathon-lb). The others hold pieces of HAProxy's configuration, which no app may
-// write here, or belong to its script for blue-green deployments.
-var portLabels = map[string]func(r *Route, value string){
-	"GROUP":   func(*Route, string) {}, // Labelled reads these two first
-	"ENABLED": func(*Route, string) {},
-	"VHOST":   func(r *Route, v string) { r.Hosts = list(strings.ToLower(v)) },
-	"PATH": func(r *Route, v string) {
-		v, r.IgnoreCase = strings.CutPrefix(v, "-i ")
-		r.Paths = strings.Fields(v)
+// (config.py of marathon-lb).
+var portLabels = map[string]func(l *Labels, value string){
+	"GROUP":   func(l *Labels, v string) { l.Groups = strings.Split(v, ",") },
+	"ENABLED": func(l *Labels, v string) { l.Enabled = yes(v) },
+	"VHOST":   func(l *Labels, v string) { l.Hosts = hosts(v) },
+	"PATH": func(l *Labels, v string) {
+		v, l.IgnoreCase = strings.CutPrefix(v, "-i ")
+		l.Paths = words(v)
 	},
-	"PORT":                        func(r *Route, v string) { r.Listen = number(v) },
-	"MODE":                        func(r *Route, v string) { r.TCP = strings.EqualFold(v, "tcp") },
-	"BIND_ADDR":                   func(r *Route, v string) { r.Bind = strings.TrimPrefix(v, "*") },
-	"SSL_CERT":                    func(r *Route, v string) { r.TLS = true },
-	"BALANCE":                     func(r *Route, v string) { r.Balance = v },
-	"STICKY":                      func(r *Route, v string) { r.Sticky = yes(v) },
-	"REDIRECT_TO_HTTPS":           func(r *Route, v string) { r.HTTPSOnly = yes(v) },
-	"USE_HSTS":                    func(r *Route, v string) { r.HSTS = yes(v) },
-	"AUTH":                        func(r *Route, v string) { r.Login = strings.Split(v, ":") },
-	"BACKEND_WEIGHT":              func(r *Route, v string) { r.Priority, _ = strconv.Atoi(v) },
-	"BACKEND_NETWORK_ALLOWED_ACL": func(r *Route, v string) { r.Allow = strings.Fields(v) },
-	"HTTP_BACKEND_PROXYPASS_PATH": func(r *Route, v string) { r.Strip = v },
-	"HTTP_BACKEND_REDIR":          func(r *Route, v string) { r.Root = v },
+	"PORT":                        func(l *Labels, v string) { l.Listen = number(v) },
+	"MODE":                        func(l *Labels, v string) { l.mode = strings.ToLower(v) },
+	"BIND_ADDR":                   func(l *Labels, v string) { l.Bind = strings.TrimPrefix(v, "*") },
+	"SSL_CERT":                    func(l *Labels, v string) { l.TLS = v != "" },
+	"BALANCE":                     func(l *Labels, v string) { l.Balance = v },
+	"STICKY":                      func(l *Labels, v string) { l.Sticky = yes(v) },
+	"REDIRECT_TO_HTTPS":           func(l *Labels, v string) { l.HTTPSOnly = yes(v) },
+	"USE_HSTS":                    func(l *Labels, v string) { l.HSTS = yes(v) },
+	"AUTH":                        func(l *Labels, v string) { l.Login = strings.Split(v, ":") },
+	"BACKEND_WEIGHT":              func(l *Labels, v string) { l.Priority, _ = strconv.Atoi(v) },
+	"BACKEND_NETWORK_ALLOWED_ACL": func(l *Labels, v string) { l.Allow = words(v) },
+	"HTTP_BACKEND_PROXYPASS_PATH": func(l *Labels, v string) { l.Strip = v },
+	"HTTP_BACKEND_REDIR":          func(l *Labels, v string) { l.Root = v },
+}
+
+var (
+	portLabel = regexp.MustCompile(`^HAPROXY_(0|[1-9]\d*)_(.*)$`)
+	// deploymentLabel matches those of the script for blue-green deployments (zdd.py).
+	deploymentLabel = regexp.MustCompile(`^HAPROXY_(DEPLOYMENT_\w+|APP_ID)$`)
+	oneLine         = regexp.MustCompile(`^.*\s*$`)
+	checkLines      = regexp.MustCompile(`^(\s*(option +(httpchk|tcp-check)|http-check|tcp-check|timeout)\b.*)*\s*$`)
+)
+
+// harmlessLabels have no effect here, and with these values restrict nothing in marathon-lb. It pastes
+// values into HAProxy's file, so another line could be any rule.
+var harmlessLabels = map[string]*regexp.Regexp{
+	"BALANCE":                                 oneLine, // other than balances
+	"BACKEND_HEALTHCHECK_PORT_INDEX":          oneLine,
+	"BACKEND_HTTP_HEALTHCHECK_OPTIONS":        checkLines,
+	"BACKEND_TCP_HEALTHCHECK_OPTIONS":         checkLines,
+	"BACKEND_SERVER_HTTP_HEALTHCHECK_OPTIONS": oneLine,
+	"BACKEND_SERVER_TCP_HEALTHCHECK_OPTIONS":  oneLine,
+	"HTTP_BACKEND_REVPROXY_PATH":              oneLine,
+}
+
+// ReadLabels reads the labels of an app for the port with this index and service port.
+func (s Settings) ReadLabels(all map[string]string, index, servicePort int) Labels {
+	l := Labels{Route: Route{Listen: servicePort, OpenPort: true}}
+	traefik := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if strings.HasPrefix(name, LabelPrefix) {
+			l.readMarathonLB(name, all[name], index)
+		} else if IsLabel(name) {
+			traefik[name] = all[name]
+		}
+	}
+	l.TCP = l.mode == "tcp" || l.mode == "" && len(l.Hosts) == 0
+	l.readTraefik(traefik, index)
+	l.Unknown = slices.DeleteFunc(l.Unknown, s.ignores)
+	l.Ignored = slices.DeleteFunc(l.Ignored, s.ignores)
+	return l
+}
+
+func (s Settings) ignores(label string) bool {
+	return slices.ContainsFunc(s.IgnoreLabels, func(pattern string) bool {
+		matches, _ := path.Match(pattern, label) // the proxy block checks its patterns
+		return matches
+	})
+}
+
+func (l *Labels) readMarathonLB(name, value string, index int) {
+	setting := ""
+	if m := portLabel.FindStringSubmatch(name); m != nil {
+		if m[1] != strconv.Itoa(index) {
+			return
+		}
+		setting = m[2]
+	}
+	switch harmless := harmlessLabels[setting]; {
+	case name == groupLabel:
+		if l.Groups == nil { // the port's own label wins
+			l.Groups = strings.Split(value, ",")
+		}
+		l.Used = append(l.Used, name)
+	case portLabels[setting] != nil && supported(setting, value):
+		portLabels[setting](l, value)
+		l.Used = append(l.Used, name)
+		if setting == "ENABLED" && !l.Enabled {
+			l.DisabledBy = name
+		}
+	case deploymentLabel.MatchString(name), harmless != nil && harmless.MatchString(value):
+		l.Ignored = append(l.Ignored, name)
+	default:
+		l.Unknown = append(l.Unknown, name)
+	}
+}
+
+// supported reports whether a value means here what it means in marathon-lb. Route.Check has the other rules.
+func supported(setting, value string) bool {
+	switch setting {
+	case "BALANCE":
+		return slices.Contains(balances, value)
+	case "MODE":
+		return strings.EqualFold(value, "tcp") || strings.EqualFold(value, "http")
+	case "SSL_CERT": // further words are options of the listener, such as a demand for client certificates
+		return len(strings.Fields(value)) <= 1
+	}
+	return true
 }
 
 func yes(v string) bool {
 	return slices.Contains([]string{"true", "t", "yes", "y"}, strings.ToLower(v))
 }
 
-func list(v string) []string {
-	return strings.FieldsFunc(v, func(c rune) bool { return c == ',' || c == ' ' })
+// words keeps a value of spaces, so that it is invalid instead of meaning "all".
+func words(v string) []string {
+	if v != "" && strings.TrimSpace(v) == "" {
+		return []string{v}
+	}
+	return strings.Fields(v)
+}
+
+// hosts drops HOST:PORT beside HOST, because the proxy matches a host with any port.
+func hosts(v string) []string {
+	all := strings.FieldsFunc(strings.ToLower(v), func(c rune) bool { return c == ',' || c == ' ' })
+	return slices.DeleteFunc(slices.Clone(all), func(host string) bool {
+		name, _, hasPort := strings.Cut(host, ":")
+		return hasPort && slices.Contains(all, name)
+	})
 }
 
 // number returns -1, which is no port, for a text that isn't a number.
@@ -56,46 +177,46 @@ func number(v string) int {
 	return n
 }
 
-// Labelled returns the routes that marathon-lb would make for an app, if it had the proxy's groups.
-// A port with an invalid label gets no route: the label may be the one that protects it. Each
-// problem is a sentence without a subject.
-func (s Settings) Labelled(platform string, a feed.App) (routes []Route, problems []string) {
-	served, known := false, map[string]bool{LabelPrefix + "GROUP": true}
-	for i, p := range a.Ports {
-		prefix := fmt.Sprintf("%s%d_", LabelPrefix, i)
-		for name := range portLabels {
-			if _, set := a.Labels[prefix+name]; set {
-				known[prefix+name] = true
-			}
-		}
-		groups, set := a.Labels[prefix+"GROUP"]
-		if !set {
-			groups = a.Labels[LabelPrefix+"GROUP"]
-		}
-		if enabled, set := a.Labels[prefix+"ENABLED"]; !s.InGroup(list(groups)) || set && !yes(enabled) {
-			continue
-		}
-		served = true
-		r := Route{Listen: p.Service, TCP: a.Labels[prefix+"VHOST"] == "",
-			Backends: []Backend{{Platform: platform, App: a.Name, Index: i, Share: 100}}}
-		for name, apply := range portLabels {
-			if v, set := a.Labels[prefix+name]; set {
-				apply(&r, v)
-			}
-		}
-		if r.Listen == 0 && len(r.Hosts) == 0 {
-			continue
-		} else if err := r.Check(); err != nil {
-			problems = append(problems, fmt.Sprintf("has no route to its port %d: in its labels, %v", i, err))
-		} else {
-			routes = append(routes, r)
-		}
+// ForMarathonLB reports whether the labels ask marathon-lb to serve the port.
+func (l Labels) ForMarathonLB() bool { return len(l.Groups)+len(l.Hosts) > 0 }
+
+// Refusal says why no proxy can serve the port; the label may be the one that protects it.
+func (l Labels) Refusal() error {
+	if len(l.Unknown) > 0 {
+		return fmt.Errorf("the labels %q aren't supported, and may restrict access", l.Unknown)
 	}
-	ignored := slices.DeleteFunc(slices.Sorted(maps.Keys(a.Labels)), func(name string) bool {
-		return known[name] || !strings.HasPrefix(name, LabelPrefix)
-	})
-	if served && len(ignored) > 0 {
-		problems = append(problems, fmt.Sprintf("has labels that the proxy ignores: %q", ignored))
+	if err := l.checkValues(); err != nil {
+		return fmt.Errorf("in its labels, %w", err)
 	}
-	return routes, problems
+	return nil
+}
+
+// Exclusion says why the labels keep the port from this proxy.
+func (s Settings) Exclusion(l Labels) error {
+	switch {
+	case l.DisabledBy != "":
+		return fmt.Errorf("the label %s switches it off", l.DisabledBy)
+	case !l.ForMarathonLB():
+		return nil
+	case !s.InGroup(l.Groups) && l.Groups == nil:
+		return fmt.Errorf("its labels have a virtual host, but no %s", groupLabel)
+	case !s.InGroup(l.Groups):
+		return fmt.Errorf("its labels are for the groups %q, which the proxy doesn't have", l.Groups)
+	case s.Strict && !l.Enabled:
+		return fmt.Errorf("the proxy is strict, and no label %sn_ENABLED switches it on", LabelPrefix)
+	}
+	return nil
+}
+
+// Limiting returns the labels that a route block of a port depends on, nil if there are none.
+func Limiting(all map[string]string, index int) map[string]string {
+	l := Settings{}.ReadLabels(all, index, 0)
+	if len(l.Used)+len(l.Unknown) == 0 {
+		return nil
+	}
+	out := map[string]string{}
+	for _, name := range slices.Concat(l.Used, l.Unknown) {
+		out[name] = all[name]
+	}
+	return out
 }

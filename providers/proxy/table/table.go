@@ -1,12 +1,14 @@
 // Package table has the files through which apply and the follower of a proxy talk to each other:
-// Settings and the Table of routes go to the follower, and its Status comes back. labels.go makes
-// routes of the labels of marathon-lb.
+// Settings and the Table of routes go to the follower, and its Status comes back. It also has the
+// one model of a route: labels.go reads labels, and compile.go joins them with the routes of blocks.
 //
 // It is compiled into the follower, so it imports only the standard library and package feed.
 package table
 
 import (
+	"cmp"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -14,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/clusterform/clusterform/providers/proxy/feed"
 )
 
 // The directories on a proxy's host, and the files in them.
@@ -21,10 +25,11 @@ const (
 	ConfigDir       = "/etc/clusterform-proxy"
 	SettingsFile    = "settings.json"
 	PlatformsFile   = "platforms.json" // a list of feed.Access
-	TableFile       = "routes.json"    // a list of Route
+	TableFile       = "routes.json"    // a Table
 	CertificatesDir = "certificates"   // *.pem, each with its key inside or in *.pem.key
 
 	StateDir   = "/var/lib/clusterform-proxy" // HAProxy reads *.cfg from it
+	StateFile  = "state.json"
 	StatusPath = "/run/clusterform-follower/status.json"
 	MasterPath = "/run/clusterform-haproxy/master.sock"
 )
@@ -39,6 +44,10 @@ type Settings struct {
 	Groups       []string `json:"groups,omitempty"`
 	Timeout      Seconds  `json:"timeout"`
 	DrainTimeout Seconds  `json:"drain_timeout"`
+	// Strict is marathon-lb's --strict-mode: a label must switch each port on.
+	Strict bool `json:"strict,omitempty"`
+	// IgnoreLabels are patterns for unsupported labels that don't keep a port from being served.
+	IgnoreLabels []string `json:"ignore_labels,omitempty"`
 }
 
 // Seconds is a duration in a file.
@@ -70,6 +79,8 @@ type Route struct {
 	Bind   string `json:"bind,omitempty"`
 	TLS    bool   `json:"tls,omitempty"`
 	TCP    bool   `json:"tcp,omitempty"` // the proxy passes bytes on, not requests
+	// OpenPort says that Login is for Hosts only, as with the service ports of marathon-lb.
+	OpenPort bool `json:"open_port,omitempty"`
 
 	HTTPSOnly bool     `json:"https_only,omitempty"`
 	HSTS      bool     `json:"hsts,omitempty"`
@@ -81,6 +92,8 @@ type Route struct {
 	Root      string   `json:"root,omitempty"`  // the path / is redirected to it
 
 	Backends []Backend `json:"backends"`
+	// Guards come from other routes of the same hosts.
+	Guards []Guard `json:"-"`
 }
 
 // Backend is a port of an app.
@@ -93,6 +106,32 @@ type Backend struct {
 	// Share is its part of the traffic in percent, whatever the number of its tasks. With 0, it
 	// only gets traffic while the others have no ready task.
 	Share float64 `json:"share"`
+	// Labels are the declared ones that limit its route; see Limiting. Not every platform shows labels.
+	Labels map[string]string `json:"labels,omitempty"`
+}
+
+// SamePort reports whether both are the same port of the same app.
+func (b Backend) SamePort(o Backend) bool {
+	return b.Platform == o.Platform && b.App == o.App && b.Port == o.Port && b.Index == o.Index
+}
+
+// PortIn returns the index that its port has in the running app.
+func (b Backend) PortIn(a feed.App) int {
+	if at := slices.IndexFunc(a.Ports, func(p feed.Port) bool { return b.Port != "" && p.Name == b.Port }); at >= 0 {
+		return at
+	}
+	return b.Index
+}
+
+// ByAge sorts apps so that a new one can't take an address away. seniors names those that have had
+// labelled routes, the oldest first.
+func ByAge(apps []Backend, seniors []string) []Backend {
+	age := map[string]int{}
+	for i, name := range seniors {
+		age[name] = len(seniors) - i
+	}
+	slices.SortStableFunc(apps, func(a, b Backend) int { return age[b.String()] - age[a.String()] })
+	return apps
 }
 
 func (b Backend) String() string { return b.App + " on " + b.Platform }
@@ -130,9 +169,8 @@ func (o Owners) Take(r Route) (rest Route, problems []string) {
 	taken := func(part Route) bool {
 		return slices.ContainsFunc(part.Addresses(), func(address string) bool {
 			owner, taken := o[address]
-			// An app may have a route block and, from its time with marathon-lb, labels that say the same.
-			same := len(r.Login)+len(r.Allow) == 0 &&
-				slices.ContainsFunc(owner.Backends, func(b Backend) bool { return b.App == r.Backends[0].App })
+			// An app may have a route block and, from its time with marathon-lb, labels with the same address.
+			same := slices.ContainsFunc(owner.Backends, func(b Backend) bool { return b.App == r.Backends[0].App })
 			if taken && !same {
 				problems = append(problems, fmt.Sprintf("doesn't get %s, which belongs to %s", address, owner.Backends[0]))
 			}
@@ -158,11 +196,30 @@ var (
 	HostName = regexp.MustCompile(`^[a-z0-9_]([a-z0-9_.-]{0,251}[a-z0-9_])?$`)
 	Path     = regexp.MustCompile(`^/[^\x00-\x20\x7f]*$`)
 	word     = regexp.MustCompile(`^[^\x00-\x1f\x7f]+$`)
+	// Hash matches the formats of crypt(3). HAProxy refuses its whole file for another one, such as $apr1$.
+	Hash     = regexp.MustCompile(`^(\$(1|2[aby]|5|6|y)\$[./\w$=+-]+|[./a-zA-Z0-9]{2,})$`)
 	balances = []string{"", "roundrobin", "leastconn", "source", "uri", "random", "first"}
 )
 
 // Check finds what HAProxy would refuse. One such route would keep all others from changing.
 func (r Route) Check() error {
+	switch {
+	case len(r.Backends) == 0:
+		return errors.New("a route needs a back end")
+	case len(r.Hosts) == 0 && (r.Listen == 0 || len(r.Redirects) > 0):
+		return errors.New("a route needs a host name")
+	}
+	return cmp.Or(r.checkValues(), r.checkMode())
+}
+
+func (r Route) checkMode() error {
+	if r.TCP && (len(r.Hosts) > 0 || r.Login != nil && !r.OpenPort || r.Balance == "uri") {
+		return errors.New("the mode tcp has no hosts, logins or URIs")
+	}
+	return nil
+}
+
+func (r Route) checkValues() error {
 	var err error
 	need := func(ok bool, what, value string) {
 		if (!ok || len(value) > 1000) && err == nil {
@@ -176,19 +233,16 @@ func (r Route) Check() error {
 		need(Path.MatchString(path), "a path", path)
 	}
 	for _, network := range r.Allow {
-		_, notPrefix := netip.ParsePrefix(network)
-		need(notPrefix == nil || isAddress(network), "an IP address or a network", network)
+		need(Network(network).IsValid(), "an IP address or a network", network)
 	}
 	for _, part := range r.Login {
 		need(len(r.Login) == 3 && word.MatchString(part) && len(part) < 1000, "REALM:USER:HASH", "the login")
 	}
-	need(len(r.Backends) > 0, "a back end", "")
+	need(len(r.Login) != 3 || Hash.MatchString(r.Login[2]), "a hash of crypt(3)", "the password")
 	need(r.Root == "" || word.MatchString(r.Root), "a path or URL", r.Root)
 	need(r.Bind == "" || isAddress(r.Bind), "an IP address", r.Bind)
 	need(r.Listen >= 0 && r.Listen <= 65535, "a port", strconv.Itoa(r.Listen))
 	need(slices.Contains(balances, r.Balance), "one of "+strings.Join(balances[1:], ", "), r.Balance)
-	need(len(r.Hosts) > 0 || r.Listen != 0 && len(r.Redirects) == 0, "a host name", "")
-	need(!r.TCP || len(r.Hosts)+len(r.Login) == 0 && r.Balance != "uri", "a mode for hosts, logins and URIs", "tcp")
 	return err
 }
 
@@ -203,6 +257,8 @@ func Digest(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(cont
 // Status is what the follower knows. It writes it at least every Heartbeat.
 type Status struct {
 	At time.Time `json:"at"`
+	// Guards says that the follower limits route blocks by labels, which earlier ones don't.
+	Guards bool `json:"guards,omitempty"`
 	// Error says why HAProxy doesn't run the present routes.
 	Error string `json:"error,omitempty"`
 	Table string `json:"table"` // digest of the table that it has read

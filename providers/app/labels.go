@@ -1,0 +1,161 @@
+package app
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/proxy/feed"
+	"github.com/clusterform/clusterform/providers/proxy/table"
+)
+
+// The labels for marathon-lb and Traefik limit the route blocks of their app, on every platform.
+// Package proxy/table reads them.
+
+// Labeller is an app whose platform shows its labels to proxies.
+type Labeller interface {
+	// Shown returns the name, labels and ports of its definition. A service port is 0 if the platform
+	// chooses it.
+	Shown() feed.App
+}
+
+// Lister is a platform whose apps a plan can read, also those that no block declares.
+type Lister interface {
+	// Apps asks once, and returns no endpoints.
+	Apps(Ask) ([]feed.App, error)
+}
+
+// Deployed is an app on a platform, as a proxy sees it.
+type Deployed struct {
+	Platform string
+	feed.App
+}
+
+// ID is that of its claim.
+func (d Deployed) ID() string { return claimID(d.Platform, d.Name) }
+
+// DeployedBy returns the app that the change of a spec deploys or removes. The facts are those of its
+// lane. ok is false for specs of other things.
+func DeployedBy(s plan.Spec, f plan.Facts) (d Deployed, ok bool) {
+	var r Resource
+	switch s := s.(type) {
+	case Resource:
+		r = s
+	case earlier:
+		r = s.Resource
+	case returned:
+		r = s.Resource
+		if s.noted[notedVersion] != "" {
+			if old, _, err := s.target(plan.Input{Facts: f}); err == nil {
+				r = old
+			}
+		}
+	default:
+		return d, false
+	}
+	d = Deployed{Platform: platformOf(r.id), App: feed.App{Name: r.App.Name()}}
+	if l, shows := r.App.(Labeller); shows {
+		d.App = l.Shown()
+	}
+	return d, true
+}
+
+// labelsOf includes the labels from the platform's own block.
+func (s *Spec) labelsOf(a App) map[string]string {
+	if l, shows := a.(Labeller); shows {
+		return l.Shown().Labels
+	}
+	return s.Labels.V
+}
+
+// Restrictions names what limits access to a route, in its block or in the labels of the port with this
+// index. Only a proxy block enforces that. Labels that match a pattern of except don't count.
+func (r *Route) Restrictions(labels map[string]string, index int, except ...string) []string {
+	l := table.Settings{IgnoreLabels: except}.ReadLabels(labels, index, 0)
+	own := r.inTable()
+	own.HTTPSOnly = false // NeedsFollower reports it
+	out := slices.Concat(own.Protections(), l.Protections())
+	for _, name := range append(l.Unknown, l.DisabledBy) {
+		if name != "" {
+			out = append(out, "the label "+name)
+		}
+	}
+	return providers.SortedSet(out)
+}
+
+// Traefik2Labels are patterns for the labels that Traefik 2 enforces itself.
+func Traefik2Labels() []string { return []string{"traefik.http.*", "traefik.tcp.*", "traefik.udp.*"} }
+
+// RefuseRestricted reports the routes that a server other than a proxy block would leave unprotected.
+func (s *Spec) RefuseRestricted(server string) (ds diag.List) {
+	for _, e := range s.declaredPorts("", "", "", 0, s.Labels.V) {
+		ds = append(ds, e.unprotectedBy(server)...)
+	}
+	return ds
+}
+
+func (e declaredPort) unprotectedBy(server string, except ...string) diag.List {
+	if e.declared == nil {
+		return nil
+	}
+	if lost := e.declared.Restrictions(e.labels, e.index, except...); len(lost) > 0 {
+		return diag.Errorf(e.declared.Range, "Route would be unprotected", "%s would serve %s to everybody, although "+
+			"it is restricted by %s. Serve the route with a proxy block instead, or remove the restriction.",
+			server, e.address(), strings.Join(lost, ", "))
+	}
+	if groups := e.read().Groups; groups != nil {
+		return diag.Warnf(e.declared.Range, "Group of a route is ignored", "%s serves %s, although its labels are "+
+			"for the groups %q. If that is wrong, serve the route with a proxy block. Otherwise remove the label.",
+			server, e.address(), groups)
+	}
+	return nil
+}
+
+func (e declaredPort) read() table.Labels { return table.Settings{}.ReadLabels(e.labels, e.index, 0) }
+
+// labelFindings says what becomes of each label for a proxy, and of each service port, when an app moves.
+func labelFindings(whole providers.Body) (out []Finding) {
+	s := new(Spec)
+	if providers.Decode(whole, s).HasErrors() {
+		return nil // findings reports it
+	}
+	for _, e := range s.declaredPorts("", "", "", 0, s.Labels.V) {
+		say := func(fit Fit, what, format string, args ...any) {
+			setting := Setting{Name: fmt.Sprintf("%s of port %q", what, e.name), At: cmp.Or(s.Labels.At, whole.Range)}
+			out = append(out, Finding{Setting: setting, Fit: fit, Says: fmt.Sprintf(format, args...)})
+		}
+		l := e.read()
+		if err := l.Refusal(); err != nil {
+			say(Impossible, "labels", "The port gets no route: %v. Write the restriction in the route block, and "+
+				"remove the labels or name them in ignore_labels of the proxy.", err)
+		}
+		if len(l.Ignored) > 0 {
+			say(Differs, "labels", "A proxy block ignores %s.", strings.Join(l.Ignored, ", "))
+		}
+		if len(l.Used) > 0 {
+			say(Differs, "labels", "A proxy block applies %s to the route block on every platform; other proxies "+
+				"don't. Keep these labels.", strings.Join(l.Used, ", "))
+		}
+		if !l.ForMarathonLB() || l.DisabledBy != "" {
+			continue
+		}
+		var route table.Route
+		if e.declared != nil {
+			route = e.declared.inTable()
+		}
+		lacking := slices.DeleteFunc(l.Addresses(), func(a string) bool { return slices.Contains(route.Addresses(), a) })
+		if len(lacking) > 0 {
+			say(Impossible, "addresses", "Only labels have %s, and labels can't share traffic between platforms. "+
+				"Set host, aliases, path and listen in the route block.", strings.Join(lacking, ", "))
+		}
+		if route.Listen == 0 && l.Listen == 0 {
+			say(Differs, "service port", "It closes when the app leaves Marathon. To keep it, set listen in the "+
+				"route block. The plan of the move shows its number.")
+		}
+	}
+	return out
+}

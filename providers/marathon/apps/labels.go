@@ -1,0 +1,69 @@
+package apps
+
+import (
+	"errors"
+
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/proxy/feed"
+)
+
+var (
+	_ app.Labeller = App{}
+	_ app.Lister   = Platform{}
+)
+
+// Shown implements app.Labeller.
+func (a App) Shown() feed.App {
+	if a.left && a.restores == "" {
+		return feed.App{Name: a.id}
+	}
+	out := shownToProxies(normal(a.def, a.Version))
+	out.Name = a.id
+	return out
+}
+
+// Apps implements app.Lister.
+func (p Platform) Apps(ask app.Ask) (out []feed.App, _ error) {
+	facts, err := ask(p.all())
+	if err != nil {
+		return nil, err
+	}
+	answer, _ := p.all().In(facts)
+	if why := problem(answer); why != "" {
+		return nil, errors.New(why)
+	}
+	all := p.overview(facts, p.all())
+	for _, def := range all.definitions() {
+		out = append(out, shownToProxies(def))
+	}
+	return out, all.err
+}
+
+// shownToProxies returns what package tasks reads from a definition.
+func shownToProxies(def object) feed.App {
+	out := feed.App{Name: text(def["id"]), Labels: textLabels(def)}
+	ports := objects(member(def, "container")["portMappings"])
+	field := "servicePort"
+	if isPod(def) {
+		ports = endpoints(def)
+	} else if len(ports) == 0 {
+		ports = objects(def["portDefinitions"])
+		field = "port"
+	}
+	for _, p := range ports {
+		port := feed.Port{Name: text(p["name"])}
+		if p["protocol"] != "udp" {
+			port.Service = int(number(p[field], 0))
+		}
+		out.Ports = append(out.Ports, port)
+	}
+	return out
+}
+
+func textLabels(def object) map[string]string {
+	out := map[string]string{}
+	for name, value := range member(def, "labels") {
+		out[name] = text(value)
+	}
+	return out
+}

@@ -1,0 +1,243 @@
+package proxy
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/proxy/table"
+)
+
+// report adds the addresses that open, close or lose a protection, by the key of a change.
+func (f *forecast) report(out map[string][]plan.Effect) {
+	add := func(key string, effects ...plan.Effect) {
+		for _, e := range effects {
+			if !slices.Contains(out[key], e) { // the hosts of a proxy say the same of an app
+				out[key] = append(out[key], e)
+			}
+		}
+	}
+	add(f.cause(nil), f.listeners()...)
+	for _, address := range providers.SortedSet(slices.Concat(f.before.addresses(), f.after.addresses())) {
+		before, after := f.before.at(address), f.after.at(address)
+		if effects := f.compare(address, before, after); effects != nil {
+			add(f.cause(slices.Concat(before.Backends, after.Backends)), effects...)
+		}
+	}
+	for _, c := range f.apps {
+		follows := f.before.exists() && slices.Contains(f.declared.platforms, c.app.Platform)
+		if follows && !slices.Contains(f.known, c.app.Platform) && c.changesLabels() {
+			add(c.Key(), plan.Effect{Kind: plan.Exposes, Object: "the addresses of " + c.app.Name,
+				Detail: "possibly, because its labels change and the proxy on " + f.lane + " wasn't read",
+				Needs:  plan.AllowAccess, Remedy: "Include the hosts of the proxy in the plan."})
+		}
+	}
+}
+
+// cause returns the key of the change that shows an effect on these back ends.
+func (f *forecast) cause(backends []table.Backend) string {
+	for _, path := range decisive {
+		if c, changes := f.files[path]; changes {
+			return c.Key()
+		}
+	}
+	for _, b := range backends {
+		if c, changes := f.apps[app.ClaimID(b)]; changes {
+			return c.Key()
+		}
+	}
+	ids := slices.Sorted(maps.Keys(f.apps))
+	guarding := slices.IndexFunc(ids, func(id string) bool {
+		return f.apps[id].changesLabels() || f.apps[id].Change.Action == plan.Delete
+	})
+	return f.apps[ids[max(0, guarding)]].Key()
+}
+
+// listeners compares the proxy's own ports.
+func (f *forecast) listeners() (out []plan.Effect) {
+	before, after := f.before.settings, f.after.settings
+	for _, port := range before.OwnPorts() {
+		object := fmt.Sprint("port ", port)
+		if !slices.Contains(after.OwnPorts(), port) {
+			out = append(out, plan.Effect{Kind: plan.Closes, Object: object})
+		} else if isOneAddress(before.Address) && !isOneAddress(after.Address) {
+			out = append(out, exposure(object, []string{"the limit to the address " + before.Address}))
+		}
+	}
+	for _, port := range after.OwnPorts() {
+		if !slices.Contains(before.OwnPorts(), port) {
+			out = append(out, plan.Effect{Kind: plan.Opens, Object: fmt.Sprint("port ", port)})
+		}
+	}
+	return out
+}
+
+func exposure(object string, lost []string) plan.Effect {
+	return plan.Effect{Kind: plan.Exposes, Object: object, Detail: "it loses " + strings.Join(lost, ", "),
+		Needs: plan.AllowAccess, Remedy: "To keep a protection, keep its label or set it in the route block."}
+}
+
+func (f *forecast) compare(address string, before, after access) (out []plan.Effect) {
+	object := f.after.spell(address)
+	switch {
+	case before.answers() && !after.answers(), before.own && !after.own:
+		out = append(out, f.closing(address, before, after))
+	case after.answers() && !before.answers(), after.own && !before.own:
+		out = append(out, f.opening(address, after))
+	}
+	if !after.answers() {
+		return out
+	}
+	if out != nil && !f.samePort(before, after) {
+		if lost := f.formerly(address, after).beyond(after); lost != nil && after.own {
+			out = append(out, exposure(object, lost))
+		}
+		return out
+	}
+	if lost := before.beyond(after); lost != nil {
+		out = append(out, exposure(object, lost))
+	} else if early := f.between.at(address); early.answers() && before.beyond(early) != nil {
+		e := exposure(object, before.beyond(early))
+		e.Detail += ", until the routes change after all apps"
+		e.Remedy = "Apply the route block first, and change the labels afterwards."
+		out = append(out, e)
+	}
+	gained := after.beyond(before)
+	if len(before.logins) == len(after.logins) && !slices.Equal(before.logins, after.logins) {
+		gained = append(gained, "another login")
+	}
+	if gained != nil {
+		e := plan.Effect{Kind: plan.Closes, Object: object,
+			Detail: "only to some requests: it gets " + strings.Join(gained, ", ")}
+		if isPort(address) && before.Login != nil && before.logins == nil && after.logins != nil {
+			e.Needs = plan.AllowAccess
+			e.Remedy = "To keep a service port open for its callers, set listen_without_login in the route block."
+		}
+		out = append(out, e)
+	}
+	return out
+}
+
+// lineage returns a back end, and the same port of the apps that its app replaces.
+func (f *forecast) lineage(b table.Backend) []table.Backend {
+	out := []table.Backend{b}
+	for _, old := range f.apps[app.ClaimID(b)].Predecessors {
+		platform, name, _ := strings.Cut(old.ID, ":")
+		out = append(out, table.Backend{Platform: platform, App: name, Index: b.Index})
+	}
+	return out
+}
+
+func (f *forecast) samePort(before, after access) bool {
+	return slices.ContainsFunc(f.lineage(after.Backends[0]), func(b table.Backend) bool {
+		return slices.ContainsFunc(before.Backends, func(old table.Backend) bool {
+			return old.String() == b.String() && old.Index == b.Index
+		})
+	})
+}
+
+// formerly returns the access to a port at an address that a new one replaces.
+func (f *forecast) formerly(address string, after access) access {
+	var replaced []string
+	for old, r := range f.before.owners {
+		_, stays := f.after.owners[old]
+		if !stays && isPort(old) == isPort(address) && f.samePort(access{Route: r}, after) {
+			replaced = append(replaced, old)
+		}
+	}
+	if replaced == nil {
+		return access{}
+	}
+	return f.before.at(slices.Min(replaced))
+}
+
+func (f *forecast) opening(address string, after access) plan.Effect {
+	e := plan.Effect{Kind: plan.Opens, Object: f.after.spell(address), Detail: after.String()}
+	if why := f.withheld(address, after.Backends[0]); why != "" && f.before.exists() {
+		e.Detail += "; until now, " + why
+		e.Needs = plan.AllowAccess
+		e.Remedy = "Check that the clients of this proxy may reach these apps."
+	}
+	return e
+}
+
+// withheld says why the proxy didn't serve an address, unless that is because nobody had declared it.
+func (f *forecast) withheld(address string, b table.Backend) string {
+	c, changes := f.apps[app.ClaimID(b)]
+	ports := f.lineage(b)
+	if c.Change.Action == plan.Create {
+		ports = ports[1:]
+	}
+	block, declared := f.declared.blocks[address]
+	for _, port := range ports {
+		l := f.before.labels(port)
+		if err := cmp.Or(f.before.settings.Exclusion(l), l.Refusal()); err != nil {
+			return err.Error()
+		}
+		if declared && !inGroup(f.before.settings, block.Declared) && !f.q.Rollback {
+			return fmt.Sprintf("the proxy lacks the group %q", block.Declared.Group.V)
+		}
+	}
+	if has(f.before.table, address) {
+		return "labels keep it closed"
+	}
+	if !changes && !has(f.after.table, address) {
+		return "the proxy doesn't serve it"
+	}
+	return ""
+}
+
+func has(t table.Table, address string) bool {
+	return slices.ContainsFunc(t, func(r table.Route) bool { return slices.Contains(r.Addresses(), address) })
+}
+
+func (f *forecast) closing(address string, before, after access) plan.Effect {
+	b := before.Backends[0]
+	e := plan.Effect{Kind: plan.Closes, Object: f.before.spell(address), Detail: "it led to " + b.String()}
+	if !f.after.exists() {
+		return e
+	}
+	switch c := f.apps[app.ClaimID(b)]; {
+	case c.Replaced && !has(f.before.table, address):
+		e.Needs = plan.AllowAccess
+		e.Remedy = "To keep a host name, add it to the app's route block, as host or in aliases."
+		if isPort(address) {
+			e.Remedy = fmt.Sprintf("To keep the port, set listen = %s in the route block of %s.", address[1:], b.App)
+		}
+	case f.stillWanted(address, b):
+		e.Detail = cmp.Or(f.after.why(b), e.Detail)
+		e.Needs = plan.AllowAccess
+		e.Remedy = "To keep an address, change the labels of its app, or groups, strict or ignore_labels of the proxy."
+	}
+	if after.answers() {
+		e.Detail += "; its requests go " + after.String()
+	}
+	return e
+}
+
+// stillWanted reports whether an address closes although nothing withdraws it from this proxy.
+func (f *forecast) stillWanted(address string, b table.Backend) bool {
+	c, changes := f.apps[app.ClaimID(b)]
+	block, declared := f.declared.blocks[address]
+	settings := f.before.settings
+	if declared && f.after.app(b).Labels == nil {
+		b.Labels = block.Backends[0].Labels
+	}
+	labels := f.after.labels(b)
+	switch {
+	case f.q.Rollback:
+		return false
+	case changes && settings.Exclusion(labels) != nil && c.changesLabels():
+		return false
+	case declared:
+		return inGroup(settings, block.Declared)
+	case has(f.before.table, address), c.Change.Action == plan.Delete:
+		return false
+	}
+	return !changes || settings.Selects(labels) && (labels.Refusal() != nil || slices.Contains(labels.Addresses(), address))
+}

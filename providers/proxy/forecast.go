@@ -1,0 +1,271 @@
+package proxy
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/proxy/feed"
+	"github.com/clusterform/clusterform/providers/proxy/table"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// What a proxy serves follows from its files and from the apps of its platforms. This file finds both as
+// they are before and after a plan, and effects.go compares the results.
+
+const (
+	settingsPath  = table.ConfigDir + "/" + table.SettingsFile
+	platformsPath = table.ConfigDir + "/" + table.PlatformsFile
+	statePath     = table.StateDir + "/" + table.StateFile
+)
+
+// decisive are the files that decide what a proxy serves. The first one that changes shows the effects.
+var decisive = []string{tablePath, settingsPath, platformsPath, followerPath}
+
+// appChange is a change that deploys or removes an app.
+type appChange struct {
+	plan.Planned
+	app app.Deployed
+}
+
+// forecast is what a plan does to the proxy on one host.
+type forecast struct {
+	q        *plan.Inquiry
+	lane     string
+	declared routes                  // its proxy is nil if the block is gone
+	files    map[string]plan.Planned // by path
+	apps     map[string]appChange    // by ID
+
+	// between is the state in which the apps have changed, and the table hasn't yet.
+	before, between, after served
+	// known are the platforms whose present apps could be read.
+	known []string
+}
+
+// effectsOn implements providers.Provider.Effects. A plan for one app knows only that resource.
+func effectsOn(declared []*plan.Resource) plan.JointEffects {
+	return func(q *plan.Inquiry) map[string][]plan.Effect { return findEffects(q, declared) }
+}
+
+func findEffects(q *plan.Inquiry, declared []*plan.Resource) map[string][]plan.Effect {
+	hosts := map[string]*forecast{}
+	on := func(lane string) *forecast {
+		if hosts[lane] == nil {
+			hosts[lane] = &forecast{q: q, lane: lane, files: map[string]plan.Planned{}, apps: map[string]appChange{}}
+		}
+		return hosts[lane]
+	}
+	for _, r := range declared {
+		if s, ok := r.Spec.(routes); ok {
+			on(r.Lane).declared = s
+		}
+	}
+	for _, c := range q.Planned {
+		for _, path := range pathsOf(c.Change) {
+			if slices.Contains(decisive, path) {
+				on(c.Lane).files[path] = c
+			}
+		}
+	}
+	if len(hosts) == 0 {
+		return nil
+	}
+	out := map[string][]plan.Effect{}
+	changes := appChanges(q)
+	for _, lane := range slices.Sorted(maps.Keys(hosts)) {
+		f := hosts[lane]
+		for _, c := range changes {
+			if f.declared.proxy != nil && (len(f.files) > 0 || slices.Contains(f.declared.platforms, c.app.Platform)) {
+				f.apps[c.app.ID()] = c
+			}
+		}
+		if len(f.files)+len(f.apps) > 0 {
+			f.read()
+			f.report(out)
+		}
+	}
+	return out
+}
+
+// pathsOf returns the files that a change writes or removes.
+func pathsOf(c plan.Change) (out []string) {
+	for _, op := range c.Ops {
+		switch op := op.(type) {
+		case steps.WriteFile:
+			out = append(out, op.Path)
+		case steps.Restore:
+			out = append(out, op.Path)
+		case steps.Remove:
+			out = append(out, op.Path)
+		}
+	}
+	return out
+}
+
+func appChanges(q *plan.Inquiry) (out []appChange) {
+	for _, c := range q.Planned {
+		redefines := slices.ContainsFunc(c.Change.Deltas, func(d plan.Delta) bool { return d.Field != "instances" })
+		if redefines || c.Change.Action == plan.Create || c.Change.Action == plan.Delete {
+			if a, ok := app.DeployedBy(c.Spec, q.Known[c.Lane]); ok {
+				out = append(out, appChange{c, a})
+			}
+		}
+	}
+	return out
+}
+
+// load decodes a file on the host. It reports whether it could, or there is no such file.
+func (f *forecast) load(path string, into any) bool {
+	query := steps.File{Path: path, Content: mostBytes}
+	facts, _ := f.q.Facts(f.lane, query)
+	have, read := query.In(facts)
+	return read && have.Error == "" && (have.Kind == steps.Absent || json.Unmarshal(have.Content, into) == nil)
+}
+
+// planned returns the content of a file after the plan.
+func planned[T any](f *forecast, path string, present, declared T) (content T) {
+	c, changes := f.files[path]
+	if !changes {
+		return present
+	}
+	for _, op := range c.Change.Ops {
+		switch op := op.(type) {
+		case steps.WriteFile:
+			content = declared
+		case steps.Restore:
+			query := steps.Kept{Path: path, Dir: op.From, Content: mostBytes}
+			facts, _ := f.q.Facts(f.lane, query)
+			kept, _ := query.In(facts)
+			_ = json.Unmarshal(kept.File.Content, &content) // there may have been no such file
+		}
+	}
+	return content
+}
+
+// followerState is a part of table.StateFile.
+type followerState struct {
+	Platforms map[string]struct{ Apps []feed.App }
+	Seniors   []string
+}
+
+// read fills in before and after. Files that can't be read count as being as declared.
+func (f *forecast) read() {
+	p := f.declared.proxy
+	if p == nil {
+		p = &proxy{}
+	}
+	var before, after inputs
+	var state followerState
+	var status table.Status
+	f.load(statePath, &state)
+	f.load(table.StatusPath, &status)
+	if !f.load(settingsPath, &before.settings) {
+		before.settings = p.settings
+	}
+	if !f.load(tablePath, &before.table) {
+		before.table = f.declared.list
+	}
+	before.table = valid(before.table)
+	before.seniors = state.Seniors
+	followed := p.platforms
+	if state.Platforms != nil {
+		followed = slices.Collect(maps.Keys(state.Platforms))
+	}
+	before.apps = f.appsOn(followed, p, state)
+
+	after.settings = planned(f, settingsPath, before.settings, p.settings)
+	if after.exists() {
+		after.table = valid(planned(f, tablePath, before.table, f.declared.list))
+	}
+	after.seniors = state.Seniors
+	if _, changes := f.files[platformsPath]; changes {
+		followed = providers.Map(planned(f, platformsPath, nil, p.access), func(a feed.Access) string { return a.Name })
+	}
+	after.apps = f.appsOn(followed, p, state)
+	for id, c := range f.apps {
+		if c.Change.Action == plan.Delete {
+			delete(after.apps, id)
+		} else if slices.Contains(followed, c.app.Platform) {
+			after.apps[id] = withServicePorts(c.app, after.apps[id].Ports)
+		}
+	}
+
+	f.before = before.compile()
+	f.after = after.compile()
+	between := after
+	between.table = before.table
+	between.apps = maps.Clone(before.apps) // removals come after the table
+	maps.Copy(between.apps, after.apps)
+	f.between = between.compile()
+	_, replaced := f.files[followerPath]
+	if replaced && len(status.Routes) > 0 && !status.Guards {
+		f.before = before.compileUnguarded(status)
+	}
+}
+
+func valid(t table.Table) table.Table {
+	return providers.Filter(t, func(r table.Route) bool { return r.Check() == nil })
+}
+
+// withServicePorts gives an app the service ports that the platform has chosen for it.
+func withServicePorts(a app.Deployed, present []feed.Port) app.Deployed {
+	a.Ports = slices.Clone(a.Ports)
+	for i := range min(len(a.Ports), len(present)) {
+		if a.Ports[i].Service == 0 {
+			a.Ports[i].Service = present[i].Service
+		}
+	}
+	return a
+}
+
+// appsOn returns the apps that run now: as their platform lists them, or else as the follower last saw them.
+func (f *forecast) appsOn(platforms []string, p *proxy, state followerState) map[string]app.Deployed {
+	out := map[string]app.Deployed{}
+	for _, name := range platforms {
+		last, known := state.Platforms[name]
+		if list, ok := f.list(name, p.followed[name]); ok {
+			last.Apps = list
+			known = true
+		}
+		if known {
+			f.known = append(f.known, name)
+		}
+		for _, a := range last.Apps {
+			d := app.Deployed{Platform: name, App: a}
+			out[d.ID()] = d
+		}
+	}
+	return out
+}
+
+func (f *forecast) list(name string, p app.AppPlatform) ([]feed.App, bool) {
+	lister, ok := p.(app.Lister)
+	if !ok {
+		return nil, false
+	}
+	list, ok := f.q.Once("proxy: apps of "+name, func() any {
+		hosts, _ := p.Reach()
+		host, _ := providers.First(hosts, func(h string) bool { return slices.Contains(f.q.Hosts, h) })
+		if host == "" {
+			host = hosts[0]
+		}
+		facts, _ := f.q.Facts(host, app.QueriesOf(lister.Apps)...)
+		list, err := lister.Apps((&app.Replay{Facts: facts}).Ask)
+		if err != nil {
+			return err
+		}
+		return list
+	}).([]feed.App)
+	return list, ok
+}
+
+// changesLabels reports whether it changes or removes a label of marathon-lb.
+func (c appChange) changesLabels() bool {
+	return slices.ContainsFunc(c.Change.Deltas, func(d plan.Delta) bool {
+		return d.Before != "" && strings.Contains(d.Field+d.Before, table.LabelPrefix)
+	})
+}

@@ -1,0 +1,219 @@
+package proxy
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/proxy/feed"
+	"github.com/clusterform/clusterform/providers/proxy/table"
+)
+
+// inputs are all that decides what the proxy on one host serves.
+type inputs struct {
+	settings table.Settings // zero if the host has no proxy
+	table    table.Table
+	apps     map[string]app.Deployed // by ID
+	seniors  []string                // see table.ByAge
+}
+
+func (in inputs) exists() bool { return in.settings.Port != 0 }
+
+func (in inputs) app(b table.Backend) feed.App { return in.apps[app.ClaimID(b)].App }
+
+func (in inputs) byAge() []table.Backend {
+	var all []table.Backend
+	for _, id := range slices.Sorted(maps.Keys(in.apps)) {
+		all = append(all, table.Backend{Platform: in.apps[id].Platform, App: in.apps[id].Name})
+	}
+	return table.ByAge(all, in.seniors)
+}
+
+// served is what a follower makes of its inputs.
+type served struct {
+	inputs
+	owners   table.Owners
+	choices  []table.Choice
+	problems []table.Problem
+}
+
+func (in inputs) compile() served {
+	c := table.Compiler{Settings: in.settings, App: in.app}
+	for _, r := range in.table {
+		c.Declare(r)
+	}
+	for _, b := range in.byAge() {
+		c.Labelled(b.Platform, in.app(b))
+	}
+	s := in.serving(c.Routes())
+	s.problems = c.Problems
+	return s
+}
+
+// compileUnguarded is compile for a follower without Status.Guards. It serves route blocks without their
+// labels, and asks for logins on service ports. Its status tells which labelled ports it has accepted.
+func (in inputs) compileUnguarded(status table.Status) served {
+	routes := slices.Clone(in.table)
+	for _, b := range in.byAge() {
+		a := in.app(b)
+		for i, p := range a.Ports {
+			l := in.settings.ReadLabels(a.Labels, i, p.Service)
+			l.Groups = strings.Fields(strings.Join(l.Groups, " "))
+			l.OpenPort = false
+			b.Index = i
+			l.Backends = []table.Backend{b}
+			addresses := l.Addresses()
+			accepted := func(r table.RouteStatus) bool { return slices.Contains(addresses, r.Name) }
+			if in.settings.Selects(l) && slices.ContainsFunc(status.Routes, accepted) {
+				routes = append(routes, l.Route)
+			}
+		}
+	}
+	return in.serving(routes)
+}
+
+func (in inputs) serving(routes []table.Route) served {
+	s := served{inputs: in, owners: table.Owners{}}
+	for i := range routes {
+		routes[i], _ = s.owners.Take(routes[i])
+	}
+	s.choices = table.Choices(routes)
+	return s
+}
+
+// addresses are those at which an answer can begin to differ, in the form of table.Route.Addresses.
+func (s served) addresses() (out []string) {
+	for address, r := range s.owners {
+		out = append(out, address)
+		for _, g := range r.Guards {
+			out = append(out, table.Route{Hosts: g.Hosts, Paths: g.Paths}.Addresses()...)
+		}
+	}
+	return out
+}
+
+func isPort(address string) bool { return address[0] == ':' }
+
+func splitAddress(address string) (host, path string) {
+	host, path, _ = strings.Cut(address, "/")
+	return host, "/" + path
+}
+
+// spell returns an address as clients know it.
+func (s served) spell(address string) string {
+	if isPort(address) {
+		return "port " + address[1:]
+	}
+	host, path := splitAddress(address)
+	if s.settings.Port != 80 {
+		host += ":" + strconv.Itoa(s.settings.Port)
+	}
+	return "http://" + host + path
+}
+
+// access is what a client meets at an address. Route has the protections that apply there, apart from logins.
+type access struct {
+	table.Route
+	logins []string // USER:HASH
+	// own says that a route has this very address, and not only a shorter path.
+	own bool
+}
+
+func (a access) answers() bool { return len(a.Backends) > 0 }
+
+func (s served) at(address string) (a access) {
+	a.Route, a.own = s.owners[address]
+	if isPort(address) {
+		a.HTTPSOnly = false
+		if !a.OpenPort {
+			a.ask(a.Login)
+		}
+		return a
+	}
+	host, path := splitAddress(address)
+	choice, found := providers.First(s.choices, func(c table.Choice) bool { return c.Matches(host, path) })
+	if !found {
+		return access{}
+	}
+	a.Route = *choice.Route
+	a.TLS = false
+	a.Bind = ""
+	a.ask(a.Login)
+	for _, g := range a.Guards {
+		if !g.Covers(host, path) {
+			continue
+		}
+		if g.Closed {
+			return access{}
+		}
+		a.HTTPSOnly = a.HTTPSOnly || g.HTTPSOnly
+		a.ask(g.Login)
+	}
+	return a
+}
+
+func (a *access) ask(login []string) {
+	if login != nil {
+		a.logins = providers.SortedSet(append(a.logins, strings.Join(login[1:], ":")))
+	}
+}
+
+// beyond names the protections that a has and b lacks.
+func (a access) beyond(b access) (out []string) {
+	wider := len(b.Allow) == 0 || slices.ContainsFunc(b.Allow, func(n string) bool { return !table.Admits(a.Allow, n) })
+	for _, p := range []struct {
+		lacks bool
+		name  string
+	}{
+		{len(a.logins) > len(b.logins), "the login"},
+		{len(a.Allow) > 0 && wider, "the limit to the networks " + strings.Join(a.Allow, " ")},
+		{a.HTTPSOnly && !b.HTTPSOnly, "the redirect to HTTPS"},
+		{a.HSTS && !b.HSTS, "HSTS"},
+		{a.TLS && !b.TLS, "TLS"},
+		{isOneAddress(a.Bind) && a.Bind != b.Bind, "the limit to the address " + a.Bind},
+	} {
+		if p.lacks {
+			out = append(out, p.name)
+		}
+	}
+	return out
+}
+
+func isOneAddress(bind string) bool {
+	a, err := netip.ParseAddr(bind)
+	return err == nil && !a.IsUnspecified()
+}
+
+func (a access) String() string {
+	text := "to " + a.Backends[0].String()
+	if protections := a.beyond(access{}); protections != nil {
+		text += ", with " + strings.Join(protections, ", ")
+	}
+	return text
+}
+
+// why returns a finding about a port that explains why it isn't served, "" for none.
+func (s served) why(b table.Backend) string {
+	for _, p := range slices.Backward(s.problems) {
+		if p.String() == b.String() && p.Index == b.Index {
+			return fmt.Sprint(b, " ", p.Text)
+		}
+	}
+	if err := s.settings.Exclusion(s.labels(b)); err != nil {
+		return fmt.Sprintf("%s isn't served: %v", b, err)
+	}
+	return ""
+}
+
+// labels returns those of a port: as its platform shows them, or else as they are declared.
+func (in inputs) labels(b table.Backend) table.Labels {
+	if a := in.app(b); b.Index < len(a.Ports) && a.Labels != nil {
+		return in.settings.ReadLabels(a.Labels, b.Index, a.Ports[b.Index].Service)
+	}
+	return in.settings.ReadLabels(b.Labels, b.Index, 0)
+}

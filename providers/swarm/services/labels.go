@@ -1,0 +1,28 @@
+package services
+
+import (
+	"encoding/json"
+
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/proxy/feed"
+	"github.com/clusterform/clusterform/providers/swarm/relay"
+)
+
+var _ app.Labeller = App{}
+
+// Shown implements app.Labeller.
+func (a App) Shown() feed.App {
+	var spec struct {
+		Labels       map[string]string
+		EndpointSpec struct{ Ports []relay.Port }
+		TaskTemplate struct {
+			ContainerSpec struct{ Labels map[string]string }
+		}
+	}
+	_ = json.Unmarshal([]byte(a.text.Reveal()), &spec) // an app whose block is gone has none
+	out := feed.App{Name: a.name, Labels: spec.Labels}
+	for _, p := range relay.Named(spec.TaskTemplate.ContainerSpec.Labels, spec.EndpointSpec.Ports) {
+		out.Ports = append(out.Ports, feed.Port{Name: p.Name})
+	}
+	return out
+}
