@@ -59,6 +59,7 @@ const platformPackages = "providers/marathon providers/metronome providers/frame
 var only = []struct {
 	imported, by, reason string
 }{
+	{"github.com/pkg/sftp", "steps/ssh", "SSH stays behind one package, so that it can be replaced and faked"},
 	{"golang.org/x/crypto/ssh", "steps/ssh", "SSH stays behind one package, so that it can be replaced and faked"},
 	{"github.com/moby/buildkit", "images", "BuildKit stays behind one package"},
 	{"k8s.io/client-go", "steps/kube",

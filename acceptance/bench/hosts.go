@@ -24,6 +24,7 @@ func hosts(ctx context.Context, args []string) (err error) {
 	runs := flags.Int("runs", 7, "runs of each; the median counts")
 	delay := flags.Duration("delay", 0, "delay of each packet in each direction; there and back takes twice as long")
 	ansible := flags.Bool("ansible", false, "measure ansible-playbook too, once (installed by apt where it is missing)")
+	upload := flags.Int("upload", 0, "measure the upload of this many megabytes instead, against scp")
 	binary := flags.String("binary", "", "clusterform to measure; it is built from the sources by default")
 	keep := flags.Bool("keep", false, "leave the hosts for the next run")
 	name := flags.String("name", "bench", "name of the lab")
@@ -64,6 +65,9 @@ func hosts(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer os.RemoveAll(b.dir.Path)
+	if *upload > 0 {
+		return b.upload(ctx, *runs, *upload)
+	}
 	fmt.Printf("%d hosts, %d resources each, %v delay each way, median of %d runs\n\n", *n, directories*(1+filesPerDirectory)+len(units), *delay, *runs)
 	if *delay > 0 {
 		return b.far(ctx, *runs, *delay)

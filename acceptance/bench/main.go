@@ -4,6 +4,7 @@
 //	go run ./acceptance/bench hosts                   20 lab hosts, against ssh
 //	go run ./acceptance/bench hosts -hosts 50 -ansible
 //	go run ./acceptance/bench hosts -hosts 1 -delay 50ms   100 ms there and back
+//	go run ./acceptance/bench hosts -hosts 1 -upload 200   a file of 200 MB, against scp
 //	go run ./acceptance/bench offline                 no hosts, against Terraform where it is installed
 //	go run ./acceptance/bench images                  builds, against buildctl with the same graph
 //	go run ./acceptance/bench kubernetes -context=C   500 apps on a throw-away cluster, against kubectl diff

@@ -166,7 +166,9 @@ cf_copy_dir() {
 cf_staged() {
   if [ -f "$cf_stage/$1" ] && ! [ -L "$cf_stage/$1" ]; then
     cat -- "$cf_stage/$1" >"$cf_t" || cf_full
-    cf_o=$(sha256sum <"$cf_t")
+    # OpenSSL uses the processor's instructions for SHA-256; many builds of sha256sum don't.
+    cf_o=$(openssl dgst -sha256 -r <"$cf_t" 2>/dev/null)
+    [ "${cf_o%% *}" = "$1" ] || cf_o=$(sha256sum <"$cf_t")
     [ "${cf_o%% *}" = "$1" ] || cf_undone "the uploaded file was damaged or changed on its way (SHA-256 ${cf_o%% *})"
     return 0
   fi

@@ -433,7 +433,7 @@ func TestNoisyProfile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := files.get(testContext(t), "/etc/passwd", &text); err != nil || text.String() != read(t, "/etc/passwd") {
+	if err := files.get(testContext(t), "/etc/passwd", 0, &text); err != nil || text.String() != read(t, "/etc/passwd") {
 		t.Errorf("%q, %v", &text, err)
 	}
 	sh(t, "usermod -s /usr/sbin/nologin "+user)

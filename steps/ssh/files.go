@@ -15,11 +15,13 @@ import (
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/ssh/dial"
 	"github.com/clusterform/clusterform/steps/ssh/session"
+	"github.com/pkg/sftp"
 	cryptossh "golang.org/x/crypto/ssh"
 )
 
-// transfer moves files to and from a host as the login user, with one command per session. Unlike SFTP,
-// that works with every sshd, and with login shells that print something.
+// transfer moves files to and from a host as the login user. Large ones go by SFTP. If that fails
+// for any reason, a command does the work: it runs with every sshd and login shell, and its errors
+// name their cause, such as a full disk.
 type transfer struct {
 	h    *lane
 	conn *dial.Conn
@@ -61,10 +63,17 @@ printf %s "$d"`, dir, dir+"-"+session.Nonce()[:12])
 	return out.String(), err
 }
 
-// put writes to PATH.part from an offset on, and renames it when it has its full size. The end of the
-// input proves nothing: it also comes when the connection is lost.
-func (t *transfer) put(ctx context.Context, path string, from, size int64, in io.Reader) error {
-	return t.run(ctx, in, io.Discard, `umask 077; dd if=/dev/null of="$1.part" bs=1 seek="$2" 2>/dev/null
+// put writes to PATH.part from an offset on, and renames it when it has its full size. Each call of
+// rest reads the content from that offset.
+func (t *transfer) put(ctx context.Context, path string, from, size int64, rest func() io.Reader) error {
+	if size-from >= sftpThreshold {
+		err := t.withSFTP(ctx, func(c *sftp.Client) error { return putBySFTP(c, path, from, rest()) })
+		if err == nil || ctx.Err() != nil {
+			return err
+		}
+	}
+	// The end of the input proves nothing: it also comes when the connection is lost.
+	return t.run(ctx, rest(), io.Discard, `umask 077; dd if=/dev/null of="$1.part" bs=1 seek="$2" 2>/dev/null
 cat >>"$1.part" && [ "$(wc -c <"$1.part")" -eq "$3" ] && mv -f "$1.part" "$1"`,
 		path, strconv.FormatInt(from, 10), strconv.FormatInt(size, 10))
 }
@@ -72,9 +81,43 @@ cat >>"$1.part" && [ "$(wc -c <"$1.part")" -eq "$3" ] && mv -f "$1.part" "$1"`,
 // missingFile is the exit status of get for a file that doesn't exist.
 const missingFile = 44
 
-// get copies a file to out. A missing file is fs.ErrNotExist.
-func (t *transfer) get(ctx context.Context, path string, out io.Writer) error {
-	return t.run(ctx, nil, out, `[ -e "$1" ] || exit $2; exec cat "$1"`, path, strconv.Itoa(missingFile))
+// get copies a file to out, from an offset on. A missing file is fs.ErrNotExist.
+func (t *transfer) get(ctx context.Context, path string, from int64, out io.Writer) error {
+	return t.run(ctx, nil, out, `[ -e "$1" ] || exit $2; exec tail -c "+$3" "$1"`,
+		path, strconv.Itoa(missingFile), strconv.FormatInt(from+1, 10))
+}
+
+// download is get for a large file. It resumes on a new connection if one is lost after it has
+// brought a part of the file. It returns the size.
+func (t *transfer) download(ctx context.Context, path string, out io.Writer) (int64, error) {
+	got := &countingWriter{w: out}
+	for {
+		before := got.n
+		err := t.withSFTP(ctx, func(c *sftp.Client) error { return getBySFTP(c, path, got.n, got) })
+		if err != nil && ctx.Err() == nil {
+			err = t.get(ctx, path, got.n, got)
+		}
+		if err == nil || ctx.Err() != nil || got.n == before {
+			return got.n, err
+		}
+		conn, err := t.h.dial(ctx, true)
+		if err != nil {
+			return got.n, err
+		}
+		t.close()
+		*t = transfer{h: t.h, conn: conn, second: true}
+	}
+}
+
+type countingWriter struct {
+	w io.Writer
+	n int64
+}
+
+func (c *countingWriter) Write(p []byte) (int, error) {
+	n, err := c.w.Write(p)
+	c.n += int64(n)
+	return n, err
 }
 
 // run runs a script with arguments.

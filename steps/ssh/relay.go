@@ -129,7 +129,7 @@ func (l *Lanes) fetchFrom(ctx context.Context, name string, o steps.Relay) (*ste
 	}
 	defer c.close()
 	var text strings.Builder
-	if err := c.get(ctx, o.DigestPath(), &text); err != nil {
+	if err := c.get(ctx, o.DigestPath(), 0, &text); err != nil {
 		return nil, err
 	}
 	digest, _, _ := strings.Cut(strings.ToLower(strings.TrimSpace(text.String())), " ")
@@ -146,10 +146,7 @@ func (l *Lanes) fetchFrom(ctx context.Context, name string, o steps.Relay) (*ste
 	}
 	defer f.Close()
 	sum := sha256.New()
-	if err := c.get(ctx, o.From, io.MultiWriter(f, sum)); err != nil {
-		return nil, err
-	}
-	n, err := f.Seek(0, io.SeekCurrent)
+	n, err := c.download(ctx, o.From, io.MultiWriter(f, sum))
 	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, err
 	}

@@ -16,8 +16,9 @@ import (
 
 // TestRelay brings a file from one lane to another: the first that has it, with
 // its digest proved, and fetched once for several lanes.
-func TestRelay(t *testing.T) {
-	d := startSSHD(t, "")
+func TestRelay(t *testing.T) { eachWayForFiles(t, relayFile) }
+
+func relayFile(t *testing.T, d *sshd) {
 	builder, other, host := d.target(), d.target(), d.target()
 	builder.Name, other.Name, host.Name = "builder", "other", "host"
 	lanes := New(map[string]Target{"builder": builder, "other": other, "host": host}, Options{Name: fmt.Sprint("test-", os.Getpid())})

@@ -142,8 +142,11 @@ func (h *lane) send(ctx context.Context, c *transfer, w pendingUpload, on func(s
 		return err
 	}
 	defer done()
-	in := &meter{r: io.NewSectionReader(local, w.up.At+w.from, w.up.Size-w.from), done: w.from, size: w.up.Size, name: path.Base(w.up.Local), at: time.Now(), on: func(t string) { on(w.step, t) }}
-	return c.put(ctx, path.Join(h.stage, w.up.Digest), w.from, w.up.Size, in)
+	rest := func() io.Reader {
+		return &meter{r: io.NewSectionReader(local, w.up.At+w.from, w.up.Size-w.from), done: w.from, size: w.up.Size,
+			name: path.Base(w.up.Local), at: time.Now(), on: func(t string) { on(w.step, t) }}
+	}
+	return c.put(ctx, path.Join(h.stage, w.up.Digest), w.from, w.up.Size, rest)
 }
 
 // meter tells how far an upload is, every few seconds.

@@ -292,9 +292,7 @@ func uploads(t *testing.T, target Target) {
 }
 
 func TestUploads(t *testing.T) {
-	for name, config := range map[string]string{"second channel": "", "MaxSessions 1": "MaxSessions 1"} {
-		t.Run(name, func(t *testing.T) { uploads(t, startSSHD(t, config).target()) })
-	}
+	eachWayForFiles(t, func(t *testing.T, s *sshd) { uploads(t, s.target()) })
 }
 
 // Two configurations upload the same file to a host at the same time, as the same user. The one that
@@ -327,7 +325,12 @@ func TestUploadsOfTwoConfigurations(t *testing.T) {
 // A connection that dies in the middle of an upload leaves the old file, and the
 // next run goes on where it ended.
 func TestUploadInterrupted(t *testing.T) {
-	s := startSSHD(t, "")
+	for name, config := range map[string]string{"SFTP": "Subsystem sftp internal-sftp", "commands": ""} {
+		t.Run(name, func(t *testing.T) { interruptedUpload(t, startSSHD(t, config)) })
+	}
+}
+
+func interruptedUpload(t *testing.T, s *sshd) {
 	dir := t.TempDir()
 	to := writeFile(t, filepath.Join(dir, "to"), "old")
 	content := strings.Repeat("0123456789abcdef", 2<<20) // 32 MB
