@@ -116,6 +116,21 @@ output "all" {
 	write(t, d, "whole.cfvars.hcl", `token = "x"`)
 	tool(t, d, "sops", "--encrypt", "--in-place", "--age", recipient, "whole.cfvars.hcl")
 	want(t, must(t, d, 1, "validate", "-var-file=whole.cfvars.hcl").Stderr, "Write the variables in YAML or JSON")
+
+	binary := `variable "keytab" {
+  from {
+    sops = "keytab.enc"
+    HOW
+  }
+}
+output "keytab" { value = nonsensitive(var.keytab) }`
+	write(t, d, "a.auto.cfvars.yaml", string(text))
+	write(t, d, "keytab.enc", "\xff\x00\n")
+	tool(t, d, "sops", "--encrypt", "--in-place", "--age", recipient, "keytab.enc")
+	write(t, d, "binary.cf.hcl", strings.Replace(binary, "HOW", `field = "data"`, 1))
+	want(t, must(t, d, 1, "plan").Stderr, "The value is binary data")
+	write(t, d, "binary.cf.hcl", strings.Replace(binary, "HOW", `format = "base64"`, 1))
+	wantOutput(t, d, "keytab", "/wAK")
 }
 
 func vaultSource(t *testing.T) {

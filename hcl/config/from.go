@@ -21,7 +21,7 @@ type From struct {
 	Ansible   providers.Attr[providers.StringList] `cf:"ansible" doc:"files and directories of an Ansible inventory; the value is its hosts by name"`
 
 	Field       providers.Attr[providers.StringList] `cf:"field" doc:"the key to take, or a list of nested keys; default: the whole document"`
-	Format      providers.Attr[string]               `cf:"format" doc:"the output of command: text (default), line for its first line, json or yaml"`
+	Format      providers.Attr[string]               `cf:"format" doc:"the output of command: text (default), line for its first line, json or yaml; base64 encodes the bytes of command or sops"`
 	Groups      providers.Attr[providers.StringList] `cf:"groups" doc:"groups or hosts of the inventory to take; !NAME leaves one out; default: all"`
 	Labels      providers.Attr[providers.StringList] `cf:"labels" doc:"variables of the inventory that become the labels of its hosts"`
 	Version     providers.Attr[int]                  `cf:"version" doc:"version of the secret in Vault; default: the latest"`
@@ -41,7 +41,7 @@ type fromKind struct {
 }
 
 var fromKinds = []fromKind{
-	{"sops", true, "field program environment timeout"},
+	{"sops", true, "field format program environment timeout"},
 	{"vault", true, "field version program environment timeout"},
 	{"command", true, "field format environment timeout"},
 	{"terraform", false, "field program environment timeout"},

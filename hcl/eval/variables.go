@@ -230,6 +230,13 @@ func (r *run) inputText(p *program, name, text, from string) {
 	if it.variable.Sensitive {
 		r.secrets.Add(secret.New(text))
 	}
+	if it.variable.Sensitive && cty.NormalizeString(text) != text {
+		r.errorf(diag.Range{}, "Invalid value", "The value from %s for the variable %q has characters that HCL "+
+			"normalizes, such as combining accents, so other bytes would arrive. Choose another secret, or pass it "+
+			"in base64 to content_base64 of a file block.", from, name)
+		it.broken = true
+		return
+	}
 	in := input{value: cty.StringVal(text), from: from}
 	if !it.typ.IsPrimitiveType() && it.variable.Type != nil {
 		shown := "<" + from + ">"

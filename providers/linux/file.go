@@ -3,6 +3,7 @@ package linux
 import (
 	"bytes"
 	"cmp"
+	"encoding/base64"
 	"fmt"
 	"io/fs"
 	"os"
@@ -360,6 +361,7 @@ func alike(a, b steps.FileFact) bool {
 type fileBlock struct {
 	Path      providers.Attr[string]         `cf:"path,required" doc:"path on the host"`
 	Content   providers.Attr[providers.Text] `cf:"content" doc:"the content; use templatefile() for templates"`
+	Base64    providers.Attr[providers.Text] `cf:"content_base64" doc:"binary content, in base64"`
 	Source    providers.Attr[string]         `cf:"source" doc:"a file on the workstation with the content"`
 	Mode      providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits; \"0644\", or \"0600\" when it is sensitive"`
 	Owner     providers.Attr[string]         `cf:"owner" doc:"owner; default: root"`
@@ -369,8 +371,26 @@ type fileBlock struct {
 	Parents   providers.Attr[bool]           `cf:"parents" doc:"create missing parent directories"`
 }
 
+// decode turns content_base64 into content.
+func (b *fileBlock) decode() diag.List {
+	if !b.Base64.Set {
+		return nil
+	}
+	if b.Content.Set || b.Source.Set {
+		return diag.Errorf(b.Base64.At, "Two contents for one file",
+			"content_base64 excludes content and source. Remove one of them.")
+	}
+	content, err := base64.StdEncoding.DecodeString(b.Base64.V.Reveal())
+	b.Content = b.Base64
+	b.Content.V.Text = secret.New(string(content))
+	if err != nil {
+		return diag.Errorf(b.Base64.At, "Invalid value", "The value isn't valid base64. For text, use content.")
+	}
+	return nil
+}
+
 func expandFile(in *providers.Instance, b *fileBlock) (providers.Expansion, diag.List) {
-	ds := checkPath(b.Path)
+	ds := append(checkPath(b.Path), b.decode()...)
 	s := File{
 		Path: b.Path.V, Mode: Mode(b.Mode), Owner: b.Owner.V, Group: b.Group.V,
 		Validate: b.Validate.V, Parents: b.Parents.V, Original: OriginalPath(in.World.Name, b.Path.V),

@@ -5,6 +5,7 @@ package from
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -32,7 +33,7 @@ type Reader struct {
 // Read returns the value of a source. Relative paths start at dir. With offline, it runs no program,
 // and returns cty.NilVal for sources that need one.
 func (r *Reader) Read(ctx context.Context, f *config.From, dir string, offline bool) (cty.Value, diag.List) {
-	s, read := source{r, f, dir}, source.command
+	s, read := source{r, f, dir, originals{}}, source.command
 	if ds := check(f); ds != nil || offline && !s.isFile() {
 		return cty.NilVal, ds
 	}
@@ -53,10 +54,13 @@ func (r *Reader) Read(ctx context.Context, f *config.From, dir string, offline b
 		return cty.NilVal, ds
 	}
 	v, more := s.field(v)
+	if more == nil && !f.Terraform.Set && !f.Ansible.Set {
+		more = s.checkExact(v)
+	}
 	return v, append(ds, more...)
 }
 
-var formats = []string{"text", "line", "json", "yaml"}
+var formats = []string{"text", "line", "json", "yaml", "base64"}
 
 // check finds the mistakes in a block that its schema doesn't.
 func check(f *config.From) diag.List {
@@ -67,6 +71,10 @@ func check(f *config.From) diag.List {
 	case !slices.Contains(formats, format):
 		return diag.Errorf(f.Format.At, "Invalid value", "Unknown format %q. Use one of: %s.",
 			format, strings.Join(formats, ", "))
+	case f.SOPS.Set && f.Format.Set && format != "base64":
+		return diag.Errorf(f.Format.At, "Invalid value", `The only format for sops is "base64". Remove format.`)
+	case f.Field.Set && format == "base64":
+		return diag.Errorf(f.Field.At, "Invalid value", `format = "base64" takes the whole content. Remove field.`)
 	case f.Command.Set && f.Field.Set && format != "json" && format != "yaml":
 		return diag.Errorf(f.Field.At, "Invalid value", `Text has no fields. Set format = "json" or "yaml".`)
 	case f.Version.Or(1) < 1:
@@ -79,7 +87,8 @@ func check(f *config.From) diag.List {
 type source struct {
 	*Reader
 	*config.From
-	dir string
+	dir       string
+	originals originals
 }
 
 func (s source) errorf(format string, args ...any) diag.List {
@@ -88,6 +97,9 @@ func (s source) errorf(format string, args ...any) diag.List {
 
 func (s source) sops(ctx context.Context) (cty.Value, diag.List) {
 	// Releases before 3.9 have no subcommand decrypt.
+	if s.Format.V == "base64" {
+		return s.runBase64(ctx, s.program("sops"), "--decrypt", "--", s.SOPS.V)
+	}
 	return s.runJSON(ctx, s.program("sops"), "--decrypt", "--output-type", "json", "--", s.SOPS.V)
 }
 
@@ -113,14 +125,18 @@ func (s source) vault(ctx context.Context) (cty.Value, diag.List) {
 
 func (s source) command(ctx context.Context) (cty.Value, diag.List) {
 	line := s.Command.V
-	if s.Format.V == "json" {
+	switch s.Format.V {
+	case "json":
 		return s.runJSON(ctx, line...)
+	case "base64":
+		return s.runBase64(ctx, line...)
 	}
 	out, ds := s.run(ctx, line)
 	if ds != nil {
 		return cty.NilVal, ds
 	}
 	text := string(out)
+	s.originals.add(text)
 	switch s.Format.V {
 	case "yaml":
 		v, ds := config.ParseYAML(out, line[0])
@@ -132,9 +148,19 @@ func (s source) command(ctx context.Context) (cty.Value, diag.List) {
 		text, _, _ = strings.Cut(text, "\n")
 	}
 	if text = strings.TrimRight(text, "\r\n"); text == "" {
-		return cty.NilVal, s.errorf("%s succeeded, but printed no value. Run it by hand to check its output.", line[0])
+		return cty.NilVal, s.errorf(noValue, line[0])
 	}
 	return cty.StringVal(text), nil
+}
+
+const noValue = "%s succeeded, but printed no value. Run it by hand to check its output."
+
+func (s source) runBase64(ctx context.Context, line ...string) (cty.Value, diag.List) {
+	out, ds := s.runBytes(ctx, line)
+	if ds == nil && len(out) == 0 {
+		ds = s.errorf(noValue, line[0])
+	}
+	return cty.StringVal(base64.StdEncoding.EncodeToString(out)), ds
 }
 
 func (s source) runJSON(ctx context.Context, line ...string) (cty.Value, diag.List) {
@@ -146,6 +172,7 @@ func (s source) runJSON(ctx context.Context, line ...string) (cty.Value, diag.Li
 	if where != "" {
 		return v, s.errorf("The output of %s isn't valid JSON%s. Run it by hand to check its output.", line[0], where)
 	}
+	s.originals.addJSON(out)
 	return v, nil
 }
 

@@ -30,8 +30,17 @@ func (s source) program(names ...string) string {
 	return s.Program.Or(names[max(i, 0)])
 }
 
-// run returns the standard output of a program. The block's environment overrides env.
+// run is runBytes for a program that prints text.
 func (s source) run(ctx context.Context, line []string, env ...string) ([]byte, diag.List) {
+	out, ds := s.runBytes(ctx, line, env...)
+	if !utf8.Valid(out) {
+		return nil, s.errorf("The output of %s isn't UTF-8 text. %s", line[0], useBase64)
+	}
+	return bytes.TrimPrefix(out, []byte("\ufeff")), ds
+}
+
+// runBytes returns the standard output of a program. The block's environment overrides env.
+func (s source) runBytes(ctx context.Context, line []string, env ...string) ([]byte, diag.List) {
 	for _, name := range slices.Sorted(maps.Keys(s.Environment.V)) {
 		env = append(env, name+"="+s.Environment.V[name])
 	}
@@ -67,10 +76,7 @@ func (s source) execute(ctx context.Context, line, env []string) output {
 	case len(stdout.text) > limits.MostBytes || len(stderr.text) > limits.MostBytes:
 		return output{problem: fmt.Sprintf("%s printed more than %d MB. Select less.", line[0], limits.MostBytes>>20)}
 	case err == nil || errors.Is(err, exec.ErrWaitDelay):
-		if !utf8.Valid(stdout.text) {
-			return output{problem: "The output of " + line[0] + " isn't UTF-8 text. Encode binary data with base64."}
-		}
-		return output{text: bytes.TrimPrefix(stdout.text, []byte("\ufeff"))}
+		return output{text: stdout.text}
 	case errors.Is(err, exec.ErrNotFound) && strings.Contains(line[0], " "):
 		problem = "There is no program of this name. clusterform runs no shell: write each argument as its own " +
 			`string, or use ["sh", "-c", "…"].`

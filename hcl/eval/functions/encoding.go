@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/google/uuid"
+	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 )
 
@@ -28,6 +29,9 @@ var (
 			return "", function.NewArgErrorf(0, "it isn't valid base64")
 		case !utf8.Valid(b):
 			return "", function.NewArgErrorf(0, "it doesn't decode to UTF-8 text, and strings are always text")
+		case cty.NormalizeString(string(b)) != string(b):
+			return "", function.NewArgErrorf(0, "it decodes to characters that HCL normalizes, such as combining "+
+				"accents; content_base64 of a file block keeps the bytes")
 		}
 		return string(b), nil
 	})
