@@ -18,6 +18,7 @@ import (
 // refuses when anything differs.
 type Outline struct {
 	Format       int               `json:"format_version"`
+	Program      string            `json:"clusterform,omitempty"` // version and commit that saved it
 	Name         string            `json:"name"`
 	Directory    string            `json:"directory"`     // of the configuration, as it was given
 	ConfigDigest string            `json:"config_digest"` // sealed

@@ -110,6 +110,7 @@ func (a *app) apply(ctx context.Context, f applyFlags, dir, file string) int {
 			return a.fail(ds)
 		}
 		how.Saved, o, dir = saved, saved.Options(), saved.Directory
+		how.Program = program()
 		o.Parallelism = f.parallelism
 	}
 	operation := "apply"

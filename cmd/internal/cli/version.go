@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -50,6 +51,19 @@ func (a *app) printVersion(asJSON bool) int {
 	}
 	a.out.Println(text)
 	return exitOK
+}
+
+// program names this build in saved plans. Releases may share a version number.
+func program() string {
+	bi, ok := debug.ReadBuildInfo()
+	if !ok {
+		return version
+	}
+	module, commit := origin(bi)
+	if commit == "" {
+		return cmp.Or(module, version)
+	}
+	return fmt.Sprintf("%s (commit %.12s)", version, commit)
 }
 
 var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})$`)

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -29,6 +30,8 @@ type How struct {
 	// other plan.
 	Saved *planfile.Outline
 	File  string
+	// Program names this build, as Saved.Program names the one that saved the plan.
+	Program string
 	// Through continues after passes that normally end a run so that somebody can check the
 	// system.
 	Through     bool
@@ -90,11 +93,11 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 	case ctx.Err() != nil:
 	case last.saved != nil:
 		if moved := last.saved.ChangedSince(p.Fingerprints()); len(moved) > 0 {
-			ds = append(ds, staleFile(how.File, moved...))
+			ds = append(ds, how.staleFile(moved...))
 		}
 	case told || last.images == nil || ds.HasErrors():
 	case how.Saved != nil:
-		ds = append(ds, staleFile(how.File, "the changes that follow once its images are built"))
+		ds = append(ds, how.staleFile("the changes that follow once its images are built"))
 	default:
 		s.view.Say(fmt.Sprintf("After building %s, the plan differs from the one shown before.", strings.Join(last.images, ", ")))
 	}
@@ -162,12 +165,16 @@ func question(o plan.Options, images bool) string {
 	return "Make these changes?"
 }
 
-func staleFile(file string, moved ...string) diag.Diagnostic {
-	return planfile.Stale("The saved plan "+file+" is stale, so nothing was changed. Different since it was made:",
-		moved,
-		" If only variables differ: a saved plan doesn't contain their values, "+
-			"so pass the same -var and -var-file to apply."+
-			" A value from an encrypted file or a from block may also have changed.")
+func (how How) staleFile(moved ...string) diag.Diagnostic {
+	hint := " If only variables differ: a saved plan doesn't contain their values, " +
+		"so pass the same -var and -var-file to apply." +
+		" A value from an encrypted file or a from block may also have changed."
+	if how.Saved.Program != how.Program {
+		hint = fmt.Sprintf(" Another release of clusterform saved this plan, and may plan other steps. That was %s; "+
+			"this is %s.", cmp.Or(how.Saved.Program, "an earlier one"), how.Program)
+	}
+	why := "The saved plan " + how.File + " is stale, so nothing was changed. Different since it was made:"
+	return planfile.Stale(why, moved, hint)
 }
 
 // Plan makes a plan and shows it with its diagnostics. It can be carried out if there are no
