@@ -231,7 +231,7 @@ func (d *declaration) app(s *Spec, block plan.Addr, share int) (*plan.Resource, 
 	m := managed{kind: Apps, id: claimID(d.address, a.Name()), owner: in.World.Name, written: d}
 	self, may := a.(SelfRouted)
 	how := moving{exclusive: !s.Overlap.Or(true), unscaled: !s.Instances.Set, share: share, differences: notes,
-		unproxied: may && self.ServesRoutes()}
+		unproxied: may && self.ServesRoutes(), overlaps: s.Overlap.V, volumes: s.Volumes}
 	var ports []declaredPort
 	if !how.unproxied {
 		ports = s.declaredPorts(block, d.address, a.Name(), share, s.labelsOf(a))

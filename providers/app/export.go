@@ -87,7 +87,8 @@ func (d *declaration) export(to Kind, addr plan.Addr) (Exported, diag.List) {
 	for _, f := range list {
 		switch waived := d.move != nil && slices.Contains(d.move.Without.V, f.Name); {
 		case f.Fit != Impossible || waived:
-		case f.guess || f.Feature == Persistent && f.block == "" && to.Takes[Persistent].Fit != Impossible:
+		case f.guess, f.Feature == LocalData,
+			f.Feature == Persistent && f.block == "" && to.Takes[Persistent].Fit != Impossible:
 			ds = append(ds, diag.Warnf(f.At, "Setting doesn't move", "%s of %s: %s", f.Name, addr, f.Says)...)
 		default:
 			ds = append(ds, diag.Errorf(cmp.Or(f.At, d.in.Range), "Setting can't be exported", "%s of %s: %s",

@@ -30,6 +30,7 @@ const (
 	NetworkCheck  Feature = "HTTP or TCP health check"
 	HarmlessCheck Feature = "health check that never replaces a task"
 	HostVolume    Feature = "directory of the host"
+	LocalData     Feature = "data in a directory of the host"
 	Persistent    Feature = "persistent volume"
 	Scheduled     Feature = "schedule"
 )
@@ -144,6 +145,7 @@ func (s *Spec) describe(d *description) {
 	}
 	for _, v := range s.Volumes {
 		d.add(v.Host.Set, HostVolume, fmt.Sprintf("volume %q", v.Path), v.Range)
+		d.add(v.keepsData(), LocalData, fmt.Sprintf("volume %q", v.Path), v.Range)
 		d.add(v.Size.Set, Persistent, fmt.Sprintf("volume %q", v.Path), v.Range)
 	}
 }

@@ -75,7 +75,7 @@ func (d *declaration) findings(from Kind) (out []Finding, whole providers.Body, 
 	all := description{block: d.in.Range}
 	spec.describe(&all)
 	for _, s := range all.settings {
-		if _, listed := d.kind.Takes[s.Feature]; listed || s.Feature == Persistent && from.Block != "" {
+		if _, listed := d.kind.Takes[s.Feature]; listed || immovable[s.Feature] != "" && from.Block != "" {
 			out = append(out, d.find(s, from))
 		}
 	}
@@ -103,14 +103,20 @@ func (k Kind) describe(in *providers.Instance) (out []Setting, _ diag.List) {
 	return out, nil
 }
 
+// immovable are the features whose data no move takes along, with the remedy.
+var immovable = map[Feature]string{
+	Persistent: "The data of a persistent volume doesn't move. Declare the new app in a block " +
+		"with another label, stop this one, copy the data, then remove this block.",
+	LocalData: "The data in a directory of the host doesn't move. " + localDataRemedy,
+}
+
 // find looks a setting up in the table of the platform. from is as in findings.
 func (d *declaration) find(s Setting, from Kind) Finding {
 	f := Finding{Setting: s, Write: missing(d.in.Body, s.Common)}
 	row, listed := d.kind.Takes[s.Feature]
 	switch common := len(s.Common.Attrs)+len(s.Common.Blocks) > 0; {
-	case s.Feature == Persistent && from.Block != "":
-		f.Fit, f.Says = Impossible, "The data of a persistent volume doesn't move. Declare the new app in a block "+
-			"with another label, stop this one, copy the data, then remove this block."
+	case immovable[s.Feature] != "" && from.Block != "":
+		f.Fit, f.Says = Impossible, immovable[s.Feature]
 	case listed:
 		f.Fit, f.Says = row.Fit, row.Says
 	case !common:
@@ -214,6 +220,7 @@ func (d *declaration) admit(accept func() diag.List) (notes []string, _ diag.Lis
 			notes = append(notes, "it runs without "+f.Name)
 		case f.block != "" && (d.move == nil || f.Fit == Impossible || lines(f.Write) != nil):
 			ds = append(ds, d.leftBehind(f)...)
+		case f.Feature == LocalData: // the plan asks for consent when the app starts there
 		case f.Fit == Impossible && f.guess:
 			ds = append(ds, diag.Warnf(f.At, "Name doesn't move", "%s: %s", f.Name, f.Says)...)
 		case f.Fit == Impossible:
@@ -236,6 +243,10 @@ func (d *declaration) admit(accept func() diag.List) (notes []string, _ diag.Lis
 func (d *declaration) leftBehind(f Finding) diag.List {
 	write, remedy := lines(f.Write), fmt.Sprintf("Remove it from the %s block.", f.block)
 	switch {
+	case d.move != nil && !argument(f.Write, "overlap").IsNull():
+		write = nil
+		remedy = "It keeps the app from running twice, and a move block runs it on both platforms. Change platform " +
+			"instead, with overlap = false. If both may run, set overlap = true."
 	case d.move != nil && write == nil:
 		remedy = fmt.Sprintf("To move without it, add %q to without in the move block.", f.Name)
 	case d.move != nil && nested(f.Write, d.kind.Block) < 0:

@@ -115,6 +115,8 @@ type moving struct {
 	share               int      // percentage of the traffic
 	unproxied           bool     // its platform serves its routes; see SelfRouted
 	differences         []string // between other platforms and this one
+	overlaps            bool     // its block says that it may run twice
+	volumes             []Volume
 }
 
 // platformOf returns the address of the platform in the id of a claim.
@@ -156,6 +158,7 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 	case r.written.move != nil:
 		c.Why = append(c.Why, fmt.Sprintf("the app also runs on %s now; once it is healthy there, it gets %d%% of "+
 			"the traffic", here, r.share))
+		c.Effects = append(c.Effects, r.declaredData()...)
 	case from == "":
 		return c
 	case r.exclusive:
@@ -183,6 +186,10 @@ func (r Resource) departure(c plan.Change, s State, next Resource) plan.Change {
 		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The app has overlap = false, so it "+
 			"must stop here before %s starts, but %s doesn't answer: %s.", there, s.platform(), s.Unread)}
 	case c.Action != plan.Delete:
+	case s.Alone && s.Running > 0 && !next.exclusive && !next.overlaps:
+		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The app never runs twice on %s, "+
+			"but %s would start before it stops. Set overlap = false to stop it first, or overlap = true if both "+
+			"may run.", platformOf(r.id), there)}
 	case next.exclusive:
 		c.Why = []string{"it has overlap = false, so it stops before " + there + " starts"}
 		c.Notes = append(c.Notes, "downtime: no task runs from this step until "+there+" is healthy; "+

@@ -224,6 +224,11 @@ type State struct {
 	Persistent bool
 	// RemovalEffects are those of its removal in favour of Input.Successor, which may be nil.
 	RemovalEffects []plan.Effect
+	// DeletedVolumes names the volumes that its removal deletes. LocalData are the directories and
+	// volumes that its tasks can write to, and that stay on their hosts.
+	DeletedVolumes, LocalData []string
+	// Alone says that the platform never runs two of its tasks at once.
+	Alone bool
 	// Replacing says that another app is removed as soon as this one is healthy.
 	Replacing bool
 	// History summarises the runs of a job.

@@ -173,6 +173,8 @@ func (r Resource) removal(in plan.Input, s State) plan.Change {
 	c := r.remove(r.App, in, s)
 	if c.Action == plan.Delete {
 		c.Ends = r.ends()
+		c.Effects = append(c.Effects, s.localData(in.Successor)...)
+		c.Finders = append(c.Finders, deletedVolumes{r.App.Name(), s.DeletedVolumes})
 	}
 	if next, replaced := in.Successor.(Resource); replaced {
 		return r.departure(c, s, next)

@@ -109,6 +109,32 @@ func (m *Marathons) declares(a App) bool {
 	})
 }
 
+// declaredElsewhere reports whether an app that is to be removed is declared on the same Marathon at
+// another address. A version is the millisecond of an app's last change, so it identifies the app.
+func (a App) declaredElsewhere(s shown, lanes map[string]plan.Facts) bool {
+	for _, other := range a.seen.named(a.id) {
+		for _, facts := range lanes {
+			there, _, _ := other.read(facts)
+			if other.Platform.Name != a.was && there.def != nil && there.Version == s.Version {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// named returns the declared apps with an id, on all Marathons.
+func (m *Marathons) named(id string) (apps []App) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, a := range m.apps {
+		if a.id == id {
+			apps = append(apps, a)
+		}
+	}
+	return apps
+}
+
 // definition returns that of a declared app, nil if no block declares it.
 func (m *Marathons) definition(p Platform, id string) object {
 	m.mu.Lock()
@@ -371,6 +397,12 @@ func (a App) Compare(in plan.Input) app.State {
 	}
 	out.Owner = s.owner()
 	out.Persistent = hasPersistent(s.def)
+	if a.left {
+		out.DeletedVolumes = persistentNames(s.def)
+		out.LocalData = localData(s.def)
+		out.Alone = runsAlone(s.def, s.Instances)
+		out.Declared = out.Declared || a.declaredElsewhere(s, in.Lanes)
+	}
 	out.Running, out.Instances, out.Wanted, out.Unhealthy = s.TasksRunning, s.Instances, s.Instances, s.unhealthy()
 	if len(s.Deployments) > 0 {
 		out.Deployment, out.Supersede, out.Forced = s.Deployments[0].ID, s.ours && in.Owned != nil || in.Force, in.Force

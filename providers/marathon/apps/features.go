@@ -79,6 +79,7 @@ func describe(in *providers.Instance) ([]app.Setting, diag.List) {
 		d.Add("containers", app.Containers, "", take(d.Def, "containers"))
 	}
 	tidy(d.Def)
+	instances := d.instances()
 	d.ports()
 	d.Argument("id", "name")
 	d.Argument("container.docker.image", "image")
@@ -88,7 +89,7 @@ func describe(in *providers.Instance) ([]app.Setting, diag.List) {
 	d.Volumes("container.volumes")
 	d.Parameters("container.docker.parameters")
 	d.constraints()
-	d.upgrade()
+	d.upgrade(instances)
 	tidy(d.Def)
 	d.Plain(plainFeatures)
 	take(d.Def, "container.type")
@@ -209,11 +210,27 @@ func (d *describer) constraints() {
 	delete(d.Def, "constraints")
 }
 
-func (d *describer) upgrade() {
+// instances returns the declared number of tasks.
+func (d *describer) instances() float64 {
+	given, _ := d.In.Body.Attrs["instances"].Value.Unmark()
+	if given.IsNull() || given.Type() != cty.Number {
+		return number(d.Def["instances"], 1)
+	}
+	n, _ := given.AsBigFloat().Float64()
+	return n
+}
+
+func (d *describer) upgrade(instances float64) {
 	u, _ := take(d.Def, "upgradeStrategy").(object)
+	overlap := d.In.Body.Attrs["overlap"].Value
+	if neverOverlaps(u) && instances <= 1 && (overlap.IsNull() || overlap.RawEquals(cty.False)) {
+		d.Common("upgradeStrategy", func(b *providers.Body, at string) { b.Set("overlap", cty.False, at) })
+		return
+	}
 	if healthy := number(u["minimumHealthCapacity"], 1); healthy < 1 {
 		d.Add("upgradeStrategy", app.StopFirst, "", 1-healthy)
-	} else if number(u["maximumOverCapacity"], 1) < 1 {
-		d.Add("upgradeStrategy", app.StartFirst, "", u["maximumOverCapacity"])
+	}
+	if surplus := number(u["maximumOverCapacity"], 1); surplus < 1 {
+		d.Add("upgradeStrategy", app.StartFirst, "", surplus)
 	}
 }

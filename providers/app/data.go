@@ -1,0 +1,90 @@
+package app
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// dataKinds are the values of a volume's argument data. With either, tasks may start on any host.
+var dataKinds = []string{"shared", "disposable"}
+
+// systemPaths have devices, sockets, temporary files or settings of the host, but no data of an app
+// (Filesystem Hierarchy Standard 3.0).
+var systemPaths = []string{"/dev", "/proc", "/sys", "/run", "/var/run", "/etc/localtime", "/etc/timezone"}
+
+// HoldsData reports whether a writable path of a host may have the data of an app.
+func HoldsData(hostPath string) bool {
+	return !slices.ContainsFunc(systemPaths, func(dir string) bool {
+		return strings.HasPrefix(path.Clean(hostPath)+"/", dir+"/")
+	})
+}
+
+// keepsData reports whether tasks write data to the volume that only their own host has.
+func (v Volume) keepsData() bool {
+	return v.Host.Set && !v.ReadOnly.V && !v.Data.Set && HoldsData(v.Host.V)
+}
+
+const localDataRemedy = `If all hosts see the same files, set data = "shared" in the volume block, and ` +
+	`overlap = false unless two tasks may use them at once. If the app can do without them, set ` +
+	`data = "disposable". Otherwise stop the app and copy the files first.`
+
+// leftOnHosts is the effect of starting an app again, on whichever host its platform chooses. source is
+// a directory of the host, or the name of a volume there.
+func leftOnHosts(source string) plan.Effect {
+	return plan.Effect{Kind: plan.LeavesBehind, Object: "the data in " + source,
+		Detail: "a new task finds it empty on another host", Needs: plan.AllowDataLoss, Remedy: localDataRemedy}
+}
+
+// declaredData returns the effects of starting the second side of a move.
+func (m moving) declaredData() (effects []plan.Effect) {
+	for _, v := range m.volumes {
+		if v.keepsData() {
+			effects = append(effects, leftOnHosts(v.Host.V))
+		}
+	}
+	return effects
+}
+
+// localData returns what the removal of an app leaves on its hosts. That needs consent if a successor
+// goes on without it.
+func (s State) localData(successor plan.Spec) (effects []plan.Effect) {
+	next, replaced := successor.(Resource)
+	for _, source := range s.LocalData {
+		explained := slices.ContainsFunc(next.volumes, func(v Volume) bool {
+			return v.Data.Set && path.Clean(v.Host.V) == path.Clean(source)
+		})
+		e := leftOnHosts(source)
+		if !replaced {
+			e = plan.Effect{Kind: e.Kind, Object: e.Object, Detail: "it stays on the hosts of the tasks"}
+		}
+		if !explained && HoldsData(source) {
+			effects = append(effects, e)
+		}
+	}
+	return effects
+}
+
+// deletedVolumes are the persistent volumes that a platform deletes with an app.
+type deletedVolumes struct {
+	app   string
+	names []string
+}
+
+// Effects implements plan.EffectFinder. A block may be gone only because it has a new label, so only
+// destroy counts as asking for the deletion of its data.
+func (d deletedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
+	for _, name := range d.names {
+		e := plan.Effect{Kind: plan.Deletes, Object: fmt.Sprintf("the persistent volume %s of %s", name, d.app),
+			Detail: "the data of every instance",
+			Remedy: fmt.Sprintf("To keep the data, declare an app with name = %q; it may have instances = 0.", d.app)}
+		if !q.Destroy {
+			e.Needs = plan.AllowDataLoss
+		}
+		effects = append(effects, e)
+	}
+	return effects
+}
