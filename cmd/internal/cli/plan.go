@@ -89,7 +89,7 @@ func (a *app) plan(ctx context.Context, f planCommandFlags, dir string) int {
 // keep writes the files of a plan.
 func (a *app) keep(s *session, p *planfile.Outline, f planCommandFlags) diag.List {
 	if f.out != "" {
-		p.Program = program()
+		p.Program = buildName()
 		b, err := p.Encode()
 		if err == nil {
 			err = os.WriteFile(f.out, b, 0o600)

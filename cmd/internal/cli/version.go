@@ -53,8 +53,8 @@ func (a *app) printVersion(asJSON bool) int {
 	return exitOK
 }
 
-// program names this build in saved plans. Releases may share a version number.
-func program() string {
+// buildName names this build in saved plans. Releases may share a version number.
+func buildName() string {
 	bi, ok := debug.ReadBuildInfo()
 	if !ok {
 		return version
