@@ -69,7 +69,8 @@ func (it *Item) forgetGone() {
 func (it *Item) forgetOtherCluster() {
 	if then, now := it.Entry.Cluster(), it.Change.Cluster; it.Removal && plan.OtherCluster(then, now) {
 		why := fmt.Sprintf("it was in the cluster %s, and %s answers now, so nothing is removed", then, now)
-		it.Change = plan.Change{Action: plan.Forget, Why: []string{why}, Cluster: now}
+		it.Spec = forget{it.Entry.Claim, why}
+		it.Change = it.Spec.Diff(plan.Input{})
 	}
 }
 
