@@ -35,6 +35,7 @@ for p in sh date sleep; do ln -s busybox bin/$p; done && tar -c . | docker impor
 
 // heartbeat is a service of one task, which writes the times of its start and its end to its host.
 const heartbeat = `docker service create -d --name one --no-resolve-image --endpoint-mode dnsrr \
+--label clusterform.movable=/srv \
 --update-order start-first --secret db-1 --mount type=bind,src=/srv,dst=/srv 127.0.0.1:1/busybox:1 sh -c \
 'trap "echo \$(date +%s) stop >>/srv/life; exit" TERM; echo $(date +%s) start >>/srv/life; sleep 9999 & wait'`
 

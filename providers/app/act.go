@@ -33,6 +33,7 @@ func (r restart) Diff(in plan.Input) plan.Change {
 		return plan.NoChange()
 	}
 	s.Replaces, s.Wanted = true, max(s.Running, 1)
+	s.Restarts = true
 	s.Capacity = r.App.Capacity(in, s)
 	s.NoHealthCheck = false // the definition is known to work
 	c := plan.Change{Action: plan.Update, Ops: r.App.Apply(Restart, s), Notes: []string{s.traffic()},

@@ -195,6 +195,8 @@ type State struct {
 	// Replaces says that the change replaces all tasks. Without it, only the number of
 	// instances changes.
 	Replaces bool
+	// Restarts says that the new tasks get the definition that the platform has, whatever is declared.
+	Restarts bool
 	// Submitted says that the platform has this definition, apart from the number of instances and
 	// from settings that a deployment changes while it runs.
 	Submitted bool

@@ -36,6 +36,17 @@ func (d departure) Claim() plan.Claim { return plan.Claim{} }
 func (d departure) Queries() []plan.Query { return d.swarm.ask(true) }
 
 func (d departure) Diff(in plan.Input) plan.Change {
+	id := d.swarm.clusterOf(d.claim.Data["host"], in.Facts)
+	c := d.compare(in)
+	if declared := d.swarm.plannedView(in.Lanes).cluster.ID; !d.blockless && plan.OtherCluster(id, declared) {
+		c = unsafe("The node is in the swarm %s, but the managers of %s are in the swarm %s, so its tasks can't move. "+
+			"Declare each swarm in a block of its own.", id, d.swarm.Name, declared)
+	}
+	c.Cluster = id
+	return c
+}
+
+func (d departure) compare(in plan.Input) plan.Change {
 	m := member{d.swarm, Node{Name: d.claim.Data["host"], Address: d.claim.Data["address"]}}
 	own, _ := m.engine(m.Node.Name, in.Facts)
 	v := m.view(in.Lanes)
@@ -51,6 +62,7 @@ func (d departure) Diff(in plan.Input) plan.Change {
 	case d.claim.Kind == managerClaim:
 		if me, _ := v.nodes.of(m.Node, own); me.votes() || me.Spec.Role == roleManager || own.Swarm.ControlAvailable {
 			c.Risk.Level, c.Ops = plan.Restart, []plan.Operation{o.demote(false)}
+			c.Finders = append(c.Finders, o.evictions(me, me.withRole(roleWorker)))
 		}
 	default:
 		o.depart(&c, in, own, v, d.claim.Data["manager"] == "true")
@@ -72,7 +84,7 @@ func (o operator) depart(c *plan.Change, in plan.Input, own info, v view, demote
 		if own.Swarm.ControlAvailable && !demoted {
 			c.Ops = append(c.Ops, o.demote(false))
 		}
-		c.Ops = append(c.Ops, o.drain(c, in, own), o.leave(false))
+		c.Ops = append(c.Ops, o.drain(c, in, own, permanent), o.leave(false))
 	default:
 		c.Ops = append(c.Ops, o.leave(true))
 	}
@@ -94,6 +106,8 @@ func (o operator) dissolve(c *plan.Change, kind string, own info, f plan.Facts) 
 		c.Ops = append(c.Ops, o.demote(true))
 	case kind == nodeClaim:
 		c.Ops = append(c.Ops, o.leave(true))
+		c.Ends = []plan.End{{Kind: nodeClaim, ID: own.Swarm.NodeID, Shared: true}}
+		c.Finders = append(c.Finders, dissolution{o, own})
 		if !ours {
 			c.Ops = append(c.Ops, optional(o.remove(own.Swarm.NodeID)))
 		}
@@ -101,7 +115,7 @@ func (o operator) dissolve(c *plan.Change, kind string, own info, f plan.Facts) 
 			c.Risk = plan.Risk{Level: plan.Kills, Tasks: own.ContainersRunning}
 		}
 		if leader, _ := all.find(node.leads); ours && leader.ID == own.Swarm.NodeID {
-			c.Ends = []plan.End{{Kind: "swarm", ID: o.Swarm.Name, Users: o}}
+			c.Ends = append(c.Ends, plan.End{Kind: "swarm", ID: o.Swarm.Name, Users: o})
 			c.Notes = append(c.Notes, "the swarm ends, with all its services, secrets and configs")
 		}
 	}
@@ -147,7 +161,7 @@ func (g gone) Diff(in plan.Input) plan.Change {
 		return unsafe("The managers list %s as ready, so it may still run tasks. Shut it down and wait a minute, "+
 			"or apply without -forget, so that it leaves in a safe order.", g.node.Name)
 	}
-	return plan.Change{Action: plan.Delete, Risk: plan.Risk{Level: plan.Irreversible},
+	return plan.Change{Action: plan.Delete, Risk: plan.Risk{Level: plan.Irreversible}, Cluster: v.cluster.ID,
 		Why:    []string{fmt.Sprintf("%s is forgotten, but the managers still list its node", g.node.Name)},
 		Deltas: []plan.Delta{{Field: "node", Before: cmp.Or(old.ID, g.node.Address)}},
 		Ops:    []plan.Operation{operator{member{g.swarm, g.node}, v.api}.remove("")}}

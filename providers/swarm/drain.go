@@ -3,7 +3,6 @@ package swarm
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -19,11 +18,17 @@ import (
 // drained one at a time, or two of them could each count on the other's tasks.
 
 // drain returns the operation that moves the node's tasks, and adds its cost to a change.
-func (o operator) drain(c *plan.Change, in plan.Input, own info) steps.Call {
+func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) steps.Call {
 	id := own.Swarm.NodeID
 	w, err := o.workload(in.Lanes)
 	if c.Risk = (plan.Risk{Level: plan.Drains, Tasks: own.ContainersRunning}); err == nil {
 		o.weigh(c, w, id, o.candidates(in.Lanes))
+	}
+	partings := func(w workload, all nodes) []plan.Effect { return o.partings(w, all, id, away) }
+	if all := o.plannedView(in.Lanes).nodes; err == nil && all != nil {
+		c.Effects = append(c.Effects, partings(w, all)...)
+	} else {
+		c.Finders = append(c.Finders, workloadFinder{o, partings})
 	}
 	d := draining{operator: o, id: id, before: w.incomplete(), mayKill: o.rules.mayKill || c.Risk.Level == plan.Kills}
 	call := o.call("drain the node", d.next, append(askWorkload(o.api), d.own())...)
@@ -41,16 +46,7 @@ func (m member) candidates(lanes map[string]plan.Facts) (out nodes) {
 		if n.Drained || n.Address == m.Address || listed && !x.ready() && own.state() == active {
 			continue
 		}
-		if !listed {
-			x.Description.Hostname, x.Status.Addr = n.Name, n.Address
-		}
-		labels := map[string]string{}
-		maps.Copy(labels, x.Spec.Labels)
-		maps.Copy(labels, n.Labels)
-		if x.Spec = (nodeSpec{Labels: labels, Role: roleWorker}); n.Manager {
-			x.Spec.Role = roleManager
-		}
-		out = append(out, x)
+		out = append(out, n.applied(x))
 	}
 	return out
 }
@@ -212,7 +208,7 @@ func (m member) aroundRestart(c *plan.Change, in plan.Input) (before, after []pl
 	locks := me.votes() && v.cluster.Spec.EncryptionConfig.AutoLockManagers
 	othersTell := !me.reachable() || voters > 2
 	if own.state() == active {
-		before = append(before, o.drain(c, in, own))
+		before = append(before, o.drain(c, in, own, brief))
 	}
 	switch {
 	case !locks || othersTell:

@@ -60,6 +60,7 @@ type modelService struct {
 	constraints        []string
 	secrets            []string // ids
 	tasks              []string // ids of nodes; "" for a task without one
+	mounts             []mount
 	forced             uint64
 }
 
@@ -203,7 +204,7 @@ func (m *model) get(u *url.URL) any {
 				"Mode":         fields{"Replicated": fields{"Replicas": len(x.tasks)}},
 				"UpdateConfig": fields{"Order": x.order},
 				"TaskTemplate": fields{"ForceUpdate": x.forced, "Placement": fields{"Constraints": x.constraints},
-					"ContainerSpec": fields{"Secrets": secrets}}}})
+					"ContainerSpec": fields{"Secrets": secrets, "Mounts": x.mounts}}}})
 		}
 	case "/tasks":
 		var filters struct{ Node []string }

@@ -87,7 +87,9 @@ func unsafe(format string, args ...any) plan.Change {
 	return c
 }
 
-func (m member) Diff(in plan.Input) plan.Change {
+func (m member) Diff(in plan.Input) plan.Change { return m.locate(m.compare(in), in) }
+
+func (m member) compare(in plan.Input) plan.Change {
 	own, err := m.engine(m.Node.Name, in.Facts)
 	declared, set := m.rules.addresses[m.Node.Name]
 	disk, asked := joined.In(in.Facts)
@@ -176,8 +178,7 @@ func (m member) unlisted(in plan.Input, own info, v view) plan.Change {
 		ours = ours || found
 	}
 	if !ours {
-		return unsafe("The engine is a node of another swarm. Remove it from that swarm first. If that swarm is " +
-			"no longer needed, run on the host: docker swarm leave --force")
+		return unsafe(inOtherSwarm)
 	}
 	o := m.operator(in.Lanes)
 	return plan.Change{Action: plan.Replace, Why: []string{"somebody removed its node from the swarm"},
@@ -202,8 +203,13 @@ func (m member) adjust(in plan.Input, own info, me node) plan.Change {
 		c.Ops = append(c.Ops, o.demote(false))
 	}
 	if m.Drained && (me.Spec.Availability != drained || in.Interrupted) {
-		c.Ops = append(c.Ops, o.drain(&c, in, own))
+		c.Ops = append(c.Ops, o.drain(&c, in, own, lasting))
 	}
+	after := m.applied(me)
+	for _, name := range m.dropped(in) {
+		delete(after.Spec.Labels, name)
+	}
+	c.Finders = append(c.Finders, o.evictions(me, after))
 	c.Ops = append(c.Ops, o.configure(m.dropped(in)))
 	return c
 }
@@ -217,6 +223,12 @@ func (r role) Claim() plan.Claim     { return r.m.claim(managerClaim) }
 func (r role) Digest() string        { return roleManager }
 
 func (r role) Diff(in plan.Input) plan.Change {
+	c := r.compare(in)
+	c.Cluster = r.m.clusterOf(r.m.Node.Name, in.Facts)
+	return c
+}
+
+func (r role) compare(in plan.Input) plan.Change {
 	own, _ := r.m.engine(r.m.Node.Name, in.Facts)
 	v := r.m.plannedView(in.Lanes)
 	me, listed := v.nodes.of(r.m.Node, own)
@@ -227,6 +239,11 @@ func (r role) Diff(in plan.Input) plan.Change {
 	case v.nodes == nil && (own.Swarm.ControlAvailable || own.state() != active):
 		return plan.NoChange()
 	}
-	return plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "role", After: roleManager}},
-		Ops: []plan.Operation{r.m.operator(in.Lanes).promote()}}
+	o := r.m.operator(in.Lanes)
+	c := plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "role", After: roleManager}},
+		Ops: []plan.Operation{o.promote()}}
+	if listed {
+		c.Finders = append(c.Finders, o.evictions(me, me.withRole(roleManager)))
+	}
+	return c
 }

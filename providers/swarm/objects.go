@@ -15,7 +15,7 @@ const objectClaim = "swarm-object"
 
 var kinds = []Kind{Network, Secret, Config}
 
-func (o object) Queries() []plan.Query { return []plan.Query{o.swarm.List(o.kind)} }
+func (o object) Queries() []plan.Query { return []plan.Query{o.swarm.List(o.kind), o.swarm.AskID()} }
 
 func (o object) Digest() string { return fmt.Sprint(o.network, o.value.Reveal()) }
 
@@ -25,6 +25,12 @@ func (o object) Claim() plan.Claim {
 }
 
 func (o object) Diff(in plan.Input) plan.Change {
+	c := o.change(in)
+	c.Cluster = o.swarm.ID(in.Facts)
+	return c
+}
+
+func (o object) change(in plan.Input) plan.Change {
 	list, err := o.swarm.stored(in.Facts, o.kind)
 	if err != nil && len(in.Earlier) == 0 && !o.swarm.recovers(o.swarm.view(in.Lanes)) {
 		return plan.Change{Action: plan.Unknown, Notes: []string{err.Error()}}
@@ -122,7 +128,7 @@ func (x service) uses(id string) bool {
 type selector func(kind Kind, x stored, list []stored) bool
 
 func (s *Swarm) askObjects() []plan.Query {
-	return []plan.Query{s.List(Network), s.List(Secret), s.List(Config), Get(s.API(), "/services")}
+	return []plan.Query{s.List(Network), s.List(Secret), s.List(Config), Get(s.API(), "/services"), s.AskID()}
 }
 
 // leftovers returns the objects of the configuration that choose selects.
@@ -152,7 +158,7 @@ func (s *Swarm) leftovers(f plan.Facts, choose selector) (out []leftover, err er
 // deletion returns the change that deletes the chosen objects, unless services use them. With
 // planned, services of the configuration don't count, because the plan changes them first.
 func (s *Swarm) deletion(f plan.Facts, choose selector, planned bool) plan.Change {
-	c := plan.NoChange()
+	c := plan.Change{Action: plan.None, Cluster: s.ID(f)}
 	list, _ := s.leftovers(f, choose) // the next plan with a quorum finds them
 	for _, l := range list {
 		var users []string
@@ -194,12 +200,27 @@ func (s *Swarm) deletion(f plan.Facts, choose selector, planned bool) plan.Chang
 // unused deletes old values of secrets and configs, and objects that are no longer declared.
 type unused struct{ *Swarm }
 
-func (u unused) Queries() []plan.Query { return u.askObjects() }
-func (unused) Claim() plan.Claim       { return plan.Claim{} }
+func (u unused) Queries() []plan.Query {
+	qs := u.askObjects()
+	for _, s := range u.others {
+		if len(s.objects) > 0 {
+			qs = append(qs, s.AskID())
+		}
+	}
+	return qs
+}
+
+func (unused) Claim() plan.Claim { return plan.Claim{} }
 
 func (u unused) Diff(in plan.Input) plan.Change {
+	declared := slices.Clone(u.objects)
+	for _, s := range u.others {
+		if !plan.OtherCluster(s.ID(in.Facts), u.ID(in.Facts)) {
+			declared = append(declared, s.objects...)
+		}
+	}
 	c := u.deletion(in.Facts, func(kind Kind, x stored, list []stored) bool {
-		return !slices.ContainsFunc(u.objects, func(o object) bool {
+		return !slices.ContainsFunc(declared, func(o object) bool {
 			return o.kind == kind && (o.owns(x) || o.name == x.Name) && o.present(list).ID == x.ID
 		})
 	}, in.Lanes != nil)

@@ -99,11 +99,17 @@ func (s *Swarm) nodeResources(in *providers.Instance, e *docker.Engine, n Node) 
 // settle puts the deletion of unused objects behind everything that depends on their swarm. So that
 // these resources don't wait for the deletion in turn, it leaves the barriers of its block.
 func settle(all []*plan.Resource) diag.List {
+	var earlier []*Swarm
 	for _, r := range all {
 		u, ok := r.Spec.(unused)
 		if !ok {
 			continue
 		}
+		u.others = slices.Clone(earlier)
+		for _, s := range earlier {
+			s.others = append(s.others, u.Swarm)
+		}
+		earlier = append(earlier, u.Swarm)
 		names := append(slices.Clone(r.In), u.Ready)
 		ofBlock := func(name string) bool { return slices.Contains(names, name) }
 		r.In = nil

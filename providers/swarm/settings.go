@@ -38,7 +38,7 @@ func (s settings) Diff(in plan.Input) plan.Change {
 	case in.Lanes == nil, !r.autolock.Set, r.autolock.V == locks, have.ID == "" && len(v.members) > 0:
 		return plan.NoChange()
 	}
-	c := plan.Change{Action: plan.Update, Ops: []plan.Operation{setAutolock(v.api, r.autolock.V)},
+	c := plan.Change{Action: plan.Update, Ops: []plan.Operation{setAutolock(v.api, r.autolock.V)}, Cluster: have.ID,
 		Deltas: []plan.Delta{{Field: "autolock", Before: fmt.Sprint(locks), After: fmt.Sprint(r.autolock.V)}}}
 	if r.autolock.V {
 		c.Notes = []string{"after this apply, run docker swarm unlock-key on a manager, and store the key. " +
@@ -89,8 +89,9 @@ func (r recovery) Diff(in plan.Input) plan.Change {
 	own, _ := r.engine(o.Node.Name, in.Facts)
 	o.Address = cmp.Or(own.Swarm.NodeAddr, o.Address)
 	return plan.Change{Action: plan.Replace, Risk: plan.Risk{Level: plan.Irreversible},
-		Why:    []string{"the quorum is lost, and force_new_cluster is set"},
-		Deltas: []plan.Delta{{Field: "managers", Before: "no quorum", After: o.Node.Name}},
+		Cluster: r.clusterOf(o.Node.Name, in.Facts),
+		Why:     []string{"the quorum is lost, and force_new_cluster is set"},
+		Deltas:  []plan.Delta{{Field: "managers", Before: "no quorum", After: o.Node.Name}},
 		Notes: []string{"services, secrets and running tasks stay. Changes that " + o.Node.Name + " hasn't received " +
 			"are lost. The other managers must never return with their old state"},
 		Ops: []plan.Operation{o.force()}}

@@ -103,6 +103,32 @@ func (ns nodes) find(match func(node) bool) (node, bool) {
 	return node{}, false
 }
 
+func (ns nodes) where(match func(node) bool) nodes {
+	return slices.DeleteFunc(slices.Clone(ns), func(n node) bool { return !match(n) })
+}
+
+// applied returns a node with the declared settings. The zero node is one that has yet to join.
+func (n Node) applied(x node) node {
+	if x.ID == "" {
+		x.Description.Hostname = n.Name
+		x.Status.Addr = n.Address
+	}
+	labels := map[string]string{hostLabel: n.Name}
+	maps.Copy(labels, x.Spec.Labels)
+	maps.Copy(labels, n.Labels)
+	x.Spec = nodeSpec{Labels: labels, Role: roleWorker, Availability: n.availability()}
+	if n.Manager {
+		x.Spec.Role = roleManager
+	}
+	return x
+}
+
+// withRole returns the node after a promotion or a demotion.
+func (n node) withRole(role string) node {
+	n.Spec.Role = role
+	return n
+}
+
 // of returns the node of a host: the one with the id that its engine tells, or else one that the
 // host was before.
 func (ns nodes) of(n Node, own info) (node, bool) {
@@ -149,7 +175,7 @@ var (
 
 // ask returns what a plan reads of a host.
 func (s *Swarm) ask(manager bool) []plan.Query {
-	qs := []plan.Query{joined, s.local("/info")}
+	qs := []plan.Query{joined, certificate, s.local("/info")}
 	if manager {
 		qs = append(qs, s.local("/nodes"))
 	}
@@ -212,6 +238,10 @@ func (s *Swarm) view(lanes map[string]plan.Facts) view {
 	for _, host := range slices.Concat(s.Managers, hosts) {
 		own, _ := s.engine(host, lanes[host])
 		if _, asked := s.local("/info").In(lanes[host]); !asked || own.state() == inactive {
+			continue
+		}
+		// A host that is no longer declared may be in another swarm by now.
+		if !s.declaresManager(host) && plan.OtherCluster(own.Swarm.Cluster.ID, v.cluster.ID) {
 			continue
 		}
 		v.members = append(v.members, host)

@@ -41,6 +41,7 @@ type Swarm struct {
 
 	socket  steps.Socket // without a host
 	objects []object
+	others  []*Swarm // the further blocks of the configuration, which may reach the same swarm
 	rules   rules
 	decoded sync.Map // see cached
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/swarm/relay"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -16,24 +17,32 @@ type service struct {
 	ID           string
 	Version      version
 	UpdateStatus struct{ State string }
-	Spec         struct {
-		Name   string
-		Labels map[string]string
-		Mode   struct {
-			Replicated *struct{ Replicas int }
-			Global     *struct{}
+	Spec         ServiceSpec
+}
+
+// ServiceSpec has the fields of a service's spec that say where its tasks run, and what they use.
+type ServiceSpec struct {
+	Name   string
+	Labels map[string]string
+	Mode   struct {
+		Replicated *struct{ Replicas int }
+		Global     *struct{}
+	}
+	UpdateConfig struct{ Order string }
+	Networks     []struct{ Target string } // before API 1.25
+	TaskTemplate struct {
+		ForceUpdate uint64
+		Placement   struct {
+			Constraints []string
+			MaxReplicas int
 		}
-		UpdateConfig struct{ Order string }
-		Networks     []struct{ Target string } // before API 1.25
-		TaskTemplate struct {
-			ForceUpdate   uint64
-			Placement     struct{ Constraints []string }
-			Networks      []struct{ Target string }
-			ContainerSpec struct {
-				Secrets, Configs []struct{ SecretID, ConfigID string }
-			}
+		Networks      []struct{ Target string }
+		ContainerSpec struct {
+			Secrets, Configs []struct{ SecretID, ConfigID string }
+			Mounts           []mount
 		}
 	}
+	EndpointSpec struct{ Ports []relay.Port }
 }
 
 type task struct {
@@ -152,8 +161,10 @@ func (w workload) stranded(id string) []service {
 
 // fits reports whether one of the nodes meets the constraints of a service.
 func (x service) fits(candidates nodes) bool {
-	return slices.ContainsFunc(candidates, func(n node) bool {
-		traits := Traits{n.ID, n.address(), n.Spec.Role, n.Spec.Labels, n.Description}
-		return traits.Meet(x.Spec.TaskTemplate.Placement.Constraints)
-	})
+	return slices.ContainsFunc(candidates, x.Spec.admits)
+}
+
+// placed reports whether a service has a task on a node, whatever its state.
+func (w workload) placed(x service, id string) bool {
+	return id != "" && slices.ContainsFunc(w.tasks[x.ID], func(t task) bool { return t.NodeID == id })
 }

@@ -31,10 +31,14 @@ func eligible(spec object, nodes map[string]node) (out []node) {
 func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	v, _ := a.view(in.Facts, a.everything())
 	want, missing := a.resolved(in.Facts)
-	if len(s.Deltas) == 1 && s.Deltas[0].Field == "instances" && s.Exists && !s.Replaces {
+	scales := len(s.Deltas) == 1 && s.Deltas[0].Field == "instances" && !s.Replaces
+	if s.Exists && (scales || s.Restarts) {
 		want, missing = v.Spec, ""
 	}
 	c.Least, c.Accepted = min(s.Running, s.Wanted), s.Wanted == 0 || a.acceptsGaps
+	if s.Unread == "" {
+		c.Effects = a.effects(in, s, v, want)
+	}
 	c.NoHealthCheck = get(want, health+"Test") == nil
 	startsFirst := s.Replaces && text(want, updateOrder) == "start-first"
 	if s.Replaces && !startsFirst {

@@ -45,10 +45,11 @@ func (a App) Compare(in plan.Input) app.State {
 	}
 	v, err := a.view(in.Facts, shown)
 	want, _ := a.resolved(in.Facts)
+	cluster := a.swarm.ID(in.Facts)
 	s := app.State{Platform: "the swarm", Exists: err == nil && v.ID != "", Interrupted: in.Interrupted,
 		ExternallyScaled: get(want, replicas) == nil || in.Ignores("instances"), Wanted: int(amount(want, replicas)),
-		Replacing: slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return !a.is(c) }),
-		Declared:  a.renamed(), Abandoned: a.abandoned}
+		Replacing: slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return !a.is(c, cluster) }),
+		Declared:  a.redeclared(cluster, in.Lanes), Cluster: cluster, Abandoned: a.abandoned}
 	if _, s.Asked = shown.services.In(in.Facts); err != nil {
 		s.Unread = err.Error()
 	}
@@ -62,6 +63,7 @@ func (a App) Compare(in plan.Input) app.State {
 		return s
 	}
 	s.Owner, _ = member(v.Spec, "Labels")[swarm.OwnerLabel].(string)
+	s.RemovalEffects = a.removalEffects(in, s, v)
 	s.Running, s.Instances, s.Unhealthy = v.serving(), v.wanted(), v.unhealthy()
 	s.Version, s.Healthy = v.version(), v.lastHealthy(in.Interrupted)
 	if v.updating() {

@@ -87,7 +87,9 @@ func (p Platform) queries(s scope) []plan.Query {
 }
 
 // Queries implements app.Workload.
-func (a App) Queries() []plan.Query { return append(a.queries(a.everything()), a.lists()...) }
+func (a App) Queries() []plan.Query {
+	return slices.Concat(a.queries(a.everything()), a.lists(), []plan.Query{a.swarm.AskID()})
+}
 
 // fileKinds are the objects that become files in containers, by the prefix of their fields.
 var fileKinds = map[string]swarm.Kind{"Secret": swarm.Secret, "Config": swarm.Config}

@@ -91,6 +91,7 @@ type Volume struct {
 	Path     string     `cf:",label"`
 	Range    diag.Range `cf:",range"`
 	Name     word       `cf:"name,required" doc:"name of the volume; Docker creates it, and never deletes it"`
+	Data     word       `cf:"data" doc:"lets tasks move without the files in it: shared if all nodes see the same ones, or disposable"`
 	ReadOnly flag       `cf:"read_only" doc:"the task can't write to it"`
 }
 

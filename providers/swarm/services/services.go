@@ -30,7 +30,7 @@ const (
 // Swarms are the swarms of one evaluation, with what their apps share.
 type Swarms struct {
 	handles  sync.Map // *swarm.Swarm, by the address of its block
-	declared sync.Map // the address of a swarm's block, by [2]string{manager, service}
+	declared sync.Map // Platform, by declaration
 	probed   sync.Map // true, by the address of a swarm's block whose apps need the probe
 	answers  sync.Map // the last decoded answer, by query
 }
@@ -118,17 +118,44 @@ func (a App) Data() map[string]string {
 	return out
 }
 
-// is reports whether a claim is about this service, whatever the name of its swarm's block was.
-func (a App) is(c plan.Claim) bool {
-	return c.Data[nameKey] == a.name && slices.ContainsFunc(swarm.Restore(c).Managers, func(host string) bool {
-		return slices.Contains(a.swarm.Managers, host)
+// is reports whether a claim is about this service in the swarm with an id, whatever the name of the
+// swarm's block was.
+func (a App) is(c plan.Claim, cluster string) bool {
+	if c.Data[nameKey] != a.name {
+		return false
+	}
+	if c.Cluster() != "" && cluster != "" {
+		return c.Cluster() == cluster
+	}
+	return a.sharesManager(swarm.Restore(c))
+}
+
+func (p Platform) sharesManager(other *swarm.Swarm) bool {
+	return slices.ContainsFunc(other.Managers, func(host string) bool { return slices.Contains(p.swarm.Managers, host) })
+}
+
+// reaches reports whether an app of the platform has found the swarm with an id.
+func (p Platform) reaches(cluster string, lanes map[string]plan.Facts) bool {
+	return cluster != "" && slices.ContainsFunc(p.swarm.Managers, func(host string) bool {
+		return p.swarm.ID(lanes[host]) == cluster
 	})
 }
 
-// renamed reports whether the service is declared on the same swarm under another address.
-func (a App) renamed() bool {
-	return slices.ContainsFunc(a.swarm.Managers, func(host string) bool {
-		block, ok := a.shared.declared.Load([2]string{host, a.name})
-		return ok && block != a.swarm.Name
-	})
+// declaration identifies a declared service.
+type declaration struct{ block, service string }
+
+// redeclared reports whether the service of a removed block is declared through another block of its swarm.
+func (a App) redeclared(cluster string, lanes map[string]plan.Facts) bool {
+	if a.text.IsSet() {
+		return false
+	}
+	for key, value := range a.shared.declared.Range {
+		if d := key.(declaration); d.service != a.name || d.block == a.swarm.Name {
+			continue
+		}
+		if p := value.(Platform); p.sharesManager(a.swarm) || p.reaches(cluster, lanes) {
+			return true
+		}
+	}
+	return false
 }

@@ -23,7 +23,7 @@ import (
 const (
 	// drainNetwork is a bridge on each node. Docker waits 2 s before it stops a task that has joined a
 	// network (Shutdown in daemon/cluster/executor/container/controller.go), and proxies need that time.
-	drainNetwork = "clusterform-tasks"
+	drainNetwork = swarm.TasksNetwork
 	hostNetwork  = "host"
 	// leastMemory is the smallest limit that Docker accepts.
 	leastMemory = 6 << 20
@@ -78,9 +78,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 		return nil, w.ds
 	}
 	w.text, w.timeout = secret.New(encoded(w.out)), s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration
-	for _, host := range p.swarm.Managers {
-		p.shared.declared.Store([2]string{host, w.name}, p.swarm.Name)
-	}
+	p.shared.declared.Store(declaration{p.swarm.Name, w.name}, p)
 	if has(w.out, mounts, "Source", probePath) {
 		p.shared.probed.Store(p.swarm.Name, true)
 	}
@@ -267,12 +265,25 @@ func (w *writer) volumes() {
 	}
 	for _, v := range w.b.Volumes {
 		mount(v.Range, "volume", v.Name.V, v.Path, v.ReadOnly.V)
+		w.movable(v.Name.V, v.Data)
+		if v.Data.Set && v.Data.V != "shared" && v.Data.V != "disposable" {
+			w.errorf(v.Data.At, "Invalid value", `data must be "shared" or "disposable".`)
+		}
 	}
 	if len(w.s.Volumes)+len(w.b.Volumes) == 0 {
 		w.implied = append(w.implied, mounts)
 	}
 	if w.b.Variables.Or(true) && !has(w.out, mounts, "Target", app.Sandbox) {
 		add(w.out, mounts, object{"Type": "volume", "Target": app.Sandbox})
+	}
+}
+
+// movable records the argument data of a volume in the service, where the drains of any configuration see it.
+func (w *writer) movable(source string, data word) {
+	if data.Set {
+		labels := made(w.out, "Labels")
+		others, _ := labels[swarm.MovableLabel].(string)
+		labels[swarm.MovableLabel] = strings.TrimPrefix(others+","+escaped(source), ",")
 	}
 }
 

@@ -29,7 +29,7 @@ import (
 const (
 	healthyLabel  = "clusterform.healthy"  // where a failed change goes back to
 	previousLabel = "clusterform.previous" // where app rollback goes
-	versionLabel  = "clusterform.version-of"
+	versionLabel  = swarm.VersionLabel
 )
 
 // keptVersions is how many versions of an app stay stored.

@@ -1,0 +1,268 @@
+package swarm
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// Swarm places tasks without regard to their data. On another node, a task gets a new, empty volume
+// of the same name, and it never moves back. This file finds the data that a change leaves behind.
+
+// MovableLabel is a label of services. It lists the sources of mounts that tasks don't need to stay
+// with, such as logs or a network file system, with commas between them.
+const MovableLabel = "clusterform.movable"
+
+type mount struct {
+	Type, Source  string
+	ReadOnly      bool
+	VolumeOptions struct {
+		DriverConfig struct {
+			Name    string
+			Options struct{ Type string }
+		}
+	}
+}
+
+var (
+	// notData are the paths of a host that have sockets, devices or settings that each node has itself.
+	notData = []string{"/dev", "/proc", "/sys", "/run", "/var/run", "/etc/localtime", "/etc/timezone"}
+	// notLocal are the types of mount(8) with which the driver local keeps nothing on a node's disk.
+	notLocal = []string{"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "tmpfs"}
+)
+
+func (m mount) isVolume() bool { return m.Type == "volume" }
+
+// isLocal reports whether the mount has data that outlives a task, and that only one node has.
+func (m mount) isLocal() bool {
+	driver := m.VolumeOptions.DriverConfig
+	switch {
+	case m.Source == "":
+		return false
+	case m.isVolume():
+		// The plugin local-persist is local too.
+		onDisk := driver.Name == "" || strings.Contains(driver.Name, "local")
+		return onDisk && !slices.Contains(notLocal, driver.Options.Type)
+	case m.Type == "bind" || m.Type == "":
+		contains := func(dir string) bool { return strings.HasPrefix(path.Clean(m.Source)+"/", dir+"/") }
+		return !m.ReadOnly && !slices.ContainsFunc(notData, contains)
+	}
+	return false
+}
+
+func (m mount) same(other mount) bool {
+	return m.isVolume() == other.isVolume() && path.Clean(m.Source) == path.Clean(other.Source)
+}
+
+func (m mount) String() string {
+	if m.isVolume() {
+		return "the volume " + m.Source
+	}
+	return "the directory " + m.Source
+}
+
+func (s ServiceSpec) mounts() []mount { return s.TaskTemplate.ContainerSpec.Mounts }
+
+func (s ServiceSpec) movable(m mount) bool {
+	return slices.ContainsFunc(strings.Split(s.Labels[MovableLabel], ","), func(source string) bool {
+		return strings.TrimSpace(source) == m.Source
+	})
+}
+
+// data returns the mounts that tasks must stay with.
+func (s ServiceSpec) data() []mount {
+	return slices.DeleteFunc(slices.Clone(s.mounts()), func(m mount) bool { return !m.isLocal() || s.movable(m) })
+}
+
+// onePerNode reports whether no node runs two tasks, and any task can take the data of another.
+func (s ServiceSpec) onePerNode() bool {
+	if slices.ContainsFunc(s.data(), func(m mount) bool { return strings.Contains(m.Source, ".Task.") }) {
+		return false
+	}
+	for _, p := range s.EndpointSpec.Ports {
+		if p.PublishMode == "host" && p.PublishedPort != 0 {
+			return true
+		}
+	}
+	return s.TaskTemplate.Placement.MaxReplicas == 1
+}
+
+// admits reports whether a node meets the constraints.
+func (s ServiceSpec) admits(n node) bool {
+	traits := Traits{n.ID, n.address(), n.Spec.Role, n.Spec.Labels, n.Description}
+	return traits.Meet(s.TaskTemplate.Placement.Constraints)
+}
+
+// leftBehind returns the effect for one mount. why completes a sentence.
+func (s ServiceSpec) leftBehind(m mount, on node, why, remedy string) plan.Effect {
+	return plan.Effect{Kind: plan.LeavesBehind, Object: fmt.Sprintf("%s of the service %s", m, s.Name),
+		Detail: fmt.Sprintf("its data is on %s, and %s", on.name(), why), Needs: plan.AllowDataLoss, FollowsTask: true,
+		Remedy: fmt.Sprintf("%s If tasks can move without this data, first %s.", remedy, s.howToMove(m))}
+}
+
+func (s ServiceSpec) howToMove(m mount) string {
+	if s.Labels[OwnerLabel] != "" {
+		return `apply data = "shared" or "disposable" in its volume block`
+	}
+	return fmt.Sprintf("give %s the label %s=%s", s.Name, MovableLabel, m.Source)
+}
+
+const (
+	startsElsewhere = "the next task may start without it on another node"
+	copyFirst       = "Copy the data first."
+)
+
+func (s ServiceSpec) pinTo(n node) string {
+	return fmt.Sprintf("To keep the task there, first give %s the constraint node.hostname==%s.",
+		s.Name, n.Description.Hostname)
+}
+
+// planned returns the nodes as they will be after the plan, with those that it adds.
+func (s *Swarm) planned(all nodes) nodes {
+	out := slices.Clone(all)
+	for _, n := range s.Nodes {
+		at := slices.IndexFunc(out, func(x node) bool { return n.was(x) && x.ready() })
+		if at < 0 {
+			at = slices.IndexFunc(out, func(x node) bool { return n.was(x) || x.Spec.Labels[hostLabel] == n.Name })
+		}
+		if at < 0 {
+			out = append(out, n.applied(node{}))
+		} else {
+			out[at] = n.applied(out[at])
+		}
+	}
+	return out
+}
+
+// absence says for how long a node takes no tasks.
+type absence int
+
+const (
+	brief     absence = iota // it returns before the nodes that are declared as drained
+	lasting                  // any other node may return first
+	permanent                // it leaves the swarm
+)
+
+// partings returns the data that the drain of a node parts from its tasks. A task that no other node
+// can take waits for its own.
+func (s *Swarm) partings(w workload, all nodes, id string, away absence) (effects []plan.Effect) {
+	me, _ := all.find(func(n node) bool { return n.ID == id })
+	possible := slices.Concat(all, s.planned(all))
+	for _, x := range w.services {
+		if !w.placed(x, id) {
+			continue
+		}
+		takes := func(n node) bool {
+			full := x.Spec.onePerNode() && w.placed(x, n.ID)
+			return n.ID != id && (away != brief || n.Spec.Availability == active) && !full && x.Spec.admits(n)
+		}
+		for _, m := range x.Spec.data() {
+			if away == permanent {
+				effects = append(effects, x.Spec.leftBehind(m, me, "that node leaves the swarm", copyFirst))
+			} else if x.Spec.Mode.Global == nil && slices.ContainsFunc(possible, takes) {
+				effects = append(effects, x.Spec.leftBehind(m, me, startsElsewhere, x.Spec.pinTo(me)))
+			}
+		}
+	}
+	return effects
+}
+
+// workloadFinder finds effects in the tasks and nodes of a swarm.
+type workloadFinder struct {
+	operator
+	find func(workload, nodes) []plan.Effect
+}
+
+func (w workloadFinder) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	f, _ := q.Facts(lane, append(askWorkload(w.api), w.nodes())...)
+	own, _ := w.engine(lane, f)
+	all, err := Read[nodes](f, w.nodes())
+	load, other := readWorkload(f, w.api)
+	switch {
+	case err == nil && other == nil:
+		return w.find(load, all)
+	case own.ContainersRunning == 0:
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.LeavesBehind, Object: "the volumes on " + w.Node.Name, Needs: plan.AllowDataLoss,
+		Detail: "no manager tells which tasks use them", Remedy: "Bring the managers back first."}}
+}
+
+// evictions finds the data of the tasks that Swarm moves because their node gets other labels or another
+// role (SwarmKit, manager/orchestrator/constraintenforcer).
+func (o operator) evictions(before, after node) plan.EffectFinder {
+	return workloadFinder{o, func(w workload, _ nodes) (effects []plan.Effect) {
+		for _, x := range w.services {
+			if !w.placed(x, before.ID) || !x.Spec.admits(before) || x.Spec.admits(after) {
+				continue
+			}
+			for _, m := range x.Spec.data() {
+				effects = append(effects, x.Spec.leftBehind(m, before, "that node no longer meets its constraints",
+					"Change the constraints of "+x.Spec.Name+" first."))
+			}
+		}
+		return effects
+	}}
+}
+
+// Update is a change of a service.
+type Update struct {
+	From ServiceSpec
+	// To is the spec that takes its place in the same swarm, nil for none.
+	To *ServiceSpec
+	// Nodes has the id of the node of each task.
+	Nodes []string
+	// Tasks is the number of tasks afterwards. Replaces says that all of them are new.
+	Tasks    int
+	Replaces bool
+}
+
+// LeftBehind returns the data that an update parts from its tasks. The facts must have the list of nodes.
+func (s *Swarm) LeftBehind(f plan.Facts, u Update) (effects []plan.Effect) {
+	if len(u.From.data()) == 0 {
+		return nil
+	}
+	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
+	after := s.planned(all)
+	for _, holder := range u.holders(all) {
+		for _, m := range u.From.data() {
+			if why, remedy := u.parts(m, holder, after); why != "" {
+				effects = append(effects, u.From.leftBehind(m, holder, why, remedy))
+			}
+		}
+	}
+	return effects
+}
+
+// holders are the nodes with data. For a service without tasks, only its constraints can tell one.
+func (u Update) holders(all nodes) nodes {
+	if admitted := all.where(u.From.admits); len(u.Nodes) == 0 && len(admitted) == 1 {
+		return admitted
+	}
+	return all.where(func(n node) bool { return slices.Contains(u.Nodes, n.ID) })
+}
+
+// parts says why tasks go on without a mount on a node; "" if they don't.
+func (u Update) parts(m mount, holder node, after nodes) (why, remedy string) {
+	if u.To == nil {
+		return "the service ends", "Copy the data first if another app needs it."
+	}
+	admitted := after.where(u.To.admits)
+	_, admitsHolder := admitted.find(func(n node) bool { return n.ID == holder.ID })
+	others := admitted.where(func(n node) bool { return n.ID != holder.ID && n.Spec.Availability == active })
+	tasksStay := !u.Replaces && len(u.Nodes) > 0 && u.Tasks >= len(u.Nodes)
+	everywhere := u.To.Mode.Global != nil || u.To.onePerNode() && u.Tasks > len(others)
+	switch {
+	case u.To.movable(m):
+	case !slices.ContainsFunc(u.To.mounts(), m.same):
+		return "the new tasks don't mount it", "Declare it in a volume block."
+	case !admitsHolder:
+		return "that node doesn't meet the constraints", copyFirst
+	case !tasksStay && !everywhere && len(others) > 0:
+		return startsElsewhere, u.From.pinTo(holder)
+	}
+	return "", ""
+}

@@ -1,0 +1,92 @@
+package swarm
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+var mayLose = plan.Options{Allow: []string{plan.AllowDataLoss}}
+
+// database starts a service with a named volume.
+func (t *trial) database(hosts string, constraints ...string) {
+	db := t.serve("db", hosts)
+	db.mounts = []mount{{Type: "volume", Source: "orders"}}
+	db.constraints = constraints
+}
+
+const leavesOrders = "leaves behind the volume orders of the service db"
+
+func TestDrainsNameData(tt *testing.T) {
+	for name, text := range map[string]string{
+		"settings":    swarmOf("m1", "w1", logLevel),
+		"drained":     swarmOf("m1", "w1", "drained = [host.m1]"),
+		"replacement": swarmOf("m2", "w1"),
+	} {
+		tt.Run(name, func(tt *testing.T) {
+			t := newTrial(tt)
+			t.apply(swarmOf("m1", "w1"))
+			t.database("m1")
+			t.refuses(leavesOrders, text)
+			t.apply(text, mayLose) // with new settings, the task moves on from w1
+		})
+	}
+}
+
+func TestTaskWaitsForItsNode(tt *testing.T) {
+	t := newTrial(tt)
+	const idle = "drained = [host.m1]\nrollout { allow_kills = true }"
+	t.apply(swarmOf("m1", "w1", idle))
+	t.database("w1")
+	t.refuses(leavesOrders, swarmOf("m1", "w1", "drained = [host.m1, host.w1]"))
+	t.refuses(leavesOrders, swarmOf("m1", "w1 w2", idle, logLevel))
+	t.services[0].constraints = []string{"node.hostname==w1"}
+	ds := t.run(t.desired(swarmOf("m1", "w1 w2", idle, logLevel)), plan.Options{})
+	if ds.HasErrors() || t.services[0].tasks[0] != t.engines["w1"].id {
+		t.Errorf("%v after %v", ds, t.log)
+	}
+	t.refuses(leavesOrders, swarmOf("m1", "w2", idle, logLevel))
+}
+
+func TestEvictionsNameData(tt *testing.T) {
+	t := newTrial(tt)
+	const label = `labels = { w1 = { db = "yes" } }`
+	t.apply(swarmOf("m1", "w1 w2", label))
+	t.database("w1", "node.labels.db==yes", "node.role==worker")
+	t.refuses(leavesOrders, swarmOf("m1", "w1 w2", `labels = { w2 = { db = "yes" } }`))
+	t.refuses(leavesOrders, swarmOf("m1 w1 w2", "", label))
+	t.apply(swarmOf("m1", "w1 w2", `labels = { w1 = { db = "yes", rack = "a" } }`))
+}
+
+func TestLocalMounts(t *testing.T) {
+	for text, want := range map[string]int{
+		`"Type":"volume","Source":"a","ReadOnly":true`:  1,
+		`"Type":"bind","Source":"/runs"`:                1,
+		`"Source":"/srv"`:                               1,
+		`"Type":"volume"`:                               0,
+		`"Type":"volume","Source":"cache"`:              0,
+		`"Type":"bind","Source":"/srv","ReadOnly":true`: 0,
+		`"Type":"bind","Source":"/var/run/docker.sock"`: 0,
+
+		`"Type":"volume","Source":"a","VolumeOptions":{"DriverConfig":{"Name":"ebs"}}`:             0,
+		`"Type":"volume","Source":"a","VolumeOptions":{"DriverConfig":{"Options":{"type":"nfs"}}}`: 0,
+		`"Type":"volume","Source":"a","VolumeOptions":{"DriverConfig":{"Options":{"type":"xfs"}}}`: 1,
+	} {
+		s := ServiceSpec{Labels: map[string]string{MovableLabel: "/logs, cache"}}
+		err := json.Unmarshal([]byte("[{"+text+"}]"), &s.TaskTemplate.ContainerSpec.Mounts)
+		if err != nil || len(s.data()) != want {
+			t.Errorf("%s: %v, %v", text, s.data(), err)
+		}
+	}
+}
+
+func TestDestroyNamesForeignObjects(tt *testing.T) {
+	t := newTrial(tt)
+	text := swarmOf("m1 m2 m3", "w1")
+	t.apply(text)
+	t.objects["/secrets"] = []fields{{"ID": "x", "Spec": fields{"Name": "theirs"}}}
+	t.refuses("deletes the secret theirs", text, plan.Options{Destroy: true})
+	t.cluster["Spec"] = fields{}
+	t.refuses("deletes the swarm c", text, plan.Options{Destroy: true, Allow: mayLose.Allow})
+}

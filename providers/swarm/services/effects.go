@@ -1,0 +1,134 @@
+package services
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/swarm"
+)
+
+// stackLabel marks the services of docker stack deploy.
+const stackLabel = "com.docker.stack.namespace"
+
+// effects are those of giving the service a spec.
+func (a App) effects(in plan.Input, s app.State, v view, want object) []plan.Effect {
+	if !s.Exists {
+		return portEffects(plan.Opens, want, nil)
+	}
+	u := v.change()
+	u.To = new(as[swarm.ServiceSpec](want))
+	u.Tasks = s.Wanted
+	u.Replaces = s.Replaces
+	effects := slices.Concat(a.swarm.LeftBehind(in.Facts, u),
+		portEffects(plan.Closes, v.Spec, want), portEffects(plan.Opens, want, v.Spec))
+	if s.Restarts {
+		return effects
+	}
+	dropped := drops(normal(v.Spec), normal(want))
+	if s.Owner != "" {
+		return append(effects, withoutDelta(dropped, s.Deltas)...)
+	}
+	takeover := plan.Effect{Kind: plan.TakesOver, Object: "the service " + a.name, Detail: v.origin()}
+	if adopted(in, s) {
+		return slices.Concat([]plan.Effect{takeover}, effects, withoutDelta(dropped, s.Deltas))
+	}
+	takeover.Needs = plan.AllowTakeover
+	takeover.Remedy = "Use another name, or first apply the block that clusterform adopt writes for the service."
+	return slices.Concat([]plan.Effect{takeover}, effects, dropped)
+}
+
+// adopted reports whether an apply has found this service as it was declared.
+func adopted(in plan.Input, s app.State) bool {
+	return in.Owned != nil && in.Owned.Adopted && !plan.OtherCluster(in.Owned.Cluster(), s.Cluster)
+}
+
+func (v view) origin() string {
+	if stack := v.label(stackLabel); stack != "" {
+		return "docker stack deploy manages it as a part of " + stack
+	}
+	return "clusterform didn't make it"
+}
+
+// change returns the removal of the service, which callers complete to other changes.
+func (v view) change() swarm.Update {
+	u := swarm.Update{From: as[swarm.ServiceSpec](v.Spec)}
+	for _, t := range v.tasks {
+		if t.NodeID != "" && (t.DesiredState == "running" || t.DesiredState == "ready") {
+			u.Nodes = append(u.Nodes, t.NodeID)
+		}
+	}
+	return u
+}
+
+// removalEffects are those of deleting the service. Its named volumes stay on their nodes.
+func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
+	u := v.change()
+	var want object
+	successor, _ := in.Successor.(app.Resource)
+	if next, ok := successor.App.(App); ok && next.reaches(s.Cluster, in.Lanes) {
+		want = next.spec()
+		u.To = new(as[swarm.ServiceSpec](want))
+		u.Tasks = int(amount(want, replicas))
+		u.Replaces = true
+	}
+	effects := append(a.swarm.LeftBehind(in.Facts, u), portEffects(plan.Closes, v.Spec, want)...)
+	if s.Owner == "" && !adopted(in, s) {
+		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the service " + a.name,
+			Detail: v.origin(), Needs: plan.AllowTakeover,
+			Remedy: "To keep the service, give it the label " + swarm.OwnerLabel + " with the name of its owner."})
+	}
+	return effects
+}
+
+// portEffects names the fixed ports that one spec publishes and another doesn't.
+func portEffects(kind plan.EffectKind, with, without object) (effects []plan.Effect) {
+	seen := map[int]bool{}
+	for _, p := range fixedPorts(without, "host", "ingress") {
+		seen[p.PublishedPort] = true
+	}
+	for _, p := range fixedPorts(with, "host", "ingress") {
+		if !seen[p.PublishedPort] {
+			effects = append(effects, plan.Effect{Kind: kind, Object: fmt.Sprint("port ", p.PublishedPort)})
+		}
+		seen[p.PublishedPort] = true
+	}
+	return effects
+}
+
+// drops names the fields and the items of lists that one normal form has and another lacks. It shows no
+// value of a field, because that may be a secret.
+func drops(have, want map[string]any) (effects []plan.Effect) {
+	for _, path := range different(have, want) {
+		e := plan.Effect{Kind: plan.Drops, Needs: plan.AllowDrops, Remedy: "Declare the settings that must stay."}
+		e.Object, _ = shown(path, nil)
+		if lost := lostItems(have[path], want[path]); slices.Contains(unordered, path) && len(lost) > 0 {
+			e.Detail = listed(lost, itemFields[path])
+		}
+		if want[path] == nil || e.Detail != "" {
+			effects = append(effects, e)
+		}
+	}
+	return effects
+}
+
+// withoutDelta returns the dropped items of lists that no delta shows, such as a network that somebody
+// added by hand. They need no consent, like any other drift.
+func withoutDelta(dropped []plan.Effect, deltas []plan.Delta) (effects []plan.Effect) {
+	for _, e := range dropped {
+		if e.Detail != "" && !slices.ContainsFunc(deltas, func(d plan.Delta) bool { return d.Field == e.Object }) {
+			e.Needs = ""
+			effects = append(effects, e)
+		}
+	}
+	return effects
+}
+
+// lostItems returns the items of one list that another lacks.
+func lostItems(have, want any) []any {
+	wanted := as[[]any](want)
+	return slices.DeleteFunc(as[[]any](have), func(item any) bool {
+		return slices.ContainsFunc(wanted, func(other any) bool { return encoded(other) == encoded(item) })
+	})
+}

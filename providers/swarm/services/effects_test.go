@@ -1,0 +1,106 @@
+package services
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/swarm"
+)
+
+// needed lists the effects that need consent.
+func needed(effects []plan.Effect) string {
+	var names []string
+	for _, e := range effects {
+		if e.Needs != "" {
+			names = append(names, e.Name())
+		}
+	}
+	return strings.Join(names, "; ")
+}
+
+const (
+	orders       = `volume "/data" { name = "orders" }` + "\n"
+	onS1         = `constraints = ["node.hostname==s1"]` + "\n"
+	leavesOrders = "leaves behind the volume orders of the service plain"
+)
+
+func database(t *testing.T, outer, inner string) App {
+	return declare(t, "name = \"plain\"\n"+outer+"\nswarm {\n"+inner+"\n}")
+}
+
+// withDatabase returns an engine whose service plain is ours, and has a volume on s1.
+func withDatabase(t *testing.T) engine {
+	e := captured(t)
+	e["/info"] = object{"Swarm": object{"Cluster": object{"ID": "c"}}}
+	e.service("plain")["Spec"] = database(t, "instances = 1", orders).spec()
+	return e
+}
+
+func TestUpdatesNameData(t *testing.T) {
+	const update = `env = { A = "b" }`
+	e := withDatabase(t)
+	for _, c := range []struct{ outer, inner, want string }{
+		{update, orders, leavesOrders},
+		{update, orders + onS1, ""},
+		{update, onS1, leavesOrders},
+		{update, strings.Replace(orders, "orders", "other", 1) + onS1, leavesOrders},
+		{update, orders + `constraints = ["node.hostname==s2"]`, leavesOrders},
+		{update, "volume \"/data\" {\nname = \"orders\"\ndata = \"disposable\"\n}", ""},
+		{"instances = 2", orders + "max_per_node = 1", ""},
+		{"instances = 2", orders, ""},
+		{"instances = 0", orders, leavesOrders},
+	} {
+		if got := needed(e.state(database(t, c.outer, c.inner), plan.Input{}).Effects); got != c.want {
+			t.Errorf("%s, %s: %q", c.outer, c.inner, got)
+		}
+	}
+}
+
+func TestRemovalsNameData(t *testing.T) {
+	e := withDatabase(t)
+	a := database(t, "", orders)
+	f, _ := e.ask(a.Queries()...)
+	for inner, want := range map[string]string{"": leavesOrders, orders: leavesOrders, orders + onS1: ""} {
+		in := plan.Input{Lanes: map[string]plan.Facts{"s1": f}}
+		if inner != "" {
+			in.Successor = app.Resource{App: declare(t, "swarm {\n"+inner+"}")}
+		}
+		if got := needed(e.state(a, in).RemovalEffects); got != want {
+			t.Errorf("%s: %q", inner, got)
+		}
+	}
+}
+
+func TestForeignService(t *testing.T) {
+	e := captured(t)
+	a := declare(t, strings.Replace(plain, `A = "b", `, "", 1))
+	// With a claim, somebody has replaced our service by theirs.
+	for _, owned := range []*plan.Claim{nil, {}} {
+		s := e.state(a, plan.Input{Owned: owned})
+		if needed(s.Effects) != "takes over the service plain; drops env.A" ||
+			needed(s.RemovalEffects) != "deletes the service plain" {
+			t.Errorf("%v: %v, %v", owned, s.Effects, s.RemovalEffects)
+		}
+	}
+	if got := needed(e.state(a, plan.Input{Owned: &plan.Claim{Adopted: true}}).Effects); got != "" {
+		t.Errorf("an edit of an adopted app: %s", got)
+	}
+}
+
+// An app moves to a block with other managers.
+func TestSameServiceThroughAnotherBlock(t *testing.T) {
+	e := withDatabase(t)
+	a := database(t, "", orders)
+	f, _ := e.ask(a.Queries()...)
+	claim := plan.Claim{Data: (&swarm.Swarm{Name: "swarm.old", Managers: []string{"s3"}}).Data()}
+	claim.Data[nameKey] = "plain"
+	old := a.shared.left("swarm.old", claim).(App)
+	for id, same := range map[string]bool{"c": true, "other": false} {
+		set(e, "/info.Swarm.Cluster.ID", id)
+		if s := e.state(old, plan.Input{Lanes: map[string]plan.Facts{"s1": f}}); s.Declared != same {
+			t.Errorf("%s: %+v", id, s)
+		}
+	}
+}
