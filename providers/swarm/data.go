@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // Swarm places tasks without regard to their data. On another node, a task gets a new, empty volume
@@ -27,12 +28,8 @@ type mount struct {
 	}
 }
 
-var (
-	// notData are the paths of a host that have sockets, devices or settings that each node has itself.
-	notData = []string{"/dev", "/proc", "/sys", "/run", "/var/run", "/etc/localtime", "/etc/timezone"}
-	// notLocal are the types of mount(8) with which the driver local keeps nothing on a node's disk.
-	notLocal = []string{"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "tmpfs"}
-)
+// notLocal are the types of mount(8) with which the driver local keeps nothing on a node's disk.
+var notLocal = []string{"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "tmpfs"}
 
 func (m mount) isVolume() bool { return m.Type == "volume" }
 
@@ -47,8 +44,7 @@ func (m mount) isLocal() bool {
 		onDisk := driver.Name == "" || strings.Contains(driver.Name, "local")
 		return onDisk && !slices.Contains(notLocal, driver.Options.Type)
 	case m.Type == "bind" || m.Type == "":
-		contains := func(dir string) bool { return strings.HasPrefix(path.Clean(m.Source)+"/", dir+"/") }
-		return !m.ReadOnly && !slices.ContainsFunc(notData, contains)
+		return !m.ReadOnly && app.HoldsData(m.Source)
 	}
 	return false
 }
@@ -75,6 +71,12 @@ func (s ServiceSpec) movable(m mount) bool {
 // data returns the mounts that tasks must stay with.
 func (s ServiceSpec) data() []mount {
 	return slices.DeleteFunc(slices.Clone(s.mounts()), func(m mount) bool { return !m.isLocal() || s.movable(m) })
+}
+
+// Alone reports whether the service has one task with local data, which stops before the next one starts.
+func (s ServiceSpec) Alone() bool {
+	r := s.Mode.Replicated
+	return r != nil && r.Replicas == 1 && s.UpdateConfig.Order != "start-first" && len(s.data()) > 0
 }
 
 // onePerNode reports whether no node runs two tasks, and any task can take the data of another.

@@ -63,6 +63,7 @@ func (a App) Compare(in plan.Input) app.State {
 		return s
 	}
 	s.Owner, _ = member(v.Spec, "Labels")[swarm.OwnerLabel].(string)
+	s.Alone = as[swarm.ServiceSpec](v.Spec).Alone()
 	s.RemovalEffects = a.removalEffects(in, s, v)
 	s.Running, s.Instances, s.Unhealthy = v.serving(), v.wanted(), v.unhealthy()
 	s.Version, s.Healthy = v.version(), v.lastHealthy(in.Interrupted)

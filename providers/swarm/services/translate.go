@@ -261,6 +261,7 @@ func (w *writer) volumes() {
 				"node.hostname, and copy the data to that node.")
 		} else {
 			mount(v.Range, "bind", v.Host.V, v.Path, v.ReadOnly.V)
+			w.movable(v.Host.V, v.Data)
 		}
 	}
 	for _, v := range w.b.Volumes {
