@@ -1,0 +1,98 @@
+package inspect
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/syndtr/goleveldb/leveldb"
+	"github.com/syndtr/goleveldb/leveldb/opt"
+	"github.com/syndtr/goleveldb/leveldb/storage"
+)
+
+// registry loads the LevelDB of a Mesos master in memory. The key 0 has the state of the replica, and each other key
+// is a position in the log plus one (Mesos src/log/leveldb.cpp).
+type registry struct {
+	files   storage.Storage
+	strict  opt.Strict
+	levelDB bool // it has any of LevelDB's files
+	damage  error
+}
+
+func newRegistry() *registry { return &registry{files: storage.NewMemStorage(), strict: opt.StrictAll} }
+
+var levelFiles = map[string]storage.FileType{
+	"MANIFEST-%d": storage.TypeManifest, "%d.log": storage.TypeJournal,
+	"%d.ldb": storage.TypeTable, "%d.sst": storage.TypeTable,
+}
+
+func levelFile(name string) (file storage.FileDesc, ok bool) {
+	for pattern, kind := range levelFiles {
+		if _, err := fmt.Sscanf(name+"\n", pattern+"\n", &file.Num); err == nil {
+			file.Type = kind
+			return file, true
+		}
+	}
+	return file, false
+}
+
+func (r *registry) file(name string, size int64, content io.Reader) {
+	if path.Base(name) == "CURRENT" {
+		text, err := io.ReadAll(io.LimitReader(content, 256))
+		manifest, _ := levelFile(strings.TrimSpace(string(text))) // SetMeta rejects the zero value
+		r.levelDB = true
+		r.damage = cmp.Or(r.damage, err, r.files.SetMeta(manifest))
+		return
+	}
+	file, ok := levelFile(path.Base(name))
+	if !ok {
+		return
+	}
+	r.levelDB = true
+	// A file that ends with a page may be in the middle of a write, or padded by an old version of LevelDB.
+	if size > 0 && size%4096 == 0 {
+		r.strict &^= map[storage.FileType]opt.Strict{
+			storage.TypeJournal: opt.StrictJournal, storage.TypeManifest: opt.StrictManifest}[file.Type]
+	}
+	to, err := r.files.Create(file)
+	if err == nil {
+		_, err = io.Copy(to, content)
+		to.Close()
+	}
+	r.damage = cmp.Or(r.damage, err)
+}
+
+func (r *registry) report(uint64) Report {
+	if !r.levelDB {
+		return Report{}
+	}
+	if logs, _ := r.files.List(storage.TypeJournal); len(logs) == 0 {
+		return Report{Damage: errors.New("its file *.log is missing")}
+	}
+	reached, damage := r.load()
+	return Report{Checked: fmt.Sprintf("positions up to %d", reached), Damage: cmp.Or(r.damage, damage)}
+}
+
+func (r *registry) load() (reached uint64, damage error) {
+	db, err := leveldb.Open(r.files, &opt.Options{ErrorIfMissing: true, Strict: r.strict})
+	if err != nil {
+		return 0, err
+	}
+	defer db.Close()
+	keys := db.NewIterator(nil, nil)
+	defer keys.Release()
+	// Gaps are no damage: a replica may keep old positions that the others truncated while it was down.
+	var highest uint64
+	for keys.Next() {
+		key, _ := strconv.ParseUint(string(keys.Key()), 10, 64)
+		highest = max(highest, key)
+	}
+	if highest == 0 {
+		return 0, cmp.Or(keys.Error(), errors.New("the log has no entries"))
+	}
+	return highest - 1, keys.Error()
+}
