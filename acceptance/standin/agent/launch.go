@@ -70,6 +70,9 @@ func (a *Agent) startExecutor(e *executor, runs string) error {
 			return err
 		}
 	}
+	if err := a.linkVolumes(e, who); err != nil {
+		return err
+	}
 	a.checkpointRun(e)
 	open := func(name string) (*os.File, error) {
 		return os.OpenFile(filepath.Join(e.dir, name), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)

@@ -59,6 +59,7 @@ func (a *Agent) command(c wire.Command) {
 	case wire.RunTask:
 		with(c.Body, a.run)
 	case wire.KillTask:
+		with(c.Body, a.destroyVolumes)
 		with(c.Body, a.kill)
 	case wire.AckStatus:
 		with(c.Body, a.acknowledged)

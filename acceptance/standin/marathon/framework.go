@@ -290,8 +290,9 @@ func (m *Marathon) reconcile() {
 
 func (m *Marathon) kill(i *instance) {
 	o := info.Object{{Name: "task_id", Value: info.ID{Value: i.task()}}, {Name: "agent_id", Value: info.ID{Value: i.Agent}}}
+	policy := task.KillPolicy{DestroyVolumes: i.Gone}
 	if s := i.Spec.KillGrace; s > 0 {
-		o = append(o, info.Field{Name: "kill_policy", Value: task.KillPolicy{GracePeriod: &task.Span{Nanoseconds: int64(s) * int64(time.Second)}}})
+		policy.GracePeriod = &task.Span{Nanoseconds: int64(s) * int64(time.Second)}
 	}
-	m.call("KILL", o)
+	m.call("KILL", append(o, info.Field{Name: "kill_policy", Value: policy}))
 }

@@ -112,7 +112,10 @@ func (m *Marathon) update(s task.Status) {
 	at := slices.IndexFunc(m.instances, func(i *instance) bool { return i.task() == s.Task.Value })
 	if at < 0 {
 		if !task.Terminal(s.State) && s.State != task.Unreachable && s.State != task.Unknown {
-			m.call("KILL", info.Object{{Name: "task_id", Value: s.Task}}) // no instance has this task
+			// No instance has this task. The volumes of an unknown instance go too (OfferMatcherReconciler.scala).
+			owns := func(i *instance) bool { return strings.HasPrefix(s.Task.Value, i.ID) }
+			policy := task.KillPolicy{DestroyVolumes: !slices.ContainsFunc(m.instances, owns)}
+			m.call("KILL", info.Object{{Name: "task_id", Value: s.Task}, {Name: "kill_policy", Value: policy}})
 		}
 		return
 	}

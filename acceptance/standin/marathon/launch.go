@@ -89,21 +89,16 @@ func (m *Marathon) launch(i *instance, resources []task.Resource) task.Info {
 			add(k, text)
 		}
 	}
-	value := a.Cmd
-	for _, v := range volumesOf(a) {
-		if v.Persistent != nil { // a directory that lasts as long as the task
-			value = "mkdir -p '" + v.ContainerPath + "'; " + value
-		}
-	}
 	var uris []task.URI
 	for _, f := range a.Fetch {
 		uris = append(uris, task.URI{Value: f.URI, Executable: f.Executable, Extract: f.Extract, OutputFile: f.DestPath})
 	}
-	command := object{"shell": a.Cmd != "", "value": value, "user": a.User, "uris": uris, "environment": object{"variables": variables}}
+	command := object{"shell": a.Cmd != "", "value": a.Cmd, "user": a.User, "uris": uris, "environment": object{"variables": variables}}
 	if len(a.Args) > 0 {
 		command["value"], command["arguments"] = a.Args[0], a.Args
 	}
 	out := task.Info{ID: info.ID{Value: i.task()}, Agent: info.ID{Value: i.Agent}, Resources: resources, Command: &task.Command{}}
+	out.Volumes = i.volumes()
 	out.Check = i.forMesos()
 	path := strings.Split(a.ID[1:], "/")
 	slices.Reverse(path)
@@ -118,6 +113,17 @@ func (m *Marathon) launch(i *instance, resources []task.Resource) task.Info {
 		_ = json.Unmarshal(endpoint.Encode(container), out.Container) // our own
 	}
 	return out
+}
+
+// volumes returns the persistent volumes of an instance; see task.Info.
+func (i *instance) volumes() map[string]string {
+	all := map[string]string{}
+	for _, v := range volumesOf(i.Spec) {
+		if v.Persistent != nil {
+			all[v.ContainerPath] = i.Spec.Role + "/" + strings.Replace(i.ID, ".instance-", "#"+v.ContainerPath+"#", 1)
+		}
+	}
+	return all
 }
 
 // inDocker is ContainerInfo of a task that Docker runs.

@@ -5,7 +5,7 @@
 //
 // It belongs to the stand-in core, a test double. Nothing outside acceptance/ may
 // import it. Groups only come with their apps, a pod is one task, and persistent
-// volumes last as long as their tasks.
+// volumes last as long as their instances, without reservations.
 //
 // Start reading at Main. What is wanted is a state (state.go); deployments lead to it
 // (deploy.go) by means of instances (instance.go), which offers turn into tasks

@@ -97,6 +97,8 @@ type Info struct {
 	Container  *Container   `json:"container,omitempty"`
 	KillPolicy *KillPolicy  `json:"kill_policy,omitempty"`
 	Check      *HealthCheck `json:"health_check,omitempty"`
+	// Volumes stands in for the operation CREATE. Each is ROLE/ID, by its path in the sandbox.
+	Volumes map[string]string `json:"standin_volumes,omitempty"`
 }
 
 // User is whom a task runs as: its own user, or that of its framework.
@@ -173,6 +175,9 @@ type Span struct {
 
 // KillPolicy says how long a task may take to end.
 type KillPolicy struct {
+	// DestroyVolumes stands in for the operation DESTROY that follows the end of the task.
+	DestroyVolumes bool `json:"standin_destroy_volumes,omitempty"`
+
 	GracePeriod *Span `json:"grace_period,omitempty"`
 }
 
