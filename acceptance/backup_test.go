@@ -266,7 +266,7 @@ func TestAcceptanceBackup(t *testing.T) {
 	}
 	daemons = pids(t, s, l.masters...)
 	want(t, must(t, d, 1, "restore", "-identity=key", "first.backup").Stdout,
-		`the present data stays in\s+/var/lib/zookeeper/version-2\.before-restore-`)
+		`present\s+data\s+stays\s+in\s+/var/lib/zookeeper/version-2\.before-restore-`)
 	if now := pids(t, s, l.masters...); now != daemons {
 		t.Errorf("daemons restarted without consent:\n%s\n%s", daemons, now)
 	}
@@ -327,4 +327,12 @@ systemctl start docker`)
 	on(t, l.s, source, "docker service scale -d one=2")
 	l.await("s2", `[ "$(for c in $(docker ps -q); do docker exec $c busybox cat /run/secrets/db-1; done)" = `+
 		"sesame-onesesame-one ]")
+
+	// The running swarm goes back. The restore ends when the task of the backup is replaced.
+	l.apply(source, "s2 s5")
+	on(t, l.s, "s5", importBusybox)
+	on(t, l.s, source, "docker service rm one && "+strings.Replace(heartbeat, "--name one", "--name two", 1))
+	l.await("s2", `[ -z "$(docker ps -qf name=one)" ]`)
+	want(t, l.run(0, "restore", "-auto-approve", "swarm.backup"), "starts one", "stops two")
+	on(t, l.s, "s2", `[ -n "$(docker ps -qf name=one)" ]`)
 }

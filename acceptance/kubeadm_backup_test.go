@@ -71,7 +71,7 @@ func TestAcceptanceKubernetesBackup(t *testing.T) {
 	want(t, l.run(0, "backup", "-out=second.backup"), `kubernetes\.main +from n\d`)
 	l.kubectl("n1", "delete configmap theirs")
 	restore[len(restore)-1] = "second.backup"
-	want(t, l.run(0, restore...), `the present data stays in\s+/var/lib/etcd/member\.before-restore-`)
+	want(t, l.run(0, restore...), `present\s+data\s+stays\s+in\s+/var/lib/etcd/member\.before-restore-`)
 	l.run(0, "plan", "-detailed-exitcode")
 	restored("after")
 

@@ -315,7 +315,7 @@ func (w *memory) connect(from *machine, q steps.TCP) steps.TCPFact {
 		return steps.TCPFact{Refused: true, Error: refused.Error}
 	case q.Send == "srvr":
 		return steps.TCPFact{Open: true, Answer: []byte("Zookeeper version: 3.8.0\nMode: standalone\n")}
-	case q.Send != "":
+	case q.Send != "" && q.Send != "conf":
 		w.unknown("%q to %s", q.Send, q.Address)
 	}
 	return steps.TCPFact{Open: true}

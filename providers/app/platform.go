@@ -233,6 +233,8 @@ type State struct {
 	Alone bool
 	// Replacing says that another app is removed as soon as this one is healthy.
 	Replacing bool
+	// CreationFinders find the effects of creating it.
+	CreationFinders []plan.EffectFinder
 	// History summarises the runs of a job.
 	History History
 	// Capacity is filled in by this package before it calls Apply.

@@ -21,6 +21,10 @@ type Service struct {
 	// whose data it has in memory: it must stop while that store is restored.
 	Store  *Store `json:"-"`
 	Caches string `json:"-"`
+	// Scheduler, Worker and Peers tell a restore what it means for the daemon.
+	Scheduler *Scheduler `json:"-"`
+	Worker    *Worker    `json:"-"`
+	Peers     Peers      `json:"-"`
 	// Restored: this plan starts it with the data of a backup.
 	Restored bool `json:"-"`
 
@@ -137,6 +141,9 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	}
 	if why := s.MustNotStart(in.Facts); why != "" && Starts(c.Ops) {
 		c.Unsafe, c.Problem = true, why
+	}
+	if s.Store != nil && s.Store.Empty != nil && Starts(c.Ops) {
+		c.Finders = append(c.Finders, emptyStart{s.Store.Name})
 	}
 	return c
 }

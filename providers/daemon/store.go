@@ -13,14 +13,18 @@ import (
 type Store struct {
 	// Name is the same on all hosts, and identifies the data in a backup.
 	Name string
-	// Dirs are the paths of the directories with the data. Their keys name them in backups, and are
+	// Dirs are the declared paths of the directories with the data. Their keys name them in backups, and are
 	// variables in Copy and Prepare. Several keys may have the same path. A restore replaces the whole
-	// directory, and gives it to the owner of its parent.
+	// directory, and gives it to the owner of its parent or, if that is root, to its former owner.
 	Dirs map[string]string
-	// Current reads from the answer to Ask whether this member has all data. The member with the
-	// highest rank is copied. With rank 0 it can't be copied, and why says so.
-	Ask     plan.Query
-	Current func(plan.Facts) (rank int, why string)
+	// Read reads the answers to Queries. With Empty, the queries of the service must be enough for the rank.
+	Queries []plan.Query
+	Read    func(plan.Facts) Replica
+	// Empty reports whether a member that doesn't serve has lost its data. May be nil.
+	Empty func(q *plan.Inquiry, lane string) bool
+	// Rejects says in sentences why an installed member wouldn't start with the copy of a server of some
+	// version, or not with the settings that it has. May be nil.
+	Rejects func(f plan.Facts, version string) string
 	// Copy is a script for sh -e that copies the files into the empty directories ./KEY. It is tried
 	// again if it fails. For a file that the daemon appends to, it calls: appended FILE DIRECTORY.
 	Copy string
@@ -38,8 +42,26 @@ type Store struct {
 	Replaced         func(run string) []plan.Operation
 	// Instead has the keys of resources whose work these operations do. A restore leaves them alone.
 	Instead []string
+	// Membership selects resources that only say who the members are. A restore also applies them on installed
+	// hosts. May be nil.
+	Membership func(*plan.Resource) bool
+	// Repair says in a sentence how to get a good copy if all candidates are damaged.
+	Repair string
 
 	unfinished steps.File
+}
+
+// Replica is what a host says of its member.
+type Replica struct {
+	// The member with the highest Rank is copied first. With 0 it may lack data, and Why says so.
+	Rank int
+	Why  string
+	// InUse are the Dirs of the running server, and AtStart those in the files that it reads when it starts.
+	// Each is nil if it is unknown.
+	InUse, AtStart map[string]string
+	// Last is the last transaction that it knows, 0 if it doesn't tell.
+	Last    uint64
+	Version string
 }
 
 // With returns the service with data that belongs into backups.

@@ -52,6 +52,8 @@ type Framework struct {
 	Role      string
 	// Flags are those of every instance.
 	Flags Flags
+	// Scheduler reads its apps or jobs. Expand adds the names.
+	Scheduler daemon.Scheduler
 	// Migrates reports whether the declared version rewrites the stored data of an older
 	// version, which can't read the data afterwards. Older refuses versions that can't read the
 	// stored data; Former refuses settings that the framework can't change to from those that
@@ -221,6 +223,11 @@ func (f *Framework) typed(in *providers.Instance, b *Block) diag.List {
 // Expand makes the resources of all instances, and one for the data that they keep.
 func (f *Framework) Expand(in *providers.Instance) providers.Expansion {
 	x := providers.Expansion{Groups: []*plan.Group{f.group(in)}}
+	f.Scheduler.Name = f.Addr
+	f.Scheduler.Framework = f.frameworkName()
+	if f.Mesos != nil {
+		f.Scheduler.Cluster = f.Mesos.Name
+	}
 	for _, i := range f.Instances {
 		x.Resources = append(x.Resources, f.resources(in, i)...)
 	}

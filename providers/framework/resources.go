@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/zookeeper"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -73,11 +74,22 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	if f.clients != nil {
 		d.Service.Caches = f.clients.Group
 	}
+	d.Service.Scheduler = &f.Scheduler
+	d.Service.Peers = f.peers()
 	d.Run("service", libraries...)
 	if g := d.Gate("gate", gate{f, i}, f.Ready()); f.Mesos != nil {
 		g.Triggers = append(g.Triggers, f.Mesos.Restarted)
 	}
 	return d.Resources()
+}
+
+// peers lists the files that may have the addresses of ZooKeeper.
+func (f *Framework) peers() daemon.Peers {
+	files := []string{f.EnvironmentPath(), f.SecretsPath(), f.UnitPath()}
+	if f.Directory != "" {
+		files = append(files, f.Directory+"/zk", f.Directory+"/master")
+	}
+	return zookeeper.Peers(files, f.zk.Reveal(), f.Flags["master"].Value)
 }
 
 // restartDelay overrides the minute that the packages' unit waits after an exit. Instances exit

@@ -3,6 +3,7 @@ package marathon
 import (
 	"github.com/hashicorp/go-version"
 
+	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
@@ -21,4 +22,6 @@ type Handle struct {
 	Features, DefaultNetwork, Bridge string
 	// Describe tells the cluster who describes the apps.
 	Describe func(workload.Platform)
+	// Scheduler is completed by the package that reads apps.
+	Scheduler *daemon.Scheduler
 }

@@ -103,13 +103,18 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 	if c.Election.Clients != nil {
 		ro.d.Service.Caches = c.Election.Clients.Group
 	}
+	workDir := daemon.FlagFile(d.From.Layout().MasterDir + "/work_dir")
 	if d.Flags["registry"].Value != "in_memory" {
-		ro.d.Service = ro.d.Service.With(state.Store(c.mastersGroup()), c.in.World.Name)
+		atStart := workDir
+		if d.Foreign {
+			atStart = steps.File{}
+		}
+		store := state.Store(c.mastersGroup(), daemon.Listener{Service: d.Service}.Process(), atStart)
+		ro.d.Service = ro.d.Service.With(store, c.in.World.Name)
 	}
 	ro.libraries()
 	svc, _ := c.run(r, ro)
 	svc.In = append(svc.In, c.mastersRestarted())
-	workDir := daemon.FlagFile(d.From.Layout().MasterDir + "/work_dir")
 	svc.Refuse = func(facts map[string]plan.Facts) string {
 		return cmp.Or(state.LosesLog(facts[n.Host.Name], d.Service, workDir, c.othersServe(n, facts)), c.tooOld(facts))
 	}
@@ -130,6 +135,7 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 	}
 	ro := c.newRole(r, &g.Daemons, n)
 	ro.is, ro.gate, ro.before = state, c.agentGate(n, g, window), []string{c.mastersReady()}
+	ro.d.Service.Worker = state.Worker(string(c.in.Addr), c.mastersGroup(), g.Service, g.Foreign)
 	switch {
 	case g.NeedsEngine:
 		ro.d.Add("docker_there", dockerThere{})
@@ -210,6 +216,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	}
 	d.RestartOn(flagDir)
 	d.Service.Settle = settle
+	d.Service.Peers = c.peers(ro, flags.Dir)
 
 	process := daemon.Daemon{Service: d.Service.Service, Role: ro.is, Foreign: ro.Foreign, Flags: flagDir.Key(),
 		Dirs: []string{flags.Dir}, Plain: c.Plain(ro.Daemons), Host: c.Preflight(ro.Daemons, ro.node),

@@ -72,6 +72,7 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	if t := b.TLS; t != nil && !t.Only.V && len(f.Instances) > 1 {
 		ds = append(ds, diag.Warnf(t.Range, "HTTPS works on the leader only", "While the plain port is open, instances that don't lead can't pass on requests that came by HTTPS. Set only = true to close it.")...)
 	}
+	f.Scheduler = scheduler(f.API)
 	x := f.Expand(in)
 	h := &Handle{Name: string(in.Addr), API: f.API, Hosts: f.Hosts(), Version: f.Version, Ready: f.Ready(), jobs: &jobs{}}
 	if h.API.Proxied = true; f.Mesos != nil {

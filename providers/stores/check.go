@@ -12,7 +12,6 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/plan/planner"
-	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/backup"
 )
 
@@ -22,13 +21,13 @@ func refuse(summary, format string, args ...any) diag.List {
 
 // Select returns the copies of a backup that are below targets, or all of them without targets. It
 // refuses a backup that doesn't fit the configuration.
-func Select(f *backup.File, d *plan.Desired, targets []string) (copies map[string]*steps.Upload, ds diag.List) {
+func Select(f *backup.File, d *plan.Desired, targets []string) (copies map[string]*Copy, ds diag.List) {
 	if f.Configuration != d.Name {
 		return nil, refuse("Backup of another configuration", "%s is a backup of the configuration %q, but this "+
 			"one is %q. Nothing was changed. If only the directory was renamed, set name in the clusterform block.",
 			f.Name, f.Configuration, d.Name)
 	}
-	copies = map[string]*steps.Upload{}
+	copies = map[string]*Copy{}
 	declared, unused := Of(d), slices.Clone(targets)
 	var names []string
 	for _, e := range f.Of(backup.Data) {
@@ -52,7 +51,8 @@ func Select(f *backup.File, d *plan.Desired, targets []string) (copies map[strin
 				e.Name, e.Host, e.Address)...)
 			continue
 		}
-		copies[e.Name] = f.Upload(e)
+		ds = append(ds, Findings(e)...)
+		copies[e.Name] = &Copy{e, f.Upload(e)}
 		gone := slices.DeleteFunc(slices.Clone(e.Members), func(h string) bool {
 			return slices.Contains(members.Hosts(), h)
 		})
@@ -73,6 +73,18 @@ func Select(f *backup.File, d *plan.Desired, targets []string) (copies map[strin
 			f.Name, strings.Join(slices.Sorted(maps.Keys(declared)), ", "))...)
 	}
 	return copies, ds
+}
+
+// Findings reports what the check of a copy has found.
+func Findings(e backup.Entry) diag.List {
+	if e.Report.Damage != nil {
+		return diag.Errorf(diag.Range{}, "Backup can't be used", "%s. Use another backup. The other data of this one "+
+			"can be restored with -target.", diag.Capitalize(backup.DamageError{Entry: e}.Error()))
+	}
+	if e.Report.Doubt != "" && e.Version == "" { // otherwise the server was asked for its directories
+		return diag.Warnf(diag.Range{}, "Backup may be incomplete", "%s: %s", e.Name, e.Report.Doubt)
+	}
+	return nil
 }
 
 // Foreign refuses the backup of another cluster whose configuration has the same name. That is the
@@ -115,6 +127,12 @@ func (r Restore) Unsafe(declared *plan.Desired, p *planner.Plan) (ds diag.List) 
 			ds = append(ds, refuse("Refused as unsafe", "A restore of %s needs all members, or one could come back "+
 				"with other data. Unreachable: %s. Bring these hosts back, or replace them in the configuration.",
 				name, strings.Join(lost, ", "))...)
+		}
+	}
+	for _, host := range p.Lanes {
+		if _, isHost := declared.Members[host]; isHost && r.Facts[host] == nil && p.Unreachable[host] == "" {
+			ds = append(ds, refuse("Refused as unsafe", "Host %s didn't answer at first, so its settings and volumes "+
+				"are unknown. Run the same command again.", host)...)
 		}
 	}
 	for _, it := range p.Items {

@@ -2,7 +2,8 @@
 // a few operations on one member. A restore edits what a configuration asks for, so that an
 // ordinary plan stops the daemons, replaces their data and starts them together.
 //
-// It must not import the provider of any particular daemon. Start reading at Of, then restore.go.
+// It must not import the provider of any particular daemon. Start reading at Of, then restore.go. installed.go
+// says what a restore leaves alone, workloads.go and volumes.go what it costs, and recovery.go when it is over.
 package stores
 
 import (
@@ -23,6 +24,8 @@ type Member struct {
 	Host string
 	// Archive is the file on the host that Pack writes.
 	Archive steps.File
+	// Replica is set in the result of Sources.
+	daemon.Replica
 }
 
 // Members are all members of one store.
@@ -34,7 +37,7 @@ func Of(d *plan.Desired) map[string]Members {
 	for _, r := range d.Resources {
 		if s, ok := r.Spec.(daemon.Service); ok && s.Store != nil {
 			archive := steps.File{Path: own(d.Name, "copy-"+s.Name+".tar.gz"), Digest: true}
-			out[s.Store.Name] = append(out[s.Store.Name], Member{s.Store, r.Lane, archive})
+			out[s.Store.Name] = append(out[s.Store.Name], Member{Store: s.Store, Host: r.Lane, Archive: archive})
 		}
 	}
 	return out
@@ -52,22 +55,42 @@ func (ms Members) Hosts() (hosts []string) {
 	return hosts
 }
 
-// Source chooses the member to copy, by the facts of the hosts that were read.
-func (ms Members) Source(facts map[string]plan.Facts) (best Member, err error) {
-	highest, reasons := 0, ""
+// Sources returns the members that can be copied, the best first, with the directories that their servers use. facts
+// are those of the hosts that were read.
+func (ms Members) Sources(facts map[string]plan.Facts) (sources Members, err error) {
+	var reasons strings.Builder
+	var last uint64
 	for _, m := range ms {
-		rank, why := 0, "the host can't be read"
+		m.Replica = daemon.Replica{Why: "the host can't be read"}
 		if f, read := facts[m.Host]; read {
-			rank, why = m.Current(f)
+			m.Replica = m.Read(f)
 		}
-		if reasons += "\n    " + m.Host + ": " + why; rank > highest {
-			best, highest = m, rank
+		fmt.Fprintf(&reasons, "\n    %s: %s", m.Host, m.Why)
+		if m.Rank > 0 {
+			m.Store = within(m.Store, m.InUse, m.AtStart)
+			last = max(last, m.Last)
+			sources = append(sources, m)
 		}
 	}
-	if highest == 0 {
-		return best, fmt.Errorf("no member of %s is known to have all data:%s", ms[0].Name, reasons)
+	if len(sources) == 0 {
+		return nil, fmt.Errorf("no member of %s is known to have all data:%s", ms[0].Name, &reasons)
 	}
-	return best, nil
+	for i := range sources {
+		sources[i].Last = last // a member that lags must not pass
+	}
+	slices.SortStableFunc(sources, func(a, b Member) int { return b.Rank - a.Rank })
+	return sources, nil
+}
+
+// within returns a store with the first directories that are known, or else the declared ones.
+func within(s *daemon.Store, candidates ...map[string]string) *daemon.Store {
+	found := *s
+	for _, dirs := range slices.Backward(candidates) {
+		if dirs != nil {
+			found.Dirs = dirs
+		}
+	}
+	return &found
 }
 
 // appended copies a file that a daemon appends to. Daemons fill their logs with zeros in advance, so

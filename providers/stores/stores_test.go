@@ -62,6 +62,7 @@ echo 3 >disk/log; ln -s ../../disk "new/it's/l"`, nil)
 	from := &daemon.Store{Dirs: map[string]string{"data": dir + "/old/d", "log": dir + "/old/l"},
 		Copy: `cp "$data"/* data/; cp "$log"/* log/`}
 	r := Restore{Begun: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
+	r.Copies = map[string]*Copy{"": {}}
 	r.Created = r.Begun.Add(-time.Minute)
 	for _, c := range []struct{ data, log, want string }{
 		{"new/one/d", "new/one/d", "new/one/d/age:60 new/one/d/log:2 new/one/d/snapshot:1"},
@@ -155,7 +156,7 @@ func TestForeign(t *testing.T) {
 }
 
 func TestUnsafe(t *testing.T) {
-	r := Restore{Copies: map[string]*steps.Upload{"zookeeper.main": {}}}
+	r := Restore{Copies: map[string]*Copy{"zookeeper.main": {}}}
 	drains := &planner.Item{Resource: &plan.Resource{},
 		Change: plan.Change{Risk: plan.Risk{Level: plan.Drains, Tasks: 2}}}
 	for want, p := range map[string]*planner.Plan{

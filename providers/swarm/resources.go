@@ -81,7 +81,9 @@ func (s *Swarm) nodeResources(in *providers.Instance, e *docker.Engine, n Node) 
 	var triggers []string
 	if service := e.Service(n.Name); service != nil {
 		if triggers = []string{service.Key()}; n.Manager {
-			service.Spec = service.Spec.(daemon.Service).With(m.store(e), in.World.Name)
+			engine := service.Spec.(daemon.Service).With(m.store(e), in.World.Name)
+			engine.Scheduler = m.scheduler()
+			service.Spec = engine
 		}
 	}
 	last := d.Add("node", m, after, plan.Departed("", n.Name))

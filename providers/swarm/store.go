@@ -6,6 +6,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/docker"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // copyRaft copies the state of a running manager: its certificates with the key of the raft log, the
@@ -36,22 +37,11 @@ const unlocked = `! grep -q ENCRYPTED "$swarm/certificates/swarm-node.key" ||
 // host can get it.
 func (m member) store(e *docker.Engine) daemon.Store {
 	s := daemon.Store{
-		Name: m.Swarm.Name, Dirs: map[string]string{"swarm": path.Join(e.DataRoot, "swarm")},
-		Ask: m.local("/nodes"), Copy: copyRaft, Prepare: unlocked, Address: m.Address,
+		Name: m.Swarm.Name, Dirs: storeDirs(e.DataRoot),
+		Read: m.replica, Copy: copyRaft, Prepare: unlocked, Address: m.Address,
 		Started: []plan.Operation{operator{m, m.API()}.force()},
-		Current: func(f plan.Facts) (int, string) {
-			all, err := Read[nodes](f, m.local("/nodes"))
-			me, _ := all.find(func(n node) bool { return n.address() == m.Address && n.reachable() })
-			switch {
-			case err != nil:
-				return 0, err.Error()
-			case me.leads():
-				return 2, ""
-			case me.ID != "":
-				return 1, ""
-			}
-			return 0, "no reachable manager has the address " + m.Address + "; correct it in addresses"
-		},
+		Queries: []plan.Query{m.local("/nodes"), m.local("/info"), m.local("/services"), writtenRoot},
+		Repair:  "Don't restart these managers: they may have the data only in memory.",
 		Loses: "Services, secrets, configs and nodes go back to the backup, and the swarm ends the tasks that " +
 			"started since then. Containers on the manager stop.",
 	}
@@ -59,4 +49,39 @@ func (m member) store(e *docker.Engine) daemon.Store {
 		s.Caveat = withAutolock
 	}
 	return s
+}
+
+var writtenRoot = steps.Output{Script: `sed -n 's/.*"data-root" *: *"\([^"]*\)".*/\1/p' /etc/docker/daemon.json`}
+
+func storeDirs(dataRoot string) map[string]string {
+	if !path.IsAbs(dataRoot) {
+		return nil
+	}
+	return map[string]string{"swarm": path.Join(dataRoot, "swarm")}
+}
+
+func (m member) replica(f plan.Facts) daemon.Replica {
+	engine, _ := Read[struct{ DockerRootDir, ServerVersion string }](f, m.local("/info"))
+	written, _ := writtenRoot.In(f)
+	r := daemon.Replica{InUse: storeDirs(engine.DockerRootDir), AtStart: storeDirs(written.String()),
+		Version: engine.ServerVersion}
+	for _, list := range []string{"/nodes", "/services"} {
+		objects, _ := Read[[]struct{ Version version }](f, m.local(list))
+		for _, o := range objects {
+			r.Last = max(r.Last, o.Version.Index) // that of the entry which wrote it
+		}
+	}
+	all, err := Read[nodes](f, m.local("/nodes"))
+	me, _ := all.find(func(n node) bool { return n.address() == m.Address && n.reachable() })
+	switch {
+	case err != nil:
+		r.Why = err.Error()
+	case me.leads():
+		r.Rank = 2
+	case me.ID != "":
+		r.Rank = 1
+	default:
+		r.Why = "no reachable manager has the address " + m.Address + "; correct it in addresses"
+	}
+	return r
 }

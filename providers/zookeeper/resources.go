@@ -54,6 +54,9 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	}
 	d.Service.Role = voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me)}
 	d.Service = d.Service.With(e.store(string(in.Addr), me), in.World.Name)
+	d.Service.Peers = daemon.Peers{confDir + "/zoo.cfg": func(text string) string {
+		return withServers(text, string(e.zooCfgOf(me)))
+	}}
 	given := e.readStores(in, d)
 	d.Run("service")
 

@@ -1,8 +1,17 @@
 package zookeeper
 
 import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"path"
+	"regexp"
+	"strconv"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/backup/inspect"
 )
 
 // copyData copies the two newest snapshots, because the server may still be writing the newest, and
@@ -38,17 +47,102 @@ const raiseEpoch = `epoch=0
 for f in acceptedEpoch currentEpoch; do printf %d "$((epoch + age + 1000))" >"$data/$f"; done
 `
 
-// store describes the data of a server. Followers may lag, so a backup prefers the leader.
+// addSnapshot gives a copy without a complete snapshot the empty one, from which its logs begin. Servers from 3.5.3 on
+// need that; see trustEmpty.
+const addSnapshot = `for f in "$data"/snapshot.*; do
+  case $f in *.gz | *.snappy) empty= ;; esac
+  [ ! -f "$f" ] || [ "$(tail -c 5 "$f" | od -An -tx1 | tr -d ' ')" != 000000012f ] || empty=
+done
+[ -z "$empty" ] || echo "$empty" | base64 -d >"$data/snapshot.0"
+`
+
+// places asks zoo.cfg where a server keeps its data and listens. The rest of the file may be secret.
+var places = steps.Output{Script: `sed -nE 's/^[ \t]*(dataDir|dataLogDir|clientPort)[ \t:=]+/\1=/p' ` +
+	confDir + "/zoo.cfg"}
+
+var (
+	lastZxid      = regexp.MustCompile(`(?m)^Zxid: 0x([0-9a-f]+)`)
+	serverVersion = regexp.MustCompile(`(?m)^Zookeeper version: (\d+\.\d+\.\d+)`)
+)
+
+// conf asks a server for the settings that it runs with. Its whitelist may lack the word.
+func conf(address string) steps.TCP { return steps.TCP{Address: address, Send: "conf"} }
+
+// store describes the data of a server.
 func (e *ensemble) store(name string, me member) daemon.Store {
-	dirs, own := versionDirs(e.dataDir, e.dataLogDir), srvr(me.client)
+	installed := steps.Package{Name: e.pkg}
+	declared := storeDirs(e.dataDir, e.dataLogDir)
 	return daemon.Store{
-		Name: name, Dirs: map[string]string{"data": dirs[0], "log": dirs[len(dirs)-1]},
-		Ask: own, Copy: copyData, Prepare: raiseEpoch,
-		Current: func(f plan.Facts) (int, string) {
-			a, _ := own.In(f)
-			return map[Mode]int{Leader: 2, Standalone: 2, Follower: 1}[ParseMode(a.Answer)], lastSeen(a)
+		Name: name, Dirs: declared, Copy: copyData,
+		Prepare: "empty=" + base64.StdEncoding.EncodeToString(inspect.EmptySnapshot()) + "\n" + addSnapshot + raiseEpoch,
+		Queries: []plan.Query{srvr(me.client), conf(me.client), places, installed},
+		Read:    func(f plan.Facts) daemon.Replica { return readReplica(f, me.client) },
+		Empty: func(q *plan.Inquiry, lane string) bool {
+			data, _ := hasData(q.Known[lane], versionDirs(e.dataDir, e.dataLogDir))
+			return !data
 		},
+		Rejects: func(f plan.Facts, version string) string {
+			have, _ := installed.In(f)
+			return cmp.Or(tooOldFor(have.Version, version), e.otherClientPort(f))
+		},
+		Membership: func(r *plan.Resource) bool {
+			_, is := r.Spec.(myID)
+			return is && r.Lane == me.host
+		},
+		Repair: "Don't restart these servers: they may have the data only in memory. Add a server, which gets its " +
+			"data from the leader, or wait for the next snapshot.",
 		Loses: "Everything that was written to ZooKeeper since the backup is lost. Frameworks that keep their " +
-			"state there forget newer apps and jobs, and kill the tasks that started since the backup.",
+			"state there forget newer apps and jobs, kill newer tasks, and destroy newer persistent volumes.",
 	}
+}
+
+func storeDirs(dataDir, logDir string) map[string]string {
+	if !path.IsAbs(dataDir) {
+		return nil
+	}
+	dirs := versionDirs(dataDir, logDir)
+	return map[string]string{"data": dirs[0], "log": dirs[len(dirs)-1]}
+}
+
+// readReplica prefers the leader, because followers may lag.
+func readReplica(f plan.Facts, address string) daemon.Replica {
+	status, _ := srvr(address).In(f)
+	r := daemon.Replica{Why: lastSeen(status)}
+	r.Rank = map[Mode]int{Leader: 3, Follower: 2, Standalone: 1}[ParseMode(status.Answer)]
+	if found := serverVersion.FindSubmatch(status.Answer); found != nil {
+		r.Version = string(found[1])
+	}
+	if found := lastZxid.FindSubmatch(status.Answer); found != nil {
+		// A new leader reports the start of its epoch, which is in no log.
+		if zxid, _ := strconv.ParseUint(string(found[1]), 16, 64); uint32(zxid) > 0 {
+			r.Last = zxid
+		}
+	}
+	file, _ := places.In(f)
+	written := keysIn(file.Stdout)
+	r.AtStart = storeDirs(written["dataDir"], written["dataLogDir"])
+	answer, _ := conf(address).In(f)
+	if running := keysIn(answer.Answer); running["dataLogDir"] != "" { // both end with version-2
+		r.InUse = storeDirs(path.Dir(running["dataDir"]), path.Dir(running["dataLogDir"]))
+	}
+	return r
+}
+
+// tooOldFor refuses data with the kinds of transactions that came with 3.5, such as containers.
+func tooOldFor(installed, copied string) string {
+	if copied == "" || !since(copied, "3.5.0") || since(installed, "3.5.0") {
+		return ""
+	}
+	return fmt.Sprintf("The backup is of ZooKeeper %s, and the installed version %s may not load it. "+
+		"Upgrade the servers first, or restore onto new hosts.", copied, installed)
+}
+
+func (e *ensemble) otherClientPort(f plan.Facts) string {
+	file, _ := places.In(f)
+	port := keysIn(file.Stdout)["clientPort"]
+	if port == "" || port == strconv.Itoa(e.clientPort) {
+		return ""
+	}
+	return fmt.Sprintf("The server has the client port %s, and a restore changes no settings. "+
+		"Set client_port = %[1]s until the restore is done.", port)
 }

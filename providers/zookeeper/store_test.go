@@ -4,6 +4,9 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
 )
 
 func TestCopyHasTwoSnapshotsAndTheirLogs(t *testing.T) {
@@ -23,5 +26,53 @@ appended() { cp "$@"; }
 		if got := strings.Join(strings.Fields(string(out)), " "); err != nil || got != want {
 			t.Errorf("of %s, the copy has %s: %v", files, got, err)
 		}
+	}
+}
+
+func TestCopyWithoutASnapshotGetsTheEmptyOne(t *testing.T) {
+	for first, want := range map[string]string{
+		":": "snapshot.0", "echo cut >snapshot.9": "snapshot.0 snapshot.9",
+		`printf '\0\0\0\1/' >snapshot.9`: "snapshot.9",
+	} {
+		prepare := (&ensemble{}).store("", member{}).Prepare
+		cmd := exec.Command("sh", "-ec", first+"; data=. age=0\n"+prepare+"echo snapshot.*")
+		cmd.Dir = t.TempDir()
+		if out, err := cmd.CombinedOutput(); err != nil || string(out) != want+"\n" {
+			t.Errorf("after %s, the copy has %s: %v", first, out, err)
+		}
+	}
+}
+
+func TestReplica(t *testing.T) {
+	for zxid, last := range map[string]uint64{"0x20000001f": 0x20000001f, "0x300000000": 0} {
+		status := "Zookeeper version: 3.4.8-1\nZxid: " + zxid + "\nMode: leader\n"
+		r := readReplica(plan.Facts{
+			srvr("a").Key(): steps.TCPFact{Answer: []byte(status)},
+			conf("a").Key(): steps.TCPFact{Answer: []byte("dataDir=/d/version-2\ndataLogDir=/l/version-2\n")},
+			places.Key():    steps.OutputFact{Stdout: []byte("dataDir=/edited\n")},
+		}, "a")
+		if r.Last != last || r.Version != "3.4.8" || r.InUse["log"] != "/l/version-2" ||
+			r.AtStart["log"] != "/edited/version-2" {
+			t.Errorf("got %+v", r)
+		}
+	}
+	if tooOldFor("3.4.8-1", "3.8.0") == "" || tooOldFor("3.8.0-11", "3.4.8") != "" || tooOldFor("3.4.8-1", "") != "" {
+		t.Error("only a known later version is refused")
+	}
+}
+
+func TestPeersChangeOnlyServers(t *testing.T) {
+	correct := Peers([]string{"file"}, "zk://new:login@a:2181,b:2181/mesos")["file"]
+	for have, want := range map[string]string{
+		`A="zk://old:login@c:2181/mesos" B=zk://c/other`: `A="zk://old:login@a:2181,b:2181/mesos" B=zk://c/other`,
+		"zk://b:1,a:1/mesos\n":                           "zk://b:1,a:1/mesos\n",
+	} {
+		if got := correct(have); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	got := withServers("server.1=c:1:2\ntickTime=1", "tickTime=2\nserver.1=a:1:2\n")
+	if got != "tickTime=1\nserver.1=a:1:2\n" {
+		t.Errorf("got %s", got)
 	}
 }

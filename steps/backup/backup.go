@@ -2,7 +2,7 @@
 // begins with a manifest. docs/reference/formats.md describes it.
 //
 // The package streams all content and writes nothing unencrypted. It knows no daemon: package
-// providers/stores makes and restores the copies. Start reading at Manifest.
+// providers/stores makes and restores the copies, and inspect checks them. Start reading at Manifest.
 package backup
 
 import (
@@ -20,6 +20,9 @@ import (
 	"time"
 
 	"filippo.io/age"
+
+	"github.com/clusterform/clusterform/steps/backup/census"
+	"github.com/clusterform/clusterform/steps/backup/inspect"
 )
 
 // Format is the version of the format that this program writes. It rejects newer ones.
@@ -62,6 +65,20 @@ type Entry struct {
 	Address string `json:"address,omitempty"`
 	// ID is that of the ledger.
 	ID string `json:"id,omitempty"`
+	// Version is that of the server, and Last the last transaction that the members had before the copy.
+	Version string `json:"version,omitempty"`
+	Last    uint64 `json:"last_transaction,omitempty,string"`
+	// Workloads are by the address of their scheduler. One that is missing wasn't recorded.
+	Workloads map[string][]census.Workload `json:"workloads,omitempty"`
+	// Report is set when the data was written or opened.
+	Report inspect.Report `json:"-"`
+}
+
+// DamageError says that a server wouldn't load all data of an entry.
+type DamageError struct{ Entry }
+
+func (e DamageError) Error() string {
+	return fmt.Sprintf("the copy of %s from %s is damaged: %v", e.Name, e.Host, e.Report.Damage)
 }
 
 func (e Entry) path() string {
@@ -83,9 +100,9 @@ func (m Manifest) Of(kind Kind) (out []Entry) {
 
 // Writer is a backup that isn't complete yet. Its file gets its name when Write succeeds.
 type Writer struct {
-	name  string
-	file  *os.File
-	plain io.WriteCloser
+	name string
+	file *os.File
+	to   []age.Recipient
 }
 
 // Create begins a backup. It never replaces a file: that could be the last good backup.
@@ -97,12 +114,20 @@ func Create(name string, to []age.Recipient) (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Writer{name: name, file: file}
-	if w.plain, err = age.Encrypt(file, to...); err != nil {
+	w := &Writer{name: name, file: file, to: to}
+	if _, err := w.begin(); err != nil {
 		w.Close()
 		return nil, err
 	}
 	return w, nil
+}
+
+// begin empties the file, and returns the writer of its content.
+func (w *Writer) begin() (io.WriteCloser, error) {
+	if err := w.file.Truncate(0); err != nil {
+		return nil, err
+	}
+	return age.Encrypt(io.NewOffsetWriter(w.file, 0), w.to...)
 }
 
 // Close removes a backup that wasn't completed.
@@ -113,14 +138,21 @@ func (w *Writer) Close() {
 }
 
 // Write completes the backup. It checks the content of each entry as Open does, so that it never
-// writes a backup that can't be opened.
+// writes a backup that can't be opened. After a DamageError, it may be called again with another copy.
 func (w *Writer) Write(m Manifest, content func(Entry) io.ReadCloser) error {
 	m.Format = Format
 	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return err
 	}
-	archive := tar.NewWriter(w.plain)
+	if len(text) > largestManifest {
+		return errors.New("the list of its tasks is too long")
+	}
+	plain, err := w.begin()
+	if err != nil {
+		return err
+	}
+	archive := tar.NewWriter(plain)
 	begin := func(name string, size int64) error {
 		return archive.WriteHeader(&tar.Header{Name: name, Size: size, Mode: 0o600, ModTime: m.Created})
 	}
@@ -130,17 +162,21 @@ func (w *Writer) Write(m Manifest, content func(Entry) io.ReadCloser) error {
 	if _, err := archive.Write(text); err != nil {
 		return err
 	}
-	for _, e := range m.Entries {
+	for i := range m.Entries {
+		e := &m.Entries[i]
 		if err := begin(e.path(), e.Size); err != nil {
 			return err
 		}
-		from := content(e)
+		from := content(*e)
 		err := e.check(io.TeeReader(from, archive))
 		if from.Close(); err != nil {
 			return fmt.Errorf("the copy of %s from %s: %w", e.Name, e.Host, err)
 		}
+		if e.Report.Damage != nil {
+			return DamageError{*e}
+		}
 	}
-	for _, finish := range []func() error{archive.Close, w.plain.Close, w.file.Sync} {
+	for _, finish := range []func() error{archive.Close, plain.Close, w.file.Sync} {
 		if err := finish(); err != nil {
 			return err
 		}
@@ -155,12 +191,12 @@ func (w *Writer) Write(m Manifest, content func(Entry) io.ReadCloser) error {
 	return w.file.Close()
 }
 
-// check reads the content of an entry to its end.
-func (e Entry) check(content io.Reader) error {
+// check reads the content of an entry to its end, and sets its Report.
+func (e *Entry) check(content io.Reader) (err error) {
 	sum := sha256.New()
 	content = io.TeeReader(content, sum)
 	if e.Kind == Data {
-		if err := checkCopy(content); err != nil {
+		if e.Report, err = inspect.Copy(content, e.Last); err != nil {
 			return err
 		}
 	}

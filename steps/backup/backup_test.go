@@ -177,3 +177,29 @@ func TestMemoryDoesNotGrowWithTheContent(t *testing.T) {
 	}
 	runtime.KeepAlive(content)
 }
+
+// The release before backups were checked as data made this one, of a real ZooKeeper. Never write it again.
+func TestReleasedBackupIsCheckedAsData(t *testing.T) {
+	passphrase := strings.TrimSpace(string(check(os.ReadFile("testdata/passphrase"))))
+	keys := []age.Identity{check(age.NewScryptIdentity(passphrase))}
+	f := check(Open("testdata/quickstart.backup", keys, func(Entry) error { return nil }))
+	defer f.Close()
+	e := f.Of(Data)[1]
+	if r := e.Report; r.Damage != nil || r.Checked != "transactions up to 0x3f" || len(r.IDs) == 0 {
+		t.Fatalf("the report is %+v", r)
+	}
+
+	// The writer rejects a copy that ends too early, and then takes another.
+	name := filepath.Join(t.TempDir(), "new")
+	w := check(Create(name, []age.Recipient{key().Recipient()}))
+	defer w.Close()
+	for _, e.Last = range []uint64{0x40, 0x3f} {
+		err := w.Write(Manifest{Configuration: "prod", Entries: []Entry{e}}, func(Entry) io.ReadCloser {
+			return io.NopCloser(io.NewSectionReader(f.plain, f.Upload(e).At, e.Size))
+		})
+		if _, damaged := errors.AsType[DamageError](err); damaged != (e.Last == 0x40) {
+			t.Fatalf("with the last transaction %#x: %v", e.Last, err)
+		}
+	}
+	check(open(name)).Close()
+}

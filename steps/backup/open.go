@@ -2,22 +2,19 @@ package backup
 
 import (
 	"archive/tar"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"strings"
 
 	"filippo.io/age"
 
 	"github.com/clusterform/clusterform/steps"
 )
 
-// largestManifest limits the memory for a manifest. An entry takes about 250 bytes.
-const largestManifest = 16 << 20
+// largestManifest limits the memory for a manifest. An entry or a task takes about 250 bytes.
+const largestManifest = 128 << 20
 
 var (
 	// ErrWrongKey says that none of the identities opens a backup.
@@ -36,7 +33,8 @@ type File struct {
 	at    map[string]int64 // where the entries begin in plain, by path
 }
 
-// Open decrypts a backup and verifies all of it. progress is called before each entry.
+// Open decrypts a backup and verifies all of it. progress is called before each entry. Damage within the data of a
+// store is no error, because the other stores can be restored: see Entry.Report.
 func Open(name string, keys []age.Identity, progress func(Entry) error) (*File, error) {
 	file, err := os.Open(name)
 	if err != nil {
@@ -81,8 +79,9 @@ func (f *File) read(keys []age.Identity, progress func(Entry) error) error {
 	if err := f.readManifest(archive); err != nil {
 		return err
 	}
-	for _, e := range f.Entries {
-		if err := progress(e); err != nil {
+	for i := range f.Entries {
+		e := &f.Entries[i]
+		if err := progress(*e); err != nil {
 			return err
 		}
 		h, err := archive.Next()
@@ -121,32 +120,4 @@ func (f *File) readManifest(archive *tar.Reader) error {
 		return errors.New("it is damaged: its manifest has no format or no configuration")
 	}
 	return nil
-}
-
-// checkCopy reads the copy of a store. Root unpacks it on hosts, so it may contain only directories
-// and regular files, and no path may lead out of it.
-func checkCopy(content io.Reader) error {
-	unzipped, err := gzip.NewReader(content)
-	if err != nil {
-		return err
-	}
-	archive, files := tar.NewReader(unzipped), 0
-	for {
-		h, err := archive.Next()
-		switch {
-		case err == io.EOF && files == 0:
-			return errors.New("the copy is empty")
-		case err == io.EOF:
-			_, err = io.Copy(io.Discard, unzipped) // gzip's checksum is at its end
-			return err
-		case err != nil:
-			return err
-		case !fs.ValidPath(strings.TrimSuffix(h.Name, "/")):
-			return fmt.Errorf("the path %q leads out of the copy", h.Name)
-		case h.Typeflag == tar.TypeReg && h.Mode&0o6000 == 0:
-			files++
-		case h.Typeflag != tar.TypeDir:
-			return fmt.Errorf("%q isn't a plain file or directory", h.Name)
-		}
-	}
 }

@@ -93,7 +93,8 @@ func (m *Marathon) launch(i *instance, resources []task.Resource) task.Info {
 	for _, f := range a.Fetch {
 		uris = append(uris, task.URI{Value: f.URI, Executable: f.Executable, Extract: f.Extract, OutputFile: f.DestPath})
 	}
-	command := object{"shell": a.Cmd != "", "value": a.Cmd, "user": a.User, "uris": uris, "environment": object{"variables": variables}}
+	command := object{"shell": a.Cmd != "", "value": a.Cmd, "user": a.User, "uris": uris,
+		"environment": object{"variables": variables}}
 	if len(a.Args) > 0 {
 		command["value"], command["arguments"] = a.Args[0], a.Args
 	}

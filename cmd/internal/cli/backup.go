@@ -11,6 +11,7 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/stores"
 	"github.com/clusterform/clusterform/steps/backup"
 )
 
@@ -26,8 +27,9 @@ registry of the Mesos masters, the raft log of swarms, the etcd of Kubernetes, a
 ledgers of all hosts. Nothing stops. The file is always encrypted with age: give public
 keys, or a passphrase in a file or in the variable ` + passphraseVariable + `.
 
-backup locks the hosts that have such data. It writes no file unless it gets all
-data, and never replaces an existing file.`,
+backup locks the hosts that have such data. It checks each copy, and passes over a member
+whose files are damaged. It writes no file unless it gets all data, and never replaces
+an existing file.`,
 		Example: `  clusterform backup -recipients-file=operators.txt          writes NAME-TIME.backup
   clusterform backup -passphrase-file=pass -out=prod.backup
   clusterform backup verify -identity=key.txt prod.backup`}
@@ -69,8 +71,9 @@ func (a *app) backupVerify() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{Use: "verify FILE", Short: "Checks that a backup can be opened and is complete",
 		Args: argsBetween(1, 1, "the file of a backup"),
-		Long: `Decrypts a backup in memory, checks its format and the digest of everything in it,
-and lists its content. It needs no configuration and contacts no host.`,
+		Long: `Decrypts a backup in memory, checks the digest of everything in it, and lists its
+content. It reads the logs and snapshots as their servers would: checksums, gaps and the
+last transaction. It needs no configuration and contacts no host.`,
 		Example: `  clusterform backup verify -identity=key.txt prod.backup
   clusterform backup verify -passphrase-file=pass -json prod.backup`}
 	keys.registerIdentities(c.Flags())
@@ -81,6 +84,12 @@ and lists its content. It needs no configuration and contacts no host.`,
 			return a.fail(ds)
 		}
 		defer file.Close()
+		for _, e := range file.Of(backup.Data) {
+			ds = append(ds, stores.Findings(e)...)
+		}
+		if code := a.fail(ds); ds.HasErrors() {
+			return code
+		}
 		a.out.PrintBackup("Verified", args[0], file.Manifest, asJSON)
 		return exitOK
 	})
@@ -99,8 +108,9 @@ planes, gives each member the data of the backup, and starts them together. New 
 are installed on the way, and agents and workers get their addresses. The replaced data
 stays on each host, beside the new data. A swarm is restored onto a single manager.
 
-Tasks keep running, but the platforms end those that started after the backup.
-restore removes nothing and leaves apps as the backup has them: run plan afterwards.
+Installed daemons keep their settings. The plan names the apps and jobs that end, come
+back or restart, and restore waits until the apps serve. Persistent volumes that are
+newer than the backup are set aside, or need -allow=data-loss. Run plan afterwards.
 After any interruption, run the same command again.`,
 		Example: `  clusterform restore -identity=key.txt prod.backup
   clusterform restore -passphrase-file=pass -target=zookeeper.main prod.backup`}

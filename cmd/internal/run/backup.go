@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -48,14 +49,13 @@ func (s *Session) Backup(ctx context.Context, to *backup.Writer, lockTimeout tim
 	defer removeCopies(ctx, all, locked)
 	m.Created = time.Now().UTC().Truncate(time.Second)
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
-		e, err := s.pack(ctx, sources[name], locked[sources[name].Host])
-		if err != nil {
-			return m, Ended(ctx, diag.List{HostProblem(e.Host, fmt.Errorf("the copy of %s failed: %w", name, err))})
+		e, more := s.copyNext(ctx, sources[name], locked)
+		if ds = append(ds, more...); ds.HasErrors() {
+			return m, Ended(ctx, ds)
 		}
-		if caveat := sources[name].Caveat; caveat != "" {
+		if caveat := all[name][0].Caveat; caveat != "" {
 			ds = append(ds, diag.Warnf(diag.Range{}, "Backup is of limited use", "%s: %s", name, caveat)...)
 		}
-		e.Members = all[name].Hosts()
 		m.Entries = append(m.Entries, e)
 	}
 	ledgers, unread := s.ledgers(ctx, &m)
@@ -66,23 +66,66 @@ func (s *Session) Backup(ctx context.Context, to *backup.Writer, lockTimeout tim
 	if ds.HasErrors() || ctx.Err() != nil {
 		return m, Ended(ctx, append(ds, Problems(ctx.Err(), "Backup failed")...))
 	}
-	err := to.Write(m, func(e backup.Entry) io.ReadCloser {
+	content := func(e backup.Entry) io.ReadCloser {
 		if e.Kind == backup.Ledger {
 			return io.NopCloser(bytes.NewReader(ledgers[e.Host]))
 		}
-		return s.download(ctx, on, e, sources[e.Name].Archive.Path)
-	})
-	return m, Ended(ctx, append(ds, Problems(err, "Backup failed")...))
+		return s.download(ctx, on, e, all[e.Name][0].Archive.Path)
+	}
+	for !ds.HasErrors() {
+		err := to.Write(m, content)
+		damaged, again := errors.AsType[backup.DamageError](err)
+		if !again {
+			return m, Ended(ctx, append(ds, Problems(err, "Backup failed")...))
+		}
+		e, more := s.copyNext(ctx, sources[damaged.Name], locked)
+		ds = slices.Concat(ds, passedOver(damaged), more)
+		m.Entries[slices.IndexFunc(m.Entries, func(e backup.Entry) bool { return e.Name == damaged.Name })] = e
+	}
+	return m, Ended(ctx, ds)
 }
 
-// lockSources locks the members that answer, and chooses one of each store to copy. It asks them
+// candidates are all members of a store, and those that can be copied and haven't been tried.
+type candidates struct{ all, left stores.Members }
+
+func passedOver(err error) diag.List {
+	return diag.Warnf(diag.Range{}, "Member was passed over",
+		"%s.\nCheck its disk and its data: it may not start again.",
+		diag.Capitalize(strings.TrimRight(err.Error(), ".\n")))
+}
+
+// copyNext copies a store on the next member where that succeeds.
+func (s *Session) copyNext(ctx context.Context, from *candidates, locked map[string]plan.Lane) (backup.Entry,
+	diag.List) {
+	store := from.all[0].Store
+	facts, _ := s.read(ctx, stores.CensusQueries(s.config.Desired, store.Name))
+	workloads, ds := stores.Census(s.config.Desired, store.Name, facts)
+	for len(from.left) > 0 && ctx.Err() == nil {
+		m := from.left[0]
+		from.left = from.left[1:]
+		e, err := s.pack(ctx, m, locked[m.Host])
+		if err == nil {
+			e.Members = from.all.Hosts()
+			e.Workloads = workloads
+			return e, ds
+		}
+		ds = append(ds, passedOver(fmt.Errorf("the copy of %s from %s failed: %w", m.Name, m.Host, err))...)
+	}
+	if ctx.Err() != nil {
+		return backup.Entry{}, Problems(ctx.Err(), "Backup failed")
+	}
+	return backup.Entry{}, append(ds, problem("No member to copy", "No member of %s has a good copy, so no backup "+
+		"was written. %s", store.Name, store.Repair)...)
+}
+
+// lockSources locks the members that answer, and finds those of each store to copy. It asks them
 // again under the locks, because the run that it has waited for may have changed the leaders.
 func (s *Session) lockSources(ctx context.Context, all map[string]stores.Members, o apply.Options) (
-	sources map[string]stores.Member, locked map[string]plan.Lane, ds diag.List) {
+	sources map[string]*candidates, locked map[string]plan.Lane, ds diag.List) {
 	asked := map[string][]plan.Query{}
 	for _, members := range all {
 		for _, m := range members {
-			asked[m.Host] = append(asked[m.Host], m.Ask)
+			asked[m.Host] = append(asked[m.Host], m.Queries...)
 		}
 	}
 	facts, errs := s.read(ctx, asked)
@@ -92,10 +135,11 @@ func (s *Session) lockSources(ctx context.Context, all map[string]stores.Members
 	}
 	maps.DeleteFunc(asked, func(host string, _ []plan.Query) bool { return locked[host] == nil })
 	facts, _ = s.read(ctx, asked)
-	sources = map[string]stores.Member{}
+	sources = map[string]*candidates{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		var err error
-		if sources[name], err = all[name].Source(facts); err != nil {
+		left, err := all[name].Sources(facts)
+		sources[name] = &candidates{all[name], left}
+		if err != nil {
 			ds = append(ds, problem("No member to copy", "%s\n\nNo backup was written. Run clusterform status "+
 				"to find the cause.", diag.Capitalize(err.Error()))...)
 		}
@@ -108,19 +152,20 @@ func (s *Session) lockSources(ctx context.Context, all map[string]stores.Members
 
 // pack makes the copy of a store on its host.
 func (s *Session) pack(ctx context.Context, m stores.Member, l plan.Lane) (backup.Entry, error) {
-	e := backup.Entry{Kind: backup.Data, Name: m.Name, Host: m.Host, Address: m.Address}
+	e := backup.Entry{Kind: backup.Data, Name: m.Name, Host: m.Host, Address: m.Address, Version: m.Version,
+		Last: m.Last}
 	op := m.Pack()
 	s.tell(plan.ApplyStart, e, "")
 	s.tell(plan.ApplyLine, e, op.Describe())
 	if said, err := carryOut(ctx, l, ignore, op); err != nil {
 		return e, fmt.Errorf("%w\n%s", err, said)
 	}
-	got, err := l.Read(ctx, []plan.Query{m.Archive, m.Ask})
+	got, err := l.Read(ctx, append([]plan.Query{m.Archive}, m.Queries...))
 	if err != nil {
 		return e, err
 	}
-	if rank, why := m.Current(got.Facts); rank == 0 {
-		return e, fmt.Errorf("the member lost its role meanwhile (%s). Run the same command again", why)
+	if now := m.Read(got.Facts); now.Rank == 0 {
+		return e, fmt.Errorf("the member lost its role meanwhile (%s). Run the same command again", now.Why)
 	}
 	file, _ := m.Archive.In(got.Facts)
 	e.Size, e.Digest = file.Size, file.Digest

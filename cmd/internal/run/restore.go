@@ -11,6 +11,8 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/fleet"
+	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/stores"
 	"github.com/clusterform/clusterform/steps/backup"
@@ -23,10 +25,8 @@ func (s *Session) Restore(ctx context.Context, f *backup.File, o plan.Options, h
 	defer s.mu.Unlock()
 	copies, ds := stores.Select(f, s.config.Desired, o.Targets)
 	r := stores.Restore{Copies: copies, Created: f.Created, Begun: time.Now(), Run: Holder().Run}
-	var desired *plan.Desired
 	if !ds.HasErrors() {
-		desired, o.Targets = r.Desired(s.config.Desired)
-		o.EvenIfDrained = stores.Restarted(desired)
+		_, o.Targets = r.Desired(s.config.Desired)
 		if images := s.awaited(o, false); len(images) > 0 {
 			ds = append(ds, problem("Images aren't built", "The daemons need %s. Run clusterform image build first.",
 				strings.Join(images, ", "))...)
@@ -37,7 +37,8 @@ func (s *Session) Restore(ctx context.Context, f *backup.File, o plan.Options, h
 	}
 	o.Events, how.operation = s.view.Event, "restore"
 	for again := how.Approved; ; again = false { // see pass.again
-		p, ds := s.planRestore(ctx, f, r, desired, o, how)
+		s.survey(ctx, &r)
+		p, ds := s.planRestore(ctx, f, r, o, how)
 		if ds.HasErrors() {
 			return ds
 		}
@@ -47,6 +48,10 @@ func (s *Session) Restore(ctx context.Context, f *backup.File, o plan.Options, h
 			continue
 		}
 		if !ds.HasErrors() {
+			ds = s.awaitApps(ctx, r)
+			s.view.Diagnostics(ds)
+		}
+		if !ds.HasErrors() {
 			s.view.Say("The backup is restored. Check the cluster with clusterform status. Then run clusterform " +
 				"plan: it shows what the configuration declares beyond the backup.")
 		}
@@ -54,15 +59,51 @@ func (s *Session) Restore(ctx context.Context, f *backup.File, o plan.Options, h
 	}
 }
 
+// survey reads what is installed and what runs. The plan reports the hosts and ledgers that can't be read.
+func (s *Session) survey(ctx context.Context, r *stores.Restore) {
+	read, _ := s.readings(ctx, r.Queries(s.config.Desired))
+	r.Facts = map[string]plan.Facts{}
+	r.Ledgers = map[string]*ledger.Ledger{}
+	for host, reading := range read {
+		r.Facts[host] = reading.Facts
+		r.Ledgers[host], _ = ledger.Parse(reading.Ledger)
+	}
+}
+
+// awaitApps waits until the apps of the backup serve, and newer tasks have ended.
+func (s *Session) awaitApps(ctx context.Context, r stores.Restore) diag.List {
+	recovery := r.Recovery(s.config.Desired)
+	asked := r.WorkloadQueries(s.config.Desired)
+	maps.DeleteFunc(asked, func(host string, _ []plan.Query) bool { return r.Facts[host] == nil })
+	var told []string
+	for limit := time.Now().Add(stores.RecoveryTimeout); ; {
+		facts, _ := s.read(ctx, asked)
+		pending := recovery.Pending(facts)
+		if len(pending) == 0 {
+			return nil
+		}
+		if !slices.Equal(pending, told) && ctx.Err() == nil {
+			told = pending
+			s.view.Say("Waiting for the apps: " + diag.Listed(pending, 5) + ".")
+		}
+		if time.Now().After(limit) || !fleet.Sleep(ctx, 2*time.Second, nil) {
+			return Ended(ctx, problem("Apps don't serve yet", "The data is restored, but:\n    %s\n\nDon't restore "+
+				"again. Find the cause with clusterform status.", strings.Join(told, "\n    ")))
+		}
+	}
+}
+
 // planRestore makes and shows the plan, says what is lost, and asks for consent.
-func (s *Session) planRestore(ctx context.Context, f *backup.File, r stores.Restore, desired *plan.Desired,
-	o plan.Options, how How) (*planner.Plan, diag.List) {
+func (s *Session) planRestore(ctx context.Context, f *backup.File, r stores.Restore, o plan.Options,
+	how How) (*planner.Plan, diag.List) {
+	desired, _ := r.Desired(s.config.Desired)
+	o.EvenIfDrained = r.Concerned(s.config.Desired)
 	p, ds := planner.Make(ctx, desired, s.lanes, o)
 	if foreign := stores.Foreign(f, p.Read.Ledgers); foreign != nil {
 		s.view.Diagnostics(foreign)
 		return p, foreign
 	}
-	ds = Ended(ctx, slices.Concat(ds, s.lacking(ctx, p), r.Unsafe(s.config.Desired, p)))
+	ds = Ended(ctx, slices.Concat(ds, s.lacking(ctx, p), r.Unsafe(s.config.Desired, p), r.Rejected(s.config.Desired)))
 	if s.show(p, ds, view.PlanOptions{Expand: how.Expand}); ds.HasErrors() {
 		return p, ds
 	}

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -33,11 +34,13 @@ func (s *Stream) PrintBackup(done, file string, m backup.Manifest, asJSON bool) 
 type backupData backup.Entry
 
 func (e backupData) object() map[string]any {
-	return map[string]any{"name": e.Name, "host": e.Host, "address": e.Address, "bytes": e.Size, "sha256": e.Digest}
+	return map[string]any{"name": e.Name, "host": e.Host, "address": e.Address, "bytes": e.Size, "sha256": e.Digest,
+		"checked": e.Report.Checked}
 }
 
 func (e backupData) cells() []string {
-	return []string{oneLine(e.Name), "from " + oneLine(e.Host+" "+e.Address), Bytes(e.Size)}
+	checked := "checked: " + cmp.Or(e.Report.Checked, "only the archive")
+	return []string{oneLine(e.Name), "from " + oneLine(e.Host+" "+e.Address), Bytes(e.Size), checked}
 }
 
 // Age is a length of time for people, in the largest unit of which it has two.

@@ -103,6 +103,7 @@ func (m member) resources(in *providers.Instance) []*plan.Resource {
 	d.Service.Role, d.Service.Settle = kubeletRole{}, time.Second
 	if m.ControlPlane && m.hasEtcd() {
 		d.Service = d.Service.With(m.store(upgraded.Key(), joined.Key()), in.World.Name)
+		d.Service.Scheduler = m.scheduler()
 	}
 	service := d.Run("service", joined.Key())
 	last := d.Add("labels", attributes{m}, service.Key())

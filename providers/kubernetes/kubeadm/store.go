@@ -3,7 +3,9 @@ package kubeadm
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -24,13 +26,15 @@ func (m member) store(instead ...string) daemon.Store {
 	configuration := m.initConfiguration(m.version)
 	return daemon.Store{
 		Name: m.Cluster.Name, Dirs: map[string]string{"member": dir, "pki": etc + "/pki"},
-		Ask: etcdHealth, Copy: library + "copy_data", Instead: instead,
+		Queries: []plan.Query{etcdHealth, recordFile, kubeletFile}, Rejects: m.pendingSettings,
+		Membership: m.listsNodes, Repair: "Check the disks of the control planes.",
+		Copy: library + "copy_data", Instead: instead,
 		Prepare: fmt.Sprintf("(MINOR=1.%d\n%scheck_copy)", m.version.minor, library),
-		Current: func(f plan.Facts) (int, string) {
+		Read: func(f plan.Facts) daemon.Replica {
 			if text, why := answer(f, etcdHealth); !(state{facts: f}).hasQuorum() {
-				return 0, "its etcd is unhealthy: " + why + text
+				return daemon.Replica{Why: "its etcd is unhealthy: " + why + text}
 			}
-			return 1, ""
+			return daemon.Replica{Rank: 1, Version: stateOf(f).Version}
 		},
 		Stopped: []plan.Operation{m.command("stop the control plane", "stop_plane")},
 		Replaced: func(run string) []plan.Operation {
@@ -41,4 +45,23 @@ func (m member) store(instead ...string) daemon.Store {
 		Loses: "All objects go back to the backup. Kubelets end the pods that started since then, and start those " +
 			"that have ended. Volumes keep their present data.",
 	}
+}
+
+// listsNodes selects the routes and the load balancer of each node.
+func (m member) listsNodes(r *plan.Resource) bool {
+	balancer := fmt.Sprintf("%s.node[%q].balancer", m.Cluster.Name, r.Lane)
+	return slices.Contains(r.In, m.routed()) || strings.HasPrefix(string(r.Addr), balancer)
+}
+
+// pendingSettings refuses to revive a control plane whose settings aren't the declared ones: kubeadm writes all
+// its files again.
+func (m member) pendingSettings(f plan.Facts, _ string) string {
+	have, want := stateOf(f), m.record()
+	same := have.Version == want.Version && maps.Equal(have.Fixed, want.Fixed) &&
+		indented(have.Cluster) == indented(want.Cluster) && indented(have.Kubelet) == indented(want.Kubelet)
+	if same || !have.isPlane() {
+		return ""
+	}
+	return "The configuration changes the version or the settings of this control plane, and a restore must change " +
+		"only data. Undo that change until the restore is done. " + recordPath + " has the present settings."
 }

@@ -56,6 +56,9 @@ func (m *Marathons) Of(p providers.Provider) providers.Provider {
 			x, ds := expand(in, v)
 			if h, ok := x.Handle.(*marathon.Handle); ok {
 				m.remember(h)
+				if h.Scheduler != nil {
+					serving{m.on(h)}.complete(h.Scheduler)
+				}
 				if h.Mesos != nil {
 					h.Describe(serving{m.on(h)})
 				}

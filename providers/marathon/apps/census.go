@@ -1,0 +1,95 @@
+package apps
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"regexp"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
+	"github.com/clusterform/clusterform/steps/backup/census"
+)
+
+// complete describes the apps and pods of a Marathon to backups and restores.
+func (s serving) complete(scheduler *daemon.Scheduler) {
+	scheduler.Queries = s.Queries()
+	scheduler.Read = s.census
+	scheduler.Owner = ownerOfTask
+	scheduler.HasVolumes = true
+}
+
+func (s serving) census(f plan.Facts) ([]census.Workload, error) {
+	apps, _, why := s.Apps(f)
+	if why != "" {
+		return nil, errors.New(why)
+	}
+	var details struct {
+		Apps []struct {
+			Version string
+			Tasks   []struct {
+				LocalVolumes []struct{ PersistenceID string }
+			}
+		}
+	}
+	answer, _ := s.apps().In(f)
+	if err := json.Unmarshal(answer.Body, &details); err != nil {
+		return nil, err
+	}
+	list := make([]census.Workload, len(apps))
+	for i, a := range apps {
+		list[i] = census.Workload{Name: a.Name, Kind: census.App, Wanted: a.Wanted}
+		for _, t := range a.Tasks {
+			serves := t.Health == workload.Serving
+			list[i].Tasks = append(list[i].Tasks, census.Task{ID: t.ID, Agent: t.Agent, Serves: serves})
+		}
+	}
+	for i, a := range details.Apps { // pods follow the apps
+		list[i].Version = a.Version
+		for _, t := range a.Tasks {
+			for _, v := range t.LocalVolumes {
+				list[i].Volumes = append(list[i].Volumes, v.PersistenceID)
+			}
+		}
+	}
+	return list, nil
+}
+
+// taskIDParts has the groups: instance, app, and the container of a pod (Task.Id in Task.scala).
+var taskIDParts = regexp.MustCompile(
+	`^((.+)[._](?:instance-|marathon-)?[0-9a-f-]{36})(?:\.\d+|\._app(?:\.\d+)?|\.([^.]+)(?:\.\d+)?)?$`)
+
+func ownerOfTask(id string) census.Workload {
+	name := id
+	if parts := taskIDParts.FindStringSubmatch(id); parts != nil {
+		name = "/" + strings.ReplaceAll(parts[2], "_", "/")
+		if parts[3] != "" {
+			id = parts[1]
+		}
+	}
+	return census.Workload{Name: name, Kind: census.App, Tasks: []census.Task{{ID: id}}}
+}
+
+// strayTasks finds the tasks of a new app that a Marathon started before it lost its state, and with that its id.
+type strayTasks struct{ app App }
+
+func (s strayTasks) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	a := s.app
+	prefix := taskPrefix(a.id)
+	hosts := daemon.HostsWith(q, func(w *daemon.Worker, t daemon.Task) bool {
+		if a.Mesos == nil || w.Cluster != a.Mesos.Name || !strings.HasPrefix(t.ID, prefix) {
+			return false
+		}
+		f, _ := q.Facts(lane, a.ask(infoPath))
+		answer, _ := a.ask(infoPath).In(f)
+		var info struct{ Name, FrameworkID string }
+		_ = json.Unmarshal(answer.Body, &info) // without an answer, each framework may be the former one
+		return cmp.Or(info.Name, t.Framework) == t.Framework && info.FrameworkID != t.FrameworkID
+	})
+	if len(hosts) == 0 {
+		return nil
+	}
+	return []plan.Effect{daemon.Forgotten("the running tasks of "+a.id, "Marathon no longer knows this app", hosts)}
+}

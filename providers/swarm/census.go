@@ -1,0 +1,53 @@
+package swarm
+
+import (
+	"encoding/json"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/steps/backup/census"
+)
+
+// scheduler describes the services of the swarm to backups and restores.
+func (m member) scheduler() *daemon.Scheduler {
+	return &daemon.Scheduler{Name: m.Swarm.Name, Read: m.census,
+		Queries: []plan.Query{m.local("/info"), m.local("/services"), m.local("/tasks")}}
+}
+
+func (m member) census(f plan.Facts) ([]census.Workload, error) {
+	type identified struct {
+		task
+		ID string
+	}
+	services, err := Read[[]service](f, m.local("/services"))
+	if err != nil {
+		return nil, err
+	}
+	tasks, err := Read[[]identified](f, m.local("/tasks"))
+	if err != nil {
+		return nil, err
+	}
+	own, _ := Read[info](f, m.local("/info"))
+	byService := map[string][]census.Task{}
+	for _, t := range tasks {
+		if !t.ended() && t.DesiredState == "running" {
+			byService[t.ServiceID] = append(byService[t.ServiceID],
+				census.Task{ID: t.ID, Serves: t.serves(), Interrupted: t.NodeID == own.Swarm.NodeID})
+		}
+	}
+	// The index of a service also rises with each new leader, so its version is the digest of its spec.
+	specs, _ := Read[[]struct{ Spec json.RawMessage }](f, m.local("/services"))
+	var list []census.Workload
+	for i, s := range services {
+		w := census.Workload{Name: s.Spec.Name, Kind: census.Job, Version: plan.Hash(specs[i].Spec),
+			Tasks: byService[s.ID]}
+		if mode := s.Spec.Mode; mode.Replicated != nil {
+			w.Kind = census.App
+			w.Wanted = mode.Replicated.Replicas
+		} else if mode.Global != nil {
+			w.Kind = census.PerNode
+		}
+		list = append(list, w)
+	}
+	return list, nil
+}
