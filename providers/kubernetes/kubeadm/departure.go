@@ -24,12 +24,18 @@ func (d departure) node() member {
 
 func (departure) Claim() plan.Claim { return plan.Claim{} }
 
-func (d departure) Queries() []plan.Query { return queries(d.node().ControlPlane) }
+func (d departure) Queries() []plan.Query {
+	return append(queries(d.node().ControlPlane), d.node().survey())
+}
 
 func (d departure) Diff(in plan.Input) plan.Change {
 	m, own := d.node(), stateOf(in.Facts)
 	c := plan.Change{Action: plan.Delete, Why: []string{"it is no longer declared"},
 		Risk: plan.Risk{Level: plan.Restart}, Ends: []plan.End{{Kind: "service", ID: "kubelet"}}}
+	if own.foreign {
+		return plan.Change{Action: plan.Forget, Why: []string{"somebody else has run kubeadm there, so the node stays"}}
+	}
+	c.Effects = m.resetEffects(in.Facts, "")
 	reset := m.command("reset the host", "reset")
 	reset.Long = true
 	// Destroy has no other lanes, and neither has a verification.
@@ -40,10 +46,16 @@ func (d departure) Diff(in plan.Input) plan.Change {
 			c.Risk.Level, c.Notes = plan.Irreversible, []string{"the cluster ends, with all its objects"}
 			c.Ends = append(c.Ends, plan.End{Kind: "cluster", ID: d.claim.Data["cluster"],
 				Users: users{d.cluster == nil}})
+			c.Finders = []plan.EffectFinder{abandoned{}}
 		}
 		return c
 	}
-	if _, admin := m.admin(in.Lanes); !admin.joined || admin.unhealthy() != "" {
+	host, admin := m.admin(in.Lanes)
+	if own.estranged(admin) {
+		return unsafe("The host is now a node of another cluster than %s. To leave it as it is, delete %s there.",
+			host, recordPath)
+	}
+	if !admin.joined || admin.unhealthy() != "" {
 		return unsafe("The node can't leave in a safe way, because no control plane that stays is healthy.")
 	}
 	c.Ops = []plan.Operation{m.drain(&c, in)}

@@ -67,14 +67,20 @@ type load struct {
 	alone map[string][]string
 }
 
+// workloadOf turns the kind and the name of a ReplicaSet into those of its Deployment.
+func workloadOf(kind, name string) (string, string) {
+	if at := strings.LastIndexByte(name, '-'); kind == "ReplicaSet" && at > 0 {
+		return "Deployment", name[:at]
+	}
+	return kind, name
+}
+
 func loadOf(f plan.Facts, node string) load {
 	l, here, elsewhere := load{alone: map[string][]string{}}, map[string]string{}, map[string]bool{}
 	pods, _ := rows(f, podsTable)
 	for _, p := range pods {
 		name, on, kind, owner, ready := p[0], p[1], p[2], p[3], p[4] == "True"
-		if at := strings.LastIndexByte(owner, '-'); kind == "ReplicaSet" && at > 0 {
-			kind, owner = "Deployment", owner[:at]
-		}
+		kind, owner = workloadOf(kind, owner)
 		owner = name[:strings.IndexByte(name, '/')+1] + owner
 		switch {
 		case kind == "DaemonSet" || kind == "Node":
@@ -117,8 +123,10 @@ func (m member) canMove(admin state) bool {
 // drain returns the operation that moves the pods of the node, and adds its cost to a change. It evicts them, so it
 // respects their disruption budgets.
 func (m member) drain(c *plan.Change, in plan.Input) plan.Operation {
-	_, admin := m.admin(in.Lanes)
+	host, admin := m.admin(in.Lanes)
 	l, flags := loadOf(admin.facts, m.name()), ""
+	_, stays := m.Cluster.Node(m.Host)
+	c.Finders = append(c.Finders, localData{node: m.Node, admin: host, moves: m.hasRoom(admin.facts), leaves: !stays})
 	kills := func(n int, flag, note string) {
 		c.Risk, c.Agreed, flags = plan.Risk{Level: plan.Kills, Tasks: n}, m.mayKill, flag
 		c.Agree, c.Notes = "allow_kills = true in the rollout block of the cluster", append(c.Notes, note)

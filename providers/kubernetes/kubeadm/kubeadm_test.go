@@ -100,6 +100,7 @@ func running(t *testing.T, lines string) world {
 	w := world{conformance.Hosts{}, map[string]plan.Facts{}}
 	for name := range addresses {
 		w.Hosts[name] = conformance.NewHost()
+		w.facts[name] = plan.Facts{}
 		for _, p := range []string{"kubeadm", "kubelet", "kubectl", "containerd", "iptables"} {
 			w.Hosts[name].Offers[p] = []string{"1.35.0", "1.34.3", "1.33.4", "1.33.5"}
 		}
@@ -117,6 +118,10 @@ func running(t *testing.T, lines string) world {
 				`[{"key": "` + planeLabel + `"}]}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}`)
 			f[etcdMembers.Key()] = printed(string(members))
 			f[podsTable.Key()] = printed("shop/web-5d-x|w1|ReplicaSet|web-5d|True\nshop/log-x|w1|DaemonSet|log|True\n")
+			f[volumesList.Key()] = printed("{}")
+			for _, other := range c.Nodes {
+				f[localData{node: other}.pods().Key()] = printed("{}")
+			}
 			f[appsTable.Key()] = printed("shop/web|Deployment|1|1|\n")
 		}
 	}
@@ -127,6 +132,8 @@ func TestPlans(t *testing.T) {
 	const three = `control_planes = [k1, k2, k3]; workers = [w1, w2]; `
 	const old, next = `version = "1.33.4"; `, `version = "1.34.3"; `
 	const endpoint = `endpoint = "api:6443"; ` // unpacking the balancer for each host would take most of the time
+	const joins = `control_planes = [k1, k2, k3]; workers = [w1, w2, k4]; ` + old
+	survey := member{}.survey()
 	sick := func(host string) func(world) { return func(w world) { delete(w.facts[host], etcdHealth.Key()) } }
 	on := func(host string, q plan.Query, fact any) func(world) {
 		return func(w world) { w.facts[host][q.Key()] = fact }
@@ -167,6 +174,14 @@ func TestPlans(t *testing.T) {
 		"the network changes": {lines: three + old + `network = "none"`, want: "network is fixed", fails: true},
 		"somebody else's node": {lines: three + old, edit: on("w1", recordFile, steps.FileFact{Kind: steps.Absent}),
 			want: "clusterform didn't install", fails: true},
+		"the data of another kubelet": {lines: joins, edit: on("k4", survey, printed("foreign /var/lib/kubelet/pods/a")),
+			want: "didn't install: /var/lib/kubelet/pods/a", fails: true},
+		"a busy port":                  {lines: joins, edit: on("k4", survey, printed("port 280A")), want: "port 10250", fails: true},
+		"a worker beside another etcd": {lines: joins, edit: on("k4", survey, printed("port 094B")), want: "k4: join"},
+		"another machine has the name": {lines: joins, edit: on("k1", addressesTable, printed("/k4|10.0.9.9|True")),
+			want: "takes over the Node k4", fails: true},
+		"the volumes are unknown": {lines: three + next, edit: on("k1", volumesList, printed("{")),
+			want: "-allow=data-loss", fails: true},
 		"a node of another cluster": {lines: three + old, edit: on("w1", caFile, file("other")),
 			want: "another cluster than k1", fails: true},
 		"the other worker is cordoned": {lines: three + next, want: "allow_kills", fails: true,

@@ -1,7 +1,6 @@
 package kubeadm
 
 import (
-	"bytes"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -31,7 +30,9 @@ type member struct {
 
 var _ plan.Reverter = member{}
 
-func (m member) Queries() []plan.Query { return append(queries(m.ControlPlane), steps.System{}) }
+func (m member) Queries() []plan.Query {
+	return append(queries(m.ControlPlane), steps.System{}, m.survey())
+}
 
 func (m member) Digest() string { return m.role() }
 
@@ -50,7 +51,9 @@ func (member) Return(plan.Snapshot) plan.Spec {
 }
 
 //go:embed node.sh
-var library string
+var nodeLibrary string
+
+var library = hostLibrary + nodeLibrary
 
 // commandTimeout is longer than kubeadm waits for three programs to restart, one after the other.
 const commandTimeout = 25 * time.Minute
@@ -100,15 +103,17 @@ func unsafe(format string, args ...any) plan.Change {
 func (m member) Diff(in plan.Input) plan.Change {
 	own := stateOf(in.Facts)
 	admin, cluster := m.admin(in.Lanes)
-	ours, _ := caFile.In(cluster.facts)
-	switch theirs, _ := caFile.In(in.Facts); {
+	switch {
 	case own.foreign:
 		return unsafe("The host is a node of a cluster that clusterform didn't install. To run apps there, set " +
 			"context instead of control_planes. If that cluster is no longer needed, run on the host: kubeadm reset")
-	case own.joined && cluster.joined && !bytes.Equal(ours.Content, theirs.Content):
+	case own.estranged(cluster):
 		return unsafe("The host is a node of another cluster than %s. Remove it from that cluster first.", admin)
 	case own.joined:
 		return plan.NoChange()
+	}
+	if why := m.occupied(in.Facts); why != "" {
+		return unsafe("%s", why)
 	}
 	if why := m.unfit(in.Facts); why != "" {
 		return refuse("%s", why)
@@ -117,6 +122,11 @@ func (m member) Diff(in plan.Input) plan.Change {
 		{Field: addressKey, After: m.Address}, {Field: "version", After: m.version.String()}}}
 	if own.begun {
 		c.Why = []string{"kubeadm didn't finish there, or somebody has reset the host; it starts again"}
+		needs := ""
+		if own.Name != "" && !cluster.joined { // the cluster has worked, and no other member has its data
+			needs = plan.AllowDataLoss
+		}
+		c.Effects = m.resetEffects(in.Facts, needs)
 	}
 	if !cluster.joined && m.Host == admin {
 		if why := m.exists(in.Lanes); why != "" {
@@ -127,6 +137,9 @@ func (m member) Diff(in plan.Input) plan.Change {
 	}
 	if why := m.ahead(in, cluster); why != "" {
 		return unsafe("%s", why)
+	}
+	if cluster.joined {
+		c.Finders = []plan.EffectFinder{namesake{m.Node, admin}}
 	}
 	c.Ops = []plan.Operation{m.join(in), m.delegate(in, m.command("revoke the token of "+m.Host, "revoke"))}
 	return c
@@ -204,9 +217,9 @@ func (m member) join(in plan.Input) plan.Operation {
 }
 
 // kubeletRole is the role of the kubelet's service. Pods keep running while it restarts.
-type kubeletRole struct{}
+type kubeletRole struct{ m member }
 
-func (kubeletRole) Queries() []plan.Query { return queries(false) }
+func (r kubeletRole) Queries() []plan.Query { return append(queries(false), r.m.survey()) }
 
 // Claim implements daemon.Claimer. Nothing removes a claim of this kind: the node's departure stops the kubelet, which
 // must run until the node is drained.
@@ -215,7 +228,12 @@ func (kubeletRole) Claim(c plan.Claim) plan.Claim {
 	return c
 }
 
-func (kubeletRole) Weigh(c *plan.Change, in plan.Input) {
+// Weigh also checks the ports, because a restore starts the kubelet without the resource of the membership.
+func (r kubeletRole) Weigh(c *plan.Change, in plan.Input) {
+	if why := r.m.busyPorts(in.Facts); why != "" && !stateOf(in.Facts).foreign {
+		*c = unsafe("%s", why)
+		return
+	}
 	if !c.IsChange() && in.Lanes != nil && stateOf(in.Facts).deleted() {
 		c.Action, c.Why = plan.Update, []string{"somebody deleted its Node object, which it registers when it starts"}
 		c.Ops = []plan.Operation{steps.ServiceDo{Name: "kubelet", Verb: steps.RestartIt}}

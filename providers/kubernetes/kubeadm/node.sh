@@ -1,5 +1,6 @@
 #!/bin/sh
 # The operations on nodes. One of these functions is called after this text, with its arguments in variables.
+# host.sh comes before it.
 set -e
 PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin
 etc=/etc/kubernetes
@@ -49,15 +50,43 @@ write_record() {
 
 # reset removes the node from its host. It doesn't talk to the cluster, which may be gone.
 reset() {
+  theirs >"$work/theirs"
+  if started; then
+    dismantle
+  else
+    # A joining control plane has the keys of the cluster by then.
+    files | grep "^$etc/" | grep -vxFf "$work/theirs" | xargs -r rm -f
+    [ -n "$(ls /var/lib/kubelet/pods 2>/dev/null)" ] || systemctl disable --now kubelet 2>/dev/null || true
+  fi
+  rm -f $etc/clusterform.json $etc/clusterform.joining $etc/clusterform.found $etc/clusterform.etcd
+}
+
+# dismantle ends a node that has run. kubeadm empties whole directories, so other people's files are put back. Its
+# phase for etcd is skipped: that empties /var/lib/etcd, whoever has data there, and even on a worker.
+dismantle() {
+  mkdir -p /var/backups/kubernetes
+  aside=$(mktemp -d "/var/backups/kubernetes/$(date -u +%Y-%m-%dT%H%M%SZ).XXXX")
+  files | tar -cPf "$aside/files.tar" -T -
+  data=$(own_etcd)
+  echo "$data" >$etc/clusterform.etcd
   rm -f $etc/admin.conf
-  adm reset --force --cri-socket=unix:///run/containerd/containerd.sock
+  failed=
+  (adm reset --force --skip-phases=remove-etcd-member --cri-socket=unix:///run/containerd/containerd.sock) || failed=1
+  [ ! -s "$work/theirs" ] || tar -xpPf "$aside/files.tar" -T "$work/theirs"
+  [ -z "$failed" ] || exit 1
   systemctl disable --now kubelet 2>/dev/null || true
-  rm -rf /var/lib/cni/networks/pods
-  ip link delete cni0 2>/dev/null || true
+  [ -z "$data" ] || for path in "$data"/member "$data"/member.*; do
+    [ ! -e "$path" ] || mv "$path" "$aside"
+  done
+  echo "the files of the node are in $aside"
+  if [ -d /var/lib/cni/networks/pods ]; then
+    ip link delete cni0 2>/dev/null || true
+    rm -r /var/lib/cni/networks/pods
+  fi
   ip route flush proto 108
+  # Mesos and Podman also have chains that begin with CNI-.
   iptables-save >"$work/rules"
-  grep -v -e KUBE- -e CNI- "$work/rules" | iptables-restore
-  rm -f $etc/clusterform.json $etc/clusterform.joining
+  grep -vF -e KUBE- -e 'name: \"pods\"' "$work/rules" | iptables-restore
 }
 
 # begin undoes an earlier attempt. The mark tells the next run that what it finds is unfinished.
@@ -66,6 +95,7 @@ begin() {
   check_version
   if [ -e $etc/clusterform.joining ] || [ -e $etc/clusterform.json ]; then reset; fi
   mkdir -p $etc/pki
+  files >$etc/clusterform.found
   : >$etc/clusterform.joining
   systemctl daemon-reload
   systemctl enable --quiet kubelet
@@ -86,7 +116,7 @@ create() {
 join() {
   begin
   sed 1d "$work/input" >"$work/config"
-  if [ "$ROLE" != worker ]; then sed 1q "$work/input" | base64 -d | tar -C $etc/pki -x; fi
+  if [ "$ROLE" != worker ]; then sed 1q "$work/input" | base64 -d | tar -C $etc/pki -x --backup=numbered; fi
   adm join --config="$work/config"
   finish
 }
@@ -119,16 +149,16 @@ save() {
     fail "The snapshot of etcd is incomplete. Check the space in $(dirname "$1")."
 }
 
-# snapshot saves etcd, and keeps the last five copies.
+# snapshot saves etcd, and keeps the last five copies. Other programs may save theirs in the same directory.
 snapshot() {
   umask 077
   dir=/var/backups/etcd
   mkdir -p $dir
-  save $dir/new
-  file=$dir/$(date -u +%Y-%m-%dT%H%M%SZ).db
-  mv $dir/new "$file"
+  save $dir/clusterform.new
+  file=$dir/$(date -u +%Y-%m-%dT%H%M%SZ).clusterform.db
+  mv $dir/clusterform.new "$file"
   echo "saved $file"
-  find $dir -name '*Z.db' | sort -r | tail -n +6 | xargs -r rm
+  find $dir -maxdepth 1 -name '*Z.clusterform.db' | sort -r | tail -n +6 | xargs -r rm
 }
 
 drop_member() {

@@ -100,7 +100,7 @@ func (m member) resources(in *providers.Instance) []*plan.Resource {
 		d.Service.WatchPackages = []string{"kubelet"}
 	}
 	joined := d.Add("membership", m, slices.Concat(parts, m.describePlugins(d, tools))...)
-	d.Service.Role, d.Service.Settle = kubeletRole{}, time.Second
+	d.Service.Role, d.Service.Settle = kubeletRole{m}, time.Second
 	if m.ControlPlane && m.hasEtcd() {
 		d.Service = d.Service.With(m.store(upgraded.Key(), joined.Key()), in.World.Name)
 		d.Service.Scheduler = m.scheduler()

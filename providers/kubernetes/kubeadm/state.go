@@ -1,6 +1,7 @@
 package kubeadm
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
@@ -101,13 +102,24 @@ func stateOf(f plan.Facts) state {
 	s := state{facts: f, read: read, begun: exists(recordFile) || exists(joiningFile)}
 	recorded := json.Unmarshal(file.Content, &s.record) == nil
 	s.joined = recorded && exists(kubeletFile)
-	s.foreign = !recorded && !exists(joiningFile) && exists(kubeletFile)
+	mark, _ := joiningFile.In(f)
+	login, _ := kubeletFile.In(f)
+	// Somebody may have run kubeadm by hand after an attempt that left its mark.
+	attempted := exists(joiningFile) && login.ModTime.Sub(mark.ModTime) <= commandTimeout
+	s.foreign = !recorded && !attempted && exists(kubeletFile)
 	return s
 }
 
 func (s state) version() version { return parseVersion(s.Version) }
 
 func (s state) isPlane() bool { return s.joined && s.Fixed[roleKey] == planeRole }
+
+// estranged reports whether two hosts are nodes of different clusters.
+func (s state) estranged(other state) bool {
+	ours, _ := caFile.In(s.facts)
+	theirs, _ := caFile.In(other.facts)
+	return s.joined && other.joined && !bytes.Equal(ours.Content, theirs.Content)
+}
 
 // answer returns what a command printed, or why it failed.
 func answer(f plan.Facts, q steps.Output) (text, why string) {
