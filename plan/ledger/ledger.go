@@ -35,6 +35,8 @@ type Ledger struct {
 	Origin plan.Origin `json:"origin,omitzero"`
 	// Unsettled: a run that worked here has not ended well yet.
 	Unsettled bool `json:"unsettled,omitempty"`
+	// Cluster is the ID of the plan.Identity of its lane, if that has one.
+	Cluster string `json:"cluster,omitempty"`
 	// Index: Members are all hosts of the configuration. Other ledgers list only a few.
 	Index bool `json:"index,omitempty"`
 	// Members are hosts of the configuration with the way to reach them,

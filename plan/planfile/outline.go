@@ -38,6 +38,8 @@ type Outline struct {
 	Groups       []rollout.Start   `json:"groups,omitempty"`
 	Unreachable  map[string]string `json:"unreachable,omitempty"`
 	Passes       []PassNote        `json:"passes,omitempty"`
+	// Clusters are by lane. Plans of early releases have none.
+	Clusters map[string]plan.Identity `json:"clusters,omitempty"`
 	// Adopted counts objects that already match their declaration and that an apply adopts.
 	// Left counts differences that the baseline covers.
 	Adopted int `json:"adopted,omitempty"`

@@ -71,6 +71,7 @@ func (s *Outline) Options() plan.Options {
 // Fingerprints are the digests of a saved plan, that of the configuration sealed.
 func (s *Outline) Fingerprints() Fingerprints {
 	p := NewFingerprints(s.ConfigDigest)
+	p.Clusters = s.Clusters
 	for _, it := range s.Items {
 		if it.Digest != "" {
 			p.Add(plan.Key(it.Addr, it.Lane), it.Digest, it.Risk, it.Effects)
@@ -89,6 +90,8 @@ type Fingerprints struct {
 	Effects map[string][]plan.Effect `json:"-"`
 	// clusterOf has Change.Cluster by key. Plans of the first releases lack it.
 	clusterOf map[string]string
+	// Clusters are by lane.
+	Clusters map[string]plan.Identity `json:"-"`
 }
 
 // NewFingerprints returns those of a plan without changes.
@@ -147,6 +150,11 @@ func ChangedSincePlanned(then, now Fingerprints) []string {
 	var out []string
 	if then.Config != now.Config {
 		out = append(out, "the configuration or its variables")
+	}
+	for lane, was := range then.Clusters {
+		if is, read := now.Clusters[lane]; read && !is.Is(was) {
+			out = append(out, fmt.Sprintf("%s: is another cluster: %s, where it was %s", lane, is, was))
+		}
 	}
 	for k, d := range then.Items {
 		switch n, ok := now.Items[k]; {

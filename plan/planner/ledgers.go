@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sort"
@@ -163,6 +164,8 @@ func (p *Plan) NextLedger(lane string) (next *ledger.Ledger, final map[string]pl
 	next = &ledger.Ledger{Schema: ledger.Schema, Name: p.Name, Owned: map[string]plan.Entry{},
 		Members: map[string]plan.MemberRef{}}
 	if old := p.Read.Ledgers[lane]; old != nil {
+		identity, _ := plan.Identity{}.In(p.Read.Facts[lane])
+		next.Cluster = cmp.Or(identity.ID, old.Cluster)
 		maps.Copy(next.Owned, old.Owned)
 		maps.Copy(next.Members, old.Members)
 		next.Index, next.Unsettled, next.PendingTriggers = old.Index, old.Unsettled, p.stillPending(old.PendingTriggers)

@@ -139,6 +139,7 @@ func (p *Plan) prove() diag.List {
 			it.Change.Unsafe, it.Change.Problem = true, "The host is drained. First run: clusterform undrain "+it.Lane
 		}
 		p.refuseBlindStart(it)
+		p.doubtCopiedLedger(it)
 		ds = append(ds, it.Refusals()...)
 		if why := p.Read.ReadOnly[it.Lane]; why != "" && it.Change.IsChange() {
 			delete(p.Read.ReadOnly, it.Lane)

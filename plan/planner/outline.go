@@ -13,6 +13,7 @@ func (p *Plan) Outline() *planfile.Outline {
 		Allow: o.Allow, Force: o.Force, Last: p.Last, Maintenance: o.Maintenance,
 		Targets: o.Targets, Limit: o.Limit, Forget: o.Forget, AllowLost: o.AllowUnreachable, Lanes: p.Lanes,
 		Timeline: p.Timeline, Groups: p.Groups, Unreachable: p.Unreachable, Passes: p.Passes}
+	out.Clusters = p.clusters()
 	shown := func(c *plan.Change) bool { return c.Action != plan.None || len(c.Notes) > 0 }
 	n := 0
 	for _, it := range p.Items {
@@ -67,6 +68,7 @@ func (p *Plan) Redacted(dir string, redact func(string) string, ds diag.List) *p
 // Fingerprints are the digests of the plan.
 func (p *Plan) Fingerprints() planfile.Fingerprints {
 	out := planfile.NewFingerprints(p.ConfigDigest)
+	out.Clusters = p.clusters()
 	for _, it := range p.Items {
 		if it.Change.IsChange() || it.Change.Action == plan.Wait || it.Change.Action == plan.Unknown {
 			out.Add(it.Key(), planfile.Digest(it.Key(), it.Change), it.Change.Risk, it.Change.Effects)

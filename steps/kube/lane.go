@@ -1,4 +1,4 @@
-// Package kube is the lane of a Kubernetes cluster. It answers List, Preview and steps.Ask, carries out calls,
+// Package kube is the lane of a Kubernetes cluster. It answers its queries and steps.Ask, carries out calls,
 // and keeps the configuration's ledger and lock in the cluster. Queries and requests name no server and no
 // credentials: the lane adds those of the kubeconfig, which it reads when it is first opened.
 //

@@ -30,12 +30,17 @@ const (
 	microTime       = "2006-01-02T15:04:05.000000Z07:00"
 )
 
-func (l *lane) ledger() Ref {
-	name := strings.NewReplacer(".", "-", "_", "-").Replace(strings.ToLower(l.owner))
-	if name != l.owner {
-		name += "-" + plan.Hash([]byte(l.owner))[:8]
+// LedgerName returns the name of the ledger and the lock of a configuration.
+func LedgerName(owner string) string {
+	name := strings.NewReplacer(".", "-", "_", "-").Replace(strings.ToLower(owner))
+	if name != owner {
+		name += "-" + plan.Hash([]byte(owner))[:8]
 	}
-	return Ref{Kind{"v1", "Secret"}, l.access.Namespace, "clusterform-" + name}
+	return "clusterform-" + name
+}
+
+func (l *lane) ledger() Ref {
+	return Ref{Kind{"v1", "Secret"}, l.access.Namespace, LedgerName(l.owner)}
 }
 
 // unpack returns the ledger in a Secret. A damaged one is returned as it is, so that the plan reports it.

@@ -12,12 +12,14 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	kubeconfig "k8s.io/client-go/tools/clientcmd/api"
 	"k8s.io/client-go/transport"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/steps"
@@ -30,6 +32,8 @@ type login struct {
 	config  *transport.Config
 	headers http.RoundTripper
 	secrets *secret.Set
+
+	identity atomic.Pointer[plan.Identity] // nil until it is known
 
 	mu    sync.Mutex
 	known map[string]secret.Text // one value for each text, because connections are kept by their TLS settings

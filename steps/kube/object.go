@@ -72,6 +72,13 @@ func (o Object) Add(path string, v any) {
 
 func (o Object) Name() string { return o.Text("metadata.name") }
 
+func (o Object) UID() string { return o.Text("metadata.uid") }
+
+// Title names a live object in a sentence: the Service shop/web.
+func (o Object) Title() string {
+	return "the " + o.Text("kind") + " " + strings.TrimPrefix(o.Text("metadata.namespace")+"/"+o.Name(), "/")
+}
+
 func (o Object) Label(key string) string { s, _ := o.Part("metadata.labels")[key].(string); return s }
 
 func (o Object) Annotation(key string) string {
@@ -113,6 +120,9 @@ type Kind struct{ APIVersion, Name string }
 
 // Group is "" for the core group.
 func (k Kind) Group() string { return k.APIVersion[:max(0, strings.IndexByte(k.APIVersion, '/'))] }
+
+// InGroup names the kind in all its versions: apps/Deployment, or /Pod in the core group.
+func (k Kind) InGroup() string { return k.Group() + "/" + k.Name }
 
 // Ref names an object. The namespace has no meaning for kinds that have none.
 type Ref struct {

@@ -90,6 +90,8 @@ type Preview struct {
 	ID     string
 	Lists  []List
 	Choose func(plan.Facts) []Object // pure
+	// OnlyLive omits the dry runs.
+	OnlyLive bool
 }
 
 func (q Preview) Key() string { return "kube preview:" + q.ID }

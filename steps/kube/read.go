@@ -52,12 +52,14 @@ func decoded(f steps.HTTPFact, v any) error {
 type resource struct {
 	Name, Kind string
 	Namespaced bool
+	Verbs      []string
 }
 
 // reading answers the queries of one call.
 type reading struct {
 	*lane
-	ctx context.Context
+	ctx       context.Context
+	catalogue func() catalogue // asks once
 
 	mu         sync.Mutex
 	discovered map[string]func() error // by API version
@@ -66,10 +68,8 @@ type reading struct {
 // collection finds the path of a kind. It asks for each API version at most once in a reading, and only while
 // the kind is unknown: an earlier step may have defined it.
 func (r *reading) collection(k Kind, namespace string) (Objects, error) {
-	out, base := Objects{Lane: r.name}, "/apis/"+k.APIVersion
-	if k.Group() == "" {
-		base = "/api/" + k.APIVersion
-	}
+	out := Objects{Lane: r.name}
+	base := basePath(k.APIVersion)
 	r.mu.Lock()
 	if r.discovered[base] == nil {
 		r.discovered[base] = sync.OnceValue(func() error {
@@ -119,7 +119,7 @@ func (r *reading) list(q List) (Objects, error) {
 	return out, err
 }
 
-func (r *reading) dryRun(o Object) (DryRun, error) {
+func (r *reading) dryRun(o Object, onlyLive bool) (DryRun, error) {
 	ref := o.Ref()
 	found, err := r.list(One(ref))
 	out := DryRun{Live: found.ByName[ref.Name]}
@@ -129,6 +129,9 @@ func (r *reading) dryRun(o Object) (DryRun, error) {
 			out.Refusal = errAbsent.Error()
 		}
 		return out, err
+	}
+	if onlyLive {
+		return out, nil
 	}
 	q := found.Apply(o)
 	q.Path += "&dryRun=All"
@@ -146,7 +149,7 @@ func (r *reading) dryRun(o Object) (DryRun, error) {
 const several = "*"
 
 // sorted divides queries by their types, each once. It returns each list with its values of List.Of.
-func sorted(qs []plan.Query) (lists map[List][]string, asks []steps.Ask, previews []Preview) {
+func sorted(qs []plan.Query) (lists map[List][]string, asks []plan.Query, previews []Preview) {
 	lists, seen := map[List][]string{}, map[string]bool{}
 	for qs = slices.Clone(qs); len(qs) > 0; qs = qs[1:] {
 		key := qs[0].Key()
@@ -161,7 +164,7 @@ func sorted(qs []plan.Query) (lists map[List][]string, asks []steps.Ask, preview
 				q.Of = several
 			}
 			lists[q] = append(lists[q], of)
-		case steps.Ask:
+		case steps.Ask, Contents, Counterpart:
 			asks = append(asks, q)
 		case Preview:
 			previews = append(previews, q)
@@ -173,16 +176,35 @@ func sorted(qs []plan.Query) (lists map[List][]string, asks []steps.Ask, preview
 	return lists, asks, previews
 }
 
+// fact answers a query whose failure is a part of its answer.
+func (r *reading) fact(q plan.Query) any {
+	switch q := q.(type) {
+	case Contents:
+		return r.contents(q)
+	case Counterpart:
+		return r.counterpart(q)
+	}
+	return r.ask(r.ctx, q.(steps.Ask))
+}
+
 // answer answers all lists and requests, and then the previews.
 func (l *lane) answer(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
 	r, facts := &reading{lane: l, ctx: ctx, discovered: map[string]func() error{}}, plan.Facts{}
+	r.catalogue = sync.OnceValue(r.discoverAll)
 	lists, asks, previews := sorted(qs)
+	var g errgroup.Group
+	g.SetLimit(atOnce)
 	facts[steps.Clock{}.Key()] = steps.ClockFact{Now: time.Now()}
 	if in := l.login.Load(); in != nil {
 		facts[Server{}.Key()] = Server{in.server, string(in.config.TLS.CAData), in.config.TLS.ServerName}
+		g.Go(func() error {
+			identity, err := l.identify(ctx, in)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			facts[identity.Key()] = identity
+			return err
+		})
 	}
-	var g errgroup.Group
-	g.SetLimit(atOnce)
 	for q, names := range lists {
 		g.Go(func() error {
 			all := q
@@ -201,7 +223,7 @@ func (l *lane) answer(ctx context.Context, qs []plan.Query) (plan.Reading, error
 	}
 	for _, q := range asks {
 		g.Go(func() error {
-			f := l.ask(ctx, q)
+			f := r.fact(q)
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			facts[q.Key()] = f
@@ -215,7 +237,7 @@ func (l *lane) answer(ctx context.Context, qs []plan.Query) (plan.Reading, error
 		results := map[Ref]DryRun{}
 		for _, o := range p.Choose(facts) {
 			g.Go(func() error {
-				result, err := r.dryRun(o)
+				result, err := r.dryRun(o, p.OnlyLive)
 				r.mu.Lock()
 				defer r.mu.Unlock()
 				results[o.Ref()] = result

@@ -149,8 +149,11 @@ func (j *JSON) Plan(p *planfile.Outline, o PlanOptions) {
 		j.line("lane_lost", "warn", h+" was not reached", map[string]any{"host": h, "reason": p.Unreachable[h]})
 	}
 	s := p.Summary()
-	j.summary(s.Add, s.Change, s.Remove, j.Operation, strings.TrimSpace(NewStream(nil).summaryLine(p, s, o)), map[string]any{
-		"forget": s.Forget, "unknown": s.Unknown, "hosts": s.Hosts, "risk": s.Risk.String()})
+	more := map[string]any{"forget": s.Forget, "unknown": s.Unknown, "hosts": s.Hosts, "risk": s.Risk.String()}
+	if len(p.Clusters) > 0 {
+		more["clusters"] = p.Clusters
+	}
+	j.summary(s.Add, s.Change, s.Remove, j.Operation, strings.TrimSpace(NewStream(nil).summaryLine(p, s, o)), more)
 }
 
 func (j *JSON) summary(add, change, remove int, operation, message string, more map[string]any) {

@@ -53,6 +53,12 @@ func (s *Stream) plan(p *planfile.Outline, o PlanOptions) string {
 	s.passes(&b, p, o)
 	s.notes(&b, noted)
 	s.unreachable(&b, p)
+	if len(p.Clusters) > 0 {
+		b.WriteString("\n")
+	}
+	for _, lane := range slices.Sorted(maps.Keys(p.Clusters)) {
+		fmt.Fprintf(&b, "%s is %s.\n", lane, p.Clusters[lane])
+	}
 	b.WriteString("\n" + s.summaryLine(p, sum, o) + "\n")
 	return b.String()
 }
