@@ -71,6 +71,7 @@ type scale struct {
 func (r scale) State(in plan.Input) State {
 	s := r.App.Compare(in)
 	differs := s.Replaces
+	s.Consequences = Consequences{}
 	s.Deltas, s.Replaces, s.Wanted, s.ExternallyScaled = nil, false, r.instances, false
 	if !s.Exists || s.Instances == s.Wanted {
 		return s

@@ -237,6 +237,8 @@ type State struct {
 	CreationFinders []plan.EffectFinder
 	// History summarises the runs of a job.
 	History History
+	// Consequences are those of the goal Deploy.
+	Consequences Consequences
 	// Capacity is filled in by this package before it calls Apply.
 	Capacity
 }
@@ -252,6 +254,8 @@ type Capacity struct {
 	Accepted bool
 	// NoHealthCheck says that nothing checks whether a new task serves before an old one ends.
 	NoHealthCheck bool
+	// Shrinks finds the volumes of the tasks that a lower number of instances ends; may be nil.
+	Shrinks plan.EffectFinder
 	// Effects are those of the change, such as data that its new tasks go on without.
 	Effects []plan.Effect
 }

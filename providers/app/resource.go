@@ -37,6 +37,10 @@ func (s State) platform() string { return cmp.Or(s.Platform, "the platform") }
 // the workload is new, unknown or refused.
 func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final bool) {
 	c = plan.Change{Action: plan.Update, Deltas: s.Deltas, Notes: s.Notes, Effects: s.Effects}
+	s.Consequences.addTo(&c)
+	if s.Shrinks != nil {
+		c.Finders = append(c.Finders, s.Shrinks)
+	}
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}, true
@@ -67,10 +71,11 @@ func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final
 // remove decides on a workload whose block is gone.
 func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 	leave := func(why string) plan.Change { return plan.Change{Action: plan.Forget, Why: []string{why}} }
+	consequences, found := removalOf(w, in.Facts)
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}
-	case (m.adopted || in.Owned != nil && in.Owned.Adopted) && !m.yields(in):
+	case (found || m.adopted || in.Owned != nil && in.Owned.Adopted) && !m.yields(in):
 		return leave("it existed before clusterform, and stays")
 	case s.Declared:
 		return leave("another block declares it now")
@@ -92,6 +97,7 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 			w.Name())}
 	}
 	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s), Effects: s.RemovalEffects}
+	consequences.addTo(&c)
 	if s.Running > 0 {
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: s.Running}, true
 	}
@@ -173,7 +179,7 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 func (r Resource) removal(in plan.Input, s State) plan.Change {
 	c := r.remove(r.App, in, s)
 	if c.Action == plan.Delete {
-		c.Ends = r.ends()
+		c.Ends = append(c.Ends, r.ends()...)
 		c.Effects = append(c.Effects, s.localData(in.Successor)...)
 		c.Finders = append(c.Finders, deletedVolumes{r.App.Name(), s.DeletedVolumes})
 	}

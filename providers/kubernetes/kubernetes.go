@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 
@@ -78,14 +77,6 @@ type Cluster struct {
 	installed *kubeadm.Cluster // nil for an existing one
 	access    kube.Access
 	declared  map[identity][]declaration
-}
-
-// identity is what two references to the same object have in common, apart from a namespace.
-type identity struct{ group, kind, name string }
-
-type declaration struct {
-	namespace, claim string
-	by               plan.Addr
 }
 
 var (
@@ -169,32 +160,6 @@ func (c *Cluster) resource(in *providers.Instance, sub string, spec plan.Spec) *
 	r := in.Resource(sub, c.Lane, spec)
 	r.NotAHost = true
 	return r
-}
-
-// Declare records that the resource with a claim manages an object. It is an error if another one does.
-func (c *Cluster) Declare(in *providers.Instance, ref kube.Ref, claim string) diag.List {
-	if c.declared == nil {
-		c.declared = map[identity][]declaration{}
-	}
-	id := identity{ref.Kind.Group(), ref.Kind.Name, ref.Name}
-	for _, d := range c.declared[id] {
-		if d.namespace == ref.Namespace && d.by != in.Addr {
-			return diag.Errorf(in.Range, "Object is declared twice", "%s also declares the %s in the namespace %s. "+
-				"Remove or rename one of them.", d.by, ref, ref.Namespace)
-		}
-	}
-	c.declared[id] = append(c.declared[id], declaration{ref.Namespace, claim, in.Addr})
-	return nil
-}
-
-// Inherited reports whether an object of a claim is now declared with another claim, so that it must stay. That
-// happens when the block of the cluster is renamed, or when the object moves between an app and a manifest.
-func (cs *Clusters) Inherited(found kube.Objects, ref kube.Ref, claim string) bool {
-	c := cs.of(found.Lane)
-	return c != nil && slices.ContainsFunc(c.declared[identity{ref.Kind.Group(), ref.Kind.Name, ref.Name}],
-		func(d declaration) bool {
-			return d.claim != claim && (d.namespace == ref.Namespace || !found.Namespaced)
-		})
 }
 
 // server changes nothing. It reports the state of the API server.

@@ -57,6 +57,11 @@ func (cs *Clusters) expandManifest(in *providers.Instance, b *manifestBlock) (x 
 	if err != nil {
 		return x, diag.Errorf(b.Content.At, "Invalid manifest", "%s.", diag.Capitalize(err.Error()))
 	}
+	if len(objects) == 0 {
+		return x, diag.Errorf(b.Content.At, "Empty manifest", "content has no objects, so the plan would delete all "+
+			"that it had before. Check the file or the program that writes it. To delete the objects, remove the "+
+			"block or set count = 0.")
+	}
 	x.Resources, ds = c.objects(in, b, objects)
 	return x, ds
 }
@@ -82,7 +87,7 @@ func (c *Cluster) objects(in *providers.Instance, b *manifestBlock, objects []ku
 			barriers = append(barriers, stage)
 		}
 		r.Needs, r.In = slices.Clone(barriers[:len(barriers)-1]), []string{stage}
-		all, ds = append(all, r), append(ds, c.Declare(in, spec.ref, spec.id)...)
+		all, ds = append(all, r), append(ds, c.Declare(in, o, spec.id)...)
 	}
 	return all, ds
 }
@@ -132,6 +137,7 @@ func parse(text, namespace string, sensitive bool) (out []kube.Object, _ error) 
 func normalise(o kube.Object, namespace string) {
 	dropNulls(map[string]any(o))
 	delete(o, "status")
+	delete(o.Part("metadata.annotations"), originAnnotation)
 	for _, name := range []string{"uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"} {
 		delete(o.Part("metadata"), name)
 	}

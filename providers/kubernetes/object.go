@@ -3,8 +3,6 @@ package kubernetes
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -131,6 +129,12 @@ func (o object) Diff(in plan.Input) plan.Change {
 	default:
 		return plan.Change{Action: plan.None, Notes: []string{lacks}}
 	}
+	if sends {
+		c.Effects = append(takeover(want, d.Live), reclaimed(d.Live, d.Merged)...)
+	}
+	if finder := Scaling(d.Live, d.Merged); finder != nil {
+		c.Finders = []plan.EffectFinder{finder}
+	}
 	c.Ops = []plan.Operation{o.call("apply", func(t steps.Turn, found kube.Objects, live kube.Object) steps.Move {
 		switch owner, lacks := live.Label(OwnerLabel), RolloutOf(live).Problem(); {
 		case found.Path == "":
@@ -138,12 +142,26 @@ func (o object) Diff(in plan.Input) plan.Change {
 		case owner != "" && owner != o.owner:
 			return steps.Move{Fail: fmt.Sprintf("it belongs to the configuration %q", owner)}
 		case t.Sent == 0 && sends:
-			return steps.Move{Send: found.Apply(o.wanted(live))}
+			if why := Surprise(c.Effects, takeover(want, live)); why != "" {
+				return steps.Move{Fail: why}
+			}
+			return steps.Move{Send: found.Apply(WithOrigin(o.wanted(live), live))}
 		default:
 			return steps.Move{Done: lacks == "" || !o.wait, State: lacks}
 		}
 	})}
 	return c
+}
+
+// takeover returns the effect of applying over an object. A manifest names the object, and the plan shows each value
+// that it replaces, except in a Secret.
+func takeover(want, live kube.Object) []plan.Effect {
+	for key, value := range want.Part("data") {
+		if old := live.Part("data")[key]; kindOf(want) == "/Secret" && old != nil && old != value {
+			return Takeover(live, "its present values are lost")
+		}
+	}
+	return Takeover(live, "")
 }
 
 func (o object) call(verb string, next func(steps.Turn, kube.Objects, kube.Object) steps.Move) steps.Call {
@@ -179,72 +197,61 @@ type removal struct {
 	existed bool
 }
 
-// losses says what is deleted together with objects of some kinds.
-var losses = map[string]string{
-	"Namespace":                "everything in the namespace is deleted with it",
-	"CustomResourceDefinition": "all objects of its kind are deleted with it",
-	"PersistentVolumeClaim":    "its data is deleted, unless the reclaim policy of its volume is Retain",
-	"PersistentVolume":         "its data is deleted, unless its reclaim policy is Retain",
-}
+// irreplaceable are the kinds whose contents no later apply brings back.
+var irreplaceable = map[string]bool{namespaceKind: true, definitionKind: true, claimKind: true, volumeKind: true}
 
 func (r removal) Claim() plan.Claim { return r.object.Claim() }
 
-func (r removal) Queries() []plan.Query { return []plan.Query{r.object.list()} }
+func (r removal) Queries() []plan.Query {
+	qs := []plan.Query{r.object.list()}
+	for _, q := range r.object.clusters.Counterparts(r.object.ref) {
+		qs = append(qs, q)
+	}
+	return qs
+}
 
 func (r removal) Diff(in plan.Input) plan.Change {
 	o := r.object
 	found, asked := o.list().In(in.Facts)
 	leave := func(why string) plan.Change { return plan.Change{Action: plan.Forget, Why: []string{why}} }
 	live := found.ByName[o.ref.Name]
+	inherited, unread := o.clusters.Inherited(in.Facts, found, o.ref, o.id)
 	switch {
 	case !asked:
 		return plan.Change{Action: plan.Unknown}
-	case o.clusters.Inherited(found, o.ref, o.id):
+	case inherited:
 		return leave("another block declares it now")
 	case live == nil:
 		return leave("it is gone, or no longer has the label of this configuration")
-	case r.existed:
+	case toolOf(live) != "":
+		return leave(toolOf(live) + " manages it, so it stays")
+	case r.existed || Foreign(live):
 		return leave("it existed before clusterform, and stays")
+	case unread != "":
+		return plan.Change{Action: plan.Unknown, Notes: []string{"it stays for now: " + unread}}
 	}
 	if user := o.clusters.of(found.Lane).within(o, live); user != "" {
 		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("Deleting the %s would also delete "+
 			"%s, which is still declared. Remove that too, or keep the %[1]s.", o.ref, user)}
 	}
-	c := plan.Change{Action: plan.Delete}
-	if lost := losses[o.ref.Kind.Name]; lost != "" {
-		c.Risk.Level, c.Notes = plan.Irreversible, []string{lost}
+	c := plan.Change{Action: plan.Delete, Ends: []plan.End{End(live)},
+		Finders: []plan.EffectFinder{o.clusters.Deletion(live)}}
+	planned := live.UID()
+	if irreplaceable[kindOf(live)] {
+		c.Risk.Level = plan.Irreversible
 	} else if n := RolloutOf(live).Available; n > 0 {
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: n}, true
 	}
 	c.Ops = []plan.Operation{o.call("delete", func(_ steps.Turn, found kube.Objects, live kube.Object) steps.Move {
 		switch {
-		case live.Label(OwnerLabel) != o.owner:
+		case live.Label(OwnerLabel) != o.owner || live.UID() != planned:
 			return steps.Move{Done: true}
+		case live.Deleting() && kindOf(live) == namespaceKind:
+			return steps.Move{State: "Kubernetes is deleting its contents"}
 		case live.Deleting():
 			return steps.Move{State: fmt.Sprint("it has the finalizers ", live.Get("metadata.finalizers"))}
 		}
 		return steps.Move{Send: found.Delete(live)}
 	})}
 	return c
-}
-
-// within returns what is declared in a namespace or with a definition that itself is no longer declared, "" for
-// nothing. A destroy removes declared objects, and their contents before them.
-func (c *Cluster) within(o object, live kube.Object) string {
-	if c == nil || c.declared[identity{o.ref.Kind.Group(), o.ref.Kind.Name, o.ref.Name}] != nil {
-		return ""
-	}
-	isNamespace, users := o.ref.Kind.Name == "Namespace", map[string]bool{}
-	if isNamespace && c.Namespace == o.ref.Name {
-		return "the ledger of " + c.Lane
-	}
-	for id, all := range c.declared {
-		defined := id.group == live.Text("spec.group") && id.kind == live.Text("spec.names.kind")
-		for _, d := range all {
-			if defined || isNamespace && d.namespace == o.ref.Name {
-				users[string(d.by)] = true
-			}
-		}
-	}
-	return strings.Join(slices.Sorted(maps.Keys(users)), ", ")
 }

@@ -63,12 +63,17 @@ func (a App) Compare(in plan.Input) app.State {
 }
 
 // Capacity implements app.App. It doesn't add up the nodes: many clusters add nodes when pods don't fit.
-func (a App) Capacity(_ plan.Input, s app.State) app.Capacity {
+func (a App) Capacity(in plan.Input, s app.State) app.Capacity {
 	c := app.Capacity{Impossible: s.Impossible, Least: min(s.Running, s.Wanted),
 		Accepted: s.Wanted == 0 || a.acceptsGaps}
 	d := a.definition()
 	if len(d.Objects) == 0 {
 		return c
+	}
+	if live := a.view(in.Facts, a.owned).main; live != nil && s.Wanted < s.Instances {
+		scaled := live.Clone()
+		scaled.Set("spec.replicas", float64(s.Wanted))
+		c.Shrinks = kubernetes.Scaling(live, scaled)
 	}
 	main := d.Objects[0]
 	c.NoHealthCheck = !slices.ContainsFunc(templateOf(main).Items("spec.containers"), func(c object) bool {

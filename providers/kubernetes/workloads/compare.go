@@ -20,7 +20,9 @@ import (
 
 // view is a workload in the cluster, and its declaration as it would be applied there.
 type view struct {
+	facts plan.Facts
 	found map[kube.Kind]kube.Objects
+	named map[kube.Ref]kube.DryRun // the answer to lookup, during a change
 	// main is the object with the template of the pods, nil if it doesn't exist. parts are all of its objects.
 	main  object
 	parts []object
@@ -42,11 +44,11 @@ func queries(lists ...kube.List) []plan.Query {
 }
 
 func (w workload) view(f plan.Facts, of func(kube.Kind) kube.List) view {
-	v := view{found: map[kube.Kind]kube.Objects{}}
+	v := view{facts: f, found: map[kube.Kind]kube.Objects{}}
 	for _, q := range w.lists(of) {
 		v.found[q.Kind], _ = q.In(f)
 		for _, o := range v.found[q.Kind].ByLabel[w.name] {
-			if o.Annotation(partAnnotation) != w.kind || o.Label(kubernetes.OwnerLabel) == "" {
+			if !w.isPart(o) {
 				continue
 			}
 			if v.parts = append(v.parts, o); templateOf(o) != nil {
@@ -114,14 +116,6 @@ func (v view) live(want object) object { return v.found[want.Ref().Kind].ByName[
 
 func (v view) settled(want object) bool { return kubernetes.Settled(want, v.live(want)) }
 
-// surplus returns the objects of the workload that are neither wanted nor declared by another block.
-func (w workload) surplus(v view) []object {
-	return providers.Filter(v.parts, func(o object) bool {
-		return !w.clusters.Inherited(v.found[o.Ref().Kind], o.Ref(), w.claim) &&
-			!slices.ContainsFunc(v.want, func(want object) bool { return want.Ref() == o.Ref() })
-	})
-}
-
 func (w workload) preview() kube.Preview {
 	return kube.Preview{ID: w.kind + " " + w.claim + " " + w.restores, Lists: w.lists(w.owned),
 		Choose: func(f plan.Facts) []object {
@@ -131,7 +125,9 @@ func (w workload) preview() kube.Preview {
 }
 
 // Queries implements app.Workload.
-func (w workload) Queries() []plan.Query { return append(queries(w.lists(w.owned)...), w.preview()) }
+func (w workload) Queries() []plan.Query {
+	return slices.Concat(queries(w.lists(w.owned)...), w.counterparts(), []plan.Query{w.preview()})
+}
 
 // compare fills in what apps and jobs have in common. The view also has the main object if it isn't ours yet.
 func (w workload) compare(in plan.Input) (app.State, view) {
@@ -139,8 +135,7 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 	s := app.State{Platform: "the cluster", Interrupted: in.Interrupted}
 	_, s.Asked = w.owned(secretKind).In(in.Facts)
 	if v.wantMain == nil {
-		s.Exists = len(v.parts) > 0
-		s.Declared = v.main != nil && w.clusters.Inherited(v.found[v.main.Ref().Kind], v.main.Ref(), w.claim)
+		w.compareRemoved(&s, v)
 		return s, v
 	}
 	s.Submitted = v.settled(v.wantMain)
@@ -152,6 +147,7 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 		s.Impossible = fmt.Sprintf("The app is a %s, and a change of its persistent volumes would make it a %s. "+
 			"Declare the new app in another block, with another name.", v.main["kind"], v.wantMain["kind"])
 	}
+	s.Consequences = w.pruning(v)
 	unsettled := false
 	for _, want := range v.want {
 		d, previewed := dry[want.Ref()]
@@ -167,6 +163,7 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 		if owner := d.Live.Label(kubernetes.OwnerLabel); owner != "" && owner != w.owner {
 			s.Owner = owner
 		}
+		s.Consequences.Effects = append(s.Consequences.Effects, w.takeover(d.Live)...)
 		switch kind := want.Text("kind"); {
 		case kind == secretKind.Name && !s.Submitted: // the variables show its change
 		case templateOf(want) != nil:

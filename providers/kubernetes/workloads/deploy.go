@@ -24,7 +24,9 @@ type next func(plan.Facts, steps.Turn, view) steps.Move
 
 // call returns an operation that watches the objects of the workload, and more.
 func (w workload) call(what string, more []kube.List, decide next) steps.Call {
-	return steps.Call{What: what, Watch: queries(append(w.lists(w.own), more...)...), Timeout: w.timeout,
+	lookup := w.lookup()
+	watch := slices.Concat(queries(append(w.lists(w.own), more...)...), w.counterparts(), []plan.Query{lookup})
+	return steps.Call{What: what, Watch: watch, Timeout: w.timeout,
 		Merge: kubernetes.AtOnce, Next: func(f plan.Facts, t steps.Turn) steps.Move {
 			if t.Expired {
 				return steps.Move{}
@@ -32,6 +34,7 @@ func (w workload) call(what string, more []kube.List, decide next) steps.Call {
 				return steps.Move{Fail: "the cluster keeps changing its objects back"}
 			}
 			v := w.view(f, w.own)
+			v.named = lookup.In(f)
 			if owner := v.main.Label(kubernetes.OwnerLabel); owner != "" && owner != w.owner {
 				return steps.Move{Done: v.wantMain == nil,
 					Fail: fmt.Sprintf("it belongs to the configuration %q", owner)}
@@ -42,7 +45,10 @@ func (w workload) call(what string, more []kube.List, decide next) steps.Call {
 
 // Apply implements app.Workload.
 func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
-	what, decide := "deploy "+a.shown, change{a, goal, s}.deploy
+	if goal == app.GoBack {
+		s.Consequences.Effects = nil // no plan has shown them
+	}
+	what, decide := "deploy "+a.shown, a.guarded(s.Consequences.Effects, change{a, goal, s}.deploy)
 	scales := s.Exists && !s.Replaces && !slices.ContainsFunc(s.Deltas, func(d plan.Delta) bool {
 		return d.Field != "instances"
 	})
@@ -104,7 +110,7 @@ type change struct {
 func (c change) deploy(f plan.Facts, _ steps.Turn, v view) steps.Move {
 	live := v.live(v.wantMain)
 	scaled := live != nil && (c.ExternallyScaled || live.Int("spec.replicas") == c.Wanted)
-	if m, ok := v.applying(func(o object) bool { return templateOf(o) == nil && v.live(o) == nil }); ok {
+	if m, ok := v.applying(func(o object) bool { return templateOf(o) == nil && v.existing(o) == nil }); ok {
 		return m
 	}
 	if v.settled(v.wantMain) && scaled {
@@ -128,7 +134,7 @@ func (c change) deploy(f plan.Facts, _ steps.Turn, v view) steps.Move {
 	case kubernetes.OurFields(live).Get("f:spec.f:replicas") != nil: // a field that we drop returns to its default
 		v.wantMain.Set("spec.replicas", live.Int("spec.replicas"))
 	}
-	return steps.Move{Send: v.found[v.wantMain.Ref().Kind].Apply(v.wantMain)}
+	return v.apply(v.wantMain)
 }
 
 // applying returns the move that applies the first of the chosen objects that isn't settled.
@@ -139,7 +145,7 @@ func (v view) applying(chosen func(object) bool) (_ steps.Move, ok bool) {
 		} else if v.live(o).Deleting() {
 			return steps.Move{Needs: "the end of the deletion of the " + o.Ref().String()}, true
 		}
-		return steps.Move{Send: v.found[o.Ref().Kind].Apply(o)}, true
+		return v.apply(o), true
 	}
 	return steps.Move{}, false
 }

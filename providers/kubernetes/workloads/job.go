@@ -55,14 +55,14 @@ func timeOf(text string) time.Time {
 }
 
 // Apply implements app.Workload.
-func (j Job) Apply(goal app.Goal, _ app.State) []plan.Operation {
+func (j Job) Apply(goal app.Goal, s app.State) []plan.Operation {
 	if goal == app.Remove {
 		return j.removal()
 	}
 	deploy := func(f plan.Facts, _ steps.Turn, v view) steps.Move {
 		return j.completing(v, !slices.ContainsFunc(j.runs(f, j.own(jobKind)), app.Run.Active))
 	}
-	return []plan.Operation{j.call("deploy "+j.shown, []kube.List{j.own(jobKind)}, deploy)}
+	return []plan.Operation{j.call("deploy "+j.shown, []kube.List{j.own(jobKind)}, j.guarded(s.Consequences.Effects, deploy))}
 }
 
 // Pause implements app.Job.

@@ -84,7 +84,7 @@ func (w *writer) finish(p Platform) {
 	w.text = secret.New(string(text))
 	for _, o := range w.out.Objects {
 		if !w.ds.HasErrors() {
-			w.ds = append(w.ds, p.cluster.Declare(w.in, o.Ref(), w.claim)...)
+			w.ds = append(w.ds, p.cluster.Declare(w.in, o, w.claim)...)
 		}
 	}
 }

@@ -26,7 +26,6 @@ import (
 const (
 	versionAnnotation = kubernetes.Bookkeeping + "version"
 	healthyAnnotation = kubernetes.Bookkeeping + "healthy"
-	historyLabel      = kubernetes.Bookkeeping + "versions-of"
 	historyKey        = "versions"
 	keptVersions      = 5
 )
@@ -78,7 +77,7 @@ func (w workload) store(f plan.Facts, all []stored) *steps.Ask {
 	found, _ := w.history().In(f)
 	o := kube.Ref{Kind: secretKind, Namespace: w.namespace, Name: w.history().Name}.New()
 	text, _ := json.Marshal(all) // it has only texts
-	o["data"], o.Make("metadata.labels")[historyLabel] = object{historyKey: text}, w.name
+	o["data"], o.Make("metadata.labels")[kubernetes.HistoryLabel] = object{historyKey: text}, w.name
 	return found.Apply(o)
 }
 

@@ -1,0 +1,34 @@
+package app
+
+import (
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// Composite is a workload that consists of several objects, each of which somebody else may have made.
+type Composite interface {
+	// Removal reads from the answers to Queries what the goal Remove does. found says that somebody else
+	// has made the object that runs the tasks, so that the workload counts as adopted.
+	Removal(plan.Facts) (_ Consequences, found bool)
+}
+
+// Consequences are what a change does to the objects of a Composite; see the same fields of plan.Change.
+type Consequences struct {
+	Effects []plan.Effect
+	Finders []plan.EffectFinder
+	Ends    []plan.End
+}
+
+func (x Consequences) addTo(c *plan.Change) {
+	c.Effects = slices.Concat(c.Effects, x.Effects)
+	c.Finders = slices.Concat(c.Finders, x.Finders)
+	c.Ends = slices.Concat(c.Ends, x.Ends)
+}
+
+func removalOf(w Workload, f plan.Facts) (_ Consequences, found bool) {
+	if composite, is := w.(Composite); is {
+		return composite.Removal(f)
+	}
+	return Consequences{}, false
+}

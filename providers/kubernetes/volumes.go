@@ -1,0 +1,200 @@
+package kubernetes
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+const (
+	retentionPolicy = "spec.persistentVolumeClaimRetentionPolicy."
+	reclaimPolicy   = "spec.persistentVolumeReclaimPolicy"
+)
+
+// volumesOf returns the name of a claim, or those of a StatefulSet's templates.
+func volumesOf(o kube.Object) []string {
+	if kindOf(o) == claimKind {
+		return []string{o.Name()}
+	}
+	return providers.Map(o.Items("spec.volumeClaimTemplates"), kube.Object.Name)
+}
+
+func deletesClaims(set kube.Object, when string) bool {
+	return set.Text(retentionPolicy+when) == "Delete"
+}
+
+// ordinal returns the number of a claim that a StatefulSet has made. Their names are TEMPLATE-SET-NUMBER.
+func ordinal(set, claim kube.Object) (n int, is bool) {
+	if kindOf(set) != statefulKind || kindOf(claim) != claimKind {
+		return 0, false
+	}
+	for _, template := range volumesOf(set) {
+		rest, has := strings.CutPrefix(claim.Name(), template+"-"+set.Name()+"-")
+		if n, err := strconv.Atoi(rest); has && err == nil {
+			return n, true
+		}
+	}
+	return 0, false
+}
+
+// whole lists the objects of a kind with all their fields.
+func (s surroundings) whole(apiVersion, kind, namespace string) map[string]kube.Object {
+	list := kube.List{Kind: kube.Kind{APIVersion: apiVersion, Name: kind}, Namespace: namespace, Optional: true}
+	f, _ := s.q.Facts(s.lane, list)
+	found, _ := list.In(f)
+	return found.ByName
+}
+
+// ofEndedSet reports whether a claim is one of a StatefulSet that the plan deletes.
+func (s surroundings) ofEndedSet(claim kube.Object) bool {
+	for _, set := range s.whole("apps/v1", "StatefulSet", claim.Ref().Namespace) {
+		if _, is := ordinal(set, claim); is && s.ended(set.UID()) {
+			return true
+		}
+	}
+	return false
+}
+
+// released says what becomes of the volume of a deleted claim. needs is the consent for deleting its data.
+func (s surroundings) released(claim kube.Object, needs string) []plan.Effect {
+	name := s.whole("v1", "PersistentVolumeClaim", claim.Ref().Namespace)[claim.Name()].Text("spec.volumeName")
+	if name == "" {
+		return nil
+	}
+	policy := cmp.Or(s.whole("v1", "PersistentVolume", "")[name].Text(reclaimPolicy), "unknown")
+	e := plan.Effect{Kind: plan.LeavesBehind, Object: "the PersistentVolume " + name,
+		Detail: "the data of the claim " + claim.Name() + "; its reclaim policy is " + policy}
+	if policy != "Retain" {
+		e.Kind = plan.Deletes
+		e.Needs = needs
+	}
+	return []plan.Effect{e}
+}
+
+// data returns the effects of deleting a StatefulSet, a claim or a volume.
+func (d deletion) data(s surroundings) (out []plan.Effect) {
+	lose := func(kind plan.EffectKind, claim kube.Object) plan.Effect {
+		e := plan.Effect{Kind: kind, Object: claim.Title()}
+		if next := d.clusters.successor(s.q, d.live); next != "" {
+			e.Detail = next + " starts with an empty volume instead"
+			e.Needs = plan.AllowDataLoss
+			e.Remedy = "Keep the earlier name, namespace and cluster, or declare both and copy the data first."
+		}
+		return e
+	}
+	switch kindOf(d.live) {
+	case claimKind:
+		e := lose(plan.Deletes, d.live)
+		return slices.Concat([]plan.Effect{e}, s.released(d.live, e.Needs), s.mounts(d.live))
+	case volumeKind:
+		return s.volume(d.live)
+	}
+	for _, o := range s.Objects {
+		_, is := ordinal(d.live, o)
+		owned := slices.ContainsFunc(ownersOf(o), func(owner kube.Object) bool { return owner["uid"] == d.live.UID() })
+		switch {
+		case !is || s.ended(o.UID()):
+		case owned || deletesClaims(d.live, "whenDeleted"):
+			out = append(out, s.unretained(o, "whenDeleted")...)
+		default:
+			out = append(out, lose(plan.LeavesBehind, o))
+		}
+	}
+	return out
+}
+
+// unretained returns the effects of a StatefulSet's policy on a claim.
+func (s surroundings) unretained(claim kube.Object, when string) []plan.Effect {
+	e := plan.Effect{Kind: plan.Deletes, Object: claim.Title(), Needs: plan.AllowDataLoss,
+		Detail: "its StatefulSet has " + when + ": Delete", Remedy: "To keep the claims, first apply " + when + ": Retain."}
+	return append([]plan.Effect{e}, s.released(claim, plan.AllowDataLoss)...)
+}
+
+// mounts returns the effects on other people's pods that mount a claim.
+func (s surroundings) mounts(claim kube.Object) (out []plan.Effect) {
+	pods := s.whole("v1", "Pod", claim.Ref().Namespace)
+	isClaim := func(v kube.Object) bool { return v.Text("persistentVolumeClaim.claimName") == claim.Name() }
+	for _, name := range slices.Sorted(maps.Keys(pods)) {
+		user := s.root(pods[name])
+		if user.Label(OwnerLabel) == s.q.Name || !slices.ContainsFunc(pods[name].Items("spec.volumes"), isClaim) {
+			continue
+		}
+		e := plan.Effect{Kind: plan.Deletes, Object: "a volume of " + user.Title(), Needs: plan.AllowInUse,
+			Detail: "it mounts the claim " + claim.Name()}
+		if !slices.Contains(out, e) {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// volume returns the effects of deleting a PersistentVolume.
+func (s surroundings) volume(live kube.Object) []plan.Effect {
+	e := plan.Effect{Kind: plan.Deletes, Object: "the data of " + live.Title(),
+		Detail: "its reclaim policy is " + live.Text(reclaimPolicy)}
+	if live.Text(reclaimPolicy) == "Retain" {
+		e.Kind = plan.LeavesBehind
+	}
+	claim := live.Part("spec.claimRef")
+	if live.Text("status.phase") != "Bound" || s.ended(claim.Text("uid")) {
+		return []plan.Effect{e}
+	}
+	return []plan.Effect{e, {Kind: plan.Deletes, Needs: plan.AllowInUse, Remedy: "Delete the claim first.",
+		Object: "the volume of the PersistentVolumeClaim " + claim.Text("namespace") + "/" + claim.Text("name")}}
+}
+
+// reclaimed returns the effect of a new reclaim policy on a volume whose claim is gone.
+func reclaimed(live, merged kube.Object) []plan.Effect {
+	retained := kindOf(live) == volumeKind && live.Text("status.phase") == "Released" &&
+		live.Text(reclaimPolicy) == "Retain"
+	if !retained || merged == nil || merged.Text(reclaimPolicy) == "Retain" {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.Deletes, Object: "the data of " + live.Title(), Needs: plan.AllowDataLoss,
+		Detail: "its claim is gone, so the new reclaim policy applies at once"}}
+}
+
+// Scaling returns the finder of the claims whose pods a change of a StatefulSet ends, nil if it ends none.
+func Scaling(before, after kube.Object) plan.EffectFinder {
+	if kindOf(before) != statefulKind || after == nil || before.Int("spec.replicas") == 0 {
+		return nil
+	}
+	first := before.Int("spec.ordinals.start")
+	if hasPod(after, first) && hasPod(after, first+before.Int("spec.replicas")-1) {
+		return nil
+	}
+	return scaling{before, after}
+}
+
+func hasPod(set kube.Object, n int) bool {
+	first := set.Int("spec.ordinals.start")
+	return first <= n && n < first+set.Int("spec.replicas")
+}
+
+type scaling struct{ before, after kube.Object }
+
+// Effects implements plan.EffectFinder.
+func (c scaling) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
+	s := surroundingsOf(q, lane, c.before.Ref().Namespace)
+	deletes := deletesClaims(c.after, "whenScaled")
+	if why := cmp.Or(s.Unread["/"], s.Unread[claimKind]); why != "" && deletes {
+		return []plan.Effect{{Kind: plan.Deletes, Object: "unknown claims of " + c.before.Title(), Detail: why,
+			Needs: plan.AllowDataLoss}}
+	}
+	for _, o := range s.Objects {
+		switch n, is := ordinal(c.before, o); {
+		case !is || !hasPod(c.before, n) || hasPod(c.after, n):
+		case deletes:
+			out = append(out, s.unretained(o, "whenScaled")...)
+		default:
+			out = append(out, plan.Effect{Kind: plan.LeavesBehind, Object: o.Title()})
+		}
+	}
+	return out
+}

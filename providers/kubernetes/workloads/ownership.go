@@ -1,0 +1,165 @@
+package workloads
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kubernetes"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+// A block names its objects only indirectly, so each of them may collide with somebody else's. This file decides
+// which objects a workload may change, and which it may delete.
+
+var _ app.Composite = workload{}
+
+var digits = regexp.MustCompile(`^\d+$`)
+
+// isPart also checks the name, because a copy that somebody has made of an object has the same marks.
+func (w workload) isPart(o object) bool {
+	named := o.Name() == w.name
+	if o["kind"] == secretKind.Name {
+		rest, has := strings.CutPrefix(o.Name(), w.secretName()+".")
+		named = has && digits.MatchString(rest)
+	}
+	return named && o.Annotation(partAnnotation) == w.kind && o.Label(kubernetes.OwnerLabel) != ""
+}
+
+// takeover returns the effect of applying over an object. One with the workload's labels comes from its export.
+func (w workload) takeover(live object) []plan.Effect {
+	if live.Label(kube.NameLabel) == w.name && live.Label(componentLabel) == w.kind {
+		return kubernetes.Takeover(live, "")
+	}
+	return kubernetes.Takeover(live, "somebody else has made it")
+}
+
+// lookup asks by name for the wanted objects that the lists of a change don't have.
+func (w workload) lookup() kube.Preview {
+	return kube.Preview{ID: "names of " + w.preview().ID, Lists: w.lists(w.own), OnlyLive: true,
+		Choose: func(f plan.Facts) []object {
+			v := w.view(f, w.own)
+			return providers.Filter(v.want, func(o object) bool { return v.live(o) == nil })
+		}}
+}
+
+// existing returns the object with the name of a wanted one, whoever has made it.
+func (v view) existing(want object) object {
+	if live := v.live(want); live != nil {
+		return live
+	}
+	return v.named[want.Ref()].Live
+}
+
+func (v view) apply(want object) steps.Move {
+	return steps.Move{Send: v.found[want.Ref().Kind].Apply(kubernetes.WithOrigin(want, v.existing(want)))}
+}
+
+// guarded ends a deployment that would take over an object without the plan having shown it.
+func (w workload) guarded(shown []plan.Effect, deploy next) next {
+	return func(f plan.Facts, t steps.Turn, v view) steps.Move {
+		for _, want := range v.want {
+			live := v.existing(want)
+			if owner := live.Label(kubernetes.OwnerLabel); owner != "" && owner != w.owner {
+				return steps.Move{Fail: fmt.Sprintf("%s belongs to the configuration %q", live.Title(), owner)}
+			}
+			if why := kubernetes.Surprise(shown, w.takeover(live)); why != "" && !v.settled(want) {
+				return steps.Move{Fail: why}
+			}
+		}
+		found, _ := w.history().In(f)
+		if o := found.ByName[w.history().Name]; o != nil && o.Label(kubernetes.HistoryLabel) == "" {
+			return steps.Move{Fail: "somebody else has made " + o.Title() + ", where the app stores its versions"}
+		}
+		return deploy(f, t, v)
+	}
+}
+
+// counterparts asks other blocks for the objects that the workload may delete. A block that also declares its main
+// object is that of another cluster, such as one for staging.
+func (w workload) counterparts() (qs []plan.Query) {
+	declared := w.definition().Objects
+	skipped := map[string]bool{}
+	if len(declared) > 0 {
+		for _, q := range w.clusters.Counterparts(declared[0].Ref()) {
+			skipped[q.Lane] = true
+		}
+	}
+	for _, kind := range partKinds[w.kind] {
+		wanted := slices.ContainsFunc(declared, func(o object) bool { return o.Ref().Kind == kind })
+		for _, q := range w.clusters.Counterparts(w.ref(kind)) {
+			if !wanted && kind != secretKind && !skipped[q.Lane] && q.Ref.Namespace == w.namespace {
+				qs = append(qs, q)
+			}
+		}
+	}
+	return qs
+}
+
+func (w workload) inherited(v view, o object) (is bool, unread string) {
+	return w.clusters.Inherited(v.facts, v.found[o.Ref().Kind], o.Ref(), w.claim)
+}
+
+// unwanted returns the objects of the workload that are neither wanted nor declared by another block.
+func (w workload) unwanted(v view) []object {
+	return providers.Filter(v.parts, func(o object) bool {
+		if slices.ContainsFunc(v.want, func(want object) bool { return want.Ref() == o.Ref() }) {
+			return false
+		}
+		inherited, unread := w.inherited(v, o)
+		return !inherited && unread == "" && o.Label(kubernetes.OwnerLabel) == w.owner
+	})
+}
+
+// stays reports whether an unwanted object must not be deleted. Package app decides that for the main one, which must
+// end when the workload moves to another platform.
+func stays(o object) bool { return templateOf(o) == nil && kubernetes.Foreign(o) }
+
+// surplus returns the objects to delete.
+func (w workload) surplus(v view) []object { return slices.DeleteFunc(w.unwanted(v), stays) }
+
+// compareRemoved fills in the state of a workload whose block is gone.
+func (w workload) compareRemoved(s *app.State, v view) {
+	s.Exists = len(w.surplus(v)) > 0
+	for _, o := range v.parts {
+		inherited, unread := w.inherited(v, o)
+		s.Unread = cmp.Or(s.Unread, unread)
+		s.Declared = s.Declared || inherited && templateOf(o) != nil
+	}
+}
+
+// Removal implements app.Composite.
+func (w workload) Removal(f plan.Facts) (app.Consequences, bool) {
+	w.text = secret.Text{}
+	v := w.view(f, w.owned)
+	return w.pruning(v), kubernetes.Foreign(v.main)
+}
+
+// pruning returns what becomes of the unwanted objects.
+func (w workload) pruning(v view) (c app.Consequences) {
+	for _, o := range w.unwanted(v) {
+		e := plan.Effect{Kind: plan.Deletes, Object: o.Title()}
+		switch {
+		case stays(o):
+			c.Effects = append(c.Effects, plan.Effect{Kind: plan.LeavesBehind, Object: o.Title(),
+				Detail: "somebody else has made it, or manages it"})
+			continue
+		case o["kind"] == secretKind.Name && v.wantMain != nil: // the variables show its change
+			continue
+		case kubernetes.Foreign(o):
+			e.Detail = "somebody else has made it, or manages it"
+			e.Needs = plan.AllowTakeover
+		}
+		c.Effects = append(c.Effects, e)
+		c.Ends = append(c.Ends, kubernetes.End(o))
+		c.Finders = append(c.Finders, w.clusters.Deletion(o))
+	}
+	return c
+}

@@ -1,0 +1,45 @@
+package workloads
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kubernetes"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+func TestForeignService(t *testing.T) {
+	w := workload{clusters: new(kubernetes.Clusters), kind: app.Apps, namespace: "shop", name: "web", owner: "us"}
+	main := w.ref(deployment).New()
+	main.Make("spec.template")
+	theirs := w.ref(service).New()
+	text, _ := json.Marshal(definition{Objects: []object{main, w.ref(service).New()}})
+	w.text = secret.New(string(text))
+	byName := map[kube.Ref]kube.DryRun{theirs.Ref(): {Live: theirs}}
+	f := plan.Facts{w.preview().Key(): byName, w.lookup().Key(): byName}
+
+	s, v := w.compare(plan.Input{Facts: f})
+	if e := s.Consequences.Effects; len(e) != 1 || e[0].Object != "the Service shop/web" || e[0].Needs == "" {
+		t.Errorf("the plan has the effects %v", e)
+	}
+	fails := func(planned app.State) bool {
+		return App{workload: w}.Apply(app.Deploy, planned)[0].(steps.Call).Next(f, steps.Turn{}).Fail != ""
+	}
+	if fails(s) || !fails(app.State{}) {
+		t.Error("a deployment must go on only if its plan has shown the takeover")
+	}
+
+	for want, before := range map[plan.EffectKind]object{plan.Deletes: nil, plan.LeavesBehind: theirs} {
+		live := kubernetes.WithOrigin(v.want[1].Clone(), before)
+		copied := live.Clone()
+		copied.Set("metadata.name", "copy")
+		f[w.owned(service).Key()] = kube.Objects{ByLabel: map[string][]object{"web": {live, copied}}}
+		if c, _ := w.Removal(f); len(c.Effects) != 1 || c.Effects[0].Kind != want {
+			t.Errorf("the removal has the effects %v, want one that %s", c.Effects, want)
+		}
+	}
+}
