@@ -257,6 +257,7 @@ func TestAcceptanceKubeadm(t *testing.T) {
 	l.kubectl("k1", "delete deployment theirs")
 	l.run(0, "destroy", "-auto-approve")
 	on(t, l.s, "k1", "! pgrep -x kube-apiserver && ! pgrep -x kubelet && ! test -e /var/lib/etcd/member")
+	on(t, l.s, "k1", "ls /var/backups/kubernetes/*/member/snap/db")
 }
 
 const etcdMembers = `cd /etc/kubernetes/pki/etcd &&

@@ -92,8 +92,10 @@ END
 chmod +x plugin
 `
 
-func newControlPlane(t *testing.T) controlPlane {
-	c := controlPlane{bin: kubernetesPrograms(t), dir: t.TempDir(), token: rand.Text()}
+func newControlPlane(t *testing.T) controlPlane { return startControlPlane(t, kubernetesPrograms(t)) }
+
+func startControlPlane(t *testing.T, bin string) controlPlane {
+	c := controlPlane{bin: bin, dir: t.TempDir(), token: rand.Text()}
 	c.kubeconfig = filepath.Join(c.dir, "kubeconfig")
 	client, peer, server := freeAddress(t), freeAddress(t), freeAddress(t)
 	config := fmt.Sprintf(kubeconfigYAML, server, c.token)
