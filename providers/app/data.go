@@ -49,19 +49,23 @@ func (m moving) declaredData() (effects []plan.Effect) {
 	return effects
 }
 
+// Portable reports whether the app declares the data in a directory of the hosts as one of dataKinds.
+func (m moving) Portable(source string) bool {
+	return slices.ContainsFunc(m.volumes, func(v Volume) bool {
+		return v.Data.Set && path.Clean(v.Host.V) == path.Clean(source)
+	})
+}
+
 // localData returns what the removal of an app leaves on its hosts. That needs consent if a successor
 // goes on without it.
 func (s State) localData(successor plan.Spec) (effects []plan.Effect) {
 	next, replaced := successor.(Resource)
 	for _, source := range s.LocalData {
-		explained := slices.ContainsFunc(next.volumes, func(v Volume) bool {
-			return v.Data.Set && path.Clean(v.Host.V) == path.Clean(source)
-		})
 		e := leftOnHosts(source)
 		if !replaced {
 			e = plan.Effect{Kind: e.Kind, Object: e.Object, Detail: "it stays on the hosts of the tasks"}
 		}
-		if !explained && HoldsData(source) {
+		if !next.Portable(source) && HoldsData(source) {
 			effects = append(effects, e)
 		}
 	}

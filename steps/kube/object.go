@@ -96,6 +96,18 @@ func (o Object) Condition(typ string) Object {
 	return nil
 }
 
+// WrittenHostPath returns the node's path of a volume of a pod or its template, if a container can write to it.
+func (o Object) WrittenHostPath(volume Object) string {
+	for _, c := range append(o.Items("spec.containers"), o.Items("spec.initContainers")...) {
+		for _, mount := range c.Items("volumeMounts") {
+			if mount["name"] == volume["name"] && mount["readOnly"] != true {
+				return volume.Text("hostPath.path")
+			}
+		}
+	}
+	return ""
+}
+
 // Deleting reports whether its deletion has begun.
 func (o Object) Deleting() bool { return o.Get("metadata.deletionTimestamp") != nil }
 

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -61,6 +61,9 @@ func (d localData) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 		ours := slices.ContainsFunc(apps, func(a []string) bool { return a[0] == name && a[4] == q.Name })
 		for _, v := range pod.Items("spec.volumes") {
 			mounted[pod.Ref().Namespace+"/"+v.Text("persistentVolumeClaim.claimName")] = true
+			if ours && portable(q, pod.WrittenHostPath(v)) {
+				continue
+			}
 			if e, has := d.podVolume(pod, v, ours); has && !slices.Contains(out, e) {
 				out = append(out, e)
 			}
@@ -75,6 +78,14 @@ func (d localData) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 	return out
 }
 
+// portable reports whether an app declares the data in a directory of the hosts as shared or disposable.
+func portable(q *plan.Inquiry, dir string) bool {
+	return dir != "" && slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
+		declared, isApp := r.Spec.(app.Resource)
+		return isApp && declared.Portable(dir)
+	})
+}
+
 // controllerOf returns the kind and namespace/name of what made a pod, or those of a pod without a controller.
 func controllerOf(pod object) (kind, name string) {
 	kind, name = "Pod", pod.Name()
@@ -87,20 +98,17 @@ func controllerOf(pod object) (kind, name string) {
 // safeToEvict is the annotation with which pods tell the cluster autoscaler that their local data may go.
 const safeToEvict = "cluster-autoscaler.kubernetes.io/safe-to-evict"
 
-// systemPath matches what pods mount to reach their node, not to store data.
-var systemPath = regexp.MustCompile(`^/(dev|proc|sys|run|var/run|lib/modules|etc/localtime)(/|$)`)
-
 // podVolume returns what becomes of a volume in the spec of a pod. The configuration's own workloads lose their
 // emptyDir volumes with every deployment, and Jobs with every run, so that needs no consent.
 func (d localData) podVolume(pod, v object, ours bool) (e plan.Effect, has bool) {
 	kind, name := controllerOf(pod)
 	lost := false
-	switch dir := v.Text("hostPath.path"); {
+	switch dir := pod.WrittenHostPath(v); {
 	case v["emptyDir"] != nil:
 		e = plan.Effect{Kind: plan.Deletes,
 			Object: fmt.Sprintf("the emptyDir volume %s of the %s %s", v["name"], kind, name)}
 		lost = !ours && kind != "Job" && v.Text("emptyDir.medium") == ""
-	case dir != "" && !systemPath.MatchString(dir) && writes(pod, v.Text("name")):
+	case dir != "" && app.HoldsData(dir):
 		e = plan.Effect{Kind: plan.LeavesBehind, Object: dir + " on " + d.node.Host,
 			Detail: fmt.Sprintf("a hostPath volume of the %s %s; other nodes don't have its data", kind, name)}
 		lost = d.moves || d.leaves
@@ -112,17 +120,6 @@ func (d localData) podVolume(pod, v object, ours bool) (e plan.Effect, has bool)
 		e.Remedy = "If a pod can do without its local data, give it the annotation " + safeToEvict + "=true."
 	}
 	return e, true
-}
-
-func writes(pod object, volume string) bool {
-	for _, c := range slices.Concat(pod.Items("spec.containers"), pod.Items("spec.initContainers")) {
-		for _, mount := range c.Items("volumeMounts") {
-			if mount["name"] == volume && mount["readOnly"] != true {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 func claimOf(volume object) string {

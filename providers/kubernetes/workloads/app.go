@@ -43,6 +43,13 @@ func (a App) Compare(in plan.Input) app.State {
 	r := kubernetes.RolloutOf(v.main)
 	s.Running, s.Instances, s.Unhealthy = r.Available, r.Wanted, r.Problem()
 	s.Version, s.Healthy = versionOf(v.main), lastHealthy(v.main, in.Interrupted)
+	s.Alone = r.Wanted == 1 && v.main.Text("spec.strategy.type") == recreate
+	pod := templateOf(v.main)
+	for _, volume := range pod.Items("spec.volumes") {
+		if dir := pod.WrittenHostPath(volume); dir != "" {
+			s.LocalData = append(s.LocalData, dir)
+		}
+	}
 	if s.Persistent = v.main["kind"] == statefulSet.Name; r.Replacing() {
 		// Kubernetes locks nothing: a new rollout takes the place of the one that runs.
 		s.Deployment = fmt.Sprint("of generation ", v.main.Int("metadata.generation"))
