@@ -377,7 +377,7 @@ func tools(t *testing.T, h *fakeHost) string {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for _, n := range []string{"cat", "sed", "grep", "sh", "find", "rm", "mkdir", "mkfifo", "mv", "cp", "stat", "head", "dd", "sha256sum", "date", "id", "uname", "cut", "chmod", "chown", "sleep", "tail", "ls", "df", "readlink", "od", "tr", "wc", "sort", "touch"} {
+	for _, n := range []string{"cat", "sed", "grep", "sh", "find", "rm", "mkdir", "mkfifo", "mv", "cp", "stat", "head", "dd", "sha256sum", "date", "id", "uname", "cut", "chmod", "chown", "sleep", "tail", "ls", "df", "readlink", "od", "tr", "wc", "sort", "touch", "awk"} {
 		for _, d := range []string{"/usr/bin", "/bin"} {
 			if _, err := os.Stat(filepath.Join(d, n)); err == nil {
 				os.Symlink(filepath.Join(d, n), filepath.Join(dir, n))

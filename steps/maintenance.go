@@ -93,15 +93,20 @@ func (RefreshAll) Describe() string { return "update the package lists" }
 func (RefreshAll) script() (string, error) { return "cf_refresh_all", nil }
 
 // Upgrade installs the newest versions of all packages except Keep and those on hold, and new packages
-// that these need. Apt removes none.
-type Upgrade struct{ Keep []string }
+// that these need. Apt removes none; dnf and yum replace obsolete ones. Files stay as they are.
+type Upgrade struct{ Keep, Files []string }
 
 func (Upgrade) Describe() string { return "upgrade the packages" }
 
 func (Upgrade) Traits() plan.Traits { return plan.Traits{Heavy: true} }
 
 func (o Upgrade) script() (string, error) {
-	return o.keeping() + `cf_upgrade "$@"`, checkPackage(o.Keep...)
+	const script = `cf_save_files%s
+( cf_upgrade "$@" )
+status=$?
+cf_return_files%[1]s
+exit "$status"`
+	return o.keeping() + fmt.Sprintf(script, words(o.Files)), checkPackage(o.Keep...)
 }
 
 // keeping returns a script that sets its arguments to the options with which the package manager
@@ -121,25 +126,43 @@ if command -v apt-get >/dev/null; then
   [ ! -f /etc/apt/preferences ] || cat /etc/apt/preferences >>"$pins"
   set -- -o Dir::Etc::Preferences="$pins" --with-new-pkgs
 else
-  for p in` + names.String() + `; do set -- "$@" --exclude="$p"; done
+  successors=$(cf_successors` + names.String() + `) || exit
+  for p in` + names.String() + ` $successors; do set -- "$@" --exclude="$p"; done
 fi
 `
 }
 
 // Query asks what the operation would install, according to the lists that the host has.
 func (o Upgrade) Query() Output {
-	return Output{Timeout: 2 * time.Minute, Script: o.keeping() + `export LC_ALL=C
+	script := o.keeping() + `export LC_ALL=C
 if command -v apt-get >/dev/null; then
   list=$(apt-get -s -q -o Debug::NoLocking=1 "$@" upgrade) || exit
   printf '%s\n' "$list" | sed -n 's/^Inst \([^ ]*\) \(\[\([^]]*\)\] \)\{0,1\}(\([^ ]*\) .*/\1 \4 \3/p'
   exit
 fi
-manager=$(command -v dnf || command -v yum) || { echo 'it has neither apt, dnf nor yum' >&2; exit 1; }
-list=$("$manager" -q -C "$@" check-update)
-case $? in 0 | 100) ;; *) exit 1 ;; esac
-printf '%s\n' "$list" | sed '/^Obsoleting/,$d; /: /d' | xargs -r -n 3 | while read -r p version _; do
-  echo "${p%.*} $version $(rpm -q --qf '%{VERSION}-%{RELEASE}\n' -- "$p" | tail -n 1)"
-done`}
+list=$(cf_updates "$@") || exit
+printf '%s\n' "$list" | while read -r kind p version successor; do
+  case $kind in
+  upgrade) echo "${p%.*} $version $(rpm -q --qf '%{VERSION}-%{RELEASE}\n' -- "$p" | grep -v ' ' | tail -n 1)" ;;
+  obsolete) printf '%s\n' "$successor" "` + obsolete + ` $p $version $successor" ;;
+  esac
+done | awk 'NF == 5 ? !rows[$0]++ : !versions[$1 " " $2]++'`
+	return Output{Timeout: 2 * time.Minute, Script: Library(script) + script}
+}
+
+// obsolete begins the lines of an answer that are about a package which another one replaces.
+const obsolete = "-"
+
+// Obsolete reads the answer to Query: the packages that others replace.
+func (o Upgrade) Obsolete(f plan.Facts) (list []plan.Effect) {
+	answer, _ := o.Query().In(f)
+	for line := range strings.Lines(string(answer.Stdout)) {
+		if w := strings.Fields(line); len(w) == 5 && w[0] == obsolete {
+			list = append(list, plan.Effect{Kind: plan.Deletes, Object: "the package " + w[1],
+				Detail: fmt.Sprintf("%s %s obsoletes version %s", w[3], w[4], w[2])})
+		}
+	}
+	return list
 }
 
 // Pending reads the answer to Query: the versions before and after, by package.
@@ -149,7 +172,7 @@ func (o Upgrade) Pending(f plan.Facts) (list []plan.Delta, err error) {
 		return nil, fmt.Errorf("%s", cmp.Or(tail(string(answer.Stderr), 1), "the package manager doesn't answer"))
 	}
 	for line := range strings.Lines(string(answer.Stdout)) {
-		if words := append(strings.Fields(line), ""); len(words) > 2 {
+		if words := append(strings.Fields(line), ""); len(words) > 2 && words[0] != obsolete {
 			list = append(list, plan.Delta{Field: words[0], After: words[1], Before: words[2]})
 		}
 	}

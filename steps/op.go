@@ -95,6 +95,14 @@ func (o Remove) Traits() plan.Traits {
 	return plan.Traits{Clears: o.Path, Below: o.Recursive}
 }
 
+// SetAside renames a directory instead of removing it. It does nothing if Path is absent, and fails
+// if To exists.
+type SetAside struct{ Path, To string }
+
+func (o SetAside) Describe() string { return "move " + o.Path + " to " + o.To }
+
+func (o SetAside) Traits() plan.Traits { return plan.Traits{Clears: o.Path, Below: true} }
+
 // Sweep removes all entries of a directory except Keep (names). It is for files that a package
 // brought after the directory was read; no copy of them is kept.
 type Sweep struct {
@@ -202,6 +210,9 @@ type Borrowed struct{ Lane, Path string }
 // offer. File is a path on the host of a .deb or .rpm.
 type PackageSpec struct {
 	Name, Version, File string
+	// Within are constraints, such as ">= 1.4, < 2", instead of Version. They are for package lists
+	// that a plan can't read yet: the newest version within them is installed, or none.
+	Within string `json:",omitempty"`
 }
 
 // Install installs packages in one transaction, without recommended ones,
@@ -405,6 +416,9 @@ type Unpack struct {
 	Anew         bool
 	Owner, Group string
 	Mark         string
+	// Aside is, without Anew, a directory for copies of the files that the archive replaces. Files
+	// that are older than a TreeMark count as those of the previous archive, and get no copy.
+	Aside string
 }
 
 // TreeMark is the name of a file in an unpacked archive that says which one it is.

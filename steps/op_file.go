@@ -98,6 +98,10 @@ func (o Remove) script() (string, error) {
 	return keep(o.Path, o.Backup) + fmt.Sprintf(format, word(o.Path)), checkPath(o.Path)
 }
 
+func (o SetAside) script() (string, error) {
+	return "cf_set_aside " + word(o.Path) + " " + word(o.To), checkPath(o.Path, o.To)
+}
+
 func (o Sweep) script() (string, error) {
 	return "cf_sweep " + word(o.Path) + words(o.Keep), checkPath(o.Path)
 }

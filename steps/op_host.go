@@ -42,8 +42,13 @@ func (o Install) script() (string, error) {
 	if o.Hold != nil {
 		b.WriteString("( ")
 	}
+	for i, p := range o.Packages {
+		if p.Within != "" {
+			fmt.Fprintf(&b, "cf_version%d=$(cf_resolve %s %s) && ", i, word(p.Name), Quote(p.Within))
+		}
+	}
 	fmt.Fprintf(&b, "cf_install %s %s %s", flag(o.Refresh), flag(o.NoStart), flag(o.Downgrade))
-	for _, p := range o.Packages {
+	for i, p := range o.Packages {
 		if p.File != "" {
 			if err := checkPath(p.File); err != nil {
 				return "", err
@@ -56,6 +61,10 @@ func (o Install) script() (string, error) {
 		}
 		if !packageVersion.MatchString(p.Version) {
 			return "", fmt.Errorf("%q isn't a valid package version", p.Version)
+		}
+		if p.Within != "" {
+			fmt.Fprintf(&b, ` %s "$cf_version%d" ''`, word(p.Name), i)
+			continue
 		}
 		b.WriteString(words([]string{p.Name, p.Version, p.File}))
 	}
@@ -207,6 +216,9 @@ func (o Unpack) script() (string, error) {
 		return "", fmt.Errorf("can't drop %d path elements", o.Strip)
 	}
 	args := fmt.Sprintf("%s %s %s %d", kind, word(o.Archive), word(o.Dir), o.Strip)
+	if o.Aside != "" {
+		return "cf_unpack_over " + args + " " + word(o.Aside), checkPath(o.Aside)
+	}
 	if !o.Anew {
 		return "cf_unpack " + args, nil
 	}

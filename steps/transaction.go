@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -121,7 +122,7 @@ func (t *togetherer) installs(i, end int, at []int, ops []plan.Operation) {
 func alone(o Install, joint int, script string) string {
 	landed := []string{flag(o.Downgrade)}
 	for _, p := range o.Packages {
-		landed = append(landed, p.Name, p.Version, p.File)
+		landed = append(landed, p.Name, cmp.Or(p.Version, p.Within), p.File) // constraints never count as landed
 	}
 	var release strings.Builder
 	for _, n := range o.Hold {

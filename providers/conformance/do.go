@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	goversion "github.com/hashicorp/go-version"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -71,6 +73,8 @@ func (h *Host) do(op plan.Operation) error {
 		}
 	case steps.Remove:
 		h.remove(o)
+	case steps.SetAside:
+		return h.setAside(o)
 	case steps.Sweep:
 		for _, e := range h.listing(o.Path).Entries {
 			if !slices.Contains(o.Keep, e.Name) {
@@ -277,6 +281,9 @@ func (h *Host) install(p steps.PackageSpec, o steps.Install) error {
 			maps.Copy(h.Offers, h.Unlisted)
 		}
 		have := h.Offers[name]
+		if p.Within != "" {
+			have = within(have, p.Within)
+		}
 		if version == "" && len(have) > 0 {
 			version = have[0]
 		}
@@ -312,6 +319,15 @@ func (h *Host) install(p steps.PackageSpec, o steps.Install) error {
 		h.Users[n] = steps.UserFact{Exists: true, UID: 100, GID: 100, Group: n}
 	}
 	return nil
+}
+
+// within returns the offered versions that meet constraints, whatever their revisions.
+func within(offered []string, constraints string) []string {
+	bounds := goversion.MustConstraints(goversion.NewConstraint(constraints))
+	return slices.DeleteFunc(slices.Clone(offered), func(text string) bool {
+		v, err := goversion.NewVersion(text)
+		return err != nil || !bounds.Check(v.Core())
+	})
 }
 
 func (h *Host) uninstall(name string) {

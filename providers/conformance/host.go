@@ -197,6 +197,10 @@ func (h *Host) answer(q plan.Query) any {
 	switch q := q.(type) {
 	case steps.File:
 		return h.file(q)
+	case steps.Search:
+		return h.search(q)
+	case steps.Casualties:
+		return steps.CasualtiesFact{}
 	case steps.Kept:
 		return h.kept(q)
 	case steps.Listing:

@@ -197,6 +197,7 @@ func (h *host) patch(in plan.Input) plan.Change {
 		c.Why = append(c.Why, "no upgrades are pending")
 	} else if c.IsChange() {
 		c.Deltas = pending
+		c.Effects = h.upgrade.Obsolete(in.Facts)
 	}
 	return c
 }

@@ -137,6 +137,9 @@ func (j *job) take(r *plan.Resource) bool {
 	if p, ok := r.Spec.(linux.Package); ok && p.Pinned() {
 		h.upgrade.Keep = append(append(h.upgrade.Keep, p.Name), p.Alternatives...)
 	}
+	if c := r.Spec.Claim(); !c.Shared {
+		h.upgrade.Files = append(h.upgrade.Files, c.Paths()...)
+	}
 	if e, ok := r.Spec.(daemon.Evacuator); ok {
 		h.evacuators, h.reads = append(h.evacuators, e), append(h.reads, r.Spec.Queries()...)
 	}

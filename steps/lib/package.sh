@@ -72,7 +72,7 @@ cf_candidates() {
   cf_n='
 '
   cf_l=$cf_n$(
-    for cf_p; do shift; set -- "$@" "${cf_p%%'|'*}"; done
+    for cf_p; do shift; set -- "$@" "${cf_p%%[|]*}"; done
     case $cf_i in
     (apt) dpkg-query -W -f='${Status}|${Package}|${Version}\n' -- "$@" 2>/dev/null ;;
     (dnf | yum) rpm -q --qf ' installed|%{NAME}|%{VERSION}-%{RELEASE}\n' -- "$@" ;;
@@ -80,13 +80,13 @@ cf_candidates() {
   )$cf_n
   for cf_p; do
     shift
-    cf_o=" installed|${cf_p%%'|'*}|" cf_q=${cf_p#*'|'}
+    cf_o=" installed|${cf_p%%[|]*}|" cf_q=${cf_p#*[|]}
     case $cf_q in
     '') ;;
     '*') case $cf_l in *"$cf_o"*) continue ;; esac ;;
     *) case $cf_l in *"$cf_o$cf_q$cf_n"* | *"$cf_o$cf_q-"*) continue ;; esac ;;
     esac
-    set -- "$@" "${cf_p%%'|'*}"
+    set -- "$@" "${cf_p%%[|]*}"
   done
   [ $# != 0 ] || return 0
   case $cf_i in
@@ -123,4 +123,87 @@ cf_candidates() {
     done
     ;;
   esac
+}
+
+# cf_resolve NAME CONSTRAINTS: prints the newest version within CONSTRAINTS that the repositories
+# offer. If their lists have none, it updates them first.
+cf_resolve() {
+  cf_candidates "$1|" 2>/dev/null | cf_newest "$@" && return
+  ( cf_refresh '' ) >&2
+  cf_candidates "$1|" | cf_newest "$@" ||
+    cf_die "The repositories of this host have no version of $1 that matches \"$2\". Nothing was installed."
+}
+
+# cf_newest NAME CONSTRAINTS: chooses from the output of cf_candidates. It compares as satisfies in
+# providers/linux does, but never chooses a pre-release. Of several revisions, apt lists the newest
+# first and dnf last.
+cf_newest() {
+  awk -v name="$1" -v all="$2" '
+    function numbers(v) { sub(/[^0-9.].*/, "", v); return v }
+    function order(a, b, parts,  x, y, i) {
+      split(a, x, "."); split(b, y, ".")
+      for (i = 1; i <= parts; i++) if (x[i] + 0 != y[i] + 0) return x[i] - y[i]
+      return 0
+    }
+    function meets(v, bound,  op, d, x) {
+      op = bound; sub(/[v0-9].*/, "", op); sub(/^[^0-9]*/, "", bound)
+      d = order(v, numbers(bound), 16)
+      if (bound ~ /^[0-9.]*[-A-Za-z]/) { if (op == "~>") return 0; if (d == 0) d = 1 }
+      if (op == "~>") return d >= 0 && order(v, numbers(bound), split(numbers(bound), x, ".") - 1) == 0
+      if (op == "!=") return d != 0
+      return d < 0 && op ~ /</ || d > 0 && op ~ />/ || d == 0 && op !~ /^[<>]$/
+    }
+    function offer(full, later,  v, i) {
+      v = full; sub(/^[0-9]*:/, "", v)
+      if (v !~ /^[0-9]/ || v ~ /^[0-9.]*~/) return
+      v = numbers(v)
+      for (i in bounds) if (!meets(v, bounds[i])) return
+      if (best == "" || order(v, top, 16) + later > 0) { best = full; top = v }
+    }
+    BEGIN { gsub(/[ \t]/, "", all); split(all, bounds, ",") }
+    $2 == "|" { if ($1 == name && $NF != "Sources") offer($3, 0); next }
+    /^[^ ]/ { column = 0; row = $1; sub(/[.][^.]*$/, "", row) }
+    { for (f = 1; f <= NF; f++) if (++column == 2 && row == name) offer($f, 1) }
+    END { if (best == "") exit 1; print best }'
+}
+
+# cf_casualties NAME AUTO PURGE: what an uninstallation takes with it; see Casualties in casualties.go.
+cf_casualties() {
+  cf_packager
+  if [ "$cf_i" != apt ]; then
+    cf_needing "$1" >/dev/null
+    for cf_o in $cf_d; do
+      cf_q=${cf_o%-*} cf_q=${cf_q%-*}
+      if cf_ours "$cf_q"; then echo "managed $cf_q"
+      elif cf_brought "$cf_o" "$cf_q"; then echo "automatic $cf_q"
+      else echo "explicit $cf_q"
+      fi
+    done
+    return 0
+  fi
+  cf_u= cf_b= cf_l=
+  if [ "$2" = 1 ]; then cf_b=--auto-remove; fi
+  for cf_q in $(cf_left_over $cf_b remove "$1" | sed 's/:.*//'); do
+    [ "$cf_q" != "$1" ] || continue
+    if [ -z "$cf_l" ]; then
+      cf_l=" $(apt-mark showmanual | sed 's/:.*//' | tr '\n' ' ')"
+      [ -z "$cf_b" ] || cf_u=" $(cf_left_over autoremove | sed 's/:.*//' | tr '\n' ' ')"
+    fi
+    case $cf_u in *" $cf_q "*) continue ;; esac
+    if cf_ours "$cf_q"; then echo "managed $cf_q"
+    else case $cf_l in *" $cf_q "*) echo "explicit $cf_q" ;; *) echo "automatic $cf_q" ;; esac
+    fi
+    [ "$3" = 0 ] || cf_purged "$cf_q"
+  done
+  [ "$3" = 0 ] || cf_purged "$1"
+  return 0
+}
+
+# cf_purged NAME: the directories with files that the package's script names after rm -r.
+cf_purged() {
+  cat -- "$cf_root/var/lib/dpkg/info/$1.postrm" "$cf_root/var/lib/dpkg/info/$1":*.postrm 2>/dev/null |
+    sed -n 's/#.*//; s/.*rm  *-[a-z]*[rR]\([^;&|]*\).*/\1/p' | tr -d "\"'" | tr '\t' ' ' | tr ' ' '\n' |
+    sed -n 's,/[*]*$,,; /^\/./p' | sort -u | while read -r cf_o; do
+    [ -z "$(find "$cf_root$cf_o/" -type f 2>/dev/null | head -n 1)" ] || printf 'directory %s\n' "$cf_o"
+  done
 }

@@ -1,18 +1,27 @@
 # cf_install_rpm {NAME VERSION FILE}...: see cf_install. Packages of this family do
-# not start services by themselves. Rpm replaces configuration files that were changed or
-# removed by the packaged ones unless they are marked noreplace: afterwards they are as they
-# were.
+# not start services by themselves.
 cf_install_rpm() {
-  cf_spare before
   cf_l=$(
     while [ $# -gt 0 ]; do
       [ -z "$1" ] || rpm -qc -- "$1" 2>/dev/null
       shift 3
-    done | while IFS= read -r cf_o; do
+    done
+  )
+  cf_keeping_settings "$cf_l" cf_transaction_rpm "$@"
+}
+
+# cf_keeping_settings FILES COMMAND...: runs a transaction, and ends with its status. Rpm replaces
+# configuration files that were changed or removed by the packaged ones unless they are marked
+# noreplace: afterwards they are as they were. FILES lists them, one in each line.
+cf_keeping_settings() {
+  cf_spare before
+  cf_l=$(
+    printf '%s\n' "$1" | while IFS= read -r cf_o; do
       case $cf_o in /*) [ -e "$cf_root$cf_o" ] || [ -L "$cf_root$cf_o" ] || printf '%s\n' "$cf_root$cf_o" ;; esac
     done
   )
-  ( cf_transaction_rpm "$@" )
+  shift
+  ( "$@" )
   cf_k=$?
   [ -z "$cf_l" ] || printf '%s\n' "$cf_l" | while IFS= read -r cf_o; do rm -f -- "$cf_o"; done
   find "$cf_root/etc" -xdev -type f -name '*.rpmsave' -cnewer "$cf_state/transaction" | while IFS= read -r cf_o; do

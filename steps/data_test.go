@@ -1,0 +1,103 @@
+package steps
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Within double quotes, dash 0.5.8 takes the single quotes of a pattern literally.
+func TestPatternsOfOldDash(t *testing.T) {
+	quotedPattern := regexp.MustCompile(`\$\{\w+[%#][^}]*'`)
+	for name, text := range library() {
+		for line := range strings.Lines(text) {
+			for _, at := range quotedPattern.FindAllStringIndex(line, -1) {
+				command := line[strings.LastIndex(line[:at[0]], "$(")+1 : at[0]]
+				if strings.Count(command, `"`)%2 == 1 {
+					t.Errorf("%s: use [x] instead of 'x' in: %s", name, line)
+				}
+			}
+		}
+	}
+}
+
+func TestSearch(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh []string) {
+		h := newFakeHost(t, nil)
+		for name, age := range map[string]time.Duration{"a/old": 2, "mark": 1, ".b c/d/new": 0, "a/new.pyc": 0} {
+			h.write(t, "data/"+name, "", 0o644)
+			if err := os.Chtimes(h.root+"/data/"+name, time.Time{}, time.Now().Add(-age*time.Hour)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		dir := h.root + "/data"
+		must(t, h.do(t, sh, MakeDir{Path: dir + "/empty/too"}))
+		for q, want := range map[Search]string{
+			{Dir: dir, Depth: 1}:                       "/.b c,/a,/mark",
+			{Dir: dir, Depth: 2, After: dir + "/mark"}: "/.b c/d",
+			{Dir: dir + "/a"}:                          "/a",
+			{Dir: dir + "/empty"}:                      "",
+			{Dir: dir + "/missing"}:                    "",
+		} {
+			if got := strings.ReplaceAll(strings.Join(q.Holders(h.ask(t, sh, q)), ","), dir, ""); got != want {
+				t.Errorf("%+v: %q, want %q", q, got, want)
+			}
+		}
+		if h.do(t, sh, SetAside{Path: dir + "/a", To: dir + "/empty"}).Err == nil {
+			t.Error("a directory was moved to a name that is taken")
+		}
+	})
+}
+
+func TestUnpackKeepsReplacedFiles(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh []string) {
+		h := newFakeHost(t, nil)
+		for name, text := range map[string]string{"src/a b/page": "new", "src/same": "x", "src/more": "y",
+			"www/a b/page": "theirs", "www/same": "x", "www/other": "z"} {
+			h.write(t, name, text, 0o644)
+		}
+		op := Unpack{Archive: h.root + "/x.tgz", Dir: h.root + "/www", Strip: 1, Aside: h.root + "/aside"}
+		if out, err := exec.Command("tar", "-czf", op.Archive, "-C", h.root, "src").CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		must(t, h.do(t, sh, op, op))
+		got := []string{names(t, op.Aside), mustRead(t, op.Aside+"/a b/page"), mustRead(t, op.Dir+"/a b/page")}
+		if strings.Join(got, ",") != "a b,theirs,new" {
+			t.Errorf("%q", got)
+		}
+	})
+}
+
+func TestUpgradeWithYum(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh []string) {
+		h := newFakeHost(t, map[string]string{"rpm": `[ "$1" = -qac ] && echo /etc/removed || echo 1-1`, "yum": `
+case "$*" in *check-update)
+  printf '\nconf.noarch  2-1  own\nObsoleting Packages\nnew.noarch\n       3-1  own\n    old.noarch  1-1  @own\n'
+  case "$*" in *=eng-ce*) ;; *) printf 'eng-ce.noarch  2-1  own\n    eng.noarch  1-1\n        @own\n' ;; esac
+  exit 100
+esac
+echo "$*" >>"$LOG"; echo packaged >"$ROOT/etc/declared"; echo packaged >"$ROOT/etc/removed"`})
+		h.env[0] = "PATH=" + h.bin + ":" + tools(t, h)
+		h.env = append(h.env, "ROOT="+h.root)
+		h.write(t, "etc/declared", "ours", 0o644)
+		op := Upgrade{Keep: []string{"eng"}, Files: []string{h.root + "/etc", h.root + "/etc/declared"}}
+		f := h.ask(t, sh, op.Query())
+		if pending, err := op.Pending(f); len(pending) != 2 || pending[0].Field != "conf" || pending[1].Field != "new" {
+			t.Errorf("%+v: %v", pending, err)
+		}
+		if got := fmt.Sprint(op.Obsolete(f)); got != "[deletes the package old: new 3-1 obsoletes version 1-1]" {
+			t.Error(got)
+		}
+		must(t, h.do(t, sh, op))
+		if log := h.log(t); log != "-y --exclude=eng --exclude=eng-ce update\n" {
+			t.Error(log)
+		}
+		if got := names(t, h.root+"/etc") + ": " + mustRead(t, op.Files[1]); got != "declared: ours" {
+			t.Error(got)
+		}
+	})
+}

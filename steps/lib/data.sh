@@ -1,0 +1,57 @@
+# cf_search DIR DEPTH AFTER LOCAL: see Search in search.go.
+cf_search() {
+  [ -d "$1" ] || return 0
+  [ -r "$1" ] || return 1
+  if [ "$4" = 1 ]; then
+    case $(stat -f -c %T -- "$1") in nfs* | cifs | smb* | ceph | fuse* | lustre | gpfs | gfs* | ocfs2) return 0 ;; esac
+  fi
+  cf_d=${1%/}/ cf_k=$2 cf_a=$3
+  set --
+  if [ -f "$cf_a" ]; then
+    # A file that was moved here has only a new change time. So have all files right after they are
+    # unpacked, when they get their owner and labels. Busybox can't compare that time.
+    set -- -o -newerct "@$(($(stat -c %Z -- "$cf_a") + 300))"
+    find "$cf_a" -type d "$@" >/dev/null 2>&1 || set --
+    set -- ! -name '*.py[co]' '(' -newer "$cf_a" "$@" ')'
+  fi
+  find "$cf_d" -mindepth "$cf_k" -maxdepth "$cf_k" | while IFS= read -r cf_o; do
+    { find "$cf_o" -type f "$@" 2>/dev/null || [ $? -gt 128 ] || printf '%s\n' "$cf_o"; } | head -n 100
+  done
+}
+
+# cf_set_aside PATH TO
+cf_set_aside() {
+  ! cf_gone "$1" || return 0
+  cf_gone "$2" || cf_die "$1 cannot be set aside: $2 exists."
+  mv -- "$1" "$2"
+}
+
+# cf_unpack_over KIND ARCHIVE DIR STRIP ASIDE: as cf_unpack, but first copies the files that it
+# replaces to ASIDE; see Unpack in op.go. The copies of a killed run stay.
+cf_unpack_over() {
+  cf_l=$(cf_members "$1" "$2" | cut -d / -f "$(($4 + 1))-" | while IFS= read -r cf_o; do
+    # shellcheck disable=SC3013 # dash, bash and busybox have -nt
+    if [ -f "$3/$cf_o" ] && { cf_gone "$3/.clusterform-archive" || [ "$3/$cf_o" -nt "$3/.clusterform-archive" ]; }; then
+      printf '%s\n' "${cf_o#./}"
+    fi
+  done)
+  [ -z "$cf_l" ] || printf '%s\n' "$cf_l" | while IFS= read -r cf_a; do
+    ! cf_gone "$5/$cf_a" || ( cf_copy "$3/$cf_a" "$5/$cf_a" ) || exit
+  done || exit
+  ( cf_unpack "$1" "$2" "$3" "$4" ) || exit
+  [ -z "$cf_l" ] || printf '%s\n' "$cf_l" | while IFS= read -r cf_a; do
+    cf_at=$5/$cf_a
+    if cmp -s -- "$3/$cf_a" "$cf_at"; then
+      rm -f -- "$cf_at"
+      while cf_at=${cf_at%/*} && [ "$cf_at" != /var/backups ] && rmdir -- "$cf_at" 2>/dev/null; do :; done
+    fi
+  done
+}
+
+# cf_members KIND ARCHIVE: the paths in an archive, one in each line.
+cf_members() {
+  # shellcheck disable=SC2086 # an option, or none
+  if [ "$1" = zip ]; then unzip -qq -l "$2" | sed 's/^ *[^ ]*  *[^ ]*  *[^ ]*   //'
+  else TAR_OPTIONS=--quoting-style=literal tar -t $1 -f "$2"
+  fi
+}
