@@ -171,6 +171,8 @@ type Claim struct {
 	// Configuration is, for a removal, the name of the configuration whose ledger has the claim.
 	// Another one may own a shared object by now.
 	Configuration string `json:"-"`
+	// Leaving has, for a removal, its circumstances.
+	Leaving Leaving `json:"-"`
 	// Removal is, for one of Input.Predecessors, the resource that removes it.
 	Removal *Resource `json:"-"`
 	// HoldsData: a member of a group has its data there. It is removed with the member, or when

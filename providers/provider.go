@@ -27,6 +27,7 @@ type Provider struct {
 	Blocks []Block
 	// Orphans makes, by claim kind, the spec that removes something owned
 	// whose block is gone.
+	// A key may also be a plan.Leaving.Part, which wins over the kind.
 	Orphans map[string]func(plan.Claim) plan.Spec
 	// Back makes the spec that restores what a rollout replaced; nil for a provider that leaves
 	// that to another.

@@ -106,6 +106,9 @@ func (r *run) orphan() func(plan.Claim) plan.Spec {
 				return s
 			}
 		}
+		if f := kinds[c.Leaving.Part()]; f != nil {
+			return f(c)
+		}
 		if f := kinds[c.Kind]; f != nil {
 			return f(c)
 		}

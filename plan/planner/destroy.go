@@ -19,6 +19,10 @@ func (p *Plan) planDestroy(ctx context.Context, kept []*plan.Resource, orphans [
 	n := len(kept)
 	items := make([]*Item, 0, n+len(orphans))
 	rs := make([]*plan.Resource, 0, n+len(orphans))
+	made := map[string][]string{}
+	for lane, l := range p.Read.Ledgers {
+		made[lane] = madePaths(l)
+	}
 	for _, r := range kept {
 		claim := r.Spec.Claim()
 		it := &Item{Removal: true, Resource: &plan.Resource{Addr: r.Addr, Lane: r.Lane, Source: r.Source,
@@ -36,6 +40,7 @@ func (p *Plan) planDestroy(ctx context.Context, kept []*plan.Resource, orphans [
 		if r.Gate || claim.IsZero() && !owned {
 			it.Spec = nothing{}
 		} else {
+			claim.Leaving = plan.Leaving{Addr: r.Addr, Destroy: true, Made: made[r.Lane]}
 			it.Spec = p.removal(claim)
 		}
 		if !owned {
@@ -53,7 +58,8 @@ func (p *Plan) planDestroy(ctx context.Context, kept []*plan.Resource, orphans [
 		p.ix.Node[r.Key()], p.ix.Names[i] = int32(i), r.Key()
 	}
 	p.item = items
-	ds := append(p.parts(kept), p.readFor(ctx, items[:n])...)
+	p.keepParts(items)
+	ds := append(p.parts(kept), p.readFor(ctx, items)...)
 	order, ok := p.ix.Edges.Topo()
 	if !ok {
 		panic("plan: destroy made a cycle")

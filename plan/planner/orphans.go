@@ -58,13 +58,24 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 		slices.SortFunc(addrs, func(a, b string) int {
 			return cmp.Or(cmp.Compare(l.Owned[b].Order, l.Owned[a].Order), cmp.Compare(a, b))
 		})
+		var made []string
+		if len(addrs) > 0 {
+			made = madePaths(l)
+		}
 		for _, a := range addrs {
 			e := l.Owned[a]
 			if p.stay[e.Group] {
 				p.waits[lane] = true
 				continue
 			}
-			spec := p.removal(e.Claim)
+			departs := e.Group != "" && !member[plan.MemberKey(e.Group, lane)]
+			claim := e.Claim
+			claim.Leaving = plan.Leaving{Addr: formerAddr(a), Destroy: p.Options.Destroy, Made: made}
+			if !p.Options.Destroy {
+				claim.Leaving.Departs = departs
+				_, claim.Leaving.Moved = named[[2]string{string(formerAddr(a)), lane}]
+			}
+			spec := p.removal(claim)
 			if !p.Options.Destroy && !e.Shared {
 				if at == nil {
 					at = placesOf(p.Desired.Resources)
@@ -81,7 +92,7 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 			}
 			it := &Item{Removal: true, Entry: e, Resource: &plan.Resource{Addr: plan.Addr(a), Lane: lane, Spec: spec,
 				Group: e.Group, NotAHost: p.declared.APIs[lane] != nil, Source: p.declared.HostSource[lane]}}
-			it.departs = e.Group != "" && !member[plan.MemberKey(e.Group, lane)]
+			it.departs = departs
 			if by := protects(p.declared, plan.Addr(a)); by != nil {
 				it.PreventDestroy, it.Source, it.Within = true, by.Source, by.Within
 			}
@@ -168,7 +179,11 @@ type forget struct {
 func (f forget) Queries() []plan.Query { return nil }
 func (f forget) Claim() plan.Claim     { return f.claim }
 func (f forget) Diff(plan.Input) plan.Change {
-	return plan.Change{Action: plan.Forget, Why: []string{f.why}}
+	c := plan.Change{Action: plan.Forget, Why: []string{f.why}}
+	if f.claim.HoldsData {
+		c.Effects = []plan.Effect{{Kind: plan.LeavesBehind, Object: f.claim.ID}}
+	}
+	return c
 }
 
 func (p *Plan) removeDiff(it *Item) {

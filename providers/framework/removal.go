@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/linux"
 )
 
 // stored is what the instances keep in ZooKeeper and Mesos: apps and their tasks. It
@@ -43,5 +44,8 @@ func (s left) Diff(plan.Input) plan.Change {
 
 // Orphans returns the removal for a claim in the ledger whose block is gone.
 func (s *Software) Orphans() map[string]func(plan.Claim) plan.Spec {
-	return map[string]func(plan.Claim) plan.Spec{s.Name: func(c plan.Claim) plan.Spec { return left{s, c} }}
+	return map[string]func(plan.Claim) plan.Spec{
+		s.Name:                       func(c plan.Claim) plan.Spec { return left{s, c} },
+		s.Name + ".instance.service": linux.RemoveMember,
+	}
 }

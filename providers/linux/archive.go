@@ -74,6 +74,10 @@ func (s Archive) Diff(in plan.Input) plan.Change {
 	}
 	tmp := "/var/cache/clusterform/" + s.digest() + archiveSuffix(s.name())
 	if mark.Kind == steps.Regular && mark.Digest == plan.Hash(s.markContent()) {
+		if effects := s.becomesExclusive(in); effects != nil {
+			return plan.Change{Action: plan.Update, Effects: effects,
+				Deltas: []plan.Delta{{Field: "exclusive", Before: "false", After: "true"}}}
+		}
 		if in.Interrupted {
 			return plan.Change{Action: plan.Update, Ops: cleared(tmp), Why: []string{"an earlier run may have left temporary files"}}
 		}
@@ -100,12 +104,20 @@ func (s Archive) Diff(in plan.Input) plan.Change {
 	if s.Exclusive && (dir.Kind == steps.Absent || mark.Kind == steps.Regular) {
 		c.Ops = append(c.Ops, steps.Unpack{Archive: tmp, Dir: s.Dir, Strip: s.Strip, Anew: true, Owner: s.Owner, Group: s.Group, Mark: string(s.markContent())})
 		c.Ops = append(c.Ops, cleared(tmp)...)
+		if dir.Kind != steps.Absent {
+			c.Effects = s.becomesExclusive(in)
+			c.Finders = []plan.EffectFinder{replacedTree{s.Dir}}
+		}
 		return c
 	}
+	unpack := steps.Unpack{Archive: tmp, Dir: s.Dir, Strip: s.Strip}
 	if dir.Kind == steps.Absent {
 		c.Ops = append(c.Ops, makeParents(s.Dir))
+	} else {
+		unpack.Aside = s.aside()
+		c.Finders = []plan.EffectFinder{overlay{s}}
 	}
-	c.Ops = append(c.Ops, steps.Unpack{Archive: tmp, Dir: s.Dir, Strip: s.Strip})
+	c.Ops = append(c.Ops, unpack)
 	if s.Owner != "" || s.Group != "" {
 		who := s.Owner
 		if s.Group != "" {
@@ -132,12 +144,20 @@ func archiveSuffix(name string) string {
 // else the marker only.
 func removeArchive(c plan.Claim) plan.Spec {
 	mark := steps.File{Path: c.ID + "/" + steps.TreeMark}
-	return providers.Removal{Asks: []plan.Query{mark}, Decide: func(f plan.Facts) plan.Change {
+	asks := []plan.Query{mark}
+	whole := c.Data["exclusive"] == "true" && !c.Adopted
+	if whole {
+		asks = append(asks, additions(c.ID), siblings(c.ID))
+	}
+	return providers.Removal{Asks: asks, Decide: func(f plan.Facts) plan.Change {
+		added := addedFiles(c.ID, f, c.Leaving.Made)
 		switch have, _ := mark.In(f); {
 		case have.Kind == steps.Absent:
 			return plan.NoChange()
-		case c.Data["exclusive"] == "true" && !c.Adopted:
-			return removeAll(c.ID)
+		case whole && len(added) > 0:
+			return setAside(c.ID, added, f)
+		case whole:
+			return deletion{dir: c.ID}.change()
 		}
 		stays := providers.Stays("the directory may hold other things")
 		stays.Ops = []plan.Operation{steps.Remove{Path: mark.Path}}

@@ -28,6 +28,8 @@ type Directory struct {
 	RemoveAll bool
 	// Keeps says that it is for the data of a member of a group (plan.Claim).
 	Keeps bool `json:"-"`
+	// block says that the user wrote these settings, in a directory block.
+	block bool
 }
 
 func (s Directory) mode() fs.FileMode { return Bits(s.Mode, 0o755) }
@@ -132,13 +134,18 @@ func (s Directory) unknown(f plan.Facts, c *plan.Change) {
 		if e.Kind == steps.Dir {
 			// The contents are unknown, and the next rollout removes the backup.
 			c.Risk, c.Ends = plan.Risk{Level: plan.Irreversible}, append(c.Ends, deletes(p)...)
+			c.Finders = append(c.Finders, deletion{dir: p, unasked: !s.block})
+		} else {
+			c.Effects = append(c.Effects, plan.Effect{Kind: plan.Deletes, Object: p})
 		}
 	}
 }
 
 // removeDirectory removes a directory. Without remove_all it goes only when nothing is
 // left in it.
-func removeDirectory(c plan.Claim) plan.Spec {
+func removeDirectory(c plan.Claim) plan.Spec { return directoryRemoval(c) }
+
+func directoryRemoval(c plan.Claim) providers.Removal {
 	dir, list := steps.File{Path: c.ID}, steps.Listing{Path: c.ID}
 	return providers.Removal{Asks: []plan.Query{dir, list}, Decide: func(f plan.Facts) plan.Change {
 		have, _ := dir.In(f)
@@ -149,23 +156,22 @@ func removeDirectory(c plan.Claim) plan.Spec {
 			return plan.NoChange()
 		case before(c):
 			return providers.Stays("it existed before clusterform")
-		case c.Data["all"] == "true":
-			return removeAll(c.ID)
+		case c.Data["all"] == "true" && !c.Leaving.Moved && c.Leaving.Part() == "":
+			return deletion{dir: c.ID, of: c.Leaving.Addr}.change()
+		case c.Data["all"] == "true" && !c.Leaving.Moved:
+			return deletion{dir: c.ID}.change()
 		case len(left.Entries) > 0:
 			// The contents may be removed later in the same run, or be somebody's data. The
 			// directory leaves the ledger, and is removed only if nothing is left in it.
 			stays := providers.Stays("it is removed only if it is empty")
 			stays.Ops = empty
+			if c.Data["all"] == "true" {
+				stays.Effects = leftBehind(c.ID)
+			}
 			return stays
 		}
 		return plan.Change{Ops: empty}
 	}}
-}
-
-// removeAll removes a directory with its contents.
-func removeAll(dir string) plan.Change {
-	return plan.Change{Risk: plan.Risk{Level: plan.Irreversible}, Ends: deletes(dir),
-		Ops: []plan.Operation{steps.Remove{Path: dir, Recursive: true}}}
 }
 
 type directoryBlock struct {
@@ -198,7 +204,7 @@ func expandDirectory(in *providers.Instance, b *directoryBlock) (providers.Expan
 	return forHosts(in, ds, func(m *maker, lane string) {
 		s := Directory{
 			Path: b.Path.V, Mode: Mode(b.Mode), Owner: b.Owner.V, Group: b.Group.V,
-			Exclusive: b.Exclusive.V, RemoveUnknown: b.RemoveUnknown.V, RemoveAll: b.RemoveAll.V,
+			Exclusive: b.Exclusive.V, RemoveUnknown: b.RemoveUnknown.V, RemoveAll: b.RemoveAll.V, block: true,
 		}
 		for _, p := range Resolve(in, lane, b.Entries.V).Paths {
 			if path.Dir(p) == s.Path {

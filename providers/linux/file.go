@@ -343,7 +343,7 @@ func removeFile(c plan.Claim) plan.Spec {
 			// A later removal of the same run may have emptied the directory. That mustn't fail
 			// the verification of this one.
 			return plan.Change{Action: plan.Forget, Why: []string{"it is gone, and its directory is empty"}, Ops: empty}
-		case c.Adopted:
+		case before(c):
 			return providers.Stays("it existed before clusterform")
 		case have.Kind == steps.Dir:
 			return providers.Stays("now there is a directory at this path")

@@ -152,6 +152,9 @@ func (s Package) Diff(in plan.Input) plan.Change {
 			shown = s.build()
 		case shown == "":
 			shown = "what the repositories offer"
+			if s.Version != "" {
+				c.Notes = append(c.Notes, fmt.Sprintf("apply installs the newest version that matches %q, or none", s.Version))
+			}
 		case shown == before:
 			shown += " (" + s.build() + ")"
 		}
@@ -208,13 +211,11 @@ func (s Package) decide(have steps.PackageFact, in plan.Input) (wanted, why, bad
 	if have.Version != "" {
 		why = fmt.Sprintf("version %s is installed, but %q is declared", have.Version, s.Version)
 	}
-	for _, v := range have.Available {
-		if satisfies(v, s.Version) {
-			if s.Version == "" {
-				v = ""
-			}
-			return v, why, ""
+	if v := Newest(have.Available, s.Version); v != "" {
+		if s.Version == "" {
+			v = ""
 		}
+		return v, why, ""
 	}
 	if len(have.Available) == 0 && len(have.Providers) > 0 && len(in.Changed)+len(in.Earlier) == 0 {
 		return "", "", fmt.Sprintf("%s is a virtual package: the package manager would install another package for it. Declare one that provides it: %s.", s.Name, strings.Join(have.Providers[:min(len(have.Providers), 5)], ", "))
@@ -273,6 +274,9 @@ func (s Package) install(wanted string, have steps.PackageFact) []plan.Operation
 	if !s.fromFile() {
 		op.Refresh = true
 		op.Packages = []steps.PackageSpec{{Name: s.Name, Version: wanted}}
+		if wanted == "" {
+			op.Packages[0].Within = s.Version
+		}
 		return []plan.Operation{op}
 	}
 	ops := s.installFile(op)
@@ -332,7 +336,7 @@ func (s Package) remove(have steps.PackageFact) plan.Change {
 	if have.Held {
 		c.Ops = append(c.Ops, steps.Hold{Name: s.Name})
 	}
-	c.Ops = append(c.Ops, steps.Uninstall{Names: []string{s.Name}, Purge: s.Purge})
+	uninstall(&c, steps.Uninstall{Names: []string{s.Name}, Purge: s.Purge})
 	return c
 }
 
@@ -380,7 +384,7 @@ func removePackage(c plan.Claim) plan.Spec {
 		}
 		if have.Version != "" || have.Broken || purge && have.ConfigLeft {
 			out.Deltas = []plan.Delta{{Field: "version", Before: have.Version}}
-			out.Ops = append(out.Ops, steps.Uninstall{Names: []string{c.ID}, Purge: purge, Auto: true})
+			uninstall(&out, steps.Uninstall{Names: []string{c.ID}, Purge: purge, Auto: true})
 			out.Risk = plan.Risk{Level: plan.Restart}
 			if purge {
 				out.Risk.Level = plan.Irreversible

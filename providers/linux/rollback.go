@@ -185,6 +185,7 @@ func (s back) Diff(in plan.Input) plan.Change {
 			continue
 		}
 		c.Ends = append(c.Ends, part.Ends...)
+		c.Finders = append(c.Finders, part.Finders...)
 		units = units || t.Kind == steps.PathThing && strings.HasPrefix(t.ID, "/etc/systemd/system/")
 		if c.Deltas = append(c.Deltas, part.Deltas...); part.Risk.Level > c.Risk.Level {
 			c.Risk = part.Risk
@@ -259,7 +260,7 @@ func (s back) pkg(t plan.ReplacedObject, in plan.Input) plan.Change {
 		replaced := slices.ContainsFunc(s.Past.Objects, func(o plan.ReplacedObject) bool {
 			return o.Kind == steps.PackageThing && o.Was != steps.Gone
 		})
-		c.Ops = append(c.Ops, steps.Uninstall{Names: []string{t.ID}, NoStop: replaced})
+		uninstall(&c, steps.Uninstall{Names: []string{t.ID}, NoStop: replaced})
 	case s.Lost != "":
 		return problem(fmt.Sprintf("%s %s was installed before the last rollout, and can't be restored. %s", t.ID, t.Was, s.Lost))
 	case s.URL != "" || s.Upload != nil:

@@ -67,6 +67,9 @@ func (s back) path(t plan.ReplacedObject, f plan.Facts) plan.Change {
 	case was.Kind == steps.Absent:
 		c.Deltas[0].After, c.Ops = "", []plan.Operation{steps.Remove{Path: t.ID, OnlyEmpty: have.Kind == steps.Dir}}
 	case usable:
+		if have.Kind == steps.Dir {
+			c.Finders = []plan.EffectFinder{deletion{dir: t.ID, unasked: true}}
+		}
 		c.Deltas[0] = returns(t.ID, have, kept.File)
 		c.Ops = append([]plan.Operation{steps.Restore{Path: t.ID, From: t.Copy, Touch: !s.Past.Unused}}, metaBack(t.ID, was, kept.File)...)
 	case was.Kind == steps.Symlink:
@@ -140,14 +143,16 @@ func (s back) tree(t plan.ReplacedObject, f plan.Facts) plan.Change {
 		return unsafe("Somebody else unpacked another archive into %s since the last rollout. The rollback would overwrite it.", t.ID)
 	case t.Was == steps.Gone && kept.Absence:
 		return plan.Change{Deltas: []plan.Delta{{Field: t.ID, Before: asLeft}}, Ends: deletes(t.ID),
-			Ops: []plan.Operation{steps.Remove{Path: t.ID, Recursive: true}}}
+			Finders: []plan.EffectFinder{replacedTree{t.ID}},
+			Ops:     []plan.Operation{steps.Remove{Path: t.ID, Recursive: true}}}
 	case kept.Absence || kept.File.Kind == steps.Absent || kept.Tree != t.Was:
 		return unusable(t, kept)
 	}
 	return plan.Change{
-		Deltas: []plan.Delta{{Field: t.ID, Before: asLeft, After: asWas}},
-		Ops:    []plan.Operation{steps.Restore{Path: t.ID, From: t.Copy, Touch: !s.Past.Unused}},
-		Risk:   plan.Risk{Level: plan.Restart},
+		Deltas:  []plan.Delta{{Field: t.ID, Before: asLeft, After: asWas}},
+		Ops:     []plan.Operation{steps.Restore{Path: t.ID, From: t.Copy, Touch: !s.Past.Unused}},
+		Risk:    plan.Risk{Level: plan.Restart},
+		Finders: []plan.EffectFinder{replacedTree{t.ID}},
 	}
 }
 

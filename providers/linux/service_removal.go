@@ -46,3 +46,49 @@ func removeService(c plan.Claim) plan.Spec {
 		return out
 	}}
 }
+
+// RemoveMember removes the service of a cluster's daemon. One that leaves its cluster is stopped and
+// disabled, whoever installed it: the others no longer count on it. destroy only undoes what
+// clusterform did, so there a daemon that it found keeps running.
+func RemoveMember(c plan.Claim) plan.Spec {
+	if c.Leaving.Departs {
+		c.Adopted, c.Existed = false, false
+	}
+	if before(c) && c.Leaving.Destroy {
+		return survivor{removeService(c)}
+	}
+	return removeService(c)
+}
+
+// survivor is the removal of a daemon that keeps running.
+type survivor struct{ plan.Spec }
+
+func (s survivor) Diff(in plan.Input) plan.Change {
+	c := s.Spec.Diff(in)
+	c.Notes = append(c.Notes, "to stop and disable it instead, remove its block and apply")
+	return c
+}
+
+// Keep implements plan.Survivor. The files from before clusterform may no longer fit the daemon's data
+// or its peers, so they aren't restored. They would go with the ledger, so they are set aside.
+func (survivor) Keep(c plan.Claim) plan.Spec {
+	at := c.ID
+	if !path.IsAbs(at) { // a unit is claimed by its name
+		at = "/etc/systemd/system/" + at + ".service"
+	}
+	original := steps.File{Path: OriginalPath(c.Configuration, at)}
+	return providers.Removal{Asks: []plan.Query{original}, Decide: func(f plan.Facts) plan.Change {
+		out := providers.Stays("its daemon stays")
+		to := path.Join(asideDir, c.Configuration, at)
+		switch was, _ := original.In(f); was.Kind {
+		case steps.Absent:
+			return out
+		case steps.Dir:
+			out.Ops = []plan.Operation{steps.CopyAll{From: original.Path, To: to, IfAbsent: true}}
+		default:
+			out.Ops = []plan.Operation{steps.Copy{From: original.Path, To: to, IfAbsent: true}}
+		}
+		out.Effects = []plan.Effect{{Kind: plan.SetsAside, Object: "the original of " + at, Detail: "to " + to}}
+		return out
+	}}
+}

@@ -87,6 +87,9 @@ func (s User) Diff(in plan.Input) plan.Change {
 		if s.UID != 0 && s.UID != have.UID {
 			c.Notes = []string{"files that belong to the old uid " + uid + " keep it"}
 		}
+		if s.Home != "" && s.Home != have.Home {
+			c.Effects = []plan.Effect{{Kind: plan.LeavesBehind, Object: have.Home, Detail: "its files don't move"}}
+		}
 	}
 	c.Ops = []plan.Operation{steps.UserDo{
 		Name: s.Name, System: s.System, UID: s.UID, Group: s.Group, Groups: groups,
@@ -133,9 +136,15 @@ func removeUser(c plan.Claim) plan.Spec {
 				out.Notes = append(out.Notes, "its home directory "+have.Home+" stays")
 			}
 		}
-		if dir, _ := home.In(f); dir.Kind == steps.Dir {
-			out.Ops = append(out.Ops, steps.Remove{Path: home.Path, Recursive: true})
-			out.Risk, out.Ends = plan.Risk{Level: plan.Irreversible}, deletes(home.Path)
+		switch dir, _ := home.In(f); {
+		case dir.Kind != steps.Dir:
+		case c.Leaving.Moved: // the user with the new name may have the same home
+			out.Effects = leftBehind(home.Path)
+		default:
+			all := deletion{dir: home.Path, of: c.Leaving.Addr}.change()
+			all.Deltas = out.Deltas
+			all.Ops = append(out.Ops, all.Ops...)
+			return all
 		}
 		return out
 	}

@@ -37,7 +37,12 @@ func stops(name string, have steps.ServiceFact) []plan.End {
 
 // deletes is what the removal of a directory with its contents ends.
 func deletes(dir string) []plan.End {
-	return []plan.End{{Kind: "directory", ID: dir, Users: holders{dir}}}
+	return []plan.End{{Kind: "directory", ID: dir, Users: holders{dir: dir}}}
+}
+
+// Abandons is what ends when a daemon stops and its directory stays: whatever works in there.
+func Abandons(daemon, dir string) plan.End {
+	return plan.End{Kind: "daemon", ID: daemon, Users: holders{dir: dir, stays: true}}
 }
 
 // clients finds those who are connected to the TCP ports of a service.
@@ -100,7 +105,10 @@ func (a *activity) callers(server netip.AddrPort) (out []plan.User) {
 }
 
 // holders finds the processes and mounts that use a directory.
-type holders struct{ dir string }
+type holders struct {
+	dir   string
+	stays bool // so do its mounts
+}
 
 // taskMounts are the parts of a Mesos agent's work_dir in which it mounts for its tasks.
 var taskMounts = []string{"/slaves/", "/provisioner/"}
@@ -115,6 +123,9 @@ func (h holders) Find(q *plan.Inquiry, lane string) ([]plan.User, string) {
 		u := here.user(pid)
 		u.UntilRestart = true
 		out = append(out, u)
+	}
+	if h.stays {
+		return out, here.unknown
 	}
 	for _, at := range here.mounts {
 		u := plan.User{Name: "the mount " + at + " on " + lane, Host: lane}

@@ -30,6 +30,17 @@ func satisfies(have, want string) bool {
 	return err == nil && cons.Check(v)
 }
 
+// Newest returns the first of the offered versions that is within what was declared, "" for none.
+// Repositories list the newest first.
+func Newest(offered []string, want string) string {
+	for _, v := range offered {
+		if satisfies(v, want) {
+			return v
+		}
+	}
+	return ""
+}
+
 // exactOf returns the version of a declaration that allows only one, and "" for
 // constraints.
 func exactOf(want string) string {

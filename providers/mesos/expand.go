@@ -10,7 +10,6 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/master"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/survey"
@@ -30,7 +29,7 @@ func Provider() providers.Provider {
 			"quorum":     "quorum of the masters",
 			"leader_url": "URL of the leading master; in outputs only",
 		}).Recognised(survey.Clusters)},
-		Orphans: daemon.Orphans,
+		Orphans: orphans(),
 	}
 }
 

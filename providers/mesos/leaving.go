@@ -3,6 +3,7 @@ package mesos
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net"
 
 	"github.com/clusterform/clusterform/plan"
@@ -73,8 +74,12 @@ func (c *deployment) leaving(cl plan.Claim) plan.Spec {
 		return nil
 	}
 	unit := cmp.Or(cl.Data[linux.ServiceName], cl.ID)
+	off := linux.RemoveMember(cl)
+	if _, stays := off.(plan.Survivor); stays {
+		return off
+	}
 	l := agent.Departure{
-		Off: linux.Provider().Orphans["service"](cl), Unit: unit,
+		Off: off, Unit: unit,
 		Drains: release.Draining.In(c.Version), MayKill: c.Rollout.AllowsKills, Masters: c.view,
 		Latest:  agent.State{WorkDir: cl.Data[daemon.OfWorkDir]}.Latest(),
 		Metrics: c.MetricsAt(cl.Data[daemon.OfURL]),
@@ -93,5 +98,25 @@ func (c *deployment) leaving(cl plan.Claim) plan.Spec {
 		}
 	}
 	l.Window = c.window(cluster.Node{Host: &providers.Host{Name: cl.Data[daemon.OfHost]}})
+	l.WorkDir = cl.Data[daemon.OfWorkDir]
 	return l
+}
+
+// ownEntries are what masters and agents make in work_dir (Mesos src/slave/paths.cpp,
+// src/master/main.cpp) and in log_dir. A restore leaves directories beside replicated_log.
+var ownEntries = []string{"replicated_log*", "meta", "slaves", "volumes", "provisioner", "containers", "csi",
+	"resource_providers", "mesos-*.log.*", "mesos-*.INFO", "mesos-*.WARNING", "mesos-*.ERROR", "mesos-*.FATAL",
+	"lt-mesos-*"}
+
+// orphans makes the removals that need no block.
+func orphans() map[string]func(plan.Claim) plan.Spec {
+	all := maps.Clone(daemon.Orphans)
+	// A master and an agent on one host may share their directories.
+	data := linux.DataLayout{Own: ownEntries, Volumes: agent.Volumes("")}
+	for _, part := range []string{"master.work_dir", "master.log_dir", "agent.work_dir", "agent.log_dir"} {
+		all["mesos."+part] = data.Remove
+	}
+	all["mesos.master.service"] = linux.RemoveMember
+	all["mesos.agent.service"] = agent.Retire
+	return all
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Hosts that ran ZooKeeper and Mesos before clusterform get their own files back after destroy,
-// including files that clusterform had to remove.
+// Hosts that ran ZooKeeper and Mesos before clusterform get their own files back when the blocks are
+// removed, including files that clusterform had to remove.
 func TestOriginalsComeBack(t *testing.T) {
 	w := newWorld(t)
 	files := func(h *conformance.Host) string {
@@ -39,7 +39,7 @@ func TestOriginalsComeBack(t *testing.T) {
 	}
 	w.walk(nil, plan.Options{})
 	w.walk(func(a args) { a["attributes"] = object1("rack", "r2") }, plan.Options{})
-	w.walk(nil, plan.Options{Destroy: true})
+	w.removeBlocks()
 	for n, h := range w.hosts {
 		if got := files(h); got != before[n] {
 			t.Errorf("%s had\n%s\nand has\n%s", n, before[n], got)

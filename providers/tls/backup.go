@@ -75,6 +75,7 @@ func removeCertificate(c plan.Claim) plan.Spec {
 				out.Ops = append(out.Ops, steps.Copy{From: original(originals, p), To: p, Backup: true})
 			} else if kind(p) != steps.Absent {
 				out.Ops = append(out.Ops, steps.Remove{Path: p, Backup: true})
+				out.Effects = append(out.Effects, plan.Effect{Kind: plan.Deletes, Object: p})
 			}
 		}
 		if originals != "" {

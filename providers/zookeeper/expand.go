@@ -21,7 +21,8 @@ import (
 // Provider returns the provider of the zookeeper block.
 func Provider() providers.Provider {
 	return providers.Provider{
-		Name: "zookeeper",
+		Name:    "zookeeper",
+		Orphans: orphans(),
 		Blocks: []providers.Block{providers.Define("zookeeper", "A ZooKeeper ensemble", false, expand).Exporting(map[string]string{
 			"name":    "the label",
 			"connect": "connect string for clients, such as 10.0.0.11:2181,10.0.0.12:2181",

@@ -1,6 +1,7 @@
 package collect
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"os"
@@ -56,6 +57,9 @@ func (c *collector) arguments(n need, o steps.Install, digests map[string]string
 		return nil // readRepositories has reported the host
 	}
 	for _, spec := range o.Packages {
+		if spec.Within != "" {
+			spec.Version = cmp.Or(linux.Newest(at.Versions(spec.Name), spec.Within), spec.Within)
+		}
 		arg := at.Find(spec.Name, spec.Version)
 		if spec.File != "" {
 			arg = c.fromFile(n, at, spec, digests[n.Lane+spec.File])

@@ -3,6 +3,7 @@ package agent
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
@@ -55,7 +56,7 @@ func TestAnswersAboutAgents(t *testing.T) {
 		{"agents-other-id", id, View{Gone: true}, ""},
 	} {
 		got, why := readAgent(plan.Facts{q.Key(): answer(t, c.name)}, q, c.id)
-		if got != c.want || (why == "") != (c.why == "") || !strings.Contains(why, c.why) {
+		if !reflect.DeepEqual(got, c.want) || (why == "") != (c.why == "") || !strings.Contains(why, c.why) {
 			t.Errorf("%s: %+v %q, want %+v", c.name, got, why, c.want)
 		}
 	}

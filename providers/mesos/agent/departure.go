@@ -8,6 +8,9 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -30,6 +33,8 @@ type Departure struct {
 	Metrics steps.HTTP
 	Machine Machine
 	Runtime string
+	// WorkDir is set if the cluster goes on without the agent.
+	WorkDir string
 }
 
 func (l Departure) Queries() []plan.Query {
@@ -46,6 +51,10 @@ func (l Departure) Diff(in plan.Input) plan.Change {
 	c := l.Off.Diff(in)
 	if c.Action != plan.Delete {
 		return c
+	}
+	if l.WorkDir != "" {
+		c.Finders = append(c.Finders, strandedVolumes{l.WorkDir, idOf(l.Latest, in.Facts), l.Masters, "its agent leaves"},
+			hostData{l.Metrics, l.Window})
 	}
 	if c.Risk.Level < plan.Restart { // it isn't running
 		if l.Window != nil {
@@ -83,15 +92,39 @@ func (l Departure) Diff(in plan.Input) plan.Change {
 		// The agent runs tasks, and nobody moves them.
 		c.Risk, c.Agreed, c.Agree = plan.Risk{Level: plan.Kills, Tasks: tasks}, l.MayKill, AgreeToKills
 	}
-	ops = append(ops, steps.Command{Label: "make the agent unregister from its masters", Script: endAgent})
-	c.Ops = slices.Concat(ops, c.Ops, []plan.Operation{
-		steps.Command{Label: "end the remaining processes of its tasks", Script: fmt.Sprintf(endLeftovers, steps.Quote(l.Unit))},
-		steps.Remove{Path: l.Runtime, Recursive: true},
-	})
+	c.Ops = append(ops, shutDown(l.Unit, c.Ops)...)
+	c.Ops = append(c.Ops, steps.Remove{Path: l.Runtime, Recursive: true})
 	if l.Window != nil {
 		c.Ops = slices.Concat(c.Ops, l.after(), l.Window.recovered(in, idOf(l.Latest, in.Facts)))
 	}
 	return c
+}
+
+// Retire removes the service of an agent whose whole cluster is removed, so that its tasks have nowhere
+// to move. Tasks keep a work_dir from being deleted. That of an adopted agent stays, so there the service
+// itself names the tasks as its users, and ends them.
+func Retire(c plan.Claim) plan.Spec {
+	off := linux.RemoveMember(c)
+	if !c.Leaving.Departs || !c.Adopted && !c.Existed {
+		return off
+	}
+	unit := cmp.Or(c.Data[linux.ServiceName], c.ID)
+	return providers.Removal{Asks: off.Queries(), Decide: func(f plan.Facts) plan.Change {
+		out := off.Diff(plan.Input{Facts: f})
+		if out.Risk.Level == plan.Restart {
+			out.Ends = append(out.Ends, linux.Abandons("its tasks", c.Data[daemon.OfWorkDir]))
+			out.Ops = shutDown(unit, out.Ops)
+		}
+		return out
+	}}
+}
+
+// shutDown surrounds the operations that stop an agent's service with those that end its tasks.
+func shutDown(unit string, stop []plan.Operation) []plan.Operation {
+	first := steps.Command{Label: "make the agent unregister from its masters", Script: endAgent}
+	last := steps.Command{Label: "end the remaining processes of its tasks",
+		Script: fmt.Sprintf(endLeftovers, steps.Quote(unit))}
+	return slices.Concat([]plan.Operation{first}, stop, []plan.Operation{last})
 }
 
 // endLeftovers kills the processes that systemd still counts as part of a stopped unit.

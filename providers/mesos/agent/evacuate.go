@@ -14,6 +14,9 @@ import (
 func (a State) Evacuate(s daemon.Daemon, now daemon.Running, in plan.Input) (e generic.Evacuation) {
 	f, c := in.Facts, &e.Change
 	h, id := operator.HealthOf(f, a.Metrics), idOf(a.Latest(), f)
+	if h.Tasks() > 0 {
+		c.Finders = append(c.Finders, hostData{a.Metrics, a.Window})
+	}
 	if a.Window == nil || id == "" || !h.Registered() || h.Closed {
 		switch {
 		case h.Tasks() > 0:

@@ -78,6 +78,7 @@ func (a State) Weigh(d daemon.Daemon, c *plan.Change, now daemon.Running, in pla
 	case now.PID == 0:
 		a.resume(d, c, in)
 	}
+	a.findData(c, now, in)
 }
 
 func (a State) Return(past plan.Snapshot, was, _ map[string]string) (daemon.Role, string) {

@@ -28,6 +28,8 @@ type View struct {
 	Deactivated bool
 	State       string // DRAINING, DRAINED
 	Drains      bool   // it can be drained
+	// Disks are those of its persistent volumes outside work_dir.
+	Disks []message.Source
 }
 
 // Service names how an agent is out of service.
@@ -54,7 +56,9 @@ func ReadAgents(f plan.Facts, q steps.Ask) (map[string]View, string) {
 	}
 	for _, a := range answer.Slaves {
 		ip, _, _ := net.SplitHostPort(a.Address())
-		out[a.ID] = View{Machine: Machine{a.Hostname, ip}, Address: a.Address(), Away: !a.Active && !a.Deactivated, Deactivated: a.Deactivated, State: a.Drain.State, Drains: slices.Contains(a.Capabilities, "AGENT_DRAINING")}
+		out[a.ID] = View{Machine: Machine{a.Hostname, ip}, Address: a.Address(), Away: !a.Active && !a.Deactivated,
+			Deactivated: a.Deactivated, Disks: a.VolumeDisks(),
+			State: a.Drain.State, Drains: slices.Contains(a.Capabilities, "AGENT_DRAINING")}
 	}
 	return out, ""
 }

@@ -284,6 +284,9 @@ func removeFlags(c plan.Claim) plan.Spec {
 		}
 	}
 	r.Decide = func(f plan.Facts) plan.Change {
+		if kept, _ := (steps.Listing{Path: original}).In(f); (c.Adopted || c.Existed) && !kept.Exists {
+			return providers.Stays("it existed before clusterform")
+		}
 		var out plan.Change
 		var dirs []string
 		back := missing(f, original, c.ID)

@@ -115,6 +115,7 @@ func (m State) rebuild(s daemon.Daemon, c *plan.Change, now daemon.Running, f pl
 	default:
 		return
 	}
+	c.Effects = append(c.Effects, plan.Effect{Kind: plan.Deletes, Object: m.Log().Path, Detail: "the old registry"})
 	if !c.IsChange() {
 		c.Action = plan.Update
 	}

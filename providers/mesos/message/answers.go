@@ -1,6 +1,7 @@
 package message
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -55,6 +56,18 @@ type Agent struct {
 func (a Agent) Address() string {
 	_, at, _ := strings.Cut(a.PID, "@")
 	return at
+}
+
+// VolumeDisks returns the disks of its persistent volumes outside work_dir, in no order.
+func (a Agent) VolumeDisks() (disks []Source) {
+	for _, resources := range a.Reserved {
+		for _, r := range resources {
+			if r.Volume() != "" && r.Disk.Source != nil {
+				disks = append(disks, *r.Disk.Source)
+			}
+		}
+	}
+	return disks
 }
 
 // Frameworks is the answer of masters and agents to GET_FRAMEWORKS.
@@ -140,4 +153,39 @@ type Task struct {
 		Timestamp       float64 // seconds since 1970
 	}
 	Resources []Resource
+	Container Container
+}
+
+// Container has the volumes of a task (ContainerInfo).
+type Container struct {
+	Volumes []struct {
+		Mode     string
+		HostPath string `json:"host_path"`
+		Source   struct {
+			HostPath struct{ Path string } `json:"host_path"`
+		}
+	}
+	Docker struct{ Parameters []Label }
+}
+
+// Writable returns the paths of the host that the task may write. Relative ones are in its sandbox, and
+// don't count. Docker's named volumes are taken to be in its default directory.
+func (c Container) Writable() (paths []string) {
+	for _, v := range c.Volumes {
+		if p := cmp.Or(v.HostPath, v.Source.HostPath.Path); v.Mode == "RW" && path.IsAbs(p) {
+			paths = append(paths, path.Clean(p))
+		}
+	}
+	for _, p := range c.Docker.Parameters {
+		source, rest, named := strings.Cut(p.Value, ":")
+		_, options, _ := strings.Cut(rest, ":")
+		switch {
+		case p.Key != "volume" || !named || slices.Contains(strings.Split(options, ","), "ro"):
+		case path.IsAbs(source):
+			paths = append(paths, path.Clean(source))
+		default:
+			paths = append(paths, path.Join("/var/lib/docker/volumes", source))
+		}
+	}
+	return paths
 }

@@ -1,0 +1,145 @@
+//go:build acceptance
+
+package acceptance
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/lab"
+)
+
+// publishRPM defines a function that adds a package with two files to /srv/repo: NAME VERSION [TAG].
+const publishRPM = `set -e
+publish() {
+  printf '%s\n' "Name: $1" "Version: $2" "$3" 'Release: 1' 'Summary: x' 'License: none' 'BuildArch: noarch' \
+    'AutoReqProv: no' %description x %install 'mkdir -p %{buildroot}/etc %{buildroot}/opt' \
+    "echo packaged $2 | tee %{buildroot}/etc/$1.conf %{buildroot}/opt/$1" \
+    %files "%config /etc/$1.conf" "/opt/$1" >/root/spec
+  rpmbuild --quiet -D '_rpmdir /srv/repo' -D '__os_install_post :' -bb /root/spec
+  createrepo_c -q /srv/repo
+}
+`
+
+const rpmHCL = `
+repository "own" {
+  on = host.h1
+  yum { baseurl = "file:///srv/repo" }
+}
+package "all" {
+  for_each   = { conf = null, eng = "< 2", old = null }
+  on         = host.h1
+  name       = each.key
+  version    = each.value
+  repository = repository.own
+}
+file "conf" {
+  for_each   = toset(["/etc/conf.conf", "/opt/conf"])
+  on         = host.h1
+  path       = each.key
+  content    = "declared\n"
+  depends_on = [package.all]
+}
+`
+
+// A patch with dnf keeps declared files and versions, and names the packages that it replaces.
+func TestAcceptancePatchRPM(t *testing.T) {
+	inTurn(t)
+	s := newLab(t, "patchrpm", javaBase, "h1")
+	on(t, s, "h1", strings.Replace(hideApt, "mv /root/mesos.rpm /srv/repo/ &&", "", 1))
+	on(t, s, "h1", publishRPM+"publish conf 1; publish eng 1; publish eng 2; publish old 1")
+	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": rpmHCL})
+	must(t, d, 0, "apply", "-auto-approve")
+	on(t, s, "h1", publishRPM+"publish conf 2; publish eng-ce 3 'Obsoletes: eng'; publish new 3 'Obsoletes: old'")
+	want(t, must(t, d, 0, "patch", "-auto-approve").Stdout, "deletes the package old: new 3-1")
+	want(t, on(t, s, "h1", "echo $(rpm -qa | sort; cat /etc/conf.conf* /opt/conf)"),
+		`^conf-2-1.noarch eng-1-1.noarch new-3-1.noarch declared declared\s*$`)
+}
+
+// publishDebs fills /srv/repo. A purge of these packages deletes their data.
+const publishDebs = `set -e; mkdir -p /srv/repo /root/p/DEBIAN; cd /srv/repo
+publish() {
+  printf 'Package: %s\nVersion: %s\nDepends: %s\nArchitecture: all\nMaintainer: x\nDescription: x\n' "$@" >/root/control
+  cp /root/control /root/p/DEBIAN
+  printf '#!/bin/sh\n[ "$1" != purge ] || rm -rf "/var/lib/%s"\n' $1 >/root/p/DEBIAN/postrm
+  chmod 755 /root/p/DEBIAN/postrm; f=$1$2.deb; dpkg-deb -b /root/p $f
+  cat /root/control >>Packages
+  printf 'Filename: ./%s\nSize: %s\nSHA256: %.64s\n\n' $f $(wc -c <$f) "$(sha256sum $f)" >>Packages
+}
+publish store-lib 1 dpkg; publish store 1 store-lib; publish store 2 store-lib; publish store-ui 1 store`
+
+const debRepositoryHCL = `
+repository "own" {
+  on = host.h1
+  apt {
+    uris    = ["file:/srv/repo"]
+    suites  = ["./"]
+    trusted = true
+  }
+}
+`
+
+const storeHCL = `
+package "store" {
+  on         = host.h1
+  version    = "< 1"
+  purge      = true
+  repository = repository.own
+}
+`
+
+const archivesHCL = `
+archive "own" {
+  on        = host.h1
+  file      = "a.tar.gz"
+  path      = "/opt/own"
+  owner     = "daemon"
+  exclusive = true
+  strip     = 0
+}
+archive "shared" {
+  on    = host.h1
+  file  = "a.tar.gz"
+  path  = "/opt/shared"
+  strip = 1
+}
+`
+
+// Packages and archives take nothing with them that the plan doesn't name.
+func TestAcceptanceHostData(t *testing.T) {
+	inTurn(t)
+	s := newLab(t, "hostdata", javaBase, "h1")
+	on(t, s, "h1", publishDebs)
+	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
+		"main.cf.hcl": debRepositoryHCL, "more.cf.hcl": storeHCL})
+	apply := func(code int, patterns ...string) {
+		t.Helper()
+		r := must(t, d, code, "apply", "-auto-approve")
+		want(t, strings.Join(strings.Fields(r.Stdout+r.Stderr), " "), patterns...)
+	}
+	apply(1, `no version of store that matches "< 1". Nothing was installed`)
+	must(t, d, 0, "destroy", "-auto-approve")
+	edit(t, d, "more.cf.hcl", "< 1", "< 2")
+	apply(0, "the newest version that matches")
+	write(t, d, "ui.cf.hcl", `package "store-ui" { on = host.h1 }`)
+	apply(0)
+	on(t, s, "h1", "mkdir /var/lib/store /opt/shared && echo theirs | tee /var/lib/store/table /opt/shared/configure")
+	write(t, d, "more.cf.hcl", "")
+	apply(7, "deletes the package store-ui", "packages: store-lib", "deletes /var/lib/store: with table")
+	write(t, d, "ui.cf.hcl", "")
+	must(t, d, 0, "apply", "-auto-approve", "-allow=data-loss")
+
+	project(t, d.Path+"/a.tar.gz")
+	write(t, d, "more.cf.hcl", archivesHCL)
+	apply(0, "sets aside the files in /opt/shared")
+	want(t, on(t, s, "h1", "cat /var/backups/clusterform/before-*/opt/shared/configure"), "^theirs")
+	back := edit(t, d, "more.cf.hcl", "= 0", "= 1")
+	apply(0)
+	on(t, s, "h1", "echo theirs >/opt/own/upload")
+	must(t, d, 7, "apply", "-rollback", "-auto-approve")
+	back()
+	apply(7, "deletes /opt/own: .*: upload")
+	must(t, d, 0, "destroy", "-auto-approve")
+	want(t, on(t, s, "h1", "cat /opt/own.removed/upload"), "^theirs")
+}

@@ -1,0 +1,156 @@
+package linux
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// asideDir has copies of other people's files. clusterform never removes them.
+const asideDir = "/var/backups/clusterform"
+
+// listedFiles is how many entries of a directory an effect names.
+const listedFiles = 20
+
+// relative lists paths as seen from a directory.
+func relative(dir string, paths []string) string {
+	names := providers.Map(paths, func(p string) string { return strings.TrimPrefix(p, dir+"/") })
+	return diag.Listed(names, listedFiles)
+}
+
+// inside reports whether p is one of the directories, or below one.
+func inside(p string, dirs ...string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return p == dir || strings.HasPrefix(p, dir+"/") })
+}
+
+// deletion finds what goes with a directory.
+type deletion struct {
+	dir string
+	// of is the address that asked for the deletion in case of its own removal.
+	of plan.Addr
+	// unasked is set if nobody asked for the deletion.
+	unasked bool
+}
+
+func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	list := steps.Listing{Path: d.dir}
+	f, _ := q.Facts(lane, list)
+	e := plan.Effect{Kind: plan.Deletes, Object: d.dir, Remedy: "Move the data away first."}
+	have, read := list.In(f)
+	switch {
+	case !read || have.Error != "":
+		e.Detail, e.Needs = "its contents are unknown", plan.AllowDataLoss
+		return []plan.Effect{e}
+	case len(have.Entries) == 0:
+		return nil
+	}
+	e.Detail = "with " + relative(d.dir, providers.Map(have.Entries, func(e steps.Entry) string { return e.Name }))
+	if d.unasked || d.staysDeclared(q) {
+		files := steps.Search{Dir: d.dir}
+		if f, read := q.Facts(lane, files); !read || len(files.Holders(f)) > 0 {
+			e.Needs = plan.AllowDataLoss
+		}
+	}
+	return []plan.Effect{e}
+}
+
+// staysDeclared reports whether the user's block only leaves this host. For a block in a module, that
+// is the module.
+func (d deletion) staysDeclared(q *plan.Inquiry) bool {
+	module := string(d.of.Whole().Whole()) + "."
+	return d.of != "" && !q.Destroy && slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
+		return r.Addr == d.of || strings.HasPrefix(string(r.Addr), module)
+	})
+}
+
+// change removes the directory with its contents.
+func (d deletion) change() plan.Change {
+	return plan.Change{Risk: plan.Risk{Level: plan.Irreversible}, Ends: deletes(d.dir),
+		Finders: []plan.EffectFinder{d}, Ops: []plan.Operation{steps.Remove{Path: d.dir, Recursive: true}}}
+}
+
+// leftBehind is the effect of a block that would delete its directory if it were removed, and only changes.
+func leftBehind(dir string) []plan.Effect {
+	return []plan.Effect{{Kind: plan.LeavesBehind, Object: dir, Detail: "remove it by hand when it is no longer needed"}}
+}
+
+// siblings is what setAside must know.
+func siblings(dir string) steps.Listing { return steps.Listing{Path: path.Dir(dir)} }
+
+// setAside renames a directory instead of removing it, for the sake of some paths in it.
+func setAside(dir string, precious []string, f plan.Facts) plan.Change {
+	beside, _ := siblings(dir).In(f)
+	to := dir + ".removed"
+	taken := func(e steps.Entry) bool { return e.Name == path.Base(to) }
+	for n := 2; slices.ContainsFunc(beside.Entries, taken); n++ {
+		to = fmt.Sprintf("%s.removed-%d", dir, n)
+	}
+	return plan.Change{Risk: plan.Risk{Level: plan.Restart}, Ends: deletes(dir),
+		Ops: []plan.Operation{steps.SetAside{Path: dir, To: to}},
+		Effects: []plan.Effect{{Kind: plan.SetsAside, Object: dir,
+			Detail: fmt.Sprintf("to %s, because it holds %s", to, relative(dir, precious))}}}
+}
+
+// DataLayout says what a daemon keeps in a directory that goes with it.
+type DataLayout struct {
+	// Own are patterns for the names of the daemon's entries.
+	Own []string
+	// Volumes finds the data of the daemon's clients. Its Dir is relative, and "" for none.
+	Volumes steps.Search
+}
+
+// Remove makes the removal of such a directory. It is set aside if it has other entries, or if it has
+// volumes and the user didn't ask to destroy everything.
+func (l DataLayout) Remove(c plan.Claim) plan.Spec {
+	plain := directoryRemoval(c)
+	if before(c) || c.Leaving.Moved {
+		return plain
+	}
+	r := providers.Removal{Asks: append(slices.Clone(plain.Asks), siblings(c.ID))}
+	volumes := l.Volumes
+	volumes.Dir = path.Join(c.ID, volumes.Dir)
+	if l.Volumes.Dir != "" {
+		r.Asks = append(r.Asks, volumes)
+	}
+	r.Decide = func(f plan.Facts) plan.Change {
+		out := plain.Decide(f)
+		if len(out.Ends) == 0 {
+			return out
+		}
+		precious := l.strangers(c, f)
+		if !c.Leaving.Destroy {
+			precious = append(precious, volumes.Holders(f)...)
+		}
+		if len(precious) > 0 {
+			return setAside(c.ID, precious, f)
+		}
+		for _, v := range volumes.Holders(f) {
+			out.Effects = append(out.Effects, plan.Effect{Kind: plan.Deletes, Object: v, Detail: "a volume with data"})
+		}
+		return out
+	}
+	return r
+}
+
+// strangers returns the paths of the entries that neither the daemon nor the configuration made.
+func (l DataLayout) strangers(c plan.Claim, f plan.Facts) (paths []string) {
+	list, _ := steps.Listing{Path: c.ID}.In(f)
+	for _, e := range list.Entries {
+		p := path.Join(c.ID, e.Name)
+		own := slices.ContainsFunc(l.Own, func(pattern string) bool {
+			matches, _ := path.Match(pattern, e.Name) // the patterns are constants
+			return matches
+		})
+		made := slices.ContainsFunc(c.Leaving.Made, func(made string) bool { return inside(made, p) })
+		if !own && !made && !strings.Contains(e.Name, ".clusterform-tmp-") {
+			paths = append(paths, p)
+		}
+	}
+	return paths
+}

@@ -1,0 +1,70 @@
+package linux
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// uninstall adds an operation to a change, with all that it takes along.
+func uninstall(c *plan.Change, op steps.Uninstall) {
+	c.Ops = append(c.Ops, op)
+	for _, name := range op.Names {
+		c.Ends = append(c.Ends, plan.End{Kind: "package", ID: name})
+		c.Finders = append(c.Finders, casualties{Name: name, Auto: op.Auto, Purge: op.Purge})
+	}
+}
+
+// dataDirs are where programs keep data, as opposed to settings, logs and caches (FHS 3.0).
+var dataDirs = []string{"/var/lib", "/var/opt", "/var/spool", "/var/www", "/srv", "/home", "/opt"}
+
+// casualties finds the packages and directories that go with a package.
+type casualties steps.Casualties
+
+func (c casualties) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	ask := steps.Casualties(c)
+	ask.Configuration = q.Name
+	f, _ := q.Facts(lane, ask)
+	found, read := ask.In(f)
+	if !read {
+		return []plan.Effect{{Kind: plan.Deletes, Object: "the packages that depend on " + c.Name,
+			Detail: "they are unknown", Needs: plan.AllowDataLoss}}
+	}
+	unplanned := func(name string) bool { return !q.Ends(plan.Ident{Lane: lane, Kind: "package", ID: name}) }
+	for _, name := range providers.Filter(found.Managed, unplanned) {
+		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the package " + name,
+			Detail: "it goes with " + c.Name, Needs: plan.AllowDataLoss,
+			Remedy: "Keep " + c.Name + " in a package block."})
+	}
+	for _, name := range providers.Filter(found.Explicit, unplanned) {
+		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the package " + name,
+			Detail: "somebody else installed it, so apply stops before this step; remove it by hand first"})
+	}
+	if len(found.Automatic) > 0 {
+		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "automatically installed packages",
+			Detail: strings.Join(providers.SortedSet(found.Automatic), ", ")})
+	}
+	for _, dir := range providers.SortedSet(found.Directories) {
+		if deleted(q, lane, dir) {
+			continue
+		}
+		// A destroy asks for the data of its packages, but not for a declared directory that stays.
+		asked := q.Destroy && !slices.Contains(declaredPaths(q, lane), dir)
+		effects = append(effects, deletion{dir: dir, unasked: !asked && inside(dir, dataDirs...)}.Effects(q, lane)...)
+	}
+	return effects
+}
+
+// deleted reports whether another change of the plan deletes a directory, or sets it aside.
+func deleted(q *plan.Inquiry, lane, dir string) bool {
+	for ; dir != "/"; dir = path.Dir(dir) {
+		if q.Ends(plan.Ident{Lane: lane, Kind: "directory", ID: dir}) {
+			return true
+		}
+	}
+	return false
+}

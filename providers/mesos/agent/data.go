@@ -1,0 +1,137 @@
+package agent
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Volumes finds the persistent volumes with data below a work_dir or the root of a disk. They are at
+// volumes/roles/ROLE/ID (Mesos src/slave/paths.cpp).
+func Volumes(root string) steps.Search {
+	return steps.Search{Dir: path.Join(root, "volumes/roles"), Depth: 2}
+}
+
+// findData makes the change of an agent name the data that its tasks lose.
+func (a State) findData(c *plan.Change, now daemon.Running, in plan.Input) {
+	if c.Risk.Tasks > 0 {
+		c.Finders = append(c.Finders, hostData{a.Metrics, a.Window})
+	}
+	id, replaced := providers.First(c.Deltas, func(d plan.Delta) bool { return d.Field == "agent_id" })
+	if !replaced {
+		return
+	}
+	left := a.leaves(now.Flags)
+	if !now.Read && in.Owned != nil {
+		left = a.leaves(in.Owned.Data)
+	}
+	volumes := strandedVolumes{left, id.Before, a.Masters, "its agent gets another work_dir"}
+	if left == "" {
+		volumes.workDir = a.WorkDir
+		volumes.why = "its agent gets a new id, and its framework may give it up or destroy it"
+	}
+	c.Finders = append(c.Finders, volumes)
+}
+
+// strandedVolumes finds the persistent volumes of an agent whose id ends.
+type strandedVolumes struct {
+	workDir, id string
+	masters     *MastersView // may be nil
+	why         string
+}
+
+func (s strandedVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	if q.Destroy {
+		return nil
+	}
+	for _, search := range append([]steps.Search{Volumes(s.workDir)}, s.disks(q.Known)...) {
+		for _, dir := range withData(q, lane, search) {
+			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: dir, Needs: plan.AllowDataLoss,
+				Detail: "a persistent volume with data; " + s.why,
+				Remedy: "Copy the data, and remove the volume or its app first."})
+		}
+	}
+	return effects
+}
+
+// disks finds the volumes outside work_dir. A volume on a disk of the type MOUNT is its root.
+func (s strandedVolumes) disks(lanes map[string]plan.Facts) []steps.Search {
+	var all []steps.Search
+	for _, disk := range s.masters.Agent(lanes, s.id).Disks {
+		if disk.Mount != nil {
+			all = append(all, steps.Search{Dir: disk.Mount.Root})
+		} else if disk.Path != nil {
+			all = append(all, Volumes(disk.Path.Root))
+		}
+	}
+	slices.SortFunc(all, func(a, b steps.Search) int { return strings.Compare(a.Dir, b.Dir) })
+	return slices.Compact(all)
+}
+
+// withData returns the directories in which a search finds files; its own one if it has no answer.
+func withData(q *plan.Inquiry, lane string, search steps.Search) []string {
+	f, read := q.Facts(lane, search)
+	if !read {
+		return []string{search.Dir}
+	}
+	return search.Holders(f)
+}
+
+// notData are the parts of a host that tasks mount for sockets, devices, settings, logs and caches.
+var notData = []string{"/dev", "/proc", "/sys", "/run", "/var/run", "/tmp", "/var/log", "/var/cache", "/etc", "/usr/bin",
+	"/usr/lib", "/lib"}
+
+// hostData finds the directories of the host to which tasks write that may start again on another host.
+type hostData struct {
+	metrics steps.HTTP
+	window  *Window // may be nil
+}
+
+func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	var answer message.Tasks
+	got, _ := tasksOf(d.metrics).In(q.Known[lane])
+	if q.Destroy || json.Unmarshal(got.Body, &answer) != nil || answer.Get == nil {
+		return nil
+	}
+	tasks, _ := readTasks(q.Known[lane], d.metrics)
+	writers := map[string][]string{}
+	for _, t := range answer.Get.Launched {
+		dirs := providers.Filter(t.Container.Writable(), mayBeData)
+		if len(dirs) == 0 || tasks[taskID{t.Framework.Value, t.ID.Value}].ended {
+			continue
+		}
+		name, bound := t.ID.Value, false
+		if d.window != nil && d.window.Apps != nil {
+			name, bound = d.window.Apps.Bound(q.Known, t.ID.Value, t.Agent.Value)
+		}
+		if bound && !q.Ends(plan.Tasks(lane)) {
+			continue
+		}
+		for _, dir := range dirs {
+			writers[dir] = append(writers[dir], name)
+		}
+	}
+	for _, dir := range slices.Sorted(maps.Keys(writers)) {
+		if len(withData(q, lane, steps.Search{Dir: dir, Local: true})) > 0 {
+			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: dir, Needs: plan.AllowDataLoss,
+				Detail: fmt.Sprintf("tasks of %s write there, and may start on another host without it",
+					diag.Listed(providers.SortedSet(writers[dir]), 5)),
+				Remedy: "Move the data first, or bind the app to a host that stays with a constraint."})
+		}
+	}
+	return effects
+}
+
+func mayBeData(dir string) bool {
+	return dir != "/" && !slices.ContainsFunc(notData, func(p string) bool { return strings.HasPrefix(dir+"/", p+"/") })
+}
