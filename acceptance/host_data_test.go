@@ -25,7 +25,10 @@ publish() {
 const rpmHCL = `
 repository "own" {
   on = host.h1
-  yum { baseurl = "file:///srv/repo" }
+  yum {
+    baseurl  = "file:///srv/repo"
+    gpgcheck = false
+  }
 }
 package "all" {
   for_each   = { conf = null, eng = "< 2", old = null }
@@ -57,8 +60,8 @@ func TestAcceptancePatchRPM(t *testing.T) {
 		`^conf-2-1.noarch eng-1-1.noarch new-3-1.noarch declared declared\s*$`)
 }
 
-// publishDebs fills /srv/repo. A purge of these packages deletes their data.
-const publishDebs = `set -e; mkdir -p /srv/repo /root/p/DEBIAN; cd /srv/repo
+// publishStore fills /srv/repo. A purge of these packages deletes their data.
+const publishStore = `set -e; mkdir -p /srv/repo /root/p/DEBIAN; cd /srv/repo
 publish() {
   printf 'Package: %s\nVersion: %s\nDepends: %s\nArchitecture: all\nMaintainer: x\nDescription: x\n' "$@" >/root/control
   cp /root/control /root/p/DEBIAN
@@ -80,7 +83,7 @@ repository "own" {
 }
 `
 
-const storeHCL = `
+const purgedHCL = `
 package "store" {
   on         = host.h1
   version    = "< 1"
@@ -110,9 +113,9 @@ archive "shared" {
 func TestAcceptanceHostData(t *testing.T) {
 	inTurn(t)
 	s := newLab(t, "hostdata", javaBase, "h1")
-	on(t, s, "h1", publishDebs)
+	on(t, s, "h1", publishStore)
 	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
-		"main.cf.hcl": debRepositoryHCL, "more.cf.hcl": storeHCL})
+		"main.cf.hcl": debRepositoryHCL, "more.cf.hcl": purgedHCL})
 	apply := func(code int, patterns ...string) {
 		t.Helper()
 		r := must(t, d, code, "apply", "-auto-approve")

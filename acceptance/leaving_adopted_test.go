@@ -84,7 +84,7 @@ func TestAcceptanceLeavingAdopted(t *testing.T) {
 	must(t, d, 0, "apply", "-auto-approve", "-allow=in-use")
 	must(t, d, 0, "plan", "-detailed-exitcode")
 	for _, h := range s.Hosts {
-		const left = `pgrep -l 'mesos|java|marathon'; pgrep -axf 'sleep 4242'
+		const left = `ps -eo comm | grep -E 'mesos|java|marathon'; pgrep -axf 'sleep 4242'
 ls /etc/systemd/system/*.wants | grep -E 'mesos|marathon|zookeeper'; :`
 		if got := on(t, s, h.Name, left); strings.TrimSpace(got) != "" {
 			t.Errorf("%s still runs or starts:\n%s", h.Name, got)

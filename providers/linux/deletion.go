@@ -71,8 +71,36 @@ func (d deletion) staysDeclared(q *plan.Inquiry) bool {
 
 // change removes the directory with its contents.
 func (d deletion) change() plan.Change {
-	return plan.Change{Risk: plan.Risk{Level: plan.Irreversible}, Ends: deletes(d.dir),
+	c := plan.Change{Risk: plan.Risk{Level: plan.Irreversible}, Ends: deletes(d.dir),
 		Finders: []plan.EffectFinder{d}, Ops: []plan.Operation{steps.Remove{Path: d.dir, Recursive: true}}}
+	if d.dir == dockerDir {
+		c.Finders = append(c.Finders, dockerVolumes{})
+	}
+	return c
+}
+
+// Debian's package of Docker empties its directory when it is purged. That comes before the removal of the
+// directory, which therefore can't be set aside.
+const dockerDir, dockerPackage = "/var/lib/docker", "docker.io"
+
+// dockerVolumes finds the volumes that go with dockerDir.
+type dockerVolumes struct{}
+
+func (dockerVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	search := steps.Search{Dir: dockerDir + "/volumes", Depth: 2} // NAME/_data
+	f, read := q.Facts(lane, search)
+	dirs := providers.SortedSet(providers.Map(search.Holders(f), path.Dir))
+	if !read {
+		dirs = []string{search.Dir}
+	}
+	return providers.Map(dirs, func(dir string) plan.Effect {
+		e := plan.Effect{Kind: plan.Deletes, Object: dir, Detail: "a volume with data",
+			Remedy: "Keep the engine in a docker block, or remove its volumes first."}
+		if !q.Destroy {
+			e.Needs = plan.AllowDataLoss
+		}
+		return e
+	})
 }
 
 // leftBehind is the effect of a block that would delete its directory if it were removed, and only changes.

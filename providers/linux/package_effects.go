@@ -48,8 +48,11 @@ func (c casualties) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "automatically installed packages",
 			Detail: strings.Join(providers.SortedSet(found.Automatic), ", ")})
 	}
+	if c.Purge && c.Name == dockerPackage && !deleted(q, lane, dockerDir) {
+		effects = append(effects, dockerVolumes{}.Effects(q, lane)...)
+	}
 	for _, dir := range providers.SortedSet(found.Directories) {
-		if deleted(q, lane, dir) {
+		if dir == dockerDir || deleted(q, lane, dir) {
 			continue
 		}
 		// A destroy asks for the data of its packages, but not for a declared directory that stays.

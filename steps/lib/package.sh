@@ -193,17 +193,21 @@ cf_casualties() {
     if cf_ours "$cf_q"; then echo "managed $cf_q"
     else case $cf_l in *" $cf_q "*) echo "explicit $cf_q" ;; *) echo "automatic $cf_q" ;; esac
     fi
-    [ "$3" = 0 ] || cf_purged "$cf_q"
+    # Root's files in the directory of a dependency are its bookkeeping, and not a daemon's data.
+    [ "$3" = 0 ] || cf_purged "$cf_q" ! -user root
   done
   [ "$3" = 0 ] || cf_purged "$1"
   return 0
 }
 
-# cf_purged NAME: the directories with files that the package's script names after rm -r.
+# cf_purged NAME TEST...: the directories that the package's script names after rm -r, if they have
+# files that pass the tests of find.
 cf_purged() {
-  cat -- "$cf_root/var/lib/dpkg/info/$1.postrm" "$cf_root/var/lib/dpkg/info/$1":*.postrm 2>/dev/null |
+  cf_p=$cf_root/var/lib/dpkg/info/$1
+  shift
+  cat -- "$cf_p.postrm" "$cf_p":*.postrm 2>/dev/null |
     sed -n 's/#.*//; s/.*rm  *-[a-z]*[rR]\([^;&|]*\).*/\1/p' | tr -d "\"'" | tr '\t' ' ' | tr ' ' '\n' |
     sed -n 's,/[*]*$,,; /^\/./p' | sort -u | while read -r cf_o; do
-    [ -z "$(find "$cf_root$cf_o/" -type f 2>/dev/null | head -n 1)" ] || printf 'directory %s\n' "$cf_o"
+    [ -z "$(find "$cf_root$cf_o/" -type f "$@" 2>/dev/null | head -n 1)" ] || printf 'directory %s\n' "$cf_o"
   done
 }
