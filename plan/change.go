@@ -139,6 +139,8 @@ type Change struct {
 	Repairs bool
 	// Left: the resource differs from its declaration, and its Baseline covers the difference.
 	Left bool
+	// KeepsProcess: the change of a service doesn't make its process read any settings.
+	KeepsProcess bool
 	// Notes are things worth knowing that are not part of the change: an
 	// unknown entry in an exclusive directory, an unhealthy service.
 	Notes []string

@@ -248,8 +248,11 @@ type Resource struct {
 	// and says in a full sentence why the plan cannot be carried out; "" where it
 	// can, or where those lanes were not read. May be nil.
 	Refuse func(facts map[string]Facts) string
-	// Asks are the queries about the resource's own lane that Refuse needs in addition to those
-	// of Spec.
+	// Audit accounts for the settings of an object that clusterform didn't make, given its change. It
+	// is pure, and may be nil.
+	Audit func(Input, Change) Audit
+	// Asks are the queries about the resource's own lane that Refuse and Audit need in addition to
+	// those of Spec.
 	Asks []Query
 	// Preinstall: creating it disturbs nobody, so it need not wait for its member's batch: the first
 	// installation of a package. What it needs of its group must also be Preinstall.
@@ -260,6 +263,8 @@ type Resource struct {
 	IgnoreChanges []string
 	// Baseline is the digest of a difference that is left alone, "" for none; see the type.
 	Baseline string
+	// BaselineEnded says that Baseline still covered the difference, and that a restart ended it.
+	BaselineEnded bool
 	// BaselineKey is the key of that digest where it covers secrets.
 	BaselineKey secret.Text
 }

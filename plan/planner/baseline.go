@@ -38,12 +38,13 @@ func (p *Plan) dropBaselines() bool {
 	}
 	some := false
 	for _, it := range p.Items {
-		if len(left) == 0 || !it.Change.IsChange() {
+		if len(left) == 0 || !it.Change.IsChange() || it.Change.KeepsProcess {
 			continue
 		}
 		for _, t := range it.Triggers {
 			for _, other := range left[t] {
-				other.Resource.Baseline, some = "", true
+				other.Baseline, other.BaselineEnded = "", true
+				some = true
 			}
 			delete(left, t)
 		}

@@ -139,6 +139,7 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	if s.Role != nil {
 		s.Role.Weigh(&c, in)
 	}
+	c.KeepsProcess = c.IsChange() && !Starts(c.Ops) && c.Risk.Level == plan.Safe
 	if why := s.MustNotStart(in.Facts); why != "" && Starts(c.Ops) {
 		c.Unsafe, c.Problem = true, why
 	}
