@@ -77,6 +77,9 @@ type Entry struct {
 	Applying bool `json:"applying,omitempty"`
 	// Left marks a thing that still is as it was found, because the baseline says so.
 	Left bool `json:"left,omitempty"`
+	// Covered has the names of found settings: true for one that the configuration has declared, so that
+	// the user may remove it, and false for one that it had another value for from the start.
+	Covered map[string]bool `json:"covered,omitempty"`
 	// Group it belonged to, so that its removal is bounded by the group's rules.
 	Group string `json:"group,omitempty"`
 	// Order counts up as things are made on the lane; they are removed in reverse order.

@@ -36,6 +36,8 @@ type Survey struct {
 	Unclear map[string]string
 	// Foreign names the apps and jobs that belong to other configurations, by their owner.
 	Foreign map[string][]string
+	// Omitted are other things that run and get no block, each with the reason; see Omit.
+	Omitted []string
 
 	kinds map[string]*Recognise
 	found map[string][]Found
@@ -66,6 +68,16 @@ func (s *Survey) Adoptable(name string, owner any) bool {
 		s.Foreign[by] = append(s.Foreign[by], name)
 	}
 	return false
+}
+
+// Omit notes something that gets no block. of is the block that it belongs to, nil for none.
+func (s *Survey) Omit(of *Found, what, why string) {
+	s.Omitted = append(s.Omitted, what+": "+why)
+	for i, f := range s.order {
+		if of != nil && f.Address() == of.Address() {
+			s.order[i].Notes = append(f.Notes, "Left out "+what+": "+why+".")
+		}
+	}
 }
 
 // Ask returns the queries of all kinds that hosts haven't answered yet, by host.

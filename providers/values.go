@@ -37,6 +37,16 @@ func (l *StringList) FromCty(v cty.Value) error {
 	return nil
 }
 
+// TextList is a list of strings of which some may be secret.
+type TextList struct {
+	Values    StringList
+	Sensitive bool
+}
+
+func (l *TextList) FromCty(v cty.Value) error { return l.Values.FromCty(v) }
+
+func (l *TextList) SetSensitive(b bool) { l.Sensitive = b }
+
 // Text is a string that may be secret.
 type Text struct {
 	secret.Text

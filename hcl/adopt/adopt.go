@@ -66,7 +66,7 @@ func Configuration(s *providers.Survey, hosts []write.Host, ps []providers.Provi
 		left = append(left, fmt.Sprintf("%s: labelled as belonging to the configuration %q",
 			strings.Join(s.Foreign[owner], ", "), owner))
 	}
-	return c, left
+	return c, append(left, s.Omitted...)
 }
 
 // Bare is a configuration of hosts alone, to reach them with.

@@ -71,11 +71,21 @@ func (w *writer) value(v cty.Value, p place) string {
 			_, x := it.Element()
 			inner := p
 			inner.texts = false
+			if !x.IsMarked() && x.Type() == cty.String && !x.IsNull() && secretProperty(x.AsString()) {
+				parts = append(parts, "var."+w.secret(x.AsString(), inner, false))
+				continue
+			}
 			parts = append(parts, w.value(x, inner))
 		}
 		return list("[", parts, "]")
 	}
 	return string(hclwrite.TokensForValue(v).Bytes())
+}
+
+// secretProperty reports whether a word sets a property of Java that looks like a secret.
+func secretProperty(word string) bool {
+	name, value, _ := strings.Cut(word, "=")
+	return strings.HasPrefix(name, "-D") && providers.LikelySecret(name, value)
 }
 
 var urlPassword = regexp.MustCompile(`://[^/@\s]*:[^/@\s]+@`)

@@ -127,6 +127,7 @@ func (b *book) put(it *planner.Item, applying bool) {
 		return
 	}
 	e := plan.Entry{Claim: c, Applying: applying, Group: it.Group, Left: it.Change.Left && (it.New || it.Entry.Left)}
+	e.Covered = it.Covered
 	e.Existed = it.Change.Action == plan.Update || it.Change.Action == plan.Replace
 	began := func(old plan.Entry) {
 		if e.Order = old.Order; !old.Left || !it.Change.IsChange() {

@@ -27,6 +27,10 @@ type Item struct {
 	Predecessors []plan.Claim
 	// Replacement is the shared object that replaces a removed one; see Input.Successor.
 	Replacement plan.Spec
+	// Undeclared are the found settings that the configuration lacks, and that the change keeps.
+	Undeclared []plan.FoundSetting
+	// Covered is the next value of that field of Entry.
+	Covered map[string]bool
 
 	// asked is the input of its diff, kept if the diff must be repeated when its step of the
 	// rollout begins.

@@ -95,6 +95,9 @@ func (p *Plan) Records(it *Item) bool {
 	if it.Change.Cluster != "" && it.Change.Cluster != it.Entry.Cluster() {
 		return true
 	}
+	if len(it.Covered) > 0 && !maps.Equal(it.Covered, it.Entry.Covered) {
+		return true
+	}
 	at, ok := p.Read.Ledgers[it.Lane].Owned[string(it.Addr)]
 	return !ok || !at.IsAbout(it.Spec.Claim()) // its block was renamed
 }

@@ -245,6 +245,7 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 	it.Change = it.Compare(in)
 	it.forgetOtherCluster()
 	p.postpone(it)
+	p.audit(it, in)
 	if it.Disturbs() {
 		again := in
 		it.asked = &again

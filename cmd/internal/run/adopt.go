@@ -94,6 +94,7 @@ func Adopt(ctx context.Context, o Options, a *Adoption) (next *Session, ds diag.
 	}
 	a.Left, o.Dir = left, target
 	o.Hosts = func(*eval.Result, HostOptions) (Hosts, diag.List) { return lanes, nil }
+	noted := false
 	for round := 1; ; round++ {
 		a.Written = c.Files()
 		if err := save(target, a.Written); err != nil {
@@ -107,12 +108,14 @@ func Adopt(ctx context.Context, o Options, a *Adoption) (next *Session, ds diag.
 		// differ once its files are in the baseline, so plan until there are no more differences.
 		p, _ := planner.Make(ctx, after.config.Desired, after.lanes, plan.Options{Baseline: true})
 		more := p.Baseline()
-		if len(more) == 0 || round == rounds {
+		settled := len(more) == 0 || round >= rounds
+		if settled && (noted || !adopt.NoteUndeclared(&c, p)) {
 			lanes.stay = false
 			return after, append(ds, wrong...)
 		}
 		after.Close()
 		c.Leave(more)
+		noted = settled
 	}
 }
 
