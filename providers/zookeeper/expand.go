@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/daemon/setting"
 	"github.com/clusterform/clusterform/providers/reach"
 	"github.com/clusterform/clusterform/providers/rolling"
 )
@@ -59,6 +60,11 @@ type Block struct {
 	PurgeInterval  providers.Attr[int]                  `cf:"autopurge_interval" doc:"hours between clean-ups, 0 for never; default: 1"`
 	Config         providers.Attr[providers.StringMap]  `cf:"config" doc:"other keys of zoo.cfg; with a password or a sensitive value among them the file has mode 0600, and plans don't show it"`
 	StartTimeout   providers.Attr[providers.Duration]   `cf:"start_timeout" doc:"how long a server may take to start serving; default: 90s"`
+
+	JavaOptions providers.Attr[providers.TextList]  `cf:"java_options" doc:"further options of the Java virtual machine, such as -Djute.maxbuffer=8388608"`
+	ConfigLines providers.Attr[providers.TextList]  `cf:"config_lines" doc:"further lines of zoo.cfg, with keys that config doesn't accept"`
+	Environment providers.Attr[providers.StringMap] `cf:"environment" doc:"variables for the server and its start script"`
+	ShellLines  providers.Attr[providers.TextList]  `cf:"shell_lines" doc:"lines that the start script runs before the server, such as ulimit -n 65536"`
 }
 
 // usualWords are the four-letter words that monitoring asks with.
@@ -84,6 +90,7 @@ type ensemble struct {
 	user    string // owns the data, "" when only the package knows
 	unit    bool
 	heap    providers.Size
+	options startOptions
 	start   time.Duration
 	clients *rolling.Clients
 }
@@ -199,6 +206,10 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 			extra: b.Config.V.Values, secret: b.Config.V.Sensitive || keys().hides(b.Config.V.Values),
 		},
 	}
+	e.options = startOptionsOf(b)
+	e.lines = b.ConfigLines.V.Values
+	e.secret = e.secret || b.ConfigLines.V.Sensitive ||
+		slices.ContainsFunc(zooCfgSettings(strings.Join(e.lines, "\n")), setting.Setting.LikelySecret)
 	e.layout = layoutOf(e.pkg)
 	e.user, e.unit = b.User.Or(e.layout.user), e.layout.noService
 	switch b.Service.Or("") {
@@ -222,12 +233,12 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 	return e, hosts, append(append(ds, e.readable(in, b)...), e.check(b)...)
 }
 
-// readable refuses secrets in zoo.cfg that the server could not read.
+// readable refuses secrets that the server could not read.
 func (e *ensemble) readable(in *providers.Instance, b *Block) diag.List {
-	if !e.secret || e.user != "" {
+	if !e.secret && !e.options.secret || e.user != "" {
 		return nil
 	}
-	return diag.Errorf(b.Config.Place(in.Range), "User of the server is unknown", "config contains secrets, so only the server's user may read zoo.cfg. That user differs between builds of the package %s: set user = \"…\".", e.pkg)
+	return diag.Errorf(b.Config.Place(in.Range), "User of the server is unknown", "The settings contain secrets, so only the server's user may read their file. That user differs between builds of the package %s: set user = \"…\".", e.pkg)
 }
 
 func (e *ensemble) check(b *Block) diag.List {
@@ -278,7 +289,7 @@ func (e *ensemble) check(b *Block) diag.List {
 		// QuorumPeerConfig.backupOldConfig and editStaticConfig
 		ds = append(ds, diag.Errorf(b.Config.Item("reconfigEnabled"), "Servers would rewrite zoo.cfg", "With reconfigEnabled, a server moves the list of servers from zoo.cfg to another file when it starts, and fails to start if it can't write to %s. Remove it: the servers come from hosts.", confDir)...)
 	}
-	return append(ds, checkExtra(b.Config)...)
+	return slices.Concat(ds, checkExtra(b.Config), checkOptions(b))
 }
 
 func (e *ensemble) handle(in *providers.Instance) *Handle {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/source"
@@ -33,6 +34,11 @@ const (
 	yumPackage  = "mesosphere-zookeeper"
 	javaEnvPath = confDir + "/java.env"
 	javaEnvText = "export JVMFLAGS=\"-Xmx%s $JVMFLAGS\"\n"
+	// optionsPath has the raw options of a server that clusterform's unit starts.
+	optionsPath  = confDir + "/clusterform.env"
+	ownClassPath = "CLASSPATH=$CLASSPATH:" + logging
+	netty        = ":/usr/share/java/netty-codec.jar"
+	heading      = "# Made by clusterform.\n"
 )
 
 var layouts = []layout{
@@ -40,7 +46,7 @@ var layouts = []layout{
 		heapName: "java_env", heap: javaEnvPath, heapText: javaEnvText,
 		from: "Debian 12, 3.8.0-11+deb12u2, looked at"},
 	{pkg: "zookeeperd", user: "zookeeper", linked: true, environment: true,
-		heapName: "default", heap: "/etc/default/zookeeper", heapText: "JAVA_OPTS=\"$JAVA_OPTS -Xmx%s\"\nCLASSPATH=$CLASSPATH:" + logging + "\n",
+		heapName: "default", heap: "/etc/default/zookeeper", heapText: "JAVA_OPTS=\"$JAVA_OPTS -Xmx%s\"\n" + ownClassPath + "\n",
 		from: "Debian 12, 3.8.0-11+deb12u2, looked at"},
 	{pkg: yumPackage, heapName: "java_env", heap: javaEnvPath, heapText: javaEnvText,
 		from: "listings of the package by others; its repository is gone"},
@@ -73,10 +79,32 @@ func defaultPackage(src *source.Source) string {
 func (e *ensemble) heapFile() (name string, file linux.File) {
 	heap := javaHeap(e.heap)
 	if e.unit {
-		return "unit", linux.File{Path: unitPath, Content: e.classes(fmt.Appendf(nil, unitText, heap)), Mode: 0o644}
+		text := fmt.Sprintf(unitText, heap)
+		if _, has := e.optionsFile(); has {
+			text = strings.Replace(text, "; exec ", "; . "+optionsPath+"; exec ", 1)
+		}
+		return "unit", linux.File{Path: unitPath, Content: e.classes([]byte(text)), Mode: 0o644}
 	}
-	l := e.layout
-	return l.heapName, linux.File{Path: l.heap, Content: e.classes(fmt.Appendf(nil, "# Made by clusterform.\n"+l.heapText, heap)), Mode: 0o644}
+	l, variable := e.layout, "JAVA_OPTS"
+	if l.heap == javaEnvPath {
+		variable = "JVMFLAGS"
+	}
+	own := e.classes(fmt.Appendf(nil, l.heapText, heap))
+	return l.heapName, e.shellFile(l.heap, e.options.shell(variable)+string(own))
+}
+
+// optionsFile is the file with the raw options for clusterform's unit, if it needs one.
+func (e *ensemble) optionsFile() (linux.File, bool) {
+	text := e.options.shell("JAVA_OPTS")
+	return e.shellFile(optionsPath, text), e.unit && text != ""
+}
+
+// shellFile is a file that the start script sources. That may run as root, so root owns the file.
+func (e *ensemble) shellFile(path, text string) linux.File {
+	if e.options.secret {
+		return linux.File{Path: path, Secret: secret.New(heading + text), Mode: 0o640, Owner: "root", Group: e.user}
+	}
+	return linux.File{Path: path, Content: []byte(heading + text), Mode: 0o644}
 }
 
 // classes adds to Debian's class path the library that TLS connections need. Without it, a
@@ -85,7 +113,7 @@ func (e *ensemble) classes(text []byte) []byte {
 	if quorumMode(e.extra) == 0 && !strings.Contains(e.extra["serverCnxnFactory"], "Netty") {
 		return text
 	}
-	return bytes.Replace(text, []byte(logging), []byte(logging+":/usr/share/java/netty-codec.jar"), 1)
+	return bytes.Replace(text, []byte(logging), []byte(logging+netty), 1)
 }
 
 // javaHeap writes a size as Java's -Xmx takes it, in megabytes.

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +13,9 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/daemon/setting"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -33,7 +34,8 @@ func asked(s *providers.Survey, host string) []plan.Query {
 	}
 	cfg, _ := configuration(confDir + "/zoo.cfg").In(s.Facts[host])
 	if config := keysIn(cfg.Content); config["dataDir"] != "" {
-		qs = append(qs, configuration(path.Join(config["dataDir"], "myid")), ownStatus(config))
+		qs = append(qs, configuration(path.Join(config["dataDir"], "myid")), ownStatus(config),
+			configuration(optionsPath), startOfServer.Query(""), steps.System{})
 	}
 	return qs
 }
@@ -58,18 +60,6 @@ func (o server) standalone(address string) (server, bool) {
 	return o, true
 }
 
-// keysIn reads a zoo.cfg.
-func keysIn(text []byte) map[string]string {
-	out := map[string]string{}
-	for line := range strings.Lines(string(text)) {
-		k, v, ok := strings.Cut(strings.TrimSpace(line), "=")
-		if ok && !strings.HasPrefix(k, "#") {
-			out[strings.TrimSpace(k)] = strings.TrimSpace(v)
-		}
-	}
-	return out
-}
-
 // server is a server of an existing ensemble.
 type server struct {
 	host, id                string
@@ -82,7 +72,10 @@ type server struct {
 func found(s *providers.Survey) []providers.Found {
 	var all []server
 	for _, host := range slices.Sorted(maps.Keys(s.Facts)) {
-		if one, ok := serverOn(host, s.Hosts[host].Address, s.Facts[host]); ok {
+		one, ok := serverOn(host, s.Hosts[host].Address, s.Facts[host])
+		if why := one.undeclarable(s.Facts[host]); why != "" {
+			s.Omit(nil, "ZooKeeper on "+host, why)
+		} else if ok {
 			all = append(all, one)
 		}
 	}
@@ -98,12 +91,32 @@ func found(s *providers.Survey) []providers.Found {
 		all = slices.DeleteFunc(all, func(o server) bool { return o.ensemble == list })
 		if strings.Count(list, "\n") == len(mine) { // a server that isn't among the hosts would be removed
 			out = append(out, blockOf(s, mine, "main"))
+			continue
 		}
+		hosts := providers.Map(mine, func(o server) string { return o.host })
+		s.Omit(nil, "ZooKeeper on "+strings.Join(hosts, ", "), fmt.Sprintf("its zoo.cfg lists %d servers, and only "+
+			"these run with that list. Adopt all hosts of the ensemble", strings.Count(list, "\n")))
 	}
 	for i := 1; i < len(out); i++ {
 		out[i].Labels = []string{fmt.Sprintf("main%d", i+1)}
 	}
 	return out
+}
+
+// undeclarable says why no block can declare the server that runs on a host, "" if one can or none runs.
+func (o server) undeclarable(f plan.Facts) string {
+	cfg, _ := configuration(confDir + "/zoo.cfg").In(f)
+	service, _ := steps.Service{Name: "zookeeper"}.In(f)
+	switch {
+	case !service.Running():
+	case cfg.Kind != steps.Regular || cfg.Truncated:
+		return confDir + "/zoo.cfg isn't a regular file of at most 32 KB"
+	case o.config[dynamicFile] != "":
+		return "its servers are in a " + dynamicFile + ", which isn't supported"
+	case o.ensemble != "" && o.address == "":
+		return "its myid isn't among the servers of its zoo.cfg"
+	}
+	return ""
 }
 
 // identify replaces the wildcard in a server's own line by the address that its peers have for it.
@@ -148,10 +161,11 @@ func serverOn(host, address string, f plan.Facts) (server, bool) {
 		one.ensemble += k + "=" + line + "\n"
 		delete(one.config, k)
 		if id == one.id {
-			ports := strings.Split(line[strings.LastIndex(line, "]")+1:], ":")
+			ports := readServerLine(line)
 			one.address = strings.Trim(hostOf(line), "[]")
-			if len(ports) > 2 {
-				one.peer, one.electing = ports[1], ports[2]
+			one.peer, one.electing = ports.peer, ports.electing
+			if ports.clientPort != "" {
+				one.config["clientPort"] = ports.clientPort
 			}
 		}
 	}
@@ -160,8 +174,6 @@ func serverOn(host, address string, f plan.Facts) (server, bool) {
 	}
 	return one, one.address != ""
 }
-
-var heapText = regexp.MustCompile(`-Xmx(\d+)m`)
 
 // blockOf is the block of servers that know each other.
 func blockOf(s *providers.Survey, all []server, label string) providers.Found {
@@ -204,11 +216,12 @@ func blockOf(s *providers.Survey, all []server, label string) providers.Found {
 		b.SetText("service", "package", at)
 	}
 	if own {
-		heapFile = unitPath
+		heapFile = optionsPath
 	}
-	text, _ := configuration(heapFile).In(first.facts)
-	if m := heapText.FindSubmatch(text.Content); m != nil {
-		b.SetText("heap", providers.Megabytes(float64(number(string(m[1])))), first.host+":"+heapFile)
+	out.Notes = first.startOf(b, heapFile)
+	if !own && unit.Kind != steps.Absent {
+		out.Notes = append(out.Notes, unitPath+" starts the server, and stays. heap and java_options only apply if it "+
+			"reads "+heapFile+`. To replace it, set service = "unit".`)
 	}
 	if resolved {
 		delete(first.config, listenOnAll)
@@ -243,12 +256,17 @@ func settingsOf(b *providers.Body, o server, at string) {
 		config["peer_port"], config["election_port"] = o.peer, o.electing
 	}
 	extra := map[string]string{}
+	var lines setting.List
 	for _, k := range slices.Sorted(maps.Keys(config)) {
 		v, name := config[k], cmp.Or(typed[k], k)
 		n, err := strconv.ParseInt(v, 10, 64)
 		switch {
-		case k == "4lw.commands.whitelist":
-			if words := strings.FieldsFunc(v, func(r rune) bool { return r == ',' || r == ' ' }); !slices.Equal(words, usualWords) {
+		case k == wordsKey:
+			words := wordsIn(v)
+			if !slices.Contains(words, "srvr") && !slices.Contains(words, "*") {
+				words = append(words, "srvr") // servers always allow it (FourLetterCommands.java)
+			}
+			if !slices.Equal(words, usualWords) {
 				b.SetList(name, words, at)
 			}
 		case k == "tickTime" && err == nil && n%1000 == 0:
@@ -260,10 +278,13 @@ func settingsOf(b *providers.Body, o server, at string) {
 			b.Set(name, cty.NumberIntVal(n), at)
 		case name != k:
 			b.SetText(name, v, at)
-		default:
+		case keys().has(k) && keys().checkValue(diag.Range{}, k, providers.StringMap{Values: config}) == nil:
 			extra[k] = v
+		default:
+			lines = append(lines, setting.Key(k, v))
 		}
 	}
+	setRaw(b, "config_lines", lines, at)
 	b.SetSecrets("config", extra, at, func(k, _ string) bool { return slices.Contains(keys().Secret, k) })
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/daemon/setting"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/reach"
 	"github.com/clusterform/clusterform/providers/rolling"
@@ -45,12 +46,19 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	}
 	linked := e.dataDir == defaultDataDir && e.layout.linked
 	d.Settings("myid", myID{ID: me.id, DataDir: e.dataDir, LogDir: e.dataLogDir, Linked: linked, config: in.World.Name})
-	d.Settings("zoo_cfg", e.zooCfg(me)).Refuse = e.refuse(host.Name)
-	if name, heap := e.heapFile(); e.unit {
-		d.Unit(heap)
+	account := e.account(b, me)
+	cfg := d.Settings("zoo_cfg", e.zooCfg(me))
+	cfg.Refuse = e.refuse(host.Name)
+	account.File(cfg, e.zooCfg(me), zooCfgSettings)
+	if options, has := e.optionsFile(); has {
+		account.File(d.Settings("options", options), options, setting.Shell)
+	}
+	name, heap := e.heapFile()
+	if e.unit {
+		account.File(d.Unit(heap), heap, setting.Unit)
 		d.Service.Args, d.Service.WithoutSystemd = []string{"-Xmx" + javaHeap(e.heap)}, withoutSystemd
 	} else {
-		d.Settings(name, heap)
+		account.File(d.Settings(name, heap), heap, setting.Shell)
 	}
 	d.Service.Role = voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me)}
 	d.Service = d.Service.With(e.store(string(in.Addr), me), in.World.Name)
@@ -58,7 +66,7 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 		return withServers(text, string(e.zooCfgOf(me)))
 	}}
 	given := e.readStores(in, d)
-	d.Run("service")
+	account.Process(d.Run("service"), startOfServer, heap.Path)
 
 	qs, until := e.healthy(me)
 	wait := steps.WaitFor{

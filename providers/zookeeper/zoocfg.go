@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +21,8 @@ type settings struct {
 	purgeRetain, purgeInterval int // snapshots, hours
 	words                      []string
 	extra                      map[string]string
-	secret                     bool // extra has values that nobody else may read
+	lines                      []string
+	secret                     bool // extra or lines have values that nobody else may read
 }
 
 // render writes zoo.cfg. The AdminServer is off: its port is that of Marathon, and nothing asks it.
@@ -48,6 +50,9 @@ func (s settings) render(name string, servers []member) []byte {
 	}
 	for _, k := range slices.Sorted(maps.Keys(s.extra)) {
 		line(k, s.extra[k])
+	}
+	for _, text := range s.lines {
+		b.WriteString(text + "\n")
 	}
 	for _, m := range servers {
 		peers := net.JoinHostPort(m.address, strconv.Itoa(s.peerPort))
@@ -81,4 +86,53 @@ var typed = map[string]string{
 	"dataDir": "data_dir", "dataLogDir": "data_log_dir", "clientPort": "client_port",
 	"maxClientCnxns": "max_client_connections", "4lw.commands.whitelist": "four_letter_words",
 	"autopurge.snapRetainCount": "autopurge_retain", "autopurge.purgeInterval": "autopurge_interval",
+}
+
+const (
+	wordsKey    = "4lw.commands.whitelist"
+	dynamicFile = "dynamicConfigFile"
+)
+
+func wordsIn(value string) []string {
+	return strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' })
+}
+
+var property = regexp.MustCompile(`^((?:\\.|[^\s=:])*)\s*[=:]?\s*(.*)$`)
+
+// continues reports whether a line ends with a backslash that isn't escaped.
+func continues(line string) bool { return (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1 }
+
+// keysIn reads a zoo.cfg, which has the format of java.util.Properties. Escapes stay as they are.
+func keysIn(text []byte) map[string]string {
+	out, begun := map[string]string{}, ""
+	for line := range strings.Lines(string(text) + "\n\n") {
+		line, begun = begun+strings.TrimSpace(line), ""
+		switch {
+		case line == "", line[0] == '#', line[0] == '!':
+		case continues(line):
+			begun = line[:len(line)-1]
+		default:
+			m := property.FindStringSubmatch(line)
+			out[m[1]] = m[2]
+		}
+	}
+	return out
+}
+
+// serverLine is the value of a key server.N after its address.
+type serverLine struct {
+	peer, electing, clientPort string
+	// more says that it has parts that no block can declare, such as the role observer.
+	more bool
+}
+
+var serverValue = regexp.MustCompile(
+	`^(?:\[[^]]*]|[^:]*):(\d+):(\d+)(?::participant)?([^;]*)(?:;\s*(?:0\.0\.0\.0:)?(.*:)?(\d+))?$`)
+
+func readServerLine(value string) serverLine {
+	m := serverValue.FindStringSubmatch(value)
+	if m == nil {
+		return serverLine{more: true}
+	}
+	return serverLine{peer: m[1], electing: m[2], clientPort: m[5], more: m[3]+m[4] != ""}
 }
