@@ -115,12 +115,17 @@ func TestAcceptanceAdoptLayouts(t *testing.T) {
 
 	// The baseline covers secrets only as they were found.
 	restore := edit(t, d, "secrets.auto.cfvars.hcl", "sesame-worker", "sesame-new")
-	want(t, must(t, d, 2, "plan", "-detailed-exitcode").Stdout, "credentials")
+	want(t, must(t, d, 2, "plan", "-detailed-exitcode", "-allow=drops").Stdout, "credentials")
 	restore()
 
 	write(t, d, "baseline.json", "{}")
 	edit(t, d, "main.cf.hcl", "  masters {", "  rollout { drain = \"needed\" }\n  masters {")
-	must(t, d, 0, "apply", "-auto-approve")
+	for _, drop := range drops(t, d) {
+		if drop != "MESOS_NATIVE_JAVA_LIBRARY" {
+			t.Errorf("the change of layout drops %s", drop)
+		}
+	}
+	must(t, d, 0, "apply", "-auto-approve", "-allow=drops")
 	must(t, d, 0, "plan", "-detailed-exitcode")
 	eventually(t, "all agents to be back", all)
 	undisturbed("the change of layout")

@@ -60,8 +60,10 @@ func TestAdopt(t *testing.T) {
 				h.Ledger = nil
 				maps.DeleteFunc(h.Files, func(p string, _ conformance.Node) bool { return strings.HasPrefix(p, "/var/lib/clusterform") })
 			}
-			dir := adopted(t, res.Hosts, hosts, nil)
+			c, _ := found(t, res.Hosts, hosts)
+			dir := saved(t, c)
 			nothingToDo(t, dir, hosts)
+			allDeclared(t, dir, hosts)
 			again, _ := eval.Load(eval.Options{Dir: dir, Providers: registry.All()})
 			for claim, by := range claims(res) {
 				if _, there := claims(again)[claim]; !there {
@@ -93,6 +95,16 @@ func nothingToDo(t *testing.T, dir string, hosts conformance.Hosts) {
 	}
 	if !p.Adopts() {
 		t.Errorf("nothing is adopted:\n%s", shown(dir))
+	}
+}
+
+func allDeclared(t *testing.T, dir string, hosts conformance.Hosts) {
+	t.Helper()
+	p, _ := planOf(t, dir, hosts)
+	for _, it := range p.Items {
+		if len(it.Undeclared) > 0 {
+			t.Errorf("%s lacks %+v", it.Key(), it.Undeclared)
+		}
 	}
 }
 
@@ -154,7 +166,7 @@ func TestAdoptByHand(t *testing.T) {
 	edited := hosts["a2"].Files["/etc/default/mesos"]
 	edited.ModTime = hosts["a2"].Now.Add(time.Second)
 	hosts["a2"].Files["/etc/default/mesos"] = edited
-	takenOver(t, declared, hosts)
+	allDeclared(t, takenOver(t, declared, hosts), hosts)
 
 	// Hosts that are left out are named with the reason.
 	delete(declared, "m1")
@@ -180,12 +192,12 @@ func takenOver(t *testing.T, declared map[string]*providers.Host, hosts conforma
 	for n, h := range hosts {
 		was[n] = h.State()
 	}
-	baseline := plan.Baseline{}
-	dir := adopted(t, declared, hosts, nil)
+	c, _ := found(t, declared, hosts)
+	dir := saved(t, c)
 	p, _ := planOf(t, dir, hosts)
 	for round := 0; len(p.Baseline()) > 0 && round < 5; round++ {
-		maps.Copy(baseline, p.Baseline())
-		dir = adopted(t, declared, hosts, baseline)
+		c.Leave(p.Baseline())
+		dir = saved(t, c)
 		p, _ = planOf(t, dir, hosts)
 	}
 	nothingToDo(t, dir, hosts)
@@ -247,7 +259,9 @@ func TestAdoptBuilt(t *testing.T) {
 			}
 		}
 	}
-	text := shown(takenOver(t, declared, hosts))
+	dir := takenOver(t, declared, hosts)
+	allDeclared(t, dir, hosts)
+	text := shown(dir)
 	for _, want := range []string{`prefix = "/usr/local"`, `version += "1\.9\.0"`, `mesos "old"`, `attributes += \{ disk = "ssd", rack = "r1" \}`, `logging_level += "WARNING"`, `GLOG_v = 1`, `ulimit += "-n 65536"`, `launcher += "posix"`} {
 		if !regexp.MustCompile(want).MatchString(text) {
 			t.Errorf("no %s in\n%s", want, text)
@@ -384,11 +398,9 @@ func found(t *testing.T, declared map[string]*providers.Host, hosts conformance.
 	return adopt.Configuration(s, list, ps)
 }
 
-// adopted writes what is found on hosts to a directory.
-func adopted(t *testing.T, declared map[string]*providers.Host, hosts conformance.Hosts, baseline plan.Baseline) string {
+// saved writes a configuration to a directory.
+func saved(t *testing.T, c write.Configuration) string {
 	t.Helper()
-	c, _ := found(t, declared, hosts)
-	c.Baseline = baseline
 	dir := t.TempDir()
 	for _, f := range c.Files() {
 		p := filepath.Join(dir, f.Name)

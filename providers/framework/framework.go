@@ -72,6 +72,7 @@ type Framework struct {
 	failover   time.Duration
 	heap       providers.Size
 	java       []string
+	implied    map[string]bool // see impliedBy
 	variables  map[string]string
 	start      time.Duration
 	src        *source.Source
@@ -88,7 +89,8 @@ func New(in *providers.Instance, b *Block, s *Software) (*Framework, diag.List) 
 	f := &Framework{
 		Software: s, Addr: string(in.Addr), Role: b.Role.Or("*"), principal: cmp.Or(b.Credential.V, b.Principal.Or(s.Name)), secret: b.Credential.Set,
 		port: b.HTTPPort.Or(s.Port), failover: b.FailoverTimeout.Or(providers.Duration{Duration: 7 * 24 * time.Hour}).Duration,
-		heap: b.Heap.Or(512 << 20), java: b.JavaOptions.V, start: b.StartTimeout.Or(providers.Duration{Duration: 5 * time.Minute}).Duration,
+		implied: impliedBy(b),
+		heap:    b.Heap.Or(512 << 20), java: b.JavaOptions.V, start: b.StartTimeout.Or(providers.Duration{Duration: 5 * time.Minute}).Duration,
 	}
 	v, err := version.NewVersion(b.Version.V)
 	switch {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/daemon/setting"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/survey"
@@ -36,6 +37,7 @@ func (s *Software) Recognise(own func(r *Running, b *providers.Body, at string))
 func (s *Software) asks(v *providers.Survey, host string) []plan.Query {
 	f := v.Facts[host]
 	qs := append(s.asksVersion(), steps.Service{Name: s.Name}, pastFile(s.SecretsPath()), pastFile(s.DropInPath()))
+	qs = append(qs, steps.System{})
 	for _, p := range s.variableFiles(f) {
 		qs = append(qs, pastFile(p))
 	}
@@ -73,6 +75,8 @@ type Running struct {
 	of *Software
 	// fixed says that its service passes flags on the command line, where they override declared ones.
 	fixed bool
+	// options are those for Java that the block must have, in addition to the ones in JAVA_OPTS.
+	options setting.List
 }
 
 // Take returns a setting and removes it.
@@ -115,6 +119,9 @@ func (s *Software) reads(host string, f plan.Facts) *Running {
 	for _, p := range append(s.variableFiles(f), s.SecretsPath()) {
 		maps.Copy(r.Env, linux.Assignments(content(f, p), func(p string) string { return content(f, p) }))
 	}
+	for _, v := range setting.EnvironmentFile(content(f, s.EnvironmentPath())).Of(setting.OfEnv) {
+		r.Env[v.Name] = cmp.Or(r.Env[v.Name], v.Value) // systemd takes lines that no shell does
+	}
 	process, _ := steps.Process{Service: s.Name}.In(f)
 	started, _ := source.StartedBy(f, s.Name)
 	if started.Image == "" {
@@ -139,7 +146,27 @@ func (s *Software) reads(host string, f plan.Facts) *Running {
 		}
 	}
 	r.arguments(started.Args)
+	if started.Image == "" {
+		r.defaults(f, process)
+	}
 	return r
+}
+
+// defaults adds the settings that the process has from elsewhere, and that the defaults of the block would
+// replace: the user of tasks and the heap. Without a package, clusterform also replaces the command line.
+func (r *Running) defaults(f plan.Facts, p steps.ProcessFact) {
+	if user := survey.Variables(f, p.PID)["USER"]; user != "" && r.Flags["mesos_user"] == "" {
+		r.Flags["mesos_user"] = user
+	}
+	options, _, isJava := setting.JavaCommand(p.Args)
+	if sys, _ := (steps.System{}).In(f); isJava && !options.Has(setting.Heap) {
+		options = append(options, setting.DefaultHeap(options, sys.MemTotal))
+	}
+	pkg, _ := steps.Package{Name: r.of.Name}.In(f)
+	keepsCommand := pkg.Version != "" || strings.HasPrefix(content(f, r.of.UnitPath()), made)
+	r.options = options.Without(func(s setting.Setting) bool {
+		return isScripted(s) || keepsCommand && s.Name != setting.Heap
+	})
 }
 
 // running returns the variables of the process that are settings, whatever set them. Settings in files
@@ -241,6 +268,8 @@ func (s *Software) found(v *providers.Survey, own func(*Running, *providers.Body
 	for _, host := range slices.Sorted(maps.Keys(v.Facts)) {
 		if r := s.On(v, host); r != nil {
 			by[r.Flags["zk"]] = append(by[r.Flags["zk"]], r)
+		} else if s.reads(host, v.Facts[host]) != nil {
+			v.Omit(nil, s.Title+" on "+host+" with its "+s.Keeps, "neither a package nor its API tells its version")
 		}
 	}
 	var out []providers.Found
@@ -351,22 +380,16 @@ func (r *Running) masters(s *providers.Survey, b *providers.Body, at string) {
 	}
 }
 
-var heapOption = regexp.MustCompile(`^-Xmx(\d+)([mMgG])$`)
-
-// java are the arguments for JAVA_OPTS.
+// java are the arguments for the options of Java.
 func (r *Running) java(b *providers.Body, at string) {
+	given := setting.Assigned("JAVA_OPTS", Take(r.Env, "JAVA_OPTS"))
 	var more []string
-	for _, o := range strings.Fields(Take(r.Env, "JAVA_OPTS")) {
-		m := heapOption.FindStringSubmatch(o)
-		if m == nil {
-			more = append(more, o)
-			continue
+	for _, s := range slices.Concat(given, r.options.Without(given.Contains)) {
+		if s.Name != setting.Heap {
+			more = append(more, s.Raw)
+		} else if megabytes, err := strconv.ParseFloat(s.Value, 64); err == nil {
+			b.SetText("heap", providers.Megabytes(megabytes), at)
 		}
-		n, _ := strconv.ParseInt(m[1], 10, 64)
-		if strings.EqualFold(m[2], "g") {
-			n *= 1024
-		}
-		b.SetText("heap", providers.Megabytes(float64(n)), at)
 	}
 	b.SetList("java_options", more, at)
 }

@@ -76,7 +76,8 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	}
 	d.Service.Scheduler = &f.Scheduler
 	d.Service.Peers = f.peers()
-	d.Run("service", libraries...)
+	service := d.Run("service", libraries...)
+	f.account(i, d.Resources(), service)
 	if g := d.Gate("gate", gate{f, i}, f.Ready()); f.Mesos != nil {
 		g.Triggers = append(g.Triggers, f.Mesos.Restarted)
 	}

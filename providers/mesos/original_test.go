@@ -37,7 +37,7 @@ func TestOriginalsComeBack(t *testing.T) {
 		}
 		before[n] = files(h)
 	}
-	w.walk(nil, plan.Options{})
+	w.walk(nil, plan.Options{Allow: []string{plan.AllowDrops}})
 	w.walk(func(a args) { a["attributes"] = object1("rack", "r2") }, plan.Options{})
 	w.removeBlocks()
 	for n, h := range w.hosts {

@@ -230,7 +230,9 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	}
 	process.Jump.Of, process.Jump.Want = ro.Of, process.Want
 	d.Service.Role, ro.gate.watch = process, c.watched(ro, process.Host)
-	return d.Run("service", append([]string{work, logs}, ro.before...)...), d.Gate("gate", ro.gate, ro.ready)
+	svc = d.Run("service", append([]string{work, logs}, ro.before...)...)
+	c.account(ro, process, flags, svc)
+	return svc, d.Gate("gate", ro.gate, ro.ready)
 }
 
 // unit adds the unit of a daemon that no package starts.

@@ -40,9 +40,8 @@ func (s Daemon) serviceClaim(c plan.Claim) plan.Claim {
 	return c
 }
 
-// running reads the daemon. Of the flags in its variables only the declared ones count: others come
-// from a unit or a file of variables, which no restart would change.
-func (s Daemon) running(f plan.Facts) (now Running, ok bool) {
+// ProcessIn returns the process of the daemon.
+func (s Daemon) ProcessIn(f plan.Facts) (steps.ProcessFact, bool) {
 	proc, ok := s.Process().In(f)
 	if _, is := settings.Running(proc); !is && s.Foreign {
 		for _, p := range settings.Processes(f) {
@@ -51,6 +50,13 @@ func (s Daemon) running(f plan.Facts) (now Running, ok bool) {
 			}
 		}
 	}
+	return proc, ok
+}
+
+// running reads the daemon. Of the flags in its variables only the declared ones count: others come
+// from a unit or a file of variables, which no restart would change.
+func (s Daemon) running(f plan.Facts) (now Running, ok bool) {
+	proc, ok := s.ProcessIn(f)
 	proc.Mesos = maps.Clone(proc.Mesos)
 	maps.DeleteFunc(proc.Mesos, func(variable, _ string) bool {
 		_, declared := s.Want[settings.FlagOf(variable)]

@@ -14,29 +14,16 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/acl"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/release"
+	"github.com/clusterform/clusterform/providers/mesos/settings"
 )
 
-// credential is a principal with its secret, as daemons read it.
-type credential struct{ Principal, Secret string }
-
-// credentials reads a file of several, in JSON or as lines of two words.
-func credentials(text string) []credential {
-	var file struct{ Credentials []credential }
-	if json.Unmarshal([]byte(text), &file) != nil {
-		for line := range strings.Lines(text) {
-			if w := strings.Fields(line); len(w) == 2 {
-				file.Credentials = append(file.Credentials, credential{w[0], w[1]})
-			}
-		}
-	}
-	return file.Credentials
-}
+type credential = settings.Credential
 
 // access makes the blocks for authentication and access control.
 func (c *running) access(b *providers.Body) {
 	first := c.masters[0]
 	where := strings.TrimPrefix(first.flags["credentials"], "file://")
-	known := credentials(first.file(where))
+	known := settings.Credentials(first.file(where))
 	if where != "" && len(known) == 0 {
 		first.note("has credentials in " + where + ", which can't be read: declare them in credential blocks")
 	}
@@ -51,7 +38,7 @@ func (c *running) access(b *providers.Body) {
 	}
 	rules := c.rules(b, first)
 	for _, d := range c.all() {
-		if own := d.take("credentials"); d.of == first.of && !slices.Equal(credentials(d.file(own)), known) {
+		if own := d.take("credentials"); d.of == first.of && !slices.Equal(settings.Credentials(d.file(own)), known) {
 			d.note("has other credentials than " + first.host + ", whose are declared")
 		}
 		if acls := d.flags["acls"]; d.of == first.of || rules && acls == "file:///etc/mesos/agent-acls.json" {
@@ -77,8 +64,8 @@ func (c *running) credential(b *providers.Body, agents []*process) {
 // credential reads the file of an agent, in JSON or as two words.
 func (d *process) credential() (own credential) {
 	text := d.file(d.flags["credential"])
-	if json.Unmarshal([]byte(text), &own) != nil && len(credentials(text)) > 0 {
-		own = credentials(text)[0]
+	if json.Unmarshal([]byte(text), &own) != nil && len(settings.Credentials(text)) > 0 {
+		own = settings.Credentials(text)[0]
 	}
 	return own
 }
@@ -104,6 +91,7 @@ func (c *running) rules(b *providers.Body, d *process) bool {
 	for _, action := range slices.Sorted(maps.Keys(file)) {
 		var rules []map[string]acl.Entity
 		if json.Unmarshal(file[action], &rules) != nil {
+			d.note("has access rules for " + action + " that can't be read: declare them in acl blocks")
 			continue
 		}
 		for _, r := range rules {
@@ -157,7 +145,7 @@ func (c *running) authentication(b *providers.Body, known []credential) {
 		}
 	}
 	for _, d := range c.agents {
-		principals := credentials(d.file(d.flags["http_credentials"]))
+		principals := settings.Credentials(d.file(d.flags["http_credentials"]))
 		for i, p := range principals {
 			if !slices.Contains(known, p) {
 				return

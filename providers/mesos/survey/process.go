@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	secrets "github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/daemon/setting"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/release"
@@ -127,12 +128,6 @@ func (d *process) assigned() map[string]string {
 	return out
 }
 
-// inherited matches the variables that service managers, shells and start wrappers set by themselves.
-var inherited = regexp.MustCompile(`^(_|f|file|PATH|LANG|LANGUAGE|LC_\w+|HOME|LOGNAME|USER|SHELL|SHLVL|PWD|OLDPWD|` +
-	`TERM|MAIL|LD_LIBRARY_PATH|INVOCATION_ID|JOURNAL_STREAM|NOTIFY_SOCKET|PIDFILE|JOB|INSTANCE|RESULT|` +
-	`(SYSTEMD|MEMORY_PRESSURE|UPSTART|SUDO|SSH|XDG)_\w+|(RUNTIME|STATE|CACHE|LOGS|CONFIGURATION)_DIRECTORY|` +
-	`(RUN|PREV)LEVEL)$`)
-
 // wrapperOnly are variables that no daemon reads. The flags made of them are on its command line.
 var wrapperOnly = []string{"LOGS", "ZK", "MASTER", "IP", "PORT", "CLUSTER", "ISOLATION", "LIBPROCESS_PORT"}
 
@@ -153,7 +148,7 @@ func (d *process) read(p steps.ProcessFact) {
 			if !slices.ContainsFunc(append([]string{row.Name, row.RenamedTo}, row.OldNames...), d.has) {
 				d.flags[row.Name] = value
 			}
-		case slices.Contains(wrapperOnly, name), inherited.MatchString(name) && assigned[name] != value:
+		case slices.Contains(wrapperOnly, name), setting.Inherited(name) && assigned[name] != value:
 		case isFlag, known.Name == "" && ofLibprocess.MatchString(name):
 			d.note("ignores the variable " + name + ", which isn't declared here")
 		case strings.Contains(value, "\n") || !variableName.MatchString(name):
@@ -188,7 +183,7 @@ func (d *process) endpoint(s *providers.Survey, path string) steps.HTTP {
 
 // login is the first credential that the daemon accepts over HTTP.
 func (d *process) login() (header secrets.Text) {
-	if known := credentials(d.file(cmp.Or(d.flags["http_credentials"], d.flags["credentials"]))); len(known) > 0 {
+	if known := settings.Credentials(d.file(cmp.Or(d.flags["http_credentials"], d.flags["credentials"]))); len(known) > 0 {
 		header = steps.Basic(known[0].Principal, secrets.New(known[0].Secret))
 	}
 	return header

@@ -1,0 +1,127 @@
+package settings
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/providers/daemon/setting"
+	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/providers/mesos/release"
+)
+
+var (
+	// wrapperFlags are the flags that the start wrapper makes of variables.
+	wrapperFlags = map[string]string{"LOGS": "log_dir", "ZK": "zk", "MASTER": "master", "IP": "ip", "PORT": "port",
+		"CLUSTER": "cluster", "ISOLATION": "isolation", "LIBPROCESS_IP": "ip", "LIBPROCESS_PORT": "port"}
+	// relocated are the flags whose content clusterform keeps in its own files, or writes in its own way.
+	relocated = []string{"credentials", "credential", "http_credentials", "jwt_secret_key", "acls", "modules",
+		"docker_config", "domain"}
+	// tlsNames maps old names of libprocess's variables to the present ones (Mesos docs/ssl.md).
+	tlsNames = map[string]string{"VERIFY_CERT": "VERIFY_SERVER_CERT", "REQUIRE_CERT": "REQUIRE_CLIENT_CERT"}
+)
+
+// CanonicalFlag returns a flag in the form that all its spellings share. Each item of a list is a
+// setting. known is false if the value isn't.
+func CanonicalFlag(of release.Component, name, value string, known bool) setting.List {
+	row, _ := release.Flags().Lookup(of, name, nil)
+	name = cmp.Or(row.RenamedTo, row.Name, name)
+	flag := setting.Flag(name, strings.TrimSpace(value))
+	known = known && !strings.HasPrefix(flag.Value, "file://")
+	if items, isList := itemsOf(name, flag.Value); isList && known {
+		return items
+	}
+	flag.AnyValue = !known || slices.Contains(relocated, name) || name == "ip" && value == "0.0.0.0"
+	switch {
+	case name == "zk", name == "master":
+		flag = Address(flag)
+	case row.Type == release.Bool:
+		flag.Value = Truth(flag.Value)
+	}
+	if row.Secret {
+		flag.Text = flag.Name
+	}
+	return setting.List{flag}
+}
+
+// itemsOf returns the items of a flag that is a list, and the flag without a value.
+func itemsOf(name, value string) (out setting.List, isList bool) {
+	items := map[string]string{}
+	switch name {
+	case "attributes", "resources":
+		for item, amount := range message.ParseResources(value) {
+			items[item] = amount.String()
+		}
+	case "isolation", "containerizers", "image_providers":
+		for item := range strings.FieldsFuncSeq(strings.ToLower(value), func(r rune) bool { return r == ',' || r == ' ' }) {
+			items[item] = ""
+		}
+	case "executor_environment_variables":
+		if json.Unmarshal([]byte(value), &items) != nil {
+			return nil, false
+		}
+	default:
+		return nil, false
+	}
+	for _, item := range slices.Sorted(maps.Keys(items)) {
+		s := Libprocess(setting.Variable(item, items[item]))
+		out = append(out, setting.Setting{Kind: setting.OfProgram, Name: "--" + name + "=" + s.Name, Value: s.Value,
+			Text: "--" + name + "=" + item, AnyValue: s.AnyValue})
+	}
+	if len(out) > 0 {
+		out = append(out, setting.Flag(name, ""))
+	}
+	return out, true
+}
+
+// Canonical replaces the variables that set flags by these, and limits by the wrapper's variable.
+func Canonical(of release.Component, list setting.List) (out setting.List) {
+	for _, s := range list {
+		flag := wrapperFlags[s.Name]
+		if strings.HasPrefix(s.Name, "MESOS_") {
+			flag = FlagOf(s.Name)
+		}
+		limit, isLimit := strings.CutPrefix(s.Name, "ulimit ")
+		if s.Name == "LimitNOFILE" {
+			limit, isLimit = "-n "+s.Value, true
+		}
+		switch {
+		case isLimit:
+			s.Name, s.Value = "ULIMIT", limit
+			out = append(out, s)
+		case flag == "":
+			out = append(out, Libprocess(s))
+		default:
+			flags := CanonicalFlag(of, flag, s.Value, !s.AnyValue)
+			if len(flags) > 0 {
+				flags[len(flags)-1].Text = s.Text
+			}
+			out = append(out, flags...)
+		}
+	}
+	return out
+}
+
+// Libprocess returns a variable for TLS in the form that all its spellings share, and others as they are.
+func Libprocess(s setting.Setting) setting.Setting {
+	name, isTLS := strings.CutPrefix(strings.TrimPrefix(s.Name, "LIBPROCESS_"), "SSL_")
+	if isTLS {
+		s.Name = "LIBPROCESS_SSL_" + cmp.Or(tlsNames[name], name)
+		s.Value = cmp.Or(Truth(s.Value), s.Value)
+		s.AnyValue = s.AnyValue || strings.HasSuffix(name, "_FILE")
+	}
+	return s
+}
+
+// Address returns a flag with an address of ZooKeeper or of a master without its servers, which have many
+// names, and which rollouts change. The login and the path remain.
+func Address(s setting.Setting) setting.Setting {
+	rest := strings.TrimPrefix(s.Value, "zk://")
+	login := rest[:strings.LastIndex(rest, "@")+1]
+	_, path, _ := strings.Cut(rest[len(login):], "/")
+	s.AnyValue = s.AnyValue || rest == s.Value
+	s.Value = login + "/" + path
+	return s
+}
