@@ -151,6 +151,7 @@ func resource(in *providers.Instance, p Platform, spec plan.Spec) *plan.Resource
 	hosts, ready := p.Reach()
 	r := in.Resource("", hosts[0], spec)
 	r.Via, r.Needs, r.NotAHost = hosts[1:], []string{ready}, in.World.Hosts[hosts[0]] == nil
+	r.Audit = auditOf(spec)
 	return r
 }
 

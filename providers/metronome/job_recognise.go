@@ -1,6 +1,7 @@
 package metronome
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -31,13 +32,20 @@ var recognise = &providers.Recognise{
 			}
 			answer, _ := h.all().In(s.Facts[h.Hosts[0]])
 			var all []json.RawMessage
-			if json.Unmarshal(answer.Body, &all) != nil {
+			if json.Unmarshal(answer.Body, &all) != nil || problem(answer) != "" {
+				s.Omit(&m, "all jobs of "+m.Address(), cmp.Or(problem(answer), "its answer is unreadable"))
 				continue
 			}
 			for _, raw := range all {
 				one, err := parse(raw)
+				if err != nil {
+					var named struct{ ID string }
+					_ = json.Unmarshal(raw, &named) // the error is the same
+					s.Omit(&m, "the job "+named.ID, "its definition is unreadable: "+err.Error())
+					continue
+				}
 				owner := definition.Member(one.def, "labels")[definition.OwnerLabel]
-				if err == nil && s.Adoptable(fmt.Sprint("the job ", one.def["id"]), owner) {
+				if s.Adoptable(fmt.Sprint("the job ", one.def["id"]), owner) {
 					out = append(out, blockOf(h, one.def, m.Address(), labels))
 				}
 			}

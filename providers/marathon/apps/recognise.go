@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -29,10 +30,7 @@ var recognise = &providers.Recognise{
 				continue
 			}
 			answer, _ := allOf(h).In(s.Facts[h.Hosts[0]])
-			if problem(answer) != "" || h.Version.LessThan(oldest) {
-				continue
-			}
-			for _, def := range (&Marathons{}).read(allOf(h), answer.Body).definitions() {
+			for _, def := range declarable(s, &m, h, answer) {
 				if s.Adoptable(fmt.Sprint("the app ", def["id"]), member(def, "labels")[ownerLabel]) {
 					out = append(out, blockOf(Platform{Handle: h}, def, m.Address(), labels))
 				}
@@ -43,6 +41,34 @@ var recognise = &providers.Recognise{
 }
 
 func allOf(h *marathon.Handle) steps.Ask { return Platform{Handle: h}.all() }
+
+// declarable returns the definitions in an answer that can become blocks, and names the others.
+func declarable(s *providers.Survey, of *providers.Found, h *marathon.Handle, answer steps.HTTPFact) []object {
+	all := (&Marathons{}).read(allOf(h), answer.Body)
+	why := problem(answer)
+	if why == "" && all.err != nil {
+		why = "its answer is unreadable: " + all.err.Error()
+	}
+	if why != "" {
+		s.Omit(of, "all apps of "+of.Address(), why)
+		return nil
+	}
+	defs := all.definitions()
+	why = "their definitions are unreadable"
+	if h.Version.LessThan(oldest) {
+		defs = nil
+		why = fmt.Sprintf("app blocks need Marathon 1.5 or later, and this is %s. Upgrade it, then adopt again", h.Version)
+	}
+	omitted := maps.Clone(all.apps)
+	maps.Copy(omitted, all.pods)
+	for _, def := range defs {
+		delete(omitted, text(def["id"]))
+	}
+	if len(omitted) > 0 {
+		s.Omit(of, "the apps "+strings.Join(slices.Sorted(maps.Keys(omitted)), ", "), why)
+	}
+	return defs
+}
 
 // definitions returns those of all apps and then of all pods, in all groups.
 func (o overview) definitions() (out []object) {
