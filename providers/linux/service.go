@@ -192,6 +192,7 @@ func (s Service) restarts(changed []string) bool {
 
 // boot makes the service start at boot, or not.
 func (s Service) boot(have steps.ServiceFact, in plan.Input, relinks bool, c *plan.Change) {
+	packaged := len(have.Files) == 0 || s.UnitFiles && have.Enabled == "generated"
 	switch {
 	case is(s.Enabled) && !have.On():
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "enabled", Before: "false", After: "true"})
@@ -203,7 +204,7 @@ func (s Service) boot(have steps.ServiceFact, in plan.Input, relinks bool, c *pl
 		c.Ops = append(c.Ops, s.do(steps.Reenable))
 	case is(s.Enabled) && have.Linked() && relinks:
 		c.Ops = append(c.Ops, s.do(steps.Reenable)) // for what the new file's [Install] section says
-	case is(s.Enabled) && have.Linked() && len(have.Files) == 0 && s.unitFiles() && s.restarts(in.Changed):
+	case is(s.Enabled) && have.Linked() && packaged && s.unitFiles() && s.restarts(in.Changed):
 		// The new unit replaces a unit or script of a package, whose links may be the wrong
 		// ones for it.
 		c.Ops = append(c.Ops, s.do(steps.Enable))
