@@ -66,7 +66,9 @@ func newTuned(t *testing.T, lines map[string]string) *tuned {
 	c.write("main.cf.hcl", smallCluster)
 	for name, h := range c.hosts {
 		h.Ledger = nil
-		maps.DeleteFunc(h.Files, func(p string, _ conformance.Node) bool { return strings.Contains(p, "lib/clusterform") })
+		maps.DeleteFunc(h.Files, func(p string, _ conformance.Node) bool {
+			return strings.HasPrefix(p, "/var/lib/clusterform")
+		})
 		for p, file := range h.Files {
 			file.Content = strings.Replace(file.Content, "Made by clusterform", "Made by hand", 1)
 			h.Files[p] = file
@@ -179,7 +181,8 @@ func TestBaselineHidesNoSetting(t *testing.T) {
 			}
 		}
 		p, _ := planOf(t, c.dir, c.hosts)
-		if text := fmt.Sprint(p.Outline().Items); !strings.Contains(text, "undeclared settings: -Xmx4g, . /etc/site/java") {
+		text := fmt.Sprint(p.Outline().Items)
+		if !strings.Contains(text, "undeclared settings: -Xmx4g, . /etc/site/java") {
 			t.Errorf("the plan says %s", text)
 		}
 		c.edit("main.cf.hcl", `zookeeper "main" \{`, "$0\ninit_limit = 20")

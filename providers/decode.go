@@ -155,8 +155,9 @@ func schemaOf(t reflect.Type) *Schema {
 // typeNames are the words for types whose Go name says less.
 var typeNames = map[reflect.Type]string{
 	secType: "secret string", anyType: "any value",
-	reflect.TypeFor[TextList](): "list of strings, may be secret",
-	textType:                    "string, may be secret", reflect.TypeFor[StringMap](): "map of strings, may be secret", reflect.TypeFor[StringList](): "list of strings",
+	reflect.TypeFor[TextList]():  "list of strings, may be secret",
+	textType:                     "string, may be secret",
+	reflect.TypeFor[StringMap](): "map of strings, may be secret", reflect.TypeFor[StringList](): "list of strings",
 	reflect.TypeFor[Duration](): "duration (\"30s\", \"5mins\")", reflect.TypeFor[Size](): "size (\"14GB\")",
 	reflect.TypeFor[Mode](): "octal string (\"0644\")", reflect.TypeFor[Ref](): "block", reflect.TypeFor[Refs](): "blocks",
 	reflect.TypeFor[Hosts](): "hosts",

@@ -90,7 +90,8 @@ func New(in *providers.Instance, b *Block, s *Software) (*Framework, diag.List) 
 		Software: s, Addr: string(in.Addr), Role: b.Role.Or("*"), principal: cmp.Or(b.Credential.V, b.Principal.Or(s.Name)), secret: b.Credential.Set,
 		port: b.HTTPPort.Or(s.Port), failover: b.FailoverTimeout.Or(providers.Duration{Duration: 7 * 24 * time.Hour}).Duration,
 		implied: impliedBy(b),
-		heap:    b.Heap.Or(512 << 20), java: b.JavaOptions.V, start: b.StartTimeout.Or(providers.Duration{Duration: 5 * time.Minute}).Duration,
+		heap:    b.Heap.Or(512 << 20), java: b.JavaOptions.V,
+		start: b.StartTimeout.Or(providers.Duration{Duration: 5 * time.Minute}).Duration,
 	}
 	v, err := version.NewVersion(b.Version.V)
 	switch {

@@ -238,7 +238,9 @@ func (e *ensemble) readable(in *providers.Instance, b *Block) diag.List {
 	if !e.secret && !e.options.secret || e.user != "" {
 		return nil
 	}
-	return diag.Errorf(b.Config.Place(in.Range), "User of the server is unknown", "The settings contain secrets, so only the server's user may read their file. That user differs between builds of the package %s: set user = \"…\".", e.pkg)
+	return diag.Errorf(b.Config.Place(in.Range), "User of the server is unknown",
+		"The settings contain secrets, so only the server's user may read their file. That user differs "+
+			"between builds of the package %s: set user = \"…\".", e.pkg)
 }
 
 func (e *ensemble) check(b *Block) diag.List {

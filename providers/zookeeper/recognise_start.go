@@ -30,7 +30,8 @@ func (o server) startOf(b *providers.Body, file string) (notes []string) {
 	options, _, runs := setting.JavaCommand(started.Args)
 	if !runs {
 		unit, _ := configuration(unitPath).In(o.facts)
-		options = slices.Concat(setting.Java(unitHeap.FindAllString(string(unit.Content), 1)...), written.Of(setting.OfJava))
+		heap := setting.Java(unitHeap.FindAllString(string(unit.Content), 1)...)
+		options = slices.Concat(heap, written.Of(setting.OfJava))
 	}
 	if started.Asked && !runs {
 		notes = append(notes, "No process on "+o.host+" runs with "+confDir+"/zoo.cfg. This block has the settings "+

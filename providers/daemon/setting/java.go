@@ -18,7 +18,8 @@ var (
 	javaVariables = []string{"JAVA_OPTS", "JVMFLAGS", "SERVER_JVMFLAGS"}
 	classPaths    = []string{"-cp", "-classpath", "--class-path"}
 	// twoWords are options whose value may be the next word (the manual of the java command).
-	twoWords = []string{"--add-opens", "--add-exports", "--add-reads", "--add-modules", "--module-path", "--patch-module"}
+	twoWords = []string{"--add-opens", "--add-exports", "--add-reads", "--add-modules", "--module-path",
+		"--patch-module"}
 )
 
 // HoldsJavaOptions reports whether the value of a variable is a list of options for Java.

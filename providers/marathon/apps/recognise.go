@@ -57,7 +57,8 @@ func declarable(s *providers.Survey, of *providers.Found, h *marathon.Handle, an
 	why = "their definitions are unreadable"
 	if h.Version.LessThan(oldest) {
 		defs = nil
-		why = fmt.Sprintf("app blocks need Marathon 1.5 or later, and this is %s. Upgrade it, then adopt again", h.Version)
+		why = fmt.Sprintf("app blocks need Marathon 1.5 or later, and this is %s. Upgrade it, then adopt again",
+			h.Version)
 	}
 	omitted := maps.Clone(all.apps)
 	maps.Copy(omitted, all.pods)

@@ -55,7 +55,7 @@ func itemsOf(name, value string) (out setting.List, isList bool) {
 			items[item] = amount.String()
 		}
 	case "isolation", "containerizers", "image_providers":
-		for item := range strings.FieldsFuncSeq(strings.ToLower(value), func(r rune) bool { return r == ',' || r == ' ' }) {
+		for item := range strings.FieldsSeq(strings.ReplaceAll(strings.ToLower(value), ",", " ")) {
 			items[item] = ""
 		}
 	case "executor_environment_variables":

@@ -183,7 +183,8 @@ func (d *process) endpoint(s *providers.Survey, path string) steps.HTTP {
 
 // login is the first credential that the daemon accepts over HTTP.
 func (d *process) login() (header secrets.Text) {
-	if known := settings.Credentials(d.file(cmp.Or(d.flags["http_credentials"], d.flags["credentials"]))); len(known) > 0 {
+	known := settings.Credentials(d.file(cmp.Or(d.flags["http_credentials"], d.flags["credentials"])))
+	if len(known) > 0 {
 		header = steps.Basic(known[0].Principal, secrets.New(known[0].Secret))
 	}
 	return header
