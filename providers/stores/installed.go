@@ -204,6 +204,7 @@ func keep(res *plan.Resource) {
 	res.Spec = kept{res.Spec}
 	res.Refuse = nil
 	res.Baseline = ""
+	res.Audit = nil
 	res.RecordedTriggers = nil
 }
 
