@@ -24,7 +24,7 @@ func TestInvalidRawOptions(t *testing.T) {
 }
 
 func TestServerLines(t *testing.T) {
-	for value, want := range map[string]serverLine{
+	for value, want := range map[string]serverPorts{
 		"a:28:38":                            {"28", "38", "", false},
 		"[::1]:28:38:participant;0.0.0.0:21": {"28", "38", "21", false},
 		"a:28:38:observer":                   {"28", "38", "", true},

@@ -119,8 +119,8 @@ func keysIn(text []byte) map[string]string {
 	return out
 }
 
-// serverLine is the value of a key server.N after its address.
-type serverLine struct {
+// serverPorts is the value of a key server.N after its address.
+type serverPorts struct {
 	peer, electing, clientPort string
 	// more says that it has parts that no block can declare, such as the role observer.
 	more bool
@@ -129,10 +129,10 @@ type serverLine struct {
 var serverValue = regexp.MustCompile(
 	`^(?:\[[^]]*]|[^:]*):(\d+):(\d+)(?::participant)?([^;]*)(?:;\s*(?:0\.0\.0\.0:)?(.*:)?(\d+))?$`)
 
-func readServerLine(value string) serverLine {
+func readServerLine(value string) serverPorts {
 	m := serverValue.FindStringSubmatch(value)
 	if m == nil {
-		return serverLine{more: true}
+		return serverPorts{more: true}
 	}
-	return serverLine{peer: m[1], electing: m[2], clientPort: m[5], more: m[3]+m[4] != ""}
+	return serverPorts{peer: m[1], electing: m[2], clientPort: m[5], more: m[3]+m[4] != ""}
 }
