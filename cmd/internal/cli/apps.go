@@ -144,9 +144,7 @@ func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.Lis
 	f.register(c.Flags())
 	l.register(c.Flags())
 	registerForce(c.Flags(), &force)
-	if c.Name() == "rollback" { // the others keep the definition
-		consent.registerAllow(c.Flags())
-	}
+	consent.registerAllow(c.Flags())
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.AppNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		act, ds := of(args)
