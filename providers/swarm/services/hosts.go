@@ -15,6 +15,7 @@ import (
 	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/proxy/program"
+	"github.com/clusterform/clusterform/providers/rolling"
 	"github.com/clusterform/clusterform/providers/swarm"
 	"github.com/clusterform/clusterform/providers/swarm/relay"
 	"github.com/clusterform/clusterform/steps"
@@ -143,13 +144,32 @@ func (p Platform) Feed(in *providers.Instance) (out app.Feed, ds diag.List) {
 		return out, nil
 	}
 	in.World.Handles[key] = true
+	managers := nodes
+	managers.On = nodes.On[:len(s.Managers)]
+	ds = p.addRelays(&out, &managers, nil)
+	if len(s.Nodes) == len(s.Managers) {
+		return out, ds
+	}
+	// No worker's relay stands in for another, so they must not slow down the maintenance of workers.
+	workers := nodes
+	workers.On = nodes.On[len(s.Managers):]
+	workers.Addr += ".workers"
+	workers.Block = workers.Addr
+	atOnce := &rolling.Block{MaxUnavailable: providers.Attr[string]{V: "100%", Set: true}}
+	return out, append(ds, p.addRelays(&out, &workers, atOnce)...)
+}
+
+// addRelays adds a group of relays to a feed.
+func (p Platform) addRelays(to *app.Feed, in *providers.Instance, rollout *rolling.Block) diag.List {
+	s := p.swarm
 	unit := fmt.Appendf(nil, relayUnit, relayPath, s.RelayPort, s.API().Servers[0].Socket.Path, relayClients)
-	x, ds := daemon.Roll(&nodes, relayName, nil, func(d *daemon.Daemon) {
+	x, ds := daemon.Roll(in, relayName, rollout, func(d *daemon.Daemon) {
 		d.Reads(d.Add("program", program.File{Path: relayPath}).Key(), relayPath)
 		d.Unit(linux.File{Path: "/etc/systemd/system/" + relayName + ".service", Content: unit})
 		d.Service.Check = daemon.Check{Address: fmt.Sprint("127.0.0.1:", s.RelayPort)}
 		d.Run("service")
 	})
-	out.Resources, out.Groups = append(out.Resources, x.Resources...), x.Groups
-	return out, ds
+	to.Resources = append(to.Resources, x.Resources...)
+	to.Groups = append(to.Groups, x.Groups...)
+	return ds
 }
