@@ -1,0 +1,121 @@
+//go:build acceptance
+
+package swarm
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the seed of the first history; even ones begin with adopt")
+	howMany   = flag.Uint64("histories", 1, "how many histories to run, with consecutive seeds")
+	length    = flag.Int("steps", 6, "the number of steps in a history")
+	replay    = flag.String("history", "", "run these steps, as a failure has printed them")
+)
+
+// consents follows the name of a step that is repeated with -allow if it is refused.
+const consents = "+"
+
+// steps are what a history consists of.
+var steps = map[string]func(*world){
+	"leader":   (*world).changeLeader,
+	"follower": func(w *world) { w.disturb(proxyHost, "systemctl restart 'clusterform-*'") },
+	"update":   edit(func(c *config) { c.Version++ }),
+	"daemon":   edit(func(c *config) { c.Uploads++ }),
+	"options":  edit(func(c *config) { c.Attempts++ }),
+	"rename":   edit(func(c *config) { c.Names++ }),
+	"remove":   edit(func(c *config) { c.WithoutDB = !c.WithoutDB }),
+	"node":     edit(func(c *config) { c.WithoutS3 = !c.WithoutS3 }),
+	"takeover": edit(func(c *config) { c.Cart = true }),
+	"drained":  edit(func(c *config) { c.Drained = !c.Drained }),
+	"restart": func(w *world) {
+		if !w.config.WithoutDB {
+			w.run("app", "restart", "app.db")
+		}
+	},
+	"drain": func(w *world) {
+		if host := w.holder["ledger"]; !w.config.Drained && w.run("drain", host, "-reason=a history") {
+			w.run("undrain", host)
+		}
+	},
+	"reboot": func(w *world) {
+		if !w.config.Drained {
+			w.run("reboot", "-limit="+w.holder["ledger"])
+		}
+	},
+}
+
+// edit returns a step that applies a changed configuration. A change that stays refused is undone.
+func edit(change func(*config)) func(*world) {
+	return func(w *world) {
+		before := w.config
+		change(&w.config)
+		w.write()
+		if !w.run("apply") {
+			w.config = before
+			w.write()
+		}
+	}
+}
+
+// generate returns a history in which the leader changes at least once in six steps.
+func generate(seed uint64) (history []string) {
+	random := rand.New(rand.NewPCG(seed, 0))
+	names := slices.Sorted(maps.Keys(steps))
+	for i := range *length {
+		name := names[random.IntN(len(names))]
+		if i%6 == 1 {
+			name = "leader"
+		} else if random.IntN(2) == 0 {
+			name += consents
+		}
+		history = append(history, name)
+	}
+	return history
+}
+
+func TestAcceptanceSwarmHistories(t *testing.T) {
+	root, err := harness.Root()
+	check(t, err)
+	binary, err := harness.Build(t.Context(), root, t.TempDir())
+	check(t, err)
+	for i := range *howMany {
+		seed := *firstSeed + i
+		history := generate(seed)
+		if *replay != "" {
+			history = strings.Fields(*replay)
+		}
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Logf("-seed=%d -history=%q", seed, strings.Join(history, " "))
+			w := newWorld(t, binary)
+			if seed%2 == 0 {
+				w.adopt()
+			}
+			w.arrive()
+			for _, name := range history {
+				t.Log("step", name)
+				name, w.consents = strings.CutSuffix(name, consents)
+				if steps[name] == nil {
+					t.Fatalf("unknown step %q", name)
+				}
+				steps[name](w)
+			}
+			w.must("plan", "-detailed-exitcode")
+		})
+	}
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
