@@ -15,6 +15,8 @@ type Evacuation struct {
 	Moved []plan.Operation
 	// Started follows the next start of the host's services, before the gates.
 	Started []plan.Operation
+	// Restarted finds what is lost if the host or its services restart.
+	Restarted []plan.EffectFinder
 }
 
 // Evacuate implements Evacuator.

@@ -78,6 +78,7 @@ func expandContainer(in *providers.Instance, b *containerBlock) (providers.Expan
 		}
 		d.Service.Watch = append(d.Service.Watch, others.Paths...)
 		d.Service.Check, d.Service.WithoutSystemd = check, withoutSystemd
+		d.Service.Role = replacement{e, name, slices.Concat(b.Volumes.V, b.Options.V)}
 		d.Run("").RecordedTriggers = others.Unseen
 		e.Use(d.Host, name, container{d.Service})
 		e.TakesDown(d.Host, d.Group)

@@ -28,6 +28,7 @@ type Engine struct {
 	service, pkg, version string
 	source                *source.Source
 	settings, dropIn      *linux.File
+	args                  []string // of dockerd in dropIn
 	hosts                 []string
 	clients               map[string]map[string]Client // by host and name
 	services              map[string]*plan.Resource    // by host
@@ -86,7 +87,7 @@ func (e *Engine) dropInPath() string {
 func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
 	// Removal runs in the opposite order: first the engine, then its data.
 	for _, dir := range [][2]string{
-		{"data", "/var/lib/docker"}, {"containerd", "/var/lib/containerd"}, {"settings", "/etc/docker"},
+		{"data", defaultRoot}, {"containerd", "/var/lib/containerd"}, {"settings", "/etc/docker"},
 	} {
 		r := d.Add(dir[0], dataDir{linux.Directory{Path: dir[1], RemoveAll: true}})
 		r.Preinstall, d.Needs = true, append(d.Needs, r.Key())
@@ -95,10 +96,10 @@ func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
 		pkg.Refuse = func(facts map[string]plan.Facts) string { return notDebian(facts[d.Host]) }
 	}
 	if e.settings != nil {
-		d.Settings("daemon", *e.settings)
+		e.auditSettings(d.Settings("daemon", *e.settings))
 	}
 	if e.dropIn != nil {
-		d.Settings("unit", *e.dropIn)
+		e.auditOptions(d.Settings("unit", *e.dropIn))
 		d.Service.UnitFiles = true
 	}
 	d.Service.Name, d.Service.Role = e.service, restart{e, d.Host}
@@ -187,6 +188,12 @@ func (r restart) Weigh(c *plan.Change, in plan.Input) {
 		if was.Risk.Level > c.Risk.Level || was.Risk.Level == plan.Kills && !was.Agreed {
 			c.Risk, c.Agreed, c.Agree = was.Risk, was.Agreed, was.Agree
 		}
+	}
+	if have.Loaded && (r.settings != nil || r.dropIn != nil) {
+		c.Finders = append(c.Finders, relocation{r.Engine})
+	}
+	if ends {
+		c.Finders = append(c.Finders, r)
 	}
 	listed, _ := steps.Output{Script: r.check().Command}.In(in.Facts)
 	others := slices.DeleteFunc(strings.Fields(string(listed.Stdout)), func(n string) bool {

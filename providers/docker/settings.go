@@ -63,7 +63,7 @@ func ineffective(at diag.Range, name string) diag.List {
 // Engine checks the settings, and returns the engine that they declare.
 func (s *Settings) Engine(in *providers.Instance) (*Engine, diag.List) {
 	e := &Engine{Socket: s.Socket.Or(DefaultSocket), External: s.External.V, service: s.Service.Or(defaultService),
-		pkg: s.Package.Or(debianPackage), version: s.Version.V, DataRoot: "/var/lib/docker",
+		pkg: s.Package.Or(debianPackage), version: s.Version.V, DataRoot: defaultRoot,
 		clients: map[string]map[string]Client{}, services: map[string]*plan.Resource{}}
 	var ds diag.List
 	if !path.IsAbs(e.Socket) || path.Clean(e.Socket) != e.Socket || !unitWord.MatchString(e.Socket) {
@@ -148,7 +148,8 @@ func (s *Settings) arguments(e *Engine, keys map[string]any) (ds diag.List) {
 		}
 		args = append(args, "-H", l)
 	}
-	command := "/usr/bin/env dockerd " + strings.Join(append(args, s.Options.V...), " ")
+	e.args = append(args, s.Options.V...)
+	command := "/usr/bin/env dockerd " + strings.Join(e.args, " ")
 	e.dropIn = &linux.File{Path: e.dropInPath(), Parents: true,
 		Content: []byte(madeHere + "[Service]\nExecStart=\nExecStart=" + command + "\n")}
 	return ds

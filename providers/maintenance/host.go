@@ -130,6 +130,7 @@ func (h *host) evacuation(in plan.Input) (all daemon.Evacuation) {
 		e := x.Evacuate(in)
 		all.Ops, all.Moved = append(all.Ops, e.Ops...), append(all.Moved, e.Moved...)
 		all.Started = append(all.Started, e.Started...)
+		all.Restarted = append(all.Restarted, e.Restarted...)
 		all.Why, all.Notes = append(all.Why, e.Why...), append(all.Notes, e.Notes...)
 		all.Effects = append(all.Effects, e.Effects...)
 		all.Finders = append(all.Finders, e.Finders...)
@@ -163,6 +164,9 @@ func (h *host) drain(in plan.Input) plan.Change {
 	if h.Operation == Drain {
 		c.Ops = append(c.Ops, e.Moved...)
 		return c
+	}
+	if reboots, _ := h.reboots(in.Facts); reboots || h.Operation == Patch {
+		c.Finders = append(c.Finders, e.Restarted...)
 	}
 	c.Problem = cmp.Or(c.Problem, h.missing(in.Facts))
 	stage := cmp.Or(p.Stage, drained)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/docker"
 )
 
 // orphan returns the removal of what the block once owned, or of what is destroyed with it.
@@ -41,6 +42,9 @@ func (d departure) Diff(in plan.Input) plan.Change {
 	if declared := d.swarm.plannedView(in.Lanes).cluster.ID; !d.blockless && plan.OtherCluster(id, declared) {
 		c = unsafe("The node is in the swarm %s, but the managers of %s are in the swarm %s, so its tasks can't move. "+
 			"Declare each swarm in a block of its own.", id, d.swarm.Name, declared)
+	}
+	if c.Action == plan.Delete && d.claim.Kind == nodeClaim {
+		c.Ends = append(c.Ends, docker.LeavesSwarm)
 	}
 	c.Cluster = id
 	return c

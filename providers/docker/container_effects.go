@@ -1,0 +1,171 @@
+package docker
+
+import (
+	"encoding/json"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// inspected is a container on a host.
+type inspected struct {
+	Name, Restart       string
+	Running, AutoRemove bool
+	Mounts              []mounted
+}
+
+type mounted struct {
+	Type, Name, Source, Destination string
+	RW                              bool
+}
+
+// anonymous matches the names that Docker gives to volumes.
+var anonymous = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
+// inspect prints an inspected in each line. It leaves out the variables, which may be secret.
+func (e *Engine) inspect() steps.Output {
+	const format = `{"Name":{{json .Name}},"Restart":{{json .HostConfig.RestartPolicy.Name}},` +
+		`"Running":{{.State.Running}},"AutoRemove":{{.HostConfig.AutoRemove}},"Mounts":{{json .Mounts}}}`
+	return steps.Output{Script: e.query(fmt.Sprintf("ps -aq | xargs -r %s inspect -f '%s'", e.client(), format))}
+}
+
+// containerEffects returns the effects on each container of a host. An engine that doesn't run has none.
+func (e *Engine) containerEffects(q *plan.Inquiry, lane string, of func(inspected) []plan.Effect) []plan.Effect {
+	f, read := q.Facts(lane, e.inspect())
+	answer, _ := e.inspect().In(f)
+	if !read || answer.Late {
+		return []plan.Effect{{Kind: plan.Deletes, Object: "the unnamed volumes of containers",
+			Detail: "the engine doesn't say whether there are any", Needs: plan.AllowDataLoss}}
+	}
+	var effects []plan.Effect
+	for _, line := range slices.Sorted(strings.Lines(string(answer.Stdout))) {
+		var x inspected
+		if json.Unmarshal([]byte(line), &x) == nil {
+			x.Name = strings.TrimPrefix(x.Name, "/")
+			effects = append(effects, of(x)...)
+		}
+	}
+	return effects
+}
+
+// deletedVolumes returns the data that Docker deletes when a container of docker run --rm stops.
+func (x inspected) deletedVolumes(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	for _, m := range x.Mounts {
+		if x.AutoRemove && anonymous.MatchString(m.Name) && hasFiles(q, lane, m.Source) {
+			effects = append(effects, plan.Effect{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+				Object: fmt.Sprintf("the data in %s of the container %s", m.Destination, x.Name),
+				Detail: "its volume has no name, so it ends with the container",
+				Remedy: "Copy the data to a named volume, and mount that."})
+		}
+	}
+	return effects
+}
+
+// Effects implements plan.EffectFinder for a restart that ends containers. The engine's clients account
+// for the tasks of Mesos and Swarm.
+func (r restart) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	return r.containerEffects(q, lane, func(x inspected) []plan.Effect {
+		if !x.Running || swarmTask.MatchString(x.Name) || strings.HasPrefix(x.Name, "mesos-") {
+			return nil
+		}
+		effects := x.deletedVolumes(q, lane)
+		if r.clients[r.host][x.Name] == nil && x.Restart != "always" && x.Restart != "unless-stopped" {
+			effects = append(effects, plan.Effect{Kind: plan.Stops, Object: "the container " + x.Name,
+				Detail: "Docker doesn't start it again"})
+		}
+		return effects
+	})
+}
+
+// Evacuate implements daemon.Evacuator. Single containers can't move.
+func (r restart) Evacuate(plan.Input) daemon.Evacuation {
+	return daemon.Evacuation{Restarted: []plan.EffectFinder{r}}
+}
+
+// replacement is the role of a container's service: each start deletes the container with its name.
+type replacement struct {
+	engine *Engine
+	name   string
+	// arguments are those of docker run that may mount something.
+	arguments []string
+}
+
+func (replacement) Queries() []plan.Query { return nil }
+
+func (r replacement) Weigh(c *plan.Change, _ plan.Input) {
+	if daemon.Starts(c.Ops) {
+		c.Finders = append(c.Finders, r)
+	}
+}
+
+func (r replacement) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	unit, _ := steps.Service{Name: r.name}.In(q.Known[lane])
+	return r.engine.containerEffects(q, lane, func(x inspected) []plan.Effect {
+		if x.Name != r.name {
+			return nil
+		}
+		effects := x.deletedVolumes(q, lane)
+		if !unit.Loaded || !x.AutoRemove {
+			effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the container " + x.Name,
+				Detail: "clusterform didn't make it", Needs: plan.AllowTakeover, Remedy: "Use another name."})
+		}
+		for _, m := range x.Mounts {
+			deleted := x.AutoRemove && anonymous.MatchString(m.Name)
+			if m.RW && m.Source != "" && !deleted && !r.mounts(m) && hasFiles(q, lane, m.Source) {
+				effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: m.String(),
+					Detail: "the new container doesn't mount it", Needs: plan.AllowDataLoss,
+					Remedy: "Keep it in volumes."})
+			}
+		}
+		return effects
+	})
+}
+
+// mounts reports whether the new container has a mount's source.
+func (r replacement) mounts(m mounted) bool {
+	return slices.ContainsFunc(r.arguments, func(argument string) bool {
+		sources, _, _ := strings.Cut(argument, ":")
+		words := strings.FieldsFunc(sources, func(c rune) bool { return c == '=' || c == ',' })
+		return slices.ContainsFunc(words, func(word string) bool {
+			return word == m.Name || path.Clean(word) == m.Source || word == "--volumes-from"
+		})
+	})
+}
+
+func (m mounted) String() string {
+	if m.Name != "" {
+		return "the volume " + m.Name
+	}
+	return m.Source
+}
+
+// removeContainer removes the script that starts a container.
+func removeContainer(c plan.Claim) plan.Spec { return examine(c, removedContainer{c.ID}) }
+
+// removedContainer finds the data that goes with a container block. Its named volumes stay.
+type removedContainer struct{ script string }
+
+// removesItself matches the line of that script with the socket and the name.
+var removesItself = regexp.MustCompile(`-H unix://(\S+) rm -f (\S+)`)
+
+func (r removedContainer) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	script := steps.Output{Script: "head -n 2 " + steps.Quote(r.script)}
+	f, _ := q.Facts(lane, script)
+	m := removesItself.FindStringSubmatch(output(script, f))
+	if m == nil || !unitWord.MatchString(m[1]) || !validName.MatchString(m[2]) {
+		return nil
+	}
+	e := &Engine{Socket: m[1], service: m[2]} // the engine runs if the container's service does
+	return e.containerEffects(q, lane, func(x inspected) []plan.Effect {
+		if x.Name != m[2] {
+			return nil
+		}
+		return x.deletedVolumes(q, lane)
+	})
+}

@@ -1,0 +1,136 @@
+package docker
+
+import (
+	"fmt"
+	"path"
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/providers/maintenance"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// site is a host whose engine a configuration has installed.
+type site struct {
+	*testing.T
+	hosts   conformance.Hosts
+	options plan.Options
+}
+
+func engineWith(body string) string { return "docker \"main\" {\non = host.a\n" + body + "\n}\n" }
+
+var plainEngine = &Engine{Socket: DefaultSocket, service: defaultService}
+
+func newSite(t *testing.T, blocks string) site {
+	s := site{T: t, hosts: conformance.Hosts{"a": conformance.NewHost()}}
+	withEngine(s.hosts)
+	s.hosts = conformance.Killed(t, s.desired(blocks), s.hosts)
+	return s
+}
+
+func (s site) desired(blocks string) *plan.Desired {
+	res, ds := conformance.Evaluate(s.T, s.TempDir(), all(), map[string]string{"a": "a"}, blocks)
+	if ds.HasErrors() {
+		s.Fatal(ds)
+	}
+	return res.Desired
+}
+
+func (s site) prints(q steps.Output, text string) {
+	s.hosts["a"].Outputs[q.Script] = func(*conformance.Host) steps.OutputFact {
+		return steps.OutputFact{Stdout: []byte(text)}
+	}
+}
+
+func (s site) write(file, text string) {
+	files := s.hosts["a"].Files
+	files[file] = conformance.Node{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root", Content: text}
+	for dir := path.Dir(file); files[dir].Kind == ""; dir = path.Dir(dir) {
+		files[dir] = conformance.Node{Kind: steps.Dir, Mode: 0o755}
+	}
+}
+
+// plans checks the effects of a plan that need consent.
+func (s site) plans(blocks, want string) {
+	s.Helper()
+	d := s.desired(blocks)
+	if s.options.Maintenance != "" {
+		d = maintenance.Request{Operation: s.options.Maintenance, Reboot: maintenance.Always,
+			Hosts: []string{"a"}}.Desired(d)
+	}
+	p, _ := planner.Make(s.Context(), d, s.hosts, s.options)
+	var names []string
+	for _, it := range p.Items {
+		for _, e := range it.Change.Effects {
+			if e.Needs != "" {
+				names = append(names, e.Name())
+			}
+		}
+	}
+	if got := strings.Join(names, "; "); got != want {
+		s.Errorf("%s\nhas the effects %q, want %q", blocks, got, want)
+	}
+}
+
+func TestSettingsByHand(t *testing.T) {
+	s := newSite(t, engineWith(`daemon = { debug = true }`))
+	s.plans(engineWith(`daemon = {}`), "")
+	s.write(settingsPath, `{"mtu": 1400, "log-opts": {"max-size": "1m", "tag": "a"}, "dns": ["1", "2"]}`)
+	s.plans(engineWith(`daemon = { mtu = 1300, log-opts = { max-size = "1m" }, dns = ["1"] }`),
+		"drops dns; drops log-opts.tag")
+
+	s = newSite(t, engineWith(""))
+	s.prints(plainEngine.foreignOptions(), "/usr/sbin/dockerd -H fd:// -H tcp://127.0.0.1:2375 --mtu 1400 -D --icc=false")
+	s.plans(engineWith("options = [\"--debug\"]\ndaemon = { mtu = 1400 }"), "drops --host; drops --icc=false")
+}
+
+func TestDataRoot(t *testing.T) {
+	const moved = `daemon = { data-root = "/srv/docker" }`
+	s := newSite(t, engineWith(""))
+	s.plans(engineWith(moved), "")
+	s.plans("", "")
+	s.prints(root{dir: defaultRoot}.contents(), "volumes/orders/\n")
+	for _, body := range []string{moved, `options = ["--data-root=/srv"]`, `daemon = { userns-remap = "default" }`} {
+		s.plans(engineWith(body), "leaves behind /var/lib/docker")
+	}
+	s.write(defaultRoot+"/volumes/orders/_data/table", "1")
+	s.options.Destroy = true
+	s.plans(engineWith(""), "deletes the volume orders")
+
+	s = newSite(t, engineWith(moved))
+	s.prints(settingsText, `{"data-root": "/srv/docker"}`)
+	s.prints(root{dir: "/srv/docker"}.contents(), "volumes/orders/\n")
+	s.plans(engineWith(""), "leaves behind /srv/docker")
+	s.write(defaultRoot+"/swarm/raft/wal", "1")
+	s.plans("", "deletes /var/lib/docker/swarm/raft")
+}
+
+func TestContainersNameTheirData(t *testing.T) {
+	web := func(body string) string {
+		return "container \"web\" {\non = host.a\nengine = docker.main\nimage = \"web:1\"\n" + body + "\n}"
+	}
+	const volume = `volumes = ["orders:/data"]`
+	s := newSite(t, engineWith("")+web(volume))
+	s.write("/srv/volume/table", "1")
+	runs := func(autoRemove bool, volume string) {
+		s.prints(plainEngine.inspect(), fmt.Sprintf(`{"Name":"/container-web","Running":true,"AutoRemove":%t,`+
+			`"Mounts":[{"Name":%q,"Source":"/srv/volume","Destination":"/data","RW":true}]}`, autoRemove, volume))
+	}
+	updated := engineWith("") + web(volume+"\ncommand = [\"new\"]")
+	runs(true, "orders")
+	s.plans(updated, "")
+	s.plans(engineWith("")+web(""), "leaves behind the volume orders")
+	runs(false, "orders")
+	s.plans(updated, "deletes the container container-web")
+	runs(true, strings.Repeat("0", 64))
+	const deletes = "deletes the data in /data of the container container-web"
+	s.plans(updated, deletes)
+	s.plans(engineWith("daemon = {}")+web(volume), deletes)
+	s.options.Maintenance = maintenance.Reboot
+	s.plans(updated, deletes)
+	s.options.Maintenance = maintenance.Drain
+	s.plans(updated, "")
+}

@@ -1,0 +1,199 @@
+package docker
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// The data root has the volumes and containers of an engine, and the state of its swarm.
+const defaultRoot = "/var/lib/docker"
+
+// These match a setting in daemon.json, on a command line and in a unit.
+var (
+	rootSetting  = regexp.MustCompile(`(?:"(?:data-root|graph)"\s*:\s*"|(?:--data-root|--graph| -g)[= ])([^"\s]+)`)
+	remapSetting = regexp.MustCompile(`(?:"userns-remap"\s*:\s*"|--userns-remap[= ])([^"\s]+)`)
+)
+
+// root is where an engine keeps its data. With userns-remap, it uses a directory below dir.
+type root struct{ dir, remap string }
+
+// rootOf returns the root of an engine with these settings.
+func rootOf(settings ...string) root {
+	r := root{dir: defaultRoot}
+	text := strings.Join(settings, " ")
+	if m := rootSetting.FindStringSubmatch(text); m != nil {
+		r.dir = path.Clean(m[1])
+	}
+	if m := remapSetting.FindStringSubmatch(text); m != nil {
+		r.remap = m[1]
+	}
+	return r
+}
+
+// contents lists everything in the root that can't be pulled again.
+func (r root) contents() steps.Output {
+	return steps.Output{Script: "cd " + steps.Quote(r.dir) + ` &&
+ls -d volumes/*/ containers/*/ swarm/certificates *.*/volumes/*/ *.*/containers/*/`}
+}
+
+// leftFor returns the effect of an engine that moves to another root.
+func (r root) leftFor(next root, q *plan.Inquiry, lane string) []plan.Effect {
+	if r == next {
+		return nil
+	}
+	list := r.contents()
+	f, read := q.Facts(lane, list)
+	have, _ := list.In(f)
+	if read && !have.Late && len(have.Stdout) == 0 {
+		return nil
+	}
+	effects := []plan.Effect{{Kind: plan.LeavesBehind, Object: r.dir, Needs: plan.AllowDataLoss,
+		Detail: "with another data-root or userns-remap, the engine starts without its volumes, containers and swarm",
+		Remedy: "Declare the present setting, or stop the engine and move the data first."}}
+	for dir := range strings.FieldsSeq(string(have.Stdout)) {
+		if strings.Contains(dir, "volumes/") {
+			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: "the volume " + path.Base(dir)})
+		}
+	}
+	return effects
+}
+
+// relocation finds the data that an engine no longer sees when it starts with the declared settings.
+type relocation struct{ *Engine }
+
+var settingsText = textOf(settingsPath)
+
+// textOf prints a file, also through a link.
+func textOf(file string) steps.Output { return steps.Output{Script: "cat " + steps.Quote(file)} }
+
+func (r relocation) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	if q.Rollback { // it returns to the root that was left behind
+		return nil
+	}
+	command := steps.Output{Script: r.commandLine()}
+	f, _ := q.Facts(lane, command, settingsText)
+	file := output(settingsText, f)
+	line := output(command, f)
+	now := rootOf(file, line)
+	if r.settings != nil {
+		file = string(r.settings.Content)
+	}
+	if r.dropIn != nil {
+		line = string(r.dropIn.Content)
+	}
+	return now.leftFor(rootOf(file, line), q, lane)
+}
+
+func output(q steps.Output, f plan.Facts) string {
+	answer, _ := q.In(f)
+	return string(answer.Stdout)
+}
+
+// orphans makes the removals of an engine's parts, in each kind of block that declares engines.
+func orphans() map[string]func(plan.Claim) plan.Spec {
+	out := map[string]func(plan.Claim) plan.Spec{}
+	for _, prefix := range []string{"docker.", "swarm.manager.docker_", "swarm.worker.docker_", "mesos.agent.docker_"} {
+		out[prefix+"data"] = removeRoot
+		out[prefix+"daemon"] = removeSettings
+		out[prefix+"unit"] = removeSettings
+	}
+	out["container.start"] = removeContainer
+	return out
+}
+
+// examined is a removal with finders.
+type examined struct {
+	plan.Spec
+	finders []plan.EffectFinder
+}
+
+func (x examined) Diff(in plan.Input) plan.Change {
+	c := x.Spec.Diff(in)
+	if c.Action == plan.Delete {
+		c.Finders = append(c.Finders, x.finders...)
+	}
+	return c
+}
+
+// examine returns the usual removal of a file or a directory, with finders.
+func examine(c plan.Claim, finders ...plan.EffectFinder) plan.Spec {
+	return examined{linux.Provider().Orphans[c.Kind](c), finders}
+}
+
+func removeSettings(c plan.Claim) plan.Spec { return examine(c, lostSettings{c}) }
+
+// lostSettings is relocation for an engine that stays while one of its files goes.
+type lostSettings struct{ claim plan.Claim }
+
+func (l lostSettings) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	stays := slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
+		_, isEngine := daemon.RoleOf[restart](r.Spec)
+		return isEngine && r.Lane == lane && !q.Destroys(r)
+	})
+	if !stays {
+		return nil
+	}
+	file := textOf(l.claim.ID)
+	original := textOf(l.claim.Data["original"])
+	f, _ := q.Facts(lane, file, original)
+	return rootOf(output(file, f)).leftFor(rootOf(output(original, f)), q, lane)
+}
+
+func removeRoot(c plan.Claim) plan.Spec { return examine(c, managerState{c.ID}, foreignVolumes{c.ID}) }
+
+// foreignVolumes finds the named volumes that a destroy deletes although no container block has them. In
+// other plans, package linux asks for consent for all volumes.
+type foreignVolumes struct{ root string }
+
+func (v foreignVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	if !q.Destroy {
+		return nil
+	}
+	search := steps.Search{Dir: path.Join(v.root, "volumes"), Depth: 2} // NAME/_data
+	f, _ := q.Facts(lane, search)                                       // managerState reports a host that can't be read
+	for _, dir := range search.Holders(f) {
+		m := mounted{Name: path.Base(path.Dir(dir))}
+		declared := slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
+			role, _ := daemon.RoleOf[replacement](r.Spec)
+			return r.Lane == lane && role.mounts(m)
+		})
+		if path.Base(dir) == "_data" && !declared && !anonymous.MatchString(m.Name) {
+			effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: m.String(), Needs: plan.AllowDataLoss,
+				Detail: "it has files, and goes with the engine", Remedy: "Copy the data first."})
+		}
+	}
+	return effects
+}
+
+// LeavesSwarm is among the Ends of a change that takes an engine out of its swarm.
+var LeavesSwarm = plan.End{Kind: "swarm-node", ID: "engine"}
+
+// managerState finds a swarm whose manager is removed with its engine, without leaving first.
+type managerState struct{ root string }
+
+func (m managerState) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	if q.Ends(plan.Ident{Lane: lane, Kind: LeavesSwarm.Kind, ID: LeavesSwarm.ID}) {
+		return nil
+	}
+	raft := path.Join(m.root, "swarm/raft")
+	if !hasFiles(q, lane, raft) {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.Deletes, Object: raft, Needs: plan.AllowDataLoss,
+		Detail: "the services, secrets and configs of the swarm that this engine manages",
+		Remedy: "Start the engine, and take it out of its swarm first."}}
+}
+
+// hasFiles is also true for a directory that can't be read.
+func hasFiles(q *plan.Inquiry, lane, dir string) bool {
+	files := steps.Search{Dir: dir}
+	f, read := q.Facts(lane, files)
+	return !read || len(files.Holders(f)) > 0
+}
