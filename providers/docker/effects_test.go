@@ -83,7 +83,7 @@ func TestSettingsByHand(t *testing.T) {
 		"drops dns; drops log-opts.tag")
 
 	s = newSite(t, engineWith(""))
-	s.prints(plainEngine.foreignOptions(), "/usr/sbin/dockerd -H fd:// -H tcp://127.0.0.1:2375 --mtu 1400 -D --icc=false")
+	s.prints(plainEngine.foreignOptions(), "dockerd -H fd:// -H tcp://127.0.0.1:2375 --mtu 1400 -D --icc=false")
 	s.plans(engineWith("options = [\"--debug\"]\ndaemon = { mtu = 1400 }"), "drops --host; drops --icc=false")
 }
 
