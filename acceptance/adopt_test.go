@@ -164,6 +164,7 @@ func TestAcceptanceAdoptByHand(t *testing.T) {
 	must(t, d, 0, "plan", "-detailed-exitcode")
 	want(t, on(t, s, "a1", "curl -s http://"+address(t, s, "a1")+":5051/version"), `"version":"1\.10\.0"`)
 	must(t, d, 0, "destroy", "-auto-approve")
-	want(t, on(t, s, "a1", "ls /usr/local/sbin; cat /var/backups/clusterform/old/etc/systemd/system/mesos-slave.service"),
+	want(t, on(t, s, "a1",
+		"ls /usr/local/sbin; cat /var/backups/clusterform/old/etc/systemd/system/mesos-slave.service"),
 		"mesos-agent", "ExecStart=/usr/local/sbin/mesos-agent --work_dir")
 }

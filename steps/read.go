@@ -26,7 +26,8 @@ func (r *reader) ask(q plan.Query) {
 	}
 	r.seen[q.Key()] = true
 	switch q.(type) {
-	case File, Listing, Package, Service, Process, User, Group, Sysctl, Output, Login, System, Clock, Search, Casualties:
+	case File, Listing, Package, Service, Process, User, Group, Sysctl, Output, Login, System, Clock,
+		Search, Casualties:
 		r.asked = append(r.asked, q)
 	default:
 		r.err = fmt.Errorf("%T (%s) isn't a query for a host", q, q.Key())

@@ -105,7 +105,8 @@ func (dockerVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 
 // leftBehind is the effect of a block that would delete its directory if it were removed, and only changes.
 func leftBehind(dir string) []plan.Effect {
-	return []plan.Effect{{Kind: plan.LeavesBehind, Object: dir, Detail: "remove it by hand when it is no longer needed"}}
+	return []plan.Effect{{Kind: plan.LeavesBehind, Object: dir,
+		Detail: "remove it by hand when it is no longer needed"}}
 }
 
 // siblings is what setAside must know.

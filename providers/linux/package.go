@@ -153,7 +153,8 @@ func (s Package) Diff(in plan.Input) plan.Change {
 		case shown == "":
 			shown = "what the repositories offer"
 			if s.Version != "" {
-				c.Notes = append(c.Notes, fmt.Sprintf("apply installs the newest version that matches %q, or none", s.Version))
+				c.Notes = append(c.Notes,
+					fmt.Sprintf("apply installs the newest version that matches %q, or none", s.Version))
 			}
 		case shown == before:
 			shown += " (" + s.build() + ")"

@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/release"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // window is how the agent on n leaves service. It is nil where the masters don't accept
@@ -111,8 +112,9 @@ var ownEntries = []string{"replicated_log*", "meta", "slaves", "volumes", "provi
 // orphans makes the removals that need no block.
 func orphans() map[string]func(plan.Claim) plan.Spec {
 	all := maps.Clone(daemon.Orphans)
-	// A master and an agent on one host may share their directories.
-	data := linux.DataLayout{Own: ownEntries, Volumes: agent.Volumes("")}
+	// A master and an agent on one host may share their directories. Beside volumes/roles/ROLE/ID
+	// are the volumes that a restore has set aside.
+	data := linux.DataLayout{Own: ownEntries, Volumes: steps.Search{Dir: "volumes", Depth: 3}}
 	for _, part := range []string{"master.work_dir", "master.log_dir", "agent.work_dir", "agent.log_dir"} {
 		all["mesos."+part] = data.Remove
 	}

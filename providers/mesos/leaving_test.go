@@ -83,7 +83,8 @@ func TestSurvivorKeepsItsSettings(t *testing.T) {
 	if now := tree(w.hosts["m1"]) + tree(w.hosts["a1"]); now != before {
 		t.Errorf("the hosts had\n%s\nand have\n%s", before, now)
 	}
-	if was := w.hosts["a1"].Files["/var/backups/clusterform/test/etc/mesos-slave/attributes/rack"]; was.Content != "r1\n" {
+	was := w.hosts["a1"].Files["/var/backups/clusterform/test/etc/mesos-slave/attributes/rack"]
+	if was.Content != "r1\n" {
 		t.Errorf("the copy of the original is %+v", was)
 	}
 }
@@ -95,6 +96,7 @@ func TestDataIsSetAside(t *testing.T) {
 	}{
 		{"a1", "/var/lib/mesos", "volumes/roles/db/v1/table", false, true},
 		{"a1", "/var/lib/mesos", "volumes/roles/db/v1/table", true, false},
+		{"a1", "/var/lib/mesos", "volumes/before-restore-1/v1/table", false, true},
 		{"a1", "/var/lib/mesos", "slaves/S1/stdout", false, false},
 		{"a1", "/var/lib/mesos", "dumps/monday", true, true},
 		{"m1", "/var/lib/zookeeper", "version-2/log.1", false, false},

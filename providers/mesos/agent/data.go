@@ -16,9 +16,9 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Volumes finds the persistent volumes with data below a work_dir or the root of a disk. They are at
+// volumesIn finds the persistent volumes with data below a work_dir or the root of a disk. They are at
 // volumes/roles/ROLE/ID (Mesos src/slave/paths.cpp).
-func Volumes(root string) steps.Search {
+func volumesIn(root string) steps.Search {
 	return steps.Search{Dir: path.Join(root, "volumes/roles"), Depth: 2}
 }
 
@@ -54,7 +54,7 @@ func (s strandedVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.E
 	if q.Destroy {
 		return nil
 	}
-	for _, search := range append([]steps.Search{Volumes(s.workDir)}, s.disks(q.Known)...) {
+	for _, search := range append([]steps.Search{volumesIn(s.workDir)}, s.disks(q.Known)...) {
 		for _, dir := range withData(q, lane, search) {
 			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: dir, Needs: plan.AllowDataLoss,
 				Detail: "a persistent volume with data; " + s.why,
@@ -71,7 +71,7 @@ func (s strandedVolumes) disks(lanes map[string]plan.Facts) []steps.Search {
 		if disk.Mount != nil {
 			all = append(all, steps.Search{Dir: disk.Mount.Root})
 		} else if disk.Path != nil {
-			all = append(all, Volumes(disk.Path.Root))
+			all = append(all, volumesIn(disk.Path.Root))
 		}
 	}
 	slices.SortFunc(all, func(a, b steps.Search) int { return strings.Compare(a.Dir, b.Dir) })
@@ -88,8 +88,8 @@ func withData(q *plan.Inquiry, lane string, search steps.Search) []string {
 }
 
 // notData are the parts of a host that tasks mount for sockets, devices, settings, logs and caches.
-var notData = []string{"/dev", "/proc", "/sys", "/run", "/var/run", "/tmp", "/var/log", "/var/cache", "/etc", "/usr/bin",
-	"/usr/lib", "/lib"}
+var notData = []string{"/dev", "/proc", "/sys", "/run", "/var/run", "/tmp", "/var/log", "/var/cache", "/etc",
+	"/usr/bin", "/usr/lib", "/lib"}
 
 // hostData finds the directories of the host to which tasks write that may start again on another host.
 type hostData struct {

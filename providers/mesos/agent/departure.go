@@ -53,7 +53,8 @@ func (l Departure) Diff(in plan.Input) plan.Change {
 		return c
 	}
 	if l.WorkDir != "" {
-		c.Finders = append(c.Finders, strandedVolumes{l.WorkDir, idOf(l.Latest, in.Facts), l.Masters, "its agent leaves"},
+		c.Finders = append(c.Finders,
+			strandedVolumes{l.WorkDir, idOf(l.Latest, in.Facts), l.Masters, "its agent leaves"},
 			hostData{l.Metrics, l.Window})
 	}
 	if c.Risk.Level < plan.Restart { // it isn't running
