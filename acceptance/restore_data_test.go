@@ -30,7 +30,6 @@ func newBackupLab(t *testing.T, name, config string, hosts ...string) (l *backup
 func (l *backupLab) run(code int, command []string, more ...string) string {
 	l.t.Helper()
 	r := must(l.t, l.d, code, slices.Concat(command, more)...)
-	l.t.Log(r)
 	return strings.Join(strings.Fields(r.Stdout+r.Stderr), " ")
 }
 

@@ -128,13 +128,16 @@ func TestIDsAreFoundAcrossReads(t *testing.T) {
 func TestRegistry(t *testing.T) {
 	dir := t.TempDir()
 	db := must(leveldb.OpenFile(dir, nil))
+	var earlier []byte
 	for key := range 10 {
 		must(0, db.Put(fmt.Appendf(nil, "%010d", key), []byte("an action"), nil))
 		if key == 5 {
+			earlier = must(os.ReadFile(filepath.Join(dir, "000001.log")))
 			must(0, db.CompactRange(util.Range{}))
 		}
 	}
 	must(0, db.Close())
+	page := make([]byte, 4096)
 	good, named := files{}, map[string]string{}
 	for _, e := range must(os.ReadDir(dir)) {
 		good[e.Name()] = must(os.ReadFile(filepath.Join(dir, e.Name())))
@@ -142,6 +145,8 @@ func TestRegistry(t *testing.T) {
 	}
 	cases{
 		"good":            {good, 0, "up to 8"},
+		"earlier batches": {good.with(named[".log"], slices.Concat(earlier, good[named[".log"]])), 0, "up to 8"},
+		"a padded log":    {good.with(named[".log"], slices.Concat(good[named[".log"]], page)[:4096]), 0, "up to 8"},
 		"a damaged log":   {good.damaged(named[".log"], 20), 0, "checksum"},
 		"a damaged table": {good.damaged(named[".ldb"], 20), 0, "checksum"},
 		"no table":        {good.with(named[".ldb"], nil), 0, "missing"},

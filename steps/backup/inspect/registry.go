@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/syndtr/goleveldb/leveldb"
+	"github.com/syndtr/goleveldb/leveldb/journal"
 	"github.com/syndtr/goleveldb/leveldb/opt"
 	"github.com/syndtr/goleveldb/leveldb/storage"
 )
@@ -20,6 +21,8 @@ type registry struct {
 	files   storage.Storage
 	strict  opt.Strict
 	levelDB bool // it has any of LevelDB's files
+	hasLog  bool
+	highest uint64 // key
 	damage  error
 }
 
@@ -54,9 +57,16 @@ func (r *registry) file(name string, size int64, content io.Reader) {
 	}
 	r.levelDB = true
 	// A file that ends with a page may be in the middle of a write, or padded by an old version of LevelDB.
-	if size > 0 && size%4096 == 0 {
-		r.strict &^= map[storage.FileType]opt.Strict{
-			storage.TypeJournal: opt.StrictJournal, storage.TypeManifest: opt.StrictManifest}[file.Type]
+	whole := size%4096 != 0
+	if file.Type == storage.TypeJournal {
+		r.hasLog = true
+		if err := r.readLog(journal.NewReader(content, nil, whole, true)); err != nil {
+			r.damage = fmt.Errorf("%s: %w", name, err)
+		}
+		return
+	}
+	if file.Type == storage.TypeManifest && !whole {
+		r.strict &^= opt.StrictManifest
 	}
 	to, err := r.files.Create(file)
 	if err == nil {
@@ -66,11 +76,45 @@ func (r *registry) file(name string, size int64, content io.Reader) {
 	r.damage = cmp.Or(r.damage, err)
 }
 
+// readLog reads batches, each after its sequence number in 8 bytes and its count in 4. leveldb.Open can't do that: it
+// rejects batches from before the sequence number in the manifest, which the original LevelDB leaves in its log.
+func (r *registry) readLog(log *journal.Reader) error {
+	const headerSize = 12
+	for {
+		record, err := log.Next()
+		if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		data, err := io.ReadAll(record)
+		if err == io.ErrUnexpectedEOF { // only a reader that isn't strict says so
+			continue
+		}
+		var batch leveldb.Batch
+		if err := cmp.Or(err, batch.Load(data[min(len(data), headerSize):])); err != nil {
+			return err
+		}
+		if err := batch.Replay(r); err != nil {
+			return err
+		}
+	}
+}
+
+// Put implements leveldb.BatchReplay. Keys of more than ten digits begin with an A.
+func (r *registry) Put(key, _ []byte) {
+	number, _ := strconv.ParseUint(strings.TrimPrefix(string(key), "A"), 10, 64)
+	r.highest = max(r.highest, number)
+}
+
+// Delete implements leveldb.BatchReplay. A master only deletes old positions.
+func (r *registry) Delete([]byte) {}
+
 func (r *registry) report(uint64) Report {
 	if !r.levelDB {
 		return Report{}
 	}
-	if logs, _ := r.files.List(storage.TypeJournal); len(logs) == 0 {
+	if !r.hasLog {
 		return Report{Damage: errors.New("its file *.log is missing")}
 	}
 	reached, damage := r.load()
@@ -86,13 +130,11 @@ func (r *registry) load() (reached uint64, damage error) {
 	keys := db.NewIterator(nil, nil)
 	defer keys.Release()
 	// Gaps are no damage: a replica may keep old positions that the others truncated while it was down.
-	var highest uint64
 	for keys.Next() {
-		key, _ := strconv.ParseUint(string(keys.Key()), 10, 64)
-		highest = max(highest, key)
+		r.Put(keys.Key(), nil)
 	}
-	if highest == 0 {
+	if r.highest == 0 {
 		return 0, cmp.Or(keys.Error(), errors.New("the log has no entries"))
 	}
-	return highest - 1, keys.Error()
+	return r.highest - 1, keys.Error()
 }
