@@ -25,8 +25,8 @@ var (
 // added or removed, "switch" uses the other block of the cluster, and "scale" changes the replicas of the queue. A
 // refused run is repeated with the consent that it asks for. In these histories, that must be the one after "!".
 var writtenKubernetesHistories = map[string]string{
-	"contents": "manifest.space manifest.kind, claim, shelf, neighbour, manifest.space !in-use, manifest.kind !in-use, " +
-		"manifest.space manifest.kind, destroy",
+	"contents": "manifest.space manifest.kind, claim, shelf, neighbour, manifest.space !in-use, " +
+		"manifest.kind !in-use, manifest.space manifest.kind, destroy",
 	"blocks": "manifest.files app.cache job.report app.db, switch, rollback, switch",
 	"takeover": "helm, cron, secret, copy, app.cache !takeover, job.report !takeover, manifest.login !takeover, " +
 		"app.cache job.report manifest.login, app.cache, rollback, destroy",

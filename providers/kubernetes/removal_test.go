@@ -51,28 +51,34 @@ func TestDeletionListsWhatGoesWithIt(t *testing.T) {
 		want             string
 	}{
 		"an empty namespace": {live: namespace, around: objects{stored(t, "/ServiceAccount", "default", "", ""),
-			stored(t, "apps/Deployment", "ended", "", ""), stored(t, podKind, "a", "ownerReferences: [{uid: ended}]", "")}},
+			stored(t, "apps/Deployment", "ended", "", ""),
+			stored(t, podKind, "a", "ownerReferences: [{uid: ended}]", "")}},
 		"a shared namespace": {live: namespace, around: objects{store, claim},
 			want: "deletes the claim data-db-0 (in-use), deletes the Store orders (in-use)"},
 		"an unreadable namespace": {live: namespace, unread: map[string]string{"/Secret": "forbidden"},
 			want: "deletes unknown objects of the Namespace shop (data-loss)"},
 		"a definition": {around: objects{store, claim, owned},
-			live: stored(t, definitionKind, "a", "", "group: example.com, names: {kind: Store}, versions: [{served: true}]"),
+			live: stored(t, definitionKind, "a", "",
+				"group: example.com, names: {kind: Store}, versions: [{served: true}]"),
 			want: "deletes the claim rows (in-use), deletes the Store orders (in-use)"},
 		"an operator's object": {live: store, around: objects{store, claim, owned},
 			want: "deletes the claim rows (data-loss)"},
 		"a set": {live: set, around: objects{claim, stored(t, claimKind, "data-db-2-0", "", "")},
 			want: "leaves behind the claim data-db-0 ()"},
-		"a renamed set": {live: set, around: objects{claim}, declared: objects{stored(t, statefulKind, "pg", "", templates)},
-			want: "leaves behind the claim data-db-0 (data-loss)"},
+		"a renamed set": {live: set, around: objects{claim},
+			declared: objects{stored(t, statefulKind, "pg", "", templates)},
+			want:     "leaves behind the claim data-db-0 (data-loss)"},
 		"a set that deletes its claims": {around: objects{claim}, want: "deletes the claim data-db-0 (data-loss)",
-			live: stored(t, statefulKind, "db", "", templates+", persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}")},
-		"a claim":                   {live: claim, want: "deletes the claim data-db-0 ()"},
-		"a claim that is made anew": {live: claim, declared: objects{claim}, want: "deletes the claim data-db-0 (data-loss)"},
+			live: stored(t, statefulKind, "db", "",
+				templates+", persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}")},
+		"a claim": {live: claim, want: "deletes the claim data-db-0 ()"},
+		"a claim that is made anew": {live: claim, declared: objects{claim},
+			want: "deletes the claim data-db-0 (data-loss)"},
 	} {
 		f := plan.Facts{kube.Contents{Namespace: "shop"}.Key(): kube.Inventory{Objects: c.around, Unread: c.unread}}
 		q := &plan.Inquiry{Name: "us", Known: map[string]plan.Facts{"one": f}, Missing: map[string][]plan.Query{},
-			Ended: map[plan.Ident]bool{{Kind: objectKind, ID: "ended"}: true, {Kind: objectKind, ID: c.live.UID()}: true}}
+			Ended: map[plan.Ident]bool{{Kind: objectKind, ID: "ended"}: true,
+				{Kind: objectKind, ID: c.live.UID()}: true}}
 		var said []string
 		for _, finder := range remove(declaring(c.declared...), c.live, f).Finders {
 			for _, e := range finder.Effects(q, "one") {
@@ -111,9 +117,10 @@ func TestOnlyOurObjectsAreDeleted(t *testing.T) {
 		live kube.Object
 		want plan.Action
 	}{
-		"made":                      {WithOrigin(service(""), nil), plan.Delete},
-		"found":                     {WithOrigin(service(""), service("")), plan.Forget},
-		"given to Helm":             {WithOrigin(service("annotations: {meta.helm.sh/release-name: a}"), nil), plan.Forget},
+		"made":  {WithOrigin(service(""), nil), plan.Delete},
+		"found": {WithOrigin(service(""), service("")), plan.Forget},
+		"given to Helm": {WithOrigin(service("annotations: {meta.helm.sh/release-name: a}"), nil),
+			plan.Forget},
 		"made by an early release":  {writtenAt("later"), plan.Delete},
 		"found by an early release": {writtenAt("first"), plan.Forget},
 	} {

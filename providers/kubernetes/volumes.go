@@ -112,7 +112,8 @@ func (d deletion) data(s surroundings) (out []plan.Effect) {
 // unretained returns the effects of a StatefulSet's policy on a claim.
 func (s surroundings) unretained(claim kube.Object, when string) []plan.Effect {
 	e := plan.Effect{Kind: plan.Deletes, Object: claim.Title(), Needs: plan.AllowDataLoss,
-		Detail: "its StatefulSet has " + when + ": Delete", Remedy: "To keep the claims, first apply " + when + ": Retain."}
+		Detail: "its StatefulSet has " + when + ": Delete",
+		Remedy: "To keep the claims, first apply " + when + ": Retain."}
 	return append([]plan.Effect{e}, s.released(claim, plan.AllowDataLoss)...)
 }
 

@@ -27,10 +27,11 @@ const boundVolumes = `{"items": [
 func TestDrainNamesLocalData(t *testing.T) {
 	const scratch = "deletes the emptyDir volume tmp of the Deployment a/ours ()\n" +
 		"deletes the emptyDir volume queue of the StatefulSet a/db (data-loss)\n"
+	const files = "leaves behind /srv/files on w1 "
 	for want, d := range map[string]localData{
-		"leaves behind /srv/files on w1 ()\nleaves behind the PersistentVolume disk ()":                   {},
-		"leaves behind /srv/files on w1 (data-loss)\nleaves behind the PersistentVolume disk ()":          {moves: true},
-		"leaves behind /srv/files on w1 (data-loss)\nleaves behind the PersistentVolume disk (data-loss)": {leaves: true},
+		files + "()\nleaves behind the PersistentVolume disk ()":                   {},
+		files + "(data-loss)\nleaves behind the PersistentVolume disk ()":          {moves: true},
+		files + "(data-loss)\nleaves behind the PersistentVolume disk (data-loss)": {leaves: true},
 	} {
 		d.node.Host = "w1"
 		facts := plan.Facts{d.pods().Key(): printed(podsWithVolumes), volumesList.Key(): printed(boundVolumes),

@@ -62,7 +62,8 @@ func (j Job) Apply(goal app.Goal, s app.State) []plan.Operation {
 	deploy := func(f plan.Facts, _ steps.Turn, v view) steps.Move {
 		return j.completing(v, !slices.ContainsFunc(j.runs(f, j.own(jobKind)), app.Run.Active))
 	}
-	return []plan.Operation{j.call("deploy "+j.shown, []kube.List{j.own(jobKind)}, j.guarded(s.Consequences.Effects, deploy))}
+	deploy = j.guarded(s.Consequences.Effects, deploy)
+	return []plan.Operation{j.call("deploy "+j.shown, []kube.List{j.own(jobKind)}, deploy)}
 }
 
 // Pause implements app.Job.

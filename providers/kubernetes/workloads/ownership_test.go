@@ -50,7 +50,8 @@ func TestRemovedAppHasLocalData(t *testing.T) {
 	live.Make("metadata.annotations")[partAnnotation] = app.Apps
 	kubernetes.Stamp(live, "us")
 	live["spec"] = json.RawMessage(`{"replicas": 1, "strategy": {"type": "Recreate"}, "template": {"spec": {
-		"volumes": [{"name": "a", "hostPath": {"path": "/srv/db"}}], "containers": [{"volumeMounts": [{"name": "a"}]}]}}}`)
+		"volumes": [{"name": "a", "hostPath": {"path": "/srv/db"}}],
+		"containers": [{"volumeMounts": [{"name": "a"}]}]}}}`)
 	f := plan.Facts{w.owned(deployment).Key(): kube.Objects{ByLabel: map[string][]object{"db": {live.Clone()}}}}
 	if s := (App{workload: w}).Compare(plan.Input{Facts: f}); !s.Alone || len(s.LocalData) != 1 {
 		t.Errorf("%+v", s)
