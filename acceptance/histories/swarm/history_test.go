@@ -71,7 +71,10 @@ func generate(seed uint64) (history []string) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	names := slices.Sorted(maps.Keys(steps))
 	for i := range *length {
-		name := names[random.IntN(len(names))]
+		if i%len(names) == 0 { // a short history has no step twice
+			random.Shuffle(len(names), func(a, b int) { names[a], names[b] = names[b], names[a] })
+		}
+		name := names[i%len(names)]
 		if i%6 == 1 {
 			name = "leader"
 		} else if random.IntN(2) == 0 {
