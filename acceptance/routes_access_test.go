@@ -80,6 +80,7 @@ func TestAcceptanceRouteAccess(t *testing.T) {
 	inTurn(t)
 	s := labelledCluster(t)
 	d := adopted(t, s, "shop")
+	write(t, d, "p.cf.hcl", fmt.Sprintf(`host "p" { address = %q }`, address(t, s, "p")))
 	run := func(code int, args string, patterns ...string) {
 		t.Helper()
 		r := must(t, d, code, strings.Fields(args)...)
@@ -110,12 +111,15 @@ func TestAcceptanceRouteAccess(t *testing.T) {
 	registry, _, _ := strings.Cut(image, "/")
 	write(t, d, "edge.cf.hcl", strings.Replace(accessEdgeHCL, "marathon.main", "marathon.main, swarm.main", 1)+
 		fmt.Sprintf(accessSwarmHCL, registry))
-	moved := regexp.MustCompile(`app "site" \{\s+platform\s+= marathon.main`).ReplaceAllLiteralString(declared(t, d),
-		fmt.Sprintf("app \"site\" {\nplatform = swarm.main\nimage = %q\nswarm {\n%s\n}", image, pullLoginHCL))
+	moved := regexp.MustCompile(`(?s)(app "site" .*?platform +=) marathon.main`).ReplaceAllString(declared(t, d),
+		fmt.Sprintf("$1 swarm.main\nimage = %q\nswarm {\n%s\n}\n", image, pullLoginHCL))
 	moved = strings.NewReplacer("exec perl /srv/server.pl site", "WORD=site exec /app",
 		`port "site" {`, "port \"site\" {\ncontainer = 8080").Replace(moved)
-	without := func(lines string) string { return regexp.MustCompile(`.*(`+lines+`).*\n`).ReplaceAllString(moved, "") }
-	write(t, d, "main.cf.hcl", without(`listen += 10001|listen_without_login`))
+	listen := regexp.MustCompile(`.*(listen += 10001|listen_without_login).*\n`)
+	write(t, d, "main.cf.hcl", listen.ReplaceAllString(declared(t, d), ""))
+	run(0, apply) // now only the labels serve the port
+	answers(labelledAnswers)
+	write(t, d, "main.cf.hcl", listen.ReplaceAllString(moved, ""))
 	run(7, apply, "closes port 10001", "set listen = 10001")
 	write(t, d, "main.cf.hcl", moved)
 	run(0, apply)

@@ -147,7 +147,8 @@ func labelFindings(whole providers.Body) (out []Finding) {
 		if e.declared != nil {
 			route = e.declared.inTable()
 		}
-		lacking := slices.DeleteFunc(l.Addresses(), func(a string) bool { return slices.Contains(route.Addresses(), a) })
+		declared := route.Addresses()
+		lacking := slices.DeleteFunc(l.Addresses(), func(a string) bool { return slices.Contains(declared, a) })
 		if len(lacking) > 0 {
 			say(Impossible, "addresses", "Only labels have %s, and labels can't share traffic between platforms. "+
 				"Set host, aliases, path and listen in the route block.", strings.Join(lacking, ", "))

@@ -186,6 +186,9 @@ func (f *forecast) withheld(address string, b table.Backend) string {
 	if has(f.before.table, address) {
 		return "labels keep it closed"
 	}
+	if f.before.app(b).Labels == nil && c.changesLabels() { // its platform doesn't show them
+		return "it has other labels"
+	}
 	if !changes && !has(f.after.table, address) {
 		return "the proxy doesn't serve it"
 	}
@@ -239,5 +242,6 @@ func (f *forecast) stillWanted(address string, b table.Backend) bool {
 	case has(f.before.table, address), c.Change.Action == plan.Delete:
 		return false
 	}
-	return !changes || settings.Selects(labels) && (labels.Refusal() != nil || slices.Contains(labels.Addresses(), address))
+	asked := labels.Refusal() != nil || slices.Contains(labels.Addresses(), address)
+	return !changes || settings.Selects(labels) && asked
 }

@@ -137,10 +137,7 @@ func planned[T any](f *forecast, path string, present, declared T) (content T) {
 		case steps.WriteFile:
 			content = declared
 		case steps.Restore:
-			query := steps.Kept{Path: path, Dir: op.From, Content: mostBytes}
-			facts, _ := f.q.Facts(f.lane, query)
-			kept, _ := query.In(facts)
-			_ = json.Unmarshal(kept.File.Content, &content) // there may have been no such file
+			_ = json.Unmarshal(f.kept(op, mostBytes).Content, &content) // there may have been no such file
 		}
 	}
 	return content
@@ -160,9 +157,8 @@ func (f *forecast) read() {
 	}
 	var before, after inputs
 	var state followerState
-	var status table.Status
 	f.load(statePath, &state)
-	f.load(table.StatusPath, &status)
+	before.follower, after.follower = f.followers()
 	if !f.load(settingsPath, &before.settings) {
 		before.settings = p.settings
 	}
@@ -201,10 +197,31 @@ func (f *forecast) read() {
 	between.apps = maps.Clone(before.apps) // removals come after the table
 	maps.Copy(between.apps, after.apps)
 	f.between = between.compile()
-	_, replaced := f.files[followerPath]
-	if replaced && len(status.Routes) > 0 && !status.Guards {
-		f.before = before.compileUnguarded(status)
+}
+
+// followers returns the digests of the program before and after the plan.
+func (f *forecast) followers() (before, after string) {
+	present := steps.File{Path: followerPath, Digest: true}
+	facts, _ := f.q.Facts(f.lane, present)
+	have, _ := present.In(facts)
+	c, changes := f.files[followerPath]
+	if !changes {
+		return have.Digest, have.Digest
 	}
+	for _, op := range c.Change.Ops {
+		if restore, ok := op.(steps.Restore); ok {
+			after = f.kept(restore, 0).Digest
+		}
+	}
+	return have.Digest, after
+}
+
+// kept returns the copy that a rollback restores, with up to size bytes of its content.
+func (f *forecast) kept(op steps.Restore, size int) steps.FileFact {
+	query := steps.Kept{Path: op.Path, Dir: op.From, Content: size}
+	facts, _ := f.q.Facts(f.lane, query)
+	answer, _ := query.In(facts)
+	return answer.File
 }
 
 func valid(t table.Table) table.Table {

@@ -20,6 +20,7 @@ type inputs struct {
 	table    table.Table
 	apps     map[string]app.Deployed // by ID
 	seniors  []string                // see table.ByAge
+	follower string                  // digest of the program; may be "" for the embedded one
 }
 
 func (in inputs) exists() bool { return in.settings.Port != 0 }
@@ -43,6 +44,9 @@ type served struct {
 }
 
 func (in inputs) compile() served {
+	if slices.Contains(unguarded, in.follower) {
+		return in.compileUnguarded()
+	}
 	c := table.Compiler{Settings: in.settings, App: in.app}
 	for _, r := range in.table {
 		c.Declare(r)
@@ -55,9 +59,15 @@ func (in inputs) compile() served {
 	return s
 }
 
-// compileUnguarded is compile for a follower without Status.Guards. It serves route blocks without their
-// labels, and asks for logins on service ports. Its status tells which labelled ports it has accepted.
-func (in inputs) compileUnguarded(status table.Status) served {
+// unguarded are the digests of the earlier followers that serve route blocks without their labels, skip
+// unknown labels, and ask for logins on service ports.
+var unguarded = []string{
+	"c891f1fb459957eb68cf8d0432f76f18be259b71275ee49a13f642b6a12b1d4a", // amd64
+	"eae75c027a51c7c9203126d18ac42a2034cc94ab1edb67815b2bc9a0a47cc59c", // arm64
+}
+
+// compileUnguarded is compile for those followers.
+func (in inputs) compileUnguarded() served {
 	routes := slices.Clone(in.table)
 	for _, b := range in.byAge() {
 		a := in.app(b)
@@ -67,9 +77,8 @@ func (in inputs) compileUnguarded(status table.Status) served {
 			l.OpenPort = false
 			b.Index = i
 			l.Backends = []table.Backend{b}
-			addresses := l.Addresses()
-			accepted := func(r table.RouteStatus) bool { return slices.Contains(addresses, r.Name) }
-			if in.settings.Selects(l) && slices.ContainsFunc(status.Routes, accepted) {
+			l.Balance = a.Labels[fmt.Sprintf("%s%d_BALANCE", table.LabelPrefix, i)]
+			if in.settings.Selects(l) && l.Check() == nil {
 				routes = append(routes, l.Route)
 			}
 		}

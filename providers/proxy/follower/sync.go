@@ -30,7 +30,7 @@ type refusal struct {
 // sync makes HAProxy serve what the follower knows, and records that.
 func (f *follower) sync(ctx context.Context) {
 	last := f.status
-	f.status = table.Status{Table: last.Table, Guards: true}
+	f.status = table.Status{Table: last.Table}
 	c, unusable := f.config()
 	err := f.enforce(ctx, c, unusable)
 	if f.tableErr != nil {

@@ -257,8 +257,6 @@ func Digest(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(cont
 // Status is what the follower knows. It writes it at least every Heartbeat.
 type Status struct {
 	At time.Time `json:"at"`
-	// Guards says that the follower limits route blocks by labels, which earlier ones don't.
-	Guards bool `json:"guards,omitempty"`
 	// Error says why HAProxy doesn't run the present routes.
 	Error string `json:"error,omitempty"`
 	Table string `json:"table"` // digest of the table that it has read
