@@ -48,7 +48,8 @@ func labelledCluster(t *testing.T) *lab.State {
 		all := labels{"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": name + ".test"}
 		maps.Copy(all, own)
 		apps = append(apps, map[string]any{"id": "/" + name, "cmd": "exec perl /srv/server.pl " + name, "cpus": 0.1,
-			"mem": 32, "labels": all, "portDefinitions": []any{map[string]any{"name": name, "port": 10001 + len(apps)}}})
+			"mem": 32, "labels": all,
+			"portDefinitions": []any{map[string]any{"name": name, "port": 10001 + len(apps)}}})
 	}
 	add("site", labels{"HAPROXY_0_AUTH": "staff:ann:" + annsHash})
 	add("api", labels{"HAPROXY_0_VHOST": "site.test", "HAPROXY_0_PATH": "/api"})

@@ -96,7 +96,8 @@ func TestServingBlocks(t *testing.T) {
 		{fields: `"labels": {"HAPROXY_0_VHOST": "a.org,b.org", "HAPROXY_0_PATH": "/cart"}`, relabels: true,
 			want: "labels={HAPROXY_0_PATH:/cart,HAPROXY_0_VHOST:a.org,b.org} " +
 				"port default(route(aliases=[b.org] host=a.org path=/cart))"},
-		{fields: `"portDefinitions": [{"port": 10001}, {"port": 10002}, {"port": 10003}], "labels": {"HAPROXY_GROUP": "g",
+		{fields: `"portDefinitions": [{"port": 10001}, {"port": 10002}, {"port": 10003}],
+			"labels": {"HAPROXY_GROUP": "g",
 			"HAPROXY_0_VHOST": "a.org", "HAPROXY_0_AUTH": "r:u:xx", "HAPROXY_2_ENABLED": "False"}`,
 			want: "labels={HAPROXY_0_AUTH:r:u:xx,HAPROXY_0_VHOST:a.org,HAPROXY_2_ENABLED:False,HAPROXY_GROUP:g} " +
 				"port port0(route(host=a.org listen=10001 listen_without_login=true)) " +
