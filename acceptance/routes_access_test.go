@@ -35,8 +35,8 @@ swarm "main" {
 // labelledCluster returns a Marathon with apps for marathon-lb that clusterform didn't make. Their service ports
 // begin at 10001.
 func labelledCluster(t *testing.T) *lab.State {
-	s := newLabAs(t, lab.Spec{Name: "accaccess", InstallTools: true, Base: javaBase,
-		Hosts: []lab.HostSpec{{Name: "m1"}, {Name: "p", Containers: true}}})
+	hosts := []lab.HostSpec{{Name: "m1"}, {Name: "p", Containers: true}}
+	s := newLabAs(t, specOf(t, "accaccess", javaBase, hosts...))
 	mesos, marathon := packages(t)
 	cluster := strings.Replace(fmt.Sprintf(appsHCL, mesos.File, marathon), coreVersion, mesos.Version, 1)
 	d := at(t, map[string]string{"main.cf.hcl": cluster, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
