@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"regexp"
@@ -84,9 +83,9 @@ func (s strayTasks) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		}
 		f, _ := q.Facts(lane, a.ask(infoPath))
 		answer, _ := a.ask(infoPath).In(f)
-		var info struct{ Name, FrameworkID string }
-		_ = json.Unmarshal(answer.Body, &info) // without an answer, each framework may be the former one
-		return cmp.Or(info.Name, t.Framework) == t.Framework && info.FrameworkID != t.FrameworkID
+		var info struct{ FrameworkID string }
+		_ = json.Unmarshal(answer.Body, &info) // without an answer, any id may be a former one
+		return a.Scheduler.Framework == t.Framework && info.FrameworkID != t.FrameworkID
 	})
 	if len(hosts) == 0 {
 		return nil
