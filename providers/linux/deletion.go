@@ -36,6 +36,8 @@ type deletion struct {
 	of plan.Addr
 	// unasked is set if nobody asked for the deletion.
 	unasked bool
+	// undone are the paths that a rollback takes back one by one.
+	undone []string
 }
 
 func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
@@ -43,6 +45,9 @@ func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	f, _ := q.Facts(lane, list)
 	e := plan.Effect{Kind: plan.Deletes, Object: d.dir, Remedy: "Move the data away first."}
 	have, read := list.In(f)
+	have.Entries = providers.Filter(have.Entries, func(e steps.Entry) bool {
+		return e.Kind == steps.Dir || !slices.Contains(d.undone, path.Join(d.dir, e.Name))
+	})
 	switch {
 	case !read || have.Error != "":
 		e.Detail, e.Needs = "its contents are unknown", plan.AllowDataLoss

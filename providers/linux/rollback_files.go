@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -68,7 +69,8 @@ func (s back) path(t plan.ReplacedObject, f plan.Facts) plan.Change {
 		c.Deltas[0].After, c.Ops = "", []plan.Operation{steps.Remove{Path: t.ID, OnlyEmpty: have.Kind == steps.Dir}}
 	case usable:
 		if have.Kind == steps.Dir {
-			c.Finders = []plan.EffectFinder{deletion{dir: t.ID, unasked: true}}
+			undone := providers.Map(s.Past.Objects, func(o plan.ReplacedObject) string { return o.ID })
+			c.Finders = []plan.EffectFinder{deletion{dir: t.ID, unasked: true, undone: undone}}
 		}
 		c.Deltas[0] = returns(t.ID, have, kept.File)
 		c.Ops = append([]plan.Operation{steps.Restore{Path: t.ID, From: t.Copy, Touch: !s.Past.Unused}}, metaBack(t.ID, was, kept.File)...)

@@ -293,7 +293,7 @@ func removeFlags(c plan.Claim) plan.Spec {
 		for _, name := range files {
 			p := path.Join(c.ID, name)
 			have, _ := steps.File{Path: p, Digest: true}.In(f)
-			if d := path.Dir(p); d != c.ID && !slices.Contains(dirs, d) {
+			if d := path.Dir(p); d != c.ID && !slices.Contains(dirs, d) && !wasFile(f, original, path.Base(d)) {
 				dirs = append([]string{d}, dirs...)
 			}
 			if was, _ := (steps.File{Path: path.Join(original, name), Digest: true}).In(f); original != "" && was.Kind != steps.Absent {
@@ -303,11 +303,19 @@ func removeFlags(c plan.Claim) plan.Spec {
 				out.Ops = append(out.Ops, steps.Remove{Path: p, Backup: true})
 			}
 		}
+		if blocking := formerFiles(f, original, c.ID); len(blocking) > 0 {
+			for _, d := range blocking {
+				out.Ops = append(out.Ops, steps.Remove{Path: d, OnlyEmpty: true})
+			}
+			out.Ops = append(out.Ops, steps.CopyAll{From: original, To: c.ID})
+			out.Why = []string{restoresOriginals}
+			return out
+		}
 		if back {
 			// This comes first: if the run is killed meanwhile, the next one sees that it didn't
 			// finish.
 			out.Ops = append([]plan.Operation{steps.CopyAll{From: original, To: c.ID}}, out.Ops...)
-			out.Why = []string{"it is no longer declared; the original files are restored"}
+			out.Why = []string{restoresOriginals}
 		}
 		if len(out.Ops) > 0 {
 			for _, d := range append(dirs, c.ID) {
@@ -317,6 +325,25 @@ func removeFlags(c plan.Claim) plan.Spec {
 		return out
 	}
 	return r
+}
+
+const restoresOriginals = "it is no longer declared; the original files are restored"
+
+// wasFile reports whether a name was a file among the originals. attributes and resources may be one.
+func wasFile(f plan.Facts, original, name string) bool {
+	was, _ := steps.Listing{Path: original}.In(f)
+	return slices.ContainsFunc(was.Entries, func(e steps.Entry) bool { return e.Name == name && e.Kind != steps.Dir })
+}
+
+// formerFiles returns the subdirectories that must go before an original file can have its place back.
+func formerFiles(f plan.Facts, original, dir string) (paths []string) {
+	is, _ := steps.Listing{Path: dir}.In(f)
+	for _, e := range is.Entries {
+		if e.Kind == steps.Dir && wasFile(f, original, e.Name) {
+			paths = append(paths, path.Join(dir, e.Name))
+		}
+	}
+	return paths
 }
 
 // missing reports whether one of the previous files isn't back yet.
