@@ -25,17 +25,42 @@ func (t *trial) backUp(at cut) (opens []string) {
 	}
 }
 
-// restore goes back to a backup of the present state. So the daemons of the masters restart, and everything else must
-// stay, also after a killed run.
-func (t *trial) restore(at cut) {
+// restore goes back to a backup, after which an app or a job has changed and a database has arrived. The daemons of
+// the masters restart. Everything that is as in the backup must stay, also after a killed run.
+func (t *trial) restore(n int, at cut) {
 	opens := t.backUp(cut{})
-	c := t.command("restore", "-auto-approve", "-lock-timeout=2m")
-	c.args = append(c.args, opens...)
-	for ; ; at = (cut{}) {
-		o := t.run(c, at)
-		if o.restores = true; t.finishes(o, at) {
-			break
+	saved, declared := t.seen, t.declared
+	later := []string{"version", "app", "scale", "job"}
+	t.change(changeNamed(later[n%len(later)]), n/len(later)*2, cut{}) // even numbers leave the routes alone
+	t.putDatabase()
+	back := snapshot{}
+	var reverts []string
+	for _, k := range differences(saved, t.seen) {
+		if k.kind == appOf || k.kind == jobOf {
+			back[k] = saved[k]
+			reverts = append(reverts, appName(k.of))
 		}
 	}
+
+	t.declared = declared
+	c := t.command("restore", "-auto-approve", "-lock-timeout=2m")
+	c.args = append(c.args, opens...)
+	for killed := ""; ; at = (cut{}) {
+		o := t.run(c, at)
+		o.restores = true
+		o.reverts = reverts
+		o.continues = killed
+		if o.exit == 0 {
+			o.must(back)
+		} else {
+			o.may(back)
+		}
+		if t.finishes(o, at) {
+			break
+		}
+		killed = o.said.json() + "\n"
+	}
+	t.finishes(t.run(t.command("apply"), cut{}), cut{}) // the manual asks for it, and it must change nothing
+	t.fetchVolumes()
 	t.rollout = rollout{mayRefuse: true}
 }

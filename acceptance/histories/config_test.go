@@ -3,6 +3,7 @@ package histories
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,6 +35,9 @@ type config struct {
 	brokenAgents                                    bool
 	apps                                            map[string]app
 	jobs                                            map[string]job
+
+	proxy   bool   // m1 runs the proxy "edge"
+	adopted string // the file that adopt wrote, "" for a new cluster
 }
 
 type app struct {
@@ -85,6 +89,9 @@ func (c config) expected(s site) snapshot {
 	setFlag := func(host, name, value string) {
 		k := key{flagOf, host, name}
 		out[k], out[k.file()] = value, value
+		if slices.Contains(c.retired(), host) {
+			out[k.file()] = handMadeAgent.files[k.file().name]
+		}
 	}
 	for _, h := range hosts {
 		member := slices.Contains(c.agents, h)
@@ -126,6 +133,13 @@ func (c config) expected(s site) snapshot {
 		out[key{jobOf, "m2", name}] = when(declared, fmt.Sprintf("echo %d at %s", j.version, j.cron))
 	}
 	return out
+}
+
+// retired returns the adopted agents that are no longer declared. They get their original files back.
+func (c config) retired() []string {
+	return slices.DeleteFunc(slices.Clone(firstConfig().agents), func(h string) bool {
+		return c.adopted == "" || slices.Contains(c.agents, h)
+	})
 }
 
 func isAgent(host string) bool { return slices.Contains(agents, host) }
@@ -194,6 +208,7 @@ marathon "spare" {
   version = "1.10.26"
   source  = package_source.marathon
   mesos   = mesos.prod
+  role    = "spare"
   zk_path = "/spare"
   flags   = { framework_name = "spare" }
 }
@@ -225,6 +240,14 @@ metronome "main" {
   version = "0.6.48"
   source  = package_source.metronome
   mesos   = mesos.prod
+}
+`
+
+const proxyHCL = `
+proxy "edge" {
+  on        = host.m1
+  platforms = [marathon.main, marathon.spare]
+  groups    = ["external"]
 }
 `
 
@@ -273,6 +296,8 @@ file "other" {
 }
 `
 
+var packageFiles = regexp.MustCompile(`source += package_source\.(mesos|marathon)`)
+
 func (c config) hcl(s site) string {
 	var members, routes []string
 	for _, h := range c.agents {
@@ -305,6 +330,13 @@ func (c config) hcl(s site) string {
 	if !s.noJobs {
 		cluster += metronomeHCL
 	}
+	if c.adopted != "" && s.repositories { // another source would reinstall the daemons, and end their baseline
+		cluster = packageFiles.ReplaceAllString(cluster, "")
+	}
+	if c.adopted != "" {
+		cluster = edited(c.adopted, cluster)
+	}
+	cluster += when(c.proxy, proxyHCL)
 	return s.hcl(append([]string{"m1", "m2"}, c.agents...)) + s.sources + cluster + blocks.String()
 }
 

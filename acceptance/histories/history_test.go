@@ -53,7 +53,7 @@ func parse(text string) (h history, err error) {
 			return nil, fmt.Errorf("invalid step %q: expected ACTION [CHANGE] NUMBER", part)
 		}
 		s := step{action: words[0], change: words[1]}
-		known := slices.Contains(allSteps(nil), s)
+		known := slices.Contains(allSteps(nil), s) || s == adoption && len(h) == 0
 		if s.n, err = strconv.Atoi(words[2]); err != nil || s.n < 0 || !known {
 			return nil, fmt.Errorf("unknown step %q", part)
 		}
@@ -117,14 +117,15 @@ func play(w world, h history, log func(string, ...any)) (v *violation, done hist
 		}
 	}()
 	t := &trial{w: w, log: log}
-	t.begin()
-	for _, s := range h {
+	adopts := len(h) > 0 && h[0].action == adoption.action
+	if adopts {
+		done = history{adoption}
+	}
+	t.begin(adopts)
+	for _, s := range h[len(done):] {
 		done = append(done, s)
 		log("%2d  %s", len(done), s)
-		var with change
-		if i := slices.IndexFunc(changes, func(c change) bool { return c.name == s.change }); i >= 0 {
-			with = changes[i]
-		}
+		with := changeNamed(s.change)
 		actions[slices.IndexFunc(actions, func(a action) bool { return a.name == s.action })].do(t, with, s.n)
 	}
 	log("    at the end")
@@ -166,13 +167,17 @@ func shrink(h history, v *violation, attempts int, try func(history) (*violation
 type amount struct {
 	histories, steps, attempts int
 	parallel                   bool
-	first                      history // begins each history
+	first                      [2]history // begin the histories with even and with odd seeds
 }
+
+var halfAdopted = [2]history{{adoption}, nil}
 
 // runHistories plays the histories that the flags select.
 func runHistories(t *testing.T, of amount, play player) {
 	if *howMany > 0 {
-		of.histories, of.steps, of.first = *howMany, 30, nil
+		of.histories = *howMany
+		of.steps = 30
+		of.first = halfAdopted
 	}
 	if *shrinks >= 0 {
 		of.attempts = *shrinks
@@ -188,7 +193,7 @@ func runHistories(t *testing.T, of amount, play player) {
 				t.Parallel()
 				log = func(string, ...any) {}
 			}
-			v, done := play(t, slices.Concat(of.first, generate(seed, cmp.Or(*length, of.steps))), log)
+			v, done := play(t, slices.Concat(of.first[seed&1], generate(seed, cmp.Or(*length, of.steps))), log)
 			if v == nil {
 				return
 			}
@@ -211,7 +216,7 @@ func inMemory(t *testing.T) player {
 }
 
 func TestHistories(t *testing.T) {
-	runHistories(t, amount{histories: 16, steps: 30, attempts: 100, parallel: true}, inMemory(t))
+	runHistories(t, amount{histories: 16, steps: 30, attempts: 100, parallel: true, first: halfAdopted}, inMemory(t))
 }
 
 // TestKnownHistories replays short histories that have shown faults. Seeds give other histories
@@ -235,6 +240,12 @@ func TestKnownHistories(t *testing.T) {
 		"edit 1, apply broken-agents 316",
 		"apply timeout 0, maintain 0, rollback 0, kill-maintain 351, kill-maintain 540, drain 1, maintain 2",
 		"apply move 0, apply move 1, kill move 40, apply broken-app 1, apply platform 0, kill move 260, rollback 0",
+		"adopt 0, apply proxy 0, adopted-app 1, adopted-app 0, apply proxy 0, rollback 0",
+		"adopt 0, restore 0, apply zookeeper 0, rollback 0, restore 253",
+		"adopt 0, leave 0, drop 1, apply host 0, volume 1",
+		"adopt 0, stop 8, apply rack 0, apply timeout 0, restore 593",
+		"adopt 0, apply timeout 0, rollback 0, apply rack 0, leave 1",
+		"namesake 0, namesake 0, volume 0, apply host 0, volume 3",
 	} {
 		t.Run(text, func(t *testing.T) {
 			t.Parallel()

@@ -29,8 +29,11 @@ const releasedCommit = "e5a773d5"
 // Mesos and Marathon replace the stand-ins if the environment names them.
 func TestAcceptanceHistories(t *testing.T) {
 	p := buildPrograms(t)
-	// The history of every CI run is short, and continues what the released version has begun.
-	short := amount{histories: 1, steps: 8, first: history{{"released", "timeout", 0}}}
+	// The histories of every CI run are short. One adopts, and one continues what the released version has begun.
+	short := amount{histories: 2, steps: 1, first: [2]history{
+		{adoption, {"apply", "proxy", 0}, {"restore", "", 0}, {"apply", "zookeeper", 0}, {"leave", "", 0}},
+		{{"released", "timeout", 0}, {"kill", "version", 250}, {"rollback", "", 0}, {"namesake", "", 0}},
+	}}
 	runHistories(t, short, func(t *testing.T, h history, log func(string, ...any)) (*violation, history) {
 		w := newHosts(t, p)
 		defer w.remove()
@@ -44,6 +47,7 @@ type programs struct {
 	at               site
 	mesos            standin.Package
 	base             lab.BaseSpec
+	debs             map[string]string // files by the names of their packages
 }
 
 const debSource = "package_source %q {\n  deb { file = %q }\n}\n"
@@ -81,6 +85,7 @@ func buildPrograms(t *testing.T) (p programs) {
 		t.Fatal(err)
 	}
 	p.at.mesos, p.at.sources = p.mesos.Version, fmt.Sprintf(debSource, "mesos", p.mesos.File)
+	p.debs = map[string]string{"mesos": p.mesos.File}
 	// The same base as that of the other suites, since making one takes minutes.
 	p.base = lab.JavaBase("curl", "gcc", "libc6-dev", "make", "rpm", "dnf", "createrepo-c")
 	p.base.Packages = append(p.base.Packages, p.mesos.Needs...)
@@ -90,13 +95,14 @@ func buildPrograms(t *testing.T) (p programs) {
 	case (marathon == "") != (os.Getenv("CLUSTERFORM_ACCEPTANCE_MESOS") == ""):
 		t.Skip("set both CLUSTERFORM_ACCEPTANCE_MESOS and CLUSTERFORM_ACCEPTANCE_MARATHON, or neither")
 	case marathon != "":
-		p.at.sources += fmt.Sprintf(debSource, "marathon", must(filepath.Abs(marathon)))
+		p.debs["marathon"] = must(filepath.Abs(marathon))
 		p.base.Packages = append(p.base.Packages, "lsb-release", "unzip") // the real package needs them
 		p.at.noJobs, p.at.noLimits, p.at.startup, p.at.limit = true, true, 20*time.Second, 2*time.Minute
 	default:
-		p.at.sources += fmt.Sprintf(debSource, "marathon", must(standin.BuildMarathonDeb(ctx, o))) +
-			fmt.Sprintf(archiveSource, must(standin.BuildMetronomeArchive(ctx, o)))
+		p.debs["marathon"] = must(standin.BuildMarathonDeb(ctx, o))
+		p.at.sources += fmt.Sprintf(archiveSource, must(standin.BuildMetronomeArchive(ctx, o)))
 	}
+	p.at.sources += fmt.Sprintf(debSource, "marathon", p.debs["marathon"])
 	return p
 }
 
@@ -126,7 +132,6 @@ type labHosts struct {
 	t      *testing.T
 	name   string
 	lab    *lab.State
-	dir    string
 	client *http.Client
 
 	mu sync.Mutex
@@ -136,7 +141,7 @@ type labHosts struct {
 }
 
 func newHosts(t *testing.T, p programs) *labHosts {
-	w := &labHosts{programs: p, t: t, name: fmt.Sprint("hist", os.Getpid()%10000), dir: t.TempDir(),
+	w := &labHosts{programs: p, t: t, name: fmt.Sprint("hist", os.Getpid()%10000),
 		endpoints: map[string]bool{},
 		client:    &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
 	spec := lab.Spec{Name: w.name, InstallTools: true, Base: p.base, Cgroup1: standin.WantsCgroup1(p.mesos.Version)}
@@ -150,6 +155,8 @@ func newHosts(t *testing.T, p programs) *labHosts {
 	}
 	w.at.ssh, _, _ = strings.Cut(harness.HostsHCL(w.lab, lab.UserOps, true), "\nhost ")
 	w.at.addresses, w.at.backups = map[string]string{}, t.TempDir()
+	w.at.configurations = t.TempDir()
+	w.at.inventory = w.lab.SSHConfig
 	for _, h := range w.lab.Hosts {
 		w.at.addresses[h.Name] = h.Address.String()
 	}
@@ -165,12 +172,12 @@ func (w *labHosts) remove() {
 func (w *labHosts) site() site { return w.at }
 
 func (w *labHosts) run(c command, signals <-chan os.Signal, out io.Writer) int {
-	d := harness.Dir{Binary: w.binary, Path: filepath.Join(w.dir, c.name)}
+	d := harness.Dir{Binary: w.binary, Path: w.at.directory(w.t, c)}
 	if c.released {
 		d.Binary = w.released
 	}
-	if err := d.Write("main.cf.hcl", c.hcl); err != nil {
-		w.t.Fatal(err)
+	if c.args[0] == "adopt" {
+		c.args = append(slices.Clone(c.args), d.Path)
 	}
 	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Minute)
 	defer cancel()
@@ -211,13 +218,17 @@ func (w *labHosts) on(host, script string) string {
 }
 
 // inspection prints records that each begin with a form feed: a path with its content, or a service
-// with its main process and the arguments.
+// with its main process, the arguments, a vertical tab and the variables. systemd doesn't know the
+// process of an init script.
 const inspection = `for f in $(find %s -type f 2>/dev/null); do printf '\f%%s\n' "$f"; cat "$f" 2>/dev/null; done
 systemctl show -p Id -p MainPID %s | while read -r a && read -r b; do
 	read -r _
 	for line in "$a" "$b"; do case $line in Id=*) unit=${line#*=} ;; *) pid=${line#*=} ;; esac; done
-	[ "$pid" = 0 ] || { printf '\f%%s %%s\n' "${unit%%.service}" "$pid"; tr '\0' '\n' </proc/$pid/cmdline; } 2>/dev/null
-done; :`
+	[ "$unit $pid" != "zookeeper.service 0" ] || pid=$(cat /run/zookeeper/zookeeper.pid) || continue
+	[ "$pid" != 0 ] || continue
+	printf '\f%%s %%s\n' "${unit%%.service}" "$pid"
+	printf '\v' | cat /proc/$pid/cmdline - /proc/$pid/environ | tr '\0' '\n'
+done 2>/dev/null; :`
 
 func (w *labHosts) inspect(host string) (map[string]string, map[string]process) {
 	files, processes := map[string]string{}, map[string]process{}
@@ -226,8 +237,9 @@ func (w *labHosts) inspect(host string) (map[string]string, map[string]process) 
 		head, rest, _ := strings.Cut(record, "\n")
 		if service, pid, isProcess := strings.Cut(head, " "); !isProcess {
 			files[head] = rest
-		} else if args := strings.Split(strings.TrimSpace(rest), "\n"); rest != "" {
-			processes[service] = process{pid, args[1:]}
+		} else if line, environ, _ := strings.Cut(rest, "\v"); line != "" {
+			args := strings.Split(strings.TrimSpace(line), "\n")
+			processes[service] = process{pid, args[1:], strings.Split(environ, "\n")}
 		}
 	}
 	return files, processes
@@ -297,8 +309,45 @@ func (w *labHosts) watch(f func([]string)) (stop func()) {
 	}
 }
 
-func (w *labHosts) write(host, path, content string) {
-	w.on(host, fmt.Sprintf("cat >%s <<'END'\n%sEND", path, content))
+func (w *labHosts) edgeClient() *http.Client { return w.client }
+
+func (w *labHosts) write(host string, files map[string]string) {
+	script := "set -e\n"
+	for path, text := range files {
+		script += fmt.Sprintf("mkdir -p %s\ncat >%s <<'END'\n%s\nEND\n", filepath.Dir(path), path, text)
+	}
+	w.on(host, script)
+}
+
+func (w *labHosts) erase(host string, dirs ...string) { w.on(host, "rm -rf "+strings.Join(dirs, " ")) }
+
+func (w *labHosts) install(host string, packages []string) {
+	script := "DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends"
+	for _, name := range packages {
+		if file := w.debs[name]; file != "" {
+			name = "/root/" + name + ".deb"
+			w.upload(host, file, name)
+		}
+		script += " " + name
+	}
+	w.on(host, script)
+}
+
+func (w *labHosts) upload(host, from, to string) {
+	file, err := os.Open(from)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer file.Close()
+	argv, err := w.lab.SSH("root@"+host, "cat >"+to)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	cmd := exec.CommandContext(w.t.Context(), argv[0], argv[1:]...)
+	cmd.Stdin = file
+	if out, err := cmd.CombinedOutput(); err != nil {
+		w.t.Fatalf("copying %s to %s: %v\n%s", from, host, err, out)
+	}
 }
 
 func (w *labHosts) systemctl(host, verb, service string) {

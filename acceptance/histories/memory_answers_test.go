@@ -39,8 +39,11 @@ func operatorCall(u *url.URL, body string) (what, agent string) {
 func (s *mesos) askMaster(u *url.URL, body string) steps.HTTPFact {
 	what, id := operatorCall(u, body)
 	switch a := s.agent(id); what {
-	case "GET_HEALTH", "GET_EXECUTORS", "/maintenance/status", "/maintenance/schedule":
+	case "GET_HEALTH", "GET_EXECUTORS", "GET_QUOTA", "/quota", "/flags",
+		"/maintenance/status", "/maintenance/schedule":
 		return document(object{})
+	case "/weights":
+		return document([]object{})
 	case "/version":
 		return document(object{"version": s.w.at.mesos})
 	case "/metrics/snapshot":
@@ -195,7 +198,7 @@ func (s *mesos) askAgent(m *machine, u *url.URL, body string) steps.HTTPFact {
 		return document(object{"get_tasks": object{"launched_tasks": running, "terminated_tasks": untold}})
 	case "GET_FRAMEWORKS":
 		return document(s.frameworksView(func(f *scheduler) bool { return users[f] }))
-	case "/state": // tasks in memory have no sandboxes
+	case "/flags", "/state": // tasks in memory have no sandboxes
 		return document(object{})
 	default:
 		return s.w.unknown("%s of an agent", what)

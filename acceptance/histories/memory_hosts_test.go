@@ -18,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/framework"
+	"github.com/clusterform/clusterform/providers/mesos/survey"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -31,6 +32,9 @@ type machine struct {
 	started   map[string]time.Time // when the service manager last started each service
 	proxy     string               // the configuration that HAProxy has read
 	agent     agent
+	edge      edge
+	copies    map[string]znodes // of backups, by store and digest
+	unpacked  znodes
 	boots     int
 	// An outdated host has an upgrade pending, which asks for a reboot on every other boot.
 	outdated, wantsReboot bool
@@ -44,20 +48,24 @@ func regular(content string) conformance.Node {
 
 func newMachine(w *memory, name string, latency time.Duration) *machine {
 	m := &machine{Host: conformance.NewHost(), w: w, name: name, latency: latency,
-		processes: map[string]process{}, started: map[string]time.Time{}}
+		processes: map[string]process{}, started: map[string]time.Time{}, copies: map[string]znodes{},
+		edge: edge{Platforms: map[string]followed{}}}
 	m.Now = time.Now()
 	for p, n := range m.Files {
 		n.ModTime = m.Now
 		m.Files[p] = n
 	}
+	m.Groups["haproxy"] = steps.GroupFact{Exists: true, GID: 110}
 	m.Files["/etc/default"] = m.Files["/etc"]
 	m.put(steps.PathsFor("test", "").Dir, m.Files["/etc"]) // the lock of a real host makes it
 	enabled := conformance.Service{Active: "inactive", Enabled: "enabled"}
-	m.Offers = map[string][]string{"zookeeper": {"3.8.0-11"}, "haproxy": {"2.6.12-1"}}
+	m.Offers = map[string][]string{"zookeeper": {"3.8.0-11"}, "zookeeperd": {"3.8.0-11"}, "haproxy": {"2.6.12-1"},
+		"mesos": {"1.11.0-2.0.1"}, "marathon": {"1.10.26-1"}}
 	m.PackageFiles[fmt.Sprintf("%064d", 1)] = conformance.PackageFile{Name: "mesos", Version: "1.11.0-2.0.1"}
 	m.PackageFiles[fmt.Sprintf("%064d", 2)] = conformance.PackageFile{Name: "marathon", Version: "1.10.26-1"}
 	m.Brings = map[string]conformance.Brought{
-		"zookeeper": {Users: []string{"zookeeper"}, Files: map[string]conformance.Node{zooCfg: regular("")}},
+		"zookeeper":  {Users: []string{"zookeeper"}, Files: map[string]conformance.Node{zooCfg: regular("")}},
+		"zookeeperd": {Services: map[string]conformance.Service{"zookeeper": enabled}},
 		"haproxy": {Services: map[string]conformance.Service{"haproxy": enabled},
 			Files: map[string]conformance.Node{proxyCfg: regular("")}},
 		"marathon": {Users: []string{"marathon"}, Services: map[string]conformance.Service{"marathon": enabled},
@@ -72,6 +80,7 @@ func newMachine(w *memory, name string, latency time.Duration) *machine {
 			return steps.OutputFact{Stdout: []byte(text())}
 		}
 	}
+	prints(steps.Output{Script: followerPath + " check"}, func() string { return "" })
 	prints(steps.Boot, m.bootID)
 	prints(steps.RebootReasons, func() string { return when(m.wantsReboot, "a package asks for a reboot") })
 	m.Upgrades = func() string { return when(m.outdated, "libc6 2.36-10 2.36-9") }
@@ -106,6 +115,10 @@ func (m *machine) do(op plan.Operation, carryOut func() error) error {
 	}
 	m.Now = time.Now().Add(-time.Second) // the host adds a second
 	err := carryOut()
+	if n := m.Files[followerPath]; n.Content != "" && n.Digest == "" { // every plan would hash megabytes
+		n.Digest = plan.Hash([]byte(n.Content))
+		m.Files[followerPath] = n
+	}
 	for _, service := range daemons {
 		s := m.Services[service]
 		if s.Active == "active" && s.Started.Equal(m.started[service]) {
@@ -150,38 +163,14 @@ func (m *machine) script(c steps.Command) {
 		}
 	} else if c.Env["keys"] != "" {
 		m.onStore(c)
+	} else if c.Env["volume"] != "" {
+		m.shelter(c.Env["volume"], c.Env["aside"])
 	} else if strings.Contains(c.Script, "kill -USR1") {
 		m.w.mesos.shutDown(m)
 	} else if strings.Contains(c.Script, "--kill-who=all") {
 		m.w.mesos.endTasks(m, "TASK_LOST")
 	} else if !strings.Contains(c.Script, "haproxy -c") && !strings.HasPrefix(c.Script, "exec sync ") {
 		m.w.unknown("%s:\n%s", c.Label, c.Script)
-	}
-}
-
-// onStore does the commands of backups and restores. The daemons have no data here, but the order must be right.
-func (m *machine) onStore(c steps.Command) {
-	copied := archiveOf(c.Env["keys"])
-	switch archive := c.Env["archive"]; c.Label {
-	case "copy the data":
-		m.put(archive, regular(string(copied)))
-	case "unpack the backup":
-		if m.Files[archive].Digest != plan.Hash(copied) {
-			m.w.t.Errorf("%s isn't the copy of its store", archive)
-		}
-		delete(m.Files, archive)
-	default:
-		stopped := []string{"zookeeper", "marathon", "metronome"}
-		if c.Env["keys"] == "log" {
-			stopped = []string{"mesos-master"}
-		}
-		for _, other := range m.w.machines {
-			for _, service := range stopped {
-				if other.runs(service) {
-					m.w.t.Errorf("%s runs on %s while its data is replaced", service, other.name)
-				}
-			}
-		}
 	}
 }
 
@@ -201,8 +190,9 @@ func (m *machine) variables(paths ...string) map[string]string {
 		for line := range strings.Lines(m.Files[p].Content) {
 			if name, value, ok := strings.Cut(line, "="); ok && line[0] != '#' {
 				value = strings.ReplaceAll(value, "`cat /etc/mesos/zk`", m.Files["/etc/mesos/zk"].Content)
+				value = strings.ReplaceAll(value, "$"+name, out[name])
 				words, _ := shlex.Split(value) // a wrong one leaves the variable empty
-				out[name] = strings.Join(words, " ")
+				out[strings.TrimPrefix(name, "export ")] = strings.Join(words, " ")
 			}
 		}
 	}
@@ -252,13 +242,25 @@ func (m *machine) unit(service string) map[string]string {
 func (m *machine) start(service string) {
 	m.w.pids++
 	p := process{pid: strconv.Itoa(m.w.pids)}
+	variables := m.variables("/etc/default/" + service)
 	switch service {
 	case "mesos-master", "mesos-slave":
 		p.args = m.arguments(service)
 	case "zookeeper":
 		p.args = strings.Fields(m.unit(service)["ExecStart"])
+		if len(p.args) == 0 { // the init script of zookeeperd
+			const class = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
+			p.args = append(strings.Fields(variables["JAVA_OPTS"]), class, zooCfg)
+			clear(variables) // it exports none
+		}
 	case "haproxy":
 		m.proxy = m.Files[proxyCfg].Content
+	}
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		p.environ = append(p.environ, name+"="+variables[name])
+	}
+	m.Outputs[survey.Environment(m.w.pids).Script] = func(*conformance.Host) steps.OutputFact {
+		return steps.OutputFact{Stdout: []byte(strings.Join(p.environ, "\x00"))}
 	}
 	m.processes[service] = p
 	m.w.mesos.started(m, service)
@@ -364,4 +366,43 @@ func (m *machine) forward(site string) steps.HTTPFact {
 		return reply(http.StatusServiceUnavailable, "")
 	}
 	return reply(http.StatusNotFound, "")
+}
+
+// prepare brings up to date what a query is about to read.
+func (m *machine) prepare(q plan.Query) {
+	switch output, _ := q.(steps.Output); {
+	case strings.Contains(output.Script, "/volumes/roles/*/*#"):
+		m.Outputs[output.Script] = m.listVolumes
+	case strings.Contains(output.Script, "\nshow args "):
+		m.Outputs[output.Script] = func(*conformance.Host) steps.OutputFact { return m.showStart(output.Script) }
+	case asksFollower(q):
+		m.follow()
+	}
+}
+
+// showStart answers the query of a daemon.Start.
+func (m *machine) showStart(script string) (f steps.OutputFact) {
+	between := func(before, after string) string {
+		_, text, _ := strings.Cut(script, before)
+		text, _, _ = strings.Cut(text, after)
+		return strings.ReplaceAll(text, "'", "")
+	}
+	if strings.HasPrefix(m.Files[between("read -r first 2>/dev/null <", ";")].Content, "# Made by clusterform") {
+		return steps.OutputFact{Status: 1}
+	}
+	show := func(kind, name string, content ...string) {
+		f.Stdout = fmt.Appendf(f.Stdout, "%s %s x%x\n", kind, name, strings.Join(content, "\x00"))
+	}
+	service := between(`show -p "$1" `, ".service")
+	if p, runs := m.processes[service]; runs {
+		program := cmp.Or(when(service == "zookeeper", "/usr/bin/java"), "/usr/sbin/"+service)
+		show("args", "cmdline", append([]string{program}, p.args...)...)
+		show("env", "environ", p.environ...)
+	}
+	for _, file := range append(strings.Fields(between("for f in $files ", ";")), "/etc/default/"+service) {
+		if n := m.Files[file]; n.Kind == steps.Regular {
+			show("file", file, n.Content)
+		}
+	}
+	return f
 }

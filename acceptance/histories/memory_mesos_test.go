@@ -66,6 +66,7 @@ type launched struct {
 	from   time.Time // when it begins to answer; zero for never
 	doomed bool      // a kill waits for its agent
 	untold bool      // its framework doesn't know its state yet
+	volume string    // its directory, if it has a persistent volume
 }
 
 func (t *launched) active() bool { return !tasks.Terminal(t.State) }
@@ -383,7 +384,8 @@ func (s *mesos) call(f *scheduler, text []byte) {
 			}
 		}
 		Kill struct {
-			Task info.ID `json:"task_id"`
+			Task   info.ID          `json:"task_id"`
+			Policy tasks.KillPolicy `json:"kill_policy"`
 		}
 	}
 	if err := json.Unmarshal(text, &c); err != nil {
@@ -401,6 +403,9 @@ func (s *mesos) call(f *scheduler, text []byte) {
 		for _, t := range s.tasks {
 			if t.ID == c.Kill.Task {
 				s.kill(t)
+				if c.Kill.Policy.DestroyVolumes && t.volume != "" {
+					t.m.remove(t.volume)
+				}
 			}
 		}
 	}
@@ -408,6 +413,10 @@ func (s *mesos) call(f *scheduler, text []byte) {
 
 func (s *mesos) launch(f *scheduler, i tasks.Info) {
 	t := &launched{Task: tasks.New(f.id, i), by: f, m: s.agent(i.Agent.Value).m}
+	for _, volume := range i.Volumes {
+		t.volume = volumesDir + "/roles/" + volume
+		t.m.put(t.volume+"/rows", regular(rows))
+	}
 	env := map[string]string{}
 	for _, v := range i.Command.Environment.Variables {
 		env[v.Name] = v.Value
@@ -416,6 +425,8 @@ func (s *mesos) launch(f *scheduler, i tasks.Info) {
 	if env["VERSION"] != broken && t.port != 0 {
 		t.answer, t.from = env["MARATHON_APP_ID"]+" "+env["VERSION"], time.Now().Add(s.w.at.startup)
 	}
+	// A Marathon that is restored twice gives out the same ids again. Here, the newer task replaces the older one.
+	s.tasks = slices.DeleteFunc(s.tasks, func(o *launched) bool { return o.ID == t.ID })
 	holds := func(o *launched) bool { return o.m == t.m && o.port == t.port && o.active() }
 	taken := slices.ContainsFunc(s.tasks, holds)
 	s.tasks = append(s.tasks, t)

@@ -31,9 +31,8 @@ import (
 // the walker, and the waits and API calls of lanes are the real ones. Hosts are those of package
 // conformance, Marathon and Metronome are the stand-ins, and Mesos is in memory_mesos_test.go.
 type memory struct {
-	t   *testing.T
-	at  site
-	dir string
+	t  *testing.T
+	at site
 
 	mu       sync.Mutex                   // guards all below. Nobody sleeps with it, since that would stop the clock.
 	disks    map[string]conformance.Hosts // by configuration: each has its own ledgers and copies
@@ -70,11 +69,11 @@ package_source "metronome" {
 
 // newMemory makes a world inside a bubble of synctest.
 func newMemory(t *testing.T, archives []string) *memory {
-	w := &memory{t: t, dir: t.TempDir(), machines: map[string]*machine{},
-		disks: map[string]conformance.Hosts{"test": {}, "other": {}}}
+	w := &memory{t: t, machines: map[string]*machine{},
+		disks: map[string]conformance.Hosts{"test": {}, "other": {}, "deploy": {}}}
 	w.at = site{addresses: map[string]string{}, sources: fmt.Sprintf(memorySources, 1, 2, 3), mesos: "1.11.0",
 		archives: archives, noRelease: "it needs hosts", startup: 20 * time.Second, interval: 5 * time.Second,
-		limit: 90 * time.Second, backups: t.TempDir()}
+		limit: 90 * time.Second, backups: t.TempDir(), configurations: t.TempDir(), repositories: true}
 	w.mesos = newMesos(w)
 	contents := map[string][]string{fmt.Sprintf("%064d", 3): {"bin/metronome"}}
 	for n, path := range archives {
@@ -84,14 +83,23 @@ func newMemory(t *testing.T, archives []string) *memory {
 		}
 		contents[fmt.Sprintf("%x", sha256.Sum256(data))] = []string{fmt.Sprint("release-", n)}
 	}
+	var inventory []byte
 	for n, name := range hosts {
 		w.at.addresses[name] = fmt.Sprint("10.0.0.", 11+n)
 		// Hosts differ in their latency, so that the clock decides the order of parallel work.
 		m := newMachine(w, name, 20*time.Millisecond+time.Duration(n*n+n)*time.Microsecond)
 		m.Archives = contents
-		other := conformance.NewHost()
-		other.Files = m.Files
-		w.machines[name], w.disks["test"][name], w.disks["other"][name] = m, m.Host, other
+		for _, disks := range w.disks {
+			disks[name] = conformance.NewHost()
+			disks[name].Files = m.Files
+		}
+		w.disks["test"][name] = m.Host
+		w.machines[name] = m
+		inventory = fmt.Appendf(inventory, "Host %s\n  HostName %s\n", name, m.address())
+	}
+	w.at.inventory = filepath.Join(t.TempDir(), "ssh_config")
+	if err := os.WriteFile(w.at.inventory, inventory, 0o600); err != nil {
+		t.Fatal(err)
 	}
 	t.Cleanup(func() {
 		w.mu.Lock()
@@ -118,13 +126,11 @@ func (w *memory) later(d time.Duration, f func()) {
 func (w *memory) site() site { return w.at }
 
 func (w *memory) run(c command, signals <-chan os.Signal, out io.Writer) int {
-	dir := filepath.Join(w.dir, c.name)
-	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(dir+"/main.cf.hcl", []byte(c.hcl), 0o644)); err != nil {
-		w.t.Fatal(err)
-	}
+	dir := w.at.directory(w.t, c)
+	name := filepath.Base(dir)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	s := &session{w: w, disks: w.disks[c.name], calls: ssh.New(nil, ssh.Options{Name: c.name})}
+	s := &session{w: w, disks: w.disks[name], calls: ssh.New(nil, ssh.Options{Name: name})}
 	interrupts := make(chan os.Signal, 1)
 	go func() {
 		select {
@@ -204,7 +210,12 @@ func (l lane) send(f func()) error {
 }
 
 func (l lane) Read(ctx context.Context, qs []plan.Query) (r plan.Reading, err error) {
-	lost := l.send(func() { r, err = l.Lane.Read(ctx, qs) })
+	lost := l.send(func() {
+		for _, q := range qs {
+			l.m.prepare(q)
+		}
+		r, err = l.Lane.Read(ctx, qs)
+	})
 	return r, errors.Join(lost, err)
 }
 
@@ -310,8 +321,27 @@ func (w *memory) byHand(host string, op plan.Operation) {
 	}
 }
 
-func (w *memory) write(host, path, content string) {
-	w.byHand(host, steps.WriteFile{Path: path, Content: []byte(content), Mode: 0o644})
+func (w *memory) write(host string, files map[string]string) {
+	for _, path := range slices.Sorted(maps.Keys(files)) {
+		w.byHand(host, steps.MakeDir{Path: filepath.Dir(path)})
+		w.byHand(host, steps.WriteFile{Path: path, Content: []byte(files[path] + "\n"), Mode: 0o644})
+	}
+}
+
+func (w *memory) erase(host string, dirs ...string) {
+	for _, dir := range dirs {
+		w.byHand(host, steps.Remove{Path: dir, Recursive: true})
+	}
+}
+
+func (w *memory) install(host string, packages []string) {
+	for _, name := range packages {
+		specs := []steps.PackageSpec{{Name: name}}
+		if name == "zookeeperd" {
+			specs = append(specs, steps.PackageSpec{Name: "zookeeper"})
+		}
+		w.byHand(host, steps.Install{Packages: specs})
+	}
 }
 
 func (w *memory) systemctl(host, verb, service string) {

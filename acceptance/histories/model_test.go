@@ -19,6 +19,9 @@ var invariants = []struct {
 		return ""
 	}},
 	{"nothing foreign is touched", values(foreign)},
+	{"the plan names each difference", allNamed},
+	{"the proxy grants what marathon-lb did", doorsHold},
+	{"the data of volumes survives", volumesSurvive},
 	{"files have the right content", values(kind(fileOf))},
 	{"daemons have the right command line", values(kind(flagOf))},
 	{"apps have the right definition", values(kind(appOf))},
@@ -31,7 +34,8 @@ var invariants = []struct {
 	{"a complete run leaves no agent drained", noneDrained},
 	{"exactly the tasks of the apps run", noOrphans},
 	{"a second plan is empty", func(t *trial, o *outcome) string {
-		if !o.complete || o.released { // its shipped modules write other files
+		// The modules of the released version write other files. After a restore, ledgers still list newer apps.
+		if !o.complete || o.released || o.restores {
 			return ""
 		}
 		out := &output{}
@@ -76,20 +80,24 @@ func (o *outcome) mayChange(fits func(key) bool) bool {
 func kind(name string) func(key) bool { return func(k key) bool { return k.kind == name } }
 
 func foreign(k key) bool {
-	return k.name == "/etc/foreign.conf" || k.name == "/etc/other.conf" ||
-		k.kind == appOf && !slices.Contains(appNames, appName(k.of))
+	return slices.Contains(foreignFiles, k.name) || k.name == "/etc/other.conf" || strings.HasPrefix(k.name, teamsDir) ||
+		inVolume(k) || k.kind == appOf && !slices.Contains(appNames, appName(k.of))
 }
 
 // ofMesos selects the settings of a host's Mesos daemon.
 func ofMesos(host string) func(key) bool {
 	return func(k key) bool {
-		return k.of == host && (k.kind == flagOf || k.kind == fileOf && strings.Contains(k.name, "/mesos"))
+		isFile := k.kind == fileOf && strings.Contains(k.name, "/mesos") && !inVolume(k)
+		return k.of == host && (k.kind == flagOf || isFile)
 	}
 }
 
 // moves reports whether a host may have joined or left the cluster, wholly or in part.
 func (o *outcome) moves(host string) bool {
 	k := key{flagOf, host, "attributes/rack"}.file()
+	if slices.Contains(o.retired, host) { // its files stay, so they don't tell
+		return true
+	}
 	list := append([]string{o.before[k]}, o.allows(k)...)
 	outside := slices.Contains(list, "") || o.before[key{fileOf, host, "/etc/mesos/zk"}] == ""
 	inside := slices.Max(list) != "" || len(o.before.where(ofMesos(host))) > 0
@@ -108,10 +116,11 @@ func values(selected func(key) bool) func(*trial, *outcome) string {
 		for _, k := range keys {
 			_, decided := o.allowed[k]
 			switch daemon := mesosDaemon(k.of); {
-			case !selected(k), k.kind == pidOf, k.kind == taskOf, slices.Contains(o.allows(k), o.after[k]):
+			case !selected(k), k.kind == pidOf, k.kind == taskOf, inVolume(k), slices.Contains(o.allows(k), o.after[k]):
 			case k.kind == flagOf && (!o.after.runs(k.of, daemon) || !decided && !o.before.runs(k.of, daemon)):
 			case k.kind == routeOf && !o.complete && !proxies:
 			case !decided && ofMesos(k.of)(k) && (o.moves(k.of) || t.unfinished && !o.before.runs(k.of, daemon)):
+			case !decided && t.respells(o, k):
 			default:
 				wrong = append(wrong, fmt.Sprintf("%s is %q, want one of %q; before the run it was %q",
 					k, o.after[k], o.allows(k), o.before[k]))
@@ -122,11 +131,26 @@ func values(selected func(key) bool) func(*trial, *outcome) string {
 	}
 }
 
+// respells reports whether a run may write a setting of an adopted daemon in its own way. The observer
+// checks that none is lost.
+func (t *trial) respells(o *outcome, k key) bool {
+	daemon := key{pidOf, k.of, mesosDaemon(k.of)}
+	switch {
+	case strings.HasPrefix(k.name, zooCfg):
+		daemon.name = "zookeeper"
+	case k.name == "/etc/default/marathon":
+		daemon.name = "marathon"
+	case !ofMesos(k.of)(k):
+		return false
+	}
+	return t.declared.adopted != "" && !o.restores && (t.restarts(o, daemon) || o.before[daemon] == "" || t.unfinished)
+}
+
 // staleFlag names a flag with which the Mesos daemon of a host doesn't run as its files say.
 func staleFlag(s snapshot, host string) string {
 	for k, v := range s.where(kind(fileOf)) {
 		name, isFlag := strings.CutPrefix(k.name, "/etc/"+mesosDaemon(host)+"/")
-		if k.of == host && isFlag && !strings.HasPrefix(name, "resources/") && s[key{flagOf, host, name}] != v {
+		if k.of == host && isFlag && !strings.HasPrefix(name, "resources") && s[key{flagOf, host, name}] != v {
 			return name
 		}
 	}
@@ -186,6 +210,7 @@ func tasksStay(t *trial, o *outcome) string {
 			return fmt.Sprintf("%s has another version, and its task %s is still there", k.of, k.name)
 		case o.after[k] != "", o.released, o.before[version] == broken, t.stopped != key{}:
 		case o.mayChange(func(x key) bool { return x == version }), t.declared.apps[appName(k.of)].version == broken:
+		case slices.Contains(o.reverts, appName(k.of)):
 		case t.restarts(o, key{pidOf, host, "mesos-slave"}), t.rerouted(o, appName(k.of)):
 		default:
 			ended[k.of]++
@@ -203,7 +228,8 @@ func tasksStay(t *trial, o *outcome) string {
 // rerouted reports whether an app may get another route, which is a part of its definition.
 func (t *trial) rerouted(o *outcome, name string) bool {
 	route := key{routeOf, "m2", t.declared.apps[name].route}
-	return route.name != "" && (t.unfinished || o.before[route] != name || o.after[route] != name)
+	mayLose := o.mayChange(func(k key) bool { return k == route }) && slices.Contains(o.args, "-rollback")
+	return route.name != "" && (mayLose || t.unfinished || o.before[route] != name || o.after[route] != name)
 }
 
 func number(text string) int {
@@ -225,6 +251,9 @@ func (o *outcome) instances(name string) int {
 // budgets holds every app to its upgrade strategy: half of its instances serve.
 func budgets(_ *trial, o *outcome) string {
 	for name, served := range o.served {
+		if slices.Contains(o.reverts, name) {
+			continue
+		}
 		if least := min(served, (o.instances(name)+1)/2); o.fewest[name] < least && !o.released {
 			return fmt.Sprintf("%d tasks of %s answered at the worst moment, want %d; before the run, %d did",
 				o.fewest[name], name, least, served)

@@ -49,6 +49,8 @@ func (t *trial) record(o *outcome) {
 	r.mayRefuse = r.mayRefuse || o.released || slices.ContainsFunc(agents, o.moves)
 	r.keepsApps = r.keepsApps || o.released || !o.before.runs("m1", "marathon")
 	t.unfinished = !o.complete
+	// The proxy's host is a member that joins or leaves.
+	r.mayRefuse = r.mayRefuse || strings.Contains(o.said.json(), `"addr":"proxy.edge.follower"`)
 }
 
 // rollBack undoes the last rollout. The operator may also take back the last edit.

@@ -81,6 +81,7 @@ var changes = []change{
 	}, succeeds},
 	{"master", 1, func(_ *trial, c *config, n int) { c.master = next(c.master, 3, n) }, succeeds},
 	{"zookeeper", 1, func(_ *trial, c *config, n int) { c.zookeeper = next(c.zookeeper, 3, n) }, succeeds},
+	{"proxy", 2, func(_ *trial, c *config, _ int) { c.proxy = !c.proxy }, succeeds},
 
 	{"broken-agents", 2, func(_ *trial, c *config, _ int) { c.brokenAgents = true }, fails},
 	{"broken-app", 2, func(t *trial, c *config, n int) {
@@ -92,6 +93,16 @@ var changes = []change{
 	{"port-clash", 1, func(_ *trial, c *config, _ int) {
 		c.apps["blog"] = app{platform: "main", version: "1", instances: 1, port: 31080, route: "blog.example.com"}
 	}, rejected},
+}
+
+// changeNamed returns no change for "".
+func changeNamed(name string) change {
+	for _, c := range changes {
+		if c.name == name {
+			return c
+		}
+	}
+	return change{}
 }
 
 func (c *config) editApp(n int, edit func(*app)) {
@@ -139,9 +150,10 @@ var actions = []action{
 		host := t.declared.agents[n/2%len(t.declared.agents)]
 		k := []key{{fileOf, host, "/etc/banner"}, key{flagOf, host, "executor_registration_timeout"}.file()}[n%2]
 		if t.seen[k] != "" {
-			t.w.write(host, k.name, "1"+t.fresh()+"mins\n")
+			t.w.write(host, map[string]string{k.name: "1" + t.fresh() + "mins"})
 			t.rollout.mayRefuse = true
 			t.look()
+			t.handEdits = append(t.handEdits, snapshot{k: t.seen[k]})
 		}
 	}},
 	{"stop", 2, nil, func(t *trial, _ change, n int) {
@@ -161,8 +173,13 @@ var actions = []action{
 	{"kill-maintain", 1, nil, func(t *trial, _ change, n int) { t.maintain(n, cutAt(os.Kill, n)) }},
 	{"drain", 1, nil, func(t *trial, _ change, n int) { t.drain(n) }},
 	{"backup", 1, nil, func(t *trial, _ change, n int) { t.backUp(killedIfOdd(n)) }},
-	{"restore", 1, nil, func(t *trial, _ change, n int) { t.restore(killedIfOdd(n)) }},
+	{"restore", 1, nil, func(t *trial, _ change, n int) { t.restore(n/2, killedIfOdd(n)) }},
 	{"other", 1, nil, func(t *trial, _ change, _ int) { t.applyOther() }},
+	{"namesake", 1, nil, func(t *trial, _ change, _ int) { t.applyNamesake() }},
+	{"leave", 1, nil, func(t *trial, _ change, n int) { t.leave(n) }},
+	{"volume", 1, nil, func(t *trial, _ change, n int) { t.strandVolume(n) }},
+	{"drop", 1, nil, func(t *trial, _ change, n int) { t.dropSetting(n) }},
+	{"adopted-app", 1, nil, func(t *trial, _ change, n int) { t.changeAdoptedApp(n) }},
 	{"hand-over", 1, nil, func(t *trial, _ change, _ int) { t.handOver() }},
 	{"released", 1, harmless, func(t *trial, c change, n int) { t.applyReleased(c, n) }},
 }
@@ -179,40 +196,56 @@ func harmless(c change) bool {
 	return slices.Contains([]string{"banner", "timeout", "archive", "version", "job"}, c.name)
 }
 
-// begin makes the cluster, and what belongs to others on it.
-func (t *trial) begin() {
+// begin makes or adopts the cluster, with the bystanders.
+func (t *trial) begin(adopts bool) {
 	t.declared, t.working, t.counter = firstConfig(), snapshot{}, 1
 	t.edit(func(*config) {})
 	for _, h := range hosts {
-		t.w.write(h, "/etc/foreign.conf", "of "+h+"\n")
+		files := map[string]string{}
+		for _, path := range foreignFiles {
+			files[path] = "of " + h
+		}
+		t.w.write(h, files)
 	}
-	out := &output{}
-	if exit := t.w.run(t.command("apply"), nil, out); exit != 0 {
-		panic(violation{"the first apply succeeds", out.String()})
+	if adopts {
+		t.adopt()
+	} else {
+		t.seen = observe(t.w, nil)
 	}
-	t.putApp("legacy", nil)
-	t.earlier, t.rollout.mayRefuse = t.declared, true // it added all members
+	// The model doesn't know the files of new daemons, so only the observer judges this run.
+	o := t.run(t.command("apply"), cut{})
+	if unnamed := allNamed(t, o); o.exit != 0 || unnamed != "" {
+		panic(violation{"the first apply succeeds, and names what it changes", unnamed + "\n" + o.said.String()})
+	}
+	if !adopts {
+		t.putForeignApps()
+	}
+	t.earlier, t.rollout.mayRefuse = t.declared, true // it added members
 	t.apply(succeeds, cut{})
 }
 
-// putApp deploys an app without clusterform.
-func (t *trial) putApp(name string, labels map[string]string) {
+// putApp deploys an app without clusterform. With the service port 0, Marathon chooses one.
+func (t *trial) putApp(name string, port int, labels map[string]string) {
+	t.marathon("main", http.MethodPut, name+"?partialUpdate=false", t.definition(name, port, labels))
+}
+
+func (t *trial) definition(name string, port int, labels map[string]string) object {
 	s := t.w.site()
-	t.marathon(http.MethodPut, name+"?partialUpdate=false", object{"id": "/" + name, "cmd": task, "instances": 2,
-		"cpus": 0.1, "mem": 32, "labels": labels, "portDefinitions": []object{{"name": "http", "port": 0}},
+	return object{"id": "/" + name, "cmd": task, "instances": 2,
+		"cpus": 0.1, "mem": 32, "labels": labels, "portDefinitions": []object{{"name": "http", "port": port}},
 		"env":             object{"VERSION": "1", "STARTUP": fmt.Sprint(s.startup.Seconds())},
 		"upgradeStrategy": object{"minimumHealthCapacity": 0.5, "maximumOverCapacity": 1},
 		"healthChecks": []object{{"protocol": "MESOS_HTTP", "path": "/", "portIndex": 0, "delaySeconds": 0,
-			"intervalSeconds": s.interval.Seconds(), "timeoutSeconds": 1}}})
+			"intervalSeconds": s.interval.Seconds(), "timeoutSeconds": 1}}}
 }
 
-// marathon changes an app of the Marathon "main" by hand.
-func (t *trial) marathon(method, path string, body object) {
+// marathon changes an app by hand.
+func (t *trial) marathon(platform, method, path string, body object) {
 	text := ""
 	if body != nil {
 		text = string(encode(body))
 	}
-	if status, answer := t.w.request(method, marathonURL(t.w, "main")+"/v2/apps/"+path, "", text); status/100 != 2 {
+	if status, answer := t.w.request(method, marathonURL(t.w, platform)+"/v2/apps/"+path, "", text); status/100 != 2 {
 		panic(violation{"Marathon takes changes", fmt.Sprintf("%s %s: %d %s", method, path, status, answer)})
 	}
 	t.look()
@@ -242,7 +275,15 @@ func (t *trial) change(c change, n int, at cut) {
 
 // apply applies the configuration, and judges the run.
 func (t *trial) apply(expected result, at cut) {
-	t.applyWith(t.command("apply"), expected, at)
+	c := t.command("apply")
+	rejoins := func(k key) bool {
+		return slices.Contains(t.retired, k.of) && slices.Contains(t.declared.agents, k.of) && ofMesos(k.of)(k)
+	}
+	// The original files of a retired agent may have settings that were never declared.
+	if slices.ContainsFunc(t.handEdits, func(edit snapshot) bool { return len(edit.where(rejoins)) > 0 }) {
+		c = t.command("apply", "-allow=drops")
+	}
+	t.applyWith(c, expected, at)
 }
 
 func (t *trial) applyWith(c command, expected result, at cut) {
@@ -267,6 +308,9 @@ func (t *trial) applyWith(c command, expected result, at cut) {
 	default:
 		o.exits, o.complete = []int{0}, true
 		o.must(want)
+	}
+	for _, edit := range t.handEdits { // it may be the original that a retired agent gets back
+		o.may(edit.where(func(k key) bool { return slices.Contains(t.declared.retired(), k.of) && want[k] != "" }))
 	}
 	t.judge(o)
 	if expected != rejected {
@@ -356,21 +400,25 @@ func (t *trial) handOver() {
 	t.repair()
 	t.edit(func(c *config) { c.apps["api"] = app{platform: "main", version: t.fresh(), instances: 2} })
 	t.apply(succeeds, cut{})
-	t.putApp("api", map[string]string{"clusterform": "other"})
+	t.putApp("api", 0, map[string]string{"clusterform": "other"})
 	t.edit(func(c *config) { delete(c.apps, "api") })
 	o := t.run(t.command("apply"), cut{})
 	o.exits, o.complete = []int{0}, true
 	t.judge(o)
-	t.marathon(http.MethodDelete, "api", nil)
-	// A later rollback must find a rollout that has nothing to do with the app.
-	t.edit(func(c *config) { c.banner = next(c.banner, 5, 0) })
-	t.apply(succeeds, cut{})
+	t.marathon("main", http.MethodDelete, "api", nil)
+	t.closeRollout()
+}
+
+// closeRollout makes a small change, so that a later rollback doesn't undo the step before it.
+func (t *trial) closeRollout() {
+	t.change(changeNamed("banner"), 0, cut{})
 }
 
 // applyReleased makes a change with the released version.
 func (t *trial) applyReleased(c change, n int) {
 	t.repair()
-	if why := cmp.Or(t.w.site().noRelease, when(t.declared.apps["web"].moving, "it has no move block")); why != "" {
+	tooNew := t.declared.apps["web"].moving || t.declared.proxy || t.declared.adopted != ""
+	if why := cmp.Or(t.w.site().noRelease, when(tooNew, "it can't read this configuration")); why != "" {
 		t.log("    the released version is skipped: %s", why)
 		t.change(c, n, cut{})
 		return

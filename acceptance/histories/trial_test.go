@@ -28,6 +28,11 @@ type trial struct {
 	unfinished bool
 	stopped    key // the daemon that was stopped by hand
 	counter    int // gives values that nothing had before
+	// onlyMain says that the Marathon "spare" and Metronome don't exist yet.
+	onlyMain bool
+	// retired are the adopted agents that were undeclared in the last complete run, or in one since.
+	retired   []string
+	handEdits []snapshot
 }
 
 // violation ends a trial, as a panic.
@@ -40,6 +45,7 @@ type outcome struct {
 	said          *output
 	before, after snapshot
 	worked        snapshot // see trial.working
+	retired       []string // see trial.retired
 	// served counts the tasks of each app that answered when the run began, fewest the least that
 	// did while it ran, and atExit when it ended. answers are those after the cluster came to rest.
 	served, fewest, atExit map[string]int
@@ -52,6 +58,10 @@ type outcome struct {
 	maintained []string
 	// restores says that the run may restart the daemons that have the data of a backup.
 	restores bool
+	// reverts are the names of the apps that differ from the backup.
+	reverts []string
+	// continues is the output of a killed run, whose effects may only show after this one.
+	continues string
 	// complete says that the run must leave nothing to do.
 	complete bool
 }
@@ -103,6 +113,12 @@ func (o *output) Write(p []byte) (int, error) {
 	}
 }
 
+func (o *output) json() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return string(bytes.Join(o.lines, []byte("\n")))
+}
+
 // String returns what the run said, for people.
 func (o *output) String() string {
 	o.mu.Lock()
@@ -115,7 +131,10 @@ func (o *output) String() string {
 			Message    string `json:"@message"`
 			Diagnostic struct{ Detail string }
 			Hook       struct{ Operation, Line string }
-			Change     struct{ Reasons, Notes []string }
+			Change     struct {
+				Reasons, Notes  []string
+				Deltas, Effects json.RawMessage
+			}
 		}
 		if json.Unmarshal(text, &l) != nil {
 			l.Message = string(text)
@@ -123,6 +142,7 @@ func (o *output) String() string {
 			continue
 		}
 		parts := append([]string{l.Message, l.Diagnostic.Detail, l.Hook.Operation, l.Hook.Line}, l.Change.Reasons...)
+		parts = append(parts, string(l.Change.Effects), fmt.Sprintf("%.400s", l.Change.Deltas))
 		parts = slices.DeleteFunc(append(parts, l.Change.Notes...), func(s string) bool { return s == "" })
 		if line := strings.Join(parts, " | "); line != last {
 			fmt.Fprintln(&b, line)
@@ -144,6 +164,8 @@ func (t *trial) command(args ...string) command {
 // Until the caller allows more, nothing may have changed.
 func (t *trial) run(c command, at cut) *outcome {
 	o := &outcome{command: c, before: t.seen, worked: maps.Clone(t.working), allowed: map[key][]string{}}
+	t.retired = slices.Concat(t.retired, t.declared.retired())
+	o.retired = t.retired
 	o.served = count(t.w.answers())
 	o.fewest = maps.Clone(o.served)
 	answered := slices.DeleteFunc(slices.Sorted(maps.Keys(marathons)), func(p string) bool { return !t.answers(p) })
@@ -203,7 +225,7 @@ func (t *trial) atRest() bool {
 		if t.stopped == (key{pidOf, host, "marathon"}) && !answered {
 			_, processes := t.w.inspect(host)
 			return processes["marathon"].pid == ""
-		} else if !answered {
+		} else if !answered && (platform == "main" || !t.onlyMain) {
 			return false
 		}
 		for _, a := range apps {
@@ -216,7 +238,7 @@ func (t *trial) atRest() bool {
 			}
 		}
 	}
-	if s := t.w.site(); !s.noJobs && !get(t.w, "http://"+s.addresses["m2"]+":9000/info", &struct{}{}) {
+	if s := t.w.site(); !s.noJobs && !t.onlyMain && !get(t.w, "http://"+s.addresses["m2"]+":9000/info", &struct{}{}) {
 		return false
 	}
 	have := count(t.w.answers())
@@ -244,6 +266,9 @@ func (t *trial) judge(o *outcome) {
 	if t.seen.runs(t.stopped.of, t.stopped.name) {
 		t.stopped = key{}
 	}
+	if o.complete {
+		t.retired = t.declared.retired()
+	}
 	replace := func(part func(key) bool) {
 		maps.DeleteFunc(t.working, func(k key, _ string) bool { return part(k) })
 		maps.Copy(t.working, t.seen.where(part))
@@ -257,7 +282,7 @@ func (t *trial) judge(o *outcome) {
 	get(t.w, "http://"+addresses["m1"]+":5050/slaves", &master)
 	for _, h := range agents {
 		serves := t.seen.runs(h, "mesos-slave") && slices.Contains(master.Slaves, listed{addresses[h], true})
-		removed := t.seen[key{flagOf, h, "attributes/rack"}.file()] == ""
+		removed := t.seen[key{flagOf, h, "attributes/rack"}.file()] == "" || slices.Contains(t.retired, h) && !serves
 		if removed || serves && staleFlag(t.seen, h) == "" {
 			replace(func(k key) bool { return k.of == h })
 		}

@@ -34,7 +34,13 @@ type world interface {
 	// watch calls a function with the answers whenever they may have changed, until stop.
 	watch(func(answers []string)) (stop func())
 
-	write(host, path, content string)
+	// edgeClient reaches the proxy "edge".
+	edgeClient() *http.Client
+
+	install(host string, packages []string)
+	// write writes texts by their paths, each with a final newline, and makes the directories.
+	write(host string, files map[string]string)
+	erase(host string, dirs ...string)
 	systemctl(host, verb, service string)
 	reboot(host string)
 	// boot returns the id of the host's present boot.
@@ -54,6 +60,10 @@ type site struct {
 	noJobs    bool   // there is no Metronome
 	noLimits  bool   // a real agent drops tasks with limits, because it has no cgroups isolators here
 	noRelease string // why the released binary can't run, "" if it can
+	// inventory is an ssh_config file with all hosts, and configurations has a directory for each command's name.
+	inventory, configurations string
+	// repositories says that world.install takes Mesos and Marathon from repositories, not from the sources.
+	repositories bool
 	// A task needs startup until it answers, and is checked at an interval. After limit, clusterform
 	// gives up a broken app or agent.
 	startup, interval, limit time.Duration
@@ -76,22 +86,37 @@ func (s site) hcl(hosts []string) string {
 	return text
 }
 
-// command is a run of clusterform on the configuration with a name and a text.
+// command is a run of clusterform on the configuration with a name and a text. Without a text, its
+// files stay as they are.
 type command struct {
 	name, hcl string
 	args      []string
 	released  bool
 }
 
+// directory writes the command's configuration, and returns where it is.
+func (s site) directory(t *testing.T, c command) string {
+	dir := filepath.Join(s.configurations, c.name)
+	err := os.MkdirAll(dir, 0o755)
+	if err == nil && c.hcl != "" {
+		err = os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(c.hcl), 0o644)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
 type process struct {
-	pid  string
-	args []string
+	pid           string
+	args, environ []string
 }
 
 var (
-	observedPaths = []string{"/etc/mesos", "/etc/mesos-master", "/etc/mesos-slave", "/etc/default/mesos",
+	observedPaths = append([]string{"/etc/mesos", "/etc/mesos-master", "/etc/mesos-slave", "/etc/default/mesos",
 		"/etc/default/mesos-master", "/etc/default/mesos-slave", "/etc/default/marathon", "/etc/banner",
-		"/etc/foreign.conf", "/etc/other.conf", "/opt/site", zooCfg, proxyCfg}
+		"/etc/other.conf", "/opt/site", teamsDir, volumesDir, removedDir + "/volumes", zooCfg, proxyCfg},
+		foreignFiles...)
 	daemons = []string{"zookeeper", "mesos-master", "mesos-slave", "marathon", "metronome", "haproxy"}
 )
 
@@ -103,13 +128,15 @@ type key struct{ kind, of, name string }
 
 // Kinds of keys.
 const (
-	fileOf  = "file"  // the content
-	flagOf  = "flag"  // on the command line of the host's Mesos daemon
-	pidOf   = "pid"   // of a service
-	appOf   = "app"   // a field of the definition; the app is platform/name
-	taskOf  = "task"  // the agent that runs a task of an app
-	jobOf   = "job"   // command and schedule
-	routeOf = "route" // the app that answers under a name
+	fileOf   = "file"   // the content
+	flagOf   = "flag"   // on the command line of the host's Mesos daemon
+	pidOf    = "pid"    // of a service
+	appOf    = "app"    // a field of the definition; the app is platform/name
+	taskOf   = "task"   // the agent that runs a task of an app
+	jobOf    = "job"    // command and schedule
+	routeOf  = "route"  // the app that answers under a name
+	oddOf    = "odd"    // the settings of a service or an app that no step declares, one a line
+	accessOf = "access" // of a door
 )
 
 func (k key) String() string { return k.kind + " " + k.name + " of " + k.of }
@@ -158,19 +185,29 @@ var serverAddress = regexp.MustCompile(`\d+\.\d+\.\d+\.\d+:\d+`)
 // observe looks at a world without clusterform. What a stopped daemon knows stays as it was last
 // seen.
 func observe(w world, last snapshot) snapshot {
-	out := snapshot{}
+	out := last.where(func(k key) bool { return k.kind == oddOf && slices.Contains(hosts, k.of) })
+	for _, d := range doors {
+		out[d.key()] = string(d.probe(w))
+	}
 	for _, h := range hosts {
 		files, processes := w.inspect(h)
+		if h == "m1" { // the proxy "edge" installs the package, and doesn't use its service
+			delete(processes, "haproxy")
+		}
 		for path, content := range files {
 			out.addFile(h, path, content)
 		}
 		for service, p := range processes {
 			out[key{pidOf, h, service}] = p.pid
+			out[key{oddOf, h, service}] = p.odd(service)
 		}
 		for _, arg := range processes[mesosDaemon(h)].args {
 			name, value, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
 			if name == "attributes" { // there is only one
 				name, value, _ = strings.Cut("attributes/"+value, ":")
+			}
+			if name == "resources" {
+				value = set(strings.Split(value, ";"))
 			}
 			out[key{flagOf, h, name}] = cmp.Or(value, "true")
 		}
@@ -227,6 +264,10 @@ func (s snapshot) addApp(at site, name string, a marathonApp) {
 	s[key{appOf, name, "version"}] = a.Env["VERSION"]
 	s[key{appOf, name, "instances"}] = strconv.Itoa(a.Instances)
 	s[key{appOf, name, "owner"}] = a.Labels["clusterform"]
+	if a.ID == "/admin" || a.ID == "/legacy" {
+		s[key{oddOf, name, "definition"}] = a.odd()
+		s[key{oddOf, name, "port"}] = fmt.Sprint("port ", a.PortDefinitions[0].Port)
+	}
 	if mem := a.ResourceLimits.Mem; mem > 0 {
 		s[key{appOf, name, "limits"}] = fmt.Sprint(mem)
 	}
@@ -250,6 +291,7 @@ type marathonApp struct {
 	Env, Labels             map[string]string
 	Instances, TasksHealthy int
 	ResourceLimits          struct{ Mem float64 }
+	PortDefinitions         []struct{ Port int }
 	Deployments             []struct{}
 	Tasks                   []struct {
 		ID, Host string
@@ -273,14 +315,17 @@ func get(w world, url string, into any) bool {
 	return status == http.StatusOK && json.Unmarshal(answer, into) == nil
 }
 
-// archiveOf returns an archive with one file, whose content is its name.
-func archiveOf(name string) []byte {
+// archiveOf returns an archive with one file, and its directory if it has one.
+func archiveOf(name, content string) []byte {
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)
 	a := tar.NewWriter(z)
 	// Writing to memory doesn't fail.
-	_ = a.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(name))})
-	_, _ = io.WriteString(a, name)
+	if dir, _ := filepath.Split(name); dir != "" {
+		_ = a.WriteHeader(&tar.Header{Name: dir, Mode: 0o755, Typeflag: tar.TypeDir})
+	}
+	_ = a.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(content))})
+	_, _ = io.WriteString(a, content)
 	_, _ = a.Close(), z.Close()
 	return b.Bytes()
 }
@@ -291,7 +336,7 @@ func writeArchives(t *testing.T) (paths []string) {
 	for n := range releases {
 		name := fmt.Sprint("release-", n)
 		paths = append(paths, filepath.Join(dir, name+".tar.gz"))
-		if err := os.WriteFile(paths[n], archiveOf(name), 0o644); err != nil {
+		if err := os.WriteFile(paths[n], archiveOf(name, name), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}

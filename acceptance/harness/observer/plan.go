@@ -131,7 +131,7 @@ func (c change) namesField(d Difference) bool {
 }
 
 func (l delta) isField(name string) bool {
-	return l.Field == name || strings.HasSuffix(l.Field, "."+name)
+	return l.Field == name || strings.HasSuffix(l.Field, "."+name) || strings.HasSuffix(l.Field, "/"+name)
 }
 
 // isAbout reports whether the change's action and deltas speak of the thing.

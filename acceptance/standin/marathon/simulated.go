@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"strings"
 
@@ -91,6 +92,13 @@ func (s Simulated) Tell(text []byte) (calls [][]byte) {
 		calls = append(calls, c)
 	}
 	return calls
+}
+
+// Copy returns what the instance has stored.
+func (s Simulated) Copy() map[string]string {
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
+	return maps.Clone(s.m.zk.(stored))
 }
 
 // Stop ends the instance. Its timers may still fire, but change nothing that others see.
