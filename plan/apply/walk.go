@@ -351,6 +351,9 @@ func verify(ctx context.Context, l plan.Lane, items []*planner.Item, r *batchRes
 		claim := it.Spec.Claim()
 		c := it.Compare(plan.Input{Facts: got.Facts, Owned: &claim})
 		r.clusters[i] = c.Cluster
+		if it.Change.Action == plan.Forget && len(it.Change.Ops) == 0 { // the reason may be on another lane
+			continue
+		}
 		if c.IsChange() && c.Action != plan.Forget || c.Problem != "" {
 			r.verdicts[i] = unconverged(c)
 			if c.DiagnosticQuery == nil || r.outcomes[i].Output != "" {

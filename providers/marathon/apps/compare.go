@@ -113,6 +113,10 @@ func (m *Marathons) declares(a App) bool {
 // another address. A version is the millisecond of an app's last change, so it identifies the app.
 func (a App) declaredElsewhere(s shown, lanes map[string]plan.Facts) bool {
 	for _, other := range a.seen.named(a.id) {
+		// Blocks that install Marathon never share one, and a move changes both sides at the same moment.
+		if a.Scheduler != nil && other.Scheduler != nil && a.Platform.Name != other.Platform.Name {
+			continue
+		}
 		for _, facts := range lanes {
 			there, _, _ := other.read(facts)
 			if other.Platform.Name != a.was && there.def != nil && there.Version == s.Version {
