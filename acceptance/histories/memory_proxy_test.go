@@ -54,7 +54,7 @@ func (m *machine) follow() {
 	m.readPlatforms()
 	c := table.Compiler{App: m.edge.app}
 	text := []byte(m.Files[table.ConfigDir+"/"+table.TableFile].Content)
-	status := table.Status{At: time.Now(), Guards: true, Table: table.Digest(text)}
+	status := table.Status{At: time.Now(), Table: table.Digest(text)}
 	var declared table.Table
 	// A run may not have written these files yet.
 	_ = json.Unmarshal(text, &declared)
