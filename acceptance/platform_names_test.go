@@ -22,6 +22,7 @@ var seenOnHosts = map[string]string{
 	"providers/source/recognise.go":       "adopt finds where their programs came from",
 	"providers/app/variables.go":          "apps keep the variables of Marathon on other platforms",
 	"providers/linux/users.go":            "a task names its app in its environment",
+	"providers/proxy/table/traefik.go":    "a label of Traefik has the name of Marathon",
 	"providers/mesos/daemon/preflight.go": "the package of Marathon reads a file of Mesos",
 
 	"providers/kubernetes/workloads/translate.go": "a CronJob has a concurrencyPolicy too",

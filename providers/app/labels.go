@@ -140,7 +140,7 @@ func labelFindings(whole providers.Body) (out []Finding) {
 			say(Differs, "labels", "A proxy block applies %s to the route block on every platform; other proxies "+
 				"don't. Keep these labels.", strings.Join(l.Used, ", "))
 		}
-		if !l.ForMarathonLB() || l.DisabledBy != "" {
+		if !l.AsksForRoute() || l.DisabledBy != "" {
 			continue
 		}
 		var route table.Route

@@ -218,7 +218,7 @@ func (g routing) unfollowed(e declaredPort, reached bool) diag.List {
 	case reached && r.NeedsFollower():
 		return diag.Warnf(r.Range, "Route is served in part", "The module discovery knows only host and path. "+
 			"Declare a proxy block that follows %s.", e.platform)
-	case reached || len(g.routers)+len(g.proxies) == 0 && (!r.NeedsFollower() || e.read().ForMarathonLB()):
+	case reached || len(g.routers)+len(g.proxies) == 0 && (!r.NeedsFollower() || e.read().AsksForRoute()):
 		return nil // another tool may read its labels
 	case !r.Host.Set:
 		address = "the port " + strconv.Itoa(r.Listen.V)

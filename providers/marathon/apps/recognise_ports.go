@@ -104,7 +104,7 @@ func labelNotes(a feed.App, blocks int) (notes []string) {
 		case l.DisabledBy != "":
 		case err != nil:
 			notes = append(notes, fmt.Sprintf("A proxy block doesn't serve the port with the index %d: %v.", i, err))
-		case l.ForMarathonLB() && len(l.Addresses()) > 0 && (i >= blocks || len(l.Paths) > 1):
+		case l.AsksForRoute() && len(l.Addresses()) > 0 && (i >= blocks || len(l.Paths) > 1):
 			notes = append(notes, fmt.Sprintf("A proxy block serves %s from the labels. No route block has all "+
 				"of these addresses, so they may close when the app moves.", strings.Join(l.Addresses(), ", ")))
 		}
@@ -149,7 +149,7 @@ func readRoute(r *definition.Reader, a feed.App, index int, port string) (b prov
 	if len(route.Aliases.V) > 0 {
 		b.Set("aliases", cty.ListVal(providers.Map(route.Aliases.V, cty.StringVal)), r.At)
 	}
-	if l.ForMarathonLB() && l.Listen > 0 {
+	if l.AsksForRoute() && l.Listen > 0 {
 		b.Set("listen", cty.NumberIntVal(int64(l.Listen)), r.At)
 		if l.Login != nil {
 			b.Set("listen_without_login", cty.True, r.At)

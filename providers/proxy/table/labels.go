@@ -88,7 +88,7 @@ func (s Settings) ReadLabels(all map[string]string, index, servicePort int) Labe
 	traefik := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if strings.HasPrefix(name, LabelPrefix) {
-			l.readMarathonLB(name, all[name], index)
+			l.readHAProxy(name, all[name], index)
 		} else if IsLabel(name) {
 			traefik[name] = all[name]
 		}
@@ -107,7 +107,7 @@ func (s Settings) ignores(label string) bool {
 	})
 }
 
-func (l *Labels) readMarathonLB(name, value string, index int) {
+func (l *Labels) readHAProxy(name, value string, index int) {
 	setting := ""
 	if m := portLabel.FindStringSubmatch(name); m != nil {
 		if m[1] != strconv.Itoa(index) {
@@ -177,8 +177,8 @@ func number(v string) int {
 	return n
 }
 
-// ForMarathonLB reports whether the labels ask marathon-lb to serve the port.
-func (l Labels) ForMarathonLB() bool { return len(l.Groups)+len(l.Hosts) > 0 }
+// AsksForRoute reports whether the labels ask marathon-lb to serve the port.
+func (l Labels) AsksForRoute() bool { return len(l.Groups)+len(l.Hosts) > 0 }
 
 // Refusal says why no proxy can serve the port; the label may be the one that protects it.
 func (l Labels) Refusal() error {
@@ -196,7 +196,7 @@ func (s Settings) Exclusion(l Labels) error {
 	switch {
 	case l.DisabledBy != "":
 		return fmt.Errorf("the label %s switches it off", l.DisabledBy)
-	case !l.ForMarathonLB():
+	case !l.AsksForRoute():
 		return nil
 	case !s.InGroup(l.Groups) && l.Groups == nil:
 		return fmt.Errorf("its labels have a virtual host, but no %s", groupLabel)

@@ -41,10 +41,10 @@ var (
 		`http\.services\.[^.]+\.loadbalancer\.(server\.port|passHostHeader|(healthcheck|sticky)\..+)`)
 )
 
-// readTraefik follows readMarathonLB. An unknown label counts for all ports of its app.
+// readTraefik follows readHAProxy. An unknown label counts for all ports of its app.
 func (l *Labels) readTraefik(all map[string]string, index int) {
 	if value, set := all[traefikEnable]; set && !yes(value) && value != "1" {
-		if !l.ForMarathonLB() { // otherwise it only chooses between the two proxies
+		if !l.AsksForRoute() { // otherwise it only chooses between the two proxies
 			l.DisabledBy = traefikEnable
 			l.Used = append(l.Used, traefikEnable)
 		}
