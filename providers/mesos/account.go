@@ -113,7 +113,7 @@ func (m account) stock(s setting.Setting) bool {
 	case name == "zk":
 		return s.AnyValue || s.Raw == "--zk=zk://localhost:2181/mesos"
 	}
-	row, _ := release.Flags().Lookup(of, name, m.Version)
+	row := release.Flags().Flag(of, name, m.Version)
 	value, hasDefault := row.DefaultAt(m.Version)
 	return hasDefault && !declared && !s.AnyValue && value == s.Value
 }

@@ -127,6 +127,14 @@ func (t *Table) Lookup(c Component, name string, v *version.Version) (Flag, Find
 	return f, at
 }
 
+// Flag is Lookup without a finding, whose search for a similar name is slow.
+func (t *Table) Flag(c Component, name string, v *version.Version) (f Flag) {
+	if _, known := t.row(c, name); known {
+		f, _ = t.Lookup(c, name, v)
+	}
+	return f
+}
+
 func (t *Table) row(c Component, name string) (Flag, bool) {
 	if rows := t.byName[c][t.key(c, name)]; name != "" && len(rows) > 0 {
 		return t.flags[rows[0]], true

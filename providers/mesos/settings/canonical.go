@@ -26,7 +26,7 @@ var (
 // CanonicalFlag returns a flag in the form that all its spellings share. Each item of a list is a
 // setting. known is false if the value isn't.
 func CanonicalFlag(of release.Component, name, value string, known bool) setting.List {
-	row, _ := release.Flags().Lookup(of, name, nil)
+	row := release.Flags().Flag(of, name, nil)
 	name = cmp.Or(row.RenamedTo, row.Name, name)
 	flag := setting.Flag(name, strings.TrimSpace(value))
 	known = known && !strings.HasPrefix(flag.Value, "file://")
