@@ -150,3 +150,14 @@ func TestReplacedAgentNamesData(t *testing.T) {
 		t.Errorf("these need consent: %s", got)
 	}
 }
+
+func TestAgentLeavesTheHostOfAMaster(t *testing.T) {
+	w := newWorld(t)
+	w.walk(func(a args) { a["hosts"] = hostObject("m1") }, plan.Options{})
+	w.plant("m1", "/var/lib/mesos/volumes/roles/db/v1/table")
+	p, ds := w.plan(nil, plan.Options{})
+	text := conformance.Render(p)
+	if !ds.HasErrors() || !strings.Contains(text, "leaves behind /var/lib/mesos/volumes/roles/db/v1:") {
+		t.Errorf("%v\n%s", ds, text)
+	}
+}

@@ -271,8 +271,12 @@ func (r *hostResources) otherRoleOff(elects map[string]bool) {
 	}
 	off := map[release.Component]string{release.Master: daemon.MasterService, release.Agent: r.from.Layout().AgentService}
 	for _, comp := range []release.Component{release.Master, release.Agent} {
-		if r.roles[comp] != off[comp] {
-			r.shared.Disable("no_"+string(comp), off[comp], r.programs)
+		if r.roles[comp] == off[comp] {
+			continue
+		}
+		res := r.shared.Disable("no_"+string(comp), off[comp], r.programs)
+		if comp == release.Agent && r.roles[comp] == "" {
+			res.Spec = agent.Disabled{Service: res.Spec.(linux.Service)}
 		}
 	}
 	if !elects[r.node.Host.Name] {
