@@ -13,7 +13,7 @@ type Composite interface {
 	Removal(plan.Facts) (_ Consequences, found bool)
 }
 
-// Consequences are what a change does to the objects of a Composite; see the same fields of plan.Change.
+// Consequences are what a change does beyond its deltas; see the same fields of plan.Change.
 type Consequences struct {
 	Effects []plan.Effect
 	Finders []plan.EffectFinder

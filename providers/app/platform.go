@@ -233,8 +233,6 @@ type State struct {
 	Alone bool
 	// Replacing says that another app is removed as soon as this one is healthy.
 	Replacing bool
-	// CreationFinders find the effects of creating it.
-	CreationFinders []plan.EffectFinder
 	// History summarises the runs of a job.
 	History History
 	// Consequences are those of the goal Deploy.

@@ -57,7 +57,6 @@ func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final
 		return plan.Change{Action: plan.None, Problem: s.Impossible}, true
 	case !s.Exists:
 		c.Action, c.Notes = plan.Create, append(c.Notes, s.unchecked()...)
-		c.Finders = append(c.Finders, s.CreationFinders...)
 	default:
 		if len(s.Deltas) > 0 && in.Owned == nil && s.Owner == "" {
 			c.Why = []string{"it exists already, and this configuration takes it over"}

@@ -28,6 +28,11 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	a := App{Platform: p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: w.Hidden, implied: w.implied,
 		omitted: w.omitted, timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
 	a.agents, a.declared = agentsOf(in, s)
+	for _, v := range s.Volumes {
+		if v.Data.Set {
+			a.portable = append(a.portable, v.Host.V)
+		}
+	}
 	if ignoredResidency(w.Def, p.Version) {
 		w.Diags = append(w.Diags, diag.Warnf(in.Range, "Setting has no effect",
 			"Marathon %s silently ignores residency. Remove it, or set unreachableStrategy instead.", p.Version)...)

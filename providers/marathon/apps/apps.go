@@ -177,6 +177,8 @@ type App struct {
 	// it takes the place of a deployment that has failed.
 	restores string
 	fallback bool
+	// portable are the directories of the host that its tasks may leave behind.
+	portable []string
 }
 
 var _ app.App = App{}

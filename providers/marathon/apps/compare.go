@@ -139,14 +139,14 @@ func (m *Marathons) named(id string) (apps []App) {
 	return apps
 }
 
-// definition returns that of a declared app, nil if no block declares it.
-func (m *Marathons) definition(p Platform, id string) object {
+// app returns a declared app, the zero value if no block declares it.
+func (m *Marathons) app(p Platform, id string) App {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if url := p.API.Servers[0].URL + list + id; m.declared[url] == id {
-		return m.apps[url].def
+		return m.apps[url]
 	}
-	return nil
+	return App{}
 }
 
 // nested reports whether one of two apps would be in a group with the name of the other.
@@ -397,7 +397,9 @@ func (a App) Compare(in plan.Input) app.State {
 	out.Replacing = slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return !a.is(c) })
 	if !out.Exists { // or nothing is known of it
 		out.Deltas = a.differs(shown{}, in)
-		out.CreationFinders = []plan.EffectFinder{strayTasks{a}}
+		if why == "" {
+			out.Consequences.Finders = []plan.EffectFinder{strayTasks{a}}
+		}
 		return out
 	}
 	out.Owner = s.owner()

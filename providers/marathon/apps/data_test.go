@@ -115,3 +115,14 @@ func TestOneMarathonAtTwoAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestDrainsKnowDisposableDirectories(t *testing.T) {
+	var volume, b providers.Body
+	volume.SetText("host", "/srv/cache", "")
+	volume.SetText("data", "disposable", "")
+	b.Block("volume", volume, "/cache")
+	a := successor(t, b).Successor.(app.Resource).App.(App)
+	if got := (serving{a.Platform}).describe(a.def, nil, nil).Portable; fmt.Sprint(got) != "[/srv/cache]" {
+		t.Errorf("a drain may leave %q behind", got)
+	}
+}

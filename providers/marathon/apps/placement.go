@@ -238,7 +238,7 @@ func (a App) released(in plan.Input, all overview, port int) (n int) {
 			continue
 		}
 		has := number(def["instances"], 1)
-		switch want := a.seen.definition(a.Platform, id); {
+		switch want := a.seen.app(a.Platform, id).def; {
 		case want == nil && member(def, "labels")[ownerLabel] != member(a.def, "labels")[ownerLabel]:
 		case slices.Contains(hostPorts(want), port):
 			n += int(max(0, has-number(want["instances"], has)))

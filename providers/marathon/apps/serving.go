@@ -123,9 +123,10 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 	n := int(number(def["instances"], 1))
 	out := workload.App{
 		App: rollout.App{Name: id, Wanted: n}, Tasks: tasks, UsesAgentAPI: isPod(def),
-		Prefix: taskPrefix(id),
-		Room:   func(agents []agent) int { return room(agents, def, anyRole, n).tasks },
-		End:    App{Platform: s.Platform, id: id, def: def}.end,
+		Prefix:   taskPrefix(id),
+		Portable: s.seen.app(s.Platform, id).portable,
+		Room:     func(agents []agent) int { return room(agents, def, anyRole, n).tasks },
+		End:      App{Platform: s.Platform, id: id, def: def}.end,
 	}
 	if def["upgradeStrategy"] != nil {
 		out.Budget = n - keeps(def, n)

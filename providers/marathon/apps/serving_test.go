@@ -6,14 +6,13 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/marathon"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
 )
 
 func describedApps(t *testing.T, apps, pods string) []workload.App {
 	t.Helper()
-	s := serving{Platform{Handle: &marathon.Handle{}}}
+	s := serving{Platform{Handle: handle("1.10.26"), seen: &Marathons{}}}
 	answer := func(body string) steps.HTTPFact { return steps.HTTPFact{Status: 200, Body: []byte(body)} }
 	list, id, why := s.Apps(plan.Facts{s.ask(infoPath).Key(): answer(`{"frameworkId": "F"}`),
 		s.apps().Key(): answer(`{"apps": [` + apps + `]}`), s.pods().Key(): answer("[" + pods + "]")})

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -110,15 +112,18 @@ func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 		if len(dirs) == 0 || tasks[taskID{t.Framework.Value, t.ID.Value}].ended {
 			continue
 		}
-		name, bound := t.ID.Value, false
+		var app workload.App
+		bound := false
 		if d.window != nil && d.window.Apps != nil {
-			name, bound = d.window.Apps.Bound(q.Known, t.ID.Value, t.Agent.Value)
+			app, bound = d.window.Apps.Bound(q.Known, t.ID.Value, t.Agent.Value)
 		}
 		if bound && !q.Ends(plan.Tasks(lane)) {
 			continue
 		}
 		for _, dir := range dirs {
-			writers[dir] = append(writers[dir], name)
+			if !slices.Contains(providers.Map(app.Portable, path.Clean), path.Clean(dir)) {
+				writers[dir] = append(writers[dir], cmp.Or(app.Name, t.ID.Value))
+			}
 		}
 	}
 	for _, dir := range slices.Sorted(maps.Keys(writers)) {
@@ -126,7 +131,8 @@ func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: dir, Needs: plan.AllowDataLoss,
 				Detail: fmt.Sprintf("tasks of %s write there, and may start on another host without it",
 					diag.Listed(providers.SortedSet(writers[dir]), 5)),
-				Remedy: "Move the data first, or bind the app to a host that stays with a constraint."})
+				Remedy: "Move the data first, or bind the app to a host that stays with a constraint. " +
+					`If the app can do without the files, set data = "disposable" in its volume block.`})
 		}
 	}
 	return effects

@@ -116,19 +116,19 @@ func (n *census) cost(a App, moving map[string]Change) (cost rollout.AppCost, lo
 	return a.Cost(stopped, together, why), stopped > 0
 }
 
-// Bound returns the app of a task, or else its id. bound says that no other agent can take the task, so
+// Bound returns the app of a task, if it is known. bound says that no other agent can take the task, so
 // that it returns to its own.
-func (c *Cluster) Bound(lanes map[string]plan.Facts, task, agent string) (name string, bound bool) {
+func (c *Cluster) Bound(lanes map[string]plan.Facts, task, agent string) (_ App, bound bool) {
 	now := c.planned(lanes)
 	others := slices.DeleteFunc(slices.Clone(now.agents), func(g Agent) bool { return g.ID == agent })
 	alone := len(now.agents) == 1 && len(others) == 0
 	for _, a := range now.apps {
 		if a.Prefix != "" && strings.HasPrefix(task, a.Prefix) {
 			elsewhere := providers.Filter(a.Tasks, func(t Task) bool { return t.Agent != agent })
-			return a.Name, alone || a.Room != nil && now.noAgents == "" && a.Room(others) <= len(elsewhere)
+			return a, alone || a.Room != nil && now.noAgents == "" && a.Room(others) <= len(elsewhere)
 		}
 	}
-	return task, alone
+	return App{}, alone
 }
 
 // apiUsers names the apps and frameworks whose executors call the operator API of their agent: the

@@ -47,6 +47,8 @@ type App struct {
 	End func(task string) steps.Ask
 	// UsesAgentAPI says that its executors call the operator API of their agent, as those of pods do.
 	UsesAgentAPI bool
+	// Portable are the directories of the host that its block calls shared or disposable.
+	Portable []string
 
 	framework string // its id
 }
