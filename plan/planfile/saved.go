@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 
@@ -72,6 +73,7 @@ func (s *Outline) Options() plan.Options {
 func (s *Outline) Fingerprints() Fingerprints {
 	p := NewFingerprints(s.ConfigDigest)
 	p.Clusters = s.Clusters
+	p.lacksEffects = s.Program == ""
 	for _, it := range s.Items {
 		if it.Digest != "" {
 			p.Add(plan.Key(it.Addr, it.Lane), it.Digest, it.Risk, it.Effects)
@@ -88,6 +90,8 @@ type Fingerprints struct {
 	Risks  map[string]plan.Risk `json:"-"` // by key
 	// Effects are by key, too. They aren't in the digests: a plan that loses less isn't stale.
 	Effects map[string][]plan.Effect `json:"-"`
+	// lacksEffects is set for plans of the first releases.
+	lacksEffects bool
 	// clusterOf has Change.Cluster by key. Plans of the first releases lack it.
 	clusterOf map[string]string
 	// Clusters are by lane.
@@ -176,13 +180,26 @@ func ChangedSincePlanned(then, now Fingerprints) []string {
 		if _, ok := then.Items[k]; !ok {
 			out = append(out, k+": would change now too")
 		}
-		for _, e := range plan.Unannounced(then.Effects[k], now.Effects[k]) {
+		for _, e := range then.unannounced(k, now.Effects[k]) {
 			out = append(out, k+": now also "+e.Name())
 		}
 	}
 	sort.Strings(out)
 	if is, was := now.highest(), then.highest(); len(out) == 0 && is.Level > was.Level {
 		out = append(out, fmt.Sprintf("the highest risk: %s, where it was %s", is, was))
+	}
+	return out
+}
+
+// unannounced returns the losses of a change that p didn't show. That includes deletions that need no
+// consent: whoever reviewed p may have read that the data stays, or that there is none.
+func (p Fingerprints) unannounced(key string, now []plan.Effect) []plan.Effect {
+	out := plan.Unannounced(p.Effects[key], now)
+	for _, e := range now {
+		same := func(shown plan.Effect) bool { return shown.Name() == e.Name() }
+		if e.Kind == plan.Deletes && e.Needs == "" && !p.lacksEffects && !slices.ContainsFunc(p.Effects[key], same) {
+			out = append(out, e)
+		}
 	}
 	return out
 }
