@@ -43,6 +43,8 @@ func TestTwoConfigurationsWithOneDefaultName(t *testing.T) {
 		"a name":                   {first: shop, second: blog, declares: "x", named: true},
 		"consent":                  {first: shop, second: blog, declares: "x", o: Options{Allow: []string{"takeover"}}},
 		"destroy":                  {first: shop, second: blog, declares: "x", o: Options{Destroy: true}, refused: true},
+		"a copy destroys":          {first: shop, second: blog, declares: "a b c", o: Options{Destroy: true}, refused: true},
+		"a clone destroys":         {first: checkout, second: clone, declares: "a b c", o: Options{Destroy: true}},
 		"rollback":                 {first: shop, second: blog, declares: "x", o: Options{Rollback: true}, refused: true},
 		"no record, an edit":       {second: shop, declares: "a b x"},
 		"no record, removals":      {second: shop, declares: "a"},
@@ -61,4 +63,15 @@ func TestTwoConfigurationsWithOneDefaultName(t *testing.T) {
 			t.Errorf("%s: the refusal is %v", name, ds)
 		}
 	}
+
+	w := newWorld("h")
+	mustWalk(t, mustMake(t, declare(shop, "a"), w, Options{}), w)
+	mustWalk(t, mustMake(t, declare(blog, "a x"), w, Options{}), w)
+	for from, names := range map[Origin]string{shop: "a", blog: "x"} {
+		if _, ds := planner.Make(t.Context(), declare(from, names), w, Options{}); !ds.HasErrors() {
+			t.Errorf("after runs of both, %s removes the other's work", from.Path)
+		}
+	}
+	mustWalk(t, mustMake(t, declare(blog, "x"), w, Options{Allow: []string{"takeover"}}), w)
+	mustMake(t, declare(blog, "y"), w, Options{})
 }

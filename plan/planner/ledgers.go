@@ -180,7 +180,7 @@ func (p *Plan) NextLedger(lane string) (next *ledger.Ledger, final map[string]pl
 		}
 	}
 	if p.declared.Origin != nil {
-		next.Origin = p.declared.Origin()
+		next.Origin = p.nextOrigin(lane)
 	}
 	// A host that leaves keeps its list: until the run has ended well, it may be the only index.
 	if _, stays := p.declared.Members[lane]; stays && !p.Options.Rollback && !p.Options.Destroy {

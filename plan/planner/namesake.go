@@ -16,15 +16,15 @@ import (
 
 // namesakes refuses a configuration without a name if its ledgers list the work of another one.
 func (p *Plan) namesakes() diag.List {
-	if !p.declared.Unnamed || p.declared.Origin == nil || slices.Contains(p.Options.Allow, plan.AllowTakeover) {
+	if !p.mayHaveNamesake() {
 		return nil
 	}
 	o := p.overlap()
 	var things []string
 	var last *ledger.Ledger
-	for _, lane := range slices.Sorted(maps.Keys(o.undeclared)) {
+	for _, lane := range slices.Sorted(maps.Keys(o.atRisk)) {
 		if l := p.Read.Ledgers[lane]; o.isForeign(l.Origin, p.declared.Origin()) {
-			things = append(things, o.undeclared[lane]...)
+			things = append(things, o.atRisk[lane]...)
 			last = l
 		}
 	}
@@ -33,17 +33,42 @@ func (p *Plan) namesakes() diag.List {
 	}
 	slices.Sort(things)
 	return diag.List{{Kind: diag.Refused, Summary: "Another configuration may have this name",
-		Detail: fmt.Sprintf("This configuration has no name, so it is called %q after its directory. The last run "+
-			"under that name, by %s, seems to come from another directory or repository. It owns resources that "+
-			"this configuration doesn't declare and would remove: %s. Nothing was changed.\n\n"+
+		Detail: fmt.Sprintf("This configuration has no name, so it is called %q after its directory. Earlier runs "+
+			"under that name, the last by %s, seem to come from another directory or repository. They own resources "+
+			"that this run could remove: %s. Nothing was changed.\n\n"+
 			"If they are two configurations, give this one its own name:\n\nclusterform {\n  name = \"…\"\n}\n\n"+
 			"If they are the same, set name = %[1]q, or add -allow=takeover for one run.",
 			p.Name, cmp.Or(last.By, "an unknown user"), diag.Listed(things, listedEffects))}}
 }
 
+func (p *Plan) mayHaveNamesake() bool {
+	return p.declared.Unnamed && p.declared.Origin != nil && !slices.Contains(p.Options.Allow, plan.AllowTakeover)
+}
+
+// severalOrigins is recorded once two origins have written a ledger. It differs from both, so a run that
+// removes nothing doesn't earn the right to remove something later.
+var severalOrigins = plan.Origin{Path: "several"}
+
+// nextOrigin returns the origin that a run records on a lane.
+func (p *Plan) nextOrigin(lane string) plan.Origin {
+	own := p.declared.Origin()
+	if p.mayHaveNamesake() && p.ownsOn(lane) && originsDiffer(p.Read.Ledgers[lane].Origin, own) {
+		return severalOrigins
+	}
+	return own
+}
+
+// originsDiffer reports whether two origins certainly aren't the same.
+func originsDiffer(recorded, own plan.Origin) bool {
+	if recorded.Repository != "" && own.Repository != "" {
+		return recorded.Repository != own.Repository
+	}
+	return recorded.Path != "" && recorded.Path != own.Path
+}
+
 // overlap compares the objects in all ledgers with the declared ones.
 type overlap struct {
-	undeclared           map[string][]string // in words, by lane
+	atRisk               map[string][]string // in words, by lane
 	kept, removed, added int
 }
 
@@ -54,7 +79,7 @@ func (p *Plan) overlap() overlap {
 		}
 		return claimKey{lane, c.Kind, c.ID}
 	}
-	o := overlap{undeclared: map[string][]string{}}
+	o := overlap{atRisk: map[string][]string{}}
 	if !slices.ContainsFunc(p.Read.Lanes, p.ownsOn) {
 		return o
 	}
@@ -66,12 +91,15 @@ func (p *Plan) overlap() overlap {
 	}
 	for lane, l := range p.Read.Ledgers {
 		for _, e := range l.Owned {
-			if declared[keyOf(lane, e.Claim)] {
+			isDeclared := declared[keyOf(lane, e.Claim)]
+			if isDeclared {
 				o.kept++
-				continue
+			} else {
+				o.removed++
 			}
-			o.removed++
-			o.undeclared[lane] = append(o.undeclared[lane], fmt.Sprintf("the %s %s on %s", e.Kind, e.ID, lane))
+			if !isDeclared || p.Options.Destroy || p.Options.Rollback {
+				o.atRisk[lane] = append(o.atRisk[lane], fmt.Sprintf("the %s %s on %s", e.Kind, e.ID, lane))
+			}
 		}
 	}
 	o.added = len(declared) - o.kept
@@ -87,11 +115,9 @@ func (p *Plan) ownsOn(lane string) bool {
 // can't tell, the contents decide: another configuration has its own objects, and lacks many of these.
 func (o overlap) isForeign(recorded, own plan.Origin) bool {
 	switch {
-	case recorded.Repository != "" && own.Repository != "":
-		return recorded.Repository != own.Repository
-	case recorded.Path != "" && recorded.Path != own.Path:
+	case originsDiffer(recorded, own):
 		return true
-	case recorded.Workstation == own.Workstation:
+	case recorded.Repository != "" && own.Repository != "", recorded.Workstation == own.Workstation:
 		return false
 	}
 	return o.added > 0 && o.removed >= o.kept
