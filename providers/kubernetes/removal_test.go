@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/steps/kube"
@@ -139,5 +140,23 @@ manifest "all" {
 }`)
 	if len(ds) != 1 || ds[0].Summary != "Empty manifest" {
 		t.Error(ds)
+	}
+}
+
+func TestPolicyChangesWhileTheClaimGoes(t *testing.T) {
+	claim := stored(t, claimKind, "rows", "", "volumeName: disk")
+	volume := stored(t, volumeKind, "disk", "", "persistentVolumeReclaimPolicy: Retain")
+	f := plan.Facts{}
+	for namespace, o := range map[string]kube.Object{"shop": claim, "": volume} {
+		list := kube.List{Kind: o.Ref().Kind, Namespace: namespace, Optional: true}
+		f[list.Key()] = kube.Objects{ByName: map[string]kube.Object{o.Name(): o}}
+	}
+	for policy, want := range map[string]string{"Retain": "leaves behind:", "Delete": "deletes:data-loss"} {
+		text := secret.New(`{"spec": {"persistentVolumeReclaimPolicy": "` + policy + `"}}`)
+		q := &plan.Inquiry{Known: map[string]plan.Facts{"one": f},
+			Planned: []plan.Planned{{Resource: &plan.Resource{Spec: object{ref: volume.Ref(), text: text}}}}}
+		if e := (surroundings{q: q, lane: "one"}).released(claim, "")[0]; string(e.Kind)+":"+e.Needs != want {
+			t.Errorf("%s: %+v", policy, e)
+		}
 	}
 }

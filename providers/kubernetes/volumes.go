@@ -68,6 +68,10 @@ func (s surroundings) released(claim kube.Object, needs string) []plan.Effect {
 		return nil
 	}
 	policy := cmp.Or(s.whole("v1", "PersistentVolume", "")[name].Text(reclaimPolicy), "unknown")
+	if next := s.plannedPolicy(name); policy == "Retain" && next != "" && next != policy {
+		policy = next + " after this plan"
+		needs = plan.AllowDataLoss
+	}
 	e := plan.Effect{Kind: plan.LeavesBehind, Object: "the PersistentVolume " + name,
 		Detail: "the data of the claim " + claim.Name() + "; its reclaim policy is " + policy}
 	if policy != "Retain" {
@@ -75,6 +79,17 @@ func (s surroundings) released(claim kube.Object, needs string) []plan.Effect {
 		e.Needs = needs
 	}
 	return []plan.Effect{e}
+}
+
+// plannedPolicy returns the reclaim policy that the plan applies to a volume, "" for none. All lanes count,
+// because two blocks may name one cluster.
+func (s surroundings) plannedPolicy(volume string) string {
+	for _, p := range s.q.Planned {
+		if o, is := p.Spec.(object); is && o.ref.Kind.Name == "PersistentVolume" && o.ref.Name == volume {
+			return o.wanted(nil).Text(reclaimPolicy)
+		}
+	}
+	return ""
 }
 
 // data returns the effects of deleting a StatefulSet, a claim or a volume.
