@@ -333,8 +333,9 @@ func removeFile(c plan.Claim) plan.Spec {
 				return plan.NoChange()
 			}
 			return plan.Change{
-				Why: []string{"it is no longer declared; the " + string(was.Kind) + " that was there before is restored"},
-				Ops: []plan.Operation{steps.Copy{From: original.Path, To: c.ID, Backup: true}},
+				Why:     []string{"it is no longer declared; the " + string(was.Kind) + " that was there before is restored"},
+				Ops:     []plan.Operation{steps.Copy{From: original.Path, To: c.ID, Backup: true}},
+				Finders: []plan.EffectFinder{stillDeclared{path: c.ID}},
 			}
 		case have.Kind == steps.Absent:
 			if in, _ := (steps.Listing{Path: dir}).In(f); !in.Exists || len(in.Entries) > 0 {
@@ -348,7 +349,8 @@ func removeFile(c plan.Claim) plan.Spec {
 		case have.Kind == steps.Dir:
 			return providers.Stays("now there is a directory at this path")
 		}
-		return plan.Change{Ops: append([]plan.Operation{steps.Remove{Path: c.ID, Backup: true}}, empty...)}
+		return plan.Change{Ops: append([]plan.Operation{steps.Remove{Path: c.ID, Backup: true}}, empty...),
+			Finders: []plan.EffectFinder{stillDeclared{path: c.ID}}}
 	}
 	return r
 }

@@ -59,7 +59,8 @@ func removeSymlink(c plan.Claim) plan.Spec {
 		case have.Kind != steps.Symlink || have.Target != c.Data["target"]:
 			return providers.Stays("somebody else replaced it")
 		}
-		return plan.Change{Ops: []plan.Operation{steps.Remove{Path: c.ID}}}
+		return plan.Change{Ops: []plan.Operation{steps.Remove{Path: c.ID}},
+			Finders: []plan.EffectFinder{stillDeclared{path: c.ID}}}
 	}}
 }
 
