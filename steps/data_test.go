@@ -101,3 +101,52 @@ echo "$*" >>"$LOG"; echo packaged >"$ROOT/etc/declared"; echo packaged >"$ROOT/e
 		}
 	})
 }
+
+func TestOldFilesAmongThoseOfAnArchive(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh []string) {
+		h := newFakeHost(t, nil)
+		dir := h.root + "/www"
+		write := func(name, text string) {
+			h.write(t, name, text, 0o644)
+			if err := os.Chtimes(h.root+"/"+name, time.Time{}, time.Now().Add(-time.Hour)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		unpack := func(op Unpack) {
+			op.Archive = h.root + "/x.tgz"
+			if out, err := exec.Command("tar", "-czf", op.Archive, "-C", h.root+"/src", ".").CombinedOutput(); err != nil {
+				t.Fatalf("%v: %s", err, out)
+			}
+			must(t, h.do(t, sh, op))
+		}
+		added := func() string {
+			q := Search{Dir: dir, After: dir + "/" + TreeMark}
+			found, _ := q.In(h.ask(t, sh, q))
+			return strings.Join(found.Files, ",")
+		}
+		write("src/page", "1")
+		unpack(Unpack{Dir: dir, Anew: true, Mark: "1"})
+		write("www/a b/rows", "theirs")
+		if got := added(); got != dir+"/a b/rows" {
+			t.Errorf("added: %q", got)
+		}
+		write("src/page", "2")
+		write("src/a b/rows", "2")
+		unpack(Unpack{Dir: dir, Aside: h.root + "/aside"})
+		if got := names(t, h.root+"/aside") + ":" + mustRead(t, h.root+"/aside/a b/rows"); got != "a b:theirs" {
+			t.Errorf("copies: %q", got)
+		}
+	})
+}
+
+func TestSpellingsOfRecursiveRemoval(t *testing.T) {
+	h := newFakeHost(t, nil)
+	h.write(t, "srv/db/rows", "", 0o644)
+	for options, want := range map[string]bool{"-rf": true, "-f -R": true, "--force --recursive": true, "--force": false} {
+		h.write(t, "var/lib/dpkg/info/db.postrm", "rm "+options+" /srv/db\n", 0o644)
+		out, err := exec.Command("sh", "-c", Library("cf_purged")+"cf_root="+Quote(h.root)+"; cf_purged db").Output()
+		if err != nil || (string(out) == "directory /srv/db\n") != want {
+			t.Errorf("%s: %q, %v", options, out, err)
+		}
+	}
+}

@@ -417,12 +417,15 @@ type Unpack struct {
 	Owner, Group string
 	Mark         string
 	// Aside is, without Anew, a directory for copies of the files that the archive replaces. Files
-	// that are older than a TreeMark count as those of the previous archive, and get no copy.
+	// in TreeFiles that are older than the TreeMark are those of an earlier archive, and get no copy.
 	Aside string
 }
 
 // TreeMark is the name of a file in an unpacked archive that says which one it is.
 const TreeMark = ".clusterform-archive"
+
+// TreeFiles lists the paths that were unpacked there with Anew or Aside. Early releases didn't write it.
+const TreeFiles = TreeMark + ".files"
 
 func (o Unpack) Describe() string { return "unpack " + o.Archive }
 

@@ -97,7 +97,7 @@ func TestUnpackAnew(t *testing.T) {
 		}
 		is := func(version string) {
 			t.Helper()
-			if got := names(t, app); got != TreeMark+" bin "+version || mustRead(t, app+"/"+TreeMark) != version+"\n" || mustRead(t, app+"/bin/app") != version {
+			if got := names(t, app); got != TreeMark+" "+TreeFiles+" bin "+version || mustRead(t, app+"/"+TreeMark) != version+"\n" || mustRead(t, app+"/bin/app") != version {
 				t.Errorf("%s is not there, but %s", version, got)
 			}
 			if f, _ := (File{Path: app + "/bin/app"}).In(ask(t, sh, File{Path: app + "/bin/app"}).Facts); f.Owner != "daemon" {

@@ -15,7 +15,7 @@ type Search struct {
 	Dir   string
 	Depth int
 	// After limits it to files that arrived or changed after this one, if this one exists. Python's
-	// caches don't count then.
+	// caches don't count then. If it is a TreeMark, files that its TreeFiles lacks count too.
 	After string
 	// Local finds nothing on a network file system.
 	Local bool
@@ -54,6 +54,7 @@ func (r *reader) compileSearches() {
 				found.Files = append(found.Files, q.Dir)
 			}
 			slices.Sort(found.Files)
+			found.Files = slices.Compact(found.Files)
 			out.Facts[q.Key()] = found
 			return nil
 		})

@@ -110,11 +110,10 @@ func (s Archive) Diff(in plan.Input) plan.Change {
 		}
 		return c
 	}
-	unpack := steps.Unpack{Archive: tmp, Dir: s.Dir, Strip: s.Strip}
+	unpack := steps.Unpack{Archive: tmp, Dir: s.Dir, Strip: s.Strip, Aside: s.aside()}
 	if dir.Kind == steps.Absent {
 		c.Ops = append(c.Ops, makeParents(s.Dir))
 	} else {
-		unpack.Aside = s.aside()
 		c.Finders = []plan.EffectFinder{overlay{s}}
 	}
 	c.Ops = append(c.Ops, unpack)
@@ -144,7 +143,8 @@ func archiveSuffix(name string) string {
 // else the marker only.
 func removeArchive(c plan.Claim) plan.Spec {
 	mark := steps.File{Path: c.ID + "/" + steps.TreeMark}
-	asks := []plan.Query{mark}
+	list := steps.File{Path: c.ID + "/" + steps.TreeFiles}
+	asks := []plan.Query{mark, list}
 	whole := c.Data["exclusive"] == "true" && !c.Adopted
 	if whole {
 		asks = append(asks, additions(c.ID), siblings(c.ID))
@@ -160,7 +160,10 @@ func removeArchive(c plan.Claim) plan.Spec {
 			return deletion{dir: c.ID}.change()
 		}
 		stays := providers.Stays("the directory may hold other things")
-		stays.Ops = []plan.Operation{steps.Remove{Path: mark.Path}}
+		if have, _ := list.In(f); have.Kind == steps.Regular {
+			stays.Ops = append(stays.Ops, steps.Remove{Path: list.Path})
+		}
+		stays.Ops = append(stays.Ops, steps.Remove{Path: mark.Path})
 		stays.Notes = []string{"what was unpacked into " + c.ID + " stays; an archive with exclusive = true is removed with its directory"}
 		return stays
 	}}

@@ -17,6 +17,23 @@ cf_search() {
   find "$cf_d" -mindepth "$cf_k" -maxdepth "$cf_k" | while IFS= read -r cf_o; do
     { find "$cf_o" -type f "$@" 2>/dev/null || [ $? -gt 128 ] || printf '%s\n' "$cf_o"; } | head -n 100
   done
+  # The files of a directory that was moved here keep all their times.
+  [ -f "$cf_a" ] && [ -r "$cf_a.files" ] || return 0
+  (cd -- "$cf_d" && find . -type f ! -name '*.py[co]' ! -name "${cf_a##*/}*" 2>/dev/null) |
+    cf_unlisted "$cf_a.files" | head -n 1000 | while IFS= read -r cf_o; do printf '%s\n' "$cf_d$cf_o"; done
+}
+
+# cf_unlisted LIST: the relative paths of the input that the file LIST lacks. It may be missing.
+cf_unlisted() {
+  CF_LIST=$1 awk 'BEGIN { while ((getline p <ENVIRON["CF_LIST"]) > 0) listed[p] }
+    { sub(/^\.\//, "") } !($0 in listed)'
+}
+
+# cf_list_files DIR: adds the relative paths of the input to the TreeFiles of DIR; see op.go.
+cf_list_files() {
+  set -- "$1/.clusterform-archive.files"
+  [ ! -L "$1" ] || rm -f -- "$1"
+  cf_o=$(cf_unlisted "$1") && (umask 077 && printf '%s\n' "$cf_o" >>"$1")
 }
 
 # cf_set_aside PATH TO
@@ -29,16 +46,21 @@ cf_set_aside() {
 # cf_unpack_over KIND ARCHIVE DIR STRIP ASIDE: as cf_unpack, but first copies the files that it
 # replaces to ASIDE; see Unpack in op.go. The copies of a killed run stay.
 cf_unpack_over() {
-  cf_l=$(cf_members "$1" "$2" | cut -d / -f "$(($4 + 1))-" | while IFS= read -r cf_o; do
-    # shellcheck disable=SC3013 # dash, bash and busybox have -nt
-    if [ -f "$3/$cf_o" ] && { cf_gone "$3/.clusterform-archive" || [ "$3/$cf_o" -nt "$3/.clusterform-archive" ]; }; then
-      printf '%s\n' "${cf_o#./}"
-    fi
-  done)
+  cf_k=$(cf_members "$1" "$2" | cut -d / -f "$(($4 + 1))-")
+  cf_l=$({
+    printf '%s\n' "$cf_k" | cf_unlisted "$3/.clusterform-archive.files"
+    printf '%s\n' "$cf_k" | while IFS= read -r cf_o; do
+      # shellcheck disable=SC3013 # dash, bash and busybox have -nt
+      if cf_gone "$3/.clusterform-archive" || [ "$3/$cf_o" -nt "$3/.clusterform-archive" ]; then
+        printf '%s\n' "${cf_o#./}"
+      fi
+    done
+  } | LC_ALL=C sort -u | while IFS= read -r cf_o; do [ ! -f "$3/$cf_o" ] || printf '%s\n' "$cf_o"; done)
   [ -z "$cf_l" ] || printf '%s\n' "$cf_l" | while IFS= read -r cf_a; do
     ! cf_gone "$5/$cf_a" || ( cf_copy "$3/$cf_a" "$5/$cf_a" ) || exit
   done || exit
   ( cf_unpack "$1" "$2" "$3" "$4" ) || exit
+  printf '%s\n' "$cf_k" | cf_list_files "$3" || exit
   [ -z "$cf_l" ] || printf '%s\n' "$cf_l" | while IFS= read -r cf_a; do
     cf_at=$5/$cf_a
     if cmp -s -- "$3/$cf_a" "$cf_at"; then

@@ -78,6 +78,7 @@ cf_unpack_anew() {
   if [ -d "$3" ] && cf_o=$(stat -c '%a %u:%g' -- "$3/."); then
     chown -- "${cf_o#* }" "$cf_t" && chmod "${cf_o% *}" -- "$cf_t" || cf_unpacked "its mode and owner cannot be set"
   fi
+  (cd -- "$cf_t" && find . -type f) | cf_list_files "$cf_t" || cf_unpacked "its files cannot be listed"
   printf %s "$7" >"$cf_t/.clusterform-archive" || cf_unpacked "the new one is not complete"
   [ -z "$6" ] || chown -hR -- "$6" "$cf_t" || cf_unpacked "its owner cannot be set"
   trap '' HUP INT TERM

@@ -206,7 +206,8 @@ cf_purged() {
   cf_p=$cf_root/var/lib/dpkg/info/$1
   shift
   cat -- "$cf_p.postrm" "$cf_p":*.postrm 2>/dev/null |
-    sed -n 's/#.*//; s/.*rm  *-[a-z]*[rR]\([^;&|]*\).*/\1/p' | tr -d "\"'" | tr '\t' ' ' | tr ' ' '\n' |
+    sed -n 's/#.*//; s/--recursive/-r/; s/.*rm\(  *-[a-z-]*\)*  *-[a-z]*[rR]\([^;&|]*\).*/\2/p' |
+    tr -d "\"'" | tr '\t' ' ' | tr ' ' '\n' |
     sed -n 's,/[*]*$,,; /^\/./p' | sort -u | while read -r cf_o; do
     [ -z "$(find "$cf_root$cf_o/" -type f "$@" 2>/dev/null | head -n 1)" ] || printf 'directory %s\n' "$cf_o"
   done
