@@ -143,7 +143,7 @@ func TestSpellingsOfRecursiveRemoval(t *testing.T) {
 	h := newFakeHost(t, nil)
 	h.write(t, "srv/db/rows", "", 0o644)
 	for options, want := range map[string]bool{"-rf": true, "-f -R": true, "--force --recursive": true, "--force": false} {
-		h.write(t, "var/lib/dpkg/info/db.postrm", "rm "+options+" /srv/db\n", 0o644)
+		h.write(t, "var/lib/dpkg/info/db.postrm", "rm "+options+" /srv/db; rm -r /none\n", 0o644)
 		out, err := exec.Command("sh", "-c", Library("cf_purged")+"cf_root="+Quote(h.root)+"; cf_purged db").Output()
 		if err != nil || (string(out) == "directory /srv/db\n") != want {
 			t.Errorf("%s: %q, %v", options, out, err)

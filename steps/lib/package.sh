@@ -205,8 +205,9 @@ cf_casualties() {
 cf_purged() {
   cf_p=$cf_root/var/lib/dpkg/info/$1
   shift
-  cat -- "$cf_p.postrm" "$cf_p":*.postrm 2>/dev/null |
-    sed -n 's/#.*//; s/--recursive/-r/; s/.*rm\(  *-[a-z-]*\)*  *-[a-z]*[rR]\([^;&|]*\).*/\2/p' |
+  # shellcheck disable=SC2020 # each of the three ends a command
+  cat -- "$cf_p.postrm" "$cf_p":*.postrm 2>/dev/null | sed 's/#.*//' | tr ';&|' '\n\n\n' |
+    sed -n 's/--recursive/-r/; s/.*rm\(  *-[a-z-]*\)*  *-[a-z]*[rR]//p' |
     tr -d "\"'" | tr '\t' ' ' | tr ' ' '\n' |
     sed -n 's,/[*]*$,,; /^\/./p' | sort -u | while read -r cf_o; do
     [ -z "$(find "$cf_root$cf_o/" -type f "$@" 2>/dev/null | head -n 1)" ] || printf 'directory %s\n' "$cf_o"
