@@ -7,6 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/steps"
@@ -153,9 +154,20 @@ func TestReplacedAgentNamesData(t *testing.T) {
 
 func TestAgentLeavesTheHostOfAMaster(t *testing.T) {
 	w := newWorld(t)
-	w.walk(func(a args) { a["hosts"] = hostObject("m1") }, plan.Options{})
+	planWith := func(agent string) (*planner.Plan, diag.List) {
+		res, _ := evaluate(t, nestedBlock("zookeeper", "main", args{"hosts": hostObject("m1")}),
+			nestedBlock("mesos", "prod",
+				args{"version": str(w.version), "zookeeper": "zookeeper.main", "allow_colocated": "true"},
+				nestedBlock("masters", "", args{"hosts": hostObject("m1")}),
+				nestedBlock("agents", "default", args{"hosts": hostObject(agent)})))
+		return planner.Make(t.Context(), res.Desired, w.hosts, plan.Options{})
+	}
+	first, _ := planWith("m1")
+	if _, ds := apply.Walk(t.Context(), first, w.hosts, apply.Options{}); ds.HasErrors() {
+		t.Fatal(ds)
+	}
 	w.plant("m1", "/var/lib/mesos/volumes/roles/db/v1/table")
-	p, ds := w.plan(nil, plan.Options{})
+	p, ds := planWith("a1")
 	text := conformance.Render(p)
 	if !ds.HasErrors() || !strings.Contains(text, "leaves behind /var/lib/mesos/volumes/roles/db/v1:") {
 		t.Errorf("%v\n%s", ds, text)

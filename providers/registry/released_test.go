@@ -46,7 +46,8 @@ func readsWhole(t *testing.T, release string, members, ofAgent, ofMaster int) {
 			t.Errorf("%s: %d owned, %d members, last rollout %v", name, len(l.Owned), len(l.Members), l.Last)
 		}
 		for addr, e := range l.Owned {
-			if f := removers[e.Kind]; f == nil || f(e.Claim) == nil {
+			// A command is only forgotten.
+			if f := removers[e.Kind]; e.Kind != "command" && (f == nil || f(e.Claim) == nil) {
 				t.Errorf("%s: nothing removes %s, a %s", name, addr, e.Kind)
 			}
 		}
