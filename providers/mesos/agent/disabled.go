@@ -21,3 +21,9 @@ func (d Disabled) Diff(in plan.Input) plan.Change {
 	c.Finders = append(c.Finders, strandedVolumes{workDir: workDir, why: "its agent stops"})
 	return c
 }
+
+// Edit keeps the wrapper around the edited service.
+func (d Disabled) Edit(edit func(*linux.Service)) plan.Spec {
+	edit(&d.Service)
+	return d
+}
