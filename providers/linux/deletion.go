@@ -77,7 +77,7 @@ func (d deletion) staysDeclared(q *plan.Inquiry) bool {
 // change removes the directory with its contents.
 func (d deletion) change() plan.Change {
 	c := plan.Change{Risk: plan.Risk{Level: plan.Irreversible}, Ends: deletes(d.dir),
-		Finders: []plan.EffectFinder{d, stillDeclared{path: d.dir, tree: true}},
+		Finders: []plan.EffectFinder{d, stillDeclared{path: d.dir, tree: true}, otherOwners{d.dir}},
 		Ops:     []plan.Operation{steps.Remove{Path: d.dir, Recursive: true}}}
 	if d.dir == dockerDir {
 		c.Finders = append(c.Finders, dockerVolumes{})
