@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -85,10 +86,33 @@ func (s strayTasks) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		answer, _ := a.ask(infoPath).In(f)
 		var info struct{ FrameworkID string }
 		_ = json.Unmarshal(answer.Body, &info) // without an answer, any id may be a former one
-		return a.Scheduler.Framework == t.Framework && info.FrameworkID != t.FrameworkID
+		return a.Scheduler.Framework == t.Framework && info.FrameworkID != t.FrameworkID && !s.hasOwner(q, w, t)
 	})
 	if len(hosts) == 0 {
 		return nil
 	}
 	return []plan.Effect{daemon.Forgotten("the running tasks of "+a.id, "Marathon no longer knows this app", hosts)}
+}
+
+// hasOwner reports whether another declared Marathon lists a task. Frameworks may share a name.
+func (s strayTasks) hasOwner(q *plan.Inquiry, w *daemon.Worker, t daemon.Task) bool {
+	id := ownerOfTask(t.ID).Tasks[0].ID
+	for _, r := range q.Declared {
+		service, _ := r.Spec.(daemon.Service)
+		other := service.Scheduler
+		if other == nil || other.Name == s.app.Scheduler.Name || !other.Runs(w, t) {
+			continue
+		}
+		listed := q.Once("workloads of "+r.Key(), func() any {
+			f, _ := q.Facts(r.Lane, other.Queries...)
+			listed, _ := other.Read(f) // one that doesn't answer lists nothing
+			return listed
+		}).([]census.Workload)
+		for _, app := range listed {
+			if slices.ContainsFunc(app.Tasks, func(known census.Task) bool { return known.ID == id }) {
+				return true
+			}
+		}
+	}
+	return false
 }

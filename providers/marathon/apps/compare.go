@@ -397,7 +397,7 @@ func (a App) Compare(in plan.Input) app.State {
 	out.Replacing = slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return !a.is(c) })
 	if !out.Exists { // or nothing is known of it
 		out.Deltas = a.differs(shown{}, in)
-		if why == "" {
+		if why == "" && !out.Replacing {
 			out.Consequences.Finders = []plan.EffectFinder{strayTasks{a}}
 		}
 		return out
