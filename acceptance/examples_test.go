@@ -141,9 +141,9 @@ mkdir -p /usr/lib/mesos/modules && touch /usr/lib/mesos/modules/libfixed_resourc
 	}
 }
 
-// ownDirectory matches the parent of a directory that the example logging declares. destroy
-// keeps it.
-var ownDirectory = regexp.MustCompile(`(?m)^/srv/log d .*\n`)
+// ownDirectory matches the logs of the example logging. They stay when the next example uses
+// another directory.
+var ownDirectory = regexp.MustCompile(`(?m)^/srv/log[ /].*\n`)
 
 func exampleHost(address string) string { return "h" + strings.ReplaceAll(address, ".", "-") }
 

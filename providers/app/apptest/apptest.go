@@ -169,7 +169,7 @@ func (s *suite) open() session {
 	}
 	d := res.Desired
 	d.Groups, d.Sequences = nil, nil
-	d.Resources = slices.DeleteFunc(d.Resources, func(r *plan.Resource) bool {
+	d.Resources = slices.DeleteFunc(slices.Clone(d.Resources), func(r *plan.Resource) bool {
 		r.Needs = []string{plan.Vacated(r.Addr)}
 		return r.Addr.Block() != s.kind+".x"
 	})
