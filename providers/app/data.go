@@ -49,6 +49,18 @@ func (m moving) declaredData() (effects []plan.Effect) {
 	return effects
 }
 
+// declaredData returns the effects of starting a job's runs on another platform.
+func (r JobResource) declaredData() (effects []plan.Effect) {
+	for _, v := range r.volumes {
+		if !v.ReadOnly.V && HoldsData(v.Host.V) {
+			e := leftOnHosts(v.Host.V)
+			e.Remedy = "If the job needs these files, copy them to the hosts of its new platform first."
+			effects = append(effects, e)
+		}
+	}
+	return effects
+}
+
 // Portable reports whether the app declares the data in a directory of the hosts as one of dataKinds.
 func (m moving) Portable(source string) bool {
 	return slices.ContainsFunc(m.volumes, func(v Volume) bool {

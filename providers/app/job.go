@@ -53,7 +53,8 @@ func (ks kinds) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansi
 		return providers.Expansion{}, ds
 	}
 	m := managed{kind: Jobs, id: claimID(s.Platform.V.ID, j.Name()), owner: in.World.Name, written: d}
-	r := resource(in, d.platform, JobResource{j, m, s.Schedule != nil && !s.Schedule.Concurrent.Or(true)})
+	alone := s.Schedule != nil && !s.Schedule.Concurrent.Or(true)
+	r := resource(in, d.platform, JobResource{Job: j, managed: m, alone: alone, volumes: s.Volumes})
 	s.guard(r)
 	return providers.Expansion{Resources: []*plan.Resource{r}}, ds
 }
@@ -62,7 +63,8 @@ func (ks kinds) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansi
 type JobResource struct {
 	Job Job
 	managed
-	alone bool // a run doesn't start while another is active
+	alone   bool // a run doesn't start while another is active
+	volumes []JobVolume
 }
 
 var (

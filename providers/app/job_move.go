@@ -70,6 +70,7 @@ func (r JobResource) takeOver(c plan.Change, in plan.Input) plan.Change {
 			Ops: []plan.Operation{quiet, old.Pause()}}}, c.Ops...)
 		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s; the schedule changes sides between two runs",
 			from, platformOf(r.id)))
+		c.Effects = append(c.Effects, r.declaredData()...)
 	}
 	return c
 }

@@ -1,0 +1,32 @@
+package app
+
+import (
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// idleJob exists, and has no runs.
+type idleJob struct{ Job }
+
+func (idleJob) Name() string             { return "report" }
+func (idleJob) Queries() []plan.Query    { return nil }
+func (idleJob) Pause() plan.Operation    { return nil }
+func (idleJob) Compare(plan.Input) State { return State{Asked: true, Exists: true} }
+
+func TestMovedJobNamesItsData(t *testing.T) {
+	volume := func(host string, readOnly bool) JobVolume {
+		return JobVolume{Host: providers.Attr[string]{V: host}, ReadOnly: providers.Attr[bool]{V: readOnly}}
+	}
+	job := JobResource{managed: managed{id: claimID("kubernetes.main", "report")},
+		volumes: []JobVolume{volume("/srv/in", true), volume("/srv/out", false), volume("/run/lock", false)}}
+	old := plan.Claim{ID: claimID("metronome.main", "report"),
+		Removal: &plan.Resource{Spec: JobResource{Job: idleJob{}}}}
+
+	c := job.takeOver(plan.Change{Action: plan.Create}, plan.Input{Predecessors: []plan.Claim{old}})
+	refused := plan.Options{}.RefusedEffects(c)
+	if len(refused) != 1 || refused[0].Object != "the data in /srv/out" {
+		t.Errorf("these need consent: %v", refused)
+	}
+}
