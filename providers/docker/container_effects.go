@@ -6,6 +6,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -20,6 +21,11 @@ type inspected struct {
 	Mounts              []mounted
 }
 
+// isTask reports whether Swarm or Mesos has started it.
+func (x inspected) isTask() bool {
+	return swarmTask.MatchString(x.Name) || strings.HasPrefix(x.Name, "mesos-")
+}
+
 type mounted struct {
 	Type, Name, Source, Destination string
 	RW                              bool
@@ -27,6 +33,11 @@ type mounted struct {
 
 // anonymous matches the names that Docker gives to volumes.
 var anonymous = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
+// HasUnnamedData reports whether Docker has chosen the name of a volume in a data root, and the volume has files.
+func HasUnnamedData(q *plan.Inquiry, lane, dataRoot, volume string) bool {
+	return anonymous.MatchString(volume) && hasFiles(q, lane, path.Join(dataRoot, "volumes", volume, "_data"))
+}
 
 // inspect prints an inspected in each line. It leaves out the variables, which may be secret.
 func (e *Engine) inspect() steps.Output {
@@ -70,8 +81,30 @@ func (x inspected) deletedVolumes(q *plan.Inquiry, lane string) (effects []plan.
 // Effects implements plan.EffectFinder for a restart that ends containers. The engine's clients account
 // for the tasks of Mesos and Swarm.
 func (r restart) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	return r.ending(q, lane, func(inspected) bool { return true })
+}
+
+// Interruption returns the finder of what a stop of the engine on a host does to single containers.
+func (e *Engine) Interruption(host string) plan.EffectFinder { return restart{e, host} }
+
+// liveRestart finds the containers that end despite live-restore: those of container blocks, and before
+// Docker 25 all of docker run --rm (moby/moby, pull request 46857).
+type liveRestart struct{ restart }
+
+func (r liveRestart) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	version := r.info("ServerVersion")
+	f, _ := q.Facts(lane, version)
+	first, _, _ := strings.Cut(output(version, f), ".")
+	major, _ := strconv.Atoi(first) // an unknown version counts as old
+	return r.ending(q, lane, func(x inspected) bool {
+		return x.AutoRemove && (major < 25 || r.clients[r.host][x.Name] != nil)
+	})
+}
+
+// ending returns the effects on the running containers that a restart ends.
+func (r restart) ending(q *plan.Inquiry, lane string, ends func(inspected) bool) []plan.Effect {
 	return r.containerEffects(q, lane, func(x inspected) []plan.Effect {
-		if !x.Running || swarmTask.MatchString(x.Name) || strings.HasPrefix(x.Name, "mesos-") {
+		if !x.Running || !ends(x) || x.isTask() {
 			return nil
 		}
 		effects := x.deletedVolumes(q, lane)

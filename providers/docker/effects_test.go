@@ -134,3 +134,28 @@ func TestContainersNameTheirData(t *testing.T) {
 	s.options.Maintenance = maintenance.Drain
 	s.plans(updated, "")
 }
+
+func TestLiveRestoreOfOldEngines(t *testing.T) {
+	s := newSite(t, engineWith(`daemon = { live-restore = true }`))
+	s.write("/srv/volume/table", "1")
+	s.prints(plainEngine.inspect(), `{"Name":"/import","Running":true,"AutoRemove":true,"Mounts":[{"Name":"`+
+		strings.Repeat("0", 64)+`","Source":"/srv/volume","Destination":"/data"}]}`)
+	for version, want := range map[string]string{
+		"20.10.24": "deletes the data in /data of the container import", "26.1.5": "",
+	} {
+		s.prints(plainEngine.info("ServerVersion"), version)
+		s.plans(engineWith(`daemon = { live-restore = true, debug = true }`), want)
+	}
+}
+
+func TestStorageDriver(t *testing.T) {
+	s := newSite(t, engineWith(""))
+	s.prints(plainEngine.info("Driver"), "overlay2\n")
+	s.plans(engineWith(`daemon = { storage-driver = "zfs" }`), "")
+	s.prints(plainEngine.inspect(), `{"Name":"/wiki"}`)
+	s.plans(engineWith(`daemon = { storage-driver = "overlay2" }`), "")
+	for _, body := range []string{`daemon = { storage-driver = "zfs" }`, `options = ["--storage-driver=vfs"]`,
+		`daemon = { features = { containerd-snapshotter = true } }`} {
+		s.plans(engineWith(body), "leaves behind the container wiki")
+	}
+}

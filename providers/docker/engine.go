@@ -140,6 +140,11 @@ func (e *Engine) query(arguments string) string {
 	return fmt.Sprintf("%s && %s %s", e.running(), e.client(), arguments)
 }
 
+// info prints a field of docker info.
+func (e *Engine) info(field string) steps.Output {
+	return steps.Output{Script: e.query("info --format '{{." + field + "}}'")}
+}
+
 func (e *Engine) running() string {
 	return "{ [ ! -d /run/systemd/system ] || systemctl is-active --quiet " + e.service + "; }"
 }
@@ -160,9 +165,7 @@ type restart struct {
 
 // live asks whether the running engine has live-restore. The restart that switches it on still ends
 // containers.
-func (r restart) live() steps.Output {
-	return steps.Output{Script: r.query("info --format '{{.LiveRestoreEnabled}}'")}
-}
+func (r restart) live() steps.Output { return r.info("LiveRestoreEnabled") }
 
 func (r restart) Queries() (qs []plan.Query) {
 	if r.LiveRestore {
@@ -190,10 +193,12 @@ func (r restart) Weigh(c *plan.Change, in plan.Input) {
 		}
 	}
 	if have.Loaded && (r.settings != nil || r.dropIn != nil) {
-		c.Finders = append(c.Finders, relocation{r.Engine})
+		c.Finders = append(c.Finders, relocation{r.Engine}, driverChange{r.Engine})
 	}
 	if ends {
 		c.Finders = append(c.Finders, r)
+	} else if have.Running() {
+		c.Finders = append(c.Finders, liveRestart{r})
 	}
 	listed, _ := steps.Output{Script: r.check().Command}.In(in.Facts)
 	others := slices.DeleteFunc(strings.Fields(string(listed.Stdout)), func(n string) bool {

@@ -25,9 +25,8 @@ var (
 type root struct{ dir, remap string }
 
 // rootOf returns the root of an engine with these settings.
-func rootOf(settings ...string) root {
+func rootOf(text string) root {
 	r := root{dir: defaultRoot}
-	text := strings.Join(settings, " ")
 	if m := rootSetting.FindStringSubmatch(text); m != nil {
 		r.dir = path.Clean(m[1])
 	}
@@ -77,18 +76,24 @@ func (r relocation) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if q.Rollback { // it returns to the root that was left behind
 		return nil
 	}
-	command := steps.Output{Script: r.commandLine()}
+	now, next := r.allSettings(q, lane)
+	return rootOf(now).leftFor(rootOf(next), q, lane)
+}
+
+// allSettings returns daemon.json with the command line, as they are and as the plan leaves them.
+func (e *Engine) allSettings(q *plan.Inquiry, lane string) (now, next string) {
+	command := steps.Output{Script: e.commandLine()}
 	f, _ := q.Facts(lane, command, settingsText)
 	file := output(settingsText, f)
 	line := output(command, f)
-	now := rootOf(file, line)
-	if r.settings != nil {
-		file = string(r.settings.Content)
+	now = file + " " + line
+	if e.settings != nil {
+		file = string(e.settings.Content)
 	}
-	if r.dropIn != nil {
-		line = string(r.dropIn.Content)
+	if e.dropIn != nil {
+		line = string(e.dropIn.Content)
 	}
-	return now.leftFor(rootOf(file, line), q, lane)
+	return now, file + " " + line
 }
 
 func output(q steps.Output, f plan.Facts) string {

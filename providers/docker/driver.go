@@ -1,0 +1,56 @@
+package docker
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// These match a setting in daemon.json, on a command line and in a unit.
+var (
+	driverSetting      = regexp.MustCompile(`(?:"storage-driver"\s*:\s*"|(?:--storage-driver| -s)[= ])([^"\s]+)`)
+	snapshotterSetting = regexp.MustCompile(`containerd-snapshotter(?:"\s*:\s*|=)true`)
+)
+
+// defaultSnapshotter is the driver of an engine that keeps its images in containerd.
+const defaultSnapshotter = "overlayfs"
+
+// driverOf returns the storage driver that settings choose, "" if the engine chooses.
+func driverOf(settings string) string {
+	if m := driverSetting.FindStringSubmatch(settings); m != nil {
+		return m[1]
+	}
+	if snapshotterSetting.MatchString(settings) {
+		return defaultSnapshotter
+	}
+	return ""
+}
+
+// driverChange finds the containers that an engine no longer sees: each storage driver has its own.
+type driverChange struct{ *Engine }
+
+func (d driverChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	if q.Rollback { // it returns to the containers that were left behind
+		return nil
+	}
+	now, next := d.allSettings(q, lane)
+	driver := driverOf(next)
+	if driver == driverOf(now) {
+		return nil
+	}
+	f, _ := q.Facts(lane, d.info("Driver"))
+	running := strings.TrimSpace(output(d.info("Driver"), f))
+	// Without a setting, the engine keeps the driver whose directory it finds, except for these.
+	if driver == running || driver == "" && running != "vfs" && running != defaultSnapshotter {
+		return nil
+	}
+	return d.containerEffects(q, lane, func(x inspected) []plan.Effect {
+		if x.AutoRemove || x.isTask() { // no restart keeps their files
+			return nil
+		}
+		return []plan.Effect{{Kind: plan.LeavesBehind, Object: "the container " + x.Name, Needs: plan.AllowDataLoss,
+			Detail: "with another storage driver, the engine starts without its containers and images",
+			Remedy: "Keep the driver " + running + ", or save the containers and images first."}}
+	})
+}
