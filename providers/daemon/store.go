@@ -40,6 +40,8 @@ type Store struct {
 	// arrival of the data; run identifies the attempt. Started follow the start of all members.
 	Stopped, Started []plan.Operation
 	Replaced         func(run string) []plan.Operation
+	// Interrupts find what else is lost when a restore stops the service.
+	Interrupts []plan.EffectFinder
 	// Instead has the keys of resources whose work these operations do. A restore leaves them alone.
 	Instead []string
 	// Membership selects resources that only say who the members are. A restore also applies them on installed

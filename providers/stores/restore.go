@@ -247,6 +247,7 @@ func (e estate) surround(configuration string, service *plan.Resource, s daemon.
 	var store *daemon.Store
 	if e.replaces(s) {
 		store = e.located(service, s.Store)
+		cost.Finders = store.Interrupts
 		// Without a group, its failure leaves the running member alone.
 		seq.add("unpack", e.unpack(store, own(configuration, "restore-"+s.Name+".tar.gz")), unpacked).Group = ""
 		seq.add("stop", stop(s.Name, cost, store.Stopped, steps.WriteFile{Path: mark, Mode: 0o600}), stopped, unpacked)
@@ -363,7 +364,7 @@ func (r Restore) unpack(s *daemon.Store, archive string) step {
 		command("unpack the backup", unpack+s.Prepare, s, map[string]string{"archive": archive, "age": age}))
 }
 
-// stop stops a service between other operations. cost has the effects and notes of the step.
+// stop stops a service between other operations. cost has the effects, finders and notes of the step.
 func stop(name string, cost plan.Change, last []plan.Operation, first ...plan.Operation) step {
 	service := steps.Service{Name: name}
 	return step{queries: []plan.Query{service}, change: func(f plan.Facts) plan.Change {
@@ -372,6 +373,7 @@ func stop(name string, cost plan.Change, last []plan.Operation, first ...plan.Op
 		if have, _ := service.In(f); have.Loaded {
 			c.Ops = append(append(c.Ops, steps.ServiceDo{Name: name, Verb: steps.Stop}), last...)
 			c.Risk.Level = plan.Restart
+			c.Finders = cost.Finders
 		}
 		return c
 	}}

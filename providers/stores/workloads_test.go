@@ -178,3 +178,14 @@ func TestAppWithoutItsVolumeIsNamedAndNotAwaited(t *testing.T) {
 		t.Errorf("the notes are %q", notes)
 	}
 }
+
+func TestRestoreAsksWhatItsStopInterrupts(t *testing.T) {
+	type containers struct{ plan.EffectFinder }
+	d, _ := restoreOf("", told("", "")).Desired(cluster(daemon.Store{Interrupts: []plan.EffectFinder{containers{}},
+		Read: func(plan.Facts) daemon.Replica { return daemon.Replica{} }}))
+	at := slices.IndexFunc(d.Resources, func(r *plan.Resource) bool { return slices.Contains(r.In, stopped) })
+	loaded := plan.Facts{steps.Service{Name: "zk"}.Key(): steps.ServiceFact{Loaded: true}}
+	if c := d.Resources[at].Spec.(step).change(loaded); len(c.Finders) != 1 {
+		t.Errorf("the stop has the finders %v", c.Finders)
+	}
+}

@@ -2,9 +2,11 @@ package swarm
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
 )
 
 var mayLose = plan.Options{Allow: []string{plan.AllowDataLoss}}
@@ -89,4 +91,35 @@ func TestDestroyNamesForeignObjects(tt *testing.T) {
 	t.refuses("deletes the secret theirs", text, plan.Options{Destroy: true})
 	t.cluster["Spec"] = fields{}
 	t.refuses("deletes the swarm c", text, plan.Options{Destroy: true, Allow: mayLose.Allow})
+}
+
+func TestRestoreNamesDataOfTasks(t *testing.T) {
+	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	api := m.Engines("m1")
+	volume := strings.Repeat("a", 64)
+	files := steps.Search{Dir: "/srv/volumes/" + volume + "/_data"}
+	f := plan.Facts{files.Key(): steps.SearchFact{Files: []string{files.Dir + "/table"}}}
+	answers := func(q steps.Ask, text string) { f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)} }
+	answers(m.local("/info"), `{"DockerRootDir": "/srv", "Swarm": {"NodeID": "1"}}`)
+	answers(m.local("/nodes"), `[{"ID": "1"}, {"ID": "2", "Spec": {"Availability": "active"}}]`)
+	answers(askTasks(api), `[{"ServiceID": "s", "NodeID": "1", "DesiredState": "running"}]`)
+	answers(m.local("/containers/json"), `[{"Labels": {"com.docker.swarm.service.name": "db"}, "Mounts": [
+		{"Name": "`+volume+`", "Destination": "/data"}, {"Name": "`+volume+`", "Destination": "/mnt/mesos/sandbox"}]}]`)
+	for labels, want := range map[string]string{
+		``: leavesOrders + "; leaves behind the data in /data of the service db",
+
+		`"clusterform.owner": "us"`:             leavesOrders,
+		`"clusterform.movable": "orders,/data"`: "",
+	} {
+		answers(Get(api, "/services"), `[{"ID": "s", "Spec": {"Name": "db", "Labels": {`+labels+`},
+			"TaskTemplate": {"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
+		q := &plan.Inquiry{Known: map[string]plan.Facts{"m1": f}}
+		var names []string
+		for _, e := range plan.Unannounced(nil, interruption{m}.Effects(q, "m1")) {
+			names = append(names, e.Name())
+		}
+		if got := strings.Join(names, "; "); got != want {
+			t.Errorf("%s: %s", labels, got)
+		}
+	}
 }

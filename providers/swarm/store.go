@@ -45,10 +45,27 @@ func (m member) store(e *docker.Engine) daemon.Store {
 		Loses: "Services, secrets, configs and nodes go back to the backup, and the swarm ends the tasks that " +
 			"started since then. Containers on the manager stop.",
 	}
+	s.Interrupts = []plan.EffectFinder{e.Interruption(m.Node.Name), interruption{m}}
 	if m.rules.autolock.V {
 		s.Caveat = withAutolock
 	}
 	return s
+}
+
+// interruption finds the data of the tasks that end when a restore stops their manager.
+type interruption struct{ m member }
+
+func (i interruption) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	m := i.m
+	api := m.Engines(m.Node.Name)
+	f, _ := q.Facts(lane, append(askWorkload(api), m.local("/nodes"), m.local("/info"))...)
+	own, _ := Read[info](f, m.local("/info"))
+	all, err := Read[nodes](f, m.local("/nodes"))
+	w, other := readWorkload(f, api)
+	if err != nil || other != nil { // the plan notes that the swarm doesn't answer
+		return nil
+	}
+	return append(m.partings(w, all, own.Swarm.NodeID, brief), m.unnamedOf(w).Effects(q, lane)...)
 }
 
 var writtenRoot = steps.Output{Script: `sed -n 's/.*"data-root" *: *"\([^"]*\)".*/\1/p' /etc/docker/daemon.json`}

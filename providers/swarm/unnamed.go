@@ -1,0 +1,70 @@
+package swarm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/docker"
+)
+
+// unnamedVolumes finds the files that the tasks on a node keep in volumes without a name. Only the node's engine
+// knows them: the images of most databases bring one with VOLUME, which no spec of a service shows.
+type unnamedVolumes struct {
+	swarm    *Swarm
+	host     string
+	services map[string]ServiceSpec // by name
+}
+
+func (m member) unnamedOf(w workload) unnamedVolumes {
+	u := unnamedVolumes{m.Swarm, m.Node.Name, map[string]ServiceSpec{}}
+	for _, x := range w.services {
+		u.services[x.Spec.Name] = x.Spec
+	}
+	return u
+}
+
+// UnnamedVolumes returns the finders of the data that ends with the tasks of a service on the declared nodes.
+func (s *Swarm) UnnamedVolumes(of ServiceSpec) (finders []plan.EffectFinder) {
+	for _, n := range s.Nodes {
+		finders = append(finders, unnamedVolumes{s, n.Name, map[string]ServiceSpec{of.Name: of}})
+	}
+	return finders
+}
+
+// Effects implements plan.EffectFinder. An engine that doesn't answer runs no tasks.
+func (u unnamedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
+	type container struct {
+		Labels map[string]string
+		Mounts []struct{ Name, Destination string }
+	}
+	list := u.swarm.local("/containers/json")
+	f, _ := q.Facts(u.host, list, u.swarm.local("/info"))
+	engine, _ := Read[struct{ DockerRootDir string }](f, u.swarm.local("/info"))
+	containers, _ := Read[[]container](f, list)
+	for _, c := range containers {
+		spec, concerned := u.services[c.Labels["com.docker.swarm.service.name"]]
+		for _, m := range c.Mounts {
+			disposable := m.Destination == app.Sandbox || spec.movable(mount{Source: m.Destination})
+			if concerned && !disposable && docker.HasUnnamedData(q, u.host, engine.DockerRootDir, m.Name) {
+				effects = append(effects, u.effect(spec, m.Destination))
+			}
+		}
+	}
+	slices.SortFunc(effects, func(a, b plan.Effect) int { return cmp.Compare(a.Object, b.Object) })
+	return slices.Compact(effects)
+}
+
+// effect needs no consent for an app, which loses these files with every deployment.
+func (u unnamedVolumes) effect(s ServiceSpec, dir string) plan.Effect {
+	e := plan.Effect{Kind: plan.LeavesBehind, Object: fmt.Sprintf("the data in %s of the service %s", dir, s.Name),
+		Detail: "its volume on " + u.host + " has no name, so Swarm deletes it with the old task", FollowsTask: true}
+	if s.Labels[OwnerLabel] == "" {
+		e.Needs = plan.AllowDataLoss
+		e.Remedy = "Copy the data to a named volume. If tasks can do without it, first " +
+			s.howToMove(mount{Source: dir}) + "."
+	}
+	return e
+}
