@@ -68,6 +68,14 @@ func (m moving) Portable(source string) bool {
 	})
 }
 
+// Portable reports whether any app declares the data in a directory of the hosts as shared or disposable.
+func Portable(q *plan.Inquiry, dir string) bool {
+	return dir != "" && slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
+		declared, isApp := r.Spec.(Resource)
+		return isApp && declared.Portable(dir)
+	})
+}
+
 // localData returns what the removal of an app leaves on its hosts. That needs consent if a successor
 // goes on without it.
 func (s State) localData(successor plan.Spec) (effects []plan.Effect) {

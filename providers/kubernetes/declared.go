@@ -17,10 +17,10 @@ type identity struct{ group, kind, name string }
 func identityOf(ref kube.Ref) identity { return identity{ref.Kind.Group(), ref.Kind.Name, ref.Name} }
 
 type declaration struct {
-	ref     kube.Ref
-	claim   string
-	by      plan.Addr
-	volumes []string // see volumesOf
+	ref    kube.Ref
+	claim  string
+	by     plan.Addr
+	object kube.Object // without the data of a Secret
 }
 
 // Declare records that the resource with a claim manages an object. It is an error if another one does.
@@ -36,7 +36,10 @@ func (c *Cluster) Declare(in *providers.Instance, o kube.Object, claim string) d
 				"Remove or rename one of them.", d.by, ref, ref.Namespace)
 		}
 	}
-	c.declared[id] = append(c.declared[id], declaration{ref, claim, in.Addr, volumesOf(o)})
+	kept := ref.New()
+	kept["metadata"] = o["metadata"]
+	kept["spec"] = o["spec"]
+	c.declared[id] = append(c.declared[id], declaration{ref, claim, in.Addr, kept.Clone()})
 	return nil
 }
 
@@ -47,6 +50,34 @@ func (cs *Clusters) sorted() (all []*Cluster) {
 	}
 	slices.SortFunc(all, func(a, b *Cluster) int { return strings.Compare(a.Lane, b.Lane) })
 	return all
+}
+
+// declaredOf returns the declared objects of a kind, as group/kind.
+func (c *Cluster) declaredOf(kind string) (objects []kube.Object) {
+	if c == nil {
+		return nil
+	}
+	for id, all := range c.declared {
+		if id.group+"/"+id.kind == kind {
+			objects = append(objects, providers.Map(all, func(d declaration) kube.Object { return d.object })...)
+		}
+	}
+	slices.SortFunc(objects, func(a, b kube.Object) int { return strings.Compare(a.Title(), b.Title()) })
+	return objects
+}
+
+// declarationOf returns what is declared of an object, nil for nothing.
+func (c *Cluster) declarationOf(live kube.Object) kube.Object {
+	return withRef(c.declaredOf(kindOf(live)), live.Ref())
+}
+
+func withRef(objects []kube.Object, ref kube.Ref) kube.Object {
+	for _, o := range objects {
+		if o.Ref() == ref {
+			return o
+		}
+	}
+	return nil
 }
 
 // Counterparts returns the queries that Inherited needs for an object that may be deleted. There are none unless the
@@ -97,7 +128,7 @@ func (cs *Clusters) successor(q *plan.Inquiry, old kube.Object) string {
 	var blocks []string
 	for _, c := range cs.sorted() {
 		for _, d := range slices.Concat(slices.Collect(maps.Values(c.declared))...) {
-			if !slices.ContainsFunc(d.volumes, func(name string) bool { return slices.Contains(volumes, name) }) {
+			if !slices.ContainsFunc(volumesOf(d.object), func(v string) bool { return slices.Contains(volumes, v) }) {
 				continue
 			}
 			found, _ := Owned(d.ref.Kind, d.ref.Namespace, c.Owner).In(q.Known[c.Lane])

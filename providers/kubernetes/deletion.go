@@ -22,6 +22,9 @@ const (
 	claimKind      = "/PersistentVolumeClaim"
 	volumeKind     = "/PersistentVolume"
 	statefulKind   = "apps/StatefulSet"
+	serviceKind    = "/Service"
+	ingressKind    = "networking.k8s.io/Ingress"
+	policyKind     = "networking.k8s.io/NetworkPolicy"
 	podKind        = "/Pod"
 )
 
@@ -132,7 +135,7 @@ func (d deletion) contains(kind string) bool {
 // Effects implements plan.EffectFinder.
 func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	s := surroundingsOf(q, lane, d.scope())
-	out := slices.Concat(d.unknown(s), d.data(s))
+	out := slices.Concat(d.unknown(s), d.data(s), d.access(s))
 	going := []kube.Object{d.live}
 	for _, o := range s.Objects {
 		if d.contains(kindOf(o)) {
@@ -198,7 +201,7 @@ func (s surroundings) incidental(o kube.Object) bool {
 		return o.Name() == "kube-root-ca.crt"
 	case "/Endpoints":
 		return slices.ContainsFunc(s.Objects, func(x kube.Object) bool {
-			return x.Name() == o.Name() && kindOf(x) == "/Service"
+			return x.Name() == o.Name() && kindOf(x) == serviceKind
 		})
 	case claimKind:
 		return false

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -130,7 +131,7 @@ func (o object) Diff(in plan.Input) plan.Change {
 		return plan.Change{Action: plan.None, Notes: []string{lacks}}
 	}
 	if sends {
-		c.Effects = append(takeover(want, d.Live), reclaimed(d.Live, d.Merged)...)
+		c.Effects = slices.Concat(takeover(want, d.Live), o.clusters.Namesake(d.Live), reclaimed(d.Live, d.Merged))
 	}
 	if finder := Scaling(d.Live, d.Merged); finder != nil {
 		c.Finders = []plan.EffectFinder{finder}
@@ -145,7 +146,7 @@ func (o object) Diff(in plan.Input) plan.Change {
 			if why := Surprise(c.Effects, takeover(want, live)); why != "" {
 				return steps.Move{Fail: why}
 			}
-			return steps.Move{Send: found.Apply(WithOrigin(o.wanted(live), live))}
+			return steps.Move{Send: found.Apply(o.clusters.WithLedger(WithOrigin(o.wanted(live), live), found.Lane))}
 		default:
 			return steps.Move{Done: lacks == "" || !o.wait, State: lacks}
 		}

@@ -123,3 +123,27 @@ func WithOrigin(want, live kube.Object) kube.Object {
 	}
 	return want
 }
+
+// ledgerAnnotation has the namespace of the ledger whose run last applied an object. Two configurations of one name
+// have the same label, and with ledgers in different namespaces nothing else tells them apart.
+const ledgerAnnotation = Bookkeeping + "ledger"
+
+// WithLedger adds the record of a lane's ledger to a stamped object that is about to be applied.
+func (cs *Clusters) WithLedger(want kube.Object, lane string) kube.Object {
+	if c := cs.of(lane); c != nil {
+		want.Make("metadata.annotations")[ledgerAnnotation] = c.Namespace
+	}
+	return want
+}
+
+// Namesake returns the effect of changing an object that another configuration of this name has applied.
+func (cs *Clusters) Namesake(live kube.Object) []plan.Effect {
+	namespace := live.Annotation(ledgerAnnotation)
+	if namespace == "" || live.Label(OwnerLabel) == "" ||
+		slices.ContainsFunc(cs.sorted(), func(c *Cluster) bool { return c.Namespace == namespace }) {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.TakesOver, Object: live.Title(), Needs: plan.AllowTakeover,
+		Detail: "a configuration of the same name, with its ledger in the namespace " + namespace + ", has applied it",
+		Remedy: "If they are two configurations, set another name in the clusterform block of this one."}}
+}

@@ -106,7 +106,7 @@ func (d deletion) data(s surroundings) (out []plan.Effect) {
 	switch kindOf(d.live) {
 	case claimKind:
 		e := lose(plan.Deletes, d.live)
-		return slices.Concat([]plan.Effect{e}, s.released(d.live, e.Needs), s.mounts(d.live))
+		return slices.Concat([]plan.Effect{e}, s.released(d.live, e.Needs), s.mounts(d.live, d.clusters.of(s.lane)))
 	case volumeKind:
 		return s.volume(d.live)
 	}
@@ -132,13 +132,17 @@ func (s surroundings) unretained(claim kube.Object, when string) []plan.Effect {
 	return append([]plan.Effect{e}, s.released(claim, plan.AllowDataLoss)...)
 }
 
-// mounts returns the effects on other people's pods that mount a claim.
-func (s surroundings) mounts(claim kube.Object) (out []plan.Effect) {
+// mounts returns the effects on the pods that still mount a claim after the plan.
+func (s surroundings) mounts(claim kube.Object, c *Cluster) (out []plan.Effect) {
 	pods := s.whole("v1", "Pod", claim.Ref().Namespace)
 	isClaim := func(v kube.Object) bool { return v.Text("persistentVolumeClaim.claimName") == claim.Name() }
 	for _, name := range slices.Sorted(maps.Keys(pods)) {
 		user := s.root(pods[name])
-		if user.Label(OwnerLabel) == s.q.Name || !slices.ContainsFunc(pods[name].Items("spec.volumes"), isClaim) {
+		volumes := pods[name].Items("spec.volumes")
+		if user.Label(OwnerLabel) == s.q.Name {
+			volumes = c.declarationOf(user).Items("spec.template.spec.volumes")
+		}
+		if s.ended(user.UID()) || !slices.ContainsFunc(volumes, isClaim) {
 			continue
 		}
 		e := plan.Effect{Kind: plan.Deletes, Object: "a volume of " + user.Title(), Needs: plan.AllowInUse,

@@ -29,6 +29,9 @@ type List struct {
 	Optional bool
 }
 
+// Everywhere is the namespace of a List across all namespaces. Read its answer with All.
+const Everywhere = "*"
+
 // One asks for a single object.
 func One(r Ref) List { return List{Kind: r.Kind, Namespace: r.Namespace, Name: r.Name} }
 
@@ -50,6 +53,15 @@ type Objects struct {
 	ByName     map[string]Object
 	// ByLabel has the objects by their NameLabel, sorted by name.
 	ByLabel map[string][]Object
+}
+
+// All returns the objects, also those that share a name.
+func (c Objects) All() (all []Object) {
+	for _, objects := range c.ByLabel {
+		all = append(all, objects...)
+	}
+	slices.SortFunc(all, func(a, b Object) int { return strings.Compare(a.Title(), b.Title()) })
+	return all
 }
 
 // Apply returns the request for a server-side apply. It takes over the fields of the object from other managers.

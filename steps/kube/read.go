@@ -91,7 +91,7 @@ func (r *reading) collection(k Kind, namespace string) (Objects, error) {
 		}
 	}
 	if v, known := r.groups.Load(k); known {
-		if out.Namespaced = v.(resource).Namespaced; out.Namespaced {
+		if out.Namespaced = v.(resource).Namespaced; out.Namespaced && namespace != Everywhere {
 			base += "/namespaces/" + url.PathEscape(namespace)
 		}
 		out.Path = base + "/" + v.(resource).Name

@@ -61,7 +61,7 @@ func (d localData) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 		ours := slices.ContainsFunc(apps, func(a []string) bool { return a[0] == name && a[4] == q.Name })
 		for _, v := range pod.Items("spec.volumes") {
 			mounted[pod.Ref().Namespace+"/"+v.Text("persistentVolumeClaim.claimName")] = true
-			if ours && portable(q, pod.WrittenHostPath(v)) {
+			if ours && app.Portable(q, pod.WrittenHostPath(v)) {
 				continue
 			}
 			if e, has := d.podVolume(pod, v, ours); has && !slices.Contains(out, e) {
@@ -76,14 +76,6 @@ func (d localData) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 		}
 	}
 	return out
-}
-
-// portable reports whether an app declares the data in a directory of the hosts as shared or disposable.
-func portable(q *plan.Inquiry, dir string) bool {
-	return dir != "" && slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
-		declared, isApp := r.Spec.(app.Resource)
-		return isApp && declared.Portable(dir)
-	})
 }
 
 // controllerOf returns the kind and namespace/name of what made a pod, or those of a pod without a controller.

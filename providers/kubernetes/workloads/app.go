@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kubernetes"
+	"github.com/clusterform/clusterform/steps/kube"
 )
 
 // App is a Deployment or a StatefulSet, with the objects around it.
@@ -33,6 +34,12 @@ func (a App) Compare(in plan.Input) app.State {
 	s.Wanted, s.ExternallyScaled = a.instances, a.instances < 0 || in.Ignores("instances")
 	s.Replacing = len(in.Predecessors) > 0
 	if v.main == nil {
+		for _, c := range in.Predecessors {
+			if c.Data[nameKey] != "" && v.wantMain != nil {
+				old := kube.Ref{Kind: deployment, Namespace: c.Data[namespaceKey], Name: c.Data[nameKey]}
+				s.Consequences.Finders = append(s.Consequences.Finders, a.clusters.Isolation(old, v.wantMain))
+			}
+		}
 		if s.Wanted < 0 {
 			s.Wanted = 1
 		} else if !s.Exists {
@@ -49,6 +56,10 @@ func (a App) Compare(in plan.Input) app.State {
 		if dir := pod.WrittenHostPath(volume); dir != "" {
 			s.LocalData = append(s.LocalData, dir)
 		}
+	}
+	if s.Replaces && len(s.LocalData) > 0 {
+		s.Consequences.Finders = append(s.Consequences.Finders,
+			hostData{a.workload, s.LocalData, templateOf(v.wantMain)})
 	}
 	if s.Persistent = v.main["kind"] == statefulSet.Name; r.Replacing() {
 		// Kubernetes locks nothing: a new rollout takes the place of the one that runs.

@@ -20,9 +20,10 @@ import (
 
 // view is a workload in the cluster, and its declaration as it would be applied there.
 type view struct {
-	facts plan.Facts
-	found map[kube.Kind]kube.Objects
-	named map[kube.Ref]kube.DryRun // the answer to lookup, during a change
+	clusters *kubernetes.Clusters
+	facts    plan.Facts
+	found    map[kube.Kind]kube.Objects
+	named    map[kube.Ref]kube.DryRun // the answer to lookup, during a change
 	// main is the object with the template of the pods, nil if it doesn't exist. parts are all of its objects.
 	main  object
 	parts []object
@@ -44,7 +45,7 @@ func queries(lists ...kube.List) []plan.Query {
 }
 
 func (w workload) view(f plan.Facts, of func(kube.Kind) kube.List) view {
-	v := view{facts: f, found: map[kube.Kind]kube.Objects{}}
+	v := view{clusters: w.clusters, facts: f, found: map[kube.Kind]kube.Objects{}}
 	for _, q := range w.lists(of) {
 		v.found[q.Kind], _ = q.In(f)
 		for _, o := range v.found[q.Kind].ByLabel[w.name] {
@@ -163,7 +164,8 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 		if owner := d.Live.Label(kubernetes.OwnerLabel); owner != "" && owner != w.owner {
 			s.Owner = owner
 		}
-		s.Consequences.Effects = append(s.Consequences.Effects, w.takeover(d.Live)...)
+		s.Consequences.Effects = slices.Concat(s.Consequences.Effects, w.takeover(d.Live), w.clusters.Namesake(d.Live))
+		s.Consequences.Finders = append(s.Consequences.Finders, kubernetes.Access(want, d)...)
 		switch kind := want.Text("kind"); {
 		case kind == secretKind.Name && !s.Submitted: // the variables show its change
 		case templateOf(want) != nil:

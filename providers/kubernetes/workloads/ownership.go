@@ -59,7 +59,9 @@ func (v view) existing(want object) object {
 }
 
 func (v view) apply(want object) steps.Move {
-	return steps.Move{Send: v.found[want.Ref().Kind].Apply(kubernetes.WithOrigin(want, v.existing(want)))}
+	found := v.found[want.Ref().Kind]
+	want = kubernetes.WithOrigin(want, v.existing(want))
+	return steps.Move{Send: found.Apply(v.clusters.WithLedger(want, found.Lane))}
 }
 
 // guarded ends a deployment that would take over an object without the plan having shown it.

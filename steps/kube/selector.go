@@ -1,0 +1,25 @@
+package kube
+
+import "slices"
+
+// Matches reports whether the labels of an object meet the matchLabels and matchExpressions of a selector.
+// Comparisons of numbers count as met.
+func (o Object) Matches(selector Object) bool {
+	labels := o.Part("metadata.labels")
+	for key, value := range selector.Part("matchLabels") {
+		if labels[key] == nil || o.Label(key) != value {
+			return false
+		}
+	}
+	for _, rule := range selector.Items("matchExpressions") {
+		key := rule.Text("key")
+		values, _ := rule["values"].([]any)
+		exists := labels[key] != nil
+		listed := exists && slices.Contains(values, any(o.Label(key)))
+		fails := map[string]bool{"In": !listed, "NotIn": listed, "Exists": !exists, "DoesNotExist": exists}
+		if fails[rule.Text("operator")] {
+			return false
+		}
+	}
+	return true
+}
