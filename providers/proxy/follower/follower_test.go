@@ -291,6 +291,7 @@ func TestLabels(t *testing.T) {
 		labelled("first", 0, "VHOST", "web", "PATH", "/v", "BACKEND_WEIGHT", "-1"),
 		labelled("login", 0, "VHOST", "login", "AUTH", "Our staff:ann:"+annsHash, "HTTP_BACKEND_REDIR", "/a%20'b"),
 		labelled("closed", 0, "VHOST", "closed", "BACKEND_NETWORK_ALLOWED_ACL", "10.0.0.0/8 ::1"),
+		labelled("staff", 0, "VHOST", "web.example.com", "PATH", "-i /staff", "AUTH", "Staff:ann:"+annsHash),
 		labelled("hidden", 0, "VHOST", "hidden", "GROUP", "internal"),
 		labelled("off", 0, "VHOST", "off", "ENABLED", "false"),
 		labelled("text", 0, "VHOST", "text", "AUTH", "a:b:c\n  use_backend x"),
@@ -313,6 +314,10 @@ func TestLabels(t *testing.T) {
 	r.want("GET http://login/x", "200 login", "Authorization", login)
 	r.want("GET http://login/", "301 /a%20'b", "Authorization", login)
 	r.want("GET http://closed/", "403")
+	for path, want := range map[string]string{"/staff": "401", "//Staff": "400", "/%73taff": "400",
+		"/a/%2e%2e/staff": "400", "//a%2Fb": "200 web"} {
+		r.want("GET http://web.example.com"+path, want)
+	}
 	r.want("GET http://busy/", "200 busy")
 	for _, host := range []string{"hidden", "off", "text"} {
 		r.want("GET http://"+host+"/", "404")

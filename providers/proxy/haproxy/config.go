@@ -184,6 +184,7 @@ func (c Config) frontends(f *file) {
 	// A name with a final dot is the same name (RFC 3986, 3.2.2).
 	f.line("  http-request set-var(txn.host) req.hdr(host),field(1,:),lower,rtrim(.)"+
 		" unless { req.hdr(%s) -m found }", routeHeader)
+	c.spellings(f)
 	c.choices(f)
 	f.line("  default_backend none\n\nbackend none\n  mode http\n  http-request deny deny_status 404")
 	f.line("\nbackend %s\n  mode http\n  option http-server-close\n  server %s unix@%s send-proxy-v2",
