@@ -71,10 +71,11 @@ func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final
 func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 	leave := func(why string) plan.Change { return plan.Change{Action: plan.Forget, Why: []string{why}} }
 	consequences, found := removalOf(w, in.Facts)
+	losesVolumes := in.Successor != nil && s.Persistent
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}
-	case (found || m.adopted || in.Owned != nil && in.Owned.Adopted) && !m.yields(in):
+	case (found || m.adopted || in.Owned != nil && in.Owned.Adopted) && !m.yields(in) && !losesVolumes:
 		return leave("it existed before clusterform, and stays")
 	case s.Declared:
 		return leave("another block declares it now")
@@ -89,10 +90,10 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 		return plan.NoChange()
 	case m.foreign(s):
 		return leave(fmt.Sprintf("it now belongs to the configuration %q, and stays", s.Owner))
-	case in.Successor != nil && s.Persistent:
+	case losesVolumes:
 		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf(
 			"The app %s has persistent volumes, which can't move to another name or platform: their data would be "+
-				"deleted. Declare the new app in a block with another label, move the data, then remove this block.",
+				"lost. Declare the new app in a block with another label, move the data, then remove this block.",
 			w.Name())}
 	}
 	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s), Effects: s.RemovalEffects}
@@ -183,6 +184,9 @@ func (r Resource) removal(in plan.Input, s State) plan.Change {
 		c.Finders = append(c.Finders, deletedVolumes{r.App.Name(), s.DeletedVolumes})
 	}
 	if next, replaced := in.Successor.(Resource); replaced {
+		if c.Action == plan.Forget && !s.Declared { // the app stays, but its routes lead to the successor
+			c.Effects = append(c.Effects, s.localData(next)...)
+		}
 		return r.departure(c, s, next)
 	}
 	return c

@@ -232,3 +232,48 @@ func (a App) otherVolumes(s shown) string {
 	return fmt.Sprintf("Marathon can't change %s. Declare a new app in another block and move the data, "+
 		"or remove the app first.", what)
 }
+
+// excludesVolumes says that a new constraint excludes an agent that has a persistent volume of the app. Marathon 1.10
+// accepts that, kills the task, and doesn't start it again even after the constraint is removed.
+func (a App) excludesVolumes(f plan.Facts, now shown) string {
+	if !hasPersistent(now.def) {
+		return ""
+	}
+	var list struct{ Slaves []agentWithVolumes }
+	answer, _ := a.agents.In(f)
+	_ = json.Unmarshal(answer.Body, &list) // unplaceable reports unknown agents
+	for _, c := range constraintsOf(normal(a.def, a.Version)) {
+		if slices.ContainsFunc(constraintsOf(now.def), func(old []string) bool { return slices.Equal(old, c) }) {
+			continue
+		}
+		for _, g := range list.Slaves {
+			if g.hasVolumeOf(a.id) && !fulfils(g.agent, c) {
+				return fmt.Sprintf("The constraint %s excludes the agent %s, which has a persistent volume of %s. "+
+					"Its task would end, and could start nowhere else. Allow that agent, or declare a new app in "+
+					"another block and move the data.", encoded(c), g.Hostname, a.id)
+			}
+		}
+	}
+	return ""
+}
+
+// agentWithVolumes is an agent as the masters list it, with its reservations by role.
+type agentWithVolumes struct {
+	agent
+	Reservations map[string][]struct {
+		Disk struct{ Persistence struct{ ID string } }
+	} `json:"reserved_resources_full"`
+}
+
+// hasVolumeOf goes by the ids of volumes, which have the form APP#PATH#UUID.
+func (g agentWithVolumes) hasVolumeOf(id string) bool {
+	prefix := strings.TrimSuffix(taskPrefix(id), ".") + "#"
+	for _, reservations := range g.Reservations {
+		for _, r := range reservations {
+			if strings.HasPrefix(r.Disk.Persistence.ID, prefix) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -234,3 +234,19 @@ func TestSameMeaning(t *testing.T) {
 		}
 	}
 }
+
+func TestConstraintKeepsTheAgentOfAVolume(t *testing.T) {
+	withVolume := strings.Replace(agents, `"reserved_resources":{}`,
+		`"reserved_resources_full":{"shop":[{"disk":{"persistence":{"id":"shop_db#d#1"}}}]}`, 1)
+	for rack, want := range map[string]string{"r1": "", "r2": "excludes the agent a1"} {
+		definition := `{"id":"/shop/db","cmd":"xx","role":"shop","instances":1,` + volume +
+			`,"constraints":[["rack","IS","` + rack + `"]]}`
+		a, _ := onAgents(t, definition, withVolume, mesos.DeclaredAgents{})
+		old := running(a.def)
+		delete(old, "constraints")
+		a, f := onAgents(t, definition, withVolume, mesos.DeclaredAgents{}, old)
+		if got := (app.Resource{App: a}).State(plan.Input{Facts: f}).Impossible; !says(got, want) {
+			t.Errorf("%s: %q", rack, got)
+		}
+	}
+}

@@ -437,7 +437,7 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	if s.Exists {
 		c.Least, c.Accepted = a.least(s)
 		c.NoHealthCheck = len(healthChecks(a.def)) == 0 && a.def["readinessChecks"] == nil
-		refused = a.otherVolumes(now)
+		refused = cmp.Or(a.otherVolumes(now), a.excludesVolumes(in.Facts, now))
 	} else {
 		refused = cmp.Or(a.taken(in.Facts), a.enforced(in.Facts))
 	}

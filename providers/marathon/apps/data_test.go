@@ -22,7 +22,7 @@ func removeDB(t *testing.T, seen *Marathons, fields string, in plan.Input) plan.
 		t.Fatal(err)
 	}
 	in.Facts = listed(running(def))
-	in.Owned = &plan.Claim{Kind: "app", ID: "marathon.main:/db",
+	in.Owned = &plan.Claim{Kind: "app", ID: "marathon.main:/db", Adopted: in.Owned != nil && in.Owned.Adopted,
 		Data: map[string]string{"name": "/db", "servers": "http://m1:8080"}}
 	return app.Provider(seen.Kind()).Orphans["app"](*in.Owned).Diff(in)
 }
@@ -124,5 +124,21 @@ func TestDrainsKnowDisposableDirectories(t *testing.T) {
 	a := successor(t, b).Successor.(app.Resource).App.(App)
 	if got := (serving{a.Platform}).describe(a.def, nil, nil).Portable; fmt.Sprint(got) != "[/srv/cache]" {
 		t.Errorf("a drain may leave %q behind", got)
+	}
+}
+
+func TestRenameOfAnAdoptedAppWithData(t *testing.T) {
+	for volume, want := range map[string]bool{
+		`{"containerPath": "rows", "persistent": {"size": 64}}`: true,
+		`{"hostPath": "/srv/db", "mode": "RW"}`:                 true,
+		`{"hostPath": "/srv/db", "mode": "RO"}`:                 false,
+	} {
+		in := successor(t, providers.Body{})
+		in.Owned = &plan.Claim{Adopted: true}
+		c := removeDB(t, &Marathons{}, `"container": {"volumes": [`+volume+`]}`, in)
+		refused := c.Unsafe || len(plan.Options{}.RefusedEffects(c)) > 0
+		if refused != want || c.Action == plan.Delete {
+			t.Errorf("%s: %+v", volume, c)
+		}
 	}
 }
