@@ -215,7 +215,7 @@ func TestAcceptanceMarathonSources(t *testing.T) {
 		write(t, d, "source.cf.hcl", fmt.Sprintf(engineHCL, registry)+archiveHCL(t, "marathon", "1.9.109"))
 		edit(t, d, "marathon.cf.hcl", `"1.10.26"`, "\"1.9.109\"\n  zk_path = \"/restored\"")
 		write(t, d, "library.cf.hcl", "")
-		must(t, d, 0, "apply", "-auto-approve", "-target=marathon.main")
+		must(t, d, 0, "apply", "-auto-approve", "-target=marathon.main", "-allow=data-loss")
 		restore(t, s, d)
 		must(t, d, 0, "apply", "-auto-approve")
 		serves("1.9.109")

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -75,6 +76,34 @@ func (s *Software) past(facts plan.Facts) map[string]string {
 func (f *Framework) beginsAnew(facts plan.Facts) bool {
 	zk := f.past(facts)["zk"]
 	return zk != "" && pathOf(zk) != f.Path()
+}
+
+// formerPath finds the apps or jobs that a framework forgets when it leaves a path in ZooKeeper.
+type formerPath struct {
+	f    *Framework
+	path string
+}
+
+func (p formerPath) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	f := p.f
+	api := f.API
+	api.Proxied = true
+	workloads, unknown := f.listAll(q, lane, api)
+	var names []string
+	for _, w := range workloads {
+		names = append(names, w.ID)
+	}
+	if unknown != "" {
+		names = []string{"them (they can't be listed now)"}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+		Object: fmt.Sprintf("the %s below %s in ZooKeeper", f.Keeps, p.path),
+		Detail: fmt.Sprintf("%s starts without %s; their tasks lose their routes, and end after failover_timeout",
+			f.Title, diag.Listed(names, 10)),
+		Remedy: fmt.Sprintf("To keep them, set zk_path = %q.", p.path)}}
 }
 
 // refusePast refuses a change of the principal, and changes that the framework's Former

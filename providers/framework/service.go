@@ -35,6 +35,9 @@ func (s Role) Weigh(c *plan.Change, in plan.Input) {
 	if !c.IsChange() {
 		return
 	}
+	if s.f.beginsAnew(in.Facts) {
+		c.Finders = append(c.Finders, formerPath{s.f, pathOf(s.f.past(in.Facts)["zk"])})
+	}
 	leads := s.f.leads(s.i.Host.Name, in.Facts)
 	if leads && c.Risk.Level >= plan.Restart {
 		s.outlast(c, in.Facts)

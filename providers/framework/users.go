@@ -47,23 +47,29 @@ func (s left) Find(q *plan.Inquiry, _ string) (out []plan.User, unknown string) 
 	}
 	list := lists[s.of.Keeps]
 	api, block := s.api(q.Declared)
-	ask := steps.Ask{API: api, Path: list.path, Timeout: 20 * time.Second}
-	facts, _ := q.Facts(q.Hosts[at], ask)
-	answer, _ := ask.In(facts)
-	if answer.Status != http.StatusOK {
-		return nil, cmp.Or(answer.Error, fmt.Sprintf("%s answered %d", s.of.Title, answer.Status))
-	}
-	var root listed
-	if json.Unmarshal(answer.Body, &root) != nil && json.Unmarshal(answer.Body, &root.Apps) != nil {
-		return nil, "the answer of " + s.of.Title + " is unreadable"
-	}
-	for _, x := range root.members() {
+	all, unknown := s.of.listAll(q, q.Hosts[at], api)
+	for _, x := range all {
 		if owner, _ := x.Labels[definition.OwnerLabel].(string); owner != q.Name {
 			out = append(out, plan.User{Name: q.Owned("the "+list.kind+" "+x.ID, owner),
 				Is: []plan.Ident{{Kind: list.kind, ID: block + ":" + x.ID}}})
 		}
 	}
-	return out, ""
+	return out, unknown
+}
+
+// listAll returns the apps and pods, or the jobs, of a framework. unknown says why it can't.
+func (s *Software) listAll(q *plan.Inquiry, lane string, api steps.API) (all []listed, unknown string) {
+	ask := steps.Ask{API: api, Path: lists[s.Keeps].path, Timeout: 20 * time.Second}
+	facts, _ := q.Facts(lane, ask)
+	answer, _ := ask.In(facts)
+	if answer.Status != http.StatusOK {
+		return nil, cmp.Or(answer.Error, fmt.Sprintf("%s answered %d", s.Title, answer.Status))
+	}
+	var root listed
+	if json.Unmarshal(answer.Body, &root) != nil && json.Unmarshal(answer.Body, &root.Apps) != nil {
+		return nil, "the answer of " + s.Title + " is unreadable"
+	}
+	return root.members(), ""
 }
 
 // api returns the framework's API and the address of its block. Once the block is gone, so are

@@ -25,6 +25,7 @@ import (
 type marathons struct {
 	t      *testing.T
 	hosts  conformance.Hosts
+	apps   string            // as /v2/groups lists them
 	others []string          // blocks
 	ports  map[string]string // by host and time of its start
 }
@@ -40,6 +41,9 @@ func newMarathons(t *testing.T, n int, version string) *marathons {
 			Files:    map[string]conformance.Node{software.EnvironmentPath(): {Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root", Content: "MARATHON_MESOS_USER=root\n"}},
 			Services: map[string]conformance.Service{software.Name: {Active: "inactive", Enabled: "enabled"}}}
 		h.Remote = func(h *conformance.Host, q plan.Query) any {
+			if q, ok := q.(steps.Ask); ok && strings.HasPrefix(q.Path, "/v2/groups") {
+				return steps.HTTPFact{Status: 200, Body: []byte(`{"apps": [` + m.apps + `]}`)}
+			}
 			if q, ok := q.(steps.HTTP); ok {
 				return m.answer(h, q)
 			}

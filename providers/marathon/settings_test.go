@@ -214,3 +214,15 @@ func TestRefusedChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherPathLeavesTheAppsBehind(t *testing.T) {
+	m := newMarathons(t, 1, "1.10.26")
+	m.apply("1.10.26", args{"zk_path": str("/first")})
+	m.apps = `{"id": "/shop"}`
+	_, ds := m.plan("1.10.26", nil)
+	for _, want := range []string{"starts without /shop", `zk_path = "/first"`, "-allow=data-loss"} {
+		if !strings.Contains(told(ds), want) {
+			t.Errorf("%q is missing in %q", want, told(ds))
+		}
+	}
+}
