@@ -147,7 +147,7 @@ func serverOn(host, address string, f plan.Facts) (server, bool) {
 		return server{}, false
 	}
 	one := server{host: host, config: keysIn(cfg.Content), facts: f}
-	for _, dir := range []string{one.config["dataDir"], confDir} {
+	for _, dir := range []string{confDir, one.config["dataDir"]} { // the server reads the latter, which may be a link
 		if text, _ := configuration(path.Join(dir, "myid")).In(f); text.Kind == steps.Regular {
 			one.id = strings.TrimSpace(string(text.Content))
 		}

@@ -116,6 +116,11 @@ func keysIn(text []byte) map[string]string {
 			out[m[1]] = m[2]
 		}
 	}
+	for _, key := range []string{"dataDir", "dataLogDir"} {
+		if dir := strings.TrimRight(out[key], "/"); dir != "" { // only another spelling
+			out[key] = dir
+		}
+	}
 	return out
 }
 
