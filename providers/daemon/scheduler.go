@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -70,10 +71,15 @@ func (s Service) StateIn() string {
 }
 
 // emptyStart finds the tasks that a cluster forgets if all members of a store start without data.
-type emptyStart struct{ store string }
+type emptyStart struct {
+	store *Store
+	// ranBefore says that this isn't the member's first start, so workers that the plan hasn't read may have tasks.
+	ranBefore bool
+}
 
 func (e emptyStart) Effects(q *plan.Inquiry, _ string) []plan.Effect {
-	return q.Once("empty start of "+e.store, func() any { return e.find(q) }).([]plan.Effect)
+	key := fmt.Sprint("empty start of ", e.store.Name, e.ranBefore)
+	return q.Once(key, func() any { return e.find(q) }).([]plan.Effect)
 }
 
 func (e emptyStart) find(q *plan.Inquiry) []plan.Effect {
@@ -81,17 +87,19 @@ func (e emptyStart) find(q *plan.Inquiry) []plan.Effect {
 	var schedulers []*Scheduler
 	for _, r := range q.Declared {
 		s, _ := r.Spec.(Service)
-		if s.Store != nil && s.Store.Name == e.store {
+		if s.Store != nil && s.Store.Name == e.store.Name {
 			members[r.Lane] = s.Store
 		}
-		if s.Scheduler != nil && s.StateIn() == e.store {
+		if s.Scheduler != nil && s.StateIn() == e.store.Name {
 			schedulers = append(schedulers, s.Scheduler)
 		}
 	}
 	hosts := HostsWith(q, func(w *Worker, t Task) bool {
-		return w.Registry == e.store || slices.ContainsFunc(schedulers, func(s *Scheduler) bool { return s.Runs(w, t) })
+		return w.Registry == e.store.Name ||
+			slices.ContainsFunc(schedulers, func(s *Scheduler) bool { return s.Runs(w, t) })
 	})
-	if len(hosts) == 0 {
+	unread := e.unreadWorkers(q, schedulers)
+	if len(hosts)+len(unread) == 0 {
 		return nil
 	}
 	for lane, store := range members {
@@ -106,7 +114,29 @@ func (e emptyStart) find(q *plan.Inquiry) []plan.Effect {
 	if !empty {
 		return nil
 	}
-	return []plan.Effect{Forgotten("the running tasks", e.store+" would start without data", hosts)}
+	why := e.store.Name + " would start without " + cmp.Or(e.store.Essential, "data")
+	effect := Forgotten("the running tasks", why, hosts)
+	if len(hosts) == 0 {
+		effect.Detail = fmt.Sprintf("%s, and this plan can't see the tasks on %s", why, diag.Listed(unread, 5))
+	}
+	return []plan.Effect{effect}
+}
+
+// unreadWorkers returns the hosts of the store's workers that are unreachable, or left out by -target or -limit.
+func (e emptyStart) unreadWorkers(q *plan.Inquiry, schedulers []*Scheduler) (hosts []string) {
+	for _, r := range q.Declared {
+		s, _ := r.Spec.(Service)
+		if s.Worker == nil || !e.ranBefore {
+			continue
+		}
+		uses := func(scheduler *Scheduler) bool { return scheduler.Cluster == s.Worker.Cluster }
+		answered := func(query plan.Query) bool { return q.Known[r.Lane][query.Key()] != nil }
+		concerned := s.Worker.Registry == e.store.Name || slices.ContainsFunc(schedulers, uses)
+		if concerned && !slices.ContainsFunc(s.Worker.AskTasks, answered) {
+			hosts = append(hosts, r.Lane)
+		}
+	}
+	return hosts
 }
 
 // HostsWith returns the hosts whose workers run a task that matches, according to the facts that a plan has read.

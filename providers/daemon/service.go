@@ -144,7 +144,7 @@ func (s Service) Diff(in plan.Input) plan.Change {
 		c.Unsafe, c.Problem = true, why
 	}
 	if s.Store != nil && s.Store.Empty != nil && Starts(c.Ops) {
-		c.Finders = append(c.Finders, emptyStart{s.Store.Name})
+		c.Finders = append(c.Finders, emptyStart{store: s.Store, ranBefore: in.Owned != nil && !in.Interrupted})
 	}
 	return c
 }

@@ -22,6 +22,8 @@ type Store struct {
 	Read    func(plan.Facts) Replica
 	// Empty reports whether a member that doesn't serve has lost its data. May be nil.
 	Empty func(q *plan.Inquiry, lane string) bool
+	// Essential names what Empty looks for, if that is only a part of the data.
+	Essential string
 	// Rejects says in sentences why an installed member wouldn't start with the copy of a server of some
 	// version, or not with the settings that it has. May be nil.
 	Rejects func(f plan.Facts, version string) string

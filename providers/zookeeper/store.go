@@ -78,9 +78,10 @@ func (e *ensemble) store(name string, me member) daemon.Store {
 		Queries: []plan.Query{srvr(me.client), conf(me.client), places, installed},
 		Read:    func(f plan.Facts) daemon.Replica { return readReplica(f, me.client) },
 		Empty: func(q *plan.Inquiry, lane string) bool {
-			data, _ := hasData(q.Known[lane], versionDirs(e.dataDir, e.dataLogDir))
-			return !data
+			// With snapshots alone, a server silently goes back to the newest one.
+			return !holds(q.Known[lane], cmp.Or(e.dataLogDir, e.dataDir), "log.")
 		},
+		Essential: "its transaction logs",
 		Rejects: func(f plan.Facts, version string) string {
 			have, _ := installed.In(f)
 			return cmp.Or(tooOldFor(have.Version, version), e.otherClientPort(f))

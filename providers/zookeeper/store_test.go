@@ -76,3 +76,19 @@ func TestPeersChangeOnlyServers(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestSnapshotsWithoutLogsAreLostData(t *testing.T) {
+	e := &ensemble{}
+	e.dataDir = "/data"
+	e.dataLogDir = "/logs"
+	for file, want := range map[string]bool{"log.2a": false, "lost+found": true} {
+		facts := plan.Facts{
+			steps.Listing{Path: "/data/version-2"}.Key(): steps.ListingFact{
+				Entries: []steps.Entry{{Name: "snapshot.29"}}},
+			steps.Listing{Path: "/logs/version-2"}.Key(): steps.ListingFact{Entries: []steps.Entry{{Name: file}}},
+		}
+		if e.store("", member{}).Empty(&plan.Inquiry{Known: map[string]plan.Facts{"m1": facts}}, "m1") != want {
+			t.Errorf("with %s, lost must be %t", file, want)
+		}
+	}
+}
