@@ -2,6 +2,7 @@ package stores
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -159,11 +160,14 @@ func (v view) running() (all workloads, known bool) {
 }
 
 func without(tasks, others []census.Task) []census.Task {
-	ids := map[string]bool{}
+	incarnations := map[string]string{}
 	for _, t := range others {
-		ids[t.ID] = true
+		incarnations[t.ID] = t.Incarnation
 	}
-	return slices.DeleteFunc(slices.Clone(tasks), func(t census.Task) bool { return ids[t.ID] })
+	return slices.DeleteFunc(slices.Clone(tasks), func(t census.Task) bool {
+		other, found := incarnations[t.ID]
+		return found && (other == t.Incarnation || other == "" || t.Incarnation == "")
+	})
 }
 
 // effects names the workloads that the restore ends, brings back or restarts. The notes say what is unknown.
@@ -196,6 +200,7 @@ func (r Restore) effects(s scheduler, v view) (effects []plan.Effect, notes []st
 		if e.Detail != "" {
 			effects = append(effects, e)
 		}
+		effects = append(effects, widened(then[name], now[name])...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.foreign)) {
 		effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: name, Detail: "tasks of it belong to a " +
@@ -216,7 +221,7 @@ func difference(then, now census.Workload, listed bool) (kind plan.EffectKind, d
 		return plan.Starts, "it comes back as the backup has it"
 	}
 	var parts []string
-	if now.Version != "" && now.Version != then.Version {
+	if now.Version != "" && then.Version != "" && now.Version != then.Version {
 		parts = append(parts, "goes back to the definition in the backup")
 	}
 	lasting := slices.DeleteFunc(slices.Clone(now.Tasks), func(t census.Task) bool { return t.Interrupted })
@@ -232,4 +237,36 @@ func difference(then, now census.Workload, listed bool) (kind plan.EffectKind, d
 		}
 	}
 	return plan.Restarts, strings.Join(parts, ", ")
+}
+
+// widened names the ports of an app whose labels in the backup admit clients that the present ones don't.
+func widened(then, now census.Workload) (effects []plan.Effect) {
+	for i := range min(len(then.Ports), len(now.Ports)) {
+		e := plan.Effect{Object: fmt.Sprintf("the port with the index %d of %s", i, now.Name), Needs: plan.AllowAccess,
+			Remedy: "Use a newer backup, or block these routes until you have set the labels again."}
+		switch lost := lostLimits(then.Ports[i], now.Ports[i]); {
+		case !then.Ports[i].Routed:
+		case !now.Ports[i].Routed:
+			e.Kind = plan.Opens
+			e.Detail = "its labels in the backup ask proxies for a route"
+		case len(lost) > 0:
+			e.Kind = plan.Exposes
+			e.Detail = "its labels in the backup lack the present " + strings.Join(lost, ", ")
+		}
+		if e.Kind != "" {
+			effects = append(effects, e)
+		}
+	}
+	return effects
+}
+
+func lostLimits(then, now census.Port) (lost []string) {
+	for _, name := range slices.Sorted(maps.Keys(now.Limits)) {
+		admitted, limited := then.Limits[name]
+		excluded := func(x string) bool { return !slices.Contains(now.Limits[name], x) }
+		if !limited || slices.ContainsFunc(admitted, excluded) {
+			lost = append(lost, name)
+		}
+	}
+	return lost
 }

@@ -189,3 +189,39 @@ func TestRestoreAsksWhatItsStopInterrupts(t *testing.T) {
 		t.Errorf("the stop has the finders %v", c.Finders)
 	}
 }
+
+func TestRestoreOfOtherLabelsAndIncarnations(t *testing.T) {
+	routed := func(networks ...string) census.Workload {
+		port := census.Port{Routed: true}
+		if networks != nil {
+			port.Limits = map[string][]string{"networks": networks}
+		}
+		return census.Workload{Name: "web", Ports: []census.Port{port}}
+	}
+	pod := func(incarnation string) census.Workload {
+		return census.Workload{Name: "web", Tasks: []census.Task{{ID: "web.a", Incarnation: incarnation}}}
+	}
+	closed := census.Workload{Name: "web", Ports: []census.Port{{}}}
+	const port = " the port with the index 0 of web access"
+	for _, c := range []struct {
+		then, now census.Workload
+		want      string
+	}{
+		{routed(), routed("a"), "exposes" + port},
+		{routed("a", "b"), routed("a"), "exposes" + port},
+		{routed("a"), routed("a", "b"), ""},
+		{routed("a"), routed(), ""},
+		{routed(), closed, "opens" + port},
+		{closed, routed("a"), ""},
+		{pod("1"), pod("2"), "restarts web"},
+		{pod("2"), pod("2"), ""},
+		{pod(""), pod("2"), ""},
+	} {
+		r := restoreOf("web.a", nil)
+		r.Copies["zk"].Workloads["framework"][0] = c.then
+		effects, _ := r.effects(schedulersOf(cluster(daemon.Store{}))[0], view{workloads: workloads{"web": c.now}})
+		if got := named(effects); got != c.want {
+			t.Errorf("from %+v back to %+v: %q", c.now, c.then, got)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package apps
 import (
 	"encoding/json"
 	"errors"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
+	"github.com/clusterform/clusterform/providers/proxy/table"
 	"github.com/clusterform/clusterform/steps/backup/census"
 )
 
@@ -28,8 +30,11 @@ func (s serving) census(f plan.Facts) ([]census.Workload, error) {
 	}
 	var details struct {
 		Apps []struct {
-			Version string
-			Tasks   []struct {
+			Version         string
+			Labels          map[string]string
+			PortDefinitions []struct{}
+			Container       struct{ PortMappings []struct{} }
+			Tasks           []struct {
 				LocalVolumes []struct{ PersistenceID string }
 			}
 		}
@@ -48,28 +53,90 @@ func (s serving) census(f plan.Facts) ([]census.Workload, error) {
 	}
 	for i, a := range details.Apps { // pods follow the apps
 		list[i].Version = a.Version
+		for index := range max(len(a.PortDefinitions), len(a.Container.PortMappings)) {
+			list[i].Ports = append(list[i].Ports, accessTo(a.Labels, index))
+		}
 		for _, t := range a.Tasks {
 			for _, v := range t.LocalVolumes {
 				list[i].Volumes = append(list[i].Volumes, v.PersistenceID)
 			}
 		}
 	}
-	return list, nil
+	return list, s.completePods(f, list[len(details.Apps):])
 }
 
-// taskIDParts has the groups: instance, app, and the container of a pod (Task.Id in Task.scala).
+// completePods adds versions, volumes and incarnations to the pods, which are in the order of Marathon's answer.
+func (s serving) completePods(f plan.Facts, pods []census.Workload) error {
+	if len(pods) == 0 {
+		return nil
+	}
+	var details []struct {
+		Spec      struct{ Version string }
+		Instances []struct {
+			ID           string
+			Containers   []struct{ ContainerID string }
+			LocalVolumes []struct{ PersistenceID string }
+		}
+	}
+	answer, _ := s.pods().In(f)
+	if err := json.Unmarshal(answer.Body, &details); err != nil {
+		return err
+	}
+	for i, d := range details {
+		pod := &pods[i]
+		pod.Version = d.Spec.Version
+		for _, instance := range d.Instances {
+			for _, v := range instance.LocalVolumes {
+				pod.Volumes = append(pod.Volumes, v.PersistenceID)
+			}
+			at := slices.IndexFunc(pod.Tasks, func(t census.Task) bool { return t.ID == instance.ID })
+			if at >= 0 && len(instance.Containers) > 0 {
+				pod.Tasks[at].Incarnation = ownerOfTask(instance.Containers[0].ContainerID).Tasks[0].Incarnation
+			}
+		}
+	}
+	return nil
+}
+
+// accessTo reads the labels for marathon-lb of the port with this index. Backups store the names of the limits.
+func accessTo(all map[string]string, index int) census.Port {
+	labels := maps.Clone(all)
+	maps.DeleteFunc(labels, func(name, _ string) bool { return !strings.HasPrefix(name, table.LabelPrefix) })
+	l := table.Settings{}.ReadLabels(labels, index, 0)
+	port := census.Port{Routed: l.AsksForRoute() && l.DisabledBy == "", Limits: map[string][]string{}}
+	limit := func(applies bool, name string, admitted ...string) {
+		if applies {
+			port.Limits[name] = admitted
+		}
+	}
+	limit(port.Routed, "groups", l.Groups...)
+	limit(len(l.Allow) > 0, "networks", l.Allow...)
+	limit(len(l.Paths) > 0, "paths", l.Paths...)
+	limit(l.Bind != "", "bind address", l.Bind)
+	limit(l.Login != nil, "login")
+	limit(l.HTTPSOnly, "redirect to HTTPS")
+	limit(l.HSTS, "HSTS")
+	limit(l.TLS, "TLS")
+	for _, name := range l.Unknown {
+		limit(true, name)
+	}
+	return port
+}
+
+// taskIDParts has the groups: instance, app, and the container and incarnation of a pod (Task.Id in Task.scala).
 var taskIDParts = regexp.MustCompile(
-	`^((.+)[._](?:instance-|marathon-)?[0-9a-f-]{36})(?:\.\d+|\._app(?:\.\d+)?|\.([^.]+)(?:\.\d+)?)?$`)
+	`^((.+)[._](?:instance-|marathon-)?[0-9a-f-]{36})(?:\.\d+|\._app(?:\.\d+)?|\.([^.]+)(?:\.(\d+))?)?$`)
 
 func ownerOfTask(id string) census.Workload {
 	name := id
+	task := census.Task{ID: id}
 	if parts := taskIDParts.FindStringSubmatch(id); parts != nil {
 		name = "/" + strings.ReplaceAll(parts[2], "_", "/")
 		if parts[3] != "" {
-			id = parts[1]
+			task = census.Task{ID: parts[1], Incarnation: parts[4]}
 		}
 	}
-	return census.Workload{Name: name, Kind: census.App, Tasks: []census.Task{{ID: id}}}
+	return census.Workload{Name: name, Kind: census.App, Tasks: []census.Task{task}}
 }
 
 // strayTasks finds the tasks of a new app that a Marathon started before it lost its state, and with that its id.

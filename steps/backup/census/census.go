@@ -22,11 +22,22 @@ type Workload struct {
 	Tasks   []Task `json:"tasks,omitempty"`
 	// Volumes are the ids of the persistent volumes that the scheduler destroys if it forgets them.
 	Volumes []string `json:"volumes,omitempty"`
+	// Ports says, by the index of a port, how its labels tell proxies to serve it.
+	Ports []Port `json:"ports,omitempty"`
+}
+
+// Port is the access that labels give to a port.
+type Port struct {
+	Routed bool `json:"routed,omitempty"`
+	// Limits has what each protection admits, such as groups or networks, by the name of the protection.
+	Limits map[string][]string `json:"limits,omitempty"`
 }
 
 // Task is a task, a pod or a run that hasn't ended.
 type Task struct {
 	ID string `json:"id"`
+	// Incarnation counts the launches of a pod on Mesos, whose scheduler kills any that it doesn't know. May be "".
+	Incarnation string `json:"incarnation,omitempty"`
 	// Process tells the starts of a task apart, where it can start again under its ID.
 	Process string `json:"process,omitempty"`
 	Serves  bool   `json:"serves,omitempty"`
