@@ -92,6 +92,18 @@ func (s State) localData(successor plan.Spec) (effects []plan.Effect) {
 	return effects
 }
 
+// removalEffects are those that the platform names. After a destroy, no app goes on without the data that
+// stays, so leaving it needs no consent.
+func (m managed) removalEffects(s State) []plan.Effect {
+	effects := slices.Clone(s.RemovalEffects)
+	for i, e := range effects {
+		if m.destroyed && e.Kind == plan.LeavesBehind {
+			effects[i].Needs = ""
+		}
+	}
+	return effects
+}
+
 // deletedVolumes are the persistent volumes that a platform deletes with an app.
 type deletedVolumes struct {
 	app   string

@@ -21,6 +21,8 @@ type managed struct {
 	gone, adopted bool
 	// written is its block, nil if that is gone.
 	written *declaration
+	// destroyed says that it goes in a destroy.
+	destroyed bool
 }
 
 func claimID(platform, name string) string { return platform + ":" + name }
@@ -96,7 +98,7 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 				"lost. Declare the new app in a block with another label, move the data, then remove this block.",
 			w.Name())}
 	}
-	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s), Effects: s.RemovalEffects}
+	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s), Effects: m.removalEffects(s)}
 	consequences.addTo(&c)
 	if s.Running > 0 {
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: s.Running}, true
