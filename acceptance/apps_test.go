@@ -14,9 +14,9 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/image"
-	"github.com/clusterform/clusterform/providers/registry"
 )
 
 const appsBefore = `
@@ -74,7 +74,7 @@ func loadApps(t *testing.T, text string) (*eval.Result, diag.List) {
 	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(appsBefore+text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return eval.Load(eval.Options{Dir: dir, Providers: registry.All(), Known: func(addr plan.Addr, x providers.Expansion) map[string]cty.Value {
+	return eval.Load(eval.Options{Dir: dir, Providers: all.Providers(), Known: func(addr plan.Addr, x providers.Expansion) map[string]cty.Value {
 		h, ok := x.Handle.(*image.Handle)
 		if !ok {
 			return nil

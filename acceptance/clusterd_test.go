@@ -10,8 +10,8 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/workload"
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/acceptance/standin"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 func clusterDPackage(t *testing.T, release string) string {

@@ -21,8 +21,8 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/images/rig"
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/acceptance/standin"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // dockerHCL declares an agent with Debian's Docker engine, a private registry and a CNI

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/api"
+	"github.com/clusterform/clusterform/steps/lab"
 	"github.com/clusterform/clusterform/steps/ssh"
 )
 

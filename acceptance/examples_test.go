@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/examples"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // appliedExamples are the examples that lab hosts can run, in chains: each example changes the

@@ -19,8 +19,8 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/images/rig"
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/acceptance/standin"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // realFrameworks is a directory with real releases, such as marathon-1.10.26.tgz, and a plugin in

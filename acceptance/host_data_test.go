@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // publishRPM defines a function that adds a package with two files to /srv/repo: NAME VERSION [TAG].

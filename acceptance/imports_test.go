@@ -16,7 +16,7 @@ var layers = []struct {
 	level  int
 }{
 	{"cmd", 100},
-	{"acceptance", 110}, // tests and the lab may see everything; see below
+	{"acceptance", 110}, // tests may see everything
 	{"hcl/adopt", 82},
 	{"hcl/eval", 80},
 	{"hcl/lsp", 85},
@@ -25,11 +25,9 @@ var layers = []struct {
 	{"hcl/config", 75},
 	{"hcl/limits", 70},
 	{"modules", 10},
-	{"providers/registry", 62},
+	{"providers/all", 62},
 	{"providers", 60},
-	{"providers/conformance", 90}, // for tests: it evaluates what users write
-	{"providers/app/apptest", 90},
-	{"providers/mesos/attrtest", 90},
+	{"providers/providertest", 90}, // test kits evaluate what users write
 	{"steps/ssh", 55},
 	{"steps/kube", 55},
 	{"steps/api", 52},
@@ -53,7 +51,7 @@ var layers = []struct {
 const behindContract = "platforms are reached through the contract in providers/app"
 
 // platformPackages are Marathon, Metronome, and the two packages that only they share.
-const platformPackages = "providers/marathon providers/metronome providers/framework providers/definition"
+const platformPackages = "providers/marathon providers/metronome providers/kit/framework providers/kit/definition"
 
 // only lists packages that may only be imported in the places named, with the reason.
 var only = []struct {
@@ -65,11 +63,11 @@ var only = []struct {
 	{"k8s.io/client-go", "steps/kube",
 		"credentials of clusters stay in one package, and typed clients out of the program"},
 	{module + "acceptance/standin", "acceptance", "nothing outside acceptance may know that the stand-in core exists"},
-	{module + "acceptance/lab", "acceptance cmd/internal/cli", "only the lab commands and the suites make hosts"},
-	{module + "providers/marathon", "providers/marathon providers/registry acceptance", behindContract},
-	{module + "providers/metronome", "providers/metronome providers/registry acceptance", behindContract},
-	{module + "providers/framework", platformPackages + " acceptance", "it is a part of Marathon and Metronome"},
-	{module + "providers/definition", platformPackages + " acceptance", "it is a part of Marathon and Metronome"},
+	{module + "steps/lab", "acceptance cmd/internal steps/lab", "only the lab commands and the suites make hosts"},
+	{module + "providers/marathon", "providers/marathon providers/all acceptance", behindContract},
+	{module + "providers/metronome", "providers/metronome providers/all acceptance", behindContract},
+	{module + "providers/kit/framework", platformPackages + " acceptance", "it is a part of Marathon and Metronome"},
+	{module + "providers/kit/definition", platformPackages + " acceptance", "it is a part of Marathon and Metronome"},
 	{"text/template", "acceptance", "templates call methods by name, so the program would keep every method of every package"},
 	{"html/template", "acceptance", "templates call methods by name, so the program would keep every method of every package"},
 	{"github.com/hashicorp/hcl/v2", "hcl cmd/internal/cli", "providers and the plan see evaluated values, never syntax"},
@@ -133,7 +131,7 @@ func TestImportsGoDown(t *testing.T) {
 				}
 			}
 			to, _ := level(dep)
-			if to > from && !(within(pkg, "cmd/internal/cli") && dep == "acceptance/lab") {
+			if to > from {
 				t.Errorf("%s imports %s: imports go down only (cmd, hcl/eval, hcl/config or providers, steps and images, plan, leaves)", pkg, dep)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // firstCluster sets up a daemon as many first clusters have it. Both hosts get Debian's ZooKeeper

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // TestAcceptanceKubernetesBackup loses the only control plane, and restores onto three new ones. Then it restores over

@@ -14,8 +14,8 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/app/apptest"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
+	"github.com/clusterform/clusterform/providers/providertest/apptest"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
@@ -53,7 +53,7 @@ func (clusterLanes) Join(string, plan.MemberRef)         {}
 func (clusterLanes) Shell([]string, string) (int, error) { return 0, errors.New("there is no host") }
 
 func kubernetesContract(t *testing.T, kubeconfig, context, image string, noNodes bool) {
-	apptest.Run(t, apptest.Target{Providers: registry.All, Apps: "kubernetes.main", Jobs: "kubernetes.main",
+	apptest.Run(t, apptest.Target{Providers: all.Providers, Apps: "kubernetes.main", Jobs: "kubernetes.main",
 		Config:   fmt.Sprintf("kubernetes \"main\" {\n kubeconfig = %q\n context = %q\n}\n", kubeconfig, context),
 		Settings: fmt.Sprintf("image = %q\nkubernetes { stop_grace = \"1s\" }", image),
 		NoHosts:  noNodes, Slow: !noNodes, Forgets: true,

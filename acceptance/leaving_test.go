@@ -18,8 +18,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/clusterform/clusterform/acceptance/images/rig"
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // The addresses of the tutorial "Leaving Mesos".

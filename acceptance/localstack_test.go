@@ -10,8 +10,8 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/images/rig"
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/examples"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // pythonHCL takes the place of the public image. Its pip trusts what this machine trusts.

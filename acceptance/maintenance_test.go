@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // boots returns the boot id of each host.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // packagesHCL are the sources of the doubles.

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // dockerLab makes hosts on which Docker runs already.

@@ -19,11 +19,11 @@ var ofPlatforms = regexp.MustCompile(`(?i)marathon|metronome|^/v2/(apps|pods|gro
 
 // seenOnHosts are the files that recognise these programs on a host, whether they are declared or not.
 var seenOnHosts = map[string]string{
-	"providers/source/recognise.go":       "adopt finds where their programs came from",
-	"providers/app/variables.go":          "apps keep the variables of Marathon on other platforms",
-	"providers/linux/users.go":            "a task names its app in its environment",
-	"providers/proxy/table/traefik.go":    "a label of Traefik has the name of Marathon",
-	"providers/mesos/daemon/preflight.go": "the package of Marathon reads a file of Mesos",
+	"providers/source/recognise.go":          "adopt finds where their programs came from",
+	"providers/app/variables.go":             "apps keep the variables of Marathon on other platforms",
+	"providers/linux/users.go":               "a task names its app in its environment",
+	"providers/onhost/wire/table/traefik.go": "a label of Traefik has the name of Marathon",
+	"providers/mesos/process/preflight.go":   "the package of Marathon reads a file of Mesos",
 
 	"providers/kubernetes/workloads/translate.go": "a CronJob has a concurrencyPolicy too",
 }
@@ -36,7 +36,7 @@ func TestPlatformsStayBehindTheContract(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && (within(name, platformPackages+" providers/registry acceptance") || d.Name() == "testdata"):
+		case d.IsDir() && (within(name, platformPackages+" providers/all acceptance") || d.Name() == "testdata"):
 			return fs.SkipDir
 		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
 			return nil

@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/hcl/eval"
-	"github.com/clusterform/clusterform/providers/app/apptest"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
+	"github.com/clusterform/clusterform/providers/providertest/apptest"
+	"github.com/clusterform/clusterform/steps/lab"
 	"github.com/clusterform/clusterform/steps/ssh"
 )
 
@@ -43,7 +43,7 @@ func (h oneHost) Shell(_ []string, line string) (int, error) {
 func TestAcceptancePlatforms(t *testing.T) {
 	inTurn(t)
 	l := newLab(t, "accplatforms", javaBase, "m1")
-	target := apptest.Target{Providers: registry.All, Apps: "marathon.main", Jobs: "metronome.main"}
+	target := apptest.Target{Providers: all.Providers, Apps: "marathon.main", Jobs: "metronome.main"}
 	config := harness.HostsHCL(l, lab.UserOps, true) + fmt.Sprintf(oneHostHCL, packageOf(t, coreVersion)) +
 		oneMarathonHCL + archiveHCL(t, "marathon", "1.10.26")
 	if _, err := os.Stat(releaseOf(t, "metronome", "0.6.48")); err == nil {

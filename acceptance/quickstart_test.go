@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // TestAcceptanceQuickstart runs the quickstart from a directory outside the project, as go run

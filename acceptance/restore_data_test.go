@@ -92,7 +92,7 @@ zookeeper "main" {
 		t.Errorf("the settings were\n%s\nand are\n%s", before, now)
 	}
 
-	released, err := filepath.Abs("../steps/backup/testdata")
+	released, err := filepath.Abs("../steps/backupfile/testdata")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // plantedSecret puts a secret into a file, an encoded file and a command's stdin,

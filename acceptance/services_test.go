@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // unitsHCL has a unit that is linked to a target of its own choice, one that starts at boot

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/acceptance/standin"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // binary is the clusterform under test, built once by TestMain.

@@ -22,10 +22,10 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/images/rig"
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/hcl/eval"
-	"github.com/clusterform/clusterform/providers/app/apptest"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
+	"github.com/clusterform/clusterform/providers/providertest/apptest"
+	"github.com/clusterform/clusterform/steps/lab"
 	"github.com/clusterform/clusterform/steps/ssh"
 )
 
@@ -229,7 +229,7 @@ func (h allHosts) Shell(host []string, line string) (int, error) {
 // swarmContract holds swarm.main to the contract for platforms.
 func swarmContract(t *testing.T, config, image string) {
 	settings := fmt.Sprintf("image = %q\nswarm {\nstop_grace = 1\nupdate_monitor = 2\n%s\n}", image, pullLoginHCL)
-	apptest.Run(t, apptest.Target{Providers: registry.All, Apps: "swarm.main", Config: config, Settings: settings,
+	apptest.Run(t, apptest.Target{Providers: all.Providers, Apps: "swarm.main", Config: config, Settings: settings,
 		Slow: true, Connect: func(res *eval.Result) apptest.Hosts {
 			targets := map[string]ssh.Target{}
 			for name, h := range res.Hosts {

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/acceptance/standin"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 const swarmHCL = `

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // TestAcceptanceTeams deploys an app on the Marathon of another configuration.

@@ -30,9 +30,9 @@ import (
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/distro"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
+	"github.com/clusterform/clusterform/providers/kit/distro"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -88,7 +88,7 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			o := eval.Options{Dir: filepath.Join(root, "examples", name), Providers: registry.All()}
+			o := eval.Options{Dir: filepath.Join(root, "examples", name), Providers: all.Providers()}
 			for k, v := range exampleVariables[name] {
 				o.Vars = append(o.Vars, eval.Var{Name: k, Value: v})
 			}
@@ -134,7 +134,7 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 		t.Errorf("few daemons were looked at: %v", started)
 	}
 	t.Run("what is wrong is refused", func(t *testing.T) {
-		hosts := written(t, eval.Options{Dir: filepath.Join(root, "examples", "attributes"), Providers: registry.All()}, usual)
+		hosts := written(t, eval.Options{Dir: filepath.Join(root, "examples", "attributes"), Providers: all.Providers()}, usual)
 		for file, said := range map[string]string{
 			"/etc/mesos-slave/work_dir.dpkg-dist":     "Failed to load unknown flag 'work_dir.dpkg-dist'",
 			"/etc/mesos-slave/log_dir":                "Flag 'log_dir' is already loaded via name 'log_dir'",

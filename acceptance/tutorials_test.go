@@ -17,7 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 var picture = flag.Bool("picture", false, "write docs/plan.svg from the plan of the first tutorial")

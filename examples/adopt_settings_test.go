@@ -14,8 +14,8 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
+	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -57,7 +57,7 @@ type tuned struct {
 func newTuned(t *testing.T, lines map[string]string) *tuned {
 	c := &tuned{T: t, dir: t.TempDir()}
 	c.write("main.cf.hcl", strings.Replace(smallCluster, `"package"`, `"unit"`, 1))
-	res, ds := eval.Load(eval.Options{Dir: c.dir, Providers: registry.All()})
+	res, ds := eval.Load(eval.Options{Dir: c.dir, Providers: all.Providers()})
 	if ds.HasErrors() {
 		t.Fatal(ds)
 	}

@@ -24,11 +24,11 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -64,7 +64,7 @@ func TestAdopt(t *testing.T) {
 			dir := saved(t, c)
 			nothingToDo(t, dir, hosts)
 			allDeclared(t, dir, hosts)
-			again, _ := eval.Load(eval.Options{Dir: dir, Providers: registry.All()})
+			again, _ := eval.Load(eval.Options{Dir: dir, Providers: all.Providers()})
 			for claim, by := range claims(res) {
 				if _, there := claims(again)[claim]; !there {
 					t.Errorf("%s isn't declared any more, which %s had:\n%s", claim, by, shown(dir))
@@ -110,7 +110,7 @@ func allDeclared(t *testing.T, dir string, hosts conformance.Hosts) {
 
 func planOf(t *testing.T, dir string, hosts conformance.Hosts) (*planner.Plan, diag.List) {
 	t.Helper()
-	res, ds := eval.Load(eval.Options{Dir: dir, Providers: registry.All()})
+	res, ds := eval.Load(eval.Options{Dir: dir, Providers: all.Providers()})
 	if ds.HasErrors() {
 		t.Fatalf("%v\n%s", ds, shown(dir))
 	}
@@ -382,7 +382,7 @@ func zooKeeperMode(h *conformance.Host, address string) string {
 // found is the configuration of what is found on hosts, with those that are left out.
 func found(t *testing.T, declared map[string]*providers.Host, hosts conformance.Hosts) (write.Configuration, []string) {
 	t.Helper()
-	ps := registry.All()
+	ps := all.Providers()
 	read := func(ctx context.Context, asked map[string][]plan.Query) (map[string]plan.Facts, map[string]error) {
 		out := map[string]plan.Facts{}
 		for host, qs := range asked {

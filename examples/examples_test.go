@@ -23,8 +23,8 @@ import (
 	"github.com/clusterform/clusterform/images/buildkit"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/planner"
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
+	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -122,7 +122,7 @@ func TestExamples(t *testing.T) {
 // load evaluates an example, with a value for everything that it leaves open.
 func load(t *testing.T, name string) *eval.Result {
 	t.Helper()
-	o := eval.Options{Dir: name, Providers: registry.All()}
+	o := eval.Options{Dir: name, Providers: all.Providers()}
 	for k, v := range variables[name] {
 		switch v {
 		case "deb":

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/hcl/eval"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
 )
 
 // platforms declares one of each kind, for modules with an app.
@@ -38,7 +38,7 @@ func evaluated(t *testing.T, text string) (problems, addresses string) {
 	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	res, ds := eval.Load(eval.Options{Dir: dir, Providers: registry.All()})
+	res, ds := eval.Load(eval.Options{Dir: dir, Providers: all.Providers()})
 	if res.Desired != nil {
 		ds = append(ds, res.Desired.Checks...)
 		for _, r := range res.Desired.Resources {

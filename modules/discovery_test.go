@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 )
 
 const discovered = `

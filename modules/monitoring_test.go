@@ -19,8 +19,8 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/planner"
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -64,7 +64,7 @@ func planned(t *testing.T, text string) (*planner.Plan, conformance.Hosts) {
 	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	res, ds := eval.Load(eval.Options{Dir: dir, Providers: registry.All()})
+	res, ds := eval.Load(eval.Options{Dir: dir, Providers: all.Providers()})
 	if len(ds) > 0 {
 		t.Fatal(ds)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/modules"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
 )
 
 var update = flag.Bool("update", false, "write docs/modules.md")
@@ -25,7 +25,7 @@ func TestReference(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("# Modules shipped with clusterform\n\nWritten from the modules by a test (`go test ./modules -update`). Use one with `source = \"clusterform://NAME\"`.\n")
 	kinds := config.Kinds{}
-	kinds.AddProviders(registry.All())
+	kinds.AddProviders(all.Providers())
 	for _, name := range modules.Names() {
 		dir, err := fs.Sub(modules.FS, name)
 		if err != nil {

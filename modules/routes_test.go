@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 )
 
 const platform = `
@@ -84,7 +84,7 @@ func TestRoutesThatClash(t *testing.T) {
 			"", false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, ds := conformance.Evaluate(t, t.TempDir(), registry.All(),
+			_, ds := conformance.Evaluate(t, t.TempDir(), all.Providers(),
 				map[string]string{"m1": "10.0.0.11", "p": "10.0.0.5", "q": "10.0.0.6"}, platform+a+x.blocks)
 			if x.want == "" && len(ds) == 0 {
 				return

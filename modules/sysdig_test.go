@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/hcl/eval"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
 )
 
 const sysdigHCL = `
@@ -106,7 +106,7 @@ func TestSysdigDiagnostics(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		writeFiles(t, dir, map[string]string{"main.cf.hcl": fmt.Sprintf(sysdigHCL, arguments)})
-		res, ds := eval.Load(eval.Options{Dir: dir, Providers: registry.All()})
+		res, ds := eval.Load(eval.Options{Dir: dir, Providers: all.Providers()})
 		if len(ds) == 0 {
 			ds = res.Desired.Checks
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // A host has 4 directories with 8 files each, and 4 services: 40 resources.

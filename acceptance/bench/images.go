@@ -21,8 +21,8 @@ import (
 	"github.com/clusterform/clusterform/acceptance/images/rig"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/providers/image"
-	"github.com/clusterform/clusterform/providers/registry"
 )
 
 // imageBench is what the measurements of images share.
@@ -153,7 +153,7 @@ image "app" {
 // graph is the LLB of the only image of a configuration, as buildctl reads it, and
 // what the builder calls its context.
 func (b imageBench) graph(ctx context.Context, dir string) ([]byte, string, error) {
-	res, ds := eval.Load(eval.Options{Dir: dir, Providers: registry.All()})
+	res, ds := eval.Load(eval.Options{Dir: dir, Providers: all.Providers()})
 	if err := ds.Err(); err != nil {
 		return nil, "", err
 	}

@@ -15,9 +15,9 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/workload"
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // rolloutHCL is a master and agents; its variables are changed from run to run.

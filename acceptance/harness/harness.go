@@ -19,7 +19,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // Root is the directory of the source that this program was built from: a checkout, or for

@@ -17,7 +17,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/standin/marathon"
 	"github.com/clusterform/clusterform/acceptance/standin/metronome"
 	tasks "github.com/clusterform/clusterform/acceptance/standin/task"
-	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 

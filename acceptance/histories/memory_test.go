@@ -22,7 +22,7 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/inprocess"
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/ssh"
 )

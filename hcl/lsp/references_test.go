@@ -10,18 +10,18 @@ import (
 	"github.com/hashicorp/hcl-lang/reference"
 
 	"github.com/clusterform/clusterform/hcl/config"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
 )
 
 // Every reference in the examples leads to a declaration.
 func TestReferences(t *testing.T) {
-	all, err := filepath.Glob("../../examples/*")
+	examples, err := filepath.Glob("../../examples/*")
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &server{language: newLanguage(registry.All())}
+	s := &server{language: newLanguage(all.Providers())}
 	found := 0
-	for _, dir := range all {
+	for _, dir := range examples {
 		if !config.Found(os.DirFS(dir)) {
 			continue
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/hcl/lsp"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
 )
 
 var update = flag.Bool("update", false, "write the expected answers")
@@ -59,9 +59,9 @@ func start(t *testing.T) *editor {
 	fromServer, toEditor := io.Pipe()
 	e := &editor{t: t, to: channel.LSP(fromServer, toServer), from: make(chan []byte, 100), ended: make(chan error, 1), mistakes: map[string]json.RawMessage{}, opened: map[string]bool{}}
 	go func() {
-		err := lsp.Serve(t.Context(), fromEditor, toEditor, lsp.Options{Version: "1.2.3", Providers: registry.All(),
+		err := lsp.Serve(t.Context(), fromEditor, toEditor, lsp.Options{Version: "1.2.3", Providers: all.Providers(),
 			Evaluate: func(dir string, files func(string) fs.FS) (*eval.Result, diag.List) {
-				return eval.Load(eval.Options{Dir: dir, Files: files, Providers: registry.All(), AllowMissing: true})
+				return eval.Load(eval.Options{Dir: dir, Files: files, Providers: all.Providers(), AllowMissing: true})
 			}})
 		toEditor.Close()
 		e.ended <- err

@@ -9,12 +9,12 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/proxy/feed"
-	"github.com/clusterform/clusterform/providers/proxy/table"
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 // The labels for marathon-lb and Traefik limit the route blocks of their app, on every platform.
-// Package proxy/table reads them.
+// Package onhost/wire/table reads them.
 
 // Labeller is an app whose platform shows its labels to proxies.
 type Labeller interface {

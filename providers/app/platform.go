@@ -71,9 +71,9 @@ type AppPlatform interface {
 	Feed(*providers.Instance) (Feed, diag.List)
 }
 
-// Feed is a platform as the follower of a proxy reaches it; see package proxy/feed.
+// Feed is a platform as the follower of a proxy reaches it; see package onhost/wire/feed.
 type Feed struct {
-	// Kind names its feed.Source in providers/registry/follower.
+	// Kind names its feed.Source in providers/onhost/program.
 	Kind string
 	// API has the URLs of its servers as the proxy's hosts reach them, TLS and Authorization.
 	API steps.API

@@ -10,7 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/proxy/table"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 // Route is where a proxy offers a port.

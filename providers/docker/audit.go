@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/daemon/setting"
+	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
 	"github.com/clusterform/clusterform/steps"
 )
 

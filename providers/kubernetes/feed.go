@@ -12,10 +12,9 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/daemon"
-	"github.com/clusterform/clusterform/providers/kubernetes/endpoints"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/proxy/feed"
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/kube"
 )
@@ -32,8 +31,8 @@ func (c *Cluster) Feed(proxy *providers.Instance) (app.Feed, diag.List) {
 		return o
 	}
 	const rbac = "rbac.authorization.k8s.io"
-	rules := providers.Map(slices.Sorted(maps.Keys(endpoints.Reads)), func(group string) kube.Object {
-		return kube.Object{"apiGroups": []string{group}, "resources": endpoints.Reads[group],
+	rules := providers.Map(slices.Sorted(maps.Keys(feed.KubernetesReads)), func(group string) kube.Object {
+		return kube.Object{"apiGroups": []string{group}, "resources": feed.KubernetesReads[group],
 			"verbs": []string{"list", "watch"}}
 	})
 	token := named("v1", "Secret", kube.Object{"type": "kubernetes.io/service-account-token"})
@@ -49,7 +48,7 @@ func (c *Cluster) Feed(proxy *providers.Instance) (app.Feed, diag.List) {
 			r.Needs = append(r.Needs, account[0].Key())
 		}
 	}
-	out := app.Feed{Kind: endpoints.Kind, Resources: account, Login: func(file linux.File) plan.Spec {
+	out := app.Feed{Kind: feed.Kubernetes, Resources: account, Login: func(file linux.File) plan.Spec {
 		return login{file: file, cluster: c, token: token.Ref()}
 	}}
 	for _, h := range proxy.On {
@@ -103,7 +102,7 @@ func (l login) content(f plan.Facts) string {
 			a.URLs = append(a.URLs, "https://"+n.APIAddress())
 		}
 	}
-	text, _ := json.Marshal(endpoints.Login{Access: a, Namespace: l.cluster.Namespace}) // strings only
+	text, _ := json.Marshal(feed.KubernetesLogin{Access: a, Namespace: l.cluster.Namespace}) // strings only
 	return string(text) + "\n"
 }
 

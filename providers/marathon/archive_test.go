@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/framework"
+	"github.com/clusterform/clusterform/providers/kit/framework"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
 	"github.com/clusterform/clusterform/steps"
 )
 

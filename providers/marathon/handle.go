@@ -3,7 +3,7 @@ package marathon
 import (
 	"github.com/hashicorp/go-version"
 
-	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"

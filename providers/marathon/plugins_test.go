@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
 )
 
 func plugins(dir, config string, jars ...string) string {

@@ -4,7 +4,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/framework"
+	"github.com/clusterform/clusterform/providers/kit/framework"
 )
 
 // Provider returns the provider of the marathon block.

@@ -6,7 +6,7 @@ import (
 
 	version "github.com/hashicorp/go-version"
 
-	"github.com/clusterform/clusterform/providers/framework"
+	"github.com/clusterform/clusterform/providers/kit/framework"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 

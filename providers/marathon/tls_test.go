@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/daemon"
-	"github.com/clusterform/clusterform/providers/framework"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/framework"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	generic "github.com/clusterform/clusterform/providers/daemon"
-	"github.com/clusterform/clusterform/providers/daemon/setting"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
@@ -19,10 +19,10 @@ import (
 
 // account reads the settings of one master or agent; see generic.Account.
 type account struct {
-	daemon.Reader
-	process daemon.Daemon
-	flags   daemon.FlagDir
-	files   []daemon.NamedFile
+	process.Reader
+	process process.Daemon
+	flags   process.FlagDir
+	files   []process.NamedFile
 	label   string
 	// bypassed says that clusterform replaces the command of the service, and ownUnit the whole unit.
 	bypassed, ownUnit bool
@@ -34,14 +34,14 @@ var (
 		setting.Flag("port", "5050"), setting.Variable("ULIMIT", "-n 8192")}
 	// ownProgram matches the start wrappers, and the commands that start a daemon.
 	ownProgram = regexp.MustCompile(`(^|[/\s])mesos-(master|agent|slave|init-wrapper)(\.sh)?(\s|$)|docker run|` +
-		regexp.QuoteMeta(daemon.StartPath))
+		regexp.QuoteMeta(process.StartPath))
 )
 
 // account accounts for the settings of a daemon whose resources are complete.
-func (c *deployment) account(ro role, process daemon.Daemon, flags daemon.FlagDir, service *plan.Resource) {
-	m := account{Reader: flags.Reader, process: process, flags: flags, files: ro.Files, label: c.in.Label,
+func (c *deployment) account(ro role, running process.Daemon, flags process.FlagDir, service *plan.Resource) {
+	m := account{Reader: flags.Reader, process: running, flags: flags, files: ro.Files, label: c.in.Label,
 		bypassed: ro.Foreign || ro.From.OwnUnits(), ownUnit: ro.From.OwnUnits()}
-	a := &generic.Account{Declared: m.declared, Running: m.running, Stock: m.stock,
+	a := &daemon.Account{Declared: m.declared, Running: m.running, Stock: m.stock,
 		Remedy: "To keep a setting, declare it in the mesos block: with its own argument, or in flags or environment " +
 			"of the masters or agents. Move lines of a unit and commands to a drop-in."}
 	shell := func(text string) setting.List { return settings.Canonical(m.Of, setting.Shell(text)) }
@@ -50,20 +50,20 @@ func (c *deployment) account(ro role, process daemon.Daemon, flags daemon.FlagDi
 	for _, r := range ro.d.Resources() {
 		switch spec := r.Spec.(type) {
 		case linux.File:
-			if spec.Path == defaults || spec.Path == daemon.DefaultsPath {
+			if spec.Path == defaults || spec.Path == process.DefaultsPath {
 				a.File(r, spec, shell)
 			}
-		case daemon.FlagDir:
+		case process.FlagDir:
 			if spec.Dir == flags.Dir {
 				a.Directory(r, spec.Dir, m.inDirectory)
 			}
-		case daemon.Unit:
+		case process.Unit:
 			if spec.Service == ro.Service && m.ownUnit {
 				a.File(r, spec.File("systemd"), unit)
 			}
 		}
 	}
-	a.Process(service, generic.Start{Service: ro.Service, Find: findDaemon}, defaults)
+	a.Process(service, daemon.Start{Service: ro.Service, Find: findDaemon}, defaults)
 }
 
 // findDaemon finds a daemon below a start script, and the files of settings.Documents.
@@ -141,24 +141,24 @@ func (m account) flagFile(name string, f plan.Facts) setting.List {
 		text := "--" + flag + "=" + strings.TrimSuffix(item, "(*)")
 		return setting.List{{Name: text, Text: text, AnyValue: true}, setting.Flag(flag, "")}
 	}
-	have, _ := daemon.FlagFile(path.Join(m.flags.Dir, name)).In(f)
+	have, _ := process.FlagFile(path.Join(m.flags.Dir, name)).In(f)
 	return settings.CanonicalFlag(m.Of, name, string(have.Content), have.Kind == steps.Regular && !have.Truncated)
 }
 
 // running returns the settings of the process, without those from files that stay in use.
-func (m account) running(s generic.Started, declared setting.List, f plan.Facts) setting.List {
-	process, _ := m.process.ProcessIn(f)
-	for _, name := range process.Env {
+func (m account) running(s daemon.Started, declared setting.List, f plan.Facts) setting.List {
+	live, _ := m.process.ProcessIn(f)
+	for _, name := range live.Env {
 		if _, known := s.Env[name]; !known {
 			s.Env[name] = unknownValue
 		}
 	}
-	maps.Copy(s.Env, process.Mesos)
-	process.Mesos = nil
-	arguments, _ := settings.Running(process)
+	maps.Copy(s.Env, live.Mesos)
+	live.Mesos = nil
+	arguments, _ := settings.Running(live)
 	found := m.flagList(arguments)
 	stays := s.Mentioned(func(file string) bool {
-		return !m.bypassed || !m.process.Foreign && generic.IsDropIn(file)
+		return !m.bypassed || !m.process.Foreign && daemon.IsDropIn(file)
 	})
 	for _, v := range s.Variables() {
 		v.AnyValue = v.Value == unknownValue
@@ -173,7 +173,7 @@ func (m account) running(s generic.Started, declared setting.List, f plan.Facts)
 	}
 	// A file of the user's stays in use if the declared flag names it.
 	replaced := found.Without(func(flag setting.Setting) bool {
-		written := func(x daemon.NamedFile) bool { return strings.HasSuffix(flag.Value, x.File.Path) }
+		written := func(x process.NamedFile) bool { return strings.HasSuffix(flag.Value, x.File.Path) }
 		return declared.Contains(flag) && !slices.ContainsFunc(m.files, written)
 	})
 	return append(found, settings.Documents(replaced, s.Files)...)

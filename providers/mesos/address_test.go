@@ -11,7 +11,7 @@ import (
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -45,7 +45,7 @@ func TestAdvertisedAddress(t *testing.T) {
 	if id := o.At(lanes, c.OwnURL(g.Nodes[0]), "1.2.3.21", "6051"); id != "S1" {
 		t.Errorf("the masters have it as %q", id)
 	}
-	if got := c.leaveData(g, g.Nodes[0])[daemon.OfIP]; got != "1.2.3.21" {
+	if got := c.leaveData(g, g.Nodes[0])[process.OfIP]; got != "1.2.3.21" {
 		t.Errorf("the machine that leaves is %s", got)
 	}
 	if server, _ := c.API().Find("//1.2.3.11:5050"); server != "http://10.0.0.11:5050" {
@@ -87,7 +87,7 @@ func TestAgentAtAnotherAddress(t *testing.T) {
 			return out
 		}
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
-		a.Recovery(daemon.Daemon{Service: linux.Service{Name: daemon.AgentService}, Want: flags(c.is), Role: a}, &change, flags(c.was), plan.Input{Facts: f})
+		a.Recovery(process.Daemon{Service: linux.Service{Name: process.AgentService}, Want: flags(c.is), Role: a}, &change, flags(c.was), plan.Input{Facts: f})
 		if change.Action != c.want {
 			t.Errorf("from %q to %q: %s, want %s", c.was, c.is, change.Action, c.want)
 		}

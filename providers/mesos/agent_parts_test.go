@@ -16,8 +16,8 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/plan/secret"
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -168,7 +168,7 @@ func TestDockerEngine(t *testing.T) {
 	s.inAgents = []string{nestedBlock("docker", "", args{"socket": str("/run/d.sock"), "listen": texts("tcp://127.0.0.1:2375"), "options": texts("--userland-proxy=false")})}
 	s.apply()
 	s.wantFile("a1", "/etc/systemd/system/docker.service.d/clusterform.conf",
-		daemon.MadeHere+"[Service]\nExecStart=\nExecStart=/usr/bin/env dockerd -H fd:// -H unix:///run/d.sock -H tcp://127.0.0.1:2375 --userland-proxy=false\n", 0o644)
+		process.MadeHere+"[Service]\nExecStart=\nExecStart=/usr/bin/env dockerd -H fd:// -H unix:///run/d.sock -H tcp://127.0.0.1:2375 --userland-proxy=false\n", 0o644)
 	s.wantFile("a1", "/etc/mesos-slave/docker_socket", "/run/d.sock\n", 0o644)
 	if f := s.file("a1", "/etc/docker/daemon.json"); f.Kind != steps.Absent {
 		t.Errorf("daemon.json is left: %+v", f)
@@ -354,8 +354,8 @@ func TestStandalone(t *testing.T) {
 	// Hosts in memory run no commands, so the sweep that removes this file doesn't happen here.
 	delete(s.w.hosts["m1"].Brings["mesos"].Files, "/etc/mesos-master/quorum")
 	s.apply()
-	s.wantFile("m1", "/etc/default/mesos-master", daemon.MadeHere+"PORT=5050\n", 0o644)
-	s.wantFile("a1", "/etc/default/mesos-slave", daemon.MadeHere+"MASTER=10.0.0.11:5050\n", 0o644)
+	s.wantFile("m1", "/etc/default/mesos-master", process.MadeHere+"PORT=5050\n", 0o644)
+	s.wantFile("a1", "/etc/default/mesos-slave", process.MadeHere+"MASTER=10.0.0.11:5050\n", 0o644)
 	if f := s.file("m1", "/etc/mesos-master/quorum"); f.Kind != steps.Absent {
 		t.Errorf("a master that is alone has a quorum: %+v", f)
 	}

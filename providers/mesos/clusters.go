@@ -5,8 +5,8 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	generic "github.com/clusterform/clusterform/providers/daemon"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -24,7 +24,7 @@ func Clusters(d *plan.Desired) []*Cluster {
 	var out []*Cluster
 	seen := map[*Cluster]bool{}
 	for _, r := range d.Resources {
-		s, _ := generic.RoleOf[daemon.Daemon](r.Spec)
+		s, _ := daemon.RoleOf[process.Daemon](r.Spec)
 		if about, ok := s.Cluster.(*Cluster); ok && !seen[about] {
 			seen[about] = true
 			out = append(out, about)

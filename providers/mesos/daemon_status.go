@@ -5,13 +5,13 @@ import (
 	"net"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
-	"github.com/clusterform/clusterform/providers/reach"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -21,7 +21,7 @@ type watch struct {
 	version steps.HTTP // of masters; those know the versions of agents
 	marker  steps.File // of agents that a run took out of service
 	ports   reach.Ports
-	host    *daemon.Preflight
+	host    *process.Preflight
 }
 
 var (
@@ -29,7 +29,7 @@ var (
 	_ plan.Checker        = gate{}
 )
 
-func (c *deployment) watched(ro role, host *daemon.Preflight) watch {
+func (c *deployment) watched(ro role, host *process.Preflight) watch {
 	return watch{host: host, of: ro.Of, version: c.VersionOf(ro.node), marker: agent.MarkerOf(c.in.World.Name), ports: c.ports(ro.Daemons, ro.node)}
 }
 
@@ -60,7 +60,7 @@ func (g gate) Check(in plan.Input) []plan.Report {
 }
 
 func (g gate) StatusQueries() []plan.Query {
-	qs := append(daemon.Asked(g.own, g.wait.Logs), steps.Service{Name: g.wait.Logs})
+	qs := append(process.Asked(g.own, g.wait.Logs), steps.Service{Name: g.wait.Logs})
 	if g.watch.of == release.Master {
 		return append(qs, g.watch.version)
 	}

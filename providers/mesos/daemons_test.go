@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/master"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -62,7 +62,7 @@ func TestEvenNumberOfMastersBeginsOdd(t *testing.T) {
 					recovered, q = 1, "23"[at]
 				}
 				f[m.Metrics(n).Key()] = steps.HTTPFact{Status: 200, Body: fmt.Appendf(nil, `{"registrar/log/recovered":%d}`, recovered)}
-				f[steps.Process{Service: daemon.MasterService}.Key()] = steps.ProcessFact{PID: 1, Args: []string{"mesos-master", fmt.Sprintf("--quorum=%c", q)}}
+				f[steps.Process{Service: process.MasterService}.Key()] = steps.ProcessFact{PID: 1, Args: []string{"mesos-master", fmt.Sprintf("--quorum=%c", q)}}
 			}
 		}
 		x := m.onHosts()

@@ -15,9 +15,9 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -32,7 +32,7 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 		own: own,
 		wait: steps.WaitFor{
 			What:    "mesos-master on " + n.Host.Name + " to recover its log, and one to lead",
-			Queries: daemon.Asked(own, c.Masters.Service), Timeout: c.Masters.Start, Logs: c.Masters.Service,
+			Queries: process.Asked(own, c.Masters.Service), Timeout: c.Masters.Start, Logs: c.Masters.Service,
 			Until: func(f plan.Facts) (bool, string) { return masterWell(f, own) },
 			Hint:  c.ElectionHint(),
 		},
@@ -180,7 +180,7 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 		return until(wait, more, as)
 	}
 	return gate{own: own, now: now, wait: steps.WaitFor{
-		What: "mesos-agent on " + n.Host.Name + " to register", Queries: daemon.Asked(own, g.Service),
+		What: "mesos-agent on " + n.Host.Name + " to register", Queries: process.Asked(own, g.Service),
 		Until: wellBut(0), Timeout: g.Start, Logs: g.Service,
 		Hint: "An agent finds the leading master " + c.ElectedBy() + " and must reach it on port " + fmt.Sprint(c.Masters.Nodes[0].Port) + ", and the master the agent on port " + fmt.Sprint(n.Port) + ". If its log says that it was marked gone, or that its resources changed, remove this file to start it as a new agent: " + agent.State{WorkDir: g.WorkDir}.Latest().Path + ".",
 	}}
@@ -251,7 +251,7 @@ func (c *deployment) ownHealth(nodes []cluster.Node, f plan.Facts) (operator.Hea
 func (c *deployment) askOne(nodes []cluster.Node) func(lane string) []plan.Query {
 	return func(lane string) []plan.Query {
 		if n, ok := providers.First(nodes, func(n cluster.Node) bool { return n.Host.Name == lane }); ok {
-			return daemon.Asked(c.Metrics(n), c.Service(n))
+			return process.Asked(c.Metrics(n), c.Service(n))
 		}
 		return nil
 	}
@@ -291,7 +291,7 @@ func keepsTasks(w *agent.Window, byDraining bool, h operator.Health) bool {
 func (c *deployment) leaderNow(lanes map[string]plan.Facts) operator.Masters {
 	k := c.Leader()
 	for _, n := range c.Masters.Nodes {
-		proc, _ := daemon.Listener{Service: c.Masters.Service}.Process().In(lanes[n.Host.Name])
+		proc, _ := process.Listener{Service: c.Masters.Service}.Process().In(lanes[n.Host.Name])
 		running, comparable := settings.Running(proc)
 		at, _ := c.Metrics(n).Where(lanes[n.Host.Name])
 		u, err := url.Parse(at.URL)

@@ -7,7 +7,7 @@ import (
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -42,7 +42,7 @@ func TestJump(t *testing.T) {
 		{name: "what runs says nothing", to: "1.11.0", running: `<html>`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			j := &daemon.VersionChange{To: version.Must(version.NewVersion(c.to)), Of: release.Master, Want: c.want}
+			j := &process.VersionChange{To: version.Must(version.NewVersion(c.to)), Of: release.Master, Want: c.want}
 			if c.of != "" {
 				j.Of = c.of
 			}

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/conformance"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 )
 
 // Masters and agents whose run is killed at any moment run with the declared flags and

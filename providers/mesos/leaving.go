@@ -11,7 +11,7 @@ import (
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -61,9 +61,9 @@ func (c *deployment) gone() func(string, plan.MemberRef) []*plan.Resource {
 // leaveData is what a claim must record about an agent for its removal.
 func (c *deployment) leaveData(g *cluster.Group, n cluster.Node) map[string]string {
 	ip, _ := n.Reached(g.Flags)
-	data := map[string]string{daemon.OfCluster: string(c.in.Addr), daemon.OfHost: n.Host.Name, daemon.OfWorkDir: g.WorkDir, daemon.OfURL: c.OwnURL(n), daemon.OfName: n.Hostname, daemon.OfIP: ip}
+	data := map[string]string{process.OfCluster: string(c.in.Addr), process.OfHost: n.Host.Name, process.OfWorkDir: g.WorkDir, process.OfURL: c.OwnURL(n), process.OfName: n.Hostname, process.OfIP: ip}
 	if f, set := g.Flags["runtime_dir"]; set {
-		data[daemon.OfRuntime] = f.Value
+		data[process.OfRuntime] = f.Value
 	}
 	return data
 }
@@ -71,7 +71,7 @@ func (c *deployment) leaveData(g *cluster.Group, n cluster.Node) map[string]stri
 // leaving makes the removal of an agent whose host left the cluster, or that is destroyed with
 // everything else; in that case its unit is the declared one. It returns nil for other claims.
 func (c *deployment) leaving(cl plan.Claim) plan.Spec {
-	if cl.Kind != "service" || cl.Data[daemon.OfCluster] != string(c.in.Addr) {
+	if cl.Kind != "service" || cl.Data[process.OfCluster] != string(c.in.Addr) {
 		return nil
 	}
 	unit := cmp.Or(cl.Data[linux.ServiceName], cl.ID)
@@ -82,14 +82,14 @@ func (c *deployment) leaving(cl plan.Claim) plan.Spec {
 	l := agent.Departure{
 		Off: off, Unit: unit,
 		Drains: release.Draining.In(c.Version), MayKill: c.Rollout.AllowsKills, Masters: c.view,
-		Latest:  agent.State{WorkDir: cl.Data[daemon.OfWorkDir]}.Latest(),
-		Metrics: c.MetricsAt(cl.Data[daemon.OfURL]),
-		Machine: agent.Machine{Hostname: cl.Data[daemon.OfName], IP: cl.Data[daemon.OfIP]},
-		Runtime: cmp.Or(cl.Data[daemon.OfRuntime], agent.RuntimeDir),
+		Latest:  agent.State{WorkDir: cl.Data[process.OfWorkDir]}.Latest(),
+		Metrics: c.MetricsAt(cl.Data[process.OfURL]),
+		Machine: agent.Machine{Hostname: cl.Data[process.OfName], IP: cl.Data[process.OfIP]},
+		Runtime: cmp.Or(cl.Data[process.OfRuntime], agent.RuntimeDir),
 	}
 	for _, g := range c.Groups {
 		for _, n := range g.Nodes {
-			if n.Host.Name != cl.Data[daemon.OfHost] {
+			if n.Host.Name != cl.Data[process.OfHost] {
 				continue
 			}
 			if g.Service != unit {
@@ -98,8 +98,8 @@ func (c *deployment) leaving(cl plan.Claim) plan.Spec {
 			return l
 		}
 	}
-	l.Window = c.window(cluster.Node{Host: &providers.Host{Name: cl.Data[daemon.OfHost]}})
-	l.WorkDir = cl.Data[daemon.OfWorkDir]
+	l.Window = c.window(cluster.Node{Host: &providers.Host{Name: cl.Data[process.OfHost]}})
+	l.WorkDir = cl.Data[process.OfWorkDir]
 	return l
 }
 
@@ -111,7 +111,7 @@ var ownEntries = []string{"replicated_log*", "meta", "slaves", "volumes", "provi
 
 // orphans makes the removals that need no block.
 func orphans() map[string]func(plan.Claim) plan.Spec {
-	all := maps.Clone(daemon.Orphans)
+	all := maps.Clone(process.Orphans)
 	// A master and an agent on one host may share their directories. Beside volumes/roles/ROLE/ID
 	// are the volumes that a restore has set aside.
 	data := linux.DataLayout{Own: ownEntries, Volumes: steps.Search{Dir: "volumes", Depth: 3}}

@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/mesos/master"
-	"github.com/clusterform/clusterform/providers/rolling"
-	"github.com/clusterform/clusterform/providers/rolling/simulated"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/providers/providertest/simulated"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -219,9 +219,9 @@ func mastersDesired(t *testing.T, version int, hosts []string) *plan.Desired {
 	var ms []simulated.Member
 	for _, n := range c.Masters.Nodes {
 		ms = append(ms, simulated.Member{Host: n.Host.Name, Config: fmt.Sprintf("%d:%d", version, c.Masters.Quorum),
-			Queries: []plan.Query{c.Metrics(n), master.State{WorkDir: c.Masters.WorkDir}.Log(), steps.Process{Service: daemon.MasterService}}})
+			Queries: []plan.Query{c.Metrics(n), master.State{WorkDir: c.Masters.WorkDir}.Log(), steps.Process{Service: process.MasterService}}})
 	}
-	return simulated.Desired(c.planGroups()[0], ms, []plan.Query{steps.Service{Name: daemon.MasterService}})
+	return simulated.Desired(c.planGroups()[0], ms, []plan.Query{steps.Service{Name: process.MasterService}})
 }
 
 func hostNames(n, from int) []string {

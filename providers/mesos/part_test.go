@@ -10,7 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/planner"
-	"github.com/clusterform/clusterform/providers/rolling/simulated"
+	"github.com/clusterform/clusterform/providers/providertest/simulated"
 )
 
 // Plans for a part of the hosts never let masters run with a quorum that two halves of them could

@@ -13,9 +13,9 @@ import (
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/master"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
@@ -55,7 +55,7 @@ func (c *deployment) observe(facts map[string]plan.Facts) observed {
 		}
 		s := seen{n: n, g: g, f: f, readable: len(proc.Env) > 0}
 		s.flags, ok = settings.Running(proc)
-		s.tls = daemon.SpeaksTLS(proc.Env)
+		s.tls = process.SpeaksTLS(proc.Env)
 		s.alone = s.tls && strings.Contains(c.defaultsOn(f), "SUPPORT_DOWNGRADE=false")
 		return s, ok
 	}

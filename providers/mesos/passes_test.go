@@ -10,9 +10,9 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/planner"
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 

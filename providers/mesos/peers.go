@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"strconv"
 
-	generic "github.com/clusterform/clusterform/providers/daemon"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/zookeeper"
 )
@@ -16,15 +16,15 @@ var (
 )
 
 // peers lists the files in which clusterform, the packages and other tools tell a daemon of ZooKeeper and the masters.
-func (c *deployment) peers(ro role, flagDir string) generic.Peers {
+func (c *deployment) peers(ro role, flagDir string) daemon.Peers {
 	defaults := c.RoleDefaults(ro.Daemons, ro.node).File
 	if c.Election.Standalone {
 		declared := string(masterSetting.Find(defaults.Content))
-		return generic.Peers{defaults.Path: func(text string) string {
+		return daemon.Peers{defaults.Path: func(text string) string {
 			return masterSetting.ReplaceAllLiteralString(text, declared)
 		}}
 	}
-	files := []string{daemon.ZooKeeperPath, daemon.DefaultsPath, defaults.Path, flagDir + "/zk", flagDir + "/master",
+	files := []string{process.ZooKeeperPath, process.DefaultsPath, defaults.Path, flagDir + "/zk", flagDir + "/master",
 		flagDir + "/quorum", "/etc/systemd/system/" + ro.Service + ".service"}
 	peers := zookeeper.Peers(files, c.Election.ZK.Reveal())
 	if ro.Of == release.Master {

@@ -7,10 +7,10 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/master"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -43,19 +43,19 @@ func (w *world) link(host, p, target string) {
 // Where a daemon listens, by its command line and the names in its environment.
 func TestListener(t *testing.T) {
 	for _, c := range []struct{ service, args, env, host, port string }{
-		{daemon.AgentService, "mesos-slave --ip=10.0.0.1 --port=5052", "", "10.0.0.1", "5052"},
-		{daemon.AgentService, "mesos-slave", "", "", "5051"},
-		{daemon.AgentService, "mesos-slave --ip=0.0.0.0", "MESOS_PORT", "", ""},
-		{daemon.MasterService, "mesos-master --ip=10.0.0.1", "PATH", "10.0.0.1", "5050"},
-		{daemon.MasterService, "docker run --entrypoint mesos-master image --port=5060", "", "", "5060"},
-		{daemon.MasterService, "sh -c mesos-master", "", "", ""},
+		{process.AgentService, "mesos-slave --ip=10.0.0.1 --port=5052", "", "10.0.0.1", "5052"},
+		{process.AgentService, "mesos-slave", "", "", "5051"},
+		{process.AgentService, "mesos-slave --ip=0.0.0.0", "MESOS_PORT", "", ""},
+		{process.MasterService, "mesos-master --ip=10.0.0.1", "PATH", "10.0.0.1", "5050"},
+		{process.MasterService, "docker run --entrypoint mesos-master image --port=5060", "", "", "5060"},
+		{process.MasterService, "sh -c mesos-master", "", "", ""},
 	} {
 		f := plan.Facts{steps.Process{Service: c.service}.Key(): steps.ProcessFact{PID: 1, Args: strings.Fields(c.args), Env: []string{c.env}}}
-		if host, port := (daemon.Listener{Service: c.service}).Listens(f); host != c.host || port != c.port {
+		if host, port := (process.Listener{Service: c.service}).Listens(f); host != c.host || port != c.port {
 			t.Errorf("%s with %q: %q and %q, want %q and %q", c.args, c.env, host, port, c.host, c.port)
 		}
 	}
-	if host, port := (daemon.Listener{Service: daemon.AgentService}).Listens(nil); host != "" || port != "" {
+	if host, port := (process.Listener{Service: process.AgentService}).Listens(nil); host != "" || port != "" {
 		t.Errorf("one that does not run listens on %s:%s", host, port)
 	}
 }
@@ -65,7 +65,7 @@ func TestListener(t *testing.T) {
 // name than declared, too.
 func movers(moved int) (*deployment, map[string]plan.Facts) {
 	c := &deployment{Cluster: &cluster.Cluster{Masters: cluster.Masters{Quorum: 2, Daemons: cluster.Daemons{WorkDir: "/w"}}}}
-	c.Masters.Service = daemon.MasterService
+	c.Masters.Service = process.MasterService
 	lanes := map[string]plan.Facts{}
 	for i := range 3 {
 		c.Masters.Nodes = append(c.Masters.Nodes, cluster.Node{Host: &providers.Host{Name: fmt.Sprint("m", i)}, IP: fmt.Sprint("10.0.0.", i), Hostname: fmt.Sprint("m", i), Port: 6050})

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/mesos/master"
-	"github.com/clusterform/clusterform/providers/rolling"
 )
 
 // A change that is impossible in one apply is refused with the numbers and an alternative. Other

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	generic "github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/master"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
@@ -25,10 +25,10 @@ import (
 // that came first.
 type hostResources struct {
 	node cluster.Node
-	from daemon.Origin
+	from process.Origin
 	// Daemons are forked from shared, which has the programs and the files of both roles. Docker is
 	// forked from empty.
-	shared, empty *generic.Daemon
+	shared, empty *daemon.Daemon
 	programs      string                       // key of the resource that installs them
 	dirs          map[string]string            // keys, by path
 	roles         map[release.Component]string // their services
@@ -44,7 +44,7 @@ func (c *deployment) member(of release.Component, n cluster.Node) (prefix, group
 
 func (c *deployment) newHost(first *cluster.Daemons, n cluster.Node) *hostResources {
 	prefix, group, _ := c.member(first.Of, n)
-	d := generic.New(c.in, n.Host.Name, prefix, group, "")
+	d := daemon.New(c.in, n.Host.Name, prefix, group, "")
 	d.Source = first.At
 	r := &hostResources{node: n, from: first.From, shared: d, empty: d.Fork(prefix, group, ""),
 		dirs: map[string]string{}, roles: map[release.Component]string{}}
@@ -52,7 +52,7 @@ func (c *deployment) newHost(first *cluster.Daemons, n cluster.Node) *hostResour
 		programs := d.Programs(r.from.Source, source.Program{Path: "sbin/mesos-master", Version: c.Version.Original()})
 		d.Needs = []string{d.RestartOn(programs).Key()}
 		d.Settings("start",
-			linux.File{Path: daemon.StartPath, Content: r.from.StartScript(), Mode: 0o755, Parents: true})
+			linux.File{Path: process.StartPath, Content: r.from.StartScript(), Mode: 0o755, Parents: true})
 	} else {
 		d.Install(r.from.Source, r.from.Mesos(c.Version.Original()))
 	}
@@ -68,7 +68,7 @@ func (c *deployment) newHost(first *cluster.Daemons, n cluster.Node) *hostResour
 
 // directory makes a directory once per host, and returns the key of its resource. The directory is
 // removed with its contents; Keeps is for data (see linux.Directory).
-func (r *hostResources) directory(d *generic.Daemon, name string, dir linux.Directory) string {
+func (r *hostResources) directory(d *daemon.Daemon, name string, dir linux.Directory) string {
 	if dir.RemoveAll = true; r.dirs[dir.Path] == "" {
 		r.dirs[dir.Path] = d.Add(name, dir, r.programs).Key()
 	}
@@ -78,10 +78,10 @@ func (r *hostResources) directory(d *generic.Daemon, name string, dir linux.Dire
 // role describes one daemon on a host.
 type role struct {
 	*cluster.Daemons
-	d      *generic.Daemon
+	d      *daemon.Daemon
 	node   cluster.Node
 	ready  string // barrier that its gates are in
-	is     daemon.Role
+	is     process.Role
 	gate   gate
 	before []string // what must be done before the daemon starts
 }
@@ -103,13 +103,13 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 	if c.Election.Clients != nil {
 		ro.d.Service.Caches = c.Election.Clients.Group
 	}
-	workDir := daemon.FlagFile(d.From.Layout().MasterDir + "/work_dir")
+	workDir := process.FlagFile(d.From.Layout().MasterDir + "/work_dir")
 	if d.Flags["registry"].Value != "in_memory" {
 		atStart := workDir
 		if d.Foreign {
 			atStart = steps.File{}
 		}
-		store := state.Store(c.mastersGroup(), daemon.Listener{Service: d.Service}.Process(), atStart)
+		store := state.Store(c.mastersGroup(), process.Listener{Service: d.Service}.Process(), atStart)
 		ro.d.Service = ro.d.Service.With(store, c.in.World.Name)
 	}
 	ro.libraries()
@@ -208,7 +208,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	flags.Original = linux.OriginalPath(c.in.World.Name, flags.Dir)
 	flagDir := d.Add("flags", flags, r.programs)
 	flagDir.Triggers = []string{r.programs}
-	for _, f := range append([]daemon.NamedFile{c.RoleDefaults(ro.Daemons, ro.node)}, ro.Files...) {
+	for _, f := range append([]process.NamedFile{c.RoleDefaults(ro.Daemons, ro.node)}, ro.Files...) {
 		d.Settings(f.Name, f.File)
 	}
 	if r.from.OwnUnits() || ro.Foreign {
@@ -218,7 +218,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	d.Service.Settle = settle
 	d.Service.Peers = c.peers(ro, flags.Dir)
 
-	process := daemon.Daemon{Service: d.Service.Service, Role: ro.is, Foreign: ro.Foreign, Flags: flagDir.Key(),
+	process := process.Daemon{Service: d.Service.Service, Role: ro.is, Foreign: ro.Foreign, Flags: flagDir.Key(),
 		Dirs: []string{flags.Dir}, Plain: c.Plain(ro.Daemons), Host: c.Preflight(ro.Daemons, ro.node),
 		Cluster: c.about, Jump: c.jumpOf(ro.node, r.from)}
 	process.Want, process.Secret = c.CommandLine(ro.Daemons, ro.node)
@@ -237,7 +237,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 
 // unit adds the unit of a daemon that no package starts.
 func (c *deployment) unit(ro role) {
-	u := daemon.Unit{Service: ro.Service, Title: "Mesos master", Verb: "master", Config: c.in.World.Name}
+	u := process.Unit{Service: ro.Service, Title: "Mesos master", Verb: "master", Config: c.in.World.Name}
 	if ro.Of == release.Agent {
 		u.Title, u.Verb = "Mesos agent", ro.From.Layout().AgentVerb
 	}
@@ -269,7 +269,7 @@ func (r *hostResources) otherRoleOff(elects map[string]bool) {
 	if r.from.OwnUnits() {
 		return // it brings no services
 	}
-	off := map[release.Component]string{release.Master: daemon.MasterService, release.Agent: r.from.Layout().AgentService}
+	off := map[release.Component]string{release.Master: process.MasterService, release.Agent: r.from.Layout().AgentService}
 	for _, comp := range []release.Component{release.Master, release.Agent} {
 		if r.roles[comp] == off[comp] {
 			continue
@@ -314,8 +314,8 @@ var configured = regexp.MustCompile(`(?m)^(server\.\d+\s*=|# Made by clusterform
 
 // jumpOf is the version change of the daemon on n. Where from installs no packages, the daemon
 // itself is asked for its current version.
-func (c *deployment) jumpOf(n cluster.Node, from daemon.Origin) *daemon.VersionChange {
-	j := &daemon.VersionChange{To: from.Release(c.Version)}
+func (c *deployment) jumpOf(n cluster.Node, from process.Origin) *process.VersionChange {
+	j := &process.VersionChange{To: from.Release(c.Version)}
 	if from.OwnUnits() {
 		j.Daemon = c.VersionOf(n)
 	}

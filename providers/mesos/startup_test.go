@@ -10,7 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
 )
 
 // startCase is one row of testdata/startup.json or refusals.json.
@@ -67,7 +67,7 @@ func load(t *testing.T, text string) (*eval.Result, diag.List) {
 	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return eval.Load(eval.Options{Dir: dir, Providers: registry.All()})
+	return eval.Load(eval.Options{Dir: dir, Providers: all.Providers()})
 }
 
 // TestRefusedAtStart: a configuration that a real Mesos refused at startup, or refuses by its

@@ -10,8 +10,8 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -68,7 +68,7 @@ func TestBuildWithoutTLS(t *testing.T) {
 	} {
 		write("sbin/mesos-slave", c.help)
 		write("bin/ldd", c.libraries)
-		cmd := exec.Command("sh", "-c", daemon.AskTLS(prefix).Script)
+		cmd := exec.Command("sh", "-c", process.AskTLS(prefix).Script)
 		cmd.Env = []string{"PATH=" + prefix + "/bin:/usr/bin:/bin"}
 		if out, err := cmd.Output(); err != nil || (string(out) == "plain\n") != c.plain {
 			t.Errorf("%s: %q %v", c.name, out, err)
@@ -78,7 +78,7 @@ func TestBuildWithoutTLS(t *testing.T) {
 	w := newWorld(t)
 	for _, h := range w.hosts {
 		h.Outputs = map[string]func(*conformance.Host) steps.OutputFact{
-			daemon.AskTLS("/usr").Script: func(*conformance.Host) steps.OutputFact { return steps.OutputFact{Stdout: []byte("plain\n")} },
+			process.AskTLS("/usr").Script: func(*conformance.Host) steps.OutputFact { return steps.OutputFact{Stdout: []byte("plain\n")} },
 		}
 	}
 	w.walk(nil, plan.Options{})

@@ -17,10 +17,10 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/providers/zookeeper"
 	"github.com/clusterform/clusterform/steps"
@@ -62,7 +62,7 @@ func newWorld(t *testing.T) *world {
 		}, Services: map[string]conformance.Service{}}
 		h.Offers["mesos"] = []string{"1.11.0-2.0.1"}
 		h.Brings["mesos"] = conformance.Brought{Files: map[string]conformance.Node{
-			daemon.WrapperPath:          file("#!/bin/sh\n"),
+			process.WrapperPath:         file("#!/bin/sh\n"),
 			"/etc/mesos/zk":             file("zk://localhost:2181/mesos\n"),
 			"/etc/mesos-master/quorum":  file("1\n"),
 			"/etc/mesos-slave/work_dir": file("/var/lib/mesos\n"),

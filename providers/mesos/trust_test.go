@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -18,7 +18,7 @@ import (
 func TestCheckedCertificatesAreTrusted(t *testing.T) {
 	const selfSigned = "error 18 at 0 depth lookup: self-signed certificate\n"
 	cert, _ := pair()
-	script := daemon.AskTrust(cert, cert, "").Script
+	script := process.AskTrust(cert, cert, "").Script
 	for _, c := range []struct {
 		name, host string
 		more       args
@@ -55,7 +55,7 @@ func TestTrustStoreIsAsked(t *testing.T) {
 		t.Fatal(err)
 	}
 	for setting, want := range map[string]bool{"": false, "SSL_CERT_FILE=" + steps.Quote(store) + " ": true} {
-		out, _ := exec.Command("sh", "-c", daemon.AskTrust(cert, cert, setting).Script).CombinedOutput()
+		out, _ := exec.Command("sh", "-c", process.AskTrust(cert, cert, setting).Script).CombinedOutput()
 		if ok := strings.HasSuffix(string(out), ": OK\n"); ok != want {
 			t.Errorf("with %q: %s", setting, out)
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -16,7 +16,7 @@ import (
 // known.
 func (c *deployment) oldest(facts map[string]plan.Facts) *version.Version {
 	var low *version.Version
-	look := func(n cluster.Node, from daemon.Origin) {
+	look := func(n cluster.Node, from process.Origin) {
 		if v := c.jumpOf(n, from).From(facts[n.Host.Name]); v != nil && (low == nil || v.LessThan(low)) {
 			low = v
 		}

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
-	"github.com/clusterform/clusterform/steps/backup/census"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
 // scheduler describes the jobs of a Metronome to backups and restores.

@@ -1,7 +1,7 @@
 // Package metronome has the block metronome, and runs jobs on it: it implements app.JobPlatform.
 //
 // Metronome is the framework that runs jobs on Mesos, now or by a schedule. Nearly all of it on
-// hosts is in providers/framework; here are its variables and what is wrong with some of its
+// hosts is in providers/kit/framework; here are its variables and what is wrong with some of its
 // versions. A job becomes a definition (job.go), which is checked as Metronome would check it
 // (fields.txt, cron.go) and compared with what Metronome answers in a normal form
 // (job_state.go). It must not import hcl, cmd or steps/ssh.
@@ -13,7 +13,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/framework"
+	"github.com/clusterform/clusterform/providers/kit/framework"
 	"github.com/clusterform/clusterform/steps"
 )
 

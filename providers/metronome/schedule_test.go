@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/definition"
+	"github.com/clusterform/clusterform/providers/kit/definition"
 )
 
 // scheduled evaluates a job with a schedule block; job is nil if it is refused.

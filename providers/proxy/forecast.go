@@ -9,8 +9,8 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/proxy/feed"
-	"github.com/clusterform/clusterform/providers/proxy/table"
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 	"github.com/clusterform/clusterform/steps"
 )
 

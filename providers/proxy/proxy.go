@@ -21,12 +21,12 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/proxy/feed"
-	"github.com/clusterform/clusterform/providers/proxy/program"
-	"github.com/clusterform/clusterform/providers/proxy/table"
-	"github.com/clusterform/clusterform/providers/rolling"
+	"github.com/clusterform/clusterform/providers/onhost"
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/providers/tls"
 	"github.com/clusterform/clusterform/steps"
@@ -230,7 +230,7 @@ const (
 	haproxyService  = "clusterform-haproxy"
 	followerUser    = followerService
 	haproxyUser     = "haproxy" // the package makes it, and a group with this name
-	followerPath    = program.Dir + "/follower"
+	followerPath    = onhost.Dir + "/follower"
 	certificatesDir = table.ConfigDir + "/" + table.CertificatesDir
 )
 
@@ -299,7 +299,7 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	h.Service.ReloadOn, h.Service.ReloadWatch, h.Service.Watch = []string{pkg.Key(), base.Key()}, h.Service.Watch, nil
 	haproxy := h.Run("")
 
-	d.Reads(d.Add("program", program.File{Path: followerPath}).Key(), followerPath)
+	d.Reads(d.Add("program", onhost.File{Path: followerPath}).Key(), followerPath)
 	d.Settings("settings", linux.File{Path: settingsPath, Content: jsonOf(p.settings)})
 	d.Settings("platforms", linux.File{Path: platformsPath,
 		Secret: secret.New(string(jsonOf(p.access))), Owner: followerUser})

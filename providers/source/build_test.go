@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/distro"
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
+	"github.com/clusterform/clusterform/providers/kit/distro"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
 	"github.com/clusterform/clusterform/steps"
 )
 

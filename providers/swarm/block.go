@@ -16,9 +16,9 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/daemon"
 	"github.com/clusterform/clusterform/providers/docker"
-	"github.com/clusterform/clusterform/providers/rolling"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 )
 
 // Provider returns the provider of the swarm block.

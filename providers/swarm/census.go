@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/daemon"
-	"github.com/clusterform/clusterform/steps/backup/census"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
 // scheduler describes the services of the swarm to backups and restores.

@@ -13,9 +13,9 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 )
 
 var testProviders = []providers.Provider{linux.Provider(), docker.Provider(), Provider()}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
-	"github.com/clusterform/clusterform/providers/conformance"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 )
 
 func statusOf(h *conformance.Host, s plan.StatusReporter) (text string) {

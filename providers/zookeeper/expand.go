@@ -13,10 +13,10 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/daemon"
-	"github.com/clusterform/clusterform/providers/daemon/setting"
-	"github.com/clusterform/clusterform/providers/reach"
-	"github.com/clusterform/clusterform/providers/rolling"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
+	"github.com/clusterform/clusterform/providers/kit/reach"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 )
 
 // Provider returns the provider of the zookeeper block.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/rolling"
-	"github.com/clusterform/clusterform/providers/rolling/simulated"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
+	"github.com/clusterform/clusterform/providers/providertest/simulated"
 	"github.com/clusterform/clusterform/steps"
 )
 

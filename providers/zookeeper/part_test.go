@@ -8,7 +8,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/planner"
-	"github.com/clusterform/clusterform/providers/rolling/simulated"
+	"github.com/clusterform/clusterform/providers/providertest/simulated"
 )
 
 // Plans of a part never start new servers without those that have the data.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 )
 
 var (

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/reach"
 	"github.com/clusterform/clusterform/steps"
 )
 

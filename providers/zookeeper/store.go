@@ -9,9 +9,9 @@ import (
 	"strconv"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
-	"github.com/clusterform/clusterform/steps/backup/inspect"
+	"github.com/clusterform/clusterform/steps/backupfile/inspect"
 )
 
 // copyData copies the two newest snapshots, because the server may still be writing the newest, and

@@ -16,7 +16,7 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/observer"
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 const (

@@ -6,7 +6,7 @@
 // BuildKit and the images: these stay in the user's cache directory under a name with their
 // version. The rig needs root, a Debian or Ubuntu machine and Go.
 //
-// It knows acceptance/lab, which makes the file system of Debian, and nothing of
+// It knows steps/lab, which makes the file system of Debian, and nothing of
 // clusterform's insides. Start reading at Start.
 package rig
 
@@ -22,7 +22,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clusterform/clusterform/acceptance/lab"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // Rig is what was started.

@@ -18,9 +18,9 @@ import (
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/conformance"
 	provider "github.com/clusterform/clusterform/providers/marathon"
 	"github.com/clusterform/clusterform/providers/marathon/apps"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	host "github.com/clusterform/clusterform/steps"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers/stores"
-	"github.com/clusterform/clusterform/steps/backup"
+	"github.com/clusterform/clusterform/providers/backup"
+	"github.com/clusterform/clusterform/steps/backupfile"
 )
 
 func (a *app) backupCommand() *cobra.Command {
@@ -49,7 +49,7 @@ an existing file.`,
 			if file == "" {
 				file = s.res.Name + time.Now().UTC().Format("-20060102T150405Z") + ".backup"
 			}
-			to, err := backup.Create(file, recipients)
+			to, err := backupfile.Create(file, recipients)
 			if err != nil {
 				return s.report(fileProblem(file, "Backup can't be written", err))
 			}
@@ -84,8 +84,8 @@ last transaction. It needs no configuration and contacts no host.`,
 			return a.fail(ds)
 		}
 		defer file.Close()
-		for _, e := range file.Of(backup.Data) {
-			ds = append(ds, stores.Findings(e)...)
+		for _, e := range file.Of(backupfile.Data) {
+			ds = append(ds, backup.Findings(e)...)
 		}
 		if code := a.fail(ds); ds.HasErrors() {
 			return code
@@ -140,13 +140,13 @@ After any interruption, run the same command again.`,
 }
 
 // openBackup decrypts and verifies a backup.
-func (a *app) openBackup(ctx context.Context, name string, keys keyFlags) (*backup.File, diag.List) {
+func (a *app) openBackup(ctx context.Context, name string, keys keyFlags) (*backupfile.File, diag.List) {
 	identities, ds := a.identities(keys)
 	if ds != nil {
 		return nil, ds
 	}
-	file, err := backup.Open(name, identities, func(e backup.Entry) error {
-		if e.Kind == backup.Data {
+	file, err := backupfile.Open(name, identities, func(e backupfile.Entry) error {
+		if e.Kind == backupfile.Data {
 			a.err.Live([]string{fmt.Sprintf("Verifying %q, %s", e.Name, view.Bytes(e.Size))})
 		}
 		return ctx.Err()
@@ -155,7 +155,7 @@ func (a *app) openBackup(ctx context.Context, name string, keys keyFlags) (*back
 	switch _, unreadable := errors.AsType[*fs.PathError](err); {
 	case err == nil || ctx.Err() != nil && file == nil:
 		return file, asList(err, "Backup can't be used")
-	case unreadable || errors.Is(err, backup.ErrWrongKey) || errors.Is(err, backup.ErrNewer):
+	case unreadable || errors.Is(err, backupfile.ErrWrongKey) || errors.Is(err, backupfile.ErrNewer):
 		return nil, fileProblem(name, "Backup can't be used", err)
 	}
 	return nil, problem("Backup can't be used", "%s: %v. Use another copy of the file, or an earlier backup.", name, err)

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clusterform/clusterform/acceptance/lab"
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/examples"
 	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // completing reports whether a shell asks for completions: cobra's scripts call a hidden command

@@ -14,7 +14,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/fetch"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
 )
 
 // loadFlags are the flags of every command that evaluates a configuration.
@@ -54,7 +54,7 @@ func (l *loadFlags) register(f *pflag.FlagSet) {
 
 // evaluation says what to evaluate.
 func (a *app) evaluation(ctx context.Context, l loadFlags, dir string) eval.Options {
-	o := eval.Options{Dir: dir, Cwd: a.cwd, Providers: registry.All(), Vars: l.vars, Version: version, Environ: a.Environ, AllowMissing: l.missing, Empty: l.empty}
+	o := eval.Options{Dir: dir, Cwd: a.cwd, Providers: all.Providers(), Vars: l.vars, Version: version, Environ: a.Environ, AllowMissing: l.missing, Empty: l.empty}
 	o.Fetch = func(s fetch.Source) (fetch.Tree, diag.List) { return a.modules.Fetch(ctx, s) }
 	o.Read = func(f *config.From, dir string) (cty.Value, diag.List) {
 		return a.sources.Read(ctx, f, dir, l.offline || completing(a.Args))

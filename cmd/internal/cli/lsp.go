@@ -13,7 +13,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/fetch"
 	"github.com/clusterform/clusterform/hcl/lsp"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
 )
 
 func (a *app) lspCommand() *cobra.Command {
@@ -25,7 +25,7 @@ settings of common editors.`,
 		Example: `  clusterform lsp`}
 	c.Flags().Bool("stdio", false, "accepted for editors that add it: the server always uses standard input and output")
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
-		err := lsp.Serve(ctx, a.Stdin, unclosed{a.Stdout}, lsp.Options{Version: version, Providers: registry.All(),
+		err := lsp.Serve(ctx, a.Stdin, unclosed{a.Stdout}, lsp.Options{Version: version, Providers: all.Providers(),
 			Evaluate: func(dir string, files func(string) fs.FS) (*eval.Result, diag.List) {
 				return a.evaluateOffline(ctx, dir, files)
 			}})

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/hcl/config"
-	"github.com/clusterform/clusterform/providers/registry"
+	"github.com/clusterform/clusterform/providers/all"
 )
 
 const checkout = "../../.."
@@ -82,16 +82,16 @@ func TestSamplesOfManual(t *testing.T) {
 // The page of each block begins with an example of that block. The example is valid together with the
 // hosts of the index and the examples of the blocks that it refers to.
 func TestExamplesOfBlocks(t *testing.T) {
-	all := pages(t)
+	manual := pages(t)
 	exampleOf := func(page string) string {
-		m := hclSample.FindStringSubmatch(all[filepath.Join(checkout, "docs/reference/blocks", page+".md")])
+		m := hclSample.FindStringSubmatch(manual[filepath.Join(checkout, "docs/reference/blocks", page+".md")])
 		if m == nil {
 			return ""
 		}
 		return m[1]
 	}
 	reference := regexp.MustCompile(`= \[?(\w+)\.\w`)
-	for _, p := range registry.All() {
+	for _, p := range all.Providers() {
 		for _, b := range p.Blocks {
 			t.Run(b.Type, func(t *testing.T) {
 				text := exampleOf(b.Type)

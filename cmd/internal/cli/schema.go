@@ -13,8 +13,8 @@ import (
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/providers/mesos/release"
-	"github.com/clusterform/clusterform/providers/registry"
 )
 
 // blockSchema describes a block, or one nested in another, for programs.
@@ -105,7 +105,7 @@ writes a JSON Schema of the lines that plan, apply, destroy, drift and show writ
 			b.Doc = k.Doc
 			blocks[name] = b
 		}
-		for _, p := range registry.All() {
+		for _, p := range all.Providers() {
 			for _, d := range p.Blocks {
 				b := schemaOf(providers.SchemaOf(d.New()))
 				b.Doc, b.On, b.Exports = d.Doc, d.Hosts, d.Exports

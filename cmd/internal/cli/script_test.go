@@ -71,7 +71,7 @@ func TestScripts(t *testing.T) {
 		RequireExplicitExec: true,
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("STATE", e.WorkDir+"/.state")
-			backups, err := filepath.Abs("../../../steps/backup/testdata")
+			backups, err := filepath.Abs("../../../steps/backupfile/testdata")
 			e.Setenv("BACKUPS", backups)
 			// Programs built with the race detector sleep for a second before they exit, to catch
 			// late races. That's too slow for two hundred short runs.

@@ -12,7 +12,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
-	"github.com/clusterform/clusterform/providers/distro"
+	"github.com/clusterform/clusterform/providers/kit/distro"
 	"github.com/clusterform/clusterform/providers/source"
 )
 

@@ -20,27 +20,27 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/fleet"
 	"github.com/clusterform/clusterform/plan/ledger"
-	"github.com/clusterform/clusterform/providers/stores"
+	"github.com/clusterform/clusterform/providers/backup"
 	"github.com/clusterform/clusterform/steps"
-	"github.com/clusterform/clusterform/steps/backup"
+	"github.com/clusterform/clusterform/steps/backupfile"
 	"github.com/clusterform/clusterform/steps/ssh"
 )
 
 // Backup writes the data of all stores and the ledgers of all hosts. It fails unless it gets every
 // store; a ledger that can't be read is a warning. It locks the hosts of the stores.
-func (s *Session) Backup(ctx context.Context, to *backup.Writer, lockTimeout time.Duration) (backup.Manifest,
+func (s *Session) Backup(ctx context.Context, to *backupfile.Writer, lockTimeout time.Duration) (backupfile.Manifest,
 	diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	by := Holder()
-	m := backup.Manifest{Format: backup.Format, Configuration: s.config.Name, By: by.Who + "@" + by.Host,
+	m := backupfile.Manifest{Format: backupfile.Format, Configuration: s.config.Name, By: by.Who + "@" + by.Host,
 		Clusterform: s.o.Version}
 	m.Commit, _ = commit.Head(ctx, "git", s.config.Dir)
 	on, ds := s.executor()
 	if ds != nil {
 		return m, ds
 	}
-	all := stores.Of(s.config.Desired)
+	all := backup.Of(s.config.Desired)
 	sources, locked, ds := s.lockSources(ctx, all, apply.Options{Holder: by, LockTimeout: lockTimeout})
 	defer fleet.Unlock(locked)
 	if ds.HasErrors() {
@@ -66,27 +66,27 @@ func (s *Session) Backup(ctx context.Context, to *backup.Writer, lockTimeout tim
 	if ds.HasErrors() || ctx.Err() != nil {
 		return m, Ended(ctx, append(ds, Problems(ctx.Err(), "Backup failed")...))
 	}
-	content := func(e backup.Entry) io.ReadCloser {
-		if e.Kind == backup.Ledger {
+	content := func(e backupfile.Entry) io.ReadCloser {
+		if e.Kind == backupfile.Ledger {
 			return io.NopCloser(bytes.NewReader(ledgers[e.Host]))
 		}
 		return s.download(ctx, on, e, all[e.Name][0].Archive.Path)
 	}
 	for !ds.HasErrors() {
 		err := to.Write(m, content)
-		damaged, again := errors.AsType[backup.DamageError](err)
+		damaged, again := errors.AsType[backupfile.DamageError](err)
 		if !again {
 			return m, Ended(ctx, append(ds, Problems(err, "Backup failed")...))
 		}
 		e, more := s.copyNext(ctx, sources[damaged.Name], locked)
 		ds = slices.Concat(ds, passedOver(damaged), more)
-		m.Entries[slices.IndexFunc(m.Entries, func(e backup.Entry) bool { return e.Name == damaged.Name })] = e
+		m.Entries[slices.IndexFunc(m.Entries, func(e backupfile.Entry) bool { return e.Name == damaged.Name })] = e
 	}
 	return m, Ended(ctx, ds)
 }
 
 // candidates are all members of a store, and those that can be copied and haven't been tried.
-type candidates struct{ all, left stores.Members }
+type candidates struct{ all, left backup.Members }
 
 func passedOver(err error) diag.List {
 	return diag.Warnf(diag.Range{}, "Member was passed over",
@@ -95,11 +95,11 @@ func passedOver(err error) diag.List {
 }
 
 // copyNext copies a store on the next member where that succeeds.
-func (s *Session) copyNext(ctx context.Context, from *candidates, locked map[string]plan.Lane) (backup.Entry,
+func (s *Session) copyNext(ctx context.Context, from *candidates, locked map[string]plan.Lane) (backupfile.Entry,
 	diag.List) {
 	store := from.all[0].Store
-	facts, _ := s.read(ctx, stores.CensusQueries(s.config.Desired, store.Name))
-	workloads, ds := stores.Census(s.config.Desired, store.Name, facts)
+	facts, _ := s.read(ctx, backup.CensusQueries(s.config.Desired, store.Name))
+	workloads, ds := backup.Census(s.config.Desired, store.Name, facts)
 	for len(from.left) > 0 && ctx.Err() == nil {
 		m := from.left[0]
 		from.left = from.left[1:]
@@ -112,15 +112,15 @@ func (s *Session) copyNext(ctx context.Context, from *candidates, locked map[str
 		ds = append(ds, passedOver(fmt.Errorf("the copy of %s from %s failed: %w", m.Name, m.Host, err))...)
 	}
 	if ctx.Err() != nil {
-		return backup.Entry{}, Problems(ctx.Err(), "Backup failed")
+		return backupfile.Entry{}, Problems(ctx.Err(), "Backup failed")
 	}
-	return backup.Entry{}, append(ds, problem("No member to copy", "No member of %s has a good copy, so no backup "+
+	return backupfile.Entry{}, append(ds, problem("No member to copy", "No member of %s has a good copy, so no backup "+
 		"was written. %s", store.Name, store.Repair)...)
 }
 
 // lockSources locks the members that answer, and finds those of each store to copy. It asks them
 // again under the locks, because the run that it has waited for may have changed the leaders.
-func (s *Session) lockSources(ctx context.Context, all map[string]stores.Members, o apply.Options) (
+func (s *Session) lockSources(ctx context.Context, all map[string]backup.Members, o apply.Options) (
 	sources map[string]*candidates, locked map[string]plan.Lane, ds diag.List) {
 	asked := map[string][]plan.Query{}
 	for _, members := range all {
@@ -151,8 +151,8 @@ func (s *Session) lockSources(ctx context.Context, all map[string]stores.Members
 }
 
 // pack makes the copy of a store on its host.
-func (s *Session) pack(ctx context.Context, m stores.Member, l plan.Lane) (backup.Entry, error) {
-	e := backup.Entry{Kind: backup.Data, Name: m.Name, Host: m.Host, Address: m.Address, Version: m.Version,
+func (s *Session) pack(ctx context.Context, m backup.Member, l plan.Lane) (backupfile.Entry, error) {
+	e := backupfile.Entry{Kind: backupfile.Data, Name: m.Name, Host: m.Host, Address: m.Address, Version: m.Version,
 		Last: m.Last}
 	op := m.Pack()
 	s.tell(plan.ApplyStart, e, "")
@@ -174,7 +174,7 @@ func (s *Session) pack(ctx context.Context, m stores.Member, l plan.Lane) (backu
 
 // removeCopies also removes those that a killed run left on other members. It has its own deadline,
 // so that an interrupted run cleans up too.
-func removeCopies(ctx context.Context, all map[string]stores.Members, locked map[string]plan.Lane) {
+func removeCopies(ctx context.Context, all map[string]backup.Members, locked map[string]plan.Lane) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 20*time.Second)
 	defer cancel()
 	ops := map[string][]plan.Operation{}
@@ -188,7 +188,7 @@ func removeCopies(ctx context.Context, all map[string]stores.Members, locked map
 }
 
 // ledgers reads the ledgers of all hosts, and lists them in the manifest.
-func (s *Session) ledgers(ctx context.Context, m *backup.Manifest) (texts map[string][]byte, ds diag.List) {
+func (s *Session) ledgers(ctx context.Context, m *backupfile.Manifest) (texts map[string][]byte, ds diag.List) {
 	asked := map[string][]plan.Query{}
 	for _, host := range s.config.Members() {
 		asked[host] = nil
@@ -201,7 +201,7 @@ func (s *Session) ledgers(ctx context.Context, m *backup.Manifest) (texts map[st
 			errs[host] = err
 		} else if text != nil {
 			texts[host] = text
-			m.Entries = append(m.Entries, backup.Entry{Kind: backup.Ledger, Name: host, Host: host, ID: l.ID,
+			m.Entries = append(m.Entries, backupfile.Entry{Kind: backupfile.Ledger, Name: host, Host: host, ID: l.ID,
 				Size: int64(len(text)), Digest: plan.Hash(text)})
 		}
 	}
@@ -214,13 +214,13 @@ func (s *Session) ledgers(ctx context.Context, m *backup.Manifest) (texts map[st
 }
 
 // tell shows the progress of an entry.
-func (s *Session) tell(what plan.EventType, e backup.Entry, doing string) {
+func (s *Session) tell(what plan.EventType, e backupfile.Entry, doing string) {
 	s.view.Event(plan.Event{Type: what, At: time.Now(), Lane: e.Host, Addr: plan.Addr(e.Name), Action: plan.Create,
 		Op: doing})
 }
 
 // download streams a file of a host, as the user that applies changes there.
-func (s *Session) download(ctx context.Context, on executor, e backup.Entry, file string) io.ReadCloser {
+func (s *Session) download(ctx context.Context, on executor, e backupfile.Entry, file string) io.ReadCloser {
 	ctx, cancel := context.WithCancel(ctx)
 	from, to := io.Pipe()
 	d := &download{in: bufio.NewReader(from), mark: rand.Text(), over: make(chan struct{})}

@@ -14,7 +14,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers/distro"
+	"github.com/clusterform/clusterform/providers/kit/distro"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/bundle/apt"

@@ -14,17 +14,17 @@ import (
 	"github.com/clusterform/clusterform/plan/fleet"
 	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/plan/planner"
-	"github.com/clusterform/clusterform/providers/stores"
-	"github.com/clusterform/clusterform/steps/backup"
+	"github.com/clusterform/clusterform/providers/backup"
+	"github.com/clusterform/clusterform/steps/backupfile"
 )
 
 // Restore plans and carries out the restore of a backup. o.Targets choose among its stores. The view
 // has already shown all errors.
-func (s *Session) Restore(ctx context.Context, f *backup.File, o plan.Options, how How) diag.List {
+func (s *Session) Restore(ctx context.Context, f *backupfile.File, o plan.Options, how How) diag.List {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	copies, ds := stores.Select(f, s.config.Desired, o.Targets)
-	r := stores.Restore{Copies: copies, Created: f.Created, Begun: time.Now(), Run: Holder().Run}
+	copies, ds := backup.Select(f, s.config.Desired, o.Targets)
+	r := backup.Restore{Copies: copies, Created: f.Created, Begun: time.Now(), Run: Holder().Run}
 	if !ds.HasErrors() {
 		_, o.Targets = r.Desired(s.config.Desired)
 		if images := s.awaited(o, false); len(images) > 0 {
@@ -60,7 +60,7 @@ func (s *Session) Restore(ctx context.Context, f *backup.File, o plan.Options, h
 }
 
 // survey reads what is installed and what runs. The plan reports the hosts and ledgers that can't be read.
-func (s *Session) survey(ctx context.Context, r *stores.Restore) {
+func (s *Session) survey(ctx context.Context, r *backup.Restore) {
 	read, _ := s.readings(ctx, r.Queries(s.config.Desired))
 	r.Facts = map[string]plan.Facts{}
 	r.Ledgers = map[string]*ledger.Ledger{}
@@ -71,12 +71,12 @@ func (s *Session) survey(ctx context.Context, r *stores.Restore) {
 }
 
 // awaitApps waits until the apps of the backup serve, and newer tasks have ended.
-func (s *Session) awaitApps(ctx context.Context, r stores.Restore) diag.List {
+func (s *Session) awaitApps(ctx context.Context, r backup.Restore) diag.List {
 	recovery := r.Recovery(s.config.Desired)
 	asked := r.WorkloadQueries(s.config.Desired)
 	maps.DeleteFunc(asked, func(host string, _ []plan.Query) bool { return r.Facts[host] == nil })
 	var told []string
-	for limit := time.Now().Add(stores.RecoveryTimeout); ; {
+	for limit := time.Now().Add(backup.RecoveryTimeout); ; {
 		facts, _ := s.read(ctx, asked)
 		pending := recovery.Pending(facts)
 		if len(pending) == 0 {
@@ -94,12 +94,12 @@ func (s *Session) awaitApps(ctx context.Context, r stores.Restore) diag.List {
 }
 
 // planRestore makes and shows the plan, says what is lost, and asks for consent.
-func (s *Session) planRestore(ctx context.Context, f *backup.File, r stores.Restore, o plan.Options,
+func (s *Session) planRestore(ctx context.Context, f *backupfile.File, r backup.Restore, o plan.Options,
 	how How) (*planner.Plan, diag.List) {
 	desired, _ := r.Desired(s.config.Desired)
 	o.EvenIfDrained = r.Concerned(s.config.Desired)
 	p, ds := planner.Make(ctx, desired, s.lanes, o)
-	if foreign := stores.Foreign(f, p.Read.Ledgers); foreign != nil {
+	if foreign := backup.Foreign(f, p.Read.Ledgers); foreign != nil {
 		s.view.Diagnostics(foreign)
 		return p, foreign
 	}
@@ -110,7 +110,7 @@ func (s *Session) planRestore(ctx context.Context, f *backup.File, r stores.Rest
 	age := view.Age(r.Begun.Sub(f.Created))
 	text := fmt.Sprintf("The backup is %s old: %s made it at %s. The daemons are down during the restore, "+
 		"and tasks keep running meanwhile.", age, f.By, f.Created.Format(time.RFC3339))
-	all := stores.Of(s.config.Desired)
+	all := backup.Of(s.config.Desired)
 	for _, name := range slices.Sorted(maps.Keys(r.Copies)) {
 		text += "\n\n" + name + ": " + all[name][0].Loses
 	}

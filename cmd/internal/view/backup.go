@@ -5,17 +5,17 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/clusterform/clusterform/steps/backup"
+	"github.com/clusterform/clusterform/steps/backupfile"
 )
 
 // PrintBackup describes a backup that was written or verified. done says which.
-func (s *Stream) PrintBackup(done, file string, m backup.Manifest, asJSON bool) {
+func (s *Stream) PrintBackup(done, file string, m backupfile.Manifest, asJSON bool) {
 	var rows []backupData
 	data := []map[string]any{}
-	for _, e := range m.Of(backup.Data) {
+	for _, e := range m.Of(backupfile.Data) {
 		rows, data = append(rows, backupData(e)), append(data, backupData(e).object())
 	}
-	created, ledgers := m.Created.UTC().Format(time.RFC3339), len(m.Of(backup.Ledger))
+	created, ledgers := m.Created.UTC().Format(time.RFC3339), len(m.Of(backupfile.Ledger))
 	if asJSON {
 		s.object(map[string]any{"type": "backup", "file": file, "format_version": m.Format,
 			"configuration": m.Configuration, "created": created, "by": m.By, "commit": m.Commit,
@@ -31,7 +31,7 @@ func (s *Stream) PrintBackup(done, file string, m backup.Manifest, asJSON bool) 
 	s.Println(fmt.Sprintf("  ledgers: %d", ledgers))
 }
 
-type backupData backup.Entry
+type backupData backupfile.Entry
 
 func (e backupData) object() map[string]any {
 	return map[string]any{"name": e.Name, "host": e.Host, "address": e.Address, "bytes": e.Size, "sha256": e.Digest,

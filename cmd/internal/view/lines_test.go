@@ -12,7 +12,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/view/linestest"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/steps/backup"
+	"github.com/clusterform/clusterform/steps/backupfile"
 )
 
 // The lines that the tests of this package expect fit the schema, and so do those of the
@@ -42,7 +42,7 @@ func TestLinesFitTheirSchema(t *testing.T) {
 		view.Lock{State: plan.LockState{Held: true}}, view.Verified{}, view.LogLevel{},
 		view.ExecOutput{Stream: "stdout"}, view.ExecResult{}}, true)
 	out.PrintMove(view.Move{Outlooks: []app.Outlook{{Kind: app.Apps, Findings: []app.Finding{{Fit: app.Differs}}}}}, true)
-	out.PrintBackup("", "", backup.Manifest{Entries: []backup.Entry{{Kind: backup.Data}}}, true)
+	out.PrintBackup("", "", backupfile.Manifest{Entries: []backupfile.Entry{{Kind: backupfile.Data}}}, true)
 	view.Reports(out, "check",
 		[]plan.Report{{Findings: []plan.Finding{{}}, Facts: []plan.ReportField{{Name: "n", Value: 1}}}}, true)
 	for line := range strings.Lines(written.String()) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/images/entrypoint"
-	"github.com/clusterform/clusterform/providers/proxy/program"
+	"github.com/clusterform/clusterform/providers/onhost"
 )
 
 // embedded is a program that a package embeds. Its directories are relative to the project.
@@ -28,9 +28,9 @@ func TestTheSourceGivesTheEmbeddedPrograms(t *testing.T) {
 	t.Chdir("../../..")
 	t.Run("entrypoint", embedded{"./images/entrypoint", "./images/entrypoint/program",
 		entrypoint.Platforms(), entrypoint.Binary, true}.test)
-	t.Run("follower", embedded{"./providers/proxy/program", "./providers/registry/follower",
+	t.Run("follower", embedded{"./providers/onhost", "./providers/onhost/program",
 		[]string{"linux/amd64", "linux/arm64"},
-		func(platform string) ([]byte, error) { return program.Binary(filepath.Base(platform)) }, false}.test)
+		func(platform string) ([]byte, error) { return onhost.Binary(filepath.Base(platform)) }, false}.test)
 }
 
 func (e embedded) test(t *testing.T) {

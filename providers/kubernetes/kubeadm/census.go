@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
-	"github.com/clusterform/clusterform/steps/backup/census"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
 // workloadColumns are all that a census reads of an object. Specs may have secrets, and stay on the host.

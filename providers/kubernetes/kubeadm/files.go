@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clusterform/clusterform/providers/proxy/program"
+	"github.com/clusterform/clusterform/providers/onhost"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
@@ -19,7 +19,7 @@ const (
 
 	apiPort         = "6443"
 	balancerAddress = "127.0.0.1:7443"
-	balancerPath    = program.Dir + "/balancer"
+	balancerPath    = onhost.Dir + "/balancer"
 	serversPath     = ownDir + "/api-servers"
 	networkPath     = ownDir + "/network.sh"
 )

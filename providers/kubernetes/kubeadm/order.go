@@ -6,7 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/rolling"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 )
 
 func (c *Cluster) groups(in *providers.Instance, policy rolling.Policy) []*plan.Group {

@@ -12,10 +12,10 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/proxy/program"
-	"github.com/clusterform/clusterform/providers/rolling"
+	"github.com/clusterform/clusterform/providers/onhost"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -189,7 +189,7 @@ func (m member) describeBalancer(d *daemon.Daemon) *plan.Resource {
 	list := d.Add("servers", linux.File{Path: serversPath, Content: []byte(strings.Join(lines, "\n") + "\n"),
 		Parents: true})
 	list.Group, list.In = "", []string{m.routed()}
-	d.Reads(d.Add("program", program.File{Path: balancerPath}).Key(), balancerPath)
+	d.Reads(d.Add("program", onhost.File{Path: balancerPath}).Key(), balancerPath)
 	d.Unit(linux.File{Path: unitPath(d.Service.Name), Content: balancerUnit})
 	d.Service.Settle, d.Service.Check = 200*time.Millisecond, daemon.Check{Address: balancerAddress}
 	return d.Run("", list.Key())

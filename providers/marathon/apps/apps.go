@@ -24,10 +24,10 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/definition"
+	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/providers/marathon"
-	"github.com/clusterform/clusterform/providers/marathon/tasks"
 	"github.com/clusterform/clusterform/providers/mesos"
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -148,7 +148,7 @@ func (p Platform) Feed(in *providers.Instance) (f app.Feed, ds diag.List) {
 		ds = diag.Warnf(in.Range, "Tasks stop without being drained", "%s announces the end of a task only after it "+
 			"has ended, so requests may be cut off. Add task_killing to its flag enable_features.", p.Name)
 	}
-	return app.Feed{Kind: tasks.Kind, API: p.API}, ds
+	return app.Feed{Kind: feed.Marathon, API: p.API}, ds
 }
 
 // role returns the role of apps that don't set one.

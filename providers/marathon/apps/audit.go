@@ -7,7 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/definition"
+	"github.com/clusterform/clusterform/providers/kit/definition"
 )
 
 var _ app.Auditor = App{}

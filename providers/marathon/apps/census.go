@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
-	"github.com/clusterform/clusterform/providers/proxy/table"
-	"github.com/clusterform/clusterform/steps/backup/census"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
 // complete describes the apps and pods of a Marathon to backups and restores.

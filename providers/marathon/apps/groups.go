@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/definition"
+	"github.com/clusterform/clusterform/providers/kit/definition"
 )
 
 // split returns the apps and pods of a group or a list, with absolute ids; nil for other files.

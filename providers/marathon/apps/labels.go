@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/proxy/feed"
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 )
 
 var (

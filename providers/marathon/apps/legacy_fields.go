@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/definition"
+	"github.com/clusterform/clusterform/providers/kit/definition"
 )
 
 // archives are the formats that Marathon unpacks when uris names them (FetchUri.scala).

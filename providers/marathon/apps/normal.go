@@ -10,7 +10,7 @@ import (
 
 	version "github.com/hashicorp/go-version"
 
-	"github.com/clusterform/clusterform/providers/definition"
+	"github.com/clusterform/clusterform/providers/kit/definition"
 )
 
 // object is a JSON object. The functions of package definition have short names here.

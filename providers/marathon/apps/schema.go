@@ -8,7 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/definition"
+	"github.com/clusterform/clusterform/providers/kit/definition"
 )
 
 //go:embed fields.txt

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/definition"
+	"github.com/clusterform/clusterform/providers/kit/definition"
 )
 
 // shown is what an answer says of an app beside its definition.

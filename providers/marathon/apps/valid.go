@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/definition"
+	"github.com/clusterform/clusterform/providers/kit/definition"
 )
 
 var (

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -110,7 +110,7 @@ func TestAnswersAboutHealth(t *testing.T) {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
 	}
-	j := daemon.VersionChange{Daemon: steps.HTTP{URL: "http://10.0.0.1:5050/version"}}
+	j := process.VersionChange{Daemon: steps.HTTP{URL: "http://10.0.0.1:5050/version"}}
 	if v := j.From(plan.Facts{j.Daemon.Key(): answer(t, "version")}); v == nil || v.String() != "1.12.0" {
 		t.Errorf("version: %v", v)
 	}
@@ -146,7 +146,7 @@ func TestOutOfServiceByOthers(t *testing.T) {
 		if got := strings.Join(o.Diff(plan.Input{Facts: lanes["m1"], Lanes: lanes}).Notes, "\n"); !strings.Contains(got, c.note) || c.note == "" && got != "" {
 			t.Errorf("%s, %s: it is told %q, want %q", c.agents, c.machines, got, c.note)
 		}
-		s := daemon.Daemon{Want: want}
+		s := process.Daemon{Want: want}
 		if got := a.foreign(a.known(s, id, nil, lanes), true, own); !strings.Contains(got, c.refusal) || c.refusal == "" && got != "" {
 			t.Errorf("%s, %s: refused with %q, want %q", c.agents, c.machines, got, c.refusal)
 		}
@@ -166,7 +166,7 @@ func TestHostnameAsRegistered(t *testing.T) {
 	f := plan.Facts{a.Latest().Key(): steps.FileFact{Kind: steps.Symlink, Target: "/w/meta/slaves/d46f7d8e-3ef9-46c2-ae20-a42a9e47438f-S0"}}
 	for hostname, want := range map[string]plan.Action{"127.0.0.1": plan.Update, "a1.example": plan.Replace} {
 		c := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
-		a.Recovery(daemon.Daemon{Want: map[string]string{"hostname": hostname}, Role: a}, &c, map[string]string{}, plan.Input{Facts: f, Lanes: lanes})
+		a.Recovery(process.Daemon{Want: map[string]string{"hostname": hostname}, Role: a}, &c, map[string]string{}, plan.Input{Facts: f, Lanes: lanes})
 		if c.Action != want {
 			t.Errorf("hostname = %s: %+v, want %s", hostname, c, want)
 		}

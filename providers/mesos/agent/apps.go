@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
-	generic "github.com/clusterform/clusterform/providers/daemon"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
@@ -21,8 +21,8 @@ func ChangeOf(m plan.Member, lanes map[string]plan.Facts) (x workload.Change, ch
 			if !changing && m.Leaving {
 				x.ID, x.Drains, changing = idOf(s.Latest, m.Facts), s.Window != nil, true
 			}
-		case generic.Service:
-			d, _ := s.Role.(daemon.Daemon)
+		case daemon.Service:
+			d, _ := s.Role.(process.Daemon)
 			if a, ok := d.Role.(State); ok {
 				proc, _ := d.Process().In(m.Facts)
 				running, _ := settings.Running(proc)

@@ -12,8 +12,8 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -25,7 +25,7 @@ func volumesIn(root string) steps.Search {
 }
 
 // findData makes the change of an agent name the data that its tasks lose.
-func (a State) findData(c *plan.Change, now daemon.Running, in plan.Input) {
+func (a State) findData(c *plan.Change, now process.Running, in plan.Input) {
 	if c.Risk.Tasks > 0 {
 		c.Finders = append(c.Finders, hostData{a.Metrics, a.Window})
 	}

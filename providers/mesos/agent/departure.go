@@ -10,8 +10,8 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -113,7 +113,7 @@ func Retire(c plan.Claim) plan.Spec {
 	return providers.Removal{Asks: off.Queries(), Decide: func(f plan.Facts) plan.Change {
 		out := off.Diff(plan.Input{Facts: f})
 		if out.Risk.Level == plan.Restart {
-			out.Ends = append(out.Ends, linux.Abandons("its tasks", c.Data[daemon.OfWorkDir]))
+			out.Ends = append(out.Ends, linux.Abandons("its tasks", c.Data[process.OfWorkDir]))
 			out.Ops = shutDown(unit, out.Ops)
 		}
 		return out

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -18,7 +18,7 @@ type stopping struct{ risk plan.Level }
 func (stopping) Queries() []plan.Query { return nil }
 func (stopping) Claim() plan.Claim     { return plan.Claim{} }
 func (s stopping) Diff(plan.Input) plan.Change {
-	return plan.Change{Action: plan.Delete, Risk: plan.Risk{Level: s.risk}, Ops: []plan.Operation{steps.ServiceDo{Name: daemon.AgentService, Verb: steps.Stop}}}
+	return plan.Change{Action: plan.Delete, Risk: plan.Risk{Level: s.risk}, Ops: []plan.Operation{steps.ServiceDo{Name: process.AgentService, Verb: steps.Stop}}}
 }
 
 // An agent that is removed is drained first, its tasks are killed only if the block agrees, and its

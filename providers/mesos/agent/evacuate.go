@@ -4,14 +4,14 @@ import (
 	"fmt"
 
 	"github.com/clusterform/clusterform/plan"
-	generic "github.com/clusterform/clusterform/providers/daemon"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 )
 
 // Evacuate implements daemon.Evacuator. No task survives its host, so the agent is drained whatever
 // the rollout block says about restarts.
-func (a State) Evacuate(s daemon.Daemon, now daemon.Running, in plan.Input) (e generic.Evacuation) {
+func (a State) Evacuate(s process.Daemon, now process.Running, in plan.Input) (e daemon.Evacuation) {
 	f, c := in.Facts, &e.Change
 	h, id := operator.HealthOf(f, a.Metrics), idOf(a.Latest(), f)
 	if h.Tasks() > 0 {

@@ -12,9 +12,9 @@ import (
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -101,7 +101,7 @@ func (d metadata) beside(now Info, sys steps.SystemFact) (was, is Info) {
 	measures := !strings.HasPrefix(strings.TrimSpace(now.Resources), "[")
 	list := []message.Resource{}
 	for _, r := range d.resources {
-		found := map[string]int64{"cpus": int64(sys.CPUs), "mem": daemon.MemoryOf(sys)}[r.Name]
+		found := map[string]int64{"cpus": int64(sys.CPUs), "mem": process.MemoryOf(sys)}[r.Name]
 		switch {
 		case named[r.Name]:
 		case measures && found > 0:

@@ -7,24 +7,24 @@ import (
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
-	generic "github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // A rollback restores the flags that a daemon had. The ledger keeps none that may be secret.
 func TestDaemonGoesBack(t *testing.T) {
-	d := daemon.Daemon{Service: linux.Service{Name: "mesos-slave", Running: linux.On()}, Role: State{Policy: "equal"},
+	d := process.Daemon{Service: linux.Service{Name: "mesos-slave", Running: linux.On()}, Role: State{Policy: "equal"},
 		Want: map[string]string{"port": "5051", "work_dir": "/w", "attributes": "rack:r2", "new": "1"}}
 	proc := steps.ProcessFact{PID: 7, Args: []string{"/usr/sbin/mesos-slave", "--port=5051", "--work_dir=/w", "--attributes=rack:r1",
 		"--reconfiguration_policy=additive", "--executor_environment_variables={\"TOKEN\":\"sesame\"}", "--unheard_of=sesame"}}
 	facts := plan.Facts{d.Process().Key(): proc,
 		steps.Service{Name: "mesos-slave"}.Key(): steps.ServiceFact{Loaded: true}}
 	noted := d.Note(plan.Input{Facts: facts})
-	if noted[daemon.NotedFlag+"attributes"] != "rack:r1" || noted[daemon.NotedTLS] != "false" {
+	if noted[process.NotedFlag+"attributes"] != "rack:r1" || noted[process.NotedTLS] != "false" {
 		t.Errorf("noted: %v", noted)
 	}
 	for k, v := range noted {
@@ -32,12 +32,12 @@ func TestDaemonGoesBack(t *testing.T) {
 			t.Errorf("%s holds what may be a secret: %s", k, v)
 		}
 	}
-	if !strings.Contains(noted[daemon.NotedSecrets], "unheard_of") {
+	if !strings.Contains(noted[process.NotedSecrets], "unheard_of") {
 		t.Errorf("the name of a flag is lost: %v", noted)
 	}
-	service := generic.Service{Service: d.Service, Role: d}
+	service := daemon.Service{Service: d.Service, Role: d}
 	returned := service.Return(plan.Snapshot{Noted: noted})
-	back, ok := generic.RoleOf[daemon.Daemon](returned)
+	back, ok := daemon.RoleOf[process.Daemon](returned)
 	if !ok || back.Role.(State).Policy != "additive" || back.Want["attributes"] != "rack:r1" || back.Want["new"] != "" {
 		t.Fatalf("it goes back to %+v", back)
 	}
@@ -49,7 +49,7 @@ func TestDaemonGoesBack(t *testing.T) {
 		t.Error("the declared daemon was changed")
 	}
 	for name, flag := range map[string]string{"port": "6051", "work_dir": "/elsewhere"} {
-		moved := map[string]string{daemon.NotedTLS: "false", daemon.NotedFlag + name: flag}
+		moved := map[string]string{process.NotedTLS: "false", process.NotedFlag + name: flag}
 		c := service.Return(plan.Snapshot{Noted: moved}).Diff(plan.Input{Facts: facts})
 		if !c.Unsafe || !strings.Contains(c.Problem, name+" = "+flag) {
 			t.Errorf("%s: %q", name, c.Problem)
@@ -86,7 +86,7 @@ func TestLostTasks(t *testing.T) {
 			a := a
 			a.MayKill = c.agrees
 			change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}, Ops: []plan.Operation{steps.ServiceDo{Name: "mesos-slave", Verb: steps.RestartIt}}}
-			a.Recovery(daemon.Daemon{Service: linux.Service{Name: "mesos-slave"}, Want: c.want, Role: a}, &change, running, plan.Input{Facts: facts})
+			a.Recovery(process.Daemon{Service: linux.Service{Name: "mesos-slave"}, Want: c.want, Role: a}, &change, running, plan.Input{Facts: facts})
 			lost := 0
 			if change.Risk.Level == plan.Kills {
 				lost = change.Risk.Tasks
@@ -120,7 +120,7 @@ func TestAgentThatDoesNotAnswer(t *testing.T) {
 		a.MayKill = c.agrees
 		f := plan.Facts{a.Latest().Key(): steps.FileFact{Kind: steps.Symlink, Target: "/w/meta/slaves/S0"}, metrics.Key(): steps.HTTPFact{Error: "no answer", Late: c.late}}
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
-		a.Recovery(daemon.Daemon{Want: c.want, Role: a}, &change, map[string]string{}, plan.Input{Facts: f})
+		a.Recovery(process.Daemon{Want: c.want, Role: a}, &change, map[string]string{}, plan.Input{Facts: f})
 		if change.Unsafe != c.refused {
 			t.Errorf("%s: %+v", c.name, change)
 		}
@@ -147,8 +147,8 @@ func TestForgetfulFrameworks(t *testing.T) {
 			a.Frameworks.Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"type":"GET_FRAMEWORKS","get_frameworks":{"frameworks":[` + x.frameworks + `],"completed_frameworks":[]}}`)},
 		}
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
-		a.Recovery(daemon.Daemon{Want: map[string]string{}, Role: a,
-			Jump: &daemon.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}, &change, map[string]string{},
+		a.Recovery(process.Daemon{Want: map[string]string{}, Role: a,
+			Jump: &process.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}, &change, map[string]string{},
 			plan.Input{Facts: f})
 		if change.Risk.Level != x.want {
 			t.Errorf("%s: %+v", x.name, change)

@@ -10,17 +10,17 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
-	generic "github.com/clusterform/clusterform/providers/daemon"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // Recovery decides what the change means for the agent's tasks, and takes the agent out of service
 // where they have to move.
-func (a State) Recovery(s daemon.Daemon, c *plan.Change, running map[string]string, in plan.Input) {
+func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]string, in plan.Input) {
 	f := in.Facts
 	latest, _ := a.Latest().In(f)
 	id, left := path.Base(latest.Target), a.leaves(running)
@@ -110,7 +110,7 @@ func (a State) Recovery(s daemon.Daemon, c *plan.Change, running map[string]stri
 // written again when an agent with other flags registers again (Slave::registered in
 // src/slave/slave.cpp). Where that file can't be read, the flags and metrics of the
 // process have to do, and registered is false.
-func (a State) compared(s daemon.Daemon, running map[string]string, known standing, h operator.Health, f plan.Facts) (was, now Info, registered bool) {
+func (a State) compared(s process.Daemon, running map[string]string, known standing, h operator.Health, f plan.Facts) (was, now Info, registered bool) {
 	runs, now := infoOf(running), infoOf(s.Want)
 	file, _ := a.metadata().In(f)
 	had, registered := readMetadata(file.Content)
@@ -175,7 +175,7 @@ type standing struct {
 // known returns the standing of a running agent. Its machine is the one that the masters list: they
 // register an agent without the flag hostname under the name that its address resolves to, and an
 // agent that advertises another address under that one.
-func (a State) known(s daemon.Daemon, id string, running map[string]string, lanes map[string]plan.Facts) standing {
+func (a State) known(s process.Daemon, id string, running map[string]string, lanes map[string]plan.Facts) standing {
 	out := standing{View: a.Masters.Agent(lanes, id)}
 	if out.Machine.Hostname == "" {
 		out.Machine = machineOf(running, s.Want)
@@ -210,7 +210,7 @@ func (a State) foreign(known standing, byDraining bool, f plan.Facts) string {
 
 // Barred reports that the masters reject the agent because somebody else took its machine down
 // (Mesos docs/maintenance.md): the agent exits each time it is started.
-func (a State) Barred(s daemon.Daemon, in plan.Input) string {
+func (a State) Barred(s process.Daemon, in plan.Input) string {
 	if a.Masters.mode(in.Lanes, machineOf(nil, s.Want)) != machineDown {
 		return ""
 	}
@@ -281,7 +281,7 @@ func executorsApart(running, want map[string]string) string {
 
 // anew replaces an agent that won't recover: it comes back as a new one, without its previous
 // tasks.
-func (a State) anew(s daemon.Daemon, c *plan.Change, id string, tasks int, reasons []string, hint string, known standing, in plan.Input) {
+func (a State) anew(s process.Daemon, c *plan.Change, id string, tasks int, reasons []string, hint string, known standing, in plan.Input) {
 	f := in.Facts
 	h := operator.HealthOf(f, a.Metrics)
 	drain := a.Incompatible == "drain" && a.Window != nil
@@ -331,7 +331,7 @@ func (a State) anew(s daemon.Daemon, c *plan.Change, id string, tasks int, reaso
 		steps.ServiceDo{Name: unit, Verb: steps.Stop},
 		steps.Remove{Path: a.Latest().Path},
 	)
-	if !generic.Starts(c.Ops) {
+	if !daemon.Starts(c.Ops) {
 		c.Ops = append(c.Ops, steps.ServiceDo{Name: unit, Verb: steps.Start, Settle: s.Service.Settle})
 	}
 	c.Ops = append(out, c.Ops...)

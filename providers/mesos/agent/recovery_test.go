@@ -7,8 +7,8 @@ import (
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -48,8 +48,8 @@ func TestAgentIsComparedWithItsRegistration(t *testing.T) {
 			if !restarts {
 				want = plan.None // an agent that goes on isn't compared
 			}
-			a.Recovery(daemon.Daemon{Want: flags(c.want), Role: a,
-				Jump: &daemon.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}, &change, flags(c.runs),
+			a.Recovery(process.Daemon{Want: flags(c.want), Role: a,
+				Jump: &process.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}, &change, flags(c.runs),
 				plan.Input{Facts: f})
 			if why := strings.Join(change.Why, ", "); change.Action != want || restarts && !strings.Contains(why, c.why) || change.Problem != "" {
 				t.Errorf("%s, it restarts: %v: %s because %q %s", c.name, restarts, change.Action, why, change.Problem)

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -54,7 +54,7 @@ func (a State) Claim(cl plan.Claim) plan.Claim {
 
 // Refusal implements daemon.Role: executors must have tokens before agents require them (Mesos
 // docs/authentication.md).
-func (a State) Refusal(d daemon.Daemon, now daemon.Running, f plan.Facts) string {
+func (a State) Refusal(d process.Daemon, now process.Running, f plan.Facts) string {
 	_, first := now.Flags["jwt_secret_key"]
 	_, before := now.Flags["executor_secret_key"]
 	name := d.SwitchesOn(now, "authenticate_http_executors")
@@ -64,7 +64,7 @@ func (a State) Refusal(d daemon.Daemon, now daemon.Running, f plan.Facts) string
 	return fmt.Sprintf("%s runs without credentials, and %s would be switched on. Agents would reject executors that were started without a token. Apply with jwt_key but without %[2]s first, restart the tasks, then switch it on.", d.Service.Name, name)
 }
 
-func (a State) Weigh(d daemon.Daemon, c *plan.Change, now daemon.Running, in plan.Input) {
+func (a State) Weigh(d process.Daemon, c *plan.Change, now process.Running, in plan.Input) {
 	h := operator.HealthOf(in.Facts, a.Metrics)
 	switch {
 	case now.Read && a.replaced && c.Risk.Level >= plan.Restart:
@@ -81,7 +81,7 @@ func (a State) Weigh(d daemon.Daemon, c *plan.Change, now daemon.Running, in pla
 	a.findData(c, now, in)
 }
 
-func (a State) Return(past plan.Snapshot, was, _ map[string]string) (daemon.Role, string) {
+func (a State) Return(past plan.Snapshot, was, _ map[string]string) (process.Role, string) {
 	if len(was) > 0 {
 		a.Policy, a.failed = cmp.Or(was["reconfiguration_policy"], "equal"), past.Alone
 		a.WorkDir = cmp.Or(was["work_dir"], a.WorkDir)

@@ -6,21 +6,21 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	generic "github.com/clusterform/clusterform/providers/daemon"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // resume starts an agent that is down. It has no command line to compare, but its metadata shows
 // what it was. With incompatible metadata it would exit at each start, so it comes back as a new
 // agent. So does an agent that was being replaced when a run was killed.
-func (a State) resume(s daemon.Daemon, c *plan.Change, in plan.Input) {
+func (a State) resume(s process.Daemon, c *plan.Change, in plan.Input) {
 	latest, _ := a.Latest().In(in.Facts)
 	left := ""
 	if in.Owned != nil {
 		left = a.leaves(in.Owned.Data) // the claim has the old work_dir under the name of the flag
 	}
-	if !generic.Starts(c.Ops) || latest.Kind == steps.Absent && left == "" {
+	if !daemon.Starts(c.Ops) || latest.Kind == steps.Absent && left == "" {
 		return
 	}
 	id, ops := path.Base(latest.Target), []plan.Operation{steps.Remove{Path: a.Latest().Path}}
@@ -37,7 +37,7 @@ func (a State) resume(s daemon.Daemon, c *plan.Change, in plan.Input) {
 	was := now
 	if left != "" {
 		why, note := a.empty(left)
-		id, reasons, c.Notes = a.Masters.At(in.Lanes, in.Owned.Data[daemon.OfURL], in.Owned.Data[daemon.OfIP], ""), []string{why}, append(c.Notes, note)
+		id, reasons, c.Notes = a.Masters.At(in.Lanes, in.Owned.Data[process.OfURL], in.Owned.Data[process.OfIP], ""), []string{why}, append(c.Notes, note)
 	} else {
 		file, _ := a.metadata().In(in.Facts)
 		had, read := readMetadata(file.Content)

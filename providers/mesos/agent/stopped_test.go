@@ -9,8 +9,8 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -160,12 +160,12 @@ func TestStoppedAgent(t *testing.T) {
 			in.Lanes["m1"] = plan.Facts{AskAgents(m, "").Key(): list}
 		}
 		if c.owned != "" {
-			in.Owned = &plan.Claim{Data: map[string]string{daemon.OfWorkDir: c.owned, daemon.OfURL: "http://127.0.0.1:5051"}}
+			in.Owned = &plan.Claim{Data: map[string]string{process.OfWorkDir: c.owned, process.OfURL: "http://127.0.0.1:5051"}}
 		}
-		start := steps.ServiceDo{Name: daemon.AgentService, Verb: steps.Start}
+		start := steps.ServiceDo{Name: process.AgentService, Verb: steps.Start}
 		change := plan.Change{Action: plan.Update, Ops: []plan.Operation{start}}
 		want := map[string]string{"hostname": "a1", "domain": settings.Domain{Region: "eu", Zone: "a"}.String(), "attributes": "rack:" + c.rack + ";level:3"}
-		a.resume(daemon.Daemon{Service: linux.Service{Name: daemon.AgentService}, Want: want, Role: a}, &change, in)
+		a.resume(process.Daemon{Service: linux.Service{Name: process.AgentService}, Want: want, Role: a}, &change, in)
 		if change.Unsafe != (c.refused != "") || !strings.Contains(change.Problem, c.refused) {
 			t.Errorf("%s: refused with %q, want %q", c.name, change.Problem, c.refused)
 			continue

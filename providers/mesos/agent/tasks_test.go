@@ -11,8 +11,8 @@ import (
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -158,8 +158,8 @@ func TestDrainKillsTasksOfDisconnectedFrameworks(t *testing.T) {
 		}
 		lanes := map[string]plan.Facts{"a1": f, "m1": {AskFrameworks(o.Masters).Key(): frameworks(c.connected)}}
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
-		a.Recovery(daemon.Daemon{Want: map[string]string{}, Role: a,
-			Jump: &daemon.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}, &change, map[string]string{},
+		a.Recovery(process.Daemon{Want: map[string]string{}, Role: a,
+			Jump: &process.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}, &change, map[string]string{},
 			plan.Input{Facts: f, Lanes: lanes})
 		l := Departure{Off: stopping{plan.Restart}, Window: a.Window, Drains: true, Masters: o, Latest: a.Latest(), Metrics: a.Metrics}
 		if leaves := l.Diff(plan.Input{Facts: f, Lanes: lanes}).Risk; c.rule == "" && leaves != c.want {

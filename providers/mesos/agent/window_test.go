@@ -11,8 +11,8 @@ import (
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -135,8 +135,8 @@ func TestDrainedByDefault(t *testing.T) {
 			steps.Package{Name: "mesos"}.Key(): steps.PackageFact{Version: c.installed},
 		}
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
-		a.Recovery(daemon.Daemon{Want: map[string]string{}, Role: a,
-			Jump: &daemon.VersionChange{To: version.Must(version.NewVersion(c.declared))}}, &change,
+		a.Recovery(process.Daemon{Want: map[string]string{}, Role: a,
+			Jump: &process.VersionChange{To: version.Must(version.NewVersion(c.declared))}}, &change,
 			map[string]string{}, plan.Input{Facts: f})
 		if change.Risk.Level != c.want || len(change.Ops) > 0 != (c.want == plan.Drains) {
 			t.Errorf("%+v: %+v", c, change)
@@ -155,8 +155,8 @@ func TestAgentOfFormerMastersIsNotDrained(t *testing.T) {
 	}
 	for master, want := range map[string]plan.Level{"zk://old/mesos": plan.Drains, "zk://new/mesos": plan.Restart} {
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
-		a.Recovery(daemon.Daemon{Want: map[string]string{"master": master}, Role: a,
-			Jump: &daemon.VersionChange{To: version.Must(version.NewVersion("1.9.0"))}}, &change,
+		a.Recovery(process.Daemon{Want: map[string]string{"master": master}, Role: a,
+			Jump: &process.VersionChange{To: version.Must(version.NewVersion("1.9.0"))}}, &change,
 			map[string]string{"master": "zk://old/mesos"}, plan.Input{Facts: f})
 		if change.Risk.Level != want {
 			t.Errorf("with %s: %+v", master, change)
@@ -181,8 +181,8 @@ func TestAnotherAgentIsNoted(t *testing.T) {
 			w.Marker.Key():   steps.FileFact{Kind: steps.Regular, Content: []byte(c.marker)},
 		}
 		running := map[string]string{"hostname": "a1", "ip": "10.0.0.21"}
-		s := daemon.Daemon{Want: map[string]string{"hostname": "a1", "ip": "10.0.0.21", "attributes": "rack:r2"},
-			Role: a, Jump: &daemon.VersionChange{To: version.Must(version.NewVersion(c.version))}}
+		s := process.Daemon{Want: map[string]string{"hostname": "a1", "ip": "10.0.0.21", "attributes": "rack:r2"},
+			Role: a, Jump: &process.VersionChange{To: version.Must(version.NewVersion(c.version))}}
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
 		a.Recovery(s, &change, running, plan.Input{Facts: f})
 		noted := slices.ContainsFunc(change.Ops, func(o plan.Operation) bool {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
-	"github.com/clusterform/clusterform/providers/reach"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -18,7 +18,7 @@ import (
 // daemon that is busy, or that others query too, would otherwise be taken for one that is down.
 func (c *Cluster) Metrics(n Node) steps.HTTP {
 	q := c.MetricsAt(c.OwnURL(n))
-	q.Credentials, q.Daemon = CredentialsPath, daemon.Listener{Service: c.Service(n)}
+	q.Credentials, q.Daemon = CredentialsPath, process.Listener{Service: c.Service(n)}
 	if !slices.Contains(c.Masters.Nodes, n) {
 		q.Credentials = httpCredentialsPath
 	}
@@ -65,7 +65,7 @@ func (c *Cluster) Service(n Node) string {
 	if slices.Contains(c.Masters.Nodes, n) {
 		return c.Masters.Service
 	}
-	return cmp.Or(c.services[n], daemon.AgentService)
+	return cmp.Or(c.services[n], process.AgentService)
 }
 
 // API is the operator API of the masters. Followers redirect to the leader under the name that it

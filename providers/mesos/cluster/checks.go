@@ -12,7 +12,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/acl"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 )
@@ -178,8 +178,8 @@ func privateKey(text []byte) *pem.Block {
 }
 
 func checkUndeclared(a providers.Attr[string]) diag.List {
-	switch a.Or(daemon.RemoveUndeclared) {
-	case daemon.RemoveUndeclared, daemon.RefuseUndeclared:
+	switch a.Or(process.RemoveUndeclared) {
+	case process.RemoveUndeclared, process.RefuseUndeclared:
 		return nil
 	}
 	return diag.Errorf(a.At, "Invalid value for undeclared_flags", "undeclared_flags must be \"remove\" (clusterform removes files that set undeclared flags) or \"refuse\" (it rejects the plan for a host that has such files); this is %q.", a.V)

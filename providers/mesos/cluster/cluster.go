@@ -11,14 +11,14 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/docker"
+	"github.com/clusterform/clusterform/providers/kit/reach"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/isolators"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
-	"github.com/clusterform/clusterform/providers/reach"
-	"github.com/clusterform/clusterform/providers/rolling"
 )
 
 // Cluster is a cluster as a mesos block declares it. Nothing changes it once it is made.
@@ -45,7 +45,7 @@ type Daemons struct {
 	Of    release.Component
 	At    diag.Range // of their block
 	Nodes []Node
-	From  daemon.Origin
+	From  process.Origin
 	// Version is that of the cluster, with the release if they are ClusterD's.
 	Version *version.Version
 	// Service runs them. Foreign says that another tool made it.
@@ -58,10 +58,10 @@ type Daemons struct {
 	own   map[string]settings.Flags
 	// pairs are the flags attributes and resources of agents.
 	pairs       map[string]pairs
-	environment map[string]string  // further variables
-	Files       []daemon.NamedFile // that they read when they start
-	Libraries   []string           // of their modules, which must be on the hosts
-	notes       []string           // shown when their flags change
+	environment map[string]string   // further variables
+	Files       []process.NamedFile // that they read when they start
+	Libraries   []string            // of their modules, which must be on the hosts
+	notes       []string            // shown when their flags change
 }
 
 // Masters are the daemons that elect a leader.
@@ -105,7 +105,7 @@ func declaredVersion(a providers.Attr[string]) (*version.Version, diag.List) {
 
 // New reads a block. It takes the hosts of the daemons from the world of the instance.
 func New(in *providers.Instance, b *Block) (*Cluster, diag.List) {
-	c := &Cluster{Label: in.Label, Name: b.Cluster.Or(in.Label), LogDir: b.LogDir.Or("/var/log/mesos"), ulimit: b.Ulimit.Or("-n 8192"), noLogger: b.Syslog.Set && !b.Syslog.V, refuseUndeclared: b.Undeclared.V == daemon.RefuseUndeclared}
+	c := &Cluster{Label: in.Label, Name: b.Cluster.Or(in.Label), LogDir: b.LogDir.Or("/var/log/mesos"), ulimit: b.Ulimit.Or("-n 8192"), noLogger: b.Syslog.Set && !b.Syslog.V, refuseUndeclared: b.Undeclared.V == process.RefuseUndeclared}
 	v, ds := declaredVersion(b.Version)
 	if ds.HasErrors() {
 		return c, ds
@@ -113,7 +113,7 @@ func New(in *providers.Instance, b *Block) (*Cluster, diag.List) {
 	c.Version, c.services = v, map[Node]string{}
 	add := func(more diag.List) { ds = append(ds, more...) }
 	b = b.complete(v)
-	def, more := c.origin(in, b, b.Source, daemon.Origin{Declared: v.Original()})
+	def, more := c.origin(in, b, b.Source, process.Origin{Declared: v.Original()})
 	add(more)
 	c.Election, more = newElection(in, b)
 	add(more)
@@ -154,7 +154,7 @@ func (b *Block) complete(v *version.Version) *Block {
 	return &out
 }
 
-func (c *Cluster) addMasters(in *providers.Instance, b *Block, def daemon.Origin) diag.List {
+func (c *Cluster) addMasters(in *providers.Instance, b *Block, def process.Origin) diag.List {
 	m := b.Masters
 	if m == nil {
 		return diag.Errorf(in.Range, "No masters", "A cluster needs a masters block that says which hosts are its masters.")
@@ -162,7 +162,7 @@ func (c *Cluster) addMasters(in *providers.Instance, b *Block, def daemon.Origin
 	p, ds := port(m.Port, 5050)
 	add := func(more diag.List) { ds = append(ds, more...) }
 	d := &c.Masters.Daemons
-	*d = Daemons{Of: release.Master, At: m.Range, WorkDir: m.WorkDir.Or(daemon.DefaultWorkDir), environment: c.variables(m.Environment.V), Start: startTimeout(m.StartTimeout)}
+	*d = Daemons{Of: release.Master, At: m.Range, WorkDir: m.WorkDir.Or(process.DefaultWorkDir), environment: c.variables(m.Environment.V), Start: startTimeout(m.StartTimeout)}
 	var more diag.List
 	d.Nodes, more = pick(m.Hosts, in, b, p, "masters")
 	add(more)
@@ -194,11 +194,11 @@ func (c *Cluster) addMasters(in *providers.Instance, b *Block, def daemon.Origin
 	return ds
 }
 
-func (c *Cluster) addAgents(in *providers.Instance, b *Block, a *agentsBlock, def daemon.Origin) diag.List {
+func (c *Cluster) addAgents(in *providers.Instance, b *Block, a *agentsBlock, def process.Origin) diag.List {
 	p, ds := port(a.Port, 5051)
 	add := func(more diag.List) { ds = append(ds, more...) }
 	g := &Group{name: a.Group, Principal: a.Credential.V, companions: a.companions, disks: a.Disks, Daemons: Daemons{
-		Of: release.Agent, At: a.Range, WorkDir: a.WorkDir.Or(daemon.DefaultWorkDir), environment: c.variables(a.Environment.V), Start: startTimeout(a.StartTimeout),
+		Of: release.Agent, At: a.Range, WorkDir: a.WorkDir.Or(process.DefaultWorkDir), environment: c.variables(a.Environment.V), Start: startTimeout(a.StartTimeout),
 	}}
 	c.Groups = append(c.Groups, g)
 	var more diag.List
@@ -283,6 +283,6 @@ func (d *Daemons) On(names ...string) bool { return slices.ContainsFunc(names, d
 
 // File returns one of the files that they read at startup; its path is "" if there is none.
 func (d *Daemons) File(name string) linux.File {
-	f, _ := providers.First(d.Files, func(f daemon.NamedFile) bool { return f.Name == name })
+	f, _ := providers.First(d.Files, func(f process.NamedFile) bool { return f.Name == name })
 	return f.File
 }

@@ -7,9 +7,9 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
-	"github.com/clusterform/clusterform/providers/reach"
-	"github.com/clusterform/clusterform/providers/rolling"
+	"github.com/clusterform/clusterform/providers/kit/reach"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/zookeeper"
 )
 
@@ -89,15 +89,15 @@ func checkStandalone(b *Block) diag.List {
 // its file, so that it doesn't show in the list of processes.
 func (e Election) setting() string {
 	if e.ZK.Sensitive {
-		return "file://" + daemon.ZooKeeperPath
+		return "file://" + process.ZooKeeperPath
 	}
-	return "`cat " + daemon.ZooKeeperPath + "`"
+	return "`cat " + process.ZooKeeperPath + "`"
 }
 
 // flag is the value that the daemon gets in the end.
 func (e Election) flag() string {
 	if e.ZK.Sensitive {
-		return "file://" + daemon.ZooKeeperPath
+		return "file://" + process.ZooKeeperPath
 	}
 	return e.ZK.Reveal()
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
@@ -32,7 +32,7 @@ func checkUlimit(a providers.Attr[string]) diag.List {
 // that it ran without logger. A stop then ends only the wrapper, and the next agent finds its port
 // in use.
 func (c *Cluster) checkSyslog(b *Block) diag.List {
-	wraps := slices.ContainsFunc(c.origins(), func(o daemon.Origin) bool { return !o.OwnUnits() })
+	wraps := slices.ContainsFunc(c.origins(), func(o process.Origin) bool { return !o.OwnUnits() })
 	if !c.noLogger || !wraps || release.WrapperEnds.In(c.Version) {
 		return nil
 	}
@@ -40,14 +40,14 @@ func (c *Cluster) checkSyslog(b *Block) diag.List {
 }
 
 // SharedFiles returns the files that both daemons of a host read.
-func (c *Cluster) SharedFiles() []daemon.NamedFile {
-	zk := linux.File{Path: daemon.ZooKeeperPath, Content: []byte(c.Election.ZK.Reveal() + "\n"), Parents: true}
+func (c *Cluster) SharedFiles() []process.NamedFile {
+	zk := linux.File{Path: process.ZooKeeperPath, Content: []byte(c.Election.ZK.Reveal() + "\n"), Parents: true}
 	if c.Election.ZK.Sensitive {
 		// Mesos keeps a line break at the end of a value that it reads from a file, so this file
 		// has none.
-		zk = linux.File{Path: daemon.ZooKeeperPath, Secret: secret.New(c.Election.ZK.Reveal()), Mode: 0o600, Parents: true}
+		zk = linux.File{Path: process.ZooKeeperPath, Secret: secret.New(c.Election.ZK.Reveal()), Mode: 0o600, Parents: true}
 	}
-	files := []daemon.NamedFile{{Name: "zk", File: zk}}
+	files := []process.NamedFile{{Name: "zk", File: zk}}
 	if c.Election.Standalone {
 		files = nil
 	}
@@ -55,18 +55,18 @@ func (c *Cluster) SharedFiles() []daemon.NamedFile {
 }
 
 // DefaultsFile is /etc/default/mesos, which the wrapper sources for both daemons.
-func (c *Cluster) DefaultsFile() daemon.NamedFile {
+func (c *Cluster) DefaultsFile() process.NamedFile {
 	var b strings.Builder
-	b.WriteString(daemon.MadeHere)
+	b.WriteString(process.MadeHere)
 	fmt.Fprintf(&b, "LOGS=%s\nULIMIT=%q\n", c.LogDir, c.ulimit)
 	for _, s := range c.tlsSettings() {
 		fmt.Fprintf(&b, "%s=%s\n", s.name, s.value)
 	}
-	return daemon.NamedFile{Name: "defaults", File: linux.File{Path: daemon.DefaultsPath, Content: []byte(b.String())}}
+	return process.NamedFile{Name: "defaults", File: linux.File{Path: process.DefaultsPath, Content: []byte(b.String())}}
 }
 
 // RoleDefaults is the file that the wrapper sources for one of the daemons on a host.
-func (c *Cluster) RoleDefaults(d *Daemons, n Node) daemon.NamedFile {
+func (c *Cluster) RoleDefaults(d *Daemons, n Node) process.NamedFile {
 	l := d.From.Layout()
 	name, path, text := "master_defaults", l.MasterDefault, fmt.Sprintf("PORT=%d\n", n.Port)
 	switch {
@@ -80,20 +80,20 @@ func (c *Cluster) RoleDefaults(d *Daemons, n Node) daemon.NamedFile {
 	for _, k := range slices.Sorted(maps.Keys(d.environment)) {
 		text += k + "=" + steps.Quote(d.environment[k]) + "\n"
 	}
-	return daemon.NamedFile{Name: name, File: linux.File{Path: path, Content: []byte(daemon.MadeHere + text)}}
+	return process.NamedFile{Name: name, File: linux.File{Path: path, Content: []byte(process.MadeHere + text)}}
 }
 
 // FlagDir is the flag directory of a daemon.
-func (c *Cluster) FlagDir(d *Daemons, n Node) daemon.FlagDir {
+func (c *Cluster) FlagDir(d *Daemons, n Node) process.FlagDir {
 	out := c.flagDir(d, n)
 	want, _ := c.CommandLine(d, n)
-	out.Reader = daemon.Reader{Of: d.Of, Version: d.Version, Want: want, Refuse: c.refuseUndeclared}
+	out.Reader = process.Reader{Of: d.Of, Version: d.Version, Want: want, Refuse: c.refuseUndeclared}
 	return out
 }
 
-func (c *Cluster) flagDir(d *Daemons, n Node) daemon.FlagDir {
+func (c *Cluster) flagDir(d *Daemons, n Node) process.FlagDir {
 	l := d.From.Layout()
-	out := daemon.FlagDir{Dir: l.MasterDir, Values: settings.Flags{"ip": {Value: n.IP}, "hostname": {Value: n.Hostname}}, Family: d.From.Family(), Notes: d.notes}
+	out := process.FlagDir{Dir: l.MasterDir, Values: settings.Flags{"ip": {Value: n.IP}, "hostname": {Value: n.Hostname}}, Family: d.From.Family(), Notes: d.notes}
 	if d.Of == release.Agent {
 		out.Dir, out.Sub = l.AgentDir, map[string]map[string]string{}
 	}
@@ -156,11 +156,11 @@ func values(f settings.Flags) (map[string]string, map[string]bool) {
 }
 
 // Preflight is what a daemon needs of its host.
-func (c *Cluster) Preflight(d *Daemons, n Node) *daemon.Preflight {
+func (c *Cluster) Preflight(d *Daemons, n Node) *process.Preflight {
 	want, _ := c.CommandLine(d, n)
-	p := &daemon.Preflight{
+	p := &process.Preflight{
 		Version: d.Version, Of: d.Of, IP: n.IP, Port: n.Port, Want: want,
-		Files: daemon.HostFiles(d.Of, want, c.Version),
+		Files: process.HostFiles(d.Of, want, c.Version),
 		Plain: c.withoutTLS(d.From), Trust: c.byTrustStore(d),
 	}
 	for _, f := range d.Files {

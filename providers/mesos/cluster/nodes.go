@@ -9,8 +9,8 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
-	"github.com/clusterform/clusterform/providers/rolling"
 )
 
 // checkQuorum checks a quorum against the number of masters.

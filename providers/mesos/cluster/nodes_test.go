@@ -10,8 +10,8 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
-	"github.com/clusterform/clusterform/providers/rolling"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
 )
 
 func TestQuorum(t *testing.T) {

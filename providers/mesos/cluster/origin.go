@@ -9,16 +9,16 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	generic "github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/source"
 )
 
 // origin takes the source that at names; def where there is none.
-func (c *Cluster) origin(in *providers.Instance, b *Block, at providers.Attr[providers.Ref], def daemon.Origin) (daemon.Origin, diag.List) {
-	s, ds := generic.Source(in, at)
+func (c *Cluster) origin(in *providers.Instance, b *Block, at providers.Attr[providers.Ref], def process.Origin) (process.Origin, diag.List) {
+	s, ds := daemon.Source(in, at)
 	if s == nil {
 		return def, ds
 	}
@@ -36,12 +36,12 @@ func (c *Cluster) origin(in *providers.Instance, b *Block, at providers.Attr[pro
 				"Make them equal, or set version = \"1.11.0\" for any release.",
 			id, s.FileVersion, declared)
 	}
-	return daemon.Origin{Source: s, Declared: def.Declared}, nil
+	return process.Origin{Source: s, Declared: def.Declared}, nil
 }
 
 // origins are those of the masters and of every group of agents.
-func (c *Cluster) origins() []daemon.Origin {
-	return append(providers.Map(c.Groups, func(g *Group) daemon.Origin { return g.From }), c.Masters.From)
+func (c *Cluster) origins() []process.Origin {
+	return append(providers.Map(c.Groups, func(g *Group) process.Origin { return g.From }), c.Masters.From)
 }
 
 // checkOrigins refuses a host whose two daemons have different package sources.
@@ -81,7 +81,7 @@ var serviceName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.@:-]*$`)
 // Packaged is the name that the packages have for the service of these daemons.
 func (d *Daemons) Packaged() string {
 	if d.Of == release.Master {
-		return daemon.MasterService
+		return process.MasterService
 	}
 	return d.From.Layout().AgentService
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/reach"
+	"github.com/clusterform/clusterform/providers/kit/reach"
 )
 
 // servers returns the image registries that the agents of a group use. Entries that are ranges of

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
-	"github.com/clusterform/clusterform/providers/rolling"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
 )
 
 func TestRolloutBlock(t *testing.T) {

@@ -14,12 +14,12 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/conformance"
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -174,9 +174,9 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 			want, _ := c.CommandLine(d, d.Nodes[0])
 			h := conformance.NewHost()
 			put := func(p, content string) { h.Files[p] = conformance.Node{Kind: steps.Regular, Content: content} }
-			put(daemon.DefaultsPath, string(c.DefaultsFile().File.Content))
+			put(process.DefaultsPath, string(c.DefaultsFile().File.Content))
 			put("/etc/default/"+service, defaults)
-			put(daemon.ZooKeeperPath, c.Election.ZK.Reveal()+"\n")
+			put(process.ZooKeeperPath, c.Election.ZK.Reveal()+"\n")
 			for _, op := range dir.Diff(plan.Input{Facts: h.Answer(dir.Queries())}).Ops {
 				if w, ok := op.(steps.WriteFile); ok {
 					put(w.Path, string(w.Content))

@@ -8,7 +8,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/providers/source"
 )
@@ -52,7 +52,7 @@ func (s *settling) note(text string, args ...any) {
 // file adds a file that the daemons read when they start.
 func (s *settling) file(name string, f linux.File) {
 	f.Parents = true
-	s.d.Files = append(s.d.Files, daemon.NamedFile{Name: name, File: f})
+	s.d.Files = append(s.d.Files, process.NamedFile{Name: name, File: f})
 }
 
 // set declares a flag that belongs to a block or an attribute.
@@ -89,7 +89,7 @@ func (s *settling) belowPrefix(flag, dir string) {
 	}
 }
 
-func fromArchive(from daemon.Origin) bool { return from.Source != nil && from.Kind == source.Archive }
+func fromArchive(from process.Origin) bool { return from.Source != nil && from.Kind == source.Archive }
 
 // fold makes the flags of the daemons from everything that was collected.
 func (s *settling) fold() diag.List {

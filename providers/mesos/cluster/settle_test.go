@@ -9,10 +9,10 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
 	"github.com/clusterform/clusterform/providers/source"
 )
 
@@ -55,7 +55,7 @@ func TestArchiveElsewhere(t *testing.T) {
 		{source.Archive, "0.28.2", nil, map[string]string{"MESOS_LAUNCHER_DIR": "/mine"}, settings.Flags{}},
 		{source.FromSource, "1.11.0", nil, nil, settings.Flags{}},
 	} {
-		g := &Daemons{Of: release.Agent, environment: c.environment, From: daemon.Origin{Source: &source.Source{Kind: c.kind, Prefix: "/srv/mesos"}}}
+		g := &Daemons{Of: release.Agent, environment: c.environment, From: process.Origin{Source: &source.Source{Kind: c.kind, Prefix: "/srv/mesos"}}}
 		s, _ := (&Cluster{Version: version.Must(version.NewVersion(c.version))}).settle(g, attrtest.Map(1, c.flags))
 		s.belowPrefix("launcher_dir", "/libexec/mesos")
 		s.executors()
@@ -132,7 +132,7 @@ func TestInContainer(t *testing.T) {
 		if c.image != "" {
 			flags["docker_mesos_image"] = c.image
 		}
-		g := &Group{name: "a", Daemons: Daemons{Of: release.Agent, From: daemon.Origin{Source: c.from}}}
+		g := &Group{name: "a", Daemons: Daemons{Of: release.Agent, From: process.Origin{Source: c.from}}}
 		s, _ := (&Cluster{Version: v, TLS: TLS{On: c.tls}}).settle(&g.Daemons, attrtest.Map(9, flags))
 		c.block.Range = attrtest.At(7)
 		s.inContainer(&c.block, g)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/source"
 )
@@ -100,7 +100,7 @@ func (c *Cluster) StopAt(b *Block, v *version.Version) *Block {
 			return b.at(s, at)
 		}
 	}
-	pinned := slices.ContainsFunc(c.origins(), func(o daemon.Origin) bool {
+	pinned := slices.ContainsFunc(c.origins(), func(o process.Origin) bool {
 		return o.Source != nil &&
 			(o.Kind != source.APT && o.Kind != source.YUM && o.Kind != source.Repositories || o.Version != "")
 	})

@@ -16,8 +16,8 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
@@ -201,7 +201,7 @@ func (s *settling) executors() {
 
 // tlsFiles are the files that the variables name. They stay as long as the block
 // does, since TLS is switched off over a pass that needs them.
-func (c *Cluster) tlsFiles() []daemon.NamedFile {
+func (c *Cluster) tlsFiles() []process.NamedFile {
 	if c.TLS.block == nil {
 		return nil
 	}
@@ -209,19 +209,19 @@ func (c *Cluster) tlsFiles() []daemon.NamedFile {
 	if c.TLS.block.KeyGroup.Set {
 		key.Group, key.Mode = c.TLS.block.KeyGroup.V, 0o640
 	}
-	out := []daemon.NamedFile{
+	out := []process.NamedFile{
 		{Name: "ssl_certificate", File: linux.File{Path: tlsCertificate, Content: []byte(c.TLS.block.Certificate.V.Reveal()), Parents: true}},
 		{Name: "ssl_key", File: key},
 	}
 	if c.TLS.block.CA.Set {
-		out = append(out, daemon.NamedFile{Name: "ssl_ca", File: linux.File{Path: tlsCA, Content: []byte(c.TLS.block.CA.V.Reveal()), Parents: true}})
+		out = append(out, process.NamedFile{Name: "ssl_ca", File: linux.File{Path: tlsCA, Content: []byte(c.TLS.block.CA.V.Reveal()), Parents: true}})
 	}
 	return out
 }
 
 // Plain says that nothing declares TLS for the daemons; variables may, without an ssl block.
 func (c *Cluster) Plain(d *Daemons) bool {
-	return c.TLS.block == nil && !daemon.SpeaksTLS(slices.Collect(maps.Keys(d.environment)))
+	return c.TLS.block == nil && !process.SpeaksTLS(slices.Collect(maps.Keys(d.environment)))
 }
 
 // TLSFor gives the variables with which a program speaks TLS with the cluster, and the files
@@ -244,7 +244,7 @@ func (c *Cluster) TLSFor(dir, user string) (variables map[string]string, files m
 
 // withoutTLS finds programs on hosts that can't speak TLS; nil where nothing needs it, or
 // where the programs are in an image. The caller says what brings them.
-func (c *Cluster) withoutTLS(from daemon.Origin) *daemon.WithoutTLS {
+func (c *Cluster) withoutTLS(from process.Origin) *process.WithoutTLS {
 	if !c.TLS.On || inImage(from) {
 		return nil
 	}
@@ -252,14 +252,14 @@ func (c *Cluster) withoutTLS(from daemon.Origin) *daemon.WithoutTLS {
 	if from.OwnUnits() {
 		prefix = from.Prefix
 	}
-	return &daemon.WithoutTLS{Ask: daemon.AskTLS(prefix)}
+	return &process.WithoutTLS{Ask: process.AskTLS(prefix)}
 }
 
-func inImage(from daemon.Origin) bool { return from.Source != nil && from.Kind == source.Container }
+func inImage(from process.Origin) bool { return from.Source != nil && from.Kind == source.Container }
 
 // checkBuilds refuses a build from source that would have no TLS.
 func (c *Cluster) checkBuilds(b *Block) diag.List {
-	if c.TLS.On && slices.ContainsFunc(c.origins(), func(o daemon.Origin) bool { return o.Source != nil && o.Lacks("--enable-ssl") }) {
+	if c.TLS.On && slices.ContainsFunc(c.origins(), func(o process.Origin) bool { return o.Source != nil && o.Lacks("--enable-ssl") }) {
 		return diag.Errorf(b.SSL.Range, "Build without TLS", "The package_source builds Mesos without TLS, so the daemons would ignore this block. Add \"--enable-ssl\" and \"--enable-libevent\" to its configure.")
 	}
 	return nil

@@ -17,8 +17,8 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -143,7 +143,7 @@ func TestTrusted(t *testing.T) {
 func TestBuildHasTLS(t *testing.T) {
 	b := &Block{SSL: &sslBlock{Range: attrtest.At(9)}}
 	built := func(kind source.Kind) *Cluster {
-		return &Cluster{TLS: TLS{On: true}, Masters: Masters{Daemons: Daemons{From: daemon.Origin{Source: &source.Source{Kind: kind}}}}}
+		return &Cluster{TLS: TLS{On: true}, Masters: Masters{Daemons: Daemons{From: process.Origin{Source: &source.Source{Kind: kind}}}}}
 	}
 	attrtest.Expect(t, built(source.FromSource).checkBuilds(b), "9 error Build without TLS: --enable-ssl")
 	attrtest.Expect(t, built(source.Archive).checkBuilds(b))

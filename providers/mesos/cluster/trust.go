@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
@@ -24,7 +24,7 @@ var namesAuthorities = regexp.MustCompile(`^(LIBPROCESS_)?SSL_CA_(FILE|DIR)$`)
 
 // byTrustStore is nil where the daemons of a role don't check certificates, or have
 // their authorities declared.
-func (c *Cluster) byTrustStore(d *Daemons) *daemon.TrustStore {
+func (c *Cluster) byTrustStore(d *Daemons) *process.TrustStore {
 	if !c.TLS.On {
 		return nil
 	}
@@ -52,7 +52,7 @@ func (c *Cluster) byTrustStore(d *Daemons) *daemon.TrustStore {
 		if !itself {
 			return nil
 		}
-		return &daemon.TrustStore{InImage: true}
+		return &process.TrustStore{InImage: true}
 	}
 	var store string
 	for _, name := range []string{"SSL_CERT_DIR", "SSL_CERT_FILE"} {
@@ -60,7 +60,7 @@ func (c *Cluster) byTrustStore(d *Daemons) *daemon.TrustStore {
 			store += name + "=" + steps.Quote(v) + " "
 		}
 	}
-	return &daemon.TrustStore{Ask: daemon.AskTrust(pemOf(chain...), pemOf(chain[0]), store)}
+	return &process.TrustStore{Ask: process.AskTrust(pemOf(chain...), pemOf(chain[0]), store)}
 }
 
 // checkAuthorities refuses authorities of which none signed the daemons' certificate.

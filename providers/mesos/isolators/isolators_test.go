@@ -7,8 +7,8 @@ import (
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
 )
 
 func TestCheck(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -21,7 +21,7 @@ func (m State) LosesLog(f plan.Facts, service string, file steps.File, others in
 	if !comparable {
 		have, _ := file.In(f)
 		was = strings.TrimRight(string(have.Content), "\n")
-		if log, _ := (State{WorkDir: daemon.DefaultWorkDir}).Log().In(f); was == daemon.DefaultWorkDir && log.Kind == steps.Absent {
+		if log, _ := (State{WorkDir: process.DefaultWorkDir}).Log().In(f); was == process.DefaultWorkDir && log.Kind == steps.Absent {
 			return "" // the package's own, which no master has used
 		}
 	}

@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
-	generic "github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -15,12 +15,12 @@ import (
 // down are started all at once.
 func TestMasterThatDoesNotAnswer(t *testing.T) {
 	metrics := steps.HTTP{URL: "http://x" + operator.MetricsPath}
-	d := daemon.Daemon{Service: linux.Service{Name: daemon.MasterService, Running: linux.On()}, Want: map[string]string{"quorum": "2", "cluster": "new"},
+	d := process.Daemon{Service: linux.Service{Name: process.MasterService, Running: linux.On()}, Want: map[string]string{"quorum": "2", "cluster": "new"},
 		Role: State{WorkDir: "/w", Quorum: 2, Metrics: metrics}}
-	s := generic.Service{Service: d.Service, Role: d}
+	s := daemon.Service{Service: d.Service, Role: d}
 	f := plan.Facts{
 		d.Process().Key(): steps.ProcessFact{PID: 4711, Args: []string{"/usr/sbin/mesos-master", "--quorum=2", "--cluster=old"}},
-		steps.Service{Name: daemon.MasterService}.Key(): steps.ServiceFact{Loaded: true, Active: "active", Sub: "running", MainPID: 4711},
+		steps.Service{Name: process.MasterService}.Key(): steps.ServiceFact{Loaded: true, Active: "active", Sub: "running", MainPID: 4711},
 	}
 	there := []steps.HTTPFact{{Error: "no answer", Late: true}, {Error: "connection reset", Taken: true}, {Status: 503}}
 	for _, a := range append(there, steps.HTTPFact{Error: "connection refused"}) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/rolling"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 )
 
 // Order decides in which batches masters are changed. A quorum that grows is raised on the masters

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	generic "github.com/clusterform/clusterform/providers/daemon"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -36,14 +36,14 @@ func (m State) Alone(running map[string]string, f plan.Facts) bool {
 }
 
 func (m State) Queries() []plan.Query {
-	return []plan.Query{m.Log(), State{WorkDir: daemon.DefaultWorkDir}.Log(), m.Metrics}
+	return []plan.Query{m.Log(), State{WorkDir: process.DefaultWorkDir}.Log(), m.Metrics}
 }
 
 func (m State) Claim(cl plan.Claim) plan.Claim { return cl }
 
-func (m State) Barred(daemon.Daemon, plan.Input) string { return "" }
+func (m State) Barred(process.Daemon, plan.Input) string { return "" }
 
-func (m State) Refusal(d daemon.Daemon, now daemon.Running, f plan.Facts) string {
+func (m State) Refusal(d process.Daemon, now process.Running, f plan.Facts) string {
 	if !now.Read {
 		return ""
 	}
@@ -72,7 +72,7 @@ func meetingPoint(zk string) string {
 }
 
 // Weigh implements daemon.Role. A master that doesn't answer may count for the quorum.
-func (m State) Weigh(d daemon.Daemon, c *plan.Change, now daemon.Running, in plan.Input) {
+func (m State) Weigh(d process.Daemon, c *plan.Change, now process.Running, in plan.Input) {
 	if h := operator.HealthOf(in.Facts, m.Metrics); h.Hidden && now.PID != 0 && c.IsChange() && !m.failed {
 		c.Unsafe = true
 		c.Problem = fmt.Sprintf("This master runs but doesn't answer (%s), so it is unknown whether it counts for the quorum. Find out why it doesn't answer, or stop it by hand: the change starts it again.", h.Last)
@@ -81,7 +81,7 @@ func (m State) Weigh(d daemon.Daemon, c *plan.Change, now daemon.Running, in pla
 	m.rebuild(d, c, now, in.Facts)
 }
 
-func (m State) Return(past plan.Snapshot, was, declared map[string]string) (daemon.Role, string) {
+func (m State) Return(past plan.Snapshot, was, declared map[string]string) (process.Role, string) {
 	if past.Alone {
 		m.Rebuild, m.failed = nil, true
 		return m, ""
@@ -93,7 +93,7 @@ func (m State) Return(past plan.Snapshot, was, declared map[string]string) (daem
 }
 
 // rebuild makes a change give up the master's registry, if the user agreed to that.
-func (m State) rebuild(s daemon.Daemon, c *plan.Change, now daemon.Running, f plan.Facts) {
+func (m State) rebuild(s process.Daemon, c *plan.Change, now process.Running, f plan.Facts) {
 	r := m.Rebuild
 	if r == nil {
 		return
@@ -119,7 +119,7 @@ func (m State) rebuild(s daemon.Daemon, c *plan.Change, now daemon.Running, f pl
 	if !c.IsChange() {
 		c.Action = plan.Update
 	}
-	if !generic.Starts(c.Ops) {
+	if !daemon.Starts(c.Ops) {
 		c.Ops = append(c.Ops, steps.ServiceDo{Name: s.Service.Name, Verb: steps.Start, Settle: s.Service.Settle})
 	}
 	c.Ops = append(first, c.Ops...)

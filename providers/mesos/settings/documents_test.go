@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/daemon/setting"
+	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
 )
 
 func TestDocumentsAreComparedByEntry(t *testing.T) {

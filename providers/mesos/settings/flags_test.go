@@ -5,8 +5,8 @@ import (
 
 	version "github.com/hashicorp/go-version"
 
-	"github.com/clusterform/clusterform/providers/mesos/attrtest"
 	"github.com/clusterform/clusterform/providers/mesos/release"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
 )
 
 func TestRead(t *testing.T) {

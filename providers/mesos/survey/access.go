@@ -12,7 +12,7 @@ import (
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/acl"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 )
@@ -50,7 +50,7 @@ func (c *running) access(b *providers.Body) {
 }
 
 // credential sets the argument of that name: the principal with which agents register.
-func (c *running) credential(b *providers.Body, agents []*process) {
+func (c *running) credential(b *providers.Body, agents []*liveDaemon) {
 	for _, d := range agents {
 		own, where := d.credential(), strings.TrimPrefix(d.take("credential"), "file://")
 		if where != "" && !slices.Contains(c.known, own) {
@@ -62,7 +62,7 @@ func (c *running) credential(b *providers.Body, agents []*process) {
 }
 
 // credential reads the file of an agent, in JSON or as two words.
-func (d *process) credential() (own credential) {
+func (d *liveDaemon) credential() (own credential) {
 	text := d.file(d.flags["credential"])
 	if json.Unmarshal([]byte(text), &own) != nil && len(settings.Credentials(text)) > 0 {
 		own = settings.Credentials(text)[0]
@@ -71,7 +71,7 @@ func (d *process) credential() (own credential) {
 }
 
 // rules are the acl blocks.
-func (c *running) rules(b *providers.Body, d *process) bool {
+func (c *running) rules(b *providers.Body, d *liveDaemon) bool {
 	text, where := d.flags["acls"], d.at("acls")
 	if !strings.HasPrefix(strings.TrimSpace(text), "{") {
 		where = d.host + ":" + strings.TrimPrefix(text, "file://")
@@ -242,7 +242,7 @@ func (c *running) tls(b *providers.Body) {
 				"an ssl block has one certificate for all hosts")
 		}
 		tls, ours := map[string]string{}, ""
-		if text := content(d.facts, daemon.DefaultsPath); strings.HasPrefix(text, daemon.MadeHere) {
+		if text := content(d.facts, process.DefaultsPath); strings.HasPrefix(text, process.MadeHere) {
 			ours = text
 		}
 		for _, name := range slices.Sorted(maps.Keys(d.env)) {
@@ -258,7 +258,7 @@ func (c *running) tls(b *providers.Body) {
 
 // executors removes variables from those that agents give to executors, because the ssl block sets
 // them.
-func (d *process) executors(given map[string]string) {
+func (d *liveDaemon) executors(given map[string]string) {
 	const flag = "executor_environment_variables"
 	var all map[string]any
 	if json.Unmarshal([]byte(d.flags[flag]), &all) != nil {

@@ -17,9 +17,9 @@ import (
 
 // groups makes a block of the agents with the same settings.
 func (c *running) groups(b *providers.Body) {
-	var all [][]*process
+	var all [][]*liveDaemon
 	for _, d := range c.agents {
-		at := slices.IndexFunc(all, func(g []*process) bool { return alike(g[0], d) })
+		at := slices.IndexFunc(all, func(g []*liveDaemon) bool { return alike(g[0], d) })
 		if at < 0 {
 			all, at = append(all, nil), len(all)
 		}
@@ -50,7 +50,7 @@ func (c *running) groups(b *providers.Body) {
 
 // alike reports whether two agents have the same settings, except those that belong to a single
 // host.
-func alike(a, b *process) bool {
+func alike(a, b *liveDaemon) bool {
 	without := func(m map[string]string) map[string]string {
 		m = maps.Clone(m)
 		delete(m, "domain")
@@ -70,7 +70,7 @@ func sameResources(a, b string) bool {
 
 // named chooses the names of groups: the values of an attribute that is different in each of them,
 // such as ssd and hdd.
-func named(all [][]*process) []string {
+func named(all [][]*liveDaemon) []string {
 	out := []string{"default"}
 	if len(all) < 2 {
 		return out
@@ -94,7 +94,7 @@ func named(all [][]*process) []string {
 }
 
 // offer sets the resources that agents offer.
-func (d *process) offer(b *providers.Body) {
+func (d *liveDaemon) offer(b *providers.Body) {
 	declared := map[string]string{}
 	if text := d.flags["resources"]; text != "" {
 		var list []message.Resource
@@ -114,7 +114,7 @@ func (d *process) offer(b *providers.Body) {
 }
 
 // disks makes blocks for additional disks, and returns the other resources.
-func (d *process) disks(b *providers.Body, list []message.Resource) map[string]string {
+func (d *liveDaemon) disks(b *providers.Body, list []message.Resource) map[string]string {
 	out := map[string]string{}
 	for _, r := range list {
 		name := r.Name
@@ -164,7 +164,7 @@ func (c *running) companions(b *providers.Body) {
 }
 
 // oversubscription makes the block if the flags refer to modules that have a block.
-func (d *process) oversubscription(b *providers.Body) {
+func (d *liveDaemon) oversubscription(b *providers.Body) {
 	if _, set := d.flags["resource_estimator"]; !set || !slices.ContainsFunc(b.Blocks, func(x providers.NestedBlock) bool { return x.Type == "module" }) {
 		return
 	}

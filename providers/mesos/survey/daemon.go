@@ -14,8 +14,8 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// process is a running daemon with its settings.
-type process struct {
+// liveDaemon is a running daemon with its settings.
+type liveDaemon struct {
 	packaged
 	of            release.Component
 	host, service string
@@ -36,7 +36,7 @@ type process struct {
 }
 
 // daemonsOn returns the running daemons of a host, and describes those that can't be adopted.
-func daemonsOn(host string, f plan.Facts) (out []*process, unowned []string) {
+func daemonsOn(host string, f plan.Facts) (out []*liveDaemon, unowned []string) {
 	for _, of := range []release.Component{release.Master, release.Agent} {
 		p, service, why := runningOn(f, of)
 		if why != "" {
@@ -45,7 +45,7 @@ func daemonsOn(host string, f plan.Facts) (out []*process, unowned []string) {
 		if service == "" {
 			continue
 		}
-		d := &process{packaged: packagedOn(f, of), of: of, host: host, service: service, facts: f,
+		d := &liveDaemon{packaged: packagedOn(f, of), of: of, host: host, service: service, facts: f,
 			env: map[string]string{}}
 		d.read(p)
 		d.settle()
@@ -54,7 +54,7 @@ func daemonsOn(host string, f plan.Facts) (out []*process, unowned []string) {
 	return out, unowned
 }
 
-func (d *process) queries() []plan.Query {
+func (d *liveDaemon) queries() []plan.Query {
 	qs := append(d.named(), Environment(d.pid), limits(d.pid), ownName)
 	if d.of == release.Agent {
 		qs = append(qs, d.registered())
@@ -72,7 +72,7 @@ var ownName = steps.Output{Script: `getent ahostsv4 "$(uname -n)"`}
 func nameOf(ip string) steps.Output { return steps.Output{Script: "getent hosts " + steps.Quote(ip)} }
 
 // word is a word of the first line of an answer, "" for none.
-func (d *process) word(q steps.Output, n int) string {
+func (d *liveDaemon) word(q steps.Output, n int) string {
 	said, _ := q.In(d.facts)
 	line, _, _ := strings.Cut(string(said.Stdout), "\n")
 	if words := strings.Fields(line); n < len(words) {
@@ -82,7 +82,7 @@ func (d *process) word(q steps.Output, n int) string {
 }
 
 // settle takes out the settings with which daemons find each other.
-func (d *process) settle() {
+func (d *liveDaemon) settle() {
 	d.ip, d.hostname = d.take("ip"), d.take("hostname")
 	if d.ip == "" || d.ip == "0.0.0.0" {
 		d.ip = ""
@@ -112,7 +112,7 @@ func (d *process) settle() {
 
 // meets returns the places at which a daemon meets the others of its cluster, however their addresses
 // are written: each server of ZooKeeper with the path, and a master itself.
-func (d *process) meets(s *providers.Survey) (places []string) {
+func (d *liveDaemon) meets(s *providers.Survey) (places []string) {
 	address := strings.TrimPrefix(d.masters, "zk://")
 	servers, below, _ := strings.Cut(address[strings.LastIndex(address, "@")+1:], "/")
 	for server := range strings.SplitSeq(servers, ",") {
@@ -138,28 +138,28 @@ func isLocal(address string) bool {
 }
 
 // registered asks for what an agent without the flag hostname calls itself.
-func (d *process) registered() steps.File {
+func (d *liveDaemon) registered() steps.File {
 	return agent.Registered(cmp.Or(d.flags["work_dir"], "/tmp/mesos")) // the default of Mesos
 }
 
-func (d *process) has(flag string) bool {
+func (d *liveDaemon) has(flag string) bool {
 	_, set := d.flags[flag]
 	return set
 }
 
 // take returns a flag for which an argument is made, and removes it from flags; "" if it isn't set.
-func (d *process) take(name string) string {
+func (d *liveDaemon) take(name string) string {
 	v := d.flags[name]
 	delete(d.flags, name)
 	return v
 }
 
 // variable does the same for a variable.
-func (d *process) variable(name string) string {
+func (d *liveDaemon) variable(name string) string {
 	v := d.env[name]
 	delete(d.env, name)
 	return v
 }
 
 // note records something that the block doesn't express.
-func (d *process) note(text string) { d.notes = append(d.notes, text) }
+func (d *liveDaemon) note(text string) { d.notes = append(d.notes, text) }

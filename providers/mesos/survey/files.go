@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
@@ -22,7 +22,7 @@ type packaged struct{ dir, defaults, job string }
 func packagedOn(f plan.Facts, of release.Component) packaged {
 	l := cmp.Or(source.FamilyOn(f), source.Mesosphere).Layout()
 	if of == release.Master {
-		return packaged{l.MasterDir, l.MasterDefault, daemon.MasterService}
+		return packaged{l.MasterDir, l.MasterDefault, process.MasterService}
 	}
 	return packaged{l.AgentDir, l.AgentDefault, l.AgentService}
 }
@@ -40,7 +40,7 @@ func namesIn(f plan.Facts, dir string) []string {
 }
 
 // unitFiles are the unit of the service and its drop-ins, or its job or script without systemd.
-func (d *process) unitFiles() (paths []string) {
+func (d *liveDaemon) unitFiles() (paths []string) {
 	unit, _ := steps.Service{Name: d.service}.In(d.facts)
 	for _, u := range unit.Files {
 		paths = append(paths, u.Path)
@@ -55,11 +55,11 @@ var (
 )
 
 func isWrapper(program string) bool {
-	return program == daemon.WrapperPath || program == daemon.StartPath
+	return program == process.WrapperPath || program == process.StartPath
 }
 
 // startFiles are the scripts and files of variables that the service starts the daemon with.
-func (d *process) startFiles() (paths []string) {
+func (d *liveDaemon) startFiles() (paths []string) {
 	program := ""
 	for _, file := range d.unitFiles() {
 		for _, m := range environmentFile.FindAllStringSubmatch(content(d.facts, file), -1) {
@@ -71,7 +71,7 @@ func (d *process) startFiles() (paths []string) {
 	}
 	switch {
 	case program == "", isWrapper(program):
-		return append(paths, daemon.DefaultsPath, d.defaults)
+		return append(paths, process.DefaultsPath, d.defaults)
 	case !path.IsAbs(program), slices.Contains([]string{"/bin", "/usr/bin", "/usr/sbin"}, path.Dir(program)):
 		return paths // no script of somebody's own
 	}
@@ -80,17 +80,17 @@ func (d *process) startFiles() (paths []string) {
 
 // foreign reports whether the service would ignore the files that clusterform writes. Where there is
 // no package, clusterform replaces the unit anyway, but not its drop-ins.
-func (d *process) foreign() bool {
+func (d *liveDaemon) foreign() bool {
 	name, _ := source.InstalledMesos(d.facts)
 	return d.service != d.job || slices.ContainsFunc(d.unitFiles(), func(file string) bool {
 		text := content(d.facts, file)
 		switch {
 		case name == "" && !strings.HasSuffix(path.Dir(file), ".d"):
 			return false
-		case path.Base(file) == daemon.DropInName, setsFlags.MatchString(text):
+		case path.Base(file) == process.DropInName, setsFlags.MatchString(text):
 			return true
 		case !strings.Contains(file, "/systemd/"):
-			return !strings.Contains(text, daemon.WrapperPath)
+			return !strings.Contains(text, process.WrapperPath)
 		}
 		return slices.ContainsFunc(execStart.FindAllStringSubmatch(text, -1), func(m []string) bool {
 			return !isWrapper(m[1]) || len(strings.Fields(m[2])) != 1
@@ -99,7 +99,7 @@ func (d *process) foreign() bool {
 }
 
 // at is where a flag or a variable was written, as far as that can be seen.
-func (d *process) at(name string) string {
+func (d *liveDaemon) at(name string) string {
 	if slices.Contains(namesIn(d.facts, d.dir), name) && !d.foreign() {
 		return d.host + ":" + path.Join(d.dir, name)
 	}
@@ -117,7 +117,7 @@ var paths = []string{"credentials", "credential", "http_credentials", "jwt_secre
 
 // named asks for the files that start the daemon, and for those that its flags and variables refer to:
 // credentials, access rules, modules, certificates.
-func (d *process) named() []plan.Query {
+func (d *liveDaemon) named() []plan.Query {
 	qs := []plan.Query{steps.Listing{Path: d.dir}}
 	files := slices.Concat(d.unitFiles(), d.startFiles(), []string{strings.TrimPrefix(d.given, "file://")})
 	for _, m := range []map[string]string{d.flags, d.env} {
@@ -143,6 +143,6 @@ func (d *process) named() []plan.Query {
 }
 
 // file is the content of the file that a flag names.
-func (d *process) file(value string) string {
+func (d *liveDaemon) file(value string) string {
 	return content(d.facts, strings.TrimPrefix(value, "file://"))
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
-	"github.com/clusterform/clusterform/providers/rolling"
 )
 
 // arguments are the flags that become an argument without any conversion but that of their type, by
@@ -30,7 +30,7 @@ var arguments = map[release.Component][]struct{ flag, name, kind string }{
 }
 
 // plainly sets these arguments, and puts the remaining flags into flags.
-func (d *process) plainly(b *providers.Body) {
+func (d *liveDaemon) plainly(b *providers.Body) {
 	for _, a := range arguments[d.of] {
 		at := d.at(a.flag)
 		switch v := d.take(a.flag); a.kind {
@@ -56,8 +56,8 @@ func words(v string) []string {
 	return strings.FieldsFunc(v, func(r rune) bool { return r == ',' || r == ' ' })
 }
 
-func hostsOf(list []*process) []string {
-	return providers.Map(list, func(d *process) string { return d.host })
+func hostsOf(list []*liveDaemon) []string {
+	return providers.Map(list, func(d *liveDaemon) string { return d.host })
 }
 
 // master makes the masters block. There is only one, so it gets the settings of the first master.
@@ -95,7 +95,7 @@ func differing(a, b map[string]string) []string {
 }
 
 // domain makes the domain block. Only the zone may differ between daemons.
-func (c *running) domain(b *providers.Body, list []*process) {
+func (c *running) domain(b *providers.Body, list []*liveDaemon) {
 	zones, region := map[string]string{}, ""
 	for _, d := range list {
 		at, problem := settings.ReadDomain(cmp.Or(d.file(d.flags["domain"]), d.flags["domain"]))
@@ -119,7 +119,7 @@ func (c *running) domain(b *providers.Body, list []*process) {
 
 // modules makes module blocks if the daemon loads its modules from the file that clusterform would
 // write. Otherwise the flag stays in flags.
-func (d *process) modules(b *providers.Body, file string) {
+func (d *liveDaemon) modules(b *providers.Body, file string) {
 	var loaded struct {
 		Libraries []struct {
 			File    string

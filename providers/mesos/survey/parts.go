@@ -33,7 +33,7 @@ func askEngine() []plan.Query {
 }
 
 // docker makes the block of the Docker engine, if agents have both flags that the block sets.
-func (d *process) docker(b *providers.Body) {
+func (d *liveDaemon) docker(b *providers.Body) {
 	uses := slices.Contains(words(d.flags["containerizers"]), "docker") || slices.Contains(words(strings.ToLower(d.flags["image_providers"])), "docker")
 	switch timeout := "executor_registration_timeout"; {
 	case uses && d.flags[timeout] == "5mins":
@@ -88,7 +88,7 @@ func object(text string) (cty.Value, bool) {
 }
 
 // registries are the credentials of registries, from the file that clusterform would write.
-func (d *process) registries(b *providers.Body) {
+func (d *liveDaemon) registries(b *providers.Body) {
 	const where = "/etc/mesos/docker-config.json"
 	var file struct {
 		Auths map[string]struct{ Auth string }
@@ -117,7 +117,7 @@ func (d *process) registries(b *providers.Body) {
 }
 
 // networks makes cni blocks from the directory that clusterform would write.
-func (d *process) networks(b *providers.Body) {
+func (d *liveDaemon) networks(b *providers.Body) {
 	const where = "/etc/mesos/cni"
 	if d.flags["network_cni_config_dir"] != where || d.flags["network_cni_plugins_dir"] == "" {
 		return

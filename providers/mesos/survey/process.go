@@ -13,9 +13,9 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	secrets "github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/daemon/setting"
+	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/providers/source"
@@ -39,7 +39,7 @@ func askRunning(f plan.Facts) []plan.Query {
 
 // services are the names that packages have for the services of daemons.
 var services = map[release.Component][]string{
-	release.Master: {daemon.MasterService},
+	release.Master: {process.MasterService},
 	release.Agent:  {source.Mesosphere.Layout().AgentService, source.ClusterD.Layout().AgentService},
 }
 
@@ -110,7 +110,7 @@ func Variables(f plan.Facts, pid int) map[string]string {
 }
 
 // variablesOf returns the variables of the process, or else those that its files set.
-func (d *process) variablesOf(p steps.ProcessFact) map[string]string {
+func (d *liveDaemon) variablesOf(p steps.ProcessFact) map[string]string {
 	out := Variables(d.facts, p.PID)
 	if len(out) == 0 {
 		out = d.assigned()
@@ -120,7 +120,7 @@ func (d *process) variablesOf(p steps.ProcessFact) map[string]string {
 }
 
 // assigned are the variables that the files of the daemon set.
-func (d *process) assigned() map[string]string {
+func (d *liveDaemon) assigned() map[string]string {
 	out := map[string]string{}
 	for _, file := range d.startFiles() {
 		maps.Copy(out, linux.Assignments(content(d.facts, file), func(p string) string { return content(d.facts, p) }))
@@ -132,7 +132,7 @@ func (d *process) assigned() map[string]string {
 var wrapperOnly = []string{"LOGS", "ZK", "MASTER", "IP", "PORT", "CLUSTER", "ISOLATION", "LIBPROCESS_PORT"}
 
 // read takes the settings from the command line and the variables of the process.
-func (d *process) read(p steps.ProcessFact) {
+func (d *liveDaemon) read(p steps.ProcessFact) {
 	variables, assigned := d.variablesOf(p), d.assigned()
 	d.pid, d.flags = p.PID, settings.Arguments(p.Args[1:])
 	if started, _ := source.StartedBy(d.facts, d.service); started.Image != "" {
@@ -177,12 +177,12 @@ var (
 )
 
 // endpoint asks the daemon itself, as a principal that it accepts.
-func (d *process) endpoint(s *providers.Survey, path string) steps.HTTP {
+func (d *liveDaemon) endpoint(s *providers.Survey, path string) steps.HTTP {
 	return steps.HTTP{URL: "http://" + d.listens(s) + ":" + d.port + path, TLS: d.tls(), Authorization: d.login()}
 }
 
 // login is the first credential that the daemon accepts over HTTP.
-func (d *process) login() (header secrets.Text) {
+func (d *liveDaemon) login() (header secrets.Text) {
 	known := settings.Credentials(d.file(cmp.Or(d.flags["http_credentials"], d.flags["credentials"])))
 	if len(known) > 0 {
 		header = steps.Basic(known[0].Principal, secrets.New(known[0].Secret))
@@ -192,7 +192,7 @@ func (d *process) login() (header secrets.Text) {
 
 // complete adds what only the daemon's endpoint /flags tells: its work_dir where that is a default of
 // its version, and the attributes and resources that it read from files, which may have changed since.
-func (d *process) complete(s *providers.Survey) {
+func (d *liveDaemon) complete(s *providers.Survey) {
 	var answer struct{ Flags map[string]string }
 	said, _ := d.endpoint(s, "/flags").In(d.facts)
 	_ = json.Unmarshal(said.Body, &answer) // without an answer, the files must do

@@ -31,13 +31,13 @@ func (c *running) api() (m operator.Masters) {
 }
 
 // listens is the address of a daemon.
-func (d *process) listens(s *providers.Survey) string {
+func (d *liveDaemon) listens(s *providers.Survey) string {
 	ip, _, _ := s.IPv4(s.Hosts[d.host].Address)
 	return cmp.Or(d.ip, ip)
 }
 
 // tls returns the settings for a TLS connection to a daemon.
-func (d *process) tls() (out steps.TLS) {
+func (d *liveDaemon) tls() (out steps.TLS) {
 	for _, prefix := range []string{"LIBPROCESS_SSL_", "SSL_"} {
 		if cert := d.file(d.env[prefix+"CERT_FILE"]); cert != "" {
 			out = steps.TLS{CA: cmp.Or(d.file(d.env[prefix+"CA_FILE"]), cert), Certificate: cert, Key: hidden.New(d.file(d.env[prefix+"KEY_FILE"]))}

@@ -22,7 +22,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/providers/zookeeper"
@@ -34,7 +34,7 @@ var Clusters = &providers.Recognise{Ask: ask, AskLast: askMasters, Find: find}
 
 func ask(s *providers.Survey, host string) []plan.Query {
 	f := s.Facts[host]
-	qs := slices.Concat(source.AskFamily(), askRunning(f), askEngine(), []plan.Query{text(daemon.ZooKeeperPath)})
+	qs := slices.Concat(source.AskFamily(), askRunning(f), askEngine(), []plan.Query{text(process.ZooKeeperPath)})
 	daemons, _ := daemonsOn(host, f)
 	for _, d := range daemons {
 		qs = append(qs, d.queries()...)
@@ -55,8 +55,8 @@ func content(f plan.Facts, path string) string {
 type running struct {
 	s       *providers.Survey
 	version *version.Version
-	masters []*process
-	agents  []*process
+	masters []*liveDaemon
+	agents  []*liveDaemon
 	known   []credential // to the masters
 	places  []string     // where its daemons meet
 	notes   []string
@@ -65,12 +65,12 @@ type running struct {
 // clusters returns the running daemons by the masters that they belong to. Masters come first: an
 // agent that names only some servers of ZooKeeper, or one master, finds its cluster then.
 func clusters(s *providers.Survey) (out []*running) {
-	var all []*process
+	var all []*liveDaemon
 	for _, host := range slices.Sorted(maps.Keys(s.Facts)) {
 		daemons, _ := daemonsOn(host, s.Facts[host])
 		all = append(all, daemons...)
 	}
-	slices.SortStableFunc(all, func(a, b *process) int { return cmp.Compare(b.of, a.of) })
+	slices.SortStableFunc(all, func(a, b *liveDaemon) int { return cmp.Compare(b.of, a.of) })
 	for _, d := range all {
 		places := d.meets(s)
 		at := slices.IndexFunc(out, func(c *running) bool {
@@ -131,7 +131,7 @@ func (c *running) block(labels map[string]bool) (found providers.Found) {
 	c.versions(b)
 	for _, d := range c.all() {
 		d.complete(c.s)
-		if d.foreign() && !slices.Contains(d.startFiles(), daemon.DefaultsPath) {
+		if d.foreign() && !slices.Contains(d.startFiles(), process.DefaultsPath) {
 			files := strings.Join(slices.Concat(d.unitFiles(), d.startFiles()), ", ")
 			d.note("got its flags from " + files + "; from its next restart on, it gets those of this block")
 		}
@@ -158,7 +158,7 @@ func (c *running) block(labels map[string]bool) (found providers.Found) {
 
 // daemonNotes are the notes of all daemons, each once with its hosts.
 func (c *running) daemonNotes() (out []string) {
-	for _, list := range [][]*process{c.masters, c.agents} {
+	for _, list := range [][]*liveDaemon{c.masters, c.agents} {
 		hosts := map[string][]string{}
 		for _, d := range list {
 			for _, n := range d.notes {
@@ -189,7 +189,7 @@ func (c *running) versions(b *providers.Body) {
 }
 
 // runs is the version of a daemon. Only its package tells the release of ClusterD.
-func (d *process) runs(s *providers.Survey) *version.Version {
+func (d *liveDaemon) runs(s *providers.Survey) *version.Version {
 	name, installed := source.InstalledMesos(d.facts)
 	if source.FamilyOf("", name, installed) == source.ClusterD {
 		return release.ClusterD(release.ClusterDRelease(installed))
@@ -218,7 +218,7 @@ func (c *running) election(b *providers.Body) {
 		return
 	}
 	// A master may find ZooKeeper on its own host, where agents don't.
-	if i := slices.IndexFunc(c.all(), func(d *process) bool { return d.zk != "" && !isLocal(d.zk) }); i >= 0 {
+	if i := slices.IndexFunc(c.all(), func(d *liveDaemon) bool { return d.zk != "" && !isLocal(d.zk) }); i >= 0 {
 		first = c.all()[i]
 	}
 	for _, d := range c.all() {
@@ -270,7 +270,7 @@ func (c *running) shared(b *providers.Body) {
 	}
 }
 
-func (c *running) all() []*process { return slices.Concat(c.masters, c.agents) }
+func (c *running) all() []*liveDaemon { return slices.Concat(c.masters, c.agents) }
 
 // addresses sets the addresses and names of single hosts, where they aren't the block's defaults.
 func (c *running) addresses(b *providers.Body) {

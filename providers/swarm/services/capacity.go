@@ -10,8 +10,8 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
-	"github.com/clusterform/clusterform/providers/swarm/relay"
 )
 
 // eligible returns the nodes that take new tasks of a spec.

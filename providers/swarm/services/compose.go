@@ -13,8 +13,8 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
-	"github.com/clusterform/clusterform/providers/swarm/relay"
 	"github.com/clusterform/clusterform/steps"
 )
 

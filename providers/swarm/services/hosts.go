@@ -12,22 +12,23 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/proxy/program"
-	"github.com/clusterform/clusterform/providers/rolling"
+	"github.com/clusterform/clusterform/providers/onhost"
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
-	"github.com/clusterform/clusterform/providers/swarm/relay"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // Apps put two copies of the follower on the nodes: the probe and the relay.
 const (
-	probePath   = program.Dir + "/probe"
+	probePath   = onhost.Dir + "/probe"
 	probeInside = "/.clusterform/follower"
 
 	relayName    = "clusterform-relay"
-	relayPath    = program.Dir + "/relay"
+	relayPath    = onhost.Dir + "/relay"
 	relayClients = "/etc/" + relayName
 )
 
@@ -63,12 +64,12 @@ func (m *Swarms) Of(p providers.Provider) providers.Provider {
 
 const probeKind = "swarm-probe"
 
-var probeFile = program.File{Path: probePath}
+var probeFile = onhost.File{Path: probePath}
 
 // probe is the program for health checks on a node. It is installed when the first app needs it, and
 // then stays with the node: running tasks and earlier versions of apps may still mount it.
 type probe struct {
-	program.File
+	onhost.File
 	Platform
 }
 
@@ -112,7 +113,7 @@ WantedBy=multi-user.target docker.service
 // Feed implements app.AppPlatform. All proxies share the relays, and each has a file that admits it.
 func (p Platform) Feed(in *providers.Instance) (out app.Feed, ds diag.List) {
 	s := p.swarm
-	out.Kind = relay.Kind
+	out.Kind = feed.Swarm
 	nodes := *in
 	nodes.On = nil
 	nodes.Addr += plan.Addr(fmt.Sprintf(".relay[%q]", s.Name))
@@ -164,7 +165,7 @@ func (p Platform) addRelays(to *app.Feed, in *providers.Instance, rollout *rolli
 	s := p.swarm
 	unit := fmt.Appendf(nil, relayUnit, relayPath, s.RelayPort, s.API().Servers[0].Socket.Path, relayClients)
 	x, ds := daemon.Roll(in, relayName, rollout, func(d *daemon.Daemon) {
-		d.Reads(d.Add("program", program.File{Path: relayPath}).Key(), relayPath)
+		d.Reads(d.Add("program", onhost.File{Path: relayPath}).Key(), relayPath)
 		d.Unit(linux.File{Path: "/etc/systemd/system/" + relayName + ".service", Content: unit})
 		d.Service.Check = daemon.Check{Address: fmt.Sprint("127.0.0.1:", s.RelayPort)}
 		d.Run("service")

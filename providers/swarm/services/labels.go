@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/proxy/feed"
-	"github.com/clusterform/clusterform/providers/swarm/relay"
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 )
 
 var _ app.Labeller = App{}

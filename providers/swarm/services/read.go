@@ -11,8 +11,8 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
-	"github.com/clusterform/clusterform/providers/swarm/relay"
 	"github.com/clusterform/clusterform/steps"
 )
 

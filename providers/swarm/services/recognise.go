@@ -10,8 +10,8 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
-	"github.com/clusterform/clusterform/providers/swarm/relay"
 )
 
 // recognise finds the services of the swarms that run.

@@ -1,0 +1,272 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
+)
+
+// scheduler is a daemon.Scheduler with the services of all its instances.
+type scheduler struct {
+	*daemon.Scheduler
+	store    string
+	services []*plan.Resource
+}
+
+func schedulersOf(d *plan.Desired) (list []scheduler) {
+	for _, res := range d.Resources {
+		s, ok := res.Spec.(daemon.Service)
+		if !ok || s.Scheduler == nil || s.StateIn() == "" {
+			continue
+		}
+		at := slices.IndexFunc(list, func(other scheduler) bool { return other.Name == s.Scheduler.Name })
+		if at < 0 {
+			at = len(list)
+			list = append(list, scheduler{Scheduler: s.Scheduler, store: s.StateIn()})
+		}
+		list[at].services = append(list[at].services, res)
+	}
+	return list
+}
+
+// schedulers returns those whose state the restore replaces.
+func (r Restore) schedulers(d *plan.Desired) []scheduler {
+	return slices.DeleteFunc(schedulersOf(d), func(s scheduler) bool { return r.Copies[s.store] == nil })
+}
+
+func queriesOf(schedulers []scheduler) map[string][]plan.Query {
+	asked := map[string][]plan.Query{}
+	for _, s := range schedulers {
+		for _, res := range s.services {
+			asked[res.Lane] = append(asked[res.Lane], s.Queries...)
+		}
+	}
+	return asked
+}
+
+// list returns the answer of the first instance that has one.
+func (s scheduler) list(facts map[string]plan.Facts) (list []census.Workload, err error) {
+	err = errors.New("its hosts can't be read")
+	for _, res := range s.services {
+		if f := facts[res.Lane]; f != nil && err != nil {
+			list, err = s.Read(f)
+		}
+	}
+	return list, err
+}
+
+// CensusQueries returns what Census needs, by host.
+func CensusQueries(d *plan.Desired, store string) map[string][]plan.Query {
+	return queriesOf(schedulersIn(d, store))
+}
+
+func schedulersIn(d *plan.Desired, store string) []scheduler {
+	return slices.DeleteFunc(schedulersOf(d), func(s scheduler) bool { return s.store != store })
+}
+
+// Census returns the workloads that a backup records with a store.
+func Census(d *plan.Desired, store string, facts map[string]plan.Facts) (map[string][]census.Workload, diag.List) {
+	var ds diag.List
+	all := map[string][]census.Workload{}
+	for _, s := range schedulersIn(d, store) {
+		if list, err := s.list(facts); err == nil {
+			all[s.Name] = list
+		} else {
+			ds = append(ds, diag.Warnf(diag.Range{}, "Apps and jobs aren't listed", "%s doesn't answer: %v. The backup "+
+				"has its data, but a restore can't name everything that it changes.", s.Name, err)...)
+		}
+	}
+	return all, ds
+}
+
+// WorkloadQueries asks the restored schedulers and their workers what runs.
+func (r Restore) WorkloadQueries(d *plan.Desired) map[string][]plan.Query {
+	asked := queriesOf(r.schedulers(d))
+	for _, w := range r.workers(d) {
+		asked[w.host] = append(asked[w.host], w.AskTasks...)
+	}
+	return asked
+}
+
+type workloads map[string]census.Workload
+
+func byName(list []census.Workload) workloads {
+	out := workloads{}
+	for _, w := range list {
+		out[w.Name] = w
+	}
+	return out
+}
+
+// view is what runs at one time, according to a scheduler and according to its workers.
+type view struct {
+	workloads workloads
+	err       error // why the scheduler doesn't tell
+	onWorkers workloads
+	// agents has the ids of the workers that answer.
+	agents map[string]bool
+	// forgotten has the workloads with a task that doesn't occur in the copy, and foreign those with a task whose
+	// framework doesn't.
+	forgotten, foreign map[string]bool
+}
+
+func (r Restore) view(s scheduler, workers []worker, facts map[string]plan.Facts) view {
+	list, err := s.list(facts)
+	v := view{workloads: byName(list), err: err, onWorkers: workloads{}, agents: map[string]bool{},
+		forgotten: map[string]bool{}, foreign: map[string]bool{}}
+	ids := r.Copies[s.store].Report.IDs
+	for _, w := range workers {
+		agent, tasks := w.Tasks(facts[w.host])
+		if agent != "" && w.Cluster == s.Cluster {
+			v.agents[agent] = true
+		}
+		for _, t := range tasks {
+			if !s.Runs(w.Worker, t) {
+				continue
+			}
+			owner := s.Owner(t.ID)
+			if ids.Lacks(t.FrameworkID) {
+				v.foreign[owner.Name] = true
+				continue
+			}
+			others := v.onWorkers[owner.Name].Tasks
+			owner.Tasks = append(others, without(owner.Tasks, others)...)
+			v.onWorkers[owner.Name] = owner
+			v.forgotten[owner.Name] = v.forgotten[owner.Name] || ids.Lacks(t.ID)
+		}
+	}
+	return v
+}
+
+// running returns the workloads of the scheduler with the further tasks that its workers have, and whether anybody
+// tells.
+func (v view) running() (all workloads, known bool) {
+	all = maps.Clone(v.workloads)
+	for name, w := range v.onWorkers {
+		if listed, ok := all[name]; ok {
+			listed.Tasks = slices.Concat(listed.Tasks, without(w.Tasks, listed.Tasks))
+			w = listed
+		}
+		all[name] = w
+	}
+	return all, v.err == nil || len(v.agents) > 0
+}
+
+func without(tasks, others []census.Task) []census.Task {
+	incarnations := map[string]string{}
+	for _, t := range others {
+		incarnations[t.ID] = t.Incarnation
+	}
+	return slices.DeleteFunc(slices.Clone(tasks), func(t census.Task) bool {
+		other, found := incarnations[t.ID]
+		return found && (other == t.Incarnation || other == "" || t.Incarnation == "")
+	})
+}
+
+// effects names the workloads that the restore ends, brings back or restarts. The notes say what is unknown.
+func (r Restore) effects(s scheduler, v view) (effects []plan.Effect, notes []string) {
+	list, recorded := r.Copies[s.store].Workloads[s.Name]
+	then := byName(list)
+	now, known := v.running()
+	if !recorded {
+		notes = append(notes, "the backup doesn't list the apps and jobs of "+s.Name+
+			": it is unknown which come back, and which go back to an earlier definition")
+	}
+	if v.err != nil {
+		notes = append(notes, s.Name+" doesn't answer: the restore also ends newer apps and jobs that it can't name")
+	}
+	all := maps.Clone(now)
+	maps.Copy(all, then)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		e := plan.Effect{Object: name, Kind: plan.Restarts}
+		switch {
+		case recorded && known:
+			e.Kind, e.Detail = difference(then[name], now[name], v.err == nil)
+		case all[name].Kind == census.Claim:
+		case v.forgotten[name]:
+			e.Detail = "it has tasks that are newer than the backup; it ends if it is newer itself"
+		case recorded:
+			e.Detail = "only if it has changed since the backup, which is unknown"
+		case len(v.agents) == 0:
+			e.Detail = "only if it has changed since the backup, which is unknown; it ends if it is newer"
+		}
+		if e.Detail != "" {
+			effects = append(effects, e)
+		}
+		effects = append(effects, widened(then[name], now[name])...)
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.foreign)) {
+		effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: name, Detail: "tasks of it belong to a " +
+			"framework that the backup doesn't know, and run until you tear that down"})
+	}
+	return effects, notes
+}
+
+// difference compares a workload of the backup with the present one. Either may be the zero value. Without listed, only
+// its tasks are known. The detail is "" if the restore leaves it alone.
+func difference(then, now census.Workload, listed bool) (kind plan.EffectKind, detail string) {
+	switch {
+	case now.Kind == census.Claim && now.Version != then.Version:
+		return plan.LeavesBehind, "the backup doesn't have this claim; the data of its volume stays without it"
+	case then.Name == "":
+		return plan.Stops, "the backup doesn't have it; ends " + plan.CountTasks(len(now.Tasks))
+	case now.Name == "" && (listed || len(then.Tasks) > 0 && then.Kind != census.Job):
+		return plan.Starts, "it comes back as the backup has it"
+	}
+	var parts []string
+	if now.Version != "" && then.Version != "" && now.Version != then.Version {
+		parts = append(parts, "goes back to the definition in the backup")
+	}
+	lasting := slices.DeleteFunc(slices.Clone(now.Tasks), func(t census.Task) bool { return t.Interrupted })
+	missing := len(without(then.Tasks, lasting))
+	staying := len(then.Tasks) - missing
+	if ending := len(now.Tasks) - staying; ending > 0 {
+		parts = append(parts, "ends "+plan.CountTasks(ending))
+	}
+	if missing > 0 && then.Kind != census.Job {
+		parts = append(parts, "starts "+plan.CountTasks(missing))
+		if staying == 0 {
+			parts = append(parts, "is down until then")
+		}
+	}
+	return plan.Restarts, strings.Join(parts, ", ")
+}
+
+// widened names the ports of an app whose labels in the backup admit clients that the present ones don't.
+func widened(then, now census.Workload) (effects []plan.Effect) {
+	for i := range min(len(then.Ports), len(now.Ports)) {
+		e := plan.Effect{Object: fmt.Sprintf("the port with the index %d of %s", i, now.Name), Needs: plan.AllowAccess,
+			Remedy: "Use a newer backup, or block these routes until you have set the labels again."}
+		switch lost := lostLimits(then.Ports[i], now.Ports[i]); {
+		case !then.Ports[i].Routed:
+		case !now.Ports[i].Routed:
+			e.Kind = plan.Opens
+			e.Detail = "its labels in the backup ask proxies for a route"
+		case len(lost) > 0:
+			e.Kind = plan.Exposes
+			e.Detail = "its labels in the backup lack the present " + strings.Join(lost, ", ")
+		}
+		if e.Kind != "" {
+			effects = append(effects, e)
+		}
+	}
+	return effects
+}
+
+func lostLimits(then, now census.Port) (lost []string) {
+	for _, name := range slices.Sorted(maps.Keys(now.Limits)) {
+		admitted, limited := then.Limits[name]
+		excluded := func(x string) bool { return !slices.Contains(now.Limits[name], x) }
+		if !limited || slices.ContainsFunc(admitted, excluded) {
+			lost = append(lost, name)
+		}
+	}
+	return lost
+}

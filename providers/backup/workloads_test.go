@@ -1,0 +1,227 @@
+package backup
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/backupfile"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
+	"github.com/clusterform/clusterform/steps/backupfile/inspect"
+)
+
+// cluster has a scheduler on m1 and a worker on a1. Their facts are what they tell.
+func cluster(s daemon.Store) *plan.Desired {
+	scheduler := &daemon.Scheduler{Name: "framework", Cluster: "mesos", HasVolumes: true,
+		Read: func(f plan.Facts) ([]census.Workload, error) {
+			if f["tasks"] == nil {
+				return nil, errors.New("down")
+			}
+			return apps(f["tasks"].(string)), nil
+		},
+		Owner: func(task string) census.Workload { return apps(task)[0] }}
+	worker := &daemon.Worker{Cluster: "mesos",
+		Tasks: func(f plan.Facts) (agent string, tasks []daemon.Task) {
+			if f == nil {
+				return "", nil
+			}
+			for id := range strings.FieldsSeq(f["tasks"].(string)) {
+				tasks = append(tasks, daemon.Task{ID: id})
+			}
+			return "S1", tasks
+		},
+		Volumes: func(f plan.Facts) ([]daemon.Volume, error) {
+			if f == nil {
+				return nil, errors.New("down")
+			}
+			volumes, _ := f["volumes"].([]daemon.Volume)
+			return volumes, nil
+		}}
+	s.Name = "zk"
+	service := daemon.Service{Service: linux.Service{Name: "zk", Running: linux.On()}, Scheduler: scheduler, Store: &s}
+	return &plan.Desired{Resources: []*plan.Resource{
+		{Lane: "m1", Spec: service}, {Lane: "a1", Spec: daemon.Service{Worker: worker}}}}
+}
+
+// apps reads tasks such as "web.1 db.1". Each is the only one of its app.
+func apps(tasks string) (list []census.Workload) {
+	for id := range strings.FieldsSeq(tasks) {
+		name, _, _ := strings.Cut(id, ".")
+		list = append(list, census.Workload{Name: name, Kind: census.App, Wanted: 1,
+			Tasks: []census.Task{{ID: id, Agent: "S1", Serves: true}}})
+	}
+	return list
+}
+
+// told returns the facts of cluster. With nil, the scheduler or the worker's host is down.
+func told(scheduler, worker any) map[string]plan.Facts {
+	facts := map[string]plan.Facts{"m1": {"tasks": scheduler}}
+	if worker != nil {
+		facts["a1"] = plan.Facts{"tasks": worker}
+	}
+	return facts
+}
+
+const (
+	olderID = "00000000-0000-0000-0000-000000000001"
+	newerID = "00000000-0000-0000-0000-000000000002"
+)
+
+// restoreOf restores a backup with these tasks, or one that doesn't list them.
+func restoreOf(tasks string, facts map[string]plan.Facts) Restore {
+	e := backupfile.Entry{Report: inspect.Report{IDs: inspect.IDs{olderID: true}}}
+	if tasks != "" {
+		e.Workloads = map[string][]census.Workload{"framework": apps(tasks)}
+	}
+	return Restore{Copies: map[string]*Copy{"zk": {Entry: e}}, Facts: facts}
+}
+
+func named(effects []plan.Effect) string {
+	return strings.Join(providers.Map(effects, func(e plan.Effect) string {
+		return strings.TrimSpace(e.Name() + " " + e.Needs)
+	}), ", ")
+}
+
+func TestRestoreNamesApps(t *testing.T) {
+	const then, now = "gone.1 same.1 web.1", "new.1 same.1 web." + newerID
+	for _, c := range []struct {
+		restore Restore
+		want    string
+		notes   int
+	}{
+		{restoreOf(then, told(then, then)), "", 0},
+		{restoreOf(then, told(now, now)), "starts gone, stops new, restarts web", 0},
+		{restoreOf(then, told(now, nil)), "starts gone, stops new, restarts web", 0},
+		{restoreOf(then, told(nil, now)), "starts gone, stops new, restarts web", 1},
+		{restoreOf("web.1", told(nil, nil)), "deletes persistent volumes on a1 data-loss, restarts web", 1},
+		{restoreOf("", told(now, now)), "restarts web", 1},
+	} {
+		cost := c.restore.costs(cluster(daemon.Store{}))["@m1"]
+		if got := named(cost.Effects); got != c.want || len(cost.Notes) != c.notes {
+			t.Errorf("with %v, got %q and %q, want %q", c.restore.Facts, got, cost.Notes, c.want)
+		}
+	}
+}
+
+func TestRecoveryDistrustsTheRestoredScheduler(t *testing.T) {
+	for _, recorded := range []string{"web.1", ""} {
+		r := restoreOf(recorded, told(nil, "web.2 new.1")).Recovery(cluster(daemon.Store{}))
+		for want, facts := range map[string]map[string]plan.Facts{
+			"framework doesn't answer: down":             told(nil, "web.2"),
+			"web serves with 0 of 1 task":                told("web.1", ""),
+			"new still has 1 task from after the backup": told("web.3", "web.3 new.1"),
+			"": told("web.3", "web.3"),
+		} {
+			if got := strings.Join(r.Pending(facts), "; "); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+	}
+	r := restoreOf("web.1", told("web.2", nil)).Recovery(cluster(daemon.Store{}))
+	if r.Pending(told("web.1", nil)) == nil || r.Pending(told("web.3", nil)) != nil {
+		t.Error("without workers, a task that had ended before the restore must not count")
+	}
+}
+
+func TestUnknownVolumesAreSetAside(t *testing.T) {
+	if _, err := os.Stat("/proc/self"); err != nil {
+		t.Skip("the scripts are for Linux hosts")
+	}
+	dir := t.TempDir()
+	sh(t, dir, "mkdir new; echo 1 >new/data", nil)
+	r := restoreOf("", nil)
+	c := r.keepVolumes(r.workers(cluster(daemon.Store{}))[0]).change(plan.Facts{"volumes": []daemon.Volume{
+		{ID: olderID, FrameworkID: olderID, Path: "/known"},
+		{ID: newerID, FrameworkID: newerID, Path: "/of-another-framework"},
+		{ID: newerID, FrameworkID: olderID, Path: "/whole-disk"},
+		{ID: newerID, FrameworkID: olderID, Path: dir + "/new", Shelter: dir},
+	}})
+	if got := named(c.Effects); got != "deletes /whole-disk data-loss, sets aside "+dir+"/new" {
+		t.Errorf("got %s", got)
+	}
+	commands(t, slices.Concat(c.Ops, c.Ops)...)
+	if got := sh(t, dir, "echo 2 >>new/data; rm -r new; cat before-restore-*/*/data", nil); got != "1\n2\n" {
+		t.Errorf("after the last write and the destruction, the data is %q", got)
+	}
+}
+
+func TestEmptyStartUnderTasksNeedsConsent(t *testing.T) {
+	for _, c := range []struct {
+		empty       bool
+		tasks, want string
+	}{{true, "web.1", "leaves behind the running tasks data-loss"}, {true, "", ""}, {false, "web.1", ""}} {
+		d := cluster(daemon.Store{Read: func(plan.Facts) daemon.Replica { return daemon.Replica{} },
+			Empty: func(*plan.Inquiry, string) bool { return c.empty }})
+		down := plan.Facts{steps.Service{Name: "zk"}.Key(): steps.ServiceFact{Loaded: true}}
+		var effects []plan.Effect
+		for _, finder := range d.Resources[0].Spec.Diff(plan.Input{Facts: down}).Finders {
+			effects = finder.Effects(&plan.Inquiry{Declared: d.Resources, Known: told(nil, c.tasks)}, "m1")
+		}
+		if got := named(effects); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+func TestAppWithoutItsVolumeIsNamedAndNotAwaited(t *testing.T) {
+	d := cluster(daemon.Store{})
+	r := restoreOf("db.1", told("", ""))
+	r.Copies["zk"].Workloads["framework"][0].Volumes = []string{olderID}
+	if notes := r.costs(d)["@m1"].Notes; len(notes) != 1 || r.Recovery(d).Pending(told("db.1", "")) != nil {
+		t.Errorf("the notes are %q", notes)
+	}
+}
+
+func TestRestoreAsksWhatItsStopInterrupts(t *testing.T) {
+	type containers struct{ plan.EffectFinder }
+	d, _ := restoreOf("", told("", "")).Desired(cluster(daemon.Store{Interrupts: []plan.EffectFinder{containers{}},
+		Read: func(plan.Facts) daemon.Replica { return daemon.Replica{} }}))
+	at := slices.IndexFunc(d.Resources, func(r *plan.Resource) bool { return slices.Contains(r.In, stopped) })
+	loaded := plan.Facts{steps.Service{Name: "zk"}.Key(): steps.ServiceFact{Loaded: true}}
+	if c := d.Resources[at].Spec.(step).change(loaded); len(c.Finders) != 1 {
+		t.Errorf("the stop has the finders %v", c.Finders)
+	}
+}
+
+func TestRestoreOfOtherLabelsAndIncarnations(t *testing.T) {
+	routed := func(networks ...string) census.Workload {
+		port := census.Port{Routed: true}
+		if networks != nil {
+			port.Limits = map[string][]string{"networks": networks}
+		}
+		return census.Workload{Name: "web", Ports: []census.Port{port}}
+	}
+	pod := func(incarnation string) census.Workload {
+		return census.Workload{Name: "web", Tasks: []census.Task{{ID: "web.a", Incarnation: incarnation}}}
+	}
+	closed := census.Workload{Name: "web", Ports: []census.Port{{}}}
+	const port = " the port with the index 0 of web access"
+	for _, c := range []struct {
+		then, now census.Workload
+		want      string
+	}{
+		{routed(), routed("a"), "exposes" + port},
+		{routed("a", "b"), routed("a"), "exposes" + port},
+		{routed("a"), routed("a", "b"), ""},
+		{routed("a"), routed(), ""},
+		{routed(), closed, "opens" + port},
+		{closed, routed("a"), ""},
+		{pod("1"), pod("2"), "restarts web"},
+		{pod("2"), pod("2"), ""},
+		{pod(""), pod("2"), ""},
+	} {
+		r := restoreOf("web.a", nil)
+		r.Copies["zk"].Workloads["framework"][0] = c.then
+		effects, _ := r.effects(schedulersOf(cluster(daemon.Store{}))[0], view{workloads: workloads{"web": c.now}})
+		if got := named(effects); got != c.want {
+			t.Errorf("from %+v back to %+v: %q", c.now, c.then, got)
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package framework
+
+import (
+	"net/url"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/reach"
+	"github.com/clusterform/clusterform/providers/linux"
+)
+
+var (
+	_ plan.StatusReporter = gate{}
+	_ plan.Checker        = gate{}
+)
+
+// ports returns where an instance listens and what it connects to: the other instances, to
+// which it forwards requests, ZooKeeper and the masters.
+func (f *Framework) ports(i Instance) reach.Ports {
+	p := reach.Ports{Needs: f.needs[:len(f.needs):len(f.needs)]}
+	for n, s := range f.API.Servers {
+		u, err := url.Parse(s.URL)
+		switch {
+		case err != nil:
+		case f.Instances[n].Host == i.Host:
+			p.Listens = append(p.Listens, u.Host)
+		default:
+			p.Needs = append(p.Needs, reach.Server{Address: u.Host, Host: f.Instances[n].Host.Name, What: f.Title})
+		}
+	}
+	return p
+}
+
+func (g gate) CheckQueries() []plan.Query { return g.f.ports(g.i).Queries() }
+
+func (g gate) Check(in plan.Input) []plan.Report { return g.f.ports(g.i).Check(in) }
+
+func (g gate) StatusQueries() []plan.Query { return append(g.Queries(), g.f.asksVersion()...) }
+
+// Status reports one instance.
+func (g gate) Status(in plan.Input) []plan.Report {
+	r := plan.Report{Kind: g.f.Title}
+	role := "standby"
+	switch _, why := g.f.answer(g.i, in.Facts, g.f.leader(g.i)); {
+	case why != "":
+		role, r.Findings = "down", linux.Unwell(in.Facts, g.f.Name, why)
+	case g.f.leads(g.i.Host.Name, in.Facts):
+		role = "leads"
+	}
+	v := linux.UpstreamVersion(g.f.runs(in.Facts))
+	r.Facts = []plan.ReportField{{Name: "role", Value: role, Text: role}, {Name: "version", Value: v, Text: v}}
+	return []plan.Report{r}
+}

@@ -1,0 +1,107 @@
+package framework
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/zookeeper"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// resources describes one instance.
+func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resource {
+	host := i.Host.Name
+	d := daemon.New(in, host, fmt.Sprintf("instance[%q].", host), string(in.Addr), f.Name)
+	library := d.Fork(fmt.Sprintf("instance[%q].", host), d.Group, "")
+	f.install(d)
+	libraries := f.mesosFor(library)
+
+	files, makers := f.Files(i), map[string][]string{} // keys of what makes a directory, by its path
+	if f.directory() {
+		dir := linux.Directory{Path: f.Directory, Exclusive: true, RemoveUnknown: true}
+		for _, x := range files {
+			if path.Dir(x.Path) == f.Directory {
+				dir.Entries = append(dir.Entries, path.Base(x.Path))
+			}
+		}
+		makers[f.Directory] = []string{d.Settings("flags", dir).Key()}
+	}
+	var etc []string // makes the directory of the other files, and removes it after them
+	for _, x := range files {
+		r := d.Settings(x.sub, x.File, makers[path.Dir(x.Path)]...)
+		if x.Path == f.EnvironmentPath() || f.directory() && x.Path == f.Directory+"/mesos_role" {
+			r.Asks, r.Refuse = f.asksPast(), f.refusePast
+		}
+		if x.Path == f.SecretsPath() {
+			etc = []string{r.Key()}
+		}
+	}
+	if f.backups != "" {
+		d.Settings("backups", linux.Directory{Path: f.backups, Mode: 0o700, Owner: f.user(), Group: f.user()})
+	}
+	own := map[string]linux.File{}
+	if f.Mesos != nil {
+		_, own = f.Mesos.TLS(f.tlsDir(), f.user())
+	}
+	if f.secret {
+		own["mesos_secret"] = linux.File{Path: f.secretPath(), Secret: f.password, Mode: 0o400,
+			Owner: f.user(), Group: f.user(), Parents: true}
+	}
+	if f.pluginConf != nil {
+		own["plugin_conf"] = *f.pluginConf
+		makers[f.pluginDir()] = []string{d.Settings("plugins", f.pluginDirectory(), etc...).Key()}
+		for name, x := range f.plugins {
+			own[plugin(name)] = x
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(own)) {
+		d.Settings(name, own[name], slices.Concat(makers[path.Dir(own[name].Path)], etc)...)
+	}
+	if store := f.stores[host]; store != nil {
+		d.Reads(store.Resource, store.Path)
+	}
+	if !f.directory() {
+		d.QuietDropIn("restart_delay", f.restartDelay())
+		d.Service.WithoutSystemd = f.withoutSystemd
+	}
+	d.Service.Role = Role{f, i}
+	if f.clients != nil {
+		d.Service.Caches = f.clients.Group
+	}
+	d.Service.Scheduler = &f.Scheduler
+	d.Service.Peers = f.peers()
+	service := d.Run("service", libraries...)
+	f.account(i, d.Resources(), service)
+	if g := d.Gate("gate", gate{f, i}, f.Ready()); f.Mesos != nil {
+		g.Triggers = append(g.Triggers, f.Mesos.Restarted)
+	}
+	return d.Resources()
+}
+
+// peers lists the files that may have the addresses of ZooKeeper.
+func (f *Framework) peers() daemon.Peers {
+	files := []string{f.EnvironmentPath(), f.SecretsPath(), f.UnitPath()}
+	if f.Directory != "" {
+		files = append(files, f.Directory+"/zk", f.Directory+"/master")
+	}
+	return zookeeper.Peers(files, f.zk.Reveal(), f.Flags["master"].Value)
+}
+
+// restartDelay overrides the minute that the packages' unit waits after an exit. Instances exit
+// whenever ZooKeeper or the leading master restarts, and nobody replaces tasks until they are back.
+// The setting has a file of its own, because it needs no restart.
+func (s *Software) restartDelay() linux.File {
+	text := made + "[Service]\nRestartSec=5\n"
+	return linux.File{Path: s.RestartDelayPath(), Content: []byte(text), Mode: 0o644, Parents: true}
+}
+
+func (f *Framework) withoutSystemd(sys steps.SystemFact) string {
+	return fmt.Sprintf("%s %s is started by systemd, which this host doesn't have (its service manager is %s).",
+		f.Title, f.Version, sys.Init)
+}

@@ -1,0 +1,96 @@
+package framework
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Role is the daemon.Role of an instance. It says what a restart means for tasks and stored data.
+type Role struct {
+	f *Framework
+	i Instance
+}
+
+var _ daemon.Returner = Role{}
+
+func (s Role) Queries() []plan.Query {
+	qs := s.f.asked(s.f.leader(s.i))
+	if s.f.seeksJava() {
+		qs = append(qs, Java)
+	}
+	if s.f.seeksLibrary(s.i.Host.Name) {
+		qs = append(qs, steps.File{Path: Library})
+	}
+	return slices.Concat(qs, s.f.asksVersion(), s.f.asksPast())
+}
+
+func (s Role) Weigh(c *plan.Change, in plan.Input) {
+	if !c.IsChange() {
+		return
+	}
+	if s.f.beginsAnew(in.Facts) {
+		c.Finders = append(c.Finders, formerPath{s.f, pathOf(s.f.past(in.Facts)["zk"])})
+	}
+	leads := s.f.leads(s.i.Host.Name, in.Facts)
+	if leads && c.Risk.Level >= plan.Restart {
+		s.outlast(c, in.Facts)
+	}
+	// Instances that don't lead restart earlier, and can still be rolled back.
+	if have := s.migrates(in.Facts); have != "" && (leads || s.f.leading(s.i.Host.Name, in.Facts) == "") {
+		c.Final = true
+		c.Notes = append(c.Notes, fmt.Sprintf("point of no return: the first instance of %s %s that leads rewrites what is kept below %s, and %s can't read it afterwards. %s. Tasks keep running", s.f.Title, s.f.Version, s.f.Path(), have, s.f.backupAdvice()))
+		c.Risk = plan.Risk{Level: plan.Irreversible}
+	}
+}
+
+// outlast refuses a restart of the leader that may take longer than Mesos keeps the tasks without
+// their framework: one start that fails, and another with the restored configuration.
+func (s Role) outlast(c *plan.Change, facts plan.Facts) {
+	worst := 2 * s.f.start
+	if s.f.failover <= worst && c.Problem == "" {
+		c.Unsafe, c.Problem = true, fmt.Sprintf("Mesos kills all tasks of %s when it is down for %s (failover_timeout), and this restart may take up to %s if it fails (twice start_timeout). Raise failover_timeout, or lower start_timeout.", s.f.Title, s.f.failover, worst)
+		return
+	}
+	seconds, err := strconv.Atoi(s.f.past(facts)["failover_timeout"])
+	if old := time.Duration(seconds) * time.Second; err == nil && old <= worst {
+		c.Notes = append(c.Notes, fmt.Sprintf("the old failover_timeout still applies to this restart: Mesos kills all tasks unless an instance is connected again within %s", old))
+	}
+}
+
+// migrates returns the version on the host if the declared version rewrites its stored data, ""
+// otherwise.
+func (s Role) migrates(facts plan.Facts) string {
+	have := s.f.runs(facts)
+	if v := upstream(have); v == nil || s.f.Migrates == nil || !s.f.Migrates(v) {
+		return ""
+	}
+	return linux.UpstreamVersion(have)
+}
+
+// Note implements daemon.Returner: it records that a rollout migrates the stored data, because such
+// a rollout can't be undone.
+func (s Role) Note(in plan.Input) map[string]string {
+	if have := s.migrates(in.Facts); have != "" {
+		return map[string]string{migratedFrom: have}
+	}
+	return nil
+}
+
+const migratedFrom = "migrated from"
+
+func (s Role) Return(past plan.Snapshot) (daemon.Role, string) {
+	// An instance that failed before it led can go back alone; see plan.Change.Final.
+	if v := past.Noted[migratedFrom]; v != "" && !past.Alone {
+		return s, fmt.Sprintf("The last rollout upgraded %s from %s, which can't read what the new version has "+
+			"written to ZooKeeper. To go back, declare the old version with another zk_path, and restore the copy "+
+			"from before the upgrade there.", s.f.Title, v)
+	}
+	return s, ""
+}

@@ -1,0 +1,173 @@
+package framework
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// An instance that doesn't lead forwards every request, so its answer is about the leader. That
+// it answers at all tells something about the instance itself: it listens, has a session with
+// ZooKeeper, knows the leader and reaches it. So each instance is asked at its own address. The
+// service manager tells whether its process runs with the declared settings.
+
+// leader asks an instance who leads; it answers with an error page when it doesn't know.
+func (f *Framework) leader(i Instance) steps.HTTP { return f.ask(i, f.Leader) }
+
+// asked returns a question, with the queries that tell where the instance listens now.
+func (f *Framework) asked(q steps.HTTP) []plan.Query {
+	out := []plan.Query{q, pastFile(f.EnvironmentPath()), steps.Service{Name: f.Name}}
+	if f.Directory != "" {
+		for _, flag := range []string{"http_port", "https_port", "ssl_keystore_path"} {
+			out = append(out, pastFile(f.Directory+"/"+flag))
+		}
+	}
+	return out
+}
+
+// listener finds the port on which an instance listens until it restarts with the declared one.
+// Asked at the declared port, the instance would seem not to lead.
+type listener struct {
+	of *Software
+	// secured says that the declared port is that of HTTPS. An instance may not have it yet, or no
+	// longer after it was restored.
+	secured bool
+}
+
+var _ steps.Daemon = listener{}
+
+func (l listener) Listens(facts plan.Facts) (host, port string) {
+	past := l.of.past(facts)
+	if port = past["http_port"]; l.secured && past["ssl_keystore_path"] != "" {
+		port = past["https_port"]
+	}
+	if _, err := strconv.Atoi(port); err != nil { // it is closed
+		port = ""
+	}
+	return "", port
+}
+
+func (f *Framework) info(i Instance) steps.HTTP { return f.ask(i, f.Info) }
+
+func (f *Framework) ask(i Instance, path string) steps.HTTP {
+	server := f.API.Servers[f.index(i)]
+	address, secured := strings.CutPrefix(server.URL, "https://")
+	if secured && f.API.TLS.CA != "" {
+		address = "http://" + address // TLS is tried first; see steps.TLS
+	} else {
+		address = server.URL
+	}
+	return steps.HTTP{URL: address + path, Authorization: f.API.Authorization, TLS: f.API.TLS, Daemon: listener{f.Software, secured}}
+}
+
+func (f *Framework) index(i Instance) int {
+	return slices.IndexFunc(f.Instances, func(x Instance) bool { return x.Host == i.Host })
+}
+
+// said is what an instance answers about the whole framework.
+type said struct {
+	Leader      string `json:"leader"` // host:port
+	FrameworkID string `json:"frameworkId"`
+}
+
+// answer reads what an instance said; why says what is wrong with it.
+func (f *Framework) answer(i Instance, facts plan.Facts, q steps.HTTP) (out said, why string) {
+	switch a, ok := q.In(facts); {
+	case !ok:
+		why = "not asked"
+	case a.Error != "":
+		why = a.Error
+	case a.Status == http.StatusUnauthorized:
+		why = "it rejects the user and password of basic_auth"
+	case a.Status == http.StatusNotFound:
+		why = "no instance leads"
+	case a.Status != http.StatusOK:
+		why = fmt.Sprintf("HTTP status %d: no instance leads, or the one that does isn't ready", a.Status)
+	case json.Unmarshal(a.Body, &out) != nil:
+		why = "the answer is unreadable"
+	case f.Headers:
+		out.Leader = cmp.Or(a.Header.Get("X-Leader"), f.API.Servers[f.index(i)].Names[0])
+	}
+	return out, why
+}
+
+// leading returns the host:port of the leader, according to the instance on a host.
+func (f *Framework) leading(host string, facts plan.Facts) string {
+	i, ok := f.on(host)
+	if !ok {
+		return ""
+	}
+	out, _ := f.answer(i, facts, f.leader(i))
+	return out.Leader
+}
+
+// leads reports whether the instance on a host is the one that leads.
+func (f *Framework) leads(host string, facts plan.Facts) bool {
+	name, _, _ := net.SplitHostPort(f.leading(host, facts)) // "" matches no instance
+	i, ok := f.on(host)
+	return ok && (name == i.hostname || name == i.address)
+}
+
+// exports returns the attributes for other blocks: those that the configuration tells, and
+// those that only running instances know.
+func (f *Framework) exports(in *providers.Instance) (map[string]cty.Value, map[string]providers.Deferred) {
+	urls := providers.Map(f.API.Servers, func(s steps.Server) cty.Value { return cty.StringVal(s.URL) })
+	return map[string]cty.Value{"name": cty.StringVal(in.Label), "version": cty.StringVal(f.Version.Original()), "role": cty.StringVal(f.Role), "urls": cty.ListVal(urls)},
+		map[string]providers.Deferred{"leader_url": {
+			Type: cty.String, Lanes: f.Hosts(),
+			Queries: func(lane string) []plan.Query {
+				return f.asked(f.leader(f.Instances[slices.Index(f.Hosts(), lane)]))
+			},
+			Value: func(lane string, facts plan.Facts) (cty.Value, bool) {
+				scheme, _, _ := strings.Cut(f.API.Servers[0].URL, "//")
+				leader := f.leading(lane, facts)
+				return cty.StringVal(scheme + "//" + leader), leader != ""
+			},
+		}}
+}
+
+// group restarts one instance after the other, the leader last. If the leader restarted
+// earlier, an instance that has yet to restart could take over. With this order there is one
+// election, and when a new version migrates the stored data, no instance of the old version is
+// left.
+func (f *Framework) group(in *providers.Instance) *plan.Group {
+	service := steps.Service{Name: f.Name}
+	return &plan.Group{
+		Name: string(in.Addr), Source: in.Range, Size: len(f.Instances), What: "instances",
+		Serving: func(facts plan.Facts) bool { s, _ := service.In(facts); return s.Running() },
+		Ask: func(lane string) []plan.Query {
+			qs := []plan.Query{service}
+			if i, ok := f.on(lane); ok {
+				qs = append(qs, f.asked(f.leader(i))...)
+			}
+			return qs
+		},
+		Decide: func(ms []plan.Member, _ map[string]plan.Facts) plan.Decision {
+			var down, serving []rolling.Server
+			for _, m := range ms {
+				s := rolling.Of(m)
+				if s.Leads = f.leads(m.Lane, m.Facts); s.Serving {
+					serving = append(serving, s)
+				} else {
+					down = append(down, s)
+				}
+			}
+			var b rolling.Batches
+			b.Together(down)
+			b.OneByOne(rolling.LeaderLast(serving))
+			return plan.Decision{Batches: b, Need: min(1, len(f.Instances)-1)}
+		},
+	}
+}

@@ -1,0 +1,444 @@
+package process
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/go-version"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/providers/mesos/release"
+	"github.com/clusterform/clusterform/providers/mesos/settings"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Preflight is what a daemon needs from its host and no configuration can provide: an address to
+// listen on, a free port, a kernel with the features that isolators use. If something is certainly
+// missing, the plan reports a problem. If another block may still provide it, the plan has a note.
+type Preflight struct {
+	Version *version.Version
+	Of      release.Component
+	IP      string
+	Port    int
+	Want    map[string]string // flags of the daemon
+	// Files are paths on the host by the flag that names them.
+	Files map[string]string
+	// Ephemeral are the ports that the isolator network/port_mapping assigns.
+	Ephemeral [][2]uint64
+	Added     []string // isolators that were added
+	Engine    bool     // a docker block brings the engine
+	Mounts    []string // file systems that are offered as disks
+	Plain     *WithoutTLS
+	Trust     *TrustStore
+}
+
+// hostState reads the addresses of the host, its listening sockets and its cgroup subsystems in one
+// process. In /proc/net/fib_trie the address is in the line before the one that says it is local,
+// hence the context lines.
+var hostState = steps.Output{Script: `grep -H -B1 -e 'host LOCAL' -e '^ *[0-9]*: [0-9A-F]*:[0-9A-F]* [0-9A-F]*:0000 0A' -e '^[a-z_][a-z_]*[[:space:]][[:space:]]*[0-9]' /proc/net/fib_trie /proc/net/tcp /proc/net/tcp6 /proc/cgroups 2>/dev/null; :`}
+
+func (p *Preflight) Queries() []plan.Query {
+	qs := []plan.Query{steps.System{}, hostState}
+	for _, flag := range slices.Sorted(maps.Keys(p.Files)) {
+		qs = append(qs, steps.File{Path: p.Files[flag]})
+	}
+	if p.docker() != "" {
+		qs = append(qs, steps.File{Path: p.docker()})
+	}
+	if p.Of == release.Agent {
+		qs = append(qs, curl)
+	}
+	if len(p.Ephemeral) > 0 {
+		qs = append(qs, portRange)
+	}
+	if len(p.Mounts) > 0 {
+		qs = append(qs, mountPoints)
+	}
+	if p.Plain != nil {
+		qs = append(qs, p.Plain.Ask)
+	}
+	if p.Trust != nil && !p.Trust.InImage {
+		qs = append(qs, p.Trust.Ask)
+	}
+	for _, r := range zooKeeperReaders {
+		qs = append(qs, r.query())
+	}
+	return qs
+}
+
+// zkReader is a program whose package reads /etc/mesos/zk as well (the start
+// scripts of Marathon and Chronos).
+type zkReader struct{ name, program string }
+
+var zooKeeperReaders = []zkReader{{"Marathon", "/usr/bin/marathon"}, {"Chronos", "/usr/bin/chronos"}}
+
+func (r zkReader) query() steps.File { return steps.File{Path: r.program} }
+
+// otherReaders names programs on the host that follow a change of /etc/mesos/zk
+// when they are started again.
+func (p *Preflight) otherReaders(f plan.Facts) []string {
+	var notes []string
+	for _, r := range zooKeeperReaders {
+		if have, ok := r.query().In(f); ok && have.Kind != steps.Absent && (p.Want["zk"] != "" || strings.HasPrefix(p.Want["master"], "zk://")) {
+			notes = append(notes, fmt.Sprintf("%s on this host also reads %s, and picks up a change when it restarts", r.name, ZooKeeperPath))
+		}
+	}
+	return notes
+}
+
+// pins suggests resources for an agent that would measure them.
+func (p *Preflight) pins(sys steps.SystemFact) []string {
+	named := message.ParseResources(p.Want["resources"])
+	if _, json := named["resources"]; json || sys.CPUs == 0 || sys.MemTotal == 0 {
+		return nil
+	}
+	for n := range named {
+		if bare := message.BareName(n); bare == "cpus" || bare == "mem" || bare == "disk" {
+			return nil
+		}
+	}
+	return []string{fmt.Sprintf("the agent measures cpus, mem and disk itself and fails to start again when they have changed; resources = { cpus = %d, mem = \"%dMB\", disk = … } pins them", sys.CPUs, MemoryOf(sys))}
+}
+
+// MemoryOf is how much of a host's memory an agent offers by default, in megabytes
+// (Containerizer::resources).
+func MemoryOf(sys steps.SystemFact) int64 {
+	mem := sys.MemTotal>>20 - 1024
+	if mem < 1024 {
+		mem = sys.MemTotal >> 21
+	}
+	return mem
+}
+
+// Executors run curl for HTTP health checks (src/checks/checker_process.cpp). Packages of Mesos
+// depend only on its library.
+var curl = steps.File{Path: "/usr/bin/curl"}
+
+var portRange = steps.Sysctl{Name: "net.ipv4.ip_local_port_range"}
+
+// docker is the socket that the Docker containerizer asks, "" without one.
+func (p *Preflight) docker() string {
+	if !slices.Contains(strings.Split(p.Want["containerizers"], ","), "docker") {
+		return ""
+	}
+	return cmp.Or(p.Want["docker_socket"], "/var/run/docker.sock")
+}
+
+func (p *Preflight) isolators() (out []release.Isolator) {
+	for _, n := range strings.Split(p.Want["isolation"], ",") {
+		if row := release.Isolation().Isolators.Get(n); row.Name != "" {
+			out = append(out, row)
+		}
+	}
+	return out
+}
+
+// linuxLauncher reports whether an agent uses the launcher linux. From 0.25 on it is the default,
+// since the agents run as root (LinuxLauncher::available).
+func (p *Preflight) linuxLauncher() bool {
+	if p.Of != release.Agent {
+		return false
+	}
+	if c, set := p.Want["containerizers"]; set && !slices.Contains(strings.Split(c, ","), "mesos") {
+		return false
+	}
+	if l, set := p.Want["launcher"]; set {
+		return l == "linux"
+	}
+	return release.LinuxLauncher.In(p.Version) || slices.ContainsFunc(p.isolators(), func(i release.Isolator) bool { return i.Launcher == "linux" })
+}
+
+// Look compares the host with what the daemon needs. up says that the daemon's service runs,
+// settled that it runs with the declared flags. In that case it has started successfully, and notes
+// aren't needed.
+func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes []string) {
+	sys, ok := steps.System{}.In(f)
+	if !ok {
+		return "", nil
+	}
+	h := readHost(f)
+	if problem = p.network(h, up); problem == "" && p.Of == release.Agent {
+		if problem = p.kernel(sys, h); problem == "" && !up {
+			problem = p.systemd(sys)
+		}
+	}
+	if problem != "" || settled {
+		return problem, nil
+	}
+	for _, flag := range slices.Sorted(maps.Keys(p.Files)) {
+		if have, ok := (steps.File{Path: p.Files[flag]}).In(f); ok && have.Kind == steps.Absent {
+			notes = append(notes, fmt.Sprintf("%s refers to %s, which isn't on the host yet: the daemon doesn't start without it", flag, p.Files[flag]))
+		}
+	}
+	notes = append(notes, p.otherReaders(f)...)
+	if p.Of != release.Agent {
+		return "", notes
+	}
+	notes = append(notes, p.pins(sys)...)
+	if s := p.docker(); s != "" && !p.Engine {
+		if have, ok := (steps.File{Path: s}).In(f); ok && have.Kind == steps.Absent {
+			notes = append(notes, "Docker does not listen at "+s+" yet: the agent doesn't start until it does")
+		}
+	}
+	if have, ok := curl.In(f); ok && have.Kind == steps.Absent {
+		notes = append(notes, "HTTP health checks of tasks need curl, which isn't on this host yet. "+
+			"Add a package block for it, unless this plan installs it")
+	}
+	if sys.Enforcing && p.docker() != "" {
+		notes = append(notes, "SELinux is enforcing on this host: if the Docker engine runs with --selinux-enabled (the default of CentOS 7's docker package, in /etc/sysconfig/docker), tasks can't access their sandbox")
+	}
+	if _, fork := release.OfClusterD(p.Version); sys.Cgroup2 == unified && !fork {
+		notes = append(notes, p.onlyCgroups2()...)
+	}
+	if n := p.ephemeralPorts(f); n != "" {
+		notes = append(notes, n)
+	}
+	notes = append(notes, p.notMounted(f)...)
+	for _, n := range p.Added {
+		notes = append(notes, fmt.Sprintf("added the isolator %s, which images need", n))
+	}
+	return "", append(notes, p.isolatorNotes()...)
+}
+
+// onlyCgroups2 names what fails in Apache's 1.12 (src/docker/docker.cpp, src/slave/main.cpp). These
+// are only notes, because 1.12 was never released and builds differ.
+func (p *Preflight) onlyCgroups2() (notes []string) {
+	if p.docker() != "" {
+		notes = append(notes, "Apache's Docker containerizer needs cgroups v1, and this host has only v2. "+
+			"If the agent doesn't start, boot the host with systemd.unified_cgroup_hierarchy=0")
+	}
+	if p.linuxLauncher() && p.Want["agent_subsystems"] == "" {
+		notes = append(notes, "with cgroups v2 and the launcher linux, Apache's agent crashes at its first task. "+
+			`Add agent_subsystems = "cpu,memory" to flags`)
+	}
+	return notes
+}
+
+func (p *Preflight) isolatorNotes() []string {
+	var notes []string
+	for _, i := range p.isolators() {
+		if i.Build != "" {
+			notes = append(notes, fmt.Sprintf("the isolator %s is unknown to agents that were built without %s", i.Name, i.Build))
+		}
+		if i.Program != "" {
+			notes = append(notes, fmt.Sprintf("the isolator %s needs the program %s on the host", i.Name, i.Program))
+		}
+		if i.Note != "" {
+			notes = append(notes, fmt.Sprintf("isolator %s: %s", i.Name, i.Note))
+		}
+		if f := i.QuotaFlag; f != "" && settings.Truth(cmp.Or(p.Want[f], "false")) == "false" && release.DiskQuotas.In(p.Version) {
+			notes = append(notes, fmt.Sprintf("the isolator %s only measures; %s = true makes it enforce disk quotas", i.Name, f))
+		}
+	}
+	if slices.Contains(strings.Split(p.Want["containerizers"], ","), "docker") {
+		if _, set := p.Want["executor_registration_timeout"]; !set {
+			notes = append(notes, "executor_registration_timeout is 1mins, which includes pulling images: 5mins is safer")
+		}
+	}
+	return notes
+}
+
+func (p *Preflight) network(h hostFacts, up bool) string {
+	if len(h.Addresses) > 0 && !h.Addresses[p.IP] && p.IP != "0.0.0.0" {
+		return fmt.Sprintf("The daemon would listen on %s, but the host has only %s, so it would fail to start. Set the host's own address in addresses of the mesos block; if others reach it at this one, set advertise_ip in flags.", p.IP, strings.Join(slices.Sorted(maps.Keys(h.Addresses)), ", "))
+	}
+	if !up && (h.Listens[fmt.Sprintf("%s:%d", p.IP, p.Port)] || h.Listens[fmt.Sprintf("0.0.0.0:%d", p.Port)]) {
+		return fmt.Sprintf("The service isn't running, but something else listens on port %d, so the daemon would fail to start. Stop that process (a Mesos started by hand?), or choose another port.", p.Port)
+	}
+	return ""
+}
+
+// unified is the mount point of cgroups on hosts that have only v2.
+const unified = "/sys/fs/cgroup"
+
+// systemd: an agent with systemd support looks for systemd's v1 hierarchy, and exits if there is
+// none (src/linux/systemd.cpp, also in 1.12).
+func (p *Preflight) systemd(sys steps.SystemFact) string {
+	const flag = "systemd_enable_support"
+	_, found := release.Flags().Lookup(release.Agent, flag, p.Version)
+	if sys.Init != "systemd" || sys.Cgroup2 != unified || !found.Accepted() || p.Want[flag] == "false" || p.Want[flag] == "0" {
+		return ""
+	}
+	return "This host has only cgroups v2, where an agent fails to start because it looks for systemd's v1 hierarchy. Add " + flag + " = \"false\" to flags: executors outlive restarts of the agent by the KillMode of its unit."
+}
+
+// older compares kernels.
+func older(have *version.Version, than string) bool {
+	return have.Core().LessThan(version.Must(version.NewVersion(than)).Core())
+}
+
+func (p *Preflight) kernel(sys steps.SystemFact, h hostFacts) string {
+	linuxLauncher := p.linuxLauncher()
+	_, fork := release.OfClusterD(p.Version) // its releases differ in what they accept
+	switch {
+	case sys.Cgroup2 == unified && !release.ControlGroups2.In(p.Version) && (linuxLauncher || p.docker() != ""):
+		what := "the launcher linux (the default for agents that run as root)"
+		if !linuxLauncher {
+			what = "the Docker containerizer"
+		}
+		return fmt.Sprintf("This host has only cgroups v2, but Mesos %s supports only v1, which %s needs. Boot the host with systemd.unified_cgroup_hierarchy=0, or set launcher = \"posix\" and use isolators other than cgroups/….", p.Version, what)
+	case sys.Cgroup2 != "" && sys.Cgroup2 != unified && release.ControlGroups2.In(p.Version) && !fork:
+		return fmt.Sprintf("This host has cgroups v1 and v2 (%s), with which an agent of Mesos %s fails to start, whatever its launcher. Boot the host with systemd.unified_cgroup_hierarchy=1.", sys.Cgroup2, p.Version)
+	}
+	have, err := version.NewVersion(linux.UpstreamVersion(sys.Kernel))
+	if linuxLauncher && err == nil && older(have, "2.6.36") && strings.HasPrefix(cmp.Or(p.Want["cgroups_hierarchy"], unified), unified) {
+		return fmt.Sprintf("This host runs Linux %s, which has no %s: the agent would fail to start with the launcher linux (the default for agents that run as root). Set launcher = \"posix\" in the agents block.", sys.Kernel, unified)
+	}
+	for _, i := range p.isolators() {
+		if i.Kernel != "" && err == nil && older(have, i.Kernel) {
+			return fmt.Sprintf("The isolator %s needs Linux %s; this host runs %s.", i.Name, i.Kernel, sys.Kernel)
+		}
+		if sys.Cgroup2 == unified {
+			// /proc/cgroups has no entries for the controllers of v2.
+			if i.CgroupsV1 {
+				return fmt.Sprintf("This host has only cgroups v2, but the isolator %s needs v1: the agent would fail to start. Remove the isolator, or boot the host with systemd.unified_cgroup_hierarchy=0.", i.Name)
+			}
+			continue
+		}
+		for _, c := range i.Cgroups {
+			on, known := h.Cgroups[c]
+			switch {
+			case len(h.Cgroups) == 0 || on:
+			case known && c == "memory":
+				return fmt.Sprintf("The isolator %s needs the cgroup subsystem memory, which is disabled on this host. Boot it with cgroup_enable=memory.", i.Name)
+			case known:
+				return fmt.Sprintf("The isolator %s needs the cgroup subsystem %s, which is disabled on this host (/proc/cgroups).", i.Name, c)
+			case c != "cpuacct":
+				return fmt.Sprintf("The isolator %s needs the cgroup subsystem %s, which this host's kernel doesn't have (/proc/cgroups).", i.Name, c)
+			}
+		}
+	}
+	if err == nil && older(have, "4.0.0") && !laterOverlay(sys.Kernel) && p.Want["image_provisioner_backend"] == "overlay" {
+		return fmt.Sprintf("image_provisioner_backend = overlay needs Linux 4.0; this host runs %s.", sys.Kernel)
+	}
+	return ""
+}
+
+// laterOverlay: the kernel of CentOS/RHEL 7.3 and later has the overlay file system of
+// Linux 4.0 under its old number (Docker's docs name the same one).
+func laterOverlay(kernel string) bool {
+	build := 0
+	_, err := fmt.Sscanf(kernel, "3.10.0-%d", &build)
+	return err == nil && build >= 514 && strings.Contains(kernel, ".el7")
+}
+
+var mountPoints = steps.Output{Script: `while read -r _ dir _; do echo "$dir"; done </proc/mounts`}
+
+// notMounted: an agent fails to start if a disk of the kind mount isn't a mount point.
+func (p *Preflight) notMounted(f plan.Facts) []string {
+	out, ok := mountPoints.In(f)
+	if len(p.Mounts) == 0 || !ok || out.Status != 0 {
+		return nil
+	}
+	there := strings.Split(string(out.Stdout), "\n")
+	var notes []string
+	for _, m := range p.Mounts {
+		if !slices.Contains(there, m) {
+			notes = append(notes, fmt.Sprintf("nothing is mounted at %s yet: it is declared as a disk of the kind mount, so the agent doesn't start until a file system is mounted there", m))
+		}
+	}
+	return notes
+}
+
+func (p *Preflight) ephemeralPorts(f plan.Facts) string {
+	if len(p.Ephemeral) == 0 {
+		return ""
+	}
+	s, _ := portRange.In(f)
+	ends := strings.Fields(s.Value)
+	if len(ends) != 2 {
+		return ""
+	}
+	lo, err1 := strconv.ParseUint(ends[0], 10, 64)
+	hi, err2 := strconv.ParseUint(ends[1], 10, 64)
+	for _, r := range p.Ephemeral {
+		if err1 == nil && err2 == nil && r[0] <= hi && lo <= r[1] {
+			return fmt.Sprintf("ephemeral_ports overlaps the kernel's own range: %d-%d and %d-%d (%s). The agent fails to start unless a sysctl block narrows the kernel's range first", r[0], r[1], lo, hi, portRange.Name)
+		}
+	}
+	return ""
+}
+
+// hostFacts are read from hostState; a map without entries was not readable.
+type hostFacts struct {
+	Addresses map[string]bool // IPv4
+	Listens   map[string]bool // address:port, IPv4 (0.0.0.0 for IPv6's any)
+	Cgroups   map[string]bool // subsystems, and whether they are on
+}
+
+func readHost(f plan.Facts) hostFacts {
+	h := hostFacts{Addresses: map[string]bool{}, Listens: map[string]bool{}, Cgroups: map[string]bool{}}
+	out, ok := hostState.In(f)
+	if !ok || out.Status != 0 {
+		return h
+	}
+	before := ""
+	for line := range strings.Lines(string(out.Stdout)) {
+		line = strings.TrimRight(line, "\n")
+		switch {
+		case strings.HasPrefix(line, "/proc/net/fib_trie-"):
+			before = line
+		case strings.HasPrefix(line, "/proc/net/fib_trie:") && strings.Contains(line, "/32 host LOCAL"):
+			if _, a, ok := strings.Cut(before, "-- "); ok {
+				h.Addresses[strings.TrimSpace(a)] = true
+			}
+		case strings.HasPrefix(line, "/proc/net/tcp:"), strings.HasPrefix(line, "/proc/net/tcp6:"):
+			_, rest, _ := strings.Cut(line, ":") // of the file's name
+			if w := strings.Fields(rest); len(w) > 1 {
+				h.Listens[socket(w[1])] = true
+			}
+		case strings.HasPrefix(line, "/proc/cgroups:"):
+			if w := strings.Fields(strings.TrimPrefix(line, "/proc/cgroups:")); len(w) == 4 {
+				h.Cgroups[w[0]] = w[3] == "1"
+			}
+		}
+	}
+	return h
+}
+
+// socket reads an address of /proc/net/tcp: hexadecimal in the byte order of
+// the machine, which is that of amd64 and arm64.
+func socket(text string) string {
+	addr, port, _ := strings.Cut(text, ":")
+	n, _ := strconv.ParseUint(port, 16, 16)
+	raw, err := hex.DecodeString(addr)
+	if err != nil || len(raw)%4 != 0 {
+		return ""
+	}
+	slices.Reverse(raw)
+	a, _ := netip.AddrFromSlice(raw)
+	if a.IsUnspecified() {
+		a = netip.IPv4Unspecified()
+	}
+	return fmt.Sprintf("%s:%d", a, n)
+}
+
+// HostFiles returns paths on the host that flags refer to and that must exist when the daemon
+// starts, except those that clusterform writes.
+func HostFiles(of release.Component, want map[string]string, v *version.Version) map[string]string {
+	out := map[string]string{}
+	for name, value := range want {
+		p, isURL := strings.CutPrefix(value, "file://")
+		row, _ := release.Flags().Lookup(of, name, v)
+		switch {
+		case !strings.HasPrefix(p, "/") || strings.HasPrefix(p, "/etc/mesos/") || strings.ContainsAny(p, "\n{"):
+		case isURL, row.Type == release.PathOrJSON, mustExist[name]:
+			out[name] = p
+		}
+	}
+	return out
+}
+
+// mustExist are path flags whose file or directory no daemon makes itself.
+var mustExist = map[string]bool{
+	"modules_dir": true, "network_cni_config_dir": true, "seccomp_config_dir": true, "csi_plugin_config_dir": true,
+	"jwt_secret_key": true, "executor_secret_key": true, "http_credentials": true,
+}

@@ -1,0 +1,216 @@
+// Package follower keeps the servers of an HAProxy equal to the ready tasks of routed apps.
+//
+// A goroutine for each platform reads its apps (platform.go). One loop joins them with the table of
+// routes (routes.go) and compares the result with what HAProxy runs (sync.go). No step depends on
+// an earlier event, so a lost event or a restart of either program heals itself. Start reading at Run.
+//
+// It imports only the standard library and the packages beside it that do the same.
+package follower
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/clusterform/clusterform/providers/onhost/program/internal/haproxy"
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
+)
+
+// Options say where the follower's files are, and which kinds of platforms it knows.
+type Options struct {
+	ConfigDir, StateDir, StatusPath string
+	Master                          haproxy.Master
+	HAProxy                         string // the program, which checks a configuration
+	Sources                         map[string]func(feed.Access) (feed.Source, error)
+	Log                             *log.Logger
+}
+
+// state survives a restart.
+type state struct {
+	// Answers also has platforms that the settings no longer name, as long as a route does: apply
+	// changes the settings first, and the table only when the apps run elsewhere.
+	Answers map[string]answer `json:"platforms"`
+	Routes  table.Table       `json:"routes"` // of the last valid table
+	// InForce has, by name of a declared route, the last back ends that the proxy could reach.
+	InForce map[string][]table.Backend `json:"in_force"`
+	// Seniors are the apps with labelled routes, oldest first: a new app can't take an address away.
+	Seniors []string `json:"seniors"`
+}
+
+type follower struct {
+	Options
+	settings  table.Settings
+	platforms []*platform
+	state     state
+	status    table.Status
+
+	tableRead time.Time // when the table changed
+	tableErr  error
+	dials     dialer
+	written   map[string]string // digests of its files, by path
+	refused   refusal
+}
+
+// Run follows until the context ends.
+func Run(ctx context.Context, o Options) error {
+	f := &follower{Options: o, written: map[string]string{}}
+	var access []feed.Access
+	if err := errors.Join(load(filepath.Join(o.ConfigDir, table.SettingsFile), &f.settings),
+		load(filepath.Join(o.ConfigDir, table.PlatformsFile), &access)); err != nil {
+		return err
+	}
+	f.state.Answers = map[string]answer{}
+	err := load(filepath.Join(o.StateDir, table.StateFile), &f.state)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		o.Log.Printf("the last known servers are lost: %v", err)
+	}
+
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answers := make(chan answer)
+	for _, a := range access {
+		open := o.Sources[a.Kind]
+		if open == nil {
+			return fmt.Errorf("%s: platforms of the kind %q aren't supported", a.Name, a.Kind)
+		}
+		source, err := open(a)
+		if err != nil {
+			return fmt.Errorf("%s: %w", a.Name, err)
+		}
+		p := &platform{name: a.Name, source: source, again: make(chan struct{}, 1),
+			hosts: f.state.Answers[a.Name].Hosts}
+		f.platforms = append(f.platforms, p)
+		running.Go(func() { p.watch(ctx) })
+		running.Go(func() { p.read(ctx, answers) })
+	}
+	f.loop(ctx, answers)
+	return nil
+}
+
+// tick is the time between two looks at the table, and at whatever the follower waits for.
+const tick = 250 * time.Millisecond
+
+func (f *follower) loop(ctx context.Context, answers <-chan answer) {
+	ticks := time.NewTicker(tick)
+	defer ticks.Stop()
+	for {
+		due := f.readTable()
+		select {
+		case <-ctx.Done():
+			return
+		case a := <-answers:
+			f.take(a)
+		case <-ticks.C:
+			s := f.status
+			if !due && len(s.Waiting) == 0 && s.Draining == 0 && s.Error == "" && time.Since(s.At) < table.Heartbeat {
+				continue
+			}
+		}
+		// Without any answer of a platform, HAProxy may still know more than the follower does.
+		if !slices.ContainsFunc(f.platforms, func(p *platform) bool { _, ok := f.state.Answers[p.name]; return !ok }) {
+			f.sync(ctx)
+		}
+	}
+}
+
+// take keeps the last known apps of a platform that doesn't answer.
+func (f *follower) take(a answer) {
+	last := f.state.Answers[a.platform]
+	switch {
+	case a.err == "" && last.err != "":
+		f.Log.Printf("%s answers again", a.platform)
+	case a.err != "":
+		if last.err == "" {
+			f.Log.Printf("%s doesn't answer, so its last known servers stay: %s", a.platform, a.err)
+		}
+		last.err, last.platform = a.err, a.platform
+		a = last
+	}
+	f.state.Answers[a.platform] = a
+}
+
+// readTable reports whether the table has changed. The routes stay if it is missing or invalid.
+func (f *follower) readTable() bool {
+	text, err := os.ReadFile(filepath.Join(f.ConfigDir, table.TableFile))
+	if f.tableErr = err; err != nil {
+		if errors.Is(err, fs.ErrNotExist) {
+			f.tableErr = nil
+		}
+		return false
+	}
+	digest := table.Digest(text)
+	if digest == f.status.Table {
+		return false
+	}
+	var routes table.Table
+	f.tableErr = json.Unmarshal(text, &routes)
+	for _, r := range routes {
+		f.tableErr = errors.Join(f.tableErr, r.Check())
+	}
+	if f.tableErr != nil {
+		return false
+	}
+	f.state.Routes, f.status.Table, f.tableRead = routes, digest, time.Now()
+	for _, p := range f.platforms {
+		p.changed()
+	}
+	return true
+}
+
+func load(path string, into any) error {
+	text, err := os.ReadFile(path)
+	if err == nil {
+		if err = json.Unmarshal(text, into); err != nil {
+			err = fmt.Errorf("%s: %w", path, err)
+		}
+	}
+	return err
+}
+
+// write replaces a file in one step, unless it has this content already. check may refuse the
+// temporary file.
+func (f *follower) write(path string, content []byte, check func(path string) error) error {
+	digest := table.Digest(content)
+	if _, err := os.Stat(path); err == nil && f.written[path] == digest {
+		return nil
+	}
+	file, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(content)
+	if err = errors.Join(err, file.Sync(), file.Close()); err == nil && check != nil {
+		err = check(file.Name())
+	}
+	if err == nil {
+		if err = os.Rename(file.Name(), path); err == nil {
+			f.written[path] = digest
+		}
+	}
+	return err
+}
+
+// Check fails unless the follower with this status file has its routes in force.
+func Check(statusPath string) error {
+	var s table.Status
+	switch err := load(statusPath, &s); {
+	case err != nil:
+		return fmt.Errorf("the follower hasn't configured HAProxy yet: %w", err)
+	case s.Error != "":
+		return errors.New(s.Error)
+	case time.Since(s.At) > 12*table.Heartbeat:
+		return fmt.Errorf("the follower hangs since %s", s.At.Format(time.RFC3339))
+	}
+	return nil
+}

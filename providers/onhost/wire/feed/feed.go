@@ -1,0 +1,45 @@
+// Package feed is what a platform gives the follower of a proxy: its apps with their endpoints, and
+// a sign that they may have changed.
+//
+// Each platform implements Source in a package below onhost/program/internal, and has a row in
+// onhost/program. These packages are compiled into the follower, so they import only
+// the standard library and each other.
+package feed
+
+import "context"
+
+// Source reads one platform. Read and Watch are called concurrently, each by one goroutine.
+type Source interface {
+	// Read returns all apps. It must fail if the platform may not know them all, for example
+	// without a leader: the follower then keeps the last answer.
+	Read(ctx context.Context) ([]App, error)
+	// Watch calls changed as soon as it is connected, and whenever Read may have another answer.
+	// It returns when the connection ends, and is then called again.
+	Watch(ctx context.Context, changed func()) error
+}
+
+// App is an app on a platform.
+type App struct {
+	Name   string            `json:"name"` // as app.Workload.Name returns it
+	Labels map[string]string `json:"labels,omitempty"`
+	// Wanted is the number of tasks that the platform is set to run.
+	Wanted    int        `json:"wanted"`
+	Ports     []Port     `json:"ports,omitempty"` // in the order of their declaration
+	Endpoints []Endpoint `json:"endpoints,omitempty"`
+}
+
+// Port is a port of an app's definition.
+type Port struct {
+	Name string `json:"name,omitempty"`
+	// Service is the port that the platform has reserved for it on proxies, 0 for none.
+	Service int `json:"service,omitempty"`
+}
+
+// Endpoint is a TCP port of a task.
+type Endpoint struct {
+	Port    int    `json:"port"`    // index in App.Ports
+	Address string `json:"address"` // host:port, as proxies reach it; the host may be a name
+	// Ready says that the task runs, passes its checks, and isn't about to stop. An endpoint that
+	// isn't ready gets no new requests, and finishes those that it has.
+	Ready bool `json:"ready,omitempty"`
+}

@@ -1,0 +1,19 @@
+package feed
+
+// The values of Access.Kind.
+const (
+	Marathon   = "marathon"
+	Swarm      = "swarm"
+	Kubernetes = "kubernetes"
+)
+
+// KubernetesLogin is the content of the file Access.Login.
+type KubernetesLogin struct {
+	Access
+	// Namespace is the one whose apps are named without it.
+	Namespace string `json:"namespace"`
+}
+
+// KubernetesReads has the resources that the follower lists and watches, by API group.
+var KubernetesReads = map[string][]string{"": {"nodes", "services"}, "discovery.k8s.io": {"endpointslices"},
+	"policy": {"poddisruptionbudgets"}}

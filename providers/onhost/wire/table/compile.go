@@ -1,0 +1,212 @@
+package table
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+)
+
+// Compiler makes the routes that a proxy serves from route blocks and labels. The follower and the plan
+// both use it. Of two routes with one address, the one that was added first gets it.
+type Compiler struct {
+	Settings
+	// App returns the app of a back end as its platform shows it, or the zero value.
+	App func(Backend) feed.App
+	// Usable says why a route can't have its own port; may be nil.
+	Usable   func(Route) error
+	Problems []Problem
+
+	routes []Route
+	guards []Guard
+	owners Owners
+}
+
+// Problem is a finding about an app.
+type Problem struct {
+	Backend
+	Text string // a sentence without a subject
+}
+
+func (c *Compiler) problem(b Backend, format string, args ...any) {
+	c.Problems = append(c.Problems, Problem{b, fmt.Sprintf(format, args...)})
+}
+
+// Declare adds the route of a block, within the labels of its back ends.
+func (c *Compiler) Declare(r Route) {
+	c.guard(Guard{Hosts: r.Hosts, Paths: r.Paths, Login: r.Login})
+	backends := r.Backends
+	r.Backends = nil
+	for _, b := range backends {
+		l := c.ReadLabels(b.labelsWith(c.App(b)), b.Index, 0)
+		excluded := c.Exclusion(l)
+		if excluded == nil {
+			c.guard(l.guard())
+		}
+		limited, conflict := r.within(l)
+		if err := cmp.Or(excluded, l.Refusal(), conflict); err != nil {
+			c.problem(b, "has no route to its port %d: %v", b.Index, err)
+			continue
+		}
+		r = limited
+		r.Backends = append(r.Backends, b)
+	}
+	if len(r.Backends) > 0 {
+		c.add(r)
+	}
+}
+
+// labelsWith returns the declared labels, with those of the running app on top. So a protection begins
+// with the first of the two that has it, and ends with the last.
+func (b Backend) labelsWith(a feed.App) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, b.Labels)
+	if b.PortIn(a) == b.Index {
+		maps.Copy(all, a.Labels)
+	}
+	return all
+}
+
+// Labelled adds the routes that marathon-lb would make for an app, and reports whether it has any.
+func (c *Compiler) Labelled(platform string, a feed.App) (routed bool) {
+	for i, p := range a.Ports {
+		l := c.ReadLabels(a.Labels, i, p.Service)
+		if !c.Selects(l) {
+			continue
+		}
+		b := Backend{Platform: platform, App: a.Name, Index: i, Share: 100}
+		l.Backends = []Backend{b}
+		c.guard(l.guard())
+		if len(l.Ignored) > 0 {
+			c.problem(b, "has labels that the proxy ignores: %q", l.Ignored)
+		}
+		if len(l.Addresses()) == 0 && l.Refusal() == nil {
+			continue
+		}
+		if err := cmp.Or(l.Refusal(), l.Check()); err != nil {
+			c.problem(b, "has no route to its port %d: %v", i, err)
+			continue
+		}
+		c.add(l.Route)
+		routed = true
+	}
+	return routed
+}
+
+// Selects reports whether marathon-lb would serve a port, if it had the proxy's settings.
+func (s Settings) Selects(l Labels) bool {
+	return s.InGroup(l.Groups) && (l.Enabled || !s.Strict && !strings.HasPrefix(l.DisabledBy, LabelPrefix))
+}
+
+func (c *Compiler) add(r Route) {
+	if err := c.unusable(r); err != nil {
+		c.problem(r.Backends[0], "doesn't get the port %d: %v", r.Listen, err)
+		r.Listen = 0
+	}
+	if c.owners == nil {
+		c.owners = Owners{}
+	}
+	r, problems := c.owners.Take(r)
+	for _, text := range problems {
+		c.problem(r.Backends[0], "%s", text)
+	}
+	if len(r.Addresses()) > 0 {
+		c.routes = append(c.routes, r)
+	}
+}
+
+func (c *Compiler) unusable(r Route) error {
+	switch {
+	case slices.Contains(c.OwnPorts(), r.Listen):
+		return errors.New("it is one of the proxy's own ports")
+	case r.Listen == 0 || c.Usable == nil:
+		return nil
+	}
+	return c.Usable(r)
+}
+
+func (c *Compiler) guard(g Guard) {
+	if g.Closed || g.HTTPSOnly || g.Login != nil {
+		c.guards = append(c.guards, g)
+	}
+}
+
+// Routes returns the result, in which each route has the guards of the others. Call it once.
+func (c *Compiler) Routes() []Route {
+	for i := range c.routes {
+		r := &c.routes[i]
+		for _, g := range c.guards {
+			if r.take(g) && g.Closed {
+				c.problem(r.Backends[0], "gets no requests for %s: labels of another port may restrict them, "+
+					"and aren't supported", Route{Hosts: g.Hosts, Paths: g.Paths}.Name())
+			}
+		}
+	}
+	return c.routes
+}
+
+// within returns a declared route with the settings of a port's labels. It fails if both can't hold.
+func (r Route) within(l Labels) (Route, error) {
+	if r.Login != nil && l.Login != nil && !slices.Equal(r.Login[1:], l.Login[1:]) {
+		return r, errors.New("the route and the labels have different logins")
+	}
+	if l.Login != nil {
+		r.Login = l.Login
+	}
+	if len(l.Allow) > 0 {
+		if r.Allow = commonNetworks(r.Allow, l.Allow); len(r.Allow) == 0 {
+			return r, errors.New("the route and the labels allow different networks")
+		}
+	}
+	paths := l.Paths
+	if len(l.Hosts)+len(paths) == 0 {
+		paths = l.traefikPaths
+	}
+	if len(r.Hosts) > 0 && !below(r.Prefixes()[0], paths, l.IgnoreCase) {
+		return r, fmt.Errorf("its labels allow only the paths %q, and the route has %q", paths, r.Prefixes()[0])
+	}
+	r.TCP = r.TCP && l.TCP
+	r.TLS = r.TLS || l.TLS
+	r.HTTPSOnly = r.HTTPSOnly || l.HTTPSOnly
+	r.HSTS = r.HSTS || l.HSTS
+	r.Sticky = r.Sticky || l.Sticky
+	r.IgnoreCase = r.IgnoreCase || l.IgnoreCase
+	r.Bind = cmp.Or(r.Bind, l.Bind)
+	r.Balance = cmp.Or(r.Balance, l.Balance)
+	r.Priority = cmp.Or(r.Priority, l.Priority)
+	r.Strip = cmp.Or(r.Strip, l.Strip)
+	r.Root = cmp.Or(r.Root, l.Root)
+	return r, r.checkMode()
+}
+
+// Network parses an IP address or a network. The result is invalid for any other text.
+func Network(text string) netip.Prefix {
+	if a, err := netip.ParseAddr(text); err == nil && a.Zone() == "" {
+		return netip.PrefixFrom(a, a.BitLen())
+	}
+	p, _ := netip.ParsePrefix(text)
+	return p
+}
+
+// Admits reports whether allowed networks contain a whole network. An empty list allows all.
+func Admits(allowed []string, network string) bool {
+	inner := Network(network)
+	return len(allowed) == 0 || slices.ContainsFunc(allowed, func(text string) bool {
+		outer := Network(text)
+		return outer.Overlaps(inner) && outer.Bits() <= inner.Bits()
+	})
+}
+
+func commonNetworks(a, b []string) (out []string) {
+	for _, network := range slices.Concat(a, b) {
+		if Admits(a, network) && Admits(b, network) && !slices.Contains(out, network) {
+			out = append(out, network)
+		}
+	}
+	return out
+}

@@ -1,0 +1,58 @@
+// Package census has what a backup records of the apps and jobs of a scheduler. Providers fill it in, and
+// providers/backup compares it with what runs. Every later release reads it, so JSON keys never change.
+package census
+
+// Kind says how a workload runs.
+type Kind string
+
+const (
+	App     Kind = "app"
+	PerNode Kind = "per_node" // an app whose number of tasks follows the nodes
+	Job     Kind = "job"      // its tasks serve nobody
+	Claim   Kind = "claim"    // of a volume, whose data outlives it
+)
+
+// Workload is an object of a scheduler, declared or not.
+type Workload struct {
+	Name string `json:"name"` // as its users know it
+	Kind Kind   `json:"kind"`
+	// Version changes with its definition, and tells nothing about it.
+	Version string `json:"version,omitempty"`
+	Wanted  int    `json:"wanted,omitempty"`
+	Tasks   []Task `json:"tasks,omitempty"`
+	// Volumes are the ids of the persistent volumes that the scheduler destroys if it forgets them.
+	Volumes []string `json:"volumes,omitempty"`
+	// Ports says, by the index of a port, how its labels tell proxies to serve it.
+	Ports []Port `json:"ports,omitempty"`
+}
+
+// Port is the access that labels give to a port.
+type Port struct {
+	Routed bool `json:"routed,omitempty"`
+	// Limits has what each protection admits, such as groups or networks, by the name of the protection.
+	Limits map[string][]string `json:"limits,omitempty"`
+}
+
+// Task is a task, a pod or a run that hasn't ended.
+type Task struct {
+	ID string `json:"id"`
+	// Incarnation counts the launches of a pod on Mesos, whose scheduler kills any that it doesn't know. May be "".
+	Incarnation string `json:"incarnation,omitempty"`
+	// Process tells the starts of a task apart, where it can start again under its ID.
+	Process string `json:"process,omitempty"`
+	Serves  bool   `json:"serves,omitempty"`
+	// Agent is the id of its Mesos agent.
+	Agent string `json:"-"`
+	// Interrupted: it ends when the daemon of the scheduler stops.
+	Interrupted bool `json:"-"`
+}
+
+// Serving counts the tasks that serve.
+func (w Workload) Serving() (n int) {
+	for _, t := range w.Tasks {
+		if t.Serves {
+			n++
+		}
+	}
+	return n
+}
