@@ -52,6 +52,8 @@ var bases = []base{
 	{"eclipse-temurin:17-jdk", "plain", "openjdk-17-jdk-headless"},
 	{"eclipse-temurin:17-jre", "plain", "openjdk-17-jre-headless"},
 	{"python:3.11-slim", "plain", "python3"},
+	{"python:3.11", "plain", "python3-dev gcc libc6-dev tzdata"},
+	{"node:18-slim", "plain", "nodejs"},
 	{"nginx:1.22", "nginx", "nginx-light gettext-base"},
 }
 
