@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/clusterform/clusterform/cmd/internal/collect"
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -18,7 +19,7 @@ import (
 
 func (a *app) bundleCommand() *cobra.Command {
 	var f hostFlags
-	var o run.Bundling
+	var o collect.Request
 	var check string
 	c := &cobra.Command{Use: "bundle [DIR]", Short: "Collects everything a configuration needs, for networks without internet access", Args: argsBetween(0, 1, "at most one directory"),
 		Long: `Downloads everything that the hosts of a configuration would download, and writes it to
@@ -48,7 +49,7 @@ other configurations. An interrupted run continues.`,
 		}
 		return list(ctx, a, f, dirOf(args), nil, func(s *session) ([]view.BundleItem, diag.List) {
 			o.Modules = a.modules.Used()
-			return s.Bundle(s.ctx, o)
+			return collect.Bundle(s.ctx, s.Session, o)
 		})
 	})
 	return c

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/clusterform/clusterform/cmd/internal/configtest"
 	"github.com/clusterform/clusterform/cmd/internal/from"
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
@@ -40,7 +41,7 @@ type World struct {
 	// Hosts makes the lanes of a configuration's hosts.
 	Hosts func(*eval.Result, run.HostOptions) (run.Hosts, diag.List)
 	// Machines makes the hosts of tests; nil makes lab hosts.
-	Machines func(context.Context, []run.Machine) (*run.Machines, error)
+	Machines func(context.Context, []configtest.Machine) (*configtest.Machines, error)
 	// Lookup gives the IPv4 addresses of a host's name.
 	Lookup func(ctx context.Context, name string) ([]netip.Addr, error)
 }

@@ -11,7 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clusterform/clusterform/cmd/internal/run"
+	"github.com/clusterform/clusterform/cmd/internal/collect"
+	"github.com/clusterform/clusterform/cmd/internal/configtest"
 	"github.com/clusterform/clusterform/examples"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/steps/lab"
@@ -100,7 +101,7 @@ func (a *app) flagCompletions() map[string]cobra.CompletionFunc {
 		"limit":  hosts,
 		"target": completions(func() []string { return a.words(addresses) }),
 		"from":   completions(examples.Names),
-		"os":     completions(run.Systems),
+		"os":     completions(collect.Systems),
 		"filter": completions(tests),
 		"name":   completions(labs),
 	}
@@ -136,7 +137,7 @@ func addresses(res *eval.Result) []string {
 
 // tests are the names of the test files here and of their runs.
 func tests() (names []string) {
-	files, _ := testFiles(".", nil)
+	files, _ := configtest.Files(".", nil)
 	for _, f := range files {
 		names = append(names, strings.TrimSuffix(f.File, ".cftest.hcl"))
 		for _, r := range f.Runs {

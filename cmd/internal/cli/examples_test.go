@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/cmd/internal/run"
+	"github.com/clusterform/clusterform/cmd/internal/configtest"
 	"github.com/clusterform/clusterform/examples"
 	"github.com/clusterform/clusterform/hcl/config"
 )
@@ -33,7 +33,7 @@ func TestTestsOfExamples(t *testing.T) {
 			var out, errs bytes.Buffer
 			asked := false
 			w := World{Args: []string{"test", dir}, Stdout: &out, Stderr: &errs, Hosts: localHosts,
-				Machines: func(context.Context, []run.Machine) (*run.Machines, error) {
+				Machines: func(context.Context, []configtest.Machine) (*configtest.Machines, error) {
 					asked = true
 					return nil, errors.New("there are none here")
 				}}
@@ -78,7 +78,7 @@ func TestTestingPage(t *testing.T) {
 	asked := false
 	var out bytes.Buffer
 	Main(t.Context(), World{Args: []string{"test", dir}, Stdout: &out, Stderr: &out, Hosts: localHosts,
-		Machines: func(context.Context, []run.Machine) (*run.Machines, error) {
+		Machines: func(context.Context, []configtest.Machine) (*configtest.Machines, error) {
 			asked = true
 			return nil, errors.New("there are none here")
 		}})

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"errors"
-	"io/fs"
 	"slices"
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
@@ -57,33 +55,17 @@ func exitCode(ds diag.List) int {
 	return exitOK
 }
 
-// problem makes a list of one error that has no place in a source.
-func problem(summary, format string, args ...any) diag.List {
-	return diag.Errorf(diag.Range{}, summary, format, args...)
-}
-
 // These turn the errors of runs into diagnostics, and find the sources that they quote.
 var (
+	problem     = run.Problem
+	fileProblem = run.FileProblem
+	reason      = run.Reason
 	asList      = run.Problems
 	hostProblem = run.HostProblem
 	withTimeout = run.WithTimeout
 	ended       = run.Ended
 	sourcesOf   = run.SourcesOf
 )
-
-// reason is what the operating system said, without the path that the message
-// names anyway.
-func reason(err error) string {
-	if pe, ok := errors.AsType[*fs.PathError](err); ok {
-		return pe.Err.Error()
-	}
-	return err.Error()
-}
-
-// fileProblem is an error about a file of the user.
-func fileProblem(file, summary string, err error) diag.List {
-	return problem(summary, "%s: %s.", file, reason(err))
-}
 
 // fail shows diagnostics and returns their exit code.
 func (a *app) fail(ds diag.List) int {

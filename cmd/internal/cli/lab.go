@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/clusterform/clusterform/cmd/internal/run"
+	"github.com/clusterform/clusterform/cmd/internal/configtest"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
@@ -150,7 +150,7 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 		}
 		spec.Network = p
 	}
-	names, needs := f.hosts, map[string]run.Machine{}
+	names, needs := f.hosts, map[string]configtest.Machine{}
 	for i := 1; i <= f.masters; i++ {
 		names = append(names, fmt.Sprintf("m%d", i))
 	}
@@ -166,7 +166,7 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 			a.err.PrintDiagnostics(ds, sourcesOf(res))
 			return spec, problem("No hosts to make", "The configuration in %s has errors.", args[0])
 		}
-		run.AddMachines(needs, res)
+		configtest.AddMachines(needs, res)
 		for _, n := range hostNames(res) {
 			names = append(names, n+"="+res.Hosts[n].Address)
 		}

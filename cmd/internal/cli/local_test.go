@@ -15,6 +15,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/clusterform/clusterform/cmd/internal/configtest"
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
@@ -69,9 +70,9 @@ func named(variable, name string) bool {
 
 // localMachines stands in for the hosts of tests, and logs in $STATE/machines which ones were made
 // and removed.
-func localMachines(_ context.Context, hosts []run.Machine) (*run.Machines, error) {
+func localMachines(_ context.Context, hosts []configtest.Machine) (*configtest.Machines, error) {
 	log := filepath.Join(os.Getenv("STATE"), "machines")
-	m := &run.Machines{Kept: "kept", Remove: func(context.Context) error {
+	m := &configtest.Machines{Kept: "kept", Remove: func(context.Context) error {
 		text, err := os.ReadFile(log)
 		if err != nil {
 			return err

@@ -5,15 +5,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/clusterform/clusterform/cmd/internal/configtest"
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
-	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
@@ -60,12 +58,12 @@ The exit code is 1 if a test fails.`,
 const slowdown = 10
 
 func (a *app) test(ctx context.Context, f testFlags, dir string) int {
-	files, ds := testFiles(dir, f.filter)
+	files, ds := configtest.Files(dir, f.filter)
 	if len(files) == 0 && !ds.HasErrors() {
 		ds = problem("No tests", "There are no *.cftest.hcl files in %s. To write one, see docs/testing.md, or start from an example: clusterform init -from=development DIR", dir)
 	}
 	if ds.HasErrors() {
-		a.err.PrintDiagnostics(ds, textsOf(files))
+		a.err.PrintDiagnostics(ds, configtest.Sources(files))
 		return exitCode(ds)
 	}
 	hosts := lab.Spec{InstallTools: true}
@@ -86,7 +84,7 @@ func (a *app) test(ctx context.Context, f testFlags, dir string) int {
 		v = view.NewTestsJSON(a.out, version)
 	}
 	report := &view.TestsJUnit{Tests: v, Redact: func(text string) string { return a.secrets.Redact(text) }}
-	t := run.Tests{View: report, Keep: f.keep, Make: a.makeHosts(v, hosts),
+	t := configtest.Tests{View: report, Keep: f.keep, Make: a.makeHosts(v, hosts),
 		Options: run.Options{Options: a.evaluation(ctx, f.loadFlags, dir), Hosts: a.Hosts, Env: a.env, Signals: a.int}}
 	t.Options.View = func(res *eval.Result) view.Run {
 		a.hide(res)
@@ -112,76 +110,21 @@ func (a *app) test(ctx context.Context, f testFlags, dir string) int {
 
 // checkTests finds mistakes in the test files of a directory.
 func (a *app) checkTests(ctx context.Context, l loadFlags, dir string) (diag.List, view.Sources) {
-	files, ds := testFiles(dir, nil)
+	files, ds := configtest.Files(dir, nil)
 	if ds.HasErrors() {
-		return ds, textsOf(files)
+		return ds, configtest.Sources(files)
 	}
-	t := run.Tests{Options: run.Options{Options: a.evaluation(ctx, l, dir)}}
+	t := configtest.Tests{Options: run.Options{Options: a.evaluation(ctx, l, dir)}}
 	return t.Check(ctx, files)
 }
 
-func textsOf(files []*config.Test) view.Sources {
-	return func(name string) []byte {
-		for _, t := range files {
-			if t.File == name {
-				return t.Source
-			}
-		}
-		return nil
-	}
-}
-
-// testFiles reads the test files of a directory that a filter names, or all.
-func testFiles(dir string, filter []string) (files []*config.Test, ds diag.List) {
-	names, err := config.ListTests(os.DirFS(dir))
-	if err != nil {
-		return nil, asList(err, "Directory cannot be read")
-	}
-	var known []string
-	hit := map[string]bool{}
-	for _, n := range names {
-		shown := filepath.Join(dir, n)
-		src, err := os.ReadFile(shown)
-		if err != nil {
-			return files, append(ds, fileProblem(shown, "File cannot be read", err)...)
-		}
-		t, tds := config.ParseTest(src, shown)
-		short := strings.TrimSuffix(n, ".cftest.hcl")
-		known = append(known, short)
-		last := -1
-		for i, r := range t.Runs {
-			known = append(known, r.Name)
-			if slices.Contains(filter, r.Name) {
-				last, hit[r.Name] = i, true
-			}
-		}
-		for _, same := range []string{n, short, shown} {
-			if slices.Contains(filter, same) {
-				last, hit[same] = len(t.Runs)-1, true
-			}
-		}
-		if len(filter) > 0 {
-			t.Runs = t.Runs[:last+1]
-		}
-		if len(filter) == 0 || last >= 0 {
-			files, ds = append(files, t), append(ds, tds...)
-		}
-	}
-	for _, name := range filter {
-		if !hit[name] && !ds.HasErrors() && len(names) > 0 {
-			ds = append(ds, problem("No such test", "-filter=%s: there is no test file and no run with this name. There are: %s.", name, strings.Join(known, ", "))...)
-		}
-	}
-	return files, ds
-}
-
 // makeHosts makes lab hosts for a test, in a lab like spec.
-func (a *app) makeHosts(v view.Tests, spec lab.Spec) func(context.Context, []run.Machine) (*run.Machines, error) {
+func (a *app) makeHosts(v view.Tests, spec lab.Spec) func(context.Context, []configtest.Machine) (*configtest.Machines, error) {
 	if a.Machines != nil {
 		return a.Machines
 	}
 	made := 0
-	return func(ctx context.Context, hosts []run.Machine) (*run.Machines, error) {
+	return func(ctx context.Context, hosts []configtest.Machine) (*configtest.Machines, error) {
 		made++
 		// The process id keeps the labs of parallel runs apart.
 		spec := spec
@@ -200,7 +143,7 @@ func (a *app) makeHosts(v view.Tests, spec lab.Spec) func(context.Context, []run
 				return nil, ds
 			}
 		}
-		m := &run.Machines{Remove: func(ctx context.Context) error {
+		m := &configtest.Machines{Remove: func(ctx context.Context) error {
 			return lab.Down(ctx, spec.Name, lab.DownOptions{}, nil)
 		}}
 		if s != nil {

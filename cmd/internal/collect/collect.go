@@ -2,8 +2,7 @@
 // bundle.
 //
 // It makes the plan for freshly installed hosts: its operations are what providers declare, so this
-// package doesn't need to know them. It contacts no host; the caller says what the hosts are.
-// Start reading at Content.
+// package doesn't need to know them. Start reading at Bundle, then Content, which contacts no host.
 package collect
 
 import (

@@ -90,7 +90,7 @@ func Adopt(ctx context.Context, o Options, a *Adoption) (next *Session, ds diag.
 	}
 	c, left := adopt.Configuration(survey, a.Hosts, o.Providers)
 	if c.SSH = a.SSH; len(c.Blocks) == 0 || len(c.Used()) == 0 {
-		return nil, tell(problem("Nothing to adopt", "%s. Name all hosts of your cluster.", strings.Join(left, "; ")))
+		return nil, tell(Problem("Nothing to adopt", "%s. Name all hosts of your cluster.", strings.Join(left, "; ")))
 	}
 	a.Left, o.Dir = left, target
 	o.Hosts = func(*eval.Result, HostOptions) (Hosts, diag.List) { return lanes, nil }

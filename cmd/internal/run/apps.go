@@ -23,7 +23,7 @@ func (s *Session) Apps(ctx context.Context) ([]view.App, diag.List) {
 	list := s.reached(ctx, apps(s.config)...)
 	askApps(list, asked)
 	facts, errs := s.read(ctx, asked)
-	return s.appsIn(list, facts), Ended(ctx, hostProblems(errs))
+	return s.appsIn(list, facts), Ended(ctx, HostProblems(errs))
 }
 
 func askApps(list []*plan.Resource, asked map[string][]plan.Query) {
@@ -72,16 +72,16 @@ func (s *Session) Export(format string, addresses []string) (string, diag.List) 
 	})
 	for addr, placeholder := range s.pending {
 		if strings.Contains(text, placeholder) {
-			return "", problem("Image isn't built", "The digest of %s is unknown. Build it first: clusterform image "+
+			return "", Problem("Image isn't built", "The digest of %s is unknown. Build it first: clusterform image "+
 				"build", addr)
 		}
 	}
 	switch {
 	case len(unused) > 0:
-		return "", problem("Unknown app or job", "The configuration doesn't declare %s. Use addresses such as "+
+		return "", Problem("Unknown app or job", "The configuration doesn't declare %s. Use addresses such as "+
 			"app.web or job.backup.", strings.Join(unused, ", "))
 	case text == "" && ds == nil:
-		return "", problem("Nothing to export", "The configuration in this directory declares no app or job. "+
+		return "", Problem("Nothing to export", "The configuration in this directory declares no app or job. "+
 			"clusterform adopt writes them for a running cluster.")
 	}
 	return text, ds
@@ -100,7 +100,7 @@ func (s *Session) Act(ctx context.Context, name string, of Act, o plan.Options, 
 	if ds == nil {
 		var err error
 		if spec, err = of(r.Spec.(app.Resource), s.asking(ctx, r)); err != nil {
-			ds = Ended(ctx, problem("App can't be changed", "%s: %s", r.Addr, Sentence(err)))
+			ds = Ended(ctx, Problem("App can't be changed", "%s: %s", r.Addr, Sentence(err)))
 		}
 	}
 	if ds != nil {
@@ -179,7 +179,7 @@ func (s *Session) Exec(ctx context.Context, name string, which app.Which, comman
 	}
 	status, err := app.Exec(r.Spec.(app.Resource).App, console, which, command)
 	if err != nil {
-		ds = Ended(ctx, problem("Command can't run beside the task", "%s: %s", r.Addr, Sentence(err)))
+		ds = Ended(ctx, Problem("Command can't run beside the task", "%s: %s", r.Addr, Sentence(err)))
 	}
 	return status, ds
 }
@@ -234,5 +234,5 @@ func (s *Session) Logs(ctx context.Context, block, name string, o app.LogOptions
 	if ctx.Err() != nil {
 		return nil // a person has read enough
 	}
-	return problem("Logs can't be read", "%s: %s", r.Addr, Sentence(err))
+	return Problem("Logs can't be read", "%s: %s", r.Addr, Sentence(err))
 }

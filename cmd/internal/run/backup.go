@@ -60,7 +60,7 @@ func (s *Session) Backup(ctx context.Context, to *backupfile.Writer, lockTimeout
 	}
 	ledgers, unread := s.ledgers(ctx, &m)
 	if ds = append(ds, unread...); len(m.Entries) == 0 {
-		ds = append(ds, problem("Nothing to back up", "The configuration declares no data that a backup "+
+		ds = append(ds, Problem("Nothing to back up", "The configuration declares no data that a backup "+
 			"covers, and no host that answered has a ledger.")...)
 	}
 	if ds.HasErrors() || ctx.Err() != nil {
@@ -114,7 +114,7 @@ func (s *Session) copyNext(ctx context.Context, from *candidates, locked map[str
 	if ctx.Err() != nil {
 		return backupfile.Entry{}, Problems(ctx.Err(), "Backup failed")
 	}
-	return backupfile.Entry{}, append(ds, problem("No member to copy", "No member of %s has a good copy, so no backup "+
+	return backupfile.Entry{}, append(ds, Problem("No member to copy", "No member of %s has a good copy, so no backup "+
 		"was written. %s", store.Name, store.Repair)...)
 }
 
@@ -140,12 +140,12 @@ func (s *Session) lockSources(ctx context.Context, all map[string]backup.Members
 		left, err := all[name].Sources(facts)
 		sources[name] = &candidates{all[name], left}
 		if err != nil {
-			ds = append(ds, problem("No member to copy", "%s\n\nNo backup was written. Run clusterform status "+
+			ds = append(ds, Problem("No member to copy", "%s\n\nNo backup was written. Run clusterform status "+
 				"to find the cause.", diag.Capitalize(err.Error()))...)
 		}
 	}
 	if ds != nil {
-		ds = append(ds, hostProblems(errs)...)
+		ds = append(ds, HostProblems(errs)...)
 	}
 	return sources, locked, ds
 }
@@ -206,7 +206,7 @@ func (s *Session) ledgers(ctx context.Context, m *backupfile.Manifest) (texts ma
 		}
 	}
 	m.Unread = slices.Sorted(maps.Keys(errs))
-	for _, d := range hostProblems(errs) {
+	for _, d := range HostProblems(errs) {
 		d.Severity, d.Detail = diag.Warning, d.Detail+" The backup lacks the ledger of "+d.Host+"."
 		ds = append(ds, d)
 	}

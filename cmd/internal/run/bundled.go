@@ -66,7 +66,7 @@ func (s *Session) lacking(ctx context.Context, p *planner.Plan) (ds diag.List) {
 		return nil
 	}
 	if b.of == nil {
-		return problem("Bundle for other configurations", "%s was made for %s, not for %s. Extend it on a machine with internet access: clusterform bundle -out=%s",
+		return Problem("Bundle for other configurations", "%s was made for %s, not for %s. Extend it on a machine with internet access: clusterform bundle -out=%s",
 			b.file.Name, strings.Join(b.file.Configurations(), ", "), s.config.Name, b.file.Name)
 	}
 	ops := map[string][]plan.Operation{}
@@ -86,7 +86,7 @@ func (s *Session) lacking(ctx context.Context, p *planner.Plan) (ds diag.List) {
 	}
 	more, errs := s.read(ctx, asked)
 	if len(errs) > 0 {
-		return hostProblems(errs)
+		return HostProblems(errs)
 	}
 	about := map[string][]string{} // hosts by what they lack
 	for host, list := range ops {

@@ -30,7 +30,7 @@ func (s *Session) Limited(limit []string) ([]string, diag.List) {
 	selects := depend.LimitOf(plan.Options{Limit: limit})
 	hosts := slices.DeleteFunc(s.Config().Members(), func(host string) bool { return !selects.Has(host, plan.Claim{}) })
 	if len(hosts) == 0 {
-		return nil, problem("No hosts", "No host of this configuration is selected. Check -limit and the host blocks.")
+		return nil, Problem("No hosts", "No host of this configuration is selected. Check -limit and the host blocks.")
 	}
 	return hosts, nil
 }
@@ -38,7 +38,7 @@ func (s *Session) Limited(limit []string) ([]string, diag.List) {
 func (o *opened) executor() (executor, diag.List) {
 	on, ok := o.lanes.Hosts.(executor)
 	if !ok {
-		return nil, problem("No commands on hosts", "The hosts of this run can't run commands for a terminal.")
+		return nil, Problem("No commands on hosts", "The hosts of this run can't run commands for a terminal.")
 	}
 	return on, nil
 }
@@ -104,10 +104,10 @@ func (s *Session) RunOnHosts(ctx context.Context, hosts, command []string, paral
 		// Unlike an apply, a second run wouldn't continue this one.
 		ds[0].Detail = "The command didn't finish on " + diag.Listed(slices.Sorted(maps.Keys(errs)), 20) + "."
 	} else {
-		ds = hostProblems(errs)
+		ds = HostProblems(errs)
 	}
 	if failed != nil {
-		ds = append(ds, problem("Command failed", "The command failed on %d of %d hosts: %s.",
+		ds = append(ds, Problem("Command failed", "The command failed on %d of %d hosts: %s.",
 			len(failed), len(hosts), diag.Listed(failed, 20))...)
 	}
 	return ds

@@ -45,5 +45,5 @@ func (s *Session) History(ctx context.Context, hosts []string) ([]*view.PastRun,
 	}
 	return slices.SortedFunc(maps.Values(runs), func(a, b *view.PastRun) int {
 		return cmp.Or(b.Begun.Compare(a.Begun), strings.Compare(a.Run, b.Run))
-	}), Ended(ctx, hostProblems(errs))
+	}), Ended(ctx, HostProblems(errs))
 }

@@ -265,7 +265,7 @@ func (s *Session) build(ctx context.Context, po plan.Options, all bool, how How)
 		}
 		for _, addr := range first {
 			if slices.Contains(built, addr) {
-				ds := problem("Image digest is unknown", "clusterform built %s, but can't find the result, which has the digest. Resources that use the digest weren't changed.", addr)
+				ds := Problem("Image digest is unknown", "clusterform built %s, but can't find the result, which has the digest. Resources that use the digest weren't changed.", addr)
 				s.view.Diagnostics(ds)
 				return nil, ds
 			}

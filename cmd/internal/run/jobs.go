@@ -31,7 +31,7 @@ func (s *Session) Jobs(ctx context.Context) (out []view.Job, ds diag.List) {
 				Differs: st.Exists && s.config.Differs(st.Deltas), Active: st.Running, History: st.History})
 		}
 	}
-	return out, Ended(ctx, hostProblems(errs))
+	return out, Ended(ctx, HostProblems(errs))
 }
 
 // runs finds a job and reads its runs.
@@ -52,7 +52,7 @@ func (s *Session) runsOf(ctx context.Context, r *plan.Resource) ([]app.Run, diag
 	}
 	runs, err := j.Runs((&app.Replay{Facts: facts}).Ask)
 	if err != nil {
-		return nil, problem("Runs can't be read", "%s", Sentence(err))
+		return nil, Problem("Runs can't be read", "%s", Sentence(err))
 	}
 	return runs, nil
 }
@@ -86,13 +86,13 @@ func (s *Session) RunJob(ctx context.Context, name string, end time.Duration) ([
 	begun := app.Begun(runs, known)
 	switch {
 	case err != nil && begun == nil:
-		return nil, Ended(ctx, problem("Job doesn't run", "%s: %s", r.Addr, Sentence(err)))
+		return nil, Ended(ctx, Problem("Job doesn't run", "%s: %s", r.Addr, Sentence(err)))
 	case ds != nil || begun == nil:
 		return nil, ds
 	case err != nil && begun.Active():
-		ds = Ended(ctx, problem("Run hasn't ended", "Run %s of %s is still running after %s. To stop it: clusterform job stop.", begun.ID, r.Addr, end))
+		ds = Ended(ctx, Problem("Run hasn't ended", "Run %s of %s is still running after %s. To stop it: clusterform job stop.", begun.ID, r.Addr, end))
 	case begun.State == "FAILED":
-		ds = problem("Run failed", "%s", strings.TrimSpace(fmt.Sprintf("Run %s of %s failed.\n%s",
+		ds = Problem("Run failed", "%s", strings.TrimSpace(fmt.Sprintf("Run %s of %s failed.\n%s",
 			begun.ID, r.Addr, app.LastLines(j, s.asking(ctx, r), begun.ID))))
 	}
 	return view.JobRuns([]app.Run{*begun}), ds
@@ -105,7 +105,7 @@ func (s *Session) StopJob(ctx context.Context, name, one string, o plan.Options,
 	r, runs, ds := s.runs(ctx, name)
 	if one != "" {
 		if runs = slices.DeleteFunc(runs, func(x app.Run) bool { return x.ID != one }); ds == nil && len(runs) == 0 {
-			ds = problem("Unknown run", "%s has no run %s. See clusterform job history.", r.Addr, one)
+			ds = Problem("Unknown run", "%s has no run %s. See clusterform job history.", r.Addr, one)
 		}
 	}
 	if ds != nil {

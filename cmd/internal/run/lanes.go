@@ -3,10 +3,12 @@ package run
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/hcl/eval"
@@ -63,6 +65,29 @@ func carryOut(ctx context.Context, l runner, on func(plan.Progress), ops ...plan
 
 func ignore(plan.Progress) {}
 
+// Perform carries out an operation on each of these hosts at once, without a plan and without their locks.
+func (s *Session) Perform(ctx context.Context, ops map[string]plan.Operation) map[string]error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, errs := atOnce(slices.Collect(maps.Keys(ops)), func(host string) (any, error) {
+		return nil, s.perform(ctx, host, ops[host])
+	})
+	return errs
+}
+
+func (s *Session) perform(ctx context.Context, host string, op plan.Operation) error {
+	l, err := s.lanes.Open(ctx, host)
+	if err != nil {
+		return err
+	}
+	output, err := carryOut(ctx, l, ignore, op)
+	output = strings.TrimSpace(output)
+	if err != nil && output != "" {
+		return fmt.Errorf("the command ended with an error:\n    %s", strings.ReplaceAll(output, "\n", "\n    "))
+	}
+	return err
+}
+
 // withBuilders adds the builders and clusters of a configuration to its hosts.
 func (o *Options) withBuilders(res *eval.Result, hosts Hosts, events plan.Sink) lanes {
 	dir, err := filepath.Abs(o.Dir) // as every run names it
@@ -79,7 +104,7 @@ func (o *Options) withBuilders(res *eval.Result, hosts Hosts, events plan.Sink) 
 		b.Dial = connected.Dial
 		connected.DelegateTo(clusters.Aside)
 	}
-	if o.testing {
+	if o.Testing {
 		clusters.Forbid("clusterform test never connects to an existing cluster. Leave the block out of the test, " +
 			"for example with count")
 	}

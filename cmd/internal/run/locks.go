@@ -16,7 +16,7 @@ func (s *Session) Unknown(hosts []string) diag.List {
 	var ds diag.List
 	for _, n := range hosts {
 		if !slices.Contains(known, n) {
-			ds = append(ds, problem("Unknown host", "The configuration declares no host %q.%s", n, meant(n, known))...)
+			ds = append(ds, Problem("Unknown host", "The configuration declares no host %q.%s", n, meant(n, known))...)
 		}
 	}
 	return ds

@@ -34,7 +34,7 @@ func (s *Session) LogLevels(ctx context.Context, hosts []string, service string,
 		}
 	}
 	if len(asked) == 0 {
-		return nil, problem("No such daemons", "No mesos block has masters or agents on these hosts.")
+		return nil, Problem("No such daemons", "No mesos block has masters or agents on these hosts.")
 	}
 	facts, errs := s.Read(ctx, asked)
 	var list []view.LogLevel

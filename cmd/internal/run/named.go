@@ -77,7 +77,7 @@ func (o *opened) named(ctx context.Context, block, name string) (*plan.Resource,
 			return o.reached(ctx, r)[0], nil
 		}
 	}
-	return nil, problem("Unknown "+block, "The configuration declares no %s %q.%s", block, name, meant(name, known))
+	return nil, Problem("Unknown "+block, "The configuration declares no %s %q.%s", block, name, meant(name, known))
 }
 
 // meant suggests a name in the form in which commands take it, without quotes.

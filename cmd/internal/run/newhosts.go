@@ -32,12 +32,13 @@ func (newHosts) BreakLock(context.Context, string) (plan.LockState, error) {
 
 type newHost struct{}
 
-var errNoHost = errors.New("this test only plans, so there is no host")
+// ErrNoHost is the error of operations on NewHosts.
+var ErrNoHost = errors.New("this test only plans, so there is no host")
 
 func (newHost) Read(_ context.Context, qs []plan.Query) (plan.Reading, error) {
 	facts := plan.Facts{}
 	for _, q := range qs {
-		facts[q.Key()] = onNewHost(q)
+		facts[q.Key()] = OnNewHost(q)
 	}
 	return plan.Reading{Facts: facts}, nil
 }
@@ -52,8 +53,8 @@ const installed = " / /boot /etc /etc/apt /etc/apt/apt.conf.d /etc/apt/keyrings 
 // accounts are users and groups that Debian has from the start.
 const accounts = " root daemon bin sys sync games man lp mail news uucp proxy www-data backup list irc _apt nobody nogroup adm tty disk sudo shadow utmp video staff users "
 
-// onNewHost answers a query: nearly everything is absent.
-func onNewHost(q plan.Query) any {
+// OnNewHost answers a query as a freshly installed host would: nearly everything is absent.
+func OnNewHost(q plan.Query) any {
 	switch q := q.(type) {
 	case steps.File:
 		if strings.Contains(installed, " "+q.Path+" ") {
@@ -96,7 +97,7 @@ func onNewHost(q plan.Query) any {
 }
 
 func (newHost) Run(context.Context, plan.Batch, func(plan.Progress)) ([]plan.Outcome, error) {
-	return nil, errNoHost
+	return nil, ErrNoHost
 }
 
 func (newHost) States(ops []plan.Operation, facts plan.Facts) []plan.ReplacedObject {

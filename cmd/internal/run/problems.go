@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -11,8 +12,8 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
-// problem makes a list of one error that has no place in a source.
-func problem(summary, format string, args ...any) diag.List {
+// Problem makes a list of one error that has no place in a source.
+func Problem(summary, format string, args ...any) diag.List {
 	return diag.Errorf(diag.Range{}, summary, format, args...)
 }
 
@@ -28,7 +29,7 @@ func Problems(err error, summary string) diag.List {
 	if list, ok := errors.AsType[diag.List](err); ok {
 		return list
 	}
-	return problem(summary, "%s", Sentence(err))
+	return Problem(summary, "%s", Sentence(err))
 }
 
 // HostProblem is an error about one host.
@@ -46,8 +47,8 @@ func HostProblem(host string, err error) diag.Diagnostic {
 	return diag.Diagnostic{Summary: "Host failed", Host: host, Detail: Sentence(err)}
 }
 
-// hostProblems are the errors of several hosts, in the order of their names.
-func hostProblems(errs map[string]error) (ds diag.List) {
+// HostProblems are the errors of several hosts, in the order of their names.
+func HostProblems(errs map[string]error) (ds diag.List) {
 	for _, host := range slices.Sorted(maps.Keys(errs)) {
 		ds = append(ds, HostProblem(host, errs[host]))
 	}
@@ -61,4 +62,18 @@ func Sentence(err error) string {
 		return ""
 	}
 	return strings.ToUpper(text[:1]) + text[1:] + "."
+}
+
+// Reason is what the operating system said, without the path that the message
+// names anyway.
+func Reason(err error) string {
+	if pe, ok := errors.AsType[*fs.PathError](err); ok {
+		return pe.Err.Error()
+	}
+	return err.Error()
+}
+
+// FileProblem is an error about a file of the user.
+func FileProblem(file, summary string, err error) diag.List {
+	return Problem(summary, "%s: %s.", file, Reason(err))
 }

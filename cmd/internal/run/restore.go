@@ -28,7 +28,7 @@ func (s *Session) Restore(ctx context.Context, f *backupfile.File, o plan.Option
 	if !ds.HasErrors() {
 		_, o.Targets = r.Desired(s.config.Desired)
 		if images := s.awaited(o, false); len(images) > 0 {
-			ds = append(ds, problem("Images aren't built", "The daemons need %s. Run clusterform image build first.",
+			ds = append(ds, Problem("Images aren't built", "The daemons need %s. Run clusterform image build first.",
 				strings.Join(images, ", "))...)
 		}
 	}
@@ -87,7 +87,7 @@ func (s *Session) awaitApps(ctx context.Context, r backup.Restore) diag.List {
 			s.view.Say("Waiting for the apps: " + diag.Listed(pending, 5) + ".")
 		}
 		if time.Now().After(limit) || !fleet.Sleep(ctx, 2*time.Second, nil) {
-			return Ended(ctx, problem("Apps don't serve yet", "The data is restored, but:\n    %s\n\nDon't restore "+
+			return Ended(ctx, Problem("Apps don't serve yet", "The data is restored, but:\n    %s\n\nDon't restore "+
 				"again. Find the cause with clusterform status.", strings.Join(told, "\n    ")))
 		}
 	}

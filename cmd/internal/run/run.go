@@ -3,7 +3,8 @@
 //
 // It knows neither flags nor exit codes, and prints nothing: what happens is told to a
 // view, what was found is returned. Rules about hosts and resources belong into plan or a
-// provider. Only cli imports it. Start reading at Open, then apply.go.
+// provider. Features with a package of their own, such as configtest and collect, take a Session.
+// Start reading at Open, then apply.go.
 package run
 
 import (
@@ -34,10 +35,11 @@ type Options struct {
 	// Anyway opens a configuration with errors too, for looking at the hosts in it.
 	Anyway bool
 	// Bundle has what hosts would download; nil lets them download it.
-	Bundle  *bundle.File
+	Bundle *bundle.File
+	// Testing says that the hosts are throw-away ones, so nothing real may change.
+	Testing bool
 	bases   map[string]string // digests of base images that the images of Bundle were made from
 	pinned  map[string]string // digests of the images that blocks pin
-	testing bool              // the hosts are throw-away ones, so nothing real may change
 }
 
 // Session is a configuration with the way to its hosts and builders. Its methods may be
@@ -126,6 +128,11 @@ func (s *Session) reconnect() {
 
 // Config is the configuration as it was evaluated last.
 func (s *Session) Config() *eval.Result { return s.current().config }
+
+// SourcesOf are the files of a configuration, as messages quote them.
+func SourcesOf(res *eval.Result) view.Sources {
+	return func(file string) []byte { return res.Sources[file] }
+}
 
 // View is where the session tells what happens.
 func (s *Session) View() view.Run { return s.current().view }

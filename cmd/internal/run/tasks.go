@@ -37,7 +37,7 @@ func (s *Session) Verify(ctx context.Context, t Tasks) (list []view.Verified, ds
 	defer s.mu.Unlock()
 	through, ok := s.lanes.Hosts.(connector)
 	if !ok {
-		return nil, problem("No connections through hosts", "The hosts of this run forward no connections, and a scheduler needs one.")
+		return nil, Problem("No connections through hosts", "The hosts of this run forward no connections, and a scheduler needs one.")
 	}
 	found := false
 	for _, c := range mesos.Clusters(s.config.Desired) {
@@ -48,7 +48,7 @@ func (s *Session) Verify(ctx context.Context, t Tasks) (list []view.Verified, ds
 		}
 	}
 	if !found {
-		return nil, problem("No such agents", "No mesos block has agents on these hosts.")
+		return nil, Problem("No such agents", "No mesos block has agents on these hosts.")
 	}
 	return list, Ended(ctx, ds)
 }
@@ -57,7 +57,7 @@ func (o *opened) verify(ctx context.Context, k *mesos.Canary, t Tasks,
 	through connector) (list []view.Verified, ds diag.List) {
 	agents, missing, err := o.agentsOf(ctx, k)
 	if err != nil {
-		return nil, problem("Agents are not known", "%s", Sentence(err))
+		return nil, Problem("Agents are not known", "%s", Sentence(err))
 	}
 	for _, h := range slices.Sorted(maps.Keys(missing)) {
 		if t.on(h) {
@@ -87,7 +87,7 @@ func (o *opened) verify(ctx context.Context, k *mesos.Canary, t Tasks,
 		return through.Dial(ctx, k.Host(address), network, address)
 	}, k.Masters.TLS)
 	if err != nil {
-		return nil, append(ds, problem("Masters cannot be asked", "%s", Sentence(err))...)
+		return nil, append(ds, Problem("Masters cannot be asked", "%s", Sentence(err))...)
 	}
 	defer transport.CloseIdleConnections()
 	spec.HTTP = transport

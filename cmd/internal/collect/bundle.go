@@ -1,4 +1,4 @@
-package run
+package collect
 
 import (
 	"cmp"
@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clusterform/clusterform/cmd/internal/collect"
+	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/fetch"
 	"github.com/clusterform/clusterform/plan"
@@ -20,8 +20,8 @@ import (
 	"github.com/clusterform/clusterform/steps/bundle"
 )
 
-// Bundling says what Bundle makes.
-type Bundling struct {
+// Request says what Bundle makes.
+type Request struct {
 	File string
 	// Systems say what hosts run that aren't asked: [HOSTS=]DISTRIBUTION:RELEASE[/ARCHITECTURE].
 	Systems []string
@@ -30,15 +30,17 @@ type Bundling struct {
 	Plan    plan.Options // which part of the configuration
 }
 
+// session is the configuration that a bundle is made for, with its hosts and builders.
+type session struct{ *run.Session }
+
 var serverName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?$`)
 
 // Bundle collects what the configuration needs into a file. It returns what the file has for it.
-func (s *Session) Bundle(ctx context.Context, o Bundling) ([]view.BundleItem, diag.List) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func Bundle(ctx context.Context, opened *run.Session, o Request) ([]view.BundleItem, diag.List) {
+	s := &session{opened}
 	for _, name := range o.Near {
 		if !serverName.MatchString(name) {
-			return nil, problem("Invalid server name", "-near=%s: write the name or address of a server as it is in URLs, without scheme, port and path, such as mirror.example.com.", name)
+			return nil, run.Problem("Invalid server name", "-near=%s: write the name or address of a server as it is in URLs, without scheme, port and path, such as mirror.example.com.", name)
 		}
 	}
 	hosts, ds := s.systems(ctx, o)
@@ -47,45 +49,45 @@ func (s *Session) Bundle(ctx context.Context, o Bundling) ([]view.BundleItem, di
 	}
 	m, err := bundle.Make(o.File)
 	if err != nil {
-		return nil, problem("Bundle can't be written", "%s Otherwise, set -out to another file.", Sentence(err))
+		return nil, run.Problem("Bundle can't be written", "%s Otherwise, set -out to another file.", run.Sentence(err))
 	}
 	defer m.Close()
 	defer s.downloading(m)()
 	o.Plan.Allow, o.Plan.AllowUnreachable = plan.Dangers(), true
-	items, ds := collect.Content(ctx, collect.Options{Desired: s.config.Desired, Hosts: hosts, Plan: o.Plan, Maker: m,
-		Near: o.Near, Fresh: onNewHost, Say: s.view.Say, Apt: s.withApt})
-	if ds = Ended(ctx, ds); ds.HasErrors() {
+	items, ds := Content(ctx, Options{Desired: s.Config().Desired, Hosts: hosts, Plan: o.Plan, Maker: m,
+		Near: o.Near, Fresh: run.OnNewHost, Say: s.View().Say, Apt: s.withApt})
+	if ds = run.Ended(ctx, ds); ds.HasErrors() {
 		return nil, ds
 	}
 	pictures, more := s.bundleImages(ctx, m, o.Plan)
-	if more = Ended(ctx, more); more.HasErrors() {
+	if more = run.Ended(ctx, more); more.HasErrors() {
 		return nil, append(ds, more...)
 	}
 	used, err := modules(ctx, m, o.Modules)
 	self, errSelf := program(m)
 	if err = cmp.Or(err, errSelf); err != nil {
-		return nil, append(ds, Problems(err, "Bundle can't be written")...)
+		return nil, append(ds, run.Problems(err, "Bundle can't be written")...)
 	}
 	items = slices.Concat(items, used, self)
-	saved, err := m.Save(ctx, s.config.Name, bundle.Content{Items: items, Images: pictures, Near: o.Near})
+	saved, err := m.Save(ctx, s.Config().Name, bundle.Content{Items: items, Images: pictures, Near: o.Near})
 	if err != nil {
-		return nil, append(ds, Ended(ctx, Problems(err, "Bundle can't be written"))...)
+		return nil, append(ds, run.Ended(ctx, run.Problems(err, "Bundle can't be written"))...)
 	}
-	s.view.Say(fmt.Sprintf("Wrote %s, %s, SHA-256 %s; downloaded %s. To use it: clusterform apply -bundle=%s", o.File, view.Bytes(saved.Size), saved.Digest, view.Bytes(m.Got()), path.Base(o.File)))
+	s.View().Say(fmt.Sprintf("Wrote %s, %s, SHA-256 %s; downloaded %s. To use it: clusterform apply -bundle=%s", o.File, view.Bytes(saved.Size), saved.Digest, view.Bytes(m.Got()), path.Base(o.File)))
 	b, err := bundle.Open(o.File)
 	if err != nil {
-		return nil, append(ds, Problems(err, "Bundle can't be read")...)
+		return nil, append(ds, run.Problems(err, "Bundle can't be read")...)
 	}
 	defer b.Close()
-	return view.BundleItems(b.Of(s.config.Name).All()), ds
+	return view.BundleItems(b.Of(s.Config().Name).All()), ds
 }
 
 // downloading says every ten seconds how much was downloaded, until end is called.
-func (s *Session) downloading(m *bundle.Maker) (end func()) {
+func (s *session) downloading(m *bundle.Maker) (end func()) {
 	var last int64
 	return view.Every(10*time.Second, func() {
 		if n := m.Got(); n != last {
-			s.view.Say("Downloaded " + view.Bytes(n) + " so far")
+			s.View().Say("Downloaded " + view.Bytes(n) + " so far")
 			last = n
 		}
 	})

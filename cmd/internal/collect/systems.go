@@ -1,4 +1,4 @@
-package run
+package collect
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clusterform/clusterform/cmd/internal/collect"
+	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -27,7 +27,7 @@ var (
 )
 
 // withApt runs a script on this machine if it has apt, and otherwise on the first of these hosts.
-func (s *Session) withApt(ctx context.Context, hosts []string, script string) (string, error) {
+func (s *session) withApt(ctx context.Context, hosts []string, script string) (string, error) {
 	if _, err := exec.LookPath("apt-get"); err == nil && runtime.GOOS == "linux" {
 		cmd := exec.CommandContext(ctx, "sh")
 		cmd.Stdin = strings.NewReader(script)
@@ -35,7 +35,7 @@ func (s *Session) withApt(ctx context.Context, hosts []string, script string) (s
 		return string(out), ctx.Err()
 	}
 	q := steps.Output{Script: script, Timeout: 10 * time.Minute}
-	facts, errs := s.read(ctx, map[string][]plan.Query{hosts[0]: {q}})
+	facts, errs := s.Read(ctx, map[string][]plan.Query{hosts[0]: {q}})
 	if len(errs) > 0 {
 		return "", fmt.Errorf("this machine doesn't have apt, and the host %s is unreachable. "+
 			"Run bundle on Debian or Ubuntu, for example in a container", hosts[0])
@@ -45,9 +45,9 @@ func (s *Session) withApt(ctx context.Context, hosts []string, script string) (s
 }
 
 // systems says what the hosts run: as given, or as they answer.
-func (s *Session) systems(ctx context.Context, o Bundling) (map[string]collect.Host, diag.List) {
-	out := map[string]collect.Host{}
-	names := s.config.Members()
+func (s *session) systems(ctx context.Context, o Request) (map[string]Host, diag.List) {
+	out := map[string]Host{}
+	names := s.Config().Members()
 	for _, text := range o.Systems {
 		h, which, ds := systemOf(text)
 		if ds != nil {
@@ -60,24 +60,24 @@ func (s *Session) systems(ctx context.Context, o Bundling) (map[string]collect.H
 			}
 		}
 		if !found {
-			return nil, problem("Unknown host", "-os=%s: no host has such a name. The configuration has: %s.", text, strings.Join(names, ", "))
+			return nil, run.Problem("Unknown host", "-os=%s: no host has such a name. The configuration has: %s.", text, strings.Join(names, ", "))
 		}
 	}
 	asked := map[string][]plan.Query{}
-	for _, r := range depend.Selected(o.Plan, s.config.Desired) {
-		if _, known := out[r.Lane]; !known && s.config.Hosts[r.Lane] != nil {
+	for _, r := range depend.Selected(o.Plan, s.Config().Desired) {
+		if _, known := out[r.Lane]; !known && s.Config().Hosts[r.Lane] != nil {
 			asked[r.Lane] = []plan.Query{steps.System{}, steps.Sources(), aptStatus, aptPreferences}
 		}
 	}
-	facts, errs := s.read(ctx, asked)
-	if ds := Ended(ctx, nil); ds != nil {
+	facts, errs := s.Read(ctx, asked)
+	if ds := run.Ended(ctx, nil); ds != nil {
 		return nil, ds
 	}
 	for name, f := range facts {
 		sys, _ := steps.System{}.In(f)
 		status, _ := aptStatus.In(f)
 		pins, _ := aptPreferences.In(f)
-		h := collect.Host{System: sys, Entries: linux.AptEntriesOn(f),
+		h := Host{System: sys, Entries: linux.AptEntriesOn(f),
 			State: apt.State{Status: string(status.Stdout), Preferences: string(pins.Stdout)}}
 		if row, ok := distro.Of(sys); ok {
 			h.Entries = withoutMirrors(h.Entries, linux.AptEntriesOf("/etc/apt/sources.list", row.Sources(sys.Arch)))
@@ -87,7 +87,7 @@ func (s *Session) systems(ctx context.Context, o Bundling) (map[string]collect.H
 	if len(errs) == 0 {
 		return out, nil
 	}
-	ds := hostProblems(errs)
+	ds := run.HostProblems(errs)
 	for i := range ds {
 		ds[i].Detail += fmt.Sprintf(" To make the bundle without asking the host, say what it runs, for example -os=%s=debian:12/amd64.", ds[i].Host)
 	}
@@ -109,7 +109,7 @@ func withoutMirrors(entries, distribution []linux.AptEntry) []linux.AptEntry {
 	return entries
 }
 
-// Systems are the values of Bundling.Systems for all hosts whose packages can be in a bundle.
+// Systems are the values of Request.Systems for all hosts whose packages can be in a bundle.
 func Systems() []string {
 	var out []string
 	for _, r := range distro.Rows() {
@@ -120,8 +120,8 @@ func Systems() []string {
 	return out
 }
 
-// systemOf reads a value of Bundling.Systems. which are patterns of host names.
-func systemOf(text string) (h collect.Host, which []string, ds diag.List) {
+// systemOf reads a value of Request.Systems. which are patterns of host names.
+func systemOf(text string) (h Host, which []string, ds diag.List) {
 	names, system, ok := strings.Cut(text, "=")
 	if !ok {
 		names, system = "*", text
@@ -131,13 +131,13 @@ func systemOf(text string) (h collect.Host, which []string, ds diag.List) {
 		arch = "amd64"
 	}
 	id, release, _ := strings.Cut(strings.ToLower(system), ":")
-	sys := onNewHost(steps.System{}).(steps.SystemFact)
+	sys := run.OnNewHost(steps.System{}).(steps.SystemFact)
 	sys.ID, sys.VersionID, sys.Arch = id, release, arch
 	row, ok := distro.Of(sys)
 	if !ok || row.BuildOnly {
-		return h, nil, problem("Unknown system", "-os=%s: write [HOSTS=]DISTRIBUTION:RELEASE[/ARCHITECTURE], such as debian:12 or a1,a2=ubuntu:22.04/arm64. Bundles can have packages for %s.",
+		return h, nil, run.Problem("Unknown system", "-os=%s: write [HOSTS=]DISTRIBUTION:RELEASE[/ARCHITECTURE], such as debian:12 or a1,a2=ubuntu:22.04/arm64. Bundles can have packages for %s.",
 			text, strings.Join(Systems(), ", "))
 	}
 	sys.Init, sys.Packages, sys.Codename = row.Init, row.Packages, row.Codename
-	return collect.Host{System: sys, Entries: linux.AptEntriesOf("/etc/apt/sources.list", row.Sources(arch))}, strings.Split(names, ","), nil
+	return Host{System: sys, Entries: linux.AptEntriesOf("/etc/apt/sources.list", row.Sources(arch))}, strings.Split(names, ","), nil
 }

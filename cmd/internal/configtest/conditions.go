@@ -1,4 +1,4 @@
-package run
+package configtest
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 
+	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
@@ -139,7 +140,7 @@ func unknownPlan() cty.Value {
 
 // examination are the conditions of a run that are looked at until they hold.
 type examination struct {
-	*Session
+	*session
 	r          *config.TestRun
 	plans      *recorder
 	values     map[string]cty.Value
@@ -150,8 +151,8 @@ type examination struct {
 
 // examine evaluates the conditions of a run until they hold or the time is up: hosts and servers
 // may take a while to get there. asked are the hosts that the conditions are about.
-func (s *Session) examine(ctx context.Context, r *config.TestRun, rec *recorder) (ds diag.List, asked []string) {
-	x := &examination{Session: s, r: r, plans: rec, values: map[string]cty.Value{"plan": planValue(rec.plans), "output": cty.EmptyObjectVal}}
+func (s *session) examine(ctx context.Context, r *config.TestRun, rec *recorder) (ds diag.List, asked []string) {
+	x := &examination{session: s, r: r, plans: rec, values: map[string]cty.Value{"plan": planValue(rec.plans), "output": cty.EmptyObjectVal}}
 	for _, a := range r.Asserts {
 		for _, t := range slices.Concat(a.Condition.Expr.Variables(), a.Message.Expr.Variables()) {
 			x.outputs = x.outputs || t.RootName() == "output"
@@ -159,7 +160,7 @@ func (s *Session) examine(ctx context.Context, r *config.TestRun, rec *recorder)
 	}
 	l := look(x.values, &x.answers)
 	for _, a := range r.Asserts {
-		c, cds := s.config.Condition(a, l)
+		c, cds := s.Config().Condition(a, l)
 		if c == nil {
 			return within(r, cds), nil
 		}
@@ -169,7 +170,7 @@ func (s *Session) examine(ctx context.Context, r *config.TestRun, rec *recorder)
 	for {
 		ds = x.once(ctx)
 		changing := len(x.answers.known) > 0 || x.outputs
-		if s.imagined() || !changing || !ds.HasErrors() || time.Now().After(deadline) || ctx.Err() != nil {
+		if s.imagined || !changing || !ds.HasErrors() || time.Now().After(deadline) || ctx.Err() != nil {
 			for q := range x.answers.known {
 				asked = append(asked, s.hostAsked(q))
 			}
@@ -183,9 +184,9 @@ func (s *Session) examine(ctx context.Context, r *config.TestRun, rec *recorder)
 }
 
 // hostAsked is the host that a question is about, "" if it isn't declared.
-func (s *Session) hostAsked(q factKey) string {
+func (s *session) hostAsked(q factKey) string {
 	if u, err := url.Parse(q.key); q.host == "" && err == nil {
-		for name, h := range s.config.Hosts {
+		for name, h := range s.Config().Hosts {
 			if h.Address == u.Hostname() {
 				return name
 			}
@@ -246,8 +247,8 @@ func (x *examination) read(ctx context.Context) diag.List {
 			continue
 		}
 		wg.Go(func() {
-			v := answered(0, nil, errNoHost)
-			if !x.imagined() {
+			v := answered(0, nil, run.ErrNoHost)
+			if !x.imagined {
 				v = get(ctx, q.key)
 			}
 			mu.Lock()
@@ -263,7 +264,7 @@ func (x *examination) read(ctx context.Context) diag.List {
 			x.answers.known[q] = cty.ObjectVal(f.tell(facts[q.host], f.query(q.key)))
 		}
 	}
-	return hostProblems(errs)
+	return run.HostProblems(errs)
 }
 
 // explain says why a condition doesn't hold: its message, the values in it, and the plan
@@ -328,18 +329,12 @@ grep -vE ' (sshd|sudo|su|systemd-logind)(-session)?\[|systemd-(logind|update-utm
 tail -n 10`, since.Unix())}
 }
 
-// imagined reports whether there are no hosts.
-func (s *Session) imagined() bool {
-	_, is := s.lanes.Hosts.(newHosts)
-	return is
-}
-
 // journals are the last lines that hosts logged since a time.
-func (s *Session) journals(ctx context.Context, hosts []string, since time.Time) (out []view.Journal) {
+func (s *session) journals(ctx context.Context, hosts []string, since time.Time) (out []view.Journal) {
 	const most = 3 // hosts
 	slices.Sort(hosts)
-	hosts = slices.DeleteFunc(slices.Compact(hosts), func(h string) bool { return s.config.Hosts[h] == nil })
-	if s.imagined() || ctx.Err() != nil {
+	hosts = slices.DeleteFunc(slices.Compact(hosts), func(h string) bool { return s.Config().Hosts[h] == nil })
+	if s.imagined || ctx.Err() != nil {
 		return nil
 	}
 	asked, q := map[string][]plan.Query{}, journal(since)

@@ -1,4 +1,8 @@
-package run
+// Package configtest runs the test files of a configuration (*.cftest.hcl) on throw-away hosts.
+//
+// It knows neither flags nor the lab: the caller makes the hosts. Start reading at Tests.Run;
+// commands.go has what a run block does, conditions.go what it asserts.
+package configtest
 
 import (
 	"cmp"
@@ -10,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
@@ -23,7 +28,7 @@ import (
 // configuration's hosts and are removed in the end. A file whose runs only plan needs none.
 type Tests struct {
 	// Options are for a session. Their View is asked for each run.
-	Options Options
+	Options run.Options
 	// Make makes hosts for a file.
 	Make func(ctx context.Context, hosts []Machine) (*Machines, error)
 	View view.Tests
@@ -101,15 +106,15 @@ func (t *Tests) file(ctx context.Context, f *config.Test) bool {
 		return false
 	}
 	o := t.Options
-	o.Placement, o.Hosts = nowhere(), NewHosts
-	if slices.ContainsFunc(f.Runs, func(r *config.TestRun) bool { return r.Command != "plan" }) {
+	o.Placement, o.Hosts = nowhere(), run.NewHosts
+	if needsHosts(f) {
 		began := time.Now()
 		m, err := t.Make(ctx, machines)
 		if m != nil {
 			defer t.remove(ctx, f, m)
 		}
 		if err != nil {
-			t.View.Result(view.TestResult{File: f.File, Status: view.TestError, Elapsed: time.Since(began), Diagnostics: Ended(ctx, Problems(err, "Hosts can't be created"))})
+			t.View.Result(view.TestResult{File: f.File, Status: view.TestError, Elapsed: time.Since(began), Diagnostics: run.Ended(ctx, run.Problems(err, "Hosts can't be created"))})
 			t.skip(f, 0, "there are no hosts")
 			return false
 		}
@@ -118,7 +123,7 @@ func (t *Tests) file(ctx context.Context, f *config.Test) bool {
 	}
 	since := time.Now()
 	for i := range f.Runs {
-		r := t.run(ctx, f, i, o, since)
+		r := t.runBlock(ctx, f, i, o, since)
 		t.View.Result(r)
 		if r.Status != view.TestPass {
 			t.skip(f, i+1, fmt.Sprintf("%q failed", r.Name))
@@ -126,6 +131,10 @@ func (t *Tests) file(ctx context.Context, f *config.Test) bool {
 		}
 	}
 	return true
+}
+
+func needsHosts(f *config.Test) bool {
+	return slices.ContainsFunc(f.Runs, func(r *config.TestRun) bool { return r.Command != "plan" })
 }
 
 func names(machines []Machine) (out []string) {
@@ -149,13 +158,13 @@ func (t *Tests) remove(ctx context.Context, f *config.Test, m *Machines) {
 		return
 	}
 	if err := m.Remove(context.WithoutCancel(ctx)); err != nil {
-		t.View.Result(view.TestResult{File: f.File, Status: view.TestError, Diagnostics: Problems(err, "Hosts can't be removed")})
+		t.View.Result(view.TestResult{File: f.File, Status: view.TestError, Diagnostics: run.Problems(err, "Hosts can't be removed")})
 	}
 }
 
 // nowhere gives each host an address that no machine has.
 func nowhere() *eval.Placement {
-	at := StandIns{}
+	at := run.StandIns{}
 	return &eval.Placement{Address: func(host string) string {
 		a, _ := at.Lookup(host)
 		return a.String()
@@ -164,12 +173,13 @@ func nowhere() *eval.Placement {
 
 // forRun are the options for one run of a file. The file is parsed again for each evaluation,
 // because evaluating changes its expressions.
-func (o Options) forRun(f *config.Test, i int) (Options, *config.TestRun) {
+func forRun(o run.Options, f *config.Test, i int) (run.Options, *config.TestRun) {
 	again, _ := config.ParseTest(f.Source, f.File)
 	r := again.Runs[i]
 	vars := &config.Vars{Name: f.File, Source: f.Source, Attrs: slices.Concat(again.Vars, r.Vars)}
 	o.Vars = append(slices.Clone(o.Vars), eval.Var{Parsed: vars})
-	o.Values, o.Prompt, o.Lookup, o.testing = true, nil, nil, true
+	o.Values, o.Testing = true, true
+	o.Prompt, o.Lookup = nil, nil
 	return o, r
 }
 
@@ -182,8 +192,8 @@ func (t *Tests) check(ctx context.Context, f *config.Test) ([]Machine, *view.Tes
 	o.Placement = nowhere()
 	told := map[string]bool{}
 	for i := range f.Runs {
-		o, r := o.forRun(f, i)
-		res, ds := Load(ctx, o.Options)
+		o, r := forRun(o, f, i)
+		res, ds := run.Load(ctx, o.Options)
 		if len(r.Expected) > 0 {
 			_, ds = res.Blocks(r.Expected)
 		} else if !ds.HasErrors() {
@@ -193,7 +203,7 @@ func (t *Tests) check(ctx context.Context, f *config.Test) ([]Machine, *view.Tes
 			if d.Severity == diag.Error && !told[d.Error()] {
 				told[d.Error()] = true
 				failed.Diagnostics = append(failed.Diagnostics, d)
-				failed.Sources = SourcesOf(res)
+				failed.Sources = run.SourcesOf(res)
 			}
 		}
 		AddMachines(hosts, res)
@@ -204,15 +214,10 @@ func (t *Tests) check(ctx context.Context, f *config.Test) ([]Machine, *view.Tes
 	return slices.SortedFunc(maps.Values(hosts), func(a, b Machine) int { return cmp.Compare(a.Name, b.Name) }), nil
 }
 
-// SourcesOf are the files of a configuration, as messages quote them.
-func SourcesOf(res *eval.Result) view.Sources {
-	return func(file string) []byte { return res.Sources[file] }
-}
-
-// run runs one run block. If it fails, the result has what its hosts logged since the given time.
-func (t *Tests) run(ctx context.Context, f *config.Test, i int, o Options, since time.Time) view.TestResult {
+// runBlock runs one run block. If it fails, the result has what its hosts logged since the given time.
+func (t *Tests) runBlock(ctx context.Context, f *config.Test, i int, o run.Options, since time.Time) view.TestResult {
 	began := time.Now()
-	o, r := o.forRun(f, i)
+	o, r := forRun(o, f, i)
 	out := view.TestResult{File: f.File, Name: r.Name, Status: view.TestPass}
 	t.View.Running(r.Name, "")
 	rec := &recorder{}
@@ -222,15 +227,17 @@ func (t *Tests) run(ctx context.Context, f *config.Test, i int, o Options, since
 		rec.progress = func(e plan.Event) { t.View.Running(r.Name, string(e.Addr)) }
 		return rec
 	}
-	s, ds := Open(ctx, o)
-	if s != nil {
+	var s *session
+	opened, ds := run.Open(ctx, o)
+	if opened != nil {
+		s = &session{Session: opened, imagined: !needsHosts(f)}
 		defer s.Close()
 		ds = s.do(ctx, r)
 	}
 	if len(r.Expected) > 0 {
 		ds = expected(rec, r)
 	}
-	out.Sources = SourcesOf(rec.config)
+	out.Sources = run.SourcesOf(rec.config)
 	var hosts []string // whose journals may tell more
 	if ds.HasErrors() {
 		out.Status = view.TestError
@@ -244,7 +251,7 @@ func (t *Tests) run(ctx context.Context, f *config.Test, i int, o Options, since
 			out.Status = view.TestFail
 		}
 	}
-	if ds = Ended(ctx, ds); ds.HasErrors() && out.Status == view.TestPass {
+	if ds = run.Ended(ctx, ds); ds.HasErrors() && out.Status == view.TestPass {
 		out.Status = view.TestError
 	}
 	for _, d := range ds {
