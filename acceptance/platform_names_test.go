@@ -17,6 +17,9 @@ import (
 var ofPlatforms = regexp.MustCompile(`(?i)marathon|metronome|^/v2/(apps|pods|groups|queue|deployments)|` +
 	`^/v[01]/.*jobs|upgradeStrategy|healthChecks|portDefinitions|acceptedResourceRoles|concurrencyPolicy`)
 
+// listsPlatforms are the places that have a row or a reader for each platform.
+const listsPlatforms = "providers/all providers/onhost/program providers/onhost/wire/feed acceptance"
+
 // seenOnHosts are the files that recognise these programs on a host, whether they are declared or not.
 var seenOnHosts = map[string]string{
 	"providers/source/recognise.go":          "adopt finds where their programs came from",
@@ -36,7 +39,7 @@ func TestPlatformsStayBehindTheContract(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && (within(name, platformPackages+" providers/all acceptance") || d.Name() == "testdata"):
+		case d.IsDir() && (within(name, platformPackages+" "+listsPlatforms) || d.Name() == "testdata"):
 			return fs.SkipDir
 		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
 			return nil
