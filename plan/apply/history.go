@@ -25,7 +25,7 @@ func (b *book) openHistory(p *run, lane string, o Options, removed map[string]st
 	h := &b.history
 	h.record = ledger.Record{Run: b.ledger.Run, By: b.ledger.By, Begun: o.Holder.Since.UTC().Truncate(time.Millisecond),
 		Operation: cmp.Or(o.Operation, p.Options.Maintenance, "apply"), Commit: o.Commit, Modified: o.Modified,
-		Outcome: ledger.Unfinished}
+		Program: o.Program, Outcome: ledger.Unfinished}
 	switch {
 	case p.Options.Destroy:
 		h.record.Operation = "destroy"

@@ -30,6 +30,8 @@ type Record struct {
 	Begun     time.Time `json:"begun"`
 	Ended     time.Time `json:"ended,omitzero"`
 	Operation string    `json:"operation"` // apply, rollback, destroy, restore, or plan.Options.Maintenance
+	// Program is the version and commit of the clusterform that ran.
+	Program string `json:"clusterform,omitempty"`
 	// Commit is HEAD of the configuration's repository. Modified: tracked files differed from it.
 	Commit   string `json:"commit,omitempty"`
 	Modified bool   `json:"modified,omitempty"`

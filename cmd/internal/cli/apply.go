@@ -110,7 +110,6 @@ func (a *app) apply(ctx context.Context, f applyFlags, dir, file string) int {
 			return a.fail(ds)
 		}
 		how.Saved, o, dir = saved, saved.Options(), saved.Directory
-		how.Program = buildName()
 		o.Parallelism = f.parallelism
 	}
 	operation := "apply"

@@ -199,7 +199,8 @@ func (a *app) open(ctx context.Context, h hostFlags, dir, operation string) (s *
 
 // sessionOptions are the options of a session on dir, except its view.
 func (a *app) sessionOptions(ctx context.Context, h hostFlags, dir string) run.Options {
-	o := run.Options{Options: a.evaluation(ctx, h.loadFlags, dir), Hosts: a.Hosts, Env: a.env, Signals: a.int, NoCache: h.noCache, Anyway: h.anyway}
+	o := run.Options{Options: a.evaluation(ctx, h.loadFlags, dir), Hosts: a.Hosts, Env: a.env, Signals: a.int,
+		Program: buildName(), NoCache: h.noCache, Anyway: h.anyway}
 	o.Keep = h.keep
 	if h.input && !h.json && a.interactive() {
 		o.Ask = a.ask

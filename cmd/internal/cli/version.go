@@ -53,7 +53,7 @@ func (a *app) printVersion(asJSON bool) int {
 	return exitOK
 }
 
-// buildName names this build in saved plans. Releases may share a version number.
+// buildName names this build in saved plans and in the history. Releases may share a version number.
 func buildName() string {
 	bi, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -30,8 +30,6 @@ type How struct {
 	// other plan.
 	Saved *planfile.Outline
 	File  string
-	// Program names this build, as Saved.Program names the one that saved the plan.
-	Program string
 	// Through continues after passes that normally end a run so that somebody can check the
 	// system.
 	Through     bool
@@ -93,11 +91,11 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 	case ctx.Err() != nil:
 	case last.saved != nil:
 		if moved := last.saved.ChangedSince(p.Fingerprints()); len(moved) > 0 {
-			ds = append(ds, how.staleFile(moved...))
+			ds = append(ds, s.staleFile(how, moved...))
 		}
 	case told || last.images == nil || ds.HasErrors():
 	case how.Saved != nil:
-		ds = append(ds, how.staleFile("the changes that follow once its images are built"))
+		ds = append(ds, s.staleFile(how, "the changes that follow once its images are built"))
 	default:
 		s.view.Say(fmt.Sprintf("After building %s, the plan differs from the one shown before.", strings.Join(last.images, ", ")))
 	}
@@ -165,13 +163,13 @@ func question(o plan.Options, images bool) string {
 	return "Make these changes?"
 }
 
-func (how How) staleFile(moved ...string) diag.Diagnostic {
+func (s *Session) staleFile(how How, moved ...string) diag.Diagnostic {
 	hint := " If only variables differ: a saved plan doesn't contain their values, " +
 		"so pass the same -var and -var-file to apply." +
 		" A value from an encrypted file or a from block may also have changed."
-	if how.Saved.Program != how.Program {
+	if how.Saved.Program != s.o.Program {
 		hint = fmt.Sprintf(" Another release of clusterform saved this plan, and may plan other steps. That was %s; "+
-			"this is %s.", cmp.Or(how.Saved.Program, "an earlier one"), how.Program)
+			"this is %s.", cmp.Or(how.Saved.Program, "an earlier one"), s.o.Program)
 	}
 	why := "The saved plan " + how.File + " is stale, so nothing was changed. Different since it was made:"
 	return planfile.Stale(why, moved, hint)
@@ -237,7 +235,8 @@ func (s *Session) walk(ctx context.Context, p *planner.Plan, how How, again bool
 		events = s.echo
 	}
 	res, ds := apply.Walk(ctx, p, s.lanes, apply.Options{Commit: head, Modified: modified, Operation: how.operation,
-		Holder: by, Stop: stop, LockTimeout: how.LockTimeout, Parallelism: p.Options.Parallelism, Events: events})
+		Program: s.o.Program, Holder: by, Stop: stop, LockTimeout: how.LockTimeout,
+		Parallelism: p.Options.Parallelism, Events: events})
 	end()
 	ds = Ended(ctx, ds)
 	if again && len(ds) == 1 && ds[0].Kind == diag.Stale {

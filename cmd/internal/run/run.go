@@ -23,6 +23,8 @@ import (
 type Options struct {
 	eval.Options
 	HostOptions
+	// Program names this build by its version and commit, for saved plans and the history.
+	Program string
 	// Hosts makes the lanes of the configuration's hosts.
 	Hosts func(*eval.Result, HostOptions) (Hosts, diag.List)
 	// Env is a variable of the environment, "" when it is not set.

@@ -53,6 +53,9 @@ func (r *PastRun) object() map[string]any {
 		"operation": cmp.Or(r.Operation, "unknown"), "outcome": cmp.Or(r.Outcome, "unknown"), "commit": r.Commit,
 		"modified": r.Modified, "hosts": r.hosts, "changes": changes, "more_changes": r.More, "adopted": r.Adopted,
 		"restored_hosts": append([]string{}, r.restored...), "removed_hosts": append([]string{}, r.Removed...)}
+	if r.Program != "" {
+		o["clusterform"] = r.Program
+	}
 	if !r.Ended.IsZero() {
 		o["finished"] = r.Ended.UTC().Format(time.RFC3339)
 	}
@@ -107,6 +110,9 @@ func (r *PastRun) details(most int) (lines []string) {
 	}
 	if r.Removed != nil {
 		lines = append(lines, "hosts to remove: "+someOf(r.Removed, most))
+	}
+	if r.Program != "" {
+		lines = append(lines, "with clusterform "+r.Program)
 	}
 	return lines
 }
