@@ -1,6 +1,9 @@
 package plan
 
-import "slices"
+import (
+	"reflect"
+	"slices"
+)
 
 // Effect is what a change does to data, addresses or other people's things, as read from the live
 // system. Deltas say what differs from the declaration; effects say what follows from that.
@@ -11,6 +14,10 @@ type Effect struct {
 	Object string `json:"object"`
 	// Detail is a phrase with more: the contents, the reason, the new place.
 	Detail string `json:"detail,omitempty"`
+	// Contents identify what goes with the object, such as the entries of a directory. A plan that is
+	// applied later must have shown them all, so leave out what comes and goes by itself. If it is nil
+	// rather than empty, the plan shows the object with whatever it holds.
+	Contents []string `json:"contents,omitzero"`
 	// Needs is the one of Dangers that the run must allow. It is "" if nothing is lost, or if the
 	// user asked for exactly this.
 	Needs string `json:"needs,omitempty"`
@@ -40,6 +47,9 @@ const (
 
 // Name identifies the effect among those of its change.
 func (e Effect) Name() string { return string(e.Kind) + " " + e.Object }
+
+// Equal reports whether two effects are the same in all fields.
+func (e Effect) Equal(other Effect) bool { return reflect.DeepEqual(e, other) }
 
 func (e Effect) String() string {
 	if e.Detail == "" {
@@ -71,11 +81,34 @@ type Planned struct {
 
 // Unannounced returns the effects that need consent now, and didn't in the plan that was shown.
 func Unannounced(shown, now []Effect) []Effect {
-	announced := map[string]bool{}
+	harmless := func(e Effect) bool { return e.Needs == "" }
+	return Unshown(slices.DeleteFunc(slices.Clone(shown), harmless), slices.DeleteFunc(slices.Clone(now), harmless))
+}
+
+// Unshown returns the effects that a plan didn't show. Each new content of an object that it showed is
+// an effect of its own.
+func Unshown(shown, now []Effect) []Effect {
+	type content struct{ effect, name string }
+	named, whole, listed := map[string]bool{}, map[string]bool{}, map[content]bool{}
 	for _, e := range shown {
-		if e.Needs != "" {
-			announced[e.Name()] = true
+		named[e.Name()] = true
+		whole[e.Name()] = whole[e.Name()] || e.Contents == nil
+		for _, name := range e.Contents {
+			listed[content{e.Name(), name}] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(now), func(e Effect) bool { return e.Needs == "" || announced[e.Name()] })
+	var out []Effect
+	for _, e := range now {
+		switch {
+		case !named[e.Name()]:
+			out = append(out, e)
+		case !whole[e.Name()]:
+			for _, name := range e.Contents {
+				if !listed[content{e.Name(), name}] {
+					out = append(out, Effect{Kind: e.Kind, Object: name + " in " + e.Object, Needs: e.Needs})
+				}
+			}
+		}
+	}
+	return out
 }

@@ -195,6 +195,7 @@ func (o *Outline) Redact(redact func(string) string, ds diag.List) {
 		for n, e := range it.Effects {
 			it.Effects[n].Object = redact(e.Object)
 			it.Effects[n].Detail = redact(e.Detail)
+			it.Effects[n].Contents = all(e.Contents)
 		}
 		for n, d := range it.Deltas {
 			d = d.Redacted()

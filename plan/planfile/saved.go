@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"sort"
 	"strings"
 
@@ -195,9 +194,8 @@ func ChangedSincePlanned(then, now Fingerprints) []string {
 // consent: whoever reviewed p may have read that the data stays, or that there is none.
 func (p Fingerprints) unannounced(key string, now []plan.Effect) []plan.Effect {
 	out := plan.Unannounced(p.Effects[key], now)
-	for _, e := range now {
-		same := func(shown plan.Effect) bool { return shown.Name() == e.Name() }
-		if e.Kind == plan.Deletes && e.Needs == "" && !p.lacksEffects && !slices.ContainsFunc(p.Effects[key], same) {
+	for _, e := range plan.Unshown(p.Effects[key], now) {
+		if e.Kind == plan.Deletes && e.Needs == "" && !p.lacksEffects {
 			out = append(out, e)
 		}
 	}

@@ -36,7 +36,7 @@ func (p *Plan) audit(it *Item, in plan.Input) {
 			detail = "it is in " + s.Place + ", and the configuration has another value"
 		}
 		drop := plan.Effect{Kind: plan.Drops, Object: s.Text, Detail: detail, Needs: plan.AllowDrops, Remedy: a.Remedy}
-		if !slices.Contains(it.Change.Effects, drop) {
+		if !slices.ContainsFunc(it.Change.Effects, drop.Equal) {
 			it.Change.Effects = append(it.Change.Effects, drop)
 		}
 	}

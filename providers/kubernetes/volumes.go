@@ -147,7 +147,7 @@ func (s surroundings) mounts(claim kube.Object, c *Cluster) (out []plan.Effect) 
 		}
 		e := plan.Effect{Kind: plan.Deletes, Object: "a volume of " + user.Title(), Needs: plan.AllowInUse,
 			Detail: "it mounts the claim " + claim.Name()}
-		if !slices.Contains(out, e) {
+		if !slices.ContainsFunc(out, e.Equal) {
 			out = append(out, e)
 		}
 	}

@@ -43,7 +43,7 @@ func (t replacedTree) Effects(q *plan.Inquiry, lane string) (effects []plan.Effe
 	if files := addedFiles(t.dir, f, declaredPaths(q, lane)); len(files) > 0 {
 		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: t.dir, Needs: plan.AllowDataLoss,
 			Detail: "with files that were added or changed since it was unpacked: " + relative(t.dir, files),
-			Remedy: "Move these files out of the archive's directory."})
+			Remedy: "Move these files out of the archive's directory.", Contents: lasting(t.dir, files)})
 	}
 	return effects
 }

@@ -3,6 +3,7 @@ package linux
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,6 +28,21 @@ func relative(dir string, paths []string) string {
 // inside reports whether p is one of the directories, or below one.
 func inside(p string, dirs ...string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool { return p == dir || strings.HasPrefix(p, dir+"/") })
+}
+
+// transient matches the paths of logs, caches and temporary files, which programs add all the time.
+var transient = regexp.MustCompile(`^/(tmp|run|var/(log|cache|tmp|run))/|/(logs?|\.?cache|tmp)/[^/]+$|` +
+	`\.(log([.-][^/]*)?|tmp|pid|lock|sock)$|\.clusterform-tmp-`)
+
+// lasting returns the plan.Effect.Contents for some paths in a directory, which may be relative to it.
+func lasting(dir string, paths []string) []string {
+	names := []string{}
+	for _, p := range paths {
+		if name := strings.TrimPrefix(p, dir+"/"); !transient.MatchString(path.Join(dir, name)) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // deletion finds what goes with a directory.
@@ -55,7 +71,8 @@ func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	case len(have.Entries) == 0:
 		return nil
 	}
-	e.Detail = "with " + relative(d.dir, providers.Map(have.Entries, func(e steps.Entry) string { return e.Name }))
+	names := providers.Map(have.Entries, func(e steps.Entry) string { return e.Name })
+	e.Detail, e.Contents = "with "+relative(d.dir, names), lasting(d.dir, names)
 	if d.unasked || d.staysDeclared(q) {
 		files := steps.Search{Dir: d.dir}
 		if f, read := q.Facts(lane, files); !read || len(files.Holders(f)) > 0 {

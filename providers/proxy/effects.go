@@ -17,7 +17,7 @@ import (
 func (f *forecast) report(out map[string][]plan.Effect) {
 	add := func(key string, effects ...plan.Effect) {
 		for _, e := range effects {
-			if !slices.Contains(out[key], e) { // the hosts of a proxy say the same of an app
+			if !slices.ContainsFunc(out[key], e.Equal) { // the hosts of a proxy say the same of an app
 				out[key] = append(out[key], e)
 			}
 		}

@@ -54,7 +54,7 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effec
 		}
 	}
 	slices.SortFunc(effects, func(a, b plan.Effect) int { return cmp.Compare(a.Object, b.Object) })
-	return slices.Compact(effects)
+	return slices.CompactFunc(effects, plan.Effect.Equal)
 }
 
 // effect needs no consent for an app, which loses these files with every deployment.

@@ -64,7 +64,7 @@ func (d localData) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 			if ours && app.Portable(q, pod.WrittenHostPath(v)) {
 				continue
 			}
-			if e, has := d.podVolume(pod, v, ours); has && !slices.Contains(out, e) {
+			if e, has := d.podVolume(pod, v, ours); has && !slices.ContainsFunc(out, e.Equal) {
 				out = append(out, e)
 			}
 		}
