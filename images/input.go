@@ -100,6 +100,7 @@ func (r *Recipe) essence() *Recipe {
 func essential(o Origin) Origin {
 	if o.Image != nil {
 		o.Image = o.Image.essence()
+		o.Image.Tests = nil
 	}
 	return o
 }

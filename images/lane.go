@@ -142,7 +142,7 @@ type Node struct {
 // Alone reports whether an image is built on its own. Without outputs, an inner image is only
 // built as part of the images that are made from it.
 func (p *Product) Alone() bool {
-	return !p.Inner || p.Asked || len(p.Outputs) > 0 || p.MaxSize > 0 || p.Metadata != ""
+	return !p.Inner || p.Asked || len(p.Outputs) > 0 || p.MaxSize > 0 || p.Metadata != "" || p.Recipe.Tests != nil
 }
 
 // Names are the names of the image in its outputs.

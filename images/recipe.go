@@ -48,6 +48,7 @@ type Recipe struct {
 	// "", "min" or "max".
 	SBOM       string `json:",omitempty"`
 	Provenance string `json:",omitempty"`
+	Tests      []Test `json:",omitempty"`
 }
 
 // Final is the stage that becomes the image.

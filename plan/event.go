@@ -40,6 +40,7 @@ type Event struct {
 	OpN     int    // 1-based number of the operation
 	OpTotal int
 	Line    string // output, waiting text, reason
+	Warning bool   // as in Progress
 	Because string // key whose failure made this one skip
 	Elapsed time.Duration
 	Done    int // resources done so far

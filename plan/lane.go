@@ -98,6 +98,8 @@ type Progress struct {
 	Step int
 	Op   int
 	Line string // a line of output, may be empty
+	// Warning says that users must see Line, and not only those who watch.
+	Warning bool
 	// Waiting, when not empty, says what is being waited for and Last what
 	// was last seen ("quorum of 2: 1 of 3 serving").
 	Waiting string

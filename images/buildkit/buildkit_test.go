@@ -109,7 +109,7 @@ func TestOutputs(t *testing.T) {
 	}
 	for range 2 { // a second time over what is there
 		for _, o := range p.Outputs {
-			if err := l.deliver(context.Background(), images.Deliver{Product: p, Output: o, Digest: d.String()}); err != nil {
+			if err := l.deliver(context.Background(), images.Deliver{Product: p, Output: o, Digest: d.String()}, func(string) {}); err != nil {
 				t.Fatalf("%s: %v", o.Kind, err)
 			}
 		}
@@ -150,7 +150,7 @@ func TestOutputs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := l.deliver(context.Background(), images.Deliver{Product: p, Output: p.Outputs[2], Digest: d.String()}); err != nil {
+	if err := l.deliver(context.Background(), images.Deliver{Product: p, Output: p.Outputs[2], Digest: d.String()}, func(string) {}); err != nil {
 		t.Fatal(err)
 	}
 	if two, err := os.ReadFile(filepath.Join(dir, "sub", "web.oci.tar")); err != nil || !bytes.Equal(one, two) {
@@ -164,7 +164,7 @@ func TestOutputs(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, o := range p.Outputs[1:4] {
-		if err := somebody.deliver(context.Background(), images.Deliver{Product: p, Output: o, Digest: od.String()}); err != nil {
+		if err := somebody.deliver(context.Background(), images.Deliver{Product: p, Output: o, Digest: od.String()}, func(string) {}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -49,6 +49,8 @@ type lane struct {
 
 	fit sync.Map // digests of images that may be delivered, by address of the block and what was looked at
 
+	findings sync.Map // of examined images until they are announced, by address of the block
+
 	resultsMu sync.Mutex
 	facts     map[string]images.StatusFact // last read, by address of the block
 	results   map[string]string            // digests of what the run built, by address of the block

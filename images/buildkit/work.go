@@ -104,7 +104,7 @@ func (w *work) step(ctx context.Context, i int) {
 			}
 		case images.Deliver:
 			w.tell(plan.Progress{Step: i, Op: n})
-			err = w.l.deliver(ctx, op)
+			err = w.l.deliver(ctx, op, func(line string) { w.tell(plan.Progress{Step: i, Op: n, Line: line, Warning: true}) })
 		default:
 			err = fmt.Errorf("a builder cannot %s", op.Describe())
 		}
@@ -134,6 +134,9 @@ func (l *lane) build(ctx context.Context, makes map[int]images.Make, say func(in
 		if f != nil {
 			if f.Lost {
 				l.disconnect()
+			}
+			if digest != "" {
+				l.explain(ctx, makes[k], digest, f)
 			}
 			done(k, f)
 			return
@@ -191,7 +194,7 @@ func (l *lane) ready(m images.Make) error {
 
 // deliver brings an image to one output: the one just built, a kept one, or one that another
 // output holds.
-func (l *lane) deliver(ctx context.Context, op images.Deliver) error {
+func (l *lane) deliver(ctx context.Context, op images.Deliver, warn func(string)) error {
 	item, err := l.out.Open(ctx, cmp.Or(l.result(op.Product.Recipe.Addr), op.Digest), op.From)
 	if err != nil {
 		return err
@@ -200,6 +203,7 @@ func (l *lane) deliver(ctx context.Context, op images.Deliver) error {
 	if err := l.examine(ctx, op.Product, item, op.From.Kind == ""); err != nil {
 		return err
 	}
+	l.announce(op.Product.Recipe, warn)
 	return l.out.Deliver(ctx, op.Product, op.Output, item)
 }
 
@@ -233,6 +237,7 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 	if err != nil {
 		return err
 	}
+	var findings []minimal.Finding
 	for _, x := range list {
 		r, err := minimal.Check(ctx, x.Image, minimal.Options{MaxSize: p.MaxSize, Ignore: p.Ignore, Memory: l.b.store})
 		if err != nil {
@@ -244,6 +249,10 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 		}
 		var broken, rules []string
 		for _, f := range r.Findings {
+			same := func(o minimal.Finding) bool { return o.Rule == f.Rule && o.Path == f.Path && o.Why == f.Why }
+			if !slices.ContainsFunc(findings, same) {
+				findings = append(findings, f)
+			}
 			if f.Kind == minimal.Size {
 				return &solve.StepError{Text: fmt.Sprintf("%s is larger than max_size allows: %s %s", what, f.Why, f.Do), At: p.Recipe.At.Ptr()}
 			}
@@ -258,6 +267,9 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 			return &solve.RefusedError{StepError: solve.StepError{At: p.Recipe.At.Ptr(), Text: fmt.Sprintf("%s can't start, so it isn't delivered.\n%s\nTo deliver it anyway, set allow = [%s]",
 				what, strings.Join(broken, "\n"), strings.Join(rules, ", "))}}
 		}
+	}
+	if delivered {
+		l.findings.Store(p.Recipe.Addr, findings)
 	}
 	l.fit.Store(key, digest)
 	return nil

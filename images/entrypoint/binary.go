@@ -49,19 +49,20 @@ func Binary(platform string) ([]byte, error) {
 				"Remove this platform, or set envsubst, which works wherever the base image has a shell.", platform, strings.Join(Platforms(), ", ")),
 		}
 	}
-	packed, err := binaries.ReadFile("binaries/linux-" + arch + ".gz")
+	return unpack("binaries/linux-" + arch + ".gz")
+}
+
+// unpack returns an embedded program.
+func unpack(file string) ([]byte, error) {
+	packed, err := binaries.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("entrypoint for %s: %w", platform, err)
+		return nil, err
 	}
 	reader, err := gzip.NewReader(bytes.NewReader(packed))
 	if err != nil {
-		return nil, fmt.Errorf("entrypoint for %s: %w", platform, err)
+		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	program, err := io.ReadAll(reader)
-	if err != nil {
-		return nil, fmt.Errorf("entrypoint for %s: %w", platform, err)
-	}
-	return program, nil
+	return io.ReadAll(reader)
 }
 
 // architecture is Go's name for the architecture of a platform.

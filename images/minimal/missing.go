@@ -307,7 +307,7 @@ func (t *tree) risks() []Finding {
 		case n.mode&0o002 != 0 && n.mode&0o1000 == 0 && !t.ignores("world-writable", p):
 			writable.add(n.layer, p, 0)
 		}
-		if n.typ == tar.TypeReg && isCredential(p) {
+		if n.typ == tar.TypeReg && n.content.size > 0 && isCredential(p) {
 			out = append(out, Finding{Rule: "credential", Kind: Risk, Severity: Warning, Path: p, Layer: n.layer, Files: 1, Why: "Files with this name usually contain a secret, which everybody who pulls the image can read.", Do: "Use a secret mount in the step, and pass the secret to the app when it starts."})
 		}
 	})

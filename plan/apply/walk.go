@@ -398,7 +398,7 @@ func (w *walker) progressed(b *rollout.Batch, p plan.Progress) {
 	}
 	it := w.p.Node(b.Nodes[p.Step])
 	e := plan.Event{Type: plan.ApplyLine, Lane: b.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action,
-		OpN: p.Op + 1, OpTotal: len(it.Change.Ops), Line: p.Line}
+		OpN: p.Op + 1, OpTotal: len(it.Change.Ops), Line: p.Line, Warning: p.Warning}
 	if p.Op < len(it.Change.Ops) {
 		e.Op = it.Change.Ops[p.Op].Describe()
 	}

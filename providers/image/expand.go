@@ -56,6 +56,7 @@ func expand(in *providers.Instance, b *imageBlock) (providers.Expansion, diag.Li
 	}
 	x.config()
 	x.templates()
+	x.tests()
 	x.outputs()
 	x.sbom()
 	x.format()

@@ -182,6 +182,9 @@ func (j *JSON) Event(e plan.Event) {
 	case plan.Skipped, plan.Stopping:
 		level = "warn"
 	}
+	if e.Warning {
+		level = "warn"
+	}
 	hook := map[string]any{}
 	if e.Type == plan.PauseStart || e.Type == plan.PauseDone {
 		hook["group"] = e.Lane

@@ -118,6 +118,9 @@ func (p *progress) event(e plan.Event) string {
 			*l = laneProgress{lane: e.Lane, what: string(e.Addr), open: 1, since: now, said: now}
 		}
 	case plan.ApplyLine:
+		if e.Warning {
+			return p.line(yellow, "!", fmt.Sprintf("%s: %s", e.Addr, oneLine(e.Line)))
+		}
 		l := p.lane(e.Lane, now)
 		l.at(e)
 		l.waiting = ""

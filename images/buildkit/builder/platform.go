@@ -23,6 +23,11 @@ func (c *Conn) runs() (all []ocispecs.Platform) {
 	return all
 }
 
+// CanRun reports whether the builder can run programs of a platform. A processor also runs older variants.
+func (c *Conn) CanRun(p ocispecs.Platform) bool {
+	return slices.ContainsFunc(c.runs(), func(have ocispecs.Platform) bool { return platforms.Only(have).Match(p) })
+}
+
 // Native is the builder's platform, as far as that is known before it is reached: that of this
 // machine, or "" if a builder is named, because that may run anywhere.
 func (f *Finder) Native() string {
@@ -53,9 +58,7 @@ func (c *Conn) Platforms(r *images.Recipe) ([]ocispecs.Platform, error) {
 			return nil, err
 		}
 		p = platforms.Normalize(p)
-		// A processor also runs older variants.
-		fits := func(have ocispecs.Platform) bool { return platforms.Only(have).Match(p) }
-		if r.Runs(platforms.FormatAll(p)) && !slices.ContainsFunc(c.runs(), fits) {
+		if r.Runs(platforms.FormatAll(p)) && !c.CanRun(p) {
 			return nil, &NoEmulation{platforms.FormatAll(p), platforms.FormatAll(c.Native())}
 		}
 		out = append(out, p)

@@ -192,20 +192,12 @@ func (l *Solver) foreign(ctx stdcontext.Context, gw gateway.Client, s *buildSess
 	if err != nil {
 		return llb.State{}, nil, nil, err
 	}
-	ref, ok := res.FindRef(platforms.FormatAll(p))
-	if !ok {
-		if ref, err = res.SingleRef(); err != nil {
-			return llb.State{}, nil, nil, err
-		}
+	ref, err := refOf(res, p)
+	if err != nil {
+		return llb.State{}, nil, nil, err
 	}
 	state, err := ref.ToState()
-	meta := func(key string) []byte {
-		if v, ok := res.Metadata[key+"/"+platforms.FormatAll(p)]; ok {
-			return v
-		}
-		return res.Metadata[key]
-	}
-	return state, meta(exptypes.ExporterImageConfigKey), meta(exptypes.ExporterImageBaseConfigKey), err
+	return state, metaOf(res, exptypes.ExporterImageConfigKey, p), metaOf(res, exptypes.ExporterImageBaseConfigKey, p), err
 }
 
 // dockerfile hands an existing Dockerfile to BuildKit's own frontend. Its base images are pinned

@@ -71,7 +71,8 @@ type Work struct {
 	// Fresh runs every step again, without the cache.
 	Fresh bool
 	Say   func(int, string)
-	// Done gets the result of each image: its digest, or why there is none.
+	// Done gets the result of each image: its digest, or why there is none. An image that failed a
+	// test has both, and is in the store under the name Rejected.
 	Done func(int, string, *Failure)
 }
 
@@ -101,6 +102,10 @@ func (l *Solver) Build(ctx stdcontext.Context, c *builder.Conn, w Work) {
 			solves.Go(func() {
 				t := newTrace(func(line string) { w.Say(k, line) })
 				digest, err := l.solve(ctx, c, s, graph, makes[k], t)
+				if test, failed := errors.AsType[*failedTest](err); failed {
+					w.Done(k, digest, test.failure(t))
+					return
+				}
 				if err != nil {
 					w.Done(k, "", l.fault(ctx, c, makes[k].Product.Recipe, err, t))
 					return
@@ -196,6 +201,7 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	var notes map[string]string
 	// The builder returns errors as text. This is the original, which has its place.
 	var placed *StepError
+	var failed *failedTest
 	build := func(ctx stdcontext.Context, gw gateway.Client) (*gateway.Result, error) {
 		var res *gateway.Result
 		var err error
@@ -205,7 +211,10 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 		} else {
 			res, input, err = l.recipe(ctx, gw, g, c, s, m, want)
 		}
-		if err != nil {
+		if err == nil {
+			err = l.test(ctx, gw, c, r, res, want, g.fresh)
+		}
+		if err != nil && !errors.As(err, &failed) {
 			errors.As(err, &placed)
 			return nil, err
 		}
@@ -248,6 +257,13 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	}
 	if err != nil {
 		return "", err
+	}
+	if failed != nil {
+		// Without its input, no later run takes the image for current.
+		if l.Store.Add(Rejected(m), images.Input{}, desc) != nil {
+			return "", failed
+		}
+		return desc.Digest.String(), failed
 	}
 	if err := l.Store.Add(m.Name(), input, desc); err != nil {
 		return "", fmt.Errorf("the image cannot be kept: %w", err)

@@ -1,9 +1,9 @@
 // Command generate builds a program that clusterform embeds, packs it for every platform, and
 // writes it to the directory binaries, with a list of what was built by which toolchain:
 //
-//	generate PACKAGE PLATFORM...
+//	generate [-to DIRECTORY] PACKAGE PLATFORM...
 //
-// go generate must run it after every change to the source of the entrypoint or the follower; the
+// go generate must run it after every change to the source of such a program; the
 // test beside it says so. The same source and toolchain give the same bytes on every machine.
 package main
 
@@ -11,6 +11,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
+	"flag"
 	"fmt"
 	"log"
 	"os"
@@ -26,10 +27,12 @@ const sums = "SHA256SUMS"
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) < 3 {
-		log.Fatal("usage: generate PACKAGE PLATFORM...")
+	dir := flag.String("to", "binaries", "directory for the programs")
+	flag.Parse()
+	if flag.NArg() < 2 {
+		log.Fatal("usage: generate [-to DIRECTORY] PACKAGE PLATFORM...")
 	}
-	if err := generate("binaries", os.Args[1], os.Args[2:]); err != nil {
+	if err := generate(*dir, flag.Arg(0), flag.Args()[1:]); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 // embedded is a program that a package embeds. Its directories are relative to the project.
 type embedded struct {
 	dir, source string
+	binaries    string // below dir
 	platforms   []string
 	binary      func(platform string) ([]byte, error)
 	quick       bool // it uses few of Go's own packages
@@ -26,15 +27,17 @@ type embedded struct {
 // another gives other bytes.
 func TestTheSourceGivesTheEmbeddedPrograms(t *testing.T) {
 	t.Chdir("../../..")
-	t.Run("entrypoint", embedded{"./images/entrypoint", "./images/entrypoint/program",
+	t.Run("entrypoint", embedded{"./images/entrypoint", "./images/entrypoint/program", "binaries",
 		entrypoint.Platforms(), entrypoint.Binary, true}.test)
-	t.Run("follower", embedded{"./providers/onhost", "./providers/onhost/program",
+	t.Run("tester", embedded{"./images/entrypoint", "./images/entrypoint/tester", "binaries/tester",
+		entrypoint.TesterPlatforms(), entrypoint.Tester, false}.test)
+	t.Run("follower", embedded{"./providers/onhost", "./providers/onhost/program", "binaries",
 		[]string{"linux/amd64", "linux/arm64"},
 		func(platform string) ([]byte, error) { return onhost.Binary(filepath.Base(platform)) }, false}.test)
 }
 
 func (e embedded) test(t *testing.T) {
-	data, err := os.ReadFile(filepath.Join(e.dir, "binaries", sums))
+	data, err := os.ReadFile(filepath.Join(e.dir, e.binaries, sums))
 	if err != nil {
 		t.Fatal(err)
 	}

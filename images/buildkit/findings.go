@@ -1,0 +1,81 @@
+package buildkit
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/images/buildkit/solve"
+	"github.com/clusterform/clusterform/images/minimal"
+	"github.com/clusterform/clusterform/plan/diag"
+)
+
+// mostFindings is how many findings a build lists, apart from credentials.
+const mostFindings = 10
+
+// announce lists the warnings about an image before its first delivery. Credentials are also a warning
+// at the end of the run, with their remedy.
+func (l *lane) announce(r *images.Recipe, warn func(string)) {
+	examined, _ := l.findings.LoadAndDelete(r.Addr)
+	findings, _ := examined.([]minimal.Finding)
+	for _, line := range findingLines(findings) {
+		warn(line)
+	}
+	var files []string
+	for _, f := range findings {
+		if f.Rule == minimal.Credential {
+			files = append(files, f.Path)
+		}
+	}
+	if files != nil {
+		l.b.warn(diag.Warnf(r.At, "Image may contain credentials", "Everybody who pulls %s can read:\n    %s\n\n"+
+			"Exclude these files with ignore or .dockerignore, and replace secrets that were pushed. "+
+			"If a file has no secret, set allow = [%q].", r.Addr, strings.Join(files, "\n    "), minimal.Credential+":"+files[0]))
+	}
+}
+
+// findingLines has the credentials first, then what is missing, then the other warnings about the
+// image's own layers.
+func findingLines(findings []minimal.Finding) (lines []string) {
+	var credentials, missing, others []minimal.Finding
+	for _, f := range findings {
+		switch {
+		case f.Rule == minimal.Credential:
+			credentials = append(credentials, f)
+		case f.Severity == minimal.Note || f.Base && f.Kind != minimal.Missing:
+		case f.Kind == minimal.Missing:
+			missing = append(missing, f)
+		default:
+			others = append(others, f)
+		}
+	}
+	rest := slices.Concat(missing, others)
+	for _, f := range slices.Concat(credentials, rest[:min(len(rest), mostFindings)]) {
+		lines = append(lines, strings.TrimSpace(f.Rule+" "+f.Path)+": "+f.Why)
+	}
+	if lines != nil {
+		lines = append(lines, fmt.Sprintf("clusterform image inspect shows all findings (%d) with their remedies.", len(findings)))
+	}
+	return lines
+}
+
+// explain looks for the cause of a failed test in the image, and then removes the image from the store.
+func (l *lane) explain(ctx context.Context, m images.Make, digest string, f *solve.Failure) {
+	defer func() { _ = l.b.store.Forget(solve.Rejected(m)) }()
+	item, err := l.b.store.Item(digest)
+	if err != nil {
+		return
+	}
+	in, err := inspect(ctx, "", item, minimal.Options{Ignore: m.Product.Ignore, Memory: l.b.store})
+	if err != nil {
+		return // the failure stands without a cause
+	}
+	for _, x := range in.Report.Findings {
+		if x.Kind == minimal.Missing && x.Severity != minimal.Note {
+			f.Output += "\n" + strings.Join(strings.Fields(fmt.Sprintf("possible cause: %s: %s %s", x.Path, x.Why, x.Do)), " ")
+		}
+	}
+	f.Output = strings.TrimLeft(f.Output, "\n")
+}

@@ -1,0 +1,92 @@
+//go:build linux
+
+// Command tester runs one test of an image, inside the image. A builder mounts it for that time, so
+// the image needs neither a shell nor a client.
+//
+//	tester [-user USER [-home DIRECTORY]] [-port PORT [-host HOST -path PATH]] [-contains TEXT] -timeout TIME -- APP [ARGUMENT...]
+//
+// It starts as root in a network of its own, and starts the app as a container engine would. Without
+// a port, the app must exit with status 0. If the test fails, the last line of the output says why.
+//
+// Start reading at test.run; start.go starts the app, and ask.go is its client.
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"time"
+)
+
+type test struct {
+	user, home, host, path, contains string
+	port                             int
+	timeout                          time.Duration
+	args                             []string
+}
+
+func main() {
+	var t test
+	flag.StringVar(&t.user, "user", "", "user or user:group of the app")
+	flag.StringVar(&t.home, "home", "", "value of HOME; default: the home directory of the user")
+	flag.IntVar(&t.port, "port", 0, "port that must accept a connection")
+	flag.StringVar(&t.host, "host", "", "Host header of the request")
+	flag.StringVar(&t.path, "path", "", "path that must answer a request")
+	flag.StringVar(&t.contains, "contains", "", "text in the answer, or else in the output")
+	flag.DurationVar(&t.timeout, "timeout", time.Minute, "time for the whole test")
+	flag.Parse()
+	t.args = flag.Args()
+	if err := t.run(os.Stdout); err != nil {
+		fmt.Printf("\nfailed: %v\n", err)
+		os.Exit(1)
+	}
+}
+
+// run returns why the test failed. The app's output goes to out.
+func (t test) run(out io.Writer) error {
+	a, err := t.start(out)
+	if err != nil {
+		return err
+	}
+	defer a.stop()
+	if t.port != 0 {
+		return t.awaitAnswer(a)
+	}
+	select {
+	case <-a.ended:
+	case <-time.After(t.timeout):
+		return fmt.Errorf("the program still runs after %v. To test a server, set port or url", t.timeout)
+	}
+	if !a.state.Success() {
+		return fmt.Errorf("the program ended with %v", a.state)
+	}
+	a.stop()
+	if !a.printed(t.contains) {
+		return fmt.Errorf("the output doesn't contain %q", t.contains)
+	}
+	return nil
+}
+
+// awaitAnswer asks the app until it answers, ends, or is out of time.
+func (t test) awaitAnswer(a *app) error {
+	deadline := time.Now().Add(t.timeout)
+	for {
+		err := t.ask(deadline)
+		_, early := errors.AsType[notYet](err)
+		if !early {
+			return err
+		}
+		select {
+		case <-a.ended:
+			return fmt.Errorf("the program ended with %v before port %d answered", a.state, t.port)
+		case <-time.After(pause):
+		}
+		if time.Until(deadline) < pause {
+			return fmt.Errorf("after %v, %w", t.timeout, err)
+		}
+	}
+}
+
+const pause = 25 * time.Millisecond
