@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package apps
 
 import (
 	"fmt"
@@ -8,64 +8,10 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
-
-const appsHCL = `
-clusterform {
-  name = "apps"
-}
-` + packagesHCL + `
-zookeeper "main" {
-  hosts = host.m1
-  heap  = "128MB"
-}
-
-mesos "prod" {
-  version         = "1.11.0"
-  source          = package_source.mesos
-  zookeeper       = zookeeper.main
-  allow_colocated = true
-
-  masters {
-    hosts = host.m1
-  }
-
-  agents "default" {
-    hosts          = host.m1
-    containerizers = ["mesos"]
-    isolators      = ["posix/cpu", "posix/mem"]
-    launcher       = "posix"
-    resources      = { cpus = 2, mem = "512MB", disk = "1GB", ports = "31000-32000" }
-    flags          = { systemd_enable_support = "false" }
-  }
-}
-
-marathon "main" {
-  hosts   = host.m1
-  version = "1.10.26"
-  source  = package_source.marathon
-  mesos   = mesos.prod
-  heap    = "128MB"
-
-  basic_auth {
-    user     = "ops"
-    password = "open-sesame-http"
-  }
-}
-`
-
-const appHCL = `
-app "web" {
-  platform  = marathon.main
-  command   = "echo one; sleep 1000"
-  instances = 2
-  cpus      = 0.1
-  memory    = "32MiB"
-  env       = { TOKEN = sensitive("open-sesame-app") }
-  timeout   = "30s"
-}
-`
 
 const groupHCL = `
 variable "token" { sensitive = true }
@@ -86,92 +32,92 @@ app "shop" {
 
 // TestAcceptanceApps takes an app through its life on a cluster that the same run made.
 func TestAcceptanceApps(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accapps", javaBase, "m1")
-	core, pkg := standIns(t)
-	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(appsHCL, core, pkg), "app.cf.hcl": appHCL, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accapps", suite.JavaBase, "m1")
+	core, pkg := mesostest.StandIns(t)
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(mesostest.AppsClusterHCL, core, pkg), "app.cf.hcl": mesostest.AppHCL, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
 	said := func(r harness.Result, patterns ...string) {
 		t.Helper()
 		if strings.Contains(r.Stdout+r.Stderr, "open-sesame") {
 			t.Errorf("a secret shows in\n%s", r)
 		}
-		want(t, r.Stdout+r.Stderr, patterns...)
+		suite.Want(t, r.Stdout+r.Stderr, patterns...)
 	}
-	tasks := func() string { return on(t, s, "m1", "pgrep -af 'sleep 100[0-9]' | grep -v pgrep | sort || :") }
-	said(must(t, d, 0, "apply", "-auto-approve"), `app\.web`)
+	tasks := func() string { return suite.On(t, s, "m1", "pgrep -af 'sleep 100[0-9]' | grep -v pgrep | sort || :") }
+	said(suite.Must(t, d, 0, "apply", "-auto-approve"), `app\.web`)
 	first := tasks()
 	if strings.Count(first, "sleep 1000") < 2 {
 		t.Errorf("these tasks run:\n%s", first)
 	}
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
 	// Another number of instances leaves the tasks alone; another command replaces them.
-	edit(t, d, "app.cf.hcl", "instances = 2", "instances = 3")
-	said(must(t, d, 0, "apply", "-auto-approve"), "scales from 2 to 3; no task is replaced")
+	suite.Edit(t, d, "app.cf.hcl", "instances = 2", "instances = 3")
+	said(suite.Must(t, d, 0, "apply", "-auto-approve"), "scales from 2 to 3; no task is replaced")
 	for line := range strings.Lines(first) {
 		if !strings.Contains(tasks(), strings.TrimSpace(line)) {
 			t.Errorf("a task was replaced: %s", line)
 		}
 	}
-	edit(t, d, "app.cf.hcl", "sleep 1000", "sleep 1001")
-	said(must(t, d, 0, "apply", "-auto-approve"), "replaces three tasks as soon as others have started")
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Edit(t, d, "app.cf.hcl", "sleep 1000", "sleep 1001")
+	said(suite.Must(t, d, 0, "apply", "-auto-approve"), "replaces three tasks as soon as others have started")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
 	// An app whose command can't start fails, and its previous version keeps running. The other
 	// app of the same apply stays deployed.
-	write(t, d, "api.cf.hcl", strings.NewReplacer("web", "api", "sleep 1000", "sleep 1005", "instances = 2", "instances = 1").Replace(appHCL))
-	back := edit(t, d, "app.cf.hcl", "sleep 1001", "echo no disk for $TOKEN >&2; exit 3")
-	said(must(t, d, 1, "apply", "-auto-approve"), "Command exited with status 3", "The change was rolled back",
+	suite.Write(t, d, "api.cf.hcl", strings.NewReplacer("web", "api", "sleep 1000", "sleep 1005", "instances = 2", "instances = 1").Replace(mesostest.AppHCL))
+	back := suite.Edit(t, d, "app.cf.hcl", "sleep 1001", "echo no disk for $TOKEN >&2; exit 3")
+	said(suite.Must(t, d, 1, "apply", "-auto-approve"), "Command exited with status 3", "The change was rolled back",
 		`app\.web: roll /web back to its version`, `(?s)Last lines of stderr.*\n +no disk for `,
 		"1 added, 0 changed, 0 destroyed, 1 failed")
-	said(must(t, d, 0, "app", "logs", "web", "-failed", "-stderr"), `(?m)^  10\.\S+  no disk for `)
+	said(suite.Must(t, d, 0, "app", "logs", "web", "-failed", "-stderr"), `(?m)^  10\.\S+  no disk for `)
 	back()
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 	if now := tasks(); strings.Count(now, "sleep 1001") < 3 || !strings.Contains(now, "sleep 1005") {
 		t.Errorf("these tasks run:\n%s", now)
 	}
 	// The plan rejects an app that doesn't fit on any agent.
-	back = edit(t, d, "app.cf.hcl", "cpus      = 0.1", "cpus      = 64")
-	said(must(t, d, 1, "plan"), "a task needs 64 of cpus, and the largest suitable agent has 2")
+	back = suite.Edit(t, d, "app.cf.hcl", "cpus      = 0.1", "cpus      = 64")
+	said(suite.Must(t, d, 1, "plan"), "a task needs 64 of cpus, and the largest suitable agent has 2")
 	back()
 
 	// Operators restart, inspect, roll back and scale apps between plans.
 	before := strings.ReplaceAll(tasks(), "sleep 1005", "of another app")
-	said(must(t, d, 0, "app", "restart", "web", "-auto-approve"), "at least 3 of 3 keep serving")
+	said(suite.Must(t, d, 0, "app", "restart", "web", "-auto-approve"), "at least 3 of 3 keep serving")
 	for line := range strings.Lines(before) {
 		if strings.Contains(tasks(), strings.TrimSpace(line)) {
 			t.Errorf("a task wasn't replaced: %s", line)
 		}
 	}
-	said(must(t, d, 0, "app", "logs", "web"), `(?m)^  10\.\S+  one$`)
-	said(must(t, d, 7, "app", "exec", "web", "-instance=3", "--", "sh", "-c", "echo $MARATHON_APP_ID ${#TOKEN}; exit 7"), "^/web 15\n$")
-	said(must(t, d, 0, "app", "rollback", "web", "-auto-approve"), "sleep 1001 -> echo one; sleep 1000", "the configuration still declares the newer version")
+	said(suite.Must(t, d, 0, "app", "logs", "web"), `(?m)^  10\.\S+  one$`)
+	said(suite.Must(t, d, 7, "app", "exec", "web", "-instance=3", "--", "sh", "-c", "echo $MARATHON_APP_ID ${#TOKEN}; exit 7"), "^/web 15\n$")
+	said(suite.Must(t, d, 0, "app", "rollback", "web", "-auto-approve"), "sleep 1001 -> echo one; sleep 1000", "the configuration still declares the newer version")
 	if now := tasks(); strings.Count(now, "sleep 1000") < 3 || strings.Contains(now, "sleep 1001") {
 		t.Errorf("after the rollback, these tasks run:\n%s", now)
 	}
-	said(must(t, d, 0, "app", "scale", "/web", "1", "-auto-approve"), "scales from 3 to 1")
-	said(must(t, d, 0, "app", "list"), "app.web  1 of 3  healthy, differs from the configuration")
-	said(must(t, d, 1, "app", "logs", "wep"), "Did you mean web")
-	said(must(t, d, 0, "status"), "Apps 2 of 2 well")
+	said(suite.Must(t, d, 0, "app", "scale", "/web", "1", "-auto-approve"), "scales from 3 to 1")
+	said(suite.Must(t, d, 0, "app", "list"), "app.web  1 of 3  healthy, differs from the configuration")
+	said(suite.Must(t, d, 1, "app", "logs", "wep"), "Did you mean web")
+	said(suite.Must(t, d, 0, "status"), "Apps 2 of 2 well")
 
 	// A group becomes one resource for each app. Listing them needs no secret of theirs.
-	write(t, d, "group.cf.hcl", groupHCL)
+	suite.Write(t, d, "group.cf.hcl", groupHCL)
 	const token = "-var=token=open-sesame-group"
-	said(must(t, d, 0, "apply", "-auto-approve", token), "/shop/front: owner is unknown")
-	must(t, d, 0, "plan", "-detailed-exitcode", token)
-	said(must(t, d, 0, "app", "list"), `app\.shop\.app\["/shop/front"\] +1 of 1 +healthy  `)
-	write(t, d, "group.cf.hcl", "")
-	on(t, s, "m1", "systemctl stop marathon")
-	said(must(t, d, 2, "status"), "! m1: Marathon: the service marathon isn't running", "Apps 0 of 2 well")
+	said(suite.Must(t, d, 0, "apply", "-auto-approve", token), "/shop/front: owner is unknown")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode", token)
+	said(suite.Must(t, d, 0, "app", "list"), `app\.shop\.app\["/shop/front"\] +1 of 1 +healthy  `)
+	suite.Write(t, d, "group.cf.hcl", "")
+	suite.On(t, s, "m1", "systemctl stop marathon")
+	said(suite.Must(t, d, 2, "status"), "! m1: Marathon: the service marathon isn't running", "Apps 0 of 2 well")
 
 	// While Marathon doesn't answer, removed apps keep running. The next apply removes them.
-	write(t, d, "app.cf.hcl", "")
-	write(t, d, "api.cf.hcl", "")
-	said(must(t, d, 0, "apply", "-auto-approve"), `app\.web on m1: the platform doesn't answer, so the app keeps running`)
+	suite.Write(t, d, "app.cf.hcl", "")
+	suite.Write(t, d, "api.cf.hcl", "")
+	said(suite.Must(t, d, 0, "apply", "-auto-approve"), `app\.web on m1: the platform doesn't answer, so the app keeps running`)
 	if now := tasks(); !strings.Contains(now, "sleep 1001") {
 		t.Errorf("these tasks run:\n%s", now)
 	}
-	said(must(t, d, 0, "apply", "-auto-approve"), `app\.web`)
+	said(suite.Must(t, d, 0, "apply", "-auto-approve"), `app\.web`)
 	if now := tasks(); now != "" {
 		t.Errorf("these tasks are left:\n%s", now)
 	}

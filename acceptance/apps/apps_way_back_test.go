@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package apps
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -20,7 +22,7 @@ marathon "second" {
   mesos   = mesos.prod
   heap    = "256MB"
   zk_path = "/second"
-  ` + startedQuickly + `
+  ` + mesostest.QuickJavaHCL + `
 }
 `
 
@@ -60,33 +62,33 @@ func (s site) declare(version string, settings ...string) {
 	if !strings.Contains(text, "platform") {
 		text += "\nplatform = marathon.main"
 	}
-	write(s.t, s.dir, "site.cf.hcl", fmt.Sprintf("app \"site\" {\n%s\ntimeout = %q\n%s}\n", text, timeout, program))
+	suite.Write(s.t, s.dir, "site.cf.hcl", fmt.Sprintf("app \"site\" {\n%s\ntimeout = %q\n%s}\n", text, timeout, program))
 }
 
 func (s site) run(code int, args string, patterns ...string) {
 	s.t.Helper()
-	r := must(s.t, s.dir, code, strings.Fields(args)...)
+	r := suite.Must(s.t, s.dir, code, strings.Fields(args)...)
 	if strings.Contains(r.Stdout+r.Stderr, "open-sesame") {
 		s.t.Errorf("a secret shows in\n%s", r)
 	}
-	want(s.t, r.Stdout+r.Stderr, patterns...)
+	suite.Want(s.t, r.Stdout+r.Stderr, patterns...)
 }
 
 // marathon asks the first Marathon.
 func (s site) marathon(path string) string {
 	s.t.Helper()
-	return on(s.t, s.lab, "m1", "curl -sf 'localhost:8080"+path+"'")
+	return suite.On(s.t, s.lab, "m1", "curl -sf 'localhost:8080"+path+"'")
 }
 
 // servers returns the process ids of the tasks that listen.
 func (s site) servers() []string {
-	return strings.Fields(on(s.t, s.lab, "m1", "pgrep -f '^perl /usr/local/bin/serve' || :"))
+	return strings.Fields(suite.On(s.t, s.lab, "m1", "pgrep -f '^perl /usr/local/bin/serve' || :"))
 }
 
 // serves expects that this many tasks run, and that all of them answer with a version.
 func (s site) serves(version string, tasks int) {
 	s.t.Helper()
-	got := on(s.t, s.lab, "m1", `pgrep -fx 'sleep 1000'
+	got := suite.On(s.t, s.lab, "m1", `pgrep -fx 'sleep 1000'
 		pgrep -af '^perl /usr/local/bin/serve' | while read -r _ _ _ port _; do curl -sf "localhost:$port"; done`)
 	if got != strings.Repeat(version+" 15\n", tasks) {
 		s.t.Fatalf("want %d times %q, got %q", tasks, version, got)
@@ -97,27 +99,27 @@ func (s site) serves(version string, tasks int) {
 func (s site) interrupt(version string, signal os.Signal) harness.Result {
 	s.t.Helper()
 	s.declare(version, "instances = 2")
-	edit(s.t, s.dir, "site.cf.hcl", `"8s"`, `"10m"`)
-	r := start(s.t, s.dir, "apply", "-auto-approve")
-	eventually(s.t, "the deployment", func() bool {
+	suite.Edit(s.t, s.dir, "site.cf.hcl", `"8s"`, `"10m"`)
+	r := suite.Start(s.t, s.dir, "apply", "-auto-approve")
+	suite.Eventually(s.t, "the deployment", func() bool {
 		return strings.Contains(s.marathon("/v2/groups?embed=group.apps&embed=group.pods"), version)
 	})
-	if err := r.cmd.Process.Signal(signal); err != nil {
+	if err := r.Cmd.Process.Signal(signal); err != nil {
 		s.t.Fatal(err)
 	}
-	return r.wait()
+	return r.Wait()
 }
 
 // TestAcceptanceAppsWayBack changes an app and a pod that are in service, in ways that fail or are
 // interrupted. The last healthy version serves after each of them.
 func TestAcceptanceAppsWayBack(t *testing.T) {
-	inTurn(t)
-	l := newLab(t, "accappsback", javaBase, "m1", "m2")
-	on(t, l, "m1", serveFile)
-	s := site{t: t, lab: l, dir: at(t, map[string]string{
+	suite.InTurn(t)
+	l := suite.NewLab(t, "accappsback", suite.JavaBase, "m1", "m2")
+	suite.On(t, l, "m1", serveFile)
+	s := site{t: t, lab: l, dir: suite.NewDir(t, map[string]string{
 		"hosts.cf.hcl":    harness.HostsHCL(l, lab.UserOps, true),
-		"main.cf.hcl":     fmt.Sprintf(oneHostHCL, packageOf(t, coreVersion)),
-		"marathon.cf.hcl": oneMarathonHCL + secondMarathonHCL + archiveHCL(t, "marathon", "1.10.26"),
+		"main.cf.hcl":     fmt.Sprintf(oneHostHCL, mesostest.PackageOf(t, mesostest.Version)),
+		"marathon.cf.hcl": oneMarathonHCL + secondMarathonHCL + mesostest.ArchiveHCL(t, "marathon", "1.10.26"),
 	})}
 	const apply = "apply -auto-approve"
 	for _, s.pod = range []bool{true, false} {
@@ -141,20 +143,20 @@ func TestAcceptanceAppsWayBack(t *testing.T) {
 		s.run(0, apply)
 		s.run(0, "apply -rollback -auto-approve", "echo two.* -> echo one")
 		s.serves("one", 2)
-		if ledger := on(t, l, "m1", "cat /var/lib/clusterform/*/ledger.json"); strings.Contains(ledger, "open-sesame") {
+		if ledger := suite.On(t, l, "m1", "cat /var/lib/clusterform/*/ledger.json"); strings.Contains(ledger, "open-sesame") {
 			t.Errorf("a secret is in the ledger:\n%s", ledger)
 		}
-		write(t, s.dir, "site.cf.hcl", "")
+		suite.Write(t, s.dir, "site.cf.hcl", "")
 		s.run(0, apply)
-		eventually(t, "the end of the tasks", func() bool { return len(s.servers()) == 0 })
+		suite.Eventually(t, "the end of the tasks", func() bool { return len(s.servers()) == 0 })
 	}
 
 	// An app that becomes healthy succeeds, although another one holds up their deployment.
-	write(t, s.dir, "later.cf.hcl", laterAppHCL)
+	suite.Write(t, s.dir, "later.cf.hcl", mesostest.LaterAppHCL)
 	s.declare("broken-third", "instances = 1")
 	s.run(1, apply, "1 added, 0 changed, 0 destroyed, 1 failed")
-	write(t, s.dir, "later.cf.hcl", "")
-	write(t, s.dir, "site.cf.hcl", "")
+	suite.Write(t, s.dir, "later.cf.hcl", "")
+	suite.Write(t, s.dir, "site.cf.hcl", "")
 	s.run(0, apply)
 
 	// Scaling keeps the tasks and their limits.
@@ -164,18 +166,18 @@ func TestAcceptanceAppsWayBack(t *testing.T) {
 	first := s.servers()[0]
 	s.declare("one", "instances = 2", limits)
 	s.run(0, apply, "no task is replaced")
-	want(t, strings.Join(s.servers(), " "), `\b`+first+`\b`)
-	want(t, s.marathon("/v2/apps/site"), `"resourceLimits"`)
+	suite.Want(t, strings.Join(s.servers(), " "), `\b`+first+`\b`)
+	suite.Want(t, s.marathon("/v2/apps/site"), `"resourceLimits"`)
 
 	// An app that moves, or gets another name, stays until its successor is healthy.
 	s.declare("broken", "platform = marathon.second")
 	s.run(1, apply, "it keeps running until /site on marathon.second is healthy", "1 change that depends on this one was not started")
 	s.declare("broken", `name = "renamed"`)
 	s.run(1, apply, "2 changes that depend on this one were not started")
-	want(t, strings.Join(s.servers(), " "), `\b`+first+`\b`)
+	suite.Want(t, strings.Join(s.servers(), " "), `\b`+first+`\b`)
 	s.declare("moved", "platform = marathon.second")
 	s.run(0, apply)
-	eventually(t, "the end of the old tasks", func() bool { return len(s.servers()) == 1 })
+	suite.Eventually(t, "the end of the old tasks", func() bool { return len(s.servers()) == 1 })
 	if left := s.marathon("/v2/apps"); strings.Contains(left, `"id"`) {
 		t.Errorf("the first Marathon still has %s", left)
 	}
@@ -183,10 +185,10 @@ func TestAcceptanceAppsWayBack(t *testing.T) {
 	s.serves("moved", 1)
 
 	// An app that another configuration has taken over stays when its block is removed.
-	on(t, l, "m2", `curl -sf -X PUT -H 'Content-Type: application/json' localhost:8080/v2/apps/site \
+	suite.On(t, l, "m2", `curl -sf -X PUT -H 'Content-Type: application/json' localhost:8080/v2/apps/site \
 		-d '{"labels": {"clusterform": "other"}}'`)
-	write(t, s.dir, "site.cf.hcl", "")
+	suite.Write(t, s.dir, "site.cf.hcl", "")
 	s.run(0, apply, `it now belongs to the configuration "other"`)
-	on(t, l, "m2", "curl -sf localhost:8080/v2/apps/site")
+	suite.On(t, l, "m2", "curl -sf localhost:8080/v2/apps/site")
 	s.run(0, "plan -detailed-exitcode")
 }

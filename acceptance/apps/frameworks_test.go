@@ -1,13 +1,11 @@
 //go:build acceptance
 
-package acceptance
+package apps
 
 import (
 	"archive/zip"
 	"bytes"
-	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -18,33 +16,12 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/images/rig"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps/lab"
 )
-
-// realFrameworks is a directory with real releases, such as marathon-1.10.26.tgz, and a plugin in
-// plugin.jar and plugins.json; "" for none. They need a real Mesos.
-var realFrameworks = os.Getenv("CLUSTERFORM_ACCEPTANCE_FRAMEWORKS")
-
-// releaseOf returns the archive of Marathon or Metronome in a version.
-func releaseOf(t *testing.T, name, version string) string {
-	t.Helper()
-	if realFrameworks != "" {
-		return filepath.Join(realFrameworks, name+"-"+version+".tgz")
-	}
-	build := map[string]func(context.Context, standin.Options) (string, error){"marathon": standin.BuildMarathonArchive, "metronome": standin.BuildMetronomeArchive}[name]
-	file, err := build(t.Context(), standin.Options{Version: version, OutDir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return file
-}
-
-// archiveHCL is the source of a framework from its archive.
-func archiveHCL(t *testing.T, name, version string) string {
-	return fmt.Sprintf("package_source %[1]q {\n  archive {\n    file   = %[2]q\n    prefix = \"/opt/%[1]s\"\n    strip  = 1\n  }\n}\n", name, releaseOf(t, name, version))
-}
 
 // oneHostHCL is a cluster on m1.
 const oneHostHCL = `
@@ -80,9 +57,6 @@ mesos "prod" {
 }
 `
 
-// startedQuickly spares the processors when real frameworks start.
-const startedQuickly = `java_options = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]`
-
 const twoMarathonsHCL = `
 marathon "main" {
   hosts   = [host.m1, host.m2]
@@ -90,7 +64,7 @@ marathon "main" {
   source  = package_source.marathon
   mesos   = mesos.prod
   heap    = "256MB"
-  ` + startedQuickly + `
+  ` + mesostest.QuickJavaHCL + `
 
   plugins {
     jars   = ["plugin.jar"]
@@ -110,17 +84,17 @@ app "web" {
 // withPlugin puts the files of a plugin into a directory.
 func withPlugin(t *testing.T, d harness.Dir) {
 	t.Helper()
-	if realFrameworks != "" {
-		copyFile(t, filepath.Join(realFrameworks, "plugin.jar"), filepath.Join(d.Path, "plugin.jar"))
-		copyFile(t, filepath.Join(realFrameworks, "plugins.json"), filepath.Join(d.Path, "plugins.json"))
+	if mesostest.RealFrameworks != "" {
+		fixture.CopyFile(t, filepath.Join(mesostest.RealFrameworks, "plugin.jar"), filepath.Join(d.Path, "plugin.jar"))
+		fixture.CopyFile(t, filepath.Join(mesostest.RealFrameworks, "plugins.json"), filepath.Join(d.Path, "plugins.json"))
 		return
 	}
 	var jar bytes.Buffer
 	if err := zip.NewWriter(&jar).Close(); err != nil {
 		t.Fatal(err)
 	}
-	write(t, d, "plugin.jar", jar.String())
-	write(t, d, "plugins.json", `{"plugins": {"hello": {"plugin": "mesosphere.marathon.plugin.http.HttpRequestHandler", "implementation": "example.Hello"}}}`)
+	suite.Write(t, d, "plugin.jar", jar.String())
+	suite.Write(t, d, "plugins.json", `{"plugins": {"hello": {"plugin": "mesosphere.marathon.plugin.http.HttpRequestHandler", "implementation": "example.Hello"}}}`)
 }
 
 // engineHCL installs Docker for a registry without TLS.
@@ -159,98 +133,83 @@ package_source "marathon" {
 // TestAcceptanceMarathonSources installs Marathon from an archive with a plugin, upgrades it, and moves
 // it into containers. The task of its app outlives all of that.
 func TestAcceptanceMarathonSources(t *testing.T) {
-	inTurn(t)
-	s := newLabAs(t, specOf(t, "accsources", javaBase, lab.HostSpec{Name: "m1", Containers: true}, lab.HostSpec{Name: "m2", Containers: true}))
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, packageOf(t, "1.11.0")),
-		"marathon.cf.hcl": twoMarathonsHCL, "source.cf.hcl": archiveHCL(t, "marathon", "1.9.109")})
+	suite.InTurn(t)
+	s := suite.NewLabFrom(t, suite.LabSpec(t, "accsources", suite.JavaBase, lab.HostSpec{Name: "m1", Containers: true}, lab.HostSpec{Name: "m2", Containers: true}))
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, mesostest.PackageOf(t, "1.11.0")),
+		"marathon.cf.hcl": twoMarathonsHCL, "source.cf.hcl": mesostest.ArchiveHCL(t, "marathon", "1.9.109")})
 	withPlugin(t, d)
-	must(t, d, 0, "apply", "-auto-approve")
-	task := on(t, s, "m1", "pgrep -fx 'sleep 1000'")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	task := suite.On(t, s, "m1", "pgrep -fx 'sleep 1000'")
 	serves := func(version string) {
 		t.Helper()
 		for _, h := range s.Hosts {
-			want(t, on(t, s, h.Name, "curl -sf "+h.Address.String()+":8080/v2/info "+h.Address.String()+":8080/v2/plugins"), `"version": *"`+version+`"`, `"id": *"hello"`)
+			suite.Want(t, suite.On(t, s, h.Name, "curl -sf "+h.Address.String()+":8080/v2/info "+h.Address.String()+":8080/v2/plugins"), `"version": *"`+version+`"`, `"id": *"hello"`)
 		}
-		if now := on(t, s, "m1", "pgrep -fx 'sleep 1000'"); now != task {
+		if now := suite.On(t, s, "m1", "pgrep -fx 'sleep 1000'"); now != task {
 			t.Errorf("the task was %s and is %s", task, now)
 		}
-		must(t, d, 0, "plan", "-detailed-exitcode")
+		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 	}
 	serves("1.9.109")
 
 	// The leader doesn't restart if Mesos might give up on its tasks meanwhile.
-	back := edit(t, d, "marathon.cf.hcl", `heap    = "256MB"`, `failover_timeout = "1m"`)
-	want(t, must(t, d, 7, "plan").Stderr, "Mesos kills all tasks of Marathon when it is down for 1m0s")
+	back := suite.Edit(t, d, "marathon.cf.hcl", `heap    = "256MB"`, `failover_timeout = "1m"`)
+	suite.Want(t, suite.Must(t, d, 7, "plan").Stderr, "Mesos kills all tasks of Marathon when it is down for 1m0s")
 	back()
 
-	write(t, d, "source.cf.hcl", archiveHCL(t, "marathon", "1.10.26"))
-	edit(t, d, "marathon.cf.hcl", "1.9.109", "1.10.26")
-	want(t, must(t, d, 0, "apply", "-auto-approve").Stdout, "point of no return", "copies that tree to /var/lib/marathon/before-1.10.tar", "irreversible")
+	suite.Write(t, d, "source.cf.hcl", mesostest.ArchiveHCL(t, "marathon", "1.10.26"))
+	suite.Edit(t, d, "marathon.cf.hcl", "1.9.109", "1.10.26")
+	suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stdout, "point of no return", "copies that tree to /var/lib/marathon/before-1.10.tar", "irreversible")
 	serves("1.10.26")
 	const copied = "grep -las shop /var/lib/marathon/before-1.10.tar || :"
-	if on(t, s, "m1", copied)+on(t, s, "m2", copied) == "" {
+	if suite.On(t, s, "m1", copied)+suite.On(t, s, "m2", copied) == "" {
 		t.Error("no host has a copy with the app from before the upgrade")
 	}
 	if r := d.Run(t.Context(), "apply", "-rollback", "-auto-approve"); r.Code == 0 || !strings.Contains(r.Stderr, "upgraded Marathon from 1.9.109") {
 		t.Errorf("the rollback must be refused: %s", r)
 	}
 
-	registry := startRegistry(t, s)
-	layer, err := tarball.LayerFromFile(releaseOf(t, "marathon", "1.10.26"))
+	registry := fixture.StartRegistry(t, s)
+	layer, err := tarball.LayerFromFile(mesostest.ReleaseOf(t, "marathon", "1.10.26"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	pushLayer(t, registry+"/marathon:1.10.26", layer, v1.Config{Entrypoint: []string{"/marathon-1.10.26/bin/marathon"},
+	fixture.PushLayer(t, registry+"/marathon:1.10.26", layer, v1.Config{Entrypoint: []string{"/marathon-1.10.26/bin/marathon"},
 		Env: []string{"PATH=/usr/bin", "MESOS_NATIVE_JAVA_LIBRARY=/usr/lib/libmesos.so"}}, authn.Anonymous)
-	write(t, d, "source.cf.hcl", fmt.Sprintf(containedHCL, registry))
-	write(t, d, "library.cf.hcl", fmt.Sprintf("package \"mesos\" {\n  on   = host.m2\n  file = %q\n}\n", packageOf(t, "1.11.0")))
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.Write(t, d, "source.cf.hcl", fmt.Sprintf(containedHCL, registry))
+	suite.Write(t, d, "library.cf.hcl", fmt.Sprintf("package \"mesos\" {\n  on   = host.m2\n  file = %q\n}\n", mesostest.PackageOf(t, "1.11.0")))
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 	serves("1.10.26")
 	for _, h := range s.Hosts {
-		want(t, on(t, s, h.Name, "docker inspect --format '{{.State.Running}} {{.Config.User}}' clusterform-marathon; ls /opt"), `^true [1-9]\d*:\d+\n$`)
+		suite.Want(t, suite.On(t, s, h.Name, "docker inspect --format '{{.State.Running}} {{.Config.User}}' clusterform-marathon; ls /opt"), `^true [1-9]\d*:\d+\n$`)
 	}
-	want(t, adoptable(t, s, "small"), `image += "`+registry+`/marathon:1\.10\.26"`, `name += "/shop/web"`)
+	suite.Want(t, suite.AdoptCopy(t, s, "small"), `image += "`+registry+`/marathon:1\.10\.26"`, `name += "/shop/web"`)
 
-	if realFrameworks != "" { // the stand-in restores nothing
-		write(t, d, "source.cf.hcl", fmt.Sprintf(engineHCL, registry)+archiveHCL(t, "marathon", "1.9.109"))
-		edit(t, d, "marathon.cf.hcl", `"1.10.26"`, "\"1.9.109\"\n  zk_path = \"/restored\"")
-		write(t, d, "library.cf.hcl", "")
-		must(t, d, 0, "apply", "-auto-approve", "-target=marathon.main", "-allow=data-loss")
+	if mesostest.RealFrameworks != "" { // the stand-in restores nothing
+		suite.Write(t, d, "source.cf.hcl", fmt.Sprintf(engineHCL, registry)+mesostest.ArchiveHCL(t, "marathon", "1.9.109"))
+		suite.Edit(t, d, "marathon.cf.hcl", `"1.10.26"`, "\"1.9.109\"\n  zk_path = \"/restored\"")
+		suite.Write(t, d, "library.cf.hcl", "")
+		suite.Must(t, d, 0, "apply", "-auto-approve", "-target=marathon.main", "-allow=data-loss")
 		restore(t, s, d)
-		must(t, d, 0, "apply", "-auto-approve")
+		suite.Must(t, d, 0, "apply", "-auto-approve")
 		serves("1.9.109")
 	}
 
-	must(t, d, 0, "destroy", "-auto-approve")
-	want(t, on(t, s, "m1", "pgrep -af 'marathon-1[.]10|sleep 100[0]' || ls -d /etc/marathon 2>/dev/null || echo nothing is left"), "^nothing is left")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
+	suite.Want(t, suite.On(t, s, "m1", "pgrep -af 'marathon-1[.]10|sleep 100[0]' || ls -d /etc/marathon 2>/dev/null || echo nothing is left"), "^nothing is left")
 }
 
 // restore follows the manual to bring back the apps from before the upgrade.
 func restore(t *testing.T, s *lab.State, d harness.Dir) {
 	const file = "/var/lib/marathon/before-1.10.tar"
 	const read = "cat " + file + " 2>/dev/null || :"
-	write(t, d, "copy.tar", on(t, s, "m1", read)+on(t, s, "m2", read))
+	suite.Write(t, d, "copy.tar", suite.On(t, s, "m1", read)+suite.On(t, s, "m2", read))
 	for _, h := range s.Hosts {
-		send(t, s, h.Name, filepath.Join(d.Path, "copy.tar"), file)
-		on(t, s, h.Name, "chown marathon "+file)
+		suite.Send(t, s, h.Name, filepath.Join(d.Path, "copy.tar"), file)
+		suite.On(t, s, h.Name, "chown marathon "+file)
 	}
-	on(t, s, "m1", "curl -sf -X DELETE 'localhost:8080/v2/leader?restore=file://"+file+"'")
-	eventually(t, "the restored app", func() bool { return strings.Contains(d.Run(t.Context(), "app", "list").Stdout, "1 of 1  healthy") })
-}
-
-// startRegistry serves images to the hosts of a lab, and returns its host and port.
-func startRegistry(t *testing.T, s *lab.State) string {
-	t.Helper()
-	registry, err := rig.StartRegistryAt(s.Gateway.String(), filepath.Join(t.TempDir(), "registry"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := registry.Stop(); err != nil {
-			t.Errorf("the registry: %v", err)
-		}
-	})
-	return registry.Host
+	suite.On(t, s, "m1", "curl -sf -X DELETE 'localhost:8080/v2/leader?restore=file://"+file+"'")
+	suite.Eventually(t, "the restored app", func() bool { return strings.Contains(d.Run(t.Context(), "app", "list").Stdout, "1 of 1  healthy") })
 }
 
 const rpmMarathonHCL = `
@@ -271,21 +230,21 @@ marathon "main" {
 // TestAcceptanceMarathonRPM installs Marathon on a host with dnf, for masters that it only knows by
 // their address.
 func TestAcceptanceMarathonRPM(t *testing.T) {
-	inTurn(t)
-	rpm, err := standin.BuildMarathonRPM(t.Context(), standin.Options{OutDir: t.TempDir()})
+	suite.InTurn(t)
+	rpm, err := mesostest.StandIn(standin.BuildMarathonRPM, standin.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newLab(t, "accmarathonrpm", javaBase, "m1", "r1")
-	send(t, s, "r1", rpm, "/root/mesos.rpm")
-	on(t, s, "r1", hideApt+" && touch /usr/lib/libmesos.so")
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, packageOf(t, "1.11.0")),
-		"marathon.cf.hcl": fmt.Sprintf(rpmMarathonHCL, rpm), "app.cf.hcl": appHCL})
-	must(t, d, 0, "apply", "-auto-approve")
-	want(t, on(t, s, "r1", "rpm -q marathon"), `^marathon-1\.10\.26-1\.el7`)
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	must(t, d, 0, "destroy", "-auto-approve")
-	want(t, on(t, s, "r1", "rpm -q marathon || :"), "not installed")
+	s := suite.NewLab(t, "accmarathonrpm", suite.JavaBase, "m1", "r1")
+	suite.Send(t, s, "r1", rpm, "/root/mesos.rpm")
+	suite.On(t, s, "r1", suite.HideApt+" && touch /usr/lib/libmesos.so")
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, mesostest.PackageOf(t, "1.11.0")),
+		"marathon.cf.hcl": fmt.Sprintf(rpmMarathonHCL, rpm), "app.cf.hcl": mesostest.AppHCL})
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Want(t, suite.On(t, s, "r1", "rpm -q marathon"), `^marathon-1\.10\.26-1\.el7`)
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
+	suite.Want(t, suite.On(t, s, "r1", "rpm -q marathon || :"), "not installed")
 }
 
 const securedHCL = `
@@ -311,7 +270,7 @@ metronome "main" {
   source  = package_source.metronome
   mesos   = mesos.prod
   heap    = "256MB"
-  ` + startedQuickly + `
+  ` + mesostest.QuickJavaHCL + `
 
   start_timeout = "2m"
   # tls
@@ -323,7 +282,7 @@ marathon "main" {
   source  = package_source.marathon
   mesos   = mesos.prod
   heap    = "256MB"
-  ` + startedQuickly + `
+  ` + mesostest.QuickJavaHCL + `
 
   start_timeout = "2m"
   # tls
@@ -340,31 +299,31 @@ job "report" {
 // TestAcceptanceFrameworksTLS changes two Marathons and two Metronomes from HTTP to HTTPS alone, and
 // back. Meanwhile, the instances can't reach their leader.
 func TestAcceptanceFrameworksTLS(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accjobstls", javaBase, "m1", "m2")
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, packageOf(t, "1.11.0")),
-		"frameworks.cf.hcl": securedHCL, "sources.cf.hcl": archiveHCL(t, "metronome", "0.6.48") + archiveHCL(t, "marathon", "1.10.26")})
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accjobstls", suite.JavaBase, "m1", "m2")
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, mesostest.PackageOf(t, "1.11.0")),
+		"frameworks.cf.hcl": securedHCL, "sources.cf.hcl": mesostest.ArchiveHCL(t, "metronome", "0.6.48") + mesostest.ArchiveHCL(t, "marathon", "1.10.26")})
 	ca := filepath.Join(d.Path, "ca.pem")
 	if out, err := exec.CommandContext(t.Context(), "openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=lab", "-days", "999",
 		"-keyout", filepath.Join(d.Path, "ca.key"), "-out", ca).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 	for _, h := range s.Hosts {
-		send(t, s, h.Name, ca, "/root/ca.pem")
-		on(t, s, h.Name, "keytool -importcert -noprompt -file /root/ca.pem -storetype JKS -keystore /etc/ssl/trusted.jks -storepass changeit")
+		suite.Send(t, s, h.Name, ca, "/root/ca.pem")
+		suite.On(t, s, h.Name, "keytool -importcert -noprompt -file /root/ca.pem -storetype JKS -keystore /etc/ssl/trusted.jks -storepass changeit")
 	}
 	for _, c := range []struct{ tls, jobs, apps, closed string }{
 		{"tls {\n certificate = certificate.jobs\n only = true\n trust_store = \"/etc/ssl/trusted.jks\"\n}", "https://$h:9443", "https://$h:8443", "$h:9000 $h:8080"},
 		{"", "$h:9000", "$h:8080", "$h:9443 $h:8443"},
 	} {
-		write(t, d, "frameworks.cf.hcl", strings.ReplaceAll(securedHCL, "# tls", c.tls))
-		want(t, must(t, d, 0, "apply", "-auto-approve").Stdout, "until the leader has also changed between HTTP and HTTPS")
-		must(t, d, 0, "plan", "-detailed-exitcode")
+		suite.Write(t, d, "frameworks.cf.hcl", strings.ReplaceAll(securedHCL, "# tls", c.tls))
+		suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stdout, "until the leader has also changed between HTTP and HTTPS")
+		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 		for _, h := range s.Hosts {
-			said := on(t, s, h.Name, fmt.Sprintf("h=%s; curl -sS --cacert /root/ca.pem %s/v1/jobs %s/v2/leader; curl -s %s || echo $?", h.Address, c.jobs, c.apps, c.closed))
-			want(t, said, `"id": *"report".*"leader".*\}\s*7\n$`)
+			said := suite.On(t, s, h.Name, fmt.Sprintf("h=%s; curl -sS --cacert /root/ca.pem %s/v1/jobs %s/v2/leader; curl -s %s || echo $?", h.Address, c.jobs, c.apps, c.closed))
+			suite.Want(t, said, `"id": *"report".*"leader".*\}\s*7\n$`)
 		}
-		want(t, must(t, d, 0, "job", "run", "report", "-wait=1m").Stdout, "SUCCESS")
+		suite.Want(t, suite.Must(t, d, 0, "job", "run", "report", "-wait=1m").Stdout, "SUCCESS")
 	}
 }

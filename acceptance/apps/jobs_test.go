@@ -1,15 +1,16 @@
 //go:build acceptance
 
-package acceptance
+package apps
 
 import (
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps/lab"
 )
@@ -65,7 +66,7 @@ job "report" {
 // metronomePackage is the release that the suite installs.
 func metronomePackage(t *testing.T) string {
 	t.Helper()
-	file, err := standin.BuildMetronomeArchive(t.Context(), standin.Options{OutDir: filepath.Join(filepath.Dir(binary), "packages")})
+	file, err := mesostest.StandIn(standin.BuildMetronomeArchive, standin.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,42 +80,42 @@ func runJobs(t *testing.T, s *lab.State, d harness.Dir) {
 		if strings.Contains(r.Stdout+r.Stderr, "open-sesame") {
 			t.Errorf("a secret shows in\n%s", r)
 		}
-		want(t, r.Stdout+r.Stderr, patterns...)
+		suite.Want(t, r.Stdout+r.Stderr, patterns...)
 	}
-	want(t, adoptable(t, s, "marathon"), `prefix = "/opt/metronome"`, `metronome "main"`, `credential += "metronome"`, `job "daily"`, `name += "reports\.daily"`, `cron += "\* \* \* \* SUN-SAT"\s+timezone = "Europe/Berlin"`)
-	said(must(t, d, 0, "job", "run", "report", "-wait=1m"), `\d{14}\w+ +SUCCESS`)
+	suite.Want(t, suite.AdoptCopy(t, s, "marathon"), `prefix = "/opt/metronome"`, `metronome "main"`, `credential += "metronome"`, `job "daily"`, `name += "reports\.daily"`, `cron += "\* \* \* \* SUN-SAT"\s+timezone = "Europe/Berlin"`)
+	said(suite.Must(t, d, 0, "job", "run", "report", "-wait=1m"), `\d{14}\w+ +SUCCESS`)
 
 	// A change only updates the definition. A job that fails is noticed when it runs, and an
 	// invalid schedule when the configuration is validated.
-	edit(t, d, "jobs.cf.hcl", "&& sleep 1", "&& echo no data && exit 3")
-	said(must(t, d, 0, "apply", "-auto-approve"), `job\.report`)
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	said(must(t, d, 1, "job", "run", "reports.daily", "-wait=1m"), `(?s)Run \d{14}\w+ of job\.report failed.*no data`)
-	said(must(t, d, 0, "job", "logs", "report"), "no data")
-	said(must(t, d, 2, "status"), "reports.daily: its last run failed", "Metronomes 2 of 2 well")
-	back := edit(t, d, "jobs.cf.hcl", "* * * * SUN-SAT", "* * 30 2 *")
-	said(must(t, d, 1, "validate"), `jobs\.cf\.hcl line \d+`, "a day that doesn't exist")
+	suite.Edit(t, d, "jobs.cf.hcl", "&& sleep 1", "&& echo no data && exit 3")
+	said(suite.Must(t, d, 0, "apply", "-auto-approve"), `job\.report`)
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	said(suite.Must(t, d, 1, "job", "run", "reports.daily", "-wait=1m"), `(?s)Run \d{14}\w+ of job\.report failed.*no data`)
+	said(suite.Must(t, d, 0, "job", "logs", "report"), "no data")
+	said(suite.Must(t, d, 2, "status"), "reports.daily: its last run failed", "Metronomes 2 of 2 well")
+	back := suite.Edit(t, d, "jobs.cf.hcl", "* * * * SUN-SAT", "* * 30 2 *")
+	said(suite.Must(t, d, 1, "validate"), `jobs\.cf\.hcl line \d+`, "a day that doesn't exist")
 	back()
 
-	eventually(t, "a run by the schedule", func() bool {
-		return strings.Contains(must(t, d, 0, "job", "history", "tick").Stdout, "SUCCESS")
+	suite.Eventually(t, "a run by the schedule", func() bool {
+		return strings.Contains(suite.Must(t, d, 0, "job", "history", "tick").Stdout, "SUCCESS")
 	})
 
 	// The leader is killed during a run. The other instance takes over and knows the run.
-	edit(t, d, "jobs.cf.hcl", "&& exit 3", "&& sleep 1000")
-	must(t, d, 0, "apply", "-auto-approve")
-	said(must(t, d, 0, "job", "run", "report"), "ACTIVE|STARTING")
+	suite.Edit(t, d, "jobs.cf.hcl", "&& exit 3", "&& sleep 1000")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	said(suite.Must(t, d, 0, "job", "run", "report"), "ACTIVE|STARTING")
 	leader, other := "m1", "m2"
-	if jobLeader(t, address(t, s, leader)) != "" {
+	if jobLeader(t, suite.Address(t, s, leader)) != "" {
 		leader, other = other, leader
 	}
-	on(t, s, leader, "systemctl kill -s KILL metronome; systemctl stop metronome")
-	eventually(t, other+" to lead", func() bool { return jobLeader(t, address(t, s, other)) == "" })
-	said(must(t, d, 0, "job", "list"), `job\.report +1 running +1 succeeded, 1 failed`)
-	on(t, s, leader, "systemctl start metronome")
-	said(must(t, d, 0, "job", "stop", "report", "-auto-approve"), `run \d{14}\w+`, "kills 1 task")
-	said(must(t, d, 0, "job", "history", "report"), `(?s)FAILED.*FAILED.*SUCCESS`)
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.On(t, s, leader, "systemctl kill -s KILL metronome; systemctl stop metronome")
+	suite.Eventually(t, other+" to lead", func() bool { return jobLeader(t, suite.Address(t, s, other)) == "" })
+	said(suite.Must(t, d, 0, "job", "list"), `job\.report +1 running +1 succeeded, 1 failed`)
+	suite.On(t, s, leader, "systemctl start metronome")
+	said(suite.Must(t, d, 0, "job", "stop", "report", "-auto-approve"), `run \d{14}\w+`, "kills 1 task")
+	said(suite.Must(t, d, 0, "job", "history", "report"), `(?s)FAILED.*FAILED.*SUCCESS`)
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 }
 
 // jobLeader returns the leader that the Metronome at an address names: "" if it leads itself,

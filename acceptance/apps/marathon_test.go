@@ -1,39 +1,25 @@
 //go:build acceptance
 
-package acceptance
+package apps
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
-
-// packagesHCL are the sources of the doubles.
-const packagesHCL = `package_source "mesos" {
-  deb {
-    file = %q
-  }
-}
-
-package_source "marathon" {
-  deb {
-    file = %q
-  }
-}
-`
 
 const marathonHCL = `
 clusterform {
   name = "marathon"
 }
-` + packagesHCL + `
+` + mesostest.PackagesHCL + `
 zookeeper "main" {
   hosts = [host.m1, host.m2, host.m3]
   heap  = "128MB"
@@ -86,28 +72,6 @@ marathon "main" {
 }
 `
 
-// leaderOf asks the instance on a host who leads.
-func leaderOf(address string) (string, error) {
-	req, err := http.NewRequest(http.MethodGet, "http://"+address+":8080/v2/leader", nil)
-	if err != nil {
-		return "", err
-	}
-	req.SetBasicAuth("ops", "open-sesame-http")
-	resp, err := (&http.Client{Timeout: 2 * time.Second}).Do(req)
-	if err != nil {
-		return "", err
-	}
-	defer resp.Body.Close()
-	var said struct {
-		Leader string `json:"leader"`
-	}
-	if resp.StatusCode != http.StatusOK {
-		return "", fmt.Errorf("%s", resp.Status)
-	}
-	err = json.NewDecoder(resp.Body).Decode(&said)
-	return said.Leader, err
-}
-
 // gap measures the longest time without a known leader, until the returned function is called.
 // That function also returns how many instances led.
 func gap(addresses ...string) func() (time.Duration, int) {
@@ -121,7 +85,7 @@ func gap(addresses ...string) func() (time.Duration, int) {
 			case <-time.After(200 * time.Millisecond):
 			}
 			for _, a := range addresses {
-				if l, err := leaderOf(a); err == nil {
+				if l, err := mesostest.MarathonLeader(a); err == nil {
 					longest, last, leaders[l] = max(longest, time.Since(last)), time.Now(), true
 					break
 				}
@@ -137,57 +101,57 @@ func gap(addresses ...string) func() (time.Duration, int) {
 
 // TestAcceptanceMarathon takes two Marathons and two Metronomes through their life.
 func TestAcceptanceMarathon(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	hosts := []string{"m1", "m2", "m3"}
-	s := newLab(t, "accmarathon", javaBase, hosts...)
+	s := suite.NewLab(t, "accmarathon", suite.JavaBase, hosts...)
 	bare := map[string]string{}
 	for _, h := range hosts {
-		bare[h] = snapshot(t, s, h, false)
+		bare[h] = suite.Snapshot(t, s, h, false)
 	}
-	core, pkg := standIns(t)
-	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(marathonHCL, core, pkg), "jobs.cf.hcl": fmt.Sprintf(metronomeHCL, metronomePackage(t)), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
-	r := must(t, d, 0, "apply", "-auto-approve")
-	want(t, r.Stdout, `marathon\.main`, `metronome\.main`, `next runs: \w{3} [\d-]+ [\d:]+ CES?T, `)
+	core, pkg := mesostest.StandIns(t)
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(marathonHCL, core, pkg), "jobs.cf.hcl": fmt.Sprintf(metronomeHCL, metronomePackage(t)), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
+	r := suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Want(t, r.Stdout, `marathon\.main`, `metronome\.main`, `next runs: \w{3} [\d-]+ [\d:]+ CES?T, `)
 	for _, secret := range []string{"open-sesame-mesos", "open-sesame-http", "open-sesame-job"} {
 		if strings.Contains(r.Stdout+r.Stderr, secret) {
 			t.Errorf("%s is in what apply said", secret)
 		}
-		if found := on(t, s, "m1", "ps -eo args | grep -v grep | grep "+secret+"; su -s /bin/sh nobody -c 'grep -rls "+secret+" /etc /var/lib/clusterform' || :"); found != "" {
+		if found := suite.On(t, s, "m1", "ps -eo args | grep -v grep | grep "+secret+"; su -s /bin/sh nobody -c 'grep -rls "+secret+" /etc /var/lib/clusterform' || :"); found != "" {
 			t.Errorf("everybody on the host can see %s: %s", secret, found)
 		}
 	}
-	instances := []string{address(t, s, "m1"), address(t, s, "m2")}
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	instances := []string{suite.Address(t, s, "m1"), suite.Address(t, s, "m2")}
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
 	t.Run("jobs", func(t *testing.T) { runJobs(t, s, d) })
 
 	t.Run("commands go through the next host", func(t *testing.T) {
-		defer edit(t, d, "hosts.cf.hcl", `host "m1" {`, "host \"m1\" {\n  port = 1")()
-		want(t, must(t, d, 0, "job", "list").Stdout, `job\.`)
-		want(t, must(t, d, 0, "job", "run", "report").Stdout, "ACTIVE|STARTING")
-		want(t, must(t, d, 0, "job", "stop", "report", "-auto-approve").Stdout, "kills 1 task")
-		want(t, must(t, d, 0, "job", "history", "report").Stdout, "FAILED")
+		defer suite.Edit(t, d, "hosts.cf.hcl", `host "m1" {`, "host \"m1\" {\n  port = 1")()
+		suite.Want(t, suite.Must(t, d, 0, "job", "list").Stdout, `job\.`)
+		suite.Want(t, suite.Must(t, d, 0, "job", "run", "report").Stdout, "ACTIVE|STARTING")
+		suite.Want(t, suite.Must(t, d, 0, "job", "stop", "report", "-auto-approve").Stdout, "kills 1 task")
+		suite.Want(t, suite.Must(t, d, 0, "job", "history", "report").Stdout, "FAILED")
 	})
 
 	t.Run("a command survives the loss of its host", func(t *testing.T) {
-		waiting := start(t, d, "job", "run", "report", "-wait=3m")
-		eventually(t, "the run to begin", func() bool {
-			return strings.Contains(must(t, d, 0, "job", "list").Stdout, "1 running")
+		waiting := suite.Start(t, d, "job", "run", "report", "-wait=3m")
+		suite.Eventually(t, "the run to begin", func() bool {
+			return strings.Contains(suite.Must(t, d, 0, "job", "list").Stdout, "1 running")
 		})
-		on(t, s, "m1", "mv ~ops/.ssh ~ops/.ssh.off\n"+dropConnections)
-		defer on(t, s, "m1", "mv ~ops/.ssh.off ~ops/.ssh")
-		must(t, d, 0, "job", "stop", "report", "-auto-approve")
-		want(t, waiting.wait().Stderr, `Run \w+ of job\.report failed`)
+		suite.On(t, s, "m1", "mv ~ops/.ssh ~ops/.ssh.off\n"+suite.DropConnections)
+		defer suite.On(t, s, "m1", "mv ~ops/.ssh.off ~ops/.ssh")
+		suite.Must(t, d, 0, "job", "stop", "report", "-auto-approve")
+		suite.Want(t, waiting.Wait().Stderr, `Run \w+ of job\.report failed`)
 	})
 
 	t.Run("a flag goes round, leader last", func(t *testing.T) {
-		leads, err := leaderOf(instances[0])
+		leads, err := mesostest.MarathonLeader(instances[0])
 		if err != nil {
 			t.Fatal(err)
 		}
-		edit(t, d, "main.cf.hcl", "max_instances_per_offer = 5", "max_instances_per_offer = 10")
+		suite.Edit(t, d, "main.cf.hcl", "max_instances_per_offer = 5", "max_instances_per_offer = 10")
 		longest := gap(instances...)
-		r := must(t, d, 0, "apply", "-auto-approve", "-json")
+		r := suite.Must(t, d, 0, "apply", "-auto-approve", "-json")
 		without, leaders := longest()
 		t.Logf("no leader for %v", without)
 		// A session that isn't closed properly ends after 10 s.
@@ -195,32 +159,32 @@ func TestAcceptanceMarathon(t *testing.T) {
 			t.Errorf("no leader for %v, and %d led: one election is wanted", without, leaders)
 		}
 		var order []string
-		for _, l := range lines(t, r.Stdout) {
+		for _, l := range suite.Events(t, r.Stdout) {
 			if l.Type == "apply_start" && strings.Contains(l.Hook.Resource.Addr, ".service") {
-				order = append(order, address(t, s, l.Hook.Resource.Host)+":8080")
+				order = append(order, suite.Address(t, s, l.Hook.Resource.Host)+":8080")
 			}
 		}
 		if len(order) != 2 || order[1] != leads {
 			t.Errorf("restarted in the order %v, and %s led", order, leads)
 		}
-		must(t, d, 0, "plan", "-detailed-exitcode")
+		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 	})
 
 	t.Run("another principal is refused", func(t *testing.T) {
-		back := edit(t, d, "main.cf.hcl", "  credential \"marathon\" {", "  credential \"other\" {\n    secret = \"x\"\n  }\n  credential \"marathon\" {")
-		again := edit(t, d, "main.cf.hcl", "  credential = \"marathon\"", "  credential = \"other\"")
-		r := must(t, d, 1, "plan")
-		want(t, r.Stderr, "status 106")
+		back := suite.Edit(t, d, "main.cf.hcl", "  credential \"marathon\" {", "  credential \"other\" {\n    secret = \"x\"\n  }\n  credential \"marathon\" {")
+		again := suite.Edit(t, d, "main.cf.hcl", "  credential = \"marathon\"", "  credential = \"other\"")
+		r := suite.Must(t, d, 1, "plan")
+		suite.Want(t, r.Stderr, "status 106")
 		again()
 		back()
 	})
 
 	t.Run("destroy", func(t *testing.T) {
-		r := must(t, d, 0, "destroy", "-auto-approve")
-		want(t, r.Stdout, `7 days \(failover_timeout\)`)
+		r := suite.Must(t, d, 0, "destroy", "-auto-approve")
+		suite.Want(t, r.Stdout, `7 days \(failover_timeout\)`)
 		for _, h := range hosts {
-			wantGone(t, bare[h], snapshot(t, s, h, false), h)
-			if left := on(t, s, h, "pgrep -a 'java|mesos' || pgrep -a marathon || :"); left != "" {
+			suite.WantGone(t, bare[h], suite.Snapshot(t, s, h, false), h)
+			if left := suite.On(t, s, h, "pgrep -a 'java|mesos' || pgrep -a marathon || :"); left != "" {
 				t.Errorf("processes are left on %s:\n%s", h, left)
 			}
 		}

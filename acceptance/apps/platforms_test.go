@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package apps
 
 import (
 	"context"
@@ -12,22 +12,14 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/providers/providertest/apptest"
 	"github.com/clusterform/clusterform/steps/lab"
 	"github.com/clusterform/clusterform/steps/ssh"
 )
-
-const oneMetronomeHCL = `
-metronome "main" {
-  hosts   = host.m1
-  version = "0.6.48"
-  source  = package_source.metronome
-  mesos   = mesos.prod
-  heap    = "256MB"
-}
-`
 
 // oneHost reaches the lab host m1.
 type oneHost struct {
@@ -41,18 +33,18 @@ func (h oneHost) Shell(_ []string, line string) (int, error) {
 
 // TestAcceptancePlatforms holds Marathon and Metronome to the contract for platforms.
 func TestAcceptancePlatforms(t *testing.T) {
-	inTurn(t)
-	l := newLab(t, "accplatforms", javaBase, "m1")
+	suite.InTurn(t)
+	l := suite.NewLab(t, "accplatforms", suite.JavaBase, "m1")
 	target := apptest.Target{Providers: all.Providers, Apps: "marathon.main", Jobs: "metronome.main"}
-	config := harness.HostsHCL(l, lab.UserOps, true) + fmt.Sprintf(oneHostHCL, packageOf(t, coreVersion)) +
-		oneMarathonHCL + archiveHCL(t, "marathon", "1.10.26")
-	if _, err := os.Stat(releaseOf(t, "metronome", "0.6.48")); err == nil {
-		config += oneMetronomeHCL + archiveHCL(t, "metronome", "0.6.48")
+	config := harness.HostsHCL(l, lab.UserOps, true) + fmt.Sprintf(oneHostHCL, mesostest.PackageOf(t, mesostest.Version)) +
+		oneMarathonHCL + mesostest.ArchiveHCL(t, "marathon", "1.10.26")
+	if _, err := os.Stat(mesostest.ReleaseOf(t, "metronome", "0.6.48")); err == nil {
+		config += mesostest.OneMetronomeHCL + mesostest.ArchiveHCL(t, "metronome", "0.6.48")
 	} else {
 		t.Log("no cases for jobs: there is no Metronome among the real frameworks")
 		target.Jobs = ""
 	}
-	must(t, at(t, map[string]string{"main.cf.hcl": config}), 0, "apply", "-auto-approve")
+	suite.Must(t, suite.NewDir(t, map[string]string{"main.cf.hcl": config}), 0, "apply", "-auto-approve")
 
 	target.Config = regexp.MustCompile(`clusterform \{[^}]*\}`).ReplaceAllString(config, "")
 	target.Connect = func(res *eval.Result) apptest.Hosts {

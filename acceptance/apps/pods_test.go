@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package apps
 
 import (
 	"fmt"
@@ -14,6 +14,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -24,7 +27,7 @@ marathon "main" {
   source  = package_source.marathon
   mesos   = mesos.prod
   heap    = "256MB"
-  ` + startedQuickly + `
+  ` + mesostest.QuickJavaHCL + `
 }
 `
 
@@ -87,48 +90,48 @@ app "pinned" {
 
 // TestAcceptancePods takes an app with two containers through its life.
 func TestAcceptancePods(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accpods", javaBase, "m1")
-	on(t, s, "m1", serveFile)
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, packageOf(t, "1.11.0")),
-		"marathon.cf.hcl": oneMarathonHCL + archiveHCL(t, "marathon", "1.10.26"), "app.cf.hcl": podHCL})
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accpods", suite.JavaBase, "m1")
+	suite.On(t, s, "m1", serveFile)
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, mesostest.PackageOf(t, "1.11.0")),
+		"marathon.cf.hcl": oneMarathonHCL + mesostest.ArchiveHCL(t, "marathon", "1.10.26"), "app.cf.hcl": podHCL})
 	run := func(code int, args string, patterns ...string) {
 		t.Helper()
-		r := must(t, d, code, strings.Fields(args)...)
+		r := suite.Must(t, d, code, strings.Fields(args)...)
 		if strings.Contains(r.Stdout+r.Stderr, "open-sesame") {
 			t.Errorf("a secret shows in\n%s", r)
 		}
-		want(t, r.Stdout+r.Stderr, patterns...)
+		suite.Want(t, r.Stdout+r.Stderr, patterns...)
 	}
 	serves := func(page string, instances int) {
 		t.Helper()
 		var pages []string
-		for _, url := range servedAt.FindAllString(must(t, d, 0, "output", "urls").Stdout, -1) {
-			pages = append(pages, on(t, s, "m1", "curl -sf "+url))
+		for _, url := range servedAt.FindAllString(suite.Must(t, d, 0, "output", "urls").Stdout, -1) {
+			pages = append(pages, suite.On(t, s, "m1", "curl -sf "+url))
 		}
 		if got := strings.Join(pages, ""); got != strings.Repeat(page+" 15\n", instances) {
 			t.Errorf("want %d times %q, got %q", instances, page, got)
 		}
 	}
-	tasks := func() string { return on(t, s, "m1", "pgrep -fx 'sleep 1000' || :") }
+	tasks := func() string { return suite.On(t, s, "m1", "pgrep -fx 'sleep 1000' || :") }
 	run(0, "apply -auto-approve", `containers\.writer\.env\.TOKEN`)
 	run(0, "plan -detailed-exitcode")
 	serves("one", 2)
 
 	first := tasks()
-	edit(t, d, "app.cf.hcl", "instances = 2", "instances = 3")
+	suite.Edit(t, d, "app.cf.hcl", "instances = 2", "instances = 3")
 	run(0, "apply -auto-approve", "scales from 2 to 3; no task is replaced")
 	if now := tasks(); !strings.HasPrefix(now, first) || now == first {
 		t.Errorf("the tasks were %q and are %q", first, now)
 	}
-	edit(t, d, "app.cf.hcl", "echo one", "echo two")
+	suite.Edit(t, d, "app.cf.hcl", "echo one", "echo two")
 	run(0, "apply -auto-approve", `containers\.writer\.exec\.command\.shell`, "at least 3 of 3 keep serving")
 	serves("two", 3)
 	run(0, "plan -detailed-exitcode")
 
 	// A container that fails takes the whole app back to its previous version.
-	back := edit(t, d, "app.cf.hcl", "sleep 1000", "exit 3")
-	edit(t, d, "app.cf.hcl", "90s", "20s")
+	back := suite.Edit(t, d, "app.cf.hcl", "sleep 1000", "exit 3")
+	suite.Edit(t, d, "app.cf.hcl", "90s", "20s")
 	run(1, "apply -auto-approve", "The change was rolled back")
 	back()
 	run(0, "apply -auto-approve")
@@ -145,34 +148,34 @@ func TestAcceptancePods(t *testing.T) {
 	}
 	run(0, "app logs site", `writer +written`)
 	run(1, "app exec site -- true", "choose one with -container: server, writer")
-	if realFrameworks != "" { // the stand-in runs all containers in one task
+	if mesostest.RealFrameworks != "" { // the stand-in runs all containers in one task
 		run(0, "app exec site -container=writer -- printenv MARATHON_CONTAINER_ID", "^writer\n$")
 	}
-	edit(t, d, "app.cf.hcl", "instances = 3", "instances = 1")
-	want(t, adoptable(t, s, "small"), `container "writer" \{`, `TOKEN += var\.`)
+	suite.Edit(t, d, "app.cf.hcl", "instances = 3", "instances = 1")
+	suite.Want(t, suite.AdoptCopy(t, s, "small"), `container "writer" \{`, `TOKEN += var\.`)
 
 	// Somebody else starts a deployment that can't end.
-	on(t, s, "m1", `curl -sf -X PUT -H 'Content-Type: application/json' localhost:8080/v2/apps/stuck -d '{"cmd": "sleep 1001", "cpus": 64}'`)
-	write(t, d, "stuck.cf.hcl", "app \"stuck\" {\n  platform = marathon.main\n  command = \"sleep 1001\"\n  cpus = 0.1\n  timeout = \"3s\"\n}\n")
+	suite.On(t, s, "m1", `curl -sf -X PUT -H 'Content-Type: application/json' localhost:8080/v2/apps/stuck -d '{"cmd": "sleep 1001", "cpus": 64}'`)
+	suite.Write(t, d, "stuck.cf.hcl", "app \"stuck\" {\n  platform = marathon.main\n  command = \"sleep 1001\"\n  cpus = 0.1\n  timeout = \"3s\"\n}\n")
 	run(0, "plan", `deployment \S+ locks it, and apply waits for its end; -force cancels it`)
 	run(1, "app restart stuck -auto-approve", "cancel it with -force")
-	edit(t, d, "stuck.cf.hcl", "3s", "90s")
+	suite.Edit(t, d, "stuck.cf.hcl", "3s", "90s")
 	run(0, "apply -auto-approve -force", `this cancels deployment`)
 
 	// A tag that moves is a change of a pinned app.
-	registry := startRegistry(t, s)
-	write(t, d, "pinned.cf.hcl", fmt.Sprintf(pinnedHCL, registry))
+	registry := fixture.StartRegistry(t, s)
+	suite.Write(t, d, "pinned.cf.hcl", fmt.Sprintf(pinnedHCL, registry))
 	run(1, "plan", "can't be pinned")
 	run(0, "app list")
 	for _, content := range []string{"one", "two"} {
-		pushLayer(t, registry+"/web:1", static.NewLayer([]byte(content), types.DockerLayer), v1.Config{}, authn.Anonymous)
+		fixture.PushLayer(t, registry+"/web:1", static.NewLayer([]byte(content), types.DockerLayer), v1.Config{}, authn.Anonymous)
 		run(0, "apply -auto-approve", `web:1@sha256:[0-9a-f]{64}`)
 		run(0, "plan -detailed-exitcode")
 	}
 
-	write(t, d, "app.cf.hcl", "")
+	suite.Write(t, d, "app.cf.hcl", "")
 	run(0, "apply -auto-approve", `app\.site`, "kills 1 task")
-	eventually(t, "the end of the tasks", func() bool { return tasks() == "" })
+	suite.Eventually(t, "the end of the tasks", func() bool { return tasks() == "" })
 }
 
 var servedAt = regexp.MustCompile(`http://[\d.:]+`)

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package apps
 
 import (
 	"encoding/json"
@@ -11,6 +11,9 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -36,11 +39,11 @@ swarm "main" {
 // begin at 10001.
 func labelledCluster(t *testing.T) *lab.State {
 	hosts := []lab.HostSpec{{Name: "m1"}, {Name: "p", Containers: true}}
-	s := newLabAs(t, specOf(t, "accaccess", javaBase, hosts...))
-	mesos, marathon := packages(t)
-	cluster := strings.Replace(fmt.Sprintf(appsHCL, mesos.File, marathon), coreVersion, mesos.Version, 1)
-	d := at(t, map[string]string{"main.cf.hcl": cluster, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
-	must(t, d, 0, "apply", "-auto-approve")
+	s := suite.NewLabFrom(t, suite.LabSpec(t, "accaccess", suite.JavaBase, hosts...))
+	mesos, marathon := mesostest.Packages(t)
+	cluster := strings.Replace(fmt.Sprintf(mesostest.AppsClusterHCL, mesos.File, marathon), mesostest.Version, mesos.Version, 1)
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": cluster, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 
 	type labels = map[string]string
 	var apps []map[string]any
@@ -59,15 +62,15 @@ func labelledCluster(t *testing.T) *lab.State {
 	add("custom", labels{"HAPROXY_0_BACKEND_HTTP_OPTIONS": "  http-request deny\n"})
 	text, _ := json.Marshal(apps)
 	const curl = "curl -fsS -u ops:open-sesame-http -H 'Content-Type: application/json' "
-	api := "http://" + address(t, s, "m1") + ":8080/v2"
-	on(t, s, "m1", "cat >/srv/server.pl <<'X'\n"+serverPerl+"X\n"+curl+"-X PUT -d '"+string(text)+"' "+api+"/apps")
-	until(t, s, "m1", `[ "$(`+curl+api+`/deployments)" = '[]' ]`)
+	api := "http://" + suite.Address(t, s, "m1") + ":8080/v2"
+	suite.On(t, s, "m1", "cat >/srv/server.pl <<'X'\n"+serverPerl+"X\n"+curl+"-X PUT -d '"+string(text)+"' "+api+"/apps")
+	suite.Until(t, s, "m1", `[ "$(`+curl+api+`/deployments)" = '[]' ]`)
 	return s
 }
 
 // proxyAnswers returns the status of each address of labelledCluster, without and with the login.
 func proxyAnswers(t *testing.T, s *lab.State) string {
-	return strings.TrimSpace(on(t, s, "p", `
+	return strings.TrimSpace(suite.On(t, s, "p", `
 ask() { curl -s -o /dev/null -w '%{http_code}' --connect-to ::127.0.0.1: "$@" || :; }
 for a in site.test site.test/api site.test:10001 office.test payroll.test bank.test custom.test; do
   printf '%s/%s ' "$(ask http://$a)" "$(ask -u ann:secret http://$a)"
@@ -78,14 +81,14 @@ const labelledAnswers = "401/200 401/200 200/200 403/403 404/404 308/308 404/404
 
 // TestAcceptanceRouteAccess adopts apps behind marathon-lb, adds a proxy, and moves one of them to a swarm.
 func TestAcceptanceRouteAccess(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	s := labelledCluster(t)
-	d := adopted(t, s, "shop")
-	write(t, d, "p.cf.hcl", fmt.Sprintf(`host "p" { address = %q }`, address(t, s, "p")))
+	d := suite.Adopt(t, s, "shop")
+	suite.Write(t, d, "p.cf.hcl", fmt.Sprintf(`host "p" { address = %q }`, suite.Address(t, s, "p")))
 	run := func(code int, args string, patterns ...string) {
 		t.Helper()
-		r := must(t, d, code, strings.Fields(args)...)
-		want(t, oneLine(r.Stdout+r.Stderr), patterns...)
+		r := suite.Must(t, d, code, strings.Fields(args)...)
+		suite.Want(t, suite.OneLine(r.Stdout+r.Stderr), patterns...)
 	}
 	answers := func(want string) {
 		t.Helper()
@@ -94,42 +97,42 @@ func TestAcceptanceRouteAccess(t *testing.T) {
 		}
 	}
 	const apply = "apply -auto-approve"
-	write(t, d, "edge.cf.hcl", accessEdgeHCL)
+	suite.Write(t, d, "edge.cf.hcl", accessEdgeHCL)
 	run(0, apply, "opens http://site.test/api: to /api on marathon.main, with the login", "opens port 10001")
 	answers(labelledAnswers)
 	run(0, "plan -detailed-exitcode")
 	run(2, "status", "HAPROXY_0_BACKEND_HTTP_OPTIONS")
 	run(0, "app check-move -to=swarm", "HAPROXY_0_AUTH", "HAPROXY_0_BACKEND_HTTP_OPTIONS")
 
-	edit(t, d, "edge.cf.hcl", `"external"`, `"*"`)
+	suite.Edit(t, d, "edge.cf.hcl", `"external"`, `"*"`)
 	run(7, apply, "opens http://payroll.test/", "opens port 10004")
 	run(0, apply+" -allow=access")
 	answers(strings.Replace(labelledAnswers, "404/404", "200/200", 1))
 	run(0, apply+" -rollback", "closes http://payroll.test/")
 	answers(labelledAnswers)
 
-	image := shellImage(t, s)
+	image := fixture.ShellImage(t, s)
 	registry, _, _ := strings.Cut(image, "/")
-	write(t, d, "edge.cf.hcl", strings.Replace(accessEdgeHCL, "marathon.main", "marathon.main, swarm.main", 1)+
+	suite.Write(t, d, "edge.cf.hcl", strings.Replace(accessEdgeHCL, "marathon.main", "marathon.main, swarm.main", 1)+
 		fmt.Sprintf(accessSwarmHCL, registry))
-	moved := regexp.MustCompile(`(?s)(app "site" .*?platform +=) marathon.main`).ReplaceAllString(declared(t, d),
-		fmt.Sprintf("$1 swarm.main\nimage = %q\nswarm {\n%s\n}\n", image, pullLoginHCL))
+	moved := regexp.MustCompile(`(?s)(app "site" .*?platform +=) marathon.main`).ReplaceAllString(suite.AdoptedHCL(t, d),
+		fmt.Sprintf("$1 swarm.main\nimage = %q\nswarm {\n%s\n}\n", image, fixture.PullLoginHCL))
 	moved = strings.NewReplacer("exec perl /srv/server.pl site", "WORD=site exec /app",
 		`port "site" {`, "port \"site\" {\ncontainer = 8080").Replace(moved)
 	listen := regexp.MustCompile(`.*(listen += 10001|listen_without_login).*\n`)
-	write(t, d, "main.cf.hcl", listen.ReplaceAllString(declared(t, d), ""))
+	suite.Write(t, d, "main.cf.hcl", listen.ReplaceAllString(suite.AdoptedHCL(t, d), ""))
 	run(0, apply) // now only the labels serve the port
 	answers(labelledAnswers)
-	write(t, d, "main.cf.hcl", listen.ReplaceAllString(moved, ""))
+	suite.Write(t, d, "main.cf.hcl", listen.ReplaceAllString(moved, ""))
 	run(7, apply, "closes port 10001", "set listen = 10001")
-	write(t, d, "main.cf.hcl", moved)
+	suite.Write(t, d, "main.cf.hcl", moved)
 	run(0, apply)
 	answers(labelledAnswers)
 
-	write(t, d, "main.cf.hcl", strings.Replace(moved, "HAPROXY_0_AUTH", "FORMER_AUTH", 1))
+	suite.Write(t, d, "main.cf.hcl", strings.Replace(moved, "HAPROXY_0_AUTH", "FORMER_AUTH", 1))
 	run(7, apply, "exposes http://site.test/: it loses the login", "exposes http://site.test/api")
 	run(0, apply+" -allow=access")
 	answers(strings.ReplaceAll(labelledAnswers, "401", "200"))
-	write(t, d, "edge.cf.hcl", fmt.Sprintf(accessSwarmHCL, registry))
+	suite.Write(t, d, "edge.cf.hcl", fmt.Sprintf(accessSwarmHCL, registry))
 	run(0, "plan", "closes http://site.test/", "closes port 10001")
 }

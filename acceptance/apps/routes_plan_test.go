@@ -1,4 +1,4 @@
-package acceptance
+package apps
 
 import (
 	"encoding/json"

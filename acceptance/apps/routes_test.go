@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package apps
 
 import (
 	"fmt"
@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -114,7 +116,7 @@ func (v *routeClient) ask(proxy, host string) {
 func (v *routeClient) saw(t *testing.T, during string, answers ...string) {
 	t.Helper()
 	var got map[string]int
-	eventually(t, fmt.Sprint(answers, " during ", during), func() bool {
+	suite.Eventually(t, fmt.Sprint(answers, " during ", during), func() bool {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		for _, a := range answers {
@@ -133,74 +135,74 @@ func (v *routeClient) saw(t *testing.T, during string, answers ...string) {
 
 // TestAcceptanceRoutes changes apps, agents and the proxy itself while a client sends requests.
 func TestAcceptanceRoutes(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accroutes", javaBase, "m1", "a1", "p")
-	core, pkg := standIns(t)
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accroutes", suite.JavaBase, "m1", "a1", "p")
+	core, pkg := mesostest.StandIns(t)
 	cluster := strings.NewReplacer("hosts          = host.m1", "hosts = [host.m1, host.a1]",
-		"basic_auth {", "flags = { enable_features = \"task_killing\" }\nbasic_auth {").Replace(appsHCL)
+		"basic_auth {", "flags = { enable_features = \"task_killing\" }\nbasic_auth {").Replace(mesostest.AppsClusterHCL)
 	web := `host = "web.example.com"`
-	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(cluster, core, pkg), "edge.cf.hcl": edgeHCL,
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(cluster, core, pkg), "edge.cf.hcl": edgeHCL,
 		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "server.pl": serverPerl,
 		"web.cf.hcl": routedApp("web", 4, routeTo(web, "weight = 1")),
 		"others.cf.hcl": routedApp("tcp", 1, routeTo("listen = 5432")) + routedApp("old", 1, `port "http" {}
   labels = { HAPROXY_GROUP = "external", HAPROXY_0_VHOST = "old.example.com", HAPROXY_DEPLOYMENT_GROUP = "x" }`)})
 	run := func(code int, args string, patterns ...string) {
 		t.Helper()
-		r := must(t, d, code, strings.Fields(args)...)
-		if want(t, oneLine(r.Stdout+r.Stderr), patterns...); strings.Contains(r.Stdout+r.Stderr, "open-sesame") {
+		r := suite.Must(t, d, code, strings.Fields(args)...)
+		if suite.Want(t, suite.OneLine(r.Stdout+r.Stderr), patterns...); strings.Contains(r.Stdout+r.Stderr, "open-sesame") {
 			t.Errorf("a secret shows in\n%s", r)
 		}
 	}
 	const apply = "apply -auto-approve"
 	run(0, apply, `app.old has labels that the proxy ignores: \["HAPROXY_DEPLOYMENT_GROUP"\]`)
 	run(0, "plan -detailed-exitcode")
-	on(t, s, "p", "cat >/root/ca.pem <<X\n"+on(t, s, "m1", "cat /etc/ssl/ca.pem")+"X")
-	want(t, on(t, s, "p", `curl -fsS --cacert /root/ca.pem --resolve web.example.com:443:127.0.0.1 https://web.example.com/
+	suite.On(t, s, "p", "cat >/root/ca.pem <<X\n"+suite.On(t, s, "m1", "cat /etc/ssl/ca.pem")+"X")
+	suite.Want(t, suite.On(t, s, "p", `curl -fsS --cacert /root/ca.pem --resolve web.example.com:443:127.0.0.1 https://web.example.com/
 curl -fsS http://127.0.0.1:5432/
 curl -fsS -H 'Host: old.example.com' http://127.0.0.1/
 ! su -s /bin/sh -c 'cat /etc/clusterform-proxy/platforms.json' haproxy 2>/dev/null`), "^web-1tcp-1old-1$")
 
-	v := askRoute(t, address(t, s, "p"), "web.example.com")
-	worker := func() string { return on(t, s, "p", "pgrep -x haproxy") }
+	v := askRoute(t, suite.Address(t, s, "p"), "web.example.com")
+	worker := func() string { return suite.On(t, s, "p", "pgrep -x haproxy") }
 	first := worker()
-	edit(t, d, "web.cf.hcl", "web-1", "web-2")
+	suite.Edit(t, d, "web.cf.hcl", "web-1", "web-2")
 	run(0, apply)
 	v.saw(t, "a rolling update", "web-1", "web-2")
-	edit(t, d, "main.cf.hcl", `mem = "512MB"`, `mem = "500MB"`)
+	suite.Edit(t, d, "main.cf.hcl", `mem = "512MB"`, `mem = "500MB"`)
 	run(0, apply, `drains \d+ tasks`)
 	v.saw(t, "a drain", "web-2")
 	if worker() != first {
 		t.Error("HAProxy was reloaded for a change of tasks")
 	}
 
-	write(t, d, "next.cf.hcl", routedApp("next", 1, routeTo(web, "weight = 1")))
-	edit(t, d, "others.cf.hcl", "listen = 5432", "listen = 5433")
-	edit(t, d, "edge.cf.hcl", "groups ", "timeout = \"2m\"\ngroups ")
+	suite.Write(t, d, "next.cf.hcl", routedApp("next", 1, routeTo(web, "weight = 1")))
+	suite.Edit(t, d, "others.cf.hcl", "listen = 5432", "listen = 5433")
+	suite.Edit(t, d, "edge.cf.hcl", "groups ", "timeout = \"2m\"\ngroups ")
 	run(0, apply, `/next:http on marathon.main 50%, /web:http on marathon.main 50%`)
 	v.saw(t, "changes of the proxy", "web-2", "next-1")
 
 	// The app that leaves a route is removed after its successor serves.
-	write(t, d, "web.cf.hcl", "")
-	write(t, d, "next.cf.hcl", routedApp("last", 1, routeTo(web)))
+	suite.Write(t, d, "web.cf.hcl", "")
+	suite.Write(t, d, "next.cf.hcl", routedApp("last", 1, routeTo(web)))
 	run(0, apply)
 	v.saw(t, "a handover", "web-2", "next-1", "last-1")
 	run(0, apply+" -rollback")
 	v.saw(t, "its rollback", "web-2", "next-1", "last-1")
 
-	on(t, s, "m1", "systemctl stop marathon")
-	on(t, s, "p", "systemctl restart clusterform-follower")
+	suite.On(t, s, "m1", "systemctl stop marathon")
+	suite.On(t, s, "p", "systemctl restart clusterform-follower")
 	v.saw(t, "an outage of Marathon", "web-2", "next-1")
 	v.end()
-	on(t, s, "p", "touch /run/before && systemd-run -q --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot")
-	eventually(t, "the reboot", func() bool {
+	suite.On(t, s, "p", "touch /run/before && systemd-run -q --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot")
+	suite.Eventually(t, "the reboot", func() bool {
 		_, err := harness.On(t.Context(), s, "p", "! test -e /run/before")
 		return err == nil
 	})
-	until(t, s, "p", "curl -fs -H 'Host: web.example.com' http://127.0.0.1/ && /usr/local/lib/clusterform/follower check")
+	suite.Until(t, s, "p", "curl -fs -H 'Host: web.example.com' http://127.0.0.1/ && /usr/local/lib/clusterform/follower check")
 	run(2, "status", "marathon.main doesn't answer, so the proxy keeps its servers of", "HAPROXY_DEPLOYMENT_GROUP")
 	run(0, apply)
 
-	write(t, d, "edge.cf.hcl", "")
+	suite.Write(t, d, "edge.cf.hcl", "")
 	run(0, apply, "No proxy of this configuration serves the port 5433")
-	on(t, s, "p", "! pgrep -x 'haproxy|follower' && ! ls -d /etc/clusterform-proxy && ! ls -d /var/lib/clusterform-proxy")
+	suite.On(t, s, "p", "! pgrep -x 'haproxy|follower' && ! ls -d /etc/clusterform-proxy && ! ls -d /var/lib/clusterform-proxy")
 }

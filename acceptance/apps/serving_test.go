@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package apps
 
 import (
 	"encoding/json"
@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -22,7 +24,7 @@ const servingHCL = `
 clusterform {
   name = "serving"
 }
-` + packagesHCL + `
+` + mesostest.PackagesHCL + `
 zookeeper "main" {
   hosts = host.m1
   heap  = "128MB"
@@ -116,16 +118,16 @@ app "pod" {
 // TestAcceptanceAppsKeepServing changes agents and ZooKeeper under apps that start slowly, while a
 // client asks their tasks.
 func TestAcceptanceAppsKeepServing(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accserving", javaBase, "m1", "a1", "a2", "a3")
-	core, pkg := standIns(t)
-	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(servingHCL, core, pkg),
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accserving", suite.JavaBase, "m1", "a1", "a2", "a3")
+	core, pkg := mesostest.StandIns(t)
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(servingHCL, core, pkg),
 		"apps.cf.hcl": fmt.Sprintf(slowAppsHCL, slowServer), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 
 	// The configuration doesn't declare these apps. Marathon itself checks the first, and no agent
 	// can run the second.
-	c := &visitor{marathon: "http://" + address(t, s, "m1") + ":8080", known: map[string][]string{}}
+	c := &visitor{marathon: "http://" + suite.Address(t, s, "m1") + ":8080", known: map[string][]string{}}
 	c.send(t, http.MethodPost, "/v2/apps", fmt.Sprintf(`{"id": "/pair", "cmd": %q, "instances": 2, "cpus": 0.1,
 		"mem": 32, "healthChecks": [{"protocol": "HTTP", "path": "/", "intervalSeconds": 1}]}`, slowServer))
 	c.send(t, http.MethodPost, "/v2/apps", `{"id": "/stuck", "cmd": "sleep 1000", "cpus": 64, "mem": 32}`)
@@ -136,73 +138,75 @@ func TestAcceptanceAppsKeepServing(t *testing.T) {
 	}
 
 	t.Run("an app without a suitable agent is refused", func(t *testing.T) {
-		defer edit(t, d, "main.cf.hcl", `"r1"`, `"other"`)()
-		want(t, must(t, d, 7, "plan").Stderr, "App would have nowhere to run", "/single")
+		defer suite.Edit(t, d, "main.cf.hcl", `"r1"`, `"other"`)()
+		suite.Want(t, suite.Must(t, d, 7, "plan").Stderr, "App would have nowhere to run", "/single")
 	})
 
 	t.Run("authentication that would end pods is refused", func(t *testing.T) {
-		defer edit(t, d, "main.cf.hcl", "  rollout {", readwriteHCL+"  rollout {")()
-		write(t, d, "pod.cf.hcl", refusedPodHCL)
-		want(t, must(t, d, 1, "plan").Stderr, "Pod can't start", "http_executors")
-		write(t, d, "pod.cf.hcl", "")
+		defer suite.Edit(t, d, "main.cf.hcl", "  rollout {", readwriteHCL+"  rollout {")()
+		suite.Write(t, d, "pod.cf.hcl", refusedPodHCL)
+		suite.Want(t, suite.Must(t, d, 1, "plan").Stderr, "Pod can't start", "http_executors")
+		suite.Write(t, d, "pod.cf.hcl", "")
 		c.send(t, http.MethodPut, "/v2/pods/foreign", `{"id": "/foreign", "containers": [{"name": "c",
 			"exec": {"command": {"shell": "sleep 100000"}}, "resources": {"cpus": 0.1, "mem": 32}}]}`)
-		want(t, must(t, d, 7, "plan").Stderr, "Pods would fail", "/foreign")
+		suite.Want(t, suite.Must(t, d, 7, "plan").Stderr, "Pods would fail", "/foreign")
 	})
 
 	t.Run("agents change one by one", func(t *testing.T) {
-		edit(t, d, "main.cf.hcl", `"r1"`, `"r2"`)
+		suite.Edit(t, d, "main.cf.hcl", `"r1"`, `"r2"`)
 		c.during(t, func() {
-			want(t, must(t, d, 0, "apply", "-auto-approve").Stdout, `/web +2 of 3 serve`, `/pair +1 of 2 serve`,
+			suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stdout, `/web +2 of 3 serve`, `/pair +1 of 2 serve`,
 				`/single +0 of 1 serve: downtime, because it has one instance`)
 		})
 	})
 
 	t.Run("a batch of two, killed while a task moves", func(t *testing.T) {
-		edit(t, d, "main.cf.hcl", `"r2"`, `"r3"`)
-		edit(t, d, "main.cf.hcl", "max_unavailable = 1", "max_unavailable = 2")
+		suite.Edit(t, d, "main.cf.hcl", `"r2"`, `"r3"`)
+		suite.Edit(t, d, "main.cf.hcl", "max_unavailable = 1", "max_unavailable = 2")
 		c.during(t, func() {
-			drains := func(e line) bool { return strings.Contains(operation(e), "with its tasks") }
-			if r := applyAndKill(t, d, when{event: 1, of: drains}); r.over {
-				t.Fatalf("the run ended before it was killed:\n%s", r.text)
+			drains := func(e suite.Event) bool { return strings.Contains(suite.Operation(e), "with its tasks") }
+			if r := suite.ApplyAndKill(t, d, suite.KillPoint{Event: 1, Of: drains}); r.Over {
+				t.Fatalf("the run ended before it was killed:\n%s", r.Text)
 			}
-			must(t, d, 0, "apply", "-auto-approve", "-lock-timeout=60s")
+			suite.Must(t, d, 0, "apply", "-auto-approve", "-lock-timeout=60s")
 		})
 	})
 
 	t.Run("a task that doesn't come back stops the rollout", func(t *testing.T) {
-		onAgents := func(script string) { each([]string{"a1", "a2", "a3"}, func(h string) { on(t, s, h, script) }) }
-		defer edit(t, d, "main.cf.hcl", "max_unavailable = 2", "max_unavailable = 1")()
+		onAgents := func(script string) {
+			suite.InParallel([]string{"a1", "a2", "a3"}, func(h string) { suite.On(t, s, h, script) })
+		}
+		defer suite.Edit(t, d, "main.cf.hcl", "max_unavailable = 2", "max_unavailable = 1")()
 		c.during(t, func() {
 			onAgents("touch /run/hang")
-			rack, timeout := edit(t, d, "main.cf.hcl", `"r3"`, `"r4"`), edit(t, d, "main.cf.hcl", `"2m"`, `"15s"`)
-			r := must(t, d, 1, "apply", "-auto-approve")
+			rack, timeout := suite.Edit(t, d, "main.cf.hcl", `"r3"`, `"r4"`), suite.Edit(t, d, "main.cf.hcl", `"2m"`, `"15s"`)
+			r := suite.Must(t, d, 1, "apply", "-auto-approve")
 			t.Log(r.Stderr)
-			want(t, r.Stderr, `(?s)waited .*/(web|pair): \d\s+of\s+\d\s+serve`)
+			suite.Want(t, r.Stderr, `(?s)waited .*/(web|pair): \d\s+of\s+\d\s+serve`)
 			onAgents("rm /run/hang")
 			timeout()
 			rack()
-			must(t, d, 0, "apply", "-auto-approve")
+			suite.Must(t, d, 0, "apply", "-auto-approve")
 		})
 	})
 
 	t.Run("Marathon is back after ZooKeeper's restart", func(t *testing.T) {
-		process := func() string { return on(t, s, "m1", "systemctl show -p MainPID marathon") }
+		process := func() string { return suite.On(t, s, "m1", "systemctl show -p MainPID marathon") }
 		// A host that lacks the short delay gets it without a restart.
 		before := process()
-		on(t, s, "m1", "rm /etc/systemd/system/marathon.service.d/clusterform-restart.conf; systemctl daemon-reload")
-		must(t, d, 0, "apply", "-auto-approve")
+		suite.On(t, s, "m1", "rm /etc/systemd/system/marathon.service.d/clusterform-restart.conf; systemctl daemon-reload")
+		suite.Must(t, d, 0, "apply", "-auto-approve")
 		if process() != before {
 			t.Error("Marathon restarted for RestartSec")
 		}
-		want(t, on(t, s, "m1", "systemctl show -p RestartUSec marathon"), "=5s")
+		suite.Want(t, suite.On(t, s, "m1", "systemctl show -p RestartUSec marathon"), "=5s")
 
-		edit(t, d, "main.cf.hcl", "hosts = host.m1\n  heap  = \"128MB\"", "hosts = host.m1\n  heap  = \"160MB\"")
-		want(t, must(t, d, 0, "apply", "-auto-approve").Stdout, `zookeeper\.main .*restarts marathon\.main`)
+		suite.Edit(t, d, "main.cf.hcl", "hosts = host.m1\n  heap  = \"128MB\"", "hosts = host.m1\n  heap  = \"160MB\"")
+		suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stdout, `zookeeper\.main .*restarts marathon\.main`)
 		if !c.locate("/web") || process() == before {
 			t.Errorf("Marathon didn't exit, or isn't back: it had %s, and has %s", before, process())
 		}
-		must(t, d, 0, "plan", "-detailed-exitcode")
+		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 	})
 }
 

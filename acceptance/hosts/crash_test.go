@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package hosts
 
 import (
 	"bufio"
@@ -11,14 +11,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // TestAcceptanceCrash checks the state of a host after a run that ended too early, and what the
 // next run does there.
 func TestAcceptanceCrash(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "acccrash", smallBase, "h1", "h2")
+	suite.InTurn(t)
+	s := suite.NewLab(t, "acccrash", suite.SmallBase, "h1", "h2")
 	for _, c := range []struct {
 		name string
 		run  func(*testing.T, *lab.State)
@@ -32,7 +33,7 @@ func TestAcceptanceCrash(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.run(t, s)
-			wantQuiet(t, s)
+			suite.WantNoSessions(t, s)
 		})
 	}
 }
@@ -40,7 +41,7 @@ func TestAcceptanceCrash(t *testing.T) {
 // await waits until a path exists on h1.
 func await(t *testing.T, s *lab.State, path string) {
 	t.Helper()
-	for limit := time.Now().Add(time.Minute); on(t, s, "h1", "ls "+path+" 2>/dev/null || :") == ""; time.Sleep(100 * time.Millisecond) {
+	for limit := time.Now().Add(time.Minute); suite.On(t, s, "h1", "ls "+path+" 2>/dev/null || :") == ""; time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(limit) {
 			t.Fatalf("%s does not come", path)
 		}
@@ -48,13 +49,13 @@ func await(t *testing.T, s *lab.State, path string) {
 }
 
 func finishedAfterKill(t *testing.T, s *lab.State) {
-	d := configured(t, s, "finish", "command \"once\" {\n  on      = host.h1\n  command = \"echo begun >>/tmp/once; while ! [ -e /tmp/go ]; do sleep 0.1; done; echo done >>/tmp/once\"\n}\n")
-	r := start(t, d, "apply", "-auto-approve")
+	d := suite.NewConfiguration(t, s, "finish", "command \"once\" {\n  on      = host.h1\n  command = \"echo begun >>/tmp/once; while ! [ -e /tmp/go ]; do sleep 0.1; done; echo done >>/tmp/once\"\n}\n")
+	r := suite.Start(t, d, "apply", "-auto-approve")
 	await(t, s, "/tmp/once")
-	r.cmd.Process.Kill()
-	r.wait()
-	res := must(t, d, 4, "apply", "-auto-approve", "-lock-timeout=1s")
-	want(t, res.Stderr, "Host is still at work", "was killed, and h1 is still finishing what it started: run command.once")
+	r.Cmd.Process.Kill()
+	r.Wait()
+	res := suite.Must(t, d, 4, "apply", "-auto-approve", "-lock-timeout=1s")
+	suite.Want(t, res.Stderr, "Host is still at work", "was killed, and h1 is still finishing what it started: run command.once")
 	next := d.Command(t.Context(), "apply", "-auto-approve", "-json")
 	out, err := next.StdoutPipe()
 	if err == nil {
@@ -67,19 +68,19 @@ func finishedAfterKill(t *testing.T, s *lab.State) {
 	for in := bufio.NewScanner(out); in.Scan(); last = in.Text() {
 		if strings.Contains(in.Text(), "the host to finish what a killed run started (run command.once)") && !waited {
 			waited = true
-			on(t, s, "h1", "touch /tmp/go")
+			suite.On(t, s, "h1", "touch /tmp/go")
 		}
 	}
 	if err := next.Wait(); err != nil || !waited {
 		t.Errorf("the next run: %v; it waited: %v; its last line:\n%s", err, waited, last)
 	}
-	want(t, on(t, s, "h1", "cat /tmp/once"), "^begun\ndone\n$")
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	gone(t, d)
+	suite.Want(t, suite.On(t, s, "h1", "cat /tmp/once"), "^begun\ndone\n$")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Destroy(t, d)
 }
 
 func packageAfterKill(t *testing.T, s *lab.State) {
-	d := configured(t, s, "package", "package \"slow\" {\n  on   = host.h1\n  name = \"crash-slow\"\n  file = \"slow.deb\"\n}\n")
+	d := suite.NewConfiguration(t, s, "package", "package \"slow\" {\n  on   = host.h1\n  name = \"crash-slow\"\n  file = \"slow.deb\"\n}\n")
 	control := filepath.Join(t.TempDir(), "DEBIAN")
 	if err := os.MkdirAll(control, 0o755); err != nil {
 		t.Fatal(err)
@@ -95,50 +96,50 @@ func packageAfterKill(t *testing.T, s *lab.State) {
 	if out, err := exec.Command("dpkg-deb", "-b", filepath.Dir(control), filepath.Join(d.Path, "slow.deb")).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	r := start(t, d, "apply", "-auto-approve")
+	r := suite.Start(t, d, "apply", "-auto-approve")
 	await(t, s, "/tmp/installing")
-	r.cmd.Process.Kill()
-	r.wait()
-	must(t, d, 0, "apply", "-auto-approve")
-	want(t, on(t, s, "h1", "dpkg -s crash-slow; ls -d /var/tmp/clusterform-* 2>&1 || :"), "install ok installed", "No such file")
-	gone(t, d)
+	r.Cmd.Process.Kill()
+	r.Wait()
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Want(t, suite.On(t, s, "h1", "dpkg -s crash-slow; ls -d /var/tmp/clusterform-* 2>&1 || :"), "install ok installed", "No such file")
+	suite.Destroy(t, d)
 }
 
 func slowCheck(t *testing.T, s *lab.State) {
-	d := configured(t, s, "check", "command \"c\" {\n  on            = host.h1\n  command       = \"touch /tmp/ran\"\n  unless        = \"sleep 30\"\n  check_timeout = \"1s\"\n}\n")
-	r := must(t, d, 1, "apply", "-auto-approve")
-	want(t, r.Stderr, "unless didn't finish within 1s", "check_timeout")
-	want(t, on(t, s, "h1", "ls /tmp/ran 2>&1 || :"), "No such file")
+	d := suite.NewConfiguration(t, s, "check", "command \"c\" {\n  on            = host.h1\n  command       = \"touch /tmp/ran\"\n  unless        = \"sleep 30\"\n  check_timeout = \"1s\"\n}\n")
+	r := suite.Must(t, d, 1, "apply", "-auto-approve")
+	suite.Want(t, r.Stderr, "unless didn't finish within 1s", "check_timeout")
+	suite.Want(t, suite.On(t, s, "h1", "ls /tmp/ran 2>&1 || :"), "No such file")
 }
 
 func muchOutput(t *testing.T, s *lab.State) {
-	d := configured(t, s, "much", "command \"much\" {\n  on      = host.h1\n  command = \"yes | head -c 300000000; du -sk /var/lib/clusterform >/tmp/kept; echo; echo the end; exit 3\"\n}\n")
-	r := must(t, d, 1, "apply", "-auto-approve")
-	want(t, r.Stderr, "the end")
-	if kept := strings.Fields(on(t, s, "h1", "cat /tmp/kept"))[0]; len(kept) > 5 {
+	d := suite.NewConfiguration(t, s, "much", "command \"much\" {\n  on      = host.h1\n  command = \"yes | head -c 300000000; du -sk /var/lib/clusterform >/tmp/kept; echo; echo the end; exit 3\"\n}\n")
+	r := suite.Must(t, d, 1, "apply", "-auto-approve")
+	suite.Want(t, r.Stderr, "the end")
+	if kept := strings.Fields(suite.On(t, s, "h1", "cat /tmp/kept"))[0]; len(kept) > 5 {
 		t.Errorf("the host kept %s kB", kept)
 	}
-	write(t, d, "main.cf.hcl", "")
-	gone(t, d)
+	suite.Write(t, d, "main.cf.hcl", "")
+	suite.Destroy(t, d)
 }
 
 func movedFile(t *testing.T, s *lab.State) {
 	file := func(path string) string {
 		return "file \"f\" {\n  on      = host.h1\n  path    = \"" + path + "\"\n  content = \"x\\n\"\n}\n"
 	}
-	d := configured(t, s, "moved", file("/etc/old"))
-	must(t, d, 0, "apply", "-auto-approve")
-	write(t, d, "main.cf.hcl", file("/nowhere/new"))
-	must(t, d, 1, "apply", "-auto-approve")
-	want(t, on(t, s, "h1", "cat /etc/old"), "^x\n$")
-	write(t, d, "main.cf.hcl", file("/etc/new"))
-	must(t, d, 0, "apply", "-auto-approve")
-	want(t, on(t, s, "h1", "cat /etc/new; ls /etc/old 2>&1 || :"), "^x\n.*No such file")
-	gone(t, d)
+	d := suite.NewConfiguration(t, s, "moved", file("/etc/old"))
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Write(t, d, "main.cf.hcl", file("/nowhere/new"))
+	suite.Must(t, d, 1, "apply", "-auto-approve")
+	suite.Want(t, suite.On(t, s, "h1", "cat /etc/old"), "^x\n$")
+	suite.Write(t, d, "main.cf.hcl", file("/etc/new"))
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Want(t, suite.On(t, s, "h1", "cat /etc/new; ls /etc/old 2>&1 || :"), "^x\n.*No such file")
+	suite.Destroy(t, d)
 }
 
 func lostLedger(t *testing.T, s *lab.State) {
-	d := configured(t, s, "lost", `
+	d := suite.NewConfiguration(t, s, "lost", `
 file "f" {
   for_each = { h1 = host.h1, h2 = host.h2 }
   on       = each.value
@@ -151,16 +152,16 @@ command "init" {
   command = "echo ran >>/tmp/init"
 }
 `)
-	must(t, d, 0, "apply", "-auto-approve")
-	on(t, s, "h1", ": >/var/lib/clusterform/lost/ledger.json")
-	r := must(t, d, 1, "apply", "-auto-approve")
-	want(t, r.Stderr, "the ledger is empty", "/var/lib/clusterform/lost/ledger.json")
-	on(t, s, "h1", "rm /var/lib/clusterform/lost/ledger.json")
-	must(t, d, 0, "apply", "-auto-approve")
-	on(t, s, "h1", "rm -r /var/lib/clusterform/lost")
-	r = must(t, d, 7, "apply", "-auto-approve")
-	want(t, r.Stderr, "Commands may run a second time", "command.init", "-allow=reruns")
-	want(t, on(t, s, "h1", "cat /tmp/init"), "^ran\n$")
-	must(t, d, 0, "apply", "-auto-approve", "-allow=reruns")
-	gone(t, d)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.On(t, s, "h1", ": >/var/lib/clusterform/lost/ledger.json")
+	r := suite.Must(t, d, 1, "apply", "-auto-approve")
+	suite.Want(t, r.Stderr, "the ledger is empty", "/var/lib/clusterform/lost/ledger.json")
+	suite.On(t, s, "h1", "rm /var/lib/clusterform/lost/ledger.json")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.On(t, s, "h1", "rm -r /var/lib/clusterform/lost")
+	r = suite.Must(t, d, 7, "apply", "-auto-approve")
+	suite.Want(t, r.Stderr, "Commands may run a second time", "command.init", "-allow=reruns")
+	suite.Want(t, suite.On(t, s, "h1", "cat /tmp/init"), "^ran\n$")
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-allow=reruns")
+	suite.Destroy(t, d)
 }

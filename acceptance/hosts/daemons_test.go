@@ -1,76 +1,22 @@
 //go:build acceptance
 
-package acceptance
+package hosts
 
 import (
-	"archive/tar"
-	"bytes"
 	"fmt"
-	"io"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/go-containerregistry/pkg/authn"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/images/rig"
 	"github.com/clusterform/clusterform/steps/lab"
 )
-
-// wordServer answers on port 8080 with the word that it read at its start or at a SIGHUP, from
-// /etc/word or the variable WORD, and with its arguments. The word "broken" makes it answer 503.
-const wordServer = `package main
-
-import (
-	"fmt"
-	"net/http"
-	"os"
-	"os/signal"
-	"sync/atomic"
-	"syscall"
-)
-
-func main() {
-	var word atomic.Value
-	read := func() {
-		text, _ := os.ReadFile("/etc/word")
-		word.Store(string(text) + os.Getenv("WORD"))
-	}
-	read()
-	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP)
-	go func() {
-		for range hangups {
-			read()
-		}
-	}()
-	panic(http.ListenAndServe(":8080", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if word.Load() == "broken" {
-			w.WriteHeader(503)
-		}
-		fmt.Fprintln(w, word.Load(), os.Getenv("TOKEN"), os.Args[1:])
-	})))
-}
-`
-
-func buildWordServer(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(wordServer), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", "server", "main.go")
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), harness.Static)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	return filepath.Join(dir, "server")
-}
 
 // wordFleet is a configuration on lab hosts, on each of which a service answers with a word.
 type wordFleet struct {
@@ -83,7 +29,7 @@ type wordFleet struct {
 
 func (r wordFleet) apply(code int, args ...string) string {
 	r.Helper()
-	out := must(r.T, r.d, code, append([]string{"apply", "-auto-approve"}, args...)...)
+	out := suite.Must(r.T, r.d, code, append([]string{"apply", "-auto-approve"}, args...)...)
 	r.Log(out.Stdout + out.Stderr)
 	return out.Stdout + out.Stderr
 }
@@ -92,7 +38,7 @@ func (r wordFleet) apply(code int, args ...string) string {
 func (r wordFleet) answers(pattern string) {
 	r.Helper()
 	for _, h := range r.hosts {
-		want(r.T, on(r.T, r.s, h, "curl -s http://127.0.0.1:8080/"), pattern)
+		suite.Want(r.T, suite.On(r.T, r.s, h, "curl -s http://127.0.0.1:8080/"), pattern)
 	}
 }
 
@@ -100,7 +46,7 @@ func (r wordFleet) answers(pattern string) {
 func (r wordFleet) started(service string) (times []string) {
 	r.Helper()
 	for _, h := range r.hosts {
-		times = append(times, on(r.T, r.s, h, "systemctl show -p ExecMainStartTimestampMonotonic --value "+service))
+		times = append(times, suite.On(r.T, r.s, h, "systemctl show -p ExecMainStartTimestampMonotonic --value "+service))
 	}
 	return times
 }
@@ -109,7 +55,7 @@ func (r wordFleet) started(service string) (times []string) {
 func (r wordFleet) stopsAtFirst(answer, why string, args ...string) {
 	r.Helper()
 	before := r.started(r.service)
-	want(r.T, r.apply(1, args...), why, r.hosts[0]+" was restored to its last working configuration and runs again")
+	suite.Want(r.T, r.apply(1, args...), why, r.hosts[0]+" was restored to its last working configuration and runs again")
 	r.answers(answer)
 	if after := r.started(r.service); fmt.Sprint(after[1:]) != fmt.Sprint(before[1:]) {
 		r.Errorf("other hosts restarted: %q, then %q", before, after)
@@ -167,42 +113,42 @@ service "web" {
 // TestAcceptanceRolledService rolls, gates, restores and rolls back a service that is declared with
 // plain blocks.
 func TestAcceptanceRolledService(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	hosts := []string{"h1", "h2", "h3"}
-	s := newLab(t, "accrolled", smallBase, hosts...)
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
-		"main.cf.hcl": fmt.Sprintf(rolledServiceHCL, buildWordServer(t))})
+	s := suite.NewLab(t, "accrolled", suite.SmallBase, hosts...)
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
+		"main.cf.hcl": fmt.Sprintf(rolledServiceHCL, fixture.BuildWordServer(t))})
 	r := wordFleet{t, s, d, hosts, "web"}
 	r.apply(0)
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
 	r.stopsAtFirst("^one ", "it answers 503", "-var=word=broken", "-var=argument=2")
 	r.answers(`\[1\]`)
-	want(t, on(t, s, "h2", "cat /etc/word"), "^one$")
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Want(t, suite.On(t, s, "h2", "cat /etc/word"), "^one$")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
 	r.apply(0, "-var=word=two")
 	r.answers("^two ")
 	r.apply(0, "-rollback", "-var=word=two")
 	r.answers("^one ")
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
-	edit(t, d, "main.cf.hcl", "restart_on = [file.server, file.word]", "reload_on = [file.word]")
+	suite.Edit(t, d, "main.cf.hcl", "restart_on = [file.server, file.word]", "reload_on = [file.word]")
 	const http = `http    = "http://127.0.0.1:8080/"`
-	edit(t, d, "main.cf.hcl", http, `command = "curl -fsS http://127.0.0.1:8080/"`)
+	suite.Edit(t, d, "main.cf.hcl", http, `command = "curl -fsS http://127.0.0.1:8080/"`)
 	before := r.started("web")
 	r.stopsAtFirst("^one ", "exit status 22", "-var=word=broken")
 	if after := r.started("web"); after[0] != before[0] {
 		t.Error("h1 restarted, although a reload is enough")
 	}
 
-	on(t, s, "h3", "printf broken >/etc/word && systemctl restart web")
-	want(t, must(t, d, 2, "status").Stdout, "fails its health check")
-	edit(t, d, "main.cf.hcl", `command = "curl -fsS http://127.0.0.1:8080/"`, `tcp = "127.0.0.1:8080"`)
-	want(t, r.apply(0), "127.0.0.1:8080 accepts connections")
+	suite.On(t, s, "h3", "printf broken >/etc/word && systemctl restart web")
+	suite.Want(t, suite.Must(t, d, 2, "status").Stdout, "fails its health check")
+	suite.Edit(t, d, "main.cf.hcl", `command = "curl -fsS http://127.0.0.1:8080/"`, `tcp = "127.0.0.1:8080"`)
+	suite.Want(t, r.apply(0), "127.0.0.1:8080 accepts connections")
 	r.answers("^one ")
-	must(t, d, 0, "destroy", "-auto-approve")
-	want(t, on(t, s, "h1", "systemctl is-active web; ls /etc/word 2>&1 || :"), "inactive", "No such file")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
+	suite.Want(t, suite.On(t, s, "h1", "systemctl is-active web; ls /etc/word 2>&1 || :"), "inactive", "No such file")
 }
 
 const containersHCL = `
@@ -251,52 +197,52 @@ container "web" {
 
 // TestAcceptanceContainers runs Debian's Docker engine and a container on hosts without Mesos.
 func TestAcceptanceContainers(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	const secret = `sesame-"4711"-$x`
 	hosts := []string{"h1", "h2"}
-	s := newLabAs(t, lab.Spec{Name: "acccontainers", InstallTools: true, Base: smallBase,
+	s := suite.NewLabFrom(t, lab.Spec{Name: "acccontainers", InstallTools: true, Base: suite.SmallBase,
 		Hosts: []lab.HostSpec{{Name: "h1", Containers: true}, {Name: "h2", Containers: true}}})
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
 		"secret.auto.cfvars.hcl": fmt.Sprintf("token = %q\n", secret),
 		"main.cf.hcl":            fmt.Sprintf(containersHCL, wordRegistry(t, s))})
 	r := wordFleet{t, s, d, hosts, "container-web"}
-	bare := snapshot(t, s, "h1", false)
+	bare := suite.Snapshot(t, s, "h1", false)
 
 	if strings.Contains(r.apply(0), "sesame") {
 		t.Error("apply shows the secret")
 	}
 	r.answers(`^one sesame-"4711"-\$x \[v1 it's \$HOME 100%\]`)
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	want(t, on(t, s, "h1", "docker volume ls -q; ps axww | grep -c 'sesam[e]' || :"), "^data\n0\n")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Want(t, suite.On(t, s, "h1", "docker volume ls -q; ps axww | grep -c 'sesam[e]' || :"), "^data\n0\n")
 
 	// Drift. A plan must not start the engine through its socket.
-	on(t, s, "h2", "systemctl stop docker.service 2>/dev/null")
-	want(t, must(t, d, 2, "drift").Stdout, `docker\.main`, `container\.web`)
-	want(t, on(t, s, "h2", "systemctl is-active docker || :"), "^inactive")
+	suite.On(t, s, "h2", "systemctl stop docker.service 2>/dev/null")
+	suite.Want(t, suite.Must(t, d, 2, "drift").Stdout, `docker\.main`, `container\.web`)
+	suite.Want(t, suite.On(t, s, "h2", "systemctl is-active docker || :"), "^inactive")
 	r.apply(0)
 	r.answers("^one ")
 
 	r.stopsAtFirst("^one ", "it answers 503", "-var=word=broken")
 	r.stopsAtFirst("^one ", "lag-driver", "-var=key=lag-driver")
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
-	want(t, r.apply(1, "-var=tag=missing"), "web:missing")
+	suite.Want(t, r.apply(1, "-var=tag=missing"), "web:missing")
 	r.answers(`\[v1 `)
 	r.apply(0, "-var=tag=2")
 	r.answers(`\[v2 `)
 	r.apply(0, "-rollback", "-var=tag=2")
 	r.answers(`\[v1 `)
 
-	want(t, r.apply(0, "-var=shelf=two"), "container-web restarts with the engine")
+	suite.Want(t, r.apply(0, "-var=shelf=two"), "container-web restarts with the engine")
 	r.answers("^one ")
-	want(t, on(t, s, "h2", "docker info --format '{{.Labels}}'"), "shelf=two")
-	must(t, d, 0, "plan", "-detailed-exitcode", "-var=shelf=two")
-	if out := on(t, s, "h1", "grep -rls sesame /var/lib/clusterform/*/ledger* /etc/systemd || :"); out != "" {
+	suite.Want(t, suite.On(t, s, "h2", "docker info --format '{{.Labels}}'"), "shelf=two")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode", "-var=shelf=two")
+	if out := suite.On(t, s, "h1", "grep -rls sesame /var/lib/clusterform/*/ledger* /etc/systemd || :"); out != "" {
 		t.Errorf("the secret is in %s", out)
 	}
 
-	destroyed := must(t, d, 0, "destroy", "-auto-approve")
-	left := engineTraces.ReplaceAllString(difference(bare, snapshot(t, s, "h1", false)), "")
+	destroyed := suite.Must(t, d, 0, "destroy", "-auto-approve")
+	left := suite.EngineTraces.ReplaceAllString(suite.Difference(bare, suite.Snapshot(t, s, "h1", false)), "")
 	if strings.TrimSpace(left) != "" {
 		t.Errorf("destroy left traces:\n%s\n%s", left, destroyed)
 	}
@@ -315,37 +261,10 @@ func wordRegistry(t *testing.T, s *lab.State) string {
 			t.Errorf("the registry: %v", err)
 		}
 	})
-	layer := programLayer(t, buildWordServer(t))
+	layer := fixture.ProgramLayer(t, fixture.BuildWordServer(t))
 	for _, tag := range []string{"1", "2"} {
 		config := v1.Config{Entrypoint: []string{"/app", "v" + tag}}
-		pushLayer(t, registry.Host+"/web:"+tag, layer, config, authn.Anonymous)
+		fixture.PushLayer(t, registry.Host+"/web:"+tag, layer, config, authn.Anonymous)
 	}
 	return registry.Host
-}
-
-// programLayer returns a layer that has a program as /app.
-func programLayer(t *testing.T, path string) v1.Layer {
-	t.Helper()
-	binary, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var layer bytes.Buffer
-	w := tar.NewWriter(&layer)
-	if err := w.WriteHeader(&tar.Header{Name: "app", Mode: 0o755, Size: int64(len(binary))}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := w.Write(binary); err != nil {
-		t.Fatal(err)
-	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	l, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
-		return io.NopCloser(bytes.NewReader(layer.Bytes())), nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
 }

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package hosts
 
 import (
 	"fmt"
@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -78,27 +80,27 @@ func TestAcceptanceDistributions(t *testing.T) {
 	t.Parallel() // otherwise, no other suite could begin before this one ends
 	for _, c := range releases(t) {
 		t.Run(c.suite, func(t *testing.T) {
-			inTurn(t)
-			deb, err := corePackage()
+			suite.InTurn(t)
+			deb, err := mesostest.CorePackage()
 			if err != nil {
 				t.Fatal(err)
 			}
-			base := java()
+			base := suite.JavaWith()
 			base.Suite, base.Sources, base.Offers = c.suite, c.sources, []string{"zookeeper"}
-			s := newLab(t, "dist-"+c.suite, base, "h")
-			want(t, on(t, s, "h", ". /etc/os-release; echo $VERSION_ID"), "^"+c.version+"\n$")
-			bare := snapshot(t, s, "h", false)
-			d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(distributionHCL, deb)})
-			must(t, d, 0, "apply", "-auto-approve")
-			m := leader(t, s, "h")
-			wantAgents(t, s, m, "h")
-			must(t, d, 0, "plan", "-detailed-exitcode")
-			edit(t, d, "main.cf.hcl", `launcher = "posix"`, "launcher = \"posix\"\n    flags    = { gc_delay = \"3days\" }")
-			must(t, d, 0, "apply", "-auto-approve")
-			wantAgents(t, s, m, "h")
-			must(t, d, 0, "drift")
-			r := must(t, d, 0, "destroy", "-auto-approve")
-			diff := loginTraces.ReplaceAllString(difference(bare, snapshot(t, s, "h", false)), "")
+			s := suite.NewLab(t, "dist-"+c.suite, base, "h")
+			suite.Want(t, suite.On(t, s, "h", ". /etc/os-release; echo $VERSION_ID"), "^"+c.version+"\n$")
+			bare := suite.Snapshot(t, s, "h", false)
+			d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(distributionHCL, deb)})
+			suite.Must(t, d, 0, "apply", "-auto-approve")
+			m := mesostest.Leader(t, s, "h")
+			mesostest.WantAgents(t, s, m, "h")
+			suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+			suite.Edit(t, d, "main.cf.hcl", `launcher = "posix"`, "launcher = \"posix\"\n    flags    = { gc_delay = \"3days\" }")
+			suite.Must(t, d, 0, "apply", "-auto-approve")
+			mesostest.WantAgents(t, s, m, "h")
+			suite.Must(t, d, 0, "drift")
+			r := suite.Must(t, d, 0, "destroy", "-auto-approve")
+			diff := loginTraces.ReplaceAllString(suite.Difference(bare, suite.Snapshot(t, s, "h", false)), "")
 			if strings.TrimSpace(diff) != "" {
 				t.Errorf("destroy left traces:\n%s\n%s", diff, r)
 			}

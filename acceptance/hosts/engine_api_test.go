@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package hosts
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/api"
@@ -40,12 +41,12 @@ const catContainer = `{"Image": "empty", "Cmd": ["/bin/cat"], "OpenStdin": true,
 // TestAcceptanceEngineAPI uses the API client on the socket of a real Docker engine. sshd opens the
 // socket for root; a user with sudo reaches it through a command.
 func TestAcceptanceEngineAPI(t *testing.T) {
-	inTurn(t)
-	s := newLabAs(t, lab.Spec{Name: "accengineapi", InstallTools: true, Base: smallBase,
+	suite.InTurn(t)
+	s := suite.NewLabFrom(t, lab.Spec{Name: "accengineapi", InstallTools: true, Base: suite.SmallBase,
 		Hosts: []lab.HostSpec{{Name: "h", Containers: true}}})
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": engineOnlyHCL})
-	must(t, d, 0, "apply", "-auto-approve")
-	on(t, s, "h", "tar -cT /dev/null | docker import - empty")
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": engineOnlyHCL})
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.On(t, s, "h", "tar -cT /dev/null | docker import - empty")
 	for user, command := range map[string]string{"root": "", lab.UserOps: "docker system dial-stdio"} {
 		t.Run(user, func(t *testing.T) {
 			lanes := ssh.New(map[string]ssh.Target{"h": {Address: s.Hosts[0].Address.String(), User: user, Sudo: true,

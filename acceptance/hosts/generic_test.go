@@ -1,12 +1,13 @@
 //go:build acceptance
 
-package acceptance
+package hosts
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -105,81 +106,79 @@ command "once" {
 `
 
 func generic(t *testing.T, s *lab.State) harness.Dir {
-	return at(t, map[string]string{
+	return suite.NewDir(t, map[string]string{
 		"hosts.cf.hcl":           harness.HostsHCL(s, lab.UserOps, true),
 		"generic.cf.hcl":         genericHCL,
-		"secret.auto.cfvars.hcl": `token = "` + planted + "\"\n",
+		"secret.auto.cfvars.hcl": `token = "` + suite.PlantedSecret + "\"\n",
 	})
 }
 
-const planted = "PLANTED-s3cr3t-0815"
-
 func TestAcceptanceGenericResources(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accgen", smallBase, "h1", "h2")
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accgen", suite.SmallBase, "h1", "h2")
 	d := generic(t, s)
-	bare := map[string]string{"h1": snapshot(t, s, "h1", false), "h2": snapshot(t, s, "h2", false)}
-	exact := snapshot(t, s, "h1", true)
+	bare := map[string]string{"h1": suite.Snapshot(t, s, "h1", false), "h2": suite.Snapshot(t, s, "h2", false)}
+	exact := suite.Snapshot(t, s, "h1", true)
 
-	r := must(t, d, 2, "plan", "-detailed-exitcode", "-out=saved.plan")
-	want(t, r.Stdout, `file\.config`, `h1, h2`, `\+ ?level = info`, `\(sensitive\)`, `Plan: \d+ to add`)
-	if diff := difference(exact, snapshot(t, s, "h1", true)); diff != "" {
+	r := suite.Must(t, d, 2, "plan", "-detailed-exitcode", "-out=saved.plan")
+	suite.Want(t, r.Stdout, `file\.config`, `h1, h2`, `\+ ?level = info`, `\(sensitive\)`, `Plan: \d+ to add`)
+	if diff := suite.Difference(exact, suite.Snapshot(t, s, "h1", true)); diff != "" {
 		t.Fatalf("a plan changed the host:\n%s", diff)
 	}
 
-	must(t, d, 0, "apply", "saved.plan")
+	suite.Must(t, d, 0, "apply", "saved.plan")
 	for _, h := range []string{"h1", "h2"} {
-		want(t, on(t, s, h, "cat /srv/app/current.conf /srv/app/token; systemctl is-active app; stat -c %a%U /srv/app/token; id app; dpkg -s tree | grep Status"),
-			"port = 8080", planted, "active", "600root", `uid=\d+\(app\)`, "install ok installed")
+		suite.Want(t, suite.On(t, s, h, "cat /srv/app/current.conf /srv/app/token; systemctl is-active app; stat -c %a%U /srv/app/token; id app; dpkg -s tree | grep Status"),
+			"port = 8080", suite.PlantedSecret, "active", "600root", `uid=\d+\(app\)`, "install ok installed")
 	}
 
 	// Again: nothing to do, and nothing is touched.
-	exact = snapshot(t, s, "h1", true)
-	pid := on(t, s, "h1", "systemctl show -p MainPID app")
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	must(t, d, 0, "apply", "-auto-approve")
-	if diff := difference(exact, snapshot(t, s, "h1", true)); diff != "" {
+	exact = suite.Snapshot(t, s, "h1", true)
+	pid := suite.On(t, s, "h1", "systemctl show -p MainPID app")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	if diff := suite.Difference(exact, suite.Snapshot(t, s, "h1", true)); diff != "" {
 		t.Errorf("an apply with nothing to do changed the host:\n%s", diff)
 	}
-	if now := on(t, s, "h1", "systemctl show -p MainPID app"); now != pid {
+	if now := suite.On(t, s, "h1", "systemctl show -p MainPID app"); now != pid {
 		t.Errorf("the service was restarted: %s became %s", pid, now)
 	}
 	// The saved plan cannot be applied twice.
-	r = must(t, d, 6, "apply", "saved.plan")
-	want(t, r.Stderr+r.Stdout, "stale", `file\.config`)
+	r = suite.Must(t, d, 6, "apply", "saved.plan")
+	suite.Want(t, r.Stderr+r.Stdout, "stale", `file\.config`)
 
 	t.Run("drift", func(t *testing.T) {
-		must(t, d, 0, "drift")
-		on(t, s, "h2", "sed -i s/info/debug/ /srv/app/app.conf; systemctl stop app; chmod 644 /srv/app/token")
-		r := must(t, d, 2, "drift")
-		want(t, r.Stdout, `file\.config`, `h2`, `-level = debug`, `\+level = info`, `file\.token`, `service\.app`)
+		suite.Must(t, d, 0, "drift")
+		suite.On(t, s, "h2", "sed -i s/info/debug/ /srv/app/app.conf; systemctl stop app; chmod 644 /srv/app/token")
+		r := suite.Must(t, d, 2, "drift")
+		suite.Want(t, r.Stdout, `file\.config`, `h2`, `-level = debug`, `\+level = info`, `file\.token`, `service\.app`)
 		if strings.Contains(r.Stdout, "file.motd") {
 			t.Errorf("drift names what did not drift:\n%s", r.Stdout)
 		}
-		must(t, d, 0, "apply", "-auto-approve")
-		must(t, d, 0, "drift")
-		want(t, on(t, s, "h2", "cat /srv/app/app.conf; systemctl is-active app; stat -c %a /srv/app/token"), "level = info", "active", "600")
+		suite.Must(t, d, 0, "apply", "-auto-approve")
+		suite.Must(t, d, 0, "drift")
+		suite.Want(t, suite.On(t, s, "h2", "cat /srv/app/app.conf; systemctl is-active app; stat -c %a /srv/app/token"), "level = info", "active", "600")
 	})
 
 	t.Run("service restarts with its file, and its death is explained", func(t *testing.T) {
 		good := strings.Replace(genericHCL, "port = 8080", "port = 9090", 1)
 		d.Write("generic.cf.hcl", good)
-		before := on(t, s, "h1", "systemctl show -p MainPID app")
-		r := must(t, d, 0, "apply", "-auto-approve")
-		if now := on(t, s, "h1", "systemctl show -p MainPID app"); now == before {
+		before := suite.On(t, s, "h1", "systemctl show -p MainPID app")
+		r := suite.Must(t, d, 0, "apply", "-auto-approve")
+		if now := suite.On(t, s, "h1", "systemctl show -p MainPID app"); now == before {
 			t.Errorf("the service was not restarted:\n%s", r.Stdout)
 		}
 		d.Write("generic.cf.hcl", strings.Replace(good, "do sleep 1;", "do sleep 2;", 1))
-		must(t, d, 0, "apply", "-auto-approve")
-		want(t, on(t, s, "h1", "tr '\\0' ' ' </proc/$(systemctl show -p MainPID --value app)/cmdline"), "sleep 2")
+		suite.Must(t, d, 0, "apply", "-auto-approve")
+		suite.Want(t, suite.On(t, s, "h1", "tr '\\0' ' ' </proc/$(systemctl show -p MainPID --value app)/cmdline"), "sleep 2")
 		d.Write("generic.cf.hcl", strings.Replace(good, "'while :; do sleep 1; done'", "'echo cannot find my teeth; exit 3'", 1))
-		r = must(t, d, 1, "apply", "-auto-approve")
-		want(t, r.Stdout+r.Stderr, "cannot find my teeth", `generic\.cf\.hcl`, `h1`)
+		r = suite.Must(t, d, 1, "apply", "-auto-approve")
+		suite.Want(t, r.Stdout+r.Stderr, "cannot find my teeth", `generic\.cf\.hcl`, `h1`)
 		d.Write("generic.cf.hcl", good)
-		must(t, d, 0, "apply", "-auto-approve")
-		want(t, on(t, s, "h1", "systemctl is-active app"), "^active")
+		suite.Must(t, d, 0, "apply", "-auto-approve")
+		suite.Want(t, suite.On(t, s, "h1", "systemctl is-active app"), "^active")
 		d.Write("generic.cf.hcl", genericHCL)
-		must(t, d, 0, "apply", "-auto-approve")
+		suite.Must(t, d, 0, "apply", "-auto-approve")
 	})
 
 	t.Run("what is no longer declared is removed", func(t *testing.T) {
@@ -187,8 +186,8 @@ func TestAcceptanceGenericResources(t *testing.T) {
   lifecycle {
     prevent_destroy = true
   }`, 1))
-		r := must(t, d, 7, "destroy", "-auto-approve")
-		want(t, r.Stdout+r.Stderr, "prevent_destroy")
+		r := suite.Must(t, d, 7, "destroy", "-auto-approve")
+		suite.Want(t, r.Stdout+r.Stderr, "prevent_destroy")
 		gone := genericHCL[:strings.Index(genericHCL, `command "once"`)]
 		d.Write("generic.cf.hcl", gone+`
 command "once" {
@@ -198,18 +197,18 @@ command "once" {
   depends_on = [directory.app]
 }
 `)
-		must(t, d, 0, "apply", "-auto-approve")
+		suite.Must(t, d, 0, "apply", "-auto-approve")
 		d.Write("generic.cf.hcl", genericHCL)
-		must(t, d, 0, "apply", "-auto-approve")
+		suite.Must(t, d, 0, "apply", "-auto-approve")
 	})
 
 	for h := range bare {
-		on(t, s, h, "rm -f /srv/app/made") // destroy keeps files that a command created
+		suite.On(t, s, h, "rm -f /srv/app/made") // destroy keeps files that a command created
 	}
-	r = must(t, d, 0, "destroy", "-auto-approve")
+	r = suite.Must(t, d, 0, "destroy", "-auto-approve")
 	for h, before := range bare {
-		after := snapshot(t, s, h, false)
-		if diff := difference(before, after); diff != "" {
+		after := suite.Snapshot(t, s, h, false)
+		if diff := suite.Difference(before, after); diff != "" {
 			t.Errorf("destroy left traces on %s:\n%s\n%s", h, diff, r)
 		}
 	}

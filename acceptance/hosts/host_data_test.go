@@ -1,12 +1,14 @@
 //go:build acceptance
 
-package acceptance
+package hosts
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -48,15 +50,15 @@ file "conf" {
 
 // A patch with dnf keeps declared files and versions, and names the packages that it replaces.
 func TestAcceptancePatchRPM(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "patchrpm", javaBase, "h1")
-	on(t, s, "h1", strings.Replace(hideApt, "mv /root/mesos.rpm /srv/repo/ &&", "", 1))
-	on(t, s, "h1", publishRPM+"publish conf 1; publish eng 1; publish eng 2; publish old 1")
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": rpmHCL})
-	must(t, d, 0, "apply", "-auto-approve")
-	on(t, s, "h1", publishRPM+"publish conf 2; publish eng-ce 3 'Obsoletes: eng'; publish new 3 'Obsoletes: old'")
-	want(t, must(t, d, 0, "patch", "-auto-approve").Stdout, "deletes the package old: new 3-1")
-	want(t, on(t, s, "h1", "echo $(rpm -qa | sort; cat /etc/conf.conf* /opt/conf)"),
+	suite.InTurn(t)
+	s := suite.NewLab(t, "patchrpm", suite.JavaBase, "h1")
+	suite.On(t, s, "h1", strings.Replace(suite.HideApt, "mv /root/mesos.rpm /srv/repo/ &&", "", 1))
+	suite.On(t, s, "h1", publishRPM+"publish conf 1; publish eng 1; publish eng 2; publish old 1")
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": rpmHCL})
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.On(t, s, "h1", publishRPM+"publish conf 2; publish eng-ce 3 'Obsoletes: eng'; publish new 3 'Obsoletes: old'")
+	suite.Want(t, suite.Must(t, d, 0, "patch", "-auto-approve").Stdout, "deletes the package old: new 3-1")
+	suite.Want(t, suite.On(t, s, "h1", "echo $(rpm -qa | sort; cat /etc/conf.conf* /opt/conf)"),
 		`^conf-2-1.noarch eng-1-1.noarch new-3-1.noarch declared declared\s*$`)
 }
 
@@ -111,38 +113,38 @@ archive "shared" {
 
 // Packages and archives take nothing with them that the plan doesn't name.
 func TestAcceptanceHostData(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "hostdata", javaBase, "h1")
-	on(t, s, "h1", publishStore)
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
+	suite.InTurn(t)
+	s := suite.NewLab(t, "hostdata", suite.JavaBase, "h1")
+	suite.On(t, s, "h1", publishStore)
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
 		"main.cf.hcl": debRepositoryHCL, "more.cf.hcl": purgedHCL})
 	apply := func(code int, patterns ...string) {
 		t.Helper()
-		r := must(t, d, code, "apply", "-auto-approve")
-		want(t, strings.Join(strings.Fields(r.Stdout+r.Stderr), " "), patterns...)
+		r := suite.Must(t, d, code, "apply", "-auto-approve")
+		suite.Want(t, strings.Join(strings.Fields(r.Stdout+r.Stderr), " "), patterns...)
 	}
 	apply(1, `no version of store that matches "< 1". Nothing was installed`)
-	must(t, d, 0, "destroy", "-auto-approve")
-	edit(t, d, "more.cf.hcl", "< 1", "< 2")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
+	suite.Edit(t, d, "more.cf.hcl", "< 1", "< 2")
 	apply(0, "the newest version that matches")
-	write(t, d, "ui.cf.hcl", `package "store-ui" { on = host.h1 }`)
+	suite.Write(t, d, "ui.cf.hcl", `package "store-ui" { on = host.h1 }`)
 	apply(0)
-	on(t, s, "h1", "mkdir /var/lib/store /opt/shared && echo theirs | tee /var/lib/store/table /opt/shared/configure")
-	write(t, d, "more.cf.hcl", "")
+	suite.On(t, s, "h1", "mkdir /var/lib/store /opt/shared && echo theirs | tee /var/lib/store/table /opt/shared/configure")
+	suite.Write(t, d, "more.cf.hcl", "")
 	apply(7, "deletes the package store-ui", "packages: store-lib", "deletes /var/lib/store: with table")
-	write(t, d, "ui.cf.hcl", "")
-	must(t, d, 0, "apply", "-auto-approve", "-allow=data-loss")
+	suite.Write(t, d, "ui.cf.hcl", "")
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-allow=data-loss")
 
-	project(t, d.Path+"/a.tar.gz")
-	write(t, d, "more.cf.hcl", archivesHCL)
+	fixture.SourceArchive(t, d.Path+"/a.tar.gz")
+	suite.Write(t, d, "more.cf.hcl", archivesHCL)
 	apply(0, "sets aside the files in /opt/shared")
-	want(t, on(t, s, "h1", "cat /var/backups/clusterform/before-*/opt/shared/configure"), "^theirs")
-	back := edit(t, d, "more.cf.hcl", "= 0", "= 1")
+	suite.Want(t, suite.On(t, s, "h1", "cat /var/backups/clusterform/before-*/opt/shared/configure"), "^theirs")
+	back := suite.Edit(t, d, "more.cf.hcl", "= 0", "= 1")
 	apply(0)
-	on(t, s, "h1", "echo theirs >/opt/own/upload")
-	must(t, d, 7, "apply", "-rollback", "-auto-approve")
+	suite.On(t, s, "h1", "echo theirs >/opt/own/upload")
+	suite.Must(t, d, 7, "apply", "-rollback", "-auto-approve")
 	back()
 	apply(7, "deletes /opt/own: .*: upload")
-	must(t, d, 0, "destroy", "-auto-approve")
-	want(t, on(t, s, "h1", "cat /opt/own.removed/upload"), "^theirs")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
+	suite.Want(t, suite.On(t, s, "h1", "cat /opt/own.removed/upload"), "^theirs")
 }

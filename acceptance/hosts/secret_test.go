@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package hosts
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -53,32 +54,32 @@ command "fail" {
   depends_on = [command.take]
 }
 `
-	encoded := base64.StdEncoding.EncodeToString([]byte(planted))
-	d := configured(t, s, "secret", hcl)
+	encoded := base64.StdEncoding.EncodeToString([]byte(suite.PlantedSecret))
+	d := suite.NewConfiguration(t, s, "secret", hcl)
 	outside := t.TempDir()
-	write(t, harness.Dir{Path: outside}, "token.cfvars.hcl", `token = "`+planted+"\"\n")
+	suite.Write(t, harness.Dir{Path: outside}, "token.cfvars.hcl", `token = "`+suite.PlantedSecret+"\"\n")
 	vars := "-var-file=" + filepath.Join(outside, "token.cfvars.hcl")
 	for _, h := range []string{"h1", "h2"} {
-		on(t, s, h, "journalctl --rotate --vacuum-time=1s >/dev/null 2>&1; rm -f /root/taken")
+		suite.On(t, s, h, "journalctl --rotate --vacuum-time=1s >/dev/null 2>&1; rm -f /root/taken")
 	}
-	w := sampleProcesses([]string{planted, encoded})
+	w := sampleProcesses([]string{suite.PlantedSecret, encoded})
 	var results []harness.Result
 	results = append(results,
-		must(t, d, 0, "plan", vars, "-out="+filepath.Join(d.Path, "saved.plan")),
-		must(t, d, 0, "plan", vars, "-expand"),
-		must(t, d, 0, "plan", vars, "-json"),
-		must(t, d, 1, "apply", vars, "-auto-approve", "-json"))
-	want(t, results[3].Stdout, "cannot log in with", "sensitive")
+		suite.Must(t, d, 0, "plan", vars, "-out="+filepath.Join(d.Path, "saved.plan")),
+		suite.Must(t, d, 0, "plan", vars, "-expand"),
+		suite.Must(t, d, 0, "plan", vars, "-json"),
+		suite.Must(t, d, 1, "apply", vars, "-auto-approve", "-json"))
+	suite.Want(t, results[3].Stdout, "cannot log in with", "sensitive")
 	results = append(results,
-		must(t, d, 1, "apply", vars, "-auto-approve"),
-		must(t, d, 0, "show", "saved.plan"))
+		suite.Must(t, d, 1, "apply", vars, "-auto-approve"),
+		suite.Must(t, d, 0, "show", "saved.plan"))
 	// Until a run is verified, a backup keeps what the secret has replaced.
-	on(t, s, "h1", "echo replaced >/etc/token")
-	results = append(results, must(t, d, 1, "apply", vars, "-auto-approve"))
+	suite.On(t, s, "h1", "echo replaced >/etc/token")
+	results = append(results, suite.Must(t, d, 1, "apply", vars, "-auto-approve"))
 	results = append(results, d.Run(t.Context(), "drift", vars), d.Run(t.Context(), "plan", vars))
 	found, samples := w()
-	w = sampleProcesses([]string{planted})
-	if out, err := exec.Command("sh", "-c", "sleep 0.3", planted).CombinedOutput(); err != nil {
+	w = sampleProcesses([]string{suite.PlantedSecret})
+	if out, err := exec.Command("sh", "-c", "sleep 0.3", suite.PlantedSecret).CombinedOutput(); err != nil {
 		t.Fatalf("%v %s", err, out)
 	}
 	if control, _ := w(); len(control) == 0 {
@@ -91,17 +92,17 @@ command "fail" {
 		t.Errorf("the secret is seen by everybody: %s", f)
 	}
 	for _, r := range results {
-		for _, text := range []string{planted, encoded} {
+		for _, text := range []string{suite.PlantedSecret, encoded} {
 			if strings.Contains(r.Stdout+r.Stderr, text) {
 				t.Errorf("the secret is printed: %s", r)
 			}
 		}
 	}
-	secretIn(t, planted, d.Path)
-	secretIn(t, encoded, d.Path)
+	suite.WantNoSecretIn(t, suite.PlantedSecret, d.Path)
+	suite.WantNoSecretIn(t, encoded, d.Path)
 	for _, h := range []string{"h1", "h2"} {
 		// Files that only root can read are as safe as the secret's own file, and don't count.
-		out := on(t, s, h, `for x in `+planted+` `+encoded+`; do
+		out := suite.On(t, s, h, `for x in `+suite.PlantedSecret+` `+encoded+`; do
   grep -rlF -- "$x" /var/log /tmp /var/tmp /run/clusterform /var/lib/clusterform/*/ledger.json /var/lib/clusterform/*/lock 2>/dev/null
   find /var/lib/clusterform /var/cache/clusterform -type f -perm /077 -exec grep -lF -- "$x" {} + 2>/dev/null
   journalctl -q -o cat --no-pager 2>/dev/null | grep -F -- "$x"
@@ -109,12 +110,12 @@ done; :`)
 		if out != "" {
 			t.Errorf("the secret is found on %s:\n%s", h, out)
 		}
-		if out := on(t, s, h, "find /var/lib/clusterform -mindepth 1 -perm /077 2>/dev/null || :"); out != "" {
+		if out := suite.On(t, s, h, "find /var/lib/clusterform -mindepth 1 -perm /077 2>/dev/null || :"); out != "" {
 			t.Errorf("others can read these on %s:\n%s", h, out)
 		}
 	}
-	on(t, s, "h1", "rm -f /root/taken")
-	must(t, d, 0, "destroy", vars, "-auto-approve")
+	suite.On(t, s, "h1", "rm -f /root/taken")
+	suite.Must(t, d, 0, "destroy", vars, "-auto-approve")
 }
 
 // sampleProcesses looks for texts in the command lines and environments of all

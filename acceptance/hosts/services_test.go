@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package hosts
 
 import (
 	"strings"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -57,25 +58,25 @@ service "syslog" {
 
 // TestAcceptanceServices looks at processes, and at what starts with the host.
 func TestAcceptanceServices(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accunits", smallBase, "h1")
-	h1 := func(script string) string { return strings.TrimSpace(on(t, s, "h1", script)) }
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accunits", suite.SmallBase, "h1")
+	h1 := func(script string) string { return strings.TrimSpace(suite.On(t, s, "h1", script)) }
 	h1("apt-get update -qq && apt-get install -y -qq rsyslog >/dev/null")
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": unitsHCL})
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": unitsHCL})
 	settled := func(args ...string) {
 		t.Helper()
-		must(t, d, 0, append([]string{"apply", "-auto-approve"}, args...)...)
-		must(t, d, 0, append([]string{"plan", "-detailed-exitcode"}, args...)...)
+		suite.Must(t, d, 0, append([]string{"apply", "-auto-approve"}, args...)...)
+		suite.Must(t, d, 0, append([]string{"plan", "-detailed-exitcode"}, args...)...)
 	}
 	settled()
 
 	// An earlier run wrote a drop-in and ended before it restarted the service. systemd has
 	// read all unit files since.
 	const nice = "-var=nice=7"
-	must(t, d, 0, "apply", "-auto-approve", "-target=file.units", nice)
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-target=file.units", nice)
 	h1("systemctl daemon-reload")
-	r := must(t, d, 2, "plan", "-detailed-exitcode", nice)
-	want(t, r.Stdout, `service\.app .*\(restart\)`, `app\.service\.d/10\.conf changed after the service was started`)
+	r := suite.Must(t, d, 2, "plan", "-detailed-exitcode", nice)
+	suite.Want(t, r.Stdout, `service\.app .*\(restart\)`, `app\.service\.d/10\.conf changed after the service was started`)
 	settled(nice)
 	if got := h1("ps -o ni= -p $(systemctl show -p MainPID --value app)"); strings.TrimSpace(got) != "7" {
 		t.Errorf("the process has the niceness %s", got)
@@ -103,7 +104,7 @@ func TestAcceptanceServices(t *testing.T) {
 	}
 	settled(off[:2]...)
 	h1("pgrep rsyslogd")
-	must(t, d, 0, "destroy", "-auto-approve")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
 	if got := h1("find /etc/systemd/system -name 'app*' -o -name 'talk*'"); got != "" {
 		t.Errorf("destroy left %s", got)
 	}

@@ -1,16 +1,18 @@
 //go:build acceptance
 
-package acceptance
+package hosts
 
 import (
 	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // TestAcceptanceVirtualMachine tests a configuration that containers can't run, because it loads
 // a kernel module and sets a parameter that only exists with this module.
 func TestAcceptanceVirtualMachine(t *testing.T) {
-	inTurn(t)
-	d := at(t, map[string]string{
+	suite.InTurn(t)
+	d := suite.NewDir(t, map[string]string{
 		"main.cf.hcl": `
 host "box" { address = "box.example.com" }
 
@@ -53,6 +55,6 @@ run "has nothing to do after a reboot" {
   }
 }
 `})
-	r := must(t, d, 0, "test", "-vm", "-verbose")
-	want(t, r.Stdout, "3 passed, 0 failed")
+	r := suite.Must(t, d, 0, "test", "-vm", "-verbose")
+	suite.Want(t, r.Stdout, "3 passed, 0 failed")
 }

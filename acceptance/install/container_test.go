@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package install
 
 import (
 	"fmt"
@@ -12,6 +12,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps/lab"
 )
@@ -52,10 +55,10 @@ mesos "dev" {
 // TestAcceptanceContainer runs the core in containers of Debian's Docker engine,
 // from the first apply over changes that replace a container to destroy.
 func TestAcceptanceContainer(t *testing.T) {
-	inTurn(t)
-	s := newLabAs(t, lab.Spec{Name: "acccontainer", InstallTools: true, Base: smallBase, Hosts: []lab.HostSpec{{Name: "h", Containers: true}}})
-	registry := startRegistry(t, s)
-	core, err := standin.BuildArchive(t.Context(), standin.Options{Version: "1.12.0", OutDir: t.TempDir()})
+	suite.InTurn(t)
+	s := suite.NewLabFrom(t, lab.Spec{Name: "acccontainer", InstallTools: true, Base: suite.SmallBase, Hosts: []lab.HostSpec{{Name: "h", Containers: true}}})
+	registry := fixture.StartRegistry(t, s)
+	core, err := mesostest.StandIn(standin.BuildArchive, standin.Options{Version: "1.12.0"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,46 +66,46 @@ func TestAcceptanceContainer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pushLayer(t, registry+"/mesos:1.12.0", layer, v1.Config{Env: []string{"PATH=/mesos-1.12.0/sbin:/usr/bin"}}, authn.Anonymous)
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(containerHCL, registry)})
-	bare := snapshot(t, s, "h", false)
+	fixture.PushLayer(t, registry+"/mesos:1.12.0", layer, v1.Config{Env: []string{"PATH=/mesos-1.12.0/sbin:/usr/bin"}}, authn.Anonymous)
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(containerHCL, registry)})
+	bare := suite.Snapshot(t, s, "h", false)
 
-	must(t, d, 0, "apply", "-auto-approve")
-	m := leader(t, s, "h")
-	first := wantAgents(t, s, m, "h")
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	must(t, d, 0, "drift")
-	want(t, adoptable(t, s, "dev"), `image += "`+registry+`/mesos:1\.12\.0"\s+privileged = false\s+options += \["--volume=/usr:/usr:ro"`)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	m := mesostest.Leader(t, s, "h")
+	first := mesostest.WantAgents(t, s, m, "h")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "drift")
+	suite.Want(t, suite.AdoptCopy(t, s, "dev"), `image += "`+registry+`/mesos:1\.12\.0"\s+privileged = false\s+options += \["--volume=/usr:/usr:ro"`)
 	container := func(name string) string {
 		t.Helper()
-		return on(t, s, "h", "docker inspect --format '{{.Id}} {{.State.Running}} {{.HostConfig.PidMode}} {{.HostConfig.NetworkMode}}' "+name)
+		return suite.On(t, s, "h", "docker inspect --format '{{.Id}} {{.State.Running}} {{.HostConfig.PidMode}} {{.HostConfig.NetworkMode}}' "+name)
 	}
 	master, agent := container("clusterform-mesos-master"), container("clusterform-mesos-slave")
-	want(t, master, "true host host")
-	want(t, agent, "true host host")
+	suite.Want(t, master, "true host host")
+	suite.Want(t, agent, "true host host")
 
 	t.Run("another flag", func(t *testing.T) {
-		edit(t, d, "main.cf.hcl", "6days", "5days")
-		must(t, d, 0, "apply", "-auto-approve")
+		suite.Edit(t, d, "main.cf.hcl", "6days", "5days")
+		suite.Must(t, d, 0, "apply", "-auto-approve")
 		if now := container("clusterform-mesos-slave"); now == agent {
 			t.Error("the agent's container was not replaced")
 		}
 		if now := container("clusterform-mesos-master"); now != master {
 			t.Error("the master's container was replaced, and its flags are the same")
 		}
-		h := address(t, s, "h")
-		if now := wantAgents(t, s, m, "h"); now[h].ID != first[h].ID {
+		h := suite.Address(t, s, "h")
+		if now := mesostest.WantAgents(t, s, m, "h"); now[h].ID != first[h].ID {
 			t.Errorf("the agent was %s and is %s", first[h].ID, now[h].ID)
 		}
-		must(t, d, 0, "plan", "-detailed-exitcode")
+		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 	})
 	t.Run("an agent that would not recover", func(t *testing.T) {
-		defer edit(t, d, "main.cf.hcl", `"r1"`, `"r2"`)()
-		r := must(t, d, 2, "plan", "-detailed-exitcode")
-		want(t, r.Stdout, "attribute rack changes from r1 to r2")
+		defer suite.Edit(t, d, "main.cf.hcl", `"r1"`, `"r2"`)()
+		r := suite.Must(t, d, 2, "plan", "-detailed-exitcode")
+		suite.Want(t, r.Stdout, "attribute rack changes from r1 to r2")
 	})
-	must(t, d, 0, "destroy", "-auto-approve")
-	if diff := strings.TrimSpace(engineTraces.ReplaceAllString(difference(bare, snapshot(t, s, "h", false)), "")); diff != "" {
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
+	if diff := strings.TrimSpace(suite.EngineTraces.ReplaceAllString(suite.Difference(bare, suite.Snapshot(t, s, "h", false)), "")); diff != "" {
 		t.Errorf("destroy left traces:\n%s", diff)
 	}
 }

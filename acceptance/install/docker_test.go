@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package install
 
 import (
 	"fmt"
@@ -8,18 +8,16 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/google/go-containerregistry/pkg/authn"
-	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/empty"
-	"github.com/google/go-containerregistry/pkg/v1/mutate"
-	"github.com/google/go-containerregistry/pkg/v1/remote"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/images/rig"
 	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps/lab"
@@ -97,9 +95,9 @@ mesos "dev" {
 // TestAcceptanceDocker applies an agent with a Docker engine and networks, and checks that the
 // engine, the registry's credentials and the CNI plugins work.
 func TestAcceptanceDocker(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	const secret = "sesame-0815-pull"
-	s := newLabAs(t, lab.Spec{Name: "accdocker", InstallTools: true, Base: smallBase, Hosts: []lab.HostSpec{{Name: "h", Containers: true}}})
+	s := suite.NewLabFrom(t, lab.Spec{Name: "accdocker", InstallTools: true, Base: suite.SmallBase, Hosts: []lab.HostSpec{{Name: "h", Containers: true}}})
 	registry, err := rig.StartRegistryAt(s.Gateway.String(), filepath.Join(t.TempDir(), "registry"))
 	if err != nil {
 		t.Fatal(err)
@@ -112,124 +110,114 @@ func TestAcceptanceDocker(t *testing.T) {
 	registry.Require("ci", secret)
 	image := registry.Host + "/team/app:1"
 	push(t, image, "ci", secret)
-	deb, err := standin.BuildDeb(t.Context(), standin.Options{Version: "1.12.0", OutDir: t.TempDir()})
+	deb, err := mesostest.StandIn(standin.BuildDeb, standin.Options{Version: "1.12.0"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := at(t, map[string]string{"secret.auto.cfvars.hcl": fmt.Sprintf("registry_password = %q\n", secret), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(dockerHCL, deb, registry.Host)})
-	bare := snapshot(t, s, "h", false)
+	d := suite.NewDir(t, map[string]string{"secret.auto.cfvars.hcl": fmt.Sprintf("registry_password = %q\n", secret), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(dockerHCL, deb, registry.Host)})
+	bare := suite.Snapshot(t, s, "h", false)
 
-	r := must(t, d, 0, "apply", "-auto-approve")
-	want(t, r.Stdout, "executor_registration_timeout is raised from 1mins to 5mins")
+	r := suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Want(t, r.Stdout, "executor_registration_timeout is raised from 1mins to 5mins")
 	if strings.Contains(r.Stdout+r.Stderr, secret) {
 		t.Error("apply shows the secret")
 	}
-	m := leader(t, s, "h")
-	wantAgents(t, s, m, "h")
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	must(t, d, 0, "drift")
-	on(t, s, "h", "systemctl is-active docker")
-	want(t, on(t, s, "h", "docker info --format '{{.LiveRestoreEnabled}} {{.LoggingDriver}} {{.Labels}} {{json .RegistryConfig.IndexConfigs}}'"),
+	m := mesostest.Leader(t, s, "h")
+	mesostest.WantAgents(t, s, m, "h")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "drift")
+	suite.On(t, s, "h", "systemctl is-active docker")
+	suite.Want(t, suite.On(t, s, "h", "docker info --format '{{.LiveRestoreEnabled}} {{.LoggingDriver}} {{.Labels}} {{json .RegistryConfig.IndexConfigs}}'"),
 		`^true json-file \[shelf=one\] .*"`+registry.Host+`".*"Secure":false`)
-	want(t, on(t, s, "h", "tr '\\0' '\\n' </proc/$(systemctl show -p MainPID --value mesos-slave)/cmdline"),
+	suite.Want(t, suite.On(t, s, "h", "tr '\\0' '\\n' </proc/$(systemctl show -p MainPID --value mesos-slave)/cmdline"),
 		"--containerizers=docker,mesos\n", "--docker_config=file:///etc/mesos/docker-config.json\n", "--docker_socket=/var/run/docker.sock\n", "--executor_registration_timeout=5mins\n")
 
 	t.Run("containers", func(t *testing.T) {
-		r := on(t, s, "h", "docker pull -q "+image+" 2>&1 || :")
-		want(t, r, "authentication required|no basic auth credentials")
+		r := suite.On(t, s, "h", "docker pull -q "+image+" 2>&1 || :")
+		suite.Want(t, r, "authentication required|no basic auth credentials")
 		// The agent passes this file to Docker's client in the same way.
-		on(t, s, "h", "install -d -m 700 /run/pull && cp /etc/mesos/docker-config.json /run/pull/config.json && docker --config /run/pull pull -q "+image+" && rm -r /run/pull")
-		on(t, s, "h", "docker run -d --name app "+image+" >/dev/null")
-		want(t, until(t, s, "h", "docker logs app 2>&1 | grep hello"), "hello from the registry")
-		want(t, on(t, s, "h", "docker inspect app --format '{{.HostConfig.LogConfig.Type}} {{.HostConfig.LogConfig.Config}}'"), `^json-file map\[max-size:7m\]`)
+		suite.On(t, s, "h", "install -d -m 700 /run/pull && cp /etc/mesos/docker-config.json /run/pull/config.json && docker --config /run/pull pull -q "+image+" && rm -r /run/pull")
+		suite.On(t, s, "h", "docker run -d --name app "+image+" >/dev/null")
+		suite.Want(t, suite.Until(t, s, "h", "docker logs app 2>&1 | grep hello"), "hello from the registry")
+		suite.Want(t, suite.On(t, s, "h", "docker inspect app --format '{{.HostConfig.LogConfig.Type}} {{.HostConfig.LogConfig.Config}}'"), `^json-file map\[max-size:7m\]`)
 	})
 	t.Run("another daemon.json", func(t *testing.T) {
 		started := "docker inspect app --format '{{.State.StartedAt}} {{.State.Pid}} {{.State.Running}}'"
-		before, engine := on(t, s, "h", started), on(t, s, "h", "systemctl show -p MainPID --value docker")
-		agent := on(t, s, "h", "systemctl show -p MainPID --value mesos-slave")
-		edit(t, d, "main.cf.hcl", "shelf=one", "shelf=two")
-		r := must(t, d, 0, "apply", "-auto-approve")
-		want(t, r.Stdout, `labels.*shelf=one.*shelf=two`)
-		want(t, on(t, s, "h", "docker info --format '{{.Labels}}'"), "shelf=two")
-		if now := on(t, s, "h", started); now != before || !strings.Contains(now, "true") {
+		before, engine := suite.On(t, s, "h", started), suite.On(t, s, "h", "systemctl show -p MainPID --value docker")
+		agent := suite.On(t, s, "h", "systemctl show -p MainPID --value mesos-slave")
+		suite.Edit(t, d, "main.cf.hcl", "shelf=one", "shelf=two")
+		r := suite.Must(t, d, 0, "apply", "-auto-approve")
+		suite.Want(t, r.Stdout, `labels.*shelf=one.*shelf=two`)
+		suite.Want(t, suite.On(t, s, "h", "docker info --format '{{.Labels}}'"), "shelf=two")
+		if now := suite.On(t, s, "h", started); now != before || !strings.Contains(now, "true") {
 			t.Errorf("the container was %sand is %s", before, now)
 		}
-		if on(t, s, "h", "systemctl show -p MainPID --value docker") == engine {
+		if suite.On(t, s, "h", "systemctl show -p MainPID --value docker") == engine {
 			t.Error("the engine was not restarted")
 		}
-		if on(t, s, "h", "systemctl show -p MainPID --value mesos-slave") != agent {
+		if suite.On(t, s, "h", "systemctl show -p MainPID --value mesos-slave") != agent {
 			t.Error("the agent was restarted, although it does not read daemon.json")
 		}
-		must(t, d, 0, "plan", "-detailed-exitcode")
+		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 	})
 	t.Run("a key that dockerd does not know", func(t *testing.T) {
-		defer edit(t, d, "main.cf.hcl", "log-driver ", "lag-driver ")()
-		r := must(t, d, 1, "apply", "-auto-approve")
-		want(t, r.Stdout+r.Stderr, "lag-driver", "h was restored to its last working configuration and runs again")
-		want(t, on(t, s, "h", "cat /etc/docker/daemon.json; docker info --format '{{.Labels}}'"), `"log-driver"`, "shelf=two")
+		defer suite.Edit(t, d, "main.cf.hcl", "log-driver ", "lag-driver ")()
+		r := suite.Must(t, d, 1, "apply", "-auto-approve")
+		suite.Want(t, r.Stdout+r.Stderr, "lag-driver", "h was restored to its last working configuration and runs again")
+		suite.Want(t, suite.On(t, s, "h", "cat /etc/docker/daemon.json; docker info --format '{{.Labels}}'"), `"log-driver"`, "shelf=two")
 	})
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 	t.Run("the engine moves to a docker block", func(t *testing.T) {
 		const processes = "systemctl show -p MainPID --value docker mesos-slave"
-		before := on(t, s, "h", processes)
+		before := suite.On(t, s, "h", processes)
 		text, err := os.ReadFile(filepath.Join(d.Path, "main.cf.hcl"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		settings := regexp.MustCompile(`(?s)package = "docker.io".*?\n      }\n`).FindString(string(text))
-		edit(t, d, "main.cf.hcl", settings, "engine = docker.main\n")
-		edit(t, d, "main.cf.hcl", `mesos "dev" {`, "docker \"main\" {\non = host.h\n"+settings+"}\n\nmesos \"dev\" {")
-		must(t, d, 0, "apply", "-auto-approve")
-		must(t, d, 0, "plan", "-detailed-exitcode")
-		if now := on(t, s, "h", processes); now != before {
+		suite.Edit(t, d, "main.cf.hcl", settings, "engine = docker.main\n")
+		suite.Edit(t, d, "main.cf.hcl", `mesos "dev" {`, "docker \"main\" {\non = host.h\n"+settings+"}\n\nmesos \"dev\" {")
+		suite.Must(t, d, 0, "apply", "-auto-approve")
+		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+		if now := suite.On(t, s, "h", processes); now != before {
 			t.Errorf("the engine and the agent were %q, and are %q", before, now)
 		}
 	})
 	t.Run("networks", func(t *testing.T) {
-		want(t, on(t, s, "h", "cat /etc/mesos-slave/network_cni_plugins_dir /etc/mesos-slave/network_cni_config_dir; ls /etc/mesos/cni"), "^/usr/lib/cni\n/etc/mesos/cni\n")
-		defer on(t, s, "h", "ip netns del box 2>/dev/null; ip link del mesos0 2>/dev/null; rm -rf /var/lib/cni")
-		on(t, s, "h", "ip netns add box")
+		suite.Want(t, suite.On(t, s, "h", "cat /etc/mesos-slave/network_cni_plugins_dir /etc/mesos-slave/network_cni_config_dir; ls /etc/mesos/cni"), "^/usr/lib/cni\n/etc/mesos/cni\n")
+		defer suite.On(t, s, "h", "ip netns del box 2>/dev/null; ip link del mesos0 2>/dev/null; rm -rf /var/lib/cni")
+		suite.On(t, s, "h", "ip netns add box")
 		call := func(verb, network, device string) string {
-			return on(t, s, "h", fmt.Sprintf("f=$(grep -l '\"name\": *\"%[2]s\"' /etc/mesos/cni/*) && CNI_COMMAND=%[1]s CNI_CONTAINERID=box CNI_NETNS=/run/netns/box CNI_IFNAME=%[3]s CNI_PATH=/usr/lib/cni /usr/lib/cni/$(sed -n 's/.*\"type\": *\"\\(bridge\\|loopback\\)\".*/\\1/p' \"$f\" | tail -n 1) <\"$f\"", verb, network, device))
+			return suite.On(t, s, "h", fmt.Sprintf("f=$(grep -l '\"name\": *\"%[2]s\"' /etc/mesos/cni/*) && CNI_COMMAND=%[1]s CNI_CONTAINERID=box CNI_NETNS=/run/netns/box CNI_IFNAME=%[3]s CNI_PATH=/usr/lib/cni /usr/lib/cni/$(sed -n 's/.*\"type\": *\"\\(bridge\\|loopback\\)\".*/\\1/p' \"$f\" | tail -n 1) <\"$f\"", verb, network, device))
 		}
-		want(t, call("ADD", "lo", "lo"), `"cniVersion"`)
-		want(t, on(t, s, "h", "ip netns exec box ip -o link show lo"), "LOOPBACK,UP")
-		want(t, call("ADD", "apps", "eth0"), `"10\.222\.0\.2/24"`)
-		want(t, on(t, s, "h", "ip netns exec box ip -o -4 addr show eth0; ip -o link show mesos0; ip netns exec box ping -c 1 -W 2 10.222.0.1 2>/dev/null || ip netns exec box bash -c 'exec 3<>/dev/tcp/10.222.0.1/22 && head -c 7 <&3'"), "10.222.0.2/24", "mesos0", "SSH-2.0|1 received")
+		suite.Want(t, call("ADD", "lo", "lo"), `"cniVersion"`)
+		suite.Want(t, suite.On(t, s, "h", "ip netns exec box ip -o link show lo"), "LOOPBACK,UP")
+		suite.Want(t, call("ADD", "apps", "eth0"), `"10\.222\.0\.2/24"`)
+		suite.Want(t, suite.On(t, s, "h", "ip netns exec box ip -o -4 addr show eth0; ip -o link show mesos0; ip netns exec box ping -c 1 -W 2 10.222.0.1 2>/dev/null || ip netns exec box bash -c 'exec 3<>/dev/tcp/10.222.0.1/22 && head -c 7 <&3'"), "10.222.0.2/24", "mesos0", "SSH-2.0|1 received")
 		call("DEL", "apps", "eth0")
-		if out := on(t, s, "h", "ip netns exec box ip -o link"); strings.Contains(out, "eth0") {
+		if out := suite.On(t, s, "h", "ip netns exec box ip -o link"); strings.Contains(out, "eth0") {
 			t.Errorf("DEL left\n%s", out)
 		}
 		call("DEL", "lo", "lo")
 	})
 	t.Run("flags of somebody else", func(t *testing.T) {
-		on(t, s, "h", ": >'/etc/mesos-slave/?no-switch_user' && : >'/etc/mesos-slave/?strict'")
-		back := edit(t, d, "main.cf.hcl", "allow_colocated = true", "allow_colocated = true\n  undeclared_flags = \"refuse\"")
-		r := must(t, d, 1, "plan")
-		want(t, r.Stdout+r.Stderr, "to keep it, set strict = \"true\" in flags", "switch_user = \"false\"")
+		suite.On(t, s, "h", ": >'/etc/mesos-slave/?no-switch_user' && : >'/etc/mesos-slave/?strict'")
+		back := suite.Edit(t, d, "main.cf.hcl", "allow_colocated = true", "allow_colocated = true\n  undeclared_flags = \"refuse\"")
+		r := suite.Must(t, d, 1, "plan")
+		suite.Want(t, r.Stdout+r.Stderr, "to keep it, set strict = \"true\" in flags", "switch_user = \"false\"")
 		back()
-		r = must(t, d, 0, "apply", "-auto-approve")
-		want(t, r.Stdout, `\?strict`, `\?no-switch_user`)
-		want(t, on(t, s, "h", "ls /etc/mesos-slave/ | grep -c '?' || :"), "^0")
+		r = suite.Must(t, d, 0, "apply", "-auto-approve")
+		suite.Want(t, r.Stdout, `\?strict`, `\?no-switch_user`)
+		suite.Want(t, suite.On(t, s, "h", "ls /etc/mesos-slave/ | grep -c '?' || :"), "^0")
 	})
-	if out := on(t, s, "h", "grep -rl "+secret+" /var/lib/clusterform /var/log/mesos /etc/mesos-slave /etc/docker 2>/dev/null || :"); out != "" {
+	if out := suite.On(t, s, "h", "grep -rl "+secret+" /var/lib/clusterform /var/log/mesos /etc/mesos-slave /etc/docker 2>/dev/null || :"); out != "" {
 		t.Errorf("the secret is in %s", out)
 	}
-	on(t, s, "h", "docker rm -f app >/dev/null; docker image prune -af >/dev/null")
-	r = must(t, d, 0, "destroy", "-auto-approve")
-	if diff := strings.TrimSpace(engineTraces.ReplaceAllString(difference(bare, snapshot(t, s, "h", false)), "")); diff != "" {
+	suite.On(t, s, "h", "docker rm -f app >/dev/null; docker image prune -af >/dev/null")
+	r = suite.Must(t, d, 0, "destroy", "-auto-approve")
+	if diff := strings.TrimSpace(suite.EngineTraces.ReplaceAllString(suite.Difference(bare, suite.Snapshot(t, s, "h", false)), "")); diff != "" {
 		t.Errorf("destroy left traces:\n%s\n%s", diff, r)
 	}
-}
-
-// engineTraces matches what the engine changes in the directory that the lab mounts for it, and
-// what Debian's containerd leaves behind.
-var engineTraces = regexp.MustCompile(`(?m)^. /(var/lib/docker|etc/cni|etc/cni/net\.d) d .*$`)
-
-// until runs a command on a host until it succeeds.
-func until(t *testing.T, s *lab.State, host, script string) string {
-	t.Helper()
-	return on(t, s, host, "n=0; until out=$("+script+"); do n=$((n+1)); [ $n -lt 60 ] || exit 1; sleep 0.5; done; printf '%s\\n' \"$out\"")
 }
 
 // push makes an image of one program and pushes it to a registry.
@@ -256,31 +244,6 @@ func main() {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	l := programLayer(t, filepath.Join(dir, "app"))
-	pushLayer(t, ref, l, v1.Config{Cmd: []string{"/app"}}, &authn.Basic{Username: user, Password: password})
-}
-
-// pushLayer makes an image of one layer and pushes it to a registry.
-func pushLayer(t *testing.T, ref string, layer v1.Layer, c v1.Config, as authn.Authenticator) {
-	t.Helper()
-	img, err := mutate.AppendLayers(empty.Image, layer)
-	if err != nil {
-		t.Fatal(err)
-	}
-	config, err := img.ConfigFile()
-	if err != nil {
-		t.Fatal(err)
-	}
-	config = config.DeepCopy()
-	config.OS, config.Architecture, config.Config = "linux", runtime.GOARCH, c
-	if img, err = mutate.ConfigFile(img, config); err != nil {
-		t.Fatal(err)
-	}
-	to, err := name.ParseReference(ref, name.Insecure)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := remote.Write(to, img, remote.WithAuth(as)); err != nil {
-		t.Fatal(err)
-	}
+	l := fixture.ProgramLayer(t, filepath.Join(dir, "app"))
+	fixture.PushLayer(t, ref, l, v1.Config{Cmd: []string{"/app"}}, &authn.Basic{Username: user, Password: password})
 }

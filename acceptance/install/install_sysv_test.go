@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package install
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -48,7 +50,7 @@ var renumbered = regexp.MustCompile(`(?m)^. /etc/rc.\.d/[SK]\d\d(halt|reboot|sen
 
 // sysvBase is for hosts without systemd.
 var sysvBase = func() lab.BaseSpec {
-	b := java()
+	b := suite.JavaWith()
 	b.SysV = true
 	return b
 }()
@@ -56,38 +58,38 @@ var sysvBase = func() lab.BaseSpec {
 // Hosts with scripts in /etc/init.d instead of units: the core comes from an
 // archive, ZooKeeper from the package that brings a script.
 func TestAcceptanceInstallSysV(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	tarball, err := coreArchive()
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newLab(t, "instsysv", sysvBase, "h1", "h2")
-	bare := snapshot(t, s, "h2", false)
-	d := at(t, map[string]string{
+	s := suite.NewLab(t, "instsysv", sysvBase, "h1", "h2")
+	bare := suite.Snapshot(t, s, "h2", false)
+	d := suite.NewDir(t, map[string]string{
 		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(sysvHCL, tarball),
 	})
-	must(t, d, 0, "apply", "-auto-approve")
-	m := leader(t, s, "h1")
-	wantAgents(t, s, m, "h2")
-	want(t, on(t, s, "h2", "/etc/init.d/mesos-slave status; ls /etc/rc2.d; ls /run/systemd 2>&1 || :"), "mesos-slave runs", `S\d\dmesos-slave`, "No such file")
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	m := mesostest.Leader(t, s, "h1")
+	mesostest.WantAgents(t, s, m, "h2")
+	suite.Want(t, suite.On(t, s, "h2", "/etc/init.d/mesos-slave status; ls /etc/rc2.d; ls /run/systemd 2>&1 || :"), "mesos-slave runs", `S\d\dmesos-slave`, "No such file")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
 	// A changed flag restarts the daemon. drift reports a daemon that died, and apply starts
 	// it.
-	edit(t, d, "main.cf.hcl", `launcher = "posix"`, "launcher   = \"posix\"\n    attributes = { rack = \"r1\" }\n    on_incompatible = \"replace\"")
-	must(t, d, 0, "apply", "-auto-approve")
-	if a := wantAgents(t, s, m, "h2")[address(t, s, "h2")]; fmt.Sprint(a.Attributes) != "map[rack:r1]" {
+	suite.Edit(t, d, "main.cf.hcl", `launcher = "posix"`, "launcher   = \"posix\"\n    attributes = { rack = \"r1\" }\n    on_incompatible = \"replace\"")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	if a := mesostest.WantAgents(t, s, m, "h2")[suite.Address(t, s, "h2")]; fmt.Sprint(a.Attributes) != "map[rack:r1]" {
 		t.Errorf("the agent has the attributes %v", a.Attributes)
 	}
-	on(t, s, "h2", "kill -9 $(cat /var/run/mesos-slave.pid); sleep 1; /etc/init.d/mesos-slave status || :")
-	want(t, must(t, d, 2, "drift").Stdout, `agent\["h2"\]\.service`)
-	must(t, d, 0, "apply", "-auto-approve")
-	must(t, d, 0, "drift")
+	suite.On(t, s, "h2", "kill -9 $(cat /var/run/mesos-slave.pid); sleep 1; /etc/init.d/mesos-slave status || :")
+	suite.Want(t, suite.Must(t, d, 2, "drift").Stdout, `agent\["h2"\]\.service`)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "drift")
 
-	r := must(t, d, 0, "destroy", "-auto-approve")
-	diff := difference(bare, snapshot(t, s, "h2", false))
+	r := suite.Must(t, d, 0, "destroy", "-auto-approve")
+	diff := suite.Difference(bare, suite.Snapshot(t, s, "h2", false))
 	diff = installTraces.ReplaceAllString(renumbered.ReplaceAllString(diff, ""), "")
-	if strings.TrimSpace(diff) != "" || strings.Contains(on(t, s, "h2", "ls /etc/rc?.d"), "mesos") {
+	if strings.TrimSpace(diff) != "" || strings.Contains(suite.On(t, s, "h2", "ls /etc/rc?.d"), "mesos") {
 		t.Errorf("destroy left traces:\n%s\n%s", diff, r)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package install
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -65,47 +67,47 @@ esac
 // Hosts with jobs in /etc/init, as Ubuntu 14.04 and CentOS 6 have them: the same
 // cluster as on hosts with scripts, on Debian hosts with a double of initctl.
 func TestAcceptanceInstallUpstart(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	tarball, err := coreArchive()
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newLab(t, "instups", sysvBase, "h1", "h2")
+	s := suite.NewLab(t, "instups", sysvBase, "h1", "h2")
 	for _, h := range s.Hosts {
-		on(t, s, h.Name, "mkdir -p /etc/init; cat >/sbin/initctl <<'END'\n"+initctlDouble+"END\nchmod 755 /sbin/initctl")
+		suite.On(t, s, h.Name, "mkdir -p /etc/init; cat >/sbin/initctl <<'END'\n"+initctlDouble+"END\nchmod 755 /sbin/initctl")
 	}
-	bare := snapshot(t, s, "h2", false)
-	d := at(t, map[string]string{
+	bare := suite.Snapshot(t, s, "h2", false)
+	d := suite.NewDir(t, map[string]string{
 		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(sysvHCL, tarball),
 	})
-	must(t, d, 0, "apply", "-auto-approve")
-	m := leader(t, s, "h1")
-	before := wantAgents(t, s, m, "h2")[address(t, s, "h2")].ID
-	want(t, on(t, s, "h2", "initctl status mesos-slave; cat /etc/init/mesos-slave.conf; ls /etc/init /etc/init.d/mesos* 2>&1 || :"),
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	m := mesostest.Leader(t, s, "h1")
+	before := mesostest.WantAgents(t, s, m, "h2")[suite.Address(t, s, "h2")].ID
+	suite.Want(t, suite.On(t, s, "h2", "initctl status mesos-slave; cat /etc/init/mesos-slave.conf; ls /etc/init /etc/init.d/mesos* 2>&1 || :"),
 		`mesos-slave start/running, process \d+`, `start on stopped rc RUNLEVEL=\[2345\]`, `exec /usr/local/libexec/clusterform-mesos slave`, `init.d/mesos\*': No such file`)
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
 	// The job restarts a daemon that died. If somebody stops and disables a daemon by hand,
 	// drift reports it, and apply starts and enables it.
-	on(t, s, "h2", "kill -9 $(sed -n 1p /run/initctl-double/mesos-slave.pid); sleep 3; initctl status mesos-slave | grep -q running")
-	on(t, s, "h2", "initctl stop mesos-slave; echo manual >/etc/init/mesos-slave.override")
-	r := must(t, d, 2, "drift")
-	want(t, r.Stdout, `agent\["h2"\]\.service`, `enabled +false -> true`, `running +false -> true`)
-	must(t, d, 0, "apply", "-auto-approve")
-	if got := on(t, s, "h2", "cat /etc/init/mesos-slave.override 2>/dev/null || :"); strings.Contains(got, "manual") {
+	suite.On(t, s, "h2", "kill -9 $(sed -n 1p /run/initctl-double/mesos-slave.pid); sleep 3; initctl status mesos-slave | grep -q running")
+	suite.On(t, s, "h2", "initctl stop mesos-slave; echo manual >/etc/init/mesos-slave.override")
+	r := suite.Must(t, d, 2, "drift")
+	suite.Want(t, r.Stdout, `agent\["h2"\]\.service`, `enabled +false -> true`, `running +false -> true`)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	if got := suite.On(t, s, "h2", "cat /etc/init/mesos-slave.override 2>/dev/null || :"); strings.Contains(got, "manual") {
 		t.Errorf("the job is still kept off: %s", got)
 	}
-	if now := wantAgents(t, s, m, "h2")[address(t, s, "h2")].ID; now != before {
+	if now := mesostest.WantAgents(t, s, m, "h2")[suite.Address(t, s, "h2")].ID; now != before {
 		t.Errorf("the agent came back as another one: %s became %s", before, now)
 	}
 
 	// A changed flag restarts the daemon.
-	edit(t, d, "main.cf.hcl", `launcher = "posix"`, "launcher = \"posix\"\n    flags    = { executor_registration_timeout = \"5mins\" }")
-	must(t, d, 0, "apply", "-auto-approve")
-	want(t, on(t, s, "h2", "tr '\\0' '\\n' </proc/$(cat /run/initctl-double/mesos-slave.pid)/cmdline"), "--executor_registration_timeout=5mins")
-	must(t, d, 0, "drift")
+	suite.Edit(t, d, "main.cf.hcl", `launcher = "posix"`, "launcher = \"posix\"\n    flags    = { executor_registration_timeout = \"5mins\" }")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Want(t, suite.On(t, s, "h2", "tr '\\0' '\\n' </proc/$(cat /run/initctl-double/mesos-slave.pid)/cmdline"), "--executor_registration_timeout=5mins")
+	suite.Must(t, d, 0, "drift")
 
-	must(t, d, 0, "destroy", "-auto-approve")
-	wantGone(t, bare, snapshot(t, s, "h2", false), "h2")
-	want(t, on(t, s, "h2", "ls /etc/init; pidof mesos-slave mesos-agent || echo none"), "^none\n$")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
+	suite.WantGone(t, bare, suite.Snapshot(t, s, "h2", false), "h2")
+	suite.Want(t, suite.On(t, s, "h2", "ls /etc/init; pidof mesos-slave mesos-agent || echo none"), "^none\n$")
 }

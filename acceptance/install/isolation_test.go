@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package install
 
 import (
 	"fmt"
@@ -10,11 +10,14 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // isolationHCL combines the examples cgroups, disk-quota, networks, oversubscription, container-images and docker.
-const isolationHCL = packagesHCL + `
+const isolationHCL = mesostest.PackagesHCL + `
 locals {
   version  = %q
   registry = %q
@@ -86,7 +89,7 @@ marathon "main" {
   source  = package_source.marathon
   mesos   = mesos.prod
   heap    = "256MB"
-  ` + startedQuickly + `
+  ` + mesostest.QuickJavaHCL + `
 }
 
 builder "local" {
@@ -159,27 +162,27 @@ app "greedy" {
 // TestAcceptanceIsolation runs what the stand-ins can't: an image in both containerizers, a CNI network, limits that
 // kill, and the modules for oversubscription. Then it adopts the cluster.
 func TestAcceptanceIsolation(t *testing.T) {
-	mesos, marathon := realPackages(t)
+	mesos, marathon := mesostest.RealPackages(t)
 	if mesos.File == "" || !lab.HasCgroup1() {
 		t.Skip("it needs a real Mesos and Marathon, and control groups of version 1")
 	}
-	inTurn(t)
-	_, env := withBuildKit(t)
-	s := newLabAs(t, specOf(t, "accisolation", java("busybox-static"), lab.HostSpec{Name: "m1"},
+	suite.InTurn(t)
+	_, env := fixture.StartBuildKit(t)
+	s := suite.NewLabFrom(t, suite.LabSpec(t, "accisolation", suite.JavaWith("busybox-static"), lab.HostSpec{Name: "m1"},
 		lab.HostSpec{Name: "a1", Containers: true, Kubelet: true}))
-	registry := perlRegistry(t, s.Gateway.String()+":80") // on other ports, Mesos expects HTTPS
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "page": "hello ${GREETING}\n",
+	registry := fixture.PerlRegistry(t, s.Gateway.String()+":80") // on other ports, Mesos expects HTTPS
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "page": "hello ${GREETING}\n",
 		"main.cf.hcl": fmt.Sprintf(isolationHCL, mesos.File, marathon, mesos.Version, registry)})
 	d.Env = env
-	shellIn(t, d.Path, "mkdir bin && cp "+s.Base+"/bin/busybox bin && ln -s busybox bin/sh && ln -s busybox bin/env")
+	fixture.ShellIn(t, d.Path, "mkdir bin && cp "+s.Base+"/bin/busybox bin && ln -s busybox bin/sh && ln -s busybox bin/env")
 	apps := []string{"docker", "mesos"}
 	if _, err := os.Stat("/proc/sysrq-trigger"); err != nil {
 		t.Log("the Mesos containerizer gets no image, because it mounts a file that this kernel lacks:", err)
-		edit(t, d, "main.cf.hcl", `, mesos = "MESOS"`, "")
+		suite.Edit(t, d, "main.cf.hcl", `, mesos = "MESOS"`, "")
 		apps = apps[:1]
 	}
-	must(t, d, 0, "apply", "-auto-approve")
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
 	task := func(app string) (found struct {
 		Host        string
@@ -188,40 +191,40 @@ func TestAcceptanceIsolation(t *testing.T) {
 	}) {
 		t.Helper()
 		answer := struct{ Tasks []any }{[]any{&found}}
-		if err := fetch("http://"+address(t, s, "m1")+":8080/v2/apps/"+app+"/tasks", &answer); err != nil {
+		if err := mesostest.GetJSON("http://"+suite.Address(t, s, "m1")+":8080/v2/apps/"+app+"/tasks", &answer); err != nil {
 			t.Fatal(err)
 		}
 		return found
 	}
 	for _, app := range apps {
-		want(t, on(t, s, "a1", fmt.Sprintf("curl -s %s:%d", task(app).Host, task(app).Ports[0])), "hello from "+app)
-		want(t, must(t, d, 0, "app", "exec", app, "--", "busybox", "cat", "/srv/index.html").Stdout, "from "+app)
+		suite.Want(t, suite.On(t, s, "a1", fmt.Sprintf("curl -s %s:%d", task(app).Host, task(app).Ports[0])), "hello from "+app)
+		suite.Want(t, suite.Must(t, d, 0, "app", "exec", app, "--", "busybox", "cat", "/srv/index.html").Stdout, "from "+app)
 	}
-	want(t, on(t, s, "a1", "docker ps --format '{{.Image}}'"), `^\S+/web\S*\n$`)
+	suite.Want(t, suite.On(t, s, "a1", "docker ps --format '{{.Image}}'"), `^\S+/web\S*\n$`)
 	inside := task("network").IPAddresses[0].IPAddress
 	if !strings.HasPrefix(inside, "10.22.") {
 		t.Errorf("the task in the CNI network has the address %s", inside)
 	}
-	want(t, until(t, s, "a1", "curl -fs "+inside+":8080/passwd"), "root:")
-	until(t, s, "m1", "curl -s "+address(t, s, "m1")+`:5050/metrics/snapshot | grep 'cpus_revocable_total":4'`)
+	suite.Want(t, suite.Until(t, s, "a1", "curl -fs "+inside+":8080/passwd"), "root:")
+	suite.Until(t, s, "m1", "curl -s "+suite.Address(t, s, "m1")+`:5050/metrics/snapshot | grep 'cpus_revocable_total":4'`)
 
 	// If the kernel picks the executor, Mesos may not learn why it ended.
 	const kills = "grep oom_kill /proc/vmstat"
-	before := on(t, s, "a1", kills)
+	before := suite.On(t, s, "a1", kills)
 	for command, reason := range map[string]string{
 		"head -c 500M /dev/zero | tail; touch survived; sleep 1000":       `Memory\s+limit\s+exceeded|Executor\s+terminated`,
 		"head -c 100M /dev/zero >f; sleep 50; touch survived; sleep 1000": `exceeds\s+quota`,
 	} {
-		write(t, d, "greedy.cf.hcl", fmt.Sprintf(greedyHCL, command))
-		want(t, must(t, d, 1, "apply", "-auto-approve").Stderr, reason)
+		suite.Write(t, d, "greedy.cf.hcl", fmt.Sprintf(greedyHCL, command))
+		suite.Want(t, suite.Must(t, d, 1, "apply", "-auto-approve").Stderr, reason)
 	}
-	if on(t, s, "a1", kills) == before {
+	if suite.On(t, s, "a1", kills) == before {
 		t.Error("the kernel killed nothing for its memory")
 	}
-	write(t, d, "greedy.cf.hcl", "")
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.Write(t, d, "greedy.cf.hcl", "")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 
 	// Under another name, adopt would leave out the apps, because their labels name their owner.
-	found := adopted(t, s, filepath.Base(d.Path))
-	want(t, must(t, found, 0, "app", "check-move", "-to=swarm").Stdout, `app\.docker`, `needs work: 1\s+app\.network`)
+	found := suite.Adopt(t, s, filepath.Base(d.Path))
+	suite.Want(t, suite.Must(t, found, 0, "app", "check-move", "-to=swarm").Stdout, `app\.docker`, `needs work: 1\s+app\.network`)
 }

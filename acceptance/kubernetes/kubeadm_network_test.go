@@ -1,10 +1,13 @@
 //go:build acceptance
 
-package acceptance
+package kubernetes
 
 import (
 	"fmt"
 	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness/kubetest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // ownNetworkHCL installs a network as Flannel does: a DaemonSet writes the configuration for CNI, and the routes.
@@ -61,20 +64,20 @@ systemctl restart haproxy`
 
 // TestAcceptanceOwnNetwork installs a cluster with the user's own load balancer and network.
 func TestAcceptanceOwnNetwork(t *testing.T) {
-	inTurn(t)
-	l := newNodeLab(t, "accownnet", []string{"k1", "w1", "lb"}, newerKubernetes)
-	on(t, l.s, "lb", fmt.Sprintf(balancerScript, address(t, l.s, "k1")))
-	write(t, l.dir, "main.cf.hcl",
-		fmt.Sprintf(ownNetworkHCL, newerKubernetes, nodePrograms(t, newerKubernetes), nodeSettings))
-	rewrite(t, l.dir, "apps.cf.hcl", `app "site" {`, "app \"site\" {\n  depends_on = [manifest.network]")
-	l.apply()
-	l.wantNodes(newerKubernetes, "k1", "w1")
-	want(t, on(t, l.s, "w1", "ls /etc/cni/net.d; grep server: /etc/kubernetes/kubelet.conf"),
-		`^own\.conf\s+server: https://`+address(t, l.s, "lb")+":6443\n$")
+	suite.InTurn(t)
+	l := newNodeLab(t, "accownnet", []string{"k1", "w1", "lb"}, kubetest.Newer)
+	suite.On(t, l.S, "lb", fmt.Sprintf(balancerScript, suite.Address(t, l.S, "k1")))
+	suite.Write(t, l.Dir, "main.cf.hcl",
+		fmt.Sprintf(ownNetworkHCL, kubetest.Newer, kubetest.NodePrograms(t, kubetest.Newer), kubetest.NodeSettings))
+	suite.Rewrite(t, l.Dir, "apps.cf.hcl", `app "site" {`, "app \"site\" {\n  depends_on = [manifest.network]")
+	l.Apply()
+	l.WantNodes(kubetest.Newer, "k1", "w1")
+	suite.Want(t, suite.On(t, l.S, "w1", "ls /etc/cni/net.d; grep server: /etc/kubernetes/kubelet.conf"),
+		`^own\.conf\s+server: https://`+suite.Address(t, l.S, "lb")+":6443\n$")
 
-	l.ask()
-	rewrite(t, l.dir, "apps.cf.hcl", `VERSION = "1"`, `VERSION = "2"`)
-	l.apply()
-	l.client.stop()
-	l.run(0, "destroy", "-auto-approve")
+	l.Ask()
+	suite.Rewrite(t, l.Dir, "apps.cf.hcl", `VERSION = "1"`, `VERSION = "2"`)
+	l.Apply()
+	l.Client.Stop()
+	l.Run(0, "destroy", "-auto-approve")
 }

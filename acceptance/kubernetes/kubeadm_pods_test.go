@@ -1,17 +1,21 @@
 //go:build acceptance
 
-package acceptance
+package kubernetes
 
 import (
 	"fmt"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/kubetest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // manifestExample returns the block of the reference's example, for the cluster kubernetes.main.
 func manifestExample(t *testing.T) string {
-	page := contentOf(t, "../docs/reference/blocks/manifest.md")
+	page := fixture.ReadFile(t, suite.InProject("docs/reference/blocks/manifest.md"))
 	example := regexp.MustCompile(`(?s)manifest "pods".*\n}\n`).Find(page)
 	if example == nil {
 		t.Fatal("the example of the reference is missing")
@@ -59,25 +63,25 @@ const storeStart = "#!/bin/sh\necho $VERSION >>/data/starts\nexec httpd -f -p $P
 
 // runPods runs and removes the reference's manifest, and an app with a volume, a download, a constraint and a host
 // port. Only the node w1 has the label disk=ssd.
-func (l *nodeLab) runPods() {
-	t, shell := l.t, l.registry+"/library/shell:1"
-	files := serve(t, l.s, at(t, map[string]string{"start": storeStart}).Path)
-	write(t, l.dir, "store.cf.hcl", fmt.Sprintf(storeAppHCL, shell, files))
-	write(t, l.dir, "pods.cf.hcl", storeVolumeHCL+strings.NewReplacer("registry.k8s.io", l.registry+"/k8s",
+func runPods(l *kubetest.Cluster) {
+	t, shell := l.T, l.Registry+"/library/shell:1"
+	files := fixture.ServeDir(t, l.S, suite.NewDir(t, map[string]string{"start": storeStart}).Path)
+	suite.Write(t, l.Dir, "store.cf.hcl", fmt.Sprintf(storeAppHCL, shell, files))
+	suite.Write(t, l.Dir, "pods.cf.hcl", storeVolumeHCL+strings.NewReplacer("registry.k8s.io", l.Registry+"/k8s",
 		"nginx:1.27", shell+"\n          command: [httpd, -f, -h, /usr/share/nginx/html]",
 		"busybox:1.37", shell).Replace(manifestExample(t)))
-	l.apply()
-	rewrite(t, l.dir, "store.cf.hcl", `VERSION = "1"`, `VERSION = "2"`)
-	l.apply()
-	want(t, on(t, l.s, "k1", "curl -fsS "+address(t, l.s, "w1")+":8099/starts"), "^1\n2\n$")
-	l.kubectl("k1", "wait pod/two-containers --for=condition=Ready --timeout=3m")
-	want(t, l.kubectl("k1", "exec two-containers -c writer -- wget -qO- 127.0.0.1"), `\d\d:\d\d:\d\d`)
-	l.kubectl("k1", "wait pod/list-pods --for=jsonpath={.status.phase}=Succeeded --timeout=3m")
-	want(t, l.kubectl("k1", "logs list-pods"), `list-pods +\d/1`)
+	l.Apply()
+	suite.Rewrite(t, l.Dir, "store.cf.hcl", `VERSION = "1"`, `VERSION = "2"`)
+	l.Apply()
+	suite.Want(t, suite.On(t, l.S, "k1", "curl -fsS "+suite.Address(t, l.S, "w1")+":8099/starts"), "^1\n2\n$")
+	l.Kubectl("k1", "wait pod/two-containers --for=condition=Ready --timeout=3m")
+	suite.Want(t, l.Kubectl("k1", "exec two-containers -c writer -- wget -qO- 127.0.0.1"), `\d\d:\d\d:\d\d`)
+	l.Kubectl("k1", "wait pod/list-pods --for=jsonpath={.status.phase}=Succeeded --timeout=3m")
+	suite.Want(t, l.Kubectl("k1", "logs list-pods"), `list-pods +\d/1`)
 
-	write(t, l.dir, "store.cf.hcl", "")
-	l.apply()
-	want(t, l.kubectl("k1", "delete pvc --all"), "store-0")
-	write(t, l.dir, "pods.cf.hcl", "")
-	l.apply()
+	suite.Write(t, l.Dir, "store.cf.hcl", "")
+	l.Apply()
+	suite.Want(t, l.Kubectl("k1", "delete pvc --all"), "store-0")
+	suite.Write(t, l.Dir, "pods.cf.hcl", "")
+	l.Apply()
 }

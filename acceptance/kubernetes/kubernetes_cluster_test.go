@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package kubernetes
 
 import (
 	"bytes"
@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
 )
 
 // kubernetesPackages are those of conda-forge.
@@ -27,32 +29,7 @@ func kubernetesPrograms(t *testing.T) string {
 			return filepath.Dir(server)
 		}
 	}
-	return filepath.Join(fromConda(t, kubernetesPackages...), "bin")
-}
-
-// fromConda installs packages of conda-forge into the user's cache, and returns their directory.
-func fromConda(t *testing.T, packages ...string) string {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := filepath.Join(cache, "clusterform", "tests", strings.ReplaceAll(packages[0], "=", "-"))
-	alone(t, filepath.Base(dir))
-	if _, err := os.Stat(filepath.Join(dir, "complete")); err != nil {
-		if _, err := exec.LookPath("micromamba"); err != nil {
-			t.Skipf("micromamba is not installed; the suite installs %q from conda-forge with it", packages)
-		}
-		args := []string{"create", "-y", "-q", "-p", dir, "--override-channels", "-c", "conda-forge"}
-		out, err := exec.CommandContext(t.Context(), "micromamba",
-			append(args, packages...)...).CombinedOutput()
-		if err == nil {
-			err = os.WriteFile(filepath.Join(dir, "complete"), nil, 0o644)
-		}
-		if err != nil {
-			t.Fatalf("micromamba: %v\n%s", err, out)
-		}
-	}
-	return dir
+	return filepath.Join(fixture.FromConda(t, kubernetesPackages...), "bin")
 }
 
 // controlPlane is a real Kubernetes on loopback. It has no node, so its pods stay pending.

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package kubernetes
 
 import (
 	"flag"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/observer"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 var (
@@ -48,7 +49,7 @@ func generateKubernetesHistory(seed uint64) (steps []string) {
 // TestAcceptanceKubernetesHistories changes a configuration among other people's objects, on a real control plane.
 // After each run, its plan must have named every difference that kubectl sees.
 func TestAcceptanceKubernetesHistories(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	c := newControlPlane(t)
 	t.Run("identity", func(t *testing.T) { kubernetesIdentity(t, c) })
 	for name, text := range writtenKubernetesHistories {
@@ -71,7 +72,7 @@ type kubernetesHistory struct {
 }
 
 func runKubernetesHistory(t *testing.T, c controlPlane, name string, steps []string, written bool) {
-	h := &kubernetesHistory{t: t, c: c, dir: at(t, nil), prefix: name + "-", edits: map[string]bool{},
+	h := &kubernetesHistory{t: t, c: c, dir: suite.NewDir(t, nil), prefix: name + "-", edits: map[string]bool{},
 		theirs: map[string]bool{}}
 	for _, namespace := range []string{"one", "two", "shop"} {
 		c.kubectl(t, "create", "namespace", h.prefix+namespace)
@@ -91,7 +92,7 @@ func runKubernetesHistory(t *testing.T, c controlPlane, name string, steps []str
 		default:
 			h.edit(step)
 			consent = h.run("apply")
-			must(t, h.dir, 0, "plan", "-detailed-exitcode")
+			suite.Must(t, h.dir, 0, "plan", "-detailed-exitcode")
 		}
 		t.Logf("step %d: %s; consent: %q", i+1, step, consent)
 		if written && consent != wanted {
@@ -118,7 +119,7 @@ func (h *kubernetesHistory) edit(edits string) {
 			text += fmt.Sprintf("%s %q {\n%s}\n", kind, label, h.fill(declarables[block].text))
 		}
 	}
-	write(h.t, h.dir, "main.cf.hcl", text)
+	suite.Write(h.t, h.dir, "main.cf.hcl", text)
 }
 
 // arrive makes a bystander. In a generated history, its name may be taken, or its namespace or kind missing.
@@ -138,7 +139,7 @@ func (h *kubernetesHistory) arrive(name string, needed bool) {
 		}
 	} else if h.seen.has("Namespace @space") {
 		files := map[string]string{"main.cf.hcl": fmt.Sprintf(h.fill(neighbourHCL), h.c.kubeconfig)}
-		must(h.t, at(h.t, files), 0, "apply", "-auto-approve")
+		suite.Must(h.t, suite.NewDir(h.t, files), 0, "apply", "-auto-approve")
 	}
 	before := h.seen
 	h.seen = h.c.observe(h.t, h.prefix)
@@ -204,26 +205,26 @@ manifest "setting" {
 // kubernetesIdentity points one context at another cluster, between a plan and its apply.
 func kubernetesIdentity(t *testing.T, c controlPlane) {
 	d := c.configuration(t, "identity", "admin", settingHCL)
-	rewrite(t, d, "cluster.cf.hcl", fmt.Sprintf("kubeconfig = %q", c.kubeconfig), "")
+	suite.Rewrite(t, d, "cluster.cf.hcl", fmt.Sprintf("kubeconfig = %q", c.kubeconfig), "")
 	d.Env = []string{"KUBECONFIG=" + c.kubeconfig}
 	id := c.kubectl(t, "get", "namespace/kube-system", "-o=jsonpath={.metadata.uid}")
-	want(t, must(t, d, 0, "plan", "-out=saved.plan").Stdout, "kubernetes.main is the cluster "+id+" at https://")
+	suite.Want(t, suite.Must(t, d, 0, "plan", "-out=saved.plan").Stdout, "kubernetes.main is the cluster "+id+" at https://")
 
 	other := startControlPlane(t, c.bin)
 	other.kubectl(t, "create", "namespace", "identity")
 	there := d
 	there.Env = []string{"KUBECONFIG=" + other.kubeconfig}
-	want(t, must(t, there, 6, "apply", "saved.plan").Stderr, `is\s+another\s+cluster`)
-	must(t, d, 0, "apply", "saved.plan")
+	suite.Want(t, suite.Must(t, there, 6, "apply", "saved.plan").Stderr, `is\s+another\s+cluster`)
+	suite.Must(t, d, 0, "apply", "saved.plan")
 
 	t.Log("somebody copies the namespace with its ledger")
 	copied := c.kubectl(t, "get", "-n=identity", "-o=json", "configmap/setting", "secret/clusterform-identity")
 	if out, err := other.try(t, copied, "create", "-f=-"); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	want(t, must(t, there, 7, "destroy", "-auto-approve").Stderr, id)
+	suite.Want(t, suite.Must(t, there, 7, "destroy", "-auto-approve").Stderr, id)
 
 	t.Log("a login with the role edit in one namespace needs no consent")
 	c.kubectl(t, "create", "rolebinding", "edit", "-n=identity", "--clusterrole=edit", "--user=nobody")
-	want(t, must(t, d, 0, "destroy", "-auto-approve", "-var=context=nobody").Stdout, "is the cluster at https://")
+	suite.Want(t, suite.Must(t, d, 0, "destroy", "-auto-approve", "-var=context=nobody").Stdout, "is the cluster at https://")
 }

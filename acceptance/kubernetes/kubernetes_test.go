@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package kubernetes
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/all"
@@ -21,7 +22,7 @@ import (
 
 // TestAcceptanceKubernetes applies manifests, apps and jobs to a real control plane without nodes.
 func TestAcceptanceKubernetes(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	if cluster := os.Getenv("CLUSTERFORM_ACCEPTANCE_KUBERNETES"); cluster != "" {
 		var kubeconfig, context, image string
 		if _, err := fmt.Sscan(cluster, &kubeconfig, &context, &image); err != nil {
@@ -63,7 +64,7 @@ func kubernetesContract(t *testing.T, kubeconfig, context, image string, noNodes
 // configuration returns one that has its own name and namespace.
 func (c controlPlane) configuration(t *testing.T, name, context, blocks string) harness.Dir {
 	c.kubectl(t, "create", "namespace", name)
-	return at(t, map[string]string{"main.cf.hcl": blocks, "cluster.cf.hcl": fmt.Sprintf(`
+	return suite.NewDir(t, map[string]string{"main.cf.hcl": blocks, "cluster.cf.hcl": fmt.Sprintf(`
 clusterform { name = %q }
 variable "context" { default = %q }
 kubernetes "main" {
@@ -71,19 +72,6 @@ kubernetes "main" {
   context    = var.context
   namespace  = %[1]q
 }`, name, context, c.kubeconfig)})
-}
-
-func rewrite(t *testing.T, d harness.Dir, file string, pairs ...string) {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(d.Path, file))
-	if changed := strings.NewReplacer(pairs...).Replace(string(text)); err == nil && changed != string(text) {
-		err = d.Write(file, changed)
-	} else {
-		t.Fatalf("%s has none of %q: %v", file, pairs, err)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 const manifestsHCL = `
@@ -141,38 +129,38 @@ manifest "more" {
 
 func kubernetesManifests(t *testing.T, c controlPlane) {
 	d := c.configuration(t, "objects", "token", manifestsHCL)
-	write(t, d, "pods.cf.hcl", manifestExample(t))
+	suite.Write(t, d, "pods.cf.hcl", manifestExample(t))
 	kubectl := func(args ...string) string { return c.kubectl(t, append(args, "-n", "objects")...) }
 	kubectl("create", "configmap", "foreign", "--from-literal=a=1")
 	kubectl("create", "configmap", "map-0", "--from-literal=a=0", "--from-literal=theirs=1")
 
-	said := must(t, d, 0, "plan", "-out=saved.plan", "-expand").Stdout
-	want(t, said, `takes\s+it\s+over`, `only\s+after\s+the\s+earlier\s+changes`)
-	said += must(t, d, 0, "apply", "saved.plan").Stdout
+	said := suite.Must(t, d, 0, "plan", "-out=saved.plan", "-expand").Stdout
+	suite.Want(t, said, `takes\s+it\s+over`, `only\s+after\s+the\s+earlier\s+changes`)
+	said += suite.Must(t, d, 0, "apply", "saved.plan").Stdout
 	if err := d.Write("said.txt", said); err != nil {
 		t.Fatal(err)
 	}
-	secretIn(t, c.token, d.Path)
-	secretIn(t, "c2VzYW1lLW1hbmlmZXN0", d.Path) // the password in base64
+	suite.WantNoSecretIn(t, c.token, d.Path)
+	suite.WantNoSecretIn(t, "c2VzYW1lLW1hbmlmZXN0", d.Path) // the password in base64
 
 	// An unchanged configuration needs no dry run, and as many requests for 12 objects and apps as for 2.
 	requests := func(args ...string) int {
 		all, dry := c.requests(t, ""), c.requests(t, "dryRun")
-		if must(t, d, 0, append([]string{"plan", "-detailed-exitcode"}, args...)...); c.requests(t, "dryRun") != dry {
+		if suite.Must(t, d, 0, append([]string{"plan", "-detailed-exitcode"}, args...)...); c.requests(t, "dryRun") != dry {
 			t.Error("the plan of an unchanged configuration has sent a dry run")
 		}
 		return c.requests(t, "") - all
 	}
 	few := requests()
-	must(t, d, 0, "apply", "-auto-approve", "-var=maps=12")
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-var=maps=12")
 	if many := requests("-var=maps=12"); many != few {
 		t.Errorf("%d requests for 12 objects and apps, and %d for 2", many, few)
 	}
-	must(t, d, 0, "apply", "-auto-approve")
-	want(t, kubectl("get", "configmaps", "-o=name"), `^(configmap/(foreign|kube-root-ca.crt|map-0|map-1)\n){4}$`)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Want(t, kubectl("get", "configmaps", "-o=name"), `^(configmap/(foreign|kube-root-ca.crt|map-0|map-1)\n){4}$`)
 
-	must(t, d, 0, "plan", "-detailed-exitcode", "-var=context=certificate")
-	must(t, d, 0, "plan", "-detailed-exitcode", "-var=context=plugin")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode", "-var=context=certificate")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode", "-var=context=plugin")
 	if log, _ := os.ReadFile(filepath.Join(c.dir, "plugin.log")); string(log) != "ran\n" {
 		t.Errorf("the plugin should run once: %q", log)
 	}
@@ -182,7 +170,7 @@ func kubernetesManifests(t *testing.T, c controlPlane) {
 			strings.Contains(r.Stderr, c.token) {
 			t.Errorf("context %s: %s", context, r)
 		} else {
-			want(t, r.Stderr, words)
+			suite.Want(t, r.Stderr, words)
 		}
 	}
 
@@ -194,33 +182,33 @@ func kubernetesManifests(t *testing.T, c controlPlane) {
 	kubectl("patch", "configmap/map-1", "--type=json", `-p=[{"op":"remove","path":"/data/a"}]`)
 	kubectl("patch", "secret/db", `-p={"stringData":{"password":"sesame-by-hand"}}`)
 	c.kubectl(t, "patch", "widget/one", "-n=extra", "--type=merge", `-p={"spec":{"deep":{"size":2}}}`)
-	drift := must(t, d, 2, "drift").Stdout
-	if want(t, drift, `idle:2`, `map-1`, `data\.password`, `spec\.deep\.size`); strings.Contains(drift, "replicas") {
+	drift := suite.Must(t, d, 2, "drift").Stdout
+	if suite.Want(t, drift, `idle:2`, `map-1`, `data\.password`, `spec\.deep\.size`); strings.Contains(drift, "replicas") {
 		t.Errorf("the autoscaler's replicas count as drift:\n%s", drift)
 	}
-	rewrite(t, d, "main.cf.hcl", `manifest "more" {`, "manifest \"more\" {\nwait = false")
-	must(t, d, 0, "apply", "-auto-approve")
-	want(t, kubectl("get", "deployment/idle", "-o=jsonpath={.spec.replicas} {..image} {..env}"), `^1 idle:1 .*THEIRS`)
+	suite.Rewrite(t, d, "main.cf.hcl", `manifest "more" {`, "manifest \"more\" {\nwait = false")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Want(t, kubectl("get", "deployment/idle", "-o=jsonpath={.spec.replicas} {..image} {..env}"), `^1 idle:1 .*THEIRS`)
 	requests()
 
-	rewrite(t, d, "main.cf.hcl", "replicas: 0", "minReadySecond: 1")
-	want(t, must(t, d, 1, "plan").Stderr, `minReadySecond`)
-	rewrite(t, d, "main.cf.hcl", "minReadySecond: 1", "replicas: 0", "kind: Namespace, metadata: {name: extra}",
+	suite.Rewrite(t, d, "main.cf.hcl", "replicas: 0", "minReadySecond: 1")
+	suite.Want(t, suite.Must(t, d, 1, "plan").Stderr, `minReadySecond`)
+	suite.Rewrite(t, d, "main.cf.hcl", "minReadySecond: 1", "replicas: 0", "kind: Namespace, metadata: {name: extra}",
 		"kind: ConfigMap, metadata: {name: extra}")
 	if r := d.Run(t.Context(), "plan"); r.Code == 0 {
 		t.Errorf("a namespace that is in use would be deleted: %s", r)
 	} else {
-		want(t, r.Stderr, `would\s+also\s+delete\s+manifest.more`)
+		suite.Want(t, r.Stderr, `would\s+also\s+delete\s+manifest.more`)
 	}
-	rewrite(t, d, "main.cf.hcl", "kind: ConfigMap, metadata: {name: extra}", "kind: Namespace, metadata: {name: extra}")
+	suite.Rewrite(t, d, "main.cf.hcl", "kind: ConfigMap, metadata: {name: extra}", "kind: Namespace, metadata: {name: extra}")
 
 	// The objects and the ledger don't depend on the names of blocks.
 	const ids = "-o=jsonpath={..uid}"
 	before := kubectl("get", "deployments,configmaps,pods", ids)
-	rewrite(t, d, "cluster.cf.hcl", `"main"`, `"renamed"`)
-	rewrite(t, d, "main.cf.hcl", "kubernetes.main", "kubernetes.renamed")
-	rewrite(t, d, "pods.cf.hcl", "kubernetes.main", "kubernetes.renamed")
-	if must(t, d, 0, "apply", "-auto-approve"); kubectl("get", "deployments,configmaps,pods", ids) != before {
+	suite.Rewrite(t, d, "cluster.cf.hcl", `"main"`, `"renamed"`)
+	suite.Rewrite(t, d, "main.cf.hcl", "kubernetes.main", "kubernetes.renamed")
+	suite.Rewrite(t, d, "pods.cf.hcl", "kubernetes.main", "kubernetes.renamed")
+	if suite.Must(t, d, 0, "apply", "-auto-approve"); kubectl("get", "deployments,configmaps,pods", ids) != before {
 		t.Error("a new name of the cluster's block has replaced objects")
 	}
 }
@@ -288,12 +276,12 @@ job "backup" {
 func kubernetesApps(t *testing.T, c controlPlane) {
 	d := c.configuration(t, "shop", "certificate", kubernetesAppsHCL)
 	kubectl := func(args ...string) string { return c.kubectl(t, append(args, "-n", "shop")...) }
-	must(t, d, 0, "apply", "-auto-approve")
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	want(t, must(t, d, 0, "status").Stdout, `web, db, pair.*healthy`, `Job backup`)
-	want(t, kubectl("get", "statefulsets,ingresses,cronjobs", "-o=name"), `statefulset.apps/db`, `/shop-web`, `/backup`)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Want(t, suite.Must(t, d, 0, "status").Stdout, `web, db, pair.*healthy`, `Job backup`)
+	suite.Want(t, kubectl("get", "statefulsets,ingresses,cronjobs", "-o=name"), `statefulset.apps/db`, `/shop-web`, `/backup`)
 
-	exported := must(t, d, 0, "app", "export", "-to=kubernetes").Stdout
+	exported := suite.Must(t, d, 0, "app", "export", "-to=kubernetes").Stdout
 	if strings.Contains(exported, "sesame") || strings.Contains(exported, "clusterform") {
 		t.Errorf("the export has a secret, or marks of clusterform:\n%s", exported)
 	}
@@ -303,26 +291,26 @@ func kubernetesApps(t *testing.T, c controlPlane) {
 		t.Errorf("the server refuses the export: %v\n%s\n%s", err, out, exported)
 	}
 
-	rewrite(t, d, "main.cf.hcl", `"web:1"`, `"web:2"`, "instances = 0\n  timeout", "instances = 1\n  timeout")
-	want(t, must(t, d, 1, "apply", "-auto-approve").Stderr, `unschedulable`, `The\s+change\s+was\s+rolled\s+back`)
-	want(t, kubectl("get", "deployment/shop-web", "-o=jsonpath={.spec.replicas} {..containers[0].image}"), `^0 web:1$`)
-	rewrite(t, d, "main.cf.hcl", `"web:2"`, `"web:1"`, "instances = 1\n  timeout", "instances = 0\n  timeout")
+	suite.Rewrite(t, d, "main.cf.hcl", `"web:1"`, `"web:2"`, "instances = 0\n  timeout", "instances = 1\n  timeout")
+	suite.Want(t, suite.Must(t, d, 1, "apply", "-auto-approve").Stderr, `unschedulable`, `The\s+change\s+was\s+rolled\s+back`)
+	suite.Want(t, kubectl("get", "deployment/shop-web", "-o=jsonpath={.spec.replicas} {..containers[0].image}"), `^0 web:1$`)
+	suite.Rewrite(t, d, "main.cf.hcl", `"web:2"`, `"web:1"`, "instances = 1\n  timeout", "instances = 0\n  timeout")
 
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 	kubectl("delete", "service/shop-web")
 	kubectl("set", "env", "deployment/shop-web", "MODE=by-hand")
-	want(t, must(t, d, 2, "drift").Stdout, `env\.MODE`, `Service`)
-	rewrite(t, d, "main.cf.hcl", `route { host = "web.example.com" }`, "", "ingress     = true", "")
-	must(t, d, 0, "apply", "-auto-approve")
-	want(t, kubectl("get", "services,ingresses", "-o=name"), `^service/db\nservice/pair\nservice/shop-web\n$`)
+	suite.Want(t, suite.Must(t, d, 2, "drift").Stdout, `env\.MODE`, `Service`)
+	suite.Rewrite(t, d, "main.cf.hcl", `route { host = "web.example.com" }`, "", "ingress     = true", "")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Want(t, kubectl("get", "services,ingresses", "-o=name"), `^service/db\nservice/pair\nservice/shop-web\n$`)
 
-	rewrite(t, d, "main.cf.hcl", `"1GiB"`, `"2GiB"`)
-	want(t, must(t, d, 1, "plan").Stderr, `refuses\s+the\s+StatefulSet\s+db`)
-	rewrite(t, d, "main.cf.hcl", `"2GiB"`, `"1GiB"`)
+	suite.Rewrite(t, d, "main.cf.hcl", `"1GiB"`, `"2GiB"`)
+	suite.Want(t, suite.Must(t, d, 1, "plan").Stderr, `refuses\s+the\s+StatefulSet\s+db`)
+	suite.Rewrite(t, d, "main.cf.hcl", `"2GiB"`, `"1GiB"`)
 
-	must(t, d, 0, "destroy", "-auto-approve")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
 	const kinds = "deployments,statefulsets,services,poddisruptionbudgets,cronjobs,leases,secrets"
-	want(t, kubectl("get", kinds, "-o=name"), `^(secret/[\w-]+\.versions\n)*$`)
+	suite.Want(t, kubectl("get", kinds, "-o=name"), `^(secret/[\w-]+\.versions\n)*$`)
 }
 
 // kubernetesLock expects that a second run is refused while the first lives, and takes over when it is killed.
@@ -342,10 +330,10 @@ app "stuck" {
 	if r := d.Run(t.Context(), "apply", "-auto-approve", "-var=instances=0"); r.Code == 0 {
 		t.Errorf("two runs hold the lock: %s", r)
 	} else {
-		want(t, r.Stderr, `Lock is held`)
+		suite.Want(t, r.Stderr, `Lock is held`)
 	}
 	_ = first.Process.Kill()
 	_ = first.Wait() // it was killed
-	must(t, d, 0, "apply", "-auto-approve", "-var=instances=0")
-	must(t, d, 0, "plan", "-detailed-exitcode", "-var=instances=0")
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-var=instances=0")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode", "-var=instances=0")
 }

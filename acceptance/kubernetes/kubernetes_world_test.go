@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package kubernetes
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness/observer"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // This file has what the histories on Kubernetes declare, what others make, and how both are observed. Histories
@@ -132,7 +133,7 @@ func (c controlPlane) observe(t *testing.T, prefix string) (all sightings) {
 			}
 		}
 	}
-	eventually(t, "the controllers to settle", func() bool {
+	suite.Eventually(t, "the controllers to settle", func() bool {
 		all = sightings{}
 		list("get", "-A", "-o=json", "namespaces,crds,statefulsets,deployments,cronjobs,services,secrets,pvc")
 		if all.has(declarables["manifest.kind"].objects[0]) {

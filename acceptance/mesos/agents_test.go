@@ -1,12 +1,14 @@
 //go:build acceptance
 
-package acceptance
+package mesos
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -101,55 +103,55 @@ module "metrics" {
 // TestAcceptanceAgents applies agentsHCL and checks the daemons directly: metrics need a
 // credential, and secrets are only where they belong.
 func TestAcceptanceAgents(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	const secret = "sesame-4711-open"
-	s := newLab(t, "agx", javaBase, "m", "a")
-	pkg, err := corePackage()
+	s := suite.NewLab(t, "agx", suite.JavaBase, "m", "a")
+	pkg, err := mesostest.CorePackage()
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := fmt.Sprintf(agentsHCL, address(t, s, "m"), address(t, s, "a"), lab.UserOps, s.IdentityFile, s.KnownHosts, pkg)
-	d := at(t, map[string]string{"main.cf.hcl": text})
+	text := fmt.Sprintf(agentsHCL, suite.Address(t, s, "m"), suite.Address(t, s, "a"), lab.UserOps, s.IdentityFile, s.KnownHosts, pkg)
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": text})
 	d.Env = []string{"CLUSTERFORM_VAR_secret=" + secret}
 
-	r := must(t, d, 1, "plan")
-	want(t, r.Stdout+r.Stderr, "There is no /opt/cni/bin/bridge on this host")
-	on(t, s, "a", "mkdir -p /opt/cni/bin && printf '#!/bin/sh\\n' >/opt/cni/bin/bridge && chmod +x /opt/cni/bin/bridge")
-	r = must(t, d, 0, "apply", "-auto-approve")
+	r := suite.Must(t, d, 1, "plan")
+	suite.Want(t, r.Stdout+r.Stderr, "There is no /opt/cni/bin/bridge on this host")
+	suite.On(t, s, "a", "mkdir -p /opt/cni/bin && printf '#!/bin/sh\\n' >/opt/cni/bin/bridge && chmod +x /opt/cni/bin/bridge")
+	r = suite.Must(t, d, 0, "apply", "-auto-approve")
 	if strings.Contains(r.Stdout+r.Stderr, secret) {
 		t.Error("apply shows the secret")
 	}
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
 	for host, port := range map[string]string{"m": "5050", "a": "5051"} {
-		url := "http://" + address(t, s, host) + ":" + port
-		want(t, on(t, s, host, "curl -s -o /dev/null -w '%{http_code}' "+url+"/metrics/snapshot"), "^401$")
-		want(t, on(t, s, host, "cat /proc/[0-9]*/cmdline | tr '\\000' ' '"), "mesos-")
-		if out := on(t, s, host, "cat /proc/[0-9]*/cmdline | tr '\\000' ' '"); strings.Contains(out, secret) {
+		url := "http://" + suite.Address(t, s, host) + ":" + port
+		suite.Want(t, suite.On(t, s, host, "curl -s -o /dev/null -w '%{http_code}' "+url+"/metrics/snapshot"), "^401$")
+		suite.Want(t, suite.On(t, s, host, "cat /proc/[0-9]*/cmdline | tr '\\000' ' '"), "mesos-")
+		if out := suite.On(t, s, host, "cat /proc/[0-9]*/cmdline | tr '\\000' ' '"); strings.Contains(out, secret) {
 			t.Errorf("a process of %s shows the secret:\n%s", host, out)
 		}
-		if out := on(t, s, host, "grep -rl "+secret+" /var/lib/clusterform /var/log/mesos 2>/dev/null || :"); out != "" {
+		if out := suite.On(t, s, host, "grep -rl "+secret+" /var/lib/clusterform /var/log/mesos 2>/dev/null || :"); out != "" {
 			t.Errorf("the secret is in %s", out)
 		}
 	}
 	// The agent logs its flags, which hold the registry's login, only where others can't read them.
-	want(t, on(t, s, "a", "stat -c %a /var/log/mesos; grep -rl 'Flags at startup' /var/log/mesos"),
+	suite.Want(t, suite.On(t, s, "a", "stat -c %a /var/log/mesos; grep -rl 'Flags at startup' /var/log/mesos"),
 		"^750\n/var/log/mesos/")
-	want(t, on(t, s, "a", "journalctl --sync; journalctl | grep -c 'Flags at startup' || :"), "^0\n$")
-	want(t, on(t, s, "a", "stat -c '%a %n' /etc/mesos/credential.json /etc/mesos/docker-config.json /etc/mesos/http-credentials.json"),
+	suite.Want(t, suite.On(t, s, "a", "journalctl --sync; journalctl | grep -c 'Flags at startup' || :"), "^0\n$")
+	suite.Want(t, suite.On(t, s, "a", "stat -c '%a %n' /etc/mesos/credential.json /etc/mesos/docker-config.json /etc/mesos/http-credentials.json"),
 		"^600 /etc/mesos/credential.json\n600 /etc/mesos/docker-config.json\n600 /etc/mesos/http-credentials.json\n$")
-	want(t, on(t, s, "a", "cat /etc/mesos-slave/domain /etc/mesos-slave/network_cni_config_dir /etc/default/mesos-slave"), `"name":"b"`, "/etc/mesos/cni", `MASTER=[0-9.]+:5050`)
+	suite.Want(t, suite.On(t, s, "a", "cat /etc/mesos-slave/domain /etc/mesos-slave/network_cni_config_dir /etc/default/mesos-slave"), `"name":"b"`, "/etc/mesos/cni", `MASTER=[0-9.]+:5050`)
 
-	want(t, on(t, s, "m", "curl -s -u ops:"+secret+" http://"+address(t, s, "m")+":5050/slaves"), `"example.com/row":7`, `"eng/db":\{"disk":2048`, `"eng/dev":\{[^}]*"cpus":2`, `"unreserved_resources":\{"disk":1024`)
+	suite.Want(t, suite.On(t, s, "m", "curl -s -u ops:"+secret+" http://"+suite.Address(t, s, "m")+":5050/slaves"), `"example.com/row":7`, `"eng/db":\{"disk":2048`, `"eng/dev":\{[^}]*"cpus":2`, `"unreserved_resources":\{"disk":1024`)
 
-	r = must(t, d, 0, "mesos", "log-level", "-level=2", "-duration=90s", "a")
-	want(t, r.Stdout, "a  mesos-slave  level 2 for 1m30s")
-	r = must(t, d, 0, "mesos", "log-level")
-	want(t, r.Stdout, "a  mesos-slave   0\n.*m  mesos-master  0")
+	r = suite.Must(t, d, 0, "mesos", "log-level", "-level=2", "-duration=90s", "a")
+	suite.Want(t, r.Stdout, "a  mesos-slave  level 2 for 1m30s")
+	r = suite.Must(t, d, 0, "mesos", "log-level")
+	suite.Want(t, r.Stdout, "a  mesos-slave   0\n.*m  mesos-master  0")
 
-	want(t, on(t, s, "a", `n=0; until grep -s 'mesos_up{daemon="agent"} 1' /var/lib/prometheus/node-exporter/mesos_agent.prom; do n=$((n+1)); [ $n -lt 30 ] || exit 1; sleep 1; done; cat /var/lib/prometheus/node-exporter/mesos_agent.prom`),
+	suite.Want(t, suite.On(t, s, "a", `n=0; until grep -s 'mesos_up{daemon="agent"} 1' /var/lib/prometheus/node-exporter/mesos_agent.prom; do n=$((n+1)); [ $n -lt 30 ] || exit 1; sleep 1; done; cat /var/lib/prometheus/node-exporter/mesos_agent.prom`),
 		`mesos_slave_registered\{daemon="agent"\} 1`)
 
-	must(t, d, 0, "destroy", "-auto-approve")
-	want(t, on(t, s, "a", "ls -d /etc/mesos/* /etc/mesos-metrics /usr/local/libexec/mesos-metrics 2>/dev/null; systemctl is-active mesos-metrics.timer mesos-slave || :"), "^inactive\ninactive\n$")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
+	suite.Want(t, suite.On(t, s, "a", "ls -d /etc/mesos/* /etc/mesos-metrics /usr/local/libexec/mesos-metrics 2>/dev/null; systemctl is-active mesos-metrics.timer mesos-slave || :"), "^inactive\ninactive\n$")
 }

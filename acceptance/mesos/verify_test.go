@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package mesos
 
 import (
 	"context"
@@ -11,18 +11,21 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // TestAcceptanceVerify runs tasks on the agents of a small cluster: all well, one
 // deactivated, an agent that restarts under its task, and a run that is killed.
 func TestAcceptanceVerify(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	agents := []string{"a1", "a2"}
-	s := newLab(t, "accverify", javaBase, "m1", "a1", "a2")
+	s := suite.NewLab(t, "accverify", suite.JavaBase, "m1", "a1", "a2")
 	d := quickstart(t, s, []string{"m1"}, agents)
-	must(t, d, 0, "apply", "-auto-approve")
-	base := fmt.Sprintf("http://%s:5050", address(t, s, "m1"))
-	known := wantAgents(t, s, "m1", agents...)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	base := fmt.Sprintf("http://%s:5050", suite.Address(t, s, "m1"))
+	known := mesostest.WantAgents(t, s, "m1", agents...)
 	ask := func(path, body string) string {
 		var resp *http.Response
 		var err error
@@ -48,20 +51,20 @@ func TestAcceptanceVerify(t *testing.T) {
 		if err := json.Unmarshal([]byte(ask("/frameworks", "")), &f); err != nil || len(f.Frameworks) > 0 {
 			t.Errorf("frameworks are left: %v %v", f.Frameworks, err)
 		}
-		want(t, on(t, s, "m1", "ls /var/lib/clusterform/*/canary 2>&1 || :"), "No such file")
+		suite.Want(t, suite.On(t, s, "m1", "ls /var/lib/clusterform/*/canary 2>&1 || :"), "No such file")
 	}
 
-	r := must(t, d, 0, "verify", "-command=echo hello", "-reach=127.0.0.1:1")
+	r := suite.Must(t, d, 0, "verify", "-command=echo hello", "-reach=127.0.0.1:1")
 	for _, h := range agents {
-		want(t, r.Stdout, h+`\s+ran in .*memory_limit.*:5050 open.*127\.0\.0\.1:1 closed`, `\| hello`)
+		suite.Want(t, r.Stdout, h+`\s+ran in .*memory_limit.*:5050 open.*127\.0\.0\.1:1 closed`, `\| hello`)
 	}
 	nothing()
 
-	ask("/api/v1", fmt.Sprintf(`{"type":"DEACTIVATE_AGENT","deactivate_agent":{"agent_id":{"value":%q}}}`, known[address(t, s, "a2")].ID))
-	r = must(t, d, 1, "verify", "-json")
-	want(t, r.Stdout, `"host":"a1".*"passed":true`)
-	want(t, r.Stdout+r.Stderr, "Agent takes no tasks", "deactivated")
-	ask("/api/v1", fmt.Sprintf(`{"type":"REACTIVATE_AGENT","reactivate_agent":{"agent_id":{"value":%q}}}`, known[address(t, s, "a2")].ID))
+	ask("/api/v1", fmt.Sprintf(`{"type":"DEACTIVATE_AGENT","deactivate_agent":{"agent_id":{"value":%q}}}`, known[suite.Address(t, s, "a2")].ID))
+	r = suite.Must(t, d, 1, "verify", "-json")
+	suite.Want(t, r.Stdout, `"host":"a1".*"passed":true`)
+	suite.Want(t, r.Stdout+r.Stderr, "Agent takes no tasks", "deactivated")
+	ask("/api/v1", fmt.Sprintf(`{"type":"REACTIVATE_AGENT","reactivate_agent":{"agent_id":{"value":%q}}}`, known[suite.Address(t, s, "a2")].ID))
 	nothing()
 
 	// The next run removes the framework that a killed run has left.
@@ -71,13 +74,13 @@ func TestAcceptanceVerify(t *testing.T) {
 		defer close(gone)
 		d.Run(ctx, "verify", "-command=sleep 100")
 	}()
-	eventually(t, "the tasks to run", func() bool { return running(2) })
+	suite.Eventually(t, "the tasks to run", func() bool { return running(2) })
 	cancel()
 	<-gone
-	if !strings.Contains(on(t, s, "m1", "cat /var/lib/clusterform/*/canary"), "-0") {
+	if !strings.Contains(suite.On(t, s, "m1", "cat /var/lib/clusterform/*/canary"), "-0") {
 		t.Error("the id of the framework was not kept")
 	}
-	must(t, d, 0, "verify", "a1")
+	suite.Must(t, d, 0, "verify", "a1")
 	nothing()
 
 	// The agent restarts while a task of a checkpointing framework runs. systemd must not stop
@@ -87,19 +90,9 @@ func TestAcceptanceVerify(t *testing.T) {
 		for !running(1) && time.Since(began) < 20*time.Second {
 			time.Sleep(200 * time.Millisecond)
 		}
-		on(t, s, "a1", "systemctl restart mesos-slave")
+		suite.On(t, s, "a1", "systemctl restart mesos-slave")
 	}()
-	r = must(t, d, 0, "verify", "-command=sleep 4; echo still here", "a1")
-	want(t, r.Stdout, `\| still here`)
+	r = suite.Must(t, d, 0, "verify", "-command=sleep 4; echo still here", "a1")
+	suite.Want(t, r.Stdout, `\| still here`)
 	nothing()
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
-		if ok() {
-			return
-		}
-	}
-	t.Fatalf("waited 1 min for %s", what)
 }

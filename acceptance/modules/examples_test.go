@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package modules
 
 import (
 	"fmt"
@@ -15,6 +15,9 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/examples"
 	"github.com/clusterform/clusterform/steps/lab"
 )
@@ -71,7 +74,7 @@ const exampleNetwork = "10.98."
 // addresses but for the first numbers, and a repository with the core's package,
 // as the examples expect of hosts.
 func TestAcceptanceExamples(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	for _, name := range examples.Names() {
 		text, err := fs.ReadFile(examples.FS, name+"/main.cf.hcl")
 		if err != nil {
@@ -87,55 +90,55 @@ func TestAcceptanceExamples(t *testing.T) {
 		}
 	}
 
-	deb, err := corePackage()
+	deb, err := mesostest.CorePackage()
 	if err != nil {
 		t.Fatal(err)
 	}
-	spec := lab.Spec{Name: "accex", InstallTools: true, Base: javaBase, Network: netip.MustParsePrefix(exampleNetwork + "0.0/16")}
+	spec := lab.Spec{Name: "accex", InstallTools: true, Base: suite.JavaBase, Network: netip.MustParsePrefix(exampleNetwork + "0.0/16")}
 	for _, a := range exampleHosts {
 		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: exampleHost(a), Address: netip.MustParseAddr(exampleNetwork + a)})
 	}
-	s := newLabAs(t, spec)
+	s := suite.NewLabFrom(t, spec)
 	dir := t.TempDir()
-	aptRepository(t, filepath.Join(dir, "apt"), deb)
-	copyFile(t, deb, filepath.Join(dir, "mesos.deb"))
-	url := serve(t, s, dir)
+	fixture.AptRepository(t, filepath.Join(dir, "apt"), deb)
+	fixture.CopyFile(t, deb, filepath.Join(dir, "mesos.deb"))
+	url := fixture.ServeDir(t, s, dir)
 	repository := fmt.Sprintf(`set -e
 echo 'deb [trusted=yes] %[1]s/apt ./' >/etc/apt/sources.list.d/core.list
 apt-get update -qq -o Dir::Etc::sourcelist=sources.list.d/core.list -o Dir::Etc::sourceparts=/dev/null -o APT::Get::List-Cleanup=0
 mkdir -p /usr/lib/mesos/modules && touch /usr/lib/mesos/modules/libfixed_resource_estimator.so /usr/lib/mesos/modules/libload_qos_controller.so`, url)
 	for _, h := range s.Hosts {
-		on(t, s, h.Name, repository)
+		suite.On(t, s, h.Name, repository)
 	}
-	unified := strings.TrimSpace(on(t, s, "h0-11", "stat -fc %T /sys/fs/cgroup")) == "cgroup2fs"
+	unified := strings.TrimSpace(suite.On(t, s, "h0-11", "stat -fc %T /sys/fs/cgroup")) == "cgroup2fs"
 
 	for _, c := range appliedExamples {
 		t.Run(c.name, func(t *testing.T) {
 			bare := map[string]string{}
 			for _, a := range c.hosts {
-				bare[exampleHost(a)] = ownDirectory.ReplaceAllString(snapshot(t, s, exampleHost(a), false), "")
+				bare[exampleHost(a)] = ownDirectory.ReplaceAllString(suite.Snapshot(t, s, exampleHost(a), false), "")
 			}
-			d := at(t, map[string]string{"lab.cf.hcl": fmt.Sprintf("ssh \"default\" {\n  user = %q\n  identity = %q\n  known_hosts = %q\n  sudo = true\n}\n", lab.UserOps, s.IdentityFile, s.KnownHosts)})
+			d := suite.NewDir(t, map[string]string{"lab.cf.hcl": fmt.Sprintf("ssh \"default\" {\n  user = %q\n  identity = %q\n  known_hosts = %q\n  sudo = true\n}\n", lab.UserOps, s.IdentityFile, s.KnownHosts)})
 			for _, name := range c.examples {
 				began := time.Now()
 				d.Env = nil
 				for n, v := range exampleVariables[name] {
 					d.Env = append(d.Env, "CLUSTERFORM_VAR_"+n+"="+v)
 				}
-				exampleFiles(t, d, name, url, digest(t, deb))
+				exampleFiles(t, d, name, url, fixture.Digest(t, deb))
 				if unified && name != "development" && name != "posix-isolators" {
 					r := d.Run(t.Context(), "plan")
-					want(t, r.Stdout+r.Stderr, "only cgroups v2")
+					suite.Want(t, r.Stdout+r.Stderr, "only cgroups v2")
 					continue
 				}
-				must(t, d, 0, "apply", "-auto-approve")
-				must(t, d, 0, "plan", "-detailed-exitcode")
-				adoptable(t, s, "adopted")
+				suite.Must(t, d, 0, "apply", "-auto-approve")
+				suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+				suite.AdoptCopy(t, s, "adopted")
 				t.Logf("%s: %v", name, time.Since(began).Round(100*time.Millisecond))
 			}
-			must(t, d, 0, "destroy", "-auto-approve")
+			suite.Must(t, d, 0, "destroy", "-auto-approve")
 			for h, before := range bare {
-				wantGone(t, before, ownDirectory.ReplaceAllString(snapshot(t, s, h, false), ""), h)
+				suite.WantGone(t, before, ownDirectory.ReplaceAllString(suite.Snapshot(t, s, h, false), ""), h)
 			}
 		})
 	}

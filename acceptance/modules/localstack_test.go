@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package modules
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/images/rig"
 	"github.com/clusterform/clusterform/examples"
 	"github.com/clusterform/clusterform/steps/lab"
@@ -60,13 +62,13 @@ print(queue, sqs.receive_message(QueueUrl=queue)["Messages"][0]["Body"])`
 
 // TestAcceptanceLocalStack builds the real LocalStack from PyPI, and uses it through its route.
 func TestAcceptanceLocalStack(t *testing.T) {
-	inTurn(t)
-	python := fromConda(t, "python=3.13")
-	copyFile(t, "/etc/ssl/certs/ca-certificates.crt", filepath.Join(python, "trusted.pem"))
-	r, env := withBuildKit(t)
-	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(pythonHCL, r.Bases(), python)})
+	suite.InTurn(t)
+	python := fixture.FromConda(t, "python=3.13")
+	fixture.CopyFile(t, "/etc/ssl/certs/ca-certificates.crt", filepath.Join(python, "trusted.pem"))
+	r, env := fixture.StartBuildKit(t)
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(pythonHCL, r.Bases(), python)})
 	d.Env = env
-	must(t, d, 0, "image", "build")
+	suite.Must(t, d, 0, "image", "build")
 
 	s := dockerLab(t, "acclocalstack", "dev")
 	registry, err := rig.StartRegistryAt(s.Gateway.String(), filepath.Join(t.TempDir(), "registry"))
@@ -78,45 +80,24 @@ func TestAcceptanceLocalStack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d = at(t, map[string]string{"image.cf.hcl": string(image), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
+	d = suite.NewDir(t, map[string]string{"image.cf.hcl": string(image), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
 		"swarm.cf.hcl": oneNodeHCL("dev"), "main.cf.hcl": fmt.Sprintf(localStackHCL, registry.Host)})
 	d.Env = append(env, "CLUSTERFORM_VAR_images="+r.Bases())
-	edit(
+	suite.Edit(
 		t,
 		d,
 		"swarm.cf.hcl",
 		"  address_pool",
 		fmt.Sprintf("  docker {\n daemon = { insecure-registries = [%q] }\n}\n  address_pool", registry.Host),
 	)
-	edit(t, d, "image.cf.hcl", "  output \"oci\" {\n    path = \"image\"\n    name = \"localstack:2026.3.0\"\n  }",
+	suite.Edit(t, d, "image.cf.hcl", "  output \"oci\" {\n    path = \"image\"\n    name = \"localstack:2026.3.0\"\n  }",
 		fmt.Sprintf("  builder = builder.local\n  tags = [\"%s/localstack:2026.3.0\"]", registry.Host))
-	must(t, d, 0, "apply", "-auto-approve")
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	variables := must(t, d, 0, "output", "-raw", "environment").Stdout
-	want(t, on(t, s, "dev", fmt.Sprintf("docker run --rm --network=host --add-host=aws.example.com:127.0.0.1 %s "+
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	variables := suite.Must(t, d, 0, "output", "-raw", "environment").Stdout
+	suite.Want(t, suite.On(t, s, "dev", fmt.Sprintf("docker run --rm --network=host --add-host=aws.example.com:127.0.0.1 %s "+
 		"--entrypoint=/opt/localstack/bin/python $(docker images -q | head -1) -c '%s'", variables, awsClient)),
 		`b'hello'`, `aws.example.com\S*/orders one`)
-	must(t, d, 0, "destroy", "-auto-approve")
-	want(t, on(t, s, "dev", "docker ps -q | wc -l"), "^0")
-}
-
-// withBuildKit starts BuildKit, and returns the environment with which clusterform uses it.
-func withBuildKit(t *testing.T) (*rig.Rig, []string) {
-	note := func(text string) { t.Log(text) }
-	r, err := rig.StartSmall(t.Context(), note)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := r.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	if r.Tools, err = rig.BuildTools(t.Context(), note); err != nil {
-		t.Fatal(err)
-	}
-	if r.Daemon, err = r.StartDaemon(t.Context(), "main"); err != nil {
-		t.Fatal(err)
-	}
-	return r, []string{"BUILDKIT_HOST=" + r.Daemon.Address, "XDG_CACHE_HOME=" + t.TempDir()}
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
+	suite.Want(t, suite.On(t, s, "dev", "docker ps -q | wc -l"), "^0")
 }

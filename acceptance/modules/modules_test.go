@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package modules
 
 import (
 	"archive/zip"
@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -28,19 +30,20 @@ func dockerLab(t *testing.T, name string, hosts ...string) *lab.State {
 	for _, h := range hosts {
 		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: h, Containers: true})
 	}
-	return newLabAs(t, spec)
+	return suite.NewLabFrom(t, spec)
 }
 
 // double builds a program of standin/cmd, and returns its URL for the hosts.
 func double(t *testing.T, s *lab.State, name string) string {
 	t.Helper()
 	dir := t.TempDir()
-	cmd := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", dir, "./standin/cmd/"+name)
+	cmd := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", dir,
+		suite.InProject("acceptance/standin/cmd/"+name))
 	cmd.Env = append(os.Environ(), harness.Static)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	return serve(t, s, dir) + "/" + name
+	return fixture.ServeDir(t, s, dir) + "/" + name
 }
 
 // systemTraces are what apt, the tools for accounts and a running Docker change by themselves.
@@ -48,7 +51,7 @@ var systemTraces = regexp.MustCompile(`(?m)^. (/var/lib/(dpkg|docker|containerd)
 
 func leavesNothing(t *testing.T, s *lab.State, host, before string) {
 	t.Helper()
-	diff := systemTraces.ReplaceAllString(difference(before, snapshot(t, s, host, false)), "")
+	diff := systemTraces.ReplaceAllString(suite.Difference(before, suite.Snapshot(t, s, host, false)), "")
 	if strings.TrimSpace(diff) != "" {
 		t.Errorf("destroy left %s changed:\n%s", host, regexp.MustCompile(`\n+`).ReplaceAllString(diff, "\n"))
 	}
@@ -83,13 +86,13 @@ type jenkinsCase struct {
 
 func (c *jenkinsCase) declare(password, arguments string) {
 	c.pass = password
-	write(c.T, c.d, "main.cf.hcl", fmt.Sprintf(jenkinsHCL, arguments))
-	write(c.T, c.d, "password.auto.cfvars.json", fmt.Sprintf(`{"password": %q}`, password))
+	suite.Write(c.T, c.d, "main.cf.hcl", fmt.Sprintf(jenkinsHCL, arguments))
+	suite.Write(c.T, c.d, "password.auto.cfvars.json", fmt.Sprintf(`{"password": %q}`, password))
 }
 
 func (c *jenkinsCase) run(code int, args ...string) string {
 	c.Helper()
-	r := must(c.T, c.d, code, args...)
+	r := suite.Must(c.T, c.d, code, args...)
 	if strings.Contains(r.Stdout+r.Stderr, "sesame") {
 		c.Errorf("%s shows the password", args[0])
 	}
@@ -99,7 +102,7 @@ func (c *jenkinsCase) run(code int, args ...string) string {
 // asAdmin runs a script that has the functions ask and post.
 func (c *jenkinsCase) asAdmin(script string) string {
 	c.Helper()
-	return until(c.T, c.s, "ci", fmt.Sprintf(`set -e
+	return suite.Until(c.T, c.s, "ci", fmt.Sprintf(`set -e
 ask() { p=$1; shift; curl -fsS -u '%s' -H 'Host: ci.example.com' -b /run/jar -c /run/jar "$@" "%s/$p"; }
 post() { ask "$@" -X POST -H "Jenkins-Crumb: $(ask crumbIssuer/api/json | sed 's/.*"crumb":"\([^"]*\)".*/\1/')"; }
 %s`, strings.ReplaceAll("admin:"+c.pass, "'", `'\''`), c.url, script))
@@ -115,13 +118,13 @@ func (c *jenkinsCase) changeDuringBuild(arguments string) {
 	c.asAdmin(`ask computer/api/json | grep '"busyExecutors":1'`)
 	c.declare("sesame-two", arguments)
 	c.run(0, "apply", "-auto-approve")
-	want(c.T, c.asAdmin("ask job/slow/lastBuild/api/json"), `"result":"SUCCESS"`)
+	suite.Want(c.T, c.asAdmin("ask job/slow/lastBuild/api/json"), `"result":"SUCCESS"`)
 	c.run(0, "plan", "-detailed-exitcode")
 }
 
 // archive writes a file beside the configuration, and returns the object that declares it.
 func (c *jenkinsCase) archive(name string, content []byte) string {
-	write(c.T, c.d, name, string(content))
+	suite.Write(c.T, c.d, name, string(content))
 	return fmt.Sprintf(`{ file = %q, sha256 = "%x" }`, name, sha256.Sum256(content))
 }
 
@@ -139,18 +142,18 @@ func pluginNeeding(t *testing.T, dependencies string) []byte {
 // TestAcceptanceJenkins runs the module jenkins on a host and on a swarm, against a double. With
 // CLUSTERFORM_ACCEPTANCE_JENKINS, it runs a real war on the host instead.
 func TestAcceptanceJenkins(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	s := dockerLab(t, "accjenkins", "ci")
-	on(t, s, "ci", "DEBIAN_FRONTEND=noninteractive apt-get install -qy curl >/dev/null")
+	suite.On(t, s, "ci", "DEBIAN_FRONTEND=noninteractive apt-get install -qy curl >/dev/null")
 	begin := func(t *testing.T, url string) *jenkinsCase {
-		return &jenkinsCase{T: t, s: s, url: url, d: at(t, map[string]string{
+		return &jenkinsCase{T: t, s: s, url: url, d: suite.NewDir(t, map[string]string{
 			"hosts.cf.hcl": "clusterform {\n  name = \"ci\"\n}\n" + harness.HostsHCL(s, lab.UserOps, true)})}
 	}
 	if dir := os.Getenv("CLUSTERFORM_ACCEPTANCE_JENKINS"); dir != "" {
 		realJenkins(begin(t, "http://127.0.0.1:8080"), dir)
 		return
 	}
-	on(t, s, "ci", "curl -fsSo /usr/local/bin/java "+double(t, s, "jenkins")+" && chmod 755 /usr/local/bin/java")
+	suite.On(t, s, "ci", "curl -fsSo /usr/local/bin/java "+double(t, s, "jenkins")+" && chmod 755 /usr/local/bin/java")
 	t.Run("host", func(t *testing.T) { jenkinsOnHost(begin(t, "http://127.0.0.1:8080")) })
 	t.Run("app", func(t *testing.T) { jenkinsAsApp(begin(t, "http://127.0.0.1")) })
 }
@@ -179,14 +182,14 @@ func realJenkins(c *jenkinsCase, dir string) {
 }
 
 func jenkinsOnHost(c *jenkinsCase) {
-	t, bare := c.T, snapshot(c.T, c.s, "ci", false)
+	t, bare := c.T, suite.Snapshot(c.T, c.s, "ci", false)
 	code := "configuration-as-code = " + c.archive("code.hpi", pluginNeeding(t, "snakeyaml-api:2.0")) + "\n"
 	mesos := "mesos = " + c.archive("mesos.hpi", pluginNeeding(t, "")) + "\n"
 	yaml := pluginNeeding(t, "")
 	c.archive("yaml.hpi", yaml)
 	dependency := fmt.Sprintf(
 		"snakeyaml-api = { url = %q, sha256 = \"%x\" }\n",
-		serve(t, c.s, c.d.Path)+"/yaml.hpi",
+		fixture.ServeDir(t, c.s, c.d.Path)+"/yaml.hpi",
 		sha256.Sum256(yaml),
 	)
 	from := "war = " + c.archive("jenkins.war", []byte("war"))
@@ -197,23 +200,23 @@ func jenkinsOnHost(c *jenkinsCase) {
 
 	t.Log("a first start without configuration as code fails, and isn't open")
 	c.declare(jenkinsPassword, with(code+mesos))
-	want(t, c.run(1, "apply", "-auto-approve"), `admin\s+can't\s+log\s+in`)
+	suite.Want(t, c.run(1, "apply", "-auto-approve"), `admin\s+can't\s+log\s+in`)
 	c.declare(jenkinsPassword, with(code+mesos+dependency))
 	c.run(0, "apply", "-auto-approve")
 	c.run(0, "plan", "-detailed-exitcode")
-	want(t, on(t, c.s, "ci", "cat /etc/jenkins/jenkins.yaml; journalctl -u jenkins"), `"dockerImage": "maven:3"`,
+	suite.Want(t, suite.On(t, c.s, "ci", "cat /etc/jenkins/jenkins.yaml; journalctl -u jenkins"), `"dockerImage": "maven:3"`,
 		`"agentAttributes": "rack:r1"`, regexp.QuoteMeta(`"-Dx=$y%z\""`))
-	want(t, on(t, c.s, "ci", "stat -c %a /etc/jenkins/login /etc/jenkins/security.yaml"), `^640\s+640`)
+	suite.Want(t, suite.On(t, c.s, "ci", "stat -c %a /etc/jenkins/login /etc/jenkins/security.yaml"), `^640\s+640`)
 	c.changeDuringBuild(with(code + mesos + dependency))
 
 	t.Log("a plugin that doesn't load is taken back, and a file must have its digest")
 	c.declare(c.pass, with(code+mesos+dependency+"git = "+c.archive("git.hpi", pluginNeeding(t, "scm-api:1.0"))+"\n"))
-	want(t, c.run(1, "apply", "-auto-approve"), `plugin\s+git\s+isn't\s+active`)
+	suite.Want(t, c.run(1, "apply", "-auto-approve"), `plugin\s+git\s+isn't\s+active`)
 	if plugins := c.asAdmin("ask pluginManager/api/json"); strings.Contains(plugins, "git") {
 		t.Errorf("the plugins after the restore: %s", plugins)
 	}
-	write(t, c.d, "git.hpi", "altered")
-	want(t, c.run(7, "plan"), `declared\s+sha256:\s+\S*git.hpi`)
+	suite.Write(t, c.d, "git.hpi", "altered")
+	suite.Want(t, c.run(7, "plan"), `declared\s+sha256:\s+\S*git.hpi`)
 
 	t.Log("a package replaces the war, and the jobs stay")
 	deb := exec.Command(
@@ -231,13 +234,13 @@ dpkg-deb --root-owner-group -b deb jenkins.deb`,
 	c.declare(c.pass, with(code+mesos+dependency))
 	c.run(0, "apply", "-auto-approve")
 	c.run(0, "plan", "-detailed-exitcode")
-	want(
+	suite.Want(
 		t,
 		c.asAdmin("ask job/slow/lastBuild/api/json; pgrep -af jenkins.war || ps ax"),
 		"SUCCESS",
 		"/usr/share/java/jenkins.war",
 	)
-	want(t, on(t, c.s, "ci", "journalctl -u jenkins | grep -c 'closed: false' || :"), "^0")
+	suite.Want(t, suite.On(t, c.s, "ci", "journalctl -u jenkins | grep -c 'closed: false' || :"), "^0")
 	c.run(0, "destroy", "-auto-approve")
 	leavesNothing(t, c.s, "ci", bare)
 }
@@ -254,22 +257,22 @@ chmod 755 usr/local/bin/jenkins.sh && tar -c . | docker import - 127.0.0.1:1/jen
 func jenkinsAsApp(c *jenkinsCase) {
 	t := c.T
 	c.archive("plugin.hpi", pluginNeeding(t, ""))
-	on(t, c.s, "ci", fmt.Sprintf(jenkinsImage, serve(t, c.s, c.d.Path)))
-	write(t, c.d, "swarm.cf.hcl", oneNodeHCL("ci"))
+	suite.On(t, c.s, "ci", fmt.Sprintf(jenkinsImage, fixture.ServeDir(t, c.s, c.d.Path)))
+	suite.Write(t, c.d, "swarm.cf.hcl", oneNodeHCL("ci"))
 	const arguments = `platform = swarm.main
 node = "ci"
 image = "127.0.0.1:1/jenkins:1"
 resources = { cpus = 0.1, memory = "128MiB" }`
 	c.declare(jenkinsPassword, arguments)
 	c.run(0, "apply", "-auto-approve")
-	want(
+	suite.Want(
 		t,
-		until(t, c.s, "ci", "curl -s -H 'Host: ci.example.com' -w '%{http_code}' "+c.url+"/api/json | grep 403"),
+		suite.Until(t, c.s, "ci", "curl -s -H 'Host: ci.example.com' -w '%{http_code}' "+c.url+"/api/json | grep 403"),
 		"403",
 	)
 	c.changeDuringBuild(arguments)
 	c.run(0, "destroy", "-auto-approve")
-	want(t, on(t, c.s, "ci", "docker ps -q; docker volume ls -q | grep home"), `^jenkins-home\s*$`)
+	suite.Want(t, suite.On(t, c.s, "ci", "docker ps -q; docker volume ls -q | grep home"), `^jenkins-home\s*$`)
 }
 
 // oneNodeHCL declares a swarm and a proxy on one host.
@@ -313,36 +316,36 @@ output "environment" { value = join(" ", [for name, value in module.swarm.enviro
 // TestAcceptanceClassicSwarm runs the module classic-swarm with real engines and clients, and a double
 // of the manager.
 func TestAcceptanceClassicSwarm(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	s := dockerLab(t, "accclassic", "m1", "a1")
-	on(t, s, "m1", "mkdir /run/image && cd /run/image && busybox wget -qO swarm "+double(t, s, "classic-swarm")+
+	suite.On(t, s, "m1", "mkdir /run/image && cd /run/image && busybox wget -qO swarm "+double(t, s, "classic-swarm")+
 		` && chmod 755 swarm && tar -c . | docker import -c 'ENTRYPOINT ["/swarm"]' - 127.0.0.1:1/swarm:1.2.8 && rm -r /run/image`)
-	on(t, s, "a1", importBusybox)
+	suite.On(t, s, "a1", fixture.ImportBusybox)
 	const engine = "systemctl show -p MainPID docker"
-	bare, pid := map[string]string{}, on(t, s, "a1", engine)
+	bare, pid := map[string]string{}, suite.On(t, s, "a1", engine)
 	for _, h := range s.Hosts {
-		bare[h.Name] = snapshot(t, s, h.Name, false)
+		bare[h.Name] = suite.Snapshot(t, s, h.Name, false)
 	}
-	d := at(
+	d := suite.NewDir(
 		t,
 		map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": classicSwarmHCL},
 	)
-	must(t, d, 0, "apply", "-auto-approve")
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	want(t, must(t, d, 0, "status").Stdout, "Certificates 5 of 5 well")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Want(t, suite.Must(t, d, 0, "status").Stdout, "Certificates 5 of 5 well")
 
-	client := must(t, d, 0, "output", "-raw", "environment").Stdout
-	want(
+	client := suite.Must(t, d, 0, "output", "-raw", "environment").Stdout
+	suite.Want(
 		t,
-		on(t, s, "m1", strings.TrimSpace(client)+" docker info"),
+		suite.On(t, s, "m1", strings.TrimSpace(client)+" docker info"),
 		"Offers: 0",
 		"Masters: zk://",
-		"mesos.address: "+address(t, s, "m1"),
+		"mesos.address: "+suite.Address(t, s, "m1"),
 	)
-	agent := " docker -H tcp://" + address(t, s, "a1")
-	want(
+	agent := " docker -H tcp://" + suite.Address(t, s, "a1")
+	suite.Want(
 		t,
-		on(
+		suite.On(
 			t,
 			s,
 			"m1",
@@ -352,11 +355,11 @@ func TestAcceptanceClassicSwarm(t *testing.T) {
 		"^done",
 	)
 	for _, port := range []string{"2376", "3376"} {
-		on(
+		suite.On(
 			t,
 			s,
 			"m1",
-			"! docker --tlsverify --tlscacert=/etc/classic-swarm/ca.pem -H tcp://"+address(
+			"! docker --tlsverify --tlscacert=/etc/classic-swarm/ca.pem -H tcp://"+suite.Address(
 				t,
 				s,
 				"m1",
@@ -365,22 +368,22 @@ func TestAcceptanceClassicSwarm(t *testing.T) {
 	}
 
 	t.Log("the authority's key is lost")
-	on(t, s, "m1", "rm /etc/classic-swarm/ca.key")
-	want(t, must(t, d, 0, "apply", "-auto-approve").Stdout, "takes 3 passes")
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	want(
+	suite.On(t, s, "m1", "rm /etc/classic-swarm/ca.key")
+	suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stdout, "takes 3 passes")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Want(
 		t,
-		on(t, s, "m1", "DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH=/etc/classic-swarm/manager"+agent+":2376 info"),
+		suite.On(t, s, "m1", "DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH=/etc/classic-swarm/manager"+agent+":2376 info"),
 		"Name: a1",
 	)
 
-	want(t, must(t, d, 0, "apply", "-auto-approve", "-var=tls=false").Stderr, `Without\s+TLS`)
-	want(t, on(t, s, "m1", agent+":2375 info"), "Name: a1")
-	must(t, d, 0, "apply", "-auto-approve")
-	if on(t, s, "a1", engine) != pid {
+	suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve", "-var=tls=false").Stderr, `Without\s+TLS`)
+	suite.Want(t, suite.On(t, s, "m1", agent+":2375 info"), "Name: a1")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	if suite.On(t, s, "a1", engine) != pid {
 		t.Error("the engine of the agent restarted")
 	}
-	must(t, d, 0, "destroy", "-auto-approve")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
 	for h, before := range bare {
 		leavesNothing(t, s, h, before)
 	}

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package modules
 
 import (
 	"archive/tar"
@@ -14,6 +14,9 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -193,26 +196,26 @@ done
 // TestAcceptanceMonitoring checks that the metrics of the daemons can be read from Debian's Graphite
 // and Debian's Prometheus.
 func TestAcceptanceMonitoring(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	dir := t.TempDir()
 	deb, version := anyMesos(t)
 	diamond := filepath.Join(dir, "diamond.tar.gz")
 	packFiles(t, diamond, map[string]string{"bin/diamond": diamondDouble, "share/diamond/collectors/mesos/mesos.py": "# stands for the collector\n"})
-	base := smallBase
-	base.Offers = append([]string{"graphite-web", "prometheus"}, offers...)
-	s := newLab(t, "accmon", base, "m", "a", "g")
+	base := suite.SmallBase
+	base.Offers = append([]string{"graphite-web", "prometheus"}, suite.Offers...)
+	s := suite.NewLab(t, "accmon", base, "m", "a", "g")
 	bare := map[string]string{}
 	// The host of carbon isn't compared, because Debian's package leaves files there.
 	for _, h := range []string{"m", "a"} {
-		bare[h] = snapshot(t, s, h, false)
+		bare[h] = suite.Snapshot(t, s, h, false)
 	}
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(monitoringHCL, deb, version, serve(t, s, dir), digest(t, diamond))})
-	must(t, d, 0, "apply", "-auto-approve")
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(monitoringHCL, deb, version, fixture.ServeDir(t, s, dir), fixture.Digest(t, diamond))})
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
-	scrape := "curl -s http://" + address(t, s, "a") + ":9100/metrics"
-	until(t, s, "a", scrape+` | grep '^mesos_slave_registered{daemon="agent"} 1'`)
-	want(t, on(t, s, "a", scrape), `mesos_up\{daemon="agent"\} 1\n`, `mesos_slave_cpus_total\{daemon="agent"\}`, `node_textfile_scrape_error 0\n`,
+	scrape := "curl -s http://" + suite.Address(t, s, "a") + ":9100/metrics"
+	suite.Until(t, s, "a", scrape+` | grep '^mesos_slave_registered{daemon="agent"} 1'`)
+	suite.Want(t, suite.On(t, s, "a", scrape), `mesos_up\{daemon="agent"\} 1\n`, `mesos_slave_cpus_total\{daemon="agent"\}`, `node_textfile_scrape_error 0\n`,
 		`node_textfile_mtime_seconds\{file="[^"]*/mesos_agent.prom"\}`)
 
 	// Both functions wait until the newest value of a query is this one.
@@ -230,21 +233,21 @@ func TestAcceptanceMonitoring(t *testing.T) {
 	graphite(t, "servers.a.mesos.slave.registered", "1")
 	graphite(t, "diamond.m.mesos.master.elected", "1")
 	prometheus(t, `sum(up{job="mesos"})`, "2")
-	prometheus(t, `mesos_master_slaves_active{instance="`+address(t, s, "m")+`:9100"}`, "1")
-	prometheus(t, `mesos_slave_registered{instance="`+address(t, s, "a")+`:9100"}`, "1")
+	prometheus(t, `mesos_master_slaves_active{instance="`+suite.Address(t, s, "m")+`:9100"}`, "1")
+	prometheus(t, `mesos_slave_registered{instance="`+suite.Address(t, s, "a")+`:9100"}`, "1")
 	prometheus(t, `sum(node_textfile_scrape_error)`, "0")
 
 	t.Run("an agent that is down", func(t *testing.T) {
 		for _, step := range []struct{ verb, up string }{{"stop", "0"}, {"start", "1"}} {
-			on(t, s, "a", "systemctl "+step.verb+" mesos-slave")
+			suite.On(t, s, "a", "systemctl "+step.verb+" mesos-slave")
 			prometheus(t, `mesos_up{daemon="agent"}`, step.up)
 			graphite(t, "servers.a.mesos.up.agent", step.up)
 		}
 	})
 
-	r := must(t, d, 0, "destroy", "-auto-approve")
+	r := suite.Must(t, d, 0, "destroy", "-auto-approve")
 	for h, before := range bare {
-		if diff := difference(before, snapshot(t, s, h, false)); diff != "" {
+		if diff := suite.Difference(before, suite.Snapshot(t, s, h, false)); diff != "" {
 			t.Errorf("destroy left traces on %s:\n%s\n%s", h, diff, r)
 		}
 	}
@@ -253,12 +256,12 @@ func TestAcceptanceMonitoring(t *testing.T) {
 // anyMesos returns the package of the real Mesos if the suites have one, or else that of the stand-in core.
 func anyMesos(t *testing.T) (file, version string) {
 	t.Helper()
-	real, err := realMesos()
+	real, err := suite.RealMesos()
 	if err != nil {
 		t.Fatal(err)
 	}
-	version = cmp.Or(real.Version, coreVersion)
-	return packageOf(t, version), version
+	version = cmp.Or(real.Version, mesostest.Version)
+	return mesostest.PackageOf(t, version), version
 }
 
 // eventuallyOn repeats a script on a host until its output matches a pattern.

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package modules
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -45,23 +46,23 @@ systemctl start task.socket
 // TestAcceptanceProxy takes a host off the network while a task there handles requests. Another
 // task answers those that may be repeated.
 func TestAcceptanceProxy(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accproxy", smallBase, "p", "a1", "a2")
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": proxyHCL})
-	on(t, s, "a1", serveTask)
-	must(t, d, 0, "apply", "-auto-approve")
-	eventually(t, "a health check with the whole path", func() bool {
-		return strings.Contains(on(t, s, "a1", "cat /root/requests"), "GET /editor's?by=a%20b\n")
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accproxy", suite.SmallBase, "p", "a1", "a2")
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": proxyHCL})
+	suite.On(t, s, "a1", serveTask)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Eventually(t, "a health check with the whole path", func() bool {
+		return strings.Contains(suite.On(t, s, "a1", "cat /root/requests"), "GET /editor's?by=a%20b\n")
 	})
 
-	until(t, s, "p", "curl -sf -H 'Host: web.example.com.' -H 'X-Forwarded-Proto: https' http://127.0.0.1/headers")
-	if got := on(t, s, "a1", "grep -i x-forwarded-proto /root/headers"); got != "x-forwarded-proto: http\r\n" {
+	suite.Until(t, s, "p", "curl -sf -H 'Host: web.example.com.' -H 'X-Forwarded-Proto: https' http://127.0.0.1/headers")
+	if got := suite.On(t, s, "a1", "grep -i x-forwarded-proto /root/headers"); got != "x-forwarded-proto: http\r\n" {
 		t.Errorf("the task saw %q", got)
 	}
 
 	answers := map[string]chan string{}
 	for _, method := range []string{http.MethodGet, http.MethodPost} {
-		q, err := http.NewRequestWithContext(t.Context(), method, "http://"+address(t, s, "p")+"/hang", nil)
+		q, err := http.NewRequestWithContext(t.Context(), method, "http://"+suite.Address(t, s, "p")+"/hang", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -78,10 +79,10 @@ func TestAcceptanceProxy(t *testing.T) {
 			body, _ := io.ReadAll(a.Body)
 			answer <- fmt.Sprint(a.StatusCode, " ", string(body))
 		}()
-		until(t, s, "a1", "grep '^"+method+" /hang' /root/requests")
+		suite.Until(t, s, "a1", "grep '^"+method+" /hang' /root/requests")
 	}
-	on(t, s, "a2", serveTask)
-	until(t, s, "p", "curl -s -H 'Host: web.example.com' http://127.0.0.1/ | grep a2")
+	suite.On(t, s, "a2", serveTask)
+	suite.Until(t, s, "p", "curl -s -H 'Host: web.example.com' http://127.0.0.1/ | grep a2")
 	if err := lab.Plug(t.Context(), s, "a1", false); err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +92,7 @@ func TestAcceptanceProxy(t *testing.T) {
 	if got := <-answers[http.MethodPost]; !strings.HasPrefix(got, "502 ") {
 		t.Errorf("POST: %s", got)
 	}
-	if got := on(t, s, "a2", "grep hang /root/requests"); got != "GET /hang\n" {
+	if got := suite.On(t, s, "a2", "grep hang /root/requests"); got != "GET /hang\n" {
 		t.Errorf("the other task was asked for %s", got)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package modules
 
 import (
 	"context"
@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -25,9 +27,9 @@ import (
 // quickstart suggests at its end. People who read the page during the rollout only notice the
 // new text.
 func TestAcceptanceQuickstart(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	const name = "accquick"
-	alone(t, name)
+	suite.LockLab(t, name)
 	root, err := harness.Root()
 	if err != nil {
 		t.Fatal(err)
@@ -54,12 +56,12 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	if err := os.CopyFS(d.Path, os.DirFS(found[1])); err != nil {
 		t.Fatal(err)
 	}
-	must(t, d, 0, "plan", "-detailed-exitcode", found[4])
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode", found[4])
 
 	pages := readers(url[1])
-	edit(t, d, "index.html", "from Mesos", "from the new version")
-	r := must(t, d, 0, "apply", "-auto-approve", found[4])
-	want(t, r.Stdout, "because the recipe changed", "replaces two tasks; at least 1 of 2 keep serving")
+	suite.Edit(t, d, "index.html", "from Mesos", "from the new version")
+	r := suite.Must(t, d, 0, "apply", "-auto-approve", found[4])
+	suite.Want(t, r.Stdout, "because the recipe changed", "replaces two tasks; at least 1 of 2 keep serving")
 	if now := read(url[1]); !strings.Contains(now, "Good morning from the new version") {
 		t.Errorf("the page is %q", now)
 	}
@@ -72,15 +74,15 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	was := pids(t, s, "m1", "a1", "a2")
-	own := adopted(t, s, "apps") // the name of the app's configuration
-	must(t, own, 0, "apply", "-auto-approve")
-	must(t, own, 0, "plan", "-detailed-exitcode")
-	must(t, own, 0, "drift")
-	if now := pids(t, s, "m1", "a1", "a2"); now != was {
+	was := mesostest.PIDs(t, s, "m1", "a1", "a2")
+	own := suite.Adopt(t, s, "apps") // the name of the app's configuration
+	suite.Must(t, own, 0, "apply", "-auto-approve")
+	suite.Must(t, own, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, own, 0, "drift")
+	if now := mesostest.PIDs(t, s, "m1", "a1", "a2"); now != was {
 		t.Errorf("processes were restarted:\n%sbecame\n%s", was, now)
 	}
-	want(t, declared(t, own), `zookeeper "main"`, `mesos "prod"`, `attributes += \{ rack = "r1" \}`, `marathon "main"`, `app "hello"`)
+	suite.Want(t, suite.AdoptedHCL(t, own), `zookeeper "main"`, `mesos "prod"`, `attributes += \{ rack = "r1" \}`, `marathon "main"`, `app "hello"`)
 }
 
 // breakHello deploys versions of the app that never serve, and returns to the good one. Readers
@@ -107,17 +109,17 @@ func breakHello(t *testing.T, d harness.Dir, vars, url string) {
 `); err != nil {
 			t.Fatal(err)
 		}
-		must(t, d, 0, "apply", "-auto-approve", vars)
+		suite.Must(t, d, 0, "apply", "-auto-approve", vars)
 	}
 	for _, c := range cases {
 		pages := readers(url)
-		back := edit(t, d, "hello.cf.hcl", "  instances = 2\n", "  instances = 2\n  timeout   = \"15s\"\n")
-		edit(t, d, "hello.cf.hcl", c.old, c.new)
-		r := must(t, d, 1, "apply", "-auto-approve", vars)
-		want(t, r.Stderr, c.said, "The change was rolled back")
+		back := suite.Edit(t, d, "hello.cf.hcl", "  instances = 2\n", "  instances = 2\n  timeout   = \"15s\"\n")
+		suite.Edit(t, d, "hello.cf.hcl", c.old, c.new)
+		r := suite.Must(t, d, 1, "apply", "-auto-approve", vars)
+		suite.Want(t, r.Stderr, c.said, "The change was rolled back")
 		back()
-		must(t, d, 0, "apply", "-auto-approve", vars)
-		must(t, d, 0, "plan", "-detailed-exitcode", vars)
+		suite.Must(t, d, 0, "apply", "-auto-approve", vars)
+		suite.Must(t, d, 0, "plan", "-detailed-exitcode", vars)
 		served(t, pages(), "Good morning from the new version")
 	}
 }

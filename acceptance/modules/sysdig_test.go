@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package modules
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/harness/workload"
 	"github.com/clusterform/clusterform/steps/lab"
 )
@@ -59,30 +60,30 @@ module "sysdig" {
 // TestAcceptanceSysdig captures the system calls of a task with Debian's Sysdig, on a virtual
 // machine that builds the driver. Without KVM, that build takes most of the time.
 func TestAcceptanceSysdig(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	deb, version := anyMesos(t)
 	// The base has DKMS with its compiler, which would take minutes to install.
 	base := lab.BaseSpec{
 		Packages: []string{"curl", "dkms"},
 		Offers:   []string{"sysdig", "falcosecurity-scap-dkms", "linux-headers-cloud-amd64"},
 	}
-	spec := specOf(t, "accsysdig", base, lab.HostSpec{Name: "a", Memory: 1 << 30})
+	spec := suite.LabSpec(t, "accsysdig", base, lab.HostSpec{Name: "a", Memory: 1 << 30})
 	spec.VM = true
-	s := newLabAs(t, spec)
-	before := snapshot(t, s, "a", false)
-	d := at(t, map[string]string{
+	s := suite.NewLabFrom(t, spec)
+	before := suite.Snapshot(t, s, "a", false)
+	d := suite.NewDir(t, map[string]string{
 		"hosts.cf.hcl": harness.HostsHCL(s, "root", false),
 		"main.cf.hcl":  fmt.Sprintf(sysdigHCL, deb, version),
 	})
 	d.Env = []string{"CLUSTERFORM_VAR_secret=sesame$HOME&'(;=*"}
-	if r := must(t, d, 0, "apply", "-auto-approve"); strings.Contains(r.Stdout+r.Stderr, "sesame") {
+	if r := suite.Must(t, d, 0, "apply", "-auto-approve"); strings.Contains(r.Stdout+r.Stderr, "sesame") {
 		t.Error("apply shows the secret")
 	}
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	want(t, on(t, s, "a", "mesos-sysdig -n 1 -p 'event %evt.num'"), "no master lists a framework", `event \d+`)
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Want(t, suite.On(t, s, "a", "mesos-sysdig -n 1 -p 'event %evt.num'"), "no master lists a framework", `event \d+`)
 
 	tasks := workload.Start(workload.Config{
-		Masters: []string{"http://" + address(t, s, "a") + ":5050"},
+		Masters: []string{"http://" + suite.Address(t, s, "a") + ":5050"},
 		Tasks:   1,
 		Command: "while :; do cat /etc/debian_version; sleep 2; done",
 	})
@@ -91,18 +92,18 @@ func TestAcceptanceSysdig(t *testing.T) {
 		t.Fatal(err)
 	}
 	// With -v, Sysdig prints what it has read from the master.
-	want(t, on(t, s, "a", `timeout 300 mesos-sysdig -v -n 1 -p '%proc.name %evt.type %fd.name' `+
+	suite.Want(t, suite.On(t, s, "a", `timeout 300 mesos-sysdig -v -n 1 -p '%proc.name %evt.type %fd.name' `+
 		`'fd.name=/etc/debian_version and proc.env contains MESOS_EXECUTOR_ID=task-'`),
 		`"name":"workload"`, `cat openat /etc/debian_version`)
 
 	t.Run("no command line has the secret", func(t *testing.T) {
-		out := on(t, s, "a", `set -e
+		out := suite.On(t, s, "a", `set -e
 sysdig --unbuffered -p %proc.cmdline evt.type=execve >/tmp/started &
 trap "kill $!" EXIT
 seen() { for i in $(seq 120); do /bin/echo "$1"; grep -q "$1" /tmp/started && return; sleep 1; done >/dev/null; false; }
 seen begin; mesos-sysdig -n 1 >/dev/null; seen finish
 cat /tmp/started`)
-		if want(t, out, `\ncurl `, `\nsysdig -n 1`); strings.Contains(out, "sesame") {
+		if suite.Want(t, out, `\ncurl `, `\nsysdig -n 1`); strings.Contains(out, "sesame") {
 			t.Errorf("these programs started:\n%s", out)
 		}
 	})
@@ -111,15 +112,15 @@ cat /tmp/started`)
 	}
 
 	t.Run("a driver that somebody unloaded", func(t *testing.T) {
-		on(t, s, "a", "rmmod scap")
-		want(t, must(t, d, 0, "plan").Stdout, `service\.driver on a: it is unhealthy`)
-		on(t, s, "a", "systemctl restart sysdig-driver && test -d /sys/module/scap")
+		suite.On(t, s, "a", "rmmod scap")
+		suite.Want(t, suite.Must(t, d, 0, "plan").Stdout, `service\.driver on a: it is unhealthy`)
+		suite.On(t, s, "a", "systemctl restart sysdig-driver && test -d /sys/module/scap")
 	})
 
-	must(t, d, 0, "destroy", "-auto-approve")
-	on(t, s, "a", "test ! -d /sys/module/scap")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
+	suite.On(t, s, "a", "test ! -d /sys/module/scap")
 	// apt keeps the headers of the running kernel, and DKMS its key.
-	on(t, s, "a", "rm -r /usr/src/linux-* /usr/lib/linux-kbuild-* /usr/lib/modules/*/build /usr/lib/modules/*/source "+
+	suite.On(t, s, "a", "rm -r /usr/src/linux-* /usr/lib/linux-kbuild-* /usr/lib/modules/*/build /usr/lib/modules/*/source "+
 		"/var/lib/dkms/mok.*")
 	leavesNothing(t, s, "a", before)
 }

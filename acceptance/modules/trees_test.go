@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package modules
 
 import (
 	"archive/tar"
@@ -23,6 +23,9 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/examples"
 	"github.com/clusterform/clusterform/hcl/eval"
@@ -65,7 +68,7 @@ type corePrograms struct {
 // one that clusterform writes, with the host's address. The stand-in core exits if the real one
 // would refuse to start.
 func TestAcceptanceExampleTrees(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	root, err := harness.Root()
 	if err != nil {
 		t.Fatal(err)
@@ -73,7 +76,7 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 	usual := core(t, "1.11.0", "")
 	cores := map[string]corePrograms{
 		"upgrade":      core(t, "0.27.3", ""),
-		"production":   unpacked(t, "1.11.0", clusterDPackage(t, "0.9.0"), "/usr/bin"),
+		"production":   unpacked(t, "1.11.0", mesostest.ClusterDPackage(t, "0.9.0"), "/usr/bin"),
 		"port-mapping": core(t, "1.11.0", "USE_SSL_SOCKET,ENABLE_PORT_MAPPING_ISOLATOR,WITH_NETWORK_ISOLATOR"),
 	}
 	started := map[string]int{}
@@ -226,7 +229,7 @@ func written(t *testing.T, o eval.Options, core corePrograms) conformance.Hosts 
 		}
 		h.Offers["containernetworking-plugins"] = []string{"1.1.1-1"}
 		h.PackageFiles["e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"] = conformance.PackageFile{Name: "mesos", Version: "1.11.0-1"}
-		h.PackageFiles[digest(t, core.deb)] = conformance.PackageFile{Name: "mesos", Version: core.version + "-2.0.1"}
+		h.PackageFiles[fixture.Digest(t, core.deb)] = conformance.PackageFile{Name: "mesos", Version: core.version + "-2.0.1"}
 		h.Brings["mesos"] = conformance.Brought{Files: core.files, Services: map[string]conformance.Service{
 			"mesos-master": {Active: "inactive", Enabled: "enabled"}, "mesos-slave": {Active: "inactive", Enabled: "enabled"},
 		}}

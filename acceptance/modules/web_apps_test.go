@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package modules
 
 import (
 	"context"
@@ -24,6 +24,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/images/rig"
 	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps/lab"
@@ -51,18 +54,18 @@ type webApps struct {
 // TestAcceptanceWebApps takes the apps of the example web-apps through their life, while visitors
 // read each of them through the proxy.
 func TestAcceptanceWebApps(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	w := newWebApps(t)
 	apps := []string{"files", "python", "www", "catalog", "shop"}
 
-	w.during(t, apps, func() { must(t, w.Dir, 0, "apply", "-auto-approve") })
-	must(t, w.Dir, 0, "plan", "-detailed-exitcode")
+	w.during(t, apps, func() { suite.Must(t, w.Dir, 0, "apply", "-auto-approve") })
+	suite.Must(t, w.Dir, 0, "plan", "-detailed-exitcode")
 	w.trusted(t, apps)
 
 	t.Run("changed", func(t *testing.T) {
 		w.rewrite(t, `"\d+MB"`, `"33MB"`)
-		w.during(t, apps, func() { must(t, w.Dir, 0, "apply", "-auto-approve") })
-		must(t, w.Dir, 0, "plan", "-detailed-exitcode")
+		w.during(t, apps, func() { suite.Must(t, w.Dir, 0, "apply", "-auto-approve") })
+		suite.Must(t, w.Dir, 0, "plan", "-detailed-exitcode")
 	})
 
 	for _, c := range []struct {
@@ -82,13 +85,13 @@ func TestAcceptanceWebApps(t *testing.T) {
 				w.rewrite(t, e[0], e[1])
 			}
 			w.during(t, apps, func() {
-				r := must(t, w.Dir, 1, "apply", "-auto-approve")
-				want(t, r.Stderr, append(c.said, "The change was rolled back")...)
-				want(t, r.Stdout+r.Stderr, fmt.Sprintf(`\b%d failed`, c.failed))
+				r := suite.Must(t, w.Dir, 1, "apply", "-auto-approve")
+				suite.Want(t, r.Stderr, append(c.said, "The change was rolled back")...)
+				suite.Want(t, r.Stdout+r.Stderr, fmt.Sprintf(`\b%d failed`, c.failed))
 				back()
-				must(t, w.Dir, 0, "apply", "-auto-approve")
+				suite.Must(t, w.Dir, 0, "apply", "-auto-approve")
 			})
-			must(t, w.Dir, 0, "plan", "-detailed-exitcode")
+			suite.Must(t, w.Dir, 0, "plan", "-detailed-exitcode")
 		})
 	}
 
@@ -97,20 +100,20 @@ func TestAcceptanceWebApps(t *testing.T) {
 		// A new leader may end the only task of an app before the next one is healthy.
 		w.during(t, []string{"python", "www"}, func() {
 			apply := w.deploying(t)
-			leads, err := leaderOf(address(t, w.lab, "m"))
+			leads, err := mesostest.MarathonLeader(suite.Address(t, w.lab, "m"))
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, h := range []string{"m", "n"} {
-				if strings.HasPrefix(leads, address(t, w.lab, h)+":") {
-					on(t, w.lab, h, "systemctl kill -s KILL marathon")
+				if strings.HasPrefix(leads, suite.Address(t, w.lab, h)+":") {
+					suite.On(t, w.lab, h, "systemctl kill -s KILL marathon")
 				}
 			}
 			if err := apply.Wait(); err != nil {
 				t.Errorf("apply: %v", err)
 			}
 		})
-		must(t, w.Dir, 0, "plan", "-detailed-exitcode")
+		suite.Must(t, w.Dir, 0, "plan", "-detailed-exitcode")
 	})
 
 	t.Run("clusterform is killed", func(t *testing.T) {
@@ -121,17 +124,17 @@ func TestAcceptanceWebApps(t *testing.T) {
 				t.Fatal(err)
 			}
 			_ = apply.Wait() // it was killed
-			must(t, w.Dir, 0, "apply", "-auto-approve", "-lock-timeout=60s")
+			suite.Must(t, w.Dir, 0, "apply", "-auto-approve", "-lock-timeout=60s")
 		})
-		must(t, w.Dir, 0, "plan", "-detailed-exitcode")
+		suite.Must(t, w.Dir, 0, "plan", "-detailed-exitcode")
 	})
 
 	t.Run("removed", func(t *testing.T) {
 		w.rewrite(t, `(?s)app "catalog".*`, "")
-		edit(t, w.Dir, "proxy.cf.hcl", ", app.catalog.routes, app.shop.routes", "")
-		w.during(t, apps[:3], func() { must(t, w.Dir, 0, "apply", "-auto-approve") })
+		suite.Edit(t, w.Dir, "proxy.cf.hcl", ", app.catalog.routes, app.shop.routes", "")
+		w.during(t, apps[:3], func() { suite.Must(t, w.Dir, 0, "apply", "-auto-approve") })
 		for _, h := range []string{"a1", "a2", "a3"} {
-			if left := on(t, w.lab, h, "ss -Hltn '( sport = :31083 or sport = :31084 )'"); left != "" {
+			if left := suite.On(t, w.lab, h, "ss -Hltn '( sport = :31083 or sport = :31084 )'"); left != "" {
 				t.Errorf("tasks are left on %s: %s", h, left)
 			}
 		}
@@ -148,7 +151,7 @@ func newWebApps(t *testing.T) webApps {
 	for _, name := range []string{"a1", "a2", "a3"} {
 		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: name, Containers: true})
 	}
-	s := newLabAs(t, spec)
+	s := suite.NewLabFrom(t, spec)
 	registry, err := rig.StartRegistryAt(s.Gateway.String(), filepath.Join(t.TempDir(), "registry"))
 	if err != nil {
 		t.Fatal(err)
@@ -171,8 +174,8 @@ func newWebApps(t *testing.T) webApps {
 		t.Fatal(err)
 	}
 	path := "PATH=/usr/sbin:/usr/bin:/sbin:/bin"
-	pushLayer(t, registry.Host+"/library/python:3.11-slim", layer, v1.Config{Env: []string{path}}, authn.Anonymous)
-	pushLayer(t, registry.Host+"/library/nginx:1.22", layer, v1.Config{Env: []string{path}, Cmd: []string{"nginx", "-g", "daemon off;"}, StopSignal: "SIGQUIT"}, authn.Anonymous)
+	fixture.PushLayer(t, registry.Host+"/library/python:3.11-slim", layer, v1.Config{Env: []string{path}}, authn.Anonymous)
+	fixture.PushLayer(t, registry.Host+"/library/nginx:1.22", layer, v1.Config{Env: []string{path}, Cmd: []string{"nginx", "-g", "daemon off;"}, StopSignal: "SIGQUIT"}, authn.Anonymous)
 
 	served := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(served, "site"), 0o755); err != nil {
@@ -194,19 +197,19 @@ func newWebApps(t *testing.T) webApps {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := webApps{at(t, map[string]string{
+	w := webApps{suite.NewDir(t, map[string]string{
 		"lab.cf.hcl": fmt.Sprintf("variable \"registry\" {}\nhost \"n\" { address = %q }\nssh \"default\" {\n  user = %q\n  identity = %q\n  known_hosts = %q\n  sudo = true\n}\n",
-			address(t, s, "n"), lab.UserOps, s.IdentityFile, s.KnownHosts) + fmt.Sprintf(packagesHCL, core, marathon),
-		"lab.auto.cfvars.hcl": fmt.Sprintf("registry = %q\nimages = \"%[1]s/library\"\nsite = \"%s/site.tar.gz\"\n", registry.Host, serve(t, s, served)),
+			suite.Address(t, s, "n"), lab.UserOps, s.IdentityFile, s.KnownHosts) + fmt.Sprintf(mesostest.PackagesHCL, core, marathon),
+		"lab.auto.cfvars.hcl": fmt.Sprintf("registry = %q\nimages = \"%[1]s/library\"\nsite = \"%s/site.tar.gz\"\n", registry.Host, fixture.ServeDir(t, s, served)),
 	}), s}
-	if err := os.CopyFS(w.Path, os.DirFS(filepath.Join("..", "examples", "web-apps"))); err != nil {
+	if err := os.CopyFS(w.Path, os.DirFS(suite.InProject("examples/web-apps"))); err != nil {
 		t.Fatal(err)
 	}
 	for _, e := range webAppsEdits {
-		edit(t, w.Dir, "main.cf.hcl", e[0], e[1])
+		suite.Edit(t, w.Dir, "main.cf.hcl", e[0], e[1])
 	}
 	for host, example := range map[string]string{"m": "10.0.0.11", "a1": "10.0.0.21", "a2": "10.0.0.22", "a3": "10.0.0.23"} {
-		edit(t, w.Dir, "main.cf.hcl", example, address(t, s, host))
+		suite.Edit(t, w.Dir, "main.cf.hcl", example, suite.Address(t, s, host))
 	}
 	return w
 }
@@ -223,14 +226,14 @@ func (w webApps) rewrite(t *testing.T, old, now string) func() {
 	if changed == "app "+apps {
 		t.Fatalf("%s isn't in apps.cf.hcl", old)
 	}
-	write(t, w.Dir, "apps.cf.hcl", variables+"\n"+changed)
-	return func() { write(t, w.Dir, "apps.cf.hcl", string(text)) }
+	suite.Write(t, w.Dir, "apps.cf.hcl", variables+"\n"+changed)
+	return func() { suite.Write(t, w.Dir, "apps.cf.hcl", string(text)) }
 }
 
 // client connects to the proxy, whatever the name in a URL.
 func (w webApps) client(t *testing.T, authority string) *http.Client {
 	t.Helper()
-	proxy, roots := address(t, w.lab, "m"), x509.NewCertPool()
+	proxy, roots := suite.Address(t, w.lab, "m"), x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(authority))
 	return &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true,
@@ -261,7 +264,7 @@ func visit(c *http.Client, url string) error {
 // trusted reads each app over HTTPS.
 func (w webApps) trusted(t *testing.T, apps []string) {
 	t.Helper()
-	c := w.client(t, on(t, w.lab, "m", "cat /etc/ssl/apps-ca.pem"))
+	c := w.client(t, suite.On(t, w.lab, "m", "cat /etc/ssl/apps-ca.pem"))
 	for _, name := range apps {
 		if err := visit(c, "https://"+name+".example.com/"); err != nil {
 			t.Error(err)
@@ -307,7 +310,7 @@ func (w webApps) deploying(t *testing.T) *exec.Cmd {
 		t.Fatal(err)
 	}
 	for limit := time.Now().Add(2 * time.Minute); time.Now().Before(limit); time.Sleep(100 * time.Millisecond) {
-		if _, running, err := get("http://" + address(t, w.lab, "m") + ":8080/v2/deployments"); err == nil && strings.Contains(string(running), `"RestartApplication"`) {
+		if _, running, err := mesostest.Get("http://" + suite.Address(t, w.lab, "m") + ":8080/v2/deployments"); err == nil && strings.Contains(string(running), `"RestartApplication"`) {
 			return cmd
 		}
 	}
@@ -317,24 +320,24 @@ func (w webApps) deploying(t *testing.T) *exec.Cmd {
 
 // many plans for 500 apps that haven't changed.
 func (w webApps) many(t *testing.T) {
-	write(t, w.Dir, "many.cf.hcl", `app "many" {
+	suite.Write(t, w.Dir, "many.cf.hcl", `app "many" {
   count     = 500
   platform  = marathon.main
   command   = "exec sleep ${1000 + count.index}"
   instances = 0
 }
 `)
-	must(t, w.Dir, 0, "apply", "-auto-approve")
+	suite.Must(t, w.Dir, 0, "apply", "-auto-approve")
 	requests := func() string {
 		const log = "journalctl --sync; journalctl -q -u marathon -o cat | grep ' GET ' || :"
-		return on(t, w.lab, "m", log) + on(t, w.lab, "n", log)
+		return suite.On(t, w.lab, "m", log) + suite.On(t, w.lab, "n", log)
 	}
 	before := requests()
 	cmd := w.Command(t.Context(), "plan", "-detailed-exitcode")
 	if err := cmd.Run(); err != nil {
 		t.Fatal(err)
 	}
-	asked := difference(before, requests())
+	asked := suite.Difference(before, requests())
 	t.Logf("%v of CPU, and these requests to Marathon:\n%s", cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), asked)
 	if n := len(aboutApps.FindAllString(asked, -1)); n < 1 || n > 2 {
 		t.Errorf("a plan sent %d requests about apps", n)

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package moving
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -72,64 +74,64 @@ run mesos-agent`,
 // Hosts that other tools set up are adopted with the values of their processes. Without the baseline,
 // clusterform's own layout takes over, and no agent loses a value, its id or a task.
 func TestAcceptanceAdoptLayouts(t *testing.T) {
-	inTurn(t)
-	pkg, err := corePackage()
+	suite.InTurn(t)
+	pkg, err := mesostest.CorePackage()
 	if err != nil {
 		t.Fatal(err)
 	}
 	agents := []string{"script", "child", "envfile", "variables", "clusterd"}
-	debs := map[string]string{"clusterd": clusterDPackage(t, "0.9.0")}
+	debs := map[string]string{"clusterd": mesostest.ClusterDPackage(t, "0.9.0")}
 	if real := os.Getenv("CLUSTERFORM_ACCEPTANCE_MESOS"); real != "" {
 		pkg, agents = real, []string{"envfile"}
 	}
-	s := newLab(t, "acclayouts", javaBase, append([]string{"m1"}, agents...)...)
+	s := suite.NewLab(t, "acclayouts", suite.JavaBase, append([]string{"m1"}, agents...)...)
 	for _, h := range s.Hosts {
 		deb := pkg
 		if debs[h.Name] != "" {
 			deb = debs[h.Name]
 		}
-		send(t, s, h.Name, deb, "/root/mesos.deb")
-		on(t, s, h.Name, fmt.Sprintf(handPrelude, address(t, s, h.Name), address(t, s, "m1"))+handLayouts[h.Name])
+		suite.Send(t, s, h.Name, deb, "/root/mesos.deb")
+		suite.On(t, s, h.Name, fmt.Sprintf(handPrelude, suite.Address(t, s, h.Name), suite.Address(t, s, "m1"))+handLayouts[h.Name])
 	}
 	all := func() bool {
-		m, err := metrics(address(t, s, "m1"))
+		m, err := mesostest.Metrics(suite.Address(t, s, "m1"))
 		return err == nil && int(m["master/slaves_active"]) == len(agents)
 	}
-	eventually(t, "all agents to register", all)
-	undisturbed := keepRunning(t, s, "m1", len(agents))
-	ids, values := registered(t, s, "m1"), flagsOf(t, s, agents)
+	suite.Eventually(t, "all agents to register", all)
+	undisturbed := mesostest.KeepRunning(t, s, "m1", len(agents))
+	ids, values := mesostest.ActiveAgents(t, s, "m1"), flagsOf(t, s, agents)
 
-	d := adopted(t, s, "old")
-	text := declared(t, d)
+	d := suite.Adopt(t, s, "old")
+	text := suite.AdoptedHCL(t, d)
 	for _, h := range agents {
-		want(t, text, `agents "(`+h+`|default)" \{[^}]*launcher += "posix"\s+attributes += \{ rack = "`+h+`" \}\s+`+
+		suite.Want(t, text, `agents "(`+h+`|default)" \{[^}]*launcher += "posix"\s+attributes += \{ rack = "`+h+`" \}\s+`+
 			`resources += \{ cpus = 1, mem = "256MB" \}\s+work_dir += "/srv/mesos"\s+credential += "worker"`)
 	}
-	want(t, oneLine(strings.ReplaceAll(text, "\n#", "")),
+	suite.Want(t, suite.OneLine(strings.ReplaceAll(text, "\n#", "")),
 		"ignores the variable MESOS_NATIVE_JAVA_LIBRARY", "/etc/mesos/agent.env")
 	baseline, _ := os.ReadFile(filepath.Join(d.Path, "baseline.json"))
 	if strings.Contains(text+string(baseline), "sesame") {
 		t.Error("a secret is outside the file of secrets")
 	}
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 
 	// The baseline covers secrets only as they were found.
-	restore := edit(t, d, "secrets.auto.cfvars.hcl", "sesame-worker", "sesame-new")
-	want(t, must(t, d, 2, "plan", "-detailed-exitcode", "-allow=drops").Stdout, "credentials")
+	restore := suite.Edit(t, d, "secrets.auto.cfvars.hcl", "sesame-worker", "sesame-new")
+	suite.Want(t, suite.Must(t, d, 2, "plan", "-detailed-exitcode", "-allow=drops").Stdout, "credentials")
 	restore()
 
-	write(t, d, "baseline.json", "{}")
-	edit(t, d, "main.cf.hcl", "  masters {", "  rollout { drain = \"needed\" }\n  masters {")
+	suite.Write(t, d, "baseline.json", "{}")
+	suite.Edit(t, d, "main.cf.hcl", "  masters {", "  rollout { drain = \"needed\" }\n  masters {")
 	for _, drop := range drops(t, d) {
 		if drop != "MESOS_NATIVE_JAVA_LIBRARY" {
 			t.Errorf("the change of layout drops %s", drop)
 		}
 	}
-	must(t, d, 0, "apply", "-auto-approve", "-allow=drops")
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	eventually(t, "all agents to be back", all)
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-allow=drops")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Eventually(t, "all agents to be back", all)
 	undisturbed("the change of layout")
-	for name, a := range registered(t, s, "m1") {
+	for name, a := range mesostest.ActiveAgents(t, s, "m1") {
 		if a.ID != ids[name].ID {
 			t.Errorf("the agent at %s is a new one", name)
 		}
@@ -152,7 +154,7 @@ func flagsOf(t *testing.T, s *lab.State, agents []string) map[string]map[string]
 	out := map[string]map[string]string{}
 	for _, h := range agents {
 		var answer struct{ Flags map[string]string }
-		if err := fetch("http://"+address(t, s, h)+":5051/flags", &answer); err != nil {
+		if err := mesostest.GetJSON("http://"+suite.Address(t, s, h)+":5051/flags", &answer); err != nil {
 			t.Fatal(err)
 		}
 		out[h] = answer.Flags

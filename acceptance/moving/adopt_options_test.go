@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package moving
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -38,7 +39,7 @@ systemctl start zookeeper`
 // drops returns the settings for which the plan is refused, sorted.
 func drops(t *testing.T, d harness.Dir) (names []string) {
 	t.Helper()
-	r := must(t, d, 7, "plan", "-json")
+	r := suite.Must(t, d, 7, "plan", "-json")
 	for _, m := range regexp.MustCompile(`"kind":"drops","object":"([^"]*)"`).FindAllStringSubmatch(r.Stdout, -1) {
 		names = append(names, m[1])
 	}
@@ -51,14 +52,14 @@ func drops(t *testing.T, d harness.Dir) (names []string) {
 // A ZooKeeper that somebody tuned keeps its settings with the package's service and with clusterform's
 // unit. A configuration that lacks some of them is refused.
 func TestAcceptanceAdoptOptions(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accoptions", javaBase, "z1")
-	on(t, s, "z1", fmt.Sprintf(tunedZooKeeper, address(t, s, "z1")))
-	eventually(t, "the server to serve", func() bool {
-		return strings.Contains(on(t, s, "z1", "bash -c 'exec 3<>/dev/tcp/127.0.0.1/2181; echo srvr >&3; cat <&3' || :"),
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accoptions", suite.JavaBase, "z1")
+	suite.On(t, s, "z1", fmt.Sprintf(tunedZooKeeper, suite.Address(t, s, "z1")))
+	suite.Eventually(t, "the server to serve", func() bool {
+		return strings.Contains(suite.On(t, s, "z1", "bash -c 'exec 3<>/dev/tcp/127.0.0.1/2181; echo srvr >&3; cat <&3' || :"),
 			"Mode:")
 	})
-	bare := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": `
+	bare := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": `
 zookeeper "main" {
   hosts   = host.z1
   ids     = { z1 = 1 }
@@ -71,24 +72,24 @@ zookeeper "main" {
 		t.Errorf("a bare block drops %q", got)
 	}
 
-	d := adopted(t, s, "tuned")
-	want(t, declared(t, d), `heap += "2GB"`, `# On z1, /etc/default/zookeeper has undeclared settings: line 4`)
-	must(t, d, 0, "apply", "-auto-approve")
-	edit(t, d, "main.cf.hcl", `zookeeper "main" {`, "zookeeper \"main\" {\n  init_limit = 20")
+	d := suite.Adopt(t, s, "tuned")
+	suite.Want(t, suite.AdoptedHCL(t, d), `heap += "2GB"`, `# On z1, /etc/default/zookeeper has undeclared settings: line 4`)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Edit(t, d, "main.cf.hcl", `zookeeper "main" {`, "zookeeper \"main\" {\n  init_limit = 20")
 	if got := drops(t, d); !slices.Equal(got, []string{odd}) {
 		t.Errorf("the adopted block drops %q", got)
 	}
 	keeps := func(args ...string) {
 		t.Helper()
-		r := must(t, d, 0, append([]string{"apply", "-auto-approve"}, args...)...)
-		if strings.Contains(r.Stdout+declared(t, d)+on(t, s, "z1", "cat /var/lib/clusterform/*/ledger.json"), "sesame") {
+		r := suite.Must(t, d, 0, append([]string{"apply", "-auto-approve"}, args...)...)
+		if strings.Contains(r.Stdout+suite.AdoptedHCL(t, d)+suite.On(t, s, "z1", "cat /var/lib/clusterform/*/ledger.json"), "sesame") {
 			t.Error("a secret is outside the file of secrets")
 		}
-		must(t, d, 0, "plan", "-detailed-exitcode")
-		want(t, on(t, s, "z1", "cd /proc/$(pidof java) && cat cmdline environ status /etc/zookeeper/conf/zoo.cfg"),
+		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+		suite.Want(t, suite.On(t, s, "z1", "cd /proc/$(pidof java) && cat cmdline environ status /etc/zookeeper/conf/zoo.cfg"),
 			"-Xmx2048m", "maxbuffer=8388608", "password=sesame", "-Xss2m", "TZ=Asia/Tokyo", "site.rack=r1")
 	}
 	keeps("-allow=drops")
-	edit(t, d, "main.cf.hcl", "init_limit = 20", `service = "unit"`)
+	suite.Edit(t, d, "main.cf.hcl", "init_limit = 20", `service = "unit"`)
 	keeps()
 }

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package moving
 
 import (
 	"fmt"
@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -30,47 +32,45 @@ systemctl enable --now mesos-%[3]s`
 // TestAcceptanceAdoptStandalone adopts a cluster with a ZooKeeper that has no list of servers, and
 // then drops the baseline.
 func TestAcceptanceAdoptStandalone(t *testing.T) {
-	inTurn(t)
-	pkg, err := corePackage()
+	suite.InTurn(t)
+	pkg, err := mesostest.CorePackage()
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newLab(t, "accalone", javaBase, "m1", "a1")
+	s := suite.NewLab(t, "accalone", suite.JavaBase, "m1", "a1")
 	for _, h := range [][2]string{{"m1", "master"}, {"a1", "slave"}} {
-		send(t, s, h[0], pkg, "/root/mesos.deb")
-		on(t, s, h[0], fmt.Sprintf(firstCluster, address(t, s, "m1"), address(t, s, h[0]), h[1]))
+		suite.Send(t, s, h[0], pkg, "/root/mesos.deb")
+		suite.On(t, s, h[0], fmt.Sprintf(firstCluster, suite.Address(t, s, "m1"), suite.Address(t, s, h[0]), h[1]))
 	}
 	serves := func() bool {
-		m, err := metrics(address(t, s, "m1"))
+		m, err := mesostest.Metrics(suite.Address(t, s, "m1"))
 		return err == nil && m["master/slaves_active"] == 1
 	}
-	eventually(t, "the agent to register", serves)
+	suite.Eventually(t, "the agent to register", serves)
 
 	// Another configuration must not stop it by mistake.
-	other := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": `
+	other := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": `
 service "zookeeper" {
   on      = host.m1
   running = false
 }`})
-	want(t, oneLine(must(t, other, 7, "apply", "-auto-approve").Stdout),
+	suite.Want(t, suite.OneLine(suite.Must(t, other, 7, "apply", "-auto-approve").Stdout),
 		"in use by the service mesos-master on m1, the service mesos-slave on a1")
 
-	d := adopted(t, s, "old")
-	want(t, declared(t, d), `zookeeper "main" \{\s+hosts += \S*m1\S*\n`, `zookeeper += zookeeper\.main`)
-	must(t, d, 0, "apply", "-auto-approve")
+	d := suite.Adopt(t, s, "old")
+	suite.Want(t, suite.AdoptedHCL(t, d), `zookeeper "main" \{\s+hosts += \S*m1\S*\n`, `zookeeper += zookeeper\.main`)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 	if err := os.WriteFile(filepath.Join(d.Path, "baseline.json"), []byte("{}"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	must(t, d, 0, "apply", "-auto-approve")
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	eventually(t, "the agent to be registered still", serves)
-	if used, idle := on(t, s, "m1", "systemctl is-active zookeeper || :"), on(t, s, "a1",
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Eventually(t, "the agent to be registered still", serves)
+	if used, idle := suite.On(t, s, "m1", "systemctl is-active zookeeper || :"), suite.On(t, s, "a1",
 		"systemctl is-active zookeeper || :"); used != "active\n" || idle == "active\n" {
 		t.Errorf("the ZooKeeper in use is %q, the idle one %q", used, idle)
 	}
 }
-
-func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 // storeHCL has a server on h1 that works in its data directory, and a client of it on h2.
 const storeHCL = `
@@ -109,47 +109,47 @@ service "shop" {
 
 // TestAcceptanceInUse removes a service and its data while others use them.
 func TestAcceptanceInUse(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accinuse", smallBase, "h1", "h2")
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": storeHCL})
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accinuse", suite.SmallBase, "h1", "h2")
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": storeHCL})
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 	const gone = "-var=store=false"
 
 	// The server works in the directory too, but the plan stops it.
-	r := must(t, d, 7, "apply", "-auto-approve", gone)
-	want(t, oneLine(r.Stdout+r.Stderr), "in use by the service shop on h2", "-allow=in-use")
+	r := suite.Must(t, d, 7, "apply", "-auto-approve", gone)
+	suite.Want(t, suite.OneLine(r.Stdout+r.Stderr), "in use by the service shop on h2", "-allow=in-use")
 	if n := strings.Count(r.Stdout, "in use by"); n != 1 {
 		t.Errorf("%d things are in use, not only the service", n)
 	}
-	must(t, d, 0, "plan", "-destroy")
+	suite.Must(t, d, 0, "plan", "-destroy")
 
-	outside, err := net.Dial("tcp", address(t, s, "h1")+":7000")
+	outside, err := net.Dial("tcp", suite.Address(t, s, "h1")+":7000")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer outside.Close()
-	on(t, s, "h1", `mkdir /srv/data/disk /mnt/data && mount -t tmpfs none /srv/data/disk
+	suite.On(t, s, "h1", `mkdir /srv/data/disk /mnt/data && mount -t tmpfs none /srv/data/disk
 systemd-run -q --unit=backup sh -c 'exec sleep infinity >/srv/data/lock'
 systemd-run -q --unit=box -p BindPaths=/srv/data:/mnt/data -p Type=exec sleep infinity`)
-	r = must(t, d, 7, "destroy", "-auto-approve")
-	want(t, oneLine(r.Stdout), `in use by a client at [\d.]+ [^,]`,
+	r = suite.Must(t, d, 7, "destroy", "-auto-approve")
+	suite.Want(t, suite.OneLine(r.Stdout), `in use by a client at [\d.]+ [^,]`,
 		"in use by the mount /srv/data/disk on h1, the service backup on h1, the service box on h1 ")
-	want(t, must(t, d, 7, "plan", "-json", gone).Stdout, `"used_by":\["a client at [\d.]+","the service shop on h2"\]`)
-	on(t, s, "h1", "systemctl is-active store && test -e /srv/data/lock")
+	suite.Want(t, suite.Must(t, d, 7, "plan", "-json", gone).Stdout, `"used_by":\["a client at [\d.]+","the service shop on h2"\]`)
+	suite.On(t, s, "h1", "systemctl is-active store && test -e /srv/data/lock")
 
 	// A saved plan keeps the consent, and stays valid when users change.
-	must(t, d, 0, "plan", "-out=gone.plan", "-allow=in-use", gone)
-	must(t, d, 0, "show", "-html=gone.html", "gone.plan")
+	suite.Must(t, d, 0, "plan", "-out=gone.plan", "-allow=in-use", gone)
+	suite.Must(t, d, 0, "show", "-html=gone.html", "gone.plan")
 	page, _ := os.ReadFile(filepath.Join(d.Path, "gone.html"))
-	want(t, string(page), "Stops or removes 2 resources in use", "the service backup")
+	suite.Want(t, string(page), "Stops or removes 2 resources in use", "the service backup")
 	outside.Close()
-	on(t, s, "h1", "umount /srv/data/disk; systemctl stop box")
-	must(t, d, 0, "apply", gone, "gone.plan")
-	on(t, s, "h1", "! systemctl is-active store && ! test -e /srv/data")
+	suite.On(t, s, "h1", "umount /srv/data/disk; systemctl stop box")
+	suite.Must(t, d, 0, "apply", gone, "gone.plan")
+	suite.On(t, s, "h1", "! systemctl is-active store && ! test -e /srv/data")
 
-	on(t, s, "h2", "systemctl stop shop")
-	must(t, d, 0, "apply", "-auto-approve")
-	must(t, d, 0, "destroy", "-auto-approve")
+	suite.On(t, s, "h2", "systemctl stop shop")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
 }
 
 const databaseHCL = `
@@ -180,31 +180,31 @@ external_proxy "edge" {
 // TestAcceptanceAppsInUse removes an app that others depend on, and a Marathon that has apps of
 // another configuration.
 func TestAcceptanceAppsInUse(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accappsinuse", javaBase, "m1")
-	core, pkg := standIns(t)
-	d := at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(appsHCL, core, pkg), "db.cf.hcl": databaseHCL,
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accappsinuse", suite.JavaBase, "m1")
+	core, pkg := mesostest.StandIns(t)
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(mesostest.AppsClusterHCL, core, pkg), "db.cf.hcl": databaseHCL,
 		"users.cf.hcl": databaseUsersHCL, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
-	must(t, d, 0, "apply", "-auto-approve")
-	must(t, d, 0, "plan", "-destroy")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "plan", "-destroy")
 
 	marathon := "curl -fsS -u ops:open-sesame-http -H Content-Type:application/json http://" +
-		address(t, s, "m1") + ":8080"
-	on(t, s, "m1", marathon+`/v2/apps -d '{"id": "/bi/report", "cmd": "sleep 1002", "cpus": 0.1, "mem": 32,
+		suite.Address(t, s, "m1") + ":8080"
+	suite.On(t, s, "m1", marathon+`/v2/apps -d '{"id": "/bi/report", "cmd": "sleep 1002", "cpus": 0.1, "mem": 32,
 		"dependencies": ["/db"], "labels": {"clusterform": "bi"}}'`)
 	const report = `the app /bi/report of the configuration "bi"`
-	want(t, oneLine(must(t, d, 7, "destroy", "-auto-approve").Stderr),
+	suite.Want(t, suite.OneLine(suite.Must(t, d, 7, "destroy", "-auto-approve").Stderr),
 		"remove Marathon, which is used by "+report+`\.`, "remove /db, which is used by "+report+`\.`)
 
-	write(t, d, "db.cf.hcl", "")
-	want(t, oneLine(must(t, d, 7, "apply", "-auto-approve").Stdout),
+	suite.Write(t, d, "db.cf.hcl", "")
+	suite.Want(t, suite.OneLine(suite.Must(t, d, 7, "apply", "-auto-approve").Stdout),
 		"in use by "+report+", the app /shop, the route db.example.com/ of external_proxy.edge ")
-	on(t, s, "m1", marathon+"/v2/apps/db")
+	suite.On(t, s, "m1", marathon+"/v2/apps/db")
 
 	// Users that the same plan changes don't count.
-	edit(t, d, "users.cf.hcl", `["/db"]`, "[]")
-	edit(t, d, "users.cf.hcl", "31005", "31006")
-	want(t, oneLine(must(t, d, 0, "apply", "-auto-approve", "-allow=in-use").Stdout), "in use by "+report+" ")
-	on(t, s, "m1", "! "+marathon+"/v2/apps/db")
-	must(t, d, 0, "destroy", "-auto-approve", "-allow=in-use")
+	suite.Edit(t, d, "users.cf.hcl", `["/db"]`, "[]")
+	suite.Edit(t, d, "users.cf.hcl", "31005", "31006")
+	suite.Want(t, suite.OneLine(suite.Must(t, d, 0, "apply", "-auto-approve", "-allow=in-use").Stdout), "in use by "+report+" ")
+	suite.On(t, s, "m1", "! "+marathon+"/v2/apps/db")
+	suite.Must(t, d, 0, "destroy", "-auto-approve", "-allow=in-use")
 }

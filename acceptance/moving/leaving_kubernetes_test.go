@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package moving
 
 import (
 	"fmt"
@@ -12,6 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/kubetest"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -80,92 +84,92 @@ func (r *runs) awaitStart(t *testing.T) {
 // TestAcceptanceLeavingForKubernetes takes the example leaving-mesos to Kubernetes on the same hosts, while a client
 // asks every route 50 times a second.
 func TestAcceptanceLeavingForKubernetes(t *testing.T) {
-	inTurn(t)
-	spec := specOf(t, "accleaving", javaBase)
+	suite.InTurn(t)
+	spec := suite.LabSpec(t, "accleaving", suite.JavaBase)
 	spec.Network = netip.MustParsePrefix("10.74.0.0/24")
 	for name, last := range map[string]int{"m1": 11, "edge": 12, "a1": 21, "a2": 22, "a3": 23, "a4": 24} {
 		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: name, Kubelet: name != "edge",
 			Address: netip.MustParseAddr(fmt.Sprint("10.74.0.", last))})
 	}
-	l := &nodeLab{t: t, s: newLabAs(t, spec), dir: at(t, nil)}
-	l.registry = perlRegistry(t, l.s.Gateway.String())
-	pushKubernetes(t, l.registry, newerKubernetes)
-	edit := func(file string, pairs ...string) { t.Helper(); rewrite(t, l.dir, file+".cf.hcl", pairs...) }
-	l.run(0, "init", "-from=leaving-mesos", ".")
+	l := &kubetest.Cluster{T: t, S: suite.NewLabFrom(t, spec), Dir: suite.NewDir(t, nil)}
+	l.Registry = fixture.PerlRegistry(t, l.S.Gateway.String())
+	kubetest.PushImages(t, l.Registry, kubetest.Newer)
+	edit := func(file string, pairs ...string) { t.Helper(); suite.Rewrite(t, l.Dir, file+".cf.hcl", pairs...) }
+	l.Run(0, "init", "-from=leaving-mesos", ".")
 	edit("main", "10.75.", "10.74.")
 	edit("mesos", "package_source \"marathon\" {\n  deb { file = var.marathon_deb }\n}",
-		archiveHCL(t, "marathon", "1.10.26")+archiveHCL(t, "metronome", "0.6.48")+oneMetronomeHCL)
+		mesostest.ArchiveHCL(t, "marathon", "1.10.26")+mesostest.ArchiveHCL(t, "metronome", "0.6.48")+mesostest.OneMetronomeHCL)
 	edit("apps", "shop.marathon.mesos", "shop.example.com")
-	write(t, l.dir, "lab.auto.cfvars.hcl", fmt.Sprintf("ssh_config = %q\nregistry = %q\n", l.s.SSHConfig, l.registry))
-	write(t, l.dir, "packages.auto.cfvars.hcl",
-		fmt.Sprintf("mesos_deb = %q\nmarathon_deb = \"\"\n", packageOf(t, "1.12.0")))
-	l.apply()
-	l.ask("blog", "search", "shop")
-	want(t, l.run(0, "app", "check-move", "-to=kubernetes"), `moves as it is: 1`, `moves with differences: 5`)
+	suite.Write(t, l.Dir, "lab.auto.cfvars.hcl", fmt.Sprintf("ssh_config = %q\nregistry = %q\n", l.S.SSHConfig, l.Registry))
+	suite.Write(t, l.Dir, "packages.auto.cfvars.hcl",
+		fmt.Sprintf("mesos_deb = %q\nmarathon_deb = \"\"\n", mesostest.PackageOf(t, "1.12.0")))
+	l.Apply()
+	l.Ask("blog", "search", "shop")
+	suite.Want(t, l.Run(0, "app", "check-move", "-to=kubernetes"), `moves as it is: 1`, `moves with differences: 5`)
 
 	t.Log("two agents become workers")
-	write(t, l.dir, "kubernetes.cf.hcl", nodeLocals(l.registry)+
-		fmt.Sprintf(leavingClusterHCL, newerKubernetes, nodePrograms(t, newerKubernetes), nodeSettings))
+	suite.Write(t, l.Dir, "kubernetes.cf.hcl", kubetest.NodeLocals(l.Registry)+
+		fmt.Sprintf(leavingClusterHCL, kubetest.Newer, kubetest.NodePrograms(t, kubetest.Newer), kubetest.NodeSettings))
 	edit("main", "moved = []", `moved = ["a3", "a4"]`, "marathon.main", "marathon.main, kubernetes.main")
-	l.apply()
+	l.Apply()
 
 	t.Log("the shop moves by shares")
 	wantShare := func(least, most int) {
 		t.Helper()
 		const ask = `for i in $(seq 200); do curl -s -H 'Host: shop.example.com' 10.74.0.12; done`
-		if n := strings.Count(on(t, l.s, "edge", ask), "port 10000"); n < least || n > most {
+		if n := strings.Count(suite.On(t, l.S, "edge", ask), "port 10000"); n < least || n > most {
 			t.Errorf("Kubernetes has answered %d of 200 requests", n)
 		}
 	}
 	const move = "move {\n to = kubernetes.main\n traffic = \"50%\"\n }\n"
 	edit("shop", "  marathon {", move+"kubernetes { stop_grace = \"5s\" }\n  marathon {")
-	l.apply()
+	l.Apply()
 	wantShare(50, 150)
-	pods := l.kubectl("m1", "get pods -o name")
+	pods := l.Kubectl("m1", "get pods -o name")
 	edit("shop", `"50%"`, `"0%"`)
-	l.apply()
+	l.Apply()
 	wantShare(0, 0)
 	edit("shop", strings.Replace(move, "50%", "0%", 1), "", "marathon { taskKillGracePeriodSeconds = 5 }", "",
 		"marathon.main", "kubernetes.main")
-	l.apply()
-	if wantShare(200, 200); l.kubectl("m1", "get pods -o name") != pods {
+	l.Apply()
+	if wantShare(200, 200); l.Kubectl("m1", "get pods -o name") != pods {
 		t.Error("the end of the move has replaced pods")
 	}
 
 	t.Log("a job moves during a run")
-	reports, err := net.Listen("tcp", l.s.Gateway.String()+":0")
+	reports, err := net.Listen("tcp", l.S.Gateway.String()+":0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer reports.Close()
 	job := new(runs)
 	go http.Serve(reports, job)
-	write(t, l.dir, "job.cf.hcl", fmt.Sprintf(minutelyHCL, reports.Addr()))
-	l.apply()
+	suite.Write(t, l.Dir, "job.cf.hcl", fmt.Sprintf(minutelyHCL, reports.Addr()))
+	l.Apply()
 	job.awaitStart(t)
 	edit("job", "metronome.main", "kubernetes.main")
-	want(t, l.apply(), `between\s+two\s+runs`)
+	suite.Want(t, l.Apply(), `between\s+two\s+runs`)
 	job.awaitStart(t)
 
 	t.Log("the other apps move, and the run is killed")
 	edit("apps", "marathon.main", "kubernetes.main")
-	l.killApply("m1", "kubectl --kubeconfig=/etc/kubernetes/admin.conf get deployment www")
-	l.apply()
+	l.KillApply("m1", "kubectl --kubeconfig=/etc/kubernetes/admin.conf get deployment www")
+	l.Apply()
 	if job.awaitStart(t); job.ends != len(job.starts)-1 {
 		t.Errorf("%d runs have started, and %d have ended", len(job.starts), job.ends)
 	}
 
 	t.Log("Mesos goes")
 	edit("main", "marathon.main, ", "")
-	write(t, l.dir, "job.cf.hcl", "")
-	l.apply()
-	write(t, l.dir, "mesos.cf.hcl", "")
-	write(t, l.dir, "packages.auto.cfvars.hcl", "")
+	suite.Write(t, l.Dir, "job.cf.hcl", "")
+	l.Apply()
+	suite.Write(t, l.Dir, "mesos.cf.hcl", "")
+	suite.Write(t, l.Dir, "packages.auto.cfvars.hcl", "")
 	edit("main", `moved = [`, `moved = ["a1", "a2", `)
-	l.apply()
-	l.wantNodes(newerKubernetes, "m1", "a1", "a2", "a3", "a4")
+	l.Apply()
+	l.WantNodes(kubetest.Newer, "m1", "a1", "a2", "a3", "a4")
 	edit("shop", `VERSION = "1"`, `VERSION = "2"`)
-	l.apply()
-	l.run(0, "drain", "a3", "-auto-approve", "-reason=test")
-	l.client.stop()
+	l.Apply()
+	l.Run(0, "drain", "a3", "-auto-approve", "-reason=test")
+	l.Client.Stop()
 }

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package operations
 
 import (
 	"fmt"
@@ -18,6 +18,8 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -26,7 +28,7 @@ const backupHCL = `
 clusterform {
   name = "backup"
 }
-` + packagesHCL + `
+` + mesostest.PackagesHCL + `
 zookeeper "main" {
   hosts        = local.masters
   heap         = "128MB"
@@ -71,15 +73,6 @@ app "web" {
 }
 `
 
-const laterAppHCL = `
-app "later" {
-  platform = marathon.main
-  command  = "sleep 2000"
-  cpus     = 0.1
-  memory   = "32MiB"
-}
-`
-
 // backupLab is a cluster whose masters can be replaced.
 type backupLab struct {
 	t       *testing.T
@@ -95,16 +88,16 @@ func (l *backupLab) declare(masters ...string) {
 	some.Hosts = slices.DeleteFunc(slices.Clone(some.Hosts), func(h lab.Host) bool {
 		return !slices.Contains(masters, h.Name) && h.Name[0] != 'a'
 	})
-	write(l.t, l.d, "hosts.cf.hcl", harness.HostsHCL(&some, lab.UserOps, true)+
+	suite.Write(l.t, l.d, "hosts.cf.hcl", harness.HostsHCL(&some, lab.UserOps, true)+
 		"locals {\n  masters = [host."+strings.Join(masters, ", host.")+"]\n}\n")
 }
 
 func (l *backupLab) connect() *zk.Conn {
 	var servers []string
 	for _, h := range l.masters {
-		servers = append(servers, address(l.t, l.s, h))
+		servers = append(servers, suite.Address(l.t, l.s, h))
 	}
-	conn, _, err := zk.Connect(servers, 10*time.Second, zk.WithLogger(quiet{}))
+	conn, _, err := zk.Connect(servers, 10*time.Second, zk.WithLogger(mesostest.QuietLogger{}))
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -125,13 +118,13 @@ func (l *backupLab) await(what string, ok func() bool) {
 // processes lists the processes of all tasks.
 func (l *backupLab) processes() string {
 	const list = "pgrep -af '^sleep [12]000' || :"
-	return on(l.t, l.s, "a1", list) + on(l.t, l.s, "a2", list)
+	return suite.On(l.t, l.s, "a1", list) + suite.On(l.t, l.s, "a2", list)
 }
 
 // tasks returns the running tasks of the app web, as Marathon knows them.
 func (l *backupLab) tasks() (ids []string) {
 	var answer struct{ Tasks []struct{ ID, State string } }
-	_ = fetch("http://"+address(l.t, l.s, l.masters[0])+":8080/v2/apps/web/tasks", &answer) // none without a leader
+	_ = mesostest.GetJSON("http://"+suite.Address(l.t, l.s, l.masters[0])+":8080/v2/apps/web/tasks", &answer) // none without a leader
 	for _, task := range answer.Tasks {
 		if task.State == "TASK_RUNNING" {
 			ids = append(ids, task.ID)
@@ -162,7 +155,7 @@ func (l *backupLab) backUp(args ...string) int {
 	defer stop.Store(true)
 	l.await("700 writes", func() bool { return confirmed.Load() >= 700 })
 	before := int(confirmed.Load())
-	want(l.t, must(l.t, l.d, 0, args...).Stdout, `zookeeper\.main +from m\d`,
+	suite.Want(l.t, suite.Must(l.t, l.d, 0, args...).Stdout, `zookeeper\.main +from m\d`,
 		`mesos\.prod\.masters +from m\d`, "ledgers: 5")
 	return before
 }
@@ -170,21 +163,21 @@ func (l *backupLab) backUp(args ...string) int {
 // TestAcceptanceBackup loses all three masters with their disks and restores onto new hosts. Then it
 // restores over the running cluster.
 func TestAcceptanceBackup(t *testing.T) {
-	inTurn(t)
-	mesos, marathon := packages(t)
-	s := newLab(t, "accbackup", javaBase, "m1", "m2", "m3", "n1", "n2", "n3", "a1", "a2")
+	suite.InTurn(t)
+	mesos, marathon := mesostest.Packages(t)
+	s := suite.NewLab(t, "accbackup", suite.JavaBase, "m1", "m2", "m3", "n1", "n2", "n3", "a1", "a2")
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := at(t, map[string]string{"key": key.String(),
+	d := suite.NewDir(t, map[string]string{"key": key.String(),
 		"main.cf.hcl": fmt.Sprintf(backupHCL, mesos.File, marathon, mesos.Version)})
 	l := &backupLab{t: t, s: s, d: d}
 	l.declare("m1", "m2", "m3")
-	must(t, d, 0, "apply", "-auto-approve")
-	operate(t, s, "PUT", "/weights", `[{"role":"db","weight":2.5}]`)
-	agents := wantAgents(t, s, leader(t, s, l.masters...), "a1", "a2")
-	processes, daemons := l.processes(), pids(t, s, l.masters...)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	mesostest.CallOperatorAPI(t, s, "PUT", "/weights", `[{"role":"db","weight":2.5}]`)
+	agents := mesostest.WantAgents(t, s, mesostest.Leader(t, s, l.masters...), "a1", "a2")
+	processes, daemons := l.processes(), mesostest.PIDs(t, s, l.masters...)
 	tasks := l.tasks()
 	if len(tasks) != 3 || strings.Count(processes, "\n") != 3 {
 		t.Fatalf("three tasks must run: %v\n%s", tasks, processes)
@@ -192,34 +185,34 @@ func TestAcceptanceBackup(t *testing.T) {
 
 	// A backup stops nothing, and leaves nothing on the hosts. Login shells may print something.
 	for _, h := range l.masters {
-		on(t, s, h, "sed -i '1i printf welcome' ~"+lab.UserOps+"/.bashrc && "+
+		suite.On(t, s, h, "sed -i '1i printf welcome' ~"+lab.UserOps+"/.bashrc && "+
 			"touch /var/lib/clusterform/backup/copy-zookeeper.tar.gz") // of a killed run
 	}
 	written := l.backUp("backup", "-recipient="+key.Recipient().String(), "-out=first.backup")
-	if now := pids(t, s, l.masters...); now != daemons {
+	if now := mesostest.PIDs(t, s, l.masters...); now != daemons {
 		t.Errorf("daemons restarted during the backup:\n%s\n%s", daemons, now)
 	}
 	for _, h := range l.masters {
-		if left := on(t, s, h, "ls /var/lib/clusterform/backup"); strings.Contains(left, "copy-") {
+		if left := suite.On(t, s, h, "ls /var/lib/clusterform/backup"); strings.Contains(left, "copy-") {
 			t.Errorf("the backup left files on %s:\n%s", h, left)
 		}
 	}
-	want(t, must(t, d, 0, "backup", "verify", "-identity=key", "-json", "first.backup").Stdout, `"ledgers":5`)
+	suite.Want(t, suite.Must(t, d, 0, "backup", "verify", "-identity=key", "-json", "first.backup").Stdout, `"ledgers":5`)
 	restore := []string{"restore", "-identity=key", "-auto-approve", "first.backup"}
 	restored := func() {
 		t.Helper()
-		leads := leader(t, s, l.masters...)
+		leads := mesostest.Leader(t, s, l.masters...)
 		l.await("the tasks of the backup in Marathon and Mesos", func() bool {
-			m, _ := metrics(address(t, s, leads))
+			m, _ := mesostest.Metrics(suite.Address(t, s, leads))
 			return slices.Equal(l.tasks(), tasks) && m["master/tasks_running"] == 3
 		})
-		for h, a := range wantAgents(t, s, leads, "a1", "a2") {
+		for h, a := range mesostest.WantAgents(t, s, leads, "a1", "a2") {
 			if a.ID != agents[h].ID {
 				t.Errorf("the agent %s was %s and is %s", h, agents[h].ID, a.ID)
 			}
 		}
-		_, weights, _ := get("http://" + address(t, s, leads) + ":5050/weights")
-		want(t, string(weights), `"weight":2.5`)
+		_, weights, _ := mesostest.Get("http://" + suite.Address(t, s, leads) + ":5050/weights")
+		suite.Want(t, string(weights), `"weight":2.5`)
 		nodes, _, err := l.connect().Children("/counted")
 		if err != nil || len(nodes) < written || slices.Max(nodes) != fmt.Sprintf("%010d", len(nodes)-1) {
 			t.Errorf("want at least %d nodes without gaps, got %d: %v", written, len(nodes), err)
@@ -231,7 +224,7 @@ func TestAcceptanceBackup(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	want(t, must(t, d, 1, "backup", "-recipient="+key.Recipient().String(), "-out=second.backup").Stderr,
+	suite.Want(t, suite.Must(t, d, 1, "backup", "-recipient="+key.Recipient().String(), "-out=second.backup").Stderr,
 		"No member of zookeeper.main")
 	if left, _ := filepath.Glob(filepath.Join(d.Path, "second.*")); left != nil {
 		t.Errorf("a failed backup left %v", left)
@@ -239,7 +232,7 @@ func TestAcceptanceBackup(t *testing.T) {
 	l.declare("n1", "n2", "n3")
 
 	// A run is killed when some members have the data. Only another restore may start them.
-	text, code := followed(t, d, func(e line, p *os.Process) {
+	text, code := suite.Follow(t, d, func(e suite.Event, p *os.Process) {
 		if e.Type == "apply_complete" && strings.HasSuffix(e.Hook.Resource.Addr, ".restore.data") {
 			p.Kill()
 		}
@@ -247,34 +240,34 @@ func TestAcceptanceBackup(t *testing.T) {
 	if code >= 0 {
 		t.Fatalf("the restore ended with %d before it was killed:\n%s", code, text)
 	}
-	want(t, must(t, d, 7, "plan", "-forget=m1,m2,m3").Stderr, `A restore of mesos\.prod\.masters didn't\s+finish`)
-	r := must(t, d, 0, restore...)
-	want(t, r.Stderr, `The backup is \d+ \w+ old`, "Former members must stay off")
+	suite.Want(t, suite.Must(t, d, 7, "plan", "-forget=m1,m2,m3").Stderr, `A restore of mesos\.prod\.masters didn't\s+finish`)
+	r := suite.Must(t, d, 0, restore...)
+	suite.Want(t, r.Stderr, `The backup is \d+ \w+ old`, "Former members must stay off")
 	restored()
-	must(t, d, 0, "apply", "-auto-approve", "-forget=m1,m2,m3")
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-forget=m1,m2,m3")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 	if now := l.processes(); now != processes {
 		t.Errorf("these tasks ran:\n%sand these run now:\n%s", processes, now)
 	}
 
 	// The running cluster goes back too. A client that has seen later transactions can still connect.
-	write(t, d, "later.cf.hcl", laterAppHCL)
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.Write(t, d, "later.cf.hcl", mesostest.LaterAppHCL)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 	client := l.connect()
 	if _, err := client.Create("/later", nil, 0, zk.WorldACL(zk.PermAll)); err != nil {
 		t.Fatal(err)
 	}
-	daemons = pids(t, s, l.masters...)
-	want(t, must(t, d, 1, "restore", "-identity=key", "first.backup").Stdout,
+	daemons = mesostest.PIDs(t, s, l.masters...)
+	suite.Want(t, suite.Must(t, d, 1, "restore", "-identity=key", "first.backup").Stdout,
 		`present\s+data\s+stays\s+in\s+/var/lib/zookeeper/version-2\.before-restore-`)
-	if now := pids(t, s, l.masters...); now != daemons {
+	if now := mesostest.PIDs(t, s, l.masters...); now != daemons {
 		t.Errorf("daemons restarted without consent:\n%s\n%s", daemons, now)
 	}
-	if r := must(t, d, 0, restore...); regexp.MustCompile(`(connected|registered) again`).MatchString(r.Stdout) {
+	if r := suite.Must(t, d, 0, restore...); regexp.MustCompile(`(connected|registered) again`).MatchString(r.Stdout) {
 		t.Errorf("the restore waited for frameworks that it had stopped: %s", r)
 	}
-	r = must(t, d, 7, "plan", "-rollback")
-	if want(t, r.Stderr, "restored a backup"); strings.Contains(r.Stderr, "removed this host") {
+	r = suite.Must(t, d, 7, "plan", "-rollback")
+	if suite.Want(t, r.Stderr, "restored a backup"); strings.Contains(r.Stderr, "removed this host") {
 		t.Errorf("the rollback misreads the restore: %s", r)
 	}
 	l.await("the client to see the restored data", func() bool {
@@ -283,56 +276,6 @@ func TestAcceptanceBackup(t *testing.T) {
 	})
 	l.await("the end of the later task", func() bool { return l.processes() == processes })
 	restored()
-	on(t, s, "n2", "grep -q /later /srv/zookeeper-log/version-2.before-restore-*/log.*")
-	want(t, must(t, d, 2, "plan", "-detailed-exitcode").Stdout, `app\.later`, "1 to add, 0 to change")
-}
-
-// TestAcceptanceSwarmBackup loses all managers, and restores onto a new one. The worker keeps its task.
-func TestAcceptanceSwarmBackup(t *testing.T) {
-	inTurn(t)
-	spec := lab.Spec{Name: "accswarmbackup", InstallTools: true,
-		Base: lab.BaseSpec{Packages: []string{"docker.io", "busybox-static"}}}
-	for i := range 5 {
-		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: fmt.Sprint("s", i+1), Containers: true})
-	}
-	l := &swarmLab{t: t, s: newLabAs(t, spec), dir: at(t, nil), password: "sesame-one", unlocked: true}
-	l.dir.Env = []string{"CLUSTERFORM_BACKUP_PASSPHRASE=sesame-backup"}
-	on(t, l.s, "s2", importBusybox)
-	l.apply("s1 s3 s4", "s2")
-	on(t, l.s, "s1", strings.Replace(heartbeat, "--name one", "--name one --constraint node.role==worker", 1))
-	l.await("s1", "docker service ls | grep 1/1")
-	task := on(t, l.s, "s2", "docker ps -q")
-	found := regexp.MustCompile(`swarm\.main +from (s\d)`).FindStringSubmatch(l.run(0, "backup", "-out=swarm.backup"))
-	if found == nil {
-		t.Fatal("the backup lacks the swarm")
-	}
-	source := found[1]
-	want(t, l.run(7, "restore", "-auto-approve", "swarm.backup"), `single\s+member\s+with\s+the\s+address\s+`+
-		address(t, l.s, source))
-
-	others := slices.DeleteFunc([]string{"s1", "s3", "s4"}, func(h string) bool { return h == source })
-	l.kill(others...)
-	on(t, l.s, source, `systemctl stop docker.socket docker && rm -rf /var/lib/docker/swarm /var/lib/clusterform &&
-systemctl start docker`)
-	l.declare(source, "s2")
-	l.run(0, "restore", "-auto-approve", "swarm.backup")
-	l.await(source, "docker node ls | grep 's2 *Ready' && docker service ls | grep 1/1")
-	l.apply(source+" s5", "s2", "-forget="+strings.Join(others, ","))
-	l.run(0, "plan", "-detailed-exitcode")
-	if now := on(t, l.s, "s2", "docker ps -q"); now != task {
-		t.Errorf("the container %s ran, and now %s runs", task, now)
-	}
-
-	// New tasks get the secret from the restored log.
-	on(t, l.s, source, "docker service scale -d one=2")
-	l.await("s2", `[ "$(for c in $(docker ps -q); do docker exec $c busybox cat /run/secrets/db-1; done)" = `+
-		"sesame-onesesame-one ]")
-
-	// The running swarm goes back. The restore ends when the task of the backup is replaced.
-	l.apply(source, "s2 s5")
-	on(t, l.s, "s5", importBusybox)
-	on(t, l.s, source, "docker service rm one && "+strings.Replace(heartbeat, "--name one", "--name two", 1))
-	l.await("s2", `[ -z "$(docker ps -qf name=one)" ]`)
-	want(t, l.run(0, "restore", "-auto-approve", "swarm.backup"), "starts one", "stops two")
-	on(t, l.s, "s2", `[ -n "$(docker ps -qf name=one)" ]`)
+	suite.On(t, s, "n2", "grep -q /later /srv/zookeeper-log/version-2.before-restore-*/log.*")
+	suite.Want(t, suite.Must(t, d, 2, "plan", "-detailed-exitcode").Stdout, `app\.later`, "1 to add, 0 to change")
 }

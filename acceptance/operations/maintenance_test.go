@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package operations
 
 import (
 	"fmt"
@@ -8,32 +8,10 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
-
-// boots returns the boot id of each host.
-func boots(t *testing.T, s *lab.State) map[string]string {
-	out := map[string]string{}
-	for _, h := range s.Hosts {
-		out[h.Name] = on(t, s, h.Name, "cat /proc/sys/kernel/random/boot_id")
-	}
-	return out
-}
-
-// wantRebooted checks which hosts have another boot id than before, and returns the present ids.
-func wantRebooted(t *testing.T, s *lab.State, before map[string]string, hosts string) map[string]string {
-	t.Helper()
-	now, changed := boots(t, s), []string{}
-	for _, h := range s.Hosts {
-		if now[h.Name] != before[h.Name] {
-			changed = append(changed, h.Name)
-		}
-	}
-	if got := strings.Join(changed, " "); got != hosts {
-		t.Fatalf("these hosts have rebooted: %q, want %q", got, hosts)
-	}
-	return now
-}
 
 const patchHCL = `
 clusterform { name = "patch" }
@@ -87,45 +65,45 @@ createrepo_c -q /srv/repo`
 
 // TestAcceptancePatch patches a host with apt and one with dnf, and runs commands on them in turn.
 func TestAcceptancePatch(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accpatch", javaBase, "d", "r")
-	on(t, s, "r", strings.Replace(hideApt, "mv /root/mesos.rpm /srv/repo/ && ", "", 1))
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accpatch", suite.JavaBase, "d", "r")
+	suite.On(t, s, "r", strings.Replace(suite.HideApt, "mv /root/mesos.rpm /srv/repo/ && ", "", 1))
 	publish := func(version int) {
-		on(t, s, "d", fmt.Sprintf(publishDebs, version))
-		on(t, s, "r", fmt.Sprintf(publishRPMs, version))
+		suite.On(t, s, "d", fmt.Sprintf(publishDebs, version))
+		suite.On(t, s, "r", fmt.Sprintf(publishRPMs, version))
 	}
 	publish(1)
-	on(t, s, "d", "apt-get -q update")
-	on(t, s, "r", "dnf -q makecache")
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": patchHCL})
-	must(t, d, 0, "apply", "-auto-approve")
-	want(t, must(t, d, 0, "patch").Stdout, "Nothing to do")
+	suite.On(t, s, "d", "apt-get -q update")
+	suite.On(t, s, "r", "dnf -q makecache")
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": patchHCL})
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Want(t, suite.Must(t, d, 0, "patch").Stdout, "Nothing to do")
 
 	t.Log("an upgrade that needs no reboot restarts the services")
 	publish(2)
 	const pid = "systemctl show -p MainPID idle"
-	booted, process := boots(t, s), on(t, s, "d", pid)
-	r := must(t, d, 0, "patch", "-dry-run")
+	booted, process := suite.BootIDs(t, s), suite.On(t, s, "d", pid)
+	r := suite.Must(t, d, 0, "patch", "-dry-run")
 	t.Log(r.Stdout)
-	if want(t, r.Stdout, `loose\s+1-1 (->|→) 2-1`); strings.Contains(r.Stdout, "pinned") {
+	if suite.Want(t, r.Stdout, `loose\s+1-1 (->|→) 2-1`); strings.Contains(r.Stdout, "pinned") {
 		t.Errorf("the plan upgrades a pinned package:\n%s", r.Stdout)
 	}
-	must(t, d, 0, "patch", "-auto-approve")
-	want(t, on(t, s, "d", "dpkg-query -W loose pinned; apt-mark showhold"), `^loose\s2-1\npinned\s1-1\n$`)
-	want(t, on(t, s, "r", "rpm -q loose pinned"), `^loose-2-1\S*\npinned-1-1`)
-	if wantRebooted(t, s, booted, ""); on(t, s, "d", pid) == process {
+	suite.Must(t, d, 0, "patch", "-auto-approve")
+	suite.Want(t, suite.On(t, s, "d", "dpkg-query -W loose pinned; apt-mark showhold"), `^loose\s2-1\npinned\s1-1\n$`)
+	suite.Want(t, suite.On(t, s, "r", "rpm -q loose pinned"), `^loose-2-1\S*\npinned-1-1`)
+	if suite.WantRebooted(t, s, booted, ""); suite.On(t, s, "d", pid) == process {
 		t.Error("the service still runs with the old libraries")
 	}
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
 	t.Log("an upgrade asks for a reboot")
 	publish(3)
-	t.Log(must(t, d, 0, "patch", "-auto-approve", "-limit=d").Stdout)
-	booted = wantRebooted(t, s, booted, "d")
-	on(t, s, "r", "mkdir -p /boot && touch /boot/vmlinuz-9")
-	want(t, must(t, d, 0, "reboot", "-if-needed", "-dry-run").Stdout, "vmlinuz-9 was installed", "on 1 host")
-	on(t, s, "d", "echo 'deb file:/nowhere ./' >>/etc/apt/sources.list")
-	want(t, must(t, d, 1, "patch", "-auto-approve").Stderr, "could not be updated", "-refresh=false")
+	t.Log(suite.Must(t, d, 0, "patch", "-auto-approve", "-limit=d").Stdout)
+	booted = suite.WantRebooted(t, s, booted, "d")
+	suite.On(t, s, "r", "mkdir -p /boot && touch /boot/vmlinuz-9")
+	suite.Want(t, suite.Must(t, d, 0, "reboot", "-if-needed", "-dry-run").Stdout, "vmlinuz-9 was installed", "on 1 host")
+	suite.On(t, s, "d", "echo 'deb file:/nowhere ./' >>/etc/apt/sources.list")
+	suite.Want(t, suite.Must(t, d, 1, "patch", "-auto-approve").Stderr, "could not be updated", "-refresh=false")
 
 	t.Log("a command fails on the second host, and the next run skips the first")
 	count := []string{
@@ -137,71 +115,71 @@ func TestAcceptancePatch(t *testing.T) {
 		"-c",
 		"echo ran | tee -a /srv/runs; [ ! -e /srv/no ]",
 	}
-	on(t, s, "r", "touch /srv/no")
-	want(t, must(t, d, 1, count...).Stdout, `d \| ran`)
-	on(t, s, "r", "rm /srv/no")
-	want(t, must(t, d, 0, count...).Stdout, "it is skipped")
-	want(t, on(t, s, "d", "cat /srv/runs; ls /var/lib/clusterform/patch"), `^ran\n[^rm]`)
+	suite.On(t, s, "r", "touch /srv/no")
+	suite.Want(t, suite.Must(t, d, 1, count...).Stdout, `d \| ran`)
+	suite.On(t, s, "r", "rm /srv/no")
+	suite.Want(t, suite.Must(t, d, 0, count...).Stdout, "it is skipped")
+	suite.Want(t, suite.On(t, s, "d", "cat /srv/runs; ls /var/lib/clusterform/patch"), `^ran\n[^rm]`)
 
 	t.Log("a host that is unhealthy afterwards ends the run")
-	want(t, must(t, d, 1, "exec", "-rolling", "-auto-approve", "--", "touch", "/srv/sick").Stderr, "idle to be healthy")
-	on(t, s, "r", "test ! -e /srv/sick")
-	on(t, s, "d", "rm /srv/sick")
-	want(t, must(t, d, 0, "history").Stdout, "exec failed.*exec succeeded.*patch succeeded")
-	wantRebooted(t, s, booted, "")
+	suite.Want(t, suite.Must(t, d, 1, "exec", "-rolling", "-auto-approve", "--", "touch", "/srv/sick").Stderr, "idle to be healthy")
+	suite.On(t, s, "r", "test ! -e /srv/sick")
+	suite.On(t, s, "d", "rm /srv/sick")
+	suite.Want(t, suite.Must(t, d, 0, "history").Stdout, "exec failed.*exec succeeded.*patch succeeded")
+	suite.WantRebooted(t, s, booted, "")
 }
 
 // TestAcceptanceReboot reboots and drains three hosts that are ZooKeeper servers, masters and agents.
 func TestAcceptanceReboot(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accreboot", javaBase, "m1", "m2", "m3")
-	core, pkg := standIns(t)
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accreboot", suite.JavaBase, "m1", "m2", "m3")
+	core, pkg := mesostest.StandIns(t)
 	all := strings.NewReplacer("= host.m1", "= [host.m1, host.m2, host.m3]")
-	d := at(t, map[string]string{
+	d := suite.NewDir(t, map[string]string{
 		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
 		"main.cf.hcl": all.Replace(
-			fmt.Sprintf(appsHCL, core, pkg),
+			fmt.Sprintf(mesostest.AppsClusterHCL, core, pkg),
 		),
-		"app.cf.hcl": strings.Replace(appHCL, "30s", "3m", 1),
+		"app.cf.hcl": strings.Replace(mesostest.AppHCL, "30s", "3m", 1),
 	})
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 	tasks := func(hosts ...string) (n int) {
 		for _, h := range hosts {
-			n += strings.Count(on(t, s, h, "pgrep -xf 'sleep 1000' || :"), "\n")
+			n += strings.Count(suite.On(t, s, h, "pgrep -xf 'sleep 1000' || :"), "\n")
 		}
 		return n
 	}
 
 	t.Log("the run is killed while the second host reboots")
-	booted := boots(t, s)
-	t.Log(must(t, d, 0, "reboot", "-dry-run").Stdout)
+	booted := suite.BootIDs(t, s)
+	t.Log(suite.Must(t, d, 0, "reboot", "-dry-run").Stdout)
 	rebooting := map[string]bool{}
-	k := runAndKill(t, d, when{event: 1, of: func(e line) bool {
+	k := suite.RunAndKill(t, d, suite.KillPoint{Event: 1, Of: func(e suite.Event) bool {
 		if e.Hook.Operation == "the host to boot" {
 			rebooting[e.Hook.Resource.Host] = true
 		}
 		return len(rebooting) == 2
 	}}, "reboot")
-	if k.over || len(rebooting) != 2 {
-		t.Fatalf("the run wasn't killed there:\n%s", k.text)
+	if k.Over || len(rebooting) != 2 {
+		t.Fatalf("the run wasn't killed there:\n%s", k.Text)
 	}
-	second := k.last.Hook.Resource.Host
-	eventually(t, "the boot of "+second, func() bool {
+	second := k.Last.Hook.Resource.Host
+	suite.Eventually(t, "the boot of "+second, func() bool {
 		id, err := harness.On(t.Context(), s, second, "test ! -e /run/nologin && cat /proc/sys/kernel/random/boot_id")
 		return err == nil && id != booted[second]
 	})
-	halfway := boots(t, s)
-	t.Log(must(t, d, 0, "reboot", "-auto-approve").Stdout)
+	halfway := suite.BootIDs(t, s)
+	t.Log(suite.Must(t, d, 0, "reboot", "-auto-approve").Stdout)
 	for name := range booted {
 		if !rebooting[name] {
-			wantRebooted(t, s, halfway, name)
+			suite.WantRebooted(t, s, halfway, name)
 		}
 	}
-	booted = wantRebooted(t, s, booted, "m1 m2 m3")
+	booted = suite.WantRebooted(t, s, booted, "m1 m2 m3")
 	if n := tasks("m1", "m2", "m3"); n != 2 {
 		t.Errorf("%d tasks run after the reboots, want 2", n)
 	}
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
 	t.Log("a drained host counts as down, even when it is switched off")
 	busy := "m3"
@@ -210,59 +188,29 @@ func TestAcceptanceReboot(t *testing.T) {
 			busy = h
 		}
 	}
-	t.Log(must(t, d, 0, "drain", busy, "-reason=a new disk", "-auto-approve").Stdout)
+	t.Log(suite.Must(t, d, 0, "drain", busy, "-reason=a new disk", "-auto-approve").Stdout)
 	if tasks(busy) != 0 || tasks("m1", "m2", "m3") != 2 {
 		t.Errorf("%s still has tasks, or they run nowhere else", busy)
 	}
 	const told = `drained by \S+@\S+ at \S+:\s+a\s+new\s+disk`
 	r := d.Run(t.Context(), "status")
-	if want(t, r.Stdout, told, "undrain "+busy); strings.Contains(r.Stdout, "didn't bring it back") {
+	if suite.Want(t, r.Stdout, told, "undrain "+busy); strings.Contains(r.Stdout, "didn't bring it back") {
 		t.Errorf("status takes the drain for an accident:\n%s", r.Stdout)
 	}
-	want(t, must(t, d, 0, "apply", "-auto-approve").Stderr, told)
-	want(t, must(t, d, 7, "reboot", "-auto-approve").Stderr, "would break a group", "zookeeper.main")
-	on(t, s, busy, "systemctl stop mesos-slave")
+	suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stderr, told)
+	suite.Want(t, suite.Must(t, d, 7, "reboot", "-auto-approve").Stderr, "would break a group", "zookeeper.main")
+	suite.On(t, s, busy, "systemctl stop mesos-slave")
 	if err := lab.Plug(t.Context(), s, busy, false); err != nil {
 		t.Fatal(err)
 	}
-	want(t, d.Run(t.Context(), "status").Stdout, told)
-	want(t, must(t, d, 0, "plan").Stderr, told)
+	suite.Want(t, d.Run(t.Context(), "status").Stdout, told)
+	suite.Want(t, suite.Must(t, d, 0, "plan").Stderr, told)
 	if err := lab.Plug(t.Context(), s, busy, true); err != nil {
 		t.Fatal(err)
 	}
-	t.Log(must(t, d, 0, "undrain", busy, "-auto-approve").Stdout)
-	if r := must(t, d, 0, "plan", "-detailed-exitcode"); strings.Contains(r.Stderr, "drained") {
+	t.Log(suite.Must(t, d, 0, "undrain", busy, "-auto-approve").Stdout)
+	if r := suite.Must(t, d, 0, "plan", "-detailed-exitcode"); strings.Contains(r.Stderr, "drained") {
 		t.Errorf("the host is still drained:\n%s", r.Stderr)
 	}
-	wantRebooted(t, s, booted, "")
-}
-
-// TestAcceptanceSwarmReboot reboots the managers of a locked swarm, whose one task must move each time.
-func TestAcceptanceSwarmReboot(t *testing.T) {
-	inTurn(t)
-	spec := lab.Spec{Name: "accswarmboot", InstallTools: true,
-		Base: lab.BaseSpec{Packages: []string{"docker.io", "busybox-static"}}}
-	for i := range 3 {
-		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: fmt.Sprint("s", i+1), Containers: true})
-	}
-	l := &swarmLab{t: t, s: newLabAs(t, spec), dir: at(t, nil), password: "sesame-one"}
-	for _, h := range l.s.Hosts {
-		on(t, l.s, h.Name, importBusybox)
-	}
-	l.apply("s1 s2 s3", "")
-	on(t, l.s, "s1", heartbeat)
-	l.await("s1", "docker service ls | grep 1/1")
-	booted := boots(t, l.s)
-	t.Log(l.run(0, "reboot", "-auto-approve"))
-	wantRebooted(t, l.s, booted, "s1 s2 s3")
-	l.run(0, "plan", "-detailed-exitcode")
-
-	host := strings.TrimSpace(on(t, l.s, "s1", "docker service ps -f desired-state=running --format '{{.Node}}' one"))
-	const availability = "docker node inspect -f '{{.Spec.Availability}}' self; docker ps -q"
-	l.run(0, "drain", host, "-reason=a test", "-auto-approve")
-	l.run(0, "apply", "-auto-approve")
-	want(t, on(t, l.s, host, availability), `^drain\n$`)
-	l.run(0, "undrain", host, "-auto-approve")
-	want(t, on(t, l.s, host, availability), `^active\n`)
-	l.wantNoGap()
+	suite.WantRebooted(t, s, booted, "")
 }

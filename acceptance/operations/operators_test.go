@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package operations
 
 import (
 	"fmt"
@@ -9,13 +9,14 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // TestAcceptanceOperators runs history, ssh and exec, and takes hosts from an inventory.
 func TestAcceptanceOperators(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accops", smallBase, "h1", "h2", "h3")
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accops", suite.SmallBase, "h1", "h2", "h3")
 	for _, c := range []struct {
 		name string
 		run  func(*testing.T, *lab.State)
@@ -25,7 +26,7 @@ func TestAcceptanceOperators(t *testing.T) {
 }
 
 func historyOfRuns(t *testing.T, s *lab.State) {
-	d := configured(t, s, "history", `file "motd" {
+	d := suite.NewConfiguration(t, s, "history", `file "motd" {
   on      = [host.h1, host.h2]
   path    = "/etc/history"
   content = "one"
@@ -38,70 +39,70 @@ func historyOfRuns(t *testing.T, s *lab.State) {
 	git("add", ".")
 	git("commit", "-m", "one")
 	commit := "commit " + git("rev-parse", "HEAD")[:12]
-	must(t, d, 0, "apply", "-auto-approve")
-	edit(t, d, "main.cf.hcl", "one", "two")
-	must(t, d, 0, "apply", "-auto-approve")
-	must(t, d, 0, "apply", "-auto-approve", "-rollback")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Edit(t, d, "main.cf.hcl", "one", "two")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-rollback")
 
-	write(t, d, "slow.cf.hcl", slow(4))
+	suite.Write(t, d, "slow.cf.hcl", suite.SlowHCL(4))
 	for _, signal := range []os.Signal{os.Interrupt, os.Kill} {
-		r := begin(t, s, d, "apply", "-auto-approve", "-target=command.second")
-		if err := r.cmd.Process.Signal(signal); err != nil {
+		r := suite.StartSlow(t, s, d, "apply", "-auto-approve", "-target=command.second")
+		if err := r.Cmd.Process.Signal(signal); err != nil {
 			t.Fatal(err)
 		}
-		r.wait()
+		r.Wait()
 	}
-	must(t, d, 0, "apply", "-auto-approve")
-	shown := must(t, d, 0, "history").Stdout
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	shown := suite.Must(t, d, 0, "history").Stdout
 	t.Log("\n" + shown)
-	want(t, shown, "apply succeeded.*apply unfinished.*command.first  on h1: unfinished.*apply interrupted"+
+	suite.Want(t, shown, "apply succeeded.*apply unfinished.*command.first  on h1: unfinished.*apply interrupted"+
 		".*rollback succeeded.*apply succeeded[^\n]*"+commit+" with uncommitted changes"+
 		".*apply succeeded[^\n]*"+commit+"  on 2 hosts[^\n]*\n  \\+   file.motd  on h1, h2\n$")
-	gone(t, d)
+	suite.Destroy(t, d)
 }
 
 func commandsOnHosts(t *testing.T, s *lab.State) {
-	d := configured(t, s, "exec", "")
-	want(t, must(t, d, 3, "ssh", "h2", "--", "id -un;", "hostname; exit 3").Stdout, "^ops\nh2\n$")
+	d := suite.NewConfiguration(t, s, "exec", "")
+	suite.Want(t, suite.Must(t, d, 3, "ssh", "h2", "--", "id -un;", "hostname; exit 3").Stdout, "^ops\nh2\n$")
 	shell := d.Command(t.Context(), "ssh", "h1")
 	shell.Stdin = strings.NewReader("echo $((6 * 7))\n")
 	if out, err := shell.Output(); err != nil || !strings.HasSuffix(string(out), "42\n") {
 		t.Errorf("the shell printed %q: %v", out, err)
 	}
 
-	want(t, must(t, d, 0, "exec", "-limit=h1", "--", "printf", "%s|", "a b", "$HOME", "it's").Stdout, `^  h1  a b\|\$HOME\|it's\|\n$`)
-	r := must(t, d, 1, "exec", "-auto-approve", "--", "sh", "-c", `cat; id -un; echo oh >&2; [ $(hostname) != h2 ] || exit 4`)
-	want(t, r.Stdout, "h1  root", "h2  root", "h3  root")
-	want(t, r.Stderr, "h3  oh", `1 of 3 hosts: h2 \(exit status 4\)`)
-	want(t, must(t, d, 1, "exec", "-limit=h1", "-json", "--", "no-such-program").Stdout,
+	suite.Want(t, suite.Must(t, d, 0, "exec", "-limit=h1", "--", "printf", "%s|", "a b", "$HOME", "it's").Stdout, `^  h1  a b\|\$HOME\|it's\|\n$`)
+	r := suite.Must(t, d, 1, "exec", "-auto-approve", "--", "sh", "-c", `cat; id -un; echo oh >&2; [ $(hostname) != h2 ] || exit 4`)
+	suite.Want(t, r.Stdout, "h1  root", "h2  root", "h3  root")
+	suite.Want(t, r.Stderr, "h3  oh", `1 of 3 hosts: h2 \(exit status 4\)`)
+	suite.Want(t, suite.Must(t, d, 1, "exec", "-limit=h1", "-json", "--", "no-such-program").Stdout,
 		`"stream":"stderr"`, `\{"exit_status":127,"host":"h1","type":"exec_result"\}`)
 
 	// A command doesn't outlive the run, however that ends.
 	for _, signal := range []os.Signal{os.Interrupt, os.Kill} {
-		r := start(t, d, "exec", "-limit=h1", "--", "sh", "-c", "sleep 4321; :")
-		until(t, s, "h1", "grep -ax 'sleep.4321.' /proc/[0-9]*/cmdline -l")
-		if err := r.cmd.Process.Signal(signal); err != nil {
+		r := suite.Start(t, d, "exec", "-limit=h1", "--", "sh", "-c", "sleep 4321; :")
+		suite.Until(t, s, "h1", "grep -ax 'sleep.4321.' /proc/[0-9]*/cmdline -l")
+		if err := r.Cmd.Process.Signal(signal); err != nil {
 			t.Fatal(err)
 		}
-		r.wait()
-		until(t, s, "h1", "! grep -asx 'sleep.4321.' /proc/[0-9]*/cmdline | grep -aq . && echo ended")
+		r.Wait()
+		suite.Until(t, s, "h1", "! grep -asx 'sleep.4321.' /proc/[0-9]*/cmdline | grep -aq . && echo ended")
 	}
 
-	want(t, must(t, d, 1, "exec", "-limit=h1", "-timeout=1s", "--", "sleep", "4321").Stderr, "Out of time.*didn't finish on h1")
+	suite.Want(t, suite.Must(t, d, 1, "exec", "-limit=h1", "-timeout=1s", "--", "sleep", "4321").Stderr, "Out of time.*didn't finish on h1")
 
 	// With a password for sudo, with one session per connection, and with errors in other blocks.
-	write(t, d, "hosts.cf.hcl", harness.HostsHCL(s, lab.UserOpsPassword, true))
-	want(t, must(t, d, 5, "exec", "-limit=h3", "--", "id").Stderr, "sudo_password")
-	edit(t, d, "hosts.cf.hcl", "sudo ", fmt.Sprintf("sudo_password = trimspace(file(%q))\n  sudo ", s.PasswordFile))
-	on(t, s, "h3", "echo MaxSessions 1 >/etc/ssh/sshd_config.d/one.conf; systemctl restart ssh")
-	want(t, must(t, d, 0, "exec", "-limit=h3", "--", "sh", "-c", "cat; id -un").Stdout, "^  h3  root\n$")
-	write(t, d, "main.cf.hcl", `file "broken" {}`)
-	want(t, must(t, d, 0, "ssh", "h3", "--", "id -un").Stdout, "^opspw\n$")
+	suite.Write(t, d, "hosts.cf.hcl", harness.HostsHCL(s, lab.UserOpsPassword, true))
+	suite.Want(t, suite.Must(t, d, 5, "exec", "-limit=h3", "--", "id").Stderr, "sudo_password")
+	suite.Edit(t, d, "hosts.cf.hcl", "sudo ", fmt.Sprintf("sudo_password = trimspace(file(%q))\n  sudo ", s.PasswordFile))
+	suite.On(t, s, "h3", "echo MaxSessions 1 >/etc/ssh/sshd_config.d/one.conf; systemctl restart ssh")
+	suite.Want(t, suite.Must(t, d, 0, "exec", "-limit=h3", "--", "sh", "-c", "cat; id -un").Stdout, "^  h3  root\n$")
+	suite.Write(t, d, "main.cf.hcl", `file "broken" {}`)
+	suite.Want(t, suite.Must(t, d, 0, "ssh", "h3", "--", "id -un").Stdout, "^opspw\n$")
 }
 
 func inventoryShrinks(t *testing.T, s *lab.State) {
 	login, _, _ := strings.Cut(harness.HostsHCL(s, lab.UserOps, true), "\nhost ")
-	d := at(t, map[string]string{"main.cf.hcl": login + `
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": login + `
 variable "hosts" {
   from { ansible = "hosts.ini" }
 }
@@ -119,15 +120,15 @@ file "mark" {
 		for _, h := range s.Hosts[:n] {
 			text += h.Name + " ansible_host=" + h.Address.String() + "\n"
 		}
-		write(t, d, "hosts.ini", text)
+		suite.Write(t, d, "hosts.ini", text)
 	}
 	list(3)
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 	list(1)
-	want(t, must(t, d, 7, "apply", "-auto-approve").Stderr, "2 of the 3 hosts of var.hosts")
-	on(t, s, "h2", "test -f /etc/mark")
-	must(t, d, 0, "apply", "-auto-approve", "-allow=shrink")
-	on(t, s, "h2", "test ! -f /etc/mark")
-	want(t, must(t, d, 0, "history").Stdout, "hosts to remove: h2, h3")
-	gone(t, d)
+	suite.Want(t, suite.Must(t, d, 7, "apply", "-auto-approve").Stderr, "2 of the 3 hosts of var.hosts")
+	suite.On(t, s, "h2", "test -f /etc/mark")
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-allow=shrink")
+	suite.On(t, s, "h2", "test ! -f /etc/mark")
+	suite.Want(t, suite.Must(t, d, 0, "history").Stdout, "hosts to remove: h2, h3")
+	suite.Destroy(t, d)
 }

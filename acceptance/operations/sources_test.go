@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package operations
 
 import (
 	"bufio"
@@ -14,11 +14,12 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // TestAcceptanceSources reads variables with the real programs. It needs no hosts.
 func TestAcceptanceSources(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	t.Run("sops", sopsSource)
 	t.Run("vault", vaultSource)
 	t.Run("tofu", func(t *testing.T) { terraformSource(t, "tofu") })
@@ -38,7 +39,7 @@ func withPrograms(t *testing.T, files map[string]string, programs ...string) har
 				"or in conda-forge's go-sops, vault or opentofu", name)
 		}
 	}
-	d, home := at(t, files), t.TempDir()
+	d, home := suite.NewDir(t, files), t.TempDir()
 	d.Env = []string{"HOME=" + home, "XDG_CONFIG_HOME=" + home, "CHECKPOINT_DISABLE=1"}
 	return d
 }
@@ -56,14 +57,14 @@ func tool(t *testing.T, d harness.Dir, program string, args ...string) string {
 
 func wantOutput(t *testing.T, d harness.Dir, name, value string, flags ...string) {
 	t.Helper()
-	if got := must(t, d, 0, append([]string{"output", "-raw", name}, flags...)...).Stdout; got != value {
+	if got := suite.Must(t, d, 0, append([]string{"output", "-raw", name}, flags...)...).Stdout; got != value {
 		t.Errorf("the output %s is %q, want %q", name, got, value)
 	}
 }
 
 func sopsSource(t *testing.T) {
 	d := withPrograms(t, map[string]string{
-		"a.auto.cfvars.yaml": "token: " + planted + "\nport_unencrypted: 80\n",
+		"a.auto.cfvars.yaml": "token: " + suite.PlantedSecret + "\nport_unencrypted: 80\n",
 		"other.json":         `{"token": "from-json"}`,
 		"db.env":             "PASSWORD=from-dotenv\n",
 		"key.pem":            "line 1\nline 2\n",
@@ -94,28 +95,28 @@ output "all" {
 	for _, file := range []string{"a.auto.cfvars.yaml", "other.json", "db.env", "key.pem"} {
 		tool(t, d, "sops", "--encrypt", "--in-place", "--age", recipient, file)
 	}
-	want(t, must(t, d, 0, "validate").Stdout, "without values for: token, password, key")
-	want(t, must(t, d, 1, "plan").Stderr, "on a.auto.cfvars.yaml line 1", "Failed to get the data key")
+	suite.Want(t, suite.Must(t, d, 0, "validate").Stdout, "without values for: token, password, key")
+	suite.Want(t, suite.Must(t, d, 1, "plan").Stderr, "on a.auto.cfvars.yaml line 1", "Failed to get the data key")
 
 	d.Env = append(d.Env, "SOPS_AGE_KEY_FILE="+key)
-	wantOutput(t, d, "all", planted+" from-dotenv line 1\nline 2\n")
+	wantOutput(t, d, "all", suite.PlantedSecret+" from-dotenv line 1\nline 2\n")
 	wantOutput(t, d, "all", "from-json from-dotenv line 1\nline 2\n", "-var-file=other.json")
 	wantOutput(t, d, "port", "80")
 	wantOutput(t, d, "secret", "true")
-	must(t, d, 0, "plan", "-out=saved.plan")
-	secretIn(t, planted, d.Path)
+	suite.Must(t, d, 0, "plan", "-out=saved.plan")
+	suite.WantNoSecretIn(t, suite.PlantedSecret, d.Path)
 	tool(t, d, "sops", "--set", `["token"] "rotated"`, "a.auto.cfvars.yaml")
-	must(t, d, 6, "apply", "saved.plan")
+	suite.Must(t, d, 6, "apply", "saved.plan")
 
 	text, err := os.ReadFile(filepath.Join(d.Path, "a.auto.cfvars.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	write(t, d, "a.auto.cfvars.yaml", strings.Replace(string(text), ": 80", ": 81", 1))
-	want(t, must(t, d, 1, "plan").Stderr, "MAC mismatch")
-	write(t, d, "whole.cfvars.hcl", `token = "x"`)
+	suite.Write(t, d, "a.auto.cfvars.yaml", strings.Replace(string(text), ": 80", ": 81", 1))
+	suite.Want(t, suite.Must(t, d, 1, "plan").Stderr, "MAC mismatch")
+	suite.Write(t, d, "whole.cfvars.hcl", `token = "x"`)
 	tool(t, d, "sops", "--encrypt", "--in-place", "--age", recipient, "whole.cfvars.hcl")
-	want(t, must(t, d, 1, "validate", "-var-file=whole.cfvars.hcl").Stderr, "Write the variables in YAML or JSON")
+	suite.Want(t, suite.Must(t, d, 1, "validate", "-var-file=whole.cfvars.hcl").Stderr, "Write the variables in YAML or JSON")
 
 	binary := `variable "keytab" {
   from {
@@ -124,12 +125,12 @@ output "all" {
   }
 }
 output "keytab" { value = nonsensitive(var.keytab) }`
-	write(t, d, "a.auto.cfvars.yaml", string(text))
-	write(t, d, "keytab.enc", "\xff\x00\n")
+	suite.Write(t, d, "a.auto.cfvars.yaml", string(text))
+	suite.Write(t, d, "keytab.enc", "\xff\x00\n")
 	tool(t, d, "sops", "--encrypt", "--in-place", "--age", recipient, "keytab.enc")
-	write(t, d, "binary.cf.hcl", strings.Replace(binary, "HOW", `field = "data"`, 1))
-	want(t, must(t, d, 1, "plan").Stderr, "The value is binary data")
-	write(t, d, "binary.cf.hcl", strings.Replace(binary, "HOW", `format = "base64"`, 1))
+	suite.Write(t, d, "binary.cf.hcl", strings.Replace(binary, "HOW", `field = "data"`, 1))
+	suite.Want(t, suite.Must(t, d, 1, "plan").Stderr, "The value is binary data")
+	suite.Write(t, d, "binary.cf.hcl", strings.Replace(binary, "HOW", `format = "base64"`, 1))
 	wantOutput(t, d, "keytab", "/wAK")
 }
 
@@ -149,21 +150,21 @@ output "password" {
   sensitive = true
 }`}, "vault")
 	d.Env = append(d.Env, "VAULT_ADDR=http://"+startVault(t, d, "root-token"), "VAULT_TOKEN=wrong-token")
-	must(t, d, 0, "validate")
-	want(t, must(t, d, 1, "plan").Stderr, "on main.cf.hcl line 6", "permission denied")
+	suite.Must(t, d, 0, "validate")
+	suite.Want(t, suite.Must(t, d, 1, "plan").Stderr, "on main.cf.hcl line 6", "permission denied")
 
 	d.Env = append(d.Env, "VAULT_TOKEN=root-token")
-	want(t, must(t, d, 1, "plan").Stderr, "No value found at secret/data/prod/db")
-	tool(t, d, "vault", "kv", "put", "secret/prod/db", "password="+planted, "user=ops")
-	wantOutput(t, d, "password", planted)
-	must(t, d, 0, "plan", "-out=saved.plan")
-	secretIn(t, planted, d.Path)
-	must(t, d, 0, "apply", "saved.plan")
+	suite.Want(t, suite.Must(t, d, 1, "plan").Stderr, "No value found at secret/data/prod/db")
+	tool(t, d, "vault", "kv", "put", "secret/prod/db", "password="+suite.PlantedSecret, "user=ops")
+	wantOutput(t, d, "password", suite.PlantedSecret)
+	suite.Must(t, d, 0, "plan", "-out=saved.plan")
+	suite.WantNoSecretIn(t, suite.PlantedSecret, d.Path)
+	suite.Must(t, d, 0, "apply", "saved.plan")
 	tool(t, d, "vault", "kv", "put", "secret/prod/db", "password=rotated")
-	must(t, d, 6, "apply", "saved.plan")
-	wantOutput(t, d, "password", planted, "-var=pinned=1")
+	suite.Must(t, d, 6, "apply", "saved.plan")
+	wantOutput(t, d, "password", suite.PlantedSecret, "-var=pinned=1")
 	tool(t, d, "vault", "kv", "delete", "secret/prod/db")
-	want(t, must(t, d, 1, "plan").Stderr, "secret/prod/db is deleted")
+	suite.Want(t, suite.Must(t, d, 1, "plan").Stderr, "secret/prod/db is deleted")
 
 	tool(t, d, "vault", "secrets", "enable", "-path=old", "-version=1", "kv")
 	tool(t, d, "vault", "kv", "put", "old/db", "password=from-kv1")
@@ -209,7 +210,7 @@ resource "terraform_data" "agent" {
 }
 output "agents" { value = { for i, a in terraform_data.agent : "a${i}" => a.output } }
 output "token" {
-  value     = "` + planted + `"
+  value     = "` + suite.PlantedSecret + `"
   sensitive = true
 }`, "main.cf.hcl": `
 variable "infra" { default = "infra" }
@@ -229,21 +230,21 @@ host "a" {
   address  = each.value
 }
 output "hosts" { value = join(" ", [for h in host.a : "${h.name}=${h.address}"]) }`}, program)
-	want(t, must(t, d, 0, "validate").Stdout, "without values for: agents")
-	want(t, must(t, d, 1, "output").Stderr, "infra has no outputs")
+	suite.Want(t, suite.Must(t, d, 0, "validate").Stdout, "without values for: agents")
+	suite.Want(t, suite.Must(t, d, 1, "output").Stderr, "infra has no outputs")
 	tool(t, d, program, "-chdir=infra", "apply", "-auto-approve")
 	const two = "a0=10.0.0.21 a1=10.0.0.22"
 	wantOutput(t, d, "hosts", two)
-	r := must(t, d, 1, "output", "-var=field=token")
-	if want(t, r.Stderr, "Add sensitive = true"); strings.Contains(r.Stderr, planted) {
+	r := suite.Must(t, d, 1, "output", "-var=field=token")
+	if suite.Want(t, r.Stderr, "Add sensitive = true"); strings.Contains(r.Stderr, suite.PlantedSecret) {
 		t.Errorf("the sensitive output shows: %s", r)
 	}
 
-	write(t, d, "outputs.json", tool(t, d, program, "-chdir=infra", "output", "-json"))
-	write(t, d, "one.json", tool(t, d, program, "-chdir=infra", "output", "-json", "agents"))
+	suite.Write(t, d, "outputs.json", tool(t, d, program, "-chdir=infra", "output", "-json"))
+	suite.Write(t, d, "one.json", tool(t, d, program, "-chdir=infra", "output", "-json", "agents"))
 	wantOutput(t, d, "hosts", two, "-var=infra=outputs.json")
 	wantOutput(t, d, "hosts", two, "-var=infra=infra/terraform.tfstate")
-	want(t, must(t, d, 1, "validate", "-var=infra=one.json").Stderr, "without the name of an output")
+	suite.Want(t, suite.Must(t, d, 1, "validate", "-var=infra=one.json").Stderr, "without the name of an output")
 
 	tool(t, d, program, "-chdir=infra", "workspace", "new", "staging")
 	tool(t, d, program, "-chdir=infra", "apply", "-auto-approve", "-var=n=1")
@@ -277,6 +278,6 @@ output "hosts" {
 	if err := os.Chmod(filepath.Join(d.Path, "dynamic"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	want(t, must(t, d, 1, "validate", "-var=more=dynamic").Stderr, `set program = "ansible-inventory"`)
-	want(t, must(t, d, 1, "output", "-var=more=dynamic", program).Stderr, "ansible-inventory failed")
+	suite.Want(t, suite.Must(t, d, 1, "validate", "-var=more=dynamic").Stderr, `set program = "ansible-inventory"`)
+	suite.Want(t, suite.Must(t, d, 1, "output", "-var=more=dynamic", program).Stderr, "ansible-inventory failed")
 }

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package operations
 
 import (
 	"os"
@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps/lab"
 )
@@ -15,8 +16,8 @@ import (
 // TestAcceptanceTests runs tests of a configuration as its users do: one file passes, and one
 // shows what the host logged.
 func TestAcceptanceTests(t *testing.T) {
-	inTurn(t)
-	d := at(t, map[string]string{
+	suite.InTurn(t)
+	d := suite.NewDir(t, map[string]string{
 		"main.cf.hcl": `
 variable "says" { default = "listening" }
 host "web" { address = "web.example.com" }
@@ -77,8 +78,8 @@ run "listens" {
 }
 run "never runs" {}
 `})
-	r := must(t, d, 1, "test")
-	want(t, r.Stdout, "5 passed, 1 failed, 1 skipped", "fail +listens", "hello must answer on web", "connection refused", "Journal of web:.*no disk left", `because "listens" failed`)
+	r := suite.Must(t, d, 1, "test")
+	suite.Want(t, r.Stdout, "5 passed, 1 failed, 1 skipped", "fail +listens", "hello must answer on web", "connection refused", "Journal of web:.*no disk left", `because "listens" failed`)
 	names, err := lab.List()
 	if err != nil {
 		t.Fatal(err)
@@ -92,14 +93,14 @@ run "never runs" {}
 
 // TestAcceptanceTestOfQuickstart runs the test that the quickstart comes with.
 func TestAcceptanceTestOfQuickstart(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	core, err := standin.PackageOf(t.Context(), "", standin.Options{Version: "1.12.0", OutDir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := at(t, nil)
-	if err := os.CopyFS(filepath.Join(d.Path, "quickstart"), os.DirFS(filepath.Join("..", "examples", "quickstart"))); err != nil {
+	d := suite.NewDir(t, nil)
+	if err := os.CopyFS(filepath.Join(d.Path, "quickstart"), os.DirFS(suite.InProject("examples/quickstart"))); err != nil {
 		t.Fatal(err)
 	}
-	must(t, d, 0, "test", "-var", "mesos_deb="+core.File, "-var", "mesos_version="+core.Version, "quickstart")
+	suite.Must(t, d, 0, "test", "-var", "mesos_deb="+core.File, "-var", "mesos_version="+core.Version, "quickstart")
 }

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"os/exec"
@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/harness/workload"
 )
 
@@ -15,12 +17,12 @@ import (
 // disconnected or quits, that runs with other resources than it registered with, and whose program
 // is broken.
 func TestAcceptanceAgentGates(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accgate", javaBase, "m1", "a1")
-	f := newFleet(t, s, coreVersion, []string{"m1"}, []string{"a1"})
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accgate", suite.JavaBase, "m1", "a1")
+	f := newFleet(t, s, mesostest.Version, []string{"m1"}, []string{"a1"})
 	const inPlace, drained = "    drain = \"needed\"", ""
 	start := func(c workload.Config) *workload.Workload {
-		c.Masters, c.Dial = []string{"http://" + address(t, s, "m1") + ":5050"}, eitherWay
+		c.Masters, c.Dial = []string{"http://" + suite.Address(t, s, "m1") + ":5050"}, eitherWay
 		return workload.Start(c)
 	}
 	restart := func(timeout string) {
@@ -29,12 +31,12 @@ func TestAcceptanceAgentGates(t *testing.T) {
 	}
 	f.rollout = inPlace
 	f.write()
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 
 	// The agent has no tasks left, but after a restart its counters still include the failed
 	// ones.
 	failing := start(workload.Config{Name: "failing", Tasks: 4, Command: "exit 1"})
-	eventually(t, "tasks to fail", func() bool {
+	suite.Eventually(t, "tasks to fail", func() bool {
 		n := 0
 		for _, r := range failing.Records() {
 			if r.State == "TASK_FAILED" {
@@ -48,7 +50,7 @@ func TestAcceptanceAgentGates(t *testing.T) {
 	}
 	ids := f.ids()
 	restart("4mins")
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.sameIDs("empty", ids)
 
 	// The agent runs with more resources than it registered with, as long as the policy allows
@@ -58,18 +60,18 @@ func TestAcceptanceAgentGates(t *testing.T) {
 	resources := func(cpus, policy string) {
 		f.flags = `executor_registration_timeout = "4mins"` + policy
 		f.write()
-		edit(t, f.dir, "main.cf.hcl", "cpus = 1,", "cpus = "+cpus+",")
+		suite.Edit(t, f.dir, "main.cf.hcl", "cpus = 1,", "cpus = "+cpus+",")
 	}
 	resources("2", `, reconfiguration_policy = "additive"`)
-	must(t, f.dir, 0, "apply", "-auto-approve")
-	must(t, f.dir, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "plan", "-detailed-exitcode")
 	resources("2", "")
-	want(t, must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout, "agent_id", "first registration")
+	suite.Want(t, suite.Must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout, "agent_id", "first registration")
 	resources("1", "")
-	if out := must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout; strings.Contains(out, "agent_id") {
+	if out := suite.Must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout; strings.Contains(out, "agent_id") {
 		t.Errorf("it goes back to what it registered with, and is replaced:\n%s", out)
 	}
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.sameIDs("other resources", ids)
 	if now := f.processes("a1"); now != processes || len(f.tasks.Records()) > since {
 		t.Errorf("tasks did not go on:\n%sbecame\n%s%v", processes, now, f.tasks.Records()[since:])
@@ -78,18 +80,18 @@ func TestAcceptanceAgentGates(t *testing.T) {
 	// While the framework is disconnected, nobody acknowledges the end of these tasks or starts
 	// them elsewhere.
 	f.tasks.Disconnect()
-	eventually(t, "the framework to be disconnected", func() bool {
-		m, err := metrics(address(t, s, "m1"))
+	suite.Eventually(t, "the framework to be disconnected", func() bool {
+		m, err := mesostest.Metrics(suite.Address(t, s, "m1"))
 		return err == nil && m["master/frameworks_disconnected"] == 1
 	})
 	f.rollout = drained
 	restart("3mins")
-	r := must(t, f.dir, 7, "apply", "-auto-approve")
-	want(t, r.Stderr, `the framework "workload" is disconnected: a drain kills its two tasks`, "-allow=kills", "wait until the framework is connected again")
+	r := suite.Must(t, f.dir, 7, "apply", "-auto-approve")
+	suite.Want(t, r.Stderr, `the framework "workload" is disconnected: a drain kills its two tasks`, "-allow=kills", "wait until the framework is connected again")
 	if now := f.processes("a1"); now != processes {
 		t.Errorf("refused, and tasks changed:\n%sbecame\n%s", processes, now)
 	}
-	must(t, f.dir, 0, "apply", "-auto-approve", "-allow=kills")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve", "-allow=kills")
 	f.wantInService()
 	f.tasks.Reconnect()
 	f.settled()
@@ -99,26 +101,26 @@ func TestAcceptanceAgentGates(t *testing.T) {
 	// that the agent is drained when they are told to drain it again.
 	quits := start(workload.Config{Name: "quits", Tasks: 1, Quits: true})
 	t.Cleanup(func() { _ = quits.Stop() })
-	eventually(t, "its task to run", func() bool { return quits.Running() == 1 })
+	suite.Eventually(t, "its task to run", func() bool { return quits.Running() == 1 })
 	ids = f.ids()
 	restart("2mins")
-	if r := must(t, f.dir, 0, "apply", "-auto-approve"); strings.Contains(r.Stdout, "and continue") {
+	if r := suite.Must(t, f.dir, 0, "apply", "-auto-approve"); strings.Contains(r.Stdout, "and continue") {
 		t.Errorf("the masters did not see that the agent is drained:\n%s", r.Stdout)
 	}
 	f.wantInService()
 	f.sameIDs("its framework quit", ids)
-	must(t, f.dir, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, f.dir, 0, "plan", "-detailed-exitcode")
 
 	// Another build of the same version doesn't start, so the agent gets the previous one again.
 	const program = "sha256sum /usr/sbin/mesos-slave"
-	was := on(t, s, "a1", program)
-	back := edit(t, f.dir, "main.cf.hcl", packageOf(t, f.version), brokenBuild(t, packageOf(t, f.version)))
-	want(t, must(t, f.dir, 1, "apply", "-auto-approve").Stderr, "a1 was restored to its last working configuration")
-	if now := on(t, s, "a1", program); now != was {
+	was := suite.On(t, s, "a1", program)
+	back := suite.Edit(t, f.dir, "main.cf.hcl", mesostest.PackageOf(t, f.version), brokenBuild(t, mesostest.PackageOf(t, f.version)))
+	suite.Want(t, suite.Must(t, f.dir, 1, "apply", "-auto-approve").Stderr, "a1 was restored to its last working configuration")
+	if now := suite.On(t, s, "a1", program); now != was {
 		t.Errorf("the agent's program was %sand is %s", was, now)
 	}
 	back()
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.wantInService()
 }
 

@@ -1,23 +1,25 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // TestAcceptanceRollout does once, on a small cluster that runs tasks, what other suites
 // do at every point and with every kind of change: it upgrades the cluster, kills the
 // leading master amid a rollout, and kills clusterform amid another.
 func TestAcceptanceRollout(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2"}
-	s := newLab(t, "accbrief", javaBase, append(masters, agents...)...)
+	s := suite.NewLab(t, "accbrief", suite.JavaBase, append(masters, agents...)...)
 	f := newFleet(t, s, "1.10.0", masters, agents)
 	f.rollout = "    max_unavailable = 1"
 	f.write()
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.lookedAfter()
 	f.use(4, true)
 	for _, c := range []struct {
@@ -39,7 +41,7 @@ func TestAcceptanceRollout(t *testing.T) {
 			c.run(f)
 			f.settled()
 			f.wantInService()
-			must(t, f.dir, 0, "plan", "-detailed-exitcode")
+			suite.Must(t, f.dir, 0, "plan", "-detailed-exitcode")
 		})
 		if t.Failed() {
 			t.FailNow()
@@ -53,12 +55,12 @@ func killedOnce(f *fleet) {
 	f.another()
 	since, was := len(f.tasks.Records()), f.ids()
 	r, rest := f.follow(func(_, what string) bool { return strings.HasPrefix(what, "restart mesos-slave") })
-	r.cmd.Process.Kill()
+	r.Cmd.Process.Kill()
 	if code, text := finished(r, rest); code == 0 {
 		f.t.Errorf("the run was not killed:\n%s", tail(text, 4000))
 	}
 	f.elsewhere()
-	must(f.t, f.dir, 0, "apply", "-auto-approve", "-lock-timeout=60s")
+	suite.Must(f.t, f.dir, 0, "apply", "-auto-approve", "-lock-timeout=60s")
 	f.lost(since)
 	f.sameIDs("killed and run again", was)
 }

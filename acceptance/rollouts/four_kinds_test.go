@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"slices"
@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/harness/workload"
 )
 
@@ -18,18 +20,18 @@ type kinds map[string]*workload.Workload
 // checkpoint or not, and are connected or not. It compares the history of every task with the
 // plan: tasks may only end if the plan announced it.
 func TestAcceptanceFourKinds(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2", "a3"}
-	s := newLab(t, "accfour", javaBase, slices.Concat(masters, agents)...)
-	f := newFleet(t, s, coreVersion, masters, agents)
+	s := suite.NewLab(t, "accfour", suite.JavaBase, slices.Concat(masters, agents)...)
+	f := newFleet(t, s, mesostest.Version, masters, agents)
 	f.rollout = "    max_unavailable = 1\n    drain = \"needed\""
 	f.write()
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	all := kinds{}
 	for name, c := range map[string]workload.Config{"keeps": {Tasks: 3}, "forgets": {Tasks: 2, Forgetful: true}, "keeps-away": {Tasks: 1}, "forgets-away": {Tasks: 1, Forgetful: true}} {
 		c.Name, c.Dial = name, eitherWay
 		for _, h := range masters {
-			c.Masters = append(c.Masters, "http://"+address(t, s, h)+":5050")
+			c.Masters = append(c.Masters, "http://"+suite.Address(t, s, h)+":5050")
 		}
 		w := workload.Start(c)
 		t.Cleanup(func() {
@@ -50,17 +52,17 @@ func TestAcceptanceFourKinds(t *testing.T) {
 	for _, name := range []string{"keeps-away", "forgets-away"} {
 		all[name].Disconnect()
 	}
-	eventually(t, "two frameworks to be disconnected", func() bool {
-		m, err := metrics(address(t, s, leader(t, s, masters...)))
+	suite.Eventually(t, "two frameworks to be disconnected", func() bool {
+		m, err := mesostest.Metrics(suite.Address(t, s, mesostest.Leader(t, s, masters...)))
 		return err == nil && m["master/frameworks_disconnected"] == 2
 	})
 	f.flags = `executor_registration_timeout = "3mins"`
 	f.write()
-	want(t, must(t, f.dir, 7, "apply", "-auto-approve").Stderr, `the framework "forgets-away" is disconnected`)
+	suite.Want(t, suite.Must(t, f.dir, 7, "apply", "-auto-approve").Stderr, `the framework "forgets-away" is disconnected`)
 	all.apply(t, f, "restart with frameworks away", "-allow=kills")
 
 	// The masters restart under all four frameworks.
-	edit(t, f.dir, "main.cf.hcl", "  masters {\n", "  masters {\n    flags = { agent_ping_timeout = \"20secs\" }\n")
+	suite.Edit(t, f.dir, "main.cf.hcl", "  masters {\n", "  masters {\n    flags = { agent_ping_timeout = \"20secs\" }\n")
 	all.apply(t, f, "masters restart")
 
 	// The agents register with new ids, so all tasks move.
@@ -77,12 +79,12 @@ func (k kinds) apply(t *testing.T, f *fleet, what string, more ...string) {
 	for name, w := range k {
 		since[name] = len(w.Records())
 	}
-	said := announcedIn(t, must(t, f.dir, 0, append([]string{"plan", "-json"}, more...)...).Stdout)
+	said := announcedIn(t, suite.Must(t, f.dir, 0, append([]string{"plan", "-json"}, more...)...).Stdout)
 	changes, moves := map[string]bool{}, said.moves()
 	for _, c := range said.changes {
 		changes[c.Resource.Host] = changes[c.Resource.Host] || strings.Contains(c.Resource.Addr, ".agent[") && c.Action != "noop"
 	}
-	must(t, f.dir, 0, append([]string{"apply", "-auto-approve"}, more...)...)
+	suite.Must(t, f.dir, 0, append([]string{"apply", "-auto-approve"}, more...)...)
 	for _, w := range k {
 		w.Reconnect()
 	}
@@ -105,7 +107,7 @@ func (k kinds) apply(t *testing.T, f *fleet, what string, more ...string) {
 			}
 		}
 	}
-	must(t, f.dir, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, f.dir, 0, "plan", "-detailed-exitcode")
 	f.wantInService()
 }
 

@@ -1,40 +1,44 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // TestAcceptanceMovingTasks changes agents whose tasks end with the agent. A rollout moves the
 // tasks to agents that change later, and must not lose any. A plan that was saved before the
 // tasks started is rejected.
 func TestAcceptanceMovingTasks(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	agents := []string{"a1", "a2", "a3"}
-	s := newLab(t, "accmove", javaBase, append([]string{"m1", "a4"}, agents...)...)
+	s := suite.NewLab(t, "accmove", suite.JavaBase, append([]string{"m1", "a4"}, agents...)...)
 	f := newFleet(t, s, "1.11.0", []string{"m1"}, agents)
 	f.rollout, f.forgetful = "    max_unavailable = 1\n    drain = \"needed\"", true
 	f.write()
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 
 	f.flags = `executor_registration_timeout = "4mins"`
 	f.write()
-	r := must(t, f.dir, 0, "plan", "-out=saved")
-	want(t, r.Stdout, `highest risk: restart`)
+	r := suite.Must(t, f.dir, 0, "plan", "-out=saved")
+	suite.Want(t, r.Stdout, `highest risk: restart`)
 	f.use(1, false)
-	r = must(t, f.dir, 6, "apply", "saved")
-	want(t, r.Stderr, `drains 1 task`)
+	r = suite.Must(t, f.dir, 6, "apply", "saved")
+	suite.Want(t, r.Stderr, `drains 1 task`)
 
 	// Labels set the order here: agents with tasks change first, so their tasks move to agents
 	// that change later.
-	busy := func(a, b string) int { return f.tasks.On()[address(t, s, b)] - f.tasks.On()[address(t, s, a)] }
+	busy := func(a, b string) int {
+		return f.tasks.On()[suite.Address(t, s, b)] - f.tasks.On()[suite.Address(t, s, a)]
+	}
 	slices.SortStableFunc(f.agents, busy)
 	for n, h := range append(slices.Clone(f.agents), "a4") {
-		at := fmt.Sprintf("  address = %q\n", address(t, s, h))
-		edit(t, f.dir, "hosts.cf.hcl", at, at+fmt.Sprintf("  labels = { turn = \"%d\" }\n", n))
+		at := fmt.Sprintf("  address = %q\n", suite.Address(t, s, h))
+		suite.Edit(t, f.dir, "hosts.cf.hcl", at, at+fmt.Sprintf("  labels = { turn = \"%d\" }\n", n))
 	}
 	usual := f.rollout
 	f.rollout += "\n    order_by = \"turn\""

@@ -1,12 +1,14 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/harness/workload"
 )
 
@@ -14,10 +16,10 @@ import (
 // that require credentials from everybody. clusterform uses the secret that is currently valid,
 // and stops before the masters would reject the framework.
 func TestAcceptanceNewSecrets(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2"}
-	s := newLab(t, "accsecret", javaBase, append(masters[:3:3], agents...)...)
-	f := newFleet(t, s, coreVersion, masters, agents)
+	s := suite.NewLab(t, "accsecret", suite.JavaBase, append(masters[:3:3], agents...)...)
+	f := newFleet(t, s, mesostest.Version, masters, agents)
 	f.rollout = "    max_unavailable = 1\n    drain = \"needed\""
 	declare := func(ops, jobs string) {
 		f.more = fmt.Sprintf(`
@@ -33,8 +35,8 @@ func TestAcceptanceNewSecrets(t *testing.T) {
 `, ops, jobs)
 		f.write()
 	}
-	declare(operators[0], "sesame-jobs")
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	declare(mesostest.OperatorSecrets[0], "sesame-jobs")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.login = workload.Config{Principal: "jobs", Secret: "sesame-jobs"}
 	f.use(4, true)
 	ids, processes := f.ids(), f.processes(agents...)
@@ -46,8 +48,8 @@ func TestAcceptanceNewSecrets(t *testing.T) {
 		}
 	}
 
-	leads := leader(t, s, masters...)
-	declare(operators[1], "sesame-jobs")
+	leads := mesostest.Leader(t, s, masters...)
+	declare(mesostest.OperatorSecrets[1], "sesame-jobs")
 	r := f.roll("new secret of the operator")
 	undisturbed("new secret of the operator", r)
 	last := ""
@@ -60,15 +62,15 @@ func TestAcceptanceNewSecrets(t *testing.T) {
 		t.Errorf("%s led and was not the last master to be restarted: %v", leads, r.seen.restarts)
 	}
 
-	declare(operators[1], "sesame-jobs-new")
-	want(t, must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout, "frameworks need new secrets", "Connected now: workload")
-	must(t, f.dir, 0, "apply", "-auto-approve")
-	if strings.Contains(on(t, s, "m1", "cat /etc/mesos/credentials.json"), "sesame-jobs-new") {
+	declare(mesostest.OperatorSecrets[1], "sesame-jobs-new")
+	suite.Want(t, suite.Must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout, "frameworks need new secrets", "Connected now: workload")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
+	if strings.Contains(suite.On(t, s, "m1", "cat /etc/mesos/credentials.json"), "sesame-jobs-new") {
 		t.Error("the masters have the new secret before the framework does")
 	}
 	f.tasks.Learn("sesame-jobs-new")
 	undisturbed("new secret of the framework", f.roll("new secret of the framework"))
-	if left := on(t, s, "m1", "ls /var/lib/clusterform/fleet"); strings.Contains(left, "new-secrets") {
+	if left := suite.On(t, s, "m1", "ls /var/lib/clusterform/fleet"); strings.Contains(left, "new-secrets") {
 		t.Errorf("what was told is still there: %s", left)
 	}
 }

@@ -1,21 +1,24 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"fmt"
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // TestAcceptanceWayBack goes back on agents that have seen several rollouts: by a rollback, after a
 // failed gate, after an agent was stopped by hand, and after a killed run.
 func TestAcceptanceWayBack(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	agents := []string{"a1", "a2"}
-	s := newLab(t, "accway", javaBase, "m1", "a1", "a2")
-	f := newFleet(t, s, coreVersion, []string{"m1"}, agents)
+	s := suite.NewLab(t, "accway", suite.JavaBase, "m1", "a1", "a2")
+	f := newFleet(t, s, mesostest.Version, []string{"m1"}, agents)
 	f.rollout = "    max_unavailable = 1"
 	const flag = "executor_registration_timeout"
 	const broken = `, systemd_runtime_directory = "/nowhere"`
@@ -23,13 +26,13 @@ func TestAcceptanceWayBack(t *testing.T) {
 		t.Helper()
 		f.flags = fmt.Sprintf(`%s = "%dmins"%s`, flag, minutes, more)
 		f.write()
-		return must(t, f.dir, code, "apply", "-auto-approve", "-lock-timeout=60s").Stderr
+		return suite.Must(t, f.dir, code, "apply", "-auto-approve", "-lock-timeout=60s").Stderr
 	}
 	// all wants a value in the file and in the process of every agent.
 	all := func(when string, minutes int, rack string) {
 		t.Helper()
 		for _, h := range agents {
-			got := on(t, s, h, `cat /etc/mesos-slave/`+flag+` /etc/mesos-slave/attributes/rack
+			got := suite.On(t, s, h, `cat /etc/mesos-slave/`+flag+` /etc/mesos-slave/attributes/rack
 ls /etc/mesos-slave | grep systemd_runtime
 tr '\0' '\n' </proc/$(systemctl show -p MainPID --value mesos-slave)/cmdline | grep -e `+flag+` -e attributes | sort`)
 			if got != fmt.Sprintf("%dmins\n%s\n--attributes=rack:%[2]s\n--%s=%[1]dmins\n", minutes, rack, flag) {
@@ -46,16 +49,16 @@ tr '\0' '\n' </proc/$(systemctl show -p MainPID --value mesos-slave)/cmdline | g
 		}
 		apply(0, minutes, "")
 	}
-	must(t, f.dir, 0, "apply", "-rollback", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve")
 	all("after the rollback of the fourth change", 12, "r1")
 	for _, h := range agents {
-		want(t, on(t, s, h, "cat /opt/tool/version"), "^12\n")
+		suite.Want(t, suite.On(t, s, h, "cat /opt/tool/version"), "^12\n")
 	}
 	declareTool(f, 12)
 
 	// The second failure finds the agent out of service.
 	for _, minutes := range []int{14, 15} {
-		want(t, apply(1, minutes, broken), "was restored to its last working configuration")
+		suite.Want(t, apply(1, minutes, broken), "was restored to its last working configuration")
 		all("after a failed gate", 12, "r1")
 	}
 	apply(0, 12, "")
@@ -63,18 +66,18 @@ tr '\0' '\n' </proc/$(systemctl show -p MainPID --value mesos-slave)/cmdline | g
 
 	// A copy that isn't the recorded one is refused.
 	apply(0, 16, "")
-	on(t, s, "a2", "for f in /var/lib/clusterform/fleet/backup/*/*"+flag+"; do echo 99mins >$f; done")
-	want(t, must(t, f.dir, 7, "apply", "-rollback", "-auto-approve").Stderr, `isn't\s+the\s+one\s+that\s+the\s+last\s+rollout\s+recorded`, "a2")
+	suite.On(t, s, "a2", "for f in /var/lib/clusterform/fleet/backup/*/*"+flag+"; do echo 99mins >$f; done")
+	suite.Want(t, suite.Must(t, f.dir, 7, "apply", "-rollback", "-auto-approve").Stderr, `isn't\s+the\s+one\s+that\s+the\s+last\s+rollout\s+recorded`, "a2")
 	all("after a refused rollback", 16, "r1")
 
 	f.stop()
-	on(t, s, "a2", "systemctl stop mesos-slave")
-	want(t, apply(1, 17, broken), "a2 was restored to its last working configuration")
+	suite.On(t, s, "a2", "systemctl stop mesos-slave")
+	suite.Want(t, apply(1, 17, broken), "a2 was restored to its last working configuration")
 	all("after the failed gate of an agent that was stopped", 16, "r1")
 	apply(0, 16, "")
-	on(t, s, "a2", "systemctl stop mesos-slave")
+	suite.On(t, s, "a2", "systemctl stop mesos-slave")
 	apply(0, 17, "")
-	must(t, f.dir, 0, "apply", "-rollback", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve")
 	all("after the rollback of an agent that was stopped", 16, "r1")
 	f.wantInService()
 
@@ -87,17 +90,17 @@ tr '\0' '\n' </proc/$(systemctl show -p MainPID --value mesos-slave)/cmdline | g
 		first = host
 		return strings.HasPrefix(what, "note that the agent is in service")
 	})
-	r.cmd.Process.Kill()
+	r.Cmd.Process.Kill()
 	finished(r, rest)
-	on(t, s, first, "rm -f /var/lib/clusterform/fleet/window") // as that operation does
+	suite.On(t, s, first, "rm -f /var/lib/clusterform/fleet/window") // as that operation does
 	const latest = "readlink /var/lib/mesos/meta/slaves/latest"
-	id := on(t, s, first, latest)
+	id := suite.On(t, s, first, latest)
 	f.flags += broken
 	f.write()
-	out := must(t, f.dir, 1, "apply", "-auto-approve", "-lock-timeout=60s", "-limit="+first).Stderr
-	want(t, out, first+" was restored to its last working configuration")
-	want(t, on(t, s, first, "cat /etc/mesos-slave/attributes/rack"), "^r2\n")
-	if now := on(t, s, first, latest); now != id {
+	out := suite.Must(t, f.dir, 1, "apply", "-auto-approve", "-lock-timeout=60s", "-limit="+first).Stderr
+	suite.Want(t, out, first+" was restored to its last working configuration")
+	suite.Want(t, suite.On(t, s, first, "cat /etc/mesos-slave/attributes/rack"), "^r2\n")
+	if now := suite.On(t, s, first, latest); now != id {
 		t.Errorf("the restored agent was %sand is %s", id, now)
 	}
 	apply(0, 16, "")
@@ -114,7 +117,7 @@ func declareTool(f *fleet, version int) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		f.t.Fatalf("%v: %s", err, out)
 	}
-	write(f.t, f.dir, "tool.cf.hcl", fmt.Sprintf(`
+	suite.Write(f.t, f.dir, "tool.cf.hcl", fmt.Sprintf(`
 archive "tool" {
   on        = [%s]
   file      = %q

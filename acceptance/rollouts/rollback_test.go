@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -31,26 +33,26 @@ file "token" {
 // TestAcceptanceRollback takes the rollout of a new version, other flags and other
 // files back on a cluster that runs tasks.
 func TestAcceptanceRollback(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2"}
 	all := append(slices.Clone(masters), agents...)
-	s := newLab(t, "accback", javaBase, all...)
+	s := suite.NewLab(t, "accback", suite.JavaBase, all...)
 	f := newFleet(t, s, "1.10.0", masters, agents)
 	f.rollout = "    max_unavailable = 1"
 	declare := func(word, secret, more string) {
 		f.write()
-		write(t, f.dir, "files.cf.hcl", fmt.Sprintf(rollbackHCL, hostList(agents), word+"\n", secret, more))
+		suite.Write(t, f.dir, "files.cf.hcl", fmt.Sprintf(rollbackHCL, hostList(agents), word+"\n", secret, more))
 	}
 	const former, later = "former-secret-Kx7", "later-secret-Qm2"
 	forward := func() {
 		f.version, f.flags = "1.11.0", `executor_registration_timeout = "4mins", max_completed_executors_per_framework = "7"`
 		declare("second", later, "file \"made\" {\n  on = [host.a1]\n  path = \"/etc/made\"\n  content = \"new\"\n}\n")
 	}
-	want(t, must(t, f.dir, 0, "apply", "-rollback", "-auto-approve").Stdout, "Nothing to roll back")
+	suite.Want(t, suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve").Stdout, "Nothing to roll back")
 	declare("first", former, "")
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.use(5, true)
-	want(t, must(t, f.dir, 7, "plan", "-rollback").Stderr, "added this host to mesos.prod.agents", "use destroy")
+	suite.Want(t, suite.Must(t, f.dir, 7, "plan", "-rollback").Stderr, "added this host to mesos.prod.agents", "use destroy")
 
 	since, ids, before := len(f.tasks.Records()), f.ids(), map[string]string{}
 	for _, h := range all {
@@ -63,58 +65,58 @@ func TestAcceptanceRollback(t *testing.T) {
 		f.lost(since)
 		f.sameIDs(what, ids)
 		for _, h := range all {
-			if d := difference(before[h], replaceable(t, s, h)); d != "" {
+			if d := suite.Difference(before[h], replaceable(t, s, h)); d != "" {
 				t.Errorf("%s: %s is another than before the rollout:\n%s", what, h, d)
 			}
 		}
 	}
 
 	forward()
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.settled()
-	shown := must(t, f.dir, 0, "plan", "-rollback", "-expand")
-	want(t, shown.Stdout, "undo the rollout of fleet", "/etc/notice", "as before", `version\s+1\.11\.0[^\n]*1\.10\.0`, "drain", "mesos.prod.masters")
+	shown := suite.Must(t, f.dir, 0, "plan", "-rollback", "-expand")
+	suite.Want(t, shown.Stdout, "undo the rollout of fleet", "/etc/notice", "as before", `version\s+1\.11\.0[^\n]*1\.10\.0`, "drain", "mesos.prod.masters")
 	for _, text := range []string{former, later} {
 		if strings.Contains(shown.Stdout+shown.Stderr, text) {
 			t.Errorf("a plan shows %s", text)
 		}
 	}
 	secretsStay(t, s, agents, former)
-	done := must(t, f.dir, 0, "apply", "-rollback", "-auto-approve")
-	want(t, done.Stdout, "Rollback complete", "The last rollout was undone")
+	done := suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve")
+	suite.Want(t, done.Stdout, "Rollback complete", "The last rollout was undone")
 	same("rolled back")
-	leader(t, s, masters...)
-	want(t, must(t, f.dir, 0, "apply", "-rollback", "-auto-approve").Stdout, "Nothing to roll back")
-	want(t, must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout, "/etc/made|file.made", `1\.10\.0[^\n]*1\.11\.0`)
+	mesostest.Leader(t, s, masters...)
+	suite.Want(t, suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve").Stdout, "Nothing to roll back")
+	suite.Want(t, suite.Must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout, "/etc/made|file.made", `1\.10\.0[^\n]*1\.11\.0`)
 
 	// The rollback is killed while it changes masters and then agents, and continued from
 	// another workstation.
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.settled()
 	for _, point := range []string{"install mesos", "restart mesos-master", "drain ", "restart mesos-slave"} {
 		f.elsewhere()
 		forward()
 		r, rest := f.followed([]string{"apply", "-rollback", "-auto-approve", "-json", "-lock-timeout=60s"}, func(_, what string) bool { return strings.HasPrefix(what, point) })
-		r.cmd.Process.Kill()
+		r.Cmd.Process.Kill()
 		if code, text := finished(r, rest); code == 0 {
 			t.Errorf("it was not killed at %s:\n%s", point, tail(text, 4000))
 		}
 	}
 	f.elsewhere()
 	forward()
-	must(t, f.dir, 0, "apply", "-rollback", "-auto-approve", "-lock-timeout=60s")
+	suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve", "-lock-timeout=60s")
 	same("killed and rolled back")
 
 	// A rollback doesn't overwrite what somebody has changed since.
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.settled()
-	on(t, s, "a2", "echo by hand >>/etc/notice")
-	want(t, must(t, f.dir, 7, "apply", "-rollback", "-auto-approve").Stderr, "Somebody else changed /etc/notice since the last rollout", "a2")
+	suite.On(t, s, "a2", "echo by hand >>/etc/notice")
+	suite.Want(t, suite.Must(t, f.dir, 7, "apply", "-rollback", "-auto-approve").Stderr, "Somebody else changed /etc/notice since the last rollout", "a2")
 	losesTasks(f)
 	f.stop()
-	must(t, f.dir, 0, "destroy", "-auto-approve")
+	suite.Must(t, f.dir, 0, "destroy", "-auto-approve")
 	for _, h := range all {
-		if out := on(t, s, h, "ls -d /var/lib/clusterform /etc/notice /etc/token /etc/made 2>/dev/null || :"); out != "" {
+		if out := suite.On(t, s, h, "ls -d /var/lib/clusterform /etc/notice /etc/token /etc/made 2>/dev/null || :"); out != "" {
 			t.Errorf("left on %s: %s", h, out)
 		}
 	}
@@ -124,14 +126,14 @@ func TestAcceptanceRollback(t *testing.T) {
 func losesTasks(f *fleet) {
 	t := f.t
 	for _, h := range f.masters {
-		on(t, f.lab, h, "systemctl stop mesos-master")
+		suite.On(t, f.lab, h, "systemctl stop mesos-master")
 	}
 	running := 0
-	eventually(t, "agents to miss their masters", func() bool {
+	suite.Eventually(t, "agents to miss their masters", func() bool {
 		running = 0
 		for _, h := range f.agents {
 			m := map[string]float64{}
-			if err := fetch("http://"+address(t, f.lab, h)+":5051/metrics/snapshot", &m); err != nil || m["slave/registered"] != 0 {
+			if err := mesostest.GetJSON("http://"+suite.Address(t, f.lab, h)+":5051/metrics/snapshot", &m); err != nil || m["slave/registered"] != 0 {
 				return false
 			}
 			running += int(m["slave/tasks_running"])
@@ -141,22 +143,25 @@ func losesTasks(f *fleet) {
 	isolators, rollout := f.isolators, f.rollout
 	f.isolators = `"posix/cpu"`
 	f.write()
-	r := must(t, f.dir, 7, "plan")
-	want(t, r.Stderr, "Tasks would be lost", `would end [1-9][0-9]* tasks? instead of moving them`, `posix/mem, which is\s+removed`, "-allow=kills", `allow_kills = true in the\s+rollout\s+block`)
-	want(t, must(t, f.dir, 0, "plan", "-allow=kills").Stdout, fmt.Sprintf(`highest risk: kills %d tasks`, running))
+	r := suite.Must(t, f.dir, 7, "plan")
+	suite.Want(t, r.Stderr, "Tasks would be lost", `would end [1-9][0-9]* tasks? instead of moving them`, `posix/mem, which is\s+removed`, "-allow=kills", `allow_kills = true in the\s+rollout\s+block`)
+	suite.Want(t, suite.Must(t, f.dir, 0, "plan", "-allow=kills").Stdout, fmt.Sprintf(`highest risk: kills %d tasks`, running))
 	f.rollout += "\n    allow_kills = true"
 	f.write()
-	must(t, f.dir, 0, "plan")
+	suite.Must(t, f.dir, 0, "plan")
 	f.isolators, f.rollout = isolators, rollout
 	f.write()
 	for _, h := range f.masters {
-		on(t, f.lab, h, "systemctl start mesos-master")
+		suite.On(t, f.lab, h, "systemctl start mesos-master")
 	}
 	var addresses []string
 	for _, h := range f.masters {
-		addresses = append(addresses, address(t, f.lab, h))
+		addresses = append(addresses, suite.Address(t, f.lab, h))
 	}
-	eventually(t, "masters with a leader", func() bool { _, _, up, elected := sample(addresses); return up == len(f.masters) && elected == 1 })
+	suite.Eventually(t, "masters with a leader", func() bool {
+		_, _, up, elected := mesostest.SampleQuorum(addresses)
+		return up == len(f.masters) && elected == 1
+	})
 	f.settled()
 	f.wantInService()
 }
@@ -165,7 +170,7 @@ func losesTasks(f *fleet) {
 // versions, units, and the flags of what runs.
 func replaceable(t *testing.T, s *lab.State, host string) string {
 	t.Helper()
-	return on(t, s, host, `find /etc/mesos* /etc/default/mesos* /etc/zookeeper/ /etc/notice /etc/token /etc/made -type f -printf '%p %m %u %g ' -exec sha256sum {} \; 2>/dev/null | sort
+	return suite.On(t, s, host, `find /etc/mesos* /etc/default/mesos* /etc/zookeeper/ /etc/notice /etc/token /etc/made -type f -printf '%p %m %u %g ' -exec sha256sum {} \; 2>/dev/null | sort
 dpkg-query -W -f '${Package} ${Version}\n' mesos zookeeper
 for u in mesos-master mesos-slave zookeeper; do echo $u $(systemctl is-enabled $u 2>/dev/null) $(systemctl is-active $u); done
 for p in $(pidof mesos-master mesos-slave mesos-agent); do tr '\000' '\n' </proc/$p/cmdline | sort; done
@@ -176,11 +181,11 @@ cat /var/lib/clusterform/fleet/window 2>/dev/null || :`)
 func secretsStay(t *testing.T, s *lab.State, hosts []string, secret string) {
 	t.Helper()
 	for _, h := range hosts {
-		files := strings.Fields(on(t, s, h, "grep -rlF "+secret+" /var/lib/clusterform /etc 2>/dev/null || :"))
+		files := strings.Fields(suite.On(t, s, h, "grep -rlF "+secret+" /var/lib/clusterform /etc 2>/dev/null || :"))
 		if len(files) != 1 || !strings.HasPrefix(files[0], "/var/lib/clusterform/fleet/backup/") {
 			t.Errorf("%s: the former secret is in %v", h, files)
 			continue
 		}
-		want(t, on(t, s, h, "stat -c '%a %U' "+files[0]+" $(dirname "+files[0]+")"), `^600 root\n700 root`)
+		suite.Want(t, suite.On(t, s, h, "stat -c '%a %U' "+files[0]+" $(dirname "+files[0]+")"), `^600 root\n700 root`)
 	}
 }

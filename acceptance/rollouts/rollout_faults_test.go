@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"bufio"
@@ -14,19 +14,22 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // TestAcceptanceRolloutFaults causes faults during rollouts on a cluster that runs tasks. No
 // task may be lost without need, and the next run must finish the rollout.
 func TestAcceptanceRolloutFaults(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	masters := []string{"m1", "m2", "m3"}
 	agents := []string{"a1", "a2", "a3", "a4"}
-	s := newLab(t, "accrollf", javaBase, append(slices.Clone(masters), agents...)...)
+	s := suite.NewLab(t, "accrollf", suite.JavaBase, append(slices.Clone(masters), agents...)...)
 	f := newFleet(t, s, "1.11.0", masters, agents)
 	f.rollout = "    max_unavailable = 1"
 	f.write()
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.use(5, false)
 	for _, c := range []struct {
 		name string
@@ -44,7 +47,7 @@ func TestAcceptanceRolloutFaults(t *testing.T) {
 			c.run(f)
 			f.settled()
 			f.wantInService()
-			must(t, f.dir, 0, "plan", "-detailed-exitcode")
+			suite.Must(t, f.dir, 0, "plan", "-detailed-exitcode")
 		})
 		if t.Failed() {
 			t.FailNow()
@@ -72,31 +75,31 @@ func (f *fleet) lost(since int) {
 
 // follow starts an apply and calls at for every operation that begins, until at reports that it
 // has seen enough. The run then continues on its own.
-func (f *fleet) follow(at func(host, what string) (enough bool)) (*running, func() string) {
+func (f *fleet) follow(at func(host, what string) (enough bool)) (*suite.Running, func() string) {
 	f.t.Helper()
 	return f.followed([]string{"apply", "-auto-approve", "-json", "-lock-timeout=60s"}, at)
 }
 
 // followed is follow for any command.
-func (f *fleet) followed(args []string, at func(host, what string) (enough bool)) (*running, func() string) {
+func (f *fleet) followed(args []string, at func(host, what string) (enough bool)) (*suite.Running, func() string) {
 	f.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	f.t.Cleanup(cancel)
-	r := &running{cmd: f.dir.Command(ctx, args...), began: time.Now()}
-	r.cmd.Stderr = &r.err
-	out, err := r.cmd.StdoutPipe()
+	r := &suite.Running{Cmd: f.dir.Command(ctx, args...), Began: time.Now()}
+	r.Cmd.Stderr = &r.Err
+	out, err := r.Cmd.StdoutPipe()
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	if err := r.cmd.Start(); err != nil {
+	if err := r.Cmd.Start(); err != nil {
 		f.t.Fatal(err)
 	}
 	in := bufio.NewScanner(out)
 	in.Buffer(nil, 1<<20)
 	enough := false
 	read := func() {
-		r.out.Write(append(slices.Clone(in.Bytes()), '\n'))
-		var e line
+		r.Out.Write(append(slices.Clone(in.Bytes()), '\n'))
+		var e suite.Event
 		if json.Unmarshal(in.Bytes(), &e) == nil && e.Hook.Operation != "" && !enough {
 			enough = at(e.Hook.Resource.Host, e.Hook.Operation)
 		}
@@ -108,14 +111,14 @@ func (f *fleet) followed(args []string, at func(host, what string) (enough bool)
 		for in.Scan() {
 			read()
 		}
-		return r.out.String()
+		return r.Out.String()
 	}
 }
 
 // finished waits for the end of a run that follow began.
-func finished(r *running, rest func() string) (code int, text string) {
+func finished(r *suite.Running, rest func() string) (code int, text string) {
 	text = rest()
-	res := r.wait()
+	res := r.Wait()
 	return res.Code, text + res.Stderr
 }
 
@@ -126,7 +129,7 @@ func racingRollouts(f *fleet) {
 	if second.Code != 4 {
 		f.t.Errorf("want exit status 4 beside another run: %s", second)
 	}
-	want(f.t, second.Stderr, "Lock is held", `pid `+strconv.Itoa(first.cmd.Process.Pid)+`\b`)
+	suite.Want(f.t, second.Stderr, "Lock is held", `pid `+strconv.Itoa(first.Cmd.Process.Pid)+`\b`)
 	if code, text := finished(first, rest); code != 0 {
 		f.t.Errorf("the first run ended with %d:\n%s", code, tail(text, 4000))
 	}
@@ -135,7 +138,7 @@ func racingRollouts(f *fleet) {
 func leaderKilled(f *fleet) {
 	f.another()
 	since, was := len(f.tasks.Records()), f.ids()
-	lead := leader(f.t, f.lab, f.masters...)
+	lead := mesostest.Leader(f.t, f.lab, f.masters...)
 	drains := 0
 	r, rest := f.follow(func(_, what string) bool {
 		if strings.HasPrefix(what, "drain ") {
@@ -143,16 +146,16 @@ func leaderKilled(f *fleet) {
 		}
 		return drains == 2
 	})
-	on(f.t, f.lab, lead, "kill -9 $(pidof mesos-master)")
+	suite.On(f.t, f.lab, lead, "kill -9 $(pidof mesos-master)")
 	if code, text := finished(r, rest); code != 0 {
 		f.t.Fatalf("the run ended with %d:\n%s", code, tail(text, 6000))
 	}
 	f.lost(since)
 	var addresses []string
 	for _, h := range f.masters {
-		addresses = append(addresses, address(f.t, f.lab, h))
+		addresses = append(addresses, suite.Address(f.t, f.lab, h))
 	}
-	eventually(f.t, "three masters", func() bool { _, _, up, elected := sample(addresses); return up == 3 && elected == 1 })
+	suite.Eventually(f.t, "three masters", func() bool { _, _, up, elected := mesostest.SampleQuorum(addresses); return up == 3 && elected == 1 })
 	f.sameIDs("after the leader was killed", was)
 }
 
@@ -161,7 +164,7 @@ func (f *fleet) pidsOf() map[string]string {
 	f.t.Helper()
 	out := map[string]string{}
 	for _, h := range f.agents {
-		out[h] = strings.TrimSpace(on(f.t, f.lab, h, "systemctl show -p MainPID --value mesos-slave"))
+		out[h] = strings.TrimSpace(suite.On(f.t, f.lab, h, "systemctl show -p MainPID --value mesos-slave"))
 	}
 	return out
 }
@@ -170,7 +173,7 @@ func (f *fleet) pidsOf() map[string]string {
 // so, and the masters have deactivated the agent.
 func (f *fleet) outOfService(host string) bool {
 	f.t.Helper()
-	return strings.Contains(on(f.t, f.lab, host, "cat /var/lib/clusterform/fleet/window 2>/dev/null || :"), "drained") && f.drained(host)
+	return strings.Contains(suite.On(f.t, f.lab, host, "cat /var/lib/clusterform/fleet/window 2>/dev/null || :"), "drained") && f.drained(host)
 }
 
 func (f *fleet) drained(host string) bool {
@@ -181,7 +184,7 @@ func (f *fleet) drained(host string) bool {
 			Deactivated bool
 		}
 	}
-	if err := fetch("http://"+address(f.t, f.lab, leader(f.t, f.lab, f.masters...))+":5050/slaves", &view); err != nil {
+	if err := mesostest.GetJSON("http://"+suite.Address(f.t, f.lab, mesostest.Leader(f.t, f.lab, f.masters...))+":5050/slaves", &view); err != nil {
 		f.t.Fatal(err)
 	}
 	for _, a := range view.Slaves {
@@ -199,8 +202,8 @@ var agentStep = regexp.MustCompile(`(?m)^ +\d+ +mesos\.\w+\.agents +(a\d) `)
 func (f *fleet) stopsAt(host string, patterns ...string) {
 	f.t.Helper()
 	since, before := len(f.tasks.Records()), f.pidsOf()
-	r := must(f.t, f.dir, 1, "apply", "-auto-approve")
-	want(f.t, r.Stderr, patterns...)
+	r := suite.Must(f.t, f.dir, 1, "apply", "-auto-approve")
+	suite.Want(f.t, r.Stderr, patterns...)
 	var order []string // depends on where the tasks are
 	for _, step := range agentStep.FindAllStringSubmatch(r.Stdout, -1) {
 		order = append(order, step[1])
@@ -226,7 +229,7 @@ func brokenFlag(f *fleet) {
 	const dir = "/opt/units"
 	for _, h := range f.agents {
 		if h != "a3" {
-			on(f.t, f.lab, h, "mkdir -p "+dir)
+			suite.On(f.t, f.lab, h, "mkdir -p "+dir)
 		}
 	}
 	was := f.ids()
@@ -236,42 +239,42 @@ func brokenFlag(f *fleet) {
 	if !f.outOfService("a3") {
 		f.t.Error("the agent whose change failed is in service")
 	}
-	want(f.t, on(f.t, f.lab, "a3", "ls /etc/mesos-slave; systemctl is-active mesos-slave"), "executor_registration_timeout.*\nactive")
-	on(f.t, f.lab, "a3", "mkdir -p "+dir)
+	suite.Want(f.t, suite.On(f.t, f.lab, "a3", "ls /etc/mesos-slave; systemctl is-active mesos-slave"), "executor_registration_timeout.*\nactive")
+	suite.On(f.t, f.lab, "a3", "mkdir -p "+dir)
 	f.elsewhere()
 	r := f.dir.Run(f.t.Context(), "plan")
-	want(f.t, r.Stdout, `agent\["a3"\]\.back on a3: an earlier run took this agent out of service \(drained\)`)
-	must(f.t, f.dir, 0, "apply", "-auto-approve")
+	suite.Want(f.t, r.Stdout, `agent\["a3"\]\.back on a3: an earlier run took this agent out of service \(drained\)`)
+	suite.Must(f.t, f.dir, 0, "apply", "-auto-approve")
 	f.sameIDs("after the fault was removed", was)
 }
 
 func neverBack(f *fleet) {
-	on(f.t, f.lab, "a2", "cp -a /usr/sbin/mesos-agent /usr/sbin/mesos-agent.good; printf '#!/bin/sh\\necho no such luck >&2\\nexit 1\\n' >/tmp/bad; chmod 755 /tmp/bad; mv /tmp/bad /usr/sbin/mesos-agent")
+	suite.On(f.t, f.lab, "a2", "cp -a /usr/sbin/mesos-agent /usr/sbin/mesos-agent.good; printf '#!/bin/sh\\necho no such luck >&2\\nexit 1\\n' >/tmp/bad; chmod 755 /tmp/bad; mv /tmp/bad /usr/sbin/mesos-agent")
 	was := f.ids()
 	f.another()
 	f.stopsAt("a2", "a2", "could not be restored", "main.cf.hcl")
-	want(f.t, on(f.t, f.lab, "a2", "cat /var/lib/clusterform/fleet/window"), "^drained ")
-	on(f.t, f.lab, "a2", "mv /usr/sbin/mesos-agent.good /usr/sbin/mesos-agent")
+	suite.Want(f.t, suite.On(f.t, f.lab, "a2", "cat /var/lib/clusterform/fleet/window"), "^drained ")
+	suite.On(f.t, f.lab, "a2", "mv /usr/sbin/mesos-agent.good /usr/sbin/mesos-agent")
 	f.elsewhere()
-	must(f.t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(f.t, f.dir, 0, "apply", "-auto-approve")
 	f.sameIDs("after the agent was mended", was)
 }
 
 func drainedByOthers(f *fleet) {
 	id := f.ids()["a2"]
 	f.post("/api/v1", fmt.Sprintf(`{"type":"DRAIN_AGENT","drain_agent":{"agent_id":{"value":%q}}}`, id))
-	eventually(f.t, "the agent to be drained", func() bool { return f.tasks.Running() == 5 && f.tasks.On()[address(f.t, f.lab, "a2")] == 0 })
+	suite.Eventually(f.t, "the agent to be drained", func() bool { return f.tasks.Running() == 5 && f.tasks.On()[suite.Address(f.t, f.lab, "a2")] == 0 })
 	f.another()
 	before := f.pidsOf()
-	want(f.t, must(f.t, f.dir, 7, "apply", "-auto-approve").Stderr, "a2", "This agent is drained by somebody else", "REACTIVATE_AGENT", "-limit='!a2'")
+	suite.Want(f.t, suite.Must(f.t, f.dir, 7, "apply", "-auto-approve").Stderr, "a2", "This agent is drained by somebody else", "REACTIVATE_AGENT", "-limit='!a2'")
 	if after := f.pidsOf(); !maps.Equal(after, before) {
 		f.t.Errorf("agents were restarted by a run that was refused: %v, before %v", after, before)
 	}
-	must(f.t, f.dir, 0, "apply", "-auto-approve", "-limit=!a2")
+	suite.Must(f.t, f.dir, 0, "apply", "-auto-approve", "-limit=!a2")
 	if after := f.pidsOf(); after["a2"] != before["a2"] || after["a3"] == before["a3"] || !f.drained("a2") {
 		f.t.Errorf("all but the agent that somebody else drained were to be changed: %v, before %v", after, before)
 	}
-	want(f.t, on(f.t, f.lab, "a2", "ls /var/lib/clusterform/fleet/window 2>&1 || :"), "No such file")
+	suite.Want(f.t, suite.On(f.t, f.lab, "a2", "ls /var/lib/clusterform/fleet/window 2>&1 || :"), "No such file")
 	f.post("/api/v1", fmt.Sprintf(`{"type":"REACTIVATE_AGENT","reactivate_agent":{"agent_id":{"value":%q}}}`, id))
-	must(f.t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(f.t, f.dir, 0, "apply", "-auto-approve")
 }

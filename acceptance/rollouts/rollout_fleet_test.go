@@ -1,24 +1,21 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/harness/workload"
-	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -89,88 +86,10 @@ mesos "prod" {
 }
 `
 
-// realMesos is a Debian package of the real Mesos that fleets have instead of the stand-in
-// core: its file is in CLUSTERFORM_ACCEPTANCE_MESOS.
-var realMesos = sync.OnceValues(func() (standin.Package, error) {
-	file := os.Getenv("CLUSTERFORM_ACCEPTANCE_MESOS")
-	if file == "" {
-		return standin.Package{}, nil
-	}
-	mesos, err := standin.PackageOf(context.Background(), file, standin.Options{})
-	mesos.Needs = append(mesos.Needs, "lsb-release", "unzip") // for a real Marathon beside it
-	return mesos, err
-})
-
-// realPackages returns the real Mesos and the file of a real Marathon, which only work together. Both are empty for
-// the stand-ins.
-func realPackages(t *testing.T) (mesos standin.Package, marathon string) {
-	t.Helper()
-	mesos, err := realMesos()
-	if marathon = os.Getenv("CLUSTERFORM_ACCEPTANCE_MARATHON"); marathon != "" && err == nil {
-		marathon, err = filepath.Abs(marathon)
-	}
-	if err != nil {
-		t.Fatal(err)
-	} else if (mesos.File == "") != (marathon == "") {
-		t.Skip("set both CLUSTERFORM_ACCEPTANCE_MESOS and CLUSTERFORM_ACCEPTANCE_MARATHON, or neither")
-	}
-	return mesos, marathon
-}
-
-// packages returns the real Mesos and Marathon if there are any, and otherwise the stand-ins.
-func packages(t *testing.T) (mesos standin.Package, marathon string) {
-	t.Helper()
-	if mesos, marathon = realPackages(t); mesos.File != "" {
-		return mesos, marathon
-	}
-	mesos.File, marathon = standIns(t)
-	mesos.Version = coreVersion
-	return mesos, marathon
-}
-
-// standIns returns the packages of the stand-ins for Mesos and Marathon.
-func standIns(t *testing.T) (mesos, marathon string) {
-	t.Helper()
-	mesos, err := corePackage()
-	if err == nil {
-		marathon, err = standin.BuildMarathonDeb(t.Context(),
-			standin.Options{OutDir: filepath.Join(filepath.Dir(binary), "packages")})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return mesos, marathon
-}
-
-// packageOf builds the package of a version, once for all tests. With a real package, tests
-// that need another version are skipped.
-func packageOf(t *testing.T, version string) string {
-	t.Helper()
-	if real, err := realMesos(); err != nil {
-		t.Fatal(err)
-	} else if real.File != "" {
-		if version != real.Version {
-			t.Skipf("this is for Mesos %s, and the real one is %s", version, real.Version)
-		}
-		return real.File
-	}
-	build := corePackage
-	if version != coreVersion {
-		build = func() (string, error) {
-			return standin.BuildDeb(t.Context(), standin.Options{Version: version, OutDir: filepath.Join(filepath.Dir(binary), "packages")})
-		}
-	}
-	pkg, err := build()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pkg
-}
-
 // newFleet declares a cluster; nothing is applied yet.
 func newFleet(t *testing.T, s *lab.State, version string, masters, agents []string) *fleet {
 	t.Helper()
-	if real, err := realMesos(); err != nil {
+	if real, err := suite.RealMesos(); err != nil {
 		t.Fatal(err)
 	} else if real.File != "" {
 		version = real.Version
@@ -190,7 +109,7 @@ func (f *fleet) write() {
 	for _, h := range f.zookeeper {
 		ids = append(ids, fmt.Sprintf("%s = %s", h, strings.TrimLeft(h, "abcdefghijklmnopqrstuvwxyz")))
 	}
-	write(f.t, f.dir, "main.cf.hcl", fmt.Sprintf(fleetHCL, packageOf(f.t, f.version), hostList(f.zookeeper), strings.Join(ids, ", "), f.version,
+	suite.Write(f.t, f.dir, "main.cf.hcl", fmt.Sprintf(fleetHCL, mesostest.PackageOf(f.t, f.version), hostList(f.zookeeper), strings.Join(ids, ", "), f.version,
 		hostList(f.masters), hostList(f.agents), f.isolators, f.rack, f.flags, f.more, f.rollout))
 }
 
@@ -198,7 +117,7 @@ func (f *fleet) write() {
 // of a colleague.
 func (f *fleet) elsewhere() {
 	f.t.Helper()
-	f.dir = at(f.top, map[string]string{"hosts.cf.hcl": strings.Replace(harness.HostsHCL(f.lab, lab.UserOps, true), "  sudo ", "  connect_timeout = \"5s\"\n  sudo ", 1)})
+	f.dir = suite.NewDir(f.top, map[string]string{"hosts.cf.hcl": strings.Replace(harness.HostsHCL(f.lab, lab.UserOps, true), "  sudo ", "  connect_timeout = \"5s\"\n  sudo ", 1)})
 	f.write()
 }
 
@@ -207,7 +126,7 @@ func (f *fleet) use(n int, obeys bool) {
 	f.t.Helper()
 	var masters []string
 	for _, h := range f.masters {
-		masters = append(masters, "http://"+address(f.t, f.lab, h)+":5050")
+		masters = append(masters, "http://"+suite.Address(f.t, f.lab, h)+":5050")
 	}
 	f.tasks = workload.Start(workload.Config{Masters: masters, Tasks: n, Obeys: obeys, Forgetful: f.forgetful, Principal: f.login.Principal, Secret: f.login.Secret, Dial: eitherWay})
 	f.t.Cleanup(func() { f.stop() })
@@ -233,7 +152,7 @@ func (f *fleet) settled() {
 		f.t.Fatal(err)
 	}
 	for _, h := range f.masters {
-		on(f.t, f.lab, h, "for i in $(seq 60); do systemctl -q is-active mesos-master && break; sleep 1; done")
+		suite.On(f.t, f.lab, h, "for i in $(seq 60); do systemctl -q is-active mesos-master && break; sleep 1; done")
 	}
 }
 
@@ -252,7 +171,7 @@ func (f *fleet) processes(hosts ...string) string {
 	f.t.Helper()
 	var b strings.Builder
 	for _, h := range hosts {
-		fmt.Fprintf(&b, "%s: %s\n", h, on(f.t, f.lab, h, "echo $(pgrep -x sleep -a | sed -n 's/ sleep 86399//p')"))
+		fmt.Fprintf(&b, "%s: %s\n", h, suite.On(f.t, f.lab, h, "echo $(pgrep -x sleep -a | sed -n 's/ sleep 86399//p')"))
 	}
 	return b.String()
 }
@@ -264,7 +183,7 @@ type announced struct {
 }
 
 type plannedChange struct {
-	Resource   resource
+	Resource   suite.Resource
 	Action     string
 	Risk       string
 	Operations []string
@@ -283,7 +202,7 @@ type plannedStep struct {
 // plan runs plan, which must find something to do.
 func (f *fleet) plan() announced {
 	f.t.Helper()
-	r := must(f.t, f.dir, 2, "plan", "-detailed-exitcode", "-json")
+	r := suite.Must(f.t, f.dir, 2, "plan", "-detailed-exitcode", "-json")
 	out := announcedIn(f.t, r.Stdout)
 	if r := f.dir.Run(f.t.Context(), "plan"); r.Code == 0 {
 		f.t.Logf("plan:\n%s", tail(r.Stdout, 3000))
@@ -370,7 +289,7 @@ func (f *fleet) roll(what string) rolled {
 	r.seen.end()
 	r.records = f.tasks.Records()[old:]
 	f.compare(what, r, before)
-	must(f.t, f.dir, 0, "plan", "-detailed-exitcode")
+	suite.Must(f.t, f.dir, 0, "plan", "-detailed-exitcode")
 	return r
 }
 
@@ -378,10 +297,10 @@ func (f *fleet) roll(what string) rolled {
 func (f *fleet) evidence() {
 	f.t.Helper()
 	for _, h := range f.masters {
-		f.t.Logf("master on %s:\n%s", h, on(f.t, f.lab, h, "journalctl -q -n 60 --no-pager -o cat -u mesos-master; { printf 'GET /frameworks HTTP/1.0\\r\\n\\r\\n'; sleep 1; } | bash -c 'exec 3<>/dev/tcp/127.0.0.1/5050; cat >&3; cat <&3' || :"))
+		f.t.Logf("master on %s:\n%s", h, suite.On(f.t, f.lab, h, "journalctl -q -n 60 --no-pager -o cat -u mesos-master; { printf 'GET /frameworks HTTP/1.0\\r\\n\\r\\n'; sleep 1; } | bash -c 'exec 3<>/dev/tcp/127.0.0.1/5050; cat >&3; cat <&3' || :"))
 	}
 	for _, h := range f.agents {
-		f.t.Logf("agent on %s:\n%s", h, on(f.t, f.lab, h, "journalctl -q -n 40 --no-pager -o cat -u mesos-slave"))
+		f.t.Logf("agent on %s:\n%s", h, suite.On(f.t, f.lab, h, "journalctl -q -n 40 --no-pager -o cat -u mesos-slave"))
 	}
 	for _, r := range f.tasks.Records() {
 		f.t.Logf("%s %s", r.At.Format(time.TimeOnly), r)
@@ -393,7 +312,7 @@ func (f *fleet) compare(what string, r rolled, before map[string]int) {
 	f.t.Helper()
 	moves := r.moves()
 	for h, n := range moves {
-		if had := before[address(f.t, f.lab, h)]; n != had {
+		if had := before[suite.Address(f.t, f.lab, h)]; n != had {
 			f.t.Errorf("%s: the plan moves %d tasks of %s, which had %d", what, n, h, had)
 		}
 	}
@@ -423,7 +342,7 @@ func (f *fleet) compare(what string, r rolled, before map[string]int) {
 func (f *fleet) ids() map[string]string {
 	f.t.Helper()
 	out := map[string]string{}
-	for a, v := range wantAgents(f.t, f.lab, leader(f.t, f.lab, f.masters...), f.agents...) {
+	for a, v := range mesostest.WantAgents(f.t, f.lab, mesostest.Leader(f.t, f.lab, f.masters...), f.agents...) {
 		out[f.name(a)] = v.ID
 	}
 	return out
@@ -445,11 +364,11 @@ func (f *fleet) sameIDs(what string, before map[string]string, other ...string) 
 func (f *fleet) wantInService() {
 	f.t.Helper()
 	for _, h := range f.lab.Hosts {
-		if left := on(f.t, f.lab, h.Name, "ls /var/lib/clusterform/*/window 2>/dev/null || :"); left != "" {
+		if left := suite.On(f.t, f.lab, h.Name, "ls /var/lib/clusterform/*/window 2>/dev/null || :"); left != "" {
 			f.t.Errorf("a marker is left on %s: %s", h.Name, left)
 		}
 	}
-	lead := leader(f.t, f.lab, f.masters...)
+	lead := mesostest.Leader(f.t, f.lab, f.masters...)
 	var view struct {
 		Slaves []struct {
 			Hostname    string
@@ -457,8 +376,8 @@ func (f *fleet) wantInService() {
 			Drain       json.RawMessage `json:"drain_info"`
 		}
 	}
-	base := "http://" + address(f.t, f.lab, lead) + ":5050"
-	if err := fetch(base+"/slaves", &view); err != nil {
+	base := "http://" + suite.Address(f.t, f.lab, lead) + ":5050"
+	if err := mesostest.GetJSON(base+"/slaves", &view); err != nil {
 		f.t.Fatal(err)
 	}
 	for _, a := range view.Slaves {
@@ -475,7 +394,7 @@ func (f *fleet) wantSchedule(text string) {
 	if err := json.Unmarshal([]byte(text), &want); err != nil {
 		f.t.Fatal(err)
 	}
-	if err := fetch("http://"+address(f.t, f.lab, leader(f.t, f.lab, f.masters...))+":5050/maintenance/schedule", &got); err != nil {
+	if err := mesostest.GetJSON("http://"+suite.Address(f.t, f.lab, mesostest.Leader(f.t, f.lab, f.masters...))+":5050/maintenance/schedule", &got); err != nil {
 		f.t.Fatal(err)
 	}
 	if len(want.Windows)+len(got.Windows) > 0 && !reflect.DeepEqual(want, got) {

@@ -1,12 +1,14 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"maps"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // TestAcceptanceRolloutKilled kills clusterform -9 at every operation of a rollout of two
@@ -18,12 +20,12 @@ import (
 // every operation. The test runs as many series as it needs. Outside long, it kills at a sample
 // of the operations.
 func TestAcceptanceRolloutKilled(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "accrollk", javaBase, "m1", "a1", "a2")
+	suite.InTurn(t)
+	s := suite.NewLab(t, "accrollk", suite.JavaBase, "m1", "a1", "a2")
 	f := newFleet(t, s, "1.8.1", []string{"m1"}, []string{"a1", "a2"})
 	f.rollout = "    max_unavailable = 1\n    drain = \"always\""
 	f.write()
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.use(2, true)
 	for _, c := range []struct {
 		name, version string
@@ -39,7 +41,7 @@ func TestAcceptanceRolloutKilled(t *testing.T) {
 			if c.version != f.version {
 				f.version = c.version
 				f.write()
-				must(t, f.dir, 0, "apply", "-auto-approve")
+				suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 				f.settled()
 			}
 			f.killed(c.there, c.back)
@@ -49,7 +51,7 @@ func TestAcceptanceRolloutKilled(t *testing.T) {
 		}
 	}
 	f.stop()
-	wantQuiet(t, s)
+	suite.WantNoSessions(t, s)
 }
 
 // killed changes the fleet there and back: once undisturbed, and then killed at
@@ -67,7 +69,7 @@ func (f *fleet) killed(there, back func()) {
 	}
 	f.settled()
 	states = append(states, f.endStates())
-	keepSample(f.t, open)
+	suite.KeepSample(f.t, open)
 	all, runs, began := len(open), 0, time.Now()
 	for round := 1; len(open) > 0; round++ {
 		if round > 6 {
@@ -89,7 +91,7 @@ func (f *fleet) killed(there, back func()) {
 				return hit != ""
 			})
 			if hit != "" {
-				r.cmd.Process.Kill()
+				r.Cmd.Process.Kill()
 				delete(open, hit)
 			}
 			code, text := finished(r, rest)
@@ -103,9 +105,9 @@ func (f *fleet) killed(there, back func()) {
 		f.settled()
 		f.wantInService()
 		f.wantSchedule(`{"windows":[]}`)
-		must(f.t, f.dir, 0, "plan", "-detailed-exitcode")
+		suite.Must(f.t, f.dir, 0, "plan", "-detailed-exitcode")
 		for h, now := range f.endStates() {
-			if diff := difference(states[1-round%2][h], now); diff != "" {
+			if diff := suite.Difference(states[1-round%2][h], now); diff != "" {
 				f.t.Errorf("round %d: another end state on %s:\n%s", round, h, diff)
 			}
 		}
@@ -121,7 +123,7 @@ func (f *fleet) endStates() map[string]string {
 	f.t.Helper()
 	out := map[string]string{}
 	for _, h := range f.lab.Hosts {
-		out[h.Name] = endState(f.t, f.lab, h.Name)
+		out[h.Name] = suite.EndState(f.t, f.lab, h.Name)
 	}
 	return out
 }

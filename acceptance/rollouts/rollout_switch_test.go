@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"context"
@@ -11,6 +11,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // TestAcceptanceRolloutSwitches changes what a cluster of three masters and three agents
@@ -19,20 +23,20 @@ import (
 // a watcher looks at the cluster. Tasks only move if their executors can't talk to a TLS-only
 // agent.
 func TestAcceptanceRolloutSwitches(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	three := []string{"m1", "m2", "m3"}
 	agents := []string{"a1", "a2", "a3"}
 	daemons := append(slices.Clone(three), agents...)
-	s := newLab(t, "accrollsw", javaBase, append(slices.Clone(daemons), "z4", "z5")...)
+	s := suite.NewLab(t, "accrollsw", suite.JavaBase, append(slices.Clone(daemons), "z4", "z5")...)
 	f := newFleet(t, s, "1.11.0", three, agents)
 	f.rollout = "    max_unavailable = 1\n    drain = \"needed\""
 	f.write()
 	var addresses []string
 	for _, h := range daemons {
-		addresses = append(addresses, address(t, s, h))
+		addresses = append(addresses, suite.Address(t, s, h))
 	}
-	certificates(t, func(name string, data []byte) { write(t, f.dir, name, string(data)) }, addresses...)
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	fixture.Certificates(t, func(name string, data []byte) { suite.Write(t, f.dir, name, string(data)) }, addresses...)
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.use(6, true)
 	step := func(name string, passes int, moves bool, change func(), look func(t *testing.T, r rolled)) {
 		t.Run(name, func(t *testing.T) {
@@ -60,13 +64,13 @@ func TestAcceptanceRolloutSwitches(t *testing.T) {
 	}
 
 	step("three servers become five", 1, false, func() { f.zookeeper = append(slices.Clone(three), "z4", "z5") }, func(t *testing.T, r rolled) {
-		readersLast(t, lines(t, r.Stdout))
+		mesostest.WantReadersLast(t, suite.Events(t, r.Stdout))
 		f.wantReaders(t, daemons)
 	})
-	step("TLS is switched on", 2, true, func() { f.more = switchedTLS }, func(t *testing.T, _ rolled) {
+	step("TLS is switched on", 2, true, func() { f.more = mesostest.SwitchedTLSHCL }, func(t *testing.T, _ rolled) {
 		for _, a := range addresses {
 			for _, port := range []string{":5050", ":5051"} {
-				if r, _, err := get("http://" + a + port + "/version"); err == nil {
+				if r, _, err := mesostest.Get("http://" + a + port + "/version"); err == nil {
 					t.Errorf("%s still takes plain connections: %s", a+port, r.Status)
 				}
 			}
@@ -77,7 +81,7 @@ func TestAcceptanceRolloutSwitches(t *testing.T) {
 	step("five servers become three", 2, false, func() { f.zookeeper, f.together = three, true }, func(t *testing.T, r rolled) {
 		f.wantReaders(t, daemons)
 		first, last := -1, -1
-		for i, l := range lines(t, r.Stdout) {
+		for i, l := range suite.Events(t, r.Stdout) {
 			a := l.Hook.Resource.Addr
 			if first < 0 && l.Type == "apply_start" && strings.HasPrefix(a, "zookeeper.") {
 				first = i
@@ -90,7 +94,7 @@ func TestAcceptanceRolloutSwitches(t *testing.T) {
 			t.Errorf("the first server was touched at event %d, and the last reader was done at %d", first, last)
 		}
 		for _, h := range []string{"z4", "z5"} {
-			if left := on(t, s, h, "pgrep -a java || :"); left != "" {
+			if left := suite.On(t, s, h, "pgrep -a java || :"); left != "" {
 				t.Errorf("a server is left on %s: %s", h, left)
 			}
 		}
@@ -102,7 +106,7 @@ func TestAcceptanceRolloutSwitches(t *testing.T) {
 func (f *fleet) switchOver(what string, passes int) rolled {
 	f.t.Helper()
 	f.write()
-	text := must(f.t, f.dir, 2, "plan", "-detailed-exitcode").Stdout
+	text := suite.Must(f.t, f.dir, 2, "plan", "-detailed-exitcode").Stdout
 	f.t.Logf("plan:\n%s", tail(text, 2500))
 	if several := strings.Contains(text, "takes 2 passes"); several != (passes == 2) {
 		f.t.Errorf("%s: want %d passes", what, passes)
@@ -119,7 +123,7 @@ func (f *fleet) switchOver(what string, passes int) rolled {
 	r.records = f.tasks.Records()[old:]
 	r.announced = announcedIn(f.t, r.Stdout)
 	f.compare(what, r, before)
-	must(f.t, f.dir, 0, "plan", "-detailed-exitcode")
+	suite.Must(f.t, f.dir, 0, "plan", "-detailed-exitcode")
 	return r
 }
 
@@ -129,10 +133,10 @@ func (f *fleet) wantReaders(t *testing.T, hosts []string) {
 	t.Helper()
 	var list []string
 	for _, h := range f.zookeeper {
-		list = append(list, regexp.QuoteMeta(address(t, f.lab, h)+":2181"))
+		list = append(list, regexp.QuoteMeta(suite.Address(t, f.lab, h)+":2181"))
 	}
 	for _, h := range hosts {
-		want(t, on(t, f.lab, h, "cat /etc/mesos/zk; tr '\\0' ' ' </proc/$(pidof mesos-master mesos-slave | cut -d' ' -f1)/cmdline"),
+		suite.Want(t, suite.On(t, f.lab, h, "cat /etc/mesos/zk; tr '\\0' ' ' </proc/$(pidof mesos-master mesos-slave | cut -d' ' -f1)/cmdline"),
 			"^zk://"+strings.Join(list, ",")+`/mesos\s.*=zk://`+strings.Join(list, ",")+"/mesos ")
 	}
 }

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"fmt"
@@ -10,17 +10,20 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // TestAcceptanceRollouts changes a cluster of three masters and six agents that
 // runs tasks, one change after the other, and compares each with its plan.
 func TestAcceptanceRollouts(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	masters := []string{"m1", "m2", "m3"}
 	agents := []string{"a1", "a2", "a3", "a4", "a5", "a6"}
-	s := newLab(t, "accroll", javaBase, append(append(slices.Clone(masters), agents...), "a7", "m4", "m5")...)
+	s := suite.NewLab(t, "accroll", suite.JavaBase, append(append(slices.Clone(masters), agents...), "a7", "m4", "m5")...)
 	f := newFleet(t, s, "1.8.1", masters, agents)
-	must(t, f.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.use(8, true)
 	step := func(name string, run func(t *testing.T)) {
 		t.Run(name, func(t *testing.T) {
@@ -39,13 +42,13 @@ func TestAcceptanceRollouts(t *testing.T) {
 	}
 
 	step("upgrade over maintenance windows", func(t *testing.T) {
-		packageOf(f.t, "1.10.0")
+		mesostest.PackageOf(f.t, "1.10.0")
 		// Somebody else has maintenance windows for a machine without an agent and for one with
 		// an agent. The rollout must keep them.
 		others := fmt.Sprintf(`{"windows":[{"machine_ids":[{"hostname":"other.example","ip":"192.0.2.7"}],"unavailability":{"start":{"nanoseconds":1900000000000000000},"duration":{"nanoseconds":3600000000000}}},`+
-			`{"machine_ids":[{"hostname":"%[1]s","ip":"%[1]s"}],"unavailability":{"start":{"nanoseconds":1900000000000000000}}}]}`, address(t, s, "a6"))
+			`{"machine_ids":[{"hostname":"%[1]s","ip":"%[1]s"}],"unavailability":{"start":{"nanoseconds":1900000000000000000}}}]}`, suite.Address(t, s, "a6"))
 		f.post("/maintenance/schedule", others)
-		eventually(t, "the framework moves its tasks away from a6", func() bool { return f.tasks.On()[address(t, s, "a6")] == 0 })
+		suite.Eventually(t, "the framework moves its tasks away from a6", func() bool { return f.tasks.On()[suite.Address(t, s, "a6")] == 0 })
 		f.settled()
 		was, usual := f.ids(), f.rollout
 		f.version, f.rollout = "1.10.0", usual+"\n    drain = \"always\""
@@ -65,7 +68,7 @@ func TestAcceptanceRollouts(t *testing.T) {
 			t.Error("no task is said to move")
 		}
 		for _, h := range append(slices.Clone(masters), agents...) {
-			want(t, on(t, s, h, "dpkg-query -W -f '${Version}' mesos"), `^1\.11\.0`)
+			suite.Want(t, suite.On(t, s, h, "dpkg-query -W -f '${Version}' mesos"), `^1\.11\.0`)
 		}
 	})
 
@@ -116,17 +119,17 @@ func TestAcceptanceRollouts(t *testing.T) {
 		if r.moves()[goes] != most {
 			t.Errorf("%s leaves with %d tasks, and the plan moves %v", goes, most, r.moves())
 		}
-		want(t, on(t, s, goes, "ls -d /etc/mesos-slave 2>&1; pgrep -x sleep || :; dpkg-query -W -f '${Status}' mesos 2>/dev/null || :"), "^ls: [^\n]*\n(unknown ok not-installed)?$")
+		suite.Want(t, suite.On(t, s, goes, "ls -d /etc/mesos-slave 2>&1; pgrep -x sleep || :; dpkg-query -W -f '${Status}' mesos 2>/dev/null || :"), "^ls: [^\n]*\n(unknown ok not-installed)?$")
 	})
 
 	step("masters grow and shrink", func(t *testing.T) {
 		f.masters = []string{"m1", "m2", "m3", "m4", "m5"}
 		f.roll("three to five")
-		leader(t, s, f.masters...)
+		mesostest.Leader(t, s, f.masters...)
 		f.quorum("3")
 		f.masters = masters
 		f.roll("five to three")
-		leader(t, s, f.masters...)
+		mesostest.Leader(t, s, f.masters...)
 		f.quorum("2")
 	})
 }
@@ -136,7 +139,7 @@ func (f *fleet) quorum(want string) {
 	f.t.Helper()
 	for _, h := range f.masters {
 		var v struct{ Flags struct{ Quorum string } }
-		if err := fetch("http://"+address(f.t, f.lab, h)+":5050/flags", &v); err != nil || v.Flags.Quorum != want {
+		if err := mesostest.GetJSON("http://"+suite.Address(f.t, f.lab, h)+":5050/flags", &v); err != nil || v.Flags.Quorum != want {
 			f.t.Errorf("%s runs with quorum %q, want %s: %v", h, v.Flags.Quorum, want, err)
 		}
 	}
@@ -145,7 +148,7 @@ func (f *fleet) quorum(want string) {
 // post sends a request to the leading master without clusterform.
 func (f *fleet) post(path, body string) {
 	f.t.Helper()
-	url := "http://" + address(f.t, f.lab, leader(f.t, f.lab, f.masters...)) + ":5050" + path
+	url := "http://" + suite.Address(f.t, f.lab, mesostest.Leader(f.t, f.lab, f.masters...)) + ":5050" + path
 	c := http.Client{Timeout: 5 * time.Second}
 	r, err := c.Post(url, "application/json", strings.NewReader(body))
 	if err != nil {

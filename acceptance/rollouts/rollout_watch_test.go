@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // fleetWatch looks at a cluster every 200 ms: servers, leaders, agents, tasks.
@@ -41,7 +43,7 @@ func (f *fleet) watch() *fleetWatch {
 	w := &fleetWatch{f: f, stop: stop, fewest: f.tasks.Running(), uptime: map[string]float64{}}
 	of := func(hosts []string) (out []string) {
 		for _, h := range hosts {
-			out = append(out, address(f.t, f.lab, h))
+			out = append(out, suite.Address(f.t, f.lab, h))
 		}
 		return out
 	}
@@ -61,7 +63,7 @@ func (w *fleetWatch) run(ctx context.Context) {
 	note := func(format string, args ...any) {
 		w.problems = append(w.problems, fmt.Sprintf("after %s: ", time.Since(began).Round(100*time.Millisecond))+fmt.Sprintf(format, args...))
 	}
-	tick := time.NewTicker(look)
+	tick := time.NewTicker(mesostest.SampleInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -74,7 +76,7 @@ func (w *fleetWatch) run(ctx context.Context) {
 			return
 		}
 		w.samples++
-		now := began.Add(time.Duration(w.samples) * look)
+		now := began.Add(time.Duration(w.samples) * mesostest.SampleInterval)
 		// A daemon is down when it does not answer twice in a row.
 		down := func(kind string, all []string, up map[string]bool) (names []string) {
 			for _, a := range all {
@@ -110,9 +112,9 @@ func (w *fleetWatch) run(ctx context.Context) {
 				w.uptime[d] = up
 			}
 		}
-		without := electionZK
+		without := mesostest.ZooKeeperElection
 		if w.f.together {
-			without += startTogether
+			without += mesostest.StartTogether
 		}
 		if now.Sub(served) > without {
 			note("no quorum of ZooKeeper has served for %s (%d serve)", now.Sub(served).Round(time.Second), s.serving)
@@ -124,7 +126,7 @@ func (w *fleetWatch) run(ctx context.Context) {
 		if len(s.leaders) > 1 && now.After(since) {
 			note("masters lead beside each other: %v", s.leaders)
 		}
-		if now.Sub(led) > electionMesos {
+		if now.Sub(led) > mesostest.MasterElection {
 			note("no master has led for %s", now.Sub(led).Round(time.Second))
 		}
 		running := w.f.tasks.Running()
@@ -149,7 +151,7 @@ func (w *fleetWatch) sample() fleetSample {
 	var all sync.WaitGroup
 	for _, a := range w.zookeeper {
 		all.Go(func() {
-			up, mode := srvr(a)
+			up, mode := mesostest.ZooKeeperMode(a)
 			mu.Lock()
 			defer mu.Unlock()
 			s.servers[a] = up
@@ -160,10 +162,10 @@ func (w *fleetWatch) sample() fleetSample {
 	}
 	for _, a := range w.masters {
 		all.Go(func() {
-			m, err := metrics(a)
+			m, err := mesostest.Metrics(a)
 			mu.Lock()
 			defer mu.Unlock()
-			s.masters[a] = err == nil || late(err)
+			s.masters[a] = err == nil || mesostest.TimedOut(err)
 			s.uptime["master "+w.f.name(a)] = m["master/uptime_secs"]
 			if m["master/elected"] == 1 {
 				s.leaders = append(s.leaders, w.f.name(a))
@@ -173,10 +175,10 @@ func (w *fleetWatch) sample() fleetSample {
 	for _, a := range w.agents {
 		all.Go(func() {
 			m := map[string]float64{}
-			err := fetch("http://"+a+":5051/metrics/snapshot", &m)
+			err := mesostest.GetJSON("http://"+a+":5051/metrics/snapshot", &m)
 			mu.Lock()
 			defer mu.Unlock()
-			s.agents[a] = m["slave/registered"] == 1 || late(err)
+			s.agents[a] = m["slave/registered"] == 1 || mesostest.TimedOut(err)
 			s.uptime["agent "+w.f.name(a)] = m["slave/uptime_secs"]
 		})
 	}
@@ -196,7 +198,7 @@ func (w *fleetWatch) check(what string, a announced) {
 	t := w.f.t
 	t.Helper()
 	text := strings.Join(w.timeline, "\n")
-	write(t, harness.Dir{Path: t.ArtifactDir()}, strings.ReplaceAll(what, " ", "-")+".timeline", text+"\n")
+	suite.Write(t, harness.Dir{Path: t.ArtifactDir()}, strings.ReplaceAll(what, " ", "-")+".timeline", text+"\n")
 	if w.samples < 5 {
 		t.Errorf("%s: only %d samples were taken", what, w.samples)
 	}

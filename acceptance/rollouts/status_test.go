@@ -1,10 +1,12 @@
 //go:build acceptance
 
-package acceptance
+package rollouts
 
 import (
 	"encoding/json"
 	"strings"
+
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // reported is a line of status -json or doctor -json.
@@ -40,7 +42,7 @@ func (f *fleet) reports(command, kind string) []reported {
 // and that status reports a standby master that was stopped.
 func (f *fleet) lookedAfter() {
 	f.t.Helper()
-	before := snapshot(f.t, f.lab, "a1", true)
+	before := suite.Snapshot(f.t, f.lab, "a1", true)
 	connections := f.reports("doctor", "connection")
 	// Each server of ZooKeeper needs two ports of each other one, each master the other
 	// masters, the agents and ZooKeeper, each agent the masters and ZooKeeper.
@@ -53,7 +55,7 @@ func (f *fleet) lookedAfter() {
 			f.t.Errorf("%s %s: %+v", c.Host, c.Name, c.Findings)
 		}
 	}
-	if d := difference(before, snapshot(f.t, f.lab, "a1", true)); d != "" {
+	if d := suite.Difference(before, suite.Snapshot(f.t, f.lab, "a1", true)); d != "" {
 		f.t.Errorf("doctor changed a host:\n%s", d)
 	}
 	standby := ""
@@ -62,10 +64,10 @@ func (f *fleet) lookedAfter() {
 			standby = x.Host
 		}
 	}
-	on(f.t, f.lab, standby, "systemctl stop mesos-master")
-	r := must(f.t, f.dir, 2, "status")
-	want(f.t, r.Stdout, standby+": master: the service mesos-master isn't running", "Start it: clusterform apply", "Masters 2 of 3 well", `Agents 2 of 2 well.*in service`, "Last change .*Z  by ")
-	must(f.t, f.dir, 0, "apply", "-auto-approve")
+	suite.On(f.t, f.lab, standby, "systemctl stop mesos-master")
+	r := suite.Must(f.t, f.dir, 2, "status")
+	suite.Want(f.t, r.Stdout, standby+": master: the service mesos-master isn't running", "Start it: clusterform apply", "Masters 2 of 3 well", `Agents 2 of 2 well.*in service`, "Last change .*Z  by ")
+	suite.Must(f.t, f.dir, 0, "apply", "-auto-approve")
 	for _, x := range f.reports("status", "master") {
 		if !x.Well {
 			f.t.Errorf("after apply, %s: %+v", x.Host, x.Findings)

@@ -1,27 +1,21 @@
 //go:build acceptance
 
-package acceptance
+package swarm
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/google/go-containerregistry/pkg/authn"
-	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/tarball"
-
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/images/rig"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/providers/providertest/apptest"
@@ -81,50 +75,45 @@ app "web" {
 }
 `
 
-const pullLoginHCL = `login {
-      username = "ci"
-      password = "sesame-pull"
-    }`
-
 // TestAcceptanceSwarmApps runs apps on Debian's Docker engines.
 func TestAcceptanceSwarmApps(t *testing.T) {
-	inTurn(t)
-	swarmApps(t, newLabAs(t, lab.Spec{Name: "accswarmapps", InstallTools: true, Base: smallBase,
+	suite.InTurn(t)
+	swarmApps(t, suite.NewLabFrom(t, lab.Spec{Name: "accswarmapps", InstallTools: true, Base: suite.SmallBase,
 		Hosts: []lab.HostSpec{{Name: "s1", Containers: true}, {Name: "s2", Containers: true}}}))
 }
 
 func swarmApps(t *testing.T, s *lab.State) {
-	image := shellImage(t, s)
+	image := fixture.ShellImage(t, s)
 	server, _, _ := strings.Cut(image, "/")
 	cluster := harness.HostsHCL(s, lab.UserOps, true) + fmt.Sprintf(appsSwarmHCL, server)
-	d := at(t, map[string]string{"main.cf.hcl": "clusterform {\n  name = \"shop\"\n}\n" + cluster +
-		fmt.Sprintf(swarmAppHCL, image, pullLoginHCL)})
-	must(t, d, 0, "apply", "-auto-approve")
-	must(t, d, 0, "plan", "-detailed-exitcode")
-	on(t, s, "s1", "docker swarm update --dispatcher-heartbeat 1m") // a busy machine isn't a lost node
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": "clusterform {\n  name = \"shop\"\n}\n" + cluster +
+		fmt.Sprintf(swarmAppHCL, image, fixture.PullLoginHCL)})
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.On(t, s, "s1", "docker swarm update --dispatcher-heartbeat 1m") // a busy machine isn't a lost node
 
 	t.Run("changes lose no request", func(t *testing.T) { swarmChanges(t, s, d) })
 	t.Run("commands", func(t *testing.T) {
-		want(t, must(t, d, 0, "app", "logs", "web").Stdout, `/shop/web on s[12]:8080 says`)
-		want(t, must(t, d, 0, "app", "exec", "web", "--", "sh", "-c", "echo $MESOS_TASK_ID").Stdout, `^\w{25}\n$`)
-		want(t, must(t, d, 0, "status").Stdout, `web`)
+		suite.Want(t, suite.Must(t, d, 0, "app", "logs", "web").Stdout, `/shop/web on s[12]:8080 says`)
+		suite.Want(t, suite.Must(t, d, 0, "app", "exec", "web", "--", "sh", "-c", "echo $MESOS_TASK_ID").Stdout, `^\w{25}\n$`)
+		suite.Want(t, suite.Must(t, d, 0, "status").Stdout, `web`)
 		if _, err := os.Stat("/proc/net/ip_vs"); err != nil {
-			want(t, must(t, d, 1, "plan", "-var=publish=ingress").Stderr, `no\s+IPVS`, `publish_mode\s+=\s+"host"`)
+			suite.Want(t, suite.Must(t, d, 1, "plan", "-var=publish=ingress").Stderr, `no\s+IPVS`, `publish_mode\s+=\s+"host"`)
 		}
 		// Docker's client rewrites the template, which replaces the tasks. Without -d, it waits for that.
-		on(t, s, "s1", "docker service update -q --no-resolve-image --label-add by=hand shop-web")
-		want(t, must(t, d, 2, "drift").Stdout, `app\.web`, `labels\.by`)
+		suite.On(t, s, "s1", "docker service update -q --no-resolve-image --label-add by=hand shop-web")
+		suite.Want(t, suite.Must(t, d, 2, "drift").Stdout, `app\.web`, `labels\.by`)
 		const tasks = "docker service ps -qf desired-state=running shop-web"
-		before := on(t, s, "s1", tasks)
-		if must(t, d, 0, "apply", "-auto-approve"); on(t, s, "s1", tasks) != before {
+		before := suite.On(t, s, "s1", tasks)
+		if suite.Must(t, d, 0, "apply", "-auto-approve"); suite.On(t, s, "s1", tasks) != before {
 			t.Error("the change of a label replaced tasks")
 		}
 	})
 	t.Run("contract", func(t *testing.T) { swarmContract(t, cluster, image) })
 	t.Run("adopt", func(t *testing.T) {
-		on(t, s, "s1", "docker service create -qd --no-resolve-image --name hand --replicas 0 --env A=b "+
+		suite.On(t, s, "s1", "docker service create -qd --no-resolve-image --name hand --replicas 0 --env A=b "+
 			"--publish mode=host,target=80 --mount type=tmpfs,dst=/run --reserve-memory 64M "+image+" sleep 1000")
-		must(t, adopted(t, s, "shop"), 0, "validate")
+		suite.Must(t, suite.Adopt(t, s, "shop"), 0, "validate")
 	})
 }
 
@@ -133,25 +122,25 @@ func swarmChanges(t *testing.T, s *lab.State, d harness.Dir) {
 	answers := func(pattern string) {
 		t.Helper()
 		text, err := c.get()
-		want(t, fmt.Sprint(text, err), pattern)
+		suite.Want(t, fmt.Sprint(text, err), pattern)
 	}
 	answers(`^first \{\{\.Task\.ID\}\}`)
-	must(t, d, 0, "apply", "-auto-approve", "-var=secret=second")
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-var=secret=second")
 	answers("^second")
-	want(t, on(t, s, "s1", "docker secret ls --format '{{.Name}}'"), "^word-2\n$")
-	failed := must(t, d, 1, "apply", "-auto-approve", "-var=secret=second", "-var=word=broken")
-	want(t, failed.Stderr, `unhealthy\s+container`, "saysbroken", `The\s+change\s+was\s+rolled\s+back`)
-	must(t, d, 0, "plan", "-detailed-exitcode", "-var=secret=second")
-	busy := strings.Fields(on(t, s, "s1", "docker service ps -f desired-state=running --format {{.Node}} shop-web"))[0]
-	must(t, d, 0, "apply", "-auto-approve", "-var=secret=second", "-var=drained="+busy)
-	want(t, on(t, s, busy, "docker ps -q"), "^$")
-	must(t, d, 0, "apply", "-auto-approve", "-var=word=new")
+	suite.Want(t, suite.On(t, s, "s1", "docker secret ls --format '{{.Name}}'"), "^word-2\n$")
+	failed := suite.Must(t, d, 1, "apply", "-auto-approve", "-var=secret=second", "-var=word=broken")
+	suite.Want(t, failed.Stderr, `unhealthy\s+container`, "saysbroken", `The\s+change\s+was\s+rolled\s+back`)
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode", "-var=secret=second")
+	busy := strings.Fields(suite.On(t, s, "s1", "docker service ps -f desired-state=running --format {{.Node}} shop-web"))[0]
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-var=secret=second", "-var=drained="+busy)
+	suite.Want(t, suite.On(t, s, busy, "docker ps -q"), "^$")
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-var=word=new")
 	answers("^new")
-	must(t, d, 0, "app", "rollback", "-auto-approve", "web") // with the value that the secret has now
+	suite.Must(t, d, 0, "app", "rollback", "-auto-approve", "web") // with the value that the secret has now
 	answers("^first")
-	must(t, d, 0, "app", "scale", "-auto-approve", "web", "1")
-	must(t, d, 0, "app", "restart", "-auto-approve", "web")
-	must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "app", "scale", "-auto-approve", "web", "1")
+	suite.Must(t, d, 0, "app", "restart", "-auto-approve", "web")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 }
 
 // frequentClient asks a route until the end of its test, which fails if a request does.
@@ -192,30 +181,6 @@ func (c frequentClient) get() (string, error) {
 	return string(text), err
 }
 
-// shellImage returns an image with sh, sleep and wordServer, in a registry that requires a login.
-func shellImage(t *testing.T, s *lab.State) string {
-	r, err := rig.StartRegistryAt(s.Gateway.String(), filepath.Join(t.TempDir(), "registry"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = r.Stop() })
-	r.Require("ci", "sesame-pull")
-	files, err := exec.Command("sh", "-c", `cd "${0%/*}" && ln -s "$0" app &&
-		tar -ch app /bin/sh /bin/sleep $(ldd /bin/sh /bin/sleep | grep -o '[[:space:]]/[^ ]*' | sort -u)`,
-		buildWordServer(t)).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
-		return io.NopCloser(bytes.NewReader(files)), nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	pushLayer(t, r.Host+"/shell:1", layer, v1.Config{}, &authn.Basic{Username: "ci", Password: "sesame-pull"})
-	return r.Host + "/shell:1"
-}
-
 // allHosts reaches the lab hosts by their names.
 type allHosts struct {
 	*ssh.Lanes
@@ -228,7 +193,7 @@ func (h allHosts) Shell(host []string, line string) (int, error) {
 
 // swarmContract holds swarm.main to the contract for platforms.
 func swarmContract(t *testing.T, config, image string) {
-	settings := fmt.Sprintf("image = %q\nswarm {\nstop_grace = 1\nupdate_monitor = 2\n%s\n}", image, pullLoginHCL)
+	settings := fmt.Sprintf("image = %q\nswarm {\nstop_grace = 1\nupdate_monitor = 2\n%s\n}", image, fixture.PullLoginHCL)
 	apptest.Run(t, apptest.Target{Providers: all.Providers, Apps: "swarm.main", Config: config, Settings: settings,
 		Slow: true, Connect: func(res *eval.Result) apptest.Hosts {
 			targets := map[string]ssh.Target{}

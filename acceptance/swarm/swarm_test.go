@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package swarm
 
 import (
 	"fmt"
@@ -10,6 +10,9 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/fixture"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps/lab"
 )
@@ -28,10 +31,6 @@ swarm "main" {
   %s
 }
 `
-
-// The registry of this image refuses connections at once, so that a task doesn't wait for it.
-const importBusybox = `mkdir -p /run/image/bin && cp /bin/busybox /run/image/bin/ && cd /run/image &&
-for p in sh date sleep; do ln -s busybox bin/$p; done && tar -c . | docker import - 127.0.0.1:1/busybox:1`
 
 // heartbeat is a service of one task, which writes the times of its start and its end to its host.
 const heartbeat = `docker service create -d --name one --no-resolve-image --endpoint-mode dnsrr \
@@ -60,8 +59,8 @@ func (l *swarmLab) declare(managers, workers string) {
 	refs := func(names string) string {
 		return "[" + regexp.MustCompile(`\w+`).ReplaceAllString(names, "host.$0,") + "]"
 	}
-	write(l.t, l.dir, "hosts.cf.hcl", harness.HostsHCL(l.alive(), lab.UserOps, true))
-	write(l.t, l.dir, "main.cf.hcl", fmt.Sprintf(swarmHCL, refs(managers), refs(workers),
+	suite.Write(l.t, l.dir, "hosts.cf.hcl", harness.HostsHCL(l.alive(), lab.UserOps, true))
+	suite.Write(l.t, l.dir, "main.cf.hcl", fmt.Sprintf(swarmHCL, refs(managers), refs(workers),
 		!l.unlocked, l.password, l.more))
 }
 
@@ -69,7 +68,7 @@ var swarmSecrets = regexp.MustCompile(`SWMTKN-|SWMKEY-|sesame-`)
 
 func (l *swarmLab) run(code int, args ...string) string {
 	l.t.Helper()
-	r := must(l.t, l.dir, code, args...)
+	r := suite.Must(l.t, l.dir, code, args...)
 	if swarmSecrets.MatchString(r.Stdout + r.Stderr) {
 		l.t.Errorf("%s shows a secret", args[0])
 	}
@@ -90,7 +89,7 @@ func (l *swarmLab) apply(managers, workers string, flags ...string) string {
 	slices.Sort(roles)
 	const list = `docker node inspect -f '{{.Description.Hostname}} {{.Spec.Role}} {{.Spec.Availability}}' \
 $(docker node ls -q) | sort`
-	if got := on(l.t, l.s, managers[:2], list); got != strings.Join(roles, "") {
+	if got := suite.On(l.t, l.s, managers[:2], list); got != strings.Join(roles, "") {
 		l.t.Fatalf("the nodes are\n%s", got)
 	}
 	return out
@@ -109,7 +108,7 @@ func (l *swarmLab) kill(hosts ...string) {
 // await waits up to five minutes for a command to succeed.
 func (l *swarmLab) await(host, script string) {
 	l.t.Helper()
-	on(l.t, l.s, host, "n=0; until "+script+"; do n=$((n+1)); [ $n -lt 150 ] || exit 1; sleep 2; done")
+	suite.On(l.t, l.s, host, "n=0; until "+script+"; do n=$((n+1)); [ $n -lt 150 ] || exit 1; sleep 2; done")
 }
 
 // wantNoGap checks that the heartbeat has moved, and that each task started before the previous one
@@ -117,7 +116,7 @@ func (l *swarmLab) await(host, script string) {
 func (l *swarmLab) wantNoGap() {
 	var events []string
 	for _, h := range l.s.Hosts {
-		events = slices.AppendSeq(events, strings.Lines(on(l.t, l.s, h.Name, "cat /srv/life 2>/dev/null || :")))
+		events = slices.AppendSeq(events, strings.Lines(suite.On(l.t, l.s, h.Name, "cat /srv/life 2>/dev/null || :")))
 	}
 	slices.Sort(events)
 	running := 0
@@ -133,77 +132,77 @@ func (l *swarmLab) wantNoGap() {
 
 // TestAcceptanceSwarm takes a swarm of Debian's engines through its life.
 func TestAcceptanceSwarm(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	spec := lab.Spec{Name: "accswarm", InstallTools: true,
 		Base: lab.BaseSpec{Packages: []string{"docker.io", "busybox-static"}}}
 	for i := range 5 {
 		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: fmt.Sprint("s", i+1), Containers: true})
 	}
-	l := &swarmLab{t: t, s: newLabAs(t, spec), dir: at(t, nil), password: "sesame-one"}
+	l := &swarmLab{t: t, s: suite.NewLabFrom(t, spec), dir: suite.NewDir(t, nil), password: "sesame-one"}
 	s := l.s
 	for _, h := range s.Hosts {
-		on(t, s, h.Name, importBusybox)
+		suite.On(t, s, h.Name, fixture.ImportBusybox)
 	}
 
 	l.apply("s1", "s2")
-	on(t, s, "s1", heartbeat)
+	suite.On(t, s, "s1", heartbeat)
 	l.await("s1", "docker service ls | grep 1/1")
 	const tasks = "docker service ps -q one"
-	before := on(t, s, "s1", tasks)
+	before := suite.On(t, s, "s1", tasks)
 	l.apply("s1 s2 s3", "")
 	l.run(0, "plan", "-detailed-exitcode")
-	if now := on(t, s, "s1", tasks); now != before {
+	if now := suite.On(t, s, "s1", tasks); now != before {
 		t.Errorf("growing replaced tasks: %q, then %q", before, now)
 	}
-	want(t, l.run(0, "status"), `s1 +leader +ready +active`, `three managers`)
-	want(t, l.run(0, "doctor"), `(?i)connection`)
+	suite.Want(t, l.run(0, "status"), `s1 +leader +ready +active`, `three managers`)
+	suite.Want(t, l.run(0, "doctor"), `(?i)connection`)
 
 	t.Log("the engines restart, and the first run is killed while a manager is locked")
 	l.more = `docker { daemon = { log-level = "warn" } }`
 	l.declare("s1 s2 s3", "")
-	k := applyAndKill(t, l.dir, when{event: 1, of: func(e line) bool { return e.Hook.Operation == "restart docker" }})
-	if k.over || swarmSecrets.MatchString(k.text) {
-		t.Fatalf("the run wasn't killed, or shows a secret:\n%s", k.text)
+	k := suite.ApplyAndKill(t, l.dir, suite.KillPoint{Event: 1, Of: func(e suite.Event) bool { return e.Hook.Operation == "restart docker" }})
+	if k.Over || swarmSecrets.MatchString(k.Text) {
+		t.Fatalf("the run wasn't killed, or shows a secret:\n%s", k.Text)
 	}
 	l.apply("s1 s2 s3", "")
 	l.wantNoGap()
 
 	t.Log("drift, and a secret that changes while a service uses it")
-	on(t, s, "s1", "docker node update --label-rm disk s2")
-	on(t, s, "s3", "systemctl stop docker.service 2>/dev/null")
-	want(t, l.run(2, "drift"), `labels.disk`, `stopped`)
-	want(t, on(t, s, "s3", "systemctl is-active docker || :"), "^inactive")
+	suite.On(t, s, "s1", "docker node update --label-rm disk s2")
+	suite.On(t, s, "s3", "systemctl stop docker.service 2>/dev/null")
+	suite.Want(t, l.run(2, "drift"), `labels.disk`, `stopped`)
+	suite.Want(t, suite.On(t, s, "s3", "systemctl is-active docker || :"), "^inactive")
 	l.password = "sesame-two"
-	want(t, l.apply("s1 s2 s3", ""), `db-1 -> db-2`, `the secret db-1 stays while these services use it: one`)
+	suite.Want(t, l.apply("s1 s2 s3", ""), `db-1 -> db-2`, `the secret db-1 stays while these services use it: one`)
 
 	t.Log("five managers, of which a dead and a living one leave")
 	l.apply("s1 s2 s3 s4 s5", "")
-	want(t, adoptable(t, s, "found"), `swarm "main"`, `autolock += true`, `disk = "ssd"`, `network "back"`)
+	suite.Want(t, suite.AdoptCopy(t, s, "found"), `swarm "main"`, `autolock += true`, `disk = "ssd"`, `network "back"`)
 	l.kill("s5")
 	l.await("s1", "docker node ls | grep 's5 .*Down'")
 	l.unlocked = true // Docker can't force a new cluster with autolock
 	l.apply("s2 s3 s4", "", "-forget=s5")
-	want(t, on(t, s, "s1", "docker info -f '{{.Swarm.LocalNodeState}}'"), "^inactive")
+	suite.Want(t, suite.On(t, s, "s1", "docker info -f '{{.Swarm.LocalNodeState}}'"), "^inactive")
 	l.run(0, "plan", "-detailed-exitcode")
 
 	t.Log("the quorum is lost")
 	l.kill("s3", "s4")
 	l.await("s2", "! docker node ls") // a leader goes on answering until it notices
 	l.declare("s2", "")
-	want(t, l.run(7, "apply", "-auto-approve", "-forget=s3,s4"), `lost its quorum`, `force_new_cluster`)
+	suite.Want(t, l.run(7, "apply", "-auto-approve", "-forget=s3,s4"), `lost its quorum`, `force_new_cluster`)
 	l.more += "\nforce_new_cluster = true"
 	l.apply("s2", "", "-forget=s3,s4")
 	l.await("s2", "docker service ls | grep 1/1")
 
 	for _, h := range l.alive().Hosts {
 		const search = "{ cat /var/lib/clusterform/*/ledger.json; journalctl -o cat; } 2>&1; :"
-		if swarmSecrets.MatchString(on(t, s, h.Name, search)) {
+		if swarmSecrets.MatchString(suite.On(t, s, h.Name, search)) {
 			t.Errorf("the ledger or the log of %s has a secret", h.Name)
 		}
 	}
-	want(t, l.run(7, "destroy", "-auto-approve"), `used by the service one`)
+	suite.Want(t, l.run(7, "destroy", "-auto-approve"), `used by the service one`)
 	l.run(0, "destroy", "-auto-approve", "-allow=in-use")
-	want(t, on(t, s, "s2", "docker info -f '{{.Swarm.LocalNodeState}}'; docker ps -q"), "^inactive\n$")
+	suite.Want(t, suite.On(t, s, "s2", "docker info -f '{{.Swarm.LocalNodeState}}'; docker ps -q"), "^inactive\n$")
 }
 
 const agentsToWorkersHCL = `
@@ -245,30 +244,30 @@ swarm "new" {
 
 // TestAcceptanceAgentBecomesWorker moves a host with its engine from Mesos to a swarm in one plan.
 func TestAcceptanceAgentBecomesWorker(t *testing.T) {
-	inTurn(t)
-	s := newLabAs(t, lab.Spec{Name: "accworker", InstallTools: true, Base: smallBase,
+	suite.InTurn(t)
+	s := suite.NewLabFrom(t, lab.Spec{Name: "accworker", InstallTools: true, Base: suite.SmallBase,
 		Hosts: []lab.HostSpec{{Name: "m", Containers: true}, {Name: "a", Containers: true}}})
-	deb, err := standin.BuildDeb(t.Context(), standin.Options{Version: "1.12.0", OutDir: t.TempDir()})
+	deb, err := mesostest.StandIn(standin.BuildDeb, standin.Options{Version: "1.12.0"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := fmt.Sprintf(agentsToWorkersHCL, deb)
-	d := at(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, "root", false), "main.cf.hcl": text})
-	must(t, d, 0, "apply", "-auto-approve")
-	on(t, s, "a", "docker volume create kept")
+	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, "root", false), "main.cf.hcl": text})
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.On(t, s, "a", "docker volume create kept")
 
-	edit(t, d, "main.cf.hcl", regexp.MustCompile(`(?s)agents "docker".*?\n  }\n`).FindString(text), "")
-	edit(t, d, "main.cf.hcl", "= []", "= host.a")
-	r := must(t, d, 0, "apply", "-auto-approve")
-	want(t, r.Stdout, `(?s)\d+/\d+ - +mesos.old.agent\["a"\].*\d+/\d+ ~ +swarm.new.worker\["a"\].docker .*`+
+	suite.Edit(t, d, "main.cf.hcl", regexp.MustCompile(`(?s)agents "docker".*?\n  }\n`).FindString(text), "")
+	suite.Edit(t, d, "main.cf.hcl", "= []", "= host.a")
+	r := suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Want(t, r.Stdout, `(?s)\d+/\d+ - +mesos.old.agent\["a"\].*\d+/\d+ ~ +swarm.new.worker\["a"\].docker .*`+
 		`\d+/\d+ \+ +swarm.new.worker\["a"\].node`)
-	want(t, on(t, s, "a", "docker info -f '{{.Swarm.LocalNodeState}} {{.LiveRestoreEnabled}}'; "+
+	suite.Want(t, suite.On(t, s, "a", "docker info -f '{{.Swarm.LocalNodeState}} {{.LiveRestoreEnabled}}'; "+
 		"docker volume ls -q; pidof mesos-agent; ls /etc | grep mesos; :"),
 		"^active false\nkept\n$")
-	must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
-	must(t, d, 0, "destroy", "-auto-approve")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
 	for _, h := range []string{"m", "a"} {
-		want(t, on(t, s, h, "command -v dockerd; ls /var/lib/docker; echo clean"), "^clean\n$")
+		suite.Want(t, suite.On(t, s, h, "command -v dockerd; ls /var/lib/docker; echo clean"), "^clean\n$")
 	}
 }

@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package zookeeper
 
 import (
 	"fmt"
@@ -13,6 +13,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -74,13 +76,13 @@ service "prometheus-node-exporter" {
 // TestAcceptanceExpiry rotates the authority of an ensemble that is in use, renews its certificates,
 // and has Prometheus' programs read what status warns of.
 func TestAcceptanceExpiry(t *testing.T) {
-	inTurn(t)
+	suite.InTurn(t)
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("promtool is not installed")
 	}
-	s := newLabAs(t, specOf(t, "accexpiry", javaBase,
+	s := suite.NewLabFrom(t, suite.LabSpec(t, "accexpiry", suite.JavaBase,
 		lab.HostSpec{Name: "z1", Containers: true}, lab.HostSpec{Name: "z2"}, lab.HostSpec{Name: "z3"}))
-	c := &zkCase{t: t, lab: s, dir: at(t, nil), servers: []string{"z1", "z2", "z3"}, heap: "96MB", start: "5m",
+	c := &zkCase{t: t, lab: s, dir: suite.NewDir(t, nil), servers: []string{"z1", "z2", "z3"}, heap: "96MB", start: "5m",
 		ids: map[string]int{"z1": 1, "z2": 2, "z3": 3}, config: quorumConfig}
 	declare := func(authority, servers string) {
 		c.beside = fmt.Sprintf(expiringHCL, authority, servers)
@@ -89,9 +91,9 @@ func TestAcceptanceExpiry(t *testing.T) {
 	// settled checks that each server shows the certificate of its file, and trusts one authority.
 	settled := func() string {
 		t.Helper()
-		must(t, c.dir, 0, "plan", "-detailed-exitcode")
+		suite.Must(t, c.dir, 0, "plan", "-detailed-exitcode")
 		for _, h := range c.servers {
-			on(
+			suite.On(
 				t,
 				s,
 				h,
@@ -99,29 +101,29 @@ func TestAcceptanceExpiry(t *testing.T) {
 openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl x509 | cmp - server.pem`,
 			)
 		}
-		return on(t, s, "z3", "cat /etc/quorum/ca.pem")
+		return suite.On(t, s, "z3", "cat /etc/quorum/ca.pem")
 	}
 	declare(`validity = "960h"`, "")
-	must(t, c.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, c.dir, 0, "apply", "-auto-approve")
 	c.leader()
 	old := settled()
-	want(t, must(t, c.dir, 0, "status").Stdout, "Certificates 4 of 4 well", "39 days left")
+	suite.Want(t, suite.Must(t, c.dir, 0, "status").Stdout, "Certificates 4 of 4 well", "39 days left")
 
 	t.Log("the authority is due; the run is killed before the last server has read its new ca_path")
 	declare(`renew_before = "1200h"`, `validity = "2400h"`)
-	want(t, must(t, c.dir, 2, "status").Stdout, `quorum-ca.pem: expires in 39 days\s+Renew it`)
-	want(t, must(t, c.dir, 0, "plan").Stdout, "takes 3 passes", "peers trust both authorities")
+	suite.Want(t, suite.Must(t, c.dir, 2, "status").Stdout, `quorum-ca.pem: expires in 39 days\s+Renew it`)
+	suite.Want(t, suite.Must(t, c.dir, 0, "plan").Stdout, "takes 3 passes", "peers trust both authorities")
 	w := c.watch()
-	k := applyAndKill(
+	k := suite.ApplyAndKill(
 		t,
 		c.dir,
-		when{event: 2, of: func(e line) bool { return e.Hook.Operation == "restart zookeeper" }},
+		suite.KillPoint{Event: 2, Of: func(e suite.Event) bool { return e.Hook.Operation == "restart zookeeper" }},
 	)
-	if k.over {
-		t.Fatalf("the run wasn't killed:\n%s", k.text)
+	if k.Over {
+		t.Fatalf("the run wasn't killed:\n%s", k.Text)
 	}
-	want(t, on(t, s, "z3", "grep -c BEGIN /etc/quorum/ca.pem"), "^2")
-	want(t, must(t, c.dir, 0, "apply", "-auto-approve", "-lock-timeout=5m").Stdout, "takes 3 passes.*takes 2 passes")
+	suite.Want(t, suite.On(t, s, "z3", "grep -c BEGIN /etc/quorum/ca.pem"), "^2")
+	suite.Want(t, suite.Must(t, c.dir, 0, "apply", "-auto-approve", "-lock-timeout=5m").Stdout, "takes 3 passes.*takes 2 passes")
 	w.check("rotation")
 	rotated := settled()
 	if rotated == old {
@@ -130,19 +132,19 @@ openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl
 
 	t.Log("the certificates are due")
 	declare("", `renew_before = "2880h"`)
-	want(t, must(t, c.dir, 2, "status").Stdout, `z1, z2, z3: certificate /etc/quorum/server.pem: expires in 99 days`)
+	suite.Want(t, suite.Must(t, c.dir, 2, "status").Stdout, `z1, z2, z3: certificate /etc/quorum/server.pem: expires in 99 days`)
 	if restarted := c.apply("renewal", nil); len(restarted) != 3 || settled() != rotated {
 		t.Errorf("the renewal restarted %v, or changed the authority", restarted)
 	}
 
 	t.Log("a given certificate ends, a disk is full, and the data outgrows the heap")
-	shop := on(t, s, "z1", "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=shop -days 10 -keyout - 2>/dev/null")
-	write(t, c.dir, "shop.pem", shop)
-	write(t, c.dir, "watched.cf.hcl", watchedHCL)
-	on(t, s, "z2", "mkdir /srv/small && mount -t tmpfs -o size=10M,mode=755 none /srv/small && "+
+	shop := suite.On(t, s, "z1", "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=shop -days 10 -keyout - 2>/dev/null")
+	suite.Write(t, c.dir, "shop.pem", shop)
+	suite.Write(t, c.dir, "watched.cf.hcl", watchedHCL)
+	suite.On(t, s, "z2", "mkdir /srv/small && mount -t tmpfs -o size=10M,mode=755 none /srv/small && "+
 		"head -c 10000000 /dev/zero >/srv/small/full")
-	must(t, c.dir, 0, "apply", "-auto-approve")
-	conn, _, err := zk.Connect(c.clients(), session, zk.WithLogger(quiet{}))
+	suite.Must(t, c.dir, 0, "apply", "-auto-approve")
+	conn, _, err := zk.Connect(c.clients(), session, zk.WithLogger(mesostest.QuietLogger{}))
 	for i := 0; i < 26 && err == nil; i++ {
 		_, err = conn.Create(fmt.Sprint("/large", i), make([]byte, 1_000_000), 0, zk.WorldACL(zk.PermAll))
 	}
@@ -150,9 +152,9 @@ openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl
 		t.Fatal(err)
 	}
 	conn.Close()
-	report := must(t, c.dir, 2, "status", "-prometheus=zk.prom").Stdout
+	report := suite.Must(t, c.dir, 2, "status", "-prometheus=zk.prom").Stdout
 	t.Log(report)
-	want(
+	suite.Want(
 		t,
 		report,
 		`given-shop.pem: expires in 9 days`,
@@ -167,15 +169,15 @@ openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl
 		t.Fatal(err)
 	}
 	promtool(t, string(metrics), "check", "metrics")
-	manual, err := os.ReadFile("../docs/monitoring.md")
+	manual, err := os.ReadFile(suite.InProject("docs/monitoring.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	promtool(t, regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(string(manual))[1],
 		"check", "rules", "/dev/stdin")
-	want(
+	suite.Want(
 		t,
-		until(t, s, "z2", "cat >/var/lib/prometheus/node-exporter/zk.prom <<'EOF'\n"+string(metrics)+
+		suite.Until(t, s, "z2", "cat >/var/lib/prometheus/node-exporter/zk.prom <<'EOF'\n"+string(metrics)+
 			"EOF\ncurl -fsS http://127.0.0.1:9100/metrics | grep -e ^clusterform -e textfile_scrape"),
 		`node_textfile_scrape_error 0`,
 		`clusterform_zookeeper_data_bytes\{[^}]*"z3"\} 2.6\d*e\+07`,

@@ -1,11 +1,8 @@
 //go:build acceptance
 
-package acceptance
+package zookeeper
 
 import (
-	"bufio"
-	"context"
-	"encoding/json"
 	"fmt"
 	"net"
 	"net/netip"
@@ -19,6 +16,8 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -42,7 +41,7 @@ func (c *zkCase) address(host string) string {
 	if a, ok := c.moved[host]; ok {
 		return a
 	}
-	return address(c.t, c.lab, host)
+	return suite.Address(c.t, c.lab, host)
 }
 
 // write writes the configuration with the current settings.
@@ -51,7 +50,7 @@ func (c *zkCase) write() {
 	var hosts, ids, moved []string
 	only := &lab.State{IdentityFile: c.lab.IdentityFile, KnownHosts: c.lab.KnownHosts}
 	for _, h := range c.servers {
-		only.Hosts = append(only.Hosts, host(c.t, c.lab, h))
+		only.Hosts = append(only.Hosts, suite.Host(c.t, c.lab, h))
 		hosts = append(hosts, "host."+h)
 		ids = append(ids, fmt.Sprintf("%s = %d", h, c.ids[h]))
 		if a, ok := c.moved[h]; ok {
@@ -61,7 +60,7 @@ func (c *zkCase) write() {
 	text := fmt.Sprintf("zookeeper \"main\" {\n  hosts     = [%s]\n  ids       = { %s }\n  addresses = { %s }\n  heap      = %q\n\n  start_timeout = %q\n%s}\n%s",
 		strings.Join(hosts, ", "), strings.Join(ids, ", "), strings.Join(moved, ", "), c.heap, c.start, c.config, c.beside)
 	if c.mesos {
-		pkg, err := corePackage()
+		pkg, err := mesostest.CorePackage()
 		if err != nil {
 			c.t.Fatal(err)
 		}
@@ -91,9 +90,9 @@ mesos "prod" {
 }
 `, pkg)
 	}
-	write(c.t, c.dir, "main.cf.hcl", "clusterform {\n  name = \"zk\"\n}\n\n"+text)
+	suite.Write(c.t, c.dir, "main.cf.hcl", "clusterform {\n  name = \"zk\"\n}\n\n"+text)
 	reach := strings.Replace(harness.HostsHCL(only, lab.UserOps, true), "  sudo ", "  connect_timeout = \"1s\"\n  sudo ", 1)
-	write(c.t, c.dir, "hosts.cf.hcl", reach)
+	suite.Write(c.t, c.dir, "hosts.cf.hcl", reach)
 }
 
 // clients lists the addresses that all readers must have, in the order of the servers' numbers.
@@ -113,9 +112,9 @@ func (c *zkCase) check(data string) {
 	leaders := 0
 	for _, h := range c.servers {
 		// Followers of a leader that was restarted may need a moment to find the next.
-		_, mode := srvr(c.address(h))
+		_, mode := mesostest.ZooKeeperMode(c.address(h))
 		for limit := time.Now().Add(30 * time.Second); mode == "" && time.Now().Before(limit); time.Sleep(200 * time.Millisecond) {
-			_, mode = srvr(c.address(h))
+			_, mode = mesostest.ZooKeeperMode(c.address(h))
 		}
 		if mode == "" {
 			c.t.Errorf("%s does not serve", h)
@@ -136,10 +135,10 @@ func (c *zkCase) check(data string) {
 	url := "zk://" + strings.Join(c.clients(), ",") + "/mesos"
 	for _, h := range []string{"z1", "z2"} {
 		// A master that lost its session ends, and its service starts it again.
-		want(c.t, until(c.t, c.lab, h, "cat /etc/mesos/zk && p=$(pidof mesos-master mesos-slave) && tr '\\0' ' ' </proc/${p%% *}/cmdline"), url+`\s.*=`+url+` `)
+		suite.Want(c.t, suite.Until(c.t, c.lab, h, "cat /etc/mesos/zk && p=$(pidof mesos-master mesos-slave) && tr '\\0' ' ' </proc/${p%% *}/cmdline"), url+`\s.*=`+url+` `)
 	}
 	for limit := time.Now().Add(30 * time.Second); ; time.Sleep(300 * time.Millisecond) {
-		m, err := metrics(address(c.t, c.lab, "z1"))
+		m, err := mesostest.Metrics(suite.Address(c.t, c.lab, "z1"))
 		if err == nil && m["master/elected"] == 1 {
 			break
 		}
@@ -147,7 +146,7 @@ func (c *zkCase) check(data string) {
 			c.t.Fatalf("the master does not lead: %v %v", m["master/elected"], err)
 		}
 	}
-	id := wantAgents(c.t, c.lab, "z1", "z2")[address(c.t, c.lab, "z2")].ID
+	id := mesostest.WantAgents(c.t, c.lab, "z1", "z2")[suite.Address(c.t, c.lab, "z2")].ID
 	if c.agent != "" && c.agent != id {
 		c.t.Errorf("the agent came back as another one: %s became %s", c.agent, id)
 	}
@@ -157,7 +156,7 @@ func (c *zkCase) check(data string) {
 // onServer reads the data from one server.
 func onServer(t *testing.T, address string) string {
 	t.Helper()
-	conn, _, err := zk.Connect([]string{address + ":2181"}, 10*time.Second, zk.WithLogger(quiet{}))
+	conn, _, err := zk.Connect([]string{address + ":2181"}, 10*time.Second, zk.WithLogger(mesostest.QuietLogger{}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -170,22 +169,18 @@ func onServer(t *testing.T, address string) string {
 	return string(b)
 }
 
-type quiet struct{}
-
-func (quiet) Printf(string, ...any) {}
-
 // apply changes the ensemble under a watch, and returns the hosts in the order in
 // which their servers were restarted.
 func (c *zkCase) apply(what string, leaving []string, args ...string) []string {
 	c.t.Helper()
 	c.write()
 	w := c.watch(leaving...)
-	r := must(c.t, c.dir, 0, append([]string{"apply", "-auto-approve", "-json"}, args...)...)
+	r := suite.Must(c.t, c.dir, 0, append([]string{"apply", "-auto-approve", "-json"}, args...)...)
 	w.check(what)
-	return restarts(lines(c.t, r.Stdout))
+	return restarts(suite.Events(c.t, r.Stdout))
 }
 
-func restarts(ls []line) []string {
+func restarts(ls []suite.Event) []string {
 	var order []string
 	for _, l := range ls {
 		if a := l.Hook.Resource.Addr; l.Type == "apply_start" && strings.HasPrefix(a, "zookeeper.") && strings.HasSuffix(a, ".service") {
@@ -210,28 +205,10 @@ func answers(t *testing.T, address string) {
 	}
 }
 
-// readersLast fails unless masters and agents learn of new servers after all of these serve.
-func readersLast(t *testing.T, ls []line) {
-	t.Helper()
-	served, told := -1, -1
-	for i, l := range ls {
-		a := l.Hook.Resource.Addr
-		switch {
-		case l.Type == "apply_complete" && strings.HasPrefix(a, "zookeeper.") && strings.HasSuffix(a, ".gate"):
-			served = i
-		case l.Type == "apply_complete" && strings.HasPrefix(a, "mesos.") && told < 0:
-			told = i
-		}
-	}
-	if served < 0 || told < served {
-		t.Errorf("the last server served at event %d, and the first reader was told at %d", served, told)
-	}
-}
-
 // readersUntouched fails if masters or agents are changed: they learned the shorter list before
 // the first server left. A master ends when the ensemble is down for longer than the master's
 // session, and may be started again.
-func readersUntouched(t *testing.T, ls []line, without time.Duration) {
+func readersUntouched(t *testing.T, ls []suite.Event, without time.Duration) {
 	t.Helper()
 	for _, l := range ls {
 		a := l.Hook.Resource.Addr
@@ -242,44 +219,12 @@ func readersUntouched(t *testing.T, ls []line, without time.Duration) {
 	}
 }
 
-// applied runs apply and passes its events to see as they come.
-func applied(t *testing.T, d harness.Dir, see func(line, *os.Process)) (text string, code int) {
-	t.Helper()
-	return followed(t, d, see, "apply", "-auto-approve", "-json")
-}
-
-// followed is applied for any command that writes the same lines.
-func followed(t *testing.T, d harness.Dir, see func(line, *os.Process), args ...string) (text string, code int) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
-	defer cancel()
-	cmd := d.Command(ctx, args...)
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	in := bufio.NewScanner(out)
-	in.Buffer(nil, 1<<20)
-	for in.Scan() {
-		text += in.Text() + "\n"
-		var e line
-		if json.Unmarshal(in.Bytes(), &e) == nil {
-			see(e, cmd.Process)
-		}
-	}
-	cmd.Wait()
-	return text, cmd.ProcessState.ExitCode()
-}
-
 // killedWhen runs apply and kills it -9 some time after the first event that is
 // waited for.
-func killedWhen(t *testing.T, d harness.Dir, is func(line) bool, after time.Duration) {
+func killedWhen(t *testing.T, d harness.Dir, is func(suite.Event) bool, after time.Duration) {
 	t.Helper()
 	var once sync.Once
-	text, code := applied(t, d, func(l line, p *os.Process) {
+	text, code := suite.FollowApply(t, d, func(l suite.Event, p *os.Process) {
 		if is(l) {
 			once.Do(func() { time.AfterFunc(after, func() { p.Kill() }) })
 		}
@@ -293,20 +238,20 @@ func killedWhen(t *testing.T, d harness.Dir, is func(line) bool, after time.Dura
 // with a cluster that reads its addresses. On the way, one server is lost and replaced, and one
 // gets another address. The data and a client's session must survive.
 func TestAcceptanceZooKeeper(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "acczk", javaBase, "z1", "z2", "z3", "z4", "z5", "z6")
-	c := &zkCase{t: t, lab: s, dir: at(t, nil), servers: []string{"z1"}, heap: "64MB", start: "90s", moved: map[string]string{},
+	suite.InTurn(t)
+	s := suite.NewLab(t, "acczk", suite.JavaBase, "z1", "z2", "z3", "z4", "z5", "z6")
+	c := &zkCase{t: t, lab: s, dir: suite.NewDir(t, nil), servers: []string{"z1"}, heap: "64MB", start: "90s", moved: map[string]string{},
 		// Of servers with the same data, the highest number becomes leader. The server that
 		// gets lost must not lead, since the others would wait for it for the time of
 		// syncLimit.
 		ids: map[string]int{"z1": 3, "z2": 2, "z3": 1, "z4": 4, "z5": 5, "z6": 1}}
 	c.write()
-	must(t, c.dir, 0, "apply", "-auto-approve")
-	conn, _, err := zk.Connect(c.clients(), session, zk.WithLogger(quiet{}))
+	suite.Must(t, c.dir, 0, "apply", "-auto-approve")
+	conn, _, err := zk.Connect(c.clients(), session, zk.WithLogger(mesostest.QuietLogger{}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	want(t, on(t, s, "z1", "journalctl -u zookeeper --no-pager"), "INFO .*QuorumPeerMain")
+	suite.Want(t, suite.On(t, s, "z1", "journalctl -u zookeeper --no-pager"), "INFO .*QuorumPeerMain")
 	const data = "written to the first server"
 	_, err = conn.Create("/kept", []byte(data), 0, zk.WorldACL(zk.PermAll))
 	conn.Close()
@@ -319,7 +264,7 @@ func TestAcceptanceZooKeeper(t *testing.T) {
 				c.t = t
 				run(c)
 				c.check(data)
-				must(t, c.dir, 0, "plan", "-detailed-exitcode")
+				suite.Must(t, c.dir, 0, "plan", "-detailed-exitcode")
 			})
 		}
 	}
@@ -328,7 +273,7 @@ func TestAcceptanceZooKeeper(t *testing.T) {
 		c.servers = []string{"z1", "z2", "z3"}
 		c.write()
 		w := c.watch()
-		must(c.t, c.dir, 0, "apply", "-auto-approve", "-json")
+		suite.Must(c.t, c.dir, 0, "apply", "-auto-approve", "-json")
 		// The only server restarts, and then needs a second one that is just starting.
 		w.checkTogether("1 to 3")
 	})
@@ -351,24 +296,24 @@ func TestAcceptanceZooKeeper(t *testing.T) {
 		c.heap, c.start = "96MB", "8s"
 		c.write()
 		process := "systemctl show -p MainPID --value zookeeper"
-		before, stop := on(c.t, s, next, process), sync.OnceFunc(func() { on(c.t, s, leads, "systemctl stop zookeeper") })
-		text, code := applied(c.t, c.dir, func(l line, _ *os.Process) {
+		before, stop := suite.On(c.t, s, next, process), sync.OnceFunc(func() { suite.On(c.t, s, leads, "systemctl stop zookeeper") })
+		text, code := suite.FollowApply(c.t, c.dir, func(l suite.Event, _ *os.Process) {
 			if l.Type == "apply_start" && strings.HasSuffix(l.Hook.Resource.Addr, ".service") {
 				stop()
 			}
 		})
-		if now := on(c.t, s, next, process); code != 1 && code != 7 || now != before {
+		if now := suite.On(c.t, s, next, process); code != 1 && code != 7 || now != before {
 			c.t.Errorf("%s was restarted (process %s became %s), exit %d:\n%s", next, before, now, code, text)
 		}
 		// Either the host notices right before the restart, or clusterform notices when it
 		// checks all servers before it begins with the next one.
 		if code == 1 {
-			want(c.t, text, "the other ZooKeeper servers to keep a quorum without "+next,
+			suite.Want(c.t, text, "the other ZooKeeper servers to keep a quorum without "+next,
 				"1 of the 2 others (serve|run), but the quorum is 2", "wasn't restarted and still serves")
 		} else {
-			want(c.t, text, "Rollout stopped", leads+" no longer serves")
+			suite.Want(c.t, text, "Rollout stopped", leads+" no longer serves")
 		}
-		on(c.t, s, leads, "systemctl start zookeeper")
+		suite.On(c.t, s, leads, "systemctl start zookeeper")
 		c.leader()
 		c.start = "90s"
 		c.apply("a server lost on the way", nil)
@@ -382,31 +327,31 @@ func TestAcceptanceZooKeeper(t *testing.T) {
 		}
 		// The lost server must not run when its host is reachable again: two servers would have
 		// the same number.
-		on(c.t, s, "z3", "systemctl disable --quiet zookeeper; systemctl kill -s KILL zookeeper; systemctl stop zookeeper")
+		suite.On(c.t, s, "z3", "systemctl disable --quiet zookeeper; systemctl kill -s KILL zookeeper; systemctl stop zookeeper")
 		plug(false)
 		// The new server has the number of the lost one, and also takes its place in the server
 		// lists of the others.
 		c.servers = []string{"z1", "z2", "z6"}
 		c.write()
-		r := must(c.t, c.dir, 5, "plan")
-		want(c.t, r.Stderr, "Host could not be read", "z3")
+		r := suite.Must(c.t, c.dir, 5, "plan")
+		suite.Want(c.t, r.Stderr, "Host could not be read", "z3")
 		c.apply("a lost server replaced", nil, "-allow-unreachable")
 		// The ledgers of the other hosts remember the lost one, so clusterform cleans it up
 		// when it is back.
 		plug(true)
 		answers(c.t, c.address("z3")+":22")
-		r = must(c.t, c.dir, 0, "apply", "-auto-approve", "-json")
-		if order := restarts(lines(c.t, r.Stdout)); !slices.Equal(order, []string{"z3"}) {
+		r = suite.Must(c.t, c.dir, 0, "apply", "-auto-approve", "-json")
+		if order := restarts(suite.Events(c.t, r.Stdout)); !slices.Equal(order, []string{"z3"}) {
 			c.t.Errorf("cleaning z3 touched the servers of %v", order)
 		}
-		want(c.t, on(c.t, s, "z3", "ls -d /var/lib/zookeeper /etc/zookeeper /var/lib/clusterform/zk 2>&1 || :"), "(?m)^(ls: .*No such file.*\n){3}$")
+		suite.Want(c.t, suite.On(c.t, s, "z3", "ls -d /var/lib/zookeeper /etc/zookeeper /var/lib/clusterform/zk 2>&1 || :"), "(?m)^(ls: .*No such file.*\n){3}$")
 	})
 
 	step("an address moved, and a cluster that reads it", func(c *zkCase) {
-		b := host(c.t, s, "z2").Address.As4()
+		b := suite.Host(c.t, s, "z2").Address.As4()
 		b[2] = 200
 		c.moved["z2"] = netip.AddrFrom4(b).String()
-		on(c.t, s, "z2", fmt.Sprintf("ip addr add %s/%d dev eth0", c.moved["z2"], s.Network.Bits()))
+		suite.On(c.t, s, "z2", fmt.Sprintf("ip addr add %s/%d dev eth0", c.moved["z2"], s.Network.Bits()))
 		c.mesos = true
 		c.apply("an address moved", nil)
 	})
@@ -415,35 +360,35 @@ func TestAcceptanceZooKeeper(t *testing.T) {
 		c.servers = append(c.servers, "z4", "z5")
 		c.write()
 		w := c.watch()
-		killedWhen(c.t, c.dir, func(l line) bool {
+		killedWhen(c.t, c.dir, func(l suite.Event) bool {
 			h := l.Hook.Resource
 			return l.Type == "apply_start" && strings.HasSuffix(h.Addr, ".service") && slices.Contains([]string{"z1", "z2", "z6"}, h.Host)
 		}, 1500*time.Millisecond)
-		r := must(c.t, c.dir, 0, "apply", "-auto-approve", "-json", "-lock-timeout=60s")
+		r := suite.Must(c.t, c.dir, 0, "apply", "-auto-approve", "-json", "-lock-timeout=60s")
 		w.check("3 to 5")
-		readersLast(c.t, lines(c.t, r.Stdout))
+		mesostest.WantReadersLast(c.t, suite.Events(c.t, r.Stdout))
 	})
 
 	step("5 to 3", func(c *zkCase) {
 		c.servers = []string{"z1", "z2", "z6"}
 		c.write()
-		want(c.t, must(c.t, c.dir, 2, "plan", "-detailed-exitcode").Stdout, "takes 2 passes", "clients learn the remaining servers")
+		suite.Want(c.t, suite.Must(c.t, c.dir, 2, "plan", "-detailed-exitcode").Stdout, "takes 2 passes", "clients learn the remaining servers")
 		w := c.watch("z4", "z5")
 		// Kill the run when the second server leaves or restarts.
 		n := 0
-		killedWhen(c.t, c.dir, func(l line) bool {
+		killedWhen(c.t, c.dir, func(l suite.Event) bool {
 			if a := l.Hook.Resource.Addr; l.Type == "apply_start" && strings.HasPrefix(a, "zookeeper.") && strings.HasSuffix(a, ".service") {
 				n++
 			}
 			return n == 2
 		}, 700*time.Millisecond)
-		r := must(c.t, c.dir, 0, "apply", "-auto-approve", "-json", "-lock-timeout=60s")
+		r := suite.Must(c.t, c.dir, 0, "apply", "-auto-approve", "-json", "-lock-timeout=60s")
 		// The leader leaves, and the three remaining servers are just enough for the old
 		// quorum.
 		w.checkTogether("5 to 3")
-		readersUntouched(c.t, lines(c.t, r.Stdout), w.noLeader)
+		readersUntouched(c.t, suite.Events(c.t, r.Stdout), w.noLeader)
 		for _, h := range []string{"z4", "z5"} {
-			if left := on(c.t, s, h, "pgrep -a java || :"); left != "" {
+			if left := suite.On(c.t, s, h, "pgrep -a java || :"); left != "" {
 				c.t.Errorf("a server is left on %s: %s", h, left)
 			}
 		}
@@ -455,7 +400,7 @@ func (c *zkCase) leader() string {
 	c.t.Helper()
 	for limit := time.Now().Add(30 * time.Second); time.Now().Before(limit); time.Sleep(200 * time.Millisecond) {
 		for _, h := range c.servers {
-			if _, mode := srvr(c.address(h)); mode == "leader" {
+			if _, mode := mesostest.ZooKeeperMode(c.address(h)); mode == "leader" {
 				return h
 			}
 		}

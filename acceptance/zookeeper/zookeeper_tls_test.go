@@ -1,11 +1,14 @@
 //go:build acceptance
 
-package acceptance
+package zookeeper
 
 import (
 	"testing"
 
 	"github.com/go-zookeeper/zk"
+
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 const quorumCertificates = `
@@ -47,13 +50,13 @@ const quorumConfig = `  depends_on = [certificate.quorum]
 // TestAcceptanceQuorumTLS has the servers of an ensemble that is in use connect to each other
 // with TLS, and without it again.
 func TestAcceptanceQuorumTLS(t *testing.T) {
-	inTurn(t)
-	s := newLab(t, "acczktls", javaBase, "z1", "z2", "z3")
-	c := &zkCase{t: t, lab: s, dir: at(t, nil), servers: []string{"z1", "z2", "z3"}, heap: "64MB", start: "90s", ids: map[string]int{"z1": 1, "z2": 2, "z3": 3}}
+	suite.InTurn(t)
+	s := suite.NewLab(t, "acczktls", suite.JavaBase, "z1", "z2", "z3")
+	c := &zkCase{t: t, lab: s, dir: suite.NewDir(t, nil), servers: []string{"z1", "z2", "z3"}, heap: "64MB", start: "90s", ids: map[string]int{"z1": 1, "z2": 2, "z3": 3}}
 	c.write()
-	must(t, c.dir, 0, "apply", "-auto-approve")
+	suite.Must(t, c.dir, 0, "apply", "-auto-approve")
 	c.leader()
-	conn, _, err := zk.Connect(c.clients(), session, zk.WithLogger(quiet{}))
+	conn, _, err := zk.Connect(c.clients(), session, zk.WithLogger(mesostest.QuietLogger{}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,15 +71,15 @@ func TestAcceptanceQuorumTLS(t *testing.T) {
 
 	c.config, c.beside = quorumConfig, quorumCertificates
 	c.write()
-	want(t, must(t, c.dir, 2, "plan", "-detailed-exitcode").Stdout, "takes 3 passes", "accept TLS and connect without it", "connect with TLS and accept both")
+	suite.Want(t, suite.Must(t, c.dir, 2, "plan", "-detailed-exitcode").Stdout, "takes 3 passes", "accept TLS and connect without it", "connect with TLS and accept both")
 	c.apply("TLS on", nil)
 	c.check(data)
-	want(t, on(t, s, "z2", handshake), "^1")
-	must(t, c.dir, 0, "plan", "-detailed-exitcode")
+	suite.Want(t, suite.On(t, s, "z2", handshake), "^1")
+	suite.Must(t, c.dir, 0, "plan", "-detailed-exitcode")
 
 	c.config = ""
 	c.apply("TLS off", nil)
 	c.check(data)
-	want(t, on(t, s, "z2", handshake), "^0")
-	must(t, c.dir, 0, "plan", "-detailed-exitcode")
+	suite.Want(t, suite.On(t, s, "z2", handshake), "^0")
+	suite.Must(t, c.dir, 0, "plan", "-detailed-exitcode")
 }

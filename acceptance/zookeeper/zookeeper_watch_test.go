@@ -1,6 +1,6 @@
 //go:build acceptance
 
-package acceptance
+package zookeeper
 
 import (
 	"errors"
@@ -12,6 +12,9 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // zkWatch looks at an ensemble while it is changed: every 200 ms it asks the
@@ -48,7 +51,7 @@ func (c *zkCase) watch(more ...string) *zkWatch {
 	}
 	began := time.Now()
 	w.done.Go(func() { w.sample(began, addresses) })
-	conn, events, err := zk.Connect(clients, session, zk.WithLogger(quiet{}))
+	conn, events, err := zk.Connect(clients, session, zk.WithLogger(mesostest.QuietLogger{}))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -87,7 +90,7 @@ func (w *zkWatch) sample(began time.Time, addresses []string) {
 		var all sync.WaitGroup
 		for i, a := range addresses {
 			all.Go(func() {
-				up, mode := srvr(a)
+				up, mode := mesostest.ZooKeeperMode(a)
 				switch {
 				case mode != "":
 					modes[i] = mode
@@ -201,10 +204,10 @@ func (w *zkWatch) checkTogether(what string) {
 	if max(w.noLeader, w.noWrite) > time.Minute {
 		t.Errorf("%s: without a leader for %s, without a write for %s", what, w.noLeader, w.noWrite)
 		for _, h := range w.hosts {
-			t.Logf("%s: %s", h, on(t, w.c.lab, h, "journalctl -u zookeeper --since '-2min' --no-pager -o short-precise | grep -v ' Notification: \\| Processing srvr' | tail -n 80 | cut -c 1-240"))
+			t.Logf("%s: %s", h, suite.On(t, w.c.lab, h, "journalctl -u zookeeper --since '-2min' --no-pager -o short-precise | grep -v ' Notification: \\| Processing srvr' | tail -n 80 | cut -c 1-240"))
 		}
 	}
-	conn, _, err := zk.Connect(w.c.clients(), session, zk.WithLogger(quiet{}))
+	conn, _, err := zk.Connect(w.c.clients(), session, zk.WithLogger(mesostest.QuietLogger{}))
 	if err != nil {
 		t.Fatal(err)
 	}

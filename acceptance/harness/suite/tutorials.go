@@ -1,0 +1,85 @@
+//go:build acceptance
+
+package suite
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clusterform/clusterform/steps/lab"
+)
+
+// tutorialBlock matches a file to save, with its name in the first line, or a session in a shell.
+var tutorialBlock = regexp.MustCompile("(?s)```(?:hcl\n# (\\S+)|console)\n(.*?)```")
+
+// tutorialShell runs a command of a tutorial in the directory that the previous one left. It takes
+// the program of "go run MODULE/PATH@latest" from the checkout.
+const tutorialShell = `set -eo pipefail
+go() {
+  local p=${2%@latest}
+  command go -C "$ROOT" run "./${p#github.com/clusterform/clusterform/}" -out "$PWD" "${@:3}"
+}
+cd "$(cat "$DIR_FILE")"
+eval "$1"
+pwd >"$DIR_FILE"`
+
+// Shell runs a command in the reader's shell, and returns its output.
+type Shell func(command string) string
+
+// FollowTutorials does what a reader does, on the lab with a name: it saves the files of the pages, and
+// passes their commands to run. Each command must succeed, and print the lines below it, in which … stands
+// for any text.
+func FollowTutorials(t *testing.T, name string, pages []string, run func(command string, shell Shell) string) {
+	LockLab(t, name)
+	down := func() {
+		if err := lab.Down(context.Background(), name, lab.DownOptions{}, func(lab.Event) {}); err != nil {
+			t.Errorf("lab down: %v", err)
+		}
+	}
+	down() // what a killed run left
+	t.Cleanup(down)
+
+	d := NewDir(t, nil)
+	dirFile := filepath.Join(NewDir(t, map[string]string{"dir": d.Path}).Path, "dir")
+	shell := func(command string) string {
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
+		defer cancel()
+		cmd := exec.CommandContext(ctx, "bash", "-c", tutorialShell, "bash", command)
+		path := filepath.Dir(Binary) + ":" + os.Getenv("PATH")
+		cmd.Env = append(os.Environ(), "PATH="+path, "ROOT="+root, "DIR_FILE="+dirFile)
+		cmd.WaitDelay = time.Minute
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", command, err, out)
+		}
+		return string(out)
+	}
+	for _, page := range pages {
+		text, err := os.ReadFile(filepath.Join(root, "docs", "tutorials", page))
+		blocks := tutorialBlock.FindAllStringSubmatch(string(text), -1)
+		if err != nil || len(blocks) == 0 || 2*len(blocks) != strings.Count(string(text), "```") {
+			t.Fatalf("%s must have only code blocks that are files or sessions (%v)", page, err)
+		}
+		for _, b := range blocks {
+			if b[1] != "" {
+				if err := d.Write(b[1], "# "+b[1]+"\n"+b[2]); err != nil {
+					t.Fatal(err)
+				}
+				continue
+			}
+			for _, step := range strings.Split("\n"+strings.TrimSpace(b[2]), "\n$ ")[1:] {
+				lines := strings.Split(step, "\n")
+				out := run(lines[0], shell)
+				for _, line := range lines[1:] {
+					Want(t, out, "(?m)^"+strings.ReplaceAll(regexp.QuoteMeta(line), "…", `[^\n]*`)+"$")
+				}
+			}
+		}
+	}
+}
