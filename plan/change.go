@@ -126,6 +126,8 @@ type Change struct {
 	// those that Finders find.
 	Effects []Effect
 	Finders []EffectFinder
+	// Found are existing paths that the object begins to use, and that its removal must not take for its own.
+	Found []string
 	// Cluster is the id of the cluster that the diff has read, also for the action None; "" if it is
 	// unknown. A removal is dropped if its claim is from another cluster.
 	Cluster string

@@ -159,6 +159,8 @@ type Claim struct {
 	// declaration. Like Adopted it is kept by the engine; specs leave both alone and read them
 	// when removing.
 	Existed bool `json:"existed,omitempty"`
+	// Found has what the engine has kept of Change.Found.
+	Found []string `json:"found,omitempty"`
 	// Shared: the object isn't on its lane but in an API that several lanes reach. While any of
 	// them declares it, it isn't removed because another one's ledger still has it.
 	Shared bool `json:"shared,omitempty"`

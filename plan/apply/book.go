@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -127,9 +128,10 @@ func (b *book) put(it *planner.Item, applying bool) {
 		return
 	}
 	e := plan.Entry{Claim: c, Applying: applying, Group: it.Group, Left: it.Change.Left && (it.New || it.Entry.Left)}
-	e.Covered = it.Covered
+	e.Covered, e.Found = it.Covered, it.Change.Found
 	e.Existed = it.Change.Action == plan.Update || it.Change.Action == plan.Replace
 	began := func(old plan.Entry) {
+		e.Found = slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Found, e.Found))))
 		if e.Order = old.Order; !old.Left || !it.Change.IsChange() {
 			e.Adopted, e.Existed = old.Adopted, old.Existed
 		}

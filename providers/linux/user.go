@@ -26,7 +26,12 @@ type User struct {
 	RemoveHome bool
 }
 
-func (s User) Queries() []plan.Query { return []plan.Query{steps.User{Name: s.Name}} }
+func (s User) Queries() []plan.Query {
+	if s.Home == "" {
+		return []plan.Query{steps.User{Name: s.Name}}
+	}
+	return []plan.Query{steps.User{Name: s.Name}, steps.File{Path: s.Home}}
+}
 
 func (s User) Claim() plan.Claim {
 	home := ""
@@ -91,6 +96,10 @@ func (s User) Diff(in plan.Input) plan.Change {
 			c.Effects = []plan.Effect{{Kind: plan.LeavesBehind, Object: have.Home, Detail: "its files don't move"}}
 		}
 	}
+	wasOwn := in.Owned != nil && in.Owned.Data["home"] == s.Home
+	if dir, _ := (steps.File{Path: s.Home}).In(in.Facts); dir.Kind == steps.Dir && s.Home != have.Home && !wasOwn {
+		c.Found = []string{s.Home}
+	}
 	c.Ops = []plan.Operation{steps.UserDo{
 		Name: s.Name, System: s.System, UID: s.UID, Group: s.Group, Groups: groups,
 		Comment: s.Comment, Home: s.Home, Shell: s.Shell, MakeHome: s.MakeHome && !have.Exists, Change: have.Exists,
@@ -141,7 +150,11 @@ func removeUser(c plan.Claim) plan.Spec {
 		case c.Leaving.Moved: // the user with the new name may have the same home
 			out.Effects = leftBehind(home.Path)
 		default:
-			all := deletion{dir: home.Path, of: c.Leaving.Addr}.change()
+			older := slices.Contains(c.Found, home.Path)
+			all := deletion{dir: home.Path, of: c.Leaving.Addr, unasked: older}.change()
+			if older {
+				all.Notes = []string{home.Path + " existed before this user"}
+			}
 			all.Deltas = out.Deltas
 			all.Ops = append(out.Ops, all.Ops...)
 			return all
