@@ -4,9 +4,11 @@
 package ledger
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -153,4 +155,18 @@ func (l *Ledger) Listed() map[string]plan.MemberRef {
 		return nil
 	}
 	return l.Members
+}
+
+// ParseAll reads the concatenated ledgers of several configurations, of any schema. With an error,
+// it returns those before the damaged one.
+func ParseAll(b []byte) (all []Ledger, err error) {
+	for text := json.NewDecoder(bytes.NewReader(b)); ; {
+		var l Ledger
+		if err := text.Decode(&l); err == io.EOF {
+			return all, nil
+		} else if err != nil {
+			return all, err
+		}
+		all = append(all, l)
+	}
 }

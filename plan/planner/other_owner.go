@@ -1,9 +1,8 @@
 package planner
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -19,12 +18,15 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 		return nil
 	}
 	owner := map[claimKey]string{}
-	for lane, others := range p.Read.Others {
-		for text := json.NewDecoder(bytes.NewReader(others)); ; {
-			var l ledger.Ledger
-			if text.Decode(&l) != nil {
-				break
-			}
+	var ds diag.List
+	for _, lane := range slices.Sorted(maps.Keys(p.Read.Others)) {
+		others, err := ledger.ParseAll(p.Read.Others[lane])
+		if err != nil {
+			ds = append(ds, diag.Warnf(diag.Range{}, "Ledger of another configuration is damaged",
+				"It is unknown whether another configuration owns resources on %s that this one declares: %v.",
+				lane, err)...)
+		}
+		for _, l := range others {
 			for _, e := range l.Owned {
 				if l.Name != p.Name && (!e.Adopted || e.Group != "") { // both may have found a package, but not a daemon
 					owner[claimKey{lane, e.Kind, e.ID}] = l.Name
@@ -32,7 +34,6 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 			}
 		}
 	}
-	var ds diag.List
 	things := map[string][]string{}
 	var names []string
 	for _, r := range kept {

@@ -1,18 +1,30 @@
 package linux
 
 import (
-	"bytes"
-	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/steps"
 )
 
-// allLedgers prints the ledgers of all configurations on a host.
-var allLedgers = steps.Output{Script: "cat /var/lib/clusterform/*/ledger.json 2>/dev/null; exit 0"}
+var allLedgers = ledgersIn("/var/lib/clusterform")
+
+// ledgersIn prints the ledgers of all configurations on a host, and a word that isn't JSON for each
+// one that can't be read.
+func ledgersIn(dir string) steps.Output {
+	return steps.Output{Script: "top=" + steps.Quote(dir) + `
+[ -e "$top" ] || exit 0
+{ [ -r "$top" ] && [ -x "$top" ]; } || echo unreadable
+for dir in "$top"/*/; do
+  [ -d "$dir" ] || continue
+  [ -x "$dir" ] || echo unreadable
+  [ -e "$dir/ledger.json" ] || [ -L "$dir/ledger.json" ] || continue
+  { [ -s "$dir/ledger.json" ] && cat "$dir/ledger.json"; } || echo unreadable
+done`}
+}
 
 // otherOwners finds what other configurations keep in a directory that goes with its contents.
 type otherOwners struct{ dir string }
@@ -20,29 +32,23 @@ type otherOwners struct{ dir string }
 func (o otherOwners) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	f, _ := q.Facts(lane, allLedgers)
 	found, read := allLedgers.In(f)
-	unknown := plan.Effect{Kind: plan.Deletes, Object: o.dir, Needs: plan.AllowDataLoss,
-		Detail: "it is unknown whether another configuration has files there"}
-	if !read || found.Late {
-		return []plan.Effect{unknown}
-	}
-	for text := json.NewDecoder(bytes.NewReader(found.Stdout)); text.More(); {
-		var ledger struct {
-			Name  string
-			Owned map[string]plan.Claim
-		}
-		if text.Decode(&ledger) != nil {
-			return append(effects, unknown)
-		}
-		if ledger.Name == q.Name {
+	ledgers, err := ledger.ParseAll(found.Stdout)
+	for _, l := range ledgers {
+		if l.Name == q.Name {
 			continue
 		}
-		for _, addr := range slices.Sorted(maps.Keys(ledger.Owned)) {
-			if c := ledger.Owned[addr]; inside(c.ID, o.dir) && c.Data["absent"] != "true" {
+		for _, addr := range slices.Sorted(maps.Keys(l.Owned)) {
+			if c := l.Owned[addr]; inside(c.ID, o.dir) && c.Data["absent"] != "true" {
 				effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: c.ID, Needs: plan.AllowDataLoss,
-					Detail: "it is " + addr + " of the configuration " + strconv.Quote(ledger.Name),
+					Detail: "it is " + addr + " of the configuration " + strconv.Quote(l.Name),
 					Remedy: "Remove it from that configuration first."})
 			}
 		}
+	}
+	if !read || found.Late || err != nil {
+		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: o.dir, Needs: plan.AllowDataLoss,
+			Detail: "it is unknown whether another configuration has files there", Contents: []string{},
+			Remedy: "Check that the login can read all files /var/lib/clusterform/*/ledger.json."})
 	}
 	return effects
 }

@@ -1,10 +1,15 @@
 package linux
 
 import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -30,6 +35,32 @@ func TestDeletionOfAnotherConfigurationsFiles(t *testing.T) {
 		}
 		if got := strings.Join(refused, " "); got != c.refused {
 			t.Errorf("beside %s, %q needs consent, want %q", c.other, got, c.refused)
+		}
+	}
+}
+
+func TestUnreadableLedgersShow(t *testing.T) {
+	write := func(text string) func(string) error {
+		return func(p string) error { return os.WriteFile(p, []byte(text), 0o600) }
+	}
+	for name, c := range map[string]struct {
+		create   func(string) error
+		readable bool
+	}{
+		"a ledger":      {write(`{"name":"blog"}`), true},
+		"only a lock":   {func(string) error { return nil }, true},
+		"an empty file": {write(""), false},
+		"a dead link":   {func(p string) error { return os.Symlink("gone", p) }, false},
+		"a read error":  {func(p string) error { return os.Mkdir(p, 0o700) }, false},
+	} {
+		top := t.TempDir()
+		dir := filepath.Join(top, "blog")
+		if err := errors.Join(os.Mkdir(dir, 0o700), c.create(filepath.Join(dir, "ledger.json"))); err != nil {
+			t.Fatal(err)
+		}
+		said, err := exec.Command("sh", "-c", ledgersIn(top).Script).Output()
+		if _, damage := ledger.ParseAll(said); err != nil || (damage == nil) != c.readable {
+			t.Errorf("%s: %q, %v", name, said, err)
 		}
 	}
 }
