@@ -8,15 +8,20 @@ import (
 	"github.com/clusterform/clusterform/plan"
 )
 
-// Casualties asks the package manager what an Uninstall of one package would take with it.
+// Casualties asks the package manager what an Uninstall of one package would take with it, or an Install.
 type Casualties struct {
 	Name        string
 	Auto, Purge bool
+	// Install asks about the installation of Version from the host's lists, "" for any. Only apt answers.
+	Install bool
+	Version string
 	// Configuration is the name of the one that asks.
 	Configuration string
 }
 
-func (q Casualties) Key() string { return fmt.Sprintf("casualties:%v:%v:%s", q.Auto, q.Purge, q.Name) }
+func (q Casualties) Key() string {
+	return fmt.Sprintf("casualties:%v:%v:%v:%s=%s", q.Auto, q.Purge, q.Install, q.Name, q.Version)
+}
 
 func (q Casualties) In(f plan.Facts) (CasualtiesFact, bool) { return fact[CasualtiesFact](q, f) }
 
@@ -31,8 +36,11 @@ type CasualtiesFact struct {
 
 func (r *reader) compileCasualties() {
 	for _, q := range asked[Casualties](r) {
-		script := fmt.Sprintf("cf_state=$cf_root%s\ncf_casualties %s %s %s",
-			word(path.Join("/var/lib/clusterform", q.Configuration)), word(q.Name), flag(q.Auto), flag(q.Purge))
+		call := fmt.Sprintf("cf_casualties %s %s %s", word(q.Name), flag(q.Auto), flag(q.Purge))
+		if q.Install {
+			call = fmt.Sprintf("cf_displaced %s %s", word(q.Name), word(q.Version))
+		}
+		script := "cf_state=$cf_root" + word(path.Join("/var/lib/clusterform", q.Configuration)) + "\n" + call
 		r.add("what depends on "+q.Name, script, func(res Result, out *plan.Reading) error {
 			rows := map[string][]string{}
 			for line := range strings.SplitSeq(string(res.Stdout), "\n") {

@@ -62,6 +62,38 @@ func (c casualties) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 	return effects
 }
 
+// displaced finds the packages that conflict with one that is installed from a repository.
+type displaced struct {
+	by      Package
+	version string
+}
+
+func (d displaced) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	ask := steps.Casualties{Name: d.by.Name, Install: true, Version: d.version, Configuration: q.Name}
+	f, _ := q.Facts(lane, ask)
+	found, _ := ask.In(f) // a host that doesn't answer fails the plan
+	for _, name := range providers.SortedSet(slices.Concat(found.Managed, found.Explicit, found.Automatic)) {
+		e := plan.Effect{Kind: plan.Deletes, Object: "the package " + name, Detail: "it conflicts with " + d.by.Name}
+		switch {
+		case q.Ends(plan.Ident{Lane: lane, Kind: "package", ID: name}), slices.Contains(d.by.Alternatives, name):
+			continue
+		case slices.Contains(found.Explicit, name):
+			e.Detail += ". Somebody else installed it, so apply stops at this step; remove it by hand first"
+		case declaresPackage(q, lane, name):
+			e.Needs, e.Remedy = plan.AllowDataLoss, "Declare only one of the two packages."
+		}
+		effects = append(effects, e)
+	}
+	return effects
+}
+
+func declaresPackage(q *plan.Inquiry, lane, name string) bool {
+	return slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
+		s, _ := r.Spec.(Package)
+		return r.Lane == lane && s.Name == name && !s.Absent
+	})
+}
+
 // deleted reports whether another change of the plan deletes a directory, or sets it aside.
 func deleted(q *plan.Inquiry, lane, dir string) bool {
 	for ; dir != "/"; dir = path.Dir(dir) {

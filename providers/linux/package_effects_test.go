@@ -33,6 +33,30 @@ func TestCasualtiesNeedConsent(t *testing.T) {
 	}
 }
 
+func TestInstallListsWhatItRemoves(t *testing.T) {
+	s := Package{Name: "chrony"}
+	found := steps.CasualtiesFact{Managed: []string{"declared", "goes"}, Automatic: []string{"timesyncd"}}
+	f := plan.Facts{steps.Casualties{Name: s.Name, Install: true}.Key(): found,
+		steps.System{}.Key(): steps.SystemFact{Packager: "apt"}}
+	for _, ask := range s.Queries() {
+		if _, isPackage := ask.(steps.Package); isPackage {
+			f[ask.Key()] = steps.PackageFact{Available: []string{"4.3"}}
+		}
+	}
+	q := &plan.Inquiry{Known: map[string]plan.Facts{"h": f},
+		Declared: []*plan.Resource{{Lane: "h", Spec: Package{Name: "declared"}}},
+		Ended:    map[plan.Ident]bool{{Lane: "h", Kind: "package", ID: "goes"}: true}}
+	var got []string
+	for _, finder := range s.Diff(plan.Input{Facts: f}).Finders {
+		for _, e := range finder.Effects(q, "h") {
+			got = append(got, e.Object+":"+e.Needs)
+		}
+	}
+	if want := []string{"the package declared:data-loss", "the package timesyncd:"}; !slices.Equal(got, want) {
+		t.Errorf("%q", got)
+	}
+}
+
 // A host chooses the version that a plan would choose from the same lists.
 func TestHostResolvesLikePlan(t *testing.T) {
 	offered := []string{"3.0~rc1-1", "2.0-1", "1.11.2+dfsg-2", "1.11.2+dfsg-1", "1.11.0-1", "1.9-1", "1-1"}

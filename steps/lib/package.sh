@@ -200,6 +200,18 @@ cf_casualties() {
   return 0
 }
 
+# cf_displaced NAME VERSION: like cf_casualties, for the packages that apt removes to install this one.
+cf_displaced() {
+  command -v apt-get >/dev/null || return 0
+  cf_l=
+  for cf_q in $(cf_left_over install "$1${2:+=$(cf_apt_version "$1" "$2")}" | sed 's/:.*//'); do
+    [ -n "$cf_l" ] || cf_l=" $(apt-mark showmanual | sed 's/:.*//' | tr '\n' ' ')"
+    if cf_ours "$cf_q"; then echo "managed $cf_q"
+    else case $cf_l in *" $cf_q "*) echo "explicit $cf_q" ;; *) echo "automatic $cf_q" ;; esac
+    fi
+  done
+}
+
 # cf_purged NAME TEST...: the directories that the package's script names after rm -r, if they have
 # files that pass the tests of find.
 cf_purged() {
