@@ -77,3 +77,42 @@ func TestConsentCoversOnlyWhatWasShown(t *testing.T) {
 		}
 	}
 }
+
+// crowded is a thing whose way back deletes the words in the value "contents".
+type crowded struct {
+	thing
+	back bool
+}
+
+func (c crowded) Return(p Snapshot) Spec { return crowded{c.thing.Return(p).(thing), true} }
+
+func (c crowded) Diff(in Input) Change {
+	change := c.thing.Diff(in)
+	if c.back {
+		change.Finders = []EffectFinder{filled{}}
+	}
+	return change
+}
+
+func TestWayBackDeletesNothingUnannounced(t *testing.T) {
+	for contents, want := range map[string]string{"": "m1 was restored", "orders": "because that deletes orders"} {
+		d, lanes := cluster(3, "1", oneByOne)
+		w := newWorld(lanes...)
+		mustWalk(t, mustMake(t, d, w, Options{}), w)
+		d, _ = cluster(3, "2", oneByOne)
+		for _, r := range d.Resources {
+			switch r.Addr {
+			case "thing.filem1":
+				r.Spec = crowded{thing: r.Spec.(thing)}
+			case "thing.svcm1":
+				r.Spec = thing{Name: "svcm1", Value: "on", onTrigger: true, Risk: Restart, fail: true}
+			}
+		}
+		w.lanes["m1"].vals["contents"] = contents
+		_, ds := apply.Walk(t.Context(), mustMake(t, d, w, Options{Allow: []string{AllowDataLoss}}), w, apply.Options{})
+		restored := w.lanes["m1"].vals["filem1"] == "1"
+		if restored != (contents == "") || !strings.Contains(ds[0].Detail, want) {
+			t.Errorf("with %q, restored: %t, %v", contents, restored, ds)
+		}
+	}
+}

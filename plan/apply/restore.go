@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/fleet"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/plan/rollout"
 )
@@ -22,6 +23,8 @@ type restore struct {
 	failed *planner.Item
 	diag   int                      // of the walker's diagnostics: where the result is told
 	pasts  map[string]plan.Snapshot // by key
+	facts  plan.Facts               // of the member, since the failure
+	asked  map[string]bool          // keys of the queries for effects
 	items  []*planner.Item          // of the way back; nil while the member is being read
 	steps  []*planner.Item          // those of items that have operations
 	stays  []string                 // why the rest of what was changed can't be restored
@@ -43,7 +46,7 @@ func (w *walker) startRestore(ctx context.Context, it *planner.Item, diag int) {
 	if it.Removal || !last.Is(w.p.rollout) || w.restored[plan.MemberKey(it.Group, it.Lane)] || ctx.Err() != nil {
 		return
 	}
-	r := &restore{failed: it, diag: diag, pasts: map[string]plan.Snapshot{}}
+	r := &restore{failed: it, diag: diag, pasts: map[string]plan.Snapshot{}, asked: map[string]bool{}}
 	for addr, past := range last.WorkingOf(it.Group) {
 		if past.Final {
 			w.account(diag, it.Lane+" wasn't restored to its last configuration, which no longer works after this change.")
@@ -56,8 +59,11 @@ func (w *walker) startRestore(ctx context.Context, it *planner.Item, diag int) {
 	if len(r.pasts) == 0 {
 		return
 	}
-	qs := w.p.RestoreQueries(it, r.pasts)
-	w.onLane(it.Lane, func(l plan.Lane) batchResult {
+	w.readMember(ctx, r, w.p.RestoreQueries(it, r.pasts))
+}
+
+func (w *walker) readMember(ctx context.Context, r *restore, qs []plan.Query) {
+	w.onLane(r.failed.Lane, func(l plan.Lane) batchResult {
 		got, err := l.Read(ctx, qs)
 		return batchResult{restore: r, facts: got.Facts, err: err}
 	})
@@ -104,7 +110,21 @@ func (w *walker) planRestore(r *restore, facts plan.Facts) *planner.Plan {
 
 // restoring carries out the way back of a member that was read again.
 func (w *walker) restoring(ctx context.Context, r *restore, facts plan.Facts) {
-	it, p := r.failed, w.planRestore(r, facts)
+	r.facts = fleet.Merged(r.facts, facts)
+	it, p := r.failed, w.planRestore(r, r.facts)
+	lost, missing := w.p.UnannouncedDeletions(p, it.Lane)
+	if missing = slices.DeleteFunc(missing, func(q plan.Query) bool { return r.asked[q.Key()] }); len(missing) > 0 {
+		for _, q := range missing {
+			r.asked[q.Key()] = true
+		}
+		w.readMember(ctx, r, missing)
+		return
+	}
+	if len(lost) > 0 {
+		w.account(r.diag, fmt.Sprintf("%s wasn't restored to its last working configuration, because that %s. "+
+			"Move this data away, then run clusterform apply -rollback.", it.Lane, lost[0]))
+		return
+	}
 	b := plan.Batch{Into: w.books[it.Lane].into}
 	var changes []string
 	for _, x := range p.Items {

@@ -1,6 +1,8 @@
 package planner
 
 import (
+	"slices"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/fleet"
 	"github.com/clusterform/clusterform/plan/ledger"
@@ -38,11 +40,28 @@ func (p *Plan) RestoreQueries(of *Item, pasts map[string]plan.Snapshot) []plan.Q
 
 // Restore plans the way back of the member of an item, from the present facts and ledger of its lane.
 func (p *Plan) Restore(of *Item, pasts map[string]plan.Snapshot, facts plan.Facts, l *ledger.Ledger) *Plan {
-	back := &Plan{Options: plan.Options{Rollback: true, Allow: p.Options.Allow}, declared: p.declared,
-		Desired: p.Desired,
-		Read:    p.Read.With(of.Lane, facts, l)}
+	back := &Plan{Name: p.Name, Options: plan.Options{Rollback: true, Allow: p.Options.Allow}, declared: p.declared,
+		Desired: p.Desired, Read: p.Read.With(of.Lane, facts, l)}
 	back.planApply(p.backResources(p.memberResources(of), pasts), nil)
 	return back
+}
+
+// UnannouncedDeletions returns the deletions of a member's way back that need consent, and that p
+// didn't show. They are final only if no queries of the member's lane are missing.
+func (p *Plan) UnannouncedDeletions(back *Plan, lane string) (effects []plan.Effect, missing []plan.Query) {
+	var shown, now []plan.Effect
+	for _, it := range p.On(lane) {
+		shown = append(shown, it.Change.Effects...)
+	}
+	q := back.inquiry(back.fates(), back.planned())
+	for _, it := range back.Items {
+		if it.Change.IsChange() {
+			now = slices.Concat(now, it.Change.Effects, it.findEffects(q))
+		}
+	}
+	// The logs of the failed start must not keep the member down.
+	harmless := func(e plan.Effect) bool { return e.Kind != plan.Deletes || e.OnlyTransient }
+	return plan.Unannounced(shown, slices.DeleteFunc(now, harmless)), q.Missing[lane]
 }
 
 // Revert plans the way back of an object of an API whose change has just failed.

@@ -40,9 +40,8 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 	effects := map[*Item][]plan.Effect{}
 	var joint map[string][]plan.Effect
 	for {
-		q := &plan.Inquiry{Name: p.Name, Hosts: hosts, Declared: p.Desired.Resources, Rollback: p.Options.Rollback,
-			Destroy: p.Options.Destroy, Known: p.Read.Facts, Ended: fates.ended, Removed: fates.removed,
-			Planned: planned, Missing: map[string][]plan.Query{}}
+		q := p.inquiry(fates, planned)
+		q.Hosts = hosts
 		joint = p.jointEffects(q)
 		for _, it := range ending {
 			users[it], unknown[it] = it.users(q)
@@ -72,6 +71,12 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 		}
 	}
 	return ds
+}
+
+func (p *Plan) inquiry(f fates, planned []plan.Planned) *plan.Inquiry {
+	return &plan.Inquiry{Name: p.Name, Declared: p.Desired.Resources, Rollback: p.Options.Rollback,
+		Destroy: p.Options.Destroy, Known: p.Read.Facts, Ended: f.ended, Removed: f.removed,
+		Planned: planned, Missing: map[string][]plan.Query{}}
 }
 
 // users are those of everything that the item ends; notes say which are unknown.

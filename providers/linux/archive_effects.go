@@ -41,9 +41,10 @@ func (t replacedTree) Effects(q *plan.Inquiry, lane string) (effects []plan.Effe
 			Needs: plan.AllowDataLoss}}
 	}
 	if files := addedFiles(t.dir, f, declaredPaths(q, lane)); len(files) > 0 {
+		names := lasting(t.dir, files)
 		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: t.dir, Needs: plan.AllowDataLoss,
 			Detail: "with files that were added or changed since it was unpacked: " + relative(t.dir, files),
-			Remedy: "Move these files out of the archive's directory.", Contents: lasting(t.dir, files)})
+			Remedy: "Move these files out of the archive's directory.", Contents: names, OnlyTransient: len(names) == 0})
 	}
 	return effects
 }
