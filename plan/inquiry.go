@@ -62,6 +62,8 @@ type Inquiry struct {
 	Removed map[string]bool
 	// Missing collects the queries that finders asked for in vain, by lane.
 	Missing map[string][]Query
+	// Beyond has the lanes that are read for FactsBeyond.
+	Beyond map[string]bool
 
 	memo map[string]any
 }
@@ -75,6 +77,16 @@ func (q *Inquiry) Facts(lane string, qs ...Query) (Facts, bool) {
 		}
 	}
 	return f, all
+}
+
+// FactsBeyond is like Facts, and also reads a host that -limit or -target leaves out. That host may be
+// down without failing the plan.
+func (q *Inquiry) FactsBeyond(lane string, qs ...Query) (Facts, bool) {
+	if q.Beyond == nil {
+		q.Beyond = map[string]bool{}
+	}
+	q.Beyond[lane] = true
+	return q.Facts(lane, qs...)
 }
 
 // Ends reports whether the plan stops, removes or deletes something.

@@ -3,11 +3,13 @@ package planner
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/fleet"
 )
 
 // A change says what it stops, removes or deletes (Change.Ends). Once all changes are decided,
@@ -39,26 +41,28 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 	users, unknown := map[*Item][]plan.User{}, map[*Item][]string{}
 	effects := map[*Item][]plan.Effect{}
 	var joint map[string][]plan.Effect
+	peeked := map[string]plan.Facts{}
 	for {
 		q := p.inquiry(fates, planned)
-		q.Hosts = hosts
+		q.Hosts, q.Known = hosts, maps.Clone(q.Known)
+		maps.Copy(q.Known, peeked)
 		joint = p.jointEffects(q)
 		for _, it := range ending {
 			users[it], unknown[it] = it.users(q)
 			effects[it] = it.findEffects(q)
 		}
-		more := map[string][]plan.Query{}
-		for lane, qs := range q.Missing {
-			for _, x := range qs {
-				if at := plan.Key(plan.Addr(x.Key()), lane); !tried[at] && p.Read.Answered(lane) {
-					tried[at], more[lane] = true, append(more[lane], x)
-				}
-			}
+		if more := untried(q, tried, p.Read.Answered); len(more) > 0 {
+			ds = append(ds, p.Read.ReadAlso(ctx, more)...)
+			continue
 		}
+		// Hosts that the user has left out come last, because the other answers may settle the matter.
+		more := untried(q, tried, func(lane string) bool { return q.Beyond[lane] && p.Read.Errs[lane] == nil })
 		if len(more) == 0 {
 			break
 		}
-		ds = append(ds, p.Read.ReadAlso(ctx, more)...)
+		for lane, facts := range p.Read.Peek(ctx, more) {
+			peeked[lane] = fleet.Merged(peeked[lane], facts)
+		}
 	}
 	for _, it := range ending {
 		it.Change.Notes = slices.Concat(it.Change.Notes, unknown[it])
@@ -71,6 +75,19 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 		}
 	}
 	return ds
+}
+
+// untried returns the missing queries of some lanes, and adds them to tried.
+func untried(q *plan.Inquiry, tried map[string]bool, wanted func(lane string) bool) map[string][]plan.Query {
+	more := map[string][]plan.Query{}
+	for lane, qs := range q.Missing {
+		for _, x := range qs {
+			if at := plan.Key(plan.Addr(x.Key()), lane); !tried[at] && wanted(lane) {
+				tried[at], more[lane] = true, append(more[lane], x)
+			}
+		}
+	}
+	return more
 }
 
 func (p *Plan) inquiry(f fates, planned []plan.Planned) *plan.Inquiry {

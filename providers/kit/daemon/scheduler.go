@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -73,7 +74,7 @@ func (s Service) StateIn() string {
 // emptyStart finds the tasks that a cluster forgets if all members of a store start without data.
 type emptyStart struct {
 	store *Store
-	// ranBefore says that this isn't the member's first start, so workers that the plan hasn't read may have tasks.
+	// ranBefore says that this isn't the member's first start, so workers that can't be read may have tasks.
 	ranBefore bool
 }
 
@@ -83,12 +84,12 @@ func (e emptyStart) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 }
 
 func (e emptyStart) find(q *plan.Inquiry) []plan.Effect {
-	members := map[string]*Store{}
+	members := map[string]Service{}
 	var schedulers []*Scheduler
 	for _, r := range q.Declared {
 		s, _ := r.Spec.(Service)
 		if s.Store != nil && s.Store.Name == e.store.Name {
-			members[r.Lane] = s.Store
+			members[r.Lane] = s
 		}
 		if s.Scheduler != nil && s.StateIn() == e.store.Name {
 			schedulers = append(schedulers, s.Scheduler)
@@ -99,44 +100,63 @@ func (e emptyStart) find(q *plan.Inquiry) []plan.Effect {
 			slices.ContainsFunc(schedulers, func(s *Scheduler) bool { return s.Runs(w, t) })
 	})
 	unread := e.unreadWorkers(q, schedulers)
-	if len(hosts)+len(unread) == 0 {
+	if len(hosts)+len(unread) == 0 || !allEmpty(q, members) {
 		return nil
 	}
-	for lane, store := range members {
-		if q.Known[lane] == nil || store.Read(q.Known[lane]).Rank > 0 {
-			return nil
-		}
+	for lane, queries := range unread {
+		q.FactsBeyond(lane, queries...)
 	}
-	empty := true
-	for lane, store := range members {
-		empty = store.Empty(q, lane) && empty
-	}
-	if !empty {
+	if len(hosts) == 0 && !e.ranBefore {
 		return nil
 	}
 	why := e.store.Name + " would start without " + cmp.Or(e.store.Essential, "data")
 	effect := Forgotten("the running tasks", why, hosts)
 	if len(hosts) == 0 {
-		effect.Detail = fmt.Sprintf("%s, and this plan can't see the tasks on %s", why, diag.Listed(unread, 5))
+		effect.Detail = fmt.Sprintf("%s, and this plan can't see the tasks on %s", why,
+			diag.Listed(slices.Sorted(maps.Keys(unread)), 5))
 	}
 	return []plan.Effect{effect}
 }
 
-// unreadWorkers returns the hosts of the store's workers that are unreachable, or left out by -target or -limit.
-func (e emptyStart) unreadWorkers(q *plan.Inquiry, schedulers []*Scheduler) (hosts []string) {
+// allEmpty reports whether all members of a store are known to have no data.
+func allEmpty(q *plan.Inquiry, members map[string]Service) bool {
+	for lane, s := range members {
+		if q.Known[lane] != nil && s.Store.Read(q.Known[lane]).Rank > 0 {
+			return false
+		}
+	}
+	empty := true
+	for lane, s := range members {
+		if q.Known[lane] != nil {
+			q.FactsBeyond(lane, s.Queries()...) // of a member that is left out, the plan only asks whether it serves
+			empty = s.Store.Empty(q, lane) && empty
+		}
+	}
+	for lane, s := range members {
+		if empty && q.Known[lane] == nil {
+			q.FactsBeyond(lane, slices.Concat(s.Queries(), s.Store.Queries)...)
+			return false
+		}
+	}
+	return empty
+}
+
+// unreadWorkers returns the queries for the tasks of the store's workers that lack an answer, by host.
+func (e emptyStart) unreadWorkers(q *plan.Inquiry, schedulers []*Scheduler) map[string][]plan.Query {
+	unread := map[string][]plan.Query{}
 	for _, r := range q.Declared {
 		s, _ := r.Spec.(Service)
-		if s.Worker == nil || !e.ranBefore {
+		if s.Worker == nil {
 			continue
 		}
 		uses := func(scheduler *Scheduler) bool { return scheduler.Cluster == s.Worker.Cluster }
 		answered := func(query plan.Query) bool { return q.Known[r.Lane][query.Key()] != nil }
 		concerned := s.Worker.Registry == e.store.Name || slices.ContainsFunc(schedulers, uses)
 		if concerned && !slices.ContainsFunc(s.Worker.AskTasks, answered) {
-			hosts = append(hosts, r.Lane)
+			unread[r.Lane] = s.Worker.AskTasks
 		}
 	}
-	return hosts
+	return unread
 }
 
 // HostsWith returns the hosts whose workers run a task that matches, according to the facts that a plan has read.
