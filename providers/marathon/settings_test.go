@@ -10,6 +10,8 @@ import (
 
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/mesos/release"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
+	"github.com/clusterform/clusterform/steps"
 )
 
 //go:embed testdata/help-1.10.26.txt
@@ -223,6 +225,30 @@ func TestAnotherPathLeavesTheAppsBehind(t *testing.T) {
 	for _, want := range []string{"starts without /shop", `zk_path = "/first"`, "-allow=data-loss"} {
 		if !strings.Contains(told(ds), want) {
 			t.Errorf("%q is missing in %q", want, told(ds))
+		}
+	}
+}
+
+func TestAnotherPlaceInZooKeeper(t *testing.T) {
+	for _, c := range []struct{ from, to, path, want string }{
+		{"u:sesame@10.0.0.9:2181", "u:sesame@10.0.0.9:2181", "/second", "apps below /marathon in ZooKeeper"},
+		{"u:sesame@10.0.0.9:2181", "u:sesame@10.0.0.8:2181", "/marathon", "apps in the ZooKeeper on 10.0.0.9"},
+		{"10.0.0.9:2181", "10.0.0.8:2181", "/marathon", "apps in the ZooKeeper on 10.0.0.9"},
+		{"10.0.0.9:2181", "10.0.0.8:2181,10.0.0.9:2182", "/marathon", ""},
+		{"localhost:2181", "10.0.0.11:2181", "/marathon", ""},
+		{"zk1:2181", "10.0.0.9:2181", "/marathon", ""},
+	} {
+		m := newMarathons(t, 1, "1.10.26")
+		m.hosts["m1"].Outputs = map[string]func(*conformance.Host) steps.OutputFact{
+			"getent ahosts " + steps.Quote("zk1"): func(*conformance.Host) steps.OutputFact {
+				return steps.OutputFact{Stdout: []byte("10.0.0.9        STREAM zk1\n")}
+			}}
+		m.apply("1.10.26", args{"master": str("zk://" + c.from + "/mesos")})
+		m.apps = `{"id": "/shop"}`
+		_, ds := m.plan("1.10.26", args{"master": str("zk://" + c.to + "/mesos"), "zk_path": str(c.path)})
+		got := told(ds)
+		if ds.HasErrors() != (c.want != "") || !strings.Contains(got, c.want) || strings.Contains(got, "sesame") {
+			t.Errorf("%+v: %s", c, got)
 		}
 	}
 }

@@ -19,8 +19,14 @@ import (
 func (f *Framework) Path() string { return pathOf(f.zk.Reveal()) }
 
 func pathOf(zk string) string {
-	_, rest, _ := strings.Cut(strings.TrimPrefix(zk, "zk://"), "/")
+	_, rest, _ := strings.Cut(withoutLogin(zk), "/")
 	return "/" + rest
+}
+
+// withoutLogin returns the servers and the path of an address in ZooKeeper.
+func withoutLogin(zk string) string {
+	zk = strings.TrimPrefix(zk, "zk://")
+	return zk[strings.LastIndex(zk, "@")+1:]
 }
 
 // pastFile asks for a file in which a host has flags now.
@@ -30,7 +36,7 @@ func pastFile(p string) steps.File { return steps.File{Path: p, Content: 32 << 1
 var kept = []string{"http_port", "https_port", "ssl_keystore_path", "mesos_authentication_principal", "mesos_role", "failover_timeout", "?disable_http", "zk"}
 
 func (s *Software) asksPast() []plan.Query {
-	qs := []plan.Query{pastFile(s.EnvironmentPath()), steps.Service{Name: s.Name}}
+	qs := []plan.Query{pastFile(s.EnvironmentPath()), pastFile(s.SecretsPath()), steps.Service{Name: s.Name}}
 	if s.Directory != "" {
 		for _, name := range kept {
 			qs = append(qs, pastFile(s.Directory+"/"+name))
@@ -45,7 +51,9 @@ func (s *Software) past(facts plan.Facts) map[string]string {
 	service, _ := steps.Service{Name: s.Name}.In(facts)
 	out, ran := map[string]string{}, service.Running()
 	env, _ := pastFile(s.EnvironmentPath()).In(facts)
-	for line := range strings.Lines(string(env.Content)) { // a line that no shell understands hides no other
+	secrets, _ := pastFile(s.SecretsPath()).In(facts)
+	text := string(env.Content) + "\n" + string(secrets.Content)
+	for line := range strings.Lines(text) { // a line that no shell understands hides no other
 		for name, value := range linux.Assignments(line, func(string) string { return "" }) {
 			if flag, ok := strings.CutPrefix(name, s.prefix()); ok {
 				out[strings.ToLower(flag)] = value
@@ -85,7 +93,12 @@ type formerPath struct {
 }
 
 func (p formerPath) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	f := p.f
+	return p.f.forgotten(q, lane, fmt.Sprintf("below %s in ZooKeeper", p.path),
+		fmt.Sprintf("To keep them, set zk_path = %q.", p.path))
+}
+
+// forgotten is the effect of a start without the apps or jobs in a place.
+func (f *Framework) forgotten(q *plan.Inquiry, lane, place, remedy string) []plan.Effect {
 	api := f.API
 	api.Proxied = true
 	workloads, unknown := f.listAll(q, lane, api)
@@ -100,10 +113,10 @@ func (p formerPath) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		return nil
 	}
 	return []plan.Effect{{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
-		Object: fmt.Sprintf("the %s below %s in ZooKeeper", f.Keeps, p.path),
+		Object: fmt.Sprintf("the %s %s", f.Keeps, place),
 		Detail: fmt.Sprintf("%s starts without %s; their tasks lose their routes, and end after failover_timeout",
 			f.Title, diag.Listed(names, 10)),
-		Remedy: fmt.Sprintf("To keep them, set zk_path = %q.", p.path)}}
+		Remedy: remedy}}
 }
 
 // refusePast refuses a change of the principal, and changes that the framework's Former

@@ -37,6 +37,8 @@ func (s Role) Weigh(c *plan.Change, in plan.Input) {
 	}
 	if s.f.beginsAnew(in.Facts) {
 		c.Finders = append(c.Finders, formerPath{s.f, pathOf(s.f.past(in.Facts)["zk"])})
+	} else if zk := s.f.past(in.Facts)["zk"]; zk != "" {
+		c.Finders = append(c.Finders, formerEnsemble{s.f, s.i, serversOf(zk)})
 	}
 	leads := s.f.leads(s.i.Host.Name, in.Facts)
 	if leads && c.Risk.Level >= plan.Restart {
