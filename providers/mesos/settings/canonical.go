@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -28,7 +29,7 @@ var (
 func CanonicalFlag(of release.Component, name, value string, known bool) setting.List {
 	row := release.Flags().Flag(of, name, nil)
 	name = cmp.Or(row.RenamedTo, row.Name, name)
-	flag := setting.Flag(name, strings.TrimSpace(value))
+	flag := setting.Flag(name, CleanDir(name, strings.TrimSpace(value)))
 	known = known && !strings.HasPrefix(flag.Value, "file://")
 	if items, isList := itemsOf(name, flag.Value); isList && known {
 		return items
@@ -44,6 +45,15 @@ func CanonicalFlag(of release.Component, name, value string, known bool) setting
 		flag.Text = flag.Name
 	}
 	return setting.List{flag}
+}
+
+// CleanDir returns the value of a flag without a trailing or double slash, if a block has an argument
+// for that directory. A path with ".." stays as it is: through a link, it leads elsewhere.
+func CleanDir(flag, value string) string {
+	if flag != "work_dir" && flag != "log_dir" || !path.IsAbs(value) || strings.Contains(value, "..") {
+		return value
+	}
+	return path.Clean(value)
 }
 
 // itemsOf returns the items of a flag that is a list, and the flag without a value.

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/go-version"
+
 	"github.com/clusterform/clusterform/plan"
 	secrets "github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
@@ -213,5 +215,18 @@ func (d *liveDaemon) complete(s *providers.Survey) {
 			d.note("has the attribute " + name + " twice; only its last value is declared")
 		}
 		d.attributes[name] = strings.TrimSpace(value)
+	}
+}
+
+// makeDeclarable respells the flags that a block of this version would reject, or else takes them out
+// and names them. A custom build may have flags that no release has.
+func (d *liveDaemon) makeDeclarable(v *version.Version) {
+	for _, name := range slices.Sorted(maps.Keys(d.flags)) {
+		d.flags[name] = settings.CleanDir(name, d.flags[name])
+		if _, found := release.Flags().Lookup(d.of, name, v); !found.Accepted() {
+			d.take(name)
+			d.note(fmt.Sprintf("has the flag %s, which Mesos %s doesn't know, so it isn't declared. "+
+				"A restart that drops it needs -allow=drops", name, release.Name(v)))
+		}
 	}
 }

@@ -131,6 +131,7 @@ func (c *running) block(labels map[string]bool) (found providers.Found) {
 	c.versions(b)
 	for _, d := range c.all() {
 		d.complete(c.s)
+		d.makeDeclarable(c.version)
 		if d.foreign() && !slices.Contains(d.startFiles(), process.DefaultsPath) {
 			files := strings.Join(slices.Concat(d.unitFiles(), d.startFiles()), ", ")
 			d.note("got its flags from " + files + "; from its next restart on, it gets those of this block")
