@@ -45,7 +45,8 @@ func (m State) Store(name string, process steps.Process, workDir steps.File) dae
 			r := daemon.Replica{Why: cmp.Or(h.Last, "it doesn't lead"), InUse: storeDirs(runsIn(f, process)),
 				AtStart: storeDirs(strings.TrimSpace(string(file.Content)))}
 			if h.Leads() && h.Recovered() {
-				r.Rank = 1
+				// Masters don't tell their position, but each write of the registry takes at least one.
+				r.Rank, r.Last = 1, uint64(h.Metrics["registrar/state_store_ms/count"])
 			}
 			return r
 		},

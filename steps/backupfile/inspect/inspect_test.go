@@ -130,7 +130,7 @@ func TestRegistry(t *testing.T) {
 	db := must(leveldb.OpenFile(dir, nil))
 	var earlier []byte
 	for key := range 10 {
-		must(0, db.Put(fmt.Appendf(nil, "%010d", key), []byte("an action"), nil))
+		must(0, db.Put(fmt.Appendf(nil, "%010d", key), logRecord(7), nil))
 		if key == 5 {
 			earlier = must(os.ReadFile(filepath.Join(dir, "000001.log")))
 			must(0, db.CompactRange(util.Range{}))
@@ -151,6 +151,37 @@ func TestRegistry(t *testing.T) {
 		"a damaged table": {good.damaged(named[".ldb"], 20), 0, "checksum"},
 		"no table":        {good.with(named[".ldb"], nil), 0, "missing"},
 		"no log":          {good.with(named[".log"], nil), 0, "missing"},
+		"an early end":    {good, 9, "had made 9 transactions"},
+	}.run(t, "log/")
+}
+
+// logRecord is a position of a replicated log, whose action has one further field.
+func logRecord(field protowire.Number) []byte {
+	action := protowire.AppendBytes(protowire.AppendTag(number(nil, 1, 1), field, protowire.BytesType), nil)
+	return protowire.AppendBytes(protowire.AppendTag(number(nil, 1, 2), 3, protowire.BytesType), action)
+}
+
+func TestLastTransactionOfTheRegistry(t *testing.T) {
+	nop, state, truncation := logRecord(6), logRecord(7), logRecord(8)
+	log := func(records ...[]byte) files {
+		dir, out := t.TempDir(), files{}
+		db := must(leveldb.OpenFile(dir, nil))
+		for position, record := range records {
+			if record != nil {
+				must(0, db.Put(fmt.Appendf(nil, "%010d", position+1), record, nil))
+			}
+		}
+		must(0, db.Close())
+		for _, e := range must(os.ReadDir(dir)) {
+			out[e.Name()] = must(os.ReadFile(filepath.Join(dir, e.Name())))
+		}
+		return out
+	}
+	cases{
+		"an earlier gap":  {log(state, nil, state, truncation, nop), 2, "up to 4"},
+		"a later gap":     {log(state, nil, truncation), 0, "damaged at the position 1"},
+		"no registry":     {log(nop), 0, "damaged at the position 0"},
+		"a broken record": {log(state, truncation, state[:5]), 0, "damaged at the position 2"},
 	}.run(t, "log/")
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/syndtr/goleveldb/leveldb/journal"
 	"github.com/syndtr/goleveldb/leveldb/opt"
 	"github.com/syndtr/goleveldb/leveldb/storage"
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // registry loads the LevelDB of a Mesos master in memory. The key 0 has the state of the replica, and each other key
@@ -22,11 +23,14 @@ type registry struct {
 	strict  opt.Strict
 	levelDB bool // it has any of LevelDB's files
 	hasLog  bool
-	highest uint64 // key
+	highest uint64            // key
+	actions map[uint64]action // by position
 	damage  error
 }
 
-func newRegistry() *registry { return &registry{files: storage.NewMemStorage(), strict: opt.StrictAll} }
+func newRegistry() *registry {
+	return &registry{files: storage.NewMemStorage(), strict: opt.StrictAll, actions: map[uint64]action{}}
+}
 
 var levelFiles = map[string]storage.FileType{
 	"MANIFEST-%d": storage.TypeManifest, "%d.log": storage.TypeJournal,
@@ -102,15 +106,18 @@ func (r *registry) readLog(log *journal.Reader) error {
 }
 
 // Put implements leveldb.BatchReplay. Keys of more than ten digits begin with an A.
-func (r *registry) Put(key, _ []byte) {
+func (r *registry) Put(key, record []byte) {
 	number, _ := strconv.ParseUint(strings.TrimPrefix(string(key), "A"), 10, 64)
 	r.highest = max(r.highest, number)
+	if number > 0 {
+		r.actions[number-1] = max(r.actions[number-1], actionOf(record))
+	}
 }
 
 // Delete implements leveldb.BatchReplay. A master only deletes old positions.
 func (r *registry) Delete([]byte) {}
 
-func (r *registry) report(uint64) Report {
+func (r *registry) report(last uint64) Report {
 	if !r.levelDB {
 		return Report{}
 	}
@@ -118,6 +125,9 @@ func (r *registry) report(uint64) Report {
 		return Report{Damage: errors.New("its file *.log is missing")}
 	}
 	reached, damage := r.load()
+	if damage == nil {
+		damage = r.checkEnd(reached, last)
+	}
 	return Report{Checked: fmt.Sprintf("positions up to %d", reached), Damage: cmp.Or(r.damage, damage)}
 }
 
@@ -129,12 +139,55 @@ func (r *registry) load() (reached uint64, damage error) {
 	defer db.Close()
 	keys := db.NewIterator(nil, nil)
 	defer keys.Release()
-	// Gaps are no damage: a replica may keep old positions that the others truncated while it was down.
+	// Earlier gaps are no damage: a replica may keep old positions that the others truncated while it was down.
 	for keys.Next() {
-		r.Put(keys.Key(), nil)
+		r.Put(keys.Key(), keys.Value())
 	}
 	if r.highest == 0 {
 		return 0, cmp.Or(keys.Error(), errors.New("the log has no entries"))
 	}
 	return r.highest - 1, keys.Error()
+}
+
+// action is what a position has. It is written several times, and the highest value counts.
+type action int
+
+const (
+	missing     action = iota // or unreadable
+	bookkeeping               // a promise, a truncation or a filled gap
+	appended                  // a state of the registry
+)
+
+// actionOf reads a Record, whose only bytes are an Action (Mesos src/messages/log.proto).
+func actionOf(record []byte) action {
+	const actionType, appendField = 2, 7
+	numbers, message, ok := fields(record)
+	if !ok || numbers[1] != actionType {
+		return missing
+	}
+	for len(message) > 0 {
+		field, _, size := protowire.ConsumeField(message)
+		switch {
+		case size < 0:
+			return missing
+		case field == appendField:
+			return appended
+		}
+		message = message[size:]
+	}
+	return bookkeeping
+}
+
+// checkEnd checks the last transaction. A master appends the whole registry for each one, and then
+// truncates the log before it, so nothing may be missing from there on.
+func (r *registry) checkEnd(reached, last uint64) error {
+	if reached < last {
+		return fmt.Errorf("it ends at the position %d, but the leader had made %d transactions", reached, last)
+	}
+	for at := reached; r.actions[at] != appended; at-- {
+		if r.actions[at] == missing || at == 0 {
+			return fmt.Errorf("its last transaction is missing or damaged at the position %d", at)
+		}
+	}
+	return nil
 }
