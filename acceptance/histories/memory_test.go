@@ -170,7 +170,7 @@ func (s *session) Open(ctx context.Context, name string) (plan.Lane, error) {
 	return s.calls.Over(name, lane{l, s, s.w.machines[name]}), nil
 }
 
-var download = regexp.MustCompile(`^echo (\w+); exec cat -- (\S+)$`)
+var download = regexp.MustCompile(`^echo (\w+); exec tail -c \+1 (\S+)$`)
 
 // Execute sends a file, as a backup asks for it.
 func (s *session) Execute(_ context.Context, host, line string, t ssh.Terminal) (int, error) {

@@ -109,6 +109,20 @@ func (t *transfer) download(ctx context.Context, path string, out io.Writer) (in
 	}
 }
 
+// Download copies a file that the login user may read. It returns how much it has written.
+func (l *Lanes) Download(ctx context.Context, host, path string, out io.Writer) (int64, error) {
+	h, err := l.open(ctx, host)
+	if err != nil {
+		return 0, err
+	}
+	t, err := h.transfer(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer t.close()
+	return t.download(ctx, path, out)
+}
+
 type countingWriter struct {
 	w io.Writer
 	n int64

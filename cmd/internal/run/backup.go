@@ -1,11 +1,8 @@
 package run
 
 import (
-	"bufio"
 	"bytes"
-	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -23,7 +20,6 @@ import (
 	"github.com/clusterform/clusterform/providers/backup"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/backupfile"
-	"github.com/clusterform/clusterform/steps/ssh"
 )
 
 // Backup writes the data of all stores and the ledgers of all hosts. It fails unless it gets every
@@ -217,63 +213,4 @@ func (s *Session) ledgers(ctx context.Context, m *backupfile.Manifest) (texts ma
 func (s *Session) tell(what plan.EventType, e backupfile.Entry, doing string) {
 	s.view.Event(plan.Event{Type: what, At: time.Now(), Lane: e.Host, Addr: plan.Addr(e.Name), Action: plan.Create,
 		Op: doing})
-}
-
-// download streams a file of a host, as the user that applies changes there.
-func (s *Session) download(ctx context.Context, on executor, e backupfile.Entry, file string) io.ReadCloser {
-	ctx, cancel := context.WithCancel(ctx)
-	from, to := io.Pipe()
-	d := &download{in: bufio.NewReader(from), mark: rand.Text(), over: make(chan struct{})}
-	d.progress = func() { s.tell(plan.ApplyLine, e, fmt.Sprintf("download: %d of %d MB", d.got>>20, e.Size>>20)) }
-	d.end = func() {
-		cancel()
-		from.Close()
-		if <-d.over; d.got == e.Size {
-			s.tell(plan.ApplyDone, e, "")
-		}
-	}
-	go func() {
-		defer close(d.over)
-		var said strings.Builder
-		line := "sh -c " + steps.Quote("echo "+d.mark+"; exec cat -- "+steps.Quote(file))
-		status, err := on.Execute(ctx, e.Host, line, ssh.Terminal{In: strings.NewReader(""), Out: to, Err: &said})
-		if status != 0 {
-			err = fmt.Errorf("the download ended with status %d: %s", status, strings.TrimSpace(said.String()))
-		}
-		to.CloseWithError(cmp.Or(err, io.EOF))
-	}()
-	return d
-}
-
-type download struct {
-	in *bufio.Reader
-	// mark ends the line before the content, because login shells may print something first.
-	mark          string
-	got           int64
-	told          time.Time
-	progress, end func()
-	over          chan struct{}
-}
-
-func (d *download) Read(p []byte) (int, error) {
-	for d.mark != "" {
-		line, err := d.in.ReadString('\n')
-		if err != nil {
-			return 0, err
-		}
-		if strings.HasSuffix(line, d.mark+"\n") {
-			d.mark = ""
-		}
-	}
-	n, err := d.in.Read(p)
-	if d.got += int64(n); time.Since(d.told) > time.Second {
-		d.told = time.Now()
-		d.progress()
-	}
-	return n, err
-}
-
-func (d *download) Close() error {
-	d.end()
-	return nil
 }
