@@ -36,8 +36,7 @@ func TestCasualtiesNeedConsent(t *testing.T) {
 func TestInstallListsWhatItRemoves(t *testing.T) {
 	s := Package{Name: "chrony"}
 	found := steps.CasualtiesFact{Managed: []string{"declared", "goes"}, Automatic: []string{"timesyncd"}}
-	f := plan.Facts{steps.Casualties{Name: s.Name, Install: true}.Key(): found,
-		steps.System{}.Key(): steps.SystemFact{Packager: "apt"}}
+	f := plan.Facts{steps.Casualties{Name: s.Name, Install: true}.Key(): found}
 	for _, ask := range s.Queries() {
 		if _, isPackage := ask.(steps.Package); isPackage {
 			f[ask.Key()] = steps.PackageFact{Available: []string{"4.3"}}

@@ -96,8 +96,7 @@ func (s User) Diff(in plan.Input) plan.Change {
 			c.Effects = []plan.Effect{{Kind: plan.LeavesBehind, Object: have.Home, Detail: "its files don't move"}}
 		}
 	}
-	wasOwn := in.Owned != nil && in.Owned.Data["home"] == s.Home
-	if dir, _ := (steps.File{Path: s.Home}).In(in.Facts); dir.Kind == steps.Dir && s.Home != have.Home && !wasOwn {
+	if s.Home != have.Home && s.findsHome(in) {
 		c.Found = []string{s.Home}
 	}
 	c.Ops = []plan.Operation{steps.UserDo{
@@ -105,6 +104,16 @@ func (s User) Diff(in plan.Input) plan.Change {
 		Comment: s.Comment, Home: s.Home, Shell: s.Shell, MakeHome: s.MakeHome && !have.Exists, Change: have.Exists,
 	}}
 	return c
+}
+
+// findsHome reports whether the home exists, and the block didn't make it, not even under another name.
+func (s User) findsHome(in plan.Input) bool {
+	made := func(c plan.Claim) bool {
+		return c.Data["home"] == s.Home && !before(c) && !slices.Contains(c.Found, s.Home)
+	}
+	dir, _ := steps.File{Path: s.Home}.In(in.Facts)
+	own := in.Owned != nil && made(*in.Owned) || slices.ContainsFunc(in.Predecessors, made)
+	return dir.Kind == steps.Dir && !own
 }
 
 // less returns the user without the attributes that the configuration ignores.
