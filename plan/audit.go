@@ -10,6 +10,8 @@ type Audit struct {
 	Secret bool
 	// Remedy is a sentence that says how to keep a setting.
 	Remedy string
+	// Effects are further ones of the change that follow from the found settings.
+	Effects []Effect
 }
 
 // FoundSetting is one argument, variable, line or field. None of its texts has a secret.

@@ -94,13 +94,24 @@ type Delta struct {
 	// Closed: the field is from a file that not every user on the host may read. It is shown to
 	// the person who makes the plan and never stored.
 	Closed bool `json:"-"`
+	// Hidden: the texts have a credential, so plans show the delta as a secret one. Unlike those of
+	// Secret, they count in the digests of baselines and saved plans.
+	Hidden bool `json:"-"`
 	// Effect: this isn't a difference but a consequence of the change, such as a restart.
 	Effect bool `json:"-"`
 }
 
+// Shown returns the delta as the person who makes the plan may see it.
+func (d Delta) Shown() Delta {
+	if d.Hidden {
+		return Delta{Field: d.Field, Secret: true}
+	}
+	return d
+}
+
 // Redacted returns the delta as it may be stored in files or given to other programs.
 func (d Delta) Redacted() Delta {
-	if d.Secret || d.Closed {
+	if d.Secret || d.Closed || d.Hidden {
 		d.Before, d.After, d.Secret = "", "", true
 	}
 	return d

@@ -372,7 +372,7 @@ func unconverged(c plan.Change) string {
 	var b strings.Builder
 	b.WriteString("every operation succeeded, but the host still differs from the configuration")
 	for _, d := range c.Deltas {
-		if d.Secret || d.Text {
+		if d.Secret || d.Hidden || d.Text {
 			fmt.Fprintf(&b, "; %s differs", d.Field)
 		} else {
 			fmt.Fprintf(&b, "; %s is %q instead of %q", d.Field, d.Before, d.After)

@@ -17,6 +17,7 @@ func (p *Plan) audit(it *Item, in plan.Input) {
 	}
 	in.Ignored = it.IgnoreChanges
 	a := it.Audit(in, it.Change)
+	it.Change.Effects = slices.Concat(it.Change.Effects, a.Effects)
 	if len(a.Settings) == 0 {
 		return
 	}

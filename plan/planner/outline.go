@@ -34,12 +34,14 @@ func (p *Plan) Outline() *planfile.Outline {
 			continue
 		}
 		x := planfile.OutlineItem{Addr: it.Addr, Lane: it.Lane, Source: it.Source, Within: it.Within, Action: c.Action,
-			Deltas: c.Deltas,
-			Why:    c.Why, Notes: c.Notes, Risk: c.Risk, Removal: it.Removal, Drift: it.Drift, Group: it.Group}
+			Why: c.Why, Notes: c.Notes, Risk: c.Risk, Removal: it.Removal, Drift: it.Drift, Group: it.Group}
 		if c.IsChange() {
 			x.Path, x.UsedBy = it.Path(), c.UsedBy
 			x.Effects = c.Effects
 			x.Cluster = c.Cluster
+		}
+		for _, d := range c.Deltas {
+			x.Deltas = append(x.Deltas, d.Shown())
 		}
 		for _, op := range c.Ops {
 			x.Ops = append(x.Ops, op.Describe())

@@ -234,9 +234,10 @@ func (d *declaration) app(s *Spec, block plan.Addr, share int) (*plan.Resource, 
 	self, may := a.(SelfRouted)
 	how := moving{exclusive: !s.Overlap.Or(true), unscaled: !s.Instances.Set, share: share, differences: notes,
 		unproxied: may && self.ServesRoutes(), overlaps: s.Overlap.V, volumes: s.Volumes}
-	var ports []declaredPort
-	if !how.unproxied {
-		ports = s.declaredPorts(block, d.address, a.Name(), share, s.labelsOf(a))
+	ports := s.declaredPorts(block, d.address, a.Name(), share, s.labelsOf(a))
+	if how.unproxied {
+		how.ownAddresses = addressesOf(ports)
+		ports = nil
 	}
 	r := resource(in, d.platform, Resource{a, m, ports, how})
 	if how.exclusive {

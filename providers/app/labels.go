@@ -3,6 +3,7 @@ package app
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -33,6 +34,8 @@ type Lister interface {
 type Deployed struct {
 	Platform string
 	feed.App
+	// OwnAddresses are those that its platform serves itself, in the form of table.Route.Addresses.
+	OwnAddresses []string
 }
 
 // ID is that of its claim.
@@ -57,11 +60,34 @@ func DeployedBy(s plan.Spec, f plan.Facts) (d Deployed, ok bool) {
 	default:
 		return d, false
 	}
-	d = Deployed{Platform: platformOf(r.id), App: feed.App{Name: r.App.Name()}}
+	d = Deployed{Platform: platformOf(r.id), App: feed.App{Name: r.App.Name()}, OwnAddresses: r.ownAddresses}
 	if l, shows := r.App.(Labeller); shows {
 		d.App = l.Shown()
 	}
 	return d, true
+}
+
+// addressesOf returns the addresses in the route blocks of ports.
+func addressesOf(ports []declaredPort) (out []string) {
+	for _, p := range ports {
+		if p.declared != nil {
+			out = append(out, p.declared.inTable().Addresses()...)
+		}
+	}
+	return out
+}
+
+// loginLabel matches the labels with hashes of passwords, for marathon-lb, Traefik 1 and Traefik 2.
+var loginLabel = regexp.MustCompile(`(?i)HAPROXY_\d+_(AUTH|USERLIST_HEAD)|` +
+	`traefik\.\S*(auth\.(basic|digest)|(basic|digest)auth\.users)`)
+
+// hideLogins keeps these labels out of plans, also where a delta has several labels as its value.
+func hideLogins(deltas []plan.Delta) []plan.Delta {
+	deltas = slices.Clone(deltas)
+	for i, d := range deltas {
+		deltas[i].Hidden = loginLabel.MatchString(d.Field + " " + d.Before + " " + d.After)
+	}
+	return deltas
 }
 
 // labelsOf includes the labels from the platform's own block.

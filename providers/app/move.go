@@ -114,6 +114,7 @@ type moving struct {
 	exclusive, unscaled bool
 	share               int      // percentage of the traffic
 	unproxied           bool     // its platform serves its routes; see SelfRouted
+	ownAddresses        []string // of these routes
 	differences         []string // between other platforms and this one
 	overlaps            bool     // its block says that it may run twice
 	volumes             []Volume
@@ -176,6 +177,22 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 	}
 	c.Notes = slices.Concat(c.Notes, r.differences)
 	return c
+}
+
+// unprotected names the protections that an app's labels give it, and that the routes of its successor's platform
+// lack. Those of route blocks are effects of the proxy.
+func (r Resource) unprotected(s State, next Resource) []plan.Effect {
+	if !next.unproxied || len(s.Restrictions) == 0 {
+		return nil
+	}
+	return []plan.Effect{SelfServed("the routes of "+r.App.Name(), platformOf(next.id), s.Restrictions)}
+}
+
+// SelfServed is the effect of a platform that serves a route itself, without the protections of a proxy.
+func SelfServed(route, platform string, lost []string) plan.Effect {
+	return plan.Effect{Kind: plan.Exposes, Object: route, Needs: plan.AllowAccess,
+		Detail: "an Ingress on " + platform + " doesn't take over " + strings.Join(lost, ", "),
+		Remedy: "Serve the route with a proxy block, or check that ingress_annotations protect it as well as before."}
 }
 
 // departure completes the removal of an app that next replaces.

@@ -190,6 +190,8 @@ type State struct {
 	// Owner is the configuration that it is marked with, "" for none.
 	Owner  string
 	Deltas []plan.Delta
+	// Restrictions name the protections in the present labels of an app that is being removed.
+	Restrictions []string
 	// Notes are shown with its change.
 	Notes []string
 	// Replaces says that the change replaces all tasks. Without it, only the number of

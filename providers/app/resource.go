@@ -38,7 +38,7 @@ func (s State) platform() string { return cmp.Or(s.Platform, "the platform") }
 // begin starts the change of a declared workload. final says that there is nothing more to decide:
 // the workload is new, unknown or refused.
 func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final bool) {
-	c = plan.Change{Action: plan.Update, Deltas: s.Deltas, Notes: s.Notes, Effects: s.Effects}
+	c = plan.Change{Action: plan.Update, Deltas: hideLogins(s.Deltas), Notes: s.Notes, Effects: s.Effects}
 	s.Consequences.addTo(&c)
 	if s.Shrinks != nil {
 		c.Finders = append(c.Finders, s.Shrinks)
@@ -189,6 +189,7 @@ func (r Resource) removal(in plan.Input, s State) plan.Change {
 		if c.Action == plan.Forget && !s.Declared { // the app stays, but its routes lead to the successor
 			c.Effects = append(c.Effects, s.localData(next)...)
 		}
+		c.Effects = append(c.Effects, r.unprotected(s, next)...)
 		return r.departure(c, s, next)
 	}
 	return c

@@ -179,7 +179,7 @@ func (r fallback) Diff(in plan.Input) plan.Change {
 	switch s := r.State(in); {
 	case r.goal == GoBack && len(s.Deltas) > 0:
 		s.Supersede, s.Forced = true, true
-		c.Action, c.Deltas, c.Ops = plan.Update, s.Deltas, r.App.Apply(GoBack, s)
+		c.Action, c.Deltas, c.Ops = plan.Update, hideLogins(s.Deltas), r.App.Apply(GoBack, s)
 	case r.goal == Cancel && s.Deployment != "":
 		s.Forced = len(r.before.Deltas) > 0 // this run started the deployment
 		c.Action, c.Ops = plan.Wait, r.App.Apply(Cancel, s)

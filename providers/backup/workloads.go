@@ -200,7 +200,12 @@ func (r Restore) effects(s scheduler, v view) (effects []plan.Effect, notes []st
 		if e.Detail != "" {
 			effects = append(effects, e)
 		}
-		effects = append(effects, widened(then[name], now[name])...)
+		effects = append(effects, widened(then[name], now[name], v)...)
+	}
+	if !recorded && s.HasLabels {
+		effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: "the routes of the apps of " + s.Name,
+			Detail: "possibly, because the backup doesn't list the labels that they get back",
+			Needs:  plan.AllowAccess, Remedy: labelsRemedy})
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.foreign)) {
 		effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: name, Detail: "tasks of it belong to a " +
@@ -239,16 +244,22 @@ func difference(then, now census.Workload, listed bool) (kind plan.EffectKind, d
 	return plan.Restarts, strings.Join(parts, ", ")
 }
 
-// widened names the ports of an app whose labels in the backup admit clients that the present ones don't.
-func widened(then, now census.Workload) (effects []plan.Effect) {
-	for i := range min(len(then.Ports), len(now.Ports)) {
-		e := plan.Effect{Object: fmt.Sprintf("the port with the index %d of %s", i, now.Name), Needs: plan.AllowAccess,
-			Remedy: "Use a newer backup, or block these routes until you have set the labels again."}
-		switch lost := lostLimits(then.Ports[i], now.Ports[i]); {
-		case !then.Ports[i].Routed:
-		case !now.Ports[i].Routed:
+const labelsRemedy = "If labels have restricted a route since the backup, block it until you have set them again."
+
+// widened names the routes of an app whose labels in the backup admit clients that the present ones don't. An app or
+// a port that the scheduler doesn't list admits nobody.
+func widened(then, now census.Workload, v view) (effects []plan.Effect) {
+	opening := "its labels in the backup ask proxies for a route"
+	if v.err != nil {
+		opening += ", and the present ones are unknown"
+	}
+	compare := func(object string, then, now census.Port) {
+		e := plan.Effect{Object: object, Needs: plan.AllowAccess, Remedy: labelsRemedy}
+		switch lost := lostLimits(then, now); {
+		case !then.Routed:
+		case !now.Routed:
 			e.Kind = plan.Opens
-			e.Detail = "its labels in the backup ask proxies for a route"
+			e.Detail = opening
 		case len(lost) > 0:
 			e.Kind = plan.Exposes
 			e.Detail = "its labels in the backup lack the present " + strings.Join(lost, ", ")
@@ -256,6 +267,16 @@ func widened(then, now census.Workload) (effects []plan.Effect) {
 		if e.Kind != "" {
 			effects = append(effects, e)
 		}
+	}
+	for i, port := range then.Ports {
+		var present census.Port
+		if i < len(now.Ports) {
+			present = now.Ports[i]
+		}
+		compare(fmt.Sprintf("the port with the index %d of %s", i, then.Name), port, present)
+	}
+	if _, listed := v.workloads[then.Name]; listed || len(then.Traefik.Limits[census.Routers]) > 0 {
+		compare("the Traefik routes of "+then.Name, then.Traefik, now.Traefik)
 	}
 	return effects
 }

@@ -225,3 +225,44 @@ func TestRestoreOfOtherLabelsAndIncarnations(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreThatCantCompareLabelsNeedsConsent(t *testing.T) {
+	const port = "opens the port with the index 0 of web"
+	routers := func(rules ...string) census.Port {
+		return census.Port{Routed: true, Limits: map[string][]string{census.Routers: rules}}
+	}
+	withLogin := routers("a")
+	withLogin.Limits["middlewares"] = []string{"login"}
+	traefik := func(p census.Port) *census.Workload { return &census.Workload{Name: "web", Traefik: p} }
+	routed := &census.Workload{Name: "web", Ports: []census.Port{{Routed: true}}}
+	down := view{workloads: workloads{}, err: errors.New("down")}
+	empty := view{workloads: workloads{}}
+	with := func(w *census.Workload) view { return view{workloads: workloads{"web": *w}} }
+	for name, c := range map[string]struct {
+		then *census.Workload
+		now  view
+		want string
+	}{
+		"down":                  {routed, down, port},
+		"empty":                 {routed, empty, port},
+		"a port is gone":        {routed, with(&census.Workload{Name: "web"}), port},
+		"no routes":             {traefik(routers()), down, ""},
+		"no list":               {nil, with(routed), "exposes the routes of the apps of framework"},
+		"Traefik, down":         {traefik(routers("a")), down, "opens the Traefik routes of web"},
+		"Traefik, unchanged":    {traefik(withLogin), with(traefik(withLogin)), ""},
+		"Traefik, a new router": {traefik(routers()), with(traefik(routers("a"))), ""},
+		"Traefik, a new login":  {traefik(routers("a")), with(traefik(withLogin)), "exposes the Traefik routes of web"},
+		"Traefik, switched off": {traefik(routers()), with(traefik(census.Port{})), "opens the Traefik routes of web"},
+	} {
+		r := restoreOf("", nil)
+		if c.then != nil {
+			r.Copies["zk"].Workloads = map[string][]census.Workload{"framework": {*c.then}}
+		}
+		s := schedulersOf(cluster(daemon.Store{}))[0]
+		s.HasLabels = true
+		effects, _ := r.effects(s, c.now)
+		if got := strings.Join(providers.Map(plan.Unannounced(nil, effects), plan.Effect.Name), ", "); got != c.want {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}

@@ -20,12 +20,13 @@ import (
 
 // Provider returns the provider of the docker and container blocks.
 func Provider() providers.Provider {
-	return providers.Provider{Name: "docker", Settle: settle, Orphans: orphans(), Blocks: []providers.Block{
-		providers.Define("docker", "A Docker engine", true, expandEngine).
-			Exporting(map[string]string{"socket": "path of the engine's socket"}),
-		providers.Define("container", "A single container, run as a service", true, expandContainer).
-			Exporting(map[string]string{"name": "name of the service and of the container"}),
-	}}
+	return providers.Provider{Name: "docker", Settle: settle, Orphans: orphans(), Effects: exposures,
+		Blocks: []providers.Block{
+			providers.Define("docker", "A Docker engine", true, expandEngine).
+				Exporting(map[string]string{"socket": "path of the engine's socket"}),
+			providers.Define("container", "A single container, run as a service", true, expandContainer).
+				Exporting(map[string]string{"name": "name of the service and of the container"}),
+		}}
 }
 
 type engineBlock struct {

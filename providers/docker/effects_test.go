@@ -87,6 +87,23 @@ func TestSettingsByHand(t *testing.T) {
 	s.plans(engineWith("options = [\"--debug\"]\ndaemon = { mtu = 1400 }"), "drops --host; drops --icc=false")
 }
 
+func TestSocketLosesItsProtection(t *testing.T) {
+	const (
+		listen   = "listen = [\"tcp://0.0.0.0:2376\"]\n"
+		verified = "daemon = { tlsverify = true }"
+		exposed  = "exposes the TCP socket of Docker"
+	)
+	s := newSite(t, engineWith(listen+verified))
+	s.prints(steps.Output{Script: plainEngine.commandLine()}, "dockerd -H fd:// -H tcp://0.0.0.0:2376")
+	s.plans(engineWith(listen+"daemon = { tls = true }"), exposed)
+	s.plans(engineWith(listen), exposed)
+	s.plans(engineWith(listen+"daemon = {}\noptions = [\"--tlsverify\"]"), "")
+	s.plans(engineWith("daemon = {}"), "")
+
+	s = newSite(t, engineWith(`daemon = { authorization-plugins = ["opa"] }`))
+	s.plans(engineWith("daemon = {}"), "exposes the API of Docker")
+}
+
 func TestDataRoot(t *testing.T) {
 	const moved = `daemon = { data-root = "/srv/docker" }`
 	s := newSite(t, engineWith(""))

@@ -2,7 +2,6 @@ package kubernetes
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,24 +12,6 @@ import (
 
 // Ingresses and network policies refer to an app by its name, and other teams may have made or edited them. This file
 // finds the addresses that a change opens, closes or leaves without a protection.
-
-// restricting matches the annotations with which ingress controllers restrict access: logins, networks, client
-// certificates, HTTPS, and the snippets, middlewares and plugins that may do any of that.
-var restricting = regexp.MustCompile(`/(auth-(type|url|tls-secret)|(white|allow|deny|black)-?list.*|inbound-cidrs|` +
-	`.*ssl-redirect|.*-snippet|router\.middlewares|plugins)$`)
-
-// protections names what restricts access to an Ingress.
-func protections(ingress kube.Object) (names []string) {
-	for key, value := range ingress.Part("metadata.annotations") {
-		if restricting.MatchString(key) && value != "false" && value != "" {
-			names = append(names, key)
-		}
-	}
-	if len(ingress.Items("spec.tls")) > 0 {
-		names = append(names, "TLS")
-	}
-	return providers.SortedSet(names)
-}
 
 // addresses returns the URLs of an Ingress that lead to a Service, or with "" all of them.
 func addresses(ingress kube.Object, service string) (urls []string) {
@@ -47,10 +28,8 @@ func addresses(ingress kube.Object, service string) (urls []string) {
 	return providers.SortedSet(urls)
 }
 
-// exposures returns the addresses of an Ingress that the next one serves without some of its protections. kept
-// are those of the next one.
-func exposures(old, next kube.Object, kept []string) (effects []plan.Effect) {
-	lost := slices.DeleteFunc(protections(old), func(name string) bool { return slices.Contains(kept, name) })
+// exposures returns the addresses of an Ingress that the next one serves without some of its protections.
+func exposures(old, next kube.Object, lost []string) (effects []plan.Effect) {
 	for _, url := range addresses(next, "") {
 		if len(lost) > 0 && (old.Ref() == next.Ref() || slices.Contains(addresses(old, ""), url)) {
 			effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: url, Needs: plan.AllowAccess,
@@ -61,13 +40,22 @@ func exposures(old, next kube.Object, kept []string) (effects []plan.Effect) {
 	return effects
 }
 
-// networking lists the objects of a kind of that group. It has none that the login can't list.
-func networking(q *plan.Inquiry, lane, kind, namespace string) []kube.Object {
-	list := kube.List{Kind: kube.Kind{APIVersion: "networking.k8s.io/v1", Name: kind}, Namespace: namespace,
+func networkingList(kind, namespace string) kube.List {
+	return kube.List{Kind: kube.Kind{APIVersion: "networking.k8s.io/v1", Name: kind}, Namespace: namespace,
 		Optional: true}
+}
+
+// networking lists the objects of a kind of that group. read is false if the login can't list them.
+func networking(q *plan.Inquiry, lane, kind, namespace string) (objects []kube.Object, read bool) {
+	list := networkingList(kind, namespace)
 	f, _ := q.Facts(lane, list)
-	found, _ := list.In(f)
-	return found.All()
+	found, asked := list.In(f)
+	return found.All(), asked && !found.Unread
+}
+
+// mayList is the remedy for objects that can't be listed.
+func mayList(kinds, namespace string) string {
+	return "Allow the login to list " + kinds + " in the namespace " + namespace + "."
 }
 
 // Access returns the finders of the addresses that change when an object of an app is applied.
@@ -86,17 +74,26 @@ type ingressChange struct{ before, after kube.Object }
 // Effects implements plan.EffectFinder.
 func (c ingressChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	kept := protections(c.after)
-	effects := exposures(c.before, c.after, kept)
+	effects := exposures(c.before, c.after, lostProtections(c.before, c.after))
 	for _, url := range addresses(c.after, "") {
 		if slices.Contains(addresses(c.before, ""), url) {
 			continue
 		}
 		e := plan.Effect{Kind: plan.Opens, Object: url,
 			Detail: "the ingress controller serves it with " + cmp.Or(strings.Join(kept, ", "), "no known protection")}
-		if other := c.rival(q, lane, url); other != nil {
+		namespace := c.after.Ref().Namespace
+		near, read := networking(q, lane, "Ingress", namespace)
+		far, readAll := networking(q, lane, "Ingress", kube.Everywhere)
+		switch other := c.rival(slices.Concat(near, far), q.Name, url); {
+		case other != nil:
 			e = plan.Effect{Kind: plan.TakesOver, Object: url, Needs: plan.AllowTakeover,
 				Detail: other.Title() + " has it too, and the ingress controller chooses between them",
 				Remedy: "Use another host or path."}
+		case !read:
+			e = plan.Effect{Kind: plan.TakesOver, Object: url, Needs: plan.AllowTakeover,
+				Detail: "possibly, because other Ingresses can't be listed", Remedy: mayList("Ingresses", namespace)}
+		case !readAll: // many logins are limited to their namespace
+			e.Detail += "; it is unknown whether another namespace has this address"
 		}
 		effects = append(effects, e)
 	}
@@ -104,12 +101,11 @@ func (c ingressChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 }
 
 // rival returns somebody else's Ingress with an address, nil for none.
-func (c ingressChange) rival(q *plan.Inquiry, lane, url string) kube.Object {
+func (c ingressChange) rival(all []kube.Object, owner, url string) kube.Object {
 	class := c.after.Text("spec.ingressClassName")
-	for _, o := range slices.Concat(networking(q, lane, "Ingress", c.after.Ref().Namespace),
-		networking(q, lane, "Ingress", kube.Everywhere)) {
+	for _, o := range all {
 		sameClass := class == "" || cmp.Or(o.Text("spec.ingressClassName"), class) == class
-		if sameClass && o.Label(OwnerLabel) != q.Name && slices.Contains(addresses(o, ""), url) {
+		if sameClass && o.Label(OwnerLabel) != owner && slices.Contains(addresses(o, ""), url) {
 			return o
 		}
 	}
@@ -122,11 +118,21 @@ func (d deletion) access(s surroundings) (effects []plan.Effect) {
 	switch kind := kindOf(d.live); {
 	case kind == ingressKind && !s.q.Destroy && !s.q.Rollback:
 		for _, next := range c.declaredOf(ingressKind) {
-			live := withRef(networking(s.q, s.lane, "Ingress", next.Ref().Namespace), next.Ref())
-			effects = append(effects, exposures(d.live, next, append(protections(next), protections(live)...))...)
+			all, _ := networking(s.q, s.lane, "Ingress", next.Ref().Namespace) // without it, more counts as lost
+			inLive := lostProtections(d.live, withRef(all, next.Ref()))
+			lost := providers.Filter(lostProtections(d.live, next), func(name string) bool {
+				return slices.Contains(inLive, name)
+			})
+			effects = append(effects, exposures(d.live, next, lost)...)
 		}
 	case kind == serviceKind:
-		for _, live := range networking(s.q, s.lane, "Ingress", d.live.Ref().Namespace) {
+		all, read := networking(s.q, s.lane, "Ingress", d.live.Ref().Namespace)
+		if !read {
+			return []plan.Effect{{Kind: plan.Closes, Object: "the addresses of " + d.live.Title(),
+				Detail: "possibly, because Ingresses can't be listed",
+				Needs:  plan.AllowInUse, Remedy: mayList("Ingresses", d.live.Ref().Namespace)}}
+		}
+		for _, live := range all {
 			next := live
 			if live.Label(OwnerLabel) == s.q.Name {
 				next = c.declarationOf(live)
@@ -157,17 +163,24 @@ type isolation struct {
 
 // Effects implements plan.EffectFinder. Policies only add allowed traffic, so any one isolates a pod.
 func (i isolation) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	after := slices.Concat(networking(q, lane, "NetworkPolicy", i.next.Ref().Namespace),
-		i.clusters.of(lane).declaredOf(policyKind))
+	live, _ := networking(q, lane, "NetworkPolicy", i.next.Ref().Namespace) // without it, none protects them
+	after := slices.Concat(live, i.clusters.of(lane).declaredOf(policyKind))
 	if slices.ContainsFunc(after, func(policy kube.Object) bool { return isolates(policy, i.next) }) {
 		return nil
 	}
 	old := surroundings{q: q, lane: lane}.whole(i.old.Kind.APIVersion, i.old.Kind.Name, i.old.Namespace)[i.old.Name]
-	for _, policy := range networking(q, lane, "NetworkPolicy", i.old.Namespace) {
+	e := plan.Effect{Kind: plan.Exposes, Object: "the pods of " + i.next.Title(), Needs: plan.AllowAccess}
+	before, read := networking(q, lane, "NetworkPolicy", i.old.Namespace)
+	if !read {
+		e.Detail = "possibly, because network policies can't be listed"
+		e.Remedy = mayList("NetworkPolicies", i.old.Namespace)
+		return []plan.Effect{e}
+	}
+	for _, policy := range before {
 		if isolates(policy, old) {
-			return []plan.Effect{{Kind: plan.Exposes, Object: "the pods of " + i.next.Title(), Needs: plan.AllowAccess,
-				Detail: policy.Title() + " selects only those of " + old.Title(),
-				Remedy: "First add a policy for the new name and namespace."}}
+			e.Detail = policy.Title() + " selects only those of " + old.Title()
+			e.Remedy = "First add a policy for the new name and namespace."
+			return []plan.Effect{e}
 		}
 	}
 	return nil

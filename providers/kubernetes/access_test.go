@@ -24,14 +24,27 @@ func TestChangesBesideOtherTeams(t *testing.T) {
 	pod := stored(t, podKind, "web-1", "ownerReferences: [{uid: web}]", mount)
 	claim := stored(t, claimKind, "rows", "", "")
 	policy := stored(t, policyKind, "one", "", "podSelector: {matchLabels: {a: web}}")
+	annotated := func(text string) kube.Object { return stored(t, ingressKind, "site", "annotations: {"+text+"}", rules) }
+	networks := func(list string) kube.Object { return annotated("a.io/whitelist-source-range: " + list) }
 	type objects = []kube.Object
 	for name, c := range map[string]struct {
 		finder plan.EffectFinder
 		around objects
 		want   string
 	}{
-		"a login goes":       {ingressChange{guarded, open}, nil, "exposes http://a.test/"},
-		"a login comes":      {ingressChange{open, guarded}, nil, ""},
+		"a login goes":   {ingressChange{guarded, open}, nil, "exposes http://a.test/"},
+		"a login comes":  {ingressChange{open, guarded}, nil, ""},
+		"a novelty goes": {ingressChange{annotated("a.io/gate: sso"), open}, nil, "exposes http://a.test/"},
+		"a ban ends": {ingressChange{annotated(`a.io/allow-http: "false"`), annotated(`a.io/allow-http: "true"`)}, nil,
+			"exposes http://a.test/"},
+		"a timeout goes":    {ingressChange{annotated(`a.io/proxy-read-timeout: "9"`), open}, nil, ""},
+		"wider networks":    {ingressChange{networks("10.0.0.0/8"), networks("0.0.0.0/0")}, nil, "exposes http://a.test/"},
+		"same networks":     {ingressChange{networks("10.0.0.0/8"), networks("10.0.0.0/8")}, nil, ""},
+		"blind: an address": {ingressChange{nil, open}, nil, "takes over http://a.test/"},
+		"blind: a back end": {declaring().Deletion(service), nil, "closes the addresses of the Service shop/web"},
+		"blind: a policy": {declaring().Isolation(web.Ref(), site), nil,
+			"exposes the pods of the Deployment shop/site"},
+		"no policy":          {declaring().Isolation(web.Ref(), site), objects{web}, ""},
 		"their address":      {ingressChange{nil, open}, objects{guarded}, "takes over http://a.test/"},
 		"our address":        {ingressChange{nil, guarded}, objects{open}, ""},
 		"renamed, no login":  {declaring(open).Deletion(guarded), nil, "exposes http://a.test/"},
@@ -47,6 +60,9 @@ func TestChangesBesideOtherTeams(t *testing.T) {
 		"a claim out of use": {declaring().Deletion(claim), objects{web, pod}, ""},
 	} {
 		f := plan.Facts{kube.Contents{Namespace: "shop"}.Key(): kube.Inventory{Objects: c.around}}
+		for _, kind := range []string{"Ingress", "NetworkPolicy"} {
+			f[networkingList(kind, "shop").Key()] = kube.Objects{Unread: strings.HasPrefix(name, "blind")}
+		}
 		for _, o := range c.around {
 			f[kube.List{Kind: o.Ref().Kind, Namespace: "shop"}.Key()] = kube.Objects{
 				ByName: map[string]kube.Object{o.Name(): o}, ByLabel: map[string]objects{"": {o}}}

@@ -42,6 +42,7 @@ func (c *deployment) account(ro role, running process.Daemon, flags process.Flag
 	m := account{Reader: flags.Reader, process: running, flags: flags, files: ro.Files, label: c.in.Label,
 		bypassed: ro.Foreign || ro.From.OwnUnits(), ownUnit: ro.From.OwnUnits()}
 	a := &daemon.Account{Declared: m.declared, Running: m.running, Stock: m.stock,
+		Protections: protections(ro.Service),
 		Remedy: "To keep a setting, declare it in the mesos block: with its own argument, or in flags or environment " +
 			"of the masters or agents. Move lines of a unit and commands to a drop-in."}
 	shell := func(text string) setting.List { return settings.Canonical(m.Of, setting.Shell(text)) }
@@ -62,6 +63,10 @@ func (c *deployment) account(ro role, running process.Daemon, flags process.Flag
 				a.File(r, spec.File("systemd"), unit)
 			}
 		}
+	}
+	if query, read, ok := m.presentRules(); ok {
+		service.Asks = append(service.Asks, query)
+		a.Named = read
 	}
 	a.Process(service, daemon.Start{Service: ro.Service, Find: findDaemon}, defaults)
 }

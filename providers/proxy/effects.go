@@ -30,6 +30,7 @@ func (f *forecast) report(out map[string][]plan.Effect) {
 		}
 	}
 	for _, c := range f.apps {
+		add(c.Key(), f.bypassed(c)...)
 		follows := f.before.exists() && slices.Contains(f.declared.platforms, c.app.Platform)
 		if follows && !slices.Contains(f.known, c.app.Platform) && c.changesLabels() {
 			add(c.Key(), plan.Effect{Kind: plan.Exposes, Object: "the addresses of " + c.app.Name,
@@ -37,6 +38,26 @@ func (f *forecast) report(out map[string][]plan.Effect) {
 				Needs:  plan.AllowAccess, Remedy: "Include the hosts of the proxy in the plan."})
 		}
 	}
+}
+
+// bypassed returns the protected addresses that an app's platform begins to serve itself.
+func (f *forecast) bypassed(c appChange) (out []plan.Effect) {
+	if c.app.OwnAddresses == nil || c.Change.Action == plan.Delete {
+		return nil
+	}
+	isSame := func(b table.Backend) bool {
+		id := app.ClaimID(b)
+		return id == c.app.ID() || slices.ContainsFunc(c.Predecessors, func(old plan.Claim) bool { return old.ID == id })
+	}
+	for _, address := range providers.SortedSet(slices.Concat(f.before.addresses(), c.app.OwnAddresses)) {
+		before := f.before.at(address)
+		concerned := slices.Contains(c.app.OwnAddresses, address) || slices.ContainsFunc(before.Backends, isSame)
+		begins := c.Change.Action == plan.Create || !f.after.at(address).answers()
+		if lost := before.beyond(access{}); lost != nil && concerned && begins && !isPort(address) {
+			out = append(out, app.SelfServed(f.before.spell(address), c.app.Platform, lost))
+		}
+	}
+	return out
 }
 
 // cause returns the key of the change that shows an effect on these back ends.

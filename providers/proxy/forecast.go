@@ -65,7 +65,7 @@ func findEffects(q *plan.Inquiry, declared []*plan.Resource) map[string][]plan.E
 		}
 	}
 	for _, c := range q.Planned {
-		for _, path := range pathsOf(c.Change) {
+		for _, path := range steps.FilesOf(c.Change.Ops) {
 			if slices.Contains(decisive, path) {
 				on(c.Lane).files[path] = c
 			}
@@ -79,28 +79,14 @@ func findEffects(q *plan.Inquiry, declared []*plan.Resource) map[string][]plan.E
 	for _, lane := range slices.Sorted(maps.Keys(hosts)) {
 		f := hosts[lane]
 		for _, c := range changes {
-			if f.declared.proxy != nil && (len(f.files) > 0 || slices.Contains(f.declared.platforms, c.app.Platform)) {
+			concerns := len(f.files) > 0 || slices.Contains(f.declared.platforms, c.app.Platform)
+			if f.declared.proxy != nil && concerns || c.app.OwnAddresses != nil {
 				f.apps[c.app.ID()] = c
 			}
 		}
 		if len(f.files)+len(f.apps) > 0 {
 			f.read()
 			f.report(out)
-		}
-	}
-	return out
-}
-
-// pathsOf returns the files that a change writes or removes.
-func pathsOf(c plan.Change) (out []string) {
-	for _, op := range c.Ops {
-		switch op := op.(type) {
-		case steps.WriteFile:
-			out = append(out, op.Path)
-		case steps.Restore:
-			out = append(out, op.Path)
-		case steps.Remove:
-			out = append(out, op.Path)
 		}
 	}
 	return out

@@ -47,7 +47,8 @@ func (e *ensemble) account(b *Block, me member) *daemon.Account {
 		Running: func(s daemon.Started, declared setting.List, f plan.Facts) setting.List {
 			return slices.Concat(e.startedWith(s, declared), e.defaultsInUse(s, me, f))
 		},
-		Stock: shipped.Contains,
+		Stock:       shipped.Contains,
+		Protections: protections,
 		Remedy: "To keep a setting, declare it in the zookeeper block: with its own argument, or in java_options, " +
 			"config_lines, environment or shell_lines. Move lines of a unit to a drop-in.",
 	}

@@ -53,6 +53,8 @@ type Objects struct {
 	ByName     map[string]Object
 	// ByLabel has the objects by their NameLabel, sorted by name.
 	ByLabel map[string][]Object
+	// Unread says that an Optional list failed, so there may be objects.
+	Unread bool
 }
 
 // All returns the objects, also those that share a name.

@@ -114,6 +114,7 @@ func (r *reading) list(q List) (Objects, error) {
 		err = decoded(r.ask(r.ctx, steps.Ask{Path: out.Path + "?" + selectors.Encode()}), &list)
 	}
 	if out.index(q.Kind, list.Items); q.Optional {
+		out.Unread = err != nil
 		err = nil
 	}
 	return out, err

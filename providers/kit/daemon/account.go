@@ -24,6 +24,10 @@ type Account struct {
 	// Stock reports whether a setting is one that packages ship, which nobody chose.
 	Stock  func(setting.Setting) bool
 	Remedy string
+	// Protections are compared whoever wrote the files. Named may add the present settings of files that
+	// others name.
+	Protections Protections
+	Named       func(plan.Facts) setting.List
 
 	files []accountedFile
 	parts []func(plan.Facts) setting.List
@@ -143,15 +147,22 @@ func (a *Account) Process(service *plan.Resource, start Start, main string) {
 	parts := slices.Clone(service.Triggers) // other commands add triggers that replace no settings
 	isPart := func(key string) bool { return slices.Contains(parts, key) }
 	service.Audit = func(in plan.Input, c plan.Change) plan.Audit {
-		if !existed(in) || file.ours(in.Facts) {
-			return plan.Audit{}
+		foreign := existed(in) && !file.ours(in.Facts)
+		replaced := Starts(c.Ops) && slices.ContainsFunc(in.Changed, isPart)
+		var exposures []plan.Effect
+		if replaced {
+			exposures = a.exposures(in, foreign)
+		}
+		if !foreign {
+			return plan.Audit{Effects: exposures}
 		}
 		running := a.running(in.Facts)
 		for _, found := range a.parts {
 			running = running.Without(a.resolved(found(in.Facts), in.Facts).Contains)
 		}
 		audit := a.audit(running, "the running process")
-		audit.Replaced = Starts(c.Ops) && slices.ContainsFunc(in.Changed, isPart)
+		audit.Replaced = replaced
+		audit.Effects = exposures
 		return audit
 	}
 }

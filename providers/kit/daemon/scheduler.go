@@ -22,6 +22,8 @@ type Scheduler struct {
 	Cluster, Framework string
 	// HasVolumes: it destroys the persistent volumes that it doesn't know.
 	HasVolumes bool
+	// HasLabels: proxies make routes from the labels of its apps.
+	HasLabels bool
 	// Owner tells from the id of a task on a worker its workload, with the task as Read would list it.
 	Owner func(task string) census.Workload
 }

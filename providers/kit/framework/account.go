@@ -29,8 +29,9 @@ const openFiles = 16384
 // account accounts for the settings of one instance, whose resources are complete.
 func (f *Framework) account(i Instance, parts []*plan.Resource, service *plan.Resource) {
 	a := &daemon.Account{
-		Declared: func(inFiles setting.List) setting.List { return f.declared(i, inFiles) },
-		Running:  f.startedWith,
+		Declared:    func(inFiles setting.List) setting.List { return f.declared(i, inFiles) },
+		Running:     f.startedWith,
+		Protections: f.protections(),
 		Stock: func(s setting.Setting) bool {
 			limit, err := strconv.Atoi(s.Value)
 			return s.Name == "LimitNOFILE" && err == nil && limit <= openFiles || s.Raw == "--mesos_user=root" ||

@@ -26,7 +26,8 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 		}
 	}
 	a := App{Platform: p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: w.Hidden, implied: w.implied,
-		omitted: w.omitted, timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
+		omitted: w.omitted, withdrawn: w.withdrawn,
+		timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
 	a.agents, a.declared = agentsOf(in, s)
 	for _, v := range s.Volumes {
 		if v.Data.Set {

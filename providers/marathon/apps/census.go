@@ -21,6 +21,7 @@ func (s serving) complete(scheduler *daemon.Scheduler) {
 	scheduler.Read = s.census
 	scheduler.Owner = ownerOfTask
 	scheduler.HasVolumes = true
+	scheduler.HasLabels = true
 }
 
 func (s serving) census(f plan.Facts) ([]census.Workload, error) {
@@ -53,6 +54,7 @@ func (s serving) census(f plan.Facts) ([]census.Workload, error) {
 	}
 	for i, a := range details.Apps { // pods follow the apps
 		list[i].Version = a.Version
+		list[i].Traefik = accessByTraefik(a.Labels)
 		for index := range max(len(a.PortDefinitions), len(a.Container.PortMappings)) {
 			list[i].Ports = append(list[i].Ports, accessTo(a.Labels, index))
 		}
@@ -110,18 +112,43 @@ func accessTo(all map[string]string, index int) census.Port {
 		}
 	}
 	limit(port.Routed, "groups", l.Groups...)
+	limit(port.Routed, "hosts", l.Hosts...)
 	limit(len(l.Allow) > 0, "networks", l.Allow...)
 	limit(len(l.Paths) > 0, "paths", l.Paths...)
 	limit(l.Bind != "", "bind address", l.Bind)
-	limit(l.Login != nil, "login")
+	limit(l.Login != nil, "login", fingerprint(strings.Join(l.Login, ":")))
 	limit(l.HTTPSOnly, "redirect to HTTPS")
 	limit(l.HSTS, "HSTS")
 	limit(l.TLS, "TLS")
 	for _, name := range l.Unknown {
-		limit(true, name)
+		limit(true, name, fingerprint(labels[name]))
 	}
 	return port
 }
+
+// accessByTraefik reads the labels for Traefik. Each one that may restrict access admits only its present value.
+func accessByTraefik(all map[string]string) census.Port {
+	labels := maps.Clone(all)
+	maps.DeleteFunc(labels, func(name, _ string) bool { return strings.HasPrefix(name, table.LabelPrefix) })
+	l := table.Settings{}.ReadLabels(labels, 0, 0)
+	if l.DisabledBy != "" {
+		return census.Port{}
+	}
+	var routers []string
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		if table.AsksTraefik(name) {
+			routers = append(routers, fingerprint(labels[name]))
+		}
+	}
+	port := census.Port{Routed: true, Limits: map[string][]string{census.Routers: routers}}
+	for _, name := range l.Unknown {
+		port.Limits[name] = []string{fingerprint(labels[name])}
+	}
+	return port
+}
+
+// fingerprint stands for the value of a label, which may have the hash of a password.
+func fingerprint(value string) string { return plan.Hash([]byte(value))[:16] }
 
 // taskIDParts has the groups: instance, app, and the container and incarnation of a pod (Task.Id in Task.scala).
 var taskIDParts = regexp.MustCompile(

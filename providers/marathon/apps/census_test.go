@@ -3,6 +3,7 @@ package apps
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -29,7 +30,8 @@ func TestCensusHasLabelsAndPods(t *testing.T) {
 	list, err := s.census(plan.Facts{
 		s.ask(infoPath).Key(): answer("{}"),
 		s.apps().Key(): answer(`{"apps": [{"id": "/web", "portDefinitions": [{}, {}],
-			"labels": {"HAPROXY_0_GROUP": "office", "HAPROXY_0_AUTH": "realm:user:hash"}}]}`),
+			"labels": {"HAPROXY_0_GROUP": "office", "HAPROXY_0_AUTH": "realm:user:hash",
+			"traefik.frontend.rule": "Host:a", "traefik.frontend.auth.basic": "user:hash", "traefik.weight": "1"}}]}`),
 		s.pods().Key(): answer(`[{"spec": {"id": "/db", "version": "v2"}, "instances": [{"id": "` + instance + `",
 			"status": "STABLE", "agentId": "S1", "localVolumes": [{"persistenceId": "db#rows"}],
 			"containers": [{"status": "TASK_RUNNING", "containerId": "` + instance + `.main.3"}]}]}]`),
@@ -37,8 +39,13 @@ func TestCensusHasLabelsAndPods(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := fmt.Sprint(list[0].Ports); got != "[{true map[groups:[office] login:[]]} {false map[]}]" {
+	ports := regexp.MustCompile(`^\[{true map\[groups:\[office] hosts:\[] login:\[\w{16}]]} {false map\[]}]$`)
+	if got := fmt.Sprint(list[0].Ports); !ports.MatchString(got) {
 		t.Errorf("the ports are %s", got)
+	}
+	traefik := regexp.MustCompile(`^{true map\[routers:\[\w{16}] traefik.frontend.auth.basic:\[\w{16}]]}$`)
+	if got := fmt.Sprint(list[0].Traefik); !traefik.MatchString(got) {
+		t.Errorf("for Traefik it has %s", got)
 	}
 	if pod := list[1]; pod.Version != "v2" || len(pod.Volumes) != 1 || pod.Tasks[0].Incarnation != "3" {
 		t.Errorf("the pod is %+v", pod)

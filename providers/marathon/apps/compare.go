@@ -407,6 +407,7 @@ func (a App) Compare(in plan.Input) app.State {
 	if a.left {
 		out.DeletedVolumes = persistentNames(s.def)
 		out.LocalData = localData(s.def)
+		out.Restrictions = restrictions(s.def)
 		out.Alone = runsAlone(s.def, s.Instances)
 		out.Declared = out.Declared || a.declaredElsewhere(s, in.Lanes)
 	}
@@ -420,6 +421,9 @@ func (a App) Compare(in plan.Input) app.State {
 	}
 	out.Deltas = a.differs(s, in)
 	out.Replaces = slices.ContainsFunc(out.Deltas, func(d plan.Delta) bool { return d.Field != "instances" })
+	if out.Replaces {
+		out.Consequences.Effects = a.withdrawnRouters(s.def)
+	}
 	out.Submitted = onlyIn(out.Deltas, "upgradeStrategy") // see strategy
 	out.Version, out.Healthy = s.Version, s.Version
 	if _, exact := a.one().In(in.Facts); exact {

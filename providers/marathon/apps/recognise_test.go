@@ -11,6 +11,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // An app that is declared as it was recognised isn't deployed again.
@@ -137,6 +138,38 @@ func TestServingBlocks(t *testing.T) {
 			if !c.relabels || !strings.HasPrefix(d.Field, "labels") {
 				t.Errorf("%s differs: %+v", c.fields, d)
 			}
+		}
+	}
+}
+
+func TestInternalAppGetsNoRouterForTraefik(t *testing.T) {
+	for given, want := range map[string]string{
+		`"HAPROXY_GROUP": "internal"`:                           "",
+		`"HAPROXY_GROUP": "external", "HAPROXY_0_GROUP": "lan"`: "",
+		`"HAPROXY_GROUP": "internal,external"`:                  "true",
+		`"HAPROXY_GROUP": "internal", "traefik.enable": "true"`: "true",
+	} {
+		var have object
+		text := `{"id": "/web", "cmd": "serve", "instances": 1, "labels": {"HAPROXY_0_VHOST": "a.org", ` + given + `}}`
+		if err := json.Unmarshal([]byte(text), &have); err != nil {
+			t.Fatal(err)
+		}
+		p := Platform{Handle: handle("1.10.26")}
+		have = normal(have, p.Version)
+		r, ds := declare(t, "1.10.26", blockOf(p, have, "marathon.main", map[string]bool{}).Body)
+		if ds.HasErrors() {
+			t.Fatal(ds)
+		}
+		deployed, _ := app.DeployedBy(r.Spec, nil)
+		if got := deployed.Labels["traefik.enable"]; got != want {
+			t.Errorf("with %s, traefik.enable is %q", given, got)
+		}
+		// An earlier release has added the router. It goes with the next deployment.
+		member(have, "labels")["traefik.http.routers.web-default.rule"] = "Host(`a.org`)"
+		have["cmd"] = "earlier"
+		c := r.Spec.Diff(plan.Input{Facts: listed(running(have))})
+		if refused := (plan.Options{}).RefusedEffects(c); (len(refused) == 1) != (want == "") {
+			t.Errorf("with %s, these need consent: %v", given, refused)
 		}
 	}
 }

@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 // labelRoute writes the labels for Traefik, unless Traefik would serve the route without its restrictions.
@@ -18,7 +21,12 @@ func (w *writer) labelRoute(index int, p app.Port) {
 	id := fmt.Sprint(w.Def["id"])
 	route := labels(id, index, p)
 	check := checkLabels(id, index, p, w.s.Health)
-	if len(p.Route.Restrictions(textLabels(w.Def), index, app.Traefik2Labels()...)) > 0 {
+	given := textLabels(w.Def)
+	internal := isInternal(given, index) && w.s.Labels.V["traefik.enable"] != "true"
+	if internal && p.Route.Host.Set {
+		w.withdrawn = append(w.withdrawn, "traefik.http.routers."+app.RouteName(id, p.Name)+".rule")
+	}
+	if internal || len(p.Route.Restrictions(given, index, app.Traefik2Labels()...)) > 0 {
 		w.omitted = slices.AppendSeq(w.omitted, maps.Keys(route))
 		w.omitted = slices.AppendSeq(w.omitted, maps.Keys(check))
 		return
@@ -32,6 +40,43 @@ func (w *writer) labelRoute(index int, p app.Port) {
 			w.implied = append(w.implied, name)
 		}
 	}
+}
+
+// isInternal reports whether labels keep a port from the public instances of marathon-lb, whose group is external
+// by convention. Traefik knows no groups.
+func isInternal(labels map[string]string, index int) bool {
+	groups := table.Settings{}.ReadLabels(labels, index, 0).Groups
+	return len(groups) > 0 && !slices.Contains(groups, "external")
+}
+
+// withdrawnRouters names the routers of internal ports that an app has from an earlier release, and that a
+// deployment removes.
+func (a App) withdrawnRouters(live object) (effects []plan.Effect) {
+	for _, label := range a.withdrawn {
+		if rule := member(live, "labels")[label]; rule != nil && member(a.def, "labels")[label] == nil {
+			effects = append(effects, plan.Effect{Kind: plan.Closes, Object: fmt.Sprint("Traefik's route ", rule),
+				Detail: "if Traefik runs; the labels of the port lack the group external", Needs: plan.AllowAccess,
+				Remedy: `To keep it, add "traefik.enable" = "true" to labels.`})
+		}
+	}
+	return effects
+}
+
+// restrictions names the protections in the labels of all ports of a definition.
+func restrictions(def object) (out []string) {
+	given := textLabels(def)
+	ports := len(objects(def["portDefinitions"])) + len(objects(member(def, "container")["portMappings"]))
+	for index := range max(1, ports) {
+		l := table.Settings{}.ReadLabels(given, index, 0)
+		out = append(out, l.Protections()...)
+		for _, name := range l.Unknown {
+			out = append(out, "the label "+name)
+		}
+		if isInternal(given, index) {
+			out = append(out, "the limit to the groups "+strings.Join(l.Groups, " "))
+		}
+	}
+	return providers.SortedSet(out)
 }
 
 // labels are those by which Traefik 2.4 and later finds the route of a port (its manual,

@@ -24,7 +24,13 @@ type Workload struct {
 	Volumes []string `json:"volumes,omitempty"`
 	// Ports says, by the index of a port, how its labels tell proxies to serve it.
 	Ports []Port `json:"ports,omitempty"`
+	// Traefik says the same of the labels for Traefik, which count for all ports. Traefik may serve an app that has
+	// none, so it is Routed unless a label switches it off.
+	Traefik Port `json:"traefik,omitzero"`
 }
+
+// Routers is the limit of Workload.Traefik that has the labels which ask for a route.
+const Routers = "routers"
 
 // Port is the access that labels give to a port.
 type Port struct {

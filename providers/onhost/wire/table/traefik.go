@@ -41,6 +41,12 @@ var (
 		`http\.services\.[^.]+\.loadbalancer\.(server\.port|passHostHeader|(healthcheck|sticky)\..+)`)
 )
 
+// AsksTraefik reports whether a label switches Traefik on or off for its app, or has a rule for it.
+func AsksTraefik(label string) bool {
+	return label == traefikEnable ||
+		strings.HasPrefix(strings.ToLower(label), traefikPrefix) && strings.HasSuffix(label, ".rule")
+}
+
 // readTraefik follows readHAProxy. An unknown label counts for all ports of its app.
 func (l *Labels) readTraefik(all map[string]string, index int) {
 	if value, set := all[traefikEnable]; set && !yes(value) && value != "1" {

@@ -137,3 +137,25 @@ func TestEarlierFollowersAdmitNobody(t *testing.T) {
 	r.route(read...)
 	r.want("GET http://web/", "403")
 }
+
+func TestParametersAndBackslashesInProtectedPaths(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.platforms["old"].set(r.labelled("shop", "shop"),
+		r.labelled("staff", "shop", "PATH", "/staff/room", "AUTH", annsLabel))
+	r.follow()
+	r.route()
+	r.want("GET http://shop/staff/room;id=1", "401")
+	for _, path := range []string{"//staff/room", "/%73taff/room", "/staff;a=b/room", "/;a/staff/room",
+		"/x/..;/staff/room", "/staff;a%2Fb/room", "/staff%3Ba/room", "/staff%5Croom", "/%5Cstaff/room",
+		"/x%5C..%5Cstaff/room", "/staff;a%5Croom"} {
+		if got, _ := r.ask("GET http://shop" + path); got != "400" {
+			t.Errorf("%s: %s", path, got)
+		}
+	}
+	for _, path := range []string{"/cart;id=1/items", "/staff;a/list", "/a%5Cb"} {
+		if got, _ := r.ask("GET http://shop" + path); !strings.HasPrefix(got, "200 shop") {
+			t.Errorf("%s: %s", path, got)
+		}
+	}
+}

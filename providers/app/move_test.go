@@ -1,0 +1,77 @@
+package app
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// knownApp is always in one state.
+type knownApp struct {
+	App
+	state State
+}
+
+func (knownApp) Name() string                        { return "db" }
+func (knownApp) Apply(Goal, State) []plan.Operation  { return nil }
+func (knownApp) Usage(plan.Facts) Usage              { return Usage{} }
+func (knownApp) Capacity(plan.Input, State) Capacity { return Capacity{} }
+func (a knownApp) Compare(plan.Input) State          { return a.state }
+
+// leaving returns the removal of an app from Marathon, for one on Kubernetes.
+func leaving(s State, how moving) plan.Change {
+	old := Resource{App: knownApp{state: s}, managed: managed{id: claimID("marathon.main", "db"), gone: true}}
+	next := Resource{App: knownApp{}, managed: managed{id: claimID("kubernetes.main", "db")}, moving: how}
+	return old.Diff(plan.Input{Successor: next, Owned: &plan.Claim{}})
+}
+
+func TestExclusiveAppWaitsForItsOldPlatform(t *testing.T) {
+	silent := State{Asked: true, Platform: "Marathon", Unread: "connection refused"}
+	c := leaving(silent, moving{exclusive: true})
+	if !c.Unsafe || c.Ops != nil || !strings.Contains(c.Problem, "Marathon doesn't answer: connection refused") ||
+		!strings.Contains(c.Problem, "overlap = false") {
+		t.Errorf("with overlap = false: %+v", c)
+	}
+	if c := leaving(silent, moving{}); c.Problem != "" {
+		t.Errorf("an app that may run twice is refused: %s", c.Problem)
+	}
+	if c := leaving(State{Asked: true, Exists: true}, moving{exclusive: true}); c.Action != plan.Delete {
+		t.Errorf("while the platform answers: %+v", c)
+	}
+}
+
+func TestMoveToIngressNamesTheLabelsThatProtected(t *testing.T) {
+	for _, c := range []struct {
+		restrictions []string
+		ingress      bool
+		refused      int
+	}{{[]string{"a login"}, true, 1}, {[]string{"a login"}, false, 0}, {nil, true, 0}} {
+		change := leaving(State{Asked: true, Exists: true, Restrictions: c.restrictions}, moving{unproxied: c.ingress})
+		if got := (plan.Options{}).RefusedEffects(change); len(got) != c.refused {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}
+
+func TestDeltasHidePasswordHashes(t *testing.T) {
+	for field, value := range map[string]string{
+		"labels.HAPROXY_0_AUTH":                             "staff:ann:HASH",
+		"labels.traefik.frontend.auth.basic":                "ann:HASH",
+		"labels.traefik.http.middlewares.a.basicAuth.users": "ann:HASH",
+		"labels": `{"HAPROXY_10_AUTH":"staff:ann:HASH"}`,
+	} {
+		delta := plan.Delta{Field: field, After: value}
+		other := plan.Delta{Field: "labels.HAPROXY_0_VHOST", After: "a"}
+		r := &plan.Resource{Spec: Resource{App: knownApp{state: State{Asked: true, Deltas: []plan.Delta{delta, other}}}}}
+		c := r.Compare(plan.Input{})
+		if c.Deltas[0].Shown() != (plan.Delta{Field: field, Secret: true}) || c.Deltas[1].Shown() != other {
+			t.Errorf("the deltas are %+v", c.Deltas)
+		}
+		now, _ := r.DifferenceOf(c)
+		released, _ := r.DifferenceOf(plan.Change{Action: c.Action, Deltas: []plan.Delta{delta, other}})
+		if now.Digest != released.Digest {
+			t.Errorf("%s: a baseline no longer covers it", field)
+		}
+	}
+}

@@ -1,0 +1,19 @@
+package framework
+
+import "github.com/clusterform/clusterform/providers/kit/daemon"
+
+// protections are the flags that protect the API, by Marathon's names (its docs: ssl-basic-access-authentication.md
+// and plugin.md). Without the keystore alone, only the port for HTTPS closes.
+func (s *Software) protections() daemon.Protections {
+	api := "the API of " + s.Title
+	noHTTP := s.flagSetting(s.NoHTTP[0], s.NoHTTP[1])
+	isNoHTTP := func(value string) bool { return value == noHTTP.Value }
+	return daemon.Protections{
+		{Setting: "--http_credentials", Holds: daemon.IsSet, Address: api, What: "the login"},
+		{Setting: "--plugin_conf", Holds: daemon.IsSet, Address: api, What: "the plugins, which may check clients"},
+		{Setting: "--ssl_keystore_path", Holds: daemon.IsSet, Address: api, What: "HTTPS", Asked: true},
+		{Setting: noHTTP.Name, Holds: isNoHTTP, Address: api, What: "the ban on plain HTTP"},
+		{Setting: "--http_address", Holds: daemon.IsOneAddress, Address: api, What: "the limit to http_address"},
+		{Setting: "--https_address", Holds: daemon.IsOneAddress, Address: api, What: "the limit to https_address"},
+	}
+}
