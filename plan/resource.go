@@ -316,3 +316,11 @@ func Departed(id, lane string) string { return cmp.Or(id, "a member") + " (depar
 
 // IsDeparture reports whether a barrier is one of Departed.
 func IsDeparture(name string) bool { return strings.Contains(name, " (departed)@") }
+
+// Heir is a spec whose object may be in a ledger under another claim, for example since the block of its cluster was
+// renamed. The new claim keeps the record of whether clusterform made the object.
+type Heir interface {
+	// Inherits reports whether a claim is about the same object. The facts are those of the spec's lane. The
+	// planner checks that the lanes of both claims have the same Identity.
+	Inherits(Claim, Facts) bool
+}

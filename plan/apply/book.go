@@ -75,7 +75,7 @@ func (p *run) book(lane string, by plan.Holder) *book {
 	for _, it := range p.On(lane) {
 		if p.Records(it) {
 			b.put(it, false)
-			if it.New {
+			if it.New && it.Inherited == nil {
 				e := b.ledger.Owned[string(it.Addr)]
 				e.Adopted = true
 				if from, moved := p.before(it); moved {
@@ -152,6 +152,9 @@ func (b *book) put(it *planner.Item, applying bool) {
 			}
 		}
 	} else {
+		if it.Inherited != nil && it.Change.Action != plan.Create {
+			began(*it.Inherited)
+		}
 		e.Order = b.next
 		b.next++
 	}

@@ -37,6 +37,9 @@ func (p *Plan) planDestroy(ctx context.Context, kept []*plan.Resource, orphans [
 				owned, it.Entry, claim = true, e, e.Claim
 			}
 		}
+		if from := p.inherited(r); from != nil && !owned {
+			claim.Adopted, claim.Existed = from.Adopted, from.Existed
+		}
 		if r.Gate || claim.IsZero() && !owned {
 			it.Spec = nothing{}
 		} else {

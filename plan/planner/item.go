@@ -13,7 +13,9 @@ import (
 // Item is one resource with what shall happen to it.
 type Item struct {
 	*plan.Resource
-	Change plan.Change
+	// Inherited is the entry that the object of a new resource has under another claim, nil for none.
+	Inherited *plan.Entry
+	Change    plan.Change
 	// Removal: it is no longer declared (or everything is to be destroyed).
 	Removal bool
 	// Drift: its declaration hasn't changed since it was applied, but the lane differs from it.

@@ -60,6 +60,7 @@ type Plan struct {
 
 	predecessors  map[string][]plan.Claim // by key of a resource, see Input
 	laterRefusals []laterRefusal
+	former        []*formerEntry // see inherited
 }
 
 // Make reads every lane, compares, orders and proves. The plan is returned even
@@ -224,6 +225,9 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 				it.New, it.Entry = false, e
 				it.Entry.Fill(&in)
 			}
+		}
+		if it.New {
+			it.inherit(p.inherited(it.Resource))
 		}
 	} else {
 		in.Owned = &it.Entry.Claim

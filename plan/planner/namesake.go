@@ -73,25 +73,22 @@ type overlap struct {
 }
 
 func (p *Plan) overlap() overlap {
-	keyOf := func(lane string, c plan.Claim) claimKey {
-		if c.Shared {
-			lane = ""
-		}
-		return claimKey{lane, c.Kind, c.ID}
-	}
 	o := overlap{atRisk: map[string][]string{}}
 	if !slices.ContainsFunc(p.Read.Lanes, p.ownsOn) {
 		return o
 	}
-	declared := map[claimKey]bool{}
+	declared, inherited := map[claimKey]bool{}, map[claimKey]bool{}
 	for _, r := range p.declared.Resources {
+		if from := p.inherited(r); from != nil {
+			inherited[keyOf(from.lane, from.Claim)] = true
+		}
 		if c := r.Spec.Claim(); !c.IsZero() {
 			declared[keyOf(r.Lane, c)] = true
 		}
 	}
 	for lane, l := range p.Read.Ledgers {
 		for _, e := range l.Owned {
-			isDeclared := declared[keyOf(lane, e.Claim)]
+			isDeclared := declared[keyOf(lane, e.Claim)] || inherited[keyOf(lane, e.Claim)]
 			if isDeclared {
 				o.kept++
 			} else {

@@ -37,7 +37,8 @@ func (r restart) Diff(in plan.Input) plan.Change {
 	s.Capacity = r.App.Capacity(in, s)
 	s.NoHealthCheck = false // the definition is known to work
 	c := plan.Change{Action: plan.Update, Ops: r.App.Apply(Restart, s), Notes: []string{s.traffic()},
-		Deltas: []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}}, Effects: s.Effects}
+		Deltas:  []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}},
+		Effects: s.Effects, Finders: s.Finders}
 	if c.Risk, c.Agreed = s.risk(); s.Deployment != "" {
 		c.Notes = append(c.Notes, s.locked())
 	}

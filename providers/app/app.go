@@ -139,8 +139,7 @@ func (ks kinds) orphan(c plan.Claim) plan.Spec {
 
 // Removal returns the spec that removes the workload of a claim.
 func Removal(w Workload, c plan.Claim) plan.Spec {
-	m := managed{kind: c.Kind, id: c.ID, owner: c.Configuration, gone: true, adopted: c.Adopted,
-		destroyed: c.Leaving.Destroy}
+	m := managed{kind: c.Kind, id: c.ID, owner: c.Configuration, gone: true, adopted: c.Adopted}
 	if c.Kind == Jobs {
 		return JobResource{Job: w.(Job), managed: m}
 	}

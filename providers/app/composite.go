@@ -6,7 +6,8 @@ import (
 	"github.com/clusterform/clusterform/plan"
 )
 
-// Composite is a workload that consists of several objects, each of which somebody else may have made.
+// Composite is a workload that consists of several objects, which its removal also affects. Somebody else may have
+// made each of them.
 type Composite interface {
 	// Removal reads from the answers to Queries what the goal Remove does. found says that somebody else
 	// has made the object that runs the tasks, so that the workload counts as adopted.

@@ -4,24 +4,16 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 )
 
 // dataKinds are the values of a volume's argument data. With either, tasks may start on any host.
 var dataKinds = []string{"shared", "disposable"}
 
-// systemPaths have devices, sockets, temporary files or settings of the host, but no data of an app
-// (Filesystem Hierarchy Standard 3.0).
-var systemPaths = []string{"/dev", "/proc", "/sys", "/run", "/var/run", "/etc/localtime", "/etc/timezone"}
-
 // HoldsData reports whether a writable path of a host may have the data of an app.
-func HoldsData(hostPath string) bool {
-	return !slices.ContainsFunc(systemPaths, func(dir string) bool {
-		return strings.HasPrefix(path.Clean(hostPath)+"/", dir+"/")
-	})
-}
+func HoldsData(hostPath string) bool { return providers.UseOf(hostPath) != providers.SystemPath }
 
 // keepsData reports whether tasks write data to the volume that only their own host has.
 func (v Volume) keepsData() bool {
@@ -68,11 +60,12 @@ func (m moving) Portable(source string) bool {
 	})
 }
 
-// Portable reports whether any app declares the data in a directory of the hosts as shared or disposable.
-func Portable(q *plan.Inquiry, dir string) bool {
+// Portable reports whether the app with a name on a platform declares the data in a directory of the hosts as
+// shared or disposable.
+func Portable(q *plan.Inquiry, platform, name, dir string) bool {
 	return dir != "" && slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
 		declared, isApp := r.Spec.(Resource)
-		return isApp && declared.Portable(dir)
+		return isApp && declared.id == claimID(platform, name) && declared.Portable(dir)
 	})
 }
 
@@ -94,10 +87,13 @@ func (s State) localData(successor plan.Spec) (effects []plan.Effect) {
 
 // removalEffects are those that the platform names. After a destroy, no app goes on without the data that
 // stays, so leaving it needs no consent.
-func (m managed) removalEffects(s State) []plan.Effect {
-	effects := slices.Clone(s.RemovalEffects)
+type removalEffects []plan.Effect
+
+// Effects implements plan.EffectFinder.
+func (r removalEffects) Effects(q *plan.Inquiry, _ string) []plan.Effect {
+	effects := slices.Clone(r)
 	for i, e := range effects {
-		if m.destroyed && e.Kind == plan.LeavesBehind {
+		if q.Destroy && e.Kind == plan.LeavesBehind {
 			effects[i].Needs = ""
 		}
 	}

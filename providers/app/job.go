@@ -76,6 +76,9 @@ func (r JobResource) Queries() []plan.Query { return r.Job.Queries() }
 
 func (r JobResource) Claim() plan.Claim { return r.claim(r.Job) }
 
+// Inherits implements plan.Heir.
+func (r JobResource) Inherits(c plan.Claim, f plan.Facts) bool { return r.inherits(r.Job, c, f) }
+
 func (r JobResource) Digest() string { return r.Job.Declared() }
 
 func (r JobResource) Diff(in plan.Input) plan.Change {

@@ -93,6 +93,7 @@ type JobPlatform interface {
 }
 
 // Workload is an app or a job on its platform. Its methods perform no I/O except through an Ask.
+// If it is a plan.Heir, it stays ours when the block of its platform is renamed.
 type Workload interface {
 	// Name is unique on the platform.
 	Name() string
@@ -258,6 +259,8 @@ type Capacity struct {
 	Shrinks plan.EffectFinder
 	// Effects are those of the change, such as data that its new tasks go on without.
 	Effects []plan.Effect
+	// Finders find more of them.
+	Finders []plan.EffectFinder
 }
 
 // Endpoint is a port of a running task.

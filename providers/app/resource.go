@@ -21,8 +21,6 @@ type managed struct {
 	gone, adopted bool
 	// written is its block, nil if that is gone.
 	written *declaration
-	// destroyed says that it goes in a destroy.
-	destroyed bool
 }
 
 func claimID(platform, name string) string { return platform + ":" + name }
@@ -31,14 +29,31 @@ func (m managed) claim(w Workload) plan.Claim {
 	return plan.Claim{Kind: m.kind, ID: m.id, Shared: true, Coexists: true, Data: w.Data()}
 }
 
+func (m managed) inherits(w Workload, c plan.Claim, f plan.Facts) bool {
+	heir, is := w.(plan.Heir)
+	return is && c.Kind == m.kind && heir.Inherits(c, f)
+}
+
 func (m managed) foreign(s State) bool { return s.Owner != "" && s.Owner != m.owner }
 
 func (s State) platform() string { return cmp.Or(s.Platform, "the platform") }
 
+// Takeover returns the effect of changing a workload that has no owner, and that no apply has found equal to its
+// block. kind is Apps or Jobs.
+func (s State) Takeover(in plan.Input, kind, name string) []plan.Effect {
+	if !s.Exists || s.Owner != "" || in.Owned != nil {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.TakesOver, Object: fmt.Sprintf("the %s %s", kind, name), Needs: plan.AllowTakeover,
+		Detail: "clusterform didn't make it, and its block replaces the whole definition",
+		Remedy: "Use another name, or first apply the block that clusterform adopt writes for it."}}
+}
+
 // begin starts the change of a declared workload. final says that there is nothing more to decide:
 // the workload is new, unknown or refused.
 func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final bool) {
-	c = plan.Change{Action: plan.Update, Deltas: hideLogins(s.Deltas), Notes: s.Notes, Effects: s.Effects}
+	c = plan.Change{Action: plan.Update, Deltas: hideLogins(s.Deltas), Notes: s.Notes, Effects: s.Effects,
+		Finders: s.Finders}
 	s.Consequences.addTo(&c)
 	if s.Shrinks != nil {
 		c.Finders = append(c.Finders, s.Shrinks)
@@ -98,7 +113,8 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 				"lost. Declare the new app in a block with another label, move the data, then remove this block.",
 			w.Name())}
 	}
-	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s), Effects: m.removalEffects(s)}
+	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s),
+		Finders: []plan.EffectFinder{removalEffects(s.RemovalEffects)}}
 	consequences.addTo(&c)
 	if s.Running > 0 {
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: s.Running}, true
@@ -123,6 +139,9 @@ func (r Resource) Claim() plan.Claim {
 	c.Exclusive = r.exclusive
 	return c
 }
+
+// Inherits implements plan.Heir.
+func (r Resource) Inherits(c plan.Claim, f plan.Facts) bool { return r.inherits(r.App, c, f) }
 
 func (r Resource) Digest() string { return r.App.Declared() }
 

@@ -6,8 +6,9 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
@@ -92,12 +93,12 @@ func (e *Engine) Interruption(host string) plan.EffectFinder { return restart{e,
 type liveRestart struct{ restart }
 
 func (r liveRestart) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	version := r.info("ServerVersion")
-	f, _ := q.Facts(lane, version)
-	first, _, _ := strings.Cut(output(version, f), ".")
-	major, _ := strconv.Atoi(first) // an unknown version counts as old
+	server := r.info("ServerVersion")
+	f, _ := q.Facts(lane, server)
+	have, err := version.NewVersion(output(server, f))
+	old := err != nil || have.Segments()[0] < 25
 	return r.ending(q, lane, func(x inspected) bool {
-		return x.AutoRemove && (major < 25 || r.clients[r.host][x.Name] != nil)
+		return x.AutoRemove && (old || r.clients[r.host][x.Name] != nil)
 	})
 }
 

@@ -83,3 +83,17 @@ func TestNamesakeWithAnotherLedger(t *testing.T) {
 		t.Error("only the configuration without that ledger takes the object over")
 	}
 }
+
+func TestNewObjectInNamespaceIsUnannounced(t *testing.T) {
+	namespace := kube.Object{"apiVersion": "v1", "kind": "Namespace",
+		"metadata": map[string]any{"name": "shop", "uid": "shop"}}
+	effects := func(contents ...kube.Object) []plan.Effect {
+		f := plan.Facts{kube.Contents{Namespace: "shop"}.Key(): kube.Inventory{Objects: contents}}
+		q := &plan.Inquiry{Name: "us", Known: map[string]plan.Facts{"two": f}, Missing: map[string][]plan.Query{}}
+		return declaring().Deletion(namespace).Effects(q, "two")
+	}
+	old, added := stored(t, "/ConfigMap", "old", "", ""), stored(t, "/ConfigMap", "added", "", "")
+	if got := plan.Unannounced(effects(old), effects(old, added)); len(got) != 1 || got[0].Object != added.Title() {
+		t.Errorf("%v", got)
+	}
+}

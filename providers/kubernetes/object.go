@@ -45,6 +45,11 @@ func (o object) Claim() plan.Claim {
 	return plan.Claim{Kind: objectKind, ID: o.id, Data: data}
 }
 
+// Inherits implements plan.Heir, for an object that moves to another block of its cluster.
+func (o object) Inherits(c plan.Claim, _ plan.Facts) bool {
+	return c.Kind == objectKind && c.ID == o.id
+}
+
 func (o object) list() kube.List { return Owned(o.ref.Kind, o.ref.Namespace, o.owner) }
 
 // wanted returns the declaration without the replicas of an autoscaler.

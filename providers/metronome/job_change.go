@@ -24,7 +24,9 @@ func (j Job) Compare(in plan.Input) app.State {
 	if !asked || j.was != "" {
 		return out
 	}
-	out.Deltas = j.differs(s, in.Owned)
+	if out.Deltas = j.differs(s, in.Owned); len(out.Deltas) > 0 {
+		out.Consequences.Effects = out.Takeover(in, app.Jobs, j.id)
+	}
 	if next := j.upcoming(in.Facts); next != "" {
 		out.Notes = []string{next}
 	}

@@ -250,7 +250,8 @@ func (u Update) holders(all nodes) nodes {
 // parts says why tasks go on without a mount on a node; "" if they don't.
 func (u Update) parts(m mount, holder node, after nodes) (why, remedy string) {
 	if u.To == nil {
-		return "the service ends", "Copy the data first if another app needs it."
+		return "the service ends", fmt.Sprintf("If only the label of its block is new, set name = %q there. "+
+			"Otherwise, copy the data first if another app needs it.", u.From.Name)
 	}
 	admitted := after.where(u.To.admits)
 	_, admitsHolder := admitted.find(func(n node) bool { return n.ID == holder.ID })

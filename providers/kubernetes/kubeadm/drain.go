@@ -126,7 +126,8 @@ func (m member) drain(c *plan.Change, in plan.Input) plan.Operation {
 	host, admin := m.admin(in.Lanes)
 	l, flags := loadOf(admin.facts, m.name()), ""
 	_, stays := m.Cluster.Node(m.Host)
-	c.Finders = append(c.Finders, localData{node: m.Node, admin: host, moves: m.hasRoom(admin.facts), leaves: !stays})
+	c.Finders = append(c.Finders, localData{node: m.Node, block: m.Cluster.Name, admin: host,
+		moves: m.hasRoom(admin.facts), leaves: !stays})
 	kills := func(n int, flag, note string) {
 		c.Risk, c.Agreed, flags = plan.Risk{Level: plan.Kills, Tasks: n}, m.mayKill, flag
 		c.Agree, c.Notes = "allow_kills = true in the rollout block of the cluster", append(c.Notes, note)

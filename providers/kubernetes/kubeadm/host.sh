@@ -53,6 +53,26 @@ own_etcd() {
   fi
 }
 
+# rewritten lists the files that an upgrade or a restore writes again. $copies has them as kubeadm last left them.
+copies=$etc/clusterform.written
+rewritten() {
+  for program in etcd kube-apiserver kube-controller-manager kube-scheduler; do
+    echo $etc/manifests/$program.yaml
+  done
+  echo $kubelet/config.yaml
+}
+
+# edited lists those that somebody has changed since. Early releases kept no copies, but wrote the record last.
+edited() {
+  [ ! -e $etc/clusterform.json ] || for path in $(rewritten); do
+    if [ -e "$copies/${path##*/}" ]; then
+      cmp -s "$path" "$copies/${path##*/}" || echo "$path"
+    elif [ -e "$path" ]; then
+      find "$path" -newer $etc/clusterform.json
+    fi
+  done
+}
+
 # survey prints a line for each finding; see host.go. $1 is the directory that a new etcd needs, or empty.
 survey() {
   own=$(own_etcd)

@@ -17,10 +17,17 @@ kubeadm() {
 put() { for f; do mkdir -p "${f%/*}" && echo "    - --data-dir=/var/lib/etcd" >"$f"; done; }
 `
 
-func TestResetRemovesOnlyOurs(t *testing.T) {
+// newRoot returns a function that moves the paths of a script into a temporary directory.
+func newRoot(t *testing.T) func(string) string {
 	if runtime.GOOS != "linux" {
 		t.Skip("the scripts need the tools of Linux")
 	}
+	root := t.TempDir()
+	return strings.NewReplacer("/etc/kubernetes", root+"/etc", "/var/", root+"/var/", "-p /run", "-p "+root,
+		"iptables-", "iptables_").Replace
+}
+
+func TestResetRemovesOnlyOurs(t *testing.T) {
 	const (
 		data  = "/var/lib/etcd/member/db"
 		begin = "mkdir -p $etc; files >$etc/clusterform.found; put $etc/clusterform.joining; "
@@ -41,12 +48,40 @@ func TestResetRemovesOnlyOurs(t *testing.T) {
 			"ls /var/backups/kubernetes/*/member/db /var/lib/etcd/default/db $etc/pki/ca.key $etc/manifests/vip.yaml " +
 				"$kubelet/config.json; test ! -e $etc/pki/sa.key; test ! -e " + data},
 	} {
-		root := t.TempDir()
-		inRoot := strings.NewReplacer("/etc/kubernetes", root+"/etc", "/var/", root+"/var/", "-p /run", "-p "+root,
-			"iptables-", "iptables_").Replace
+		inRoot := newRoot(t)
 		script := library + tools + c.before + "\nsurvey /var/lib/etcd\nreset\n" + c.after
 		out, err := exec.CommandContext(t.Context(), "sh", "-c", inRoot(script)).CombinedOutput()
 		if err != nil || !strings.Contains(string(out), inRoot(c.finding)+"\n") {
+			t.Errorf("%s: %v\n%s", name, err, out)
+		}
+	}
+}
+
+func TestEditedFiles(t *testing.T) {
+	const (
+		node = `check_version() { :; }
+server=$etc/manifests/kube-apiserver.yaml
+put $server $kubelet/config.yaml $etc/manifests/vip.yaml $etc/clusterform.joining
+finish
+`
+		edit     = "echo 'maxPods: 9' >>$kubelet/config.yaml; "
+		released = "rm -r $copies; touch -t 202001010000 $server $kubelet/config.yaml $etc/clusterform.json; "
+		config   = "/var/lib/kubelet/config.yaml\n"
+	)
+	for name, c := range map[string]struct{ then, want string }{
+		"no edit":                {"touch $server; echo >>$etc/manifests/vip.yaml", ""},
+		"an edit":                {edit, config},
+		"a removed manifest":     {"rm $server", "/etc/kubernetes/manifests/kube-apiserver.yaml\n"},
+		"an early release":       {released, ""},
+		"an edit without copies": {released + edit, config},
+		"after an upgrade":       {edit + "kubeadm() { echo new >$server; }; upgrade", ""},
+		"after a failed upgrade": {edit + "kubeadm() { echo new >$server; echo no >&2; false; }; " +
+			"(upgrade) 2>/dev/null || :", config},
+	} {
+		inRoot := newRoot(t)
+		script := library + tools + node + c.then + "\nedited"
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", inRoot(script)).CombinedOutput()
+		if err != nil || string(out) != inRoot(c.want) {
 			t.Errorf("%s: %v\n%s", name, err, out)
 		}
 	}

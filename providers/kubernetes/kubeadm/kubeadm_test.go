@@ -110,7 +110,7 @@ func running(t *testing.T, lines string) world {
 	})})
 	for _, n := range c.Nodes {
 		f := plan.Facts{recordFile.Key(): file(indented(member{c, n}.record())), kubeletFile.Key(): file(""),
-			caFile.Key():  file("authority"),
+			caFile.Key(): file("authority"), editedFiles.Key(): printed(""),
 			ownNode.Key(): printed(`{"status": {"conditions": [{"type": "Ready", "status": "True"}]}}`)}
 		if w.facts[n.Host] = f; n.ControlPlane {
 			f[etcdHealth.Key()], f[serverReady.Key()] = printed(`{"health":"true"}`), printed("ok")
@@ -184,6 +184,10 @@ func TestPlans(t *testing.T) {
 			want: "takes over the Node k4", fails: true},
 		"the volumes are unknown": {lines: three + next, edit: on("k1", volumesList, printed("{")),
 			want: "-allow=data-loss", fails: true},
+		"an edited file": {lines: three + next, edit: on("w1", editedFiles, printed("/var/lib/kubelet/config.yaml\n")),
+			want: "drops the edits of /var/lib/kubelet/config.yaml", fails: true},
+		"the edits are unknown": {lines: three + next, edit: on("k2", editedFiles, steps.OutputFact{Late: true}),
+			want: "-allow=drops", fails: true},
 		"a node of another cluster": {lines: three + old, edit: on("w1", caFile, file("other")),
 			want: "another cluster than k1", fails: true},
 		"the other worker is cordoned": {lines: three + next, want: "allow_kills", fails: true,
@@ -214,5 +218,14 @@ func TestPlans(t *testing.T) {
 				t.Errorf("want %q in:\n%s\n%v", c.want, text, ds)
 			}
 		})
+	}
+}
+
+func TestBackupKnowsTheRevision(t *testing.T) {
+	c, _, _ := evaluate(t, `version = "1.34.3"; control_planes = [k1]; endpoint = "api:6443"`)
+	f := plan.Facts{etcdHealth.Key(): printed(`{"health":"true"}`),
+		etcdStatus.Key(): printed(`{"header":{"member_id":"10276657743932975437","revision":"153"},"raftIndex":"4"}`)}
+	if got := (member{c, c.Nodes[0]}).store().Read(f); got.Last != 153 {
+		t.Errorf("%+v", got)
 	}
 }

@@ -42,6 +42,15 @@ check_version() {
   [ "$have" = "v$VERSION" ] || fail "kubeadm has the version $have, but $VERSION is declared."
 }
 
+# copy_rewritten copies files of kubeadm into a directory, except those that a second one has with the same content.
+copy_rewritten() {
+  mkdir -p "$1"
+  chmod 700 "$1"
+  for path in $(rewritten); do
+    [ ! -e "$path" ] || cmp -s "$path" "${2:-/dev/null}/${path##*/}" || cp "$path" "$1"
+  done
+}
+
 write_record() {
   printf %s "$RECORD" >$etc/clusterform.new
   sync
@@ -59,6 +68,7 @@ reset() {
     [ -n "$(ls /var/lib/kubelet/pods 2>/dev/null)" ] || systemctl disable --now kubelet 2>/dev/null || true
   fi
   rm -f $etc/clusterform.json $etc/clusterform.joining $etc/clusterform.found $etc/clusterform.etcd
+  rm -rf $etc/clusterform.written
 }
 
 # dismantle ends a node that has run. kubeadm empties whole directories, so other people's files are put back. Its
@@ -102,6 +112,7 @@ begin() {
 }
 
 finish() {
+  copy_rewritten $etc/clusterform.written
   write_record
   rm $etc/clusterform.joining
 }
@@ -217,10 +228,16 @@ publish() {
   fi
 }
 
+# upgrade also notes what a failed attempt has written, so that the next one doesn't take it for an edit.
 upgrade() {
   check_version
+  copy_rewritten "$work/before"
   # shellcheck disable=SC2086 # a subcommand with its flags
-  adm upgrade $HOW --ignore-preflight-errors="$IGNORE"
+  if ! (adm upgrade $HOW --ignore-preflight-errors="$IGNORE"); then
+    copy_rewritten $etc/clusterform.written "$work/before"
+    exit 1
+  fi
+  copy_rewritten $etc/clusterform.written
   write_record
 }
 
@@ -288,6 +305,7 @@ revive() {
     # shellcheck disable=SC2086 # a phase with its part
     adm init phase $phase --config="$work/config"
   done
+  copy_rewritten $etc/clusterform.written
 }
 
 # settle does the rest of kubeadm init, which needs a running cluster.

@@ -77,6 +77,7 @@ var (
 	serverReady = steps.Output{Script: asAdmin + "--server=https://127.0.0.1:" + apiPort + " get --raw /readyz"}
 	etcdHealth  = steps.Output{Script: toEtcd + "get --raw /health"}
 	etcdMembers = steps.Output{Script: toEtcd + "create --raw /v3/cluster/member/list -f /dev/null"}
+	etcdStatus  = steps.Output{Script: toEtcd + "create --raw /v3/maintenance/status -f /dev/null"}
 )
 
 func queries(controlPlane bool) []plan.Query {
@@ -186,6 +187,18 @@ func (s state) unhealthy() string {
 func (s state) hasQuorum() bool {
 	text, _ := answer(s.facts, etcdHealth)
 	return strings.Contains(text, `"health":"true"`)
+}
+
+// revision returns the last transaction of the host's etcd, 0 if it doesn't tell.
+func (s state) revision() uint64 {
+	var status struct {
+		Header struct {
+			Revision uint64 `json:",string"`
+		}
+	}
+	text, _ := answer(s.facts, etcdStatus)
+	_ = json.Unmarshal([]byte(text), &status) // a failure has no text
+	return status.Header.Revision
 }
 
 // voter is a member of etcd. Its name is that of its node.

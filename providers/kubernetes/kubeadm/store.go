@@ -26,7 +26,7 @@ func (m member) store(instead ...string) daemon.Store {
 	configuration := m.initConfiguration(m.version)
 	return daemon.Store{
 		Name: m.Cluster.Name, Dirs: map[string]string{"member": dir, "pki": etc + "/pki"},
-		Queries: []plan.Query{etcdHealth, recordFile, kubeletFile}, Rejects: m.pendingSettings,
+		Queries: []plan.Query{etcdHealth, etcdStatus, recordFile, kubeletFile}, Rejects: m.pendingSettings,
 		Membership: m.listsNodes, Repair: "Check the disks of the control planes.",
 		Copy: library + "copy_data", Instead: instead,
 		Prepare: fmt.Sprintf("(MINOR=1.%d\n%scheck_copy)", m.version.minor, library),
@@ -34,9 +34,11 @@ func (m member) store(instead ...string) daemon.Store {
 			if text, why := answer(f, etcdHealth); !(state{facts: f}).hasQuorum() {
 				return daemon.Replica{Why: "its etcd is unhealthy: " + why + text}
 			}
-			return daemon.Replica{Rank: 1, Version: stateOf(f).Version}
+			own := stateOf(f)
+			return daemon.Replica{Rank: 1, Version: own.Version, Last: own.revision()}
 		},
-		Stopped: []plan.Operation{m.command("stop the control plane", "stop_plane")},
+		Interrupts: []plan.EffectFinder{handEdits{}},
+		Stopped:    []plan.Operation{m.command("stop the control plane", "stop_plane")},
 		Replaced: func(run string) []plan.Operation {
 			return []plan.Operation{m.kubeadm("make a control plane from the backup", "revive", configuration,
 				"DIR", dir, "PEERS", strings.Join(peers, ","), "RUN", run)}

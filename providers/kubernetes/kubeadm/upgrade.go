@@ -113,8 +113,31 @@ func (u upgrade) Diff(in plan.Input) plan.Change {
 	}
 	if configures || upgrades {
 		c.Ops = append(c.Ops, m.kubeadm(label, "upgrade", "", "HOW", how, "IGNORE", strings.Join(m.ignored, ",")))
+		c.Finders = append(c.Finders, handEdits{})
 	}
 	return c
+}
+
+// handEdits finds the files of kubeadm that somebody has changed on a node. kubeadm writes them again.
+type handEdits struct{}
+
+var editedFiles = steps.Output{Script: hostLibrary + "edited"}
+
+// Effects implements plan.EffectFinder.
+func (handEdits) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	f, _ := q.Facts(lane, editedFiles)
+	text, why := answer(f, editedFiles)
+	if why != "" {
+		return []plan.Effect{{Kind: plan.Drops, Object: "any edits of kubeadm's files", Needs: plan.AllowDrops,
+			Detail: "they are unknown: " + why}}
+	}
+	for _, file := range strings.Fields(text) {
+		effects = append(effects, plan.Effect{Kind: plan.Drops, Object: "the edits of " + file, Needs: plan.AllowDrops,
+			Detail: "somebody has changed it since kubeadm wrote it",
+			Remedy: "Declare the settings that must stay in the kubeadm block. Unless an early release wrote the " +
+				"files, " + etc + "/clusterform.written has them without the edits."})
+	}
+	return effects
 }
 
 // published is the version that the cluster's settings must name. The first control plane raises it when it is

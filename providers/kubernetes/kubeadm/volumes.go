@@ -16,6 +16,7 @@ import (
 // localData finds the data on a node that its drain deletes or leaves behind.
 type localData struct {
 	node  Node
+	block string // the address of the cluster
 	admin string
 	// moves says that the pods start on other nodes, and leaves that the node doesn't return.
 	moves, leaves bool
@@ -59,9 +60,10 @@ func (d localData) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 			continue
 		}
 		ours := slices.ContainsFunc(apps, func(a []string) bool { return a[0] == name && a[4] == q.Name })
+		appName := strings.TrimPrefix(name, "default/") // the namespace of an installed cluster's block
 		for _, v := range pod.Items("spec.volumes") {
 			mounted[pod.Ref().Namespace+"/"+v.Text("persistentVolumeClaim.claimName")] = true
-			if ours && app.Portable(q, pod.WrittenHostPath(v)) {
+			if ours && app.Portable(q, d.block, appName, pod.WrittenHostPath(v)) {
 				continue
 			}
 			if e, has := d.podVolume(pod, v, ours); has && !slices.ContainsFunc(out, e.Equal) {

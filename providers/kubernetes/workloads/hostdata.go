@@ -37,7 +37,7 @@ func (h hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 		e := plan.Effect{Kind: plan.LeavesBehind, Object: "the data in " + dir, Needs: plan.AllowDataLoss}
 		isDir := func(volume object) bool { return path.Clean(volume.Text("hostPath.path")) == path.Clean(dir) }
 		switch {
-		case len(holders) == 0 || !app.HoldsData(dir) || app.Portable(q, dir):
+		case len(holders) == 0 || !app.HoldsData(dir) || app.Portable(q, lane, h.shown, dir):
 			continue
 		case !slices.ContainsFunc(h.next.Items("spec.volumes"), isDir):
 			e.Detail = "the new pods don't mount it"

@@ -137,6 +137,11 @@ func (w workload) Data() map[string]string {
 	return map[string]string{namespaceKey: w.namespace, nameKey: w.name, shownKey: w.shown}
 }
 
+// Inherits implements plan.Heir.
+func (w workload) Inherits(c plan.Claim, _ plan.Facts) bool {
+	return c.Data[nameKey] == w.name && c.Data[namespaceKey] == w.namespace
+}
+
 func (w workload) Images() (out []string) {
 	if d := w.definition(); len(d.Objects) > 0 {
 		for _, c := range templateOf(d.Objects[0]).Items("spec.containers") {

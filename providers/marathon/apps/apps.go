@@ -210,6 +210,9 @@ func (a App) is(c plan.Claim) bool {
 	return c.Data[definition.NameKey] == a.id && definition.On(a.API, c)
 }
 
+// Inherits implements plan.Heir.
+func (a App) Inherits(c plan.Claim, _ plan.Facts) bool { return a.is(c) }
+
 func (a App) Declared() string { return definition.Declared(a.def, a.hidden) }
 
 func (a App) Data() map[string]string {

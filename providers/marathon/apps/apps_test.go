@@ -209,6 +209,13 @@ func TestStates(t *testing.T) {
 	if got := r.Spec.Diff(plan.Input{Facts: listed(with("cmd", "x", "labels", object{}, "env", object{"PASSWORD": "sesame"}))}); !strings.Contains(strings.Join(got.Why, ""), "takes it over") || strings.Contains(strings.Join(got.Why, "")+string(encoded(got.Deltas)), "sesame") {
 		t.Errorf("taking an app over: %+v", got)
 	}
+	handMade := listed(with("cmd", "x", "labels", object{}))
+	for claim, want := range map[*plan.Claim]int{nil: 1, {Adopted: true}: 0} {
+		got := r.Spec.Diff(plan.Input{Facts: handMade, Owned: claim})
+		if len(plan.Options{}.RefusedEffects(got)) != want {
+			t.Errorf("a hand-made app with the claim %v: %v", claim, got.Effects)
+		}
+	}
 }
 
 // A deployment of others is only cancelled with -force.

@@ -419,7 +419,9 @@ func (a App) Compare(in plan.Input) app.State {
 	if !out.ExternallyScaled {
 		out.Wanted = int(a.def["instances"].(float64))
 	}
-	out.Deltas = a.differs(s, in)
+	if out.Deltas = a.differs(s, in); len(out.Deltas) > 0 {
+		out.Consequences.Effects = out.Takeover(in, app.Apps, a.id)
+	}
 	out.Replaces = slices.ContainsFunc(out.Deltas, func(d plan.Delta) bool { return d.Field != "instances" })
 	if out.Replaces {
 		out.Consequences.Effects = a.withdrawnRouters(s.def)

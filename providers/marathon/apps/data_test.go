@@ -61,9 +61,12 @@ func TestDataThatARenameLeavesBehind(t *testing.T) {
 
 func TestRemovalNamesPersistentVolumes(t *testing.T) {
 	const volume = `"container": {"volumes": [{"containerPath": "pgdata", "persistent": {"size": 64}}]}`
-	finder := removeDB(t, &Marathons{}, volume, plan.Input{}).Finders[0]
+	finders := removeDB(t, &Marathons{}, volume, plan.Input{}).Finders
 	for destroy, needs := range map[bool]string{false: plan.AllowDataLoss, true: ""} {
-		got := finder.Effects(&plan.Inquiry{Destroy: destroy}, "m1")
+		var got []plan.Effect
+		for _, finder := range finders {
+			got = append(got, finder.Effects(&plan.Inquiry{Destroy: destroy}, "m1")...)
+		}
 		if len(got) != 1 || got[0].Name() != "deletes the persistent volume pgdata of /db" || got[0].Needs != needs {
 			t.Errorf("destroy %t: %#v", destroy, got)
 		}

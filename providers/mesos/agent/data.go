@@ -89,10 +89,6 @@ func withData(q *plan.Inquiry, lane string, search steps.Search) []string {
 	return search.Holders(f)
 }
 
-// notData are the parts of a host that tasks mount for sockets, devices, settings, logs and caches.
-var notData = []string{"/dev", "/proc", "/sys", "/run", "/var/run", "/tmp", "/var/log", "/var/cache", "/etc",
-	"/usr/bin", "/usr/lib", "/lib"}
-
 // hostData finds the directories of the host to which tasks write that may start again on another host.
 type hostData struct {
 	metrics steps.HTTP
@@ -139,5 +135,5 @@ func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 }
 
 func mayBeData(dir string) bool {
-	return dir != "/" && !slices.ContainsFunc(notData, func(p string) bool { return strings.HasPrefix(dir+"/", p+"/") })
+	return dir != "/" && providers.UseOf(dir) == providers.DataPath
 }

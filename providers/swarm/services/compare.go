@@ -75,9 +75,6 @@ func (a App) Compare(in plan.Input) app.State {
 	have, wanted := normal(v.Spec), normal(want)
 	paths := different(have, wanted)
 	s.Deltas, s.Replaces = a.deltas(have, wanted, in), slices.ContainsFunc(paths, replacesTasks)
-	if s.Replaces && s.Owner == "" {
-		s.Consequences.Finders = a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec))
-	}
 	s.Submitted = len(paths) == 0 || in.Interrupted && v.rolledBack()
 	if s.ExternallyScaled {
 		s.Wanted = s.Instances

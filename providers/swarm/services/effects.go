@@ -82,6 +82,20 @@ func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
 	return effects
 }
 
+// unnamedVolumes finds the files that go with the tasks that a change ends.
+func (a App) unnamedVolumes(s app.State, v view) []plan.EffectFinder {
+	if !s.Exists || !s.Replaces && s.Wanted >= s.Instances {
+		return nil
+	}
+	return a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec))
+}
+
+// Removal implements app.Composite.
+func (a App) Removal(f plan.Facts) (_ app.Consequences, found bool) {
+	v, _ := a.view(f, a.everything()) // Compare reports the error
+	return app.Consequences{Finders: a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec))}, false
+}
+
 // portEffects names the fixed ports that one spec publishes and another doesn't.
 func portEffects(kind plan.EffectKind, with, without object) (effects []plan.Effect) {
 	seen := map[int]bool{}

@@ -50,6 +50,7 @@ func TestUpdatesNameData(t *testing.T) {
 		{update, "volume \"/data\" {\nname = \"orders\"\ndata = \"disposable\"\n}", ""},
 		{"instances = 2", orders + "max_per_node = 1", ""},
 		{"instances = 2", orders, ""},
+		{`labels = { team = "b" }`, orders + onS1, ""},
 		{"instances = 0", orders, leavesOrders},
 	} {
 		if got := needed(e.state(database(t, c.outer, c.inner), plan.Input{}).Effects); got != c.want {
@@ -102,5 +103,49 @@ func TestSameServiceThroughAnotherBlock(t *testing.T) {
 		if s := e.state(old, plan.Input{Lanes: map[string]plan.Facts{"s1": f}}); s.Declared != same {
 			t.Errorf("%s: %+v", id, s)
 		}
+	}
+}
+
+func TestEndedTasksNameUnnamedVolumes(t *testing.T) {
+	e := withDatabase(t)
+	for outer, ends := range map[string]bool{
+		`env = { A = "b" }`: true, "instances = 0": true, "instances = 2": false,
+	} {
+		a := database(t, outer, orders)
+		f, _ := e.ask(a.Queries()...)
+		finders := app.Resource{App: a}.State(plan.Input{Facts: f}).Finders
+		if got := unnamed(finders); (got == "leaves behind the data in /db of the service plain") != ends {
+			t.Errorf("%s: %q", outer, got)
+		}
+	}
+	a := database(t, "", orders)
+	f, _ := e.ask(a.Queries()...)
+	if removal, _ := a.Removal(f); unnamed(removal.Finders) == "" {
+		t.Error("a removal names nothing")
+	}
+}
+
+// unnamed returns what finders say if s1 has a task with a volume from its image.
+func unnamed(finders []plan.EffectFinder) (names string) {
+	node := engine{"/containers/json": []object{{"Labels": object{"com.docker.swarm.service.name": "plain"},
+		"Mounts": []object{{"Name": strings.Repeat("a", 64), "Destination": "/db"}}}}}
+	for _, finder := range finders {
+		q := &plan.Inquiry{Known: map[string]plan.Facts{}, Missing: map[string][]plan.Query{}}
+		finder.Effects(q, "")
+		q.Known["s1"], _ = node.ask(q.Missing["s1"]...)
+		for _, e := range finder.Effects(q, "") {
+			names += e.Name()
+		}
+	}
+	return names
+}
+
+func TestRenamedSwarmKeepsItsApps(t *testing.T) {
+	a := database(t, "", orders)
+	f, _ := withDatabase(t).ask(a.Queries()...)
+	claim := plan.Claim{Data: (&swarm.Swarm{Name: "swarm.old", Managers: []string{"s1"}}).Data()}
+	claim.Data[nameKey] = "plain"
+	if !a.Inherits(claim.InCluster("c"), f) || a.Inherits(claim.InCluster("other"), f) {
+		t.Error("the id of the swarm doesn't decide")
 	}
 }

@@ -130,6 +130,9 @@ func (a App) is(c plan.Claim, cluster string) bool {
 	return a.sharesManager(swarm.Restore(c))
 }
 
+// Inherits implements plan.Heir.
+func (a App) Inherits(c plan.Claim, f plan.Facts) bool { return a.is(c, a.swarm.ID(f)) }
+
 func (p Platform) sharesManager(other *swarm.Swarm) bool {
 	return slices.ContainsFunc(other.Managers, func(host string) bool { return slices.Contains(p.swarm.Managers, host) })
 }

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"hash/adler32"
 	"hash/crc32"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -220,12 +221,26 @@ func TestRaft(t *testing.T) {
 	}.run(t, "swarm/")
 }
 
+// etcdCopy has a snapshot of etcd 3.4.23. In the compacted one, the last revision has deleted the only key.
+func etcdCopy(name string) files {
+	zipped := must(os.ReadFile("testdata/etcd-" + name + ".db.gz"))
+	return files{"snapshot.db": must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(zipped)))))}
+}
+
 func TestEtcd(t *testing.T) {
-	sum := sha256.Sum256([]byte("pages"))
-	good := files{"snapshot.db": append([]byte("pages"), sum[:]...), "version": []byte("1.34")}
+	good := etcdCopy("large")
+	signed := func(db []byte) files {
+		sum := sha256.Sum256(db)
+		return files{"snapshot.db": slices.Concat(db, sum[:])}
+	}
 	cases{
-		"good":    {good, 0, "digest"},
-		"damaged": {good.damaged("snapshot.db", 2), 0, "checksum"},
-		"missing": {good.with("snapshot.db", nil), 0, "no snapshot"},
+		"good":         {good, 153, "revisions up to 153"},
+		"small":        {etcdCopy("small"), 3, "revisions up to 3"},
+		"compacted":    {etcdCopy("compacted"), 154, "revisions up to 154"},
+		"behind":       {good, 154, "ends with the revision 153, but the members had reached 154"},
+		"damaged":      {good.damaged("snapshot.db", 2), 0, "checksum"},
+		"cut off":      {signed(good["snapshot.db"][:9000]), 0, "isn't a database"},
+		"another file": {signed([]byte("pages")), 0, "isn't a database"},
+		"missing":      {files{"version": []byte("1.34")}, 0, "no snapshot"},
 	}.run(t, "member/")
 }

@@ -1,0 +1,70 @@
+package planner
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// formerEntry is an entry of a lane's ledger whose claim no resource has.
+type formerEntry struct {
+	lane string
+	plan.Entry
+}
+
+// inherited returns the entry that the object of a resource has under another claim, or nil; see plan.Heir.
+func (p *Plan) inherited(r *plan.Resource) *formerEntry {
+	heir, is := r.Spec.(plan.Heir)
+	if !is {
+		return nil
+	}
+	if p.former == nil {
+		p.former = p.formerEntries()
+	}
+	for _, e := range p.former {
+		if heir.Inherits(e.Claim, p.Read.Facts[r.Lane]) && p.sameCluster(e.lane, r.Lane) {
+			return e
+		}
+	}
+	return nil
+}
+
+// formerEntries doesn't return nil.
+func (p *Plan) formerEntries() []*formerEntry {
+	declared := map[claimKey]bool{}
+	for _, r := range p.declared.Resources {
+		declared[keyOf(r.Lane, r.Spec.Claim())] = true
+	}
+	out := []*formerEntry{}
+	for _, lane := range slices.Sorted(maps.Keys(p.Read.Ledgers)) {
+		owned := p.Read.Ledgers[lane].Owned
+		for _, addr := range slices.Sorted(maps.Keys(owned)) {
+			if e := owned[addr]; !declared[keyOf(lane, e.Claim)] {
+				out = append(out, &formerEntry{lane, e})
+			}
+		}
+	}
+	return out
+}
+
+// keyOf identifies the object of a claim. A shared one is the same from all lanes.
+func keyOf(lane string, c plan.Claim) claimKey {
+	if c.Shared {
+		lane = ""
+	}
+	return claimKey{lane, c.Kind, c.ID}
+}
+
+// sameCluster reports whether two lanes reach one cluster, or are both hosts.
+func (p *Plan) sameCluster(a, b string) bool {
+	first, _ := plan.Identity{}.In(p.Read.Facts[a])
+	second, _ := plan.Identity{}.In(p.Read.Facts[b])
+	return first == second || first.ID != "" && first.ID == second.ID
+}
+
+func (it *Item) inherit(from *formerEntry) {
+	if from != nil {
+		it.Inherited = &from.Entry
+	}
+}

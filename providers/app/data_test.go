@@ -1,0 +1,22 @@
+package app
+
+import (
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+func TestPortableOnlyForTheDeclaringApp(t *testing.T) {
+	var cache Resource
+	cache.id = claimID("kubernetes.main", "cache")
+	cache.volumes = []Volume{{Host: providers.Attr[string]{V: "/srv/", Set: true}}}
+	cache.volumes[0].Data.Set = true
+	q := &plan.Inquiry{Declared: []*plan.Resource{{Spec: cache}}}
+	if !Portable(q, "kubernetes.main", "cache", "/srv") {
+		t.Error("its own declaration doesn't count")
+	}
+	if Portable(q, "kubernetes.main", "db", "/srv") || Portable(q, "kubernetes.other", "cache", "/srv") {
+		t.Error("the declaration covers another app")
+	}
+}

@@ -1,0 +1,31 @@
+package providers
+
+import "path"
+
+// PathUse says what tasks usually keep in a path of their host.
+type PathUse int
+
+const (
+	DataPath    PathUse = iota
+	SupportPath         // settings, programs, logs or caches; some apps keep data there too
+	SystemPath          // devices, sockets or the time zone, and never data
+)
+
+// pathUses follow the Filesystem Hierarchy Standard 3.0. The longest match counts.
+var pathUses = map[string]PathUse{
+	"/dev": SystemPath, "/proc": SystemPath, "/sys": SystemPath, "/run": SystemPath, "/var/run": SystemPath,
+	"/etc/localtime": SystemPath, "/etc/timezone": SystemPath,
+
+	"/etc": SupportPath, "/lib": SupportPath, "/usr/bin": SupportPath, "/usr/lib": SupportPath,
+	"/tmp": SupportPath, "/var/cache": SupportPath, "/var/log": SupportPath,
+}
+
+// UseOf returns the use of a path of a host.
+func UseOf(hostPath string) PathUse {
+	for p := path.Clean(hostPath); p != path.Dir(p); p = path.Dir(p) {
+		if use, known := pathUses[p]; known {
+			return use
+		}
+	}
+	return DataPath
+}
