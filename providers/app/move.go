@@ -198,15 +198,17 @@ func SelfServed(route, platform string, lost []string) plan.Effect {
 // departure completes the removal of an app that next replaces.
 func (r Resource) departure(c plan.Change, s State, next Resource) plan.Change {
 	there := next.App.Name() + " on " + platformOf(next.id)
+	// An adopted app isn't removed, so it keeps running beside its successor.
+	besideNext := c.Action == plan.Delete || c.Action == plan.Forget && !s.Declared
 	switch {
 	case next.exclusive && c.Action == plan.Unknown:
 		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The app has overlap = false, so it "+
 			"must stop here before %s starts, but %s doesn't answer: %s.", there, s.platform(), s.Unread)}
-	case c.Action != plan.Delete:
-	case s.Alone && s.Running > 0 && !next.exclusive && !next.overlaps:
+	case besideNext && s.Alone && s.Running > 0 && !next.exclusive && !next.overlaps:
 		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The app never runs twice on %s, "+
 			"but %s would start before it stops. Set overlap = false to stop it first, or overlap = true if both "+
 			"may run.", platformOf(r.id), there)}
+	case c.Action != plan.Delete:
 	case next.exclusive:
 		c.Why = []string{"it has overlap = false, so it stops before " + there + " starts"}
 		c.Notes = append(c.Notes, "downtime: no task runs from this step until "+there+" is healthy; "+
