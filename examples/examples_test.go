@@ -58,6 +58,7 @@ var variables = map[string]map[string]string{
 	"image-java":            {"images": "127.0.0.1:1/library"},
 	"image-localstack":      {"images": "127.0.0.1:1/library"},
 	"image-nginx":           {"images": "127.0.0.1:1/library"},
+	"image-node":            {"images": "127.0.0.1:1/library"},
 	"image-python":          {"images": "127.0.0.1:1/library"},
 }
 

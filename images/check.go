@@ -236,6 +236,10 @@ var accountName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
 func (c *checker) copy(st *Step) {
 	cp := st.Copy
 	c.origin(cp.From, "from")
+	if cp.Take != nil {
+		c.take(st)
+		return
+	}
 	if cp.Link && cp.Owner != "" && strings.Trim(cp.Owner, "0123456789:") != "" {
 		c.errorf(st.At, "Name of an owner with link", "A linked layer can't read /etc/passwd of the layers below it. Write the owner in numbers, such as \"1000:1000\", or remove link.")
 	}

@@ -20,6 +20,7 @@ import (
 	fsutil "github.com/tonistiigi/fsutil/types"
 
 	"github.com/clusterform/clusterform/images/entrypoint"
+	"github.com/clusterform/clusterform/images/take"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -49,6 +50,8 @@ type Graph struct {
 	Look func(files llb.State, p ocispecs.Platform, to string) ([]*fsutil.Stat, error)
 	// Read returns a file of a stage, nil if there is none. If Read is nil, no file exists.
 	Read func(files llb.State, p ocispecs.Platform, path string) ([]byte, error)
+	// Open gives access to the files of a stage, for take steps; nil is an empty file system.
+	Open func(files llb.State, p ocispecs.Platform) (take.Files, error)
 	// Warn gets warnings about images; may be nil.
 	Warn func(diag.List)
 	// Run tells apart the files of runs that use the same builder at the same time; "" in tests.

@@ -9,10 +9,14 @@ import (
 	"sync"
 
 	"github.com/clusterform/clusterform/images/entrypoint"
+	"github.com/clusterform/clusterform/images/take"
 )
 
 // recipeVersion changes whenever the same recipe makes another image.
 const recipeVersion = "5"
+
+// templatesVersion does the same for recipes with templates alone, so that others aren't rebuilt.
+const templatesVersion = "2"
 
 // Annotations of what was built, in the registry or the OCI layout.
 const (
@@ -49,7 +53,10 @@ func hashJSON(v any) string {
 func (r *Recipe) Digest() string {
 	starter := ""
 	if slices.ContainsFunc(r.All(), func(o *Recipe) bool { return len(o.Templates) > 0 }) {
-		starter = entrypointDigest()
+		starter = entrypointDigest() + templatesVersion
+	}
+	if slices.ContainsFunc(r.All(), (*Recipe).takes) {
+		starter += take.Version
 	}
 	return hashJSON([]any{recipeVersion, r.essence(), starter})
 }

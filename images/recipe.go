@@ -18,6 +18,7 @@ import (
 
 	"github.com/moby/buildkit/util/gitutil"
 
+	"github.com/clusterform/clusterform/images/take"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 )
@@ -218,6 +219,8 @@ type Copy struct {
 	Subdir string `json:",omitempty"`
 	// Account is of FromAccount.
 	Account *Account `json:",omitempty"`
+	// Take selects the files, instead of Sources and To.
+	Take *take.Request `json:",omitempty"`
 }
 
 // Account is a user with its group, or only a group. It replaces those of the same name in the
@@ -339,6 +342,8 @@ func (s Step) Describe() string {
 		return "run " + short(strings.Join(s.Run.Args, " "))
 	case s.Run != nil:
 		return "run " + short(s.Run.Command)
+	case s.Copy.Take != nil:
+		return "take " + short(s.Copy.Take.String()) + " from " + s.Copy.From.String()
 	case s.Copy.From.Kind == FromContent:
 		return "write " + s.Copy.To
 	case s.Copy.From.Kind == FromNothing:

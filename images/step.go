@@ -26,6 +26,9 @@ func (g *Graph) step(r *Recipe, s *Stage, st *Step, b *built) error {
 	if st.Run != nil {
 		return g.run(r, s, st, b, name)
 	}
+	if st.Copy.Take != nil {
+		return g.take(r, st, b, name)
+	}
 	return g.copy(r, st, b, name)
 }
 
@@ -164,15 +167,20 @@ func (g *Graph) files(r *Recipe, o Origin, b *built) (llb.State, error) {
 	case FromScratch:
 		return llb.Scratch(), nil
 	}
-	p := b.platform
-	if o.Kind == FromStage {
-		p = b.image // whatever the platform of the stage that copies from it
-	}
-	from, err := g.from(r, o, p, b.image)
+	from, err := g.source(r, o, b)
 	if err != nil {
 		return llb.State{}, err
 	}
 	return from.state, nil
+}
+
+// source is the stage or image that b copies from.
+func (g *Graph) source(r *Recipe, o Origin, b *built) (*built, error) {
+	p := b.platform
+	if o.Kind == FromStage {
+		p = b.image // whatever the platform of the stage that copies from it
+	}
+	return g.from(r, o, p, b.image)
 }
 
 // fileName is the last part of a URL's path.

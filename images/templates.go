@@ -81,6 +81,8 @@ func (g *Graph) addTemplates(r *Recipe, b *built, filled bool) error {
 	for _, t := range r.Templates {
 		list = append(list, file{to: templatesDir + "/" + t.Name, content: t.Content, mode: 0o444, target: t.To, owner: t.Owner})
 	}
+	// A directory that has a template must not be made as the parent of another one.
+	slices.SortStableFunc(list, func(x, y file) int { return strings.Count(x.target, "/") - strings.Count(y.target, "/") })
 	g.write(b, at, "write templates", list...)
 	return nil
 }
@@ -184,13 +186,14 @@ func (g *Graph) write(b *built, at diag.Range, what string, files ...file) {
 	b.history(what, false)
 }
 
-// directory makes a directory with exactly this mode and owner if it doesn't exist, with its
-// missing parents. It copies an empty directory instead of using Mkdir, because the umask of some
-// builders, such as Docker's, removes bits from the mode of a new directory.
+// directory makes a directory with exactly this mode and owner if it doesn't exist. Missing
+// parents belong to root. It copies an empty directory instead of using Mkdir, because the umask of
+// some builders, such as Docker's, removes bits from the mode of a new directory.
 func directory(a *llb.FileAction, dir string, mode fs.FileMode, owner string) *llb.FileAction {
 	const empty = "/.clusterform-empty"
 	from := llb.Scratch().File(llb.Mkdir(empty, 0o755, llb.WithCreatedTime(fileTime)), llb.WithCustomName("make an empty directory"))
-	a = a.Copy(from, empty, dir, &llb.CopyInfo{CreateDestPath: true, Mode: &llb.ChmodOpt{Mode: mode}, CreatedTime: &fileTime}, chown(owner))
+	// Parents come first, because the copy would give them its own mode and owner.
+	a = mkdir(a, path.Dir(dir)).Copy(from, empty, dir, &llb.CopyInfo{CreateDestPath: true, Mode: &llb.ChmodOpt{Mode: mode}, CreatedTime: &fileTime}, chown(owner))
 	// A directory that was there before stays as it is, and now holds the copy.
 	return a.Rm(path.Join(dir, empty), llb.WithAllowNotFound(true))
 }

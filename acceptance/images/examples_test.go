@@ -19,48 +19,54 @@ var examples = []struct {
 	run       func(t *testing.T, layout, tag string)
 }{
 	{"image-go", "app:1.0", 4 << 20, func(t *testing.T, layout, tag string) {
-		port := freePort(t)
-		c := serve(t, layout, tag, port, fmt.Sprintf("PORT=%d", port))
+		c, port := serveConfined(t, layout, tag, nil)
 		want(t, get(t, port, "/some/where"), "^hello from Go, you asked for /some/where\n$")
 		if code := stop(t, c, "TERM"); code != 0 {
 			t.Errorf("SIGTERM ends it with status %d", code)
 		}
 	}},
 	{"image-c", "root:1.0", 3 << 20, func(t *testing.T, layout, tag string) {
-		code, out := output(t, layout, tag, nil)
-		want(t, out, `^the root of 2 is 1\.4142\r?\n$`)
-		if code != 0 {
-			t.Errorf("status %d", code)
-		}
+		_, port := serveConfined(t, layout, tag, nil)
+		want(t, get(t, port, "/2"), `^the root of 2 is 1\.4142\n$`)
 		if code, _ := output(t, layout, tag, nil, "/bin/root"); code != 2 {
 			t.Errorf("without arguments the status is %d", code)
 		}
 	}},
 	{"image-java", "app:1.0", 0, func(t *testing.T, layout, tag string) {
-		port := freePort(t)
-		serve(t, layout, tag, port, fmt.Sprintf("PORT=%d", port), "BIND_ADDRESS=127.0.0.1")
+		_, port := serveConfined(t, layout, tag, []string{"/run/app"}, "BIND_ADDRESS=127.0.0.1")
 		want(t, get(t, port, "/"), `^hello from Java, costs \$\{price\}\n$`)
 		missing(t, layout, tag, "BIND_ADDRESS", "server.properties")
 	}},
 	{"image-python", "app:1.0", 0, func(t *testing.T, layout, tag string) {
-		port := freePort(t)
-		c := serve(t, layout, tag, port, fmt.Sprintf("PORT=%d", port), "GREETING=50% off, $HOME and \"quotes\"")
+		c, port := serveConfined(t, layout, tag, []string{"/run/app"}, "GREETING=50% off, $HOME and \"quotes\"")
 		want(t, get(t, port, "/"), `^hello from Python, 50% off, \$HOME and "quotes"\n$`)
-		out, err := c.Exec(t.Context(), "stat", "-c", "%a %u", "/run/app/app.ini")
-		if err != nil || strings.TrimSpace(out) != "400 65532" && strings.TrimSpace(out) != "600 65532" {
-			t.Errorf("the filled-in file has mode and owner %q (%v)", out, err)
+		want(t, get(t, port, "/status"), `^\d{3} authorities, and the cube root of 27 is 3\n$`)
+		out, err := c.Exec(t.Context(), "python3", "-c",
+			`import os; s = os.stat("/run/app/app.ini"); print("%o" % s.st_mode, s.st_uid, open("/proc/1/comm").read())`)
+		if err != nil {
+			t.Error(err)
 		}
-		if out, err := c.Exec(t.Context(), "cat", "/proc/1/comm"); err != nil || strings.TrimSpace(out) != "python3" {
-			t.Errorf("the container's first process is %q: %v", out, err)
-		}
+		want(t, out, `^100[46]00 12345 python3\n`) // only the user reads the file, and the app is the first process
 		if code := stop(t, c, "TERM"); code != 0 {
 			t.Errorf("SIGTERM ends it with status %d, and the app ends with 0", code)
 		}
 		missing(t, layout, tag, "GREETING", "app.ini")
 	}},
+	{"image-node", "app:1.0", 0, func(t *testing.T, layout, tag string) {
+		c, port := serveConfined(t, layout, tag, nil)
+		want(t, get(t, port, "/some/where"), "^hello from Node, you asked for /some/where\n$")
+		// fetch is a built-in module, which Debian keeps in files.
+		out, err := c.Exec(t.Context(), "node", "--no-warnings", "-e",
+			fmt.Sprintf(`fetch("http://127.0.0.1:%d/").then(r => console.log(r.status))`, port))
+		if err != nil || strings.TrimSpace(out) != "200" {
+			t.Errorf("fetch gives %q: %v", out, err)
+		}
+		if code := stop(t, c, "TERM"); code != 0 {
+			t.Errorf("SIGTERM ends it with status %d", code)
+		}
+	}},
 	{"image-nginx", "web:1.0", 0, func(t *testing.T, layout, tag string) {
-		port := freePort(t)
-		c := serve(t, layout, tag, port, fmt.Sprintf("PORT=%d", port), "SERVER_NAME=www.example.com")
+		c, port := serveConfined(t, layout, tag, []string{"/run/web", "/tmp"}, "SERVER_NAME=www.example.com")
 		want(t, get(t, port, "/where/is/it?x"), "^www.example.com /where/is/it\n$")
 		want(t, get(t, port, "/"), "hello from nginx")
 		if code := stop(t, c, "QUIT"); code != 0 {

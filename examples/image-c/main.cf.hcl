@@ -1,6 +1,8 @@
 # A C program that is built in Debian and linked dynamically, in an image from
-# scratch with just the libraries that it needs and their loader. It is a hundredth
-# of the image that it was built in.
+# scratch with only its libraries and their loader.
+#
+#   clusterform image build
+#   clusterform image inspect -files root    why each file is there
 
 variable "images" {
   type        = string
@@ -9,8 +11,6 @@ variable "images" {
 }
 
 image "root" {
-  from = "scratch"
-
   stage "build" {
     from    = "${var.images}/gcc:12"
     workdir = "/src"
@@ -20,29 +20,19 @@ image "root" {
       to     = "/src/"
     }
     run {
-      command = "gcc -Os -s -Wl,--build-id=none -o /src/root root.c -lm"
-    }
-
-    # ldd lists the libraries and the loader by the paths where the loader looks for
-    # them; cp --parents keeps these paths, and -L takes files in place of links.
-    run {
-      command = <<-EOT
-        mkdir -p /out/bin
-        cp root /out/bin/
-        cp -L --parents $(ldd root | grep -o '/[^ ]*') /out/
-      EOT
+      command = "gcc -Os -s -Wl,--build-id=none -o /bin/root root.c -lm"
     }
   }
 
-  copy {
-    from   = "build"
-    source = "/out"
-    to     = "/"
+  from = "scratch"
+  take {
+    from     = "build"
+    programs = ["/bin/root"]
+    with     = ["user"]
   }
-
-  user       = "65532"
+  expose     = [8080]
   entrypoint = ["/bin/root"]
-  command    = ["2"]
+  command    = ["--serve"]
   max_size   = "5MB"
 
   output "oci" {

@@ -29,7 +29,6 @@ variable "platforms" {
 }
 
 image "app" {
-  from      = "scratch"
   platforms = var.platforms
   tags      = var.tags
 
@@ -52,28 +51,20 @@ image "app" {
     # builder's. -trimpath and -buildid= keep the name of the directory and the cache
     # out of the file, so that it is the same bytes wherever it is built.
     run {
-      command = "GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -ldflags='-s -w -buildid=' -o /out/app ."
+      command = "GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -ldflags='-s -w -buildid=' -o /app ."
       env     = { CGO_ENABLED = "0" }
       network = "none"
       cache "/root/.cache/go-build" {}
     }
   }
 
-  copy {
-    from   = "build"
-    source = "/out/app"
-    to     = "/app"
+  from = "scratch"
+  take {
+    from     = "build"
+    programs = ["/app"]
+    with     = ["certificates", "user"]
   }
-  copy {
-    from   = "build"
-    source = "/etc/ssl/certs/ca-certificates.crt"
-    to     = "/etc/ssl/certs/ca-certificates.crt"
-  }
-
-  # A number needs no entry in /etc/passwd, which this image does not have.
-  user       = "65532"
-  env        = { PORT = "8080" }
-  expose     = ["8080"]
+  expose     = [8080]
   entrypoint = ["/app"]
   max_size   = "10MB"
 

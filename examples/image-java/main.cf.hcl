@@ -1,6 +1,6 @@
-# A Java app: the stage that builds it has the JDK, the image only a JRE. Where the
-# build runs Maven in place of javac, the first stage begins with maven:3 and gives
-# the step a cache on /root/.m2:
+# A Java app from scratch. jlink makes a runtime of the modules that the app uses, and
+# take adds the system's libraries that this JVM loads. Where the build runs Maven in
+# place of javac, the stage begins with maven:3 and gives the step a cache:
 #
 #   run {
 #     command = "mvn -B package"
@@ -17,8 +17,6 @@ variable "images" {
 }
 
 image "app" {
-  from = "${var.images}/eclipse-temurin:17-jre"
-
   stage "build" {
     from    = "${var.images}/eclipse-temurin:17-jdk"
     workdir = "/src"
@@ -30,19 +28,24 @@ image "app" {
     # A jar carries times; with a date of its own it is the same bytes every time.
     run {
       command = <<-EOT
-        mkdir classes
+        mkdir classes /app
         javac -d classes *.java
-        jar --create --file app.jar --main-class App --date 1980-01-01T00:00:02Z -C classes .
+        jar --create --file /app/app.jar --main-class App --date 1980-01-01T00:00:02Z -C classes .
+        jlink --add-modules "$(jdeps --print-module-deps /app/app.jar)" --output /opt/jre
       EOT
       network = "none"
     }
   }
 
-  copy {
-    from   = "build"
-    source = "/src/app.jar"
-    to     = "/app/app.jar"
+  from = "scratch"
+  take {
+    from     = "build"
+    programs = ["/opt/jre/bin/java"]
+    paths    = ["/app"]
+    with     = ["user", "tmp"]
   }
+  expose     = [8080]
+  entrypoint = ["/opt/jre/bin/java", "-XX:+UseSerialGC", "-jar", "/app/app.jar", "/run/app/server.properties"]
 
   template "server.properties" {
     source = "server.properties"
@@ -52,13 +55,6 @@ image "app" {
       BIND_ADDRESS = {}
     }
   }
-
-  user       = "65532"
-  expose     = ["8080"]
-  entrypoint = ["java", "-XX:+UseSerialGC", "-jar", "/app/app.jar", "/run/app/server.properties"]
-
-  # What the check finds in the image that this one begins with.
-  allow = ["setuid", "package-manager"]
 
   output "oci" {
     path = "image"

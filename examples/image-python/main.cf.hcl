@@ -1,6 +1,8 @@
-# A Python server with a configuration file that is filled in when a container
-# starts. There is nothing to build, so there is one stage. It runs as a user who
-# may write to nothing but /run/app, where the filled-in file goes.
+# A Python server with a C extension and TLS, from scratch. take brings the standard
+# library, the libraries of all extensions, and the certificate authorities to where
+# this Python's OpenSSL reads them. Packages that pip installs in the stage come too.
+#
+# app.ini is filled in when a container starts: GREETING must be set.
 
 variable "images" {
   type        = string
@@ -9,13 +11,29 @@ variable "images" {
 }
 
 image "app" {
-  from    = "${var.images}/python:3.11-slim"
-  workdir = "/srv/app"
+  stage "build" {
+    from    = "${var.images}/python:3.11"
+    workdir = "/srv/app"
 
-  copy {
-    source = "server.py"
-    to     = "/srv/app/"
+    copy {
+      source = ["server.py", "roots.c"]
+      to     = "./"
+    }
+    run {
+      command = "gcc -shared -fPIC -Os -s $(python3-config --includes) -o roots.so roots.c -lm && rm roots.c"
+      network = "none"
+    }
   }
+
+  from = "scratch"
+  take {
+    from     = "build"
+    programs = ["python3"]
+    paths    = ["/srv/app"]
+    with     = ["certificates", "timezones", "user"]
+  }
+  expose     = [8000]
+  entrypoint = ["python3", "-Bu", "/srv/app/server.py", "/run/app/app.ini"]
 
   template "app.ini" {
     source = "app.ini"
@@ -26,11 +44,6 @@ image "app" {
       GREETING     = {}
     }
   }
-
-  user       = "65532"
-  env        = { PYTHONDONTWRITEBYTECODE = "1", PYTHONUNBUFFERED = "1" }
-  expose     = ["8000"]
-  entrypoint = ["python3", "/srv/app/server.py", "/run/app/app.ini"]
 
   healthcheck {
     command  = ["python3", "-c", "import os, urllib.request as u; u.urlopen('http://127.0.0.1:' + os.environ.get('PORT', '8000'), timeout=2)"]

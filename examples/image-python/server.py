@@ -3,7 +3,10 @@
 import configparser
 import http.server
 import signal
+import ssl
 import sys
+
+import roots
 
 config = configparser.ConfigParser(interpolation=None)
 config.read(sys.argv[1])
@@ -12,7 +15,11 @@ server = config["server"]
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
-        body = ("hello from Python, %s\n" % server["greeting"]).encode()
+        text = "hello from Python, %s\n" % server["greeting"]
+        if self.path == "/status":
+            authorities = ssl.create_default_context().cert_store_stats()["x509_ca"]
+            text = "%d authorities, and the cube root of 27 is %g\n" % (authorities, roots.cube(27))
+        body = text.encode()
         self.send_response(200)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()

@@ -43,8 +43,8 @@ func (i *Inspection) Worst() minimal.Severity {
 	return all.Worst()
 }
 
-// InspectKept examines what was built here last for a block.
-func (b *Builders) InspectKept(ctx stdcontext.Context, p *images.Product) (*Inspection, error) {
+// InspectKept examines what was built here last for a block. With files, the report lists all files.
+func (b *Builders) InspectKept(ctx stdcontext.Context, p *images.Product, files bool) (*Inspection, error) {
 	d, ok := b.store.Last(p.Recipe.Addr)
 	if !ok {
 		return nil, fs.ErrNotExist
@@ -53,11 +53,11 @@ func (b *Builders) InspectKept(ctx stdcontext.Context, p *images.Product) (*Insp
 	if err != nil {
 		return nil, err
 	}
-	return inspect(ctx, "kept here", item, minimal.Options{MaxSize: p.MaxSize, Ignore: p.Ignore, Memory: b.store})
+	return inspect(ctx, "kept here", item, minimal.Options{MaxSize: p.MaxSize, Ignore: p.Ignore, Memory: b.store, Files: files})
 }
 
 // InspectAt examines an image in a registry, an OCI layout or an archive.
-func (b *Builders) InspectAt(ctx stdcontext.Context, builder, where string) (*Inspection, error) {
+func (b *Builders) InspectAt(ctx stdcontext.Context, builder, where string, files bool) (*Inspection, error) {
 	l, err := b.lane(builder)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func (b *Builders) InspectAt(ctx stdcontext.Context, builder, where string) (*In
 	if err != nil {
 		return nil, err
 	}
-	return inspect(ctx, where, item, minimal.Options{})
+	return inspect(ctx, where, item, minimal.Options{Files: files})
 }
 
 // openImage opens an image wherever it is. If it must be unpacked for that, it is unpacked to tmp.

@@ -5,7 +5,7 @@
 // It is pure: layers and configuration go in, data comes out, in the same order
 // every time. It starts nothing, pulls nothing and writes nothing; it must not
 // import BuildKit, providers or HCL. What it knows about programs, caches and
-// places is rows in rules.go and needs.go.
+// places is rows in rules.go, needs.go and runtimes.go.
 //
 // Start reading at Check, then layer.go (what is in one layer), tree.go (layers become one file system), unneeded.go
 // and missing.go. Compare is apart from all that, in compare.go.
@@ -97,6 +97,8 @@ type Report struct {
 	Visible    int64 `json:"visible"`
 	Compressed int64 `json:"compressed"` // bytes to pull
 	MaxSize    int64 `json:"max_size,omitempty"`
+	// Files are only listed with Options.Files.
+	Files []File `json:"files,omitempty"`
 }
 
 // Worst is the highest severity of the findings, empty when there are none.
@@ -122,6 +124,8 @@ type Options struct {
 	Ignore []string
 	// Memory spares reading layers again; may be nil.
 	Memory Memory
+	// Files lists every file in the report.
+	Files bool
 }
 
 // Memory keeps what was found in layers, by their digest. It may forget anything.
@@ -143,6 +147,9 @@ func Check(ctx context.Context, img v1.Image, o Options) (Report, error) {
 		r.Compressed += l.Compressed
 	}
 	r.Paths, r.Visible = t.sizes()
+	if o.Files {
+		r.Files = t.files()
+	}
 	r.Findings = slices.Concat(t.unneeded(), t.wasted(), t.risks(), t.missing(), t.tooLarge(r))
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool { return t.ignores(f.Rule, f.Path) })
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {

@@ -21,6 +21,9 @@ type object struct {
 	Debug    int64               // bytes of sections that only a debugger reads
 	Mentions []bool              // which rows of needs have a marker in it
 	Modules  []string            // of a Go program: path and version of each
+
+	OpenSSLDir   string // of OpenSSL's libcrypto
+	DefaultTrust bool   // it has OpenSSL read authorities from that directory
 }
 
 // readELF returns nil for what only looks like an ELF file.
@@ -79,6 +82,11 @@ func readELF(data []byte) *object {
 	for _, n := range needs {
 		o.Mentions = append(o.Mentions, slices.ContainsFunc(n.markers, mentions))
 	}
+	if strings.HasPrefix(o.Soname, "libcrypto.") {
+		o.OpenSSLDir = OpenSSLDir(data)
+	} else if slices.ContainsFunc(o.Needed, func(name string) bool { return strings.HasPrefix(name, "libcrypto.") }) {
+		o.DefaultTrust = !strings.HasPrefix(o.Soname, "libssl.") && slices.ContainsFunc(defaultTrust, mentions)
+	}
 	return o
 }
 
@@ -109,6 +117,11 @@ func (o *object) runsOn(architecture string) bool {
 		}
 	}
 	return true // an architecture that is not in the table: nothing can be said
+}
+
+// RunsOn reports whether an image for this architecture can run an ELF file for the machine.
+func RunsOn(machine elf.Machine, architecture string) bool {
+	return (&object{Machine: machine}).runsOn(architecture)
 }
 
 // architecture is the name images use for the machine of an object.

@@ -123,7 +123,7 @@ func uncompressed(l v1.Layer) (io.ReadCloser, error) {
 }
 
 // keeps are the files whose text later questions need.
-var keeps = []string{"/etc/passwd", "/etc/group", "/etc/ld.so.conf", "/etc/ld.so.conf.d/*.conf", "/etc/ld.so.cache", "/etc/ld-musl-*.path",
+var keeps = []string{ReasonsDir + "/*", "/etc/passwd", "/etc/group", "/etc/ld.so.conf", "/etc/ld.so.conf.d/*.conf", "/etc/ld.so.cache", "/etc/ld-musl-*.path",
 	"/etc/os-release", "/usr/lib/os-release", "/var/lib/dpkg/status", "/var/lib/dpkg/status.d/*", "/lib/apk/db/installed", "/usr/lib/apk/db/installed"}
 
 const mostKept = 16 << 20

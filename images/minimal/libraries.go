@@ -17,6 +17,11 @@ type lack struct {
 // itself (musl, ldso/dynlink.c).
 var muslOwn = []string{"libc.", "libpthread.", "librt.", "libm.", "libdl.", "libutil.", "libxnet."}
 
+// InMusl reports whether musl's loader contains the library with this name.
+func InMusl(name string) bool {
+	return slices.ContainsFunc(muslOwn, func(p string) bool { return strings.HasPrefix(name, p) })
+}
+
 // libraries follows the shared libraries of a program, and returns what is missing.
 func (c *chain) libraries(program dependent) []lack {
 	var out []lack
@@ -55,14 +60,14 @@ func (c *chain) lacks(d dependent, loader string) []lack {
 	musl := strings.Contains(d.object.Interp, "ld-musl") || c.t.anyMusl()
 	var out []lack
 	for _, name := range d.object.Needed {
-		if name == loader || musl && slices.ContainsFunc(muslOwn, func(p string) bool { return strings.HasPrefix(name, p) }) {
+		if name == loader || musl && InMusl(name) {
 			continue
 		}
 		lib := c.library(name, d.object)
 		if lib == nil {
 			out = append(out, lack{key: "library " + name, rule: "library", path: d.path,
 				why: fmt.Sprintf("It needs the shared library %s, which isn't in the image.", name),
-				do:  "Copy the library from the stage that links the program, install its package in the final stage, or link the program statically."})
+				do:  "Copy the program with a take step, install the library's package in the final stage, or link the program statically."})
 		} else if m, ok := old(name, lib.node, d); ok && !musl {
 			out = append(out, m)
 		}

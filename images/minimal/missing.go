@@ -19,9 +19,12 @@ type chain struct {
 	user    user
 	out     []Finding
 	reached map[*node]bool
-	all     []dependent // every ELF file of the image, in the order of paths
-	byName  map[string][]string
-	named   map[string][]dependent // the same by name, also by those of links
+	// optional are the plugins of runtimes that were reached.
+	optional map[*node]bool
+	followed map[*node]bool // objects whose runtimes were followed
+	all      []dependent    // every ELF file of the image, in the order of paths
+	byName   map[string][]string
+	named    map[string][]dependent // the same by name, also by those of links
 }
 
 // dependent is an object at its place.
@@ -32,7 +35,7 @@ type dependent struct {
 }
 
 func (t *tree) missing() []Finding {
-	c := &chain{t: t, reached: map[*node]bool{}}
+	c := &chain{t: t, reached: map[*node]bool{}, optional: map[*node]bool{}, followed: map[*node]bool{}}
 	c.user, c.out = t.user()
 	config := t.config.Config
 	argv := slices.Concat(config.Entrypoint, config.Cmd)
@@ -55,7 +58,7 @@ func (t *tree) missing() []Finding {
 			c.command(shell, "The shell of the health check", Warning)
 		}
 	}
-	found := slices.Concat(c.data(), t.dangling())
+	found := slices.Concat(c.data(), c.misplacedAuthorities(), t.dangling())
 	c.unreached()
 	return slices.Concat(c.out, found)
 }
@@ -236,6 +239,7 @@ func (c *chain) program(d dependent, s Severity) {
 	for _, m := range c.libraries(d) {
 		c.add(s, m.rule, m.path, m.why, m.do)
 	}
+	c.runtimes(s)
 }
 
 func (t *tree) anyFile(paths ...string) bool { return slices.ContainsFunc(paths, t.exists) }
@@ -267,7 +271,7 @@ func (c *chain) unreached() {
 	var order []string
 	byKey := map[string]*missed{}
 	for _, d := range c.objects() {
-		if c.reached[d.node] || !d.object.runsOn(c.t.config.Architecture) {
+		if c.reached[d.node] || c.optional[d.node] || !d.object.runsOn(c.t.config.Architecture) {
 			continue
 		}
 		for _, m := range c.direct(d) {

@@ -21,18 +21,16 @@ type need struct {
 	why, do   string
 }
 
-// needs are looked for in what the entrypoint starts. The places of certificates
-// are those of Go's crypto/x509 and of OpenSSL's packages.
+// needs are looked for in what the entrypoint starts.
 var needs = []need{
 	{
 		rule:      "ca-certificates",
 		markers:   []string{"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt"},
 		libraries: []string{"libssl.so.*", "libgnutls.so.*", "libmbedtls.so.*", "libwolfssl.so.*", "libcurl*.so.*"},
-		paths: []string{"/etc/ssl/certs/ca-certificates.crt", "/etc/ssl/cert.pem", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/pki/tls/cacert.pem", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
-			"/usr/lib/ssl/cert.pem"},
-		env: []string{"SSL_CERT_FILE", "SSL_CERT_DIR"},
-		why: "The image has no certificate authorities, so that all TLS connections of the app fail as untrusted.",
-		do:  "Copy /etc/ssl/certs/ca-certificates.crt from a stage with the package ca-certificates. Apps that don't open TLS connections don't need it.",
+		paths:     Bundles,
+		env:       []string{"SSL_CERT_FILE", "SSL_CERT_DIR"},
+		why:       "The image has no certificate authorities, so that all TLS connections of the app fail as untrusted.",
+		do:        "Add a take step with = [\"certificates\"], from a stage with the package ca-certificates. Apps that don't open TLS connections don't need it.",
 	},
 	{
 		rule:    "time-zones",
@@ -40,7 +38,7 @@ var needs = []need{
 		paths:   []string{"/usr/share/zoneinfo", "/usr/share/lib/zoneinfo", "/usr/lib/locale/TZ"},
 		env:     []string{"ZONEINFO", "TZDIR"},
 		why:     "The image has no time zones: programs that look one up by name get an error or UTC.",
-		do:      "Copy /usr/share/zoneinfo from a stage with the package tzdata (or, in Go, import time/tzdata). Apps that use only UTC don't need it.",
+		do:      "Add a take step with = [\"timezones\"], from a stage with the package tzdata (or, in Go, import time/tzdata). Apps that use only UTC don't need it.",
 	},
 }
 
@@ -93,7 +91,7 @@ func (t *tree) zone() []Finding {
 	}
 	return []Finding{{Rule: "time-zones", Kind: Missing, Severity: Warning, Path: file,
 		Why: fmt.Sprintf("The environment sets TZ=%s, but the image lacks this zone: the app silently uses UTC.", tz),
-		Do:  "Copy /usr/share/zoneinfo from a stage with the package tzdata, or set TZ=UTC."}}
+		Do:  "Add a take step with = [\"timezones\"], from a stage with the package tzdata, or set TZ=UTC."}}
 }
 
 // dangling reports links that lead nowhere: one by one where that is known to

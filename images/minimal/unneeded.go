@@ -51,6 +51,13 @@ func (t *tree) unneeded() []Finding {
 	return out
 }
 
+// ForReaders reports whether a file is documentation or a translation.
+func ForReaders(file string) bool {
+	return slices.ContainsFunc(rules, func(r rule) bool {
+		return (r.name == "documentation" || r.name == "locales") && Covers(r.dirs, file) && r.fits(path.Base(file))
+	})
+}
+
 func (r rule) fits(name string) bool {
 	return (len(r.names) == 0 || fits(name, r.names)) && !fits(name, r.except)
 }

@@ -17,6 +17,7 @@ type stageBody struct {
 	Runs    []runBlock                           `cf:"run,block" doc:"a command; steps run in the order in which they are written"`
 	Copies  []copyBlock                          `cf:"copy,block" doc:"files that come from elsewhere"`
 	// These are steps, too.
+	Takes       []takeBlock      `cf:"take,block" doc:"programs, paths or packages of another stage, with their libraries and everything else that they need"`
 	Accounts    []accountBlock   `cf:"account,block" doc:"a user with its group, or only a group, in /etc/passwd and /etc/group; needs no programs in the image"`
 	Directories []directoryBlock `cf:"directory,block" doc:"a directory with this owner and mode; created if missing"`
 }

@@ -269,6 +269,9 @@ func (x *expander) stage(b *stageBody, at diag.Range) *images.Stage {
 	for i := range b.Copies {
 		s.Steps = append(s.Steps, x.copy(&b.Copies[i]))
 	}
+	for i := range b.Takes {
+		s.Steps = append(s.Steps, x.take(&b.Takes[i]))
+	}
 	for i := range b.Accounts {
 		s.Steps = append(s.Steps, x.account(&b.Accounts[i]))
 	}

@@ -40,6 +40,7 @@ func (s *session) describe() diag.List {
 
 func (a *app) imageInspect() *cobra.Command {
 	var f hostFlags
+	var files bool
 	c := &cobra.Command{Use: "inspect IMAGE|REFERENCE|PATH", Short: "Shows the contents of an image, and what it doesn't need",
 		Args: argsBetween(1, 1, "an image of the configuration, a reference of a registry, or the path of an OCI layout or an archive"),
 		Long: `Shows the layers, sizes, configuration and origin of an image, and checks it for
@@ -50,14 +51,16 @@ or a reference in a registry.
 The exit code is 7 if the image can't start or is larger than max_size.`,
 		Example: `  clusterform image inspect web
   clusterform image inspect registry.example.com/web:1.0
+  clusterform image inspect -files web | grep libssl
   clusterform image inspect -json ./out/web`}
 	f.register(c.Flags())
+	c.Flags().BoolVar(&files, "files", false, "list every file, and why it is in the image")
 	c.ValidArgsFunction = a.imageOrPath
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		asJSON := f.objects()
 		f.empty = true
 		return a.with(ctx, f, ".", "image inspect", func(s *session) int {
-			got, err := s.inspect(args[0])
+			got, err := s.inspect(args[0], files)
 			if err != nil {
 				return s.report(ended(s.ctx, imageFault(err, "Image cannot be examined")))
 			}
@@ -82,12 +85,12 @@ The exit code is 7 if the image can't start or is larger than max_size.`,
 
 // inspect examines the last build of an image of the configuration, or an image in a registry,
 // layout or archive.
-func (s *session) inspect(what string) (*buildkit.Inspection, error) {
+func (s *session) inspect(what string, files bool) (*buildkit.Inspection, error) {
 	builder, p := s.imageNamed(what)
 	if p == nil {
-		return s.Builders().InspectAt(s.ctx, builder, what)
+		return s.Builders().InspectAt(s.ctx, builder, what, files)
 	}
-	got, err := s.Builders().InspectKept(s.ctx, p)
+	got, err := s.Builders().InspectKept(s.ctx, p, files)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s isn't in the local store: it was never built here, or it was pruned. "+
 			"Build it with \"clusterform image build %s\"", p.Recipe.Addr, what)

@@ -83,6 +83,16 @@ func (s *Stream) PrintInspection(i *buildkit.Inspection, asJSON bool) {
 		}
 		fmt.Fprintf(&b, "  %2d  %s  %s\n", l.Number, pad(minimal.Bytes(l.Size), 9), text)
 	}
+	if len(i.Report.Files) > 0 {
+		fmt.Fprintf(&b, "\n%s\n", s.paint(bold, "Files"))
+	}
+	for _, f := range i.Report.Files {
+		name := f.Path
+		if f.Link != "" {
+			name += " -> " + f.Link
+		}
+		fmt.Fprintf(&b, "  %2d  %s  %s  %s\n", f.Layer, pad(minimal.Bytes(f.Size), 9), oneLine(name), s.paint(dim, "("+oneLine(f.Why)+")"))
+	}
 	b.WriteString("\n")
 	if len(i.Report.Findings) == 0 {
 		b.WriteString(s.paint(green, "It contains nothing unneeded, and nothing is missing.") + "\n")

@@ -21,6 +21,7 @@ import (
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/builder"
+	"github.com/clusterform/clusterform/images/take"
 )
 
 // recipe solves a recipe for its platforms. The builder resolves the base images, pinned to the
@@ -79,6 +80,13 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 			return nil, err
 		}
 		return ref.ReadFile(ctx, gateway.ReadRequest{Filename: file})
+	}
+	g.graph.Open = func(files llb.State, p ocispecs.Platform) (take.Files, error) {
+		ref, err := evaluate(ctx, gw, files, p, imports)
+		if err != nil || ref == nil {
+			return nil, err
+		}
+		return stageFiles{ctx, ref}, nil
 	}
 	g.graph.Dockerfile = func(x *images.Recipe, p ocispecs.Platform) (llb.State, []byte, []byte, error) {
 		return l.foreign(ctx, gw, s, x, p, input.Bases, g.fresh)

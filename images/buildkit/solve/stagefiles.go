@@ -1,0 +1,48 @@
+package solve
+
+import (
+	"context"
+	"io/fs"
+	"path"
+
+	gateway "github.com/moby/buildkit/frontend/gateway/client"
+
+	"github.com/clusterform/clusterform/images/take"
+)
+
+// stageFiles reads a stage on the builder. It implements take.Files.
+type stageFiles struct {
+	ctx context.Context
+	ref gateway.Reference
+}
+
+func (s stageFiles) List(dir string) ([]take.Entry, error) {
+	list, err := s.ref.ReadDir(s.ctx, gateway.ReadDirRequest{Path: dir})
+	if err != nil {
+		return nil, err
+	}
+	out := make([]take.Entry, len(list))
+	for i, e := range list {
+		out[i] = take.Entry{Name: path.Base(e.Path), Mode: fs.FileMode(e.Mode), Size: e.Size, UID: int(e.Uid), GID: int(e.Gid)}
+		if out[i].Mode&fs.ModeSymlink != 0 { // hard links have a Linkname, too
+			out[i].Link = e.Linkname
+		}
+	}
+	return out, nil
+}
+
+// mostRead stays below the size of a message that builders send.
+const mostRead = 2 << 20
+
+func (s stageFiles) Read(file string, offset, length int64) ([]byte, error) {
+	var out []byte
+	for end := offset + length; offset < end; offset += mostRead {
+		part := &gateway.FileRange{Offset: int(offset), Length: int(min(mostRead, end-offset))}
+		data, err := s.ref.ReadFile(s.ctx, gateway.ReadRequest{Filename: file, Range: part})
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, data...)
+	}
+	return out, nil
+}

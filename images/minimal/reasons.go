@@ -1,0 +1,64 @@
+package minimal
+
+import (
+	"archive/tar"
+	"encoding/json"
+	"path"
+)
+
+// ReasonsDir has one file for each take step of an image, with its Reasons as JSON.
+const ReasonsDir = "/.clusterform/taken"
+
+// Reasons say why a step took files, by path. A path without an entry has the reason of the
+// closest directory above it.
+type Reasons map[string]string
+
+// Of returns the reason for a path, "" if there is none.
+func (r Reasons) Of(file string) string {
+	for ; file != "/"; file = path.Dir(file) {
+		if why, ok := r[file]; ok {
+			return why
+		}
+	}
+	return ""
+}
+
+// File is a file or a link of the finished file system.
+type File struct {
+	Path  string `json:"path"`
+	Link  string `json:"link,omitempty"`
+	Size  int64  `json:"size"`
+	Layer int    `json:"layer"`
+	// Why is the reason of the take step, or else the step that made the layer.
+	Why string `json:"why"`
+}
+
+// files lists the files and links of the image.
+func (t *tree) files() []File {
+	byLayer := map[int]Reasons{}
+	if dir, _ := t.lookup(ReasonsDir, true); dir != nil {
+		for _, n := range dir.children {
+			var r Reasons
+			if n.content != nil && json.Unmarshal(n.content.text, &r) == nil && r != nil {
+				r[n.path()] = "the reasons in this list"
+				byLayer[n.layer] = r
+			}
+		}
+	}
+	var out []File
+	t.root.walk(func(p string, n *node) {
+		if n.typ == tar.TypeDir {
+			return
+		}
+		f := File{Path: p, Link: n.link, Size: n.bytes(), Layer: n.layer, Why: byLayer[n.layer].Of(p)}
+		switch layer := t.layers[n.layer-1]; {
+		case f.Why != "":
+		case layer.Base:
+			f.Why = "part of the base image"
+		default:
+			f.Why = layer.CreatedBy
+		}
+		out = append(out, f)
+	})
+	return out
+}

@@ -1,0 +1,139 @@
+package minimal
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/bmatcuk/doublestar/v4"
+)
+
+// Runtime is software that opens files which its ELF headers don't name. Its lists are patterns of
+// paths, in which $1 and $2 stand for the groups of the expression that recognises it.
+type Runtime struct {
+	Name string
+	// Core are libraries that it loads at each start.
+	Core []string
+	// Files are its standard library, plugins and settings. Those that don't exist are skipped.
+	Files []string
+	// Omit are parts of Files that running apps don't need.
+	Omit []string
+
+	file *regexp.Regexp // the path of its program or library, or of a link to that
+	tmp  bool           // it usually writes to /tmp
+}
+
+// multiarch is the optional directory of Debian's libraries, such as /x86_64-linux-gnu.
+const multiarch = `(?:/[^/]+-linux-[^/]+)?`
+
+// The layouts are those of Debian 12's packages, and of each project's own installation.
+var runtimes = []Runtime{
+	{Name: "Java", file: regexp.MustCompile(`^(.*)/lib/(?:[^/]+/)?(?:jli/)?libjli\.so$`), tmp: true,
+		Core:  []string{"$1/lib/server/libjvm.so", "$1/lib/*/server/libjvm.so", "$1/lib/libjava.so"},
+		Files: []string{"$1/lib", "$1/conf", "$1/release", "$1/legal", "$1/jre/lib"},
+		Omit:  []string{"$1/lib/src.zip", "$1/lib/ct.sym"}},
+	{Name: "Python", file: regexp.MustCompile(`^(.*)/(?:bin/|lib(?:64)?` + multiarch + `/lib)(python\d\.\d+t?)(?:\.so.*)?$`),
+		Files: []string{"$1/{lib,lib64,local/lib}/$2", "$1/lib/python3/dist-packages"},
+		Omit: []string{"$1/{lib,lib64}/$2/{test,idlelib,ensurepip,tkinter,turtledemo,lib2to3,config-*}",
+			"$1/{lib,lib64}/$2/lib-dynload/{_tkinter.*,_test*,_ctypes_test.*,xxlimited*}",
+			"$1/**/{site,dist}-packages/{pip,pip-*}",
+			// Images get new file times, so Python would reject the compiled files as stale.
+			"$1/**/__pycache__"}},
+	{Name: "Python", file: regexp.MustCompile(`^(.*)/bin/python[\d.]*$`), // a virtual environment
+		Files: []string{"$1/pyvenv.cfg", "$1/lib/python*/site-packages"},
+		Omit:  []string{"$1/lib/python*/site-packages/{pip,pip-*}", "$1/**/__pycache__"}},
+	// Debian moves some built-in modules out of the library.
+	{Name: "Node", file: regexp.MustCompile(`^(.*)/lib` + multiarch + `/libnode\.so.*$`),
+		Files: []string{"$1/share/nodejs/{acorn,acorn-walk,cjs-module-lexer,minimatch}/{package.json,lexer.js,dist}",
+			"$1/share/nodejs/undici/{package.json,undici-fetch.js,lib/llhttp}"}},
+	{Name: "nginx", file: regexp.MustCompile(`^(.*)/sbin/nginx$`), tmp: true,
+		Files: []string{"/etc/nginx", "$1/{lib,lib64,share}/nginx/modules", "/var/{lib,cache,log}/nginx"},
+		Omit:  []string{"$1/lib/nginx/modules/*-debug.so", "/var/log/nginx/*.log.*"}},
+	{Name: "OpenSSL", file: regexp.MustCompile(`^(.*)/libcrypto\.so\.[\d.]+$`),
+		Files: []string{"$1/ossl-modules", "/{usr/lib/ssl,etc/ssl,etc/pki/tls}/openssl.cnf"}},
+	// Alpine keeps the data of ICU in a file.
+	{Name: "ICU", file: regexp.MustCompile(`^(.*)/lib/libicudata\.so.*$`), Files: []string{"$1/share/icu/*/*.dat"}},
+	{Name: "ncurses", file: regexp.MustCompile(`/lib(?:tinfo|ncursesw?)\.so\.[\d.]+$`),
+		Files: []string{"/{etc,lib,usr/lib}/terminfo/*/{dumb,linux,vt100,xterm,xterm-256color}"}},
+}
+
+// RuntimesOf returns the runtimes that a file belongs to, with the groups in their patterns
+// replaced.
+func RuntimesOf(file string) []Runtime {
+	var out []Runtime
+	for _, r := range runtimes {
+		groups := r.file.FindStringSubmatch(file)
+		if groups == nil {
+			continue
+		}
+		var pairs []string
+		for i, text := range groups {
+			pairs = append(pairs, fmt.Sprint("$", i), literal.Replace(text))
+		}
+		fill := func(patterns []string) (filled []string) {
+			for _, p := range patterns {
+				filled = append(filled, strings.NewReplacer(pairs...).Replace(p))
+			}
+			return filled
+		}
+		r.Core, r.Files, r.Omit = fill(r.Core), fill(r.Files), fill(r.Omit)
+		out = append(out, r)
+	}
+	return out
+}
+
+// literal turns a path into a pattern that matches only that path.
+var literal = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`, `]`, `\]`, `{`, `\{`, `}`, `\}`)
+
+// Covers reports whether a pattern matches a path or one of the directories above it.
+func Covers(patterns []string, file string) bool {
+	for _, p := range patterns {
+		if doublestar.MatchUnvalidated(p, file) || doublestar.MatchUnvalidated(p+"/**", file) {
+			return true
+		}
+	}
+	return false
+}
+
+// runtimes follows what the programs that were reached load while they run.
+func (c *chain) runtimes(s Severity) {
+	var found []Runtime
+	for _, d := range c.objects() {
+		if c.reached[d.node] && !c.followed[d.node] {
+			c.followed[d.node] = true
+			found = append(found, RuntimesOf(d.path)...)
+		}
+	}
+	for _, r := range found {
+		for _, d := range c.objects() {
+			if !c.reached[d.node] && Covers(r.Core, d.path) {
+				c.reached[d.node] = true
+				c.program(d, s)
+			}
+		}
+		c.plugins(r)
+		if r.tmp && !c.t.exists("/tmp") {
+			c.add(Warning, "temporary-directory", "/tmp",
+				fmt.Sprintf("The image has no /tmp, where %s usually writes temporary files.", r.Name),
+				`Add "tmp" to with in the take step, or mount a tmpfs there.`)
+		}
+	}
+}
+
+// plugins warns about each library that the plugins of a runtime lack.
+func (c *chain) plugins(r Runtime) {
+	for _, d := range c.objects() {
+		if c.reached[d.node] || c.optional[d.node] || !d.object.runsOn(c.t.config.Architecture) {
+			continue
+		}
+		if !Covers(r.Files, d.path) || Covers(r.Omit, d.path) {
+			continue
+		}
+		c.optional[d.node] = true
+		for _, m := range c.lacks(d, "") {
+			c.add(Warning, m.rule, d.path, fmt.Sprintf("%s %s fails when the app uses this file.", m.why, r.Name),
+				"Copy the program with a take step from a stage that has the library. "+
+					"If the app doesn't use the file, exclude it.")
+		}
+	}
+}

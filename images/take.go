@@ -1,0 +1,106 @@
+package images
+
+import (
+	"cmp"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/moby/buildkit/client/llb"
+
+	"github.com/clusterform/clusterform/images/take"
+)
+
+// takes reports whether the image has a take step.
+func (r *Recipe) takes() bool {
+	return slices.ContainsFunc(r.Steps(), func(st Step) bool { return st.Copy != nil && st.Copy.Take != nil })
+}
+
+func (c *checker) take(st *Step) {
+	if from := st.Copy.From; from.Kind == FromContext {
+		c.errorf(from.At, "Unsuitable source", "take needs a stage or an image, because the context has no libraries. "+
+			"Copy the files into a stage that can run them, and take them from there.")
+	}
+	for _, d := range st.Copy.Take.Check() {
+		d.Within = c.r.Within
+		c.ds = append(c.ds, d)
+	}
+}
+
+// take reads another stage, and adds the files that the step selects there as one layer.
+func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
+	if g.Open == nil {
+		return errors.New("only a builder can read the stage of a take step")
+	}
+	from, err := g.source(r, st.Copy.From, b)
+	if err != nil {
+		return err
+	}
+	config := &b.config.Config
+	source := take.Stage{Name: st.Copy.From.String(), Architecture: b.platform.Architecture,
+		Path:        cmp.Or(lookup(from.config.Config.Env, "PATH"), defaultPath),
+		LibraryPath: lookup(from.config.Config.Env, "LD_LIBRARY_PATH")}
+	if source.Files, err = g.Open(from.state, from.platform); err != nil {
+		return err
+	}
+	target := take.Target{User: cmp.Or(r.Config.User, config.User)}
+	empty := b.state.Output() == nil
+	if !empty {
+		if target.Files, err = g.Open(b.state, b.platform); err != nil {
+			return err
+		}
+	}
+	layer, err := take.Select(st.Copy.Take, source, target)
+	if err != nil {
+		return err
+	}
+	if g.Warn != nil && len(layer.Warnings) > 0 {
+		g.Warn(layer.Warnings)
+	}
+	config.User = cmp.Or(config.User, layer.User)
+	config.Env = withDirs(config.Env, "PATH", layer.Path)
+	config.Env = withDirs(config.Env, "LD_LIBRARY_PATH", layer.LibraryPath)
+
+	// The files are collected apart from the stage, so that removing a part of a copied directory
+	// can't remove a file of the stage.
+	opts := g.options(st.At, name)
+	files := llb.Scratch().Platform(b.platform).File(fileActions(from.state, layer.Actions), opts...)
+	if empty {
+		b.state = files
+	} else {
+		b.state = b.state.File(llb.Copy(files, "/", "/", &llb.CopyInfo{CopyDirContentsOnly: true}), opts...)
+	}
+	return nil
+}
+
+// fileActions turns the actions into those of BuildKit. It uses no patterns: older builders lack
+// them, and the cache key then covers only the copied paths.
+func fileActions(from llb.State, actions []take.Action) *llb.FileAction {
+	var a *llb.FileAction
+	for _, x := range actions {
+		switch x.Kind {
+		case take.Copy:
+			a = a.Copy(from, x.Path, x.Path, &llb.CopyInfo{})
+		case take.Remove:
+			a = a.Rm(x.Path)
+		case take.MakeDir:
+			a = a.Mkdir(x.Path, x.Mode, llb.WithUIDGID(x.UID, x.GID), llb.WithCreatedTime(fileTime))
+		case take.MakeTemp:
+			a = directory(a, x.Path, 0o1777, "")
+		case take.Write:
+			a = mkdir(a, path.Dir(x.Path)).Mkfile(x.Path, 0o644, x.Content, llb.WithCreatedTime(fileTime))
+		}
+	}
+	return a
+}
+
+// withDirs puts directories before those of a variable such as PATH, unless it has them.
+func withDirs(env []string, name string, dirs []string) []string {
+	have := strings.FieldsFunc(lookup(env, name), func(r rune) bool { return r == ':' })
+	dirs = slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return slices.Contains(have, dir) })
+	if len(dirs) == 0 {
+		return env
+	}
+	return setEnv(env, name, strings.Join(append(dirs, have...), ":"))
+}

@@ -1,0 +1,127 @@
+package take
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/images/minimal"
+)
+
+// extra is a word of the argument with.
+type extra struct {
+	name string
+	// files are patterns of which one must match. pkg is the package that provides them.
+	files, omit []string
+	pkg         string
+}
+
+var extras = []extra{
+	{name: "certificates", files: minimal.Bundles, pkg: "ca-certificates"},
+	{name: "timezones", files: []string{"/usr/share/zoneinfo"}, pkg: "tzdata",
+		omit: []string{"/usr/share/zoneinfo/{right,posix,localtime}"}},
+	{name: "user"},
+	{name: "tmp"},
+	{name: "locale", files: []string{"/usr/lib/locale/C.{utf8,UTF-8}"}, pkg: "libc-bin"},
+	{name: "charsets", files: []string{"/usr/{lib/*-linux-gnu*,lib64,lib}/gconv"}, pkg: "libc6"},
+}
+
+func extraNames() (names []string) {
+	for _, e := range extras {
+		names = append(names, e.name)
+	}
+	return names
+}
+
+func (s *selection) extras(user string) {
+	for _, e := range extras {
+		if !slices.Contains(s.request.With.List, e.name) {
+			continue
+		}
+		c := cause{why: "with " + e.name, rank: data, at: s.request.With.At, omit: e.omit, optional: true}
+		if e.files != nil && !s.addAll(e.files, c) {
+			s.errorf(c.at, "Missing files of an extra", "%q needs %s, which isn't in %s. Install the package %s there, "+
+				"or take the extra from another stage.", e.name, e.files[0], s.stage.Name, e.pkg)
+			continue
+		}
+		switch e.name {
+		case "certificates":
+			s.credited = append(s.credited, e.pkg) // its installation generates the bundle
+			s.openSSLAuthorities(c)
+		case "user":
+			s.user(user, c)
+		}
+	}
+}
+
+// openSSLAuthorities puts the authorities where each taken OpenSSL reads them.
+func (s *selection) openSSLAuthorities(c cause) {
+	for _, n := range s.sorted() {
+		if !s.queued[n] || !strings.HasPrefix(n.object().soname, "libcrypto.") {
+			continue
+		}
+		dir := minimal.OpenSSLDir(s.part(n, 0, n.Size))
+		if dir == "" {
+			continue
+		}
+		c.why = "with certificates, for " + n.path
+		file := path.Join(dir, "cert.pem")
+		if s.add(file, c) != nil || s.excluded(file) || s.target.find(file) != nil {
+			continue
+		}
+		// The stage has only the directory of hashed names, which takes twice the space.
+		first := slices.IndexFunc(minimal.Bundles, func(p string) bool { return s.find(p) != nil })
+		s.write(file, s.text(minimal.Bundles[first]), c.why)
+	}
+}
+
+// defaultID is the user and group of images that name no number.
+const defaultID = "65532"
+
+// user adds the image's user to /etc/passwd and /etc/group. A user of the stage keeps its numbers, so
+// that it still owns its files.
+func (s *selection) user(configured string, c cause) {
+	s.layer.User = defaultID
+	user, group, _ := strings.Cut(cmp.Or(configured, defaultID), ":")
+	account := record(s.text("/etc/passwd"), user)
+	if account == nil {
+		name, id := nameAndID(user)
+		account = []string{name, "x", id, id}
+	}
+	group = cmp.Or(group, account[3])
+	team := record(s.text("/etc/group"), group)
+	if team == nil {
+		name, id := nameAndID(group)
+		team = []string{name, "x", id, ""}
+	}
+	add := func(file, root, key, line string) {
+		have := cmp.Or(strings.TrimSpace(s.target.text(file)), root) + "\n"
+		if record(have, key) == nil {
+			have += line + "\n"
+		}
+		s.write(file, have, c.why)
+	}
+	add("/etc/passwd", "root:x:0:0:root:/root:/sbin/nologin", user,
+		fmt.Sprintf("%s:x:%s:%s::/:/sbin/nologin", account[0], account[2], team[2]))
+	add("/etc/group", "root:x:0:", group, fmt.Sprintf("%s:x:%s:", team[0], team[2]))
+}
+
+// nameAndID completes the name or number of a user or group.
+func nameAndID(who string) (name, id string) {
+	if strings.Trim(who, "0123456789") == "" {
+		return "app", who
+	}
+	return who, defaultID
+}
+
+// record returns the fields of the line with this name or number in /etc/passwd or /etc/group.
+func record(table, key string) []string {
+	for line := range strings.Lines(table) {
+		if f := strings.Split(strings.TrimSpace(line), ":"); len(f) >= 4 && (f[0] == key || f[2] == key) {
+			return f
+		}
+	}
+	return nil
+}

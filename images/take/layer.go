@@ -1,0 +1,172 @@
+package take
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/images/minimal"
+	"github.com/clusterform/clusterform/plan/diag"
+)
+
+// Layer is the result of a step.
+type Layer struct {
+	// Actions make its files, beginning with an empty file system.
+	Actions []Action
+	// Path and LibraryPath are directories that the target needs in PATH and LD_LIBRARY_PATH.
+	Path, LibraryPath []string
+	// User is for an image that has none; "" leaves it.
+	User     string
+	Warnings diag.List
+}
+
+// Kind says what an action does.
+type Kind string
+
+const (
+	Copy     Kind = "copy"   // a file, link or directory of the stage, to the same path
+	Remove   Kind = "remove" // a part of a copied directory
+	MakeDir  Kind = "mkdir"
+	MakeTemp Kind = "mktemp" // a directory that all users can write to
+	Write    Kind = "write"  // a file, with its missing parents
+)
+
+// Action is one change of a file system.
+type Action struct {
+	Kind     Kind
+	Path     string
+	Mode     fs.FileMode // of MakeDir, as are UID and GID
+	UID, GID int
+	Content  []byte // of Write
+}
+
+// generated is a file that the stage doesn't have.
+type generated struct{ content, why string }
+
+// write adds a generated file, unless the target has it.
+func (s *selection) write(file, content, why string) {
+	if dir := s.reach(path.Dir(file), cause{why: why, rank: data}); dir != nil {
+		file = path.Join(dir.path, path.Base(file))
+	}
+	if s.target.text(file) != content && !s.excluded(file) {
+		s.written[file] = generated{content, why}
+	}
+}
+
+// sorted returns the taken files in the order of their paths.
+func (s *selection) sorted() []*node {
+	return slices.SortedFunc(maps.Keys(s.taken), func(a, b *node) int { return strings.Compare(a.path, b.path) })
+}
+
+// reconcile drops the files that the target has already, and reports those that conflict with it.
+func (s *selection) reconcile() {
+	if s.target.files == nil {
+		return
+	}
+	for _, n := range s.sorted() {
+		c := s.taken[n]
+		for dir := n.parent; dir != s.root; dir = dir.parent {
+			if there := s.target.entry(dir.path); there != nil && !there.Mode.IsDir() {
+				s.conflict(dir, there)
+			}
+		}
+		there := s.target.entry(n.path)
+		switch {
+		case there == nil:
+		case there.Mode.IsDir() != n.Mode.IsDir():
+			s.conflict(n, there)
+		case n.Mode.IsDir():
+		case n.Link != "" && n.Link == there.Link:
+			delete(s.taken, n)
+		case c.rank == named:
+		case c.rank == data && !s.queued[n], s.same(n, there):
+			delete(s.taken, n)
+		default:
+			s.errorf(s.request.At, "Conflicting file", "This stage has another %s than %s (%s). Mixing two releases "+
+				"can break both programs. Begin both stages with the same image, or add the file to exclude to keep this stage's.",
+				n.path, s.stage.Name, c.why)
+		}
+	}
+}
+
+// same compares a file of the stage with one of the target. The start of an ELF file has its build id.
+func (s *selection) same(n, there *node) bool {
+	return n.Link == there.Link && n.Size == there.Size &&
+		string(s.part(n, 0, headSize)) == string(s.target.part(there, 0, headSize))
+}
+
+func (s *selection) conflict(n, there *node) {
+	kind := func(n *node) string {
+		switch {
+		case n.Link != "":
+			return "a link to " + n.Link
+		case n.Mode.IsDir():
+			return "a directory"
+		}
+		return "a file"
+	}
+	s.errorf(s.request.At, "Conflicting file", "%s is %s in %s, but %s in this stage. Move the take step before the "+
+		"step that creates it, or begin both stages with the same image.", n.path, kind(n), s.stage.Name, kind(there))
+}
+
+// finish turns the selection into actions.
+func (s *selection) finish() {
+	needed := map[*node]bool{}
+	for n := range s.taken {
+		for ; n != nil; n = n.parent {
+			needed[n] = true
+		}
+	}
+	for _, n := range s.root.children() {
+		s.emit(n, needed, false)
+	}
+	if slices.Contains(s.request.With.List, "tmp") && s.target.find("/tmp") == nil {
+		s.layer.Actions = append(s.layer.Actions, Action{Kind: MakeTemp, Path: "/tmp"})
+	}
+	reasons := minimal.Reasons{}
+	for _, n := range s.sorted() { // directories come before their content
+		if why := s.taken[n].why; reasons.Of(n.path) != why {
+			reasons[n.path] = why
+		}
+	}
+	for _, file := range slices.Sorted(maps.Keys(s.written)) {
+		reasons[file] = s.written[file].why
+		s.layer.Actions = append(s.layer.Actions, Action{Kind: Write, Path: file, Content: []byte(s.written[file].content)})
+	}
+	text, _ := json.Marshal(reasons) // strings always can be
+	sum := sha256.Sum256(text)
+	file := fmt.Sprintf("%s/%x.json", minimal.ReasonsDir, sum[:6])
+	s.layer.Actions = append(s.layer.Actions, Action{Kind: Write, Path: file, Content: text})
+}
+
+// emit adds the actions for a node and everything below it. present says that a directory above it
+// was copied.
+func (s *selection) emit(n *node, needed map[*node]bool, present bool) {
+	act := func(a Action) { s.layer.Actions = append(s.layer.Actions, a) }
+	switch {
+	case !needed[n]:
+		if present {
+			act(Action{Kind: Remove, Path: n.path})
+		}
+		return
+	case present:
+	case s.walked[n] || s.complete(n, needed):
+		act(Action{Kind: Copy, Path: n.path})
+		present = true
+	default:
+		act(Action{Kind: MakeDir, Path: n.path, Mode: n.Mode.Perm(), UID: n.UID, GID: n.GID})
+	}
+	for _, child := range n.children() {
+		s.emit(child, needed, present)
+	}
+}
+
+// complete reports whether a node is needed with everything below it.
+func (s *selection) complete(n *node, needed map[*node]bool) bool {
+	return needed[n] && !slices.ContainsFunc(n.children(), func(child *node) bool { return !s.complete(child, needed) })
+}
