@@ -35,6 +35,13 @@ image "root" {
   command    = ["--serve"]
   max_size   = "5MB"
 
+  test {
+    url       = "http://localhost:8080/2"
+    contains  = "1.4142"
+    user      = "12345"
+    read_only = true
+  }
+
   output "oci" {
     path = "image"
     name = "root:1.0"

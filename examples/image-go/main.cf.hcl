@@ -68,6 +68,13 @@ image "app" {
   entrypoint = ["/app"]
   max_size   = "10MB"
 
+  test {
+    url       = "http://localhost:8080/"
+    contains  = "hello from Go"
+    user      = "12345"
+    read_only = true
+  }
+
   output "oci" {
     path = "image"
     name = "app:1.0"

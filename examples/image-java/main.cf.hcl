@@ -56,6 +56,15 @@ image "app" {
     }
   }
 
+  test {
+    env       = { BIND_ADDRESS = "0.0.0.0" }
+    url       = "http://localhost:8080/"
+    contains  = "hello from Java"
+    tmpfs     = ["/run/app"]
+    user      = "12345"
+    read_only = true
+  }
+
   output "oci" {
     path = "image"
     name = "app:1.0"

@@ -28,10 +28,17 @@ image "app" {
     from     = "build"
     programs = ["node"]
     paths    = ["/srv/app"]
-    with     = ["user"]
+    with     = ["certificates", "user"]
   }
   expose     = [8080]
   entrypoint = ["node", "/srv/app/server.mjs"]
+
+  test {
+    url       = "http://localhost:8080/"
+    contains  = "hello from Node"
+    user      = "12345"
+    read_only = true
+  }
 
   output "oci" {
     path = "image"

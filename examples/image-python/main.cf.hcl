@@ -51,6 +51,15 @@ image "app" {
     timeout  = "3s"
   }
 
+  test {
+    env       = { GREETING = "test" }
+    url       = "http://localhost:8000/status"
+    contains  = "cube root of 27 is 3"
+    tmpfs     = ["/run/app"]
+    user      = "12345"
+    read_only = true
+  }
+
   output "oci" {
     path = "image"
     name = "app:1.0"
