@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // examples are built, checked and run. run starts the image from its layout and checks what it
@@ -82,6 +84,20 @@ var examples = []struct {
 	}},
 }
 
+// trimmedByHand are the unpacked megabytes of images with the same runtimes of Debian 12, whose files
+// were chosen one by one. An example may be 10 % larger.
+var trimmedByHand = map[string]float64{"image-nginx": 11, "image-python": 49, "image-java": 60, "image-node": 104}
+
+// unpackedMB is the size of all layers of an image, as image inspect shows it.
+func unpackedMB(t *testing.T, d harness.Dir, layout string) (size float64) {
+	t.Helper()
+	_, text, _ := strings.Cut(must(t, d, 0, "image", "inspect", layout).Stdout, "\n  size ")
+	if _, err := fmt.Sscanf(text, "%f MB", &size); err != nil {
+		t.Fatalf("no size in %q: %v", text, err)
+	}
+	return size
+}
+
 // missing starts an image without a variable that it needs.
 func missing(t *testing.T, layout, tag, variable, template string) {
 	t.Helper()
@@ -106,6 +122,11 @@ func TestExamples(t *testing.T) {
 			first := digestOf(t, layout)
 			if size := bytesOf(t, layout); e.largest > 0 && size > e.largest {
 				t.Errorf("the layout has %d bytes, and was to have %d at most", size, e.largest)
+			}
+			if byHand, known := trimmedByHand[e.name]; known {
+				if size := unpackedMB(t, d, layout); size > 1.1*byHand {
+					t.Errorf("the image has %.1f MB, and %.0f MB when trimmed by hand", size, byHand)
+				}
 			}
 			e.run(t, layout, e.tag)
 

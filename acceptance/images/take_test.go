@@ -37,7 +37,7 @@ func serveConfined(t *testing.T, layout, tag string, writable []string, env ...s
 	return c, port
 }
 
-// imageWith is a configuration with one image, whose layout is at the returned path under the tag 1.
+// imageWith is a configuration with one image, whose layout is at the returned path under the name a:1.
 // BASES stands for the rig's registry.
 func imageWith(t *testing.T, body string) (harness.Dir, string) {
 	t.Helper()
@@ -49,7 +49,7 @@ func imageWith(t *testing.T, body string) (harness.Dir, string) {
 
 func wantOutput(t *testing.T, layout, pattern string, args ...string) {
 	t.Helper()
-	code, out := output(t, layout, "1", nil, args...)
+	code, out := output(t, layout, "a:1", nil, args...)
 	want(t, out, pattern)
 	if code != 0 {
 		t.Errorf("status %d: %s", code, out)
@@ -92,13 +92,35 @@ print(ssl.create_default_context().cert_store_stats()["x509_ca"] > 100, getpass.
 		`/usr/bin/dash +\(interpreter of /usr/bin/zcat\)`, `/etc/passwd +\(with user\)`, `/templates/a +\(write templates\)`)
 	want(t, must(t, d, 0, "image", "sbom", "a").Stdout, "pkg:deb/debian/libssl3@", "pkg:deb/debian/libc6@", "pkg:deb/debian/gzip@")
 
-	root := container(t, layout, "1", nil).Root
+	root := container(t, layout, "a:1", nil).Root
 	for dir, mode := range map[string]fs.FileMode{"/opt": 0o755, "/opt/app": 0o755,
 		"/opt/app/conf": fs.ModeSticky | 0o777, "/tmp": fs.ModeSticky | 0o777} {
 		if info, err := os.Stat(root + dir); err != nil || info.Mode() != fs.ModeDir|mode {
 			t.Errorf("%s: %+v, %v", dir, info, err)
 		}
 	}
+}
+
+// TestTakeInterpreters names only the programs of two runtimes, and uses their extensions.
+func TestTakeInterpreters(t *testing.T) {
+	needBuildKit(t)
+	d, layout := imageWith(t, `
+  from = "scratch"
+  stage "build" {
+    from = "BASES/debian:12"
+    run { command = "apt-get update && apt-get install -y --no-install-recommends ruby php-cli php-xml" }
+  }
+  take {
+    from     = "build"
+    programs = ["ruby", "php"]
+    with     = ["certificates", "user"]
+  }
+  entrypoint = ["ruby"]`)
+	must(t, d, 0, "image", "build")
+	wantOutput(t, layout, `^\[1\] true true$`, "ruby", "-ropenssl", "-ryaml", "-rjson", "-e",
+		`printf "%s %s %s", YAML.load("- 1").to_json, File.exist?(OpenSSL::X509::DEFAULT_CERT_FILE), Gem.path.any?`)
+	wantOutput(t, layout, "^1 CET$", "php", "-r",
+		`echo simplexml_load_string("<a>1</a>"), date_create("2020-01-01 Europe/Paris")->format(" T");`)
 }
 
 // TestTakeMissing names what a stage lacks, at the argument that asked for it.
@@ -116,8 +138,8 @@ func TestTakeMissing(t *testing.T) {
     packages = ["absent"]
   }`)
 	said := strings.Join(strings.Fields(must(t, d, 1, "image", "build").Stderr), " ")
-	want(t, said, `line 9.*no program "ngnix".*Did you mean "nginx"`, `line 10.*"absent" isn't installed`,
-		`line 9.*/usr/sbin/nginx needs libpcre2-8.so.0`)
+	want(t, said, `hcl:9,.*no program "ngnix".*Did you mean "nginx"`, `hcl:10,.*"absent" isn't installed`,
+		`hcl:9,.*/usr/sbin/nginx needs libpcre2-8.so.0`)
 	if _, err := os.Stat(layout); err == nil {
 		t.Error("the image was delivered")
 	}
@@ -149,17 +171,17 @@ func TestTakeMusl(t *testing.T) {
 	wantOutput(t, layout, "^42$")
 }
 
-// TestTakeOtherArchitecture takes a program that nothing here can run.
+// TestTakeOtherArchitecture takes a program for arm64 without emulation.
 func TestTakeOtherArchitecture(t *testing.T) {
 	needBuildKit(t)
 	d, layout := imageWith(t, `
   from      = "scratch"
-  platforms = ["linux/s390x"]
+  platforms = ["linux/arm64"]
   stage "build" {
     from     = "BASES/debian:12"
     platform = "builder"
     run {
-      command = "dpkg --add-architecture s390x && apt-get update && apt-get install -y --no-install-recommends jq:s390x"
+      command = "dpkg --add-architecture arm64 && apt-get update && apt-get install -y --no-install-recommends jq:arm64"
     }
   }
   take {
@@ -168,7 +190,7 @@ func TestTakeOtherArchitecture(t *testing.T) {
   }
   entrypoint = ["jq"]`)
 	must(t, d, 0, "image", "build")
-	root := container(t, layout, "1", nil).Root
+	root := container(t, layout, "a:1", nil).Root
 	var objects []string
 	err := filepath.WalkDir(root, func(file string, e fs.DirEntry, err error) error {
 		if err != nil || !e.Type().IsRegular() {
@@ -177,7 +199,7 @@ func TestTakeOtherArchitecture(t *testing.T) {
 		if f, err := elf.Open(file); err == nil {
 			defer f.Close()
 			objects = append(objects, e.Name())
-			if f.Machine != elf.EM_S390 {
+			if f.Machine != elf.EM_AARCH64 {
 				t.Errorf("%s is for %s", file, f.Machine)
 			}
 		}
@@ -186,6 +208,6 @@ func TestTakeOtherArchitecture(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want(t, strings.Join(objects, " "), `\bjq\b`, `libjq\.so`, `libonig\.so`, `libc\.so\.6`, `ld64\.so\.1`)
-	want(t, must(t, d, 0, "image", "sbom", "a").Stdout, `libc6@[^"]*s390x`)
+	want(t, strings.Join(objects, " "), `\bjq\b`, `libjq\.so`, `libonig\.so`, `libc\.so\.6`, `ld-linux-aarch64\.so\.1`)
+	want(t, must(t, d, 0, "image", "sbom", "a").Stdout, `libc6@[^"]*arm64`)
 }

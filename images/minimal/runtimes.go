@@ -46,6 +46,13 @@ var runtimes = []Runtime{
 	{Name: "Node", file: regexp.MustCompile(`^(.*)/lib` + multiarch + `/libnode\.so.*$`),
 		Files: []string{"$1/share/nodejs/{acorn,acorn-walk,cjs-module-lexer,minimatch}/{package.json,lexer.js,dist}",
 			"$1/share/nodejs/undici/{package.json,undici-fetch.js,lib/llhttp}"}},
+	{Name: "Ruby", file: regexp.MustCompile(`^(.*)/lib(?:64)?` + multiarch + `/libruby[-.\d]*\.so.*$`),
+		Files: []string{"$1/{lib,lib64,lib/*-linux-*,share}/{ruby,rubygems-integration}", "/var/lib/gems"},
+		Omit:  []string{"$1/lib/ruby/*/rdoc/generator/template", "{$1/lib/ruby,/var/lib}/gems/*/{cache,doc}"}},
+	// Debian's PHP reads the time zones of the system, and fails without them.
+	{Name: "PHP", file: regexp.MustCompile(`^(.*)/s?bin/php(?:-fpm)?[\d.]*$`),
+		Files: []string{"$1/{lib,lib64}/php*/{[0-9]*,extensions,modules}", "{,$1}/etc/php*", "/usr/share/zoneinfo"},
+		Omit:  []string{"$1/lib/php/[0-9]*/build", "/usr/share/zoneinfo/{right,posix,localtime}"}},
 	{Name: "nginx", file: regexp.MustCompile(`^(.*)/sbin/nginx$`), tmp: true,
 		Files: []string{"/etc/nginx", "$1/{lib,lib64,share}/nginx/modules", "/var/{lib,cache,log}/nginx"},
 		Omit:  []string{"$1/lib/nginx/modules/*-debug.so", "/var/log/nginx/*.log.*"}},
