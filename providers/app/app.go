@@ -222,7 +222,7 @@ func (d *declaration) app(s *Spec, block plan.Addr, share int) (*plan.Resource, 
 	in := &d.in
 	notes, ds := d.admit(func() (ds diag.List) {
 		if ds = s.check(in); !ds.HasErrors() {
-			a, ds = d.platform.(AppPlatform).Accept(in, s)
+			a, ds = d.accept(s)
 		}
 		return ds
 	})

@@ -45,7 +45,7 @@ func (ks kinds) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansi
 	var j Job
 	_, ds = d.admit(func() (ds diag.List) {
 		if ds = s.check(in, in.Body); !ds.HasErrors() {
-			j, ds = d.platform.(JobPlatform).AcceptJob(in, s)
+			j, ds = d.acceptJob(in, s)
 		}
 		return ds
 	})

@@ -127,6 +127,7 @@ type Image struct {
 	fixed    bool
 	unpinned string
 	oci      bool
+	block    string // address of the image block, if it is one
 }
 
 // OCI reports whether it is known to have a manifest in OCI's format.
@@ -146,7 +147,7 @@ func (i *Image) FromCty(v cty.Value) error {
 		return fmt.Errorf("expected an image name, such as \"nginx:1.27\", or an image block")
 	}
 	ref := v.GetAttr("ref")
-	i.fixed = true
+	i.fixed, i.block = true, r.ID
 	i.oci = v.Type().HasAttribute("format") && v.GetAttr("format").RawEquals(cty.StringVal("oci"))
 	if ref.IsNull() || !ref.IsKnown() {
 		i.Ref = "(known after " + r.ID + " is built)"

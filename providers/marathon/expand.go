@@ -29,7 +29,7 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	x.Handle = &Handle{Name: string(in.Addr), API: f.API, Hosts: hosts, Version: f.Version, Role: f.Role,
 		Ready: f.Ready(), Mesos: f.Mesos, Describe: f.Describe, Features: f.Flags["enable_features"].Value,
 		DefaultNetwork: f.Flags["default_network_name"].Value, Bridge: f.Flags["mesos_bridge_name"].Value,
-		Scheduler: &f.Scheduler}
+		VariablePrefix: f.Flags["env_vars_prefix"].Value, Scheduler: &f.Scheduler}
 	if f.former != "" && f.former != f.Role {
 		api := f.API
 		api.Proxied = true

@@ -20,6 +20,8 @@ type Handle struct {
 	Mesos   *mesos.Handle    // nil if the cluster isn't declared here
 	// These are the flags enable_features, default_network_name and mesos_bridge_name, "" if not set.
 	Features, DefaultNetwork, Bridge string
+	// VariablePrefix is the flag env_vars_prefix.
+	VariablePrefix string
 	// Describe tells the cluster who describes the apps.
 	Describe func(workload.Platform)
 	// Scheduler is completed by the package that reads apps.

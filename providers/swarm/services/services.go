@@ -85,6 +85,7 @@ type App struct {
 	public, sensitive []string
 	// implied are the fields of the normal form that follow from other settings.
 	implied []string
+	ownPort bool        // the swarm block sets the variable PORT
 	login   secret.Text // the header X-Registry-Auth
 	timeout time.Duration
 	// acceptsGaps says that the declaration chooses the order of updates, even if that means downtime.

@@ -189,6 +189,7 @@ func (w *writer) environment() {
 		}
 	}
 	maps.Copy(env, w.b.Env.V)
+	_, w.ownPort = w.b.Env.V["PORT"]
 	for name, value := range w.s.Env.V.Values {
 		if _, twice := w.b.Env.V[name]; twice {
 			w.errorf(w.b.Env.Item(name), "Variable in two places", "%s is also in env of the app. Remove one.", name)

@@ -1,0 +1,144 @@
+package apps
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/image"
+)
+
+var _ app.Built = (*image.Handle)(nil)
+
+const imagesAndPlatforms = `
+swarm "main" { managers = host.m1 }
+kubernetes "main" { context = "none" }
+package_source "metronome" {
+  archive {
+    url    = "https://mirror.example.com/metronome.tgz"
+    sha256 = "0000000000000000000000000000000000000000000000000000000000000000"
+    prefix = "/opt/metronome"
+  }
+}
+metronome "main" {
+  source  = package_source.metronome
+  hosts   = host.m1
+  version = "0.6.48"
+  mesos   = mesos.prod
+}
+image "base" {
+  from = "debian:12"
+  env  = { REGION = "eu" }
+  template "upstream" {
+    content   = "$UPSTREAM $REGION $${LEVEL:-info}"
+    to        = "/run/web/upstream"
+    variables = ["UPSTREAM", "REGION", "LEVEL"]
+  }
+}
+image "site" {
+  for_each = {
+    listens    = "listen $PORT;"
+    advertises = "listen $BIND; tell $HOST:$PORT;"
+    fixed      = "listen 80; say $PORT;"
+  }
+  from   = image.base
+  format = "docker"
+  tags   = ["registry.example.com/${each.key}:1"]
+  template "conf" {
+    content   = each.value
+    to        = "/run/web/conf"
+    variables = { PORT = { default = "80" }, HOST = { default = "" } }
+  }
+}
+image "node" {
+  from = "debian:12"
+  env  = { PORT = "80" }
+  tags = ["registry.example.com/node:1"]
+}
+`
+
+// An app works with the image block that it runs, or validate says why not. Apps that work stay as they are.
+func TestAppsKnowTheirImage(t *testing.T) {
+	const (
+		site      = "image = image.site[\"listens\"]\n"
+		works     = site + "env = { UPSTREAM = \"a\" }\n"
+		port      = "port \"http\" { container = 80 }\n"
+		published = "port \"http\" {\ncontainer = 80\nhost = 31080\n}\n"
+		all       = "marathon swarm kubernetes"
+		corrected = `"PORT":"80"|"PORT=80"|"name":"PORT","value":"80"`
+		rendering = `exec /.clusterform/entrypoint -- /bin/sh -c 'exec web /run/web/conf'`
+	)
+	other := func(name string) string { return strings.Replace(works, "listens", name, 1) }
+	for _, c := range []struct {
+		name, platforms, body string
+		warning, has, lacks   string // patterns
+	}{
+		{"variable", all + " metronome", site, `Required variable.*need UPSTREAM\. `, "", ""},
+		{"variable is set", all + " metronome", works, "", "", ""},
+		{"sensitive variable", all, site + "env = { UPSTREAM = var.token }\n" + published, "", corrected, ""},
+		{"own block", "marathon", site + `marathon { env = { UPSTREAM = "a" } }`, "", "", ""},
+		{"own block", "swarm", site + `swarm { env = { UPSTREAM = "a" } }`, "", "", ""},
+		{"secret", "kubernetes", site + `kubernetes { env_secrets = ["a"] }`, "", "", ""},
+		{"variable of the pod", "marathon kubernetes", "env = { UPSTREAM = \"a\" }\ncontainer \"a\" {\n" + site +
+			"cpus = 1\nmemory = \"64MB\"\n" + port + "}", "", "", ""},
+		{"pod", "marathon kubernetes", "container \"a\" {\n" + site + "cpus = 1\nmemory = \"64MB\"\n}", "UPSTREAM", "", ""},
+
+		{"port of the host", "marathon", works + port, "", corrected, ""},
+		{"port of the container", "swarm kubernetes", works + port, "", corrected, ""},
+		{"fixed port of the host", all, works + published, "", corrected, ""},
+		{"same port", "marathon", works + strings.Replace(published, "31080", "80", 1), "", "", corrected},
+		{"no port of the host", "marathon", works + port + `marathon { networks = [{ name = "n" }] }`, "", "", corrected},
+		{"advertised", all, other("advertises") + published, "", "", corrected},
+		{"listens by number", all, other("fixed") + published, "", "", corrected},
+		{"other default", "marathon", works + `port "http" { container = 8080 }`, `a port of the host instead of 8080`, "", "PORT"},
+		{"declared", all, site + "env = { UPSTREAM = \"a\", PORT = \"81\" }\n" + port, `81 instead of 80`, "", corrected},
+		{"declared in own block", "swarm", works + port + `swarm { env = { PORT = "81" } }`, `81 instead of 80`, "", corrected},
+		{"variable of the image", all, "image = image.node\n" + published, `31080 instead of 80`, "", corrected},
+
+		{"line needs a template", all + " metronome", works + `command = "exec web /run/web/conf"`, "", rendering, ""},
+		{"line writes the file", all, works + `command = "echo > /run/web/conf; web"`, "Templates aren't rendered", "", "clusterform/entry"},
+		{"volume has the file", all, works + "command = \"web /run/web/conf\"\nvolume \"/run/web\" { host = \"/etc/web\" }",
+			"Templates aren't rendered", "", "clusterform/entry"},
+		{"other line", all + " metronome", site + `command = "migrate"`, "Templates aren't rendered", "", "clusterform/entry"},
+		{"line renders", all, works + `command = "exec /.clusterform/entrypoint -- web"`, "", "", ""},
+		{"list", all + " metronome", works + `command = ["web", "/run/web/conf"]`, "", "", "clusterform/entry"},
+		{"entrypoint", "swarm", works + `swarm { entrypoint = ["web"] }`, "Templates aren't rendered", "", ""},
+		{"entrypoint", "kubernetes", works + `kubernetes { entrypoint = ["web"] }`, "Templates aren't rendered", "", ""},
+	} {
+		for platform := range strings.FieldsSeq(c.platforms) {
+			t.Run(c.name+" on "+platform, func(t *testing.T) {
+				block := "app \"a\" {\n"
+				if platform == "metronome" {
+					block = "job \"a\" {\ncpus = 1\nmemory = \"64MB\"\n"
+				}
+				res, ds := loadApps(t, fmt.Sprintf("%s%splatform = %s.main\n%s\n}\n", imagesAndPlatforms, block, platform, c.body))
+				if ds.HasErrors() {
+					t.Fatal(ds)
+				}
+				warnings, declared := "", ""
+				for _, d := range ds {
+					if strings.Contains(d.Detail, "image.") {
+						warnings += d.Summary + ": " + d.Detail
+					}
+				}
+				for _, r := range res.Desired.Resources {
+					switch spec := r.Spec.(type) {
+					case app.Resource:
+						declared = spec.App.Declared()
+					case app.JobResource:
+						declared = spec.Job.Declared()
+					}
+				}
+				found := func(pattern, text string) bool { return regexp.MustCompile(pattern).MatchString(text) }
+				if (c.warning == "") != (warnings == "") || !found(c.warning, warnings) {
+					t.Errorf("want the warning %q, got %q", c.warning, warnings)
+				}
+				if declared == "" || !found(c.has, declared) || c.lacks != "" && found(c.lacks, declared) {
+					t.Errorf("want %q without %q, got %s", c.has, c.lacks, declared)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,192 @@
+package app
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// This file compares a task with the image block that it runs. The findings are warnings, because base
+// images and plugins of platforms also set variables. A correction replaces the tasks, so it's only made
+// if they can't work without it.
+
+// Built is the handle of an image block.
+type Built interface {
+	// Required returns the variables without which a container exits at its start.
+	Required() []string
+	// Rendered returns the files that its entrypoint writes.
+	Rendered() []string
+	// Variable returns the value that a variable has if a container doesn't set it, and whether a
+	// template uses it.
+	Variable(name string) (fallback string, templated bool)
+	// Names reports whether its settings have a port's number anywhere but as the default of PORT.
+	Names(port int) bool
+	// Renderer is the program that renders the templates, and then becomes the program after "--".
+	Renderer() string
+}
+
+// Starter is a workload that says how its containers start.
+type Starter interface {
+	// Starts takes the label of a container block, or "".
+	Starts(container string) Start
+}
+
+// Start is what a platform gives a container.
+type Start struct {
+	// Sets reports whether the container gets a variable, or may get it.
+	Sets func(name string) bool
+	// Entrypoint is the command that replaces the image's entrypoint, "" for none.
+	Entrypoint string
+	// Port is the value of PORT if Sets has it. PortImplied says that the platform chose it.
+	Port        string
+	PortImplied bool
+}
+
+// AnyPort is the value of PORT if the platform picks a port of the host for each task.
+const AnyPort = "a port of the host"
+
+// everywhere are the variables that container engines set.
+var everywhere = []string{"HOME", "HOSTNAME", "PATH"}
+
+// accept returns the app on its platform, with the corrections that its images need.
+func (d *declaration) accept(s *Spec) (App, diag.List) {
+	p := d.platform.(AppPlatform)
+	a, ds := p.Accept(&d.in, s)
+	if ds.HasErrors() {
+		return nil, ds
+	}
+	own := *s // the app's other platform needs other corrections
+	own.Containers = slices.Clone(s.Containers)
+	corrected, notes := own.Task.fitImage(&d.in, a, "", s.Ports)
+	for i := range own.Containers {
+		c := &own.Containers[i]
+		changed, more := c.Task.fitImage(&d.in, a, c.Name, c.Ports)
+		corrected, notes = corrected || changed, append(notes, more...)
+	}
+	if corrected {
+		a, ds = p.Accept(&d.in, &own)
+	}
+	return a, append(ds, notes...)
+}
+
+// acceptJob is like accept.
+func (d *declaration) acceptJob(in *providers.Instance, s *JobSpec) (Job, diag.List) {
+	p := d.platform.(JobPlatform)
+	j, ds := p.AcceptJob(in, s)
+	if ds.HasErrors() {
+		return nil, ds
+	}
+	own := *s
+	corrected, notes := own.Task.fitImage(in, j, "", nil)
+	if corrected {
+		j, ds = p.AcceptJob(in, &own)
+	}
+	return j, append(ds, notes...)
+}
+
+// fitting is a task with its image, as a platform starts it.
+type fitting struct {
+	*Task
+	image     Built
+	start     Start
+	corrected bool
+	ds        diag.List
+}
+
+// fitImage corrects a task of a workload, and warns of what it can't correct.
+func (t *Task) fitImage(in *providers.Instance, w Workload, container string, ports []Port) (bool, diag.List) {
+	image, built := in.World.Handles[t.Image.V.block].(Built)
+	starter, tells := w.(Starter)
+	if !built || !tells {
+		return false, nil
+	}
+	f := fitting{Task: t, image: image, start: starter.Starts(container)}
+	if f.entrypoint(w.Declared()) {
+		f.variables()
+		f.port(ports)
+	}
+	return f.corrected, f.ds
+}
+
+// entrypoint reports whether the image's own entrypoint runs. declared is the whole workload.
+func (f *fitting) entrypoint(declared string) bool {
+	files, line := f.image.Rendered(), f.Command.V.Line
+	if f.start.Entrypoint == "" || strings.Contains(f.start.Entrypoint, f.image.Renderer()) {
+		return true
+	}
+	if len(files) == 0 {
+		return false
+	}
+	if slices.ContainsFunc(files, func(file string) bool { return needsRendered(line, file, declared) }) {
+		f.Command.V.Line = "exec " + f.image.Renderer() + " -- /bin/sh -c " + steps.Quote(line)
+		f.corrected = true
+		return true
+	}
+	f.ds = append(f.ds, diag.Warnf(f.Command.Place(f.Image.At), "Templates aren't rendered",
+		"The task starts without the entrypoint of %s, so nothing writes %s. To render the templates, put this "+
+			"before the program:\n    %s --", f.Image.V.block, strings.Join(files, ", "), f.image.Renderer())...)
+	return false
+}
+
+// needsRendered reports whether a command line reads a file that only a template can write: images have
+// nothing below /run, a single command doesn't write it first, and no volume is mounted there.
+func needsRendered(line, file, declared string) bool {
+	dir := path.Dir(file)
+	return strings.HasPrefix(file, "/run/") && strings.Contains(line, file) &&
+		!strings.ContainsAny(strings.TrimSpace(line), ";&|>`(\n") &&
+		strings.Count(declared, dir) == strings.Count(line, dir)
+}
+
+func (f *fitting) variables() {
+	unset := slices.DeleteFunc(f.image.Required(), func(name string) bool {
+		return f.start.Sets(name) || slices.Contains(everywhere, name)
+	})
+	if len(unset) > 0 {
+		f.ds = append(f.ds, diag.Warnf(f.Env.Place(f.Image.At), "Required variable isn't set",
+			"The templates of %s need %s. Without a value, each task exits with status 78. Set it in env, or give "+
+				"it a default in the template block.", f.Image.V.block, strings.Join(unset, ", "))...)
+	}
+}
+
+// port looks for a PORT that isn't one of the container's ports.
+func (f *fitting) port(ports []Port) {
+	fallback, templated := f.image.Variable("PORT")
+	if len(ports) == 0 || !ports[0].Container.Set || !templated && fallback == "" {
+		return
+	}
+	value, want := fallback, ports[0].Container
+	if f.start.Sets("PORT") {
+		value = f.start.Port
+	}
+	declared := func(number string) bool {
+		return slices.ContainsFunc(ports, func(p Port) bool { return strconv.Itoa(p.Container.V) == number })
+	}
+	_, notNumber := strconv.Atoi(value)
+	// An app that tells others its address needs the port of the host, and listens by another setting.
+	host, usesHost := f.image.Variable("HOST")
+	advertises := usesHost && host != "0.0.0.0"
+	switch {
+	case declared(value), notNumber != nil && value != AnyPort, advertises, f.image.Names(want.V), f.names(want.V):
+	case f.start.PortImplied && templated && declared(fallback):
+		env := map[string]string{"PORT": fallback}
+		maps.Copy(env, f.Env.V.Values)
+		f.Env.V.Values, f.Env.At, f.corrected = env, f.Env.Place(want.At), true
+	default:
+		f.ds = append(f.ds, diag.Warnf(want.At, "PORT isn't the container's port",
+			"%s uses the variable PORT, which will be %s instead of %d. If the app listens on PORT, no request "+
+				"reaches it. Set PORT = \"%[3]d\" in env.", f.Image.V.block, value, want.V)...)
+	}
+}
+
+// names reports whether the task's command or one of its variables has a port's number.
+func (f *fitting) names(port int) bool {
+	texts := slices.Concat(f.Command.V.Args, []string{f.Command.V.Line}, slices.Collect(maps.Values(f.Env.V.Values)))
+	notDigit := func(r rune) bool { return r < '0' || r > '9' }
+	return slices.Contains(strings.FieldsFunc(strings.Join(texts, " "), notDigit), strconv.Itoa(port))
+}

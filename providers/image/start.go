@@ -1,0 +1,115 @@
+package image
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/images/entrypoint"
+	"github.com/clusterform/clusterform/images/entrypoint/rules"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// The methods in this file implement app.Built. They only know the blocks of the configuration, not the
+// base images of registries.
+
+// start is what a container of an image starts with.
+type start struct {
+	templates []images.Template
+	env       map[string]string
+	texts     []string // its command and the files that the recipe writes
+}
+
+// startOf includes the stages and images that a stage begins with.
+func startOf(r *images.Recipe, s *images.Stage) start {
+	out := start{env: map[string]string{}}
+	switch s.From.Kind {
+	case images.FromStage:
+		out = startOf(r, r.Stage(s.From.Name))
+	case images.FromImage:
+		out = imageStart(s.From.Image)
+	}
+	maps.Copy(out.env, s.Env)
+	for _, step := range s.Steps {
+		if step.Copy != nil {
+			out.texts = append(out.texts, string(step.Copy.Content))
+		}
+	}
+	return out
+}
+
+func imageStart(r *images.Recipe) start {
+	if r.Dockerfile != nil {
+		return start{env: map[string]string{}}
+	}
+	out := startOf(r, r.Final())
+	for _, t := range r.Templates {
+		out.templates = slices.DeleteFunc(out.templates, func(base images.Template) bool { return base.Name == t.Name })
+		out.templates = append(out.templates, t)
+	}
+	out.texts = slices.Concat(out.texts, r.Config.Entrypoint, r.Config.Command)
+	return out
+}
+
+// Required implements app.Built.
+func (h *Handle) Required() (names []string) {
+	s := imageStart(h.Product.Recipe)
+	lookup := func(name string) (string, bool) {
+		value, set := s.env[name]
+		return value, set
+	}
+	for _, t := range s.templates {
+		listed := providers.Map(t.Variables, func(v images.Variable) rules.Variable { return rules.Variable(v) })
+		_, missing := rules.Render(t.Content, listed, lookup)
+		names = append(names, missing...)
+	}
+	return providers.SortedSet(names)
+}
+
+// Rendered implements app.Built.
+func (h *Handle) Rendered() []string {
+	return providers.Map(imageStart(h.Product.Recipe).templates, func(t images.Template) string { return t.To })
+}
+
+// Renderer implements app.Built.
+func (h *Handle) Renderer() string { return entrypoint.ProgramPath }
+
+// referenceTo matches $NAME, ${NAME} and ${NAME:-default}, with the default as its group.
+func referenceTo(name string) *regexp.Regexp {
+	return regexp.MustCompile(`\$` + name + `\b|\$\{` + name + `(?::-([^}\n]*))?\}`)
+}
+
+// Variable implements app.Built.
+func (h *Handle) Variable(name string) (fallback string, templated bool) {
+	s := imageStart(h.Product.Recipe)
+	fallback = s.env[name]
+	for _, t := range s.templates {
+		at := slices.IndexFunc(t.Variables, func(v images.Variable) bool { return v.Name == name })
+		use := referenceTo(name).FindSubmatch(t.Content)
+		if at < 0 || use == nil {
+			continue
+		}
+		templated = true
+		if listed := t.Variables[at].Default; fallback == "" && listed != nil {
+			fallback = *listed
+		} else if fallback == "" {
+			fallback = string(use[1])
+		}
+	}
+	return fallback, templated
+}
+
+// Names implements app.Built.
+func (h *Handle) Names(port int) bool {
+	s := imageStart(h.Product.Recipe)
+	delete(s.env, "PORT")
+	texts := slices.AppendSeq(s.texts, maps.Values(s.env))
+	for _, t := range s.templates {
+		texts = append(texts, string(t.Content))
+	}
+	text := referenceTo("PORT").ReplaceAllString(strings.Join(texts, "\n"), " ")
+	return regexp.MustCompile(`\b` + strconv.Itoa(port) + `\b`).MatchString(text)
+}

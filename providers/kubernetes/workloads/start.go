@@ -1,0 +1,32 @@
+package workloads
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/clusterform/clusterform/providers/app"
+)
+
+// serviceLinks match the variables that the kubelet sets for the Services of a namespace. Source:
+// pkg/kubelet/envvars/envvars.go.
+var serviceLinks = regexp.MustCompile(`^KUBERNETES_|_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP)`)
+
+// Starts implements app.Starter.
+func (w workload) Starts(container string) app.Start {
+	all := templateOf(w.definition().Objects[0]).Items("spec.containers")
+	c := all[max(0, slices.IndexFunc(all, func(c object) bool { return c["name"] == container }))]
+	env := map[string]string{}
+	for _, v := range c.Items("env") {
+		env[v.Text("name")] = v.Text("value")
+	}
+	s := app.Start{Port: env["PORT"], PortImplied: slices.Contains(w.implied, "PORT")}
+	s.Sets = func(name string) bool {
+		_, declared := env[name]
+		return declared || c["envFrom"] != nil || serviceLinks.MatchString(name)
+	}
+	if c["command"] != nil {
+		s.Entrypoint = fmt.Sprint(c["command"], c["args"])
+	}
+	return s
+}

@@ -1,0 +1,26 @@
+package services
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/providers/app"
+)
+
+// Starts implements app.Starter.
+func (a App) Starts(string) app.Start {
+	spec, env := a.spec(), map[string]string{}
+	for _, v := range list(spec, variables) {
+		name, value, _ := strings.Cut(fmt.Sprint(v), "=")
+		env[name] = value
+	}
+	s := app.Start{Sets: func(name string) bool { _, set := env[name]; return set }}
+	if command := list(spec, container+"Command"); len(command) > 0 {
+		s.Entrypoint = fmt.Sprint(command, list(spec, container+"Args"))
+	}
+	if !slices.Contains(a.sensitive, "PORT") {
+		s.Port, s.PortImplied = env["PORT"], slices.Contains(a.implied, variables+".PORT") && !a.ownPort
+	}
+	return s
+}
