@@ -129,6 +129,10 @@ type Signer interface {
 	Sign(ctx context.Context, env func(string) string, payload []byte) (map[string]string, error)
 	// Signed reports whether annotations hold a valid signature by this signer.
 	Signed(payload []byte, annotations map[string]string) bool
+	// Attest and Attested are like Sign and Signed for a statement about an image, which is in an envelope
+	// with its signature.
+	Attest(ctx context.Context, env func(string) string, statement []byte) ([]byte, map[string]string, error)
+	Attested(envelope []byte, annotations map[string]string) bool
 	// String goes on from "signed", such as "with this key".
 	String() string
 }

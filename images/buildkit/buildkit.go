@@ -125,7 +125,7 @@ func (b *Builders) lane(name string) (*lane, error) {
 	l := &lane{b: b, decl: d, reg: reg, results: map[string]string{}, facts: map[string]images.StatusFact{},
 		finder: &builder.Finder{Decl: d, Env: b.o.Env, Dial: b.o.Dial, Cache: CacheDir(b.o.Env)},
 		solver: &solve.Solver{Env: b.o.Env, Registries: d.Registries, Store: b.store, Secrets: b.o.Secrets, Warn: b.warn, Bases: filepath.Join(CacheDir(b.o.Env), "bases")},
-		out:    &output.Outputs{Store: b.store, Registry: reg, Env: b.o.Env, Version: b.o.Version}}
+		out:    &output.Outputs{Store: b.store, Registry: reg, Env: b.o.Env, Version: b.o.Version, Warn: b.warn}}
 	b.lanes[name] = l
 	return l, nil
 }

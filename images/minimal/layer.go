@@ -31,16 +31,17 @@ type member struct {
 	Script   string
 	Text     []byte
 	ELF      *object
+	Software []Package
 }
 
 func (e *member) content() *content {
-	return &content{size: e.Size, sum: e.Sum, script: e.Script, text: e.Text, elf: e.ELF}
+	return &content{size: e.Size, sum: e.Sum, script: e.Script, text: e.Text, elf: e.ELF, software: e.Software}
 }
 
 // form is the version of kept layers, so that those of other versions aren't used. It changes with
 // the type member and with what is looked for in programs.
 var form = func() string {
-	text := "2"
+	text := "3"
 	for _, n := range needs {
 		text += fmt.Sprintf(" %q", n.markers)
 	}
@@ -124,7 +125,8 @@ func uncompressed(l v1.Layer) (io.ReadCloser, error) {
 
 // keeps are the files whose text later questions need.
 var keeps = []string{ReasonsDir + "/*", "/etc/passwd", "/etc/group", "/etc/ld.so.conf", "/etc/ld.so.conf.d/*.conf", "/etc/ld.so.cache", "/etc/ld-musl-*.path",
-	"/etc/os-release", "/usr/lib/os-release", "/var/lib/dpkg/status", "/var/lib/dpkg/status.d/*", "/lib/apk/db/installed", "/usr/lib/apk/db/installed"}
+	"/etc/os-release", "/usr/lib/os-release", "/var/lib/dpkg/status", "/var/lib/dpkg/status.d/*", "/lib/apk/db/installed", "/usr/lib/apk/db/installed",
+	"/var/lib/dpkg/info/*.list"}
 
 const mostKept = 16 << 20
 
@@ -138,19 +140,27 @@ func (e *member) read(r io.Reader) error {
 	}
 	head = head[:n]
 	sum.Write(head)
+	isELF, kept := bytes.HasPrefix(head, []byte("\x7fELF")), e.Size <= mostKept && fits(e.Name, keeps)
+	describer := describerOf(e.Name)
 	switch {
-	case bytes.HasPrefix(head, []byte("\x7fELF")) || e.Size <= mostKept && fits(e.Name, keeps):
+	case isELF || kept || describer != nil && e.Size <= mostDescribed && !bytes.HasPrefix(head, []byte("#!")):
 		data := bytes.NewBuffer(make([]byte, 0, e.Size))
 		data.Write(head)
 		if _, err := io.Copy(io.MultiWriter(data, sum), r); err != nil {
 			return err
 		}
-		if fits(e.Name, keeps) {
+		switch {
+		case kept:
 			e.Text = data.Bytes()
-		} else {
-			e.ELF = readELF(data.Bytes())
+		case isELF:
+			e.ELF, e.Software = readELF(data.Bytes()), programIn(e.Name, data.Bytes())
+		default:
+			e.Software = describer.read(e.Name, data.Bytes())
 		}
 	default:
+		if describer != nil {
+			e.Software = describer.read(e.Name, nil)
+		}
 		if rest, ok := bytes.CutPrefix(head, []byte("#!")); ok {
 			line, _, _ := bytes.Cut(rest, []byte("\n"))
 			e.Script = strings.TrimLeft(string(line), " \t")

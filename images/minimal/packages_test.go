@@ -30,7 +30,7 @@ func TestPackages(t *testing.T) {
 			t.Fatal(err)
 		}
 		var got []string
-		for _, p := range list {
+		for _, p := range list.Packages {
 			got = append(got, strings.Join([]string{p.Type, p.Distro, p.Name, p.Version, p.Arch}, " "))
 		}
 		if strings.Join(got, ", ") != c.want {

@@ -27,6 +27,8 @@ type content struct {
 	script string  // what follows "#!" on the first line; ends in CR when the line does
 	elf    *object // when it is an ELF file
 	text   []byte  // of the few files that kept names
+	// software is what the file describes.
+	software []Package
 }
 
 // node is a name in the file system as far as it was put together.

@@ -56,7 +56,7 @@ func newRecord(payload, signature, certificate []byte) record {
 }
 
 // check finds out whether one of the logs has recorded this signature.
-func (e entry) check(root *Root, want record) error {
+func (e entry) check(root *Root, records func(body []byte) bool) error {
 	key, known := root.logs[e.Payload.LogID]
 	if !known {
 		return fmt.Errorf("the transparency log %.12s… isn't in the trusted root", e.Payload.LogID)
@@ -72,15 +72,22 @@ func (e entry) check(root *Root, want record) error {
 	if err != nil {
 		return err
 	}
-	var have record
-	if err := json.Unmarshal(body, &have); err != nil {
-		return err
-	}
-	a, _ := pem.Decode(have.Spec.Signature.PublicKey.Content)
-	b, _ := pem.Decode(want.Spec.Signature.PublicKey.Content)
-	if have.Kind != want.Kind || have.Spec.Data != want.Spec.Data || !bytes.Equal(have.Spec.Signature.Content, want.Spec.Signature.Content) ||
-		a == nil || b == nil || !bytes.Equal(a.Bytes, b.Bytes) {
+	if !records(body) {
 		return errors.New("the entry of the transparency log is about another signature")
 	}
 	return nil
+}
+
+// is reports whether the body of an entry is this record.
+func (r record) is(body []byte) bool {
+	var have record
+	return json.Unmarshal(body, &have) == nil && have.Kind == r.Kind && have.Spec.Data == r.Spec.Data &&
+		bytes.Equal(have.Spec.Signature.Content, r.Spec.Signature.Content) &&
+		samePEM(have.Spec.Signature.PublicKey.Content, r.Spec.Signature.PublicKey.Content)
+}
+
+func samePEM(one, other []byte) bool {
+	a, _ := pem.Decode(one)
+	b, _ := pem.Decode(other)
+	return a != nil && b != nil && bytes.Equal(a.Bytes, b.Bytes)
 }

@@ -49,32 +49,37 @@ type Keyless struct {
 func (k *Keyless) String() string { return "by " + k.Identity }
 
 func (k *Keyless) Sign(ctx context.Context, env func(string) string, payload []byte) (map[string]string, error) {
-	token, err := k.identityToken(ctx, env)
+	sum, annotations, err := k.certified(ctx, env, payload)
 	if err != nil {
 		return nil, err
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	annotations[signatureAnnotation] = base64.StdEncoding.EncodeToString(sum)
+	annotations[entryAnnotation], err = k.log(ctx, newRecord(payload, sum, []byte(annotations[certificateAnnotation])))
 	if err != nil {
 		return nil, err
 	}
-	certificate, chain, err := k.certify(ctx, token, key)
-	if err != nil {
-		return nil, err
-	}
-	sum, err := sign(key, payload)
-	if err != nil {
-		return nil, err
-	}
-	logged, err := k.log(ctx, newRecord(payload, sum, []byte(certificate)))
-	if err != nil {
-		return nil, err
-	}
-	annotations := map[string]string{signatureAnnotation: base64.StdEncoding.EncodeToString(sum),
-		certificateAnnotation: certificate, chainAnnotation: chain, entryAnnotation: logged}
 	if err := k.check(payload, annotations); err != nil {
 		return nil, fmt.Errorf("the signature isn't valid: %w", err)
 	}
 	return annotations, nil
+}
+
+// certified signs with a new key. The annotations have its certificate.
+func (k *Keyless) certified(ctx context.Context, env func(string) string, payload []byte) ([]byte, map[string]string, error) {
+	token, err := k.identityToken(ctx, env)
+	if err != nil {
+		return nil, nil, err
+	}
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	certificate, chain, err := k.certify(ctx, token, key)
+	if err != nil {
+		return nil, nil, err
+	}
+	sum, err := sign(key, payload)
+	return sum, map[string]string{certificateAnnotation: certificate, chainAnnotation: chain}, err
 }
 
 // certify has the authority issue a certificate for a key.
@@ -113,7 +118,7 @@ func (k *Keyless) certify(ctx context.Context, token string, key *ecdsa.PrivateK
 }
 
 // log has the log record a signature.
-func (k *Keyless) log(ctx context.Context, r record) (string, error) {
+func (k *Keyless) log(ctx context.Context, r any) (string, error) {
 	answer, err := ask(ctx, http.MethodPost, k.Rekor+"/api/v1/log/entries", "", r)
 	if _, ok := errors.AsType[*refusedError](err); ok {
 		return "", fmt.Errorf("the transparency log %s refused the signature: %w", k.Rekor, err)
@@ -140,19 +145,28 @@ func (k *Keyless) Signed(payload []byte, annotations map[string]string) bool {
 }
 
 func (k *Keyless) check(payload []byte, annotations map[string]string) error {
+	sum, err := base64.StdEncoding.DecodeString(annotations[signatureAnnotation])
+	if err != nil {
+		return err
+	}
+	return k.verify(payload, sum, annotations, newRecord(payload, sum, []byte(annotations[certificateAnnotation])).is)
+}
+
+// verify checks a signature with its certificate and its entry. records says whether the body of an entry
+// is about this signature.
+func (k *Keyless) verify(payload, sum []byte, annotations map[string]string, records func(body []byte) bool) error {
 	leaf, err := parse(annotations[certificateAnnotation])
 	if err != nil {
 		return err
 	}
-	sum, err := base64.StdEncoding.DecodeString(annotations[signatureAnnotation])
-	if err != nil || !signed(leaf.PublicKey, payload, sum) {
+	if !signed(leaf.PublicKey, payload, sum) {
 		return errors.New("its key doesn't match the certificate")
 	}
 	var e entry
 	if err := json.Unmarshal([]byte(annotations[entryAnnotation]), &e); err != nil {
 		return errors.New("it has no entry of a transparency log")
 	}
-	if err := e.check(k.Root, newRecord(payload, sum, []byte(annotations[certificateAnnotation]))); err != nil {
+	if err := e.check(k.Root, records); err != nil {
 		return err
 	}
 	// The certificate has expired soon after: it must have been valid when the log got the signature.

@@ -16,8 +16,9 @@ func (a *app) imageSBOM() *cobra.Command {
 	c := &cobra.Command{Use: "sbom IMAGE|REFERENCE|PATH", Short: "Lists the software in an image as SPDX or CycloneDX",
 		Args: argsBetween(1, 1, "an image of the configuration, a reference of a registry, or the path of an OCI layout or an archive"),
 		Long: `Prints the software bill of materials (SBOM) of an image for vulnerability and licence
-scanners: installed packages of Debian, Ubuntu, Alpine and related distributions, and
-modules of Go programs. Files that were copied without a package manager aren't listed.
+scanners: packages of Debian, Ubuntu, Alpine and related distributions, modules of Go
+programs, jars, and packages of Python, npm and Ruby. It warns of programs that belong
+to none of them.
 
 Pass an image of the configuration (its last build on this machine), the path of an OCI
 layout or archive, or a reference in a registry.
@@ -39,6 +40,7 @@ block.`,
 			if err != nil {
 				return s.report(ended(s.ctx, imageFault(err, "Image cannot be examined")))
 			}
+			s.view.Diagnostics(s.Builders().Warnings())
 			a.out.Print(string(text))
 			return exitOK
 		})

@@ -3,11 +3,14 @@ package output
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/store"
 	"github.com/clusterform/clusterform/images/minimal"
 	"github.com/clusterform/clusterform/images/sbom"
+	"github.com/clusterform/clusterform/plan/diag"
 )
 
 // push sends an image to a registry. Signatures and documents are attached before the tag moves,
@@ -39,11 +42,43 @@ func (x *Outputs) push(ctx context.Context, p *images.Product, ref string, item 
 		return err
 	}
 	if p.Signer != nil {
+		if err := x.attest(ctx, p, ref, item); err != nil {
+			return fmt.Errorf("the SBOM can't be signed, so the tag is unchanged: %w", err)
+		}
 		if err := x.Registry.Sign(ctx, ref, item, x.Env, p.Signer); err != nil {
 			return fmt.Errorf("the image can't be signed, so the tag is unchanged: %w", err)
 		}
 	}
 	return x.Registry.Push(ctx, ref, item)
+}
+
+// attest signs the bills of all platforms as statements about the digest of the tag, where cosign looks.
+func (x *Outputs) attest(ctx context.Context, p *images.Product, ref string, item store.Item) error {
+	if len(p.SBOM) == 0 {
+		return nil
+	}
+	list, err := Platforms(item)
+	if err != nil {
+		return err
+	}
+	kinds := predicates(p)
+	return x.Registry.Attest(ctx, ref, item, x.Env, p.Signer, kinds, func(kind string) (bills [][]byte, _ error) {
+		for _, m := range list {
+			text, err := x.Bill(ctx, ref, m, p.SBOM[slices.Index(kinds, kind)])
+			if err != nil {
+				return nil, err
+			}
+			bills = append(bills, text)
+		}
+		return bills, nil
+	})
+}
+
+func predicates(p *images.Product) (kinds []string) {
+	for _, format := range p.SBOM {
+		kinds = append(kinds, sbom.Predicates[format])
+	}
+	return kinds
 }
 
 // lacks says what isn't attached to the image that a tag holds, but should be.
@@ -60,6 +95,16 @@ func (x *Outputs) lacks(ctx context.Context, p *images.Product, ref, digest stri
 	}
 	if len(p.SBOM) == 0 {
 		return out, nil
+	}
+	if p.Signer != nil {
+		// The signed bills come last, so they stand for the others.
+		unsigned, err := x.Registry.Unattested(ctx, ref, digest, p.Signer, predicates(p))
+		for _, format := range p.SBOM {
+			if slices.Contains(unsigned, sbom.Predicates[format]) {
+				out = append(out, fmt.Sprintf("its SBOM (%s) isn't signed %s yet", format, p.Signer))
+			}
+		}
+		return out, err
 	}
 	item, err := x.Registry.Image(ctx, ref, digest)
 	if err != nil {
@@ -110,9 +155,16 @@ func (x *Outputs) Bill(ctx context.Context, name string, img Platform, format st
 	if err != nil {
 		return nil, err
 	}
-	packages, err := minimal.Packages(ctx, img.Image, x.Store)
+	software, err := minimal.Packages(ctx, img.Image, x.Store)
 	if err != nil {
 		return nil, err
 	}
-	return sbom.Write(format, sbom.Image{Name: name, Digest: digest.String(), Created: config.Created.Time, Tool: x.Version}, packages)
+	if unknown := software.Unknown; len(unknown) > 0 && x.Warn != nil {
+		shown := strings.Join(unknown[:min(len(unknown), 10)], "\n    ")
+		x.Warn(diag.List{{Severity: diag.Warning, Summary: "SBOM is incomplete", Detail: fmt.Sprintf("Programs and "+
+			"libraries of %s belong to no known package (%d), so scanners won't see them:\n    %s\n\n"+
+			"If they come from packages, copy them with a take step, which brings the records along.",
+			name, len(unknown), shown)}})
+	}
+	return sbom.Write(format, sbom.Image{Name: name, Digest: digest.String(), Created: config.Created.Time, Tool: x.Version}, software)
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/registry"
 	"github.com/clusterform/clusterform/images/buildkit/store"
+	"github.com/clusterform/clusterform/plan/diag"
 )
 
 // Outputs are where images go from the store.
@@ -36,6 +37,8 @@ type Outputs struct {
 	Env func(string) string
 	// Version is that of the program, for bills of materials.
 	Version string
+	// Warn gets warnings about bills of materials; may be nil.
+	Warn func(diag.List)
 }
 
 // Open opens an image of the store or, if it isn't kept there, the one that the output from holds.

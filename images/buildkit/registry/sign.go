@@ -20,14 +20,14 @@ import (
 	"github.com/clusterform/clusterform/images/signature"
 )
 
-// signatures are where those of an image are: under a tag made of its digest, where cosign
-// looks for them. They are nil where there are none.
-func (r *Client) signatures(ctx context.Context, ref, digest string) (name.Tag, v1.Image, error) {
+// beside returns the signatures (.sig) or attestations (.att) of an image: they are under a tag made of
+// its digest, where cosign looks for them. They are nil where there are none.
+func (r *Client) beside(ctx context.Context, ref, digest, suffix string) (name.Tag, v1.Image, error) {
 	n, t, err := r.talk(ref)
 	if err != nil {
 		return name.Tag{}, nil, err
 	}
-	tag := n.Context().Tag(strings.Replace(digest, ":", "-", 1) + ".sig")
+	tag := n.Context().Tag(strings.Replace(digest, ":", "-", 1) + suffix)
 	d, err := t.pull.Get(ctx, tag)
 	if answer, ok := errors.AsType[*transport.Error](err); ok && answer.StatusCode == http.StatusNotFound {
 		return tag, nil, nil
@@ -41,7 +41,7 @@ func (r *Client) signatures(ctx context.Context, ref, digest string) (name.Tag, 
 
 // Signed reports whether an image in a registry is signed by a signer.
 func (r *Client) Signed(ctx context.Context, ref, digest string, by images.Signer) (bool, error) {
-	_, have, err := r.signatures(ctx, ref, digest)
+	_, have, err := r.beside(ctx, ref, digest, ".sig")
 	if err != nil || have == nil {
 		return false, err
 	}
@@ -57,16 +57,7 @@ func signedIn(have v1.Image, digest string, by images.Signer) (bool, error) {
 		if d.MediaType != signature.PayloadType || d.Size > 1<<20 {
 			continue
 		}
-		l, err := have.LayerByDigest(d.Digest)
-		if err != nil {
-			return false, err
-		}
-		in, err := l.Compressed()
-		if err != nil {
-			return false, err
-		}
-		payload, err := io.ReadAll(in)
-		_ = in.Close()
+		payload, err := layerOf(have, d)
 		if err != nil {
 			return false, err
 		}
@@ -77,6 +68,19 @@ func signedIn(have v1.Image, digest string, by images.Signer) (bool, error) {
 	return false, nil
 }
 
+func layerOf(artifact v1.Image, d v1.Descriptor) ([]byte, error) {
+	l, err := artifact.LayerByDigest(d.Digest)
+	if err != nil {
+		return nil, err
+	}
+	in, err := l.Compressed()
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	return io.ReadAll(in)
+}
+
 // Sign adds a signature to those of an image that is in a registry. They refer to the
 // image, so that the registry lists them with it.
 func (r *Client) Sign(ctx context.Context, ref string, item store.Item, env func(string) string, by images.Signer) error {
@@ -84,7 +88,7 @@ func (r *Client) Sign(ctx context.Context, ref string, item store.Item, env func
 	if err != nil {
 		return err
 	}
-	tag, have, err := r.signatures(ctx, ref, digest.String())
+	tag, have, err := r.beside(ctx, ref, digest.String(), ".sig")
 	if err != nil {
 		return err
 	}

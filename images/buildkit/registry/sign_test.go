@@ -88,7 +88,7 @@ func TestSign(t *testing.T) {
 		if !signed(one) || signed(newKey(t)) {
 			t.Error("keys are mixed up")
 		}
-		_, have, err := c.signatures(ctx, ref, digest.String())
+		_, have, err := c.beside(ctx, ref, digest.String(), ".sig")
 		if err != nil {
 			t.Fatal(err)
 		}

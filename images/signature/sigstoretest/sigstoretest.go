@@ -198,9 +198,12 @@ func (s *Services) record(w http.ResponseWriter, r *http.Request) {
 		Kind string          `json:"kind"`
 		Spec json.RawMessage `json:"spec"`
 	}
-	if err := json.NewDecoder(r.Body).Decode(&asked); err != nil || asked.Kind != "hashedrekord" {
+	if err := json.NewDecoder(r.Body).Decode(&asked); err != nil || asked.Kind != "hashedrekord" && asked.Kind != "dsse" {
 		refuse(w, http.StatusBadRequest, "unknown kind of entry")
 		return
+	}
+	if asked.Kind == "dsse" {
+		asked.Spec = envelopeRecord(asked.Spec)
 	}
 	body := must(json.Marshal(object{"apiVersion": "0.0.1", "kind": asked.Kind, "spec": asked.Spec}))
 	id := sha256.Sum256(must(x509.MarshalPKIXPublicKey(s.log.Public())))
@@ -209,6 +212,28 @@ func (s *Services) record(w http.ResponseWriter, r *http.Request) {
 	e["verification"] = object{"signedEntryTimestamp": must(s.log.Sign(rand.Reader, sum[:], crypto.SHA256))}
 	s.entries++
 	answer(w, http.StatusCreated, object{fmt.Sprintf("%064x", s.entries): e})
+}
+
+// envelopeRecord is what Rekor keeps of a proposed envelope (pkg/types/dsse/v0.0.1).
+func envelopeRecord(spec []byte) []byte {
+	var asked struct {
+		ProposedContent struct {
+			Envelope  string
+			Verifiers [][]byte
+		}
+	}
+	var e struct {
+		Payload    []byte
+		Signatures []struct{ Sig string }
+	}
+	must(0, json.Unmarshal(spec, &asked))
+	sealed := []byte(asked.ProposedContent.Envelope)
+	must(0, json.Unmarshal(sealed, &e))
+	hash := func(b []byte) object {
+		return object{"algorithm": "sha256", "value": fmt.Sprintf("%x", sha256.Sum256(b))}
+	}
+	return must(json.Marshal(object{"envelopeHash": hash(sealed), "payloadHash": hash(e.Payload),
+		"signatures": []object{{"signature": e.Signatures[0].Sig, "verifier": asked.ProposedContent.Verifiers[0]}}}))
 }
 
 func answer(w http.ResponseWriter, status int, v object) {
