@@ -58,6 +58,7 @@ type Graph struct {
 	Run string
 	// NoCache runs every step again, without the cache.
 	NoCache bool
+	Proxies Proxies
 
 	sources map[string]*llb.SourceMap
 	stages  map[stageKey]*built

@@ -50,6 +50,8 @@ type Recipe struct {
 	SBOM       string `json:",omitempty"`
 	Provenance string `json:",omitempty"`
 	Tests      []Test `json:",omitempty"`
+	// Zstd compresses all layers with zstd instead of gzip.
+	Zstd bool `json:",omitempty"`
 }
 
 // Final is the stage that becomes the image.

@@ -56,6 +56,10 @@ func (g *Graph) run(r *Recipe, s *Stage, st *Step, b *built, name string) error 
 	for _, k := range slices.Sorted(maps.Keys(env)) {
 		opts = append(opts, llb.AddEnv(k, env[k]))
 	}
+	opts = append(opts, g.Proxies.option(func(name string) bool {
+		_, own := env[name]
+		return own || lookup(b.config.Config.Env, name) != ""
+	})...)
 	dir := b.config.Config.WorkingDir
 	switch {
 	case path.IsAbs(run.Workdir):

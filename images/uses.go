@@ -171,3 +171,21 @@ func (r *Recipe) Bases() []string {
 	slices.Sort(out)
 	return slices.Compact(out)
 }
+
+// Base returns the image of a registry that a recipe begins with, "" for none.
+func (r *Recipe) Base() string {
+	if r.Dockerfile != nil {
+		return ""
+	}
+	from := r.Final().From
+	for from.Kind == FromStage {
+		from = r.Stage(from.Name).From
+	}
+	switch from.Kind {
+	case FromImage:
+		return from.Image.Base()
+	case FromRegistry:
+		return from.Name
+	}
+	return ""
+}

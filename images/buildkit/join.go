@@ -115,7 +115,7 @@ func (l *lane) index(ctx context.Context, m images.Make, parts []*part) (string,
 	if err != nil {
 		return "", err
 	}
-	index.Annotations = solve.Annotations(m.Product.Recipe, input.Digest(), string(text))
+	index.Annotations = solve.Annotations(m.Product.Recipe, input, string(text))
 	if text, err = json.MarshalIndent(index, "", "  "); err != nil {
 		return "", err
 	}

@@ -41,6 +41,7 @@ type imageBlock struct {
 	IgnoreFile  providers.Attr[string]               `cf:"ignore_file" doc:"ignore file in the context; default: .dockerignore"`
 	Tags        providers.Attr[providers.StringList] `cf:"tags" doc:"names of the image, with registry and tag"`
 	Format      providers.Attr[string]               `cf:"format" doc:"format of the manifest: \"oci\" (default), or \"docker\", which the Mesos containerizer needs"`
+	Compression providers.Attr[string]               `cf:"compression" doc:"of the layers: \"gzip\" (default), or \"zstd\", which needs Docker 23 or containerd 1.5 on the hosts"`
 	Push        providers.Attr[bool]                 `cf:"push" doc:"push the tags to their registries; default: true"`
 	Outputs     []outputBlock                        `cf:"output,block" doc:"a file or directory: oci (an OCI layout), oci-archive, docker-archive or directory"`
 	Caches      []cacheBlock                         `cf:"cache,block" doc:"shares the build cache with other builders: registry, local, inline (in the image, read from its tags), s3, azblob or gha (GitHub Actions, ignored elsewhere)"`

@@ -29,6 +29,18 @@ func (x *expander) format() {
 	}
 }
 
+func (x *expander) compression() {
+	switch c := x.b.Compression; {
+	case !c.Set || c.V == "gzip":
+	case c.V != "zstd":
+		x.errorf(c.At, "Unknown compression", "compression is \"gzip\" or \"zstd\", not %q.", c.V)
+	case x.r.Config.Docker:
+		x.errorf(c.At, "Format needs gzip", "format = \"docker\" has no layers in zstd. Remove compression.")
+	default:
+		x.r.Zstd = true
+	}
+}
+
 // config is what a container is started with.
 func (x *expander) config() {
 	b := x.b

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"github.com/containerd/containerd/v2/core/content"
 	contentlocal "github.com/containerd/containerd/v2/plugins/content/local"
@@ -14,6 +15,7 @@ import (
 	gateway "github.com/moby/buildkit/frontend/gateway/client"
 
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
@@ -84,6 +86,9 @@ func (l *Solver) cacheOptions(opt *client.SolveOpt, p *images.Product, c images.
 		if out["token"] == "" || out["url"] == "" && out["url_v2"] == "" {
 			return // this isn't GitHub's runner
 		}
+		if out["scope"] == "" { // BuildKit has one default for all images
+			in["scope"], out["scope"] = LocalName(p.Recipe.Addr), LocalName(p.Recipe.Addr)
+		}
 	}
 	if _, err := os.Stat(filepath.Join(c.Path, "index.json")); c.Kind != "local" || err == nil {
 		read(c.Kind, in)
@@ -95,10 +100,27 @@ func (l *Solver) cacheOptions(opt *client.SolveOpt, p *images.Product, c images.
 	if c.Max {
 		out["mode"] = "max"
 	}
+	if c.Kind != "local" && out["ignore-error"] == "" {
+		out["ignore-error"] = "true" // see unwrittenCaches
+	}
 	if c.Kind == "registry" || c.Kind == "local" {
 		out["oci-mediatypes"], out["image-manifest"] = "true", "true"
 	}
 	opt.CacheExports = append(opt.CacheExports, client.CacheOptionsEntry{Type: c.Kind, Attrs: out})
+}
+
+// unwrittenCaches warns of the caches that a successful build couldn't write. Builders only say that in
+// their progress, in steps such as "exporting cache to registry".
+func (t *trace) unwrittenCaches(r *images.Recipe) (ds diag.List) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, st := range t.steps {
+		if strings.HasPrefix(st.name, "exporting ") && st.failure != "" {
+			ds = append(ds, diag.Warnf(r.At, "Cache isn't written", "%s was built, but %s failed: %s.\n\n"+
+				"The next build on another builder will take longer. Check the cache block.", r.Addr, st.name, st.failure)...)
+		}
+	}
+	return ds.Sorted()
 }
 
 // cacheStores are the directories that caches are kept in, as the session names

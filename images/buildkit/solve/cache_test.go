@@ -22,21 +22,22 @@ func TestCacheOptions(t *testing.T) {
 		"inline":       {images.Cache{Kind: "inline", Write: true}, nil, "registry map[ref:r/web:1] registry map[ref:r/web:2]", "inline map[]"},
 		"inline, read": {images.Cache{Kind: "inline"}, nil, "registry map[ref:r/web:1] registry map[ref:r/web:2]", ""},
 		"registry": {images.Cache{Kind: "registry", Ref: "r/cache:1", Write: true, Max: true}, nil, "registry map[ref:r/cache:1]",
-			"registry map[image-manifest:true mode:max oci-mediatypes:true ref:r/cache:1]"},
+			"registry map[ignore-error:true image-manifest:true mode:max oci-mediatypes:true ref:r/cache:1]"},
 		"no directory yet": {images.Cache{Kind: "local", Path: t.TempDir(), Write: false}, nil, "", ""},
 		"amazon": {images.Cache{Kind: "s3", Write: true, Options: map[string]string{"bucket": "b"}}, amazon,
 			"s3 map[access_key_id:id bucket:b region:here secret_access_key:key session_token:session]",
-			"s3 map[access_key_id:id bucket:b mode:min region:here secret_access_key:key session_token:session]"},
+			"s3 map[access_key_id:id bucket:b ignore-error:true mode:min region:here secret_access_key:key session_token:session]"},
 		"amazon, own key": {images.Cache{Kind: "s3", Options: map[string]string{"access_key_id": "me"}, Key: secret.New("mine")}, amazon,
 			"s3 map[access_key_id:me region:here secret_access_key:mine]", ""},
 		"github":    {images.Cache{Kind: "gha", Options: map[string]string{"scope": "web"}}, github, "gha map[scope:web token:token url:http://results url_v2:http://results]", ""},
+		"no scope":  {images.Cache{Kind: "gha"}, github, "gha map[scope:shop token:token url:http://results url_v2:http://results]", ""},
 		"elsewhere": {images.Cache{Kind: "gha", Write: true}, nil, "", ""},
 		"azure":     {images.Cache{Kind: "azblob", Options: map[string]string{"account_url": "u"}, Key: secret.New("k")}, nil, "azblob map[account_url:u secret_access_key:k]", ""},
 	} {
 		var opt client.SolveOpt
 		s := solver(t, c.env)
 		s.Secrets = &secret.Set{}
-		s.cacheOptions(&opt, &images.Product{Tags: []string{"r/web:1", "r/web:2"}}, c.cache, false)
+		s.cacheOptions(&opt, &images.Product{Recipe: &images.Recipe{Addr: "image.shop"}, Tags: []string{"r/web:1", "r/web:2"}}, c.cache, false)
 		if got := entries(opt.CacheImports); got != c.read {
 			t.Errorf("%s: read is %s", name, got)
 		}

@@ -61,7 +61,7 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 	if g.graph == nil {
 		g.graph = images.NewGraph(c.Native(), resolve)
 		g.graph.Run = s.ID()
-		g.graph.NoCache = g.fresh
+		g.graph.NoCache, g.graph.Proxies = g.fresh, s.proxies
 	}
 	g.graph.Resolve, g.graph.Warn = resolve, l.Warn
 	g.graph.Look = func(files llb.State, p ocispecs.Platform, to string) ([]*fsutil.Stat, error) {
@@ -225,6 +225,11 @@ func (l *Solver) dockerfile(ctx stdcontext.Context, gw gateway.Client, s *buildS
 	}
 	if d.Target != "" {
 		opt["target"] = d.Target
+	}
+	for k, v := range s.proxies {
+		if d.Args[strings.ToUpper(k)] == "" && d.Args[strings.ToLower(k)] == "" {
+			opt["build-arg:"+k] = v
+		}
 	}
 	for k, v := range d.Args {
 		opt["build-arg:"+k] = v

@@ -35,6 +35,8 @@ type buildSession struct {
 	// their frontend asks for all of them by the same two names.
 	files map[*images.Recipe]*session.Session
 	ended sync.WaitGroup
+
+	proxies images.Proxies
 }
 
 func (s *buildSession) end() {

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/containerd/platforms"
+	"github.com/distribution/reference"
 	"github.com/moby/buildkit/client"
 	"github.com/moby/buildkit/client/ociindex"
 	"github.com/moby/buildkit/exporter/containerimage/exptypes"
@@ -96,6 +97,7 @@ func (l *Solver) Build(ctx stdcontext.Context, c *builder.Conn, w Work) {
 			}
 			continue
 		}
+		s.proxies = l.proxies(c.Address, recorded(makes, group))
 		graph := &shared{fresh: w.Fresh, bases: bases{dir: l.Bases}}
 		var solves sync.WaitGroup
 		for _, k := range group {
@@ -110,6 +112,7 @@ func (l *Solver) Build(ctx stdcontext.Context, c *builder.Conn, w Work) {
 					w.Done(k, "", l.fault(ctx, c, makes[k].Product.Recipe, err, t))
 					return
 				}
+				l.warn(t.unwrittenCaches(makes[k].Product.Recipe))
 				w.Done(k, digest, nil)
 			})
 		}
@@ -169,6 +172,10 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 			"tar": "false", "oci-mediatypes": "true", "source-date-epoch": strconv.FormatInt(epoch, 10), "rewrite-timestamp": "true",
 		}}},
 	}
+	if r.Zstd {
+		// Without force, a layer keeps the compression that it has in the builder's cache.
+		opt.Exports[0].Attrs["compression"], opt.Exports[0].Attrs["force-compression"] = "zstd", "true"
+	}
 	if r.HostNetwork() {
 		opt.AllowedEntitlements = []string{"network.host"}
 	}
@@ -189,6 +196,9 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	if c.Docker != nil {
 		if isIndex {
 			return "", errors.New("the image store of this Docker daemon doesn't support several platforms or attestations. Enable containerd's image store (\"features\": {\"containerd-snapshotter\": true} in /etc/docker/daemon.json, Docker 24 or later), or use a buildkitd")
+		}
+		if r.Zstd {
+			return "", errors.New("the image store of this Docker daemon doesn't support zstd. Remove compression, or use a buildkitd")
 		}
 		name = "clusterform.invalid/" + identity.NewID() + ":build"
 		opt.Exports = []client.ExportEntry{{Type: "moby", Attrs: map[string]string{"name": name}}}
@@ -222,7 +232,7 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 		if err != nil {
 			return nil, err
 		}
-		notes = Annotations(r, input.Digest(), string(parts))
+		notes = Annotations(r, input, string(parts))
 		if base = res.Metadata[exptypes.ExporterImageBaseConfigKey]; c.Docker != nil {
 			return res, nil
 		}
@@ -299,10 +309,14 @@ func LocalName(addr string) string {
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
 // Annotations are those of an image: its own, and what it was made from.
-func Annotations(r *images.Recipe, input, parts string) map[string]string {
+func Annotations(r *images.Recipe, input images.Input, parts string) map[string]string {
 	out := map[string]string{}
+	if base, err := reference.ParseNormalizedNamed(r.Base()); err == nil && input.Bases[r.Base()] != "" {
+		out[ocispecs.AnnotationBaseImageName] = base.String()
+		out[ocispecs.AnnotationBaseImageDigest] = input.Bases[r.Base()]
+	}
 	maps.Copy(out, r.Config.Annotations)
-	out[images.InputAnnotation], out[images.PartsAnnotation] = input, parts
+	out[images.InputAnnotation], out[images.PartsAnnotation] = input.Digest(), parts
 	return out
 }
 

@@ -27,6 +27,7 @@ type stepTrace struct {
 	name    string
 	started bool
 	done    bool
+	failure string
 	output  []byte // the end of it
 	partial []byte
 }
@@ -51,6 +52,7 @@ func (t *trace) take(s *client.SolveStatus) []string {
 	for _, v := range s.Vertexes {
 		st := t.step(v.Digest)
 		st.name = cmp.Or(v.Name, st.name)
+		st.failure = cmp.Or(v.Error, st.failure)
 		if v.Started != nil && !st.started && !v.Cached {
 			st.started = true
 			out = append(out, st.name)
