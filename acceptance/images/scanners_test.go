@@ -179,11 +179,13 @@ func TestSyft(t *testing.T) {
 	if wantWhatSyftFinds(t, at(t, nil), base, "registry:"+base) == 0 {
 		t.Errorf("syft finds nothing in %s", base)
 	}
-	for _, name := range []string{"c", "go", "java", "nginx", "python"} {
+	for _, name := range []string{"c", "go", "java", "nginx", "node", "python"} {
 		t.Run(name, func(t *testing.T) {
 			d := example(t, "image-"+name)
 			must(t, d, 0, "image", "build")
-			wantWhatSyftFinds(t, d, "./image", "oci-dir:image")
+			if wantWhatSyftFinds(t, d, "./image", "oci-dir:image") == 0 {
+				t.Error("syft finds nothing")
+			}
 		})
 	}
 }
