@@ -162,7 +162,8 @@ func TestEmptyStartUnderTasksNeedsConsent(t *testing.T) {
 		down := plan.Facts{steps.Service{Name: "zk"}.Key(): steps.ServiceFact{Loaded: true}}
 		var effects []plan.Effect
 		for _, finder := range d.Resources[0].Spec.Diff(plan.Input{Facts: down}).Finders {
-			effects = finder.Effects(&plan.Inquiry{Declared: d.Resources, Known: told(nil, c.tasks)}, "m1")
+			q := &plan.Inquiry{Declared: d.Resources, Known: told(nil, c.tasks), Missing: map[string][]plan.Query{}}
+			effects = finder.Effects(q, "m1")
 		}
 		if got := named(effects); got != c.want {
 			t.Errorf("%+v: got %q", c, got)

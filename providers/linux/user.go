@@ -106,14 +106,11 @@ func (s User) Diff(in plan.Input) plan.Change {
 	return c
 }
 
-// findsHome reports whether the home exists, and the block didn't make it, not even under another name.
+// findsHome reports whether the home exists, and wasn't this user's before.
 func (s User) findsHome(in plan.Input) bool {
-	made := func(c plan.Claim) bool {
-		return c.Data["home"] == s.Home && !before(c) && !slices.Contains(c.Found, s.Home)
-	}
 	dir, _ := steps.File{Path: s.Home}.In(in.Facts)
-	own := in.Owned != nil && made(*in.Owned) || slices.ContainsFunc(in.Predecessors, made)
-	return dir.Kind == steps.Dir && !own
+	wasOwn := in.Owned != nil && in.Owned.Data["home"] == s.Home
+	return dir.Kind == steps.Dir && !wasOwn
 }
 
 // less returns the user without the attributes that the configuration ignores.

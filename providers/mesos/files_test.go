@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -34,6 +35,7 @@ func TestRulesOfAgents(t *testing.T) {
 		t.Errorf("the rules are %s", f.Content)
 	}
 	s.beside = nil
+	s.allow = []string{plan.AllowAccess}
 	s.apply()
 	if f := s.file("a1", "/etc/mesos/agent-acls.json"); f.Kind != steps.Absent {
 		t.Errorf("they are still there: %+v", f)

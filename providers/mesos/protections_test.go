@@ -29,7 +29,11 @@ func TestMastersLoseProtections(t *testing.T) {
 	rule := func(who string) string {
 		return nestedBlock("acl", "register_frameworks", args{"principals": str(who), "roles": str("ANY")})
 	}
-	const strict = "acl_permissive = false\n"
+	strict := []string{"acl_permissive = false\n",
+		nestedBlock("acl", "get_endpoints", args{"principals": str("ANY"), "paths": str("ANY")}),
+		nestedBlock("acl", "drain_agents", args{"principals": str("ANY"), "agents": str("ANY")}),
+		nestedBlock("acl", "reactivate_agents", args{"principals": str("ANY"), "agents": str("ANY")}),
+		nestedBlock("acl", "get_maintenance_statuses", args{"principals": str("ANY"), "machines": str("ANY")})}
 	for _, c := range []struct {
 		before, after []string
 		want          string
@@ -39,7 +43,7 @@ func TestMastersLoseProtections(t *testing.T) {
 		{[]string{demand("false")}, nil, ""},
 		{[]string{demand("true")}, []string{demand("true"), rule("agent")}, ""},
 		{[]string{rule("agent")}, []string{rule("ANY")}, master + "access rules in their present form"},
-		{[]string{strict}, nil, master + "the denial of what no rule allows!"},
+		{strict, strict[1:], master + "the denial of what no rule allows!"},
 	} {
 		w := newWorld(t)
 		w.more = c.before

@@ -424,7 +424,7 @@ func (a App) Compare(in plan.Input) app.State {
 	}
 	out.Replaces = slices.ContainsFunc(out.Deltas, func(d plan.Delta) bool { return d.Field != "instances" })
 	if out.Replaces {
-		out.Consequences.Effects = a.withdrawnRouters(s.def)
+		out.Consequences.Effects = append(out.Consequences.Effects, a.withdrawnRouters(s.def)...)
 	}
 	out.Submitted = onlyIn(out.Deltas, "upgradeStrategy") // see strategy
 	out.Version, out.Healthy = s.Version, s.Version
