@@ -318,7 +318,8 @@ func TestAcceptanceFrameworksTLS(t *testing.T) {
 		{"", "$h:9000", "$h:8080", "$h:9443 $h:8443"},
 	} {
 		suite.Write(t, d, "frameworks.cf.hcl", strings.ReplaceAll(securedHCL, "# tls", c.tls))
-		suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stdout, "until the leader has also changed between HTTP and HTTPS")
+		r := suite.Must(t, d, 0, "apply", "-auto-approve", "-allow=access")
+		suite.Want(t, r.Stdout, "until the leader has also changed between HTTP and HTTPS")
 		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 		for _, h := range s.Hosts {
 			said := suite.On(t, s, h.Name, fmt.Sprintf("h=%s; curl -sS --cacert /root/ca.pem %s/v1/jobs %s/v2/leader; curl -s %s || echo $?", h.Address, c.jobs, c.apps, c.closed))

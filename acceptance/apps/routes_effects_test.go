@@ -89,16 +89,20 @@ func effectsBetween(before, after proxied) string {
 		`{"platforms": {"marathon.next": {}, "marathon.main": {"apps": %s}}}`, list)
 	q := &plan.Inquiry{Planned: before.changesTo(after), Known: map[string]plan.Facts{"m1": {}},
 		Missing: map[string][]plan.Query{}}
-	after.Effects[0](q)
+	for _, find := range after.Effects {
+		find(q)
+	}
 	for _, query := range q.Missing["m1"] {
 		if f, ok := query.(steps.File); ok {
 			q.Known["m1"][f.Key()] = steps.FileFact{Kind: steps.Regular, Content: []byte(files[f.Path])}
 		}
 	}
 	var names []string
-	for _, effects := range after.Effects[0](q) {
-		for _, e := range effects {
-			names = append(names, e.Name()+strings.ReplaceAll(e.Needs, plan.AllowAccess, "!"))
+	for _, find := range after.Effects {
+		for _, effects := range find(q) {
+			for _, e := range effects {
+				names = append(names, e.Name()+strings.ReplaceAll(e.Needs, plan.AllowAccess, "!"))
+			}
 		}
 	}
 	slices.Sort(names)

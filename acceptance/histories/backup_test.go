@@ -3,6 +3,7 @@ package histories
 import (
 	"os"
 	"path/filepath"
+	"slices"
 
 	"filippo.io/age"
 )
@@ -59,6 +60,7 @@ func (t *trial) restore(n int, at cut) {
 			break
 		}
 		killed = o.said.json() + "\n"
+		c.args = slices.Insert(c.args, 1, "-allow=access") // a stopped Marathon doesn't show its present labels
 	}
 	t.finishes(t.run(t.command("apply"), cut{}), cut{}) // the manual asks for it, and it must change nothing
 	t.fetchVolumes()

@@ -64,10 +64,12 @@ func TestAcceptanceSwitches(t *testing.T) {
 		back()
 		// TLS-only daemons must also accept plain connections now.
 		back = suite.Edit(t, d, "main.cf.hcl", "  ssl {\n", "  ssl {\n    support_downgrade = true\n")
-		if r := suite.Must(t, d, 2, "plan", "-detailed-exitcode"); strings.Contains(r.Stdout, "passes") {
+		refusal := suite.Must(t, d, 7, "apply", "-auto-approve").Stderr
+		suite.Want(t, suite.OneLine(refusal), "the demand for client certificates")
+		if r := suite.Must(t, d, 2, "plan", "-detailed-exitcode", "-allow=access"); strings.Contains(r.Stdout, "passes") {
 			t.Errorf("it takes several passes:\n%s", r.Stdout)
 		}
-		suite.Must(t, d, 0, "apply", "-auto-approve")
+		suite.Must(t, d, 0, "apply", "-auto-approve", "-allow=access")
 		empty()
 		for h, a := range mesostest.WantAgents(t, s, "m1", "a1", "a2") {
 			if a.ID != before[h].ID {

@@ -78,7 +78,7 @@ func TestAcceptanceQuorumTLS(t *testing.T) {
 	suite.Must(t, c.dir, 0, "plan", "-detailed-exitcode")
 
 	c.config = ""
-	c.apply("TLS off", nil)
+	c.apply("TLS off", nil, "-allow=access")
 	c.check(data)
 	suite.Want(t, suite.On(t, s, "z2", handshake), "^0")
 	suite.Must(t, c.dir, 0, "plan", "-detailed-exitcode")

@@ -96,7 +96,7 @@ func (e *tlsEnsemble) plan(t *testing.T, config map[string]string) (*planner.Pla
 	if ds.HasErrors() {
 		return nil, ds
 	}
-	return planner.Make(context.Background(), d, e.hosts, plan.Options{Parallelism: 1})
+	return planner.Make(context.Background(), d, e.hosts, plan.Options{Parallelism: 1, Allow: []string{plan.AllowAccess}})
 }
 
 // apply carries out all passes to the declared state, and returns their titles.
