@@ -1,11 +1,11 @@
-// Choose prints the acceptance suites of one run of acceptance/check, with the reason for each:
+// Choose prints acceptance suites for acceptance/check:
 //
-//	choose [-base COMMIT] [-rotation SHARD]   the core, a shard in rotation, and suites by change
-//	choose -shard SHARD                       one shard, or "all"
-//	choose -list                              the names of the shards, as JSON
+//	choose -shard SHARD     those of a shard: a number, core, all, or due for the one whose turn it is
+//	choose [-base COMMIT]   those that cover the changes since a commit
+//	choose -list            the names of the shards, as JSON
 //
-// With -o FILE it also writes a line for each call of go test: the package, the number of tests,
-// their pattern, the last moment to begin (0 for any), and the turns.
+// With -o FILE, it also writes a line for each call of go test: the number of tests, their pattern,
+// and the packages.
 package main
 
 import (
@@ -13,13 +13,13 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"text/tabwriter"
-	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness/shards"
 )
+
+const checkout = shards.Checkout(".")
 
 func main() {
 	if err := run(); err != nil {
@@ -30,10 +30,8 @@ func main() {
 
 func run() error {
 	base := flag.String("base", "", "the `commit` to compare with")
-	rotation := flag.String("rotation", "", "the `shard` in rotation")
-	shard := flag.String("shard", "", "run only this `shard`, or all")
+	shard := flag.String("shard", "", "the `shard`: a number, core, all or due")
 	list := flag.Bool("list", false, "print the names of the shards")
-	began := flag.Int64("began", time.Now().Unix(), "when the run began, in `seconds` since 1970")
 	out := flag.String("o", "", "write the calls of go test to this `file`")
 	flag.Parse()
 	if flag.NArg() > 0 {
@@ -46,89 +44,68 @@ func run() error {
 	if *list {
 		return json.NewEncoder(os.Stdout).Encode(table.Shards())
 	}
-	var chosen, left []shards.Choice
+	var chosen shards.Table
 	if *shard == "" {
-		if chosen, left, err = landing(table, *base, *rotation); err != nil {
-			return err
-		}
+		chosen, err = covering(table, *base)
 	} else {
-		for _, name := range table.Shards() {
-			if *shard == name || *shard == "all" {
-				chosen = append(chosen, table.Shard(name, shards.Required)...)
-			}
-		}
-		if len(chosen) == 0 {
-			return fmt.Errorf("unknown shard %q; the shards are %s", *shard, strings.Join(table.Shards(), ", "))
-		}
+		chosen, err = named(table, *shard)
 	}
-	showChosen(chosen)
-	showLeft(table, left)
+	if err != nil {
+		return err
+	}
+	show(chosen)
 	if *out == "" {
 		return nil
 	}
 	var calls strings.Builder
-	for _, b := range shards.Schedule(chosen, time.Unix(*began, 0).Add(shards.Deadline)) {
-		fmt.Fprintf(&calls, "%s %d %s %d %s\n",
-			b.Package, len(b.Tests), strings.Join(b.Tests, "|"), max(b.Latest.Unix(), 0), b.Turns)
+	for _, b := range chosen.Batches() {
+		fmt.Fprintf(&calls, "%d %s ./%s\n", len(b), strings.Join(b.Names(), "|"), strings.Join(b.Packages(), " ./"))
 	}
 	return os.WriteFile(*out, []byte(calls.String()), 0o644)
 }
 
-// landing chooses the suites for the checkout in the current directory.
-func landing(table shards.Table, base, rotation string) (chosen, left []shards.Choice, err error) {
+func named(table shards.Table, shard string) (shards.Table, error) {
+	switch shard {
+	case "all":
+		return table, nil
+	case "due":
+		rotating := table.Rotating()
+		shard = rotating[checkout.Turn()%len(rotating)]
+		fmt.Printf("Shard %s has its turn in the rotation (%s).\n", shard, strings.Join(rotating, ", "))
+	}
+	chosen := table.Shard(shard)
+	if len(chosen) == 0 {
+		return nil, fmt.Errorf("unknown shard %q; the shards are %s", shard, strings.Join(table.Shards(), ", "))
+	}
+	return chosen, nil
+}
+
+func covering(table shards.Table, base string) (shards.Table, error) {
 	tests, err := shards.Tests(".")
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	checkout, changes := shards.Checkout("."), table.Everything()
 	table.CoverOwnFiles(tests)
 	if base == "" {
 		base = checkout.Base()
 	}
 	if base == "" {
 		fmt.Println("The history doesn't show what changed, so everything counts as changed.")
-	} else {
-		if changes, err = checkout.Changes(base); err != nil {
-			return nil, nil, err
-		}
-		fmt.Printf("%d files changed since %.12s.\n", len(changes), base)
+		return table, nil
 	}
-	rotating := table.Rotating()
-	if rotation == "" {
-		rotation = rotating[checkout.Turn()%len(rotating)]
-	} else if !slices.Contains(rotating, rotation) {
-		return nil, nil, fmt.Errorf("shard %q isn't in the rotation: %s", rotation, strings.Join(rotating, ", "))
+	changes, err := checkout.Changes(base)
+	if err != nil {
+		return nil, err
 	}
-	fmt.Printf("Shard %s has its turn in the rotation (%s).\n", rotation, strings.Join(rotating, ", "))
-	chosen, left = table.Choose(rotation, changes)
-	return chosen, left, nil
+	fmt.Printf("%d files changed since %.12s.\n", len(changes), base)
+	return table.Covering(changes), nil
 }
 
-func showLeft(table shards.Table, left []shards.Choice) {
-	if len(left) == 0 {
-		return
-	}
-	fmt.Println("\nThese also cover the change, but exceed the budget (sh acceptance/check shard N):")
-	names := map[string][]string{}
-	for _, c := range left {
-		names[c.Shard] = append(names[c.Shard], c.Name)
-	}
-	for _, shard := range table.Shards() {
-		if len(names[shard]) > 0 {
-			fmt.Printf("  shard %s: %s\n", shard, strings.Join(names[shard], " "))
-		}
-	}
-}
-
-func showChosen(choices []shards.Choice) {
-	fmt.Printf("\nChosen, about %.0f minutes with empty caches:\n", shards.Estimate(choices).Minutes())
+func show(chosen shards.Table) {
+	fmt.Printf("About %.0f minutes with empty caches:\n", chosen.Estimate().Minutes())
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	for _, c := range choices {
-		why := "shard " + c.Shard
-		if c.Why != "" {
-			why += ", " + c.Why
-		}
-		fmt.Fprintf(w, "  %s\t%s\t%.1f min\t%s\n", c.Package, c.Name, c.Takes.Minutes(), why)
+	for _, s := range chosen {
+		fmt.Fprintf(w, "  shard %s\t%s\t%s\t%.1f min\n", s.Shard, s.Package, s.Name, s.Takes.Minutes())
 	}
 	w.Flush()
 }

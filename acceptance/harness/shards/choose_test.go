@@ -24,8 +24,11 @@ core 6 Core   plan
 1    6 Apps   apps hosts/apps_test.go
 2    3 Jobs   jobs
 3    20 VM    lab
+in swarm 1 parallel
+2    2 Swarm  swarm
 in images 2
 4    1 Build  images
+4    1 Push   images
 `)
 	if err != nil {
 		t.Fatal(err)
@@ -33,78 +36,44 @@ in images 2
 	return table
 }
 
-func names(choices []Choice) string {
-	var out []string
-	for _, c := range choices {
-		out = append(out, c.Name)
-	}
-	return strings.Join(out, " ")
-}
-
-func TestChoose(t *testing.T) {
-	for _, c := range []struct {
-		name         string
-		changes      Changes
-		chosen, left string
-	}{
-		{"no suite covers the change", Changes{"docs/apps.md": 9, "planet.go": 9}, "Core Jobs", ""},
-		{"unit tests", Changes{"apps/a_test.go": 9, "apps/testdata/a.txt": 9}, "Core Jobs", ""},
-		{"one package", Changes{"apps/deploy/a.go": 9}, "Core Jobs Apps", ""},
-		{"a suite's own file", Changes{"hosts/apps_test.go": 9}, "Core Jobs Apps", ""},
-		{"the shard in rotation runs once", Changes{"jobs/a.go": 9}, "Core Jobs", ""},
-		{"a suite beyond any budget", Changes{"lab/vm.go": 9}, "Core Jobs", "VM"},
-		{"a wide change", Changes{"plan/a.go": 9000, "apps/a.go": 60, "images/a.go": 1},
-			"Core Jobs Walk Apps Kill Faults", "Build"},
+func TestCovering(t *testing.T) {
+	for file, want := range map[string]string{
+		"plan/make.go":       "Core Walk Kill Faults",
+		"plan/make_test.go":  "",
+		"planner/make.go":    "",
+		"hosts/apps_test.go": "Apps",
 	} {
-		chosen, left := sample(t).Choose("2", c.changes)
-		if names(chosen) != c.chosen || names(left) != c.left {
-			t.Errorf("%s: chose %q and left %q, want %q and %q", c.name, names(chosen), names(left), c.chosen, c.left)
+		if got := strings.Join(sample(t).Covering(Changes{file: 1}).Names(), " "); got != want {
+			t.Errorf("%s is covered by %q, want %q", file, got, want)
 		}
 	}
+}
+
+func TestLongShardsDoNotRotate(t *testing.T) {
 	if got := sample(t).Rotating(); !slices.Equal(got, []string{"1", "2", "4"}) {
 		t.Errorf("the rotation is %v", got)
 	}
 }
 
-// The core runs whatever the clock says, so it must leave time for the unit checks.
+// The core must leave time for the unit checks and for the shard in rotation.
 func TestCoreIsShort(t *testing.T) {
 	table, err := Load(root)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if takes := Estimate(table.Shard(Core, Required)); takes > 11*time.Minute {
+	if takes := table.Shard(Core).Estimate(); takes > 11*time.Minute {
 		t.Errorf("the core takes %s: move a suite to a numbered shard", takes)
 	}
 }
 
-func TestSchedule(t *testing.T) {
-	deadline := time.Unix(6000, 0)
-	before := func(minutes float64) time.Time { return deadline.Add(-time.Duration(minutes * float64(time.Minute))) }
-	table := sample(t)
-	table = append(table, Suite{Process: &Process{Package: "histories"}, Name: "History", Shard: Core, Takes: time.Minute})
-	chosen, _ := table.Choose("4", Changes{"jobs/a.go": 1})
-	want := []Batch{
-		{Package: "histories", Tests: []string{"History"}},
-		{Package: "hosts", Tests: []string{"Core"}},
-		{Package: "images", Tests: []string{"Build"}, Latest: before(3.5)},
-		// Jobs needs 4.5 minutes for its 3, of those that the shard in rotation has left.
-		{Package: "hosts", Tests: []string{"Jobs"}, Latest: before(4.5), Turns: Turns{{"Jobs", before(4.5)}}},
+func TestParallelSuitesShareOneBatch(t *testing.T) {
+	var got []string
+	for _, batch := range sample(t).Batches() {
+		got = append(got, fmt.Sprint(batch.Packages(), batch.Names()))
 	}
-	if diff := cmp.Diff(want, Schedule(chosen, deadline)); diff != "" {
-		t.Error(diff)
-	}
-	if got, err := ParseTurns(want[3].Turns.String()); err != nil || !cmp.Equal(got, want[3].Turns) {
-		t.Errorf("the turns arrive as %v, %v", got, err)
-	}
-	chosen = slices.DeleteFunc(chosen, func(c Choice) bool { return c.Reason == Rotation })
-	want = []Batch{want[0], {Package: "hosts", Tests: []string{"Core", "Jobs"}, Turns: want[3].Turns}}
-	if diff := cmp.Diff(want, Schedule(chosen, deadline)); diff != "" {
-		t.Errorf("with nothing between them, suites don't share their process: %s", diff)
-	}
-	for _, b := range Schedule(sample(t).Shard("1", Required), deadline) {
-		if !b.Latest.IsZero() || len(b.Turns) > 0 {
-			t.Errorf("a shard that was asked for has a deadline: %+v", b)
-		}
+	want := []string{"[hosts swarm] [Core Walk Kill Faults Apps Jobs VM Swarm]", "[images] [Build Push]"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the batches are %q, want %q", got, want)
 	}
 }
 

@@ -74,14 +74,3 @@ func (c Checkout) Changes(base string) (Changes, error) {
 	}
 	return changes, nil
 }
-
-// Everything stands for an unknown change: every covered path counts as changed.
-func (t Table) Everything() Changes {
-	changes := Changes{}
-	for _, s := range t {
-		for _, p := range s.Paths {
-			changes[p] = 1
-		}
-	}
-	return changes
-}

@@ -1,5 +1,5 @@
-// Package shards reads the table of acceptance suites, acceptance/suites.txt, and chooses the
-// suites of one run of acceptance/check. Start reading at Choose.
+// Package shards reads the table of acceptance suites, acceptance/suites.txt, and groups
+// them into calls of go test.
 package shards
 
 import (
