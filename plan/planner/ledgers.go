@@ -98,8 +98,22 @@ func (p *Plan) Records(it *Item) bool {
 	if len(it.Covered) > 0 && !maps.Equal(it.Covered, it.Entry.Covered) {
 		return true
 	}
+	if withdraws(it.Spec.Claim().InCluster(it.Entry.Cluster()), it.Entry.Claim) {
+		return true
+	}
 	at, ok := p.Read.Ledgers[it.Lane].Owned[string(it.Addr)]
 	return !ok || !at.IsAbout(it.Spec.Claim()) // its block was renamed
+}
+
+// withdraws reports whether a claim lacks data of the recorded one, such as the wish to delete a directory's
+// contents. A later removal only has the record to go by.
+func withdraws(declared, recorded plan.Claim) bool {
+	for key, value := range recorded.Data {
+		if value != "" && declared.Data[key] == "" {
+			return true
+		}
+	}
+	return false
 }
 
 // late returns the triggers of an item that earlier runs changed and that the item hasn't
