@@ -1,6 +1,5 @@
 //go:build acceptance
 
-// Package apps tests Marathon, Metronome, and their apps, jobs and routes.
 package apps
 
 import (

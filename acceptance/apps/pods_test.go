@@ -157,10 +157,10 @@ func TestAcceptancePods(t *testing.T) {
 	// Somebody else starts a deployment that can't end.
 	suite.On(t, s, "m1", `curl -sf -X PUT -H 'Content-Type: application/json' localhost:8080/v2/apps/stuck -d '{"cmd": "sleep 1001", "cpus": 64}'`)
 	suite.Write(t, d, "stuck.cf.hcl", "app \"stuck\" {\n  platform = marathon.main\n  command = \"sleep 1001\"\n  cpus = 0.1\n  timeout = \"3s\"\n}\n")
-	run(0, "plan", `deployment \S+ locks it, and apply waits for its end; -force cancels it`)
+	run(0, "plan -allow=takeover", `deployment \S+ locks it, and apply waits for its end; -force cancels it`)
 	run(1, "app restart stuck -auto-approve", "cancel it with -force")
 	suite.Edit(t, d, "stuck.cf.hcl", "3s", "90s")
-	run(0, "apply -auto-approve -force", `this cancels deployment`)
+	run(0, "apply -auto-approve -force -allow=takeover", `this cancels deployment`)
 
 	// A tag that moves is a change of a pinned app.
 	registry := fixture.StartRegistry(t, s)

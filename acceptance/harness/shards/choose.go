@@ -13,8 +13,8 @@ const (
 	overlap = 3
 )
 
-// Changes has the number of changed lines of each file.
-type Changes map[string]int
+// Changes are the paths of changed files.
+type Changes []string
 
 // Shard returns the suites of one shard.
 func (t Table) Shard(name string) Table {
@@ -69,7 +69,7 @@ func (t Table) Covering(changes Changes) Table {
 
 // covers reports whether one of the files is in a suite's paths. A directory doesn't cover the tests in it.
 func (s Suite) covers(changes Changes) bool {
-	for file := range changes {
+	for _, file := range changes {
 		test := strings.HasSuffix(file, "_test.go") || strings.Contains(file, "/testdata/")
 		has := func(p string) bool { return file == p || !test && strings.HasPrefix(file, p+"/") }
 		if slices.ContainsFunc(s.Paths, has) {

@@ -43,7 +43,7 @@ func TestCovering(t *testing.T) {
 		"planner/make.go":    "",
 		"hosts/apps_test.go": "Apps",
 	} {
-		if got := strings.Join(sample(t).Covering(Changes{file: 1}).Names(), " "); got != want {
+		if got := strings.Join(sample(t).Covering(Changes{file}).Names(), " "); got != want {
 			t.Errorf("%s is covered by %q, want %q", file, got, want)
 		}
 	}
@@ -109,9 +109,9 @@ func TestLanding(t *testing.T) {
 	commit(9, "origin", "first")
 	commit(11, "origin", "second")
 	git(0, "clone", "origin", "clean")
-	check("clean", 3, Changes{"first": 2, "second": 2})
+	check("clean", 3, Changes{"first", "second"})
 	commit(12, "clean", "local")
-	check("clean", 4, Changes{"local": 2})
+	check("clean", 4, Changes{"local"})
 
 	git(0, "clone", "--depth=1", "file://"+filepath.Join(dir, "origin"), "shallow")
 	for _, c := range []Checkout{Checkout(filepath.Join(dir, "shallow")), Checkout(filepath.Join(dir, "none"))} {

@@ -60,17 +60,9 @@ func (c Checkout) Base() string {
 
 // Changes compares the working tree with a commit.
 func (c Checkout) Changes(base string) (Changes, error) {
-	out, err := c.git("diff", "--numstat", "--no-renames", "-z", "--end-of-options", base, "--")
+	out, err := c.git("diff", "--name-only", "--no-renames", "-z", "--end-of-options", base, "--")
 	if err != nil {
 		return nil, err
 	}
-	changes := Changes{}
-	for line := range strings.SplitSeq(out, "\x00") {
-		if f := strings.SplitN(line, "\t", 3); len(f) == 3 {
-			added, _ := strconv.Atoi(f[0]) // "-" for a binary file
-			removed, _ := strconv.Atoi(f[1])
-			changes[f[2]] = added + removed
-		}
-	}
-	return changes, nil
+	return strings.FieldsFunc(out, func(r rune) bool { return r == 0 }), nil
 }

@@ -1,0 +1,2 @@
+// Package apps tests Marathon, Metronome, and their apps, jobs and routes.
+package apps
