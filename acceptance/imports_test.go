@@ -33,6 +33,7 @@ var layers = []struct {
 	{"steps/api", 52},
 	{"images", 50},
 	{"steps", 50},
+	{"plan/plantest", 28},
 	{"plan/apply", 26},
 	{"plan/planner", 24},
 	{"plan/fleet", 22},

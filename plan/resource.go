@@ -8,10 +8,10 @@
 //	planfile  is a plan as data, shown or saved
 //	apply     carries a plan out
 //	ledger    is what clusterform stores on each host
+//	plantest  has hosts in memory, for the tests of the others
 //
 // None of them knows SSH, HCL, BuildKit or any particular resource: queries, facts and operations
-// are opaque values here, and lanes handle them. The tests in this directory plan and apply
-// through all of them, on hosts in memory.
+// are opaque values here, and lanes handle them.
 package plan
 
 import (
