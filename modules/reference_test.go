@@ -16,11 +16,15 @@ import (
 	"github.com/clusterform/clusterform/providers/all"
 )
 
-var update = flag.Bool("update", false, "write docs/modules.md")
+var update = flag.Bool("update", false, "write docs/reference/modules.md")
 
-const referenceFile = "../docs/modules.md"
+const referenceFile = "../docs/reference/modules.md"
 
-// TestReference keeps docs/modules.md what the shipped modules declare.
+// links corrects the links in the modules' comments. Saved plans have a digest of these files, so
+// editing a comment would make them stale.
+var links = strings.NewReplacer("](swarm.md", "](../platforms/swarm.md", "](tutorials/", "](../tutorials/")
+
+// TestReference keeps docs/reference/modules.md what the shipped modules declare.
 func TestReference(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("# Modules shipped with clusterform\n\nWritten from the modules by a test (`go test ./modules -update`). Use one with `source = \"clusterform://NAME\"`.\n")
@@ -35,7 +39,7 @@ func TestReference(t *testing.T) {
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
-		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", name, about(string(m.Sources["main.cf.hcl"])))
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", name, links.Replace(about(string(m.Sources["main.cf.hcl"]))))
 		for _, v := range m.Variables {
 			if v.Description == "" {
 				t.Errorf("%s: the variable %s is not explained", name, v.Name)
@@ -63,7 +67,7 @@ func TestReference(t *testing.T) {
 		return
 	}
 	if got, _ := os.ReadFile(referenceFile); string(got) != b.String() {
-		t.Errorf("docs/modules.md is not what the modules say: go test ./modules -update")
+		t.Errorf("docs/reference/modules.md is not what the modules say: go test ./modules -update")
 	}
 }
 

@@ -12,7 +12,7 @@
 //
 // It is a program and not a test because a slow machine is no failure. What is
 // compared is run in turn, and each figure is the median of several runs;
-// docs/speed.md holds the figures seen. Lab hosts need root.
+// docs/internals/speed.md holds the figures seen. Lab hosts need root.
 //
 // It imports the lab, the rig of images, the stand-in core, the harness and Mesos' messages only:
 // clusterform is the built binary. The one exception is the graph that buildctl is handed, which is

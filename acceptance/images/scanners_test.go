@@ -55,7 +55,7 @@ func TestCosign(t *testing.T) {
 	if _, err := run("cosign generate-key-pair"); err != nil {
 		t.Fatal(err)
 	}
-	manual, err := os.ReadFile(filepath.Join(root, "docs/images.md"))
+	manual, err := os.ReadFile(filepath.Join(root, "docs/apps/images.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -169,7 +169,7 @@ openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl
 		t.Fatal(err)
 	}
 	promtool(t, string(metrics), "check", "metrics")
-	manual, err := os.ReadFile(suite.InProject("docs/monitoring.md"))
+	manual, err := os.ReadFile(suite.InProject("docs/operate/monitoring.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,7 @@
 # list of packages for each distribution, an hour of make on every host, and
 # daemons in the foreground without units. Here it is built once on one host of
 # each kind and copied to the others; the units, and the packages that the build
-# and its result need, come by themselves (docs/source-build.md).
+# and its result need, come by themselves (docs/platforms/source-build.md).
 #
 # The trap of the recipe: what was built runs only where release and libraries
 # are the same. A host of a kind that nobody builds for is refused by the plan.

@@ -9,9 +9,9 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
-const languageFile = "../../docs/language.md"
+const languageFile = "../../docs/reference/language.md"
 
-// TestHostReference keeps the end of docs/language.md, after the last empty line,
+// TestHostReference keeps the end of docs/reference/language.md, after the last empty line,
 // what the schemas of host and ssh say.
 func TestHostReference(t *testing.T) {
 	var b strings.Builder
@@ -46,6 +46,6 @@ func TestHostReference(t *testing.T) {
 		return
 	}
 	if string(got[head:]) != b.String() {
-		t.Errorf("the end of docs/language.md is not what the schemas say: go test ./hcl/eval -run HostReference -update")
+		t.Errorf("the end of docs/reference/language.md is not what the schemas say: go test ./hcl/eval -run HostReference -update")
 	}
 }

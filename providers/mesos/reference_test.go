@@ -10,11 +10,11 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
-var update = flag.Bool("update", false, "write docs/mesos.md")
+var update = flag.Bool("update", false, "write docs/reference/mesos.md")
 
-const referenceFile = "../../docs/mesos.md"
+const referenceFile = "../../docs/reference/mesos.md"
 
-// TestReference checks that docs/mesos.md matches the version tables.
+// TestReference checks that docs/reference/mesos.md matches the version tables.
 func TestReference(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("# Mesos by version\n\nWritten from the tables that configurations are checked with (`go test ./providers/mesos -run Reference -update`).\n\n" +
@@ -71,6 +71,6 @@ func TestReference(t *testing.T) {
 		return
 	}
 	if got, _ := os.ReadFile(referenceFile); string(got) != b.String() {
-		t.Errorf("docs/mesos.md is not what the tables say: go test ./providers/mesos -run Reference -update")
+		t.Errorf("docs/reference/mesos.md is not what the tables say: go test ./providers/mesos -run Reference -update")
 	}
 }

@@ -79,5 +79,5 @@ func Built(name string, build func(dir string) (string, error)) (string, error) 
 	return builds.Get(name, build)
 }
 
-// InProject returns the absolute path of a file of the project, such as docs/monitoring.md.
+// InProject returns the absolute path of a file of the project, such as docs/operate/monitoring.md.
 func InProject(path string) string { return filepath.Join(root, path) }

@@ -63,9 +63,9 @@ func TestEnvironments(t *testing.T) {
 	}
 }
 
-// TestTestingPage checks the example of docs/testing.md as far as it needs no hosts.
+// TestTestingPage checks the example of docs/operate/testing.md as far as it needs no hosts.
 func TestTestingPage(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "testing.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "operate", "testing.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -60,7 +60,7 @@ const slowdown = 10
 func (a *app) test(ctx context.Context, f testFlags, dir string) int {
 	files, ds := configtest.Files(dir, f.filter)
 	if len(files) == 0 && !ds.HasErrors() {
-		ds = problem("No tests", "There are no *.cftest.hcl files in %s. To write one, see docs/testing.md, or start from an example: clusterform init -from=development DIR", dir)
+		ds = problem("No tests", "There are no *.cftest.hcl files in %s. To write one, see docs/operate/testing.md, or start from an example: clusterform init -from=development DIR", dir)
 	}
 	if ds.HasErrors() {
 		a.err.PrintDiagnostics(ds, configtest.Sources(files))

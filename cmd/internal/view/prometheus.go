@@ -12,7 +12,7 @@ import (
 )
 
 // gauges are the facts that have a metric, by kind of report and name of the fact. Users' alerts
-// depend on these names, and docs/monitoring.md lists them. Metrics have base units: per is how
+// depend on these names, and docs/operate/monitoring.md lists them. Metrics have base units: per is how
 // many units of the fact make one.
 var gauges = []struct {
 	kind, fact, metric, help string

@@ -8,11 +8,11 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write docs/functions.md")
+var update = flag.Bool("update", false, "write docs/reference/functions.md")
 
-const referenceFile = "../../../docs/functions.md"
+const referenceFile = "../../../docs/reference/functions.md"
 
-// TestReference keeps docs/functions.md what the documented table says.
+// TestReference keeps docs/reference/functions.md what the documented table says.
 func TestReference(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("# Functions\n\nWritten from the function table by a test (`go test ./hcl/eval/functions -update`); every example is run by another.\n" +
@@ -33,6 +33,6 @@ func TestReference(t *testing.T) {
 	}
 	got, err := os.ReadFile(referenceFile)
 	if err != nil || string(got) != b.String() {
-		t.Errorf("docs/functions.md is not what the table says (%v): go test ./hcl/eval/functions -update", err)
+		t.Errorf("docs/reference/functions.md is not what the table says (%v): go test ./hcl/eval/functions -update", err)
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write docs/source-build.md")
+var update = flag.Bool("update", false, "write docs/platforms/source-build.md")
 
-// document is docs/source-build.md: the table for people.
+// document is docs/platforms/source-build.md: the table for people.
 func document() string {
 	var b strings.Builder
 	b.WriteString(`# Distributions, and building Mesos from source
@@ -22,7 +22,7 @@ A ` + "`package_source`" + ` with a ` + "`source`" + ` block builds a release on
 installed on the builders and on the hosts; ` + "`build_packages` and `run_packages`" + ` replace the lists.
 
 Programs without a configure script, such as Marathon and Metronome, are built by commands of your own: set ` + "`script`" + `, as
-[jobs.md](jobs.md#metronome) does.
+[jobs.md](../apps/jobs.md#metronome) does.
 
 ` + "`clusterform show -build-recipe macos`" + ` prints the commands of such a build, with the archive, arguments, jobs and
 digest of the configuration, so that you can build by hand. It accepts any name from the table, such as ` + "`ubuntu-16.04` or `rocky-9`" + `.
@@ -61,7 +61,7 @@ digest of the configuration, so that you can build by hand. It accepts any name 
 }
 
 func TestDocument(t *testing.T) {
-	const file = "../../../docs/source-build.md"
+	const file = "../../../docs/platforms/source-build.md"
 	if *update {
 		if err := os.WriteFile(file, []byte(document()), 0o644); err != nil {
 			t.Fatal(err)
@@ -69,6 +69,6 @@ func TestDocument(t *testing.T) {
 	}
 	got, err := os.ReadFile(file)
 	if err != nil || string(got) != document() {
-		t.Errorf("docs/source-build.md is not what the table says: go test ./providers/kit/distro -update (%v)", err)
+		t.Errorf("docs/platforms/source-build.md is not what the table says: go test ./providers/kit/distro -update (%v)", err)
 	}
 }
