@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 
@@ -28,6 +29,7 @@ func (d *decoder) block(hb *hcl.Block) {
 	schema := d.schema(own, kind)
 	content, ds := hb.Body.Content(schema)
 	misplaced(hb.Body, own, ds)
+	misnamedHosts(hb.Body, own, kind, ds)
 	b.Broken = d.unexpected(ds) || b.Broken
 	for _, m := range metaAttrs {
 		a := content.Attributes[m]
@@ -97,7 +99,7 @@ func (d *decoder) required(body hcl.Body, have hcl.Attributes, s *providers.Sche
 			continue
 		}
 		bad = true
-		if !misspelt(body, n, known) {
+		if !misspelt(body, n, s.Attrs[n], known) {
 			d.errorf(header, "Missing required argument", "The argument %q is required, but missing.", n)
 		}
 	}
@@ -105,8 +107,8 @@ func (d *decoder) required(body hcl.Body, have hcl.Attributes, s *providers.Sche
 }
 
 // misspelt reports whether a body has an attribute that the schema does not know
-// and that is nearly called name.
-func misspelt(body hcl.Body, name string, known *hcl.BodySchema) bool {
+// and that is nearly called name, or is another word for its hosts.
+func misspelt(body hcl.Body, name string, a providers.AttrSchema, known *hcl.BodySchema) bool {
 	sb, ok := body.(*hclsyntax.Body)
 	if !ok {
 		return false
@@ -116,7 +118,8 @@ func misspelt(body hcl.Body, name string, known *hcl.BodySchema) bool {
 		names[a.Name] = true
 	}
 	for n := range sb.Attributes {
-		if !names[n] && diag.Suggest(n, []string{name}) != "" {
+		synonym := takesHosts(a) && slices.Contains(wordsForHosts, n)
+		if !names[n] && (synonym || diag.Suggest(n, []string{name}) != "") {
 			return true
 		}
 	}
@@ -189,6 +192,7 @@ func (d *decoder) body(attrs hcl.Attributes, blocks hcl.Blocks, s *providers.Sch
 		first[nb.Type] = Range(nb.DefRange)
 		inner := d.schema(bs.Schema, Kind{Plain: true})
 		content, ds := nb.Body.Content(inner)
+		misnamedHosts(nb.Body, bs.Schema, Kind{}, ds)
 		bad = d.add(ds) || bad
 		bad = d.required(nb.Body, content.Attributes, bs.Schema, inner, Range(nb.DefRange)) || bad
 		body, nbad := d.body(content.Attributes, content.Blocks, bs.Schema, Range(nb.DefRange))
@@ -244,6 +248,7 @@ func (d *decoder) dynamic(b *hcl.Block, s *providers.Schema) (*Nested, bool) {
 	inner := content.Blocks[0]
 	schema := d.schema(bs.Schema, Kind{Plain: true})
 	ic, ds := inner.Body.Content(schema)
+	misnamedHosts(inner.Body, bs.Schema, Kind{}, ds)
 	bad := d.add(ds)
 	bad = d.required(inner.Body, ic.Attributes, bs.Schema, schema, Range(inner.DefRange)) || bad
 	body, nbad := d.body(ic.Attributes, ic.Blocks, bs.Schema, Range(b.DefRange))
