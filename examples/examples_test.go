@@ -5,11 +5,15 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"errors"
 	"io"
 	"log"
+	"net"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -26,6 +30,8 @@ import (
 	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
+	"github.com/clusterform/clusterform/steps/kube"
 )
 
 var mirrored = `{ url = "https://mirror.example.com/file", sha256 = "` + strings.Repeat("1", 64) + `" }`
@@ -62,18 +68,34 @@ var variables = map[string]map[string]string{
 	"image-python":          {"images": "127.0.0.1:1/library"},
 }
 
-// lanes are hosts and the builders of examples: the one that images without a builder block
-// are built by, and that of apps.
+// lanes are hosts, clusters and the builders of examples: the one that images without a builder
+// block are built by, and that of apps.
 type lanes struct {
 	conformance.Hosts
 	builders *buildkit.Builders
+	clusters kube.Clusters
 }
 
 func (l lanes) Open(ctx context.Context, name string) (plan.Lane, error) {
 	if l.builders.Has(name) {
 		return l.builders.Open(ctx, name)
 	}
+	if l.clusters.Has(name) {
+		return l.clusters.Open(name)
+	}
 	return l.Hosts.Open(ctx, name)
+}
+
+// forClusters are hosts on which a cluster can look for its kubeconfig.
+type forClusters struct{ conformance.Hosts }
+
+func (h forClusters) Aside(ctx context.Context, name string) (api.Worker, func(), error) {
+	l, err := h.Open(ctx, name)
+	return l, func() {}, err
+}
+
+func (forClusters) Dial(context.Context, string, string, string) (net.Conn, error) {
+	return nil, errors.ErrUnsupported
 }
 
 // TestExamples loads every example without a warning, and plans it for hosts on
@@ -97,7 +119,8 @@ func TestExamples(t *testing.T) {
 				}
 				h.Offers["containernetworking-plugins"] = []string{"1.1.1-1"}
 				for _, name := range []string{"default-jre-headless", "fontconfig", "socat", "prometheus",
-					"prometheus-node-exporter", "sysdig", "falcosecurity-scap-dkms", "linux-headers-amd64"} {
+					"prometheus-node-exporter", "sysdig", "falcosecurity-scap-dkms", "linux-headers-amd64",
+					"containerd", "conntrack", "iptables"} {
 					h.Offers[name] = []string{"1.0-1"}
 				}
 				hosts[n] = h
@@ -105,11 +128,12 @@ func TestExamples(t *testing.T) {
 			cache := t.TempDir()
 			builders := buildkit.New([]images.Builder{{Name: images.DefaultBuilder}, {Name: "builder.local"}}, buildkit.Options{Env: func(k string) string { return map[string]string{"XDG_CACHE_HOME": cache, "HOME": cache}[k] }})
 			defer builders.Close()
-			p, ds := planner.Make(context.Background(), res.Desired, lanes{hosts, builders}, plan.Options{})
+			clusters := kube.New(res.Desired, res.Secrets, forClusters{hosts})
+			p, ds := planner.Make(context.Background(), res.Desired, lanes{hosts, builders, clusters}, plan.Options{})
 			if len(ds) > 0 {
 				t.Fatalf("planning: %v", ds)
 			}
-			want := len(res.Hosts)
+			want := len(res.Hosts) + len(res.Desired.APIs)
 			if strings.HasPrefix(name, "image-") || name == "apps" {
 				want++ // the builder
 			}
@@ -117,6 +141,24 @@ func TestExamples(t *testing.T) {
 				t.Errorf("the plan adds %d on %d of %d hosts", s.Add, s.Hosts, want)
 			}
 		})
+	}
+}
+
+// The index leads to every example, on one line each.
+func TestIndex(t *testing.T) {
+	text, err := os.ReadFile("README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var listed []string
+	for _, m := range regexp.MustCompile(`(?m)^\| [^|]+ \| \[(.+)\]\((.+)\) \|$`).FindAllStringSubmatch(string(text), -1) {
+		if m[1] != m[2] {
+			t.Errorf("the link %s leads to %s", m[1], m[2])
+		}
+		listed = append(listed, m[1])
+	}
+	if slices.Sort(listed); !slices.Equal(listed, examples.Names()) {
+		t.Errorf("README.md lists\n%v\nbut the examples are\n%v", listed, examples.Names())
 	}
 }
 

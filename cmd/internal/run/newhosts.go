@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"errors"
+	"net"
 	"strings"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/api"
 )
 
 // newHosts simulates freshly installed hosts, to make plans without any real ones.
@@ -29,6 +31,17 @@ func (newHosts) LockStatus(context.Context, string) (plan.LockState, error) {
 func (newHosts) BreakLock(context.Context, string) (plan.LockState, error) {
 	return plan.LockState{}, nil
 }
+
+// Aside lets a cluster that the configuration installs find out that it doesn't exist yet.
+func (newHosts) Aside(context.Context, string) (api.Worker, func(), error) {
+	return newHost{}, func() {}, nil
+}
+
+func (newHosts) Dial(context.Context, string, string, string) (net.Conn, error) {
+	return nil, ErrNoHost
+}
+
+func (newHosts) DelegateTo(api.Aside) {}
 
 type newHost struct{}
 
