@@ -18,13 +18,8 @@ import (
 // tutorialBlock matches a file to save, with its name in the first line, or a session in a shell.
 var tutorialBlock = regexp.MustCompile("(?s)```(?:hcl\n# (\\S+)|console)\n(.*?)```")
 
-// tutorialShell runs a command of a tutorial in the directory that the previous one left. It takes
-// the program of "go run MODULE/PATH@latest" from the checkout.
+// tutorialShell runs a command of a tutorial in the directory that the previous one left.
 const tutorialShell = `set -eo pipefail
-go() {
-  local p=${2%@latest}
-  command go -C "$ROOT" run "./${p#github.com/clusterform/clusterform/}" -out "$PWD" "${@:3}"
-}
 cd "$(cat "$DIR_FILE")"
 eval "$1"
 pwd >"$DIR_FILE"`
@@ -52,7 +47,7 @@ func FollowTutorials(t *testing.T, name string, pages []string, run func(command
 		defer cancel()
 		cmd := exec.CommandContext(ctx, "bash", "-c", tutorialShell, "bash", command)
 		path := filepath.Dir(Binary) + ":" + os.Getenv("PATH")
-		cmd.Env = append(os.Environ(), "PATH="+path, "ROOT="+root, "DIR_FILE="+dirFile)
+		cmd.Env = append(os.Environ(), "PATH="+path, "CHECKOUT="+root, "DIR_FILE="+dirFile)
 		cmd.WaitDelay = time.Minute
 		out, err := cmd.CombinedOutput()
 		if err != nil {
