@@ -58,7 +58,7 @@ func (m *marathon) older(host string, have *version.Version) string {
 		}
 		return fmt.Sprintf("Marathon %s on %s has rewritten what is kept below %s in ZooKeeper, and %s can't read it. "+
 			"Declare %s or later, or set another zk_path and restore the copy from before the upgrade there "+
-			"(docs/operate/rollouts.md).", have, host, m.Path(), m.Version, least)
+			"(docs/platforms/marathon.md).", have, host, m.Path(), m.Version, least)
 	case jump:
 		return fmt.Sprintf("Marathon reads what the minor version before it has stored, and no older data: %s runs %s. Upgrade one minor version at a time: declare the one after %d.%d first.", host, have, have.Segments()[0], have.Segments()[1])
 	}

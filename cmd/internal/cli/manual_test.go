@@ -18,7 +18,8 @@ const checkout = "../../.."
 func pages(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	for _, pattern := range []string{"README.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md", ".github/*.md"} {
+	for _, pattern := range []string{"README.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md", ".github/*.md",
+		"examples/*.md"} {
 		names, _ := filepath.Glob(filepath.Join(checkout, pattern))
 		if len(names) == 0 {
 			t.Fatalf("nothing matches %s", pattern)
@@ -66,7 +67,7 @@ func TestLinksOfManual(t *testing.T) {
 	}
 }
 
-// Every sample is HCL, and that of the README is a valid configuration.
+// Every sample is HCL, and those of the README are valid configurations.
 func TestSamplesOfManual(t *testing.T) {
 	all := pages(t)
 	for name, text := range all {
@@ -76,7 +77,19 @@ func TestSamplesOfManual(t *testing.T) {
 			}
 		}
 	}
-	mustValidate(t, hclSample.FindStringSubmatch(all[filepath.Join(checkout, "README.md")])[1])
+	for _, m := range hclSample.FindAllStringSubmatch(all[filepath.Join(checkout, "README.md")], -1) {
+		mustValidate(t, m[1])
+	}
+}
+
+// Nothing is published under the name of the module, so no command can fetch it.
+func TestManualFetchesNoModule(t *testing.T) {
+	fetch := regexp.MustCompile(`github.com/clusterform/\S*@\S*`)
+	for name, text := range pages(t) {
+		if m := fetch.FindString(text); m != "" {
+			t.Errorf("%s fetches %s: use a checkout or a release archive", name, m)
+		}
+	}
 }
 
 // The page of each block begins with an example of that block. The example is valid together with the
