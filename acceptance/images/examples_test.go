@@ -256,3 +256,25 @@ func newest(t *testing.T, dir string) time.Time {
 	}
 	return last
 }
+
+// TestImageOfReadme builds the image that the README shows, which tests itself.
+func TestImageOfReadme(t *testing.T) {
+	needBuildKit(t)
+	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, block, _ := strings.Cut(string(readme), "```hcl\n")
+	block, _, _ = strings.Cut(block, "```")
+	block = strings.Replace(block, `"python:`, `"`+shared.Bases()+`/python:`, 1)
+	d := at(t, map[string]string{"main.cf.hcl": block})
+	t.Log(must(t, d, 0, "image", "build").Stdout)
+	files := must(t, d, 0, "image", "inspect", "-files", "web").Stdout
+	want(t, files, `bin/python3\b`)
+	for _, program := range []string{"bin/sh", "bin/dash", "bin/bash", "bin/apt", "bin/dpkg", "bin/pip"} {
+		if strings.Contains(files, program) {
+			t.Errorf("the image has %s", program)
+		}
+	}
+	t.Log(must(t, d, 0, "image", "inspect", "web").Stdout)
+}
