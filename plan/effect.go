@@ -37,10 +37,12 @@ const (
 	Deletes      EffectKind = "deletes"       // data or an object is gone permanently
 	LeavesBehind EffectKind = "leaves behind" // data stays where it is, and its user goes on without it
 	SetsAside    EffectKind = "sets aside"    // data moves to the place that Detail names
+	Shares       EffectKind = "shares"        // data gets a second writer
 	Drops        EffectKind = "drops"         // a setting that the configuration lacks no longer applies
 	Opens        EffectKind = "opens"         // an address begins to answer
 	Closes       EffectKind = "closes"        // an address no longer answers
 	Exposes      EffectKind = "exposes"       // an address loses the protection that Detail names
+	Breaks       EffectKind = "breaks"        // an object refers to something that is no longer there
 	TakesOver    EffectKind = "takes over"    // an object of another tool or configuration becomes ours
 	Stops        EffectKind = "stops"         // an app or a job ends
 	Starts       EffectKind = "starts"        // an app or a job that had ended runs again

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -119,4 +120,13 @@ func (d deletedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effec
 		effects = append(effects, e)
 	}
 	return effects
+}
+
+// SecondWriter is the effect of an app starting on data that others write to.
+func SecondWriter(data, name string, writers []string) plan.Effect {
+	return plan.Effect{Kind: plan.Shares, Object: data, Needs: plan.AllowDataLoss,
+		Detail: fmt.Sprintf("%s may write to it at the same time as %s", name,
+			diag.Listed(providers.SortedSet(writers), 5)),
+		Remedy: `If only the label of the block is new, set name to the earlier name. Otherwise stop the other ` +
+			`writer first. If several may write there, set data = "shared" in the volume block.`}
 }

@@ -93,7 +93,9 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}
 	case (found || m.adopted || in.Owned != nil && in.Owned.Adopted) && !m.yields(in) && !losesVolumes:
-		return leave("it existed before clusterform, and stays")
+		c := leave("it existed before clusterform, and stays")
+		c.Finders = consequences.IfKept
+		return c
 	case s.Declared:
 		return leave("another block declares it now")
 	case s.Unread != "" && s.Abandoned:

@@ -10,28 +10,33 @@ import (
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
-// Ingresses and network policies refer to an app by its name, and other teams may have made or edited them. This file
-// finds the addresses that a change opens, closes or leaves without a protection.
+// This file finds the addresses of Ingresses and Services that a change opens, closes or leaves without a protection.
 
-// addresses returns the URLs of an Ingress that lead to a Service, or with "" all of them.
-func addresses(ingress kube.Object, service string) (urls []string) {
-	if service != "" && ingress.Text("spec.defaultBackend.service.name") == service {
-		urls = append(urls, "http://*/")
-	}
+var ingresses = kube.Kind{APIVersion: "networking.k8s.io/v1", Name: "Ingress"}
+
+func address(rule, path kube.Object) string {
+	return "http://" + cmp.Or(rule.Text("host"), "*") + "/" + strings.Trim(path.Text("path"), "/")
+}
+
+// addresses returns the URLs in the rules of an Ingress.
+func addresses(ingress kube.Object) (urls []string) {
 	for _, rule := range ingress.Items("spec.rules") {
 		for _, p := range rule.Items("http.paths") {
-			if service == "" || p.Text("backend.service.name") == service {
-				urls = append(urls, "http://"+cmp.Or(rule.Text("host"), "*")+"/"+strings.Trim(p.Text("path"), "/"))
-			}
+			urls = append(urls, address(rule, p))
 		}
 	}
 	return providers.SortedSet(urls)
 }
 
-// exposures returns the addresses of an Ingress that the next one serves without some of its protections.
-func exposures(old, next kube.Object, lost []string) (effects []plan.Effect) {
-	for _, url := range addresses(next, "") {
-		if len(lost) > 0 && (old.Ref() == next.Ref() || slices.Contains(addresses(old, ""), url)) {
+// served also has the address of the default back end.
+func served(ingress kube.Object) []string {
+	return providers.SortedSet(providers.Map(backends(ingress), func(l link) string { return l.address }))
+}
+
+// exposures returns the effects of serving addresses without some protections.
+func exposures(urls, lost []string) (effects []plan.Effect) {
+	for _, url := range urls {
+		if len(lost) > 0 {
 			effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: url, Needs: plan.AllowAccess,
 				Detail: "it loses " + strings.Join(lost, ", "),
 				Remedy: "Declare the protections; an app has ingress_annotations and ingress_tls."})
@@ -40,17 +45,13 @@ func exposures(old, next kube.Object, lost []string) (effects []plan.Effect) {
 	return effects
 }
 
-func networkingList(kind, namespace string) kube.List {
-	return kube.List{Kind: kube.Kind{APIVersion: "networking.k8s.io/v1", Name: kind}, Namespace: namespace,
-		Optional: true}
-}
-
-// networking lists the objects of a kind of that group. read is false if the login can't list them.
-func networking(q *plan.Inquiry, lane, kind, namespace string) (objects []kube.Object, read bool) {
-	list := networkingList(kind, namespace)
-	f, _ := q.Facts(lane, list)
-	found, asked := list.In(f)
-	return found.All(), asked && !found.Unread
+// Unserved returns the effects of a proxy taking over the addresses of an Ingress, whose annotations it ignores.
+func Unserved(ingress kube.Object) []plan.Effect {
+	effects := exposures(served(ingress), lostProtections(ingress, nil))
+	for i := range effects {
+		effects[i].Remedy = "Keep ingress = true, or check that the proxy protects the route as well as before."
+	}
+	return effects
 }
 
 // mayList is the remedy for objects that can't be listed.
@@ -58,32 +59,21 @@ func mayList(kinds, namespace string) string {
 	return "Allow the login to list " + kinds + " in the namespace " + namespace + "."
 }
 
-// Access returns the finders of the addresses that change when an object of an app is applied.
-func Access(want kube.Object, d kube.DryRun) []plan.EffectFinder {
-	if d.Merged != nil {
-		want = d.Merged
-	}
-	if kindOf(want) != ingressKind {
-		return nil
-	}
-	return []plan.EffectFinder{ingressChange{d.Live, want}}
-}
-
 type ingressChange struct{ before, after kube.Object }
 
 // Effects implements plan.EffectFinder.
 func (c ingressChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	kept := protections(c.after)
-	effects := exposures(c.before, c.after, lostProtections(c.before, c.after))
-	for _, url := range addresses(c.after, "") {
-		if slices.Contains(addresses(c.before, ""), url) {
+	effects := exposures(served(c.after), lostProtections(c.before, c.after))
+	for _, url := range addresses(c.after) {
+		if slices.Contains(addresses(c.before), url) {
 			continue
 		}
 		e := plan.Effect{Kind: plan.Opens, Object: url,
 			Detail: "the ingress controller serves it with " + cmp.Or(strings.Join(kept, ", "), "no known protection")}
 		namespace := c.after.Ref().Namespace
-		near, read := networking(q, lane, "Ingress", namespace)
-		far, readAll := networking(q, lane, "Ingress", kube.Everywhere)
+		near, read := prospect{q, lane}.now(ingresses, namespace)
+		far, readAll := prospect{q, lane}.now(ingresses, kube.Everywhere)
 		switch other := c.rival(slices.Concat(near, far), q.Name, url); {
 		case other != nil:
 			e = plan.Effect{Kind: plan.TakesOver, Object: url, Needs: plan.AllowTakeover,
@@ -105,91 +95,62 @@ func (c ingressChange) rival(all []kube.Object, owner, url string) kube.Object {
 	class := c.after.Text("spec.ingressClassName")
 	for _, o := range all {
 		sameClass := class == "" || cmp.Or(o.Text("spec.ingressClassName"), class) == class
-		if sameClass && o.Label(OwnerLabel) != owner && slices.Contains(addresses(o, ""), url) {
+		if sameClass && o.Label(OwnerLabel) != owner && slices.Contains(addresses(o), url) {
 			return o
 		}
 	}
 	return nil
 }
 
-// access returns the effects of deleting an Ingress whose addresses stay, or a Service that an Ingress leads to.
-func (d deletion) access(s surroundings) (effects []plan.Effect) {
-	c := d.clusters.of(s.lane)
-	switch kind := kindOf(d.live); {
-	case kind == ingressKind && !s.q.Destroy && !s.q.Rollback:
-		for _, next := range c.declaredOf(ingressKind) {
-			all, _ := networking(s.q, s.lane, "Ingress", next.Ref().Namespace) // without it, more counts as lost
-			inLive := lostProtections(d.live, withRef(all, next.Ref()))
-			lost := providers.Filter(lostProtections(d.live, next), func(name string) bool {
-				return slices.Contains(inLive, name)
-			})
-			effects = append(effects, exposures(d.live, next, lost)...)
-		}
-	case kind == serviceKind:
-		all, read := networking(s.q, s.lane, "Ingress", d.live.Ref().Namespace)
-		if !read {
-			return []plan.Effect{{Kind: plan.Closes, Object: "the addresses of " + d.live.Title(),
-				Detail: "possibly, because Ingresses can't be listed",
-				Needs:  plan.AllowInUse, Remedy: mayList("Ingresses", d.live.Ref().Namespace)}}
-		}
-		for _, live := range all {
-			next := live
-			if live.Label(OwnerLabel) == s.q.Name {
-				next = c.declarationOf(live)
-			}
-			if s.ended(s.root(live).UID()) {
-				continue
-			}
-			for _, url := range addresses(next, d.live.Name()) {
-				effects = append(effects, plan.Effect{Kind: plan.Closes, Object: url, Needs: plan.AllowInUse,
-					Detail: live.Title() + " leads to " + d.live.Title(), Remedy: "Change that Ingress first."})
-			}
-		}
+// access returns the effects of deleting an Ingress whose addresses stay.
+func (d deletion) access(p prospect) (effects []plan.Effect) {
+	if kindOf(d.live) != ingressKind || p.q.Destroy || p.q.Rollback {
+		return nil
+	}
+	for _, next := range d.clusters.of(p.lane).declaredOf(ingressKind) {
+		all, _ := p.now(ingresses, namespaceOf(next)) // without it, more counts as lost
+		inLive := lostProtections(d.live, withRef(all, next.Ref()))
+		lost := providers.Filter(lostProtections(d.live, next), func(name string) bool {
+			return slices.Contains(inLive, name)
+		})
+		shared := providers.Filter(served(next), func(url string) bool { return slices.Contains(served(d.live), url) })
+		effects = append(effects, exposures(shared, lost)...)
 	}
 	return effects
 }
 
-// Isolation returns the finder of the network policies that protect the pods of a workload, but not those of the one
-// that replaces it.
-func (cs *Clusters) Isolation(old kube.Ref, next kube.Object) plan.EffectFinder {
-	return isolation{cs, old, next}
+// entrances names the ways in which clients outside the cluster reach a Service.
+func entrances(service kube.Object) (all []string) {
+	switch service.Text("spec.type") {
+	case loadBalancer:
+		all = []string{"the load balancer", "the node ports"}
+	case "NodePort":
+		all = []string{"the node ports"}
+	}
+	return append(all, texts(service.Get("spec.externalIPs"))...)
 }
 
-type isolation struct {
-	clusters *Clusters
-	old      kube.Ref
-	next     kube.Object
-}
-
-// Effects implements plan.EffectFinder. Policies only add allowed traffic, so any one isolates a pod.
-func (i isolation) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	live, _ := networking(q, lane, "NetworkPolicy", i.next.Ref().Namespace) // without it, none protects them
-	after := slices.Concat(live, i.clusters.of(lane).declaredOf(policyKind))
-	if slices.ContainsFunc(after, func(policy kube.Object) bool { return isolates(policy, i.next) }) {
-		return nil
-	}
-	old := surroundings{q: q, lane: lane}.whole(i.old.Kind.APIVersion, i.old.Kind.Name, i.old.Namespace)[i.old.Name]
-	e := plan.Effect{Kind: plan.Exposes, Object: "the pods of " + i.next.Title(), Needs: plan.AllowAccess}
-	before, read := networking(q, lane, "NetworkPolicy", i.old.Namespace)
-	if !read {
-		e.Detail = "possibly, because network policies can't be listed"
-		e.Remedy = mayList("NetworkPolicies", i.old.Namespace)
-		return []plan.Effect{e}
-	}
-	for _, policy := range before {
-		if isolates(policy, old) {
-			e.Detail = policy.Title() + " selects only those of " + old.Title()
-			e.Remedy = "First add a policy for the new name and namespace."
-			return []plan.Effect{e}
+// serviceChange returns the effects of applying a Service. Another type needs no consent, like a new route.
+func serviceChange(before, after kube.Object) []plan.Effect {
+	effects := exposedBalancer(after, lostByBalancer(before, after))
+	add := func(kind plan.EffectKind, with, without kube.Object) {
+		for _, name := range entrances(with) {
+			if !slices.Contains(entrances(without), name) {
+				effects = append(effects, plan.Effect{Kind: kind, Object: name + " of " + after.Title()})
+			}
 		}
 	}
-	return nil
+	add(plan.Closes, before, after)
+	add(plan.Opens, after, before)
+	return effects
 }
 
-// isolates reports whether a network policy limits the connections to the pods of a workload.
-func isolates(policy, workload kube.Object) bool {
-	types, _ := policy.Get("spec.policyTypes").([]any)
-	return (len(types) == 0 || slices.Contains(types, any("Ingress"))) &&
-		policy.Ref().Namespace == workload.Ref().Namespace &&
-		workload.Part("spec.template").Matches(policy.Part("spec.podSelector"))
+func exposedBalancer(service kube.Object, lost []string) []plan.Effect {
+	if len(lost) == 0 {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.Exposes, Object: "the load balancer of " + service.Title(),
+		Needs: plan.AllowAccess, Detail: "it loses " + strings.Join(lost, ", "),
+		Remedy: "Declare the protections. An app has service_annotations; for networks, use " +
+			rangesAnnotation + "."}}
 }

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -21,9 +22,10 @@ func TestChangesBesideOtherTeams(t *testing.T) {
 	service := stored(t, serviceKind, "web", "", "")
 	web := stored(t, "apps/Deployment", "web", ours, "template: {metadata: {labels: {a: web}}, spec: {"+mount+"}}")
 	site := stored(t, "apps/Deployment", "site", "", "")
-	pod := stored(t, podKind, "web-1", "ownerReferences: [{uid: web}]", mount)
+	pod := stored(t, podKind, "web-1", "ownerReferences: [{uid: web, apiVersion: apps/v1, kind: Deployment}]", mount)
 	claim := stored(t, claimKind, "rows", "", "")
 	policy := stored(t, policyKind, "one", "", "podSelector: {matchLabels: {a: web}}")
+	namespace := stored(t, namespaceKind, "a", "", "")
 	annotated := func(text string) kube.Object { return stored(t, ingressKind, "site", "annotations: {"+text+"}", rules) }
 	networks := func(list string) kube.Object { return annotated("a.io/whitelist-source-range: " + list) }
 	type objects = []kube.Object
@@ -41,28 +43,33 @@ func TestChangesBesideOtherTeams(t *testing.T) {
 		"wider networks":    {ingressChange{networks("10.0.0.0/8"), networks("0.0.0.0/0")}, nil, "exposes http://a.test/"},
 		"same networks":     {ingressChange{networks("10.0.0.0/8"), networks("10.0.0.0/8")}, nil, ""},
 		"blind: an address": {ingressChange{nil, open}, nil, "takes over http://a.test/"},
-		"blind: a back end": {declaring().Deletion(service), nil, "closes the addresses of the Service shop/web"},
-		"blind: a policy": {declaring().Isolation(web.Ref(), site), nil,
-			"exposes the pods of the Deployment shop/site"},
-		"no policy":          {declaring().Isolation(web.Ref(), site), objects{web}, ""},
+		"a private scheme ends": {ingressChange{annotated("a.io/scheme: internal"), annotated("a.io/scheme: public")},
+			nil, "exposes http://a.test/"},
+		"blind: a back end": {declaring().Deletion(service), nil, "breaks unknown references to the Service shop/web"},
+		"blind: a policy": {transition{web, site, site}, objects{web},
+			"breaks unknown references to the Deployment shop/web, exposes the pods of the Deployment shop/site"},
+		"no policy":          {transition{web, site, site}, objects{web}, ""},
 		"their address":      {ingressChange{nil, open}, objects{guarded}, "takes over http://a.test/"},
 		"our address":        {ingressChange{nil, guarded}, objects{open}, ""},
 		"renamed, no login":  {declaring(open).Deletion(guarded), nil, "exposes http://a.test/"},
 		"renamed with login": {declaring(stored(t, ingressKind, "site", login, rules)).Deletion(guarded), nil, ""},
 		"their back end":     {declaring().Deletion(service), objects{guarded}, "closes http://a.test/"},
-		"our back end":       {declaring().Deletion(service), objects{open}, ""},
-		"a policy by name": {declaring().Isolation(web.Ref(), site), objects{web, policy},
+		"a policy by name": {transition{web, site, site}, objects{web, policy},
 			"exposes the pods of the Deployment shop/site"},
-		"a policy for all": {declaring(stored(t, policyKind, "all", "", "")).Isolation(web.Ref(), site),
-			objects{web, policy}, ""},
-		"a claim in use": {declaring(web).Deletion(claim), objects{web, pod},
-			"deletes a volume of the Deployment shop/web"},
-		"a claim out of use": {declaring().Deletion(claim), objects{web, pod}, ""},
+		"a policy for all": {transition{web, site, site}, objects{web, stored(t, policyKind, "all", "", "")}, ""},
+		"a namespace loses a label": {
+			transition{stored(t, namespaceKind, "a", "labels: {a: b}", ""), namespace, namespace},
+			objects{stored(t, policyKind, "one", "",
+				"ingress: [{from: [{namespaceSelector: {matchLabels: {a: b}}}]}]")},
+			"breaks the NetworkPolicy shop/one"},
+		"a claim in use": {declaring().Deletion(claim), objects{web, pod}, "breaks the Deployment shop/web"},
+		"a claim of a set": {declaring().Deletion(stored(t, claimKind, "data-db-1", "", "")),
+			objects{stored(t, statefulKind, "db", "", "replicas: 2, volumeClaimTemplates: [{metadata: {name: data}}]")},
+			"breaks the StatefulSet shop/db"},
+		"a claim out of use": {declaring().Deletion(claim), objects{site}, ""},
 	} {
 		f := plan.Facts{kube.Contents{Namespace: "shop"}.Key(): kube.Inventory{Objects: c.around}}
-		for _, kind := range []string{"Ingress", "NetworkPolicy"} {
-			f[networkingList(kind, "shop").Key()] = kube.Objects{Unread: strings.HasPrefix(name, "blind")}
-		}
+		withoutReferrers(f, strings.HasPrefix(name, "blind"))
 		for _, o := range c.around {
 			f[kube.List{Kind: o.Ref().Kind, Namespace: "shop"}.Key()] = kube.Objects{
 				ByName: map[string]kube.Object{o.Name(): o}, ByLabel: map[string]objects{"": {o}}}
@@ -95,5 +102,65 @@ func TestNewObjectInNamespaceIsUnannounced(t *testing.T) {
 	old, added := stored(t, "/ConfigMap", "old", "", ""), stored(t, "/ConfigMap", "added", "", "")
 	if got := plan.Unannounced(effects(old), effects(old, added)); len(got) != 1 || got[0].Object != added.Title() {
 		t.Errorf("%v", got)
+	}
+}
+
+// withoutReferrers answers the lists of all kinds that refer to others in the namespace shop.
+func withoutReferrers(f plan.Facts, unread bool) {
+	for _, r := range references {
+		for _, kind := range r.from {
+			f[kube.List{Kind: kind, Namespace: "shop"}.Key()] = kube.Objects{Unread: unread}
+		}
+	}
+}
+
+func TestPolicyAdmitsMore(t *testing.T) {
+	const (
+		from    = "ingress: [{from: [%s]}]"
+		to      = "ingress: [{ports: [%s]}]"
+		network = "ingress: [{from: [{ipBlock: {cidr: 10.0.0.0/8%s}}]}]"
+	)
+	pod := stored(t, podKind, "db", "", "")
+	for _, c := range []struct{ format, narrow, wide string }{
+		{"ingress: [%s]", "", "{}"},
+		{"policyTypes: [%s]", "Ingress, Egress", "Ingress"},
+		{from, "{podSelector: {matchLabels: {a: b}}}", "{podSelector: {}}"},
+		{from, "{podSelector: {}}", "{namespaceSelector: {}}"},
+		{from, "{namespaceSelector: {matchLabels: {a: b}}}", "{namespaceSelector: {}}"},
+		{from, "{podSelector: {}}", "{podSelector: {}}, {ipBlock: {cidr: 10.0.0.0/8}}"},
+		{network, ", except: [10.1.0.0/16]", ""},
+		{to, "{port: 80}", "{port: 80, endPort: 90}"},
+		{to, "{port: http}", "{protocol: TCP}"},
+		{to, "{port: 53}", "{port: 53}, {port: 53, protocol: UDP}"},
+	} {
+		narrow := []kube.Object{stored(t, policyKind, "a", "", fmt.Sprintf(c.format, c.narrow))}
+		wide := []kube.Object{stored(t, policyKind, "a", "", fmt.Sprintf(c.format, c.wide))}
+		if exposedPods(narrow, wide, pod, pod) == nil || exposedPods(wide, narrow, pod, pod) != nil {
+			t.Errorf("%q must admit more than %q", c.wide, c.narrow)
+		}
+	}
+}
+
+func TestSuccessorOfObjectThatStays(t *testing.T) {
+	const balancer = "type: LoadBalancer, ports: [{port: 80}]"
+	old := stored(t, serviceKind, "old", "", balancer+", loadBalancerSourceRanges: [10.0.0.0/8]")
+	old = WithOrigin(old, old.Clone())
+	for spec, want := range map[string]int{balancer: 1, "ports: [{port: 80}]": 0} {
+		next := stored(t, serviceKind, "new", "", spec)
+		removed := remove(declaring(), old, plan.Facts{})
+		q := &plan.Inquiry{Planned: []plan.Planned{{Resource: &plan.Resource{Addr: "manifest.a"}, Change: removed},
+			{Resource: &plan.Resource{Addr: "manifest.b"},
+				Change: plan.Change{Finders: []plan.EffectFinder{Transition(next, kube.DryRun{})}}}}}
+		if got := removed.Finders[0].Effects(q, ""); removed.Action != plan.Forget || len(got) != want {
+			t.Errorf("%s: %s, %v", spec, removed.Action, got)
+		}
+	}
+}
+
+func TestProxyTakesOverFromIngress(t *testing.T) {
+	const rules = "rules: [{host: a.test, http: {paths: [{path: /, backend: {service: {name: web}}}]}}]"
+	guarded := stored(t, ingressKind, "web", "annotations: {a.io/auth-url: sso}", rules)
+	if Unserved(guarded) == nil || Unserved(stored(t, ingressKind, "web", "", rules)) != nil {
+		t.Error("only an Ingress with a protection needs consent")
 	}
 }

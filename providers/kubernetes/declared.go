@@ -66,11 +66,6 @@ func (c *Cluster) declaredOf(kind string) (objects []kube.Object) {
 	return objects
 }
 
-// declarationOf returns what is declared of an object, nil for nothing.
-func (c *Cluster) declarationOf(live kube.Object) kube.Object {
-	return withRef(c.declaredOf(kindOf(live)), live.Ref())
-}
-
 func withRef(objects []kube.Object, ref kube.Ref) kube.Object {
 	for _, o := range objects {
 		if o.Ref() == ref {

@@ -135,7 +135,8 @@ func (d deletion) contains(kind string) bool {
 // Effects implements plan.EffectFinder.
 func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	s := surroundingsOf(q, lane, d.scope())
-	out := slices.Concat(d.unknown(s), d.data(s), d.access(s))
+	out := distinct(slices.Concat(d.unknown(s), d.data(s), d.access(prospect{q, lane}),
+		transition{before: d.live}.Effects(q, lane)))
 	going := []kube.Object{d.live}
 	for _, o := range s.Objects {
 		if d.contains(kindOf(o)) {

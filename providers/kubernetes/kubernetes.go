@@ -4,7 +4,7 @@
 //
 // Each cluster is a lane of its own (package steps/kube). Package kubeadm installs it, and package workloads runs
 // apps and jobs on it. Start reading at Cluster, then compare.go and manifest.go. origin.go says which objects are
-// ours, and deletion.go what goes with them.
+// ours, deletion.go what goes with them, and transition.go what their changes do to others.
 package kubernetes
 
 import (

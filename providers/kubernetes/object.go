@@ -137,9 +137,10 @@ func (o object) Diff(in plan.Input) plan.Change {
 	}
 	if sends {
 		c.Effects = slices.Concat(takeover(want, d.Live), o.clusters.Namesake(d.Live), reclaimed(d.Live, d.Merged))
+		c.Finders = []plan.EffectFinder{Transition(want, d)}
 	}
 	if finder := Scaling(d.Live, d.Merged); finder != nil {
-		c.Finders = []plan.EffectFinder{finder}
+		c.Finders = append(c.Finders, finder)
 	}
 	c.Ops = []plan.Operation{o.call("apply", func(t steps.Turn, found kube.Objects, live kube.Object) steps.Move {
 		switch owner, lacks := live.Label(OwnerLabel), RolloutOf(live).Problem(); {
@@ -163,7 +164,7 @@ func (o object) Diff(in plan.Input) plan.Change {
 // that it replaces, except in a Secret.
 func takeover(want, live kube.Object) []plan.Effect {
 	for key, value := range want.Part("data") {
-		if old := live.Part("data")[key]; kindOf(want) == "/Secret" && old != nil && old != value {
+		if old := live.Part("data")[key]; kindOf(want) == secretKind && old != nil && old != value {
 			return Takeover(live, "its present values are lost")
 		}
 	}
@@ -219,7 +220,9 @@ func (r removal) Queries() []plan.Query {
 func (r removal) Diff(in plan.Input) plan.Change {
 	o := r.object
 	found, asked := o.list().In(in.Facts)
-	leave := func(why string) plan.Change { return plan.Change{Action: plan.Forget, Why: []string{why}} }
+	leave := func(why string, finders ...plan.EffectFinder) plan.Change {
+		return plan.Change{Action: plan.Forget, Why: []string{why}, Finders: finders}
+	}
 	live := found.ByName[o.ref.Name]
 	inherited, unread := o.clusters.Inherited(in.Facts, found, o.ref, o.id)
 	switch {
@@ -230,9 +233,9 @@ func (r removal) Diff(in plan.Input) plan.Change {
 	case live == nil:
 		return leave("it is gone, or no longer has the label of this configuration")
 	case toolOf(live) != "":
-		return leave(toolOf(live) + " manages it, so it stays")
+		return leave(toolOf(live)+" manages it, so it stays", Release(live))
 	case r.existed || Foreign(live):
-		return leave("it existed before clusterform, and stays")
+		return leave("it existed before clusterform, and stays", Release(live))
 	case unread != "":
 		return plan.Change{Action: plan.Unknown, Notes: []string{"it stays for now: " + unread}}
 	}

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,7 +12,14 @@ import (
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
-// Ingress controllers take their settings from annotations. One that no table here knows may restrict access.
+// Ingress controllers and load balancers take their settings from annotations. On an Ingress, one that no table here
+// knows may restrict access.
+
+const (
+	loadBalancer     = "LoadBalancer"
+	everybody        = "0.0.0.0/0"
+	rangesAnnotation = "service.beta.kubernetes.io/load-balancer-source-ranges"
+)
 
 var (
 	// restricting matches the annotations for logins, networks, client certificates, HTTPS, and the snippets,
@@ -21,6 +29,15 @@ var (
 	// allowList and denyList match those whose values are networks, separated by commas.
 	allowList = regexp.MustCompile(`/((white|allow)-?list.*|inbound-cidrs)$`)
 	denyList  = regexp.MustCompile(`/(deny|black)-?list.*$`)
+	// placing matches those that choose the network or the firewall of a load balancer, so that any other value may
+	// admit more clients. Sources: the pages of AWS, Azure, Google Cloud, Oracle, OpenStack and MetalLB on Services.
+	placing = regexp.MustCompile(`(?i)/.*(internal|private|scheme|security-groups|address-pool|subnets?|acl-|` +
+		`firewall|allowed-|deny-all|disable-public)`)
+	// privateValue and publicValue match values that say where a load balancer is, whatever their annotation is.
+	privateValue = regexp.MustCompile(`(?i)\b(internal|private|intranet)\b`)
+	publicValue  = regexp.MustCompile(`(?i)^(|false|external|public|internet(-facing)?)$`)
+	// certificate matches those with which a load balancer ends TLS.
+	certificate = regexp.MustCompile(`/.*(ssl-cert|certificate-id|tls-secret)`)
 	// harmless matches the records of tools, and the settings for timeouts, buffers, balancing and checks.
 	harmless = regexp.MustCompile(`^(clusterform[./]|(kubectl\.kubernetes\.io|meta\.helm\.sh|cert-manager\.io|` +
 		`external-dns\.alpha\.kubernetes\.io|argocd\.argoproj\.io|prometheus\.io)/)|` +
@@ -54,11 +71,73 @@ func lostProtections(old, next kube.Object) (lost []string) {
 	for key, value := range before {
 		_, stays := after[key]
 		isSwitch := value == "true" || value == "false"
-		if !restricting.MatchString(key) && !harmless.MatchString(key) && (!stays || isSwitch && after[key] != value) {
+		known := restricting.MatchString(key) || harmless.MatchString(key) || places(key, old.Annotation(key))
+		if !known && (!stays || isSwitch && after[key] != value) {
 			lost = append(lost, key+" (unknown; it may restrict access)")
 		}
 	}
+	// Another controller may listen elsewhere, and ignores the annotations of this one.
+	class := classOf(old)
+	if class != "" && class != classOf(next) && (kept != nil || privateValue.MatchString(class)) {
+		lost = append(lost, "the class "+class)
+	}
+	return providers.SortedSet(append(lost, misplaced(old, next)...))
+}
+
+func classOf(ingress kube.Object) string {
+	return cmp.Or(ingress.Text("spec.ingressClassName"), ingress.Annotation("kubernetes.io/ingress.class"))
+}
+
+// places reports whether an annotation keeps a load balancer from some clients.
+func places(key, value string) bool {
+	return !harmless.MatchString(key) && !restricting.MatchString(key) && !publicValue.MatchString(value) &&
+		(placing.MatchString(key) || privateValue.MatchString(value))
+}
+
+// misplaced names the annotations that place a load balancer, and that the next object lacks or changes.
+func misplaced(old, next kube.Object) (lost []string) {
+	for key := range old.Part("metadata.annotations") {
+		if places(key, old.Annotation(key)) && !strings.EqualFold(old.Annotation(key), next.Annotation(key)) {
+			lost = append(lost, key)
+		}
+	}
+	return lost
+}
+
+// lostByBalancer names what restricts access to a Service, and not to the load balancer of the next one.
+func lostByBalancer(old, next kube.Object) []string {
+	if next.Text("spec.type") != loadBalancer {
+		return nil
+	}
+	lost := misplaced(old, next)
+	for key := range old.Part("metadata.annotations") {
+		if certificate.MatchString(key) && next.Annotation(key) == "" {
+			lost = append(lost, key)
+		}
+	}
+	if class := old.Text("spec.loadBalancerClass"); class != "" && class != next.Text("spec.loadBalancerClass") {
+		lost = append(lost, "loadBalancerClass")
+	}
+	name, before := sourceRanges(old)
+	if _, after := sourceRanges(next); !slices.Contains(before, everybody) && !covers(before, after) {
+		lost = append(lost, name)
+	}
 	return providers.SortedSet(lost)
+}
+
+// sourceRanges returns the networks that a load balancer admits, and the setting that has them. Source:
+// GetLoadBalancerSourceRanges in pkg/api/v1/service.
+func sourceRanges(service kube.Object) (setting string, networks []string) {
+	if networks = texts(service.Get("spec.loadBalancerSourceRanges")); networks != nil {
+		return "loadBalancerSourceRanges", networks
+	}
+	return rangesAnnotation, networksIn(cmp.Or(service.Annotation(rangesAnnotation), everybody))
+}
+
+// texts returns the items of a list of strings.
+func texts(list any) []string {
+	items, _ := list.([]any)
+	return providers.Map(items, func(item any) string { return strings.TrimSpace(fmt.Sprint(item)) })
 }
 
 func networksIn(value any) []string {
@@ -67,11 +146,14 @@ func networksIn(value any) []string {
 
 // admitsMore reports whether the new networks of an annotation admit further clients.
 func admitsMore(annotation string, before, after []string) bool {
-	covers := func(outer, inner []string) bool {
-		return !slices.ContainsFunc(inner, func(n string) bool {
-			return !slices.Contains(outer, n) && !(table.Network(n).IsValid() && table.Admits(outer, n))
-		})
-	}
 	return allowList.MatchString(annotation) && !covers(before, after) ||
 		denyList.MatchString(annotation) && !covers(after, before)
+}
+
+// covers reports whether some networks contain all of some others.
+func covers(outer, inner []string) bool {
+	return !slices.ContainsFunc(inner, func(n string) bool {
+		within := len(outer) > 0 && table.Network(n).IsValid() && table.Admits(outer, n)
+		return !within && !slices.Contains(outer, n)
+	})
 }

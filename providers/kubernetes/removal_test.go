@@ -77,6 +77,7 @@ func TestDeletionListsWhatGoesWithIt(t *testing.T) {
 			want: "deletes the claim data-db-0 (data-loss)"},
 	} {
 		f := plan.Facts{kube.Contents{Namespace: "shop"}.Key(): kube.Inventory{Objects: c.around, Unread: c.unread}}
+		withoutReferrers(f, false)
 		q := &plan.Inquiry{Name: "us", Known: map[string]plan.Facts{"one": f}, Missing: map[string][]plan.Query{},
 			Ended: map[plan.Ident]bool{{Kind: objectKind, ID: "ended"}: true,
 				{Kind: objectKind, ID: c.live.UID()}: true}}

@@ -2,7 +2,6 @@ package kubernetes
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -96,7 +95,13 @@ func (s surroundings) plannedPolicy(volume string) string {
 func (d deletion) data(s surroundings) (out []plan.Effect) {
 	lose := func(kind plan.EffectKind, claim kube.Object) plan.Effect {
 		e := plan.Effect{Kind: kind, Object: claim.Title()}
-		if next := d.clusters.successor(s.q, d.live); next != "" {
+		next := d.clusters.successor(s.q, d.live)
+		for _, heir := range (prospect{s.q, s.lane}).successors(d.live) {
+			if volumesOf(heir.after) != nil {
+				next = cmp.Or(next, heir.after.Title())
+			}
+		}
+		if next != "" {
 			e.Detail = next + " starts with an empty volume instead"
 			e.Needs = plan.AllowDataLoss
 			e.Remedy = "Keep the earlier name, namespace and cluster, or declare both and copy the data first."
@@ -106,7 +111,7 @@ func (d deletion) data(s surroundings) (out []plan.Effect) {
 	switch kindOf(d.live) {
 	case claimKind:
 		e := lose(plan.Deletes, d.live)
-		return slices.Concat([]plan.Effect{e}, s.released(d.live, e.Needs), s.mounts(d.live, d.clusters.of(s.lane)))
+		return append([]plan.Effect{e}, s.released(d.live, e.Needs)...)
 	case volumeKind:
 		return s.volume(d.live)
 	}
@@ -130,28 +135,6 @@ func (s surroundings) unretained(claim kube.Object, when string) []plan.Effect {
 		Detail: "its StatefulSet has " + when + ": Delete",
 		Remedy: "To keep the claims, first apply " + when + ": Retain."}
 	return append([]plan.Effect{e}, s.released(claim, plan.AllowDataLoss)...)
-}
-
-// mounts returns the effects on the pods that still mount a claim after the plan.
-func (s surroundings) mounts(claim kube.Object, c *Cluster) (out []plan.Effect) {
-	pods := s.whole("v1", "Pod", claim.Ref().Namespace)
-	isClaim := func(v kube.Object) bool { return v.Text("persistentVolumeClaim.claimName") == claim.Name() }
-	for _, name := range slices.Sorted(maps.Keys(pods)) {
-		user := s.root(pods[name])
-		volumes := pods[name].Items("spec.volumes")
-		if user.Label(OwnerLabel) == s.q.Name {
-			volumes = c.declarationOf(user).Items("spec.template.spec.volumes")
-		}
-		if s.ended(user.UID()) || !slices.ContainsFunc(volumes, isClaim) {
-			continue
-		}
-		e := plan.Effect{Kind: plan.Deletes, Object: "a volume of " + user.Title(), Needs: plan.AllowInUse,
-			Detail: "it mounts the claim " + claim.Name()}
-		if !slices.ContainsFunc(out, e.Equal) {
-			out = append(out, e)
-		}
-	}
-	return out
 }
 
 // volume returns the effects of deleting a PersistentVolume.

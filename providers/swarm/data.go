@@ -18,12 +18,13 @@ import (
 const MovableLabel = "clusterform.movable"
 
 type mount struct {
-	Type, Source  string
-	ReadOnly      bool
-	VolumeOptions struct {
+	Type, Source, Target string
+	ReadOnly             bool
+	VolumeOptions        struct {
+		Subpath      string
 		DriverConfig struct {
 			Name    string
-			Options struct{ Type string }
+			Options struct{ Type, Device string }
 		}
 	}
 }
@@ -53,6 +54,12 @@ func (m mount) same(other mount) bool {
 	return m.isVolume() == other.isVolume() && path.Clean(m.Source) == path.Clean(other.Source)
 }
 
+// samePath reports whether tasks find the same files at the same path.
+func (m mount) samePath(other mount) bool {
+	return m.same(other) && path.Clean(m.Target) == path.Clean(other.Target) &&
+		m.VolumeOptions.Subpath == other.VolumeOptions.Subpath
+}
+
 func (m mount) String() string {
 	if m.isVolume() {
 		return "the volume " + m.Source
@@ -73,10 +80,13 @@ func (s ServiceSpec) data() []mount {
 	return slices.DeleteFunc(slices.Clone(s.mounts()), func(m mount) bool { return !m.isLocal() || s.movable(m) })
 }
 
+// HasData reports whether tasks have local data.
+func (s ServiceSpec) HasData() bool { return len(s.data()) > 0 }
+
 // Alone reports whether the service has one task with local data, which stops before the next one starts.
 func (s ServiceSpec) Alone() bool {
 	r := s.Mode.Replicated
-	return r != nil && r.Replicas == 1 && s.UpdateConfig.Order != "start-first" && len(s.data()) > 0
+	return r != nil && r.Replicas == 1 && s.UpdateConfig.Order != "start-first" && s.HasData()
 }
 
 // onePerNode reports whether no node runs two tasks, and any task can take the data of another.
@@ -224,7 +234,7 @@ type Update struct {
 
 // LeftBehind returns the data that an update parts from its tasks. The facts must have the list of nodes.
 func (s *Swarm) LeftBehind(f plan.Facts, u Update) (effects []plan.Effect) {
-	if len(u.From.data()) == 0 {
+	if !u.From.HasData() {
 		return nil
 	}
 	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
@@ -262,6 +272,8 @@ func (u Update) parts(m mount, holder node, after nodes) (why, remedy string) {
 	case u.To.movable(m):
 	case !slices.ContainsFunc(u.To.mounts(), m.same):
 		return "the new tasks don't mount it", "Declare it in a volume block."
+	case !slices.ContainsFunc(u.To.mounts(), m.samePath):
+		return "the new tasks don't have it at " + m.Target, "Keep the path at which the program expects it."
 	case !admitsHolder:
 		return "that node doesn't meet the constraints", copyFirst
 	case !tasksStay && !everywhere && len(others) > 0:

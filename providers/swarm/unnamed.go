@@ -45,7 +45,7 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effec
 	engine, _ := Read[struct{ DockerRootDir string }](f, u.swarm.local("/info"))
 	containers, _ := Read[[]container](f, list)
 	for _, c := range containers {
-		spec, concerned := u.services[c.Labels["com.docker.swarm.service.name"]]
+		spec, concerned := u.services[c.Labels[serviceLabel]]
 		for _, m := range c.Mounts {
 			disposable := m.Destination == app.Sandbox || spec.movable(mount{Source: m.Destination})
 			if concerned && !disposable && docker.HasUnnamedData(q, u.host, engine.DockerRootDir, m.Name) {

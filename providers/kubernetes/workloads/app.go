@@ -8,16 +8,15 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kubernetes"
-	"github.com/clusterform/clusterform/steps/kube"
 )
 
 // App is a Deployment or a StatefulSet, with the objects around it.
 type App struct {
 	workload
-	instances int // -1 if they aren't declared
-	ports     []port
+	ports []port
 	// acceptsGaps says that the declaration chooses how many pods an update takes away, even if that means downtime.
 	acceptsGaps bool
 	ingress     bool
@@ -33,13 +32,10 @@ func (a App) Compare(in plan.Input) app.State {
 	s, v := a.compare(in)
 	s.Wanted, s.ExternallyScaled = a.instances, a.instances < 0 || in.Ignores("instances")
 	s.Replacing = len(in.Predecessors) > 0
+	s.Consequences.Finders = append(s.Consequences.Finders,
+		a.secondWriters(in, templateOf(v.main), templateOf(v.wantMain))...)
+	s.Consequences.Effects = append(s.Consequences.Effects, a.proxied(v)...)
 	if v.main == nil {
-		for _, c := range in.Predecessors {
-			if c.Data[nameKey] != "" && v.wantMain != nil {
-				old := kube.Ref{Kind: deployment, Namespace: c.Data[namespaceKey], Name: c.Data[nameKey]}
-				s.Consequences.Finders = append(s.Consequences.Finders, a.clusters.Isolation(old, v.wantMain))
-			}
-		}
 		if s.Wanted < 0 {
 			s.Wanted = 1
 		} else if !s.Exists {
@@ -51,12 +47,7 @@ func (a App) Compare(in plan.Input) app.State {
 	s.Running, s.Instances, s.Unhealthy = r.Available, r.Wanted, r.Problem()
 	s.Version, s.Healthy = versionOf(v.main), lastHealthy(v.main, in.Interrupted)
 	s.Alone = r.Wanted == 1 && v.main.Text("spec.strategy.type") == recreate
-	pod := templateOf(v.main)
-	for _, volume := range pod.Items("spec.volumes") {
-		if dir := pod.WrittenHostPath(volume); dir != "" {
-			s.LocalData = append(s.LocalData, dir)
-		}
-	}
+	s.LocalData = writtenDirs(templateOf(v.main))
 	if s.Replaces && len(s.LocalData) > 0 {
 		s.Consequences.Finders = append(s.Consequences.Finders,
 			hostData{a.workload, s.LocalData, templateOf(v.wantMain)})
@@ -78,6 +69,15 @@ func (a App) Compare(in plan.Input) app.State {
 			After: fmt.Sprint(s.Wanted)})
 	}
 	return s
+}
+
+// proxied returns the effects of proxies serving the routes that the Ingress of the app has now.
+func (a App) proxied(v view) []plan.Effect {
+	old, ends := providers.First(a.unwanted(v), func(o object) bool { return o.Ref().Kind == ingress })
+	if !ends || !slices.ContainsFunc(a.ports, func(p port) bool { return p.Route != nil }) {
+		return nil
+	}
+	return kubernetes.Unserved(old)
 }
 
 // Capacity implements app.App. It doesn't add up the nodes: many clusters add nodes when pods don't fit.

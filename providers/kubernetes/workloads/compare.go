@@ -165,7 +165,7 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 			s.Owner = owner
 		}
 		s.Consequences.Effects = slices.Concat(s.Consequences.Effects, w.takeover(d.Live), w.clusters.Namesake(d.Live))
-		s.Consequences.Finders = append(s.Consequences.Finders, kubernetes.Access(want, d)...)
+		s.Consequences.Finders = append(s.Consequences.Finders, w.transition(want, d))
 		switch kind := want.Text("kind"); {
 		case kind == secretKind.Name && !s.Submitted: // the variables show its change
 		case templateOf(want) != nil:
@@ -189,6 +189,15 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 		s.Deltas = []plan.Delta{kubernetes.Reapplied}
 	}
 	return s, v
+}
+
+// transition adds the number of instances to the main object of an app, which a dry run doesn't have.
+func (w workload) transition(want object, d kube.DryRun) plan.EffectFinder {
+	if w.kind == app.Apps && templateOf(want) != nil && w.instances >= 0 {
+		want = want.Clone()
+		want.Set("spec.replicas", float64(w.instances))
+	}
+	return kubernetes.Transition(want, d)
 }
 
 var (

@@ -3,8 +3,10 @@ package workloads
 import (
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps/kube"
 )
@@ -67,4 +69,67 @@ func (h hostData) admits(node object) bool {
 	terms := spec.Items("affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms")
 	return node.Matches(object{"matchLabels": spec["nodeSelector"]}) &&
 		(len(terms) == 0 || slices.ContainsFunc(terms, node.Matches))
+}
+
+// writtenDirs returns the directories of its node that a pod can write to.
+func writtenDirs(pod object) (dirs []string) {
+	for _, volume := range pod.Items("spec.volumes") {
+		if dir := pod.WrittenHostPath(volume); dir != "" {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
+// secondWriter finds the pods that write to directories which an app begins to use. The removal of a predecessor names
+// its data itself.
+type secondWriter struct {
+	hostData
+	predecessors []plan.Claim
+}
+
+// secondWriters returns the finder for the directories that the next template of an app adds to the present one.
+func (w workload) secondWriters(in plan.Input, present, next object) []plan.EffectFinder {
+	dirs := providers.Filter(writtenDirs(next), func(dir string) bool {
+		return providers.UseOf(dir) == providers.DataPath && !slices.Contains(writtenDirs(present), dir)
+	})
+	if dirs == nil || w.instances == 0 {
+		return nil
+	}
+	return []plan.EffectFinder{secondWriter{hostData{w, dirs, next}, in.Predecessors}}
+}
+
+// Effects implements plan.EffectFinder. Many logins can't list the pods of other namespaces.
+func (h secondWriter) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	near := kube.List{Kind: podKind, Namespace: h.namespace, Optional: true}
+	far := kube.List{Kind: podKind, Namespace: kube.Everywhere, Optional: true}
+	f, _ := q.Facts(lane, near, far, allNodes)
+	nodes, _ := allNodes.In(f)
+	here, _ := near.In(f)
+	everywhere, _ := far.In(f)
+	for _, dir := range h.dirs {
+		overlaps := func(other string) bool {
+			a, b := path.Clean(dir)+"/", path.Clean(other)+"/"
+			return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+		}
+		var writers []string
+		for _, pod := range append(here.All(), everywhere.All()...) {
+			node, known := nodes.ByName[pod.Text("spec.nodeName")]
+			if h.rivals(pod) && (!known || h.admits(node)) && slices.ContainsFunc(writtenDirs(pod), overlaps) {
+				writers = append(writers, pod.Title())
+			}
+		}
+		if writers != nil && !app.Portable(q, lane, h.shown, dir) {
+			effects = append(effects, app.SecondWriter("the directory "+dir, "the app "+h.shown, writers))
+		}
+	}
+	return effects
+}
+
+// rivals reports whether a pod runs, and belongs neither to the app nor to one that it replaces.
+func (h secondWriter) rivals(pod object) bool {
+	name, namespace := pod.Label(kube.NameLabel), pod.Ref().Namespace
+	isPredecessor := func(c plan.Claim) bool { return c.Data[nameKey] == name && c.Data[namespaceKey] == namespace }
+	own := name == h.name && namespace == h.namespace || slices.ContainsFunc(h.predecessors, isPredecessor)
+	return pod.Text("status.phase") == "Running" && !own
 }

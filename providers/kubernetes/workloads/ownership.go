@@ -147,13 +147,16 @@ func (w workload) Removal(f plan.Facts) (app.Consequences, bool) {
 // pruning returns what becomes of the unwanted objects.
 func (w workload) pruning(v view) (c app.Consequences) {
 	for _, o := range w.unwanted(v) {
+		c.IfKept = append(c.IfKept, kubernetes.Release(o))
 		e := plan.Effect{Kind: plan.Deletes, Object: o.Title()}
 		switch {
 		case stays(o):
 			c.Effects = append(c.Effects, plan.Effect{Kind: plan.LeavesBehind, Object: o.Title(),
 				Detail: "somebody else has made it, or manages it"})
+			c.Finders = append(c.Finders, kubernetes.Release(o))
 			continue
 		case o["kind"] == secretKind.Name && v.wantMain != nil: // the variables show its change
+			c.Finders = append(c.Finders, kubernetes.Transition(nil, kube.DryRun{Live: o}))
 			continue
 		case kubernetes.Foreign(o):
 			e.Detail = "somebody else has made it, or manages it"

@@ -80,3 +80,31 @@ func TestUpdateMayLeaveHostDirectory(t *testing.T) {
 		}
 	}
 }
+
+func TestSecondWriterOfHostDirectory(t *testing.T) {
+	pod := func(name, dir string) object {
+		return object{"metadata": object{"name": name, "namespace": "shop", "labels": object{kube.NameLabel: name}},
+			"status": object{"phase": "Running"},
+			"spec": object{"volumes": []object{{"name": "a", "hostPath": object{"path": dir}}},
+				"containers": []object{{"volumeMounts": []object{{"name": "a"}}}}}}.Clone()
+	}
+	w := workload{kind: app.Apps, namespace: "shop", name: "db", instances: 1}
+	for _, c := range []struct {
+		running, present object
+		want             int
+	}{
+		{pod("old", "/srv/db"), nil, 1}, {pod("old", "/srv"), nil, 1}, {pod("old", "/srv/db2"), nil, 0},
+		{pod("db", "/srv/db"), nil, 0}, {pod("old", "/srv/db"), pod("db", "/srv/db"), 0},
+	} {
+		pods := kube.Objects{ByLabel: map[string][]object{"": {c.running}}}
+		q := &plan.Inquiry{Missing: map[string][]plan.Query{},
+			Known: map[string]plan.Facts{"": {kube.List{Kind: podKind, Namespace: "shop"}.Key(): pods}}}
+		var got []plan.Effect
+		for _, finder := range w.secondWriters(plan.Input{}, c.present, pod("db", "/srv/db")) {
+			got = append(got, finder.Effects(q, "")...)
+		}
+		if len(got) != c.want {
+			t.Errorf("%v: %v", c.running, got)
+		}
+	}
+}

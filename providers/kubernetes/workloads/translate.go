@@ -95,11 +95,10 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	if w.finish(p); w.ds.HasErrors() {
 		return nil, w.ds
 	}
-	a := App{workload: w.workload, ports: w.ports, instances: -1, ingress: b.Ingress.V,
+	a := App{workload: w.workload, ports: w.ports, ingress: b.Ingress.V,
 		acceptsGaps: b.MaxUnavailable.Set || !s.Overlap.Or(true)}
-	if a.timeout = cmp.Or(s.Timeout.V.Duration, app.Deadline); s.Instances.Set {
-		a.instances = s.Instances.V
-	}
+	a.timeout = cmp.Or(s.Timeout.V.Duration, app.Deadline)
+	a.instances = s.Instances.Or(-1)
 	return a, w.ds
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/swarm"
 )
@@ -15,13 +16,9 @@ const stackLabel = "com.docker.stack.namespace"
 // effects are those of giving the service a spec.
 func (a App) effects(in plan.Input, s app.State, v view, want object) []plan.Effect {
 	if !s.Exists {
-		return portEffects(plan.Opens, want, nil)
+		return append(portEffects(plan.Opens, want, nil), a.unprotected(want, a.rivals(in.Facts, want)...)...)
 	}
-	u := v.change()
-	u.To = new(as[swarm.ServiceSpec](want))
-	u.Tasks = s.Wanted
-	u.Replaces = s.Replaces
-	effects := slices.Concat(a.swarm.LeftBehind(in.Facts, u),
+	effects := slices.Concat(a.swarm.LeftBehind(in.Facts, v.update(s, want)), a.unprotected(want, v.Spec),
 		portEffects(plan.Closes, v.Spec, want), portEffects(plan.Opens, want, v.Spec))
 	if s.Restarts {
 		return effects
@@ -62,6 +59,48 @@ func (v view) change() swarm.Update {
 	return u
 }
 
+// update returns the change of the service to a spec.
+func (v view) update(s app.State, want object) swarm.Update {
+	u := v.change()
+	u.To = new(as[swarm.ServiceSpec](want))
+	u.Tasks = s.Wanted
+	u.Replaces = s.Replaces
+	return u
+}
+
+// rivals returns the specs of the services that have a rule of Traefik in common with a new one.
+func (a App) rivals(f plan.Facts, want object) (specs []object) {
+	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the error
+	labels := traefikLabels(want)
+	for _, other := range services {
+		if len(labels) > 0 && sharesRule(labels, traefikLabels(other.Spec)) {
+			specs = append(specs, other.Spec)
+		}
+	}
+	return specs
+}
+
+// secondWriters finds the data that the new tasks may write while others do. Package app decides whether an app may run
+// beside the one that it replaces, if the block says so or that one never runs twice.
+func (a App) secondWriters(in plan.Input, s app.State, v view, want object) []plan.EffectFinder {
+	u := v.update(s, want)
+	if !u.To.HasData() {
+		return nil
+	}
+	services, _ := read[[]service](a.Platform, in.Facts, a.everything().services) // Compare reports the errors
+	tasks, _ := read[[]task](a.Platform, in.Facts, a.everything().tasks)
+	var others []swarm.Update
+	for _, x := range services {
+		own := providers.Filter(tasks, func(t task) bool { return t.ServiceID == x.ID })
+		other := view{service: x, tasks: own}.change()
+		replaced := slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return c.Data[nameKey] == x.name() })
+		if x.ID != v.ID && !(replaced && (a.statesOverlap || other.From.Alone())) {
+			others = append(others, other)
+		}
+	}
+	return []plan.EffectFinder{a.swarm.SecondWriters(in.Facts, u, others)}
+}
+
 // removalEffects are those of deleting the service. Its named volumes stay on their nodes.
 func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
 	u := v.change()
@@ -93,7 +132,32 @@ func (a App) unnamedVolumes(s app.State, v view) []plan.EffectFinder {
 // Removal implements app.Composite.
 func (a App) Removal(f plan.Facts) (_ app.Consequences, found bool) {
 	v, _ := a.view(f, a.everything()) // Compare reports the error
-	return app.Consequences{Finders: a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec))}, false
+	finders := append(a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec)), fewerTasks{v.Spec})
+	return app.Consequences{Finders: finders}, false
+}
+
+// fewerTasks finds the new app that takes the place of a service, and starts with one task because it has no instances.
+type fewerTasks struct{ old object }
+
+// Effects implements plan.EffectFinder.
+func (r fewerTasks) Effects(q *plan.Inquiry, _ string) []plan.Effect {
+	name, tasks := text(r.old, "Name"), int(amount(r.old, replicas))
+	for _, p := range q.Planned {
+		resource, _ := p.Spec.(app.Resource)
+		next, isService := resource.App.(App)
+		if !isService || p.Change.Action != plan.Create || tasks < 2 {
+			continue
+		}
+		want := next.spec()
+		succeeds := app.ImageName(text(want, container+"Image")) == app.ImageName(text(r.old, container+"Image")) ||
+			slices.ContainsFunc(p.Predecessors, func(c plan.Claim) bool { return c.Data[nameKey] == name })
+		if succeeds && get(want, replicas) == nil && get(want, global) == nil {
+			return []plan.Effect{{Kind: plan.Drops, Object: "the replicas of the service " + name,
+				Detail: fmt.Sprintf("it has %d, and %s starts with 1", tasks, next.name), Needs: plan.AllowDrops,
+				Remedy: fmt.Sprintf("Set instances = %d for this run.", tasks)}}
+		}
+	}
+	return nil
 }
 
 // portEffects names the fixed ports that one spec publishes and another doesn't.

@@ -1,6 +1,8 @@
 package services
 
 import (
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -44,6 +46,7 @@ func TestUpdatesNameData(t *testing.T) {
 	for _, c := range []struct{ outer, inner, want string }{
 		{update, orders, leavesOrders},
 		{update, orders + onS1, ""},
+		{update, strings.Replace(orders, "/data", "/db", 1) + onS1, leavesOrders},
 		{update, onS1, leavesOrders},
 		{update, strings.Replace(orders, "orders", "other", 1) + onS1, leavesOrders},
 		{update, orders + `constraints = ["node.hostname==s2"]`, leavesOrders},
@@ -147,5 +150,85 @@ func TestRenamedSwarmKeepsItsApps(t *testing.T) {
 	claim.Data[nameKey] = "plain"
 	if !a.Inherits(claim.InCluster("c"), f) || a.Inherits(claim.InCluster("other"), f) {
 		t.Error("the id of the swarm doesn't decide")
+	}
+}
+
+func TestSecondWriter(t *testing.T) {
+	const (
+		shares    = "shares the volume orders on s1"
+		directory = "name = \"db\"\nvolume \"/data\" { host = %q }"
+	)
+	e := withDatabase(t)
+	e["/containers/json"] = []object{{"Names": []string{"/mysql"},
+		"Mounts": []object{{"Type": "bind", "Source": "/srv/mysql", "RW": true}}}}
+	for _, c := range []struct{ outer, inner, want string }{
+		{`name = "db"`, orders, shares},
+		{`name = "db"`, orders + onS1, shares},
+		{`name = "apptest"`, orders + onS1, shares},
+		{`name = "db"`, orders + `constraints = ["node.hostname==s2"]`, ""},
+		{`name = "db"`, `volume "/data" { name = "orders2" }`, ""},
+		{`name = "db"`, "volume \"/data\" {\nname = \"orders\"\nread_only = true\n}", ""},
+		{`name = "db"`, "volume \"/data\" {\nname = \"orders\"\ndata = \"shared\"\n}", ""},
+		{"name = \"db\"\ninstances = 0", orders, ""},
+		{"name = \"plain\"\nenv = { A = \"b\" }", orders + onS1, ""},
+		{fmt.Sprintf(directory, "/srv/mysql/shop"), onS1, "shares the directory /srv/mysql/shop on s1"},
+		{fmt.Sprintf(directory, "/srv/mysql2"), onS1, ""},
+	} {
+		var effects []plan.Effect
+		for _, finder := range e.state(declare(t, c.outer+"\nswarm {\n"+c.inner+"\n}"), plan.Input{}).Finders {
+			q := &plan.Inquiry{Known: map[string]plan.Facts{}, Missing: map[string][]plan.Query{}}
+			finder.Effects(q, "")
+			q.Known["s1"], _ = e.ask(q.Missing["s1"]...)
+			effects = append(effects, finder.Effects(q, "")...)
+		}
+		if got := needed(effects); got != c.want {
+			t.Errorf("%s, %s: %q", c.outer, c.inner, got)
+		}
+	}
+}
+
+func TestRenamedAppKeepsItsReplicas(t *testing.T) {
+	e := withDatabase(t)
+	set(e.service("plain"), "Spec", database(t, "instances = 4", "").spec())
+	a := database(t, "", "")
+	f, _ := e.ask(a.Queries()...)
+	for next, want := range map[string]string{"": "drops the replicas of the service plain", "instances = 2": ""} {
+		q := &plan.Inquiry{Planned: []plan.Planned{{Change: plan.Change{Action: plan.Create},
+			Resource: &plan.Resource{Spec: app.Resource{App: declare(t, next)}}}}}
+		removal, _ := a.Removal(f)
+		if got := needed(removal.Finders[len(removal.Finders)-1].Effects(q, "")); got != want {
+			t.Errorf("%s: %q", next, got)
+		}
+	}
+}
+
+func TestLabelsOfTraefik(t *testing.T) {
+	const labels = `labels = {
+"traefik.http.routers.a.rule" = "Host(` + "`a.test`" + `)"
+"traefik.http.routers.a.middlewares" = "auth,office"
+"traefik.http.routers.a.entrypoints" = "private"
+"traefik.http.middlewares.auth.basicauth.users" = "u:x"
+"traefik.http.middlewares.office.ipallowlist.sourcerange" = "10.0.0.0/16"
+"traefik.http.services.a.loadbalancer.server.port" = "80"
+}`
+	e := withDatabase(t)
+	set(e.service("plain"), "Spec", database(t, labels, "").spec())
+	for _, c := range []struct {
+		old, new string
+		exposes  bool
+	}{
+		{`.*a\.middlewares.*`, "", true}, {"auth,office", "office", true}, {"auth,office", "office,auth,zip", false},
+		{`"private"`, `"private,web"`, true}, {"/16", "/8", true}, {"/16", "/24", false}, {"u:x", "u:y", false},
+		{`.*server\.port.*`, "", false}, {`.*routers.*`, "", false}, {`routers\.a`, "routers.b", false},
+		{`.*a\.middlewares.*|(routers\.)a`, "${1}", true},
+	} {
+		edited := regexp.MustCompile(c.old).ReplaceAllString(labels, c.new)
+		edited = strings.ReplaceAll(edited, "routers..", "routers.b.")
+		for _, name := range []string{"plain", "successor"} {
+			s := e.state(declare(t, fmt.Sprintf("name = %q\n%s", name, edited)), plan.Input{})
+			if got := needed(s.Effects); (got == "exposes the routes of Traefik to "+name) != c.exposes {
+				t.Errorf("%s, %s to %s: %q", name, c.old, c.new, got)
+			}
+		}
 	}
 }

@@ -90,6 +90,8 @@ type App struct {
 	timeout time.Duration
 	// acceptsGaps says that the declaration chooses the order of updates, even if that means downtime.
 	acceptsGaps bool
+	// statesOverlap says that the declaration sets overlap, to either value.
+	statesOverlap bool
 	// restores is the version that the spec was copied from, "" for a declared one.
 	restores string
 	// abandoned says that its block is gone, and that of its swarm too.

@@ -78,6 +78,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 		return nil, w.ds
 	}
 	w.text, w.timeout = secret.New(encoded(w.out)), s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration
+	w.statesOverlap = s.Overlap.Set
 	p.shared.declared.Store(declaration{p.swarm.Name, w.name}, p)
 	if has(w.out, mounts, "Source", probePath) {
 		p.shared.probed.Store(p.swarm.Name, true)

@@ -1,0 +1,186 @@
+package kubernetes
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+// A pod that no network policy selects has all traffic. Otherwise it has what any of its policies grants. This file
+// compares that before and after a change of the pod's labels or of a policy.
+
+var policies = kube.Kind{APIVersion: "networking.k8s.io/v1", Name: "NetworkPolicy"}
+
+// direction has the names of the fields for incoming or outgoing traffic.
+type direction struct{ policyType, rules, peers, adjective string }
+
+var directions = []direction{
+	{"Ingress", "spec.ingress", "from", "incoming"}, {"Egress", "spec.egress", "to", "outgoing"},
+}
+
+// grant admits traffic. A nil peer or port stands for all.
+type grant struct{ peer, port kube.Object }
+
+func (d direction) grants(policy kube.Object) (all []grant) {
+	orAll := func(items []kube.Object) []kube.Object {
+		if len(items) == 0 {
+			return []kube.Object{nil}
+		}
+		return items
+	}
+	for _, rule := range policy.Items(d.rules) {
+		for _, peer := range orAll(rule.Items(d.peers)) {
+			for _, port := range orAll(rule.Items("ports")) {
+				all = append(all, grant{peer, port})
+			}
+		}
+	}
+	return all
+}
+
+// limits reports whether a policy applies to this traffic of a workload.
+func (d direction) limits(policy, workload kube.Object) bool {
+	types, _ := policy.Get("spec.policyTypes").([]any)
+	byDefault := len(types) == 0 && (d.policyType == "Ingress" || len(policy.Items(d.rules)) > 0)
+	return (byDefault || slices.Contains(types, any(d.policyType))) && selects(policy, workload)
+}
+
+func selects(policy, workload kube.Object) bool {
+	return namespaceOf(policy) == namespaceOf(workload) && podOf(workload).Matches(policy.Part("spec.podSelector"))
+}
+
+// traffic is what policies admit for a workload in one direction.
+type traffic struct {
+	policies []string // titles
+	grants   []grant
+}
+
+func (d direction) traffic(all []kube.Object, workload kube.Object) (t traffic) {
+	for _, policy := range all {
+		if d.limits(policy, workload) {
+			t.policies = append(t.policies, policy.Title())
+			t.grants = append(t.grants, d.grants(policy)...)
+		}
+	}
+	if t.policies == nil {
+		t.grants = []grant{{}}
+	}
+	return t
+}
+
+// exceeds reports whether it may admit something that other traffic doesn't.
+func (t traffic) exceeds(other traffic) bool {
+	return slices.ContainsFunc(t.grants, func(g grant) bool {
+		return !slices.ContainsFunc(other.grants, func(outer grant) bool {
+			return coversPeer(outer.peer, g.peer) && coversPort(outer.port, g.port)
+		})
+	})
+}
+
+func coversPeer(outer, inner kube.Object) bool {
+	switch {
+	case outer == nil || inner == nil:
+		return outer == nil
+	case outer["ipBlock"] != nil || inner["ipBlock"] != nil:
+		return outer["ipBlock"] != nil && inner["ipBlock"] != nil &&
+			covers([]string{outer.Text("ipBlock.cidr")}, []string{inner.Text("ipBlock.cidr")}) &&
+			covers(texts(inner.Get("ipBlock.except")), texts(outer.Get("ipBlock.except")))
+	}
+	allNamespaces := outer["namespaceSelector"] != nil && len(outer.Part("namespaceSelector")) == 0
+	sameScope := (outer["namespaceSelector"] == nil) == (inner["namespaceSelector"] == nil)
+	// A selector with more conditions selects less.
+	return (sameScope || allNamespaces) && contains(inner, outer)
+}
+
+func coversPort(outer, inner kube.Object) bool {
+	switch {
+	case outer == nil || inner == nil:
+		return outer == nil
+	case cmp.Or(outer.Text("protocol"), "TCP") != cmp.Or(inner.Text("protocol"), "TCP"):
+		return false
+	case outer["port"] == nil:
+		return true
+	case outer.Int("port") == 0 || inner.Int("port") == 0: // a name
+		return outer["port"] == inner["port"]
+	}
+	last := func(p kube.Object) int { return max(p.Int("port"), p.Int("endPort")) }
+	return outer.Int("port") <= inner.Int("port") && last(inner) <= last(outer)
+}
+
+// isolation returns the effects of a transition on the traffic of pods. heirs are the object itself or its successors.
+func (p prospect) isolation(t transition, heirs []planned) (effects []plan.Effect) {
+	if kindOf(t.before) == policyKind {
+		return p.policyChange(t)
+	}
+	for _, next := range heirs {
+		if podOf(t.before) != nil {
+			effects = append(effects, p.relabelling(t.before, next)...)
+		}
+	}
+	return effects
+}
+
+// policyChange returns the workloads that get more traffic when a policy is changed or deleted.
+func (p prospect) policyChange(t transition) (effects []plan.Effect) {
+	namespace := namespaceOf(t.before)
+	before, readPolicies := p.now(policies, namespace)
+	after, _ := p.then(policies, namespace)
+	running, readPods := workloads(p.now, namespace)
+	if !readPolicies || !readPods {
+		return []plan.Effect{{Kind: plan.Exposes, Object: "the pods of " + t.before.Title(), Needs: plan.AllowAccess,
+			Detail: "possibly, because they or their policies can't be listed",
+			Remedy: mayList("NetworkPolicies and workloads", namespace)}}
+	}
+	remaining, _ := workloads(p.then, namespace)
+	for _, old := range running {
+		if next := withRef(remaining, old.Ref()); next != nil && (selects(t.before, old) || selects(t.after, next)) {
+			effects = append(effects, exposedPods(before, after, old, next)...)
+		}
+	}
+	return effects
+}
+
+// relabelling returns the effects of giving the pods of a workload other labels, or another place.
+func (p prospect) relabelling(old kube.Object, next planned) []plan.Effect {
+	before, read := p.now(policies, namespaceOf(old))
+	after, _ := prospect{p.q, next.lane}.then(policies, namespaceOf(next.after)) // without them, none protects it
+	if !read {
+		return []plan.Effect{{Kind: plan.Exposes, Object: "the pods of " + next.after.Title(), Needs: plan.AllowAccess,
+			Detail: "possibly, because network policies can't be listed",
+			Remedy: mayList("NetworkPolicies", namespaceOf(old))}}
+	}
+	if effects := exposedPods(before, after, old, next.after); effects != nil {
+		return effects
+	}
+	remaining, _ := p.then(policies, namespaceOf(old))
+	for _, d := range directions {
+		if was := d.traffic(remaining, old); was.policies != nil && was.exceeds(d.traffic(after, next.after)) {
+			return []plan.Effect{{Kind: plan.Closes, Object: "the pods of " + next.after.Title(),
+				Detail: "they lose " + d.adjective + " traffic under " + strings.Join(was.policies, ", "),
+				Needs:  plan.AllowInUse, Remedy: keepPolicies}}
+		}
+	}
+	return nil
+}
+
+const keepPolicies = "Keep the policies and the labels that they select, or first add a policy for the new pods."
+
+func exposedPods(before, after []kube.Object, old, next kube.Object) []plan.Effect {
+	for _, d := range directions {
+		was, will := d.traffic(before, old), d.traffic(after, next)
+		if !will.exceeds(was) {
+			continue
+		}
+		e := plan.Effect{Kind: plan.Exposes, Object: "the pods of " + next.Title(), Needs: plan.AllowAccess,
+			Detail: "their " + d.adjective + " traffic is no longer limited by " + strings.Join(was.policies, ", "),
+			Remedy: keepPolicies}
+		if will.policies != nil {
+			e.Detail = "they get more " + d.adjective + " traffic under " + strings.Join(will.policies, ", ")
+		}
+		return []plan.Effect{e}
+	}
+	return nil
+}

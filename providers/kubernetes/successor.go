@@ -1,0 +1,254 @@
+package kubernetes
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+// Kubernetes can't rename an object, so a plan deletes it and creates a successor. This file finds that successor, and
+// what it lacks: a server-side apply keeps the fields of others, but a new object has none.
+
+// candidate is an object that a plan creates or deletes.
+type candidate struct {
+	planned
+	traits []string
+	values map[string]string
+}
+
+// candidates returns the created objects, and the deleted ones by UID.
+func (p prospect) candidates() (created []candidate, deleted map[string]candidate) {
+	ofBlock := map[string][]string{}
+	for _, t := range p.transitions() {
+		ofBlock[t.block] = slices.Concat(ofBlock[t.block], images(t.before), images(t.after))
+	}
+	describe := func(t planned, o kube.Object) candidate {
+		traits := traitsOf(o)
+		if traits == nil || !t.ofManifest { // the objects of an app belong together
+			traits = slices.Concat(traits, providers.SortedSet(ofBlock[t.block]), []string{"block " + t.block})
+		}
+		return candidate{t, append(traits, "name "+o.Name()), valuesOf(o)}
+	}
+	deleted = map[string]candidate{}
+	for _, t := range p.transitions() {
+		if t.before == nil {
+			created = append(created, describe(t, t.after))
+		} else if t.after == nil {
+			deleted[t.before.UID()] = describe(t, t.before)
+		}
+	}
+	return created, deleted
+}
+
+// successors returns the new objects that are most like a deleted one, if they have its kind and one of its traits.
+// A block with a new label has no other connection to its objects.
+func (p prospect) successors(live kube.Object) (best []planned) {
+	type both struct {
+		created []candidate
+		deleted map[string]candidate
+	}
+	all := p.q.Once("kubernetes candidates", func() any {
+		created, deleted := p.candidates()
+		return both{created, deleted}
+	}).(both)
+	old, most := all.deleted[live.UID()], 0
+	shared := func(trait string) bool { return slices.Contains(old.traits, trait) }
+	for _, next := range all.created {
+		if family(next.after) != family(live) || !slices.ContainsFunc(next.traits, shared) {
+			continue
+		}
+		likeness := len(providers.Filter(next.traits, shared))
+		for path, value := range next.values {
+			if old.values[path] == value {
+				likeness++
+			}
+		}
+		if likeness > most {
+			best, most = nil, likeness
+		}
+		if likeness == most {
+			best = append(best, next.planned)
+		}
+	}
+	return best
+}
+
+// family is the same for kinds that can replace each other.
+func family(o kube.Object) string {
+	if podOf(o) != nil && o.Ref().Kind.Group() != "batch" {
+		return podKind
+	}
+	return kindOf(o)
+}
+
+// traitsOf returns what a workload, a Service or an Ingress keeps when it is renamed.
+func traitsOf(o kube.Object) []string {
+	switch kindOf(o) {
+	case serviceKind:
+		return append(partsOf(o), "selector "+o.Part("spec.selector").JSON())
+	case ingressKind:
+		return append(addresses(o), providers.Map(backends(o), func(l link) string { return "service " + l.name })...)
+	}
+	return images(o)
+}
+
+func images(o kube.Object) []string {
+	return providers.Map(podOf(o).Items("spec.containers"), func(c kube.Object) string {
+		return "image " + app.ImageName(c.Text("image"))
+	})
+}
+
+// valuesOf flattens an object without its name, which the container of an app also has.
+func valuesOf(o kube.Object) map[string]string {
+	values := map[string]string{}
+	for path, value := range flatten(map[string]string{}, "", o) {
+		values[strings.ReplaceAll(path, "["+o.Name()+"]", "[]")] = value
+	}
+	return values
+}
+
+// records matches the fields in which controllers and tools note what they did.
+var records = regexp.MustCompile(`^metadata\.(finalizers|ownerReferences)|^spec\.replicas$|` +
+	`metadata\.annotations\.(clusterform\.|(kubectl|deployment|pv|volume|volume\.beta|endpoints)\.kubernetes\.io/|` +
+	`kubernetes\.io/change-cause|ingress\.kubernetes\.io/(backends|.*forwarding-rule|.*target-proxy|url-map)|` +
+	`field\.cattle\.io/publicEndpoints|cloud\.google\.com/neg-status|metallb\..*/ip-allocated-from-pool)`)
+
+// confinements matches the fields of pods and namespaces that limit what a program can reach.
+var confinements = regexp.MustCompile(`securityContext|automountServiceAccountToken|pod-security\.kubernetes\.io/`)
+
+// lacks returns the effects of this new object taking the place of another.
+func (next planned) lacks(old kube.Object) (effects []plan.Effect) {
+	var lost []string
+	switch kindOf(old) {
+	case ingressKind:
+		lost = lostProtections(old, next.after)
+		effects = exposures(served(next.after), lost)
+	case serviceKind:
+		lost = lostByBalancer(old, next.after)
+		effects = exposedBalancer(next.after, lost)
+	}
+	for _, m := range old.Items("metadata.managedFields") {
+		manager := m.Text("manager")
+		if manager == kube.Manager || manager == "kube-controller-manager" || m["subresource"] == "status" {
+			continue
+		}
+		root := field{"", m.Part("fieldsV1"), OurFields(old), old, next.declared, next.after}
+		for _, path := range root.missing(strings.NewReplacer(`"`+old.Name()+`"`, `"`+next.after.Name()+`"`)) {
+			if records.MatchString(path) || slices.ContainsFunc(lost, names(path)) {
+				continue
+			}
+			e := plan.Effect{Kind: plan.Drops, Object: path + " of " + old.Title(), Needs: plan.AllowDrops,
+				Detail: manager + " has set it, and " + next.after.Title() + " lacks it",
+				Remedy: "Declare the settings that must stay."}
+			if confinements.MatchString(path) {
+				e.Needs = plan.AllowAccess
+			}
+			effects = append(effects, e)
+		}
+	}
+	return append(effects, next.fewerPods(old)...)
+}
+
+// Release returns the finder of the protections that an object has, and its successor lacks, if the object stays
+// although it is no longer declared.
+func Release(live kube.Object) plan.EffectFinder { return release{live} }
+
+type release struct{ live kube.Object }
+
+// Effects implements plan.EffectFinder.
+func (r release) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	p := prospect{q, lane}
+	for _, next := range p.successors(r.live) {
+		effects = slices.Concat(effects, next.lacks(r.live), p.isolation(transition{before: r.live}, []planned{next}))
+	}
+	return providers.Filter(effects, func(e plan.Effect) bool { return e.Kind == plan.Exposes })
+}
+
+// names returns whether the name of a lost protection stands for the field with a path.
+func names(path string) func(protection string) bool {
+	return func(protection string) bool {
+		name, _, _ := strings.Cut(protection, " ")
+		return path == "metadata.annotations."+name || strings.EqualFold(path, "spec."+name)
+	}
+}
+
+// fewerPods returns the effect of replacing a workload whose replicas the configuration doesn't decide.
+func (next planned) fewerPods(old kube.Object) []plan.Effect {
+	have, starts := old.Int("spec.replicas"), next.after.Int("spec.replicas")
+	isDeclared := next.declared.Get("spec.replicas") != nil
+	if isDeclared {
+		starts = next.declared.Int("spec.replicas")
+	}
+	if podOf(old) == nil || next.after.Get("spec.replicas") == nil && !isDeclared || starts >= have ||
+		isDeclared && Autoscaler(old) == "" {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.Drops, Object: "the replicas of " + old.Title(), Needs: plan.AllowDrops,
+		Detail: fmt.Sprintf("it has %d, and %s starts with %d", have, next.after.Title(), starts),
+		Remedy: fmt.Sprintf("Set instances or replicas to %d for this run.", have)}}
+}
+
+// field is one place in an old object and in its successor.
+type field struct {
+	path string
+	// theirs and ours are the fields below it that two managers own, in the format FieldsV1.
+	theirs, ours         kube.Object
+	old, declared, after any
+}
+
+// missing returns the paths of their values that the successor neither has nor declares otherwise. rename turns the key
+// of an old item into that of a new one.
+func (f field) missing(rename *strings.Replacer) (paths []string) {
+	isItem := strings.HasSuffix(f.path, "]")
+	switch {
+	case f.old == nil:
+		return nil
+	case len(f.theirs) == 0 || isItem && f.after == nil && f.ours == nil:
+		if f.ours == nil && f.declared == nil && !contains(f.after, f.old) {
+			return []string{strings.TrimPrefix(f.path, ".")}
+		}
+		return nil
+	}
+	for _, key := range slices.Sorted(maps.Keys(f.theirs)) {
+		next := key
+		if child(f.after, key) == nil && strings.HasPrefix(key, "k:") {
+			next = rename.Replace(key)
+		}
+		inner := field{f.path + step(key), kube.AsObject(f.theirs[key]), kube.AsObject(f.ours[key]),
+			child(f.old, key), child(f.declared, next), child(f.after, next)}
+		paths = append(paths, inner.missing(rename)...)
+	}
+	return paths
+}
+
+// child returns the part of a value that a key of FieldsV1 names: f:FIELD, k:{KEY} or v:VALUE.
+func child(v any, key string) any {
+	form, text, _ := strings.Cut(key, ":")
+	if form == "f" {
+		return kube.AsObject(v)[text]
+	}
+	var want any
+	if json.Unmarshal([]byte(text), &want) != nil { // "." stands for the value itself
+		return nil
+	}
+	items, _ := v.([]any)
+	item, _ := providers.First(items, func(item any) bool { return contains(item, want) })
+	return item
+}
+
+// step writes a key of FieldsV1 as a part of a path.
+func step(key string) string {
+	form, text, _ := strings.Cut(key, ":")
+	if form == "f" {
+		return "." + text
+	}
+	return "[" + strings.NewReplacer(`{"name":`, "", `"`, "", "{", "", "}", "").Replace(text) + "]"
+}

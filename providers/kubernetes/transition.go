@@ -1,0 +1,201 @@
+package kubernetes
+
+import (
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+// Every change carries a transition for each object that it applies or deletes. Together they tell how the cluster
+// will be after the plan, which references.go and policies.go compare with how it is.
+
+// transition is what a change does to one object.
+type transition struct {
+	before, after kube.Object // nil if it doesn't exist then
+	declared      kube.Object // after, without defaults and the fields of others
+}
+
+// Transition returns the finder of what an apply of want does to other objects and to access. Without want, the live
+// object is deleted.
+func Transition(want kube.Object, d kube.DryRun) plan.EffectFinder {
+	if d.Merged == nil {
+		return transition{d.Live, want, want}
+	}
+	return transition{d.Live, d.Merged, want}
+}
+
+// Effects implements plan.EffectFinder.
+func (t transition) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	switch kindOf(t.after) {
+	case ingressKind:
+		effects = ingressChange{t.before, t.after}.Effects(q, lane)
+	case serviceKind:
+		effects = serviceChange(t.before, t.after)
+	}
+	if t.before == nil || t.after != nil && !t.withdraws() {
+		return effects
+	}
+	p := prospect{q, lane}
+	heirs := []planned{{transition: t, lane: lane}}
+	if t.after == nil {
+		heirs = p.successors(t.before)
+		for _, next := range heirs {
+			effects = append(effects, next.lacks(t.before)...)
+		}
+	}
+	return slices.Concat(effects, p.broken(t, heirs), p.isolation(t, heirs))
+}
+
+// withdraws reports whether an update changes something that other objects may depend on. Other updates cost no query.
+func (t transition) withdraws() bool {
+	kept := partsOf(t.after)
+	return slices.ContainsFunc(partsOf(t.before), func(part string) bool { return !slices.Contains(kept, part) }) ||
+		selectable(t.before).JSON() != selectable(t.after).JSON() ||
+		kindOf(t.before) == policyKind && t.before.Part("spec").JSON() != t.after.Part("spec").JSON()
+}
+
+// selectable returns the labels by which other objects select a namespace, or the pods of a workload.
+func selectable(o kube.Object) kube.Object {
+	if kindOf(o) != namespaceKind {
+		o = podOf(o)
+	}
+	return o.Part("metadata.labels")
+}
+
+// planned is a transition in its plan.
+type planned struct {
+	transition
+	lane, block string
+	ofManifest  bool
+	stays       bool // the object is only no longer declared
+}
+
+// prospect shows a cluster before and after a plan.
+type prospect struct {
+	q    *plan.Inquiry
+	lane string
+}
+
+// transitions returns those of all clusters.
+func (p prospect) transitions() []planned {
+	return p.q.Once("kubernetes transitions", func() any {
+		var all []planned
+		for _, change := range p.q.Planned {
+			one := planned{lane: change.Lane, block: change.Addr.Block()}
+			switch change.Spec.(type) {
+			case object, removal:
+				one.ofManifest = true
+			}
+			for _, finder := range change.Change.Finders {
+				switch finder := finder.(type) {
+				case transition:
+					one.transition = finder
+				case deletion:
+					one.transition = transition{before: finder.live}
+				case release:
+					one.transition = transition{before: finder.live}
+				default:
+					continue
+				}
+				_, one.stays = finder.(release)
+				all = append(all, one)
+			}
+		}
+		return all
+	}).([]planned)
+}
+
+// reaches reports whether a lane is this cluster, which two blocks may name.
+func (p prospect) reaches(lane string) bool {
+	here, known := plan.Identity{}.In(p.q.Known[p.lane])
+	there, _ := plan.Identity{}.In(p.q.Known[lane])
+	return lane == p.lane || known && here.Is(there)
+}
+
+// now lists the objects of a kind. read is false if the login can't list them.
+func (p prospect) now(kind kube.Kind, namespace string) (objects []kube.Object, read bool) {
+	list := kube.List{Kind: kind, Namespace: namespace, Optional: true}
+	f, _ := p.q.Facts(p.lane, list)
+	found, asked := list.In(f)
+	all := p.q.Once(p.lane+" "+list.Key(), func() any { return found.All() }).([]kube.Object)
+	return all, asked && !found.Unread
+}
+
+// then lists the objects of a kind as they are after the plan.
+func (p prospect) then(kind kube.Kind, namespace string) (objects []kube.Object, read bool) {
+	live, read := p.now(kind, namespace)
+	return p.q.Once(p.lane+" planned "+kind.InGroup()+" "+namespace, func() any {
+		var all []kube.Object
+		changed, endedNamespaces := map[string]bool{}, map[string]bool{}
+		for _, t := range p.transitions() {
+			if t.stays || !p.reaches(t.lane) {
+				continue
+			}
+			if t.before != nil {
+				changed[t.before.UID()] = true
+			}
+			if t.after == nil && kindOf(t.before) == namespaceKind {
+				endedNamespaces[t.before.Name()] = true
+			}
+			inScope := namespace == kube.Everywhere || namespace == namespaceOf(t.after)
+			if inScope && kindOf(t.after) == kind.InGroup() {
+				all = append(all, t.after)
+			}
+		}
+		ownerEnds := func(owner kube.Object) bool { return p.ends(owner.Text("uid")) }
+		return append(all, providers.Filter(live, func(o kube.Object) bool {
+			collected := endedNamespaces[namespaceOf(o)] || slices.ContainsFunc(ownersOf(o), ownerEnds)
+			return !changed[o.UID()] && !o.Deleting() && !collected
+		})...)
+	}).([]kube.Object), read
+}
+
+func (p prospect) ends(uid string) bool { return p.q.Ends(plan.Ident{Kind: objectKind, ID: uid}) }
+
+func namespaceOf(o kube.Object) string { return o.Ref().Namespace }
+
+// workloadKinds are the kinds that have pods.
+var workloadKinds = []kube.Kind{
+	{APIVersion: "apps/v1", Name: "Deployment"}, {APIVersion: "apps/v1", Name: "StatefulSet"},
+	{APIVersion: "apps/v1", Name: "DaemonSet"}, {APIVersion: "apps/v1", Name: "ReplicaSet"},
+	{APIVersion: "batch/v1", Name: "CronJob"}, {APIVersion: "batch/v1", Name: "Job"}, {APIVersion: "v1", Name: "Pod"},
+}
+
+func isWorkload(kind kube.Kind) bool {
+	return slices.ContainsFunc(workloadKinds, func(k kube.Kind) bool { return k.InGroup() == kind.InGroup() })
+}
+
+// podOf returns a pod, or the template of a workload's pods; nil for other objects.
+func podOf(o kube.Object) kube.Object {
+	switch {
+	case !isWorkload(o.Ref().Kind):
+		return nil
+	case kindOf(o) == podKind:
+		return o
+	case kindOf(o) == "batch/CronJob":
+		return o.Part("spec.jobTemplate.spec.template")
+	}
+	return o.Part("spec.template")
+}
+
+// derivedOrDone reports whether an object has pods that another workload stands for, or that never run again.
+func derivedOrDone(o kube.Object) bool {
+	derived := slices.ContainsFunc(ownersOf(o), func(owner kube.Object) bool { return isWorkload(owner.Ref().Kind) })
+	done := o.Text("status.phase") == "Succeeded" || o.Text("status.phase") == "Failed" ||
+		o.Condition("Complete")["status"] == "True" || o.Condition("Failed")["status"] == "True"
+	outdated := kindOf(o) == "apps/ReplicaSet" && o.Int("spec.replicas") == 0
+	return podOf(o) != nil && (derived || done || outdated)
+}
+
+// workloads lists the objects that have pods, with prospect.now or prospect.then.
+func workloads(list func(kube.Kind, string) ([]kube.Object, bool), namespace string) (all []kube.Object, read bool) {
+	read = true
+	for _, kind := range workloadKinds {
+		objects, ok := list(kind, namespace)
+		all = append(all, objects...)
+		read = read && ok
+	}
+	return slices.DeleteFunc(all, derivedOrDone), read
+}

@@ -1,0 +1,117 @@
+package services
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
+)
+
+// Many swarms have a Traefik that no block declares. It takes logins and allowed networks from the labels of services.
+
+var (
+	// traefikScope matches the part of a label that names a router or a middleware of Traefik 2.
+	traefikScope = regexp.MustCompile(`^traefik\.(http|tcp|udp)\.(routers|middlewares|services)\.[^.]+\.`)
+	// With further items, the lists of protections admit fewer clients, and those of entrances more.
+	protectionList = regexp.MustCompile(`\.middlewares$`)
+	entranceList   = regexp.MustCompile(`\.(entrypoints|sourcerange|whitelistsourcerange|tags)$`)
+	clientRule     = regexp.MustCompile(`\b(ClientIP|Headers?(Regexp)?)\([^)]*\)`)
+)
+
+// traefikLabels returns those of a service and of its containers. Traefik ignores the case of their names.
+func traefikLabels(spec object) map[string]string {
+	labels := map[string]string{}
+	for _, path := range []string{container + "Labels", "Labels"} {
+		for name, value := range as[map[string]string](get(spec, path)) {
+			if name = strings.ToLower(name); strings.HasPrefix(name, "traefik.") {
+				labels[name] = value
+			}
+		}
+	}
+	return labels
+}
+
+// sharesRule reports whether Traefik sends the same requests to two services.
+func sharesRule(a, b map[string]string) bool {
+	for name, rule := range a {
+		if strings.HasSuffix(name, ".rule") && slices.Contains(slices.Collect(maps.Values(b)), rule) {
+			return true
+		}
+	}
+	return false
+}
+
+// unprotected returns the effect of Traefik serving a spec in place of others.
+func (a App) unprotected(want object, olds ...object) []plan.Effect {
+	var lost []string
+	for _, old := range olds {
+		lost = append(lost, lostLabels(traefikLabels(old), traefikLabels(want))...)
+	}
+	if lost == nil {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.Exposes, Object: "the routes of Traefik to " + a.name, Needs: plan.AllowAccess,
+		Detail: "they lose or weaken " + strings.Join(providers.SortedSet(lost), ", ") + ", which may restrict access",
+		Remedy: "Keep these labels, or remove all labels of the router."}}
+}
+
+// lostLabels names the labels that may restrict access before, and do so less or not at all afterwards.
+func lostLabels(before, after map[string]string) (lost []string) {
+	if len(after) == 0 || (table.Settings{}).ReadLabels(after, 0, 0).DisabledBy != "" {
+		return nil
+	}
+	for _, name := range (table.Settings{}).ReadLabels(before, 0, 0).Unknown {
+		weaker := func(next string) bool { return admitsMore(name, before[name], after[next]) }
+		if slices.ContainsFunc(counterparts(name, before, after), weaker) {
+			lost = append(lost, name)
+		}
+	}
+	return lost
+}
+
+// counterparts returns the names that a label has afterwards. A router that ends may go on as any of the new ones, and
+// Traefik disables a router whose middleware has ended.
+func counterparts(name string, before, after map[string]string) (names []string) {
+	scopes := func(labels map[string]string) []string {
+		return providers.SortedSet(providers.Map(slices.Collect(maps.Keys(labels)), traefikScope.FindString))
+	}
+	scope := traefikScope.FindString(name)
+	if scope == "" || slices.Contains(scopes(after), scope) {
+		return []string{name}
+	}
+	for _, next := range scopes(after) {
+		if strings.Contains(scope, ".routers.") && strings.Contains(next, ".routers.") &&
+			!slices.Contains(scopes(before), next) {
+			names = append(names, next+strings.TrimPrefix(name, scope))
+		}
+	}
+	return names
+}
+
+// admitsMore compares two values of a label; "" stands for none. Other passwords or addresses are no loss.
+func admitsMore(name, before, after string) bool {
+	items := func(list string) []string {
+		return strings.FieldsFunc(list, func(c rune) bool { return c == ',' || c == ' ' })
+	}
+	switch {
+	case strings.HasSuffix(name, ".rule"):
+		return slices.ContainsFunc(clientRule.FindAllString(before, -1), func(condition string) bool {
+			return !strings.Contains(after, condition)
+		})
+	case after == "", strings.EqualFold(before, "true") && !strings.EqualFold(after, "true"):
+		return before != ""
+	case protectionList.MatchString(name):
+		kept := items(after)
+		return slices.ContainsFunc(items(before), func(item string) bool { return !slices.Contains(kept, item) })
+	case entranceList.MatchString(name):
+		return slices.ContainsFunc(items(after), func(item string) bool {
+			within := table.Network(item).IsValid() && table.Admits(items(before), item)
+			return !within && !slices.Contains(items(before), item)
+		})
+	}
+	return false
+}

@@ -1,0 +1,121 @@
+package swarm
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+)
+
+// Docker lets any number of containers write to one volume or directory, and few databases survive that. This file
+// finds the data that a change gives a second writer.
+
+// serviceLabel has the name of the service of a task's container.
+const serviceLabel = "com.docker.swarm.service.name"
+
+// place returns the name of a volume, or the directory that a mount or the driver local binds.
+func (m mount) place() string {
+	if device := m.VolumeOptions.DriverConfig.Options.Device; path.IsAbs(device) {
+		return path.Join(device, m.VolumeOptions.Subpath)
+	}
+	return path.Join(m.Source, m.VolumeOptions.Subpath)
+}
+
+// overlaps reports whether two mounts have files in common. Some templates give each service a source of its own.
+func (m mount) overlaps(other mount) bool {
+	own := func(field string) bool { return strings.Contains(m.Source, field) }
+	if slices.ContainsFunc([]string{".Service.Name", ".Service.ID", ".Task.Name", ".Task.ID"}, own) {
+		return false
+	}
+	a, b := m.place()+"/", other.place()+"/"
+	return m.same(other) && m.VolumeOptions.Subpath == other.VolumeOptions.Subpath ||
+		strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+}
+
+// written returns the mounts with local data that tasks can change. Sockets and logs are made for several writers.
+func written(mounts []mount) []mount {
+	return providers.Filter(mounts, func(m mount) bool {
+		return m.isLocal() && !m.ReadOnly && (m.isVolume() || providers.UseOf(m.Source) == providers.DataPath)
+	})
+}
+
+// arrivals returns the data that the tasks of a service may begin to write on a node. Tasks that could already run
+// there with a mount share it as they did before.
+func (u Update) arrivals(before, after node) []mount {
+	if !u.To.admits(after) || u.Tasks == 0 && u.To.Mode.Global == nil {
+		return nil
+	}
+	return providers.Filter(written(u.To.data()), func(m mount) bool {
+		return len(u.Nodes) == 0 || !u.From.admits(before) || !slices.ContainsFunc(written(u.From.mounts()), m.same)
+	})
+}
+
+// SecondWriters returns the finder of the data that an update lets a service write beside one of the others, or beside
+// a container on a declared node. Of the others, only From and Nodes count. The facts must have the list of nodes.
+func (s *Swarm) SecondWriters(f plan.Facts, u Update, others []Update) plan.EffectFinder {
+	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
+	return secondWriters{s, u, others, all}
+}
+
+type secondWriters struct {
+	swarm  *Swarm
+	update Update
+	others []Update
+	nodes  nodes
+}
+
+// Effects implements plan.EffectFinder.
+func (w secondWriters) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
+	after := w.swarm.planned(w.nodes)
+	for i, n := range w.nodes {
+		for _, m := range w.update.arrivals(n, after[i]) {
+			if writers := w.writers(q, n, m); writers != nil {
+				effects = append(effects, w.effect(m, n, writers))
+			}
+		}
+	}
+	return effects
+}
+
+// writers names the services and containers that write to the data of a mount on a node.
+func (w secondWriters) writers(q *plan.Inquiry, n node, m mount) (names []string) {
+	for _, other := range w.others {
+		if slices.Contains(other.Nodes, n.ID) && slices.ContainsFunc(written(other.From.mounts()), m.overlaps) {
+			names = append(names, "the service "+other.From.Name)
+		}
+	}
+	declared, is := providers.First(w.swarm.Nodes, func(x Node) bool { return x.was(n) })
+	if !is {
+		return names
+	}
+	type container struct {
+		Names  []string
+		Labels map[string]string
+		Mounts []struct {
+			Type, Name, Source string
+			RW                 bool
+		}
+	}
+	list := w.swarm.local("/containers/json")
+	f, _ := q.Facts(declared.Name, list)
+	containers, _ := Read[[]container](f, list) // an engine that doesn't answer starts no task either
+	for _, c := range containers {
+		var mounts []mount
+		for _, x := range c.Mounts {
+			mounts = append(mounts, mount{Type: x.Type, Source: cmp.Or(x.Name, x.Source), ReadOnly: !x.RW})
+		}
+		if c.Labels[serviceLabel] == "" && slices.ContainsFunc(written(mounts), m.overlaps) {
+			names = append(names, "the container "+strings.TrimPrefix(strings.Join(c.Names, " "), "/"))
+		}
+	}
+	return names
+}
+
+func (w secondWriters) effect(m mount, n node, writers []string) plan.Effect {
+	return app.SecondWriter(fmt.Sprintf("%s on %s", m, n.name()), "the service "+w.update.To.Name, writers)
+}
