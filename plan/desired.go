@@ -26,7 +26,7 @@ type Desired struct {
 	Protected []Protected
 	// Orphan returns the spec that removes an owned object whose block is gone, nil for a kind
 	// that needs no removal.
-	Orphan func(Claim) Spec
+	Orphan func(Orphan) Spec
 	// Back returns the spec that restores the things that a change replaced; may be nil.
 	Back func(Snapshot) Spec
 	// Effects add to the effects of changes.

@@ -79,7 +79,7 @@ type Planned struct {
 	*Resource
 	Change Change
 	// Predecessors are as in Input. Replaced says that it removes a predecessor.
-	Predecessors []Claim
+	Predecessors []Orphan
 	Replaced     bool
 }
 

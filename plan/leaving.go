@@ -38,5 +38,5 @@ func (a Addr) Whole() Addr {
 // Survivor is the removal of a daemon that keeps running. It must be able to start again, so Keep
 // replaces the removals of the other parts of its Whole.
 type Survivor interface {
-	Keep(Claim) Spec
+	Keep(Orphan) Spec
 }

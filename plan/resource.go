@@ -121,9 +121,9 @@ type Input struct {
 	Force bool
 	// Ignored are the resource's IgnoreChanges; see Ignores.
 	Ignored []string
-	// Predecessors are the objects that this one replaces: see Claim.Coexists. They are removed
+	// Predecessors are the objects that this one replaces: see Declared.Coexists. They are removed
 	// when its change succeeds, or immediately if it has none.
-	Predecessors []Claim
+	Predecessors []Orphan
 	// Successor is, for the removal of a predecessor, the declared object that replaces it.
 	Successor Spec
 }
@@ -141,63 +141,6 @@ type Spec interface {
 	// nothing (a gate, a command).
 	Claim() Claim
 }
-
-// Claim is what a resource owns, enough to remove it later when its block is
-// gone: it is stored in the ledger, so it carries no secret.
-type Claim struct {
-	Kind string `json:"kind"` // "file", "service", "package", ...
-	ID   string `json:"id"`   // path, unit, package name, ...
-	// Data is what removal needs beyond Kind and ID; small.
-	Data map[string]string `json:"data,omitempty"`
-	// Done: Data records what was done, not what exists. The ledger keeps the old Data until it
-	// is done again.
-	Done bool `json:"-"`
-	// Adopted says that the object was there, as declared, before clusterform
-	// first saw it; destroy then leaves alone what is dangerous to remove.
-	Adopted bool `json:"adopted,omitempty"`
-	// Existed: before clusterform first changed the object, it was there but differed from its
-	// declaration. Like Adopted it is kept by the engine; specs leave both alone and read them
-	// when removing.
-	Existed bool `json:"existed,omitempty"`
-	// Found has what the engine has kept of Change.Found.
-	Found []string `json:"found,omitempty"`
-	// Shared: the object isn't on its lane but in an API that several lanes reach. While any of
-	// them declares it, it isn't removed because another one's ledger still has it.
-	Shared bool `json:"shared,omitempty"`
-	// Coexists: a shared object can exist beside the one that its block declared before, such as
-	// an app with another name. That one is removed only when this one works.
-	Coexists bool `json:"-"`
-	// Exclusive reverses that order: the two must never exist at once. Its resource must need the
-	// barrier Vacated.
-	Exclusive bool `json:"-"`
-	// Configuration is, for a removal, the name of the configuration whose ledger has the claim.
-	// Another one may own a shared object by now.
-	Configuration string `json:"-"`
-	// Leaving has, for a removal, its circumstances.
-	Leaving Leaving `json:"-"`
-	// Removal is, for one of Input.Predecessors, the resource that removes it.
-	Removal *Resource `json:"-"`
-	// HoldsData: a member of a group has its data there. It is removed with the member, or when
-	// everything is destroyed. It stays when the declaration moves the member's data elsewhere,
-	// because it may be the only copy.
-	HoldsData bool `json:"keeps,omitempty"`
-	// Places are the paths at which it puts something, in addition to an ID that is a path.
-	// Owner and Group are the accounts that will own it. All three come from the declaration
-	// and aren't stored in ledgers.
-	Places       []string `json:"-"`
-	Owner, Group string   `json:"-"`
-}
-
-// Paths returns all paths at which it puts something.
-func (c Claim) Paths() []string {
-	if strings.HasPrefix(c.ID, "/") {
-		return append([]string{c.ID}, c.Places...)
-	}
-	return c.Places
-}
-
-// IsZero reports whether nothing is claimed.
-func (c Claim) IsZero() bool { return c.Kind == "" && c.ID == "" }
 
 // Resource is one declared thing on one lane, such as a file, a package or a service.
 type Resource struct {

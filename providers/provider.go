@@ -28,7 +28,7 @@ type Provider struct {
 	// Orphans makes, by claim kind, the spec that removes something owned
 	// whose block is gone.
 	// A key may also be a plan.Leaving.Part, which wins over the kind.
-	Orphans map[string]func(plan.Claim) plan.Spec
+	Orphans map[string]func(plan.Orphan) plan.Spec
 	// Back makes the spec that restores what a rollout replaced; nil for a provider that leaves
 	// that to another.
 	Back func(plan.Snapshot) plan.Spec
@@ -204,7 +204,7 @@ type Expansion struct {
 	// is being destroyed, with what the block knows now: addresses, credentials.
 	// It is asked before Provider.Orphans and returns nil for what is not its
 	// own.
-	Orphan func(plan.Claim) plan.Spec
+	Orphan func(plan.Orphan) plan.Spec
 }
 
 // Deferred is an attribute that is read from a host.

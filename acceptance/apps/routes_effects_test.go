@@ -64,7 +64,7 @@ func (p proxied) changesTo(next proxied) (out []plan.Planned) {
 		case old.ID() == id:
 			c.Change.Deltas = []plan.Delta{{Field: "labels", Before: fmt.Sprint(old.Labels)}}
 		case existed:
-			c.Predecessors = []plan.Claim{{ID: old.ID()}}
+			c.Predecessors = []plan.Orphan{{Claim: plan.Claim{ID: old.ID()}}}
 			fallthrough
 		default:
 			c.Change.Action = plan.Create

@@ -93,14 +93,14 @@ func (r *run) settle() diag.List {
 
 // orphan returns the spec for a claim that is no longer declared. It first asks the blocks that
 // take care of what they once owned, then the provider that knows the claim's kind.
-func (r *run) orphan() func(plan.Claim) plan.Spec {
-	kinds := map[string]func(plan.Claim) plan.Spec{}
+func (r *run) orphan() func(plan.Orphan) plan.Spec {
+	kinds := map[string]func(plan.Orphan) plan.Spec{}
 	for _, p := range r.opts.Providers {
 		for k, f := range p.Orphans {
 			kinds[k] = f
 		}
 	}
-	return func(c plan.Claim) plan.Spec {
+	return func(c plan.Orphan) plan.Spec {
 		for _, own := range r.removers {
 			if s := own(c); s != nil {
 				return s
@@ -237,7 +237,7 @@ func (r *run) conflicts() diag.List {
 			j = add(i)
 		}
 		if j < 0 {
-			for _, path := range claim.Places {
+			for _, path := range claim.Declared.Places {
 				more = append(more, further{i, path})
 				if j = add(len(all) + len(more) - 1); j >= 0 {
 					thing = "file " + path

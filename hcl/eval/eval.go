@@ -196,7 +196,7 @@ type run struct {
 	outputs     []Output
 	deferred    []Deferred
 	late        map[plan.Addr]bool // see Waits; nil when nobody asks
-	removers    []func(plan.Claim) plan.Spec
+	removers    []func(plan.Orphan) plan.Spec
 	apis        map[string]any // see plan.Desired.APIs
 	checks      diag.List
 	baseline    plan.Baseline

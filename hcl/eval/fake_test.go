@@ -18,7 +18,7 @@ func (fakeSpec) Queries() []plan.Query          { return nil }
 func (fakeSpec) Diff(plan.Input) plan.Change    { return plan.NoChange() }
 func (f fakeSpec) Claim() plan.Claim            { return f.claim }
 func fakeClaim(kind, id string) plan.Spec       { return fakeSpec{plan.Claim{Kind: kind, ID: id}} }
-func fakeOrphan(c plan.Claim) plan.Spec         { return fakeSpec{c} }
+func fakeOrphan(c plan.Orphan) plan.Spec        { return fakeSpec{c.Claim} }
 func lanes(in *providers.Instance) (l []string) { return names(in.On) }
 
 func names(hs []*providers.Host) (out []string) {
@@ -165,6 +165,6 @@ func fakeProviders() []providers.Provider {
 	}).Exporting(map[string]string{"name": "its label", "leader_url": "who leads"})
 	return []providers.Provider{{
 		Name: "fake", Blocks: []providers.Block{file, service, source, zk, mesos},
-		Orphans: map[string]func(plan.Claim) plan.Spec{"file": fakeOrphan},
+		Orphans: map[string]func(plan.Orphan) plan.Spec{"file": fakeOrphan},
 	}}
 }

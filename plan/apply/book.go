@@ -158,7 +158,7 @@ func (b *book) put(it *planner.Item, applying bool) {
 		e.Order = b.next
 		b.next++
 	}
-	if applying && c.Done {
+	if applying && c.Declared.Done {
 		e.Data = b.ledger.Owned[string(it.Addr)].Data
 	}
 	if !applying && !e.Left {

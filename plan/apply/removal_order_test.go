@@ -129,7 +129,10 @@ func TestRemovedFromADirectory(t *testing.T) {
 // service is an object in an API that can run beside its predecessor.
 type service struct{ Thing }
 
-func (s service) Claim() Claim { return Claim{Kind: "thing", ID: s.Name, Shared: true, Coexists: true} }
+func (s service) Claim() Claim {
+	return Claim{Kind: "thing", ID: s.Name, Shared: true,
+		Declared: Declared{Coexists: true}}
+}
 
 // An object that moves, or gets another name in its API, stays until its successor is there: after
 // a failure, after a crash at any point, and while the successor's host is out of reach. So does

@@ -57,7 +57,7 @@ func withUsers(t *testing.T, users, group string) *FakeWorld {
 
 func planUsed(w *FakeWorld, o Options, rs ...*Resource) (*planner.Plan, diag.List) {
 	d := Declare(rs...)
-	d.Orphan = func(c Claim) Spec { return used{Gone{Of: c}} }
+	d.Orphan = func(c Orphan) Spec { return used{Gone{Of: c.Claim}} }
 	d.Members["h1"] = MemberRef{Address: "h1"}
 	for _, r := range rs {
 		if r.Group != "" {

@@ -43,8 +43,8 @@ func (p *Plan) planDestroy(ctx context.Context, kept []*plan.Resource, orphans [
 		if r.Gate || claim.IsZero() && !owned {
 			it.Spec = nothing{}
 		} else {
-			claim.Leaving = plan.Leaving{Addr: r.Addr, Destroy: true, Made: made[r.Lane]}
-			it.Spec = p.removal(claim)
+			leaving := plan.Leaving{Addr: r.Addr, Destroy: true, Made: made[r.Lane]}
+			it.Spec = p.removal(plan.Orphan{Claim: claim, Leaving: leaving})
 		}
 		if !owned {
 			it.Entry = plan.Entry{Claim: claim}

@@ -38,7 +38,7 @@ func withContents(t *testing.T, contents string) (*FakeWorld, *Desired) {
 	MustWalk(t, MustMake(t, Declare(NewThing("h", "db", "1"), NewThing("h", "web", "1")), w, Options{}), w)
 	w.Lanes["h"].Values["contents"] = contents
 	d := Declare(NewThing("h", "web", "1"))
-	d.Orphan = func(c Claim) Spec { return filled{Gone{Of: c}} }
+	d.Orphan = func(c Orphan) Spec { return filled{Gone{Of: c.Claim}} }
 	return w, d
 }
 

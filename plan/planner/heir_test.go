@@ -18,7 +18,8 @@ type heir struct {
 }
 
 func (h heir) Claim() Claim {
-	return Claim{Kind: "thing", ID: h.platform + ":" + h.Name, Shared: true, Coexists: true}
+	return Claim{Kind: "thing", ID: h.platform + ":" + h.Name, Shared: true,
+		Declared: Declared{Coexists: true}}
 }
 
 func (h heir) Inherits(c Claim, _ Facts) bool { return strings.HasSuffix(c.ID, ":"+h.Name) }
@@ -26,10 +27,10 @@ func (h heir) Inherits(c Claim, _ Facts) bool { return strings.HasSuffix(c.ID, "
 // onPlatform declares the thing x. It stays when its claim on another platform goes.
 func onPlatform(platform, value string) *Desired {
 	d := Declare(&Resource{Addr: "thing.x", Lane: "h", Spec: heir{Thing{Name: "x", Value: value}, platform}})
-	d.Orphan = func(c Claim) Spec {
+	d.Orphan = func(c Orphan) Spec {
 		c.Adopted = c.Adopted || !strings.HasPrefix(c.ID, platform+":")
 		c.ID = "x"
-		return Gone{Of: c}
+		return Gone{Of: c.Claim}
 	}
 	return d
 }
@@ -45,7 +46,7 @@ func TestRenamedPlatformKeepsTheOrigin(t *testing.T) {
 		w := NewWorld("h")
 		if c.found {
 			other := Declare(NewThing("h", "x", "1"))
-			other.Orphan = func(Claim) Spec { return nil }
+			other.Orphan = func(Orphan) Spec { return nil }
 			MustWalk(t, MustMake(t, other, w, Options{}), w)
 			MustWalk(t, MustMake(t, other, w, Options{Destroy: true}), w)
 		}

@@ -26,7 +26,7 @@ type Item struct {
 	// Served: the member of its group that it belongs to was serving.
 	Served bool
 	// Predecessors are the objects that it replaces; see Input.
-	Predecessors []plan.Claim
+	Predecessors []plan.Orphan
 	// Replacement is the shared object that replaces a removed one; see Input.Successor.
 	Replacement plan.Spec
 	// Undeclared are the found settings that the configuration lacks, and that the change keeps.

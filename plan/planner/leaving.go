@@ -42,9 +42,7 @@ func (p *Plan) keepParts(removals []*Item) {
 			s = survivors[plan.Key(whole, it.Lane)]
 		}
 		if _, itself := it.Spec.(plan.Survivor); s != nil && !itself && !it.Entry.IsZero() {
-			c := it.Entry.Claim
-			c.Configuration = p.Name
-			it.Spec = s.Keep(c)
+			it.Spec = s.Keep(plan.Orphan{Claim: it.Entry.Claim, Configuration: p.Name})
 		}
 	}
 }

@@ -26,9 +26,9 @@ func (p *Plan) reruns() diag.List {
 			continue
 		}
 		c := it.Spec.Claim()
-		if c.Done && it.Change.IsChange() {
+		if c.Declared.Done && it.Change.IsChange() {
 			again[it.Lane] = append(again[it.Lane], it)
-		} else if !c.Done && !c.IsZero() && it.Change.Action == plan.None {
+		} else if !c.Declared.Done && !c.IsZero() && it.Change.Action == plan.None {
 			there[it.Lane] = true
 		}
 	}

@@ -17,7 +17,8 @@ type once struct{ Name string }
 
 func (o once) Queries() []Query { return nil }
 func (o once) Claim() Claim {
-	return Claim{Kind: "command", ID: o.Name, Data: map[string]string{"digest": o.Name}, Done: true}
+	return Claim{Kind: "command", ID: o.Name, Data: map[string]string{"digest": o.Name},
+		Declared: Declared{Done: true}}
 }
 func (o once) Diff(in Input) Change {
 	if in.Owned != nil && in.Owned.Data["digest"] == o.Name && !in.Interrupted {

@@ -58,7 +58,7 @@ type Plan struct {
 	pending  map[string][]string // who has to react to earlier runs, see pendingTriggers
 	differs  plan.Baseline       // see Plan.Baseline
 
-	predecessors  map[string][]plan.Claim // by key of a resource, see Input
+	predecessors  map[string][]plan.Orphan // by key of a resource, see Input
 	laterRefusals []laterRefusal
 	former        []*formerEntry // see inherited
 }

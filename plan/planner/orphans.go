@@ -69,13 +69,13 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 				continue
 			}
 			departs := e.Group != "" && !member[plan.MemberKey(e.Group, lane)]
-			claim := e.Claim
-			claim.Leaving = plan.Leaving{Addr: formerAddr(a), Destroy: p.Options.Destroy, Made: made}
+			orphan := plan.Orphan{Claim: e.Claim}
+			orphan.Leaving = plan.Leaving{Addr: formerAddr(a), Destroy: p.Options.Destroy, Made: made}
 			if !p.Options.Destroy {
-				claim.Leaving.Departs = departs
-				_, claim.Leaving.Moved = named[[2]string{string(formerAddr(a)), lane}]
+				orphan.Leaving.Departs = departs
+				_, orphan.Leaving.Moved = named[[2]string{string(formerAddr(a)), lane}]
 			}
-			spec := p.removal(claim)
+			spec := p.removal(orphan)
 			if !p.Options.Destroy && !e.Shared {
 				if at == nil {
 					at = placesOf(p.Desired.Resources)
@@ -161,13 +161,13 @@ func (p *Plan) readFor(ctx context.Context, items []*Item) diag.List {
 
 // removal makes the spec that removes what is claimed, or only forgets it where
 // there is nothing to remove.
-func (p *Plan) removal(c plan.Claim) plan.Spec {
+func (p *Plan) removal(c plan.Orphan) plan.Spec {
 	if c.Configuration = p.Name; p.declared.Orphan != nil {
 		if s := p.declared.Orphan(c); s != nil {
 			return s
 		}
 	}
-	return forget{c, "its block was removed"}
+	return forget{c.Claim, "its block was removed"}
 }
 
 // forget is a removal that only drops the ledger entry.

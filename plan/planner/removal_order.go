@@ -125,14 +125,13 @@ func (p *Plan) afterDependents(removals []*Item) {
 func (p *Plan) findSuccessors(it *Item, declared []*plan.Resource) {
 	for _, r := range declared {
 		switch c := r.Spec.Claim(); {
-		case it.Entry.Shared && c.Coexists:
+		case it.Entry.Shared && c.Declared.Coexists:
 			if p.predecessors == nil {
-				p.predecessors = map[string][]plan.Claim{}
+				p.predecessors = map[string][]plan.Orphan{}
 			}
-			old := it.Entry.Claim
-			old.Removal = it.Resource
+			old := plan.Orphan{Claim: it.Entry.Claim, Removal: it.Resource}
 			it.Replacement, p.predecessors[r.Key()] = r.Spec, append(p.predecessors[r.Key()], old)
-			if vacated := plan.Vacated(r.Addr); c.Exclusive { // it stays until its successor can start
+			if vacated := plan.Vacated(r.Addr); c.Declared.Exclusive { // it stays until its successor can start
 				it.In = []string{vacated}
 				it.Needs = slices.DeleteFunc(slices.Clone(r.Needs), func(n string) bool { return n == vacated })
 				continue
@@ -146,7 +145,7 @@ func (p *Plan) findSuccessors(it *Item, declared []*plan.Resource) {
 
 // refuseBlindStart refuses to create an exclusive object in a plan that may miss its predecessor.
 func (p *Plan) refuseBlindStart(it *Item) {
-	if it.Change.Action == plan.Create && !p.whole() && it.Spec.Claim().Exclusive {
+	if it.Change.Action == plan.Create && !p.whole() && it.Spec.Claim().Declared.Exclusive {
 		it.Change.Unsafe = true
 		it.Change.Problem = "It must never run twice, and this plan can't see whether it still runs elsewhere. " +
 			"Apply without -target and -limit, when all hosts are reachable."

@@ -168,7 +168,7 @@ func handBack(rs, removed []*plan.Resource, todo map[string]plan.Snapshot) {
 // back returns the spec that goes back to a past state. s is nil if its block is gone.
 func (p *Plan) back(s plan.Spec, past plan.Snapshot) plan.Spec {
 	if s == nil && past.Entry != nil && past.Entry.Shared {
-		s = p.removal(past.Entry.Claim)
+		s = p.removal(plan.Orphan{Claim: past.Entry.Claim})
 	}
 	if r, ok := s.(plan.Reverter); ok {
 		return r.Return(past)

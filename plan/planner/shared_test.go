@@ -144,11 +144,11 @@ func TestRemovalFromSilentAPI(t *testing.T) {
 	w := NewWorld("a", "b")
 	declare := func(rs ...*Resource) *Desired {
 		d := Declare(rs...)
-		d.Orphan = func(c Claim) Spec {
+		d.Orphan = func(c Orphan) Spec {
 			if c.ID == "weight" {
-				return asked{Gone{Of: c}}
+				return asked{Gone{Of: c.Claim}}
 			}
-			return Gone{Of: c}
+			return Gone{Of: c.Claim}
 		}
 		return d
 	}

@@ -19,7 +19,7 @@ type another struct {
 func (a another) Claim() Claim {
 	c := Claim{Kind: "another", ID: a.Name}
 	if a.further != "" {
-		c.Places = []string{a.further}
+		c.Declared.Places = []string{a.further}
 	}
 	return c
 }

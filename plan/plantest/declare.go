@@ -14,7 +14,7 @@ import (
 func Declare(rs ...*plan.Resource) *plan.Desired {
 	d := &plan.Desired{Name: "test", Digest: "d", Resources: rs,
 		Members: map[string]plan.MemberRef{}, HostSource: map[string]diag.Range{},
-		Orphan: func(c plan.Claim) plan.Spec { return Gone{c} },
+		Orphan: func(c plan.Orphan) plan.Spec { return Gone{c.Claim} },
 		Back: func(p plan.Snapshot) plan.Spec {
 			t := p.Objects[0]
 			if t.Was == "-" {

@@ -24,7 +24,7 @@ func TestStoredDataOfReleases(t *testing.T) {
 // readsWhole checks the data of a release. Its ledgers list so many members, and own so many things.
 func readsWhole(t *testing.T, release string, members, ofAgent, ofMaster int) {
 	dir := filepath.Join("testdata/released", release)
-	removers := map[string]func(plan.Claim) plan.Spec{}
+	removers := map[string]func(plan.Orphan) plan.Spec{}
 	for _, p := range Providers() {
 		for kind, f := range p.Orphans {
 			removers[kind] = f
@@ -47,7 +47,7 @@ func readsWhole(t *testing.T, release string, members, ofAgent, ofMaster int) {
 		}
 		for addr, e := range l.Owned {
 			// A command is only forgotten.
-			if f := removers[e.Kind]; e.Kind != "command" && (f == nil || f(e.Claim) == nil) {
+			if f := removers[e.Kind]; e.Kind != "command" && (f == nil || f(plan.Orphan{Claim: e.Claim}) == nil) {
 				t.Errorf("%s: nothing removes %s, a %s", name, addr, e.Kind)
 			}
 		}

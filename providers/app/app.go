@@ -32,7 +32,7 @@ func Provider(all ...Kind) providers.Provider {
 		Blocks:  []providers.Block{app, proxyKind(), job},
 		Settle:  checkRoutes,
 		Reach:   kinds(all).reach,
-		Orphans: map[string]func(plan.Claim) plan.Spec{Apps: apps.orphan, Jobs: jobs.orphan},
+		Orphans: map[string]func(plan.Orphan) plan.Spec{Apps: apps.orphan, Jobs: jobs.orphan},
 	}
 }
 
@@ -127,7 +127,7 @@ func (ks kinds) platform(in *providers.Instance, ref providers.Attr[providers.Re
 		ref.V.ID, in.Type, strings.Join(types, " or "), why)
 }
 
-func (ks kinds) orphan(c plan.Claim) plan.Spec {
+func (ks kinds) orphan(c plan.Orphan) plan.Spec {
 	address, _, _ := strings.Cut(c.ID, ":")
 	for _, k := range ks {
 		if w := k.Left(address, c); w != nil {
@@ -138,7 +138,7 @@ func (ks kinds) orphan(c plan.Claim) plan.Spec {
 }
 
 // Removal returns the spec that removes the workload of a claim.
-func Removal(w Workload, c plan.Claim) plan.Spec {
+func Removal(w Workload, c plan.Orphan) plan.Spec {
 	m := managed{kind: c.Kind, id: c.ID, owner: c.Configuration, gone: true, adopted: c.Adopted}
 	if c.Kind == Jobs {
 		return JobResource{Job: w.(Job), managed: m}

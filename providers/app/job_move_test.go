@@ -21,10 +21,11 @@ func TestMovedJobNamesItsData(t *testing.T) {
 	}
 	job := JobResource{managed: managed{id: claimID("kubernetes.main", "report")},
 		volumes: []JobVolume{volume("/srv/in", true), volume("/srv/out", false), volume("/run/lock", false)}}
-	old := plan.Claim{ID: claimID("metronome.main", "report"),
-		Removal: &plan.Resource{Spec: JobResource{Job: idleJob{}}}}
+	old := plan.Claim{ID: claimID("metronome.main", "report")}
+	removal := &plan.Resource{Spec: JobResource{Job: idleJob{}}}
+	in := plan.Input{Predecessors: []plan.Orphan{{Claim: old, Removal: removal}}}
 
-	c := job.takeOver(plan.Change{Action: plan.Create}, plan.Input{Predecessors: []plan.Claim{old}})
+	c := job.takeOver(plan.Change{Action: plan.Create}, in)
 	refused := plan.Options{}.RefusedEffects(c)
 	if len(refused) != 1 || refused[0].Object != "the data in /srv/out" {
 		t.Errorf("these need consent: %v", refused)

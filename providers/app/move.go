@@ -16,7 +16,7 @@ import (
 
 // An app with a move block is two resources: app.web and app.web.move. A claim has the platform and the
 // name, but not the address, so either side can become the whole app without a change on its platform.
-// The side that ends is the predecessor of the one that stays; see plan.Claim.Coexists.
+// The side that ends is the predecessor of the one that stays; see plan.Declared.Coexists.
 
 // Move is a second platform of an app. Its other arguments override those of the app there.
 type Move struct {

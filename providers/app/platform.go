@@ -37,7 +37,7 @@ type Kind struct {
 	Of func(handle any) Platform
 	// Left returns the App or Job of a claim whose block is gone; nil for claims of other kinds of
 	// platforms. platform is the address that the platform's block had.
-	Left func(platform string, c plan.Claim) Workload
+	Left func(platform string, c plan.Orphan) Workload
 	// Recognise finds what already runs on such platforms; may be nil.
 	Recognise *providers.Recognise
 

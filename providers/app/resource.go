@@ -26,7 +26,7 @@ type managed struct {
 func claimID(platform, name string) string { return platform + ":" + name }
 
 func (m managed) claim(w Workload) plan.Claim {
-	return plan.Claim{Kind: m.kind, ID: m.id, Shared: true, Coexists: true, Data: w.Data()}
+	return plan.Claim{Kind: m.kind, ID: m.id, Shared: true, Data: w.Data(), Declared: plan.Declared{Coexists: true}}
 }
 
 func (m managed) inherits(w Workload, c plan.Claim, f plan.Facts) bool {
@@ -138,7 +138,7 @@ func (r Resource) Queries() []plan.Query { return r.App.Queries() }
 
 func (r Resource) Claim() plan.Claim {
 	c := r.claim(r.App)
-	c.Exclusive = r.exclusive
+	c.Declared.Exclusive = r.exclusive
 	return c
 }
 

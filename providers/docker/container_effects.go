@@ -180,7 +180,7 @@ func (m mounted) String() string {
 }
 
 // removeContainer removes the script that starts a container.
-func removeContainer(c plan.Claim) plan.Spec { return examine(c, removedContainer{c.ID}) }
+func removeContainer(c plan.Orphan) plan.Spec { return examine(c, removedContainer{c.ID}) }
 
 // removedContainer finds the data that goes with a container block. Its named volumes stay.
 type removedContainer struct{ script string }

@@ -102,8 +102,8 @@ func output(q steps.Output, f plan.Facts) string {
 }
 
 // orphans makes the removals of an engine's parts, in each kind of block that declares engines.
-func orphans() map[string]func(plan.Claim) plan.Spec {
-	out := map[string]func(plan.Claim) plan.Spec{}
+func orphans() map[string]func(plan.Orphan) plan.Spec {
+	out := map[string]func(plan.Orphan) plan.Spec{}
 	for _, prefix := range []string{"docker.", "swarm.manager.docker_", "swarm.worker.docker_", "mesos.agent.docker_"} {
 		out[prefix+"data"] = removeRoot
 		out[prefix+"daemon"] = removeSettings
@@ -128,11 +128,11 @@ func (x examined) Diff(in plan.Input) plan.Change {
 }
 
 // examine returns the usual removal of a file or a directory, with finders.
-func examine(c plan.Claim, finders ...plan.EffectFinder) plan.Spec {
+func examine(c plan.Orphan, finders ...plan.EffectFinder) plan.Spec {
 	return examined{linux.Provider().Orphans[c.Kind](c), finders}
 }
 
-func removeSettings(c plan.Claim) plan.Spec { return examine(c, lostSettings{c}) }
+func removeSettings(c plan.Orphan) plan.Spec { return examine(c, lostSettings{c.Claim}) }
 
 // lostSettings is relocation for an engine that stays while one of its files goes.
 type lostSettings struct{ claim plan.Claim }
@@ -151,7 +151,7 @@ func (l lostSettings) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	return rootOf(output(file, f)).leftFor(rootOf(output(original, f)), q, lane)
 }
 
-func removeRoot(c plan.Claim) plan.Spec { return examine(c, managerState{c.ID}, foreignVolumes{c.ID}) }
+func removeRoot(c plan.Orphan) plan.Spec { return examine(c, managerState{c.ID}, foreignVolumes{c.ID}) }
 
 // foreignVolumes finds the named volumes that a destroy deletes although no container block has them. In
 // other plans, package linux asks for consent for all volumes.

@@ -44,7 +44,7 @@ func (cs *Clusters) Provider() providers.Provider {
 				cs.expandManifest),
 		},
 		Settle:  cs.settle,
-		Orphans: map[string]func(plan.Claim) plan.Spec{objectKind: cs.orphan, kubeadm.NodeClaim: kubeadm.Dissolve},
+		Orphans: map[string]func(plan.Orphan) plan.Spec{objectKind: cs.orphan, kubeadm.NodeClaim: kubeadm.Dissolve},
 	}
 }
 

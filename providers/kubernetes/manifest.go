@@ -171,7 +171,7 @@ func hideData(o kube.Object, secrets *secret.Set) {
 }
 
 // orphan returns the removal of an object that is no longer declared.
-func (cs *Clusters) orphan(c plan.Claim) plan.Spec {
+func (cs *Clusters) orphan(c plan.Orphan) plan.Spec {
 	kind := kube.Kind{APIVersion: c.Data["apiVersion"], Name: c.Data["kind"]}
 	return removal{object{clusters: cs, id: c.ID, owner: c.Configuration, timeout: 10 * time.Minute,
 		ref: kube.Ref{Kind: kind, Namespace: c.Data["namespace"], Name: c.Data["name"]}}, c.Adopted || c.Existed}

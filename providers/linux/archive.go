@@ -58,8 +58,9 @@ func (s Archive) markQuery() steps.File {
 
 func (s Archive) Claim() plan.Claim {
 	return plan.Claim{
-		Kind: "archive", ID: s.Dir, Places: []string{s.Dir + "/*"}, Owner: s.Owner, Group: s.Group,
-		Data: kept(map[string]string{"mark": s.mark(), "exclusive": yes(s.Exclusive)}),
+		Kind: "archive", ID: s.Dir,
+		Declared: plan.Declared{Places: []string{s.Dir + "/*"}, Owner: s.Owner, Group: s.Group},
+		Data:     kept(map[string]string{"mark": s.mark(), "exclusive": yes(s.Exclusive)}),
 	}
 }
 
@@ -141,7 +142,7 @@ func archiveSuffix(name string) string {
 
 // removeArchive removes an unpacked archive: the directory where it is the archive's alone,
 // else the marker only.
-func removeArchive(c plan.Claim) plan.Spec {
+func removeArchive(c plan.Orphan) plan.Spec {
 	mark := steps.File{Path: c.ID + "/" + steps.TreeMark}
 	list := steps.File{Path: c.ID + "/" + steps.TreeFiles}
 	asks := []plan.Query{mark, list}

@@ -105,7 +105,8 @@ func (s Command) Claim() plan.Claim {
 	if !s.remembered() {
 		return plan.Claim{}
 	}
-	return plan.Claim{Kind: "command", ID: s.id(), Data: map[string]string{"digest": s.digest()}, Done: true}
+	return plan.Claim{Kind: "command", ID: s.id(), Data: map[string]string{"digest": s.digest()},
+		Declared: plan.Declared{Done: true}}
 }
 
 func (s Command) Diff(in plan.Input) plan.Change {

@@ -159,9 +159,9 @@ type DataLayout struct {
 
 // Remove makes the removal of such a directory. It is set aside if it has other entries, or if it has
 // volumes and the user didn't ask to destroy everything.
-func (l DataLayout) Remove(c plan.Claim) plan.Spec {
+func (l DataLayout) Remove(c plan.Orphan) plan.Spec {
 	plain := directoryRemoval(c)
-	if before(c) || c.Leaving.Moved {
+	if before(c.Claim) || c.Leaving.Moved {
 		return plain
 	}
 	r := providers.Removal{Asks: append(slices.Clone(plain.Asks), siblings(c.ID))}
@@ -191,7 +191,7 @@ func (l DataLayout) Remove(c plan.Claim) plan.Spec {
 }
 
 // strangers returns the paths of the entries that neither the daemon nor the configuration made.
-func (l DataLayout) strangers(c plan.Claim, f plan.Facts) (paths []string) {
+func (l DataLayout) strangers(c plan.Orphan, f plan.Facts) (paths []string) {
 	list, _ := steps.Listing{Path: c.ID}.In(f)
 	for _, e := range list.Entries {
 		p := path.Join(c.ID, e.Name)

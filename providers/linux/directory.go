@@ -43,7 +43,8 @@ func (s Directory) Queries() []plan.Query {
 }
 
 func (s Directory) Claim() plan.Claim {
-	c := plan.Claim{Kind: "directory", ID: s.Path, HoldsData: s.Keeps, Owner: s.Owner, Group: s.Group}
+	c := plan.Claim{Kind: "directory", ID: s.Path, HoldsData: s.Keeps,
+		Declared: plan.Declared{Owner: s.Owner, Group: s.Group}}
 	if s.RemoveAll {
 		c.Data = map[string]string{"all": "true"}
 	}
@@ -143,9 +144,9 @@ func (s Directory) unknown(f plan.Facts, c *plan.Change) {
 
 // removeDirectory removes a directory. Without remove_all it goes only when nothing is
 // left in it.
-func removeDirectory(c plan.Claim) plan.Spec { return directoryRemoval(c) }
+func removeDirectory(c plan.Orphan) plan.Spec { return directoryRemoval(c) }
 
-func directoryRemoval(c plan.Claim) providers.Removal {
+func directoryRemoval(c plan.Orphan) providers.Removal {
 	dir, list := steps.File{Path: c.ID}, steps.Listing{Path: c.ID}
 	return providers.Removal{Asks: []plan.Query{dir, list}, Decide: func(f plan.Facts) plan.Change {
 		have, _ := dir.In(f)
@@ -154,7 +155,7 @@ func directoryRemoval(c plan.Claim) providers.Removal {
 		switch {
 		case have.Kind != steps.Dir:
 			return plan.NoChange()
-		case before(c):
+		case before(c.Claim):
 			return providers.Stays("it existed before clusterform")
 		case c.Data["all"] == "true" && !c.Leaving.Moved && c.Leaving.Part() == "":
 			return deletion{dir: c.ID, of: c.Leaving.Addr}.change()

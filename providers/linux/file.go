@@ -131,7 +131,8 @@ func (s File) Claim() plan.Claim {
 }
 
 func (s File) place() plan.Claim {
-	c := plan.Claim{Kind: "file", ID: s.Path, Owner: s.Owner, Group: s.Group}
+	c := plan.Claim{Kind: "file", ID: s.Path,
+		Declared: plan.Declared{Owner: s.Owner, Group: s.Group}}
 	if s.Added {
 		c.Kind = addedFile
 	}
@@ -312,10 +313,10 @@ func makeParents(dir string) plan.Operation { return steps.MakeDir{Path: dir} }
 
 // removeFile restores the original if one was kept. Otherwise it removes the file, and the
 // directory that was made for it once that is empty.
-func removeFile(c plan.Claim) plan.Spec {
+func removeFile(c plan.Orphan) plan.Spec {
 	file, dir, original := steps.File{Path: c.ID, Digest: true}, path.Dir(c.ID), steps.File{Digest: true}
 	r := providers.Removal{Asks: []plan.Query{file}}
-	if before(c) && c.Data["original"] != "" {
+	if before(c.Claim) && c.Data["original"] != "" {
 		original.Path = c.Data["original"]
 		r.Asks = append(r.Asks, original)
 	}
@@ -344,7 +345,7 @@ func removeFile(c plan.Claim) plan.Spec {
 			// A later removal of the same run may have emptied the directory. That mustn't fail
 			// the verification of this one.
 			return plan.Change{Action: plan.Forget, Why: []string{"it is gone, and its directory is empty"}, Ops: empty}
-		case before(c):
+		case before(c.Claim):
 			return providers.Stays("it existed before clusterform")
 		case have.Kind == steps.Dir:
 			return providers.Stays("now there is a directory at this path")

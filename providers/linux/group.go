@@ -59,14 +59,14 @@ func (s Group) Diff(in plan.Input) plan.Change {
 }
 
 // removeGroup removes a group that was made for a block.
-func removeGroup(c plan.Claim) plan.Spec {
+func removeGroup(c plan.Orphan) plan.Spec {
 	if c.Data["absent"] == "true" {
 		return declaredAbsent()
 	}
 	group := steps.Group{Name: c.ID}
 	return providers.Removal{Asks: []plan.Query{group}, Decide: func(f plan.Facts) plan.Change {
 		switch have, _ := group.In(f); {
-		case before(c):
+		case before(c.Claim):
 			return providers.Stays("it existed before clusterform")
 		case have.Exists:
 			return plan.Change{Deltas: []plan.Delta{{Field: "gid", Before: strconv.Itoa(have.GID)}}, Ops: []plan.Operation{steps.GroupDo{Name: c.ID, Absent: true}}}

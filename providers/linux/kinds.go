@@ -14,7 +14,7 @@ import (
 // wrote there.
 type kind struct {
 	block  providers.Block
-	remove func(plan.Claim) plan.Spec
+	remove func(plan.Orphan) plan.Spec
 }
 
 func kinds() []kind {
@@ -36,7 +36,7 @@ func kinds() []kind {
 
 // Provider returns the provider of ordinary Linux hosts.
 func Provider() providers.Provider {
-	p := providers.Provider{Name: "linux", Orphans: map[string]func(plan.Claim) plan.Spec{}, Back: Back, Settle: settle}
+	p := providers.Provider{Name: "linux", Orphans: map[string]func(plan.Orphan) plan.Spec{}, Back: Back, Settle: settle}
 	p.Orphans["service"] = removeService // package daemon defines the block
 	p.Orphans[addedFile] = removeFile
 	for _, k := range kinds() {

@@ -81,11 +81,11 @@ func settle(rs []*plan.Resource) (ds diag.List) {
 				}
 			}
 		}
-		if c.Owner != "" {
-			after("user " + c.Owner)
+		if c.Declared.Owner != "" {
+			after("user " + c.Declared.Owner)
 		}
-		if c.Group != "" {
-			after("group " + c.Group)
+		if c.Declared.Group != "" {
+			after("group " + c.Declared.Group)
 		}
 	}
 	return ds

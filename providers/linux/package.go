@@ -365,11 +365,11 @@ func listsFresh(f plan.Facts) bool {
 }
 
 // removePackage removes a package that was installed for a block.
-func removePackage(c plan.Claim) plan.Spec {
+func removePackage(c plan.Orphan) plan.Spec {
 	if c.Data["absent"] == "true" {
 		return declaredAbsent()
 	}
-	c.ID = packageOf(c)
+	c.ID = packageOf(c.Claim)
 	pkg, purge, mark := steps.Package{Name: c.ID}, c.Data["purge"] == "true", c.Data["mark"]
 	r := providers.Removal{Asks: []plan.Query{pkg}}
 	if mark != "" {
@@ -381,7 +381,7 @@ func removePackage(c plan.Claim) plan.Spec {
 		if c.Data["hold"] == "true" && !c.Adopted && have.Held {
 			out.Ops = append(out.Ops, steps.Hold{Name: c.ID})
 		}
-		if before(c) {
+		if before(c.Claim) {
 			stays := providers.Stays("it was installed before clusterform")
 			stays.Ops = append(out.Ops, leftover(f, mark)...)
 			return stays

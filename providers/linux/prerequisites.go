@@ -96,7 +96,7 @@ func neededBy(s plan.Spec) (w needed) {
 		return w
 	}
 	c := placeOf(s)
-	w.users, w.groups = []string{c.Owner}, []string{c.Group}
+	w.users, w.groups = []string{c.Declared.Owner}, []string{c.Declared.Group}
 	return w
 }
 

@@ -61,7 +61,7 @@ func (s Repository) Claim() plan.Claim {
 	c := plan.Claim{Kind: "repository", ID: s.Sources.Path}
 	for _, p := range s.parts() {
 		if at := p.Claim().ID; at != c.ID {
-			c.Places = append(c.Places, at)
+			c.Declared.Places = append(c.Declared.Places, at)
 		}
 	}
 	data := map[string]string{"key": s.KeyPath}
@@ -141,7 +141,7 @@ func (s Repository) Diff(in plan.Input) plan.Change {
 }
 
 // removeRepository removes a repository with its key and pin.
-func removeRepository(c plan.Claim) plan.Spec {
+func removeRepository(c plan.Orphan) plan.Spec {
 	var r providers.Removal
 	for _, p := range []string{c.ID, c.Data["key"], c.Data["pin"]} {
 		if p != "" {
@@ -164,7 +164,7 @@ func removeRepository(c plan.Claim) plan.Spec {
 		switch {
 		case len(out.Ops)+len(old.Entries) == 0:
 			return plan.NoChange()
-		case before(c):
+		case before(c.Claim):
 			return providers.Stays("it existed before clusterform")
 		case len(old.Entries) > 0:
 			out.Ops = append(out.Ops, steps.CopyAll{From: replaced.Path, To: path.Clean(aptParts)}, steps.Remove{Path: replaced.Path, Recursive: true})

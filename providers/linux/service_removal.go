@@ -14,7 +14,7 @@ const ServiceName = "name"
 
 // removeService removes a service's declaration: what was started and enabled for it is
 // stopped and disabled, a mask comes off.
-func removeService(c plan.Claim) plan.Spec {
+func removeService(c plan.Orphan) plan.Spec {
 	c.ID = cmp.Or(c.Data[ServiceName], c.ID)
 	service, mark := steps.Service{Name: c.ID}, reloadMark(c.ID)
 	return providers.Removal{Asks: []plan.Query{service, steps.Listing{Path: path.Dir(mark)}}, Decide: func(f plan.Facts) plan.Change {
@@ -24,7 +24,7 @@ func removeService(c plan.Claim) plan.Spec {
 			out.Ops = append(out.Ops, steps.ServiceDo{Name: cmp.Or(have.Unit, c.ID), Verb: v})
 		}
 		masked := c.Data["masked"] == "true" && have.Enabled == "masked"
-		if before(c) {
+		if before(c.Claim) {
 			out = providers.Stays("it existed before clusterform")
 			out.Ops = leftover(f, mark)
 			if masked && !c.Adopted { // clusterform didn't set the mask of an adopted service
@@ -50,11 +50,11 @@ func removeService(c plan.Claim) plan.Spec {
 // RemoveMember removes the service of a cluster's daemon. One that leaves its cluster is stopped and
 // disabled, whoever installed it: the others no longer count on it. destroy only undoes what
 // clusterform did, so there a daemon that it found keeps running.
-func RemoveMember(c plan.Claim) plan.Spec {
+func RemoveMember(c plan.Orphan) plan.Spec {
 	if c.Leaving.Departs {
 		c.Adopted, c.Existed = false, false
 	}
-	if before(c) && c.Leaving.Destroy {
+	if before(c.Claim) && c.Leaving.Destroy {
 		return survivor{removeService(c)}
 	}
 	return removeService(c)
@@ -71,7 +71,7 @@ func (s survivor) Diff(in plan.Input) plan.Change {
 
 // Keep implements plan.Survivor. The files from before clusterform may no longer fit the daemon's data
 // or its peers, so they aren't restored. They would go with the ledger, so they are set aside.
-func (survivor) Keep(c plan.Claim) plan.Spec {
+func (survivor) Keep(c plan.Orphan) plan.Spec {
 	at := c.ID
 	if !path.IsAbs(at) { // a unit is claimed by its name
 		at = "/etc/systemd/system/" + at + ".service"

@@ -48,13 +48,13 @@ func (s Symlink) Diff(in plan.Input) plan.Change {
 }
 
 // removeSymlink removes a link that still points where it was made to.
-func removeSymlink(c plan.Claim) plan.Spec {
+func removeSymlink(c plan.Orphan) plan.Spec {
 	link := steps.File{Path: c.ID}
 	return providers.Removal{Asks: []plan.Query{link}, Decide: func(f plan.Facts) plan.Change {
 		switch have, _ := link.In(f); {
 		case have.Kind == steps.Absent:
 			return plan.NoChange()
-		case before(c):
+		case before(c.Claim):
 			return providers.Stays("it existed before clusterform")
 		case have.Kind != steps.Symlink || have.Target != c.Data["target"]:
 			return providers.Stays("somebody else replaced it")

@@ -34,7 +34,8 @@ func (s Sysctl) Queries() []plan.Query {
 }
 
 func (s Sysctl) Claim() plan.Claim {
-	return plan.Claim{Kind: "sysctl", ID: s.Name, Data: map[string]string{"path": s.file().Path}, Places: []string{s.file().Path}}
+	return plan.Claim{Kind: "sysctl", ID: s.Name, Data: map[string]string{"path": s.file().Path},
+		Declared: plan.Declared{Places: []string{s.file().Path}}}
 }
 
 func (s Sysctl) Diff(in plan.Input) plan.Change {
@@ -84,8 +85,8 @@ func (s Sysctl) Diff(in plan.Input) plan.Change {
 func words(v string) string { return strings.Join(strings.Fields(v), " ") }
 
 // removeSysctl removes the file; the kernel keeps the value until it starts again.
-func removeSysctl(c plan.Claim) plan.Spec {
-	return removeFile(plan.Claim{ID: c.Data["path"], Adopted: c.Adopted})
+func removeSysctl(c plan.Orphan) plan.Spec {
+	return removeFile(plan.Orphan{Claim: plan.Claim{ID: c.Data["path"], Adopted: c.Adopted}})
 }
 
 type sysctlBlock struct {

@@ -130,7 +130,7 @@ func (s User) less(in plan.Input) User {
 }
 
 // removeUser removes a user that was made for a block.
-func removeUser(c plan.Claim) plan.Spec {
+func removeUser(c plan.Orphan) plan.Spec {
 	if c.Data["absent"] == "true" {
 		return declaredAbsent()
 	}
@@ -140,7 +140,7 @@ func removeUser(c plan.Claim) plan.Spec {
 		r.Asks = append(r.Asks, home)
 	}
 	r.Decide = func(f plan.Facts) plan.Change {
-		if before(c) {
+		if before(c.Claim) {
 			return providers.Stays("it existed before clusterform")
 		}
 		var out plan.Change

@@ -89,7 +89,7 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 	x.Exports, x.Deferred = c.exports(), c.deferred()
 	kept, more := c.keeps().Expand(in, b.Parts, &x)
 	ds = append(ds, more...)
-	x.Orphan = func(cl plan.Claim) plan.Spec {
+	x.Orphan = func(cl plan.Orphan) plan.Spec {
 		if spec := c.leaving(cl); spec != nil {
 			return spec
 		}

@@ -70,7 +70,7 @@ func (c *deployment) leaveData(g *cluster.Group, n cluster.Node) map[string]stri
 
 // leaving makes the removal of an agent whose host left the cluster, or that is destroyed with
 // everything else; in that case its unit is the declared one. It returns nil for other claims.
-func (c *deployment) leaving(cl plan.Claim) plan.Spec {
+func (c *deployment) leaving(cl plan.Orphan) plan.Spec {
 	if cl.Kind != "service" || cl.Data[process.OfCluster] != string(c.in.Addr) {
 		return nil
 	}
@@ -110,7 +110,7 @@ var ownEntries = []string{"replicated_log*", "meta", "slaves", "volumes", "provi
 	"lt-mesos-*"}
 
 // orphans makes the removals that need no block.
-func orphans() map[string]func(plan.Claim) plan.Spec {
+func orphans() map[string]func(plan.Orphan) plan.Spec {
 	all := maps.Clone(process.Orphans)
 	// A master and an agent on one host may share their directories. Beside volumes/roles/ROLE/ID
 	// are the volumes that a restore has set aside.

@@ -129,16 +129,16 @@ func (j Job) Declared() string { return definition.Declared(j.def, j.hidden) }
 
 // orphan returns the removal of a job on this Metronome, even if the metronome block had
 // another name; nil for other claims.
-func (h *Handle) orphan(c plan.Claim) plan.Spec {
-	if c.Kind != app.Jobs || !definition.On(h.API, c) {
+func (h *Handle) orphan(c plan.Orphan) plan.Spec {
+	if c.Kind != app.Jobs || !definition.On(h.API, c.Claim) {
 		return nil
 	}
 	return app.Removal(Job{Handle: h, id: c.Data[definition.NameKey], owner: c.Configuration, was: c.ID}, c)
 }
 
 // abandoned returns a job whose metronome block is gone, too.
-func abandoned(_ string, c plan.Claim) app.Workload {
-	h := &Handle{jobs: &jobs{}, API: steps.API{Servers: definition.Servers(c), Proxied: true}}
+func abandoned(_ string, c plan.Orphan) app.Workload {
+	h := &Handle{jobs: &jobs{}, API: steps.API{Servers: definition.Servers(c.Claim), Proxied: true}}
 	if len(h.API.Servers) == 0 {
 		return nil
 	}

@@ -186,7 +186,8 @@ func TestNextRuns(t *testing.T) {
 // A job isn't removed if another configuration has taken it over, before the plan or after it.
 func TestForeignJobStays(t *testing.T) {
 	j := Job{Handle: handle(), id: "report"}
-	removal := j.orphan(plan.Claim{Kind: app.Jobs, ID: "metronome.main:report", Configuration: "shop", Data: j.Data()})
+	claim := plan.Claim{Kind: app.Jobs, ID: "metronome.main:report", Data: j.Data()}
+	removal := j.orphan(plan.Orphan{Claim: claim, Configuration: "shop"})
 	facts := func(owner string) plan.Facts {
 		job := definition.JSON{"id": "report", "labels": definition.JSON{definition.OwnerLabel: owner}}
 		return plan.Facts{

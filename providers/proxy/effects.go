@@ -47,7 +47,8 @@ func (f *forecast) bypassed(c appChange) (out []plan.Effect) {
 	}
 	isSame := func(b table.Backend) bool {
 		id := app.ClaimID(b)
-		return id == c.app.ID() || slices.ContainsFunc(c.Predecessors, func(old plan.Claim) bool { return old.ID == id })
+		replaced := slices.ContainsFunc(c.Predecessors, func(old plan.Orphan) bool { return old.ID == id })
+		return id == c.app.ID() || replaced
 	}
 	for _, address := range providers.SortedSet(slices.Concat(f.before.addresses(), c.app.OwnAddresses)) {
 		before := f.before.at(address)

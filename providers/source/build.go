@@ -188,7 +188,7 @@ func installs(names []string) plan.Operation {
 }
 
 // removeBuild removes what was built and packed.
-func removeBuild(c plan.Claim) plan.Spec {
+func removeBuild(c plan.Orphan) plan.Spec {
 	dir := steps.File{Path: c.ID}
 	return providers.Removal{Asks: []plan.Query{dir}, Decide: func(f plan.Facts) plan.Change {
 		switch have, _ := dir.In(f); {

@@ -76,7 +76,7 @@ func Provider() providers.Provider {
 				"version": "version of the package, as far as it is known",
 			}).Recognised(recognise),
 		},
-		Orphans: map[string]func(plan.Claim) plan.Spec{
+		Orphans: map[string]func(plan.Orphan) plan.Spec{
 			"build": removeBuild,
 		},
 	}

@@ -25,9 +25,9 @@ import (
 func Provider() providers.Provider {
 	b := providers.Define("swarm", "A swarm of Docker engines", false, expand).
 		Exporting(map[string]string{"name": "the label"}).Recognised(recognise)
-	dissolve := func(c plan.Claim) plan.Spec { return departure{Restore(c), c, true} }
+	dissolve := func(c plan.Orphan) plan.Spec { return departure{Restore(c), c.Claim, true} }
 	return providers.Provider{Name: "swarm", Blocks: []providers.Block{b}, Settle: settle,
-		Orphans: map[string]func(plan.Claim) plan.Spec{nodeClaim: dissolve, managerClaim: dissolve}}
+		Orphans: map[string]func(plan.Orphan) plan.Spec{nodeClaim: dissolve, managerClaim: dissolve}}
 }
 
 type block struct {

@@ -11,13 +11,13 @@ import (
 )
 
 // orphan returns the removal of what the block once owned, or of what is destroyed with it.
-func (s *Swarm) orphan(c plan.Claim) plan.Spec {
+func (s *Swarm) orphan(c plan.Orphan) plan.Spec {
 	if c.Data["swarm"] != s.Name {
 		return nil
 	}
 	switch c.Kind {
 	case nodeClaim, managerClaim:
-		return departure{swarm: s, claim: c}
+		return departure{swarm: s, claim: c.Claim}
 	case objectClaim:
 		return s.removeObject(c)
 	}

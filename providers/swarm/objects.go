@@ -232,7 +232,7 @@ func (u unused) Diff(in plan.Input) plan.Change {
 
 // removeObject returns the removal of an object's claim. If the object is still declared, everything
 // is being destroyed.
-func (s *Swarm) removeObject(c plan.Claim) plan.Spec {
+func (s *Swarm) removeObject(c plan.Orphan) plan.Spec {
 	kind, name := Kind(c.Data["kind"]), c.Data["name"]
 	if !slices.Contains(s.Declared(kind), name) {
 		return providers.Removal{Decide: func(plan.Facts) plan.Change {

@@ -78,7 +78,7 @@ func (s *Swarm) Data() map[string]string {
 }
 
 // Restore returns the swarm of a claim whose block may be gone. It knows only how to reach the API.
-func Restore(c plan.Claim) *Swarm {
+func Restore(c plan.Orphan) *Swarm {
 	s := &Swarm{Name: c.Data["swarm"], Owner: c.Configuration}
 	// Requests report an API without servers.
 	_ = json.Unmarshal([]byte(c.Data["managers"]), &s.Managers)

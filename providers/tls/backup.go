@@ -41,7 +41,7 @@ func (s Certificate) keepOriginals(in plan.Input) []plan.Operation {
 }
 
 // removeCertificate removes a certificate with its key, or brings back what stood there.
-func removeCertificate(c plan.Claim) plan.Spec {
+func removeCertificate(c plan.Orphan) plan.Spec {
 	originals := ""
 	if c.Existed {
 		originals = c.Data["originals"]

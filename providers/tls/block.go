@@ -22,7 +22,7 @@ func Provider() providers.Provider {
 		Blocks: []providers.Block{
 			providers.Define("certificate", "A certificate with its private key, made on the host", true, expand),
 		},
-		Orphans: map[string]func(plan.Claim) plan.Spec{
+		Orphans: map[string]func(plan.Orphan) plan.Spec{
 			"certificate": removeCertificate,
 		},
 	}

@@ -108,7 +108,8 @@ func (s Certificate) stray(have steps.FileFact, f plan.Facts) bool {
 }
 
 func (s Certificate) Claim() plan.Claim {
-	c := plan.Claim{Kind: "certificate", ID: s.Path, Places: s.paths()[1:], Owner: s.Owner, Group: s.Group}
+	c := plan.Claim{Kind: "certificate", ID: s.Path,
+		Declared: plan.Declared{Places: s.paths()[1:], Owner: s.Owner, Group: s.Group}}
 	c.Data = map[string]string{"key": s.KeyPath, "chain": s.Chain, "authorities": s.Authorities,
 		"originals": s.Originals}
 	if s.Keystore != nil {

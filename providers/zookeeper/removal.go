@@ -6,10 +6,10 @@ import (
 )
 
 // orphans makes the removals of a server's parts.
-func orphans() map[string]func(plan.Claim) plan.Spec {
+func orphans() map[string]func(plan.Orphan) plan.Spec {
 	// A restore leaves directories whose names begin with version-2.
 	data := linux.DataLayout{Own: []string{"myid", "version-2*", "initialize", "zookeeper_server.pid"}}
-	return map[string]func(plan.Claim) plan.Spec{
+	return map[string]func(plan.Orphan) plan.Spec{
 		"zookeeper.server.service":      linux.RemoveMember,
 		"zookeeper.server.data_dir":     data.Remove,
 		"zookeeper.server.data_log_dir": data.Remove,

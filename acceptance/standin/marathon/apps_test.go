@@ -94,7 +94,7 @@ func (c *cluster) desired(blocks map[string]providers.Body) *plan.Desired {
 		}
 		d.Resources = append(d.Resources, x.Resources...)
 	}
-	d.Orphan = func(cl plan.Claim) plan.Spec { return p.Orphans[cl.Kind](cl) }
+	d.Orphan = func(cl plan.Orphan) plan.Spec { return p.Orphans[cl.Kind](cl) }
 	return d
 }
 

@@ -43,9 +43,9 @@ func (s left) Diff(plan.Input) plan.Change {
 }
 
 // Orphans returns the removal for a claim in the ledger whose block is gone.
-func (s *Software) Orphans() map[string]func(plan.Claim) plan.Spec {
-	return map[string]func(plan.Claim) plan.Spec{
-		s.Name:                       func(c plan.Claim) plan.Spec { return left{s, c} },
+func (s *Software) Orphans() map[string]func(plan.Orphan) plan.Spec {
+	return map[string]func(plan.Orphan) plan.Spec{
+		s.Name:                       func(c plan.Orphan) plan.Spec { return left{s, c.Claim} },
 		s.Name + ".instance.service": linux.RemoveMember,
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // Dissolve returns the removal of a node whose whole block is gone.
-func Dissolve(c plan.Claim) plan.Spec { return departure{claim: c} }
+func Dissolve(c plan.Orphan) plan.Spec { return departure{claim: c.Claim} }
 
 // departure removes a node. Without a cluster, the node has nowhere to move its pods.
 type departure struct {

@@ -253,7 +253,8 @@ func (a attributes) Queries() []plan.Query { return queries(a.m.ControlPlane) }
 func (a attributes) Digest() string { return fmt.Sprint(a.m.Labels, a.m.Worker) }
 
 func (a attributes) Claim() plan.Claim {
-	c := plan.Claim{Kind: "kubernetes-labels", ID: "kubelet", Data: map[string]string{}, Done: true}
+	c := plan.Claim{Kind: "kubernetes-labels", ID: "kubelet", Data: map[string]string{},
+		Declared: plan.Declared{Done: true}}
 	for name := range a.m.Labels {
 		c.Data[labelPrefix+name] = "true"
 	}

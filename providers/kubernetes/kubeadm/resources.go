@@ -37,11 +37,11 @@ func (c *Cluster) describe(in *providers.Instance, policy rolling.Policy) (x pro
 		x.Resources = append(x.Resources, member{c, n}.resources(in)...)
 	}
 	x.Groups = c.groups(in, policy)
-	x.Orphan = func(claim plan.Claim) plan.Spec {
+	x.Orphan = func(claim plan.Orphan) plan.Spec {
 		if claim.Kind != NodeClaim || claim.Data["cluster"] != c.Name {
 			return nil
 		}
-		return departure{c, claim}
+		return departure{c, claim.Claim}
 	}
 	x.Gone = func(host string, ref plan.MemberRef) []*plan.Resource {
 		if groups := ref.GroupNames(); !slices.Contains(groups, c.planesGroup()) &&

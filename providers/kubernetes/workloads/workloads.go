@@ -33,7 +33,7 @@ func Kinds(clusters *kubernetes.Clusters) []app.Kind {
 			}
 			return nil
 		},
-		Left: func(_ string, c plan.Claim) app.Workload {
+		Left: func(_ string, c plan.Orphan) app.Workload {
 			w := workload{clusters: clusters, kind: c.Kind, claim: c.ID, owner: c.Configuration, timeout: app.Deadline,
 				namespace: c.Data[namespaceKey], name: c.Data[nameKey], shown: c.Data[shownKey]}
 			switch {

@@ -96,13 +96,13 @@ func (m *Marathons) Kind() app.Kind {
 			}
 			return nil
 		},
-		Left: func(platform string, c plan.Claim) app.Workload {
+		Left: func(platform string, c plan.Orphan) app.Workload {
 			servers := strings.Fields(c.Data[definition.ServersKey])
 			if len(servers) == 0 {
 				return nil
 			}
 			h, declared := &marathon.Handle{Version: oldest}, false
-			h.API.Servers = definition.Servers(c)
+			h.API.Servers = definition.Servers(c.Claim)
 			m.mu.Lock()
 			for _, key := range append(servers, platform) { // the block may have been renamed
 				if known := m.handles[key]; known != nil {

@@ -396,7 +396,7 @@ func TestRemovalWithoutAnswer(t *testing.T) {
 		Data: map[string]string{"name": "/web", "servers": "http://m1:8080"}}
 	orphan := app.Provider(seen.Kind()).Orphans["app"]
 	for _, want := range []plan.Action{plan.Forget, plan.Unknown} {
-		if c := orphan(claim).Diff(plan.Input{Facts: silent, Owned: &claim}); c.Action != want || !strings.Contains(strings.Join(append(c.Why, c.Notes...), ""), "connection refused") {
+		if c := orphan(plan.Orphan{Claim: claim}).Diff(plan.Input{Facts: silent, Owned: &claim}); c.Action != want || !strings.Contains(strings.Join(append(c.Why, c.Notes...), ""), "connection refused") {
 			t.Errorf("%+v, want %s", c, want)
 		}
 		seen.remember(handle("1.10.26"))

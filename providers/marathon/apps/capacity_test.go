@@ -167,7 +167,7 @@ func TestPortHeld(t *testing.T) {
 		"it stays":         {"shop", 31080, plan.Input{}, "other tasks hold it"},
 		"it moves":         {"shop", 31081, plan.Input{}, ""},
 		"it is removed":    {"shop", 0, plan.Input{}, ""},
-		"it is replaced":   {"shop", 0, plan.Input{Predecessors: []plan.Claim{old}}, "runs until this one is healthy"},
+		"it is replaced":   {"shop", 0, plan.Input{Predecessors: []plan.Orphan{{Claim: old}}}, "runs until this one is healthy"},
 		"after a crash":    {"shop", 31080, plan.Input{Interrupted: true}, ""},
 	} {
 		holder, _ := onAgents(t, on("/old", 31080), held, mesos.DeclaredAgents{})

@@ -394,7 +394,7 @@ func (a App) Compare(in plan.Input) app.State {
 	if !asked {
 		return out
 	}
-	out.Replacing = slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return !a.is(c) })
+	out.Replacing = slices.ContainsFunc(in.Predecessors, func(c plan.Orphan) bool { return !a.is(c.Claim) })
 	if !out.Exists { // or nothing is known of it
 		out.Deltas = a.differs(shown{}, in)
 		if why == "" && !out.Replacing {

@@ -233,7 +233,8 @@ func (a App) portsTaken(in plan.Input, now shown, agents []agent, instances, kep
 func (a App) released(in plan.Input, all overview, port int) (n int) {
 	for _, def := range all.definitions() {
 		id, _ := def["id"].(string)
-		replaced := slices.ContainsFunc(in.Predecessors, App{Platform: a.Platform, id: id}.is)
+		other := App{Platform: a.Platform, id: id}
+		replaced := slices.ContainsFunc(in.Predecessors, func(old plan.Orphan) bool { return other.is(old.Claim) })
 		if id == a.id || replaced || !slices.Contains(hostPorts(def), port) {
 			continue
 		}

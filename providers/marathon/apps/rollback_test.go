@@ -297,7 +297,7 @@ func TestWayBack(t *testing.T) {
 			r := m.declare("one", 2)
 			in := m.input(r, false)
 			noted := r.Note(in)
-			if in.Predecessors = []plan.Claim{{}}; r.Note(in) != nil {
+			if in.Predecessors = []plan.Orphan{{}}; r.Note(in) != nil {
 				m.t.Error("a rollback would remove an app that has replaced another")
 			}
 			m.apply(r, false)
@@ -356,9 +356,9 @@ func TestScalingKeepsLimits(t *testing.T) {
 // An app isn't removed if another configuration has taken it over, before the plan or after it, or
 // if its data would be lost by a move.
 func TestRemovalSpares(t *testing.T) {
-	claim := plan.Claim{Kind: "app", ID: "marathon.main:/web", Configuration: "shop",
+	claim := plan.Claim{Kind: "app", ID: "marathon.main:/web",
 		Data: map[string]string{"name": "/web", "servers": "http://m1:8080"}}
-	orphan := app.Provider((&Marathons{}).Kind()).Orphans["app"](claim)
+	orphan := app.Provider((&Marathons{}).Kind()).Orphans["app"](plan.Orphan{Claim: claim, Configuration: "shop"})
 	owned := func(by string) object { return object{"id": "/web", "labels": object{ownerLabel: by}} }
 	c := orphan.Diff(plan.Input{Facts: listed(owned("other"))})
 	if c.Action != plan.Forget || !strings.Contains(fmt.Sprint(c.Why), `configuration "other"`) {
@@ -387,13 +387,13 @@ func TestSuccessorMustBeHealthy(t *testing.T) {
 	in := m.input(r, false)
 	other := plan.Claim{Data: map[string]string{"name": "/old", "servers": "http://m1:8080"}}
 	for want, predecessor := range map[plan.Action]plan.Claim{plan.Update: other, plan.None: r.Claim()} {
-		if in.Predecessors = []plan.Claim{predecessor}; r.Diff(in).Action != want {
+		if in.Predecessors = []plan.Orphan{{Claim: predecessor}}; r.Diff(in).Action != want {
 			t.Errorf("after %v: %+v", predecessor.Data, r.Diff(in))
 		}
 	}
 	m.succeed()
 	in = m.input(r, true)
-	if in.Predecessors = []plan.Claim{other}; r.Diff(in).Action != plan.Update {
+	if in.Predecessors = []plan.Orphan{{Claim: other}}; r.Diff(in).Action != plan.Update {
 		t.Error("after a crash, one look at its tasks is taken for proof")
 	}
 }

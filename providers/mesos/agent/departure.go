@@ -104,7 +104,7 @@ func (l Departure) Diff(in plan.Input) plan.Change {
 // Retire removes the service of an agent whose whole cluster is removed, so that its tasks have nowhere
 // to move. Tasks keep a work_dir from being deleted. That of an adopted agent stays, so there the service
 // itself names the tasks as its users, and ends them.
-func Retire(c plan.Claim) plan.Spec {
+func Retire(c plan.Orphan) plan.Spec {
 	off := linux.RemoveMember(c)
 	if !c.Leaving.Departs || !c.Adopted && !c.Existed {
 		return off

@@ -265,7 +265,7 @@ var flagDirs = []string{"", "attributes", "resources"}
 
 // removeFlags removes the files of a flag directory whose cluster is gone, and restores those that
 // were there before.
-func removeFlags(c plan.Claim) plan.Spec {
+func removeFlags(c plan.Orphan) plan.Spec {
 	var r providers.Removal
 	original := "" // where those are kept; "" for none
 	if c.Adopted || c.Existed {
@@ -358,7 +358,7 @@ func missing(f plan.Facts, original, dir string) bool {
 }
 
 // Orphans make the removals of what deleted blocks owned.
-var Orphans = map[string]func(plan.Claim) plan.Spec{"mesos-unit": removeUnit, "mesos-flags": removeFlags}
+var Orphans = map[string]func(plan.Orphan) plan.Spec{"mesos-unit": removeUnit, "mesos-flags": removeFlags}
 
 // These are the ways to handle undeclared files of a flag directory that the daemon understands.
 const (

@@ -210,7 +210,7 @@ func unitQuery(init, service string) steps.File {
 
 // removeUnit removes the file of a service, whichever init system it was for, or restores the one that
 // was there before.
-func removeUnit(c plan.Claim) plan.Spec {
+func removeUnit(c plan.Orphan) plan.Spec {
 	before := func(init string) steps.File {
 		return steps.File{Path: linux.OriginalPath(c.Data[ofConfig], unitPath(init, c.ID))}
 	}

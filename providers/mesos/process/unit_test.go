@@ -24,7 +24,7 @@ func TestUnit(t *testing.T) {
 		{"upstart", "/etc/init/mesos-slave.conf", "respawn limit unlimited\nlimit nofile 16384 16384\nexec /usr/local/libexec/clusterform-mesos slave\n", "0644"},
 		{"sysv", "/etc/init.d/mesos-slave", "# Provides:          mesos-slave\n", "0755"},
 	} {
-		facts, removal := plan.Facts{}, removeUnit(u.Claim())
+		facts, removal := plan.Facts{}, removeUnit(plan.Orphan{Claim: u.Claim()})
 		for _, q := range append(u.Queries(), removal.Queries()...) {
 			switch q := q.(type) {
 			case steps.System:

@@ -424,7 +424,7 @@ func (s reservation) amounts() string {
 }
 
 // unreservation removes a reservation. It is made from the reservation's claim.
-func (c Cluster) unreservation(cl plan.Claim, consent map[string]string) plan.Spec {
+func (c Cluster) unreservation(cl plan.Orphan, consent map[string]string) plan.Spec {
 	a, declared := c.agent(cl.Data["host"])
 	return reservation{users: a.Users, former: []string{""}, creator: cl.Data["principal"],
 		Masters: c.Masters, ID: cl.ID, Role: cl.Data["role"], Principal: cl.Data["principal"],

@@ -109,7 +109,7 @@ func (c Cluster) claimID(in *providers.Instance, parts ...string) string {
 
 // Expand adds the resources of roles and reservations. orphan makes the removals of those that are
 // no longer declared.
-func (c Cluster) Expand(in *providers.Instance, b Parts, x *providers.Expansion) (orphan func(plan.Claim) plan.Spec, ds diag.List) {
+func (c Cluster) Expand(in *providers.Instance, b Parts, x *providers.Expansion) (orphan func(plan.Orphan) plan.Spec, ds diag.List) {
 	consent := map[string]map[string]string{}
 	orphan = c.removals(in, consent)
 	if ds = c.check(b); ds.HasErrors() {
@@ -150,8 +150,8 @@ func (c Cluster) Expand(in *providers.Instance, b Parts, x *providers.Expansion)
 }
 
 // removals makes the removals of weights, quotas and reservations that are no longer declared.
-func (c Cluster) removals(in *providers.Instance, consent map[string]map[string]string) func(plan.Claim) plan.Spec {
-	return func(cl plan.Claim) plan.Spec {
+func (c Cluster) removals(in *providers.Instance, consent map[string]map[string]string) func(plan.Orphan) plan.Spec {
+	return func(cl plan.Orphan) plan.Spec {
 		if !strings.HasPrefix(cl.ID, c.claimID(in, "")) {
 			return nil
 		}

@@ -47,7 +47,7 @@ func memoryProviders() []providers.Provider {
 	kind := func(runs string) app.Kind {
 		return app.Kind{Runs: runs, Block: "memory", Schema: &struct{}{}, Doc: "nothing",
 			Of: func(handle any) app.Platform { p, _ := handle.(app.Platform); return p },
-			Left: func(address string, c plan.Claim) app.Workload {
+			Left: func(address string, c plan.Orphan) app.Workload {
 				return workload{query: query{address, c.Kind, c.Data["name"]}, def: definition{Owner: c.Configuration}}
 			}}
 	}

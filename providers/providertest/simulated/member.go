@@ -20,7 +20,7 @@ type Member struct {
 func Desired(g *plan.Group, members []Member, leave []plan.Query) *plan.Desired {
 	d := &plan.Desired{Name: "simulated", Digest: fmt.Sprint(members), Groups: []*plan.Group{g},
 		Members: map[string]plan.MemberRef{}, HostSource: map[string]diag.Range{}}
-	d.Orphan = func(c plan.Claim) plan.Spec { return leaving{c, leave} }
+	d.Orphan = func(c plan.Orphan) plan.Spec { return leaving{c.Claim, leave} }
 	d.Back = func(p plan.Snapshot) plan.Spec {
 		return part{kind: "config", verb: "configure", config: p.Objects[0].Was}
 	}

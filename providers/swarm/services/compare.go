@@ -48,7 +48,7 @@ func (a App) Compare(in plan.Input) app.State {
 	cluster := a.swarm.ID(in.Facts)
 	s := app.State{Platform: "the swarm", Exists: err == nil && v.ID != "", Interrupted: in.Interrupted,
 		ExternallyScaled: get(want, replicas) == nil || in.Ignores("instances"), Wanted: int(amount(want, replicas)),
-		Replacing: slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return !a.is(c, cluster) }),
+		Replacing: slices.ContainsFunc(in.Predecessors, func(c plan.Orphan) bool { return !a.is(c.Claim, cluster) }),
 		Declared:  a.redeclared(cluster, in.Lanes), Cluster: cluster, Abandoned: a.abandoned}
 	if _, s.Asked = shown.services.In(in.Facts); err != nil {
 		s.Unread = err.Error()

@@ -100,7 +100,7 @@ func TestSameServiceThroughAnotherBlock(t *testing.T) {
 	f, _ := e.ask(a.Queries()...)
 	claim := plan.Claim{Data: (&swarm.Swarm{Name: "swarm.old", Managers: []string{"s3"}}).Data()}
 	claim.Data[nameKey] = "plain"
-	old := a.shared.left("swarm.old", claim).(App)
+	old := a.shared.left("swarm.old", plan.Orphan{Claim: claim}).(App)
 	for id, same := range map[string]bool{"c": true, "other": false} {
 		set(e, "/info.Swarm.Cluster.ID", id)
 		if s := e.state(old, plan.Input{Lanes: map[string]plan.Facts{"s1": f}}); s.Declared != same {

@@ -52,12 +52,12 @@ func (m *Swarms) Of(p providers.Provider) providers.Provider {
 		}
 	}
 	p.Orphans = maps.Clone(p.Orphans)
-	p.Orphans[probeKind] = func(c plan.Claim) plan.Spec {
+	p.Orphans[probeKind] = func(c plan.Orphan) plan.Spec {
 		// Adopted apps stay, so an adopted probe must. A probe that was claimed before any app needed it
 		// also counts as adopted.
 		file := probeFile.Claim()
 		file.Adopted = c.Adopted
-		return linux.Provider().Orphans[file.Kind](file)
+		return linux.Provider().Orphans[file.Kind](plan.Orphan{Claim: file})
 	}
 	return p
 }

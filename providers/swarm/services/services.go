@@ -53,7 +53,7 @@ func (m *Swarms) Kind() app.Kind {
 }
 
 // left prefers the declared swarm to the one in the claim, whose managers may have been replaced.
-func (m *Swarms) left(platform string, c plan.Claim) app.Workload {
+func (m *Swarms) left(platform string, c plan.Orphan) app.Workload {
 	if c.Data[nameKey] == "" {
 		return nil
 	}
@@ -130,7 +130,7 @@ func (a App) is(c plan.Claim, cluster string) bool {
 	if c.Cluster() != "" && cluster != "" {
 		return c.Cluster() == cluster
 	}
-	return a.sharesManager(swarm.Restore(c))
+	return a.sharesManager(swarm.Restore(plan.Orphan{Claim: c}))
 }
 
 // Inherits implements plan.Heir.

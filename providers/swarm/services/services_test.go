@@ -182,7 +182,7 @@ func TestProbeOnlyWhereNeeded(t *testing.T) {
 			p, is := r.Spec.(probe)
 			return is && p.needed() && len(r.Needs) == 0
 		})
-		if len(probes) != want || res.Desired.Orphan(probe{File: probeFile}.Claim()) == nil {
+		if len(probes) != want || res.Desired.Orphan(plan.Orphan{Claim: probe{File: probeFile}.Claim()}) == nil {
 			t.Errorf("%s: %d probes", body, len(probes))
 		}
 	}
