@@ -28,7 +28,7 @@ type Difference struct {
 // nobody makes it. A change that only has effects, such as an owed restart, can't: it isn't a
 // difference.
 func (r *Resource) DifferenceOf(c Change) (Difference, bool) {
-	if !c.IsChange() || c.Problem != "" && !c.Unsafe {
+	if !c.IsChange() || c.Refusal != nil && !c.Unsafe() {
 		return Difference{}, false
 	}
 	var d Difference

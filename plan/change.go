@@ -157,13 +157,8 @@ type Change struct {
 	// Notes are things worth knowing that are not part of the change: an
 	// unknown entry in an exclusive directory, an unhealthy service.
 	Notes []string
-	// Problem rejects the plan: the resource can't be made as declared (no such package, path
-	// is a directory). One or two full sentences, shown as a diagnostic at the resource's
-	// source.
-	Problem string
-	// Unsafe: the change that Problem rejects is possible but dangerous: it would lose data, a
-	// quorum or a member.
-	Unsafe bool
+	// Refusal rejects the plan; nil if nothing does.
+	Refusal *Refusal
 	// DiagnosticQuery is queried when the resource still differs after its operations succeeded. The
 	// answer, as text, helps to explain why.
 	DiagnosticQuery Query

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -35,8 +34,8 @@ func (r *Resource) Compare(in Input) Change {
 	case len(left) == 0:
 	case len(rest) == 0:
 		return Change{Action: None, Notes: c.Notes}
-	case c.Problem == "":
-		c.Unsafe, c.Problem = true, fmt.Sprintf("ignore_changes leaves %s to others, but changing %s would overwrite it. Remove it from ignore_changes, or make the other change by hand.", fieldsOf(left), fieldsOf(rest))
+	case c.Refusal == nil:
+		c.Refusal = Unsafef("ignore_changes leaves %s to others, but changing %s would overwrite it. Remove it from ignore_changes, or make the other change by hand.", fieldsOf(left), fieldsOf(rest))
 	}
 	return c
 }

@@ -42,7 +42,7 @@ type StatusReporter interface {
 
 // Checker is implemented by specs that depend on something no diff can see: a server that
 // another host must reach, a repository that must answer. Problems that a diff can see are in
-// the Problem of its Change.
+// the Refusal of its Change.
 type Checker interface {
 	CheckQueries() []Query
 	Check(Input) []Report

@@ -138,7 +138,7 @@ func TestTableOfRoutes(t *testing.T) {
 	}
 
 	spec, in = routesOn(t, twoMarathons+proxyOf("marathon.next", "")+appRouted("a", web+"1", ""), written, nil)
-	if c := spec.Diff(in); !strings.Contains(c.Problem, "would stop serving web/") {
+	if c := spec.Diff(in); !strings.Contains(c.Problem(), "would stop serving web/") {
 		t.Errorf("%+v", c)
 	}
 }

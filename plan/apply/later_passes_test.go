@@ -15,7 +15,7 @@ import (
 // impossible is a thing that can't be made as declared.
 type impossible struct{ Thing }
 
-func (impossible) Diff(Input) Change { return Change{Problem: "There is no such thing."} }
+func (impossible) Diff(Input) Change { return Change{Refusal: Impossible("There is no such thing.")} }
 
 func TestLastPassIsProvedFirst(t *testing.T) {
 	for name, x := range map[string]struct {

@@ -129,15 +129,15 @@ func (w *walker) restoring(ctx context.Context, r *restore, facts plan.Facts) {
 	var changes []string
 	for _, x := range p.Items {
 		switch c := x.Change; {
-		case c.Unsafe && c.Problem != "":
-			w.account(r.diag, fmt.Sprintf("%s wasn't restored to its last working configuration. %s", it.Lane, c.Problem))
+		case c.Unsafe() && c.Refusal != nil:
+			w.account(r.diag, it.Lane+" wasn't restored to its last working configuration. "+c.Problem())
 			return
 		case p.Options.RefusesKills(c):
 			w.account(r.diag, fmt.Sprintf("%s wasn't restored to its last working configuration, because that would end %s.",
 				it.Lane, plan.CountTasks(c.Risk.Tasks)))
 			return
-		case c.Problem != "":
-			r.stays = append(r.stays, c.Problem)
+		case c.Refusal != nil:
+			r.stays = append(r.stays, c.Problem())
 			continue
 		case c.IsChange():
 			changes = append(changes, string(x.Addr))

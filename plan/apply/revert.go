@@ -75,8 +75,8 @@ func (w *walker) reverting(ctx context.Context, all []*revert, next func()) {
 			w.account(r.diag, note)
 		}
 		switch {
-		case c.Problem != "":
-			w.account(r.diag, "The rollback failed: "+c.Problem)
+		case c.Refusal != nil:
+			w.account(r.diag, "The rollback failed: "+c.Problem())
 		case c.IsChange():
 			back = append(back, r)
 			w.tellRevert(plan.PuttingBack, r, fmt.Sprintf("%s: %s", r.failed.Addr, c.Ops[0].Describe()))

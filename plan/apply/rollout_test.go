@@ -232,7 +232,7 @@ type copyGone struct {
 }
 
 func (c copyGone) Diff(Input) Change {
-	return Change{Action: None, Problem: "Its copy is gone.", Unsafe: c.unsafe}
+	return Change{Action: None, Refusal: &Refusal{Problem: "Its copy is gone.", Unsafe: c.unsafe}}
 }
 
 // A member that stays out of service after its restore is restored again when the next attempt

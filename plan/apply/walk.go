@@ -354,7 +354,7 @@ func verify(ctx context.Context, l plan.Lane, items []*planner.Item, r *batchRes
 		if it.Change.Action == plan.Forget && len(it.Change.Ops) == 0 { // the reason may be on another lane
 			continue
 		}
-		if c.IsChange() && c.Action != plan.Forget || c.Problem != "" {
+		if c.IsChange() && c.Action != plan.Forget || c.Refusal != nil {
 			r.verdicts[i] = unconverged(c)
 			if c.DiagnosticQuery == nil || r.outcomes[i].Output != "" {
 				continue
@@ -381,8 +381,8 @@ func unconverged(c plan.Change) string {
 	for _, y := range c.Why {
 		b.WriteString("; " + y)
 	}
-	if c.Problem != "" {
-		b.WriteString("; " + c.Problem)
+	if c.Refusal != nil {
+		b.WriteString("; " + c.Problem())
 	}
 	return b.String()
 }

@@ -55,7 +55,7 @@ func (p *Plan) losses() diag.List {
 	var ds diag.List
 	for _, it := range p.Items {
 		refused := p.Options.RefusedEffects(it.Change)
-		if len(refused) == 0 || it.Change.Problem != "" {
+		if len(refused) == 0 || it.Change.Refusal != nil {
 			continue
 		}
 		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Change needs consent", Within: it.Within,

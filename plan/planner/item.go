@@ -65,7 +65,7 @@ func (it *Item) Path() string {
 
 // forgetGone also drops something from the ledger when it is to be removed but is already gone.
 func (it *Item) forgetGone() {
-	if it.Removal && !it.New && it.Change.Action == plan.None && it.Change.Problem == "" {
+	if it.Removal && !it.New && it.Change.Action == plan.None && it.Change.Refusal == nil {
 		it.Change = plan.Change{Action: plan.Forget, Why: []string{"it is already gone from the host"},
 			Notes: it.Change.Notes}
 	}
@@ -83,11 +83,11 @@ func (it *Item) forgetOtherCluster() {
 // Refusals says why the item's change can't be applied.
 func (it *Item) Refusals() diag.List {
 	var ds diag.List
-	if it.Change.Problem != "" {
+	if it.Change.Refusal != nil {
 		d := diag.Diagnostic{Summary: "Cannot be applied", Within: it.Within, Host: it.HostName(),
 			Subject: it.Source.Ptr(),
-			Detail:  fmt.Sprintf("%s on %s: %s", it.Addr, it.Where(), it.Change.Problem)}
-		if it.Change.Unsafe {
+			Detail:  fmt.Sprintf("%s on %s: %s", it.Addr, it.Where(), it.Change.Problem())}
+		if it.Change.Unsafe() {
 			d.Kind, d.Summary = diag.Refused, "Refused as unsafe"
 		}
 		ds = append(ds, d)
@@ -156,8 +156,8 @@ func (p *Plan) Renew(it *Item) string {
 	now := it.Compare(in)
 	unannounced := p.unannounced(it, now.Effects)
 	switch {
-	case now.Problem != "":
-		return now.Problem
+	case now.Refusal != nil:
+		return now.Problem()
 	case p.Options.RefusesKills(now):
 		return fmt.Sprintf("it would now end %s; the plan said: %s. Make a new plan to see why",
 			plan.CountTasks(now.Risk.Tasks), it.Change.Risk)

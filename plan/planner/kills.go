@@ -22,7 +22,7 @@ func (p *Plan) kills() diag.List {
 	var ds diag.List
 	for _, it := range p.Items {
 		c := it.Change
-		if !c.IsChange() || c.Risk.Level != plan.Kills || c.Agreed || c.Problem != "" {
+		if !c.IsChange() || c.Risk.Level != plan.Kills || c.Agreed || c.Refusal != nil {
 			continue
 		}
 		at := ""

@@ -133,11 +133,11 @@ func (p *Plan) prove() diag.List {
 		p.Unreachable[lane] = fleet.ReasonOf(err)
 	}
 	for _, it := range p.Items {
-		if it.Refuse != nil && it.Change.IsChange() && it.Change.Problem == "" {
-			it.Change.Problem = it.Refuse(p.Read.Facts)
+		if it.Refuse != nil && it.Change.IsChange() && it.Change.Refusal == nil {
+			it.Change.Refusal = plan.Impossible(it.Refuse(p.Read.Facts))
 		}
 		if p.Options.Rollback && it.Change.IsChange() && p.Read.Pauses(it.Lane, it.Spec.Claim()) {
-			it.Change.Unsafe, it.Change.Problem = true, "The host is drained. First run: clusterform undrain "+it.Lane
+			it.Change.Refusal = plan.Unsafe("The host is drained. First run: clusterform undrain " + it.Lane)
 		}
 		p.refuseBlindStart(it)
 		p.doubtCopiedLedger(it)

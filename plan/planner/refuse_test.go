@@ -33,7 +33,7 @@ func TestRefuse(t *testing.T) {
 	if !ds.HasErrors() || !strings.Contains(ds[0].Detail, "There is nothing there.") {
 		t.Fatalf("not refused: %v", ds)
 	}
-	if got := p.Items[0].Change.Problem; got == "" {
+	if got := p.Items[0].Change.Problem(); got == "" {
 		t.Error("the item does not say so")
 	}
 	MustWalk(t, MustMake(t, Declare(other), w, Options{}), w)
@@ -80,5 +80,5 @@ type problemSpec struct {
 }
 
 func (s problemSpec) Diff(Input) Change {
-	return Change{Action: None, Problem: "It would be lost.", Unsafe: s.unsafe}
+	return Change{Action: None, Refusal: &Refusal{Problem: "It would be lost.", Unsafe: s.unsafe}}
 }

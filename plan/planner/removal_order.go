@@ -146,9 +146,8 @@ func (p *Plan) findSuccessors(it *Item, declared []*plan.Resource) {
 // refuseBlindStart refuses to create an exclusive object in a plan that may miss its predecessor.
 func (p *Plan) refuseBlindStart(it *Item) {
 	if it.Change.Action == plan.Create && !p.whole() && it.Spec.Claim().Declared.Exclusive {
-		it.Change.Unsafe = true
-		it.Change.Problem = "It must never run twice, and this plan can't see whether it still runs elsewhere. " +
-			"Apply without -target and -limit, when all hosts are reachable."
+		it.Change.Refusal = plan.Unsafe("It must never run twice, and this plan can't see whether it still runs " +
+			"elsewhere. Apply without -target and -limit, when all hosts are reachable.")
 	}
 }
 

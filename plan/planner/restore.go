@@ -70,7 +70,7 @@ func Revert(failed *Item, f *plan.Failure) *Item {
 	r.Spec, r.IgnoreChanges, r.Baseline = r.Spec.(plan.Reverter).Return(plan.Snapshot{Failure: f}), nil, ""
 	back, claim := &Item{Resource: &r}, r.Spec.Claim()
 	if facts, err := f.Ask(r.Spec.Queries()...); err != nil {
-		back.Change.Problem = err.Error() + "."
+		back.Change.Refusal = plan.Impossible(err.Error() + ".")
 	} else {
 		back.Change = back.Compare(plan.Input{Facts: facts, Owned: &claim})
 	}

@@ -185,7 +185,7 @@ func (p *Plan) inUse() diag.List {
 	var ds diag.List
 	for _, it := range p.Items {
 		c := it.Change
-		if len(c.UsedBy) == 0 || c.Problem != "" {
+		if len(c.UsedBy) == 0 || c.Refusal != nil {
 			continue
 		}
 		var what []string

@@ -112,5 +112,5 @@ func (r Resource) there(s State) (plan.Change, bool) {
 		problem = fmt.Sprintf("Deployment %s locks the app %s. Wait for its end, or cancel it with -force.",
 			s.Deployment, r.App.Name())
 	}
-	return plan.Change{Action: plan.None, Problem: problem}, problem == ""
+	return plan.Change{Action: plan.None, Refusal: plan.Impossible(problem)}, problem == ""
 }

@@ -21,7 +21,7 @@ func TestAdoptedAppDoesNotRunTwice(t *testing.T) {
 		"without data":     {state: State{Running: 1}},
 	} {
 		next := Resource{App: onlyName{}, moving: moving{overlaps: c.overlaps}}
-		if got := (Resource{}).departure(plan.Change{Action: plan.Forget}, c.state, next); got.Unsafe != c.refused {
+		if got := (Resource{}).departure(plan.Change{Action: plan.Forget}, c.state, next); got.Unsafe() != c.refused {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

@@ -162,7 +162,7 @@ func (s stop) Claim() plan.Claim { return plan.Claim{} }
 func (s stop) Diff(in plan.Input) plan.Change {
 	now, err := s.job.Runs((&Replay{Facts: in.Facts}).Ask)
 	if err != nil {
-		return plan.Change{Problem: fmt.Sprintf("The runs can't be read: %v.", err)}
+		return plan.Change{Refusal: plan.Impossiblef("The runs can't be read: %v.", err)}
 	}
 	c := plan.NoChange()
 	for _, r := range now {

@@ -46,13 +46,13 @@ func (r JobResource) takeOver(c plan.Change, in plan.Input) plan.Change {
 	for _, claim := range in.Predecessors {
 		from := platformOf(claim.ID)
 		removal, isJob := claim.Removal.Spec.(JobResource)
-		if !isJob || from == platformOf(r.id) || !c.IsChange() || c.Problem != "" {
+		if !isJob || from == platformOf(r.id) || !c.IsChange() || c.Refusal != nil {
 			continue
 		}
 		old, lane := removal.Job, claim.Removal.Lane
 		switch s := old.Compare(plan.Input{Facts: in.Lanes[lane]}); {
 		case s.Unread != "" && !s.Abandoned:
-			return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The job could run twice unless "+
+			return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The job could run twice unless "+
 				"its schedule on %s stops first, but %s doesn't answer: %s.", from, s.platform(), s.Unread)}
 		case !s.Exists || s.Declared || r.foreign(s):
 			continue

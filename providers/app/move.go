@@ -171,7 +171,7 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 			from, here))
 	}
 	if r.unscaled && (r.written.move != nil || typeOf(from) != typeOf(here)) {
-		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The app doesn't set instances, so "+
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app doesn't set instances, so "+
 			"it would have one task on %s, however many it has now. Set instances; clusterform app list shows the "+
 			"number.", here)}
 	}
@@ -202,10 +202,10 @@ func (r Resource) departure(c plan.Change, s State, next Resource) plan.Change {
 	besideNext := c.Action == plan.Delete || c.Action == plan.Forget && !s.Declared
 	switch {
 	case next.exclusive && c.Action == plan.Unknown:
-		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The app has overlap = false, so it "+
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app has overlap = false, so it "+
 			"must stop here before %s starts, but %s doesn't answer: %s.", there, s.platform(), s.Unread)}
 	case besideNext && s.Alone && s.Running > 0 && !next.exclusive && !next.overlaps:
-		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The app never runs twice on %s, "+
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app never runs twice on %s, "+
 			"but %s would start before it stops. Set overlap = false to stop it first, or overlap = true if both "+
 			"may run.", platformOf(r.id), there)}
 	case c.Action != plan.Delete:

@@ -29,12 +29,12 @@ func leaving(s State, how moving) plan.Change {
 func TestExclusiveAppWaitsForItsOldPlatform(t *testing.T) {
 	silent := State{Asked: true, Platform: "Marathon", Unread: "connection refused"}
 	c := leaving(silent, moving{exclusive: true})
-	if !c.Unsafe || c.Ops != nil || !strings.Contains(c.Problem, "Marathon doesn't answer: connection refused") ||
-		!strings.Contains(c.Problem, "overlap = false") {
+	if !c.Unsafe() || c.Ops != nil || !strings.Contains(c.Problem(), "Marathon doesn't answer: connection refused") ||
+		!strings.Contains(c.Problem(), "overlap = false") {
 		t.Errorf("with overlap = false: %+v", c)
 	}
-	if c := leaving(silent, moving{}); c.Problem != "" {
-		t.Errorf("an app that may run twice is refused: %s", c.Problem)
+	if c := leaving(silent, moving{}); c.Refusal != nil {
+		t.Errorf("an app that may run twice is refused: %s", c.Problem())
 	}
 	if c := leaving(State{Asked: true, Exists: true}, moving{exclusive: true}); c.Action != plan.Delete {
 		t.Errorf("while the platform answers: %+v", c)

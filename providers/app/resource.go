@@ -67,11 +67,11 @@ func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final
 			c.Action = plan.Create
 		}
 	case m.foreign(s):
-		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf(
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafef(
 			"The %s %s belongs to the configuration %q. Use another name, or remove it there first.",
 			m.kind, w.Name(), s.Owner)}, true
 	case s.Impossible != "":
-		return plan.Change{Action: plan.None, Problem: s.Impossible}, true
+		return plan.Change{Action: plan.None, Refusal: plan.Impossible(s.Impossible)}, true
 	case !s.Exists:
 		c.Action, c.Notes = plan.Create, append(c.Notes, s.unchecked()...)
 	default:
@@ -110,7 +110,7 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 	case m.foreign(s):
 		return leave(fmt.Sprintf("it now belongs to the configuration %q, and stays", s.Owner))
 	case losesVolumes:
-		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf(
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafef(
 			"The app %s has persistent volumes, which can't move to another name or platform: their data would be "+
 				"lost. Declare the new app in a block with another label, move the data, then remove this block.",
 			w.Name())}

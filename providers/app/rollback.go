@@ -93,7 +93,7 @@ func (r returned) Diff(in plan.Input) plan.Change {
 	case err != nil && r.gone: // platforms drop the versions of removed apps at any time
 		return stays("%v; declare the app again, and apply", err)
 	case err != nil:
-		return plan.Change{Action: plan.None, Problem: fmt.Sprintf(
+		return plan.Change{Action: plan.None, Refusal: plan.Impossiblef(
 			"The app can't be rolled back: %v. Declare the earlier version, and apply that.", err)}
 	}
 	return old.Diff(in)
@@ -172,7 +172,7 @@ func lastGood(before, now State, drift bool) string {
 }
 
 func (r fallback) Diff(in plan.Input) plan.Change {
-	c := plan.Change{Action: plan.None, Notes: r.notes, Problem: r.problem}
+	c := plan.Change{Action: plan.None, Notes: r.notes, Refusal: plan.Impossible(r.problem)}
 	if r.before.ExternallyScaled {
 		in.Ignored = []string{"instances"}
 	}

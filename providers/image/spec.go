@@ -46,7 +46,7 @@ func (s Image) Diff(in plan.Input) plan.Change {
 	for _, o := range s.Product.Outputs {
 		have := f.Outputs[o.Key()]
 		if have.Problem != "" {
-			return plan.Change{Problem: "What is at " + o.String() + " is unknown: " + have.Problem + "."}
+			return plan.Change{Refusal: plan.Impossiblef("What is at %s is unknown: %s.", o, have.Problem)}
 		}
 		exists = exists || have.Exists
 		if have.Holds(input) {
@@ -60,7 +60,7 @@ func (s Image) Diff(in plan.Input) plan.Change {
 			continue
 		}
 		if have.Taken != "" {
-			return plan.Change{Problem: "It cannot be written to its place: " + have.Taken + "."}
+			return plan.Change{Refusal: plan.Impossible("It cannot be written to its place: " + have.Taken + ".")}
 		}
 		if have.Refused != "" {
 			refused = append(refused, fmt.Sprintf("the current image at %s is unreadable: %s", o, have.Refused))
@@ -108,7 +108,7 @@ func (s Image) Diff(in plan.Input) plan.Change {
 	// An image that is built already is only delivered to the outputs that lack it.
 	if current == "" {
 		if f.Problem != "" {
-			return plan.Change{Problem: strings.Join(append([]string{f.Problem}, refused...), "\n\nIt has to be built since ")}
+			return plan.Change{Refusal: plan.Impossible(strings.Join(append([]string{f.Problem}, refused...), "\n\nIt has to be built since "))}
 		}
 		c.Ops = append(c.Ops, images.Make{Product: s.Product, Input: input})
 		stale = s.Product.Outputs

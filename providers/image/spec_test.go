@@ -85,13 +85,13 @@ func TestDiff(t *testing.T) {
 				ops = append(ops, o.Describe())
 			}
 			if c.bad != "" {
-				if !strings.Contains(got.Problem, c.bad) {
-					t.Errorf("the problem is %q", got.Problem)
+				if !strings.Contains(got.Problem(), c.bad) {
+					t.Errorf("the problem is %q", got.Problem())
 				}
 				return
 			}
-			if got.Problem != "" || got.Action != c.action || strings.Join(ops, "; ") != c.ops {
-				t.Errorf("%s: %s %s", got.Action, strings.Join(ops, "; "), got.Problem)
+			if got.Refusal != nil || got.Action != c.action || strings.Join(ops, "; ") != c.ops {
+				t.Errorf("%s: %s %s", got.Action, strings.Join(ops, "; "), got.Problem())
 			}
 			if why := strings.Join(got.Why, "; "); !strings.Contains(why, c.why) || c.why == "" && why != "" && c.action == plan.None {
 				t.Errorf("because %q", why)

@@ -101,16 +101,18 @@ func (o object) Diff(in plan.Input) plan.Change {
 	}
 	want, c := o.wanted(d.Live), plan.Change{Action: plan.Update}
 	if owner := d.Live.Label(OwnerLabel); owner != "" && owner != o.owner {
-		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The %s belongs to the configuration "+
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The %s belongs to the configuration "+
 			"%q. Use another name, or remove it there first.", o.ref, owner)}
 	} else if d.Live == nil {
 		c.Action = plan.Create
 	} else if owner == "" {
 		c.Why = []string{"it exists already, and this configuration takes it over"}
 	}
-	if c.Problem, c.Notes = Refused(o.ref, d, in); c.Problem != "" {
-		return plan.Change{Action: plan.None, Problem: c.Problem}
+	problem, notes := Refused(o.ref, d, in)
+	if problem != "" {
+		return plan.Change{Action: plan.None, Refusal: plan.Impossible(problem)}
 	}
+	c.Notes = notes
 	if previewed {
 		c.Deltas = Deltas(want, d.Live, d.Merged)
 	}
@@ -240,7 +242,7 @@ func (r removal) Diff(in plan.Input) plan.Change {
 		return plan.Change{Action: plan.Unknown, Notes: []string{"it stays for now: " + unread}}
 	}
 	if user := o.clusters.of(found.Lane).within(o, live); user != "" {
-		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("Deleting the %s would also delete "+
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("Deleting the %s would also delete "+
 			"%s, which is still declared. Remove that too, or keep the %[1]s.", o.ref, user)}
 	}
 	c := plan.Change{Action: plan.Delete, Ends: []plan.End{End(live)},

@@ -16,7 +16,7 @@ func TestLateGuard(t *testing.T) {
 	s := Command{Label: "init", Script: "init-db", Unless: "slow", CheckTimeout: 2 * time.Minute}
 	ask := func(script string) steps.Output { return steps.Output{Script: script, Timeout: 2 * time.Minute} }
 	c := s.Diff(plan.Input{Facts: facts(ask("slow"), late)})
-	if c.IsChange() || !strings.Contains(c.Problem, "unless didn't finish within 2m0s") || !strings.Contains(c.Problem, "check_timeout") {
+	if c.IsChange() || !strings.Contains(c.Problem(), "unless didn't finish within 2m0s") || !strings.Contains(c.Problem(), "check_timeout") {
 		t.Errorf("a late unless: %+v", c)
 	}
 	if c := s.Diff(plan.Input{Facts: facts(ask("slow"), steps.OutputFact{Status: 124})}); c.Action != plan.Create {
@@ -24,7 +24,7 @@ func TestLateGuard(t *testing.T) {
 	}
 	s.OnlyIf = "other"
 	for status, problem := range map[int]bool{0: true, 1: false} {
-		if c := s.Diff(plan.Input{Facts: facts(ask("slow"), late, ask("other"), steps.OutputFact{Status: status})}); c.IsChange() || c.Problem != "" != problem {
+		if c := s.Diff(plan.Input{Facts: facts(ask("slow"), late, ask("other"), steps.OutputFact{Status: status})}); c.IsChange() || c.Refusal != nil != problem {
 			t.Errorf("a late unless, and an onlyif that ends with %d: %+v", status, c)
 		}
 	}

@@ -29,7 +29,9 @@ import (
 // be asked.
 func unread() plan.Change { return plan.Change{Action: plan.Unknown} }
 
-func problem(text string) plan.Change { return plan.Change{Action: plan.None, Problem: text} }
+func problem(text string) plan.Change {
+	return plan.Change{Action: plan.None, Refusal: plan.Impossible(text)}
+}
 
 func octal(m fs.FileMode) string { return fmt.Sprintf("0%03o", uint32(m)&0o7777) }
 

@@ -30,10 +30,10 @@ func TestPackageWithoutLists(t *testing.T) {
 		}
 		return p.Diff(plan.Input{Facts: f})
 	}
-	if c := decide(steps.PackageFact{}); !strings.Contains(c.Problem, "no package mesos") {
+	if c := decide(steps.PackageFact{}); !strings.Contains(c.Problem(), "no package mesos") {
 		t.Errorf("a package that nobody offers: %+v", c)
 	}
-	if c := decide(steps.PackageFact{NoLists: true}); c.Problem != "" || c.Action != plan.Create {
+	if c := decide(steps.PackageFact{NoLists: true}); c.Refusal != nil || c.Action != plan.Create {
 		t.Errorf("a package on a host without lists: %+v", c)
 	}
 }

@@ -81,13 +81,13 @@ func (s Repository) Claim() plan.Claim {
 func (s Repository) Diff(in plan.Input) plan.Change {
 	var c plan.Change
 	if s.apt() {
-		if s.takeOver(in, &c); c.Problem != "" {
-			return problem(c.Problem)
+		if s.takeOver(in, &c); c.Refusal != nil {
+			return problem(c.Problem())
 		}
 	}
 	for i, p := range s.parts() {
 		part := p.Diff(plan.Input{Facts: in.Facts})
-		if part.Action == plan.Unknown || part.Problem != "" {
+		if part.Action == plan.Unknown || part.Refusal != nil {
 			return part
 		}
 		if i < len(s.parts())-1 {

@@ -196,7 +196,7 @@ func (s Repository) takeOver(in plan.Input, c *plan.Change) {
 		case bad != "" && len(in.Earlier) > 0:
 			continue // an earlier step may change the file; the refresh will tell
 		case bad != "":
-			c.Problem = fmt.Sprintf("%s has the same repository %s, but this one is %s. With different keys, apt fails to read all lists. %s Use the same key for both, or remove the repository from that file.",
+			c.Refusal = plan.Impossiblef("%s has the same repository %s, but this one is %s. With different keys, apt fails to read all lists. %s Use the same key for both, or remove the repository from that file.",
 				e.file, e.signed(), ours[0].signed(), bad)
 			return
 		}

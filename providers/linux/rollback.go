@@ -92,7 +92,7 @@ func (s refused) Queries() []plan.Query { return nil }
 func (s refused) Claim() plan.Claim { return plan.Claim{} }
 
 func (s refused) Diff(plan.Input) plan.Change {
-	return plan.Change{Action: plan.None, Problem: s.Why, Unsafe: true}
+	return plan.Change{Action: plan.None, Refusal: plan.Unsafe(s.Why)}
 }
 
 // Refused returns a spec that refuses the rollback, for the reason given in full sentences.
@@ -170,7 +170,7 @@ func (s back) Diff(in plan.Input) plan.Change {
 	units := false
 	for _, t := range s.Past.Objects {
 		part := s.thing(t, in)
-		if part.Problem != "" || part.Action == plan.Unknown {
+		if part.Refusal != nil || part.Action == plan.Unknown {
 			return part
 		}
 		if t.Kind == steps.HoldThing || t.Kind == steps.ServiceThing {

@@ -114,7 +114,7 @@ func unusable(t plan.ReplacedObject, kept steps.KeptFact) plan.Change {
 }
 
 func unsafe(format string, args ...any) plan.Change {
-	return plan.Change{Action: plan.None, Problem: fmt.Sprintf(format, args...), Unsafe: true}
+	return plan.Change{Action: plan.None, Refusal: plan.Unsafef(format, args...)}
 }
 
 // returns shows a file that comes back: its text where everybody on the host may read it.

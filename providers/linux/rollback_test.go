@@ -185,8 +185,8 @@ func TestBack(t *testing.T) {
 				ops = append(ops, o.Describe())
 			}
 			text := strings.Join(ops, ", ")
-			if !strings.Contains(text, c.ops) || c.ops == "" && text != "" || !strings.Contains(got.Problem, c.problem) || c.problem == "" && got.Problem != "" {
-				t.Errorf("does %q, problem %q", text, got.Problem)
+			if !strings.Contains(text, c.ops) || c.ops == "" && text != "" || !strings.Contains(got.Problem(), c.problem) || c.problem == "" && got.Refusal != nil {
+				t.Errorf("does %q, problem %q", text, got.Problem())
 			}
 			if got.IsChange() != (c.ops != "") {
 				t.Errorf("action %s", got.Action)
@@ -213,7 +213,7 @@ func TestReturnOfStoppedMember(t *testing.T) {
 		Was: "stopped 0 enabled", Left: "running 5 enabled"}}}
 	runs := plan.Facts{steps.Service{Name: "s"}.Key(): steps.ServiceFact{Loaded: true, Active: "active", Enabled: "enabled"}}
 	s := Service{Name: "s", Running: On()}.Return(past)
-	if c := s.Diff(plan.Input{Facts: runs}); c.IsChange() || c.Problem != "" {
+	if c := s.Diff(plan.Input{Facts: runs}); c.IsChange() || c.Refusal != nil {
 		t.Errorf("without a restored file: %+v", c)
 	}
 	if c := s.Diff(plan.Input{Facts: runs, Changed: []string{"file"}}); len(c.Ops) != 1 || c.Ops[0].Describe() != "restart s" {

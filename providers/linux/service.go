@@ -137,8 +137,8 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	case is(s.Running) && !have.Running():
 		s.start(have, in, &c)
 	case have.Running():
-		if s.react(have, in, &c); c.Problem != "" {
-			return problem(c.Problem)
+		if s.react(have, in, &c); c.Refusal != nil {
+			return problem(c.Problem())
 		}
 	}
 	if is(s.Masked) && !masked {
@@ -291,7 +291,7 @@ func (s Service) react(have steps.ServiceFact, in plan.Input, c *plan.Change) {
 	}
 	if len(why) > 0 {
 		if have.NoReload && !have.NeedsReload && !rewritten(s.Unit, in) {
-			c.Problem = fmt.Sprintf("The service %s must reload because %s, but its unit has no ExecReload. Use restart_on instead of reload_on, or add ExecReload to the unit.", s.Name, strings.Join(why, ", and "))
+			c.Refusal = plan.Impossiblef("The service %s must reload because %s, but its unit has no ExecReload. Use restart_on instead of reload_on, or add ExecReload to the unit.", s.Name, strings.Join(why, ", and "))
 			return
 		}
 		c.Why = append(c.Why, why...)

@@ -120,7 +120,7 @@ func TestReloadThatCannotBe(t *testing.T) {
 	} {
 		c.have.Loaded, c.have.Unit, c.have.Active = true, "app", "active"
 		got := s.Diff(plan.Input{Facts: facts(steps.Service{Name: "app"}, c.have), Changed: c.changed})
-		if refused := strings.Contains(got.Problem, "app must reload because file.conf changes, but its unit has no ExecReload"); refused != c.refused || refused == got.IsChange() && refused {
+		if refused := strings.Contains(got.Problem(), "app must reload because file.conf changes, but its unit has no ExecReload"); refused != c.refused || refused == got.IsChange() && refused {
 			t.Errorf("%+v, %v: %+v", c.have, c.changed, got)
 		}
 	}

@@ -44,7 +44,7 @@ func (s Sysctl) Diff(in plan.Input) plan.Change {
 		return unread()
 	}
 	c := s.file().Diff(plan.Input{Facts: in.Facts})
-	if c.Action == plan.Unknown || c.Problem != "" {
+	if c.Action == plan.Unknown || c.Refusal != nil {
 		return c
 	}
 	c.Why = nil

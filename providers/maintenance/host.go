@@ -134,7 +134,7 @@ func (h *host) evacuation(in plan.Input) (all daemon.Evacuation) {
 		all.Why, all.Notes = append(all.Why, e.Why...), append(all.Notes, e.Notes...)
 		all.Effects = append(all.Effects, e.Effects...)
 		all.Finders = append(all.Finders, e.Finders...)
-		all.Problem, all.Unsafe = cmp.Or(all.Problem, e.Problem), all.Unsafe || e.Unsafe
+		all.Refusal = cmp.Or(all.Refusal, e.Refusal)
 		if e.Risk.Level > all.Risk.Level || e.Risk.Level == plan.Kills && !e.Agreed {
 			all.Risk, all.Agreed, all.Agree = e.Risk, e.Agreed, e.Agree
 		}
@@ -150,7 +150,7 @@ func (h *host) drain(in plan.Input) plan.Change {
 			"has done this here", p.At.Format(time.RFC3339))}}
 	}
 	if _, err := h.upgrade.Pending(in.Facts); err != nil {
-		return plan.Change{Action: plan.None, Problem: fmt.Sprintf("Its upgrades are unknown: %v.", err)}
+		return plan.Change{Action: plan.None, Refusal: plan.Impossiblef("Its upgrades are unknown: %v.", err)}
 	}
 	if !h.active(in.Facts) || h.rebooted(in.Facts) {
 		return plan.NoChange()
@@ -168,7 +168,7 @@ func (h *host) drain(in plan.Input) plan.Change {
 	if reboots, _ := h.reboots(in.Facts); reboots || h.Operation == Patch {
 		c.Finders = append(c.Finders, e.Restarted...)
 	}
-	c.Problem = cmp.Or(c.Problem, h.missing(in.Facts))
+	c.Refusal = cmp.Or(c.Refusal, plan.Impossible(h.missing(in.Facts)))
 	stage := cmp.Or(p.Stage, drained)
 	if h.Operation == Reboot {
 		stage = worked
@@ -250,7 +250,7 @@ func (h *host) start(in plan.Input) plan.Change {
 	var checks []plan.Operation
 	for _, s := range h.services {
 		if why := s.MustNotStart(in.Facts); why != "" {
-			c.Unsafe, c.Problem = true, why
+			c.Refusal = plan.Unsafe(why)
 		}
 		if s.member || slices.Contains(p.Healthy, s.Name) {
 			c.Ops = append(c.Ops, steps.ServiceDo{Name: s.Name, Verb: verb, Settle: cmp.Or(s.Settle, time.Second)})
@@ -285,7 +285,7 @@ func (h *host) guarded(in plan.Input, c plan.Change) plan.Change {
 			}
 		}
 		if others <= g.Size/2 {
-			c.Unsafe, c.Problem = true, fmt.Sprintf("Without %s, only %d of the %d members of %s would serve, which "+
+			c.Refusal = plan.Unsafef("Without %s, only %d of the %d members of %s would serve, which "+
 				"is no quorum. Bring the others back first.", h.name, others, g.Size, g.Name)
 		}
 	}

@@ -209,7 +209,7 @@ func TestRollback(t *testing.T) {
 			if s, ok := r.Spec.(daemon.Service); ok && s.Name == "marathon" {
 				noted := s.Note(plan.Input{Facts: m.hosts["m1"].Answer(s.Queries())})
 				c := s.Return(plan.Snapshot{Noted: noted}).Diff(plan.Input{})
-				if got := strings.Contains(c.Problem, "upgraded Marathon from "+from); got != refused {
+				if got := strings.Contains(c.Problem(), "upgraded Marathon from "+from); got != refused {
 					t.Errorf("back to %s: %+v", from, c)
 				}
 			}

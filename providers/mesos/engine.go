@@ -57,10 +57,10 @@ func (s dockerThere) Diff(in plan.Input) plan.Change {
 	c := plan.NoChange()
 	service, _ := steps.Service{Name: "docker"}.In(in.Facts)
 	if socket.Kind == steps.Absent && !service.Loaded {
-		c.Problem = "The agent uses the containerizer docker, but this host has no Docker engine: " +
+		c.Refusal = plan.Impossible("The agent uses the containerizer docker, but this host has no Docker engine: " +
 			"no service docker and no " + docker.DefaultSocket + ". The agent would fail to start. " +
 			"Add docker {} to the agents block to install the engine, " +
-			"or docker { external = true } if something else installs it."
+			"or docker { external = true } if something else installs it.")
 	}
 	return c
 }

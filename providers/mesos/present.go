@@ -1,8 +1,6 @@
 package mesos
 
 import (
-	"fmt"
-
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -25,7 +23,7 @@ func (s present) Diff(in plan.Input) plan.Change {
 	}
 	c := plan.NoChange()
 	if have.Kind == steps.Absent && len(in.Earlier)+len(in.Changed) == 0 {
-		c.Problem = fmt.Sprintf("There is no %s on this host. %s", s.Path, s.Why)
+		c.Refusal = plan.Impossiblef("There is no %s on this host. %s", s.Path, s.Why)
 	}
 	return c
 }

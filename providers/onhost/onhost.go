@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"embed"
-	"fmt"
 	"io"
 	"strings"
 
@@ -76,7 +75,8 @@ func (s File) Diff(in plan.Input) plan.Change {
 	}
 	content, err := Binary(arch)
 	if err != nil {
-		return plan.Change{Problem: fmt.Sprintf("%s exists for amd64 and arm64, and this host is %s.", s.Path, system.Arch)}
+		return plan.Change{Refusal: plan.Impossiblef(
+			"%s exists for amd64 and arm64, and this host is %s.", s.Path, system.Arch)}
 	}
 	return s.file(content).Diff(in)
 }

@@ -82,7 +82,7 @@ func (s routes) Retains(c plan.Claim, f plan.Facts) bool {
 
 func (s routes) Diff(in plan.Input) plan.Change {
 	c := s.file.Diff(in)
-	if c.Action == plan.Unknown || c.Problem != "" {
+	if c.Action == plan.Unknown || c.Refusal != nil {
 		return c
 	}
 	status, running := statusIn(in.Facts)
@@ -178,7 +178,7 @@ func (s routes) describe(c *plan.Change, f plan.Facts) {
 			deltas = append(deltas, plan.Delta{Field: name, Before: before[name], After: after[name]})
 		}
 		if r, declared := s.unfollowed[name]; declared && after[name] == "" {
-			c.Unsafe, c.Problem = true, fmt.Sprintf("The proxy would stop serving %s, because it doesn't follow %s. "+
+			c.Refusal = plan.Unsafef("The proxy would stop serving %s, because it doesn't follow %s. "+
 				"Add that to its platforms, or first remove the route from %s.", name, r.Backends[0].Platform, r.App)
 		}
 	}

@@ -73,7 +73,7 @@ func (s Build) Diff(in plan.Input) plan.Change {
 		return plan.Change{Action: plan.Unknown}
 	}
 	if !distro.IsLinux(sys) {
-		return plan.Change{Problem: "This host doesn't run Linux. clusterform builds and runs Mesos on Linux only. On macOS you can build Mesos by hand: clusterform show -build-recipe macos prints the commands."}
+		return plan.Change{Refusal: plan.Impossible("This host doesn't run Linux. clusterform builds and runs Mesos on Linux only. On macOS you can build Mesos by hand: clusterform show -build-recipe macos prints the commands.")}
 	}
 	pack := s.pack(sys)
 	has := func(name string) bool {
@@ -91,7 +91,7 @@ func (s Build) Diff(in plan.Input) plan.Change {
 			if known {
 				why = row.Note
 			}
-			return plan.Change{Problem: fmt.Sprintf("Mesos can't be built on %s %s: %s. Use another builder, or set build_packages.", sys.ID, sys.VersionID, why)}
+			return plan.Change{Refusal: plan.Impossiblef("Mesos can't be built on %s %s: %s. Use another builder, or set build_packages.", sys.ID, sys.VersionID, why)}
 		}
 		needs = row.Build
 	} else {

@@ -95,15 +95,15 @@ func TestBuild(t *testing.T) {
 		{steps.SystemFact{ID: "centos", VersionID: "6.10", Arch: "x86_64", Kernel: "2.6.32"}, "compiler"},
 		{steps.SystemFact{Arch: "x86_64"}, "This host doesn't run Linux"},
 	} {
-		if got := s.Diff(plan.Input{Facts: facts(c.sys)}).Problem; !strings.Contains(got, c.want) {
+		if got := s.Diff(plan.Input{Facts: facts(c.sys)}).Problem(); !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q", c.sys.ID, got)
 		}
 	}
 	named := s
 	named.Packages, named.Check = []string{"gcc", "make"}, true
 	c = named.Diff(plan.Input{Facts: facts(steps.SystemFact{ID: "alpine", VersionID: "3.19", Arch: "x86_64", Kernel: "6.6"})})
-	if c.Problem != "" || c.Ops[0].Describe() != "install gcc, make" || script(c, "test") != "exec make check" {
-		t.Errorf("with packages that are named: %s\n%s", c.Problem, describe(c))
+	if c.Refusal != nil || c.Ops[0].Describe() != "install gcc, make" || script(c, "test") != "exec make check" {
+		t.Errorf("with packages that are named: %s\n%s", c.Problem(), describe(c))
 	}
 }
 

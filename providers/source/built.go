@@ -56,7 +56,7 @@ func (s Built) Claim() plan.Claim { return s.archive().Claim() }
 func (s Built) Diff(in plan.Input) plan.Change {
 	sys, ok := steps.System{}.In(in.Facts)
 	c := s.archive().Diff(in)
-	if !ok || c.Action == plan.Unknown || c.Problem != "" {
+	if !ok || c.Action == plan.Unknown || c.Refusal != nil {
 		return c
 	}
 	for i, op := range c.Ops {

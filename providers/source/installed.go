@@ -59,13 +59,13 @@ func (s installation) Diff(in plan.Input) plan.Change {
 	}
 	c := plan.NoChange()
 	if have.Kind == steps.Absent {
-		c.Problem = fmt.Sprintf("There is no %s on this host, and its package_source says that the programs are installed already. Install them, or correct prefix.", s.path())
+		c.Refusal = plan.Impossiblef("There is no %s on this host, and its package_source says that the programs are installed already. Install them, or correct prefix.", s.path())
 		return c
 	}
 	said, _ := s.said().In(in.Facts)
 	words := strings.Fields(string(said.Stdout))
 	if s.Version != "" && said.Status == 0 && len(words) > 1 && linux.UpstreamVersion(words[1]) != linux.UpstreamVersion(s.Version) {
-		c.Problem = fmt.Sprintf("%s has version %s, but %s is declared. Install %[3]s there first: apply then restarts the daemons one after the other. Or declare version = %[2]q.", s.path(), words[1], s.Version)
+		c.Refusal = plan.Impossiblef("%s has version %s, but %s is declared. Install %[3]s there first: apply then restarts the daemons one after the other. Or declare version = %[2]q.", s.path(), words[1], s.Version)
 	}
 	return c
 }

@@ -44,7 +44,7 @@ func TestStartedBy(t *testing.T) {
 func TestInstallation(t *testing.T) {
 	s := installation{"/usr/local", Program{"sbin/mesos-master", "1.11.0"}}
 	h := conformance.NewHost()
-	problem := func() string { return s.Diff(plan.Input{Facts: h.Answer(s.Queries())}).Problem }
+	problem := func() string { return s.Diff(plan.Input{Facts: h.Answer(s.Queries())}).Problem() }
 	if got := problem(); !strings.Contains(got, "There is no /usr/local/sbin/mesos-master") {
 		t.Errorf("without the program: %q", got)
 	}

@@ -216,8 +216,8 @@ func (m member) aroundRestart(c *plan.Change, in plan.Input) (before, after []pl
 	switch {
 	case !locks || othersTell:
 	case !o.rules.unlockKey.IsSet():
-		c.Unsafe, c.Problem = true, "The manager would be locked after its restart, and no other manager could tell "+
-			"the key. Set unlock_key. To print the key, run on the manager: docker swarm unlock-key"
+		c.Refusal = plan.Unsafe("The manager would be locked after its restart, and no other manager could tell " +
+			"the key. Set unlock_key. To print the key, run on the manager: docker swarm unlock-key")
 	default:
 		before = append([]plan.Operation{o.checkKey()}, before...)
 	}

@@ -48,7 +48,7 @@ func (m member) locate(c plan.Change, in plan.Input) plan.Change {
 	have := m.plannedView(in.Lanes).cluster
 	c.Cluster = cmp.Or(m.clusterOf(m.Node.Name, in.Facts), have.ID)
 	switch {
-	case c.Problem != "":
+	case c.Refusal != nil:
 		return c
 	case plan.OtherCluster(c.Cluster, have.ID):
 		return unsafe(inOtherSwarm)

@@ -78,13 +78,11 @@ func (n Node) differences(have node, drop []string) (ds []plan.Delta) {
 }
 
 func refuse(format string, args ...any) plan.Change {
-	return plan.Change{Action: plan.None, Problem: fmt.Sprintf(format, args...)}
+	return plan.Change{Action: plan.None, Refusal: plan.Impossiblef(format, args...)}
 }
 
 func unsafe(format string, args ...any) plan.Change {
-	c := refuse(format, args...)
-	c.Unsafe = true
-	return c
+	return plan.Change{Action: plan.None, Refusal: plan.Unsafef(format, args...)}
 }
 
 func (m member) Diff(in plan.Input) plan.Change { return m.locate(m.compare(in), in) }

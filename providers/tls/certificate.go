@@ -186,7 +186,7 @@ func (s Certificate) diff(in plan.Input) plan.Change {
 	outputs := s.outputs(in.Facts)
 	for _, o := range outputs {
 		if o.fact.Kind == steps.Dir || o.fact.Kind == steps.Other {
-			return plan.Change{Action: plan.None, Problem: fmt.Sprintf("%s exists, but isn't a file. clusterform doesn't replace it: remove it by hand, or choose another path.", o.path)}
+			return plan.Change{Action: plan.None, Refusal: plan.Impossiblef("%s exists, but isn't a file. clusterform doesn't replace it: remove it by hand, or choose another path.", o.path)}
 		}
 	}
 	above, known := s.above(in.Lanes)

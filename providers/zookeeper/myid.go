@@ -1,7 +1,6 @@
 package zookeeper
 
 import (
-	"fmt"
 	"path"
 	"strconv"
 	"strings"
@@ -86,7 +85,7 @@ func (s myID) Diff(in plan.Input) plan.Change {
 		was = "" // absent, or the comment that Debian ships
 	}
 	if was != "" && was != want && s.holdsData(in.Facts) {
-		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf(
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafef(
 			"This host has the data of ZooKeeper server %s, but would become server %s. A server with another number joins as a new one, with old data. Keep the number with an entry in ids (host = %s), or empty %s first to start with a new server.",
 			was, want, was, s.dirs()[0])}
 	}

@@ -127,7 +127,7 @@ func TestServiceWithoutSystemd(t *testing.T) {
 		}
 		f := answers(e, "standalone")
 		f[steps.Service{Name: "zookeeper"}.Key()], f[steps.System{}.Key()] = steps.ServiceFact{Loaded: true, Active: "active"}, c.sys
-		if got := s.Diff(plan.Input{Facts: f}).Problem; !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+		if got := s.Diff(plan.Input{Facts: f}).Problem(); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%v, a unit: %v: %q, want %q", c.sys, c.unit, got, c.want)
 		}
 	}

@@ -124,8 +124,8 @@ func TestMyID(t *testing.T) {
 			if got.Action != c.action || strings.Join(ops, ", ") != c.ops {
 				t.Errorf("%s with %v, want %s with %s", got.Action, ops, c.action, c.ops)
 			}
-			if (got.Problem == "") != (c.problem == "") || !strings.Contains(got.Problem, c.problem) {
-				t.Errorf("problem %q, want one with %q", got.Problem, c.problem)
+			if (got.Refusal == nil) != (c.problem == "") || !strings.Contains(got.Problem(), c.problem) {
+				t.Errorf("problem %q, want one with %q", got.Problem(), c.problem)
 			}
 		})
 	}

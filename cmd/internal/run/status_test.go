@@ -91,7 +91,7 @@ func TestResourcesOfDoctor(t *testing.T) {
 	item := func(c plan.Change) *planner.Item {
 		return &planner.Item{Resource: &plan.Resource{Addr: "file.f", Lane: "h1", Spec: linux.File{}}, Change: c}
 	}
-	bad := item(plan.Change{Problem: "It is a directory."})
+	bad := item(plan.Change{Refusal: plan.Impossible("It is a directory.")})
 	items := []*planner.Item{{Resource: &plan.Resource{Spec: linux.Host{}}}, item(plan.NoChange()),
 		item(plan.Change{Action: plan.Unknown}), bad}
 	ds := append(bad.Refusals(), diag.Diagnostic{Detail: "Host h1 is read-only."}, diag.Diagnostic{Kind: diag.Unreachable})

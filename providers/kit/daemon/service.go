@@ -36,7 +36,7 @@ type Service struct {
 type Role interface {
 	Queries() []plan.Query
 	// Weigh completes the change of the service with its cost, and with the operations that must
-	// surround it. It refuses the change by setting Problem. It is also called for no change.
+	// surround it. It refuses the change by setting Refusal. It is also called for no change.
 	Weigh(c *plan.Change, in plan.Input)
 }
 
@@ -129,10 +129,10 @@ func (s Service) Claim() plan.Claim {
 
 func (s Service) Diff(in plan.Input) plan.Change {
 	if sys, _ := (steps.System{}).In(in.Facts); s.WithoutSystemd != nil && sys.Init != "systemd" && sys.Init != "" {
-		return plan.Change{Problem: s.WithoutSystemd(sys)}
+		return plan.Change{Refusal: plan.Impossible(s.WithoutSystemd(sys))}
 	}
 	c := s.diffProcess(in)
-	if c.Action == plan.Unknown || c.Problem != "" {
+	if c.Action == plan.Unknown || c.Refusal != nil {
 		return c
 	}
 	s.await(&c, in)
@@ -141,7 +141,7 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	}
 	c.KeepsProcess = c.IsChange() && !Starts(c.Ops) && c.Risk.Level == plan.Safe
 	if why := s.MustNotStart(in.Facts); why != "" && Starts(c.Ops) {
-		c.Unsafe, c.Problem = true, why
+		c.Refusal = plan.Unsafe(why)
 	}
 	if s.Store != nil && s.Store.Empty != nil && Starts(c.Ops) {
 		c.Finders = append(c.Finders, emptyStart{store: s.Store, ranBefore: in.Owned != nil && !in.Interrupted})
@@ -163,7 +163,7 @@ func (s Service) diffProcess(in plan.Input) plan.Change {
 	}
 	s.Watch = slices.Concat(s.Watch, now.Paths)
 	c := s.Service.Diff(in)
-	if len(now.Differs) == 0 || c.Action == plan.Unknown || c.Problem != "" {
+	if len(now.Differs) == 0 || c.Action == plan.Unknown || c.Refusal != nil {
 		return c
 	}
 	if Starts(c.Ops) {

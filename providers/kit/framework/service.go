@@ -56,8 +56,8 @@ func (s Role) Weigh(c *plan.Change, in plan.Input) {
 // their framework: one start that fails, and another with the restored configuration.
 func (s Role) outlast(c *plan.Change, facts plan.Facts) {
 	worst := 2 * s.f.start
-	if s.f.failover <= worst && c.Problem == "" {
-		c.Unsafe, c.Problem = true, fmt.Sprintf("Mesos kills all tasks of %s when it is down for %s (failover_timeout), and this restart may take up to %s if it fails (twice start_timeout). Raise failover_timeout, or lower start_timeout.", s.f.Title, s.f.failover, worst)
+	if s.f.failover <= worst && c.Refusal == nil {
+		c.Refusal = plan.Unsafef("Mesos kills all tasks of %s when it is down for %s (failover_timeout), and this restart may take up to %s if it fails (twice start_timeout). Raise failover_timeout, or lower start_timeout.", s.f.Title, s.f.failover, worst)
 		return
 	}
 	seconds, err := strconv.Atoi(s.f.past(facts)["failover_timeout"])

@@ -91,13 +91,11 @@ func (m member) deleteNode() steps.Command {
 }
 
 func refuse(format string, args ...any) plan.Change {
-	return plan.Change{Action: plan.None, Problem: fmt.Sprintf(format, args...)}
+	return plan.Change{Action: plan.None, Refusal: plan.Impossiblef(format, args...)}
 }
 
 func unsafe(format string, args ...any) plan.Change {
-	c := refuse(format, args...)
-	c.Unsafe = true
-	return c
+	return plan.Change{Action: plan.None, Refusal: plan.Unsafef(format, args...)}
 }
 
 func (m member) Diff(in plan.Input) plan.Change {

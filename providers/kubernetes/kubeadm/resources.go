@@ -232,11 +232,11 @@ func (n neighbour) Queries() []plan.Query { return []plan.Query{n.route} }
 
 func (n neighbour) Weigh(c *plan.Change, in plan.Input) {
 	if answer, _ := n.route.In(in.Facts); c.IsChange() && strings.Contains(answer.String(), " via ") {
-		c.Problem = "The host reaches the first control plane through a router, so it has no route to pods. "
+		remedy := "Set node_ports = true in the kubernetes block."
 		if n.isNode {
-			c.Problem += "Put all nodes into one network, or set network = \"none\" and install another with a manifest."
-		} else {
-			c.Problem += "Set node_ports = true in the kubernetes block."
+			remedy = "Put all nodes into one network, or set network = \"none\" and install another with a manifest."
 		}
+		c.Refusal = plan.Impossiblef(
+			"The host reaches the first control plane through a router, so it has no route to pods. %s", remedy)
 	}
 }

@@ -55,7 +55,7 @@ func (u upgrade) Diff(in plan.Input) plan.Change {
 	m, own := u.m, stateOf(in.Facts)
 	if !own.joined {
 		return plan.NoChange()
-	} else if c := m.impossible(own); c.Problem != "" {
+	} else if c := m.impossible(own); c.Refusal != nil {
 		return c
 	}
 	want, c := m.record(), plan.Change{Action: plan.Update, Final: true, Risk: plan.Risk{Level: plan.Restart}}

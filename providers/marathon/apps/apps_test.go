@@ -98,7 +98,7 @@ func TestUnchanged(t *testing.T) {
 			t.Errorf("%s: %v", a.Sent["id"], ds)
 			continue
 		}
-		if c := r.Spec.Diff(plan.Input{Facts: listed(running(a.Answered))}); c.Action != plan.None || c.Problem != "" {
+		if c := r.Spec.Diff(plan.Input{Facts: listed(running(a.Answered))}); c.Action != plan.None || c.Refusal != nil {
 			t.Errorf("%s would be deployed again: %+v", a.Sent["id"], c.Deltas)
 		}
 	}
@@ -201,7 +201,7 @@ func TestStates(t *testing.T) {
 		"Marathon answers no JSON": {plan.Facts{Platform{Handle: handle("1.10.26")}.all().Key(): steps.HTTPFact{Status: 200, Body: []byte("<html>")}}, false, plan.Update, "unreadable"},
 	} {
 		got := r.Spec.Diff(plan.Input{Facts: c.facts, Owned: &owned, Interrupted: c.interrupted})
-		said := strings.Join(append(append(got.Why, got.Notes...), got.Problem), "\n")
+		said := strings.Join(append(append(got.Why, got.Notes...), got.Problem()), "\n")
 		if got.Action != c.action || !strings.Contains(said, c.says) {
 			t.Errorf("%s: %s %q, want %s %q", name, got.Action, said, c.action, c.says)
 		}
@@ -234,7 +234,7 @@ func TestForce(t *testing.T) {
 		}
 		for _, act := range []plan.Spec{res.Restarted(), res.Scaled(3)} {
 			c := act.Diff(in)
-			if force && (c.Problem != "" || !slices.Contains(c.Notes, "this cancels deployment d1")) || !force && !strings.Contains(c.Problem, "-force") {
+			if force && (c.Refusal != nil || !slices.Contains(c.Notes, "this cancels deployment d1")) || !force && !strings.Contains(c.Problem(), "-force") {
 				t.Errorf("force %v: %T: %+v", force, act, c)
 			}
 		}
@@ -301,8 +301,8 @@ func TestAppBesideGroup(t *testing.T) {
 		}
 		there := object{"id": "/prod/web", "cmd": "xx", "instances": 0}
 		got := r.Spec.Diff(plan.Input{Facts: listed(there)})
-		if refused := strings.Contains(got.Problem, "no app can have the name of a group"); refused != (c.clash != "") {
-			t.Errorf("%s on a Marathon with /prod/web: %q", c.id, got.Problem)
+		if refused := strings.Contains(got.Problem(), "no app can have the name of a group"); refused != (c.clash != "") {
+			t.Errorf("%s on a Marathon with /prod/web: %q", c.id, got.Problem())
 		}
 	}
 	for _, id := range []string{"/prod", "/prod/web/cache"} {
@@ -376,12 +376,12 @@ func TestGroupsThatRefuse(t *testing.T) {
 			f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(`{"marathon_config": {"new_group_enforce_role": "` + c.enforce + `"}}`)}
 		}
 		f[all.Key()] = steps.HTTPFact{Status: 200, Body: []byte(c.groups)}
-		if got := r.Spec.Diff(plan.Input{Facts: f}); !strings.Contains(got.Problem, c.says) || (got.Problem == "") != (c.says == "") {
-			t.Errorf("%s in %s: %q", c.definition, c.groups, got.Problem)
+		if got := r.Spec.Diff(plan.Input{Facts: f}); !strings.Contains(got.Problem(), c.says) || (got.Refusal == nil) != (c.says == "") {
+			t.Errorf("%s in %s: %q", c.definition, c.groups, got.Problem())
 		}
 		// One that is there keeps the role that it has.
 		f[all.Key()] = listed(running(normal(appOf(r).def, appOf(r).Version)))[all.Key()]
-		if got := r.Spec.Diff(plan.Input{Facts: f}); got.Problem != "" || got.Action != plan.None {
+		if got := r.Spec.Diff(plan.Input{Facts: f}); got.Refusal != nil || got.Action != plan.None {
 			t.Errorf("%s: %+v", c.definition, got)
 		}
 	}

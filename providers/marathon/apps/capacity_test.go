@@ -60,7 +60,7 @@ func TestCapacity(t *testing.T) {
 		a.App = own
 		facts := listed()
 		maps.Copy(facts, plan.Facts{ask.Key(): steps.HTTPFact{Status: 200, Body: []byte(agents)}})
-		got := a.Diff(plan.Input{Facts: facts}).Problem
+		got := a.Diff(plan.Input{Facts: facts}).Problem()
 		if (want == "") != (got == "") || !strings.Contains(got, want) {
 			t.Errorf("%s: %q, want %q", definition, got, want)
 		}
@@ -201,8 +201,8 @@ func TestResidentChanges(t *testing.T) {
 		objects(have["portDefinitions"])[0]["port"] = 10000
 		r, _ := declare(t, "1.10.26", fromJSON(c.want+"}"))
 		got := r.Spec.Diff(plan.Input{Facts: listed(have)})
-		if !strings.Contains(fmt.Sprint(got.Problem, got.Notes), c.says) {
-			t.Errorf("%s: %q %q", c.want, got.Problem, got.Notes)
+		if !strings.Contains(fmt.Sprint(got.Problem(), got.Notes), c.says) {
+			t.Errorf("%s: %q %q", c.want, got.Problem(), got.Notes)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func TestRemovalNamesPersistentVolumes(t *testing.T) {
 
 func TestSingleInstanceNeverRunsTwice(t *testing.T) {
 	const strategy = `"upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}`
-	if c := removeDB(t, &Marathons{}, strategy, successor(t, providers.Body{})); !c.Unsafe {
+	if c := removeDB(t, &Marathons{}, strategy, successor(t, providers.Body{})); !c.Unsafe() {
 		t.Errorf("without overlap: %+v", c)
 	}
 	for _, overlap := range []cty.Value{cty.True, cty.False} {
@@ -139,7 +139,7 @@ func TestRenameOfAnAdoptedAppWithData(t *testing.T) {
 		in := successor(t, providers.Body{})
 		in.Owned = &plan.Claim{Adopted: true}
 		c := removeDB(t, &Marathons{}, `"container": {"volumes": [`+volume+`]}`, in)
-		refused := c.Unsafe || len(plan.Options{}.RefusedEffects(c)) > 0
+		refused := c.Unsafe() || len(plan.Options{}.RefusedEffects(c)) > 0
 		if refused != want || c.Action == plan.Delete {
 			t.Errorf("%s: %+v", volume, c)
 		}

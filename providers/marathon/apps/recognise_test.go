@@ -24,8 +24,8 @@ func TestRecognised(t *testing.T) {
 			t.Errorf("%s: %v", a.Sent["id"], ds)
 			continue
 		}
-		if c := r.Spec.Diff(plan.Input{Facts: listed(running(a.Answered))}); c.Action != plan.None || c.Problem != "" {
-			t.Errorf("%s would be deployed again: %+v %s", a.Sent["id"], c.Deltas, c.Problem)
+		if c := r.Spec.Diff(plan.Input{Facts: listed(running(a.Answered))}); c.Action != plan.None || c.Refusal != nil {
+			t.Errorf("%s would be deployed again: %+v %s", a.Sent["id"], c.Deltas, c.Problem())
 		}
 	}
 }

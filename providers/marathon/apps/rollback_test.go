@@ -159,8 +159,8 @@ func (m *stored) fail(_ steps.Call, want string) (back steps.Call) {
 	m.failure.Ask = m.ask
 	spec := m.spec.(plan.Reverter).Return(plan.Snapshot{Failure: &m.failure})
 	c := spec.Diff(m.input(spec, false))
-	if c.Problem != "" {
-		m.t.Fatal(c.Problem)
+	if c.Refusal != nil {
+		m.t.Fatal(c.Problem())
 	}
 	if len(c.Ops) > 0 {
 		back = c.Ops[0].(steps.Call)
@@ -288,7 +288,7 @@ func TestWayBack(t *testing.T) {
 				m.t.Errorf("%v: %+v", noted, c)
 			}
 			m.versions = m.versions[2:]
-			if c := back.Diff(m.input(back, false)); !strings.Contains(c.Problem, "no longer stored") {
+			if c := back.Diff(m.input(back, false)); !strings.Contains(c.Problem(), "no longer stored") {
 				m.t.Errorf("without the version: %+v", c)
 			}
 		},
@@ -373,7 +373,7 @@ func TestRemovalSpares(t *testing.T) {
 	}
 	resident := owned("shop")
 	resident["container"] = object{"volumes": []any{object{"persistent": object{"size": 10}}}}
-	if c := orphan.Diff(plan.Input{Facts: listed(resident), Successor: orphan}); !c.Unsafe || len(c.Ops) > 0 {
+	if c := orphan.Diff(plan.Input{Facts: listed(resident), Successor: orphan}); !c.Unsafe() || len(c.Ops) > 0 {
 		t.Errorf("with a persistent volume: %+v", c)
 	}
 }

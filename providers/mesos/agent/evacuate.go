@@ -1,8 +1,6 @@
 package agent
 
 import (
-	"fmt"
-
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
@@ -23,7 +21,7 @@ func (a State) Evacuate(s process.Daemon, now process.Running, in plan.Input) (e
 			c.Why = append(c.Why, "no master can move the tasks of this agent")
 			a.ends(c, h.Tasks())
 		case (h.Hidden || h.Closed) && !a.MayKill:
-			c.Unsafe, c.Problem = true, fmt.Sprintf("The number of tasks on this agent is unknown (%s), and they "+
+			c.Refusal = plan.Unsafef("The number of tasks on this agent is unknown (%s), and they "+
 				"can't be moved. Find out why the agent doesn't answer, or set %s.", h.Last, AgreeToKills)
 		case now.PID == 0 && id != "":
 			c.Notes = append(c.Notes, "the agent is down, so tasks that have outlived it can't be moved")
@@ -32,8 +30,7 @@ func (a State) Evacuate(s process.Daemon, now process.Running, in plan.Input) (e
 	}
 	known := a.known(s, id, now.Flags, in.Lanes)
 	byDraining := a.Window.Drains(s.Jump.Drains(f), known.View, f)
-	if c.Problem = a.foreign(known, byDraining, f); c.Problem != "" {
-		c.Unsafe = true
+	if c.Refusal = plan.Unsafe(a.foreign(known, byDraining, f)); c.Refusal != nil {
 		return e
 	}
 	if a.drained(c, h.Tasks()); byDraining {

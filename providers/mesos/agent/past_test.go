@@ -51,15 +51,15 @@ func TestDaemonGoesBack(t *testing.T) {
 	for name, flag := range map[string]string{"port": "6051", "work_dir": "/elsewhere"} {
 		moved := map[string]string{process.NotedTLS: "false", process.NotedFlag + name: flag}
 		c := service.Return(plan.Snapshot{Noted: moved}).Diff(plan.Input{Facts: facts})
-		if !c.Unsafe || !strings.Contains(c.Problem, name+" = "+flag) {
-			t.Errorf("%s: %q", name, c.Problem)
+		if !c.Unsafe() || !strings.Contains(c.Problem(), name+" = "+flag) {
+			t.Errorf("%s: %q", name, c.Problem())
 		}
 	}
 	proc.Env = []string{"LIBPROCESS_SSL_ENABLED"}
 	facts[d.Process().Key()] = proc
 	c := returned.Diff(plan.Input{Facts: facts})
-	if !c.Unsafe || !strings.Contains(c.Problem, "switched TLS") {
-		t.Errorf("TLS: %q", c.Problem)
+	if !c.Unsafe() || !strings.Contains(c.Problem(), "switched TLS") {
+		t.Errorf("TLS: %q", c.Problem())
 	}
 }
 
@@ -121,7 +121,7 @@ func TestAgentThatDoesNotAnswer(t *testing.T) {
 		f := plan.Facts{a.Latest().Key(): steps.FileFact{Kind: steps.Symlink, Target: "/w/meta/slaves/S0"}, metrics.Key(): steps.HTTPFact{Error: "no answer", Late: c.late}}
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
 		a.Recovery(process.Daemon{Want: c.want, Role: a}, &change, map[string]string{}, plan.Input{Facts: f})
-		if change.Unsafe != c.refused {
+		if change.Unsafe() != c.refused {
 			t.Errorf("%s: %+v", c.name, change)
 		}
 	}

@@ -51,8 +51,7 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 		moves = append(moves, a.forgetful(f)...)
 	}
 	if h.Hidden && a.Window == nil && !a.MayKill && a.Incompatible != "replace" && (kind == Incompatible || len(moves) > 0) {
-		c.Unsafe = true
-		c.Problem = fmt.Sprintf("The number of tasks on this agent is unknown (%s), and this change would kill them: %s. Find out why the agent doesn't answer; to change it anyway, set %s.",
+		c.Refusal = plan.Unsafef("The number of tasks on this agent is unknown (%s), and this change would kill them: %s. Find out why the agent doesn't answer; to change it anyway, set %s.",
 			h.Last, strings.Join(append(reasons, moves...), ", "), AgreeToKills)
 		return
 	}
@@ -76,7 +75,7 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 	drains = drains || len(moves) > 0
 	byDraining := drains && can
 	if p := a.foreign(known, byDraining, f); p != "" {
-		c.Problem, c.Unsafe = p, true
+		c.Refusal = plan.Unsafe(p)
 		return
 	}
 	if !drains {
@@ -287,13 +286,11 @@ func (a State) anew(s process.Daemon, c *plan.Change, id string, tasks int, reas
 	drain := a.Incompatible == "drain" && a.Window != nil
 	switch {
 	case a.Incompatible == "refuse", drain && tasks > 0 && !h.Registered():
-		c.Unsafe = true
-		c.Problem = fmt.Sprintf("This agent would fail to start: %s. Once registered, an agent must keep its attributes and resources (Mesos docs/agent-recovery.md); it now runs %s. Undo the change%s or set on_incompatible = \"replace\" in the agents block: the agent then ends its tasks and comes back as a new one.",
+		c.Refusal = plan.Unsafef("This agent would fail to start: %s. Once registered, an agent must keep its attributes and resources (Mesos docs/agent-recovery.md); it now runs %s. Undo the change%s or set on_incompatible = \"replace\" in the agents block: the agent then ends its tasks and comes back as a new one.",
 			strings.Join(reasons, ", "), providers.Count(tasks, "task"), hint)
 		return
 	case drain && id == "" && h.Registered() && !h.Closed:
-		c.Unsafe = true
-		c.Problem = fmt.Sprintf("This agent comes back as a new one (%s) and must be drained first, but the masters don't list it. Plan again when a master leads.", strings.Join(reasons, ", "))
+		c.Refusal = plan.Unsafef("This agent comes back as a new one (%s) and must be drained first, but the masters don't list it. Plan again when a master leads.", strings.Join(reasons, ", "))
 		return
 	}
 	c.Action = plan.Replace
@@ -307,7 +304,7 @@ func (a State) anew(s process.Daemon, c *plan.Change, id string, tasks int, reas
 	case drain && h.Registered() && !h.Closed:
 		byDraining := a.Window.Drains(s.Jump.Drains(f), known.View, f)
 		if p := a.foreign(known, byDraining, f); p != "" {
-			c.Problem, c.Unsafe = p, true
+			c.Refusal = plan.Unsafe(p)
 			return
 		}
 		a.drained(c, tasks)

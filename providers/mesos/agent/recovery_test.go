@@ -51,8 +51,8 @@ func TestAgentIsComparedWithItsRegistration(t *testing.T) {
 			a.Recovery(process.Daemon{Want: flags(c.want), Role: a,
 				Jump: &process.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}, &change, flags(c.runs),
 				plan.Input{Facts: f})
-			if why := strings.Join(change.Why, ", "); change.Action != want || restarts && !strings.Contains(why, c.why) || change.Problem != "" {
-				t.Errorf("%s, it restarts: %v: %s because %q %s", c.name, restarts, change.Action, why, change.Problem)
+			if why := strings.Join(change.Why, ", "); change.Action != want || restarts && !strings.Contains(why, c.why) || change.Refusal != nil {
+				t.Errorf("%s, it restarts: %v: %s because %q %s", c.name, restarts, change.Action, why, change.Problem())
 			}
 		}
 	}

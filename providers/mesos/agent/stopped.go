@@ -56,16 +56,13 @@ func (a State) resume(s process.Daemon, c *plan.Change, in plan.Input) {
 	awaited, known := a.Masters.awaits(in.Lanes, id)
 	switch {
 	case a.Incompatible == "refuse":
-		c.Unsafe = true
-		c.Problem = fmt.Sprintf("This agent is down and would fail to start: %s. Undo the change%s or set on_incompatible = \"replace\" in the agents block: it then comes back as a new one.", why, additiveHint(a.Policy, was, now))
+		c.Refusal = plan.Unsafef("This agent is down and would fail to start: %s. Undo the change%s or set on_incompatible = \"replace\" in the agents block: it then comes back as a new one.", why, additiveHint(a.Policy, was, now))
 		return
 	case a.Incompatible == "drain" && !known && !a.MayKill:
-		c.Unsafe = true
-		c.Problem = fmt.Sprintf("This agent is down and wouldn't find its tasks again: %s. It is unknown whether the masters still wait for it. Plan again when a master leads and all hosts are reachable; or set on_incompatible = \"replace\" in the agents block: it then comes back as a new one, whatever it ran.", why)
+		c.Refusal = plan.Unsafef("This agent is down and wouldn't find its tasks again: %s. It is unknown whether the masters still wait for it. Plan again when a master leads and all hosts are reachable; or set on_incompatible = \"replace\" in the agents block: it then comes back as a new one, whatever it ran.", why)
 		return
 	case a.Incompatible == "drain" && awaited:
-		c.Unsafe = true
-		c.Problem = fmt.Sprintf("This agent is down, and the masters still wait for it and its tasks, which it wouldn't find again: %s. Start it unchanged, so that its tasks can be moved first; or plan again after the masters have given it up, which takes about a minute.", why)
+		c.Refusal = plan.Unsafef("This agent is down, and the masters still wait for it and its tasks, which it wouldn't find again: %s. Start it unchanged, so that its tasks can be moved first; or plan again after the masters have given it up, which takes about a minute.", why)
 		return
 	}
 	c.Action = plan.Replace

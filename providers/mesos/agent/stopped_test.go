@@ -166,8 +166,8 @@ func TestStoppedAgent(t *testing.T) {
 		change := plan.Change{Action: plan.Update, Ops: []plan.Operation{start}}
 		want := map[string]string{"hostname": "a1", "domain": settings.Domain{Region: "eu", Zone: "a"}.String(), "attributes": "rack:" + c.rack + ";level:3"}
 		a.resume(process.Daemon{Service: linux.Service{Name: process.AgentService}, Want: want, Role: a}, &change, in)
-		if change.Unsafe != (c.refused != "") || !strings.Contains(change.Problem, c.refused) {
-			t.Errorf("%s: refused with %q, want %q", c.name, change.Problem, c.refused)
+		if change.Unsafe() != (c.refused != "") || !strings.Contains(change.Problem(), c.refused) {
+			t.Errorf("%s: refused with %q, want %q", c.name, change.Problem(), c.refused)
 			continue
 		}
 		removes := false

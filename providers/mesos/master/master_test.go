@@ -26,14 +26,14 @@ func TestMasterThatDoesNotAnswer(t *testing.T) {
 	for _, a := range append(there, steps.HTTPFact{Error: "connection refused"}) {
 		f[metrics.Key()] = a
 		c := s.Diff(plan.Input{Facts: f, Owned: &plan.Claim{}})
-		if !c.IsChange() || c.Unsafe != (a.Error != "connection refused") {
+		if !c.IsChange() || c.Unsafe() != (a.Error != "connection refused") {
 			t.Errorf("%+v: %+v", a, c)
 		}
 	}
 	// A master whose flags can't be read is running too.
 	f[d.Process().Key()] = steps.ProcessFact{PID: 4711, Args: []string{"/bin/sh", "/srv/start-master"}}
 	f[metrics.Key()] = there[0]
-	if c := s.Diff(plan.Input{Facts: f, Owned: &plan.Claim{}, Changed: []string{"x"}}); !c.IsChange() || !c.Unsafe {
+	if c := s.Diff(plan.Input{Facts: f, Owned: &plan.Claim{}, Changed: []string{"x"}}); !c.IsChange() || !c.Unsafe() {
 		t.Errorf("in a wrapper: %+v", c)
 	}
 }

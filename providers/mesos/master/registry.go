@@ -65,7 +65,7 @@ func (s SoleRegistry) Diff(in plan.Input) plan.Change {
 	if mark.Kind == steps.Regular && !s.Alone(in.Facts) {
 		var k kept
 		if err := json.Unmarshal(mark.Content, &k); err != nil {
-			return plan.Change{Action: plan.None, Problem: fmt.Sprintf("%s is unreadable: %v. It contains the weights, quotas and maintenance schedule saved before the registry was rebuilt. Save what you need from it, then remove it.", s.Marker.Path, err)}
+			return plan.Change{Action: plan.None, Refusal: plan.Impossiblef("%s is unreadable: %v. It contains the weights, quotas and maintenance schedule saved before the registry was rebuilt. Save what you need from it, then remove it.", s.Marker.Path, err)}
 		}
 		return plan.Change{Action: plan.Update, Ops: s.restore(k), Why: []string{"an earlier run rebuilt the registry of a single master, but didn't restore its contents"}}
 	}
@@ -74,7 +74,7 @@ func (s SoleRegistry) Diff(in plan.Input) plan.Change {
 	}
 	k, err := s.Asked(in.Facts)
 	if err != nil {
-		return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The registry of this master must be rebuilt, but its contents can't be read: %v.", err)}
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The registry of this master must be rebuilt, but its contents can't be read: %v.", err)}
 	}
 	return plan.Change{Action: plan.Wait, Ops: s.restore(k), Why: []string{"the registry starts empty"}}
 }

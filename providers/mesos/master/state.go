@@ -74,8 +74,7 @@ func meetingPoint(zk string) string {
 // Weigh implements daemon.Role. A master that doesn't answer may count for the quorum.
 func (m State) Weigh(d process.Daemon, c *plan.Change, now process.Running, in plan.Input) {
 	if h := operator.HealthOf(in.Facts, m.Metrics); h.Hidden && now.PID != 0 && c.IsChange() && !m.failed {
-		c.Unsafe = true
-		c.Problem = fmt.Sprintf("This master runs but doesn't answer (%s), so it is unknown whether it counts for the quorum. Find out why it doesn't answer, or stop it by hand: the change starts it again.", h.Last)
+		c.Refusal = plan.Unsafef("This master runs but doesn't answer (%s), so it is unknown whether it counts for the quorum. Find out why it doesn't answer, or stop it by hand: the change starts it again.", h.Last)
 		return
 	}
 	m.rebuild(d, c, now, in.Facts)

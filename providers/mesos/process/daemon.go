@@ -108,7 +108,7 @@ func (s Daemon) Compare(f plan.Facts) daemon.Comparison {
 func (s Daemon) Weigh(c *plan.Change, in plan.Input) {
 	now, _ := s.running(in.Facts)
 	if p := s.switched(now.ProcessFact); p != "" {
-		*c = plan.Change{Action: plan.None, Problem: p, Unsafe: true}
+		*c = plan.Change{Action: plan.None, Refusal: plan.Unsafe(p)}
 		return
 	}
 	if now.Read && s.Unnoted {
@@ -125,7 +125,8 @@ func (s Daemon) Weigh(c *plan.Change, in plan.Input) {
 		unit, _ := steps.Service{Name: s.Service.Name}.In(in.Facts)
 		asDeclared := now.Read && len(s.Differences(now.Flags)) == 0
 		problem, notes := s.Host.Look(in.Facts, unit.Running() || now.PID != 0, asDeclared)
-		if c.Problem = cmp.Or(problem, s.Host.Plain.problem(in), s.Host.Trust.problem(in.Facts)); c.Problem != "" {
+		c.Refusal = plan.Impossible(cmp.Or(problem, s.Host.Plain.problem(in), s.Host.Trust.problem(in.Facts)))
+		if c.Refusal != nil {
 			return
 		}
 		c.Notes = append(c.Notes, notes...)
@@ -133,13 +134,13 @@ func (s Daemon) Weigh(c *plan.Change, in plan.Input) {
 	if s.Jump != nil {
 		problem, notes := s.Jump.Look(in.Facts)
 		if problem != "" {
-			c.Problem, c.Unsafe = problem, true
+			c.Refusal = plan.Unsafe(problem)
 			return
 		}
 		c.Notes = append(c.Notes, notes...)
 	}
 	if p := cmp.Or(s.refusal(now.ProcessFact), s.Role.Refusal(s, now, in.Facts)); p != "" && !s.Alone {
-		c.Problem, c.Unsafe = p, true
+		c.Refusal = plan.Unsafe(p)
 		return
 	}
 	s.Role.Weigh(s, c, now, in)

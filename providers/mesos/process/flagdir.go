@@ -96,7 +96,7 @@ func (s FlagDir) Diff(in plan.Input) plan.Change {
 		return plan.Change{Action: plan.Unknown}
 	}
 	if bad := s.wrongFamily(in); bad != "" {
-		return plan.Change{Action: plan.None, Problem: bad}
+		return plan.Change{Action: plan.None, Refusal: plan.Impossible(bad)}
 	}
 	c := plan.NoChange()
 	if !list.Exists {
@@ -430,5 +430,5 @@ func oneFlag(a, b release.Flag) bool {
 
 // refusal rejects the plan for a host with undeclared flags, which the lines describe.
 func refusal(dir string, lines []string) plan.Change {
-	return plan.Change{Action: plan.None, Problem: fmt.Sprintf("%s contains flags that aren't declared: %s. With undeclared_flags = %q they aren't removed: declare them, or remove the files.", dir, strings.Join(lines, "; "), RefuseUndeclared)}
+	return plan.Change{Action: plan.None, Refusal: plan.Impossiblef("%s contains flags that aren't declared: %s. With undeclared_flags = %q they aren't removed: declare them, or remove the files.", dir, strings.Join(lines, "; "), RefuseUndeclared)}
 }

@@ -99,13 +99,13 @@ func TestFlagDirNamesWhatOthersSet(t *testing.T) {
 		if last.Field != c.name || last.Before != c.before || got.Ops[len(got.Ops)-1].Describe() != "remove "+dir+"/"+c.name {
 			t.Errorf("%s: %+v, %s", c.name, last, got.Ops[len(got.Ops)-1].Describe())
 		}
-		if got := has(nil, true); (got.Problem != "") != c.meant || c.meant && (!strings.Contains(got.Problem, c.why) || len(got.Ops) > 0) {
-			t.Errorf("%s: refused with %q", c.name, got.Problem)
+		if got := has(nil, true); (got.Refusal != nil) != c.meant || c.meant && (!strings.Contains(got.Problem(), c.why) || len(got.Ops) > 0) {
+			t.Errorf("%s: refused with %q", c.name, got.Problem())
 		}
 		// Files that clusterform wrote itself are always removed.
 		mine := &plan.Claim{Kind: "mesos-flags", ID: dir, Data: map[string]string{"files": c.name}}
-		if got := has(mine, true); got.Problem != "" || !strings.Contains(strings.Join(got.Why, ""), c.name+" is no longer declared") {
-			t.Errorf("%s of one's own: %q %q", c.name, got.Problem, got.Why)
+		if got := has(mine, true); got.Refusal != nil || !strings.Contains(strings.Join(got.Why, ""), c.name+" is no longer declared") {
+			t.Errorf("%s of one's own: %q %q", c.name, got.Problem(), got.Why)
 		}
 	}
 	// A name that a flag had, and the one that it has.

@@ -184,9 +184,9 @@ func (s Unit) Diff(in plan.Input) plan.Change {
 	case !ok:
 		return plan.Change{Action: plan.Unknown}
 	case !distro.IsLinux(sys):
-		return plan.Change{Problem: "This host doesn't run Linux. Mesos masters and agents are supported on Linux only. On macOS you can build Mesos by hand: clusterform show -build-recipe macos prints the commands."}
+		return plan.Change{Refusal: plan.Impossible("This host doesn't run Linux. Mesos masters and agents are supported on Linux only. On macOS you can build Mesos by hand: clusterform show -build-recipe macos prints the commands.")}
 	case unitPath(sys.Init, s.Service) == "":
-		return plan.Change{Problem: "This host has no supported service manager: systemd, upstart or scripts in /etc/init.d. One is needed to start the daemons."}
+		return plan.Change{Refusal: plan.Impossible("This host has no supported service manager: systemd, upstart or scripts in /etc/init.d. One is needed to start the daemons.")}
 	}
 	have, _ := unitQuery("systemd", s.Service).In(in.Facts)
 	if s.Packaged && sys.Init == "systemd" && (s.Own || have.Kind != steps.Absent) {

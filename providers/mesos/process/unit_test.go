@@ -64,7 +64,7 @@ func TestUnit(t *testing.T) {
 		"doesn't run Linux":            {Init: "none"},
 	} {
 		facts := plan.Facts{steps.System{}.Key(): sys}
-		if got := u.Diff(plan.Input{Facts: facts}).Problem; !strings.Contains(got, want) {
+		if got := u.Diff(plan.Input{Facts: facts}).Problem(); !strings.Contains(got, want) {
 			t.Errorf("%+v: %q", sys, got)
 		}
 	}

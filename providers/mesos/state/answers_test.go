@@ -81,7 +81,7 @@ func TestVolumeOfAnotherReservation(t *testing.T) {
 	for of, refused := range map[string]bool{`"principal":"ops"`: true, `"labels":{"labels":[]}`: false} {
 		f := answered(s.query(), `{"slaves":[{"id":"S1","active":true,"pid":"slave(1)@10.0.0.21:5051","reserved_resources_full":{"db":[{"name":"disk","type":"SCALAR","scalar":{"value":64.0},`+
 			`"reservations":[{"type":"DYNAMIC","role":"db",`+of+`}],"disk":{"persistence":{"id":"v1"},"volume":{"container_path":"data","mode":"RW"}}}]}}]}`)
-		if c := s.Diff(plan.Input{Facts: f}); strings.Contains(c.Problem, "in another reservation") != refused {
+		if c := s.Diff(plan.Input{Facts: f}); strings.Contains(c.Problem(), "in another reservation") != refused {
 			t.Errorf("%s: %+v", of, c)
 		}
 	}
@@ -99,7 +99,7 @@ func TestVolumeInUse(t *testing.T) {
 	for used, refused := range map[string]bool{disk: true, "": false} {
 		f := answered(s.query(), `{"slaves":[{"id":"S1","active":true,"pid":"slave(1)@10.0.0.21:5051","used_resources_full":[`+used+`],"reserved_resources_full":{"db":[`+disk+`]}}]}`)
 		for what, c := range map[string]plan.Change{"grows": s.Diff(plan.Input{Facts: f}), "is destroyed": gone.Diff(plan.Input{Facts: f, Owned: &once})} {
-			if strings.Contains(c.Problem, `uses the persistent volume "v1" on the agent of a1`) != refused {
+			if strings.Contains(c.Problem(), `uses the persistent volume "v1" on the agent of a1`) != refused {
 				t.Errorf("a volume %s, used by %q: %+v", what, used, c)
 			}
 		}

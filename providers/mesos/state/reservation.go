@@ -1,7 +1,6 @@
 package state
 
 import (
-	"fmt"
 	"maps"
 	"net/url"
 	"slices"
@@ -241,7 +240,7 @@ func (s reservation) Diff(in plan.Input) plan.Change {
 		}
 	}
 	if p := s.otherPrincipal(at.principal, why == "" && len(s.missing(at)) > 0); p != "" && c.IsChange() {
-		return plan.Change{Action: plan.None, Problem: p}
+		return plan.Change{Action: plan.None, Refusal: plan.Impossible(p)}
 	}
 	return c
 }
@@ -260,7 +259,7 @@ func (s reservation) diff(in plan.Input) plan.Change {
 		}
 	}
 	if p := s.moved(in.Owned); p != "" {
-		return plan.Change{Action: plan.None, Problem: p, Unsafe: true}
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafe(p)}
 	}
 	if why != "" {
 		deltas := s.deltas(held{})
@@ -271,7 +270,7 @@ func (s reservation) diff(in plan.Input) plan.Change {
 	}
 	for _, v := range s.Volumes {
 		if slices.Contains(at.others, v.ID) {
-			return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The role %s has a persistent volume %q in another reservation on the agent of %s, and masters reject a second volume with the same id. Use another id, or remove the other volume first, in its own apply.", s.Role, v.ID, s.Host)}
+			return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The role %s has a persistent volume %q in another reservation on the agent of %s, and masters reject a second volume with the same id. Use another id, or remove the other volume first, in its own apply.", s.Role, v.ID, s.Host)}
 		}
 	}
 	c := plan.Change{Action: plan.Update}
@@ -284,7 +283,7 @@ func (s reservation) diff(in plan.Input) plan.Change {
 		case dropped[id] == keep:
 			c.Deltas = append(c.Deltas, plan.Delta{Field: "volume." + id, Before: "kept on the agent"})
 		case dropped[id] == destroy && s.inUse(in, at, id) != "":
-			return plan.Change{Action: plan.None, Problem: s.inUse(in, at, id)}
+			return plan.Change{Action: plan.None, Refusal: plan.Impossible(s.inUse(in, at, id))}
 		case dropped[id] == destroy:
 			c.Deltas = append(c.Deltas, plan.Delta{Field: "volume." + id, Before: v.String()})
 			c.Risk = plan.Risk{Level: plan.Irreversible}
@@ -294,12 +293,12 @@ func (s reservation) diff(in plan.Input) plan.Change {
 			c.Ops = append(c.Ops, s.destroyVolume(v))
 			at = at.without(v)
 		default:
-			return plan.Change{Action: plan.None, Unsafe: true, Problem: fmt.Sprintf("The persistent volume %q on the agent of %s is no longer declared and would be destroyed with its data. Declare it again with on_removal = \"destroy\" to destroy it, or \"keep\" to leave it on the agent; apply, then remove it.", id, s.Host)}
+			return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The persistent volume %q on the agent of %s is no longer declared and would be destroyed with its data. Declare it again with on_removal = \"destroy\" to destroy it, or \"keep\" to leave it on the agent; apply, then remove it.", id, s.Host)}
 		}
 	}
 	shrunk, grown, problem := s.resizes(in, at)
 	if problem != "" {
-		return plan.Change{Action: plan.None, Unsafe: true, Problem: problem}
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafe(problem)}
 	}
 	for _, v := range append(slices.Clone(shrunk), grown...) {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "volume." + v.ID + ".size", Before: amount.Number(at.volumes[v.ID].Size) + " MB", After: amount.Number(v.Size) + " MB"})

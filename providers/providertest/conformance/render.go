@@ -55,12 +55,12 @@ func renderChange(c plan.Change) string {
 	for _, n := range c.Notes {
 		fmt.Fprintf(&b, "    note: %s\n", n)
 	}
-	if c.Problem != "" {
+	if c.Refusal != nil {
 		word := "problem"
-		if c.Unsafe {
+		if c.Unsafe() {
 			word = "unsafe"
 		}
-		fmt.Fprintf(&b, "    %s: %s\n", word, c.Problem)
+		fmt.Fprintf(&b, "    %s: %s\n", word, c.Problem())
 	}
 	for _, o := range c.Ops {
 		fmt.Fprintf(&b, "    do %s\n", RenderOp(o))
