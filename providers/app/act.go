@@ -25,7 +25,7 @@ type restart struct{ Resource }
 // Diff implements plan.Spec. The new tasks have the same definition as the old ones, so a later
 // plan can't tell whether the restart happened; the call itself waits for the new tasks.
 func (r restart) Diff(in plan.Input) plan.Change {
-	s := r.App.Compare(in)
+	s := stateOf(r.App, in)
 	if c, ok := r.there(s); !ok {
 		return c
 	}
@@ -39,7 +39,7 @@ func (r restart) Diff(in plan.Input) plan.Change {
 	c := plan.Change{Action: plan.Update, Ops: r.App.Apply(Restart, s), Notes: []string{s.traffic()},
 		Deltas:  []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}},
 		Effects: s.Effects, Finders: s.Finders}
-	if c.Risk, c.Agreed = s.risk(); s.Deployment != "" {
+	if c.Risk, c.Agreed = s.risk(); s.Deployment.ID != "" {
 		c.Notes = append(c.Notes, s.locked())
 	}
 	return c
@@ -50,8 +50,8 @@ type earlier struct{ Resource }
 // Diff implements plan.Spec. A rollback is allowed while the version that it replaces is still
 // being deployed.
 func (r earlier) Diff(in plan.Input) plan.Change {
-	s := r.App.Compare(in)
-	s.Deployment = ""
+	s := stateOf(r.App, in)
+	s.Deployment.ID = ""
 	if c, ok := r.there(s); !ok {
 		return c
 	}
@@ -70,7 +70,7 @@ type scale struct {
 
 // State leaves other differences from the declaration as they are, such as the version after a rollback.
 func (r scale) State(in plan.Input) State {
-	s := r.App.Compare(in)
+	s := stateOf(r.App, in)
 	differs := s.Replaces
 	s.Consequences = Consequences{}
 	s.Deltas, s.Replaces, s.Wanted, s.ExternallyScaled = nil, false, r.instances, false
@@ -108,9 +108,9 @@ func (r Resource) there(s State) (plan.Change, bool) {
 		problem = fmt.Sprintf("The app %s isn't deployed. Apply the configuration first.", r.App.Name())
 	case r.foreign(s):
 		problem = fmt.Sprintf("The app %s belongs to the configuration %q.", r.App.Name(), s.Owner)
-	case s.Deployment != "" && !s.Forced:
+	case s.Deployment.ID != "" && !s.Forced:
 		problem = fmt.Sprintf("Deployment %s locks the app %s. Wait for its end, or cancel it with -force.",
-			s.Deployment, r.App.Name())
+			s.Deployment.ID, r.App.Name())
 	}
 	return plan.Change{Action: plan.None, Refusal: plan.Impossible(problem)}, problem == ""
 }

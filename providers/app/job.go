@@ -82,7 +82,7 @@ func (r JobResource) Inherits(c plan.Claim, f plan.Facts) bool { return r.inheri
 func (r JobResource) Digest() string { return r.Job.Declared() }
 
 func (r JobResource) Diff(in plan.Input) plan.Change {
-	s := r.Job.Compare(in)
+	s := stateOf(r.Job, in)
 	if r.gone {
 		c := r.remove(r.Job, in, s)
 		if next, _ := in.Successor.(JobResource); c.Action == plan.Delete && r.yields(in) {
@@ -121,7 +121,7 @@ func (s State) Problem() string {
 func (r JobResource) StatusQueries() []plan.Query { return r.Queries() }
 
 func (r JobResource) Status(in plan.Input) []plan.Report {
-	s, name := r.Job.Compare(in), r.Job.Name()
+	s, name := stateOf(r.Job, in), r.Job.Name()
 	out := plan.Report{Kind: Jobs, Name: name, Facts: []plan.ReportField{
 		{Name: "active_runs", Value: s.Running, Text: fmt.Sprintf("%d running", s.Running)},
 		{Name: "succeeded", Value: s.History.Succeeded, Text: fmt.Sprintf("%d succeeded", s.History.Succeeded)},

@@ -149,7 +149,7 @@ func (r Resource) Digest() string { return r.App.Declared() }
 
 func (r Resource) Diff(in plan.Input) plan.Change {
 	if r.gone {
-		s := r.App.Compare(in)
+		s := stateOf(r.App, in)
 		return s.locate(r.removal(in, s))
 	}
 	s := r.State(in)
@@ -164,7 +164,7 @@ func (s State) locate(c plan.Change) plan.Change {
 
 // State compares the app, and checks the capacity for its change.
 func (r Resource) State(in plan.Input) State {
-	s := r.App.Compare(in)
+	s := stateOf(r.App, in)
 	if s.Asked && (!s.Exists || len(s.Deltas) > 0) {
 		s.Capacity = r.App.Capacity(in, s)
 	}
@@ -177,21 +177,21 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 		return r.arrival(c, in)
 	}
 	// The platform replaces each task that ends with one of the version that isn't healthy yet.
-	c.Repairs = s.Deployment != "" && s.Supersede && s.Healthy != "" && s.Healthy != s.Version
+	c.Repairs = s.Deployment.ID != "" && s.Deployment.Supersede && s.Healthy != "" && s.Healthy != s.Version
 	goal := Follow
 	switch {
 	case len(s.Deltas) > 0:
-		if goal = Deploy; s.Deployment != "" {
+		if goal = Deploy; s.Deployment.ID != "" {
 			c.Notes = append(c.Notes, s.locked())
 		}
 		c.Risk, c.Agreed = s.risk()
 		c.Notes = append(append(c.Notes, s.traffic()), s.unchecked()...)
 	case s.Replacing && (s.Unhealthy != "" || in.Interrupted):
 		c.Why = []string{"it must be healthy before the app that it replaces is removed"}
-	case s.Unhealthy == "" && (s.Deployment == "" || s.Shared && !in.Interrupted):
+	case s.Unhealthy == "" && (s.Deployment.ID == "" || s.Deployment.Shared && !in.Interrupted):
 		return plan.NoChange()
-	case in.Interrupted || s.Deployment != "":
-		c.Why = []string{"its last deployment isn't finished: " + cmp.Or(s.Unhealthy, "deployment "+s.Deployment)}
+	case in.Interrupted || s.Deployment.ID != "":
+		c.Why = []string{"its last deployment isn't finished: " + cmp.Or(s.Unhealthy, "deployment "+s.Deployment.ID)}
 	default:
 		return plan.Change{Action: plan.None, Notes: []string{s.Unhealthy}}
 	}
@@ -225,10 +225,10 @@ func (s State) unchecked() []string {
 
 // locked says what becomes of the deployment that is changing the app.
 func (s State) locked() string {
-	if s.Supersede {
-		return "this cancels deployment " + s.Deployment
+	if s.Deployment.Supersede {
+		return "this cancels deployment " + s.Deployment.ID
 	}
-	return "deployment " + s.Deployment + " locks it, and apply waits for its end; -force cancels it"
+	return "deployment " + s.Deployment.ID + " locks it, and apply waits for its end; -force cancels it"
 }
 
 // ended returns how many running tasks the change ends.

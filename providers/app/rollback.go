@@ -21,7 +21,7 @@ const (
 // Note returns nil where a rollback has nothing to return to: the app was never healthy, it replaces
 // another one, its removal deletes data, or it must not run beside its successor.
 func (r Resource) Note(in plan.Input) map[string]string {
-	s := r.App.Compare(in)
+	s := stateOf(r.App, in)
 	replaces := s.Replacing || in.Owned != nil && in.Owned.ID != r.id
 	next, _ := in.Successor.(Resource)
 	if !s.Asked || s.Unread != "" || s.Exists && s.Healthy == "" || !s.Exists && replaces ||
@@ -38,7 +38,7 @@ func (r Resource) Note(in plan.Input) map[string]string {
 // Return returns the app as it was before a rollout, or before its change failed.
 func (r Resource) Return(past plan.Snapshot) plan.Spec {
 	if f := past.Failure; f != nil {
-		return r.afterFailure(r.App.Compare(f.Input), f)
+		return r.afterFailure(stateOf(r.App, f.Input), f)
 	}
 	return returned{r, past.Noted}
 }
@@ -73,7 +73,7 @@ func (r returned) Diff(in plan.Input) plan.Change {
 	stays := func(format string, args ...any) plan.Change {
 		return plan.Change{Action: plan.None, Notes: []string{"it isn't rolled back: " + fmt.Sprintf(format, args...)}}
 	}
-	s, version := r.App.Compare(in), r.noted[notedVersion]
+	s, version := stateOf(r.App, in), r.noted[notedVersion]
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}
@@ -123,7 +123,7 @@ type fallback struct {
 func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
 	out, claim := fallback{Resource: r, before: before}, r.Claim()
 	facts, err := f.Ask(append(r.App.Queries(), QueriesOf(r.App.Endpoints)...)...)
-	now := r.App.Compare(plan.Input{Facts: facts, Owned: &claim, Ignored: f.Input.Ignored, Interrupted: true})
+	now := stateOf(r.App, plan.Input{Facts: facts, Owned: &claim, Ignored: f.Input.Ignored, Interrupted: true})
 	switch {
 	case err != nil:
 		out.problem = err.Error() + "."
@@ -149,7 +149,7 @@ func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
 	case now.Healthy == "":
 		out.notes = append(out.notes, "The app stays as it is: it has no earlier version that was healthy.")
 	}
-	if len(now.Deltas) == 0 && (len(before.Deltas) > 0 || before.Supersede) {
+	if len(now.Deltas) == 0 && (len(before.Deltas) > 0 || before.Deployment.Supersede) {
 		out.goal = Cancel
 	}
 	return out
@@ -159,7 +159,7 @@ func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
 // reasons than their version. So a version is only given up if this run or an interrupted one deployed it.
 func lastGood(before, now State, drift bool) string {
 	deployed := before.Replaces || before.Unread != "" && !drift
-	unfinished := before.Interrupted && (before.Deployment == "" || before.Supersede)
+	unfinished := before.Interrupted && (before.Deployment.ID == "" || before.Deployment.Supersede)
 	switch {
 	case (deployed || unfinished) && now.Healthy != now.Version:
 		return now.Healthy
@@ -178,9 +178,9 @@ func (r fallback) Diff(in plan.Input) plan.Change {
 	}
 	switch s := r.State(in); {
 	case r.goal == GoBack && len(s.Deltas) > 0:
-		s.Supersede, s.Forced = true, true
+		s.Deployment.Supersede, s.Forced = true, true
 		c.Action, c.Deltas, c.Ops = plan.Update, hideLogins(s.Deltas), r.App.Apply(GoBack, s)
-	case r.goal == Cancel && s.Deployment != "":
+	case r.goal == Cancel && s.Deployment.ID != "":
 		s.Forced = len(r.before.Deltas) > 0 // this run started the deployment
 		c.Action, c.Ops = plan.Wait, r.App.Apply(Cancel, s)
 	}

@@ -45,8 +45,8 @@ func (o *opened) appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out
 		switch {
 		case st.Problem() != "":
 			row.State = st.Problem()
-		case st.Deployment != "":
-			row.State = "changing: deployment " + st.Deployment
+		case st.Deployment.ID != "":
+			row.State = "changing: deployment " + st.Deployment.ID
 		case st.Unhealthy != "":
 			row.State = st.Unhealthy
 		}

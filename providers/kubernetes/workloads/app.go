@@ -54,8 +54,8 @@ func (a App) Compare(in plan.Input) app.State {
 	}
 	if s.Persistent = v.main["kind"] == statefulSet.Name; r.Replacing() {
 		// Kubernetes locks nothing: a new rollout takes the place of the one that runs.
-		s.Deployment = fmt.Sprint("of generation ", v.main.Int("metadata.generation"))
-		s.Supersede, s.Forced = true, in.Force
+		s.Deployment.ID = fmt.Sprint("of generation ", v.main.Int("metadata.generation"))
+		s.Deployment.Supersede = true
 	}
 	if by := kubernetes.Autoscaler(v.main); by != "" && !s.ExternallyScaled {
 		if s.ExternallyScaled = true; len(s.Deltas) > 0 {

@@ -133,7 +133,7 @@ func (w workload) Queries() []plan.Query {
 // compare fills in what apps and jobs have in common. The view also has the main object if it isn't ours yet.
 func (w workload) compare(in plan.Input) (app.State, view) {
 	v, dry := w.view(in.Facts, w.owned), w.preview().In(in.Facts)
-	s := app.State{Platform: "the cluster", Interrupted: in.Interrupted}
+	s := app.State{Platform: "the cluster"}
 	_, s.Asked = w.owned(secretKind).In(in.Facts)
 	if v.wantMain == nil {
 		w.compareRemoved(&s, v)

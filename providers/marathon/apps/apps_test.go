@@ -501,7 +501,7 @@ func TestChangeDuringRollback(t *testing.T) {
 			{"id": "/a", "cmd": "old", "version": "2026-12-22T03:31:12.476Z", "instances": 1, "healthChecks": [{}], "deployments": [{"id": "d"}], "versionInfo": {"lastConfigChangeAt": "2026-12-22T03:31:12.476Z"},
 			"tasks": [{"id": "t1", "version": "2026-12-22T03:30:00.000Z", "state": "TASK_RUNNING"}]}]}`)}}
 	}
-	call := a.deploy(app.State{Exists: true, Replaces: true, Running: 1, Supersede: true})
+	call := a.deploy(app.State{Exists: true, Replaces: true, Running: 1, Deployment: app.Deployment{Supersede: true}})
 	for state, want := range map[string]string{"TASK_RUNNING": "", "TASK_STAGING": "the end of deployment d (-force cancels it)"} {
 		if missing := call.Next(facts(state), steps.Turn{}).Needs; missing != want {
 			t.Errorf("beside %s of another app, it waits for %q, want %q", state, missing, want)
@@ -531,7 +531,7 @@ func TestEndlessRollback(t *testing.T) {
 		{"an old task ends", "TASK_KILLING", "3", ""},
 		{"all must stay", "TASK_RUNNING", "6", ""},
 	} {
-		next := a.follow(app.State{Running: 3, Supersede: true}).Next
+		next := a.follow(app.State{Running: 3, Deployment: app.Deployment{Supersede: true}}).Next
 		f, got := facts(c.last, c.instances), ""
 		if next(f, steps.Turn{Stalled: true}).Try != nil {
 			t.Errorf("%s: it doesn't wait", c.name)

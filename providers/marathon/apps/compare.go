@@ -390,7 +390,7 @@ func (a App) differs(s shown, in plan.Input) []plan.Delta {
 func (a App) Compare(in plan.Input) app.State {
 	s, why, asked := a.read(in.Facts)
 	out := app.State{Asked: asked, Unread: why, Exists: s.def != nil, Declared: a.left && a.seen.declares(a), Abandoned: a.abandoned,
-		ExternallyScaled: a.def["instances"] == nil || in.Ignores("instances"), Interrupted: in.Interrupted}
+		ExternallyScaled: a.def["instances"] == nil || in.Ignores("instances")}
 	if !asked {
 		return out
 	}
@@ -413,8 +413,8 @@ func (a App) Compare(in plan.Input) app.State {
 	}
 	out.Running, out.Instances, out.Wanted, out.Unhealthy = s.TasksRunning, s.Instances, s.Instances, s.unhealthy()
 	if len(s.Deployments) > 0 {
-		out.Deployment, out.Supersede, out.Forced = s.Deployments[0].ID, s.ours && in.Owned != nil || in.Force, in.Force
-		out.Shared = s.shared
+		ours := s.ours && in.Owned != nil
+		out.Deployment = app.Deployment{ID: s.Deployments[0].ID, Supersede: ours || in.Force, Shared: s.shared}
 	}
 	if !out.ExternallyScaled {
 		out.Wanted = int(a.def["instances"].(float64))

@@ -157,7 +157,7 @@ func (a App) deploy(s app.State) steps.Call {
 		}
 		// If the app is already as declared, Marathon accepted the request, but the answer was
 		// lost.
-		waits := !s.Supersede || len(a.differs(now, as)) == 0 || !s.Forced && a.othersMove(now, f)
+		waits := !s.Deployment.Supersede || len(a.differs(now, as)) == 0 || !s.Forced && a.othersMove(now, f)
 		if len(now.Deployments) > 0 && waits {
 			return steps.Ask{}, "the end of deployment " + now.Deployments[0].ID + " (-force cancels it)"
 		}
@@ -181,7 +181,7 @@ func (a App) deploy(s app.State) steps.Call {
 	if !isPod(a.def) && len(objects(a.def["readinessChecks"])) == 0 {
 		call.Merge = steps.Merge{Key: a.put(nil, scales).Key(), Limit: most, Watch: a.together()}
 	}
-	if s.Supersede {
+	if s.Deployment.Supersede {
 		call.Watch = a.together()
 	}
 	if s.Replaces {
@@ -254,11 +254,11 @@ func (a App) call(what string, next steps.Next) steps.Call {
 func (a App) cancel(s app.State) steps.Call {
 	ended := func(f plan.Facts) (bool, string) {
 		now, why := a.now(f)
-		goesOn := len(now.Deployments) > 0 && now.Deployments[0].ID == s.Deployment
+		goesOn := len(now.Deployments) > 0 && now.Deployments[0].ID == s.Deployment.ID
 		return why == "" && (!goesOn || !s.Forced && a.othersMove(now, f)), cmp.Or(why, "it goes on")
 	}
-	request := a.request(http.MethodDelete, "/v2/deployments/"+s.Deployment+"?force=true", nil)
-	return steps.Call{What: "cancel deployment " + s.Deployment, Watch: a.together(),
+	request := a.request(http.MethodDelete, "/v2/deployments/"+s.Deployment.ID+"?force=true", nil)
+	return steps.Call{What: "cancel deployment " + s.Deployment.ID, Watch: a.together(),
 		Next: steps.Ensure(ended, request.Always)}
 }
 
@@ -276,7 +276,7 @@ func (a App) follow(s app.State) steps.Call {
 		default:
 			m.Done, m.State = a.settled(now, f)
 		}
-		foreign := !s.Supersede && len(now.Deployments) > 0 && now.Deployments[0].ID == s.Deployment
+		foreign := !s.Deployment.Supersede && len(now.Deployments) > 0 && now.Deployments[0].ID == s.Deployment.ID
 		if t.Stalled && !m.Done && !foreign {
 			m.Try = a.unblock(f, t.Earlier, s.Running)
 		}

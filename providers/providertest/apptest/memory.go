@@ -204,8 +204,8 @@ func (w workload) Compare(in plan.Input) app.State {
 	now, name := r.version(r.present), func(n int) string { return strings.TrimPrefix(strconv.Itoa(n), "0") }
 	s := app.State{Asked: asked, Exists: r.present > 0, Owner: now.Owner, Replaces: !now.same(w.def),
 		Running: len(r.running()), Instances: now.Instances, Wanted: w.def.Instances,
-		ExternallyScaled: w.def.Instances < 0 || in.Ignores("instances"), Interrupted: in.Interrupted,
-		Version: name(r.present), Healthy: name(r.healthy), Replacing: len(in.Predecessors) > 0}
+		ExternallyScaled: w.def.Instances < 0 || in.Ignores("instances"),
+		Version:          name(r.present), Healthy: name(r.healthy), Replacing: len(in.Predecessors) > 0}
 	if s.Submitted = !s.Replaces; s.ExternallyScaled {
 		s.Wanted = max(1, now.Instances)
 	}

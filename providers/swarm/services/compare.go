@@ -46,7 +46,7 @@ func (a App) Compare(in plan.Input) app.State {
 	v, err := a.view(in.Facts, shown)
 	want, _ := a.resolved(in.Facts)
 	cluster := a.swarm.ID(in.Facts)
-	s := app.State{Platform: "the swarm", Exists: err == nil && v.ID != "", Interrupted: in.Interrupted,
+	s := app.State{Platform: "the swarm", Exists: err == nil && v.ID != "",
 		ExternallyScaled: get(want, replicas) == nil || in.Ignores("instances"), Wanted: int(amount(want, replicas)),
 		Replacing: slices.ContainsFunc(in.Predecessors, func(c plan.Orphan) bool { return !a.is(c.Claim, cluster) }),
 		Declared:  a.redeclared(cluster, in.Lanes), Cluster: cluster, Abandoned: a.abandoned}
@@ -69,8 +69,8 @@ func (a App) Compare(in plan.Input) app.State {
 	s.Version, s.Healthy = v.version(), v.lastHealthy(in.Interrupted)
 	if v.updating() {
 		// Swarm locks nothing: a new update takes the place of the one that runs.
-		s.Deployment = "of " + v.UpdateStatus.StartedAt.UTC().Format(time.RFC3339)
-		s.Supersede, s.Forced = true, in.Force
+		s.Deployment.ID = "of " + v.UpdateStatus.StartedAt.UTC().Format(time.RFC3339)
+		s.Deployment.Supersede = true
 	}
 	have, wanted := normal(v.Spec), normal(want)
 	paths := different(have, wanted)

@@ -1,0 +1,109 @@
+package app
+
+import "github.com/clusterform/clusterform/plan"
+
+// State is what a platform reports of a workload. A job has no versions and no deployments.
+type State struct {
+	// Asked says that the platform was asked. Unread says why its answer is unusable, "" if it
+	// is usable.
+	Asked  bool
+	Unread string
+	// Platform is what messages call it; default: the platform.
+	Platform string
+	// Cluster is the id of the platform, if it has one; see plan.Change.Cluster.
+	Cluster string
+	Exists  bool
+	// Owner is the configuration that it is marked with, "" for none.
+	Owner  string
+	Deltas []plan.Delta
+	// Restrictions name the protections in the present labels of an app that is being removed.
+	Restrictions []string
+	// Notes are shown with its change.
+	Notes []string
+	// Replaces says that the change replaces all tasks. Without it, only the number of
+	// instances changes.
+	Replaces bool
+	// Restarts says that the new tasks get the definition that the platform has, whatever is declared.
+	Restarts bool
+	// Submitted says that the platform has this definition, apart from the number of instances and
+	// from settings that a deployment changes while it runs.
+	Submitted bool
+	// Running counts its tasks, or the active runs of a job. Instances is the number that the
+	// platform is set to, and Wanted the number after the change.
+	Running, Instances, Wanted int
+	// ExternallyScaled says that the configuration doesn't decide the number of instances.
+	ExternallyScaled bool
+	// Version names the definition that the app has now, and Healthy the last one that is known to
+	// have worked, "" for none. The platform keeps both, so that they survive a killed run.
+	Version, Healthy string
+	// Deployment is the one that is changing the app now; its ID is empty if there is none.
+	Deployment Deployment
+	// Unhealthy says what is wrong with its tasks, "" for nothing.
+	Unhealthy string
+	// Declared says, if its block is gone, that another block declares it now. Abandoned says that
+	// the block of its platform is gone, too.
+	Declared, Abandoned bool
+	// Persistent says that it has volumes whose data is deleted with it.
+	Persistent bool
+	// RemovalEffects are those of its removal in favour of Input.Successor, which may be nil.
+	RemovalEffects []plan.Effect
+	// DeletedVolumes names the volumes that its removal deletes. LocalData are the directories and
+	// volumes that its tasks can write to, and that stay on their hosts.
+	DeletedVolumes, LocalData []string
+	// Alone says that the platform never runs two of its tasks at once.
+	Alone bool
+	// Replacing says that another app is removed as soon as this one is healthy.
+	Replacing bool
+	// History summarises the runs of a job.
+	History History
+	// Consequences are those of the goal Deploy.
+	Consequences Consequences
+	// This package fills in Circumstances and Capacity before it calls Apply.
+	Circumstances
+	Capacity
+}
+
+// Deployment is a change of an app that its platform is carrying out.
+type Deployment struct {
+	ID string
+	// Supersede says that clusterform may cancel it: all apps in it belong to this configuration, or
+	// the run has -force.
+	Supersede bool
+	// Shared says that it has other apps too. It only ends when all of them are healthy.
+	Shared bool
+}
+
+// Circumstances are what the run knows about a workload, and its platform doesn't.
+type Circumstances struct {
+	// Interrupted says that the last run that changed the app didn't end well.
+	Interrupted bool
+	// Forced says that its deployment is cancelled even while it starts tasks.
+	Forced bool
+}
+
+// stateOf returns what the platform reports of a workload, with the circumstances of the run.
+func stateOf(w Workload, in plan.Input) State {
+	s := w.Compare(in)
+	s.Interrupted = in.Interrupted
+	s.Forced = in.Force && s.Deployment.ID != ""
+	return s
+}
+
+// Capacity is what a change of an app needs and costs.
+type Capacity struct {
+	// Impossible says why the platform would refuse the change or could never run its tasks, and
+	// Unchecked why that isn't known.
+	Impossible, Unchecked string
+	// Least is how many tasks serve at the worst moment. Accepted says that the declaration accepts
+	// downtime.
+	Least    int
+	Accepted bool
+	// NoHealthCheck says that nothing checks whether a new task serves before an old one ends.
+	NoHealthCheck bool
+	// Shrinks finds the volumes of the tasks that a lower number of instances ends; may be nil.
+	Shrinks plan.EffectFinder
+	// Effects are those of the change, such as data that its new tasks go on without.
+	Effects []plan.Effect
+	// Finders find more of them.
+	Finders []plan.EffectFinder
+}
