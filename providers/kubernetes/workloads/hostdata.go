@@ -85,7 +85,7 @@ func writtenDirs(pod object) (dirs []string) {
 // its data itself.
 type secondWriter struct {
 	hostData
-	predecessors []plan.Claim
+	predecessors []plan.Orphan
 }
 
 // secondWriters returns the finder for the directories that the next template of an app adds to the present one.
@@ -129,7 +129,7 @@ func (h secondWriter) Effects(q *plan.Inquiry, lane string) (effects []plan.Effe
 // rivals reports whether a pod runs, and belongs neither to the app nor to one that it replaces.
 func (h secondWriter) rivals(pod object) bool {
 	name, namespace := pod.Label(kube.NameLabel), pod.Ref().Namespace
-	isPredecessor := func(c plan.Claim) bool { return c.Data[nameKey] == name && c.Data[namespaceKey] == namespace }
+	isPredecessor := func(c plan.Orphan) bool { return c.Data[nameKey] == name && c.Data[namespaceKey] == namespace }
 	own := name == h.name && namespace == h.namespace || slices.ContainsFunc(h.predecessors, isPredecessor)
 	return pod.Text("status.phase") == "Running" && !own
 }

@@ -93,7 +93,9 @@ func (a App) secondWriters(in plan.Input, s app.State, v view, want object) []pl
 	for _, x := range services {
 		own := providers.Filter(tasks, func(t task) bool { return t.ServiceID == x.ID })
 		other := view{service: x, tasks: own}.change()
-		replaced := slices.ContainsFunc(in.Predecessors, func(c plan.Claim) bool { return c.Data[nameKey] == x.name() })
+		replaced := slices.ContainsFunc(in.Predecessors, func(c plan.Orphan) bool {
+			return c.Data[nameKey] == x.name()
+		})
 		if x.ID != v.ID && !(replaced && (a.statesOverlap || other.From.Alone())) {
 			others = append(others, other)
 		}
@@ -150,7 +152,7 @@ func (r fewerTasks) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 		}
 		want := next.spec()
 		succeeds := app.ImageName(text(want, container+"Image")) == app.ImageName(text(r.old, container+"Image")) ||
-			slices.ContainsFunc(p.Predecessors, func(c plan.Claim) bool { return c.Data[nameKey] == name })
+			slices.ContainsFunc(p.Predecessors, func(c plan.Orphan) bool { return c.Data[nameKey] == name })
 		if succeeds && get(want, replicas) == nil && get(want, global) == nil {
 			return []plan.Effect{{Kind: plan.Drops, Object: "the replicas of the service " + name,
 				Detail: fmt.Sprintf("it has %d, and %s starts with 1", tasks, next.name), Needs: plan.AllowDrops,
