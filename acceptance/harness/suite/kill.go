@@ -117,9 +117,9 @@ func KeepSample(t *testing.T, operations map[string]bool) {
 }
 
 // Operation returns the operation that an event is about, or "". Operations of both agents
-// count as the same.
+// count as the same. The progress of an upload isn't an operation: each run reports other numbers.
 func Operation(e Event) string {
-	if e.Hook.Operation == "" {
+	if e.Hook.Operation == "" || strings.HasPrefix(e.Hook.Operation, "upload of ") {
 		return ""
 	}
 	return strings.NewReplacer("a1", "a", "a2", "a").Replace(e.Hook.Resource.Addr) + ": " + e.Hook.Operation
