@@ -18,6 +18,8 @@ type Runtime struct {
 	Files []string
 	// Omit are parts of Files that running apps don't need.
 	Omit []string
+	// Users are the accounts that it may switch to when it starts as root.
+	Users []string
 
 	file *regexp.Regexp // the path of its program or library, or of a link to that
 	tmp  bool           // it usually writes to /tmp
@@ -33,7 +35,7 @@ var runtimes = []Runtime{
 		Files: []string{"$1/lib", "$1/conf", "$1/release", "$1/legal", "$1/jre/lib"},
 		Omit:  []string{"$1/lib/src.zip", "$1/lib/ct.sym"}},
 	{Name: "Python", file: regexp.MustCompile(`^(.*)/(?:bin/|lib(?:64)?` + multiarch + `/lib)(python\d\.\d+t?)(?:\.so.*)?$`),
-		Files: []string{"$1/{lib,lib64,local/lib}/$2", "$1/lib/python3/dist-packages"},
+		Files: []string{"$1/{lib,lib64,local/lib}/$2", "$1/lib/python3/dist-packages", "/etc/mime.types"},
 		Omit: []string{"$1/{lib,lib64}/$2/{test,idlelib,ensurepip,tkinter,turtledemo,lib2to3,config-*}",
 			"$1/{lib,lib64}/$2/lib-dynload/{_tkinter.*,_test*,_ctypes_test.*,xxlimited*}",
 			"$1/**/{site,dist}-packages/{pip,pip-*}",
@@ -54,8 +56,23 @@ var runtimes = []Runtime{
 		Files: []string{"$1/{lib,lib64}/php*/{[0-9]*,extensions,modules}", "{,$1}/etc/php*", "/usr/share/zoneinfo"},
 		Omit:  []string{"$1/lib/php/[0-9]*/build", "/usr/share/zoneinfo/{right,posix,localtime}"}},
 	{Name: "nginx", file: regexp.MustCompile(`^(.*)/sbin/nginx$`), tmp: true,
-		Files: []string{"/etc/nginx", "$1/{lib,lib64,share}/nginx/modules", "/var/{lib,cache,log}/nginx"},
-		Omit:  []string{"$1/lib/nginx/modules/*-debug.so", "/var/log/nginx/*.log.*"}},
+		Files: []string{"/etc/nginx", "$1/{lib,lib64,share}/nginx/modules", "$1/share/nginx/html",
+			"/var/{lib,cache,log}/nginx"},
+		Omit:  []string{"$1/lib/nginx/modules/*-debug.so", "/var/log/nginx/*.log.*"},
+		Users: []string{"www-data", "nginx", "nobody"}},
+	{Name: "nginx's Lua module", file: regexp.MustCompile(`^(.*)/lib(?:64)?/nginx/modules/ngx_\w+_lua_module\.so$`),
+		Files: []string{"$1/{share,lib,lib/*-linux-*}/lua/5.1", "$1/share/luajit-*"}},
+	{Name: "Perl", file: regexp.MustCompile(`^(.*)/bin/perl[\d.]*$`),
+		Files: []string{"$1/{,local/}{share,lib,lib/*-linux-*}/{perl,perl5,perl-base}", "/etc/perl"},
+		Omit:  []string{"$1/**/*.pod", "$1/**/CORE"}},
+	{Name: "Tcl", file: regexp.MustCompile(`^(.*)/lib(?:64)?` + multiarch + `/lib(tcl\d\.\d+)\.so.*$`),
+		Files: []string{"$1/{lib,share,share/tcltk}/$2"}},
+	{Name: "Git", file: regexp.MustCompile(`^(.*)/bin/git$`),
+		Files: []string{"$1/{lib,libexec}/git-core/git{,-remote-http,-remote-https}", "$1/share/git-core/templates"}},
+	{Name: "libmagic", file: regexp.MustCompile(`^(.*)/lib(?:64)?` + multiarch + `/libmagic\.so.*$`),
+		Files: []string{"$1/share/{misc,file}/magic.mgc", "/etc/magic"}},
+	{Name: "the name service extrausers", file: regexp.MustCompile(`/libnss_extrausers\.so.*$`),
+		Files: []string{"/var/lib/extrausers/{passwd,group}"}},
 	{Name: "OpenSSL", file: regexp.MustCompile(`^(.*)/libcrypto\.so\.[\d.]+$`),
 		Files: []string{"$1/ossl-modules", "/{usr/lib/ssl,etc/ssl,etc/pki/tls}/openssl.cnf"}},
 	// Alpine keeps the data of ICU in a file.

@@ -16,14 +16,16 @@ type extra struct {
 	// files are patterns of which one must match. pkg is the package that provides them.
 	files, omit []string
 	pkg         string
+	// more adds what isn't a copy of these files; it may be nil.
+	more func(*selection, cause)
 }
 
 var extras = []extra{
-	{name: "certificates", files: minimal.Bundles, pkg: "ca-certificates"},
+	{name: "certificates", files: minimal.Bundles, pkg: "ca-certificates", more: (*selection).authorities},
 	{name: "timezones", files: []string{"/usr/share/zoneinfo"}, pkg: "tzdata",
 		omit: []string{"/usr/share/zoneinfo/{right,posix,localtime}"}},
-	{name: "user"},
-	{name: "tmp"},
+	{name: "user", more: (*selection).imageUser},
+	{name: "tmp", more: func(s *selection, _ cause) { s.tmp = true }},
 	{name: "locale", files: []string{"/usr/lib/locale/C.{utf8,UTF-8}"}, pkg: "libc-bin"},
 	{name: "charsets", files: []string{"/usr/{lib/*-linux-gnu*,lib64,lib}/gconv"}, pkg: "libc6"},
 }
@@ -35,7 +37,7 @@ func extraNames() (names []string) {
 	return names
 }
 
-func (s *selection) extras(user string) {
+func (s *selection) extras() {
 	for _, e := range extras {
 		if !slices.Contains(s.request.With.List, e.name) {
 			continue
@@ -46,18 +48,15 @@ func (s *selection) extras(user string) {
 				"or take the extra from another stage.", e.name, e.files[0], s.stage.Name, e.pkg)
 			continue
 		}
-		switch e.name {
-		case "certificates":
-			s.credited = append(s.credited, e.pkg) // its installation generates the bundle
-			s.openSSLAuthorities(c)
-		case "user":
-			s.user(user, c)
+		if e.more != nil {
+			e.more(s, c)
 		}
 	}
 }
 
-// openSSLAuthorities puts the authorities where each taken OpenSSL reads them.
-func (s *selection) openSSLAuthorities(c cause) {
+// authorities puts the certificate authorities where each taken OpenSSL reads them.
+func (s *selection) authorities(c cause) {
+	s.credited = append(s.credited, "ca-certificates") // its installation generates the bundle
 	for _, n := range s.sorted() {
 		if !s.queued[n] || !strings.HasPrefix(n.object().soname, "libcrypto.") {
 			continue
@@ -80,11 +79,25 @@ func (s *selection) openSSLAuthorities(c cause) {
 // defaultID is the user and group of images that name no number.
 const defaultID = "65532"
 
-// user adds the image's user to /etc/passwd and /etc/group. A user of the stage keeps its numbers, so
-// that it still owns its files.
-func (s *selection) user(configured string, c cause) {
+func (s *selection) imageUser(c cause) {
 	s.layer.User = defaultID
-	user, group, _ := strings.Cut(cmp.Or(configured, defaultID), ":")
+	s.account(cmp.Or(s.user, defaultID), c.why)
+}
+
+// runtimeAccounts adds the users of the stage that a taken runtime may switch to.
+func (s *selection) runtimeAccounts() {
+	for _, name := range s.accounts {
+		_, copied := s.taken[s.find("/etc/passwd")]
+		if !copied && record(s.text("/etc/passwd"), name) != nil {
+			s.account(name, "has users that the programs run as")
+		}
+	}
+}
+
+// account adds a user or user:group to /etc/passwd and /etc/group. A user of the stage keeps its
+// numbers, so that it still owns its files.
+func (s *selection) account(who, why string) {
+	user, group, _ := strings.Cut(who, ":")
 	account := record(s.text("/etc/passwd"), user)
 	if account == nil {
 		name, id := nameAndID(user)
@@ -97,11 +110,11 @@ func (s *selection) user(configured string, c cause) {
 		team = []string{name, "x", id, ""}
 	}
 	add := func(file, root, key, line string) {
-		have := cmp.Or(strings.TrimSpace(s.target.text(file)), root) + "\n"
+		have := cmp.Or(strings.TrimSpace(cmp.Or(s.written[file].content, s.target.text(file))), root) + "\n"
 		if record(have, key) == nil {
 			have += line + "\n"
 		}
-		s.write(file, have, c.why)
+		s.write(file, have, cmp.Or(s.written[file].why, why))
 	}
 	add("/etc/passwd", "root:x:0:0:root:/root:/sbin/nologin", user,
 		fmt.Sprintf("%s:x:%s:%s::/:/sbin/nologin", account[0], account[2], team[2]))

@@ -94,10 +94,9 @@ func (s *selection) reconcile() {
 	}
 }
 
-// same compares a file of the stage with one of the target. The start of an ELF file has its build id.
+// same compares a file of the stage with one of the target.
 func (s *selection) same(n, there *node) bool {
-	return n.Link == there.Link && n.Size == there.Size &&
-		string(s.part(n, 0, headSize)) == string(s.target.part(there, 0, headSize))
+	return n.Link == there.Link && n.Size == there.Size && s.digest(n) == s.target.digest(there)
 }
 
 func (s *selection) conflict(n, there *node) {
@@ -125,7 +124,7 @@ func (s *selection) finish() {
 	for _, n := range s.root.children() {
 		s.emit(n, needed, false)
 	}
-	if slices.Contains(s.request.With.List, "tmp") && s.target.find("/tmp") == nil {
+	if s.tmp && s.target.find("/tmp") == nil {
 		s.layer.Actions = append(s.layer.Actions, Action{Kind: MakeTemp, Path: "/tmp"})
 	}
 	reasons := minimal.Reasons{}

@@ -173,24 +173,9 @@ func (s *selection) wholePackage(name string) {
 // records adds what scanners and licences ask for: the record and the copyright file of each
 // package that a taken file came from, and the name of the distribution.
 func (s *selection) records() {
-	has := map[string]bool{}
-	for n := range s.taken {
-		if n.Mode.IsRegular() {
-			has[n.path] = true
-			// Packages name /lib/x where /lib is a link to /usr/lib.
-			if short, ok := strings.CutPrefix(n.path, "/usr/"); ok && s.mergedUsr(short) {
-				has["/"+short] = true
-			}
-		}
-	}
-	var used []*pkg
-	for _, p := range s.packages.packages {
-		if slices.Contains(s.credited, p.name) || slices.ContainsFunc(p.files, func(file string) bool { return has[file] }) {
-			used = append(used, p)
-		}
-	}
+	used, has := s.usedPackages()
 	if len(s.packages.packages) == 0 && slices.ContainsFunc(rpmDatabases, func(p string) bool { return s.find(p) != nil }) {
-		s.layer.Warnings = diag.Warnf(s.request.At, "Packages aren't recorded", "take doesn't read the RPM database of %s, "+
+		s.warnf(s.request.At, "Packages aren't recorded", "take doesn't read the RPM database of %s, "+
 			"so scanners won't see the packages of these files. Scan that stage instead.", s.stage.Name)
 	}
 	if len(used) == 0 {
@@ -205,6 +190,26 @@ func (s *selection) records() {
 		s.add("/usr/share/doc/"+p.name+"/copyright", cause{why: "licence of the package " + p.name, rank: data, at: s.request.At})
 		s.dpkgRecord(p, has)
 	}
+}
+
+// usedPackages returns the packages that files were taken from, and these files as packages name them.
+func (s *selection) usedPackages() (used []*pkg, has map[string]bool) {
+	has = map[string]bool{}
+	for n := range s.taken {
+		if n.Mode.IsRegular() {
+			has[n.path] = true
+			// Packages name /lib/x where /lib is a link to /usr/lib.
+			if short, ok := strings.CutPrefix(n.path, "/usr/"); ok && s.mergedUsr(short) {
+				has["/"+short] = true
+			}
+		}
+	}
+	for _, p := range s.packages.packages {
+		if slices.Contains(s.credited, p.name) || slices.ContainsFunc(p.files, func(file string) bool { return has[file] }) {
+			used = append(used, p)
+		}
+	}
+	return used, has
 }
 
 // mergedUsr reports whether the first directory of a relative path is a link into /usr.

@@ -57,6 +57,7 @@ type selection struct {
 	request *Request
 	stage   Stage
 	target  *tree
+	user    string // of the image
 	layer   Layer
 
 	taken   map[*node]cause
@@ -66,6 +67,11 @@ type selection struct {
 	written map[string]generated
 	// credited are packages that get a record although none of their own files is taken.
 	credited []string
+	// accounts are the users that the taken runtimes switch to.
+	accounts []string
+	// programs are those that were named, with their interpreters, unless they are known runtimes.
+	programs []*node
+	tmp      bool // the image gets /tmp
 	problems diag.List
 
 	libraries libraries
@@ -75,7 +81,7 @@ type selection struct {
 // Select returns the layer that adds the requested files of a stage to the target. If something
 // can't be found, the error is a diag.List.
 func Select(r *Request, from Stage, to Target) (*Layer, error) {
-	s := &selection{tree: newTree(from.Files), request: r, stage: from, target: newTree(to.Files),
+	s := &selection{tree: newTree(from.Files), request: r, stage: from, target: newTree(to.Files), user: to.User,
 		taken: map[*node]cause{}, walked: map[*node]bool{}, queued: map[*node]bool{}, written: map[string]generated{}}
 	s.packages = s.readDatabase()
 	for _, name := range r.Programs.List {
@@ -88,8 +94,13 @@ func Select(r *Request, from Stage, to Target) (*Layer, error) {
 		s.wholePackage(name)
 	}
 	s.link()
-	s.extras(to.User)
+	s.boundLibraries()
 	s.link()
+	s.extras()
+	s.link()
+	s.runtimeAccounts()
+	s.warnOfLeftFiles()
+	s.warnOfScripts()
 	s.reconcile()
 	s.records()
 	s.reconcile()
@@ -112,6 +123,10 @@ func (s *selection) errorf(at diag.Range, summary, format string, args ...any) {
 	if !known && len(s.problems) < mostProblems {
 		s.problems = append(s.problems, d)
 	}
+}
+
+func (s *selection) warnf(at diag.Range, summary, format string, args ...any) {
+	s.layer.Warnings = append(s.layer.Warnings, diag.Warnf(at, summary, format, args...)...)
 }
 
 func (s *selection) excluded(file string) bool { return minimal.Covers(s.request.Exclude.List, file) }
@@ -280,6 +295,9 @@ func (s *selection) program(name string, c cause, depth int) {
 	for _, link := range way {
 		s.runtimes(link.path, c)
 	}
+	if minimal.RuntimesOf(n.path) == nil {
+		s.programs = append(s.programs, n)
+	}
 	if o := n.object(); o != nil {
 		if !minimal.RunsOn(o.machine, s.stage.Architecture) {
 			s.errorf(c.at, "Program for another architecture", "%s in %s is for %s, but the image is for %s. "+
@@ -288,19 +306,30 @@ func (s *selection) program(name string, c cause, depth int) {
 		}
 		return
 	}
-	line, _, _ := strings.Cut(string(s.part(n, 0, 256)), "\n")
-	words := strings.Fields(strings.TrimPrefix(line, "#!"))
-	if !strings.HasPrefix(line, "#!") || len(words) == 0 || depth > mostInterpreters {
+	interpreters := s.interpreters(n)
+	if interpreters == nil || depth > mostInterpreters {
 		s.errorf(c.at, "Not a program", "%s in %s is neither an ELF program nor a script that begins with \"#!\". "+
 			"Move it to paths, and name its interpreter in programs.", file, s.stage.Name)
 		return
 	}
 	c = c.because(linked, "interpreter of %s", file)
-	s.program(words[0], c, depth+1)
+	for _, name := range interpreters {
+		s.program(name, c, depth+1)
+	}
+}
+
+// interpreters returns the program in the first line of a script, and the one that env starts.
+func (s *selection) interpreters(script *node) []string {
+	line, _, _ := strings.Cut(string(s.part(script, 0, 256)), "\n")
+	words := strings.Fields(strings.TrimPrefix(line, "#!"))
+	if !strings.HasPrefix(line, "#!") || len(words) == 0 {
+		return nil
+	}
 	isProgram := func(word string) bool { return !strings.HasPrefix(word, "-") && !strings.Contains(word, "=") }
 	if i := slices.IndexFunc(words[1:], isProgram); i >= 0 && path.Base(words[0]) == "env" {
-		s.program(words[1+i], c, depth+1)
+		return []string{words[0], words[1+i]}
 	}
+	return words[:1]
 }
 
 // which finds a program as a shell of the stage does, and notes its directory for the target's PATH.
@@ -323,6 +352,7 @@ func (s *selection) runtimes(file string, c cause) {
 		part := c.because(data, "part of %s, for %s", r.Name, file)
 		part.omit, part.optional = r.Omit, true
 		s.addAll(r.Files, part)
+		s.accounts = append(s.accounts, r.Users...)
 	}
 }
 

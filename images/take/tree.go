@@ -1,6 +1,7 @@
 package take
 
 import (
+	"crypto/sha256"
 	"io/fs"
 	"path"
 	"slices"
@@ -103,6 +104,16 @@ func (t *tree) content(n *node) string {
 		return ""
 	}
 	return string(t.part(n, 0, n.Size))
+}
+
+// digest reads a file in parts, since libraries can be large.
+func (t *tree) digest(n *node) string {
+	const partSize = 4 << 20
+	sum := sha256.New()
+	for offset := int64(0); offset < n.Size; offset += partSize {
+		sum.Write(t.part(n, offset, partSize))
+	}
+	return string(sum.Sum(nil))
 }
 
 // text returns the file at a path, "" if there is none.

@@ -1,0 +1,145 @@
+package take
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/images/minimal"
+)
+
+// This file asks the package database for what ELF headers and the table of runtimes don't say.
+
+// forHosts are the parts of packages that serve a whole machine or a person at a shell.
+var forHosts = []string{
+	"/{,usr/}lib/{systemd,udev,mime,sysusers.d,tmpfiles.d}",
+	"/etc/{init,init.d,default,cron.*,logrotate.d,apparmor.d,ufw,skel,profile.d,bash*}",
+	"/usr/share/{*-completion,zsh,fish,applications,menu,icons,pixmaps,doc-base,debianutils,apport,binfmts}",
+}
+
+// notOpened are files that programs don't open although their package has them: other commands, and
+// libraries, which come by the headers that name them.
+var notOpened = []string{"/{,usr/}{bin,sbin}", "/{,usr/}lib/{,*-linux-*/}lib*.so*", "/usr/libexec/coreutils"}
+
+// source is the name of the project that a package was built from.
+func (p *pkg) source() string {
+	name, _, _ := strings.Cut(cmp.Or(field(p.paragraph, "Source"), field(p.paragraph, "o"), p.name), " ")
+	return name
+}
+
+// dependencies returns the installed packages that a package names as its dependencies.
+func (d *database) dependencies(p *pkg) (out []*pkg) {
+	separates := func(r rune) bool { return strings.ContainsRune(" ,|:=<>", r) }
+	words := strings.FieldsFunc(field(p.paragraph, "Depends")+field(p.paragraph, "D"), separates)
+	for _, other := range d.packages {
+		if slices.Contains(words, other.name) {
+			out = append(out, other)
+		}
+	}
+	return out
+}
+
+// boundLibraries takes the libraries that packages without machine code depend on. Their scripts
+// load them by name, as Python's ctypes does.
+func (s *selection) boundLibraries() {
+	used, _ := s.usedPackages()
+	for _, p := range used {
+		if p.arch != "all" {
+			continue
+		}
+		c := cause{why: "library of the package " + p.name, rank: linked, at: s.request.At, optional: true}
+		for _, d := range s.packages.dependencies(p) {
+			for _, file := range d.files {
+				if strings.HasPrefix(d.name, "lib") && minimal.Covers([]string{"/{,usr/}lib/{,*-linux-*/}lib*.so.*"}, file) {
+					s.add(file, c)
+				}
+			}
+		}
+	}
+}
+
+// lacks reports whether the image won't have a file of the stage, although nothing excludes it.
+func (s *selection) lacks(file string) bool {
+	n := s.find(file)
+	_, taken := s.taken[n]
+	return n != nil && !taken && !s.excluded(file) && !s.excluded(n.path) && s.target.find(file) == nil
+}
+
+// warnOfLeftFiles names the settings, plugins and data that are packaged with a program and stay behind.
+func (s *selection) warnOfLeftFiles() {
+	used, _ := s.usedPackages()
+	for _, p := range used {
+		i := slices.IndexFunc(s.programs, func(n *node) bool {
+			return slices.Contains(p.files, n.path) || slices.Contains(p.files, strings.TrimPrefix(n.path, "/usr"))
+		})
+		if i < 0 {
+			continue
+		}
+		if left := s.leftBehind(p); left != nil {
+			s.warnf(s.request.Programs.At, "Program may lack files", "%s is packaged with files that aren't taken:\n    %s\n\n"+
+				"Add those that it needs to paths, and the others to exclude.", s.programs[i].path, strings.Join(left, "\n    "))
+		}
+	}
+}
+
+// leftBehind returns the places with files that the image lacks, of a package and of its
+// dependencies from the same source. If one of them has a known runtime, the runtime's row decides.
+func (s *selection) leftBehind(p *pkg) (places []string) {
+	for _, part := range append(s.packages.dependencies(p), p) {
+		if part.source() != p.source() {
+			continue
+		}
+		for _, file := range part.files {
+			if minimal.RuntimesOf(file) != nil && !s.lacks(file) {
+				return nil
+			}
+			idle := minimal.ForReaders(file) || minimal.Covers(forHosts, file) || minimal.Covers(notOpened, file) ||
+				strings.HasPrefix(file, "/usr/share/doc/") || strings.HasPrefix(file, "/usr/share/licenses/")
+			if !idle && s.lacks(file) && s.find(file).Mode.IsRegular() {
+				places = appendOnce(places, placeOf(file))
+			}
+		}
+	}
+	slices.Sort(places)
+	return places
+}
+
+// placeOf shortens a path to the first name below the directories that all packages share.
+func placeOf(file string) string {
+	shared := []string{"/*", "/usr/*", "/var/*", "/lib/*-linux-*", "/usr/lib/*-linux-*"}
+	for {
+		dir := path.Dir(file)
+		if slices.ContainsFunc(shared, func(p string) bool { ok, _ := path.Match(p, dir); return ok }) {
+			return file
+		}
+		file = dir
+	}
+}
+
+// warnOfScripts names the scripts of whole packages whose interpreter the image lacks. Taking it would
+// put a shell or Perl into most images.
+func (s *selection) warnOfScripts() {
+	var lines []string
+	for _, p := range s.packages.packages {
+		if !slices.Contains(s.request.Packages.List, p.name) {
+			continue
+		}
+		for _, file := range p.files {
+			n := s.find(file)
+			if _, taken := s.taken[n]; !taken || !mayBeObject(n) || n.object() != nil || minimal.Covers(forHosts, file) {
+				continue
+			}
+			for _, name := range s.interpreters(n) {
+				lacking := func(dir string) bool { return s.lacks(path.Join(dir, name)) }
+				if path.IsAbs(name) && s.lacks(name) || slices.ContainsFunc(dirList(s.stage.Path), lacking) {
+					lines = appendOnce(lines, n.path+" needs "+name)
+				}
+			}
+		}
+	}
+	if lines != nil {
+		s.warnf(s.request.Packages.At, "Scripts can't run", "The image lacks the interpreters of these scripts:\n    %s\n\n"+
+			"Add the scripts that the app runs to programs, and the others to exclude.", strings.Join(lines, "\n    "))
+	}
+}
