@@ -29,19 +29,21 @@ type member struct {
 	Size     int64
 	Sum      uint64
 	Script   string
+	Secret   bool
 	Text     []byte
 	ELF      *object
 	Software []Package
 }
 
 func (e *member) content() *content {
-	return &content{size: e.Size, sum: e.Sum, script: e.Script, text: e.Text, elf: e.ELF, software: e.Software}
+	return &content{size: e.Size, sum: e.Sum, script: e.Script, text: e.Text, elf: e.ELF, software: e.Software,
+		secret: e.Secret}
 }
 
 // form is the version of kept layers, so that those of other versions aren't used. It changes with
 // the type member and with what is looked for in programs.
 var form = func() string {
-	text := "3"
+	text := "4"
 	for _, n := range needs {
 		text += fmt.Sprintf(" %q", n.markers)
 	}
@@ -133,7 +135,7 @@ const mostKept = 16 << 20
 // read reads a file once: its digest, and what its first bytes promise.
 func (e *member) read(r io.Reader) error {
 	sum := xxhash.New()
-	head := make([]byte, 256)
+	head := make([]byte, min(e.Size, mostSearched))
 	n, err := io.ReadFull(r, head)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return err
@@ -141,6 +143,7 @@ func (e *member) read(r io.Reader) error {
 	head = head[:n]
 	sum.Write(head)
 	isELF, kept := bytes.HasPrefix(head, []byte("\x7fELF")), e.Size <= mostKept && fits(e.Name, keeps)
+	e.Secret = !isELF && hasSecret(e.Name, head)
 	describer := describerOf(e.Name)
 	switch {
 	case isELF || kept || describer != nil && e.Size <= mostDescribed && !bytes.HasPrefix(head, []byte("#!")):
@@ -161,7 +164,7 @@ func (e *member) read(r io.Reader) error {
 		if describer != nil {
 			e.Software = describer.read(e.Name, nil)
 		}
-		if rest, ok := bytes.CutPrefix(head, []byte("#!")); ok {
+		if rest, ok := bytes.CutPrefix(head[:min(n, 256)], []byte("#!")); ok {
 			line, _, _ := bytes.Cut(rest, []byte("\n"))
 			e.Script = strings.TrimLeft(string(line), " \t")
 		}

@@ -311,13 +311,21 @@ func (t *tree) risks() []Finding {
 		case n.mode&0o002 != 0 && n.mode&0o1000 == 0 && !t.ignores("world-writable", p):
 			writable.add(n.layer, p, 0)
 		}
-		if n.typ == tar.TypeReg && n.content.size > 0 && isCredential(p) {
-			out = append(out, Finding{Rule: "credential", Kind: Risk, Severity: Warning, Path: p, Layer: n.layer, Files: 1, Why: "Files with this name usually contain a secret, which everybody who pulls the image can read.", Do: "Use a secret mount in the step, and pass the secret to the app when it starts."})
+		if n.typ != tar.TypeReg || n.content.size == 0 {
+			return
+		}
+		if why := t.credentialIn(p, n.layer, n.content.secret); why != "" {
+			out = append(out, Finding{Rule: Credential, Kind: Risk, Severity: Warning, Path: p, Layer: n.layer, Files: 1,
+				Why: why + ", which everybody who pulls the image can read.",
+				Do:  "Use a secret mount in the step, and pass the secret to the app when it starts."})
 		}
 	})
 	for _, h := range t.hidden {
-		if isCredential(h.path) {
-			out = append(out, Finding{Rule: "credential", Kind: Risk, Severity: Warning, Path: h.path, Layer: h.layer, Files: 1, Why: fmt.Sprintf("Files with this name usually contain a secret. Layer %d deletes it, but everybody who pulls the image can still read it in layer %d.", h.by, h.layer), Do: "Use a secret mount in the step, and replace the secret."})
+		if why := t.credentialIn(h.path, h.layer, h.secret); why != "" {
+			out = append(out, Finding{Rule: Credential, Kind: Risk, Severity: Warning, Path: h.path, Layer: h.layer, Files: 1,
+				Why: fmt.Sprintf("%s. Layer %d deletes it, but everybody who pulls the image can still read it in layer %d.",
+					why, h.by, h.layer),
+				Do: "Use a secret mount in the step, and replace the secret."})
 		}
 	}
 	const do = "Delete it, or remove the privilege (chmod ug-s, setcap -r) in the step that installs it; an app that doesn't switch users doesn't need it. The option no_new_privileges of the runtime disables all of them."
@@ -331,14 +339,4 @@ func (t *tree) risks() []Finding {
 		out = append(out, t.finding("world-writable", Risk, Warning, g, "Every user in the container can change it.", "Change its owner to the user that writes there, and its mode."))
 	}
 	return out
-}
-
-func isCredential(p string) bool {
-	dir, name := path.Split(p)
-	for _, c := range credentials {
-		if (c.dir == "" || path.Base(dir) == c.dir) && fits(name, []string{c.name}) {
-			return true
-		}
-	}
-	return false
 }

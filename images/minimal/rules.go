@@ -66,16 +66,3 @@ var rules = []rule{
 	{name: "package-manager", dirs: programs, names: []string{"apt", "apt-get", "apt-cache", "apt-mark", "dpkg", "dpkg-deb", "rpm", "yum", "dnf", "microdnf", "apk", "zypper", "pacman", "pip", "pip3", "pip3.*", "npm", "npx", "gem", "composer"},
 		why: "Packages are installed when the image is built, not in its containers.", do: "Copy what's needed into a final stage that begins with scratch or an image without a package manager."},
 }
-
-// Credential is the rule for files that look like credentials.
-const Credential = "credential"
-
-// credentials are names of files that mostly hold a secret. They count in lower
-// layers too: what was deleted later can still be pulled.
-var credentials = []struct{ dir, name string }{
-	{"", "id_rsa"}, {"", "id_dsa"}, {"", "id_ecdsa"}, {"", "id_ed25519"}, {"", ".netrc"}, {"", ".git-credentials"}, {"", ".pypirc"}, {"", ".npmrc"}, {"", ".pgpass"}, {"", ".htpasswd"},
-	{".docker", "config.json"}, {".aws", "credentials"}, {".kube", "config"}, {".m2", "settings.xml"}, {".gnupg", "secring.gpg"}, {"private-keys-v1.d", "*.key"},
-	{"ssh", "ssh_host_*_key"},
-	{"", ".env"}, {"", ".env.local"}, {"", ".env.*.local"}, {"", ".env.prod*"}, {"", ".envrc"}, {"", ".vault-token"},
-	{"", "*.tfstate"}, {"", "cosign.key"}, {".cargo", "credentials.toml"}, {".gem", "credentials"},
-}

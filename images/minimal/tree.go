@@ -27,6 +27,7 @@ type content struct {
 	script string  // what follows "#!" on the first line; ends in CR when the line does
 	elf    *object // when it is an ELF file
 	text   []byte  // of the few files that kept names
+	secret bool    // it has a private key or a password
 	// software is what the file describes.
 	software []Package
 }
@@ -58,6 +59,7 @@ type hidden struct {
 	layer, by int
 	size      int64
 	how       how
+	secret    bool
 }
 
 type how int
@@ -241,7 +243,8 @@ func (t *tree) remove(n *node, by int, how how) {
 		return
 	}
 	if n.content.names--; n.content.names == 0 && n.layer != by {
-		t.hidden = append(t.hidden, hidden{path: n.path(), layer: n.layer, by: by, size: n.content.size, how: how})
+		t.hidden = append(t.hidden, hidden{path: n.path(), layer: n.layer, by: by, size: n.content.size, how: how,
+			secret: n.content.secret})
 	}
 }
 
