@@ -99,7 +99,7 @@ func TestTested(t *testing.T) {
 		{test(`port = 80`, `env = { BIND = "127.0.0.1" }`, soon), `only answers on 127.0.0.1.*listening on 127.0.0.1:80`},
 		{test(fmt.Sprint("port = ", taken), everywhere, soon), fmt.Sprintf(`nothing listens on port %d, only on 80`, taken)},
 		{test(`url = "http://localhost/gone"`, everywhere), `/gone answers with status 404`},
-		{test(`command = "true"`, everywhere), `test /bin/sh -c true failed.*status 127`},
+		{test(`command = "true"`, everywhere), `test /bin/sh -ec true failed.*status 127`},
 		{test(`port = 80`, `read_only = true`, everywhere), `status 73.*read-only file system`},
 	} {
 		declare(c.test)

@@ -14,7 +14,7 @@ import (
 
 type testBlock struct {
 	Range    diag.Range                           `cf:",range"`
-	Command  providers.Attr[Command]              `cf:"command" doc:"program that starts instead of the app, after the templates are rendered: a list, or a command line for the image's /bin/sh"`
+	Command  providers.Attr[Command]              `cf:"command" doc:"program that starts instead of the app, after the templates are rendered: a list, or a command line for the image's /bin/sh, which stops at the first error"`
 	Args     providers.Attr[providers.StringList] `cf:"args" doc:"arguments of the entrypoint, instead of the image's command"`
 	Env      providers.Attr[map[string]string]    `cf:"env" doc:"environment variables, in addition to those of the image"`
 	Port     providers.Attr[int]                  `cf:"port" doc:"TCP port that must accept a connection; without port and url, the program must exit with status 0"`
@@ -31,7 +31,9 @@ func (x *expander) tests() {
 		t := images.Test{At: b.Range, Env: b.Env.V, User: b.User.V, Port: b.Port.V, URL: b.URL.V,
 			Contains: b.Contains.V, ReadOnly: b.ReadOnly.V, Tmpfs: b.Tmpfs.V,
 			Timeout: cmp.Or(b.Timeout.V.Duration, time.Minute)}
-		if b.Command.Set {
+		if line := b.Command.V.Line; line != "" {
+			t.Command = []string{"/bin/sh", "-ec", line}
+		} else if b.Command.Set {
 			t.Command = b.Command.V.exec()
 		}
 		if b.Args.Set {

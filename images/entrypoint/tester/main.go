@@ -74,6 +74,9 @@ func (t test) awaitAnswer(a *app) error {
 	deadline := time.Now().Add(t.timeout)
 	for {
 		err := t.ask(deadline)
+		if err == nil {
+			return t.survives(a)
+		}
 		_, early := errors.AsType[notYet](err)
 		if !early {
 			return err
@@ -86,6 +89,17 @@ func (t test) awaitAnswer(a *app) error {
 		if time.Until(deadline) < pause {
 			return fmt.Errorf("after %v, %w", t.timeout, err)
 		}
+	}
+}
+
+// survives fails a server that opens its port and then gives up, or that goes to the background:
+// both end a container.
+func (t test) survives(a *app) error {
+	select {
+	case <-a.ended:
+		return fmt.Errorf("the program ended with %v right after port %d answered", a.state, t.port)
+	case <-time.After(time.Second):
+		return nil
 	}
 }
 
