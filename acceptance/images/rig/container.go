@@ -66,19 +66,11 @@ var capabilities = []string{"CAP_AUDIT_WRITE", "CAP_CHOWN", "CAP_DAC_OVERRIDE", 
 
 // configure edits the runtime's settings as umoci wrote them.
 func (c *Container) configure(from string, env, args []string) error {
-	data, err := os.ReadFile(from)
+	config, err := readSettings(from)
 	if err != nil {
 		return err
 	}
-	var config map[string]any
-	if err := json.Unmarshal(data, &config); err != nil {
-		return err
-	}
-	process, _ := config["process"].(map[string]any)
-	linux, _ := config["linux"].(map[string]any)
-	if process == nil || linux == nil {
-		return errors.New("the runtime's settings have no process")
-	}
+	process, linux := config.part("process"), config.part("linux")
 	process["terminal"] = false
 	process["capabilities"] = map[string]any{"bounding": capabilities, "effective": capabilities, "permitted": capabilities}
 	all, _ := process["env"].([]any)
@@ -100,10 +92,40 @@ func (c *Container) configure(from string, env, args []string) error {
 	linux["cgroupsPath"] = "/clusterform-images/" + c.ID
 	delete(linux, "uidMappings")
 	delete(linux, "gidMappings")
-	if data, err = json.Marshal(config); err != nil {
+	return config.write(c.settingsFile())
+}
+
+// settings are a runtime's config.json.
+type settings map[string]any
+
+func (c *Container) settingsFile() string { return filepath.Join(c.Bundle, "config.json") }
+
+func readSettings(file string) (settings, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	var s settings
+	if err := json.Unmarshal(data, &s); err != nil {
+		return nil, err
+	}
+	if s.part("process") == nil || s.part("linux") == nil || s.part("root") == nil {
+		return nil, errors.New("the runtime's settings lack process, linux or root")
+	}
+	return s, nil
+}
+
+func (s settings) part(name string) map[string]any {
+	part, _ := s[name].(map[string]any)
+	return part
+}
+
+func (s settings) write(file string) error {
+	data, err := json.Marshal(s)
+	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(c.Bundle, "config.json"), data, 0o600)
+	return os.WriteFile(file, data, 0o600)
 }
 
 // Start runs the container's program.
