@@ -32,9 +32,9 @@ image "base" {
   from = "debian:12"
   env  = { REGION = "eu" }
   template "upstream" {
-    content   = "$UPSTREAM $REGION $${LEVEL:-info}"
+    content   = "$UPSTREAM $REGION $${LEVEL:-info} $CLUSTERFORM_NAMESERVER"
     to        = "/run/web/upstream"
-    variables = ["UPSTREAM", "REGION", "LEVEL"]
+    variables = ["UPSTREAM", "REGION", "LEVEL", "CLUSTERFORM_NAMESERVER"]
   }
 }
 image "site" {
@@ -76,6 +76,10 @@ func TestAppsKnowTheirImage(t *testing.T) {
 		warning, has, lacks   string // patterns
 	}{
 		{"variable", all + " metronome", site, `Required variable.*need UPSTREAM\. `, "", ""},
+		{"by tag", all, `image = image.site["listens"].tag`, `Required variable.*need UPSTREAM\. `, "", ""},
+		{"by text", all, `image = "registry.example.com/listens:1"`, `Required variable.*need UPSTREAM\. `, "", ""},
+		{"other tag", all, `image = "registry.example.com/listens:0"`, "", "", ""},
+		{"a name isn't corrected", "marathon", strings.Replace(works, "]", "].tag", 1) + port, "PORT isn't", "", corrected},
 		{"variable is set", all + " metronome", works, "", "", ""},
 		{"sensitive variable", all, site + "env = { UPSTREAM = var.token }\n" + published, "", corrected, ""},
 		{"own block", "marathon", site + `marathon { env = { UPSTREAM = "a" } }`, "", "", ""},

@@ -49,6 +49,9 @@ func Script(spec Spec, envsubst string) (string, error) {
 			}
 			names = append(names, v.Name)
 			list = append(list, "${"+v.Name+"}")
+			if v.Name == rules.NameServer {
+				fmt.Fprintf(&b, "\t_cf_name_server %s\n", rules.ResolverPath)
+			}
 			if v.Default == nil {
 				required = append(required, v.Name)
 			} else {

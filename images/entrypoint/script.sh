@@ -17,6 +17,17 @@ _cf_worse() {
 	case $_cf_status in 0 | 78) _cf_status=$1 ;; esac
 }
 
+# Sets the variable of the name server from the file $1, unless it has a value.
+_cf_name_server() {
+	[ -z "${CLUSTERFORM_NAMESERVER-}" ] && [ -r "$1" ] || return 0
+	while read -r _cf_key _cf_value _cf_rest || [ -n "$_cf_key" ]; do
+		[ "$_cf_key" = nameserver ] && [ -n "$_cf_value" ] || continue
+		case $_cf_value in *:*) _cf_value="[$_cf_value]" ;; esac
+		CLUSTERFORM_NAMESERVER=$_cf_value
+		return
+	done <"$1"
+}
+
 # Ends with a status when the template cannot be read or lacks a variable.
 _cf_check() {
 	[ -f "$_cf_source" ] && [ -r "$_cf_source" ] ||

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
@@ -27,6 +28,8 @@ type Built interface {
 	Variable(name string) (fallback string, templated bool)
 	// Names reports whether its settings have a port's number anywhere but as the default of PORT.
 	Names(port int) bool
+	// Delivers reports whether a name is one of its tags, or a digest in their repositories.
+	Delivers(name string) bool
 	// Renderer is the program that renders the templates, and then becomes the program after "--".
 	Renderer() string
 }
@@ -94,6 +97,8 @@ func (d *declaration) acceptJob(in *providers.Instance, s *JobSpec) (Job, diag.L
 type fitting struct {
 	*Task
 	image     Built
+	block     string // the address of image
+	certain   bool   // false for a name, which may stand for another build: then nothing is corrected
 	start     Start
 	corrected bool
 	ds        diag.List
@@ -101,17 +106,32 @@ type fitting struct {
 
 // fitImage corrects a task of a workload, and warns of what it can't correct.
 func (t *Task) fitImage(in *providers.Instance, w Workload, container string, ports []Port) (bool, diag.List) {
-	image, built := in.World.Handles[t.Image.V.block].(Built)
+	block := cmp.Or(t.Image.V.block, blockOf(in.World.Handles, t.Image.V.Ref))
+	image, built := in.World.Handles[block].(Built)
 	starter, tells := w.(Starter)
 	if !built || !tells {
 		return false, nil
 	}
-	f := fitting{Task: t, image: image, start: starter.Starts(container)}
+	f := fitting{Task: t, image: image, block: block, certain: t.Image.V.block != "", start: starter.Starts(container)}
 	if f.entrypoint(w.Declared()) {
 		f.variables()
 		f.port(ports)
 	}
 	return f.corrected, f.ds
+}
+
+// blockOf returns the address of the only image block that delivers to a name, or "".
+func blockOf(handles map[string]any, name string) string {
+	var found []string
+	for address, h := range handles {
+		if image, ok := h.(Built); ok && image.Delivers(name) {
+			found = append(found, address)
+		}
+	}
+	if len(found) != 1 {
+		return ""
+	}
+	return found[0]
 }
 
 // entrypoint reports whether the image's own entrypoint runs. declared is the whole workload.
@@ -123,14 +143,14 @@ func (f *fitting) entrypoint(declared string) bool {
 	if len(files) == 0 {
 		return false
 	}
-	if slices.ContainsFunc(files, func(file string) bool { return needsRendered(line, file, declared) }) {
+	if f.certain && slices.ContainsFunc(files, func(file string) bool { return needsRendered(line, file, declared) }) {
 		f.Command.V.Line = "exec " + f.image.Renderer() + " -- /bin/sh -c " + steps.Quote(line)
 		f.corrected = true
 		return true
 	}
 	f.ds = append(f.ds, diag.Warnf(f.Command.Place(f.Image.At), "Templates aren't rendered",
 		"The task starts without the entrypoint of %s, so nothing writes %s. To render the templates, put this "+
-			"before the program:\n    %s --", f.Image.V.block, strings.Join(files, ", "), f.image.Renderer())...)
+			"before the program:\n    %s --", f.block, strings.Join(files, ", "), f.image.Renderer())...)
 	return false
 }
 
@@ -150,7 +170,7 @@ func (f *fitting) variables() {
 	if len(unset) > 0 {
 		f.ds = append(f.ds, diag.Warnf(f.Env.Place(f.Image.At), "Required variable isn't set",
 			"The templates of %s need %s. Without a value, each task exits with status 78. Set it in env, or give "+
-				"it a default in the template block.", f.Image.V.block, strings.Join(unset, ", "))...)
+				"it a default in the template block.", f.block, strings.Join(unset, ", "))...)
 	}
 }
 
@@ -173,14 +193,14 @@ func (f *fitting) port(ports []Port) {
 	advertises := usesHost && host != "0.0.0.0"
 	switch {
 	case declared(value), notNumber != nil && value != AnyPort, advertises, f.image.Names(want.V), f.names(want.V):
-	case f.start.PortImplied && templated && declared(fallback):
+	case f.certain && f.start.PortImplied && templated && declared(fallback):
 		env := map[string]string{"PORT": fallback}
 		maps.Copy(env, f.Env.V.Values)
 		f.Env.V.Values, f.Env.At, f.corrected = env, f.Env.Place(want.At), true
 	default:
 		f.ds = append(f.ds, diag.Warnf(want.At, "PORT isn't the container's port",
 			"%s uses the variable PORT, which will be %s instead of %d. If the app listens on PORT, no request "+
-				"reaches it. Set PORT = \"%[3]d\" in env.", f.Image.V.block, value, want.V)...)
+				"reaches it. Set PORT = \"%[3]d\" in env.", f.block, value, want.V)...)
 	}
 }
 

@@ -59,7 +59,7 @@ func (h *Handle) Required() (names []string) {
 	s := imageStart(h.Product.Recipe)
 	lookup := func(name string) (string, bool) {
 		value, set := s.env[name]
-		return value, set
+		return value, set || name == rules.NameServer
 	}
 	for _, t := range s.templates {
 		listed := providers.Map(t.Variables, func(v images.Variable) rules.Variable { return rules.Variable(v) })
@@ -72,6 +72,14 @@ func (h *Handle) Required() (names []string) {
 // Rendered implements app.Built.
 func (h *Handle) Rendered() []string {
 	return providers.Map(imageStart(h.Product.Recipe).templates, func(t images.Template) string { return t.To })
+}
+
+// Delivers implements app.Built.
+func (h *Handle) Delivers(name string) bool {
+	repository, _, byDigest := strings.Cut(name, "@")
+	return slices.ContainsFunc(h.Product.Tags, func(tag string) bool {
+		return tag == repository || byDigest && strings.HasPrefix(tag, repository+":")
+	})
 }
 
 // Renderer implements app.Built.

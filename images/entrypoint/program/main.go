@@ -62,7 +62,7 @@ func render(path string) {
 			continue
 		}
 		var missing []string
-		if rendered[i], missing = rules.Render(text, t.Variables, syscall.Getenv); missing != nil {
+		if rendered[i], missing = rules.Render(text, t.Variables, variable); missing != nil {
 			say("template \"" + t.Name + "\": not set and without a default: " + join(missing))
 			if status == 0 {
 				status = rules.StatusMissing
@@ -87,6 +87,18 @@ func render(path string) {
 			fail(rules.StatusUnwritable, "template \""+t.Name+"\": cannot write "+t.Target+": "+path+": "+err.Error()+advice(path, err))
 		}
 	}
+}
+
+// variable returns a variable of the environment, or one that the entrypoint supplies.
+func variable(name string) (value string, set bool) {
+	value, set = syscall.Getenv(name)
+	if name == rules.NameServer && value == "" {
+		settings, _ := read(rules.ResolverPath) // without it, the variable is missing
+		if server := rules.FirstNameServer(settings); server != "" {
+			return server, true
+		}
+	}
+	return value, set
 }
 
 // advice says what to do about a target that cannot be written.
