@@ -53,6 +53,7 @@ func TestTakesWhatHeadersDontName(t *testing.T) {
 		"/usr/sbin/nginx":            program(""), "/usr/lib/nginx/modules/ngx_http_lua_module.so": library(""),
 		"/usr/share/lua/5.1/resty/core.lua": "core", "/usr/bin/python3.11": program(""),
 		"/etc/passwd": "www-data:x:33:33::/:/bin/sh\n", "/etc/group": "www-data:x:33:\n",
+		"/var/run": "-> /run", "/run/stale": "left by the build",
 	})
 	for name, want := range map[string]string{
 		"perl": "/usr/share/perl/5.36/strict.pm", "git": "/usr/lib/git-core/git-remote-https",
@@ -66,6 +67,9 @@ func TestTakesWhatHeadersDontName(t *testing.T) {
 	}
 	nginx := Request{Programs: list("/usr/sbin/nginx"), With: list("user")}
 	got, _ := made(t, from, mustSelect(t, nginx, stage(from), Target{}))
+	if got["/var/run"] == "" || got["/run/stale"] != "" {
+		t.Error("nginx needs an empty /var/run for its process id")
+	}
 	for _, file := range []string{"/etc/passwd", "/etc/group"} {
 		if record(got[file], "www-data") == nil || record(got[file], defaultID) == nil {
 			t.Errorf("%s is %q", file, got[file])
