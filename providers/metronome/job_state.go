@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -184,11 +185,8 @@ func (j Job) differs(s shown, owned *plan.Claim) []plan.Delta {
 			continue
 		}
 		_, hidden := j.hidden[name]
-		if hidden || owned != nil && slices.Contains(strings.Fields(owned.Data[definition.SecretsKey]), name) {
-			out[i] = plan.Delta{Field: d.Field, Secret: true}
-		} else if d.Before != "" && (owned == nil || d.After == "") {
-			out[i].Before = "(not shown)"
-		}
+		once := owned != nil && slices.Contains(strings.Fields(owned.Data[definition.SecretsKey]), name)
+		out[i] = app.HideVariable(d, app.Secrecy{Sensitive: hidden || once, Foreign: owned == nil || d.After == ""})
 	}
 	return out
 }

@@ -2,7 +2,6 @@ package swarm
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -23,13 +22,7 @@ func (s *Swarm) groups(in *providers.Instance, policy rolling.Policy, tasks *pla
 		own, _ := Read[info](f, s.local("/info"))
 		return isActive(own)
 	}
-	workers.Decide = func(ms []plan.Member, _ map[string]plan.Facts) plan.Decision {
-		var all []rolling.Server
-		for _, m := range ms {
-			all = append(all, rolling.Of(m))
-		}
-		return plan.Decision{Need: max(0, size-policy.AtMost(size)), Batches: policy.Order(all)}
-	}
+	workers.Decide = rolling.Workers(policy, size)
 	return []*plan.Group{managers, workers}
 }
 
@@ -39,9 +32,7 @@ func (s *Swarm) manages(f plan.Facts) bool {
 	return answer.Succeeded()
 }
 
-// orderManagers raises the number of reachable managers first, and lowers it last: managers that
-// are down come back, dead ones leave, new ones join, then the others restart, and living ones
-// leave. The leader is the last of its kind.
+// orderManagers refuses a plan in which the swarm would lose its quorum.
 func (s *Swarm) orderManagers(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 	v := s.view(lanes)
 	d := plan.Decision{Need: rolling.Need(len(s.Managers)), Unsettled: s.electing(v, lanes)}
@@ -56,12 +47,7 @@ func (s *Swarm) orderManagers(ms []plan.Member, lanes map[string]plan.Facts) pla
 		all, votes[m.Lane] = append(all, x), rolling.Vote{Votes: me.votes(), Reachable: me.reachable(),
 			Leaving: m.Leaving, Restarts: m.Disruptive}
 	}
-	of := rolling.Sort(all)
-	living := slices.DeleteFunc(slices.Clone(of.Leaving), func(x rolling.Server) bool { return !x.Serving })
-	dead := slices.DeleteFunc(of.Leaving, func(x rolling.Server) bool { return x.Serving })
-	var b rolling.Batches
-	b.Together(of.Down) // they may need each other for a quorum
-	b.OneByOne(slices.Concat(dead, of.New, rolling.LeaderLast(of.Serving), rolling.LeaderLast(living)))
+	b := rolling.Voters(all)
 	voters, reachable := v.nodes.votes()
 	if host, before := b.Prove(voters, reachable, votes); host != "" && v.nodes != nil {
 		d.NoOrder = fmt.Sprintf("When %s has its turn, %s managers are reachable, and the others would have no quorum "+

@@ -3,6 +3,9 @@ package rolling
 import (
 	"maps"
 	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 )
 
 // Order decides in which batches members are changed. Members that don't serve come first, since
@@ -92,4 +95,11 @@ func (r Policy) racks(all []Server) [][]Server {
 		out = append(out, rest)
 	}
 	return out
+}
+
+// Workers returns the rules of a group whose members have no votes: the policy alone orders them.
+func Workers(policy Policy, size int) func([]plan.Member, map[string]plan.Facts) plan.Decision {
+	return func(ms []plan.Member, _ map[string]plan.Facts) plan.Decision {
+		return plan.Decision{Need: max(0, size-policy.AtMost(size)), Batches: policy.Order(providers.Map(ms, Of))}
+	}
 }

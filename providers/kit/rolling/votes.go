@@ -3,10 +3,25 @@ package rolling
 import (
 	"fmt"
 	"slices"
+
+	"github.com/clusterform/clusterform/providers"
 )
 
 // Vote is a member of a quorum whose size changes when members join and leave, as with Raft.
 type Vote struct{ Votes, Reachable, Leaving, Restarts bool }
+
+// Voters orders the members of such a quorum so that the number of reachable ones rises first and falls last.
+// Members that are down come back, dead ones leave, new ones join, then the others restart, and living ones leave.
+// A leader is the last of its kind.
+func Voters(all []Server) Batches {
+	of := Sort(all)
+	living := providers.Filter(of.Leaving, func(s Server) bool { return s.Serving })
+	dead := providers.Filter(of.Leaving, func(s Server) bool { return !s.Serving })
+	var b Batches
+	b.Together(of.Down) // they may need each other for a quorum
+	b.OneByOne(slices.Concat(dead, of.New, LeaderLast(of.Serving), LeaderLast(living)))
+	return b
+}
 
 // CanSpare reports whether a reachable member may restart. One or two members tolerate no loss: a restart
 // interrupts them in any order.

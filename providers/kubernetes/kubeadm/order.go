@@ -28,15 +28,12 @@ func (c *Cluster) groups(in *providers.Instance, policy rolling.Policy) []*plan.
 		cordoned, _ := stateOf(f).cordoned()
 		return stateOf(f).unready() == "" && !cordoned
 	}
-	workers.Decide = func(ms []plan.Member, _ map[string]plan.Facts) plan.Decision {
-		return plan.Decision{Need: max(0, size-policy.AtMost(size)),
-			Batches: policy.Order(providers.Map(ms, rolling.Of))}
-	}
+	workers.Decide = rolling.Workers(policy, size)
 	return []*plan.Group{planes, workers}
 }
 
-// orderPlanes raises the number of healthy members of etcd first, and lowers it last. The others change in the order
-// of their declaration, because the first one upgrades the cluster.
+// orderPlanes refuses a plan in which etcd would lose its quorum. Healthy control planes change in the order of their
+// declaration, because the first one upgrades the cluster.
 func (c *Cluster) orderPlanes(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 	d := plan.Decision{Need: rolling.Need(len(c.ControlPlanes)), NoOrder: c.skew(ms, lanes)}
 	slices.SortStableFunc(ms, func(a, b plan.Member) int {
@@ -58,12 +55,7 @@ func (c *Cluster) orderPlanes(ms []plan.Member, lanes map[string]plan.Facts) pla
 		x.Data = own.joined
 		all, votes[m.Lane] = append(all, x), v
 	}
-	of := rolling.Sort(all)
-	living := providers.Filter(of.Leaving, func(x rolling.Server) bool { return x.Serving })
-	dead := providers.Filter(of.Leaving, func(x rolling.Server) bool { return !x.Serving })
-	var b rolling.Batches
-	b.Together(of.Down) // they may need each other for a quorum
-	b.OneByOne(slices.Concat(dead, of.New, of.Serving, living))
+	b := rolling.Voters(all)
 	if host, before := b.Prove(len(voters), healthy, votes); host != "" && admin.hasQuorum() {
 		d.NoOrder = fmt.Sprintf("When %s has its turn, %s members of etcd are healthy, and the others would have no "+
 			"quorum without it. Bring the unhealthy control planes back first. If one is gone permanently, remove it "+

@@ -233,8 +233,8 @@ func (w workload) deltas(v view, d kube.DryRun, owned bool) (out []plan.Delta) {
 		one.Field = short(one.Field, w.name)
 		_, variable, isVariable := strings.Cut("."+one.Field, ".env.")
 		variable, _, _ = strings.Cut(variable, ".valueFrom")
-		if isVariable && !owned && one.Before != "" {
-			one.Before = "(not shown)"
+		if isVariable {
+			one = app.HideVariable(one, app.Secrecy{Foreign: !owned})
 		}
 		switch field := one.Field; {
 		case field == "replicas", d.Live == nil && !essential.MatchString(field):

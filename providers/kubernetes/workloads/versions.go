@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -22,7 +20,7 @@ import (
 // know which of them worked. So each definition is stored in a Secret before it is applied. The main object names
 // its own version and the last healthy one; both change in the request that starts a rollout.
 //
-// A version is the digest of a definition without its sensitive values, and its number of pods: 5f1c09be22d7x3.
+// The digest in a version leaves out the sensitive values of the definition.
 const (
 	versionAnnotation = kubernetes.Bookkeeping + "version"
 	healthyAnnotation = kubernetes.Bookkeeping + "healthy"
@@ -35,15 +33,12 @@ var errNotDeployed = errors.New("it isn't deployed")
 // versionOf returns "" for an object that clusterform hasn't applied.
 func versionOf(main object) string {
 	if digest := main.Annotation(versionAnnotation); digest != "" {
-		return fmt.Sprintf("%sx%d", digest, main.Int("spec.replicas"))
+		return app.Version{Digest: digest, Instances: main.Int("spec.replicas")}.String()
 	}
 	return ""
 }
 
-func digestOf(version string) string {
-	digest, _, _ := strings.Cut(version, "x")
-	return digest
-}
+func digestOf(version string) string { return app.ParseVersion(version).Digest }
 
 // lastHealthy returns the version that a change goes back to, "" for none. An app that lacks some pods is still
 // known to work, unless the last run that changed it was interrupted.
@@ -121,17 +116,14 @@ func (a App) Revision(ask app.Ask, version string) (app.App, error) {
 			return nil, errNotDeployed
 		}
 	}
-	digest, count, counted := strings.Cut(version, "x")
-	switch old := find(all, digest); {
+	wanted := app.ParseVersion(version)
+	old := find(all, wanted.Digest)
+	switch {
 	case version == "":
 		return nil, errors.New("there is no earlier version of it that was healthy")
 	case old.Digest == "":
 		return nil, fmt.Errorf("the version %s of %s is no longer stored in the cluster", version, a.shown)
-	default:
-		a.text, a.restores, a.acceptsGaps, a.instances = secret.New(old.Definition), version, true, -1
 	}
-	if counted {
-		a.instances, _ = strconv.Atoi(count) // versionOf wrote it
-	}
+	a.text, a.restores, a.acceptsGaps, a.instances = secret.New(old.Definition), version, true, wanted.Instances
 	return a, nil
 }

@@ -378,11 +378,9 @@ func (a App) differs(s shown, in plan.Input) []plan.Delta {
 			continue
 		}
 		once := in.Owned != nil && slices.Contains(strings.Fields(in.Owned.Data[definition.SecretsKey]), name)
-		if _, secret := a.hidden[name]; secret || once {
-			*d = plan.Delta{Field: d.Field, Secret: true}
-		} else if _, declared := variables(want)[name]; d.Before != "" && (in.Owned == nil || !declared) {
-			d.Before = "(not shown)"
-		}
+		_, hidden := a.hidden[name]
+		_, declared := variables(want)[name]
+		*d = app.HideVariable(*d, app.Secrecy{Sensitive: hidden || once, Foreign: in.Owned == nil || !declared})
 	}
 	return out
 }

@@ -110,11 +110,8 @@ func (a App) deltas(have, want map[string]any, in plan.Input) (out []plan.Delta)
 		if name, isVariable := strings.CutPrefix(path, variables+"."); isVariable {
 			public := slices.Contains(a.public, name)
 			once := in.Owned != nil && slices.Contains(strings.Fields(in.Owned.Data[sensitiveKey]), name)
-			if once || !public && want[path] != nil {
-				d = plan.Delta{Field: d.Field, Secret: true}
-			} else if d.Before != "" && (in.Owned == nil || !public) {
-				d.Before = "(not shown)"
-			}
+			sensitive := once || !public && want[path] != nil
+			d = app.HideVariable(d, app.Secrecy{Sensitive: sensitive, Foreign: in.Owned == nil || !public})
 		}
 		out = append(out, d)
 	}

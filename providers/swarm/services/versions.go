@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -22,8 +20,6 @@ import (
 // Swarm keeps one earlier spec, loses it with every scaling, and doesn't know whether it worked. So a
 // spec is stored in a config before it is replaced or removed, and its successor names the last healthy
 // version in a label. The record and the change are one request, and no crash can separate them.
-//
-// A version is the digest of a spec and its number of tasks: 5f1c09be22d7a410x3.
 
 // Labels of services, and of the configs that store their versions.
 const (
@@ -43,15 +39,14 @@ func (v view) digest() string {
 	return fmt.Sprintf("%.8x", h.Sum(nil))
 }
 
-func (v view) version() string { return fmt.Sprintf("%sx%.0f", v.digest(), amount(v.Spec, replicas)) }
+func (v view) version() string {
+	return app.Version{Digest: v.digest(), Instances: int(amount(v.Spec, replicas))}.String()
+}
 
 func (v view) label(name string) string { s, _ := member(v.Spec, "Labels")[name].(string); return s }
 
 // configName is the name of the config that stores a version or a digest.
-func configName(version string) string {
-	digest, _, _ := strings.Cut(version, "x")
-	return "clusterform-" + digest
-}
+func configName(version string) string { return "clusterform-" + app.ParseVersion(version).Digest }
 
 // lastHealthy returns the version that a change of the service goes back to, "" for none. A service that
 // lacks some tasks is still known to work, unless the last run that changed it was interrupted.
@@ -126,17 +121,17 @@ func (a App) Revision(ask app.Ask, version string) (app.App, error) {
 			_ = json.Unmarshal(c.Spec.Data, &spec) // it then counts as missing
 		}
 	}
-	digest, count, _ := strings.Cut(version, "x")
-	if v.ID != "" && v.digest() == digest {
+	wanted := app.ParseVersion(version)
+	if v.ID != "" && v.digest() == wanted.Digest {
 		spec = v.Spec
 	}
 	if spec == nil {
 		return nil, fmt.Errorf("the version %s of %s is no longer stored in the swarm", version, a.name)
 	}
-	if n, _ := strconv.Atoi(count); previous || get(spec, global) != nil {
+	if previous || wanted.Instances < 0 || get(spec, global) != nil {
 		set(spec, replicas, nil)
 	} else {
-		set(spec, replicas, n)
+		set(spec, replicas, wanted.Instances)
 	}
 	made(spec, "Labels")[swarm.OwnerLabel] = a.swarm.Owner
 	a.text, a.restores, a.acceptsGaps = secret.New(encoded(spec)), version, true
