@@ -4,9 +4,9 @@ package hosts
 
 import (
 	"fmt"
-	"net/http"
-	"os/exec"
+	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,34 +41,40 @@ mesos "dist" {
 }
 `
 
-// release is a distribution to test. Ubuntu's archive is expected beside the archive of the
-// machine's own packages. No package of Debian has Ubuntu's archive key, so lab hosts, which
-// nobody relies on, trust the archive without it. Each release needs a base of its own.
-type release struct{ suite, version, sources string }
+// release is a distribution to test. Each one needs a base of its own.
+type release struct {
+	suite, version string
+	ubuntu         bool
+}
 
-func releases(t *testing.T) []release {
+var releases = []release{
+	{"bullseye", "11", false}, {"trixie", "13", false},
+	{"focal", "20.04", true}, {"jammy", "22.04", true}, {"noble", "24.04", true},
+}
+
+// sources returns the package sources of a release, "" for the machine's own. It skips the test if there are none.
+func (r release) sources(t *testing.T) string {
 	t.Helper()
-	out := []release{{"bullseye", "11", ""}, {"trixie", "13", ""}}
-	text, err := exec.CommandContext(t.Context(), "apt-get", "indextargets", "--format", "$(REPO_URI)").Output()
+	system, err := os.ReadFile("/etc/os-release")
 	if err != nil {
 		t.Fatal(err)
 	}
-	archive := ""
-	for _, uri := range strings.Fields(string(text)) {
-		if at, ok := strings.CutSuffix(strings.TrimSuffix(uri, "/"), "/debian"); ok {
-			archive = at + "/ubuntu"
-		}
+	onUbuntu := slices.Contains(strings.Fields(string(system)), "ID=ubuntu")
+	variable, components := "CLUSTERFORM_ACCEPTANCE_DEBIAN", "main"
+	if r.ubuntu {
+		variable, components = "CLUSTERFORM_ACCEPTANCE_UBUNTU", "main universe"
 	}
-	for _, u := range []release{{suite: "focal", version: "20.04"}, {suite: "jammy", version: "22.04"}, {suite: "noble", version: "24.04"}} {
-		r, err := http.Head(archive + "/dists/" + u.suite + "/InRelease")
-		if err != nil || r.StatusCode != http.StatusOK {
-			t.Logf("there is no Ubuntu %s beside the machine's archive", u.version)
-			continue
-		}
-		u.sources = fmt.Sprintf("Types: deb\nURIs: %s\nSuites: %s %s-updates\nComponents: main universe\nTrusted: yes\n", archive, u.suite, u.suite)
-		out = append(out, u)
+	archive, keyring, given := strings.Cut(os.Getenv(variable), " ")
+	switch {
+	case given:
+		return fmt.Sprintf("Types: deb\nURIs: %s\nSuites: %s %[2]s-updates\nComponents: %s\nSigned-By: %s\n",
+			archive, r.suite, components, keyring)
+	case archive != "":
+		t.Fatalf("%s needs the URL of an archive, a space, and the path of its keyring", variable)
+	case r.ubuntu != onUbuntu:
+		t.Skipf("this machine's sources are for another distribution: set %s to \"ARCHIVE KEYRING\"", variable)
 	}
-	return out
+	return ""
 }
 
 // loginTraces are what Ubuntu writes when somebody logs in for the first time.
@@ -78,15 +84,16 @@ var loginTraces = regexp.MustCompile(`(?m)^. /home/ops/\.cache(/motd\.legal-disp
 // distributions than this machine's, with their ZooKeeper, systemd and apt.
 func TestAcceptanceDistributions(t *testing.T) {
 	t.Parallel() // otherwise, no other suite could begin before this one ends
-	for _, c := range releases(t) {
+	for _, c := range releases {
 		t.Run(c.suite, func(t *testing.T) {
+			sources := c.sources(t)
 			suite.InTurn(t)
 			deb, err := mesostest.CorePackage()
 			if err != nil {
 				t.Fatal(err)
 			}
 			base := suite.JavaWith()
-			base.Suite, base.Sources, base.Offers = c.suite, c.sources, []string{"zookeeper"}
+			base.Suite, base.Sources, base.Offers = c.suite, sources, []string{"zookeeper"}
 			s := suite.NewLab(t, "dist-"+c.suite, base, "h")
 			suite.Want(t, suite.On(t, s, "h", ". /etc/os-release; echo $VERSION_ID"), "^"+c.version+"\n$")
 			bare := suite.Snapshot(t, s, "h", false)
