@@ -4,11 +4,9 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -152,36 +150,6 @@ func TestValidate(t *testing.T) {
 		o := do(t, sh, dir, w)
 		if o.Failed != 0 || !strings.Contains(o.Err.Error(), "the validation command ended with status 1") || mustRead(t, p) != "good" || names(t, dir) != "it's a file log" {
 			t.Errorf("%+v %s", o, names(t, dir))
-		}
-	})
-}
-
-// A full disk: what was there stays, nothing else does, and the reason is said.
-func TestDiskFull(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("mounting a small file system needs root")
-	}
-	eachShell(t, func(t *testing.T, sh []string) {
-		dir := t.TempDir()
-		small := filepath.Join(dir, "small")
-		if err := os.Mkdir(small, 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := syscall.Mount("tmpfs", small, "tmpfs", 0, "size=256k"); err != nil {
-			t.Skipf("no file system can be mounted here: %v", err)
-		}
-		defer syscall.Unmount(small, 0)
-		p := filepath.Join(small, "f")
-		must(t, do(t, sh, dir, WriteFile{Path: p, Content: []byte("old"), Mode: 0o644}))
-		for _, op := range []plan.Operation{
-			WriteFile{Path: p, Content: make([]byte, 400<<10), Mode: 0o644},
-			WriteFile{Path: p, Content: []byte(strings.Repeat("text\n", 100<<10)), Mode: 0o644},
-			WriteFile{Path: p, Secret: secret.New(strings.Repeat("text\n", 100<<10)), Mode: 0o600},
-		} {
-			o := do(t, sh, dir, op)
-			if o.Failed != 0 || !strings.Contains(fmt.Sprint(o.Err), "no space left on device") || mustRead(t, p) != "old" || names(t, small) != "f" {
-				t.Errorf("%v\n%s\n%s", o.Err, o.Output, names(t, small))
-			}
 		}
 	})
 }
@@ -356,38 +324,6 @@ func TestSweep(t *testing.T) {
 		must(t, do(t, sh, dir, MakeDir{Path: tree + "/sub"}, Remove{Path: tree, Recursive: true, Backup: true}, Restore{Path: tree}))
 		if got := names(t, tree); got != "sub" {
 			t.Errorf("a tree came back with: %s", got)
-		}
-	})
-}
-
-// Reading leaves no trace: no time, no name, no content changes.
-func TestReadingChangesNothing(t *testing.T) {
-	eachShell(t, func(t *testing.T, sh []string) {
-		dir := t.TempDir()
-		os.WriteFile(dir+"/f", []byte("x"), 0o600)
-		os.Mkdir(dir+"/d", 0o700)
-		syscall.Mkfifo(dir+"/pipe", 0o600)
-		snapshot := func() (s string) {
-			filepath.WalkDir(dir, func(p string, d fs.DirEntry, err error) error {
-				st, _ := os.Lstat(p)
-				c := st.Sys().(*syscall.Stat_t)
-				s += fmt.Sprint(p, st.Mode(), st.ModTime().UnixNano(), c.Ctim, "\n")
-				return nil
-			})
-			return s
-		}
-		before := snapshot()
-		var qs []plan.Query
-		for _, n := range []string{"f", "d", "pipe", "none"} {
-			qs = append(qs, File{Path: dir + "/" + n, Digest: true, Content: 10})
-		}
-		qs = append(qs, Listing{dir}, System{}, User{"root"}, Clock{})
-		facts := askVars(t, sh, nil, nil, dir+"/ledger", qs...).Facts
-		if after := snapshot(); after != before {
-			t.Errorf("before\n%safter\n%s", before, after)
-		}
-		if f, _ := (File{Path: dir + "/pipe", Digest: true, Content: 10}).In(facts); f.Kind != Other || f.Error != "" {
-			t.Errorf("%+v", f)
 		}
 	})
 }

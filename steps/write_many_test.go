@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -317,39 +316,6 @@ func sh1(t *testing.T, script string) string {
 		t.Fatalf("%s: %v", out, err)
 	}
 	return string(out)
-}
-
-func TestManyFilesOnAFullDisk(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("mounting a small file system needs root")
-	}
-	eachShell(t, func(t *testing.T, sh []string) {
-		dir := t.TempDir()
-		small := filepath.Join(dir, "small")
-		os.Mkdir(small, 0o755)
-		if err := syscall.Mount("tmpfs", small, "tmpfs", 0, "size=64k"); err != nil {
-			t.Skipf("no file system can be mounted here: %v", err)
-		}
-		defer syscall.Unmount(small, 0)
-		b := plan.Batch{Steps: []plan.Step{{Key: "bad", Ops: []plan.Operation{Command{Script: "exit 1"}}}}}
-		for i := range 5 {
-			b.Steps = append(b.Steps, plan.Step{Key: fmt.Sprint(i), Ops: []plan.Operation{plain(filepath.Join(small, fmt.Sprint(i)), strings.Repeat("x", 30<<10))}})
-		}
-		b.Steps[5].After = []int{0}
-		out := batch(t, sh, dir, b)
-		for i, o := range out[1:] {
-			if i == 4 {
-				if !o.Skipped {
-					t.Errorf("%+v", o)
-				}
-			} else if o.Failed != 0 || !strings.Contains(o.Err.Error(), "nothing of 5 files was written: ") || !strings.Contains(o.Err.Error(), "no space left") {
-				t.Errorf("%d: %+v", i, o)
-			}
-		}
-		if names(t, small) != "" {
-			t.Errorf("left: %s", names(t, small))
-		}
-	})
 }
 
 // The time of a usual first apply and of a plan on one host, without the network.

@@ -21,6 +21,7 @@ jobs:
         with:
           go-version-file: go.mod
       - run: sudo --preserve-env=CI env "PATH=$PATH" sh acceptance/check quick
+      - run: GOOS=darwin go vet ./...
 
   shards:
     runs-on: ubuntu-24.04
@@ -54,7 +55,7 @@ jobs:
       - name: Allow user namespaces, for the builder without root
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - name: Install micromamba, with which suites install Kubernetes, Python, SOPS, Vault and OpenTofu
-        if: contains(fromJSON('["19", "20", "22", "24", "25", "26", "28"]'), matrix.shard)
+        if: contains(fromJSON('["12", "19", "20", "22", "24", "25", "26", "28", "short"]'), matrix.shard)
         uses: mamba-org/setup-micromamba@v2
       - run: sudo --preserve-env=CI env "PATH=$PATH" sh acceptance/check shard "$SHARD"
         env:

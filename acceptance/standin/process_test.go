@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/harness/kernel"
 	"github.com/clusterform/clusterform/acceptance/standin/agent"
 	"github.com/clusterform/clusterform/acceptance/standin/daemon"
 	"github.com/clusterform/clusterform/acceptance/standin/marathon"
@@ -85,7 +86,7 @@ func startVersion(t *testing.T, version, name string, env []string, args ...stri
 		"LIBPROCESS_METRICS_SNAPSHOT_ENDPOINT_RATE_LIMIT="}, // tests look often
 		env...)
 	p.cmd.Stdout, p.cmd.Stderr = p.out, p.out
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	p.cmd.SysProcAttr = kernel.EndWithParent(&syscall.SysProcAttr{}, syscall.SIGKILL)
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

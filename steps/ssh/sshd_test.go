@@ -17,10 +17,11 @@ import (
 	"testing"
 	"time"
 
+	cryptossh "golang.org/x/crypto/ssh"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/steps"
-	cryptossh "golang.org/x/crypto/ssh"
 )
 
 // sshd is a real OpenSSH server on the loopback interface, with its own
@@ -149,10 +150,11 @@ func startSSHD(t *testing.T, config string, types ...string) *sshd {
 // reserved for the test: a free port could be somebody else's a moment later.
 func closedPort(t *testing.T) int {
 	t.Helper()
-	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+	syscall.CloseOnExec(fd)
 	t.Cleanup(func() { syscall.Close(fd) })
 	if err := syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}); err != nil {
 		t.Fatal(err)

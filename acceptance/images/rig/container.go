@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness/kernel"
 )
 
 // Container is an image that was unpacked, and that runc runs in the network of
@@ -53,7 +55,8 @@ func (r *Rig) Unpack(ctx context.Context, layout, tag string, env []string, args
 			return nil, err
 		}
 	}
-	if err := syscall.Mount("overlay", c.Root, "overlay", 0, "lowerdir="+filepath.Join(lower, "rootfs")+",upperdir="+upper+",workdir="+work); err != nil {
+	layers := "lowerdir=" + filepath.Join(lower, "rootfs") + ",upperdir=" + upper + ",workdir=" + work
+	if err := kernel.Mount("overlay", c.Root, layers); err != nil {
 		return nil, fmt.Errorf("mounting the container's file system: %w", err)
 	}
 	return c, c.configure(filepath.Join(lower, "config.json"), env, args)
@@ -191,7 +194,7 @@ func (c *Container) Remove() error {
 		}
 		<-c.done
 	}
-	if err := syscall.Unmount(c.Root, syscall.MNT_DETACH); err != nil {
+	if err := kernel.Detach(c.Root); err != nil {
 		return errors.Join(append(errs, err)...)
 	}
 	return errors.Join(append(errs, os.RemoveAll(c.Bundle))...)

@@ -15,6 +15,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness/kernel"
 )
 
 // Daemon is a running buildkitd or dockerd.
@@ -104,7 +106,7 @@ func start(ctx context.Context, root, address, program string, args ...string) (
 	d := &Daemon{Address: address, Root: root, done: make(chan error, 1), log: &buffer{}}
 	d.cmd = exec.Command(program, args...)
 	d.cmd.Stdout, d.cmd.Stderr = d.log, d.log
-	d.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
+	d.cmd.SysProcAttr = kernel.EndWithParent(&syscall.SysProcAttr{Setpgid: true}, syscall.SIGTERM)
 	started := make(chan error)
 	go func() {
 		// The kernel signals the daemon when the thread that started it ends, so keep that
@@ -179,7 +181,7 @@ func (d *Daemon) Stop() error {
 	}
 	d.done <- nil // a second Stop finds it ended
 	for _, m := range mountsBelow(filepath.Dir(d.Root)) {
-		if err := syscall.Unmount(m, syscall.MNT_DETACH); err != nil {
+		if err := kernel.Detach(m); err != nil {
 			return errors.Join(ended, fmt.Errorf("unmounting %s: %w", m, err))
 		}
 	}

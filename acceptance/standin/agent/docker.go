@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/harness/kernel"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
 	"github.com/clusterform/clusterform/acceptance/standin/task"
 )
@@ -145,6 +146,6 @@ func (p *process) contained(t *task.Info) (*exec.Cmd, error) {
 		return nil, err
 	}
 	cmd.Env, cmd.Stdout, cmd.Stderr = p.environ, os.Stdout, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = kernel.EndWithParent(&syscall.SysProcAttr{Setsid: true}, syscall.SIGKILL)
 	return cmd, cmd.Start()
 }

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/harness/kernel"
 	"github.com/clusterform/clusterform/acceptance/standin/daemon"
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/task"
@@ -203,7 +204,7 @@ func (p *process) launch(t *task.Info) (*exec.Cmd, error) {
 		path = found
 	}
 	cmd := &exec.Cmd{Path: path, Args: args, Env: append(p.environ[:len(p.environ):len(p.environ)], "MESOS_TASK_ID="+t.ID.Value), Dir: p.env["MESOS_SANDBOX"], Stdout: os.Stdout, Stderr: os.Stderr,
-		SysProcAttr: &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}}
+		SysProcAttr: kernel.EndWithParent(&syscall.SysProcAttr{Setsid: true}, syscall.SIGKILL)}
 	if c.Environment != nil {
 		for _, v := range c.Environment.Variables {
 			cmd.Env = append(cmd.Env, v.Name+"="+v.Value)

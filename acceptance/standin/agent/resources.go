@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"syscall"
 
+	"github.com/clusterform/clusterform/acceptance/harness/kernel"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
 )
 
@@ -57,9 +58,7 @@ const (
 )
 
 func autoMemory() string {
-	var host syscall.Sysinfo_t
-	_ = syscall.Sysinfo(&host) // it only fails for a bad pointer
-	total := uint64(host.Totalram) * uint64(host.Unit)
+	total := kernel.Memory()
 	if total >= 2*gb {
 		return fmt.Sprint((total - gb) / mb)
 	}

@@ -17,11 +17,11 @@ import (
 	"sync"
 	"syscall"
 	"time"
-	"unsafe"
 
 	version "github.com/hashicorp/go-version"
 	"golang.org/x/sys/unix"
 
+	"github.com/clusterform/clusterform/acceptance/harness/kernel"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -139,8 +139,7 @@ func (l *Log) Abort(where, format string, args ...any) {
 // die ends the process by a signal with its default action. Otherwise, the Go runtime would
 // print goroutines on SIGABRT and end with a status of its own.
 func die(sig syscall.Signal) {
-	var act [32]byte // struct sigaction with SIG_DFL
-	unix.RawSyscall6(unix.SYS_RT_SIGACTION, uintptr(sig), uintptr(unsafe.Pointer(&act)), 0, 8, 0, 0)
+	kernel.ResetSignal(sig)
 	_ = unix.Kill(unix.Getpid(), sig)
 	time.Sleep(10 * time.Second) // the signal arrives first
 	os.Exit(128 + int(sig))

@@ -91,7 +91,7 @@ func holds(path string, content []byte, mode uint32, own owner) bool {
 	if own.uid < 0 {
 		own.uid = syscall.Geteuid()
 	}
-	if syscall.Fstat(fd, &stat) != nil || stat.Mode != syscall.S_IFREG|mode || stat.Nlink != 1 ||
+	if syscall.Fstat(fd, &stat) != nil || uint32(stat.Mode) != syscall.S_IFREG|mode || stat.Nlink != 1 ||
 		int(stat.Uid) != own.uid || own.gid >= 0 && int(stat.Gid) != own.gid || stat.Size != int64(len(content)) {
 		return false
 	}

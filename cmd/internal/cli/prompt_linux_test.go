@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -17,9 +16,6 @@ import (
 // terminal opens a pseudo-terminal: one end for the person, one for the program.
 func terminal(t *testing.T) (person, program *os.File) {
 	t.Helper()
-	if runtime.GOOS != "linux" {
-		t.Skip("terminals are made as on Linux")
-	}
 	person, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
 		t.Skip(err)
