@@ -1,6 +1,6 @@
 // Choose prints acceptance suites for acceptance/check:
 //
-//	choose -shard SHARD     those of a shard: a number, core, all, or due for the one whose turn it is
+//	choose -shard A,B       those of shards: numbers, core, short, due for the one whose turn it is, or all
 //	choose [-base COMMIT]   those that cover the changes since a commit
 //	choose -list            the names of the shards, as JSON
 //
@@ -30,7 +30,7 @@ func main() {
 
 func run() error {
 	base := flag.String("base", "", "the `commit` to compare with")
-	shard := flag.String("shard", "", "the `shard`: a number, core, all or due")
+	shard := flag.String("shard", "", "`shards`, with commas between them: numbers, core, short, due or all")
 	list := flag.Bool("list", false, "print the names of the shards")
 	out := flag.String("o", "", "write the calls of go test to this `file`")
 	flag.Parse()
@@ -64,20 +64,21 @@ func run() error {
 	return os.WriteFile(*out, []byte(calls.String()), 0o644)
 }
 
-func named(table shards.Table, shard string) (shards.Table, error) {
-	switch shard {
-	case "all":
+func named(table shards.Table, list string) (shards.Table, error) {
+	if list == "all" {
 		return table, nil
-	case "due":
-		rotating := table.Rotating()
-		shard = rotating[checkout.Turn()%len(rotating)]
-		fmt.Printf("Shard %s has its turn in the rotation (%s).\n", shard, strings.Join(rotating, ", "))
 	}
-	chosen := table.Shard(shard)
-	if len(chosen) == 0 {
-		return nil, fmt.Errorf("unknown shard %q; the shards are %s", shard, strings.Join(table.Shards(), ", "))
+	names := strings.Split(list, ",")
+	for i, name := range names {
+		if name == "due" {
+			rotating := table.Rotating()
+			names[i] = rotating[checkout.Turn()%len(rotating)]
+			fmt.Printf("Shard %s has its turn in the rotation (%s).\n", names[i], strings.Join(rotating, ", "))
+		} else if len(table.Shard(name)) == 0 {
+			return nil, fmt.Errorf("unknown shard %q; the shards are %s", name, strings.Join(table.Shards(), ", "))
+		}
 	}
-	return chosen, nil
+	return table.Shard(names...), nil
 }
 
 func covering(table shards.Table, base string) (shards.Table, error) {

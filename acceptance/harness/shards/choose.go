@@ -16,15 +16,15 @@ const (
 // Changes are the paths of changed files.
 type Changes []string
 
-// Shard returns the suites of one shard.
-func (t Table) Shard(name string) Table {
-	return slices.DeleteFunc(slices.Clone(t), func(s Suite) bool { return s.Shard != name })
+// Shard returns the suites of some shards.
+func (t Table) Shard(names ...string) Table {
+	return slices.DeleteFunc(slices.Clone(t), func(s Suite) bool { return !slices.Contains(names, s.Shard) })
 }
 
 // Rotating lists the shards that are short enough to take turns in CI.
 func (t Table) Rotating() []string {
 	return slices.DeleteFunc(t.Shards(), func(name string) bool {
-		return name == Core || t.Shard(name).Estimate() > rotationBudget
+		return number(name) == 0 || t.Shard(name).Estimate() > rotationBudget
 	})
 }
 

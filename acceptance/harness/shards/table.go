@@ -3,6 +3,7 @@
 package shards
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,8 +16,11 @@ import (
 // File is the table's path in the project.
 const File = "acceptance/suites.txt"
 
-// Core is the shard of the suites that belong to every run.
-const Core = "core"
+// These shards have names instead of numbers.
+const (
+	Core  = "core"  // belongs to every run
+	Short = "short" // belongs to every run in CI: one suite for each system that the core lacks
+)
 
 // A Process is one run of a package's tests.
 type Process struct {
@@ -57,8 +61,8 @@ func parse(text string) (Table, error) {
 			process.Setup, err = minutes(f[2])
 		case process == nil || f[0] == "in":
 			err = fmt.Errorf("expected %q", "in PACKAGE MINUTES [parallel]")
-		case len(f) < 4 || f[0] != Core && number(f[0]) < 1:
-			err = fmt.Errorf("expected %q, with a number or %s as SHARD", "SHARD MINUTES TEST PATH...", Core)
+		case len(f) < 4 || f[0] != Core && f[0] != Short && number(f[0]) < 1:
+			err = fmt.Errorf("expected %q, with a number, %s or %s as SHARD", "SHARD MINUTES TEST PATH...", Core, Short)
 		case table.Find(process.Package, f[2]) != nil:
 			err = fmt.Errorf("%s already has a row", f[2])
 		default:
@@ -96,12 +100,12 @@ func (t Table) Find(pkg, name string) *Suite {
 	return &t[i]
 }
 
-// Shards lists the names of the shards: Core, then the numbers in order.
+// Shards lists the names of the shards: Core, Short, then the numbers in order.
 func (t Table) Shards() []string {
 	var names []string
 	for _, s := range t {
 		names = append(names, s.Shard)
 	}
-	slices.SortFunc(names, func(a, b string) int { return number(a) - number(b) })
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(number(a)-number(b), cmp.Compare(a, b)) })
 	return slices.Compact(names)
 }
