@@ -50,8 +50,7 @@ type Reading struct {
 	Ledger []byte // nil for none
 	// LedgerAt is the ledger's path, for messages; "" if it isn't a file.
 	LedgerAt string
-	// Others are the ledgers of other configurations, concatenated. They are set only if there
-	// is no Ledger.
+	// Others are the ledgers of other configurations, concatenated.
 	Others []byte
 	// ReadOnly says in full sentences why nothing can be changed there; "" where it can.
 	ReadOnly string

@@ -241,6 +241,19 @@ func TestBatchOutcomes(t *testing.T) {
 		if r := askVars(t, sh, nil, nil, paths.Ledger); string(r.Ledger) != string(b.Ledger) || r.Others != nil {
 			t.Errorf("%q %q", r.Ledger, r.Others)
 		}
+		neighbour := filepath.Join(filepath.Dir(filepath.Dir(paths.Ledger)), "neighbour")
+		if err := os.Mkdir(neighbour, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(filepath.Join(neighbour, filepath.Base(paths.Ledger)), []byte("{}"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if r := askVars(t, sh, nil, nil, paths.Ledger); string(r.Ledger) != string(b.Ledger) || string(r.Others) != "{}" {
+			t.Errorf("beside another configuration: %q and %q", r.Ledger, r.Others)
+		}
+		if err := os.RemoveAll(neighbour); err != nil {
+			t.Fatal(err)
+		}
 		m, _, _ = CompileBatch(plan.Batch{Ledger: []byte{}}, paths)
 		send(t, sh, m)
 		if names(t, dir) != "" {

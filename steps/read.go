@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 
@@ -96,17 +97,21 @@ func (r *reader) read(rs []Result) (plan.Reading, error) {
 	return out, nil
 }
 
-// compileLedger reads the ledger: status 3 says that there is none.
+// otherLedger precedes each ledger of another configuration. No JSON text contains it.
+var otherLedger = []byte("\n#other\n")
+
+// compileLedger reads the ledgers: status 3 says that this configuration has none.
 func (r *reader) compileLedger() {
 	if r.ledger == "" {
 		return
 	}
 	r.addHere("the ledger", "cf_ledger "+word(r.ledger), func(res Result, out *plan.Reading) error {
+		own, others, _ := bytes.Cut(res.Stdout, otherLedger)
+		out.Others = bytes.ReplaceAll(others, otherLedger, nil)
 		switch res.Status {
 		case 0:
-			out.Ledger, out.LedgerAt = append([]byte{}, res.Stdout...), r.ledger
+			out.Ledger, out.LedgerAt = append([]byte{}, own...), r.ledger
 		case 3:
-			out.Others = res.Stdout
 		case 4:
 			return fmt.Errorf("%s. Set sudo = true for this host, or log in as root", reason(res))
 		default:

@@ -45,18 +45,22 @@ type Plan struct {
 	// Read is what the plan was made from.
 	Read *fleet.State
 
-	declared *plan.Desired    // as declared
-	forgets  bool             // hosts are forgotten
-	ix       *depend.Graph    // over the resources of Items, with the edges of the rollouts
-	item     []*Item          // by node of ix
-	stay     map[string]bool  // groups that nobody leaves in this pass
-	waits    map[string]bool  // lanes with removals that wait for a later plan
-	rows     []rollout.Item   // of item, for schedules
-	groups   []*rollout.Group // of now, in order
-	byLane   map[string][]*Item
-	listed   *roster
-	pending  map[string][]string // who has to react to earlier runs, see pendingTriggers
-	differs  plan.Baseline       // see Plan.Baseline
+	declared *plan.Desired   // as declared
+	forgets  bool            // hosts are forgotten
+	ix       *depend.Graph   // over the resources of Items, with the edges of the rollouts
+	item     []*Item         // by node of ix
+	stay     map[string]bool // groups that nobody leaves in this pass
+	waits    map[string]bool // lanes with removals that wait for a later plan
+
+	// neighbours has, for objects on hosts, another configuration that declares them.
+	neighbours map[claimKey]string
+
+	rows    []rollout.Item   // of item, for schedules
+	groups  []*rollout.Group // of now, in order
+	byLane  map[string][]*Item
+	listed  *roster
+	pending map[string][]string // who has to react to earlier runs, see pendingTriggers
+	differs plan.Baseline       // see Plan.Baseline
 
 	predecessors  map[string][]plan.Orphan // by key of a resource, see Input
 	laterRefusals []laterRefusal
@@ -248,6 +252,7 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 	}
 	it.Change = it.Compare(in)
 	it.forgetOtherCluster()
+	p.spareNeighbour(it)
 	p.postpone(it)
 	p.audit(it, in)
 	if it.Disturbs() {

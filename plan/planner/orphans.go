@@ -193,6 +193,7 @@ func (p *Plan) removeDiff(it *Item) {
 	}
 	it.Change = it.Spec.Diff(plan.Input{Facts: p.Read.Facts[it.Lane], Owned: &it.Entry.Claim})
 	it.forgetOtherCluster()
+	p.spareNeighbour(it)
 	p.postpone(it)
 	if it.New && it.Change.Action == plan.Forget && len(it.Change.Ops) == 0 {
 		it.Change = plan.NoChange() // no ledger has it: there is nothing to forget

@@ -12,12 +12,13 @@ import (
 
 // claimed reports declared objects that another configuration owns. Often that is the same
 // configuration under another name: a second checkout, named after its directory, has its own
-// ledgers and locks, and would make everything again.
+// ledgers and locks, and would make everything again. It also fills p.neighbours.
 func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 	if len(p.Read.Others) == 0 {
 		return nil
 	}
 	owner := map[claimKey]string{}
+	p.neighbours = map[claimKey]string{}
 	var ds diag.List
 	for _, lane := range slices.Sorted(maps.Keys(p.Read.Others)) {
 		others, err := ledger.ParseAll(p.Read.Others[lane])
@@ -27,15 +28,23 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 				lane, err)...)
 		}
 		for _, l := range others {
+			if l.Name == p.Name {
+				continue
+			}
 			for _, e := range l.Owned {
-				if l.Name != p.Name && (!e.Adopted || e.Group != "") { // both may have found a package, but not a daemon
-					owner[claimKey{lane, e.Kind, e.ID}] = l.Name
+				key := claimKey{lane, e.Kind, e.ID}
+				if !e.Shared && e.Data["absent"] != "true" {
+					p.neighbours[key] = l.Name
+				}
+				if !e.Adopted || e.Group != "" { // both may have found a package, but not a daemon
+					owner[key] = l.Name
 				}
 			}
 		}
 	}
 	things := map[string][]string{}
 	var names []string
+	arrives := map[string]bool{} // by owner: this configuration owns nothing yet on one of its hosts
 	for _, r := range kept {
 		c := r.Spec.Claim()
 		name := owner[claimKey{r.Lane, c.Kind, c.ID}]
@@ -44,6 +53,9 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 		}
 		if things[name] == nil {
 			names = append(names, name)
+		}
+		if own := p.Read.Ledgers[r.Lane]; own == nil || len(own.Owned) == 0 {
+			arrives[name] = true
 		}
 		things[name] = append(things[name], fmt.Sprintf("the %s %s on %s", c.Kind, c.ID, r.Where()))
 	}
@@ -54,7 +66,7 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 				"Each run of one would undo the other. If %[1]q is a former name of this configuration, keep using "+
 				"it: a new name doesn't take over what was made under the old one. "+
 				"Otherwise declare each thing in one configuration only.", name, diag.Listed(things[name], 5))}
-		if p.declared.Unnamed {
+		if p.declared.Unnamed && arrives[name] {
 			d.Severity, d.Kind = diag.Error, diag.Refused
 			d.Detail = fmt.Sprintf("The configuration %q owns resources that this one also declares: %s. "+
 				"This configuration has no name, so it is called %q after its directory. "+
@@ -65,4 +77,22 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 		ds = append(ds, d)
 	}
 	return ds
+}
+
+// spareNeighbour keeps a removal from taking an object away from another configuration on its host.
+// A member of a group can't just stay, because the others no longer count it, so it needs consent.
+func (p *Plan) spareNeighbour(it *Item) {
+	name := p.neighbours[claimKey{it.Lane, it.Entry.Kind, it.Entry.ID}]
+	if !it.Removal || name == "" || len(it.Change.Ops) == 0 {
+		return
+	}
+	why := fmt.Sprintf("the configuration %q also declares it", name)
+	if it.Entry.Group == "" {
+		it.Spec = forget{it.Entry.Claim, why + ", so it stays"}
+		it.Change = it.Spec.Diff(plan.Input{})
+		return
+	}
+	it.Change.Effects = append(it.Change.Effects, plan.Effect{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+		Object: fmt.Sprintf("the %s %s", it.Entry.Kind, it.Entry.ID), Detail: why + ", and loses it",
+		Remedy: "Declare it in one configuration only."})
 }

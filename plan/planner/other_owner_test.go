@@ -60,3 +60,61 @@ func TestAdoptedByAnotherConfiguration(t *testing.T) {
 		t.Errorf("got %v", ds)
 	}
 }
+
+// neighbourly returns a world in which the configuration "other" has found what "prod" made.
+func neighbourly(t *testing.T, declare func(name string, things ...string) *Desired) *FakeWorld {
+	w := NewWorld("a")
+	l := w.Lanes["a"]
+	MustWalk(t, MustMake(t, declare("prod", "x", "y"), w, Options{}), w)
+	maker := l.Ledger
+	l.Ledger = nil
+	MustWalk(t, MustMake(t, declare("other", "x"), w, Options{}), w)
+	l.Ledger, l.Others = maker, l.Ledger
+	return w
+}
+
+func declareThings(name string, things ...string) *Desired {
+	var rs []*Resource
+	for _, thing := range things {
+		rs = append(rs, NewThing("a", thing, "1"))
+	}
+	d := Declare(rs...)
+	d.Name = name
+	return d
+}
+
+func TestRemovalSparesAnotherConfiguration(t *testing.T) {
+	for _, destroy := range []bool{false, true} {
+		w, d := neighbourly(t, declareThings), declareThings("prod", "z")
+		MustWalk(t, MustMake(t, d, w, Options{Destroy: destroy}), w)
+		if have := w.Lanes["a"].Values; have["x"] != "1" || have["y"] != "" {
+			t.Errorf("destroy %v: the host has %v", destroy, have)
+		}
+	}
+}
+
+func TestRemovingTheDaemonOfAnotherConfigurationNeedsConsent(t *testing.T) {
+	w := neighbourly(t, func(name string, things ...string) *Desired {
+		d := declareThings(name, things...)
+		d.Resources[0].Group = "g"
+		d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true }}}
+		return d
+	})
+	_, ds := planner.Make(context.Background(), declareThings("prod", "y"), w, Options{})
+	if !ds.HasErrors() || !strings.Contains(ds[len(ds)-1].Detail, `the configuration "other" also declares it`) {
+		t.Errorf("got %v", ds)
+	}
+}
+
+// A configuration that already has a ledger gets the warning too, but keeps working without a name.
+func TestOwnedByAnotherConfigurationLater(t *testing.T) {
+	w := neighbourly(t, declareThings)
+	l := w.Lanes["a"]
+	l.Ledger, l.Others = l.Others, l.Ledger
+	d := declareThings("other", "y")
+	d.Unnamed = true
+	_, ds := planner.Make(context.Background(), d, w, Options{})
+	if len(ds) != 1 || ds.HasErrors() || ds[0].Summary != "Owned by another configuration" {
+		t.Errorf("got %v", ds)
+	}
+}

@@ -84,7 +84,7 @@ func (l *FakeLane) Read(_ context.Context, qs []plan.Query) (plan.Reading, error
 	if l.Ledger == nil {
 		return plan.Reading{Facts: f, Others: l.Others, ReadOnly: l.ReadOnly}, nil
 	}
-	return plan.Reading{Facts: f, Ledger: l.Ledger}, nil
+	return plan.Reading{Facts: f, Ledger: l.Ledger, Others: l.Others}, nil
 }
 
 // States tells of the values that are set.

@@ -13,21 +13,20 @@ cf_hidden() {
   done
 }
 
-# cf_ledger PATH: prints it; status 3 says that there is none, and those of other
-# configurations are printed. Status 4: the user of the session may not read it. A
+# cf_ledger PATH: prints it, and then those of other configurations, each after a line #other.
+# Status 3 says that there is none. Status 4: the user of the session may not read it. A
 # directory that he would have to write to and may not is named on standard error.
 cf_ledger() {
   cf_k=0
   if [ -r "$1" ]; then cat -- "$1" || return 1
   elif [ -e "$1" ]; then printf '%s\n' "$1: Permission denied" >&2; return 4
   elif [ -L "$1" ]; then cat -- "$1"; return 1
-  elif cf_hidden "$1"; then
-    for cf_o in "${1%/*/*}"/*/"${1##*/}"; do
-      if [ -r "$cf_o" ]; then cat -- "$cf_o"; fi
-    done
-    cf_k=3
+  elif cf_hidden "$1"; then cf_k=3
   else return 4
   fi
+  for cf_o in "${1%/*/*}"/*/"${1##*/}"; do
+    if [ "$cf_o" != "$1" ] && [ -r "$cf_o" ]; then printf '\n#other\n'; cat -- "$cf_o"; fi
+  done
   cf_o=${1%/*}
   while ! [ -d "$cf_o/" ]; do cf_o=${cf_o%/*}; done
   [ -w "$cf_o/" ] || printf '%s/\n' "$cf_o" >&2
