@@ -134,7 +134,7 @@ func (ms *members) take(n int, it *Item, facts plan.Facts) {
 	}
 	m.stays = m.stays || !it.Removal
 	if it.Change.IsChange() {
-		m.Changing, m.Specs = true, append(m.Specs, it.Spec)
+		m.Changing, m.Specs = true, append(m.Specs, providersSpec(it.Spec))
 		m.Disruptive = m.Disruptive || it.Change.Risk.Level >= plan.Restart
 		m.Moves = m.Moves || it.Change.Risk.Tasks > 0
 		m.shared = m.shared || len(it.OtherGroups) > 0

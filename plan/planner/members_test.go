@@ -121,3 +121,37 @@ func TestNoIndexHostAnswers(t *testing.T) {
 		}
 	}
 }
+
+// A group finds out from the type of a removal what its member takes away, such as room for apps.
+func TestGroupSeesTheRemovalOfAMember(t *testing.T) {
+	var seen []Spec
+	declare := func(names ...string) *Desired {
+		d := hosts(names)
+		for _, r := range d.Resources {
+			r.Group = "g"
+		}
+		d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true },
+			Decide: func(ms []Member, _ map[string]Facts) Decision {
+				var d Decision
+				for _, m := range ms {
+					if m.Changing {
+						d.Batches = append(d.Batches, []string{m.Lane})
+					}
+					if m.Leaving {
+						seen = m.Specs
+					}
+				}
+				return d
+			}}}
+		return d
+	}
+	w := NewWorld("a", "b")
+	MustWalk(t, MustMake(t, declare("a", "b"), w, Options{}), w)
+	MustMake(t, declare("a"), w, Options{})
+	if len(seen) != 1 {
+		t.Fatalf("the member that leaves has the specs %v", seen)
+	}
+	if _, is := seen[0].(Gone); !is {
+		t.Errorf("its removal is a %T", seen[0])
+	}
+}

@@ -52,6 +52,14 @@ type sparing struct {
 	places places
 }
 
+// providersSpec returns a spec as its provider made it: groups tell specs by their types.
+func providersSpec(spec plan.Spec) plan.Spec {
+	if s, wrapped := spec.(sparing); wrapped {
+		return s.Spec
+	}
+	return spec
+}
+
 func (s sparing) Diff(in plan.Input) plan.Change {
 	c := s.Spec.Diff(in)
 	if !c.IsChange() {
