@@ -41,7 +41,7 @@ func (p Platform) Apps(ask app.Ask) (out []feed.App, _ error) {
 
 // shownToProxies returns what package tasks reads from a definition.
 func shownToProxies(def object) feed.App {
-	out := feed.App{Name: text(def["id"]), Labels: textLabels(def)}
+	out := feed.App{Name: text(def["id"]), Labels: textLabels(def), Wanted: int(number(def["instances"], 1))}
 	ports := objects(member(def, "container")["portMappings"])
 	field := "servicePort"
 	if isPod(def) {

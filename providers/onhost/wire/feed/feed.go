@@ -6,7 +6,10 @@
 // the standard library and each other.
 package feed
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Source reads one platform. Read and Watch are called concurrently, each by one goroutine.
 type Source interface {
@@ -22,6 +25,8 @@ type Source interface {
 type App struct {
 	Name   string            `json:"name"` // as app.Workload.Name returns it
 	Labels map[string]string `json:"labels,omitempty"`
+	// Created decides between apps whose labels ask for one address. It is zero if it is unknown.
+	Created time.Time `json:"created,omitzero"`
 	// Wanted is the number of tasks that the platform is set to run.
 	Wanted    int        `json:"wanted"`
 	Ports     []Port     `json:"ports,omitempty"` // in the order of their declaration

@@ -13,7 +13,7 @@ import (
 )
 
 // Compiler makes the routes that a proxy serves from route blocks and labels. The follower and the plan
-// both use it. Of two routes with one address, the one that was added first gets it.
+// both use it. owners.go decides between routes with one address.
 type Compiler struct {
 	Settings
 	// App returns the app of a back end as its platform shows it, or the zero value.
@@ -22,9 +22,12 @@ type Compiler struct {
 	Usable   func(Route) error
 	Problems []Problem
 
+	claims []claim
 	routes []Route
 	guards []Guard
 	owners Owners
+	// exclusive are the routes of blocks, with the hosts on which labels can't take requests from them.
+	exclusive []Route
 }
 
 // Problem is a finding about an app.
@@ -38,7 +41,13 @@ func (c *Compiler) problem(b Backend, format string, args ...any) {
 }
 
 // Declare adds the route of a block, within the labels of its back ends.
-func (c *Compiler) Declare(r Route) {
+func (c *Compiler) Declare(r Route) { c.declare(r, ofBlock) }
+
+// DeclareUnproven is Declare for a route that can't serve yet. It only gets addresses that no other route has.
+func (c *Compiler) DeclareUnproven(r Route) { c.declare(r, ofUnprovenBlock) }
+
+func (c *Compiler) declare(r Route, rank rank) {
+	var shared []string
 	c.guard(Guard{Hosts: r.Hosts, Paths: r.Paths, Login: r.Login})
 	backends := r.Backends
 	r.Backends = nil
@@ -54,10 +63,11 @@ func (c *Compiler) Declare(r Route) {
 			continue
 		}
 		r = limited
+		shared = append(shared, l.Hosts...)
 		r.Backends = append(r.Backends, b)
 	}
 	if len(r.Backends) > 0 {
-		c.add(r)
+		c.claims = append(c.claims, claim{r, rank, shared})
 	}
 }
 
@@ -72,7 +82,8 @@ func (b Backend) labelsWith(a feed.App) map[string]string {
 	return all
 }
 
-// Labelled adds the routes that marathon-lb would make for an app, and reports whether it has any.
+// Labelled adds the routes that marathon-lb would make for an app, and reports whether it has any. Call it
+// for older apps first.
 func (c *Compiler) Labelled(platform string, a feed.App) (routed bool) {
 	for i, p := range a.Ports {
 		l := c.ReadLabels(a.Labels, i, p.Service)
@@ -92,7 +103,11 @@ func (c *Compiler) Labelled(platform string, a feed.App) (routed bool) {
 			c.problem(b, "has no route to its port %d: %v", i, err)
 			continue
 		}
-		c.add(l.Route)
+		rank := ofLabels
+		if a.Wanted == 0 && len(a.Endpoints) == 0 {
+			rank = ofStoppedApp
+		}
+		c.claims = append(c.claims, claim{Route: l.Route, rank: rank})
 		routed = true
 	}
 	return routed
@@ -107,9 +122,6 @@ func (c *Compiler) add(r Route) {
 	if err := c.unusable(r); err != nil {
 		c.problem(r.Backends[0], "doesn't get the port %d: %v", r.Listen, err)
 		r.Listen = 0
-	}
-	if c.owners == nil {
-		c.owners = Owners{}
 	}
 	r, problems := c.owners.Take(r)
 	for _, text := range problems {
@@ -138,6 +150,7 @@ func (c *Compiler) guard(g Guard) {
 
 // Routes returns the result, in which each route has the guards of the others. Call it once.
 func (c *Compiler) Routes() []Route {
+	c.assign()
 	for i := range c.routes {
 		r := &c.routes[i]
 		for _, g := range c.guards {

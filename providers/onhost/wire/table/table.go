@@ -170,8 +170,7 @@ func (o Owners) Take(r Route) (rest Route, problems []string) {
 		return slices.ContainsFunc(part.Addresses(), func(address string) bool {
 			owner, taken := o[address]
 			// An app may have a route block and, from its time with marathon-lb, labels with the same address.
-			same := slices.ContainsFunc(owner.Backends, func(b Backend) bool { return b.App == r.Backends[0].App })
-			if taken && !same {
+			if taken && !owner.leadsTo(r.Backends[0].App) {
 				problems = append(problems, fmt.Sprintf("doesn't get %s, which belongs to %s", address, owner.Backends[0]))
 			}
 			return taken

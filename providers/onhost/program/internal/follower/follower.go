@@ -42,7 +42,8 @@ type state struct {
 	Routes  table.Table       `json:"routes"` // of the last valid table
 	// InForce has, by name of a declared route, the last back ends that the proxy could reach.
 	InForce map[string][]table.Backend `json:"in_force"`
-	// Seniors are the apps with labelled routes, oldest first: a new app can't take an address away.
+	// Seniors are the apps with labelled routes, oldest first. Plans read them, and they order
+	// the apps that have no date.
 	Seniors []string `json:"seniors"`
 }
 
@@ -136,6 +137,12 @@ func (f *follower) take(a answer) {
 		}
 		last.err, last.platform = a.err, a.platform
 		a = last
+	}
+	for i, app := range a.Apps { // Marathon drops old versions, which must not make an app younger
+		known := f.app(table.Backend{Platform: a.platform, App: app.Name}).Created
+		if !known.IsZero() && (app.Created.IsZero() || known.Before(app.Created)) {
+			a.Apps[i].Created = known
+		}
 	}
 	f.state.Answers[a.platform] = a
 }

@@ -231,7 +231,7 @@ func (f *follower) compile(usable func(table.Route) error) []table.Route {
 	}
 	f.addLabelled(c)
 	for _, r := range unproven {
-		c.Declare(r)
+		c.DeclareUnproven(r)
 	}
 	routes := c.Routes()
 	for _, p := range c.Problems {
@@ -252,6 +252,9 @@ func (f *follower) addLabelled(c *table.Compiler) {
 		}
 	}
 	apps = table.ByAge(apps, f.state.Seniors)
+	now := time.Now()
+	created := func(b table.Backend) time.Time { return cmp.Or(f.app(b).Created, now) }
+	slices.SortStableFunc(apps, func(a, b table.Backend) int { return created(a).Compare(created(b)) })
 	f.state.Seniors = nil
 	for _, b := range apps {
 		if c.Labelled(b.Platform, f.app(b)) {

@@ -57,7 +57,12 @@ func TestRead(t *testing.T) {
 	const want = "[{web map[] 2 [{dns 0} {http 0}] " +
 		"[{1 10.1.0.1:81 false} {1 10.1.0.2:81 true} {1 10.2.0.1:81 false}]} " +
 		"{other/web map[] 0 [{http 0}] [{0 192.168.0.1:30080 true} {0 192.168.0.2:30080 false}]}]"
-	if apps, err := s.Read(t.Context()); err != nil || fmt.Sprint(apps) != want {
-		t.Errorf("got %v, %v\nwant %s", apps, err, want)
+	apps, err := s.Read(t.Context())
+	var got []string
+	for _, a := range apps {
+		got = append(got, fmt.Sprintf("{%s %v %d %v %v}", a.Name, a.Labels, a.Wanted, a.Ports, a.Endpoints))
+	}
+	if err != nil || fmt.Sprint(got) != want {
+		t.Errorf("got %v, %v\nwant %s", got, err, want)
 	}
 }

@@ -1,6 +1,6 @@
 // Package marathon reads the tasks of Marathon's apps and pods for the follower of a proxy.
 //
-// It is compiled into the follower, so it imports only the standard library and package feed.
+// It is compiled into the follower, so it imports only the standard library and packages of wire.
 package marathon
 
 import (
@@ -11,9 +11,11 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 const (
@@ -30,6 +32,8 @@ const (
 type source struct {
 	client *feed.Client
 	last   *memory
+	// created has the dates that addDates has read, by name of an app.
+	created map[string]time.Time
 }
 
 // memory is what one read leaves for the next.
@@ -41,7 +45,7 @@ type memory struct {
 // New returns the source for a Marathon.
 func New(a feed.Access) (feed.Source, error) {
 	client, err := feed.NewClient(a)
-	return &source{client, &memory{}}, err
+	return &source{client: client, last: &memory{}}, err
 }
 
 func (s *source) Watch(ctx context.Context, changed func()) error {
@@ -82,6 +86,7 @@ func (s *source) Read(ctx context.Context) (out []feed.App, err error) {
 	if err != nil {
 		return nil, err
 	}
+	s.addDates(ctx, out)
 	var pods []pod
 	err = s.get(ctx, podsPath, func(d *json.Decoder) error { return d.Decode(&pods) })
 	if err != nil && !errors.Is(err, feed.ErrNotFound) {
@@ -92,6 +97,38 @@ func (s *source) Read(ctx context.Context) (out []feed.App, err error) {
 	}
 	s.last = now
 	return out, nil
+}
+
+// addDates gives each app with labels for marathon-lb the date of its oldest version, because Marathon
+// doesn't record when an app was created. The next read asks again for a date that is missing.
+func (s *source) addDates(ctx context.Context, apps []feed.App) {
+	created := map[string]time.Time{}
+	for i, a := range apps {
+		date, known := s.created[a.Name]
+		if !known && labelled(a.Labels) {
+			var list struct{ Versions []time.Time }
+			err := s.get(ctx, "/v2/apps"+a.Name+"/versions", func(d *json.Decoder) error { return d.Decode(&list) })
+			known = err == nil || errors.Is(err, feed.ErrNotFound)
+			if len(list.Versions) > 0 {
+				date = slices.MinFunc(list.Versions, time.Time.Compare)
+			}
+		}
+		if known {
+			apps[i].Created = date
+			created[a.Name] = date
+		}
+	}
+	s.created = created
+}
+
+// labelled reports whether one of the labels is for marathon-lb.
+func labelled(labels map[string]string) bool {
+	for name := range labels {
+		if strings.HasPrefix(name, table.LabelPrefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // definition is what matters of one version of an app.

@@ -144,3 +144,12 @@ func TestEvents(t *testing.T) {
 		t.Errorf("%d changes for a connection and an event, then %v", changes, err)
 	}
 }
+
+func TestLabelledAppsHaveTheDateOfTheirOldestVersion(t *testing.T) {
+	l := newLeader(t)
+	l.Store("/v2/apps", `{"apps": [{"id": "/web", "labels": {"HAPROXY_GROUP": "external"}}]}`)
+	l.Store("/v2/apps/web/versions", `{"versions": ["2021-03-01T10:00:00.123Z", "2019-03-01T10:00:00.123Z"]}`)
+	if apps, err := l.source.Read(t.Context()); err != nil || apps[0].Created.Year() != 2019 {
+		t.Errorf("%+v, %v", apps, err)
+	}
+}

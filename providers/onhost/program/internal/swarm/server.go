@@ -171,8 +171,9 @@ func appsOf(taskList, serviceList, nodeList []byte) (apps []service, err error) 
 	var tasks []relay.Task[labelled]
 	var nodes []relay.NodeStatus
 	var services []struct {
-		ID   string
-		Spec struct {
+		ID        string
+		CreatedAt time.Time
+		Spec      struct {
 			Name         string
 			Labels       map[string]string
 			TaskTemplate labelled
@@ -194,6 +195,7 @@ func appsOf(taskList, serviceList, nodeList []byte) (apps []service, err error) 
 	}
 	for _, s := range services {
 		a := service{App: feed.App{Name: s.Spec.Name, Labels: s.Spec.Labels, Wanted: len(byService[s.ID])}}
+		a.Created = s.CreatedAt
 		if r := s.Spec.Mode.Replicated; r != nil {
 			a.Wanted = r.Replicas
 		}

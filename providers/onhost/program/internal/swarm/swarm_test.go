@@ -63,7 +63,8 @@ func TestStoppingTasksLeave(t *testing.T) {
 			cancel()
 		}
 	})
-	if len(seen) != 2 || !strings.Contains(seen[0], "{plain map[team:a] 1 [{ 0}] [{0 10.77.0.11:8080 true}]}") ||
+	if len(seen) != 2 || !strings.Contains(seen[0],
+		"{plain map[team:a] 2026-12-26 08:17:37.399258951 +0000 UTC 1 [{ 0}] [{0 10.77.0.11:8080 true}]}") ||
 		!strings.Contains(seen[0], "2 [{http 0}] [{0 10.77.0.1") || strings.Contains(seen[1], "10.77.") {
 		t.Errorf("%q", seen)
 	}

@@ -1,0 +1,44 @@
+package follower
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
+)
+
+func TestOwnersOfAddresses(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	since := func(year int, a feed.App) feed.App {
+		a.Created = time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)
+		return a
+	}
+	stopped := since(2010, r.labelled("blue", "pair", "BACKEND_WEIGHT", "5"))
+	stopped.Wanted, stopped.Endpoints = 0, nil
+	r.platforms["old"].set(stopped, since(2020, r.labelled("green", "pair")),
+		since(2020, r.labelled("dev-shop", "shop")), since(2010, r.labelled("shop", "shop")),
+		r.labelled("light", "weight"), r.labelled("weighty", "weight", "BACKEND_WEIGHT", "9"),
+		r.labelled("a", "paths", "PATH", "/a /static"), r.labelled("b", "paths,other", "PATH", "/static /b"),
+		appOf("declared", r.task("declared")), r.labelled("longer", "block", "PATH", "-i /CART/x /free"),
+		r.labelled("heavier", "block", "BACKEND_WEIGHT", "2"),
+		r.labelled("adopted", "site"), r.labelled("api", "site", "PATH", "/api"))
+	r.follow()
+	r.route(table.Route{Hosts: []string{"block"}, Paths: []string{"/cart"},
+		Backends: []table.Backend{to("old", "declared", 100)}},
+		table.Route{Hosts: []string{"site"}, Backends: []table.Backend{to("old", "adopted", 100)}})
+	for address, app := range map[string]string{"pair/": "green", "shop/": "shop", "weight/": "weighty",
+		"paths/static": "a", "paths/b": "b", "other/static": "b",
+		"block/cart": "declared", "block/cart/x": "declared", "block/free": "longer", "block/": "heavier",
+		"site/": "adopted", "site/api": "api"} {
+		r.want("GET http://"+address, "200 "+app)
+	}
+	problems := r.status().Problems
+	if !slices.Contains(problems, "longer on old doesn't get block/CART/x, which belongs to declared on old") ||
+		strings.Contains(strings.Join(problems, " "), "adopted") {
+		t.Errorf("the problems are %q", problems)
+	}
+}
