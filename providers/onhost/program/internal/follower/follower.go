@@ -45,6 +45,9 @@ type state struct {
 	// Seniors are the apps with labelled routes, oldest first. Plans read them, and they order
 	// the apps that have no date.
 	Seniors []string `json:"seniors"`
+	// Starting holds until a new proxy has had its table and an answer of each platform. It never holds
+	// again: a platform that fails must not take all proxies out of their load balancer.
+	Starting bool `json:"starting,omitempty"`
 }
 
 type follower struct {
@@ -71,6 +74,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	f.state.Answers = map[string]answer{}
 	err := load(filepath.Join(o.StateDir, table.StateFile), &f.state)
+	f.state.Starting = f.state.Starting || err != nil
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		o.Log.Printf("the last known servers are lost: %v", err)
 	}

@@ -65,6 +65,9 @@ func (f *follower) sync(ctx context.Context) {
 func (f *follower) config() (haproxy.Config, error) {
 	c := haproxy.Config{Settings: f.settings, Servers: map[string]map[string]int{},
 		Handover: filepath.Join(filepath.Dir(string(f.Master)), "handover.sock")}
+	unread := func(p *platform) bool { return f.state.Answers[p.name].Begun.IsZero() }
+	f.state.Starting = f.state.Starting && (f.status.Table == "" || slices.ContainsFunc(f.platforms, unread))
+	c.Unready = f.state.Starting
 	f.certificates(&c)
 	probe := f.prober()
 	c.Routes = f.compile(func(r table.Route) error {

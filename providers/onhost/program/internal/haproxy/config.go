@@ -29,6 +29,8 @@ type Config struct {
 	CertificateList, Certificates string
 	// Handover is the path of a socket between HAProxy's workers.
 	Handover string
+	// Unready makes the health check fail.
+	Unready bool
 }
 
 // Backend is the name of a route in HAProxy's file and log.
@@ -192,6 +194,9 @@ func (c Config) frontends(f *file) {
 	if c.HealthPort != 0 {
 		f.line("\nfrontend health\n  mode http\n  no log\n  monitor-uri /_haproxy_health_check")
 		c.bind(f, table.Route{Listen: c.HealthPort})
+		if c.Unready {
+			f.line("  monitor fail if TRUE")
+		}
 	}
 	for _, r := range c.Routes {
 		if r.Listen == 0 {
