@@ -34,13 +34,26 @@ func (t transition) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 	case serviceKind:
 		effects = serviceChange(t.before, t.after)
 	}
-	if t.before == nil || t.after != nil && !t.withdraws() {
+	p := prospect{q, lane}
+	switch kind := kindOf(t.before); {
+	case t.before == nil:
+		return effects
+	case kind == ingressKind && t.after == nil:
+		effects = p.uncovered(t.before)
+	case kind == serviceKind:
+		effects = append(effects, p.misled(t)...)
+	case kind == "apiextensions.k8s.io/CustomResourceDefinition":
+		effects = p.pruned(t)
+	}
+	if t.after != nil && !t.withdraws() {
 		return effects
 	}
-	p := prospect{q, lane}
 	heirs := []planned{{transition: t, lane: lane}}
 	if t.after == nil {
 		heirs = p.successors(t.before)
+		if len(heirs) == 0 {
+			effects = append(effects, addedKeys(t.before)...)
+		}
 		for _, next := range heirs {
 			effects = append(effects, next.lacks(t.before)...)
 		}

@@ -1,0 +1,141 @@
+package kubernetes
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+// This file finds what a change costs although no object loses one that it refers to.
+
+// misled returns the effect of a Service that leads to pods now, and to none with its new selector or named ports.
+// A pod needn't declare a port that the Service has by its number.
+func (p prospect) misled(t transition) []plan.Effect {
+	before := endpoints(t.before)
+	for _, l := range endpoints(t.after) {
+		named := slices.ContainsFunc(t.after.Items("spec.ports"), func(x kube.Object) bool {
+			return x.Text("targetPort") != "" && port(x["targetPort"]) == l.part
+		})
+		same := func(old link) bool { return old.part == l.part && old.selector.JSON() == l.selector.JSON() }
+		if before == nil || l.part != "" && !named || slices.ContainsFunc(before, same) {
+			continue
+		}
+		now, read := workloads(p.now, l.namespace)
+		served := slices.ContainsFunc(now, func(o kube.Object) bool { return p.holds(before[0], o) })
+		if (served || !read) && !p.survives(reference{}, l, nil) {
+			return []plan.Effect{{Kind: plan.Breaks, Object: t.before.Title(), Needs: plan.AllowInUse,
+				Detail: "no known pod has its new labels and ports", Remedy: "Check its selector and targetPort."}}
+		}
+	}
+	return nil
+}
+
+// addedKeys returns the effects of deleting a Secret or a ConfigMap with keys that only others have set.
+func addedKeys(o kube.Object) (effects []plan.Effect) {
+	if kindOf(o) != secretKind && kindOf(o) != configKind || o.Text("type") == "kubernetes.io/service-account-token" {
+		return nil
+	}
+	for _, data := range []string{"data", "binaryData"} {
+		for _, name := range slices.Sorted(maps.Keys(o.Part(data))) {
+			var managers []string
+			for _, entry := range o.Items("metadata.managedFields") {
+				if _, has := entry.Part("fieldsV1.f:" + data)["f:"+name]; has {
+					managers = append(managers, entry.Text("manager"))
+				}
+			}
+			if managers != nil && !slices.Contains(managers, "clusterform") {
+				effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: key(name) + " of " + o.Title(),
+					Detail: managers[0] + " has set it", Needs: plan.AllowDataLoss, Remedy: "Copy the value first."})
+			}
+		}
+	}
+	return effects
+}
+
+// pruned returns the effects of a definition whose new schema makes the server drop fields of its objects.
+func (p prospect) pruned(t transition) (effects []plan.Effect) {
+	const schema = "schema.openAPIV3Schema"
+	for _, old := range t.before.Items("spec.versions") {
+		for _, next := range t.after.Items("spec.versions") {
+			if old["name"] != next["name"] || old["storage"] != true ||
+				old.Part(schema).JSON() == next.Part(schema).JSON() {
+				continue
+			}
+			kind := kube.Kind{APIVersion: t.before.Text("spec.group") + "/" + old.Text("name"),
+				Name: t.before.Text("spec.names.kind")}
+			e := plan.Effect{Kind: plan.Deletes, Needs: plan.AllowDataLoss, Detail: "the new schema lacks it",
+				Remedy: "Keep the field in the schema, or remove it from the objects first."}
+			objects, read := p.then(kind, kube.Everywhere)
+			if !read {
+				e.Object, e.Detail = "unknown fields of the kind "+kind.Name, "possibly, because it can't be listed"
+				return []plan.Effect{e}
+			}
+			for _, o := range objects {
+				for _, field := range unknownFields(o["spec"], next.Part(schema+".properties.spec"), "spec") {
+					e.Object = fmt.Sprintf("the field %s of %s", field, o.Title())
+					effects = append(effects, e)
+				}
+			}
+		}
+	}
+	return distinct(effects)
+}
+
+// unknownFields returns the paths in a value that a structural schema doesn't keep.
+func unknownFields(value any, schema kube.Object, path string) (paths []string) {
+	if schema == nil {
+		return nil
+	}
+	items, _ := value.([]any)
+	for _, item := range items {
+		paths = append(paths, unknownFields(item, schema.Part("items"), path)...)
+	}
+	fields := kube.Object{"value": value}.Part("value")
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		property := kube.Object{"value": schema.Part("properties")[name]}.Part("value")
+		if property == nil {
+			property = schema.Part("additionalProperties")
+		}
+		keeps := schema["x-kubernetes-preserve-unknown-fields"] == true || schema["additionalProperties"] == true ||
+			schema["x-kubernetes-embedded-resource"] == true
+		if property == nil && !keeps {
+			paths = append(paths, path+"."+name)
+		}
+		paths = append(paths, unknownFields(fields[name], property, path+"."+name)...)
+	}
+	return paths
+}
+
+// uncovered returns the protections that requests lose if an Ingress goes, and a shorter path of another one leads
+// them to the same Service.
+func (p prospect) uncovered(gone kube.Object) (effects []plan.Effect) {
+	others, _ := p.then(ingresses, namespaceOf(gone))
+	for _, other := range others {
+		if !catches(other, gone) {
+			continue
+		}
+		heir := maps.Clone(gone)
+		heir["metadata"] = other["metadata"]
+		for _, e := range (ingressChange{gone, heir}).Effects(p.q, p.lane) {
+			if e.Needs == plan.AllowAccess {
+				e.Detail += "; " + other.Title() + " gets its requests"
+				effects = append(effects, e)
+			}
+		}
+	}
+	return effects
+}
+
+// catches reports whether an Ingress has a shorter path for the host and Service of another.
+func catches(wide, narrow kube.Object) bool {
+	return slices.ContainsFunc(backends(narrow), func(n link) bool {
+		return slices.ContainsFunc(backends(wide), func(w link) bool {
+			below := strings.HasPrefix(n.address, strings.TrimSuffix(w.address, "/")+"/")
+			return w.name == n.name && w.address != n.address && below
+		})
+	})
+}
