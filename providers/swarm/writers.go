@@ -78,8 +78,21 @@ func (w secondWriters) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect
 				effects = append(effects, w.effect(m, n, writers))
 			}
 		}
+		for _, m := range w.update.doubled(after, after[i]) {
+			effects = append(effects, w.effect(m, n, []string{"another of its tasks"}))
+		}
 	}
 	return effects
+}
+
+// doubled returns the data on a node that has one task, if a service grows to more tasks than it has nodes.
+func (u Update) doubled(all nodes, n node) []mount {
+	here := providers.Filter(u.Nodes, func(id string) bool { return id == n.ID })
+	grows := u.To.Mode.Global == nil && u.Tasks > len(u.Nodes)
+	if !grows || len(here) != 1 || !u.To.admits(n) || u.Tasks <= len(providers.Filter(all, u.To.admits)) {
+		return nil
+	}
+	return providers.Filter(written(u.To.data()), func(m mount) bool { return !strings.Contains(m.Source, ".Task.") })
 }
 
 // writers names the services and containers that write to the data of a mount on a node.

@@ -37,7 +37,7 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	}
 	c.Least, c.Accepted = min(s.Running, s.Wanted), s.Wanted == 0 || a.acceptsGaps
 	if s.Unread == "" {
-		c.Effects = a.effects(in, s, v, want)
+		c.Effects = append(a.effects(in, s, v, want), a.nameEffects(in.Facts, v.Spec, want)...)
 		c.Finders = append(a.unnamedVolumes(s, v), a.secondWriters(in, s, v, want)...)
 	}
 	c.NoHealthCheck = get(want, health+"Test") == nil

@@ -115,6 +115,9 @@ func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
 		u.Replaces = true
 	}
 	effects := append(a.swarm.LeftBehind(in.Facts, u), portEffects(plan.Closes, v.Spec, want)...)
+	if in.Successor != nil && want == nil {
+		effects = append(effects, a.nameEffects(in.Facts, v.Spec, nil)...)
+	}
 	if s.Owner == "" && !adopted(in, s) {
 		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the service " + a.name,
 			Detail: v.origin(), Needs: plan.AllowTakeover,

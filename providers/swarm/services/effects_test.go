@@ -171,6 +171,7 @@ func TestSecondWriter(t *testing.T) {
 		{`name = "db"`, "volume \"/data\" {\nname = \"orders\"\ndata = \"shared\"\n}", ""},
 		{"name = \"db\"\ninstances = 0", orders, ""},
 		{"name = \"plain\"\nenv = { A = \"b\" }", orders + onS1, ""},
+		{"name = \"plain\"\ninstances = 2", orders + onS1, shares},
 		{fmt.Sprintf(directory, "/srv/mysql/shop"), onS1, "shares the directory /srv/mysql/shop on s1"},
 		{fmt.Sprintf(directory, "/srv/mysql2"), onS1, ""},
 	} {
