@@ -58,6 +58,11 @@ func nameEffects(services []service, have, want object) (effects []plan.Effect) 
 }
 
 func (a App) nameEffects(f plan.Facts, have, want object) []plan.Effect {
-	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the error
+	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the errors
+	names, _ := a.networkNames(f)
+	services = slices.Clone(services)
+	for i := range services {
+		services[i].Spec = named(services[i].Spec, names)
+	}
 	return nameEffects(services, have, want)
 }
