@@ -28,6 +28,10 @@ func TestChangesBesideOtherTeams(t *testing.T) {
 	namespace := stored(t, namespaceKind, "a", "", "")
 	annotated := func(text string) kube.Object { return stored(t, ingressKind, "site", "annotations: {"+text+"}", rules) }
 	networks := func(list string) kube.Object { return annotated("a.io/whitelist-source-range: " + list) }
+	selecting := func(spec string) transition {
+		next := stored(t, serviceKind, "web", "", spec)
+		return transition{stored(t, serviceKind, "web", "", "selector: {a: web}, ports: [{port: 80}]"), next, next}
+	}
 	type objects = []kube.Object
 	for name, c := range map[string]struct {
 		finder plan.EffectFinder
@@ -67,6 +71,12 @@ func TestChangesBesideOtherTeams(t *testing.T) {
 			objects{stored(t, statefulKind, "db", "", "replicas: 2, volumeClaimTemplates: [{metadata: {name: data}}]")},
 			"breaks the StatefulSet shop/db"},
 		"a claim out of use": {declaring().Deletion(claim), objects{site}, ""},
+		"a selector without pods": {selecting("selector: {a: wbe}, ports: [{port: 80}]"), objects{web},
+			"breaks the Service shop/web"},
+		"a port's name without pods": {selecting("selector: {a: web}, ports: [{port: 80, targetPort: http}]"),
+			objects{web}, "breaks the Service shop/web"},
+		"a port by its number": {selecting("selector: {a: web}, ports: [{port: 80, targetPort: 8080}]"),
+			objects{web}, ""},
 	} {
 		f := plan.Facts{kube.Contents{Namespace: "shop"}.Key(): kube.Inventory{Objects: c.around}}
 		withoutReferrers(f, strings.HasPrefix(name, "blind"))
