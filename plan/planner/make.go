@@ -54,6 +54,8 @@ type Plan struct {
 
 	// neighbours has, for objects on hosts, another configuration that declares them.
 	neighbours map[claimKey]string
+	// damaged has the hosts on which the ledger of another configuration can't be read.
+	damaged map[string]bool
 
 	rows    []rollout.Item   // of item, for schedules
 	groups  []*rollout.Group // of now, in order

@@ -12,17 +12,19 @@ import (
 
 // claimed reports declared objects that another configuration owns. Often that is the same
 // configuration under another name: a second checkout, named after its directory, has its own
-// ledgers and locks, and would make everything again. It also fills p.neighbours.
+// ledgers and locks, and would make everything again. It also fills p.neighbours and p.damaged.
 func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 	if len(p.Read.Others) == 0 {
 		return nil
 	}
 	owner := map[claimKey]string{}
 	p.neighbours = map[claimKey]string{}
+	p.damaged = map[string]bool{}
 	var ds diag.List
 	for _, lane := range slices.Sorted(maps.Keys(p.Read.Others)) {
 		others, err := ledger.ParseAll(p.Read.Others[lane])
 		if err != nil {
+			p.damaged[lane] = true
 			ds = append(ds, diag.Warnf(diag.Range{}, "Ledger of another configuration is damaged",
 				"It is unknown whether another configuration owns resources on %s that this one declares: %v.",
 				lane, err)...)
@@ -81,9 +83,21 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 
 // spareNeighbour keeps a removal from taking an object away from another configuration on its host.
 // A member of a group can't just stay, because the others no longer count it, so it needs consent.
+// So does every removal on a host where it is unknown what the others declare.
 func (p *Plan) spareNeighbour(it *Item) {
+	if !it.Removal || len(it.Change.Ops) == 0 {
+		return
+	}
+	takeOver := func(detail, remedy string) {
+		it.Change.Effects = append(it.Change.Effects, plan.Effect{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+			Object: fmt.Sprintf("the %s %s", it.Entry.Kind, it.Entry.ID), Detail: detail, Remedy: remedy})
+	}
 	name := p.neighbours[claimKey{it.Lane, it.Entry.Kind, it.Entry.ID}]
-	if !it.Removal || name == "" || len(it.Change.Ops) == 0 {
+	if name == "" {
+		if p.damaged[it.Lane] && !it.Entry.Shared {
+			takeOver("a configuration whose ledger is damaged may also declare it",
+				"Restore that ledger, or remove it if its configuration is gone.")
+		}
 		return
 	}
 	why := fmt.Sprintf("the configuration %q also declares it", name)
@@ -92,7 +106,5 @@ func (p *Plan) spareNeighbour(it *Item) {
 		it.Change = it.Spec.Diff(plan.Input{})
 		return
 	}
-	it.Change.Effects = append(it.Change.Effects, plan.Effect{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
-		Object: fmt.Sprintf("the %s %s", it.Entry.Kind, it.Entry.ID), Detail: why + ", and loses it",
-		Remedy: "Declare it in one configuration only."})
+	takeOver(why+", and loses it", "Declare it in one configuration only.")
 }

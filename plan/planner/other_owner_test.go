@@ -106,6 +106,20 @@ func TestRemovingTheDaemonOfAnotherConfigurationNeedsConsent(t *testing.T) {
 	}
 }
 
+func TestRemovalBesideADamagedLedgerNeedsConsent(t *testing.T) {
+	w := neighbourly(t, declareThings)
+	l := w.Lanes["a"]
+	l.Others = l.Others[:len(l.Others)/2]
+	_, ds := planner.Make(context.Background(), declareThings("prod", "y"), w, Options{})
+	if !ds.HasErrors() || !strings.Contains(ds[len(ds)-1].Detail, "whose ledger is damaged may also declare it") {
+		t.Errorf("a removal: got %v", ds)
+	}
+	_, ds = planner.Make(context.Background(), declareThings("prod", "x", "y", "z"), w, Options{})
+	if ds.HasErrors() {
+		t.Errorf("no removal: got %v", ds)
+	}
+}
+
 // A configuration that already has a ledger gets the warning too, but keeps working without a name.
 func TestOwnedByAnotherConfigurationLater(t *testing.T) {
 	w := neighbourly(t, declareThings)
