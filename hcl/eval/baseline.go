@@ -5,12 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
@@ -39,6 +42,24 @@ func (r *run) readBaseline(s config.Settings) {
 			line += bytes.Count(text[:min(int(at.Offset), len(text))], []byte("\n"))
 		}
 		r.errorf(s.BaselineRange, "Baseline can't be read", "%s isn't a baseline: line %d: %s. Restore the file, or remove baseline: the plan then shows all differences.", s.Baseline, line, err)
+	}
+}
+
+// checkBaseline warns of differences that belong to no resource. After a block or a host was
+// renamed, the plan would otherwise restart its daemons without saying what was overlooked.
+func (r *run) checkBaseline(s config.Settings) {
+	if len(r.baseline) == 0 || r.ds.HasErrors() {
+		return
+	}
+	stray := maps.Clone(r.baseline)
+	for _, res := range r.resources {
+		delete(stray, res.Key())
+	}
+	if len(stray) > 0 {
+		r.report(diag.Warnf(s.BaselineRange, "Baseline names undeclared resources",
+			"%s has differences for %s. If you renamed a block or a host, rename it in this file too, "+
+				"or plans no longer leave its differences alone. If you removed it, delete its lines.",
+			s.Baseline, diag.Listed(slices.Sorted(maps.Keys(stray)), 3)))
 	}
 }
 

@@ -271,6 +271,7 @@ func (r *run) load() {
 	r.root.evaluateAll()
 	r.evaluateChecks()
 	r.unused()
+	r.checkBaseline(cfg.Settings)
 }
 
 // readable keeps the sources of a module, and says whether it can be compiled.
