@@ -5,6 +5,8 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
+
+	"github.com/clusterform/clusterform/cmd/internal/imageops"
 )
 
 type applyFlags struct {
@@ -121,6 +123,6 @@ func (a *app) apply(ctx context.Context, f applyFlags, dir, file string) int {
 			return code
 		}
 		s.renew()
-		return s.report(s.describe())
+		return s.report(imageops.WriteMetadata(s.Session))
 	})
 }

@@ -3,7 +3,7 @@
 //
 // It knows neither flags nor exit codes, and prints nothing: what happens is told to a
 // view, what was found is returned. Rules about hosts and resources belong into plan or a
-// provider. Features with a package of their own, such as configtest and collect, take a Session.
+// provider. Features with a package of their own, such as imageops and collect, take a Session.
 // Start reading at Open, then apply.go.
 package run
 

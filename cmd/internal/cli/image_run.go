@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"github.com/clusterform/clusterform/cmd/internal/imageops"
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/images/buildkit"
@@ -32,9 +33,9 @@ func engineFlag(fs *pflag.FlagSet, engine *string) {
 // load brings images to the container engine of this machine.
 func (s *session) load(list []*image.Handle, engine string) diag.List {
 	for _, h := range list {
-		got, err := s.Builders().Load(s.ctx, h.Builder.Name, h.Product, engine)
-		if err != nil {
-			return ended(s.ctx, imageFault(err, "Image could not be loaded"))
+		got, ds := imageops.Load(s.ctx, s.Session, h, engine)
+		if ds != nil {
+			return ds
 		}
 		s.view.Say(fmt.Sprintf("%s is loaded as %s.", h.Product.Recipe.Addr, strings.Join(got.Refs, ", ")))
 	}
@@ -69,12 +70,17 @@ command.`,
 	engineFlag(c.Flags(), &engine)
 	c.ValidArgsFunction = completions(func() []string { return a.words(imageNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		s, list, _, code := a.buildImages(ctx, f, args[:1], "image run", func(h *image.Handle) {
-			h.Product.Outputs, h.Product.Metadata = nil, ""
-		})
+		s, code := a.open(ctx, f.hostFlags, ".", "image run")
 		if s == nil {
 			return code
 		}
+		request := imageops.Request{Names: args[:1], Options: f.options(), Local: true}
+		list, _, ds := imageops.Build(s.ctx, s.Session, request)
+		if ds.HasErrors() {
+			s.close()
+			return exitCode(ds)
+		}
+		s.renew()
 		fail := func(ds diag.List) int {
 			defer s.close()
 			return s.report(ended(s.ctx, ds))
@@ -82,9 +88,9 @@ command.`,
 		if len(list) != 1 {
 			return fail(problem("Several images", "%s matches %d images. Choose one of them.", args[0], len(list)))
 		}
-		got, err := s.Builders().Load(s.ctx, list[0].Builder.Name, list[0].Product, engine)
-		if err != nil {
-			return fail(imageFault(err, "Image could not be loaded"))
+		got, ds := imageops.Load(s.ctx, s.Session, list[0], engine)
+		if ds != nil {
+			return fail(ds)
 		}
 		argv := []string{"run", "--pull=never"}
 		if detach {
@@ -198,11 +204,4 @@ func (a *app) statusOf(err error, summary string) int {
 }
 
 // imageNames are what the commands of images take.
-func imageNames(res *eval.Result) []string { return namesOf(run.Images(res)) }
-
-func namesOf(list []*image.Handle) (out []string) {
-	for _, h := range list {
-		out = append(out, strings.TrimPrefix(h.Product.Recipe.Addr, "image."))
-	}
-	return out
-}
+func imageNames(res *eval.Result) []string { return imageops.Names(run.Images(res)) }
