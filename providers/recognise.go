@@ -201,12 +201,23 @@ var (
 	secretName = regexp.MustCompile(`(?i)passw|secret|token|credential|(^|_)key($|_)`)
 	secretText = regexp.MustCompile(`(?i)(passw|secret|token|credential|"auth")[a-z_.-]*"?\s*[:=]|://[^/@\s]*:[^/@\s]+@`)
 	noSecret   = regexp.MustCompile(`^((file://|/)\S*|true|false|[0-9]{1,4}(ms|secs|mins|hrs|days|weeks|[KMGT]?B)?|)$`)
+	// LoginLabel matches the labels with hashes of passwords, for marathon-lb, Traefik 1 and Traefik 2.
+	LoginLabel = regexp.MustCompile(`(?i)HAPROXY_\d+_(AUTH|USERLIST_HEAD)|` +
+		`traefik\.\S*(auth\.(basic|digest)|(basic|digest)auth\.users)`)
+	// passwordHash matches the formats of crypt(3) and htpasswd that have a prefix.
+	passwordHash = regexp.MustCompile(`(\$(1|2[abxy]|5|6|y|apr1)\$|\{S?SHA\})[./+\w=$]{20,}`)
 )
+
+// HoldsLogin reports whether a value has the hash of a password. name is its label, variable or attribute.
+func HoldsLogin(name, value string) bool {
+	return LoginLabel.MatchString(name) && value != "" || passwordHash.MatchString(value)
+}
 
 // LikelySecret reports whether a variable or a flag that was found looks like a secret. The
 // path of a file with a secret isn't one.
 func LikelySecret(name, value string) bool {
-	return !noSecret.MatchString(value) && (secretName.MatchString(name) || secretText.MatchString(value))
+	return !noSecret.MatchString(value) &&
+		(secretName.MatchString(name) || secretText.MatchString(value) || HoldsLogin(name, value))
 }
 
 // Block adds a nested block.

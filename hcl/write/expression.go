@@ -46,7 +46,8 @@ func (w *writer) value(v cty.Value, p place) string {
 	switch t := v.Type(); {
 	case v.IsNull():
 		return "null"
-	case t == cty.String && urlPassword.MatchString(v.AsString()):
+	case t == cty.String && urlPassword.MatchString(v.AsString()),
+		t == cty.String && providers.HoldsLogin(p.within[len(p.within)-1], v.AsString()):
 		return "var." + w.secret(v.AsString(), p, false)
 	case t == cty.String:
 		return w.text(v.AsString(), p)

@@ -56,7 +56,13 @@ func TestFiles(t *testing.T) {
 		}
 		b.Block("inner", in, name)
 	}
+	var labelled providers.Body
+	labelled.SetMap("args", map[string]string{"HAPROXY_0_AUTH": "staff:ann:abMbH7WsHr7wQ", "HAPROXY_0_VHOST": "a"}, "")
+	b.Block("inner", labelled, "labelled")
 	again := providers.Found{NestedBlock: providers.NestedBlock{Type: "thing", Labels: []string{"again"}}}
+	again.Body.Set("any", cty.ObjectVal(map[string]cty.Value{
+		"traefik.frontend.auth.basic": cty.StringVal("ann:plain")}), "")
+	again.Body.SetList("list", []string{"--users=ann:$apr1$H6uskkkW$IgXLP6ewTrSuBkTrqE8wj/", "echo $1$2"}, "")
 	again.Body.Set("hosts", providers.HostsNamed([]string{"m1"}), "")
 	var key providers.Body
 	key.Set("key", secret("-----BEGIN\nKEY-----\n%{x}\n"), "a1:/etc/key")
