@@ -84,6 +84,9 @@ func TestAcceptanceRouteAccess(t *testing.T) {
 	suite.InTurn(t)
 	s := labelledCluster(t)
 	d := suite.Adopt(t, s, "shop")
+	if strings.Contains(suite.AdoptedHCL(t, d), annsHash) {
+		t.Error("main.cf.hcl has the hash of a password")
+	}
 	suite.Write(t, d, "p.cf.hcl", fmt.Sprintf(`host "p" { address = %q }`, suite.Address(t, s, "p")))
 	run := func(code int, args string, patterns ...string) {
 		t.Helper()
@@ -121,7 +124,7 @@ func TestAcceptanceRouteAccess(t *testing.T) {
 		`port "site" {`, "port \"site\" {\ncontainer = 8080").Replace(moved)
 	listen := regexp.MustCompile(`.*(listen += 10001|listen_without_login).*\n`)
 	suite.Write(t, d, "main.cf.hcl", listen.ReplaceAllString(suite.AdoptedHCL(t, d), ""))
-	run(0, apply) // now only the labels serve the port
+	run(0, apply, "leaves behind port 10001")
 	answers(labelledAnswers)
 	suite.Write(t, d, "main.cf.hcl", listen.ReplaceAllString(moved, ""))
 	run(7, apply, "closes port 10001", "set listen = 10001")

@@ -87,21 +87,36 @@ func effectsBetween(before, after proxied) string {
 	files := maps.Clone(before.files)
 	files[table.StateDir+"/"+table.StateFile] = fmt.Sprintf(
 		`{"platforms": {"marathon.next": {}, "marathon.main": {"apps": %s}}}`, list)
-	q := &plan.Inquiry{Planned: before.changesTo(after), Known: map[string]plan.Facts{"m1": {}},
-		Missing: map[string][]plan.Query{}}
-	for _, find := range after.Effects {
-		find(q)
-	}
-	for _, query := range q.Missing["m1"] {
-		if f, ok := query.(steps.File); ok {
-			q.Known["m1"][f.Key()] = steps.FileFact{Kind: steps.Regular, Content: []byte(files[f.Path])}
+	return after.effectsOf(before.changesTo(after), files)
+}
+
+// effectsOf lists the effects of changes on a host on which another program has the port 8080. found has the contents
+// of its files and the answers of Marathon, by path. The content of a file is also its digest.
+func (p proxied) effectsOf(changes []plan.Planned, found map[string]string) string {
+	q := &plan.Inquiry{Planned: changes, Known: map[string]plan.Facts{"m1": {}}, Missing: map[string][]plan.Query{}}
+	for range 2 { // files say which apps the plan asks about
+		for _, find := range p.Effects {
+			find(q)
+		}
+		for _, query := range q.Missing["m1"] {
+			switch x := query.(type) {
+			case steps.File:
+				text := found[x.Path]
+				q.Known["m1"][x.Key()] = steps.FileFact{Kind: steps.Regular, Content: []byte(text), Digest: text}
+			case steps.Output:
+				q.Known["m1"][x.Key()] = steps.OutputFact{Stdout: []byte("0100007F:1F90\n")}
+			case steps.Ask:
+				if body, known := found[x.Path]; known {
+					q.Known["m1"][x.Key()] = steps.HTTPFact{Status: 200, Body: []byte(body)}
+				}
+			}
 		}
 	}
 	var names []string
-	for _, find := range after.Effects {
+	for _, find := range p.Effects {
 		for _, effects := range find(q) {
 			for _, e := range effects {
-				names = append(names, e.Name()+strings.ReplaceAll(e.Needs, plan.AllowAccess, "!"))
+				names = append(names, e.Name()+strings.Repeat("!", min(1, len(e.Needs))))
 			}
 		}
 	}
@@ -153,12 +168,50 @@ func TestRouteEffects(t *testing.T) {
 		"a move":              {labelled(auth), move, "closes port 10001!"},
 		"a move with listen":  {labelled(""), append(edits(host, host+"\nlisten = 10001"), move...), ""},
 		"a move drops labels": {labelled(office), append(edits(office, ""), move...), "opens http://a/!"},
+		"another listen": {appRouted("a", "listen = 5432", ""), edits("5432", "5433"),
+			"closes port 5432, opens port 5433"},
+		"labels keep the old listen": {strings.Replace(labelled(""), host, host+"\nlisten = 10001", 1),
+			edits("10001", "10055"), "leaves behind port 10001, opens port 10055"},
+		"a port of another program": {appRouted("a", "listen = 5432", ""), edits("5432", "8080"),
+			"breaks port 8080 of the proxy!, closes port 5432, opens port 8080"},
+		"a path closes": {bare(`HAPROXY_0_PATH = "/x"`+"\n#x") + appRouted("b", host, `labels = `+
+			`{ HAPROXY_GROUP = "external", HAPROXY_0_VHOST = "a" }`), edits("#x", `HAPROXY_0_X = ""`),
+			"closes http://a/x!, closes port 10001!"},
 		"listen gets a login": {labelled(auth), edits(host, host+"\nlisten = 10001"), "closes port 10001!"},
 	} {
 		before := proxyOf("marathon.main, marathon.next", `groups = ["external"]`) + c.apps
 		after := strings.NewReplacer(c.edits...).Replace(before)
 		if got := effectsBetween(proxiedBy(t, before), proxiedBy(t, after)); got != c.want {
 			t.Errorf("%s:\ngot  %s\nwant %s", name, got, c.want)
+		}
+	}
+}
+
+// The follower of an earlier release gave an address to the app that it saw first.
+func TestUpgradeNamesAddressesThatChangeTheirOwner(t *testing.T) {
+	const program = "/usr/local/lib/clusterform/follower"
+	p := proxiedBy(t, proxyOf("marathon.main", `groups = ["external"]`))
+	upgrade := []plan.Planned{{Resource: &plan.Resource{Addr: "proxy.edge.program", Lane: "m1"},
+		Change: plan.Change{Action: plan.Update, Ops: []plan.Operation{steps.WriteFile{Path: program}}}}}
+	labelled := func(name, host string, wanted int) feed.App {
+		return feed.App{Name: name, Wanted: wanted, Ports: []feed.Port{{}},
+			Labels: map[string]string{"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": host}}
+	}
+	apps, _ := json.Marshal([]feed.App{labelled("/blue", "pair", 0), labelled("/green", "pair", 1),
+		labelled("/dev", "shop", 1), labelled("/shop", "shop", 1)})
+	found := maps.Clone(p.files)
+	found[program] = "c891f1fb459957eb68cf8d0432f76f18be259b71275ee49a13f642b6a12b1d4a"
+	found[table.StateDir+"/"+table.StateFile] = fmt.Sprintf(`{"platforms": {"marathon.main": {"apps": %s}}}`, apps)
+	for _, c := range []struct{ shop, want string }{
+		{"", "closes http://pair/!, closes http://shop/!"},
+		{"2010", "closes http://pair/!, closes http://shop/!"},
+		{"2030", "closes http://pair/!"},
+	} {
+		for name, year := range map[string]string{"blue": "2000", "green": "2020", "dev": "2020", "shop": c.shop} {
+			found["/v2/apps/"+name+"/versions"] = `{"versions": ["` + year + `-01-01T00:00:00.000Z"]}`
+		}
+		if got := p.effectsOf(upgrade, found); got != c.want {
+			t.Errorf("the shop is from %q:\ngot  %s\nwant %s", c.shop, got, c.want)
 		}
 	}
 }

@@ -64,6 +64,9 @@ func TestRouteMistakes(t *testing.T) {
 		{appRouted("a", web+`; networks = ["::1"]`, "") + `external_proxy "x" { on = host.m1 }`,
 			"would be unprotected"},
 		{proxyOf("marathon.main", `ignore_labels = ["*"]`), "Invalid label"},
+		{proxyOf("swarm.main", "") + `swarm "main" { managers = host.m1 }` + "\n" + strings.NewReplacer(
+			"marathon.main", "swarm.main", "route {", "host = 8080\nroute {").Replace(
+			appRouted("a", "listen = 8080", `image = "a"`)), "app.a publishes the port 8080, and proxy.edge listens"},
 		{proxyOf("mesos.prod", ""), "mesos.prod can't run apps"},
 		{proxyOf("marathon.main", "https { port = 80 }"), "already listens on the port 80"},
 		{proxyOf("marathon.main", `https { certificates = { a = sensitive("x") } }`), `"a" is unusable`},

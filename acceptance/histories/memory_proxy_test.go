@@ -107,7 +107,7 @@ func (e edge) RoundTrip(r *http.Request) (*http.Response, error) {
 		address = r.Host + "/"
 	}
 	for _, route := range e.routes {
-		if !slices.Contains(route.Addresses(), address) {
+		if route.Closed || !slices.Contains(route.Addresses(), address) {
 			continue
 		}
 		answer := &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}

@@ -3,9 +3,9 @@ package app
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -28,6 +28,14 @@ type Labeller interface {
 type Lister interface {
 	// Apps asks once, and returns no endpoints.
 	Apps(Ask) ([]feed.App, error)
+	// Created asks once for feed.App.Created.
+	Created(ask Ask, name string) (time.Time, error)
+}
+
+// PortHolder is an app whose platform listens on fixed ports of hosts for it.
+type PortHolder interface {
+	// HeldPorts returns the TCP ports that it may hold on a host.
+	HeldPorts(host string) []int
 }
 
 // Deployed is an app on a platform, as a proxy sees it.
@@ -77,15 +85,11 @@ func addressesOf(ports []declaredPort) (out []string) {
 	return out
 }
 
-// loginLabel matches the labels with hashes of passwords, for marathon-lb, Traefik 1 and Traefik 2.
-var loginLabel = regexp.MustCompile(`(?i)HAPROXY_\d+_(AUTH|USERLIST_HEAD)|` +
-	`traefik\.\S*(auth\.(basic|digest)|(basic|digest)auth\.users)`)
-
-// hideLogins keeps these labels out of plans, also where a delta has several labels as its value.
+// hideLogins keeps labels with logins out of plans, also where a delta has several labels as its value.
 func hideLogins(deltas []plan.Delta) []plan.Delta {
 	deltas = slices.Clone(deltas)
 	for i, d := range deltas {
-		deltas[i].Hidden = loginLabel.MatchString(d.Field + " " + d.Before + " " + d.After)
+		deltas[i].Hidden = providers.LoginLabel.MatchString(d.Field + " " + d.Before + " " + d.After)
 	}
 	return deltas
 }

@@ -23,6 +23,7 @@ func (f *forecast) report(out map[string][]plan.Effect) {
 		}
 	}
 	add(f.cause(nil), f.listeners()...)
+	add(f.cause(nil), f.occupied()...)
 	for _, address := range providers.SortedSet(slices.Concat(f.before.addresses(), f.after.addresses())) {
 		before, after := f.before.at(address), f.after.at(address)
 		if effects := f.compare(address, before, after); effects != nil {
@@ -115,7 +116,9 @@ func (f *forecast) compare(address string, before, after access) (out []plan.Eff
 	if !after.answers() {
 		return out
 	}
-	if out != nil && !f.samePort(before, after) {
+	if out == nil && after.own && !has(f.after.table, address) {
+		out = f.byLabels(address, before, after)
+	} else if out != nil && !f.samePort(before, after) {
 		if lost := f.formerly(address, after).beyond(after); lost != nil && after.own {
 			out = append(out, exposure(object, lost))
 		}

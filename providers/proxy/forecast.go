@@ -44,6 +44,8 @@ type forecast struct {
 	before, between, after served
 	// known are the platforms whose present apps could be read.
 	known []string
+	// undated are the addresses whose next owner depends on a date that the plan can't read.
+	undated []string
 }
 
 // effectsOn implements providers.Provider.Effects. A plan for one app knows only that resource.
@@ -178,6 +180,10 @@ func (f *forecast) read() {
 
 	f.before = before.compile()
 	f.after = after.compile()
+	if slices.Contains(unguarded, before.follower) && !slices.Contains(unguarded, after.follower) {
+		after.seniors = f.byDate(p)
+		f.after = after.compile()
+	}
 	between := after
 	between.table = before.table
 	between.apps = maps.Clone(before.apps) // removals come after the table
@@ -251,19 +257,26 @@ func (f *forecast) list(name string, p app.AppPlatform) ([]feed.App, bool) {
 		return nil, false
 	}
 	list, ok := f.q.Once("proxy: apps of "+name, func() any {
-		hosts, _ := p.Reach()
-		host, _ := providers.First(hosts, func(h string) bool { return slices.Contains(f.q.Hosts, h) })
-		if host == "" {
-			host = hosts[0]
-		}
-		facts, _ := f.q.Facts(host, app.QueriesOf(lister.Apps)...)
-		list, err := lister.Apps((&app.Replay{Facts: facts}).Ask)
+		list, err := lister.Apps(f.ask(p))
 		if err != nil {
 			return err
 		}
 		return list
 	}).([]feed.App)
 	return list, ok
+}
+
+// ask puts queries to a platform. It fails until they are answered.
+func (f *forecast) ask(p app.AppPlatform) app.Ask {
+	hosts, _ := p.Reach()
+	host, found := providers.First(hosts, func(h string) bool { return slices.Contains(f.q.Hosts, h) })
+	if !found {
+		host = hosts[0]
+	}
+	return func(qs ...plan.Query) (plan.Facts, error) {
+		facts, _ := f.q.Facts(host, qs...)
+		return (&app.Replay{Facts: facts}).Ask(qs...)
+	}
 }
 
 // changesLabels reports whether it changes or removes a label of marathon-lb.

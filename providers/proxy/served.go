@@ -89,7 +89,7 @@ func (in inputs) compileUnguarded() served {
 func (in inputs) serving(routes []table.Route) served {
 	s := served{inputs: in, owners: table.Owners{}}
 	for i := range routes {
-		routes[i], _ = s.owners.Take(routes[i])
+		routes[i] = s.owners.Take(routes[i])
 	}
 	s.choices = table.Choices(routes)
 	return s
@@ -146,7 +146,7 @@ func (s served) at(address string) (a access) {
 	}
 	host, path := splitAddress(address)
 	choice, found := providers.First(s.choices, func(c table.Choice) bool { return c.Matches(host, path) })
-	if !found {
+	if !found || choice.Closed {
 		return access{}
 	}
 	a.Route = *choice.Route

@@ -94,7 +94,7 @@ func (p *proxy) serve(all []app.Routed, rs []*plan.Resource) (ds diag.List) {
 		c.DNS = providers.SortedSet(names)
 		r.Spec = c
 	}
-	return append(ds, p.checkLabels(spec.list, rs)...)
+	return slices.Concat(ds, p.checkLabels(spec.list, rs), p.checkPorts(spec.list, rs))
 }
 
 // check finds what this proxy can't do for a route.

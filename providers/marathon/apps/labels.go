@@ -1,7 +1,10 @@
 package apps
 
 import (
+	"encoding/json"
 	"errors"
+	"slices"
+	"time"
 
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
@@ -37,6 +40,21 @@ func (p Platform) Apps(ask app.Ask) (out []feed.App, _ error) {
 		out = append(out, shownToProxies(def))
 	}
 	return out, all.err
+}
+
+// Created implements app.Lister. As for the follower, it is the date of the oldest stored version.
+func (p Platform) Created(ask app.Ask, name string) (time.Time, error) {
+	q := App{Platform: p, id: name}.versions()
+	facts, err := ask(q)
+	if err != nil {
+		return time.Time{}, err
+	}
+	answer, _ := q.In(facts)
+	var list struct{ Versions []time.Time }
+	if json.Unmarshal(answer.Body, &list) != nil || len(list.Versions) == 0 {
+		return time.Time{}, errors.New("its versions are unknown")
+	}
+	return slices.MinFunc(list.Versions, time.Time.Compare), nil
 }
 
 // shownToProxies returns what package tasks reads from a definition.

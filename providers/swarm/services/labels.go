@@ -1,14 +1,33 @@
 package services
 
 import (
+	"cmp"
 	"encoding/json"
+	"slices"
 
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
+	"github.com/clusterform/clusterform/providers/swarm"
 )
 
-var _ app.Labeller = App{}
+var (
+	_ app.Labeller   = App{}
+	_ app.PortHolder = App{}
+)
+
+// HeldPorts implements app.PortHolder.
+func (a App) HeldPorts(host string) (out []int) {
+	if !slices.ContainsFunc(a.swarm.Nodes, func(n swarm.Node) bool { return n.Name == host }) {
+		return nil
+	}
+	for _, p := range fixedPorts(a.spec(), "host", "ingress") {
+		if cmp.Or(p.Protocol, "tcp") == "tcp" {
+			out = append(out, p.PublishedPort)
+		}
+	}
+	return out
+}
 
 // Shown implements app.Labeller.
 func (a App) Shown() feed.App {

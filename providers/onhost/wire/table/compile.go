@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -34,10 +35,12 @@ type Compiler struct {
 type Problem struct {
 	Backend
 	Text string // a sentence without a subject
+	// Lost is an address that it asks for, and that belongs to another app; "" for other problems.
+	Lost string
 }
 
 func (c *Compiler) problem(b Backend, format string, args ...any) {
-	c.Problems = append(c.Problems, Problem{b, fmt.Sprintf(format, args...)})
+	c.Problems = append(c.Problems, Problem{Backend: b, Text: fmt.Sprintf(format, args...)})
 }
 
 // Declare adds the route of a block, within the labels of its back ends.
@@ -48,6 +51,7 @@ func (c *Compiler) DeclareUnproven(r Route) { c.declare(r, ofUnprovenBlock) }
 
 func (c *Compiler) declare(r Route, rank rank) {
 	var shared []string
+	var closed []claim
 	c.guard(Guard{Hosts: r.Hosts, Paths: r.Paths, Login: r.Login})
 	backends := r.Backends
 	r.Backends = nil
@@ -60,6 +64,13 @@ func (c *Compiler) declare(r Route, rank rank) {
 		limited, conflict := r.within(l)
 		if err := cmp.Or(excluded, l.Refusal(), conflict); err != nil {
 			c.problem(b, "has no route to its port %d: %v", b.Index, err)
+			if excluded == nil {
+				x := claim{r.closed(b), rank, l.Hosts}
+				if l.Refusal() == nil { // the labels may serve the same address themselves
+					x.rank = ofUnprovenBlock
+				}
+				closed = append(closed, x)
+			}
 			continue
 		}
 		r = limited
@@ -68,7 +79,23 @@ func (c *Compiler) declare(r Route, rank rank) {
 	}
 	if len(r.Backends) > 0 {
 		c.claims = append(c.claims, claim{r, rank, shared})
+	} else {
+		c.claims = append(c.claims, closed...)
 	}
+}
+
+// closed returns the valid addresses of a route as a closed one. Without it, their requests would go to
+// the route with the next shorter path.
+func (r Route) closed(b Backend) Route {
+	valid := func(all []string, pattern *regexp.Regexp) []string {
+		return slices.DeleteFunc(slices.Clone(all), func(s string) bool { return len(s) > 1000 || !pattern.MatchString(s) })
+	}
+	out := Route{Closed: true, Backends: []Backend{b}, Paths: valid(r.Paths, Path), IgnoreCase: r.IgnoreCase,
+		Priority: r.Priority, Listen: max(0, r.Listen)}
+	if len(out.Paths) > 0 || len(r.Paths) == 0 {
+		out.Hosts = valid(slices.Concat(r.Hosts, r.Redirects), HostName)
+	}
+	return out
 }
 
 // labelsWith returns the declared labels, with those of the running app on top. So a protection begins
@@ -101,7 +128,7 @@ func (c *Compiler) Labelled(platform string, a feed.App) (routed bool) {
 		}
 		if err := cmp.Or(l.Refusal(), l.Check()); err != nil {
 			c.problem(b, "has no route to its port %d: %v", i, err)
-			continue
+			l.Route = l.closed(b)
 		}
 		rank := ofLabels
 		if a.Wanted == 0 && len(a.Endpoints) == 0 {
@@ -123,9 +150,13 @@ func (c *Compiler) add(r Route) {
 		c.problem(r.Backends[0], "doesn't get the port %d: %v", r.Listen, err)
 		r.Listen = 0
 	}
-	r, problems := c.owners.Take(r)
-	for _, text := range problems {
-		c.problem(r.Backends[0], "%s", text)
+	for _, address := range r.Addresses() {
+		if owner, taken := c.owners[address]; taken {
+			c.lose(r, address, owner)
+		}
+	}
+	if r = c.owners.Take(r); r.Closed {
+		r.Listen = 0
 	}
 	if len(r.Addresses()) > 0 {
 		c.routes = append(c.routes, r)
@@ -134,6 +165,8 @@ func (c *Compiler) add(r Route) {
 
 func (c *Compiler) unusable(r Route) error {
 	switch {
+	case r.Closed:
+		return nil
 	case slices.Contains(c.OwnPorts(), r.Listen):
 		return errors.New("it is one of the proxy's own ports")
 	case r.Listen == 0 || c.Usable == nil:
@@ -154,7 +187,7 @@ func (c *Compiler) Routes() []Route {
 	for i := range c.routes {
 		r := &c.routes[i]
 		for _, g := range c.guards {
-			if r.take(g) && g.Closed {
+			if !r.Closed && r.take(g) && g.Closed {
 				c.problem(r.Backends[0], "gets no requests for %s: labels of another port may restrict them, "+
 					"and aren't supported", Route{Hosts: g.Hosts, Paths: g.Paths}.Name())
 			}

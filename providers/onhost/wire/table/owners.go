@@ -2,6 +2,7 @@ package table
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 )
 
@@ -87,10 +88,19 @@ func (c *Compiler) taken(r Route, host, path string) bool {
 			owner, taken = block, true
 		}
 	}
-	if taken && !owner.leadsTo(r.Backends[0].App) {
-		c.problem(r.Backends[0], "doesn't get %s, which belongs to %s", host+path, owner.Backends[0])
+	if taken {
+		c.lose(r, host+path, owner)
 	}
 	return taken
+}
+
+// lose records that a route doesn't get an address. That is no problem if its app has the address anyway: it may
+// have a route block and, from its time with marathon-lb, labels with the same one.
+func (c *Compiler) lose(r Route, address string, owner Route) {
+	if b := r.Backends[0]; !r.Closed && !owner.leadsTo(b.App) {
+		text := fmt.Sprintf("doesn't get %s, which belongs to %s", address, owner.Backends[0])
+		c.Problems = append(c.Problems, Problem{Backend: b, Text: text, Lost: address})
+	}
 }
 
 // behindBlocks removes a priority with which a labelled route would take requests from a block's longer path.

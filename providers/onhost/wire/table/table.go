@@ -94,6 +94,8 @@ type Route struct {
 	Backends []Backend `json:"backends"`
 	// Guards come from other routes of the same hosts.
 	Guards []Guard `json:"-"`
+	// Closed says that its back ends can't be served. It keeps its addresses from other routes, and answers 404.
+	Closed bool `json:"-"`
 }
 
 // Backend is a port of an app.
@@ -164,15 +166,10 @@ func (r Route) Name() string { return r.Addresses()[0] }
 type Owners map[string]Route
 
 // Take returns a route without the hosts and the port that earlier routes have, and records the rest.
-// Each problem is a sentence without a subject.
-func (o Owners) Take(r Route) (rest Route, problems []string) {
+func (o Owners) Take(r Route) Route {
 	taken := func(part Route) bool {
 		return slices.ContainsFunc(part.Addresses(), func(address string) bool {
-			owner, taken := o[address]
-			// An app may have a route block and, from its time with marathon-lb, labels with the same address.
-			if taken && !owner.leadsTo(r.Backends[0].App) {
-				problems = append(problems, fmt.Sprintf("doesn't get %s, which belongs to %s", address, owner.Backends[0]))
-			}
+			_, taken := o[address]
 			return taken
 		})
 	}
@@ -187,7 +184,7 @@ func (o Owners) Take(r Route) (rest Route, problems []string) {
 	for _, address := range r.Addresses() {
 		o[address] = r
 	}
-	return r, problems
+	return r
 }
 
 var (

@@ -49,6 +49,9 @@ func TestLabelsLimitRoutes(t *testing.T) {
 				r.labelled("bank-api", "bank", "PATH", "/api", "AUTH", annsLabel),
 				r.labelled("shop", "shop", "STICKY", "true", "USE_HSTS", "true", "BALANCE", "hdr(host)"),
 				r.labelled("shop-admin", "shop", "PATH", "/admin", "AUTH", annsLabel, "BACKEND_HEAD", "x"),
+				r.labelled("shop-internal", "shop", "PATH", "/internal", "BACKEND_HTTP_OPTIONS", "x"),
+				r.labelled("shop-open", "shop", "PATH", "/internal/open"),
+				r.labelled("verify-rival", "verify", "PATH", "/rival"),
 				r.labelled("office", "office", "BACKEND_NETWORK_ALLOWED_ACL", "192.0.2.0/24"),
 				r.labelled("internal", "internal", "HAPROXY_GROUP", "internal, external"),
 				r.labelled("off", "off", "ENABLED", "False"),
@@ -83,7 +86,11 @@ func TestLabelsLimitRoutes(t *testing.T) {
 			r.want("GET http://site/api/echo", "200 site-api /echo [http]", asAnn...)
 			r.want(fmt.Sprintf("GET http://127.0.0.1:%d/", service), "200 site")
 			r.want("GET http://bank/api", fmt.Sprintf("308 https://bank:%d/api", r.settings.HTTPSPort))
-			r.want("GET http://shop/admin", "401")
+			r.want("GET http://shop/admin", "404", asAnn...)
+			r.want("GET http://shop/internal/x", "404")
+			r.want("GET http://shop//internal", "400")
+			r.want("GET http://shop/internal/open", "200 shop-open")
+			r.want("GET http://verify/rival", "200 verify-rival")
 			r.want("GET http://office/", "403")
 			for _, host := range []string{"internal", "off", "novel", "verify", "check", "wiki", "apache"} {
 				r.want("GET http://"+host+"/api", "404")

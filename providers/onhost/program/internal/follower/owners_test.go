@@ -25,6 +25,7 @@ func TestOwnersOfAddresses(t *testing.T) {
 		r.labelled("a", "paths", "PATH", "/a /static"), r.labelled("b", "paths,other", "PATH", "/static /b"),
 		appOf("declared", r.task("declared")), r.labelled("longer", "block", "PATH", "-i /CART/x /free"),
 		r.labelled("heavier", "block", "BACKEND_WEIGHT", "2"),
+		since(2010, r.labelled("guarded", "closed", "BACKEND_HEAD", "x")), r.labelled("copy", "closed"),
 		r.labelled("adopted", "site"), r.labelled("api", "site", "PATH", "/api"))
 	r.follow()
 	r.route(table.Route{Hosts: []string{"block"}, Paths: []string{"/cart"},
@@ -36,6 +37,7 @@ func TestOwnersOfAddresses(t *testing.T) {
 		"site/": "adopted", "site/api": "api"} {
 		r.want("GET http://"+address, "200 "+app)
 	}
+	r.want("GET http://closed/", "404")
 	problems := r.status().Problems
 	if !slices.Contains(problems, "longer on old doesn't get block/CART/x, which belongs to declared on old") ||
 		strings.Contains(strings.Join(problems, " "), "adopted") {

@@ -77,6 +77,9 @@ func (f *follower) config() (haproxy.Config, error) {
 		return probe(r)
 	})
 	for _, r := range c.Routes {
+		if r.Closed {
+			continue
+		}
 		sides, wanted := f.sides(r.Backends), 0
 		for _, s := range sides {
 			wanted += s.wanted
@@ -195,9 +198,9 @@ func (f *follower) load(ctx context.Context, text, shape string, reload bool) er
 // table, it counts the connections that all workers have to other servers.
 func (f *follower) change(c haproxy.Config, workers []haproxy.Worker) error {
 	have, err := workers[0].Enforce(c)
-	for i, r := range c.Routes {
+	for i, r := range f.status.Routes {
 		f.status.Routes[i].Down = 0
-		for _, s := range have[haproxy.Backend(r)] {
+		for _, s := range have[haproxy.BackendOf(r.Name)] {
 			if s.Down {
 				f.status.Routes[i].Down++
 			}

@@ -34,8 +34,10 @@ type Config struct {
 }
 
 // Backend is the name of a route in HAProxy's file and log.
-func Backend(r table.Route) string {
-	name := r.Name()
+func Backend(r table.Route) string { return BackendOf(r.Name()) }
+
+// BackendOf is Backend for the name of a route.
+func BackendOf(name string) string {
 	readable := strings.Map(func(c rune) rune {
 		if c >= 'a' && c <= 'z' || c >= '0' && c <= '9' || c == '.' || c == '-' {
 			return c
@@ -241,7 +243,7 @@ type rule struct {
 }
 
 func rulesOf(r table.Route) []rule {
-	rules := []rule{{Guard: table.Guard{Login: r.Login, HTTPSOnly: r.HTTPSOnly}}}
+	rules := []rule{{Guard: table.Guard{Login: r.Login, HTTPSOnly: r.HTTPSOnly, Closed: r.Closed}}}
 	if r.OpenPort {
 		rules[0].condition = forHost
 	}
@@ -309,7 +311,7 @@ func (c Config) requests(f *file, r table.Route, rules []rule) {
 	}
 	for _, rule := range rules {
 		if rule.Closed {
-			f.line("  http-request deny deny_status 404 if%s", rule.condition)
+			f.line("  http-request deny deny_status 404 if%s", cmp.Or(rule.condition, " TRUE"))
 		} else if rule.HTTPSOnly {
 			f.line("  http-request redirect prefix %s code 308 if %s%s",
 				origin("https", "%[var(txn.host)]", c.HTTPSPort), plaintext, cmp.Or(rule.condition, forHost))

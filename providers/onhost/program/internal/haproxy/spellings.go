@@ -32,7 +32,7 @@ func (c Config) spellings(f *file) {
 				conditions = append(conditions, ambiguous(g)...)
 			}
 		}
-		if r.Login != nil || len(r.Allow) > 0 {
+		if r.Login != nil || len(r.Allow) > 0 || r.Closed {
 			own := table.Guard{Hosts: r.Hosts, Paths: r.Prefixes(), IgnoreCase: r.IgnoreCase}
 			conditions = append(conditions, ambiguous(own)...)
 		}

@@ -1,0 +1,87 @@
+package proxy
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// listening prints the TCP sockets on which other users than HAProxy's listen, as ADDRESS:PORT in hexadecimal
+// (proc_net(5)). The state 0A is LISTEN.
+var listening = steps.Output{Script: `cat /proc/net/tcp /proc/net/tcp6 2>/dev/null |
+awk -v own="$(id -u ` + haproxyUser + ` 2>/dev/null)" '$4 == "0A" && $8 "" != own { print $2 }'`}
+
+// declaredPorts returns the ports of the proxy and of its route blocks. Apply fails if it can't have one of them.
+func declaredPorts(s table.Settings, t table.Table) []int {
+	ports := s.OwnPorts()
+	for _, r := range t {
+		if r.Listen != 0 {
+			ports = append(ports, r.Listen)
+		}
+	}
+	return ports
+}
+
+// occupied returns the new ports of the proxy on which another program listens.
+func (f *forecast) occupied() (out []plan.Effect) {
+	present := declaredPorts(f.before.settings, f.before.table)
+	for _, port := range declaredPorts(f.after.settings, f.after.table) {
+		object := fmt.Sprint("port ", port)
+		if slices.Contains(present, port) || f.closes(object) {
+			continue
+		}
+		facts, _ := f.q.Facts(f.lane, listening)
+		sockets, _ := listening.In(facts)
+		bind := f.after.owners[":"+strconv.Itoa(port)].Bind
+		oneAddress := isOneAddress(bind) || bind == "" && isOneAddress(f.after.settings.Address)
+		held := slices.ContainsFunc(strings.Fields(sockets.String()), func(socket string) bool {
+			address, found := strings.CutSuffix(socket, fmt.Sprintf(":%04X", port))
+			return found && (!oneAddress || strings.Trim(address, "0") == "")
+		})
+		if held {
+			out = append(out, plan.Effect{Kind: plan.Breaks, Object: object + " of the proxy", Needs: plan.AllowInUse,
+				Detail: "another program on " + f.lane + " listens on it, so apply fails unless that ends first",
+				Remedy: "Give the route or the proxy another port. This command shows the program: ss -ltnp"})
+		}
+	}
+	return out
+}
+
+// closes reports whether another change of the plan gives up a port.
+func (f *forecast) closes(port string) bool {
+	return slices.ContainsFunc(f.q.Planned, func(c plan.Planned) bool {
+		return slices.ContainsFunc(c.Change.Effects, func(e plan.Effect) bool {
+			return e.Kind == plan.Closes && e.Object == port
+		})
+	})
+}
+
+// checkPorts warns of declared apps whose platform publishes a port of the proxy on one of its hosts.
+func (p *proxy) checkPorts(declared table.Table, rs []*plan.Resource) (ds diag.List) {
+	ports := declaredPorts(p.settings, declared)
+	for _, res := range rs {
+		s, _ := res.Spec.(app.Resource)
+		holder, holds := s.App.(app.PortHolder)
+		if !holds {
+			continue
+		}
+		for _, t := range p.tables {
+			held := holder.HeldPorts(t.Lane)
+			if port, both := providers.First(held, func(n int) bool { return slices.Contains(ports, n) }); both {
+				ds = append(ds, diag.Warnf(res.Source, "Port of the proxy", "%s publishes the port %d, and %s listens "+
+					"on it. On %s, only one of them can have it. Change one of the two ports.",
+					res.Addr, port, p.addr, t.Lane)...)
+				break
+			}
+		}
+	}
+	return ds
+}
