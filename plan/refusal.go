@@ -37,6 +37,9 @@ func Unsafef(format string, args ...any) *Refusal {
 	return Unsafe(fmt.Sprintf(format, args...))
 }
 
+// Change returns the change that is refused for this reason.
+func (r *Refusal) Change() Change { return Change{Action: None, Refusal: r} }
+
 // Problem says why the change is refused, "" if it isn't.
 func (c Change) Problem() string {
 	if c.Refusal == nil {

@@ -40,8 +40,8 @@ func (d departure) Diff(in plan.Input) plan.Change {
 	id := d.swarm.clusterOf(d.claim.Data["host"], in.Facts)
 	c := d.compare(in)
 	if declared := d.swarm.plannedView(in.Lanes).cluster.ID; !d.blockless && plan.OtherCluster(id, declared) {
-		c = unsafe("The node is in the swarm %s, but the managers of %s are in the swarm %s, so its tasks can't move. "+
-			"Declare each swarm in a block of its own.", id, d.swarm.Name, declared)
+		c = plan.Unsafef("The node is in the swarm %s, but the managers of %s are in the swarm %s, so its tasks "+
+			"can't move. Declare each swarm in a block of its own.", id, d.swarm.Name, declared).Change()
 	}
 	if c.Action == plan.Delete && d.claim.Kind == nodeClaim {
 		c.Ends = append(c.Ends, docker.LeavesSwarm)
@@ -62,7 +62,7 @@ func (d departure) compare(in plan.Input) plan.Change {
 	case dissolves:
 		o.dissolve(&c, d.claim.Kind, own, in.Facts)
 	case v.nodes == nil && len(v.waiting) == 0 && !m.recovers(v) && own.state() != inactive:
-		return unsafe("The node can't leave in a safe way, because no manager has a quorum.")
+		return plan.Unsafe("The node can't leave in a safe way, because no manager has a quorum.").Change()
 	case d.claim.Kind == managerClaim:
 		if me, _ := v.nodes.of(m.Node, own); me.votes() || me.Spec.Role == roleManager || own.Swarm.ControlAvailable {
 			c.Risk.Level, c.Ops = plan.Restart, []plan.Operation{o.demote(false)}
@@ -157,13 +157,13 @@ func (g gone) Diff(in plan.Input) plan.Change {
 	switch {
 	case g.swarm.recovers(v):
 	case v.nodes == nil && len(v.waiting) > 0:
-		return refuse("The node of %s can only be removed while the managers have a quorum. "+
-			"Apply with -allow-unreachable first.", g.node.Name)
+		return plan.Impossiblef("The node of %s can only be removed while the managers have a quorum. "+
+			"Apply with -allow-unreachable first.", g.node.Name).Change()
 	case !listed || successor:
 		return plan.NoChange()
 	case old.ready():
-		return unsafe("The managers list %s as ready, so it may still run tasks. Shut it down and wait a minute, "+
-			"or apply without -forget, so that it leaves in a safe order.", g.node.Name)
+		return plan.Unsafef("The managers list %s as ready, so it may still run tasks. Shut it down and wait a "+
+			"minute, or apply without -forget, so that it leaves in a safe order.", g.node.Name).Change()
 	}
 	return plan.Change{Action: plan.Delete, Risk: plan.Risk{Level: plan.Irreversible}, Cluster: v.cluster.ID,
 		Why:    []string{fmt.Sprintf("%s is forgotten, but the managers still list its node", g.node.Name)},

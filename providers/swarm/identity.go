@@ -51,7 +51,7 @@ func (m member) locate(c plan.Change, in plan.Input) plan.Change {
 	case c.Refusal != nil:
 		return c
 	case plan.OtherCluster(c.Cluster, have.ID):
-		return unsafe(inOtherSwarm)
+		return plan.Unsafe(inOtherSwarm).Change()
 	case in.Owned == nil, !plan.OtherCluster(in.Owned.Cluster(), c.Cluster), have.Spec.Labels[OwnerLabel] == m.Owner:
 		return c
 	case !c.IsChange():

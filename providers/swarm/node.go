@@ -77,14 +77,6 @@ func (n Node) differences(have node, drop []string) (ds []plan.Delta) {
 	return ds
 }
 
-func refuse(format string, args ...any) plan.Change {
-	return plan.Change{Action: plan.None, Refusal: plan.Impossiblef(format, args...)}
-}
-
-func unsafe(format string, args ...any) plan.Change {
-	return plan.Change{Action: plan.None, Refusal: plan.Unsafef(format, args...)}
-}
-
 func (m member) Diff(in plan.Input) plan.Change { return m.locate(m.compare(in), in) }
 
 func (m member) compare(in plan.Input) plan.Change {
@@ -93,20 +85,21 @@ func (m member) compare(in plan.Input) plan.Change {
 	disk, asked := joined.In(in.Facts)
 	switch {
 	case err != nil && len(in.Changed)+len(in.Earlier) == 0:
-		return refuse("The Docker engine doesn't answer: %s. Start it, or let the swarm block install it.", err)
+		return plan.Impossiblef("The Docker engine doesn't answer: %s. Start it, or let the swarm block install it.",
+			err).Change()
 	case own.LiveRestoreEnabled && len(in.Changed) == 0:
-		return refuse("The engine runs with live-restore, so it can't be in a swarm. Declare its settings without " +
-			"that key, such as docker { daemon = {} }. The restart that follows stops its containers.")
+		return plan.Impossible("The engine runs with live-restore, so it can't be in a swarm. Declare its settings " +
+			"without that key, such as docker { daemon = {} }. The restart that follows stops its containers.").Change()
 	case own.state() == inactive && asked && disk.Status == 0:
-		return unsafe("The engine says that it is in no swarm, but has the state of one on its disk, which a join " +
-			"could delete. Restart the engine.")
+		return plan.Unsafe("The engine says that it is in no swarm, but has the state of one on its disk, which a " +
+			"join could delete. Restart the engine.").Change()
 	case own.state() == inactive:
 		return m.enter(in)
 	case own.state() == stopped || own.state() == locked:
 		return m.wake(in, own)
 	case set && own.Swarm.NodeAddr != "" && own.Swarm.NodeAddr != declared:
-		return refuse("The node advertises %s, and can't change that to %s. Remove the host from the swarm, apply, "+
-			"and add it again.", own.Swarm.NodeAddr, declared)
+		return plan.Impossiblef("The node advertises %s, and can't change that to %s. Remove the host from the "+
+			"swarm, apply, and add it again.", own.Swarm.NodeAddr, declared).Change()
 	}
 	v := m.plannedView(in.Lanes)
 	if v.nodes == nil { // settings reports a lost quorum; a verification has no other lanes
@@ -131,8 +124,8 @@ func (m member) enter(in plan.Input) plan.Change {
 	if len(v.members) == 0 && m.Node.Name == m.Managers[0] {
 		unread := slices.DeleteFunc(slices.Clone(m.Managers), func(host string) bool { return in.Lanes[host] != nil })
 		if len(unread) > 0 && in.Lanes != nil {
-			return unsafe("This would create a new swarm, but one may exist on %s, which couldn't be read.",
-				diag.Listed(unread, 5))
+			return plan.Unsafef("This would create a new swarm, but one may exist on %s, which couldn't be read.",
+				diag.Listed(unread, 5)).Change()
 		}
 		c.Ops = []plan.Operation{o.create(), o.configure(nil)}
 		return c
@@ -153,8 +146,8 @@ func (m member) wake(in plan.Input, own info) plan.Change {
 	v := m.view(in.Lanes)
 	o := operator{m, v.api}
 	if own.state() == locked && v.nodes == nil && !m.rules.unlockKey.IsSet() {
-		return refuse("The manager is locked, and no other manager can tell the key. Set unlock_key, " +
-			"or run docker swarm unlock on the host.")
+		return plan.Impossible("The manager is locked, and no other manager can tell the key. Set unlock_key, " +
+			"or run docker swarm unlock on the host.").Change()
 	}
 	c := plan.Change{Action: plan.Update, Deltas: []plan.Delta{{Field: "state", Before: own.state(), After: active}}}
 	if m.Manager || own.state() == locked {
@@ -176,7 +169,7 @@ func (m member) unlisted(in plan.Input, own info, v view) plan.Change {
 		ours = ours || found
 	}
 	if !ours {
-		return unsafe(inOtherSwarm)
+		return plan.Unsafe(inOtherSwarm).Change()
 	}
 	o := m.operator(in.Lanes)
 	return plan.Change{Action: plan.Replace, Why: []string{"somebody removed its node from the swarm"},

@@ -74,8 +74,8 @@ func (o object) compare(have stored) plan.Change {
 	for _, s := range have.IPAM.Config {
 		found += ", subnet = " + s.Subnet
 	}
-	return refuse("The network exists with %s, and Docker can't change a network. Declare these values, or declare "+
-		"a network with another name and move the services to it.", found)
+	return plan.Impossiblef("The network exists with %s, and Docker can't change a network. Declare these values, or "+
+		"declare a network with another name and move the services to it.", found).Change()
 }
 
 func (o object) create() steps.Call {

@@ -29,12 +29,12 @@ func (s settings) Diff(in plan.Input) plan.Change {
 	locks := have.Spec.EncryptionConfig.AutoLockManagers
 	switch {
 	case s.lost(v):
-		return unsafe("The swarm has lost its quorum: its tasks keep running, but nothing can change, and tasks "+
-			"that end aren't replaced. %s", wayBack(v))
+		return plan.Unsafef("The swarm has lost its quorum: its tasks keep running, but nothing can change, and tasks "+
+			"that end aren't replaced. %s", wayBack(v)).Change()
 	case have.ID != "" && len(r.pool) > 0 && (!slices.Equal(r.pool, have.DefaultAddrPool) || size != have.SubnetSize):
-		return refuse("The swarm was created with the address pool %s and subnets of /%d, and Docker can't change "+
-			"that. Declare these values, or give each network a subnet.",
-			strings.Join(have.DefaultAddrPool, ", "), have.SubnetSize)
+		return plan.Impossiblef("The swarm was created with the address pool %s and subnets of /%d, and Docker can't "+
+			"change that. Declare these values, or give each network a subnet.",
+			strings.Join(have.DefaultAddrPool, ", "), have.SubnetSize).Change()
 	case in.Lanes == nil, !r.autolock.Set, r.autolock.V == locks, have.ID == "" && len(v.members) > 0:
 		return plan.NoChange()
 	}
@@ -82,8 +82,8 @@ func (r recovery) Diff(in plan.Input) plan.Change {
 	}
 	// The engine would start the node again without its key, and fail (Docker 20.10).
 	if key, _ := encrypted.In(in.Facts); key.Status == 0 {
-		return unsafe("Docker can't force a new cluster on a manager with autolock, and the attempt would stop " +
-			"this manager too. Bring the other managers back.")
+		return plan.Unsafe("Docker can't force a new cluster on a manager with autolock, and the attempt would stop " +
+			"this manager too. Bring the other managers back.").Change()
 	}
 	o := operator{member{r.Swarm, r.Nodes[0]}, r.API()}
 	own, _ := r.engine(o.Node.Name, in.Facts)

@@ -52,11 +52,12 @@ func (d departure) Diff(in plan.Input) plan.Change {
 	}
 	host, admin := m.admin(in.Lanes)
 	if own.estranged(admin) {
-		return unsafe("The host is now a node of another cluster than %s. To leave it as it is, delete %s there.",
-			host, recordPath)
+		return plan.Unsafef("The host is now a node of another cluster than %s. To leave it as it is, delete %s there.",
+			host, recordPath).Change()
 	}
 	if !admin.joined || admin.unhealthy() != "" {
-		return unsafe("The node can't leave in a safe way, because no control plane that stays is healthy.")
+		return plan.Unsafe("The node can't leave in a safe way, because no control plane that stays " +
+			"is healthy.").Change()
 	}
 	c.Ops = []plan.Operation{m.drain(&c, in)}
 	if c.Risk.Level < plan.Kills {
@@ -94,11 +95,11 @@ func (g gone) Diff(in plan.Input) plan.Change {
 	case !admin.joined || node == "" && unknown == "" && !votes:
 		return plan.NoChange()
 	case admin.unhealthy() != "":
-		return refuse("The node of %s can only be removed while a control plane is healthy, but %s.", m.Host,
-			admin.unhealthy())
+		return plan.Impossiblef("The node of %s can only be removed while a control plane is healthy, but %s.", m.Host,
+			admin.unhealthy()).Change()
 	case node == m.name()+" True":
-		return unsafe("The cluster lists %s as ready, so it may still run pods. Shut it down and wait a minute, or "+
-			"apply without -forget, so that it leaves in a safe order.", m.Host)
+		return plan.Unsafef("The cluster lists %s as ready, so it may still run pods. Shut it down and wait a "+
+			"minute, or apply without -forget, so that it leaves in a safe order.", m.Host).Change()
 	}
 	ops := []plan.Operation{m.deleteNode()}
 	if votes {

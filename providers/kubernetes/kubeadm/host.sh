@@ -62,13 +62,24 @@ rewritten() {
   echo $kubelet/config.yaml
 }
 
-# edited lists those that somebody has changed since. Early releases kept no copies, but wrote the record last.
+# expected says whether kubeadm has written one of them on this node. Only a control plane has these certificates.
+expected() {
+  case $1 in
+  */etcd.yaml) [ -e $etc/pki/etcd/server.crt ] ;;
+  */manifests/*) [ -e $etc/pki/apiserver.crt ] ;;
+  esac
+}
+
+# edited lists those that somebody has changed or deleted since.
+# Early releases kept no copies, but wrote the record last.
 edited() {
   [ ! -e $etc/clusterform.json ] || for path in $(rewritten); do
     if [ -e "$copies/${path##*/}" ]; then
       cmp -s "$path" "$copies/${path##*/}" || echo "$path"
     elif [ -e "$path" ]; then
       find "$path" -newer $etc/clusterform.json
+    elif expected "$path"; then
+      echo "$path"
     fi
   done
 }

@@ -69,12 +69,15 @@ finish
 		config   = "/var/lib/kubelet/config.yaml\n"
 	)
 	for name, c := range map[string]struct{ then, want string }{
-		"no edit":                {"touch $server; echo >>$etc/manifests/vip.yaml", ""},
-		"an edit":                {edit, config},
-		"a removed manifest":     {"rm $server", "/etc/kubernetes/manifests/kube-apiserver.yaml\n"},
-		"an early release":       {released, ""},
-		"an edit without copies": {released + edit, config},
-		"after an upgrade":       {edit + "kubeadm() { echo new >$server; }; upgrade", ""},
+		"no edit":                   {"touch $server; echo >>$etc/manifests/vip.yaml", ""},
+		"an edit":                   {edit, config},
+		"a removed manifest":        {"rm $server", "/etc/kubernetes/manifests/kube-apiserver.yaml\n"},
+		"an early release":          {released, ""},
+		"an edit without copies":    {released + edit, config},
+		"a deletion without copies": {released + "rm $kubelet/config.yaml", config},
+		"manifests without copies": {released + "put $etc/pki/apiserver.crt", "/etc/kubernetes/manifests/" +
+			"kube-controller-manager.yaml\n/etc/kubernetes/manifests/kube-scheduler.yaml\n"},
+		"after an upgrade": {edit + "kubeadm() { echo new >$server; }; upgrade", ""},
 		"after a failed upgrade": {edit + "kubeadm() { echo new >$server; echo no >&2; false; }; " +
 			"(upgrade) 2>/dev/null || :", config},
 	} {

@@ -90,31 +90,25 @@ func (m member) deleteNode() steps.Command {
 	return m.command("delete the Node object of "+m.Host, "delete_node")
 }
 
-func refuse(format string, args ...any) plan.Change {
-	return plan.Change{Action: plan.None, Refusal: plan.Impossiblef(format, args...)}
-}
-
-func unsafe(format string, args ...any) plan.Change {
-	return plan.Change{Action: plan.None, Refusal: plan.Unsafef(format, args...)}
-}
-
 func (m member) Diff(in plan.Input) plan.Change {
 	own := stateOf(in.Facts)
 	admin, cluster := m.admin(in.Lanes)
 	switch {
 	case own.foreign:
-		return unsafe("The host is a node of a cluster that clusterform didn't install. To run apps there, set " +
-			"context instead of control_planes. If that cluster is no longer needed, run on the host: kubeadm reset")
+		return plan.Unsafe("The host is a node of a cluster that clusterform didn't install. To run apps there, set " +
+			"context instead of control_planes. If that cluster is no longer needed, run on the host: " +
+			"kubeadm reset").Change()
 	case own.estranged(cluster):
-		return unsafe("The host is a node of another cluster than %s. Remove it from that cluster first.", admin)
+		return plan.Unsafef("The host is a node of another cluster than %s. Remove it from that cluster first.",
+			admin).Change()
 	case own.joined:
 		return plan.NoChange()
 	}
 	if why := m.occupied(in.Facts); why != "" {
-		return unsafe("%s", why)
+		return plan.Unsafe(why).Change()
 	}
 	if why := m.unfit(in.Facts); why != "" {
-		return refuse("%s", why)
+		return plan.Impossible(why).Change()
 	}
 	c := plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: roleKey, After: m.role()},
 		{Field: addressKey, After: m.Address}, {Field: "version", After: m.version.String()}}}
@@ -128,13 +122,13 @@ func (m member) Diff(in plan.Input) plan.Change {
 	}
 	if !cluster.joined && m.Host == admin {
 		if why := m.exists(in.Lanes); why != "" {
-			return unsafe("This would create a new, empty cluster, but %s.", why)
+			return plan.Unsafef("This would create a new, empty cluster, but %s.", why).Change()
 		}
 		c.Ops = []plan.Operation{m.kubeadm("create the cluster", "create", m.initConfiguration(m.version))}
 		return c
 	}
 	if why := m.ahead(in, cluster); why != "" {
-		return unsafe("%s", why)
+		return plan.Unsafe(why).Change()
 	}
 	if cluster.joined {
 		c.Finders = []plan.EffectFinder{namesake{m.Node, admin}}
@@ -229,7 +223,7 @@ func (kubeletRole) Claim(c plan.Claim) plan.Claim {
 // Weigh also checks the ports, because a restore starts the kubelet without the resource of the membership.
 func (r kubeletRole) Weigh(c *plan.Change, in plan.Input) {
 	if why := r.m.busyPorts(in.Facts); why != "" && !stateOf(in.Facts).foreign {
-		*c = unsafe("%s", why)
+		*c = plan.Unsafe(why).Change()
 		return
 	}
 	if !c.IsChange() && in.Lanes != nil && stateOf(in.Facts).deleted() {

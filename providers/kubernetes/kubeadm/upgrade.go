@@ -35,18 +35,20 @@ func (m member) impossible(own state) plan.Change {
 		switch before, after := own.Fixed[name], want.Fixed[name]; {
 		case before == after:
 		case name == roleKey || name == addressKey || name == "name":
-			return refuse("The %s of a node can't change from %q to %q. Remove the host from the cluster, apply, and "+
-				"add it again.", name, before, after)
+			return plan.Impossiblef("The %s of a node can't change from %q to %q. Remove the host from the cluster, "+
+				"apply, and add it again.", name, before, after).Change()
 		default:
-			return refuse("%s is fixed when the cluster is created. It is %q, and can't become %q.", name, before, after)
+			return plan.Impossiblef("%s is fixed when the cluster is created. It is %q, and can't become %q.",
+				name, before, after).Change()
 		}
 	}
 	switch {
 	case m.version.older(have):
-		return unsafe("The node has Kubernetes %s, and can't go back to %s. Set version = %[1]q.", have, m.version)
+		return plan.Unsafef("The node has Kubernetes %s, and can't go back to %s. Set version = %[1]q.",
+			have, m.version).Change()
 	case m.ControlPlane && m.version.minor > have.minor+1:
-		return unsafe("An upgrade can't skip a minor version. The node has %s: upgrade to 1.%d first.",
-			have, have.minor+1)
+		return plan.Unsafef("An upgrade can't skip a minor version. The node has %s: upgrade to 1.%d first.",
+			have, have.minor+1).Change()
 	}
 	return plan.Change{}
 }
@@ -74,9 +76,9 @@ func (u upgrade) Diff(in plan.Input) plan.Change {
 	}
 	_, cluster := m.admin(in.Lanes)
 	if why := m.unfit(in.Facts); why != "" {
-		return refuse("%s", why)
+		return plan.Impossible(why).Change()
 	} else if why := m.ahead(in, cluster); why != "" && !m.ControlPlane {
-		return unsafe("%s", why)
+		return plan.Unsafe(why).Change()
 	}
 	if m.ControlPlane && own.hasQuorum() {
 		c.Ops = append(c.Ops, m.snapshot())
@@ -133,7 +135,7 @@ func (handEdits) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	}
 	for _, file := range strings.Fields(text) {
 		effects = append(effects, plan.Effect{Kind: plan.Drops, Object: "the edits of " + file, Needs: plan.AllowDrops,
-			Detail: "somebody has changed it since kubeadm wrote it",
+			Detail: "somebody has changed or deleted it since kubeadm wrote it",
 			Remedy: "Declare the settings that must stay in the kubeadm block. Unless an early release wrote the " +
 				"files, " + etc + "/clusterform.written has them without the edits."})
 	}
