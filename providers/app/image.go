@@ -1,7 +1,6 @@
 package app
 
 import (
-	"cmp"
 	"maps"
 	"path"
 	"slices"
@@ -106,7 +105,10 @@ type fitting struct {
 
 // fitImage corrects a task of a workload, and warns of what it can't correct.
 func (t *Task) fitImage(in *providers.Instance, w Workload, container string, ports []Port) (bool, diag.List) {
-	block := cmp.Or(t.Image.V.block, blockOf(in.World.Handles, t.Image.V.Ref))
+	block := t.Image.V.block
+	if block == "" {
+		block = blockOf(in.World.Handles, t.Image.V.Ref)
+	}
 	image, built := in.World.Handles[block].(Built)
 	starter, tells := w.(Starter)
 	if !built || !tells {
@@ -120,14 +122,22 @@ func (t *Task) fitImage(in *providers.Instance, w Workload, container string, po
 	return f.corrected, f.ds
 }
 
+// imageBlocks is the key among the handles that has the addresses of the image blocks.
+const imageBlocks = "image blocks"
+
+// AddBuilt lets apps find an instance by the name of its image. Its handle must be a Built.
+func AddBuilt(in *providers.Instance) {
+	known, _ := in.World.Handles[imageBlocks].([]string)
+	in.World.Handles[imageBlocks] = append(known, string(in.Addr))
+}
+
 // blockOf returns the address of the only image block that delivers to a name, or "".
 func blockOf(handles map[string]any, name string) string {
-	var found []string
-	for address, h := range handles {
-		if image, ok := h.(Built); ok && image.Delivers(name) {
-			found = append(found, address)
-		}
-	}
+	all, _ := handles[imageBlocks].([]string)
+	found := providers.Filter(all, func(address string) bool {
+		image, built := handles[address].(Built)
+		return built && image.Delivers(name)
+	})
 	if len(found) != 1 {
 		return ""
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // Handle is what other blocks may know of an image.
@@ -94,6 +95,7 @@ func (x *expander) expansion(builder images.Builder) providers.Expansion {
 	if len(x.b.Tags.V) > 0 {
 		tag = cty.StringVal(x.b.Tags.V[0])
 	}
+	app.AddBuilt(x.in)
 	return providers.Expansion{
 		Resources: []*plan.Resource{res},
 		Handle:    &Handle{x.p, builder},
