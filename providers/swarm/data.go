@@ -1,12 +1,14 @@
 package swarm
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 )
 
@@ -50,6 +52,14 @@ func (m mount) isLocal() bool {
 	return false
 }
 
+// hasData reports whether the mount shows data that outlives a task, on any storage.
+func (m mount) hasData() bool {
+	if m.Type == "bind" || m.Type == "" {
+		return m.isLocal() || m.Source != "" && providers.UseOf(m.Source) == providers.DataPath
+	}
+	return m.Source != "" && m.VolumeOptions.DriverConfig.Options.Type != "tmpfs"
+}
+
 func (m mount) same(other mount) bool {
 	return m.isVolume() == other.isVolume() && path.Clean(m.Source) == path.Clean(other.Source)
 }
@@ -57,7 +67,13 @@ func (m mount) same(other mount) bool {
 // samePath reports whether tasks find the same files at the same path.
 func (m mount) samePath(other mount) bool {
 	return m.same(other) && path.Clean(m.Target) == path.Clean(other.Target) &&
-		m.VolumeOptions.Subpath == other.VolumeOptions.Subpath
+		m.VolumeOptions.Subpath == other.VolumeOptions.Subpath && m.storage() == other.storage()
+}
+
+// storage names where a node keeps a new volume.
+func (m mount) storage() string {
+	driver := m.VolumeOptions.DriverConfig
+	return cmp.Or(driver.Name, "local") + " " + driver.Options.Device
 }
 
 func (m mount) String() string {
@@ -234,8 +250,9 @@ type Update struct {
 
 // LeftBehind returns the data that an update parts from its tasks. The facts must have the list of nodes.
 func (s *Swarm) LeftBehind(f plan.Facts, u Update) (effects []plan.Effect) {
+	effects = u.unmounted()
 	if !u.From.HasData() {
-		return nil
+		return effects
 	}
 	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
 	after := s.planned(all)
@@ -247,6 +264,38 @@ func (s *Swarm) LeftBehind(f plan.Facts, u Update) (effects []plan.Effect) {
 		}
 	}
 	return effects
+}
+
+// unmounted returns the data that the new tasks don't have at its path, on whichever node they run.
+func (u Update) unmounted() (effects []plan.Effect) {
+	for _, m := range u.From.mounts() {
+		if why, remedy := u.remounts(m); why != "" && m.hasData() {
+			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+				Object: fmt.Sprintf("%s of the service %s", m, u.From.Name), Detail: why, Remedy: remedy})
+		}
+	}
+	return effects
+}
+
+// remounts says why the new tasks don't show the files of a mount; "" if they do, or if the service ends.
+func (u Update) remounts(m mount) (why, remedy string) {
+	if u.To == nil {
+		return "", ""
+	}
+	cover, hidden := providers.First(u.To.mounts(), func(next mount) bool {
+		known := slices.ContainsFunc(u.From.mounts(), func(old mount) bool { return old.Target == next.Target })
+		below := strings.HasPrefix(path.Clean(next.Target), path.Clean(m.Target)+"/")
+		return below && !known && !next.ReadOnly
+	})
+	switch {
+	case !slices.ContainsFunc(u.To.mounts(), m.same):
+		return "the new tasks don't mount it", "Declare it in a volume block."
+	case !slices.ContainsFunc(u.To.mounts(), m.samePath):
+		return "the new tasks don't have it at " + m.Target, "Keep its storage, and the path at which tasks have it."
+	case hidden:
+		return "a new volume hides its files in " + cover.Target, copyFirst
+	}
+	return "", ""
 }
 
 // holders are the nodes with data. For a service without tasks, only its constraints can tell one.
@@ -268,12 +317,8 @@ func (u Update) parts(m mount, holder node, after nodes) (why, remedy string) {
 	others := admitted.where(func(n node) bool { return n.ID != holder.ID && n.Spec.Availability == active })
 	tasksStay := !u.Replaces && len(u.Nodes) > 0 && u.Tasks >= len(u.Nodes)
 	everywhere := u.To.Mode.Global != nil || u.To.onePerNode() && u.Tasks > len(others)
-	switch {
-	case u.To.movable(m):
-	case !slices.ContainsFunc(u.To.mounts(), m.same):
-		return "the new tasks don't mount it", "Declare it in a volume block."
-	case !slices.ContainsFunc(u.To.mounts(), m.samePath):
-		return "the new tasks don't have it at " + m.Target, "Keep the path at which the program expects it."
+	switch unmounted, _ := u.remounts(m); {
+	case u.To.movable(m), unmounted != "":
 	case !admitsHolder:
 		return "that node doesn't meet the constraints", copyFirst
 	case !tasksStay && !everywhere && len(others) > 0:

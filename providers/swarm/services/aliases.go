@@ -2,67 +2,238 @@ package services
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/swarm"
 )
 
-// Services find each other by their names and aliases, on the networks that they share.
+// Services find each other by their names and aliases, on the networks that they share. This file finds the names that
+// a plan takes away from clients, or gives to a second service.
 
-type attachment struct {
-	Target  string
-	Aliases []string
+// hostName is a name on a network.
+type hostName struct{ network, name string }
+
+func (h hostName) String() string { return "the name " + h.name + " on the network " + h.network }
+
+// resident is a service on its networks.
+type resident struct {
+	name     string
+	networks []string
+	names    []hostName
+	spec     object
 }
 
-func attachments(spec object) []attachment { return as[[]attachment](get(spec, template+"Networks")) }
-
-// namesFor returns the names by which the tasks of a client find those of a spec.
-func namesFor(client, spec object) (names []string) {
-	for _, a := range attachments(spec) {
-		if slices.ContainsFunc(attachments(client), func(b attachment) bool { return a.Target == b.Target }) {
-			names = append(append(names, text(spec, "Name")), a.Aliases...)
+// residentOf takes the names of networks by id. It returns nobody for a nil spec.
+func residentOf(spec object, networkNames map[string]string) resident {
+	r := resident{name: text(spec, "Name"), spec: spec}
+	for _, attachment := range items(spec, networks) {
+		network := text(attachment, "Target")
+		if name, isID := networkNames[network]; isID {
+			network = name
 		}
-	}
-	return slices.Compact(slices.Sorted(slices.Values(names)))
-}
-
-// mentions reports whether the variables or the command of a spec have a host name.
-func mentions(spec object, name string) bool {
-	words := encoded([]any{get(spec, container+"Env"), get(spec, container+"Args"), get(spec, container+"Command")})
-	return regexp.MustCompile(`[^\w.-]` + regexp.QuoteMeta(name) + `[^\w.=-]`).MatchString(words)
-}
-
-// nameEffects names the services that no longer find one whose spec changes, and those whose names it also gets.
-// They need no consent, because the same plan may change these services.
-func nameEffects(services []service, have, want object) (effects []plan.Effect) {
-	for _, other := range services {
-		if other.name() == text(have, "Name") {
+		if network == hostNetwork { // it has no names
 			continue
 		}
-		before, after := namesFor(other.Spec, have), namesFor(other.Spec, want)
-		for _, name := range before {
-			if !slices.Contains(after, name) && mentions(other.Spec, name) {
-				effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the service " + other.name(),
-					Detail: fmt.Sprintf("it uses the name %s, which no longer leads to this app", name)})
+		r.networks = append(r.networks, network)
+		for _, name := range append(as[[]string](attachment["Aliases"]), r.name) {
+			r.names = append(r.names, hostName{network, strings.ToLower(name)})
+		}
+	}
+	return r
+}
+
+// register has services by their own names, and those names by host name.
+type register struct {
+	residents map[string]resident
+	holders   map[hostName][]string
+}
+
+func registerOf(residents map[string]resident) register {
+	r := register{residents, map[hostName][]string{}}
+	for _, name := range slices.Sorted(maps.Keys(residents)) {
+		for _, host := range residents[name].names {
+			r.holders[host] = append(r.holders[host], name)
+		}
+	}
+	return r
+}
+
+// resolves reports whether a client finds a service by a name.
+func (r register) resolves(client resident, name string) bool {
+	return slices.ContainsFunc(client.networks, func(network string) bool {
+		return r.holders[hostName{network, name}] != nil
+	})
+}
+
+// naming is the finder for one change of a service. before or after is nil if it doesn't exist then.
+type naming struct {
+	app           App
+	facts         plan.Facts
+	before, after object
+}
+
+// outlook has a swarm's services before and after a plan.
+type outlook struct {
+	now, then register
+	// replaced has the services that are removed in favour of a successor.
+	replaced map[string]bool
+	err      error
+}
+
+func (n naming) outlook(q *plan.Inquiry) (o outlook) {
+	services, err := read[[]service](n.app.Platform, n.facts, n.app.everything().services)
+	if err != nil {
+		return outlook{err: err}
+	}
+	networkNames, err := n.app.networkNames(n.facts)
+	now := map[string]resident{}
+	for _, s := range services {
+		now[s.name()] = residentOf(s.Spec, networkNames)
+	}
+	then, replaced := maps.Clone(now), map[string]bool{}
+	cluster := n.app.swarm.ID(n.facts)
+	for _, p := range q.Planned {
+		for _, finder := range p.Change.Finders {
+			switch other, is := finder.(naming); {
+			case !is || p.Change.Cluster != cluster:
+			case other.after == nil:
+				delete(then, other.app.name)
+				replaced[other.app.name] = p.Replaced
+			default:
+				then[other.app.name] = residentOf(other.after, nil)
 			}
 		}
-		for _, name := range namesFor(want, other.Spec) {
-			if slices.Contains(after, name) && !slices.Contains(before, name) {
-				effects = append(effects, plan.Effect{Kind: plan.TakesOver, Object: "the name " + name,
-					Detail: "the service " + other.name() + " has it too, so clients reach both"})
+	}
+	return outlook{registerOf(now), registerOf(then), replaced, err}
+}
+
+// Effects implements plan.EffectFinder.
+func (n naming) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	before, after := residentOf(n.before, nil), residentOf(n.after, nil)
+	if slices.Equal(before.names, after.names) {
+		return nil
+	}
+	o := q.Once("names in "+n.app.swarm.Name, func() any { return n.outlook(q) }).(outlook)
+	if o.err != nil {
+		return []plan.Effect{{Kind: plan.Breaks, Object: "unknown clients of the service " + n.app.name,
+			Detail: "possibly, because the services can't be listed: " + o.err.Error(), Needs: plan.AllowInUse}}
+	}
+	mentions := func(client resident) map[string]bool { return n.mentions(q, lane, client) }
+	return slices.Concat(o.lost(before, after, mentions), o.unreached(before, after, mentions), o.shared(before, after))
+}
+
+// lost returns the clients that no longer find a service. Images may have its name too, so all services of its
+// networks count, unless the user removes it or has changed the client.
+func (o outlook) lost(before, after resident, mentions func(resident) map[string]bool) (effects []plan.Effect) {
+	continues := after.spec != nil || o.replaced[before.name]
+	for _, host := range before.names {
+		if o.then.holders[host] != nil {
+			continue
+		}
+		var known, possible []string
+		for name, client := range o.then.residents {
+			old := o.now.residents[name]
+			switch {
+			case name == before.name || !slices.Contains(old.networks, host.network):
+			case o.then.resolves(client, host.name):
+			case mentions(client)[host.name]:
+				known = append(known, name)
+			case continues && host.network != drainNetwork && !mentions(old)[host.name]:
+				possible = append(possible, name)
 			}
+		}
+		e := plan.Effect{Kind: plan.Closes, Object: host.String(), Needs: plan.AllowInUse,
+			Remedy: "Keep the name or an alias on that network, or change its clients too."}
+		switch {
+		case known != nil:
+			e.Detail = "it is in the settings of " + diag.Listed(providers.SortedSet(known), 5)
+		case possible != nil:
+			e.Detail = "it may be in the images of " + diag.Listed(providers.SortedSet(possible), 5)
+		default:
+			continue
+		}
+		effects = append(effects, e)
+	}
+	return effects
+}
+
+// unreached returns the names that a service uses, and no longer finds because it leaves their network.
+func (o outlook) unreached(before, after resident, mentions func(resident) map[string]bool) (effects []plan.Effect) {
+	if after.spec == nil {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(mentions(after))) {
+		found := name != after.name && o.now.resolves(before, name) && o.then.resolves(before, name)
+		if found && !o.then.resolves(after, name) {
+			effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
+				Object: fmt.Sprintf("the name %s for the service %s", name, after.name),
+				Detail: "it is in its settings, and none of its new networks has it", Remedy: "Keep that network."})
 		}
 	}
 	return effects
 }
 
-func (a App) nameEffects(f plan.Facts, have, want object) []plan.Effect {
-	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the errors
-	names, _ := a.networkNames(f)
-	services = slices.Clone(services)
-	for i := range services {
-		services[i].Spec = named(services[i].Spec, names)
+// shared returns the names that a service gets, although its clients find another one by them.
+func (o outlook) shared(before, after resident) (effects []plan.Effect) {
+	for _, host := range after.names {
+		rivals := providers.Filter(o.then.holders[host], func(name string) bool {
+			return name != after.name && slices.Contains(o.now.holders[host], name)
+		})
+		if rivals != nil && !slices.Contains(before.names, host) {
+			effects = append(effects, plan.Effect{Kind: plan.TakesOver, Object: host.String(), Needs: plan.AllowTakeover,
+				Detail: "the service " + rivals[0] + " has it too, so clients reach both",
+				Remedy: "Use another name, alias or network."})
+		}
 	}
-	return nameEffects(services, have, want)
+	return effects
+}
+
+var hostWord = regexp.MustCompile(`[\w.-]+`)
+
+// mentions returns the words that may be host names in the variables, commands and configs of a service. Marathon's
+// variables only describe the app itself. Docker also resolves tasks.NAME and NAME.NETWORK.
+func (n naming) mentions(q *plan.Inquiry, lane string, client resident) map[string]bool {
+	key := fmt.Sprintf("words of %p", client.spec)
+	return q.Once(key, func() any {
+		texts := n.configs(q, lane, client.spec)
+		for _, variable := range as[[]string](get(client.spec, container+"Env")) {
+			if name, value, _ := strings.Cut(variable, "="); !strings.HasPrefix(name, "MARATHON_APP_") {
+				texts = append(texts, value)
+			}
+		}
+		for _, path := range []string{container + "Command", container + "Args", health + "Test"} {
+			texts = append(texts, as[[]string](get(client.spec, path))...)
+		}
+		words := map[string]bool{}
+		for _, w := range hostWord.FindAllString(strings.ToLower(strings.Join(texts, " ")), -1) {
+			w = strings.TrimSuffix(strings.TrimPrefix(w, "tasks."), ".")
+			words[w] = true
+			for _, network := range client.networks {
+				words[strings.TrimSuffix(w, "."+network)] = true
+			}
+		}
+		return words
+	}).(map[string]bool)
+}
+
+// configs returns the contents of the configs that a spec mounts.
+func (n naming) configs(q *plan.Inquiry, lane string, spec object) (texts []string) {
+	type config struct {
+		ID   string
+		Spec struct{ Data []byte }
+	}
+	for _, file := range items(spec, container+"Configs") {
+		list := n.app.swarm.List(swarm.Config)
+		f, _ := q.Facts(lane, list)
+		all, _ := read[[]config](n.app.Platform, f, list) // then they are as unknown as the files of an image
+		found, _ := providers.First(all, func(c config) bool { return c.ID == text(file, "ConfigID") })
+		texts = append(texts, string(found.Spec.Data))
+	}
+	return texts
 }

@@ -9,25 +9,74 @@ import (
 func TestNamesOnNetworks(t *testing.T) {
 	on := func(name, network string, aliases ...string) object {
 		spec := object{"Name": name}
-		set(spec, template+"Networks", []attachment{{network, aliases}})
-		return spec
+		set(spec, networks, []object{{"Target": network, "Aliases": aliases}})
+		return as[object](spec)
 	}
-	web, db := on("web", "back"), on("shop_db", "back", "db")
-	set(web, container+"Env", []string{"URL=mysql://db:3306"})
-	for i, c := range []struct {
-		have, want object
-		kinds      []plan.EffectKind
+	with := func(spec object, path string, value any) object {
+		spec = as[object](spec)
+		set(spec, container+path, value)
+		return as[object](spec)
+	}
+	const closesDB = "closes the name db on the network back"
+	db, silent := on("db", "back"), on("web", "back")
+	web := with(silent, "Env", []string{"URL=mysql://db:3306"})
+	aliased := on("shop", "back", "db")
+	type change struct {
+		before, after object
+		replaced      bool
+	}
+	for name, c := range map[string]struct {
+		running []object
+		changes []change
+		want    string
 	}{
-		{db, db, nil},
-		{db, on("shop_db", "back"), []plan.EffectKind{plan.Breaks}},
-		{db, on("shop_db", "front", "db"), []plan.EffectKind{plan.Breaks}},
-		{db, nil, []plan.EffectKind{plan.Breaks}},
-		{nil, on("db", "back"), []plan.EffectKind{plan.TakesOver}},
-		{nil, on("db", "front"), nil},
+		"an update":       {[]object{web, db}, []change{{before: db, after: db}}, ""},
+		"an alias goes":   {[]object{web, aliased}, []change{{before: aliased, after: on("shop", "back")}}, closesDB},
+		"another network": {[]object{web, db}, []change{{before: db, after: on("db", "front")}}, closesDB},
+		"both change it": {[]object{web, db}, []change{{before: db, after: on("db", "front")},
+			{before: web, after: with(on("web", "front"), "Env", []string{"A=db"})}}, ""},
+		"the client leaves": {[]object{web, db},
+			[]change{{before: web, after: with(on("web", "front"), "Args", []string{"-h", "tasks.db"})}},
+			"closes the name web on the network back; breaks the name db for the service web"},
+		"a removal":              {[]object{web, db}, []change{{before: db}}, closesDB},
+		"both are removed":       {[]object{web, db}, []change{{before: db}, {before: web}}, ""},
+		"an unused one goes":     {[]object{silent, db}, []change{{before: db}}, ""},
+		"a move, unknown images": {[]object{silent, db}, []change{{before: db, replaced: true}}, closesDB},
+		"a name in a config": {[]object{with(silent, "Configs", []object{{"ConfigID": "c"}}), db},
+			[]change{{before: db}}, closesDB},
+		"a rename": {[]object{web, db}, []change{{before: db, replaced: true}, {after: on("pg", "back")}}, closesDB},
+		"a rename with an alias": {[]object{web, db},
+			[]change{{before: db, replaced: true}, {after: aliased}}, ""},
+		"a rename with its client": {[]object{web, db}, []change{{before: db, replaced: true},
+			{after: on("pg", "back")}, {before: web, after: with(web, "Env", []string{"URL=pg"})}}, ""},
+		"a name in use":    {[]object{aliased}, []change{{after: db}}, "takes over the name db on the network back"},
+		"in another place": {[]object{aliased}, []change{{after: on("db", "front")}}, ""},
+		"no list":          {nil, []change{{before: db}}, "breaks unknown clients of the service db"},
 	} {
-		got := nameEffects([]service{{Spec: web}, {Spec: db}}, c.have, c.want)
-		if len(got) != len(c.kinds) || len(got) > 0 && got[0].Kind != c.kinds[0] {
-			t.Errorf("%d: %v", i, got)
+		e, a := captured(t), declare(t, "")
+		e["/configs"] = []object{{"ID": "c", "Spec": object{"Data": []byte("proxy_pass http://db;")}}}
+		var services []service
+		for _, spec := range c.running {
+			services = append(services, service{Spec: spec})
+		}
+		if e["/services"] = services; services == nil {
+			e["/services"] = "no list"
+		}
+		f, _ := e.ask(append(a.Queries(), a.swarm.List("config"))...)
+		q := &plan.Inquiry{Known: map[string]plan.Facts{"": f}}
+		for _, one := range c.changes {
+			if a.name = text(one.before, "Name"); a.name == "" {
+				a.name = text(one.after, "Name")
+			}
+			q.Planned = append(q.Planned, plan.Planned{Replaced: one.replaced,
+				Change: plan.Change{Finders: []plan.EffectFinder{naming{a, f, one.before, one.after}}}})
+		}
+		var effects []plan.Effect
+		for _, p := range q.Planned {
+			effects = append(effects, p.Change.Finders[0].Effects(q, "")...)
+		}
+		if got := needed(effects); got != c.want {
+			t.Errorf("%s: %q", name, got)
 		}
 	}
 }

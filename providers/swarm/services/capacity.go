@@ -37,8 +37,9 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	}
 	c.Least, c.Accepted = min(s.Running, s.Wanted), s.Wanted == 0 || a.acceptsGaps
 	if s.Unread == "" {
-		c.Effects = append(a.effects(in, s, v, want), a.nameEffects(in.Facts, v.Spec, want)...)
+		c.Effects = a.effects(in, s, v, want)
 		c.Finders = append(a.unnamedVolumes(s, v), a.secondWriters(in, s, v, want)...)
+		c.Finders = append(c.Finders, naming{a, in.Facts, v.Spec, want})
 	}
 	c.NoHealthCheck = get(want, health+"Test") == nil
 	startsFirst := s.Replaces && text(want, updateOrder) == "start-first"

@@ -115,9 +115,6 @@ func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
 		u.Replaces = true
 	}
 	effects := append(a.swarm.LeftBehind(in.Facts, u), portEffects(plan.Closes, v.Spec, want)...)
-	if in.Successor != nil && want == nil {
-		effects = append(effects, a.nameEffects(in.Facts, v.Spec, nil)...)
-	}
 	if s.Owner == "" && !adopted(in, s) {
 		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the service " + a.name,
 			Detail: v.origin(), Needs: plan.AllowTakeover,
@@ -137,7 +134,8 @@ func (a App) unnamedVolumes(s app.State, v view) []plan.EffectFinder {
 // Removal implements app.Composite.
 func (a App) Removal(f plan.Facts) (_ app.Consequences, found bool) {
 	v, _ := a.view(f, a.everything()) // Compare reports the error
-	finders := append(a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec)), fewerTasks{v.Spec})
+	finders := append(a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec)), naming{a, f, v.Spec, nil},
+		fewerTasks{v.Spec})
 	return app.Consequences{Finders: finders}, false
 }
 

@@ -62,6 +62,29 @@ func TestUpdatesNameData(t *testing.T) {
 	}
 }
 
+func TestMountPointsKeepTheirData(t *testing.T) {
+	const (
+		shared = "volume \"/data\" {\nname = \"orders\"\ndata = \"shared\"\n}\n"
+		nfs    = `spec = { TaskTemplate = { ContainerSpec = { Mounts = [{ Type = "volume", Source = "orders", ` +
+			`Target = "/data", VolumeOptions = { DriverConfig = ` +
+			`{ Options = { type = "nfs", device = ":/a" } } } }] } } }`
+	)
+	for _, c := range []struct{ from, to, want string }{
+		{shared, shared, ""},
+		{shared, strings.Replace(shared, "orders", "other", 1), leavesOrders},
+		{nfs, nfs, ""},
+		{nfs, "", leavesOrders},
+		{nfs, strings.Replace(nfs, ":/a", ":/b", 1), leavesOrders},
+		{orders + onS1, orders + onS1 + `volume "/data/db" { name = "db" }`, leavesOrders},
+	} {
+		e := withDatabase(t)
+		set(e.service("plain"), "Spec", database(t, "instances = 1", c.from).spec())
+		if got := needed(e.state(database(t, `env = { A = "b" }`, c.to), plan.Input{}).Effects); got != c.want {
+			t.Errorf("%s to %s: %q", c.from, c.to, got)
+		}
+	}
+}
+
 func TestRemovalsNameData(t *testing.T) {
 	e := withDatabase(t)
 	a := database(t, "", orders)
