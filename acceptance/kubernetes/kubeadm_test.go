@@ -139,7 +139,7 @@ func TestAcceptanceKubeadm(t *testing.T) {
 	suite.Rewrite(t, l.Dir, "apps.cf.hcl", `VERSION = "1"`, `VERSION = "2"`)
 	l.Apply()
 	l.Edit("node_ports = false", "node_ports = true")
-	l.Apply()
+	l.Apply("-allow=access")
 	suite.On(t, l.S, "edge", "! systemctl is-active clusterform-pods && ip route flush root 10.244.0.0/16")
 	suite.Rewrite(t, l.Dir, "apps.cf.hcl", `VERSION = "2"`, `VERSION = "3"`)
 	l.Apply()

@@ -55,9 +55,6 @@ func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final
 	c = plan.Change{Action: plan.Update, Deltas: hideLogins(s.Deltas), Notes: s.Notes, Effects: s.Effects,
 		Finders: s.Finders}
 	s.Consequences.addTo(&c)
-	if s.Shrinks != nil {
-		c.Finders = append(c.Finders, s.Shrinks)
-	}
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}, true

@@ -100,8 +100,6 @@ type Capacity struct {
 	Accepted bool
 	// NoHealthCheck says that nothing checks whether a new task serves before an old one ends.
 	NoHealthCheck bool
-	// Shrinks finds the volumes of the tasks that a lower number of instances ends; may be nil.
-	Shrinks plan.EffectFinder
 	// Effects are those of the change, such as data that its new tasks go on without.
 	Effects []plan.Effect
 	// Finders find more of them.

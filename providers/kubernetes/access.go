@@ -7,10 +7,11 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
-// This file finds the addresses of Ingresses and Services that a change opens, closes or leaves without a protection.
+// This file finds the addresses of Ingresses that a change opens, closes or leaves without a protection.
 
 var ingresses = kube.Kind{APIVersion: "networking.k8s.io/v1", Name: "Ingress"}
 
@@ -41,15 +42,6 @@ func exposures(urls, lost []string) (effects []plan.Effect) {
 				Detail: "it loses " + strings.Join(lost, ", "),
 				Remedy: "Declare the protections; an app has ingress_annotations and ingress_tls."})
 		}
-	}
-	return effects
-}
-
-// Unserved returns the effects of a proxy taking over the addresses of an Ingress, whose annotations it ignores.
-func Unserved(ingress kube.Object) []plan.Effect {
-	effects := exposures(served(ingress), lostProtections(ingress, nil))
-	for i := range effects {
-		effects[i].Remedy = "Keep ingress = true, or check that the proxy protects the route as well as before."
 	}
 	return effects
 }
@@ -85,9 +77,9 @@ func (c ingressChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		case !readAll: // many logins are limited to their namespace
 			e.Detail += "; it is unknown whether another namespace has this address"
 		}
-		effects = append(effects, e)
+		effects = append(append(effects, e), exposures([]string{url}, c.bypassed(slices.Concat(near, far), url))...)
 	}
-	return effects
+	return distinct(effects)
 }
 
 // rival returns somebody else's Ingress with an address, nil for none.
@@ -119,38 +111,103 @@ func (d deletion) access(p prospect) (effects []plan.Effect) {
 	return effects
 }
 
-// entrances names the ways in which clients outside the cluster reach a Service.
-func entrances(service kube.Object) (all []string) {
-	switch service.Text("spec.type") {
-	case loadBalancer:
-		all = []string{"the load balancer", "the node ports"}
-	case "NodePort":
-		all = []string{"the node ports"}
+// unproxied returns the protections that requests lose if an Ingress goes, and proxies or another platform serve its
+// hosts or its app. They ignore its annotations.
+func (p prospect) unproxied(gone kube.Object) []plan.Effect {
+	lost := lostProtections(gone, nil)
+	if kindOf(gone) != ingressKind || lost == nil || p.q.Destroy || p.successors(gone) != nil {
+		return nil
 	}
-	return append(all, texts(service.Get("spec.externalIPs"))...)
+	change, _ := providers.First(p.transitions(), func(t planned) bool { return t.before.UID() == gone.UID() })
+	routed := slices.ContainsFunc(app.Routes(p.q.Declared), func(r app.Routed) bool {
+		return r.App == change.addr || sharesHost(gone, r)
+	})
+	if !routed && !change.replaced {
+		return nil
+	}
+	return withoutIngress(gone, lost)
 }
 
-// serviceChange returns the effects of applying a Service. Another type needs no consent, like a new route.
-func serviceChange(before, after kube.Object) []plan.Effect {
-	effects := exposedBalancer(after, lostByBalancer(before, after))
-	add := func(kind plan.EffectKind, with, without kube.Object) {
-		for _, name := range entrances(with) {
-			if !slices.Contains(entrances(without), name) {
-				effects = append(effects, plan.Effect{Kind: kind, Object: name + " of " + after.Title()})
-			}
-		}
+func sharesHost(ingress kube.Object, r app.Routed) bool {
+	return slices.ContainsFunc(ingress.Items("spec.rules"), func(rule kube.Object) bool {
+		return slices.Contains(r.Hosts, rule.Text("host"))
+	})
+}
+
+func withoutIngress(ingress kube.Object, lost []string) []plan.Effect {
+	effects := exposures(served(ingress), lost)
+	for i := range effects {
+		effects[i].Detail += " outside the Ingress"
+		effects[i].Remedy = "Keep the Ingress alone, or check that the route is protected as well as before."
 	}
-	add(plan.Closes, before, after)
-	add(plan.Opens, after, before)
 	return effects
 }
 
-func exposedBalancer(service kube.Object, lost []string) []plan.Effect {
-	if len(lost) == 0 {
+// secondSides finds the new apps that proxies serve under the host of a protected Ingress, as in a move.
+func (cs *Clusters) secondSides(declared []*plan.Resource) plan.JointEffects {
+	return func(q *plan.Inquiry) map[string][]plan.Effect {
+		var guarded []kube.Object
+		for _, c := range cs.sorted() {
+			guarded = append(guarded, providers.Filter(c.declaredOf(ingressKind), func(o kube.Object) bool {
+				return gates(o) != nil
+			})...)
+		}
+		if guarded == nil {
+			return nil
+		}
+		created := map[string]bool{}
+		for _, p := range q.Planned {
+			created[p.Key()] = p.Change.Action == plan.Create
+		}
+		found := map[string][]plan.Effect{}
+		for _, r := range app.Routes(declared) {
+			for _, side := range providers.Filter(r.Resources, func(x *plan.Resource) bool { return created[x.Key()] }) {
+				for _, o := range providers.Filter(guarded, func(o kube.Object) bool { return sharesHost(o, r) }) {
+					found[side.Key()] = distinct(append(found[side.Key()], withoutIngress(o, gates(o))...))
+				}
+			}
+		}
+		return found
+	}
+}
+
+// gates names the protections of an Ingress that decide who gets in.
+func gates(ingress kube.Object) []string {
+	return providers.Filter(protections(ingress), func(name string) bool {
+		return name != "TLS" && !strings.HasSuffix(name, "ssl-redirect")
+	})
+}
+
+// bypassed returns what a new address lacks of the gates before it: those of a shorter path on its host, or else those
+// that all present ways to its Service have.
+func (c ingressChange) bypassed(all []kube.Object, url string) []string {
+	lacking := func(o kube.Object) []string {
+		return providers.Filter(gates(o), func(name string) bool { return !slices.Contains(gates(c.after), name) })
+	}
+	target, _ := providers.First(backends(c.after), func(l link) bool { return l.address == url })
+	var nearest link
+	var above kube.Object
+	var ways []kube.Object
+	for _, o := range all {
+		for _, l := range backends(o) {
+			if l.above(url) && len(l.address) > len(nearest.address) {
+				nearest, above = l, o
+			}
+			if l.namespace == target.namespace && l.name == target.name {
+				ways = append(ways, o)
+			}
+		}
+	}
+	if above != nil {
+		return lacking(above)
+	}
+	if ways == nil || slices.ContainsFunc(ways, func(o kube.Object) bool { return lacking(o) == nil }) {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Exposes, Object: "the load balancer of " + service.Title(),
-		Needs: plan.AllowAccess, Detail: "it loses " + strings.Join(lost, ", "),
-		Remedy: "Declare the protections. An app has service_annotations; for networks, use " +
-			rangesAnnotation + "."}}
+	return lacking(ways[0])
+}
+
+// above reports whether a link has a shorter path on the host of an address.
+func (l link) above(url string) bool {
+	return l.address != url && strings.HasPrefix(url, strings.TrimSuffix(l.address, "/")+"/")
 }

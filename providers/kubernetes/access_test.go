@@ -32,7 +32,6 @@ func TestChangesBesideOtherTeams(t *testing.T) {
 		next := stored(t, serviceKind, "web", "", spec)
 		return transition{stored(t, serviceKind, "web", "", "selector: {a: web}, ports: [{port: 80}]"), next, next}
 	}
-	type objects = []kube.Object
 	for name, c := range map[string]struct {
 		finder plan.EffectFinder
 		around objects
@@ -52,8 +51,9 @@ func TestChangesBesideOtherTeams(t *testing.T) {
 		"blind: a back end": {declaring().Deletion(service), nil, "breaks unknown references to the Service shop/web"},
 		"blind: a policy": {transition{web, site, site}, objects{web},
 			"breaks unknown references to the Deployment shop/web, exposes the pods of the Deployment shop/site"},
-		"no policy":          {transition{web, site, site}, objects{web}, ""},
-		"their address":      {ingressChange{nil, open}, objects{guarded}, "takes over http://a.test/"},
+		"no policy": {transition{web, site, site}, objects{web}, ""},
+		"their address": {ingressChange{nil, open}, objects{guarded},
+			"takes over http://a.test/, exposes http://a.test/"},
 		"our address":        {ingressChange{nil, guarded}, objects{open}, ""},
 		"renamed, no login":  {declaring(open).Deletion(guarded), nil, "exposes http://a.test/"},
 		"renamed with login": {declaring(stored(t, ingressKind, "site", login, rules)).Deletion(guarded), nil, ""},
@@ -164,13 +164,5 @@ func TestSuccessorOfObjectThatStays(t *testing.T) {
 		if got := removed.Finders[0].Effects(q, ""); removed.Action != plan.Forget || len(got) != want {
 			t.Errorf("%s: %s, %v", spec, removed.Action, got)
 		}
-	}
-}
-
-func TestProxyTakesOverFromIngress(t *testing.T) {
-	const rules = "rules: [{host: a.test, http: {paths: [{path: /, backend: {service: {name: web}}}]}}]"
-	guarded := stored(t, ingressKind, "web", "annotations: {a.io/auth-url: sso}", rules)
-	if Unserved(guarded) == nil || Unserved(stored(t, ingressKind, "web", "", rules)) != nil {
-		t.Error("only an Ingress with a protection needs consent")
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps/kube"
@@ -25,8 +24,8 @@ func (p prospect) misled(t transition) []plan.Effect {
 			continue
 		}
 		now, read := workloads(p.now, l.namespace)
-		served := slices.ContainsFunc(now, func(o kube.Object) bool { return p.holds(before[0], o) })
-		if (served || !read) && !p.survives(reference{}, l, nil) {
+		led := slices.ContainsFunc(now, func(o kube.Object) bool { return p.holds(before[0], o) })
+		if (led || !read) && !p.served(l) {
 			return []plan.Effect{{Kind: plan.Breaks, Object: t.before.Title(), Needs: plan.AllowInUse,
 				Detail: "no known pod has its new labels and ports", Remedy: "Check its selector and targetPort."}}
 		}
@@ -47,7 +46,7 @@ func addedKeys(o kube.Object) (effects []plan.Effect) {
 					managers = append(managers, entry.Text("manager"))
 				}
 			}
-			if managers != nil && !slices.Contains(managers, "clusterform") {
+			if managers != nil && !slices.Contains(managers, kube.Manager) {
 				effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: key(name) + " of " + o.Title(),
 					Detail: managers[0] + " has set it", Needs: plan.AllowDataLoss, Remedy: "Copy the value first."})
 			}
@@ -94,9 +93,9 @@ func unknownFields(value any, schema kube.Object, path string) (paths []string) 
 	for _, item := range items {
 		paths = append(paths, unknownFields(item, schema.Part("items"), path)...)
 	}
-	fields := kube.Object{"value": value}.Part("value")
+	fields := kube.AsObject(value)
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		property := kube.Object{"value": schema.Part("properties")[name]}.Part("value")
+		property := kube.AsObject(schema.Part("properties")[name])
 		if property == nil {
 			property = schema.Part("additionalProperties")
 		}
@@ -134,8 +133,7 @@ func (p prospect) uncovered(gone kube.Object) (effects []plan.Effect) {
 func catches(wide, narrow kube.Object) bool {
 	return slices.ContainsFunc(backends(narrow), func(n link) bool {
 		return slices.ContainsFunc(backends(wide), func(w link) bool {
-			below := strings.HasPrefix(n.address, strings.TrimSuffix(w.address, "/")+"/")
-			return w.name == n.name && w.address != n.address && below
+			return w.name == n.name && w.above(n.address)
 		})
 	})
 }

@@ -44,6 +44,7 @@ func (cs *Clusters) Provider() providers.Provider {
 				cs.expandManifest),
 		},
 		Settle:  cs.settle,
+		Effects: cs.secondSides,
 		Orphans: map[string]func(plan.Orphan) plan.Spec{objectKind: cs.orphan, kubeadm.NodeClaim: kubeadm.Dissolve},
 	}
 }

@@ -141,9 +141,7 @@ func (o object) Diff(in plan.Input) plan.Change {
 		c.Effects = slices.Concat(takeover(want, d.Live), o.clusters.Namesake(d.Live), reclaimed(d.Live, d.Merged))
 		c.Finders = []plan.EffectFinder{Transition(want, d)}
 	}
-	if finder := Scaling(d.Live, d.Merged); finder != nil {
-		c.Finders = append(c.Finders, finder)
-	}
+	c.Finders = append(c.Finders, Scaling(d.Live, d.Merged)...)
 	c.Ops = []plan.Operation{o.call("apply", func(t steps.Turn, found kube.Objects, live kube.Object) steps.Move {
 		switch owner, lacks := live.Label(OwnerLabel), RolloutOf(live).Problem(); {
 		case found.Path == "":
@@ -245,7 +243,7 @@ func (r removal) Diff(in plan.Input) plan.Change {
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("Deleting the %s would also delete "+
 			"%s, which is still declared. Remove that too, or keep the %[1]s.", o.ref, user)}
 	}
-	c := plan.Change{Action: plan.Delete, Ends: []plan.End{End(live)},
+	c := plan.Change{Action: plan.Delete, Ends: []plan.End{End(live)}, Effects: hostData(live),
 		Finders: []plan.EffectFinder{o.clusters.Deletion(live)}}
 	planned := live.UID()
 	if irreplaceable[kindOf(live)] {

@@ -123,14 +123,18 @@ func (p prospect) isolation(t transition, heirs []planned) (effects []plan.Effec
 	return effects
 }
 
-// policyChange returns the workloads that get more traffic when a policy is changed or deleted.
+// policyChange returns the workloads that get more or less traffic when a policy is created, changed or deleted.
 func (p prospect) policyChange(t transition) (effects []plan.Effect) {
-	namespace := namespaceOf(t.before)
+	policy := t.before
+	if policy == nil {
+		policy = t.after
+	}
+	namespace := namespaceOf(policy)
 	before, readPolicies := p.now(policies, namespace)
 	after, _ := p.then(policies, namespace)
 	running, readPods := workloads(p.now, namespace)
 	if !readPolicies || !readPods {
-		return []plan.Effect{{Kind: plan.Exposes, Object: "the pods of " + t.before.Title(), Needs: plan.AllowAccess,
+		return []plan.Effect{{Kind: plan.Exposes, Object: "the pods of " + policy.Title(), Needs: plan.AllowAccess,
 			Detail: "possibly, because they or their policies can't be listed",
 			Remedy: mayList("NetworkPolicies and workloads", namespace)}}
 	}
@@ -138,6 +142,7 @@ func (p prospect) policyChange(t transition) (effects []plan.Effect) {
 	for _, old := range running {
 		if next := withRef(remaining, old.Ref()); next != nil && (selects(t.before, old) || selects(t.after, next)) {
 			effects = append(effects, exposedPods(before, after, old, next)...)
+			effects = append(effects, isolatedPods(before, after, old, next)...)
 		}
 	}
 	return effects
@@ -156,11 +161,15 @@ func (p prospect) relabelling(old kube.Object, next planned) []plan.Effect {
 		return effects
 	}
 	remaining, _ := p.then(policies, namespaceOf(old))
+	return isolatedPods(remaining, after, old, next.after)
+}
+
+func isolatedPods(before, after []kube.Object, old, next kube.Object) []plan.Effect {
 	for _, d := range directions {
-		if was := d.traffic(remaining, old); was.policies != nil && was.exceeds(d.traffic(after, next.after)) {
-			return []plan.Effect{{Kind: plan.Closes, Object: "the pods of " + next.after.Title(),
-				Detail: "they lose " + d.adjective + " traffic under " + strings.Join(was.policies, ", "),
-				Needs:  plan.AllowInUse, Remedy: keepPolicies}}
+		if will := d.traffic(after, next); d.traffic(before, old).exceeds(will) {
+			return []plan.Effect{{Kind: plan.Closes, Object: "the pods of " + next.Title(), Needs: plan.AllowInUse,
+				Detail: "they lose " + d.adjective + " traffic under " + strings.Join(will.policies, ", "),
+				Remedy: "Check that the policies admit all clients and servers that the pods need."}}
 		}
 	}
 	return nil

@@ -46,7 +46,7 @@ var references = []reference{
 	{from: []kube.Kind{ingresses}, to: []string{secretKind, ingressClassKind}, links: ingressSettings, verb: "uses"},
 	{from: kinds("gateway.networking.k8s.io/v1", "HTTPRoute", "GRPCRoute"), to: []string{serviceKind},
 		links: routeBackends, verb: "leads to", privileged: true, far: true},
-	{from: kinds("v1", "Service"), to: []string{podKind}, links: endpoints, verb: "leads to"},
+	{from: []kube.Kind{services}, to: []string{podKind}, links: endpoints, verb: "leads to"},
 	{from: workloadKinds, links: podSettings, verb: "uses",
 		to: []string{secretKind, configKind, accountKind, claimKind, priorityKind}},
 	{from: kinds("apps/v1", "StatefulSet"), to: []string{serviceKind, claimKind}, links: setSettings, verb: "uses"},
@@ -178,12 +178,11 @@ func (p prospect) referrers(r reference, namespace string) (all []kube.Object, u
 // survives reports whether a link still leads somewhere. The pods of any workload can serve a selector.
 func (p prospect) survives(r reference, l link, heirs []planned) bool {
 	inherits := func(next planned) bool { return p.reaches(next.lane) && p.holds(l, next.after) }
-	if slices.ContainsFunc(heirs, inherits) {
-		return true
-	}
-	if l.selector == nil || r.follows {
-		return false
-	}
+	return slices.ContainsFunc(heirs, inherits) || l.selector != nil && !r.follows && p.served(l)
+}
+
+// served reports whether a selector has pods after the plan.
+func (p prospect) served(l link) bool {
 	all, _ := workloads(p.then, l.namespace)
 	return slices.ContainsFunc(all, func(o kube.Object) bool { return p.holds(l, o) && o.Get("spec.replicas") != 0.0 })
 }

@@ -44,7 +44,6 @@ func TestDeletionListsWhatGoesWithIt(t *testing.T) {
 	claim := stored(t, claimKind, "data-db-0", "", "")
 	store := stored(t, "example.com/Store", "orders", "", "")
 	owned := stored(t, claimKind, "rows", "ownerReferences: [{uid: orders}]", "")
-	type objects = []kube.Object
 	for name, c := range map[string]struct {
 		live             kube.Object
 		around, declared objects

@@ -28,12 +28,14 @@ type candidate struct {
 func (p prospect) candidates() (created []candidate, deleted map[string]candidate) {
 	ofBlock := map[string][]string{}
 	for _, t := range p.transitions() {
-		ofBlock[t.block] = slices.Concat(ofBlock[t.block], images(t.before), images(t.after))
+		block := t.addr.Block()
+		ofBlock[block] = slices.Concat(ofBlock[block], images(t.before), images(t.after))
 	}
 	describe := func(t planned, o kube.Object) candidate {
 		traits := traitsOf(o)
 		if traits == nil || !t.ofManifest { // the objects of an app belong together
-			traits = slices.Concat(traits, providers.SortedSet(ofBlock[t.block]), []string{"block " + t.block})
+			block := t.addr.Block()
+			traits = slices.Concat(traits, providers.SortedSet(ofBlock[block]), []string{"block " + block})
 		}
 		return candidate{t, append(traits, "name "+o.Name()), valuesOf(o)}
 	}
@@ -157,8 +159,8 @@ func (next planned) lacks(old kube.Object) (effects []plan.Effect) {
 	return append(effects, next.fewerPods(old)...)
 }
 
-// Release returns the finder of the protections that an object has, and its successor lacks, if the object stays
-// although it is no longer declared.
+// Release returns the finder of the protections and data that an object has, and its successor lacks, if the object
+// stays although it is no longer declared.
 func Release(live kube.Object) plan.EffectFinder { return release{live} }
 
 type release struct{ live kube.Object }
@@ -167,9 +169,12 @@ type release struct{ live kube.Object }
 func (r release) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	p := prospect{q, lane}
 	for _, next := range p.successors(r.live) {
-		effects = slices.Concat(effects, next.lacks(r.live), p.isolation(transition{before: r.live}, []planned{next}))
+		effects = slices.Concat(effects, next.lacks(r.live), widened(r.live, next.after), p.leftBehind(r.live, next),
+			p.isolation(transition{before: r.live}, []planned{next}))
 	}
-	return providers.Filter(effects, func(e plan.Effect) bool { return e.Kind == plan.Exposes })
+	return providers.Filter(append(effects, p.unproxied(r.live)...), func(e plan.Effect) bool {
+		return e.Kind != plan.Drops && e.Kind != plan.Closes // the object keeps its settings and its traffic
+	})
 }
 
 // names returns whether the name of a lost protection stands for the field with a path.

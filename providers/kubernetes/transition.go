@@ -9,7 +9,7 @@ import (
 )
 
 // Every change carries a transition for each object that it applies or deletes. Together they tell how the cluster
-// will be after the plan, which references.go and policies.go compare with how it is.
+// will be after the plan, which references.go, policies.go and mounts.go compare with how it is.
 
 // transition is what a change does to one object.
 type transition struct {
@@ -27,36 +27,58 @@ func Transition(want kube.Object, d kube.DryRun) plan.EffectFinder {
 }
 
 // Effects implements plan.EffectFinder.
-func (t transition) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+func (t transition) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	p := prospect{q, lane}
+	switch {
+	case t.before == nil:
+		return p.creation(t)
+	case t.after == nil:
+		return p.removal(t)
+	}
+	return p.update(t)
+}
+
+func (p prospect) creation(t transition) []plan.Effect {
 	switch kindOf(t.after) {
 	case ingressKind:
-		effects = ingressChange{t.before, t.after}.Effects(q, lane)
+		return ingressChange{nil, t.after}.Effects(p.q, p.lane)
 	case serviceKind:
-		effects = serviceChange(t.before, t.after)
+		return p.published(t.after)
+	case policyKind:
+		return p.policyChange(t)
 	}
-	p := prospect{q, lane}
-	switch kind := kindOf(t.before); {
-	case t.before == nil:
-		return effects
-	case kind == ingressKind && t.after == nil:
-		effects = p.uncovered(t.before)
-	case kind == serviceKind:
-		effects = append(effects, p.misled(t)...)
-	case kind == "apiextensions.k8s.io/CustomResourceDefinition":
+	return p.joined(t)
+}
+
+func (p prospect) update(t transition) (effects []plan.Effect) {
+	switch kindOf(t.after) {
+	case ingressKind:
+		effects = ingressChange{t.before, t.after}.Effects(p.q, p.lane)
+	case serviceKind:
+		effects = append(exposedBalancer(t.after, lostByBalancer(t.before, t.after)), p.misled(t)...)
+	case definitionKind:
 		effects = p.pruned(t)
 	}
-	if t.after != nil && !t.withdraws() {
+	self := planned{transition: t, lane: p.lane}
+	effects = slices.Concat(effects, gained(plan.Closes, t.before, t.after), widened(t.before, t.after),
+		p.leftBehind(t.before, self))
+	if !t.withdraws() {
 		return effects
 	}
-	heirs := []planned{{transition: t, lane: lane}}
-	if t.after == nil {
-		heirs = p.successors(t.before)
-		if len(heirs) == 0 {
-			effects = append(effects, addedKeys(t.before)...)
-		}
-		for _, next := range heirs {
-			effects = append(effects, next.lacks(t.before)...)
-		}
+	return slices.Concat(effects, p.broken(t, []planned{self}), p.isolation(t, []planned{self}), p.joined(t))
+}
+
+func (p prospect) removal(t transition) (effects []plan.Effect) {
+	if kindOf(t.before) == ingressKind {
+		effects = append(p.uncovered(t.before), p.unproxied(t.before)...)
+	}
+	heirs := p.successors(t.before)
+	if len(heirs) == 0 {
+		effects = append(effects, addedKeys(t.before)...)
+	}
+	for _, next := range heirs {
+		effects = slices.Concat(effects, next.lacks(t.before), widened(t.before, next.after),
+			p.leftBehind(t.before, next))
 	}
 	return slices.Concat(effects, p.broken(t, heirs), p.isolation(t, heirs))
 }
@@ -80,9 +102,11 @@ func selectable(o kube.Object) kube.Object {
 // planned is a transition in its plan.
 type planned struct {
 	transition
-	lane, block string
-	ofManifest  bool
-	stays       bool // the object is only no longer declared
+	lane       string
+	addr       plan.Addr
+	ofManifest bool
+	replaced   bool // its app or job goes on under another name, or on another platform
+	stays      bool // the object is only no longer declared
 }
 
 // prospect shows a cluster before and after a plan.
@@ -96,7 +120,7 @@ func (p prospect) transitions() []planned {
 	return p.q.Once("kubernetes transitions", func() any {
 		var all []planned
 		for _, change := range p.q.Planned {
-			one := planned{lane: change.Lane, block: change.Addr.Block()}
+			one := planned{lane: change.Lane, addr: change.Addr, replaced: change.Replaced}
 			switch change.Spec.(type) {
 			case object, removal:
 				one.ofManifest = true

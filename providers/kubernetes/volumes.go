@@ -163,8 +163,12 @@ func reclaimed(live, merged kube.Object) []plan.Effect {
 		Detail: "its claim is gone, so the new reclaim policy applies at once"}}
 }
 
-// Scaling returns the finder of the claims whose pods a change of a StatefulSet ends, nil if it ends none.
-func Scaling(before, after kube.Object) plan.EffectFinder {
+// Scaling returns the finders of what another number of pods does to data: a second pod may share it, and a
+// StatefulSet leaves or deletes the claims of the pods that end.
+func Scaling(before, after kube.Object) []plan.EffectFinder {
+	if podOf(before) != nil && before.Int("spec.replicas") == 1 && after.Int("spec.replicas") > 1 {
+		return []plan.EffectFinder{crowding{before, after}}
+	}
 	if kindOf(before) != statefulKind || after == nil || before.Int("spec.replicas") == 0 {
 		return nil
 	}
@@ -172,7 +176,7 @@ func Scaling(before, after kube.Object) plan.EffectFinder {
 	if hasPod(after, first) && hasPod(after, first+before.Int("spec.replicas")-1) {
 		return nil
 	}
-	return scaling{before, after}
+	return []plan.EffectFinder{scaling{before, after}}
 }
 
 func hasPod(set kube.Object, n int) bool {

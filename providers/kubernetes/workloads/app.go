@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kubernetes"
 )
@@ -34,7 +33,6 @@ func (a App) Compare(in plan.Input) app.State {
 	s.Replacing = len(in.Predecessors) > 0
 	s.Consequences.Finders = append(s.Consequences.Finders,
 		a.secondWriters(in, templateOf(v.main), templateOf(v.wantMain))...)
-	s.Consequences.Effects = append(s.Consequences.Effects, a.proxied(v)...)
 	if v.main == nil {
 		if s.Wanted < 0 {
 			s.Wanted = 1
@@ -48,10 +46,6 @@ func (a App) Compare(in plan.Input) app.State {
 	s.Version, s.Healthy = versionOf(v.main), lastHealthy(v.main, in.Interrupted)
 	s.Alone = r.Wanted == 1 && v.main.Text("spec.strategy.type") == recreate
 	s.LocalData = writtenDirs(templateOf(v.main))
-	if s.Replaces && len(s.LocalData) > 0 {
-		s.Consequences.Finders = append(s.Consequences.Finders,
-			hostData{a.workload, s.LocalData, templateOf(v.wantMain)})
-	}
 	if s.Persistent = v.main["kind"] == statefulSet.Name; r.Replacing() {
 		// Kubernetes locks nothing: a new rollout takes the place of the one that runs.
 		s.Deployment.ID = fmt.Sprint("of generation ", v.main.Int("metadata.generation"))
@@ -71,15 +65,6 @@ func (a App) Compare(in plan.Input) app.State {
 	return s
 }
 
-// proxied returns the effects of proxies serving the routes that the Ingress of the app has now.
-func (a App) proxied(v view) []plan.Effect {
-	old, ends := providers.First(a.unwanted(v), func(o object) bool { return o.Ref().Kind == ingress })
-	if !ends || !slices.ContainsFunc(a.ports, func(p port) bool { return p.Route != nil }) {
-		return nil
-	}
-	return kubernetes.Unserved(old)
-}
-
 // Capacity implements app.App. It doesn't add up the nodes: many clusters add nodes when pods don't fit.
 func (a App) Capacity(in plan.Input, s app.State) app.Capacity {
 	c := app.Capacity{Impossible: s.Impossible, Least: min(s.Running, s.Wanted),
@@ -88,10 +73,8 @@ func (a App) Capacity(in plan.Input, s app.State) app.Capacity {
 	if len(d.Objects) == 0 {
 		return c
 	}
-	if live := a.view(in.Facts, a.owned).main; live != nil && s.Wanted < s.Instances {
-		scaled := live.Clone()
-		scaled.Set("spec.replicas", float64(s.Wanted))
-		c.Shrinks = kubernetes.Scaling(live, scaled)
+	if live := a.view(in.Facts, a.owned).main; live != nil && s.Wanted != s.Instances {
+		c.Finders = kubernetes.Scaling(live, a.completed(live, s.Wanted))
 	}
 	main := d.Objects[0]
 	c.NoHealthCheck = !slices.ContainsFunc(templateOf(main).Items("spec.containers"), func(c object) bool {

@@ -191,13 +191,22 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 	return s, v
 }
 
-// transition adds the number of instances to the main object of an app, which a dry run doesn't have.
+// transition completes the main object of an app.
 func (w workload) transition(want object, d kube.DryRun) plan.EffectFinder {
-	if w.kind == app.Apps && templateOf(want) != nil && w.instances >= 0 {
-		want = want.Clone()
-		want.Set("spec.replicas", float64(w.instances))
+	if w.kind == app.Apps && templateOf(want) != nil {
+		want = w.completed(want, w.instances)
 	}
 	return kubernetes.Transition(want, d)
+}
+
+// completed returns a copy of an app's main object with the settings that a dry run doesn't have.
+func (w workload) completed(main object, instances int) object {
+	main = main.Clone()
+	main.Make("metadata.annotations")[kubernetes.MovableAnnotation] = strings.Join(w.movable, ",")
+	if instances >= 0 {
+		main.Set("spec.replicas", float64(instances))
+	}
+	return main
 }
 
 var (

@@ -58,29 +58,6 @@ func TestRemovedAppHasLocalData(t *testing.T) {
 	}
 }
 
-func TestUpdateMayLeaveHostDirectory(t *testing.T) {
-	parse := func(text string) (o object) {
-		if err := json.Unmarshal([]byte(text), &o); err != nil {
-			t.Fatal(err)
-		}
-		return o
-	}
-	w := workload{kind: app.Apps, namespace: "shop", name: "db"}
-	f := plan.Facts{
-		w.own(podKind).Key(): kube.Objects{ByLabel: map[string][]object{"db": {parse(`{"spec": {"nodeName": "a"}}`)}}},
-		allNodes.Key(): kube.Objects{ByLabel: map[string][]object{"": {
-			parse(`{"metadata": {"name": "a", "labels": {"disk": "ssd"}}}`),
-			parse(`{"metadata": {"name": "b", "labels": {"disk": "hdd"}}}`)}}},
-	}
-	for selector, want := range map[string]int{``: 1, `"disk": "ssd"`: 0, `"disk": "hdd"`: 1} {
-		next := parse(`{"spec": {"nodeSelector": {` + selector + `}, "volumes": [{"hostPath": {"path": "/srv"}}]}}`)
-		q := &plan.Inquiry{Known: map[string]plan.Facts{"": f}}
-		if got := (hostData{w, []string{"/srv", "/run"}, next}).Effects(q, ""); len(got) != want {
-			t.Errorf("%s: %v", selector, got)
-		}
-	}
-}
-
 func TestSecondWriterOfHostDirectory(t *testing.T) {
 	pod := func(name, dir string) object {
 		return object{"metadata": object{"name": name, "namespace": "shop", "labels": object{kube.NameLabel: name}},

@@ -110,6 +110,9 @@ func writeApp(in *providers.Instance, s *app.Spec, namespace string, nodePorts b
 	w.place(b.Unique.V, b.Spread.V)
 	spec, kind := object{"selector": object{"matchLabels": w.selector()}}, deployment
 	for _, v := range s.Volumes {
+		if v.Data.Set {
+			w.movable = append(w.movable, v.Host.V)
+		}
 		if name := w.mount(v); v.Size.Set {
 			claim := object{"accessModes": []string{"ReadWriteOnce"}}
 			claim.Set("resources.requests.storage", quantity(v.Size.V))
