@@ -105,7 +105,7 @@ func TestAcceptanceLeavingForKubernetes(t *testing.T) {
 		fmt.Sprintf("mesos_deb = %q\nmarathon_deb = \"\"\n", mesostest.PackageOf(t, "1.12.0")))
 	l.Apply()
 	l.Ask("blog", "search", "shop")
-	suite.Want(t, l.Run(0, "app", "check-move", "-to=kubernetes"), `moves as it is: 1`, `moves with differences: 5`)
+	suite.Want(t, l.Run(0, "app", "check-move", "-to=kubernetes"), `moves with differences: 6`)
 
 	t.Log("two agents become workers")
 	suite.Write(t, l.Dir, "kubernetes.cf.hcl", kubetest.NodeLocals(l.Registry)+
@@ -122,15 +122,15 @@ func TestAcceptanceLeavingForKubernetes(t *testing.T) {
 		}
 	}
 	const move = "move {\n to = kubernetes.main\n traffic = \"50%\"\n }\n"
-	edit("shop", "  marathon {", move+"kubernetes { stop_grace = \"5s\" }\n  marathon {")
+	edit("shop", "  marathon {", move+"  marathon {")
 	l.Apply()
 	wantShare(50, 150)
 	pods := l.Kubectl("m1", "get pods -o name")
 	edit("shop", `"50%"`, `"0%"`)
 	l.Apply()
 	wantShare(0, 0)
-	edit("shop", strings.Replace(move, "50%", "0%", 1), "", "marathon { taskKillGracePeriodSeconds = 5 }", "",
-		"marathon.main", "kubernetes.main")
+	edit("shop", strings.Replace(move, "50%", "0%", 1), "", "marathon.main", "kubernetes.main")
+	l.Run(0, "app", "rewrite")
 	l.Apply()
 	if wantShare(200, 200); l.Kubectl("m1", "get pods -o name") != pods {
 		t.Error("the end of the move has replaced pods")

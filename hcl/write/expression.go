@@ -98,7 +98,7 @@ func (w *writer) text(s string, p place) string {
 	if p.texts && plain.MatchString(s) {
 		return s
 	}
-	if strings.Count(s, "\n") < fileLines {
+	if w.inline || strings.Count(s, "\n") < fileLines {
 		return quoted(s)
 	}
 	_, from, _ := strings.Cut(p.at, ":")

@@ -63,7 +63,11 @@ type File struct {
 }
 
 const (
-	secretsFile  = "secrets.auto.cfvars.hcl"
+	// SecretsFile has the values of the variables for secrets, and IgnoreFile keeps it out of git.
+	SecretsFile = "secrets.auto.cfvars.hcl"
+	IgnoreFile  = ".gitignore"
+
+	secretsHead  = "# Secrets. Keep this file out of version control.\n"
 	baselineFile = "baseline.json"
 )
 
@@ -91,21 +95,11 @@ func (c Configuration) Files() []File {
 		w.variables = append(w.variables,
 			variable{name: "baseline_key", about: about, value: c.baselineKey, sensitive: true})
 	}
-	head += "}\n"
-	for _, v := range w.variables {
-		head += fmt.Sprintf("\nvariable %q {\n  description = %s\n  type = string\n", v.name, quoted(v.about))
-		if v.sensitive {
-			head += "  sensitive = true\n"
-		}
-		head += "}\n"
-	}
+	head += "}\n" + declarations(w.variables)
 	out := []File{{Name: "hosts.cf.hcl", Content: w.hosts()}, {Name: "main.cf.hcl", Content: head + main.String()}}
 	if len(w.variables) > 0 {
-		text := "# Secrets. Keep this file out of version control.\n"
-		for _, v := range w.variables {
-			text += fmt.Sprintf("%s = %s\n", v.name, long(v.value))
-		}
-		out = append(out, File{Name: secretsFile, Content: text, Secret: true}, File{Name: ".gitignore", Content: secretsFile + "\n"})
+		text := secretsHead + values(w.variables)
+		out = append(out, File{Name: SecretsFile, Content: text, Secret: true}, File{Name: IgnoreFile, Content: SecretsFile + "\n"})
 	}
 	for i := range out {
 		if strings.HasSuffix(out[i].Name, ".hcl") {
@@ -117,6 +111,24 @@ func (c Configuration) Files() []File {
 		}
 	}
 	return append(out, w.files...)
+}
+
+func declarations(variables []variable) (text string) {
+	for _, v := range variables {
+		text += fmt.Sprintf("\nvariable %q {\n  description = %s\n  type = string\n", v.name, quoted(v.about))
+		if v.sensitive {
+			text += "  sensitive = true\n"
+		}
+		text += "}\n"
+	}
+	return text
+}
+
+func values(variables []variable) (text string) {
+	for _, v := range variables {
+		text += fmt.Sprintf("%s = %s\n", v.name, long(v.value))
+	}
+	return text
 }
 
 // lines writes a baseline with a line for each difference, so that one can be deleted.
@@ -137,6 +149,8 @@ type writer struct {
 	groups    []group
 	variables []variable
 	files     []File
+	// inline says that each value is written in its block, even a long one or a default.
+	inline bool
 }
 
 // variable is one for a secret.
@@ -187,7 +201,7 @@ func (w *writer) attributes(b *strings.Builder, s *providers.Schema, body provid
 			continue
 		}
 		text := w.expression(v, s.Attrs[name], append(slices.Clone(within), name))
-		if d := s.Attrs[name].Default(); !s.Attrs[name].Required && d != "" && strings.Trim(text, `"`) == d {
+		if d := s.Attrs[name].Default(); !w.inline && !s.Attrs[name].Required && d != "" && strings.Trim(text, `"`) == d {
 			continue
 		}
 		some = true

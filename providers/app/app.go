@@ -180,11 +180,12 @@ func (ks kinds) expandApp(in *providers.Instance, s *Spec) (providers.Expansion,
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
-	r, ds := d.app(s, in.Addr, 100-s.Move.share())
+	r, translated, ds := d.app(in.Addr, 100-s.Move.share())
 	list := []*plan.Resource{r}
 	if s.Move != nil && !ds.HasErrors() {
 		second, more := d.moved(s.Move)
 		if list, ds = append(list, second), append(ds, more...); !ds.HasErrors() {
+			shareRoutes(r, second)
 			ds = append(ds, s.Move.checkShares(list)...)
 		}
 	}
@@ -196,7 +197,7 @@ func (ks kinds) expandApp(in *providers.Instance, s *Spec) (providers.Expansion,
 	return providers.Expansion{
 		Resources: list,
 		Handle:    &Handle{App: a, Platform: s.Platform.V.ID},
-		Exports:   map[string]cty.Value{routes: s.routes(a.Name())},
+		Exports:   map[string]cty.Value{routes: translated.routes(a.Name())},
 		Deferred: map[string]providers.Deferred{urls: {
 			Type: cty.List(cty.String), Lanes: hosts,
 			Queries: func(string) []plan.Query { return QueriesOf(a.Endpoints) },
@@ -215,23 +216,26 @@ func (ks kinds) expandApp(in *providers.Instance, s *Spec) (providers.Expansion,
 	}, ds
 }
 
-// app returns the resource of an app on one platform. block is the address of its block, and share its
-// percentage of the traffic.
-func (d *declaration) app(s *Spec, block plan.Addr, share int) (*plan.Resource, diag.List) {
+// app returns the resource of an app on one platform, and its translated block. block is the address of that, and
+// share its percentage of the traffic.
+func (d *declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, diag.List) {
 	var a App
-	in := &d.in
-	notes, ds := d.admit(func() (ds diag.List) {
-		if ds = s.check(in); !ds.HasErrors() {
-			a, ds = d.accept(s)
+	in, s := &d.in, new(Spec)
+	ds := d.admit(func(in *providers.Instance) (ds diag.List) {
+		if ds = providers.Decode(in.Body, s); !ds.HasErrors() {
+			ds = s.check(in)
+		}
+		if !ds.HasErrors() {
+			a, ds = d.accept(in, s)
 		}
 		return ds
 	})
 	if ds.HasErrors() {
-		return nil, ds
+		return nil, nil, ds
 	}
 	m := managed{kind: Apps, id: claimID(d.address, a.Name()), owner: in.World.Name, written: d}
 	self, may := a.(SelfRouted)
-	how := moving{exclusive: !s.Overlap.Or(true), unscaled: !s.Instances.Set, share: share, differences: notes,
+	how := moving{exclusive: !s.Overlap.Or(true), unscaled: !s.Instances.Set, share: share,
 		unproxied: may && self.ServesRoutes(), overlaps: s.Overlap.V, volumes: s.Volumes}
 	ports := s.declaredPorts(block, d.address, a.Name(), share, s.labelsOf(a))
 	if how.unproxied {
@@ -245,7 +249,7 @@ func (d *declaration) app(s *Spec, block plan.Addr, share int) (*plan.Resource, 
 	for _, p := range s.programs() {
 		p.guard(r)
 	}
-	return r, ds
+	return r, s, ds
 }
 
 // URLs reads the answers to the queries of App.Endpoints, and returns the first port of each task.

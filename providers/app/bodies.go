@@ -1,6 +1,8 @@
 package app
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"regexp"
@@ -9,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/zclconf/go-cty/cty"
+	ctyjson "github.com/zclconf/go-cty/cty/json"
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
@@ -66,59 +69,132 @@ func entries(v cty.Value) map[string]cty.Value {
 	return out
 }
 
-// elements returns those of a list; nil for other values.
-func elements(v cty.Value) []cty.Value {
-	if v.IsNull() || !v.Type().IsTupleType() && !v.Type().IsListType() && !v.Type().IsSetType() {
-		return nil
-	}
-	v, _ = v.UnmarkDeep()
-	return v.AsValueSlice()
+func isList(v cty.Value) bool {
+	return !v.IsNull() && (v.Type().IsTupleType() || v.Type().IsListType() || v.Type().IsSetType())
 }
+
+// elements returns those of a list, each with the marks of the whole.
+func elements(v cty.Value) []cty.Value {
+	plain, marks := v.Unmark()
+	return providers.Map(plain.AsValueSlice(), func(e cty.Value) cty.Value { return e.WithMarks(marks) })
+}
+
+func isEmpty(b providers.Body) bool { return len(b.Attrs)+len(b.Blocks) == 0 }
+
+// sequences are the lists whose items mean nothing on their own.
+var sequences = []string{"command", "entrypoint", "aliases"}
 
 // missing returns the part of want that a body doesn't set. Values that differ are the user's choice.
 func missing(have, want providers.Body) (out providers.Body) {
 	for name, v := range want.Attrs {
-		set, all := have.Attrs[name].Value, entries(v.Value)
-		maps.DeleteFunc(all, func(key string, _ cty.Value) bool { _, has := entries(set)[key]; return has })
-		if len(all) > 0 {
-			v.Value = cty.ObjectVal(all)
+		set := have.Attrs[name].Value
+		if !set.IsNull() && slices.Contains(sequences, name) {
+			continue
 		}
-		if set.IsNull() || len(all) > 0 {
-			out = overridden(out, providers.Body{Attrs: map[string]providers.Value{name: v}})
+		if rest := missingValue(set, v.Value); !rest.IsNull() {
+			out.Set(name, rest, "")
 		}
 	}
 	for _, n := range want.Blocks {
-		// Port blocks replace all other ports, whatever their names.
-		ports := n.Type == "port" && slices.ContainsFunc(have.Blocks, func(h providers.NestedBlock) bool {
-			return h.Type == n.Type
+		if at := nested(have, n.Type, n.Labels...); at < 0 {
+			out.Blocks = append(out.Blocks, n)
+		} else if rest := missing(have.Blocks[at].Body, n.Body); !isEmpty(rest) {
+			out.Block(n.Type, rest, n.Labels...)
+		}
+	}
+	return out
+}
+
+// missingValue returns the entries and items that a value lacks, null for none.
+func missingValue(have, want cty.Value) cty.Value {
+	switch set, rest := entries(have), entries(want); {
+	case have.IsNull():
+		return want
+	case set != nil && rest != nil:
+		for name, v := range rest {
+			if rest[name] = missingValue(set[name], v); rest[name].IsNull() {
+				delete(rest, name)
+			}
+		}
+		if len(rest) > 0 {
+			return cty.ObjectVal(rest)
+		}
+	case isList(have) && isList(want):
+		given := elements(have)
+		items := slices.DeleteFunc(elements(want), func(e cty.Value) bool {
+			return slices.ContainsFunc(given, e.RawEquals)
 		})
-		if !ports && nested(have, n.Type, n.Labels...) < 0 {
+		if len(items) > 0 {
+			return cty.TupleVal(items)
+		}
+	}
+	return cty.NilVal
+}
+
+// joined is the inverse of missing.
+func joined(base, more providers.Body) providers.Body {
+	out := providers.Body{Attrs: map[string]providers.Value{}, Blocks: slices.Clone(base.Blocks), Range: base.Range}
+	maps.Copy(out.Attrs, base.Attrs)
+	for name, v := range more.Attrs {
+		if set := base.Attrs[name]; !set.Value.IsNull() {
+			set.Value = joinedValue(set.Value, v.Value)
+			v = set
+		}
+		out.Attrs[name] = v
+	}
+	for _, n := range more.Blocks {
+		if at := nested(base, n.Type, n.Labels...); at >= 0 {
+			out.Blocks[at].Body = joined(base.Blocks[at].Body, n.Body)
+		} else {
 			out.Blocks = append(out.Blocks, n)
 		}
 	}
 	return out
 }
 
-// argument returns the value at a path of nested blocks, which is null if it isn't set.
-func argument(b providers.Body, path string) cty.Value {
-	block, rest, inner := strings.Cut(path, ".")
-	if at := nested(b, block); inner && at >= 0 {
-		return argument(b.Blocks[at].Body, rest)
+func joinedValue(base, more cty.Value) cty.Value {
+	all := entries(base)
+	switch {
+	case isList(base):
+		return cty.TupleVal(append(elements(base), elements(more)...))
+	case all == nil:
+		return more
 	}
-	return b.Attrs[path].Value
+	for name, v := range entries(more) {
+		all[name] = joinedValue(all[name], v)
+	}
+	return cty.ObjectVal(all)
 }
 
-// setArgument is the inverse of argument.
-func setArgument(b *providers.Body, path string, v cty.Value) {
+// placed returns a body as if all of it were written at one place.
+func placed(b providers.Body, at diag.Range) providers.Body {
+	out := providers.Body{Attrs: map[string]providers.Value{}, Range: at}
+	for name, v := range b.Attrs {
+		out.Attrs[name] = providers.Value{Value: v.Value, At: at}
+	}
+	for _, n := range b.Blocks {
+		out.Block(n.Type, placed(n.Body, at), n.Labels...)
+	}
+	return out
+}
+
+// valueOf returns a value that JSON can hold as one of the language.
+func valueOf(v any) cty.Value {
+	var out ctyjson.SimpleJSONValue
+	text, err := json.Marshal(v)
+	if err = cmp.Or(err, out.UnmarshalJSON(text)); err != nil {
+		panic("app: " + err.Error()) // it is from the table of a platform
+	}
+	return out.Value
+}
+
+// Sets reports whether a body has the argument or block at a path, with dots after nested blocks.
+func Sets(b providers.Body, path string) bool {
 	block, rest, inner := strings.Cut(path, ".")
-	if !inner {
-		b.Set(path, v, "")
-		return
+	if at := nested(b, block); at >= 0 {
+		return !inner || Sets(b.Blocks[at].Body, rest)
 	}
-	if nested(*b, block) < 0 {
-		b.Block(block, providers.Body{})
-	}
-	setArgument(&b.Blocks[nested(*b, block)].Body, rest, v)
+	return !b.Attrs[path].Value.IsNull()
 }
 
 // lines returns a body as it is written in a configuration. A variable stands for each sensitive value.

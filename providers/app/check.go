@@ -88,8 +88,11 @@ func (g *Program) check(in *providers.Instance, b providers.Body, taken map[stri
 		if h.HTTP.Set && h.Command.Set {
 			errorf(h.Range, "Two health checks in one", "Set http or command, not both.")
 		}
-		if h.Port.Set && !own[h.Port.V] {
+		if h.Port.Set && !own[h.Port.V] && h.Number(g.Ports) == 0 {
 			errorf(h.Port.At, "Unknown port", "There is no port %q beside this health check.%s", h.Port.V, diag.DidYouMean(h.Port.V, slices.Sorted(maps.Keys(own))))
+		}
+		if h.TLS.V && !h.HTTP.Set {
+			errorf(h.TLS.At, "TLS without a path", "tls applies to a check with http. Set http, or remove tls.")
 		}
 		if h.HTTP.Set && !strings.HasPrefix(h.HTTP.V, "/") {
 			errorf(h.HTTP.At, "Invalid path", "http is a path and must start with a slash, such as \"/health\".")

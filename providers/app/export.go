@@ -17,30 +17,28 @@ import (
 // Export is a format in which other tools deploy to a kind of platform. The zero value is none.
 type Export struct {
 	Format string
-	// Head begins the file.
-	Head string
+	// Head begins the file, and Shared the part with what several workloads may have in common.
+	Head, Shared string
 	// Write returns the part of the file for a *Spec or a *JobSpec. It never has a sensitive value.
 	// The platform is the one that runs the workload now, of any kind.
 	Write func(p Platform, in *providers.Instance, spec any) (Exported, diag.List)
 }
 
 // Exported is the text of one workload, and its name in the file.
-type Exported struct{ Name, Text string }
+type Exported struct {
+	Name, Text string
+	// Shared are its entries in the last part of the file.
+	Shared []string
+}
 
-// ExportAll writes the chosen apps and jobs in a format. Settings of other platforms are translated by the same
-// tables as in a move. A workload that would lose a setting is an error, and is left out.
-func ExportAll(rs []*plan.Resource, format string, chosen func(*plan.Resource) bool) (text string, ds diag.List) {
+// ExportAll writes the chosen apps and jobs in a format. Settings of other platforms are translated
+// as in a move. A workload that would lose a setting is an error, and is left out.
+func ExportAll(rs []*plan.Resource, t Target, chosen func(*plan.Resource) bool) (text string, ds diag.List) {
+	format := t.To
 	var all []*declaration
 	var addrs []plan.Addr
 	for _, r := range rs {
-		var d *declaration
-		switch s := r.Spec.(type) {
-		case Resource:
-			d = s.written
-		case JobResource:
-			d = s.written
-		}
-		switch {
+		switch d := writtenOf(r); {
 		case d == nil:
 		case d.move == nil && chosen(r):
 			all, addrs = append(all, d), append(addrs, r.Addr)
@@ -49,6 +47,8 @@ func ExportAll(rs []*plan.Resource, format string, chosen func(*plan.Resource) b
 		}
 	}
 	names := map[string]plan.Addr{}
+	var shared []string
+	var sharedHead string
 	for i, d := range all {
 		ks := providers.Filter(d.kinds, func(k Kind) bool { return k.Export.Format == format && format != "" })
 		if ks == nil {
@@ -63,44 +63,45 @@ func ExportAll(rs []*plan.Resource, format string, chosen func(*plan.Resource) b
 				format, d.in.Type, addrs[i])...)
 			continue
 		}
-		out, more := d.export(own[0], addrs[i])
+		out, more := d.export(own[0], t.BaseImage, addrs[i])
 		if other := names[d.in.Type+" "+out.Name]; other != "" && !more.HasErrors() {
 			more = diag.Errorf(d.in.Range, "Duplicate name", "%s and %s would have the same name. Change name in "+
 				"one of them, or export them separately.", addrs[i], other)
 		}
 		if ds = append(ds, more...); !more.HasErrors() {
 			text, names[d.in.Type+" "+out.Name] = cmp.Or(text, own[0].Export.Head)+out.Text, addrs[i]
+			shared, sharedHead = append(shared, out.Shared...), own[0].Export.Shared
 		}
+	}
+	if len(shared) > 0 {
+		text += sharedHead + strings.Join(providers.SortedSet(shared), "")
 	}
 	return text, ds
 }
 
-func (d *declaration) export(to Kind, addr plan.Addr) (Exported, diag.List) {
-	target, from := &declaration{kinds: d.kinds, in: d.in, address: to.Export.Format, kind: to}, d.kind
+func (d *declaration) export(to Kind, base string, addr plan.Addr) (Exported, diag.List) {
+	target, from := declaration{kinds: d.kinds, in: d.in, address: to.Export.Format, kind: to}, d.kind
 	if d.move != nil {
-		target, from = d, d.other
+		target, from = *d, d.other
 	}
-	if from.Block == to.Block {
-		from = Kind{}
-	}
-	list, whole, ds := target.findings(from)
-	for _, f := range list {
-		switch waived := d.move != nil && slices.Contains(d.move.Without.V, f.Name); {
-		case f.Fit != Impossible || waived:
-		case f.guess, f.Feature == LocalData,
-			f.Feature == Persistent && f.block == "" && to.Takes[Persistent].Fit != Impossible:
+	target.base = cmp.Or(base, d.base)
+	t, _, ds := target.asItRuns(from)
+	for _, f := range t.findings {
+		switch {
+		case f.Fit != Impossible:
+		case f.Guess, f.Feature == LocalData, f.Feature == Persistent && to.Takes[Persistent].Fit != Impossible:
 			ds = append(ds, diag.Warnf(f.At, "Setting doesn't move", "%s of %s: %s", f.Name, addr, f.Says)...)
 		default:
 			ds = append(ds, diag.Errorf(cmp.Or(f.At, d.in.Range), "Setting can't be exported", "%s of %s: %s",
 				f.Name, addr, f.Says)...)
 		}
 	}
-	in, s, job := d.in, new(Spec), new(JobSpec)
+	in, s, job := t.in, new(Spec), new(JobSpec)
 	spec, tasks := any(s), []*Task{&job.Task}
-	if in.Body = whole; in.Type == Jobs {
+	if in.Type == Jobs {
 		spec = job
 	}
-	ds = append(ds, providers.Decode(whole, spec)...)
+	ds = append(ds, providers.Decode(in.Body, spec)...)
 	for _, p := range s.programs() {
 		tasks = append(tasks, &p.Task)
 	}
@@ -113,6 +114,9 @@ func (d *declaration) export(to Kind, addr plan.Addr) (Exported, diag.List) {
 		return Exported{}, ds
 	}
 	out, more := to.Export.Write(d.platform, &in, spec)
+	for i := range more {
+		more[i].Detail = fmt.Sprintf("%s: %s", addr, more[i].Detail)
+	}
 	return out, append(ds, more...)
 }
 

@@ -33,16 +33,40 @@ const (
 	LocalData     Feature = "data in a directory of the host"
 	Persistent    Feature = "persistent volume"
 	Scheduled     Feature = "schedule"
+	Label         Feature = "label" // Key is its name
+	// BaseImage has the working directory as its value.
+	BaseImage Feature = "no image, on a platform with a base image"
 )
 
 // The features of the platforms' own blocks. Comments say what is in Setting.Key and Setting.Value.
 const (
-	User           Feature = "user"         // name or number
-	Terminal       Feature = "terminal"     // true
-	CPULimit       Feature = "CPU limit"    // number
-	MemoryLimit    Feature = "memory limit" // megabytes, or "unlimited"
-	GPUs           Feature = "GPUs"         // number
-	Fetch          Feature = "files fetched at the start"
+	User           Feature = "user"                        // name or number
+	Terminal       Feature = "terminal"                    // true
+	CPULimit       Feature = "CPU limit"                   // number
+	MemoryLimit    Feature = "memory limit"                // megabytes, or "unlimited"
+	GPUs           Feature = "GPUs"                        // number
+	Fetch          Feature = "files fetched at the start"  // Files; Key is ImageEntrypoint or ""
+	RegistryLogin  Feature = "fetched login to a registry" // a name for it
+	Directory      Feature = "working directory"           // path
+	HostNetwork    Feature = "network of the host"
+	OwnAddress     Feature = "task that uses $HOST as its own address"
+	Entrypoint     Feature = "entrypoint"                        // program
+	Hostname       Feature = "host name of the container"        // name
+	ExtraHost      Feature = "entry in /etc/hosts"               // name, address
+	NameServer     Feature = "name server"                       // address
+	SearchDomain   Feature = "search domain"                     // name
+	ResolverOption Feature = "option of the resolver"            // text
+	ContainerLabel Feature = "label of the container"            // name, value
+	LogDriver      Feature = "logging driver"                    // name
+	LogOption      Feature = "option of the logging driver"      // name, value
+	Ulimit         Feature = "limit of the processes"            // name, the soft and the hard limit as []int64
+	SharedMemory   Feature = "size of /dev/shm"                  // bytes
+	Sysctl         Feature = "kernel parameter"                  // name, value
+	NoCapability   Feature = "dropped capability"                // name
+	ReadOnlyRoot   Feature = "read-only root file system"        // true
+	Init           Feature = "init process"                      // true
+	StopSignal     Feature = "signal that stops a task"          // name
+	RunDeadline    Feature = "time after which a run is stopped" // duration, as text
 	StoredSecret   Feature = "secret from the platform's store"
 	ExternalVolume Feature = "external volume"
 	Privileged     Feature = "privileged container"
@@ -52,17 +76,15 @@ const (
 	Network        Feature = "named network" // name
 	StopGrace      Feature = "time to stop"  // duration, as text
 	Backoff        Feature = "growing delay between restarts"
-	Retries        Feature = "failed runs that are tried again"
+	Retries        Feature = "failed runs that are tried again" // how often; nil until a deadline
 	Unreachable    Feature = "wait for unreachable hosts"
 	StopOrder      Feature = "order of scaling down"
 	Role           Feature = "role for resources"
 	Dependencies   Feature = "order of deployments"
-	Readiness      Feature = "readiness check"
-	OtherChecks    Feature = "check that a health block can't express"
-	ServicePort    Feature = "service port" // number
-	LabelledRoute  Feature = "route in labels"
+	Readiness      Feature = "readiness check"                     // the arguments of a health block, by name
+	ServicePort    Feature = "service port"                        // number
 	StopFirst      Feature = "update that stops tasks first"       // part of the tasks that may be down, from 0 to 1
-	StartFirst     Feature = "update that starts tasks first"      // part of the tasks that may be added
+	StartFirst     Feature = "update that starts tasks first"      // part of the tasks that may be added; 0 and "one" for one
 	PerHost        Feature = "most tasks on a host"                // number
 	PerAttribute   Feature = "most tasks for a value of a label"   // label, number
 	OnHost         Feature = "named host"                          // name
@@ -75,16 +97,26 @@ const (
 	Spread         Feature = "tasks spread over a label" // label
 )
 
+// ImageEntrypoint says of Fetch that the task starts the entrypoint of its image, which isn't known.
+const ImageEntrypoint = "entrypoint of the image"
+
 // Setting is one thing that is declared of a workload.
 type Setting struct {
 	Name string // as the user finds it in the block
 	At   diag.Range
-	// Feature is "" if Common says it all, or if no other platform has anything like it.
+	// Feature is "" if Common or Says tells it all, or if no other platform has anything like it.
 	Feature Feature
 	Key     string
-	Value   any // a string, a float64 or a bool
+	Value   any
 	// Common is the same setting in the arguments that all platforms have.
 	Common providers.Body
+	// Fit and Says are as in Equal. Kind.Describe sets them for what holds on all other platforms.
+	Fit  Fit
+	Says string
+	// Needed says that the workload fails without it, even if it is only a default.
+	Needed bool
+	// Guess says that it was found in text, so that plans and exports only warn.
+	Guess bool
 }
 
 // Fit says how well something moves. A higher one is worse.
@@ -101,11 +133,51 @@ type Equal struct {
 	Fit Fit
 	// Says is the difference, or the reason and the remedy, in full sentences.
 	Says string
-	// Argument is what must be set for it in the platform's own block, with dots after nested blocks;
-	// "" for nothing. Value returns its value, or a list of what it must contain; default: Setting.Value.
+	// Argument is the one in the platform's own block that gets the setting's value, "" for none.
 	Argument string
-	Value    func(Setting) any
+	// Arguments returns several, or one with another value. Lists and objects of several settings add up.
+	Arguments func(Setting) Arguments
+	// Block is the nested block of the platform's own block that gets the Arguments in the setting's value.
+	Block string
+	// For returns the row if it depends on the setting, or on what the platform's own block sets.
+	For func(s Setting, sets func(argument string) bool) Equal
 }
+
+// Arguments are those of a block by name, or the entries of an object. The values are those of JSON.
+type Arguments = map[string]any
+
+// body returns what the platform's own block gets for a setting.
+func (e Equal) body(s Setting) (b providers.Body) {
+	switch {
+	case e.Arguments != nil:
+		return BodyOf(e.Arguments(s))
+	case e.Argument != "":
+		return BodyOf(Arguments{e.Argument: s.Value})
+	case e.Block != "":
+		b.Block(e.Block, BodyOf(s.Value.(Arguments)))
+	}
+	return b
+}
+
+// BodyOf returns a block with these arguments.
+func BodyOf(arguments Arguments) (b providers.Body) {
+	for name, v := range arguments {
+		b.Set(name, valueOf(v), "")
+	}
+	return b
+}
+
+// Megabytes returns the value of MemoryLimit as a size, which is 0 for no limit.
+func Megabytes(s Setting) any {
+	if mb, limited := s.Value.(float64); limited {
+		return fmt.Sprintf("%.0fMB", mb)
+	}
+	return 0
+}
+
+// NoImageEffects is what any platform says of BaseImage.
+const NoImageEffects = "It runs in the base image, so the programs, users and files of the agent are no longer " +
+	"there. Check that the image has all that it uses. Its memory is a hard limit."
 
 // Mention is a name that doesn't move. It is found in text, so it is never more than a warning.
 type Mention struct {
@@ -116,6 +188,14 @@ type Mention struct {
 // described is a spec that lists its features, and the texts that may have mentions.
 type described interface {
 	describe(*description)
+}
+
+// newSpec returns an empty *Spec or *JobSpec.
+func newSpec(block string) described {
+	if block == Jobs {
+		return new(JobSpec)
+	}
+	return new(Spec)
 }
 
 type description struct {
@@ -179,6 +259,10 @@ func (t *Task) describe(d *description) {
 	d.add(t.CPUs.V > 0, CPUShare, "cpus", t.CPUs.At)
 	d.add(t.Disk.V > 0, Disk, "disk", t.Disk.At)
 	d.add(t.Env.V.Sensitive, SecretValue, "env", t.Env.At)
+	for _, name := range slices.Sorted(maps.Keys(t.Labels.V)) {
+		d.settings = append(d.settings, Setting{Name: "labels." + name, At: t.Labels.Item(name), Feature: Label, Key: name})
+	}
+	d.text("image", t.Image.At, t.Image.V.Ref)
 	d.text("command", t.Command.At, fmt.Sprint(t.Command.V.Line, t.Command.V.Args))
 	for _, name := range slices.Sorted(maps.Keys(t.Env.V.Values)) {
 		d.text("env."+name, t.Env.Item(name), t.Env.V.Values[name])

@@ -13,73 +13,148 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
+// This file has the one translation of plans, reports and exports. Its result depends only on the text of a block,
+// so an app stays the same from the first share of a move until the block of its old platform is gone.
+
 // declaration is the block of an app or a job, for one platform.
 type declaration struct {
 	kinds    kinds
-	in       providers.Instance
-	address  string // of the platform
+	in       providers.Instance // as it is written
+	address  string             // of the platform
 	platform Platform
 	// kind is that of the platform. other is that of the app's other platform, if it has two.
 	kind, other Kind
 	// move isn't nil if the platform is the second one.
 	move *Move
+	// base is the image for tasks without one, "" for none.
+	base string
 }
 
 func (ks kinds) declare(in *providers.Instance, ref providers.Attr[providers.Ref]) (*declaration, diag.List) {
 	p, kind, ds := ks.platform(in, ref)
-	d := &declaration{kinds: ks, in: *in, address: ref.V.ID, platform: p, kind: kind}
+	d := &declaration{kinds: ks, in: *in, address: ref.V.ID, platform: p, kind: kind, base: baseImageOf(p)}
 	d.in.Body.Attrs = maps.Clone(in.Body.Attrs) // the instances of a block share them
 	return d, ds
 }
 
-// Finding says what becomes of a setting on a platform.
-type Finding struct {
-	Setting
-	Fit  Fit
-	Says string
-	// Write is what the block lacks for it.
-	Write providers.Body
-	// block is the type of the platform's block that it is written in, "" for none.
-	block string
-	guess bool
+func baseImageOf(p Platform) string {
+	if based, is := p.(Based); is {
+		return based.BaseImage()
+	}
+	return ""
 }
 
-// findings judges a declaration by the table of its platform. from is the kind of platform that it comes
-// from, if that is known. whole is its body with all that the findings ask to write.
-func (d *declaration) findings(from Kind) (out []Finding, whole providers.Body, ds diag.List) {
-	whole = d.in.Body
+// from returns the other kind of platform that also runs the app, if the declaration is the second side of a move.
+func (d *declaration) from() Kind {
+	if d.move == nil || d.other.Block == d.kind.Block {
+		return Kind{}
+	}
+	return d.other
+}
+
+// Finding is a setting, with what becomes of it on a platform.
+type Finding struct {
+	Setting
+	// block is the type of the platform's block that it comes from, "" for none.
+	block string
+}
+
+// translation is a block as its platform gets it.
+type translation struct {
+	in       providers.Instance
+	findings []Finding
+	// carried is what the blocks of other platforms have added.
+	carried providers.Body
+}
+
+// translate carries the settings in the blocks of other platforms over, and judges all settings by the table of the
+// declaration's platform. from is the kind of platform that it comes from, if that is known.
+func (d *declaration) translate(from Kind) (t translation, ds diag.List) {
+	t.in = d.in
 	for _, k := range d.kinds.of(d.in.Type) {
 		// The block of the app's second platform has no meaning for the first.
 		second := k.Block == d.other.Block && d.move == nil
-		if k.Block == d.kind.Block || second || k.Block != from.Block && nested(whole, k.Block) < 0 {
+		if k.Block == d.kind.Block || second || k.Block != from.Block && nested(d.in.Body, k.Block) < 0 {
 			continue
 		}
 		settings, more := k.describe(&d.in)
 		ds = append(ds, more...)
 		for _, s := range settings {
-			f := d.find(s, k)
-			f.block = k.Block
-			out = append(out, f)
-			whole = overridden(whole, missing(whole, s.Common))
+			d.carry(&t, s, k)
 		}
 	}
-	out, whole = d.arguments(out, whole)
+	if d.move != nil {
+		t.in.Body.Attrs = maps.Clone(t.in.Body.Attrs)
+		maps.DeleteFunc(t.in.Body.Attrs, func(name string, _ providers.Value) bool { return d.move.removes(name) })
+	}
 	if d.kind.Takes == nil && from.Block == "" {
-		return out, whole, ds
+		return t, ds
 	}
-	spec := described(new(Spec))
-	if d.in.Type == Jobs {
-		spec = new(JobSpec)
-	}
-	ds = append(ds, providers.Decode(whole, spec)...)
+	d.runOnBase(&t)
+	spec := newSpec(d.in.Type)
+	ds = append(ds, providers.Decode(t.in.Body, spec)...)
 	all := description{block: d.in.Range}
 	spec.describe(&all)
 	for _, s := range all.settings {
-		if _, listed := d.kind.Takes[s.Feature]; listed || immovable[s.Feature] != "" && from.Block != "" {
-			out = append(out, d.find(s, from))
+		if why := immovable[s.Feature]; why != "" && from.Block != "" {
+			s.Fit, s.Says = Impossible, why
+		} else if _, listed := d.kind.Takes[s.Feature]; listed {
+			s, _ = d.find(s)
+		}
+		t.findings = append(t.findings, Finding{Setting: s})
+	}
+	t.findings = append(t.findings, d.mentions(all.texts)...)
+	return t, ds
+}
+
+// carry adds a setting of another kind of platform to a translation. What the block says itself has priority.
+func (d *declaration) carry(t *translation, s Setting, k Kind) {
+	s, wanted := d.find(s)
+	more := missing(t.in.Body, wanted)
+	switch {
+	case d.move != nil && slices.Contains(d.move.Without.V, s.Name):
+		s.Fit, s.Says = Differs, "It runs without it."
+	case isEmpty(more):
+	case nested(d.in.Body, k.Block) < 0:
+		s.Fit, s.Says = Differs, fmt.Sprintf("%s implies %s, which only moves with a %[1]s block. Add an empty "+
+			"one to keep it: %[1]s {}", k.Block, strings.Join(strings.Fields(strings.Join(lines(more), " ")), " "))
+		if s.Needed {
+			s.Fit = Impossible
+		}
+	case d.move != nil && Sets(more, "overlap"):
+		s.Fit, s.Says = Impossible, "It keeps the app from running twice, and a move block runs it on both "+
+			"platforms. Change platform instead. If both may run, set overlap = true."
+	default:
+		more = placed(more, cmp.Or(s.At, d.in.Range))
+		t.in.Body, t.carried = joined(t.in.Body, more), joined(t.carried, more)
+	}
+	t.findings = append(t.findings, Finding{Setting: s, block: k.Block})
+}
+
+// runOnBase gives the base image to the tasks that have no image.
+func (d *declaration) runOnBase(t *translation) {
+	if d.base == "" {
+		return
+	}
+	var image, wanted providers.Body
+	image.Set("image", cty.StringVal(d.base), "")
+	for _, n := range t.in.Body.Blocks {
+		if n.Type == "container" {
+			wanted.Block(n.Type, image, n.Labels...)
 		}
 	}
-	return append(out, d.mentions(all.texts)...), whole, ds
+	if isEmpty(wanted) {
+		wanted = image
+	}
+	s := Setting{Name: "image", At: d.in.Range, Feature: BaseImage, Value: Sandbox, Common: missing(t.in.Body, wanted)}
+	if isEmpty(s.Common) {
+		return
+	} else if len(s.Common.Blocks) < len(wanted.Blocks) {
+		s.Says = "A container has no image, so all containers start in the sandbox."
+	}
+	s, wanted = d.find(s)
+	t.in.Body = joined(t.in.Body, placed(missing(t.in.Body, wanted), d.in.Range))
+	t.findings = append(t.findings, Finding{Setting: s})
 }
 
 // describe returns the settings of a platform's own block.
@@ -110,84 +185,27 @@ var immovable = map[Feature]string{
 	LocalData: "The data in a directory of the host doesn't move. " + localDataRemedy,
 }
 
-// find looks a setting up in the table of the platform. from is as in findings.
-func (d *declaration) find(s Setting, from Kind) Finding {
-	f := Finding{Setting: s, Write: missing(d.in.Body, s.Common)}
+// find looks a setting up in the table of the platform, and returns the arguments that stand for it there.
+func (d *declaration) find(s Setting) (_ Setting, wanted providers.Body) {
 	row, listed := d.kind.Takes[s.Feature]
-	switch common := len(s.Common.Attrs)+len(s.Common.Blocks) > 0; {
-	case immovable[s.Feature] != "" && from.Block != "":
-		f.Fit, f.Says = Impossible, immovable[s.Feature]
-	case listed:
-		f.Fit, f.Says = row.Fit, row.Says
-	case !common:
-		f.Fit, f.Says = Impossible, fmt.Sprintf("It has no equivalent there. Check that the %s works without it.", d.in.Type)
-	}
-	return f
-}
-
-// arguments adds to findings what the platform's own block lacks for them. Several findings may add to one
-// list; each gets the whole of it.
-func (d *declaration) arguments(list []Finding, whole providers.Body) ([]Finding, providers.Body) {
-	var all providers.Body
-	lacks := map[int]string{}
-	for i, f := range list {
-		row := d.kind.Takes[f.Feature]
-		if row.Argument == "" {
-			continue
+	if !listed {
+		if s.Says == "" && (s.Feature != "" || isEmpty(s.Common)) {
+			s.Fit, s.Says = Impossible, fmt.Sprintf("It has no equivalent there. Check that the %s works without it.",
+				d.in.Type)
 		}
-		path, value := d.kind.Block+"."+row.Argument, f.Value
-		if row.Value != nil {
-			value = row.Value(f.Setting)
-		}
-		have, want := argument(d.in.Body, path), valueOf(value)
-		if items := elements(want); items != nil {
-			so := elements(have)
-			if items = slices.DeleteFunc(items, func(e cty.Value) bool {
-				return slices.ContainsFunc(so, e.RawEquals)
-			}); len(items) == 0 {
-				continue
-			}
-			if earlier := elements(argument(all, path)); earlier != nil {
-				so = earlier
-			}
-			want = cty.TupleVal(append(so, items...))
-		} else if !have.IsNull() {
-			continue
-		}
-		setArgument(&all, path, want)
-		lacks[i] = path
+		return s, s.Common
 	}
-	for i, path := range lacks {
-		setArgument(&list[i].Write, path, argument(all, path))
+	sets := func(name string) bool { return Sets(d.in.Body, d.kind.Block+"."+name) }
+	if row.For != nil {
+		row = row.For(s, sets)
 	}
-	return list, joined(whole, all)
-}
-
-// joined is overridden for the blocks of platforms, whose arguments add up.
-func joined(base, top providers.Body) providers.Body {
-	out := overridden(base, top)
-	for _, n := range top.Blocks {
-		if at := nested(base, n.Type, n.Labels...); at >= 0 {
-			out.Blocks[at].Body = joined(base.Blocks[at].Body, n.Body)
-		}
+	if row.Fit != Same {
+		s.Fit, s.Says = max(s.Fit, row.Fit), strings.TrimSpace(s.Says+" "+row.Says)
 	}
-	return out
-}
-
-func valueOf(v any) cty.Value {
-	switch v := v.(type) {
-	case float64:
-		return cty.NumberFloatVal(v)
-	case bool:
-		return cty.BoolVal(v)
-	case []string:
-		var items []cty.Value
-		for _, text := range v {
-			items = append(items, cty.StringVal(text))
-		}
-		return cty.TupleVal(items)
+	if own := row.body(s); !isEmpty(own) {
+		wanted.Block(d.kind.Block, own)
 	}
-	return cty.StringVal(fmt.Sprint(v))
+	return s, joined(wanted, s.Common)
 }
 
 // mentions finds the names of other kinds of platforms. It never quotes a text, which may be sensitive.
@@ -196,8 +214,8 @@ func (d *declaration) mentions(texts []Setting) (out []Finding) {
 		for _, m := range k.Mentions {
 			for _, t := range texts {
 				if k.Block != d.kind.Block && m.Pattern.MatchString(t.Value.(string)) {
-					t.Value = nil
-					out = append(out, Finding{Setting: t, Fit: m.Fit, Says: m.Says, guess: true})
+					s := Setting{Name: t.Name, At: t.At, Fit: m.Fit, Says: m.Says, Guess: true}
+					out = append(out, Finding{Setting: s})
 				}
 			}
 		}
@@ -205,61 +223,55 @@ func (d *declaration) mentions(texts []Setting) (out []Finding) {
 	return out
 }
 
-// admit reports everything that the platform would drop. accept asks the platform itself. The notes are
-// the differences that remain.
-func (d *declaration) admit(accept func() diag.List) (notes []string, _ diag.List) {
-	var from Kind
-	if d.move != nil && d.other.Block != d.kind.Block {
-		from = d.other
-	}
-	list, _, ds := d.findings(from)
+// admit reports everything that the platform would drop. accept asks the platform itself, for the translated block.
+func (d *declaration) admit(accept func(*providers.Instance) diag.List) diag.List {
+	t, ds := d.translate(d.from())
 	var late diag.List // the platform may have more to say about these
-	for _, f := range list {
-		switch waived := d.move != nil && slices.Contains(d.move.Without.V, f.Name); {
-		case f.block != "" && waived:
-			notes = append(notes, "it runs without "+f.Name)
-		case f.block != "" && (d.move == nil || f.Fit == Impossible || lines(f.Write) != nil):
-			ds = append(ds, d.leftBehind(f)...)
+	for _, f := range t.findings {
+		switch {
+		case f.Fit != Impossible:
 		case f.Feature == LocalData: // the plan asks for consent when the app starts there
-		case f.Fit == Impossible && f.guess:
+		case f.Guess:
 			ds = append(ds, diag.Warnf(f.At, "Name doesn't move", "%s: %s", f.Name, f.Says)...)
-		case f.Fit == Impossible:
+		case f.block != "":
+			ds = append(ds, d.leftBehind(f)...)
+		default:
 			late = append(late, diag.Errorf(f.At, "Not possible on this platform", "%s on %s: %s",
 				f.Name, d.address, f.Says)...)
-		case f.Fit == Differs:
-			notes = append(notes, f.Name+": "+f.Says)
 		}
 	}
 	if !ds.HasErrors() {
-		ds = append(ds, accept()...)
+		ds = append(ds, accept(&t.in)...)
 	}
 	if !ds.HasErrors() {
 		ds = append(ds, late...)
 	}
-	return notes, ds
+	return ds
+}
+
+// differences returns the notes for a workload that arrives from the platform with an address.
+func (d *declaration) differences(address string) (notes []string) {
+	from := d.from()
+	for _, k := range d.kinds.of(d.in.Type) {
+		if k.Block == typeOf(address) && k.Block != d.kind.Block {
+			from = k
+		}
+	}
+	t, _ := d.translate(from) // admit has reported the errors
+	for _, f := range t.findings {
+		if f.Fit == Differs || f.Fit == Impossible && f.block != "" {
+			notes = append(notes, f.Name+": "+f.Says)
+		}
+	}
+	return notes
 }
 
 // leftBehind is the error for a setting in the block of another platform.
 func (d *declaration) leftBehind(f Finding) diag.List {
-	write, remedy := lines(f.Write), fmt.Sprintf("Remove it from the %s block.", f.block)
-	switch {
-	case d.move != nil && !argument(f.Write, "overlap").IsNull():
-		write = nil
-		remedy = "It keeps the app from running twice, and a move block runs it on both platforms. Change platform " +
-			"instead, with overlap = false. If both may run, set overlap = true."
-	case d.move != nil && write == nil:
+	remedy := fmt.Sprintf("To run without it, remove it from the %s block.", f.block)
+	if d.move != nil {
 		remedy = fmt.Sprintf("To move without it, add %q to without in the move block.", f.Name)
-	case d.move != nil && nested(f.Write, d.kind.Block) < 0:
-		remedy = "Add this to the move block:"
-	case d.move != nil:
-		remedy = "Add this to the app block:"
-	case write != nil:
-		remedy = fmt.Sprintf("Remove it from the %s block, and add this to the %s block:", f.block, d.in.Type)
-	}
-	text := strings.Join(slices.DeleteFunc([]string{f.Says, remedy}, func(s string) bool { return s == "" }), " ")
-	if write != nil {
-		text += "\n\n    " + strings.Join(write, "\n    ")
 	}
 	return diag.Errorf(cmp.Or(f.At, d.in.Range), "Setting of another platform", "%s is a setting of %s, and %s would "+
-		"ignore it. %s", f.Name, f.block, d.address, text)
+		"ignore it. %s\n\n%s", f.Name, f.block, d.address, f.Says, remedy)
 }

@@ -57,22 +57,22 @@ const AnyPort = "a port of the host"
 var everywhere = []string{"HOME", "HOSTNAME", "PATH"}
 
 // accept returns the app on its platform, with the corrections that its images need.
-func (d *declaration) accept(s *Spec) (App, diag.List) {
+func (d *declaration) accept(in *providers.Instance, s *Spec) (App, diag.List) {
 	p := d.platform.(AppPlatform)
-	a, ds := p.Accept(&d.in, s)
+	a, ds := p.Accept(in, s)
 	if ds.HasErrors() {
 		return nil, ds
 	}
 	own := *s // the app's other platform needs other corrections
 	own.Containers = slices.Clone(s.Containers)
-	corrected, notes := own.Task.fitImage(&d.in, a, "", s.Ports)
+	corrected, notes := own.Task.fitImage(in, a, "", s.Ports)
 	for i := range own.Containers {
 		c := &own.Containers[i]
-		changed, more := c.Task.fitImage(&d.in, a, c.Name, c.Ports)
+		changed, more := c.Task.fitImage(in, a, c.Name, c.Ports)
 		corrected, notes = corrected || changed, append(notes, more...)
 	}
 	if corrected {
-		a, ds = p.Accept(&d.in, &own)
+		a, ds = p.Accept(in, &own)
 	}
 	return a, append(ds, notes...)
 }

@@ -43,8 +43,12 @@ func (ks kinds) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansi
 		return providers.Expansion{}, ds
 	}
 	var j Job
-	_, ds = d.admit(func() (ds diag.List) {
-		if ds = s.check(in, in.Body); !ds.HasErrors() {
+	s = new(JobSpec) // with the settings that are carried over
+	ds = d.admit(func(in *providers.Instance) (ds diag.List) {
+		if ds = providers.Decode(in.Body, s); !ds.HasErrors() {
+			ds = s.check(in, in.Body)
+		}
+		if !ds.HasErrors() {
 			j, ds = d.acceptJob(in, s)
 		}
 		return ds

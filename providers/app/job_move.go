@@ -71,6 +71,9 @@ func (r JobResource) takeOver(c plan.Change, in plan.Input) plan.Change {
 		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s; the schedule changes sides between two runs",
 			from, platformOf(r.id)))
 		c.Effects = append(c.Effects, r.declaredData()...)
+		if r.written != nil {
+			c.Notes = append(c.Notes, r.written.differences(from)...)
+		}
 	}
 	return c
 }

@@ -151,12 +151,13 @@ func (e declaredPort) read() table.Labels { return table.Settings{}.ReadLabels(e
 func labelFindings(whole providers.Body) (out []Finding) {
 	s := new(Spec)
 	if providers.Decode(whole, s).HasErrors() {
-		return nil // findings reports it
+		return nil // translate reports it
 	}
 	for _, e := range s.declaredPorts("", "", "", 0, s.Labels.V) {
 		say := func(fit Fit, what, format string, args ...any) {
 			setting := Setting{Name: fmt.Sprintf("%s of port %q", what, e.name), At: cmp.Or(s.Labels.At, whole.Range)}
-			out = append(out, Finding{Setting: setting, Fit: fit, Says: fmt.Sprintf(format, args...)})
+			setting.Fit, setting.Says = fit, fmt.Sprintf(format, args...)
+			out = append(out, Finding{Setting: setting})
 		}
 		l := e.read()
 		if err := l.Refusal(); err != nil {
@@ -189,4 +190,21 @@ func labelFindings(whole providers.Body) (out []Finding) {
 		}
 	}
 	return out
+}
+
+// Unexported returns why a server that knows only host and path must not serve the route of a port; "" if it may.
+func (s *Spec) Unexported(port string) string {
+	for _, e := range s.declaredPorts("", "", "", 0, s.Labels.V) {
+		if e.name != port || e.declared == nil {
+			continue
+		}
+		lost := e.declared.Restrictions(e.labels, e.index)
+		if groups := e.read().Groups; groups != nil && !slices.Contains(groups, "external") {
+			lost = append(lost, "the groups "+strings.Join(groups, " "))
+		}
+		if len(lost) > 0 {
+			return "it is restricted by " + strings.Join(lost, ", ")
+		}
+	}
+	return ""
 }

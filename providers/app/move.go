@@ -28,6 +28,8 @@ type Move struct {
 	Instances providers.Attr[int]                  `cf:"instances" doc:"number of tasks there; default: that of the app"`
 	Program
 	Volumes []Volume `cf:"volume,block" doc:"a directory of the tasks there"`
+
+	body providers.Body
 }
 
 const moveBlock = "move"
@@ -44,6 +46,12 @@ func (p *Percentage) FromCty(v cty.Value) error {
 		}
 	}
 	return errors.New(`expected a whole percentage from "0%" to "100%"`)
+}
+
+// removes reports whether an argument is null.
+func (m *Move) removes(name string) bool {
+	v, written := m.body.Attrs[name]
+	return written && v.Value.IsNull()
 }
 
 func (m *Move) share() int {
@@ -88,13 +96,11 @@ func (d *declaration) moved(m *Move) (*plan.Resource, diag.List) {
 	in.Body = overridden(in.Body, own)
 	in.Body.Attrs["platform"] = own.Attrs["to"]
 	in.Body.Blocks = slices.Delete(in.Body.Blocks, at, at+1)
-	s := new(Spec)
-	if ds := providers.Decode(in.Body, s); ds.HasErrors() {
-		return nil, ds
-	}
 	side, _ := d.kinds.declare(&in, m.To) // Move.check has found the platform
-	side.other, side.move = d.kind, m
-	r, ds := side.app(s, in.Addr, m.share())
+	written := *m
+	written.body = own
+	side.other, side.move = d.kind, &written
+	r, _, ds := side.app(in.Addr, m.share())
 	for _, p := range m.Ports {
 		if p.Route != nil {
 			ds = append(ds, diag.Errorf(p.Route.Range, "Route in a move block", "Both platforms serve the same "+
@@ -108,6 +114,25 @@ func (d *declaration) moved(m *Move) (*plan.Resource, diag.List) {
 	return r, ds
 }
 
+// shareRoutes gives the first side of a move the routes that the second has from its labels. A proxy would otherwise
+// send all their requests to the second.
+func shareRoutes(first, second *plan.Resource) {
+	r := first.Spec.(Resource)
+	for _, e := range second.Spec.(Resource).ports {
+		at := slices.IndexFunc(r.ports, func(own declaredPort) bool { return own.index == e.index })
+		if e.declared == nil || r.unproxied || at >= 0 && r.ports[at].declared != nil {
+			continue
+		}
+		e.platform, e.claim, e.share = platformOf(r.id), r.id, r.share
+		if at >= 0 {
+			r.ports[at] = e
+		} else {
+			r.ports = append(r.ports, e)
+		}
+	}
+	first.Spec = r
+}
+
 // moving is what a resource knows for the case that it takes the place of an app elsewhere.
 type moving struct {
 	// exclusive says that it must not run twice, and unscaled that it doesn't set instances.
@@ -115,7 +140,6 @@ type moving struct {
 	share               int      // percentage of the traffic
 	unproxied           bool     // its platform serves its routes; see SelfRouted
 	ownAddresses        []string // of these routes
-	differences         []string // between other platforms and this one
 	overlaps            bool     // its block says that it may run twice
 	volumes             []Volume
 }
@@ -175,7 +199,7 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 			"it would have one task on %s, however many it has now. Set instances; clusterform app list shows the "+
 			"number.", here)}
 	}
-	c.Notes = slices.Concat(c.Notes, r.differences)
+	c.Notes = slices.Concat(c.Notes, r.written.differences(from))
 	return c
 }
 

@@ -21,13 +21,30 @@ type Outlook struct {
 	// Fit is the worst of the findings, which are its differences and obstacles, the worst first.
 	Fit      Fit
 	Findings []Finding
-	// Write are the lines that take the place of its platform's own block.
+	// Write are the lines that its block needs, so that the defaults of its platform move too.
 	Write []string
 }
 
-// CheckMove judges all apps and jobs by the same tables as a plan does. to is a kind of platform, or the
-// address of a block; the latter also checks what that platform would refuse.
-func CheckMove(rs []*plan.Resource, to string) (out []Outlook, _ error) {
+// Target is the platform that a report or an export is for.
+type Target struct {
+	// To is a kind of platform, the address of a block, or the format of an export.
+	To string
+	// BaseImage is for the tasks without an image; default: that of the platform.
+	BaseImage string
+}
+
+// Report says how all apps and jobs would move.
+type Report struct {
+	Outlooks []Outlook
+	// Usual says what changes for all of them.
+	Usual []string
+}
+
+// CheckMove judges all apps and jobs by the same translation as a plan does.
+func CheckMove(rs []*plan.Resource, t Target) (Report, error) {
+	var out []Outlook
+	var usual []string
+	to, names := t.To, map[string]plan.Addr{}
 	var known []string
 	found := false
 	for _, r := range rs {
@@ -46,6 +63,7 @@ func CheckMove(rs []*plan.Resource, to string) (out []Outlook, _ error) {
 			if d.address == to || d.kind.Block == to {
 				o.Addr, o.Platform = out[len(out)-1].Addr, out[len(out)-1].Platform
 				d.judge(&o, d.other)
+				usual = append(usual, d.kind.Usual)
 				out[len(out)-1] = o
 			}
 			continue
@@ -57,7 +75,7 @@ func CheckMove(rs []*plan.Resource, to string) (out []Outlook, _ error) {
 			p := k.Of(handle)
 			if known = append(known, k.Block); p != nil || k.Block == to {
 				if found, lacks = true, k.Lacks; k.Runs == m.kind {
-					target.kind, target.platform = k, p
+					target.kind, target.platform, target.base = k, p, cmp.Or(t.BaseImage, baseImageOf(p))
 				}
 			}
 		}
@@ -65,59 +83,99 @@ func CheckMove(rs []*plan.Resource, to string) (out []Outlook, _ error) {
 		case d.address == to || d.kind.Block == to:
 			o.There = true
 		case target.kind.Block == "":
-			o.Fit = Impossible
-			o.Findings = []Finding{{Setting: Setting{Name: "platform", At: d.in.Range}, Fit: Impossible,
-				Says: strings.TrimSpace(fmt.Sprintf("%s doesn't run %ss. %s", to, m.kind, lacks))}}
+			o.add(Setting{Name: "platform", At: d.in.Range, Fit: Impossible,
+				Says: strings.TrimSpace(fmt.Sprintf("%s doesn't run %ss. %s", to, m.kind, lacks))})
 		default:
-			target.judge(&o, d.kind)
+			usual = append(usual, target.kind.Usual)
+			name := target.judge(&o, d.kind)
+			if other := names[m.kind+" "+name]; other != "" && name != "" {
+				o.add(Setting{Name: "name", At: d.in.Range, Fit: Impossible,
+					Says: fmt.Sprintf("It would have the same name as %s. Change name in one of them.", other)})
+			}
+			names[m.kind+" "+name] = o.Addr
 		}
 		out = append(out, o)
 	}
 	if known = providers.SortedSet(known); !found && len(out) > 0 {
-		return nil, fmt.Errorf("%q is neither a kind of platform (%s) nor the address of a platform's block.%s",
+		return Report{}, fmt.Errorf("%q is neither a kind of platform (%s) nor the address of a platform's block.%s",
 			to, strings.Join(known, ", "), diag.DidYouMean(to, known))
 	}
-	return out, nil
+	return Report{Outlooks: out, Usual: providers.Filter(providers.SortedSet(usual), isText)}, nil
 }
 
-// judge fills in how a workload fits the platform of the declaration.
-func (d *declaration) judge(o *Outlook, from Kind) {
+func isText(s string) bool { return s != "" }
+
+// asItRuns is translate for a workload that is still on the kind of platform from. It assumes that the block has the
+// nested block of that kind, without which its defaults aren't carried over. write is that block if it is missing.
+func (d *declaration) asItRuns(from Kind) (t translation, write []string, ds diag.List) {
 	if from.Block == d.kind.Block {
 		from = Kind{}
 	}
-	list, whole, ds := d.findings(from)
-	if o.Kind == Apps && whole.Attrs["instances"].Value.IsNull() && from.Block != "" {
-		list = append(list, Finding{Setting: Setting{Name: "instances", At: d.in.Range}, Fit: Impossible,
-			Says: "Without instances, the app would start with one task. Set it to the present number."})
+	if d.move != nil || from.Describe == nil || Sets(d.in.Body, from.Block) {
+		t, ds = d.translate(from)
+		return t, nil, ds
 	}
-	if o.Kind == Apps && from.Block != "" {
-		list = append(list, labelFindings(whole)...)
+	whole := *d
+	whole.in.Body.Blocks = slices.Clip(d.in.Body.Blocks)
+	whole.in.Body.Block(from.Block, providers.Body{Range: d.in.Range})
+	if t, ds = whole.translate(from); !isEmpty(t.carried) {
+		write = []string{from.Block + " {}"}
 	}
-	var write providers.Body
-	for _, f := range list {
-		if d.move != nil && f.block != "" && slices.Contains(d.move.Without.V, f.Name) {
-			f.Fit, f.Says, f.Write = Differs, "It runs without it.", providers.Body{}
+	return t, write, ds
+}
+
+// judge fills in how a workload fits the platform of the declaration. It returns the name that it has there, "" if
+// that isn't known.
+func (d *declaration) judge(o *Outlook, from Kind) (name string) {
+	t, write, ds := d.asItRuns(from)
+	if o.Write = write; o.Kind == Apps && from.Block != d.kind.Block {
+		if !Sets(t.in.Body, "instances") {
+			o.add(Setting{Name: "instances", At: d.in.Range, Fit: Impossible,
+				Says: "Without instances, the app would start with one task. Set it to the present number."})
 		}
-		if write = joined(write, f.Write); f.Fit != Same {
-			o.Fit, o.Findings = max(o.Fit, f.Fit), append(o.Findings, f)
-		}
+		t.findings = append(t.findings, labelFindings(t.in.Body)...)
 	}
-	if p, apps := d.platform.(AppPlatform); apps && o.Kind == Apps && o.Fit != Impossible && d.move == nil {
-		in, s := d.in, new(Spec)
-		in.Body = whole
-		if ds = append(ds, providers.Decode(whole, s)...); !ds.HasErrors() {
-			s.Platform.V = providers.Ref{ID: d.address, Value: providers.RefTo(d.address)}
-			_, more := p.Accept(&in, s)
-			ds = append(ds, more...)
-		}
+	refused := false
+	for _, f := range t.findings {
+		o.add(f.Setting)
+		refused = refused || f.Fit == Impossible && !f.Guess && f.Feature != LocalData
+	}
+	if !refused && !ds.HasErrors() { // the platform would say the same in other words
+		name, ds = d.try(&t.in)
 	}
 	for _, e := range ds {
 		if e.Severity == diag.Error {
-			s := Setting{Name: e.Summary, At: *cmp.Or(e.Subject, &d.in.Range)}
-			o.Findings = append(o.Findings, Finding{Setting: s, Fit: Impossible, Says: e.Detail})
-			o.Fit = Impossible
+			o.add(Setting{Name: e.Summary, At: *cmp.Or(e.Subject, &d.in.Range), Fit: Impossible, Says: e.Detail})
 		}
 	}
-	slices.SortStableFunc(o.Findings, func(a, b Finding) int { return int(b.Fit - a.Fit) })
-	o.Write = lines(write)
+	return name
+}
+
+// add keeps the findings in their order.
+func (o *Outlook) add(s Setting) {
+	if s.Fit != Same {
+		o.Fit, o.Findings = max(o.Fit, s.Fit), append(o.Findings, Finding{Setting: s})
+		slices.SortStableFunc(o.Findings, func(a, b Finding) int { return int(b.Fit - a.Fit) })
+	}
+}
+
+// try checks a translated block as a plan would.
+func (d *declaration) try(in *providers.Instance) (name string, ds diag.List) {
+	spec := newSpec(in.Type)
+	if ds = providers.Decode(in.Body, spec); ds.HasErrors() {
+		return "", ds
+	}
+	s, isApp := spec.(*Spec)
+	if isApp {
+		ds = s.check(in)
+	}
+	switch p, declared := d.platform.(AppPlatform); {
+	case ds.HasErrors():
+	case d.kind.Check != nil:
+		return d.kind.Check(in, spec)
+	case isApp && declared && d.move == nil:
+		s.Platform.V = providers.Ref{ID: d.address, Value: providers.RefTo(d.address)}
+		_, ds = p.Accept(in, s)
+	}
+	return "", ds
 }

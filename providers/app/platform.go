@@ -41,7 +41,7 @@ type Kind struct {
 	// Recognise finds what already runs on such platforms; may be nil.
 	Recognise *providers.Recognise
 
-	// These three say how workloads move between kinds of platforms; see features.go.
+	// These say how workloads move between kinds of platforms; see features.go.
 	// Describe returns the settings of the platform's own block, if the instance has one, and what the
 	// platform implies without it. If it is nil, no setting of that block has an equal elsewhere.
 	Describe func(*providers.Instance) ([]Setting, diag.List)
@@ -50,6 +50,11 @@ type Kind struct {
 	// Takes says what becomes of each feature here. Without a row, a setting in the block of another
 	// platform is impossible, and Accept decides on the others.
 	Takes map[Feature]Equal
+	// Usual says how all workloads behave here, in what other platforms have other defaults for.
+	Usual string
+	// Check does what Accept or AcceptJob does with a *Spec or a *JobSpec, without a platform. It returns the name that
+	// the workload would have. May be nil.
+	Check func(in *providers.Instance, spec any) (name string, _ diag.List)
 
 	Export Export
 }
@@ -60,6 +65,9 @@ type Platform interface {
 	// that is done when it accepts changes.
 	Reach() (hosts []string, ready string)
 }
+
+// Based is a platform that runs only containers, and may have an image for the tasks without one.
+type Based interface{ BaseImage() string }
 
 // AppPlatform runs apps.
 type AppPlatform interface {

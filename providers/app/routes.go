@@ -41,7 +41,7 @@ func (g *Program) routes(name string) (out []cty.Value) {
 		if p.Host.Set {
 			port = cty.NumberIntVal(int64(p.Host.V))
 		}
-		if h := g.Health; h != nil && (h.Port.V == p.Name || !h.Port.Set && i == 0) {
+		if h := g.Health; h != nil && !h.TLS.V && (h.Port.V == p.Name || !h.Port.Set && i == 0) {
 			health = h.HTTP.V
 		}
 		out = append(out, cty.ObjectVal(map[string]cty.Value{"name": cty.StringVal(RouteName(name, p.Name)), "host": cty.StringVal(p.Route.Host.V),

@@ -3,10 +3,12 @@ package app
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
@@ -85,11 +87,21 @@ type Health struct {
 	Range    diag.Range                         `cf:",range"`
 	HTTP     providers.Attr[string]             `cf:"http" doc:"path that must answer with a status from 200 to 399"`
 	Command  providers.Attr[string]             `cf:"command" doc:"command line that must succeed in the task; without http and command, the port must accept connections"`
-	Port     providers.Attr[string]             `cf:"port" doc:"name of the port; default: the first one"`
+	Port     providers.Attr[string]             `cf:"port" doc:"name of the port, or a number in the task; default: the first one"`
+	TLS      providers.Attr[bool]               `cf:"tls" doc:"ask for http by HTTPS, without verifying the certificate"`
 	Interval providers.Attr[providers.Duration] `cf:"interval" doc:"time between two checks"`
 	Timeout  providers.Attr[providers.Duration] `cf:"timeout" doc:"time that a check may take"`
 	Grace    providers.Attr[providers.Duration] `cf:"grace" doc:"time after the start during which failures are ignored"`
 	Failures providers.Attr[int]                `cf:"failures" doc:"consecutive failures after which a task is replaced"`
+}
+
+// Number returns the port of the check if that is a number and the name of none of the ports, otherwise 0.
+func (h *Health) Number(ports []Port) int {
+	n, err := strconv.ParseUint(h.Port.V, 10, 16)
+	if err != nil || slices.ContainsFunc(ports, func(p Port) bool { return p.Name == h.Port.V }) {
+		return 0
+	}
+	return int(n)
 }
 
 // Volume is a directory that outlives a task, or that only its containers share.
@@ -178,4 +190,12 @@ func (c *Command) FromCty(v cty.Value) error {
 	}
 	c.Args = l
 	return nil
+}
+
+// Shortened returns a name of at most this length, which stays unique.
+func Shortened(name string, most int) string {
+	if len(name) <= most {
+		return name
+	}
+	return fmt.Sprintf("%s-%.6s", strings.TrimRight(name[:most-7], "-_"), plan.Hash([]byte(name)))
 }

@@ -27,10 +27,13 @@ var notInName = regexp.MustCompile(`[^A-Z0-9_]`)
 // VariableName returns a text as it appears in the name of a variable.
 func VariableName(text string) string { return notInName.ReplaceAllString(strings.ToUpper(text), "_") }
 
+// FirstPort is the first number for ports that declare none.
+const FirstPort = 10000
+
 // PortNumbers gives each port a constant number in a task that has its own network. Those that declare none
-// count up from 10000.
+// count up from FirstPort.
 func PortNumbers(ports []Port) []int {
-	out, next := make([]int, len(ports)), 10000
+	out, next := make([]int, len(ports)), FirstPort
 	for i, p := range ports {
 		out[i] = p.Container.Or(p.Host.V)
 	}

@@ -64,6 +64,7 @@ type block struct {
 	Namespace  providers.Attr[string]          `cf:"namespace" doc:"existing namespace for the ledger, the lock, and objects that name none; default: default"`
 	Via        providers.Attr[providers.Hosts] `cf:"via" doc:"hosts whose SSH server forwards the connections to the API server, tried in order; default: connect directly"`
 	NodePorts  providers.Attr[bool]            `cf:"node_ports" doc:"proxies can't reach the addresses of pods, so apps with routes get node ports"`
+	BaseImage  providers.Attr[string]          `cf:"base_image,reads" doc:"image for the apps and jobs that have none, such as \"debian:12\""`
 	kubeadm.Block
 }
 
@@ -74,6 +75,7 @@ type Cluster struct {
 	Owner     string // name of the configuration
 	Namespace string
 	NodePorts bool
+	BaseImage string
 
 	all       *Clusters
 	installed *kubeadm.Cluster // nil for an existing one
@@ -98,7 +100,7 @@ func CheckNamespace(a providers.Attr[string]) diag.List {
 
 func (cs *Clusters) expand(in *providers.Instance, b *block) (providers.Expansion, diag.List) {
 	c := &Cluster{Lane: string(in.Addr), Owner: in.World.Name, Namespace: b.Namespace.Or("default"),
-		NodePorts: b.NodePorts.V, all: cs}
+		NodePorts: b.NodePorts.V, BaseImage: b.BaseImage.V, all: cs}
 	expand := c.connect
 	if b.ControlPlanes.Set {
 		expand = c.install

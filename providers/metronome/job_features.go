@@ -2,6 +2,9 @@ package metronome
 
 import (
 	"fmt"
+	"slices"
+
+	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
@@ -14,7 +17,6 @@ var plainFeatures = []definition.Plain{
 	{Path: "run.user", Feature: app.User},
 	{Path: "run.disk", Feature: app.Disk, Usual: "0"},
 	{Path: "run.gpus", Feature: app.GPUs, Usual: "0"},
-	{Path: "run.artifacts", Feature: app.Fetch},
 	{Path: "run.secrets", Feature: app.StoredSecret},
 	{Path: "run.env", Feature: app.StoredSecret},
 	{Path: "run.docker.privileged", Feature: app.Privileged},
@@ -27,11 +29,28 @@ var plainFeatures = []definition.Plain{
 	{Path: "dependencies"},
 }
 
+// allFields is a version that has every field of the table.
+var allFields = version.Must(version.NewVersion("0.6.58"))
+
+func isOwnNetwork(n definition.JSON) bool { return n["mode"] != "host" }
+
 // describe implements app.Kind.Describe. What it doesn't know stays a setting without a feature.
 func describe(in *providers.Instance) ([]app.Setting, diag.List) {
-	d := &definition.Describer{Writer: &definition.Writer{In: in, Kind: "job", Root: "run"}}
+	d := &definition.Describer{Writer: &definition.Writer{In: in, Kind: "job", Root: "run"}, Own: in.Body}
 	if d.Native("metronome", readOnly); d.Diags.HasErrors() {
 		return nil, d.Diags
+	}
+	run, _ := d.Def["run"].(definition.JSON)
+	if run == nil {
+		run = definition.JSON{}
+	}
+	d.Def["run"] = fields().Member("run").Fill(run, allFields)
+	runtime := definition.Bare
+	if run["ucr"] != nil {
+		runtime = definition.InMesos
+	} else if run["docker"] != nil || app.Sets(in.Body, "image") {
+		runtime = definition.InDocker
+		delete(run, "user") // Mesos doesn't pass it to docker run
 	}
 	for _, s := range definition.Objects(definition.Take(d.Def, "schedules")) { // there is one at most
 		d.Common("schedules", func(b *providers.Body, at string) { b.Block("schedule", scheduleOf(s, at)) })
@@ -41,10 +60,12 @@ func describe(in *providers.Instance) ([]app.Setting, diag.List) {
 	d.Argument("description", "description")
 	d.Argument("run.docker.image", "image")
 	d.Argument("run.ucr.image.id", "image")
+	d.Parameters("run.docker.parameters")
+	d.Sandbox("run.artifacts", runtime)
+	d.JobEnvironment(runtime, !slices.ContainsFunc(definition.Objects(run["networks"]), isOwnNetwork))
 	d.Task()
 	d.Volumes("run.volumes")
 	d.Networks("run.networks")
-	d.Parameters("run.docker.parameters")
 	for i, c := range definition.Objects(definition.Take(d.Def, "run.placement.constraints")) {
 		text := func(name string) string { v, _ := c[name].(string); return v }
 		d.Constraint(fmt.Sprintf("run.placement.constraints[%d]", i), text("attribute"), text("operator"), text("value"))

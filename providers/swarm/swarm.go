@@ -38,6 +38,8 @@ type Swarm struct {
 	// RelayPort and RelayToken are those of the server that tells proxies the ports of tasks.
 	RelayPort  int
 	RelayToken secret.Text
+	// BaseImage is for the apps without an image, "" for none.
+	BaseImage string
 
 	socket  steps.Socket // without a host
 	objects []object

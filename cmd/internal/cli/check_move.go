@@ -9,19 +9,22 @@ import (
 	apps "github.com/clusterform/clusterform/providers/app"
 )
 
+const baseImageUsage = "the `IMAGE` for apps and jobs that have none; default: base_image of the platform"
+
 func (a *app) appCheckMove() *cobra.Command {
 	f := loadFlags{reads: true}
-	var to, page string
+	var to, base, page string
 	var asJSON bool
 	c := &cobra.Command{Use: "check-move -to=PLATFORM", Short: "Shows what it takes to move to another platform",
 		Args: argsBetween(0, 0, "no arguments"),
 		Long: `Tells for every app and job whether it moves as it is, moves with differences, or
 needs work first. PLATFORM is a kind of platform, which doesn't have to exist yet,
 or the address of a platform's block. It contacts no host.`,
-		Example: `  clusterform app check-move -to=swarm
+		Example: `  clusterform app check-move -to=swarm -base-image=debian:12
   clusterform app check-move -to=swarm.main -html=move.html`}
 	f.register(c.Flags())
 	c.Flags().StringVar(&to, "to", "", "the `PLATFORM` to move to")
+	c.Flags().StringVar(&base, "base-image", "", baseImageUsage)
 	c.Flags().StringVar(&page, "html", "", "also write the report to `FILE` as one HTML page")
 	c.Flags().BoolVar(&asJSON, "json", false, "one JSON object per line, the summary first")
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
@@ -32,15 +35,15 @@ or the address of a platform's block. It contacts no host.`,
 		if a.err.PrintDiagnostics(ds, sourcesOf(res)); ds.HasErrors() {
 			return exitCode(ds)
 		}
-		list, err := apps.CheckMove(res.Desired.Resources, to)
+		report, err := apps.CheckMove(res.Desired.Resources, apps.Target{To: to, BaseImage: base})
 		if err != nil {
 			return a.fail(problem("Unknown platform", "%v", err))
 		}
-		if len(list) == 0 {
+		if len(report.Outlooks) == 0 {
 			return a.fail(problem("Nothing to move", "The configuration in this directory declares no app or job. "+
 				"clusterform adopt writes them for a running cluster."))
 		}
-		m := view.Move{Name: res.Name, To: to, Outlooks: list}
+		m := view.Move{Name: res.Name, To: to, Report: report}
 		if a.out.PrintMove(m, asJSON); page == "" {
 			return exitOK
 		}

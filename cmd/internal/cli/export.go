@@ -5,11 +5,13 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+
+	apps "github.com/clusterform/clusterform/providers/app"
 )
 
 func (a *app) appExport() *cobra.Command {
 	f := loadFlags{reads: true}
-	var to string
+	var to, base string
 	c := &cobra.Command{Use: "export -to=FORMAT [ADDRESS...]", Short: "Writes apps and jobs as YAML for other tools",
 		Args: argsBetween(0, 1<<20, "addresses of apps or jobs"),
 		Long: `Writes all apps and jobs, or those with these addresses, to standard output.
@@ -20,12 +22,13 @@ and the others are still written. It changes nothing, and needs no cluster.`,
   clusterform app export -to=compose app.web app.api`}
 	f.register(c.Flags())
 	c.Flags().StringVar(&to, "to", "", "the `FORMAT`: kubernetes or compose")
+	c.Flags().StringVar(&base, "base-image", "", baseImageUsage)
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		if to == "" {
 			return a.fail(problem("Missing flag", "Name the format: -to=kubernetes or -to=compose."))
 		}
 		return a.with(ctx, hostFlags{loadFlags: f, apart: true}, ".", "", func(s *session) int {
-			text, ds := s.Export(to, args)
+			text, ds := s.Export(apps.Target{To: to, BaseImage: base}, args)
 			if _, err := io.WriteString(a.Stdout, text); err != nil {
 				ds = problem("Output can't be written", "%v.", err)
 			}

@@ -61,11 +61,11 @@ func (o *opened) appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out
 }
 
 // Export writes the apps and jobs with these addresses, or all, in the format of another tool.
-func (s *Session) Export(format string, addresses []string) (string, diag.List) {
+func (s *Session) Export(to app.Target, addresses []string) (string, diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	unused := slices.Clone(addresses)
-	text, ds := app.ExportAll(s.config.Desired.Resources, format, func(r *plan.Resource) bool {
+	text, ds := app.ExportAll(s.config.Desired.Resources, to, func(r *plan.Resource) bool {
 		names := func(a string) bool { return a == string(r.Addr) || a == r.Addr.Block() }
 		unused = slices.DeleteFunc(unused, names)
 		return len(addresses) == 0 || slices.ContainsFunc(addresses, names)

@@ -41,7 +41,8 @@ func TestLinesFitTheirSchema(t *testing.T) {
 		view.JobRun{Finished: now}, view.BundleItem{},
 		view.Lock{State: plan.LockState{Held: true}}, view.Verified{}, view.LogLevel{},
 		view.ExecOutput{Stream: "stdout"}, view.ExecResult{}}, true)
-	out.PrintMove(view.Move{Outlooks: []app.Outlook{{Kind: app.Apps, Findings: []app.Finding{{Fit: app.Differs}}}}}, true)
+	moved := app.Outlook{Kind: app.Apps, Findings: []app.Finding{{Setting: app.Setting{Fit: app.Differs}}}}
+	out.PrintMove(view.Move{Report: app.Report{Outlooks: []app.Outlook{moved}}}, true)
 	out.PrintBackup("", "", backupfile.Manifest{Entries: []backupfile.Entry{{Kind: backupfile.Data}}}, true)
 	view.Reports(out, "check",
 		[]plan.Report{{Findings: []plan.Finding{{}}, Facts: []plan.ReportField{{Name: "n", Value: 1}}}}, true)

@@ -13,7 +13,7 @@ import (
 // Move is the report of app check-move.
 type Move struct {
 	Name, To string // of the configuration, and the platform
-	Outlooks []app.Outlook
+	app.Report
 }
 
 // verdict is one of the outcomes of a move: its word in JSON, its words for people, and its class on a page.
@@ -26,14 +26,7 @@ var (
 		app.Impossible: {"needs_work", "needs work", "high"},
 	}
 	alreadyThere = verdict{"there", "is already there", "none"}
-	// headings are those of the findings, in the order of the report.
-	headings = []struct {
-		fit   app.Fit
-		title string
-	}{{app.Impossible, "Work before the move"}, {app.Differs, "Differences after the move"}}
 )
-
-const editsTitle = "Lines to write, instead of the block of the present platform"
 
 func verdictOf(o app.Outlook) verdict {
 	if o.There {
@@ -74,24 +67,56 @@ type finding struct {
 func (m Move) findings(fit app.Fit) (out []finding) {
 	for _, o := range m.Outlooks {
 		for _, f := range o.Findings {
-			if f.Fit != fit {
-				continue
+			if f.Fit == fit {
+				out = grouped(out, f.Says, fmt.Sprintf("%s: %s (%s)", o.Addr, f.Name, fileAndLine(f.At)))
 			}
-			at := slices.IndexFunc(out, func(r finding) bool { return r.says == f.Says })
-			if at < 0 {
-				at, out = len(out), append(out, finding{says: f.Says})
-			}
-			out[at].places = append(out[at].places, fmt.Sprintf("%s: %s (%s)", o.Addr, f.Name, fileAndLine(f.At)))
 		}
 	}
 	slices.SortStableFunc(out, func(a, b finding) int { return len(b.places) - len(a.places) })
 	return out
 }
 
+// grouped adds a place to the finding with a text.
+func grouped(list []finding, says, place string) []finding {
+	at := slices.IndexFunc(list, func(r finding) bool { return r.says == says })
+	if at < 0 {
+		at, list = len(list), append(list, finding{says: says})
+	}
+	list[at].places = append(list[at].places, place)
+	return list
+}
+
 func fileAndLine(at diag.Range) string { return fmt.Sprintf("%s:%d", at.File, at.Start.Line) }
 
-func (m Move) edited() []app.Outlook {
-	return slices.DeleteFunc(slices.Clone(m.Outlooks), func(o app.Outlook) bool { return o.Write == nil })
+// edits groups the apps and jobs by the lines that they need.
+func (m Move) edits() (out []finding) {
+	for _, o := range m.Outlooks {
+		if o.Write != nil {
+			out = grouped(out, strings.Join(o.Write, "\n"), string(o.Addr))
+		}
+	}
+	return out
+}
+
+// moveSection is a part of the report, with its id and class on a page.
+type moveSection struct {
+	id, class, title string
+	findings         []finding
+}
+
+// sections returns those that have findings.
+func (m Move) sections() []moveSection {
+	work, differs := verdicts[app.Impossible], verdicts[app.Differs]
+	var usual []finding
+	for _, text := range m.Usual {
+		usual = append(usual, finding{says: text})
+	}
+	return slices.DeleteFunc([]moveSection{
+		{work.word, work.class, "Work before the move", m.findings(app.Impossible)},
+		{differs.word, differs.class, "Differences after the move", m.findings(app.Differs)},
+		{"usual", differs.class, "Differences for all", usual},
+		{"edits", alreadyThere.class, "Lines to add, so that the defaults of the present platform move too", m.edits()},
+	}, func(c moveSection) bool { return c.findings == nil })
 }
 
 // PrintMove shows the report, the summary first.
@@ -112,19 +137,13 @@ func (s *Stream) PrintMove(m Move, asJSON bool) {
 			b.WriteString(wrap(strings.Join(names, ", "), s.width(), "    "))
 		}
 	}
-	for _, h := range headings {
-		for i, r := range m.findings(h.fit) {
-			if i == 0 {
-				b.WriteString("\n" + s.paint(bold, h.title) + "\n")
+	for _, c := range m.sections() {
+		b.WriteString("\n" + s.paint(bold, c.title) + "\n")
+		for _, r := range c.findings {
+			if b.WriteString("\n" + wrap(r.says, s.width(), "  ")); r.places != nil {
+				b.WriteString(wrap(strings.Join(r.places, "\n"), 0, "    "))
 			}
-			b.WriteString("\n" + wrap(r.says, s.width(), "  ") + wrap(strings.Join(r.places, "\n"), 0, "    "))
 		}
-	}
-	for i, o := range m.edited() {
-		if i == 0 {
-			b.WriteString("\n" + s.paint(bold, editsTitle) + "\n")
-		}
-		fmt.Fprintf(&b, "\n  %s\n%s", o.Addr, wrap(strings.Join(o.Write, "\n"), 0, "    "))
 	}
 	s.Print(b.String())
 }
@@ -160,20 +179,16 @@ func MovePage(m Move, secrets *secret.Set) ([]byte, error) {
 		return el("div", class("card "+v.class), el("h3", shown(diag.Capitalize(v.text))), el("ul", names))
 	})
 	body := parts{chapter("apps", "Apps and jobs", el("div", class("cards"), cards))}
-	for _, h := range headings {
-		v, list := verdicts[h.fit], m.findings(h.fit)
-		body = append(body, when(list != nil, chapter(v.word, shown(h.title), el("ul", class("risks"),
-			each(list, func(r finding) part {
-				return el("li", class(v.class), g.text(r.says), el("details", when(len(r.places) < 6, attr{"open", ""}),
-					el("summary", shown(plural(len(r.places), "setting"))),
-					el("pre", g.text(strings.Join(r.places, "\n")))))
-			})))))
+	for _, c := range m.sections() {
+		items := each(c.findings, func(r finding) part {
+			places := el("details", when(len(r.places) < 6, attr{"open", ""}),
+				el("summary", shown(plural(len(r.places), "place"))), el("pre", g.text(strings.Join(r.places, "\n"))))
+			return el("li", class(c.class), g.text(r.says), when(r.places != nil, places))
+		})
+		body = append(body, chapter(c.id, shown(c.title), el("ul", class("risks"), items)))
 	}
-	edits := each(m.edited(), func(o app.Outlook) part {
-		return parts{el("h3", g.text(string(o.Addr))), el("pre", g.text(strings.Join(o.Write, "\n")))}
-	})
 	return document(title, pageFile("page.css"), "",
 		el("header", el("p", class("kind"), shown("clusterform app check-move")), el("h1", title),
 			el("dl", class("figures"), figures)),
-		el("main", body, when(len(m.edited()) > 0, chapter("edits", editsTitle, edits))))
+		el("main", body))
 }

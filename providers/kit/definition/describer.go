@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
-	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 )
@@ -20,33 +20,78 @@ import (
 // remove from the definition what they describe.
 type Describer struct {
 	*Writer
+	// Own is the block of the app, the job or the container. What it says replaces the fields of the definition.
+	Own      providers.Body
 	Settings []app.Setting
+}
+
+// Placed returns a setting with the name and the place of the field at a path.
+func (d *Describer) Placed(path string, s app.Setting) app.Setting {
+	s.Name, s.At = strings.TrimPrefix(path, d.Root+"."), cmp.Or(s.At, d.At(path))
+	return s
+}
+
+// AddAs adds the field at a path as a setting.
+func (d *Describer) AddAs(path string, s app.Setting) {
+	d.Settings = append(d.Settings, d.Placed(path, s))
 }
 
 // Add adds the field at a path as a feature.
 func (d *Describer) Add(path string, f app.Feature, key string, value any) {
-	d.Settings = append(d.Settings, app.Setting{Name: strings.TrimPrefix(path, d.Root+"."), At: d.At(path),
-		Feature: f, Key: key, Value: value})
+	d.AddAs(path, app.Setting{Feature: f, Key: key, Value: value})
 }
 
 // Common adds a setting that all platforms have an argument or a block for.
 func (d *Describer) Common(path string, write func(b *providers.Body, at string)) {
-	var b providers.Body
-	write(&b, "")
-	if setPlace(&b, d.At(path)); len(b.Attrs)+len(b.Blocks) > 0 {
-		d.Add(path, "", "", nil)
-		d.Settings[len(d.Settings)-1].Common = b
+	var s app.Setting
+	if write(&s.Common, ""); len(s.Common.Attrs)+len(s.Common.Blocks) > 0 {
+		d.AddAs(path, s)
 	}
 }
 
-func setPlace(b *providers.Body, at diag.Range) {
-	b.Range = at
-	for name, a := range b.Attrs {
-		b.Attrs[name] = providers.Value{Value: a.Value, At: at}
+// Blocks returns those of a type in Own.
+func (d *Describer) Blocks(typ string) []providers.NestedBlock {
+	return providers.Filter(d.Own.Blocks, func(n providers.NestedBlock) bool { return n.Type == typ })
+}
+
+func (d *Describer) inRoot(field string) string { return strings.TrimPrefix(d.Root+"."+field, ".") }
+
+// CommandLine returns the line for a shell, "" if the task has none.
+func (d *Describer) CommandLine() string {
+	own, _ := d.Own.Attrs["command"].Value.Unmark()
+	if own.IsNull() {
+		line, _ := Member(d.Def, strings.Fields(d.Root)...)["cmd"].(string)
+		return line
+	} else if own.Type() == cty.String {
+		return own.AsString()
 	}
-	for i := range b.Blocks {
-		setPlace(&b.Blocks[i].Body, at)
+	return ""
+}
+
+// Texts returns the command and the values of the variables, as one text.
+func (d *Describer) Texts() string {
+	command := Member(d.Def, strings.Fields(d.Root)...)["args"]
+	if own := d.Own.Attrs["command"].Value; !own.IsNull() {
+		command = decoded(own)
 	}
+	all := []string{d.CommandLine(), fmt.Sprint(command)}
+	return strings.Join(append(all, slices.Sorted(maps.Values(d.Strings("env")))...), "\n")
+}
+
+// Strings returns the variables or the labels of the definition and of Own.
+func (d *Describer) Strings(field string) map[string]string {
+	all, out := JSON{}, map[string]string{}
+	maps.Copy(all, Member(d.Def, strings.Split(d.inRoot(field), ".")...))
+	if own := d.Own.Attrs[field].Value; !own.IsNull() {
+		given, _ := decoded(own).(JSON)
+		maps.Copy(all, given)
+	}
+	for name, v := range all {
+		if _, refers := v.(JSON); !refers && v != nil {
+			out[name] = fmt.Sprint(v)
+		}
+	}
+	return out
 }
 
 // Argument describes a field that is an argument of all platforms.
@@ -60,8 +105,8 @@ func (d *Describer) Argument(path, name string) {
 func (d *Describer) Task() {
 	for _, field := range []string{"cmd", "args", "cpus", "mem", "env", "labels"} {
 		path := field
-		if d.Root != "" && field != "labels" {
-			path = d.Root + "." + field
+		if field != "labels" {
+			path = d.inRoot(field)
 		}
 		d.Common(path, func(b *providers.Body, at string) {
 			own := JSON{field: Take(d.Def, path)}
@@ -98,30 +143,55 @@ func (d *Describer) Rest(name string) {
 	}
 }
 
-// Volumes describes the list of volumes at a path.
+// Volumes describes the list of volumes at a path. Docker needs two entries for a persistent volume: one in the
+// sandbox, and one that mounts that in the container.
 func (d *Describer) Volumes(list string) {
-	for i, v := range Objects(Take(d.Def, list)) {
+	all := Objects(Take(d.Def, list))
+	for i, v := range all {
+		at := fmt.Sprintf("%s[%d]", list, i)
 		host, _ := v["hostPath"].(string)
-		switch path := fmt.Sprintf("%s[%d]", list, i); {
-		case v["persistent"] != nil:
-			d.Add(path, app.Persistent, "", nil)
+		inside, _ := v["containerPath"].(string)
+		source := slices.IndexFunc(all, func(o JSON) bool { return o["containerPath"] == host && o["persistent"] != nil })
+		mounted := slices.ContainsFunc(all, func(o JSON) bool { return o["hostPath"] == inside })
+		switch {
 		case v["external"] != nil:
-			d.Add(path, app.ExternalVolume, "", nil)
+			d.Add(at, app.ExternalVolume, "", nil)
 		case v["secret"] != nil:
-			d.Add(path, app.StoredSecret, "", nil)
-		case !strings.HasPrefix(host, "/"): // in the sandbox
-			d.Add(path, "", "", nil)
-		default:
-			d.Common(path, func(b *providers.Body, at string) {
-				var volume providers.Body
-				if volume.SetText("host", host, at); v["mode"] == "RO" {
-					volume.Set("read_only", cty.True, at)
-				}
-				inside, _ := v["containerPath"].(string)
-				b.Block("volume", volume, inside)
-			})
+			d.Add(at, app.StoredSecret, "", nil)
+		case v["persistent"] != nil && mounted:
+		case v["persistent"] != nil || path.IsAbs(host):
+			d.Volume(at, inside, host, Member(v, "persistent"), v["mode"] == "RO")
+		case source >= 0:
+			d.Volume(at, inside, "", Member(all[source], "persistent"), v["mode"] == "RO")
+		default: // in the sandbox
+			d.Add(at, "", "", nil)
 		}
 	}
+}
+
+// Volume describes a volume that a task has at the path inside. It is a directory of the host, a persistent volume,
+// or otherwise one that ends with the task.
+func (d *Describer) Volume(at, inside, host string, persistent JSON, readOnly bool) {
+	if !path.IsAbs(inside) {
+		inside = path.Join(app.Sandbox, inside)
+	}
+	var s app.Setting
+	volume := hostVolume(host, readOnly)
+	if megabytes, sized := persistent["size"].(float64); sized {
+		volume.SetText("size", providers.Megabytes(megabytes), "")
+		if len(persistent) > 2 || persistent["type"] != "root" {
+			s.Fit, s.Says = app.Differs, "Only the size of the volume counts there, not the kind of its disk."
+		}
+	}
+	s.Common.Block("volume", volume, inside)
+	d.AddAs(at, s)
+}
+
+func hostVolume(host string, readOnly bool) (b providers.Body) {
+	if b.SetText("host", host, ""); readOnly {
+		b.Set("read_only", cty.True, "")
+	}
+	return b
 }
 
 // Networks describes the list of networks at a path. Other modes than container are a matter of ports.
@@ -130,17 +200,9 @@ func (d *Describer) Networks(list string) {
 		if name, _ := n["name"].(string); n["mode"] == nil || n["mode"] == "container" {
 			d.Add(fmt.Sprintf("%s[%d]", list, i), app.Network, "", name)
 		}
-	}
-}
-
-// options are the parameters of docker run that are features.
-var options = map[string]app.Feature{"user": app.User, "cap-add": app.Capability}
-
-// Parameters describes the list of Docker's parameters at a path.
-func (d *Describer) Parameters(list string) {
-	for i, p := range Objects(Take(d.Def, list)) {
-		key, _ := p["key"].(string)
-		d.Add(fmt.Sprintf("%s[%d]", list, i), cmp.Or(options[key], app.EngineOption), key, p["value"])
+		if len(Member(n, "labels")) > 0 {
+			d.Add(fmt.Sprintf("%s[%d].labels", list, i), "", "", nil)
+		}
 	}
 }
 

@@ -120,6 +120,8 @@ type Checker struct {
 	// are the members of the objects that IgnoresIn accepts. The platform refuses all others.
 	Ignored   Say
 	IgnoresIn func(path string) bool
+	// Partial says that other arguments of the block may have the required fields.
+	Partial bool
 }
 
 // Check returns a value with fixed words in their usual case.
@@ -173,7 +175,7 @@ func (c Checker) object(f *Field, x map[string]any, path string) any {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.members)) {
-		if f.members[name].needed && x[name] == nil {
+		if f.members[name].needed && x[name] == nil && !c.Partial {
 			c.Say(path, "needs %s", name)
 		}
 	}

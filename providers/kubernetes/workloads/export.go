@@ -11,6 +11,36 @@ import (
 	"github.com/clusterform/clusterform/providers/app"
 )
 
+// check implements app.Kind.Check.
+func check(in *providers.Instance, spec any) (string, diag.List) {
+	out, ds := export(nil, in, spec)
+	return out.Name, ds
+}
+
+// exportRoutes adds an Ingress for the hosts and paths that everybody may use, and names the rest.
+func (w *writer) exportRoutes(s *app.Spec, b *Block) {
+	for i, p := range w.ports {
+		r := p.Route
+		if r == nil {
+			continue
+		}
+		w.ports[i].Route = &app.Route{Range: r.Range, Host: r.Host, Path: r.Path}
+		why := s.Unexported(p.Name)
+		if !r.Host.Set {
+			why = "it has no host name"
+		}
+		if why != "" {
+			w.ports[i].Route = nil
+			w.ds = append(w.ds, diag.Warnf(r.Range, "Route isn't exported", "The port %q gets no Ingress, because %s. "+
+				"Configure your proxy for it.", p.Name, why)...)
+		} else if r.NeedsFollower() {
+			w.ds = append(w.ds, diag.Warnf(r.Range, "Route is exported in part", "The Ingress of the port %q has only "+
+				"host and path. Configure your ingress controller for the other settings of the route.", p.Name)...)
+		}
+	}
+	w.routes(b)
+}
+
 // export writes the objects that an apply sends, without clusterform's label and annotations, and without the Secret.
 func export(p app.Platform, in *providers.Instance, spec any) (app.Exported, diag.List) {
 	namespace := ""
@@ -22,7 +52,7 @@ func export(p app.Platform, in *providers.Instance, spec any) (app.Exported, dia
 	case *app.Spec:
 		var b *Block
 		if w, b = writeApp(in, s, namespace, false); !b.Ingress.V {
-			w.routes(b) // no proxy follows an exported app
+			w.exportRoutes(s, b) // no proxy follows an exported app
 		}
 		if s.Instances.Set {
 			w.out.Objects[0].Set("spec.replicas", s.Instances.V)

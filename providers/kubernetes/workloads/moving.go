@@ -1,17 +1,37 @@
 package workloads
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
 	"strings"
 
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kubernetes"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
 func differs(says string) app.Equal    { return app.Equal{Fit: app.Differs, Says: says} }
 func impossible(says string) app.Equal { return app.Equal{Fit: app.Impossible, Says: says} }
+
+type arguments = app.Arguments
+
+// carried is a row that sets one argument, which may be an entry of an object, with dots between their names.
+func carried(says, path string, value func(app.Setting) any) app.Equal {
+	row := app.Equal{Says: says, Arguments: func(s app.Setting) arguments {
+		out := kube.Object{}
+		out.Set(path, value(s))
+		return out
+	}}
+	if says != "" {
+		row.Fit = app.Differs
+	}
+	return row
+}
+
+func same(s app.Setting) any { return s.Value }
 
 // listed returns the item of a list for a setting; format has the setting's key and value.
 func listed(format string) func(app.Setting) any {
@@ -19,37 +39,117 @@ func listed(format string) func(app.Setting) any {
 }
 
 func percentage(s app.Setting) any {
+	if s.Key == "one" {
+		return "1"
+	}
 	part, _ := s.Value.(float64)
 	return fmt.Sprintf("%.0f%%", math.Floor(part*100+1e-6))
 }
 
-// uniqueBy returns the label of a limit of one task for each of its values.
-func uniqueBy(s app.Setting) any {
-	if s.Value != 1.0 {
-		return []string{}
-	} else if s.Feature == app.PerHost {
-		return []string{hostLabel}
+// limited is the row for a limit of tasks for each value of a label.
+func limited(label func(app.Setting) string, says string) app.Equal {
+	return app.Equal{For: func(s app.Setting, _ func(string) bool) app.Equal {
+		if s.Value != 1.0 {
+			return differs("Kubernetes can only limit pods to 1, so this limit is gone. spread comes closest.")
+		}
+		return carried(says, "unique", func(s app.Setting) any { return []string{label(s)} })
+	}}
+}
+
+func capability(s app.Setting) any {
+	return []string{strings.TrimPrefix(strings.ToUpper(fmt.Sprint(s.Value)), "CAP_")}
+}
+
+// numbers are the users that have the same number in all distributions.
+var numbers = map[any]string{"root": "0", "nobody": "65534"}
+
+func takeUser(s app.Setting, sets func(string) bool) app.Equal {
+	name := cmp.Or(numbers[s.Value], fmt.Sprint(s.Value))
+	if !sets("user") && !user.MatchString(name) {
+		return impossible("Kubernetes knows users only by number. Set user in the kubernetes block to the number " +
+			"that this one has in the image.")
 	}
-	return []string{s.Key}
+	return carried("", "user", func(app.Setting) any { return name })
+}
+
+func takeFiles(s app.Setting, sets func(string) bool) app.Equal {
+	row := differs("An init container puts the files into $MESOS_SANDBOX at each start, without a cache. " +
+		"Its default image doesn't verify certificates; see fetch_image. A file of the agent must be on every node.")
+	if sets("fetch") {
+		return row
+	}
+	if why := s.Value.(app.Files).Problem(schemes...); why != "" {
+		return impossible(why)
+	}
+	row.Argument = "fetch"
+	return row
+}
+
+func takeLogin(s app.Setting, sets func(string) bool) app.Equal {
+	if sets("image_pull_secrets") {
+		return app.Equal{}
+	}
+	return carried(fmt.Sprintf("Nodes pull the image with the Secret %s instead. Unpack the file, and run: kubectl "+
+		"create secret docker-registry %[1]s --from-file=.dockerconfigjson=.docker/config.json", s.Value),
+		"image_pull_secrets", listed("%[2]s"))
+}
+
+func takeHostname(s app.Setting, _ func(string) bool) app.Equal {
+	if !kubernetes.DNSLabel.MatchString(fmt.Sprint(s.Value)) {
+		return impossible("The host name of a pod has only lower case letters, digits and dashes.")
+	}
+	return carried("", "pod_spec.hostname", same)
+}
+
+func sharedMemory(s app.Setting) arguments {
+	size := quantity(providers.Size(s.Value.(int64)))
+	return arguments{
+		"pod_spec":       object{"volumes": []object{{"name": "shm", "emptyDir": object{"medium": "Memory", "sizeLimit": size}}}},
+		"container_spec": object{"volumeMounts": []object{{"name": "shm", "mountPath": "/dev/shm"}}},
+	}
+}
+
+func resolverOption(s app.Setting) any {
+	name, value, _ := strings.Cut(fmt.Sprint(s.Value), ":")
+	option := object{"name": name}
+	put(option, "value", value)
+	return []object{option}
 }
 
 const (
+	usual = "On Kubernetes, a failed container restarts in place after 10 s, doubling up to 5 minutes. A pod on an " +
+		"unreachable node is replaced after 5 minutes. Unless an app says otherwise, an update adds a quarter of its " +
+		"pods at a time, and a pod has 10 s to stop. Only the first process gets SIGTERM. A port that Marathon has " +
+		"picked on the host is gone: PORT0 is the port in the pod. MARATHON_APP_VERSION isn't set."
+	usualOfJobs = "On Kubernetes, a run has a network of its own, and gets none of the variables that Mesos and its " +
+		"frameworks set. The history of runs starts again."
+)
+
+const (
 	hostLabel   = "kubernetes.io/hostname"
+	keepsLogs   = "Kubernetes has no logging drivers. It keeps the logs on the node, where a collector can read them."
 	needsLabels = "Give the nodes this label, with kubectl label node."
-	onlyOne     = "Kubernetes can only limit pods to 1. It has no higher limit; spread comes closest."
 )
 
 // takes says what becomes of each feature of an app on Kubernetes. Source: PodSpec, DeploymentSpec and
 // CronJobSpec in the reference of its API.
 var takes = map[app.Feature]app.Equal{
-	app.NoImage: impossible("Kubernetes runs only containers. Put the program and the packages that it uses into " +
-		"an image block, and run that on the present platform first."),
+	app.NoImage: impossible("Kubernetes runs only containers. Name an image with the programs that it uses: in " +
+		"image, in base_image of the cluster's block, or with -base-image."),
+	app.BaseImage: {Fit: app.Differs, Says: app.NoImageEffects, Argument: "directory"},
+	app.Label: {For: func(s app.Setting, _ func(string) bool) app.Equal {
+		if annotationOf(s.Key) == s.Key {
+			return app.Equal{}
+		}
+		return differs("Kubernetes doesn't accept this name, so its annotation gets another one.")
+	}},
 	app.Containers: differs("Kubernetes restarts a failed container alone, and the others keep running."),
 	app.CPUShare:   {},
 	app.NoMemory:   differs("Kubernetes has no default for memory, so it neither reserves nor limits any. Set memory."),
 	app.Disk:       differs("Kubernetes doesn't limit disk space. It reserves space only with the argument disk."),
 	app.ChosenPort: differs("The pod has its own address, and PORT_NAME is a port there. Only the cluster's network " +
-		"reaches $HOST:$PORT_NAME, and localhost is no longer the host."),
+		"reaches $HOST:$PORT_NAME, and localhost is no longer the host. If it listens on ports of its own choice, " +
+		"declare each with host."),
 	app.HostPort: differs("With a fixed port, an update stops each pod before its successor starts. On a host of " +
 		"both platforms, only one of them can have the port."),
 	app.RoutedPort: differs("A proxy block serves the route. If its hosts can't reach the addresses of pods, set " +
@@ -60,42 +160,51 @@ var takes = map[app.Feature]app.Equal{
 	app.HostVolume:    differs("The directory is on the node of each pod. Many clusters forbid such volumes."),
 	app.Persistent:    {},
 
-	app.User: {Fit: app.Differs, Says: "The user must be a number.", Argument: "user",
-		Value: func(s app.Setting) any {
-			if s.Value == "root" {
-				return "0"
-			}
-			return s.Value
-		}},
-	app.Terminal: {Argument: "tty"},
-	app.CPULimit: {Argument: "cpu_limit"},
-	app.MemoryLimit: {Argument: "memory_limit", Value: func(s app.Setting) any {
-		if mb, limited := s.Value.(float64); limited {
-			return fmt.Sprintf("%.0fMB", mb)
-		}
-		return 0.0
-	}},
-	app.GPUs: impossible("Install the vendor's device plugin, and ask for its resource in container_spec."),
-	app.Fetch: {Fit: app.Differs, Says: "An init container downloads the files at each start, without a cache. It " +
-		"keeps their names, and unpacks every archive. For the login to a registry, use image_pull_secrets.",
-		Argument: "fetch", Value: func(s app.Setting) any {
-			var uris []string
-			for _, file := range (kube.Object{"files": s.Value}).Items("files") {
-				uris = append(uris, file.Text("uri"))
-			}
-			return uris
-		}},
+	app.User:          {For: takeUser},
+	app.Terminal:      {Argument: "tty"},
+	app.CPULimit:      {Argument: "cpu_limit"},
+	app.MemoryLimit:   carried("", "memory_limit", app.Megabytes),
+	app.GPUs:          impossible("Install the vendor's device plugin, and ask for its resource in container_spec."),
+	app.Fetch:         {For: takeFiles},
+	app.RegistryLogin: {For: takeLogin},
+	app.Directory:     {Argument: "directory"},
+	app.HostNetwork: {Fit: app.Differs, Argument: "host_network", Says: "The pods use the network of their node, " +
+		"which many clusters forbid. An update stops each pod before its successor starts."},
+	app.OwnAddress: differs("HOST is the address of the pod, which only the cluster's network reaches."),
 	app.StoredSecret: impossible("Kubernetes has its own Secrets. Name them in env_secrets, or use sensitive " +
 		"values in env."),
 	app.ExternalVolume: impossible("Declare a PersistentVolumeClaim in a manifest, and mount it with pod_spec and " +
 		"container_spec. Only one platform can attach it at a time, so set overlap = false."),
-	app.Privileged: {Argument: "privileged"},
-	app.Capability: {Argument: "cap_add", Value: func(s app.Setting) any {
-		return []string{strings.TrimPrefix(strings.ToUpper(fmt.Sprint(s.Value)), "CAP_")}
-	}},
-	app.EngineOption: impossible("Kubernetes takes no options of docker run. Most have a field in pod_spec or " +
+	app.Privileged:   {Argument: "privileged"},
+	app.Capability:   carried("", "cap_add", capability),
+	app.NoCapability: carried("", "container_spec.securityContext.capabilities.drop", capability),
+	app.ReadOnlyRoot: carried("", "container_spec.securityContext.readOnlyRootFilesystem", same),
+	app.Entrypoint:   carried("", "entrypoint", listed("%[2]s")),
+	app.Hostname:     {For: takeHostname},
+	app.ExtraHost: carried("", "pod_spec.hostAliases", func(s app.Setting) any {
+		return []object{{"ip": s.Value, "hostnames": []string{s.Key}}}
+	}),
+	app.NameServer: {Fit: app.Differs, Says: "With its own name servers, a pod doesn't find the cluster's Services.",
+		Arguments: func(s app.Setting) arguments {
+			return arguments{"pod_spec": object{"dnsPolicy": "None", "dnsConfig": object{"nameservers": []any{s.Value}}}}
+		}},
+	app.SearchDomain: carried("The cluster's own domains are searched first.", "pod_spec.dnsConfig.searches",
+		listed("%[2]s")),
+	app.ResolverOption: carried("", "pod_spec.dnsConfig.options", resolverOption),
+	app.ContainerLabel: carried("It becomes an annotation of the pods.", "pod_annotations",
+		func(s app.Setting) any { return object{s.Key: s.Value} }),
+	app.Sysctl: carried("The kubelet refuses most kernel parameters, unless allowedUnsafeSysctls has them.",
+		"pod_spec.securityContext.sysctls", func(s app.Setting) any { return []object{{"name": s.Key, "value": s.Value}} }),
+	app.SharedMemory: {Arguments: sharedMemory},
+	app.Init: carried("The pod's own first process reaps orphans, and passes no signals on.",
+		"pod_spec.shareProcessNamespace", same),
+	app.LogDriver:  differs(keepsLogs),
+	app.LogOption:  differs(keepsLogs),
+	app.Ulimit:     differs("Pods get the limits of the container runtime on their node."),
+	app.StopSignal: impossible("Kubernetes sends the signal that the image names. Set STOPSIGNAL in the image."),
+	app.EngineOption: impossible("This option of docker run isn't translated. Most have a field in pod_spec or " +
 		"container_spec."),
-	app.AlwaysPull:   {Argument: "image_pull_policy", Value: func(app.Setting) any { return "Always" }},
+	app.AlwaysPull:   carried("", "image_pull_policy", func(app.Setting) any { return "Always" }),
 	app.Network:      differs("All pods share the cluster's network. It doesn't reach the tasks of other platforms."),
 	app.StopGrace:    {Argument: "stop_grace"},
 	app.Backoff:      differs("Kubernetes restarts a failed container in place after 10 s, doubling up to 5 minutes."),
@@ -103,36 +212,37 @@ var takes = map[app.Feature]app.Equal{
 	app.StopOrder:    differs("Kubernetes chooses the pods that end when an app shrinks."),
 	app.Role:         differs("Kubernetes has no roles or reserved resources: pods may run on every node."),
 	app.Dependencies: differs("Kubernetes starts pods in any order. Use after for the order of deployments."),
-	app.Readiness: impossible("A readiness probe runs permanently, and takes a pod out of its Service. Let the " +
-		"health check fail until the app is ready, or set readinessProbe in container_spec."),
-	app.OtherChecks: impossible("A container has one health check. Write a health block, with a command if it " +
-		"needs HTTPS or checks several things."),
-	app.ServicePort: differs("Clients in the cluster use the app's Service. For others, set service_type."),
-	app.LabelledRoute: impossible("Ingress controllers don't read these labels. Write a port block with a route, " +
-		"and apply that first."),
-	app.StopFirst:    {Argument: "max_unavailable", Value: percentage},
-	app.StartFirst:   {Argument: "max_surge", Value: percentage},
-	app.PerHost:      {Fit: app.Differs, Says: onlyOne, Argument: "unique", Value: uniqueBy},
-	app.PerAttribute: {Fit: app.Differs, Says: onlyOne + " " + needsLabels, Argument: "unique", Value: uniqueBy},
-	app.OnHost: {Fit: app.Differs, Says: "A node must have this name.", Argument: "constraints",
-		Value: listed(hostLabel + "=%[2]s")},
-	app.NotOnHost:      {Argument: "constraints", Value: listed(hostLabel + "!=%[2]s")},
-	app.AttributeIs:    {Fit: app.Differs, Says: needsLabels, Argument: "constraints", Value: listed("%s=%s")},
-	app.AttributeIsNot: {Fit: app.Differs, Says: needsLabels, Argument: "constraints", Value: listed("%s!=%s")},
+	app.Readiness: {Fit: app.Differs, Says: "The readiness check runs permanently, not only in a deployment, and " +
+		"takes a pod out of its Service.", Block: "readiness"},
+	app.ServicePort:    differs("Clients in the cluster use the app's Service. For others, set service_type."),
+	app.StopFirst:      carried("", "max_unavailable", percentage),
+	app.StartFirst:     carried("", "max_surge", percentage),
+	app.PerHost:        limited(func(app.Setting) string { return hostLabel }, ""),
+	app.PerAttribute:   limited(func(s app.Setting) string { return s.Key }, needsLabels),
+	app.OnHost:         carried("A node must have this name.", "constraints", listed(hostLabel+"=%[2]s")),
+	app.NotOnHost:      carried("", "constraints", listed(hostLabel+"!=%[2]s")),
+	app.AttributeIs:    carried(needsLabels, "constraints", listed("%s=%s")),
+	app.AttributeIsNot: carried(needsLabels, "constraints", listed("%s!=%s")),
 	app.HostPattern: impossible("Kubernetes has no patterns for nodes. Give the matching nodes one label, and " +
 		"require that in constraints."),
 	app.Together:    impossible("Choose one value of the label in constraints, or set a podAffinity in pod_spec."),
-	app.SpreadHosts: {Argument: "spread", Value: func(app.Setting) any { return []string{hostLabel} }},
-	app.Spread:      {Fit: app.Differs, Says: needsLabels, Argument: "spread", Value: listed("%[1]s")},
+	app.SpreadHosts: carried("", "spread", func(app.Setting) any { return []string{hostLabel} }),
+	app.Spread:      carried(needsLabels, "spread", listed("%[1]s")),
 }
 
 func jobTakes() map[app.Feature]app.Equal {
 	out := maps.Clone(takes)
 	out[app.Scheduled] = differs("starting_deadline limits only how late a run is created; its pod can wait for a " +
 		"node without a limit. concurrent = false doesn't count manual runs, or runs on another platform.")
-	out[app.Retries] = app.Equal{Fit: app.Differs, Says: "Kubernetes counts the attempts of a run instead of their " +
-		"time. Its deadline also stops a pod that still runs.", Argument: "retries",
-		Value: func(app.Setting) any { return 6.0 }} // the default of backoffLimit
+	out[app.Retries] = app.Equal{For: func(s app.Setting, _ func(string) bool) app.Equal {
+		if s.Value != nil {
+			return carried("Kubernetes tries again after 10 s, doubling up to 6 minutes.", "retries", same)
+		}
+		return carried("Kubernetes counts the attempts of a run instead of their time. Its deadline also stops a "+
+			"pod that still runs.", "retries", func(app.Setting) any { return 6 }) // the default of backoffLimit
+	}}
+	out[app.RunDeadline] = app.Equal{Fit: app.Differs, Says: "The time counts for all attempts of a run together.",
+		Argument: "deadline"}
 	out[app.Backoff] = differs("Kubernetes replaces a failed pod after 10 s, doubling up to 6 minutes.")
 	return out
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"net/url"
 	"path"
 	"reflect"
 	"regexp"
@@ -18,7 +17,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/providers/onhost/wire/fetch"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
@@ -58,8 +57,18 @@ func (w *writer) programs(s *app.Spec, b *Block) (drain time.Duration) {
 		declared, w.containers = append(declared, c.Ports...), append(w.containers, c.Name)
 	}
 	for i, n := range app.PortNumbers(declared) {
-		p := port{declared[i], n, dashed(declared[i].Name)}
+		p := port{Port: declared[i], number: n, inPod: dashed(declared[i].Name)}
 		taken := slices.ContainsFunc(w.ports, func(other port) bool { return other.inPod == p.inPod })
+		p.repeated = slices.IndexFunc(w.ports, func(other port) bool {
+			return other.number == n && other.protocol() == p.protocol()
+		}) + 1
+		if p.repeated > 0 && p.Host.Set {
+			w.errorf(p.Range, "Port is mapped twice", "A pod can't have two ports of its host for the port %d. "+
+				"Remove host here.", n)
+		} else if b.HostNetwork.V && p.Host.V != n {
+			w.errorf(p.Range, "Port isn't fixed", "Kubernetes can't pick or map a port in the network of the node. "+
+				"Set host to the port that the task listens on, and remove container.")
+		}
 		if taken || len(p.inPod) > 15 || !portName.MatchString(p.inPod) {
 			p.inPod = fmt.Sprint("port-", i)
 		}
@@ -76,10 +85,17 @@ func (w *writer) programs(s *app.Spec, b *Block) (drain time.Duration) {
 		out := w.container(c.Name, c.Range, &c.Task, env)
 		for _, p := range own {
 			one := object{"name": p.inPod, "containerPort": p.number, "protocol": p.protocol()}
-			put(one, "hostPort", p.Host.V)
-			out.Add("ports", one)
+			if put(one, "hostPort", p.Host.V); p.repeated == 0 {
+				out.Add("ports", one)
+			}
 		}
-		if w.probes(out, c.Health, own); drain > 0 {
+		w.probes(out, c.Health, own)
+		if r := b.Readiness; r != nil && len(s.Containers) > 0 {
+			w.errorf(r.Range, "Readiness check of several containers", "Use the health block of each container instead.")
+		} else if r != nil {
+			out["readinessProbe"] = w.probe(r, own, periodOf(r), max(1, r.Failures.Or(3)))
+		}
+		if drain > 0 {
 			// Nodes learn late that a pod has left, and send it requests until then.
 			out.Set("lifecycle.preStop.sleep.seconds", seconds(drain))
 		}
@@ -153,7 +169,7 @@ func (w *writer) container(name string, at diag.Range, t *app.Task, env map[stri
 	c, b := object{"name": name, "image": t.Image.V.Ref}, w.b
 	if !t.Image.Set {
 		w.errorf(at, "Kubernetes needs an image", "Kubernetes runs only containers, so the %s can't use the programs "+
-			"of its host. Set image, for example to an image block with the packages and files that it needs.", w.kind)
+			"of its host. Set image, or base_image in the block of the cluster.", w.kind)
 	}
 	put(c, "command", providers.Map(b.Entrypoint.V, escaped))
 	put(c, "args", providers.Map(t.Command.V.Args, escaped))
@@ -184,6 +200,7 @@ func (w *writer) container(name string, at diag.Range, t *app.Task, env map[stri
 		}
 	}
 	put(c, "imagePullPolicy", b.PullPolicy.V)
+	put(c, "workingDir", b.Directory.V)
 	put(c, "tty", b.TTY.V)
 	put(c, "securityContext.privileged", b.Privileged.V)
 	put(c, "securityContext.capabilities.add", b.CapAdd.V)
@@ -196,30 +213,55 @@ func (w *writer) probes(c object, h *app.Health, ports []port) {
 	if h == nil {
 		return
 	}
-	check := object{"timeoutSeconds": seconds(cmp.Or(h.Timeout.V.Duration, 20*time.Second))}
-	at := max(0, slices.IndexFunc(ports, func(p port) bool { return p.Name == h.Port.V }))
-	switch {
-	case h.Command.Set:
-		check.Set("exec.command", shell(h.Command.V))
-	case len(ports) == 0 || ports[at].protocol() != "TCP":
-		w.errorf(h.Range, "Health check without a port", "This check needs a TCP port. Declare one, or set command.")
-	case h.HTTP.Set:
-		check["httpGet"] = object{"path": h.HTTP.V, "port": ports[at].inPod}
-	default:
-		check["tcpSocket"] = object{"port": ports[at].inPod}
-	}
-	probe := func(field string, period, failures int) {
-		c[field] = object{"periodSeconds": period, "failureThreshold": failures}
-		maps.Copy(c.Part(field), check)
-	}
-	period, failures := max(1, seconds(cmp.Or(h.Interval.V.Duration, 10*time.Second))), h.Failures.Or(3)
-	if probe("readinessProbe", period, cmp.Or(failures, 3)); failures == 0 {
+	period, failures := periodOf(h), h.Failures.Or(3)
+	ready := w.probe(h, ports, period, cmp.Or(failures, 3))
+	if c["readinessProbe"] = ready; failures == 0 {
 		return // the check never restarts a container
 	}
-	probe("livenessProbe", period, failures)
+	c["livenessProbe"] = ready.Clone()
 	// The grace ends with the first success. Checking more often until then shortens rollouts.
 	grace, short := seconds(h.Grace.Or(providers.Duration{Duration: 5 * time.Minute}).Duration), min(period, 2)
-	probe("startupProbe", short, (grace+failures*period+short-1)/short)
+	start := ready.Clone()
+	start["periodSeconds"], start["failureThreshold"] = short, (grace+failures*period+short-1)/short
+	c["startupProbe"] = start
+}
+
+func periodOf(h *app.Health) int {
+	return max(1, seconds(cmp.Or(h.Interval.V.Duration, 10*time.Second)))
+}
+
+func (w *writer) probe(h *app.Health, ports []port, period, failures int) object {
+	check := object{"timeoutSeconds": seconds(cmp.Or(h.Timeout.V.Duration, 20*time.Second)),
+		"periodSeconds": period, "failureThreshold": failures}
+	if h.Command.Set {
+		check.Set("exec.command", shell(h.Command.V))
+		return check
+	}
+	var target any = h.Number(providers.Map(ports, func(p port) app.Port { return p.Port }))
+	if target == 0 {
+		at := slices.IndexFunc(ports, func(p port) bool { return p.Name == h.Port.V || !h.Port.Set })
+		if at < 0 || ports[at].protocol() != "TCP" {
+			w.errorf(h.Range, "Health check without a port", "This check needs a TCP port. Declare one, or set command.")
+			return check
+		}
+		target = w.target(ports[at])
+	}
+	if !h.HTTP.Set {
+		check["tcpSocket"] = object{"port": target}
+		return check
+	}
+	if check["httpGet"] = (object{"path": h.HTTP.V, "port": target}); h.TLS.V {
+		check.Set("httpGet.scheme", "HTTPS")
+	}
+	return check
+}
+
+// target returns the name of a port in its container.
+func (w *writer) target(p port) string {
+	if p.repeated > 0 {
+		return w.ports[p.repeated-1].inPod
+	}
+	return p.inPod
 }
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)
@@ -281,39 +323,30 @@ func (w *writer) place(unique, spread []string) {
 	}
 }
 
-var (
-	archive = regexp.MustCompile(`\.(tar|tgz|tbz2|txz|tar\.(gz|bz2|xz))$`)
-	user    = regexp.MustCompile(`^(\d{1,9})(?::(\d{1,9}))?$`)
-)
+var user = regexp.MustCompile(`^(\d{1,9})(?::(\d{1,9}))?$`)
 
-// fetch adds the init container that downloads files into the sandbox, which is the volume with this name.
+var schemes = []string{"http", "https", "ftp"}
+
+// fetch adds the init container that puts files into the sandbox, which is the volume with this name.
 func (w *writer) fetch(sandbox string) {
-	script := "set -e"
-	for _, address := range w.b.Fetch.V {
-		u, err := url.Parse(address)
-		if err != nil || !slices.Contains([]string{"http", "https", "ftp"}, u.Scheme) ||
-			strings.Trim(u.Path, "/.") == "" {
-			w.errorf(w.b.Fetch.At, "Invalid URL", "fetch needs http, https or ftp URLs that end with a file name. "+
-				"Put other files into the image. For the login to a registry, use image_pull_secrets.")
-			continue
-		}
-		name, then := path.Base(u.Path), "chmod +x"
-		if archive.MatchString(name) {
-			then = "tar -xf"
-		} else if strings.HasSuffix(name, ".zip") {
-			then = "unzip -oq"
-		}
-		script += fmt.Sprintf("\nwget -q -O %s %s\n%s %[1]s", steps.Quote("./"+name), steps.Quote(address), then)
+	files := w.b.Fetch.V
+	if why := files.Problem(schemes...); why != "" {
+		w.errorf(w.b.Fetch.At, "Invalid URL", "%s", why)
+	}
+	mounts := []object{{"name": sandbox, "mountPath": app.Sandbox}}
+	for i, source := range files.OnHost() {
+		name := fmt.Sprint("fetched-", i)
+		w.pod.Add("volumes", object{"name": name, "hostPath": object{"path": source, "type": "File"}})
+		mounts = append(mounts, object{"name": name, "mountPath": fetch.HostFiles + source, "readOnly": true})
 	}
 	w.pod.Add("initContainers", object{"name": "sandbox-fetch", "image": w.b.FetchImage.Or("busybox:1.37"),
-		"command": shell(script), "workingDir": app.Sandbox,
-		"volumeMounts": []object{{"name": sandbox, "mountPath": app.Sandbox}}})
+		"command": shell(files.Script()), "workingDir": app.Sandbox, "volumeMounts": mounts})
 }
 
 // template completes the pod.
 func (w *writer) template(drain time.Duration) object {
 	b, pod := w.b, w.pod
-	if b.Variables.Or(true) && w.kind == app.Apps || len(b.Fetch.V) > 0 {
+	if b.Variables.Or(true) && w.kind == app.Apps || len(b.Fetch.V) > 0 || b.Directory.V == app.Sandbox {
 		var sandbox string
 		for _, c := range pod.Items("containers") {
 			for _, m := range c.Items("volumeMounts") {
@@ -333,6 +366,9 @@ func (w *writer) template(drain time.Duration) object {
 	pod["enableServiceLinks"], pod["automountServiceAccountToken"] = false, b.ServiceAccount.Set
 	grace := b.StopGrace.Or(providers.Duration{Duration: 10 * time.Second}).Duration
 	pod["terminationGracePeriodSeconds"] = seconds(grace) + seconds(drain)
+	if b.HostNetwork.V {
+		pod["hostNetwork"], pod["dnsPolicy"] = true, "ClusterFirstWithHostNet"
+	}
 	put(pod, "serviceAccountName", b.ServiceAccount.V)
 	for _, name := range b.PullSecrets.V {
 		pod.Add("imagePullSecrets", object{"name": name})
@@ -358,7 +394,7 @@ func (w *writer) template(drain time.Duration) object {
 		}
 	}
 	maps.Copy(out.Make("metadata.labels"), w.selector())
-	put(out, "metadata.annotations", b.PodAnnotations.V)
+	put(out, "metadata.annotations", annotations(b.PodAnnotations.V))
 	return out
 }
 

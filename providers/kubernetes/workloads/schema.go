@@ -4,6 +4,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // The types of arguments.
@@ -32,15 +33,17 @@ type Pod struct {
 	PullPolicy  word     `cf:"image_pull_policy" doc:"Always, IfNotPresent or Never; default: Always for the tag latest, otherwise IfNotPresent"`
 	Entrypoint  words    `cf:"entrypoint" doc:"replaces the entrypoint of the image; a list in command has its arguments"`
 	User        word     `cf:"user" doc:"number of the user, or user:group as numbers"`
+	Directory   word     `cf:"directory" doc:"working directory"`
+	HostNetwork flag     `cf:"host_network" doc:"pods use the network of their node, where each port must be fixed"`
 	Privileged  flag     `cf:"privileged" doc:"containers have all capabilities and the devices of the node"`
 	CapAdd      words    `cf:"cap_add" doc:"capabilities to add, such as \"NET_ADMIN\""`
 	TTY         flag     `cf:"tty" doc:"containers have a terminal"`
 	StopGrace   duration `cf:"stop_grace" doc:"time between SIGTERM and SIGKILL; default: 10s"`
 
-	Variables  flag  `cf:"variables" doc:"false leaves out PORT, HOST and the other variables that tasks get on Marathon; default: true"`
-	EnvSecrets words `cf:"env_secrets" doc:"existing Secrets whose keys all become variables"`
-	Fetch      words `cf:"fetch" doc:"URLs that an init container downloads into $MESOS_SANDBOX; it unpacks archives, and makes other files executable"`
-	FetchImage word  `cf:"fetch_image" doc:"image of that container, with sh, wget, tar and unzip; default: busybox:1.37"`
+	Variables  flag                      `cf:"variables" doc:"false leaves out PORT, HOST and the other variables that tasks get on Marathon; default: true"`
+	EnvSecrets words                     `cf:"env_secrets" doc:"existing Secrets whose keys all become variables"`
+	Fetch      providers.Attr[app.Files] `cf:"fetch" doc:"files that an init container puts into $MESOS_SANDBOX: objects with uri, path, extract and executable, or URLs, of which it unpacks archives and makes others executable"`
+	FetchImage word                      `cf:"fetch_image" doc:"image of that container, with sh, wget, tar and unzip; default: busybox:1.37"`
 
 	PodLabels      pairs  `cf:"pod_labels" doc:"labels of the pods"`
 	PodAnnotations pairs  `cf:"pod_annotations" doc:"annotations of the pods"`
@@ -58,6 +61,8 @@ type Block struct {
 	MaxUnavailable word     `cf:"max_unavailable" doc:"pods that an update may take away; default: 0, but 1 if max_surge is 0"`
 	Drain          duration `cf:"drain" doc:"time that a pod with ports keeps running after it has left its Service; default: 5s"`
 	StorageClass   word     `cf:"storage_class" doc:"storage class of volumes with size; default: that of the cluster"`
+
+	Readiness *app.Health `cf:"readiness,block" doc:"the check that decides whether a pod gets requests, instead of health; grace has no effect"`
 
 	ServiceType        word  `cf:"service_type" doc:"ClusterIP (default), NodePort or LoadBalancer; with the last two, proxies use the node ports"`
 	ServiceAnnotations pairs `cf:"service_annotations" doc:"annotations of the Service"`

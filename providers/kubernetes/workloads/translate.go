@@ -10,7 +10,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
@@ -36,6 +38,8 @@ type port struct {
 	app.Port
 	number int
 	inPod  string
+	// repeated is 1 more than the index of an earlier port with the same number and protocol, 0 for none.
+	repeated int
 }
 
 func (w *writer) errorf(at diag.Range, summary, detail string, args ...any) {
@@ -52,11 +56,13 @@ func begin(in *providers.Instance, own any, pod *Pod, name word, namespace strin
 	}
 	w.b, w.kind, w.namespace, w.timeout = *pod, in.Type, pod.Namespace.Or(namespace), app.Deadline
 	w.ds = append(w.ds, kubernetes.CheckNamespace(pod.Namespace)...)
-	w.name = dashed(w.id)
+	if w.name = dashed(w.id); w.name != "" && unicode.IsDigit(rune(w.name[0])) {
+		w.name = w.kind + "-" + w.name // the name of a Service starts with a letter
+	}
 	// Controllers append up to 11 characters, and the result must fit into a label.
-	if !kubernetes.DNSLabel.MatchString(w.name) || w.name[0] < 'a' || len(w.name) > 52 {
+	if w.name = app.Shortened(w.name, 52); !kubernetes.DNSLabel.MatchString(w.name) {
 		w.errorf(name.Place(in.Range), "Invalid name on Kubernetes", "Kubernetes doesn't accept the name %q. Set name "+
-			"to at most 52 letters, digits and dashes, with a letter first.", w.name)
+			"to letters and digits, with dashes between them.", w.name)
 	}
 	if w.shown = w.name; w.namespace != namespace {
 		w.shown = w.namespace + "/" + w.name
@@ -69,12 +75,36 @@ func dashed(name string) string {
 }
 
 // add adds an object to the definition.
-func (w *writer) add(kind kube.Kind, annotations map[string]string, spec object) {
+func (w *writer) add(kind kube.Kind, notes map[string]string, spec object) {
 	o := w.ref(kind).New()
 	o.Set("metadata.labels", w.selector())
-	put(o, "metadata.annotations", annotations)
+	put(o, "metadata.annotations", annotations(notes))
 	o["spec"] = spec
 	w.out.Objects = append(w.out.Objects, o)
+}
+
+var (
+	annotationKey = regexp.MustCompile(`(?i)^([a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*/)?` +
+		`[a-z0-9]([\w.-]{0,61}[a-z0-9])?$`)
+	notInKey = regexp.MustCompile(`[^a-zA-Z0-9]+`)
+)
+
+// annotationOf returns a key that the server accepts for the name of a label.
+func annotationOf(name string) string {
+	if annotationKey.MatchString(name) {
+		return name
+	}
+	plain := strings.Trim(notInKey.ReplaceAllString(name, "-"), "-")
+	return fmt.Sprintf("%s-%.6s", strings.TrimRight(fmt.Sprintf("%.56s", cmp.Or(plain, "label")), "-"),
+		plan.Hash([]byte(name)))
+}
+
+func annotations(labels map[string]string) map[string]string {
+	out := map[string]string{}
+	for name, value := range labels {
+		out[annotationOf(name)] = value
+	}
+	return out
 }
 
 // finish places the workload on a cluster.
@@ -156,7 +186,7 @@ func (w *writer) strategy(spec object, b *Block, overlap bool) {
 		return
 	}
 	surge, unavailable := "25%", "0"
-	if slices.ContainsFunc(w.ports, func(p port) bool { return p.Host.Set }) {
+	if b.HostNetwork.V || slices.ContainsFunc(w.ports, func(p port) bool { return p.Host.Set }) {
 		surge = "0" // the successor may need the same node
 	}
 	if strings.TrimRight(b.MaxSurge.Or(surge), "0%") == "" {
@@ -178,12 +208,18 @@ func (w *writer) strategy(spec object, b *Block, overlap bool) {
 }
 
 func (w *writer) service(b *Block, nodePorts bool) {
-	spec := object{"selector": w.selector()}
+	spec, spare := object{"selector": w.selector()}, app.FirstPort
 	for _, p := range w.ports {
 		if nodePorts && p.Route != nil && !b.Ingress.V {
 			spec["type"] = "NodePort"
 		}
-		spec.Add("ports", object{"name": p.inPod, "port": p.number, "targetPort": p.inPod, "protocol": p.protocol()})
+		if p.repeated > 0 { // the ports of a Service must differ
+			for p.number = spare; slices.ContainsFunc(w.ports, func(other port) bool { return other.number == p.number }); {
+				p.number++
+			}
+			spare = p.number + 1
+		}
+		spec.Add("ports", object{"name": p.inPod, "port": p.number, "targetPort": w.target(p), "protocol": p.protocol()})
 	}
 	w.oneOf(b.ServiceType, "ClusterIP", "NodePort", "LoadBalancer")
 	if put(spec, "type", b.ServiceType.V); w.ports != nil {
@@ -271,11 +307,11 @@ func writeJob(in *providers.Instance, s *app.JobSpec, namespace string) *writer 
 			spec["concurrencyPolicy"] = "Forbid"
 		}
 	}
-	annotations := map[string]string{}
-	if maps.Copy(annotations, s.Labels.V); s.Description.Set {
-		annotations["kubernetes.io/description"] = s.Description.V
+	notes := map[string]string{}
+	if maps.Copy(notes, s.Labels.V); s.Description.Set {
+		notes["kubernetes.io/description"] = s.Description.V
 	}
-	w.add(cronJob, annotations, spec)
+	w.add(cronJob, notes, spec)
 	return w
 }
 

@@ -24,7 +24,7 @@ const blockName = "kubernetes"
 
 // Kinds returns Kubernetes as a kind of platform for apps, and as one for jobs.
 func Kinds(clusters *kubernetes.Clusters) []app.Kind {
-	apps := app.Kind{Runs: app.Apps, Block: blockName, Schema: &Block{}, Takes: takes,
+	apps := app.Kind{Runs: app.Apps, Block: blockName, Schema: &Block{}, Takes: takes, Usual: usual, Check: check,
 		Doc:    "settings of Kubernetes that other platforms don't have",
 		Export: app.Export{Format: blockName, Write: export},
 		Of: func(handle any) app.Platform {
@@ -46,7 +46,7 @@ func Kinds(clusters *kubernetes.Clusters) []app.Kind {
 		},
 	}
 	jobs := apps
-	jobs.Runs, jobs.Schema, jobs.Takes = app.Jobs, &JobBlock{}, jobTakes()
+	jobs.Runs, jobs.Schema, jobs.Takes, jobs.Usual = app.Jobs, &JobBlock{}, jobTakes(), usualOfJobs
 	return []app.Kind{apps, jobs}
 }
 
@@ -62,6 +62,9 @@ var (
 )
 
 func (p Platform) Reach() ([]string, string) { return []string{p.cluster.Lane}, p.cluster.Lane }
+
+// BaseImage implements app.Based.
+func (p Platform) BaseImage() string { return p.cluster.BaseImage }
 
 // Feed implements app.AppPlatform.
 func (p Platform) Feed(in *providers.Instance) (app.Feed, diag.List) { return p.cluster.Feed(in) }

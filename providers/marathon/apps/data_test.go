@@ -86,7 +86,7 @@ func TestSingleInstanceNeverRunsTwice(t *testing.T) {
 		}
 	}
 	for instances, want := range map[int]string{1: "overlap", 3: string(app.StopFirst + app.StartFirst)} {
-		b := fromJSON(fmt.Sprintf(`{"instances": %d, %s}`, instances, strategy))
+		b := fromJSON(fmt.Sprintf(`{"instances": %d, "ports": [], %s}`, instances, strategy))
 		settings, _ := describe(&providers.Instance{Body: b, World: &providers.World{}})
 		var got strings.Builder
 		for _, s := range settings {
@@ -95,7 +95,7 @@ func TestSingleInstanceNeverRunsTwice(t *testing.T) {
 				got.WriteString("overlap")
 			}
 		}
-		if got.String() != want {
+		if got.String() != want+string(app.HostNetwork) {
 			t.Errorf("%d instances are described as %q", instances, &got)
 		}
 	}

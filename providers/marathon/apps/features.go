@@ -1,13 +1,12 @@
 package apps
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 
+	version "github.com/hashicorp/go-version"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -17,6 +16,9 @@ import (
 	"github.com/clusterform/clusterform/providers/marathon"
 )
 
+// The files features*.go describe an app for other platforms. Each step takes its fields out of the definition, which
+// has Marathon's defaults. Whatever remains is named as having no equivalent.
+
 // plainFeatures has as usual values the defaults of fields.txt and normal.go in any version.
 var plainFeatures = []definition.Plain{
 	{Path: "user", Feature: app.User},
@@ -25,7 +27,6 @@ var plainFeatures = []definition.Plain{
 	{Path: "gpus", Feature: app.GPUs, Usual: "0"},
 	{Path: "resourceLimits.cpus", Feature: app.CPULimit, Usual: `"unlimited"`},
 	{Path: "resourceLimits.mem", Feature: app.MemoryLimit},
-	{Path: "fetch", Feature: app.Fetch},
 	{Path: "secrets", Feature: app.StoredSecret},
 	{Path: "env", Feature: app.StoredSecret},
 	{Path: "container.docker.pullConfig", Feature: app.StoredSecret},
@@ -43,8 +44,6 @@ var plainFeatures = []definition.Plain{
 	{Path: "role", Feature: app.Role, Usual: `"*"`},
 	{Path: "acceptedResourceRoles", Feature: app.Role, Usual: `["*"]`},
 	{Path: "dependencies", Feature: app.Dependencies},
-	{Path: "readinessChecks", Feature: app.Readiness},
-	{Path: "check", Feature: app.OtherChecks},
 	{Path: "executor", Usual: `"//cmd"`},
 }
 
@@ -61,145 +60,101 @@ var mentions = []app.Mention{
 		Says: "It uses MARATHON_APP_VERSION, which other platforms don't set. Set your own variable in env."}},
 }
 
-type describer struct{ definition.Describer }
+// allFields is a version that has every field of the tables.
+var allFields = version.Must(version.NewVersion("1.11.0"))
 
-// describe implements app.Kind.Describe. What it doesn't know stays a setting without a feature.
+type describer struct {
+	definition.Describer
+	ports []describedPort
+	// shared is the same for all containers of a pod.
+	shared *podNetwork
+}
+
+// describe implements app.Kind.Describe.
 func describe(in *providers.Instance) ([]app.Setting, diag.List) {
 	w := &writer{Writer: definition.Writer{In: in, Kind: "app"}, s: &app.Spec{},
-		p: Platform{Handle: &marathon.Handle{Version: oldest}}}
-	if w.Native("marathon", readOnly); !w.Diags.HasErrors() && !isPod(w.Def) {
+		p: Platform{Handle: &marathon.Handle{Version: allFields}}}
+	d := &describer{Describer: definition.Describer{Writer: &w.Writer, Own: in.Body}, shared: new(podNetwork)}
+	w.Native("marathon", readOnly)
+	if app.Sets(in.Body, "container") && !isPod(w.Def) {
+		w.Def["containers"] = object{}
+	}
+	if isPod(w.Def) {
+		w.Def = fromPod(w.Def)
+	} else if !w.Diags.HasErrors() {
 		w.modernise()
+		w.dropUnusedPorts()
+	}
+	if !w.Diags.HasErrors() {
+		c := w.checker()
+		c.Partial = true
+		c.Check(fieldsOf(w.Def), w.Def, "")
 	}
 	if w.Diags.HasErrors() {
-		return nil, w.Diags
+		return nil, providers.Filter(w.Diags, func(d diag.Diagnostic) bool { return d.Severity == diag.Error })
 	}
-	d := &describer{definition.Describer{Writer: &w.Writer}}
-	if isPod(d.Def) {
-		d.Def = fromPod(d.Def)
-		d.Add("containers", app.Containers, "", take(d.Def, "containers"))
-	}
-	tidy(d.Def)
-	instances := d.instances()
-	d.ports()
 	d.Argument("id", "name")
-	d.Argument("container.docker.image", "image")
-	d.Argument("instances", "instances")
-	d.Task()
-	d.checks()
-	d.Volumes("container.volumes")
-	d.Parameters("container.docker.parameters")
-	d.constraints()
+	instances := d.instances()
+	d.Argument("instances", "instances") // without it, others may have scaled the app
+	fieldsOf(d.Def).Fill(d.Def, allFields)
+	delete(d.Def, "instances")
 	d.upgrade(instances)
-	tidy(d.Def)
-	d.Plain(plainFeatures)
-	take(d.Def, "container.type")
-	d.Rest("container")
-	for _, name := range slices.Sorted(maps.Keys(d.Def)) {
-		if fields().Has(name) || podFields().Has(name) { // Marathon ignores others
-			d.Add(name, "", "", nil)
-		}
+	d.constraints()
+	if isPod(d.Def) {
+		d.pod()
+	} else {
+		d.program()
 	}
+	d.Networks("networks")
+	d.rest()
 	return d.Settings, nil
 }
 
-// written returns the app's own blocks of a type.
-func (d *describer) written(typ string) []providers.NestedBlock {
-	return providers.Filter(d.In.Body.Blocks, func(n providers.NestedBlock) bool { return n.Type == typ })
-}
-
-var (
-	readsPort = regexp.MustCompile(`\$\{?PORT`)
-	ofProxies = regexp.MustCompile(`^(HAPROXY_GROUP|traefik\..*\.rule)$`)
-)
-
-func (d *describer) ports() {
-	path, host, fixed := "container.portMappings", hostNetwork(d.Def), take(d.Def, "requirePorts") == true
-	defined, mapped := take(d.Def, "portDefinitions"), take(d.Def, path)
-	ports, own := objects(mapped), d.written("port")
-	if host {
-		path, ports = "portDefinitions", objects(defined)
+// program describes what runs in an app without containers.
+func (d *describer) program() {
+	runtime := d.runtime()
+	if take(d.Def, "container.type"); runtime == definition.InDocker {
+		take(d.Def, "user") // Mesos doesn't pass it to docker run
 	}
-	if len(own) == 0 && defined == nil && mapped == nil && d.usesDefaultPort() {
-		ports = []object{{"name": "default"}}
+	tidy(d.Def)
+	d.Argument("container.docker.image", "image")
+	d.Parameters("container.docker.parameters")
+	d.Sandbox("fetch", runtime)
+	d.network()
+	d.checks()
+	d.Task()
+	d.Volumes("container.volumes")
+	if megabytes := number(take(d.Def, "container.linuxInfo.ipcInfo.shmSize"), 0); megabytes > 0 {
+		d.Add("container.linuxInfo.ipcInfo.shmSize", app.SharedMemory, "", int64(megabytes)<<20)
 	}
-	d.Common(path, func(b *providers.Body, at string) {
-		for i, p := range ports {
-			if host && !fixed {
-				p["servicePort"] = take(p, "port")
-			}
-			var port providers.Body
-			for field, argument := range portArguments {
-				if v := take(p, field); v == "udp,tcp" {
-					p[field] = v
-				} else if v != nil && v != 0.0 && v != "tcp" {
-					port.Set(argument, definition.ToCty(v), at)
-				}
-			}
-			b.Block("port", port, cmp.Or(text(take(p, "name")), unnamedPort(i)))
-			if n := number(take(p, "servicePort"), 0); n > 0 {
-				d.Add(fmt.Sprintf("%s[%d]", path, i), app.ServicePort, "", n)
-			}
-			for _, field := range slices.Sorted(maps.Keys(p)) {
-				d.Add(fmt.Sprintf("%s[%d].%s", path, i, field), "", "", nil)
-			}
-		}
-	})
-	d.Networks("networks")
-	labels := slices.Collect(maps.Keys(member(d.Def, "labels")))
-	if given, _ := d.In.Body.Attrs["labels"].Value.UnmarkDeep(); !given.IsNull() {
-		labels = slices.AppendSeq(labels, maps.Keys(given.AsValueMap()))
-	}
-	routed := slices.ContainsFunc(own, func(p providers.NestedBlock) bool { return len(p.Body.Blocks) > 0 })
-	if !routed && slices.ContainsFunc(labels, ofProxies.MatchString) {
-		d.Settings = append(d.Settings, app.Setting{Name: "labels", Feature: app.LabelledRoute,
-			At: cmp.Or(d.In.Body.Attrs["labels"].At, d.At("labels"))})
+	if member(d.Def, "container", "linuxInfo", "ipcInfo")["mode"] == "PRIVATE" { // as in any container
+		take(d.Def, "container.linuxInfo.ipcInfo.mode")
 	}
 }
 
-// usesDefaultPort reports whether an app without ports needs the one that Marathon gives it.
-func (d *describer) usesDefaultPort() bool {
-	command := text(d.Def["cmd"])
-	if given := d.In.Body.Attrs["command"].Value; !given.IsNull() && given.Type() == cty.String {
-		command = given.AsString()
+func (d *describer) runtime() definition.Runtime {
+	switch c := member(d.Def, "container"); {
+	case member(c, "docker")["image"] == nil && !app.Sets(d.Own, "image"):
+		return definition.Bare
+	case c["type"] == "MESOS":
+		return definition.InMesos
 	}
-	return readsPort.MatchString(command) ||
-		slices.ContainsFunc(objects(d.Def["healthChecks"]), func(h object) bool { return h["command"] == nil }) ||
-		slices.ContainsFunc(d.written("health"), func(h providers.NestedBlock) bool {
-			return h.Body.Attrs["command"].Value.IsNull()
-		})
+	return definition.InDocker
 }
 
-// checks turns the first health check into a block, wherever Marathon runs it.
-func (d *describer) checks() {
-	var ports []string
-	own := d.written("port")
-	for _, s := range d.Settings {
-		if len(own) == 0 {
-			own = s.Common.Blocks
-		}
+// rest describes the fields that no step has taken.
+func (d *describer) rest() {
+	definition.Tidy(d.Def)
+	d.Plain(plainFeatures)
+	d.Rest("container")
+	for _, name := range slices.Sorted(maps.Keys(d.Def)) {
+		d.Add(name, "", "", nil)
 	}
-	for _, p := range own {
-		ports = append(ports, p.Labels[0])
-	}
-	for i, h := range objects(take(d.Def, "healthChecks")) {
-		path, protocol := fmt.Sprintf("healthChecks[%d]", i), strings.ToUpper(cmp.Or(text(h["protocol"]), "HTTP"))
-		if h["protocol"] = protocol; protocol == "HTTP" || protocol == "TCP" {
-			h["protocol"] = "MESOS_" + protocol
-		}
-		maps.DeleteFunc(h, func(field string, v any) bool {
-			return field == "delaySeconds" || v == "IPv4" || v == 0.0 && field != "maxConsecutiveFailures" ||
-				field == "path" && !strings.HasSuffix(protocol, "HTTP")
-		})
-		left := object{"healthChecks": []any{h}}
-		if i == 0 {
-			d.Common(path, func(b *providers.Body, at string) {
-				readHealth(&definition.Reader{Def: left, Body: b, At: at}, ports)
-			})
-		}
-		if len(left) > 0 {
-			d.Add(path, app.OtherChecks, "", nil)
-		}
-	}
+}
+
+// differs names something that no other platform does, and that an app works without.
+func (d *describer) differs(path, format string, args ...any) {
+	d.AddAs(path, app.Setting{Fit: app.Differs, Says: fmt.Sprintf(format, args...)})
 }
 
 func (d *describer) constraints() {
@@ -212,7 +167,7 @@ func (d *describer) constraints() {
 
 // instances returns the declared number of tasks.
 func (d *describer) instances() float64 {
-	given, _ := d.In.Body.Attrs["instances"].Value.Unmark()
+	given, _ := d.Own.Attrs["instances"].Value.Unmark()
 	if given.IsNull() || given.Type() != cty.Number {
 		return number(d.Def["instances"], 1)
 	}
@@ -222,15 +177,23 @@ func (d *describer) instances() float64 {
 
 func (d *describer) upgrade(instances float64) {
 	u, _ := take(d.Def, "upgradeStrategy").(object)
-	overlap := d.In.Body.Attrs["overlap"].Value
-	if neverOverlaps(u) && instances <= 1 && (overlap.IsNull() || overlap.RawEquals(cty.False)) {
+	healthy, surplus := number(u["minimumHealthCapacity"], 1), number(u["maximumOverCapacity"], 1)
+	overlap := d.Own.Attrs["overlap"].Value
+	switch {
+	case neverOverlaps(u) && instances <= 1 && (overlap.IsNull() || overlap.RawEquals(cty.False)):
 		d.Common("upgradeStrategy", func(b *providers.Body, at string) { b.Set("overlap", cty.False, at) })
-		return
-	}
-	if healthy := number(u["minimumHealthCapacity"], 1); healthy < 1 {
-		d.Add("upgradeStrategy", app.StopFirst, "", 1-healthy)
-	}
-	if surplus := number(u["maximumOverCapacity"], 1); surplus < 1 {
-		d.Add("upgradeStrategy", app.StartFirst, "", surplus)
+	case hasPersistent(d.Def):
+		if u != nil {
+			d.differs("upgradeStrategy", "An update replaces one task with persistent volumes at a time.")
+		}
+	case healthy == 1 && surplus*instances < 1 && surplus < 1: // Marathon then adds one task
+		d.Add("upgradeStrategy", app.StartFirst, "one", 0.0)
+	default:
+		if healthy < 1 {
+			d.Add("upgradeStrategy", app.StopFirst, "", 1-healthy)
+		}
+		if surplus < 1 {
+			d.Add("upgradeStrategy", app.StartFirst, "", surplus)
+		}
 	}
 }

@@ -97,6 +97,8 @@ func (w *writer) podHealth(container string, c app.Container) {
 	switch {
 	case h.Command.Set:
 		one["exec"] = object{"command": object{"shell": h.Command.V}}
+	case h.TLS.V:
+		one["http"] = object{"endpoint": port, "path": h.HTTP.V, "scheme": "HTTPS"}
 	case h.HTTP.Set:
 		one["http"] = object{"endpoint": port, "path": h.HTTP.V}
 	default:

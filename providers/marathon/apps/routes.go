@@ -104,7 +104,7 @@ func labels(id string, index int, p app.Port) map[string]string {
 // every task that runs, healthy or not.
 func checkLabels(id string, index int, p app.Port, h *app.Health) map[string]string {
 	if p.Route == nil || p.Route.Host.V == "" ||
-		h == nil || !h.HTTP.Set || h.Port.V != p.Name && (h.Port.Set || index > 0) {
+		h == nil || !h.HTTP.Set || h.TLS.V || h.Port.V != p.Name && (h.Port.Set || index > 0) {
 		return nil
 	}
 	check := "traefik.http.services." + app.RouteName(id, p.Name) + ".loadbalancer.healthcheck."

@@ -165,12 +165,16 @@ func (w *writer) health() {
 	one := times(h)
 	one["protocol"] = "MESOS_TCP"
 	switch {
+	case h.TLS.V:
+		one["protocol"], one["path"] = "MESOS_HTTPS", h.HTTP.V
 	case h.HTTP.Set:
 		one["protocol"], one["path"] = "MESOS_HTTP", h.HTTP.V
 	case h.Command.Set:
 		one["protocol"], one["command"] = "COMMAND", object{"value": h.Command.V}
 	}
-	if !h.Command.Set {
+	if n := h.Number(w.s.Ports); n > 0 && !h.Command.Set {
+		one["port"] = float64(n)
+	} else if !h.Command.Set {
 		index := slices.IndexFunc(w.s.Ports, func(p app.Port) bool { return p.Name == h.Port.V })
 		one["portIndex"] = float64(max(0, index))
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/clusterform/clusterform/providers/onhost/program/internal/haproxy"
 	"github.com/clusterform/clusterform/providers/onhost/program/internal/kubernetes"
 	"github.com/clusterform/clusterform/providers/onhost/program/internal/marathon"
+	"github.com/clusterform/clusterform/providers/onhost/program/internal/sandbox"
 	"github.com/clusterform/clusterform/providers/onhost/program/internal/swarm"
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
@@ -35,6 +36,7 @@ var commands = map[string]func(args []string) error{
 	"follow":  follow,
 	"relay":   swarm.Serve,
 	"probe":   swarm.Probe,
+	"fetch":   sandbox.Start,
 	"balance": balancer.Serve,
 	"check":   func([]string) error { return follower.Check(table.StatusPath) },
 }

@@ -13,19 +13,23 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/fetch"
 	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
 	"github.com/clusterform/clusterform/steps"
 )
 
-var compose = app.Export{Format: "compose", Head: "services:\n", Write: writeCompose}
+// Docker 20.10 refuses a file without a version.
+var compose = app.Export{Format: "compose", Head: "version: \"3.9\"\nservices:\n", Shared: "networks:\n",
+	Write: writeCompose}
 
 // composeFields has the place in a stack file for fields of a service's spec. Source: the schema of the file
-// format 3.13 in Docker's cli/compose/schema.
+// format 3.9 in Docker's cli/compose/schema.
 var composeFields = map[string]string{
 	"C.Image": "image", "C.Command": "entrypoint", "C.Args": "command", "C.User": "user", "C.Dir": "working_dir",
 	"C.Hostname": "hostname", "C.Init": "init", "C.TTY": "tty", "C.ReadOnly": "read_only", "C.Sysctls": "sysctls",
 	"C.CapabilityAdd": "cap_add", "C.CapabilityDrop": "cap_drop", "C.StopSignal": "stop_signal", "C.Labels": "labels",
+	"C.DNSConfig.Nameservers": "dns", "C.DNSConfig.Search": "dns_search",
 	"C.StopGracePeriod": "stop_grace_period", "T.LogDriver.Name": "logging.driver",
 	"T.LogDriver.Options": "logging.options", "C.Healthcheck.Test": "healthcheck.test",
 	"C.Healthcheck.Interval": "healthcheck.interval", "C.Healthcheck.Timeout": "healthcheck.timeout",
@@ -52,9 +56,9 @@ var composeDuration = regexp.MustCompile(`(period|interval|timeout|delay|monitor
 func writeCompose(_ app.Platform, in *providers.Instance, spec any) (app.Exported, diag.List) {
 	w := translate(Platform{swarm: &swarm.Swarm{}}, in, spec.(*app.Spec))
 	b := w.b
-	if b.Spec.Set || b.Networks.Set || b.Login != nil || len(b.Secrets)+len(b.Configs)+len(b.Volumes) > 0 {
-		w.errorf(b.Range, "Setting can't be exported", "The export has no spec, networks, secret, config, volume or "+
-			"login of a swarm block. Export the app without them, and add them to the stack file.")
+	if w.hasOtherSpec() || b.Login != nil || len(b.Secrets)+len(b.Configs)+len(b.Volumes) > 0 {
+		w.errorf(b.Range, "Setting can't be exported", "The export has no secret, config, volume or login of a "+
+			"swarm block, and few fields of spec. Export the app without them, and add them to the stack file.")
 	}
 	if w.ds.HasErrors() {
 		return app.Exported{}, w.ds
@@ -77,6 +81,7 @@ func writeCompose(_ app.Platform, in *providers.Instance, spec any) (app.Exporte
 		}
 	}
 	w.composeLists(from, out)
+	w.composePrograms(from, out)
 	// Compose replaces $NAME everywhere. That is wanted for sensitive variables alone.
 	_ = json.Unmarshal([]byte(strings.ReplaceAll(encoded(out), "$", "$$")), &out) // it was just written
 	for _, name := range w.sensitive {
@@ -86,7 +91,26 @@ func writeCompose(_ app.Platform, in *providers.Instance, spec any) (app.Exporte
 	for line := range strings.Lines(app.YAML(object{w.name: out})) {
 		text.WriteString("  " + line)
 	}
-	return app.Exported{Name: w.name, Text: text.String()}, w.ds
+	exported := app.Exported{Name: w.name, Text: text.String()}
+	for _, name := range b.Networks.V {
+		exported.Shared = append(exported.Shared, fmt.Sprintf("  %q:\n    external: true\n", name))
+	}
+	return exported, w.ds
+}
+
+// hasOtherSpec reports whether the argument spec has fields that the export doesn't write.
+func (w *writer) hasOtherSpec() bool {
+	if !w.b.Spec.Set {
+		return false
+	}
+	rest, _, _ := providers.JSONObject(w.b.Spec) // translate has reported its errors
+	for _, field := range []string{"DNSConfig.Nameservers", "DNSConfig.Search", "DNSConfig.Options", "Hosts", "Ulimits"} {
+		set(rest, container+field, nil)
+	}
+	if !slices.ContainsFunc(items(rest, mounts), func(m object) bool { return m["Type"] != "tmpfs" }) {
+		set(rest, mounts, nil)
+	}
+	return pruned(rest, "") != nil
 }
 
 // composeLists writes the fields that have another shape in a stack file.
@@ -101,7 +125,10 @@ func (w *writer) composeLists(from, out object) {
 		if p.PublishedPort != 0 {
 			port["published"] = p.PublishedPort
 		}
-		if add(out, "ports", port); w.s.Ports[i].Route != nil {
+		if !slices.Contains(w.b.Networks.V, hostNetwork) {
+			add(out, "ports", port)
+		}
+		if w.s.Ports[i].Route != nil {
 			w.ds = append(w.ds, diag.Warnf(w.s.Ports[i].Route.Range, "Route isn't exported",
 				"A stack file has no routes. Configure your proxy for this one.")...)
 		}
@@ -109,23 +136,55 @@ func (w *writer) composeLists(from, out object) {
 	for _, m := range items(from, mounts) {
 		volume := object{"type": m["Type"], "target": m["Target"], "source": m["Source"], "read_only": m["ReadOnly"]}
 		maps.DeleteFunc(volume, func(_ string, v any) bool { return v == nil || v == false })
-		if m["Source"] != probePath {
+		set(volume, "tmpfs.size", get(m, "TmpfsOptions.SizeBytes"))
+		if m["Source"] != probePath && m["Target"] != fetch.HostFiles+fetch.Authorities {
 			add(out, "volumes", volume)
 		}
-	}
-	if test := as[[]string](get(from, health+"Test")); len(test) > 3 && test[1] == probeInside {
-		line := "nc -z 127.0.0.1 " + test[3]
-		if len(test) > 4 {
-			line = "wget -q -O /dev/null " + steps.Quote("http://127.0.0.1:"+test[3]+test[4])
+		if m["VolumeOptions"] != nil {
+			w.ds = append(w.ds, diag.Warnf(w.b.User.At, "Sandbox belongs to root", "In a stack, only root can write "+
+				"to the sandbox, unless the image has %s with another owner.", app.Sandbox)...)
 		}
-		set(out, "healthcheck.test", []string{"CMD-SHELL", line})
-		w.ds = append(w.ds, diag.Warnf(w.s.Health.Range, "Health check needs a program", "Docker only runs commands, "+
-			"so the exported check needs sh and %s in the image.", strings.Fields(line)[0])...)
 	}
+	for _, entry := range as[[]string](get(from, container+"Hosts")) {
+		address, names, _ := strings.Cut(entry, " ")
+		for name := range strings.FieldsSeq(names) {
+			add(out, "extra_hosts", name+":"+address)
+		}
+	}
+	for _, u := range items(from, container+"Ulimits") {
+		made(out, "ulimits")[text(u, "Name")] = object{"soft": amount(u, "Soft"), "hard": amount(u, "Hard")}
+	}
+	if get(from, container+"DNSConfig.Options") != nil {
+		w.ds = append(w.ds, diag.Warnf(w.b.Spec.At, "Setting isn't exported",
+			"A stack file has no options of the resolver. Set RES_OPTIONS in env instead.")...)
+	}
+	set(out, "networks", w.b.Networks.V)
 	for _, label := range w.b.Spread.V {
 		add(out, "deploy.placement.preferences", object{"spread": label})
 	}
 	if w.b.Global.V {
 		set(out, "deploy.mode", "global")
+	}
+}
+
+// composePrograms replaces the program that clusterform puts on nodes with programs of the image.
+func (w *writer) composePrograms(from, out object) {
+	if len(w.b.Fetch.V) > 0 {
+		script := "(cd " + app.Sandbox + "\n" + w.b.Fetch.V.Script() + "\n)\n[ $? = 0 ] && exec \"$@\""
+		command := as[[]string](get(from, container+"Command"))[fetchWords:]
+		set(out, "entrypoint", append([]string{"/bin/sh", "-c", script, "sh"}, command...))
+		w.ds = append(w.ds, diag.Warnf(w.b.Fetch.At, "Files need programs", "A stack fetches no files, so the "+
+			"exported entrypoint needs sh, wget, and tar or unzip in the image.")...)
+	}
+	if test := as[[]string](get(from, health+"Test")); len(test) > 3 && test[1] == probeInside {
+		line := "nc -z 127.0.0.1 " + test[3]
+		if w.s.Health.TLS.V {
+			line = "wget -q --no-check-certificate -O /dev/null " + steps.Quote("https://127.0.0.1:"+test[3]+test[4])
+		} else if len(test) > 4 {
+			line = "wget -q -O /dev/null " + steps.Quote("http://127.0.0.1:"+test[3]+test[4])
+		}
+		set(out, "healthcheck.test", []string{"CMD-SHELL", line})
+		w.ds = append(w.ds, diag.Warnf(w.s.Health.Range, "Health check needs a program", "Docker only runs commands, "+
+			"so the exported check needs sh and %s in the image.", strings.Fields(line)[0])...)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // The types of arguments.
@@ -41,21 +42,22 @@ type Block struct {
 	PublishMode  word  `cf:"publish_mode" in:"host ingress" doc:"host (default) publishes ports on the nodes of the tasks, ingress on all nodes; ingress needs IPVS"`
 	EndpointMode word  `cf:"endpoint_mode" api:"EndpointSpec.Mode" in:"dnsrr vip" doc:"on its networks, the app's name resolves to all tasks (dnsrr) or to a virtual IP (vip), which needs IPVS; default: dnsrr, and vip with ingress ports"`
 
-	Entrypoint      words `cf:"entrypoint" api:"C.Command" doc:"replaces the entrypoint of the image; a list in command has its arguments"`
-	User            word  `cf:"user" api:"C.User" doc:"user, or user:group, of the tasks"`
-	Directory       word  `cf:"directory" api:"C.Dir" doc:"working directory"`
-	Hostname        word  `cf:"hostname" api:"C.Hostname" doc:"host name in the container; may be a template"`
-	Env             pairs `cf:"env" doc:"variables whose values are Swarm's templates, such as { SLOT = \"{{.Task.Slot}}\" }"`
-	Variables       flag  `cf:"variables" doc:"false leaves out PORT, HOST and the other variables that tasks get on Marathon; default: true"`
-	ContainerLabels pairs `cf:"container_labels" api:"C.Labels" doc:"labels of the containers; labels of the app are those of the service"`
-	Init            flag  `cf:"init" api:"C.Init" doc:"run Docker's init as PID 1, which passes signals on and reaps processes"`
-	TTY             flag  `cf:"tty" api:"C.TTY" doc:"tasks have a terminal"`
-	ReadOnly        flag  `cf:"read_only" api:"C.ReadOnly" doc:"the root file system is read-only"`
-	CapAdd          words `cf:"cap_add" api:"C.CapabilityAdd" doc:"capabilities to add, such as \"CAP_NET_ADMIN\""`
-	CapDrop         words `cf:"cap_drop" api:"C.CapabilityDrop" doc:"capabilities to drop"`
-	Sysctls         pairs `cf:"sysctls" api:"C.Sysctls" doc:"kernel parameters of the container"`
-	LogDriver       word  `cf:"log_driver" api:"T.LogDriver.Name" doc:"logging driver; default: that of the engine"`
-	LogOptions      pairs `cf:"log_options" api:"T.LogDriver.Options" doc:"options of log_driver"`
+	Entrypoint      words                     `cf:"entrypoint" api:"C.Command" doc:"replaces the entrypoint of the image; a list in command has its arguments"`
+	User            word                      `cf:"user" api:"C.User" doc:"user, or user:group, of the tasks"`
+	Directory       word                      `cf:"directory" api:"C.Dir" doc:"working directory"`
+	Fetch           providers.Attr[app.Files] `cf:"fetch" doc:"files that a task puts into $MESOS_SANDBOX before its command starts: objects with uri, path, extract and executable, or URLs, of which it unpacks archives and makes others executable"`
+	Hostname        word                      `cf:"hostname" api:"C.Hostname" doc:"host name in the container; may be a template"`
+	Env             pairs                     `cf:"env" doc:"variables whose values are Swarm's templates, such as { SLOT = \"{{.Task.Slot}}\" }"`
+	Variables       flag                      `cf:"variables" doc:"false leaves out PORT, HOST and the other variables that tasks get on Marathon; default: true"`
+	ContainerLabels pairs                     `cf:"container_labels" api:"C.Labels" doc:"labels of the containers; labels of the app are those of the service"`
+	Init            flag                      `cf:"init" api:"C.Init" doc:"run Docker's init as PID 1, which passes signals on and reaps processes"`
+	TTY             flag                      `cf:"tty" api:"C.TTY" doc:"tasks have a terminal"`
+	ReadOnly        flag                      `cf:"read_only" api:"C.ReadOnly" doc:"the root file system is read-only"`
+	CapAdd          words                     `cf:"cap_add" api:"C.CapabilityAdd" doc:"capabilities to add, such as \"CAP_NET_ADMIN\""`
+	CapDrop         words                     `cf:"cap_drop" api:"C.CapabilityDrop" doc:"capabilities to drop"`
+	Sysctls         pairs                     `cf:"sysctls" api:"C.Sysctls" doc:"kernel parameters of the container"`
+	LogDriver       word                      `cf:"log_driver" api:"T.LogDriver.Name" doc:"logging driver; default: that of the engine"`
+	LogOptions      pairs                     `cf:"log_options" api:"T.LogDriver.Options" doc:"options of log_driver"`
 
 	StopSignal   word     `cf:"stop_signal" api:"C.StopSignal" doc:"signal that stops a task; default: SIGTERM"`
 	StopGrace    duration `cf:"stop_grace" api:"C.StopGracePeriod" doc:"time that a task has to end before it is killed; default: 10s"`

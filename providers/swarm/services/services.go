@@ -39,8 +39,8 @@ type Swarms struct {
 func (m *Swarms) Kind() app.Kind {
 	return app.Kind{
 		Takes: takes, Runs: app.Apps, Block: "swarm", Schema: &Block{}, Recognise: recognise, Left: m.left,
-		Export: compose,
-		Doc:    "settings of Docker Swarm that other platforms don't have",
+		Export: compose, Usual: usual, Check: check,
+		Doc: "settings of Docker Swarm that other platforms don't have",
 		Lacks: "Swarm has no schedules, and starts a job again whenever its definition changes. " +
 			"Without such a platform, start the job from a systemd timer on a host.",
 		Of: func(handle any) app.Platform {
@@ -73,6 +73,9 @@ type Platform struct {
 var _ app.AppPlatform = Platform{}
 
 func (p Platform) Reach() ([]string, string) { return p.swarm.Managers, p.swarm.Ready }
+
+// BaseImage implements app.Based.
+func (p Platform) BaseImage() string { return p.swarm.BaseImage }
 
 // App is a service of a swarm.
 type App struct {

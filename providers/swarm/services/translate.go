@@ -65,10 +65,16 @@ func translate(p Platform, in *providers.Instance, s *app.Spec) *writer {
 		return w
 	}
 	for _, step := range []func(){w.identity, w.program, w.resources, w.publish, w.environment, w.health, w.volumes,
-		w.references, w.placement, w.arguments} {
+		w.references, w.placement, w.arguments, w.fetch} {
 		step()
 	}
 	return w
+}
+
+// check implements app.Kind.Check.
+func check(in *providers.Instance, spec any) (string, diag.List) {
+	w := translate(Platform{swarm: &swarm.Swarm{}}, in, spec.(*app.Spec))
+	return w.name, w.ds
 }
 
 // Accept implements app.AppPlatform.
@@ -88,10 +94,10 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 
 func (w *writer) identity() {
 	w.id = w.s.Name.Or(app.DefaultName(w.in))
-	w.name = strings.NewReplacer("/", "-", ".", "-").Replace(strings.Trim(w.id, "/"))
-	if !serviceName.MatchString(w.name) || len(w.name) > 63 {
+	w.name = app.Shortened(strings.NewReplacer("/", "-", ".", "-").Replace(strings.Trim(w.id, "/")), 63)
+	if !serviceName.MatchString(w.name) {
 		w.errorf(w.s.Name.Place(w.in.Range), "Invalid name of a service", "Swarm doesn't accept the name %q. "+
-			"Set name to at most 63 letters and digits, with dashes or underscores between them.", w.name)
+			"Set name to letters and digits, with dashes or underscores between them.", w.name)
 	}
 	set(w.out, "Name", w.name)
 	set(w.out, "Labels", w.s.Labels.V)
@@ -101,7 +107,7 @@ func (w *writer) identity() {
 func (w *writer) program() {
 	if !w.s.Image.Set {
 		w.errorf(w.in.Range, "Swarm needs an image", "Swarm runs only containers, so the app can't use the programs "+
-			"of its host. Set image, for example to an image block with the packages and files that it needs.")
+			"of its host. Set image, or base_image in the block of the swarm.")
 	}
 	set(w.out, container+"Image", w.s.Image.V.Ref)
 	set(w.out, container+"Args", w.s.Command.V.Args)
@@ -232,18 +238,43 @@ func (w *writer) health() {
 			"health check. Set failures to a number so large that it is never reached.")
 	}
 	at := max(0, slices.IndexFunc(w.ports, func(p relay.Port) bool { return p.Name == h.Port.V }))
-	switch {
+	switch number := h.Number(w.s.Ports); {
 	case h.Command.Set:
-		set(w.out, health+"Test", []string{"CMD-SHELL", h.Command.V})
-	case len(w.ports) == 0 || w.ports[at].Protocol != "tcp":
+		set(w.out, health+"Test", []string{"CMD-SHELL", w.reachingTask(h.Command.V)})
+	case number == 0 && (len(w.ports) == 0 || w.ports[at].Protocol != "tcp"):
 		w.errorf(h.Range, "Health check without a port", "This check needs a TCP port. Declare one, or set command.")
 	default:
-		test := []string{"CMD", probeInside, "probe", strconv.Itoa(w.ports[at].TargetPort)}
+		if number == 0 {
+			number = w.ports[at].TargetPort
+		}
+		test := []string{"CMD", probeInside, "probe", strconv.Itoa(number)}
 		if h.HTTP.Set {
 			test = append(test, h.HTTP.V)
 		}
+		if h.TLS.V {
+			test = append(test, "https")
+		}
 		set(w.out, health+"Test", test)
-		add(w.out, mounts, object{"Type": "bind", "Source": probePath, "Target": probeInside, "ReadOnly": true})
+		w.bind(probePath, probeInside)
+	}
+}
+
+var hostAndPort = regexp.MustCompile(`\$\{?HOST\}?"?[: ]"?\$\{?PORT`)
+
+// reachingTask corrects a check of $HOST:$PORT. Without a fixed port, that is the node with a port in the container.
+func (w *writer) reachingTask(line string) string {
+	_, declared := w.s.Env.V.Values["HOST"]
+	picked := slices.ContainsFunc(w.ports, func(p relay.Port) bool { return p.PublishedPort == 0 })
+	if declared || !picked || !w.b.Variables.Or(true) || !hostAndPort.MatchString(line) {
+		return line
+	}
+	return "HOST=127.0.0.1; " + line
+}
+
+// bind mounts a file or a directory of the node, which the task only reads.
+func (w *writer) bind(source, target string) {
+	if !has(w.out, mounts, "Target", escaped(target)) {
+		add(w.out, mounts, object{"Type": "bind", "Source": escaped(source), "Target": escaped(target), "ReadOnly": true})
 	}
 }
 
@@ -276,9 +307,7 @@ func (w *writer) volumes() {
 	if len(w.s.Volumes)+len(w.b.Volumes) == 0 {
 		w.implied = append(w.implied, mounts)
 	}
-	if w.b.Variables.Or(true) && !has(w.out, mounts, "Target", app.Sandbox) {
-		add(w.out, mounts, object{"Type": "volume", "Target": app.Sandbox})
-	}
+	w.sandbox()
 }
 
 // movable records the argument data of a volume in the service, where the drains of any configuration see it.

@@ -1,0 +1,171 @@
+package all_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"golang.org/x/tools/txtar"
+
+	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/all"
+	"github.com/clusterform/clusterform/providers/app"
+)
+
+const platformsHCL = `
+clusterform { name = "shop" }
+host "m1" { address = "10.0.0.11" }
+zookeeper "main" { hosts = host.m1 }
+marathon "main" {
+  hosts     = host.m1
+  version   = "1.10.26"
+  master    = "10.0.0.11:5050"
+  zookeeper = zookeeper.main
+}
+swarm "main" {
+  managers   = host.m1
+  base_image = "base:1"
+}
+kubernetes "main" {
+  context    = "main"
+  base_image = "base:1"
+}
+`
+
+func evaluate(t *testing.T, blocks string) ([]*plan.Resource, diag.List) {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(platformsHCL+blocks), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	res, ds := eval.Load(eval.Options{Dir: dir, Values: true, Providers: all.Providers()})
+	if ds.HasErrors() {
+		return nil, ds
+	}
+	return res.Desired.Resources, ds
+}
+
+func mustEvaluate(t *testing.T, blocks string) []*plan.Resource {
+	t.Helper()
+	rs, ds := evaluate(t, blocks)
+	if ds.HasErrors() {
+		t.Fatal(ds)
+	}
+	return rs
+}
+
+// appOn returns the block of an app with a definition, and further lines.
+func appOn(platform, def, more string) string {
+	def = strings.ReplaceAll(def, "${", "$${")
+	return fmt.Sprintf("app \"a\" {\nplatform = %s.main\ninstances = 1\nmarathon { json = %q }\n%s\n}\n",
+		platform, def, more)
+}
+
+// Each case in testdata/moving.txtar is a definition, followed by lines "PLATFORM VERDICT" and "PLATFORM: PATTERN". A
+// pattern must match the findings, or the export in one line; with "!" first, it must not.
+func TestReportExportAndPlanAgree(t *testing.T) {
+	cases, err := txtar.ParseFile("testdata/moving.txtar")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range cases.Files {
+		def, expected, _ := strings.Cut(string(c.Data), "\n\n")
+		for to, format := range map[string]string{"kubernetes": "kubernetes", "swarm": "compose"} {
+			t.Run(c.Name+"/"+to, func(t *testing.T) {
+				t.Parallel()
+				rs := mustEvaluate(t, appOn("marathon", def, ""))
+				report, err := app.CheckMove(rs, app.Target{To: to + ".main"})
+				if err != nil {
+					t.Fatal(err)
+				}
+				o := report.Outlooks[0]
+				exported, failed := export(rs, format)
+				seen := strings.Join(strings.Fields(exported), " ")
+				for _, f := range o.Findings {
+					seen += fmt.Sprintf("\n%s: %s", f.Name, f.Says)
+				}
+				verdict := to + " " + [...]string{"same", "differs", "work"}[o.Fit] + "\n"
+				if !strings.Contains(expected, verdict) {
+					t.Errorf("the verdict is %s%s", verdict, seen)
+				}
+				for line := range strings.Lines(expected) {
+					pattern, applies := strings.CutPrefix(strings.TrimSpace(line), to+": ")
+					pattern, absent := strings.CutPrefix(pattern, "!")
+					if applies && regexp.MustCompile(pattern).MatchString(seen) == absent {
+						t.Errorf("%sdoesn't hold for: %s", line, seen)
+					}
+				}
+				moved, ds := evaluate(t, appOn(to, def, ""))
+				if o.Fit == app.Impossible {
+					return
+				}
+				if failed.HasErrors() || ds.HasErrors() {
+					t.Fatalf("the report passes it, but the export says %v, and the plan %v", failed, ds)
+				}
+				if after, _ := export(moved, format); strings.ReplaceAll(after, "  namespace: default\n", "") != exported {
+					t.Errorf("the export was:\n%s\nand is after the move:\n%s", exported, after)
+				}
+			})
+		}
+	}
+}
+
+func export(rs []*plan.Resource, format string) (string, diag.List) {
+	return app.ExportAll(rs, app.Target{To: format, BaseImage: "base:1"}, func(*plan.Resource) bool { return true })
+}
+
+const labelled = `{"container": {"docker": {"image": "a", "network": "BRIDGE", "portMappings": [{"containerPort": 80}]}},
+	"labels": {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "a.example.com"}, "env": {"OLD": "1"}}`
+
+func TestEndOfAMoveChangesNothing(t *testing.T) {
+	during := app.Meanings(mustEvaluate(t, appOn("marathon", labelled, "move { to = swarm.main }")))["app.a.move"]
+	if after := app.Meanings(mustEvaluate(t, appOn("swarm", labelled, "")))["app.a"]; during == "" ||
+		!strings.HasPrefix(after, during) { // the routes follow
+		t.Errorf("during the move: %s\nafter it: %s", during, after)
+	}
+}
+
+func TestRouteFromLabelsLeadsToBothSides(t *testing.T) {
+	rs := mustEvaluate(t, appOn("marathon", labelled, "move {\nto = swarm.main\ntraffic = \"10%\"\nenv = null\n}"))
+	var got []string
+	for _, r := range app.Routes(rs) {
+		for _, b := range r.Backends {
+			got = append(got, fmt.Sprint(r.Hosts, b.Platform, " ", b.App, " ", b.Share))
+		}
+	}
+	if want := "[a.example.com]marathon.main /a 90,[a.example.com]swarm.main a 10"; strings.Join(got, ",") != want {
+		t.Errorf("the back ends are %q", got)
+	}
+	if second := app.Meanings(rs)["app.a.move"]; strings.Contains(second, "OLD") {
+		t.Errorf("null hasn't removed the variable: %s", second)
+	}
+}
+
+func TestMoveBlockKeepsASingleInstanceFromRunningTwice(t *testing.T) {
+	const single = `{"cmd": "work", "upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}}`
+	if _, ds := evaluate(t, appOn("marathon", single, "move { to = swarm.main }")); !ds.HasErrors() ||
+		!strings.Contains(fmt.Sprint(ds), "running twice") {
+		t.Errorf("without overlap: %v", ds)
+	}
+	mustEvaluate(t, appOn("marathon", single, "overlap = true\nmove { to = swarm.main }"))
+}
+
+// The end of such a move would take the defaults away again.
+func TestDefaultsOnlyMoveWithTheirBlock(t *testing.T) {
+	const block = "app \"a\" {\nplatform = marathon.main\nimage = \"a\"\ninstances = 1\n%s\n}"
+	rs := mustEvaluate(t, fmt.Sprintf(block, "move { to = kubernetes.main }"))
+	report, _ := app.CheckMove(rs, app.Target{To: "kubernetes"})
+	if findings := fmt.Sprint(report.Outlooks[0].Findings); !strings.Contains(findings, `implies memory = "128MB"`) ||
+		strings.Contains(app.Meanings(rs)["app.a.move"], "128Mi") {
+		t.Errorf("the findings are %s", findings)
+	}
+	_, ds := evaluate(t, fmt.Sprintf(block, "command = \"a $PORT0\"\nmove { to = kubernetes.main }"))
+	if !ds.HasErrors() || !strings.Contains(fmt.Sprint(ds), "marathon {}") {
+		t.Errorf("an app that needs its default port: %v", ds)
+	}
+}

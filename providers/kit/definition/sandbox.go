@@ -1,0 +1,102 @@
+package definition
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/fetch"
+)
+
+// Runtime is what starts a task on an agent.
+type Runtime int
+
+const (
+	Bare    Runtime = iota // no image
+	InMesos                // an image in the Mesos containerizer
+	InDocker
+)
+
+// login matches the usual names of fetched files that leave .docker/config.json or .dockercfg in the sandbox.
+var login = regexp.MustCompile(`(?i)^\.dockercfg$|(^|[._-])docker([._-]?(cfg|config|auth|login|cred\w*|hub|registry))*` +
+	`\.(tar|tgz|tar\.gz|zip)$`)
+
+var notInSecret = regexp.MustCompile(`[^a-z0-9]+`)
+
+// Sandbox describes the list of files at a path, which must have its defaults, and the working directory. It must
+// come before Task.
+func (d *Describer) Sandbox(list string, r Runtime) {
+	var files app.Files
+	for i, o := range Objects(Take(d.Def, list)) {
+		f := fetch.File{Extract: o["extract"] == true, Executable: o["executable"] == true}
+		f.URI, _ = o["uri"].(string)
+		f.Path, _ = o["destPath"].(string)
+		if name := path.Base(f.URI); f.Path == "" && name != f.Name() && f.Name() != "" {
+			f.Path = name // Mesos keeps the query and the escapes
+		}
+		if f.Format() == fetch.Plain {
+			f.Extract = false
+		}
+		if source := (fetch.File{URI: f.URI}); r == InDocker && login.MatchString(source.Name()) {
+			name, _, _ := strings.Cut(strings.ToLower(strings.TrimPrefix(source.Name(), ".")), ".")
+			name = strings.TrimPrefix(notInSecret.ReplaceAllString(name, "-")+"-login", "-")
+			d.Add(fmt.Sprintf("%s[%d]", list, i), app.RegistryLogin, "", name)
+			continue
+		}
+		files = append(files, f)
+	}
+	if files != nil {
+		starts := ""
+		if r != Bare && !d.startsOwnProgram() {
+			starts = app.ImageEntrypoint
+		}
+		d.Add(list, app.Fetch, starts, files)
+	}
+	if r != InMesos {
+		return
+	}
+	s := app.Setting{Fit: app.Differs, Says: "If the image has no WORKDIR, the task starts in / instead of its " +
+		"sandbox. Set directory in the block of the new platform if that matters."}
+	if files != nil {
+		s.Feature, s.Value = app.Directory, app.Sandbox
+		s.Says = "The task starts in its sandbox, with the fetched files. If the image has a WORKDIR, Mesos has " +
+			"used that: set directory in the block of the new platform to it."
+	}
+	d.AddAs("working directory", s)
+}
+
+// startsOwnProgram reports whether a command line or a parameter replaces the entrypoint of the image.
+func (d *Describer) startsOwnProgram() bool {
+	return d.CommandLine() != "" ||
+		slices.ContainsFunc(d.Settings, func(s app.Setting) bool { return s.Feature == app.Entrypoint })
+}
+
+// Loopback matches the names of the own host.
+var Loopback = regexp.MustCompile(`\b(localhost|127\.0\.0\.1)\b`)
+
+// ofScheduler matches the variables that only runs on Mesos get.
+var ofScheduler = regexp.MustCompile(
+	`\$\{?(HOST|MESOS_TASK_ID|mesos_task_id|MARATHON_\w+|METRONOME_\w+|CHRONOS_JOB_RUN_\w+)\b`)
+
+// JobEnvironment describes what a run finds around it: its variables, and the network of its host if it is onHost. It
+// must come after Sandbox and before Task.
+func (d *Describer) JobEnvironment(r Runtime, onHost bool) {
+	texts := d.Texts()
+	fetches := slices.ContainsFunc(d.Settings, func(s app.Setting) bool { return s.Feature == app.Fetch })
+	if fetches || r == Bare || strings.Contains(texts, "MESOS_SANDBOX") {
+		d.Common("sandbox", func(b *providers.Body, at string) {
+			b.SetMap("env", map[string]string{"MESOS_SANDBOX": app.Sandbox}, at)
+		})
+	}
+	if m := ofScheduler.FindStringSubmatch(texts); m != nil && d.Strings("env")[m[1]] == "" {
+		d.AddAs(d.inRoot("cmd"), app.Setting{Fit: app.Impossible, Guess: true,
+			Says: "It uses " + m[1] + ", which runs don't get there. Set it in env."})
+	}
+	if onHost && Loopback.MatchString(texts) {
+		d.Add(d.inRoot("networks"), app.HostNetwork, "", true)
+	}
+}

@@ -1,0 +1,114 @@
+package apps
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+)
+
+// checks describes all kinds of checks. Other platforms run one health check.
+func (d *describer) checks() {
+	all, _ := take(d.Def, "healthChecks").([]any)
+	var kept app.Arguments
+	if app.Sets(d.Own, "health") { // it replaces those of the definition
+		d.Common("health", func(b *providers.Body, at string) {
+			b.Block("health", app.BodyOf(app.Arguments{"interval": seconds(float64(defaultInterval))}))
+		})
+		all = nil
+	}
+	// A check that only connects tells the least.
+	strongest := max(0, slices.IndexFunc(objects(all), func(h object) bool { return !isTCP(h) }))
+	for i, h := range objects(all) {
+		path := fmt.Sprintf("healthChecks[%d]", i)
+		if i != strongest {
+			d.differs(path, "A task has one health check there, so this one no longer runs. To check several "+
+				"things, write a health block with a command.")
+			continue
+		}
+		kept = d.healthArguments(path, h)
+		d.Common(path, func(b *providers.Body, at string) { b.Block("health", app.BodyOf(kept)) })
+	}
+	for i, r := range objects(take(d.Def, "readinessChecks")) {
+		d.readiness(fmt.Sprintf("readinessChecks[%d]", i), r, kept)
+	}
+	if take(d.Def, "check") != nil {
+		d.differs("check", "Mesos only reports the result of this check. It no longer runs.")
+	}
+}
+
+func isTCP(check object) bool { return strings.HasSuffix(text(check["protocol"]), "TCP") }
+
+func seconds(v any) string { return fmt.Sprintf("%.0fs", number(v, 0)) }
+
+// healthArguments returns the health block for a check that has its defaults.
+func (d *describer) healthArguments(path string, h object) app.Arguments {
+	protocol := text(h["protocol"])
+	grace := number(h["gracePeriodSeconds"], 0)
+	if byMesos(h) || protocol == "COMMAND" {
+		grace = max(grace, number(h["delaySeconds"], 0)) // no check can fail before the first one runs
+	}
+	out := app.Arguments{"interval": seconds(max(1, number(h["intervalSeconds"], 0))), "grace": seconds(grace),
+		"timeout": seconds(max(1, number(h["timeoutSeconds"], 0))), "failures": h["maxConsecutiveFailures"]}
+	if protocol == "COMMAND" {
+		out["command"] = text(member(h, "command")["value"])
+		return out
+	}
+	if !isTCP(h) {
+		out["http"] = "/" + strings.TrimPrefix(text(h["path"]), "/")
+	}
+	if strings.HasSuffix(protocol, "HTTPS") {
+		out["tls"] = true
+	}
+	if port := d.checkedPort(path, h); port != "" {
+		out["port"] = port
+	}
+	if h["ipProtocol"] == "IPv6" {
+		d.differs(path+".ipProtocol", "The check connects by IPv4 there, unless the cluster has only IPv6.")
+	}
+	if h["ignoreHttp1xx"] == true {
+		d.differs(path+".ignoreHttp1xx", "A final status below 200 fails the check there.")
+	}
+	return out
+}
+
+// checkedPort returns the name or the number of the port of a check, "" for the first port.
+func (d *describer) checkedPort(path string, h object) string {
+	at := int(number(h["portIndex"], 0))
+	if n := int(number(h["port"], 0)); n > 0 {
+		// Marathon connects to the host, and Mesos from within the task.
+		at = slices.IndexFunc(d.ports, func(p describedPort) bool {
+			return byMesos(h) && p.inside == n || !byMesos(h) && p.host == n
+		})
+		if at < 0 {
+			return strconv.Itoa(n)
+		}
+	}
+	switch {
+	case at >= len(d.ports):
+		d.AddAs(path+".portIndex", app.Setting{Fit: app.Impossible, Says: "The app has no port with this index."})
+	case at > 0:
+		return d.ports[at].name
+	}
+	return ""
+}
+
+// readiness describes a readiness check. health has the arguments of the health block.
+func (d *describer) readiness(path string, r object, health app.Arguments) {
+	check := app.Arguments{"http": "/" + strings.TrimPrefix(text(r["path"]), "/"), "port": r["portName"],
+		"interval": seconds(r["intervalSeconds"]), "timeout": seconds(r["timeoutSeconds"])}
+	if r["protocol"] == "HTTPS" {
+		check["tls"] = true
+	}
+	const statuses = "Every status from 200 to 399 counts as ready."
+	if len(d.ports) > 0 && check["port"] == cmp.Or(health["port"], any(d.ports[0].name)) &&
+		check["http"] == health["http"] && check["tls"] == health["tls"] {
+		d.differs(path, "The health check asks the same, and takes its place. "+statuses)
+		return
+	}
+	d.AddAs(path, app.Setting{Feature: app.Readiness, Value: check, Fit: app.Differs, Says: statuses})
+}

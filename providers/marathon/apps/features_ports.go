@@ -1,0 +1,212 @@
+package apps
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/definition"
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+)
+
+// describedPort is a port of the definition, or a port block.
+type describedPort struct {
+	path, name, protocol string
+	// inside is the port that the task listens on, host the one on its host, and service that of proxies. Each is 0 if
+	// Marathon chooses it.
+	inside, host, service int
+	block                 *providers.Body // nil for one of the definition
+}
+
+var (
+	readsPort = regexp.MustCompile(`\$\{?PORT`)
+	readsHost = regexp.MustCompile(`\$(HOST\b|\{HOST\b)`)
+)
+
+// network describes the ports, their routes, and the network of the host. No other platform picks a port of the host
+// and tells the task, so an app that needs that gets a network of its own, with constant ports.
+func (d *describer) network() {
+	path, onHost, implied := d.readPorts()
+	chosen := d.shared.own || slices.ContainsFunc(d.ports, func(p describedPort) bool { return p.host == 0 })
+	needed := !implied || d.usesDefaultPort()
+	local := onHost && definition.Loopback.MatchString(d.Texts())
+	switch {
+	case onHost && !chosen:
+		d.Add("networks", app.HostNetwork, "", true)
+	case local && !needed:
+		d.ports = nil
+		d.AddAs("networks", app.Setting{Feature: app.HostNetwork, Value: true, Fit: app.Differs,
+			Says: "It uses localhost, so it stays in the network of its host. It gets no PORT0 there."})
+	case local:
+		d.AddAs("networks", app.Setting{Fit: app.Impossible, Guess: true, Says: "It uses localhost, which is the " +
+			"agent now, and will be the task itself. If it means the agent, give all its ports a fixed number " +
+			"with host, so that it stays in the network of its host."})
+	}
+	if chosen && len(d.ports) > 0 && readsHost.MatchString(d.Texts()) {
+		d.AddAs("cmd", app.Setting{Feature: app.OwnAddress, Guess: true})
+	}
+	d.portBlocks(path, onHost, needed)
+	d.routes()
+}
+
+// readPorts takes the ports out of the definition, unless port blocks replace them. implied says that the app has only
+// Marathon's default port.
+func (d *describer) readPorts() (path string, onHost, implied bool) {
+	fixed := take(d.Def, "requirePorts") == true
+	defined, mapped := take(d.Def, "portDefinitions"), take(d.Def, "container.portMappings")
+	path, given, onHost := "container.portMappings", mapped, hostNetwork(d.Def)
+	if onHost {
+		path, given = "portDefinitions", defined
+	}
+	for _, n := range d.Blocks("port") {
+		var p app.Port
+		_ = providers.Decode(n.Body, &p) // the block of the app has been checked
+		onHost = onHost && !p.Container.Set
+		d.ports = append(d.ports, describedPort{path: path, name: n.Labels[0], protocol: p.Protocol.Or("tcp"),
+			inside: p.Container.Or(p.Host.V), host: p.Host.V, block: &n.Body})
+	}
+	if d.ports != nil {
+		return path, onHost, false
+	}
+	if implied = given == nil; implied {
+		given = []any{object{"name": "default"}}
+	}
+	for i, o := range objects(given) {
+		whole := func(field string) int { return int(number(take(o, field), 0)) }
+		p := describedPort{path: fmt.Sprintf("%s[%d]", path, i), name: cmp.Or(text(take(o, "name")), unnamedPort(i)),
+			protocol: cmp.Or(text(take(o, "protocol")), "tcp"),
+			inside:   whole("containerPort"), host: whole("hostPort"), service: whole("servicePort") + whole("port")}
+		if onHost && fixed {
+			p.host = p.service
+		}
+		p.inside = cmp.Or(p.inside, p.host)
+		d.ports = append(d.ports, p)
+		d.portLabels(p, member(o, "labels"))
+		delete(o, "labels")
+		for _, field := range slices.Sorted(maps.Keys(o)) {
+			d.Add(p.path+"."+field, "", "", nil)
+		}
+	}
+	return path, onHost, implied
+}
+
+func (d *describer) portLabels(p describedPort, labels object) {
+	if len(labels) > 0 {
+		d.differs(p.path+".labels", "Ports have no labels there.")
+	}
+}
+
+// usesDefaultPort reports whether an app without ports is known to need the one that Marathon gives it.
+func (d *describer) usesDefaultPort() bool {
+	byIndex := func(h object) bool {
+		return h["port"] == nil && (h["command"] == nil || readsPort.MatchString(text(member(h, "command")["value"])))
+	}
+	return readsPort.MatchString(d.Texts()) || slices.ContainsFunc(objects(d.Def["healthChecks"]), byIndex) ||
+		d.Def["readinessChecks"] != nil || app.Sets(d.Own, "health") && !app.Sets(d.Own, "health.command") ||
+		slices.ContainsFunc(slices.Collect(maps.Keys(d.Strings("labels"))), routeLabel.MatchString)
+}
+
+// portBlocks describes the ports of the definition as blocks.
+func (d *describer) portBlocks(path string, onHost, needed bool) {
+	if len(d.ports) == 0 || d.ports[0].block != nil {
+		return
+	}
+	keepsHost := slices.ContainsFunc(d.Settings, func(s app.Setting) bool { return s.Feature == app.HostNetwork })
+	all, twins := app.Setting{Needed: needed}, providers.Body{}
+	for i := range d.ports {
+		p := &d.ports[i]
+		if p.inside == 0 {
+			d.Add(fmt.Sprintf("port %q", p.name), app.ChosenPort, "", nil)
+			p.inside = d.freePort(p.service)
+			d.shared.taken = append(d.shared.taken, p.inside)
+		}
+		if onHost && p.service > 0 && p.service != p.inside {
+			d.Common(p.path, func(b *providers.Body, at string) {
+				b.SetMap("env", map[string]string{fmt.Sprint("PORT_", p.service): strconv.Itoa(p.inside)}, at)
+			})
+		}
+		if p.protocol == "udp,tcp" {
+			p.protocol = "udp"
+			twins.Block("port", p.body(keepsHost), p.name+"-udp")
+			p.protocol = "tcp"
+			d.differs(p.path, "A port has one protocol, so UDP gets a second one, which PORTS lists last.")
+		}
+		all.Common.Block("port", p.body(keepsHost), p.name)
+	}
+	all.Common.Blocks = append(all.Common.Blocks, twins.Blocks...)
+	d.AddAs(path, all)
+}
+
+func (p describedPort) body(onHost bool) (b providers.Body) {
+	if !onHost {
+		b.Set("container", cty.NumberIntVal(int64(p.inside)), "")
+	}
+	if p.host > 0 {
+		b.Set("host", cty.NumberIntVal(int64(p.host)), "")
+	}
+	if p.protocol != "tcp" {
+		b.SetText("protocol", p.protocol, "")
+	}
+	return b
+}
+
+// firstUnprivileged is the lowest port that any user can listen on.
+const firstUnprivileged = 1024
+
+// freePort returns a number for a task to listen on: the service port if possible, which callers know already.
+func (d *describer) freePort(service int) int {
+	taken := func(n int) bool {
+		return slices.Contains(d.shared.taken, n) ||
+			slices.ContainsFunc(d.ports, func(p describedPort) bool { return p.inside == n })
+	}
+	if service >= firstUnprivileged && !taken(service) {
+		return service
+	}
+	n := app.FirstPort
+	for taken(n) || slices.ContainsFunc(d.ports, func(p describedPort) bool { return p.service == n }) {
+		n++
+	}
+	return n
+}
+
+// routes describes the labels for proxies as the route blocks that adopt makes of them.
+func (d *describer) routes() {
+	shown := feed.App{Name: d.Label(), Labels: d.Strings("labels")}
+	for _, p := range d.ports {
+		shown.Ports = append(shown.Ports, feed.Port{Name: p.name, Service: p.service})
+	}
+	routed := slices.ContainsFunc(d.ports, func(p describedPort) bool {
+		return p.block != nil && app.Sets(*p.block, "route")
+	})
+	all := app.Setting{Needed: true}
+	for i, p := range d.ports {
+		labels := copied(object{"labels": shown.Labels}) // readRoute may take some out
+		route, _ := readRoute(&definition.Reader{Def: labels}, shown, i, p.name)
+		if !routed && len(route.Attrs) > 0 && p.protocol != "udp" {
+			var port providers.Body
+			port.Block("route", route)
+			all.Common.Block("port", port, p.name)
+		}
+		if p.service > 0 && !app.Sets(route, "listen") {
+			d.Add(p.path, app.ServicePort, "", float64(p.service))
+		}
+	}
+	disabled := readLabels(shown, 0).DisabledBy != ""
+	switch labelled := slices.ContainsFunc(slices.Collect(maps.Keys(shown.Labels)), routeLabel.MatchString); {
+	case len(all.Common.Blocks) > 0:
+	case routed || disabled || !labelled:
+		return
+	default:
+		all.Fit, all.Says = app.Impossible, "Its labels ask for a route, but have no address that a route block can "+
+			"take. Write a port block with a route; for a service port that Marathon has chosen, set listen to its number."
+	}
+	all.At = d.Own.Attrs["labels"].At
+	d.AddAs("labels", all)
+}

@@ -1,0 +1,119 @@
+package sandbox
+
+import (
+	"archive/tar"
+	"archive/zip"
+	"compress/bzip2"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+
+	"github.com/clusterform/clusterform/providers/onhost/wire/fetch"
+)
+
+func unpack(root *os.Root, f fetch.File) error {
+	if f.Format() == fetch.Plain {
+		return nil
+	}
+	file, err := root.Open(f.Name())
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	switch f.Format() {
+	case fetch.Zip:
+		return unzip(root, file)
+	case fetch.TarBzip2:
+		return untar(root, bzip2.NewReader(file))
+	case fetch.TarXZ: // the standard library has no such reader
+		c := exec.Command("tar", "-xJf", "-")
+		c.Dir, c.Stdin, c.Stderr = root.Name(), file, os.Stderr
+		if err := c.Run(); err != nil {
+			return fmt.Errorf("this format needs tar and xz in the image: %w", err)
+		}
+		return nil
+	case fetch.Tar:
+		return untar(root, file)
+	}
+	plain, err := gzip.NewReader(file)
+	if err != nil {
+		return err
+	}
+	if f.Format() == fetch.Gzip {
+		return write(root, f.Unzipped(), 0o644, plain)
+	}
+	return untar(root, plain)
+}
+
+func untar(root *os.Root, from io.Reader) error {
+	for archive := tar.NewReader(from); ; {
+		h, err := archive.Next()
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+		case h.Typeflag == tar.TypeXGlobalHeader:
+		case h.Typeflag == tar.TypeLink:
+			err = errors.Join(vacate(root, h.Name), root.Link(h.Linkname, h.Name))
+		default:
+			err = create(root, h.Name, h.FileInfo(), h.Linkname, archive)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func unzip(root *os.Root, file *os.File) error {
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	archive, err := zip.NewReader(file, info.Size())
+	if err != nil {
+		return err
+	}
+	for _, entry := range archive.File {
+		if err := unzipEntry(root, entry); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func unzipEntry(root *os.Root, entry *zip.File) error {
+	content, err := entry.Open()
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	var target []byte
+	if entry.Mode()&fs.ModeSymlink != 0 {
+		if target, err = io.ReadAll(io.LimitReader(content, 4096)); err != nil {
+			return err
+		}
+	}
+	return create(root, entry.Name, entry.FileInfo(), string(target), content)
+}
+
+// create makes an entry of an archive. target is that of a symbolic link.
+func create(root *os.Root, name string, info fs.FileInfo, target string, content io.Reader) error {
+	name = path.Clean(name)
+	switch mode := info.Mode(); {
+	case mode.IsDir():
+		return root.MkdirAll(name, mode.Perm()|0o700)
+	case mode&fs.ModeSymlink != 0:
+		return errors.Join(vacate(root, name), root.Symlink(target, name))
+	case !mode.IsRegular():
+		return fmt.Errorf("%s is neither a file, a directory nor a link", name)
+	}
+	if err := write(root, name, info.Mode().Perm(), content); err != nil {
+		return err
+	}
+	return root.Chtimes(name, info.ModTime(), info.ModTime())
+}
