@@ -57,6 +57,13 @@ image "node" {
   env  = { PORT = "80" }
   tags = ["registry.example.com/node:1"]
 }
+image "exposed" {
+  for_each   = { own = ["/app"], fixed = ["/app", "-p", "80"], inherited = null }
+  from       = "debian:12"
+  expose     = [80]
+  entrypoint = each.value
+  tags       = ["registry.example.com/${each.key}:2"]
+}
 `
 
 // An app works with the image block that it runs, or validate says why not. Apps that work stay as they are.
@@ -66,6 +73,8 @@ func TestAppsKnowTheirImage(t *testing.T) {
 		works     = site + "env = { UPSTREAM = \"a\" }\n"
 		port      = "port \"http\" { container = 80 }\n"
 		published = "port \"http\" {\ncontainer = 80\nhost = 31080\n}\n"
+		admin     = "port \"admin\" { container = 9000 }\n"
+		own       = "image = image.exposed[\"own\"]\n"
 		all       = "marathon swarm kubernetes"
 		corrected = `"PORT":"80"|"PORT=80"|"name":"PORT","value":"80"`
 		rendering = `exec /.clusterform/entrypoint -- /bin/sh -c 'exec web /run/web/conf'`
@@ -100,6 +109,18 @@ func TestAppsKnowTheirImage(t *testing.T) {
 		{"declared", all, site + "env = { UPSTREAM = \"a\", PORT = \"81\" }\n" + port, `81 instead of 80`, "", corrected},
 		{"declared in own block", "swarm", works + port + `swarm { env = { PORT = "81" } }`, `81 instead of 80`, "", corrected},
 		{"variable of the image", all, "image = image.node\n" + published, `31080 instead of 80`, "", corrected},
+		{"other default follows", "swarm kubernetes", works + `port "http" { container = 8080 }`, "",
+			`"PORT=8080"|"name":"PORT","value":"8080"`, ""},
+		{"later port", "marathon", works + admin + port, "", corrected, ""},
+		{"later port", "swarm kubernetes", works + admin + port, `9000 instead of 80`, "", corrected},
+		{"chosen port", all, site + "env = { UPSTREAM = \"a\", PORT = \"9000\" }\n" + admin + port, "", "", corrected},
+		{"program may read PORT", all, own + published, `31080 instead of 80`, "", corrected},
+		{"program may read PORT of any host", "marathon", own + port, `a port of the host instead of 80`, "", corrected},
+		{"program gets its port", "swarm kubernetes", own + port, "", corrected, ""},
+		{"program is told its port", all, own + published + `env = { PORT = "80" }`, "", corrected, ""},
+		{"program has a fixed port", all, `image = image.exposed["fixed"]` + "\n" + published, "", "", corrected},
+		{"program of the base", all, `image = image.exposed["inherited"]` + "\n" + published, "", "", corrected},
+		{"not exposed", all, own + `port "http" { container = 8080 }`, `exposes 80, but not 8080`, "", ""},
 
 		{"line needs a template", all + " metronome", works + `command = "exec web /run/web/conf"`, "", rendering, ""},
 		{"line writes the file", all, works + `command = "echo > /run/web/conf; web"`, "Templates aren't rendered", "", "clusterform/entry"},

@@ -27,6 +27,8 @@ type Built interface {
 	Variable(name string) (fallback string, templated bool)
 	// Names reports whether its settings have a port's number anywhere but as the default of PORT.
 	Names(port int) bool
+	// Exposed returns the numbers in its expose, and whether it declares the program that listens there.
+	Exposed() (ports []int, ownProgram bool)
 	// Delivers reports whether a name is one of its tags, or a digest in their repositories.
 	Delivers(name string) bool
 	// Renderer is the program that renders the templates, and then becomes the program after "--".
@@ -184,26 +186,33 @@ func (f *fitting) variables() {
 	}
 }
 
-// port looks for a PORT that isn't one of the container's ports.
+// port looks for a port of the container on which the image's app won't listen.
 func (f *fitting) port(ports []Port) {
+	if len(ports) == 0 || !ports[0].Container.Set {
+		return
+	}
 	fallback, templated := f.image.Variable("PORT")
-	if len(ports) == 0 || !ports[0].Container.Set || !templated && fallback == "" {
+	if !templated && fallback == "" {
+		f.exposedPort(ports)
 		return
 	}
 	value, want := fallback, ports[0].Container
 	if f.start.Sets("PORT") {
 		value = f.start.Port
 	}
-	declared := func(number string) bool {
-		return slices.ContainsFunc(ports, func(p Port) bool { return strconv.Itoa(p.Container.V) == number })
+	usual, serves := containerPort(ports, fallback)
+	if serves {
+		want = usual
 	}
-	_, notNumber := strconv.Atoi(value)
+	_, declared := containerPort(ports, value)
+	// Platforms take PORT from the first port, even if the image is made for a later one.
+	displaced := serves && f.start.PortImplied && value != fallback
 	// An app that tells others its address needs the port of the host, and listens by another setting.
 	host, usesHost := f.image.Variable("HOST")
 	advertises := usesHost && host != "0.0.0.0"
 	switch {
-	case declared(value), notNumber != nil && value != AnyPort, advertises, f.image.Names(want.V), f.names(want.V):
-	case f.certain && f.start.PortImplied && templated && declared(fallback):
+	case declared && !displaced, !isPort(value), advertises, f.names(want.V):
+	case f.certain && displaced && templated && !declared:
 		env := map[string]string{"PORT": fallback}
 		maps.Copy(env, f.Env.V.Values)
 		f.Env.V.Values, f.Env.At, f.corrected = env, f.Env.Place(want.At), true
@@ -214,9 +223,48 @@ func (f *fitting) port(ports []Port) {
 	}
 }
 
-// names reports whether the task's command or one of its variables has a port's number.
+// exposedPort is for images whose settings don't use PORT. Their program may still read it.
+func (f *fitting) exposedPort(ports []Port) {
+	exposed, ownProgram := f.image.Exposed()
+	want := ports[0].Container
+	if len(exposed) == 0 || f.names(want.V) {
+		return
+	}
+	isExposed := func(p Port) bool { return slices.Contains(exposed, p.Container.V) }
+	_, declared := containerPort(ports, f.start.Port)
+	switch {
+	case !slices.ContainsFunc(ports, isExposed):
+		f.ds = append(f.ds, diag.Warnf(want.At, "Image exposes another port",
+			"%s exposes %s, but not %d. If the app doesn't listen there, no request reaches it. Correct container, "+
+				"or set PORT = \"%[3]d\" in env if the app listens on PORT.",
+			f.block, strings.Join(providers.Map(exposed, strconv.Itoa), ", "), want.V)...)
+	case ownProgram && f.start.PortImplied && isPort(f.start.Port) && !declared && isExposed(ports[0]):
+		f.ds = append(f.ds, diag.Warnf(want.At, "PORT isn't the container's port",
+			"The variable PORT will be %s instead of %d. If the program of %s listens on PORT, no request reaches "+
+				"it. Set PORT = \"%[2]d\" in env.", f.start.Port, want.V, f.block)...)
+	}
+}
+
+// containerPort finds a port by its number in the container.
+func containerPort(ports []Port, number string) (providers.Attr[int], bool) {
+	for _, p := range ports {
+		if p.Container.Set && strconv.Itoa(p.Container.V) == number {
+			return p.Container, true
+		}
+	}
+	return providers.Attr[int]{}, false
+}
+
+// isPort is false for values of PORT that are secret, or that refer to other variables.
+func isPort(value string) bool {
+	_, err := strconv.Atoi(value)
+	return err == nil || value == AnyPort
+}
+
+// names reports whether the image, the task's command or one of its variables has a port's number.
 func (f *fitting) names(port int) bool {
 	texts := slices.Concat(f.Command.V.Args, []string{f.Command.V.Line}, slices.Collect(maps.Values(f.Env.V.Values)))
 	notDigit := func(r rune) bool { return r < '0' || r > '9' }
-	return slices.Contains(strings.FieldsFunc(strings.Join(texts, " "), notDigit), strconv.Itoa(port))
+	numbers := strings.FieldsFunc(strings.Join(texts, " "), notDigit)
+	return f.image.Names(port) || slices.Contains(numbers, strconv.Itoa(port))
 }

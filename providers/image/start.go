@@ -21,6 +21,8 @@ type start struct {
 	templates []images.Template
 	env       map[string]string
 	texts     []string // its command and the files that the recipe writes
+	exposed   []string
+	program   bool // a block declares its entrypoint or command
 }
 
 // startOf includes the stages and images that a stage begins with.
@@ -51,6 +53,8 @@ func imageStart(r *images.Recipe) start {
 		out.templates = append(out.templates, t)
 	}
 	out.texts = slices.Concat(out.texts, r.Config.Entrypoint, r.Config.Command)
+	out.exposed = append(out.exposed, r.Config.Expose...)
+	out.program = out.program || len(r.Config.Entrypoint)+len(r.Config.Command) > 0
 	return out
 }
 
@@ -72,6 +76,19 @@ func (h *Handle) Required() (names []string) {
 // Rendered implements app.Built.
 func (h *Handle) Rendered() []string {
 	return providers.Map(imageStart(h.Product.Recipe).templates, func(t images.Template) string { return t.To })
+}
+
+// Exposed implements app.Built.
+func (h *Handle) Exposed() (ports []int, ownProgram bool) {
+	s := imageStart(h.Product.Recipe)
+	for _, port := range s.exposed {
+		digits, _, _ := strings.Cut(port, "/")
+		if number, err := strconv.Atoi(digits); err == nil {
+			ports = append(ports, number)
+		}
+	}
+	slices.Sort(ports)
+	return slices.Compact(ports), s.program
 }
 
 // Delivers implements app.Built.
