@@ -83,7 +83,7 @@ func fileActions(from llb.State, actions []take.Action) *llb.FileAction {
 		case take.Copy:
 			a = a.Copy(from, x.Path, x.Path, &llb.CopyInfo{})
 		case take.Remove:
-			a = a.Rm(x.Path)
+			a = a.Rm(x.Path, llb.WithAllowNotFound(true)) // BuildKit doesn't find a link whose target is missing
 		case take.MakeDir:
 			a = a.Mkdir(x.Path, x.Mode, llb.WithUIDGID(x.UID, x.GID), llb.WithCreatedTime(fileTime))
 		case take.MakeTemp:

@@ -211,3 +211,22 @@ func TestTakeOtherArchitecture(t *testing.T) {
 	want(t, strings.Join(objects, " "), `\bjq\b`, `libjq\.so`, `libonig\.so`, `libc\.so\.6`, `ld-linux-aarch64\.so\.1`)
 	want(t, must(t, d, 0, "image", "sbom", "a").Stdout, `libc6@[^"]*arm64`)
 }
+
+// TestTakeExcludesBrokenLink leaves out a link whose target the image lacks, from a directory that is copied.
+func TestTakeExcludesBrokenLink(t *testing.T) {
+	needBuildKit(t)
+	d, layout := imageWith(t, `
+  stage "build" {
+    from = "BASES/debian:12"
+    run { command = "mkdir /app; touch /app/kept; ln -s /etc/hostname /app/link" }
+  }
+  from = "scratch"
+  take {
+    from     = "build"
+    programs = ["ls"]
+    paths    = ["/app"]
+    exclude  = ["/app/link"]
+  }`)
+	must(t, d, 0, "image", "build")
+	wantOutput(t, layout, `^kept\s*$`, "ls", "/app")
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/images/minimal"
@@ -84,14 +85,33 @@ func (s *selection) imageUser(c cause) {
 	s.account(cmp.Or(s.user, defaultID), c.why)
 }
 
-// runtimeAccounts adds the users of the stage that a taken runtime may switch to.
+// runtimeAccounts adds the users of the stage that a taken program may switch to. Daemons that start
+// as root have the name in their settings or their code, so all users of the system are candidates.
 func (s *selection) runtimeAccounts() {
+	user, _, _ := strings.Cut(cmp.Or(s.user, s.layer.User, "root"), ":")
+	if s.switchesUser && (user == "root" || user == "0") {
+		s.accounts = append(s.accounts, systemUsers(s.text("/etc/passwd"))...)
+	}
 	for _, name := range s.accounts {
 		_, copied := s.taken[s.find("/etc/passwd")]
 		if !copied && record(s.text("/etc/passwd"), name) != nil {
 			s.account(name, "has users that the programs run as")
 		}
 	}
+}
+
+// systemUsers returns the names in /etc/passwd that aren't people's. Source: Debian Policy, 9.2.2.
+func systemUsers(table string) (names []string) {
+	for line := range strings.Lines(table) {
+		f := strings.Split(line, ":")
+		if len(f) < 4 {
+			continue
+		}
+		if id, err := strconv.Atoi(f[2]); err == nil && (id < 1000 || f[0] == "nobody") {
+			names = append(names, f[0])
+		}
+	}
+	return names
 }
 
 // account adds a user or user:group to /etc/passwd and /etc/group. A user of the stage keeps its

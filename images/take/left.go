@@ -94,15 +94,48 @@ func (s *selection) leftBehind(p *pkg) (places []string) {
 			if minimal.RuntimesOf(file) != nil && !s.lacks(file) {
 				return nil
 			}
-			idle := minimal.ForReaders(file) || minimal.Covers(forHosts, file) || minimal.Covers(notOpened, file) ||
-				strings.HasPrefix(file, "/usr/share/doc/") || strings.HasPrefix(file, "/usr/share/licenses/")
-			if !idle && s.lacks(file) && s.find(file).Mode.IsRegular() {
+			if s.mayMiss(file) {
 				places = appendOnce(places, placeOf(file))
 			}
 		}
 	}
 	slices.Sort(places)
 	return places
+}
+
+// mayMiss reports whether the image lacks a packaged file that a running program may open.
+func (s *selection) mayMiss(file string) bool {
+	idle := minimal.ForReaders(file) || minimal.Covers(forHosts, file) || minimal.Covers(notOpened, file) ||
+		strings.HasPrefix(file, "/usr/share/doc/") || strings.HasPrefix(file, "/usr/share/licenses/")
+	return !idle && s.lacks(file) && s.find(file).Mode.IsRegular()
+}
+
+// installers are dependencies that only the scripts of an installation use.
+var installers = []string{"adduser", "debconf", "ucf", "init-system-helpers", "ssl-cert"}
+
+// warnOfDependencies names the packages of data that whole packages depend on, if nothing of them is taken.
+func (s *selection) warnOfDependencies() {
+	used, _ := s.usedPackages()
+	var lines []string
+	for _, p := range used {
+		if !slices.Contains(s.request.Packages.List, p.name) {
+			continue
+		}
+		for _, d := range s.packages.dependencies(p) {
+			if d.arch != "all" || slices.Contains(used, d) || slices.Contains(installers, d.name) {
+				continue
+			}
+			for _, file := range d.files {
+				if s.mayMiss(file) {
+					lines = appendOnce(lines, placeOf(file)+" of "+d.name)
+				}
+			}
+		}
+	}
+	if lines != nil {
+		s.warnf(s.request.Packages.At, "Packages may lack files", "These packages depend on files that aren't taken:\n"+
+			"    %s\n\nAdd those that the app needs to paths, and the others to exclude.", strings.Join(lines, "\n    "))
+	}
 }
 
 // placeOf shortens a path to the first name below the directories that all packages share.

@@ -10,10 +10,12 @@ var server = debian.plus(memory{
 	"/etc/init.d/server": "#!/bin/sh\n", "/usr/share/server/a/page": "page", "/usr/bin/setup": "#!/bin/sh\n",
 	"/usr/share/other/data": "data", "/usr/lib/python3/dist-packages/z.py": "import ctypes",
 	dpkgStatus: "Package: server\nDepends: server-data (= 1), other\n\nPackage: server-data\nSource: server (1)\n\n" +
-		"Package: other\n\nPackage: python3-z\nArchitecture: all\nDepends: libz1 (>= 1)\n\nPackage: libz1\n",
+		"Package: other\n\nPackage: admin\nDepends: other, python3-z\n\n" +
+		"Package: python3-z\nArchitecture: all\nDepends: libz1 (>= 1)\n\nPackage: libz1\n",
 	dpkgInfo + "/server.list": "/etc/server\n/etc/server/main.conf\n/etc/init.d/server\n/usr/bin/server\n" +
 		"/usr/bin/admin\n/usr/bin/setup\n",
 	dpkgInfo + "/server-data.list": "/usr/share/server/a/page\n",
+	dpkgInfo + "/admin.list":       "/usr/bin/admin\n",
 	dpkgInfo + "/other.list":       "/usr/share/other/data\n",
 	dpkgInfo + "/python3-z.list":   "/usr/lib/python3/dist-packages/z.py\n",
 	dpkgInfo + "/libz1.list":       lib + "libz.so.1\n",
@@ -29,6 +31,9 @@ func TestWarnsOfWhatStaysBehind(t *testing.T) {
 		{Request{Packages: list("server")}, "scripts:\n    /usr/bin/setup needs /bin/sh\n\n"},
 		{Request{Packages: list("server"), Programs: list("sh")}, ""},
 		{Request{Packages: list("server"), Exclude: list("/usr/bin/setup")}, ""},
+		{Request{Packages: list("admin")}, "taken:\n    /usr/lib/python3 of python3-z\n\n"},
+		{Request{Packages: list("admin python3-z")}, ""},
+		{Request{Packages: list("admin"), Exclude: list("/usr/lib/python3")}, ""},
 	} {
 		got := ""
 		for _, w := range mustSelect(t, c.request, stage(server), Target{}).Warnings {
@@ -85,5 +90,62 @@ func TestLibrariesThatDifferAtTheirEndConflict(t *testing.T) {
 	_, err := Select(&Request{Programs: list("app")}, stage(with("a")), Target{Files: with("b")})
 	if err == nil || !strings.Contains(err.Error(), "Conflicting file") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestPackagesBringWhatTheirInstallationMade(t *testing.T) {
+	from := server.plus(memory{
+		"/usr/share/server/a/index": "generated", "/etc/server/host.key": "generated", "/usr/bin/local": "by hand",
+		"/usr/bin/daemon": "-> /etc/alternatives/daemon", "/etc/alternatives/daemon": "-> /usr/bin/server",
+		"/usr/bin/pager": "-> /usr/share/other/data", "/usr/share/other/index": "generated",
+	})
+	got, _ := made(t, from, mustSelect(t, Request{Packages: list("server server-data")}, stage(from), Target{}))
+	for file, want := range map[string]bool{
+		"/usr/share/server/a/index": true, "/usr/bin/daemon": true, "/etc/alternatives/daemon": true,
+		"/etc/server/host.key": false, "/usr/bin/local": false, "/usr/bin/pager": false, "/usr/share/other/index": false,
+	} {
+		if _, has := got[file]; has != want {
+			t.Errorf("%s: taken %v, want %v", file, has, want)
+		}
+	}
+}
+
+func TestDaemonsThatStartAsRootFindTheirUser(t *testing.T) {
+	from := debian.plus(memory{
+		"/usr/bin/broker": so{interp: ld, needs: "libc.so.6", symbols: "getpwnam setuid"}.file(),
+		"/usr/bin/tool":   program(""),
+		"/etc/passwd":     "broker:x:101:102::/:/bin/false\nann:x:1000:1000::/:/bin/sh\n", "/etc/group": "broker:x:102:\n",
+	})
+	for _, c := range []struct {
+		program, with, user string
+		want                bool
+	}{
+		{"broker", "", "", true}, {"broker", "user", "0:0", true},
+		{"broker", "user", "", false}, {"broker", "", "5", false}, {"tool", "", "", false},
+	} {
+		request := Request{Programs: list(c.program), With: list(c.with)}
+		got, _ := made(t, from, mustSelect(t, request, stage(from), Target{User: c.user}))
+		has := record(got["/etc/passwd"], "broker") != nil && record(got["/etc/group"], "102") != nil
+		if has != c.want || record(got["/etc/passwd"], "ann") != nil {
+			t.Errorf("%+v: /etc/passwd is %q", c, got["/etc/passwd"])
+		}
+	}
+}
+
+func TestFontsAndDirectoriesOfRuntimes(t *testing.T) {
+	from := debian.plus(memory{
+		"/opt/jre/lib/libfontmanager.so": library(""), lib + "libfontconfig.so.1": library(""),
+		"/etc/fonts/fonts.conf": "settings", "/usr/share/fonts/a/b.ttf": "font",
+		"/usr/sbin/php-fpm8.2": program(""), "/var/log/dpkg.log": "log", "/run/php/old.pid": "1",
+	})
+	request := Request{Programs: list("/usr/sbin/php-fpm8.2"), Paths: list("/opt/jre")}
+	got, reasons := made(t, from, mustSelect(t, request, stage(from), Target{}))
+	if got["/etc/fonts/fonts.conf"] == "" || got["/usr/share/fonts/a/b.ttf"] == "" {
+		t.Error("Java comes without fonts")
+	}
+	for dir, stale := range map[string]string{"/var/log": "/var/log/dpkg.log", "/run/php": "/run/php/old.pid"} {
+		if !strings.Contains(reasons.Of(dir), "PHP-FPM") || got[stale] != "" {
+			t.Errorf("PHP-FPM needs an empty %s", dir)
+		}
 	}
 }

@@ -284,6 +284,9 @@ func (s *selection) onDemand(p pending) {
 		}
 		return
 	}
+	if len(o.needed) > 0 && o.mentions("setuid") && slices.ContainsFunc([]string{"getpwnam", "getpwnam_r"}, o.mentions) {
+		s.switchesUser = true
+	}
 	for _, f := range functions {
 		i := slices.IndexFunc(f.names, o.mentions)
 		if i < 0 || len(o.needed) == 0 { // a C library defines them all

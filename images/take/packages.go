@@ -168,7 +168,46 @@ func (s *selection) wholePackage(name string) {
 			}
 		}
 	}
+	s.installedWith(found, c)
 }
+
+// installedWith takes what the installation of a package adds to its directories, and no package
+// lists: links to its files, such as alternatives, and indexes in its own directories below /usr.
+// Other generated files stay behind, since those in /etc and /var are often keys and state.
+func (s *selection) installedWith(p *pkg, c cause) {
+	listed, shared := map[string]bool{}, map[string]bool{}
+	for _, other := range s.packages.packages {
+		for _, file := range other.files {
+			listed[withoutUsr(file)] = true
+			if other != p {
+				shared[withoutUsr(path.Dir(file))] = true
+			}
+		}
+	}
+	own, dirs := map[*node]bool{}, []string{}
+	for _, file := range p.files {
+		if n := s.entry(file); n != nil && n.Mode.IsRegular() {
+			own[n], dirs = !minimal.ForReaders(file), appendOnce(dirs, path.Dir(file))
+		} else if n != nil && n.Mode.IsDir() {
+			dirs = appendOnce(dirs, file)
+		}
+	}
+	c = c.because(data, "made by the installation of the package %s", p.name)
+	for _, dir := range dirs {
+		private := !shared[withoutUsr(dir)] && minimal.Covers([]string{"/usr/{lib,lib64,share}/?*"}, dir)
+		for _, n := range s.find(dir).children() {
+			if listed[withoutUsr(n.path)] || minimal.ForReaders(n.path) {
+				continue
+			}
+			if private && n.Mode.IsRegular() || n.Link != "" && own[s.find(n.path)] {
+				s.add(n.path, c)
+			}
+		}
+	}
+}
+
+// withoutUsr gives both names of a file one spelling, where /lib and /bin are links into /usr.
+func withoutUsr(file string) string { return strings.TrimPrefix(file, "/usr") }
 
 // records adds what scanners and licences ask for: the record and the copyright file of each
 // package that a taken file came from, and the name of the distribution.

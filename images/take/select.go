@@ -69,6 +69,8 @@ type selection struct {
 	credited []string
 	// accounts are the users that the taken runtimes switch to.
 	accounts []string
+	// switchesUser is set if a taken object can look up a user by name and become it.
+	switchesUser bool
 	// programs are those that were named, with their interpreters, unless they are known runtimes.
 	programs []*node
 	tmp      bool // the image gets /tmp
@@ -100,6 +102,7 @@ func Select(r *Request, from Stage, to Target) (*Layer, error) {
 	s.link()
 	s.runtimeAccounts()
 	s.warnOfLeftFiles()
+	s.warnOfDependencies()
 	s.warnOfScripts()
 	s.reconcile()
 	s.records()
