@@ -23,16 +23,17 @@ func (l *lane) announce(r *images.Recipe, warn func(string)) {
 	for _, line := range findingLines(findings) {
 		warn(line)
 	}
-	var files []string
+	var places []string
 	for _, f := range findings {
 		if f.Rule == minimal.Credential {
-			files = append(files, f.Path)
+			places = append(places, f.Path)
 		}
 	}
-	if files != nil {
+	if places != nil {
 		l.b.warn(diag.Warnf(r.At, "Image may contain credentials", "Everybody who pulls %s can read:\n    %s\n\n"+
-			"Exclude these files with ignore or .dockerignore, and replace secrets that were pushed. "+
-			"If a file has no secret, set allow = [%q].", r.Addr, strings.Join(files, "\n    "), minimal.Credential+":"+files[0]))
+			"Exclude files with ignore or .dockerignore, and set variables in the app or as a secret of the step. "+
+			"Replace secrets that were pushed. If one of these isn't a secret, set allow = [%q].",
+			r.Addr, strings.Join(places, "\n    "), minimal.Credential+":"+places[0]))
 	}
 }
 

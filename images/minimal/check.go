@@ -150,7 +150,7 @@ func Check(ctx context.Context, img v1.Image, o Options) (Report, error) {
 	if o.Files {
 		r.Files = t.files()
 	}
-	r.Findings = slices.Concat(t.unneeded(), t.wasted(), t.risks(), t.missing(), t.tooLarge(r))
+	r.Findings = slices.Concat(t.unneeded(), t.wasted(), t.risks(), t.secretVariables(), t.missing(), t.tooLarge(r))
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool { return t.ignores(f.Rule, f.Path) })
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
 		return cmp.Or(

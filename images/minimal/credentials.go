@@ -2,14 +2,18 @@ package minimal
 
 import (
 	"bytes"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
+
+	templates "github.com/clusterform/clusterform/images/entrypoint/rules"
 )
 
-// Credential is the rule for files that look like credentials.
+// Credential is the rule for files and variables that look like credentials.
 const Credential = "credential"
 
 // credentials are names of files that mostly hold a secret. They count in lower
@@ -36,14 +40,18 @@ func isCredential(p string) bool {
 // mostSearched is how much of each file is searched for secrets.
 const mostSearched = 16 << 10
 
+const passwordInURL = `://[^/\s:@]*:[^/\s@$]+@`
+
 var (
 	// privateKey is the start of a key in PEM (RFC 7468), also inside a string of JSON or YAML.
 	privateKey = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY( BLOCK)?-----(\s|\\[rn])+([A-Za-z0-9+/]{40}|Proc-Type)`)
 	// login is a password in a URL, or a setting with a secret that isn't a reference to a variable.
-	login = regexp.MustCompile(`(?i)://[^/\s:@]*:[^/\s@$]+@|(password|secret|token|api_?key)"?[ \t]*[=:][ \t]*["']?[^\s"'$]`)
+	login = regexp.MustCompile(`(?i)` + passwordInURL +
+		`|(password|secret|token|(api|secret)_?key|key-data)"?[ \t]*[=:][ \t]*["']?[^\s"'$]`)
 	// settings are files that are harmless unless they have a login.
 	settings = []string{"/**/*.env", "/**/.env.{dev*,stag*,test}", "/**/.git/config", "/**/.yarnrc{,.yml}", "/**/.my.cnf",
-		"/**/pip.conf", "/**/gh/hosts.yml", "/**/auth.json", "/**/gradle.properties"}
+		"/**/pip.conf", "/**/gh/hosts.yml", "/**/auth.json", "/**/gradle.properties",
+		"/**/*kubeconfig{,.yaml,.yml}", "/**/.s3cfg"}
 	// published are the directories of installed libraries, whose keys are samples for their tests.
 	published = []string{"/**/{node_modules,site-packages,dist-packages,gems}", "/**/python3*/test", "/usr/share/doc"}
 )
@@ -68,4 +76,48 @@ func (t *tree) credentialIn(file string, layer int, secret bool) string {
 		return "It contains a private key or a password"
 	}
 	return ""
+}
+
+var (
+	// secretName ends as the names of variables with a secret do. PASSWORD_FILE and GPG_KEY don't.
+	secretName = regexp.MustCompile(`(?i)(PASSW(OR)?D|_PASS|SECRET|TOKEN|(API|ACCESS|SECRET|PRIVATE)_?KEY|KEY_BASE)$`)
+	// noSecret are empty values, paths, references and switches, as in ALLOW_EMPTY_PASSWORD=yes.
+	noSecret = regexp.MustCompile(`(?i)^([/$].*|yes|no|true|false|on|off|[01])?$`)
+	hasLogin = regexp.MustCompile(passwordInURL)
+	// assignment finds variables in a step of the history, where Dockerfiles also record their arguments.
+	assignment = regexp.MustCompile(`(?:^|\s)(\w+)=["']?([^\s"']*)`)
+)
+
+// secretVariables names the variables whose values the image publishes, and which look like secrets.
+// Their path is $NAME.
+func (t *tree) secretVariables() (out []Finding) {
+	places := map[string]string{}
+	look := func(name, value, place string) {
+		if secretName.MatchString(name) && !noSecret.MatchString(value) || hasLogin.MatchString(value) {
+			places[name] = place
+		}
+	}
+	for _, h := range t.config.History {
+		for _, m := range assignment.FindAllStringSubmatch(h.CreatedBy, -1) {
+			look(m[1], m[2], "history")
+		}
+	}
+	spec, _ := templates.Decode(t.text(templates.SpecPath)) // most images have none
+	for _, template := range spec.Templates {
+		for _, v := range template.Variables {
+			if v.Default != nil {
+				look(v.Name, *v.Default, "defaults of templates")
+			}
+		}
+	}
+	for _, v := range t.config.Config.Env {
+		name, value, _ := strings.Cut(v, "=")
+		look(name, value, "environment")
+	}
+	for _, name := range slices.Sorted(maps.Keys(places)) {
+		out = append(out, Finding{Rule: Credential, Kind: Risk, Severity: Warning, Path: "$" + name,
+			Why: "It looks like a secret, which everybody who pulls the image can read in the " + places[name] + ".",
+			Do:  "Use a secret mount in the steps that need it, and set it in the app's env instead of the image's."})
+	}
+	return out
 }

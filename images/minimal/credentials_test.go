@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+
+	templates "github.com/clusterform/clusterform/images/entrypoint/rules"
 )
 
 func TestCredentialsByContent(t *testing.T) {
@@ -17,18 +20,53 @@ func TestCredentialsByContent(t *testing.T) {
 		{name: "app/deleted", text: key},
 		{name: "app/.git/config", text: "url = https://me:word@git.example/a"},
 		{name: "app/prod.env", text: "DB_PASSWORD=word"},
+		{name: "app/kubeconfig", text: "users:\n- user: {token: word}"},
+		{name: "app/.s3cfg", text: "secret_key = word"},
 		{name: "app/parser.py", text: `START = "` + begin + `"`},
 		{name: "app/node_modules/a/test/key.pem", text: key},
 		{name: "lib/.git/config", text: "url = https://git.example:8443/a"},
 		{name: "lib/prod.env", text: "DB_PASSWORD=$FROM_OUTSIDE\nTOKEN=\nPORT=80"},
 	}, []f{{name: "app/.wh.deleted"}}), Options{})
 	want := `warning credential /app/.git/config
+warning credential /app/.s3cfg
 warning credential /app/account.json
 warning credential /app/both.pem
 warning credential /app/deleted
+warning credential /app/kubeconfig
 warning credential /app/prod.env
 `
 	if got := shown(only(r.Findings, Credential)); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestCredentialsInVariables(t *testing.T) {
+	spec, err := templates.Spec{Templates: []templates.Template{{Name: "a", Source: "/a", Target: "/run/a",
+		Variables: []templates.Variable{{Name: "SMTP_PASS", Default: new("hunter2")}, {Name: "UNSET_TOKEN"}}}}}.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	env := []string{"DB_PASSWORD=hunter2", "DATABASE_URL=postgres://app:hunter2@db/app", "DEMO_TOKEN=hunter2",
+		"ALLOW_EMPTY_PASSWORD=yes", "PASSWORD_FILE=name", "GPG_KEY=A035C8", "API_TOKEN=", "TLS_PRIVATE_KEY=/run/key",
+		"UPSTREAM=http://db:80/a@b"}
+	img := image(t, v1.Config{Env: env}, []f{{name: templates.SpecPath[1:], text: string(spec)}})
+	img, err = mutate.Append(img, mutate.Addendum{History: v1.History{EmptyLayer: true,
+		CreatedBy: `RUN |2 V=1 NPM_TOKEN=hunter2 /bin/sh -c GH_TOKEN="$(cat /run/secrets/gh)" npm ci # buildkit`}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := only(check(t, img, Options{Ignore: []string{"credential:$DEMO_TOKEN"}}).Findings, Credential)
+	want := `warning credential $DATABASE_URL
+warning credential $DB_PASSWORD
+warning credential $NPM_TOKEN
+warning credential $SMTP_PASS
+`
+	if got := shown(found); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+	for _, finding := range found {
+		if strings.Contains(finding.String(), "hunter2") {
+			t.Errorf("the finding repeats the secret: %s", finding)
+		}
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/klauspost/compress/gzip"
+
+	templates "github.com/clusterform/clusterform/images/entrypoint/rules"
 )
 
 // member is what a check needs to know of one entry of a layer. It can be kept: a layer of
@@ -43,7 +45,7 @@ func (e *member) content() *content {
 // form is the version of kept layers, so that those of other versions aren't used. It changes with
 // the type member and with what is looked for in programs.
 var form = func() string {
-	text := "4"
+	text := "5"
 	for _, n := range needs {
 		text += fmt.Sprintf(" %q", n.markers)
 	}
@@ -128,7 +130,7 @@ func uncompressed(l v1.Layer) (io.ReadCloser, error) {
 // keeps are the files whose text later questions need.
 var keeps = []string{ReasonsDir + "/*", "/etc/passwd", "/etc/group", "/etc/ld.so.conf", "/etc/ld.so.conf.d/*.conf", "/etc/ld.so.cache", "/etc/ld-musl-*.path",
 	"/etc/os-release", "/usr/lib/os-release", "/var/lib/dpkg/status", "/var/lib/dpkg/status.d/*", "/lib/apk/db/installed", "/usr/lib/apk/db/installed",
-	"/var/lib/dpkg/info/*.list"}
+	"/var/lib/dpkg/info/*.list", templates.SpecPath}
 
 const mostKept = 16 << 20
 

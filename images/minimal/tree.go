@@ -317,3 +317,12 @@ func (n *node) walkFrom(at string, visit func(p string, n *node)) {
 }
 
 func sortedNames(n *node) []string { return slices.Sorted(maps.Keys(n.children)) }
+
+// text returns the content of a file that is in keeps, nil if the image lacks it.
+func (t *tree) text(file string) []byte {
+	n, _ := t.lookup(file, true)
+	if n == nil || n.content == nil {
+		return nil
+	}
+	return n.content.text
+}

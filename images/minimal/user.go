@@ -80,12 +80,8 @@ func (t *tree) user() (user, []Finding) {
 
 // table reads a file of lines with at least four fields.
 func (t *tree) table(file string) [][]string {
-	n, _ := t.lookup(file, true)
-	if n == nil || n.content == nil {
-		return nil
-	}
 	var out [][]string
-	for line := range strings.Lines(string(n.content.text)) {
+	for line := range strings.Lines(string(t.text(file))) {
 		if f := strings.Split(strings.TrimRight(line, "\r\n"), ":"); len(f) >= 4 {
 			out = append(out, f)
 		}

@@ -114,7 +114,8 @@ func TestDaemonsThatStartAsRootFindTheirUser(t *testing.T) {
 	from := debian.plus(memory{
 		"/usr/bin/broker": so{interp: ld, needs: "libc.so.6", symbols: "getpwnam setuid"}.file(),
 		"/usr/bin/tool":   program(""),
-		"/etc/passwd":     "broker:x:101:102::/:/bin/false\nann:x:1000:1000::/:/bin/sh\n", "/etc/group": "broker:x:102:\n",
+		"/etc/passwd":     "broker:x:101:102::/:/bin/false\nann:x:1000:1000::/:/bin/sh\n",
+		"/etc/group":      "broker:x:102:\n",
 	})
 	for _, c := range []struct {
 		program, with, user string
