@@ -19,7 +19,7 @@ func (r *run) within(at diag.Range) string {
 		for _, it := range r.programs[key].items {
 			s := it.span
 			if it.heading != "" && s.File == at.File && s.Start.Byte <= at.Start.Byte && at.Start.Byte <= s.End.Byte {
-				return strings.Join(append([]string{it.heading}, r.inner(at)...), ", in ")
+				return strings.Join(append([]string{it.heading}, r.inner(s, at)...), ", in ")
 			}
 		}
 	}
@@ -27,19 +27,21 @@ func (r *run) within(at diag.Range) string {
 }
 
 // inner are the headings of the blocks around a place inside of the outermost
-// one. The text is parsed once more, since only messages want to know; JSON has
+// one. That block is parsed once more, since only messages want to know; JSON has
 // no blocks to name.
-func (r *run) inner(at diag.Range) []string {
-	if strings.HasSuffix(at.File, ".json") {
+func (r *run) inner(outermost, at diag.Range) []string {
+	source := r.sources[at.File]
+	if strings.HasSuffix(at.File, ".json") || outermost.End.Byte > len(source) {
 		return nil
 	}
 	var out []string
-	body, _ := limits.Config(r.sources[at.File], at.File)
+	body, _ := limits.Config(source[outermost.Start.Byte:outermost.End.Byte], at.File)
+	place := at.Start.Byte - outermost.Start.Byte
 	for depth := 0; body != nil; depth++ {
 		var next *hclsyntax.Body
 		for _, b := range body.Blocks {
 			open, end := b.OpenBraceRange.End.Byte, b.CloseBraceRange.Start.Byte
-			if open > at.Start.Byte || at.Start.Byte > end {
+			if open > place || place > end {
 				continue
 			}
 			next = b.Body
