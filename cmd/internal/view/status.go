@@ -130,6 +130,9 @@ func (s *Stream) overview(list []plan.Report) string {
 	var b strings.Builder
 	for _, kind := range kinds {
 		rows := table(by[kind])
+		if kind == "this machine" { // there is only one, and its findings are shown above
+			continue
+		}
 		if len(by[kind]) == 1 && len(rows) == 1 {
 			b.WriteString(s.paint(bold, upperFirst(kind)) + " " + strings.TrimRight(rows[0], " ") + "\n")
 			continue
