@@ -332,6 +332,9 @@ func misplaced(v cty.Value) misplacedSecret {
 }
 
 func setAttr(dst reflect.Value, given cty.Value) error {
+	if r, ok := dst.Addr().Interface().(*Ref); ok {
+		return r.FromCty(given) // a block's value is large, and thousands of apps refer to their platform
+	}
 	v, marks := unmark(given)
 	sensitive := len(marks) > 0
 	if dst.Type() == anyType {

@@ -213,16 +213,30 @@ func (m *Mode) FromCty(v cty.Value) error {
 // Ref is a reference to another block's instance: package_source.mesos.
 type Ref struct {
 	ID    string // its address
-	Value cty.Value
+	value cty.Value
 }
 
+// FromCty also takes a value with marks.
 func (r *Ref) FromCty(v cty.Value) error {
+	v, _ = v.Unmark()
 	id, ok := objectID(v)
 	if !ok {
 		return fmt.Errorf("expected a reference to a block, such as package_source.mesos, without quotes")
 	}
-	r.ID, r.Value = id, v
+	r.ID, r.value = id, v
 	return nil
+}
+
+// Refers returns the address of the block that an attribute of this one refers to, or "".
+func (r Ref) Refers(attribute string) string {
+	var other Ref
+	if t := r.value.Type(); !t.IsObjectType() || !t.HasAttribute(attribute) {
+		return ""
+	}
+	if other.FromCty(r.value.GetAttr(attribute)) != nil {
+		return ""
+	}
+	return other.ID
 }
 
 func (r *Ref) RefersToBlocks() {}
@@ -308,7 +322,7 @@ func textAttr(v cty.Value, name string) (string, bool) {
 	if v.IsNull() || !v.IsKnown() || !v.Type().IsObjectType() || !v.Type().HasAttribute(name) {
 		return "", false
 	}
-	a := v.GetAttr(name)
+	a, _ := v.GetAttr(name).Unmark()
 	if a.IsNull() || !a.IsKnown() || a.Type() != cty.String {
 		return "", false
 	}

@@ -174,7 +174,7 @@ func (d *declaration) try(in *providers.Instance) (name string, ds diag.List) {
 	case d.kind.Check != nil:
 		return d.kind.Check(in, spec)
 	case isApp && declared && d.move == nil:
-		s.Platform.V = providers.Ref{ID: d.address, Value: providers.RefTo(d.address)}
+		s.Platform.V = providers.Ref{ID: d.address}
 		_, ds = p.Accept(in, s)
 	}
 	return "", ds

@@ -82,7 +82,9 @@ func (p *proxy) serve(all []app.Routed, rs []*plan.Resource) (ds diag.List) {
 	var names []string
 	for _, g := range groups {
 		r := weighted(g)
-		spec.list, names = append(spec.list, r), slices.Concat(names, r.Hosts, r.Redirects)
+		spec.list = append(spec.list, r)
+		names = append(names, r.Hosts...)
+		names = append(names, r.Redirects...)
 	}
 	slices.SortFunc(spec.list, func(a, b table.Route) int { return strings.Compare(a.Name(), b.Name()) })
 	spec.file = fileOf(spec.list)

@@ -13,6 +13,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -21,10 +22,35 @@ import (
 // JSON is a JSON object.
 type JSON = map[string]any
 
-// Copied returns a deep copy of a definition.
+// Copied returns a deep copy of a definition, with only the types that decoding JSON gives.
 func Copied(o JSON) JSON {
-	out := JSON{}
-	_ = json.Unmarshal(Encoded(o), &out) // Encoded wrote it, so it is valid
+	out, _ := copied(o).(JSON)
+	return out
+}
+
+func copied(v any) any {
+	switch x := v.(type) {
+	case nil, bool, float64:
+		return v
+	case string:
+		if utf8.ValidString(x) {
+			return v
+		}
+	case JSON:
+		if x != nil {
+			out := make(JSON, len(x))
+			for name, inner := range x {
+				out[name] = copied(inner)
+			}
+			return out
+		}
+	case []any:
+		if x != nil {
+			return append([]any{}, providers.Map(x, copied)...)
+		}
+	}
+	var out any
+	_ = json.Unmarshal(Encoded(v), &out) // Encoded wrote it, so it is valid
 	return out
 }
 

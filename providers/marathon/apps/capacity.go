@@ -21,15 +21,7 @@ import (
 // agentsOf asks for the agents of the cluster that a Marathon block refers to, and says which are
 // declared; zero values where there is no such block.
 func agentsOf(in *providers.Instance, s *app.Spec) (ask steps.Ask, declared mesos.DeclaredAgents) {
-	v := s.Platform.V.Value
-	if !v.Type().IsObjectType() || !v.Type().HasAttribute("mesos") {
-		return ask, declared
-	}
-	var r providers.Ref
-	if r.FromCty(v.GetAttr("mesos")) != nil {
-		return ask, declared
-	}
-	if h, ok := in.World.Handles[r.ID].(*mesos.Handle); ok {
+	if h, ok := in.World.Handles[s.Platform.V.Refers("mesos")].(*mesos.Handle); ok {
 		return h.Agents(), h.DeclaredAgents()
 	}
 	return ask, declared

@@ -84,8 +84,8 @@ func (m *Marathons) ring(a App) string {
 		needs = map[string][]string{}
 		m.needs[a.Platform.Name] = needs
 	}
-	list, _ := normal(a.def, a.Version)["dependencies"].([]any)
-	needs[a.id] = providers.Map(list, text)
+	list, _ := a.def["dependencies"].([]any)
+	needs[a.id] = providers.SortedSet(providers.Map(list, func(id any) string { return absolute(text(id)) }))
 	passed := map[string]bool{}
 	var leads func(id string) bool
 	leads = func(id string) bool {
