@@ -6,6 +6,7 @@
 //	go run ./acceptance/bench hosts -hosts 1 -delay 50ms   100 ms there and back
 //	go run ./acceptance/bench hosts -hosts 1 -upload 200   a file of 200 MB, against scp
 //	go run ./acceptance/bench offline                 no hosts, against Terraform where it is installed
+//	go run ./acceptance/bench platform                1,000 simulated agents and 2,000 apps, against a tenth
 //	go run ./acceptance/bench images                  builds, against buildctl with the same graph
 //	go run ./acceptance/bench kubernetes -context=C   500 apps on a throw-away cluster, against kubectl diff
 //	go run ./acceptance/bench rollout                 agents restarted and drained, against the same by hand
@@ -35,6 +36,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"hosts":      hosts,
 	"images":     imagesCommand,
 	"offline":    offline,
+	"platform":   platform,
 	"kubernetes": kubernetes,
 	"rollout":    rolloutCommand,
 	"relay":      relay, // hosts starts it for -delay where the kernel cannot delay
@@ -48,7 +50,7 @@ func main() {
 		run = commands[os.Args[1]]
 	}
 	if run == nil {
-		fmt.Fprintln(os.Stderr, "usage: bench hosts|offline|images|rollout [flags]; -help after one of them lists its flags")
+		fmt.Fprintln(os.Stderr, "usage: bench hosts|offline|platform|images|rollout [flags]; -help after one of them lists its flags")
 		os.Exit(2)
 	}
 	if err := run(ctx, os.Args[2:]); err != nil {

@@ -210,7 +210,7 @@ func runHistories(t *testing.T, of amount, play player) {
 func inMemory(t *testing.T) player {
 	archives := writeArchives(t)
 	return func(t *testing.T, h history, log func(string, ...any)) (v *violation, done history) {
-		synctest.Test(t, func(t *testing.T) { v, done = play(newMemory(t, archives), h, log) })
+		synctest.Test(t, func(t *testing.T) { v, done = play(newMemory(t, hosts, archives), h, log) })
 		return v, done
 	}
 }

@@ -36,7 +36,7 @@ func operatorCall(u *url.URL, body string) (what, agent string) {
 	return c.Type, c.Drain.ID.Value + c.Deactivate.ID.Value + c.Reactivate.ID.Value
 }
 
-func (s *mesos) askMaster(u *url.URL, body string) steps.HTTPFact {
+func (s *mesos) askMaster(m *machine, u *url.URL, body string) steps.HTTPFact {
 	what, id := operatorCall(u, body)
 	switch a := s.agent(id); what {
 	case "GET_HEALTH", "GET_EXECUTORS", "GET_QUOTA", "/quota", "/flags",
@@ -47,6 +47,9 @@ func (s *mesos) askMaster(u *url.URL, body string) steps.HTTPFact {
 	case "/version":
 		return document(object{"version": s.w.at.mesos})
 	case "/metrics/snapshot":
+		if m != s.master() {
+			return document(object{"master/elected": 0, "registrar/log/recovered": 1})
+		}
 		active := 0
 		for _, a := range s.registry {
 			if a.connected && !a.deactivated {

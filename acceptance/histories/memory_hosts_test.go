@@ -299,12 +299,10 @@ func (m *machine) exit(service string) {
 func (w *memory) listener(from *machine, address string) (*machine, int) {
 	host, port, _ := strings.Cut(address, ":")
 	number, _ := strconv.Atoi(cmp.Or(port, "80")) // nothing listens on 0
-	for _, m := range w.machines {
-		if host == m.address() || host == "127.0.0.1" && m == from {
-			return m, number
-		}
+	if host == "127.0.0.1" {
+		return from, number
 	}
-	return nil, 0
+	return w.byAddress[host], number
 }
 
 var ports = map[int]string{80: "haproxy", 2181: "zookeeper", 5050: "mesos-master", 5051: "mesos-slave",
@@ -317,7 +315,7 @@ func (w *memory) connect(from *machine, q steps.TCP) steps.TCPFact {
 		return steps.TCPFact{Refused: true, Error: refused.Error}
 	case q.Send == "srvr":
 		return steps.TCPFact{Open: true, Answer: []byte("Zookeeper version: 3.8.0\nMode: standalone\n")}
-	case q.Send != "" && q.Send != "conf":
+	case q.Send != "" && q.Send != "conf" && q.Send != "mntr":
 		w.unknown("%q to %s", q.Send, q.Address)
 	}
 	return steps.TCPFact{Open: true}
@@ -339,7 +337,7 @@ func (w *memory) answer(from *machine, q steps.HTTP) steps.HTTPFact {
 	case service == "haproxy":
 		return m.forward(q.Headers["Host"])
 	case service == "mesos-master":
-		return w.mesos.askMaster(u, q.Body)
+		return w.mesos.askMaster(m, u, q.Body)
 	case service == "mesos-slave":
 		return w.mesos.askAgent(m, u, q.Body)
 	default:

@@ -460,11 +460,14 @@ func (s *mesos) offerSoon() {
 	})
 }
 
-// offer offers each agent once, with a fixed port or with 0 an unused one. It reports whether the
+// mostOffers keeps a framework's answers within its queue, which nobody reads meanwhile.
+const mostOffers = 16
+
+// offer offers agents once, with a fixed port or with 0 an unused one. It reports whether the
 // framework launched something.
 func (s *mesos) offer(f *scheduler, fixed int) bool {
 	var offers []object
-	for n := range s.registry {
+	for n := range min(len(s.registry), mostOffers) {
 		a := s.registry[(n+len(s.tasks))%len(s.registry)]
 		holds := func(t *launched) bool { return t.Agent == *a.ID && t.port == fixed && t.active() }
 		if !a.connected || a.deactivated || fixed != 0 && slices.ContainsFunc(s.tasks, holds) {

@@ -34,13 +34,14 @@ type memory struct {
 	t  *testing.T
 	at site
 
-	mu       sync.Mutex                   // guards all below. Nobody sleeps with it, since that would stop the clock.
-	disks    map[string]conformance.Hosts // by configuration: each has its own ledgers and copies
-	machines map[string]*machine
-	mesos    mesos
-	watcher  func([]string)
-	pids     int
-	ended    bool
+	mu        sync.Mutex                   // guards all below. Nobody sleeps with it, since that would stop the clock.
+	disks     map[string]conformance.Hosts // by configuration: each has its own ledgers and copies
+	machines  map[string]*machine
+	byAddress map[string]*machine
+	mesos     mesos
+	watcher   func([]string)
+	pids      int
+	ended     bool
 }
 
 const memorySources = `
@@ -68,8 +69,8 @@ package_source "metronome" {
 `
 
 // newMemory makes a world inside a bubble of synctest.
-func newMemory(t *testing.T, archives []string) *memory {
-	w := &memory{t: t, machines: map[string]*machine{},
+func newMemory(t *testing.T, hosts, archives []string) *memory {
+	w := &memory{t: t, machines: map[string]*machine{}, byAddress: map[string]*machine{},
 		disks: map[string]conformance.Hosts{"test": {}, "other": {}, "deploy": {}}}
 	w.at = site{addresses: map[string]string{}, sources: fmt.Sprintf(memorySources, 1, 2, 3), mesos: "1.11.0",
 		archives: archives, noRelease: "it needs hosts", startup: 20 * time.Second, interval: 5 * time.Second,
@@ -85,7 +86,7 @@ func newMemory(t *testing.T, archives []string) *memory {
 	}
 	var inventory []byte
 	for n, name := range hosts {
-		w.at.addresses[name] = fmt.Sprint("10.0.0.", 11+n)
+		w.at.addresses[name] = fmt.Sprintf("10.0.%d.%d", n/200, 11+n%200)
 		// Hosts differ in their latency, so that the clock decides the order of parallel work.
 		m := newMachine(w, name, 20*time.Millisecond+time.Duration(n*n+n)*time.Microsecond)
 		m.Archives = contents
@@ -95,6 +96,7 @@ func newMemory(t *testing.T, archives []string) *memory {
 		}
 		w.disks["test"][name] = m.Host
 		w.machines[name] = m
+		w.byAddress[m.address()] = m
 		inventory = fmt.Appendf(inventory, "Host %s\n  HostName %s\n", name, m.address())
 	}
 	w.at.inventory = filepath.Join(t.TempDir(), "ssh_config")
