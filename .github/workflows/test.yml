@@ -1,4 +1,5 @@
-# Runs the unit checks, every shard of acceptance/suites.txt and govulncheck, each in its own job.
+# Runs the unit checks, every shard of acceptance/suites.txt, the comparison of embedded programs
+# and govulncheck, each in its own job.
 name: test
 on:
   push:
@@ -60,6 +61,19 @@ jobs:
       - run: sudo --preserve-env=CI env "PATH=$PATH" sh acceptance/check shard "$SHARD"
         env:
           SHARD: ${{ matrix.shard }}
+
+  embedded:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - name: Build the embedded programs again with their toolchain, and compare
+        run: |
+          read -r GOTOOLCHAIN _ <providers/onhost/binaries/SHA256SUMS
+          GOTOOLCHAIN=$GOTOOLCHAIN CLUSTERFORM_ACCEPTANCE_LONG=1 go test -v ./images/entrypoint/generate
 
   govulncheck:
     runs-on: ubuntu-24.04
