@@ -24,6 +24,9 @@ type TaskFacts struct {
 
 var notInName = regexp.MustCompile(`[^A-Z0-9_]`)
 
+// DescribesItself reports whether a variable is one of those that tell a task about its own app.
+func DescribesItself(variable string) bool { return strings.HasPrefix(variable, "MARATHON_APP_") }
+
 // VariableName returns a text as it appears in the name of a variable.
 func VariableName(text string) string { return notInName.ReplaceAllString(strings.ToUpper(text), "_") }
 

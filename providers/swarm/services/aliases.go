@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/swarm"
 )
 
@@ -196,14 +197,14 @@ func (o outlook) shared(before, after resident) (effects []plan.Effect) {
 
 var hostWord = regexp.MustCompile(`[\w.-]+`)
 
-// mentions returns the words that may be host names in the variables, commands and configs of a service. Marathon's
-// variables only describe the app itself. Docker also resolves tasks.NAME and NAME.NETWORK.
+// mentions returns the words that may be host names in the variables, commands and configs of a service.
+// Docker also resolves tasks.NAME and NAME.NETWORK.
 func (n naming) mentions(q *plan.Inquiry, lane string, client resident) map[string]bool {
 	key := fmt.Sprintf("words of %p", client.spec)
 	return q.Once(key, func() any {
 		texts := n.configs(q, lane, client.spec)
 		for _, variable := range as[[]string](get(client.spec, container+"Env")) {
-			if name, value, _ := strings.Cut(variable, "="); !strings.HasPrefix(name, "MARATHON_APP_") {
+			if name, value, _ := strings.Cut(variable, "="); !app.DescribesItself(name) {
 				texts = append(texts, value)
 			}
 		}
