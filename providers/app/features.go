@@ -82,6 +82,7 @@ const (
 	Role           Feature = "role for resources"
 	Dependencies   Feature = "order of deployments"
 	Readiness      Feature = "readiness check"                     // the arguments of a health block, by name
+	Address        Feature = "address for callers"                 // see Mention.Keys; a text for people
 	ServicePort    Feature = "service port"                        // number
 	StopFirst      Feature = "update that stops tasks first"       // part of the tasks that may be down, from 0 to 1
 	StartFirst     Feature = "update that starts tasks first"      // part of the tasks that may be added; 0 and "one" for one
@@ -183,9 +184,11 @@ const NoImageEffects = "It runs in the base image, so the programs, users and fi
 type Mention struct {
 	Pattern *regexp.Regexp
 	Equal
+	// Keys returns those of the settings with the feature Address that a match may mean. May be nil.
+	Keys func(match []string) []string
 }
 
-// described is a spec that lists its features, and the texts that may have mentions.
+// described is a spec that lists its features.
 type described interface {
 	describe(*description)
 }
@@ -199,18 +202,14 @@ func newSpec(block string) described {
 }
 
 type description struct {
-	block           diag.Range
-	settings, texts []Setting
+	block    diag.Range
+	settings []Setting
 }
 
 func (d *description) add(has bool, f Feature, name string, at diag.Range) {
 	if has {
 		d.settings = append(d.settings, Setting{Name: name, At: at, Feature: f})
 	}
-}
-
-func (d *description) text(name string, at diag.Range, text string) {
-	d.texts = append(d.texts, Setting{Name: name, At: at, Value: text})
 }
 
 func (s *Spec) describe(d *description) {
@@ -251,7 +250,6 @@ func (g *Program) describe(d *description) {
 	if h := g.Health; h != nil {
 		d.add(!h.Command.Set, NetworkCheck, "health", h.Range)
 		d.add(h.Failures.Set && h.Failures.V == 0, HarmlessCheck, "health.failures", h.Failures.At)
-		d.text("health.command", h.Command.At, h.Command.V)
 	}
 }
 
@@ -261,10 +259,5 @@ func (t *Task) describe(d *description) {
 	d.add(t.Env.V.Sensitive, SecretValue, "env", t.Env.At)
 	for _, name := range slices.Sorted(maps.Keys(t.Labels.V)) {
 		d.settings = append(d.settings, Setting{Name: "labels." + name, At: t.Labels.Item(name), Feature: Label, Key: name})
-	}
-	d.text("image", t.Image.At, t.Image.V.Ref)
-	d.text("command", t.Command.At, fmt.Sprint(t.Command.V.Line, t.Command.V.Args))
-	for _, name := range slices.Sorted(maps.Keys(t.Env.V.Values)) {
-		d.text("env."+name, t.Env.Item(name), t.Env.V.Values[name])
 	}
 }

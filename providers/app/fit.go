@@ -103,12 +103,26 @@ func (d *declaration) translate(from Kind) (t translation, ds diag.List) {
 		}
 		t.findings = append(t.findings, Finding{Setting: s})
 	}
-	t.findings = append(t.findings, d.mentions(all.texts)...)
+	t.findings = append(t.findings, d.mentions(d.texts(t))...)
 	return t, ds
+}
+
+// texts returns those that the platform gets.
+func (d *declaration) texts(t translation) []text {
+	var others []string
+	for _, k := range d.kinds {
+		if k.Block != d.kind.Block {
+			others = append(others, k.Block)
+		}
+	}
+	return textsOf(t.in.Body, "", others)
 }
 
 // carry adds a setting of another kind of platform to a translation. What the block says itself has priority.
 func (d *declaration) carry(t *translation, s Setting, k Kind) {
+	if s.Feature == Address && s.Fit == Same {
+		return
+	}
 	s, wanted := d.find(s)
 	more := missing(t.in.Body, wanted)
 	switch {
@@ -206,21 +220,6 @@ func (d *declaration) find(s Setting) (_ Setting, wanted providers.Body) {
 		wanted.Block(d.kind.Block, own)
 	}
 	return s, joined(wanted, s.Common)
-}
-
-// mentions finds the names of other kinds of platforms. It never quotes a text, which may be sensitive.
-func (d *declaration) mentions(texts []Setting) (out []Finding) {
-	for _, k := range d.kinds {
-		for _, m := range k.Mentions {
-			for _, t := range texts {
-				if k.Block != d.kind.Block && m.Pattern.MatchString(t.Value.(string)) {
-					s := Setting{Name: t.Name, At: t.At, Fit: m.Fit, Says: m.Says, Guess: true}
-					out = append(out, Finding{Setting: s})
-				}
-			}
-		}
-	}
-	return out
 }
 
 // admit reports everything that the platform would drop. accept asks the platform itself, for the translated block.

@@ -89,6 +89,9 @@ func (r JobResource) Diff(in plan.Input) plan.Change {
 	s := stateOf(r.Job, in)
 	if r.gone {
 		c := r.remove(r.Job, in, s)
+		if c.Action == plan.Delete && s.Impossible != "" {
+			return plan.Change{Action: plan.None, Refusal: plan.Impossible(s.Impossible)}
+		}
 		if next, _ := in.Successor.(JobResource); c.Action == plan.Delete && r.yields(in) {
 			return r.handOver(c, next)
 		} else if c.Action == plan.Delete {

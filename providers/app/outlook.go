@@ -23,6 +23,9 @@ type Outlook struct {
 	Findings []Finding
 	// Write are the lines that its block needs, so that the defaults of its platform move too.
 	Write []string
+	// Calls are those to other apps. Wave is from 1, and higher than that of these apps unless they call it back.
+	Calls []Call
+	Wave  int
 }
 
 // Target is the platform that a report or an export is for.
@@ -41,69 +44,84 @@ type Report struct {
 }
 
 // CheckMove judges all apps and jobs by the same translation as a plan does.
-func CheckMove(rs []*plan.Resource, t Target) (Report, error) {
-	var out []Outlook
-	var usual []string
-	to, names := t.To, map[string]plan.Addr{}
-	var known []string
-	found := false
-	for _, r := range rs {
-		var m managed
-		var w Workload
-		switch s := r.Spec.(type) {
-		case Resource:
-			m, w = s.managed, s.App
-		case JobResource:
-			m, w = s.managed, s.Job
-		default:
+func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
+	var all []party
+	var ks kinds
+	names := map[string]plan.Addr{}
+	for i, r := range rs {
+		d := writtenOf(r)
+		if d == nil || d.move != nil {
 			continue
 		}
-		d, o := m.written, Outlook{Addr: r.Addr, Kind: m.kind, Name: w.Name(), Platform: m.written.address}
-		if d.move != nil { // the app is judged as it runs on the platform that it moves to
-			if d.address == to || d.kind.Block == to {
-				o.Addr, o.Platform = out[len(out)-1].Addr, out[len(out)-1].Platform
-				d.judge(&o, d.other)
-				usual = append(usual, d.kind.Usual)
-				out[len(out)-1] = o
-			}
-			continue
+		ks = d.kinds
+		target, lacks, err := d.on(t)
+		if err != nil {
+			return Report{}, err
 		}
-		handle := d.in.World.Handles[to]
-		target := &declaration{kinds: d.kinds, in: d.in, address: to}
-		lacks := ""
-		for _, k := range d.kinds {
-			p := k.Of(handle)
-			if known = append(known, k.Block); p != nil || k.Block == to {
-				if found, lacks = true, k.Lacks; k.Runs == m.kind {
-					target.kind, target.platform, target.base = k, p, cmp.Or(t.BaseImage, baseImageOf(p))
-				}
-			}
+		// An app with a move block is judged as it runs on the platform that it moves to.
+		if second := writtenOf(rs[min(i+1, len(rs)-1)]); second != nil && second.move != nil && second.is(t.To) {
+			target = second
 		}
+		p := party{Outlook: &Outlook{Addr: r.Addr, Kind: d.in.Type, Name: workloadOf(r).Name(), Platform: d.address},
+			texts: textsOf(d.in.Body, "", nil)}
 		switch {
-		case d.address == to || d.kind.Block == to:
-			o.There = true
+		case d.is(t.To) && target.move == nil:
+			own, _ := d.translate(Kind{})
+			p.There, p.texts, p.kept = true, d.texts(own), keptAddresses(own.in.Body)
 		case target.kind.Block == "":
-			o.add(Setting{Name: "platform", At: d.in.Range, Fit: Impossible,
-				Says: strings.TrimSpace(fmt.Sprintf("%s doesn't run %ss. %s", to, m.kind, lacks))})
+			p.add(Setting{Name: "platform", At: d.in.Range, Fit: Impossible,
+				Says: strings.TrimSpace(fmt.Sprintf("%s doesn't run %ss. %s", t.To, p.Kind, lacks))})
 		default:
-			usual = append(usual, target.kind.Usual)
-			name := target.judge(&o, d.kind)
-			if other := names[m.kind+" "+name]; other != "" && name != "" {
-				o.add(Setting{Name: "name", At: d.in.Range, Fit: Impossible,
+			report.Usual = append(report.Usual, target.kind.Usual)
+			name := target.judge(&p, d)
+			if other := names[p.Kind+" "+name]; other != "" && name != "" {
+				p.add(Setting{Name: "name", At: d.in.Range, Fit: Impossible,
 					Says: fmt.Sprintf("It would have the same name as %s. Change name in one of them.", other)})
 			}
-			names[m.kind+" "+name] = o.Addr
+			names[p.Kind+" "+name] = p.Addr
 		}
-		out = append(out, o)
+		all = append(all, p)
 	}
-	if known = providers.SortedSet(known); !found && len(out) > 0 {
-		return Report{}, fmt.Errorf("%q is neither a kind of platform (%s) nor the address of a platform's block.%s",
-			to, strings.Join(known, ", "), diag.DidYouMean(to, known))
+	connect(all, ks)
+	for _, p := range all {
+		report.Outlooks = append(report.Outlooks, *p.Outlook)
 	}
-	return Report{Outlooks: out, Usual: providers.Filter(providers.SortedSet(usual), isText)}, nil
+	report.Usual = slices.DeleteFunc(providers.SortedSet(report.Usual), func(s string) bool { return s == "" })
+	return report, nil
 }
 
-func isText(s string) bool { return s != "" }
+func workloadOf(r *plan.Resource) Workload {
+	if s, isApp := r.Spec.(Resource); isApp {
+		return s.App
+	}
+	return r.Spec.(JobResource).Job
+}
+
+// is reports whether the platform has a kind or an address.
+func (d *declaration) is(platform string) bool {
+	return d.address == platform || d.kind.Block == platform
+}
+
+// on returns the same block on another platform. It has no kind if that doesn't run such blocks; lacks then says why.
+func (d *declaration) on(t Target) (target *declaration, lacks string, _ error) {
+	var known []string
+	found := false
+	target = &declaration{kinds: d.kinds, in: d.in, address: t.To}
+	for _, k := range d.kinds {
+		p := k.Of(d.in.World.Handles[t.To])
+		if known = append(known, k.Block); p == nil && k.Block != t.To {
+			continue
+		}
+		if found, lacks = true, k.Lacks; k.Runs == d.in.Type {
+			target.kind, target.platform, target.base = k, p, cmp.Or(t.BaseImage, baseImageOf(p))
+		}
+	}
+	if known = providers.SortedSet(known); !found {
+		return nil, "", fmt.Errorf("%q is neither a kind of platform (%s) nor the address of a platform's block.%s",
+			t.To, strings.Join(known, ", "), diag.DidYouMean(t.To, known))
+	}
+	return target, lacks, nil
+}
 
 // asItRuns is translate for a workload that is still on the kind of platform from. It assumes that the block has the
 // nested block of that kind, without which its defaults aren't carried over. write is that block if it is missing.
@@ -124,10 +142,15 @@ func (d *declaration) asItRuns(from Kind) (t translation, write []string, ds dia
 	return t, write, ds
 }
 
-// judge fills in how a workload fits the platform of the declaration. It returns the name that it has there, "" if
-// that isn't known.
-func (d *declaration) judge(o *Outlook, from Kind) (name string) {
+// judge fills in how a workload fits the platform of the declaration. now is its present one. It returns the name
+// that it would have, "" if that isn't known.
+func (d *declaration) judge(o *party, now *declaration) (name string) {
+	from := now.kind
 	t, write, ds := d.asItRuns(from)
+	o.texts, o.kept = d.texts(t), keptAddresses(t.in.Body)
+	if settings, _ := from.describe(&now.in); from.Block != d.kind.Block { // asItRuns has the same errors
+		o.addresses = providers.Filter(settings, func(s Setting) bool { return s.Feature == Address })
+	}
 	if o.Write = write; o.Kind == Apps && from.Block != d.kind.Block {
 		if !Sets(t.in.Body, "instances") {
 			o.add(Setting{Name: "instances", At: d.in.Range, Fit: Impossible,

@@ -41,7 +41,8 @@ func TestLinesFitTheirSchema(t *testing.T) {
 		view.JobRun{Finished: now}, view.BundleItem{},
 		view.Lock{State: plan.LockState{Held: true}}, view.Verified{}, view.LogLevel{},
 		view.ExecOutput{Stream: "stdout"}, view.ExecResult{}}, true)
-	moved := app.Outlook{Kind: app.Apps, Findings: []app.Finding{{Setting: app.Setting{Fit: app.Differs}}}}
+	moved := app.Outlook{Kind: app.Apps, Findings: []app.Finding{{Setting: app.Setting{Fit: app.Differs}}},
+		Calls: []app.Call{{}}}
 	out.PrintMove(view.Move{Report: app.Report{Outlooks: []app.Outlook{moved}}}, true)
 	out.PrintBackup("", "", backupfile.Manifest{Entries: []backupfile.Entry{{Kind: backupfile.Data}}}, true)
 	view.Reports(out, "check",

@@ -98,6 +98,8 @@ func (m Move) edits() (out []finding) {
 	return out
 }
 
+const wavesID = "waves"
+
 // moveSection is a part of the report, with its id and class on a page.
 type moveSection struct {
 	id, class, title string
@@ -114,6 +116,7 @@ func (m Move) sections() []moveSection {
 	return slices.DeleteFunc([]moveSection{
 		{work.word, work.class, "Work before the move", m.findings(app.Impossible)},
 		{differs.word, differs.class, "Differences after the move", m.findings(app.Differs)},
+		{wavesID, alreadyThere.class, "Order: an app moves after those that it calls, the others at any time", m.waves()},
 		{"usual", differs.class, "Differences for all", usual},
 		{"edits", alreadyThere.class, "Lines to add, so that the defaults of the present platform move too", m.edits()},
 	}, func(c moveSection) bool { return c.findings == nil })
@@ -160,9 +163,13 @@ func (s *Stream) printMoveJSON(m Move) {
 			findings = append(findings, map[string]any{"setting": f.Name, "verdict": verdicts[f.Fit].word,
 				"text": f.Says, "file": f.At.File, "line": f.At.Start.Line})
 		}
+		calls := []map[string]any{}
+		for _, c := range o.Calls {
+			calls = append(calls, map[string]any{"to": c.To, "address": c.Address, "setting": c.Setting, "ends": c.Ends})
+		}
 		s.object(map[string]any{"type": "move", "address": o.Addr, "kind": o.Kind, "name": o.Name,
 			"platform": o.Platform, "verdict": verdictOf(o).word, "findings": findings,
-			"write": strings.Join(o.Write, "\n")})
+			"calls": calls, "wave": o.Wave, "write": strings.Join(o.Write, "\n")})
 	}
 }
 
@@ -185,9 +192,10 @@ func MovePage(m Move, secrets *secret.Set) ([]byte, error) {
 				el("summary", shown(plural(len(r.places), "place"))), el("pre", g.text(strings.Join(r.places, "\n"))))
 			return el("li", class(c.class), g.text(r.says), when(r.places != nil, places))
 		})
-		body = append(body, chapter(c.id, shown(c.title), el("ul", class("risks"), items)))
+		body = append(body, chapter(c.id, shown(c.title), when(c.id == wavesID, g.callGraph(m)),
+			el("ul", class("risks"), items)))
 	}
-	return document(title, pageFile("page.css"), "",
+	return document(title, pageFile("page.css")+pageFile("move.css"), "",
 		el("header", el("p", class("kind"), shown("clusterform app check-move")), el("h1", title),
 			el("dl", class("figures"), figures)),
 		el("main", body))

@@ -90,7 +90,9 @@ func TestSingleInstanceNeverRunsTwice(t *testing.T) {
 		settings, _ := describe(&providers.Instance{Body: b, World: &providers.World{}})
 		var got strings.Builder
 		for _, s := range settings {
-			got.WriteString(string(s.Feature))
+			if s.Feature != app.Address {
+				got.WriteString(string(s.Feature))
+			}
 			if _, set := s.Common.Attrs["overlap"]; set {
 				got.WriteString("overlap")
 			}

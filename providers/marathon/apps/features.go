@@ -3,7 +3,6 @@ package apps
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 
 	version "github.com/hashicorp/go-version"
@@ -47,19 +46,6 @@ var plainFeatures = []definition.Plain{
 	{Path: "executor", Usual: `"//cmd"`},
 }
 
-// mentions are the names that only Mesos and Marathon provide.
-var mentions = []app.Mention{
-	{Pattern: regexp.MustCompile(`\w\.(mesos|thisdcos\.directory)($|[^\w.-]|\.($|\W))`), Equal: app.Equal{
-		Fit: app.Impossible, Says: "It has a name of Mesos-DNS or DC/OS, which only finds tasks on Mesos. " +
-			"Use the host name of a route instead."}},
-	// Marathon assigns service ports from 10000 upwards (--local_port_min).
-	{Pattern: regexp.MustCompile(`[\w}]:10\d\d\d\b`), Equal: app.Equal{Fit: app.Differs,
-		Says: "It has a port that may be a service port of Marathon, which ends when the app behind it moves. " +
-			"Give that app a route with listen."}},
-	{Pattern: regexp.MustCompile(`\bMARATHON_APP_VERSION\b`), Equal: app.Equal{Fit: app.Impossible,
-		Says: "It uses MARATHON_APP_VERSION, which other platforms don't set. Set your own variable in env."}},
-}
-
 // allFields is a version that has every field of the tables.
 var allFields = version.Must(version.NewVersion("1.11.0"))
 
@@ -93,6 +79,7 @@ func describe(in *providers.Instance) ([]app.Setting, diag.List) {
 	if w.Diags.HasErrors() {
 		return nil, providers.Filter(w.Diags, func(d diag.Diagnostic) bool { return d.Severity == diag.Error })
 	}
+	d.names()
 	d.Argument("id", "name")
 	instances := d.instances()
 	d.Argument("instances", "instances") // without it, others may have scaled the app

@@ -97,12 +97,6 @@ func (d *describer) readPorts() (path string, onHost, implied bool) {
 	return path, onHost, implied
 }
 
-func (d *describer) portLabels(p describedPort, labels object) {
-	if len(labels) > 0 {
-		d.differs(p.path+".labels", "Ports have no labels there.")
-	}
-}
-
 // usesDefaultPort reports whether an app without ports is known to need the one that Marathon gives it.
 func (d *describer) usesDefaultPort() bool {
 	byIndex := func(h object) bool {
@@ -196,6 +190,9 @@ func (d *describer) routes() {
 		}
 		if p.service > 0 && !app.Sets(route, "listen") {
 			d.Add(p.path, app.ServicePort, "", float64(p.service))
+		}
+		if n := cmp.Or(readLabels(shown, i).Listen, p.service); n > 0 {
+			d.address(p.path, app.PortKey(n), fmt.Sprint("the service port ", n), app.Equal{})
 		}
 	}
 	disabled := readLabels(shown, 0).DisabledBy != ""

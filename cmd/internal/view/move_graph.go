@@ -1,0 +1,96 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+)
+
+// connected returns the apps and jobs that call another one or are called, by wave.
+func (m Move) connected() (waves [][]app.Outlook) {
+	called := map[plan.Addr]bool{}
+	for _, o := range m.Outlooks {
+		for _, c := range o.Calls {
+			called[c.To] = true
+		}
+	}
+	for _, o := range m.Outlooks {
+		if o.Calls != nil || called[o.Addr] {
+			waves = append(waves, make([][]app.Outlook, max(0, o.Wave-len(waves)))...)
+			waves[o.Wave-1] = append(waves[o.Wave-1], o)
+		}
+	}
+	return waves
+}
+
+// waves says in which order they move.
+func (m Move) waves() (out []finding) {
+	for i, wave := range m.connected() {
+		f := finding{says: fmt.Sprintf("Wave %d", i+1)}
+		for _, o := range wave {
+			if o.Calls == nil && !o.There {
+				f.places = append(f.places, string(o.Addr))
+			}
+			for _, c := range o.Calls {
+				f.places = append(f.places, fmt.Sprintf("%s, which calls %s (%s)", o.Addr, c.To, c.Address))
+			}
+		}
+		if f.places = slices.Compact(f.places); f.places != nil {
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// Sizes in the graph, in pixels. A letter is as wide as one of its font.
+const letterWidth, nodeHeight, rowHeight, columnGap = 8, 26, 40, 90
+
+type node struct{ x, y, width int }
+
+// callGraph draws a column for each wave. An arrow leads from a caller to the app that it calls.
+func (g *pager) callGraph(m Move) part {
+	n := func(name string, value int) attr { return attr{name, itoa(value)} }
+	nodes := map[plan.Addr]node{}
+	var boxes, arrows parts
+	x, rows := 2, 0
+	for i, wave := range m.connected() {
+		width := 0
+		for _, o := range wave {
+			width = max(width, (utf8.RuneCountInString(string(o.Addr))+2)*letterWidth)
+		}
+		boxes = append(boxes, el("text", n("x", x), n("y", rowHeight/2), shown("Wave "), number(i+1)))
+		for row, o := range wave {
+			at := node{x, (row + 1) * rowHeight, width}
+			nodes[o.Addr] = at
+			boxes = append(boxes, el("g", class(verdictOf(o).class), el("title", shown(verdictOf(o).text)),
+				el("rect", n("x", at.x), n("y", at.y), n("width", width), n("height", nodeHeight), n("rx", 4)),
+				el("text", n("x", at.x+letterWidth), n("y", at.y+nodeHeight*2/3), g.text(string(o.Addr)))))
+		}
+		x, rows = x+width+columnGap, max(rows, len(wave))
+	}
+	for _, o := range m.Outlooks {
+		for _, c := range o.Calls {
+			kind := map[bool]string{true: "high", false: "none"}[c.Ends]
+			arrows = append(arrows, el("path", class(kind), attr{"d", arrow(nodes[o.Addr], nodes[c.To])},
+				el("title", g.text(fmt.Sprintf("%s of %s: %s", c.Setting, o.Addr, c.Address)))))
+		}
+	}
+	return parts{el("div", class("calls"), el("svg", attr{"role", "img"}, attr{"aria-label", "Who calls whom"},
+		n("width", x), n("height", (rows+1)*rowHeight), arrows, boxes)),
+		el("p", shown("An arrow leads to the app that is called. A solid red one uses an address that ends with the "+
+			"move, a dashed one a route."))}
+}
+
+// arrow returns a path that ends at the right edge of a node. It starts at the left edge of one in a later wave.
+func arrow(from, to node) string {
+	const bend = columnGap / 2
+	startX, awayX := from.x, from.x-bend
+	if from.x == to.x {
+		startX, awayX = from.x+from.width, from.x+from.width+bend
+	}
+	startY, endX, endY := from.y+nodeHeight/2, to.x+to.width, to.y+nodeHeight/2
+	return fmt.Sprintf("M%d %dC%d %d %d %d %d %dm7 -4l-7 4l7 4", startX, startY, awayX, startY, endX+bend, endY, endX, endY)
+}

@@ -1,0 +1,165 @@
+package apps
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+)
+
+// Sources: records/generator.go of Mesos-DNS, dcos_l4lb_mesos_poller.erl of dcos-net, and the manuals of Registrator
+// and marathon-consul.
+
+const isFramework = "It talks to the masters of Mesos, as a framework does. No framework runs without Mesos: " +
+	"replace it, and move its tasks."
+
+const inConsul = "It is registered in Consul, and nothing does that on the new platform. Register it there, or let " +
+	"its callers use a route."
+
+// mentions are the names that only Mesos and Marathon provide.
+var mentions = []app.Mention{
+	{Pattern: regexp.MustCompile(`([\w.-]*\w)\.(mesos|thisdcos\.directory)(?:$|[^\w.-]|\.(?:$|\W))`), Keys: nameKeys,
+		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Mesos-DNS or DC/OS, which only finds tasks on " +
+			"Mesos. Use the host name of a route instead."}},
+	{Pattern: regexp.MustCompile(`([\w-]+)(?:\._tcp)?\.service\.(?:[\w-]+\.)?consul\b`),
+		Keys: func(m []string) []string { return []string{consulKey(strings.TrimPrefix(m[1], "_"))} },
+		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Consul. Let the new platform resolve that zone, " +
+			"or use the host name of a route instead."}},
+	{Pattern: regexp.MustCompile(`\bmesos://|\bzk://\S+/mesos\b`), Equal: app.Equal{Fit: app.Impossible, Says: isFramework}},
+	{Pattern: regexp.MustCompile(`\b\d+(?:\.\d+){3}:\d+\b`),
+		Keys: func(m []string) []string { return []string{vipKey(m[0])} }},
+	{Pattern: regexp.MustCompile(`([\w.-]*[\w}]):(\d{2,5})\b`), Keys: portKeys},
+	// Marathon assigns service ports from 10000 upwards (--local_port_min).
+	{Pattern: regexp.MustCompile(`([\w.-]*[\w}]):(10\d\d\d)\b`), Keys: portKeys, Equal: app.Equal{Fit: app.Differs,
+		Says: "It has a port that may be a service port of Marathon, which ends when the app behind it moves. " +
+			"Give that app a route with listen."}},
+	{Pattern: regexp.MustCompile(`\bMARATHON_APP_VERSION\b`), Equal: app.Equal{Fit: app.Impossible,
+		Says: "It uses MARATHON_APP_VERSION, which other platforms don't set. Set your own variable in env."}},
+}
+
+func nameKey(label string) string     { return "name " + dnsLabel(label) }
+func vipKey(address string) string    { return "VIP " + address }
+func consulKey(name string) string    { return "Consul " + strings.ToLower(name) }
+func frameworkKey(name string) string { return "framework " + dnsLabel(name) }
+
+var notInLabel = regexp.MustCompile(`[^a-z0-9-]`)
+
+// dnsLabel is the rule of Mesos-DNS and DC/OS for a part of a name.
+func dnsLabel(text string) string {
+	text = strings.NewReplacer(".", "-", "_", "-").Replace(strings.ToLower(text))
+	return fmt.Sprintf("%.63s", strings.Trim(notInLabel.ReplaceAllString(text, ""), "-"))
+}
+
+// viewsOfTasks are the parts of names that follow the framework.
+var viewsOfTasks = []string{"slave", "dcos", "agentip", "containerip", "autoip"}
+
+// nameKeys takes a name apart: TASK.FRAMEWORK, _PORT._TASK._tcp.FRAMEWORK, or VIP.FRAMEWORK.l4lb.
+func nameKeys(match []string) []string {
+	parts := strings.Split(strings.ToLower(match[1]), ".")
+	balanced := parts[len(parts)-1] == "l4lb"
+	for len(parts) > 1 && (parts[len(parts)-1] == "l4lb" || slices.Contains(viewsOfTasks, parts[len(parts)-1])) {
+		parts = parts[:len(parts)-1]
+	}
+	framework, parts := parts[len(parts)-1], parts[:len(parts)-1]
+	if balanced {
+		return []string{vipKey(strings.Join(parts, ".")), frameworkKey(framework)}
+	}
+	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "_tcp" || part == "_udp" })
+	if len(parts) > 1 && strings.HasPrefix(parts[0], "_") && strings.HasPrefix(parts[1], "_") {
+		parts = parts[1:]
+	}
+	return []string{nameKey(strings.Join(parts, ".")), frameworkKey(framework)}
+}
+
+// ownPorts are the hosts whose ports are those of tasks, not of a proxy.
+var ownPorts = regexp.MustCompile(`^0\.0\.0\.0$|\.(mesos|thisdcos\.directory|consul)$`)
+
+func portKeys(match []string) []string {
+	if ownPorts.MatchString(match[1]) && !strings.HasPrefix(match[1], "marathon-lb") {
+		return nil
+	}
+	return []string{app.PortKey(match[2])}
+}
+
+// address describes one under which others may call the app. verdict is what holds if no caller is known.
+func (d *describer) address(path, key, shown string, verdict app.Equal) {
+	d.AddAs(path, app.Setting{Feature: app.Address, Key: key, Value: shown, Fit: verdict.Fit, Says: verdict.Says,
+		Guess: true})
+}
+
+// id returns the parts of the app's id.
+func (d *describer) id() []string {
+	id := cmp.Or(text(d.Def["id"]), d.Label())
+	if name, _ := d.Own.Attrs["name"].Value.Unmark(); !name.IsNull() && name.Type() == cty.String {
+		id = name.AsString()
+	}
+	return strings.Split(strings.Trim(absolute(id), "/"), "/")
+}
+
+var registrator = regexp.MustCompile(`^SERVICE_(\d+_)?(NAME|TAGS|CHECK_\w+)$`)
+
+// names describes the names that others give the app.
+func (d *describer) names() {
+	id, labels := d.id(), d.Strings("labels")
+	reversed := slices.Clone(id)
+	slices.Reverse(reversed)
+	task := strings.Join(reversed, ".")
+	d.address("id", nameKey(task), dnsLabel(task)+".marathon.mesos", app.Equal{})
+
+	framework := app.Equal{}
+	if labels["DCOS_PACKAGE_FRAMEWORK_NAME"] != "" || labels["DCOS_PACKAGE_IS_FRAMEWORK"] == "true" {
+		framework = app.Equal{Fit: app.Impossible, Says: isFramework}
+	}
+	if name := cmp.Or(labels["DCOS_PACKAGE_FRAMEWORK_NAME"], path.Join(id...)); name != "marathon" {
+		d.address("labels", frameworkKey(name), "the names of the framework "+dnsLabel(name), framework)
+	}
+
+	registered := app.Equal{Fit: app.Impossible, Says: inConsul}
+	if name, asks := labels["consul"]; asks {
+		if name == "" || name == "true" {
+			name = strings.Join(id, ".")
+		}
+		d.address("labels.consul", consulKey(name), name+".service.consul", registered)
+	}
+	env := d.Strings("env")
+	settings := slices.DeleteFunc(slices.Sorted(maps.Keys(env)), func(v string) bool { return !registrator.MatchString(v) })
+	if slices.Equal(settings, []string{"SERVICE_NAME"}) { // many apps have it for other reasons
+		registered = app.Equal{}
+	}
+	for _, v := range settings {
+		if strings.HasSuffix(v, "_NAME") {
+			d.address("env."+v, consulKey(env[v]), env[v]+".service.consul", registered)
+		}
+	}
+}
+
+// portLabels describes the labels of a port. Those that start with VIP declare a load balancer of DC/OS.
+func (d *describer) portLabels(p describedPort, labels object) {
+	for _, label := range slices.Sorted(maps.Keys(labels)) {
+		at, value := p.path+".labels."+label, text(labels[label])
+		name, port, _ := strings.Cut(value, ":")
+		ip, _ := netip.ParseAddr(name)
+		switch {
+		case label == "consul":
+			d.address(at, consulKey(value), value+".service.consul", app.Equal{Fit: app.Impossible, Says: inConsul})
+		case !strings.HasPrefix(strings.ToUpper(label), "VIP"):
+			d.differs(at, "Ports have no labels there.")
+		case ip.IsValid():
+			d.address(at, vipKey(value), value, app.Equal{Fit: app.Impossible,
+				Says: "Only DC/OS serves this virtual address. Give the port a route, and let its callers use that."})
+		default:
+			name = strings.Join(providers.Map(strings.Split(name, "."), dnsLabel), ".")
+			d.address(at, vipKey(name), name+".marathon.l4lb.thisdcos.directory:"+port, app.Equal{Fit: app.Differs,
+				Says: "The name of this VIP ends with the move. If a caller has it in its image, give the port a route."})
+		}
+	}
+}
