@@ -125,7 +125,8 @@ func (w *writer) composeLists(from, out object) {
 		if p.PublishedPort != 0 {
 			port["published"] = p.PublishedPort
 		}
-		if !slices.Contains(w.b.Networks.V, hostNetwork) {
+		repeated := slices.ContainsFunc(items(out, "ports"), func(o object) bool { return encoded(o) == encoded(port) })
+		if !repeated && !slices.Contains(w.b.Networks.V, hostNetwork) {
 			add(out, "ports", port)
 		}
 		if w.s.Ports[i].Route != nil {
