@@ -51,8 +51,9 @@ var layers = []struct {
 
 const behindContract = "platforms are reached through the contract in providers/app"
 
-// platformPackages are Marathon, Metronome, and the two packages that only they share.
-const platformPackages = "providers/marathon providers/metronome providers/kit/framework providers/kit/definition"
+// platformPackages are Marathon, Metronome, Chronos, and the two packages that only they share.
+const platformPackages = "providers/marathon providers/metronome providers/chronos " +
+	"providers/kit/framework providers/kit/definition"
 
 // only lists packages that may only be imported in the places named, with the reason.
 var only = []struct {
@@ -67,6 +68,7 @@ var only = []struct {
 	{module + "steps/lab", "acceptance cmd/internal steps/lab", "only the lab commands and the suites make hosts"},
 	{module + "providers/marathon", "providers/marathon providers/all acceptance", behindContract},
 	{module + "providers/metronome", "providers/metronome providers/all acceptance", behindContract},
+	{module + "providers/chronos", "providers/chronos providers/all acceptance", behindContract},
 	{module + "providers/kit/framework", platformPackages + " acceptance", "it is a part of Marathon and Metronome"},
 	{module + "providers/kit/definition", platformPackages + " acceptance", "it is a part of Marathon and Metronome"},
 	{"text/template", "acceptance", "templates call methods by name, so the program would keep every method of every package"},

@@ -5,6 +5,7 @@ package all
 import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/chronos"
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/image"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
@@ -27,7 +28,8 @@ import (
 func Providers() []providers.Provider {
 	marathons, swarms := &apps.Marathons{}, &services.Swarms{}
 	clusters := &kubernetes.Clusters{}
-	platforms := append([]app.Kind{marathons.Kind(), swarms.Kind(), metronome.Kind()}, workloads.Kinds(clusters)...)
+	platforms := append([]app.Kind{marathons.Kind(), swarms.Kind(), metronome.Kind(), chronos.Kind()},
+		workloads.Kinds(clusters)...)
 	return []providers.Provider{
 		linux.Provider(),
 		daemon.Provider(),
@@ -38,6 +40,7 @@ func Providers() []providers.Provider {
 		mesos.Provider(),
 		marathons.Of(marathon.Provider()),
 		metronome.Provider(),
+		chronos.Provider(),
 		source.Provider(),
 		zookeeper.Provider(),
 		image.Provider(),

@@ -30,7 +30,12 @@ func split(json string) (parts []app.Part, err error) {
 	if one, _ := file.(definition.JSON); !isList {
 		list = []any{one}
 	}
-	if slices.ContainsFunc(definition.Objects(list), func(o definition.JSON) bool { return o["cron"] != nil }) {
+	ofChronos := func(o definition.JSON) bool {
+		return o["name"] != nil && o["run"] == nil && (o["schedule"] != nil || o["parents"] != nil)
+	}
+	if slices.ContainsFunc(definition.Objects(list), ofChronos) {
+		return nil, errors.New("holds a job of Chronos. Put it into a chronos block instead")
+	} else if slices.ContainsFunc(definition.Objects(list), func(o definition.JSON) bool { return o["cron"] != nil }) {
 		return nil, errors.New("holds a schedule, not a job. Put it into the list schedules of the job, " +
 			"or write a schedule block")
 	} else if !isList {

@@ -212,6 +212,7 @@ var operators = map[string][2]app.Feature{
 	"MAX_PER":  {app.PerAttribute, app.PerHost},
 	"IS":       {app.AttributeIs, app.OnHost},
 	"EQ":       {app.AttributeIs, app.OnHost},
+	"EQUALS":   {app.AttributeIs, app.OnHost},
 	"CLUSTER":  {app.AttributeIs, app.OnHost},
 	"LIKE":     {app.AttributeIs, app.OnHost},
 	"UNLIKE":   {app.AttributeIsNot, app.NotOnHost},

@@ -58,7 +58,41 @@ func askMasters(s *providers.Survey) map[string][]plan.Query {
 		}
 		if len(c.masters) > 0 {
 			m, first := c.api(), c.masters[0].host
-			out[first] = append(append(out[first], state.AskRoles(m)...), state.AskReserved(m))
+			out[first] = append(append(out[first], state.AskRoles(m)...), state.AskReserved(m), askFrameworks(m))
+		}
+	}
+	return out
+}
+
+func askFrameworks(m operator.Masters) steps.Ask { return m.Get("GET_FRAMEWORKS") }
+
+// Framework is one that is registered with the masters.
+type Framework struct {
+	Name string
+	URL  string // of its pages, "" for none
+	Via  string // a host of these masters
+}
+
+// Frameworks returns those of all clusters whose masters have answered.
+func Frameworks(s *providers.Survey) (out []Framework) {
+	for _, c := range clusters(s) {
+		var answer struct {
+			Get struct {
+				Frameworks []struct {
+					Info struct {
+						Name string
+						URL  string `json:"webui_url"`
+					} `json:"framework_info"`
+				}
+			} `json:"get_frameworks"`
+		}
+		if len(c.masters) == 0 {
+			continue
+		}
+		via := c.masters[0].host
+		operator.Read(s.Facts[via], askFrameworks(c.api()), &answer)
+		for _, f := range answer.Get.Frameworks {
+			out = append(out, Framework{Name: f.Info.Name, URL: f.Info.URL, Via: via})
 		}
 	}
 	return out
