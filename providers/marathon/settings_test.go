@@ -17,6 +17,11 @@ import (
 //go:embed testdata/help-1.10.26.txt
 var help string
 
+// unlisted are the flags that 1.10.26 accepts, and hides from its help.
+//
+//go:embed testdata/hidden-1.10.26.txt
+var unlisted string
+
 // The table has for 1.10.26 what that lists itself: names, types and defaults.
 func TestTableFitsTheProgram(t *testing.T) {
 	v := version.Must(version.NewVersion("1.10.26"))
@@ -42,6 +47,12 @@ func TestTableFitsTheProgram(t *testing.T) {
 		}
 		if row.Type == release.Bool && def == "true" && !opposite {
 			t.Errorf("%s can't be turned off", name)
+		}
+	}
+	for _, name := range strings.Fields(unlisted) {
+		listed[name] = true
+		if _, found := table().Lookup(software.Component, name, v); !found.Accepted() {
+			t.Errorf("%s: %s", name, found.Problem())
 		}
 	}
 	for _, row := range table().Of(software.Component, v) {
@@ -138,7 +149,7 @@ func TestRefusedSettings(t *testing.T) {
 		{"1.10.26", flag("max_instances_per_ofer", "5"), `Did you mean "max_instances_per_offer"?`},
 		{"1.10.26", flag("revive_offers_for_new_apps", "true"), "was removed in Marathon 1.10.0"},
 		{"1.9.109", flag("revive_offers_for_new_apps", "true"), ""},
-		{"1.4.13", flag("max_running_deployments", "5"), "was added in Marathon 1.5.0"},
+		{"1.4.13", flag("max_running_deployments", "5"), "was added in Marathon 1.6.393"},
 		{"1.5.0", flag("max_tasks_per_offer", "5"), `Use "max_instances_per_offer"`},
 		{"1.10.26", flag("disable_ha", "true"), "Write ha = false."},
 		{"1.10.26", flag("checkpoint", "yes"), "write true or false"},
