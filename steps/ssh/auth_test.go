@@ -388,7 +388,24 @@ func TestSudo(t *testing.T) {
 	}
 	sudoers("Defaults:USER requiretty\nUSER ALL=(ALL) NOPASSWD: ALL")
 	target.SudoPassword = secret.Text{}
-	wantText(t, reach(t, target), "requiretty")
+	if got := whoami(t, target); got != "root" {
+		t.Errorf("%q", got)
+	}
+	sudoers("Defaults:USER requiretty\nUSER ALL=(ALL) ALL")
+	target.SudoPassword = secret.New("Zaq1-pass word")
+	l = lanes(t, target, Options{})
+	if got := output(t, open(t, l), "id -un; (: </dev/tty) 2>/dev/null || echo detached"); got != "root\ndetached" {
+		t.Errorf("%q", got)
+	}
+	var out, errs strings.Builder
+	const raw = "a\r\n\x03\x04\x00b"
+	status, err := lanes(t, target, Options{}).Execute(testContext(t), "m1", "sh -c 'cat; id -un >&2; exit 7'",
+		Terminal{In: strings.NewReader(raw), Out: &out, Err: &errs})
+	if status != 7 || err != nil || out.String() != raw || errs.String() != "root\n" {
+		t.Errorf("%d %v %q %q", status, err, out.String(), errs.String())
+	}
+	t.Run("cancel with a terminal", func(t *testing.T) { cancelled(t, target) })
+	target.SudoPassword = secret.Text{}
 	sudoers("USER ALL=(nobody) NOPASSWD: /bin/true")
 	wantText(t, reach(t, target), "sudo")
 	sudoers("")

@@ -96,7 +96,8 @@ func (h *lane) elevation(conn *dial.Conn) session.Elevation {
 	if !t.Sudo || conn.User == "root" && (t.SudoUser == "" || t.SudoUser == "root") {
 		return session.Elevation{}
 	}
-	return session.Elevation{Sudo: true, User: t.SudoUser, Password: t.SudoPassword}
+	terminal, _ := h.all.requireTTY.Load(h.name)
+	return session.Elevation{Sudo: true, User: t.SudoUser, Password: t.SudoPassword, Terminal: terminal == true}
 }
 
 // current gives a session that can be used: the one there is, or a new one when
@@ -181,6 +182,12 @@ func (h *lane) do(ctx context.Context, doing string, before []byte, m steps.Mess
 	conn := h.connection()
 	h.count.messages.Add(1)
 	rs, err := sess.Do(ctx, before, m, open, on)
+	if wantsTerminal(err) && !h.elevation(conn).Terminal {
+		if sess, err = h.withTerminal(ctx, conn, sess); err != nil {
+			return nil, err
+		}
+		rs, err = sess.Do(ctx, before, m, open, on)
+	}
 	if err != nil && h.all.o.Prompt != nil && !h.target.SudoPassword.IsSet() && wantsPassword(err) {
 		if sess, err = h.withPassword(ctx, conn); err != nil {
 			return nil, err
@@ -188,6 +195,7 @@ func (h *lane) do(ctx context.Context, doing string, before []byte, m steps.Mess
 		rs, err = sess.Do(ctx, before, m, open, on)
 	}
 	if err == nil {
+		h.all.requireTTY.LoadOrStore(h.name, false)
 		return rs, nil
 	}
 	var ended *session.EndedError

@@ -59,11 +59,13 @@ type Lanes struct {
 	dialer *dial.Dialer
 	paths  steps.Paths
 	sudo   sudoPasswords
-	relays relays
-	client api.Client
-	guards singleflight.Group
-	direct api.Direct
-	beat   time.Duration
+	// requireTTY says for each host whose shell has been started whether its sudo asked for a terminal.
+	requireTTY sync.Map
+	relays     relays
+	client     api.Client
+	guards     singleflight.Group
+	direct     api.Direct
+	beat       time.Duration
 
 	mu      sync.Mutex
 	targets map[string]Target

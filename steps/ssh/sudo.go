@@ -34,6 +34,42 @@ func wantsPassword(err error) bool {
 	return errors.As(err, &ended) && !ended.Greeted && asksPassword(ended.Said)
 }
 
+// wantsTerminal reports whether sudo has refused because of requiretty.
+func wantsTerminal(err error) bool {
+	said := ""
+	if ended, ok := errors.AsType[*session.EndedError](err); ok && !ended.Greeted {
+		said = ended.Said
+	} else if sudo, ok := errors.AsType[*session.SudoError](err); ok {
+		said = sudo.Said
+	}
+	return strings.Contains(said, "must have a tty")
+}
+
+// withTerminal replaces a session by one that gives sudo a terminal, as all later ones of this host do.
+func (h *lane) withTerminal(ctx context.Context, conn *dial.Conn, old *session.Session) (*session.Session, error) {
+	old.Close()
+	h.all.requireTTY.Store(h.name, true)
+	sess, err := session.Start(ctx, conn.Client, h.elevation(conn))
+	if err != nil {
+		return nil, h.broken(conn, "starting a shell", err)
+	}
+	return h.use(sess)
+}
+
+// trySudo finds out whether the sudo of a host requires a terminal, for a command that can't be repeated.
+func (l *Lanes) trySudo(ctx context.Context, host string) error {
+	if _, known := l.requireTTY.Load(host); known {
+		return nil
+	}
+	side, done, err := l.Aside(ctx, host)
+	if err != nil {
+		return err
+	}
+	defer done()
+	_, err = side.Read(ctx, nil)
+	return err
+}
+
 // ask returns the password of a user. It prompts once, and again if the host that tries the
 // password refuses it. Other hosts wait for that: a mistyped password on every host would lock
 // the account.
@@ -98,8 +134,15 @@ func (h *lane) withPassword(ctx context.Context, conn *dial.Conn) (*session.Sess
 		}
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
 	h.target.SudoPassword = word
+	h.mu.Unlock()
+	return h.use(sess)
+}
+
+// use makes a session that of the lane, unless the lane was closed.
+func (h *lane) use(sess *session.Session) (*session.Session, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	if h.closed {
 		sess.Close()
 		return nil, errClosed

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/ssh/session"
 	cryptossh "golang.org/x/crypto/ssh"
 )
 
@@ -34,6 +35,11 @@ func (l *Lanes) Execute(ctx context.Context, host, line string, t Terminal) (int
 	conn := h.connection()
 	if conn == nil {
 		return 0, errClosed
+	}
+	if h.elevation(conn).Sudo && !t.Login && t.Kind == "" {
+		if err := l.trySudo(ctx, host); err != nil {
+			return 0, err
+		}
 	}
 	var s *cryptossh.Session
 	if !conn.Borrowed || t.Kind == "" { // a shared connection gives no terminals
@@ -92,6 +98,11 @@ func (l *Lanes) Execute(ctx context.Context, host, line string, t Terminal) (int
 			sudo = append(sudo, "-n")
 		}
 		line = strings.Join(sudo, " ") + " " + line
+		if e.Terminal && t.Kind == "" {
+			if line, err = session.WithTerminal(ctx, conn.Client, line); err != nil {
+				return 0, err
+			}
+		}
 	}
 	if line == "" {
 		err = s.Shell()

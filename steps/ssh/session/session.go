@@ -25,6 +25,7 @@ import (
 // Session is a shell. Do is called by one goroutine at a time; everything else
 // is safe to call at any time.
 type Session struct {
+	client  *ssh.Client
 	ch      ssh.Channel
 	elevate Elevation
 	nonce   string // of Hello

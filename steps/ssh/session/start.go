@@ -18,6 +18,7 @@ type Elevation struct {
 	Sudo     bool
 	User     string // "" for root
 	Password secret.Text
+	Terminal bool // sudo requires one
 }
 
 // Nonce is random, for framing.
@@ -34,7 +35,7 @@ func Start(ctx context.Context, c *ssh.Client, e Elevation) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Session{ch: ch, elevate: e, nonce: Nonce(), changed: make(chan struct{}), open: 2}
+	s := &Session{client: c, ch: ch, elevate: e, nonce: Nonce(), changed: make(chan struct{}), open: 2}
 	go s.requests(reqs)
 	go s.read(0, ch)
 	go s.read(1, ch.Stderr())
@@ -56,6 +57,11 @@ func (s *Session) begin(ctx context.Context, first []byte) (sent bool, err error
 	if !e.Sudo && first != nil {
 		if word := loginWord(append(hello, first...)); len(word) < maxCommand {
 			command, sent = inArgument+word, true
+		}
+	}
+	if e.Terminal {
+		if command, err = WithTerminal(ctx, s.client, command); err != nil {
+			return false, err
 		}
 	}
 	// No reply is asked for: a refusal shows as the end of the channel.
@@ -149,10 +155,16 @@ func (e Elevation) command(prompt, ready string) string {
 	if e.User != "" {
 		as = " -u " + steps.Quote(e.User)
 	}
-	if !e.Password.IsSet() {
-		return "exec env LC_ALL=C sudo -n" + as + " sh"
+	shell, script := " sh", "exec sh"
+	if e.Terminal {
+		// The terminal hangs up when the connection ends, which must not end the shell's processes.
+		script = "setsid sh; exit $?"
+		shell = " sh -c '" + script + "'"
 	}
-	return "exec env LC_ALL=C sudo -S -p '" + prompt + "'" + as + " sh -c 'echo " + ready + " >&2; exec sh'"
+	if !e.Password.IsSet() {
+		return "exec env LC_ALL=C sudo -n" + as + shell
+	}
+	return "exec env LC_ALL=C sudo -S -p '" + prompt + "'" + as + " sh -c 'echo " + ready + " >&2; " + script + "'"
 }
 
 // authenticate waits for sudo's question, answers it once, and waits for the
