@@ -12,7 +12,7 @@ import (
 type Casualties struct {
 	Name        string
 	Auto, Purge bool
-	// Install asks about the installation of Version from the host's lists, "" for any. Only apt answers.
+	// Install asks about the installation of Version from the host's lists, "" for any.
 	Install bool
 	Version string
 	// Configuration is the name of the one that asks.
@@ -30,6 +30,8 @@ type CasualtiesFact struct {
 	// Managed packages are in the configuration's ledger. Somebody else installed the Explicit ones, so
 	// Uninstall fails. Automatic ones came as dependencies.
 	Managed, Explicit, Automatic []string
+	// Obsolete packages are replaced by the one that dnf or yum installs, whoever installed them.
+	Obsolete []string
 	// Directories have files, and a script of these Debian packages names them in an rm -r.
 	Directories []string
 }
@@ -48,7 +50,7 @@ func (r *reader) compileCasualties() {
 				rows[kind] = append(rows[kind], name)
 			}
 			out.Facts[q.Key()] = CasualtiesFact{Managed: rows["managed"], Explicit: rows["explicit"],
-				Automatic: rows["automatic"], Directories: rows["directory"]}
+				Automatic: rows["automatic"], Obsolete: rows["obsolete"], Directories: rows["directory"]}
 			return nil
 		})
 	}

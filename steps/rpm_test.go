@@ -161,3 +161,29 @@ exit 1`})
 		})
 	}
 }
+
+func TestProvidersOfYum(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh []string) {
+		h := newFakeHost(t, map[string]string{"rpm": "exit 1", "yum": `case "$*" in *"provides -- vim")
+printf '2:vim-enhanced-7.4.629-8.el7_9.x86_64 : An editor - for all\nRepo        : base\nProvides    : vim = 7.4-8\n'
+esac`})
+		h.env[0] = "PATH=" + h.bin + ":" + tools(t, h)
+		q := Package{Name: "vim", Candidate: true}
+		if vim, _ := q.In(h.ask(t, sh, q)); strings.Join(vim.Providers, " ") != "vim-enhanced" {
+			t.Errorf("%+v", vim)
+		}
+	})
+}
+
+func TestPackagesThatAnRPMObsoletes(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh []string) {
+		h := newFakeHost(t, map[string]string{"yum": `[ "$*" = "-C --assumeno install -- eng-ce-2" ] || exit
+printf 'Installing:\n eng-ce   noarch   2-1   own   6 k\n     replacing  eng.io.noarch 1-1\n\nTransaction Summary\n'
+exit 1`})
+		h.env[0] = "PATH=" + h.bin + ":" + tools(t, h)
+		q := Casualties{Name: "eng-ce", Install: true, Version: "2"}
+		if found, _ := q.In(h.ask(t, sh, q)); strings.Join(found.Obsolete, " ") != "eng.io" {
+			t.Errorf("%+v", found)
+		}
+	})
+}

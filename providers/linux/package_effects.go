@@ -62,7 +62,7 @@ func (c casualties) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 	return effects
 }
 
-// displaced finds the packages that conflict with one that is installed from a repository.
+// displaced finds the packages that conflict with one that is installed from a repository, or that it obsoletes.
 type displaced struct {
 	by      Package
 	version string
@@ -72,8 +72,12 @@ func (d displaced) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 	ask := steps.Casualties{Name: d.by.Name, Install: true, Version: d.version, Configuration: q.Name}
 	f, _ := q.Facts(lane, ask)
 	found, _ := ask.In(f) // a host that doesn't answer fails the plan
-	for _, name := range providers.SortedSet(slices.Concat(found.Managed, found.Explicit, found.Automatic)) {
+	all := slices.Concat(found.Managed, found.Explicit, found.Automatic, found.Obsolete)
+	for _, name := range providers.SortedSet(all) {
 		e := plan.Effect{Kind: plan.Deletes, Object: "the package " + name, Detail: "it conflicts with " + d.by.Name}
+		if slices.Contains(found.Obsolete, name) {
+			e.Detail = d.by.Name + " obsoletes it"
+		}
 		switch {
 		case q.Ends(plan.Ident{Lane: lane, Kind: "package", ID: name}), slices.Contains(d.by.Alternatives, name):
 			continue

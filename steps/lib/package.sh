@@ -64,7 +64,7 @@ cf_package_contents() {
 
 # cf_candidates NAME|UNLESS...: the versions that repositories offer, newest first,
 # of packages that are not installed in the version UNLESS or a revision of it (*
-# for any version). For a name that apt or dnf has no package of, a line V|NAME|PACKAGE for each
+# for any version). For a name that no package has, a line V|NAME|PACKAGE for each
 # that provides it. A line "V||" says that apt has no lists. The lists are read as they are;
 # neither they nor the caches made of them are touched.
 cf_candidates() {
@@ -118,8 +118,10 @@ cf_candidates() {
     cf_l=$cf_n$("$cf_i" -q -C --showduplicates list all -- "$@")
     printf '%s\n' "$cf_l"
     for cf_p; do
-      case $cf_i$cf_l in yum* | *"$cf_n$cf_p."*) continue ;; esac
-      dnf -q -C repoquery --whatprovides "$cf_p" --qf '%{name}\n' 2>/dev/null | sort -u | sed -n "s/^./V|$cf_p|&/p"
+      case $cf_l in *"$cf_n$cf_p."*) continue ;; esac
+      if [ "$cf_i" = dnf ]; then dnf -q -C repoquery --whatprovides "$cf_p" --qf '%{name}\n'
+      else yum -q -C provides -- "$cf_p" | sed -n 's/^[0-9]*://; s/^\([^ ]*\)-[^- ]*-[^- ]* : .*/\1/p'
+      fi 2>/dev/null | sort -u | sed -n "s/^./V|$cf_p|&/p"
     done
     ;;
   esac
@@ -200,10 +202,17 @@ cf_casualties() {
   return 0
 }
 
-# cf_displaced NAME VERSION: like cf_casualties, for the packages that apt removes to install this one.
+# cf_displaced NAME VERSION: like cf_casualties, for the packages that go when this one is installed. Apt
+# removes those that conflict with it; dnf and yum replace those that it obsoletes, and list them as
+# "replacing NAME.ARCH".
 cf_displaced() {
-  command -v apt-get >/dev/null || return 0
+  cf_packager
   cf_l=
+  if [ "$cf_i" != apt ]; then
+    [ "$cf_i" = none ] || LC_ALL=C "$cf_i" -C --assumeno install -- "$1${2:+-$2}" 2>/dev/null |
+      sed -n 's/^  *replacing  *\([^ ]*\)[.][^. ]* .*/obsolete \1/p'
+    return 0
+  fi
   for cf_q in $(cf_left_over install "$1${2:+=$(cf_apt_version "$1" "$2")}" | sed 's/:.*//'); do
     [ -n "$cf_l" ] || cf_l=" $(apt-mark showmanual | sed 's/:.*//' | tr '\n' ' ')"
     if cf_ours "$cf_q"; then echo "managed $cf_q"
