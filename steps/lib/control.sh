@@ -108,7 +108,13 @@ cf_logs() {
   fi
   if [ -d "$cf_root/run/systemd/system" ]; then
     journalctl --sync 2>/dev/null
-    if journalctl -u "$1" --no-pager -q -n 2000 -o cat 2>/dev/null | cf_said | grep ''; then return 0; fi
+    # Old versions of systemd can't tell the unit of a process that has ended at once.
+    cf_d=${1%.service}
+    if journalctl --no-pager -q -n 2000 -o cat "_SYSTEMD_UNIT=$cf_d.service" + "UNIT=$cf_d.service" + \
+      "SYSLOG_IDENTIFIER=$cf_d" 2>/dev/null | cf_said | grep ''; then
+      # The daemon of an init script has a log of its own.
+      [ -e "$cf_root/run/systemd/generator.late/$cf_d.service" ] || return 0
+    fi
   fi
   for cf_d in "$cf_root/var/log/upstart/${1%.service}.log" "$cf_root/var/log/${1%.service}.log" "$cf_root/var/log/${1%.service}/${1%.service}.log"; do
     if [ -s "$cf_d" ]; then tail -n 2000 -- "$cf_d" | cf_said; break; fi
