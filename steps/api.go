@@ -141,6 +141,8 @@ type Ask struct {
 	ContentType string
 	Headers     map[string]string `json:",omitempty"`
 	Timeout     time.Duration     // of each request; 0 means 5 s
+	// IfForbidden is the remedy after a 403, for APIs that mean a missing right by that status.
+	IfForbidden string `json:"-"`
 }
 
 func (q Ask) Key() string {
@@ -169,6 +171,9 @@ func (q Ask) Request(server string) HTTP {
 	}
 	return h
 }
+
+// Denied reports whether the server rejects the client's credentials, or finds that it lacks a right.
+func (f HTTPFact) Denied() bool { return f.Status == 401 || f.Status == 403 }
 
 // Succeeded reports whether the status is 2xx.
 func (f HTTPFact) Succeeded() bool { return f.Status >= 200 && f.Status < 300 }

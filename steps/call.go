@@ -62,7 +62,7 @@ type Move struct {
 	// Send is a request that the API must accept. A refusal fails the step, unless the next turn is
 	// Done. If no leader takes the request or its answer is lost, the next turn decides again.
 	Send *Ask
-	// Try is a request whose answer doesn't matter.
+	// Try is a request whose answer doesn't matter, unless it has IfForbidden and is denied.
 	Try *Ask
 	// Fail ends the call at once: the answers show that waiting won't help, for this reason.
 	Fail string

@@ -113,7 +113,7 @@ func (b *Batch) peers(at Spot, c steps.Call) []*task {
 // await gives tasks their turns until each is done or has failed. They expire together, because the
 // release of one may break off what the others wait for. It returns these releases.
 func (b *Batch) await(ctx context.Context, all []*task, interval time.Duration,
-	succeed func(Spot)) (releases []steps.Ask, err error) {
+	succeed func(Spot)) (releases []attempt, err error) {
 	began, queries, open := time.Now(), watched(all), slices.Clone(all)
 	for _, t := range all {
 		t.deadline, t.retried = began.Add(t.Timeout), began
@@ -176,7 +176,7 @@ func (b *Batch) round(ctx context.Context, open []*task, qs []plan.Query) (f pla
 		return nil, false, err
 	}
 	var senders []*task
-	var tries []steps.Ask
+	var tries []attempt
 	for _, t := range open {
 		var m steps.Move
 		if err != nil { // the host may be restarting
@@ -185,7 +185,7 @@ func (b *Batch) round(ctx context.Context, open []*task, qs []plan.Query) (f pla
 			m = t.decide(reading.Facts)
 		}
 		if m.Try != nil && !m.Done {
-			tries = append(tries, *m.Try)
+			tries = append(tries, attempt{t, *m.Try})
 		}
 		if b.apply(t, m); t.send != nil {
 			senders = append(senders, t)
@@ -284,15 +284,30 @@ func (b *Batch) sendAll(ctx context.Context, group []*task) (answered bool, err 
 	return answered, nil
 }
 
-// try sends requests whose answers don't matter.
-func (b *Batch) try(ctx context.Context, requests []steps.Ask) {
-	for _, group := range mergeable(requests, func(q steps.Ask) steps.Ask { return q }) {
-		_, _ = b.from.Send(ctx, merged(group)) // the next turn shows the effect
+// attempt is the Try of a task.
+type attempt struct {
+	of *task
+	steps.Ask
+}
+
+// try sends requests whose effect the next turn shows. Repeating one doesn't help if a right is missing.
+func (b *Batch) try(ctx context.Context, all []attempt) {
+	for _, group := range mergeable(all, func(a attempt) steps.Ask { return a.Ask }) {
+		var requests []steps.Ask
+		for _, a := range group {
+			requests = append(requests, a.Ask)
+		}
+		f, _ := b.from.Send(ctx, merged(requests))
+		for _, a := range group {
+			if f.Denied() && a.IfForbidden != "" && a.of.err == nil {
+				a.of.err = fmt.Errorf("%s: %s", a.of.What, refusal(a.Ask, f))
+			}
+		}
 	}
 }
 
 // expire gives tasks their last turn, and returns the requests that release what they block.
-func (b *Batch) expire(open []*task, f plan.Facts) (releases []steps.Ask) {
+func (b *Batch) expire(open []*task, f plan.Facts) (releases []attempt) {
 	for _, t := range open {
 		m := t.Next(f, steps.Turn{Sent: t.turn.Sent, Expired: true})
 		if t.done, t.expired = m.Done, !m.Done; t.done {
@@ -302,8 +317,8 @@ func (b *Batch) expire(open []*task, f plan.Facts) (releases []steps.Ask) {
 		}
 		t.err = cmp.Or(t.problem, fmt.Errorf("waited %s for %s; last state: %s%s",
 			t.Timeout, t.waiting, cmp.Or(t.last, "nothing"), sentence(t.Hint)))
-		if m.Try != nil && !slices.ContainsFunc(releases, func(q steps.Ask) bool { return q.Key() == m.Try.Key() }) {
-			releases = append(releases, *m.Try)
+		if m.Try != nil && !slices.ContainsFunc(releases, func(a attempt) bool { return a.Key() == m.Try.Key() }) {
+			releases = append(releases, attempt{t, *m.Try})
 		}
 	}
 	return releases
@@ -374,6 +389,9 @@ func isList(body string) bool { return strings.HasPrefix(body, "[") && strings.H
 // refusal describes an answer that isn't a success.
 func refusal(q steps.Ask, f steps.HTTPFact) string {
 	switch {
+	case f.Status == http.StatusForbidden && q.IfForbidden != "":
+		said := cmp.Or(excerpt(f.Body), http.StatusText(f.Status))
+		return fmt.Sprintf("the API answered 403: %s. %s", strings.TrimSuffix(said, "."), q.IfForbidden)
 	case f.Status != http.StatusUnauthorized:
 		return fmt.Sprintf("the API answered %d: %s", f.Status, cmp.Or(excerpt(f.Body), http.StatusText(f.Status)))
 	case q.API.Authorization.IsSet():

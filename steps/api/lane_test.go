@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -145,6 +146,32 @@ func TestCallThatKnowsItsFailure(t *testing.T) {
 	out, err := direct(t).Run(limited(t), batch, func(plan.Progress) {})
 	if err != nil || fmt.Sprint(out[0].Err) != "deploy web: its task exits" {
 		t.Errorf("%+v %v", out, err)
+	}
+}
+
+// A request that is only tried fails its call at once if the API means a missing right by its 403.
+func TestForbiddenTry(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	defer server.Close()
+	for remedy, want := range map[string]string{
+		"Add a rule": "drain a1: the API answered 403: Forbidden. Add a rule",
+		"":           "drain a1: it was tried three times",
+	} {
+		q := steps.Ask{API: steps.API{Servers: []steps.Server{{URL: server.URL}}}, Method: "POST", IfForbidden: remedy}
+		turns := 0
+		call := steps.Call{What: "drain a1", Timeout: time.Hour, Next: func(plan.Facts, steps.Turn) steps.Move {
+			if turns++; turns > 3 {
+				return steps.Move{Fail: "it was tried three times"}
+			}
+			return steps.Move{Try: &q}
+		}}
+		batch := plan.Batch{Steps: []plan.Step{{Ops: []plan.Operation{call}}}}
+		out, err := direct(t).Run(limited(t), batch, func(plan.Progress) {})
+		if err != nil || fmt.Sprint(out[0].Err) != want {
+			t.Errorf("%+v %v", out, err)
+		}
 	}
 }
 

@@ -37,6 +37,7 @@ func (m Masters) Ask(path string) steps.Ask {
 func (m Masters) Request(method, path, contentType, body string) steps.Ask {
 	q := m.Ask(path)
 	q.Method, q.ContentType, q.Body = method, contentType, body
+	q.IfForbidden = "The masters' access rules deny it: clusterform validate prints the acl blocks that are missing"
 	return q
 }
 
@@ -49,7 +50,10 @@ func (m Masters) Call(what string, watch []plan.Query, done steps.Condition, bui
 // AgentCall is a call of the operator API about one agent, such as DRAIN_AGENT.
 func (m Masters) AgentCall(name, id string) steps.Ask {
 	agent := map[string]any{"agent_id": map[string]string{"value": id}}
-	return m.Request("POST", "/api/v1", JSON, Compact(map[string]any{"type": name, strings.ToLower(name): agent}))
+	q := m.Request("POST", "/api/v1", JSON, Compact(map[string]any{"type": name, strings.ToLower(name): agent}))
+	action := strings.Replace(strings.ToLower(name), "agent", "agents", 1)
+	q.IfForbidden = fmt.Sprintf("Allow %s for the operator: add acl %q to the mesos block", name, action)
+	return q
 }
 
 // Read decodes what the leader answered. asked is false when the question was
@@ -62,7 +66,7 @@ func Read(f plan.Facts, q steps.Ask, into any) (why string, asked bool) {
 	case a.Error != "":
 		return a.Error, true
 	case a.Status == http.StatusUnauthorized && q.API.Authorization.IsSet():
-		return "the masters reject the operator's secret: neither the declared one nor the one on the hosts is in force", true
+		return "the masters reject the operator's secret: neither the declared one nor the one on the hosts is in force (401)", true
 	case a.Status == http.StatusUnauthorized:
 		return "the masters require authentication: set the credential that clusterform uses, authentication { operator = \"…\" }", true
 	case a.Status == http.StatusForbidden:
