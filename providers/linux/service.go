@@ -30,6 +30,8 @@ type Service struct {
 	UnitFiles bool
 	// Settle is how long it must keep running after a start; 0 means 2 s.
 	Settle time.Duration
+	// Exits says that it ends by design, and that its service manager starts it again. A gate judges it.
+	Exits bool `json:"-"`
 	// Risk of a restart or stop; the zero Risk is Restart.
 	Risk plan.Risk
 	// Stale is the start time of a process that must not stay, because the rollout that is
@@ -157,7 +159,7 @@ func (s Service) Diff(in plan.Input) plan.Change {
 			c.Action = plan.Create
 		}
 	}
-	if have.Running() && have.Restarts > 0 && is(s.Running) {
+	if have.Running() && have.Restarts > 0 && is(s.Running) && !s.Exits {
 		times := "once"
 		if have.Restarts > 1 {
 			times = fmt.Sprintf("%d times", have.Restarts)

@@ -253,7 +253,11 @@ func (h *host) start(in plan.Input) plan.Change {
 			c.Refusal = plan.Unsafe(why)
 		}
 		if s.member || slices.Contains(p.Healthy, s.Name) {
-			c.Ops = append(c.Ops, steps.ServiceDo{Name: s.Name, Verb: verb, Settle: cmp.Or(s.Settle, time.Second)})
+			start := steps.ServiceDo{Name: s.Name, Verb: verb, Settle: cmp.Or(s.Settle, time.Second)}
+			if s.Exits { // after a quick reboot, its old session with ZooKeeper may still exist
+				start.Settle = 0
+			}
+			c.Ops = append(c.Ops, start)
 			checks = append(checks, s.Wait())
 		}
 	}

@@ -70,7 +70,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 		d.QuietDropIn("restart_delay", f.restartDelay())
 		d.Service.WithoutSystemd = f.withoutSystemd
 	}
-	d.Service.Role = Role{f, i}
+	d.Service.Role, d.Service.Exits = Role{f, i}, true
 	if f.clients != nil {
 		d.Service.Caches = f.clients.Group
 	}
