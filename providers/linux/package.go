@@ -234,6 +234,21 @@ func (s Package) decide(have steps.PackageFact, in plan.Input) (wanted, why, bad
 	return "", "", fmt.Sprintf("The repositories of this host have no version of %s that matches %q, only %s. Declare one of these, or the repository that has it.", s.Name, s.Version, strings.Join(offered, ", "))
 }
 
+// Expected returns the version that a host has after a plan or, if none meets the declaration, the newest that
+// it offers. It is "" if that isn't known. newLists says that the host may get another repository first.
+func (s Package) Expected(f plan.Facts, newLists bool) string {
+	have, _ := s.query().In(f)
+	switch {
+	case s.fromFile():
+		return s.FileVersion
+	case have.Version != "" && satisfies(have.Version, s.Version):
+		return have.Version
+	case newLists || have.NoLists || !listsFresh(f):
+		return exactOf(s.Version)
+	}
+	return cmp.Or(Newest(have.Available, s.Version), Newest(have.Available, ""))
+}
+
 func (s Package) decideFile(have steps.PackageFact, in plan.Input, why string) (string, string, string) {
 	switch {
 	case have.Version == "":

@@ -7,6 +7,7 @@ import (
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/providers/kit/framework"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -17,7 +18,7 @@ var table = sync.OnceValue(func() *release.Table { return release.ReadFlags(raw)
 
 var software = &framework.Software{
 	Name: "marathon", Title: "Marathon", Keeps: "apps",
-	Oldest: version.Must(version.NewVersion("0.8.2")), // of the table
+	Oldest: minimum.Marathon.Version(),
 	Newest: "1.10.26", Port: 8080, TLSPort: 8443,
 	Table: table, Component: "marathon",
 	Elsewhere: map[string]string{

@@ -4,9 +4,8 @@ import (
 	_ "embed"
 	"sync"
 
-	version "github.com/hashicorp/go-version"
-
 	"github.com/clusterform/clusterform/providers/kit/framework"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -19,7 +18,7 @@ var table = sync.OnceValue(func() *release.Table { return release.ReadFlags(raw)
 // (MetronomeConfig.scala).
 var software = &framework.Software{
 	Name: "metronome", Title: "Metronome", Keeps: "jobs", Unpackaged: true,
-	Oldest: version.Must(version.NewVersion("0.5.71")), // the first on Marathon 1.7
+	Oldest: minimum.Metronome.Version(),
 	Newest: "0.6.48", Port: 9000, TLSPort: 9443,
 	Table: table, Component: "metronome", Words: true,
 	Elsewhere: map[string]string{

@@ -22,6 +22,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/onhost"
@@ -85,7 +86,7 @@ func (b *Block) expand(in *providers.Instance, kinds []app.Kind) (providers.Expa
 	p := &proxy{addr: in.Addr, platforms: providers.SortedSet(b.Platforms.V.IDs)}
 	feeds, ds := p.follow(in, b, kinds)
 	from, more := daemon.Source(in, b.Source)
-	p.from, p.pkg = from, from.Package("haproxy", b.Version.Or(">= 2.6"))
+	p.from, p.pkg = from, from.Package("haproxy", b.Version.Or(">= "+minimum.Proxy.From))
 	p.pkg.Risk = plan.Risk{Level: plan.Reload}
 	if ds = slices.Concat(ds, more, p.listen(b), p.secure(in, b.HTTPS)); ds.HasErrors() {
 		return providers.Expansion{}, ds
@@ -285,6 +286,7 @@ func (p *proxy) describe(d *daemon.Daemon) {
 		return "A proxy needs systemd, and this host runs " + s.Init + ". Use another host."
 	}
 	pkg := d.Package("package", p.from, p.pkg)
+	minimum.Proxy.Guard(pkg, pkg)
 	user := d.Add("user", linux.User{Name: followerUser, System: true, Group: haproxyUser,
 		Shell: "/usr/sbin/nologin"}, pkg.Key())
 	d.Needs = []string{user.Key()}

@@ -9,7 +9,9 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
+	"github.com/clusterform/clusterform/providers/linux"
 )
 
 // The order is: a recovery, the removal of forgotten nodes, the managers one by one, then the
@@ -87,6 +89,11 @@ func (s *Swarm) nodeResources(in *providers.Instance, e *docker.Engine, n Node) 
 		}
 	}
 	last := d.Add("node", m, after, plan.Departed("", n.Name))
+	for _, part := range d.Resources() {
+		if _, isEngine := part.Spec.(linux.Package); isEngine {
+			minimum.Swarm.Guard(last, part)
+		}
+	}
 	last.In, last.Triggers, triggers = ready, triggers, append(slices.Clone(triggers), last.Key())
 	if n.Manager {
 		last.Needs = append(last.Needs, s.forgotten())

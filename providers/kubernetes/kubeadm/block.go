@@ -28,6 +28,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/source"
@@ -257,8 +258,8 @@ func (r *reader) software(c *Cluster) {
 	var ds diag.List
 	if c.version = parseVersion(r.Version.V); c.version == (version{}) {
 		r.errorf(r.Version.Place(r.in.Range), "Invalid version", "Set version to one such as \"1.34.3\".")
-	} else if c.version.minor < releases[0].minor {
-		r.errorf(r.Version.At, "Unsupported version", "The oldest supported version is 1.%d.", releases[0].minor)
+	} else if c.version.minor < minimum.Kubernetes.Version().Segments()[1] {
+		r.errorf(r.Version.At, "Unsupported version", "The oldest supported version is %s.", minimum.Kubernetes.From)
 	}
 	c.source, ds = daemon.Source(r.in, r.Source)
 	r.take(ds)

@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/docker"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -95,8 +96,8 @@ func declaredVersion(a providers.Attr[string]) (*version.Version, diag.List) {
 	switch {
 	case err != nil:
 		return nil, diag.Errorf(a.At, "Not a version", "%q isn't a Mesos version. Write one such as \"1.11.0\".", a.V)
-	case !release.Oldest.In(v):
-		return v, diag.Errorf(a.At, "Version is too old", "clusterform supports Mesos %s and later; this is %s.", release.Oldest, a.V)
+	case !minimum.Mesos.Met(v):
+		return v, diag.Errorf(a.At, "Version is too old", "clusterform supports Mesos %s and later; this is %s.", minimum.Mesos.From, a.V)
 	case release.Newer.In(v):
 		return v, diag.Warnf(a.At, "Unknown version", "This clusterform doesn't know the flags and isolators of Mesos %s; it uses those of the newest version it knows.", a.V)
 	}

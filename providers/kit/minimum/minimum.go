@@ -1,0 +1,74 @@
+// Package minimum has the oldest version of each program that a block works with. Declared versions are checked
+// by validate, and those of a host's packages by plan and doctor. It must not import the provider of any daemon.
+package minimum
+
+import (
+	"cmp"
+	"fmt"
+
+	version "github.com/hashicorp/go-version"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/linux"
+)
+
+// Row is what one block needs of one program.
+type Row struct {
+	Block, Program, From string
+	// For is the part of the block's work that needs it, "" for all.
+	For string
+	// Remedy is set for programs whose version isn't declared, but read from the host.
+	Remedy string
+}
+
+// The rows, with the reasons for their versions.
+var (
+	// Servers of 3.4 have autopurge, and the files that backups read.
+	ZooKeeper = Row{Block: "zookeeper", Program: "ZooKeeper", From: "3.4.0", Remedy: newerPackage}
+	// The tables of flags begin with these.
+	Mesos    = Row{Block: "mesos", Program: "Mesos", From: "0.24.0"}
+	Marathon = Row{Block: "marathon", Program: "Marathon", From: "0.8.2"}
+	// This Metronome is the first on Marathon 1.7.
+	Metronome = Row{Block: "metronome", Program: "Metronome", From: "0.5.71"}
+	// Marathon 1.1 lists its apps within their groups, and 1.5 has today's form of definitions.
+	ReadApps = Row{Block: "app", Program: "Marathon", From: "1.1.0",
+		For: "adopting, scaling, restarting, moving away and removing"}
+	WriteApps = Row{Block: "app", Program: "Marathon", From: "1.5.0", For: "creating and changing"}
+	// The follower adds and deletes servers through the runtime API.
+	Proxy = Row{Block: "proxy", Program: "HAProxy", From: "2.6", Remedy: "Use a newer host, or a package_source."}
+	// Docker 1.12 brought swarm mode.
+	Swarm = Row{Block: "swarm", Program: "Docker", From: "1.12", Remedy: newerPackage}
+	// Kubeadm 1.31 reads v1beta4.
+	Kubernetes = Row{Block: "kubernetes", Program: "Kubernetes", From: "1.31", For: "installing"}
+)
+
+const newerPackage = "Declare a newer version, from a package_source if the host's repositories have none."
+
+// Rows returns the whole table.
+func Rows() []Row {
+	return []Row{ZooKeeper, Mesos, Marathon, Metronome, ReadApps, WriteApps, Proxy, Swarm, Kubernetes}
+}
+
+// Version is From.
+func (r Row) Version() *version.Version { return version.Must(version.NewVersion(r.From)) }
+
+// Met reports whether a version is recent enough.
+func (r Row) Met(v *version.Version) bool { return !v.Core().LessThan(r.Version()) }
+
+// Guard refuses changes of a resource if the resource of a linux.Package leaves its host with an older version.
+func (r Row) Guard(guarded, pkg *plan.Resource) {
+	spec, other := pkg.Spec.(linux.Package), guarded.Refuse
+	hasRepository := len(pkg.Triggers) > 0
+	guarded.Asks = append(guarded.Asks, spec.Queries()...)
+	guarded.Refuse = func(facts map[string]plan.Facts) (why string) {
+		if other != nil {
+			why = other(facts)
+		}
+		expected := linux.UpstreamVersion(spec.Expected(facts[pkg.Lane], hasRepository))
+		if v, err := version.NewVersion(expected); err == nil && !r.Met(v) {
+			why = cmp.Or(why, fmt.Sprintf("A %s block needs %s %s or later, and this host has or offers %s. %s",
+				r.Block, r.Program, r.From, expected, r.Remedy))
+		}
+		return why
+	}
+}

@@ -1,0 +1,78 @@
+package minimum
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
+)
+
+var update = flag.Bool("update", false, "write docs/reference/limits.md")
+
+func TestDocument(t *testing.T) {
+	const file, generated = "../../../docs/reference/limits.md", "<!-- generated -->\n"
+	want := "\n| block | needs | for | checked by |\n|---|---|---|---|\n"
+	for _, r := range Rows() {
+		by := "`validate`"
+		if r.Remedy != "" || r == WriteApps {
+			by = "`plan`, `doctor`"
+		}
+		want += fmt.Sprintf("| `%s` | %s %s | %s | %s |\n", r.Block, r.Program, r.From, r.For, by)
+	}
+	page, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	head, got, _ := strings.Cut(string(page), generated)
+	if *update {
+		if err := os.WriteFile(file, []byte(head+generated+want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if got != want {
+		t.Errorf("%s differs from the table. Run: go test ./providers/kit/minimum -update", file)
+	}
+}
+
+func TestGuard(t *testing.T) {
+	for _, c := range []struct {
+		installed, offered, declared string
+		repository, stale, refused   bool
+	}{
+		{installed: "1.10.3-0ubuntu6", offered: "18.09.7-0ubuntu1", refused: true},
+		{installed: "1.10.3-0ubuntu6", offered: "18.09.7-0ubuntu1", declared: ">= 18"},
+		{installed: "2:1.13.1-209.git7d71120.el7"},
+		{offered: "1.10.3-0ubuntu6", refused: true},
+		{offered: "1.10.3-0ubuntu6", declared: ">= 1.12", refused: true},
+		{offered: "1.10.3-0ubuntu6", repository: true},
+		{offered: "1.10.3-0ubuntu6", stale: true},
+		{declared: "1.11.2", repository: true, refused: true},
+	} {
+		spec, facts, now := linux.Package{Name: "docker.io", Version: c.declared}, plan.Facts{}, time.Now()
+		for _, q := range spec.Queries() {
+			switch q.(type) {
+			case steps.Package:
+				facts[q.Key()] = steps.PackageFact{Version: c.installed, Available: strings.Fields(c.offered), NoLists: c.stale}
+			case steps.System:
+				facts[q.Key()] = steps.SystemFact{Packages: "apt"}
+			case steps.Clock:
+				facts[q.Key()] = steps.ClockFact{Now: now}
+			case steps.File:
+				facts[q.Key()] = steps.FileFact{Kind: steps.Dir, ModTime: now}
+			}
+		}
+		pkg := &plan.Resource{Lane: "w1", Spec: spec}
+		if c.repository {
+			pkg.Triggers = []string{"repository"}
+		}
+		Swarm.Guard(pkg, pkg)
+		if why := pkg.Refuse(map[string]plan.Facts{"w1": facts}); (why != "") != c.refused {
+			t.Errorf("%+v: %q", c, why)
+		}
+	}
+}
