@@ -15,15 +15,10 @@ import (
 const environmentPath = confDir + "/environment"
 
 // startOfServer finds the server by its zoo.cfg: an init script leaves systemd without a main process.
-var startOfServer = daemon.Start{Service: "zookeeper", Files: []string{environmentPath, "/etc/init.d/zookeeper"},
-	Find: `pid=
-for f in $(grep -lsx java /proc/[0-9]*/comm); do
-  p=${f%/comm}
-  cfg=$(tr '\0' '\n' <"$p/cmdline" | sed -n '/^org\.apache\.zookeeper\.server\..*Main$/{n;p;}')
-  case $cfg in /*) ;; *) cfg=$p/cwd/$cfg ;; esac
-  [ "$(awk '/^NSpid:/ { print $3 }' "$p/status")" = "" ] || continue # in a container
-  if [ "$cfg" -ef ` + confDir + `/zoo.cfg ]; then pid=${p#/proc/}; fi
-done`}
+func (p place) startOfServer() daemon.Start {
+	return daemon.Start{Service: p.service, Files: []string{environmentPath, "/etc/init.d/zookeeper"},
+		Find: "pid=\n" + eachServer(`if [ "$cfg" -ef `+steps.Quote(p.file)+` ]; then pid=${p#/proc/}; fi`)}
+}
 
 var (
 	// scripted matches the options that the start scripts of the packages add by themselves (Debian's init
@@ -45,6 +40,9 @@ func (e *ensemble) account(b *Block, me member) *daemon.Account {
 			return slices.Concat(inFiles, setting.Java(setting.Heap+javaHeap(e.heap))).Imply(b.implies)
 		},
 		Running: func(s daemon.Started, declared setting.List, f plan.Facts) setting.List {
+			if e.pkg == "" { // it starts as before
+				return e.defaultsInUse(s, me, f).Without(func(x setting.Setting) bool { return x.Name == setting.Heap })
+			}
 			return slices.Concat(e.startedWith(s, declared), e.defaultsInUse(s, me, f))
 		},
 		Stock:       shipped.Contains,

@@ -45,6 +45,8 @@ type Block struct {
 	Version providers.Attr[string]        `cf:"version" doc:"version of the package, exact or as constraints"`
 	Service providers.Attr[string]        `cf:"service" doc:"unit (a systemd unit written by clusterform) or package (the package's own service)"`
 
+	Installed *installedBlock `cf:"installed,block" doc:"servers that are installed without a known package, such as from an archive: clusterform manages their zoo.cfg, data and restarts, and leaves their programs and Java options alone"`
+
 	DataDir        providers.Attr[string]               `cf:"data_dir" doc:"directory of snapshots and myid; default: /var/lib/zookeeper"`
 	DataLogDir     providers.Attr[string]               `cf:"data_log_dir" doc:"directory of the transaction log, if separate"`
 	ClientPort     providers.Attr[int]                  `cf:"client_port" doc:"port for clients; default: 2181"`
@@ -83,9 +85,10 @@ type member struct {
 // ensemble is an expanded zookeeper block.
 type ensemble struct {
 	settings
+	place
 	name    string
 	servers []member // by number
-	pkg     string
+	pkg     string   // "" for servers that somebody else has installed
 	layout  layout
 	user    string // owns the data, "" when only the package knows
 	unit    bool
@@ -224,6 +227,10 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 	default:
 		ds = append(ds, diag.Errorf(b.Service.At, "Unknown kind of service", "service must be \"unit\" (written by clusterform) or \"package\" (the package's own), not %q.", b.Service.V)...)
 	}
+	if e.place = packaged; b.Installed != nil {
+		e.place, e.layout = place{b.Installed.Service.V, b.Installed.File.V}, layout{}
+		e.pkg, e.unit = "", false
+	}
 	for _, h := range hosts {
 		a := addresses[h.Name]
 		e.clients.Lanes = append(e.clients.Lanes, h.Name)
@@ -291,7 +298,7 @@ func (e *ensemble) check(b *Block) diag.List {
 		// QuorumPeerConfig.backupOldConfig and editStaticConfig
 		ds = append(ds, diag.Errorf(b.Config.Item("reconfigEnabled"), "Servers would rewrite zoo.cfg", "With reconfigEnabled, a server moves the list of servers from zoo.cfg to another file when it starts, and fails to start if it can't write to %s. Remove it: the servers come from hosts.", confDir)...)
 	}
-	return slices.Concat(ds, checkExtra(b.Config), checkOptions(b))
+	return slices.Concat(ds, checkExtra(b.Config), checkOptions(b), checkInstalled(b))
 }
 
 func (e *ensemble) handle(in *providers.Instance) *Handle {

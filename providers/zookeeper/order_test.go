@@ -157,7 +157,7 @@ func TestHostOf(t *testing.T) {
 // An unreachable server isn't a new one: it may have data that the others lack, and it doesn't
 // help to form a quorum.
 func TestLostServerCounts(t *testing.T) {
-	e := &ensemble{servers: []member{{host: "a", id: 1, client: "a:2181"}, {host: "b", id: 2, client: "b:2181"}, {host: "c", id: 3, client: "c:2181"}}}
+	e := &ensemble{place: packaged, servers: []member{{host: "a", id: 1, client: "a:2181"}, {host: "b", id: 2, client: "b:2181"}, {host: "c", id: 3, client: "c:2181"}}}
 	e.dataDir = "/data"
 	there := func(host, answer string, entries ...steps.Entry) plan.Member {
 		f := plan.Facts{
@@ -249,7 +249,7 @@ func TestNeed(t *testing.T) {
 
 // A leaving server isn't asked for its mode: it serves if its service runs.
 func TestServing(t *testing.T) {
-	e := &ensemble{servers: []member{{host: "a", client: "a:2181"}}}
+	e := &ensemble{place: packaged, servers: []member{{host: "a", client: "a:2181"}}}
 	service := steps.Service{Name: "zookeeper"}.Key()
 	for _, c := range []struct {
 		name string

@@ -60,7 +60,7 @@ func (e *ensemble) quorumStages(packages map[string]linux.Package, facts map[str
 	running, next, tls := 0, declared, map[string]string{}
 	for _, s := range e.servers {
 		f := facts[s.host]
-		svc, _ := steps.Service{Name: "zookeeper"}.In(f)
+		svc, _ := e.asksService().In(f)
 		if !svc.Running() {
 			continue
 		}

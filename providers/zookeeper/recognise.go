@@ -19,23 +19,28 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// recognise finds ensembles by the zoo.cfg of hosts on which the service runs.
+// recognise finds ensembles by the zoo.cfg of hosts on which a server runs.
 var recognise = &providers.Recognise{Ask: asked, Find: found}
 
 func configuration(name string) steps.File { return steps.File{Path: name, Content: 32 << 10} }
 
 func asked(s *providers.Survey, host string) []plan.Query {
-	qs := []plan.Query{configuration(confDir + "/zoo.cfg"), configuration(confDir + "/myid"), configuration(unitPath), steps.Service{Name: "zookeeper"}}
+	qs := []plan.Query{askProcesses, configuration(packaged.file), configuration(confDir + "/myid"),
+		configuration(unitPath), packaged.asksService()}
 	for _, l := range layouts {
 		if l.pkg != "" {
 			qs = append(qs, steps.Package{Name: l.pkg})
 		}
 		qs = append(qs, configuration(l.heap))
 	}
-	cfg, _ := configuration(confDir + "/zoo.cfg").In(s.Facts[host])
-	if config := keysIn(cfg.Content); config["dataDir"] != "" {
+	p, installed := installedOn(s.Facts[host])
+	if installed && serviceName.MatchString(p.service) {
+		qs = append(qs, configuration(p.file), p.asksService())
+	}
+	cfg, _ := configuration(p.file).In(s.Facts[host])
+	if config := keysIn(cfg.Content); path.IsAbs(config["dataDir"]) {
 		qs = append(qs, configuration(path.Join(config["dataDir"], "myid")), ownStatus(config),
-			configuration(optionsPath), startOfServer.Query(""), steps.System{})
+			configuration(optionsPath), packaged.startOfServer().Query(""), steps.System{})
 	}
 	return qs
 }
@@ -62,6 +67,8 @@ func (o server) standalone(address string) (server, bool) {
 
 // server is a server of an existing ensemble.
 type server struct {
+	process
+	installed               bool // without a known package
 	host, id                string
 	address, peer, electing string
 	config                  map[string]string // without the list of servers
@@ -78,6 +85,11 @@ func found(s *providers.Survey) []providers.Found {
 		} else if ok {
 			all = append(all, one)
 		}
+		for _, other := range processes(s.Facts[host]) {
+			if len(processes(s.Facts[host])) > 1 && other.file != one.file {
+				s.Omit(nil, "ZooKeeper with "+other.file+" on "+host, "clusterform supports one server on each host")
+			}
+		}
 	}
 	for i := range all {
 		if all[i].address == wildcard {
@@ -89,13 +101,16 @@ func found(s *providers.Survey) []providers.Found {
 		list := all[0].ensemble
 		mine := slices.DeleteFunc(slices.Clone(all), func(o server) bool { return o.ensemble != list })
 		all = slices.DeleteFunc(all, func(o server) bool { return o.ensemble == list })
-		if strings.Count(list, "\n") == len(mine) { // a server that isn't among the hosts would be removed
+		what := "ZooKeeper on " + strings.Join(providers.Map(mine, func(o server) string { return o.host }), ", ")
+		switch {
+		case strings.Count(list, "\n") != len(mine): // a server that isn't among the hosts would be removed
+			s.Omit(nil, what, fmt.Sprintf("its zoo.cfg lists %d servers, and only these run with that list. "+
+				"Adopt all hosts of the ensemble", strings.Count(list, "\n")))
+		case slices.ContainsFunc(mine, func(o server) bool { return o.process != mine[0].process }):
+			s.Omit(nil, what, "its servers differ in their service, their user or the path of their zoo.cfg")
+		default:
 			out = append(out, blockOf(s, mine, "main"))
-			continue
 		}
-		hosts := providers.Map(mine, func(o server) string { return o.host })
-		s.Omit(nil, "ZooKeeper on "+strings.Join(hosts, ", "), fmt.Sprintf("its zoo.cfg lists %d servers, and only "+
-			"these run with that list. Adopt all hosts of the ensemble", strings.Count(list, "\n")))
 	}
 	for i := 1; i < len(out); i++ {
 		out[i].Labels = []string{fmt.Sprintf("main%d", i+1)}
@@ -105,12 +120,16 @@ func found(s *providers.Survey) []providers.Found {
 
 // undeclarable says why no block can declare the server that runs on a host, "" if one can or none runs.
 func (o server) undeclarable(f plan.Facts) string {
-	cfg, _ := configuration(confDir + "/zoo.cfg").In(f)
-	service, _ := steps.Service{Name: "zookeeper"}.In(f)
+	cfg, _ := configuration(o.file).In(f)
+	service, _ := o.asksService().In(f)
 	switch {
+	case o.installed && !service.Running():
+		return "it has no service of its own, through which clusterform could restart it"
 	case !service.Running():
 	case cfg.Kind != steps.Regular || cfg.Truncated:
-		return confDir + "/zoo.cfg isn't a regular file of at most 32 KB"
+		return o.file + " isn't a regular file of at most 32 KB"
+	case o.installed && !path.IsAbs(o.config["dataDir"]):
+		return "its dataDir isn't an absolute path"
 	case o.config[dynamicFile] != "":
 		return "its servers are in a " + dynamicFile + ", which isn't supported"
 	case o.ensemble != "" && o.address == "":
@@ -141,12 +160,14 @@ func (s *server) identify(all []server, hostAddress string) {
 }
 
 func serverOn(host, address string, f plan.Facts) (server, bool) {
-	cfg, _ := configuration(confDir + "/zoo.cfg").In(f)
-	service, _ := steps.Service{Name: "zookeeper"}.In(f)
+	one := server{host: host, facts: f}
+	one.process, one.installed = installedOn(f)
+	cfg, _ := configuration(one.file).In(f)
+	service, _ := one.asksService().In(f)
 	if cfg.Kind != steps.Regular || !service.Running() {
-		return server{}, false
+		return one, false
 	}
-	one := server{host: host, config: keysIn(cfg.Content), facts: f}
+	one.config = keysIn(cfg.Content)
 	for _, dir := range []string{confDir, one.config["dataDir"]} { // the server reads the latter, which may be a link
 		if text, _ := configuration(path.Join(dir, "myid")).In(f); text.Kind == steps.Regular {
 			one.id = strings.TrimSpace(string(text.Content))
@@ -179,7 +200,7 @@ func serverOn(host, address string, f plan.Facts) (server, bool) {
 func blockOf(s *providers.Survey, all []server, label string) providers.Found {
 	slices.SortFunc(all, func(a, b server) int { return cmp.Compare(number(a.id), number(b.id)) })
 	first := all[0]
-	at := first.host + ":" + confDir + "/zoo.cfg"
+	at := first.host + ":" + first.file
 	out := providers.Found{NestedBlock: providers.NestedBlock{Labels: []string{label}}}
 	b := &out.Body
 	h := &Handle{Name: "zookeeper." + label}
@@ -202,11 +223,29 @@ func blockOf(s *providers.Survey, all []server, label string) providers.Found {
 	b.Set("hosts", providers.HostsNamed(h.Hosts), at)
 	b.SetMap("ids", ids, at)
 	b.SetMap("addresses", addresses, at)
-	l := layoutOn(first.facts)
+	if first.installed {
+		var own providers.Body
+		own.SetText("service", first.service, "")
+		own.SetText("config_file", first.file, "")
+		b.SetText("user", first.user, "")
+		b.Block("installed", own)
+	} else {
+		out.Notes = first.packageOf(b, at)
+	}
+	if resolved {
+		delete(first.config, listenOnAll)
+	}
+	settingsOf(b, first, at)
+	return out
+}
+
+// packageOf sets the arguments of a server from a known package. It returns notes.
+func (o server) packageOf(b *providers.Body, at string) (notes []string) {
+	l := layoutOn(o.facts)
 	if l.pkg != "zookeeper" {
 		b.SetText("package", l.pkg, "")
 	}
-	unit, _ := configuration(unitPath).In(first.facts)
+	unit, _ := configuration(unitPath).In(o.facts)
 	own := strings.HasPrefix(string(unit.Content), "# Made by clusterform.")
 	heapFile := l.heap
 	switch {
@@ -218,16 +257,12 @@ func blockOf(s *providers.Survey, all []server, label string) providers.Found {
 	if own {
 		heapFile = optionsPath
 	}
-	out.Notes = first.startOf(b, heapFile)
+	notes = o.startOf(b, heapFile)
 	if !own && unit.Kind != steps.Absent {
-		out.Notes = append(out.Notes, unitPath+" starts the server, and stays. heap and java_options only apply if it "+
+		notes = append(notes, unitPath+" starts the server, and stays. heap and java_options only apply if it "+
 			"reads "+heapFile+`. To replace it, set service = "unit".`)
 	}
-	if resolved {
-		delete(first.config, listenOnAll)
-	}
-	settingsOf(b, first, at)
-	return out
+	return notes
 }
 
 func number(id string) int { n, _ := strconv.Atoi(id); return n }
@@ -247,6 +282,9 @@ func layoutOn(f plan.Facts) layout {
 func settingsOf(b *providers.Body, o server, at string) {
 	config := maps.Clone(o.config)
 	pkg, _ := steps.Package{Name: layoutOn(o.facts).pkg}.In(o.facts)
+	if status, _ := ownStatus(o.config).In(o.facts); o.installed {
+		pkg.Version = release(status.Answer)
+	}
 	for k, m := range missing {
 		if _, set := config[k]; !set && since(pkg.Version, m.since) {
 			config[k] = m.value

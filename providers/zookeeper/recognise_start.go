@@ -26,7 +26,7 @@ var (
 func (o server) startOf(b *providers.Body, file string) (notes []string) {
 	have, _ := configuration(file).In(o.facts)
 	written := setting.Shell(string(have.Content))
-	started := daemon.StartedIn(startOfServer.Query(""), o.facts)
+	started := daemon.StartedIn(packaged.startOfServer().Query(""), o.facts)
 	options, _, runs := setting.JavaCommand(started.Args)
 	if !runs {
 		unit, _ := configuration(unitPath).In(o.facts)

@@ -27,11 +27,11 @@ func (e *ensemble) refuse(host string) func(map[string]plan.Facts) string {
 // agents would be given up before all of them have the new address.
 func (e *ensemble) deafens(f plan.Facts) string {
 	was := e.keysOn(f)["clientPort"]
-	service, _ := steps.Service{Name: "zookeeper"}.In(f)
+	service, _ := e.asksService().In(f)
 	if was == "" || was == strconv.Itoa(e.clientPort) || !service.Running() {
 		return ""
 	}
-	return fmt.Sprintf("This server listens for clients on port %s, but client_port is %d. Clients keep using the old port until they restart, so they would lose the ensemble: masters would exit and agents would be lost. Keep client_port = %s. If you accept the outage, stop the service zookeeper on all servers by hand, then apply: they start together with the new port.", was, e.clientPort, was)
+	return fmt.Sprintf("This server listens for clients on port %s, but client_port is %d. Clients keep using the old port until they restart, so they would lose the ensemble: masters would exit and agents would be lost. Keep client_port = %s. If you accept the outage, stop the service %s on all servers by hand, then apply: they start together with the new port.", was, e.clientPort, was, e.service)
 }
 
 // empties refuses another data directory if the other servers couldn't restore what the server

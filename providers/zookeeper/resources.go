@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -35,13 +36,16 @@ func findSource(in *providers.Instance, b *Block) (*source.Source, diag.List) {
 // resources describes one server.
 func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.Host, src *source.Source) []*plan.Resource {
 	me, _ := e.member(host.Name)
-	d := daemon.New(in, host.Name, fmt.Sprintf("server[%q].", host.Name), string(in.Addr), "zookeeper")
-	d.Install(src, src.Package(e.pkg, b.Version.V))
+	d := daemon.New(in, host.Name, fmt.Sprintf("server[%q].", host.Name), string(in.Addr), e.service)
+	var pkg *plan.Resource
+	if e.pkg != "" {
+		pkg = d.Install(src, src.Package(e.pkg, b.Version.V))
+	}
 	for i, dir := range slices.Compact([]string{e.dataDir, e.dataLogDir}) {
 		// Only the package knows the owner of its own directory.
 		if dir != "" && (e.user != "" || dir != defaultDataDir) {
 			d.Directory([]string{"data_dir", "data_log_dir"}[i],
-				linux.Directory{Path: dir, Mode: 0o750, Owner: e.user, Group: e.user, RemoveAll: true, Keeps: true})
+				linux.Directory{Path: dir, Mode: 0o750, Owner: e.user, Group: e.ownerGroup(), RemoveAll: true, Keeps: true})
 		}
 	}
 	linked := e.dataDir == defaultDataDir && e.layout.linked
@@ -50,6 +54,37 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	cfg := d.Settings("zoo_cfg", e.zooCfg(me))
 	cfg.Refuse = e.refuse(host.Name)
 	account.File(cfg, e.zooCfg(me), zooCfgSettings)
+	main := e.file
+	if e.pkg != "" {
+		main = e.startFiles(d, account)
+		minimum.ZooKeeper.Guard(cfg, pkg)
+	}
+	role := voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me)}
+	if !e.unit {
+		role.scripted = &d.Service.Service
+	}
+	d.Service.Role = role
+	d.Service = d.Service.With(e.store(string(in.Addr), me), in.World.Name)
+	d.Service.Peers = daemon.Peers{e.file: func(text string) string {
+		return withServers(text, string(e.zooCfgOf(me)))
+	}}
+	given := e.readStores(in, d)
+	account.Process(d.Run("service"), e.startOfServer(), main)
+
+	qs, until := e.healthy(me)
+	wait := steps.WaitFor{
+		What:    fmt.Sprintf("ZooKeeper on %s to serve", host.Name),
+		Queries: qs, Until: until, Timeout: e.start, Logs: e.service,
+		Hint: fmt.Sprintf("Servers serve when %d of %d run and can reach each other on ports %d and %d.",
+			rolling.Quorum(len(e.servers)), len(e.servers), e.peerPort, e.electionPort),
+	}
+	d.Gate("gate", gate{own: srvr(me.client), others: e.rejoined(me), ensemble: e, ports: e.ports(me), wait: wait,
+		stores: given}, string(in.Addr)+".ready")
+	return d.Resources()
+}
+
+// startFiles adds the files that say how a server starts, and returns the path of the one with its heap.
+func (e *ensemble) startFiles(d *daemon.Daemon, account *daemon.Account) string {
 	if options, has := e.optionsFile(); has {
 		account.File(d.Settings("options", options), options, setting.Shell)
 	}
@@ -60,39 +95,30 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	} else {
 		account.File(d.Settings(name, heap), heap, setting.Shell)
 	}
-	d.Service.Role = voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me)}
-	d.Service = d.Service.With(e.store(string(in.Addr), me), in.World.Name)
-	d.Service.Peers = daemon.Peers{confDir + "/zoo.cfg": func(text string) string {
-		return withServers(text, string(e.zooCfgOf(me)))
-	}}
-	given := e.readStores(in, d)
-	account.Process(d.Run("service"), startOfServer, heap.Path)
+	return heap.Path
+}
 
-	qs, until := e.healthy(me)
-	wait := steps.WaitFor{
-		What:    fmt.Sprintf("ZooKeeper on %s to serve", host.Name),
-		Queries: qs, Until: until, Timeout: e.start, Logs: "zookeeper",
-		Hint: fmt.Sprintf("Servers serve when %d of %d run and can reach each other on ports %d and %d.",
-			rolling.Quorum(len(e.servers)), len(e.servers), e.peerPort, e.electionPort),
+// ownerGroup is the group of the server's files. Only packages are known to make one for their user.
+func (e *ensemble) ownerGroup() string {
+	if e.pkg == "" {
+		return ""
 	}
-	d.Gate("gate", gate{own: srvr(me.client), others: e.rejoined(me), ensemble: e, ports: e.ports(me), wait: wait,
-		stores: given}, string(in.Addr)+".ready")
-	return d.Resources()
+	return e.user
 }
 
 func (e *ensemble) zooCfg(me member) linux.File {
 	text := e.zooCfgOf(me)
 	if e.secret {
-		return linux.File{Path: confDir + "/zoo.cfg", Secret: secret.New(string(text)), Mode: 0o600, Owner: e.user, Group: e.user}
+		return linux.File{Path: e.file, Secret: secret.New(string(text)), Mode: 0o600, Owner: e.user, Group: e.ownerGroup()}
 	}
-	return linux.File{Path: confDir + "/zoo.cfg", Content: text}
+	return linux.File{Path: e.file, Content: text}
 }
 
 // running asks for the zoo.cfg on a host. The answer has the text unless it is the one that servers
 // with IP addresses share: the order of a rollout depends on it.
 func (e *ensemble) running() steps.File {
 	sum := plan.Hash(e.render(e.name, e.servers))
-	return steps.File{Path: confDir + "/zoo.cfg", Digest: true, Content: 32 << 10, Unless: sum}
+	return steps.File{Path: e.file, Digest: true, Content: 32 << 10, Unless: sum}
 }
 
 // declares reports whether an answer to running is the declared file of a server.

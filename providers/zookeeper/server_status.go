@@ -9,7 +9,6 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/steps"
 )
 
 var (
@@ -42,7 +41,7 @@ func (g gate) CheckQueries() []plan.Query { return g.ports.Queries() }
 func (g gate) Check(in plan.Input) []plan.Report { return g.ports.Check(in) }
 
 func (g gate) StatusQueries() []plan.Query {
-	qs := []plan.Query{g.own, steps.Service{Name: "zookeeper"}, g.mntr(), g.ensemble.files()}
+	qs := []plan.Query{g.own, g.ensemble.asksService(), g.mntr(), g.ensemble.files()}
 	for _, s := range g.stores {
 		qs = append(qs, s.StatusQueries()...)
 	}
@@ -60,7 +59,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 	switch mode {
 	case "":
 		r.Facts[0].Text = "down"
-		r.Findings = linux.Unwell(in.Facts, "zookeeper", "it doesn't serve: "+lastSeen(have))
+		r.Findings = linux.Unwell(in.Facts, g.ensemble.service, "it doesn't serve: "+lastSeen(have))
 	case Follower, Observer:
 		if n, known := g.ensemble.lag(have.Answer, in.Lanes); known {
 			r.Facts = append(r.Facts, plan.ReportField{Name: "transactions_behind", Value: n})

@@ -8,7 +8,7 @@ import (
 )
 
 func TestStatusOfServers(t *testing.T) {
-	e := &ensemble{servers: []member{{host: "m1", client: "10.0.0.1:2181"}, {host: "m2", client: "10.0.0.2:2181"}}}
+	e := &ensemble{place: packaged, servers: []member{{host: "m1", client: "10.0.0.1:2181"}, {host: "m2", client: "10.0.0.2:2181"}}}
 	answer := func(mode, zxid string) steps.TCPFact {
 		return steps.TCPFact{Open: true, Answer: []byte("Zookeeper version: 3.8.0-${mvngit.commit.id}, built on 2022\nLatency min/avg/max: 0/0/1\nZxid: 0x" + zxid + "\nMode: " + mode + "\n")}
 	}

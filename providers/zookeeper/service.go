@@ -7,6 +7,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -17,11 +18,36 @@ type voter struct {
 	cfg   steps.File
 	own   steps.TCP
 	spare steps.WaitFor
+	// scripted is the service if it may be an init script, which systemd keeps active after its server has died.
+	scripted *linux.Service
 }
 
-func (v voter) Queries() []plan.Query { return []plan.Query{v.cfg, v.own} }
+// askGone prints "gone" if no server runs.
+var askGone = steps.Output{Script: `grep -qsa 'zookeeper[.]server[.].*Main' /proc/[0-9]*/cmdline || echo gone`}
+
+func (v voter) Queries() []plan.Query {
+	if v.scripted != nil {
+		return []plan.Query{v.cfg, v.own, askGone}
+	}
+	return []plan.Query{v.cfg, v.own}
+}
+
+// died reports whether the service counts as running without a server.
+func (v voter) died(f plan.Facts) bool {
+	if v.scripted == nil {
+		return false
+	}
+	unit, _ := steps.Service{Name: v.scripted.Name}.In(f)
+	answer, _ := askGone.In(f)
+	own, _ := v.own.In(f)
+	return unit.Sub == "exited" && string(answer.Stdout) == "gone\n" && !own.Open
+}
 
 func (v voter) Weigh(c *plan.Change, in plan.Input) {
+	if !c.IsChange() && v.died(in.Facts) {
+		*c = v.scripted.Diff(plan.Input{Facts: in.Facts, Owned: in.Owned, Changed: []string{"server"}})
+		c.Why = []string{"its server has died, and systemd doesn't notice that with an init script"}
+	}
 	own, _ := v.own.In(in.Facts)
 	votes := slices.Contains([]Mode{Leader, Follower, Silent}, ParseMode(own.Answer))
 	if at := daemon.Stops(c.Ops); at >= 0 && votes && len(v.spare.Queries) > 2 {

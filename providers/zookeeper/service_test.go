@@ -14,7 +14,7 @@ import (
 
 // ensembleOf is one of n servers s0, s1, ...
 func ensembleOf(n int) *ensemble {
-	e := &ensemble{clients: &rolling.Clients{}}
+	e := &ensemble{place: packaged, clients: &rolling.Clients{}}
 	for i := range n {
 		h := fmt.Sprint("s", i)
 		e.servers = append(e.servers, member{host: h, id: i + 1, address: h, client: h + ":2181"})

@@ -71,7 +71,7 @@ func (e *ensemble) serving(f plan.Facts) bool {
 	if a, ok := e.own(f); ok {
 		return ParseMode(a.Answer).serves()
 	}
-	service, _ := steps.Service{Name: "zookeeper"}.In(f)
+	service, _ := e.asksService().In(f)
 	return service.Running()
 }
 
@@ -101,7 +101,7 @@ func (e *ensemble) ask(host string) []plan.Query {
 	if s, ok := e.member(host); ok {
 		return []plan.Query{srvr(s.client)}
 	}
-	return []plan.Query{steps.Service{Name: "zookeeper"}}
+	return []plan.Query{e.asksService()}
 }
 
 // hasData reports whether a server keeps transactions or a snapshot of some. A server that

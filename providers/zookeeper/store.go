@@ -57,8 +57,9 @@ done
 `
 
 // places asks zoo.cfg where a server keeps its data and listens. The rest of the file may be secret.
-var places = steps.Output{Script: `sed -nE 's/^[ \t]*(dataDir|dataLogDir|clientPort)[ \t:=]+/\1=/p' ` +
-	confDir + "/zoo.cfg"}
+func (p place) places() steps.Output {
+	return steps.Output{Script: `sed -nE 's/^[ \t]*(dataDir|dataLogDir|clientPort)[ \t:=]+/\1=/p' ` + steps.Quote(p.file)}
+}
 
 var (
 	lastZxid      = regexp.MustCompile(`(?m)^Zxid: 0x([0-9a-f]+)`)
@@ -70,13 +71,17 @@ func conf(address string) steps.TCP { return steps.TCP{Address: address, Send: "
 
 // store describes the data of a server.
 func (e *ensemble) store(name string, me member) daemon.Store {
+	queries := []plan.Query{srvr(me.client), conf(me.client), e.places()}
 	installed := steps.Package{Name: e.pkg}
+	if e.pkg != "" {
+		queries = append(queries, installed)
+	}
 	declared := storeDirs(e.dataDir, e.dataLogDir)
 	return daemon.Store{
 		Name: name, Dirs: declared, Copy: copyData,
 		Prepare: "empty=" + base64.StdEncoding.EncodeToString(inspect.EmptySnapshot()) + "\n" + addSnapshot + raiseEpoch,
-		Queries: []plan.Query{srvr(me.client), conf(me.client), places, installed},
-		Read:    func(f plan.Facts) daemon.Replica { return readReplica(f, me.client) },
+		Queries: queries,
+		Read:    func(f plan.Facts) daemon.Replica { return e.readReplica(f, me.client) },
 		Empty: func(q *plan.Inquiry, lane string) bool {
 			// With snapshots alone, a server silently goes back to the newest one.
 			return !holds(q.Known[lane], cmp.Or(e.dataLogDir, e.dataDir), "log.")
@@ -84,7 +89,8 @@ func (e *ensemble) store(name string, me member) daemon.Store {
 		Essential: "its transaction logs",
 		Rejects: func(f plan.Facts, version string) string {
 			have, _ := installed.In(f)
-			return cmp.Or(tooOldFor(have.Version, version), e.otherClientPort(f))
+			status, _ := srvr(me.client).In(f)
+			return cmp.Or(tooOldFor(cmp.Or(have.Version, release(status.Answer)), version), e.otherClientPort(f))
 		},
 		Membership: func(r *plan.Resource) bool {
 			_, is := r.Spec.(myID)
@@ -106,7 +112,7 @@ func storeDirs(dataDir, logDir string) map[string]string {
 }
 
 // readReplica prefers the leader, because followers may lag.
-func readReplica(f plan.Facts, address string) daemon.Replica {
+func (p place) readReplica(f plan.Facts, address string) daemon.Replica {
 	status, _ := srvr(address).In(f)
 	r := daemon.Replica{Why: lastSeen(status)}
 	r.Rank = map[Mode]int{Leader: 3, Follower: 2, Standalone: 1}[ParseMode(status.Answer)]
@@ -119,7 +125,7 @@ func readReplica(f plan.Facts, address string) daemon.Replica {
 			r.Last = zxid
 		}
 	}
-	file, _ := places.In(f)
+	file, _ := p.places().In(f)
 	written := keysIn(file.Stdout)
 	r.AtStart = storeDirs(written["dataDir"], written["dataLogDir"])
 	answer, _ := conf(address).In(f)
@@ -139,7 +145,7 @@ func tooOldFor(installed, copied string) string {
 }
 
 func (e *ensemble) otherClientPort(f plan.Facts) string {
-	file, _ := places.In(f)
+	file, _ := e.places().In(f)
 	port := keysIn(file.Stdout)["clientPort"]
 	if port == "" || port == strconv.Itoa(e.clientPort) {
 		return ""

@@ -34,7 +34,7 @@ func TestCopyWithoutASnapshotGetsTheEmptyOne(t *testing.T) {
 		":": "snapshot.0", "echo cut >snapshot.9": "snapshot.0 snapshot.9",
 		`printf '\0\0\0\1/' >snapshot.9`: "snapshot.9",
 	} {
-		prepare := (&ensemble{}).store("", member{}).Prepare
+		prepare := (&ensemble{place: packaged}).store("", member{}).Prepare
 		cmd := exec.Command("sh", "-ec", first+"; data=. age=0\n"+prepare+"echo snapshot.*")
 		cmd.Dir = t.TempDir()
 		if out, err := cmd.CombinedOutput(); err != nil || string(out) != want+"\n" {
@@ -46,10 +46,10 @@ func TestCopyWithoutASnapshotGetsTheEmptyOne(t *testing.T) {
 func TestReplica(t *testing.T) {
 	for zxid, last := range map[string]uint64{"0x20000001f": 0x20000001f, "0x300000000": 0} {
 		status := "Zookeeper version: 3.4.8-1\nZxid: " + zxid + "\nMode: leader\n"
-		r := readReplica(plan.Facts{
-			srvr("a").Key(): steps.TCPFact{Answer: []byte(status)},
-			conf("a").Key(): steps.TCPFact{Answer: []byte("dataDir=/d/version-2\ndataLogDir=/l/version-2\n")},
-			places.Key():    steps.OutputFact{Stdout: []byte("dataDir=/edited\n")},
+		r := packaged.readReplica(plan.Facts{
+			srvr("a").Key():         steps.TCPFact{Answer: []byte(status)},
+			conf("a").Key():         steps.TCPFact{Answer: []byte("dataDir=/d/version-2\ndataLogDir=/l/version-2\n")},
+			packaged.places().Key(): steps.OutputFact{Stdout: []byte("dataDir=/edited\n")},
 		}, "a")
 		if r.Last != last || r.Version != "3.4.8" || r.InUse["log"] != "/l/version-2" ||
 			r.AtStart["log"] != "/edited/version-2" {
@@ -78,7 +78,7 @@ func TestPeersChangeOnlyServers(t *testing.T) {
 }
 
 func TestSnapshotsWithoutLogsAreLostData(t *testing.T) {
-	e := &ensemble{}
+	e := &ensemble{place: packaged}
 	e.dataDir = "/data"
 	e.dataLogDir = "/logs"
 	for file, want := range map[string]bool{"log.2a": false, "lost+found": true} {

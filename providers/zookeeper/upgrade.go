@@ -73,7 +73,7 @@ func (e *ensemble) with(config map[string]string) *ensemble {
 // additional one. If all servers have a snapshot, the stages stay as they are. packages are the
 // package specs by host.
 func (e *ensemble) trusting(in *providers.Instance, b *Block, stages []stage, packages map[string]linux.Package, facts map[string]plan.Facts) ([]stage, diag.List) {
-	if e.extra[trustEmpty] == "true" {
+	if e.extra[trustEmpty] == "true" || e.pkg == "" {
 		return stages, nil
 	}
 	first := stage{config: e.extra}
