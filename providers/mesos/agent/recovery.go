@@ -50,6 +50,9 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 	if !drains {
 		moves = append(moves, a.forgetful(f)...)
 	}
+	if needsTokens(s.Want) && !needsTokens(running) && tasks > 0 && !OnlyPlainTasks(f, a.Metrics) {
+		moves = append(moves, "executors that are older than jwt_key have no token, and the agent would reject them")
+	}
 	if h.Hidden && a.Window == nil && !a.MayKill && a.Incompatible != "replace" && (kind == Incompatible || len(moves) > 0) {
 		c.Refusal = plan.Unsafef("The number of tasks on this agent is unknown (%s), and this change would kill them: %s. Find out why the agent doesn't answer; to change it anyway, set %s.",
 			h.Last, strings.Join(append(reasons, moves...), ", "), AgreeToKills)
@@ -102,6 +105,10 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 	}
 	way, must := wayOut(byDraining, Drained, schedule), len(moves) > 0 && !a.MayKill
 	c.Ops = append(a.Window.Leave(in, id, known.Machine, metrics, way, must), c.Ops...)
+}
+
+func needsTokens(flags map[string]string) bool {
+	return settings.IsOn(flags["authenticate_http_executors"])
 }
 
 // compared are both sides of what Mesos compares when an agent that runs starts again: what
