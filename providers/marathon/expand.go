@@ -24,12 +24,13 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	if b.Auth != nil {
 		in.World.Secrets.Add(b.Auth.Password.V)
 	}
+	ds = append(ds, f.Tenant.Check()...)
 	hosts := f.Hosts()
 	x := f.Expand(in)
 	x.Handle = &Handle{Name: string(in.Addr), API: f.API, Hosts: hosts, Version: f.Version, Role: f.Role,
 		Ready: f.Ready(), Mesos: f.Mesos, Describe: f.Describe, Features: f.Flags["enable_features"].Value,
 		DefaultNetwork: f.Flags["default_network_name"].Value, Bridge: f.Flags["mesos_bridge_name"].Value,
-		VariablePrefix: f.Flags["env_vars_prefix"].Value, Scheduler: &f.Scheduler}
+		VariablePrefix: f.Flags["env_vars_prefix"].Value, Scheduler: &f.Scheduler, Tenant: f.Tenant}
 	if f.former != "" && f.former != f.Role {
 		api := f.API
 		api.Proxied = true

@@ -18,6 +18,7 @@ type Handle struct {
 	Role    string           // of apps that name none
 	Ready   string           // barrier that is done when an instance leads
 	Mesos   *mesos.Handle    // nil if the cluster isn't declared here
+	Tenant  *mesos.Tenant    // likewise
 	// These are the flags enable_features, default_network_name and mesos_bridge_name, "" if not set.
 	Features, DefaultNetwork, Bridge string
 	// VariablePrefix is the flag env_vars_prefix.

@@ -2,6 +2,7 @@ package mesos
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -12,6 +13,8 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/master"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/release"
+	"github.com/clusterform/clusterform/providers/mesos/state"
 	"github.com/clusterform/clusterform/providers/mesos/survey"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 )
@@ -50,6 +53,7 @@ type Handle struct {
 	apps      *workload.Cluster
 	cluster   *cluster.Cluster
 	libraries map[string][]string
+	limits    state.Limits
 }
 
 // deployment is a declared cluster while it is turned into resources on its hosts. It also holds
@@ -84,7 +88,8 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 	if ds = append(ds, c.apart()...); ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
-	ds = append(ds, cluster.CheckStops(in, b, c.Version)...)
+	// The handle is returned despite these errors, so that one run names the rules of frameworks too.
+	ds = slices.Concat(ds, c.CheckRights(b), cluster.CheckStops(in, b, c.Version))
 	x := c.onHosts()
 	x.Exports, x.Deferred = c.exports(), c.deferred()
 	kept, more := c.keeps().Expand(in, b.Parts, &x)
@@ -99,6 +104,7 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 	x.Gone = c.gone()
 	h := &Handle{Name: string(in.Addr), ZK: c.Election.ZK, Ready: c.mastersReady(), Restarted: c.mastersRestarted(),
 		Masters: providers.Map(c.Masters.Nodes, c.URL), cluster: c.Cluster, apps: c.apps}
+	h.limits = state.NewLimits(c.RunningLeader(), release.QuotaLimits.In(c.Version), b.Parts)
 	if c.Election.Clients != nil && c.AcceptsOperator() {
 		if len(c.Election.Servers) == 1 {
 			c.Election.Clients.Add(soleServerMasters{h.Name, agent.AskFrameworks(c.RunningLeader())})

@@ -28,6 +28,12 @@ func (h *Handle) Authenticates() bool {
 	return h.cluster.Masters.On("authenticate_frameworks", "authenticate")
 }
 
+// HasOwnRules reports whether the masters may have access rules that no acl block declares.
+func (h *Handle) HasOwnRules() bool {
+	masters := h.cluster.Masters
+	return masters.Flags.Has("authorizers") || masters.Flags.Has("acls") && masters.File("acls").Path == ""
+}
+
 // Runs reports whether a host has the programs and libraries of Mesos because it is a
 // master or an agent.
 func (h *Handle) Runs(host string) bool {

@@ -31,6 +31,7 @@ func TestMastersLoseProtections(t *testing.T) {
 	}
 	strict := []string{"acl_permissive = false\n",
 		nestedBlock("acl", "get_endpoints", args{"principals": str("ANY"), "paths": str("ANY")}),
+		nestedBlock("acl", "reserve_resources", args{"principals": str("ANY"), "roles": str("ANY")}),
 		nestedBlock("acl", "drain_agents", args{"principals": str("ANY"), "agents": str("ANY")}),
 		nestedBlock("acl", "reactivate_agents", args{"principals": str("ANY"), "agents": str("ANY")}),
 		nestedBlock("acl", "get_maintenance_statuses", args{"principals": str("ANY"), "machines": str("ANY")})}

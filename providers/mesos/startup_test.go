@@ -26,6 +26,7 @@ type startCase struct {
 	Masters []string `json:"masters"`
 	Agents  []string `json:"agents"`
 	Want    string   `json:"want"`
+	Warning bool     `json:"warning"` // there is no error
 	Facts   string   `json:"facts"`
 	LeftOut string   `json:"left_out"`
 }
@@ -104,6 +105,9 @@ func refusedAtStart(t *testing.T, name string) {
 					t.Fatalf("a real one starts with this, and here it is refused: %v", ds)
 				}
 				return
+			}
+			if c.Warning && ds.HasErrors() {
+				t.Fatalf("a real one works with this, and here it is refused: %v", ds)
 			}
 			want := strings.SplitN(c.Want, ": ", 3)
 			lines := strings.Split(text, "\n")

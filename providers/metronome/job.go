@@ -9,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
+	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -37,7 +38,11 @@ func (h *Handle) AcceptJob(in *providers.Instance, b *app.JobSpec) (app.Job, dia
 	}
 	j := Job{Handle: h, id: fmt.Sprint(w.Def["id"]), owner: in.World.Name, def: w.Def, hidden: w.Hidden}
 	h.jobs.declare(j.id, h.Name+":"+j.id)
-	return j, w.Diags
+	run := definition.Member(w.Def, "run")
+	user, _ := run["user"].(string)
+	tasks := mesos.Tasks{Of: string(in.Addr), At: in.Range, Users: []string{user},
+		Image: run["docker"] != nil || run["ucr"] != nil}
+	return j, append(w.Diags, h.tenant.CheckTasks(tasks)...)
 }
 
 // readOnly are fields that only answers have.

@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/framework"
+	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -50,6 +51,7 @@ type Handle struct {
 	Ready   string           // barrier that is done when an instance leads
 
 	jobs    *jobs
+	tenant  *mesos.Tenant
 	masters steps.API // without servers if the cluster isn't declared here
 }
 
@@ -78,6 +80,7 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	if h.API.Proxied = true; f.Mesos != nil {
 		h.masters = f.Mesos.Agents().API
 	}
+	h.tenant = f.Tenant
 	x.Handle, x.Orphan = h, h.orphan
-	return x, ds
+	return x, append(ds, f.Tenant.Check()...)
 }

@@ -1,10 +1,13 @@
 package master
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
+	"slices"
 
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
+	"github.com/clusterform/clusterform/acceptance/standin/info"
 )
 
 // forbidden is a request that --acls do not allow.
@@ -36,6 +39,8 @@ var actions = map[string]struct{ since, objects string }{
 	"mark_agents_gone":         {"1.5.0", "agents"},
 	"drain_agents":             {"1.9.0", "agents"}, "deactivate_agents": {"1.9.0", "agents"},
 	"reactivate_agents": {"1.9.0", "agents"},
+	"view_frameworks":   {"1.0.0", "users"}, "view_tasks": {"1.0.0", "users"},
+	"get_quotas": {"1.0.0", "roles"}, "reserve_resources": {"0.28.0", "roles"},
 }
 
 // may reports whether an action is allowed on an object. Most actions don't distinguish
@@ -43,6 +48,23 @@ var actions = map[string]struct{ since, objects string }{
 func (p who) may(action, object string) bool {
 	a := actions[action]
 	return !p.m.build.AtLeast(a.since) || p.rules.allows(action, p.principal, a.objects, []string{object})
+}
+
+// sees returns the frameworks that the caller may see.
+func (p who) sees(all []*framework) []*framework {
+	return slices.DeleteFunc(slices.Clone(all), func(f *framework) bool {
+		return !p.may("view_frameworks", f.info.User)
+	})
+}
+
+// mayRegister reports whether an agent with these resources is admitted.
+func (p who) mayRegister(resources []info.Resource) bool {
+	reserved := func(r info.Resource) bool { return cmp.Or(r.Role, "*") != "*" }
+	denied := func(r info.Resource) bool { return !p.may("reserve_resources", cmp.Or(r.Role, "*")) }
+	if p.m.build.AtLeast("1.6.0") && slices.ContainsFunc(resources, reserved) && slices.ContainsFunc(resources, denied) {
+		return false
+	}
+	return p.may("register_agents", "")
 }
 
 // guarded checks the permission get_endpoints before a route answers.

@@ -83,7 +83,7 @@ func (m *Master) admit(in wire.Registration) wire.Admission {
 	if len(in.Info.Domain) > 0 && !m.flags.Has("domain") {
 		return wire.Admission{Retry: "agent has a domain and the master has none"}
 	}
-	if p := (who{m.acls(), in.Principal, m}); !p.may("register_agents", "") {
+	if p := (who{m.acls(), in.Principal, m}); !p.mayRegister(in.Info.Resources) {
 		m.log.Warnf("master.cpp:6500", "Refusing registration of agent at %s because it is not authorized", in.PID)
 		return wire.Admission{Retry: "agent is not authorized"}
 	}

@@ -30,7 +30,7 @@ func (m *Master) routes() map[string]endpoint.Route {
 		"slaves":        view(m.slavesView),
 		"frameworks":    view(m.frameworksView),
 		"weights":       m.setting(m.weights, http.MethodPut, m.updateWeights),
-		"api/v1":        {Realm: "readwrite", Handle: m.leaderOnly(m.v1())},
+		"api/v1":        {Realm: "readwrite", Handle: m.leaderOnly(m.v1)},
 	}
 	maps.Copy(routes, m.operators())
 	maps.Copy(routes, m.maintenance())

@@ -35,12 +35,15 @@ type quotaInfo struct {
 }
 
 // quotaStatus is the answer of GET /quota, newest first.
-func (m *Master) quotaStatus(who) any {
+func (m *Master) quotaStatus(p who) any {
 	var out struct {
 		Infos   []quotaInfo `json:"infos,omitempty"`
 		Configs []Quota     `json:"configs,omitempty"`
 	}
 	for _, q := range slices.Backward(m.registrar.read().Quotas) {
+		if !p.may("get_quotas", q.Role) {
+			continue
+		}
 		i := quotaInfo{Role: q.Role}
 		for _, n := range slices.Sorted(maps.Keys(q.Guarantees)) {
 			value := info.Value{Kind: info.Scalar, Scalar: new(q.Guarantees[n])}

@@ -1,7 +1,6 @@
 package master
 
 import (
-	"encoding/json"
 	"maps"
 	"net/http"
 	"slices"
@@ -22,15 +21,15 @@ func (m *Master) sortedFrameworks() []*framework {
 }
 
 // frameworksView is what /frameworks, /state-summary and /state say about frameworks.
-func (m *Master) frameworksView(*http.Request) any {
+func (m *Master) frameworksView(r *http.Request) any {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return info.Object{{Name: "frameworks", Value: m.frameworkList()}}
+	return info.Object{{Name: "frameworks", Value: m.frameworkList(m.caller(r))}}
 }
 
-func (m *Master) frameworkList() []any {
+func (m *Master) frameworkList(p who) []any {
 	list := []any{}
-	for _, f := range m.sortedFrameworks() {
+	for _, f := range p.sees(m.sortedFrameworks()) {
 		list = append(list, info.Object{{Name: "id", Value: f.id()}, {Name: "name", Value: f.info.Name},
 			{Name: "active", Value: f.stream != nil}, {Name: "connected", Value: f.stream != nil}})
 	}
@@ -38,7 +37,7 @@ func (m *Master) frameworkList() []any {
 }
 
 // getFrameworks says which frameworks are connected, and as whom.
-func (m *Master) getFrameworks(w http.ResponseWriter, _ json.RawMessage) {
+func (m *Master) getFrameworks(w http.ResponseWriter, p who) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	message := func(f *framework) info.Object {
@@ -46,21 +45,24 @@ func (m *Master) getFrameworks(w http.ResponseWriter, _ json.RawMessage) {
 			{Name: "active", Value: f.stream != nil}, {Name: "connected", Value: f.stream != nil}}
 	}
 	now, completed := []any{}, []any{}
-	for _, f := range m.sortedFrameworks() {
+	for _, f := range p.sees(m.sortedFrameworks()) {
 		now = append(now, message(f))
 	}
-	for _, f := range m.sched.completed {
+	for _, f := range p.sees(m.sched.completed) {
 		completed = append(completed, message(f))
 	}
 	endpoint.Reply(w, "GET_FRAMEWORKS", info.Object{{Name: "frameworks", Value: now}, {Name: "completed_frameworks", Value: completed}})
 }
 
 // getTasks lists the tasks of all frameworks, including those that have ended.
-func (m *Master) getTasks(w http.ResponseWriter, _ json.RawMessage) {
+func (m *Master) getTasks(w http.ResponseWriter, p who) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	tasks, away, done := []*task.Task{}, []*task.Task{}, []*task.Task{}
-	for _, f := range append(m.sortedFrameworks(), m.sched.completed...) {
+	for _, f := range p.sees(append(m.sortedFrameworks(), m.sched.completed...)) {
+		if !p.may("view_tasks", f.info.User) {
+			continue
+		}
 		for _, name := range slices.Sorted(maps.Keys(f.tasks)) {
 			tasks = append(tasks, f.tasks[name].Task)
 		}

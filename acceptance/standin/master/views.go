@@ -98,11 +98,11 @@ func (m *Master) slavesView(r *http.Request) any {
 	return m.slaves(r.URL.Query().Get("slave_id"), true)
 }
 
-func (m *Master) stateView(*http.Request) any {
+func (m *Master) stateView(r *http.Request) any {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	active := slices.DeleteFunc(m.sortedAgents(), func(a *agent) bool { return !a.active() })
 	o := info.Object{{Name: "version", Value: m.build.Version}, {Name: "hostname", Value: m.info.Hostname},
 		{Name: "activated_slaves", Value: info.Number(len(active))}}
-	return append(append(o, m.slaves("", false)...), info.Field{Name: "frameworks", Value: m.frameworkList()})
+	return append(append(o, m.slaves("", false)...), info.Field{Name: "frameworks", Value: m.frameworkList(m.caller(r))})
 }

@@ -2,7 +2,6 @@ package framework
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -39,7 +38,7 @@ func (c client) Queries() (qs []plan.Query) {
 
 // down says why an instance doesn't work, "" if it does. The plan may be about to change the password.
 func (c client) down(i Instance, facts plan.Facts) string {
-	if a, _ := c.remote(i).In(facts); a.Status == http.StatusUnauthorized {
+	if a, _ := c.remote(i).In(facts); a.Denied() {
 		return ""
 	}
 	_, why := c.answer(i, facts, c.remote(i))

@@ -48,6 +48,7 @@ type Framework struct {
 	Version   *version.Version
 	Instances []Instance
 	Mesos     *mesos.Handle // nil with master
+	Tenant    *mesos.Tenant // nil with master
 	API       steps.API
 	Role      string
 	// Flags are those of every instance.
@@ -208,6 +209,9 @@ func (f *Framework) typed(in *providers.Instance, b *Block) diag.List {
 	f.backUp()
 	if _, ok := f.Flags["mesos_user"]; !ok && !f.directory() {
 		f.Flags.Set("mesos_user", "root") // as the packages have it: otherwise tasks run as the framework's own user
+	}
+	if f.Mesos != nil {
+		f.Tenant = f.Mesos.Tenant(f.Addr, f.principal, f.Role, cmp.Or(f.Flags["mesos_user"].Value, "root"))
 	}
 	if f.principal != "" {
 		f.Flags.Set("mesos_authentication_principal", f.principal)

@@ -1,6 +1,7 @@
 package framework
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -33,7 +34,7 @@ func (f *Framework) waits(i Instance, cutOff bool) steps.WaitFor {
 	}
 	w.Until = func(facts plan.Facts) (bool, string) {
 		own, _ := alive.In(facts)
-		answers := own.Status != 0 && own.Status != http.StatusUnauthorized
+		answers := own.Status != 0 && !own.Denied()
 		switch said, why := f.answer(i, facts, info); {
 		case answers && f.Mesos == nil:
 			return true, "it answers"
@@ -72,7 +73,7 @@ func (s *Software) ended(facts plan.Facts) string {
 // counts as connected.
 func (f *Framework) connected(facts plan.Facts, masters steps.Ask, id string) (bool, string) {
 	a, _ := masters.In(facts)
-	if a.Status == http.StatusUnauthorized || a.Status == http.StatusForbidden {
+	if a.Denied() || !f.Tenant.Listed() {
 		return true, "the masters don't show their frameworks"
 	}
 	var summary struct {
@@ -91,10 +92,11 @@ func (f *Framework) connected(facts plan.Facts, masters steps.Ask, id string) (b
 			return true, "registered as " + r.ID
 		}
 	}
-	if id == "" {
-		return false, "the masters have no connection with a framework called " + name
+	why := "the masters have no connection with the framework " + cmp.Or(id, name)
+	if f.Mesos.HasOwnRules() {
+		why += ", or their access rules hide it from clusterform (view_frameworks)"
 	}
-	return false, "the masters have no connection with the framework " + id
+	return false, why
 }
 
 // gate waits for an instance after it changed, and for one that worked before masters restarted. A

@@ -90,7 +90,9 @@ func (f *Framework) answer(i Instance, facts plan.Facts, q steps.HTTP) (out said
 	case a.Error != "":
 		why = a.Error
 	case a.Status == http.StatusUnauthorized:
-		why = "it rejects the user and password of basic_auth"
+		why = "it rejects the user and password of basic_auth (401)"
+	case a.Status == http.StatusForbidden:
+		why = "its authorizer forbids clusterform's request (403)"
 	case a.Status == http.StatusNotFound:
 		why = "no instance leads"
 	case a.Status != http.StatusOK:

@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -8,13 +9,15 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
+	"github.com/clusterform/clusterform/providers/mesos"
 )
 
 // Accept implements app.Platform.
 func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
-	if p.Version.LessThan(oldest) {
+	if !minimum.ReadApps.Met(p.Version) {
 		return nil, diag.Errorf(s.Platform.At, "Marathon is too old for apps",
-			"Apps need Marathon 1.5 or later, and %s is %s. Upgrade it first.", p.Name, p.Version)
+			"Apps need Marathon %s or later, and %s is %s. Upgrade it first.", minimum.ReadApps.From, p.Name, p.Version)
 	}
 	if ds := p.rejectsPod(s); ds != nil {
 		return nil, ds
@@ -45,7 +48,20 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	if other := p.seen.ring(a); other != "" && !w.Diags.HasErrors() {
 		w.Say("dependencies", "has %s, which depends on this app. Remove one of the two dependencies", other)
 	}
+	if number(w.Def["instances"], 1) > 0 {
+		w.Diags = append(w.Diags, p.Tenant.CheckTasks(tasksOf(in, w.Def))...)
+	}
 	return a, w.Diags
+}
+
+// tasksOf describes the tasks of a definition to their cluster.
+func tasksOf(in *providers.Instance, def object) mesos.Tasks {
+	t := mesos.Tasks{Of: string(in.Addr), At: in.Range, Role: text(def["role"]), Users: []string{text(def["user"])},
+		Persistent: hasPersistent(def), Image: hasImage(def)}
+	if isPod(def) {
+		t.Users = providers.Map(containers(def), func(c object) string { return cmp.Or(text(c["user"]), t.Users[0]) })
+	}
+	return t
 }
 
 func (w *writer) checker() definition.Checker {

@@ -17,14 +17,13 @@ import (
 	"sync"
 	"time"
 
-	version "github.com/hashicorp/go-version"
-
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/marathon"
 	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
@@ -101,7 +100,7 @@ func (m *Marathons) Kind() app.Kind {
 			if len(servers) == 0 {
 				return nil
 			}
-			h, declared := &marathon.Handle{Version: oldest}, false
+			h, declared := &marathon.Handle{Version: minimum.WriteApps.Version()}, false
 			h.API.Servers = definition.Servers(c.Claim)
 			m.mu.Lock()
 			for _, key := range append(servers, platform) { // the block may have been renamed
@@ -122,9 +121,6 @@ func (m *Marathons) Kind() app.Kind {
 
 // podKey marks the claim of a pod.
 const podKey = "pod"
-
-// oldest is the first version whose definitions have today's form.
-var oldest = version.Must(version.NewVersion("1.5.0"))
 
 // Platform is a Marathon.
 type Platform struct {

@@ -251,8 +251,8 @@ func TestVersions(t *testing.T) {
 			t.Errorf("%s: %v", definition, ds)
 		}
 	}
-	if _, ds := declare(t, "1.4.9", fromJSON(`{"id":"/a","cmd":"xx"}`)); !ds.HasErrors() ||
-		!strings.Contains(ds[0].Detail, "need Marathon 1.5") {
+	if _, ds := declare(t, "0.15.7", fromJSON(`{"id":"/a","cmd":"xx"}`)); !ds.HasErrors() ||
+		!strings.Contains(ds[0].Detail, "need Marathon 1.1") {
 		t.Error(ds)
 	}
 }

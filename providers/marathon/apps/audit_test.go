@@ -48,7 +48,7 @@ func TestOmittedAppsAreNamed(t *testing.T) {
 		version, body, want string
 		status, declared    int
 	}{
-		{"1.4.9", list, "the apps /a, /b: app blocks need Marathon 1.5", 200, 0},
+		{"0.15.7", list, "the apps /a, /b: app blocks need Marathon 1.1", 200, 0},
 		{"1.10.26", list, "the apps /b: their definitions are unreadable", 200, 1},
 		{"1.10.26", "", "all apps of marathon.main: Marathon requires other credentials", 401, 0},
 		{"1.10.26", "<html>", "all apps of marathon.main: its answer is unreadable", 200, 0},

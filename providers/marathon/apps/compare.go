@@ -37,7 +37,7 @@ func (a App) Queries() []plan.Query {
 		out = append(out, a.deployments())
 	}
 	if len(a.agents.API.Servers) > 0 {
-		out = append(out, a.agents)
+		out = append(append(out, a.agents), a.Tenant.Queries()...)
 	}
 	if a.foreign() {
 		out = append(out, a.ask(infoPath))
@@ -147,6 +147,18 @@ func (m *Marathons) app(p Platform, id string) App {
 		return m.apps[url]
 	}
 	return App{}
+}
+
+// all returns the declared apps of a Marathon, in no order.
+func (m *Marathons) all(p Platform) (out []App) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for url, a := range m.apps {
+		if url == p.API.Servers[0].URL+list+a.id && m.declared[url] == a.id {
+			out = append(out, a)
+		}
+	}
+	return out
 }
 
 // nested reports whether one of two apps would be in a group with the name of the other.
@@ -310,6 +322,8 @@ func problem(f steps.HTTPFact) string {
 		return f.Error
 	case f.Status == http.StatusUnauthorized:
 		return "Marathon requires other credentials (401)"
+	case f.Status == http.StatusForbidden:
+		return "Marathon's authorizer forbids the request (403)"
 	case f.Status != http.StatusOK:
 		return fmt.Sprintf("Marathon answered %d", f.Status)
 	}
@@ -450,6 +464,9 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	} else if s.Exists {
 		a.def = maps.Clone(a.def)
 		a.def["instances"] = float64(s.Wanted)
+	}
+	if !s.Exists || s.Replaces {
+		refused = cmp.Or(a.unwritable(), refused)
 	}
 	c.Impossible, c.Unchecked = a.unplaceable(in, now, kept)
 	c.Impossible = cmp.Or(refused, c.Impossible)

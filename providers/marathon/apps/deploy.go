@@ -135,6 +135,9 @@ func (a App) together() []plan.Query {
 func (a App) deploy(s app.State) steps.Call {
 	var as plan.Input
 	scales := s.Exists && !s.Replaces
+	if why := a.unwritable(); why != "" && !scales {
+		return a.call("deploy "+a.id, func(plan.Facts, steps.Turn) steps.Move { return steps.Move{Fail: why} })
+	}
 	if !scales && s.ExternallyScaled {
 		as.Ignored = []string{"instances"}
 	}
@@ -239,6 +242,7 @@ func (a App) put(def object, partial bool) steps.Ask {
 func (a App) request(method, path string, body any) steps.Ask {
 	q := a.ask(path)
 	q.Method, q.ContentType = method, "application/json"
+	q.IfForbidden = "Allow it in the settings of Marathon's authorizer plugin"
 	if body != nil {
 		q.Body = definition.Revealed(body, a.hidden)
 	}
@@ -373,5 +377,9 @@ func (a App) declined(f plan.Facts) string {
 	if len(out) == 0 {
 		return ""
 	}
-	return "no agent runs the next task: " + strings.Join(out, ", ")
+	why := "no agent runs the next task: " + strings.Join(out, ", ")
+	if role := a.topRole(a.def); len(a.Tenant.Limits(f, role)) > 0 {
+		why += "; offers also shrink when the role " + role + " nears the limit of its quota"
+	}
+	return why
 }

@@ -27,7 +27,11 @@ func (a App) registered(f plan.Facts) (all []agent, declared bool, unknown strin
 		return nil, false, a.Platform.Name + " doesn't refer to a mesos block"
 	}
 	var view struct{ Slaves []agent }
-	if why, asked := operator.Read(f, a.agents, &view); why != "" || !asked || len(view.Slaves) == 0 {
+	why, _ := operator.Read(f, a.agents, &view)
+	if answer, _ := a.agents.In(f); answer.Denied() {
+		return nil, false, why
+	}
+	if why != "" || len(view.Slaves) == 0 {
 		return nil, false, "the masters list no agents"
 	}
 	processes := map[string]bool{} // an agent that comes back as a new one is listed twice for a while
@@ -51,6 +55,9 @@ func (a App) unplaceable(in plan.Input, now shown, kept int) (why, unknown strin
 	left, declared, unknown := a.registered(in.Facts)
 	if unknown != "" {
 		return "", unknown
+	}
+	if why := a.overQuota(in.Facts, left, def, now, kept); why != "" {
+		return why, ""
 	}
 	role := cmp.Or(text(def["role"]), a.role())
 	// Tasks that run prove that the agents can do more than their declaration says.
@@ -97,9 +104,7 @@ func room(agents []agent, def object, role string, enough int) (s space) {
 // imageSupport returns the setting that all declared agents lack for the images of a definition,
 // "" for none.
 func (a App) imageSupport(def object) string {
-	c := member(def, "container")
-	image := c["docker"] != nil || c["appc"] != nil ||
-		slices.ContainsFunc(containers(def), func(c object) bool { return c["image"] != nil })
+	c, image := member(def, "container"), hasImage(def)
 	switch docker := c != nil && c["type"] != "MESOS"; {
 	case image && docker && !a.declared.Docker:
 		return `"docker" in containerizers`
@@ -107,6 +112,12 @@ func (a App) imageSupport(def object) string {
 		return "image_providers"
 	}
 	return ""
+}
+
+func hasImage(def object) bool {
+	c := member(def, "container")
+	return c["docker"] != nil || c["appc"] != nil ||
+		slices.ContainsFunc(containers(def), func(c object) bool { return c["image"] != nil })
 }
 
 // takes returns how much of a resource an instance takes, with its persistent volumes.

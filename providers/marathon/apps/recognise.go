@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/definition"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/marathon"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -55,10 +56,10 @@ func declarable(s *providers.Survey, of *providers.Found, h *marathon.Handle, an
 	}
 	defs := all.definitions()
 	why = "their definitions are unreadable"
-	if h.Version.LessThan(oldest) {
+	if !minimum.ReadApps.Met(h.Version) {
 		defs = nil
-		why = fmt.Sprintf("app blocks need Marathon 1.5 or later, and this is %s. Upgrade it, then adopt again",
-			h.Version)
+		why = fmt.Sprintf("app blocks need Marathon %s or later, and this is %s. Upgrade it, then adopt again",
+			minimum.ReadApps.From, h.Version)
 	}
 	omitted := maps.Clone(all.apps)
 	maps.Copy(omitted, all.pods)

@@ -179,6 +179,7 @@ func (a App) restored(f plan.Facts, version string) (App, error) {
 	case isPod(def):
 		def = fromPod(def)
 	}
+	upgradeAnswer(def)
 	for _, name := range readOnly {
 		delete(def, name)
 	}

@@ -49,6 +49,7 @@ func (s serving) Apps(f plan.Facts) (list []workload.App, id, why string) {
 		return nil, "", why
 	}
 	for i, def := range defs.Apps {
+		upgradeAnswer(def)
 		var own []workload.Task
 		var hosts []string
 		for _, t := range tasks.Apps[i].Tasks {

@@ -164,6 +164,13 @@ func parse(raw []byte) (shown, error) {
 	if err := json.Unmarshal(raw, &s); err != nil {
 		return s, err
 	}
+	for i, t := range s.Tasks {
+		if t.State == "" && t.StartedAt != "" { // the first releases of 1.1 show no state
+			s.Tasks[i].State = "TASK_RUNNING"
+		}
+	}
 	s.dropStaleHealth()
-	return s, json.Unmarshal(raw, &s.def)
+	err := json.Unmarshal(raw, &s.def)
+	upgradeAnswer(s.def)
+	return s, err
 }

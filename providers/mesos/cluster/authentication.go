@@ -54,8 +54,9 @@ type access struct {
 	credentials []credentialBlock    // that masters know
 	overHTTP    []credentialBlock    // that agents accept over HTTP
 	operator    secret.Text          // value of the header Authorization in clusterform's requests
-	acls        []byte               // JSON, nil for none
-	agentACLs   []byte               // the rules that agents apply themselves
+	rules       acl.Rules
+	acls        []byte // JSON, nil for none
+	agentACLs   []byte // the rules that agents apply themselves
 }
 
 // Operator is the credential with which clusterform queries the daemons; "" for none.
@@ -70,6 +71,7 @@ func (c *Cluster) Operator() (principal string, own secret.Text) {
 
 func newAccess(in *providers.Instance, b *Block, v *version.Version) (access, diag.List) {
 	w := access{credentials: b.Credentials, agentACLs: acl.ForAgents(b.ACLs, v)}
+	w.rules = acl.Rules{Blocks: b.ACLs, Permissive: b.Permissive, Version: v}
 	for _, c := range b.Credentials {
 		in.World.Secrets.Add(c.Secret.V)
 	}

@@ -45,7 +45,6 @@ func (c *Cluster) check(b *Block) diag.List {
 	}
 	ds = append(ds, c.checkPorts(b)...)
 	ds = append(ds, acl.Check(b.ACLs, c.Version)...)
-	ds = append(ds, c.checkAccess(b)...)
 	ds = append(ds, c.checkCurves(b)...)
 	ds = append(ds, c.checkBuilds(b)...)
 	ds = append(ds, c.checkSyslog(b)...)

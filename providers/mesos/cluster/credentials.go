@@ -3,13 +3,10 @@ package cluster
 import (
 	"encoding/base64"
 	"encoding/json"
-	"fmt"
-	"slices"
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/mesos/acl"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
@@ -33,40 +30,6 @@ func checkCredentials(b *Block) diag.List {
 		seen[c.Principal] = true
 	}
 	return ds
-}
-
-// may: the rules allow it.
-func (c *Cluster) may(b *Block, action, principal, object string) bool {
-	return acl.Allows(b.ACLs, b.Permissive.Or(true), c.Version, action, principal, object)
-}
-
-// denies returns the place in the configuration that forbids an action.
-func (b *Block) denies(action string) diag.Range {
-	if i := slices.IndexFunc(b.ACLs, func(r acl.Block) bool { return r.Action == action }); i >= 0 {
-		return b.ACLs[i].Range
-	}
-	return b.Permissive.At
-}
-
-// checkAccess refuses rules with which the masters would reject all agents of a group, including
-// running ones. It warns of rules that hide metrics from clusterform.
-func (c *Cluster) checkAccess(b *Block) diag.List {
-	var ds diag.List
-	for i := range b.Agents {
-		a := &b.Agents[i]
-		if c.may(b, "register_agents", a.Credential.V, "") {
-			continue
-		}
-		who := "have no credential, so only a rule for ANY would admit them"
-		if a.Credential.Set {
-			who = fmt.Sprintf("are %q", a.Credential.V)
-		}
-		ds = append(ds, diag.Errorf(a.Range, "Agents may not register", "The acl blocks and acl_permissive make the masters reject the agents %q, which %s: running agents would be lost with their tasks. Add acl \"register_agents\" with their principals and agents = \"ANY\".", a.Group, who)...)
-	}
-	if !c.may(b, "get_endpoints", c.principal(readonly), operator.MetricsPath) {
-		ds = append(ds, diag.Warnf(b.denies("get_endpoints"), "Metrics are closed", "These rules hide the daemons' metrics from clusterform, so a rollout can't see who leads and which agents are registered: it only waits until the daemons answer. Add acl \"get_endpoints\" with the operator of the authentication block (\"ANY\" without http_readonly, because nobody is authenticated then) and paths = [%q].", operator.MetricsPath)...)
-	}
-	return append(ds, c.checkRights(b)...)
 }
 
 // Secret returns the secret of a principal that another block refers to; in is the name of the

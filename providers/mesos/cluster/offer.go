@@ -45,6 +45,21 @@ func (g *Group) ToAll() map[string]string {
 	return out
 }
 
+// roles returns the roles of all resources of the agents, including those that they measure.
+func (g *Group) roles() []string {
+	usual := cmp.Or(g.Flags["default_role"].Value, "*")
+	roles := providers.Map(g.disks, func(d diskBlock) string { return cmp.Or(d.Role.V, usual) })
+	measured := map[string]bool{"cpus": true, "mem": true, "disk": len(g.disks) == 0, "ports": true}
+	for key := range g.resources {
+		name, role := setAside(key)
+		roles, measured[name] = append(roles, cmp.Or(role, usual)), false
+	}
+	if slices.Contains(slices.Collect(maps.Values(measured)), true) {
+		roles = append(roles, usual)
+	}
+	return providers.SortedSet(roles)
+}
+
 // checkOffer checks the disks of a group of agents, and whose their resources are.
 func (c *Cluster) checkOffer(a *agentsBlock) diag.List {
 	var ds diag.List

@@ -1,12 +1,11 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/acl"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/release"
@@ -14,32 +13,43 @@ import (
 
 // right is an action that the masters must allow clusterform to apply what is declared.
 type right struct {
-	of     string // what is declared
-	action string
-	asked  string          // switch of the authentication block that requires authentication for it
-	until  release.Feature // version from which on clusterform does it differently; "" for none
-	what   string          // clusterform does, and why where that is not plain
-	later  bool            // needed only when what is declared changes
+	of       string // what is declared
+	action   string
+	asked    string          // switch of the authentication block that requires authentication for it
+	until    release.Feature // version from which on clusterform does it differently; "" for none
+	to       string
+	optional bool
 }
+
+const required, optional = false, true
 
 // rights follow Mesos docs/authorization.md. Masters answer a client that may not see something as
 // if it didn't exist.
 var rights = []right{
-	{"agents", "drain_agents", readwrite, "", "drain agents before they restart", false},
-	{"agents", "reactivate_agents", readwrite, "", "return drained agents to service", false},
-	{"agents", "update_maintenance_schedules", readwrite, release.Draining, "schedule maintenance for agents before they restart", false},
-	{"agents", "get_maintenance_schedules", readwrite, release.Draining, "read the maintenance schedule, and keep the windows of others", false},
-	{"agents", "get_maintenance_statuses", readonly, "", "see which machines others maintain, and leave their agents alone", false},
-	{"weights", "view_roles", readwrite, "", "read weights, to verify those that it sets", false},
-	{"weights", "update_weights", readwrite, "", "set weights", false},
-	{"quotas", "get_quotas", readwrite, "", "read quotas, to verify those that it sets", false},
-	{"quotas", "update_quotas", readwrite, "", "set quotas", false},
-	{"reservations", "view_roles", readonly, "", "read reservations, to avoid making them again at each apply", false},
-	{"reservations", "reserve_resources", readwrite, "", "reserve resources", false},
-	{"volumes", "create_volumes", readwrite, "", "make volumes", false},
-	{"volumes", "resize_volumes", readwrite, "", "change the size of volumes", true},
-	{"frameworks", "register_frameworks", unasked, "", "run the task of the rollout block", false},
-	{"tasks", "run_tasks", unasked, "", "run the task of the rollout block", false},
+	{"metrics", "get_endpoints", readonly, "", "see who leads and which agents are registered", optional},
+	{"agents", "drain_agents", readwrite, "", "drain agents before they restart", required},
+	{"agents", "reactivate_agents", readwrite, "", "return drained agents to service", required},
+	{"agents", "update_maintenance_schedules", readwrite, release.Draining, "schedule maintenance of agents", required},
+	{"agents", "get_maintenance_schedules", readwrite, release.Draining, "keep the windows of others", required},
+	{"agents", "get_maintenance_statuses", readonly, "", "leave machines alone that others maintain", required},
+	{"agents", "deactivate_agents", readwrite, "", "move the tasks of an app one by one", optional},
+	{"agents", "mark_agents_gone", readwrite, "", "remove agents", optional},
+	{"agents", "view_frameworks", readwrite, "", "see which frameworks are connected", optional},
+	{"agents", "view_tasks", readwrite, "", "keep the tasks of all frameworks serving during drains", optional},
+	{"agents", "view_executors", readwrite, "", "find the executors that a change would end", optional},
+	{"agents", "view_roles", readonly, "", "see the reservations and volumes of agents", optional},
+	{"weights", "view_roles", readwrite, "", "verify the weights that it sets", required},
+	{"weights", "update_weights", readwrite, "", "set weights", required},
+	{"quotas", "get_quotas", readwrite, "", "verify the quotas that it sets", required},
+	{"quotas", "update_quotas", readwrite, "", "set quotas", required},
+	{"reservations", "view_roles", readonly, "", "verify the reservations that it makes", required},
+	{"reservations", "reserve_resources", readwrite, "", "reserve resources", required},
+	{"reserver", "unreserve_resources", readwrite, "", "reduce or remove reservations", optional},
+	{"volumes", "create_volumes", readwrite, "", "make volumes", required},
+	{"volumes", "resize_volumes", readwrite, "", "change the size of volumes", optional},
+	{"creator", "destroy_volumes", readwrite, "", "remove volumes", optional},
+	{"frameworks", "register_frameworks", unasked, "", "run the task of the rollout block", required},
+	{"tasks", "run_tasks", unasked, "", "run the task of the rollout block", required},
 }
 
 // Frameworks always name their principal, so no switch is needed for them.
@@ -57,10 +67,25 @@ func (c *Cluster) principal(asked string) string {
 // KnownAs is the principal that the masters see when clusterform changes something.
 func (c *Cluster) KnownAs() string { return c.principal(readwrite) }
 
-// declared returns the kinds of things that need rights, with their roles or users; agents have
-// none.
+// Rules returns the declared access rules. Masters with another authorizer ignore them.
+func (c *Cluster) Rules() acl.Rules {
+	if cmp.Or(c.Masters.Flags["authorizers"].Value, "local") != "local" {
+		return acl.Rules{}
+	}
+	return c.access.rules
+}
+
+// ShowsFrameworks reports whether the masters' summary shows clusterform the frameworks of a user.
+func (c *Cluster) ShowsFrameworks(user string) bool {
+	return c.Rules().Allow(acl.Need{Principal: c.principal(readonly), Action: "view_frameworks", Object: user})
+}
+
+// declared returns the kinds of things that need rights, with their objects; "" stands for all.
 func (c *Cluster) declared(b *Block) map[string][]string {
-	out := map[string][]string{}
+	out := map[string][]string{"metrics": {operator.MetricsPath}}
+	if c.Closed() && !c.access.operator.IsSet() {
+		return out // clusterform asks for nothing else
+	}
 	if len(b.Agents) > 0 && !c.Election.Standalone {
 		out["agents"] = []string{""}
 	}
@@ -74,8 +99,10 @@ func (c *Cluster) declared(b *Block) map[string][]string {
 	}
 	for _, r := range b.Reservations {
 		out["reservations"] = append(out["reservations"], r.Role.V)
+		out["reserver"] = []string{c.KnownAs()}
 		if len(r.Volumes) > 0 {
 			out["volumes"] = append(out["volumes"], r.Role.V)
+			out["creator"] = []string{c.KnownAs()}
 		}
 	}
 	if c.Rollout.Task != "" {
@@ -87,48 +114,43 @@ func (c *Cluster) declared(b *Block) map[string][]string {
 	return out
 }
 
-// checkRights refuses rules with which the masters would reject clusterform in the middle of an
-// apply, or hide from it what it has already written.
-func (c *Cluster) checkRights(b *Block) diag.List {
-	if c.Closed() && !c.access.operator.IsSet() {
-		return nil // clusterform doesn't query them
-	}
+// CheckRights refuses rules with which the masters would reject agents, including running ones, or
+// clusterform in the middle of an apply, or would hide from it what it has already written.
+func (c *Cluster) CheckRights(b *Block) diag.List {
 	declared := c.declared(b)
-	type place struct {
-		at    diag.Range
-		later bool
-	}
-	lacks, nobody := map[place][]string{}, ""
+	var needs []acl.Need
 	for _, r := range rights {
 		if r.until.Gone(c.Version) {
 			continue
 		}
-		who := c.principal(r.asked)
-		roles := slices.DeleteFunc(providers.SortedSet(declared[r.of]), func(role string) bool { return c.may(b, r.action, who, role) })
-		if len(roles) == 0 {
-			continue
+		for _, object := range declared[r.of] {
+			needs = append(needs, acl.Need{Principal: c.principal(r.asked), Action: r.action, Object: object,
+				To: r.to, Optional: r.optional})
 		}
-		objects, principals := `"ANY"`, operator.Compact([]string{who})
-		if roles[0] != "" {
-			objects = operator.Compact(roles)
-		}
-		if who == "" {
-			principals = `"ANY"`
-		}
-		if who == "" && r.asked != unasked {
-			nobody = "\n\nWithout http_readonly and http_readwrite, clients aren't authenticated, and only rules for \"ANY\" apply to them."
-		}
-		at := place{b.denies(r.action), r.later}
-		lacks[at] = append(lacks[at], fmt.Sprintf("\n- to %s: acl %q with principals = %s and %s = %s", r.what, r.action, principals, acl.Object(r.action), objects))
 	}
-	var ds diag.List
-	for at, list := range lacks {
-		report, subject := diag.Errorf, "With these rules, the masters would"
-		if at.later {
-			report, subject = diag.Warnf, "With this change, the masters will"
-		}
-		ds = append(ds, report(at.at, "clusterform lacks rights", "%s reject clusterform. It needs these rules, "+
-			"before other rules of the same action:\n%s%s", subject, strings.Join(list, ""), nobody)...)
+	ds := c.Rules().Check("clusterform lacks rights", "clusterform", needs)
+	if len(ds) > 0 && (c.principal(readonly) == "" || c.principal(readwrite) == "") {
+		ds[0].Detail += "\n\nWithout http_readonly and http_readwrite, clients aren't authenticated, " +
+			`and only rules for "ANY" apply to them.`
 	}
-	return ds.Sorted()
+	for _, g := range c.Groups {
+		agents := fmt.Sprintf("the agents %q, and running ones would be lost with their tasks", g.name)
+		ds = append(ds, c.Rules().Check("Agents may not register", agents, g.needs())...)
+	}
+	return ds
+}
+
+// needs returns the rights with which the agents of a group register.
+func (g *Group) needs() []acl.Need {
+	needs := []acl.Need{{Principal: g.Principal, Action: "register_agents", To: "register agents"}}
+	roles := g.roles()
+	if !release.ReservingAgents.In(g.Version) || slices.Equal(roles, []string{"*"}) {
+		return needs
+	}
+	// Once anything is reserved, masters ask for the right to the role of each resource, even "*".
+	for _, role := range roles {
+		needs = append(needs, acl.Need{Principal: g.Principal, Action: "reserve_resources", Object: role,
+			To: "register agents with reserved resources"})
+	}
+	return needs
 }

@@ -76,7 +76,11 @@ func CheckStops(in *providers.Instance, b *Block, to *version.Version) diag.List
 			ds = append(ds, diag.Errorf(s.Range, "Stop isn't an intermediate version", "The cluster is declared with version %s, and %s isn't older.", to, v)...)
 			continue
 		}
-		_, more := New(in, b.at(s, v))
+		stop := b.at(s, v)
+		c, more := New(in, stop)
+		if !more.HasErrors() {
+			more = c.CheckRights(stop)
+		}
 		for _, d := range more {
 			if d.Severity == diag.Error {
 				d.Detail = fmt.Sprintf("At the stop %s on the way to %s: %s", v, to, d.Detail)

@@ -199,6 +199,17 @@ func (s *settling) executors() {
 	}
 }
 
+// HidesKeyFrom reports whether no executor that runs as a user could read the key that it is told to use.
+func (c *Cluster) HidesKeyFrom(user string) bool {
+	if !c.TLS.On || c.TLS.block.KeyGroup.Set || user == "root" || len(c.Groups) == 0 {
+		return false
+	}
+	return !slices.ContainsFunc(c.Groups, func(g *Group) bool {
+		asRoot := g.Flags.Has("switch_user") && !g.On("switch_user")
+		return asRoot || !strings.Contains(g.Flags[executorVariables].Value, tlsKey)
+	})
+}
+
 // tlsFiles are the files that the variables name. They stay as long as the block
 // does, since TLS is switched off over a pass that needs them.
 func (c *Cluster) tlsFiles() []process.NamedFile {

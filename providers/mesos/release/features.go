@@ -28,6 +28,7 @@ const (
 	GoneAgents         Feature = "1.5.0"  // MARK_AGENT_GONE: docs/operator-http-api.md
 	JWTKeys            Feature = "1.5.0"  // the flag jwt_secret_key, until then executor_secret_key
 	ExclusiveIsolators Feature = "1.5.0"  // agents exit with two of a kind
+	ReservingAgents    Feature = "1.6.0"  // static reservations need reserve_resources: src/master/master.cpp
 	ResizedVolumes     Feature = "1.6.0"  // docs/persistent-volume.md
 	OddNumbersCrash    Feature = "1.8.0"  // attributes that aren't finite or positive numbers crash agents
 	OddNumbersPass     Feature = "1.12.0" // they no longer do

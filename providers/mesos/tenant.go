@@ -1,0 +1,115 @@
+package mesos
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/mesos/acl"
+	"github.com/clusterform/clusterform/providers/mesos/cluster"
+	"github.com/clusterform/clusterform/providers/mesos/state"
+)
+
+// Tenant is a declared framework as its cluster sees it. A nil Tenant, whose cluster isn't
+// declared, may do everything.
+type Tenant struct {
+	cluster         *cluster.Cluster
+	addr, principal string
+	role, user      string // of tasks that name none
+	limits          state.Limits
+	// first has the first block that needs each right. Only that block reports it as missing.
+	first map[acl.Need]string
+}
+
+// Tenant returns a framework of this cluster.
+func (h *Handle) Tenant(addr, principal, role, user string) *Tenant {
+	return &Tenant{h.cluster, addr, principal, role, user, h.limits, map[acl.Need]string{}}
+}
+
+// Listed reports whether the access rules show the framework to clusterform.
+func (t *Tenant) Listed() bool { return t.cluster.ShowsFrameworks(t.user) }
+
+// Queries are those that Limits needs.
+func (t *Tenant) Queries() []plan.Query {
+	if t == nil || !t.cluster.AcceptsOperator() {
+		return nil
+	}
+	return []plan.Query{t.limits.Query()}
+}
+
+// Limits returns what the quota of a top-level role allows, by resource.
+func (t *Tenant) Limits(f plan.Facts, role string) map[string]float64 {
+	if t == nil {
+		return nil
+	}
+	return t.limits.Of(f, role)
+}
+
+// Check refuses access rules that lock the framework out.
+func (t *Tenant) Check() diag.List {
+	if t == nil {
+		return nil
+	}
+	needs := []acl.Need{t.register(t.role)}
+	if !t.cluster.Rules().AllowAny(t.principal, "run_tasks") {
+		needs = append(needs, t.run(t.user))
+	}
+	return t.require(t.addr, needs)
+}
+
+// Tasks are those of an app or a job.
+type Tasks struct {
+	Of         string // address of their block
+	At         diag.Range
+	Role       string   // "" for that of the framework
+	Users      []string // "" for that of the framework
+	Persistent bool     // they have persistent volumes
+	Image      bool
+}
+
+// CheckTasks refuses tasks that the cluster would never start.
+func (t *Tenant) CheckTasks(tasks Tasks) (ds diag.List) {
+	if t == nil {
+		return nil
+	}
+	role := cmp.Or(tasks.Role, t.role)
+	needs := []acl.Need{t.register(role)}
+	for _, user := range tasks.Users {
+		user = cmp.Or(user, t.user)
+		needs = append(needs, t.run(user))
+		if !tasks.Image && ds == nil && t.cluster.HidesKeyFrom(user) {
+			ds = diag.Errorf(tasks.At, "Tasks can't read the TLS key", "The tasks of %s run as %s, and so do their "+
+				"executors. These need the agent's TLS key, which only root can read, so they would end at once. "+
+				"Set key_group in the ssl block to a group of that user.", tasks.Of, user)
+		}
+	}
+	if tasks.Persistent {
+		needs = append(needs,
+			acl.Need{Action: "reserve_resources", Object: role, To: "reserve resources for persistent volumes"},
+			acl.Need{Action: "create_volumes", Object: role, To: "make persistent volumes"},
+			acl.Need{Action: "destroy_volumes", Object: t.principal, To: "remove persistent volumes", Optional: true},
+			acl.Need{Action: "unreserve_resources", Object: t.principal, To: "free their resources", Optional: true})
+	}
+	return append(ds, t.require(t.addr+" (for "+tasks.Of+")", needs)...)
+}
+
+// register is also needed for each role of an app: Marathon adds these to its registration.
+func (t *Tenant) register(role string) acl.Need {
+	return acl.Need{Action: "register_frameworks", Object: role, To: "get offers"}
+}
+
+func (t *Tenant) run(user string) acl.Need {
+	return acl.Need{Action: "run_tasks", Object: user, To: "run tasks"}
+}
+
+func (t *Tenant) require(client string, needs []acl.Need) diag.List {
+	for i := range needs {
+		needs[i].Principal = t.principal
+	}
+	needs = slices.DeleteFunc(needs, func(n acl.Need) bool { return cmp.Or(t.first[n], client) != client })
+	for _, n := range needs {
+		t.first[n] = client
+	}
+	return t.cluster.Rules().Check("Framework lacks rights", client, needs)
+}
