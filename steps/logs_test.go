@@ -38,3 +38,18 @@ func TestLogsTellTheReason(t *testing.T) {
 		}
 	})
 }
+
+// The journal has only systemd's own lines about the daemon of an init script.
+func TestLogOfAnInitScript(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh []string) {
+		h := systemdHost(t)
+		h.write(t, "fake-bin/journalctl", "#!/bin/sh\necho 'Started LSB: a.'\n", 0o755)
+		h.write(t, "run/systemd/generator.late/a.service", "", 0o644)
+		h.write(t, "var/log/a/a.log", "myid file is missing\n", 0o644)
+		h.write(t, "units/a.service", "Result=exit-code\nExecMainStatus=1\n", 0o644)
+		h.write(t, "units/a.service.fails", "", 0o644)
+		if got := h.do(t, sh, ServiceDo{Name: "a", Verb: Start}).Output; !strings.Contains(got, "myid file is missing") {
+			t.Error(got)
+		}
+	})
+}

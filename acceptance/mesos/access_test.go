@@ -148,22 +148,24 @@ func TestAcceptanceAccessRules(t *testing.T) {
 	}
 	run(0, "apply", "-auto-approve")
 	run(0, "plan", "-detailed-exitcode")
-	run(0, "status")
+	suite.Want(t, run(2, "status"), "Framework marathon .*connected") // the certificates expire within a day
 
 	t.Log("an app above its role's quota, and one whose executor can't read the key")
 	undo := suite.Edit(t, d, "main.cf.hcl", "instances = 3", "instances = 11")
-	suite.Want(t, suite.OneLine(run(7, "plan")), "quota of the role apps is limited to 1 of cpus: /web needs 1.1")
+	suite.Want(t, suite.OneLine(run(1, "plan")), "quota of the role apps is limited to 1 of cpus: /web needs 1.1")
 	undo()
 	undo = suite.Edit(t, d, "main.cf.hcl", "instances = 3", "marathon { user = \"nobody\" }")
 	suite.Want(t, suite.OneLine(run(1, "validate")), "Set key_group", `users = \["nobody"\]`)
 	undo()
 
-	t.Log("without two optional rights, Marathon's gate passes, and a drain fails at once")
-	fewer := aclBlock("(deactivate_agents|view_frameworks)").ReplaceAllString(rules, "")
-	suite.Rewrite(t, d, "main.cf.hcl", rules, fewer)
-	suite.Want(t, run(0, "apply", "-auto-approve", "-allow=access"), `acl "deactivate_agents"`, `acl "view_frameworks"`)
-	suite.Rewrite(t, d, "main.cf.hcl", "1days", "2days")
-	suite.Want(t, suite.OneLine(run(1, "apply", "-auto-approve")), `answered 403.*add acl "deactivate_agents"`)
+	t.Log("without view_frameworks, Marathon's gate passes; without deactivate_agents, a drain fails at once")
+	blind := aclBlock("view_frameworks").ReplaceAllString(rules, "")
+	suite.Rewrite(t, d, "main.cf.hcl", rules, blind)
+	suite.Want(t, run(0, "apply", "-auto-approve", "-allow=access"), `acl "view_frameworks"`)
+	fewer := aclBlock("deactivate_agents").ReplaceAllString(blind, "")
+	suite.Rewrite(t, d, "main.cf.hcl", blind, fewer, "1days", "2days")
+	suite.Want(t, suite.OneLine(run(1, "apply", "-auto-approve", "-allow=access")),
+		`answered 403.*add acl "deactivate_agents"`)
 
 	t.Log("with them, the rollout ends, and volumes can be removed")
 	suite.Rewrite(t, d, "main.cf.hcl", fewer, rules)

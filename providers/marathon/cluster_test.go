@@ -119,3 +119,17 @@ func TestLibraryIsShared(t *testing.T) {
 		t.Errorf("only the two Marathons themselves conflict:\n%s", text)
 	}
 }
+
+// Masters leave a framework out of their answer if the client may not see it.
+func TestHiddenFramework(t *testing.T) {
+	rule := nestedBlock("acl", "view_frameworks", args{"principals": str("NONE"), "users": str("ANY")})
+	f, resources := good(t, 1, cluster(rule), block(1, "1.10.26", args{"mesos": "mesos.prod"}))
+	w := gateOf(t, resources).Diff(plan.Input{Changed: []string{"service"}}).Ops[0].(steps.WaitFor)
+	facts := plan.Facts{
+		w.Queries[0].Key():      steps.HTTPFact{Status: 200, Body: []byte(`{"leader": "m1:8080", "frameworkId": "f-1"}`)},
+		f.Mesos.Summary().Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"frameworks": []}`)},
+	}
+	if ok, last := w.Until(facts); !ok {
+		t.Error(last)
+	}
+}

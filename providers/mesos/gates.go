@@ -55,7 +55,10 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 			}
 			masters := c.leaderNow(in.Lanes)
 			const what = "the frameworks to register with the new leading master"
-			back := frameworksBack(what, c.view.Frameworks(in.Lanes), agent.AskFrameworks(masters))
+			// The restart may bring rules that hide a framework, which then seems never to return.
+			listed := func(f message.Registered) bool { return c.ListsFrameworks(f.User) }
+			before := providers.Filter(c.view.Frameworks(in.Lanes), listed)
+			back := frameworksBack(what, before, agent.AskFrameworks(masters))
 			return append([]plan.Operation{c.agentsBack(agents, masters)}, back...)
 		},
 	}

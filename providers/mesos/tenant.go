@@ -28,7 +28,7 @@ func (h *Handle) Tenant(addr, principal, role, user string) *Tenant {
 }
 
 // Listed reports whether the access rules show the framework to clusterform.
-func (t *Tenant) Listed() bool { return t.cluster.ShowsFrameworks(t.user) }
+func (t *Tenant) Listed() bool { return t.cluster.ListsFrameworks(t.user) }
 
 // Queries are those that Limits needs.
 func (t *Tenant) Queries() []plan.Query {

@@ -15,7 +15,11 @@ marathon "main" {
   mesos   = mesos.prod
   role    = "apps"
 }
+package_source "metronome" {
+  container { image = "metronome:0.6.48" }
+}
 metronome "main" {
+  source  = package_source.metronome
   hosts   = host.m1
   version = "0.6.48"
   mesos   = mesos.prod

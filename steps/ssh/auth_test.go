@@ -405,6 +405,14 @@ func TestSudo(t *testing.T) {
 		t.Errorf("%d %v %q %q", status, err, out.String(), errs.String())
 	}
 	t.Run("cancel with a terminal", func(t *testing.T) { cancelled(t, target) })
+	t.Run("upload with a terminal", func(t *testing.T) { uploads(t, target) })
+	locking := open(t, lanes(t, target, Options{}))
+	if err := locking.Lock(testContext(t), holder("t"), nil); err != nil {
+		t.Error(err)
+	}
+	if err := locking.Unlock(testContext(t)); err != nil {
+		t.Error(err)
+	}
 	target.SudoPassword = secret.Text{}
 	sudoers("USER ALL=(nobody) NOPASSWD: /bin/true")
 	wantText(t, reach(t, target), "sudo")

@@ -57,3 +57,24 @@ func TestAgentIsComparedWithItsRegistration(t *testing.T) {
 		}
 	}
 }
+
+// The executor of a pod may be older than the key for tokens, so it must end before the agent demands one.
+func TestExecutorsWithoutTokens(t *testing.T) {
+	const plain, inPod = `{"task_id":{"value":"a"}}`, `{"task_id":{"value":"b"},"executor_id":{"value":"pod"}}`
+	for tasks, want := range map[string]plan.Level{plain: plan.Restart, plain + "," + inPod: plan.Drains} {
+		a := State{WorkDir: "/w", Window: &Window{Marker: MarkerOf("x"), Host: "a1", Drain: "needed"},
+			Masters: &MastersView{}, Metrics: steps.HTTP{URL: "http://x" + operator.MetricsPath}}
+		answer := func(body string) steps.HTTPFact { return steps.HTTPFact{Status: 200, Body: []byte(body)} }
+		f := plan.Facts{
+			a.Latest().Key():         steps.FileFact{Kind: steps.Symlink, Target: "/w/meta/slaves/S1"},
+			a.Metrics.Key():          answer(`{"slave/registered":1,"slave/tasks_running":2}`),
+			tasksOf(a.Metrics).Key(): answer(`{"get_tasks":{"launched_tasks":[` + tasks + `]}}`),
+		}
+		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
+		d := process.Daemon{Want: map[string]string{"authenticate_http_executors": "true"}, Role: a,
+			Jump: &process.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}
+		if a.Recovery(d, &change, map[string]string{}, plan.Input{Facts: f}); change.Risk.Level != want {
+			t.Errorf("with %s: %v, because %q", tasks, change.Risk, change.Why)
+		}
+	}
+}

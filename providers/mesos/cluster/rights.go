@@ -35,6 +35,7 @@ var rights = []right{
 	{"agents", "deactivate_agents", readwrite, "", "move the tasks of an app one by one", optional},
 	{"agents", "mark_agents_gone", readwrite, "", "remove agents", optional},
 	{"agents", "view_frameworks", readwrite, "", "see which frameworks are connected", optional},
+	{"agents", "view_frameworks", readonly, "", "see which frameworks are connected", optional},
 	{"agents", "view_tasks", readwrite, "", "keep the tasks of all frameworks serving during drains", optional},
 	{"agents", "view_executors", readwrite, "", "find the executors that a change would end", optional},
 	{"agents", "view_roles", readonly, "", "see the reservations and volumes of agents", optional},
@@ -75,9 +76,12 @@ func (c *Cluster) Rules() acl.Rules {
 	return c.access.rules
 }
 
-// ShowsFrameworks reports whether the masters' summary shows clusterform the frameworks of a user.
-func (c *Cluster) ShowsFrameworks(user string) bool {
-	return c.Rules().Allow(acl.Need{Principal: c.principal(readonly), Action: "view_frameworks", Object: user})
+// ListsFrameworks reports whether the rules show clusterform the frameworks of a user, both in the masters'
+// summary and through their operator API.
+func (c *Cluster) ListsFrameworks(user string) bool {
+	return !slices.ContainsFunc([]string{readonly, readwrite}, func(asked string) bool {
+		return !c.Rules().Allow(acl.Need{Principal: c.principal(asked), Action: "view_frameworks", Object: user})
+	})
 }
 
 // declared returns the kinds of things that need rights, with their objects; "" stands for all.
