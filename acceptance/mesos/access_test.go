@@ -158,18 +158,17 @@ func TestAcceptanceAccessRules(t *testing.T) {
 	suite.Want(t, suite.OneLine(run(1, "validate")), "Set key_group", `users = \["nobody"\]`)
 	undo()
 
-	t.Log("without view_frameworks, Marathon's gate passes; without deactivate_agents, a drain fails at once")
-	blind := aclBlock("view_frameworks").ReplaceAllString(rules, "")
-	suite.Rewrite(t, d, "main.cf.hcl", rules, blind)
-	suite.Want(t, run(0, "apply", "-auto-approve", "-allow=access"), `acl "view_frameworks"`)
-	fewer := aclBlock("deactivate_agents").ReplaceAllString(blind, "")
-	suite.Rewrite(t, d, "main.cf.hcl", blind, fewer, "1days", "2days")
-	suite.Want(t, suite.OneLine(run(1, "apply", "-auto-approve", "-allow=access")),
-		`answered 403.*add acl "deactivate_agents"`)
+	t.Log("a drain is refused without view_frameworks, and fails at once without deactivate_agents")
+	suite.Rewrite(t, d, "main.cf.hcl", "1days", "2days")
+	undo = suite.Edit(t, d, "main.cf.hcl", aclBlock("view_frameworks").FindString(rules), "")
+	suite.Want(t, run(7, "plan"), "Tasks are hidden", `acl "view_frameworks"`)
+	undo()
+	undo = suite.Edit(t, d, "main.cf.hcl", aclBlock("deactivate_agents").FindString(rules), "")
+	suite.Want(t, suite.OneLine(run(1, "apply", "-auto-approve")), `answered 403.*add acl "deactivate_agents"`)
+	undo()
 
 	t.Log("with them, the rollout ends, and volumes can be removed")
-	suite.Rewrite(t, d, "main.cf.hcl", fewer, rules)
-	run(0, "apply", "-auto-approve", "-allow=access")
+	run(0, "apply", "-auto-approve")
 	if web, db := tasks("4242"), tasks("4343"); web != 3 || db != 1 {
 		t.Errorf("%d tasks of web and %d of db run", web, db)
 	}

@@ -235,6 +235,16 @@ func TestFrameworksAreBack(t *testing.T) {
 	}
 }
 
+func TestHiddenFrameworksAreBack(t *testing.T) {
+	wait := asManyFrameworks("frameworks", 2, operator.Masters{}).(steps.WaitFor)
+	for n, want := range map[int]bool{1: false, 2: true} {
+		answer := steps.HTTPFact{Status: 200, Body: fmt.Appendf(nil, `{"master/frameworks_connected":%d}`, n)}
+		if ok, last := wait.Until(plan.Facts{wait.Queries[0].Key(): answer}); ok != want {
+			t.Errorf("with %d: %v %s", n, ok, last)
+		}
+	}
+}
+
 // The restart of the only ZooKeeper server may end the leading master.
 func TestMastersLeadAgain(t *testing.T) {
 	client := soleServerMasters{"mesos.prod", steps.Ask{Path: "/api/v1"}}

@@ -7,6 +7,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/rollout"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
@@ -31,7 +32,15 @@ func (c *deployment) appCosts(ms []plan.Member, lanes map[string]plan.Facts) ([]
 			changes = append(changes, x)
 		}
 	}
-	return c.apps.Outlook(lanes, changes, c.Rollout.Budgeted(), c.Groups[0].At)
+	costs, ds := c.apps.Outlook(lanes, changes, c.Rollout.Budgeted(), c.Groups[0].At)
+	drained, found := providers.First(changes, func(x workload.Change) bool { return x.Moves && x.Drains })
+	if found && c.HidesTasks() && !c.Rollout.AllowsKills {
+		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Tasks are hidden", Subject: c.Groups[0].At.Ptr(),
+			Detail: "The agent on " + drained.Host + " would be drained, but the access rules hide all frameworks or " +
+				"tasks from clusterform. It couldn't tell whether anybody would start the tasks again. Add the rules " +
+				"for view_frameworks and view_tasks that clusterform validate prints, or set " + agent.AgreeToKills + "."})
+	}
+	return costs, ds
 }
 
 // exitWithLeader names the declared frameworks that exit when this master restarts: they do when

@@ -30,8 +30,7 @@ func (h *Handle) Authenticates() bool {
 
 // HasOwnRules reports whether the masters may have access rules that no acl block declares.
 func (h *Handle) HasOwnRules() bool {
-	masters := h.cluster.Masters
-	return masters.Flags.Has("authorizers") || masters.Flags.Has("acls") && masters.File("acls").Path == ""
+	return h.cluster.HasRules() && h.cluster.Rules().Blocks == nil
 }
 
 // Runs reports whether a host has the programs and libraries of Mesos because it is a

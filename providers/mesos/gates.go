@@ -59,6 +59,9 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 			listed := func(f message.Registered) bool { return c.ListsFrameworks(f.User) }
 			before := providers.Filter(c.view.Frameworks(in.Lanes), listed)
 			back := frameworksBack(what, before, agent.AskFrameworks(masters))
+			if n := h.Metrics[connectedMetric]; int(n) > len(agent.ConnectedNames(before)) && c.HasRules() {
+				back = append(back, asManyFrameworks(what, n, masters))
+			}
 			return append([]plan.Operation{c.agentsBack(agents, masters)}, back...)
 		},
 	}
@@ -125,6 +128,22 @@ func frameworksBack(what string, before []message.Registered, q steps.Ask) []pla
 			return len(missing) == 0, "not back: " + strings.Join(missing, ", ")
 		},
 	}}
+}
+
+const connectedMetric = "master/frameworks_connected"
+
+// asManyFrameworks is frameworksBack for those that access rules hide: the metrics count them all.
+func asManyFrameworks(what string, before float64, masters operator.Masters) plan.Operation {
+	q := masters.Ask(operator.MetricsPath)
+	return steps.WaitFor{
+		What: what, Queries: []plan.Query{q}, Timeout: 3 * time.Minute, Anyway: true, Interval: 2 * time.Second,
+		Until: func(f plan.Facts) (bool, string) {
+			var metrics map[string]float64
+			why, _ := operator.Read(f, q, &metrics)
+			now := metrics[connectedMetric]
+			return now >= before, cmp.Or(why, fmt.Sprintf("%.0f of %.0f are back", now, before))
+		},
+	}
 }
 
 func masterWell(f plan.Facts, own steps.HTTP) (bool, string) {

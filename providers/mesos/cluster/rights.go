@@ -36,7 +36,7 @@ var rights = []right{
 	{"agents", "mark_agents_gone", readwrite, "", "remove agents", optional},
 	{"agents", "view_frameworks", readwrite, "", "see which frameworks are connected", optional},
 	{"agents", "view_frameworks", readonly, "", "see which frameworks are connected", optional},
-	{"agents", "view_tasks", readwrite, "", "keep the tasks of all frameworks serving during drains", optional},
+	{"agents", "view_tasks", readwrite, "", "drain agents that have tasks", optional},
 	{"agents", "view_executors", readwrite, "", "find the executors that a change would end", optional},
 	{"agents", "view_roles", readonly, "", "see the reservations and volumes of agents", optional},
 	{"weights", "view_roles", readwrite, "", "verify the weights that it sets", required},
@@ -82,6 +82,17 @@ func (c *Cluster) ListsFrameworks(user string) bool {
 	return !slices.ContainsFunc([]string{readonly, readwrite}, func(asked string) bool {
 		return !c.Rules().Allow(acl.Need{Principal: c.principal(asked), Action: "view_frameworks", Object: user})
 	})
+}
+
+// HasRules reports whether the masters are declared with access rules of any kind.
+func (c *Cluster) HasRules() bool {
+	return c.Masters.Flags.Has("acls") || c.Masters.Flags.Has("authorizers")
+}
+
+// HidesTasks reports whether the rules show clusterform no task at all.
+func (c *Cluster) HidesTasks() bool {
+	rules, who := c.Rules(), c.principal(readwrite)
+	return !rules.AllowAny(who, "view_frameworks") || !rules.AllowAny(who, "view_tasks")
 }
 
 // declared returns the kinds of things that need rights, with their objects; "" stands for all.
