@@ -110,7 +110,8 @@ func TestAcceptanceAdoptArchive(t *testing.T) {
 	suite.On(t, s, "z2", "kill -9 $(cat /run/zk.pid); while pgrep java; do sleep 0.1; done")
 	suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stdout, "its server has died")
 	for _, h := range hosts {
-		suite.Want(t, process(h)+suite.On(t, s, h, "cat /opt/zk/conf/zoo.cfg"), "-Xmx96m.*-Dsite=old", "snapRetainCount=9")
+		suite.Want(t, process(h), "-Xmx96m.*-Dsite=old")
+		suite.Want(t, suite.On(t, s, h, "cat /opt/zk/conf/zoo.cfg"), "snapRetainCount=9")
 	}
 
 	suite.Must(t, d, 0, "restore", "-auto-approve", backup)

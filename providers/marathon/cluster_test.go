@@ -125,8 +125,9 @@ func TestHiddenFramework(t *testing.T) {
 	rule := nestedBlock("acl", "view_frameworks", args{"principals": str("NONE"), "users": str("ANY")})
 	f, resources := good(t, 1, cluster(rule), block(1, "1.10.26", args{"mesos": "mesos.prod"}))
 	w := gateOf(t, resources).Diff(plan.Input{Changed: []string{"service"}}).Ops[0].(steps.WaitFor)
+	const info = `{"leader": "m1:8080", "frameworkId": "f-1"}`
 	facts := plan.Facts{
-		w.Queries[0].Key():      steps.HTTPFact{Status: 200, Body: []byte(`{"leader": "m1:8080", "frameworkId": "f-1"}`)},
+		w.Queries[0].Key():      steps.HTTPFact{Status: 200, Body: []byte(info)},
 		f.Mesos.Summary().Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"frameworks": []}`)},
 	}
 	if ok, last := w.Until(facts); !ok {

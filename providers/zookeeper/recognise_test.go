@@ -43,7 +43,8 @@ func TestServersWithoutAKnownPackage(t *testing.T) {
 			configuration("/srv/zk/myid").Key(): steps.FileFact{Kind: steps.Regular, Content: []byte("7\n")},
 		}
 		blocks := found(s)
-		if omitted := strings.Join(s.Omitted, ""); !strings.HasPrefix(omitted, want) || (len(blocks) == 1) != (want == "") {
+		omitted := strings.Join(s.Omitted, "")
+		if !strings.HasPrefix(omitted, want) || (len(blocks) == 1) != (want == "") {
 			t.Fatalf("%s: %d blocks, and omitted are %q", process, len(blocks), omitted)
 		}
 		if want == "" && blocks[0].Body.Blocks[0].Body.Attrs["config_file"].Value.AsString() != file {

@@ -57,7 +57,8 @@ func TestGuard(t *testing.T) {
 		for _, q := range spec.Queries() {
 			switch q.(type) {
 			case steps.Package:
-				facts[q.Key()] = steps.PackageFact{Version: c.installed, Available: strings.Fields(c.offered), NoLists: c.stale}
+				offered := strings.Fields(c.offered)
+				facts[q.Key()] = steps.PackageFact{Version: c.installed, Available: offered, NoLists: c.stale}
 			case steps.System:
 				facts[q.Key()] = steps.SystemFact{Packages: "apt"}
 			case steps.Clock:
