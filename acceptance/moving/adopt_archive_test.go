@@ -95,7 +95,10 @@ func TestAcceptanceAdoptArchive(t *testing.T) {
 	d := suite.Adopt(t, s, "old")
 	suite.Want(t, suite.AdoptedHCL(t, d), `service += "zk-prod"`, `config_file = "/opt/zk/conf/zoo.cfg"`, `user += "zk"`)
 	suite.Must(t, d, 0, "apply", "-auto-approve")
-	suite.Must(t, d, 0, "status")
+	if said := suite.Must(t, d, 0, "status").Stdout; strings.Contains(said, "heap") {
+		t.Errorf("status shows a heap that it doesn't know:\n%s", said)
+	}
+	d.Env = append(d.Env, "CLUSTERFORM_BACKUP_PASSPHRASE=a long passphrase for a test")
 	backup := filepath.Join(t.TempDir(), "backup")
 	suite.Must(t, d, 0, "backup", "-out="+backup)
 	if process("z1") != first {

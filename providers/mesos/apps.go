@@ -38,7 +38,8 @@ func (c *deployment) appCosts(ms []plan.Member, lanes map[string]plan.Facts) ([]
 		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Tasks are hidden", Subject: c.Groups[0].At.Ptr(),
 			Detail: "The agent on " + drained.Host + " would be drained, but the access rules hide all frameworks or " +
 				"tasks from clusterform. It couldn't tell whether anybody would start the tasks again. Add the rules " +
-				"for view_frameworks and view_tasks that clusterform validate prints, or set " + agent.AgreeToKills + "."})
+				"for view_frameworks and view_tasks that clusterform validate prints, or set " +
+				agent.AgreeToKills + "."})
 	}
 	return costs, ds
 }

@@ -229,7 +229,7 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 	}
 	if e.place = packaged; b.Installed != nil {
 		e.place, e.layout = place{b.Installed.Service.V, b.Installed.File.V}, layout{}
-		e.pkg, e.unit = "", false
+		e.pkg, e.unit, e.heap = "", false, 0
 	}
 	for _, h := range hosts {
 		a := addresses[h.Name]

@@ -2,6 +2,7 @@ package zookeeper
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -96,7 +97,9 @@ func (g gate) data(f plan.Facts) []plan.Report {
 	found := func(remedy, format string, args ...any) {
 		r.Findings = append(r.Findings, plan.Finding{Problem: fmt.Sprintf(format, args...), Remedy: remedy})
 	}
-	if size > heap/heapShare {
+	if e.heap == 0 { // somebody else's service sets it
+		r.Facts = slices.Delete(r.Facts, 1, 2)
+	} else if size > heap/heapShare {
 		found("All servers have the same data, so they run out of memory together. "+
 			"Raise heap and apply, or delete nodes.",
 			"its %d MB fill %d%% of the heap", size>>20, 100*size/heap)

@@ -45,7 +45,8 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 		// Only the package knows the owner of its own directory.
 		if dir != "" && (e.user != "" || dir != defaultDataDir) {
 			d.Directory([]string{"data_dir", "data_log_dir"}[i],
-				linux.Directory{Path: dir, Mode: 0o750, Owner: e.user, Group: e.ownerGroup(), RemoveAll: true, Keeps: true})
+				linux.Directory{Path: dir, Mode: 0o750, Owner: e.user, Group: e.ownerGroup(),
+					RemoveAll: true, Keeps: true})
 		}
 	}
 	linked := e.dataDir == defaultDataDir && e.layout.linked
@@ -109,7 +110,8 @@ func (e *ensemble) ownerGroup() string {
 func (e *ensemble) zooCfg(me member) linux.File {
 	text := e.zooCfgOf(me)
 	if e.secret {
-		return linux.File{Path: e.file, Secret: secret.New(string(text)), Mode: 0o600, Owner: e.user, Group: e.ownerGroup()}
+		return linux.File{Path: e.file, Secret: secret.New(string(text)), Mode: 0o600,
+			Owner: e.user, Group: e.ownerGroup()}
 	}
 	return linux.File{Path: e.file, Content: text}
 }

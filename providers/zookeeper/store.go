@@ -58,7 +58,8 @@ done
 
 // places asks zoo.cfg where a server keeps its data and listens. The rest of the file may be secret.
 func (p place) places() steps.Output {
-	return steps.Output{Script: `sed -nE 's/^[ \t]*(dataDir|dataLogDir|clientPort)[ \t:=]+/\1=/p' ` + steps.Quote(p.file)}
+	const sed = `sed -nE 's/^[ \t]*(dataDir|dataLogDir|clientPort)[ \t:=]+/\1=/p' `
+	return steps.Output{Script: sed + steps.Quote(p.file)}
 }
 
 var (
