@@ -118,19 +118,12 @@ func (r *reading) contents(q Contents) Inventory {
 	return out
 }
 
-// metadata lists a collection page by page.
+// metadata lists a collection without the specs of its objects.
 func (r *reading) metadata(kind Kind, path string) (out []Object, _ error) {
-	for next := ""; ; {
-		var page Object
-		q := steps.Ask{Path: path + "?limit=500&continue=" + url.QueryEscape(next),
-			Headers: map[string]string{"Accept": onlyMetadata}}
-		err := decoded(r.ask(r.ctx, q), &page)
-		for _, o := range page.Items("items") {
-			delete(o.Part("metadata"), "managedFields") // most of its size
-			out = append(out, Object{"apiVersion": kind.APIVersion, "kind": kind.Name, "metadata": o["metadata"]})
-		}
-		if next = page.Text("metadata.continue"); next == "" {
-			return out, err
-		}
+	all, err := r.pages(r.ctx, steps.Ask{Path: path, Headers: map[string]string{"Accept": onlyMetadata}}, url.Values{})
+	for _, o := range all {
+		delete(o.Part("metadata"), "managedFields") // most of its size
+		out = append(out, Object{"apiVersion": kind.APIVersion, "kind": kind.Name, "metadata": o["metadata"]})
 	}
+	return out, err
 }

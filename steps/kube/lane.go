@@ -185,14 +185,12 @@ func (l *lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([
 
 // Send implements api.Caller. It sends nothing after another run has taken the lock.
 func (l *lane) Send(ctx context.Context, q steps.Ask) (steps.HTTPFact, error) {
-	q, err := l.login.Load().sign(ctx, q)
-	if err == nil {
-		err = l.lease.confirm(ctx)
-	}
-	if err != nil {
-		return steps.HTTPFact{}, err
-	}
-	f, err := l.route.Send(ctx, q)
+	f, err := l.login.Load().exchange(ctx, q, func(signed steps.Ask) (steps.HTTPFact, error) {
+		if err := l.lease.confirm(ctx); err != nil {
+			return steps.HTTPFact{}, err
+		}
+		return l.route.Send(ctx, signed)
+	})
 	if f.Error == "" && err == nil && !f.Succeeded() {
 		f.Body = []byte(Refusal(f))
 	}
@@ -200,12 +198,12 @@ func (l *lane) Send(ctx context.Context, q steps.Ask) (steps.HTTPFact, error) {
 }
 
 // Stream implements api.Caller.
-func (l *lane) Stream(ctx context.Context, q steps.Ask) (*api.Stream, error) {
-	q, err := l.login.Load().sign(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	return l.route.Stream(ctx, q)
+func (l *lane) Stream(ctx context.Context, q steps.Ask) (stream *api.Stream, err error) {
+	_, err = l.login.Load().exchange(ctx, q, func(signed steps.Ask) (_ steps.HTTPFact, err error) {
+		stream, err = l.route.Stream(ctx, signed)
+		return steps.HTTPFact{}, err
+	})
+	return stream, err
 }
 
 func (*lane) States([]plan.Operation, plan.Facts) []plan.ReplacedObject { return nil }

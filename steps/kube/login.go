@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -26,9 +27,11 @@ import (
 )
 
 // login turns a kubeconfig into the server, TLS settings and headers of requests. client-go reads the file,
-// runs credential plugins and renews their tokens. It sends nothing: package api does.
+// runs credential plugins, renews their tokens, and repeats what a busy server turns away. It opens no connection:
+// package api does.
 type login struct {
 	server  string
+	base    *url.URL
 	config  *transport.Config
 	headers http.RoundTripper
 	secrets *secret.Set
@@ -80,37 +83,68 @@ func newLogin(file *kubeconfig.Config, context string, secrets *secret.Set) (*lo
 		return nil, errors.New("the server in the kubeconfig must start with https://")
 	}
 	l := &login{server: strings.TrimSuffix(c.Host, "/"), secrets: secrets, known: map[string]secret.Text{}}
-	if err = rest.LoadTLSFiles(c); err == nil {
+	if l.base, err = url.Parse(l.server); err == nil {
+		err = rest.LoadTLSFiles(c)
+	}
+	if err == nil {
 		l.config, err = c.TransportConfig()
 	}
 	if err == nil {
-		l.headers, err = transport.HTTPWrappersForConfig(l.config, echo{})
+		l.headers, err = transport.HTTPWrappersForConfig(l.config, relay{})
 	}
 	return l, err
 }
 
-// echo answers a request with its own headers.
-type echo struct{}
+// carrier takes a signed request to the server. An error means that it wasn't sent.
+type carrier func(steps.Ask) (steps.HTTPFact, error)
 
-func (echo) RoundTrip(r *http.Request) (*http.Response, error) {
-	return &http.Response{StatusCode: http.StatusOK, Header: r.Header, Body: http.NoBody}, nil
+// relay is the transport of client-go. Each request has its own round trip in its context.
+type relay struct{}
+
+type roundTrip = func(*http.Request) (*http.Response, error)
+
+func (relay) RoundTrip(r *http.Request) (*http.Response, error) {
+	return r.Context().Value(relay{}).(roundTrip)(r)
 }
 
-// sign addresses a request to the server, with credentials that are valid now.
-func (l *login) sign(ctx context.Context, q steps.Ask) (steps.Ask, error) {
+// exchange sends a request as client-go does: again after the time in Retry-After, up to ten times. After a 401,
+// client-go renews the credentials for later requests, so that one is repeated too.
+func (l *login) exchange(ctx context.Context, q steps.Ask, carry carrier) (steps.HTTPFact, error) {
 	if l == nil {
-		return q, errAbsent
+		return steps.HTTPFact{}, errAbsent
 	}
+	f, err := l.attempt(ctx, q, carry)
+	if f.Status == http.StatusUnauthorized && err == nil {
+		return l.attempt(ctx, q, carry)
+	}
+	return f, err
+}
+
+func (l *login) attempt(ctx context.Context, q steps.Ask, carry carrier) (f steps.HTTPFact, unsent error) {
+	tried := false
+	var trip roundTrip = func(r *http.Request) (*http.Response, error) {
+		tried = true
+		var signed steps.Ask
+		if signed, unsent = l.sign(q, r.Header); unsent == nil {
+			f, unsent = carry(signed)
+		}
+		return &http.Response{StatusCode: cmp.Or(f.Status, http.StatusBadGateway), Header: f.Header, Body: http.NoBody,
+			Request: r}, nil
+	}
+	client := &http.Client{Transport: l.headers,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	_, err := rest.NewRequestWithClient(l.base, "", rest.ClientContentConfig{}, client).
+		Verb(cmp.Or(q.Method, http.MethodGet)).DoRaw(context.WithValue(ctx, relay{}, trip))
+	if !tried { // otherwise the answer says more
+		return f, err
+	}
+	return f, unsent
+}
+
+// sign addresses a request to the server, with the headers that client-go has made.
+func (l *login) sign(q steps.Ask, made http.Header) (_ steps.Ask, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, l.server, nil)
-	if err != nil {
-		return q, err
-	}
-	signed, err := l.headers.RoundTrip(r)
-	if err != nil {
-		return q, err
-	}
 	t := l.config.TLS
 	if t.GetCertHolder != nil && len(t.CertData) == 0 {
 		if t.CertData, t.KeyData, err = pluginCertificate(t.GetCertHolder); err != nil {
@@ -121,8 +155,9 @@ func (l *login) sign(ctx context.Context, q steps.Ask) (steps.Ask, error) {
 		Certificate: string(t.CertData), Key: l.secret(string(t.KeyData)), ServerName: t.ServerName}}
 	headers := map[string]string{"User-Agent": Manager}
 	maps.Copy(headers, q.Headers)
-	for name, values := range signed.Header {
+	for name, values := range made {
 		switch {
+		case name == "Accept":
 		case name == "Authorization":
 			_, token, _ := strings.Cut(values[0], " ")
 			l.secret(token)

@@ -67,12 +67,17 @@ func (c Objects) All() (all []Object) {
 }
 
 // Apply returns the request for a server-side apply. It takes over the fields of the object from other managers.
+// Preparation comes first.
 func (c Objects) Apply(o Object) *steps.Ask {
+	return c.patch(o.Name(), "&force=true", "application/apply-patch+yaml", c.body(o))
+}
+
+func (c Objects) body(o Object) string {
 	if o = maps.Clone(o); !c.Namespaced {
 		o["metadata"] = maps.Clone(o.Part("metadata"))
 		delete(o.Part("metadata"), "namespace")
 	}
-	return c.patch(o.Name(), "&force=true", "application/apply-patch+yaml", o.JSON())
+	return o.JSON()
 }
 
 // Patch returns the request that changes some fields of an object, and leaves all others as they are.
@@ -119,6 +124,12 @@ type DryRun struct {
 	// Lacks says that the refusal may end when another object exists: a namespace, a definition of the kind,
 	// a service account.
 	Lacks bool
+	// Immutable names the fields that the server refuses to change, if it would accept the object as a new one.
+	Immutable []string
+	// Unpruned is Merged with the fields that an earlier tool has applied, and that a takeover removes. It is nil
+	// without such a tool.
+	Unpruned Object
+	Warnings []string // of the server
 }
 
 // Server asks how the lane reaches the API server, and is also the answer.

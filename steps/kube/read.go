@@ -8,11 +8,16 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/tools/pager"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
@@ -26,16 +31,37 @@ func (l *lane) ask(ctx context.Context, q steps.Ask) steps.HTTPFact {
 	if l.absent() {
 		return steps.HTTPFact{Status: http.StatusNotFound}
 	}
-	var r plan.Reading
-	q, err := l.login.Load().sign(ctx, q)
-	if err == nil {
-		r, err = l.route.Read(ctx, []plan.Query{q})
-	}
+	f, err := l.login.Load().exchange(ctx, q, func(signed steps.Ask) (steps.HTTPFact, error) {
+		r, err := l.route.Read(ctx, []plan.Query{signed})
+		f, _ := signed.In(r.Facts)
+		return f, err
+	})
 	if err != nil {
 		return steps.HTTPFact{Error: err.Error()}
 	}
-	f, _ := q.In(r.Facts)
 	return f
+}
+
+// pages lists a collection page by page. If the server forgets a list before its last page, it is asked for as a whole.
+func (l *lane) pages(ctx context.Context, q steps.Ask, selectors url.Values) (all []Object, _ error) {
+	path := q.Path
+	_, _, err := pager.New(func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
+		if options.Continue == "" {
+			all = nil
+		}
+		selectors.Set("limit", strconv.FormatInt(options.Limit, 10))
+		selectors.Set("continue", options.Continue)
+		q.Path = path + "?" + selectors.Encode()
+		f := l.ask(ctx, q)
+		if f.Status == http.StatusGone {
+			return nil, apierrors.NewResourceExpired(Refusal(f))
+		}
+		var page Object
+		err := decoded(f, &page)
+		all = append(all, page.Items("items")...)
+		return &metav1.List{ListMeta: metav1.ListMeta{Continue: page.Text("metadata.continue")}}, err
+	}).List(ctx, metav1.ListOptions{})
+	return all, err
 }
 
 // decoded reads an answer into v. It leaves v as it is if the server has no such path.
@@ -101,49 +127,23 @@ func (r *reading) collection(k Kind, namespace string) (Objects, error) {
 
 func (r *reading) list(q List) (Objects, error) {
 	out, err := r.collection(q.Kind, q.Namespace)
-	var list struct{ Items []Object }
+	var items []Object
 	switch {
 	case err != nil || out.Path == "":
 	case q.Name != "":
 		var one Object
 		if err = decoded(r.ask(r.ctx, steps.Ask{Path: out.pathOf(q.Name)}), &one); one != nil {
-			list.Items = []Object{one}
+			items = []Object{one}
 		}
 	default:
 		selectors := url.Values{"labelSelector": {q.Labels}, "fieldSelector": {q.Fields}}
-		err = decoded(r.ask(r.ctx, steps.Ask{Path: out.Path + "?" + selectors.Encode()}), &list)
+		items, err = r.pages(r.ctx, steps.Ask{Path: out.Path}, selectors)
 	}
-	if out.index(q.Kind, list.Items); q.Optional {
+	if out.index(q.Kind, items); q.Optional {
 		out.Unread = err != nil
 		err = nil
 	}
 	return out, err
-}
-
-func (r *reading) dryRun(o Object, onlyLive bool) (DryRun, error) {
-	ref := o.Ref()
-	found, err := r.list(One(ref))
-	out := DryRun{Live: found.ByName[ref.Name]}
-	if err != nil || found.Path == "" {
-		out.Refusal = fmt.Sprintf("the cluster has no kind %s in %s", ref.Kind.Name, ref.Kind.APIVersion)
-		if out.Lacks = true; r.absent() {
-			out.Refusal = errAbsent.Error()
-		}
-		return out, err
-	}
-	if onlyLive {
-		return out, nil
-	}
-	q := found.Apply(o)
-	q.Path += "&dryRun=All"
-	f := r.ask(r.ctx, *q)
-	if out.Refusal = Refusal(f); f.Error != "" {
-		return out, errors.New(f.Error)
-	} else if out.Refusal != "" {
-		out.Lacks = f.Status == http.StatusNotFound || f.Status == http.StatusForbidden
-		return out, nil
-	}
-	return out, json.Unmarshal(f.Body, &out.Merged)
 }
 
 // several stands for the values of List.Of that share a request.
