@@ -25,7 +25,7 @@ type UserFinder interface {
 	Find(q *Inquiry, lane string) (users []User, unknown string)
 }
 
-// Retainer is a spec that uses shared objects without referring to their blocks, as a proxy uses apps.
+// Retainer is a spec that uses objects of an API without referring to their blocks, as a proxy uses apps.
 // The removal of an object that it retains waits for its change. The facts are those of its own lane,
 // and empty if that couldn't be read.
 type Retainer interface {

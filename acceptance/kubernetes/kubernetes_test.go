@@ -34,7 +34,8 @@ func TestAcceptanceKubernetes(t *testing.T) {
 	c := newControlPlane(t)
 	t.Run("all", func(t *testing.T) {
 		for name, test := range map[string]func(*testing.T, controlPlane){"manifests": kubernetesManifests,
-			"apps": kubernetesApps, "lock": kubernetesLock,
+			"apps": kubernetesApps, "lock": kubernetesLock, "jobs": kubernetesJobs, "takeover": kubernetesTakeover,
+			"openshift": kubernetesOpenShift, "sides": kubernetesSecondSide,
 			"contract": func(t *testing.T, c controlPlane) {
 				kubernetesContract(t, c.kubeconfig, "admin", "shell:1", true)
 			},
@@ -177,6 +178,7 @@ func kubernetesManifests(t *testing.T, c controlPlane) {
 	// Declared fields are repaired. Other fields, and the replicas of an autoscaler, stay.
 	kubectl("set", "image", "deployment/idle", "main=idle:2")
 	kubectl("set", "env", "deployment/idle", "THEIRS=1")
+	kubectl("autoscale", "deployment/idle", "--max=2")
 	kubectl("patch", "deployment/idle", "--subresource=scale", "--field-manager=autoscaler", "--type=merge",
 		`-p={"spec":{"replicas":1}}`)
 	kubectl("patch", "configmap/map-1", "--type=json", `-p=[{"op":"remove","path":"/data/a"}]`)

@@ -64,6 +64,18 @@ variable "env" {
   default     = {}
 }
 
+variable "ingress_kind" {
+  description = "on Kubernetes, Ingress, or Route for OpenShift"
+  type        = string
+  default     = "Ingress"
+}
+
+variable "scc" {
+  description = "on OpenShift, the SCC that an image needs to run as root, such as anyuid"
+  type        = string
+  default     = null
+}
+
 locals {
   endpoint = "http://${var.host}${var.proxy_port == 80 ? "" : ":${var.proxy_port}"}"
 }
@@ -104,7 +116,11 @@ app "localstack" {
 
   dynamic "kubernetes" {
     for_each = can(regex("(^|\\.)kubernetes\\.", var.platform.id)) ? [true] : []
-    content { ingress = true }
+    content {
+      ingress      = true
+      ingress_kind = var.ingress_kind
+      scc          = var.scc
+    }
   }
 }
 

@@ -24,7 +24,7 @@ type revert struct {
 
 // newRevert returns nil for an item that has no way back of its own.
 func (w *walker) newRevert(it *planner.Item, diag int) *revert {
-	if it.Group != "" || it.Removal || !it.IsProcess() || !it.Spec.Claim().Shared {
+	if it.Group != "" || it.Removal || !it.IsProcess() || !it.Spec.Claim().Shared && !it.NotAHost {
 		return nil
 	}
 	in := plan.Input{Facts: maps.Clone(w.p.Read.Facts[it.Lane]), Ignored: it.IgnoreChanges, Force: w.p.Options.Force}

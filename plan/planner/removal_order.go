@@ -87,11 +87,14 @@ func (p *Plan) orderRemovals(removals []*Item) {
 // lingers reports whether a shared object stays until other changes are done.
 func (it *Item) lingers() bool { return it.Replacement != nil || it.Entry.Shared && len(it.awaits) > 0 }
 
-// findRetainers makes the removal of a shared object wait for those that retain it. One that is replaced
-// has its own order.
+// findRetainers makes the removal of an object of an API wait for those that retain it. One that is
+// replaced has its own order.
 func (p *Plan) findRetainers(it *Item, retainers []*plan.Resource) {
+	if !it.Entry.Shared && !it.NotAHost || it.Replacement != nil {
+		return
+	}
 	for _, r := range retainers {
-		if it.Entry.Shared && it.Replacement == nil && r.Spec.(plan.Retainer).Retains(it.Entry.Claim, p.Read.Facts[r.Lane]) {
+		if r.Spec.(plan.Retainer).Retains(it.Entry.Claim, p.Read.Facts[r.Lane]) {
 			it.awaits = append(it.awaits, r.Key())
 		}
 	}

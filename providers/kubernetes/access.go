@@ -13,7 +13,35 @@ import (
 
 // This file finds the addresses of Ingresses that a change opens, closes or leaves without a protection.
 
-var ingresses = kube.Kind{APIVersion: "networking.k8s.io/v1", Name: "Ingress"}
+var (
+	ingresses = kube.Kind{APIVersion: "networking.k8s.io/v1", Name: "Ingress"}
+	// Routes are the Ingresses of OpenShift. This package treats both kinds alike.
+	Routes = kube.Kind{APIVersion: "route.openshift.io/v1", Name: "Route"}
+)
+
+func isIngress(o kube.Object) bool { return kindOf(o) == ingressKind || kindOf(o) == routeKind }
+
+// rulesOf returns the rules of an Ingress, or their equivalent for a Route. A number in its targetPort is a port of the
+// pods, not of the Service.
+func rulesOf(o kube.Object) []kube.Object {
+	if kindOf(o) != routeKind {
+		return o.Items("spec.rules")
+	}
+	rule := kube.Object{"host": o.Text("spec.host")}
+	for _, target := range append([]kube.Object{o.Part("spec.to")}, o.Items("spec.alternateBackends")...) {
+		path := kube.Object{"path": o.Text("spec.path")}
+		path.Set("backend.service.name", target.Text("name"))
+		if name := o.Text("spec.port.targetPort"); name != "" {
+			path.Set("backend.service.port.name", name)
+		}
+		rule.Add("http.paths", path)
+	}
+	return []kube.Object{rule}
+}
+
+func (c *Cluster) declaredIngresses() []kube.Object {
+	return append(c.declaredOf(ingressKind), c.declaredOf(routeKind)...)
+}
 
 func address(rule, path kube.Object) string {
 	return "http://" + cmp.Or(rule.Text("host"), "*") + "/" + strings.Trim(path.Text("path"), "/")
@@ -21,7 +49,7 @@ func address(rule, path kube.Object) string {
 
 // addresses returns the URLs in the rules of an Ingress.
 func addresses(ingress kube.Object) (urls []string) {
-	for _, rule := range ingress.Items("spec.rules") {
+	for _, rule := range rulesOf(ingress) {
 		for _, p := range rule.Items("http.paths") {
 			urls = append(urls, address(rule, p))
 		}
@@ -64,8 +92,8 @@ func (c ingressChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		e := plan.Effect{Kind: plan.Opens, Object: url,
 			Detail: "the ingress controller serves it with " + cmp.Or(strings.Join(kept, ", "), "no known protection")}
 		namespace := c.after.Ref().Namespace
-		near, read := prospect{q, lane}.now(ingresses, namespace)
-		far, readAll := prospect{q, lane}.now(ingresses, kube.Everywhere)
+		near, read := prospect{q, lane}.now(c.after.Ref().Kind, namespace)
+		far, readAll := prospect{q, lane}.now(c.after.Ref().Kind, kube.Everywhere)
 		switch other := c.rival(slices.Concat(near, far), q.Name, url); {
 		case other != nil:
 			e = plan.Effect{Kind: plan.TakesOver, Object: url, Needs: plan.AllowTakeover,
@@ -96,11 +124,11 @@ func (c ingressChange) rival(all []kube.Object, owner, url string) kube.Object {
 
 // access returns the effects of deleting an Ingress whose addresses stay.
 func (d deletion) access(p prospect) (effects []plan.Effect) {
-	if kindOf(d.live) != ingressKind || p.q.Destroy || p.q.Rollback {
+	if !isIngress(d.live) || p.q.Destroy || p.q.Rollback {
 		return nil
 	}
-	for _, next := range d.clusters.of(p.lane).declaredOf(ingressKind) {
-		all, _ := p.now(ingresses, namespaceOf(next)) // without it, more counts as lost
+	for _, next := range d.clusters.of(p.lane).declaredIngresses() {
+		all, _ := p.now(next.Ref().Kind, namespaceOf(next)) // without it, more counts as lost
 		inLive := lostProtections(d.live, withRef(all, next.Ref()))
 		lost := providers.Filter(lostProtections(d.live, next), func(name string) bool {
 			return slices.Contains(inLive, name)
@@ -115,7 +143,7 @@ func (d deletion) access(p prospect) (effects []plan.Effect) {
 // hosts or its app. They ignore its annotations.
 func (p prospect) unproxied(gone kube.Object) []plan.Effect {
 	lost := lostProtections(gone, nil)
-	if kindOf(gone) != ingressKind || lost == nil || p.q.Destroy || p.successors(gone) != nil {
+	if !isIngress(gone) || lost == nil || p.q.Destroy || p.successors(gone) != nil {
 		return nil
 	}
 	change, _ := providers.First(p.transitions(), func(t planned) bool { return t.before.UID() == gone.UID() })
@@ -129,7 +157,7 @@ func (p prospect) unproxied(gone kube.Object) []plan.Effect {
 }
 
 func sharesHost(ingress kube.Object, r app.Routed) bool {
-	return slices.ContainsFunc(ingress.Items("spec.rules"), func(rule kube.Object) bool {
+	return slices.ContainsFunc(rulesOf(ingress), func(rule kube.Object) bool {
 		return slices.Contains(r.Hosts, rule.Text("host"))
 	})
 }
@@ -148,7 +176,7 @@ func (cs *Clusters) secondSides(declared []*plan.Resource) plan.JointEffects {
 	return func(q *plan.Inquiry) map[string][]plan.Effect {
 		var guarded []kube.Object
 		for _, c := range cs.sorted() {
-			guarded = append(guarded, providers.Filter(c.declaredOf(ingressKind), func(o kube.Object) bool {
+			guarded = append(guarded, providers.Filter(c.declaredIngresses(), func(o kube.Object) bool {
 				return gates(o) != nil
 			})...)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -49,21 +50,36 @@ func Settled(want, live kube.Object) bool {
 	fields, metadata := maps.Clone(want), maps.Clone(want.Part("metadata"))
 	delete(metadata, "namespace") // the kind may have none
 	fields["metadata"] = metadata
-	return !overwritten(fields, OurFields(live), live)
+	return !overwritten(fields, live.OurFields(), live)
 }
 
-// OurFields returns the fields that we have applied and still own, in the format FieldsV1.
-func OurFields(live kube.Object) kube.Object {
-	for _, m := range live.Items("metadata.managedFields") {
-		if m["manager"] == kube.Manager && m["operation"] == "Apply" {
-			return m.Part("fieldsV1")
+// Autoscalers lists those of a namespace.
+func Autoscalers(namespace string) kube.List {
+	return kube.List{Kind: autoscalers, Namespace: namespace, Optional: true}
+}
+
+var autoscalers = kube.Kind{APIVersion: "autoscaling/v2", Name: "HorizontalPodAutoscaler"}
+
+// Autoscaler returns what has set the replicas of an object last, if an autoscaler targets it; otherwise "". Without
+// the answer to Autoscalers, one may.
+func Autoscaler(f plan.Facts, live kube.Object) string {
+	if scaledBy(live) == "" {
+		return ""
+	}
+	found, asked := Autoscalers(namespaceOf(live)).In(f)
+	for _, o := range found.ByName {
+		if target := scaleTarget(o)[0]; target.kind == kindOf(live) && target.name == live.Name() {
+			return o.Title()
 		}
 	}
-	return nil
+	if !asked || found.Unread {
+		return scaledBy(live)
+	}
+	return ""
 }
 
-// Autoscaler returns the controller that set the replicas of an object last, "" for none.
-func Autoscaler(live kube.Object) string {
+// scaledBy returns the program that has scaled an object last, "" for none and for kubectl.
+func scaledBy(live kube.Object) string {
 	for _, m := range live.Items("metadata.managedFields") {
 		name := m.Text("manager")
 		if m["subresource"] == "scale" && m.Get("fieldsV1.f:spec.f:replicas") != nil &&
@@ -196,52 +212,38 @@ func Deltas(want, live, merged kube.Object) (out []plan.Delta) {
 	return out
 }
 
+// mostFields is how many fields a plan lists of a new object, or of a schema.
+const mostFields = 4
+
+var (
+	// essential are the fields that a plan shows of a large new object.
+	essential = regexp.MustCompile(`\.(image|privileged|hostNetwork|hostPath\.path|host|requests\.storage)$|` +
+		`^spec\.(replicas|type|schedule|externalIPs|scope)$|^(roleRef|subjects\[.*\])\.name$`)
+	inSchema = regexp.MustCompile(`^spec\.versions\[[^\]]*\]\.schema`)
+)
+
+// summarised replaces the many fields of a new object or of a schema by their number.
+func summarised(deltas []plan.Delta, isNew bool) (out []plan.Delta) {
+	groups := map[string][]plan.Delta{}
+	for _, d := range deltas {
+		switch schema := inSchema.FindString(d.Field); {
+		case isNew && (schema != "" || !essential.MatchString(d.Field)):
+			groups["other fields"] = append(groups["other fields"], d)
+		case schema != "":
+			groups[schema] = append(groups[schema], d)
+		default:
+			out = append(out, d)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		group := groups[name]
+		if len(group) > mostFields {
+			group = []plan.Delta{{Field: name, After: fmt.Sprintf("%d values as declared", len(group))}}
+		}
+		out = append(out, group...)
+	}
+	return out
+}
+
 // Reapplied is the difference of an object whose declaration has changed, although none of its values does.
 var Reapplied = plan.Delta{Field: "managed fields", Before: "as applied before", After: "as declared"}
-
-// Rollout is how far a Deployment, a StatefulSet or a DaemonSet is.
-type Rollout struct {
-	Wanted, Pods, Updated, Available int
-	// Unseen says that its controller hasn't acted on its latest change yet.
-	Unseen bool
-}
-
-// RolloutOf returns a finished rollout for other kinds.
-func RolloutOf(o kube.Object) (r Rollout) {
-	if o.Ref().Kind.Group() != "apps" {
-		return r
-	}
-	s := o.Part("status")
-	switch o["kind"] {
-	case "Deployment", "StatefulSet":
-		r = Rollout{Wanted: o.Int("spec.replicas"), Pods: s.Int("replicas"), Updated: s.Int("updatedReplicas"),
-			Available: s.Int("availableReplicas")}
-	case "DaemonSet":
-		r = Rollout{Wanted: s.Int("desiredNumberScheduled"), Pods: s.Int("currentNumberScheduled"),
-			Updated: s.Int("updatedNumberScheduled"), Available: s.Int("numberAvailable")}
-	default:
-		return r
-	}
-	if u := o.Part("spec.updateStrategy"); u["type"] == "OnDelete" || u.Int("rollingUpdate.partition") > 0 {
-		r.Updated = r.Pods // somebody else replaces the pods
-	}
-	r.Unseen = s.Int("observedGeneration") < o.Int("metadata.generation")
-	return r
-}
-
-// Replacing reports whether pods of an earlier version may still run.
-func (r Rollout) Replacing() bool { return r.Unseen || r.Pods > r.Updated }
-
-// Problem says what the rollout lacks, "" for nothing.
-func (r Rollout) Problem() string {
-	switch {
-	case r.Unseen:
-		return "its controller hasn't seen the change yet"
-	case r.Replacing():
-		return fmt.Sprintf("%d of %d pods are updated, and %d older ones still run",
-			r.Updated, r.Wanted, r.Pods-r.Updated)
-	case r.Available < r.Wanted:
-		return fmt.Sprintf("%d of %d pods are ready", r.Available, r.Wanted)
-	}
-	return ""
-}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
@@ -72,11 +74,12 @@ func TestDeltas(t *testing.T) {
 
 func TestParse(t *testing.T) {
 	for text, want := range map[string]string{
-		"# nothing\n---\n":                         "",
-		head + "---\n" + head:                      "declares the Pod a again",
-		"- sesame":                                 "document 1 isn't a valid object",
-		head + "---\na: [sesame":                   "document 2 isn't a valid object",
-		"{apiVersion: v1, kind: List, items: [1]}": "needs a valid apiVersion",
+		"# nothing\n---\n":                                                 "",
+		head + "---\n" + head:                                              "declares the Pod a again",
+		head + "spec: {a: [9007199254740993]}":                             "above 2^53",
+		"- sesame":                                                         "document 1 isn't a valid object",
+		head + "---\na: [sesame":                                           "document 2 isn't a valid object",
+		"{apiVersion: v1, kind: List, items: [1]}":                         "needs a valid apiVersion",
 		"{apiVersion: v1/../x, kind: Pod, metadata: {name: a}}":            "needs a valid apiVersion",
 		"{apiVersion: v1, kind: Pod, metadata: {name: ../a}}":              "needs a valid apiVersion",
 		"{apiVersion: v1, kind: Pod, metadata: {generateName: a}}":         "metadata.name",
@@ -86,5 +89,34 @@ func TestParse(t *testing.T) {
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
+	}
+}
+
+func TestPlansSummariseLargeObjects(t *testing.T) {
+	const many = "{a: 1, b: 1, c: 1, d: 1, e: 1, f: 1, g: 1}"
+	fields := func(want, live kube.Object) string {
+		deltas := summarised(Deltas(want, live, nil), live == nil)
+		return fmt.Sprint(providers.Map(deltas, func(d plan.Delta) string { return d.Field }))
+	}
+	pod := one(t, head+"spec: {containers: [{name: a, image: b}], more: "+many+"}")
+	schema := one(t, head+"spec: {versions: [{name: v1, served: true, schema: "+many+"}]}")
+	got := fields(pod, nil) + fields(schema, one(t, head))
+	if got != "[spec.containers[a].image other fields][spec.versions[v1].served spec.versions[v1].schema]" {
+		t.Error(got)
+	}
+}
+
+func TestFieldsOfOthers(t *testing.T) {
+	hooks := one(t, "{apiVersion: admissionregistration.k8s.io/v1, kind: A, metadata: {name: a}, "+
+		"webhooks: [{clientConfig: {caBundle: Cg==}}, {clientConfig: {caBundle: own}}]}")
+	if text := hooks.JSON(); strings.Contains(text, "Cg==") || !strings.Contains(text, "own") {
+		t.Errorf("only a placeholder must go: %s", text)
+	}
+	want := one(t, head+"data: {ca.crt: '', gone: a, ours: a}\nspec: {containers: [{name: a, image: a}]}")
+	live := one(t, head+"data: {ca.crt: b, ours: b}\nspec: {containers: [{name: b}, {name: a, image: b}]}")
+	keepIgnored(want, live, []string{"data.ca.crt", "data.gone", "spec.containers[a].image"})
+	got := want.Part("data").JSON() + want.Part("spec").JSON()
+	if got != `{"ca.crt":"b","ours":"a"}{"containers":[{"image":"b","name":"a"}]}` {
+		t.Error(got)
 	}
 }

@@ -155,3 +155,14 @@ func (c *Cluster) within(o object, live kube.Object) string {
 	}
 	return strings.Join(slices.Sorted(maps.Keys(users)), ", ")
 }
+
+// redefines reports whether the declared definition of a kind isn't the one that the server has.
+func (c *Cluster) redefines(kind kube.Kind, f plan.Facts) bool {
+	return slices.ContainsFunc(c.declaredOf(definitionKind), func(want kube.Object) bool {
+		if want.Text("spec.group")+"/"+want.Text("spec.names.kind") != kind.InGroup() {
+			return false
+		}
+		found, _ := Owned(want.Ref().Kind, namespaceOf(want), c.Owner).In(f)
+		return !Applied(want, found.ByName[want.Name()])
+	})
+}

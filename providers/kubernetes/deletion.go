@@ -24,6 +24,7 @@ const (
 	statefulKind   = "apps/StatefulSet"
 	serviceKind    = "/Service"
 	ingressKind    = "networking.k8s.io/Ingress"
+	routeKind      = "route.openshift.io/Route"
 	policyKind     = "networking.k8s.io/NetworkPolicy"
 	podKind        = "/Pod"
 )
@@ -32,7 +33,7 @@ const (
 const HistoryLabel = Bookkeeping + "versions-of"
 
 // derivedKinds are made by the controllers of Kubernetes. Their owners stand for them in a plan.
-var derivedKinds = []string{podKind, "apps/ReplicaSet", "apps/ControllerRevision", "batch/Job",
+var derivedKinds = []string{podKind, "apps/ReplicaSet", "apps/ControllerRevision", jobKind,
 	"discovery.k8s.io/EndpointSlice"}
 
 func kindOf(o kube.Object) string { return o.Ref().Kind.InGroup() }

@@ -112,7 +112,7 @@ func unknownFields(value any, schema kube.Object, path string) (paths []string) 
 // uncovered returns the protections that requests lose if an Ingress goes, and a shorter path of another one leads
 // them to the same Service.
 func (p prospect) uncovered(gone kube.Object) (effects []plan.Effect) {
-	others, _ := p.then(ingresses, namespaceOf(gone))
+	others, _ := p.then(gone.Ref().Kind, namespaceOf(gone))
 	for _, other := range others {
 		if !catches(other, gone) {
 			continue

@@ -52,7 +52,7 @@ func backends(ingress kube.Object) (links []link) {
 		}
 	}
 	add(ingress.Part("spec.defaultBackend"), "http://*/")
-	for _, rule := range ingress.Items("spec.rules") {
+	for _, rule := range rulesOf(ingress) {
 		for _, p := range rule.Items("http.paths") {
 			add(p.Part("backend"), address(rule, p))
 		}
@@ -63,6 +63,7 @@ func backends(ingress kube.Object) (links []link) {
 // ingressSettings includes annotations such as auth-secret, whose value is NAME or NAMESPACE/NAME.
 func ingressSettings(ingress kube.Object) []link {
 	links := []link{{kind: ingressClassKind, name: ingress.Text("spec.ingressClassName")}}
+	links = append(links, beside(ingress, secretKind, ingress.Text("spec.tls.externalCertificate.name")))
 	for _, tls := range ingress.Items("spec.tls") {
 		links = append(links, beside(ingress, secretKind, tls.Text("secretName")))
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,11 +24,12 @@ import (
 )
 
 type manifestBlock struct {
-	Cluster   providers.Attr[providers.Ref]      `cf:"cluster,required" doc:"cluster that gets the objects, such as kubernetes.main"`
-	Content   providers.Attr[providers.Text]     `cf:"content,required" doc:"one or more objects in YAML or JSON, such as file(\"web.yaml\"); if it is sensitive, plans show no values"`
-	Namespace providers.Attr[string]             `cf:"namespace" doc:"namespace of objects that name none; default: that of the cluster's block"`
-	Wait      providers.Attr[bool]               `cf:"wait" doc:"wait until Deployments, StatefulSets and DaemonSets are rolled out; default: true"`
-	Timeout   providers.Attr[providers.Duration] `cf:"timeout" doc:"time for each object; default: 10m"`
+	Cluster   providers.Attr[providers.Ref]        `cf:"cluster,required" doc:"cluster that gets the objects, such as kubernetes.main"`
+	Content   providers.Attr[providers.Text]       `cf:"content,required" doc:"one or more objects in YAML or JSON, such as file(\"web.yaml\"); if it is sensitive, plans show no values"`
+	Namespace providers.Attr[string]               `cf:"namespace" doc:"namespace of objects that name none; default: that of the cluster's block"`
+	Wait      providers.Attr[bool]                 `cf:"wait" doc:"wait until Deployments, StatefulSets and DaemonSets are rolled out, and Jobs are complete; default: true"`
+	Timeout   providers.Attr[providers.Duration]   `cf:"timeout" doc:"time for each object; default: 10m"`
+	Ignore    providers.Attr[providers.StringList] `cf:"ignore_fields" doc:"fields that others manage once an object exists, by their paths in a plan, such as \"spec.replicas\" or \"data.ca.crt\""`
 }
 
 // stages has the kinds that come before others, because the server refuses objects that refer to missing ones.
@@ -70,17 +72,22 @@ func (cs *Clusters) expandManifest(in *providers.Instance, b *manifestBlock) (x 
 func (c *Cluster) objects(in *providers.Instance, b *manifestBlock, objects []kube.Object) (all []*plan.Resource,
 	ds diag.List) {
 	slices.SortStableFunc(objects, func(a, b kube.Object) int { return stageOf(a.Ref().Kind) - stageOf(b.Ref().Kind) })
-	barriers := []string{c.Lane}
+	barriers, block := []string{c.Lane}, new([]object)
 	for _, o := range objects {
 		hideData(o, in.World.Secrets)
 		Stamp(o, c.Owner)
 		spec := object{clusters: c.all, ref: o.Ref(), owner: c.Owner, text: secret.New(o.JSON()), wait: b.Wait.Or(true),
-			sensitive: b.Content.V.Sensitive, timeout: cmp.Or(b.Timeout.V.Duration, 10*time.Minute)}
+			sensitive: b.Content.V.Sensitive, timeout: cmp.Or(b.Timeout.V.Duration, 10*time.Minute),
+			ignored: b.Ignore.V, scalable: o.Get("spec.replicas") != nil, block: block}
+		if kindOf(o) == jobKind && o.Part("spec")[jobLifetime] != nil {
+			spec.expiring = o.Annotation(digestAnnotation)
+		}
 		kind, name := strings.TrimSuffix(spec.ref.Kind.Name+"."+spec.ref.Kind.Group(), "."), spec.ref.Name
 		spec.id = kind + "/" + spec.ref.Namespace + "/" + name
 		if spec.ref.Namespace != b.Namespace.Or(c.Namespace) {
 			name = spec.ref.Namespace + "/" + name
 		}
+		*block = append(*block, spec)
 		r := c.resource(in, fmt.Sprintf("object[%q]", strings.ToLower(kind)+"/"+name), spec)
 		stage := fmt.Sprintf("%s (stage %d)", in.Addr, stageOf(spec.ref.Kind))
 		if !slices.Contains(barriers, stage) {
@@ -124,6 +131,8 @@ func parse(text, namespace string, sensitive bool) (out []kube.Object, _ error) 
 				return nil, fmt.Errorf("document %d needs a valid apiVersion, kind and metadata.name", n)
 			case !DNSLabel.MatchString(cmp.Or(ref.Namespace, namespace)):
 				return nil, fmt.Errorf("document %d has an invalid metadata.namespace", n)
+			case kindOf(o) != definitionKind && hasHugeNumber(map[string]any(o)): // the limits of a schema are floats
+				return nil, fmt.Errorf("document %d has a number above 2^53, which would be rounded", n)
 			}
 			if normalise(o, namespace); seen[o.Ref()] {
 				return nil, fmt.Errorf("document %d declares the %s again. Remove one", n, o.Ref())
@@ -141,6 +150,7 @@ func normalise(o kube.Object, namespace string) {
 	for _, name := range []string{"uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"} {
 		delete(o.Part("metadata"), name)
 	}
+	dropPlaceholders(o)
 	o.Set("metadata.namespace", cmp.Or(o.Ref().Namespace, namespace))
 	// The server stores stringData as data, and doesn't notice when others change it there.
 	for key, v := range o.Part("stringData") {
@@ -151,6 +161,13 @@ func normalise(o kube.Object, namespace string) {
 			}
 		}
 	}
+}
+
+func hasHugeNumber(v any) bool {
+	number, _ := v.(float64)
+	list, _ := v.([]any)
+	return math.Abs(number) >= 1<<53 || slices.ContainsFunc(list, hasHugeNumber) ||
+		slices.ContainsFunc(slices.Collect(maps.Values(kube.AsObject(v))), hasHugeNumber)
 }
 
 func dropNulls(v any) {

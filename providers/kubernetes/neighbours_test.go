@@ -64,6 +64,8 @@ func TestEveryReference(t *testing.T) {
 		{ingressKind, "spec: {defaultBackend: {service: {name: old}}}", serviceKind},
 		{ingressKind, "spec: {tls: [{secretName: old}]}", secretKind},
 		{ingressKind, "spec: {ingressClassName: old}", ingressClassKind},
+		{routeKind, "spec: {to: {name: old}}", serviceKind},
+		{routeKind, "spec: {tls: {externalCertificate: {name: old}}}", secretKind},
 		{"gateway.networking.k8s.io/HTTPRoute", "spec: {rules: [{backendRefs: [{name: old}]}]}", serviceKind},
 		{serviceKind, "spec: {selector: {app: old}}", podKind},
 		{podKind, "spec: {volumes: [{secret: {secretName: old}}]}", secretKind},
@@ -229,6 +231,8 @@ func TestAccessOnlyWidensWithConsent(t *testing.T) {
 		nodePorts = "opens the node ports of the Service shop/db (access)"
 		both      = "opens the load balancer of the Service shop/db (access), " + nodePorts
 		login     = "annotations: {a.io/auth-url: sso}"
+		networks  = "annotations: {haproxy.router.openshift.io/ip_allowlist: 10.0.0.0/8}"
+		exposed   = "exposes http://a.test/ (access)"
 		isolated  = "closes the pods of the Deployment shop/db (in-use)"
 	)
 	service := func(name, spec string) kube.Object {
@@ -238,6 +242,9 @@ func TestAccessOnlyWidensWithConsent(t *testing.T) {
 	ingress := func(name, metadata, host, path string) kube.Object {
 		return stored(t, ingressKind, name, metadata, fmt.Sprintf(
 			"rules: [{host: %s, http: {paths: [{path: %s, backend: {service: {name: db}}}]}}]", host, path))
+	}
+	route := func(metadata, spec string) kube.Object {
+		return stored(t, routeKind, "route", metadata, "host: a.test, to: {name: db}, "+spec)
 	}
 	policy := func(selector, rules string) kube.Object {
 		return stored(t, policyKind, "p", "", "podSelector: {matchLabels: {"+selector+"}}, ingress: ["+rules+"]")
@@ -286,7 +293,11 @@ func TestAccessOnlyWidensWithConsent(t *testing.T) {
 			"exposes http://a.test/admin (access)"},
 		"a host beside a login": {objects{guarded}, plans{changing(nil, ingress("b", "", "b.test", "/"))},
 			"exposes http://b.test/ (access)"},
-		"a host with the login": {objects{guarded}, plans{changing(nil, ingress("b", login, "b.test", "/"))}, ""},
+		"a host with the login":      {objects{guarded}, plans{changing(nil, ingress("b", login, "b.test", "/"))}, ""},
+		"a Route loses its networks": {nil, plans{changing(route(networks, ""), route("", ""))}, exposed},
+		"a Route admits HTTP": {nil, plans{changing(route("", "tls: {termination: edge}"),
+			route("", "tls: {termination: edge, insecureEdgeTerminationPolicy: Allow}"))}, exposed},
+		"a Route ignores the login": {nil, plans{changing(guarded, nil), changing(nil, route(login, ""))}, exposed},
 		"a host of an open app": {objects{guarded, ingress("open", "", "c.test", "/")},
 			plans{changing(nil, ingress("b", "", "b.test", "/"))}, ""},
 	} {

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/kube"
 )
@@ -27,11 +29,21 @@ type object struct {
 	sensitive bool
 	wait      bool
 	timeout   time.Duration
+	ignored   []string // paths of fields, as plans show them
+	scalable  bool     // it declares its replicas
+	// expiring is the digest of a Job that Kubernetes deletes when it has finished, "" for other objects.
+	expiring string
+	block    *[]object // all objects of its manifest, in their order
 }
+
+// ranKey is the key of object.expiring in a claim.
+const ranKey = "ran"
 
 var (
 	_ plan.Digester       = object{}
 	_ plan.StatusReporter = object{}
+	_ plan.Retainer       = object{}
+	_ plan.Reverter       = object{}
 )
 
 func (o object) Digest() string { return o.text.Reveal() }
@@ -42,6 +54,9 @@ func (o object) Claim() plan.Claim {
 	if o.sensitive {
 		data["sensitive"] = "true"
 	}
+	if o.expiring != "" {
+		data[ranKey] = o.expiring
+	}
 	return plan.Claim{Kind: objectKind, ID: o.id, Data: data}
 }
 
@@ -50,37 +65,92 @@ func (o object) Inherits(c plan.Claim, _ plan.Facts) bool {
 	return c.Kind == objectKind && c.ID == o.id
 }
 
+// Retains implements plan.Retainer. The present pods need what they use until others have replaced them, and again if
+// those fail.
+func (o object) Retains(c plan.Claim, f plan.Facts) bool {
+	if c.Kind != objectKind || !isWorkload(o.ref.Kind) || c.Data["namespace"] != o.ref.Namespace {
+		return false
+	}
+	kind := kube.Kind{APIVersion: c.Data["apiVersion"], Name: c.Data["kind"]}
+	d, _ := o.read(f)
+	return slices.ContainsFunc(podSettings(d.Live), func(l link) bool {
+		return l.kind == kind.InGroup() && l.name == c.Data["name"]
+	})
+}
+
 func (o object) list() kube.List { return Owned(o.ref.Kind, o.ref.Namespace, o.owner) }
 
-// wanted returns the declaration without the replicas of an autoscaler.
-func (o object) wanted(live kube.Object) (want kube.Object) {
+func (o object) declared() (want kube.Object) {
 	_ = json.Unmarshal([]byte(o.text.Reveal()), &want) // it was written by Object.JSON
-	if Autoscaler(live) != "" {
-		delete(want.Part("spec"), "replicas")
-	}
 	return want
 }
 
+// wanted returns the declaration without the replicas of an autoscaler, and with the live values of ignored fields.
+func (o object) wanted(f plan.Facts, live kube.Object) kube.Object {
+	want := o.declared()
+	if Autoscaler(f, live) != "" {
+		delete(want.Part("spec"), "replicas")
+	}
+	keepIgnored(want, live, o.ignored)
+	return want
+}
+
+// autoscalers returns the query that wanted needs, if any.
+func (o object) autoscalers() []kube.List {
+	if !o.scalable {
+		return nil
+	}
+	return []kube.List{Autoscalers(o.ref.Namespace)}
+}
+
 func (o object) preview() kube.Preview {
-	return kube.Preview{ID: o.id, Lists: []kube.List{o.list()}, Choose: func(f plan.Facts) []kube.Object {
+	lists := append(o.autoscalers(), o.list())
+	return kube.Preview{ID: o.id, Lists: lists, Choose: func(f plan.Facts) []kube.Object {
 		found, _ := o.list().In(f)
 		live := found.ByName[o.ref.Name]
-		if want := o.wanted(live); !Settled(want, live) {
+		if want := o.wanted(f, live); !Settled(want, live) {
 			return []kube.Object{want}
 		}
 		return nil
 	}}
 }
 
-func (o object) Queries() []plan.Query { return []plan.Query{o.list(), o.preview()} }
+func (o object) Queries() []plan.Query {
+	return append(providers.Map(o.preview().Lists, func(q kube.List) plan.Query { return q }), o.preview())
+}
 
-// Refused returns the problem of a dry run, or a note if an earlier step of the plan may remove its cause.
+// read returns the answers to Queries. previewed is false if the object is settled.
+func (o object) read(f plan.Facts) (d kube.DryRun, previewed bool) {
+	if d, previewed = o.preview().In(f)[o.ref]; !previewed {
+		found, _ := o.list().In(f)
+		d.Live = found.ByName[o.ref.Name]
+	}
+	if d.Merged != nil && o.ignored != nil { // the dry run of a takeover has the declared values
+		d.Merged = d.Merged.Clone()
+		keepIgnored(d.Merged, d.Live, o.ignored)
+	}
+	return d, previewed
+}
+
+// immutableRemedies are for kinds that need more than the usual one.
+var immutableRemedies = map[string]string{
+	statefulKind: "To grow its volumes, raise the size in each of its claims, delete the StatefulSet with kubectl " +
+		"delete --cascade=orphan, and apply. Its pods keep running. For other volumes, use another name.",
+	claimKind: "A claim can only grow, and only if it is bound and its storage class allows that. Otherwise declare a " +
+		"second claim, and copy the data.",
+}
+
+// Refused returns the problem of a dry run. Its notes have the warnings of the server, or say that an earlier step of
+// the plan may remove the problem.
 func Refused(ref kube.Ref, d kube.DryRun, in plan.Input) (problem string, notes []string) {
 	switch why := strings.TrimSuffix(d.Refusal, "."); {
 	case d.Live.Deleting():
 		return fmt.Sprintf("The %s is being deleted. Wait until it is gone, or check its finalizers.", ref), nil
 	case why == "":
-		return "", nil
+		return "", providers.Map(d.Warnings, func(text string) string { return "the server warns: " + text })
+	case d.Immutable != nil:
+		return fmt.Sprintf("Kubernetes refuses the %s: it can't change %s. %s", ref, strings.Join(d.Immutable, ", "),
+			cmp.Or(immutableRemedies[ref.Kind.InGroup()], "Keep the earlier values, or use another name.")), nil
 	case d.Lacks && len(in.Earlier) > 0:
 		return "", []string{fmt.Sprintf("the server can check the %s only after the earlier changes: %s", ref, why)}
 	case d.Lacks && (strings.HasSuffix(why, "not found") || strings.Contains(why, "has no kind")):
@@ -93,43 +163,42 @@ func Refused(ref kube.Ref, d kube.DryRun, in plan.Input) (problem string, notes 
 
 func (o object) Diff(in plan.Input) plan.Change {
 	found, asked := o.list().In(in.Facts)
-	d, previewed := o.preview().In(in.Facts)[o.ref]
 	if !asked {
 		return plan.Change{Action: plan.Unknown}
-	} else if !previewed {
-		d.Live = found.ByName[o.ref.Name]
 	}
-	want, c := o.wanted(d.Live), plan.Change{Action: plan.Update}
-	if owner := d.Live.Label(OwnerLabel); owner != "" && owner != o.owner {
-		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The %s belongs to the configuration "+
-			"%q. Use another name, or remove it there first.", o.ref, owner)}
-	} else if d.Live == nil {
+	d, previewed := o.read(in.Facts)
+	want, c := o.wanted(in.Facts, d.Live), plan.Change{Action: plan.Update}
+	lacks, failed := progress(d.Live)
+	switch owner := d.Live.Label(OwnerLabel); {
+	case owner != "" && owner != o.owner:
+		return plan.Unsafef("The %s belongs to the configuration %q. Use another name, or remove it there first.",
+			o.ref, owner).Change()
+	case d.Live == nil && o.ran(in):
+		return plan.NoChange()
+	case d.Live == nil:
 		c.Action = plan.Create
-	} else if owner == "" {
+	case d.Immutable != nil && !irreplaceable[kindOf(d.Live)] && !d.Live.Deleting():
+		return o.replacement(want, d, "Kubernetes can't change its "+strings.Join(d.Immutable, ", "), in)
+	case failed && kindOf(d.Live) == jobKind && in.Interrupted && o.wait:
+		return o.replacement(want, d, lacks+", so it runs again", in)
+	case owner == "":
 		c.Why = []string{"it exists already, and this configuration takes it over"}
 	}
+	d.Lacks = d.Lacks || d.Refusal != "" && o.clusters.of(found.Lane).redefines(o.ref.Kind, in.Facts)
 	problem, notes := Refused(o.ref, d, in)
 	if problem != "" {
-		return plan.Change{Action: plan.None, Refusal: plan.Impossible(problem)}
+		return plan.Impossible(problem).Change()
 	}
 	c.Notes = notes
 	if previewed {
-		c.Deltas = Deltas(want, d.Live, d.Merged)
-	}
-	if len(c.Deltas) == 0 && d.Live != nil && !Applied(want, d.Live) {
-		c.Deltas = []plan.Delta{Reapplied}
-	}
-	for i, one := range c.Deltas {
-		if o.sensitive || in.Owned != nil && in.Owned.Data["sensitive"] != "" {
-			c.Deltas[i] = plan.Delta{Field: one.Field, Secret: true}
-		}
-		if d.Live != nil && strings.HasPrefix(one.Field, "spec.template.") {
-			c.Risk.Level = plan.Restart
-		}
+		c.Deltas = o.deltas(want, d, in)
 	}
 	sends := d.Live == nil || len(c.Deltas) > 0
-	switch lacks := RolloutOf(d.Live).Problem(); {
+	switch {
 	case sends:
+		c.Effects = slices.Concat(takeover(want, d.Live), o.clusters.Namesake(d.Live), reclaimed(d.Live, d.Merged),
+			Pruned(d))
+		c.Finders = append(Scaling(d.Live, d.Merged), Transition(want, d))
 	case lacks == "":
 		return plan.NoChange()
 	case in.Interrupted && o.wait:
@@ -137,27 +206,100 @@ func (o object) Diff(in plan.Input) plan.Change {
 	default:
 		return plan.Change{Action: plan.None, Notes: []string{lacks}}
 	}
-	if sends {
-		c.Effects = slices.Concat(takeover(want, d.Live), o.clusters.Namesake(d.Live), reclaimed(d.Live, d.Merged))
-		c.Finders = []plan.EffectFinder{Transition(want, d)}
+	inPod := func(one plan.Delta) bool { return strings.HasPrefix(one.Field, "spec.template.") }
+	if d.Live != nil && slices.ContainsFunc(c.Deltas, inPod) {
+		c.Risk.Level = plan.Restart
 	}
-	c.Finders = append(c.Finders, Scaling(d.Live, d.Merged)...)
-	c.Ops = []plan.Operation{o.call("apply", func(t steps.Turn, found kube.Objects, live kube.Object) steps.Move {
-		switch owner, lacks := live.Label(OwnerLabel), RolloutOf(live).Problem(); {
+	c.Ops = []plan.Operation{o.applying(sends, c.Effects)}
+	return c
+}
+
+func (o object) deltas(want kube.Object, d kube.DryRun, in plan.Input) []plan.Delta {
+	deltas := summarised(Deltas(want, d.Live, d.Merged), d.Live == nil)
+	if len(deltas) == 0 && d.Live != nil && !Applied(want, d.Live) {
+		deltas = []plan.Delta{Reapplied}
+	}
+	for i, one := range deltas {
+		if o.sensitive || in.Owned != nil && in.Owned.Data["sensitive"] != "" {
+			deltas[i] = plan.Delta{Field: one.Field, Secret: true}
+		}
+	}
+	return deltas
+}
+
+// ran reports whether the object is a Job that has run as it is declared, and that Kubernetes deletes afterwards.
+func (o object) ran(in plan.Input) bool {
+	return o.expiring != "" && in.Made() && in.Owned.Data[ranKey] == o.expiring
+}
+
+// replacement deletes the object and creates it again. Only a finished Job of ours needs no consent.
+func (o object) replacement(want kube.Object, d kube.DryRun, why string, in plan.Input) plan.Change {
+	applied := kube.DryRun{Live: d.Live.Extract(nil), Merged: want}
+	e := plan.Effect{Kind: plan.Deletes, Object: d.Live.Title(), Detail: "it is missing until it is created again",
+		Needs: plan.AllowInUse, Remedy: "Keep the values that can't change, or give the new object another name."}
+	if d.Live.Label(OwnerLabel) == "" || Foreign(d.Live) {
+		e.Needs = plan.AllowTakeover
+		e.Detail = "somebody else has made it; " + e.Detail
+	} else if kindOf(d.Live) == jobKind && derivedOrDone(d.Live) {
+		e = plan.Effect{Kind: e.Kind, Object: e.Object, Detail: "it has ended, and its logs go with it"}
+	}
+	c := plan.Change{Action: plan.Replace, Why: []string{why}, Deltas: o.deltas(want, applied, in),
+		Effects: append(o.clusters.Namesake(d.Live), e), Ends: []plan.End{End(d.Live)},
+		Finders: []plan.EffectFinder{o.clusters.Deletion(d.Live), Transition(want, kube.DryRun{})}}
+	if n := RolloutOf(d.Live).Available; n > 0 {
+		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: n}, true
+	}
+	c.Ops = []plan.Operation{o.call("delete", func(f plan.Facts, _ steps.Turn) steps.Move {
+		if found, live := o.in(f); live.UID() == d.Live.UID() {
+			return deleting(found, live)
+		}
+		return steps.Move{Done: true}
+	}), o.applying(true, nil)}
+	return c
+}
+
+const jobLifetime = "ttlSecondsAfterFinished"
+
+// applying returns the operation that applies the object if sends is set, and waits until it is ready. A Job gets its
+// lifetime only when it is complete: otherwise Kubernetes may delete it before anybody has seen its result.
+func (o object) applying(sends bool, shown []plan.Effect) steps.Call {
+	holds := sends && o.wait && o.expiring != ""
+	return o.call("apply", func(f plan.Facts, t steps.Turn) steps.Move {
+		found, live := o.in(f)
+		want := o.clusters.WithLedger(WithOrigin(o.wanted(f, live), live), found.Lane)
+		lacks, failed := progress(live)
+		switch owner := live.Label(OwnerLabel); {
 		case found.Path == "":
 			return steps.Move{Needs: "the kind " + o.ref.Kind.Name + " in " + o.ref.Kind.APIVersion}
 		case owner != "" && owner != o.owner:
 			return steps.Move{Fail: fmt.Sprintf("it belongs to the configuration %q", owner)}
 		case t.Sent == 0 && sends:
-			if why := Surprise(c.Effects, takeover(want, live)); why != "" {
+			if why := Surprise(shown, takeover(want, live)); why != "" {
 				return steps.Move{Fail: why}
 			}
-			return steps.Move{Send: found.Apply(o.clusters.WithLedger(WithOrigin(o.wanted(live), live), found.Lane))}
-		default:
-			return steps.Move{Done: lacks == "" || !o.wait, State: lacks}
+			if holds {
+				delete(want.Part("spec"), jobLifetime)
+			}
+			return Apply(found, want, live)
+		case !o.wait || holds && t.Sent > 1:
+			return steps.Move{Done: true}
+		case live == nil:
+			return steps.Move{Fail: "somebody has deleted it"}
+		case failed:
+			return steps.Move{Fail: lacks + ". " + o.hint()}
+		case holds && lacks == "":
+			return steps.Move{Send: found.Apply(want)}
 		}
-	})}
-	return c
+		return steps.Move{Done: lacks == "", State: lacks}
+	})
+}
+
+// Apply returns the next move of a server-side apply.
+func Apply(found kube.Objects, want, live kube.Object) steps.Move {
+	if m := found.Preparation(want, live); m.Try != nil || m.Fail != "" {
+		return m
+	}
+	return steps.Move{Send: found.Apply(want)}
 }
 
 // takeover returns the effect of applying over an object. A manifest names the object, and the plan shows each value
@@ -171,14 +313,24 @@ func takeover(want, live kube.Object) []plan.Effect {
 	return Takeover(live, "")
 }
 
-func (o object) call(verb string, next func(steps.Turn, kube.Objects, kube.Object) steps.Move) steps.Call {
-	return steps.Call{What: verb + " the " + o.ref.String(), Watch: []plan.Query{kube.One(o.ref)}, Timeout: o.timeout,
-		Hint:  fmt.Sprintf("See: kubectl describe -n %s %s %s", o.ref.Namespace, o.ref.Kind.Name, o.ref.Name),
+// in returns the object in the answers to a call.
+func (o object) in(f plan.Facts) (kube.Objects, kube.Object) {
+	found, _ := kube.One(o.ref).In(f)
+	return found, found.ByName[o.ref.Name]
+}
+
+func (o object) hint() string {
+	return fmt.Sprintf("See: kubectl describe -n %s %s %s", o.ref.Namespace, o.ref.Kind.Name, o.ref.Name)
+}
+
+func (o object) call(verb string, next steps.Next) steps.Call {
+	watch := providers.Map(append(o.autoscalers(), kube.One(o.ref)), func(q kube.List) plan.Query { return q })
+	return steps.Call{What: verb + " the " + o.ref.String(), Watch: watch, Timeout: o.timeout, Hint: o.hint(),
 		Merge: AtOnce, Next: func(f plan.Facts, t steps.Turn) steps.Move {
-			if found, _ := kube.One(o.ref).In(f); !t.Expired {
-				return next(t, found, found.ByName[o.ref.Name])
+			if t.Expired {
+				return steps.Move{}
 			}
-			return steps.Move{}
+			return next(f, t)
 		}}
 }
 
@@ -190,77 +342,10 @@ func (o object) Status(in plan.Input) []plan.Report {
 	if !found.Namespaced {
 		out.Name = o.ref.String()
 	}
-	if live == nil {
+	if live == nil && !o.ran(in) {
 		out.Findings = []plan.Finding{{Problem: "not deployed", Remedy: "clusterform apply"}}
-	} else if lacks := RolloutOf(live).Problem(); lacks != "" {
+	} else if lacks, _ := progress(live); lacks != "" {
 		out.Findings = []plan.Finding{{Problem: lacks}}
 	}
 	return []plan.Report{out}
-}
-
-// removal deletes an object that is no longer declared.
-type removal struct {
-	object  object
-	existed bool
-}
-
-// irreplaceable are the kinds whose contents no later apply brings back.
-var irreplaceable = map[string]bool{namespaceKind: true, definitionKind: true, claimKind: true, volumeKind: true}
-
-func (r removal) Claim() plan.Claim { return r.object.Claim() }
-
-func (r removal) Queries() []plan.Query {
-	qs := []plan.Query{r.object.list()}
-	for _, q := range r.object.clusters.Counterparts(r.object.ref) {
-		qs = append(qs, q)
-	}
-	return qs
-}
-
-func (r removal) Diff(in plan.Input) plan.Change {
-	o := r.object
-	found, asked := o.list().In(in.Facts)
-	leave := func(why string, finders ...plan.EffectFinder) plan.Change {
-		return plan.Change{Action: plan.Forget, Why: []string{why}, Finders: finders}
-	}
-	live := found.ByName[o.ref.Name]
-	inherited, unread := o.clusters.Inherited(in.Facts, found, o.ref, o.id)
-	switch {
-	case !asked:
-		return plan.Change{Action: plan.Unknown}
-	case inherited:
-		return leave("another block declares it now")
-	case live == nil:
-		return leave("it is gone, or no longer has the label of this configuration")
-	case toolOf(live) != "":
-		return leave(toolOf(live)+" manages it, so it stays", Release(live))
-	case r.existed || Foreign(live):
-		return leave("it existed before clusterform, and stays", Release(live))
-	case unread != "":
-		return plan.Change{Action: plan.Unknown, Notes: []string{"it stays for now: " + unread}}
-	}
-	if user := o.clusters.of(found.Lane).within(o, live); user != "" {
-		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("Deleting the %s would also delete "+
-			"%s, which is still declared. Remove that too, or keep the %[1]s.", o.ref, user)}
-	}
-	c := plan.Change{Action: plan.Delete, Ends: []plan.End{End(live)}, Effects: hostData(live),
-		Finders: []plan.EffectFinder{o.clusters.Deletion(live)}}
-	planned := live.UID()
-	if irreplaceable[kindOf(live)] {
-		c.Risk.Level = plan.Irreversible
-	} else if n := RolloutOf(live).Available; n > 0 {
-		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: n}, true
-	}
-	c.Ops = []plan.Operation{o.call("delete", func(_ steps.Turn, found kube.Objects, live kube.Object) steps.Move {
-		switch {
-		case live.Label(OwnerLabel) != o.owner || live.UID() != planned:
-			return steps.Move{Done: true}
-		case live.Deleting() && kindOf(live) == namespaceKind:
-			return steps.Move{State: "Kubernetes is deleting its contents"}
-		case live.Deleting():
-			return steps.Move{State: fmt.Sprint("it has the finalizers ", live.Get("metadata.finalizers"))}
-		}
-		return steps.Move{Send: found.Delete(live)}
-	})}
-	return c
 }

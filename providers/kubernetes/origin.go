@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -37,7 +38,7 @@ const managedByLabel = "app.kubernetes.io/managed-by"
 // output of helm template has some.
 func toolOf(live kube.Object) string {
 	mark := func(place, key string) string {
-		if OurFields(live).Part("f:metadata.f:" + place)["f:"+key] != nil {
+		if live.OurFields().Part("f:metadata.f:" + place)["f:"+key] != nil {
 			return ""
 		}
 		value, _ := live.Part("metadata." + place)[key].(string)
@@ -49,7 +50,7 @@ func toolOf(live kube.Object) string {
 		}
 	}
 	for _, owner := range live.Items("metadata.ownerReferences") {
-		if owner["controller"] == true && OurFields(live).Get("f:metadata.f:ownerReferences") == nil {
+		if owner["controller"] == true && live.OurFields().Get("f:metadata.f:ownerReferences") == nil {
 			return "the " + owner.Text("kind") + " " + owner.Text("name")
 		}
 	}
@@ -99,6 +100,22 @@ func Takeover(live kube.Object, reason string) []plan.Effect {
 		e.Remedy = "Use another name or namespace."
 	}
 	return []plan.Effect{e}
+}
+
+// Pruned returns the effects of taking over the fields of the tool that has applied an object so far.
+func Pruned(d kube.DryRun) (effects []plan.Effect) {
+	if d.Unpruned == nil || d.Merged == nil {
+		return nil
+	}
+	before, after := flatten(map[string]string{}, "", d.Unpruned), flatten(map[string]string{}, "", d.Merged)
+	for _, path := range slices.Sorted(maps.Keys(before)) {
+		if before[path] != after[path] {
+			effects = append(effects, plan.Effect{Kind: plan.Drops, Object: path + " of " + d.Live.Title(),
+				Detail: "the earlier tool has applied it, and the configuration lacks it", Needs: plan.AllowDrops,
+				Remedy: "Declare the settings that must stay."})
+		}
+	}
+	return effects
 }
 
 // Surprise says why an operation must not go on with takeovers that its plan didn't show, "" if there are none.

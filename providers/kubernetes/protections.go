@@ -24,10 +24,10 @@ const (
 var (
 	// restricting matches the annotations for logins, networks, client certificates, HTTPS, and the snippets,
 	// middlewares and plugins that may do any of that.
-	restricting = regexp.MustCompile(`/(auth-(type|url|tls-secret)|(white|allow|deny|black)-?list.*|inbound-cidrs|` +
-		`.*ssl-redirect|.*-snippet|router\.middlewares|plugins)$`)
+	restricting = regexp.MustCompile(`/(auth-(type|url|tls-secret)|(ip_)?(white|allow|deny|black)-?list.*|` +
+		`inbound-cidrs|.*ssl-redirect|.*-snippet|router\.middlewares|plugins)$`)
 	// allowList and denyList match those whose values are networks, separated by commas.
-	allowList = regexp.MustCompile(`/((white|allow)-?list.*|inbound-cidrs)$`)
+	allowList = regexp.MustCompile(`/((ip_)?(white|allow)-?list.*|inbound-cidrs)$`)
 	denyList  = regexp.MustCompile(`/(deny|black)-?list.*$`)
 	// placing matches those that choose the network or the firewall of a load balancer, so that any other value may
 	// admit more clients. Sources: the pages of AWS, Azure, Google Cloud, Oracle, OpenStack and MetalLB on Services.
@@ -52,8 +52,12 @@ func protections(ingress kube.Object) (names []string) {
 			names = append(names, key)
 		}
 	}
-	if len(ingress.Items("spec.tls")) > 0 {
+	route := ingress.Part("spec.tls")
+	if len(ingress.Items("spec.tls")) > 0 || route != nil {
 		names = append(names, "TLS")
+	}
+	if route != nil && route["insecureEdgeTerminationPolicy"] != "Allow" {
+		names = append(names, "the Route's ssl-redirect")
 	}
 	return providers.SortedSet(names)
 }
@@ -80,6 +84,9 @@ func lostProtections(old, next kube.Object) (lost []string) {
 	class := classOf(old)
 	if class != "" && class != classOf(next) && (kept != nil || privateValue.MatchString(class)) {
 		lost = append(lost, "the class "+class)
+	}
+	if next != nil && kindOf(old) != kindOf(next) {
+		lost = append(lost, gates(old)...)
 	}
 	return providers.SortedSet(append(lost, misplaced(old, next)...))
 }

@@ -40,10 +40,12 @@ func kinds(apiVersion string, names ...string) []kube.Kind {
 
 var bindingKinds = kinds(rbacGroup+"/v1", "RoleBinding", "ClusterRoleBinding")
 
-// references follows the API reference of Kubernetes 1.31, and that of the Gateway API.
+// references follows the API reference of Kubernetes 1.31, and those of the Gateway API and OpenShift.
 var references = []reference{
 	{from: []kube.Kind{ingresses}, to: []string{serviceKind}, links: backends, verb: "leads to"},
 	{from: []kube.Kind{ingresses}, to: []string{secretKind, ingressClassKind}, links: ingressSettings, verb: "uses"},
+	{from: []kube.Kind{Routes}, to: []string{serviceKind}, links: backends, verb: "leads to", privileged: true},
+	{from: []kube.Kind{Routes}, to: []string{secretKind}, links: ingressSettings, verb: "uses", privileged: true},
 	{from: kinds("gateway.networking.k8s.io/v1", "HTTPRoute", "GRPCRoute"), to: []string{serviceKind},
 		links: routeBackends, verb: "leads to", privileged: true, far: true},
 	{from: []kube.Kind{services}, to: []string{podKind}, links: endpoints, verb: "leads to"},
@@ -51,7 +53,7 @@ var references = []reference{
 		to: []string{secretKind, configKind, accountKind, claimKind, priorityKind}},
 	{from: kinds("apps/v1", "StatefulSet"), to: []string{serviceKind, claimKind}, links: setSettings, verb: "uses"},
 	{from: kinds("v1", "ServiceAccount"), to: []string{secretKind}, links: accountSecrets, verb: "uses"},
-	{from: kinds("autoscaling/v2", "HorizontalPodAutoscaler"), to: []string{podKind}, links: scaleTarget,
+	{from: []kube.Kind{autoscalers}, to: []string{podKind}, links: scaleTarget,
 		verb: "scales", follows: true},
 	{from: kinds("policy/v1", "PodDisruptionBudget"), to: []string{podKind}, links: budgetPods, verb: "protects",
 		follows: true},

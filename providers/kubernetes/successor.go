@@ -1,7 +1,6 @@
 package kubernetes
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"regexp"
@@ -88,6 +87,9 @@ func family(o kube.Object) string {
 	if podOf(o) != nil && o.Ref().Kind.Group() != "batch" {
 		return podKind
 	}
+	if isIngress(o) {
+		return ingressKind
+	}
 	return kindOf(o)
 }
 
@@ -96,7 +98,7 @@ func traitsOf(o kube.Object) []string {
 	switch kindOf(o) {
 	case serviceKind:
 		return append(partsOf(o), "selector "+o.Part("spec.selector").JSON())
-	case ingressKind:
+	case ingressKind, routeKind:
 		return append(addresses(o), providers.Map(backends(o), func(l link) string { return "service " + l.name })...)
 	}
 	return images(o)
@@ -130,7 +132,7 @@ var confinements = regexp.MustCompile(`securityContext|automountServiceAccountTo
 func (next planned) lacks(old kube.Object) (effects []plan.Effect) {
 	var lost []string
 	switch kindOf(old) {
-	case ingressKind:
+	case ingressKind, routeKind:
 		lost = lostProtections(old, next.after)
 		effects = exposures(served(next.after), lost)
 	case serviceKind:
@@ -142,7 +144,7 @@ func (next planned) lacks(old kube.Object) (effects []plan.Effect) {
 		if manager == kube.Manager || manager == "kube-controller-manager" || m["subresource"] == "status" {
 			continue
 		}
-		root := field{"", m.Part("fieldsV1"), OurFields(old), old, next.declared, next.after}
+		root := field{"", m.Part("fieldsV1"), old.OurFields(), old, next.declared, next.after}
 		for _, path := range root.missing(strings.NewReplacer(`"`+old.Name()+`"`, `"`+next.after.Name()+`"`)) {
 			if records.MatchString(path) || slices.ContainsFunc(lost, names(path)) {
 				continue
@@ -193,7 +195,7 @@ func (next planned) fewerPods(old kube.Object) []plan.Effect {
 		starts = next.declared.Int("spec.replicas")
 	}
 	if podOf(old) == nil || next.after.Get("spec.replicas") == nil && !isDeclared || starts >= have ||
-		isDeclared && Autoscaler(old) == "" {
+		isDeclared && scaledBy(old) == "" {
 		return nil
 	}
 	return []plan.Effect{{Kind: plan.Drops, Object: "the replicas of " + old.Title(), Needs: plan.AllowDrops,
@@ -224,29 +226,14 @@ func (f field) missing(rename *strings.Replacer) (paths []string) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(f.theirs)) {
 		next := key
-		if child(f.after, key) == nil && strings.HasPrefix(key, "k:") {
+		if kube.Child(f.after, key) == nil && strings.HasPrefix(key, "k:") {
 			next = rename.Replace(key)
 		}
 		inner := field{f.path + step(key), kube.AsObject(f.theirs[key]), kube.AsObject(f.ours[key]),
-			child(f.old, key), child(f.declared, next), child(f.after, next)}
+			kube.Child(f.old, key), kube.Child(f.declared, next), kube.Child(f.after, next)}
 		paths = append(paths, inner.missing(rename)...)
 	}
 	return paths
-}
-
-// child returns the part of a value that a key of FieldsV1 names: f:FIELD, k:{KEY} or v:VALUE.
-func child(v any, key string) any {
-	form, text, _ := strings.Cut(key, ":")
-	if form == "f" {
-		return kube.AsObject(v)[text]
-	}
-	var want any
-	if json.Unmarshal([]byte(text), &want) != nil { // "." stands for the value itself
-		return nil
-	}
-	items, _ := v.([]any)
-	item, _ := providers.First(items, func(item any) bool { return contains(item, want) })
-	return item
 }
 
 // step writes a key of FieldsV1 as a part of a path.

@@ -40,7 +40,7 @@ func (t transition) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 
 func (p prospect) creation(t transition) []plan.Effect {
 	switch kindOf(t.after) {
-	case ingressKind:
+	case ingressKind, routeKind:
 		return ingressChange{nil, t.after}.Effects(p.q, p.lane)
 	case serviceKind:
 		return p.published(t.after)
@@ -52,7 +52,7 @@ func (p prospect) creation(t transition) []plan.Effect {
 
 func (p prospect) update(t transition) (effects []plan.Effect) {
 	switch kindOf(t.after) {
-	case ingressKind:
+	case ingressKind, routeKind:
 		effects = ingressChange{t.before, t.after}.Effects(p.q, p.lane)
 	case serviceKind:
 		effects = append(exposedBalancer(t.after, lostByBalancer(t.before, t.after)), p.misled(t)...)
@@ -69,7 +69,7 @@ func (p prospect) update(t transition) (effects []plan.Effect) {
 }
 
 func (p prospect) removal(t transition) (effects []plan.Effect) {
-	if kindOf(t.before) == ingressKind {
+	if isIngress(t.before) {
 		effects = append(p.uncovered(t.before), p.unproxied(t.before)...)
 	}
 	heirs := p.successors(t.before)

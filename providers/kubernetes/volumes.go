@@ -85,7 +85,7 @@ func (s surroundings) released(claim kube.Object, needs string) []plan.Effect {
 func (s surroundings) plannedPolicy(volume string) string {
 	for _, p := range s.q.Planned {
 		if o, is := p.Spec.(object); is && o.ref.Kind.Name == "PersistentVolume" && o.ref.Name == volume {
-			return o.wanted(nil).Text(reclaimPolicy)
+			return o.declared().Text(reclaimPolicy)
 		}
 	}
 	return ""
@@ -122,11 +122,19 @@ func (d deletion) data(s surroundings) (out []plan.Effect) {
 		case !is || s.ended(o.UID()):
 		case owned || deletesClaims(d.live, "whenDeleted"):
 			out = append(out, s.unretained(o, "whenDeleted")...)
-		default:
+		case !(prospect{s.q, s.lane}).remounted(d.live, o):
 			out = append(out, lose(plan.LeavesBehind, o))
 		}
 	}
 	return out
+}
+
+// remounted reports whether the replacement of a StatefulSet uses one of its claims again.
+func (p prospect) remounted(set, claim kube.Object) bool {
+	return slices.ContainsFunc(p.successors(set), func(next planned) bool {
+		n, is := ordinal(next.after, claim)
+		return is && next.after.Ref() == set.Ref() && p.reaches(next.lane) && hasPod(next.after, n)
+	})
 }
 
 // unretained returns the effects of a StatefulSet's policy on a claim.
@@ -181,6 +189,9 @@ func Scaling(before, after kube.Object) []plan.EffectFinder {
 
 func hasPod(set kube.Object, n int) bool {
 	first := set.Int("spec.ordinals.start")
+	if set.Get("spec.replicas") == nil { // a declaration lacks the default
+		return n == first
+	}
 	return first <= n && n < first+set.Int("spec.replicas")
 }
 

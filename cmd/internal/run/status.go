@@ -50,9 +50,18 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 		rs = moved
 	}
 	facts := factsOf(read)
+	owned := map[string]map[string]plan.Entry{}
+	for lane, r := range read {
+		if l, err := ledger.Parse(r.Ledger); err == nil { // a plan tells what is wrong with a ledger
+			owned[lane] = l.Owned
+		}
+	}
 	var out []plan.Report
 	for _, r := range rs {
 		in := plan.Input{Facts: facts[r.Lane], Lanes: facts}
+		if entry, known := owned[r.Lane][string(r.Addr)]; known && r.NotAHost {
+			entry.Fill(&in)
+		}
 		out = append(out, placed(r, status(r, in), errs[r.Lane] != nil)...)
 	}
 	for _, a := range s.appsIn(list, facts) {

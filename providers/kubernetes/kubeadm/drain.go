@@ -65,6 +65,7 @@ type load struct {
 	// another node, by kind.
 	bare  []string
 	alone map[string][]string
+	jobs  []string // that have a pod on the node
 }
 
 // workloadOf turns the kind and the name of a ReplicaSet into those of its Deployment.
@@ -90,6 +91,8 @@ func loadOf(f plan.Facts, node string) load {
 			continue
 		case kind == "":
 			l.bare = append(l.bare, name)
+		case kind == "Job":
+			l.jobs = append(l.jobs, owner)
 		case ready:
 			here[owner] = kind
 		}
@@ -149,6 +152,10 @@ func (m member) drain(c *plan.Change, in plan.Input) plan.Operation {
 	if names := l.alone["Deployment"]; names != nil {
 		c.Notes = append(c.Notes, "these Deployments run only here, so they are first restarted on other nodes: "+
 			diag.Listed(names, 8))
+	}
+	if l.jobs != nil {
+		c.Notes = append(c.Notes, "these Jobs lose a pod, and fail unless they have retries left: "+
+			diag.Listed(providers.SortedSet(l.jobs), 8))
 	}
 	if names := l.alone["StatefulSet"]; names != nil {
 		c.Notes = append(c.Notes, "these StatefulSets run only here, and may have downtime: "+diag.Listed(names, 8))

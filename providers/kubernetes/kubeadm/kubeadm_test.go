@@ -154,6 +154,8 @@ func TestPlans(t *testing.T) {
 		"a patch leaves the others": {lines: three + `version = "1.33.5"`, want: "k3: save a snapshot of etcd, upgrade"},
 		"a patch leaves a pod without a controller": {lines: three + `version = "1.33.5"`,
 			edit: on("k1", podsTable, printed("shop/debug|w1|||True\n")), want: "w1: upgrade the node"},
+		"a drain ends the pod of a Job": {lines: three + next, want: "fail unless they have retries left: shop/dump",
+			edit: on("k1", podsTable, printed("shop/dump-1|w1|Job|dump|True\n"))},
 		"a minor version is skipped": {lines: three + `version = "1.35.0"`, want: "can't skip", fails: true},
 		"a downgrade": {lines: three + `version = "1.32.9"`,
 			want: "can't go back", fails: true},

@@ -26,6 +26,11 @@ var _ app.App = App{}
 // Declared implements app.Workload.
 func (a App) Declared() string { return fmt.Sprint(a.workload.Declared(), a.instances) }
 
+// Queries implements app.Workload.
+func (a App) Queries() []plan.Query {
+	return append(a.workload.Queries(), kubernetes.Autoscalers(a.namespace))
+}
+
 // Compare implements app.Workload.
 func (a App) Compare(in plan.Input) app.State {
 	s, v := a.compare(in)
@@ -51,7 +56,7 @@ func (a App) Compare(in plan.Input) app.State {
 		s.Deployment.ID = fmt.Sprint("of generation ", v.main.Int("metadata.generation"))
 		s.Deployment.Supersede = true
 	}
-	if by := kubernetes.Autoscaler(v.main); by != "" && !s.ExternallyScaled {
+	if by := kubernetes.Autoscaler(in.Facts, v.main); by != "" && !s.ExternallyScaled {
 		if s.ExternallyScaled = true; len(s.Deltas) > 0 {
 			s.Notes = append(s.Notes, by+" scales it, so instances has no effect")
 		}

@@ -37,7 +37,11 @@ type view struct {
 // lists returns the queries of a view. of is workload.owned for a plan, whose queries all workloads share, and
 // workload.own for a change, which asks again and again.
 func (w workload) lists(of func(kube.Kind) kube.List) []kube.List {
-	return providers.Map(partKinds[w.kind], of)
+	return providers.Map(partKinds[w.kind], func(kind kube.Kind) kube.List {
+		q := of(kind)
+		q.Optional = slices.Contains(rareKinds, kind)
+		return q
+	})
 }
 
 func queries(lists ...kube.List) []plan.Query {
@@ -158,13 +162,15 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 			d.Live = v.live(want)
 		}
 		problem, notes := kubernetes.Refused(want.Ref(), d, in)
-		if s.Impossible = cmp.Or(s.Impossible, problem); s.Notes == nil {
-			s.Notes = notes
+		s.Impossible = cmp.Or(s.Impossible, problem)
+		if s.Notes == nil || d.Refusal == "" { // the objects of a workload usually wait for the same change
+			s.Notes = append(s.Notes, notes...)
 		}
 		if owner := d.Live.Label(kubernetes.OwnerLabel); owner != "" && owner != w.owner {
 			s.Owner = owner
 		}
-		s.Consequences.Effects = slices.Concat(s.Consequences.Effects, w.takeover(d.Live), w.clusters.Namesake(d.Live))
+		s.Consequences.Effects = slices.Concat(s.Consequences.Effects, w.takeover(d.Live), w.clusters.Namesake(d.Live),
+			pruned(d))
 		s.Consequences.Finders = append(s.Consequences.Finders, w.transition(want, d))
 		switch kind := want.Text("kind"); {
 		case kind == secretKind.Name && !s.Submitted: // the variables show its change
@@ -189,6 +195,13 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 		s.Deltas = []plan.Delta{kubernetes.Reapplied}
 	}
 	return s, v
+}
+
+// pruned leaves out the replicas, which an app sets apart from its dry run.
+func pruned(d kube.DryRun) []plan.Effect {
+	return slices.DeleteFunc(kubernetes.Pruned(d), func(e plan.Effect) bool {
+		return strings.HasPrefix(e.Object, "spec.replicas ")
+	})
 }
 
 // transition completes the main object of an app.

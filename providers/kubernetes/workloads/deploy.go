@@ -3,7 +3,6 @@ package workloads
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -12,10 +11,6 @@ import (
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/kube"
 )
-
-// leastPatience is how long a rollback may take at least. The timeout of the app may be the very reason why its
-// deployment failed.
-const leastPatience = 2 * time.Minute
 
 // mostRequests is more than any change needs. It ends a change that something in the cluster keeps undoing.
 const mostRequests = 30
@@ -70,7 +65,8 @@ func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
 			return object{"template": object{"metadata": object{"annotations": restarted}}}
 		})
 	case goal == app.GoBack:
-		what, a.timeout = "roll "+a.shown+" back to its version "+a.restores, max(a.timeout, leastPatience)
+		what = "roll " + a.shown + " back to its version " + a.restores
+		a.timeout = max(a.timeout, kubernetes.LeastPatience)
 	case scales: // it keeps the definition that it has, which may not be the declared one
 		what, decide = "scale "+a.shown, a.patching(func(_ steps.Turn, main object) object {
 			if main.Int("spec.replicas") == s.Wanted {
@@ -105,12 +101,13 @@ type change struct {
 	app.State
 }
 
-// deploy creates the missing objects, applies the main one, and waits for its pods. Only then does it change or
-// delete the other objects, which the old pods may still need.
+// deploy applies the missing objects, the rights of the pods and the main object, and waits for the pods. Only then
+// does it change or delete the other objects, which the old pods may still need.
 func (c change) deploy(f plan.Facts, _ steps.Turn, v view) steps.Move {
 	live := v.live(v.wantMain)
 	scaled := live != nil && (c.ExternallyScaled || live.Int("spec.replicas") == c.Wanted)
-	if m, ok := v.applying(func(o object) bool { return templateOf(o) == nil && v.existing(o) == nil }); ok {
+	needed := func(o object) bool { return templateOf(o) == nil && v.existing(o) == nil || o.Ref().Kind == role }
+	if m, ok := v.applying(needed); ok {
 		return m
 	}
 	if v.settled(v.wantMain) && scaled {
@@ -128,11 +125,11 @@ func (c change) deploy(f plan.Facts, _ steps.Turn, v view) steps.Move {
 		healthy = fmt.Sprintf("%sx%d", v.version, c.Wanted)
 	}
 	v.wantMain.Make("metadata.annotations")[healthyAnnotation] = healthy
-	switch {
+	switch found := v.existing(v.wantMain); {
 	case !c.ExternallyScaled || !c.Exists:
 		v.wantMain.Set("spec.replicas", c.Wanted)
-	case kubernetes.OurFields(live).Get("f:spec.f:replicas") != nil: // a field that we drop returns to its default
-		v.wantMain.Set("spec.replicas", live.Int("spec.replicas"))
+	case found.OurFields().Get("f:spec.f:replicas") != nil: // a field that we drop returns to its default
+		v.wantMain.Set("spec.replicas", found.Int("spec.replicas"))
 	}
 	return v.apply(v.wantMain)
 }

@@ -177,7 +177,7 @@ func (r *recorded) Read(ctx context.Context, qs []plan.Query) (plan.Reading, err
 		switch q := q.(type) {
 		case kube.List:
 			f[q.Key()] = r.list(q)
-			r.inquired = r.inquired || q.Optional
+			r.inquired = r.inquired || q.Optional && q.Labels == "" && q != kubernetes.Autoscalers(q.Namespace)
 		case kube.Contents:
 			inside := func(o object) bool { return o.Ref().Namespace == q.Namespace }
 			f[q.Key()] = kube.Inventory{Objects: r.live(inside)}

@@ -30,6 +30,9 @@ func (w workload) isPart(o object) bool {
 		rest, has := strings.CutPrefix(o.Name(), w.secretName()+".")
 		named = has && digits.MatchString(rest)
 	}
+	if o.Ref().Kind == kubernetes.Routes {
+		named = strings.HasPrefix(o.Name(), w.name+".")
+	}
 	return named && o.Annotation(partAnnotation) == w.kind && o.Label(kubernetes.OwnerLabel) != ""
 }
 
@@ -61,7 +64,7 @@ func (v view) existing(want object) object {
 func (v view) apply(want object) steps.Move {
 	found := v.found[want.Ref().Kind]
 	want = kubernetes.WithOrigin(want, v.existing(want))
-	return steps.Move{Send: found.Apply(v.clusters.WithLedger(want, found.Lane))}
+	return kubernetes.Apply(found, v.clusters.WithLedger(want, found.Lane), v.existing(want))
 }
 
 // guarded ends a deployment that would take over an object without the plan having shown it.

@@ -384,6 +384,12 @@ func (w *writer) template(drain time.Duration) object {
 			}
 		}
 	}
+	if b.Restricted.V {
+		w.restrict(pod)
+	}
+	if b.SCC.Set {
+		pod["serviceAccountName"] = w.name
+	}
 	pod = pod.Clone()
 	w.override(b.ContainerSpec, pod.Items("containers")...)
 	w.override(b.PodSpec, pod)

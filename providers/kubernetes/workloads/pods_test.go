@@ -54,3 +54,12 @@ func TestUnavailable(t *testing.T) {
 		}
 	}
 }
+
+func TestSundayAsZero(t *testing.T) {
+	for text, want := range map[string]string{"7": "0", "5-7": "5,6,0", "1,7": "1,0", "1-7/3": "1,4,0", "*/7": "*/7",
+		"1-5": "1-5", "3": "3", "SUN": "SUN"} {
+		if got := sundayAsZero(text); got != want {
+			t.Errorf("%q becomes %q, want %q", text, got, want)
+		}
+	}
+}

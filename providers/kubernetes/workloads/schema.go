@@ -37,6 +37,8 @@ type Pod struct {
 	HostNetwork flag     `cf:"host_network" doc:"pods use the network of their node, where each port must be fixed"`
 	Privileged  flag     `cf:"privileged" doc:"containers have all capabilities and the devices of the node"`
 	CapAdd      words    `cf:"cap_add" doc:"capabilities to add, such as \"NET_ADMIN\""`
+	Restricted  flag     `cf:"restricted" doc:"pods meet the Pod Security Standard restricted, without a fixed user: no root, no capabilities, no new privileges"`
+	SCC         word     `cf:"scc" doc:"on OpenShift, the SecurityContextConstraints that the pods need, such as anyuid for root; they get their own service account with that right"`
 	TTY         flag     `cf:"tty" doc:"containers have a terminal"`
 	StopGrace   duration `cf:"stop_grace" doc:"time between SIGTERM and SIGKILL; default: 10s"`
 
@@ -67,6 +69,7 @@ type Block struct {
 	ServiceType        word  `cf:"service_type" doc:"ClusterIP (default), NodePort or LoadBalancer; with the last two, proxies use the node ports"`
 	ServiceAnnotations pairs `cf:"service_annotations" doc:"annotations of the Service"`
 	Ingress            flag  `cf:"ingress" doc:"the routes of its ports become an Ingress, and proxies leave them to the cluster's ingress controller"`
+	IngressKind        word  `cf:"ingress_kind" doc:"Ingress (default), or Route for a Route of OpenShift for each port; also in app export"`
 	IngressClass       word  `cf:"ingress_class" doc:"class of the Ingress; default: that of the cluster"`
 	IngressTLS         word  `cf:"ingress_tls" doc:"Secret with the certificate for the hosts of its routes"`
 	IngressAnnotations pairs `cf:"ingress_annotations" doc:"annotations of the Ingress"`

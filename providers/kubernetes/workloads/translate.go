@@ -74,13 +74,14 @@ func dashed(name string) string {
 	return strings.NewReplacer("/", "-", ".", "-", "_", "-").Replace(strings.ToLower(strings.Trim(name, "/")))
 }
 
-// add adds an object to the definition.
-func (w *writer) add(kind kube.Kind, notes map[string]string, spec object) {
+// add adds an object to the definition, and returns it.
+func (w *writer) add(kind kube.Kind, notes map[string]string, spec object) object {
 	o := w.ref(kind).New()
 	o.Set("metadata.labels", w.selector())
 	put(o, "metadata.annotations", annotations(notes))
-	o["spec"] = spec
+	put(o, "spec", spec)
 	w.out.Objects = append(w.out.Objects, o)
+	return o
 }
 
 var (
@@ -166,6 +167,7 @@ func writeApp(in *providers.Instance, s *app.Spec, namespace string, nodePorts b
 		}
 	}
 	w.add(kind, s.Labels.V, spec)
+	w.grant()
 	w.service(b, nodePorts)
 	w.add(budget, nil, object{"maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow",
 		"selector": object{"matchLabels": w.selector()}})
@@ -235,16 +237,27 @@ func (w *writer) oneOf(a word, values ...string) {
 	}
 }
 
-// routes adds the Ingress.
+// routes adds the Ingress, or the Routes.
 func (w *writer) routes(b *Block) {
+	w.oneOf(b.IngressKind, ingress.Name, kubernetes.Routes.Name)
+	openShift := b.IngressKind.V == kubernetes.Routes.Name
+	if openShift && b.IngressClass.Set {
+		w.errorf(b.IngressClass.At, "Class of a Route", "Routes have no class. Remove ingress_class.")
+	}
 	spec, hosts := object{}, []string(nil)
 	for _, p := range w.ports {
-		switch r := p.Route; {
-		case r == nil:
+		if p.Route == nil {
+			continue
+		}
+		r := *p.Route
+		r.HTTPSOnly.V = r.HTTPSOnly.V && !openShift // a Route can redirect
+		switch {
 		case r.NeedsFollower():
 			w.errorf(r.Range, "An Ingress can't serve this route", "An Ingress has only host and path. Remove the "+
 				"other settings of the route. Use service_type for TCP, and ingress_annotations "+
 				"for the features of your ingress controller.")
+		case openShift:
+			w.openShiftRoute(b, p)
 		default:
 			path := object{"path": r.Path.Or("/"), "pathType": "Prefix"}
 			path.Set("backend.service", object{"name": w.name, "port": object{"name": p.inPod}})
@@ -257,7 +270,7 @@ func (w *writer) routes(b *Block) {
 	}
 	if hosts != nil {
 		w.add(ingress, b.IngressAnnotations.V, spec)
-	} else if b.Ingress.V && !w.ds.HasErrors() {
+	} else if b.Ingress.V && !slices.ContainsFunc(w.ports, func(p port) bool { return p.Route != nil }) {
 		w.errorf(b.Ingress.At, "Ingress without a route", "Add a route block to a port of the app, or remove ingress.")
 	}
 }
@@ -300,6 +313,9 @@ func writeJob(in *providers.Instance, s *app.JobSpec, namespace string) *writer 
 				"of the month or the day of the week matches, not only when both do. Set one of them to *, and "+
 				"check the other in the command.")
 		}
+		if len(parts) == 5 {
+			parts[4] = sundayAsZero(parts[4])
+		}
 		spec["schedule"], spec["timeZone"] = strings.Join(parts, " "), c.Timezone.Or("Etc/UTC")
 		spec["suspend"], spec["concurrencyPolicy"] = !c.Enabled.Or(true), "Allow"
 		spec["startingDeadlineSeconds"] = seconds(cmp.Or(c.Deadline.V.Duration, 15*time.Minute))
@@ -312,10 +328,31 @@ func writeJob(in *providers.Instance, s *app.JobSpec, namespace string) *writer 
 		notes["kubernetes.io/description"] = s.Description.V
 	}
 	w.add(cronJob, notes, spec)
+	w.grant()
 	return w
 }
 
 var cronField = regexp.MustCompile(`^([\d*?,/-]|[a-zA-Z]{3})+$`)
+
+var untilSeven = regexp.MustCompile(`^([0-7])(?:-7(?:/([1-7]))?)?$`)
+
+// sundayAsZero lists the days of each range that ends with 7, because Kubernetes knows only 0 to 6.
+func sundayAsZero(weekdays string) string {
+	var days []string
+	for item := range strings.SplitSeq(weekdays, ",") {
+		m := untilSeven.FindStringSubmatch(item)
+		if m == nil || !strings.Contains(item, "7") {
+			days = append(days, item)
+			continue
+		}
+		first, _ := strconv.Atoi(m[1])
+		step, _ := strconv.Atoi(m[2]) // 0 without one
+		for day := first; day <= 7; day += max(step, 1) {
+			days = append(days, strconv.Itoa(day%7))
+		}
+	}
+	return strings.Join(days, ",")
+}
 
 // seconds rounds up.
 func seconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }

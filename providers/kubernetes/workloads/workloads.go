@@ -98,8 +98,9 @@ var (
 
 	// partKinds are the kinds that a workload consists of, in the order of their removal.
 	partKinds = map[string][]kube.Kind{
-		app.Apps: {ingress, service, budget, deployment, statefulSet, secretKind},
-		app.Jobs: {cronJob, secretKind},
+		app.Apps: {ingress, kubernetes.Routes, service, budget, deployment, statefulSet, secretKind, roleBinding, role,
+			account},
+		app.Jobs: {cronJob, secretKind, roleBinding, role, account},
 	}
 )
 

@@ -1,0 +1,89 @@
+package kubernetes
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+const jobKind = "batch/Job"
+
+// progress says what an object lacks to be ready, "" for nothing. failed says that waiting won't help.
+func progress(o kube.Object) (lacks string, failed bool) {
+	if kindOf(o) == jobKind {
+		return jobProgress(o)
+	}
+	for _, router := range o.Items("status.ingress") {
+		admission := kube.Object{"status": router}.Condition("Admitted")
+		if kindOf(o) == routeKind && admission["status"] == "False" {
+			return "the router " + router.Text("routerName") + " rejects it: " + admission.Text("message"), true
+		}
+	}
+	r := RolloutOf(o)
+	if lacks = r.Problem(); lacks == "" || r.Unseen {
+		return lacks, false
+	}
+	if refusal := o.Condition("ReplicaFailure"); refusal["status"] == "True" {
+		lacks += "; " + refusal.Text("message")
+	}
+	return lacks, false // the condition ProgressDeadlineExceeded may be that of an earlier rollout
+}
+
+func jobProgress(job kube.Object) (lacks string, failed bool) {
+	switch failure := job.Condition("Failed"); {
+	case failure["status"] == "True":
+		return "the Job has failed: " + strings.TrimSuffix(failure.Text("message"), "."), true
+	case job.Condition("Complete")["status"] == "True" || job.Get("spec.suspend") == true:
+		return "", false
+	}
+	return fmt.Sprintf("the Job isn't complete: %d active, %d succeeded and %d failed pods", job.Int("status.active"),
+		job.Int("status.succeeded"), job.Int("status.failed")), false
+}
+
+// Rollout is how far a Deployment, a StatefulSet or a DaemonSet is.
+type Rollout struct {
+	Wanted, Pods, Updated, Available int
+	// Unseen says that its controller hasn't acted on its latest change yet.
+	Unseen bool
+}
+
+// RolloutOf returns a finished rollout for other kinds.
+func RolloutOf(o kube.Object) (r Rollout) {
+	if o.Ref().Kind.Group() != "apps" {
+		return r
+	}
+	s := o.Part("status")
+	switch o["kind"] {
+	case "Deployment", "StatefulSet":
+		r = Rollout{Wanted: o.Int("spec.replicas"), Pods: s.Int("replicas"), Updated: s.Int("updatedReplicas"),
+			Available: s.Int("availableReplicas")}
+	case "DaemonSet":
+		r = Rollout{Wanted: s.Int("desiredNumberScheduled"), Pods: s.Int("currentNumberScheduled"),
+			Updated: s.Int("updatedNumberScheduled"), Available: s.Int("numberAvailable")}
+	default:
+		return r
+	}
+	if u := o.Part("spec.updateStrategy"); u["type"] == "OnDelete" || u.Int("rollingUpdate.partition") > 0 {
+		r.Updated = r.Pods // somebody else replaces the pods
+	}
+	r.Unseen = s.Int("observedGeneration") < o.Int("metadata.generation")
+	return r
+}
+
+// Replacing reports whether pods of an earlier version may still run.
+func (r Rollout) Replacing() bool { return r.Unseen || r.Pods > r.Updated }
+
+// Problem says what the rollout lacks, "" for nothing.
+func (r Rollout) Problem() string {
+	switch {
+	case r.Unseen:
+		return "its controller hasn't seen the change yet"
+	case r.Replacing():
+		return fmt.Sprintf("%d of %d pods are updated, and %d older ones still run",
+			r.Updated, r.Wanted, r.Pods-r.Updated)
+	case r.Available < r.Wanted:
+		return fmt.Sprintf("%d of %d pods are ready", r.Available, r.Wanted)
+	}
+	return ""
+}

@@ -1,0 +1,87 @@
+package kubernetes
+
+import (
+	"slices"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+// If an object of a manifest fails, the run takes back all its updates of that manifest: old pods that restart need
+// their old settings too. The earlier values are those that the plan has read, so no later run can do that.
+
+// LeastPatience is how long a rollback may take at least. A short timeout may be the very reason for the failure.
+const LeastPatience = 2 * time.Minute
+
+// Note implements plan.Reverter. The ledger has no values of objects, so apply -rollback leaves them as they are.
+func (object) Note(plan.Input) map[string]string { return nil }
+
+// Return implements plan.Reverter.
+func (o object) Return(past plan.Snapshot) plan.Spec {
+	back := fallback{failed: o}
+	if past.Failure == nil {
+		return back
+	}
+	for _, one := range *o.block {
+		d, previewed := one.read(past.Failure.Input.Facts)
+		// An earlier schema or size may cost data, and a Job has run.
+		if previewed && d.Live != nil && !irreplaceable[kindOf(d.Live)] && kindOf(d.Live) != jobKind {
+			back.updates = append(back.updates, update{one, d.Live})
+		}
+	}
+	return back
+}
+
+// update is an object with its state before the run.
+type update struct {
+	object
+	before kube.Object
+}
+
+// fallback is a manifest in which the change of an object has just failed.
+type fallback struct {
+	failed  object
+	updates []update
+}
+
+func (b fallback) Claim() plan.Claim { return b.failed.Claim() }
+
+func (b fallback) Queries() []plan.Query {
+	return providers.Map(b.updates, func(u update) plan.Query { return kube.One(u.ref) })
+}
+
+// Diff restores all objects before it waits for any, because pods may need the others.
+func (b fallback) Diff(in plan.Input) plan.Change {
+	var restores, waits []plan.Operation
+	for _, u := range b.updates {
+		_, live := u.in(in.Facts)
+		if live.UID() != u.before.UID() || !Applied(u.declared(), live) || live.Deleting() {
+			continue // it was replaced, or this run hasn't changed it
+		}
+		u.timeout = max(u.timeout, LeastPatience)
+		restores = append(restores, u.call("restore", u.restore))
+		if lacked, _ := progress(u.before); lacked == "" && isWorkload(u.ref.Kind) {
+			waits = append(waits, u.applying(false, nil))
+		}
+	}
+	if restores == nil {
+		return plan.NoChange()
+	}
+	return plan.Change{Action: plan.Update, Ops: slices.Concat(restores, waits),
+		Notes: []string{"The updates of its manifest go back. Objects that this run has created or deleted don't."}}
+}
+
+func (u update) restore(f plan.Facts, t steps.Turn) steps.Move {
+	found, live := u.in(f)
+	if t.Sent > 0 || live.UID() != u.before.UID() {
+		return steps.Move{Done: true}
+	}
+	want := u.before.Extract(live)
+	if Autoscaler(f, live) != "" {
+		delete(want.Part("spec"), "replicas")
+	}
+	return Apply(found, want, live)
+}
