@@ -285,7 +285,10 @@ func (s *mesos) change(t *launched, state string) {
 // report tells frameworks of their tasks, as far as they and the agents are connected.
 func (s *mesos) report() {
 	for _, t := range s.tasks {
-		if a := s.agent(t.Agent.Value); t.untold && t.by.connected && (a == nil || a.connected) {
+		if !t.untold || !t.by.connected {
+			continue
+		}
+		if a := s.agent(t.Agent.Value); a == nil || a.connected {
 			t.untold = false
 			s.tell(t.by, update(tasks.Status{Task: t.ID, State: t.State}))
 		}

@@ -21,10 +21,11 @@ import (
 func (c *deployment) agentsRules() *plan.Group {
 	agents, marker := c.Agents(), agent.MarkerOf(c.in.World.Name)
 	ask := c.askOne(agents)
+	healthIn := c.ownHealthOf(agents)
 	out := &plan.Group{
 		Name: c.agentsGroup(), Source: c.Groups[0].At,
 		Serving: func(f plan.Facts) bool {
-			h, ok := c.ownHealth(agents, f)
+			h, ok := healthIn(f)
 			out, _ := marker.In(f)
 			return ok && (h.Up || h.Hidden) && (h.Registered() || h.Tasks() > 0) && out.Kind != steps.Regular
 		},
@@ -47,9 +48,10 @@ func (c *deployment) agentsRules() *plan.Group {
 func (c *deployment) decideAgents(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 	agents, window := c.Agents(), agent.Window{Marker: agent.MarkerOf(c.in.World.Name)}
 	d := plan.Decision{Unsettled: c.unled(agents, ms), Need: len(agents) - c.Rollout.AtMost(len(agents))}
+	healthIn := c.ownHealthOf(agents)
 	d.Impacts = plan.ImpactsOf(ms, func(m plan.Member) plan.Impact {
 		// An agent that came back as a new one gets tasks at once: nobody has drained its new id.
-		h, ok := c.ownHealth(agents, m.Facts)
+		h, ok := healthIn(m.Facts)
 		way, _ := window.Mark(m.Facts)
 		return plan.Impact{Takes: c.agentTakes(m), Works: ok && h.Up && h.Registered() && way == agent.Replacing}
 	})
@@ -65,9 +67,10 @@ func (c *deployment) decideAgents(ms []plan.Member, lanes map[string]plan.Facts)
 // unled reports that most agents run but none of them is registered: the masters are electing a
 // leader, or can't elect one. Without this check the rollout would treat these agents as unused.
 func (c *deployment) unled(agents []cluster.Node, ms []plan.Member) string {
+	healthIn := c.ownHealthOf(agents)
 	alone := 0
 	for _, m := range ms {
-		if h, ok := c.ownHealth(agents, m.Facts); ok && h.Up && !h.Registered() {
+		if h, ok := healthIn(m.Facts); ok && h.Up && !h.Registered() {
 			alone++
 		}
 	}

@@ -269,6 +269,23 @@ func (c *deployment) ownHealth(nodes []cluster.Node, f plan.Facts) (operator.Hea
 	return operator.Health{}, false
 }
 
+// ownHealthOf is ownHealth for thousands of nodes: its time doesn't grow with their number.
+func (c *deployment) ownHealthOf(nodes []cluster.Node) func(plan.Facts) (operator.Health, bool) {
+	positions := make(map[string]int, len(nodes))
+	for i, n := range slices.Backward(nodes) {
+		positions[c.Metrics(n).Key()] = i
+	}
+	return func(f plan.Facts) (operator.Health, bool) {
+		first := len(nodes)
+		for key := range f {
+			if i, asked := positions[key]; asked {
+				first = min(first, i)
+			}
+		}
+		return c.ownHealth(nodes[first:], f)
+	}
+}
+
 // askOne asks the daemon of a lane about itself.
 func (c *deployment) askOne(nodes []cluster.Node) func(lane string) []plan.Query {
 	return func(lane string) []plan.Query {
