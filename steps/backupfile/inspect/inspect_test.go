@@ -244,3 +244,35 @@ func TestEtcd(t *testing.T) {
 		"missing":      {files{"version": []byte("1.34")}, 0, "no snapshot"},
 	}.run(t, "member/")
 }
+
+// FuzzCopy gives each format a file with any content. It must be judged, not crash the reader.
+func FuzzCopy(f *testing.F) {
+	wal, _ := raftFile(0, 1, 2, 3)
+	database := etcdCopy("small")["snapshot.db"]
+	names := []struct {
+		dir, name string
+		seed      []byte
+	}{
+		{"data/", "log.1", zooLog(1, 2)},
+		{"data/", "snapshot.3", EmptySnapshot()},
+		{"data/", "snapshot.3.snappy", nil},
+		{"log/", "000001.log", logRecord(7)},
+		{"swarm/", "raft/wal-v3-encrypted/0.wal", wal},
+		{"swarm/", "raft/snap-v3-encrypted/1-2.snap", number(nil, 1, 7)},
+		{"member/", "snapshot.db", database[:len(database)-sha256.Size]},
+	}
+	for i, n := range names {
+		f.Add(uint8(i), n.seed)
+		f.Add(uint8(i), n.seed[:len(n.seed)/2])
+	}
+	f.Fuzz(func(t *testing.T, which uint8, content []byte) {
+		n := names[int(which)%len(names)]
+		if n.dir == "member/" { // the database is only read behind a right checksum
+			sum := sha256.Sum256(content)
+			content = slices.Concat(content, sum[:])
+		}
+		if r := (files{n.name: content}).report(n.dir, 0); r.Damage == nil && r.Checked == "" {
+			t.Errorf("%s%s is neither checked nor damaged", n.dir, n.name)
+		}
+	})
+}
