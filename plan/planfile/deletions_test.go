@@ -34,7 +34,8 @@ func TestPlanIsStaleIfAnObjectHoldsMore(t *testing.T) {
 		deleting := func(contents []string) *Outline {
 			e := plan.Effect{Kind: plan.Deletes, Object: "/srv", Contents: contents, Needs: needs}
 			return &Outline{Format: Format, Program: "1", Name: "shop", ConfigDigest: "1",
-				Items: []OutlineItem{{Addr: "directory.srv", Lane: "h", Digest: "1", Effects: []plan.Effect{e}}}}
+				Items: []OutlineItem{{Addr: "directory.srv", Lane: "h", Action: plan.Delete, Digest: "1",
+					Effects: []plan.Effect{e}}}}
 		}
 		const added = "now also deletes b in /srv"
 		for _, x := range []struct {

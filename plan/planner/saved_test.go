@@ -49,10 +49,17 @@ func TestDamagedPlansAreRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	early := strings.Replace(string(b), `"checksum"`, `"unknown"`, 1) // as the first releases saved it
 	for text, whole := range map[string]bool{
-		strings.ReplaceAll(string(b), "\n", "\r\n  "):    true,
-		strings.Replace(string(b), "10mins", "6mins", 1): false,
-		`{"format_version": 1}`:                          false,
+		early: true,
+		strings.Replace(early, `"create"`, `"noop"`, 1):                                  false,
+		strings.Replace(early, `"create"`, `"keep"`, 1):                                  false,
+		strings.Replace(early, `"digest"`, `"other"`, 1):                                 false,
+		strings.Replace(early, `"name"`, `"clusterform": "0.2.0", "name"`, 1):            false,
+		strings.Replace(early, `"name"`, `"destroy": true, "rollback": true, "name"`, 1): false,
+		strings.ReplaceAll(string(b), "\n", "\r\n  "):                                    true,
+		strings.Replace(string(b), "10mins", "6mins", 1):                                 false,
+		`{"format_version": 1}`:                                                          false,
 	} {
 		if _, err := planfile.Load([]byte(text)); (err == nil) != whole {
 			t.Errorf("%v for\n%s", err, text)
