@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"io/fs"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -13,6 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 )
@@ -26,7 +26,7 @@ func (r *run) readBaseline(s config.Settings) {
 		return
 	}
 	file := filepath.Join(r.dir, s.Baseline)
-	src, err := fs.ReadFile(r.opts.Files(filepath.Dir(file)), filepath.Base(file))
+	src, err := limits.ReadFile(r.opts.Files(filepath.Dir(file)), filepath.Base(file))
 	if err != nil {
 		r.errorf(s.BaselineRange, "Baseline can't be read", "%s. clusterform adopt writes this file. If you don't have it, remove baseline: the plan then shows all differences.", err)
 		return

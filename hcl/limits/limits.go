@@ -4,9 +4,11 @@
 package limits
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -24,14 +26,11 @@ const (
 // ErrTooLarge says that a file has more than MostBytes.
 var ErrTooLarge = fmt.Errorf("it is larger than the limit of %d MB; split it into several files", MostBytes>>20)
 
+// ErrTooDeep says that data has more levels than Deepest.
+var ErrTooDeep = fmt.Errorf("it is nested more than %d levels deep, which is the limit", Deepest)
+
 // Read reads at most MostBytes.
-func Read(r io.Reader) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(r, MostBytes+1))
-	if len(text) > MostBytes {
-		return nil, ErrTooLarge
-	}
-	return text, err
-}
+func Read(r io.Reader) ([]byte, error) { return readUpTo(r, 0, MostBytes, ErrTooLarge) }
 
 // ReadFile reads a file of at most MostBytes.
 func ReadFile(fsys fs.FS, name string) ([]byte, error) {
@@ -39,6 +38,59 @@ func ReadFile(fsys fs.FS, name string) ([]byte, error) {
 		return nil, ErrTooLarge
 	}
 	return fs.ReadFile(fsys, name)
+}
+
+// ReadOpen reads a file, a device or a pipe of at most so many bytes.
+func ReadOpen(f fs.File, most int64) ([]byte, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	return readUpTo(f, info.Size(), most, fmt.Errorf("it is larger than the limit of %d MB", most>>20))
+}
+
+// ReadPath is ReadOpen for a path of this machine.
+func ReadPath(path string, most int64) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return ReadOpen(f, most)
+}
+
+// readUpTo reads nothing if the expected size is too large already.
+func readUpTo(r io.Reader, expected, most int64, tooLarge error) ([]byte, error) {
+	if expected > most {
+		return nil, tooLarge
+	}
+	text := bytes.NewBuffer(make([]byte, 0, expected+bytes.MinRead))
+	n, err := text.ReadFrom(io.LimitReader(r, most+1))
+	if n > most {
+		return nil, tooLarge
+	}
+	return text.Bytes(), err
+}
+
+// ShallowJSON refuses JSON that is nested too deeply for cty's decoder, which recurses without a limit.
+func ShallowJSON(text string) error {
+	depth, quoted := 0, false
+	for i := 0; i < len(text) && depth <= Deepest; i++ {
+		switch c := text[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case !quoted && (c == '[' || c == '{'):
+			depth++
+		case !quoted && (c == ']' || c == '}'):
+			depth--
+		}
+	}
+	if depth > Deepest {
+		return ErrTooDeep
+	}
+	return nil
 }
 
 // Config parses a file of the native syntax. The body is never nil.

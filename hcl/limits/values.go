@@ -1,6 +1,7 @@
 package limits
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/hashicorp/hcl/v2"
@@ -37,7 +38,7 @@ func (s *size) add(v cty.Value, deep bool) {
 	case t == cty.String:
 		s.bytes += len(v.AsString())
 	case t == cty.Number:
-		if exponent := v.AsBigFloat().MantExp(nil); max(exponent, -exponent) > mostBits {
+		if tooLong(v) {
 			s.bytes += MostText + 1
 		}
 	case !v.CanIterateElements():
@@ -55,6 +56,25 @@ func (s *size) add(v cty.Value, deep bool) {
 			s.add(item, true)
 		}
 	}
+}
+
+func tooLong(number cty.Value) bool {
+	exponent := number.AsBigFloat().MantExp(nil)
+	return max(exponent, -exponent) > mostBits
+}
+
+// Numbers refuses a value from outside that has a number with too many digits, such as 1e999999999.
+func Numbers(v cty.Value) error {
+	for _, part := range cty.DeepValues(v) {
+		part, _ = part.Unmark()
+		if part.Type() != cty.Number || !part.IsKnown() || part.IsNull() {
+			continue
+		}
+		if tooLong(part) || part.AsBigFloat().IsInf() { // a still larger exponent is read as infinity
+			return errors.New("it has a number with more than about 20,000 digits, which is the limit")
+		}
+	}
+	return nil
 }
 
 func (s *size) refusal(at hcl.Range) hcl.Diagnostics {

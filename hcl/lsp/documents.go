@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/hcl/limits"
 )
 
 // document is a file that is open in the editor.
@@ -55,7 +56,7 @@ func pathOf(uri string) (path string, ok bool) {
 
 // read returns the text of a file as the parser sees it; nil when it can't be read.
 func (d documents) read(path string) text {
-	src, err := fs.ReadFile(d.files(filepath.Dir(path)), filepath.Base(path))
+	src, err := limits.ReadFile(d.files(filepath.Dir(path)), filepath.Base(path))
 	if err != nil {
 		return nil
 	}

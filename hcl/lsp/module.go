@@ -14,6 +14,7 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/hcl/limits"
 )
 
 // module is what a directory offers to those who give it values: its variables and
@@ -86,7 +87,7 @@ func parsed(fsys fs.FS, wanted func(string) bool) map[string]*hcl.File {
 		if e.IsDir() || !wanted(e.Name()) {
 			continue
 		}
-		if src, err := fs.ReadFile(fsys, e.Name()); err == nil {
+		if src, err := limits.ReadFile(fsys, e.Name()); err == nil {
 			out[e.Name()] = config.Parse(src, e.Name())
 		}
 	}

@@ -3,12 +3,12 @@ package cli
 import (
 	"bytes"
 	"io"
-	"os"
 	"strings"
 
 	"filippo.io/age"
 	"github.com/spf13/pflag"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -44,7 +44,7 @@ func (a *app) passphrase(k keyFlags) (string, diag.List) {
 	case k.passphraseFile == "":
 		return a.env(passphraseVariable), nil
 	}
-	content, err := os.ReadFile(k.passphraseFile)
+	content, err := limits.ReadPath(k.passphraseFile, limits.MostBytes)
 	if err != nil {
 		return "", fileProblem(k.passphraseFile, "Passphrase can't be read", err)
 	}
@@ -97,7 +97,7 @@ func (a *app) identities(k keyFlags) ([]age.Identity, diag.List) {
 // readKeys reads files of keys. It drops the errors of parse, which may quote a private key.
 func readKeys[K any](files []string, parse func(io.Reader) ([]K, error), kind string) (all []K, ds diag.List) {
 	for _, name := range files {
-		content, err := os.ReadFile(name)
+		content, err := limits.ReadPath(name, limits.MostBytes)
 		if err != nil {
 			return nil, fileProblem(name, "Keys can't be read", err)
 		}

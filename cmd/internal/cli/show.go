@@ -3,13 +3,13 @@ package cli
 import (
 	"context"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/providers/kit/distro"
@@ -107,7 +107,7 @@ func (a *app) buildRecipe(ctx context.Context, f loadFlags, on, dir string) int 
 }
 
 func loadSaved(file string) (*planfile.Outline, diag.List) {
-	b, err := os.ReadFile(file)
+	b, err := limits.ReadPath(file, planfile.MostBytes)
 	if err != nil {
 		return nil, fileProblem(file, "Saved plan cannot be read", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -34,7 +35,7 @@ func Files(dir string, filter []string) (files []*config.Test, ds diag.List) {
 	hit := map[string]bool{}
 	for _, n := range names {
 		shown := filepath.Join(dir, n)
-		src, err := os.ReadFile(shown)
+		src, err := limits.ReadPath(shown, limits.MostBytes)
 		if err != nil {
 			return files, append(ds, run.FileProblem(shown, "File cannot be read", err)...)
 		}

@@ -55,13 +55,15 @@ var (
 // addHashes adds each hash of a text and of a file, in hex and in base64.
 func addHashes(t map[string]function.Function, e Env) {
 	add := func(name string, hash func() hash.Hash, encode func([]byte) string) {
-		sum := func(b []byte, err error) (string, error) {
+		t[name] = text("string", func(a []string) (string, error) {
 			h := hash()
-			h.Write(b)
-			return encode(h.Sum(nil)), err
-		}
-		t[name] = text("string", func(a []string) (string, error) { return sum([]byte(a[0]), nil) })
-		t["file"+name] = text("path", func(a []string) (string, error) { return sum(e.read(a[0])) })
+			h.Write([]byte(a[0]))
+			return encode(h.Sum(nil)), nil
+		})
+		t["file"+name] = text("path", func(a []string) (string, error) {
+			sum, err := e.digest(a[0], name, hash())
+			return encode(sum), err
+		})
 	}
 	add("md5", md5.New, hex.EncodeToString)
 	add("sha1", sha1.New, hex.EncodeToString)

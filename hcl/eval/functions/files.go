@@ -8,6 +8,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -92,41 +94,89 @@ func (e Env) expand(p string) (string, error) {
 	return filepath.Join(e.Home, p[1:]), nil
 }
 
-func (e Env) read(p string) ([]byte, error) {
+// largestFile is above limits.MostText, because an argument may take the content of a file as it is.
+const largestFile = 256 << 20
+
+// location is a file that a function names.
+type location struct {
+	fsys fs.FS // nil for a path of this machine
+	path string
+}
+
+func (e Env) locate(p string) (location, error) {
 	full, inFS, err := e.path(p)
+	if inFS {
+		return location{e.FS, full}, err
+	}
+	return location{nil, full}, err
+}
+
+func (l location) key() string { return fmt.Sprintf("%p:%s", l.fsys, l.path) }
+
+func (l location) open() (fs.File, error) {
+	if l.fsys != nil {
+		return l.fsys.Open(l.path)
+	}
+	return os.Open(l.path)
+}
+
+func (l location) read() ([]byte, error) {
+	f, err := l.open()
 	if err != nil {
 		return nil, err
 	}
-	key := full
-	if inFS {
-		key = fmt.Sprintf("%p:%s", e.FS, full)
+	defer f.Close()
+	return limits.ReadOpen(f, largestFile)
+}
+
+func (e Env) read(p string) ([]byte, error) {
+	l, err := e.locate(p)
+	if err != nil {
+		return nil, err
 	}
-	c, ok := e.Files.content[key]
+	c, ok := e.Files.content[l.key()]
 	if !ok {
-		if inFS {
-			c.bytes, c.err = fs.ReadFile(e.FS, full)
-		} else {
-			c.bytes, c.err = readFile(full)
-		}
-		e.Files.content[key] = c
-		if c.err == nil && !inFS {
-			e.Files.remember(full, c.bytes)
+		c.bytes, c.err = l.read()
+		e.Files.content[l.key()] = c
+		if c.err == nil && l.fsys == nil {
+			e.Files.remember(l.path, c.bytes)
 		}
 	}
 	return c.bytes, e.explain(p, c.err)
 }
 
-// readFile reads a file. A device or a pipe may never end, so it has a limit.
-func readFile(path string) ([]byte, error) {
-	if info, err := os.Stat(path); err != nil || info.Mode().IsRegular() {
-		return os.ReadFile(path)
-	}
-	f, err := os.Open(path)
+// digest returns a hash of a file of any size; algorithm names it. A large file is streamed, once for each
+// algorithm.
+func (e Env) digest(p, algorithm string, h hash.Hash) ([]byte, error) {
+	l, err := e.locate(p)
 	if err != nil {
 		return nil, err
 	}
+	if info, err := os.Stat(l.path); l.fsys != nil || err != nil || info.Size() <= limits.MostText {
+		b, err := e.read(p)
+		h.Write(b)
+		return h.Sum(nil), err
+	}
+	key := algorithm + " of " + l.key()
+	c, ok := e.Files.content[key]
+	if !ok {
+		whole := sha256.New()
+		c.err = l.copyTo(io.MultiWriter(h, whole))
+		c.bytes = h.Sum(nil)
+		e.Files.content[key] = c
+		e.Files.seen[l.path] = hex.EncodeToString(whole.Sum(nil))
+	}
+	return c.bytes, e.explain(p, c.err)
+}
+
+func (l location) copyTo(w io.Writer) error {
+	f, err := l.open()
+	if err != nil {
+		return err
+	}
 	defer f.Close()
-	return limits.Read(f)
+	_, err = io.Copy(w, f)
+	return err
 }
 
 // explain says what is wrong with a file, and where it was looked for.

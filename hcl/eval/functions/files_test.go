@@ -1,12 +1,20 @@
 package functions
 
 import (
+	"bytes"
+	"crypto/md5"
+	"crypto/sha256"
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/hashicorp/hcl/v2"
+
+	"github.com/clusterform/clusterform/hcl/limits"
 )
 
 // TestGitCommit reads what labels of images are made of, and never the token of a remote.
@@ -38,5 +46,29 @@ func TestGitCommit(t *testing.T) {
 	}
 	if len(files.Read()) != 1 {
 		t.Errorf("a saved plan does not notice another commit: %v", files.Read())
+	}
+}
+
+func TestLargeFiles(t *testing.T) {
+	dir := t.TempDir()
+	for name, size := range map[string]int64{"large": limits.MostText + 1, "huge": 3 << 30} {
+		path := filepath.Join(dir, name)
+		if err := errors.Join(os.WriteFile(path, nil, 0o644), os.Truncate(path, size)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	e := Env{Dir: dir, Files: NewFiles()}
+	if _, err := e.read("huge"); err == nil || !strings.Contains(err.Error(), "limit of 256 MB") {
+		t.Errorf("read: got %v", err)
+	}
+	zeros := make([]byte, limits.MostText+1)
+	want := md5.Sum(zeros)
+	for range 2 {
+		if got, err := e.digest("large", "md5", md5.New()); err != nil || !bytes.Equal(got, want[:]) {
+			t.Errorf("digest: got %x, %v; want %x", got, err, want)
+		}
+	}
+	if read := e.Files.Read(); len(read) != 1 || read[0].Digest != fmt.Sprintf("%x", sha256.Sum256(zeros)) {
+		t.Errorf("the configuration's digest would cover %v", read)
 	}
 }

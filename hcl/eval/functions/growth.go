@@ -127,33 +127,14 @@ func padding(a []cty.Value) error {
 	return textOf(bytes + float64(longest*strings.Count(a[0].AsString(), "]")))
 }
 
-// shallow refuses JSON that is nested too deeply for the decoder, which recurses without a limit.
-func shallow(a []cty.Value) error {
-	text, depth, quoted := a[0].AsString(), 0, false
-	for i := 0; i < len(text) && depth <= limits.Deepest; i++ {
-		switch c := text[i]; {
-		case c == '\\':
-			i++
-		case c == '"':
-			quoted = !quoted
-		case !quoted && (c == '[' || c == '{'):
-			depth++
-		case !quoted && (c == ']' || c == '}'):
-			depth--
-		}
-	}
-	if depth > limits.Deepest {
-		return errTooDeep
-	}
-	return nil
-}
+func shallow(a []cty.Value) error { return limits.ShallowJSON(a[0].AsString()) }
 
 // aliases refuses YAML that is nested too deeply, or whose aliases make too many items.
 func aliases(a []cty.Value) error {
 	var root yaml.Node
 	if err := yaml.Unmarshal([]byte(a[0].AsString()), &root); err != nil {
 		if strings.Contains(err.Error(), "exceeded max depth") { // the library has no type for this error
-			return errTooDeep
+			return limits.ErrTooDeep
 		}
 		return nil // the function reports it
 	}
@@ -171,9 +152,7 @@ func aliases(a []cty.Value) error {
 		}
 	}
 	if count(&root, 0); deepest > limits.Deepest {
-		return errTooDeep
+		return limits.ErrTooDeep
 	}
 	return items(n, "items")
 }
-
-var errTooDeep = fmt.Errorf("it is nested more than %d levels deep, which is the limit", limits.Deepest)
