@@ -9,6 +9,8 @@ type Delegate struct {
 	What string
 	Lane string
 	Ops  []plan.Operation
+	// Optional lets the step go on without Ops if the lane can't be reached.
+	Optional bool
 	// Ask is answered there after Ops. Then turns the answers into an operation for the step's own host. They
 	// may be secrets, which no plan contains. Both are optional.
 	Ask  []plan.Query

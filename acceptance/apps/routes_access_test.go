@@ -77,7 +77,7 @@ for a in site.test site.test/api site.test:10001 office.test payroll.test bank.t
 done`))
 }
 
-const labelledAnswers = "401/200 401/200 200/200 403/403 404/404 308/308 404/404"
+const labelledAnswers = "401/200 401/200 200/200 403/403 404/404 301/301 404/404"
 
 // TestAcceptanceRouteAccess adopts apps behind marathon-lb, adds a proxy, and moves one of them to a swarm.
 func TestAcceptanceRouteAccess(t *testing.T) {

@@ -247,6 +247,9 @@ func (l lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]
 		out[i].Skipped = slices.ContainsFunc(s.After, func(a int) bool { return out[a].Skipped || out[a].Err != nil })
 		for n := 0; n < len(s.Ops) && !out[i].Skipped && out[i].Err == nil; n++ {
 			part.Steps = []plan.Step{{Key: s.Key, Ops: s.Ops[n : n+1]}}
+			if op, delegates := s.Ops[n].(steps.Delegate); delegates && op.Optional {
+				continue // the proxy in memory reaches all tasks
+			}
 			if op, reboots := s.Ops[n].(steps.Reboot); reboots {
 				begins := false
 				if lost := l.send(func() { begins = op.From == l.m.bootID() }); lost != nil {

@@ -242,7 +242,7 @@ func (d *declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, di
 		how.ownAddresses = addressesOf(ports)
 		ports = nil
 	}
-	r := resource(in, d.platform, Resource{a, m, ports, how})
+	r := resource(in, d.platform, Resource{App: a, managed: m, ports: ports, moving: how})
 	if how.exclusive {
 		r.Needs = append(r.Needs, plan.Vacated(r.Addr))
 	}

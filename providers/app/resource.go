@@ -3,6 +3,7 @@ package app
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -127,6 +128,8 @@ type Resource struct {
 	managed
 	ports []declaredPort
 	moving
+	// reached follow a deployment of new tasks, and fail unless the proxies can connect to them.
+	reached []plan.Operation
 }
 
 var _ plan.Digester = Resource{}
@@ -193,7 +196,16 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 		return plan.Change{Action: plan.None, Notes: []string{s.Unhealthy}}
 	}
 	c.Ops = r.App.Apply(goal, s)
+	if s.Replaces || goal == Follow {
+		c.Ops = slices.Concat(c.Ops, r.reached)
+	}
 	return c
+}
+
+// Reached returns the resource with a further check of its new tasks. If that fails, the app goes back.
+func (r Resource) Reached(check plan.Operation) Resource {
+	r.reached = append(slices.Clip(r.reached), check)
+	return r
 }
 
 func (r Resource) removal(in plan.Input, s State) plan.Change {

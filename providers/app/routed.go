@@ -30,6 +30,7 @@ type Route struct {
 	HSTS        providers.Attr[bool]                 `cf:"hsts" doc:"tell browsers to use only HTTPS for six months"`
 	Networks    providers.Attr[providers.StringList] `cf:"networks" doc:"IP addresses and networks of the clients that may use it; default: all"`
 	OpenPort    providers.Attr[bool]                 `cf:"listen_without_login" doc:"ask for no login on the port in listen, as on a service port of marathon-lb"`
+	Repeat      providers.Attr[bool]                 `cf:"repeat" doc:"send a GET, HEAD or OPTIONS that a task ends without an answer to up to five other tasks; default: true"`
 	Login       *Login                               `cf:"login,block" doc:"basic authentication for its hosts and path, also where other routes serve longer paths"`
 }
 
@@ -119,7 +120,7 @@ func IsAddress(hosts []string, path string) bool {
 // NeedsFollower reports whether it has a setting that only a proxy block knows.
 func (r *Route) NeedsFollower() bool {
 	return r.Listen.Set || r.RedirectFrom.Set || r.HTTPSOnly.V || r.Sticky.V || r.Weight.Set ||
-		r.Aliases.Set || r.StripPrefix.Set || r.HSTS.V || r.Networks.Set || r.Login != nil
+		r.Aliases.Set || r.StripPrefix.Set || r.HSTS.V || r.Networks.Set || r.Login != nil || r.Repeat.Set
 }
 
 // Routed is the route of one port, with a back end for each platform that the app runs on.
@@ -161,7 +162,7 @@ func Routes(rs []*plan.Resource) (out []Routed) {
 
 func (r *Route) inTable() table.Route {
 	t := table.Route{Listen: r.Listen.V, TCP: !r.Host.Set, HTTPSOnly: r.HTTPSOnly.V, Sticky: r.Sticky.V,
-		HSTS: r.HSTS.V, Strip: r.StripPrefix.V, Allow: r.Networks.V, OpenPort: r.OpenPort.V}
+		HSTS: r.HSTS.V, Strip: r.StripPrefix.V, Allow: r.Networks.V, OpenPort: r.OpenPort.V, Once: !r.Repeat.Or(true)}
 	if r.Host.Set {
 		t.Hosts = []string{strings.ToLower(r.Host.V)}
 	}

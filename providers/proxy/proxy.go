@@ -50,6 +50,7 @@ type Block struct {
 	Address      providers.Attr[string]               `cf:"address" doc:"IP address to listen on; default: 0.0.0.0. \"::\" includes IPv6"`
 	Port         providers.Attr[int]                  `cf:"port" doc:"port for HTTP; default: 80"`
 	HealthPort   providers.Attr[int]                  `cf:"health_port" doc:"port on which /_haproxy_health_check answers, for a load balancer in front"`
+	HealthDelay  providers.Attr[providers.Duration]   `cf:"health_delay" doc:"how long the load balancer in front needs to notice a change of the health check; default: 10s"`
 	Timeout      providers.Attr[providers.Duration]   `cf:"timeout" doc:"how long a client or a task may be silent during a request; default: 1m"`
 	DrainTimeout providers.Attr[providers.Duration]   `cf:"drain_timeout" doc:"how long apply waits for the connections to an app that leaves a route; default: 30s"`
 	Source       providers.Attr[providers.Ref]        `cf:"source" doc:"package_source of HAProxy; default: the hosts' own repositories"`
@@ -67,12 +68,13 @@ type httpsBlock struct {
 
 // proxy is an expanded block.
 type proxy struct {
-	addr      plan.Addr
-	settings  table.Settings
-	platforms []string
-	followed  map[string]app.AppPlatform // by address
-	access    []feed.Access
-	needs     []string // keys of the platforms' resources
+	addr        plan.Addr
+	settings    table.Settings
+	healthDelay time.Duration
+	platforms   []string
+	followed    map[string]app.AppPlatform // by address
+	access      []feed.Access
+	needs       []string // keys of the platforms' resources
 
 	pkg          linux.Package
 	from         *source.Source
@@ -182,6 +184,10 @@ func (p *proxy) listen(b *Block) (ds diag.List) {
 	*s = table.Settings{Address: b.Address.Or("0.0.0.0"), Groups: b.Groups.V,
 		Strict: b.Strict.V, IgnoreLabels: b.IgnoreLabels.V,
 		Timeout: seconds(b.Timeout, time.Minute), DrainTimeout: seconds(b.DrainTimeout, 30*time.Second)}
+	p.healthDelay = time.Duration(seconds(b.HealthDelay, 10*time.Second)) * time.Second
+	if b.HealthDelay.Set && !b.HealthPort.Set {
+		ds = append(ds, diag.Errorf(b.HealthDelay.At, "No health check", "Set health_port, or remove health_delay.")...)
+	}
 	s.Port = port(b.Port, 80, b.Port.At)
 	s.HealthPort = port(b.HealthPort, 0, b.HealthPort.At)
 	if b.HTTPS != nil {
@@ -310,21 +316,8 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	}
 	d.Unit(unit(followerService, "Follower of clusterform's proxy", followerUser, "ExecStart="+followerPath+" follow"))
 	d.Service.Check = daemon.Check{Command: followerPath + " check", What: "HAProxy runs its configuration"}
-	d.Service.Role = besideHAProxy{}
+	d.Service.Role = besideHAProxy{p}
 	d.Run("follower", haproxy.Key())
-}
-
-// besideHAProxy is the role of the follower. It still restarts host by host, so that a change that
-// fails reaches only one of them.
-type besideHAProxy struct{}
-
-func (besideHAProxy) Queries() []plan.Query { return nil }
-
-func (besideHAProxy) Weigh(c *plan.Change, _ plan.Input) {
-	if c.Risk.Level == plan.Restart {
-		c.Risk.Level = plan.Reload
-		c.Notes = append(c.Notes, "HAProxy keeps serving while the follower restarts")
-	}
 }
 
 func (p *proxy) describeCertificates(d *daemon.Daemon) {

@@ -214,6 +214,9 @@ func summaries(list []table.Route) map[string]string {
 		if r.Sticky {
 			parts = append(parts, "sticky")
 		}
+		if r.Once {
+			parts = append(parts, "no repeats")
+		}
 		if r.HSTS {
 			parts = append(parts, "HSTS")
 		}
@@ -266,6 +269,10 @@ func findings(s table.Status) (out []plan.Finding) {
 			out = append(out, plan.Finding{Problem: fmt.Sprintf("%s %s: %s", p.Name, since, p.Error),
 				Remedy: "Check the platform, and that this host can connect to it."})
 		}
+	}
+	if s.Drained {
+		out = append(out, plan.Finding{Problem: "the proxy is drained, so it fails its health check",
+			Remedy: "Finish the maintenance of its host, or run clusterform undrain for it."})
 	}
 	var empty, down []string
 	for _, r := range s.Routes {

@@ -77,8 +77,10 @@ func (in inputs) compileUnguarded() served {
 			l.OpenPort = false
 			b.Index = i
 			l.Backends = []table.Backend{b}
-			l.Balance = a.Labels[fmt.Sprintf("%s%d_BALANCE", table.LabelPrefix, i)]
-			if in.settings.Selects(l) && l.Check() == nil {
+			label := func(name string) string { return a.Labels[fmt.Sprintf("%s%d_%s", table.LabelPrefix, i, name)] }
+			l.Balance = label("BALANCE")
+			refused := strings.Contains(label("VHOST"), ":") || strings.Contains(label("BACKEND_NETWORK_ALLOWED_ACL"), "/255.")
+			if in.settings.Selects(l) && l.Check() == nil && !refused {
 				routes = append(routes, l.Route)
 			}
 		}
@@ -222,7 +224,7 @@ func (s served) why(b table.Backend) string {
 // labels returns those of a port: as its platform shows them, or else as they are declared.
 func (in inputs) labels(b table.Backend) table.Labels {
 	if a := in.app(b); b.Index < len(a.Ports) && a.Labels != nil {
-		return in.settings.ReadLabels(a.Labels, b.Index, a.Ports[b.Index].Service)
+		return in.settings.ReadPort(a, b.Index)
 	}
 	return in.settings.ReadLabels(b.Labels, b.Index, 0)
 }

@@ -96,6 +96,7 @@ func (p *proxy) serve(all []app.Routed, rs []*plan.Resource) (ds diag.List) {
 		c.DNS = providers.SortedSet(names)
 		r.Spec = c
 	}
+	p.checkDeployments(spec.list, rs)
 	return slices.Concat(ds, p.checkLabels(spec.list, rs), p.checkPorts(spec.list, rs))
 }
 

@@ -41,7 +41,10 @@ func (b *Batch) delegate(ctx context.Context, at Spot, d steps.Delegate) (plan.O
 		return nil, errors.New("this run can't reach it")
 	}
 	there, done, err := b.from.Aside(ctx, d.Lane)
-	if err != nil {
+	if err != nil && d.Optional {
+		b.On(plan.Progress{Step: at.Step, Op: at.Op, Line: fmt.Sprintf("skipped, because %s isn't reachable", d.Lane)})
+		return nil, nil
+	} else if err != nil {
 		return nil, err
 	}
 	defer done()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 )
@@ -68,8 +69,11 @@ func shownToProxies(def object) feed.App {
 		ports = objects(def["portDefinitions"])
 		field = "port"
 	}
-	for _, p := range ports {
-		port := feed.Port{Name: text(p["name"])}
+	for i, p := range ports {
+		check, _ := providers.First(objects(def["healthChecks"]), func(c object) bool {
+			return c["port"] != nil || int(number(c["portIndex"], 0)) == i && c["protocol"] != "COMMAND"
+		})
+		port := feed.Port{Name: text(p["name"]), HTTP: check["protocol"] == "HTTP"}
 		if p["protocol"] != "udp" {
 			port.Service = int(number(p[field], 0))
 		}

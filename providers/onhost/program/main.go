@@ -7,11 +7,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"maps"
 	"os"
 	"os/signal"
 	"slices"
+	"strconv"
 	"syscall"
 
 	"github.com/clusterform/clusterform/providers/onhost/program/internal/balancer"
@@ -34,6 +36,7 @@ var sources = map[string]func(feed.Access) (feed.Source, error){
 
 var commands = map[string]func(args []string) error{
 	"follow":  follow,
+	"reach":   reach,
 	"relay":   swarm.Serve,
 	"probe":   swarm.Probe,
 	"fetch":   sandbox.Start,
@@ -55,8 +58,29 @@ func main() {
 func follow(args []string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
-	root := append(args, "")[0]
-	return follower.Run(ctx, follower.Options{ConfigDir: root + table.ConfigDir, StateDir: root + table.StateDir,
+	return follower.Run(ctx, options(append(args, "")[0]))
+}
+
+// reach takes a platform, an app, and the indexes of its ports.
+func reach(args []string) error {
+	if len(args) < 3 {
+		return errors.New("usage: reach PLATFORM APP INDEX...")
+	}
+	var ports []table.Backend
+	for _, word := range args[2:] {
+		index, err := strconv.Atoi(word)
+		if err != nil {
+			return err
+		}
+		ports = append(ports, table.Backend{Platform: args[0], App: args[1], Index: index})
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), table.ReachTimeout)
+	defer cancel()
+	return follower.Reach(ctx, options(""), ports)
+}
+
+func options(root string) follower.Options {
+	return follower.Options{ConfigDir: root + table.ConfigDir, StateDir: root + table.StateDir,
 		StatusPath: root + table.StatusPath, Master: haproxy.Master(root + table.MasterPath),
-		HAProxy: "/usr/sbin/haproxy", Sources: sources, Log: log.Default()})
+		HAProxy: "/usr/sbin/haproxy", Sources: sources, Log: log.Default()}
 }

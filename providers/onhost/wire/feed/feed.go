@@ -38,6 +38,8 @@ type Port struct {
 	Name string `json:"name,omitempty"`
 	// Service is the port that the platform has reserved for it on proxies, 0 for none.
 	Service int `json:"service,omitempty"`
+	// HTTP says that Marathon itself checks it over HTTP. That makes it a port for HTTP in marathon-lb.
+	HTTP bool `json:"http,omitempty"`
 }
 
 // Endpoint is a TCP port of a task.
@@ -47,4 +49,6 @@ type Endpoint struct {
 	// Ready says that the task runs, passes its checks, and isn't about to stop. An endpoint that
 	// isn't ready gets no new requests, and finishes those that it has.
 	Ready bool `json:"ready,omitempty"`
+	// Check is the path of the task's HTTP health check on this port, if it has one.
+	Check string `json:"check,omitempty"`
 }

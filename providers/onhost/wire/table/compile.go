@@ -56,7 +56,9 @@ func (c *Compiler) declare(r Route, rank rank) {
 	backends := r.Backends
 	r.Backends = nil
 	for _, b := range backends {
-		l := c.ReadLabels(b.labelsWith(c.App(b)), b.Index, 0)
+		a := c.App(b)
+		a.Labels = b.labelsWith(a)
+		l := c.ReadPort(a, b.Index)
 		excluded := c.Exclusion(l)
 		if excluded == nil {
 			c.guard(l.guard())
@@ -112,8 +114,9 @@ func (b Backend) labelsWith(a feed.App) map[string]string {
 // Labelled adds the routes that marathon-lb would make for an app, and reports whether it has any. Call it
 // for older apps first.
 func (c *Compiler) Labelled(platform string, a feed.App) (routed bool) {
-	for i, p := range a.Ports {
-		l := c.ReadLabels(a.Labels, i, p.Service)
+	for i := range a.Ports {
+		l := c.ReadPort(a, i)
+		l.Once = true // marathon-lb repeats no request
 		if !c.Selects(l) {
 			continue
 		}
@@ -218,7 +221,11 @@ func (r Route) within(l Labels) (Route, error) {
 	}
 	r.TCP = r.TCP && l.TCP
 	r.TLS = r.TLS || l.TLS
+	r.Moved = r.Moved || l.Moved && !r.HTTPSOnly
 	r.HTTPSOnly = r.HTTPSOnly || l.HTTPSOnly
+	if slices.Equal(r.Hosts, l.Hosts) {
+		r.FixedHost = l.FixedHost
+	}
 	r.HSTS = r.HSTS || l.HSTS
 	r.Sticky = r.Sticky || l.Sticky
 	r.IgnoreCase = r.IgnoreCase || l.IgnoreCase

@@ -15,6 +15,7 @@ type Guard struct {
 	IgnoreCase   bool
 	Login        []string
 	HTTPSOnly    bool
+	Moved        bool // as in Route
 	Closed       bool // the protection is unknown, so nobody passes
 }
 
@@ -23,7 +24,8 @@ var sharedTemplate = regexp.MustCompile(`^HAPROXY_\d+_((MAP_)?HTTPS?_FRONTEND_|B
 
 // guard also holds if the port itself gets no route.
 func (l Labels) guard() Guard {
-	g := Guard{Hosts: l.Hosts, Paths: l.Paths, IgnoreCase: l.IgnoreCase, Login: l.Login, HTTPSOnly: l.HTTPSOnly}
+	g := Guard{Hosts: l.Hosts, Paths: l.Paths, IgnoreCase: l.IgnoreCase, Login: l.Login, HTTPSOnly: l.HTTPSOnly,
+		Moved: l.Moved}
 	if (Route{Paths: l.Paths}).checkValues() != nil {
 		g.Paths = nil
 	}

@@ -3,11 +3,14 @@ package table
 import (
 	"fmt"
 	"maps"
+	"net"
 	"path"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 )
 
 // LabelPrefix begins the labels of marathon-lb.
@@ -33,6 +36,8 @@ type Labels struct {
 	Used, Ignored, Unknown []string
 
 	mode string
+	// invalid is about the first label whose value HAProxy would refuse.
+	invalid error
 	// traefikPaths limit route blocks, and don't change the route of marathon-lb.
 	traefikPaths []string
 }
@@ -53,11 +58,11 @@ var portLabels = map[string]func(l *Labels, value string){
 	"SSL_CERT":                    func(l *Labels, v string) { l.TLS = v != "" },
 	"BALANCE":                     func(l *Labels, v string) { l.Balance = v },
 	"STICKY":                      func(l *Labels, v string) { l.Sticky = yes(v) },
-	"REDIRECT_TO_HTTPS":           func(l *Labels, v string) { l.HTTPSOnly = yes(v) },
+	"REDIRECT_TO_HTTPS":           func(l *Labels, v string) { l.HTTPSOnly, l.Moved = yes(v), yes(v) },
 	"USE_HSTS":                    func(l *Labels, v string) { l.HSTS = yes(v) },
 	"AUTH":                        func(l *Labels, v string) { l.Login = strings.Split(v, ":") },
 	"BACKEND_WEIGHT":              func(l *Labels, v string) { l.Priority, _ = strconv.Atoi(v) },
-	"BACKEND_NETWORK_ALLOWED_ACL": func(l *Labels, v string) { l.Allow = words(v) },
+	"BACKEND_NETWORK_ALLOWED_ACL": func(l *Labels, v string) { l.Allow = networks(v) },
 	"HTTP_BACKEND_PROXYPASS_PATH": func(l *Labels, v string) { l.Strip = v },
 	"HTTP_BACKEND_REDIR":          func(l *Labels, v string) { l.Root = v },
 }
@@ -94,9 +99,25 @@ func (s Settings) ReadLabels(all map[string]string, index, servicePort int) Labe
 		}
 	}
 	l.TCP = l.mode == "tcp" || l.mode == "" && len(l.Hosts) == 0
+	if l.Strip != "" && len(l.Hosts) == 1 {
+		l.FixedHost = l.Hosts[0]
+	}
 	l.readTraefik(traefik, index)
 	l.Unknown = slices.DeleteFunc(l.Unknown, s.ignores)
 	l.Ignored = slices.DeleteFunc(l.Ignored, s.ignores)
+	return l
+}
+
+// ReadPort is ReadLabels for a port of an app that its platform shows.
+func (s Settings) ReadPort(a feed.App, index int) Labels {
+	var port feed.Port
+	if index < len(a.Ports) {
+		port = a.Ports[index]
+	}
+	l := s.ReadLabels(a.Labels, index, port.Service)
+	if port.HTTP && l.mode == "" && l.AsksForRoute() {
+		l.TCP = false
+	}
 	return l
 }
 
@@ -123,6 +144,9 @@ func (l *Labels) readHAProxy(name, value string, index int) {
 		l.Used = append(l.Used, name)
 	case portLabels[setting] != nil && supported(setting, value):
 		portLabels[setting](l, value)
+		if err := l.checkValues(); err != nil && l.invalid == nil {
+			l.invalid = fmt.Errorf("in the label %s, %w", name, err)
+		}
 		l.Used = append(l.Used, name)
 		if setting == "ENABLED" && !l.Enabled {
 			l.DisabledBy = name
@@ -159,13 +183,29 @@ func words(v string) []string {
 	return strings.Fields(v)
 }
 
-// hosts drops HOST:PORT beside HOST, because the proxy matches a host with any port.
-func hosts(v string) []string {
-	all := strings.FieldsFunc(strings.ToLower(v), func(c rune) bool { return c == ',' || c == ' ' })
-	return slices.DeleteFunc(slices.Clone(all), func(host string) bool {
-		name, _, hasPort := strings.Cut(host, ":")
-		return hasPort && slices.Contains(all, name)
-	})
+// hosts drops the ports of hosts, because the proxy matches a host with any port.
+func hosts(v string) (out []string) {
+	for _, host := range strings.FieldsFunc(strings.ToLower(v), func(c rune) bool { return c == ',' || c == ' ' }) {
+		if name, port, _ := strings.Cut(host, ":"); number(port) > 0 {
+			host = name
+		}
+		if !slices.Contains(out, host) {
+			out = append(out, host)
+		}
+	}
+	return out
+}
+
+// networks writes a dotted netmask, as in 10.0.0.0/255.0.0.0, as a number of bits.
+func networks(v string) []string {
+	all := words(v)
+	for i, network := range all {
+		address, mask, _ := strings.Cut(network, "/")
+		if ones, bits := net.IPMask(net.ParseIP(mask).To4()).Size(); bits > 0 {
+			all[i] = address + "/" + strconv.Itoa(ones)
+		}
+	}
+	return all
 }
 
 // number returns -1, which is no port, for a text that isn't a number.
@@ -185,10 +225,7 @@ func (l Labels) Refusal() error {
 	if len(l.Unknown) > 0 {
 		return fmt.Errorf("the labels %q aren't supported, and may restrict access", l.Unknown)
 	}
-	if err := l.checkValues(); err != nil {
-		return fmt.Errorf("in its labels, %w", err)
-	}
-	return nil
+	return l.invalid
 }
 
 // Exclusion says why the labels keep the port from this proxy.

@@ -28,10 +28,11 @@ const (
 	TableFile       = "routes.json"    // a Table
 	CertificatesDir = "certificates"   // *.pem, each with its key inside or in *.pem.key
 
-	StateDir   = "/var/lib/clusterform-proxy" // HAProxy reads *.cfg from it
-	StateFile  = "state.json"
-	StatusPath = "/run/clusterform-follower/status.json"
-	MasterPath = "/run/clusterform-haproxy/master.sock"
+	StateDir    = "/var/lib/clusterform-proxy" // HAProxy reads *.cfg from it
+	StateFile   = "state.json"
+	DrainedFile = "drained" // while it exists, the health check fails
+	StatusPath  = "/run/clusterform-follower/status.json"
+	MasterPath  = "/run/clusterform-haproxy/master.sock"
 )
 
 // Settings are what the follower reads when it starts.
@@ -90,10 +91,16 @@ type Route struct {
 	Login     []string `json:"login,omitempty"` // realm, user, and the password as crypt(3) hashes it
 	Strip     string   `json:"strip,omitempty"` // is removed from the start of paths
 	Root      string   `json:"root,omitempty"`  // the path / is redirected to it
+	// Once says that no request is repeated that a task may have received.
+	Once bool `json:"once,omitempty"`
 
 	Backends []Backend `json:"backends"`
 	// Guards come from other routes of the same hosts.
 	Guards []Guard `json:"-"`
+	// Moved says that HTTPSOnly answers GET and HEAD with 301, as marathon-lb does. FixedHost is the header Host that
+	// tasks get, if it isn't that of the client.
+	Moved     bool   `json:"-"`
+	FixedHost string `json:"-"`
 	// Closed says that its back ends can't be served. It keeps its addresses from other routes, and answers 404.
 	Closed bool `json:"-"`
 }
@@ -210,7 +217,7 @@ func (r Route) Check() error {
 
 func (r Route) checkMode() error {
 	if r.TCP && (len(r.Hosts) > 0 || r.Login != nil && !r.OpenPort || r.Balance == "uri") {
-		return errors.New("the mode tcp has no hosts, logins or URIs")
+		return errors.New("a port for TCP has no hosts, logins or URIs; set the label HAPROXY_n_MODE to http")
 	}
 	return nil
 }
@@ -252,7 +259,13 @@ func Digest(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(cont
 
 // Status is what the follower knows. It writes it at least every Heartbeat.
 type Status struct {
-	At time.Time `json:"at"`
+	At  time.Time `json:"at"`
+	PID int       `json:"pid,omitempty"` // of the follower; earlier releases have none
+	// Unready says that the health check fails, and Drained that DrainedFile is a reason. Connections counts those
+	// that a drained proxy still has to tasks.
+	Unready     bool `json:"unready,omitempty"`
+	Drained     bool `json:"drained,omitempty"`
+	Connections int  `json:"connections,omitempty"`
 	// Error says why HAProxy doesn't run the present routes.
 	Error string `json:"error,omitempty"`
 	Table string `json:"table"` // digest of the table that it has read
@@ -267,6 +280,9 @@ type Status struct {
 	// Problems are about single apps: labels that have no effect, and addresses that are taken.
 	Problems []string `json:"problems,omitempty"`
 }
+
+// ReachTimeout is how long a deployment waits for a proxy to reach its new tasks.
+const ReachTimeout = 30 * time.Second
 
 // Heartbeat is the longest time between two writes of the status.
 const Heartbeat = 5 * time.Second

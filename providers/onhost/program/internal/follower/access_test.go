@@ -85,7 +85,7 @@ func TestLabelsLimitRoutes(t *testing.T) {
 			r.want("GET http://site/api/echo", "401")
 			r.want("GET http://site/api/echo", "200 site-api /echo [http]", asAnn...)
 			r.want(fmt.Sprintf("GET http://127.0.0.1:%d/", service), "200 site")
-			r.want("GET http://bank/api", fmt.Sprintf("308 https://bank:%d/api", r.settings.HTTPSPort))
+			r.want("GET http://bank/api", fmt.Sprintf("301 https://bank:%d/api", r.settings.HTTPSPort))
 			r.want("GET http://shop/admin", "404", asAnn...)
 			r.want("GET http://shop/internal/x", "404")
 			r.want("GET http://shop//internal", "400")

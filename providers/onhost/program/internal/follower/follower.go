@@ -15,6 +15,7 @@ import (
 	"io/fs"
 	"log"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -60,6 +61,7 @@ type follower struct {
 	tableRead time.Time // when the table changed
 	tableErr  error
 	dials     dialer
+	checks    checker
 	written   map[string]string // digests of its files, by path
 	refused   refusal
 }
@@ -109,16 +111,23 @@ const tick = 250 * time.Millisecond
 func (f *follower) loop(ctx context.Context, answers <-chan answer) {
 	ticks := time.NewTicker(tick)
 	defer ticks.Stop()
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, rereadSignal)
+	defer signal.Stop(signals)
 	for {
-		due := f.readTable()
+		due := f.readTable() || f.drained() != f.status.Drained
 		select {
 		case <-ctx.Done():
 			return
 		case a := <-answers:
 			f.take(a)
+		case <-signals:
+			f.reread()
+			continue
 		case <-ticks.C:
 			s := f.status
-			if !due && len(s.Waiting) == 0 && s.Draining == 0 && s.Error == "" && time.Since(s.At) < table.Heartbeat {
+			waits := len(s.Waiting) > 0 || s.Draining > 0 || s.Connections > 0 || s.Error != ""
+			if !due && !waits && time.Since(s.At) < table.Heartbeat {
 				continue
 			}
 		}
@@ -173,10 +182,20 @@ func (f *follower) readTable() bool {
 		return false
 	}
 	f.state.Routes, f.status.Table, f.tableRead = routes, digest, time.Now()
+	f.reread()
+	return true
+}
+
+func (f *follower) reread() {
 	for _, p := range f.platforms {
 		p.changed()
 	}
-	return true
+}
+
+// drained reports whether the host is out of service.
+func (f *follower) drained() bool {
+	_, err := os.Stat(filepath.Join(f.StateDir, table.DrainedFile))
+	return err == nil
 }
 
 func load(path string, into any) error {

@@ -223,14 +223,19 @@ func TestLastKnownServers(t *testing.T) {
 	r.serves("b")
 }
 
-func TestKindsOfRoutes(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+// certificate lets the proxy serve HTTPS.
+func (r *rig) certificate() {
 	secure := httptest.NewTLSServer(nil)
 	secure.Close()
 	key, _ := x509.MarshalPKCS8PrivateKey(secure.TLS.Certificates[0].PrivateKey)
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})
 	r.put("certificates/0.pem", string(certificate)+string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+}
+
+func TestKindsOfRoutes(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.certificate()
 	a, b := r.task("a"), r.task("b")
 	r.platforms["old"].set(appOf("/a", a), appOf("/b", b), appOf("/web", a))
 	r.follow()

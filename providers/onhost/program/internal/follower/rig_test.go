@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -69,11 +70,20 @@ func (r *rig) must(err error) {
 	}
 }
 
+// ports counts the ports that freePort has tried.
+var ports atomic.Int32
+
+// freePort returns one below those that the kernel hands out, so that no task or client takes it first.
 func (r *rig) freePort() int {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	r.must(err)
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	for range 1000 {
+		port := 12000 + (os.Getpid()*500+int(ports.Add(1)))%20000
+		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
+			l.Close()
+			return port
+		}
+	}
+	r.Fatal("no port is free")
+	return 0
 }
 
 // put writes a text, or anything else as JSON, and returns its digest.
@@ -106,16 +116,19 @@ func (r *rig) startProxy() {
 	r.until("HAProxy", func() bool { _, err := r.master().Workers(); return err == nil })
 }
 
+func (r *rig) options() Options {
+	return Options{ConfigDir: r.root + table.ConfigDir, StateDir: r.root + table.StateDir,
+		StatusPath: r.root + table.StatusPath, Master: r.master(), HAProxy: haproxyPath, Log: log.New(r.Output(), "", 0),
+		Sources: map[string]func(feed.Access) (feed.Source, error){
+			"memory": func(a feed.Access) (feed.Source, error) { return r.platforms[a.Name], nil }}}
+}
+
 func (r *rig) follow() {
 	ctx, cancel := context.WithCancel(context.Background())
 	os.Remove(r.root + table.StatusPath)
 	var running sync.WaitGroup
 	running.Go(func() {
-		err := Run(ctx, Options{ConfigDir: r.root + table.ConfigDir, StateDir: r.root + table.StateDir,
-			StatusPath: r.root + table.StatusPath, Master: r.master(), HAProxy: haproxyPath, Log: log.New(r.Output(), "", 0),
-			Sources: map[string]func(feed.Access) (feed.Source, error){
-				"memory": func(a feed.Access) (feed.Source, error) { return r.platforms[a.Name], nil }}})
-		if err != nil {
+		if err := Run(ctx, r.options()); err != nil {
 			r.Error(err)
 		}
 	})
@@ -209,16 +222,27 @@ func (r *rig) serves(names ...string) {
 	})
 }
 
-// task answers with its name. It adds what it sees of a request below /echo, and holds one for /hold.
+// task answers with its name. It adds what it sees of a request below /echo, and holds one for /hold. Below /header,
+// it answers with the header that the query names. It counts the requests for /crash, and ends them without an answer.
 type task struct {
 	*httptest.Server
-	held chan chan struct{}
+	held    chan chan struct{}
+	crashes atomic.Int32
+	sick    atomic.Bool // it answers 500
 }
 
 func (r *rig) task(name string) *task {
 	t := &task{held: make(chan chan struct{})}
 	t.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		switch {
+		case t.sick.Load():
+			w.WriteHeader(http.StatusInternalServerError)
+		case q.URL.Path == "/crash":
+			t.crashes.Add(1)
+			panic(http.ErrAbortHandler)
+		case strings.HasSuffix(q.URL.Path, "/header"):
+			q.Header.Set("Host", q.Host)
+			defer fmt.Fprint(w, " ", q.Header[q.URL.RawQuery])
 		case q.URL.Path == "/hold":
 			release := make(chan struct{})
 			t.held <- release

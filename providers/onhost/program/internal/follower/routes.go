@@ -41,15 +41,22 @@ func (f *follower) side(b table.Backend) side {
 	s := side{Backend: b, wanted: app.Wanted}
 	platform := f.state.Answers[b.Platform]
 	port := b.PortIn(app)
+	var failing []string
 	for _, e := range app.Endpoints {
 		if e.Port != port || !e.Ready {
 			continue
 		}
-		if address := platform.address(e); address != "" {
-			s.ready = append(s.ready, address)
-		} else {
+		switch address := platform.address(e); {
+		case address == "":
 			f.problem("%s has a task at %q, which this host can't resolve", b, e.Address)
+		case platform.err != "" && e.Check != "" && f.checks.fails("http://"+address+e.Check):
+			failing = append(failing, address)
+		default:
+			s.ready = append(s.ready, address)
 		}
+	}
+	if s.ready == nil { // the check may be what is wrong
+		s.ready = failing
 	}
 	slices.Sort(s.ready)
 	return s
@@ -164,13 +171,16 @@ type dialer struct {
 	busy    bool
 }
 
+// mostDials is how many tasks of a back end are tried.
+const mostDials = 5
+
 var errTrying = errors.New("it is still trying")
 
 // reach reports whether one of some addresses has accepted a connection.
 func (d *dialer) reach(addresses []string) (err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, address := range addresses[:min(len(addresses), 5)] {
+	for _, address := range addresses[:min(len(addresses), mostDials)] {
 		result, tried := d.results[address]
 		if tried && result == nil {
 			return nil

@@ -30,8 +30,9 @@ type refusal struct {
 // sync makes HAProxy serve what the follower knows, and records that.
 func (f *follower) sync(ctx context.Context) {
 	last := f.status
-	f.status = table.Status{Table: last.Table}
+	f.status = table.Status{Table: last.Table, PID: os.Getpid(), Drained: f.drained()}
 	c, unusable := f.config()
+	f.checks.start()
 	err := f.enforce(ctx, c, unusable)
 	if f.tableErr != nil {
 		err = errors.Join(err, fmt.Errorf("the table of routes is unusable, so the previous one stays: %w", f.tableErr))
@@ -67,7 +68,8 @@ func (f *follower) config() (haproxy.Config, error) {
 		Handover: filepath.Join(filepath.Dir(string(f.Master)), "handover.sock")}
 	unread := func(p *platform) bool { return f.state.Answers[p.name].Begun.IsZero() }
 	f.state.Starting = f.state.Starting && (f.status.Table == "" || slices.ContainsFunc(f.platforms, unread))
-	c.Unready = f.state.Starting
+	c.Unready = f.state.Starting || f.status.Drained
+	f.status.Unready = c.Unready
 	f.certificates(&c)
 	probe := f.prober()
 	c.Routes = f.compile(func(r table.Route) error {
@@ -195,7 +197,7 @@ func (f *follower) load(ctx context.Context, text, shape string, reload bool) er
 }
 
 // change gives the present worker the servers of the configuration. For a while after a change of the
-// table, it counts the connections that all workers have to other servers.
+// table, it counts the connections that all workers have to other servers. On a drained host, it counts all.
 func (f *follower) change(c haproxy.Config, workers []haproxy.Worker) error {
 	have, err := workers[0].Enforce(c)
 	for i, r := range f.status.Routes {
@@ -206,11 +208,20 @@ func (f *follower) change(c haproxy.Config, workers []haproxy.Worker) error {
 			}
 		}
 	}
-	if time.Since(f.tableRead) < time.Duration(c.DrainTimeout)*time.Second {
-		f.status.Draining = c.Draining(have)
-		for _, w := range workers[1:] {
+	recent := time.Since(f.tableRead) < time.Duration(c.DrainTimeout)*time.Second
+	if !recent && !f.status.Drained {
+		return err
+	}
+	f.status.Draining, f.status.Connections = 0, 0
+	for i, w := range workers {
+		if i > 0 {
 			have, _ = w.Servers() // it may just have ended
+		}
+		if recent {
 			f.status.Draining += c.Draining(have)
+		}
+		if f.status.Drained {
+			f.status.Connections += haproxy.Config{}.Draining(have)
 		}
 	}
 	return err

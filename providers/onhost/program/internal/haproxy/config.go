@@ -7,6 +7,7 @@ package haproxy
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"net"
 	"net/netip"
@@ -96,9 +97,12 @@ const (
 const httpBackend = `  mode http
   option forwardfor
   option http-server-close
-  retry-on conn-failure empty-response
-  http-request disable-l7-retry unless { method GET HEAD OPTIONS }
   http-request deny deny_status 503 if { srv_conn(wait) gt 200 }
+`
+
+// HAProxy has one counter for all retries, so such a request can reach six tasks.
+const repeats = `  retry-on conn-failure empty-response
+  http-request disable-l7-retry unless { method GET HEAD OPTIONS }
 `
 
 // The platform knows which tasks are healthy, so checks are rare. They take a server back that a
@@ -136,11 +140,26 @@ func (c Config) Text() (text, shape string) {
 	for i, r := range c.Routes {
 		f.WriteString(backends[i])
 		servers := c.Servers[Backend(r)]
+		ids := idsOf(servers)
 		for _, address := range slices.Sorted(maps.Keys(servers)) {
-			f.line("  server %s %s weight %d", serverName(address), address, servers[address])
+			f.line("  server %s %s id %d weight %d", serverName(address), address, ids[address], servers[address])
 		}
 	}
 	return f.String(), shape
+}
+
+// idsOf derives the ids of servers from their addresses. A consistent hash chooses by id, so a client keeps its
+// server across reloads, and on all proxies.
+func idsOf(servers map[string]int) map[string]uint32 {
+	ids, taken := map[string]uint32{}, map[uint32]bool{}
+	for _, address := range slices.Sorted(maps.Keys(servers)) {
+		id := crc32.ChecksumIEEE([]byte(address))>>2 + 2 // the waiter has 1
+		for taken[id] {
+			id++
+		}
+		ids[address], taken[id] = id, true
+	}
+	return ids
 }
 
 // serverName drops the brackets of an IPv6 address, which names can't have.
@@ -184,6 +203,7 @@ func (c Config) frontends(f *file) {
 	}
 	f.line("  bind unix@%s mode 600 accept-proxy\n%s  http-request del-header %s unless { fc_rcvd_proxy }",
 		quote(c.Handover), httpFrontend, routeHeader)
+	c.closing(f)
 	f.line("  use_backend %%[req.hdr(%s)] if { req.hdr(%[1]s) -m found }", routeHeader)
 	// A name with a final dot is the same name (RFC 3986, 3.2.2).
 	f.line("  http-request set-var(txn.host) req.hdr(host),field(1,:),lower,rtrim(.)"+
@@ -209,7 +229,15 @@ func (c Config) frontends(f *file) {
 			f.line("  option tcplog")
 		} else {
 			f.line("%s  http-request set-header %s %s if { stopping }", httpFrontend, routeHeader, Backend(r))
+			c.closing(f)
 		}
+	}
+}
+
+// closing makes the clients of an unready proxy connect again for each request, so that they can leave it.
+func (c Config) closing(f *file) {
+	if c.Unready {
+		f.line("  option httpclose")
 	}
 }
 
@@ -243,7 +271,7 @@ type rule struct {
 }
 
 func rulesOf(r table.Route) []rule {
-	rules := []rule{{Guard: table.Guard{Login: r.Login, HTTPSOnly: r.HTTPSOnly, Closed: r.Closed}}}
+	rules := []rule{{Guard: table.Guard{Login: r.Login, HTTPSOnly: r.HTTPSOnly, Moved: r.Moved, Closed: r.Closed}}}
 	if r.OpenPort {
 		rules[0].condition = forHost
 	}
@@ -313,8 +341,12 @@ func (c Config) requests(f *file, r table.Route, rules []rule) {
 		if rule.Closed {
 			f.line("  http-request deny deny_status 404 if%s", cmp.Or(rule.condition, " TRUE"))
 		} else if rule.HTTPSOnly {
-			f.line("  http-request redirect prefix %s code 308 if %s%s",
-				origin("https", "%[var(txn.host)]", c.HTTPSPort), plaintext, cmp.Or(rule.condition, forHost))
+			const redirect = "  http-request redirect prefix %s code %d if %s%s"
+			to, condition := origin("https", "%[var(txn.host)]", c.HTTPSPort), cmp.Or(rule.condition, forHost)
+			if rule.Moved { // after a 301, clients would repeat other methods as GET
+				f.line(redirect, to, 301, plaintext, condition+" { method GET HEAD }")
+			}
+			f.line(redirect, to, 308, plaintext, condition)
 		}
 	}
 	for i, rule := range rules { // after all redirects, so that no client sends its password in plain text
@@ -324,7 +356,10 @@ func (c Config) requests(f *file, r table.Route, rules []rule) {
 		}
 	}
 	if r.Root != "" {
-		f.line("  http-request redirect location %s code 301 if { path / }", literal(r.Root))
+		f.line("  http-request redirect location %s code 301 if { path / }%s", literal(r.Root), forHost)
+	}
+	if r.FixedHost != "" {
+		f.line("  http-request set-header Host %s", r.FixedHost)
 	}
 	if prefix := strings.TrimSuffix(r.Strip, "/"); prefix != "" {
 		pattern := "^" + regexp.QuoteMeta(prefix) + "/?(.*)"
@@ -341,4 +376,7 @@ func (c Config) requests(f *file, r table.Route, rules []rule) {
 			table.Digest([]byte(r.Name())), Backend(r))
 	}
 	f.WriteString(httpBackend)
+	if !r.Once {
+		f.WriteString(repeats)
+	}
 }

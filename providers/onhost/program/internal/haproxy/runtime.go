@@ -138,15 +138,15 @@ func (c Config) commands(have map[string]map[string]Server) []string {
 		if !known {
 			continue
 		}
-		wanted := map[string]bool{}
+		wanted, ids := map[string]bool{}, idsOf(c.Servers[backend])
 		for address, weight := range c.Servers[backend] {
 			name := serverName(address)
 			id := backend + "/" + name
 			wanted[name] = true
 			s, there := servers[name]
 			if !there {
-				first = append(first, fmt.Sprintf("add server %s %s weight %d %s", id, address, weight, serverOptions),
-					"enable health "+id)
+				add := fmt.Sprintf("add server %s %s id %d weight %d %s", id, address, ids[address], weight, serverOptions)
+				first = append(first, add, "enable health "+id)
 				if r.Sticky && !r.TCP {
 					first = append(first, "enable dynamic-cookie backend "+backend)
 				}

@@ -138,8 +138,32 @@ type definition struct {
 		PortMappings []port
 		Docker       struct{ PortMappings []port } // before Marathon 1.5
 	}
-	HealthChecks    []struct{ GracePeriodSeconds float64 }
+	HealthChecks    []check
 	ReadinessChecks []struct{}
+}
+
+type check struct {
+	Protocol, Path     string
+	Port, PortIndex    int
+	GracePeriodSeconds float64
+}
+
+// checkPath returns the path of the HTTP check on the port with this index, "" for none.
+func (d definition) checkPath(index int) string {
+	for _, c := range d.HealthChecks {
+		if (c.Protocol == "HTTP" || c.Protocol == "MESOS_HTTP") && c.Port == 0 && c.PortIndex == index {
+			return "/" + strings.TrimPrefix(c.Path, "/")
+		}
+	}
+	return ""
+}
+
+// checksHTTP returns feed.Port.HTTP. marathon-lb looks at the first check that has this index, or a fixed port.
+func (d definition) checksHTTP(index int) bool {
+	at := slices.IndexFunc(d.HealthChecks, func(c check) bool {
+		return c.Port != 0 || c.PortIndex == index && c.Protocol != "COMMAND"
+	})
+	return at >= 0 && d.HealthChecks[at].Protocol == "HTTP"
 }
 
 type port struct {
@@ -194,11 +218,11 @@ func (t task) passes() bool {
 
 func (s *source) app(ctx context.Context, a app, now *memory) feed.App {
 	out, ports := feed.App{Name: a.ID, Labels: a.Labels, Wanted: a.Instances}, a.ports()
-	for _, p := range ports {
+	for i, p := range ports {
 		if p.Protocol == "udp" {
 			p.ServicePort = 0
 		}
-		out.Ports = append(out.Ports, feed.Port{Name: p.Name, Service: p.ServicePort})
+		out.Ports = append(out.Ports, feed.Port{Name: p.Name, Service: p.ServicePort, HTTP: a.checksHTTP(i)})
 	}
 	var unreachable []feed.Endpoint
 	for _, t := range a.Tasks {
@@ -206,10 +230,10 @@ func (s *source) app(ctx context.Context, a app, now *memory) feed.App {
 		switch t.State {
 		case "TASK_RUNNING":
 			now.ready[t.ID] = s.healthy(a, d, t) && s.prepared(a, d, t)
-			out.Endpoints = append(out.Endpoints, t.endpoints(d.ports(), ports, now.ready[t.ID])...)
+			out.Endpoints = append(out.Endpoints, t.endpoints(d, ports, now.ready[t.ID])...)
 		case "TASK_UNREACHABLE":
 			now.ready[t.ID] = s.last.ready[t.ID]
-			unreachable = append(unreachable, t.endpoints(d.ports(), ports, now.ready[t.ID])...)
+			unreachable = append(unreachable, t.endpoints(d, ports, now.ready[t.ID])...)
 		}
 	}
 	// Tasks keep serving while the masters can't reach their agents. They are better than none.
@@ -274,8 +298,8 @@ func (s *source) prepared(a app, d definition, t task) bool {
 }
 
 // endpoints numbers the task's own ports as the app has them now.
-func (t task) endpoints(own, now []port, ready bool) (out []feed.Endpoint) {
-	onHost := t.Ports
+func (t task) endpoints(d definition, now []port, ready bool) (out []feed.Endpoint) {
+	own, onHost := d.ports(), t.Ports
 	for i, p := range own {
 		host, number := t.Host, p.ContainerPort
 		switch {
@@ -293,7 +317,8 @@ func (t task) endpoints(own, now []port, ready bool) (out []feed.Endpoint) {
 			at = i // it has no name, or was renamed
 		}
 		if at >= 0 && p.Protocol != "udp" {
-			out = append(out, feed.Endpoint{Port: at, Address: net.JoinHostPort(host, strconv.Itoa(number)), Ready: ready})
+			out = append(out, feed.Endpoint{Port: at, Address: net.JoinHostPort(host, strconv.Itoa(number)), Ready: ready,
+				Check: d.checkPath(i)})
 		}
 	}
 	return out

@@ -1,0 +1,59 @@
+package proxy
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// checkDeployments makes the deployments of routed apps wait until each host of the proxy can connect to their new
+// tasks. A platform checks a task from its own host, so it also calls one healthy that listens only on loopback.
+func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
+	routed := map[string][]int{} // indexes of ports, by ID of an app
+	for _, r := range declared {
+		for _, b := range r.Backends {
+			routed[app.ClaimID(b)] = append(routed[app.ClaimID(b)], b.Index)
+		}
+	}
+	for _, res := range rs {
+		s, isApp := res.Spec.(app.Resource)
+		a, _ := app.DeployedBy(res.Spec, nil)
+		if !isApp || !slices.Contains(p.platforms, a.Platform) {
+			continue
+		}
+		var ports []string
+		for i := range a.Ports {
+			// A group alone doesn't count: it covers all ports of an app, also those on which nothing listens.
+			if l := p.settings.ReadPort(a.App, i); p.settings.Selects(l) && l.Refusal() == nil && len(l.Hosts) > 0 {
+				ports = append(ports, strconv.Itoa(i))
+			}
+		}
+		for _, i := range routed[a.ID()] {
+			ports = append(ports, strconv.Itoa(i))
+		}
+		if ports == nil {
+			continue
+		}
+		slices.Sort(ports)
+		for _, t := range p.tables {
+			s = s.Reached(reach(t.Lane, a, slices.Compact(slices.Clone(ports))))
+		}
+		res.Spec = s
+	}
+}
+
+// reach asks the follower on a host. One that is down, isn't installed yet, or is from an earlier release has no
+// status with a pid. That must not keep an app from being deployed.
+func reach(host string, a app.Deployed, ports []string) plan.Operation {
+	what := fmt.Sprintf("wait until the proxy on %s reaches %s", host, a.Name)
+	script := fmt.Sprintf("grep -qs '\"pid\":' %s || exit 0\nexec %s reach %s %s %s\n", table.StatusPath,
+		followerPath, steps.Quote(a.Platform), steps.Quote(a.Name), strings.Join(ports, " "))
+	return steps.Delegate{What: what, Lane: host, Optional: true,
+		Ops: []plan.Operation{steps.Command{Label: what, Script: script, Timeout: 2 * table.ReachTimeout}}}
+}
