@@ -177,6 +177,10 @@ func TestRouteEffects(t *testing.T) {
 		"a path closes": {bare(`HAPROXY_0_PATH = "/x"`+"\n#x") + appRouted("b", host, `labels = `+
 			`{ HAPROXY_GROUP = "external", HAPROXY_0_VHOST = "a" }`), edits("#x", `HAPROXY_0_X = ""`),
 			"closes http://a/x!, closes port 10001!"},
+		"a host falls to a wildcard": {appRouted("a", `host = "a.b";`+login+`; }; route {; host = "*.b"`, ""),
+			edits(`"a.b"`, `"c"`), "closes http://a.b/, exposes http://a.b/!, opens http://c/"},
+		"a balancer is trusted": {labelled(allowed), edits("groups =", "trusted_balancers = [\"10.0.0.1\"]\ngroups ="),
+			"exposes the routes with allowed networks!"},
 		"listen gets a login": {labelled(auth), edits(host, host+"\nlisten = 10001"), "closes port 10001!"},
 	} {
 		before := proxyOf("marathon.main, marathon.next", `groups = ["external"]`) + c.apps

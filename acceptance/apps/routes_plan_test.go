@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -67,12 +70,56 @@ func TestRouteMistakes(t *testing.T) {
 		{proxyOf("swarm.main", "") + `swarm "main" { managers = host.m1 }` + "\n" + strings.NewReplacer(
 			"marathon.main", "swarm.main", "route {", "host = 8080\nroute {").Replace(
 			appRouted("a", "listen = 8080", `image = "a"`)), "app.a publishes the port 8080, and proxy.edge listens"},
+		{edge + appRouted("a", web+"; }; route {; "+web, ""), "Two routes with one address"},
+		{edge + appRouted("a", `host = "a.*.com"`, ""), "Invalid host name"},
+		{edge + appRouted("a", `host = "*.a"; redirect_from = ["b"]`, ""), "Redirect to a wildcard"},
+		{edge + appRouted("a", web+`; timeout = "1ms"`, ""), "from 1s to 24h"},
+		{edge + appRouted("a", web+`; task_tls {; ca = "x"; server_name = "a"; }`, ""), "Invalid CA"},
+		{proxyOf("marathon.main", "proxy_protocol = true"), "No trusted balancers"},
+		{proxyOf("marathon.main", `trusted_balancers = ["lb"]`), "Invalid network"},
+		{proxyOf("marathon.main", "metrics_port = 80"), "already listens on the port 80"},
+		{proxyOf("marathon.main", `health_delay = "5s"`), "Set health_port"},
+		{proxyOf("marathon.main", `haproxy { backend = "retries 1\nlisten x" }`), `"listen" begins another section`},
+		{twoMarathons + proxyOf("marathon.main", readerOf("marathon.next")), "Add marathon.next to platforms"},
 		{proxyOf("mesos.prod", ""), "mesos.prod can't run apps"},
 		{proxyOf("marathon.main", "https { port = 80 }"), "already listens on the port 80"},
 		{proxyOf("marathon.main", `https { certificates = { a = sensitive("x") } }`), `"a" is unusable`},
 	} {
 		if _, ds := loadApps(t, c[0]); !strings.Contains(fmt.Sprint(ds), c[1]) {
 			t.Errorf("%s\nwant %s\ngot  %v", c[0], c[1], ds)
+		}
+	}
+}
+
+func readerOf(platform string) string {
+	return "login {\nplatform = " + platform + "\nuser = \"reader\"\npassword = sensitive(\"only-reads\")\n}"
+}
+
+func TestFollowerHasItsOwnLogin(t *testing.T) {
+	res, ds := loadApps(t, proxyOf("marathon.main", readerOf("marathon.main")))
+	r, found := providers.First(res.Desired.Resources, func(r *plan.Resource) bool {
+		return r.Addr == "proxy.edge.platforms"
+	})
+	if !found {
+		t.Fatal(ds)
+	}
+	want := steps.Basic("reader", secret.New("only-reads")).Reveal()
+	if text := r.Spec.(linux.File).Secret.Reveal(); !strings.Contains(text, want) {
+		t.Errorf("the follower has %s", text)
+	}
+}
+
+// Traefik gets a router for each route of a port, or none if one of them is restricted.
+func TestSeveralRoutesOnAPort(t *testing.T) {
+	const two = `host = "a"; }; route {; host = "a"; path = "/admin"`
+	for routes, routers := range map[string]int{two: 2, two + `; networks = ["10.0.0.0/8"]`: 0} {
+		p := proxiedBy(t, proxyOf("marathon.main", "")+appRouted("a", routes, ""))
+		var list table.Table
+		if err := json.Unmarshal([]byte(p.files[table.ConfigDir+"/"+table.TableFile]), &list); len(list) != 2 {
+			t.Errorf("%s: the table is %v, %v", routes, list, err)
+		}
+		if labels := fmt.Sprint(p.apps["app.a"].Labels); strings.Count(labels, ".rule:") != routers {
+			t.Errorf("%s: the labels are %s", routes, labels)
 		}
 	}
 }

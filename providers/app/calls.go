@@ -121,14 +121,13 @@ func keptAddresses(b providers.Body) (out []Setting) {
 	_ = providers.Decode(b, s) // the report has named its errors
 	for _, g := range s.programs() {
 		for _, p := range g.Ports {
-			if p.Route == nil {
-				continue
-			}
-			for _, host := range p.Route.inTable().Hosts {
-				out = append(out, Setting{Key: "host " + host, Value: host})
-			}
-			if p.Route.Listen.Set {
-				out = append(out, Setting{Key: PortKey(p.Route.Listen.V), Value: PortKey(p.Route.Listen.V)})
+			for _, r := range p.Routes {
+				for _, host := range r.inTable().Hosts {
+					out = append(out, Setting{Key: "host " + host, Value: host})
+				}
+				if r.Listen.Set {
+					out = append(out, Setting{Key: PortKey(r.Listen.V), Value: PortKey(r.Listen.V)})
+				}
 			}
 		}
 	}

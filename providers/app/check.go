@@ -74,8 +74,8 @@ func (g *Program) check(in *providers.Instance, b providers.Body, taken map[stri
 		case p.Container.Set && !g.Image.Set:
 			errorf(p.Container.At, "No container", "The task has no container of its own without an image, so it can't have a port in one. Remove container.")
 		}
-		if p.Route != nil {
-			ds = append(ds, p.Route.check(p)...)
+		for _, r := range p.Routes {
+			ds = append(ds, r.check(p)...)
 		}
 		for _, n := range []providers.Attr[int]{p.Container, p.Host} {
 			if n.Set && (n.V < 1 || n.V > 65535) {

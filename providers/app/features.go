@@ -245,7 +245,7 @@ func (g *Program) describe(d *description) {
 	for _, p := range g.Ports {
 		d.add(!p.Container.Set && !p.Host.Set, ChosenPort, fmt.Sprintf("port %q", p.Name), p.Range)
 		d.add(p.Host.Set, HostPort, fmt.Sprintf("port %q", p.Name), p.Host.At)
-		d.add(p.Route != nil, RoutedPort, fmt.Sprintf("route of port %q", p.Name), p.Range)
+		d.add(len(p.Routes) > 0, RoutedPort, fmt.Sprintf("route of port %q", p.Name), p.Range)
 	}
 	if h := g.Health; h != nil {
 		d.add(!h.Command.Set, NetworkCheck, "health", h.Range)

@@ -153,7 +153,11 @@ func labelFindings(whole providers.Body) (out []Finding) {
 	if providers.Decode(whole, s).HasErrors() {
 		return nil // translate reports it
 	}
-	for _, e := range s.declaredPorts("", "", "", 0, s.Labels.V) {
+	ports := s.declaredPorts("", "", "", 0, s.Labels.V)
+	for _, e := range ports {
+		if e.ordinal > 0 {
+			continue
+		}
 		say := func(fit Fit, what, format string, args ...any) {
 			setting := Setting{Name: fmt.Sprintf("%s of port %q", what, e.name), At: cmp.Or(s.Labels.At, whole.Range)}
 			setting.Fit, setting.Says = fit, fmt.Sprintf(format, args...)
@@ -174,17 +178,15 @@ func labelFindings(whole providers.Body) (out []Finding) {
 		if !l.AsksForRoute() || l.DisabledBy != "" {
 			continue
 		}
-		var route table.Route
-		if e.declared != nil {
-			route = e.declared.inTable()
-		}
-		declared := route.Addresses()
+		own := providers.Filter(ports, func(o declaredPort) bool { return o.index == e.index })
+		declared := addressesOf(own)
 		lacking := slices.DeleteFunc(l.Addresses(), func(a string) bool { return slices.Contains(declared, a) })
 		if len(lacking) > 0 {
 			say(Impossible, "addresses", "Only labels have %s, and labels can't share traffic between platforms. "+
 				"Set host, aliases, path and listen in the route block.", strings.Join(lacking, ", "))
 		}
-		if route.Listen == 0 && l.Listen == 0 {
+		listens := slices.ContainsFunc(declared, func(address string) bool { return address[0] == ':' })
+		if !listens && l.Listen == 0 {
 			say(Differs, "service port", "It closes when the app leaves Marathon. To keep it, set listen in the "+
 				"route block. The plan of the move shows its number.")
 		}

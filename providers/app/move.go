@@ -102,8 +102,8 @@ func (d *declaration) moved(m *Move) (*plan.Resource, diag.List) {
 	side.other, side.move = d.kind, &written
 	r, _, ds := side.app(in.Addr, m.share())
 	for _, p := range m.Ports {
-		if p.Route != nil {
-			ds = append(ds, diag.Errorf(p.Route.Range, "Route in a move block", "Both platforms serve the same "+
+		for _, route := range p.Routes {
+			ds = append(ds, diag.Errorf(route.Range, "Route in a move block", "Both platforms serve the same "+
 				"routes. Write this one in the app's own port block, and apply that before you add the move block.")...)
 		}
 	}

@@ -85,6 +85,8 @@ type Feed struct {
 	Kind string
 	// API has the URLs of its servers as the proxy's hosts reach them, TLS and Authorization.
 	API steps.API
+	// Writes says that its Authorization can change apps. The proxy's block may then name another user.
+	Writes bool
 	// Resources and Groups are added to the proxy's block, and come before its routes.
 	Resources []*plan.Resource
 	Groups    []*plan.Group

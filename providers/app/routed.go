@@ -1,9 +1,11 @@
 package app
 
 import (
+	"crypto/x509"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/clusterform/clusterform/plan"
@@ -16,7 +18,7 @@ import (
 // Route is where a proxy offers a port.
 type Route struct {
 	Range        diag.Range                           `cf:",range"`
-	Host         providers.Attr[string]               `cf:"host" doc:"host name, such as web.example.com"`
+	Host         providers.Attr[string]               `cf:"host" doc:"host name, such as web.example.com, or *.example.com for the names with one more label that no route has"`
 	Path         providers.Attr[string]               `cf:"path" doc:"path that requests must start with; default: all"`
 	Listen       providers.Attr[int]                  `cf:"listen" doc:"a port of its own on the proxy; without host, the proxy passes TCP connections on"`
 	RedirectFrom providers.Attr[providers.StringList] `cf:"redirect_from" doc:"host names whose requests are redirected to host"`
@@ -31,6 +33,8 @@ type Route struct {
 	Networks    providers.Attr[providers.StringList] `cf:"networks" doc:"IP addresses and networks of the clients that may use it; default: all"`
 	OpenPort    providers.Attr[bool]                 `cf:"listen_without_login" doc:"ask for no login on the port in listen, as on a service port of marathon-lb"`
 	Repeat      providers.Attr[bool]                 `cf:"repeat" doc:"send a GET, HEAD or OPTIONS that a task ends without an answer to up to five other tasks; default: true"`
+	Timeout     providers.Attr[providers.Duration]   `cf:"timeout" doc:"how long a task may be silent during a request or on a connection; default: the proxy's timeout for requests, and 1h for TCP and WebSockets"`
+	TaskTLS     *TaskTLS                             `cf:"task_tls,block" doc:"connect to the tasks with TLS, and verify their certificates"`
 	Login       *Login                               `cf:"login,block" doc:"basic authentication for its hosts and path, also where other routes serve longer paths"`
 }
 
@@ -39,6 +43,23 @@ type Login struct {
 	User  providers.Attr[string]      `cf:"user,required" doc:"name of the user"`
 	Hash  providers.Attr[secret.Text] `cf:"password_hash,required" doc:"hash of the password, as openssl passwd -6 prints it"`
 	Realm providers.Attr[string]      `cf:"realm" doc:"name that browsers show; default: the host"`
+}
+
+// TaskTLS says which certificates the tasks of a route have.
+type TaskTLS struct {
+	CA   providers.Attr[string] `cf:"ca,required" doc:"PEM text of the authorities that sign them"`
+	Name providers.Attr[string] `cf:"server_name,required" doc:"host name that they are for"`
+}
+
+func (t *TaskTLS) check() (ds diag.List) {
+	if !x509.NewCertPool().AppendCertsFromPEM([]byte(t.CA.V)) || strings.Contains(t.CA.V, "PRIVATE KEY") {
+		ds = diag.Errorf(t.CA.At, "Invalid CA", "ca must be PEM text with certificates, and without a private key.")
+	}
+	if !hostName.MatchString(t.Name.V) || len(t.Name.V) > 253 {
+		ds = append(ds, diag.Errorf(t.Name.At, "Invalid host name",
+			"%q isn't a host name. Write one such as web.internal.", t.Name.V)...)
+	}
+	return ds
 }
 
 func (l *Login) check() (ds diag.List) {
@@ -62,7 +83,7 @@ func (r *Route) check(p Port) (ds diag.List) {
 		ds = append(ds, diag.Errorf(at, summary, detail, args...)...)
 	}
 	host := func(at diag.Range, name string) {
-		if !hostName.MatchString(name) || len(name) > 253 {
+		if !hostName.MatchString(strings.TrimPrefix(name, "*.")) || len(name) > 253 {
 			errorf(at, "Invalid host name", "%q isn't a host name. Write one such as web.example.com.", name)
 		}
 	}
@@ -85,6 +106,15 @@ func (r *Route) check(p Port) (ds diag.List) {
 	}
 	if r.Login != nil {
 		ds = append(ds, r.Login.check()...)
+	}
+	if r.TaskTLS != nil {
+		ds = append(ds, r.TaskTLS.check()...)
+	}
+	if t := r.Timeout.V.Duration; r.Timeout.Set && (t < time.Second || t > 24*time.Hour) {
+		errorf(r.Timeout.At, "Invalid time", "The time must be from 1s to 24h.")
+	}
+	if r.RedirectFrom.Set && table.IsWildcard(r.Host.V) {
+		errorf(r.RedirectFrom.At, "Redirect to a wildcard", "Set host to one name, and put the wildcard into aliases.")
 	}
 	switch {
 	case r.Host.Set:
@@ -120,7 +150,8 @@ func IsAddress(hosts []string, path string) bool {
 // NeedsFollower reports whether it has a setting that only a proxy block knows.
 func (r *Route) NeedsFollower() bool {
 	return r.Listen.Set || r.RedirectFrom.Set || r.HTTPSOnly.V || r.Sticky.V || r.Weight.Set ||
-		r.Aliases.Set || r.StripPrefix.Set || r.HSTS.V || r.Networks.Set || r.Login != nil || r.Repeat.Set
+		r.Aliases.Set || r.StripPrefix.Set || r.HSTS.V || r.Networks.Set || r.Login != nil || r.Repeat.Set ||
+		r.Timeout.Set || r.TaskTLS != nil
 }
 
 // Routed is the route of one port, with a back end for each platform that the app runs on.
@@ -140,11 +171,11 @@ type Router interface {
 
 // Routes returns the routes of all apps among the resources.
 func Routes(rs []*plan.Resource) (out []Routed) {
-	index := map[[2]string]int{}
+	index := map[[3]string]int{}
 	for _, res := range rs {
 		s, _ := res.Spec.(Resource)
 		for _, e := range s.ports {
-			r, key := e.declared, [2]string{string(e.app), e.name}
+			r, key := e.declared, [3]string{string(e.app), e.name, strconv.Itoa(e.ordinal)}
 			if r == nil {
 				continue
 			}
@@ -168,6 +199,10 @@ func (r *Route) inTable() table.Route {
 	}
 	for _, host := range r.Aliases.V {
 		t.Hosts = append(t.Hosts, strings.ToLower(host))
+	}
+	t.Timeout = table.Seconds(r.Timeout.V.Seconds())
+	if s := r.TaskTLS; s != nil {
+		t.TaskTLS = table.TaskTLS{CA: s.CA.V, Name: strings.ToLower(s.Name.V)}
 	}
 	if l := r.Login; l != nil {
 		t.Login = []string{l.Realm.Or(r.Host.V), l.User.V, l.Hash.V.Reveal()}
@@ -216,8 +251,8 @@ func (g routing) unfollowed(e declaredPort, reached bool) diag.List {
 	case e.inContainer && e.port == 0:
 		return diag.Errorf(r.Range, "Route without a host port", "Only a proxy block finds the tasks of an app with "+
 			"containers on any port. Set host in this port, or declare a proxy that follows %s.", e.platform)
-	case reached && r.NeedsFollower():
-		return diag.Warnf(r.Range, "Route is served in part", "The module discovery knows only host and path. "+
+	case reached && (r.NeedsFollower() || table.IsWildcard(r.Host.V)):
+		return diag.Warnf(r.Range, "Route is served in part", "The module discovery knows only a host name and a path. "+
 			"Declare a proxy block that follows %s.", e.platform)
 	case reached || len(g.routers)+len(g.proxies) == 0 && (!r.NeedsFollower() || e.read().AsksForRoute()):
 		return nil // another tool may read its labels

@@ -14,9 +14,13 @@ const routes = "routes"
 
 var routeType = cty.Object(map[string]cty.Type{"name": cty.String, "host": cty.String, "path": cty.String, "port": cty.Number, "health": cty.String})
 
-// RouteName is what proxies call the route of a port: letters, digits and dashes.
-func RouteName(app, port string) string {
-	return strings.NewReplacer("/", "-", ".", "-").Replace(strings.Trim(app, "/") + "-" + port)
+// RouteName is what proxies call the route with this index in Routes: letters, digits and dashes.
+func (p Port) RouteName(app string, index int) string {
+	name := strings.NewReplacer("/", "-", ".", "-").Replace(strings.Trim(app, "/") + "-" + p.Name)
+	if index > 0 {
+		name += fmt.Sprint("-", index+1)
+	}
+	return name
 }
 
 // routes returns what a proxy needs to serve an app. The port on the hosts of its tasks is null
@@ -34,9 +38,6 @@ func (s *Spec) routes(name string) cty.Value {
 
 func (g *Program) routes(name string) (out []cty.Value) {
 	for i, p := range g.Ports {
-		if p.Route == nil || !p.Route.Host.Set {
-			continue
-		}
 		port, health := cty.NullVal(cty.Number), ""
 		if p.Host.Set {
 			port = cty.NumberIntVal(int64(p.Host.V))
@@ -44,13 +45,18 @@ func (g *Program) routes(name string) (out []cty.Value) {
 		if h := g.Health; h != nil && !h.TLS.V && (h.Port.V == p.Name || !h.Port.Set && i == 0) {
 			health = h.HTTP.V
 		}
-		out = append(out, cty.ObjectVal(map[string]cty.Value{"name": cty.StringVal(RouteName(name, p.Name)), "host": cty.StringVal(p.Route.Host.V),
-			"path": cty.StringVal(p.Route.Path.Or("/")), "port": port, "health": cty.StringVal(health)}))
+		for n, r := range p.Routes {
+			if r.Host.Set {
+				out = append(out, cty.ObjectVal(map[string]cty.Value{"name": cty.StringVal(p.RouteName(name, n)),
+					"host": cty.StringVal(r.Host.V), "path": cty.StringVal(r.Path.Or("/")), "port": port,
+					"health": cty.StringVal(health)}))
+			}
+		}
 	}
 	return out
 }
 
-// declaredPort is a TCP port of an app, or a route of a proxy.
+// declaredPort is a TCP port of an app with one of its routes, if it has any, or a route of a proxy.
 type declaredPort struct {
 	app               plan.Addr // "" for a route that is written out
 	platform, claim   string    // of the app
@@ -61,6 +67,7 @@ type declaredPort struct {
 
 	name        string // of the port
 	index       int    // among the app's ports
+	ordinal     int    // of declared, among the routes of the port
 	inContainer bool
 	declared    *Route
 	labels      map[string]string // of the app
@@ -95,13 +102,17 @@ func (s *Spec) declaredPorts(addr plan.Addr, platform, name string, share int,
 	for i, g := range s.programs() {
 		for _, p := range g.Ports {
 			e := declaredPort{app: addr, platform: platform, claim: claimID(platform, name), share: share,
-				port: p.Host.V, portAt: p.Host.At, name: p.Name, index: index, inContainer: i > 0, declared: p.Route,
-				labels: labels}
+				port: p.Host.V, portAt: p.Host.At, name: p.Name, index: index, inContainer: i > 0, labels: labels}
 			index++
-			if r := p.Route; r != nil && r.Host.Set {
-				e.route, e.host, e.path, e.routeAt = RouteName(name, p.Name), r.Host.V, r.Path.Or("/"), r.Range
+			for n, r := range p.Routes {
+				e := e
+				e.declared, e.ordinal = &r, n
+				if r.Host.Set {
+					e.route, e.host, e.path, e.routeAt = p.RouteName(name, n), r.Host.V, r.Path.Or("/"), r.Range
+				}
+				out = append(out, e)
 			}
-			if p.Route != nil || p.Protocol.V != "udp" {
+			if len(p.Routes) == 0 && p.Protocol.V != "udp" {
 				out = append(out, e)
 			}
 		}

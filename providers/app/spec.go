@@ -79,7 +79,7 @@ type Port struct {
 	Container providers.Attr[int]    `cf:"container" doc:"port in the container; if missing, the task must listen on the port in the variable PORT_NAME, in a container block ENDPOINT_NAME"`
 	Host      providers.Attr[int]    `cf:"host" doc:"fixed port on the host; default: any free one"`
 	Protocol  providers.Attr[string] `cf:"protocol" doc:"tcp (default) or udp"`
-	Route     *Route                 `cf:"route,block" doc:"address under which a proxy serves it"`
+	Routes    []Route                `cf:"route,block" doc:"addresses under which a proxy serves it"`
 }
 
 // Health is a health check.

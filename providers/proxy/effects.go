@@ -92,6 +92,13 @@ func (f *forecast) listeners() (out []plan.Effect) {
 			out = append(out, exposure(object, []string{"the limit to the address " + before.Address}))
 		}
 	}
+	trustChanges := !slices.Equal(before.Trusted, after.Trusted) || before.ProxyProtocol != after.ProxyProtocol
+	limited := slices.ContainsFunc(f.after.choices, func(c table.Choice) bool { return len(c.Allow) > 0 })
+	if f.before.exists() && trustChanges && limited {
+		out = append(out, plan.Effect{Kind: plan.Exposes, Object: "the routes with allowed networks",
+			Detail: "possibly, because other balancers or other means name their clients", Needs: plan.AllowAccess,
+			Remedy: "Check that only your load balancers are trusted, and that no route allows their own addresses."})
+	}
 	for _, port := range after.OwnPorts() {
 		if !slices.Contains(before.OwnPorts(), port) {
 			out = append(out, plan.Effect{Kind: plan.Opens, Object: fmt.Sprint("port ", port)})

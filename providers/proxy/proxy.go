@@ -11,8 +11,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net/netip"
-	"path"
 	"slices"
 	"time"
 
@@ -43,20 +41,26 @@ func Provider(kinds ...app.Kind) providers.Provider {
 
 // Block is the schema of proxy.
 type Block struct {
-	Platforms    providers.Attr[providers.Refs]       `cf:"platforms,required" doc:"platforms whose apps it serves, such as [marathon.main]"`
-	Groups       providers.Attr[providers.StringList] `cf:"groups" doc:"also serve routes with one of these groups, and apps that have one in the label HAPROXY_GROUP of marathon-lb; \"*\" means all apps"`
-	Strict       providers.Attr[bool]                 `cf:"strict" doc:"serve a port with labels for marathon-lb only if HAPROXY_n_ENABLED is true, like its --strict-mode"`
-	IgnoreLabels providers.Attr[providers.StringList] `cf:"ignore_labels" doc:"unsupported labels of marathon-lb or Traefik that don't restrict access, so that their ports get routes; * matches any text"`
-	Address      providers.Attr[string]               `cf:"address" doc:"IP address to listen on; default: 0.0.0.0. \"::\" includes IPv6"`
-	Port         providers.Attr[int]                  `cf:"port" doc:"port for HTTP; default: 80"`
-	HealthPort   providers.Attr[int]                  `cf:"health_port" doc:"port on which /_haproxy_health_check answers, for a load balancer in front"`
-	HealthDelay  providers.Attr[providers.Duration]   `cf:"health_delay" doc:"how long the load balancer in front needs to notice a change of the health check; default: 10s"`
-	Timeout      providers.Attr[providers.Duration]   `cf:"timeout" doc:"how long a client or a task may be silent during a request; default: 1m"`
-	DrainTimeout providers.Attr[providers.Duration]   `cf:"drain_timeout" doc:"how long apply waits for the connections to an app that leaves a route; default: 30s"`
-	Source       providers.Attr[providers.Ref]        `cf:"source" doc:"package_source of HAProxy; default: the hosts' own repositories"`
-	Version      providers.Attr[string]               `cf:"version" doc:"version of the package haproxy; default: \">= 2.6\""`
-	HTTPS        *httpsBlock                          `cf:"https,block" doc:"serve all routes with a host over HTTPS, too"`
-	Rollout      *rolling.Block                       `cf:"rollout,block" doc:"how many hosts change at a time, and in which order"`
+	Platforms     providers.Attr[providers.Refs]       `cf:"platforms,required" doc:"platforms whose apps it serves, such as [marathon.main]"`
+	Groups        providers.Attr[providers.StringList] `cf:"groups" doc:"also serve routes with one of these groups, and apps that have one in the label HAPROXY_GROUP of marathon-lb; \"*\" means all apps"`
+	Strict        providers.Attr[bool]                 `cf:"strict" doc:"serve a port with labels for marathon-lb only if HAPROXY_n_ENABLED is true, like its --strict-mode"`
+	IgnoreLabels  providers.Attr[providers.StringList] `cf:"ignore_labels" doc:"unsupported labels of marathon-lb or Traefik that don't restrict access, so that their ports get routes; * matches any text"`
+	Address       providers.Attr[string]               `cf:"address" doc:"IP address to listen on; default: 0.0.0.0. \"::\" includes IPv6"`
+	Port          providers.Attr[int]                  `cf:"port" doc:"port for HTTP; default: 80"`
+	HealthPort    providers.Attr[int]                  `cf:"health_port" doc:"port on which /_haproxy_health_check answers, for a load balancer in front"`
+	HealthDelay   providers.Attr[providers.Duration]   `cf:"health_delay" doc:"how long the load balancer in front needs to notice a change of the health check; default: 10s"`
+	Timeout       providers.Attr[providers.Duration]   `cf:"timeout" doc:"how long a client or a task may be silent during a request; default: 1m"`
+	DrainTimeout  providers.Attr[providers.Duration]   `cf:"drain_timeout" doc:"how long apply waits for the connections to an app that leaves a route; default: 30s"`
+	Source        providers.Attr[providers.Ref]        `cf:"source" doc:"package_source of HAProxy; default: the hosts' own repositories"`
+	Version       providers.Attr[string]               `cf:"version" doc:"version of the package haproxy; default: \">= 2.6\""`
+	MetricsPort   providers.Attr[int]                  `cf:"metrics_port" doc:"port on which /metrics answers, for Prometheus; may be the same as health_port"`
+	AccessLog     providers.Attr[bool]                 `cf:"access_log" doc:"log requests to /var/log/clusterform-proxy/access.log instead of the journal; a change restarts HAProxy"`
+	Trusted       providers.Attr[providers.StringList] `cf:"trusted_balancers" doc:"IP addresses and networks of the load balancers in front, whose X-Forwarded headers name the client"`
+	ProxyProtocol providers.Attr[bool]                 `cf:"proxy_protocol" doc:"the trusted balancers name the client by the PROXY protocol, and not by headers"`
+	Lines         *linesBlock                          `cf:"haproxy,block" doc:"your own lines for HAProxy's configuration; they follow those of clusterform"`
+	Logins        []loginBlock                         `cf:"login,block" doc:"the user as which the follower reads a Marathon, instead of the one in basic_auth"`
+	HTTPS         *httpsBlock                          `cf:"https,block" doc:"serve all routes with a host over HTTPS, too"`
+	Rollout       *rolling.Block                       `cf:"rollout,block" doc:"how many hosts change at a time, and in which order"`
 }
 
 type httpsBlock struct {
@@ -64,6 +68,19 @@ type httpsBlock struct {
 	Port         providers.Attr[int]                 `cf:"port" doc:"default: 443"`
 	Certificates providers.Attr[providers.StringMap] `cf:"certificates" doc:"PEM texts by any name, each with a certificate, its chain and its private key. The first by name is for hosts that none covers"`
 	Authority    providers.Attr[providers.Ref]       `cf:"authority" doc:"a certificate block with is_ca, which signs a certificate for the hosts of all route blocks"`
+}
+
+type linesBlock struct {
+	Global   providers.Attr[string] `cf:"global" doc:"lines for the section global"`
+	Defaults providers.Attr[string] `cf:"defaults" doc:"lines for the section defaults"`
+	Frontend providers.Attr[string] `cf:"frontend" doc:"lines for each front end that serves HTTP"`
+	Backend  providers.Attr[string] `cf:"backend" doc:"lines for the back end of each route for HTTP"`
+}
+
+type loginBlock struct {
+	Platform providers.Attr[providers.Ref] `cf:"platform,required" doc:"one of the proxy's platforms"`
+	User     providers.Attr[string]        `cf:"user,required" doc:"name of a user who may read all apps, pods and events"`
+	Password providers.Attr[secret.Text]   `cf:"password,required" doc:"password of that user"`
 }
 
 // proxy is an expanded block.
@@ -75,6 +92,7 @@ type proxy struct {
 	followed    map[string]app.AppPlatform // by address
 	access      []feed.Access
 	needs       []string // keys of the platforms' resources
+	writable    []string // platforms whose own login can change apps
 
 	pkg          linux.Package
 	from         *source.Source
@@ -90,7 +108,8 @@ func (b *Block) expand(in *providers.Instance, kinds []app.Kind) (providers.Expa
 	from, more := daemon.Source(in, b.Source)
 	p.from, p.pkg = from, from.Package("haproxy", b.Version.Or(">= "+minimum.Proxy.From))
 	p.pkg.Risk = plan.Risk{Level: plan.Reload}
-	if ds = slices.Concat(ds, more, p.listen(b), p.secure(in, b.HTTPS)); ds.HasErrors() {
+	ds = slices.Concat(ds, more, p.logIn(b.Logins), p.listen(b), p.trust(b), p.ownLines(b.Lines), p.secure(in, b.HTTPS))
+	if ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
 	var hosts []string
@@ -131,6 +150,9 @@ func (p *proxy) follow(in *providers.Instance, b *Block, kinds []app.Kind) (all 
 		f, more := platform.Feed(in)
 		all.Resources, all.Groups = append(all.Resources, f.Resources...), append(all.Groups, f.Groups...)
 		a := accessTo(id, f)
+		if f.Writes {
+			p.writable = append(p.writable, id)
+		}
 		if f.Login != nil {
 			a.Login = fmt.Sprintf("%s/login-%.12s.json", table.ConfigDir, plan.Hash([]byte(id)))
 			all.Resources = append(all.Resources, logins(in, a, f)...)
@@ -141,6 +163,28 @@ func (p *proxy) follow(in *providers.Instance, b *Block, kinds []app.Kind) (all 
 		p.needs = append(p.needs, r.Key())
 	}
 	return all, ds
+}
+
+// logIn gives the follower its own users, so that the proxy's hosts don't have those that can change apps.
+func (p *proxy) logIn(blocks []loginBlock) (ds diag.List) {
+	seen := map[string]bool{}
+	for _, b := range blocks {
+		id := b.Platform.V.ID
+		switch at := slices.IndexFunc(p.access, func(a feed.Access) bool { return a.Name == id }); {
+		case at < 0:
+			ds = append(ds, diag.Errorf(b.Platform.At, "Proxy doesn't follow the platform",
+				"Add %s to platforms, or remove this login.", id)...)
+		case !slices.Contains(p.writable, id):
+			ds = append(ds, diag.Errorf(b.Platform.At, "Login isn't needed",
+				"The follower gets its own access to %s, which can only read. Remove this login.", id)...)
+		case seen[id]:
+			ds = append(ds, diag.Errorf(b.Platform.At, "Duplicate login", "%s has another login. Remove one.", id)...)
+		default:
+			p.access[at].Authorization = steps.Basic(b.User.V, b.Password.V).Reveal()
+		}
+		seen[id] = true
+	}
+	return ds
 }
 
 // logins returns the files with which the followers log in to a platform. They read them without a restart.
@@ -161,49 +205,6 @@ func accessTo(platform string, f app.Feed) feed.Access {
 		a.URLs, a.Aliases = append(a.URLs, s.URL), append(a.Aliases, s.Names...)
 	}
 	return a
-}
-
-// listen makes the settings.
-func (p *proxy) listen(b *Block) (ds diag.List) {
-	seconds := func(a providers.Attr[providers.Duration], usual time.Duration) table.Seconds {
-		if a.Set && (a.V.Duration < time.Second || a.V.Duration > 24*time.Hour) {
-			ds = append(ds, diag.Errorf(a.At, "Invalid time", "The time must be from 1s to 24h.")...)
-		}
-		return table.Seconds(a.Or(providers.Duration{Duration: usual}).Seconds())
-	}
-	s := &p.settings
-	port := func(a providers.Attr[int], usual int, block diag.Range) int {
-		if n := a.Or(usual); a.Set && (n < 1 || n > 65535) {
-			ds = append(ds, diag.Errorf(a.At, "Invalid port", "A port is a number from 1 to 65535, not %d.", n)...)
-		} else if slices.Contains(s.OwnPorts(), n) {
-			ds = append(ds, diag.Errorf(a.Place(block), "Port used twice",
-				"The proxy already listens on the port %d. Use another one.", n)...)
-		}
-		return a.Or(usual)
-	}
-	*s = table.Settings{Address: b.Address.Or("0.0.0.0"), Groups: b.Groups.V,
-		Strict: b.Strict.V, IgnoreLabels: b.IgnoreLabels.V,
-		Timeout: seconds(b.Timeout, time.Minute), DrainTimeout: seconds(b.DrainTimeout, 30*time.Second)}
-	p.healthDelay = time.Duration(seconds(b.HealthDelay, 10*time.Second)) * time.Second
-	if b.HealthDelay.Set && !b.HealthPort.Set {
-		ds = append(ds, diag.Errorf(b.HealthDelay.At, "No health check", "Set health_port, or remove health_delay.")...)
-	}
-	s.Port = port(b.Port, 80, b.Port.At)
-	s.HealthPort = port(b.HealthPort, 0, b.HealthPort.At)
-	if b.HTTPS != nil {
-		s.HTTPSPort = port(b.HTTPS.Port, 443, b.HTTPS.Range)
-	}
-	for _, pattern := range s.IgnoreLabels {
-		if _, err := path.Match(pattern, ""); err != nil || !table.IsLabel(pattern) {
-			ds = append(ds, diag.Errorf(b.IgnoreLabels.At, "Invalid label", "%q isn't a label of marathon-lb or "+
-				"Traefik. Write one such as HAPROXY_0_BACKEND_HEAD or HAPROXY_*_BACKEND_HEAD.", pattern)...)
-		}
-	}
-	if a, err := netip.ParseAddr(s.Address); err != nil || a.Zone() != "" {
-		ds = append(ds, diag.Errorf(b.Address.At, "Not an IP address", "%q isn't an IP address. "+
-			"Remove address to listen on all IPv4 addresses.", s.Address)...)
-	}
-	return ds
 }
 
 // secure reads the certificates.
@@ -300,9 +301,15 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	d.Directory("state_dir", linux.Directory{Path: table.StateDir, Mode: 0o750, Owner: followerUser, Group: haproxyUser,
 		RemoveAll: true})
 
+	lines := haproxyLines
+	if p.settings.AccessLog {
+		lines += "\nStandardOutput=append:" + accessLog + "\nStandardError=journal"
+		describeLog(d)
+	}
+
 	h := d.Fork("haproxy_", d.Group, haproxyService)
 	base := h.Settings("config", linux.File{Path: table.ConfigDir + "/haproxy.cfg", Content: []byte(haproxyConfig)})
-	h.Unit(unit(haproxyService, "HAProxy of clusterform", haproxyUser, haproxyLines))
+	h.Unit(unit(haproxyService, "HAProxy of clusterform", haproxyUser, lines))
 	h.Reads(pkg.Key())
 	h.Service.ReloadOn, h.Service.ReloadWatch, h.Service.Watch = []string{pkg.Key(), base.Key()}, h.Service.Watch, nil
 	haproxy := h.Run("")
@@ -318,6 +325,21 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	d.Service.Check = daemon.Check{Command: followerPath + " check", What: "HAProxy runs its configuration"}
 	d.Service.Role = besideHAProxy{p}
 	d.Run("follower", haproxy.Key())
+}
+
+const (
+	logDir    = "/var/log/clusterform-proxy"
+	accessLog = logDir + "/access.log"
+	// HAProxy can't open its standard output again, so logrotate copies the file.
+	rotation = "# Made by clusterform.\n" + accessLog +
+		" {\n  daily\n  rotate 14\n  compress\n  missingok\n  notifempty\n  copytruncate\n}\n"
+)
+
+func describeLog(d *daemon.Daemon) {
+	d.Directory("log_dir", linux.Directory{Path: logDir, Mode: 0o750, Group: "adm"})
+	logrotate := d.Add("logrotate", linux.Package{Name: "logrotate"})
+	d.Add("log_rotation", linux.File{Path: "/etc/logrotate.d/clusterform-proxy", Content: []byte(rotation)},
+		logrotate.Key())
 }
 
 func (p *proxy) describeCertificates(d *daemon.Daemon) {

@@ -41,7 +41,7 @@ func (r besideHAProxy) Evacuate(in plan.Input) (e daemon.Evacuation) {
 			return when(s.Unready, "it fails; a new proxy must first read its platforms")
 		})}
 	if !running || status.PID == 0 {
-		e.Notes = []string{"the proxy can't leave its load balancer first: its follower is down, or from an earlier release"}
+		e.Notes = []string{"the proxy can't leave its load balancer first: its follower is down or outdated"}
 		e.Started = e.Started[:1]
 		return e
 	}

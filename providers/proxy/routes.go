@@ -214,6 +214,12 @@ func summaries(list []table.Route) map[string]string {
 		if r.Sticky {
 			parts = append(parts, "sticky")
 		}
+		if r.Timeout > 0 {
+			parts = append(parts, fmt.Sprintf("timeout %ds", r.Timeout))
+		}
+		if t := r.TaskTLS; t.CA != "" {
+			parts = append(parts, fmt.Sprintf("TLS to tasks as %s, with the CA %.8s", t.Name, plan.Hash([]byte(t.CA))))
+		}
 		if r.Once {
 			parts = append(parts, "no repeats")
 		}

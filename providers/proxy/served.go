@@ -79,7 +79,8 @@ func (in inputs) compileUnguarded() served {
 			l.Backends = []table.Backend{b}
 			label := func(name string) string { return a.Labels[fmt.Sprintf("%s%d_%s", table.LabelPrefix, i, name)] }
 			l.Balance = label("BALANCE")
-			refused := strings.Contains(label("VHOST"), ":") || strings.Contains(label("BACKEND_NETWORK_ALLOWED_ACL"), "/255.")
+			refused := strings.Contains(label("VHOST"), ":") ||
+				strings.Contains(label("BACKEND_NETWORK_ALLOWED_ACL"), "/255.")
 			if in.settings.Selects(l) && l.Check() == nil && !refused {
 				routes = append(routes, l.Route)
 			}
@@ -147,6 +148,9 @@ func (s served) at(address string) (a access) {
 		return a
 	}
 	host, path := splitAddress(address)
+	if !slices.ContainsFunc(s.choices, func(c table.Choice) bool { return c.Matches(host, c.Path) }) {
+		host = table.Wildcard(host)
+	}
 	choice, found := providers.First(s.choices, func(c table.Choice) bool { return c.Matches(host, path) })
 	if !found || choice.Closed {
 		return access{}

@@ -112,7 +112,7 @@ func (p *proxy) check(r app.Routed) diag.List {
 	case slices.Contains(p.settings.OwnPorts(), r.Listen):
 		return diag.Errorf(d.Listen.At, "Port of the proxy", "%s uses the port %d itself. Use another one.",
 			p.addr, r.Listen)
-	case r.HTTPSOnly && p.settings.HTTPSPort == 0:
+	case r.HTTPSOnly && p.settings.HTTPSPort == 0 && !p.settings.TrustsHeaders():
 		return diag.Errorf(d.HTTPSOnly.At, "Proxy without HTTPS", "%s has no https block, so it can't serve %s. "+
 			"Add one, or remove https_only.", p.addr, r.Name())
 	case len(providers.SortedSet(r.Addresses())) < len(r.Addresses()):

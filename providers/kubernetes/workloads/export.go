@@ -20,22 +20,22 @@ func check(in *providers.Instance, spec any) (string, diag.List) {
 // exportRoutes adds an Ingress for the hosts and paths that everybody may use, and names the rest.
 func (w *writer) exportRoutes(s *app.Spec, b *Block) {
 	for i, p := range w.ports {
-		r := p.Route
-		if r == nil {
-			continue
-		}
-		w.ports[i].Route = &app.Route{Range: r.Range, Host: r.Host, Path: r.Path}
-		why := s.Unexported(p.Name)
-		if !r.Host.Set {
-			why = "it has no host name"
-		}
-		if why != "" {
-			w.ports[i].Route = nil
-			w.ds = append(w.ds, diag.Warnf(r.Range, "Route isn't exported", "The port %q gets no Ingress, because %s. "+
-				"Configure your proxy for it.", p.Name, why)...)
-		} else if r.NeedsFollower() {
-			w.ds = append(w.ds, diag.Warnf(r.Range, "Route is exported in part", "The Ingress of the port %q has only "+
-				"host and path. Configure your ingress controller for the other settings of the route.", p.Name)...)
+		w.ports[i].Routes = nil
+		for _, r := range p.Routes {
+			why := s.Unexported(p.Name)
+			if !r.Host.Set {
+				why = "it has no host name"
+			}
+			if why != "" {
+				w.ds = append(w.ds, diag.Warnf(r.Range, "Route isn't exported", "The port %q gets no Ingress, because %s. "+
+					"Configure your proxy for it.", p.Name, why)...)
+				continue
+			}
+			w.ports[i].Routes = append(w.ports[i].Routes, app.Route{Range: r.Range, Host: r.Host, Path: r.Path})
+			if r.NeedsFollower() {
+				w.ds = append(w.ds, diag.Warnf(r.Range, "Route is exported in part", "The Ingress of the port %q has only "+
+					"host and path. Configure your ingress controller for the other settings of the route.", p.Name)...)
+			}
 		}
 	}
 	w.routes(b)

@@ -2,6 +2,7 @@ package workloads
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/providers/kubernetes"
@@ -22,16 +23,23 @@ var (
 	rareKinds = []kube.Kind{kubernetes.Routes, roleBinding, role, account}
 )
 
-// openShiftRoute adds the Route of a port. Source: route/v1 of OpenShift's API.
-func (w *writer) openShiftRoute(b *Block, p port) {
-	spec := object{"host": strings.ToLower(p.Route.Host.V), "to": object{"kind": service.Name, "name": w.name},
+// openShiftRoute adds the Route for a port's route with this index. Source: route/v1 of OpenShift's API.
+func (w *writer) openShiftRoute(b *Block, p port, index int) {
+	r, name := p.Routes[index], w.name+"."+p.inPod
+	if index > 0 {
+		name += "." + strconv.Itoa(index+1)
+	}
+	if strings.HasPrefix(r.Host.V, "*") {
+		w.errorf(r.Host.At, "Wildcard in a Route", "A Route needs one host name. Write a route block for each.")
+	}
+	spec := object{"host": strings.ToLower(r.Host.V), "to": object{"kind": service.Name, "name": w.name},
 		"port": object{"targetPort": p.inPod}}
-	put(spec, "path", p.Route.Path.V)
-	if b.IngressTLS.Set || p.Route.HTTPSOnly.V {
+	put(spec, "path", r.Path.V)
+	if b.IngressTLS.Set || r.HTTPSOnly.V {
 		spec["tls"] = object{"termination": "edge", "insecureEdgeTerminationPolicy": "Redirect"}
 		put(spec, "tls.externalCertificate.name", b.IngressTLS.V)
 	}
-	w.add(kubernetes.Routes, b.IngressAnnotations.V, spec).Set("metadata.name", w.name+"."+p.inPod)
+	w.add(kubernetes.Routes, b.IngressAnnotations.V, spec).Set("metadata.name", name)
 }
 
 // restrict makes a pod meet the standard restricted of Kubernetes 1.31, which OpenShift's restricted-v2 also asks for.

@@ -212,7 +212,7 @@ func (w *writer) strategy(spec object, b *Block, overlap bool) {
 func (w *writer) service(b *Block, nodePorts bool) {
 	spec, spare := object{"selector": w.selector()}, app.FirstPort
 	for _, p := range w.ports {
-		if nodePorts && p.Route != nil && !b.Ingress.V {
+		if nodePorts && len(p.Routes) > 0 && !b.Ingress.V {
 			spec["type"] = "NodePort"
 		}
 		if p.repeated > 0 { // the ports of a Service must differ
@@ -246,19 +246,18 @@ func (w *writer) routes(b *Block) {
 	}
 	spec, hosts := object{}, []string(nil)
 	for _, p := range w.ports {
-		if p.Route == nil {
-			continue
-		}
-		r := *p.Route
-		r.HTTPSOnly.V = r.HTTPSOnly.V && !openShift // a Route can redirect
-		switch {
-		case r.NeedsFollower():
-			w.errorf(r.Range, "An Ingress can't serve this route", "An Ingress has only host and path. Remove the "+
-				"other settings of the route. Use service_type for TCP, and ingress_annotations "+
-				"for the features of your ingress controller.")
-		case openShift:
-			w.openShiftRoute(b, p)
-		default:
+		for n, r := range p.Routes {
+			r.HTTPSOnly.V = r.HTTPSOnly.V && !openShift // a Route can redirect
+			if r.NeedsFollower() {
+				w.errorf(r.Range, "An Ingress can't serve this route", "An Ingress has only host and path. Remove the "+
+					"other settings of the route. Use service_type for TCP, and ingress_annotations "+
+					"for the features of your ingress controller.")
+				continue
+			}
+			if openShift {
+				w.openShiftRoute(b, p, n)
+				continue
+			}
 			path := object{"path": r.Path.Or("/"), "pathType": "Prefix"}
 			path.Set("backend.service", object{"name": w.name, "port": object{"name": p.inPod}})
 			hosts = append(hosts, strings.ToLower(r.Host.V))
@@ -270,7 +269,7 @@ func (w *writer) routes(b *Block) {
 	}
 	if hosts != nil {
 		w.add(ingress, b.IngressAnnotations.V, spec)
-	} else if b.Ingress.V && !slices.ContainsFunc(w.ports, func(p port) bool { return p.Route != nil }) {
+	} else if b.Ingress.V && !slices.ContainsFunc(w.ports, func(p port) bool { return len(p.Routes) > 0 }) {
 		w.errorf(b.Ingress.At, "Ingress without a route", "Add a route block to a port of the app, or remove ingress.")
 	}
 }

@@ -79,7 +79,7 @@ func (w *writer) endpoints(container string, ports []app.Port) {
 		}
 		if p.Host.Set {
 			one["hostPort"] = float64(p.Host.V)
-		} else if p.Route != nil {
+		} else if len(p.Routes) > 0 {
 			one["hostPort"] = 0.0 // any free one
 		}
 		w.Place(fmt.Sprintf("%s.endpoints[%d]", container, i), p.Range)

@@ -170,7 +170,7 @@ func takeRouter(given object, id string, index int, port string) (route app.Rout
 			continue
 		}
 		route.Host.V, route.Path.V = m[1], m[2]
-		ours := labels(id, index, app.Port{Name: port, Route: &route})
+		ours := labels(app.Port{Name: port}.RouteName(id, 0), index, route)
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(ours)), func(l string) bool { return given[l] != ours[l] }) {
 			maps.DeleteFunc(given, func(l string, _ any) bool { return ours[l] != "" && ofTraefik2(l) })
 			if !slices.ContainsFunc(slices.Collect(maps.Keys(given)), ofTraefik2) {

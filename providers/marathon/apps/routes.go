@@ -13,31 +13,37 @@ import (
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
-// labelRoute writes the labels for Traefik, unless Traefik would serve the route without its restrictions.
-func (w *writer) labelRoute(index int, p app.Port) {
-	if p.Route == nil {
-		return
-	}
-	id := fmt.Sprint(w.Def["id"])
-	route := labels(id, index, p)
-	check := checkLabels(id, index, p, w.s.Health)
+// labelRoutes writes the labels for Traefik, unless Traefik would serve a route without its restrictions. One
+// restricted route is enough: another route of the port may cover its path.
+func (w *writer) labelRoutes(index int, p app.Port) {
 	given := textLabels(w.Def)
 	internal := isInternal(given, index) && w.s.Labels.V["traefik.enable"] != "true"
-	if internal && p.Route.Host.Set {
-		w.withdrawn = append(w.withdrawn, "traefik.http.routers."+app.RouteName(id, p.Name)+".rule")
-	}
-	if internal || len(p.Route.Restrictions(given, index, app.Traefik2Labels()...)) > 0 {
-		w.omitted = slices.AppendSeq(w.omitted, maps.Keys(route))
-		w.omitted = slices.AppendSeq(w.omitted, maps.Keys(check))
-		return
-	}
-	for name, v := range route {
-		w.Put("labels", name, v, p.Route.Range)
-	}
-	for name, v := range check {
-		if member(w.Def, "labels")[name] == nil {
-			w.Put("labels", name, v, p.Route.Range)
-			w.implied = append(w.implied, name)
+	restricted := slices.ContainsFunc(p.Routes, func(r app.Route) bool {
+		return len(r.Restrictions(given, index, app.Traefik2Labels()...)) > 0
+	})
+	for n, r := range p.Routes {
+		name := p.RouteName(fmt.Sprint(w.Def["id"]), n)
+		route := labels(name, index, r)
+		if route == nil {
+			continue
+		}
+		check := checkLabels(name, index, p, w.s.Health)
+		if internal {
+			w.withdrawn = append(w.withdrawn, "traefik.http.routers."+name+".rule")
+		}
+		if internal || restricted {
+			w.omitted = slices.AppendSeq(w.omitted, maps.Keys(route))
+			w.omitted = slices.AppendSeq(w.omitted, maps.Keys(check))
+			continue
+		}
+		for label, v := range route {
+			w.Put("labels", label, v, r.Range)
+		}
+		for label, v := range check {
+			if member(w.Def, "labels")[label] == nil {
+				w.Put("labels", label, v, r.Range)
+				w.implied = append(w.implied, label)
+			}
 		}
 	}
 }
@@ -82,13 +88,12 @@ func restrictions(def object) (out []string) {
 // labels are those by which Traefik 2.4 and later finds the route of a port (its manual,
 // providers/marathon and routing/providers/marathon). index is the port's among those of the
 // app.
-func labels(id string, index int, p app.Port) map[string]string {
-	if p.Route == nil || p.Route.Host.V == "" {
+func labels(name string, index int, r app.Route) map[string]string {
+	if r.Host.V == "" || table.IsWildcard(r.Host.V) {
 		return nil
 	}
-	name := app.RouteName(id, p.Name)
-	rule := fmt.Sprintf("Host(`%s`)", p.Route.Host.V)
-	if path := p.Route.Path.V; path != "" && path != "/" {
+	rule := fmt.Sprintf("Host(`%s`)", r.Host.V)
+	if path := r.Path.V; path != "" && path != "/" {
 		rule += fmt.Sprintf(" && PathPrefix(`%s`)", path)
 	}
 	router, service := "traefik.http.routers."+name, "traefik.http.services."+name
@@ -102,12 +107,11 @@ func labels(id string, index int, p app.Port) map[string]string {
 
 // checkLabels are the labels by which Traefik checks the tasks behind a route. Without them it uses
 // every task that runs, healthy or not.
-func checkLabels(id string, index int, p app.Port, h *app.Health) map[string]string {
-	if p.Route == nil || p.Route.Host.V == "" ||
-		h == nil || !h.HTTP.Set || h.TLS.V || h.Port.V != p.Name && (h.Port.Set || index > 0) {
+func checkLabels(name string, index int, p app.Port, h *app.Health) map[string]string {
+	if h == nil || !h.HTTP.Set || h.TLS.V || h.Port.V != p.Name && (h.Port.Set || index > 0) {
 		return nil
 	}
-	check := "traefik.http.services." + app.RouteName(id, p.Name) + ".loadbalancer.healthcheck."
+	check := "traefik.http.services." + name + ".loadbalancer.healthcheck."
 	out := map[string]string{check + "path": h.HTTP.V}
 	out[check+"interval"] = h.Interval.Or(providers.Duration{Duration: 10 * time.Second}).String()
 	if h.Timeout.Set {

@@ -141,7 +141,7 @@ func (w *writer) ports() {
 		if p.Host.Set {
 			fixed++
 		}
-		w.labelRoute(i, p)
+		w.labelRoutes(i, p)
 		list = append(list, one)
 	}
 	if !host {

@@ -129,8 +129,8 @@ func (w *writer) composeLists(from, out object) {
 		if !repeated && !slices.Contains(w.b.Networks.V, hostNetwork) {
 			add(out, "ports", port)
 		}
-		if w.s.Ports[i].Route != nil {
-			w.ds = append(w.ds, diag.Warnf(w.s.Ports[i].Route.Range, "Route isn't exported",
+		if len(w.s.Ports[i].Routes) > 0 {
+			w.ds = append(w.ds, diag.Warnf(w.s.Ports[i].Routes[0].Range, "Route isn't exported",
 				"A stack file has no routes. Configure your proxy for this one.")...)
 		}
 	}

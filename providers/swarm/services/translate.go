@@ -178,7 +178,7 @@ func (w *writer) publish() {
 // proxied reports whether a proxy may serve the app. Its tasks then name their ports, and stop late. An
 // app without Marathon's variables needs a route for that, so that adopting a service changes nothing.
 func (w *writer) proxied() bool {
-	return slices.ContainsFunc(w.s.Ports, func(p app.Port) bool { return p.Route != nil || w.b.Variables.Or(true) })
+	return slices.ContainsFunc(w.s.Ports, func(p app.Port) bool { return len(p.Routes) > 0 || w.b.Variables.Or(true) })
 }
 
 func (w *writer) environment() {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -89,13 +88,13 @@ func (c *Compiler) declare(r Route, rank rank) {
 // closed returns the valid addresses of a route as a closed one. Without it, their requests would go to
 // the route with the next shorter path.
 func (r Route) closed(b Backend) Route {
-	valid := func(all []string, pattern *regexp.Regexp) []string {
-		return slices.DeleteFunc(slices.Clone(all), func(s string) bool { return len(s) > 1000 || !pattern.MatchString(s) })
+	valid := func(all []string, is func(string) bool) []string {
+		return slices.DeleteFunc(slices.Clone(all), func(s string) bool { return len(s) > 1000 || !is(s) })
 	}
-	out := Route{Closed: true, Backends: []Backend{b}, Paths: valid(r.Paths, Path), IgnoreCase: r.IgnoreCase,
-		Priority: r.Priority, Listen: max(0, r.Listen)}
+	out := Route{Closed: true, Backends: []Backend{b}, Paths: valid(r.Paths, Path.MatchString),
+		IgnoreCase: r.IgnoreCase, Priority: r.Priority, Listen: max(0, r.Listen)}
 	if len(out.Paths) > 0 || len(r.Paths) == 0 {
-		out.Hosts = valid(slices.Concat(r.Hosts, r.Redirects), HostName)
+		out.Hosts = valid(slices.Concat(r.Hosts, r.Redirects), isHost)
 	}
 	return out
 }
@@ -131,6 +130,7 @@ func (c *Compiler) Labelled(platform string, a feed.App) (routed bool) {
 		}
 		if err := cmp.Or(l.Refusal(), l.Check()); err != nil {
 			c.problem(b, "has no route to its port %d: %v", i, err)
+			l.Hosts = slices.DeleteFunc(slices.Clone(l.Hosts), IsWildcard)
 			l.Route = l.closed(b)
 		}
 		rank := ofLabels

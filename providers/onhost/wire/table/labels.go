@@ -1,6 +1,7 @@
 package table
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -144,7 +145,11 @@ func (l *Labels) readHAProxy(name, value string, index int) {
 		l.Used = append(l.Used, name)
 	case portLabels[setting] != nil && supported(setting, value):
 		portLabels[setting](l, value)
-		if err := l.checkValues(); err != nil && l.invalid == nil {
+		err := l.checkValues()
+		if slices.ContainsFunc(l.Hosts, IsWildcard) {
+			err = errors.New("a host has a wildcard, which marathon-lb doesn't support")
+		}
+		if err != nil && l.invalid == nil {
 			l.invalid = fmt.Errorf("in the label %s, %w", name, err)
 		}
 		l.Used = append(l.Used, name)

@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 )
@@ -49,6 +48,23 @@ type Settings struct {
 	Strict bool `json:"strict,omitempty"`
 	// IgnoreLabels are patterns for unsupported labels that don't keep a port from being served.
 	IgnoreLabels []string `json:"ignore_labels,omitempty"`
+	// MetricsPort may be the same as HealthPort.
+	MetricsPort int `json:"metrics_port,omitempty"`
+	// AccessLog sends the lines for requests to HAProxy's standard output, and not to the journal.
+	AccessLog bool `json:"access_log,omitempty"`
+	// Trusted are the networks of load balancers. They name the client by the PROXY protocol if ProxyProtocol is set,
+	// and otherwise in X-Forwarded headers.
+	Trusted       []string `json:"trusted,omitempty"`
+	ProxyProtocol bool     `json:"proxy_protocol,omitempty"`
+	Lines         Lines    `json:"lines,omitzero"`
+}
+
+// Lines are the user's own lines for the sections of HAProxy's file.
+type Lines struct {
+	Global   string `json:"global,omitempty"`
+	Defaults string `json:"defaults,omitempty"`
+	Frontend string `json:"frontend,omitempty"`
+	Backend  string `json:"backend,omitempty"`
 }
 
 // Seconds is a duration in a file.
@@ -59,14 +75,18 @@ func (s Settings) InGroup(groups []string) bool {
 	return slices.ContainsFunc(s.Groups, func(g string) bool { return g == "*" || slices.Contains(groups, g) })
 }
 
+// TrustsHeaders reports whether load balancers name clients, and their protocol, in X-Forwarded headers.
+func (s Settings) TrustsHeaders() bool { return len(s.Trusted) > 0 && !s.ProxyProtocol }
+
 // OwnPorts are the ports that no route can listen on.
 func (s Settings) OwnPorts() []int {
-	return slices.DeleteFunc([]int{s.Port, s.HTTPSPort, s.HealthPort}, func(p int) bool { return p == 0 })
+	all := slices.Compact([]int{s.Port, s.HTTPSPort, s.HealthPort, s.MetricsPort})
+	return slices.DeleteFunc(all, func(p int) bool { return p == 0 })
 }
 
 // Route sends the requests for some addresses to back ends.
 type Route struct {
-	// Hosts are served on the proxy's own ports, under each of Paths; none means all paths.
+	// Hosts are served on the proxy's own ports, under each of Paths; none means all paths. See Wildcard.
 	Hosts      []string `json:"hosts,omitempty"`
 	Paths      []string `json:"paths,omitempty"`
 	IgnoreCase bool     `json:"ignore_case,omitempty"` // of paths
@@ -93,6 +113,9 @@ type Route struct {
 	Root      string   `json:"root,omitempty"`  // the path / is redirected to it
 	// Once says that no request is repeated that a task may have received.
 	Once bool `json:"once,omitempty"`
+	// Timeout replaces that of the proxy for tasks.
+	Timeout Seconds `json:"timeout,omitempty"`
+	TaskTLS TaskTLS `json:"task_tls,omitzero"`
 
 	Backends []Backend `json:"backends"`
 	// Guards come from other routes of the same hosts.
@@ -104,6 +127,23 @@ type Route struct {
 	// Closed says that its back ends can't be served. It keeps its addresses from other routes, and answers 404.
 	Closed bool `json:"-"`
 }
+
+// TaskTLS says how the proxy verifies tasks that serve TLS. It is zero for those that don't.
+type TaskTLS struct {
+	CA   string `json:"ca"`   // PEM text
+	Name string `json:"name"` // in their certificates
+}
+
+// Wildcard returns the pattern that stands for a host which no route names: *.example.com for shop.example.com.
+func Wildcard(host string) string {
+	if _, domain, found := strings.Cut(host, "."); found {
+		return "*." + domain
+	}
+	return host
+}
+
+// IsWildcard reports whether a host of a route is such a pattern.
+func IsWildcard(host string) bool { return strings.HasPrefix(host, "*.") }
 
 // Backend is a port of an app.
 type Backend struct {
@@ -230,8 +270,10 @@ func (r Route) checkValues() error {
 		}
 	}
 	for _, host := range slices.Concat(r.Hosts, r.Redirects) {
-		need(HostName.MatchString(host), "a host name", host)
+		need(isHost(host), "a host name", host)
 	}
+	need(r.TaskTLS == TaskTLS{} || HostName.MatchString(r.TaskTLS.Name), "a host name", r.TaskTLS.Name)
+	need(r.Timeout >= 0, "a timeout", strconv.Itoa(int(r.Timeout)))
 	for _, path := range append([]string{"/" + strings.TrimPrefix(r.Strip, "/")}, r.Paths...) {
 		need(Path.MatchString(path), "a path", path)
 	}
@@ -249,6 +291,8 @@ func (r Route) checkValues() error {
 	return err
 }
 
+func isHost(s string) bool { return HostName.MatchString(strings.TrimPrefix(s, "*.")) }
+
 func isAddress(s string) bool {
 	a, err := netip.ParseAddr(s)
 	return err == nil && a.Zone() == ""
@@ -256,48 +300,3 @@ func isAddress(s string) bool {
 
 // Digest identifies the content of a file.
 func Digest(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
-
-// Status is what the follower knows. It writes it at least every Heartbeat.
-type Status struct {
-	At  time.Time `json:"at"`
-	PID int       `json:"pid,omitempty"` // of the follower; earlier releases have none
-	// Unready says that the health check fails, and Drained that DrainedFile is a reason. Connections counts those
-	// that a drained proxy still has to tasks.
-	Unready     bool `json:"unready,omitempty"`
-	Drained     bool `json:"drained,omitempty"`
-	Connections int  `json:"connections,omitempty"`
-	// Error says why HAProxy doesn't run the present routes.
-	Error string `json:"error,omitempty"`
-	Table string `json:"table"` // digest of the table that it has read
-	// Waiting says, by name of a route, why its declared back ends aren't in force yet.
-	Waiting map[string]string `json:"waiting,omitempty"`
-	// Draining counts the connections to servers that have left, for DrainTimeout after the table changed.
-	Draining  int              `json:"draining,omitempty"`
-	Platforms []PlatformStatus `json:"platforms"`
-	Routes    []RouteStatus    `json:"routes"`
-	// Backends are those of the table and those that are still in force.
-	Backends []Backend `json:"backends,omitempty"`
-	// Problems are about single apps: labels that have no effect, and addresses that are taken.
-	Problems []string `json:"problems,omitempty"`
-}
-
-// ReachTimeout is how long a deployment waits for a proxy to reach its new tasks.
-const ReachTimeout = 30 * time.Second
-
-// Heartbeat is the longest time between two writes of the status.
-const Heartbeat = 5 * time.Second
-
-// PlatformStatus says how old the servers of a platform are.
-type PlatformStatus struct {
-	Name  string    `json:"name"`
-	Read  time.Time `json:"read,omitzero"`   // the last answer
-	Error string    `json:"error,omitempty"` // of the last attempt
-}
-
-// RouteStatus counts the servers of a route. Down are those that the proxy can't connect to.
-type RouteStatus struct {
-	Name    string `json:"name"`
-	Wanted  int    `json:"wanted"`
-	Servers int    `json:"servers"`
-	Down    int    `json:"down,omitempty"`
-}

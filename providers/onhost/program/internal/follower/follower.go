@@ -19,6 +19,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/clusterform/clusterform/providers/onhost/program/internal/haproxy"
@@ -62,6 +63,7 @@ type follower struct {
 	tableErr  error
 	dials     dialer
 	checks    checker
+	metrics   atomic.Pointer[snapshot]
 	written   map[string]string // digests of its files, by path
 	refused   refusal
 }
@@ -79,6 +81,14 @@ func Run(ctx context.Context, o Options) error {
 	f.state.Starting = f.state.Starting || err != nil
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		o.Log.Printf("the last known servers are lost: %v", err)
+	}
+
+	if f.settings.MetricsPort != 0 {
+		server, err := f.serveMetrics()
+		if err != nil {
+			return err
+		}
+		defer server.Close()
 	}
 
 	var running sync.WaitGroup

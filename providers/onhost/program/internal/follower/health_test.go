@@ -144,7 +144,8 @@ func TestStickyConnectionsSurviveReloads(t *testing.T) {
 	tasks := []*task{r.task("a"), r.task("b"), r.task("c"), r.task("d")}
 	r.platforms["old"].set(appOf("/web", tasks[3]))
 	r.follow()
-	sticky := table.Route{Listen: r.freePort(), TCP: true, Sticky: true, Backends: []table.Backend{to("old", "/web", 100)}}
+	sticky := table.Route{Listen: r.freePort(), TCP: true, Sticky: true,
+		Backends: []table.Backend{to("old", "/web", 100)}}
 	r.route(sticky)
 	r.platforms["old"].set(appOf("/web", tasks...))
 	r.until("the tasks", func() bool { return r.status().Routes[0].Servers == 4 })

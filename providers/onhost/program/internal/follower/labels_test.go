@@ -47,7 +47,8 @@ var marathonLB = []struct {
 		requests: []string{"PORT/proxy/path/echo", "200 APP /echo [http]"}},
 	{labels: []string{"VHOST", "HOST", "HTTP_BACKEND_REDIR", "/test"},
 		requests: []string{"http://HOST/", "301 /test", "http://HOST/x", "200 APP", "PORT/", "200 APP"}},
-	{labels: []string{"BACKEND_NETWORK_ALLOWED_ACL", "127.0.0.0/255.0.0.0"}, requests: []string{"http://HOST/", "200 APP"}},
+	{labels: []string{"BACKEND_NETWORK_ALLOWED_ACL", "127.0.0.0/255.0.0.0"},
+		requests: []string{"http://HOST/", "200 APP"}},
 	{labels: []string{"BACKEND_NETWORK_ALLOWED_ACL", "10.0.0.0/255.0.0.0"}, requests: []string{"PORT/", "403"}},
 
 	// These differ from marathon-lb.
@@ -72,8 +73,8 @@ func TestCasesOfMarathonLB(t *testing.T) {
 	var fill []*strings.Replacer
 	for i, c := range marathonLB {
 		name, port := fmt.Sprint("app", i), r.freePort()
-		fill = append(fill, strings.NewReplacer("HOST", name, "APP", name, "PORT/", fmt.Sprintf("http://127.0.0.1:%d/", port),
-			"TLS", fmt.Sprint(r.settings.HTTPSPort)))
+		fill = append(fill, strings.NewReplacer("HOST", name, "APP", name,
+			"PORT/", fmt.Sprintf("http://127.0.0.1:%d/", port), "TLS", fmt.Sprint(r.settings.HTTPSPort)))
 		a := r.labelled(name, name+","+name+".test", c.labels...)
 		a.Labels["HAPROXY_0_VHOST"] = fill[i].Replace(a.Labels["HAPROXY_0_VHOST"])
 		a.Ports[0].Service, a.Ports[0].HTTP = port, c.http

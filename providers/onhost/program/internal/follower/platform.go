@@ -17,6 +17,8 @@ import (
 const (
 	// gather is the pause before a read, so that a burst of events costs one read.
 	gather = 30 * time.Millisecond
+	// spacing is the least time from the start of a read to the next, so that steady events don't overload a platform.
+	spacing = 200 * time.Millisecond
 	// reread is the time between two reads without any event, and retry that after a failure.
 	reread = 15 * time.Second
 	retry  = time.Second
@@ -68,7 +70,9 @@ func (p *platform) watch(ctx context.Context) {
 }
 
 func (p *platform) read(ctx context.Context, answers chan<- answer) {
-	for ok := true; ok; ok = sleep(ctx, gather) {
+	var begun time.Time
+	for ok := true; ok; ok = sleep(ctx, max(gather, spacing-time.Since(begun))) {
+		begun = time.Now()
 		select {
 		case <-p.again: // this read covers the events until now
 		default:

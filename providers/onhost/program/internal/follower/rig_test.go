@@ -111,8 +111,13 @@ func (r *rig) run(cmd *exec.Cmd) func() {
 func (r *rig) master() haproxy.Master { return haproxy.Master(r.root + table.MasterPath) }
 
 func (r *rig) startProxy() {
-	r.stopProxy = r.run(exec.Command(haproxyPath, "-W", "-f", r.root+table.ConfigDir+"/haproxy.cfg",
-		"-f", r.root+table.StateDir, "-S", string(r.master())))
+	cmd := exec.Command(haproxyPath, "-W", "-f", r.root+table.ConfigDir+"/haproxy.cfg",
+		"-f", r.root+table.StateDir, "-S", string(r.master()))
+	output, err := os.OpenFile(r.root+"/access.log", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	r.must(err)
+	defer output.Close()
+	cmd.Stdout = output
+	r.stopProxy = r.run(cmd)
 	r.until("HAProxy", func() bool { _, err := r.master().Workers(); return err == nil })
 }
 

@@ -56,6 +56,9 @@ func (f *follower) sync(ctx context.Context) {
 			f.Log.Print(text)
 		}
 	}
+	if f.settings.MetricsPort != 0 {
+		f.metrics.Store(f.snapshot(c))
+	}
 	status, _ := json.Marshal(f.status)
 	if err := f.write(f.StatusPath, status, nil); err != nil {
 		f.Log.Print(err)
@@ -64,8 +67,8 @@ func (f *follower) sync(ctx context.Context) {
 
 // config returns what HAProxy must serve. The error is about the proxy's own ports.
 func (f *follower) config() (haproxy.Config, error) {
-	c := haproxy.Config{Settings: f.settings, Servers: map[string]map[string]int{},
-		Handover: filepath.Join(filepath.Dir(string(f.Master)), "handover.sock")}
+	c := haproxy.Config{Settings: f.settings, Servers: map[string]map[string]int{}, Dir: f.StateDir,
+		Handover: f.socket("handover"), Exporter: f.socket("exporter"), Metrics: f.metricsSocket()}
 	unread := func(p *platform) bool { return f.state.Answers[p.name].Begun.IsZero() }
 	f.state.Starting = f.state.Starting && (f.status.Table == "" || slices.ContainsFunc(f.platforms, unread))
 	c.Unready = f.state.Starting || f.status.Drained
@@ -97,6 +100,11 @@ func (f *follower) config() (haproxy.Config, error) {
 		}
 	}
 	return c, err
+}
+
+// socket returns the path of one that HAProxy listens on.
+func (o Options) socket(name string) string {
+	return filepath.Join(filepath.Dir(string(o.Master)), name+".sock")
 }
 
 // prober returns a function that tries whether HAProxy can listen for a route. One port that it
@@ -147,6 +155,10 @@ func (f *follower) certificates(c *haproxy.Config) {
 // change if the file can't be written, or if the rest of it is unusable.
 func (f *follower) enforce(ctx context.Context, c haproxy.Config, unusable error) error {
 	text, shape := c.Text()
+	files := c.Files()
+	for path, content := range files {
+		unusable = errors.Join(unusable, f.write(path, []byte(content), nil))
+	}
 	if unusable != nil {
 		f.refused = refusal{shape, unusable, time.Now()}
 	}
@@ -160,7 +172,11 @@ func (f *follower) enforce(ctx context.Context, c haproxy.Config, unusable error
 	}
 	if running == shape {
 		err = f.change(c, workers)
-		return errors.Join(err, f.write(filepath.Join(f.StateDir, configFile), []byte(text), nil))
+		if failed := f.write(filepath.Join(f.StateDir, configFile), []byte(text), nil); failed != nil {
+			return errors.Join(err, failed)
+		}
+		f.tidy(files)
+		return err
 	}
 	_ = f.change(c, workers) // servers don't wait for the reload, which may fail
 	if err := f.load(ctx, text, shape, true); err != nil {
@@ -170,6 +186,16 @@ func (f *follower) enforce(ctx context.Context, c haproxy.Config, unusable error
 		return err
 	}
 	return f.change(c, workers)
+}
+
+// tidy removes the files that only earlier configurations refer to.
+func (f *follower) tidy(used map[string]string) {
+	all, _ := filepath.Glob(filepath.Join(f.StateDir, haproxy.FilePattern)) // the pattern is valid
+	for _, path := range all {
+		if _, needed := used[path]; !needed && os.Remove(path) == nil {
+			delete(f.written, path)
+		}
+	}
 }
 
 // load checks and writes a configuration with another shape.

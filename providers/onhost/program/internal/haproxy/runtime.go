@@ -140,12 +140,13 @@ func (c Config) commands(have map[string]map[string]Server) []string {
 		}
 		wanted, ids := map[string]bool{}, idsOf(c.Servers[backend])
 		for address, weight := range c.Servers[backend] {
-			name := serverName(address)
+			name := ServerName(address)
 			id := backend + "/" + name
 			wanted[name] = true
 			s, there := servers[name]
 			if !there {
-				add := fmt.Sprintf("add server %s %s id %d weight %d %s", id, address, ids[address], weight, serverOptions)
+				add := fmt.Sprintf("add server %s %s id %d weight %d %s", id, address, ids[address], weight,
+					c.optionsOf(r))
 				first = append(first, add, "enable health "+id)
 				if r.Sticky && !r.TCP {
 					first = append(first, "enable dynamic-cookie backend "+backend)
@@ -175,7 +176,7 @@ func (c Config) Draining(have map[string]map[string]Server) (n int) {
 	for backend, servers := range have {
 		wanted := map[string]bool{}
 		for address := range c.Servers[backend] {
-			wanted[serverName(address)] = true
+			wanted[ServerName(address)] = true
 		}
 		for name, s := range servers {
 			if !wanted[name] {
@@ -194,7 +195,7 @@ func (w Worker) Enforce(c Config) (map[string]map[string]Server, error) {
 		return have, err
 	}
 	answers := ""
-	for some := range slices.Chunk(commands, 30) { // these fit into HAProxy's buffer
+	for some := range slices.Chunk(commands, 15) { // these fit into HAProxy's buffer
 		answer, err := w.ask(some...)
 		if err != nil {
 			return have, err

@@ -317,8 +317,8 @@ func (t task) endpoints(d definition, now []port, ready bool) (out []feed.Endpoi
 			at = i // it has no name, or was renamed
 		}
 		if at >= 0 && p.Protocol != "udp" {
-			out = append(out, feed.Endpoint{Port: at, Address: net.JoinHostPort(host, strconv.Itoa(number)), Ready: ready,
-				Check: d.checkPath(i)})
+			out = append(out, feed.Endpoint{Port: at, Address: net.JoinHostPort(host, strconv.Itoa(number)),
+				Ready: ready, Check: d.checkPath(i)})
 		}
 	}
 	return out
