@@ -64,7 +64,7 @@ func follow(args []string) error {
 // reach takes a platform, an app, and the indexes of its ports.
 func reach(args []string) error {
 	if len(args) < 3 {
-		return errors.New("usage: reach PLATFORM APP INDEX...")
+		return errors.New("usage: reach PLATFORM APP INDEX [INDEX ...]")
 	}
 	var ports []table.Backend
 	for _, word := range args[2:] {
