@@ -2,6 +2,7 @@ package marathon
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -151,5 +152,19 @@ func TestLabelledAppsHaveTheDateOfTheirOldestVersion(t *testing.T) {
 	l.Store("/v2/apps/web/versions", `{"versions": ["2021-03-01T10:00:00.123Z", "2019-03-01T10:00:00.123Z"]}`)
 	if apps, err := l.source.Read(t.Context()); err != nil || apps[0].Created.Year() != 2019 {
 		t.Errorf("%+v, %v", apps, err)
+	}
+}
+
+func TestChecksOfPorts(t *testing.T) {
+	var d definition
+	err := json.Unmarshal([]byte(`{"healthChecks": [{"protocol": "COMMAND"}, {"protocol": "HTTP", "path": "ping"},
+		{"protocol": "MESOS_HTTP", "portIndex": 1}, {"protocol": "TCP", "portIndex": 2}]}`), &d)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, path := range []string{"/ping", "/", "", ""} {
+		if d.checkPath(i) != path || d.checksHTTP(i) != (i == 0) {
+			t.Errorf("port %d: the path is %q, and HTTP is %v", i, d.checkPath(i), d.checksHTTP(i))
+		}
 	}
 }
