@@ -103,7 +103,11 @@ func (m *Master) refuseFramework(i task.Framework) string {
 			return fmt.Sprintf("Role '%s' is not present in the master's --roles", role)
 		}
 	}
-	if !m.acls().allows("register_frameworks", i.Principal, "roles", i.InRoles()) {
+	// Each role may have a rule of its own.
+	denied := func(role string) bool {
+		return !m.acls().allows("register_frameworks", i.Principal, "roles", []string{role})
+	}
+	if slices.ContainsFunc(i.InRoles(), denied) {
 		return fmt.Sprintf("Not authorized to use roles '{ %s }'", strings.Join(i.InRoles(), ", "))
 	}
 	return ""
