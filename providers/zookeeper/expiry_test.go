@@ -45,7 +45,7 @@ func TestStatusOfData(t *testing.T) {
 }
 
 func TestScriptOfData(t *testing.T) {
-	e := &ensemble{settings: settings{dataDir: t.TempDir(), dataLogDir: t.TempDir()}}
+	e := &ensemble{heap: 512 << 20, settings: settings{dataDir: t.TempDir(), dataLogDir: t.TempDir()}}
 	run := func() []plan.Report {
 		out, _ := exec.Command("sh", "-c", e.files().Script).Output()
 		return gate{ensemble: e}.data(plan.Facts{e.files().Key(): steps.OutputFact{Stdout: out}})
