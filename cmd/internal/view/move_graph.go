@@ -46,11 +46,12 @@ func (m Move) waves() (out []finding) {
 }
 
 // Sizes in the graph, in pixels. A letter is as wide as one of its font.
-const letterWidth, nodeHeight, rowHeight, columnGap = 8, 26, 40, 90
+const letterWidth, nodeHeight, rowHeight, columnGap = 8, 24, 32, 90
 
 type node struct{ x, y, width int }
 
-// callGraph draws a column for each wave. An arrow leads from a caller to the app that it calls.
+// callGraph draws a column for each wave, and a row for each app, so that no arrow crosses one. An
+// arrow leads from a caller to the app that it calls.
 func (g *pager) callGraph(m Move) part {
 	n := func(name string, value int) attr { return attr{name, itoa(value)} }
 	nodes := map[plan.Addr]node{}
@@ -62,14 +63,15 @@ func (g *pager) callGraph(m Move) part {
 			width = max(width, (utf8.RuneCountInString(string(o.Addr))+2)*letterWidth)
 		}
 		boxes = append(boxes, el("text", n("x", x), n("y", rowHeight/2), shown("Wave "), number(i+1)))
-		for row, o := range wave {
-			at := node{x, (row + 1) * rowHeight, width}
+		for _, o := range wave {
+			rows++
+			at := node{x, rows * rowHeight, width}
 			nodes[o.Addr] = at
 			boxes = append(boxes, el("g", class(verdictOf(o).class), el("title", shown(verdictOf(o).text)),
 				el("rect", n("x", at.x), n("y", at.y), n("width", width), n("height", nodeHeight), n("rx", 4)),
 				el("text", n("x", at.x+letterWidth), n("y", at.y+nodeHeight*2/3), g.text(string(o.Addr)))))
 		}
-		x, rows = x+width+columnGap, max(rows, len(wave))
+		x += width + columnGap
 	}
 	for _, o := range m.Outlooks {
 		for _, c := range o.Calls {
@@ -84,13 +86,14 @@ func (g *pager) callGraph(m Move) part {
 			"move, a dashed one a route."))}
 }
 
-// arrow returns a path that ends at the right edge of a node. It starts at the left edge of one in a later wave.
+// arrow returns a path from the row of one node through the gap beside another one to its right edge.
 func arrow(from, to node) string {
-	const bend = columnGap / 2
-	startX, awayX := from.x, from.x-bend
+	endX, endY := to.x+to.width, to.y+nodeHeight/2
+	startX, startY := from.x, from.y+nodeHeight/2
+	turnX := endX + columnGap
 	if from.x == to.x {
-		startX, awayX = from.x+from.width, from.x+from.width+bend
+		startX, turnX = endX, endX
 	}
-	startY, endX, endY := from.y+nodeHeight/2, to.x+to.width, to.y+nodeHeight/2
-	return fmt.Sprintf("M%d %dC%d %d %d %d %d %dm7 -4l-7 4l7 4", startX, startY, awayX, startY, endX+bend, endY, endX, endY)
+	return fmt.Sprintf("M%d %dH%dC%d %[2]d %[4]d %[6]d %[5]d %[6]dm7 -4l-7 4l7 4",
+		startX, startY, turnX, endX+columnGap/2, endX, endY)
 }
