@@ -99,7 +99,8 @@ func (c Configuration) Files() []File {
 	out := []File{{Name: "hosts.cf.hcl", Content: w.hosts()}, {Name: "main.cf.hcl", Content: head + main.String()}}
 	if len(w.variables) > 0 {
 		text := secretsHead + values(w.variables)
-		out = append(out, File{Name: SecretsFile, Content: text, Secret: true}, File{Name: IgnoreFile, Content: SecretsFile + "\n"})
+		out = append(out, File{Name: SecretsFile, Content: text, Secret: true},
+			File{Name: IgnoreFile, Content: SecretsFile + "\n"})
 	}
 	for i := range out {
 		if strings.HasSuffix(out[i].Name, ".hcl") {
@@ -201,7 +202,8 @@ func (w *writer) attributes(b *strings.Builder, s *providers.Schema, body provid
 			continue
 		}
 		text := w.expression(v, s.Attrs[name], append(slices.Clone(within), name))
-		if d := s.Attrs[name].Default(); !w.inline && !s.Attrs[name].Required && d != "" && strings.Trim(text, `"`) == d {
+		d := s.Attrs[name].Default()
+		if !w.inline && !s.Attrs[name].Required && d != "" && strings.Trim(text, `"`) == d {
 			continue
 		}
 		some = true

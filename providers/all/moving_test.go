@@ -107,7 +107,8 @@ func TestReportExportAndPlanAgree(t *testing.T) {
 				if failed.HasErrors() || ds.HasErrors() {
 					t.Fatalf("the report passes it, but the export says %v, and the plan %v", failed, ds)
 				}
-				if after, _ := export(moved, format); strings.ReplaceAll(after, "  namespace: default\n", "") != exported {
+				after, _ := export(moved, format)
+				if strings.ReplaceAll(after, "  namespace: default\n", "") != exported {
 					t.Errorf("the export was:\n%s\nand is after the move:\n%s", exported, after)
 				}
 			})
@@ -119,7 +120,8 @@ func export(rs []*plan.Resource, format string) (string, diag.List) {
 	return app.ExportAll(rs, app.Target{To: format, BaseImage: "base:1"}, func(*plan.Resource) bool { return true })
 }
 
-const labelled = `{"container": {"docker": {"image": "a", "network": "BRIDGE", "portMappings": [{"containerPort": 80}]}},
+const labelled = `{"container": {"docker": {"image": "a", "network": "BRIDGE",
+	"portMappings": [{"containerPort": 80}]}},
 	"labels": {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "a.example.com"}, "env": {"OLD": "1"}}`
 
 func TestEndOfAMoveChangesNothing(t *testing.T) {

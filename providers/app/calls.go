@@ -54,7 +54,8 @@ func textsOf(b providers.Body, prefix string, without []string) (out []text) {
 	}
 	for _, n := range b.Blocks {
 		if !slices.Contains(silent, n.Type) && !slices.Contains(without, n.Type) {
-			out = append(out, textsOf(n.Body, prefix+strings.Join(append([]string{n.Type}, n.Labels...), ".")+".", nil)...)
+			name := strings.Join(append([]string{n.Type}, n.Labels...), ".")
+			out = append(out, textsOf(n.Body, prefix+name+".", nil)...)
 		}
 	}
 	return out
@@ -66,7 +67,8 @@ func walk(path string, v cty.Value, found func(path, value string)) {
 	var inner ctyjson.SimpleJSONValue
 	switch all := entries(v); {
 	case v.IsNull() || !v.IsKnown():
-	case v.Type() == cty.String && strings.HasSuffix(path, ".json") && json.Unmarshal([]byte(v.AsString()), &inner) == nil:
+	case v.Type() == cty.String && strings.HasSuffix(path, ".json") &&
+		json.Unmarshal([]byte(v.AsString()), &inner) == nil:
 		walk(strings.TrimSuffix(path, ".json"), inner.Value, found)
 	case v.Type() == cty.String:
 		found(path, v.AsString())
@@ -175,9 +177,9 @@ func connect(all []party, ks kinds) {
 		for _, s := range p.addresses {
 			if names := callers[[2]string{string(p.Addr), s.Key}]; names != nil {
 				p.drop(func(f Finding) bool { return f.Feature == Address && f.Key == s.Key && f.Fit == Differs })
-				p.add(Setting{Name: fmt.Sprintf("%s, called by %s", s.Value, strings.Join(providers.SortedSet(names), ", ")),
-					At: s.At, Fit: Impossible, Says: "Others use an address of it that ends with the move. Give it a " +
-						"route, and let them use that first."})
+				name := fmt.Sprintf("%s, called by %s", s.Value, strings.Join(providers.SortedSet(names), ", "))
+				p.add(Setting{Name: name, At: s.At, Fit: Impossible, Says: "Others use an address of it that ends " +
+					"with the move. Give it a route, and let them use that first."})
 			}
 		}
 	}

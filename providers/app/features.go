@@ -85,7 +85,7 @@ const (
 	Address        Feature = "address for callers"                 // see Mention.Keys; a text for people
 	ServicePort    Feature = "service port"                        // number
 	StopFirst      Feature = "update that stops tasks first"       // part of the tasks that may be down, from 0 to 1
-	StartFirst     Feature = "update that starts tasks first"      // part of the tasks that may be added; 0 and "one" for one
+	StartFirst     Feature = "update that starts tasks first"      // likewise, that may be added; or the Key "one"
 	PerHost        Feature = "most tasks on a host"                // number
 	PerAttribute   Feature = "most tasks for a value of a label"   // label, number
 	OnHost         Feature = "named host"                          // name
@@ -258,6 +258,7 @@ func (t *Task) describe(d *description) {
 	d.add(t.Disk.V > 0, Disk, "disk", t.Disk.At)
 	d.add(t.Env.V.Sensitive, SecretValue, "env", t.Env.At)
 	for _, name := range slices.Sorted(maps.Keys(t.Labels.V)) {
-		d.settings = append(d.settings, Setting{Name: "labels." + name, At: t.Labels.Item(name), Feature: Label, Key: name})
+		d.settings = append(d.settings, Setting{Name: "labels." + name, At: t.Labels.Item(name),
+			Feature: Label, Key: name})
 	}
 }

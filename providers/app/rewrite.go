@@ -33,7 +33,7 @@ func writtenOf(r *plan.Resource) *declaration {
 	return nil
 }
 
-// Rewrites returns one for each block that has the block of another kind of platform, unless its move is still under way.
+// Rewrites returns one for each block that has the block of another kind of platform, unless it has a move block.
 func Rewrites(rs []*plan.Resource) (out []Rewrite) {
 	for _, r := range rs {
 		d := writtenOf(r)

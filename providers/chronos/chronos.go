@@ -74,7 +74,8 @@ var _ app.JobPlatform = (*Platform)(nil)
 // at returns the Chronos with a URL; it has no servers if that is invalid.
 func at(address string) *Platform {
 	p := &Platform{url: address, claims: new(sync.Map)}
-	if u, err := url.Parse(address); err == nil && u.Host != "" && u.User == nil && strings.HasPrefix(u.Scheme, "http") {
+	u, err := url.Parse(address)
+	if err == nil && u.Host != "" && u.User == nil && strings.HasPrefix(u.Scheme, "http") {
 		p.api.Servers, p.root = []steps.Server{{URL: u.Scheme + "://" + u.Host}}, strings.TrimSuffix(u.Path, "/")
 	}
 	return p

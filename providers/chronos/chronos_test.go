@@ -58,9 +58,11 @@ const (
 	answered = `{"name": "load", "command": "./load", "shell": true, "executor": "", "executorFlags": "", "retries": 2,
 		"owner": "", "successCount": 7, "errorCount": 1, "lastSuccess": "2020-03-08T02:30:05.000Z", "cpus": 0.5,
 		"disk": 256.0, "mem": 128.0, "disabled": false, "softError": false, "uris": ["http://a/load.tgz"],
-		"fetch": [{"uri": "http://a/load.tgz", "output_file": "", "executable": false, "cache": false, "extract": true}],
+		"fetch": [{"uri": "http://a/load.tgz", "output_file": "", "executable": false,
+		"cache": false, "extract": true}],
 		"environmentVariables": [{"name": "PASSWORD", "value": "open-sesame"}], "arguments": [], "runAsUser": "root",
-		"maxCompletionTime": 0, "constraints": [], "schedule": "R/2020-03-09T02:30:00.000Z/P1D", "scheduleTimeZone": ""}`
+		"maxCompletionTime": 0, "constraints": [], "schedule": "R/2020-03-09T02:30:00.000Z/P1D",
+		"scheduleTimeZone": ""}`
 )
 
 func parsed(t *testing.T, text string) (o object) {
@@ -75,9 +77,10 @@ func load(t *testing.T) Job {
 }
 
 func factsOf(j Job, state string, jobs ...string) plan.Facts {
+	graph := "node,other,fresh,queued\nnode,load,success," + state + "\n"
 	return plan.Facts{
 		j.all().Key():   steps.HTTPFact{Status: 200, Body: fmt.Appendf(nil, "[%s]", strings.Join(jobs, ","))},
-		j.graph().Key(): steps.HTTPFact{Status: 200, Body: []byte("node,other,fresh,queued\nnode,load,success," + state + "\n")},
+		j.graph().Key(): steps.HTTPFact{Status: 200, Body: []byte(graph)},
 	}
 }
 
@@ -94,7 +97,8 @@ func TestCompare(t *testing.T) {
 			t.Errorf("want %q: %+v", want, s)
 		}
 	}
-	if s := j.Compare(plan.Input{Facts: factsOf(j, "1 running", answered)}); s.Running != 1 || s.History.Next.Day() != 9 {
+	s := j.Compare(plan.Input{Facts: factsOf(j, "1 running", answered)})
+	if s.Running != 1 || s.History.Next.Day() != 9 {
 		t.Errorf("while it runs: %+v", s)
 	}
 }

@@ -194,7 +194,8 @@ func (j Job) Pause() plan.Operation {
 		q.Method, q.Body, q.ContentType = http.MethodPost, string(definition.Encoded(def)), "application/json"
 		return q, ""
 	}
-	return steps.Call{What: "disable the job " + j.name, Watch: []plan.Query{j.all()}, Next: steps.Ensure(paused, request)}
+	return steps.Call{What: "disable the job " + j.name, Watch: []plan.Query{j.all()},
+		Next: steps.Ensure(paused, request)}
 }
 
 var errNoRuns = errors.New("clusterform doesn't follow the runs of Chronos. Use its own pages, or move the job")

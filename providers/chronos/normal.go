@@ -29,7 +29,8 @@ var defaults = object{"cpus": 0.1, "mem": 128.0, "disk": 256.0, "retries": 2.0, 
 // Chronos also takes these in quotes.
 var (
 	numbers  = []string{"cpus", "mem", "disk", "retries", "maxCompletionTime"}
-	switches = []string{"shell", "disabled", "concurrent", "softError", "highPriority", "async", "dataProcessingJobType"}
+	switches = []string{"shell", "disabled", "concurrent", "softError", "highPriority", "async",
+		"dataProcessingJobType"}
 )
 
 // normal returns a form that is the same for definitions with one meaning, apart from the text of the schedule. Its
@@ -66,7 +67,8 @@ func normal(def object) object {
 	}
 	o["env"] = env
 	if c := definition.Member(o, "container"); c != nil {
-		c["type"], c["network"] = strings.ToUpper(cmp.Or(text(c["type"]), "DOCKER")), strings.ToUpper(cmp.Or(text(c["network"]), "HOST"))
+		c["type"] = strings.ToUpper(cmp.Or(text(c["type"]), "DOCKER"))
+		c["network"] = strings.ToUpper(cmp.Or(text(c["network"]), "HOST"))
 	}
 	if parents := texts(o["parents"]); len(parents) > 0 {
 		o["parents"] = providers.Map(slices.Sorted(slices.Values(parents)), func(name string) any { return name })

@@ -19,7 +19,8 @@ import (
 )
 
 func (a *app) appCommand() *cobra.Command {
-	return a.parentOf("app", "Operations on apps: list, logs, exec, restart, scale, rollback, check-move, export, rewrite",
+	return a.parentOf("app",
+		"Operations on apps: list, logs, exec, restart, scale, rollback, check-move, export, rewrite",
 		`Operations on the apps of the configuration of this directory (or of -chdir). NAME is
 the label of an app block, with the key of its instance if it has several, or the
 app's name on its platform.`, a.appList(), a.appLogs(), a.appExec(), a.appRestart(), a.appScale(), a.appRollback(),

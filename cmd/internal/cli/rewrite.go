@@ -92,14 +92,16 @@ func rewrites(res *eval.Result, addresses []string) (edits []write.Edit, ds diag
 			r.Problem = "It is in a module, which others may use too."
 		}
 		if r.Problem != "" {
-			ds = append(ds, diag.Errorf(r.At, "Block can't be rewritten", "%s stays as it is. %s", r.Block, r.Problem)...)
+			ds = append(ds, diag.Errorf(r.At, "Block can't be rewritten", "%s stays as it is. %s",
+				r.Block, r.Problem)...)
 		} else {
 			edits = append(edits, write.Edit{At: r.At, Schema: schemas[r.Type], Remove: r.Remove, Add: r.Add})
 		}
 	}
 	if len(unused) > 0 || edits == nil && ds == nil {
 		return nil, problem("Nothing to rewrite", "%s has the block of another platform. Finish the move first: "+
-			"change platform, and remove the move block.", strings.TrimSpace("No app or job "+strings.Join(unused, ", ")))
+			"change platform, and remove the move block.",
+			strings.TrimSpace("No app or job "+strings.Join(unused, ", ")))
 	}
 	return edits, ds
 }

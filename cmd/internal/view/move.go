@@ -116,7 +116,8 @@ func (m Move) sections() []moveSection {
 	return slices.DeleteFunc([]moveSection{
 		{work.word, work.class, "Work before the move", m.findings(app.Impossible)},
 		{differs.word, differs.class, "Differences after the move", m.findings(app.Differs)},
-		{wavesID, alreadyThere.class, "Order: an app moves after those that it calls, the others at any time", m.waves()},
+		{wavesID, alreadyThere.class, "Order: an app moves after those that it calls, the others at any time",
+			m.waves()},
 		{"usual", differs.class, "Differences for all", usual},
 		{"edits", alreadyThere.class, "Lines to add, so that the defaults of the present platform move too", m.edits()},
 	}, func(c moveSection) bool { return c.findings == nil })
@@ -165,7 +166,8 @@ func (s *Stream) printMoveJSON(m Move) {
 		}
 		calls := []map[string]any{}
 		for _, c := range o.Calls {
-			calls = append(calls, map[string]any{"to": c.To, "address": c.Address, "setting": c.Setting, "ends": c.Ends})
+			calls = append(calls, map[string]any{"to": c.To, "address": c.Address, "setting": c.Setting,
+				"ends": c.Ends})
 		}
 		s.object(map[string]any{"type": "move", "address": o.Addr, "kind": o.Kind, "name": o.Name,
 			"platform": o.Platform, "verdict": verdictOf(o).word, "findings": findings,

@@ -151,7 +151,9 @@ func (d *Describer) Volumes(list string) {
 		at := fmt.Sprintf("%s[%d]", list, i)
 		host, _ := v["hostPath"].(string)
 		inside, _ := v["containerPath"].(string)
-		source := slices.IndexFunc(all, func(o JSON) bool { return o["containerPath"] == host && o["persistent"] != nil })
+		source := slices.IndexFunc(all, func(o JSON) bool {
+			return o["containerPath"] == host && o["persistent"] != nil
+		})
 		mounted := slices.ContainsFunc(all, func(o JSON) bool { return o["hostPath"] == inside })
 		switch {
 		case v["external"] != nil:

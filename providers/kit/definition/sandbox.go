@@ -22,8 +22,8 @@ const (
 )
 
 // login matches the usual names of fetched files that leave .docker/config.json or .dockercfg in the sandbox.
-var login = regexp.MustCompile(`(?i)^\.dockercfg$|(^|[._-])docker([._-]?(cfg|config|auth|login|cred\w*|hub|registry))*` +
-	`\.(tar|tgz|tar\.gz|zip)$`)
+var login = regexp.MustCompile(`(?i)^\.dockercfg$|` +
+	`(^|[._-])docker([._-]?(cfg|config|auth|login|cred\w*|hub|registry))*\.(tar|tgz|tar\.gz|zip)$`)
 
 var notInSecret = regexp.MustCompile(`[^a-z0-9]+`)
 

@@ -102,9 +102,9 @@ func takeHostname(s app.Setting, _ func(string) bool) app.Equal {
 }
 
 func sharedMemory(s app.Setting) arguments {
-	size := quantity(providers.Size(s.Value.(int64)))
+	source := object{"medium": "Memory", "sizeLimit": quantity(providers.Size(s.Value.(int64)))}
 	return arguments{
-		"pod_spec":       object{"volumes": []object{{"name": "shm", "emptyDir": object{"medium": "Memory", "sizeLimit": size}}}},
+		"pod_spec":       object{"volumes": []object{{"name": "shm", "emptyDir": source}}},
 		"container_spec": object{"volumeMounts": []object{{"name": "shm", "mountPath": "/dev/shm"}}},
 	}
 }
@@ -186,7 +186,8 @@ var takes = map[app.Feature]app.Equal{
 	}),
 	app.NameServer: {Fit: app.Differs, Says: "With its own name servers, a pod doesn't find the cluster's Services.",
 		Arguments: func(s app.Setting) arguments {
-			return arguments{"pod_spec": object{"dnsPolicy": "None", "dnsConfig": object{"nameservers": []any{s.Value}}}}
+			return arguments{"pod_spec": object{"dnsPolicy": "None",
+				"dnsConfig": object{"nameservers": []any{s.Value}}}}
 		}},
 	app.SearchDomain: carried("The cluster's own domains are searched first.", "pod_spec.dnsConfig.searches",
 		listed("%[2]s")),
@@ -194,7 +195,8 @@ var takes = map[app.Feature]app.Equal{
 	app.ContainerLabel: carried("It becomes an annotation of the pods.", "pod_annotations",
 		func(s app.Setting) any { return object{s.Key: s.Value} }),
 	app.Sysctl: carried("The kubelet refuses most kernel parameters, unless allowedUnsafeSysctls has them.",
-		"pod_spec.securityContext.sysctls", func(s app.Setting) any { return []object{{"name": s.Key, "value": s.Value}} }),
+		"pod_spec.securityContext.sysctls",
+		func(s app.Setting) any { return []object{{"name": s.Key, "value": s.Value}} }),
 	app.SharedMemory: {Arguments: sharedMemory},
 	app.Init: carried("The pod's own first process reaps orphans, and passes no signals on.",
 		"pod_spec.shareProcessNamespace", same),

@@ -91,7 +91,8 @@ func (w *writer) programs(s *app.Spec, b *Block) (drain time.Duration) {
 		}
 		w.probes(out, c.Health, own)
 		if r := b.Readiness; r != nil && len(s.Containers) > 0 {
-			w.errorf(r.Range, "Readiness check of several containers", "Use the health block of each container instead.")
+			w.errorf(r.Range, "Readiness check of several containers",
+				"Use the health block of each container instead.")
 		} else if r != nil {
 			out["readinessProbe"] = w.probe(r, own, periodOf(r), max(1, r.Failures.Or(3)))
 		}
@@ -241,7 +242,8 @@ func (w *writer) probe(h *app.Health, ports []port, period, failures int) object
 	if target == 0 {
 		at := slices.IndexFunc(ports, func(p port) bool { return p.Name == h.Port.V || !h.Port.Set })
 		if at < 0 || ports[at].protocol() != "TCP" {
-			w.errorf(h.Range, "Health check without a port", "This check needs a TCP port. Declare one, or set command.")
+			w.errorf(h.Range, "Health check without a port",
+				"This check needs a TCP port. Declare one, or set command.")
 			return check
 		}
 		target = w.target(ports[at])

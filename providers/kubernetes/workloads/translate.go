@@ -216,12 +216,13 @@ func (w *writer) service(b *Block, nodePorts bool) {
 			spec["type"] = "NodePort"
 		}
 		if p.repeated > 0 { // the ports of a Service must differ
-			for p.number = spare; slices.ContainsFunc(w.ports, func(other port) bool { return other.number == p.number }); {
-				p.number++
+			for slices.ContainsFunc(w.ports, func(other port) bool { return other.number == spare }) {
+				spare++
 			}
-			spare = p.number + 1
+			p.number, spare = spare, spare+1
 		}
-		spec.Add("ports", object{"name": p.inPod, "port": p.number, "targetPort": w.target(p), "protocol": p.protocol()})
+		spec.Add("ports", object{"name": p.inPod, "port": p.number, "targetPort": w.target(p),
+			"protocol": p.protocol()})
 	}
 	w.oneOf(b.ServiceType, "ClusterIP", "NodePort", "LoadBalancer")
 	if put(spec, "type", b.ServiceType.V); w.ports != nil {

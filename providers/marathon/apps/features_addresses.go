@@ -32,9 +32,10 @@ var mentions = []app.Mention{
 			"Mesos. Use the host name of a route instead."}},
 	{Pattern: regexp.MustCompile(`([\w-]+)(?:\._tcp)?\.service\.(?:[\w-]+\.)?consul\b`),
 		Keys: func(m []string) []string { return []string{consulKey(strings.TrimPrefix(m[1], "_"))} },
-		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Consul. Let the new platform resolve that zone, " +
-			"or use the host name of a route instead."}},
-	{Pattern: regexp.MustCompile(`\bmesos://|\bzk://\S+/mesos\b`), Equal: app.Equal{Fit: app.Impossible, Says: isFramework}},
+		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Consul. Let the new platform resolve " +
+			"that zone, or use the host name of a route instead."}},
+	{Pattern: regexp.MustCompile(`\bmesos://|\bzk://\S+/mesos\b`),
+		Equal: app.Equal{Fit: app.Impossible, Says: isFramework}},
 	{Pattern: regexp.MustCompile(`\b\d+(?:\.\d+){3}:\d+\b`),
 		Keys: func(m []string) []string { return []string{vipKey(m[0])} }},
 	{Pattern: regexp.MustCompile(`([\w.-]*[\w}]):(\d{2,5})\b`), Keys: portKeys},
@@ -131,7 +132,7 @@ func (d *describer) names() {
 		d.address("labels.consul", consulKey(name), name+".service.consul", registered)
 	}
 	env := d.Strings("env")
-	settings := slices.DeleteFunc(slices.Sorted(maps.Keys(env)), func(v string) bool { return !registrator.MatchString(v) })
+	settings := providers.Filter(slices.Sorted(maps.Keys(env)), registrator.MatchString)
 	if slices.Equal(settings, []string{"SERVICE_NAME"}) { // many apps have it for other reasons
 		registered = app.Equal{}
 	}
@@ -159,7 +160,8 @@ func (d *describer) portLabels(p describedPort, labels object) {
 		default:
 			name = strings.Join(providers.Map(strings.Split(name, "."), dnsLabel), ".")
 			d.address(at, vipKey(name), name+".marathon.l4lb.thisdcos.directory:"+port, app.Equal{Fit: app.Differs,
-				Says: "The name of this VIP ends with the move. If a caller has it in its image, give the port a route."})
+				Says: "The name of this VIP ends with the move. If a caller has it in its image, give the " +
+					"port a route."})
 		}
 	}
 }

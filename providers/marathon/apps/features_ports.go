@@ -202,7 +202,8 @@ func (d *describer) routes() {
 		return
 	default:
 		all.Fit, all.Says = app.Impossible, "Its labels ask for a route, but have no address that a route block can "+
-			"take. Write a port block with a route; for a service port that Marathon has chosen, set listen to its number."
+			"take. Write a port block with a route; for a service port that Marathon has chosen, set "+
+			"listen to its number."
 	}
 	all.At = d.Own.Attrs["labels"].At
 	d.AddAs("labels", all)

@@ -78,9 +78,11 @@ var withoutMeaning = []string{"fetch[].cache", "artifacts[].cache", "readinessCh
 // Each field of the tables is carried over, or is named.
 func TestEveryFieldIsDescribed(t *testing.T) {
 	const (
-		check = `"healthChecks": [{"protocol": "MESOS_HTTP", "gracePeriodSeconds": 1}], "fetch": [{"uri": "http://a/a.tgz"}]`
-		host  = `{"cmd": "a", "portDefinitions": [{"port": 80}, {"port": 81}], "readinessChecks": [{}], ` + check + `}`
-		pod   = `{"volumes": [{"name": "v"}], "containers": {"x": {"image": {"id": "a"}, "artifacts": [{"uri": "/a.tgz"}],
+		check = `"healthChecks": [{"protocol": "MESOS_HTTP", "gracePeriodSeconds": 1}],
+			"fetch": [{"uri": "http://a/a.tgz"}]`
+		host = `{"cmd": "a", "portDefinitions": [{"port": 80}, {"port": 81}], "readinessChecks": [{}], ` + check + `}`
+		pod  = `{"volumes": [{"name": "v"}],
+			"containers": {"x": {"image": {"id": "a"}, "artifacts": [{"uri": "/a.tgz"}],
 			"endpoints": [{"name": "a"}, {"name": "x"}], "volumeMounts": [{"name": "v", "mountPath": "/v"}], %s}}, %s}`
 		bridge = `"networks": [{"mode": "container/bridge"}]`
 	)

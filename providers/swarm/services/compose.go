@@ -104,7 +104,8 @@ func (w *writer) hasOtherSpec() bool {
 		return false
 	}
 	rest, _, _ := providers.JSONObject(w.b.Spec) // translate has reported its errors
-	for _, field := range []string{"DNSConfig.Nameservers", "DNSConfig.Search", "DNSConfig.Options", "Hosts", "Ulimits"} {
+	for _, field := range []string{"DNSConfig.Nameservers", "DNSConfig.Search", "DNSConfig.Options",
+		"Hosts", "Ulimits"} {
 		set(rest, container+field, nil)
 	}
 	if !slices.ContainsFunc(items(rest, mounts), func(m object) bool { return m["Type"] != "tmpfs" }) {

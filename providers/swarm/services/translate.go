@@ -274,7 +274,8 @@ func (w *writer) reachingTask(line string) string {
 // bind mounts a file or a directory of the node, which the task only reads.
 func (w *writer) bind(source, target string) {
 	if !has(w.out, mounts, "Target", escaped(target)) {
-		add(w.out, mounts, object{"Type": "bind", "Source": escaped(source), "Target": escaped(target), "ReadOnly": true})
+		add(w.out, mounts, object{"Type": "bind", "Source": escaped(source), "Target": escaped(target),
+			"ReadOnly": true})
 	}
 }
 

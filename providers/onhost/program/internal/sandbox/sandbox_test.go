@@ -59,14 +59,16 @@ func TestFill(t *testing.T) {
 	}
 	from := serve(t, map[string][]byte{"z.zip": zipped.Bytes(), "one.gz": gzipped(t, []byte("1")), "run": nil,
 		"kept.tar": tarred(t, tar.Header{Name: "unwanted"}),
-		"a.tgz": gzipped(t, tarred(t, tar.Header{Name: "./", Typeflag: tar.TypeDir}, tar.Header{Name: "./bin/a", Mode: 0o755},
+		"a.tgz": gzipped(t, tarred(t, tar.Header{Name: "./", Typeflag: tar.TypeDir},
+			tar.Header{Name: "./bin/a", Mode: 0o755},
 			tar.Header{Name: "soft", Typeflag: tar.TypeSymlink, Linkname: "bin/a"},
 			tar.Header{Name: "hard", Typeflag: tar.TypeLink, Linkname: "./bin/a"}))})
 	dir, host := t.TempDir(), t.TempDir()
 	if err := os.WriteFile(filepath.Join(host, "local"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := Fill(dir, host, []fetch.File{{URI: from + "a.tgz?v=1", Extract: true}, {URI: from + "z.zip", Extract: true},
+	if err := Fill(dir, host, []fetch.File{{URI: from + "a.tgz?v=1", Extract: true},
+		{URI: from + "z.zip", Extract: true},
 		{URI: from + "one.gz", Extract: true}, {URI: from + "run", Executable: true, Path: "sub/start"},
 		{URI: from + "kept.tar"}, {URI: "file:///local"}}); err != nil {
 		t.Fatal(err)
@@ -85,7 +87,8 @@ func TestFill(t *testing.T) {
 func TestFillFails(t *testing.T) {
 	outside := t.TempDir()
 	from := serve(t, map[string][]byte{"broken.tgz": []byte("text"), "up.tar": tarred(t, tar.Header{Name: "../a"}),
-		"link.tar": tarred(t, tar.Header{Name: "l", Typeflag: tar.TypeSymlink, Linkname: outside}, tar.Header{Name: "l/a"})})
+		"link.tar": tarred(t, tar.Header{Name: "l", Typeflag: tar.TypeSymlink, Linkname: outside},
+			tar.Header{Name: "l/a"})})
 	for _, name := range []string{"missing", "broken.tgz", "up.tar", "link.tar"} {
 		dir := filepath.Join(outside, "sandbox-"+name)
 		if err := os.Mkdir(dir, 0o755); err != nil {

@@ -145,3 +145,15 @@ func TestProbe(t *testing.T) {
 		t.Error("a closed port passes")
 	}
 }
+
+func TestProbeWithTLS(t *testing.T) {
+	s := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer s.Close()
+	_, port, _ := net.SplitHostPort(s.Listener.Addr().String())
+	if err := Probe([]string{port, "/", "https"}); err != nil {
+		t.Error(err)
+	}
+	if Probe([]string{port, "/"}) == nil {
+		t.Error("plain HTTP passes")
+	}
+}
