@@ -1,6 +1,7 @@
 package write
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
@@ -121,6 +122,10 @@ func (a *amendment) remove(b *hclsyntax.Block, types []string) {
 		s.from = len(strings.TrimRight(string(a.text[:s.from]), " \t"))
 		if next := a.endOfLine(s.to); strings.TrimSpace(string(a.text[s.to:next])) == "" {
 			s.to = next
+		}
+		following := strings.TrimSpace(string(a.text[s.to:a.endOfLine(s.to)]))
+		if s.text == "" && bytes.HasSuffix(a.text[:s.from], []byte("\n\n")) && (following == "" || following == "}") {
+			s.from-- // the empty line before it
 		}
 		a.splices = append(a.splices, s)
 	}

@@ -198,7 +198,7 @@ func (j Job) Pause() plan.Operation {
 		Next: steps.Ensure(paused, request)}
 }
 
-var errNoRuns = errors.New("clusterform doesn't follow the runs of Chronos. Use its own pages, or move the job")
+var errNoRuns = errors.New("runs on Chronos aren't supported. Use its own pages, or move the job first")
 
 func (j Job) Runs(app.Ask) ([]app.Run, error) { return nil, errNoRuns }
 
