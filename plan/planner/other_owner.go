@@ -84,23 +84,34 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 // spareNeighbour keeps a removal from taking an object away from another configuration on its host.
 // A member of a group can't just stay, because the others no longer count it, so it needs consent.
 // So does every removal on a host where it is unknown what the others declare.
+// A rollback needs consent for each change of such an object.
 func (p *Plan) spareNeighbour(it *Item) {
-	if !it.Removal || len(it.Change.Ops) == 0 {
+	undoes := p.Options.Rollback && it.Change.IsChange()
+	if !it.Removal && !undoes || len(it.Change.Ops) == 0 {
 		return
+	}
+	claim := it.Entry.Claim
+	if it.New { // a rollback brings it back
+		claim = it.Spec.Claim()
 	}
 	takeOver := func(detail, remedy string) {
 		it.Change.Effects = append(it.Change.Effects, plan.Effect{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
-			Object: fmt.Sprintf("the %s %s", it.Entry.Kind, it.Entry.ID), Detail: detail, Remedy: remedy})
+			Object: fmt.Sprintf("the %s %s", claim.Kind, claim.ID), Detail: detail, Remedy: remedy})
 	}
-	name := p.neighbours[claimKey{it.Lane, it.Entry.Kind, it.Entry.ID}]
+	name := p.neighbours[claimKey{it.Lane, claim.Kind, claim.ID}]
 	if name == "" {
-		if p.damaged[it.Lane] && !it.Entry.Shared {
+		removes := it.Removal || it.Change.Action == plan.Delete
+		if removes && p.damaged[it.Lane] && !claim.Shared {
 			takeOver("a configuration whose ledger is damaged may also declare it",
 				"Restore that ledger, or remove it if its configuration is gone.")
 		}
 		return
 	}
 	why := fmt.Sprintf("the configuration %q also declares it", name)
+	if undoes {
+		takeOver(why, "To undo only the other changes, restore the previous configuration, and apply.")
+		return
+	}
 	if it.Entry.Group == "" {
 		it.Spec = forget{it.Entry.Claim, why + ", so it stays"}
 		it.Change = it.Spec.Diff(plan.Input{})

@@ -132,3 +132,12 @@ func TestOwnedByAnotherConfigurationLater(t *testing.T) {
 		t.Errorf("got %v", ds)
 	}
 }
+
+func TestRollbackOfAnObjectOfAnotherConfigurationNeedsConsent(t *testing.T) {
+	w, d := neighbourly(t, declareThings), declareThings("prod", "x", "y")
+	_, ds := planner.Make(context.Background(), d, w, Options{Rollback: true})
+	want := `x: the configuration "other" also declares it`
+	if len(ds) != 1 || !ds.HasErrors() || !strings.Contains(ds[0].Detail, want) {
+		t.Fatalf("got %v", ds)
+	}
+}
