@@ -35,6 +35,9 @@ import (
 //     they restart together, with the last leaving server: each single restart would
 //     interrupt all of them, an election that needs every vote may take as long as
 //     initLimit, and servers too few for the old list never follow one with the new.
+//   - Two servers restart together when they grow to three, and when only two remain. The
+//     running list of two can't spare one, and a server that starts with a list of two
+//     never follows a leader with a longer one: it hears only one vote for it.
 //   - If no server serves and none has data, all start at once.
 //
 // runs is how many servers the running ensemble has, according to its members' files;
@@ -68,7 +71,7 @@ func order(all []rolling.Server, moved map[string]bool, runs int) [][]string {
 	switch {
 	case known == 0:
 		b.Together(r.New)
-	case len(r.Serving) < quorum:
+	case len(r.Serving) < quorum, pairGrows(r, runs):
 		// The ensemble of the new size does not run yet.
 		b.Together(slices.Concat(r.Serving, r.Down, r.New[:missing]))
 		b.OneByOne(r.New[missing:])
@@ -149,7 +152,13 @@ func staying(r rolling.Roles, runs int) int {
 // of the running one at that time, so that none of them can be spared.
 func bare(r rolling.Roles, runs int) bool {
 	was := size(r, runs)
-	return r.Stay() < was && len(r.New) == 0 && len(r.Serving) <= rolling.Quorum(was) && (countServing(r.Leaving) == 0 || leaderLeaves(r))
+	unaided := countServing(r.Leaving) == 0 || leaderLeaves(r) || r.Stay() == 2
+	return r.Stay() < was && len(r.New) == 0 && len(r.Serving) <= rolling.Quorum(was) && unaided
+}
+
+// pairGrows reports whether servers join a running list of two. They may have data from earlier times.
+func pairGrows(r rolling.Roles, runs int) bool {
+	return runs == 2 && r.Stay() > 2 && len(r.Leaving) == 0
 }
 
 // size returns the number of servers in the running list.
@@ -186,7 +195,7 @@ func need(all []rolling.Server, runs int) int {
 	if serving := len(r.Serving) + countServing(r.Leaving); serving <= rolling.Quorum(before) {
 		before = r.Old() + len(r.Leaving) - countLost(r.Leaving)
 	}
-	if before < 3 || r.Stay() < 3 || leaderLeaves(r) || bare(r, runs) {
+	if before < 3 || r.Stay() < 3 || leaderLeaves(r) || bare(r, runs) || pairGrows(r, runs) {
 		return 0
 	}
 	return min(rolling.Need(max(before, r.Stay())), r.Stay())

@@ -1,8 +1,11 @@
 package zookeeper
 
 import (
+	"cmp"
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
@@ -18,6 +21,7 @@ type voter struct {
 	cfg   steps.File
 	own   steps.TCP
 	spare steps.WaitFor
+	dirs  string // as declared, see dataDirs
 	// scripted is the service if it may be an init script, which systemd keeps active after its server has died.
 	scripted *linux.Service
 }
@@ -50,9 +54,51 @@ func (v voter) Weigh(c *plan.Change, in plan.Input) {
 	}
 	own, _ := v.own.In(in.Facts)
 	votes := slices.Contains([]Mode{Leader, Follower, Silent}, ParseMode(own.Answer))
-	if at := daemon.Stops(c.Ops); at >= 0 && votes && len(v.spare.Queries) > 2 {
+	if at := daemon.Stops(c.Ops); at >= 0 && votes && len(v.spare.Queries) > 2 && !v.paired(in.Facts) {
 		c.Ops = slices.Insert(c.Ops, at, plan.Operation(v.spare))
 	}
+}
+
+// paired reports whether the server runs with a list of two. Neither can ever be spared.
+func (v voter) paired(f plan.Facts) bool {
+	cfg, _ := v.cfg.In(f)
+	servers := 0
+	for key := range keysIn(cfg.Content) {
+		if strings.HasPrefix(key, "server.") {
+			servers++
+		}
+	}
+	return servers == 2
+}
+
+// notedDirs is the key under which the ledger records the directories of a server before a change.
+const notedDirs = "directories"
+
+var _ daemon.Returner = voter{}
+
+// Note implements daemon.Returner.
+func (v voter) Note(in plan.Input) map[string]string {
+	cfg, _ := v.cfg.In(in.Facts)
+	keys := keysIn(cfg.Content)
+	if keys["dataDir"] == "" {
+		return nil
+	}
+	return map[string]string{notedDirs: dataDirs(keys["dataDir"], keys["dataLogDir"])}
+}
+
+// Return implements daemon.Returner. The previous directories lack everything that was written since,
+// and a server doesn't start with logs among its snapshots if it has a directory for logs.
+func (v voter) Return(past plan.Snapshot) (daemon.Role, string) {
+	if was := past.Noted[notedDirs]; was != "" && was != v.dirs && !past.Alone {
+		return v, fmt.Sprintf("This server had its data in %s before the last rollout, and has it in %s now. "+
+			"A rollback doesn't move data: the previous directories are out of date.", was, v.dirs)
+	}
+	return v, ""
+}
+
+// dataDirs names the directories of snapshots and logs. logs may be empty.
+func dataDirs(data, logs string) string {
+	return both(path.Clean(data), path.Clean(cmp.Or(logs, data)))
 }
 
 func withoutSystemd(sys steps.SystemFact) string {

@@ -234,3 +234,24 @@ func TestElecting(t *testing.T) {
 		}
 	}
 }
+
+func TestRollbackDoesNotMoveData(t *testing.T) {
+	v := voter{cfg: steps.File{Path: "/zoo.cfg"}, dirs: dataDirs("/data", "")}
+	for cfg, moved := range map[string]bool{
+		"":                                  false,
+		"dataDir=/data/\n":                  false,
+		"dataDir=/data\ndataLogDir=/data\n": false,
+		"dataDir=/data\ndataLogDir=/logs\n": true,
+		"dataDir=/old\n":                    true,
+	} {
+		facts := plan.Facts{v.cfg.Key(): steps.FileFact{Kind: steps.Regular, Content: []byte(cfg)}}
+		past := plan.Snapshot{Noted: v.Note(plan.Input{Facts: facts})}
+		if _, refused := v.Return(past); (refused != "") != moved {
+			t.Errorf("%q: refused: %q", cfg, refused)
+		}
+		past.Alone = true
+		if _, refused := v.Return(past); refused != "" {
+			t.Errorf("%q: a failed member isn't restored: %s", cfg, refused)
+		}
+	}
+}
