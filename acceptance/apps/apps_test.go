@@ -128,7 +128,7 @@ app "jobs" {
 			continue
 		}
 		seen++
-		if len(spec.Queries()) != 2 {
+		if len(spec.Queries()) != 3 { // the apps, the agents and the quotas
 			t.Errorf("%s asks %d questions", r.Addr, len(spec.Queries()))
 		}
 		call := fmt.Sprintf("%+v", spec.App.Apply(app.Deploy, app.State{}))

@@ -27,7 +27,7 @@ import (
 func Start(args []string) error {
 	var files []fetch.File
 	if len(args) < 3 || json.Unmarshal([]byte(args[1]), &files) != nil {
-		return errors.New("usage: fetch DIRECTORY FILES COMMAND...")
+		return errors.New("usage: fetch DIRECTORY FILES COMMAND [ARGUMENTS]")
 	}
 	if err := Fill(args[0], fetch.HostFiles, files); err != nil {
 		return err
