@@ -61,7 +61,6 @@ var (
 	fileProblem = run.FileProblem
 	reason      = run.Reason
 	asList      = run.Problems
-	hostProblem = run.HostProblem
 	withTimeout = run.WithTimeout
 	ended       = run.Ended
 	sourcesOf   = run.SourcesOf
