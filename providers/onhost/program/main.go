@@ -2,7 +2,7 @@
 // proxy up to date, and has the subcommands that platforms need on their hosts.
 //
 // Package onhost embeds it. It must import only the standard library, and packages of this
-// project that do the same.
+// project that do the same. The one exception is a reader for xz.
 package main
 
 import (

@@ -1,5 +1,5 @@
 // Package sandbox fills the working directory of a container, and then becomes its program. It needs nothing from
-// the image, except tar and xz for that format.
+// the image.
 package sandbox
 
 import (

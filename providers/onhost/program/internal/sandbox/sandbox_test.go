@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/ulikunitz/xz"
+
 	"github.com/clusterform/clusterform/providers/onhost/wire/fetch"
 )
 
@@ -101,5 +103,36 @@ func TestFillFails(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(outside, "a")); err == nil {
 		t.Error("an archive has written outside the directory")
+	}
+}
+
+func TestXZ(t *testing.T) {
+	t.Setenv("PATH", "") // as in a minimal image
+	packed := func(name string) []byte {
+		var out bytes.Buffer
+		w, err := xz.NewWriter(&out)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := w.Write(tarred(t, tar.Header{Name: name})); errors.Join(err, w.Close()) != nil {
+			t.Fatal(err)
+		}
+		return out.Bytes()
+	}
+	dir, outside := t.TempDir(), t.TempDir()
+	good := packed("a")
+	from := serve(t, map[string][]byte{"good.txz": good, "cut.txz": good[:len(good)-4], "through.txz": packed("l/a")})
+	if err := os.Symlink(outside, filepath.Join(dir, "l")); err != nil { // as an earlier archive may leave it
+		t.Fatal(err)
+	}
+	for name, valid := range map[string]bool{"good.txz": true, "cut.txz": false, "through.txz": false} {
+		if err := Fill(dir, "", []fetch.File{{URI: from + name, Extract: true}}); (err == nil) != valid {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	for place, want := range map[string]bool{dir: true, outside: false} {
+		if _, err := os.Stat(filepath.Join(place, "a")); (err == nil) != want {
+			t.Errorf("%s: %v", place, err)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package sandbox
 import (
 	"archive/tar"
 	"archive/zip"
+	"bufio"
 	"compress/bzip2"
 	"compress/gzip"
 	"errors"
@@ -10,8 +11,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path"
+
+	"github.com/ulikunitz/xz"
 
 	"github.com/clusterform/clusterform/providers/onhost/wire/fetch"
 )
@@ -30,13 +32,12 @@ func unpack(root *os.Root, f fetch.File) error {
 		return unzip(root, file)
 	case fetch.TarBzip2:
 		return untar(root, bzip2.NewReader(file))
-	case fetch.TarXZ: // the standard library has no such reader
-		c := exec.Command("tar", "-xJf", "-")
-		c.Dir, c.Stdin, c.Stderr = root.Name(), file, os.Stderr
-		if err := c.Run(); err != nil {
-			return fmt.Errorf("this format needs tar and xz in the image: %w", err)
+	case fetch.TarXZ:
+		plain, err := xz.NewReader(bufio.NewReader(file))
+		if err != nil {
+			return err
 		}
-		return nil
+		return untarChecked(root, plain)
 	case fetch.Tar:
 		return untar(root, file)
 	}
@@ -48,6 +49,15 @@ func unpack(root *os.Root, f fetch.File) error {
 		return write(root, f.Unzipped(), 0o644, plain)
 	}
 	return untar(root, plain)
+}
+
+// untarChecked also reads the checksum of the compression, which follows the end of the archive.
+func untarChecked(root *os.Root, from io.Reader) error {
+	if err := untar(root, from); err != nil {
+		return err
+	}
+	_, err := io.Copy(io.Discard, from)
+	return err
 }
 
 func untar(root *os.Root, from io.Reader) error {
