@@ -56,7 +56,7 @@ func (s *Store) archive(ctx context.Context, src Source, tmp, tree string) error
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	if err := unpack(tree, s.limits, func(u *unpacker) error { return u.archive(f) }); err != nil {
+	if err := unpack(tree, s.bounds, func(u *unpacker) error { return u.archive(f) }); err != nil {
 		return unsuitable(src, err)
 	}
 	return nil
@@ -99,14 +99,14 @@ func (s *Store) download(ctx context.Context, address string, to io.Writer) (sum
 	silence := time.AfterFunc(patience, func() { cancel(fmt.Errorf("the server sent nothing for %s", patience)) })
 	defer silence.Stop()
 	h := sha256.New()
-	n, err := io.Copy(io.MultiWriter(to, h), io.LimitReader(&watched{res.Body, silence}, s.limits.download+1))
+	n, err := io.Copy(io.MultiWriter(to, h), io.LimitReader(&watched{res.Body, silence}, s.bounds.download+1))
 	switch {
 	case err != nil && context.Cause(ctx) != nil:
 		return "", "", context.Cause(ctx)
 	case err != nil:
 		return "", "", fmt.Errorf("the download broke off after %d bytes: %w", n, err)
-	case n > s.limits.download:
-		return "", "", fmt.Errorf("it is larger than the limit for modules, %d MB", s.limits.download>>20)
+	case n > s.bounds.download:
+		return "", "", fmt.Errorf("it is larger than the limit for modules, %d MB", s.bounds.download>>20)
 	}
 	return hex.EncodeToString(h.Sum(nil)), note, nil
 }

@@ -198,7 +198,7 @@ func TestArchiveRefused(t *testing.T) {
 			}
 			around := t.TempDir()
 			s, _ := said(filepath.Join(around, "modules"))
-			s.limits = limits{download: 1 << 20, bytes: 1000, files: 3}
+			s.bounds = bounds{download: 1 << 20, bytes: 1000, files: 3}
 			_, ds := s.Fetch(t.Context(), Source{URL: serve(t, content), Sub: ".", Pin: sumOf(content)})
 			refused(t, ds, "Module cannot be unpacked", tt.part)
 			nothingIn(t, filepath.Join(around, "modules"))
@@ -218,10 +218,10 @@ func TestDownloadRefused(t *testing.T) {
 	_, ds = s.Fetch(t.Context(), Source{URL: url, Sub: "."})
 	refused(t, ds, "Module is not pinned", `sha256 = "`+sumOf(content)+`"`)
 
-	s.limits.download = 10
+	s.bounds.download = 10
 	_, ds = s.Fetch(t.Context(), Source{URL: url, Sub: ".", Pin: sumOf(content)})
 	refused(t, ds, "Module cannot be fetched", "larger than the limit for modules")
-	s.limits.download = 1 << 20
+	s.bounds.download = 1 << 20
 
 	answers := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if user, password, _ := r.BasicAuth(); user != "ops" || password != "s3same-open" || r.URL.Query().Get("token") != "t0ken-of-mine" {

@@ -54,7 +54,7 @@ type Store struct {
 	dir    string
 	say    func(string)
 	http   *http.Client
-	limits limits
+	bounds bounds
 	have   map[string]bool // by digest: found as it should be by this run
 	used   []Used
 	offer  func(pin string) (io.Reader, error)
@@ -66,7 +66,7 @@ func New(dir string, say func(string), transport http.RoundTripper) *Store {
 	if transport == nil {
 		transport = usualTransport()
 	}
-	return &Store{dir: dir, say: say, http: &http.Client{Transport: transport}, limits: usual, have: map[string]bool{}}
+	return &Store{dir: dir, say: say, http: &http.Client{Transport: transport}, bounds: usual, have: map[string]bool{}}
 }
 
 // Fetch returns the tree that contains the module of a source. It uses the network only if the

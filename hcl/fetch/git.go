@@ -29,7 +29,7 @@ func (s *Store) git(ctx context.Context, src Source, tmp, tree string) error {
 		return err
 	}
 	return g.archive(ctx, src, func(r io.Reader) error {
-		return unpack(tree, s.limits, func(u *unpacker) error { return u.tar(r) })
+		return unpack(tree, s.bounds, func(u *unpacker) error { return u.tar(r) })
 	})
 }
 

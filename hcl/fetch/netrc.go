@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/clusterform/clusterform/hcl/limits"
 )
 
 // netrc returns the login that the user keeps for a host in ~/.netrc, or in the file
@@ -13,7 +15,7 @@ func netrc(host string) (login, password string, ok bool) {
 	if home, err := os.UserHomeDir(); file == "" && err == nil {
 		file = filepath.Join(home, ".netrc")
 	}
-	text, err := os.ReadFile(file)
+	text, err := limits.ReadSmall(file)
 	if err != nil {
 		return "", "", false
 	}

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/clusterform/clusterform/hcl/limits"
 )
 
 // seal records the digest of dir/tree once it is complete.
@@ -22,7 +24,7 @@ func seal(dir string) error {
 // intact reports whether dir/tree still has the recorded digest: nobody edited it, and no crash
 // left it incomplete.
 func intact(dir string) bool {
-	want, err := os.ReadFile(filepath.Join(dir, "sum"))
+	want, err := limits.ReadSmall(filepath.Join(dir, "sum"))
 	if err != nil {
 		return false
 	}

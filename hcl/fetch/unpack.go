@@ -17,10 +17,10 @@ import (
 	"github.com/ulikunitz/xz"
 )
 
-// limits are far above what a module is made of, and far below what fills a disk.
-type limits struct{ download, bytes, files int64 }
+// bounds are far above what a module is made of, and far below what fills a disk.
+type bounds struct{ download, bytes, files int64 }
 
-var usual = limits{download: 256 << 20, bytes: 1 << 30, files: 100_000}
+var usual = bounds{download: 256 << 20, bytes: 1 << 30, files: 100_000}
 
 var errNoArchive = errors.New("it is neither a tar archive (plain, gzip or xz) nor a ZIP archive")
 
@@ -28,12 +28,12 @@ var errNoArchive = errors.New("it is neither a tar archive (plain, gzip or xz) n
 // or linked outside of it.
 type unpacker struct {
 	root  *os.Root
-	left  limits
+	left  bounds
 	links []string
 }
 
 // unpack writes what read finds into dir, which must not exist.
-func unpack(dir string, l limits, read func(*unpacker) error) error {
+func unpack(dir string, l bounds, read func(*unpacker) error) error {
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}

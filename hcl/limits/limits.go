@@ -1,6 +1,6 @@
 // Package limits reads and parses HCL within limits. HCL's parser and evaluator recurse without
 // one, and a stack overflow can't be turned into an error; values.go bounds what expressions compute.
-// It imports nothing of the project.
+// whole.go reads all other files. It imports nothing of the project.
 package limits
 
 import (

@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/clusterform/clusterform/hcl/limits"
 )
 
 // Commit is the last one that touched a directory.
@@ -62,7 +64,7 @@ func Last(ctx context.Context, git, dir string) (c Commit, doubt string) {
 	if !filepath.IsAbs(shallow) {
 		shallow = filepath.Join(dir, shallow)
 	}
-	if ends, err := os.ReadFile(shallow); err == nil && slices.Contains(strings.Fields(string(ends)), id) {
+	if ends, err := limits.ReadSmall(shallow); err == nil && slices.Contains(strings.Fields(string(ends)), id) {
 		return c, "this clone is shallow and may lack the commit. Run \"git fetch --unshallow\""
 	}
 	return c, ""

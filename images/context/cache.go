@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/containerd/continuity"
+
+	"github.com/clusterform/clusterform/hcl/limits"
 )
 
 // stamp tells whether a file is as it was when it was last read. A change of
@@ -49,7 +51,7 @@ const cacheHeader = "clusterform context 1\n"
 
 func loadCache(file, dir string) *cache {
 	c := &cache{file: file, dir: dir, by: map[string]known{}}
-	b, _ := os.ReadFile(file) // without it, all files are read
+	b, _ := limits.ReadLarge(file) // without it, all files are read
 	text, ok := strings.CutPrefix(string(b), cacheHeader+dir+"\n")
 	if !ok {
 		return c

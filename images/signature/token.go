@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
+
+	"github.com/clusterform/clusterform/hcl/limits"
 )
 
 // Variables that give identity tokens.
@@ -44,7 +45,7 @@ func (k *Keyless) given(env func(string) string) (string, error) {
 	if k.TokenFile == "" {
 		return strings.TrimSpace(env(tokenVariable)), nil
 	}
-	b, err := os.ReadFile(k.TokenFile)
+	b, err := limits.ReadSmall(k.TokenFile)
 	if err != nil {
 		return "", fmt.Errorf("the identity token is unreadable: %w", err)
 	}

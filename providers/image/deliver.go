@@ -2,14 +2,16 @@ package image
 
 import (
 	"cmp"
+	"errors"
+	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/distribution/reference"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
@@ -93,8 +95,11 @@ func (x *expander) templates() {
 		text := []byte(t.Content.V)
 		if t.Source.Set {
 			var err error
-			if text, err = os.ReadFile(x.path(t.Source.V)); err != nil {
+			if text, err = limits.ReadSmall(x.path(t.Source.V)); errors.Is(err, fs.ErrNotExist) {
 				x.errorf(t.Source.At, "No such template", "The template %q is unreadable: %s doesn't exist.", t.Name, x.path(t.Source.V))
+				continue
+			} else if err != nil {
+				x.errorf(t.Source.At, "Unreadable template", "The template %q is unreadable: %v.", t.Name, err)
 				continue
 			}
 		}

@@ -1,11 +1,11 @@
 package image
 
 import (
-	"os"
 	"path/filepath"
 
 	"github.com/opencontainers/go-digest"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan/diag"
 )
@@ -45,7 +45,7 @@ func (x *expander) dockerfile() {
 	args := d.Args.V
 	x.r.Dockerfile = &images.Dockerfile{At: d.Range, Path: x.dockerfilePath(), Target: d.Target.V, Args: args, Frontend: d.Frontend.V}
 	if x.r.Context != nil {
-		if text, err := os.ReadFile(filepath.Join(x.r.Context.Dir, filepath.FromSlash(x.r.Dockerfile.Path))); err == nil {
+		if text, err := limits.ReadSmall(filepath.Join(x.r.Context.Dir, filepath.FromSlash(x.r.Dockerfile.Path))); err == nil {
 			x.r.Dockerfile.Digest = digest.FromBytes(text).String()
 			x.r.Dockerfile.Needs = images.ReadDockerfile(text, d.Target.V, args)
 		}

@@ -6,12 +6,12 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -405,7 +405,7 @@ func expandFile(in *providers.Instance, b *fileBlock) (providers.Expansion, diag
 		up, more := localAttr(in, b.Source)
 		s.Source, ds = up, append(ds, more...)
 		if up != nil && up.Size <= shownContent {
-			if text, err := os.ReadFile(up.Local); err == nil && isText(text) {
+			if text, err := limits.ReadSmall(up.Local); err == nil && isText(text) {
 				s.Shown = text
 			}
 		}

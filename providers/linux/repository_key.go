@@ -2,12 +2,11 @@ package linux
 
 import (
 	"bufio"
-	"io"
-	"os"
 	"strings"
 
 	"github.com/ProtonMail/go-crypto/openpgp/armor"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -24,7 +23,7 @@ func AptKey(base, text string) *File {
 // aptKeyFile is the same for a file on the workstation.
 func aptKeyFile(base string, up *steps.Upload, name string) *File {
 	if up != nil && up.Size < 1<<20 {
-		if text, err := os.ReadFile(up.Local); err == nil {
+		if text, err := limits.ReadSmall(up.Local); err == nil {
 			if b := unarmoured(string(text)); b != nil {
 				return &File{Path: base + ".gpg", Content: b, Parents: true}
 			}
@@ -41,7 +40,7 @@ func unarmoured(text string) []byte {
 		if err != nil {
 			return out
 		}
-		key, err := io.ReadAll(block.Body)
+		key, err := limits.ReadAll(block.Body)
 		if err != nil || block.Type != "PGP PUBLIC KEY BLOCK" {
 			return nil
 		}

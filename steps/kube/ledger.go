@@ -8,12 +8,12 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/api"
@@ -52,7 +52,7 @@ func unpack(stored Object) []byte {
 	r, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(text)))
 	var ledger []byte
 	if err == nil {
-		ledger, err = io.ReadAll(r)
+		ledger, err = limits.ReadAll(r)
 	}
 	if err != nil {
 		return []byte("damaged")

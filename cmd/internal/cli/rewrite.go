@@ -12,6 +12,7 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/hcl/write"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
@@ -48,7 +49,7 @@ func (a *app) rewrite(ctx context.Context, f loadFlags, res *eval.Result, addres
 	before := map[string][]byte{}
 	names, _ := filepath.Glob("*.cf.hcl") // the pattern is valid
 	for _, name := range append(names, write.SecretsFile, write.IgnoreFile) {
-		if text, err := os.ReadFile(name); err == nil {
+		if text, err := limits.ReadSmall(name); err == nil {
 			before[name] = text
 		} else if !errors.Is(err, os.ErrNotExist) {
 			return fileProblem(name, "File cannot be read", err)

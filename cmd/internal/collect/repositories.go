@@ -6,10 +6,10 @@ import (
 	"io"
 	"maps"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -158,7 +158,7 @@ func (c *collector) repositories(ctx context.Context, h Host, ops []need) []*rep
 // contentOf returns the text of a file of apt that an operation writes.
 func contentOf(o steps.WriteFile) []byte {
 	if o.Upload != nil && o.Content == nil && strings.HasPrefix(o.Path, "/etc/apt/") {
-		text, _ := os.ReadFile(o.Upload.Local) // the configuration has read it
+		text, _ := limits.ReadSmall(o.Upload.Local) // the configuration has read it
 		return text
 	}
 	return o.Content

@@ -11,13 +11,13 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/docker/cli/cli/connhelper"
 	"github.com/moby/buildkit/client"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images/buildkit/docker"
 )
 
@@ -132,7 +132,7 @@ func (f *Finder) dockerd(ctx context.Context, e engine) (*Conn, error) {
 func dockerTLS(host string, e engine) (*tls.Config, error) {
 	dir := e.certs
 	cfg := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: e.insecure}
-	ca, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
+	ca, err := limits.ReadSmall(filepath.Join(dir, "ca.pem"))
 	if err == nil {
 		cfg.RootCAs = x509.NewCertPool()
 		if !cfg.RootCAs.AppendCertsFromPEM(ca) {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/containerd/platforms"
 	"golang.org/x/sys/unix"
+
+	"github.com/clusterform/clusterform/hcl/limits"
 )
 
 // Finding is one thing that was looked at on this machine.
@@ -119,7 +121,7 @@ func userNamespaces() Finding {
 		{"/proc/sys/kernel/unprivileged_userns_clone", "0", "As root: sysctl -w kernel.unprivileged_userns_clone=1"},
 		{"/proc/sys/kernel/apparmor_restrict_unprivileged_userns", "1", "As root: sysctl -w kernel.apparmor_restrict_unprivileged_userns=0, or give rootlesskit an AppArmor profile that allows them"},
 	} {
-		if b, err := os.ReadFile(k.file); err == nil && strings.TrimSpace(string(b)) == k.bad {
+		if b, err := limits.ReadSmall(k.file); err == nil && strings.TrimSpace(string(b)) == k.bad {
 			return Finding{f.Name, stateBad, fmt.Sprintf("%s is %s, which disables them for users", k.file, k.bad), k.do}
 		}
 	}
@@ -128,7 +130,7 @@ func userNamespaces() Finding {
 
 // subordinate counts the ids that a user may map.
 func subordinate(file, who string) int {
-	text, _ := os.ReadFile(file) // without it there are none
+	text, _ := limits.ReadSmall(file) // without it there are none
 	n := 0
 	for line := range strings.SplitSeq(string(text), "\n") {
 		parts := strings.Split(line, ":")

@@ -18,6 +18,7 @@ import (
 	"github.com/docker/cli/cli/connhelper/commandconn"
 	"github.com/moby/buildkit/client"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan/secret"
 )
@@ -115,7 +116,7 @@ func isDir(path string) bool {
 }
 
 func readJSON(file string, into any) error {
-	text, err := os.ReadFile(file)
+	text, err := limits.ReadSmall(file)
 	if err != nil {
 		return err
 	}
@@ -153,7 +154,7 @@ func (f *Finder) chosen() string {
 		return current.Name
 	}
 	sum := sha256.Sum256([]byte(key))
-	name, _ := os.ReadFile(filepath.Join(f.buildxDir(), "defaults", hex.EncodeToString(sum[:])[:20])) // or none
+	name, _ := limits.ReadSmall(filepath.Join(f.buildxDir(), "defaults", hex.EncodeToString(sum[:])[:20])) // or none
 	return string(name)
 }
 
@@ -188,7 +189,7 @@ func (f *Finder) node(ctx context.Context, driver string, n buildxNode) (*Conn, 
 		var key string
 		for option, into := range map[string]*string{"cacert": &d.CA, "cert": &d.Cert, "key": &key} {
 			if file := n.DriverOpts[option]; file != "" {
-				text, err := os.ReadFile(file)
+				text, err := limits.ReadSmall(file)
 				if err != nil {
 					return nil, err
 				}

@@ -20,6 +20,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/store"
 )
@@ -85,7 +86,7 @@ func (x *Outputs) fill(ctx context.Context, dir string, o images.Output, blobs [
 	}
 	idx := ocispecs.Index{MediaType: ocispecs.MediaTypeImageIndex}
 	idx.SchemaVersion = 2
-	switch b, err := os.ReadFile(filepath.Join(dir, ocispecs.ImageIndexFile)); {
+	switch b, err := limits.ReadLarge(filepath.Join(dir, ocispecs.ImageIndexFile)); {
 	case err == nil:
 		if err := json.Unmarshal(b, &idx); err != nil {
 			return fmt.Errorf("the index.json in %s is unreadable: %w", dir, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/store"
 )
@@ -33,7 +34,9 @@ func (x *Outputs) lookFile(o images.Output) (images.OutputFact, error) {
 	}
 	switch o.Kind {
 	case images.OCILayout:
-		read := func(name string) ([]byte, error) { return os.ReadFile(filepath.Join(o.Path, filepath.FromSlash(name))) }
+		read := func(name string) ([]byte, error) {
+			return limits.ReadLarge(filepath.Join(o.Path, filepath.FromSlash(name)))
+		}
 		return lookLayout(o, read)
 	case images.OCIArchive:
 		return lookLayout(o, func(name string) ([]byte, error) { return fromTar(o.Path, name) })
@@ -223,6 +226,6 @@ func (x *Outputs) note(o images.Output, item store.Item, dir string) error {
 
 func (x *Outputs) noted(o images.Output) (noteFile, bool) {
 	var n noteFile
-	b, err := os.ReadFile(x.noteName(o))
+	b, err := limits.ReadLarge(x.noteName(o))
 	return n, err == nil && json.Unmarshal(b, &n) == nil
 }

@@ -23,6 +23,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/registry"
 	"github.com/clusterform/clusterform/images/buildkit/store"
@@ -143,7 +144,7 @@ func Metadata(p *images.Product, digest string) error {
 		return err
 	}
 	b = append(b, '\n')
-	if was, err := os.ReadFile(p.Metadata); err == nil && bytes.Equal(was, b) {
+	if was, err := limits.ReadSmall(p.Metadata); err == nil && bytes.Equal(was, b) {
 		return nil
 	}
 	return atomically(p.Metadata, content(b))

@@ -3,7 +3,6 @@ package registry
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/static"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/store"
 	"github.com/clusterform/clusterform/images/signature"
@@ -78,7 +78,7 @@ func layerOf(artifact v1.Image, d v1.Descriptor) ([]byte, error) {
 		return nil, err
 	}
 	defer in.Close()
-	return io.ReadAll(in)
+	return limits.ReadAll(in)
 }
 
 // Sign adds a signature to those of an image that is in a registry. They refer to the

@@ -18,6 +18,7 @@ import (
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 	"golang.org/x/sync/singleflight"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 )
 
@@ -85,7 +86,7 @@ func (b *bases) file(key string) string {
 
 func (b *bases) kept(key string) (images.Base, bool) {
 	var got images.Base
-	text, err := os.ReadFile(b.file(key))
+	text, err := limits.ReadSmall(b.file(key))
 	if err != nil || json.Unmarshal(text, &got) != nil || got.Digest == "" || len(got.Config) == 0 {
 		return images.Base{}, false
 	}

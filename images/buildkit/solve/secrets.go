@@ -9,6 +9,7 @@ import (
 
 	"github.com/moby/buildkit/session/sshforward/sshprovider"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -42,7 +43,7 @@ func (l *Solver) secretValues(recipes []*images.Recipe) (map[string][]byte, erro
 func (l *Solver) secretValue(s images.Secret) ([]byte, error) {
 	switch {
 	case s.Value.File != "":
-		b, err := os.ReadFile(s.Value.File)
+		b, err := limits.ReadSmall(s.Value.File)
 		if err != nil {
 			if pe, ok := errors.AsType[*os.PathError](err); ok {
 				err = pe.Err

@@ -9,6 +9,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 	"github.com/opencontainers/go-digest"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"github.com/clusterform/clusterform/hcl/limits"
 )
 
 // Blobs are everything that a kept image is made of, the image itself last: what
@@ -44,7 +46,7 @@ func (s *Store) Open(d ocispecs.Descriptor) (*os.File, error) {
 // AsDocker stores the manifest of an image again, with Docker's media types.
 func (s *Store) AsDocker(d ocispecs.Descriptor) (ocispecs.Descriptor, error) {
 	var m ocispecs.Manifest
-	b, err := os.ReadFile(s.blob(d.Digest.Encoded()))
+	b, err := limits.ReadSmall(s.blob(d.Digest.Encoded()))
 	if err == nil {
 		err = json.Unmarshal(b, &m)
 	}
@@ -70,7 +72,7 @@ func (s *Store) Walk(d ocispecs.Descriptor, visit func(ocispecs.Descriptor)) err
 	switch d.MediaType {
 	case ocispecs.MediaTypeImageIndex, "application/vnd.docker.distribution.manifest.list.v2+json",
 		ocispecs.MediaTypeImageManifest, "application/vnd.docker.distribution.manifest.v2+json":
-		b, err := os.ReadFile(s.blob(d.Digest.Encoded()))
+		b, err := limits.ReadSmall(s.blob(d.Digest.Encoded()))
 		if err != nil {
 			return err
 		}

@@ -28,6 +28,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 )
 
@@ -116,7 +117,7 @@ func (s *Store) Content() (content.Store, error) {
 func (s *Store) index() (ocispecs.Index, error) {
 	idx := ocispecs.Index{MediaType: ocispecs.MediaTypeImageIndex}
 	idx.SchemaVersion = 2
-	b, err := os.ReadFile(filepath.Join(s.Dir, ocispecs.ImageIndexFile))
+	b, err := limits.ReadLarge(filepath.Join(s.Dir, ocispecs.ImageIndexFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return idx, nil
 	}
@@ -285,7 +286,7 @@ func (s *Store) Item(digest string) (Item, error) {
 
 // Recall returns what Remember kept for a layer, as long as an image with the layer is here.
 func (s *Store) Recall(layer string) []byte {
-	data, _ := os.ReadFile(filepath.Join(s.Dir, layersDir, encoded(layer))) // or it is found again
+	data, _ := limits.ReadLarge(filepath.Join(s.Dir, layersDir, encoded(layer))) // or it is found again
 	return data
 }
 

@@ -3,7 +3,6 @@ package cluster
 import (
 	"encoding/json"
 	"maps"
-	"os"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -131,7 +131,7 @@ func (s *settling) network(in *providers.Instance, n cniBlock) (map[string]any, 
 		if !filepath.IsAbs(file) {
 			file = filepath.Join(in.World.Dir, file)
 		}
-		raw, err := os.ReadFile(file)
+		raw, err := limits.ReadSmall(file)
 		if err != nil {
 			s.errorf(from, "Local file cannot be read", "%s. The file must be on this workstation; a relative path starts at the module's directory.", err)
 			return nil, nil

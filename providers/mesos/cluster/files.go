@@ -18,11 +18,11 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// limits are arguments that ulimit takes.
-var limits = regexp.MustCompile(`^-[HS]?[a-zA-Z] (\d+|unlimited|hard|soft)( -[HS]?[a-zA-Z] (\d+|unlimited|hard|soft))*$`)
+// ulimits are arguments that ulimit takes.
+var ulimits = regexp.MustCompile(`^-[HS]?[a-zA-Z] (\d+|unlimited|hard|soft)( -[HS]?[a-zA-Z] (\d+|unlimited|hard|soft))*$`)
 
 func checkUlimit(a providers.Attr[string]) diag.List {
-	if a.Set && a.V != "" && !limits.MatchString(a.V) {
+	if a.Set && a.V != "" && !ulimits.MatchString(a.V) {
 		return diag.Errorf(a.At, "Not arguments of ulimit", "The start wrapper passes this to ulimit, and exits when ulimit fails. Write arguments like \"-n 8192\"; this is %q.", a.V)
 	}
 	return nil

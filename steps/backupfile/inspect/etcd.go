@@ -3,7 +3,6 @@ package inspect
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -15,18 +14,28 @@ type etcd struct {
 	damage   error
 }
 
-func (e *etcd) file(name string, _ int64, content io.Reader) {
+// These are the keys that the revision depends on.
+const (
+	keyBucket           = "key"
+	metaBucket          = "meta"
+	finishedCompaction  = "finishedCompactRev"
+	scheduledCompaction = "scheduledCompactRev"
+)
+
+func (e *etcd) file(name string, size int64, content io.Reader) {
 	if name != "member/snapshot.db" {
 		return
 	}
-	text, _ := io.ReadAll(content) // after an error, the sums differ
-	end := max(0, len(text)-sha256.Size)
-	if sum := sha256.Sum256(text[:end]); !bytes.Equal(text[end:], sum[:]) {
+	size = max(0, size-sha256.Size)
+	sum := sha256.New()
+	database := io.TeeReader(io.LimitReader(content, size), sum)
+	db := readBolt(database, uint64(size), keyBucket, metaBucket, finishedCompaction, scheduledCompaction)
+	_, _ = io.Copy(io.Discard, database) // after an error, the sums differ
+	if want, _ := io.ReadAll(io.LimitReader(content, sha256.Size)); !bytes.Equal(want, sum.Sum(nil)) {
 		e.damage = wrongSum(name)
 		return
 	}
-	db := bolt{file: text[:end]}
-	e.revision = revisionOf(&db)
+	e.revision = revisionOf(db)
 	e.damage = nil
 	if db.damaged {
 		e.damage = errors.New(name + " isn't a database of etcd")
@@ -36,20 +45,10 @@ func (e *etcd) file(name string, _ int64, content io.Reader) {
 // revisionOf returns the revision with which a server starts (restore in etcd's server/storage/mvcc/kvstore.go).
 // A compaction may have removed the newest keys.
 func revisionOf(db *bolt) uint64 {
-	buckets := db.entries(db.root())
-	var last uint64
-	note := func(revision []byte) {
-		if len(revision) >= 8 {
-			last = max(last, binary.BigEndian.Uint64(revision))
-		}
-	}
-	for key := range db.bucket(buckets["key"]) {
-		note([]byte(key))
-	}
-	meta := db.bucket(buckets["meta"])
-	note(meta["finishedCompactRev"])
-	note(meta["scheduledCompactRev"])
-	return max(last, 1)
+	buckets := db.below(db.take(db.root)).values
+	meta := db.bucket(buckets[metaBucket]).values
+	compacted := max(leadingNumber(meta[finishedCompaction]), leadingNumber(meta[scheduledCompaction]))
+	return max(1, compacted, db.bucket(buckets[keyBucket]).highest)
 }
 
 func (e *etcd) report(last uint64) Report {

@@ -14,6 +14,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -21,6 +22,8 @@ import (
 	"github.com/syndtr/goleveldb/leveldb"
 	"github.com/syndtr/goleveldb/leveldb/util"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/klauspost/compress/snappy/xerial"
 )
 
 func must[T any](v T, err error) T {
@@ -243,6 +246,37 @@ func TestEtcd(t *testing.T) {
 		"another file": {signed([]byte("pages")), 0, "isn't a database"},
 		"missing":      {files{"version": []byte("1.34")}, 0, "no snapshot"},
 	}.run(t, "member/")
+}
+
+func TestEtcdIsStreamed(t *testing.T) {
+	small := etcdCopy("large")["snapshot.db"]
+	file := make([]byte, 3*boltWindow, 3*boltWindow+sha256.Size) // the other pages are free
+	copy(file, small[:len(small)-sha256.Size])
+	sum := sha256.Sum256(file)
+	file = append(file, sum[:]...)
+
+	var e etcd
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	e.file("member/snapshot.db", int64(len(file)), bytes.NewReader(file))
+	runtime.ReadMemStats(&after)
+	if used := after.TotalAlloc - before.TotalAlloc; e.damage != nil || e.revision != 153 || used > 2*boltWindow {
+		t.Errorf("%+v, with %d MB", e, used>>20)
+	}
+}
+
+func TestSnappyBlocks(t *testing.T) {
+	plain := bytes.Repeat([]byte("znode "), 30000)
+	packed := xerial.Encode(nil, plain)
+	for _, missing := range []int{0, 1} {
+		r, err := newSnappy(bytes.NewReader(packed[:len(packed)-missing]))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := io.ReadAll(r); (err == nil) != (missing == 0) || err == nil && !bytes.Equal(got, plain) {
+			t.Errorf("without %d bytes: got %d bytes, %v", missing, len(got), err)
+		}
+	}
 }
 
 // FuzzCopy gives each format a file with any content. It must be judged, not crash the reader.

@@ -47,13 +47,27 @@ func (r *raft) file(name string, _ int64, content io.Reader) {
 		if _, err := fmt.Sscanf(path.Base(name), "%x-%x.snap", &term, &index); err != nil || index < r.snapshot {
 			return
 		}
-		text, _ := io.ReadAll(content) // after an error, the sums differ
 		r.snapshot = index
 		r.damage = nil
-		if numbers, data, ok := fields(text); !ok || uint32(numbers[1]) != crc32.Checksum(data, castagnoli) {
+		if !matchesItsSum(bufio.NewReader(content)) {
 			r.damage = wrongSum(name)
 		}
 	}
+}
+
+// matchesItsSum reads a snapshot, which is a protocol buffer of a checksum and the data.
+func matchesItsSum(r *bufio.Reader) bool {
+	next := func() uint64 {
+		n, _ := binary.ReadUvarint(r) // after an error, the tags or the sums differ
+		return n
+	}
+	sumTag, want, dataTag, length := next(), next(), next(), next()
+	if sumTag != protowire.EncodeTag(1, protowire.VarintType) || dataTag != protowire.EncodeTag(2, protowire.BytesType) {
+		return false
+	}
+	sum := crc32.New(castagnoli)
+	n, err := io.Copy(sum, r)
+	return err == nil && uint64(n) == length && sum.Sum32() == uint32(want)
 }
 
 // read reads frames: a length in 7 bytes, that of the padding in 1, and a record of type, checksum and data.

@@ -14,6 +14,8 @@ import (
 	"github.com/syndtr/goleveldb/leveldb/opt"
 	"github.com/syndtr/goleveldb/leveldb/storage"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/clusterform/clusterform/hcl/limits"
 )
 
 // registry loads the LevelDB of a Mesos master in memory. The key 0 has the state of the replica, and each other key
@@ -91,7 +93,7 @@ func (r *registry) readLog(log *journal.Reader) error {
 		} else if err != nil {
 			return err
 		}
-		data, err := io.ReadAll(record)
+		data, err := limits.ReadAll(record)
 		if err == io.ErrUnexpectedEOF { // only a reader that isn't strict says so
 			continue
 		}

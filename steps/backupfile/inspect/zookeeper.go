@@ -14,8 +14,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/klauspost/compress/snappy/xerial"
 )
 
 // zooKeeper checks the files that a server loads: the newest complete snapshot, and the logs from there on. The upper
@@ -126,12 +124,7 @@ func decompress(method string, r io.Reader) (io.Reader, error) {
 	case "gz":
 		return gzip.NewReader(r)
 	case "snappy":
-		packed, err := io.ReadAll(r)
-		if err != nil {
-			return nil, err
-		}
-		plain, err := xerial.Decode(packed)
-		return bytes.NewReader(plain), err
+		return newSnappy(r)
 	}
 	return r, nil
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/steps/bundle"
 )
 
@@ -170,7 +171,7 @@ func (r Repository) release(ctx context.Context, s Store, base string) ([]File, 
 			return f, nil, err
 		}
 		defer in.Close()
-		text, err := io.ReadAll(in)
+		text, err := limits.ReadAll(in)
 		return f, text, err
 	}
 	f, text, err := get("InRelease")

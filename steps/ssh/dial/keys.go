@@ -18,6 +18,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
@@ -125,7 +126,7 @@ func (k *keyring) file(path string) *keyFile {
 		k.files = map[string]*keyFile{}
 	}
 	k.files[path] = f
-	if f.raw, f.err = os.ReadFile(path); f.err != nil {
+	if f.raw, f.err = limits.ReadSmall(path); f.err != nil {
 		return f
 	}
 	if pub, _, _, _, err := ssh.ParseAuthorizedKey(f.raw); err == nil {
@@ -134,7 +135,7 @@ func (k *keyring) file(path string) *keyFile {
 		return f
 	}
 	beside := func() (pub ssh.PublicKey) {
-		if b, err := os.ReadFile(path + ".pub"); err == nil {
+		if b, err := limits.ReadSmall(path + ".pub"); err == nil {
 			pub, _, _, _, _ = ssh.ParseAuthorizedKey(b)
 		}
 		return pub
@@ -324,7 +325,7 @@ func (d *Dialer) identity(ctx context.Context, h *host, path string, held []key,
 }
 
 func certificate(path string, keys []key) (key, string) {
-	b, err := os.ReadFile(path)
+	b, err := limits.ReadSmall(path)
 	if err != nil {
 		return key{}, fmt.Sprintf("the certificate %s is unreadable (%v)", path, err)
 	}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/steps/ssh/pattern"
 )
 
@@ -297,7 +298,7 @@ func (c *Checker) record(key ssh.PublicKey) error {
 	defer f.Close()
 	l := Line{File: c.AppendTo, Key: key, hosts: field}
 	text := field + " " + string(ssh.MarshalAuthorizedKey(key))
-	before, _ := io.ReadAll(f) // only to end its last line, and for the number of the new one
+	before, _ := limits.ReadAll(f) // only to end its last line, and for the number of the new one
 	if len(before) > 0 && before[len(before)-1] != '\n' {
 		text = "\n" + text
 	}

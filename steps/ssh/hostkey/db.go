@@ -15,11 +15,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/steps/ssh/pattern"
 	"golang.org/x/crypto/ssh"
 )
@@ -48,7 +48,7 @@ type DB struct {
 func Load(files ...string) *DB {
 	db := &DB{}
 	for _, f := range files {
-		b, err := os.ReadFile(f)
+		b, err := limits.ReadLarge(f)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -71,7 +71,7 @@ func Load(files ...string) *DB {
 // Revoke adds the keys of a RevokedHostKeys file in its text form. A line that is not
 // a key is an error, as for OpenSSH: it may be meant to revoke the key that comes.
 func (db *DB) Revoke(file string) error {
-	b, err := os.ReadFile(file)
+	b, err := limits.ReadLarge(file)
 	if err != nil {
 		return fmt.Errorf("the list of revoked host keys is unreadable: %w", err)
 	}
