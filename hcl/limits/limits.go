@@ -34,10 +34,19 @@ func Read(r io.Reader) ([]byte, error) { return readUpTo(r, 0, MostBytes, ErrToo
 
 // ReadFile reads a file of at most MostBytes.
 func ReadFile(fsys fs.FS, name string) ([]byte, error) {
-	if info, err := fs.Stat(fsys, name); err == nil && info.Size() > MostBytes {
+	info, err := fs.Stat(fsys, name)
+	if err == nil && info.Size() > MostBytes {
 		return nil, ErrTooLarge
 	}
-	return fs.ReadFile(fsys, name)
+	if err != nil || info.Mode().IsRegular() {
+		return fs.ReadFile(fsys, name) // an editor may have a text for it
+	}
+	f, err := fsys.Open(name) // a device or a pipe has no size
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return Read(f)
 }
 
 // ReadOpen reads a file, a device or a pipe of at most so many bytes.
@@ -140,7 +149,7 @@ type lexer func([]byte, string, hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics)
 // nesting refuses text that is nested too deeply. It looks at a few top-level items at a time,
 // because tokens need a hundred times the memory of their text.
 func nesting(src []byte, name string, lex lexer) hcl.Diagnostics {
-	const piece = 256 << 10
+	const piece = 4 << 10
 	for from, n := hcl.InitialPos, piece; len(src)-from.Byte > Deepest; {
 		end := min(from.Byte+n, len(src))
 		tokens, _ := lex(src[from.Byte:end], name, from) // the parser reports these errors

@@ -4,10 +4,7 @@ import (
 	"io/fs"
 	"maps"
 	"net/url"
-	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/limits"
@@ -64,42 +61,10 @@ func (d documents) read(path string) text {
 }
 
 // files are those of a directory, with the texts of open ones.
-func (d documents) files(dir string) fs.FS { return overlay{os.DirFS(dir), filepath.Clean(dir), d} }
-
-type overlay struct {
-	fs.FS
-	dir  string
-	open documents
-}
-
-func (o overlay) ReadFile(name string) ([]byte, error) {
-	if doc, ok := o.open[filepath.Join(o.dir, filepath.FromSlash(name))]; ok {
-		return slices.Clone(doc.text), nil
+func (d documents) files(dir string) fs.FS {
+	texts := config.Unsaved{}
+	for path, doc := range d {
+		texts[path] = doc.text
 	}
-	return fs.ReadFile(o.FS, name)
+	return texts.Files(dir)
 }
-
-// ReadDir implements fs.ReadDirFS. It lists files that were never saved, too.
-func (o overlay) ReadDir(name string) ([]fs.DirEntry, error) {
-	entries, err := fs.ReadDir(o.FS, name)
-	dir, unsaved := filepath.Join(o.dir, filepath.FromSlash(name)), false
-	for path := range o.open {
-		base := filepath.Base(path)
-		if filepath.Dir(path) == dir && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == base }) {
-			entries, unsaved = append(entries, unsavedFile(base)), true
-		}
-	}
-	if unsaved {
-		slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
-		return entries, nil
-	}
-	return entries, err
-}
-
-// unsavedFile is a directory entry for a file that exists in the editor only.
-type unsavedFile string
-
-func (f unsavedFile) Name() string             { return string(f) }
-func (unsavedFile) IsDir() bool                { return false }
-func (unsavedFile) Type() fs.FileMode          { return 0 }
-func (unsavedFile) Info() (fs.FileInfo, error) { return nil, fs.ErrNotExist }

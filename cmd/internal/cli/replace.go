@@ -33,7 +33,7 @@ func replaceFile(file string, text []byte, mode os.FileMode) error {
 		return os.WriteFile(file, text, mode) // only root can give a file to its owner
 	}
 	_, err = tmp.Write(text)
-	if err = cmp.Or(err, tmp.Chmod(mode), tmp.Close()); err != nil {
+	if err = cmp.Or(err, tmp.Chmod(mode), tmp.Sync(), tmp.Close()); err != nil {
 		return err
 	}
 	return os.Rename(tmp.Name(), file)

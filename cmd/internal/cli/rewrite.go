@@ -10,7 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/hcl/write"
@@ -49,7 +51,7 @@ func (a *app) rewrite(ctx context.Context, f loadFlags, res *eval.Result, addres
 	before := map[string][]byte{}
 	names, _ := filepath.Glob("*.cf.hcl") // the pattern is valid
 	for _, name := range append(names, write.SecretsFile, write.IgnoreFile) {
-		if text, err := limits.ReadSmall(name); err == nil {
+		if text, err := limits.ReadPath(name, limits.MostBytes); err == nil {
 			before[name] = text
 		} else if !errors.Is(err, os.ErrNotExist) {
 			return fileProblem(name, "File cannot be read", err)
@@ -57,20 +59,10 @@ func (a *app) rewrite(ctx context.Context, f loadFlags, res *eval.Result, addres
 	}
 	changed, failed := write.Amend(before, edits)
 	if failed == nil {
-		failed = saveFiles(changed)
+		failed = a.sameMeaning(ctx, f, res, changed)
 	}
 	if failed == nil {
-		failed = a.sameMeaning(ctx, f, res)
-	}
-	for _, file := range changed {
-		if failed == nil {
-			a.out.Println(view.Printable(file.Name))
-		} else if text, existed := before[file.Name]; existed {
-			file.Content = string(text)
-			ds = append(ds, saveFiles([]write.File{file})...)
-		} else if err := os.Remove(file.Name); err != nil && !errors.Is(err, os.ErrNotExist) {
-			ds = append(ds, fileProblem(file.Name, "File cannot be removed", err)...)
-		}
+		failed = a.saveFiles(changed)
 	}
 	return append(failed, ds...)
 }
@@ -107,8 +99,9 @@ func rewrites(res *eval.Result, addresses []string) (edits []write.Edit, ds diag
 	return edits, ds
 }
 
-// saveFiles writes the secrets first, so that a killed run leaves no variable without its value.
-func saveFiles(files []write.File) diag.List {
+// saveFiles writes the secrets first, so that a killed run leaves no variable without its value. It prints the
+// name of each file that it has written.
+func (a *app) saveFiles(files []write.File) diag.List {
 	for _, f := range slices.Backward(files) {
 		mode := os.FileMode(0o644)
 		if f.Secret {
@@ -117,14 +110,22 @@ func saveFiles(files []write.File) diag.List {
 		if err := replaceFile(f.Name, []byte(f.Content), mode); err != nil {
 			return fileProblem(f.Name, "File cannot be written", err)
 		}
+		a.out.Println(view.Printable(f.Name))
 	}
 	return nil
 }
 
-// sameMeaning loads the files again, and compares their apps and jobs with those of an earlier result.
-func (a *app) sameMeaning(ctx context.Context, f loadFlags, before *eval.Result) diag.List {
+// sameMeaning loads the configuration with the changed files, and compares its apps and jobs with an earlier result.
+func (a *app) sameMeaning(ctx context.Context, f loadFlags, before *eval.Result, changed []write.File) diag.List {
 	const remedy = "All files stay as they were. Name the other blocks as arguments, and rewrite this one by hand."
-	after, ds := a.load(ctx, f, ".", false)
+	texts := config.Unsaved{}
+	for _, file := range changed {
+		texts[file.Name] = []byte(file.Content)
+	}
+	options := a.evaluation(ctx, f, ".")
+	options.Files = texts.Files
+	after, ds := run.Load(ctx, options)
+	a.hide(after)
 	for _, d := range ds {
 		if d.Severity == diag.Error {
 			return problem("Blocks can't be rewritten", "The result would be invalid: %s\n\n%s", d.Detail, remedy)
