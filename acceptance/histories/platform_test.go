@@ -2,30 +2,28 @@ package histories
 
 import (
 	"bytes"
-	"context"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
-	"runtime/debug"
-	"runtime/pprof"
+	"os/exec"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/clusterform/clusterform/cmd/inprocess"
 	"github.com/clusterform/clusterform/examples"
-	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/ssh"
 )
 
-var platformSize = flag.Int("agents", 5, "the agents of TestPlatform, which has twice as many apps")
+var (
+	platformSize = flag.Int("agents", 5, "the agents of TestPlatform, which has twice as many apps")
+	platformDir  = flag.String("platform", "", "a directory in which TestPlatform keeps its files, for -replay")
+	replayed     = flag.String("replay", "", "the one command that TestPlatform runs, on the answers in -platform")
+)
 
 const platformHCL = `
 clusterform { name = "test" }
@@ -110,37 +108,58 @@ var platformCommands = []struct{ name, args, says string }{
 	{"check-move", "app check-move -to=swarm", "needs work"},
 }
 
-// TestPlatform applies a configuration with five masters, TLS, credentials and routed apps. It then
-// logs what each command costs on recorded answers, so without the work of the simulated hosts.
+// readAt is when recorded answers are read, on the clock of synctest: a day after its apply began.
+var readAt = time.Date(2000, 1, 2, 0, 0, 0, 0, time.UTC)
+
+// TestPlatform applies a configuration with five masters, TLS, credentials and routed apps. It then logs what each
+// command costs in a process of its own, on recorded answers: so without the time and memory of the simulated hosts.
 // "go run ./acceptance/bench platform" compares two sizes.
 func TestPlatform(t *testing.T) {
-	t.Chdir(t.TempDir())
-	answers := &recording{readings: map[string]*plan.Reading{}}
-	var recorded time.Time
-	synctest.Test(t, func(t *testing.T) {
-		w := newPlatform(t, *platformSize)
-		answers.live = &session{w: w, disks: w.disks["test"], calls: ssh.New(nil, ssh.Options{Name: "test"})}
-		mustSay(t, answers.live, "apply -auto-approve", "")
-		for _, c := range platformCommands {
-			mustSay(t, answers, c.args, c.says)
-		}
-		recorded = time.Now()
-	})
-	if t.Failed() {
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(cmp.Or(*platformDir, t.TempDir()))
+	if *replayed != "" {
+		synctest.Test(t, replayCommand)
 		return
 	}
-	answers.live = nil
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(recorded))
-		for _, c := range platformCommands {
-			cpu, peak := costOf(t, func() {
-				pprof.Do(t.Context(), pprof.Labels("command", c.name), func(context.Context) {
-					mustSay(t, answers, c.args, c.says)
-				})
-			})
-			t.Logf("cost of %s: %d ms, %d MB", c.name, cpu.Milliseconds(), peak>>20)
+	synctest.Test(t, recordCommands)
+	for _, c := range platformCommands {
+		child := exec.CommandContext(t.Context(), self, "-test.run=^TestPlatform$", "-platform=.", "-replay="+c.name)
+		out, err := child.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v: %s", err, out)
 		}
-	})
+		cpu := child.ProcessState.UserTime() + child.ProcessState.SystemTime()
+		_, peak, _ := strings.Cut(string(out), peakField)
+		kB := 0
+		_, _ = fmt.Sscan(peak, &kB) // only Linux tells it
+		t.Logf("cost of %s: %d ms, %d MB", c.name, cpu.Milliseconds(), kB>>10)
+	}
+}
+
+// peakField is the most memory that a process has had. The figure of getrusage includes that of its parent.
+const peakField = "VmHWM:"
+
+func recordCommands(t *testing.T) {
+	w := newPlatform(t, *platformSize)
+	live := &session{w: w, disks: w.disks["test"], calls: ssh.New(nil, ssh.Options{Name: "test"})}
+	mustSay(t, live, "apply -auto-approve", "")
+	for _, c := range platformCommands {
+		mustSay(t, recording{command: c.name, live: live}, c.args, c.says)
+	}
+}
+
+func replayCommand(t *testing.T) {
+	time.Sleep(time.Until(readAt))
+	for _, c := range platformCommands {
+		if c.name == *replayed {
+			mustSay(t, recording{command: c.name}, c.args, c.says)
+		}
+	}
+	status, _ := os.ReadFile("/proc/self/status")
+	fmt.Printf("%s", status)
 }
 
 // newPlatform returns empty hosts, and writes their configuration into the working directory.
@@ -178,83 +197,3 @@ func mustSay(t *testing.T, lanes inprocess.Lanes, args, text string) {
 		t.Fatalf("%s: exit code %d, want 0 and %q:\n%s", args, code, text, out.Bytes()[max(0, out.Len()-4000):])
 	}
 }
-
-// costOf returns the CPU time of a function, and the most memory that the process had meanwhile.
-// Only Linux tells the latter.
-func costOf(t *testing.T, f func()) (cpu time.Duration, peak int64) {
-	used := func() time.Duration {
-		var u syscall.Rusage
-		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-			t.Fatal(err)
-		}
-		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-	}
-	debug.FreeOSMemory()
-	const resetPeak = "5"
-	resets := os.WriteFile("/proc/self/clear_refs", []byte(resetPeak), 0) == nil
-	before := used()
-	f()
-	cpu = used() - before
-	if status, err := os.ReadFile("/proc/self/status"); err == nil && resets {
-		_, kB, _ := strings.Cut(string(status), "VmHWM:")
-		_, _ = fmt.Sscan(kB, &peak) // it stays 0 without that line
-	}
-	return cpu, peak << 10
-}
-
-// recording is lanes that remember what the live ones answer, and repeat it once those are gone.
-type recording struct {
-	live     *session
-	mu       sync.Mutex
-	readings map[string]*plan.Reading
-}
-
-func (r *recording) Join(string, plan.MemberRef) {}
-
-func (r *recording) Execute(context.Context, string, string, ssh.Terminal) (int, error) {
-	return 0, errors.ErrUnsupported
-}
-
-func (r *recording) Open(ctx context.Context, name string) (_ plan.Lane, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.readings[name] == nil {
-		r.readings[name] = &plan.Reading{Facts: plan.Facts{}}
-	}
-	l := recordedLane{known: r.readings[name]}
-	if r.live != nil {
-		l.Lane, err = r.live.Open(ctx, name)
-	}
-	return l, err
-}
-
-type recordedLane struct {
-	plan.Lane // nil when it repeats
-	known     *plan.Reading
-}
-
-func (l recordedLane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
-	if l.Lane != nil {
-		r, err := l.Lane.Read(ctx, qs)
-		maps.Copy(l.known.Facts, r.Facts)
-		if r.Ledger != nil {
-			l.known.Ledger = r.Ledger
-		}
-		return r, err
-	}
-	r := plan.Reading{Facts: make(plan.Facts, len(qs)), Ledger: l.known.Ledger}
-	for _, q := range qs {
-		fact, known := l.known.Facts[q.Key()]
-		if !known {
-			return r, fmt.Errorf("no recorded answer to %v", q.Key())
-		}
-		r.Facts[q.Key()] = fact
-	}
-	return r, nil
-}
-
-func (recordedLane) States(ops []plan.Operation, facts plan.Facts) []plan.ReplacedObject {
-	return steps.States(ops, facts)
-}
-
-func (recordedLane) Close() error { return nil }
