@@ -25,6 +25,8 @@ type Schema struct {
 	Attrs  map[string]AttrSchema
 	Blocks map[string]BlockSchema
 	names  []string // of the attributes, in order
+	// labels and ranges are the indexes of the fields that take the labels and the place of a nested block.
+	labels, ranges [][]int
 }
 
 // AttrSchema is one attribute of a schema.
@@ -90,10 +92,9 @@ type Extended interface {
 func (s *Schema) Names() []string { return s.names }
 
 var (
-	rangeType = reflect.TypeFor[diag.Range]()
-	anyType   = reflect.TypeFor[cty.Value]()
-	secType   = reflect.TypeFor[secret.Text]()
-	textType  = reflect.TypeFor[Text]()
+	anyType  = reflect.TypeFor[cty.Value]()
+	secType  = reflect.TypeFor[secret.Text]()
+	textType = reflect.TypeFor[Text]()
 )
 
 // SchemaOf reads the schema off a struct or a pointer to one. Embedded structs
@@ -123,15 +124,14 @@ func schemaOf(t reflect.Type) *Schema {
 			continue
 		}
 		switch {
-		case opts["label"], opts["range"]:
+		case opts["label"]:
+			s.labels = append(s.labels, f.Index)
+		case opts["range"]:
+			s.ranges = append(s.ranges, f.Index)
 		case opts["block"]:
 			inner := f.Type.Elem()
 			b := BlockSchema{Schema: schemaOf(inner), Single: f.Type.Kind() == reflect.Pointer, Doc: f.Tag.Get("doc"), field: f.Index}
-			for _, g := range reflect.VisibleFields(deref(inner)) {
-				if _, o, ok := fieldTag(g); ok && o["label"] {
-					b.Labels++
-				}
-			}
+			b.Labels = len(b.Schema.labels)
 			s.Blocks[name] = b
 		default:
 			if _, ok := f.Type.FieldByName("Set"); !ok {
@@ -279,7 +279,7 @@ func decodeInto(body Body, s *Schema, dst reflect.Value) diag.List {
 		f := dst.FieldByIndex(bs.field)
 		item := reflect.New(deref(f.Type().Elem()))
 		ds = append(ds, decodeInto(nb.Body, bs.Schema, item.Elem())...)
-		setHeader(item.Elem(), nb)
+		bs.Schema.setHeader(item.Elem(), nb)
 		switch {
 		case bs.Single:
 			f.Set(item)
@@ -292,18 +292,12 @@ func decodeInto(body Body, s *Schema, dst reflect.Value) diag.List {
 	return ds
 }
 
-func setHeader(dst reflect.Value, nb NestedBlock) {
-	labels := nb.Labels
-	for _, f := range reflect.VisibleFields(dst.Type()) {
-		_, opts, ok := fieldTag(f)
-		switch {
-		case !ok:
-		case opts["range"] && f.Type == rangeType:
-			dst.FieldByIndex(f.Index).Set(reflect.ValueOf(nb.Body.Range))
-		case opts["label"] && len(labels) > 0:
-			dst.FieldByIndex(f.Index).SetString(labels[0])
-			labels = labels[1:]
-		}
+func (s *Schema) setHeader(dst reflect.Value, nb NestedBlock) {
+	for _, field := range s.ranges {
+		dst.FieldByIndex(field).Set(reflect.ValueOf(nb.Body.Range))
+	}
+	for i := range min(len(s.labels), len(nb.Labels)) {
+		dst.FieldByIndex(s.labels[i]).SetString(nb.Labels[i])
 	}
 }
 

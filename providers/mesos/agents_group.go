@@ -35,7 +35,10 @@ func (c *deployment) agentsRules() *plan.Group {
 			}
 			return nil
 		},
-		Decide: c.decideAgents, Size: len(agents), What: "available agents",
+		Decide: func(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
+			return c.decideAgents(healthIn, ms, lanes)
+		},
+		Size: len(agents), What: "available agents",
 		Budget: c.Rollout.Failures, Pause: c.Rollout.Pause,
 	}
 	if c.view != nil {
@@ -45,10 +48,9 @@ func (c *deployment) agentsRules() *plan.Group {
 }
 
 // decideAgents orders the agents as the rollout block says, and finds out what that costs the apps.
-func (c *deployment) decideAgents(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
+func (c *deployment) decideAgents(healthIn healthReader, ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 	agents, window := c.Agents(), agent.Window{Marker: agent.MarkerOf(c.in.World.Name)}
-	d := plan.Decision{Unsettled: c.unled(agents, ms), Need: len(agents) - c.Rollout.AtMost(len(agents))}
-	healthIn := c.ownHealthOf(agents)
+	d := plan.Decision{Unsettled: unled(healthIn, agents, ms), Need: len(agents) - c.Rollout.AtMost(len(agents))}
 	d.Impacts = plan.ImpactsOf(ms, func(m plan.Member) plan.Impact {
 		// An agent that came back as a new one gets tasks at once: nobody has drained its new id.
 		h, ok := healthIn(m.Facts)
@@ -66,8 +68,7 @@ func (c *deployment) decideAgents(ms []plan.Member, lanes map[string]plan.Facts)
 
 // unled reports that most agents run but none of them is registered: the masters are electing a
 // leader, or can't elect one. Without this check the rollout would treat these agents as unused.
-func (c *deployment) unled(agents []cluster.Node, ms []plan.Member) string {
-	healthIn := c.ownHealthOf(agents)
+func unled(healthIn healthReader, agents []cluster.Node, ms []plan.Member) string {
 	alone := 0
 	for _, m := range ms {
 		if h, ok := healthIn(m.Facts); ok && h.Up && !h.Registered() {

@@ -269,8 +269,11 @@ func (c *deployment) ownHealth(nodes []cluster.Node, f plan.Facts) (operator.Hea
 	return operator.Health{}, false
 }
 
+// healthReader finds the health of a daemon in the facts of its lane.
+type healthReader func(plan.Facts) (operator.Health, bool)
+
 // ownHealthOf is ownHealth for thousands of nodes: its time doesn't grow with their number.
-func (c *deployment) ownHealthOf(nodes []cluster.Node) func(plan.Facts) (operator.Health, bool) {
+func (c *deployment) ownHealthOf(nodes []cluster.Node) healthReader {
 	positions := make(map[string]int, len(nodes))
 	for i, n := range slices.Backward(nodes) {
 		positions[c.Metrics(n).Key()] = i
@@ -288,9 +291,13 @@ func (c *deployment) ownHealthOf(nodes []cluster.Node) func(plan.Facts) (operato
 
 // askOne asks the daemon of a lane about itself.
 func (c *deployment) askOne(nodes []cluster.Node) func(lane string) []plan.Query {
+	positions := make(map[string]int, len(nodes))
+	for i, n := range slices.Backward(nodes) {
+		positions[n.Host.Name] = i
+	}
 	return func(lane string) []plan.Query {
-		if n, ok := providers.First(nodes, func(n cluster.Node) bool { return n.Host.Name == lane }); ok {
-			return process.Asked(c.Metrics(n), c.Service(n))
+		if i, ok := positions[lane]; ok {
+			return process.Asked(c.Metrics(nodes[i]), c.Service(nodes[i]))
 		}
 		return nil
 	}

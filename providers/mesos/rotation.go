@@ -73,9 +73,17 @@ func (c *deployment) rotation(o observed, facts map[string]plan.Facts, declared 
 	if !slices.ContainsFunc(o.masters, knows) {
 		return nil
 	}
+	byHost := map[string][]*plan.Resource{}
+	for _, r := range declared {
+		byHost[r.Lane] = append(byHost[r.Lane], r)
+	}
 	changes := func(s seen, path string) *plan.Resource {
-		for _, r := range declared {
-			if cl := r.Spec.Claim(); r.Lane == s.n.Host.Name && cl.Kind == "file" && cl.ID == path && r.Spec.Diff(plan.Input{Facts: s.f, Owned: &cl}).Action == plan.Update {
+		for _, r := range byHost[s.n.Host.Name] {
+			claim := r.Spec.Claim()
+			if claim.Kind != "file" || claim.ID != path {
+				continue
+			}
+			if r.Spec.Diff(plan.Input{Facts: s.f, Owned: &claim}).Action == plan.Update {
 				return r
 			}
 		}

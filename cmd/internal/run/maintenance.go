@@ -112,13 +112,7 @@ func (s *Session) echo(e plan.Event) {
 }
 
 // withDrains adds to the reports of status who drained a host, when and why.
-func withDrains(list []plan.Report, read map[string]plan.Reading) []plan.Report {
-	ledgers := map[string]*ledger.Ledger{}
-	for host, r := range read {
-		if l, err := ledger.Parse(r.Ledger); err == nil && r.Facts != nil {
-			ledgers[host] = l
-		}
-	}
+func withDrains(list []plan.Report, ledgers map[string]*ledger.Ledger) []plan.Report {
 	drains := ledger.Drains(ledgers)
 	for i := range list {
 		r := &list[i]

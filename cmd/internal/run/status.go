@@ -50,25 +50,33 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 		rs = moved
 	}
 	facts := factsOf(read)
-	owned := map[string]map[string]plan.Entry{}
-	for lane, r := range read {
-		if l, err := ledger.Parse(r.Ledger); err == nil { // a plan tells what is wrong with a ledger
-			owned[lane] = l.Owned
-		}
-	}
+	ledgers := ledgersOf(read)
 	var out []plan.Report
 	for _, r := range rs {
 		in := plan.Input{Facts: facts[r.Lane], Lanes: facts}
-		if entry, known := owned[r.Lane][string(r.Addr)]; known && r.NotAHost {
-			entry.Fill(&in)
+		if l := ledgers[r.Lane]; l != nil && r.NotAHost {
+			if entry, known := l.Owned[string(r.Addr)]; known {
+				entry.Fill(&in)
+			}
 		}
 		out = append(out, placed(r, status(r, in), errs[r.Lane] != nil)...)
 	}
 	for _, a := range s.appsIn(list, facts) {
 		out = append(out, a.Report())
 	}
-	out = append(append(out, clocks(facts, began, took)...), lastChange(read)...)
-	return withDrains(merge(append(out, lost(errs)...)), read), Ended(ctx, nil)
+	out = append(append(out, clocks(facts, began, took)...), lastChange(ledgers, len(read))...)
+	return withDrains(merge(append(out, lost(errs)...)), ledgers), Ended(ctx, nil)
+}
+
+// ledgersOf returns the readable ledgers of the lanes that have answered. A plan tells what is wrong with the others.
+func ledgersOf(read map[string]plan.Reading) map[string]*ledger.Ledger {
+	ledgers := map[string]*ledger.Ledger{}
+	for lane, r := range read {
+		if l, err := ledger.Parse(r.Ledger); err == nil && r.Facts != nil {
+			ledgers[lane] = l
+		}
+	}
+	return ledgers
 }
 
 // hosts are resources with the queries that every host gets, whatever is declared on it.
@@ -185,13 +193,13 @@ func union[T any](list, more []T) []T {
 }
 
 // lastChange reports the latest run in any ledger, and the hosts where the last run didn't finish.
-func lastChange(read map[string]plan.Reading) []plan.Report {
+func lastChange(ledgers map[string]*ledger.Ledger, asked int) []plan.Report {
 	var last *ledger.Ledger
 	hosts, out := 0, []plan.Report(nil)
-	for _, name := range slices.Sorted(maps.Keys(read)) {
-		l, err := ledger.Parse(read[name].Ledger)
-		if err != nil || l.Run == "" {
-			continue // a plan tells what is wrong with a ledger
+	for _, name := range slices.Sorted(maps.Keys(ledgers)) {
+		l := ledgers[name]
+		if l.Run == "" {
+			continue
 		}
 		if l.At.IsZero() && l.Last != nil {
 			l.At = l.Last.Begun // written by the first release
@@ -216,7 +224,7 @@ func lastChange(read map[string]plan.Reading) []plan.Report {
 	}
 	return append(out, plan.Report{Kind: "last change", Name: at, Facts: []plan.ReportField{
 		{Name: "by", Value: last.By, Text: by},
-		{Name: "hosts", Value: hosts, Text: fmt.Sprintf("on %d of %d hosts", hosts, len(read))},
+		{Name: "hosts", Value: hosts, Text: fmt.Sprintf("on %d of %d hosts", hosts, asked)},
 		{Name: "run", Value: last.Run, Text: "run " + last.Run},
 	}})
 }

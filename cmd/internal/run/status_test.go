@@ -76,11 +76,12 @@ func TestMerge(t *testing.T) {
 
 func TestLastChange(t *testing.T) {
 	at := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
-	ledger := func(run string, at time.Time, unsettled bool) plan.Reading {
-		return plan.Reading{Ledger: (&ledger.Ledger{Schema: ledger.Schema, Run: run, By: "ops@laptop", At: at,
-			Unsettled: unsettled}).Bytes()}
-	}
-	got := lastChange(map[string]plan.Reading{"h1": ledger("old", at.Add(-time.Hour), true), "h2": ledger("new", at, false), "h3": ledger("new", at, false), "h4": {}})
+	got := lastChange(map[string]*ledger.Ledger{
+		"h1": {Run: "old", By: "ops@laptop", At: at.Add(-time.Hour), Unsettled: true},
+		"h2": {Run: "new", By: "ops@laptop", At: at},
+		"h3": {Run: "new", By: "ops@laptop", At: at},
+		"h4": {},
+	}, 4)
 	if len(got) != 2 || found(got) != "host h1: the last run didn't finish here" || got[1].Name != "2026-05-01T12:00:00Z" || got[1].Facts[0].Text != "by ops@laptop" || got[1].Facts[1].Value != 2 {
 		t.Errorf("%+v", got)
 	}

@@ -31,10 +31,10 @@ func Fields(table string) *Field {
 			f.kind, f.needed = strings.CutSuffix(cols[1], "!")
 		}
 		if len(cols) > 2 && cols[2] != "-" {
-			f.def = cols[2]
+			f.setDefault(cols[2])
 		}
 		if len(cols) > 3 {
-			f.since = cols[3]
+			f.since = version.Must(version.NewVersion(cols[3]))
 		}
 	}
 	return root
@@ -42,12 +42,16 @@ func Fields(table string) *Field {
 
 // Field is one field of a definition, or the items of a list.
 type Field struct {
-	kind       string // "" where only its members matter
-	needed     bool
-	def, since string
-	members    map[string]*Field
-	items      *Field // of a list
-	values     *Field // of a map
+	kind    string // "" where only its members matter
+	needed  bool
+	since   *version.Version
+	members map[string]*Field
+	items   *Field // of a list
+	values  *Field // of a map
+
+	// def is the default. Versions before changed have oldDef instead.
+	def, oldDef any
+	changed     *version.Version
 }
 
 // Has reports whether there is a member of this name.
@@ -80,13 +84,25 @@ func (f *Field) at(path string) *Field {
 
 // value is the default in a version; nil for none.
 func (f *Field) value(v *version.Version) any {
-	text := f.def
-	if now, old, changed := strings.Cut(f.def, ";<"); changed {
-		until, before, _ := strings.Cut(old, ":")
-		if text = now; v.LessThan(version.Must(version.NewVersion(until))) {
-			text = before
-		}
+	if f.changed != nil && v.LessThan(f.changed) {
+		return f.oldDef
 	}
+	return f.def
+}
+
+// setDefault reads a cell of the table: VALUE, or VALUE;<VERSION:VALUE.
+func (f *Field) setDefault(cell string) {
+	now, old, changed := strings.Cut(cell, ";<")
+	f.def = f.parse(now)
+	if changed {
+		until, before, _ := strings.Cut(old, ":")
+		f.changed = version.Must(version.NewVersion(until))
+		f.oldDef = f.parse(before)
+	}
+}
+
+// parse reads a value of the table.
+func (f *Field) parse(text string) any {
 	switch {
 	case text == "":
 		return nil
@@ -126,8 +142,8 @@ type Checker struct {
 
 // Check returns a value with fixed words in their usual case.
 func (c Checker) Check(f *Field, v any, path string) any {
-	if f.since != "" && c.Version.LessThan(version.Must(version.NewVersion(f.since))) {
-		c.Say(path, "needs %s %s or later; this is %s", c.Platform, f.since, c.Version)
+	if f.since != nil && c.Version.LessThan(f.since) {
+		c.Say(path, "needs %s %s or later; this is %s", c.Platform, f.since.Original(), c.Version)
 		return v
 	}
 	switch x := v.(type) {
@@ -307,19 +323,17 @@ func (f *Field) Fill(v any, at *version.Version) any {
 		if f.members == nil {
 			return x
 		}
-		for name := range x {
-			if f.members[name] == nil {
+		for name, given := range x {
+			if given == nil || f.members[name] == nil {
 				delete(x, name)
 			}
 		}
 		for name, m := range f.members {
-			if x[name] == nil {
-				if x[name] = m.value(at); x[name] == nil {
-					delete(x, name)
-				}
-				continue
+			if given := x[name]; given != nil {
+				m.Fill(given, at)
+			} else if value := m.value(at); value != nil {
+				x[name] = value
 			}
-			x[name] = m.Fill(x[name], at)
 		}
 	case []any:
 		for i := range x {
