@@ -25,6 +25,8 @@ type book struct {
 	into string
 	// begun are the groups whose members on the lane this run has begun to change.
 	begun map[string]bool
+	// older are the resources whose working state an earlier run recorded, by address.
+	older []string
 	// back: the run is a rollback.
 	back bool
 	// aside: the run is maintenance. It must not replace the record of the last rollout, or settle it.

@@ -116,6 +116,7 @@ func (b *book) recordWorking(p *run, first *planner.Item, l plan.Lane) {
 	if serves && (noRestart || p.restartedSince(working, items, l)) {
 		clear(working)
 	}
+	b.older = slices.AppendSeq(b.older, maps.Keys(working))
 	maps.DeleteFunc(last.Working, func(_ string, past plan.Snapshot) bool { return past.Group == group })
 	// A member that is down has served before if an earlier rollout completed its service.
 	established := slices.ContainsFunc(items, func(it *planner.Item) bool {

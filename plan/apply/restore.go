@@ -125,6 +125,11 @@ func (w *walker) restoring(ctx context.Context, r *restore, facts plan.Facts) {
 			"Move this data away, then run clusterform apply -rollback.", it.Lane, lost[0]))
 		return
 	}
+	if e, found := w.takeover(p); found {
+		w.account(r.diag, fmt.Sprintf("%s wasn't restored to its last working configuration, because that %s. "+
+			"To restore it anyway, run clusterform apply -rollback -allow=%s.", it.Lane, e, e.Needs))
+		return
+	}
 	b := plan.Batch{Into: w.books[it.Lane].into}
 	var changes []string
 	for _, x := range p.Items {
@@ -168,6 +173,20 @@ func (w *walker) restoring(ctx context.Context, r *restore, facts plan.Facts) {
 		}
 		return out
 	})
+}
+
+// takeover finds what a way back would take from another configuration without consent. Undoing only this run takes
+// nothing: the other configuration gets back what it had.
+func (w *walker) takeover(back *planner.Plan) (plan.Effect, bool) {
+	for _, it := range back.Items {
+		for _, e := range it.Change.Effects {
+			refused := e.Needs == plan.AllowTakeover && !slices.Contains(back.Options.Allow, e.Needs)
+			if refused && slices.Contains(w.books[it.Lane].older, string(it.Addr)) {
+				return e, true
+			}
+		}
+	}
+	return plan.Effect{}, false
 }
 
 // restoreEnded takes the result of reading a member or of its way back, and reports the outcome

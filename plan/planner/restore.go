@@ -41,7 +41,7 @@ func (p *Plan) RestoreQueries(of *Item, pasts map[string]plan.Snapshot) []plan.Q
 // Restore plans the way back of the member of an item, from the present facts and ledger of its lane.
 func (p *Plan) Restore(of *Item, pasts map[string]plan.Snapshot, facts plan.Facts, l *ledger.Ledger) *Plan {
 	back := &Plan{Name: p.Name, Options: plan.Options{Rollback: true, Allow: p.Options.Allow}, declared: p.declared,
-		Desired: p.Desired, Read: p.Read.With(of.Lane, facts, l)}
+		Desired: p.Desired, Read: p.Read.With(of.Lane, facts, l), neighbours: p.neighbours, damaged: p.damaged}
 	back.planApply(p.backResources(p.memberResources(of), pasts), nil)
 	return back
 }

@@ -239,6 +239,9 @@ func (sim *simulation) step(c *State, working map[string]*work, n int) (GroupSte
 	gs.Pause = sim.pause(c, working).Seconds()
 	after := before - len(gs.Down)
 	gs.Serving = after
+	if c.Together && c.Size == 2 && after == 1 && len(gs.Down) > 0 {
+		gs.Serving = 0 // the other member has no quorum
+	}
 	for _, lane := range gs.Down {
 		serving[lane] = false
 	}
