@@ -72,6 +72,18 @@ func TestUnpackKeepsReplacedFiles(t *testing.T) {
 	})
 }
 
+func TestUpgradesThatAptKeepsBack(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh []string) {
+		h := newFakeHost(t, map[string]string{"apt-get": `printf '%s\n' 'The following packages have been kept back:' \
+  '  a b' '  c' 'The following packages will be upgraded:' '  d' 'Inst d [1] (2 own [all])'`})
+		var op Upgrade
+		f := h.ask(t, sh, op.Query())
+		if pending, err := op.Pending(f); len(pending) != 1 || fmt.Sprint(op.KeptBack(f)) != "[a b c]" {
+			t.Errorf("%+v, and %q: %v", pending, op.KeptBack(f), err)
+		}
+	})
+}
+
 func TestUpgradeWithYum(t *testing.T) {
 	eachShell(t, func(t *testing.T, sh []string) {
 		h := newFakeHost(t, map[string]string{"rpm": `[ "$1" = -qac ] && echo /etc/removed || echo 1-1`, "yum": `

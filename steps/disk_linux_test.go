@@ -40,6 +40,15 @@ func TestDiskFull(t *testing.T) {
 				t.Errorf("%v\n%s\n%s", o.Err, o.Output, names(t, small))
 			}
 		}
+		// The output of a long command is kept on that disk. The command must still reach its end.
+		long := Command{Long: true, Script: "cd " + Quote(small) + `
+head -c 400000 /dev/zero >copy
+head -c 400000 /dev/zero >&2 && rm copy
+exit 1`}
+		o := do(t, sh, small, long)
+		if !strings.Contains(fmt.Sprint(o.Err), "is full") || strings.Contains(names(t, small), "copy") {
+			t.Errorf("a long command: %v; it left %s", o.Err, names(t, small))
+		}
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path"
+	"regexp"
 	"strings"
 	"time"
 
@@ -67,6 +68,36 @@ func (o Reboot) Wait() WaitFor {
 			default:
 				return state != "initializing" && state != "starting", "it is starting its services"
 			}
+		}}
+}
+
+// Inhibitors asks logind for the locks of systemd-inhibit, which systemctl ignores in root's scripts.
+// The output of systemd-inhibit --list differs between versions.
+var Inhibitors = Output{Script: "busctl --auto-start=no call org.freedesktop.login1 /org/freedesktop/login1 " +
+	"org.freedesktop.login1.Manager ListInhibitors 2>/dev/null"}
+
+// inhibitor matches what, who, why, mode, user and process (org.freedesktop.login1(5)).
+var inhibitor = regexp.MustCompile(strings.Repeat(`"((?:[^"\\]|\\.)*)" `, 4) + `\d+ (\d+)`)
+
+// ShutdownBlockers reads the answer to Inhibitors: who blocks a reboot, "" for nobody.
+func ShutdownBlockers(f plan.Facts) string {
+	answer, _ := Inhibitors.In(f)
+	var names []string
+	for _, m := range inhibitor.FindAllStringSubmatch(string(answer.Stdout), -1) {
+		if strings.Contains(m[1], "shutdown") && strings.HasPrefix(m[4], "block") {
+			names = append(names, fmt.Sprintf("%s (PID %s: %s)", m[2], m[5], m[3]))
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// Uninhibited waits until nobody blocks a reboot.
+func Uninhibited(timeout time.Duration) WaitFor {
+	return WaitFor{What: "the end of the locks against shutdown", Queries: []plan.Query{Inhibitors}, Timeout: timeout,
+		Interval: 2 * time.Second, Hint: "Let that process finish, or end it.",
+		Until: func(f plan.Facts) (bool, string) {
+			blockers := ShutdownBlockers(f)
+			return blockers == "", "shutdown is blocked by " + blockers
 		}}
 }
 
@@ -138,6 +169,8 @@ func (o Upgrade) Query() Output {
 if command -v apt-get >/dev/null; then
   list=$(apt-get -s -q -o Debug::NoLocking=1 "$@" upgrade) || exit
   printf '%s\n' "$list" | sed -n 's/^Inst \([^ ]*\) \(\[\([^]]*\)\] \)\{0,1\}(\([^ ]*\) .*/\1 \4 \3/p'
+  printf '%s\n' "$list" |
+    awk '/^[^ ]/ { kept = /kept back:|due to phasing:/; next } kept { print "` + keptBack + `", $0 }'
   exit
 fi
 list=$(cf_updates "$@") || exit
@@ -152,6 +185,20 @@ done | awk 'NF == 5 ? !rows[$0]++ : !versions[$1 " " $2]++'`
 
 // obsolete begins the lines of an answer that are about a package which another one replaces.
 const obsolete = "-"
+
+// keptBack begins the lines of an answer that list packages whose upgrades apt doesn't install.
+const keptBack = "="
+
+// KeptBack reads the answer to Query: the packages that have an upgrade, and won't get it.
+func (o Upgrade) KeptBack(f plan.Facts) (names []string) {
+	answer, _ := o.Query().In(f)
+	for line := range strings.Lines(string(answer.Stdout)) {
+		if list, found := strings.CutPrefix(line, keptBack); found {
+			names = append(names, strings.Fields(list)...)
+		}
+	}
+	return names
+}
 
 // Obsolete reads the answer to Query: the packages that others replace.
 func (o Upgrade) Obsolete(f plan.Facts) (list []plan.Effect) {
@@ -172,7 +219,8 @@ func (o Upgrade) Pending(f plan.Facts) (list []plan.Delta, err error) {
 		return nil, fmt.Errorf("%s", cmp.Or(tail(string(answer.Stderr), 1), "the package manager doesn't answer"))
 	}
 	for line := range strings.Lines(string(answer.Stdout)) {
-		if words := append(strings.Fields(line), ""); len(words) > 2 && words[0] != obsolete {
+		words := append(strings.Fields(line), "")
+		if len(words) > 2 && words[0] != obsolete && words[0] != keptBack {
 			list = append(list, plan.Delta{Field: words[0], After: words[1], Before: words[2]})
 		}
 	}

@@ -60,6 +60,9 @@ func (h *host) Queries() []plan.Query {
 	if h.Reboot == Needed {
 		qs = append(qs, steps.RebootReasons)
 	}
+	if h.Reboot != Never {
+		qs = append(qs, steps.Inhibitors)
+	}
 	if h.Operation == Patch {
 		qs = append(qs, h.upgrade.Query())
 	}
@@ -73,7 +76,7 @@ func (h *host) Queries() []plan.Query {
 func (h *host) progress(f plan.Facts) progress {
 	var p progress
 	file, _ := h.marker.In(f)
-	if json.Unmarshal(file.Content, &p) != nil || p.Work != h.work || h.Now.Sub(p.At) > memory {
+	if json.Unmarshal(file.Content, &p) != nil || h.outdated(p, f) {
 		p = progress{Work: h.work, At: h.Now.UTC().Truncate(time.Second)}
 		for _, s := range h.services {
 			if ok, _ := s.Healthy(f); ok {
@@ -85,6 +88,12 @@ func (h *host) progress(f plan.Facts) progress {
 		p.Boot, _ = steps.BootOf(f)
 	}
 	return p
+}
+
+// outdated reports whether a marker no longer counts. A host that was patched may have new upgrades.
+func (h *host) outdated(p progress, f plan.Facts) bool {
+	pending, _ := h.upgrade.Pending(f) // drain reports the error
+	return p.Work != h.work || h.Now.Sub(p.At) > memory || p.Stage == done && len(pending) > 0
 }
 
 func (h *host) mark(p progress, stage string) steps.Command {
@@ -202,6 +211,12 @@ func (h *host) patch(in plan.Input) plan.Change {
 	} else if c.IsChange() {
 		c.Deltas = pending
 		c.Effects = h.upgrade.Obsolete(in.Facts)
+	} else if len(pending) > 0 {
+		c.Notes = append(c.Notes, "an unfinished run upgraded it, and there are new upgrades since; patch it again")
+	}
+	if names := h.upgrade.KeptBack(in.Facts); names != nil {
+		c.Notes = append(c.Notes, "apt keeps back the upgrades of "+strings.Join(names, ", ")+
+			": they are on hold, phased, or conflict with installed packages")
 	}
 	return c
 }
@@ -238,6 +253,9 @@ func (h *host) start(in plan.Input) plan.Change {
 		c.Deltas = []plan.Delta{{Field: "rebooted", Before: "false", After: "true"}}
 		if h.rebooted(in.Facts) {
 			c.Why, c.Deltas = []string{"an earlier run rebooted it, and didn't see it healthy"}, nil
+		} else if blockers := steps.ShutdownBlockers(in.Facts); blockers != "" {
+			c.Notes = []string{"the reboot waits while shutdown is blocked by " + blockers}
+			c.Ops = slices.Insert(c.Ops, 0, plan.Operation(steps.Uninhibited(h.BootTimeout)))
 		}
 	case h.Operation == Patch:
 		verb, c.Why = steps.RestartIt, []string{"the declared services must restart to use new libraries"}

@@ -147,3 +147,56 @@ func TestNextRunContinues(t *testing.T) {
 	c.now = c.now.Add(memory + time.Minute)
 	c.wantTurns("h1 h2 h3", "h1 h2 h3")
 }
+
+// changes returns what a request would do on h1. An earlier run of it has reached the stage, unless that is "".
+func (c *cluster) changes(operation string, reboot When, stage string) (text string) {
+	r := Request{Operation: operation, Hosts: []string{"h1"}, Reboot: reboot, Now: c.now}
+	c.prints(steps.Boot, "first\nrunning")
+	c.hosts["h1"].Files["/var/lib/clusterform/test/maintenance"] = conformance.Node{Kind: steps.Regular,
+		Content: fmt.Sprintf(`{"work": %q, "stage": %q, "at": %q}`, r.digest(), stage, c.now.Format(time.RFC3339))}
+	p, ds := planner.Make(c.t.Context(), r.Desired(c.d), c.hosts, plan.Options{Maintenance: operation})
+	if ds.HasErrors() {
+		c.t.Fatal(ds)
+	}
+	for _, it := range p.Items {
+		text += strings.Join(it.Change.Notes, "; ")
+		for _, op := range it.Change.Ops {
+			text += "; " + op.Describe()
+		}
+	}
+	return text
+}
+
+func (c *cluster) prints(q steps.Output, text string) {
+	c.hosts["h1"].Outputs[q.Script] = func(*conformance.Host) steps.OutputFact {
+		return steps.OutputFact{Stdout: []byte(text)}
+	}
+}
+
+func TestNoUpgradeIsLeftUnnamed(t *testing.T) {
+	for _, x := range []struct{ stage, upgrades, want string }{
+		{done, "", "it is skipped"},
+		{done, "openssl 2 1\n", "upgrade the packages"},
+		{"", "= libc6 mysql\n", "keeps back the upgrades of libc6"},
+	} {
+		c := newCluster(t, "h1")
+		c.hosts["h1"].Upgrades = func() string { return x.upgrades }
+		if got := c.changes(Patch, Never, x.stage); !strings.Contains(got, x.want) {
+			t.Errorf("%+v: %s", x, got)
+		}
+	}
+}
+
+func TestRebootWaitsForInhibitors(t *testing.T) {
+	c := newCluster(t, "h1")
+	const harmless = `a(ssssuu) 3 "shutdown" "Upgrades" "To stop" "delay" 0 5 "sleep" "shutdown" "" "block" 0 6`
+	c.prints(steps.Inhibitors, harmless)
+	if got := c.changes(Reboot, Always, ""); strings.Contains(got, "shutdown") {
+		t.Error(got)
+	}
+	c.prints(steps.Inhibitors, harmless+` "shutdown:sleep" "dump" "A \"full\" one" "block" 0 7`)
+	got := c.changes(Reboot, Always, "")
+	if !strings.Contains(got, "blocked by dump (PID 7: A") || !strings.Contains(got, "against shutdown; reboot") {
+		t.Error(got)
+	}
+}

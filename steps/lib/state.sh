@@ -12,7 +12,8 @@ cf_unheard() {
   cf_state_dir
   cf_w=$cf_state/said
   (umask 077 && rm -rf -- "$cf_w" && mkdir -- "$cf_w" "$cf_w/1" "$cf_w/2" && mkfifo -- "$cf_w/1/in" "$cf_w/2/in" &&
-    printf '%s\n' "$1" >"$cf_w/on") || cf_die "$cf_w cannot be written: nothing was begun."
+    printf '%s\n' "$1" >"$cf_w/on") ||
+    cf_die "$cf_w cannot be written: nothing was begun. Its disk is full or read-only."
   ( cf_hear "$cf_w/1" & wait $! ) &
   cf_h=$!
   ( cf_hear "$cf_w/2" & wait $! ) &
@@ -43,18 +44,22 @@ cf_unheard() {
   wait "$cf_b" 2>/dev/null
   # It may not have come to listening for that yet.
   if [ $? = 143 ]; then cf_n='0 0' cf_e='0 0'; cf_tell; fi
+  if [ "$cf_k" != 0 ] && { [ ! -e "$cf_w/1/in" ] || [ ! -e "$cf_w/2/in" ]; }; then
+    printf '\n%s\n' "the disk of $cf_state is full or failing, and its output is lost. Free some space there" >&2
+  fi
   rm -rf -- "$cf_w"
   return "$cf_k"
 }
 
 # cf_hear DIR: keeps the end of what comes through the pipe there, in files with numbers.
 # Whoever still writes when the command has ended is listened to, or it would end.
+# If the disk takes no more, it removes the pipe's name, which needs no space.
 cf_hear() {
   exec <"$1/in" >/dev/null 2>&1
   cf_n=0
   while [ -e "$cf_w/on" ]; do
     # It counts what was written at a time, which may be a line.
-    dd of="$1/$cf_n" bs=1024 count=256
+    dd of="$1/$cf_n" bs=1024 count=256 || { rm -f -- "$1/in"; break; }
     [ -s "$1/$cf_n" ] || exit 0
     cf_n=$((cf_n + 1))
     if [ -e "$1/$((cf_n - 16))" ]; then rm -f -- "$1/$((cf_n - 16))"; fi

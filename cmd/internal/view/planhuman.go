@@ -338,6 +338,10 @@ func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOp
 		if p.Rollback {
 			return s.paint(bold+green, "Nothing to roll back.") + fmt.Sprintf(" None of the %s has a record of a rollout of %s.", plural(len(p.Lanes), "host"), p.Name)
 		}
+		if p.Maintenance == "patch" { // notes name the upgrades that are kept back
+			return s.paint(bold+green, "Nothing to do.") +
+				fmt.Sprintf(" Of %s, none has upgrades that a patch installs.", plural(len(p.Lanes), "host"))
+		}
 		if p.Maintenance != "" {
 			return s.paint(bold+green, "Nothing to do.") +
 				fmt.Sprintf(" Of %s, none needs a %s.", plural(len(p.Lanes), "host"), p.Maintenance)
