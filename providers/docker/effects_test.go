@@ -8,6 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/maintenance"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
@@ -174,5 +175,21 @@ func TestStorageDriver(t *testing.T) {
 	for _, body := range []string{`daemon = { storage-driver = "zfs" }`, `options = ["--storage-driver=vfs"]`,
 		`daemon = { features = { containerd-snapshotter = true } }`} {
 		s.plans(engineWith(body), "leaves behind the container wiki")
+	}
+}
+
+func TestOptionsWithoutASocketUnit(t *testing.T) {
+	for _, c := range []struct {
+		version, unit string
+		refused       bool
+	}{{"18.06.3", "none", true}, {"18.06.3", "", false}, {"20.10.5", "none", false}} {
+		s := site{T: t, hosts: conformance.Hosts{"a": conformance.NewHost()}}
+		s.hosts["a"].Offers[debianPackage] = []string{c.version}
+		s.prints(steps.Output{Script: minimum.DockerOptions.Where}, c.unit)
+		d := s.desired(engineWith(fmt.Sprintf("version = %q\noptions = [\"--debug\"]", c.version)))
+		_, ds := planner.Make(t.Context(), d, s.hosts, plan.Options{})
+		if strings.Contains(fmt.Sprint(ds), "needs Docker 18.09 or later for listen") != c.refused {
+			t.Errorf("%+v: %v", c, ds)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
@@ -92,14 +93,17 @@ func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
 		r := d.Add(dir[0], dataDir{linux.Directory{Path: dir[1], RemoveAll: true}})
 		r.Preinstall, d.Needs = true, append(d.Needs, r.Key())
 	}
-	if pkg := d.Install(e.source, e.source.Package(e.pkg, e.version)); e.pkg == debianPackage {
+	pkg := d.Install(e.source, e.source.Package(e.pkg, e.version))
+	if e.pkg == debianPackage {
 		pkg.Refuse = func(facts map[string]plan.Facts) string { return notDebian(facts[d.Host]) }
 	}
 	if e.settings != nil {
 		e.auditSettings(d.Settings("daemon", *e.settings))
 	}
 	if e.dropIn != nil {
-		e.auditOptions(d.Settings("unit", *e.dropIn))
+		unit := d.Settings("unit", *e.dropIn)
+		e.auditOptions(unit)
+		minimum.DockerOptions.Guard(unit, pkg)
 		d.Service.UnitFiles = true
 	}
 	d.Service.Name, d.Service.Role = e.service, restart{e, d.Host}

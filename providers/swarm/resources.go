@@ -92,6 +92,7 @@ func (s *Swarm) nodeResources(in *providers.Instance, e *docker.Engine, n Node) 
 	for _, part := range d.Resources() {
 		if _, isEngine := part.Spec.(linux.Package); isEngine {
 			minimum.Swarm.Guard(last, part)
+			minimum.SwarmWithSudo.Guard(last, part)
 		}
 	}
 	last.In, last.Triggers, triggers = ready, triggers, append(slices.Clone(triggers), last.Key())

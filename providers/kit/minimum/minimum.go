@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Row is what one block needs of one program.
@@ -19,6 +20,8 @@ type Row struct {
 	For string
 	// Remedy is set for programs whose version isn't declared, but read from the host.
 	Remedy string
+	// Where is a script that prints something on the hosts that need this version, "" for all hosts.
+	Where string
 }
 
 // The rows, with the reasons for their versions.
@@ -38,6 +41,16 @@ var (
 	Proxy = Row{Block: "proxy", Program: "HAProxy", From: "2.6", Remedy: "Use a newer host, or a package_source."}
 	// Docker 1.12 brought swarm mode.
 	Swarm = Row{Block: "swarm", Program: "Docker", From: "1.12", Remedy: newerPackage}
+	// Docker 18.09 brought dial-stdio, the way to a socket that sshd can't open as the login user.
+	SwarmWithSudo = Row{Block: "swarm", Program: "Docker", From: "18.09", For: "a login outside the group docker",
+		Remedy: "Log in as root, add the user to that group, or declare a newer version.",
+		Where: `[ "${SUDO_UID:-0}" != 0 ] || exit 0
+group=$(stat -c %G /var/run/docker.sock 2>/dev/null) || group=docker
+case " $(id -nG "$SUDO_USER") " in *" $group "*) ;; *) echo outside ;; esac`}
+	// These settings start dockerd with -H fd://, and older rpms have no socket unit for that.
+	DockerOptions = Row{Block: "docker", Program: "Docker", From: "18.09", For: "listen, options and socket with rpms",
+		Remedy: "Set hosts and the other options in daemon instead, or declare a newer version.",
+		Where:  `{ command -v dpkg || systemctl cat docker.socket; } >/dev/null 2>&1 || echo none`}
 	// Kubeadm 1.31 reads v1beta4.
 	Kubernetes = Row{Block: "kubernetes", Program: "Kubernetes", From: "1.31", For: "installing"}
 )
@@ -46,7 +59,8 @@ const newerPackage = "Declare a newer version, from a package_source if the host
 
 // Rows returns the whole table.
 func Rows() []Row {
-	return []Row{ZooKeeper, Mesos, Marathon, Metronome, ReadApps, WriteApps, Proxy, Swarm, Kubernetes}
+	return []Row{ZooKeeper, Mesos, Marathon, Metronome, ReadApps, WriteApps, Proxy, DockerOptions,
+		Swarm, SwarmWithSudo, Kubernetes}
 }
 
 // Version is From.
@@ -60,14 +74,22 @@ func (r Row) Guard(guarded, pkg *plan.Resource) {
 	spec, other := pkg.Spec.(linux.Package), guarded.Refuse
 	hasRepository := len(pkg.Triggers) > 0
 	guarded.Asks = append(guarded.Asks, spec.Queries()...)
+	where, purpose := steps.Output{Script: r.Where}, ""
+	if r.Where != "" {
+		guarded.Asks = append(guarded.Asks, where)
+		purpose = " for " + r.For
+	}
 	guarded.Refuse = func(facts map[string]plan.Facts) (why string) {
 		if other != nil {
 			why = other(facts)
 		}
+		if answer, _ := where.In(facts[pkg.Lane]); r.Where != "" && len(answer.Stdout) == 0 {
+			return why
+		}
 		expected := linux.UpstreamVersion(spec.Expected(facts[pkg.Lane], hasRepository))
 		if v, err := version.NewVersion(expected); err == nil && !r.Met(v) {
-			why = cmp.Or(why, fmt.Sprintf("A %s block needs %s %s or later, and this host has or offers %s. %s",
-				r.Block, r.Program, r.From, expected, r.Remedy))
+			why = cmp.Or(why, fmt.Sprintf("A %s block needs %s %s or later%s, and this host has or offers %s. %s",
+				r.Block, r.Program, r.From, purpose, expected, r.Remedy))
 		}
 		return why
 	}

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -74,6 +75,18 @@ func TestGuard(t *testing.T) {
 		Swarm.Guard(pkg, pkg)
 		if why := pkg.Refuse(map[string]plan.Facts{"w1": facts}); (why != "") != c.refused {
 			t.Errorf("%+v: %q", c, why)
+		}
+	}
+}
+
+func TestLoginsThatNeedSudoForTheSocket(t *testing.T) {
+	const tools = `stat() { false; }; id() { echo "$2 sudo"; }; ` // each user has a group of its name
+	for login, want := range map[string]bool{"": false, "SUDO_UID=0 SUDO_USER=root": false,
+		"SUDO_UID=1 SUDO_USER=docker": false, "SUDO_UID=1 SUDO_USER=docker-ops": true} {
+		c := exec.Command("sh", "-c", tools+SwarmWithSudo.Where)
+		c.Env = append(strings.Fields(login), "PATH=")
+		if out, err := c.Output(); err != nil || (len(out) > 0) != want {
+			t.Errorf("%s: %q, %v", login, out, err)
 		}
 	}
 }
