@@ -111,7 +111,8 @@ type switched struct {
 var switches = []switched{
 	{
 		title: "TLS beside plain connections",
-		why:   "TLS-only and plaintext daemons can't talk to each other. This pass makes every daemon accept both.",
+		why: "TLS-only and plaintext daemons can't talk to each other. This pass makes every daemon accept both. " +
+			"When the leading master restarts, the cluster can have no leader for about 90 s; tasks keep running.",
 		needed: func(c *deployment, o observed) bool {
 			all := append(slices.Clone(o.masters), o.agents...)
 			plain := slices.ContainsFunc(all, func(s seen) bool { return s.readable && !s.tls })
