@@ -32,6 +32,11 @@ type Retainer interface {
 	Retains(Claim, Facts) bool
 }
 
+// PastRetainer is a Retainer that goes back. Retained reports whether its past state uses an object.
+type PastRetainer interface {
+	Retained(Claim, Facts) bool
+}
+
 // User is something that depends on what a change ends.
 type User struct {
 	Name string // for people: "the service mesos-master on m1"

@@ -33,6 +33,7 @@ func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
 		_, runs[r.Key()] = r.Spec.(plan.Reverter)
 	}
 	var stays []string
+	var replaced []plan.Claim
 	removed := map[string]string{}
 	for _, lane := range p.Read.Lanes {
 		l := p.Read.Ledgers[lane]
@@ -43,6 +44,9 @@ func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
 		maps.Copy(removed, l.Last.Removed)
 		for _, a := range inOrder(l.Last.Changed) {
 			k, past := plan.Key(plan.Addr(a), lane), l.Last.Changed[a]
+			if p.replaced(a, past) {
+				replaced = append(replaced, past.Entry.Claim)
+			}
 			if len(past.Objects) > 0 || past.Noted != nil && (runs[k] || p.returns(a, past)) {
 				todo[k] = past
 			} else {
@@ -63,6 +67,9 @@ func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
 		_, restored := todo[r.Key()]
 		return !restored
 	}))
+	if refusal := p.refuseDangling(rs, replaced); refusal != nil {
+		return append(ds, refusal...)
+	}
 	p.planApply(rs, nil)
 	if len(stays) > 0 {
 		ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Summary: "The rollback is incomplete",
@@ -79,6 +86,37 @@ func (p *Plan) returns(addr string, past plan.Snapshot) bool {
 		!slices.ContainsFunc(p.declared.Resources, func(r *plan.Resource) bool {
 			return string(r.Addr) == addr || past.Entry.IsAbout(r.Spec.Claim())
 		})
+}
+
+// replaced reports whether the rollout removed an object of an API for another one, as a move does.
+func (p *Plan) replaced(addr string, past plan.Snapshot) bool {
+	if past.Entry == nil || !past.Entry.Shared || p.returns(addr, past) {
+		return false
+	}
+	for _, l := range p.Read.Ledgers {
+		for _, e := range l.Owned {
+			if e.IsAbout(past.Entry.Claim) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// refuseDangling refuses a way back after which a resource would use an object that doesn't return.
+func (p *Plan) refuseDangling(rs []*plan.Resource, gone []plan.Claim) diag.List {
+	for _, r := range rs {
+		s, retains := r.Spec.(plan.PastRetainer)
+		for _, c := range gone {
+			if retains && s.Retained(c, p.Read.Facts[r.Lane]) {
+				return diag.List{{Kind: diag.Refused, Summary: "Refused as unsafe", Subject: r.Source.Ptr(),
+					Detail: fmt.Sprintf("%s would point at the %s %s, which the last rollout moved or renamed. "+
+						"A rollback doesn't undo that: set its previous platform and name, and apply.",
+						r.Addr, c.Kind, c.ID)}}
+			}
+		}
+	}
+	return nil
 }
 
 // inOrder returns the keys of pasts in the order in which they were recorded.

@@ -127,7 +127,13 @@ func (s routes) Return(past plan.Snapshot) plan.Spec {
 	if past.Noted[notedTable] == "" { // the rollout made the proxy
 		return linux.Back(past)
 	}
-	return returned{linux.Back(past), s, s.wait(past.Noted[notedTable])}
+	kept := steps.Kept{Path: tablePath, Content: mostBytes}
+	for _, o := range past.Objects {
+		if o.ID == tablePath {
+			kept.Dir = o.Copy
+		}
+	}
+	return returned{linux.Back(past), s, s.wait(past.Noted[notedTable]), kept}
 }
 
 // returned is the table as it was before a rollout.
@@ -135,6 +141,20 @@ type returned struct {
 	plan.Spec
 	plan.Retainer
 	wait steps.WaitFor
+	kept steps.Kept
+}
+
+func (r returned) Queries() []plan.Query { return append(r.Spec.Queries(), r.kept) }
+
+// Retained implements plan.PastRetainer.
+func (r returned) Retained(c plan.Claim, f plan.Facts) bool {
+	var list table.Table
+	have, _ := r.kept.In(f)
+	_ = json.Unmarshal(have.File.Content, &list) // Diff refuses a copy that is missing
+	getsRequests := func(b table.Backend) bool { return b.Share > 0 && app.ClaimID(b) == c.ID }
+	return c.Kind == app.Apps && slices.ContainsFunc(list, func(route table.Route) bool {
+		return slices.ContainsFunc(route.Backends, getsRequests)
+	})
 }
 
 func (r returned) Diff(in plan.Input) plan.Change {
