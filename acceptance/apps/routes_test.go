@@ -145,7 +145,7 @@ func TestAcceptanceRoutes(t *testing.T) {
 		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "server.pl": serverPerl,
 		"web.cf.hcl": routedApp("web", 4, routeTo(web, "weight = 1")),
 		"others.cf.hcl": routedApp("tcp", 1, routeTo("listen = 5432")) + routedApp("old", 1, `port "http" {}
-  labels = { HAPROXY_GROUP = "external", HAPROXY_0_VHOST = "old.example.com", HAPROXY_DEPLOYMENT_GROUP = "x" }`)})
+  labels = { HAPROXY_GROUP = "external", HAPROXY_0_VHOST = "old.example.com", HAPROXY_0_BALANCE = "hdr(x)" }`)})
 	run := func(code int, args string, patterns ...string) {
 		t.Helper()
 		r := suite.Must(t, d, code, strings.Fields(args)...)
@@ -154,7 +154,7 @@ func TestAcceptanceRoutes(t *testing.T) {
 		}
 	}
 	const apply = "apply -auto-approve"
-	run(0, apply, `app.old has labels that the proxy ignores: \["HAPROXY_DEPLOYMENT_GROUP"\]`)
+	run(0, apply, `app.old has labels that the proxy ignores: \["HAPROXY_0_BALANCE"\]`)
 	run(0, "plan -detailed-exitcode")
 	suite.On(t, s, "p", "cat >/root/ca.pem <<X\n"+suite.On(t, s, "m1", "cat /etc/ssl/ca.pem")+"X")
 	suite.Want(t, suite.On(t, s, "p", `curl -fsS --cacert /root/ca.pem --resolve web.example.com:443:127.0.0.1 https://web.example.com/
@@ -205,7 +205,7 @@ curl -fsS -H 'Host: old.example.com' http://127.0.0.1/
 		return err == nil
 	})
 	suite.Until(t, s, "p", "curl -fs -H 'Host: web.example.com' http://127.0.0.1/ && /usr/local/lib/clusterform/follower check")
-	run(2, "status", "marathon.main doesn't answer, so the proxy keeps its servers of", "HAPROXY_DEPLOYMENT_GROUP")
+	run(2, "status", "marathon.main doesn't answer, so the proxy keeps its servers of", "HAPROXY_0_BALANCE")
 	run(0, apply)
 
 	suite.Write(t, d, "edge.cf.hcl", "")

@@ -171,6 +171,9 @@ func labelFindings(whole providers.Body) (out []Finding) {
 		if len(l.Ignored) > 0 {
 			say(Differs, "labels", "A proxy block ignores %s.", strings.Join(l.Ignored, ", "))
 		}
+		if len(l.Unmovable) > 0 {
+			say(Differs, "labels", "After a move, a proxy block ignores %s.", strings.Join(l.Unmovable, ", "))
+		}
 		if len(l.Used) > 0 {
 			say(Differs, "labels", "A proxy block applies %s to the route block on every platform; other proxies "+
 				"don't. Keep these labels.", strings.Join(l.Used, ", "))

@@ -44,6 +44,7 @@ type Block struct {
 	Platforms     providers.Attr[providers.Refs]       `cf:"platforms,required" doc:"platforms whose apps it serves, such as [marathon.main]"`
 	Groups        providers.Attr[providers.StringList] `cf:"groups" doc:"also serve routes with one of these groups, and apps that have one in the label HAPROXY_GROUP of marathon-lb; \"*\" means all apps"`
 	Strict        providers.Attr[bool]                 `cf:"strict" doc:"serve a port with labels for marathon-lb only if HAPROXY_n_ENABLED is true, like its --strict-mode"`
+	HTTPSByHost   providers.Attr[bool]                 `cf:"https_by_host" doc:"HAPROXY_n_BIND_OPTIONS closes its virtual hosts for all apps; set it if marathon-lb ran with --group-https-by-vhost"`
 	IgnoreLabels  providers.Attr[providers.StringList] `cf:"ignore_labels" doc:"unsupported labels of marathon-lb or Traefik that don't restrict access, so that their ports get routes; * matches any text"`
 	Address       providers.Attr[string]               `cf:"address" doc:"IP address to listen on; default: 0.0.0.0. \"::\" includes IPv6"`
 	Port          providers.Attr[int]                  `cf:"port" doc:"port for HTTP; default: 80"`

@@ -31,7 +31,7 @@ func (p *proxy) listen(b *Block) (ds diag.List) {
 		return a.Or(usual)
 	}
 	*s = table.Settings{Address: b.Address.Or("0.0.0.0"), Groups: b.Groups.V,
-		Strict: b.Strict.V, IgnoreLabels: b.IgnoreLabels.V, AccessLog: b.AccessLog.V,
+		Strict: b.Strict.V, HTTPSByHost: b.HTTPSByHost.V, IgnoreLabels: b.IgnoreLabels.V, AccessLog: b.AccessLog.V,
 		Timeout: seconds(b.Timeout, time.Minute), DrainTimeout: seconds(b.DrainTimeout, 30*time.Second)}
 	p.healthDelay = time.Duration(seconds(b.HealthDelay, 10*time.Second)) * time.Second
 	if b.HealthDelay.Set && !b.HealthPort.Set {

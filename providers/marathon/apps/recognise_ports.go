@@ -108,6 +108,9 @@ func labelNotes(a feed.App, blocks int) (notes []string) {
 			notes = append(notes, fmt.Sprintf("A proxy block serves %s from the labels. No route block has all "+
 				"of these addresses, so they may close when the app moves.", strings.Join(l.Addresses(), ", ")))
 		}
+		if slices.Contains(l.Unmovable, table.PairLabel) {
+			notes = append(notes, "A route block ignores "+table.PairLabel+". To share its address, set weight.")
+		}
 		if len(l.Ignored) > 0 {
 			notes = append(notes, fmt.Sprintf("A proxy block ignores the labels %q.", l.Ignored))
 		}

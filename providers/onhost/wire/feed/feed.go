@@ -51,4 +51,6 @@ type Endpoint struct {
 	Ready bool `json:"ready,omitempty"`
 	// Check is the path of the task's HTTP health check on this port, if it has one.
 	Check string `json:"check,omitempty"`
+	// CheckPort is another port of the same host, on which a label wants the proxy to run Check; 0 for none.
+	CheckPort int `json:"check_port,omitempty"`
 }

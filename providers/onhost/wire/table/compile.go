@@ -74,6 +74,9 @@ func (c *Compiler) declare(r Route, rank rank) {
 			}
 			continue
 		}
+		if slices.Contains(l.Unmovable, PairLabel) && !c.ignores(PairLabel) {
+			c.problem(b, "has a route block, which ignores %s", PairLabel)
+		}
 		r = limited
 		shared = append(shared, l.Hosts...)
 		r.Backends = append(r.Backends, b)
@@ -137,7 +140,9 @@ func (c *Compiler) Labelled(platform string, a feed.App) (routed bool) {
 		if a.Wanted == 0 && len(a.Endpoints) == 0 {
 			rank = ofStoppedApp
 		}
-		c.claims = append(c.claims, claim{Route: l.Route, rank: rank})
+		if rank != ofLabels || !c.pair(l.Route, a) {
+			c.claims = append(c.claims, claim{Route: l.Route, rank: rank})
+		}
 		routed = true
 	}
 	return routed
@@ -234,6 +239,7 @@ func (r Route) within(l Labels) (Route, error) {
 	r.Priority = cmp.Or(r.Priority, l.Priority)
 	r.Strip = cmp.Or(r.Strip, l.Strip)
 	r.Root = cmp.Or(r.Root, l.Root)
+	r.Location = cmp.Or(r.Location, l.Location)
 	return r, r.checkMode()
 }
 

@@ -33,6 +33,9 @@ func (l Labels) guard() Guard {
 		g.Login = nil
 		g.Closed = true
 	}
+	if l.bindsHosts {
+		return Guard{Hosts: l.Hosts, Closed: true}
+	}
 	return g
 }
 

@@ -17,7 +17,19 @@ import (
 // LabelPrefix begins the labels of marathon-lb.
 const LabelPrefix = "HAPROXY_"
 
-const groupLabel = LabelPrefix + "GROUP"
+const (
+	groupLabel       = LabelPrefix + "GROUP"
+	checkedPortLabel = "BACKEND_HEALTHCHECK_PORT_INDEX"
+)
+
+func labelOf(index int, setting string) string {
+	return LabelPrefix + strconv.Itoa(index) + "_" + setting
+}
+
+// CheckedPort returns the index of the port on which labels want a port to be checked; it is negative for none.
+func CheckedPort(labels map[string]string, index int) int {
+	return number(labels[labelOf(index, checkedPortLabel)])
+}
 
 // IsLabel reports whether a label is for marathon-lb or Traefik.
 func IsLabel(name string) bool {
@@ -35,8 +47,12 @@ type Labels struct {
 	// Each label for a proxy is in at most one of these lists. Used ones have an effect. Ignored ones
 	// can't restrict access. All that no table knows are Unknown, and leave the port without a route.
 	Used, Ignored, Unknown []string
+	// Unmovable ones restrict nothing either, and have their effect only until the app moves.
+	Unmovable []string
 
 	mode string
+	// bindsHosts says that unknown options of its listener cover its whole hosts.
+	bindsHosts bool
 	// invalid is about the first label whose value HAProxy would refuse.
 	invalid error
 	// traefikPaths limit route blocks, and don't change the route of marathon-lb.
@@ -66,6 +82,7 @@ var portLabels = map[string]func(l *Labels, value string){
 	"BACKEND_NETWORK_ALLOWED_ACL": func(l *Labels, v string) { l.Allow = networks(v) },
 	"HTTP_BACKEND_PROXYPASS_PATH": func(l *Labels, v string) { l.Strip = v },
 	"HTTP_BACKEND_REDIR":          func(l *Labels, v string) { l.Root = v },
+	"HTTP_BACKEND_REVPROXY_PATH":  func(l *Labels, v string) { l.Location = v },
 }
 
 var (
@@ -73,19 +90,21 @@ var (
 	// deploymentLabel matches those of the script for blue-green deployments (zdd.py).
 	deploymentLabel = regexp.MustCompile(`^HAPROXY_(DEPLOYMENT_\w+|APP_ID)$`)
 	oneLine         = regexp.MustCompile(`^.*\s*$`)
-	checkLines      = regexp.MustCompile(`^(\s*(option +(httpchk|tcp-check)|http-check|tcp-check|timeout)\b.*)*\s*$`)
+	// plainLocation has nothing that HAProxy's file would expand, except groups of the pattern.
+	plainLocation = regexp.MustCompile(`^([\w/:.~?&=%+-]|\\[1-3]){0,400}$`)
+	checkLines    = regexp.MustCompile(`^(\s*(option +(httpchk|tcp-check)|http-check|tcp-check|timeout)\b.*)*\s*$`)
 )
 
 // harmlessLabels have no effect here, and with these values restrict nothing in marathon-lb. It pastes
 // values into HAProxy's file, so another line could be any rule.
 var harmlessLabels = map[string]*regexp.Regexp{
 	"BALANCE":                                 oneLine, // other than balances
-	"BACKEND_HEALTHCHECK_PORT_INDEX":          oneLine,
+	checkedPortLabel:                          oneLine, // other than a number
 	"BACKEND_HTTP_HEALTHCHECK_OPTIONS":        checkLines,
 	"BACKEND_TCP_HEALTHCHECK_OPTIONS":         checkLines,
 	"BACKEND_SERVER_HTTP_HEALTHCHECK_OPTIONS": oneLine,
 	"BACKEND_SERVER_TCP_HEALTHCHECK_OPTIONS":  oneLine,
-	"HTTP_BACKEND_REVPROXY_PATH":              oneLine,
+	"HTTP_BACKEND_REVPROXY_PATH":              oneLine, // other than a plainLocation
 }
 
 // ReadLabels reads the labels of an app for the port with this index and service port.
@@ -106,6 +125,7 @@ func (s Settings) ReadLabels(all map[string]string, index, servicePort int) Labe
 	l.readTraefik(traefik, index)
 	l.Unknown = slices.DeleteFunc(l.Unknown, s.ignores)
 	l.Ignored = slices.DeleteFunc(l.Ignored, s.ignores)
+	l.bindsHosts = s.HTTPSByHost && slices.Contains(l.Unknown, labelOf(index, "BIND_OPTIONS"))
 	return l
 }
 
@@ -156,7 +176,9 @@ func (l *Labels) readHAProxy(name, value string, index int) {
 		if setting == "ENABLED" && !l.Enabled {
 			l.DisabledBy = name
 		}
-	case deploymentLabel.MatchString(name), harmless != nil && harmless.MatchString(value):
+	case deploymentLabel.MatchString(name), setting == checkedPortLabel && number(value) >= 0:
+		l.Unmovable = append(l.Unmovable, name)
+	case harmless != nil && harmless.MatchString(value):
 		l.Ignored = append(l.Ignored, name)
 	default:
 		l.Unknown = append(l.Unknown, name)
@@ -168,6 +190,8 @@ func supported(setting, value string) bool {
 	switch setting {
 	case "BALANCE":
 		return slices.Contains(balances, value)
+	case "HTTP_BACKEND_REVPROXY_PATH":
+		return plainLocation.MatchString(value)
 	case "MODE":
 		return strings.EqualFold(value, "tcp") || strings.EqualFold(value, "http")
 	case "SSL_CERT": // further words are options of the listener, such as a demand for client certificates

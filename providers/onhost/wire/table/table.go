@@ -46,6 +46,8 @@ type Settings struct {
 	DrainTimeout Seconds  `json:"drain_timeout"`
 	// Strict is marathon-lb's --strict-mode: a label must switch each port on.
 	Strict bool `json:"strict,omitempty"`
+	// HTTPSByHost is marathon-lb's --group-https-by-vhost: the BIND_OPTIONS of a port cover its whole hosts.
+	HTTPSByHost bool `json:"https_by_host,omitempty"`
 	// IgnoreLabels are patterns for unsupported labels that don't keep a port from being served.
 	IgnoreLabels []string `json:"ignore_labels,omitempty"`
 	// MetricsPort may be the same as HealthPort.
@@ -124,6 +126,8 @@ type Route struct {
 	// tasks get, if it isn't that of the client.
 	Moved     bool   `json:"-"`
 	FixedHost string `json:"-"`
+	// Location replaces the target of a task's redirect to its own host. \3 stands for the path of that target.
+	Location string `json:"-"`
 	// Closed says that its back ends can't be served. It keeps its addresses from other routes, and answers 404.
 	Closed bool `json:"-"`
 }

@@ -1,9 +1,13 @@
 package follower
 
 import (
+	"net"
 	"net/http"
+	"strconv"
 	"sync"
 	"time"
+
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 )
 
 const (
@@ -13,13 +17,22 @@ const (
 	checkFailures = 2
 )
 
-// checker runs the HTTP health checks of tasks while their platform can't tell their health.
+// checker runs the HTTP health checks of tasks while their platform can't tell their health, and those that a
+// label moves to another port.
 type checker struct {
 	mu       sync.Mutex
 	failures map[string]int // in a row, by URL
 	wanted   map[string]bool
 	busy     bool
 	ended    time.Time // the last round
+}
+
+// checkURL takes the resolved address of the endpoint.
+func checkURL(e feed.Endpoint, address string) string {
+	if host, _, err := net.SplitHostPort(address); err == nil && e.CheckPort != 0 {
+		address = net.JoinHostPort(host, strconv.Itoa(e.CheckPort))
+	}
+	return "http://" + address + e.Check
 }
 
 // fails reports whether a URL has failed its last checks, and asks for the next one.

@@ -291,7 +291,7 @@ func TestLabels(t *testing.T) {
 	busy := r.task("another program")
 	apps := []feed.App{
 		labelled("web", service, "VHOST", "web,Web.example.com", "BALANCE", "leastconn",
-			"HTTP_BACKEND_REVPROXY_PATH", "/x"),
+			"HTTP_BACKEND_REVPROXY_PATH", "$HOME"),
 		labelled("api", 0, "VHOST", "web", "PATH", "-i /api /v2", "HTTP_BACKEND_PROXYPASS_PATH", "/v2"),
 		labelled("first", 0, "VHOST", "web", "PATH", "/v", "BACKEND_WEIGHT", "-1"),
 		labelled("login", 0, "VHOST", "login", "AUTH", "Our staff:ann:"+annsHash, "HTTP_BACKEND_REDIR", "/a%20'b"),

@@ -2,6 +2,7 @@ package follower
 
 import (
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -50,13 +51,13 @@ var marathonLB = []struct {
 	{labels: []string{"BACKEND_NETWORK_ALLOWED_ACL", "127.0.0.0/255.0.0.0"},
 		requests: []string{"http://HOST/", "200 APP"}},
 	{labels: []string{"BACKEND_NETWORK_ALLOWED_ACL", "10.0.0.0/255.0.0.0"}, requests: []string{"PORT/", "403"}},
+	{labels: []string{"HTTP_BACKEND_REVPROXY_PATH", "/shop"},
+		requests: []string{"http://HOST/redirect?/a", "302 /shop"}},
+	{labels: []string{"VHOST", "HOST", "HTTP_BACKEND_REVPROXY_PATH", `/shop\3`}, requests: []string{
+		"PORT/redirect?http://HOST:81/a", "302 /shop/a", "PORT/redirect?http://far/a", "302 http://far/a"}},
 
 	// These differ from marathon-lb.
-	{labels: []string{"HTTP_BACKEND_REVPROXY_PATH", "/test"}, named: "HAPROXY_0_HTTP_BACKEND_REVPROXY_PATH",
-		requests: []string{"http://HOST/", "200 APP"}},
-	{labels: []string{"BACKEND_HEALTHCHECK_PORT_INDEX", "1"}, named: "HAPROXY_0_BACKEND_HEALTHCHECK_PORT_INDEX",
-		requests: []string{"http://HOST/", "200 APP"}},
-	{labels: []string{"HAPROXY_DEPLOYMENT_GROUP", "pair"}, named: "HAPROXY_DEPLOYMENT_GROUP",
+	{labels: []string{"BALANCE", "hdr(User)"}, named: "HAPROXY_0_BALANCE",
 		requests: []string{"http://HOST/", "200 APP"}},
 	{labels: []string{"SSL_CERT", "/etc/cert", "BIND_OPTIONS", "verify required"}, named: "HAPROXY_0_BIND_OPTIONS",
 		requests: []string{"https://HOST/", "404"}},
@@ -94,4 +95,18 @@ func TestCasesOfMarathonLB(t *testing.T) {
 			t.Errorf("%s with %q: the problems are %q", apps[i].Name, c.labels, r.status().Problems)
 		}
 	}
+}
+
+func TestCheckOnAnotherPort(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	a, admin := appOf("/web", r.task("a"), r.task("b")), r.task("admin")
+	a.Endpoints[1].Check = "/"
+	a.Endpoints[1].CheckPort = admin.Listener.Addr().(*net.TCPAddr).Port
+	r.platforms["old"].set(a)
+	r.follow()
+	r.route(web(to("old", "/web", 100)))
+	r.serves("a", "b")
+	admin.sick.Store(true)
+	r.serves("a")
 }

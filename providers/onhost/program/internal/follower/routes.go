@@ -49,7 +49,7 @@ func (f *follower) side(b table.Backend) side {
 		switch address := platform.address(e); {
 		case address == "":
 			f.problem("%s has a task at %q, which this host can't resolve", b, e.Address)
-		case platform.err != "" && e.Check != "" && f.checks.fails("http://"+address+e.Check):
+		case e.Check != "" && (platform.err != "" || e.CheckPort != 0) && f.checks.fails(checkURL(e, address)):
 			failing = append(failing, address)
 		default:
 			s.ready = append(s.ready, address)

@@ -111,6 +111,15 @@ func origin(scheme, host string, port int) string {
 	return fmt.Sprintf("%s://%s:%d", scheme, host, port)
 }
 
+// ownTargets matches the redirects that Route.Location replaces. As in marathon-lb, the third group is their path,
+// and only a single host is recognised.
+func ownTargets(r table.Route) string {
+	if len(r.Hosts) != 1 {
+		return "^()()(/.*)"
+	}
+	return "(?i)^(https?://" + regexp.QuoteMeta(r.Hosts[0]) + `(:\d+)?)?(/.*)`
+}
+
 // requests writes the rules for the requests of a route.
 func (c Config) requests(f *file, r table.Route, rules []rule) {
 	if len(r.Allow) > 0 {
@@ -142,7 +151,14 @@ func (c Config) requests(f *file, r table.Route, rules []rule) {
 		}
 	}
 	if r.Root != "" {
-		f.line("  http-request redirect location %s code 301 if { path / }%s", literal(r.Root), forHost)
+		const redirect = "  http-request redirect location %s code 301 if { path / }%s"
+		f.line(redirect, literal(r.Root), forHost)
+		if len(r.Hosts) == 1 { // also on its own port
+			f.line(redirect, literal(r.Root), " { req.hdr(host) -m str -i "+r.Hosts[0]+" }")
+		}
+	}
+	if r.Location != "" {
+		f.line("  http-response replace-header Location %s %s", quote(ownTargets(r)), literal(r.Location))
 	}
 	if r.FixedHost != "" {
 		f.line("  http-request set-header Host %s", r.FixedHost)

@@ -158,14 +158,6 @@ func (d definition) checkPath(index int) string {
 	return ""
 }
 
-// checksHTTP returns feed.Port.HTTP. marathon-lb looks at the first check that has this index, or a fixed port.
-func (d definition) checksHTTP(index int) bool {
-	at := slices.IndexFunc(d.HealthChecks, func(c check) bool {
-		return c.Port != 0 || c.PortIndex == index && c.Protocol != "COMMAND"
-	})
-	return at >= 0 && d.HealthChecks[at].Protocol == "HTTP"
-}
-
 type port struct {
 	Name, Protocol                   string
 	Port, ServicePort, ContainerPort int
@@ -222,7 +214,7 @@ func (s *source) app(ctx context.Context, a app, now *memory) feed.App {
 		if p.Protocol == "udp" {
 			p.ServicePort = 0
 		}
-		out.Ports = append(out.Ports, feed.Port{Name: p.Name, Service: p.ServicePort, HTTP: a.checksHTTP(i)})
+		out.Ports = append(out.Ports, feed.Port{Name: p.Name, Service: p.ServicePort, HTTP: a.isHTTP(i)})
 	}
 	var unreachable []feed.Endpoint
 	for _, t := range a.Tasks {
@@ -230,7 +222,7 @@ func (s *source) app(ctx context.Context, a app, now *memory) feed.App {
 		switch t.State {
 		case "TASK_RUNNING":
 			now.ready[t.ID] = s.healthy(a, d, t) && s.prepared(a, d, t)
-			out.Endpoints = append(out.Endpoints, t.endpoints(d, ports, now.ready[t.ID])...)
+			out.Endpoints = append(out.Endpoints, a.withCheckPorts(t.endpoints(d, ports, now.ready[t.ID]))...)
 		case "TASK_UNREACHABLE":
 			now.ready[t.ID] = s.last.ready[t.ID]
 			unreachable = append(unreachable, t.endpoints(d, ports, now.ready[t.ID])...)

@@ -163,8 +163,8 @@ func TestChecksOfPorts(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, path := range []string{"/ping", "/", "", ""} {
-		if d.checkPath(i) != path || d.checksHTTP(i) != (i == 0) {
-			t.Errorf("port %d: the path is %q, and HTTP is %v", i, d.checkPath(i), d.checksHTTP(i))
+		if d.checkPath(i) != path || (app{definition: d}).isHTTP(i) != (i == 0) {
+			t.Errorf("port %d: the path is %q, and HTTP is %v", i, d.checkPath(i), (app{definition: d}).isHTTP(i))
 		}
 	}
 }
