@@ -86,6 +86,20 @@ func (s State) localData(successor plan.Spec) (effects []plan.Effect) {
 	return effects
 }
 
+// DisposablePaths returns the mount points whose data the app can do without.
+func (s *Spec) DisposablePaths() (paths []string) {
+	for _, v := range s.Volumes {
+		switch {
+		case v.Data.V != "disposable":
+		case path.IsAbs(v.Path):
+			paths = append(paths, path.Clean(v.Path))
+		default:
+			paths = append(paths, path.Join(Sandbox, v.Path))
+		}
+	}
+	return paths
+}
+
 // removalEffects are those that the platform names. After a destroy, no app goes on without the data that
 // stays, so leaving it needs no consent.
 type removalEffects []plan.Effect

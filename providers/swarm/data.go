@@ -219,23 +219,6 @@ func (w workloadFinder) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		Detail: "no manager tells which tasks use them", Remedy: "Bring the managers back first."}}
 }
 
-// evictions finds the data of the tasks that Swarm moves because their node gets other labels or another
-// role (SwarmKit, manager/orchestrator/constraintenforcer).
-func (o operator) evictions(before, after node) plan.EffectFinder {
-	return workloadFinder{o, func(w workload, _ nodes) (effects []plan.Effect) {
-		for _, x := range w.services {
-			if !w.placed(x, before.ID) || !x.Spec.admits(before) || x.Spec.admits(after) {
-				continue
-			}
-			for _, m := range x.Spec.data() {
-				effects = append(effects, x.Spec.leftBehind(m, before, "that node no longer meets its constraints",
-					"Change the constraints of "+x.Spec.Name+" first."))
-			}
-		}
-		return effects
-	}}
-}
-
 // Update is a change of a service.
 type Update struct {
 	From ServiceSpec
@@ -246,6 +229,8 @@ type Update struct {
 	// Tasks is the number of tasks afterwards. Replaces says that all of them are new.
 	Tasks    int
 	Replaces bool
+	// Disposable are the mount points whose data the new tasks can do without.
+	Disposable []string
 }
 
 // LeftBehind returns the data that an update parts from its tasks. The facts must have the list of nodes.
@@ -270,8 +255,12 @@ func (s *Swarm) LeftBehind(f plan.Facts, u Update) (effects []plan.Effect) {
 func (u Update) unmounted() (effects []plan.Effect) {
 	for _, m := range u.From.mounts() {
 		if why, remedy := u.remounts(m); why != "" && m.hasData() {
-			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
-				Object: fmt.Sprintf("%s of the service %s", m, u.From.Name), Detail: why, Remedy: remedy})
+			e := plan.Effect{Kind: plan.LeavesBehind, Object: fmt.Sprintf("%s of the service %s", m, u.From.Name),
+				Detail: why, Remedy: remedy}
+			if !slices.Contains(u.Disposable, path.Clean(m.Target)) {
+				e.Needs = plan.AllowDataLoss
+			}
+			effects = append(effects, e)
 		}
 	}
 	return effects

@@ -61,6 +61,14 @@ func TestEvictionsNameData(tt *testing.T) {
 	t.apply(swarmOf("m1", "w1 w2", `labels = { w1 = { db = "yes", rack = "a" } }`))
 }
 
+func TestLastLabelOfAServiceNeedsConsent(tt *testing.T) {
+	t := newTrial(tt)
+	t.apply(swarmOf("m1", "w1 w2", `labels = { w1 = { edge = "yes" }, w2 = { edge = "yes" } }`))
+	t.serve("gate", "w1").constraints = []string{"node.labels.edge==yes"}
+	t.refuses("stops tasks of the service gate", swarmOf("m1", "w1 w2"))
+	t.apply(swarmOf("m1", "w1 w2", `labels = { w2 = { edge = "yes" } }`))
+}
+
 func TestLocalMounts(t *testing.T) {
 	for text, want := range map[string]int{
 		`"Type":"volume","Source":"a","ReadOnly":true`:  1,

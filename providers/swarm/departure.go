@@ -66,7 +66,7 @@ func (d departure) compare(in plan.Input) plan.Change {
 	case d.claim.Kind == managerClaim:
 		if me, _ := v.nodes.of(m.Node, own); me.votes() || me.Spec.Role == roleManager || own.Swarm.ControlAvailable {
 			c.Risk.Level, c.Ops = plan.Restart, []plan.Operation{o.demote(false)}
-			c.Finders = append(c.Finders, o.evictions(me, me.withRole(roleWorker)))
+			c.Finders = append(c.Finders, evictions{o, me, me.withRole(roleWorker)})
 		}
 	default:
 		o.depart(&c, in, own, v, d.claim.Data["manager"] == "true")

@@ -200,7 +200,7 @@ func (m member) adjust(in plan.Input, own info, me node) plan.Change {
 	for _, name := range m.dropped(in) {
 		delete(after.Spec.Labels, name)
 	}
-	c.Finders = append(c.Finders, o.evictions(me, after))
+	c.Finders = append(c.Finders, evictions{o, me, after})
 	c.Ops = append(c.Ops, o.configure(m.dropped(in)))
 	return c
 }
@@ -234,7 +234,7 @@ func (r role) compare(in plan.Input) plan.Change {
 	c := plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "role", After: roleManager}},
 		Ops: []plan.Operation{o.promote()}}
 	if listed {
-		c.Finders = append(c.Finders, o.evictions(me, me.withRole(roleManager)))
+		c.Finders = append(c.Finders, evictions{o, me, me.withRole(roleManager)})
 	}
 	return c
 }

@@ -18,7 +18,9 @@ func (a App) effects(in plan.Input, s app.State, v view, want object) []plan.Eff
 	if !s.Exists {
 		return append(portEffects(plan.Opens, want, nil), a.unprotected(want, a.rivals(in.Facts, want)...)...)
 	}
-	effects := slices.Concat(a.swarm.LeftBehind(in.Facts, v.update(s, want)), a.unprotected(want, v.Spec),
+	u := v.update(s, want)
+	u.Disposable = a.disposable
+	effects := slices.Concat(a.swarm.LeftBehind(in.Facts, u), a.unprotected(want, v.Spec),
 		portEffects(plan.Closes, v.Spec, want), portEffects(plan.Opens, want, v.Spec))
 	if s.Restarts {
 		return effects
@@ -113,6 +115,7 @@ func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
 		u.To = new(as[swarm.ServiceSpec](want))
 		u.Tasks = int(amount(want, replicas))
 		u.Replaces = true
+		u.Disposable = next.disposable
 	}
 	effects := append(a.swarm.LeftBehind(in.Facts, u), portEffects(plan.Closes, v.Spec, want)...)
 	if s.Owner == "" && !adopted(in, s) {

@@ -72,6 +72,7 @@ func TestMountPointsKeepTheirData(t *testing.T) {
 	for _, c := range []struct{ from, to, want string }{
 		{shared, shared, ""},
 		{shared, strings.Replace(shared, "orders", "other", 1), leavesOrders},
+		{shared, strings.NewReplacer("orders", "other", "shared", "disposable").Replace(shared), ""},
 		{nfs, nfs, ""},
 		{nfs, "", leavesOrders},
 		{nfs, strings.Replace(nfs, ":/a", ":/b", 1), leavesOrders},

@@ -95,6 +95,7 @@ type App struct {
 	acceptsGaps bool
 	// statesOverlap says that the declaration sets overlap, to either value.
 	statesOverlap bool
+	disposable    []string // mount points
 	// restores is the version that the spec was copied from, "" for a declared one.
 	restores string
 	// abandoned says that its block is gone, and that of its swarm too.

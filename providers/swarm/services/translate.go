@@ -85,6 +85,12 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	}
 	w.text, w.timeout = secret.New(encoded(w.out)), s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration
 	w.statesOverlap = s.Overlap.Set
+	w.disposable = s.DisposablePaths()
+	for _, v := range w.b.Volumes {
+		if v.Data.V == "disposable" {
+			w.disposable = append(w.disposable, path.Clean(v.Path))
+		}
+	}
 	p.shared.declared.Store(declaration{p.swarm.Name, w.name}, p)
 	if has(w.out, mounts, "Source", probePath) {
 		p.shared.probed.Store(p.swarm.Name, true)

@@ -1,0 +1,71 @@
+package swarm
+
+import (
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+)
+
+// evictions finds the tasks that Swarm stops because their node gets other labels or another role, and their data
+// (SwarmKit, manager/orchestrator/constraintenforcer).
+type evictions struct {
+	operator
+	before, after node
+}
+
+// Effects implements plan.EffectFinder.
+func (v evictions) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	return workloadFinder{v.operator, func(w workload, all nodes) (effects []plan.Effect) {
+		for _, x := range w.services {
+			if !w.placed(x, v.before.ID) || !x.Spec.admits(v.before) || x.Spec.admits(v.after) {
+				continue
+			}
+			const why = "that node no longer meets its constraints"
+			remedy := "Change the constraints of " + x.Spec.Name + " first."
+			for _, m := range x.Spec.data() {
+				effects = append(effects, x.Spec.leftBehind(m, v.before, why, remedy))
+			}
+			e := plan.Effect{Kind: plan.Stops, Object: "tasks of the service " + x.Spec.Name, Remedy: remedy,
+				Detail: "they are on " + v.before.name() + ", and " + why, FollowsTask: true}
+			if !slices.ContainsFunc(v.remaining(q, all), x.Spec.admits) && !x.Spec.undeclared(q) {
+				e.Detail = "no active node meets its constraints any more"
+				e.Needs = plan.AllowInUse
+			}
+			effects = append(effects, e)
+		}
+		return effects
+	}}.Effects(q, lane)
+}
+
+// remaining returns the other nodes that take tasks after the plan. Only their changes know which labels they lose.
+func (v evictions) remaining(q *plan.Inquiry, all nodes) nodes {
+	labels := map[string]map[string]string{}
+	for _, p := range q.Planned {
+		_, isNode := p.Spec.(member)
+		for _, finder := range p.Change.Finders {
+			if other, is := finder.(evictions); is && isNode {
+				labels[other.before.ID] = other.after.Spec.Labels
+			}
+		}
+	}
+	after := v.planned(all)
+	for i, n := range after {
+		if kept, changes := labels[n.ID]; changes {
+			after[i].Spec.Labels = kept
+		}
+	}
+	return after.where(func(n node) bool {
+		joins := n.ID == ""
+		return n.ID != v.before.ID && n.Spec.Availability == active && (joins || n.ready())
+	})
+}
+
+// undeclared reports whether the service is an app that the user has removed from the configuration.
+func (s ServiceSpec) undeclared(q *plan.Inquiry) bool {
+	owner := s.Labels[OwnerLabel]
+	return owner != "" && owner == q.Name && !slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
+		declared, isApp := r.Spec.(app.Resource)
+		return isApp && declared.App.Name() == s.Name
+	})
+}
