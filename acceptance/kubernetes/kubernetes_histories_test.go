@@ -23,22 +23,23 @@ var (
 )
 
 // In a history, a step is a bystander, "neighbour", "rollback", "destroy", or edits that are then applied: a block is
-// added or removed, "switch" uses the other block of the cluster, and "scale" changes the replicas of the queue. A
-// refused run is repeated with the consent that it asks for. In these histories, that must be the one after "!".
+// added or removed, "switch" uses the other block of the cluster, "scale" changes the replicas of the queue, and
+// "grow" enlarges the volumes of apps. A refused run is repeated with the consent that it asks for. In these histories,
+// that must be the one after "!".
 var writtenKubernetesHistories = map[string]string{
 	"contents": "manifest.space manifest.kind, claim, shelf, neighbour, manifest.space !in-use, " +
 		"manifest.kind !in-use, manifest.space manifest.kind, destroy",
 	"blocks": "manifest.files app.cache job.report app.db, switch, rollback, switch",
 	"takeover": "helm, cron, secret, copy, app.cache !takeover, job.report !takeover, manifest.login !takeover, " +
 		"app.cache job.report manifest.login, app.cache, rollback, destroy",
-	"volumes": "app.db manifest.queue manifest.files, rows, app.db app.pg !data-loss, scale !data-loss, " +
+	"volumes": "app.db manifest.queue manifest.files, rows, grow, app.db app.pg !data-loss, scale !data-loss, " +
 		"manifest.queue !data-loss, app.db, app.db manifest.files",
 }
 
 func generateKubernetesHistory(seed uint64) (steps []string) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	pick := func(from []string) string { return from[random.IntN(len(from))] }
-	edits := append(slices.Sorted(maps.Keys(declarables)), "switch", "scale", "manifest.space", "manifest.kind")
+	edits := append(slices.Sorted(maps.Keys(declarables)), "switch", "scale", "grow", "manifest.space", "manifest.kind")
 	others := append(slices.Sorted(maps.Keys(bystanders)), "neighbour", "rollback")
 	for range 8 {
 		steps = append(steps, pick(others), pick(others), pick(edits)+" "+pick(edits)+" "+pick(edits))
@@ -67,6 +68,7 @@ type kubernetesHistory struct {
 	dir    harness.Dir
 	prefix string
 	edits  map[string]bool
+	grown  int
 	seen   sightings
 	theirs map[string]bool // by UID
 }
@@ -106,12 +108,16 @@ func runKubernetesHistory(t *testing.T, c controlPlane, name string, steps []str
 
 func (h *kubernetesHistory) fill(text string) string {
 	return strings.NewReplacer("@", h.prefix, "BLOCK", map[bool]string{false: "one", true: "two"}[h.edits["switch"]],
+		"SIZE", fmt.Sprint(1+h.grown, "GiB"),
 		"REPLICAS", map[bool]string{false: "2", true: "1"}[h.edits["scale"]]).Replace(text)
 }
 
 func (h *kubernetesHistory) edit(edits string) {
 	for name := range strings.FieldsSeq(edits) {
 		h.edits[name] = !h.edits[name]
+		if name == "grow" {
+			h.grown++
+		}
 	}
 	text := fmt.Sprintf(h.fill(twoBlocksHCL), h.c.kubeconfig)
 	for _, block := range slices.Sorted(maps.Keys(declarables)) {

@@ -35,7 +35,8 @@ func TestAcceptanceKubernetes(t *testing.T) {
 	t.Run("all", func(t *testing.T) {
 		for name, test := range map[string]func(*testing.T, controlPlane){"manifests": kubernetesManifests,
 			"apps": kubernetesApps, "lock": kubernetesLock, "jobs": kubernetesJobs, "takeover": kubernetesTakeover,
-			"openshift": kubernetesOpenShift, "sides": kubernetesSecondSide,
+			"openshift": kubernetesOpenShift, "sides": kubernetesSecondSide, "edits": kubernetesEdits,
+			"growth": kubernetesGrowth,
 			"contract": func(t *testing.T, c controlPlane) {
 				kubernetesContract(t, c.kubeconfig, "admin", "shell:1", true)
 			},
@@ -189,7 +190,7 @@ func kubernetesManifests(t *testing.T, c controlPlane) {
 		t.Errorf("the autoscaler's replicas count as drift:\n%s", drift)
 	}
 	suite.Rewrite(t, d, "main.cf.hcl", `manifest "more" {`, "manifest \"more\" {\nwait = false")
-	suite.Must(t, d, 0, "apply", "-auto-approve")
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-allow=data-loss") // the password that was set by hand
 	suite.Want(t, kubectl("get", "deployment/idle", "-o=jsonpath={.spec.replicas} {..image} {..env}"), `^1 idle:1 .*THEIRS`)
 	requests()
 
@@ -306,9 +307,9 @@ func kubernetesApps(t *testing.T, c controlPlane) {
 	suite.Must(t, d, 0, "apply", "-auto-approve")
 	suite.Want(t, kubectl("get", "services,ingresses", "-o=name"), `^service/db\nservice/pair\nservice/shop-web\n$`)
 
-	suite.Rewrite(t, d, "main.cf.hcl", `"1GiB"`, `"2GiB"`)
+	suite.Rewrite(t, d, "main.cf.hcl", `"1GiB"`, `"512MiB"`)
 	suite.Want(t, suite.Must(t, d, 1, "plan").Stderr, `refuses\s+the\s+StatefulSet\s+db`)
-	suite.Rewrite(t, d, "main.cf.hcl", `"2GiB"`, `"1GiB"`)
+	suite.Rewrite(t, d, "main.cf.hcl", `"512MiB"`, `"1GiB"`)
 
 	suite.Must(t, d, 0, "destroy", "-auto-approve")
 	const kinds = "deployments,statefulsets,services,poddisruptionbudgets,cronjobs,leases,secrets"

@@ -28,7 +28,7 @@ func manifestOf(text string) string {
 
 const (
 	inShop    = "platform = kubernetes.BLOCK\nimage = \"x:1\"\nkubernetes { namespace = \"@shop\" }\n"
-	withData  = inShop + "instances = 0\nvolume \"/data\" { size = \"1GiB\" }\n"
+	withData  = inShop + "instances = 0\nvolume \"/data\" { size = \"SIZE\" }\n"
 	claimSpec = "accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}"
 )
 

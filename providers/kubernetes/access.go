@@ -107,7 +107,41 @@ func (c ingressChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		}
 		effects = append(append(effects, e), exposures([]string{url}, c.bypassed(slices.Concat(near, far), url))...)
 	}
-	return distinct(effects)
+	return distinct(slices.Concat(effects, c.rerouted(prospect{q, lane}), c.closed()))
+}
+
+// closed returns the addresses that the Ingress no longer has.
+func (c ingressChange) closed() (effects []plan.Effect) {
+	for _, url := range served(c.before) {
+		if !slices.Contains(served(c.after), url) {
+			effects = append(effects, plan.Effect{Kind: plan.Closes, Object: url,
+				Detail: "it leaves " + c.before.Title()})
+		}
+	}
+	return effects
+}
+
+// rerouted returns the new ways to a Service that lack the gates of all present ones, whether or not their address is
+// new.
+func (c ingressChange) rerouted(p prospect) (effects []plan.Effect) {
+	for _, l := range backends(c.after) {
+		leads := func(o kube.Object) bool {
+			return slices.ContainsFunc(backends(o), func(x link) bool { return x.name == l.name })
+		}
+		if leads(c.before) {
+			continue
+		}
+		all, read := p.now(c.after.Ref().Kind, l.namespace)
+		ways := providers.Filter(all, leads)
+		switch {
+		case !read && c.before != nil:
+			effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: l.address, Needs: plan.AllowAccess,
+				Detail: "possibly, because other Ingresses can't be listed", Remedy: mayList("Ingresses", l.namespace)})
+		case len(ways) > 0 && !slices.ContainsFunc(ways, func(o kube.Object) bool { return c.lacking(o) == nil }):
+			effects = append(effects, exposures([]string{l.address}, c.lacking(ways[0]))...)
+		}
+	}
+	return effects
 }
 
 // rival returns somebody else's Ingress with an address, nil for none.
@@ -206,33 +240,23 @@ func gates(ingress kube.Object) []string {
 	})
 }
 
-// bypassed returns what a new address lacks of the gates before it: those of a shorter path on its host, or else those
-// that all present ways to its Service have.
+// lacking returns the gates of another Ingress that the changed one lacks.
+func (c ingressChange) lacking(o kube.Object) []string {
+	return providers.Filter(gates(o), func(name string) bool { return !slices.Contains(gates(c.after), name) })
+}
+
+// bypassed returns what a new address lacks of the gates of a shorter path on its host.
 func (c ingressChange) bypassed(all []kube.Object, url string) []string {
-	lacking := func(o kube.Object) []string {
-		return providers.Filter(gates(o), func(name string) bool { return !slices.Contains(gates(c.after), name) })
-	}
-	target, _ := providers.First(backends(c.after), func(l link) bool { return l.address == url })
 	var nearest link
 	var above kube.Object
-	var ways []kube.Object
 	for _, o := range all {
 		for _, l := range backends(o) {
 			if l.above(url) && len(l.address) > len(nearest.address) {
 				nearest, above = l, o
 			}
-			if l.namespace == target.namespace && l.name == target.name {
-				ways = append(ways, o)
-			}
 		}
 	}
-	if above != nil {
-		return lacking(above)
-	}
-	if ways == nil || slices.ContainsFunc(ways, func(o kube.Object) bool { return lacking(o) == nil }) {
-		return nil
-	}
-	return lacking(ways[0])
+	return c.lacking(above)
 }
 
 // above reports whether a link has a shorter path on the host of an address.

@@ -137,7 +137,7 @@ func (d deletion) contains(kind string) bool {
 func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	s := surroundingsOf(q, lane, d.scope())
 	out := distinct(slices.Concat(d.unknown(s), d.data(s), d.access(prospect{q, lane}),
-		transition{before: d.live}.Effects(q, lane)))
+		transition{before: d.live}.Effects(q, lane), prospect{q, lane}.mentioned(d.live, s.Objects)))
 	going := []kube.Object{d.live}
 	for _, o := range s.Objects {
 		if d.contains(kindOf(o)) {

@@ -6,25 +6,32 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
 // This file finds what a change costs although no object loses one that it refers to.
 
-// misled returns the effect of a Service that leads to pods now, and to none with its new selector or named ports.
-// A pod needn't declare a port that the Service has by its number.
+// misled returns the effect of a Service that leads to pods now, and to none with its new selector or ports.
+// A pod needn't declare a port that the Service has by its number, so a number counts only in place of a declared one.
 func (p prospect) misled(t transition) []plan.Effect {
 	before := endpoints(t.before)
-	for _, l := range endpoints(t.after) {
+	after := endpoints(t.after)
+	dropped := providers.Filter(before, func(l link) bool { return !slices.ContainsFunc(after, l.sameTarget) })
+	for _, l := range after {
 		named := slices.ContainsFunc(t.after.Items("spec.ports"), func(x kube.Object) bool {
 			return x.Text("targetPort") != "" && port(x["targetPort"]) == l.part
 		})
 		same := func(old link) bool { return old.part == l.part && old.selector.JSON() == l.selector.JSON() }
-		if before == nil || l.part != "" && !named || slices.ContainsFunc(before, same) {
+		if before == nil || l.part != "" && !named && len(dropped) == 0 || slices.ContainsFunc(before, same) {
 			continue
 		}
 		now, read := workloads(p.now, l.namespace)
-		led := slices.ContainsFunc(now, func(o kube.Object) bool { return p.holds(before[0], o) })
+		former := before[0]
+		if l.part != "" && !named {
+			former = dropped[0]
+		}
+		led := slices.ContainsFunc(now, func(o kube.Object) bool { return p.holds(former, o) })
 		if (led || !read) && !p.served(l) {
 			return []plan.Effect{{Kind: plan.Breaks, Object: t.before.Title(), Needs: plan.AllowInUse,
 				Detail: "no known pod has its new labels and ports", Remedy: "Check its selector and targetPort."}}

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -132,4 +133,61 @@ func exposedBalancer(service kube.Object, lost []string) []plan.Effect {
 		Needs: plan.AllowAccess, Detail: "it loses " + strings.Join(lost, ", "),
 		Remedy: "Declare the protections. An app has service_annotations; for networks, use " +
 			rangesAnnotation + "."}}
+}
+
+// reselected returns the running workloads that get the requests of a Service because its selector changes. Another
+// version of the same image needs no consent, and neither does a switch between workloads of the configuration.
+func (p prospect) reselected(t transition) (effects []plan.Effect) {
+	if t.before.Part("spec.selector").JSON() == t.after.Part("spec.selector").JSON() {
+		return nil
+	}
+	running, _ := workloads(p.now, namespaceOf(t.after)) // without them, misled asks for consent
+	var known []string
+	widens := false
+	for _, o := range running {
+		if p.leadsTo(t.before, o) {
+			known = append(known, images(o)...)
+			widens = widens || p.leadsTo(t.after, o)
+		}
+	}
+	for _, o := range running {
+		if p.leadsTo(t.before, o) || !p.leadsTo(t.after, o) {
+			continue
+		}
+		e := plan.Effect{Kind: plan.Opens, Detail: "its new selector matches them", Remedy: "Use a narrower selector.",
+			Object: fmt.Sprintf("the pods of %s to the clients of %s", o.Title(), t.after.Title())}
+		differs := slices.ContainsFunc(images(o), func(image string) bool { return !slices.Contains(known, image) })
+		if differs && (widens || o.Label(OwnerLabel) != p.q.Name) {
+			e.Needs = plan.AllowAccess
+		}
+		effects = append(effects, e)
+	}
+	return effects
+}
+
+// readdressed returns the addresses that the cluster has assigned to a deleted Service. Those of a load balancer need
+// consent if a successor gets others: clients and DNS still have the old ones.
+func readdressed(gone kube.Object, heirs []planned) (effects []plan.Effect) {
+	if kindOf(gone) != serviceKind {
+		return nil
+	}
+	for _, assigned := range gone.Items("status.loadBalancer.ingress") {
+		address := cmp.Or(assigned.Text("ip"), assigned.Text("hostname"))
+		e := plan.Effect{Kind: plan.Closes, Object: address + " of " + gone.Title()}
+		for _, next := range heirs {
+			if next.after.Text("spec.type") == loadBalancer && !strings.Contains(next.declared.JSON(), address+`"`) {
+				e.Detail = next.after.Title() + " gets a new load balancer, with another address"
+				e.Needs = plan.AllowAccess
+				e.Remedy = "Keep the name, or run both until clients use the new address."
+			}
+		}
+		effects = append(effects, e)
+	}
+	for _, p := range gone.Items("spec.ports") {
+		if p["nodePort"] != nil {
+			effects = append(effects, plan.Effect{Kind: plan.Closes,
+				Object: fmt.Sprintf("the node port %d of %s", p.Int("nodePort"), gone.Title())})
+		}
+	}
+	return effects
 }

@@ -133,6 +133,22 @@ func podSettings(workload kube.Object) []link {
 				l.part = key(item.Text("key"))
 				links = append(links, l)
 			}
+			if row.kind != claimKind && source["items"] == nil && source["key"] == nil {
+				links = append(links, mountedKeys(pod, user.Text("name"), l)...)
+			}
+		}
+	}
+	return links
+}
+
+// mountedKeys returns the keys of a volume's source that a subPath mounts. A missing one becomes an empty directory.
+func mountedKeys(pod kube.Object, volume string, source link) (links []link) {
+	for _, c := range containers(pod) {
+		for _, use := range c.Items("volumeMounts") {
+			if use["name"] == volume && use.Text("subPath") != "" {
+				source.part = key(use.Text("subPath"))
+				links = append(links, source)
+			}
 		}
 	}
 	return links

@@ -20,6 +20,9 @@ import (
 // with commas between them.
 const MovableAnnotation = Bookkeeping + "movable"
 
+// DisposableAnnotation lists the mount points of a workload whose data it can do without, in the same way.
+const DisposableAnnotation = Bookkeeping + "disposable"
+
 // The types of volumes that have no data of their own. All others count as storage, also unknown ones. Source: Volume
 // in the API reference of Kubernetes 1.34.
 var (
@@ -165,6 +168,9 @@ func (p prospect) leftBehind(old kube.Object, next planned) (effects []plan.Effe
 			e.Remedy = "Keep the pods on their node, with a constraint or a nodeSelector for " + hostnameLabel + ". " +
 				howToMove
 		}
+		if listsPath(next.declared.Annotation(DisposableAnnotation), m.path) {
+			e.Needs = ""
+		}
 		if e.Detail != "" {
 			effects = append(effects, e)
 		}
@@ -174,6 +180,12 @@ func (p prospect) leftBehind(old kube.Object, next planned) (effects []plan.Effe
 
 const howToMove = `If any node will do, set data = "shared" or "disposable" in the volume block of an app, or list ` +
 	"the directory in the annotation " + MovableAnnotation + " of another workload."
+
+func listsPath(list, wanted string) bool {
+	return slices.ContainsFunc(strings.Split(list, ","), func(listed string) bool {
+		return path.Clean(strings.TrimSpace(listed)) == wanted
+	})
+}
 
 func movable(workload kube.Object, dir string) bool {
 	return slices.ContainsFunc(strings.Split(workload.Annotation(MovableAnnotation), ","), func(listed string) bool {

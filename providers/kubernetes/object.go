@@ -90,9 +90,16 @@ func (o object) wanted(f plan.Facts, live kube.Object) kube.Object {
 	want := o.declared()
 	if Autoscaler(f, live) != "" {
 		delete(want.Part("spec"), "replicas")
+	} else if !o.scalable && holdsReplicas(live) {
+		want.Set("spec.replicas", live.Get("spec.replicas"))
 	}
 	keepIgnored(want, live, o.ignored)
 	return want
+}
+
+// holdsReplicas reports whether a workload would shrink to one pod if we stopped applying its replicas.
+func holdsReplicas(live kube.Object) bool {
+	return podOf(live) != nil && live.Int("spec.replicas") > 1 && live.OurFields().Get("f:spec.f:replicas") != nil
 }
 
 // autoscalers returns the query that wanted needs, if any.
@@ -134,8 +141,9 @@ func (o object) read(f plan.Facts) (d kube.DryRun, previewed bool) {
 
 // immutableRemedies are for kinds that need more than the usual one.
 var immutableRemedies = map[string]string{
-	statefulKind: "To grow its volumes, raise the size in each of its claims, delete the StatefulSet with kubectl " +
-		"delete --cascade=orphan, and apply. Its pods keep running. For other volumes, use another name.",
+	statefulKind: "Its volumes can only grow. For other changes, keep the earlier values, or use another name. " +
+		"To grow those of a manifest, raise the size in each claim, delete the StatefulSet with kubectl delete " +
+		"--cascade=orphan, and apply. Its pods keep running.",
 	claimKind: "A claim can only grow, and only if it is bound and its storage class allows that. Otherwise declare a " +
 		"second claim, and copy the data.",
 }
@@ -209,6 +217,9 @@ func (o object) Diff(in plan.Input) plan.Change {
 	inPod := func(one plan.Delta) bool { return strings.HasPrefix(one.Field, "spec.template.") }
 	if d.Live != nil && slices.ContainsFunc(c.Deltas, inPod) {
 		c.Risk.Level = plan.Restart
+		if note := heldBack(d.Merged); note != "" {
+			c.Notes = append(c.Notes, note)
+		}
 	}
 	c.Ops = []plan.Operation{o.applying(sends, c.Effects)}
 	return c

@@ -64,11 +64,23 @@ func RolloutOf(o kube.Object) (r Rollout) {
 	default:
 		return r
 	}
-	if u := o.Part("spec.updateStrategy"); u["type"] == "OnDelete" || u.Int("rollingUpdate.partition") > 0 {
+	if heldBack(o) != "" {
 		r.Updated = r.Pods // somebody else replaces the pods
 	}
 	r.Unseen = s.Int("observedGeneration") < o.Int("metadata.generation")
 	return r
+}
+
+// heldBack says which pods of a workload its controller doesn't update, "" for none.
+func heldBack(o kube.Object) string {
+	strategy := o.Part("spec.updateStrategy")
+	if strategy["type"] == "OnDelete" {
+		return "its pods keep their old version until you delete them: its updateStrategy is OnDelete"
+	}
+	if n := strategy.Int("rollingUpdate.partition"); n > 0 {
+		return fmt.Sprintf("its pods below the partition %d keep their old version", n)
+	}
+	return ""
 }
 
 // Replacing reports whether pods of an earlier version may still run.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 	"github.com/clusterform/clusterform/steps/kube"
@@ -163,4 +164,19 @@ func covers(outer, inner []string) bool {
 		within := len(outer) > 0 && table.Network(n).IsValid() && table.Admits(outer, n)
 		return !within && !slices.Contains(outer, n)
 	})
+}
+
+const enforceLabel = "pod-security.kubernetes.io/enforce"
+
+// podSecurityLevels are the Pod Security Standards that forbid something, the strictest last.
+var podSecurityLevels = []string{"baseline", "restricted"}
+
+// unconfined returns the effect of a namespace that admits more pods than before.
+func (t transition) unconfined() []plan.Effect {
+	level := t.before.Label(enforceLabel)
+	if slices.Index(podSecurityLevels, t.after.Label(enforceLabel)) >= slices.Index(podSecurityLevels, level) {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.Exposes, Object: t.before.Title(), Needs: plan.AllowAccess,
+		Detail: "it loses the Pod Security Standard " + level, Remedy: "Keep the label " + enforceLabel + "."}}
 }

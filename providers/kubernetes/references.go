@@ -27,6 +27,11 @@ type reference struct {
 	privileged, far bool
 }
 
+// starts reports whether objects of a kind have the reference.
+func (r reference) starts(kind kube.Kind) bool {
+	return slices.ContainsFunc(r.from, func(k kube.Kind) bool { return k.InGroup() == kind.InGroup() })
+}
+
 const (
 	secretKind  = "/Secret"
 	configKind  = "/ConfigMap"

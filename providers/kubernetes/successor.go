@@ -229,11 +229,15 @@ func (f field) missing(rename *strings.Replacer) (paths []string) {
 		if kube.Child(f.after, key) == nil && strings.HasPrefix(key, "k:") {
 			next = rename.Replace(key)
 		}
-		inner := field{f.path + step(key), kube.AsObject(f.theirs[key]), kube.AsObject(f.ours[key]),
-			kube.Child(f.old, key), kube.Child(f.declared, next), kube.Child(f.after, next)}
-		paths = append(paths, inner.missing(rename)...)
+		paths = append(paths, f.child(key, next).missing(rename)...)
 	}
 	return paths
+}
+
+// child returns the place with one key in the old object, and another in the next one.
+func (f field) child(key, next string) field {
+	return field{f.path + step(key), kube.AsObject(f.theirs[key]), kube.AsObject(f.ours[key]),
+		kube.Child(f.old, key), kube.Child(f.declared, next), kube.Child(f.after, next)}
 }
 
 // step writes a key of FieldsV1 as a part of a path.

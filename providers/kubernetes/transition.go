@@ -55,13 +55,16 @@ func (p prospect) update(t transition) (effects []plan.Effect) {
 	case ingressKind, routeKind:
 		effects = ingressChange{t.before, t.after}.Effects(p.q, p.lane)
 	case serviceKind:
-		effects = append(exposedBalancer(t.after, lostByBalancer(t.before, t.after)), p.misled(t)...)
+		effects = slices.Concat(exposedBalancer(t.after, lostByBalancer(t.before, t.after)), p.misled(t),
+			p.reselected(t))
+	case namespaceKind:
+		effects = t.unconfined()
 	case definitionKind:
 		effects = p.pruned(t)
 	}
 	self := planned{transition: t, lane: p.lane}
-	effects = slices.Concat(effects, gained(plan.Closes, t.before, t.after), widened(t.before, t.after),
-		p.leftBehind(t.before, self))
+	effects = slices.Concat(effects, gained(plan.Closes, t.before, t.after), p.succession(t.before, self),
+		t.overwrites(), p.revoked(t.before, []planned{self}))
 	if !t.withdraws() {
 		return effects
 	}
@@ -77,10 +80,17 @@ func (p prospect) removal(t transition) (effects []plan.Effect) {
 		effects = append(effects, addedKeys(t.before)...)
 	}
 	for _, next := range heirs {
-		effects = slices.Concat(effects, next.lacks(t.before), widened(t.before, next.after),
-			p.leftBehind(t.before, next))
+		effects = slices.Concat(effects, next.lacks(t.before), p.succession(t.before, next))
 	}
-	return slices.Concat(effects, p.broken(t, heirs), p.isolation(t, heirs))
+	return slices.Concat(effects, p.broken(t, heirs), p.isolation(t, heirs), p.revoked(t.before, heirs),
+		readdressed(t.before, heirs))
+}
+
+// succession returns the effects that an update and a rename have in common.
+func (p prospect) succession(old kube.Object, next planned) []plan.Effect {
+	there := prospect{p.q, next.lane}
+	return slices.Concat(widened(old, next.after), p.leftBehind(old, next), there.dangling(old, next.after),
+		there.unscheduled(old, next.after))
 }
 
 // withdraws reports whether an update changes something that other objects may depend on. Other updates cost no query.

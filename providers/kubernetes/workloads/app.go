@@ -28,7 +28,7 @@ func (a App) Declared() string { return fmt.Sprint(a.workload.Declared(), a.inst
 
 // Queries implements app.Workload.
 func (a App) Queries() []plan.Query {
-	return append(a.workload.Queries(), kubernetes.Autoscalers(a.namespace))
+	return append(a.workload.Queries(), queries(append(a.growthLists(), kubernetes.Autoscalers(a.namespace))...)...)
 }
 
 // Compare implements app.Workload.

@@ -32,6 +32,8 @@ type view struct {
 	wantMain object
 	secret   object
 	version  string // of the declaration
+	// grown has the declared sizes of the claim templates that are smaller.
+	grown map[string]string
 }
 
 // lists returns the queries of a view. of is workload.owned for a plan, whose queries all workloads share, and
@@ -71,6 +73,7 @@ func (w workload) view(f plan.Facts, of func(kube.Kind) kube.List) view {
 	}
 	v.version = plan.Hash([]byte(object{"": d.Objects}.JSON()))[:12]
 	v.wantMain.Make("metadata.annotations")[versionAnnotation] = v.version
+	v.grown = keepTemplates(v.wantMain, v.main)
 	for _, o := range append(v.want, d.Objects...) {
 		o.Make("metadata.annotations")[partAnnotation] = w.kind
 		kubernetes.Stamp(o, w.owner)
@@ -191,6 +194,7 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 			s.Deltas = append(s.Deltas, plan.Delta{Field: o.Text("kind"), Before: o.Name()})
 		}
 	}
+	w.compareClaims(&s, v)
 	if unsettled && len(s.Deltas) == 0 {
 		s.Deltas = []plan.Delta{kubernetes.Reapplied}
 	}
@@ -216,6 +220,7 @@ func (w workload) transition(want object, d kube.DryRun) plan.EffectFinder {
 func (w workload) completed(main object, instances int) object {
 	main = main.Clone()
 	main.Make("metadata.annotations")[kubernetes.MovableAnnotation] = strings.Join(w.movable, ",")
+	main.Make("metadata.annotations")[kubernetes.DisposableAnnotation] = strings.Join(w.disposable, ",")
 	if instances >= 0 {
 		main.Set("spec.replicas", float64(instances))
 	}

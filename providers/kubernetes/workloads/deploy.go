@@ -25,7 +25,7 @@ func (w workload) call(what string, more []kube.List, decide next) steps.Call {
 		Merge: kubernetes.AtOnce, Next: func(f plan.Facts, t steps.Turn) steps.Move {
 			if t.Expired {
 				return steps.Move{}
-			} else if t.Sent > mostRequests {
+			} else if claims, _ := w.allClaims().In(f); t.Sent > mostRequests+len(claims.ByName) {
 				return steps.Move{Fail: "the cluster keeps changing its objects back"}
 			}
 			v := w.view(f, w.own)
@@ -76,6 +76,10 @@ func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
 		})
 	}
 	watch := []kube.List{a.history(), a.own(podKind), a.own(replicaSet), a.warnings()}
+	if a.growthLists() != nil && goal != app.GoBack && goal != app.Restart {
+		watch = append(watch, a.allClaims())
+		decide = a.growing(decide)
+	}
 	return []plan.Operation{a.call(what, watch, decide)}
 }
 

@@ -130,6 +130,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 		acceptsGaps: b.MaxUnavailable.Set || !s.Overlap.Or(true)}
 	a.timeout = cmp.Or(s.Timeout.V.Duration, app.Deadline)
 	a.instances = s.Instances.Or(-1)
+	a.disposable = s.DisposablePaths()
 	return a, w.ds
 }
 

@@ -125,6 +125,7 @@ type workload struct {
 	containers      []string    // of its container blocks
 	implied         []string    // variables that follow from other settings
 	movable         []string    // directories of nodes whose volume blocks set data
+	disposable      []string    // mount points
 	instances       int         // of an app; -1 if they aren't declared
 	timeout         time.Duration
 	restores        string // the version that the definition was copied from, "" for a declared one

@@ -1,0 +1,56 @@
+package kubernetes
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+// An apply restores the declared fields, and leaves what others have added. This file finds the exceptions: the server
+// replaces most lists as a whole, and nobody can take a value of a Secret back from a plan.
+
+// overwrites returns the work of other managers that an update destroys.
+func (t transition) overwrites() (effects []plan.Effect) {
+	for _, m := range t.before.Items("metadata.managedFields") {
+		manager := m.Text("manager")
+		if manager == kube.Manager || m["subresource"] != nil {
+			continue
+		}
+		root := field{"", m.Part("fieldsV1"), t.before.OurFields(), t.before, t.declared, t.after}
+		for _, f := range root.contested() {
+			path := strings.TrimPrefix(f.path, ".")
+			had, _ := f.old.([]any)
+			has, _ := f.after.([]any)
+			name, isData := strings.CutPrefix(path, "data.")
+			switch {
+			case len(had) > len(has) && kube.AsObject(had[0]) != nil:
+				effects = append(effects, plan.Effect{Kind: plan.Drops, Needs: plan.AllowDrops,
+					Object: "items in " + path + " of " + t.before.Title(),
+					Detail: manager + " has written that list, and the declared one is shorter",
+					Remedy: "Declare the items that must stay."})
+			case kindOf(t.before) == secretKind && isData && f.old != f.after && t.before.Label(OwnerLabel) != "":
+				effects = append(effects, plan.Effect{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+					Object: "the value in " + key(name) + " of " + t.before.Title(), Detail: manager + " has set it",
+					Remedy: "Declare that value, or add " + path + " to ignore_fields."})
+			}
+		}
+	}
+	return distinct(effects)
+}
+
+// contested returns the declared values below a field that only the other manager owns.
+func (f field) contested() (all []field) {
+	if f.old == nil || f.declared == nil {
+		return nil
+	}
+	if len(f.theirs) == 0 && f.ours == nil {
+		return []field{f}
+	}
+	for _, key := range slices.Sorted(maps.Keys(f.theirs)) {
+		all = append(all, f.child(key, key).contested()...)
+	}
+	return all
+}
