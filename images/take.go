@@ -3,6 +3,7 @@ package images
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -85,7 +86,7 @@ func fileActions(from llb.State, actions []take.Action) *llb.FileAction {
 		case take.Remove:
 			a = a.Rm(x.Path, llb.WithAllowNotFound(true)) // BuildKit doesn't find a link whose target is missing
 		case take.MakeDir:
-			a = a.Mkdir(x.Path, x.Mode, llb.WithUIDGID(x.UID, x.GID), llb.WithCreatedTime(fileTime))
+			a = takenDirectory(a, x)
 		case take.MakeTemp:
 			a = directory(a, x.Path, 0o1777, "")
 		case take.Write:
@@ -93,6 +94,15 @@ func fileActions(from llb.State, actions []take.Action) *llb.FileAction {
 		}
 	}
 	return a
+}
+
+// takenDirectory makes a directory with the mode that it has in its stage. Mkdir is cheaper than
+// directory, but loses the sticky bit, the setgid bit, and those of the builder's umask.
+func takenDirectory(a *llb.FileAction, x take.Action) *llb.FileAction {
+	if x.Mode&^0o755 != 0 {
+		return directory(a, x.Path, x.Mode, fmt.Sprintf("%d:%d", x.UID, x.GID))
+	}
+	return a.Mkdir(x.Path, x.Mode, llb.WithUIDGID(x.UID, x.GID), llb.WithCreatedTime(fileTime))
 }
 
 // withDirs puts directories before those of a variable such as PATH, unless it has them.

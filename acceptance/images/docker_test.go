@@ -83,6 +83,30 @@ func pulledByDocker(t *testing.T, docker func(...string) (string, error), format
 	}
 }
 
+// sharedDirectories takes parts of directories that several users write to. Its test prints their
+// modes, and fails.
+const sharedDirectories = `
+builder "docker" { address = "docker://" }
+image "shared" {
+  builder = builder.docker
+  stage "files" {
+    from = "%s/debian:12"
+    run {
+      command = "install -d -m 775 -g 50 /srv/group; touch /srv/group/a /srv/group/b /tmp/a /tmp/b"
+      network = "none"
+    }
+  }
+  from = "scratch"
+  take {
+    from     = "files"
+    programs = ["sh", "stat"]
+    paths    = ["/srv/group/a", "/tmp/a"]
+  }
+  entrypoint = ["/bin/sh", "-c", "stat -c '%%a %%u:%%g %%n' /srv/group /tmp; exit 3"]
+  test {}
+}
+`
+
 // TestDockersOwn builds with the BuildKit in a Docker daemon. Two builds must be the same,
 // every form of output must work, and the daemon's list of images must stay empty. This is the
 // only test of images that always runs, since it needs no BuildKit of its own.
@@ -106,6 +130,12 @@ func TestDockersOwn(t *testing.T) {
 	}
 	r := must(t, d, 1, "image", "build")
 	want(t, r.Stdout+r.Stderr, "containerd-snapshotter")
+
+	// This builder has a umask, and its errors may be only text.
+	d = at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(sharedDirectories, shared.Bases())})
+	d.Env = append(d.Env, "BUILDKIT_HOST=", "DOCKER_HOST="+daemon.Address)
+	r = must(t, d, 7, "image", "build")
+	want(t, r.Stdout+r.Stderr, "775 0:50 /srv/group", "777 0:0 /tmp", "status 3")
 
 	// Without a builder block, clusterform finds the daemon if there is no other builder.
 	d = at(t, smallImage(t))

@@ -45,6 +45,7 @@ func (t *tree) missing() []Finding {
 	default:
 		c.command(argv[0], "The entrypoint", Error)
 		c.arguments(argv)
+		c.script(argv)
 	}
 	if h := config.Healthcheck; h != nil && len(h.Test) > 1 {
 		switch h.Test[0] {

@@ -40,7 +40,7 @@ const (
 type Action struct {
 	Kind     Kind
 	Path     string
-	Mode     fs.FileMode // of MakeDir, as are UID and GID
+	Mode     fs.FileMode // as chmod takes it; of MakeDir, as are UID and GID
 	UID, GID int
 	Content  []byte // of Write
 }
@@ -158,11 +158,23 @@ func (s *selection) emit(n *node, needed map[*node]bool, present bool) {
 		act(Action{Kind: Copy, Path: n.path})
 		present = true
 	default:
-		act(Action{Kind: MakeDir, Path: n.path, Mode: n.Mode.Perm(), UID: n.UID, GID: n.GID})
+		act(Action{Kind: MakeDir, Path: n.path, Mode: chmodBits(n.Mode), UID: n.UID, GID: n.GID})
 	}
 	for _, child := range n.children() {
 		s.emit(child, needed, present)
 	}
+}
+
+// chmodBits returns the mode of a directory as a number for chmod.
+func chmodBits(mode fs.FileMode) fs.FileMode {
+	bits := mode.Perm()
+	if mode&fs.ModeSetgid != 0 {
+		bits |= 0o2000
+	}
+	if mode&fs.ModeSticky != 0 {
+		bits |= 0o1000
+	}
+	return bits
 }
 
 // complete reports whether a node is needed with everything below it.

@@ -16,6 +16,7 @@ var forHosts = []string{
 	"/{,usr/}lib/{systemd,udev,mime,sysusers.d,tmpfiles.d}",
 	"/etc/{init,init.d,default,cron.*,logrotate.d,apparmor.d,ufw,skel,profile.d,bash*}",
 	"/usr/share/{*-completion,zsh,fish,applications,menu,icons,pixmaps,doc-base,debianutils,apport,binfmts}",
+	"/usr/include", "/usr/share/initramfs-tools", "/etc/rsyslog.d",
 }
 
 // notOpened are files that programs don't open although their package has them: other commands, and

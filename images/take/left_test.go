@@ -150,3 +150,12 @@ func TestFontsAndDirectoriesOfRuntimes(t *testing.T) {
 		}
 	}
 }
+
+func TestShellKeepsItsUsualPath(t *testing.T) {
+	got, _ := made(t, debian, mustSelect(t, Request{Programs: list("sh")}, stage(debian), Target{}))
+	if !strings.HasSuffix(got["/bin"], "usr/bin") {
+		t.Errorf("/bin is %q, want a link", got["/bin"])
+	}
+	// A directory of the target is no conflict.
+	mustSelect(t, Request{Programs: list("sh")}, stage(debian), Target{Files: memory{"/bin/app": "app"}})
+}

@@ -294,6 +294,7 @@ func (s *selection) program(name string, c cause, depth int) {
 		s.errorf(c.at, "Program is excluded", "exclude matches %s, the %s. Change the pattern.", file, c.why)
 		return
 	}
+	s.shellLink(file, c)
 	_, way := s.resolve(file)
 	for _, link := range way {
 		s.runtimes(link.path, c)
@@ -333,6 +334,16 @@ func (s *selection) interpreters(script *node) []string {
 		return []string{words[0], words[1+i]}
 	}
 	return words[:1]
+}
+
+// shellLink takes the link /bin with a shell in /usr/bin: platforms, scripts and the C library call
+// shells by that path.
+func (s *selection) shellLink(file string, c cause) {
+	usual := strings.TrimPrefix(file, "/usr")
+	isShell := usual == "/bin/sh" || usual == "/bin/bash"
+	if isShell && s.find(usual) == s.find(file) && s.target.entry("/bin") == nil {
+		s.add(usual, c)
+	}
 }
 
 // which finds a program as a shell of the stage does, and notes its directory for the target's PATH.

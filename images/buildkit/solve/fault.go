@@ -34,13 +34,8 @@ func (l *Solver) fault(ctx stdcontext.Context, c *builder.Conn, r *images.Recipe
 	case errors.As(err, &ds), errors.As(err, &lost), errors.As(err, &emulation), errors.As(err, &step):
 		return &Failure{Err: err}
 	}
-	f := &Failure{}
-	if v, ok := errors.AsType[*errdefs.VertexError](err); ok {
-		d := digest.Digest(v.Vertex.Digest)
-		f.Output = t.last(d)
-	}
+	f := &Failure{Output: t.last(t.failedStep(err))}
 	text := plain(err)
-	var exit *gatewaypb.ExitError
 	switch {
 	case died(c, err):
 		text = "the builder at " + c.Address + " stopped in the middle of the build"
@@ -51,8 +46,8 @@ func (l *Solver) fault(ctx stdcontext.Context, c *builder.Conn, r *images.Recipe
 		f.Lost = true
 	case errors.Is(err, syscall.ENOSPC), strings.Contains(text, "no space left on device"):
 		text = "no space left on the disk of the builder or of this machine: " + text + ". Free some, for example with \"clusterform image prune\", and run the same command again"
-	case errors.As(err, &exit):
-		text = fmt.Sprintf("the command ended with status %d", exit.ExitCode)
+	case exitStatus(err) != "":
+		text = "the command ended with status " + exitStatus(err)
 	}
 	place := ""
 	var at *diag.Range
@@ -80,6 +75,35 @@ func (l *Solver) fault(ctx stdcontext.Context, c *builder.Conn, r *images.Recipe
 		f.Err = &LostError{failed}
 	}
 	return f
+}
+
+// exitText is how Docker 20.10 reports a failed command. Its errors are only text.
+var exitText = regexp.MustCompile(`(?s)executor failed running .*: exit code: (\d+)$`)
+
+// exitStatus returns the status of the command that caused an error, or "" if no command did.
+func exitStatus(err error) string {
+	if exit, ok := errors.AsType[*gatewaypb.ExitError](err); ok {
+		return fmt.Sprint(exit.ExitCode)
+	}
+	if match := exitText.FindStringSubmatch(fmt.Sprint(err)); match != nil {
+		return match[1]
+	}
+	return ""
+}
+
+// failedStep returns the step that caused an error, or "".
+func (t *trace) failedStep(err error) digest.Digest {
+	if v, ok := errors.AsType[*errdefs.VertexError](err); ok {
+		return digest.Digest(v.Vertex.Digest)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for d, step := range t.steps {
+		if step.failure != "" && strings.HasSuffix(err.Error(), step.failure) {
+			return d
+		}
+	}
+	return ""
 }
 
 // StepError is a step that failed, with the place that it is written at.

@@ -86,7 +86,7 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 		if err != nil || ref == nil {
 			return nil, err
 		}
-		return stageFiles{ctx, ref}, nil
+		return &stageFiles{ctx: ctx, ref: ref}, nil
 	}
 	g.graph.Dockerfile = func(x *images.Recipe, p ocispecs.Platform) (llb.State, []byte, []byte, error) {
 		return l.foreign(ctx, gw, s, x, p, input.Bases, g.fresh)

@@ -3,7 +3,6 @@ package solve
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,9 +11,6 @@ import (
 	"github.com/moby/buildkit/client/llb"
 	"github.com/moby/buildkit/exporter/containerimage/exptypes"
 	gateway "github.com/moby/buildkit/frontend/gateway/client"
-	gatewaypb "github.com/moby/buildkit/frontend/gateway/pb"
-	"github.com/moby/buildkit/solver/errdefs"
-	"github.com/opencontainers/go-digest"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"github.com/clusterform/clusterform/images"
@@ -27,16 +23,16 @@ func Rejected(m images.Make) string { return m.Name() + " (rejected)" }
 
 // failedTest is a test that ran and failed.
 type failedTest struct {
-	name string
-	at   diag.Range
-	step digest.Digest
+	name  string
+	at    diag.Range
+	cause error // from the builder
 }
 
 func (f *failedTest) Error() string { return f.name + " failed" }
 
 // failure takes the reason from the last line of the test's output.
 func (f *failedTest) failure(t *trace) *Failure {
-	output, reason := t.last(f.step), "it was killed"
+	output, reason := t.last(t.failedStep(f.cause)), "it was killed"
 	const verdict = "failed: "
 	if at := strings.LastIndex("\n"+output, "\n"+verdict); at >= 0 {
 		output, reason = strings.TrimRight(output[:at], "\n"), output[at+len(verdict):]
@@ -105,7 +101,7 @@ func finished(ctx context.Context, res *gateway.Result, p ocispecs.Platform) (ll
 	return files.Platform(p), image, err
 }
 
-// runTest returns failed, with its step, if the test fails.
+// runTest returns failed, with its cause, if the test fails.
 func runTest(ctx context.Context, gw gateway.Client, test llb.State, p ocispecs.Platform, failed failedTest) error {
 	imports, err := cacheImports(gw)
 	if err != nil {
@@ -116,9 +112,8 @@ func runTest(ctx context.Context, gw gateway.Client, test llb.State, p ocispecs.
 		return err
 	}
 	_, err = gw.Solve(ctx, gateway.SolveRequest{Definition: def.ToPB(), CacheImports: imports, Evaluate: true})
-	_, exited := errors.AsType[*gatewaypb.ExitError](err)
-	if step, ok := errors.AsType[*errdefs.VertexError](err); ok && exited {
-		failed.step = digest.Digest(step.Vertex.Digest)
+	if exitStatus(err) != "" {
+		failed.cause = err
 		return &failed
 	}
 	return err
