@@ -57,6 +57,20 @@ image "node" {
   env  = { PORT = "80" }
   tags = ["registry.example.com/node:1"]
 }
+image "minimal" {
+  for_each = { bare = ["python3"], shell = ["python3", "/bin/sh"] }
+  from     = "scratch"
+  take {
+    from     = "python:3.11"
+    programs = each.value
+  }
+  entrypoint = ["python3", "/server.py"]
+  tags       = ["registry.example.com/${each.key}:1"]
+}
+image "derived" {
+  from = image.minimal["bare"]
+  tags = ["registry.example.com/derived:1"]
+}
 image "exposed" {
   for_each   = { own = ["/app"], fixed = ["/app", "-p", "80"], inherited = null }
   from       = "debian:12"
@@ -75,6 +89,9 @@ func TestAppsKnowTheirImage(t *testing.T) {
 		published = "port \"http\" {\ncontainer = 80\nhost = 31080\n}\n"
 		admin     = "port \"admin\" { container = 9000 }\n"
 		own       = "image = image.exposed[\"own\"]\n"
+		bare      = "image = image.derived\n"
+		readOnly  = "kubernetes { container_spec = { securityContext = { readOnlyRootFilesystem = true } } }\n"
+		volume    = "volume \"/run/web\" { host = \"/tmp/web\" }\n"
 		all       = "marathon swarm kubernetes"
 		corrected = `"PORT":"80"|"PORT=80"|"name":"PORT","value":"80"`
 		rendering = `exec /.clusterform/entrypoint -- /bin/sh -c 'exec web /run/web/conf'`
@@ -121,6 +138,16 @@ func TestAppsKnowTheirImage(t *testing.T) {
 		{"program has a fixed port", all, `image = image.exposed["fixed"]` + "\n" + published, "", "", corrected},
 		{"program of the base", all, `image = image.exposed["inherited"]` + "\n" + published, "", "", corrected},
 		{"not exposed", all, own + `port "http" { container = 8080 }`, `exposes 80, but not 8080`, "", ""},
+
+		{"no shell", all + " metronome", bare + `command = "python3 a.py"`, "needs a shell.*no task starts", "", ""},
+		{"no shell for the check", all, bare + `health { command = "true" }`, "needs a shell.*healthy", "", ""},
+		{"shell is taken", all, "image = image.minimal[\"shell\"]\ncommand = \"python3 a.py\"", "", "", ""},
+		{"arguments", all, bare + `command = ["--verbose"]`, "", "", ""},
+		{"program twice", all, bare + `command = ["python3", "worker.py"]`, "repeats the entrypoint", "", ""},
+		{"read-only", "swarm", works + `swarm { read_only = true }`, "tmpfs at /run/web", "", ""},
+		{"read-only", "kubernetes", works + readOnly, "tmpfs at /run/web", "", ""},
+		{"read-only with a volume", "swarm", works + volume + `swarm { read_only = true }`, "", "", ""},
+		{"read-only with a volume", "kubernetes", works + volume + readOnly, "", "", ""},
 
 		{"line needs a template", all + " metronome", works + `command = "exec web /run/web/conf"`, "", rendering, ""},
 		{"line writes the file", all, works + `command = "echo > /run/web/conf; web"`, "Templates aren't rendered", "", "clusterform/entry"},

@@ -33,6 +33,12 @@ type Built interface {
 	Delivers(name string) bool
 	// Renderer is the program that renders the templates, and then becomes the program after "--".
 	Renderer() string
+	// LacksShell reports whether it begins without /bin/sh, and no step seems to add it.
+	LacksShell() bool
+	// Entrypoint returns the entrypoint that its blocks declare.
+	Entrypoint() []string
+	// Volumes returns the directories in its volumes.
+	Volumes() []string
 }
 
 // Starter is a workload that says how its containers start.
@@ -50,6 +56,9 @@ type Start struct {
 	// Port is the value of PORT if Sets has it. PortImplied says that the platform chose it.
 	Port        string
 	PortImplied bool
+	// ReadOnly says that the container can only write below the directories in Writable.
+	ReadOnly bool
+	Writable []string
 }
 
 // AnyPort is the value of PORT if the platform picks a port of the host for each task.
@@ -67,10 +76,10 @@ func (d *declaration) accept(in *providers.Instance, s *Spec) (App, diag.List) {
 	}
 	own := *s // the app's other platform needs other corrections
 	own.Containers = slices.Clone(s.Containers)
-	corrected, notes := own.Task.fitImage(in, a, "", s.Ports)
+	corrected, notes := own.Task.fitImage(in, a, "", s.Ports, s.Health)
 	for i := range own.Containers {
 		c := &own.Containers[i]
-		changed, more := c.Task.fitImage(in, a, c.Name, c.Ports)
+		changed, more := c.Task.fitImage(in, a, c.Name, c.Ports, c.Health)
 		corrected, notes = corrected || changed, append(notes, more...)
 	}
 	if corrected {
@@ -87,7 +96,7 @@ func (d *declaration) acceptJob(in *providers.Instance, s *JobSpec) (Job, diag.L
 		return nil, ds
 	}
 	own := *s
-	corrected, notes := own.Task.fitImage(in, j, "", nil)
+	corrected, notes := own.Task.fitImage(in, j, "", nil, nil)
 	if corrected {
 		j, ds = p.AcceptJob(in, &own)
 	}
@@ -106,7 +115,8 @@ type fitting struct {
 }
 
 // fitImage corrects a task of a workload, and warns of what it can't correct.
-func (t *Task) fitImage(in *providers.Instance, w Workload, container string, ports []Port) (bool, diag.List) {
+func (t *Task) fitImage(in *providers.Instance, w Workload, container string, ports []Port,
+	health *Health) (bool, diag.List) {
 	block := t.Image.V.block
 	if block == "" {
 		block = blockOf(in.World.Handles, t.Image.V.Ref)
@@ -117,7 +127,10 @@ func (t *Task) fitImage(in *providers.Instance, w Workload, container string, po
 		return false, nil
 	}
 	f := fitting{Task: t, image: image, block: block, certain: t.Image.V.block != "", start: starter.Starts(container)}
+	f.shell(health)
+	f.arguments()
 	if f.entrypoint(w.Declared()) {
+		f.writable()
 		f.variables()
 		f.port(ports)
 	}
@@ -144,6 +157,51 @@ func blockOf(handles map[string]any, name string) string {
 		return ""
 	}
 	return found[0]
+}
+
+// shell looks for command lines, which all platforms give to the image's /bin/sh.
+func (f *fitting) shell(health *Health) {
+	if !f.image.LacksShell() {
+		return
+	}
+	warn := func(at diag.Range, consequence, remedy string) {
+		f.ds = append(f.ds, diag.Warnf(at, "Command needs a shell",
+			"A command line runs in /bin/sh, which no step of %s names. Without it, %s. %s, or add \"/bin/sh\" to "+
+				"the programs of a take step.", f.block, consequence, remedy)...)
+	}
+	if f.Command.V.Line != "" {
+		warn(f.Command.At, "no task starts", "Write command as a list")
+	}
+	if health != nil && health.Command.V != "" {
+		warn(health.Command.At, "no task becomes healthy", "Check with http or port")
+	}
+}
+
+// arguments looks for a list that is meant to replace the image's entrypoint, but is appended to it.
+func (f *fitting) arguments() {
+	own, args := f.image.Entrypoint(), f.Command.V.Args
+	if f.start.Entrypoint != "" || len(own) == 0 || len(args) == 0 || path.Base(own[0]) != path.Base(args[0]) {
+		return
+	}
+	f.ds = append(f.ds, diag.Warnf(f.Command.At, "Command repeats the entrypoint",
+		"A list is appended to the entrypoint of %s, so %s gets its own name as an argument. List only further "+
+			"arguments, or rename entrypoint to command in the image, so that apps can replace it.", f.block, own[0])...)
+}
+
+// writable looks for templates that a read-only root has no place for.
+func (f *fitting) writable() {
+	if !f.start.ReadOnly {
+		return
+	}
+	mounts := slices.Concat(f.start.Writable, f.image.Volumes(), []string{"/dev"})
+	for _, file := range f.image.Rendered() {
+		if slices.ContainsFunc(mounts, func(dir string) bool { return strings.HasPrefix(file, path.Clean(dir)+"/") }) {
+			continue
+		}
+		f.ds = append(f.ds, diag.Warnf(f.Image.At, "Template can't be written",
+			"%s writes %s when it starts, but the root file system is read-only, so each task exits. Mount a "+
+				"volume or a tmpfs at %s.", f.block, file, path.Dir(file))...)
+	}
 }
 
 // entrypoint reports whether the image's own entrypoint runs. declared is the whole workload.

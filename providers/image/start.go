@@ -18,17 +18,24 @@ import (
 
 // start is what a container of an image starts with.
 type start struct {
-	templates []images.Template
-	env       map[string]string
-	texts     []string // its command and the files that the recipe writes
-	exposed   []string
-	program   bool // a block declares its entrypoint or command
+	templates  []images.Template
+	env        map[string]string
+	texts      []string // its command and the files that the recipe writes
+	exposed    []string
+	program    bool // a block declares its entrypoint or command
+	entrypoint []string
+	volumes    []string
+	lacksShell bool
 }
 
 // startOf includes the stages and images that a stage begins with.
 func startOf(r *images.Recipe, s *images.Stage) start {
 	out := start{env: map[string]string{}}
 	switch s.From.Kind {
+	case images.FromScratch:
+		out.lacksShell = true
+	case images.FromRegistry:
+		out.lacksShell = isDistroless(s.From.Name)
 	case images.FromStage:
 		out = startOf(r, r.Stage(s.From.Name))
 	case images.FromImage:
@@ -36,6 +43,7 @@ func startOf(r *images.Recipe, s *images.Stage) start {
 	}
 	maps.Copy(out.env, s.Env)
 	for _, step := range s.Steps {
+		out.lacksShell = out.lacksShell && !mayAddShell(step)
 		if step.Copy != nil {
 			out.texts = append(out.texts, string(step.Copy.Content))
 		}
@@ -53,6 +61,10 @@ func imageStart(r *images.Recipe) start {
 		out.templates = append(out.templates, t)
 	}
 	out.texts = slices.Concat(out.texts, r.Config.Entrypoint, r.Config.Command)
+	if r.Config.Entrypoint != nil {
+		out.entrypoint = r.Config.Entrypoint
+	}
+	out.volumes = append(out.volumes, r.Config.Volumes...)
 	out.exposed = append(out.exposed, r.Config.Expose...)
 	out.program = out.program || len(r.Config.Entrypoint)+len(r.Config.Command) > 0
 	return out
@@ -101,6 +113,15 @@ func (h *Handle) Delivers(name string) bool {
 
 // Renderer implements app.Built.
 func (h *Handle) Renderer() string { return entrypoint.ProgramPath }
+
+// LacksShell implements app.Built.
+func (h *Handle) LacksShell() bool { return imageStart(h.Product.Recipe).lacksShell }
+
+// Entrypoint implements app.Built.
+func (h *Handle) Entrypoint() []string { return imageStart(h.Product.Recipe).entrypoint }
+
+// Volumes implements app.Built.
+func (h *Handle) Volumes() []string { return imageStart(h.Product.Recipe).volumes }
 
 // referenceTo matches $NAME, ${NAME} and ${NAME:-default}, with the default as its group.
 func referenceTo(name string) *regexp.Regexp {

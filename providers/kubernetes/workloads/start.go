@@ -28,5 +28,11 @@ func (w workload) Starts(container string) app.Start {
 	if c["command"] != nil {
 		s.Entrypoint = fmt.Sprint(c["command"], c["args"])
 	}
+	s.ReadOnly = c.Get("securityContext.readOnlyRootFilesystem") == true
+	for _, m := range c.Items("volumeMounts") {
+		if m["readOnly"] != true {
+			s.Writable = append(s.Writable, m.Text("mountPath"))
+		}
+	}
 	return s
 }

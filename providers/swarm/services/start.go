@@ -22,5 +22,11 @@ func (a App) Starts(string) app.Start {
 	if !slices.Contains(a.sensitive, "PORT") {
 		s.Port, s.PortImplied = env["PORT"], slices.Contains(a.implied, variables+".PORT") && !a.ownPort
 	}
+	s.ReadOnly = get(spec, container+"ReadOnly") == true
+	for _, item := range list(spec, mounts) {
+		if m, _ := item.(object); m["ReadOnly"] != true {
+			s.Writable = append(s.Writable, text(m, "Target"))
+		}
+	}
 	return s
 }
