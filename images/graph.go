@@ -58,7 +58,10 @@ type Graph struct {
 	Run string
 	// NoCache runs every step again, without the cache.
 	NoCache bool
-	Proxies Proxies
+	// SmallSteps is for the builder of Docker 20.10. If a step has many copies from one stage, they
+	// compete for it, and fail with "flightcontrol: exceeded retry timeout".
+	SmallSteps bool
+	Proxies    Proxies
 
 	sources map[string]*llb.SourceMap
 	stages  map[stageKey]*built

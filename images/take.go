@@ -66,13 +66,26 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 	// The files are collected apart from the stage, so that removing a part of a copied directory
 	// can't remove a file of the stage.
 	opts := g.options(st.At, name)
-	files := llb.Scratch().Platform(b.platform).File(fileActions(from.state, layer.Actions), opts...)
-	if empty {
+	files, size := llb.Scratch().Platform(b.platform), g.actionsPerStep(len(layer.Actions))
+	for part := range slices.Chunk(layer.Actions, size) {
+		files = files.File(fileActions(from.state, part), opts...)
+	}
+	if empty && size >= len(layer.Actions) {
 		b.state = files
 	} else {
 		b.state = b.state.File(llb.Copy(files, "/", "/", &llb.CopyInfo{CopyDirContentsOnly: true}), opts...)
 	}
 	return nil
+}
+
+// actionsPerStep divides file actions among steps. Each step is a layer on the builder, and Docker
+// stacks at most 125.
+func (g *Graph) actionsPerStep(actions int) int {
+	const few, mostSteps = 10, 100
+	if !g.SmallSteps {
+		return actions
+	}
+	return max(few, actions/mostSteps+1)
 }
 
 // fileActions turns the actions into those of BuildKit. It uses no patterns: older builders lack

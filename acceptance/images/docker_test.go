@@ -100,7 +100,7 @@ image "shared" {
   take {
     from     = "files"
     programs = ["sh", "stat"]
-    paths    = ["/srv/group/a", "/tmp/a"]
+    paths    = ["/srv/group/a", "/tmp/a", "/usr/share/ca-certificates/mozilla/[A-S]*"] # many copies
   }
   entrypoint = ["/bin/sh", "-c", "stat -c '%%a %%u:%%g %%n' /srv/group /tmp; exit 3"]
   test {}

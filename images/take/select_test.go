@@ -63,7 +63,7 @@ func TestSelect(t *testing.T) {
 			"/usr/bin/app" + zlib + glibc},
 		{"static program", app, debian.plus(memory{"/usr/bin/app": so{}.file()}), "/usr/bin/app"},
 		{"script", app, debian.plus(memory{"/usr/bin/app": "#!/usr/bin/env -S A=b sh -e\n", "/usr/bin/env": program("")}),
-			"/usr/bin/app /usr/bin/env /usr/bin/sh" + glibc},
+			"/bin /usr/bin/app /usr/bin/env /usr/bin/sh" + glibc},
 		{"RPATH is inherited, and beats the system", app, debian.plus(memory{
 			"/usr/bin/app": "-> /opt/bin/app", "/opt/bin/app": so{interp: ld, rpath: "$ORIGIN/../lib", needs: "liba.so"}.file(),
 			"/opt/lib/liba.so": library("libz.so.1"), "/opt/lib/libz.so.1": library("")}),

@@ -4,12 +4,8 @@ import (
 	"context"
 	"io/fs"
 	"path"
-	"strings"
-	"sync"
-	"sync/atomic"
 
 	gateway "github.com/moby/buildkit/frontend/gateway/client"
-	fstypes "github.com/tonistiigi/fsutil/types"
 
 	"github.com/clusterform/clusterform/images/take"
 )
@@ -18,35 +14,10 @@ import (
 type stageFiles struct {
 	ctx context.Context
 	ref gateway.Reference
-
-	turn      sync.RWMutex
-	congested atomic.Bool
 }
 
-// congestion is the error of a request that others for the same stage kept waiting, as is usual in
-// Docker 20.10. Source: BuildKit's util/flightcontrol.
-const congestion = "exceeded retry timeout"
-
-// ask makes a request. Once the builder was congested, requests take turns.
-func ask[T any](s *stageFiles, request func() (T, error)) (T, error) {
-	if !s.congested.Load() {
-		s.turn.RLock()
-		answer, err := request()
-		s.turn.RUnlock()
-		if err == nil || !strings.Contains(err.Error(), congestion) {
-			return answer, err
-		}
-		s.congested.Store(true)
-	}
-	s.turn.Lock()
-	defer s.turn.Unlock()
-	return request()
-}
-
-func (s *stageFiles) List(dir string) ([]take.Entry, error) {
-	list, err := ask(s, func() ([]*fstypes.Stat, error) {
-		return s.ref.ReadDir(s.ctx, gateway.ReadDirRequest{Path: dir})
-	})
+func (s stageFiles) List(dir string) ([]take.Entry, error) {
+	list, err := s.ref.ReadDir(s.ctx, gateway.ReadDirRequest{Path: dir})
 	if err != nil {
 		return nil, err
 	}
@@ -63,13 +34,11 @@ func (s *stageFiles) List(dir string) ([]take.Entry, error) {
 // mostRead stays below the size of a message that builders send.
 const mostRead = 2 << 20
 
-func (s *stageFiles) Read(file string, offset, length int64) ([]byte, error) {
+func (s stageFiles) Read(file string, offset, length int64) ([]byte, error) {
 	var out []byte
 	for end := offset + length; offset < end; offset += mostRead {
 		part := &gateway.FileRange{Offset: int(offset), Length: int(min(mostRead, end-offset))}
-		data, err := ask(s, func() ([]byte, error) {
-			return s.ref.ReadFile(s.ctx, gateway.ReadRequest{Filename: file, Range: part})
-		})
+		data, err := s.ref.ReadFile(s.ctx, gateway.ReadRequest{Filename: file, Range: part})
 		if err != nil {
 			return nil, err
 		}
