@@ -190,7 +190,8 @@ curl -fsS -H 'Host: old.example.com' http://127.0.0.1/
 	v.saw(t, "its rollback", "web-2", "next-1", "last-1")
 
 	// An app with a new name is replaced, like one that moves. Its route can't go back alone.
-	suite.Write(t, d, "web.cf.hcl", strings.Replace(routedApp("web", 4, routeTo(web, "weight = 1")), "web-1", "web-2", 1))
+	suite.Write(t, d, "web.cf.hcl",
+		strings.Replace(routedApp("web", 4, routeTo(web, "weight = 1")), "web-1", "web-2", 1))
 	suite.Write(t, d, "next.cf.hcl", routedApp("next", 1, "name = \"renamed\"\n"+routeTo(web, "weight = 1")))
 	run(0, apply)
 	run(7, apply+" -rollback", "would point at the app marathon.main:/next")

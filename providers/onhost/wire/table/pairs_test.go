@@ -63,7 +63,8 @@ func TestOptionsOfAListenerCoverItsHost(t *testing.T) {
 	api := shop("api", 1, map[string]string{"HAPROXY_0_PATH": "/api"})
 	for _, byHost := range []bool{false, true} {
 		routes, _ := compileTwo(Settings{HTTPSByHost: byHost}, api, admin)
-		closed := slices.ContainsFunc(routes[0].Guards, func(g Guard) bool { return g.Closed && g.Covers("shop", "/api") })
+		closed := slices.ContainsFunc(routes[0].Guards,
+			func(g Guard) bool { return g.Closed && g.Covers("shop", "/api") })
 		if closed != byHost {
 			t.Errorf("by host: %v: %+v", byHost, routes[0])
 		}
