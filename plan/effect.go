@@ -37,6 +37,7 @@ const (
 	Deletes      EffectKind = "deletes"       // data or an object is gone permanently
 	LeavesBehind EffectKind = "leaves behind" // data stays where it is, and its user goes on without it
 	SetsAside    EffectKind = "sets aside"    // data moves to the place that Detail names
+	Copies       EffectKind = "copies"        // data gets a copy at the place that Detail names
 	Shares       EffectKind = "shares"        // data gets a second writer
 	Drops        EffectKind = "drops"         // a setting that the configuration lacks no longer applies
 	Opens        EffectKind = "opens"         // an address begins to answer

@@ -45,7 +45,7 @@ type scripted interface{ script() (string, error) }
 // with an Upload it moves into place what the lane has brought to Paths.Stage.
 func CompileOp(op plan.Operation) (string, error) {
 	switch o := op.(type) {
-	case Borrower, WaitFor, Relay, Call, Delegate, Tunnel, Reboot:
+	case Borrower, WaitFor, Relay, Call, Delegate, Tunnel, Reboot, Pipe:
 		return "", errLane
 	case Expander:
 		return compileExpander(o)

@@ -126,6 +126,7 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 			ds = append(ds, sds...)
 			p.planApply(kept, orphans)
 		}
+		ds = append(ds, p.readWanted(ctx, func() { p.planApply(kept, orphans) })...)
 	}
 	ds = append(ds, p.inquire(ctx)...)
 	return p, append(ds, p.prove()...)

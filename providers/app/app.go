@@ -4,7 +4,7 @@
 //
 // It depends on no platform: the registry passes each Kind to Provider. Start reading at
 // platform.go (the contract), then spec.go (what is declared) and resource.go (what a plan decides).
-// move.go has what changes when an app leaves its platform.
+// move.go has what changes when an app leaves its platform, and copy.go how its data follows.
 package app
 
 import (
@@ -228,6 +228,9 @@ func (d *declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, di
 		if !ds.HasErrors() {
 			a, ds = d.accept(in, s)
 		}
+		if _, keeps := a.(Keeper); keeps {
+			ds = append(ds, s.checkNodes(in.World.Hosts)...)
+		}
 		return ds
 	})
 	if ds.HasErrors() {
@@ -237,13 +240,16 @@ func (d *declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, di
 	self, may := a.(SelfRouted)
 	how := moving{exclusive: !s.Overlap.Or(true), unscaled: !s.Instances.Set, share: share,
 		unproxied: may && self.ServesRoutes(), overlaps: s.Overlap.V, volumes: s.Volumes}
+	if _, keeps := a.(Keeper); keeps && s.Node() != "" {
+		how.node, how.exclusive = in.World.Hosts[s.Node()], true
+	}
 	ports := s.declaredPorts(block, d.address, a.Name(), share, s.labelsOf(a))
 	if how.unproxied {
 		how.ownAddresses = addressesOf(ports)
 		ports = nil
 	}
 	r := resource(in, d.platform, Resource{App: a, managed: m, ports: ports, moving: how})
-	if how.exclusive {
+	if how.awaitsRemoval() {
 		r.Needs = append(r.Needs, plan.Vacated(r.Addr))
 	}
 	for _, p := range s.programs() {

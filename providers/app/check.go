@@ -37,12 +37,7 @@ func (s *Spec) check(in *providers.Instance) diag.List {
 		}
 	}
 	for _, v := range s.Volumes {
-		if v.Host.Set && v.Size.Set || !v.Host.Set && !v.Size.Set && len(s.Containers) == 0 {
-			errorf(v.Range, "Unclear volume", "Set either host, a directory of the host, or size, the space to set aside.")
-		}
-		if v.Data.Set && (!v.Host.Set || !slices.Contains(dataKinds, v.Data.V)) {
-			errorf(v.Data.At, "Invalid value", `data must be "shared" or "disposable", in a volume with host.`)
-		}
+		ds = append(ds, s.checkVolume(v)...)
 	}
 	if s.Instances.Set && s.Instances.V < 0 {
 		errorf(s.Instances.At, "Negative number", "instances can't be less than 0.")

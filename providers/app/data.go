@@ -10,9 +10,6 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
-// dataKinds are the values of a volume's argument data. With either, tasks may start on any host.
-var dataKinds = []string{"shared", "disposable"}
-
 // HoldsData reports whether a writable path of a host may have the data of an app.
 func HoldsData(hostPath string) bool { return providers.UseOf(hostPath) != providers.SystemPath }
 
@@ -23,7 +20,9 @@ func (v Volume) keepsData() bool {
 
 const localDataRemedy = `If all hosts see the same files, set data = "shared" in the volume block, and ` +
 	`overlap = false unless two tasks may use them at once. If the app can do without them, set ` +
-	`data = "disposable". Otherwise stop the app and copy the files first.`
+	`data = "disposable". Otherwise set data = "copy" and node, or stop the app and copy the files first.`
+
+const persistentRemedy = `Set data = "copy" and node, or data = "disposable", in a volume block with its path.`
 
 // leftOnHosts is the effect of starting an app again, on whichever host its platform chooses. source is
 // a directory of the host, or the name of a volume there.
@@ -54,10 +53,10 @@ func (r JobResource) declaredData() (effects []plan.Effect) {
 	return effects
 }
 
-// Portable reports whether the app declares the data in a directory of the hosts as one of dataKinds.
+// Portable reports whether the app declares the data in a directory of the hosts as shared or disposable.
 func (m moving) Portable(source string) bool {
 	return slices.ContainsFunc(m.volumes, func(v Volume) bool {
-		return v.Data.Set && path.Clean(v.Host.V) == path.Clean(source)
+		return v.Movable() && path.Clean(v.Host.V) == path.Clean(source)
 	})
 }
 
@@ -79,7 +78,10 @@ func (s State) localData(successor plan.Spec) (effects []plan.Effect) {
 		if !replaced {
 			e = plan.Effect{Kind: e.Kind, Object: e.Object, Detail: "it stays on the hosts of the tasks"}
 		}
-		if !next.Portable(source) && HoldsData(source) {
+		copied := slices.ContainsFunc(s.Mounts, func(m Mount) bool {
+			return m.Host == source && next.fate(m) == copyData
+		})
+		if !copied && !next.Portable(source) && HoldsData(source) {
 			effects = append(effects, e)
 		}
 	}

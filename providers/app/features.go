@@ -32,6 +32,8 @@ const (
 	HostVolume    Feature = "directory of the host"
 	LocalData     Feature = "data in a directory of the host"
 	Persistent    Feature = "persistent volume"
+	Copied        Feature = "volume whose data is copied"
+	Disposable    Feature = "persistent volume whose data is disposable"
 	Scheduled     Feature = "schedule"
 	Label         Feature = "label" // Key is its name
 	// BaseImage has the working directory as its value.
@@ -180,6 +182,12 @@ func Megabytes(s Setting) any {
 const NoImageEffects = "It runs in the base image, so the programs, users and files of the agent are no longer " +
 	"there. Check that the image has all that it uses. Its memory is a hard limit."
 
+// CopyEffects and DisposalEffects are what any platform says of Copied and Disposable.
+const (
+	CopyEffects     = "Only clusterform apply copies its data, with downtime. The app then stays on the volume's node."
+	DisposalEffects = "It starts empty."
+)
+
 // Mention is a name that doesn't move. It is found in text, so it is never more than a warning.
 type Mention struct {
 	Pattern *regexp.Regexp
@@ -223,9 +231,11 @@ func (s *Spec) describe(d *description) {
 		g.describe(d)
 	}
 	for _, v := range s.Volumes {
-		d.add(v.Host.Set, HostVolume, fmt.Sprintf("volume %q", v.Path), v.Range)
+		d.add(v.Copied(), Copied, fmt.Sprintf("volume %q", v.Path), v.Range)
+		d.add(v.Size.Set && v.Movable(), Disposable, fmt.Sprintf("volume %q", v.Path), v.Range)
+		d.add(v.Host.Set && !v.Copied(), HostVolume, fmt.Sprintf("volume %q", v.Path), v.Range)
 		d.add(v.keepsData(), LocalData, fmt.Sprintf("volume %q", v.Path), v.Range)
-		d.add(v.Size.Set, Persistent, fmt.Sprintf("volume %q", v.Path), v.Range)
+		d.add(v.Size.Set && !v.Data.Set, Persistent, fmt.Sprintf("volume %q", v.Path), v.Range)
 	}
 }
 

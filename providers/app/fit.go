@@ -128,6 +128,8 @@ func (d *declaration) carry(t *translation, s Setting, k Kind) {
 	switch {
 	case d.move != nil && slices.Contains(d.move.Without.V, s.Name):
 		s.Fit, s.Says = Differs, "It runs without it."
+	case s.yieldsToNode() && namesNode(d.in.Body):
+		s.Fit, s.Says = Differs, "Instead, its one task stays on the node of its volume, and stops before an update."
 	case isEmpty(more):
 	case nested(d.in.Body, k.Block) < 0:
 		s.Fit, s.Says = Differs, fmt.Sprintf("%s implies %s, which only moves with a %[1]s block. Add an empty "+
@@ -194,9 +196,8 @@ func (k Kind) describe(in *providers.Instance) (out []Setting, _ diag.List) {
 
 // immovable are the features whose data no move takes along, with the remedy.
 var immovable = map[Feature]string{
-	Persistent: "The data of a persistent volume doesn't move. Declare the new app in a block " +
-		"with another label, stop this one, copy the data, then remove this block.",
-	LocalData: "The data in a directory of the host doesn't move. " + localDataRemedy,
+	Persistent: "The data of a persistent volume doesn't move. " + persistentRemedy,
+	LocalData:  "The data in a directory of the host doesn't move. " + localDataRemedy,
 }
 
 // find looks a setting up in the table of the platform, and returns the arguments that stand for it there.

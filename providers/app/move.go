@@ -142,7 +142,11 @@ type moving struct {
 	ownAddresses        []string // of these routes
 	overlaps            bool     // its block says that it may run twice
 	volumes             []Volume
+	node                *providers.Host // that has the volumes of a Keeper; nil for none
 }
+
+// awaitsRemoval reports whether its predecessor is removed before it starts. With a copy, its own step stops that one.
+func (m moving) awaitsRemoval() bool { return m.exclusive && (m.node == nil || !m.copies()) }
 
 // platformOf returns the address of the platform in the id of a claim.
 func platformOf(id string) string {
@@ -233,6 +237,9 @@ func (r Resource) departure(c plan.Change, s State, next Resource) plan.Change {
 			"but %s would start before it stops. Set overlap = false to stop it first, or overlap = true if both "+
 			"may run.", platformOf(r.id), there)}
 	case c.Action != plan.Delete:
+	case next.copies():
+		c.Why = []string{"it stops for the copy, and is removed when " + there + " is healthy"}
+		c.Risk = plan.Risk{}
 	case next.exclusive:
 		c.Why = []string{"it has overlap = false, so it stops before " + there + " starts"}
 		c.Notes = append(c.Notes, "downtime: no task runs from this step until "+there+" is healthy; "+

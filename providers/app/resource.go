@@ -86,7 +86,8 @@ func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final
 func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 	leave := func(why string) plan.Change { return plan.Change{Action: plan.Forget, Why: []string{why}} }
 	consequences, found := removalOf(w, in.Facts)
-	losesVolumes := in.Successor != nil && s.Persistent
+	next, _ := in.Successor.(Resource)
+	losesVolumes := in.Successor != nil && s.Persistent && !next.settles(s)
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}
@@ -107,11 +108,17 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 		return plan.NoChange()
 	case m.foreign(s):
 		return leave(fmt.Sprintf("it now belongs to the configuration %q, and stays", s.Owner))
+	case losesVolumes && len(s.Mounts) > 0 && typeOf(platformOf(next.id)) != typeOf(platformOf(m.id)):
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafef(
+			"The app %s has persistent volumes, whose data would be lost. %s", w.Name(), persistentRemedy)}
 	case losesVolumes:
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef(
 			"The app %s has persistent volumes, which can't move to another name or platform: their data would be "+
 				"lost. Declare the new app in a block with another label, move the data, then remove this block.",
 			w.Name())}
+	case s.Persistent && next.copies():
+		return leave("it stays with 0 instances, because its old data would be deleted with it; " +
+			"delete it on its platform when you no longer need that")
 	}
 	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s),
 		Finders: []plan.EffectFinder{removalEffects(s.RemovalEffects)}}
@@ -138,7 +145,7 @@ func (r Resource) Queries() []plan.Query { return r.App.Queries() }
 
 func (r Resource) Claim() plan.Claim {
 	c := r.claim(r.App)
-	c.Declared.Exclusive = r.exclusive
+	c.Declared.Exclusive = r.awaitsRemoval()
 	return c
 }
 
@@ -153,7 +160,7 @@ func (r Resource) Diff(in plan.Input) plan.Change {
 		return s.locate(r.removal(in, s))
 	}
 	s := r.State(in)
-	return s.locate(r.decide(in, s))
+	return s.locate(r.withData(r.decide(in, s), in, s))
 }
 
 // locate adds the id of the platform to a change.

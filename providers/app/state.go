@@ -50,6 +50,8 @@ type State struct {
 	// DeletedVolumes names the volumes that its removal deletes. LocalData are the directories and
 	// volumes that its tasks can write to, and that stay on their hosts.
 	DeletedVolumes, LocalData []string
+	// Mounts are those of a Source that is being removed.
+	Mounts []Mount
 	// Alone says that the platform never runs two of its tasks at once.
 	Alone bool
 	// Replacing says that another app is removed as soon as this one is healthy.

@@ -19,6 +19,9 @@ import (
 // with, such as logs or a network file system, with commas between them.
 const MovableLabel = "clusterform.movable"
 
+// OnHost returns the constraint that only the node of a declared host meets.
+func OnHost(name string) string { return "node.labels." + hostLabel + "==" + name }
+
 type mount struct {
 	Type, Source, Target string
 	ReadOnly             bool

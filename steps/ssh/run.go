@@ -48,7 +48,9 @@ func (r *run) parts(ctx context.Context) error {
 			boot, reboots := op.(steps.Reboot)
 			reboots = reboots && r.h.machine == nil
 			d, delegates := op.(steps.Delegate)
-			if !waits && !calls && !tunnels && !reboots && !delegates {
+			p, pipes := op.(steps.Pipe)
+			pipes = pipes && r.h.machine == nil
+			if !waits && !calls && !tunnels && !reboots && !delegates && !pipes {
 				part = append(part, api.Spot{Step: s, Op: o})
 				continue
 			}
@@ -74,6 +76,8 @@ func (r *run) parts(ctx context.Context) error {
 					r.Steps[s].Ops = slices.Replace(slices.Clone(r.Steps[s].Ops), o, o+1, then)
 					part = append(part, api.Spot{Step: s, Op: o})
 				}
+			case pipes:
+				err = r.pipe(ctx, api.Spot{Step: s, Op: o}, p)
 			case tunnels:
 				err = r.tunnel(ctx, api.Spot{Step: s, Op: o}, t)
 			case reboots:

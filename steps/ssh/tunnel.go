@@ -17,15 +17,8 @@ func (r *run) tunnel(ctx context.Context, at api.Spot, o steps.Tunnel) error {
 	limit := cmp.Or(o.Timeout, 10*time.Minute)
 	work, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %s", limit))
 	defer cancel()
-	stopping, end := context.WithCancelCause(work)
+	stopping, end := r.untilStop(work)
 	defer end(nil)
-	go func() {
-		select {
-		case <-r.Stop:
-			end(fmt.Errorf("the run was stopped"))
-		case <-stopping.Done():
-		}
-	}()
 	say := func(last string) { r.On(plan.Progress{Step: at.Step, Op: at.Op, Waiting: o.What, Last: last}) }
 	err := api.ErrNoForwarding
 	if !r.h.noForward.Load() {
@@ -45,4 +38,17 @@ func (r *run) tunnel(ctx context.Context, at api.Spot, o steps.Tunnel) error {
 	}
 	r.Fail(at, err)
 	return nil
+}
+
+// untilStop returns a context that also ends when the run is asked to stop.
+func (r *run) untilStop(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+	stopping, end := context.WithCancelCause(ctx)
+	go func() {
+		select {
+		case <-r.Stop:
+			end(fmt.Errorf("the run was stopped"))
+		case <-stopping.Done():
+		}
+	}()
+	return stopping, end
 }

@@ -106,6 +106,9 @@ func (e engine) run(t *task.Info, id, sandbox string) (*exec.Cmd, error) {
 		}
 	}
 	for _, v := range volumes {
+		if _, persistent := t.Volumes[v.Host]; persistent {
+			v.Host = filepath.Join(sandbox, v.Host)
+		}
 		args = append(args, "-v", v.Host+":"+v.Container+":"+strings.ToLower(v.Mode))
 	}
 	args = append(args, "--net", strings.ToLower(d.Network))

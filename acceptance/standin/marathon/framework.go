@@ -290,7 +290,7 @@ func (m *Marathon) reconcile() {
 
 func (m *Marathon) kill(i *instance) {
 	o := info.Object{{Name: "task_id", Value: info.ID{Value: i.task()}}, {Name: "agent_id", Value: info.ID{Value: i.Agent}}}
-	policy := task.KillPolicy{DestroyVolumes: i.Gone}
+	policy := task.KillPolicy{DestroyVolumes: i.Gone && m.state.app(i.App) == nil}
 	if s := i.Spec.KillGrace; s > 0 {
 		policy.GracePeriod = &task.Span{Nanoseconds: int64(s) * int64(time.Second)}
 	}

@@ -62,6 +62,10 @@ func (m *Marathon) staying(app string) []*instance {
 func (m *Marathon) schedule(a *App) {
 	id, _ := uuid.NewUUID() // the clock is there
 	i := &instance{ID: strings.ReplaceAll(a.ID[1:], "/", "_") + ".instance-" + id.String(), App: a.ID, Version: a.Version, Spec: a}
+	if at := slices.IndexFunc(m.stopped, func(old *instance) bool { return old.App == a.ID }); at >= 0 {
+		i.ID, i.Attempt = m.stopped[at].ID, m.stopped[at].Attempt
+		m.stopped = slices.Delete(m.stopped, at, at+1)
+	}
 	m.instances = append(m.instances, i)
 	m.changed(i, "Scheduled")
 }
@@ -94,6 +98,9 @@ func (m *Marathon) end(i *instance) {
 
 func (m *Marathon) remove(i *instance) {
 	i.unwatch()
+	if a := m.state.app(i.App); a != nil && a.resident() {
+		m.stopped = append(m.stopped, i)
+	}
 	m.instances = slices.DeleteFunc(m.instances, func(o *instance) bool { return o == i })
 	m.store("state/instance/"+i.ID, nil)
 }
@@ -247,12 +254,13 @@ type taskView struct {
 	StartedAt string    `json:"startedAt,omitempty"`
 	Version   string    `json:"version,omitempty"`
 	Role      string    `json:"role"`
+	Volumes   []object  `json:"localVolumes,omitempty"`
 }
 
 // view is a task in a list of its app.
 func (m *Marathon) view(i *instance) taskView {
 	v := taskView{App: i.App, Health: i.shown(), Host: i.Host, ID: i.task(), Addresses: i.addresses(),
-		Ports: []int{}, Agent: i.Agent, State: i.State, Role: i.Spec.Role}
+		Ports: []int{}, Agent: i.Agent, State: i.State, Role: i.Spec.Role, Volumes: i.localVolumes()}
 	if i.active() {
 		v.Ports, v.StagedAt, v.StartedAt, v.Version = append(v.Ports, i.Ports...), i.StagedAt, i.StartedAt, i.Version
 	}

@@ -127,6 +127,17 @@ func (i *instance) volumes() map[string]string {
 	return all
 }
 
+// localVolumes lists the persistent volumes of an instance, as answers do.
+func (i *instance) localVolumes() (list []object) {
+	all := i.volumes()
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		id := strings.TrimPrefix(all[name], i.Spec.Role+"/")
+		list = append(list, object{"runSpecId": i.App, "containerPath": name, "persistenceId": id,
+			"uuid": id[strings.LastIndex(id, "#")+1:]})
+	}
+	return list
+}
+
 // inDocker is ContainerInfo of a task that Docker runs.
 func (i *instance) inDocker() object {
 	c := i.Spec.Container

@@ -50,6 +50,7 @@ type Marathon struct {
 	versions    map[string][]*App // by app, the newest last
 	removed     []*App            // versions of removed apps, which the real one collects much later
 	instances   []*instance
+	stopped     []*instance // scaled away; the next instances of their apps get their volumes
 	deployments []*deployment
 	failures    map[string]*failure // by app
 	delays      map[string]*backoff // by app

@@ -159,6 +159,8 @@ var takes = map[app.Feature]app.Equal{
 	app.HarmlessCheck: differs("A pod that fails its check keeps running, but gets no requests through its Service."),
 	app.HostVolume:    differs("The directory is on the node of each pod. Many clusters forbid such volumes."),
 	app.Persistent:    {},
+	app.Copied:        differs(app.CopyEffects),
+	app.Disposable:    differs(app.DisposalEffects),
 
 	app.User:          {For: takeUser},
 	app.Terminal:      {Argument: "tty"},

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -268,15 +267,15 @@ func (w *writer) target(p port) string {
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 
-// mount mounts a volume in all containers, and returns its name. The name depends only on the path, because it
-// is a part of the names of persistent volumes.
+// mount mounts a volume in all containers, and returns its name.
 func (w *writer) mount(v app.Volume) string {
 	if !path.IsAbs(v.Path) {
 		v.Path = path.Join(app.Sandbox, v.Path)
 	}
-	name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(path.Base(v.Path)), "-"), "-")
-	name = strings.TrimPrefix(fmt.Sprintf("%.20s-%.4s", name, plan.Hash([]byte(v.Path))), "-")
+	name := volumeName(v)
 	switch {
+	case v.Annotates():
+		w.ds = append(w.ds, v.Unmatched()...)
 	case v.Host.Set && !path.IsAbs(v.Host.V):
 		w.errorf(v.Host.At, "Relative path of a volume", "Kubernetes needs an absolute path on the host.")
 	case v.Host.Set:

@@ -123,11 +123,14 @@ func (w *writer) finish(p Platform) {
 // Accept implements app.AppPlatform.
 func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
 	w, b := writeApp(in, s, p.cluster.Namespace, p.cluster.NodePorts)
+	if s.Node() != "" {
+		w.errorf(in.Range, "Not possible on this platform", "A volume with node isn't supported on Kubernetes.")
+	}
 	if w.finish(p); w.ds.HasErrors() {
 		return nil, w.ds
 	}
 	a := App{workload: w.workload, ports: w.ports, ingress: b.Ingress.V,
-		acceptsGaps: b.MaxUnavailable.Set || !s.Overlap.Or(true)}
+		acceptsGaps: b.MaxUnavailable.Set || !s.Overlap.Or(s.Node() == "")}
 	a.timeout = cmp.Or(s.Timeout.V.Duration, app.Deadline)
 	a.instances = s.Instances.Or(-1)
 	a.disposable = s.DisposablePaths()
@@ -140,15 +143,14 @@ func writeApp(in *providers.Instance, s *app.Spec, namespace string, nodePorts b
 	w := begin(in, b, &b.Pod, s.Name, namespace)
 	drain := w.programs(s, b)
 	w.place(b.Unique.V, b.Spread.V)
+	w.pin(s.Node(), b)
 	spec, kind := object{"selector": object{"matchLabels": w.selector()}}, deployment
 	for _, v := range s.Volumes {
-		if v.Data.Set {
+		if v.Host.Set && v.Movable() {
 			w.movable = append(w.movable, v.Host.V)
 		}
 		if name := w.mount(v); v.Size.Set {
-			claim := object{"accessModes": []string{"ReadWriteOnce"}}
-			claim.Set("resources.requests.storage", quantity(v.Size.V))
-			put(claim, "storageClassName", b.StorageClass.V)
+			claim := w.claimOf(v, b.StorageClass)
 			spec.Add("volumeClaimTemplates", object{"metadata": object{"name": name}, "spec": claim})
 			kind = statefulSet
 		}
@@ -158,7 +160,7 @@ func writeApp(in *providers.Instance, s *app.Spec, namespace string, nodePorts b
 		spec["minReadySeconds"] = 3 // otherwise a pod that fails at once counts as available
 	}
 	if kind == deployment {
-		w.strategy(spec, b, s.Overlap.Or(true))
+		w.strategy(spec, b, s.Overlap.Or(s.Node() == ""))
 	} else {
 		// With the default policy, a pod that never becomes ready would also block the rollback.
 		spec["serviceName"], spec["podManagementPolicy"] = w.name, "Parallel"

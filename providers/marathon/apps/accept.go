@@ -33,8 +33,12 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 		timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
 	a.agents, a.declared = agentsOf(in, s)
 	for _, v := range s.Volumes {
-		if v.Data.Set {
-			a.portable = append(a.portable, v.Host.V)
+		mount, found := mountOf(w.Def, v)
+		if v.Annotates() && !found {
+			w.Diags = append(w.Diags, v.Unmatched()...)
+		}
+		if dir := v.Host.Or(mount.Host); dir != "" && v.Movable() {
+			a.portable = append(a.portable, dir)
 		}
 	}
 	if ignoredResidency(w.Def, p.Version) {

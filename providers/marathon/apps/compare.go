@@ -418,6 +418,7 @@ func (a App) Compare(in plan.Input) app.State {
 	out.Persistent = hasPersistent(s.def)
 	if a.left {
 		out.DeletedVolumes = persistentNames(s.def)
+		out.Mounts = mountsOf(s.def)
 		out.LocalData = localData(s.def)
 		out.Restrictions = restrictions(s.def)
 		out.Alone = runsAlone(s.def, s.Instances)

@@ -34,7 +34,8 @@ type shown struct {
 
 type task struct {
 	ID, Version, State, StartedAt string
-	Host, SlaveID                 string
+	LocalVolumes                  []localVolume
+	Host, SlaveID, Role           string
 	Ports                         []int
 	Health                        []result `json:"healthCheckResults"`
 

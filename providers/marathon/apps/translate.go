@@ -88,6 +88,9 @@ func (w *writer) volumes() {
 	c := member(w.Def, "container")
 	list, _ := c["volumes"].([]any)
 	for _, v := range w.s.Volumes {
+		if v.Annotates() {
+			continue
+		}
 		list = slices.DeleteFunc(list, func(x any) bool { o, _ := x.(object); return o["containerPath"] == v.Path })
 		one := object{"containerPath": v.Path, "mode": "RW"}
 		if v.ReadOnly.V {

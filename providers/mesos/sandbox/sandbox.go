@@ -119,6 +119,20 @@ func (c Cluster) locate(ask app.Ask, tasks []app.Instance) (boxes []*sandbox, er
 		})
 }
 
+// Agent returns the address and the work_dir of the agent of a task.
+func (c Cluster) Agent(ask app.Ask, task app.Instance) (address, workDir string, err error) {
+	boxes, err := c.locate(ask, []app.Instance{task})
+	if err != nil {
+		return "", "", err
+	}
+	server, err := url.Parse(boxes[0].agent.Servers[0].URL)
+	if err != nil {
+		return "", "", err
+	}
+	workDir, _, _ = strings.Cut(boxes[0].directory, "/slaves/"+task.Node+"/")
+	return server.Hostname(), workDir, nil
+}
+
 // each asks the agents of all sandboxes in one round trip. what names the answer in errors.
 func each[T any](ask app.Ask, boxes []*sandbox, what string, path func(*sandbox) string,
 	take func(*sandbox, T) error) error {

@@ -110,7 +110,9 @@ var takes = map[app.Feature]app.Equal{
 	app.NetworkCheck:  {},
 	app.HarmlessCheck: impossible("Swarm replaces every task that fails its check. Set failures to a large number."),
 	app.HostVolume:    differs("The directory must exist on every node: Swarm doesn't create it."),
-	app.Persistent:    impossible("Swarm doesn't keep a task with its data. Use a named volume and a constraint."),
+	app.Persistent:    differs("It is a local volume of its node, without a limit of its size."),
+	app.Copied:        differs(app.CopyEffects),
+	app.Disposable:    differs(app.DisposalEffects),
 
 	app.User:        {Fit: app.Differs, Says: "The user must exist in the image, or be a number.", Argument: "user"},
 	app.Terminal:    {Argument: "tty"},

@@ -65,7 +65,7 @@ func translate(p Platform, in *providers.Instance, s *app.Spec) *writer {
 		return w
 	}
 	for _, step := range []func(){w.identity, w.program, w.resources, w.publish, w.environment, w.health, w.volumes,
-		w.references, w.placement, w.arguments, w.fetch} {
+		w.references, w.placement, w.arguments, w.pin, w.fetch} {
 		step()
 	}
 	return w
@@ -295,18 +295,19 @@ func (w *writer) volumes() {
 			"ReadOnly": readOnly})
 	}
 	for _, v := range w.s.Volumes {
-		if v.Size.Set {
-			w.errorf(v.Range, "Swarm has no persistent volumes", "Swarm doesn't keep a task with its data: on "+
-				"another node, it would start empty. Use a volume block in swarm { … } with a constraint on "+
-				"node.hostname, and copy the data to that node.")
-		} else {
+		switch {
+		case v.Annotates():
+			w.ds = append(w.ds, v.Unmatched()...)
+		case v.Size.Set:
+			w.persistent(v)
+		default:
 			mount(v.Range, "bind", v.Host.V, v.Path, v.ReadOnly.V)
-			w.movable(v.Host.V, v.Data)
+			w.movable(escaped(v.Host.V), v.Movable())
 		}
 	}
 	for _, v := range w.b.Volumes {
 		mount(v.Range, "volume", v.Name.V, v.Path, v.ReadOnly.V)
-		w.movable(v.Name.V, v.Data)
+		w.movable(escaped(v.Name.V), v.Data.Set)
 		if v.Data.Set && v.Data.V != "shared" && v.Data.V != "disposable" {
 			w.errorf(v.Data.At, "Invalid value", `data must be "shared" or "disposable".`)
 		}
@@ -318,11 +319,11 @@ func (w *writer) volumes() {
 }
 
 // movable records the argument data of a volume in the service, where the drains of any configuration see it.
-func (w *writer) movable(source string, data word) {
-	if data.Set {
+func (w *writer) movable(source string, is bool) {
+	if is {
 		labels := made(w.out, "Labels")
 		others, _ := labels[swarm.MovableLabel].(string)
-		labels[swarm.MovableLabel] = strings.TrimPrefix(others+","+escaped(source), ",")
+		labels[swarm.MovableLabel] = strings.TrimPrefix(others+","+source, ",")
 	}
 }
 
@@ -369,7 +370,8 @@ func (w *writer) placement() {
 	}
 	// A missing Parallelism means all tasks at once.
 	set(w.out, "UpdateConfig", object{"Parallelism": 1, "Order": "start-first"})
-	exclusive := !w.s.Overlap.Or(true) || len(w.b.Volumes) > 0
+	stateful := slices.ContainsFunc(w.s.Volumes, func(v app.Volume) bool { return v.Size.Set || v.Node.Set })
+	exclusive := !w.s.Overlap.Or(true) || len(w.b.Volumes) > 0 || stateful
 	if exclusive || len(fixedPorts(w.out, "host")) > 0 || w.b.MaxPerNode.V > 0 {
 		set(w.out, updateOrder, "stop-first")
 	}

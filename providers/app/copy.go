@@ -1,0 +1,272 @@
+package app
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/transfer"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// An app with data = "copy" moves in one step, so that no other step prolongs its downtime: the step copies, stops
+// the old app, copies the rest, and starts the new one. The removal of the old app follows when that one is healthy.
+// After a kill, the target directories tell how far the step got.
+
+// headroom is the percentage by which the free space must exceed the data.
+const headroom = 10
+
+// copies reports whether the app gets the data of its predecessor.
+func (m moving) copies() bool { return slices.ContainsFunc(m.volumes, Volume.Copied) }
+
+// fate returns the argument data of the volume that takes the place of a mount.
+func (m moving) fate(old Mount) string {
+	v, _ := providers.First(m.volumes, func(v Volume) bool { return v.is(old) })
+	return v.Data.V
+}
+
+// settles reports whether the app says what becomes of each persistent volume of its predecessor.
+func (m moving) settles(old State) bool {
+	return len(old.Mounts) > 0 && !slices.ContainsFunc(old.Mounts, func(x Mount) bool {
+		return x.Host == "" && m.fate(x) != copyData && m.fate(x) != disposableData
+	})
+}
+
+// origin is an app that is being replaced.
+type origin struct {
+	Resource
+	lane  string
+	state State
+}
+
+func (o origin) String() string { return o.App.Name() + " on " + platformOf(o.id) }
+
+// shipment works out how the volumes of an app get to their node.
+type shipment struct {
+	Resource
+	in     plan.Input
+	exists bool    // the new app
+	from   *origin // nil for none
+	wants  map[string][]plan.Query
+
+	pending []transfer.Copy
+	host    []string                 // of the old task; see Source.Locate
+	needed  map[string]transfer.Size // by disk
+	effects []plan.Effect
+}
+
+// withData puts the operations that make and fill the volumes of an app before those of its change.
+func (r Resource) withData(c plan.Change, in plan.Input, s State) plan.Change {
+	if c.Refusal != nil || !s.Asked {
+		return c
+	}
+	if r.copies() {
+		c = r.withCopy(c, in, s)
+	}
+	if r.node == nil || !c.IsChange() || s.Exists && (s.Persistent || !s.Replaces) {
+		return c
+	}
+	for _, v := range r.volumes {
+		if v.Size.Set && v.Node.Set {
+			c.Ops = slices.Concat(r.App.(Keeper).Provide(v), c.Ops)
+		}
+	}
+	return c
+}
+
+func (r Resource) withCopy(c plan.Change, in plan.Input, s State) plan.Change {
+	sh := &shipment{Resource: r, in: in, exists: s.Exists, wants: map[string][]plan.Query{},
+		needed: map[string]transfer.Size{}}
+	err := sh.findOrigin()
+	switch {
+	case err != nil:
+	case r.node == nil, sh.from == nil && c.Action != plan.Create:
+		return c
+	case s.Unread != "":
+		err = fmt.Errorf("%s doesn't answer (%s). Apply it first", s.platform(), s.Unread)
+	default:
+		err = sh.survey()
+	}
+	if err != nil {
+		return plan.Change{Action: plan.None, Wants: sh.wants,
+			Refusal: plan.Unsafef("The app can't get its data: %v.", err)}
+	}
+	if len(sh.pending) > 0 {
+		c.Ops = slices.Concat(sh.operations(), c.Ops)
+		c.Effects = slices.Concat(c.Effects, sh.effects)
+		c.Notes = append(c.Notes, fmt.Sprintf("downtime: %s stops after a first copy, and no task runs until the rest "+
+			"is copied and compared, and the new one is healthy", sh.from))
+		if running := sh.from.state.Running; running > 0 {
+			c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: running}, true
+		}
+	}
+	return c
+}
+
+// ask answers from the facts of the first reachable lane, and collects the queries that the plan must still read.
+func (sh *shipment) ask(lanes ...string) Ask {
+	lane := lanes[max(0, slices.IndexFunc(lanes, func(name string) bool { return sh.in.Lanes[name] != nil }))]
+	return func(queries ...plan.Query) (plan.Facts, error) {
+		replay := Replay{Facts: sh.in.Lanes[lane]}
+		f, err := replay.Ask(queries...)
+		if err != nil {
+			sh.wants[lane] = append(sh.wants[lane], replay.Missing...)
+			err = fmt.Errorf("%s can't be read", lane)
+		}
+		return f, err
+	}
+}
+
+func (sh *shipment) findOrigin() error {
+	for _, claim := range sh.in.Predecessors {
+		old, isApp := claim.Removal.Spec.(Resource)
+		if !isApp {
+			continue
+		}
+		o := origin{Resource: old, lane: claim.Removal.Lane}
+		o.state = old.App.Compare(plan.Input{Facts: sh.in.Lanes[o.lane], Lanes: sh.in.Lanes})
+		_, isSource := old.App.(Source)
+		switch s := o.state; {
+		case s.Declared && sh.exists: // only the block of its platform has a new name
+		case s.Abandoned && s.Unread != "" && sh.exists:
+		case !s.Asked || s.Unread != "":
+			return fmt.Errorf("%s must stop first, and its platform doesn't answer: %s", o, s.Unread)
+		case !s.Exists:
+		case s.Declared || sh.foreign(s):
+			return fmt.Errorf("another block or configuration declares %s now", o)
+		case !isSource || sh.node == nil:
+			return fmt.Errorf(`a copy from %s to %s isn't supported. Remove data = "copy", and copy the files yourself`,
+				typeOf(platformOf(o.id)), typeOf(platformOf(sh.id)))
+		case sh.from != nil:
+			return fmt.Errorf("it replaces both %s and %s. Finish the earlier move first", sh.from, o)
+		case s.Instances > 1:
+			return fmt.Errorf("%s has %d instances, and only the data of a single one is copied", o, s.Instances)
+		default:
+			sh.from = &o
+		}
+	}
+	return nil
+}
+
+// survey reads the sources and the targets of all volumes.
+func (sh *shipment) survey() error {
+	keeper := sh.App.(Keeper)
+	lanes, _ := sh.written.platform.Reach()
+	if err := keeper.CheckNode(sh.ask(lanes...), sh.node); err != nil {
+		return err
+	}
+	var targets []transfer.Place
+	for _, v := range providers.Filter(sh.volumes, Volume.Copied) {
+		to := transfer.Place{Host: sh.node.Name, Dir: path.Clean(v.Host.V)}
+		if v.Size.Set {
+			var err error
+			if to.Dir, err = keeper.Directory(sh.ask(lanes...), v); err != nil {
+				return err
+			}
+		}
+		if slices.ContainsFunc(targets, to.Overlaps) {
+			return fmt.Errorf(`two volumes have files in %s. Set data = "shared" in the inner one`, to)
+		}
+		targets = append(targets, to)
+		if err := sh.add(v, to); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// add plans the copy of a volume, unless an earlier run has finished it.
+func (sh *shipment) add(v Volume, to transfer.Place) error {
+	target, err := to.Inspect(sh.ask(to.Host))
+	// The ledger has the app before its copy begins. A copy without that entry is from a move that was given up.
+	delivered := target.Stage == transfer.Delivered && sh.in.Owned != nil && sh.in.Owned.ID == sh.id
+	switch {
+	case err != nil:
+		return err
+	case delivered && sh.from != nil && sh.from.state.Instances+sh.from.state.Running > 0:
+		return fmt.Errorf("%s was started again after the copy to %s, so the two may differ. To keep the copy, scale "+
+			"that app to 0. To copy again, remove the new app and that directory", sh.from, to)
+	case delivered:
+		return nil
+	case sh.from == nil:
+		return errors.New(`this plan sees no app to copy from. Apply the block on its old platform first, keep ` +
+			`its label, and leave out -target and -limit. To start without a copy, remove data = "copy"`)
+	case target.Stage != transfer.Vacant:
+		return fmt.Errorf(`%s holds other data. Move that directory away, or choose another node. If these are the `+
+			`app's present files, set data = "shared"`, to)
+	case sh.exists:
+		return fmt.Errorf("%s exists on %s already, and may write to %s. Remove it there first", sh.App.Name(),
+			platformOf(sh.id), to)
+	}
+	from, err := sh.locate(v, target.Source)
+	if err != nil {
+		return err
+	}
+	if from.Overlaps(to) {
+		return fmt.Errorf("%s would be copied into itself. Choose another directory or node", from)
+	}
+	size, err := from.Measure(sh.ask(from.Host))
+	if err != nil {
+		return err
+	}
+	sh.needed[target.Disk] += max(0, size+size*headroom/100-target.Copied)
+	if needed := sh.needed[target.Disk]; needed > target.Free {
+		return fmt.Errorf("the copy needs %s, and the disk of %s has %s free. Make room, or choose another node",
+			needed, to, target.Free)
+	}
+	sh.pending = append(sh.pending, transfer.Copy{Name: v.Path, From: from, To: to})
+	sh.effects = append(sh.effects,
+		plan.Effect{Kind: plan.Copies, Object: "the volume " + v.Path,
+			Detail: fmt.Sprintf("%s to %s, which has %s free", size, to, target.Free)},
+		plan.Effect{Kind: plan.LeavesBehind, Object: from.String(), Detail: "the old data stays until you delete it"})
+	return nil
+}
+
+// locate finds the old data of a volume. If a run was killed after it had stopped the app, only its record tells.
+func (sh *shipment) locate(v Volume, recorded transfer.Place) (transfer.Place, error) {
+	hosts := sh.written.in.World.Hosts
+	mount, found := providers.First(sh.from.state.Mounts, v.is)
+	switch {
+	case !found:
+		return transfer.Place{}, fmt.Errorf("%s has nothing at %s that can be copied. Keep the path of the volume; "+
+			"pods and named volumes of Docker aren't supported", sh.from, v.Path)
+	case sh.from.state.Instances == 0 && hosts[recorded.Host] != nil && sh.in.Interrupted:
+		return recorded, nil
+	case sh.from.state.Running == 0:
+		return transfer.Place{}, fmt.Errorf("only a running task tells where the data is. Start %s first", sh.from)
+	}
+	names, dir, err := sh.from.App.(Source).Locate(sh.ask(sh.from.lane), mount)
+	if err != nil {
+		return transfer.Place{}, err
+	}
+	sh.host = names
+	matches := providers.Filter(slices.Sorted(maps.Keys(hosts)), func(name string) bool {
+		return slices.Contains(names, name) || slices.Contains(names, hosts[name].Address)
+	})
+	if len(matches) != 1 {
+		return transfer.Place{}, fmt.Errorf("%s runs on %s. Declare exactly one host with that name or address",
+			sh.from, names[0])
+	}
+	return transfer.Place{Host: matches[0], Dir: path.Clean(dir)}, nil
+}
+
+// operations take all volumes through each phase together.
+func (sh *shipment) operations() (ops []plan.Operation) {
+	add := func(phases ...func(transfer.Copy) plan.Operation) {
+		for _, phase := range phases {
+			ops = append(ops, providers.Map(sh.pending, phase)...)
+		}
+	}
+	add(transfer.Copy.Begin)
+	if sh.from.state.Instances > 0 {
+		add(transfer.Copy.Bulk, transfer.Copy.CatchUp)
+	}
+	ops = append(ops, steps.Delegate{What: "stop " + sh.from.String(), Lane: sh.from.lane,
+		Ops: []plan.Operation{sh.from.App.(Source).Suspend(sh.host)}})
+	add(transfer.Copy.Quiet, transfer.Copy.Rest, transfer.Copy.Compare, transfer.Copy.Confirm, transfer.Copy.Deliver)
+	return ops
+}

@@ -1,0 +1,160 @@
+package app
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// relocation is both apps of a move and their hosts, in memory. Data is the number of orders that it has.
+type relocation struct {
+	onlyName
+	old                    State
+	owned, started         bool // the new app
+	source, staged, target int
+	stage, record          string
+	free                   int
+}
+
+func newRelocation() *relocation {
+	return &relocation{source: 1, stage: "vacant", record: "\n", free: 1100, old: State{Asked: true, Exists: true,
+		Instances: 1, Running: 1, Mounts: []Mount{{Path: "/data", Host: "/srv/db"}}}}
+}
+
+func (w *relocation) Compare(plan.Input) State           { return w.old }
+func (*relocation) Reach() ([]string, string)            { return []string{"m1"}, "" }
+func (*relocation) Suspend([]string) plan.Operation      { return steps.Call{} }
+func (*relocation) CheckNode(Ask, *providers.Host) error { return nil }
+
+func (*relocation) Provide(Volume) []plan.Operation       { return nil }
+func (*relocation) Directory(Ask, Volume) (string, error) { return "", nil }
+
+func (*relocation) Locate(_ Ask, m Mount) ([]string, string, error) {
+	return []string{"a1"}, m.Host, nil
+}
+
+// plan returns the change of the new app.
+func (w *relocation) plan() plan.Change {
+	set := func(v string) providers.Attr[string] { return providers.Attr[string]{V: v, Set: true} }
+	hosts := map[string]*providers.Host{"a1": {Name: "a1"}, "w1": {Name: "w1"}}
+	next := Resource{App: w, managed: managed{id: "swarm.main:db", written: &declaration{platform: w}}}
+	next.written.in.World = &providers.World{Hosts: hosts}
+	next.node = hosts["w1"]
+	next.volumes = []Volume{{Path: "/data", Host: set("/srv/db"), Data: set(copyData), Node: set("w1")}}
+	removal := &plan.Resource{Spec: Resource{App: w, managed: managed{id: "marathon.main:db"}}}
+	in := plan.Input{Predecessors: []plan.Orphan{{Removal: removal}}, Lanes: map[string]plan.Facts{"a1": {}, "w1": {}}}
+	if w.owned {
+		in.Owned, in.Interrupted = &plan.Claim{ID: next.id}, true
+	}
+	answers := map[string]string{"a1": "1000\n", "w1": fmt.Sprintf("%s\n1\n%d\n0\n%s\n", w.stage, w.free, w.record)}
+	deploy := plan.Change{Action: plan.Create, Ops: []plan.Operation{steps.Call{What: "deploy db"}}}
+	for {
+		c := next.withData(deploy, in, State{Asked: true, Exists: w.started})
+		if len(c.Wants) == 0 {
+			return c
+		}
+		for lane, queries := range c.Wants {
+			in.Lanes[lane][queries[0].Key()] = steps.OutputFact{Stdout: []byte(answers[lane])}
+		}
+	}
+}
+
+func (w *relocation) scale(n int) { w.old.Instances, w.old.Running = n, n }
+
+func (w *relocation) do(op plan.Operation) {
+	switch strings.Fields(op.Describe())[0] {
+	case "prepare":
+		w.record = "a1\n/srv/db"
+	case "copy", "compare":
+		w.staged = w.source
+	case "stop":
+		w.scale(0)
+	case "put":
+		w.target, w.stage = w.staged, "delivered"
+	case "deploy":
+		w.started = true
+	}
+}
+
+// Runs are killed at any operation, and moves are given up, while whichever app runs takes orders.
+func TestHistoriesOfACopy(t *testing.T) {
+	finished := 0
+	for seed := range uint64(300) {
+		random, w, orders := rand.New(rand.NewPCG(seed, 0)), newRelocation(), 1
+		serve := func() {
+			if w.started && (w.old.Running > 0 || w.target != orders) {
+				t.Fatalf("seed %d: %d orders, and %+v", seed, orders, w)
+			}
+			if w.started {
+				w.target, orders = w.target+1, orders+1
+			}
+			w.source, orders = w.source+w.old.Running, orders+w.old.Running
+		}
+		for range 8 {
+			c := w.plan()
+			w.owned = w.owned || c.Refusal == nil
+			for _, op := range c.Ops[:random.IntN(len(c.Ops)+1)] {
+				w.do(op)
+				serve()
+			}
+			if !w.started && random.IntN(4) == 0 {
+				w.owned = false
+				w.scale(1)
+				serve()
+				w.scale(random.IntN(2))
+			}
+		}
+		if w.started {
+			finished++
+		}
+	}
+	if finished < 100 {
+		t.Errorf("only %d moves have finished", finished)
+	}
+}
+
+func TestCopyIsRefused(t *testing.T) {
+	for why, prepare := range map[string]func(*relocation){
+		"holds other data":      func(w *relocation) { w.stage = "occupied" },
+		"was started again":     func(w *relocation) { w.stage, w.owned = "delivered", true },
+		"Make room":             func(w *relocation) { w.free-- },
+		"no app to copy from":   func(w *relocation) { w.old.Exists = false },
+		"doesn't answer":        func(w *relocation) { w.old.Unread = "timeout" },
+		"has 2 instances":       func(w *relocation) { w.scale(2) },
+		"only a running task":   func(w *relocation) { w.scale(0) },
+		"has nothing at /data":  func(w *relocation) { w.old.Mounts = nil },
+		"Remove it there first": func(w *relocation) { w.started = true },
+		"declares db":           func(w *relocation) { w.old.Owner = "others" },
+	} {
+		w := newRelocation()
+		prepare(w)
+		if c := w.plan(); !strings.Contains(c.Problem(), why) || c.Ops != nil {
+			t.Errorf("got %q, want %q", c.Problem(), why)
+		}
+	}
+}
+
+func (*relocation) Apply(Goal, State) []plan.Operation { return nil }
+
+func TestOnlyDisposableVolumesGoWithTheirApp(t *testing.T) {
+	w := newRelocation()
+	w.old.Persistent, w.old.Mounts = true, []Mount{{Path: "/0"}, {Path: "/1"}}
+	for fates, want := range map[string]plan.Action{"copy copy": plan.Forget, "disposable copy": plan.Forget,
+		"disposable disposable": plan.Delete, "copy": plan.None, "shared disposable": plan.None} {
+		var next Resource
+		for i, fate := range strings.Fields(fates) {
+			v := Volume{Path: fmt.Sprint("/", i), Data: providers.Attr[string]{V: fate, Set: true}}
+			next.volumes = append(next.volumes, v)
+		}
+		next.id = "swarm.main:db"
+		c := managed{id: "marathon.main:db"}.remove(w, plan.Input{Successor: next}, w.old)
+		if c.Action != want || c.Unsafe() != (want == plan.None) {
+			t.Errorf("%s: %+v", fates, c)
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package app
+
+import (
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// The values of a volume's argument data.
+const (
+	copyData       = "copy"
+	sharedData     = "shared"
+	disposableData = "disposable"
+)
+
+// Mount is a persistent volume or a directory of the host, as a platform reports it.
+type Mount struct {
+	Path string // in the task; see InTask
+	Host string // the directory of the host; "" for a persistent volume
+	Name string // of the persistent volume
+}
+
+// Source is an app whose data can be copied away.
+type Source interface {
+	// Locate returns the directory of a mount of the running task, and the names and addresses of its host.
+	Locate(Ask, Mount) (host []string, dir string, err error)
+	// Suspend scales the app to 0, which keeps its volumes, and waits for the end of its task. It fails if that
+	// has started on another host.
+	Suspend(host []string) plan.Operation
+}
+
+// Keeper is an app whose platform can keep it on one node, with its data.
+type Keeper interface {
+	// Provide returns the operations that make a persistent volume on its node, before the app is deployed.
+	Provide(Volume) []plan.Operation
+	// Directory returns where the node has that volume, or will have it. ask reaches the platform.
+	Directory(ask Ask, v Volume) (string, error)
+	// CheckNode says why no task could start on a host, unless Capacity does.
+	CheckNode(ask Ask, host *providers.Host) error
+}
+
+// InTask returns the absolute path of a volume in a task.
+func InTask(dir string) string {
+	if path.IsAbs(dir) {
+		return path.Clean(dir)
+	}
+	return path.Join(Sandbox, dir)
+}
+
+// Movable reports whether tasks may start on any host, without the files that the volume has now.
+func (v Volume) Movable() bool { return v.Data.Set && !v.Copied() }
+
+// Annotates reports whether the block only describes the data of a volume that a platform's own block declares.
+func (v Volume) Annotates() bool { return !v.Host.Set && !v.Size.Set && (v.Data.Set || v.Node.Set) }
+
+// Unmatched is the error for a volume that annotates nothing.
+func (v Volume) Unmatched() diag.List {
+	return diag.Errorf(v.Range, "Unknown volume", "The app has no persistent volume or directory of the host at %s. "+
+		"Use the path that clusterform app check-move shows, or set host or size.", v.Path)
+}
+
+// Copied reports whether a move takes the files along.
+func (v Volume) Copied() bool { return v.Data.V == copyData }
+
+func (v Volume) is(m Mount) bool { return InTask(v.Path) == m.Path }
+
+// Node returns the host that has the app's volumes, "" if the platform chooses.
+func (s *Spec) Node() string {
+	v, _ := providers.First(s.Volumes, func(v Volume) bool { return v.Node.Set })
+	return v.Node.V
+}
+
+// namesNode reports whether the block of an app has a volume with a node.
+func namesNode(b providers.Body) bool {
+	return slices.ContainsFunc(b.Blocks, func(n providers.NestedBlock) bool {
+		return n.Type == "volume" && Sets(n.Body, "node")
+	})
+}
+
+// yieldsToNode reports whether the node of a volume overrides a setting of another platform.
+func (s Setting) yieldsToNode() bool {
+	return slices.Contains([]Feature{OnHost, StartFirst, StopFirst}, s.Feature) ||
+		s.Feature == HostPattern && s.Key == "hostname"
+}
+
+func (s *Spec) checkVolume(v Volume) diag.List {
+	switch single := v.Node.Set || v.Copied(); {
+	case v.Host.Set && v.Size.Set, !v.Host.Set && !v.Size.Set && v.Annotates() == (len(s.Containers) > 0):
+		return diag.Errorf(v.Range, "Unclear volume",
+			"Set either host, a directory of the host, or size, the space to set aside.")
+	case v.Data.Set && !slices.Contains([]string{copyData, sharedData, disposableData}, v.Data.V):
+		return diag.Errorf(v.Data.At, "Invalid value", `data must be "copy", "shared" or "disposable".`)
+	case v.Data.V == sharedData && v.Size.Set:
+		return diag.Errorf(v.Data.At, "Invalid value", `Only one host has a persistent volume, so it can't be shared. `+
+			`Set data to "copy" or "disposable".`)
+	case v.Node.Set && v.Node.V != s.Node():
+		return diag.Errorf(v.Node.At, "Volumes on different nodes", "A task runs on one host. Set node = %q.", s.Node())
+	case single && s.Instances.V > 1:
+		return diag.Errorf(v.Range, "Volume of several instances", `node and data = "copy" are for apps with one `+
+			"instance, and this one has %d. Move its data with the app's own replication.", s.Instances.V)
+	case single && (s.Overlap.V || s.Move != nil):
+		return diag.Errorf(v.Range, "App must not run twice", `With node or data = "copy", only one task may have `+
+			"the data. Remove overlap and the move block, and change platform to move the app.")
+	}
+	return nil
+}
+
+// checkNodes checks the volumes of a Keeper.
+func (s *Spec) checkNodes(hosts map[string]*providers.Host) (ds diag.List) {
+	for _, v := range s.Volumes {
+		if (v.Copied() || v.Node.Set) && hosts[v.Node.V] == nil {
+			ds = append(ds, diag.Errorf(v.Node.Place(v.Range), "Volume needs a node", "Set node to the name of the "+
+				"declared host that gets the data. The hosts are: %s.",
+				diag.Listed(slices.Sorted(maps.Keys(hosts)), 12))...)
+		}
+	}
+	return ds
+}

@@ -1,0 +1,118 @@
+# shellcheck shell=sh
+# The commands of package transfer. Each gets the directory as its first argument.
+set -eu
+
+fail() {
+  printf '%s\n' "$*" >&2
+  exit 1
+}
+
+# Prints the kilobytes of a directory. Files may vanish meanwhile.
+size() {
+  { du -sk -- "$1/" 2>/dev/null || echo 0; } | awk 'NR == 1 { print $1 }'
+}
+
+need_rsync() {
+  rsync --info=progress2 --version >/dev/null 2>&1 ||
+    fail 'rsync 3.1 or later is missing. First apply a package "rsync" block for this host'
+}
+
+measure() {
+  need_rsync
+  [ -d "$1" ] || fail "$1 isn't a directory"
+  size "$1"
+}
+
+# Prints the fields of Target, one in each line.
+inspect() {
+  need_rsync
+  if [ -L "$1" ] || [ -f "$1" ] || mountpoint -q -- "$1"; then
+    fail "$1 is a link, a file or a mount point. Use a directory, which may be below a mount point"
+  fi
+  if [ -d "$1" ] && [ -e "$1.clusterform/compared" ] && [ ! -e "$1.clusterform/data" ]; then
+    echo delivered
+  elif [ -d "$1" ] && [ -n "$(ls -A -- "$1")" ]; then
+    echo occupied
+  else
+    echo vacant
+  fi
+  above=$1
+  while [ ! -d "$above" ]; do above=$(dirname -- "$above"); done
+  stat -L -c %d -- "$above"
+  echo $(($(stat -f -c '%a * %S' -- "$above") / 1024))
+  size "$1.clusterform/data"
+  cat -- "$1.clusterform/source" 2>/dev/null || printf '\n\n'
+}
+
+# Waits for the rsync of a killed run.
+enter() {
+  cd -- "$1.clusterform"
+  exec 8>lock
+  flock -w 120 8 || fail "another copy to $1 is running"
+}
+
+# begin DIR HOST SOURCE
+begin() {
+  mkdir -p -- "$1.clusterform"
+  enter "$1"
+  chmod 700 .
+  [ ! -d "$1" ] || [ -z "$(ls -A -- "$1")" ] || fail "$1 holds other data"
+  rm -f compared
+  mkdir -p data
+  printf '%s\n' "$2" "$3" >source.new
+  mv source.new source
+}
+
+# Serves the directory on the standard streams. The other side can neither write nor read anything else.
+serve() {
+  cd -- "$1"
+  settings=$(mktemp)
+  trap 'rm -f -- "$settings"' EXIT
+  printf '%s\n' 'log file = /dev/null' 'reverse lookup = no' '[data]' 'path = .' 'read only = yes' \
+    'use chroot = yes' 'uid = 0' 'gid = 0' 'numeric ids = yes' >"$settings"
+  rsync --server --daemon --config="$settings" . || [ $? = 24 ] # files have vanished
+}
+
+# Runs rsync against the server at the descriptors 3 and 4. Its remote shell must end when the server does.
+pull() {
+  [ -d data ] || fail "the copy isn't prepared"
+  rsync --archive --hard-links --acls --xattrs --numeric-ids --delete --blocking-io \
+    --rsh='sh -c "exec 5<&0 2>&- 8>&-; cat <&5 >&4 & exec cat <&3 4>&- 5<&-"' "$@" peer::data/ data/
+}
+
+# copy DIR OPTION...
+copy() {
+  enter "$1"
+  shift
+  exec 3<&0 4>&1 >&2
+  pull --info=progress2 --no-inc-recursive --human-readable --outbuf=N "$@" || [ $? = 24 ]
+  sync -f data 2>/dev/null || sync
+}
+
+confirm() {
+  enter "$1"
+  exec 3<&0 4>&1 >&2
+  differences=$(pull --dry-run --itemize-changes)
+  if [ -n "$differences" ]; then
+    printf '%s\n' "$differences" | head -n 5
+    fail "These files differ. Stop whatever writes to them. If nothing does, delete $PWD/data"
+  fi
+  : >compared
+  sync compared .
+}
+
+# The kernel refuses to rename a directory onto one that has entries.
+deliver() {
+  enter "$1"
+  [ -e compared ] || fail "the copy wasn't compared"
+  [ ! -d data ] || mv -T data "$1"
+  sync . ..
+}
+
+# Prints the processes that have a file of the directory open for writing, in any container.
+writers() {
+  {
+    find /proc/[0-9]*/fd -type l -perm -200 -exec stat -L -c '%d:%i %n' {} + 2>/dev/null || :
+    find "$1/" -type f -printf '%D:%i\n'
+  } | awk 'NF == 2 { split($2, part, "/"); pid[$1] = part[3]; next } $1 in pid { print pid[$1] }' | sort -u
+}

@@ -1,0 +1,113 @@
+package apps
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps"
+)
+
+var _ app.Source = App{}
+
+// localVolume is a persistent volume of a task.
+type localVolume struct{ ContainerPath, PersistenceID string }
+
+// endedStates are those of a task that certainly doesn't run. Marathon keeps listing one that has persistent volumes.
+var endedStates = []string{"TASK_KILLED", "TASK_FINISHED", "TASK_FAILED", "TASK_ERROR", "TASK_DROPPED", "TASK_GONE"}
+
+// mayRun is false for a mere reservation, which is listed as staging, without a version (TaskConversion.scala).
+func (t task) mayRun() bool {
+	return !slices.Contains(endedStates, t.State) && (t.State != "TASK_STAGING" || t.Version != "")
+}
+
+// mountsOf returns the persistent volumes and directories of the host of an app. A Docker app has two entries for a
+// persistent volume: one names it, and one mounts that name.
+func mountsOf(def object) (mounts []app.Mount) {
+	container := member(def, "container")
+	all, persistent := objects(container["volumes"]), persistentNames(def)
+	for _, v := range all {
+		inside, source := text(v["containerPath"]), text(v["hostPath"])
+		mounted := slices.ContainsFunc(all, func(other object) bool { return other["hostPath"] == inside })
+		switch {
+		case v["persistent"] != nil && !mounted:
+			mounts = append(mounts, app.Mount{Path: app.InTask(inside), Name: inside})
+		case slices.Contains(persistent, source):
+			mounts = append(mounts, app.Mount{Path: app.InTask(inside), Name: source})
+		case path.IsAbs(source):
+			mounts = append(mounts, app.Mount{Path: app.InTask(inside), Host: source})
+		}
+	}
+	for _, p := range objects(member(container, "docker")["parameters"]) {
+		parts := strings.Split(text(p["value"]), ":")
+		if p["key"] == "volume" && len(parts) > 1 && path.IsAbs(parts[0]) {
+			mounts = append(mounts, app.Mount{Path: app.InTask(parts[1]), Host: parts[0]})
+		}
+	}
+	return mounts
+}
+
+// mountOf returns what a definition has at the path of a volume block.
+func mountOf(def object, v app.Volume) (app.Mount, bool) {
+	return providers.First(mountsOf(def), func(m app.Mount) bool { return m.Path == app.InTask(v.Path) })
+}
+
+// Locate implements app.Source.
+func (a App) Locate(ask app.Ask, m app.Mount) (host []string, dir string, err error) {
+	now, err := a.deployed(ask)
+	if err != nil {
+		return nil, "", err
+	}
+	running := now.running()
+	if len(running) != 1 || len(now.Deployments) > 0 {
+		return nil, "", fmt.Errorf("%s is being deployed. Wait until it has exactly one task", a.id)
+	}
+	t := running[0]
+	cluster, _, err := a.cluster(ask)
+	if err != nil {
+		return nil, "", err
+	}
+	address, workDir, err := cluster.Agent(ask, app.Instance{ID: t.ID, Host: t.Host, Node: t.SlaveID})
+	host = []string{t.Host, address}
+	if err != nil || m.Host != "" {
+		return host, m.Host, err
+	}
+	declared, _ := providers.First(volumes(now.def), func(v object) bool { return v["containerPath"] == m.Name })
+	disk := cmp.Or(text(member(declared, "persistent")["type"]), "root")
+	v, listed := providers.First(t.LocalVolumes, func(v localVolume) bool { return v.ContainerPath == m.Name })
+	switch {
+	case disk != "root":
+		return nil, "", fmt.Errorf("the volume %s is on a disk of the type %s, which isn't supported", m.Name, disk)
+	case !listed:
+		return nil, "", fmt.Errorf("the task of %s doesn't have the volume %s", a.id, m.Name)
+	}
+	role := strings.ReplaceAll(cmp.Or(t.Role, a.role()), "/", " ") // Mesos, src/slave/paths.cpp
+	return host, path.Join(workDir, "volumes/roles", role, v.PersistenceID), nil
+}
+
+// Suspend implements app.Source.
+func (a App) Suspend(host []string) plan.Operation {
+	return a.call("stop "+a.id, func(f plan.Facts, turn steps.Turn) steps.Move {
+		now, why := a.now(f)
+		left := providers.Filter(now.Tasks, task.mayRun)
+		moved := slices.ContainsFunc(left, func(t task) bool { return !slices.Contains(host, t.Host) })
+		switch {
+		case why != "" || turn.Expired:
+			return steps.Move{State: why}
+		case now.def == nil:
+			return steps.Move{Fail: "somebody has removed it"}
+		case now.Instances > 1, now.Instances > 0 && moved:
+			return steps.Move{Fail: "it has been scaled, or its task has moved to another host"}
+		case now.Instances > 0 && turn.Sent == 0:
+			return steps.Move{Send: new(a.put(now.scaled(0), true))}
+		case len(left) > 0:
+			return steps.Move{State: "its task is in the state " + left[0].State}
+		}
+		return steps.Move{Done: now.Instances == 0 && len(now.Deployments) == 0, State: "its deployment goes on"}
+	})
+}
