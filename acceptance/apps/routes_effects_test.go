@@ -37,7 +37,7 @@ func proxiedBy(t *testing.T, text string) proxied {
 	for _, r := range p.Resources {
 		if a, ok := app.DeployedBy(r.Spec, nil); ok {
 			p.apps[r.Addr] = a
-		} else if r.Addr == "proxy.edge.routes" {
+		} else if r.Addr == "proxy.edge.routes" || r.Addr == "proxy.edge.names" {
 			p.files[r.Spec.Claim().ID] = r.Spec.(plan.Digester).Digest()
 		} else if r.Addr == "proxy.edge.settings" {
 			p.files[r.Spec.Claim().ID] = string(r.Spec.(linux.File).Content)

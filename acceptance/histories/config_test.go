@@ -37,6 +37,7 @@ type config struct {
 	jobs                                            map[string]job
 
 	proxy   bool   // m1 runs the proxy "edge"
+	names   bool   // it has a name server
 	adopted string // the file that adopt wrote, "" for a new cluster
 }
 
@@ -248,7 +249,15 @@ proxy "edge" {
   on        = host.m1
   platforms = [marathon.main, marathon.spare]
   groups    = ["external"]
-}
+%s}
+`
+
+const nameServerHCL = `
+  dns {
+    networks  = [host.m1.address]
+    resolvers = []
+    ttl       = "1s"
+  }
 `
 
 const appHCL = `
@@ -336,7 +345,7 @@ func (c config) hcl(s site) string {
 	if c.adopted != "" {
 		cluster = edited(c.adopted, cluster)
 	}
-	cluster += when(c.proxy, proxyHCL)
+	cluster += when(c.proxy, fmt.Sprintf(proxyHCL, when(c.names, nameServerHCL)))
 	return s.hcl(append([]string{"m1", "m2"}, c.agents...)) + s.sources + cluster + blocks.String()
 }
 

@@ -319,6 +319,8 @@ func (w *labHosts) write(host string, files map[string]string) {
 	w.on(host, script)
 }
 
+func (w *labHosts) names() string { return w.on("m1", "cat "+namesPath+" || :") }
+
 func (w *labHosts) erase(host string, dirs ...string) { w.on(host, "rm -rf "+strings.Join(dirs, " ")) }
 
 func (w *labHosts) install(host string, packages []string) {

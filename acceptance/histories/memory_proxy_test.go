@@ -69,6 +69,8 @@ func (m *machine) follow() {
 		}
 	}
 	m.edge.routes = c.Routes()
+	status.Names.Table = table.Digest([]byte(m.Files[namesPath].Content))
+	status.Names.Coming = table.Digest([]byte(m.Files[table.ConfigDir+"/"+table.ComingFile].Content))
 	m.put(table.StatusPath, regular(string(encode(status))))
 	m.put(table.StateDir+"/"+table.StateFile, regular(string(encode(m.edge))))
 }

@@ -21,6 +21,7 @@ var invariants = []struct {
 	{"nothing foreign is touched", values(foreign)},
 	{"the plan names each difference", allNamed},
 	{"the proxy grants what marathon-lb did", doorsHold},
+	{"names lead to the platforms of their apps", namesHold},
 	{"the data of volumes survives", volumesSurvive},
 	{"files have the right content", values(kind(fileOf))},
 	{"daemons have the right command line", values(kind(flagOf))},

@@ -58,7 +58,7 @@ func (t *trial) rollBack(n int, at cut) {
 	o := t.run(t.command("apply", "-rollback"), at)
 	killed := o.exit == -1 && at.signal != nil
 	switch {
-	case o.exit == 7 && (t.rollout.mayRefuse || t.namesStopped(o)):
+	case o.exit == 7 && (t.rollout.mayRefuse || t.namesStopped(o) || o.keepsAName()):
 		o.exits = []int{7}
 	case killed:
 		o.exits = []int{-1}

@@ -82,6 +82,7 @@ var changes = []change{
 	{"master", 1, func(_ *trial, c *config, n int) { c.master = next(c.master, 3, n) }, succeeds},
 	{"zookeeper", 1, func(_ *trial, c *config, n int) { c.zookeeper = next(c.zookeeper, 3, n) }, succeeds},
 	{"proxy", 2, func(_ *trial, c *config, _ int) { c.proxy = !c.proxy }, succeeds},
+	{"names", 1, func(_ *trial, c *config, _ int) { c.proxy, c.names = true, true }, succeeds},
 
 	{"broken-agents", 2, func(_ *trial, c *config, _ int) { c.brokenAgents = true }, fails},
 	{"broken-app", 2, func(t *trial, c *config, n int) {

@@ -34,6 +34,8 @@ type world interface {
 	// watch calls a function with the answers whenever they may have changed, until stop.
 	watch(func(answers []string)) (stop func())
 
+	// names returns the table of the name server on m1.
+	names() string
 	// edgeClient reaches the proxy "edge".
 	edgeClient() *http.Client
 

@@ -38,7 +38,7 @@ type text struct {
 }
 
 // silent are the arguments and blocks that call nobody.
-var silent = []string{"platform", "after", "name", "description", "route", moveBlock}
+var silent = []string{"platform", "after", "name", "dns_name", "vips", "description", "route", moveBlock}
 
 // textsOf returns all strings of a block, also those in an attribute json, without the nested blocks of some types.
 func textsOf(b providers.Body, prefix string, without []string) (out []text) {
@@ -89,12 +89,16 @@ func walk(path string, v cty.Value, found func(path, value string)) {
 
 // mentions finds the names of other kinds of platforms. It never quotes a text, which may be sensitive.
 func (d *declaration) mentions(texts []text) (out []Finding) {
+	texts = slices.Clone(texts)
+	for i, t := range texts {
+		_, texts[i].value = d.lookUp(t)
+	}
 	for _, k := range d.kinds {
 		for _, m := range k.Mentions {
 			for _, t := range texts {
 				if k.Block != d.kind.Block && m.Fit != Same && m.Pattern.MatchString(t.value) {
 					s := Setting{Name: t.name, At: t.at, Fit: m.Fit, Says: m.Says, Guess: true, Key: m.Pattern.String()}
-					out = append(out, Finding{Setting: s})
+					out = append(out, Finding{Setting: s, mention: true})
 				}
 			}
 		}
@@ -112,17 +116,21 @@ func PortKey(port any) string { return fmt.Sprint("port ", port) }
 // party is an app or a job of a report.
 type party struct {
 	*Outlook
-	texts []text
+	written *declaration
+	texts   []text
 	// addresses have a key, and as their value a text for people. Those that are kept outlive the move.
 	addresses, kept []Setting
 }
 
-// keptAddresses returns those of the routes in a translated block.
-func keptAddresses(b providers.Body) (out []Setting) {
+// keptAddresses returns those of the routes and service ports in a translated block.
+func (d *declaration) keptAddresses(b providers.Body) (out []Setting) {
 	s := new(Spec)
 	_ = providers.Decode(b, s) // the report has named its errors
 	for _, g := range s.programs() {
 		for _, p := range g.Ports {
+			if d.keepsPort(p.Service.V) {
+				out = append(out, Setting{Key: PortKey(p.Service.V), Value: PortKey(p.Service.V)})
+			}
 			for _, r := range p.Routes {
 				for _, host := range r.inTable().Hosts {
 					out = append(out, Setting{Key: "host " + host, Value: host})
@@ -145,6 +153,7 @@ type answer struct {
 
 // connect finds the calls, and names an address that ends as work on both sides.
 func connect(all []party, ks kinds) {
+	connectByDirectory(all)
 	answers := map[string][]answer{}
 	for i, p := range all {
 		for _, s := range p.kept {
@@ -179,7 +188,7 @@ func connect(all []party, ks kinds) {
 				p.drop(func(f Finding) bool { return f.Feature == Address && f.Key == s.Key && f.Fit == Differs })
 				name := fmt.Sprintf("%s, called by %s", s.Value, strings.Join(providers.SortedSet(names), ", "))
 				p.add(Setting{Name: name, At: s.At, Fit: Impossible, Says: "Others use an address of it that ends " +
-					"with the move. Give it a route, and let them use that first."})
+					"with the move. " + cmp.Or(s.Keep, "Give it a route, and let them use that first.")})
 			}
 		}
 	}
@@ -214,7 +223,8 @@ func (p party) call(t text, to plan.Addr, a answer) bool {
 	}
 	if p.Calls = append(p.Calls, c); a.ends {
 		p.add(Setting{Name: fmt.Sprintf("%s, for %s of %s", t.name, a.Value, to), At: t.at, Fit: Impossible,
-			Says: "It uses an address that ends when one of the two moves. Use a route of the other app instead."})
+			Says: "It uses an address that ends when one of the two moves. " +
+				cmp.Or(a.Keep, "Use a route of the other app instead.")})
 	}
 	return a.ends
 }

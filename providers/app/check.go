@@ -72,7 +72,8 @@ func (g *Program) check(in *providers.Instance, b providers.Body, taken map[stri
 		for _, r := range p.Routes {
 			ds = append(ds, r.check(p)...)
 		}
-		for _, n := range []providers.Attr[int]{p.Container, p.Host} {
+		ds = append(ds, p.checkVIPs()...)
+		for _, n := range []providers.Attr[int]{p.Container, p.Host, p.Service} {
 			if n.Set && (n.V < 1 || n.V > 65535) {
 				errorf(n.At, "Invalid port", "A port is a number from 1 to 65535, not %d.", n.V)
 			}

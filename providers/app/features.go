@@ -116,6 +116,8 @@ type Setting struct {
 	// Fit and Says are as in Equal. Kind.Describe sets them for what holds on all other platforms.
 	Fit  Fit
 	Says string
+	// Keep says what to declare so that an Address outlives a move, "" if nothing does that.
+	Keep string
 	// Needed says that the workload fails without it, even if it is only a default.
 	Needed bool
 	// Guess says that it was found in text, so that plans and exports only warn.

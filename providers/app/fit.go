@@ -28,6 +28,9 @@ type declaration struct {
 	move *Move
 	// base is the image for tasks without one, "" for none.
 	base string
+	// directory is nil if no proxy keeps the addresses from Mesos. doubts are the names that don't work without one.
+	directory AddressBook
+	doubts    []Finding
 }
 
 func (ks kinds) declare(in *providers.Instance, ref providers.Attr[providers.Ref]) (*declaration, diag.List) {
@@ -57,6 +60,8 @@ type Finding struct {
 	Setting
 	// block is the type of the platform's block that it comes from, "" for none.
 	block string
+	// mention says that it is about a name in a text.
+	mention bool
 }
 
 // translation is a block as its platform gets it.
@@ -103,7 +108,7 @@ func (d *declaration) translate(from Kind) (t translation, ds diag.List) {
 		}
 		t.findings = append(t.findings, Finding{Setting: s})
 	}
-	t.findings = append(t.findings, d.mentions(d.texts(t))...)
+	t.findings = slices.Concat(t.findings, d.mentions(d.texts(t)), d.otherResolvers(t))
 	return t, ds
 }
 
@@ -120,7 +125,7 @@ func (d *declaration) texts(t translation) []text {
 
 // carry adds a setting of another kind of platform to a translation. What the block says itself has priority.
 func (d *declaration) carry(t *translation, s Setting, k Kind) {
-	if s.Feature == Address && s.Fit == Same {
+	if s.Feature == Address && s.Fit == Same || d.keeps(s) {
 		return
 	}
 	s, wanted := d.find(s)
@@ -231,6 +236,8 @@ func (d *declaration) admit(accept func(*providers.Instance) diag.List) diag.Lis
 		switch {
 		case f.Fit != Impossible:
 		case f.Feature == LocalData: // the plan asks for consent when the app starts there
+		case f.mention: // CheckNames knows the proxies
+			d.doubts = append(d.doubts, f)
 		case f.Guess:
 			ds = append(ds, diag.Warnf(f.At, "Name doesn't move", "%s: %s", f.Name, f.Says)...)
 		case f.block != "":

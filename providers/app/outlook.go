@@ -63,11 +63,11 @@ func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 			target = second
 		}
 		p := party{Outlook: &Outlook{Addr: r.Addr, Kind: d.in.Type, Name: workloadOf(r).Name(), Platform: d.address},
-			texts: textsOf(d.in.Body, "", nil)}
+			written: d, texts: textsOf(d.in.Body, "", nil)}
 		switch {
 		case d.is(t.To) && target.move == nil:
 			own, _ := d.translate(Kind{})
-			p.There, p.texts, p.kept = true, d.texts(own), keptAddresses(own.in.Body)
+			p.There, p.texts, p.kept = true, d.texts(own), d.keptAddresses(own.in.Body)
 		case target.kind.Block == "":
 			p.add(Setting{Name: "platform", At: d.in.Range, Fit: Impossible,
 				Says: strings.TrimSpace(fmt.Sprintf("%s doesn't run %ss. %s", t.To, p.Kind, lacks))})
@@ -106,7 +106,7 @@ func (d *declaration) is(platform string) bool {
 func (d *declaration) on(t Target) (target *declaration, lacks string, _ error) {
 	var known []string
 	found := false
-	target = &declaration{kinds: d.kinds, in: d.in, address: t.To}
+	target = &declaration{kinds: d.kinds, in: d.in, address: t.To, directory: d.directory}
 	for _, k := range d.kinds {
 		p := k.Of(d.in.World.Handles[t.To])
 		if known = append(known, k.Block); p == nil && k.Block != t.To {
@@ -147,7 +147,7 @@ func (d *declaration) asItRuns(from Kind) (t translation, write []string, ds dia
 func (d *declaration) judge(o *party, now *declaration) (name string) {
 	from := now.kind
 	t, write, ds := d.asItRuns(from)
-	o.texts, o.kept = d.texts(t), keptAddresses(t.in.Body)
+	o.texts, o.kept = d.texts(t), d.keptAddresses(t.in.Body)
 	if settings, _ := from.describe(&now.in); from.Block != d.kind.Block { // asItRuns has the same errors
 		o.addresses = providers.Filter(settings, func(s Setting) bool { return s.Feature == Address })
 	}

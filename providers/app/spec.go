@@ -20,6 +20,7 @@ type Spec struct {
 	Program
 	Platform  providers.Attr[providers.Ref]      `cf:"platform,required" doc:"platform that runs it, such as marathon.main"`
 	Name      providers.Attr[string]             `cf:"name" doc:"name on the platform, with slashes between groups; default: the label"`
+	DNSName   providers.Attr[string]             `cf:"dns_name" doc:"what a proxy's name server makes its name from, such as an earlier name; \"\" for none; default: name"`
 	Instances providers.Attr[int]                `cf:"instances" doc:"number of tasks; if missing, a new app gets one, and later scaling by others stays"`
 	After     providers.Attr[providers.Refs]     `cf:"after" doc:"apps that must be healthy before this one is deployed"`
 	Timeout   providers.Attr[providers.Duration] `cf:"timeout" doc:"time for a deployment to become healthy, after which the previous version is restored; default: 10m"`
@@ -80,6 +81,9 @@ type Port struct {
 	Host      providers.Attr[int]    `cf:"host" doc:"fixed port on the host; default: any free one"`
 	Protocol  providers.Attr[string] `cf:"protocol" doc:"tcp (default) or udp"`
 	Routes    []Route                `cf:"route,block" doc:"addresses under which a proxy serves it"`
+
+	VIPs    providers.Attr[providers.StringList] `cf:"vips" doc:"named VIPs of DC/OS that a proxy with a dns block serves, such as \"shopdb:5432\""`
+	Service providers.Attr[int]                  `cf:"service_port" doc:"its service port from Marathon, which a proxy with a dns block and its group keeps"`
 }
 
 // Health is a health check.

@@ -45,7 +45,8 @@ func (cs *Clusters) Provider() providers.Provider {
 		},
 		Settle:  cs.settle,
 		Effects: cs.secondSides,
-		Orphans: map[string]func(plan.Orphan) plan.Spec{objectKind: cs.orphan, kubeadm.NodeClaim: kubeadm.Dissolve},
+		Orphans: map[string]func(plan.Orphan) plan.Spec{objectKind: cs.orphan, kubeadm.NodeClaim: kubeadm.Dissolve,
+			forwardKind: removeForward},
 	}
 }
 
@@ -65,6 +66,7 @@ type block struct {
 	Via        providers.Attr[providers.Hosts] `cf:"via" doc:"hosts whose SSH server forwards the connections to the API server, tried in order; default: connect directly"`
 	NodePorts  providers.Attr[bool]            `cf:"node_ports" doc:"proxies can't reach the addresses of pods, so apps with routes get node ports"`
 	BaseImage  providers.Attr[string]          `cf:"base_image,reads" doc:"image for the apps and jobs that have none, such as \"debian:12\""`
+	Forward    providers.Attr[bool]            `cf:"forward_names" doc:"false keeps a proxy with a dns block from adding its zones to CoreDNS; default: true"`
 	kubeadm.Block
 }
 
@@ -80,6 +82,7 @@ type Cluster struct {
 	all       *Clusters
 	installed *kubeadm.Cluster // nil for an existing one
 	access    kube.Access
+	ownDNS    bool // others configure its resolver
 	declared  map[identity][]declaration
 }
 
@@ -100,7 +103,7 @@ func CheckNamespace(a providers.Attr[string]) diag.List {
 
 func (cs *Clusters) expand(in *providers.Instance, b *block) (providers.Expansion, diag.List) {
 	c := &Cluster{Lane: string(in.Addr), Owner: in.World.Name, Namespace: b.Namespace.Or("default"),
-		NodePorts: b.NodePorts.V, BaseImage: b.BaseImage.V, all: cs}
+		NodePorts: b.NodePorts.V, BaseImage: b.BaseImage.V, ownDNS: !b.Forward.Or(true), all: cs}
 	expand := c.connect
 	if b.ControlPlanes.Set {
 		expand = c.install

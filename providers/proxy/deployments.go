@@ -17,6 +17,9 @@ import (
 func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
 	routed := map[string][]int{} // indexes of ports, by ID of an app
 	for _, r := range declared {
+		if r.Implied {
+			continue
+		}
 		for _, b := range r.Backends {
 			routed[app.ClaimID(b)] = append(routed[app.ClaimID(b)], b.Index)
 		}

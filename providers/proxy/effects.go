@@ -24,6 +24,11 @@ func (f *forecast) report(out map[string][]plan.Effect) {
 	}
 	add(f.cause(nil), f.listeners()...)
 	add(f.cause(nil), f.occupied()...)
+	add(f.cause(nil), f.nameServer()...)
+	add(f.cause(nil), f.sideDoors()...)
+	if effects := f.changedNames(); effects != nil {
+		add(f.files[namesPath].Key(), effects...)
+	}
 	for _, address := range providers.SortedSet(slices.Concat(f.before.addresses(), f.after.addresses())) {
 		before, after := f.before.at(address), f.after.at(address)
 		if effects := f.compare(address, before, after); effects != nil {

@@ -24,7 +24,7 @@ const (
 )
 
 // decisive are the files that decide what a proxy serves. The first one that changes shows the effects.
-var decisive = []string{tablePath, settingsPath, platformsPath, followerPath}
+var decisive = []string{tablePath, settingsPath, platformsPath, followerPath, namesPath}
 
 // appChange is a change that deploys or removes an app.
 type appChange struct {

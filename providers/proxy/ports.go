@@ -22,6 +22,9 @@ awk -v own="$(id -u ` + haproxyUser + ` 2>/dev/null)" '$4 == "0A" && $8 "" != ow
 // declaredPorts returns the ports of the proxy and of its route blocks. Apply fails if it can't have one of them.
 func declaredPorts(s table.Settings, t table.Table) []int {
 	ports := s.OwnPorts()
+	if s.DNS != nil {
+		ports = append(ports, dnsPort)
+	}
 	for _, r := range t {
 		if r.Listen != 0 {
 			ports = append(ports, r.Listen)
@@ -42,6 +45,7 @@ func (f *forecast) occupied() (out []plan.Effect) {
 		sockets, _ := listening.In(facts)
 		bind := f.after.owners[":"+strconv.Itoa(port)].Bind
 		oneAddress := isOneAddress(bind) || bind == "" && isOneAddress(f.after.settings.Address)
+		oneAddress = oneAddress || port == dnsPort && f.after.settings.DNS != nil
 		held := slices.ContainsFunc(strings.Fields(sockets.String()), func(socket string) bool {
 			address, found := strings.CutSuffix(socket, fmt.Sprintf(":%04X", port))
 			return found && (!oneAddress || strings.Trim(address, "0") == "")

@@ -3,7 +3,7 @@
 //
 // This file describes the two daemons. settle.go makes each proxy's table of the routes of all apps,
 // and routes.go is the resource that puts it in force. forecast.go finds what a plan does to
-// addresses. The packages below run on the hosts; start reading them at follower.
+// addresses, and dns.go begins the name server. What runs on the hosts starts at the package follower.
 package proxy
 
 import (
@@ -61,6 +61,7 @@ type Block struct {
 	Lines         *linesBlock                          `cf:"haproxy,block" doc:"your own lines for HAProxy's configuration; they follow those of clusterform"`
 	Logins        []loginBlock                         `cf:"login,block" doc:"the user as which the follower reads a Marathon, instead of the one in basic_auth"`
 	HTTPS         *httpsBlock                          `cf:"https,block" doc:"serve all routes with a host over HTTPS, too"`
+	DNS           *dnsBlock                            `cf:"dns,block" doc:"answer the names of Mesos-DNS and DC/OS for the apps of all its platforms"`
 	Rollout       *rolling.Block                       `cf:"rollout,block" doc:"how many hosts change at a time, and in which order"`
 }
 
@@ -94,6 +95,9 @@ type proxy struct {
 	access      []feed.Access
 	needs       []string // keys of the platforms' resources
 	writable    []string // platforms whose own login can change apps
+	// dns and directory are nil without a dns block.
+	dns       *nameServer
+	directory *directory
 
 	pkg          linux.Package
 	from         *source.Source
@@ -109,7 +113,8 @@ func (b *Block) expand(in *providers.Instance, kinds []app.Kind) (providers.Expa
 	from, more := daemon.Source(in, b.Source)
 	p.from, p.pkg = from, from.Package("haproxy", b.Version.Or(">= "+minimum.Proxy.From))
 	p.pkg.Risk = plan.Risk{Level: plan.Reload}
-	ds = slices.Concat(ds, more, p.logIn(b.Logins), p.listen(b), p.trust(b), p.ownLines(b.Lines), p.secure(in, b.HTTPS))
+	ds = slices.Concat(ds, more, p.logIn(b.Logins), p.listen(b), p.trust(b), p.ownLines(b.Lines), p.secure(in, b.HTTPS),
+		p.answer(in, b.DNS))
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
@@ -124,6 +129,7 @@ func (b *Block) expand(in *providers.Instance, kinds []app.Kind) (providers.Expa
 		p.tables = append(p.tables, r)
 	}
 	x.Resources, x.Groups = slices.Concat(feeds.Resources, x.Resources, p.tables), append(x.Groups, feeds.Groups...)
+	x.Resources = append(x.Resources, p.nameResources(in, hosts)...)
 	return x, append(ds, more...)
 }
 
@@ -322,7 +328,8 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	if p.settings.HTTPSPort != 0 {
 		p.describeCertificates(d)
 	}
-	d.Unit(unit(followerService, "Follower of clusterform's proxy", followerUser, "ExecStart="+followerPath+" follow"))
+	start := "ExecStart=" + followerPath + " follow" + when(p.dns != nil, "\nFileDescriptorStoreMax=16")
+	d.Unit(unit(followerService, "Follower of clusterform's proxy", followerUser, start))
 	d.Service.Check = daemon.Check{Command: followerPath + " check", What: "HAProxy runs its configuration"}
 	d.Service.Role = besideHAProxy{p}
 	d.Run("follower", haproxy.Key())

@@ -127,16 +127,21 @@ func (s routes) Return(past plan.Snapshot) plan.Spec {
 	if past.Noted[notedTable] == "" { // the rollout made the proxy
 		return linux.Back(past)
 	}
-	kept := steps.Kept{Path: tablePath, Content: mostBytes}
+	return returned{linux.Back(past), s, s.wait(past.Noted[notedTable]), keptCopy(past, tablePath)}
+}
+
+// keptCopy asks for a file as it was before a rollout.
+func keptCopy(past plan.Snapshot, path string) steps.Kept {
+	kept := steps.Kept{Path: path, Content: mostBytes}
 	for _, o := range past.Objects {
-		if o.ID == tablePath {
+		if o.ID == path {
 			kept.Dir = o.Copy
 		}
 	}
-	return returned{linux.Back(past), s, s.wait(past.Noted[notedTable]), kept}
+	return kept
 }
 
-// returned is the table as it was before a rollout.
+// returned is a table of routes or names as it was before a rollout.
 type returned struct {
 	plan.Spec
 	plan.Retainer
@@ -148,12 +153,13 @@ func (r returned) Queries() []plan.Query { return append(r.Spec.Queries(), r.kep
 
 // Retained implements plan.PastRetainer.
 func (r returned) Retained(c plan.Claim, f plan.Facts) bool {
-	var list table.Table
+	type row struct{ Backends []table.Backend }
+	var list []row
 	have, _ := r.kept.In(f)
 	_ = json.Unmarshal(have.File.Content, &list) // Diff refuses a copy that is missing
 	getsRequests := func(b table.Backend) bool { return b.Share > 0 && app.ClaimID(b) == c.ID }
-	return c.Kind == app.Apps && slices.ContainsFunc(list, func(route table.Route) bool {
-		return slices.ContainsFunc(route.Backends, getsRequests)
+	return c.Kind == app.Apps && slices.ContainsFunc(list, func(one row) bool {
+		return slices.ContainsFunc(one.Backends, getsRequests)
 	})
 }
 

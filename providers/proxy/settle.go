@@ -20,6 +20,13 @@ func (p *proxy) Serves(platform string, r *app.Route) bool {
 	return slices.Contains(p.platforms, platform) && inGroup(p.settings, r)
 }
 
+// servesAny reports whether it serves one of a route's back ends.
+func (p *proxy) servesAny(r app.Routed) bool {
+	return slices.ContainsFunc(r.Backends, func(b table.Backend) bool {
+		return p.Serves(b.Platform, r.Declared) && p.Excludes(b.Labels, b.Index) == nil
+	})
+}
+
 func inGroup(s table.Settings, r *app.Route) bool {
 	return !r.Group.Set || s.InGroup([]string{r.Group.V})
 }
@@ -37,10 +44,8 @@ func settle(rs []*plan.Resource) (ds diag.List) {
 			proxies = append(proxies, s.proxy)
 		}
 	}
-	if len(proxies) == 0 {
-		return nil
-	}
 	all, said := app.Routes(rs), map[string]bool{}
+	ds = settleNames(proxies, all, rs)
 	for _, p := range proxies {
 		for _, d := range p.serve(all, rs) {
 			if !said[d.Error()] { // several proxies may say the same
@@ -55,10 +60,11 @@ func (p *proxy) serve(all []app.Routed, rs []*plan.Resource) (ds diag.List) {
 	spec := routes{proxy: p, unfollowed: map[string]app.Routed{}, blocks: map[string]app.Routed{}}
 	var groups [][]app.Routed // each becomes one route
 	owners := map[string]int{}
+	if p.directory != nil {
+		all = slices.Concat(all, p.directory.routes)
+	}
 	for _, r := range all {
-		serves := slices.ContainsFunc(r.Backends, func(b table.Backend) bool {
-			return p.Serves(b.Platform, r.Declared) && p.Excludes(b.Labels, b.Index) == nil
-		})
+		serves := p.servesAny(r)
 		for _, address := range r.Addresses() {
 			if _, taken := spec.blocks[address]; serves || !taken {
 				spec.blocks[address] = r
@@ -83,8 +89,9 @@ func (p *proxy) serve(all []app.Routed, rs []*plan.Resource) (ds diag.List) {
 	for _, g := range groups {
 		r := weighted(g)
 		spec.list = append(spec.list, r)
-		names = append(names, r.Hosts...)
-		names = append(names, r.Redirects...)
+		if !r.VIP { // every client can read a certificate
+			names = slices.Concat(names, r.Hosts, r.Redirects)
+		}
 	}
 	slices.SortFunc(spec.list, func(a, b table.Route) int { return strings.Compare(a.Name(), b.Name()) })
 	spec.file = fileOf(spec.list)
@@ -109,7 +116,7 @@ func (p *proxy) check(r app.Routed) diag.List {
 		}
 	}
 	switch d := r.Declared; {
-	case slices.Contains(p.settings.OwnPorts(), r.Listen):
+	case slices.Contains(p.settings.OwnPorts(), r.Listen), p.dns != nil && r.Listen == dnsPort:
 		return diag.Errorf(d.Listen.At, "Port of the proxy", "%s uses the port %d itself. Use another one.",
 			p.addr, r.Listen)
 	case r.HTTPSOnly && p.settings.HTTPSPort == 0 && !p.settings.TrustsHeaders():

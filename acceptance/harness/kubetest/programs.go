@@ -44,6 +44,10 @@ tar -C root -cf new.tar . && mv new.tar base.tar && rm -rf root`
 // corefile replaces that of kubeadm, which is too new for the CoreDNS of conda-forge and forwards queries.
 const corefile = ".:53 {\n errors\n health\n ready\n kubernetes cluster.local\n}\n"
 
+// startCoreDNS keeps the blocks that follow the first one in the cluster's own file.
+const startCoreDNS = `{ busybox cat /Corefile; busybox sed '1,/^}/d' /etc/coredns/Corefile; } >/dev/shm/Corefile
+exec /coredns -conf /dev/shm/Corefile`
+
 // PushImages puts the images that kubeadm lists for some versions, and kubectl, into REGISTRY/k8s.
 func PushImages(t *testing.T, registry string, versions ...string) {
 	var base v1.Layer
@@ -77,7 +81,7 @@ mkdir usr/bin && ln -s busybox usr/bin/sh && tar -cf layer.tar usr`)
 				config.Entrypoint = []string{"busybox", "sh", "-c",
 					"[ $# = 0 ] || exit 0; trap exit TERM; busybox sleep 9999999 & wait", "pause"}
 			case "coredns":
-				config.Entrypoint = []string{"busybox", "sh", "-c", "exec /coredns -conf /Corefile"}
+				config.Entrypoint = []string{"busybox", "sh", "-c", startCoreDNS}
 				layers = append(layers, fixture.LayerOf(t, map[string][]byte{"Corefile": []byte(corefile)}),
 					fixture.LayerOf(t, map[string][]byte{"coredns": coredns}))
 			default:

@@ -19,6 +19,8 @@ type App struct {
 	// acceptsGaps says that the declaration chooses how many pods an update takes away, even if that means downtime.
 	acceptsGaps bool
 	ingress     bool
+	// native says that it does without the variables of Marathon, and so without the addresses from Mesos.
+	native bool
 }
 
 var _ app.App = App{}

@@ -132,6 +132,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	a := App{workload: w.workload, ports: w.ports, ingress: b.Ingress.V,
 		acceptsGaps: b.MaxUnavailable.Set || !s.Overlap.Or(s.Node() == "")}
 	a.timeout = cmp.Or(s.Timeout.V.Duration, app.Deadline)
+	a.native = !b.Variables.Or(true)
 	a.instances = s.Instances.Or(-1)
 	a.disposable = s.DisposablePaths()
 	return a, w.ds

@@ -2,7 +2,6 @@ package apps
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"net/netip"
 	"path"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 // Sources: records/generator.go of Mesos-DNS, dcos_l4lb_mesos_poller.erl of dcos-net, and the manuals of Registrator
@@ -25,11 +25,17 @@ const isFramework = "It talks to the masters of Mesos, as a framework does. No f
 const inConsul = "It is registered in Consul, and nothing does that on the new platform. Register it there, or let " +
 	"its callers use a route."
 
+// keepers say what keeps an address, by the first word of its key.
+var keepers = map[string]string{"name": keepName, "VIP": keepName,
+	"port": "To keep the port, give a proxy a dns block and groups = [\"*\"], or give the app a route with listen."}
+
+const keepName = "To keep the name, add a dns block to a proxy that follows both platforms."
+
 // mentions are the names that only Mesos and Marathon provide.
 var mentions = []app.Mention{
 	{Pattern: regexp.MustCompile(`([\w.-]*\w)\.(mesos|thisdcos\.directory)(?:$|[^\w.-]|\.(?:$|\W))`), Keys: nameKeys,
 		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Mesos-DNS or DC/OS, which only finds tasks on " +
-			"Mesos. Use the host name of a route instead."}},
+			"Mesos. A proxy with a dns block keeps the names of declared apps, and those of its record blocks."}},
 	{Pattern: regexp.MustCompile(`([\w-]+)(?:\._tcp)?\.service\.(?:[\w-]+\.)?consul\b`),
 		Keys: func(m []string) []string { return []string{consulKey(strings.TrimPrefix(m[1], "_"))} },
 		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Consul. Let the new platform resolve " +
@@ -47,18 +53,10 @@ var mentions = []app.Mention{
 		Says: "It uses MARATHON_APP_VERSION, which other platforms don't set. Set your own variable in env."}},
 }
 
-func nameKey(label string) string     { return "name " + dnsLabel(label) }
+func nameKey(label string) string     { return "name " + table.DNSLabel(label) }
 func vipKey(address string) string    { return "VIP " + address }
 func consulKey(name string) string    { return "Consul " + strings.ToLower(name) }
-func frameworkKey(name string) string { return "framework " + dnsLabel(name) }
-
-var notInLabel = regexp.MustCompile(`[^a-z0-9-]`)
-
-// dnsLabel is the rule of Mesos-DNS and DC/OS for a part of a name.
-func dnsLabel(text string) string {
-	text = strings.NewReplacer(".", "-", "_", "-").Replace(strings.ToLower(text))
-	return fmt.Sprintf("%.63s", strings.Trim(notInLabel.ReplaceAllString(text, ""), "-"))
-}
+func frameworkKey(name string) string { return "framework " + table.DNSLabel(name) }
 
 // viewsOfTasks are the parts of names that follow the framework.
 var viewsOfTasks = []string{"slave", "dcos", "agentip", "containerip", "autoip"}
@@ -93,8 +91,11 @@ func portKeys(match []string) []string {
 
 // address describes one under which others may call the app. verdict is what holds if no caller is known.
 func (d *describer) address(path, key, shown string, verdict app.Equal) {
-	d.AddAs(path, app.Setting{Feature: app.Address, Key: key, Value: shown, Fit: verdict.Fit, Says: verdict.Says,
-		Guess: true})
+	s := app.Setting{Feature: app.Address, Key: key, Value: shown, Fit: verdict.Fit, Says: verdict.Says, Guess: true}
+	if kind, _, _ := strings.Cut(key, " "); s.Fit != app.Impossible {
+		s.Keep = keepers[kind]
+	}
+	d.AddAs(path, s)
 }
 
 // id returns the parts of the app's id.
@@ -114,14 +115,14 @@ func (d *describer) names() {
 	reversed := slices.Clone(id)
 	slices.Reverse(reversed)
 	task := strings.Join(reversed, ".")
-	d.address("id", nameKey(task), dnsLabel(task)+".marathon.mesos", app.Equal{})
+	d.address("id", nameKey(task), table.DNSLabel(task)+".marathon.mesos", app.Equal{})
 
 	framework := app.Equal{}
 	if labels["DCOS_PACKAGE_FRAMEWORK_NAME"] != "" || labels["DCOS_PACKAGE_IS_FRAMEWORK"] == "true" {
 		framework = app.Equal{Fit: app.Impossible, Says: isFramework}
 	}
 	if name := cmp.Or(labels["DCOS_PACKAGE_FRAMEWORK_NAME"], path.Join(id...)); name != "marathon" {
-		d.address("labels", frameworkKey(name), "the names of the framework "+dnsLabel(name), framework)
+		d.address("labels", frameworkKey(name), "the names of the framework "+table.DNSLabel(name), framework)
 	}
 
 	registered := app.Equal{Fit: app.Impossible, Says: inConsul}
@@ -144,7 +145,7 @@ func (d *describer) names() {
 }
 
 // portLabels describes the labels of a port. Those that start with VIP declare a load balancer of DC/OS.
-func (d *describer) portLabels(p describedPort, labels object) {
+func (d *describer) portLabels(p *describedPort, labels object) {
 	for _, label := range slices.Sorted(maps.Keys(labels)) {
 		at, value := p.path+".labels."+label, text(labels[label])
 		name, port, _ := strings.Cut(value, ":")
@@ -158,10 +159,12 @@ func (d *describer) portLabels(p describedPort, labels object) {
 			d.address(at, vipKey(value), value, app.Equal{Fit: app.Impossible,
 				Says: "Only DC/OS serves this virtual address. Give the port a route, and let its callers use that."})
 		default:
-			name = strings.Join(providers.Map(strings.Split(name, "."), dnsLabel), ".")
+			name = strings.Join(providers.Map(strings.Split(name, "."), table.DNSLabel), ".")
 			d.address(at, vipKey(name), name+".marathon.l4lb.thisdcos.directory:"+port, app.Equal{Fit: app.Differs,
-				Says: "The name of this VIP ends with the move. If a caller has it in its image, give the " +
-					"port a route."})
+				Says: "The name of this VIP ends with the move, and a caller may have it in its image. " + keepName})
+			if _, number := app.SplitVIP(name + ":" + port); number > 0 {
+				p.vips = append(p.vips, name+":"+port)
+			}
 		}
 	}
 }

@@ -23,6 +23,7 @@ type describedPort struct {
 	// Marathon chooses it.
 	inside, host, service int
 	block                 *providers.Body // nil for one of the definition
+	vips                  []string
 }
 
 var (
@@ -87,8 +88,8 @@ func (d *describer) readPorts() (path string, onHost, implied bool) {
 			p.host = p.service
 		}
 		p.inside = cmp.Or(p.inside, p.host)
+		d.portLabels(&p, member(o, "labels"))
 		d.ports = append(d.ports, p)
-		d.portLabels(p, member(o, "labels"))
 		delete(o, "labels")
 		for _, field := range slices.Sorted(maps.Keys(o)) {
 			d.Add(p.path+"."+field, "", "", nil)
@@ -145,6 +146,9 @@ func (p describedPort) body(onHost bool) (b providers.Body) {
 	if p.host > 0 {
 		b.Set("host", cty.NumberIntVal(int64(p.host)), "")
 	}
+	if p.vips != nil {
+		b.Set("vips", cty.ListVal(providers.Map(p.vips, cty.StringVal)), "")
+	}
 	if p.protocol != "tcp" {
 		b.SetText("protocol", p.protocol, "")
 	}
@@ -170,6 +174,18 @@ func (d *describer) freePort(service int) int {
 	return n
 }
 
+// servicePort records the number for proxies.
+func (d *describer) servicePort(p describedPort) {
+	if p.protocol == "udp" {
+		return
+	}
+	d.Common(p.path, func(b *providers.Body, at string) {
+		var port providers.Body
+		port.Set("service_port", cty.NumberIntVal(int64(p.service)), at)
+		b.Block("port", port, p.name)
+	})
+}
+
 // routes describes the labels for proxies as the route blocks that adopt makes of them.
 func (d *describer) routes() {
 	shown := feed.App{Name: d.Label(), Labels: d.Strings("labels")}
@@ -190,6 +206,7 @@ func (d *describer) routes() {
 		}
 		if p.service > 0 && !app.Sets(route, "listen") {
 			d.Add(p.path, app.ServicePort, "", float64(p.service))
+			d.servicePort(p)
 		}
 		if n := cmp.Or(readLabels(shown, i).Listen, p.service); n > 0 {
 			d.address(p.path, app.PortKey(n), fmt.Sprint("the service port ", n), app.Equal{})

@@ -2,7 +2,7 @@
 // proxy up to date, and has the subcommands that platforms need on their hosts.
 //
 // Package onhost embeds it. It must import only the standard library, and packages of this
-// project that do the same. The one exception is a reader for xz.
+// project that do the same. The exceptions are a reader for xz, and a library for DNS.
 package main
 
 import (

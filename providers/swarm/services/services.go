@@ -96,6 +96,8 @@ type App struct {
 	// statesOverlap says that the declaration sets overlap, to either value.
 	statesOverlap bool
 	disposable    []string // mount points
+	// native says that it does without the variables of Marathon, and so without the addresses from Mesos.
+	native bool
 	// restores is the version that the spec was copied from, "" for a declared one.
 	restores string
 	// abandoned says that its block is gone, and that of its swarm too.

@@ -91,6 +91,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 			w.disposable = append(w.disposable, path.Clean(v.Path))
 		}
 	}
+	w.native = !w.b.Variables.Or(true)
 	p.shared.declared.Store(declaration{p.swarm.Name, w.name}, p)
 	if has(w.out, mounts, "Source", probePath) {
 		p.shared.probed.Store(p.swarm.Name, true)

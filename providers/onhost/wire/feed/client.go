@@ -34,6 +34,8 @@ type Access struct {
 	Lenient     bool   `json:"lenient,omitempty"`
 	// Login is the path of a file that replaces the fields above, for a Source that says so.
 	Login string `json:"login,omitempty"`
+	// Tasks asks for App.Tasks.
+	Tasks bool `json:"-"`
 }
 
 // Client sends requests to the servers of a platform. It stays with a server until that one fails.

@@ -21,6 +21,17 @@ type Source interface {
 	Watch(ctx context.Context, changed func()) error
 }
 
+// Framework is a Source that runs on Mesos. Its apps have names in DNS without being declared.
+type Framework interface {
+	Leaders(ctx context.Context) (Leaders, error)
+}
+
+// Leaders are the hosts of the leading master and scheduler, "" if they are unknown.
+type Leaders struct {
+	Master    string `json:"master,omitempty"`
+	Scheduler string `json:"scheduler,omitempty"`
+}
+
 // App is an app on a platform.
 type App struct {
 	Name   string            `json:"name"` // as app.Workload.Name returns it
@@ -31,6 +42,14 @@ type App struct {
 	Wanted    int        `json:"wanted"`
 	Ports     []Port     `json:"ports,omitempty"` // in the order of their declaration
 	Endpoints []Endpoint `json:"endpoints,omitempty"`
+	// Tasks may be missing without Access.Tasks.
+	Tasks []Task `json:"tasks,omitempty"`
+}
+
+// Task is a running task, with or without ports.
+type Task struct {
+	Host  string `json:"host"` // name or IP address at which its fixed ports answer
+	Ready bool   `json:"ready,omitempty"`
 }
 
 // Port is a port of an app's definition.

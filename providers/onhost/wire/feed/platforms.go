@@ -7,6 +7,9 @@ const (
 	Kubernetes = "kubernetes"
 )
 
+// UsualFramework is the name with which Marathon registers by default.
+const UsualFramework = "marathon"
+
 // KubernetesLogin is the content of the file Access.Login.
 type KubernetesLogin struct {
 	Access

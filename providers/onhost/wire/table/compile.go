@@ -49,6 +49,10 @@ func (c *Compiler) Declare(r Route) { c.declare(r, ofBlock) }
 func (c *Compiler) DeclareUnproven(r Route) { c.declare(r, ofUnprovenBlock) }
 
 func (c *Compiler) declare(r Route, rank rank) {
+	if r.VIP {
+		c.claims = append(c.claims, claim{Route: r, rank: rank})
+		return
+	}
 	var shared []string
 	var closed []claim
 	c.guard(Guard{Hosts: r.Hosts, Paths: r.Paths, Login: r.Login})

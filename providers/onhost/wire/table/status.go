@@ -23,7 +23,8 @@ type Status struct {
 	// Backends are those of the table and those that are still in force.
 	Backends []Backend `json:"backends,omitempty"`
 	// Problems are about single apps: labels that have no effect, and addresses that are taken.
-	Problems []string `json:"problems,omitempty"`
+	Problems []string    `json:"problems,omitempty"`
+	Names    NamesStatus `json:"names,omitzero"`
 }
 
 // ReachTimeout is how long a deployment waits for a proxy to reach its new tasks.

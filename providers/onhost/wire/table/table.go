@@ -59,6 +59,7 @@ type Settings struct {
 	Trusted       []string `json:"trusted,omitempty"`
 	ProxyProtocol bool     `json:"proxy_protocol,omitempty"`
 	Lines         Lines    `json:"lines,omitzero"`
+	DNS           *DNS     `json:"dns,omitempty"`
 }
 
 // Lines are the user's own lines for the sections of HAProxy's file.
@@ -104,6 +105,10 @@ type Route struct {
 	TCP    bool   `json:"tcp,omitempty"` // the proxy passes bytes on, not requests
 	// OpenPort says that Login is for Hosts only, as with the service ports of marathon-lb.
 	OpenPort bool `json:"open_port,omitempty"`
+	// Implied says that no route block asks for it. Marathon also gives service ports to apps that never listen.
+	Implied bool `json:"implied,omitempty"`
+	// VIP says that it stands for a virtual address of DC/OS, to which the labels for proxies don't apply.
+	VIP bool `json:"vip,omitempty"`
 
 	HTTPSOnly bool     `json:"https_only,omitempty"`
 	HSTS      bool     `json:"hsts,omitempty"`

@@ -4,7 +4,7 @@
 // routes (routes.go) and compares the result with what HAProxy runs (sync.go). No step depends on
 // an earlier event, so a lost event or a restart of either program heals itself. Start reading at Run.
 //
-// It imports only the standard library and the packages beside it that do the same.
+// names.go gives the name server the same tasks. It imports only the standard library and the packages beside it.
 package follower
 
 import (
@@ -50,6 +50,9 @@ type state struct {
 	// Starting holds until a new proxy has had its table and an answer of each platform. It never holds
 	// again: a platform that fails must not take all proxies out of their load balancer.
 	Starting bool `json:"starting,omitempty"`
+	// Names are the declared ones, each with the apps that are in force.
+	Names map[string]table.Name `json:"names,omitempty"`
+	Uses  table.Uses            `json:"uses,omitempty"`
 }
 
 type follower struct {
@@ -66,6 +69,7 @@ type follower struct {
 	metrics   atomic.Pointer[snapshot]
 	written   map[string]string // digests of its files, by path
 	refused   refusal
+	names     naming
 }
 
 // Run follows until the context ends.
@@ -101,16 +105,19 @@ func Run(ctx context.Context, o Options) error {
 		if open == nil {
 			return fmt.Errorf("%s: platforms of the kind %q aren't supported", a.Name, a.Kind)
 		}
+		a.Tasks = f.settings.DNS != nil
 		source, err := open(a)
 		if err != nil {
 			return fmt.Errorf("%s: %w", a.Name, err)
 		}
 		p := &platform{name: a.Name, source: source, again: make(chan struct{}, 1),
-			hosts: f.state.Answers[a.Name].Hosts}
+			hosts: f.state.Answers[a.Name].Hosts, named: a.Tasks, leaders: f.state.Answers[a.Name].Leaders}
 		f.platforms = append(f.platforms, p)
 		running.Go(func() { p.watch(ctx) })
 		running.Go(func() { p.read(ctx, answers) })
 	}
+	f.startNames()
+	defer f.stopNames()
 	f.loop(ctx, answers)
 	return nil
 }
@@ -126,6 +133,7 @@ func (f *follower) loop(ctx context.Context, answers <-chan answer) {
 	defer signal.Stop(signals)
 	for {
 		due := f.readTable() || f.drained() != f.status.Drained
+		due = f.readNames() || due
 		select {
 		case <-ctx.Done():
 			return
@@ -136,7 +144,7 @@ func (f *follower) loop(ctx context.Context, answers <-chan answer) {
 			continue
 		case <-ticks.C:
 			s := f.status
-			waits := len(s.Waiting) > 0 || s.Draining > 0 || s.Connections > 0 || s.Error != ""
+			waits := len(s.Waiting) > 0 || s.Draining > 0 || s.Connections > 0 || s.Error != "" || s.Names.Waiting != ""
 			if !due && !waits && time.Since(s.At) < table.Heartbeat {
 				continue
 			}
@@ -195,6 +203,9 @@ func (f *follower) readTable() bool {
 	f.reread()
 	return true
 }
+
+// unread reports whether a platform has never answered.
+func (f *follower) unread(p *platform) bool { return f.state.Answers[p.name].Begun.IsZero() }
 
 func (f *follower) reread() {
 	for _, p := range f.platforms {

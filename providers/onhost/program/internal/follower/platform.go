@@ -29,9 +29,10 @@ const (
 // answer is the result of one read of a platform.
 type answer struct {
 	Apps []feed.App `json:"apps"`
-	// Hosts has the IP address of each name in an endpoint.
-	Hosts map[string]netip.Addr `json:"hosts,omitempty"`
-	Begun time.Time             `json:"read"`
+	// Hosts has the IP address of each name of a host.
+	Hosts   map[string]netip.Addr `json:"hosts,omitempty"`
+	Begun   time.Time             `json:"read"`
+	Leaders feed.Leaders          `json:"leaders,omitzero"`
 
 	platform, err string
 }
@@ -43,6 +44,9 @@ type platform struct {
 	again    chan struct{}
 	hosts    map[string]netip.Addr
 	resolved time.Time // when all hosts were last looked up
+	// named says that the follower has a name server, which needs tasks and leaders.
+	named   bool
+	leaders feed.Leaders
 }
 
 func (p *platform) changed() {
@@ -101,12 +105,20 @@ func (p *platform) once(ctx context.Context) answer {
 	if err != nil {
 		return answer{platform: p.name, err: err.Error()}
 	}
-	for _, a := range apps {
+	if framework, is := p.source.(feed.Framework); is && p.named {
+		if leaders, err := framework.Leaders(ctx); err == nil { // otherwise the last ones stay
+			p.leaders = leaders
+		}
+	}
+	for i, a := range apps {
+		if !p.named {
+			apps[i].Tasks = nil
+		}
 		maps.DeleteFunc(a.Labels, func(name, _ string) bool { return !table.IsLabel(name) })
 	}
 	slices.SortFunc(apps, func(a, b feed.App) int { return strings.Compare(a.Name, b.Name) })
 	p.resolve(ctx, apps)
-	return answer{platform: p.name, Apps: apps, Hosts: p.hosts, Begun: begun}
+	return answer{platform: p.name, Apps: apps, Hosts: p.hosts, Begun: begun, Leaders: p.leaders}
 }
 
 // resolve looks up new host names, and all of them once a minute. A name keeps its address while
@@ -119,12 +131,20 @@ func (p *platform) resolve(ctx context.Context, apps []feed.App) {
 		p.resolved = time.Now()
 	}
 	hosts := map[string]netip.Addr{}
+	add := func(name string) {
+		if _, err := netip.ParseAddr(name); err != nil && name != "" {
+			hosts[name] = p.hosts[name]
+		}
+	}
+	add(p.leaders.Master)
+	add(p.leaders.Scheduler)
 	for _, a := range apps {
 		for _, e := range a.Endpoints {
-			if _, err := netip.ParseAddrPort(e.Address); err != nil {
-				name, _, _ := net.SplitHostPort(e.Address)
-				hosts[name] = p.hosts[name]
-			}
+			name, _, _ := net.SplitHostPort(e.Address)
+			add(name)
+		}
+		for _, t := range a.Tasks {
+			add(t.Host)
 		}
 	}
 	var mu sync.Mutex
@@ -150,6 +170,14 @@ func (p *platform) resolve(ctx context.Context, apps []feed.App) {
 	}
 	lookups.Wait()
 	p.hosts = hosts
+}
+
+// ip returns the address of a host, which is invalid if its name can't be resolved.
+func (a answer) ip(host string) netip.Addr {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.Unmap()
+	}
+	return a.Hosts[host]
 }
 
 // address returns an endpoint as IP:PORT, which is safe in HAProxy's file; "" if it has no such form.

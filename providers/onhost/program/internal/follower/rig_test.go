@@ -125,7 +125,8 @@ func (r *rig) options() Options {
 	return Options{ConfigDir: r.root + table.ConfigDir, StateDir: r.root + table.StateDir,
 		StatusPath: r.root + table.StatusPath, Master: r.master(), HAProxy: haproxyPath, Log: log.New(r.Output(), "", 0),
 		Sources: map[string]func(feed.Access) (feed.Source, error){
-			"memory": func(a feed.Access) (feed.Source, error) { return r.platforms[a.Name], nil }}}
+			"framework": func(a feed.Access) (feed.Source, error) { return framework{r.platforms[a.Name]}, nil },
+			"memory":    func(a feed.Access) (feed.Source, error) { return r.platforms[a.Name], nil }}}
 }
 
 func (r *rig) follow() {

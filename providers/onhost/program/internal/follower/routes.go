@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"net"
 	"slices"
@@ -121,6 +122,9 @@ func (f *follower) declared() (routes, unproven []table.Route) {
 		if !slices.EqualFunc(before, r.Backends, sameShare) {
 			serving = len(weights(f.sides(before))) > 0
 			why = f.obstacle(before, f.sides(r.Backends), serving)
+			if why != "" && r.Implied && f.unused(r, before) {
+				why = ""
+			}
 		}
 		inForce[name], f.status.Backends = r.Backends, append(f.status.Backends, r.Backends...)
 		if why != "" {
@@ -137,6 +141,20 @@ func (f *follower) declared() (routes, unproven []table.Route) {
 	f.status.Backends = table.WithoutLabels(f.status.Backends)
 	f.dials.start()
 	return routes, unproven
+}
+
+// unused reports whether an implied route has nothing to lose by a change, because none of its previous tasks accepts
+// connections. A new one may replace labels, so it first needs a ready task.
+func (f *follower) unused(r table.Route, before []table.Backend) bool {
+	if before == nil {
+		before = r.Backends
+	}
+	addresses := slices.Sorted(maps.Keys(weights(f.sides(before))))
+	if len(addresses) == 0 {
+		return slices.ContainsFunc(f.sides(r.Backends), serves)
+	}
+	err := f.dials.reach(addresses)
+	return err != nil && !errors.Is(err, errTrying)
 }
 
 func sameShare(a, b table.Backend) bool { return a.SamePort(b) && a.Share == b.Share }

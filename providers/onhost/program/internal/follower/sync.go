@@ -33,13 +33,15 @@ func (f *follower) sync(ctx context.Context) {
 	f.status = table.Status{Table: last.Table, PID: os.Getpid(), Drained: f.drained()}
 	c, unusable := f.config()
 	f.checks.start()
-	err := f.enforce(ctx, c, unusable)
+	err := errors.Join(f.publish(), f.enforce(ctx, c, unusable))
+	f.countClients(c.Routes)
 	if f.tableErr != nil {
 		err = errors.Join(err, fmt.Errorf("the table of routes is unusable, so the previous one stays: %w", f.tableErr))
 	}
+	used := slices.Concat(f.status.Backends, f.status.Names.Backends)
 	maps.DeleteFunc(f.state.Answers, func(name string, _ answer) bool {
 		return !slices.ContainsFunc(f.platforms, func(p *platform) bool { return p.name == name }) &&
-			!slices.ContainsFunc(f.status.Backends, func(b table.Backend) bool { return b.Platform == name })
+			!slices.ContainsFunc(used, func(b table.Backend) bool { return b.Platform == name })
 	})
 	state, _ := json.Marshal(f.state) // it has nothing that JSON can't express
 	if err = errors.Join(err, f.write(filepath.Join(f.StateDir, table.StateFile), state, nil)); err != nil {
@@ -69,8 +71,7 @@ func (f *follower) sync(ctx context.Context) {
 func (f *follower) config() (haproxy.Config, error) {
 	c := haproxy.Config{Settings: f.settings, Servers: map[string]map[string]int{}, Dir: f.StateDir,
 		Handover: f.socket("handover"), Exporter: f.socket("exporter"), Metrics: f.metricsSocket()}
-	unread := func(p *platform) bool { return f.state.Answers[p.name].Begun.IsZero() }
-	f.state.Starting = f.state.Starting && (f.status.Table == "" || slices.ContainsFunc(f.platforms, unread))
+	f.state.Starting = f.state.Starting && (f.status.Table == "" || slices.ContainsFunc(f.platforms, f.unread))
 	c.Unready = f.state.Starting || f.status.Drained
 	f.status.Unready = c.Unready
 	f.certificates(&c)

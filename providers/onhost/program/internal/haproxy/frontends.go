@@ -80,21 +80,26 @@ func (c Config) frontends(f *file) {
 func (c Config) ownPort(f *file, r table.Route) {
 	f.line("\nfrontend port_%d\n  default_backend %s", r.Listen, Backend(r))
 	c.bind(f, r)
-	c.accept(f, r.TCP)
+	c.accept(f, r.TCP, c.tracking(r.Listen)...)
 	if !r.TCP {
 		f.line("  http-request set-header %s %s if { stopping }", routeHeader, Backend(r))
 		f.line("  use_backend %s if { stopping }", successor)
 		f.own(c.Lines.Frontend)
 	}
+	c.clientTable(f, r.Listen)
 }
 
-// accept writes what all front ends for clients have: their mode, their log, and who the client is.
-func (c Config) accept(f *file, tcp bool) {
+// accept writes what all front ends for clients have: their mode, their log, and who the client is. The rules
+// apply to each connection.
+func (c Config) accept(f *file, tcp bool, rules ...string) {
 	for _, network := range c.Trusted {
 		f.line("  acl balancer src %s", network)
 	}
 	if c.ProxyProtocol {
 		f.line("  tcp-request connection expect-proxy layer4 if balancer")
+	}
+	for _, rule := range rules {
+		f.own(rule)
 	}
 	if tcp {
 		f.line("  option tcplog")

@@ -37,7 +37,8 @@ const (
 )
 
 type source struct {
-	path string
+	path  string
+	tasks bool // see feed.Access
 
 	mu     sync.Mutex
 	text   []byte
@@ -49,7 +50,7 @@ type source struct {
 }
 
 // New returns the source for a cluster. It reads the login when it needs it, so that may be written or replaced later.
-func New(a feed.Access) (feed.Source, error) { return &source{path: a.Login}, nil }
+func New(a feed.Access) (feed.Source, error) { return &source{path: a.Login, tasks: a.Tasks}, nil }
 
 func (s *source) connect() (*feed.Client, string, error) {
 	s.mu.Lock()
@@ -115,6 +116,8 @@ type endpoint struct {
 	Conditions struct{ Ready *bool } // it is false while a pod stops; nil means true
 }
 
+func (e endpoint) ready() bool { return e.Conditions.Ready == nil || *e.Conditions.Ready }
+
 func list(ctx context.Context, client *feed.Client, path string) ([]object, error) {
 	body, err := client.Get(ctx, path, "application/json")
 	if err != nil {
@@ -152,14 +155,27 @@ func (s *source) Read(ctx context.Context) ([]feed.App, error) {
 		}
 		for i, p := range service.Spec.Ports {
 			a.Ports = append(a.Ports, feed.Port{Name: p.Name})
-			if p.NodePort != 0 && err == nil {
+			if (p.NodePort != 0 || s.tasks) && err == nil {
 				err = s.findNodes(ctx, client, parts[id])
 			}
 			a.Endpoints = append(a.Endpoints, s.endpoints(i, p, parts[id])...)
 		}
+		if s.tasks {
+			a.Tasks = s.pods(parts[id])
+		}
 		apps = append(apps, a)
 	}
 	return apps, err
+}
+
+// pods returns those of a Service. Their host ports are on their nodes.
+func (s *source) pods(parts []object) (out []feed.Task) {
+	for _, part := range parts {
+		for _, e := range part.Endpoints {
+			out = append(out, feed.Task{Host: s.addresses[e.NodeName], Ready: e.ready()})
+		}
+	}
+	return out
 }
 
 // endpoints returns the pods behind the port of a Service, or with a node port the nodes that run them.
@@ -179,7 +195,7 @@ func (s *source) endpoints(index int, p port, parts []object) (out []feed.Endpoi
 			if _, seen := at[address]; !seen {
 				at[address], out = len(out), append(out, feed.Endpoint{Port: index, Address: address})
 			}
-			if host != "" && (e.Conditions.Ready == nil || *e.Conditions.Ready) {
+			if host != "" && e.ready() {
 				out[at[address]].Ready = true
 			}
 		}

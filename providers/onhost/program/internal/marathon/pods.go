@@ -44,6 +44,7 @@ func (p pod) app() feed.App {
 		}
 	}
 	for _, i := range p.Instances {
+		task := feed.Task{Host: i.AgentHostname, Ready: i.Status == "STABLE"}
 		for _, c := range i.Containers {
 			for _, e := range c.Endpoints {
 				at := slices.Index(out.Ports, feed.Port{Name: e.Name})
@@ -52,11 +53,15 @@ func (p pod) app() feed.App {
 					host, port = i.Networks[0].Addresses[0], inContainer[at]
 				}
 				if at >= 0 && port > 0 {
+					task.Host = host
 					out.Endpoints = append(out.Endpoints, feed.Endpoint{Port: at,
 						Address: net.JoinHostPort(host, strconv.Itoa(port)),
 						Ready:   i.Status == "STABLE" && c.Status == "TASK_RUNNING"})
 				}
 			}
+		}
+		if task.Ready || i.Status == "DEGRADED" {
+			out.Tasks = append(out.Tasks, task)
 		}
 	}
 	return out

@@ -138,6 +138,8 @@ type definition struct {
 		PortMappings []port
 		Docker       struct{ PortMappings []port } // before Marathon 1.5
 	}
+	Networks        []struct{ Mode string }
+	IPAddress       *struct{} // before Marathon 1.5
 	HealthChecks    []check
 	ReadinessChecks []struct{}
 }
@@ -217,22 +219,38 @@ func (s *source) app(ctx context.Context, a app, now *memory) feed.App {
 		out.Ports = append(out.Ports, feed.Port{Name: p.Name, Service: p.ServicePort, HTTP: a.isHTTP(i)})
 	}
 	var unreachable []feed.Endpoint
+	var unreachableTasks []feed.Task
 	for _, t := range a.Tasks {
 		d := s.definition(ctx, a, t, now)
 		switch t.State {
 		case "TASK_RUNNING":
 			now.ready[t.ID] = s.healthy(a, d, t) && s.prepared(a, d, t)
 			out.Endpoints = append(out.Endpoints, a.withCheckPorts(t.endpoints(d, ports, now.ready[t.ID]))...)
+			out.Tasks = append(out.Tasks, feed.Task{Host: t.address(d), Ready: now.ready[t.ID]})
 		case "TASK_UNREACHABLE":
 			now.ready[t.ID] = s.last.ready[t.ID]
 			unreachable = append(unreachable, t.endpoints(d, ports, now.ready[t.ID])...)
+			unreachableTasks = append(unreachableTasks, feed.Task{Host: t.address(d), Ready: now.ready[t.ID]})
 		}
 	}
 	// Tasks keep serving while the masters can't reach their agents. They are better than none.
 	if !slices.ContainsFunc(out.Endpoints, func(e feed.Endpoint) bool { return e.Ready }) {
 		out.Endpoints = append(out.Endpoints, unreachable...)
 	}
+	if !slices.ContainsFunc(out.Tasks, func(t feed.Task) bool { return t.Ready }) {
+		out.Tasks = append(out.Tasks, unreachableTasks...)
+	}
 	return out
+}
+
+// address returns the task's own one in a network of containers, unless it has ports on its agent. DC/OS calls that
+// autoip.
+func (t task) address(d definition) string {
+	own := d.IPAddress != nil || len(d.Networks) > 0 && d.Networks[0].Mode == "container"
+	if own && len(t.Ports) == 0 && len(t.IPAddresses) > 0 {
+		return t.IPAddresses[0].IPAddress
+	}
+	return t.Host
 }
 
 // definition returns the version that a task runs. During a deployment, old tasks may have other

@@ -203,6 +203,9 @@ func appsOf(taskList, serviceList, nodeList []byte) (apps []service, err error) 
 			a.Ports = append(a.Ports, feed.Port{Name: p.Name})
 		}
 		for _, t := range byService[s.ID] {
+			if t.Serves() || t.Status.State == "starting" { // it runs, and hasn't passed its check yet
+				a.Tasks = append(a.Tasks, feed.Task{Host: addresses[t.NodeID], Ready: t.Serves()})
+			}
 			for i, p := range relay.Named(t.Spec.ContainerSpec.Labels, s.Endpoint.Ports) {
 				if p.Name != "" { // an old task may have other ports
 					i = slices.Index(a.Ports, feed.Port{Name: p.Name})

@@ -1,0 +1,296 @@
+package app
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
+)
+
+// A proxy with a name server keeps the addresses that apps have on Mesos. This file has what it needs to know of apps,
+// and what reports and plans learn from it.
+
+// Forwarder is a platform with a resolver of its own.
+type Forwarder interface {
+	// Forward returns the resources that send the questions for some zones to these IP addresses.
+	Forward(proxy *providers.Instance, zones, servers []string) []*plan.Resource
+}
+
+// NameUser is an app that needs other settings if a proxy answers names on its platform.
+type NameUser interface {
+	// UsingNames takes the IP addresses of the servers. guarded says that a route restricts access to the app, so
+	// that no other way to it may open.
+	UsingNames(servers []string, guarded bool) App
+}
+
+// Callee is an app as its callers find it.
+type Callee struct {
+	App plan.Addr
+	At  diag.Range
+	// ID is what its name in DNS is made from, "" for none.
+	ID string
+	// Ports and Labels include those in the block of a platform.
+	Ports  []Port
+	Labels map[string]string
+	// Backends has one for each platform, without a port.
+	Backends  []table.Backend
+	Resources []*plan.Resource
+}
+
+// Callees returns all apps among the resources.
+func Callees(rs []*plan.Resource) (out []Callee) {
+	index := map[plan.Addr]int{}
+	for _, r := range rs {
+		s, isApp := r.Spec.(Resource)
+		if !isApp || s.written == nil {
+			continue
+		}
+		d := s.written
+		if _, seen := index[d.in.Addr]; !seen { // the second side of a move comes later
+			index[d.in.Addr] = len(out)
+			out = append(out, d.callee())
+		}
+		c := &out[index[d.in.Addr]]
+		c.Backends = append(c.Backends, table.Backend{Platform: d.address, App: s.App.Name(), Share: float64(s.share)})
+		c.Resources = append(c.Resources, r)
+	}
+	return out
+}
+
+// callee reads the block as other platforms would get it, so that the result is the same before and after a move. The
+// block has been accepted, so there are no errors.
+func (d *declaration) callee() Callee {
+	t, _ := d.translate(d.from())
+	whole := t.in.Body
+	own, _ := d.kind.describe(&t.in)
+	for _, s := range own {
+		whole = joined(whole, placed(missing(whole, s.Common), cmp.Or(s.At, d.in.Range)))
+	}
+	s := new(Spec)
+	_ = providers.Decode(whole, s)
+	c := Callee{App: d.in.Addr, At: d.in.Range, ID: s.DNSName.Or(s.Name.Or(DefaultName(&d.in))), Labels: s.Labels.V}
+	for _, g := range s.programs() {
+		c.Ports = append(c.Ports, g.Ports...)
+	}
+	return c
+}
+
+// Restrictions names what limits access to a port in its routes or labels.
+func (c Callee) Restrictions(index int) (out []string) {
+	for _, r := range append([]Route{{}}, c.Ports[index].Routes...) {
+		out = append(out, r.Restrictions(c.Labels, index)...)
+	}
+	return providers.SortedSet(out)
+}
+
+// Guarded reports whether a port has restrictions.
+func (c Callee) Guarded() bool {
+	for i := range c.Ports {
+		if len(c.Restrictions(i)) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Routed returns a route to a port that no block declares.
+func (c Callee) Routed(index int, r *Route) Routed {
+	out := Routed{Route: r.inTable(), Declared: r, App: c.App, Resources: c.Resources}
+	out.Implied = true
+	for _, b := range c.Backends {
+		b.Port, b.Index = c.Ports[index].Name, index
+		out.Backends = append(out.Backends, b)
+	}
+	return out
+}
+
+// SplitVIP takes an item of Port.VIPs apart. The port is 0 if it is invalid.
+func SplitVIP(vip string) (name string, port int) {
+	name, digits, _ := strings.Cut(vip, ":")
+	n, err := strconv.ParseUint(digits, 10, 16)
+	if err != nil || !hostName.MatchString(name) || len(name) > 150 || table.Network(name).IsValid() {
+		return "", 0
+	}
+	return strings.ToLower(name), int(n)
+}
+
+func (p Port) checkVIPs() (ds diag.List) {
+	for _, vip := range p.VIPs.V {
+		if _, port := SplitVIP(vip); port == 0 {
+			ds = append(ds, diag.Errorf(p.VIPs.At, "Invalid VIP",
+				"%q isn't a name with a port. Write one such as \"shopdb:5432\".", vip)...)
+		}
+	}
+	return ds
+}
+
+// AddressBook is a directory of the addresses that proxies keep.
+type AddressBook interface {
+	// Find takes a name in lower case, and the port that is used with it or 0. Without a name, it finds a service port.
+	Find(name string, port int) (_ Listing, known bool)
+	// Servers returns the IP addresses that answer the names.
+	Servers() []string
+}
+
+// Listing says who is at an address, and what a move does to it.
+type Listing struct {
+	Apps []plan.Addr // none for a fixed record
+	Equal
+}
+
+// oldName matches a whole host name, and the port after it.
+var oldName = regexp.MustCompile(`([\w-]+(?:\.[\w-]+)+)\.?(?::(\d{1,5})\b)?`)
+
+// lookup is an address of the directory in a text.
+type lookup struct {
+	Listing
+	address string
+}
+
+// lookUp finds the addresses of the directory, and returns the text without them. Hosts resolve the names in images.
+func (d *declaration) lookUp(t text) (found []lookup, rest string) {
+	if d.directory == nil || strings.HasSuffix("."+t.name, ".image") {
+		return nil, t.value
+	}
+	rest = oldName.ReplaceAllStringFunc(t.value, func(address string) string {
+		m := oldName.FindStringSubmatch(address)
+		port, _ := strconv.Atoi(m[2]) // 0 without one
+		l, known := d.directory.Find(strings.ToLower(m[1]), port)
+		switch {
+		case !known:
+			return address
+		case l.Apps == nil:
+			return "host:" + m[2] // it may be a service port
+		}
+		found = append(found, lookup{l, strings.ToLower(address)})
+		return ""
+	})
+	return found, rest
+}
+
+// keeps reports whether a setting is a VIP or a service port that a proxy serves on all platforms.
+func (d *declaration) keeps(s Setting) bool {
+	if s.Feature == ServicePort {
+		port, _ := s.Value.(float64)
+		return d.keepsPort(int(port))
+	}
+	shown, _ := s.Value.(string)
+	found, _ := d.lookUp(text{value: shown})
+	return s.Feature == Address && len(found) == 1 && found[0].Fit == Same
+}
+
+// otherResolvers returns the name servers of a workload's own that keep it from the names that it uses.
+func (d *declaration) otherResolvers(t translation) (out []Finding) {
+	usesName := func(t text) bool {
+		_, rest := d.lookUp(t)
+		return rest != t.value
+	}
+	for _, f := range t.findings {
+		if f.Feature != NameServer || !slices.ContainsFunc(d.texts(t), usesName) {
+			continue
+		}
+		if servers := d.directory.Servers(); !slices.Contains(servers, fmt.Sprint(f.Value)) {
+			says := "It asks another name server than the proxy, which keeps the names that it uses. Remove that one, " +
+				"or replace it with " + strings.Join(servers, " or ") + "."
+			s := Setting{Name: f.Name, At: f.At, Fit: Impossible, Says: says, Guess: true}
+			out = append(out, Finding{Setting: s, mention: true})
+		}
+	}
+	return out
+}
+
+func (d *declaration) keepsPort(port int) bool {
+	if d.directory == nil {
+		return false
+	}
+	l, _ := d.directory.Find("", port)
+	return slices.Contains(l.Apps, d.in.Addr)
+}
+
+// CheckNames gives each workload among the resources the directory of its platform, which may be nil. It
+// warns of the addresses that don't work where they run.
+func CheckNames(rs []*plan.Resource, of func(platform string, onMesos bool) AddressBook) (ds diag.List) {
+	var all []*declaration
+	moved := map[plan.Addr]bool{}
+	for _, r := range rs {
+		if d := writtenOf(r); d != nil {
+			all = append(all, d)
+			moved[d.in.Addr] = moved[d.in.Addr] || !d.onMesos()
+		}
+	}
+	for _, d := range all {
+		d.directory = of(d.address, d.onMesos())
+		findings := d.doubts
+		if d.directory != nil {
+			findings = d.brokenNames(moved)
+		}
+		for _, f := range findings {
+			if f.Fit == Impossible {
+				ds = append(ds, diag.Warnf(f.At, "Name doesn't move", "%s: %s", f.Name, f.Says)...)
+			}
+		}
+	}
+	return unique(ds)
+}
+
+// onMesos reports whether the platform is one that workloads leave: it has no table for those that arrive.
+func (d *declaration) onMesos() bool { return d.kind.Takes == nil }
+
+// brokenNames returns the names that the directory lacks, and those that don't reach an app that has moved.
+func (d *declaration) brokenNames(moved map[plan.Addr]bool) []Finding {
+	t, _ := d.translate(d.from()) // the block has been accepted
+	out := providers.Filter(t.findings, func(f Finding) bool { return f.mention })
+	for _, text := range d.texts(t) {
+		found, _ := d.lookUp(text)
+		for _, l := range found {
+			if slices.ContainsFunc(l.Apps, func(app plan.Addr) bool { return moved[app] }) {
+				out = append(out, Finding{Setting: l.finding(text)})
+			}
+		}
+	}
+	return out
+}
+
+func (l lookup) finding(t text) Setting {
+	name := fmt.Sprintf("%s, for %s of %s", t.name, l.address, l.Apps[0])
+	return Setting{Name: name, At: t.at, Fit: l.Fit, Says: l.Says}
+}
+
+// connectByDirectory records the calls to addresses of a directory, and takes these out of the texts.
+func connectByDirectory(all []party) {
+	parties := map[plan.Addr]party{}
+	for _, p := range all {
+		parties[p.Addr] = p
+	}
+	for _, p := range all {
+		for i, t := range p.texts {
+			found, rest := p.written.lookUp(t)
+			p.texts[i].value = rest
+			for _, l := range found {
+				for _, app := range l.Apps {
+					p.callKept(t, l, parties[app])
+				}
+			}
+		}
+	}
+}
+
+func (p party) callKept(t text, l lookup, callee party) {
+	c := Call{To: callee.Addr, Address: l.address, Setting: t.name, Ends: l.Fit == Impossible}
+	if slices.Contains(p.Calls, c) {
+		return
+	}
+	p.add(l.finding(t))
+	if callee.Addr != p.Addr {
+		p.Calls = append(p.Calls, c)
+		callee.add(Setting{Name: fmt.Sprintf("%s, called by %s", l.address, p.Addr), At: callee.written.in.Range,
+			Fit: l.Fit, Says: l.Says})
+	}
+}

@@ -1,0 +1,283 @@
+package proxy
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
+)
+
+// directory has the addresses from Mesos that one proxy keeps. The name of an app leads straight to the hosts of its
+// tasks. Service ports and most VIPs have a port of their own, so they become routes.
+type directory struct {
+	*proxy
+	names  map[string]table.Name
+	apps   map[string]app.Callee   // by name
+	others map[address]app.Listing // VIPs and service ports
+	routes []app.Routed
+	// owners says who has each port of the proxy.
+	owners map[int]string
+	// bypassed has, by the name of each of these routes, the restrictions that other routes to the same ports have.
+	bypassed map[string][]string
+	ds       diag.List
+}
+
+// address is a VIP, or without a name a service port.
+type address struct {
+	name string
+	port int
+}
+
+// member is a port of an app behind a VIP.
+type member struct {
+	app.Callee
+	index, vipPort int
+}
+
+func (m member) port() app.Port { return m.Ports[m.index] }
+
+// settleNames gives each proxy with a name server its directory. declared are the routes of blocks.
+func settleNames(proxies []*proxy, declared []app.Routed, rs []*plan.Resource) (ds diag.List) {
+	byPlatform := map[string]app.AddressBook{}
+	var first app.AddressBook
+	for _, p := range proxies {
+		if p.dns == nil {
+			continue
+		}
+		p.directory = p.newDirectory(app.Callees(rs), declared)
+		ds = append(ds, p.directory.ds...)
+		for _, id := range p.platforms {
+			if byPlatform[id] != nil {
+				ds = append(ds, diag.Errorf(p.dns.at, "Two name servers", "Another proxy with a dns block follows %s, "+
+					"whose tasks can ask only one. Keep one dns block, and give that proxy several hosts.", id)...)
+			}
+			byPlatform[id] = p.directory
+		}
+		if first == nil {
+			first = p.directory
+		}
+	}
+	return append(ds, app.CheckNames(rs, func(platform string, onMesos bool) app.AddressBook {
+		if byPlatform[platform] == nil && onMesos { // its jobs run on the agents of a followed platform
+			return first
+		}
+		return byPlatform[platform]
+	})...)
+}
+
+func (p *proxy) newDirectory(all []app.Callee, declared []app.Routed) *directory {
+	d := &directory{proxy: p, names: map[string]table.Name{}, apps: map[string]app.Callee{},
+		others: map[address]app.Listing{}, owners: map[int]string{}, bypassed: map[string][]string{}}
+	for _, port := range append(p.settings.OwnPorts(), dnsPort) {
+		d.owners[port] = "the proxy itself"
+	}
+	for _, r := range providers.Filter(declared, p.servesAny) {
+		d.owners[r.Listen] = "a route of " + string(r.App)
+	}
+	vips := map[string][]member{}
+	for _, c := range providers.Filter(all, d.follows) {
+		d.addApp(c)
+		for i, port := range c.Ports {
+			d.addServicePort(c, i)
+			for _, vip := range providers.SortedSet(port.VIPs.V) {
+				name, number := app.SplitVIP(vip)
+				vips[name] = append(vips[name], member{c, i, number})
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(vips)) {
+		d.addVIP(p.dns.OfVIP(name), vips[name])
+	}
+	maps.Copy(d.names, p.dns.records)
+	list := providers.Map(slices.Sorted(maps.Keys(d.names)), func(name string) table.Name { return d.names[name] })
+	for i := range p.dns.tables {
+		p.dns.coming[i].Spec = comingNames{namesFile(comingPath, list)}
+		p.dns.tables[i].Spec = names{proxy: p, list: list, file: namesFile(namesPath, list)}
+	}
+	return d
+}
+
+// follows reports whether the proxy follows the platforms of an app. It must follow both sides of a move, or none.
+func (d *directory) follows(c app.Callee) bool {
+	unfollowed := func(b table.Backend) bool { return !slices.Contains(d.platforms, b.Platform) }
+	others := providers.Filter(c.Backends, unfollowed)
+	if len(others) > 0 && len(others) < len(c.Backends) {
+		d.ds = append(d.ds, diag.Errorf(c.At, "Proxy doesn't follow the platform", "%s answers the name of %s, but "+
+			"can't find %s. Add %s to its platforms.", d.addr, c.App, others[0], others[0].Platform)...)
+	}
+	return len(others) == 0
+}
+
+// addApp gives an app its name, and lets it resolve the others.
+func (d *directory) addApp(c app.Callee) {
+	for i, r := range c.Resources {
+		s := r.Spec.(app.Resource)
+		if user, is := s.App.(app.NameUser); is {
+			s.App = user.UsingNames(d.dns.addresses, c.Guarded())
+			r.Spec = s
+		}
+		r.In = append(slices.Clip(r.In), d.namedApps())
+		putAfter(r, slices.Concat(d.dns.coming, d.dns.forwards[c.Backends[i].Platform]))
+	}
+	if table.DNSLabel(c.ID) == "" {
+		return
+	}
+	name := d.dns.OfApp(c.ID)
+	if other, taken := d.apps[name]; taken {
+		d.ds = append(d.ds, diag.Errorf(c.At, "Two apps with one name in DNS", "Both %s and %s would be %s. "+
+			"Set dns_name in one of them; \"\" gives it none.", c.App, other.App, name)...)
+	}
+	d.apps[name] = c
+	d.names[name] = table.Name{Name: name, Backends: c.Backends,
+		Ports: providers.Map(c.Ports, func(p app.Port) string { return p.Name })}
+}
+
+func given[T any](v T, at diag.Range) providers.Attr[T] {
+	return providers.Attr[T]{V: v, Set: true, At: at}
+}
+
+// addServicePort keeps one that the proxy serves while its app is on Marathon.
+func (d *directory) addServicePort(c app.Callee, index int) {
+	port := c.Ports[index]
+	labels := d.settings.ReadLabels(c.Labels, index, port.Service.V)
+	selected := d.settings.Selects(labels)
+	if selected && port.Service.Set && port.Protocol.V != "udp" && d.owners[port.Service.V] == "" {
+		r := c.Routed(index, &app.Route{Range: port.Range, Listen: port.Service, OpenPort: given(true, port.Range)})
+		for i := range r.Backends {
+			r.Backends[i].Labels = table.Limiting(c.Labels, index)
+		}
+		d.routes = append(d.routes, r)
+		d.others[address{port: r.Listen}] = app.Listing{Apps: []plan.Addr{c.App}}
+		d.owners[r.Listen] = "a service port of " + string(c.App)
+		d.bypassed[r.Name()] = app.Callee{Ports: c.Ports}.Restrictions(index) // the labels still apply
+	}
+	for _, r := range port.Routes { // until the app moves, they may only be labels
+		if selected && d.owners[r.Listen.V] == "" {
+			d.owners[r.Listen.V] = "a route of " + string(c.App)
+		}
+	}
+}
+
+// addVIP lets the name lead to the tasks if they have all its ports on their hosts, and otherwise to the proxy.
+func (d *directory) addVIP(name string, members []member) {
+	direct := !slices.ContainsFunc(members, func(m member) bool {
+		otherAppAndPort := func(o member) bool { return o.App != m.App && o.vipPort != m.vipPort }
+		return m.port().Host.V != m.vipPort || slices.ContainsFunc(members, otherAppAndPort)
+	})
+	var verdict app.Equal
+	if direct {
+		entry := table.Name{Name: name}
+		for _, m := range slices.CompactFunc(slices.Clone(members), func(a, b member) bool { return a.App == b.App }) {
+			entry.Backends = append(entry.Backends, m.Backends...)
+		}
+		d.names[name] = entry
+	} else if verdict = d.obstacle(name, members); verdict.Fit == app.Same {
+		d.names[name] = table.Name{Name: name, Addresses: d.dns.addresses}
+		if isOneAddress(d.settings.Address) {
+			d.names[name] = table.Name{Name: name, Addresses: []string{d.settings.Address}}
+		}
+		for _, m := range members {
+			d.routeVIP(name, m)
+		}
+	} else {
+		d.ds = append(d.ds, diag.Warnf(members[0].port().VIPs.At, "VIP isn't served", "%s", verdict.Says)...)
+	}
+	for _, m := range members {
+		for _, at := range []address{{name, m.vipPort}, {name, 0}} {
+			d.others[at] = app.Listing{Apps: append(d.others[at].Apps, m.App), Equal: verdict}
+		}
+	}
+}
+
+func work(format string, args ...any) app.Equal {
+	return app.Equal{Fit: app.Impossible, Says: fmt.Sprintf(format, args...)}
+}
+
+// obstacle says why the proxy can't serve all ports of a VIP. With only some, callers could reach another app.
+func (d *directory) obstacle(name string, members []member) app.Equal {
+	for _, m := range members {
+		why := ""
+		if owner := d.owners[m.vipPort]; m.port().Protocol.V == "udp" {
+			why = "it passes only TCP on"
+		} else if owner != "" && m.vipPort != d.settings.Port {
+			why = "that port belongs to " + owner
+		}
+		if why != "" {
+			return work("The proxy can't serve %s:%d, because %s. Give the port %q of %s the fixed host port %[2]d, "+
+				"so that the name can lead straight to the tasks.", name, m.vipPort, why, m.port().Name, m.App)
+		}
+	}
+	return app.Equal{}
+}
+
+func (d *directory) routeVIP(name string, m member) {
+	at := m.port().VIPs.At
+	block := &app.Route{Range: at, Networks: given(providers.StringList(d.dns.Networks), at), Weight: given(1, at)}
+	if m.vipPort == d.settings.Port {
+		block.Host, block.Repeat = given(name, at), given(false, at)
+	} else {
+		block.Listen = given(m.vipPort, at)
+		d.owners[m.vipPort] = name
+	}
+	r := m.Routed(m.index, block)
+	r.VIP = true
+	d.routes = append(d.routes, r)
+	d.bypassed[r.Name()] = providers.SortedSet(slices.Concat(d.bypassed[r.Name()], m.Restrictions(m.index)))
+}
+
+// Servers implements app.AddressBook.
+func (d *directory) Servers() []string { return d.dns.addresses }
+
+// Find implements app.AddressBook.
+func (d *directory) Find(name string, port int) (app.Listing, bool) {
+	asked := d.dns.Parse(name)
+	if _, fixed := d.dns.records[asked.Name]; fixed {
+		return app.Listing{}, true
+	}
+	if c, known := d.apps[asked.Name]; known {
+		verdict := byAddress(c, port)
+		if asked.Protocol != "" {
+			verdict = byService(c, asked)
+		}
+		return app.Listing{Apps: []plan.Addr{c.App}, Equal: verdict}, true
+	}
+	l, known := d.others[address{name, port}]
+	return l, known
+}
+
+// byAddress judges a caller that resolves the name of an app, and connects to a port; 0 if that is unknown.
+func byAddress(c app.Callee, port int) app.Equal {
+	if slices.ContainsFunc(c.Ports, func(p app.Port) bool { return p.Host.Set && (port == 0 || p.Host.V == port) }) {
+		return app.Equal{}
+	}
+	number := "PORT"
+	if port != 0 {
+		number = strconv.Itoa(port)
+	}
+	return work("The name leads to the hosts of the tasks, where only fixed ports answer after a move. Declare the "+
+		"port that callers use in a port block of %s, with host = %s.", c.App, number)
+}
+
+// byService judges a caller that asks for SRV records.
+func byService(c app.Callee, asked table.Question) app.Equal {
+	listed := func(p app.Port) bool {
+		return p.Protocol.V != "udp" && (asked.Port == "" || asked.Port == table.DNSLabel(p.Name))
+	}
+	switch {
+	case asked.Protocol == "udp":
+		return work("The proxy has no SRV records for UDP. Give %s a fixed host port, and use its plain name.", c.App)
+	case !slices.ContainsFunc(c.Ports, listed):
+		return work("The record is empty, because %s has no such port. Declare it in a port block.", c.App)
+	case c.Guarded():
+		return app.Equal{Fit: app.Differs, Says: "A route restricts access to the app, so on Kubernetes it gets " +
+			"no node ports, and the record has the addresses of its pods. " +
+			"For callers outside, set service_type = \"NodePort\"."}
+	}
+	return app.Equal{}
+}

@@ -1,0 +1,149 @@
+package proxy
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
+)
+
+// nameServer compares who may ask it.
+func (f *forecast) nameServer() []plan.Effect {
+	before, after := f.before.settings.DNS, f.after.settings.DNS
+	object := fmt.Sprint("port ", dnsPort)
+	switch {
+	case before == nil && after != nil:
+		return []plan.Effect{{Kind: plan.Opens, Object: object, Detail: "DNS for " + strings.Join(after.Networks, ", ")}}
+	case before == nil:
+		return nil
+	case after == nil:
+		e := plan.Effect{Kind: plan.Closes, Object: object, Detail: "its clients can no longer resolve any name"}
+		if f.after.exists() && !f.q.Rollback {
+			e.Needs, e.Remedy = plan.AllowAccess, "Check who still asks it: clusterform status"
+		}
+		return []plan.Effect{e}
+	}
+	old, next := access{Route: table.Route{Allow: before.Networks}}, access{Route: table.Route{Allow: after.Networks}}
+	if lost := old.beyond(next); lost != nil {
+		e := exposure(object, lost)
+		e.Remedy = "Check that all clients in the new networks are yours."
+		return []plan.Effect{e}
+	} else if gained := next.beyond(old); gained != nil {
+		return []plan.Effect{{Kind: plan.Closes, Object: object, Detail: "only to some clients: it gets " + gained[0]}}
+	}
+	return nil
+}
+
+// changedNames returns those that open, close, or go to another app.
+func (f *forecast) changedNames() (out []plan.Effect) {
+	if _, changes := f.files[namesPath]; !changes || f.after.settings.DNS == nil {
+		return nil
+	}
+	var present, declared []table.Name
+	f.load(namesPath, &present)
+	if d := f.directory(); d != nil {
+		declared = slices.Collect(maps.Values(d.names))
+	}
+	before, after := byName(present), byName(planned(f, namesPath, present, declared))
+	implied := f.impliedNames()
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		if _, stays := after[name]; !stays && implied[name].App == "" {
+			out = append(out, f.closingName(before[name]))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		if _, had := before[name]; had {
+			continue
+		}
+		n := after[name]
+		e := plan.Effect{Kind: plan.Opens, Object: name, Detail: "to " + n.Target()}
+		owner, taken := implied[name]
+		if taken && n.Backends != nil && !slices.ContainsFunc(n.Backends, owner.SamePort) {
+			e.Detail += ", instead of " + owner.String()
+			e.Needs, e.Remedy = plan.AllowAccess, "To leave the name to that app, set dns_name in the other one."
+		}
+		out = append(out, e)
+	}
+	return out
+}
+
+// directory is nil without a declared name server.
+func (f *forecast) directory() *directory {
+	if f.declared.proxy == nil {
+		return nil
+	}
+	return f.declared.directory
+}
+
+// impliedNames returns the apps on Mesos after the plan, which have names without a declaration.
+func (f *forecast) impliedNames() map[string]table.Backend {
+	out := map[string]table.Backend{}
+	for _, b := range f.after.byAge() {
+		if strings.HasPrefix(b.App, "/") { // only there are names paths
+			out[f.after.settings.DNS.OfApp(b.App)] = b
+		}
+	}
+	return out
+}
+
+// closingName needs consent if the app lives on under another name or elsewhere, or the VIP is still declared.
+func (f *forecast) closingName(n table.Name) plan.Effect {
+	e := plan.Effect{Kind: plan.Closes, Object: n.Name, Detail: "it led to " + n.Target()}
+	d := f.directory()
+	if d == nil || f.q.Rollback {
+		return e
+	}
+	if vip, declared := d.others[address{name: n.Name}]; declared {
+		e.Needs, e.Remedy = plan.AllowAccess, vip.Says
+	} else if slices.ContainsFunc(n.Backends, func(b table.Backend) bool { return f.apps[app.ClaimID(b)].Replaced }) {
+		e.Needs = plan.AllowAccess
+		e.Remedy = "To keep the name, set dns_name to the app's earlier name, and let the proxy follow its platform."
+	}
+	return e
+}
+
+// sideDoors returns what the routes for VIPs and service ports begin to get around, or take away.
+func (f *forecast) sideDoors() (out []plan.Effect) {
+	d := f.directory()
+	if d == nil {
+		return nil
+	}
+	for _, address := range slices.Sorted(maps.Keys(d.bypassed)) {
+		before, after := f.before.at(address), f.after.at(address)
+		if !after.answers() || before.own && f.sameApps(before, after) && (before.VIP || !after.VIP) {
+			continue
+		}
+		details := []string{
+			when(len(d.bypassed[address]) > 0, "it bypasses "+strings.Join(d.bypassed[address], ", ")),
+			when(!isPort(address), "clients of a load balancer in the allowed networks can also use it, unless that is "+
+				"in trusted_balancers"),
+		}
+		if before.own && !before.VIP {
+			details = append(details, "it has been an address of "+before.Backends[0].String())
+		}
+		if details = providers.Filter(details, func(text string) bool { return text != "" }); len(details) > 0 {
+			out = append(out, plan.Effect{Kind: plan.Exposes, Object: f.after.spell(address), Needs: plan.AllowAccess,
+				Detail: fmt.Sprintf("it leads to %s; %s", after.Backends[0], strings.Join(details, "; ")),
+				Remedy: "Check that its clients may reach the app, or remove the VIP or the service port."})
+		}
+	}
+	return out
+}
+
+// sameApps reports whether an address gets no app that it didn't lead to, on whichever platform.
+func (f *forecast) sameApps(before, after access) bool {
+	for _, r := range f.directory().routes {
+		known := func(b table.Backend) bool {
+			return f.samePort(before, access{Route: table.Route{Backends: []table.Backend{b}}})
+		}
+		if r.Name() == after.Name() && !slices.ContainsFunc(r.Backends, known) {
+			return false
+		}
+	}
+	return true
+}
