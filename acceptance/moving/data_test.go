@@ -159,15 +159,14 @@ app "churn" {
     data = "copy"
     node = "w1"
   }
-  marathon { task_kill_grace_period_seconds = 10 }
+  marathon { json = jsonencode({ taskKillGracePeriodSeconds = 10 }) }
 }
 `
 
-func TestAcceptanceDataGap(t *testing.T) { measureGap(t, newDataLab(t, "swarm")) }
-
-// measureGap measures the time between the end of the old task and the request for the new one.
-func measureGap(t *testing.T, l dataLab) {
+// TestAcceptanceDataGap measures the time between the end of the old task and the request for the new one.
+func TestAcceptanceDataGap(t *testing.T) {
 	const goal = 10 * time.Second
+	l := newDataLab(t, "swarm")
 	l.on("a1", "mkdir /srv/churn && for f in 1 2; do head -c 1G /dev/urandom >/srv/churn/$f; done && sync /srv/churn/*")
 	suite.Write(t, l.Dir, "app.cf.hcl", churnHCL)
 	l.apply()

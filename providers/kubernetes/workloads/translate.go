@@ -123,9 +123,6 @@ func (w *writer) finish(p Platform) {
 // Accept implements app.AppPlatform.
 func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
 	w, b := writeApp(in, s, p.cluster.Namespace, p.cluster.NodePorts)
-	if s.Node() != "" {
-		w.errorf(in.Range, "Not possible on this platform", "A volume with node isn't supported on Kubernetes.")
-	}
 	if w.finish(p); w.ds.HasErrors() {
 		return nil, w.ds
 	}
