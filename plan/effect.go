@@ -54,7 +54,7 @@ const (
 func (e Effect) Name() string { return string(e.Kind) + " " + e.Object }
 
 // Equal reports whether two effects are the same in all fields.
-func (e Effect) Equal(other Effect) bool { return reflect.DeepEqual(e, other) }
+func (e Effect) Equal(other Effect) bool { return e.Object == other.Object && reflect.DeepEqual(e, other) }
 
 func (e Effect) String() string {
 	if e.Detail == "" {

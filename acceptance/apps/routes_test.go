@@ -34,6 +34,9 @@ proxy "edge" {
 }
 `
 
+// taskKillingHCL makes Marathon report a task before it stops.
+const taskKillingHCL = "flags = { enable_features = \"task_killing\" }\n"
+
 // serverPerl answers with its argument, and keeps serving for a moment after SIGTERM.
 const serverPerl = `use IO::Socket::INET;
 $SIG{PIPE} = 'IGNORE';
@@ -70,7 +73,7 @@ func routeTo(settings ...string) string {
 	return "port \"http\" {\nroute {\n" + strings.Join(settings, "\n") + "\n}\n}"
 }
 
-// routeClient asks a proxy for a host 50 times a second, and counts the answers.
+// routeClient asks a proxy for a host 50 times a second, and counts the answers by their first word.
 type routeClient struct {
 	mu      sync.Mutex
 	answers map[string]int
@@ -103,7 +106,8 @@ func (v *routeClient) ask(proxy, host string) {
 	if err == nil {
 		body, _ := io.ReadAll(a.Body)
 		a.Body.Close()
-		if answer = string(body); a.StatusCode != http.StatusOK {
+		answer, _, _ = strings.Cut(string(body), " ")
+		if a.StatusCode != http.StatusOK {
 			answer = "failed: " + a.Status
 		}
 	}
@@ -139,7 +143,7 @@ func TestAcceptanceRoutes(t *testing.T) {
 	s := suite.NewLab(t, "accroutes", suite.JavaBase, "m1", "a1", "p")
 	core, pkg := mesostest.StandIns(t)
 	cluster := strings.NewReplacer("hosts          = host.m1", "hosts = [host.m1, host.a1]",
-		"basic_auth {", "flags = { enable_features = \"task_killing\" }\nbasic_auth {").Replace(mesostest.AppsClusterHCL)
+		"basic_auth {", taskKillingHCL+"basic_auth {").Replace(mesostest.AppsClusterHCL)
 	web := `host = "web.example.com"`
 	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(cluster, core, pkg), "edge.cf.hcl": edgeHCL,
 		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "server.pl": serverPerl,

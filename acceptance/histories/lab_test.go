@@ -4,6 +4,7 @@ package histories
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -73,10 +74,10 @@ func buildPrograms(t *testing.T) (p programs) {
 	p.binary = must(harness.Build(ctx, root, dir))
 	p.at = site{archives: writeArchives(t), startup: 3 * time.Second, interval: time.Second, limit: 30 * time.Second}
 
-	if exec.CommandContext(ctx, "git", "-C", root, "cat-file", "-e", releasedCommit).Run() != nil {
-		p.at.noRelease = "the history of this checkout lacks the commit " + releasedCommit
+	if released, err := harness.BuildRelease(ctx, root, releasedCommit); errors.Is(err, harness.ErrNoCommit) {
+		p.at.noRelease = err.Error()
 	} else {
-		p.released = must(buildReleased(ctx, root))
+		p.released = must(released, err)
 	}
 
 	var err error
@@ -104,26 +105,6 @@ func buildPrograms(t *testing.T) (p programs) {
 	}
 	p.at.sources += fmt.Sprintf(debSource, "marathon", p.debs["marathon"])
 	return p
-}
-
-// buildReleased builds the released version, once for all runs on this machine.
-func buildReleased(ctx context.Context, root string) (string, error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	dir := filepath.Join(cache, "clusterform-acceptance", releasedCommit)
-	if binary, err := exec.LookPath(filepath.Join(dir, "clusterform")); err == nil {
-		return binary, nil
-	}
-	const unpack = `mkdir -p "$2" && git -C "$0" archive "$1" | tar -x -C "$2"`
-	source := filepath.Join(dir, "source")
-	defer os.RemoveAll(source)
-	cmd := exec.CommandContext(ctx, "sh", "-c", unpack, root, releasedCommit, source)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("unpacking %s: %w\n%s", releasedCommit, err, out)
-	}
-	return harness.Build(ctx, source, dir)
 }
 
 // labHosts is a world of lab hosts.
