@@ -3,6 +3,8 @@ package kube
 import (
 	"encoding/json"
 	"strings"
+
+	"github.com/clusterform/clusterform/steps/object"
 )
 
 // NameLabel is the label by which Objects are indexed.
@@ -13,22 +15,10 @@ const NameLabel = "app.kubernetes.io/name"
 type Object map[string]any
 
 // Get returns the value at a path, nil if there is none.
-func (o Object) Get(path string) any {
-	var v any = map[string]any(o)
-	for field := range strings.SplitSeq(path, ".") {
-		v = AsObject(v)[field]
-	}
-	return v
-}
+func (o Object) Get(path string) any { return object.Get(o, path) }
 
 // AsObject returns nil for a value that isn't an object.
-func AsObject(v any) Object {
-	if o, ok := v.(Object); ok {
-		return o
-	}
-	m, _ := v.(map[string]any)
-	return m
-}
+func AsObject(v any) Object { return object.As[Object](v) }
 
 func (o Object) Text(path string) string { s, _ := o.Get(path).(string); return s }
 
@@ -36,7 +26,7 @@ func (o Object) Int(path string) int { n, _ := o.Get(path).(float64); return int
 
 func (o Object) Part(path string) Object { return AsObject(o.Get(path)) }
 
-// Items returns the objects in a list.
+// Items returns the items of a list, with nil for those that aren't objects.
 func (o Object) Items(path string) (out []Object) {
 	list, _ := o.Get(path).([]any)
 	for _, v := range list {
@@ -46,23 +36,10 @@ func (o Object) Items(path string) (out []Object) {
 }
 
 // Make returns the object at a path, and adds it if it is missing.
-func (o Object) Make(path string) Object {
-	for field := range strings.SplitSeq(path, ".") {
-		if AsObject(o[field]) == nil {
-			o[field] = map[string]any{}
-		}
-		o = AsObject(o[field])
-	}
-	return o
-}
+func (o Object) Make(path string) Object { return object.Make(o, path) }
 
 // Set sets the value at a path.
-func (o Object) Set(path string, v any) {
-	if at := strings.LastIndexByte(path, '.'); at >= 0 {
-		o, path = o.Make(path[:at]), path[at+1:]
-	}
-	o[path] = v
-}
+func (o Object) Set(path string, v any) { object.Set(o, path, v) }
 
 // Add appends to the list at a path.
 func (o Object) Add(path string, v any) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps/object"
 )
 
 // JSON is a JSON object.
@@ -73,16 +74,7 @@ func Member(o JSON, path ...string) JSON {
 }
 
 // Objects are the objects in a list.
-func Objects(v any) []JSON {
-	list, _ := v.([]any)
-	var out []JSON
-	for _, x := range list {
-		if o, ok := x.(JSON); ok {
-			out = append(out, o)
-		}
-	}
-	return out
-}
+func Objects(v any) []JSON { return object.Items[JSON](v) }
 
 // Tidy removes fields that mean the same as missing ones: empty texts, lists and objects, and
 // false. Fields named in kept stay, because an empty list has a meaning there.
@@ -180,14 +172,7 @@ func Take(o JSON, path string) any {
 
 // Place sets the value at a path, unless it is nil.
 func Place(o JSON, path string, v any) {
-	switch first, rest, deeper := strings.Cut(path, "."); {
-	case v == nil:
-	case !deeper:
-		o[first] = v
-	default:
-		if Member(o, first) == nil {
-			o[first] = JSON{}
-		}
-		Place(Member(o, first), rest, v)
+	if v != nil {
+		object.Set(o, path, v)
 	}
 }

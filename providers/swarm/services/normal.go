@@ -17,6 +17,7 @@ import (
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/swarm"
+	paths "github.com/clusterform/clusterform/steps/object"
 )
 
 // Specs are plain JSON, so that fields of newer engines are compared and restored too. A path names a
@@ -39,13 +40,7 @@ func as[T any](v any) (out T) {
 	return out
 }
 
-func get(o object, path string) (v any) {
-	for name := range strings.SplitSeq(path, ".") {
-		v = o[name]
-		o, _ = v.(object)
-	}
-	return v
-}
+func get(o object, path string) any { return paths.Get(o, path) }
 
 func text(o object, path string) string { s, _ := get(o, path).(string); return s }
 
@@ -56,14 +51,7 @@ func member(o object, path string) object { m, _ := get(o, path).(object); retur
 func list(o object, path string) []any { l, _ := get(o, path).([]any); return l }
 
 // items returns the objects of a list.
-func items(o object, path string) (out []object) {
-	for _, v := range list(o, path) {
-		if item, ok := v.(object); ok {
-			out = append(out, item)
-		}
-	}
-	return out
-}
+func items(o object, path string) []object { return paths.Items[object](get(o, path)) }
 
 // has reports whether an item of a list has a value in a field.
 func has(o object, path, field, value string) bool {
@@ -71,23 +59,14 @@ func has(o object, path, field, value string) bool {
 }
 
 // made returns the object at a path, and makes what is missing of it.
-func made(o object, path string) object {
-	for name := range strings.FieldsFuncSeq(path, func(r rune) bool { return r == '.' }) {
-		if member(o, name) == nil {
-			o[name] = object{}
-		}
-		o = member(o, name)
-	}
-	return o
-}
+func made(o object, path string) object { return paths.Make(o, path) }
 
 // set writes a copy of a value; nil deletes the field.
 func set(o object, path string, v any) {
-	at := strings.LastIndex(path, ".") + 1
-	if v = as[any](v); v != nil {
-		made(o, path[:at])[path[at:]] = v
-	} else if get(o, path) != nil {
-		delete(made(o, path[:at]), path[at:])
+	if copied := as[any](v); copied != nil {
+		paths.Set(o, path, copied)
+	} else {
+		paths.Delete(o, path)
 	}
 }
 
