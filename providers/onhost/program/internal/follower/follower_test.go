@@ -125,6 +125,42 @@ func TestReloadsLoseNothing(t *testing.T) {
 	finish()
 }
 
+// beforeReload is a log that calls a function when the follower announces a reload.
+type beforeReload func()
+
+func (do beforeReload) Write(line []byte) (int, error) {
+	if strings.HasPrefix(string(line), "reloading") {
+		do()
+	}
+	return len(line), nil
+}
+
+// A task on the proxy's host can take a port after the follower has found it free.
+func TestPortTakenDuringAReload(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.platforms["old"].set(appOf("/web", r.task("a")))
+	site := web(to("old", "/web", 100))
+	r.follow()
+	r.route(site)
+	r.stop()
+
+	taken := table.Route{Listen: r.freePort(), TCP: true, Backends: site.Backends}
+	r.log = beforeReload(func() {
+		if l, err := net.Listen("tcp", haproxy.Listener(r.settings, taken)); err == nil {
+			r.Cleanup(func() { l.Close() })
+		}
+	})
+	r.put(table.TableFile, table.Table{site, taken, routeFor("new", "/web")})
+	r.follow()
+	r.until("the other routes", func() bool {
+		s := r.status()
+		return s.Error == "" && strings.Contains(s.Waiting[taken.Name()], "in use")
+	})
+	r.want("GET http://web/", "200 a")
+	r.want("GET http://new/", "200 a")
+}
+
 func TestSharesAndShifts(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

@@ -36,6 +36,7 @@ type rig struct {
 	root      string
 	settings  table.Settings
 	platforms map[string]*memory
+	log       io.Writer // of the follower
 	stopProxy func()
 	stop      func() // the follower
 }
@@ -49,7 +50,7 @@ func newRig(t testing.TB) *rig {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(root) })
-	r := &rig{TB: t, root: root, platforms: map[string]*memory{"old": {}, "new": {}}}
+	r := &rig{TB: t, root: root, log: t.Output(), platforms: map[string]*memory{"old": {}, "new": {}}}
 	r.settings = table.Settings{Address: "127.0.0.1", Port: r.freePort(), HTTPSPort: r.freePort(),
 		HealthPort: r.freePort(), Groups: []string{"external"}, Timeout: 60, DrainTimeout: 600}
 	for _, dir := range []string{table.ConfigDir + "/" + table.CertificatesDir, table.StateDir,
@@ -123,7 +124,7 @@ func (r *rig) startProxy() {
 
 func (r *rig) options() Options {
 	return Options{ConfigDir: r.root + table.ConfigDir, StateDir: r.root + table.StateDir,
-		StatusPath: r.root + table.StatusPath, Master: r.master(), HAProxy: haproxyPath, Log: log.New(r.Output(), "", 0),
+		StatusPath: r.root + table.StatusPath, Master: r.master(), HAProxy: haproxyPath, Log: log.New(r.log, "", 0),
 		Sources: map[string]func(feed.Access) (feed.Source, error){
 			"framework": func(a feed.Access) (feed.Source, error) { return framework{r.platforms[a.Name]}, nil },
 			"memory":    func(a feed.Access) (feed.Source, error) { return r.platforms[a.Name], nil }}}

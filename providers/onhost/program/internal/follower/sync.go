@@ -113,8 +113,7 @@ func (o Options) socket(name string) string {
 func (f *follower) prober() func(table.Route) error {
 	var held []int
 	if _, err := os.Stat(string(f.Master)); err == nil { // systemd removes it when HAProxy ends
-		running, _ := os.ReadFile(filepath.Join(f.StateDir, configFile)) // there is none at the first start
-		held = haproxy.Ports(string(running))
+		held = haproxy.Ports(string(f.configText()))
 	}
 	return func(r table.Route) error {
 		if slices.Contains(held, r.Listen) {
@@ -128,6 +127,12 @@ func (f *follower) prober() func(table.Route) error {
 		}
 		return err
 	}
+}
+
+// configText returns the file that HAProxy starts with. There is none at the first start.
+func (f *follower) configText() []byte {
+	text, _ := os.ReadFile(filepath.Join(f.StateDir, configFile))
+	return text
 }
 
 // certificates lists the files for HAProxy. The first one is for names that none of them has.
@@ -204,6 +209,7 @@ func (f *follower) load(ctx context.Context, text, shape string, reload bool) er
 	if f.refused.shape == shape && time.Since(f.refused.at) < 10*time.Second {
 		return f.refused.err
 	}
+	previous := f.configText()
 	err := f.write(filepath.Join(f.StateDir, configFile), []byte(text), func(path string) error {
 		out, err := exec.CommandContext(ctx, f.HAProxy, "-c", "-f", path).CombinedOutput()
 		if _, alert, found := strings.Cut(string(out), "[ALERT]"); err != nil && found {
@@ -216,6 +222,9 @@ func (f *follower) load(ctx context.Context, text, shape string, reload bool) er
 	if err == nil && reload {
 		f.Log.Print("reloading HAProxy, because routes, ports or certificates have changed")
 		err = f.Master.Reload(ctx, shape)
+		if err != nil && ctx.Err() == nil { // the prober takes the ports that HAProxy holds from the file
+			err = errors.Join(err, f.write(filepath.Join(f.StateDir, configFile), previous, nil))
+		}
 	}
 	if err != nil {
 		f.refused = refusal{shape, err, time.Now()}
