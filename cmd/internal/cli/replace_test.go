@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/clusterform/clusterform/hcl/write"
 )
 
 func TestReplaceFileKeepsOwner(t *testing.T) {
@@ -24,5 +26,20 @@ func TestReplaceFileKeepsOwner(t *testing.T) {
 	}
 	if own := info.Sys().(*syscall.Stat_t); own.Uid != 1234 || own.Gid != 1235 || info.Mode() != 0o640 || info.Size() != 3 {
 		t.Errorf("%d:%d %v", own.Uid, own.Gid, info.Mode())
+	}
+}
+
+func TestFailedRewriteChangesNoFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("a.cf.hcl", []byte("old"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	files := []write.File{{Name: "a.cf.hcl", Content: "new"}, {Name: "missing/b.cf.hcl"}, {Name: write.SecretsFile}}
+	if ds := new(app).saveFiles(files); !ds.HasErrors() {
+		t.Fatal("a file in a missing directory was accepted")
+	}
+	text, _ := os.ReadFile("a.cf.hcl")
+	if left, _ := filepath.Glob("*"); len(left) != 1 || string(text) != "old" {
+		t.Errorf("the files are %q, and a.cf.hcl has %q", left, text)
 	}
 }

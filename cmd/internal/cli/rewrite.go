@@ -99,15 +99,24 @@ func rewrites(res *eval.Result, addresses []string) (edits []write.Edit, ds diag
 	return edits, ds
 }
 
-// saveFiles writes the secrets first, so that a killed run leaves no variable without its value. It prints the
-// name of each file that it has written.
+// saveFiles changes no file until all are staged. It replaces the secrets first, so that a killed run leaves no
+// variable without its value. It prints the name of each file that it has written.
 func (a *app) saveFiles(files []write.File) diag.List {
-	for _, f := range slices.Backward(files) {
+	staged := map[string]replacement{}
+	for _, f := range files {
 		mode := os.FileMode(0o644)
 		if f.Secret {
 			mode = 0o600
 		}
-		if err := replaceFile(f.Name, []byte(f.Content), mode); err != nil {
+		r, err := stageFile(f.Name, []byte(f.Content), mode)
+		if err != nil {
+			return fileProblem(f.Name, "File cannot be written", err)
+		}
+		defer r.discard()
+		staged[f.Name] = r
+	}
+	for _, f := range slices.Backward(files) {
+		if err := staged[f.Name].commit(); err != nil {
 			return fileProblem(f.Name, "File cannot be written", err)
 		}
 		a.out.Println(view.Printable(f.Name))
