@@ -26,6 +26,7 @@ marathon "main" {
   version   = "1.10.26"
   master    = "10.0.0.11:5050"
   zookeeper = zookeeper.main
+  flags     = { enable_features = "gpu_resources" }
 }
 swarm "main" {
   managers   = host.m1
@@ -67,7 +68,7 @@ func appOn(platform, def, more string) string {
 }
 
 // Each case in testdata/moving.txtar is a definition, followed by lines "PLATFORM VERDICT" and "PLATFORM: PATTERN". A
-// pattern must match the findings, or the export in one line; with "!" first, it must not.
+// pattern must match the findings, the export in one line, or its warnings; with "!" first, it must not.
 func TestReportExportAndPlanAgree(t *testing.T) {
 	cases, err := txtar.ParseFile("testdata/moving.txtar")
 	if err != nil {
@@ -88,6 +89,11 @@ func TestReportExportAndPlanAgree(t *testing.T) {
 				seen := strings.Join(strings.Fields(exported), " ")
 				for _, f := range o.Findings {
 					seen += fmt.Sprintf("\n%s: %s", f.Name, f.Says)
+				}
+				for _, d := range failed {
+					if d.Severity == diag.Warning {
+						seen += "\nexport: " + d.Detail
+					}
 				}
 				verdict := to + " " + [...]string{"same", "differs", "work"}[o.Fit] + "\n"
 				if !strings.Contains(expected, verdict) {
@@ -169,5 +175,47 @@ func TestDefaultsOnlyMoveWithTheirBlock(t *testing.T) {
 	_, ds := evaluate(t, fmt.Sprintf(block, "command = \"a $PORT0\"\nmove { to = kubernetes.main }"))
 	if !ds.HasErrors() || !strings.Contains(fmt.Sprint(ds), "marathon {}") {
 		t.Errorf("an app that needs its default port: %v", ds)
+	}
+}
+
+func TestReportBehindANameServer(t *testing.T) {
+	blocks := `proxy "edge" {
+		on        = host.m1
+		platforms = [marathon.main, swarm.main]
+		dns {
+			networks  = ["10.0.0.0/16"]
+			resolvers = ["10.0.0.2"]
+		}
+	}
+	`
+	const vip = `"portDefinitions": [{"labels": {"VIP_0": "/%s"}}]`
+	const call = `"cmd": "get %s.marathon.l4lb.thisdcos.directory"`
+	const callsFramework = "It calls a framework"
+	cases := map[string]struct {
+		fields string
+		fit    app.Fit
+		says   string
+	}{
+		"store": {`"cmd": "serve", "labels": {"DCOS_PACKAGE_FRAMEWORK_NAME": "store"}, ` + fmt.Sprintf(vip, "store:7001"),
+			app.Impossible, "No framework runs"},
+		"queue":  {`"cmd": "a mesos://m1", ` + fmt.Sprintf(vip, "queue:7002"), app.Impossible, "No framework runs"},
+		"plain":  {`"cmd": "serve", ` + fmt.Sprintf(vip, "plain:7003"), app.Differs, ""},
+		"second": {`"cmd": "serve", ` + fmt.Sprintf(vip, "second:7003"), app.Differs, "that port belongs to plain"},
+		"reader": {fmt.Sprintf(call, "store"), app.Impossible, callsFramework},
+		"sender": {fmt.Sprintf(call, "queue"), app.Impossible, callsFramework},
+		"client": {fmt.Sprintf(call, "plain"), app.Differs, ""},
+	}
+	for name, c := range cases {
+		blocks += strings.Replace(appOn("marathon", "{"+c.fields+"}", ""), `"a"`, `"`+name+`"`, 1)
+	}
+	report, err := app.CheckMove(mustEvaluate(t, blocks), app.Target{To: "swarm.main"})
+	if err != nil || len(report.Outlooks) != len(cases) {
+		t.Fatal(report, err)
+	}
+	for _, o := range report.Outlooks {
+		want := cases[strings.TrimPrefix(o.Name, "/")]
+		if o.Fit != want.fit || !strings.Contains(fmt.Sprint(o.Findings), want.says) {
+			t.Errorf("%s has the findings %v", o.Addr, o.Findings)
+		}
 	}
 }

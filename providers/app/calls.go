@@ -97,7 +97,8 @@ func (d *declaration) mentions(texts []text) (out []Finding) {
 		for _, m := range k.Mentions {
 			for _, t := range texts {
 				if k.Block != d.kind.Block && m.Fit != Same && m.Pattern.MatchString(t.value) {
-					s := Setting{Name: t.name, At: t.at, Fit: m.Fit, Says: m.Says, Guess: true, Key: m.Pattern.String()}
+					s := Setting{Name: t.name, At: t.at, Fit: m.Fit, Says: m.Says, Guess: true, Key: m.Pattern.String(),
+						Framework: m.Framework}
 					out = append(out, Finding{Setting: s, mention: true})
 				}
 			}
@@ -192,7 +193,25 @@ func connect(all []party, ks kinds) {
 			}
 		}
 	}
+	nameFrameworkCallers(all)
 	setWaves(all)
+}
+
+// nameFrameworkCallers adds work for the calls whose address outlives the move, but leads to a framework.
+func nameFrameworkCallers(all []party) {
+	frameworks := map[plan.Addr]bool{}
+	for _, p := range all {
+		frameworks[p.Addr] = slices.ContainsFunc(p.Findings, func(f Finding) bool { return f.Framework })
+	}
+	for _, p := range all {
+		for _, c := range p.Calls {
+			if frameworks[c.To] && !c.Ends {
+				p.add(Setting{Name: fmt.Sprintf("%s, for %s of %s", c.Setting, c.Address, c.To),
+					At: p.written.in.Range, Fit: Impossible, Says: "It calls a framework, which ends with Mesos. " +
+						"Let it call the replacement, or give that the same address."})
+			}
+		}
+	}
 }
 
 // answersTo returns the addresses that a text has. If other apps explain all matches, the finding of the mention goes.

@@ -75,8 +75,9 @@ const (
 	Capability     Feature = "added capability"               // name
 	EngineOption   Feature = "option of the container engine" // name, value
 	AlwaysPull     Feature = "image pulled at every start"
-	Network        Feature = "named network" // name
-	StopGrace      Feature = "time to stop"  // duration, as text
+	Network        Feature = "named network"     // name
+	NetworkAlias   Feature = "name on a network" // name
+	StopGrace      Feature = "time to stop"      // duration, as text
 	Backoff        Feature = "growing delay between restarts"
 	Retries        Feature = "failed runs that are tried again" // how often; nil until a deadline
 	Unreachable    Feature = "wait for unreachable hosts"
@@ -122,6 +123,8 @@ type Setting struct {
 	Needed bool
 	// Guess says that it was found in text, so that plans and exports only warn.
 	Guess bool
+	// Framework is as in Equal.
+	Framework bool
 }
 
 // Fit says how well something moves. A higher one is worse.
@@ -138,6 +141,8 @@ type Equal struct {
 	Fit Fit
 	// Says is the difference, or the reason and the remedy, in full sentences.
 	Says string
+	// Framework says that the workload ends with Mesos, even if a proxy keeps its addresses.
+	Framework bool
 	// Argument is the one in the platform's own block that gets the setting's value, "" for none.
 	Argument string
 	// Arguments returns several, or one with another value. Lists and objects of several settings add up.

@@ -128,7 +128,7 @@ func (d *declaration) carry(t *translation, s Setting, k Kind) {
 	if s.Feature == Address && s.Fit == Same || d.keeps(s) {
 		return
 	}
-	s, wanted := d.find(s)
+	s, wanted := d.find(d.withObstacle(s))
 	more := missing(t.in.Body, wanted)
 	switch {
 	case d.move != nil && slices.Contains(d.move.Without.V, s.Name):

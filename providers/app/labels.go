@@ -3,6 +3,7 @@ package app
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -137,12 +138,13 @@ func (e declaredPort) unprotectedBy(server string, except ...string) diag.List {
 			"it is restricted by %s. Serve the route with a proxy block instead, or remove the restriction.",
 			server, e.address(), strings.Join(lost, ", "))
 	}
+	var ds diag.List
 	if groups := e.read().Groups; groups != nil {
-		return diag.Warnf(e.declared.Range, "Group of a route is ignored", "%s serves %s, although its labels are "+
+		ds = diag.Warnf(e.declared.Range, "Group of a route is ignored", "%s serves %s, although its labels are "+
 			"for the groups %q. If that is wrong, serve the route with a proxy block. Otherwise remove the label.",
 			server, e.address(), groups)
 	}
-	return nil
+	return append(ds, e.ignoredBy(server)...)
 }
 
 func (e declaredPort) read() table.Labels { return table.Settings{}.ReadLabels(e.labels, e.index, 0) }
@@ -212,4 +214,30 @@ func (s *Spec) Unexported(port string) string {
 		}
 	}
 	return ""
+}
+
+// addressLabel matches the labels that only say where a port is served.
+var addressLabel = regexp.MustCompile(`^HAPROXY_(\d+_)?(GROUP|ENABLED|VHOST|PATH|PORT|MODE)$|^traefik\.`)
+
+// WarnOfLabels names the labels of a port that have no effect on a server that knows only host and path.
+func (s *Spec) WarnOfLabels(port, server string) diag.List {
+	for _, e := range s.declaredPorts("", "", "", 0, s.Labels.V) {
+		if e.name == port && e.declared != nil {
+			return e.ignoredBy(server)
+		}
+	}
+	return nil
+}
+
+func (e declaredPort) ignoredBy(server string) diag.List {
+	l := e.read()
+	lost := slices.DeleteFunc(slices.Concat(l.Used, l.Unmovable), func(name string) bool {
+		return addressLabel.MatchString(name) || e.labels[name] == "false"
+	})
+	if len(lost) == 0 {
+		return nil
+	}
+	return diag.Warnf(e.declared.Range, "Labels of a route are ignored", "%s serves %s without the effect of %s. "+
+		"Configure it to do the same, or serve the route with a proxy block.",
+		server, e.address(), strings.Join(lost, ", "))
 }

@@ -186,6 +186,15 @@ func (d *declaration) keeps(s Setting) bool {
 	return s.Feature == Address && len(found) == 1 && found[0].Fit == Same
 }
 
+// withObstacle gives a VIP that the proxy knows the reason why it isn't served.
+func (d *declaration) withObstacle(s Setting) Setting {
+	shown, _ := s.Value.(string)
+	if found, _ := d.lookUp(text{value: shown}); s.Feature == Address && len(found) == 1 {
+		s.Says = found[0].Says
+	}
+	return s
+}
+
 // otherResolvers returns the name servers of a workload's own that keep it from the names that it uses.
 func (d *declaration) otherResolvers(t translation) (out []Finding) {
 	usesName := func(t text) bool {

@@ -27,6 +27,8 @@ var options = map[string]option{
 	"tty": flag(app.Terminal), "privileged": flag(app.Privileged), "read-only": flag(app.ReadOnlyRoot),
 	"init": flag(app.Init), "add-host": extraHost, "ulimit": ulimit, "shm-size": sharedMemory, "env": variable,
 	"volume": boundVolume, "memory-swap": swap, "memory-swappiness": swap,
+	"memory": memoryLimit, "net": namedNetwork, "network": namedNetwork,
+	"net-alias": word(app.NetworkAlias), "network-alias": word(app.NetworkAlias),
 	"interactive": func(string) (app.Setting, bool) {
 		return app.Setting{Fit: app.Differs, Says: "The standard input of the task is closed there."}, true
 	},
@@ -69,6 +71,18 @@ func sharedMemory(v string) (app.Setting, bool) {
 	return app.Setting{Feature: app.SharedMemory, Value: n}, err == nil && n > 0
 }
 
+// memoryLimit replaces the limit that Mesos derives from mem, because parameters come later in its command line.
+func memoryLimit(v string) (app.Setting, bool) {
+	n, err := units.RAMInBytes(v)
+	return app.Setting{Feature: app.MemoryLimit, Value: float64(n / units.MiB)}, err == nil && n >= units.MiB
+}
+
+// namedNetwork doesn't understand Docker's own modes, which change the meaning of the ports.
+func namedNetwork(v string) (app.Setting, bool) {
+	mode := slices.Contains([]string{"host", "bridge", "default", "none"}, v)
+	return app.Setting{Feature: app.Network, Value: v}, plainName.MatchString(v) && !mode
+}
+
 func swap(string) (app.Setting, bool) {
 	return app.Setting{Fit: app.Differs, Says: "The settings of each node decide whether tasks may swap."}, true
 }
@@ -108,7 +122,7 @@ func (d *Describer) Parameters(list string) {
 	}
 	// Of two values for the same thing, Docker takes the last, and a translation the first.
 	listed := []app.Feature{app.Capability, app.NoCapability, app.NameServer, app.SearchDomain, app.ResolverOption,
-		app.ExtraHost, app.EngineOption}
+		app.ExtraHost, app.NetworkAlias, app.EngineOption}
 	inOrder := func(s app.Setting) bool { return slices.Contains(listed, s.Feature) }
 	others := slices.DeleteFunc(slices.Clone(all), inOrder)
 	slices.Reverse(others)

@@ -27,9 +27,10 @@ var login = regexp.MustCompile(`(?i)^\.dockercfg$|` +
 
 var notInSecret = regexp.MustCompile(`[^a-z0-9]+`)
 
-// Sandbox describes the list of files at a path, which must have its defaults, and the working directory. It must
-// come before Task.
+// Sandbox describes the list of files at a path, which must have its defaults, the working directory, and what the
+// task uses of its agent. It must come before Task.
 func (d *Describer) Sandbox(list string, r Runtime) {
+	d.agent(r)
 	var files app.Files
 	for i, o := range Objects(Take(d.Def, list)) {
 		f := fetch.File{Extract: o["extract"] == true, Executable: o["executable"] == true}

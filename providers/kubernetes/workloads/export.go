@@ -37,6 +37,9 @@ func (w *writer) exportRoutes(s *app.Spec, b *Block) {
 					"host and path. Configure your ingress controller for the other settings of the route.", p.Name)...)
 			}
 		}
+		if w.ports[i].Routes != nil {
+			w.ds = append(w.ds, s.WarnOfLabels(p.Name, "An Ingress")...)
+		}
 	}
 	w.routes(b)
 }

@@ -109,6 +109,9 @@ func sharedMemory(s app.Setting) arguments {
 	}
 }
 
+// gpus asks for the only make that Mesos supports.
+func gpus(s app.Setting) any { return object{"nvidia.com/gpu": fmt.Sprint(s.Value)} }
+
 func resolverOption(s app.Setting) any {
 	name, value, _ := strings.Cut(fmt.Sprint(s.Value), ":")
 	option := object{"name": name}
@@ -166,7 +169,7 @@ var takes = map[app.Feature]app.Equal{
 	app.Terminal:      {Argument: "tty"},
 	app.CPULimit:      {Argument: "cpu_limit"},
 	app.MemoryLimit:   carried("", "memory_limit", app.Megabytes),
-	app.GPUs:          impossible("Install the vendor's device plugin, and ask for its resource in container_spec."),
+	app.GPUs:          carried("The nodes need NVIDIA's device plugin.", "container_spec.resources.limits", gpus),
 	app.Fetch:         {For: takeFiles},
 	app.RegistryLogin: {For: takeLogin},
 	app.Directory:     {Argument: "directory"},
@@ -208,6 +211,8 @@ var takes = map[app.Feature]app.Equal{
 	app.StopSignal: impossible("Kubernetes sends the signal that the image names. Set STOPSIGNAL in the image."),
 	app.EngineOption: impossible("This option of docker run isn't translated. Most have a field in pod_spec or " +
 		"container_spec."),
+	app.NetworkAlias: impossible("Pods have no aliases. Declare a Service with this name and clusterIP: None in a " +
+		"manifest, and remove the parameter."),
 	app.AlwaysPull:   carried("", "image_pull_policy", func(app.Setting) any { return "Always" }),
 	app.Network:      differs("All pods share the cluster's network. It doesn't reach the tasks of other platforms."),
 	app.StopGrace:    {Argument: "stop_grace"},

@@ -193,6 +193,9 @@ func (w *writer) container(name string, at diag.Range, t *app.Task, env map[stri
 			c.Set("resources."+field+".cpu", fmt.Sprint(milli/1000))
 		}
 	}
+	if limit := b.MemoryLimit; limit.V > 0 && limit.V < t.Memory.V {
+		w.errorf(limit.At, "Limit below the reservation", "Set memory_limit to at least the value of memory.")
+	}
 	for field, n := range map[string]providers.Size{"requests.memory": t.Memory.V,
 		"limits.memory": b.MemoryLimit.Or(t.Memory.V), "requests.ephemeral-storage": t.Disk.V} {
 		if n > 0 {

@@ -19,8 +19,8 @@ import (
 // Sources: records/generator.go of Mesos-DNS, dcos_l4lb_mesos_poller.erl of dcos-net, and the manuals of Registrator
 // and marathon-consul.
 
-const isFramework = "It talks to the masters of Mesos, as a framework does. No framework runs without Mesos: " +
-	"replace it, and move its tasks."
+var isFramework = app.Equal{Fit: app.Impossible, Framework: true, Says: "It talks to the masters of Mesos, as a " +
+	"framework does. No framework runs without Mesos: replace it, and move its tasks."}
 
 const inConsul = "It is registered in Consul, and nothing does that on the new platform. Register it there, or let " +
 	"its callers use a route."
@@ -40,8 +40,10 @@ var mentions = []app.Mention{
 		Keys: func(m []string) []string { return []string{consulKey(strings.TrimPrefix(m[1], "_"))} },
 		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Consul. Let the new platform resolve " +
 			"that zone, or use the host name of a route instead."}},
-	{Pattern: regexp.MustCompile(`\bmesos://|\bzk://\S+/mesos\b`),
-		Equal: app.Equal{Fit: app.Impossible, Says: isFramework}},
+	{Pattern: regexp.MustCompile(`\bmesos://|\bzk://\S+/mesos\b`), Equal: isFramework},
+	{Pattern: regexp.MustCompile(`\bzk-[1-5]\.zk(?:$|[^\w.-])`), Equal: app.Equal{Fit: app.Impossible,
+		Says: "It uses the ZooKeeper of DC/OS, whose names only DC/OS resolves. Name the hosts of an ensemble " +
+			"that stays."}},
 	{Pattern: regexp.MustCompile(`\b\d+(?:\.\d+){3}:\d+\b`),
 		Keys: func(m []string) []string { return []string{vipKey(m[0])} }},
 	{Pattern: regexp.MustCompile(`([\w.-]*[\w}]):(\d{2,5})\b`), Keys: portKeys},
@@ -91,7 +93,8 @@ func portKeys(match []string) []string {
 
 // address describes one under which others may call the app. verdict is what holds if no caller is known.
 func (d *describer) address(path, key, shown string, verdict app.Equal) {
-	s := app.Setting{Feature: app.Address, Key: key, Value: shown, Fit: verdict.Fit, Says: verdict.Says, Guess: true}
+	s := app.Setting{Feature: app.Address, Key: key, Value: shown, Fit: verdict.Fit, Says: verdict.Says, Guess: true,
+		Framework: verdict.Framework}
 	if kind, _, _ := strings.Cut(key, " "); s.Fit != app.Impossible {
 		s.Keep = keepers[kind]
 	}
@@ -119,7 +122,7 @@ func (d *describer) names() {
 
 	framework := app.Equal{}
 	if labels["DCOS_PACKAGE_FRAMEWORK_NAME"] != "" || labels["DCOS_PACKAGE_IS_FRAMEWORK"] == "true" {
-		framework = app.Equal{Fit: app.Impossible, Says: isFramework}
+		framework = isFramework
 	}
 	if name := cmp.Or(labels["DCOS_PACKAGE_FRAMEWORK_NAME"], path.Join(id...)); name != "marathon" {
 		d.address("labels", frameworkKey(name), "the names of the framework "+table.DNSLabel(name), framework)

@@ -77,7 +77,7 @@ func forAll(s app.Setting, each [][]app.Setting) app.Setting {
 		return s
 	}
 	switch s.Feature {
-	case app.User, app.CPULimit, app.MemoryLimit, app.HostNetwork:
+	case app.User, app.CPULimit, app.MemoryLimit, app.GPUs, app.HostNetwork:
 		s.Feature, s.Fit, s.Says = "", app.Impossible, "It would apply to all containers of the app. Give them the "+
 			"same value, or declare an app for each."
 	case app.Fetch, app.Directory, app.Terminal, app.AlwaysPull, app.StopGrace, app.SharedMemory:
@@ -156,6 +156,9 @@ func (d *describer) podPorts() {
 			p["protocol"] = "udp,tcp"
 		} else if len(protocols) == 1 {
 			p["protocol"] = strings.ToLower(text(protocols[0]))
+		}
+		if p["protocol"] == "http" || p["protocol"] == "https" { // an endpoint may advertise any name
+			p["protocol"] = "tcp"
 		}
 		if hostNetwork(d.Def) {
 			delete(p, "containerPort")

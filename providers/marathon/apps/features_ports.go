@@ -35,6 +35,9 @@ var (
 // and tells the task, so an app that needs that gets a network of its own, with constant ports.
 func (d *describer) network() {
 	path, onHost, implied := d.readPorts()
+	if onHost {
+		d.refuseOtherNetworks()
+	}
 	chosen := d.shared.own || slices.ContainsFunc(d.ports, func(p describedPort) bool { return p.host == 0 })
 	needed := !implied || d.usesDefaultPort()
 	local := onHost && definition.Loopback.MatchString(d.Texts())
@@ -53,8 +56,38 @@ func (d *describer) network() {
 	if chosen && len(d.ports) > 0 && readsHost.MatchString(d.Texts()) {
 		d.AddAs("cmd", app.Setting{Feature: app.OwnAddress, Guess: true})
 	}
+	if onHost && !d.keepsHost() {
+		d.undeclaredPorts()
+	}
 	d.portBlocks(path, onHost, needed)
 	d.routes()
+}
+
+func (d *describer) keepsHost() bool {
+	return slices.ContainsFunc(d.Settings, func(s app.Setting) bool { return s.Feature == app.HostNetwork })
+}
+
+// refuseOtherNetworks names the parameters of Docker that contradict the network of the host.
+func (d *describer) refuseOtherNetworks() {
+	for i, s := range d.Settings {
+		if s.Feature == app.Network {
+			d.Settings[i] = app.Setting{Name: s.Name, At: s.At, Fit: app.Impossible, Says: "Marathon counts on the " +
+				"network of the host. Name this one in networks instead, with the mode container."}
+		}
+	}
+}
+
+// undeclaredPorts names the ports of the host that only a health check reveals. They close with that network.
+func (d *describer) undeclaredPorts() {
+	for i, h := range objects(d.Def["healthChecks"]) {
+		n := int(number(h["port"], 0))
+		if n == 0 || slices.ContainsFunc(d.ports, func(p describedPort) bool { return p.host == n }) {
+			continue
+		}
+		d.AddAs(fmt.Sprintf("healthChecks[%d].port", i), app.Setting{Fit: app.Impossible, Guess: true,
+			Says: fmt.Sprintf("It listens on port %d of its host without declaring it, so nobody would reach it "+
+				"there after the move. Write a port block with host = %[1]d.", n)})
+	}
 }
 
 // readPorts takes the ports out of the definition, unless port blocks replace them. implied says that the app has only
@@ -113,7 +146,7 @@ func (d *describer) portBlocks(path string, onHost, needed bool) {
 	if len(d.ports) == 0 || d.ports[0].block != nil {
 		return
 	}
-	keepsHost := slices.ContainsFunc(d.Settings, func(s app.Setting) bool { return s.Feature == app.HostNetwork })
+	keepsHost := d.keepsHost()
 	all, twins := app.Setting{Needed: needed}, providers.Body{}
 	for i := range d.ports {
 		p := &d.ports[i]

@@ -160,13 +160,25 @@ func (w *writer) composeLists(from, out object) {
 		w.ds = append(w.ds, diag.Warnf(w.b.Spec.At, "Setting isn't exported",
 			"A stack file has no options of the resolver. Set RES_OPTIONS in env instead.")...)
 	}
-	set(out, "networks", w.b.Networks.V)
+	set(out, "networks", w.composeNetworks())
 	for _, label := range w.b.Spread.V {
 		add(out, "deploy.placement.preferences", object{"spread": label})
 	}
 	if w.b.Global.V {
 		set(out, "deploy.mode", "global")
 	}
+}
+
+// composeNetworks returns a list of names, or an object if the app has aliases.
+func (w *writer) composeNetworks() any {
+	if len(w.b.NetworkAliases.V) == 0 {
+		return w.b.Networks.V
+	}
+	out := object{}
+	for _, name := range w.b.Networks.V {
+		out[name] = object{"aliases": w.b.NetworkAliases.V}
+	}
+	return out
 }
 
 // composePrograms replaces the program that clusterform puts on nodes with programs of the image.

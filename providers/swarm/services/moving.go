@@ -155,6 +155,8 @@ var takes = map[app.Feature]app.Equal{
 	}),
 	app.EngineOption: impossible("This option of docker run isn't translated. Most have an argument in the swarm " +
 		"block of the app, or a field in its spec."),
+	app.NetworkAlias: carried("Only tasks of the swarm resolve this name. Move its callers in the same apply.",
+		"network_aliases", listOf("%[2]s")),
 	app.AlwaysPull:   {},
 	app.Network:      {For: takeNetwork},
 	app.StopGrace:    {Argument: "stop_grace"},

@@ -330,8 +330,17 @@ func (w *writer) movable(source string, is bool) {
 
 // references writes the names of networks, secrets and configs; see App.resolved.
 func (w *writer) references() {
+	aliases := w.b.NetworkAliases
+	if len(aliases.V) > 0 && (len(w.b.Networks.V) == 0 || slices.Contains(w.b.Networks.V, hostNetwork)) {
+		w.errorf(aliases.At, "Aliases without a network", "Only a network of the swarm has aliases. "+
+			"Name one in networks.")
+	}
 	for _, name := range w.b.Networks.V {
-		add(w.out, networks, object{"Target": name})
+		attachment := object{"Target": name}
+		if len(aliases.V) > 0 {
+			attachment["Aliases"] = aliases.V
+		}
+		add(w.out, networks, attachment)
 	}
 	if w.proxied() && len(w.b.Networks.V) == 0 {
 		add(w.out, networks, object{"Target": drainNetwork})
