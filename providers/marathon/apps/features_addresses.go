@@ -22,6 +22,9 @@ import (
 var isFramework = app.Equal{Fit: app.Impossible, Framework: true, Says: "It talks to the masters of Mesos, as a " +
 	"framework does. No framework runs without Mesos: replace it, and move its tasks."}
 
+var numericVIP = app.Equal{Fit: app.Impossible,
+	Says: "Only DC/OS serves this virtual address. Give the port a route, and let its callers use that."}
+
 const inConsul = "It is registered in Consul, and nothing does that on the new platform. Register it there, or let " +
 	"its callers use a route."
 
@@ -40,7 +43,7 @@ var mentions = []app.Mention{
 		Keys: func(m []string) []string { return []string{consulKey(strings.TrimPrefix(m[1], "_"))} },
 		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Consul. Let the new platform resolve " +
 			"that zone, or use the host name of a route instead."}},
-	{Pattern: regexp.MustCompile(`\bmesos://|\bzk://\S+/mesos\b`), Equal: isFramework},
+	{Pattern: regexp.MustCompile(`\bmesos://|\bzk://\S+/mesos\b|/etc/mesos/zk\b`), Equal: isFramework},
 	{Pattern: regexp.MustCompile(`\bzk-[1-5]\.zk(?:$|[^\w.-])`), Equal: app.Equal{Fit: app.Impossible,
 		Says: "It uses the ZooKeeper of DC/OS, whose names only DC/OS resolves. Name the hosts of an ensemble " +
 			"that stays."}},
@@ -120,6 +123,8 @@ func (d *describer) names() {
 	task := strings.Join(reversed, ".")
 	d.address("id", nameKey(task), table.DNSLabel(task)+".marathon.mesos", app.Equal{})
 
+	d.dcosLabels(labels)
+
 	framework := app.Equal{}
 	if labels["DCOS_PACKAGE_FRAMEWORK_NAME"] != "" || labels["DCOS_PACKAGE_IS_FRAMEWORK"] == "true" {
 		framework = isFramework
@@ -147,6 +152,21 @@ func (d *describer) names() {
 	}
 }
 
+// earlyVIP matches the labels of an app that declared VIPs before ports had labels.
+var earlyVIP = regexp.MustCompile(`^vip_PORT\d+$`)
+
+// dcosLabels describes the addresses that DC/OS serves for labels of the app.
+func (d *describer) dcosLabels(labels map[string]string) {
+	for _, label := range providers.Filter(slices.Sorted(maps.Keys(labels)), earlyVIP.MatchString) {
+		address := strings.TrimPrefix(labels[label], "tcp://")
+		d.address("labels."+label, vipKey(address), address, numericVIP)
+	}
+	if labels["DCOS_SERVICE_NAME"] != "" && labels["DCOS_SERVICE_PORT_INDEX"] != "" {
+		d.differs("labels.DCOS_SERVICE_NAME", "The Admin Router of DC/OS no longer serves it under /service. "+
+			"If clients use that address, give the port a route with a login.")
+	}
+}
+
 // portLabels describes the labels of a port. Those that start with VIP declare a load balancer of DC/OS.
 func (d *describer) portLabels(p *describedPort, labels object) {
 	for _, label := range slices.Sorted(maps.Keys(labels)) {
@@ -159,8 +179,7 @@ func (d *describer) portLabels(p *describedPort, labels object) {
 		case !strings.HasPrefix(strings.ToUpper(label), "VIP"):
 			d.differs(at, "Ports have no labels there.")
 		case ip.IsValid():
-			d.address(at, vipKey(value), value, app.Equal{Fit: app.Impossible,
-				Says: "Only DC/OS serves this virtual address. Give the port a route, and let its callers use that."})
+			d.address(at, vipKey(value), value, numericVIP)
 		default:
 			name = strings.Join(providers.Map(strings.Split(name, "."), table.DNSLabel), ".")
 			d.address(at, vipKey(name), name+".marathon.l4lb.thisdcos.directory:"+port, app.Equal{Fit: app.Differs,
