@@ -196,7 +196,7 @@ func TestReportBehindANameServer(t *testing.T) {
 		fit    app.Fit
 		says   string
 	}{
-		"store": {`"cmd": "serve", "labels": {"DCOS_PACKAGE_FRAMEWORK_NAME": "store"}, ` + fmt.Sprintf(vip, "store:7001"),
+		"store": {`"cmd": "up", "labels": {"DCOS_PACKAGE_FRAMEWORK_NAME": "store"}, ` + fmt.Sprintf(vip, "store:7001"),
 			app.Impossible, "No framework runs"},
 		"queue":  {`"cmd": "a mesos://m1", ` + fmt.Sprintf(vip, "queue:7002"), app.Impossible, "No framework runs"},
 		"plain":  {`"cmd": "serve", ` + fmt.Sprintf(vip, "plain:7003"), app.Differs, ""},
