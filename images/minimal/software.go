@@ -131,11 +131,21 @@ func jar(name string, data []byte, depth int) (out []Package) {
 		}
 	}
 	if !named {
-		group := cmp.Or(manifest["Implementation-Vendor-Id"], parts[1])
+		group := cmp.Or(manifest["Implementation-Vendor-Id"], bundleGroup(manifest, parts[1]), parts[1])
 		version := cmp.Or(parts[2], manifest["Implementation-Version"], manifest["Specification-Version"], manifest["Bundle-Version"])
 		out = append(out, Package{Type: "maven", Name: group + "/" + parts[1], Version: version})
 	}
 	return append(out, nested...)
+}
+
+// bundleGroup guesses the group from the name of an OSGi bundle, which by convention is the group,
+// often followed by the artifact.
+func bundleGroup(manifest map[string]string, artifact string) string {
+	name, _, _ := strings.Cut(manifest["Bundle-SymbolicName"], ";")
+	if group := strings.TrimSuffix(name, "."+artifact); strings.Contains(group, ".") {
+		return group
+	}
+	return name
 }
 
 // filesOf returns no files for an archive that is damaged.
