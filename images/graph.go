@@ -85,6 +85,7 @@ type built struct {
 	image    ocispecs.Platform // of the image that it is for
 	env      map[string]string // of steps, with arguments
 	named    []Named
+	taken    []Source
 	err      error
 }
 
@@ -95,6 +96,7 @@ type Image struct {
 	Config   []byte // JSON
 	Base     []byte // JSON of the base's configuration, nil for scratch
 	Named    []Named
+	Sources  []Source // of the take steps that made its layers
 }
 
 // NewGraph makes an empty graph.
@@ -114,7 +116,7 @@ func (g *Graph) Image(r *Recipe, p ocispecs.Platform) (*Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Image{Platform: p, State: b.state, Config: config, Base: b.base, Named: b.named}, nil
+	return &Image{Platform: p, State: b.state, Config: config, Base: b.base, Named: b.named, Sources: b.taken}, nil
 }
 
 // Marshal is the image's graph in the form that BuildKit takes. The same recipe

@@ -36,6 +36,8 @@ type Test struct {
 	Tmpfs    []string `json:",omitempty"`
 	// Timeout isn't part of the input: a slower builder needs no new image.
 	Timeout time.Duration `json:"-"`
+
+	idle time.Duration // set by StartCheck
 }
 
 // Describe says in a few words what is tested.
@@ -69,6 +71,9 @@ const testerDir = "/.clusterform-test"
 func (t Test) arguments(c ocispecs.ImageConfig) ([]string, error) {
 	args := []string{testerDir + "/tester", "-user", cmp.Or(t.User, c.User, "0"), "-timeout", t.Timeout.String(),
 		"-port", strconv.Itoa(t.Port), "-contains", t.Contains, "-home", cmp.Or(t.Env["HOME"], lookup(c.Env, "HOME"))}
+	if t.idle > 0 {
+		args = append(args, "-idle", t.idle.String(), "-report", testerDir+StartReport)
+	}
 	if t.URL != "" {
 		u, err := url.Parse(t.URL)
 		if err != nil {

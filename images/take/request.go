@@ -18,7 +18,7 @@ import (
 )
 
 // Version changes whenever the same request selects other files, so that images are rebuilt.
-const Version = "take 3"
+const Version = "take 4"
 
 // Request is a take step.
 type Request struct {

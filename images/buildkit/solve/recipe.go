@@ -26,7 +26,7 @@ import (
 )
 
 // recipe solves a recipe for its platforms. The builder resolves the base images, pinned to the
-// digests that the plan saw.
+// digests that the plan saw. If the start check fails, it returns both the result and a *failedTest.
 func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c *builder.Conn, s *buildSession, m images.Make, want []ocispecs.Platform) (*gateway.Result, images.Input, error) {
 	r, input := m.Product.Recipe, m.Input
 	input.Bases = map[string]string{}
@@ -159,7 +159,10 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 		return nil, input, err
 	}
 	res.AddMeta(exptypes.ExporterPlatformsKey, text)
-	return res, input, nil
+	if m.Product.NeedsStartCheck() {
+		err = l.checkStarts(ctx, gw, c, r, res, all, g.fresh)
+	}
+	return res, input, err
 }
 
 // evaluate has the builder make the files of a state; nil is an empty file system.

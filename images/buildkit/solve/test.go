@@ -26,16 +26,25 @@ type failedTest struct {
 	name  string
 	at    diag.Range
 	cause error // from the builder
+	// reason and output are set if there is no cause.
+	reason, output string
 }
 
 func (f *failedTest) Error() string { return f.name + " failed" }
 
-// failure takes the reason from the last line of the test's output.
-func (f *failedTest) failure(t *trace) *Failure {
-	output, reason := t.last(t.failedStep(f.cause)), "it was killed"
+// splitVerdict takes the reason from the last line of a test's output.
+func splitVerdict(output string) (rest, reason string) {
 	const verdict = "failed: "
 	if at := strings.LastIndex("\n"+output, "\n"+verdict); at >= 0 {
-		output, reason = strings.TrimRight(output[:at], "\n"), output[at+len(verdict):]
+		return strings.TrimRight(output[:at], "\n"), output[at+len(verdict):]
+	}
+	return output, "it was killed"
+}
+
+func (f *failedTest) failure(t *trace) *Failure {
+	output, reason := f.output, f.reason
+	if f.cause != nil {
+		output, reason = splitVerdict(t.last(t.failedStep(f.cause)))
 	}
 	text := fmt.Sprintf("the image isn't delivered, because its %s failed: %s", f.name, reason)
 	return &Failure{Err: &RefusedError{StepError{At: f.at.Ptr(), Text: text}}, Output: output}

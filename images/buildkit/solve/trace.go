@@ -124,6 +124,10 @@ const outputLines = 20
 func (t *trace) last(d digest.Digest) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	lines := strings.Split(strings.TrimRight(string(t.step(d).output), "\n"), "\n")
+	return lastLines(string(t.step(d).output))
+}
+
+func lastLines(output string) string {
+	lines := strings.Split(strings.TrimRight(output, "\n"), "\n")
 	return strings.Join(lines[max(0, len(lines)-outputLines):], "\n")
 }

@@ -7,6 +7,7 @@
 //
 // It starts as root in a network of its own, and starts the app as a container engine would. Without
 // a port, the app must exit with status 0. If the test fails, the last line of the output says why.
+// With -report FILE, it only records what the app does; see watch.go.
 //
 // Start reading at test.run; start.go starts the app, and ask.go is its client.
 package main
@@ -22,8 +23,9 @@ import (
 
 type test struct {
 	user, home, host, path, contains string
+	report                           string
 	port                             int
-	timeout                          time.Duration
+	timeout, idle                    time.Duration
 	args                             []string
 }
 
@@ -36,6 +38,8 @@ func main() {
 	flag.StringVar(&t.path, "path", "", "path that must answer a request")
 	flag.StringVar(&t.contains, "contains", "", "text in the answer, or else in the output")
 	flag.DurationVar(&t.timeout, "timeout", time.Minute, "time for the whole test")
+	flag.StringVar(&t.report, "report", "", "file that gets the app's status and output, instead of a verdict")
+	flag.DurationVar(&t.idle, "idle", time.Second, "with -report, idle time after which the app counts as started")
 	flag.Parse()
 	t.args = flag.Args()
 	if err := t.run(os.Stdout); err != nil {
@@ -46,6 +50,9 @@ func main() {
 
 // run returns why the test failed. The app's output goes to out.
 func (t test) run(out io.Writer) error {
+	if t.report != "" {
+		return t.watch()
+	}
 	a, err := t.start(out)
 	if err != nil {
 		return err

@@ -61,8 +61,11 @@ func (t test) start(out io.Writer) (*app, error) {
 		return nil, notStarted(cmd.Path, err)
 	}
 	a := &app{pid: cmd.Process.Pid, ended: make(chan struct{}), pipe: r, copied: make(chan struct{})}
+	if t.contains != "" {
+		out = io.MultiWriter(out, &a.output)
+	}
 	go func() {
-		_, _ = io.Copy(io.MultiWriter(out, &a.output), r) // stop ends it
+		_, _ = io.Copy(out, r) // stop ends it
 		close(a.copied)
 	}()
 	go func() {

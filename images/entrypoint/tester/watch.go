@@ -1,0 +1,80 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// watch starts the app and writes what happens to the report, without a verdict. The first line is the
+// exit status, or 0 for an app that still runs. The end of the output follows.
+func (t test) watch() error {
+	var output tail
+	status := 1
+	if a, err := t.start(&output); err != nil {
+		fmt.Fprintln(&output, err)
+	} else {
+		status = t.settle(a, othersWork)
+		a.stop()
+	}
+	return os.WriteFile(t.report, fmt.Appendf(nil, "%d\n%s", status, output), 0o644)
+}
+
+// settle waits until the app ends or has been idle for long enough, and returns its status. A fixed
+// time would pass an app that a busy builder hasn't finished loading.
+func (t test) settle(a *app, busy func() bool) int {
+	deadline := time.Now().Add(t.timeout)
+	for idle := time.Duration(0); idle < t.idle && time.Now().Before(deadline); {
+		select {
+		case <-a.ended:
+			return statusOf(a.state)
+		case <-time.After(pause):
+		}
+		if !busy() {
+			idle += pause
+		}
+	}
+	return 0
+}
+
+// statusOf reports signals as shells do.
+func statusOf(state *os.ProcessState) int {
+	if status, ok := state.Sys().(syscall.WaitStatus); ok && status.Signaled() {
+		return 128 + int(status.Signal())
+	}
+	return state.ExitCode()
+}
+
+// othersWork reports whether another process of the container is runnable or waits for a disk.
+// Source: proc_pid_stat(5).
+func othersWork() bool {
+	own := fmt.Sprintf("/proc/%d/", os.Getpid())
+	threads, _ := filepath.Glob("/proc/[0-9]*/task/*/stat") // the pattern is valid
+	for _, file := range threads {
+		if strings.HasPrefix(file, own) {
+			continue
+		}
+		stat, _ := os.ReadFile(file) // the thread may be gone
+		state := stat[bytes.LastIndexByte(stat, ')')+1:]
+		if bytes.HasPrefix(state, []byte(" R")) || bytes.HasPrefix(state, []byte(" D")) {
+			return true
+		}
+	}
+	return false
+}
+
+// tail keeps the end of an output.
+type tail []byte
+
+func (t *tail) Write(data []byte) (int, error) {
+	const kept = 8 << 10
+	all := append(*t, data...)
+	*t = all[max(0, len(all)-kept):]
+	return len(data), nil
+}

@@ -1,0 +1,41 @@
+//go:build linux
+
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+func TestReport(t *testing.T) {
+	for script, want := range map[string]string{"echo a": "0\na\n", "echo b >&2; exit 3": "3\nb\n", "kill $$": "143\n"} {
+		start := test{args: []string{"sh", "-c", script}, idle: time.Minute, timeout: time.Minute,
+			report: filepath.Join(t.TempDir(), "report")}
+		if err := start.watch(); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := os.ReadFile(start.report); string(got) != want {
+			t.Errorf("%s: %q, %v", script, got, err)
+		}
+	}
+}
+
+func TestOnlyIdleTimeCounts(t *testing.T) {
+	start := test{args: []string{"sleep", "600"}, idle: 2 * pause, timeout: time.Minute}
+	a, err := start.start(io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.stop()
+	looks := 0
+	status := start.settle(a, func() bool {
+		looks++
+		return looks <= 5
+	})
+	if status != 0 || looks != 7 {
+		t.Errorf("status %d after %d looks", status, looks)
+	}
+}

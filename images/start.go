@@ -1,0 +1,78 @@
+package images
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/moby/buildkit/client/llb"
+
+	"github.com/clusterform/clusterform/plan/diag"
+)
+
+// This file has the start check. No reading of files finds everything that a program opens, so an image
+// of take steps that has no test is started once.
+
+// Untested is the word in allow that skips the start check.
+const Untested = "untested"
+
+// NeedsStartCheck reports whether the start check applies, provided that the image has Sources.
+func (p *Product) NeedsStartCheck() bool {
+	return len(p.Recipe.Tests) == 0 && !slices.Contains(p.Ignore, Untested)
+}
+
+// Source is a stage that an image has taken files from.
+type Source struct {
+	Name  string
+	At    diag.Range // of the take step
+	files llb.State
+}
+
+// Under returns the whole stage with the files of an image on top.
+func (s Source) Under(image llb.State) llb.State {
+	return s.files.File(llb.Copy(image, "/", "/", &llb.CopyInfo{CopyDirContentsOnly: true}),
+		llb.WithCustomName("add the image to "+s.Name))
+}
+
+// StartReport is the file that the state of a StartCheck has; see ParseStart.
+const StartReport = "/report"
+
+// StartCheck is a test that never fails, and reports what the app did until it was idle for some time.
+func StartCheck(at diag.Range, idle time.Duration) Test {
+	return Test{At: at, idle: idle, Timeout: 10 * idle}
+}
+
+// Start is what an app did after its start.
+type Start struct {
+	Status int // also 0 if the app kept running
+	Output string
+}
+
+// ParseStart reads a StartReport.
+func ParseStart(report []byte) (Start, error) {
+	first, output, _ := strings.Cut(string(report), "\n")
+	status, err := strconv.Atoi(first)
+	if err != nil {
+		return Start{}, fmt.Errorf("the tester's report is unreadable: %w", err)
+	}
+	return Start{Status: status, Output: output}, nil
+}
+
+// LacksProgram reports whether the status is that of a shell or a loader that can't run something.
+// Source: POSIX, "Exit Status for Commands".
+func (s Start) LacksProgram() bool { return s.Status == 126 || s.Status == 127 }
+
+// notFound is how dash, bash and BusyBox report a missing command.
+var notFound = regexp.MustCompile(`(?m)^\S+: (?:(?:line )?\d+: )(?:exec: )?(\S+): (?:command )?not found$`)
+
+// MissingCommands returns the commands that a script didn't find. Most scripts continue without them.
+func (s Start) MissingCommands() (names []string) {
+	for _, match := range notFound.FindAllStringSubmatch(s.Output, -1) {
+		names = append(names, match[1])
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
