@@ -31,8 +31,16 @@ type Source struct {
 	files llb.State
 }
 
-// Under returns the whole stage with the files of an image on top.
-func (s Source) Under(image llb.State) llb.State {
+// Under returns the whole stage with the files of an image on top: once with the accounts of the
+// image, and once with those of the stage, since an app may need either.
+func (s Source) Under(image llb.State) []llb.State {
+	optional := llb.WithAllowNotFound(true)
+	withoutAccounts := image.File(llb.Rm("/etc/passwd", optional).Rm("/etc/group", optional),
+		llb.WithCustomName("keep the accounts of "+s.Name))
+	return []llb.State{s.with(image), s.with(withoutAccounts)}
+}
+
+func (s Source) with(image llb.State) llb.State {
 	return s.files.File(llb.Copy(image, "/", "/", &llb.CopyInfo{CopyDirContentsOnly: true}),
 		llb.WithCustomName("add the image to "+s.Name))
 }

@@ -19,6 +19,7 @@ func TestTakeStart(t *testing.T) {
 	}{
 		"wrapper":  {script: "zcat -f", code: 7, says: `status 127, which means.*gzip: not found`},
 		"data":     {script: "read a </etc/shells", code: 7, says: `starts with all files of.*/etc/shells`},
+		"group":    {script: "grep ^adm: /etc/group", code: 7, says: `starts with all files of`},
 		"variable": {script: "set -u; echo $DATABASE", says: `isn't tested.*ends with exit status 2.*DATABASE`},
 		"server":   {script: "sleep 600", says: `isn't tested.*It starts;`},
 		"careless": {script: "id; id; uname; true", says: `doesn't find these programs: id, uname\.`},
@@ -31,7 +32,8 @@ func TestTakeStart(t *testing.T) {
     from = "scratch"
     take {
       from     = "BASES/debian:12"
-      programs = ["zcat", "sleep"]
+      programs = ["zcat", "sleep", "grep"]
+      with     = ["user"]
     }
   }
   from       = "minimal"

@@ -87,10 +87,12 @@ func (c startCheck) run(ctx context.Context) (string, error) {
 		return "", c.refuse(got, c.sources[0], "which means that a program or a library is missing or can't run")
 	}
 	for _, source := range c.sources {
-		whole, err := c.start(ctx, "start the image in "+source.Name, source.Under(c.files), idleInStage)
-		// An error proves nothing: the two may have different kinds of file at one path.
-		if err == nil && whole.Status == 0 {
-			return "", c.refuse(got, source, "but it starts with all files of "+source.Name)
+		for _, files := range source.Under(c.files) {
+			whole, err := c.start(ctx, "start the image in "+source.Name, files, idleInStage)
+			// An error proves nothing: the two may have different kinds of file at one path.
+			if err == nil && whole.Status == 0 {
+				return "", c.refuse(got, source, "but it starts with all files of "+source.Name)
+			}
 		}
 	}
 	output := strings.ReplaceAll(lastLines(got.Output), "\n", "\n    ")
