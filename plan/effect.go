@@ -48,13 +48,16 @@ const (
 	Stops        EffectKind = "stops"         // an app or a job ends
 	Starts       EffectKind = "starts"        // an app or a job that had ended runs again
 	Restarts     EffectKind = "restarts"      // an app's tasks are replaced
+	WaitsFor     EffectKind = "waits for"     // an app holds up a drain
 )
 
 // Name identifies the effect among those of its change.
 func (e Effect) Name() string { return string(e.Kind) + " " + e.Object }
 
 // Equal reports whether two effects are the same in all fields.
-func (e Effect) Equal(other Effect) bool { return e.Object == other.Object && reflect.DeepEqual(e, other) }
+func (e Effect) Equal(other Effect) bool {
+	return e.Object == other.Object && reflect.DeepEqual(e, other)
+}
 
 func (e Effect) String() string {
 	if e.Detail == "" {

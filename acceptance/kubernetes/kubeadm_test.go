@@ -114,8 +114,12 @@ func TestAcceptanceKubeadm(t *testing.T) {
   version = %q
   programs = %q
   node_ports = false
+  mtu = 1400
   %s}`, kubetest.Newer, bin, kubetest.NodeSettings))
+	l.Edit("containerd {", "containerd {\n"+otherRuntimeHCL)
 	l.Apply()
+	suite.Want(t, l.Kubectl("k1", "exec deployment/api -- perl -pe1 /sys/class/net/eth0/mtu"), "^1400\n")
+	suite.Want(t, suite.On(t, l.S, "w1", "containerd config dump"), `runtimes\.other\]`)
 	l.WantNodes(kubetest.Newer, "k1", "w1", "w2")
 	suite.Want(t, l.Kubectl("k1", "get nodes -l disk=ssd -o name"), "^node/w1\n$")
 	suite.Want(t, l.Run(0, "status"), `Kubernetes nodes 3 of 3`, `Certificates 2 of 2`)
@@ -160,6 +164,7 @@ func TestAcceptanceKubeadm(t *testing.T) {
 	l.Run(0, "reboot", "-auto-approve", "-limit=w2")
 	l.WantNodes(kubetest.Newer, "k1", "w1", "w2")
 	l.Edit("host.w1, host.w2", "host.w2")
+	planBlockedDrain(t, l)
 	suite.Want(t, l.Apply(), `drains \d+ task`)
 	l.WantNodes(kubetest.Newer, "k1", "w2")
 	suite.On(t, l.S, "w1", "! pgrep -x kubelet && ! pgrep -x perl && ! test -e /usr/local/bin/kubeadm")
@@ -268,4 +273,24 @@ kubernetes "main" {
 	l.WantNodes(kubetest.Newer, "k3", "w1")
 	wantMembers("k3")
 	l.Client.Stop()
+}
+
+const otherRuntimeHCL = `tables = <<-EOT
+  [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.other]
+  runtime_type = "io.containerd.runc.v2"
+EOT`
+
+// planBlockedDrain plans the drain of w1 beside another team's pod that selects that node, and then has a budget.
+func planBlockedDrain(t *testing.T, l *kubetest.Cluster) {
+	l.Kubectl("k1", "create deployment stuck --image=none --replicas=0")
+	l.Kubectl("k1", `patch deployment stuck -p `+
+		`'{"spec": {"replicas": 1, "template": {"spec": {"nodeSelector": {"kubernetes.io/hostname": "w1"}}}}}'`)
+	suite.Eventually(t, "the pod on w1", func() bool {
+		return l.Kubectl("k1", "get pods -l app=stuck -o 'jsonpath={..nodeName}'") == "w1"
+	})
+	suite.Want(t, suite.OneLine(l.Run(0, "plan")), `waits for the Deployment default/stuck.* fits no other node`)
+	l.Kubectl("k1", "create pdb stuck --selector=app=stuck --min-available=1")
+	l.Kubectl("k1", "wait pdb/stuck '--for=jsonpath={.status.expectedPods}=1'")
+	suite.Want(t, suite.OneLine(l.Run(0, "plan")), `PodDisruptionBudget stuck allows no eviction`)
+	l.Kubectl("k1", "delete deployment,pdb stuck")
 }

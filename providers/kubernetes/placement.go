@@ -12,10 +12,7 @@ import (
 // The scheduler doesn't consider hostPath volumes, or who writes to a volume. This file finds the pods that may start
 // away from their directories, or beside another writer.
 
-const (
-	hostnameLabel = "kubernetes.io/hostname"
-	requiredTerms = "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms"
-)
+const hostnameLabel = "kubernetes.io/hostname"
 
 var (
 	nodes  = kube.Kind{APIVersion: "v1", Name: "Node"}
@@ -25,10 +22,11 @@ var (
 
 // constraintsOf returns the settings that limit the nodes of a pod, "" for none.
 func constraintsOf(pod kube.Object) string {
-	if pod.Text("spec.nodeName") == "" && len(pod.Part("spec.nodeSelector")) == 0 && pod.Items(requiredTerms) == nil {
+	terms := pod.NodeTerms()
+	if pod.Text("spec.nodeName") == "" && len(pod.Part("spec.nodeSelector")) == 0 && terms == nil {
 		return ""
 	}
-	return kube.Object{"": []any{pod.Get("spec.nodeName"), pod.Get("spec.nodeSelector"), pod.Get(requiredTerms)}}.JSON()
+	return kube.Object{"": []any{pod.Get("spec.nodeName"), pod.Get("spec.nodeSelector"), terms}}.JSON()
 }
 
 // meets reports whether a node meets the constraints of a pod.
@@ -36,12 +34,7 @@ func meets(node, pod kube.Object) bool {
 	if name := pod.Text("spec.nodeName"); name != "" {
 		return name == node.Name()
 	}
-	fields := kube.Object{"metadata": kube.Object{"labels": kube.Object{"metadata.name": node.Name()}}}
-	terms := pod.Items(requiredTerms)
-	return node.Matches(kube.Object{"matchLabels": pod.Get("spec.nodeSelector")}) &&
-		(len(terms) == 0 || slices.ContainsFunc(terms, func(term kube.Object) bool {
-			return node.Matches(term) && fields.Matches(kube.Object{"matchExpressions": term["matchFields"]})
-		}))
+	return pod.SelectsNode(node)
 }
 
 // Admits reports whether a new pod may start on a node. A pod with any toleration counts as tolerating all taints.

@@ -23,3 +23,18 @@ func (o Object) Matches(selector Object) bool {
 	}
 	return true
 }
+
+// NodeTerms returns the required node affinity of a pod. A node must meet one of its terms.
+func (o Object) NodeTerms() []Object {
+	return o.Items("spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms")
+}
+
+// SelectsNode reports whether a node meets the node selector and the required node affinity of a pod.
+func (o Object) SelectsNode(node Object) bool {
+	fields := Object{"metadata": Object{"labels": Object{"metadata.name": node.Name()}}}
+	terms := o.NodeTerms()
+	return node.Matches(Object{"matchLabels": o.Get("spec.nodeSelector")}) &&
+		(len(terms) == 0 || slices.ContainsFunc(terms, func(term Object) bool {
+			return node.Matches(term) && fields.Matches(Object{"matchExpressions": term["matchFields"]})
+		}))
+}

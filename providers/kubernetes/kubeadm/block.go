@@ -45,6 +45,7 @@ type Block struct {
 	ImageRepository providers.Attr[string]               `cf:"image_repository" doc:"registry with the images of Kubernetes; default: registry.k8s.io"`
 	Endpoint        providers.Attr[string]               `cf:"endpoint" doc:"host:port of your load balancer for the API servers; fixed when the cluster is created; default: each node runs its own"`
 	Network         providers.Attr[string]               `cf:"network" doc:"bridge (default) for nodes in one network, or none if a manifest installs another; fixed when the cluster is created"`
+	MTU             providers.Attr[int]                  `cf:"mtu" doc:"largest packet of new pods on the bridge, in bytes; default: 1500"`
 	PodSubnet       providers.Attr[string]               `cf:"pod_subnet" doc:"addresses of pods; fixed when the cluster is created; default: 10.244.0.0/16"`
 	ServiceSubnet   providers.Attr[string]               `cf:"service_subnet" doc:"addresses of Services; fixed when the cluster is created; default: 10.96.0.0/12"`
 	Addresses       providers.Attr[map[string]string]    `cf:"addresses" doc:"IPv4 addresses of nodes, by host; default: the host's address"`
@@ -68,6 +69,7 @@ type containerdBlock struct {
 	Source   providers.Attr[providers.Ref]        `cf:"source" doc:"package_source of the package; default: the hosts' own repositories"`
 	Insecure providers.Attr[providers.StringList] `cf:"insecure_registries" doc:"registries without TLS, as host:port"`
 	CRI      providers.Attr[cty.Value]            `cf:"cri" doc:"texts, numbers and booleans of its plugin io.containerd.grpc.v1.cri, such as { max_concurrent_downloads = 6 }"`
+	Tables   providers.Attr[string]               `cf:"tables" doc:"further tables of its config.toml in version 2, such as other runtimes"`
 }
 
 type rolloutBlock struct {
@@ -88,6 +90,7 @@ type Cluster struct {
 	version         version
 	endpoint        string // "" for the balancers
 	pods, services  netip.Prefix
+	mtu             int            // 0 for the default
 	cluster         map[string]any // ClusterConfiguration, without a version
 	kubelet, proxy  map[string]any
 	ignored         []string
@@ -231,6 +234,13 @@ func (r *reader) network(c *Cluster) {
 		r.errorf(r.Endpoint.At, "Invalid endpoint", "endpoint must be a host and a port, such as "+
 			"\"k8s.example.com:6443\"; this is %q.", c.endpoint)
 	}
+	c.mtu = r.MTU.V
+	switch {
+	case r.MTU.Set && !c.Bridged:
+		r.errorf(r.MTU.At, "MTU without a bridge", "mtu applies only to the network \"bridge\". Remove it.")
+	case r.MTU.Set && (c.mtu < 576 || c.mtu > 9216):
+		r.errorf(r.MTU.At, "Invalid MTU", "mtu must be from 576 to 9216; this is %d.", c.mtu)
+	}
 	if !c.Bridged || r.ds.HasErrors() {
 		return
 	}
@@ -318,6 +328,11 @@ func (r *reader) settings(c *Cluster) {
 		"controlPlaneEndpoint": cmp.Or(c.endpoint, balancerAddress),
 		"networking":           map[string]any{"podSubnet": c.pods.String(), "serviceSubnet": c.services.String()},
 		"apiServer":            map[string]any{"certSANs": []any{"127.0.0.1"}}}, r.Kubeadm.Cluster)
+	if !c.hasEtcd() {
+		r.take(diag.Warnf(r.Kubeadm.Cluster.At, "External etcd is unsupported", "clusterform checks the etcd on each "+
+			"control plane, so apply fails without one there. Remove etcd.external, or install the cluster yourself "+
+			"and name it with context."))
+	}
 	// Pods don't use the swap of a host unless memorySwap allows it.
 	c.kubelet = merged(map[string]any{"failSwapOn": false}, r.Kubeadm.Kubelet)
 	c.proxy = merged(map[string]any{}, r.Kubeadm.Proxy)

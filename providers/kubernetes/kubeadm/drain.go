@@ -149,6 +149,9 @@ func (m member) drain(c *plan.Change, in plan.Input) plan.Operation {
 	if flags == "" && m.mayKill {
 		flags = "--force"
 	}
+	if m.hasRoom(admin.facts) {
+		c.Finders = append(c.Finders, obstacles{node: m.Node, admin: host, restarted: l.alone["Deployment"]})
+	}
 	if names := l.alone["Deployment"]; names != nil {
 		c.Notes = append(c.Notes, "these Deployments run only here, so they are first restarted on other nodes: "+
 			diag.Listed(names, 8))

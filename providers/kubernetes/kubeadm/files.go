@@ -97,7 +97,7 @@ runtime_type = "io.containerd.runc.v2"
 
 [%[1]s.containerd.runtimes.runc.options]
 SystemdCgroup = %[4]t
-`, cri, cniDir, registriesDir, c.kubelet["cgroupDriver"] != "cgroupfs")
+%[5]s`, cri, cniDir, registriesDir, c.kubelet["cgroupDriver"] != "cgroupfs", c.containerd.Tables.V)
 }
 
 const registriesDir = "/etc/containerd/certs.d"
@@ -105,8 +105,12 @@ const registriesDir = "/etc/containerd/certs.d"
 func (m member) cniConfig() []byte {
 	ipam := fields{"type": "host-local", "ranges": [][]fields{{{"subnet": m.subnetOf(m.Node).String()}}},
 		"routes": []fields{{"dst": "0.0.0.0/0"}}}
+	bridge := fields{"type": "bridge", "bridge": "cni0", "isGateway": true, "hairpinMode": true, "ipam": ipam}
+	if m.mtu != 0 {
+		bridge["mtu"] = m.mtu
+	}
 	return []byte(indented(fields{"cniVersion": "0.4.0", "name": "pods", "plugins": []fields{
-		{"type": "bridge", "bridge": "cni0", "isGateway": true, "hairpinMode": true, "ipam": ipam},
+		bridge,
 		{"type": "portmap", "capabilities": fields{"portMappings": true}},
 	}}))
 }

@@ -44,6 +44,8 @@ func TestMistakes(t *testing.T) {
 		valid + `pod_subnet = "10.96.0.0/16"`:                      "addresses in common",
 		valid + `pod_subnet = "10.244.0.1/16"`:                     "must be an IPv4 network",
 		valid + `endpoint = "k8s.example.com"`:                     "a host and a port",
+		valid + `mtu = 14`:                                         "from 576 to 9216",
+		valid + `network = "none"; mtu = 1400`:                     "only to the network",
 		valid + `network = "calico"`:                               `"bridge" or "none"`,
 		valid + `labels = { w1 = { a = "b" } }`:                    "neither in control_planes nor in workers",
 		valid + `labels = { k1 = { a = "b c" } }`:                  "doesn't accept a=b c",
@@ -120,7 +122,7 @@ func running(t *testing.T, lines string) world {
 			f[podsTable.Key()] = printed("shop/web-5d-x|w1|ReplicaSet|web-5d|True\nshop/log-x|w1|DaemonSet|log|True\n")
 			f[volumesList.Key()] = printed("{}")
 			for _, other := range c.Nodes {
-				f[localData{node: other}.pods().Key()] = printed("{}")
+				f[podsOn(other).Key()] = printed("{}")
 			}
 			f[appsTable.Key()] = printed("shop/web|Deployment|1|1|\n")
 		}

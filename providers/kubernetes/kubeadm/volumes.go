@@ -28,9 +28,9 @@ func listing(arguments string) steps.Output {
 
 var volumesList = listing("persistentvolumes")
 
-func (d localData) pods() steps.Output {
+func podsOn(node Node) steps.Output {
 	return listing("pods --all-namespaces " +
-		"--field-selector=status.phase!=Succeeded,status.phase!=Failed,spec.nodeName=" + d.node.name())
+		"--field-selector=status.phase!=Succeeded,status.phase!=Failed,spec.nodeName=" + node.name())
 }
 
 // items returns the answer to a listing, or why it is unknown.
@@ -45,8 +45,8 @@ func items(f plan.Facts, q steps.Output) (_ []object, why string) {
 
 // Effects implements plan.EffectFinder.
 func (d localData) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
-	f, _ := q.Facts(d.admin, d.pods(), volumesList, appsTable)
-	pods, noPods := items(f, d.pods())
+	f, _ := q.Facts(d.admin, podsOn(d.node), volumesList, appsTable)
+	pods, noPods := items(f, podsOn(d.node))
 	volumes, noVolumes := items(f, volumesList)
 	if why := cmp.Or(noPods, noVolumes); why != "" {
 		return []plan.Effect{{Kind: plan.Deletes, Object: "the local data of the pods on " + d.node.Host,

@@ -34,7 +34,7 @@ func TestDrainNamesLocalData(t *testing.T) {
 		files + "(data-loss)\nleaves behind the PersistentVolume disk (data-loss)": {leaves: true},
 	} {
 		d.node.Host = "w1"
-		facts := plan.Facts{d.pods().Key(): printed(podsWithVolumes), volumesList.Key(): printed(boundVolumes),
+		facts := plan.Facts{podsOn(d.node).Key(): printed(podsWithVolumes), volumesList.Key(): printed(boundVolumes),
 			appsTable.Key(): printed("a/ours|Deployment|1|1|shop\na/db|StatefulSet|1|1|\n")}
 		var lines []string
 		for _, e := range d.Effects(&plan.Inquiry{Name: "shop", Known: map[string]plan.Facts{d.admin: facts}}, "w1") {

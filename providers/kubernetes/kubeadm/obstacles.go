@@ -1,0 +1,66 @@
+package kubeadm
+
+import (
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+var (
+	budgetsList = listing("poddisruptionbudgets --all-namespaces")
+	nodesList   = listing("nodes")
+)
+
+// obstacles finds the workloads that make the drain of a node wait until its timeout. They need no consent, because the
+// same run may change a budget or add a node.
+type obstacles struct {
+	node  Node
+	admin string
+	// restarted are the Deployments that move without an eviction.
+	restarted []string
+}
+
+// Effects implements plan.EffectFinder.
+func (o obstacles) Effects(q *plan.Inquiry, _ string) (out []plan.Effect) {
+	f, _ := q.Facts(o.admin, podsOn(o.node), budgetsList, nodesList)
+	pods, _ := items(f, podsOn(o.node)) // localData reports an API server that doesn't answer
+	budgets, _ := items(f, budgetsList)
+	nodes, _ := items(f, nodesList)
+	for _, pod := range pods {
+		kind, name := controllerOf(pod)
+		if kind == "DaemonSet" || kind == "Node" { // a drain leaves them
+			continue
+		}
+		e := plan.Effect{Kind: plan.WaitsFor, Object: "the " + kind + " " + name}
+		evicted := kind != "Deployment" || !slices.Contains(o.restarted, name)
+		budget, held := providers.First(budgets, func(b object) bool { return holds(b, pod) })
+		switch {
+		case held && evicted:
+			e.Detail = "the PodDisruptionBudget " + budget.Name() + " allows no eviction, so the drain times out"
+		case kind != "Pod" && o.confines(nodes, pod):
+			e.Detail = "its node selector or affinity fits no other node, so its pods can't move"
+		default:
+			continue
+		}
+		if !slices.ContainsFunc(out, e.Equal) {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// holds reports whether a budget forbids the eviction of a pod even while all its pods are healthy.
+func holds(budget, pod object) bool {
+	selector := budget.Part("spec.selector")
+	expected := budget.Int("status.expectedPods")
+	covers := selector != nil && budget.Ref().Namespace == pod.Ref().Namespace && pod.Matches(selector)
+	return covers && expected > 0 && budget.Int("status.desiredHealthy") >= expected
+}
+
+// confines reports whether the drained node is the only one of several that a pod selects.
+func (o obstacles) confines(nodes []object, pod object) bool {
+	return len(nodes) > 1 && !slices.ContainsFunc(nodes, func(node object) bool {
+		return node.Name() != o.node.name() && pod.SelectsNode(node)
+	})
+}
