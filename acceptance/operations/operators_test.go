@@ -57,7 +57,7 @@ func historyOfRuns(t *testing.T, s *lab.State) {
 	t.Log("\n" + shown)
 	suite.Want(t, shown, "apply succeeded.*apply unfinished.*command.first  on h1: unfinished.*apply interrupted"+
 		".*rollback succeeded.*apply succeeded[^\n]*"+commit+" with uncommitted changes"+
-		".*apply succeeded[^\n]*"+commit+"  on 2 hosts[^\n]*\n  \\+   file.motd  on h1, h2\n$")
+		".*apply succeeded[^\n]*"+commit+"  on 2 hosts[^\n]*\n  \\+   file.motd  on h1, h2\n  with clusterform [^\n]*\n$")
 	suite.Destroy(t, d)
 }
 
