@@ -1,6 +1,7 @@
 package app
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -29,5 +30,20 @@ func TestMovedJobNamesItsData(t *testing.T) {
 	refused := plan.Options{}.RefusedEffects(c)
 	if len(refused) != 1 || refused[0].Object != "the data in /srv/out" {
 		t.Errorf("these need consent: %v", refused)
+	}
+}
+
+// silentJob is on a platform that doesn't answer.
+type silentJob struct{ idleJob }
+
+func (silentJob) Compare(plan.Input) State { return State{Asked: true, Unread: "connection refused"} }
+
+func TestMovedJobWaitsForItsOldPlatform(t *testing.T) {
+	job := JobResource{managed: managed{id: claimID("kubernetes.main", "report")}}
+	old := plan.Orphan{Claim: plan.Claim{ID: claimID("metronome.main", "report")},
+		Removal: &plan.Resource{Spec: JobResource{Job: silentJob{}}}}
+	c := job.takeOver(plan.Change{Action: plan.Create}, plan.Input{Predecessors: []plan.Orphan{old}})
+	if !c.Unsafe() || !strings.Contains(c.Problem(), "could run twice") {
+		t.Errorf("the change is %+v", c)
 	}
 }

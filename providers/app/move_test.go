@@ -41,6 +41,17 @@ func TestExclusiveAppWaitsForItsOldPlatform(t *testing.T) {
 	}
 }
 
+func TestMovedAppNeedsInstances(t *testing.T) {
+	r := Resource{managed: managed{id: claimID("kubernetes.main", "db")}}
+	r.written = &declaration{}
+	in := plan.Input{Predecessors: []plan.Orphan{{Claim: plan.Claim{ID: claimID("marathon.main", "db")}}}}
+	for _, r.unscaled = range []bool{true, false} {
+		if c := r.arrival(plan.Change{Action: plan.Create}, in); c.Unsafe() != r.unscaled {
+			t.Errorf("without instances (%t), the change is %+v", r.unscaled, c)
+		}
+	}
+}
+
 func TestMoveToIngressNamesTheLabelsThatProtected(t *testing.T) {
 	for _, c := range []struct {
 		restrictions []string

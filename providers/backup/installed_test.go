@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/maintenance"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/backupfile"
@@ -91,6 +93,23 @@ func TestRestoreKeepsSettings(t *testing.T) {
 		}
 		if c.baseline && !carryOut(t, d, h).Empty() {
 			t.Errorf("%s: the restore has ended the baseline", name)
+		}
+	}
+}
+
+func TestNothingStartsDuringARestore(t *testing.T) {
+	h := conformance.NewHost()
+	h.Services["db"] = conformance.Service{Active: "active", Enabled: "enabled"}
+	carryOut(t, server("old"), h)
+	h.Files[daemon.Unfinished("prod", "db")] = conformance.Node{Kind: steps.Regular}
+	reboot := maintenance.Request{Operation: maintenance.Reboot, Reboot: maintenance.Always, Hosts: []string{"m1"}}
+	for operation, d := range map[string]*plan.Desired{
+		"":                 server("new"),
+		maintenance.Reboot: reboot.Desired(server("old")),
+	} {
+		_, ds := planner.Make(t.Context(), d, conformance.Hosts{"m1": h}, plan.Options{Maintenance: operation})
+		if !strings.Contains(fmt.Sprint(ds), "A restore of db.main didn't finish") {
+			t.Errorf("the plan with the maintenance %q says %v", operation, ds)
 		}
 	}
 }

@@ -131,3 +131,23 @@ func TestRestoreNamesDataOfTasks(t *testing.T) {
 		}
 	}
 }
+
+func TestUnknownVolumesNeedConsent(t *testing.T) {
+	w := workloadFinder{operator: operator{member: member{&Swarm{}, Node{Name: "w1"}}}}
+	info := steps.HTTPFact{Status: 200, Body: []byte(`{"ContainersRunning": 1}`)}
+	facts := plan.Facts{w.local("/info").Key(): info}
+	for _, q := range append(askWorkload(w.api), w.nodes()) {
+		facts[q.Key()] = steps.HTTPFact{Status: 503}
+	}
+	got := w.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"w1": facts}}, "w1")
+	if len(got) != 1 || got[0].Needs != plan.AllowDataLoss {
+		t.Errorf("the effects are %+v", got)
+	}
+}
+
+func TestDestroyOfALockedSwarmNeedsConsent(tt *testing.T) {
+	t := newTrial(tt)
+	t.apply(swarmOf("m1", ""))
+	t.engines["m1"].locked = true
+	t.refuses("deletes the state of the swarm", swarmOf("m1", ""), plan.Options{Destroy: true})
+}

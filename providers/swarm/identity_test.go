@@ -49,3 +49,19 @@ func TestTwoBlocksForOneSwarm(tt *testing.T) {
 	t.apply(swarmOf("m1 m2", "", back))
 	t.does("", swarmOf("m1", "", back)+`swarm "twin" { managers = host.m2 }`)
 }
+
+func TestNodeOfAnotherSwarm(tt *testing.T) {
+	t := newTrial(tt)
+	t.apply(swarmOf("m1", "w1"))
+	t.engines["w1"].otherSwarm = "theirs"
+	t.refuses(inOtherSwarm, swarmOf("m1", "w1"))
+	t.refuses("The node is in the swarm theirs", swarmOf("m1", ""))
+}
+
+func TestJoinSparesTheStateOfASwarm(tt *testing.T) {
+	t := newTrial(tt)
+	t.apply(`docker "main" { on = host.m1 }`)
+	t.hosts["m1"].Ledger = nil
+	t.engines["m1"].leftovers = true
+	t.refuses("has the state of one on its disk", swarmOf("m1", "", externalEngine))
+}

@@ -29,7 +29,8 @@ func (l modelLane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, err
 		case steps.Ask:
 			r.Facts[q.Key()] = l.m.ask(l.host, q)
 		case steps.Output:
-			special := map[steps.Output]bool{joined: l.m.engines[l.host].id != "", encrypted: l.m.autolock()}
+			e := l.m.engines[l.host]
+			special := map[steps.Output]bool{joined: e.id != "" || e.leftovers, encrypted: l.m.autolock()}
 			if succeeds, is := special[q]; succeeds || !is && l.m.runs(l.host) {
 				r.Facts[q.Key()] = steps.OutputFact{}
 			}

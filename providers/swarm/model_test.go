@@ -45,6 +45,9 @@ type model struct {
 type modelEngine struct {
 	id           string // of its node, "" outside a swarm
 	locked, dead bool
+	// leftovers: its disk has the state of a swarm that it has left.
+	leftovers  bool
+	otherSwarm string // the id of the swarm that it reports instead
 }
 
 type modelNode struct {
@@ -166,6 +169,9 @@ func (m *model) info(host string) fields {
 		}
 		if manager && m.quorum() {
 			swarm["Cluster"] = m.cluster
+		}
+		if e.otherSwarm != "" {
+			swarm["Cluster"] = fields{"ID": e.otherSwarm}
 		}
 	}
 	return fields{"Swarm": swarm}

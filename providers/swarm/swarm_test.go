@@ -251,6 +251,7 @@ func TestLostQuorum(tt *testing.T) {
 	t.engines["m1"].dead, t.engines["m3"].dead = true, true
 	t.refuses("force_new_cluster = true. That is irreversible",
 		swarmOf("m1 m2 m3", "w1"), plan.Options{AllowUnreachable: true})
+	t.refuses("can't leave in a safe way", swarmOf("m1 m2 m3", ""), plan.Options{AllowUnreachable: true})
 	forget := plan.Options{Forget: []string{"m1", "m3"}}
 	t.refuses("lost its quorum", swarmOf("m2", "w1"), forget)
 	spec := t.cluster["Spec"]
@@ -332,6 +333,7 @@ func TestDestroy(tt *testing.T) {
 	t.apply(text)
 	t.serve("theirs", "w1")
 	t.refuses("used by the service theirs", text, plan.Options{Destroy: true})
+	t.refuses("deletes the service theirs", text, plan.Options{Destroy: true})
 	t.apply(text, plan.Options{Destroy: true, Allow: []string{plan.AllowInUse}})
 	for name, h := range t.hosts {
 		if t.engines[name].id != "" || h.Packages["docker.io"].Version != "" || h.Ledger != nil {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -58,6 +59,12 @@ func TestReservationOfAFormerOperator(t *testing.T) {
 	}
 	w.more[0] = strings.Replace(w.more[0], "512MB", "256MB", 1)
 	w.planRefused(`was made by the principal "ops"`)
+}
+
+func TestReservationKeepsItsRole(t *testing.T) {
+	w, _ := reserving(t, "")
+	w.more[0] = regexp.MustCompile(`role\s*= "db"`).ReplaceAllString(w.more[0], `role = "web"`)
+	w.planRefused("makes another reservation")
 }
 
 func TestReservationInUse(t *testing.T) {

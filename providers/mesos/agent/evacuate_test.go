@@ -1,0 +1,45 @@
+package agent
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/go-version"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/steps"
+)
+
+func TestEvacuationNeedsTheNumberOfTasks(t *testing.T) {
+	var a State
+	in := plan.Input{Facts: plan.Facts{a.Metrics.Key(): steps.HTTPFact{Status: 503}}}
+	for _, a.MayKill = range []bool{false, true} {
+		if e := a.Evacuate(process.Daemon{}, process.Running{}, in); e.Unsafe() == a.MayKill {
+			t.Errorf("with allow_kills = %t, the change is %+v", a.MayKill, e.Change)
+		}
+	}
+}
+
+// The end of our drain would return the agent to service while the other operator works on it.
+func TestNoDrainDuringAnother(t *testing.T) {
+	view := &MastersView{Lanes: []string{"m1"}, Marker: MarkerOf("x")}
+	a := State{WorkDir: "/w", Policy: "equal", Incompatible: "drain", Window: &Window{Marker: view.Marker},
+		Masters: view}
+	in := plan.Input{
+		Facts: plan.Facts{
+			a.Metrics.Key():  steps.HTTPFact{Status: 200, Body: []byte(`{"slave/registered":1}`)},
+			a.Latest().Key(): steps.FileFact{Kind: steps.Symlink, Target: "d46f7d8e-3ef9-46c2-ae20-a42a9e47438f-S0"},
+		},
+		Lanes: map[string]plan.Facts{"m1": {AskAgents(view.Masters, "").Key(): answer(t, "agents-drained")}},
+	}
+	s := process.Daemon{Want: map[string]string{"hostname": "a1.example"}, Role: a,
+		Jump: &process.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}
+	replacement := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
+	a.Recovery(s, &replacement, map[string]string{}, in)
+	for _, c := range []plan.Change{replacement, a.Evacuate(s, process.Running{}, in).Change} {
+		if !c.Unsafe() || !strings.Contains(c.Problem(), "drained by somebody else") {
+			t.Errorf("the change is %+v", c)
+		}
+	}
+}
