@@ -68,15 +68,7 @@ func readELF(data []byte) *object {
 		}
 	}
 	if info, err := buildinfo.Read(bytes.NewReader(data)); err == nil {
-		for _, m := range append([]*debug.Module{&info.Main}, info.Deps...) {
-			if m.Replace != nil {
-				m = m.Replace
-			}
-			if m.Path != "" {
-				o.Modules = append(o.Modules, m.Path+" "+m.Version)
-			}
-		}
-		o.Modules = append(o.Modules, "stdlib "+strings.TrimPrefix(info.GoVersion, "go"))
+		o.Modules = goModules(info)
 	}
 	mentions := func(marker string) bool { return bytes.Contains(data, []byte(marker)) }
 	for _, n := range needs {
@@ -88,6 +80,24 @@ func readELF(data []byte) *object {
 		o.DefaultTrust = !strings.HasPrefix(o.Soname, "libssl.") && slices.ContainsFunc(defaultTrust, mentions)
 	}
 	return o
+}
+
+// goModules returns the names and versions of a Go program's parts. A program that was built without
+// modules, as Debian's are, has only the path of its main package.
+func goModules(info *debug.BuildInfo) (modules []string) {
+	own := info.Main
+	if own.Path == "" && info.Path != "command-line-arguments" {
+		own.Path = info.Path
+	}
+	for _, m := range append([]*debug.Module{&own}, info.Deps...) {
+		if m.Replace != nil {
+			m = m.Replace
+		}
+		if m.Path != "" {
+			modules = append(modules, m.Path+" "+m.Version)
+		}
+	}
+	return append(modules, "stdlib "+strings.TrimPrefix(info.GoVersion, "go"))
 }
 
 // machines are the ELF machines of the architectures that images name.
