@@ -29,6 +29,17 @@ type Source struct {
 	Name  string
 	At    diag.Range // of the take step
 	files llb.State
+	env   []string
+}
+
+// LeftVariables returns the names of the stage's variables that an image's environment lacks.
+func (s Source) LeftVariables(env []string) (names []string) {
+	for _, variable := range s.env {
+		if name, value, _ := strings.Cut(variable, "="); value != "" && lookup(env, name) == "" {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // Under returns the whole stage with the files of an image on top: once with the accounts of the
@@ -77,8 +88,8 @@ func (s Start) LacksProgram() bool { return s.Status == 126 || s.Status == 127 }
 var notFound = regexp.MustCompile(`(?m)^\S+: (?:(?:line )?\d+: )(?:exec: )?(\S+): (?:command )?not found$`)
 
 // MissingCommands returns the commands that a script didn't find. Most scripts continue without them.
-func (s Start) MissingCommands() (names []string) {
-	for _, match := range notFound.FindAllStringSubmatch(s.Output, -1) {
+func MissingCommands(output string) (names []string) {
+	for _, match := range notFound.FindAllStringSubmatch(output, -1) {
 		names = append(names, match[1])
 	}
 	slices.Sort(names)

@@ -59,7 +59,8 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 	if g.Warn != nil && len(layer.Warnings) > 0 {
 		g.Warn(layer.Warnings)
 	}
-	b.taken = append(slices.Clip(b.taken), Source{Name: source.Name, At: st.At, files: from.state})
+	taken := Source{Name: source.Name, At: st.At, files: from.state, env: from.config.Config.Env}
+	b.taken = append(slices.Clip(b.taken), taken)
 	config.User = cmp.Or(config.User, layer.User)
 	config.Env = withDirs(config.Env, "PATH", layer.Path)
 	config.Env = withDirs(config.Env, "LD_LIBRARY_PATH", layer.LibraryPath)

@@ -67,6 +67,9 @@ func (t Test) process(c ocispecs.ImageConfig) []string {
 // testerDir is where the tester is mounted.
 const testerDir = "/.clusterform-test"
 
+// TestOutput is the file in the state of a passed test that has the beginning of the app's output.
+const TestOutput = "/output"
+
 // arguments are those of the tester.
 func (t Test) arguments(c ocispecs.ImageConfig) ([]string, error) {
 	args := []string{testerDir + "/tester", "-user", cmp.Or(t.User, c.User, "0"), "-timeout", t.Timeout.String(),

@@ -23,15 +23,21 @@ func TestTakeStart(t *testing.T) {
 		"variable": {script: "set -u; echo $DATABASE", says: `isn't tested.*ends with exit status 2.*DATABASE`},
 		"server":   {script: "sleep 600", says: `isn't tested.*It starts;`},
 		"careless": {script: "id; id; uname; true", says: `doesn't find these programs: id, uname\.`},
+		"passes":   {script: "id; true", more: "test {}", says: `passes its test.*doesn't find these programs: id\.`},
+		"left":     {script: "set -u; echo $MODULES", says: `doesn't copy these variables: [A-Z_, ]*MODULES`},
 		"allowed":  {script: "zcat -f", more: `allow = ["untested"]`},
 		"tested":   {script: "zcat -f", more: `test { command = "true" }`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, layout := imageWith(t, fmt.Sprintf(`
+  stage "full" {
+    from = "BASES/debian:12"
+    env  = { MODULES = "/opt" }
+  }
   stage "minimal" {
     from = "scratch"
     take {
-      from     = "BASES/debian:12"
+      from     = "full"
       programs = ["zcat", "sleep", "grep"]
       with     = ["user"]
     }

@@ -88,7 +88,7 @@ func TestTested(t *testing.T) {
 	const everywhere, soon = `env = { BIND = "0.0.0.0" }`, `timeout = "5s"`
 
 	// A server on the builder's machine must not answer for the image.
-	other, err := net.Listen("tcp", "127.0.0.2:0")
+	other, err := net.Listen("tcp", "127.183.94.211:0") // the address that the tester asks
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,6 +97,7 @@ func TestTested(t *testing.T) {
 	for _, c := range []struct{ test, says string }{
 		{test(`port = 80`), `test port 80 failed: the program ended with exit status 78.*without a default: BIND`},
 		{test(`port = 80`, `env = { BIND = "127.0.0.1" }`, soon), `only answers on 127.0.0.1.*listening on 127.0.0.1:80`},
+		{test(`port = 80`, `env = { BIND = "127.0.0.2" }`, soon), `port 80 is open, but not on all IPv4 addresses`},
 		{test(fmt.Sprint("port = ", taken), everywhere, soon), fmt.Sprintf(`nothing listens on port %d, only on 80`, taken)},
 		{test(`url = "http://localhost/gone"`, everywhere), `/gone answers with status 404`},
 		{test(`command = "true"`, everywhere), `test /bin/sh -ec true failed.*status 127`},

@@ -3,6 +3,7 @@ package solve
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,7 +78,7 @@ func (c startCheck) run(ctx context.Context) (string, error) {
 	if err != nil {
 		return fmt.Sprintf("The builder couldn't start it%s: %s.", c.on, plain(err)), context.Cause(ctx)
 	}
-	missing := strings.Join(got.MissingCommands(), ", ")
+	missing := strings.Join(images.MissingCommands(got.Output), ", ")
 	switch {
 	case got.Status == 0 && missing != "":
 		return fmt.Sprintf("It starts%s, but a script doesn't find these programs: %s.", c.on, missing), nil
@@ -96,8 +97,22 @@ func (c startCheck) run(ctx context.Context) (string, error) {
 		}
 	}
 	output := strings.ReplaceAll(lastLines(got.Output), "\n", "\n    ")
-	return fmt.Sprintf("Without variables, volumes and network, it ends with exit status %d%s:\n    %s",
-		got.Status, c.on, output), context.Cause(ctx)
+	return fmt.Sprintf("Without variables, volumes and network, it ends with exit status %d%s:\n    %s%s",
+		got.Status, c.on, output, c.leftVariables()), context.Cause(ctx)
+}
+
+// leftVariables names a cause that no file cures: runtimes find code by variables such as PYTHONPATH.
+func (c startCheck) leftVariables() string {
+	var names []string
+	for _, source := range c.sources {
+		names = append(names, source.LeftVariables(c.image.Config.Env)...)
+	}
+	if names == nil {
+		return ""
+	}
+	slices.Sort(names)
+	return fmt.Sprintf("\n\ntake doesn't copy these variables: %s. Set those that the app needs in env.",
+		strings.Join(slices.Compact(names), ", "))
 }
 
 func (c startCheck) refuse(got images.Start, source images.Source, evidence string) error {

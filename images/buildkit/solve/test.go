@@ -84,8 +84,14 @@ func (l *Solver) test(ctx context.Context, gw gateway.Client, c *builder.Conn, r
 			if err != nil {
 				return err
 			}
-			if err := runTest(ctx, gw, state, p, failedTest{name: name, at: t.At}); err != nil {
+			output, err := runTest(ctx, gw, state, p, failedTest{name: name, at: t.At})
+			if err != nil {
 				return err
+			}
+			if missing := images.MissingCommands(output); missing != nil {
+				l.warn(diag.Warnf(t.At, "Script lacks programs", "%s passes its %s, but a script doesn't find these "+
+					"programs: %s. Add them to the image, or remove them from the script.",
+					r.Addr, name, strings.Join(missing, ", ")))
 			}
 		}
 	}
@@ -110,22 +116,28 @@ func finished(ctx context.Context, res *gateway.Result, p ocispecs.Platform) (ll
 	return files.Platform(p), image, err
 }
 
-// runTest returns failed, with its cause, if the test fails.
-func runTest(ctx context.Context, gw gateway.Client, test llb.State, p ocispecs.Platform, failed failedTest) error {
+// runTest returns the beginning of the app's output. If the test fails, the error is failed, with its cause.
+func runTest(ctx context.Context, gw gateway.Client, test llb.State, p ocispecs.Platform,
+	failed failedTest) (string, error) {
 	imports, err := cacheImports(gw)
 	if err != nil {
-		return err
+		return "", err
 	}
 	def, err := test.Marshal(ctx, llb.Platform(p))
 	if err != nil {
-		return err
+		return "", err
 	}
-	_, err = gw.Solve(ctx, gateway.SolveRequest{Definition: def.ToPB(), CacheImports: imports, Evaluate: true})
+	res, err := gw.Solve(ctx, gateway.SolveRequest{Definition: def.ToPB(), CacheImports: imports, Evaluate: true})
 	if exitStatus(err) != "" {
 		failed.cause = err
-		return &failed
+		return "", &failed
 	}
-	return err
+	if err != nil {
+		return "", err
+	}
+	// The test has passed even if a remote cache no longer has its files.
+	output, _ := res.Ref.ReadFile(ctx, gateway.ReadRequest{Filename: images.TestOutput})
+	return string(output), context.Cause(ctx)
 }
 
 // refOf returns the files of a result for a platform; nil is an empty file system.

@@ -18,8 +18,8 @@ import (
 type notYet struct{ error }
 
 // outside stands for the address of the container: a server that listens on all addresses answers
-// there, and one that listens on localhost doesn't.
-const outside = "127.0.0.2"
+// there, and one that listens on localhost doesn't. It is an address that nobody would configure.
+const outside = "127.183.94.211"
 
 // ask connects to the app once, and sends the request if the test has one.
 func (t test) ask(deadline time.Time) error {
@@ -80,7 +80,11 @@ func (t test) refused(deadline time.Time) error {
 				"Listen on 0.0.0.0", t.port, local)
 		}
 	}
-	if open := listening(); open != nil {
+	open := listening()
+	if slices.Contains(open, strconv.Itoa(t.port)) {
+		return fmt.Errorf("port %d is open, but not on all IPv4 addresses. Listen on 0.0.0.0", t.port)
+	}
+	if open != nil {
 		return fmt.Errorf("nothing listens on port %d, only on %s", t.port, strings.Join(open, ", "))
 	}
 	return fmt.Errorf("nothing listens on port %d", t.port)

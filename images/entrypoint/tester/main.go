@@ -7,6 +7,7 @@
 //
 // It starts as root in a network of its own, and starts the app as a container engine would. Without
 // a port, the app must exit with status 0. If the test fails, the last line of the output says why.
+// If it passes, the file "output" beside the tester has the beginning of the app's output.
 // With -report FILE, it only records what the app does; see watch.go.
 //
 // Start reading at test.run; start.go starts the app, and ask.go is its client.
@@ -18,6 +19,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 )
 
@@ -42,7 +44,12 @@ func main() {
 	flag.DurationVar(&t.idle, "idle", time.Second, "with -report, idle time after which the app counts as started")
 	flag.Parse()
 	t.args = flag.Args()
-	if err := t.run(os.Stdout); err != nil {
+	var output head
+	err := t.run(io.MultiWriter(os.Stdout, &output))
+	if err == nil {
+		err = os.WriteFile(filepath.Join(filepath.Dir(os.Args[0]), "output"), output, 0o644)
+	}
+	if err != nil {
 		fmt.Printf("\nfailed: %v\n", err)
 		os.Exit(1)
 	}
@@ -111,3 +118,12 @@ func (t test) survives(a *app) error {
 }
 
 const pause = 25 * time.Millisecond
+
+// head keeps the beginning of an output, where start scripts write.
+type head []byte
+
+func (h *head) Write(data []byte) (int, error) {
+	const kept = 256 << 10
+	*h = append(*h, data[:min(len(data), kept-len(*h))]...)
+	return len(data), nil
+}
