@@ -61,8 +61,7 @@ func (l *Lanes) pipeEnd(ctx context.Context, host, script string, in io.ReadClos
 		forwardAfter(marker, printed, out)
 		out.Close()
 	})
-	line := session.Command("export LC_ALL=C; echo " + marker + "\n" + script)
-	line = strings.TrimPrefix(line, "exec ") // it may follow sudo
+	line := session.Invocation("export LC_ALL=C; echo " + marker + "\n" + script)
 	status, err := l.Execute(ctx, host, line, Terminal{In: in, Out: stdout, Err: &lineWriter{say: say}})
 	in.Close()
 	stdout.Close()

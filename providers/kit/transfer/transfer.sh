@@ -7,9 +7,11 @@ fail() {
   exit 1
 }
 
-# Prints the kilobytes of a directory. Files may vanish meanwhile.
+# Prints the kilobytes of a directory. The status of du doesn't count, because files may vanish meanwhile.
 size() {
-  { du -sk -- "$1/" 2>/dev/null || echo 0; } | awk 'NR == 1 { print $1 }'
+  total=$(du -sk -- "$1/" 2>/dev/null | awk 'NR == 1 { print $1 }')
+  [ -n "$total" ] || fail "du prints no size for $1. Run du -sk there to see why"
+  echo "$total"
 }
 
 need_rsync() {
@@ -40,7 +42,7 @@ inspect() {
   while [ ! -d "$above" ]; do above=$(dirname -- "$above"); done
   stat -L -c %d -- "$above"
   echo $(($(stat -f -c '%a * %S' -- "$above") / 1024))
-  size "$1.clusterform/data"
+  if [ -d "$1.clusterform/data" ]; then size "$1.clusterform/data"; else echo 0; fi
   cat -- "$1.clusterform/source" 2>/dev/null || printf '\n\n'
 }
 
@@ -109,10 +111,10 @@ deliver() {
   sync . ..
 }
 
-# Prints the processes that have a file of the directory open for writing, in any container.
+# Prints the processes that have a file of the directory open or mapped for writing, in any container.
 writers() {
   {
-    find /proc/[0-9]*/fd -type l -perm -200 -exec stat -L -c '%d:%i %n' {} + 2>/dev/null || :
+    find /proc/[0-9]*/fd /proc/[0-9]*/map_files -type l -perm -200 -exec stat -L -c '%d:%i %n' {} + 2>/dev/null || :
     find "$1/" -type f -printf '%D:%i\n'
   } | awk 'NF == 2 { split($2, part, "/"); pid[$1] = part[3]; next } $1 in pid { print pid[$1] }' | sort -u
 }

@@ -140,3 +140,18 @@ func TestWritersAreNoticed(t *testing.T) {
 	fmt.Fprint(table, "a late order")
 	l.wantFailure(l.Confirm(), "These files differ")
 }
+
+func TestUnknownSizeIsAnError(t *testing.T) {
+	l := newLocal(t)
+	programs := t.TempDir()
+	if err := os.Symlink("/bin/false", programs+"/du"); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", programs+":"+os.Getenv("PATH"))
+	if size, err := l.From.Measure(ask); err == nil || !strings.Contains(err.Error(), "no size") {
+		t.Errorf("the source has %v, %v", size, err)
+	}
+	if target, err := l.To.Inspect(ask); err != nil || target.Copied != 0 {
+		t.Errorf("the new target is %+v, %v", target, err)
+	}
+}

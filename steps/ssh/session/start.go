@@ -91,8 +91,11 @@ const (
 )
 
 // Command returns a command line that runs a script with sh, whatever the login shell is.
-func Command(script string) string {
-	return `exec sh -c 'eval "$(printf %b "$1")"' sh ` + loginWord([]byte(script))
+func Command(script string) string { return "exec " + Invocation(script) }
+
+// Invocation is Command as a program with its arguments, so that it may follow sudo.
+func Invocation(script string) string {
+	return `sh -c 'eval "$(printf %b "$1")"' sh ` + loginWord([]byte(script))
 }
 
 // maxCommand keeps well below what Linux takes as one argument (128 kB) and what
