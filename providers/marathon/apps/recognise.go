@@ -31,9 +31,11 @@ var recognise = &providers.Recognise{
 				continue
 			}
 			answer, _ := allOf(h).In(s.Facts[h.Hosts[0]])
-			for _, def := range declarable(s, &m, h, answer) {
+			defs := declarable(s, &m, h, answer)
+			called := numbersIn(portInText, defs...)
+			for _, def := range defs {
 				if s.Adoptable(fmt.Sprint("the app ", def["id"]), member(def, "labels")[ownerLabel]) {
-					out = append(out, blockOf(Platform{Handle: h}, def, m.Address(), labels))
+					out = append(out, blockOf(Platform{Handle: h}, def, m.Address(), labels, called...))
 				}
 			}
 		}
@@ -91,15 +93,20 @@ func (o overview) definitions() (out []object) {
 	return out
 }
 
-// essential removes everything from a definition that means the same without it.
-func essential(p Platform, have object) object {
+// essential removes everything from a definition that means the same without it. called are the ports that apps
+// may call.
+func essential(p Platform, have object, called ...int) object {
 	out := copied(have)
 	maps.DeleteFunc(out, func(name string, _ any) bool {
 		return slices.Contains(readOnly, name) || !fieldsOf(have).Has(name)
 	})
 	want := normal(have, p.Version)
+	numbered := needsServicePorts(have, called)
 	definition.Trim(out, func() bool {
 		now := normal(out, p.Version)
+		if numbered && !slices.Equal(servicePorts(now), servicePorts(want)) {
+			return false
+		}
 		assigned(now, want, p.role())
 		return len(differences(want, now, "")) == 0
 	})
@@ -116,12 +123,12 @@ func essential(p Platform, have object) object {
 
 // blockOf returns the block of an app. Settings that all platforms have become arguments of the
 // block, the rest goes into its nested block marathon.
-func blockOf(p Platform, have object, platform string, labels map[string]bool) providers.Found {
+func blockOf(p Platform, have object, platform string, labels map[string]bool, called ...int) providers.Found {
 	id := fmt.Sprint(have["id"])
 	label := definition.LabelFor("app", id, labels)
 	out := providers.Found{NestedBlock: providers.NestedBlock{Labels: []string{label}}}
 	b := &out.Body
-	r := definition.Reader{Def: essential(p, have), Body: b, At: p.Hosts[0] + ":/v2/apps"}
+	r := definition.Reader{Def: essential(p, have, called...), Body: b, At: p.Hosts[0] + ":/v2/apps"}
 	b.Set("platform", providers.RefTo(platform), "")
 	if r.Take("id"); id != "/"+label {
 		b.SetText("name", id, r.At)
