@@ -66,6 +66,7 @@ type block struct {
 	Via        providers.Attr[providers.Hosts] `cf:"via" doc:"hosts whose SSH server forwards the connections to the API server, tried in order; default: connect directly"`
 	NodePorts  providers.Attr[bool]            `cf:"node_ports" doc:"proxies can't reach the addresses of pods, so apps with routes get node ports"`
 	BaseImage  providers.Attr[string]          `cf:"base_image,reads" doc:"image for the apps and jobs that have none, such as \"debian:12\""`
+	FetchImage providers.Attr[string]          `cf:"fetch_image,reads" doc:"default for fetch_image of apps and jobs"`
 	Forward    providers.Attr[bool]            `cf:"forward_names" doc:"false keeps a proxy with a dns block from adding its zones to CoreDNS; default: true"`
 	kubeadm.Block
 }
@@ -73,11 +74,12 @@ type block struct {
 // Cluster is the handle of a kubernetes block.
 type Cluster struct {
 	// Lane is the address of the block. It is also the barrier that is done when the cluster accepts changes.
-	Lane      string
-	Owner     string // name of the configuration
-	Namespace string
-	NodePorts bool
-	BaseImage string
+	Lane       string
+	Owner      string // name of the configuration
+	Namespace  string
+	NodePorts  bool
+	BaseImage  string
+	FetchImage string
 
 	all       *Clusters
 	installed *kubeadm.Cluster // nil for an existing one
@@ -103,7 +105,8 @@ func CheckNamespace(a providers.Attr[string]) diag.List {
 
 func (cs *Clusters) expand(in *providers.Instance, b *block) (providers.Expansion, diag.List) {
 	c := &Cluster{Lane: string(in.Addr), Owner: in.World.Name, Namespace: b.Namespace.Or("default"),
-		NodePorts: b.NodePorts.V, BaseImage: b.BaseImage.V, ownDNS: !b.Forward.Or(true), all: cs}
+		NodePorts: b.NodePorts.V, BaseImage: b.BaseImage.V, FetchImage: b.FetchImage.V,
+		ownDNS: !b.Forward.Or(true), all: cs}
 	expand := c.connect
 	if b.ControlPlanes.Set {
 		expand = c.install

@@ -9,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kubernetes"
 )
 
 // check implements app.Kind.Check.
@@ -46,22 +47,22 @@ func (w *writer) exportRoutes(s *app.Spec, b *Block) {
 
 // export writes the objects that an apply sends, without clusterform's label and annotations, and without the Secret.
 func export(p app.Platform, in *providers.Instance, spec any) (app.Exported, diag.List) {
-	namespace := ""
+	defaults := new(kubernetes.Cluster)
 	if own, ok := p.(Platform); ok {
-		namespace = own.cluster.Namespace
+		defaults.Namespace, defaults.FetchImage = own.cluster.Namespace, own.cluster.FetchImage
 	}
 	var w *writer
 	switch s := spec.(type) {
 	case *app.Spec:
 		var b *Block
-		if w, b = writeApp(in, s, namespace, false); !b.Ingress.V {
+		if w, b = writeApp(in, s, defaults); !b.Ingress.V {
 			w.exportRoutes(s, b) // no proxy follows an exported app
 		}
 		if s.Instances.Set {
 			w.out.Objects[0].Set("spec.replicas", s.Instances.V)
 		}
 	case *app.JobSpec:
-		w = writeJob(in, s, namespace)
+		w = writeJob(in, s, defaults)
 	}
 	var text strings.Builder
 	for i, o := range w.out.Objects {

@@ -343,7 +343,7 @@ func (w *writer) fetch(sandbox string) {
 		w.pod.Add("volumes", object{"name": name, "hostPath": object{"path": source, "type": "File"}})
 		mounts = append(mounts, object{"name": name, "mountPath": fetch.HostFiles + source, "readOnly": true})
 	}
-	w.pod.Add("initContainers", object{"name": "sandbox-fetch", "image": w.b.FetchImage.Or("busybox:1.37"),
+	w.pod.Add("initContainers", object{"name": "sandbox-fetch", "image": cmp.Or(w.b.FetchImage.V, "busybox:1.37"),
 		"command": shell(files.Script()), "workingDir": app.Sandbox, "volumeMounts": mounts})
 }
 

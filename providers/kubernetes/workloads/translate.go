@@ -46,15 +46,16 @@ func (w *writer) errorf(at diag.Range, summary, detail string, args ...any) {
 	w.ds = append(w.ds, diag.Errorf(at, summary, detail, args...)...)
 }
 
-// begin decodes the nested block into own, of which pod is a part, and names the workload. namespace is the default.
-func begin(in *providers.Instance, own any, pod *Pod, name word, namespace string) *writer {
+// begin decodes the nested block into own, of which pod is a part, and names the workload. The cluster has defaults.
+func begin(in *providers.Instance, own any, pod *Pod, name word, c *kubernetes.Cluster) *writer {
 	w := &writer{in: in, id: name.Or(app.DefaultName(in)), pod: object{}}
 	for _, b := range in.Body.Blocks {
 		if b.Type == blockName {
 			w.ds = providers.Decode(b.Body, own)
 		}
 	}
-	w.b, w.kind, w.namespace, w.timeout = *pod, in.Type, pod.Namespace.Or(namespace), app.Deadline
+	w.b, w.kind, w.namespace, w.timeout = *pod, in.Type, pod.Namespace.Or(c.Namespace), app.Deadline
+	w.b.FetchImage.V = pod.FetchImage.Or(c.FetchImage)
 	w.ds = append(w.ds, kubernetes.CheckNamespace(pod.Namespace)...)
 	if w.name = dashed(w.id); w.name != "" && unicode.IsDigit(rune(w.name[0])) {
 		w.name = w.kind + "-" + w.name // the name of a Service starts with a letter
@@ -64,7 +65,7 @@ func begin(in *providers.Instance, own any, pod *Pod, name word, namespace strin
 		w.errorf(name.Place(in.Range), "Invalid name on Kubernetes", "Kubernetes doesn't accept the name %q. Set name "+
 			"to letters and digits, with dashes between them.", w.name)
 	}
-	if w.shown = w.name; w.namespace != namespace {
+	if w.shown = w.name; w.namespace != c.Namespace {
 		w.shown = w.namespace + "/" + w.name
 	}
 	return w
@@ -122,7 +123,7 @@ func (w *writer) finish(p Platform) {
 
 // Accept implements app.AppPlatform.
 func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
-	w, b := writeApp(in, s, p.cluster.Namespace, p.cluster.NodePorts)
+	w, b := writeApp(in, s, p.cluster)
 	if w.finish(p); w.ds.HasErrors() {
 		return nil, w.ds
 	}
@@ -135,10 +136,10 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	return a, w.ds
 }
 
-// writeApp translates an app. With nodePorts, proxies need node ports to reach it.
-func writeApp(in *providers.Instance, s *app.Spec, namespace string, nodePorts bool) (*writer, *Block) {
+// writeApp translates an app.
+func writeApp(in *providers.Instance, s *app.Spec, cluster *kubernetes.Cluster) (*writer, *Block) {
 	b := new(Block)
-	w := begin(in, b, &b.Pod, s.Name, namespace)
+	w := begin(in, b, &b.Pod, s.Name, cluster)
 	drain := w.programs(s, b)
 	w.place(b.Unique.V, b.Spread.V)
 	w.pin(s.Node(), b)
@@ -169,7 +170,7 @@ func writeApp(in *providers.Instance, s *app.Spec, namespace string, nodePorts b
 	}
 	w.add(kind, s.Labels.V, spec)
 	w.grant()
-	w.service(b, nodePorts)
+	w.service(b, cluster.NodePorts)
 	w.add(budget, nil, object{"maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow",
 		"selector": object{"matchLabels": w.selector()}})
 	if b.Ingress.V {
@@ -278,7 +279,7 @@ func (w *writer) routes(b *Block) {
 
 // AcceptJob implements app.JobPlatform.
 func (p Platform) AcceptJob(in *providers.Instance, s *app.JobSpec) (app.Job, diag.List) {
-	w := writeJob(in, s, p.cluster.Namespace)
+	w := writeJob(in, s, p.cluster)
 	if w.finish(p); w.ds.HasErrors() {
 		return nil, w.ds
 	}
@@ -288,9 +289,9 @@ func (p Platform) AcceptJob(in *providers.Instance, s *app.JobSpec) (app.Job, di
 // keptRuns is how many successful runs of a job stay with their logs, and how many failed ones.
 const keptRuns = 5
 
-func writeJob(in *providers.Instance, s *app.JobSpec, namespace string) *writer {
+func writeJob(in *providers.Instance, s *app.JobSpec, cluster *kubernetes.Cluster) *writer {
 	b := new(JobBlock)
-	w := begin(in, b, &b.Pod, s.Name, namespace)
+	w := begin(in, b, &b.Pod, s.Name, cluster)
 	w.container(w.name, in.Range, &s.Task, w.variables(nil, &s.Task, in.Body, ""))
 	w.place(nil, nil)
 	for _, v := range s.Volumes {
