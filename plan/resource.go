@@ -124,6 +124,8 @@ type Input struct {
 	// Predecessors are the objects that this one replaces: see Declared.Coexists. They are removed
 	// when its change succeeds, or immediately if it has none.
 	Predecessors []Orphan
+	// Partial: the plan leaves out resources or lanes, so it may miss Predecessors.
+	Partial bool
 	// Successor is, for the removal of a predecessor, the declared object that replaces it.
 	Successor Spec
 }

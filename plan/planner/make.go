@@ -223,7 +223,7 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 	in := plan.Input{Facts: p.Read.Facts[it.Lane], Lanes: p.Read.Facts, Force: p.Options.Force,
 		Successor: it.Replacement}
 	it.Predecessors = p.predecessors[it.Key()]
-	in.Predecessors = it.Predecessors
+	in.Predecessors, in.Partial = it.Predecessors, !p.whole()
 	l := p.Read.Ledgers[it.Lane]
 	if !it.Removal {
 		it.New = true

@@ -64,6 +64,11 @@ func (r Resource) withData(c plan.Change, in plan.Input, s State) plan.Change {
 	if c.Refusal != nil || !s.Asked {
 		return c
 	}
+	if in.Partial && r.mayBeStale(in, s) {
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafe("The app may have moved with its data, and this " +
+			"plan can't see whether it runs elsewhere. It would then run twice, here with its old data. Apply " +
+			"without -target and -limit, when all hosts are reachable.")}
+	}
 	if r.copies() {
 		c = r.withCopy(c, in, s)
 	}
@@ -76,6 +81,15 @@ func (r Resource) withData(c plan.Change, in plan.Input, s State) plan.Change {
 		}
 	}
 	return c
+}
+
+// mayBeStale reports whether the app would start where a copy may have left its old data: its block still names the
+// node of that copy, or the ledger has forgotten it.
+func (r Resource) mayBeStale(in plan.Input, s State) bool {
+	_, isSource := r.App.(Source)
+	starts := s.Unread == "" && s.Instances == 0 && s.Wanted > 0
+	namesNode := slices.ContainsFunc(r.volumes, func(v Volume) bool { return v.Node.Set })
+	return isSource && starts && (namesNode || s.Exists && s.Persistent && in.Owned == nil)
 }
 
 func (r Resource) withCopy(c plan.Change, in plan.Input, s State) plan.Change {
@@ -269,4 +283,13 @@ func (sh *shipment) operations() (ops []plan.Operation) {
 		Ops: []plan.Operation{sh.from.App.(Source).Suspend(sh.host)}})
 	add(transfer.Copy.Quiet, transfer.Copy.Rest, transfer.Copy.Compare, transfer.Copy.Confirm, transfer.Copy.Deliver)
 	return ops
+}
+
+// HasSuccessorWithData reports whether one of the resources has the name of an app, and its volumes on a node of
+// another platform. After a copy, that app stays without instances, only to hold the old data.
+func HasSuccessorWithData(name string, rs []*plan.Resource) bool {
+	return slices.ContainsFunc(rs, func(r *plan.Resource) bool {
+		next, isApp := r.Spec.(Resource)
+		return isApp && next.node != nil && path.Join("/", next.written.callee().ID) == name
+	})
 }

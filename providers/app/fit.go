@@ -31,6 +31,8 @@ type declaration struct {
 	// directory is nil if no proxy keeps the addresses from Mesos. doubts are the names that don't work without one.
 	directory AddressBook
 	doubts    []Finding
+	// keptPorts is nil until all blocks are known.
+	keptPorts func() map[string]bool
 }
 
 func (ks kinds) declare(in *providers.Instance, ref providers.Attr[providers.Ref]) (*declaration, diag.List) {
@@ -266,7 +268,7 @@ func (d *declaration) differences(address string) (notes []string) {
 	}
 	t, _ := d.translate(from) // admit has reported the errors
 	for _, f := range t.findings {
-		if f.Fit == Differs || f.Fit == Impossible && f.block != "" {
+		if f.Fit == Differs && !d.isKept(f, t) || f.Fit == Impossible && f.block != "" {
 			notes = append(notes, f.Name+": "+f.Says)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -234,7 +235,9 @@ func CheckNames(rs []*plan.Resource, of func(platform string, onMesos bool) Addr
 			moved[d.in.Addr] = moved[d.in.Addr] || !d.onMesos()
 		}
 	}
+	kept := sync.OnceValue(func() map[string]bool { return keptPorts(rs) })
 	for _, d := range all {
+		d.keptPorts = kept
 		d.directory = of(d.address, d.onMesos())
 		findings := d.doubts
 		if d.directory != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/steps"
@@ -24,6 +25,7 @@ var lists = map[string]struct{ kind, path string }{
 // listed is an app, a pod or a job, or a group of apps and pods.
 type listed struct {
 	ID                 string
+	Instances          *int
 	Labels             map[string]any
 	Apps, Pods, Groups []listed
 }
@@ -49,6 +51,9 @@ func (s left) Find(q *plan.Inquiry, _ string) (out []plan.User, unknown string) 
 	api, block := s.api(q.Declared)
 	all, unknown := s.of.listAll(q, q.Hosts[at], api)
 	for _, x := range all {
+		if x.Instances != nil && *x.Instances == 0 && app.HasSuccessorWithData(x.ID, q.Declared) {
+			continue
+		}
 		if owner, _ := x.Labels[definition.OwnerLabel].(string); owner != q.Name {
 			out = append(out, plan.User{Name: q.Owned("the "+list.kind+" "+x.ID, owner),
 				Is: []plan.Ident{{Kind: list.kind, ID: block + ":" + x.ID}}})
