@@ -52,6 +52,7 @@ var variables = map[string]map[string]string{
 	"marathon":       {"secrets": `{ marathon = "sesame-one", api = "sesame-two" }`},
 	"services":       {"api_token": "sesame-open"},
 	"leaving-mesos":  {"mesos_deb": "deb", "mesos_version": "1.11.0", "marathon_deb": "marathon"},
+	"shop":           {"mesos_deb": "deb", "mesos_version": "1.11.0", "marathon_deb": "marathon"},
 	"jenkins": {"admin_password": "sesame-open", "war": mirrored,
 		"plugins": "{ configuration-as-code = " + mirrored + ", mesos = " + mirrored + " }"},
 	"roles":  {"operator_secret": "sesame-open"},

@@ -16,7 +16,7 @@ import (
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
-// The addresses of the tutorial "Leaving Mesos".
+// The addresses of the tutorial "Reusing the hosts of Mesos".
 const leavingGateway, leavingProxy = "10.75.0.1", "10.75.0.12"
 
 // TestAcceptanceLeavingMesos follows the tutorial while a client asks every route 50 times a second.
@@ -28,7 +28,7 @@ func TestAcceptanceLeavingMesos(t *testing.T) {
 	}
 	var client *traffic.Client
 	exports, tasks := "", ""
-	suite.FollowTutorials(t, "leaving", []string{"leaving-mesos.md"}, func(command string, shell suite.Shell) string {
+	suite.FollowTutorials(t, "leaving", []string{"reusing-hosts.md"}, func(command string, shell suite.Shell) string {
 		began := time.Now()
 		defer func() { t.Logf("%4.0fs %s", time.Since(began).Seconds(), command) }()
 		switch is := func(start string) bool { return strings.HasPrefix(command, start) }; {

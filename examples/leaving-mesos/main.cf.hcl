@@ -1,5 +1,5 @@
 # A Mesos cluster with apps behind a proxy, ready to move to Docker Swarm on the same hosts.
-# docs/tutorials/leaving-mesos.md takes it there without a failed request.
+# docs/tutorials/reusing-hosts.md takes it there without a failed request.
 #
 #   clusterform app check-move -to=swarm    shows what the move takes
 

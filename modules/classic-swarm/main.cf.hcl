@@ -1,6 +1,6 @@
 # Legacy: runs the manager of Docker's classic Swarm as a Mesos framework, so that `docker run -m 64m IMAGE`
 # starts a task. Its development ended in 2020, and it was only [tested against a double](support.md).
-# For new work, use a [swarm](swarm.md): declare the containers as apps, and [move the hosts](tutorials/leaving-mesos.md).
+# For new work, use a [swarm](swarm.md): declare the containers as apps, and [move the hosts](tutorials/reusing-hosts.md).
 # The manager also talks to the Docker engines of the agents. The module puts a relay on port 2376 before them, so that
 # they don't restart. Every certificate of the module's authority gives root on all agents.
 

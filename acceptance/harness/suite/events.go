@@ -16,8 +16,9 @@ import (
 
 // Event is one line of -json output.
 type Event struct {
-	Type    string `json:"type"`
-	Message string `json:"@message"`
+	Type    string    `json:"type"`
+	Message string    `json:"@message"`
+	Time    time.Time `json:"@timestamp"`
 	Change  struct {
 		Resource Resource `json:"resource"`
 		Action   string   `json:"action"`

@@ -27,9 +27,17 @@ pwd >"$DIR_FILE"`
 // Shell runs a command in the reader's shell, and returns its output.
 type Shell func(command string) string
 
-// FollowTutorials does what a reader does, on the lab with a name: it saves the files of the pages, and
-// passes their commands to run. Each command must succeed, and print the lines below it, in which … stands
-// for any text.
+// Tutorial returns the text of a page in docs/tutorials.
+func Tutorial(t *testing.T, page string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(root, "docs", "tutorials", page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// FollowTutorials is FollowPages for tutorials that make the lab with a name.
 func FollowTutorials(t *testing.T, name string, pages []string, run func(command string, shell Shell) string) {
 	LockLab(t, name)
 	down := func() {
@@ -39,7 +47,16 @@ func FollowTutorials(t *testing.T, name string, pages []string, run func(command
 	}
 	down() // what a killed run left
 	t.Cleanup(down)
+	var texts []string
+	for _, page := range pages {
+		texts = append(texts, Tutorial(t, page))
+	}
+	FollowPages(t, texts, run)
+}
 
+// FollowPages does what a reader does: it saves the files in the texts, and passes their commands to run. Each command
+// must succeed, and print the lines below it, in which … stands for any text.
+func FollowPages(t *testing.T, texts []string, run func(command string, shell Shell) string) {
 	d := NewDir(t, nil)
 	dirFile := filepath.Join(NewDir(t, map[string]string{"dir": d.Path}).Path, "dir")
 	shell := func(command string) string {
@@ -55,11 +72,10 @@ func FollowTutorials(t *testing.T, name string, pages []string, run func(command
 		}
 		return string(out)
 	}
-	for _, page := range pages {
-		text, err := os.ReadFile(filepath.Join(root, "docs", "tutorials", page))
-		blocks := tutorialBlock.FindAllStringSubmatch(string(text), -1)
-		if err != nil || len(blocks) == 0 || 2*len(blocks) != strings.Count(string(text), "```") {
-			t.Fatalf("%s must have only code blocks that are files or sessions (%v)", page, err)
+	for _, text := range texts {
+		blocks := tutorialBlock.FindAllStringSubmatch(text, -1)
+		if len(blocks) == 0 || 2*len(blocks) != strings.Count(text, "```") {
+			t.Fatalf("the page %.30q must have only code blocks that are files or sessions", text)
 		}
 		for _, b := range blocks {
 			if b[1] != "" {

@@ -117,6 +117,9 @@ func (m *Metronome) launch(r *Run) {
 	for _, c := range s.Placement.Constraints {
 		a.Constraints = append(a.Constraints, []string{c.Attribute, c.Operator, c.Value})
 	}
+	for _, f := range s.Artifacts {
+		a.Fetch = append(a.Fetch, marathon.Fetch{URI: f.URI, Extract: f.Extract, Executable: f.Executable})
+	}
 	if image, ok := s.Docker["image"].(string); ok {
 		a.Container = &marathon.Container{Type: "DOCKER", Docker: &marathon.Docker{Image: image}}
 	}

@@ -40,7 +40,7 @@ func TestTestsOfExamples(t *testing.T) {
 			switch name {
 			case "quickstart":
 				w.Environ = []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t, "mesos", "1.11.0-2.0.1")}
-			case "leaving-mesos":
+			case "leaving-mesos", "shop":
 				w.Environ = []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t, "mesos", "1.12.0-2.0.1"),
 					"CLUSTERFORM_VAR_marathon_deb=" + deb(t, "marathon", "1.10.26-1")}
 			}
