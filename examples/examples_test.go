@@ -121,7 +121,7 @@ func TestExamples(t *testing.T) {
 				h.Offers["containernetworking-plugins"] = []string{"1.1.1-1"}
 				for _, name := range []string{"default-jre-headless", "fontconfig", "socat", "prometheus",
 					"prometheus-node-exporter", "sysdig", "falcosecurity-scap-dkms", "linux-headers-amd64",
-					"containerd", "iptables"} {
+					"containerd", "iptables", "rsync"} {
 					h.Offers[name] = []string{"1.0-1"}
 				}
 				hosts[n] = h

@@ -26,6 +26,11 @@ host "edge" { address = "10.73.0.12" }
 host "a1" { address = "10.73.0.21" }
 host "w1" { address = "10.73.0.22" }
 
+# The copy of the database will need it.
+package "rsync" {
+  on = [host.a1, host.w1]
+}
+
 # The apps fetch their program from a file server.
 file "program" {
   on     = host.edge
