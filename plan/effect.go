@@ -40,6 +40,7 @@ const (
 	Copies       EffectKind = "copies"        // data gets a copy at the place that Detail names
 	Shares       EffectKind = "shares"        // data gets a second writer
 	Drops        EffectKind = "drops"         // a setting that the configuration lacks no longer applies
+	Keeps        EffectKind = "keeps"         // a setting still applies, although its declaration has changed
 	Opens        EffectKind = "opens"         // an address begins to answer
 	Closes       EffectKind = "closes"        // an address no longer answers
 	Exposes      EffectKind = "exposes"       // an address loses the protection that Detail names

@@ -23,13 +23,13 @@ var (
 )
 
 // In a history, a step is a bystander, "neighbour", "rollback", "destroy", or edits that are then applied: a block is
-// added or removed, "switch" uses the other block of the cluster, "scale" changes the replicas of the queue, and
-// "grow" enlarges the volumes of apps. A refused run is repeated with the consent that it asks for. In these histories,
-// that must be the one after "!".
+// added or removed, "switch" uses the other block of the cluster, "scale" changes the replicas of the queue,
+// "rename" the name of the site, and "grow" enlarges the volumes of apps. A refused run is repeated with the consent
+// that it asks for. In these histories, that must be the one after "!".
 var writtenKubernetesHistories = map[string]string{
 	"contents": "manifest.space manifest.kind, claim, shelf, neighbour, manifest.space !in-use, " +
 		"manifest.kind !in-use, manifest.space manifest.kind, destroy",
-	"blocks": "manifest.files app.cache job.report app.db, switch, rollback, switch",
+	"blocks": "manifest.files app.cache job.report app.db manifest.site, switch, rollback, switch rename, rename",
 	"takeover": "helm, cron, secret, copy, app.cache !takeover, job.report !takeover, manifest.login !takeover, " +
 		"app.cache job.report manifest.login, app.cache, rollback, destroy",
 	"volumes": "app.db manifest.queue manifest.files, rows, grow, app.db app.pg !data-loss, scale !data-loss, " +
@@ -39,7 +39,8 @@ var writtenKubernetesHistories = map[string]string{
 func generateKubernetesHistory(seed uint64) (steps []string) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	pick := func(from []string) string { return from[random.IntN(len(from))] }
-	edits := append(slices.Sorted(maps.Keys(declarables)), "switch", "scale", "grow", "manifest.space", "manifest.kind")
+	edits := append(slices.Sorted(maps.Keys(declarables)), "switch", "scale", "grow", "rename",
+		"manifest.space", "manifest.kind")
 	others := append(slices.Sorted(maps.Keys(bystanders)), "neighbour", "rollback")
 	for range 8 {
 		steps = append(steps, pick(others), pick(others), pick(edits)+" "+pick(edits)+" "+pick(edits))
@@ -108,6 +109,7 @@ func runKubernetesHistory(t *testing.T, c controlPlane, name string, steps []str
 
 func (h *kubernetesHistory) fill(text string) string {
 	return strings.NewReplacer("@", h.prefix, "BLOCK", map[bool]string{false: "one", true: "two"}[h.edits["switch"]],
+		"SITE", map[bool]string{false: "site", true: "www"}[h.edits["rename"]],
 		"SIZE", fmt.Sprint(1+h.grown, "GiB"),
 		"REPLICAS", map[bool]string{false: "2", true: "1"}[h.edits["scale"]]).Replace(text)
 }

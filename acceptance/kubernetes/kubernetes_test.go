@@ -36,7 +36,8 @@ func TestAcceptanceKubernetes(t *testing.T) {
 		for name, test := range map[string]func(*testing.T, controlPlane){"manifests": kubernetesManifests,
 			"apps": kubernetesApps, "lock": kubernetesLock, "jobs": kubernetesJobs, "takeover": kubernetesTakeover,
 			"openshift": kubernetesOpenShift, "sides": kubernetesSecondSide, "edits": kubernetesEdits,
-			"growth": kubernetesGrowth,
+			"growth": kubernetesGrowth, "handover": kubernetesHandover, "stateful": kubernetesStatefulSet,
+			"remnants": kubernetesRemnants,
 			"contract": func(t *testing.T, c controlPlane) {
 				kubernetesContract(t, c.kubeconfig, "admin", "shell:1", true)
 			},

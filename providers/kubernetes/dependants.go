@@ -67,8 +67,10 @@ func (p prospect) pruned(t transition) (effects []plan.Effect) {
 	const schema = "schema.openAPIV3Schema"
 	for _, old := range t.before.Items("spec.versions") {
 		for _, next := range t.after.Items("spec.versions") {
-			if old["name"] != next["name"] || old["storage"] != true ||
-				old.Part(schema).JSON() == next.Part(schema).JSON() {
+			// Without a webhook, an object moves to a new storage version with its fields as they are.
+			stores := old["name"] == next["name"] ||
+				next["storage"] == true && t.after.Text("spec.conversion.strategy") != "Webhook"
+			if !stores || old["storage"] != true || old.Part(schema).JSON() == next.Part(schema).JSON() {
 				continue
 			}
 			kind := kube.Kind{APIVersion: t.before.Text("spec.group") + "/" + old.Text("name"),

@@ -43,3 +43,18 @@ func TestShorterPathCovers(t *testing.T) {
 		t.Error("only a shorter path covers another")
 	}
 }
+
+func TestNewStorageVersionDropsFields(t *testing.T) {
+	definition := func(version, strategy string) kube.Object {
+		return stored(t, definitionKind, "shelves.a.test", "", "group: a.test, names: {kind: Shelf}, "+
+			"conversion: {strategy: "+strategy+"}, versions: [{name: "+version+", storage: true, "+
+			"schema: {openAPIV3Schema: {properties: {spec: {properties: {"+version+": {type: string}}}}}}}]")
+	}
+	live := objects{stored(t, "a.test/Shelf", "orders", "", "v1: x")}
+	for strategy, want := range map[string]int{"None": 1, "Webhook": 0} {
+		got := consents(live, plan.Planned{}, changing(definition("v1", "None"), definition("v2", strategy)))
+		if len(got) != want {
+			t.Errorf("%s: %q", strategy, summary(got))
+		}
+	}
+}

@@ -65,19 +65,6 @@ func (o object) Inherits(c plan.Claim, _ plan.Facts) bool {
 	return c.Kind == objectKind && c.ID == o.id
 }
 
-// Retains implements plan.Retainer. The present pods need what they use until others have replaced them, and again if
-// those fail.
-func (o object) Retains(c plan.Claim, f plan.Facts) bool {
-	if c.Kind != objectKind || !isWorkload(o.ref.Kind) || c.Data["namespace"] != o.ref.Namespace {
-		return false
-	}
-	kind := kube.Kind{APIVersion: c.Data["apiVersion"], Name: c.Data["kind"]}
-	d, _ := o.read(f)
-	return slices.ContainsFunc(podSettings(d.Live), func(l link) bool {
-		return l.kind == kind.InGroup() && l.name == c.Data["name"]
-	})
-}
-
 func (o object) list() kube.List { return Owned(o.ref.Kind, o.ref.Namespace, o.owner) }
 
 func (o object) declared() (want kube.Object) {
@@ -186,9 +173,9 @@ func (o object) Diff(in plan.Input) plan.Change {
 	case d.Live == nil:
 		c.Action = plan.Create
 	case d.Immutable != nil && !irreplaceable[kindOf(d.Live)] && !d.Live.Deleting():
-		return o.replacement(want, d, "Kubernetes can't change its "+strings.Join(d.Immutable, ", "), in)
+		return o.replacement(d, "Kubernetes can't change its "+strings.Join(d.Immutable, ", "), in)
 	case failed && kindOf(d.Live) == jobKind && in.Interrupted && o.wait:
-		return o.replacement(want, d, lacks+", so it runs again", in)
+		return o.replacement(d, lacks+", so it runs again", in)
 	case owner == "":
 		c.Why = []string{"it exists already, and this configuration takes it over"}
 	}
@@ -206,7 +193,7 @@ func (o object) Diff(in plan.Input) plan.Change {
 	case sends:
 		c.Effects = slices.Concat(takeover(want, d.Live), o.clusters.Namesake(d.Live), reclaimed(d.Live, d.Merged),
 			Pruned(d))
-		c.Finders = append(Scaling(d.Live, d.Merged), Transition(want, d))
+		c.Finders = append(Scaling(d.Live, d.Merged), Transition(want, d), redirection{d.Live, d.Merged, o.block})
 	case lacks == "":
 		return plan.NoChange()
 	case in.Interrupted && o.wait:
@@ -244,19 +231,22 @@ func (o object) ran(in plan.Input) bool {
 }
 
 // replacement deletes the object and creates it again. Only a finished Job of ours needs no consent.
-func (o object) replacement(want kube.Object, d kube.DryRun, why string, in plan.Input) plan.Change {
+func (o object) replacement(d kube.DryRun, why string, in plan.Input) plan.Change {
+	want := o.declared() // a new object keeps no live values
 	applied := kube.DryRun{Live: d.Live.Extract(nil), Merged: want}
 	e := plan.Effect{Kind: plan.Deletes, Object: d.Live.Title(), Detail: "it is missing until it is created again",
 		Needs: plan.AllowInUse, Remedy: "Keep the values that can't change, or give the new object another name."}
-	if d.Live.Label(OwnerLabel) == "" || Foreign(d.Live) {
+	finished := kindOf(d.Live) == jobKind && derivedOrDone(d.Live)
+	if d.Live.Label(OwnerLabel) == "" || toolOf(d.Live) != "" || Foreign(d.Live) && !finished {
 		e.Needs = plan.AllowTakeover
 		e.Detail = "somebody else has made it; " + e.Detail
-	} else if kindOf(d.Live) == jobKind && derivedOrDone(d.Live) {
+	} else if finished {
 		e = plan.Effect{Kind: e.Kind, Object: e.Object, Detail: "it has ended, and its logs go with it"}
 	}
 	c := plan.Change{Action: plan.Replace, Why: []string{why}, Deltas: o.deltas(want, applied, in),
 		Effects: append(o.clusters.Namesake(d.Live), e), Ends: []plan.End{End(d.Live)},
 		Finders: []plan.EffectFinder{o.clusters.Deletion(d.Live), Transition(want, kube.DryRun{})}}
+	c.Effects = append(c.Effects, unchangedClaims(d.Live, want)...)
 	if n := RolloutOf(d.Live).Available; n > 0 {
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: n}, true
 	}

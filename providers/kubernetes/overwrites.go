@@ -54,3 +54,44 @@ func (f field) contested() (all []field) {
 	}
 	return all
 }
+
+// remnants returns the values that stay although they are no longer declared: the server removes a field only with
+// its last owner. Leaving one to a controller needs no consent.
+func (t transition) remnants() (effects []plan.Effect) {
+	for _, m := range t.after.Items("metadata.managedFields") {
+		manager := m.Text("manager")
+		if manager == kube.Manager || m["subresource"] != nil {
+			continue
+		}
+		for _, path := range givenUp("", t.before.OurFields(), t.after.OurFields(), m.Part("fieldsV1")) {
+			if records.MatchString(path) {
+				continue
+			}
+			e := plan.Effect{Kind: plan.Keeps, Object: path + " of " + t.before.Title(),
+				Detail: "it is no longer declared, but " + manager + " has set it too"}
+			if strings.HasPrefix(manager, "kubectl") {
+				e.Needs = plan.AllowDrops
+				e.Remedy = "Remove it with kubectl edit first."
+			}
+			effects = append(effects, e)
+		}
+	}
+	return distinct(effects)
+}
+
+// givenUp returns the paths of the values and items that we own before an apply, and only they own after it.
+func givenUp(path string, before, after, theirs kube.Object) (paths []string) {
+	switch {
+	case before == nil || theirs == nil:
+		return nil
+	case after == nil && (len(before)+len(theirs) == 0 || strings.HasSuffix(path, "]")):
+		return []string{strings.TrimPrefix(path, ".")}
+	}
+	for _, key := range slices.Sorted(maps.Keys(before)) {
+		if key != "." {
+			below := func(fields kube.Object) kube.Object { return kube.AsObject(fields[key]) }
+			paths = append(paths, givenUp(path+step(key), below(before), below(after), below(theirs))...)
+		}
+	}
+	return paths
+}

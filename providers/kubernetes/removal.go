@@ -74,10 +74,12 @@ func (r removal) Diff(in plan.Input) plan.Change {
 	return c
 }
 
-// keepMarks are the annotations with which manifests tell Helm, Argo CD and Flux not to delete an object.
+// keepMarks are the annotations with which manifests tell Helm, Argo CD, Flux and kapp not to delete an object.
 var keepMarks = []struct{ key, value string }{
 	{"helm.sh/resource-policy", "keep"},
 	{"argocd.argoproj.io/sync-options", "Prune=false"},
+	{"argocd.argoproj.io/sync-options", "Delete=false"},
+	{"kapp.k14s.io/delete-strategy", "orphan"},
 	{"kustomize.toolkit.fluxcd.io/prune", "disabled"},
 }
 

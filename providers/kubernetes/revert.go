@@ -64,7 +64,7 @@ func (b fallback) Diff(in plan.Input) plan.Change {
 		u.timeout = max(u.timeout, LeastPatience)
 		restores = append(restores, u.call("restore", u.restore))
 		if lacked, _ := progress(u.before); lacked == "" && isWorkload(u.ref.Kind) {
-			waits = append(waits, u.applying(false, nil))
+			waits = append(waits, u.recovery())
 		}
 	}
 	if restores == nil {
@@ -84,4 +84,37 @@ func (u update) restore(f plan.Facts, t steps.Turn) steps.Move {
 		delete(want.Part("spec"), "replicas")
 	}
 	return Apply(found, want, live)
+}
+
+// recovery waits for the pods of a restored workload. A StatefulSet doesn't replace a pod that has never been ready,
+// so that one is deleted (Kubernetes docs, StatefulSets, "Forced rollback").
+func (u update) recovery() steps.Call {
+	call := u.applying(false, nil)
+	if kindOf(u.before) != statefulKind || heldBack(u.before) != "" {
+		return call
+	}
+	pods := kube.List{Kind: kube.Kind{APIVersion: "v1", Name: "Pod"}, Namespace: u.ref.Namespace,
+		Labels: revisionLabel, Optional: true}
+	wait := call.Next
+	call.Watch = append(call.Watch, pods)
+	call.Next = func(f plan.Facts, t steps.Turn) steps.Move {
+		m := wait(f, t)
+		_, set := u.in(f)
+		found, _ := pods.In(f)
+		pod, stuck := providers.First(found.All(), func(pod kube.Object) bool { return holdsUp(pod, set) })
+		if stuck && m.State != "" {
+			m.Try = found.Delete(pod)
+		}
+		return m
+	}
+	return call
+}
+
+const revisionLabel = "controller-revision-hash"
+
+// holdsUp reports whether a pod of a StatefulSet has an abandoned version, and isn't ready.
+func holdsUp(pod, set kube.Object) bool {
+	owned := slices.ContainsFunc(ownersOf(pod), func(owner kube.Object) bool { return owner["uid"] == set.UID() })
+	abandoned := !RolloutOf(set).Unseen && pod.Label(revisionLabel) != set.Text("status.updateRevision")
+	return owned && abandoned && !pod.Deleting() && pod.Condition("Ready")["status"] != "True"
 }

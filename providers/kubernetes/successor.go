@@ -191,11 +191,16 @@ func names(path string) func(protection string) bool {
 func (next planned) fewerPods(old kube.Object) []plan.Effect {
 	have, starts := old.Int("spec.replicas"), next.after.Int("spec.replicas")
 	isDeclared := next.declared.Get("spec.replicas") != nil
-	if isDeclared {
+	switch {
+	case isDeclared:
 		starts = next.declared.Int("spec.replicas")
+	case next.after.Get("spec.replicas") != nil:
+	case next.ofManifest && kindOf(next.after) == kindOf(old):
+		starts = 1 // no dry run has filled in the default
+	default:
+		return nil
 	}
-	if podOf(old) == nil || next.after.Get("spec.replicas") == nil && !isDeclared || starts >= have ||
-		isDeclared && scaledBy(old) == "" {
+	if podOf(old) == nil || starts >= have || isDeclared && scaledBy(old) == "" {
 		return nil
 	}
 	return []plan.Effect{{Kind: plan.Drops, Object: "the replicas of " + old.Title(), Needs: plan.AllowDrops,

@@ -64,7 +64,7 @@ func (p prospect) update(t transition) (effects []plan.Effect) {
 	}
 	self := planned{transition: t, lane: p.lane}
 	effects = slices.Concat(effects, gained(plan.Closes, t.before, t.after), p.succession(t.before, self),
-		t.overwrites(), p.revoked(t.before, []planned{self}))
+		t.overwrites(), t.remnants(), p.revoked(t.before, []planned{self}))
 	if !t.withdraws() {
 		return effects
 	}
@@ -80,7 +80,8 @@ func (p prospect) removal(t transition) (effects []plan.Effect) {
 		effects = append(effects, addedKeys(t.before)...)
 	}
 	for _, next := range heirs {
-		effects = slices.Concat(effects, next.lacks(t.before), p.succession(t.before, next))
+		effects = slices.Concat(effects, next.lacks(t.before), p.succession(t.before, next),
+			p.downtime(t.before, next))
 	}
 	return slices.Concat(effects, p.broken(t, heirs), p.isolation(t, heirs), p.revoked(t.before, heirs),
 		readdressed(t.before, heirs))
@@ -115,8 +116,9 @@ type planned struct {
 	lane       string
 	addr       plan.Addr
 	ofManifest bool
-	replaced   bool // its app or job goes on under another name, or on another platform
-	stays      bool // the object is only no longer declared
+	block      *[]object // its manifest, if that declares it
+	replaced   bool      // its app or job goes on under another name, or on another platform
+	stays      bool      // the object is only no longer declared
 }
 
 // prospect shows a cluster before and after a plan.
@@ -131,8 +133,10 @@ func (p prospect) transitions() []planned {
 		var all []planned
 		for _, change := range p.q.Planned {
 			one := planned{lane: change.Lane, addr: change.Addr, replaced: change.Replaced}
-			switch change.Spec.(type) {
-			case object, removal:
+			switch spec := change.Spec.(type) {
+			case object:
+				one.ofManifest, one.block = true, spec.block
+			case removal:
 				one.ofManifest = true
 			}
 			for _, finder := range change.Change.Finders {

@@ -216,3 +216,18 @@ func (c scaling) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 	}
 	return out
 }
+
+// unchangedClaims returns the effects of replacing a StatefulSet by one with other claim templates.
+func unchangedClaims(live, want kube.Object) (effects []plan.Effect) {
+	for _, old := range live.Items("spec.volumeClaimTemplates") {
+		for _, next := range want.Items("spec.volumeClaimTemplates") {
+			if old.Name() != next.Name() || contains(old["spec"], next["spec"]) || deletesClaims(live, "whenDeleted") {
+				continue
+			}
+			effects = append(effects, plan.Effect{Kind: plan.Keeps,
+				Object: "the size and class of the claims " + old.Name() + "-" + live.Name() + "-*",
+				Detail: "only new claims get the new template; grow the others with kubectl edit pvc"})
+		}
+	}
+	return effects
+}
