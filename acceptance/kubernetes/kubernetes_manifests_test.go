@@ -37,7 +37,8 @@ const jobsYAML = `---
 
 func kubernetesJobs(t *testing.T, c controlPlane) {
 	d, kubectl := c.withManifest(t, "jobs", jobsYAML)
-	suite.Want(t, suite.Must(t, d, 1, "apply", "-auto-approve").Stderr, `migrate.*the\s+Job\s+has\s+failed`)
+	first := suite.Must(t, d, 1, "apply", "-auto-approve")
+	suite.Want(t, first.Stdout+first.Stderr, `migrate.*the\s+Job\s+has\s+failed`, `2 added`)
 	suite.Want(t, suite.Must(t, d, 2, "plan", "-detailed-exitcode").Stdout, `so it runs again`, `1 to add`)
 	suite.Rewrite(t, d, "objects.yaml", "activeDeadlineSeconds: 1", "completions: 0", "migrate:1", "migrate:2")
 	suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stdout, `-/\+.*migrate`)

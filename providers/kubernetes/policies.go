@@ -160,6 +160,9 @@ func (p prospect) relabelling(old kube.Object, next planned) []plan.Effect {
 	if effects := exposedPods(before, after, old, next.after); effects != nil {
 		return effects
 	}
+	if isolatedPods(before, after, old, next.after) == nil {
+		return nil // their policies follow them
+	}
 	remaining, _ := p.then(policies, namespaceOf(old))
 	return isolatedPods(remaining, after, old, next.after)
 }
