@@ -4,6 +4,7 @@ package kubernetes
 
 import (
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
@@ -50,14 +51,13 @@ func kubernetesStatefulSet(t *testing.T, c controlPlane) {
 	apply := func() string {
 		said := make(chan string, 1)
 		go func() { r := d.Run(t.Context(), "apply", "-auto-approve"); said <- r.Stdout + r.Stderr }()
-		suite.Eventually(t, "the end of the run", func() bool {
+		for ; len(said) == 0; time.Sleep(time.Second) { // the run has its own limit
 			// It fails while there is no such pod.
 			_, _ = c.try(t, "", "patch", "-n=stateful", "pod/db-0", "--subresource=status", "--type=json", `-p=[
 				{"op": "test", "path": "/spec/containers/0/image", "value": "db:1"},
 				{"op": "add", "path": "/status/phase", "value": "Running"},
 				{"op": "add", "path": "/status/conditions", "value": [{"type": "Ready", "status": "True"}]}]`)
-			return len(said) > 0
-		})
+		}
 		return <-said
 	}
 	suite.Want(t, apply(), "Apply complete")

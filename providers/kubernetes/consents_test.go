@@ -66,8 +66,8 @@ func TestObjectsOfOthersNeedConsent(t *testing.T) {
 
 	o := object{clusters: declaring(), ref: ours.Ref(), owner: "us", text: secret.New(ours.JSON())}
 	o.block = &[]object{o}
-	wantConsent(t, "conf (in-use)", o.replacement(ours, kube.DryRun{Live: ours}, "immutable", plan.Input{}).Effects)
-	wantConsent(t, "conf (takeover)", o.replacement(ours, kube.DryRun{Live: handMade}, "immutable", plan.Input{}).Effects)
+	wantConsent(t, "conf (in-use)", o.replacement(kube.DryRun{Live: ours}, "immutable", plan.Input{}).Effects)
+	wantConsent(t, "conf (takeover)", o.replacement(kube.DryRun{Live: handMade}, "immutable", plan.Input{}).Effects)
 
 	listed := plan.Facts{o.list().Key(): kube.Objects{ByName: map[string]kube.Object{"conf": theirs}}}
 	if c := o.Diff(plan.Input{Facts: listed}); !c.Unsafe() {

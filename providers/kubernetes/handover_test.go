@@ -65,3 +65,15 @@ func TestRedirectionToPodsThatHaveYetToStart(t *testing.T) {
 		}
 	}
 }
+
+func TestFinishedJobThatWasTakenOverIsReplaced(t *testing.T) {
+	for finished, want := range map[string]int{"True": 0, "False": 1} {
+		job := stored(t, jobKind, "a", "labels: {"+OwnerLabel+": us}", "template: {spec: {}}")
+		job.Make("metadata.annotations")[originAnnotation] = originFound
+		job.Add("status.conditions", map[string]any{"type": "Complete", "status": finished})
+		change := manifestWith(job).replacement(kube.DryRun{Live: job}, "immutable", plan.Input{})
+		if got := plan.Unannounced(nil, change.Effects); len(got) != want {
+			t.Errorf("finished: %s: %q", finished, summary(got))
+		}
+	}
+}
