@@ -92,13 +92,21 @@ type attempt struct {
 }
 
 // NotFound says what was tried.
-type NotFound struct{ tried []attempt }
+type NotFound struct {
+	tried []attempt
+	host  string // "" unless the builder is on a declared host
+}
 
 func (e *NotFound) Error() string {
 	var b strings.Builder
 	b.WriteString("No builder answers. clusterform tried:")
 	for _, a := range e.tried {
 		fmt.Fprintf(&b, "\n  %s: %s", a.address, a.answer)
+	}
+	if e.host != "" {
+		fmt.Fprintf(&b, "\n\nStart buildkitd on %s, or use its Docker with socket = %q in the builder block. "+
+			"The user of the SSH login must be able to open the socket.", e.host, "/var/run/docker.sock")
+		return b.String()
 	}
 	b.WriteString("\n\nInstall BuildKit (buildkitd, with runc or crun), which clusterform then starts for the run; or set the address of a running one in BUILDKIT_HOST or a builder block; or install Docker 23 or later. \"clusterform image doctor\" checks this machine.")
 	return b.String()
@@ -148,7 +156,7 @@ func (f *Finder) Connect(ctx context.Context, say func(string)) (*Conn, error) {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		return nil, &NotFound{tried}
+		return nil, &NotFound{tried, f.Decl.Host}
 	}
 	return c, nil
 }
@@ -311,6 +319,11 @@ func (f *Finder) tls(u *url.URL) (*tls.Config, error) {
 func (f *Finder) overSSH(ctx context.Context) (*Conn, error) {
 	if f.Dial == nil {
 		return nil, errors.New("hosts are unreachable from here")
+	}
+	if strings.HasSuffix(f.Decl.Socket, "/docker.sock") {
+		return inDocker(ctx, f.Decl.Socket, func(ctx context.Context) (net.Conn, error) {
+			return f.Dial(ctx, f.Decl.Host, "unix", f.Decl.Socket)
+		})
 	}
 	probe, err := f.Dial(ctx, f.Decl.Host, "unix", f.Decl.Socket)
 	if err != nil {

@@ -65,7 +65,11 @@ func TestNoBuilder(t *testing.T) {
 			if !errors.As(err, &lost) {
 				t.Fatalf("%v", err)
 			}
-			for _, w := range append(c.want, "Install BuildKit", "image doctor") {
+			remedies := []string{"Install BuildKit", "image doctor"}
+			if c.d.Host != "" {
+				remedies = []string{"Start buildkitd on b1", "docker.sock"}
+			}
+			for _, w := range append(c.want, remedies...) {
 				if !strings.Contains(lost.Error(), w) {
 					t.Errorf("%s\nlacks %s", lost.Error(), w)
 				}
@@ -216,5 +220,20 @@ func TestConfig(t *testing.T) {
 	l.Decl.Config = "["
 	if _, err := l.config(); err == nil {
 		t.Error("a malformed config was taken")
+	}
+}
+
+func TestDockerOnAHost(t *testing.T) {
+	engine := httptest.NewServer(http.NotFoundHandler())
+	defer engine.Close()
+	f := &Finder{Decl: images.Builder{Host: "b1", Socket: "/run/docker.sock"}}
+	f.Dial = func(context.Context, string, string, string) (net.Conn, error) {
+		return net.Dial("tcp", engine.Listener.Addr().String())
+	}
+	_, err := f.Connect(t.Context(), nil)
+	for _, want := range []string{"the Docker daemon has no BuildKit", "Start buildkitd on b1"} {
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q is missing in: %v", want, err)
+		}
 	}
 }

@@ -60,6 +60,11 @@ func (f *Finder) dockerd(ctx context.Context, e engine) (*Conn, error) {
 			return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: patience}, Config: cfg}).DialContext(ctx, network, target)
 		}
 	}
+	return inDocker(ctx, target, dial)
+}
+
+// inDocker connects to the BuildKit of the Docker daemon that dial reaches.
+func inDocker(ctx context.Context, target string, dial func(context.Context) (net.Conn, error)) (*Conn, error) {
 	// Dial once first, because gRPC hides why it can't connect.
 	probe, err := dial(ctx)
 	if err != nil {
