@@ -2,8 +2,8 @@
 # "Framework authentication", "Agent authentication"). Traps:
 #
 # - switched on in one go on a running cluster, it turns away everybody who has no
-#   credential yet. Apply with the credential blocks alone first, give frameworks
-#   theirs, then add the authentication block; a plan that does both is refused;
+#   credential yet. So the first apply only distributes the credentials. Give
+#   undeclared frameworks theirs, then apply again;
 # - with http_readonly nobody sees the metrics without a credential, not even
 #   clusterform: operator says which one it asks with;
 # - an agent has credentials for HTTP of its own, apart from those of the masters.

@@ -20,7 +20,19 @@ import (
 func (c *deployment) workload() *workload.Cluster {
 	n := max(1, len(c.Agents()))
 	return &workload.Cluster{Lanes: c.masterHosts(), Masters: c.RunningLeader(), Budgets: c.Rollout,
-		Share: float64(c.Rollout.AtMost(n)) / float64(n)}
+		Share:  float64(c.Rollout.AtMost(n)) / float64(n),
+		Access: workload.Access{Rules: c.Rules(), File: c.Masters.File("acls").Claim()}}
+}
+
+// denials finds what new access rules lock out, in all declared clusters.
+func denials(declared []*plan.Resource) plan.JointEffects {
+	var workloads []*workload.Cluster
+	for _, c := range Clusters(&plan.Desired{Resources: declared}) {
+		if c.apps != nil {
+			workloads = append(workloads, c.apps)
+		}
+	}
+	return workload.Denials(workloads)
 }
 
 // appCosts says what a rollout of the agents costs the apps.

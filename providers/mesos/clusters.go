@@ -8,6 +8,7 @@ import (
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 )
 
 // Cluster is the part of a declared cluster that upgrades need.
@@ -17,6 +18,8 @@ type Cluster struct {
 	At       diag.Range // of the version
 	Settings []release.Setting[diag.Range]
 	Canary   *Canary // nil for agents alone
+
+	apps *workload.Cluster // nil if the masters can't be asked
 }
 
 // Clusters are the clusters of a configuration, in its order.

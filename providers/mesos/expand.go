@@ -33,6 +33,7 @@ func Provider() providers.Provider {
 			"leader_url": "URL of the leading master; in outputs only",
 		}).Recognised(survey.Clusters)},
 		Orphans: orphans(),
+		Effects: denials,
 	}
 }
 
@@ -80,6 +81,9 @@ func deploy(in *providers.Instance, b *cluster.Block) (*deployment, diag.List) {
 	d.canary = newCanary(c)
 	d.about = &Cluster{Name: c.Label, Version: c.Version, At: b.Version.At, Settings: c.Settings(b), Canary: d.canary}
 	d.view, d.apps = d.mastersView(), d.workload()
+	if d.view != nil {
+		d.about.apps = d.apps
+	}
 	return d, ds
 }
 

@@ -22,6 +22,12 @@ type Need struct {
 	Optional bool
 }
 
+// Remedy is a sentence with the rule that grants the right.
+func (n Need) Remedy() string {
+	return fmt.Sprintf("Add a block acl %q with principals = %s and %s = %s, before other rules of that action.",
+		n.Action, entity([]string{n.Principal}), Object(n.Action), entity([]string{n.Object}))
+}
+
 // Rules are those of a cluster's masters. The zero value allows everything.
 type Rules struct {
 	Blocks     []Block

@@ -37,6 +37,7 @@ type mesosTask struct {
 	Framework message.ID `json:"framework_id"`
 	Agent     message.ID `json:"agent_id"`
 	State     string
+	User      string    // "" for that of the framework
 	Check     *struct{} `json:"health_check"`
 	Statuses  []struct{ Healthy *bool }
 }

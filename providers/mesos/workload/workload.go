@@ -96,6 +96,7 @@ type Cluster struct {
 	Masters    operator.Masters
 	Frameworks []Framework
 	Budgets    Budgets
+	Access     Access
 	// Share is the part of its tasks that a framework without a Platform or a budget may lose.
 	Share float64
 
