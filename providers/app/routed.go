@@ -237,7 +237,8 @@ func (g routing) excluded(e declaredPort) diag.List {
 		}
 	}
 	return diag.Warnf(e.declared.Range, "Route isn't served", "No proxy block serves %s: %v. To serve it, change "+
-		"the labels or the proxy. Otherwise remove the route.", e.declared.inTable().Name(), why)
+		"the labels, or groups, strict or ignore_labels of the proxy. Otherwise remove the route.",
+		e.declared.inTable().Name(), why)
 }
 
 // unfollowed reports a route that no proxy block serves. reached says that another proxy does.

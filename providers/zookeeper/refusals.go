@@ -53,11 +53,21 @@ func (e *ensemble) empties(host string, facts map[string]plan.Facts) string {
 			others++
 		}
 	}
-	if quorum := rolling.Quorum(len(e.servers)); others < quorum {
-		return fmt.Sprintf("This server's data is in %s, but it would start empty in %s. The data would be lost: restoring it takes %d other servers, and %d serve. Stop the server, copy the data by hand, then apply: snapshots and epochs from %s/version-2 to %s/version-2, logs from %s/version-2 to %s/version-2, with their owner.",
-			both(data, logs), both(e.dataDir, newLogs), quorum, others, data, e.dataDir, logs, newLogs)
+	quorum := rolling.Quorum(len(e.servers))
+	if others >= quorum {
+		return ""
 	}
-	return ""
+	why := fmt.Sprintf("restoring it takes %d other servers, and %d serve", quorum, others)
+	if len(e.servers) == 1 {
+		why = "no other server has it"
+	}
+	copies := fmt.Sprintf("from %s/version-2 to %s/version-2", data, e.dataDir)
+	if logs != data || newLogs != e.dataDir {
+		copies = fmt.Sprintf("snapshots and epochs %s, logs from %s/version-2 to %s/version-2", copies, logs, newLogs)
+	}
+	return fmt.Sprintf("This server's data is in %s, but it would start empty in %s. The data would be lost: %s. "+
+		"Stop the server, copy the data by hand with its owner, then apply: %s.",
+		both(data, logs), both(e.dataDir, newLogs), why, copies)
 }
 
 func both(a, b string) string {
