@@ -67,6 +67,10 @@ type Reverter interface {
 	Return(Snapshot) Spec
 }
 
+// NoWayBack is a key in the result of Reverter.Note. Its value says in sentences why no part of the
+// rollout may be undone.
+const NoWayBack = "no way back"
+
 // Entry is one owned thing.
 type Entry struct {
 	Claim

@@ -44,6 +44,9 @@ func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
 		maps.Copy(removed, l.Last.Removed)
 		for _, a := range inOrder(l.Last.Changed) {
 			k, past := plan.Key(plan.Addr(a), lane), l.Last.Changed[a]
+			if why := past.Noted[plan.NoWayBack]; why != "" {
+				return diag.List{{Kind: diag.Refused, Summary: "Refused as unsafe", Detail: a + ": " + why}}
+			}
 			if p.replaced(a, past) {
 				replaced = append(replaced, past.Entry.Claim)
 			}

@@ -23,6 +23,11 @@ const (
 func (r Resource) Note(in plan.Input) map[string]string {
 	s := stateOf(r.App, in)
 	replaces := s.Replacing || in.Owned != nil && in.Owned.ID != r.id
+	if r.copies() && !s.Exists && replaces {
+		// The old app may remain without tasks, so routes and names that went back would lead nowhere.
+		return map[string]string{plan.NoWayBack: "The last rollout moved this app with its data, or began to. " +
+			"A rollback doesn't undo that. Change the configuration instead: see Copying in docs/apps/moving.md."}
+	}
 	next, _ := in.Successor.(Resource)
 	if !s.Asked || s.Unread != "" || s.Exists && s.Healthy == "" || !s.Exists && replaces ||
 		r.gone && (s.Persistent || next.exclusive) {

@@ -116,3 +116,10 @@ func TestForgottenSourceStaysStopped(t *testing.T) {
 	h.platform, h.more = oldPlatform, `volume "/data" { size = "1GB" }`
 	h.fails(options{Options: plan.Options{Targets: []string{"app.x"}}}, "may have moved with its data")
 }
+
+func TestNoRollbackOfACopy(t *testing.T) {
+	h := newCopyHistory(t)
+	h.take(stepBack, -1)
+	h.take(stepMove, -1)
+	h.fails(options{Options: plan.Options{Rollback: true}}, "moved this app with its data")
+}

@@ -91,6 +91,16 @@ func (p probe) Diff(in plan.Input) plan.Change {
 	return c
 }
 
+// Note implements plan.Reverter.
+func (probe) Note(plan.Input) map[string]string { return nil }
+
+// Return implements plan.Reverter. An app that has moved here outlasts a rollback, and can't start without the probe.
+func (p probe) Return(plan.Snapshot) plan.Spec { return keptProbe{p} }
+
+type keptProbe struct{ probe }
+
+func (keptProbe) Diff(plan.Input) plan.Change { return plan.NoChange() }
+
 // relayUnit stops with the engine, which it would otherwise start again through its socket.
 const relayUnit = `# Written by clusterform.
 [Unit]

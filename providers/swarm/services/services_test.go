@@ -185,6 +185,11 @@ func TestProbeOnlyWhereNeeded(t *testing.T) {
 		if len(probes) != want || res.Desired.Orphan(plan.Orphan{Claim: probe{File: probeFile}.Claim()}) == nil {
 			t.Errorf("%s: %d probes", body, len(probes))
 		}
+		for _, r := range probes {
+			if p, ok := r.Spec.(plan.Reverter); !ok || p.Return(plan.Snapshot{}).Diff(plan.Input{}).IsChange() {
+				t.Errorf("a rollback removes %s", r.Addr)
+			}
+		}
 	}
 }
 
