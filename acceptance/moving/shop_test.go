@@ -66,6 +66,8 @@ func TestAcceptanceShopToKubernetes(t *testing.T) {
 	s.insert("$ until [", postJob)
 	s.insert("### The API", moveJob)
 	s.insert("zookeeper|", "package_source|metronome|")
+	// A run in the database's gap fails, and status reports a job whose last run has failed.
+	s.insert("$ clusterform status", "$ clusterform job run subscription -wait=3m\n")
 	s.leave()
 
 	t.Log("the job runs without Mesos")
