@@ -118,6 +118,7 @@ func TestNameEffects(t *testing.T) {
 		{one("", `dns_name = ""`), one("", `dns_name = ""`) + appWithPort("b", "", `dns_name = "a"`),
 			"opens a.marathon.mesos!"},
 		{one("", ""), one(vip, ""), "opens " + name + ", opens port 81"},
+		{one(vip, ""), one(vip+`protocol = "udp"`, ""), "closes " + name + "!, closes port 81"},
 		{one("host = 81", ""), one(vip+"host = 81", ""), "opens " + name},
 		{one(login, ""), one(vip+login, ""), "exposes port 81!, opens " + name + ", opens port 81"},
 		{one(vip+login, ""), moved(one(vip+login, "")), ""},

@@ -191,6 +191,14 @@ func TestRouteEffects(t *testing.T) {
 	}
 }
 
+func TestLabelsChangeBehindAnUnreadProxy(t *testing.T) {
+	text := proxyOf("marathon.main", `groups = ["*"]`) + appRouted("a", `host = "a"`, `labels = { HAPROXY_GROUP = "x" }`)
+	before, after := proxiedBy(t, text), proxiedBy(t, strings.Replace(text, `"x"`, `"y"`, 1))
+	if got := after.effectsOf(before.changesTo(after), before.files); !strings.Contains(got, "the addresses of /a!") {
+		t.Errorf("the effects are %s", got)
+	}
+}
+
 // The follower of an earlier release gave an address to the app that it saw first.
 func TestUpgradeNamesAddressesThatChangeTheirOwner(t *testing.T) {
 	const program = "/usr/local/lib/clusterform/follower"

@@ -44,6 +44,19 @@ func TestForeignService(t *testing.T) {
 	}
 }
 
+func TestEndOfAForeignWorkloadNeedsConsent(t *testing.T) {
+	w := workload{clusters: new(kubernetes.Clusters), kind: app.Apps, namespace: "shop", name: "web", owner: "us"}
+	theirs := w.ref(deployment).New()
+	theirs.Make("spec.template")
+	live := kubernetes.WithOrigin(theirs.Clone(), theirs)
+	live.Make("metadata.annotations")[partAnnotation] = app.Apps
+	kubernetes.Stamp(live, "us")
+	f := plan.Facts{w.owned(deployment).Key(): kube.Objects{ByLabel: map[string][]object{"web": {live}}}}
+	if c, _ := w.Removal(f); len(c.Effects) != 1 || c.Effects[0].Needs != plan.AllowTakeover {
+		t.Errorf("the removal has the effects %+v", c.Effects)
+	}
+}
+
 func TestRemovedAppHasLocalData(t *testing.T) {
 	w := workload{clusters: new(kubernetes.Clusters), kind: app.Apps, namespace: "shop", name: "db", owner: "us"}
 	live := w.ref(deployment).New()
