@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/backupfile"
@@ -148,8 +149,9 @@ func (r Restore) costs(declared *plan.Desired) map[string]plan.Change {
 	for _, s := range r.schedulers(declared) {
 		now := r.view(s, workers, r.Facts)
 		effects, notes := r.effects(s, now)
-		for _, app := range r.stranded(s, workers) {
-			notes = append(notes, "no declared agent has a volume that "+app+" had in the backup: its task can't "+
+		effects = append(effects, app.Revived(declared, s.Name, r.returning(s, now))...)
+		for _, name := range r.stranded(s, workers) {
+			notes = append(notes, "no declared agent has a volume that "+name+" had in the backup: its task can't "+
 				"start until you remove the app and create it again, and the restore doesn't wait for it")
 		}
 		for _, res := range slices.Concat(s.services, declared.Resources) {

@@ -214,6 +214,17 @@ func (r Restore) effects(s scheduler, v view) (effects []plan.Effect, notes []st
 	return effects, notes
 }
 
+// returning lists the apps that run in the backup, and have no known task now.
+func (r Restore) returning(s scheduler, v view) (names []string) {
+	now, _ := v.running()
+	for _, then := range r.Copies[s.store].Workloads[s.Name] {
+		if then.Wanted > 0 && len(now[then.Name].Tasks) == 0 {
+			names = append(names, then.Name)
+		}
+	}
+	return names
+}
+
 // difference compares a workload of the backup with the present one. Either may be the zero value. Without listed, only
 // its tasks are known. The detail is "" if the restore leaves it alone.
 func difference(then, now census.Workload, listed bool) (kind plan.EffectKind, detail string) {

@@ -267,3 +267,12 @@ func TestRestoreThatCantCompareLabelsNeedsConsent(t *testing.T) {
 		}
 	}
 }
+
+func TestReturningApps(t *testing.T) {
+	now := byName(append(apps("web.2"), census.Workload{Name: "suspended"}))
+	s := schedulersOf(cluster(daemon.Store{}))[0]
+	names := restoreOf("gone.1 suspended.1 web.1", nil).returning(s, view{workloads: now})
+	if got := strings.Join(names, " "); got != "gone suspended" {
+		t.Errorf("these return: %s", got)
+	}
+}
