@@ -64,13 +64,13 @@ func (m *master) serve(w http.ResponseWriter, r *http.Request) {
 	m.mu.Lock()
 	m.calls = append(m.calls, c)
 	m.headers = append(m.headers, r.Header)
-	n := len(m.calls)
+	n, streams := len(m.calls), m.streams
 	m.mu.Unlock()
 	if m.before != nil && m.before(w, r, c) {
 		return
 	}
 	if c.Type != "SUBSCRIBE" {
-		if got, want := r.Header.Get("Mesos-Stream-Id"), fmt.Sprint("stream-", m.streams); got != want {
+		if got, want := r.Header.Get("Mesos-Stream-Id"), fmt.Sprint("stream-", streams); got != want {
 			http.Error(w, "The stream ID '"+got+"' included in this request didn't match the stream ID currently associated with framework ID "+frameworkID, http.StatusBadRequest)
 			return
 		}
