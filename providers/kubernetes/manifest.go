@@ -32,11 +32,12 @@ type manifestBlock struct {
 	Ignore    providers.Attr[providers.StringList] `cf:"ignore_fields" doc:"fields that others manage once an object exists, by their paths in a plan, such as \"spec.replicas\" or \"data.ca.crt\""`
 }
 
-// stages has the kinds that come before others, because the server refuses objects that refer to missing ones.
+// stages has the kinds that come before others. The server refuses objects that refer to missing ones, and new pods
+// must not start without their network policies.
 var stages = [][]string{
 	{"Namespace", "CustomResourceDefinition"},
 	{"ServiceAccount", "Role", "ClusterRole", "Secret", "ConfigMap", "PriorityClass", "RuntimeClass", "StorageClass"},
-	{"RoleBinding", "ClusterRoleBinding", "Service", "PersistentVolume", "PersistentVolumeClaim"},
+	{"RoleBinding", "ClusterRoleBinding", "Service", "PersistentVolume", "PersistentVolumeClaim", "NetworkPolicy"},
 }
 
 func stageOf(kind kube.Kind) (i int) {

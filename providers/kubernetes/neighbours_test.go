@@ -250,6 +250,7 @@ func TestAccessOnlyWidensWithConsent(t *testing.T) {
 		return stored(t, policyKind, "p", "", "podSelector: {matchLabels: {"+selector+"}}, ingress: ["+rules+"]")
 	}
 	db, front := deployment(t, "db", "", ""), deployment(t, "db", "tier: front", "")
+	back := deployment(t, "db", "tier: back", "")
 	theirs := stored(t, serviceKind, "web", "", "selector: {tier: front}")
 	twoPorts := service("db", balancer)
 	twoPorts.Add("spec.ports", kube.Object{"port": 2.0})
@@ -283,6 +284,12 @@ func TestAccessOnlyWidensWithConsent(t *testing.T) {
 		"a grant goes": {objects{db, stored(t, policyKind, "deny", "", ""), policy("", "{}")},
 			plans{changing(policy("", "{}"), nil)}, isolated},
 		"labels of a policy": {objects{db, policy("tier: front", "")}, plans{changing(db, front)}, isolated},
+		"a policy follows new labels": {objects{back, policy("tier: back", "")},
+			plans{changing(back, front), changing(policy("tier: back", ""), policy("tier: front", ""))},
+			"exposes the pods of the Deployment shop/db (access)"},
+		"a new policy follows new labels": {objects{back, policy("tier: back", "")},
+			plans{changing(back, front), changing(policy("tier: back", ""), nil),
+				changing(nil, stored(t, policyKind, "new", "", "podSelector: {matchLabels: {tier: front}}"))}, ""},
 		"labels of their Service": {objects{db, theirs}, plans{changing(db, front)},
 			"opens the pods of the Deployment shop/db to the clients of the Service shop/web (access)"},
 		"new pods in their Service": {objects{theirs}, plans{changing(nil, front)},

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
@@ -139,13 +140,28 @@ func (p prospect) policyChange(t transition) (effects []plan.Effect) {
 			Remedy: mayList("NetworkPolicies and workloads", namespace)}}
 	}
 	remaining, _ := workloads(p.then, namespace)
+	changed := func(old, next kube.Object) []plan.Effect {
+		return append(exposedPods(before, after, old, next), isolatedPods(before, after, old, next)...)
+	}
 	for _, old := range running {
+		var found []plan.Effect
 		if next := withRef(remaining, old.Ref()); next != nil && (selects(t.before, old) || selects(t.after, next)) {
-			effects = append(effects, exposedPods(before, after, old, next)...)
-			effects = append(effects, isolatedPods(before, after, old, next)...)
+			found = changed(old, next)
 		}
+		// An update takes effect at once, while a deletion waits until the old pods are gone.
+		if found == nil && t.after != nil && selects(t.before, old) && !selects(t.after, old) {
+			found = providers.Map(changed(old, old), untilReplaced)
+		}
+		effects = append(effects, found...)
 	}
 	return effects
+}
+
+// untilReplaced limits an effect to the pods that run now.
+func untilReplaced(e plan.Effect) plan.Effect {
+	e.Detail += " until the old pods have ended"
+	e.Remedy = "Give the policy a new name: the old one then stays until the rollout is done."
+	return e
 }
 
 // relabelling returns the effects of giving the pods of a workload other labels, or another place.
