@@ -150,6 +150,8 @@ type Change struct {
 	// Repairs: until this change is made, a task of the resource that ends may not start again.
 	// It comes before rollouts that end tasks.
 	Repairs bool
+	// Starts: the update starts an object of which nothing runs now.
+	Starts bool
 	// Left: the resource differs from its declaration, and its Baseline covers the difference.
 	Left bool
 	// KeepsProcess: the change of a service doesn't make its process read any settings.

@@ -20,6 +20,8 @@ type Desired struct {
 	// APIs are the lanes that keep a ledger and a lock without being hosts, such as Kubernetes clusters.
 	// Each value tells the lane's implementation how to reach it.
 	APIs map[string]any
+	// Platforms are the lanes whose ledgers may have apps and jobs.
+	Platforms []string
 	// Protected are the blocks with prevent_destroy. What they made isn't removed, even on
 	// instances and hosts that they no longer name. A block that was itself removed protects
 	// nothing.

@@ -31,6 +31,7 @@ func (r *run) desired() *plan.Desired {
 		Members:    make(map[string]plan.MemberRef, len(r.hosts)),
 		Orphan:     r.orphan(),
 		APIs:       r.apis,
+		Platforms:  slices.Clone(r.reached),
 		Checks:     r.checks,
 		HostSource: r.hostSources(),
 		Protected:  r.root.prog.protected("", nil),
@@ -41,6 +42,11 @@ func (r *run) desired() *plan.Desired {
 		}
 		if p.Effects != nil {
 			d.Effects = append(d.Effects, p.Effects(r.resources))
+		}
+		if p.Reach != nil {
+			for _, handle := range r.handles {
+				d.Platforms = append(d.Platforms, p.Reach(handle)...)
+			}
 		}
 		if p.Sequences != nil {
 			d.Sequences = append(d.Sequences, p.Sequences(r.resources)...)

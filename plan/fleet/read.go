@@ -343,13 +343,13 @@ func (r *State) ReadAlso(ctx context.Context, more map[string][]plan.Query) diag
 	return ds
 }
 
-// Peek returns the answers of lanes that aren't part of the plan, and doesn't keep them. It leaves out
+// Peek returns the answers and ledgers of lanes that aren't part of the plan, and doesn't keep them. It leaves out
 // the lanes that don't answer.
-func (r *State) Peek(ctx context.Context, queries map[string][]plan.Query) map[string]plan.Facts {
+func (r *State) Peek(ctx context.Context, queries map[string][]plan.Query) *State {
 	extra, o := Empty(nil), r.options
 	o.Lock = nil
 	extra.wave(ctx, r.desired, queries, r.all, o)
-	return extra.Facts
+	return extra
 }
 
 // With returns the facts of all lanes, with further facts and a ledger for one of them.

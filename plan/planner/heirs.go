@@ -5,11 +5,12 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/ledger"
 )
 
 // formerEntry is an entry of a lane's ledger whose claim no resource has.
 type formerEntry struct {
-	lane string
+	lane, addr string
 	plan.Entry
 }
 
@@ -20,7 +21,7 @@ func (p *Plan) inherited(r *plan.Resource) *formerEntry {
 		return nil
 	}
 	if p.former == nil {
-		p.former = p.formerEntries()
+		p.former = p.formerEntries(p.Read.Ledgers)
 	}
 	for _, e := range p.former {
 		if heir.Inherits(e.Claim, p.Read.Facts[r.Lane]) && p.sameCluster(e.lane, r.Lane) {
@@ -31,17 +32,17 @@ func (p *Plan) inherited(r *plan.Resource) *formerEntry {
 }
 
 // formerEntries doesn't return nil.
-func (p *Plan) formerEntries() []*formerEntry {
+func (p *Plan) formerEntries(ledgers map[string]*ledger.Ledger) []*formerEntry {
 	declared := map[claimKey]bool{}
 	for _, r := range p.declared.Resources {
 		declared[keyOf(r.Lane, r.Spec.Claim())] = true
 	}
 	out := []*formerEntry{}
-	for _, lane := range slices.Sorted(maps.Keys(p.Read.Ledgers)) {
-		owned := p.Read.Ledgers[lane].Owned
+	for _, lane := range slices.Sorted(maps.Keys(ledgers)) {
+		owned := ledgers[lane].Owned
 		for _, addr := range slices.Sorted(maps.Keys(owned)) {
 			if e := owned[addr]; !declared[keyOf(lane, e.Claim)] {
-				out = append(out, &formerEntry{lane, e})
+				out = append(out, &formerEntry{lane, addr, e})
 			}
 		}
 	}

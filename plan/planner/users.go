@@ -60,7 +60,7 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 		if len(more) == 0 {
 			break
 		}
-		for lane, facts := range p.Read.Peek(ctx, more) {
+		for lane, facts := range p.Read.Peek(ctx, more).Facts {
 			peeked[lane] = fleet.Merged(peeked[lane], facts)
 		}
 	}

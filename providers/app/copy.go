@@ -69,6 +69,10 @@ func (r Resource) withData(c plan.Change, in plan.Input, s State) plan.Change {
 			"plan can't see whether it runs elsewhere. It would then run twice, here with its old data. Apply " +
 			"without -target and -limit, when all hosts are reachable.")}
 	}
+	if silent := r.silentSuccessor(in, s); silent != "" {
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app may have moved to %s with its data, and "+
+			"that platform doesn't answer. It would then run twice, here with its old data. Repair %[1]s first.", silent)}
+	}
 	if r.copies() {
 		c = r.withCopy(c, in, s)
 	}
@@ -87,9 +91,27 @@ func (r Resource) withData(c plan.Change, in plan.Input, s State) plan.Change {
 // node of that copy, or the ledger has forgotten it.
 func (r Resource) mayBeStale(in plan.Input, s State) bool {
 	_, isSource := r.App.(Source)
-	starts := s.Unread == "" && s.Instances == 0 && s.Wanted > 0
 	namesNode := slices.ContainsFunc(r.volumes, func(v Volume) bool { return v.Node.Set })
-	return isSource && starts && (namesNode || s.Exists && s.Persistent && in.Owned == nil)
+	return isSource && s.starts() && (namesNode || s.Exists && s.Persistent && in.Owned == nil)
+}
+
+// silentSuccessor returns the platform to which a stopped app was being moved, if the change starts the app again and
+// that platform doesn't answer.
+func (r Resource) silentSuccessor(in plan.Input, s State) string {
+	if _, isSource := r.App.(Source); !isSource || !s.Exists || !s.starts() {
+		return ""
+	}
+	for _, claim := range in.Predecessors {
+		other, isApp := claim.Removal.Spec.(Resource)
+		if !isApp {
+			continue
+		}
+		there := other.App.Compare(plan.Input{Facts: in.Lanes[claim.Removal.Lane], Lanes: in.Lanes})
+		if there.Unread != "" && !there.Abandoned {
+			return platformOf(other.id)
+		}
+	}
+	return ""
 }
 
 func (r Resource) withCopy(c plan.Change, in plan.Input, s State) plan.Change {

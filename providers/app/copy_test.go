@@ -139,6 +139,19 @@ func TestCopyIsRefused(t *testing.T) {
 	}
 }
 
+func TestStoppedSourceWaitsForItsSuccessorsPlatform(t *testing.T) {
+	w := newRelocation()
+	successor := &plan.Resource{Spec: Resource{App: w, managed: managed{id: "swarm.main:db"}}}
+	in := plan.Input{Predecessors: []plan.Orphan{{Removal: successor}}}
+	stopped := State{Asked: true, Exists: true, Wanted: 1}
+	for unread, want := range map[string]bool{"timeout": true, "": false} {
+		w.old.Unread = unread
+		if c := (Resource{App: w}).withData(plan.Change{Action: plan.Update}, in, stopped); c.Unsafe() != want {
+			t.Errorf("the platform's error is %q: %+v", unread, c)
+		}
+	}
+}
+
 func (*relocation) Apply(Goal, State) []plan.Operation { return nil }
 
 func TestOnlyDisposableVolumesGoWithTheirApp(t *testing.T) {

@@ -192,6 +192,7 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 			c.Notes = append(c.Notes, s.locked())
 		}
 		c.Risk, c.Agreed = s.risk()
+		c.Starts = s.starts()
 		c.Notes = append(append(c.Notes, s.traffic()), s.unchecked()...)
 	case s.Replacing && (s.Unhealthy != "" || in.Interrupted):
 		c.Why = []string{"it must be healthy before the app that it replaces is removed"}
@@ -246,6 +247,9 @@ func (s State) locked() string {
 	}
 	return "deployment " + s.Deployment.ID + " locks it, and apply waits for its end; -force cancels it"
 }
+
+// starts reports whether the change starts an app that is set to no instances, or doesn't exist.
+func (s State) starts() bool { return s.Unread == "" && s.Instances == 0 && s.Wanted > 0 }
 
 // ended returns how many running tasks the change ends.
 func (s State) ended() int {

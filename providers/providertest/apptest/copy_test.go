@@ -16,20 +16,30 @@ var copyHistories = flag.Uint64("histories", 60, "number of generated histories 
 
 // copyStep is what a user declares, and how they run it.
 type copyStep struct {
-	name, platform, data string
+	name, platform, volume string
 	plan.Options
 }
 
+// The arguments of the volume, beside its size.
+const (
+	onNode = "node = \"m1\"\n"
+	copied = onNode + `data = "copy"`
+)
+
 var (
-	stepMove  = copyStep{name: "move", platform: newPlatform, data: `data = "copy"`}
-	stepBack  = copyStep{name: "back", platform: oldPlatform, data: stepMove.data}
-	copySteps = []copyStep{stepMove, stepMove, stepMove, stepBack,
-		{name: "move without data", platform: newPlatform},
-		{name: "back without data", platform: oldPlatform},
-		{"move with -target", newPlatform, stepMove.data, plan.Options{Targets: []string{"app.x"}}},
-		{"back with -target", oldPlatform, "", plan.Options{Targets: []string{"app.x"}}},
-		{"rollback", newPlatform, stepMove.data, plan.Options{Rollback: true}},
-		{"back and rollback", oldPlatform, stepMove.data, plan.Options{Rollback: true}},
+	targeted  = plan.Options{Targets: []string{"app.x"}}
+	stepMove  = copyStep{name: "move", platform: newPlatform, volume: copied}
+	stepBack  = copyStep{name: "back", platform: oldPlatform, volume: copied}
+	copySteps = []copyStep{stepMove, stepMove, stepMove, stepMove, stepBack,
+		{name: "move without data", platform: newPlatform, volume: onNode},
+		{name: "back without data", platform: oldPlatform, volume: onNode},
+		{name: "back without a node", platform: oldPlatform},
+		{"move with -target", newPlatform, copied, targeted},
+		{"move without a node, with -target", newPlatform, "", targeted},
+		{"back with -target", oldPlatform, onNode, targeted},
+		{"back without a node, with -target", oldPlatform, "", targeted},
+		{"rollback", newPlatform, copied, plan.Options{Rollback: true}},
+		{"back and rollback", oldPlatform, copied, plan.Options{Rollback: true}},
 	}
 )
 
@@ -74,7 +84,7 @@ func (h *copyHistory) order() {
 
 func (h *copyHistory) take(s copyStep, writes int) (ok bool) {
 	h.platform, h.writes = s.platform, writes
-	h.more = fmt.Sprintf("volume \"/data\" {\nsize = \"1GB\"\nnode = \"m1\"\n%s\n}", s.data)
+	h.more = fmt.Sprintf("volume \"/data\" {\nsize = \"1GB\"\n%s\n}", s.volume)
 	r := h.try(options{Options: s.Options})
 	h.Logf("%s, %d writes: [%s] %.250s", s.name, writes, r.actions(), strings.ReplaceAll(r.text(), "\n", " "))
 	if h.Failed() {
@@ -114,7 +124,24 @@ func TestForgottenSourceStaysStopped(t *testing.T) {
 	h.take(stepBack, -1)
 	h.take(stepMove, -1)
 	h.platform, h.more = oldPlatform, `volume "/data" { size = "1GB" }`
-	h.fails(options{Options: plan.Options{Targets: []string{"app.x"}}}, "may have moved with its data")
+	h.fails(options{Options: targeted}, "may have moved with its data")
+}
+
+// Wherever a move is killed, undoing its lines and applying with -target never starts the old data beside the new.
+func TestTargetAfterKilledCopy(t *testing.T) {
+	for writes := range 20 {
+		h := newCopyHistory(t)
+		h.take(stepBack, -1)
+		h.take(stepMove, writes)
+		h.take(copyStep{"back", oldPlatform, "", targeted}, -1)
+	}
+}
+
+func TestTargetDoesNotLeaveDataBehind(t *testing.T) {
+	h := newCopyHistory(t)
+	h.take(stepBack, -1)
+	h.platform, h.more = newPlatform, `volume "/data" { size = "1GB" }`
+	h.fails(options{Options: targeted}, "It replaces source.main:x, which this plan leaves out")
 }
 
 func TestNoRollbackOfACopy(t *testing.T) {

@@ -171,6 +171,16 @@ func TestNoOverlap(t *testing.T) {
 	w.must("", options{Options: plan.Options{Rollback: true}, planOnly: true})
 }
 
+// An app without data may move with -target. The old one runs until a whole plan removes it.
+func TestTargetedMove(t *testing.T) {
+	w := newWatched(t, "\n")
+	w.platform = "memory.two"
+	w.must("create", options{Options: targeted})
+	w.counts(2, 2)
+	w.apply("delete")
+	w.counts(0, 2)
+}
+
 // The side that stays must be healthy before the other one ends.
 func TestBackToABrokenSide(t *testing.T) {
 	w := newWatched(t, "\n")
