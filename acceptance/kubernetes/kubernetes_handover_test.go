@@ -17,10 +17,10 @@ const handoverYAML = `---
 ---
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: first}, spec: {replicas: 0,
  selector: {matchLabels: {a: first}},
- template: {metadata: {labels: {a: first}}, spec: {containers: [{name: c, image: "web:1"}]}}}}
+ template: {metadata: {labels: {a: first, tier: back}}, spec: {containers: [{name: c, image: "web:1"}]}}}}
 ---
 {apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: first},
- spec: {podSelector: {matchLabels: {a: first}}}}
+ spec: {podSelector: {matchLabels: {a: first, tier: back}}}}
 `
 
 // kubernetesHandover renames all objects of a manifest, at first with a pod that never starts.
@@ -37,6 +37,10 @@ func kubernetesHandover(t *testing.T, c controlPlane) {
 	suite.Rewrite(t, d, "objects.yaml", "replicas: 1", "replicas: 0")
 	suite.Must(t, d, 0, "apply", "-auto-approve")
 	suite.Want(t, kubectl("get", "networkpolicy,rolebinding,service,deployment", "first", "--ignore-not-found"), `^$`)
+
+	t.Log("a policy that keeps its name would leave the old pods uncovered")
+	suite.Rewrite(t, d, "objects.yaml", "tier: back", "tier: front")
+	suite.Want(t, suite.OneLine(suite.Must(t, d, 7, "plan").Stdout), "exposes the pods .* until the old pods have ended")
 }
 
 const statefulYAML = `---
