@@ -38,6 +38,14 @@ app "db" {
 }
 `
 
+// unmovedHCL is the block without any line of the move.
+const unmovedHCL = `
+app "db" {
+  platform = marathon.main
+  marathon { json = file("db.json") }
+}
+`
+
 const (
 	makeUploads = `mkdir -p /srv/uploads/empty && cd /srv/uploads && head -c 50M /dev/urandom >'a b' && ln 'a b' hard &&
 ln -s /etc/passwd soft && mkfifo pipe && chown -h 1234:4321 . hard soft && chmod 2750 . && chmod 4711 hard`
@@ -117,6 +125,9 @@ func (l database) move(t *testing.T, kills ...string) {
 		return strings.Contains(e.Message+e.Hook.Line, "0 of 1 ")
 	})
 	l.client.await(t, l.to)
+	suite.Write(t, l.Dir, "db.cf.hcl", unmovedHCL)
+	suite.Want(t, suite.OneLine(l.Run(7, "plan", "-target=app.db")), "It replaces "+l.platform)
+	l.declare(l.platform)
 	l.apply()
 	l.client.await(t, l.to)
 	l.Run(0, "plan", "-detailed-exitcode")
