@@ -5,7 +5,10 @@ import (
 	"testing"
 
 	"github.com/moby/buildkit/client/llb"
+	"github.com/moby/buildkit/solver/pb"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"github.com/clusterform/clusterform/images/take"
 )
 
 // TestAccounts adds users and groups to an image that has some, and to one that has none.
@@ -46,6 +49,25 @@ func TestAccounts(t *testing.T) {
 		if got["/etc/passwd"] != c.passwd || got["/etc/group"] != c.group {
 			t.Errorf("%s: %q", name, got)
 		}
+	}
+}
+
+// TestWorkdirOfTakenUser: workdir belongs to the user that a take step gives to the image.
+func TestWorkdirOfTakenUser(t *testing.T) {
+	step := Step{Copy: &Copy{From: registry("a:1"), Take: &take.Request{With: take.Names{List: []string{"user"}}}}}
+	r := &Recipe{Addr: "image.web", Stages: []*Stage{{Workdir: "/work", Steps: []Step{step}}}}
+	b := &built{state: llb.Scratch()}
+	NewGraph(amd64, nil).enter(r, r.Final(), b)
+	def, err := b.state.Marshal(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var op pb.Op
+	if err := op.UnmarshalVT(def.Def[0]); err != nil {
+		t.Fatal(err)
+	}
+	if m := op.GetFile().Actions[0].GetMkdir(); m.Owner.GetUser().GetByID() != 65532 {
+		t.Errorf("%s belongs to %v", m.Path, m.Owner)
 	}
 }
 

@@ -300,7 +300,7 @@ func (g *Graph) enter(r *Recipe, s *Stage, b *built) {
 		// Without this, a step would create the directory when it first needs it. But not every
 		// runtime can start an image whose working directory doesn't exist.
 		opts := []llb.MkdirOption{llb.WithParents(true), llb.WithCreatedTime(fileTime)}
-		user := s.numbered(cmp.Or(r.Config.User, c.User))
+		user := s.numbered(cmp.Or(r.Config.User, c.User, s.takenUser()))
 		if numeric := strings.Trim(user, "0123456789:") == ""; s == r.Final() && user != "" && (numeric || b.state.Output() != nil) {
 			// The app can write to its directory. User names are looked up in what the stage
 			// begins with, so the directory belongs to root on scratch, or if only a later step

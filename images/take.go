@@ -18,6 +18,16 @@ func (r *Recipe) takes() bool {
 	return slices.ContainsFunc(r.Steps(), func(st Step) bool { return st.Copy != nil && st.Copy.Take != nil })
 }
 
+// takenUser is the user that a take step of the stage gives to an image without one, or "".
+func (s *Stage) takenUser() (user string) {
+	for _, st := range s.Steps {
+		if st.Copy != nil && st.Copy.Take != nil {
+			user = cmp.Or(user, st.Copy.Take.User())
+		}
+	}
+	return user
+}
+
 func (c *checker) take(st *Step) {
 	if from := st.Copy.From; from.Kind == FromContext {
 		c.errorf(from.At, "Unsuitable source", "take needs a stage or an image, because the context has no libraries. "+

@@ -81,7 +81,7 @@ func (s *selection) authorities(c cause) {
 const defaultID = "65532"
 
 func (s *selection) imageUser(c cause) {
-	s.layer.User = defaultID
+	s.layer.User = s.request.User()
 	s.account(cmp.Or(s.user, defaultID), c.why)
 }
 

@@ -18,7 +18,7 @@ import (
 )
 
 // Version changes whenever the same request selects other files, so that images are rebuilt.
-const Version = "take 4"
+const Version = "take 5"
 
 // Request is a take step.
 type Request struct {
@@ -41,6 +41,14 @@ func (n Names) IsZero() bool { return len(n.List) == 0 }
 
 func (r *Request) String() string {
 	return strings.Join(slices.Concat(r.Programs.List, r.Paths.List, r.Packages.List, r.With.List), " ")
+}
+
+// User returns the user that the step gives to an image without one, or "".
+func (r *Request) User() string {
+	if slices.Contains(r.With.List, "user") {
+		return defaultID
+	}
+	return ""
 }
 
 // Check reports the mistakes that show without the stage.
