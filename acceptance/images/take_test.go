@@ -76,8 +76,12 @@ func TestTake(t *testing.T) {
     content = "a"
     to      = "/opt/app/conf/a"
   }
+  workdir    = "/work"
   entrypoint = ["python3"]`)
 	must(t, d, 0, "image", "build")
+	// The stage also has libapt-pkg, which isn't taken.
+	wantOutput(t, layout, `^libz.so.1 None 65532\n$`, "python3", "-c",
+		`import os; from ctypes.util import find_library as f; print(f("z"), f("apt-pkg"), os.stat("/work").st_uid)`)
 	wantOutput(t, layout, `^True app 127.0.0.1 CET C.UTF-8 b'\\xa4'\n$`, "python3", "-c", `
 import bz2, ctypes, curses, getpass, hashlib, locale, lzma, readline, socket, sqlite3, ssl, subprocess, tempfile, uuid
 import datetime, zoneinfo

@@ -61,6 +61,7 @@ func (s *selection) link() {
 		}
 		s.runtimes(next.node.path, next.cause)
 		s.onDemand(next)
+		s.listLibraries(next)
 	}
 	for _, g := range gaps {
 		if g.cause.optional || g.plugin && s.libraries.provided[g.name] {

@@ -101,6 +101,7 @@ func Select(r *Request, from Stage, to Target) (*Layer, error) {
 	s.extras()
 	s.link()
 	s.runtimeAccounts()
+	s.trimCache()
 	s.warnOfLeftFiles()
 	s.warnOfDependencies()
 	s.warnOfScripts()
