@@ -31,7 +31,8 @@ func (l *lane) announce(r *images.Recipe, warn func(string)) {
 	}
 	if places != nil {
 		l.b.warn(diag.Warnf(r.At, "Image may contain credentials", "Everybody who pulls %s can read:\n    %s\n\n"+
-			"Exclude files with ignore or .dockerignore, and set variables in the app or as a secret of the step. "+
+			"Leave files out with ignore, .dockerignore or the step's exclude. "+
+			"Set variables in the app or as a secret of the step. "+
 			"Replace secrets that were pushed. If one of these isn't a secret, set allow = [%q].",
 			r.Addr, strings.Join(places, "\n    "), minimal.Credential+":"+places[0]))
 	}

@@ -2,6 +2,7 @@ package minimal
 
 import (
 	"bytes"
+	"crypto/x509"
 	"maps"
 	"path"
 	"regexp"
@@ -58,8 +59,33 @@ var (
 
 // hasSecret searches the start of a file.
 func hasSecret(file string, head []byte) bool {
-	key := bytes.Contains(head, []byte("PRIVATE KEY")) && privateKey.Match(head)
+	key := bytes.Contains(head, []byte("PRIVATE KEY")) && privateKey.Match(head) || isBinaryKey(head)
 	return (key || isSettings(file) && login.Match(head)) && !Covers(published, file)
+}
+
+// keyStores are recognised by their first bytes, and by the object identifier that comes with each
+// private key. Stores of certificates alone, such as Java's cacerts, lack it.
+var keyStores = []struct{ magic, key string }{
+	{"\x30", "\x06\x0b\x2a\x86\x48\x86\xf7\x0d\x01\x0c\x0a\x01\x01"},         // PKCS #12, keyBag (RFC 7292)
+	{"\x30", "\x06\x0b\x2a\x86\x48\x86\xf7\x0d\x01\x0c\x0a\x01\x02"},         // PKCS #12, pkcs8ShroudedKeyBag
+	{"\xfe\xed\xfe\xed", "\x06\x0a\x2b\x06\x01\x04\x01\x2a\x02\x11\x01\x01"}, // JKS
+	{"\xce\xce\xce\xce", "\x06\x09\x2b\x06\x01\x04\x01\x2a\x02\x13\x01"},     // JCEKS
+}
+
+// isBinaryKey reports whether a file is a private key in DER, or a key store with one.
+func isBinaryKey(head []byte) bool {
+	for _, s := range keyStores {
+		if bytes.HasPrefix(head, []byte(s.magic)) && bytes.Contains(head, []byte(s.key)) {
+			return true
+		}
+	}
+	if !bytes.HasPrefix(head, []byte("\x30")) {
+		return false
+	}
+	_, pkcs8 := x509.ParsePKCS8PrivateKey(head)
+	_, rsa := x509.ParsePKCS1PrivateKey(head)
+	_, ec := x509.ParseECPrivateKey(head)
+	return pkcs8 == nil || rsa == nil || ec == nil
 }
 
 func isSettings(file string) bool {

@@ -1,6 +1,11 @@
 package minimal
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/asn1"
 	"strings"
 	"testing"
 
@@ -37,6 +42,38 @@ warning credential /app/prod.env
 `
 	if got := shown(only(r.Findings, Credential)); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestBinaryKeys(t *testing.T) {
+	der := func(data []byte, err error) string {
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(data)
+	}
+	oid := func(id ...int) string { return der(asn1.Marshal(asn1.ObjectIdentifier(id))) }
+	bag := func(kind int) string { return "\x30\x82\x09\x00" + oid(1, 2, 840, 113549, 1, 12, 10, 1, kind) }
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for content, want := range map[string]bool{
+		der(x509.MarshalPKCS8PrivateKey(key)):        true,
+		der(x509.MarshalECPrivateKey(key)):           true,
+		der(x509.MarshalPKIXPublicKey(key.Public())): false,
+
+		bag(1): true, bag(2): true,
+		bag(3):          false, // certificates
+		"code" + bag(2): false,
+
+		"\xfe\xed\xfe\xed" + oid(1, 3, 6, 1, 4, 1, 42, 2, 17, 1, 1): true,
+		"\xce\xce\xce\xce" + oid(1, 3, 6, 1, 4, 1, 42, 2, 19, 1):    true,
+		"\xfe\xed\xfe\xed" + "X.509":                                false,
+	} {
+		if hasSecret("/app/server", []byte(content)) != want {
+			t.Errorf("%q: want %v", content, want)
+		}
 	}
 }
 

@@ -45,11 +45,11 @@ func (e *member) content() *content {
 // form is the version of kept layers, so that those of other versions aren't used. It changes with
 // the type member and with what is looked for in programs.
 var form = func() string {
-	text := "6"
+	text := "7"
 	for _, n := range needs {
 		text += fmt.Sprintf(" %q", n.markers)
 	}
-	return fmt.Sprintf("%x", xxhash.Sum64String(text+fmt.Sprint(keeps)))
+	return fmt.Sprintf("%x", xxhash.Sum64String(text+fmt.Sprint(keeps, mavenGroups)))
 }()
 
 type keptLayer struct {
