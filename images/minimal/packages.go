@@ -21,6 +21,8 @@ type Package struct {
 	// Source is the source package if it has another name, with @ and its version if that differs.
 	// Distributions publish advisories for source packages.
 	Source string
+	// Guessed is set for a library that doesn't state its Maven group.
+	Guessed bool
 }
 
 // Software is all that is known about the software of an image.
@@ -83,10 +85,13 @@ func Packages(ctx context.Context, img v1.Image, memory Memory) (Software, error
 	s.Unknown = slices.DeleteFunc(s.Unknown, func(p string) bool {
 		return slices.ContainsFunc(homes, func(dir string) bool { return strings.HasPrefix(p, dir) })
 	})
-	slices.SortFunc(s.Packages, func(a, b Package) int {
+	slices.SortStableFunc(s.Packages, func(a, b Package) int {
 		return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Version, b.Version), cmp.Compare(a.Arch, b.Arch))
 	})
-	s.Packages = slices.Compact(s.Packages)
+	s.Packages = slices.CompactFunc(s.Packages, func(a, b Package) bool {
+		a.Guessed = b.Guessed
+		return a == b
+	})
 	return s, nil
 }
 

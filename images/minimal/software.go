@@ -131,9 +131,11 @@ func jar(name string, data []byte, depth int) (out []Package) {
 		}
 	}
 	if !named {
-		group := cmp.Or(manifest["Implementation-Vendor-Id"], bundleGroup(manifest, parts[1]), parts[1])
+		known := knownGroup(parts[1])
+		group := cmp.Or(known, manifest["Implementation-Vendor-Id"], bundleGroup(manifest, parts[1]), parts[1])
 		version := cmp.Or(parts[2], manifest["Implementation-Version"], manifest["Specification-Version"], manifest["Bundle-Version"])
-		out = append(out, Package{Type: "maven", Name: group + "/" + parts[1], Version: version})
+		out = append(out, Package{Type: "maven", Name: group + "/" + parts[1], Version: version,
+			Guessed: known == "" && parts[2] != ""}) // published jars have a version in their name
 	}
 	return append(out, nested...)
 }

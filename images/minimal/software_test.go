@@ -40,10 +40,15 @@ func TestSoftware(t *testing.T) {
 		want  string
 	}{
 		"jars": {[]f{{name: "app.jar", text: zipped(t, "META-INF/MANIFEST.MF", "Implementation-Version: 1.\r\n 5\r\n", "lib/core-2.14.jar", inner)},
-			{name: "lib/damaged-3.1.jar", text: "PK"}}, "maven app/app 1.5, maven damaged/damaged 3.1, maven org.log/core 2.14"},
+			{name: "lib/damaged-3.1.jar", text: "PK"}},
+			"maven app/app 1.5, maven damaged/damaged 3.1 (guessed), maven org.log/core 2.14"},
 		"bundles": {[]f{{name: "db-2.jar", text: zipped(t, "META-INF/MANIFEST.MF", "Bundle-SymbolicName: com.db\n")},
 			{name: "io-1.jar", text: zipped(t, "META-INF/MANIFEST.MF", "Bundle-SymbolicName: org.a.io;singleton:=true\n")}},
-			"maven com.db/db 2, maven org.a/io 1"},
+			"maven com.db/db 2 (guessed), maven org.a/io 1 (guessed)"},
+		"known groups": {[]f{{name: "spring-web-6.1.jar", text: "PK"}, {name: "spring-boot-3.2.jar", text: "PK"},
+			{name: "tomcat-embed-el-9.jar", text: zipped(t, "META-INF/MANIFEST.MF", "Bundle-SymbolicName: a.b\n")}},
+			"maven org.apache.tomcat.embed/tomcat-embed-el 9, maven org.springframework.boot/spring-boot 3.2, " +
+				"maven org.springframework/spring-web 6.1"},
 		"python": {[]f{{name: "site/a_b-1.dist-info/METADATA", text: "Name: a_b\nVersion: 1\n\nVersion: 2\n"},
 			{name: "site/a_b/fast.so", text: program}}, "pypi a_b 1"},
 		"npm": {[]f{{name: "app/node_modules/@a/b/package.json", text: `{"name": "@a/b", "version": "1.0.0"}`},
@@ -65,6 +70,9 @@ func TestSoftware(t *testing.T) {
 		var got []string
 		for _, p := range s.Packages {
 			got = append(got, strings.TrimSpace(strings.Join([]string{p.Type, p.Name, p.Version, p.Source}, " ")))
+			if p.Guessed {
+				got[len(got)-1] += " (guessed)"
+			}
 		}
 		for _, file := range s.Unknown {
 			got = append(got, "unknown "+file)

@@ -4,13 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/store"
 	"github.com/clusterform/clusterform/images/minimal"
 	"github.com/clusterform/clusterform/images/sbom"
-	"github.com/clusterform/clusterform/plan/diag"
 )
 
 // push sends an image to a registry. Signatures and documents are attached before the tag moves,
@@ -159,12 +157,8 @@ func (x *Outputs) Bill(ctx context.Context, name string, img Platform, format st
 	if err != nil {
 		return nil, err
 	}
-	if unknown := software.Unknown; len(unknown) > 0 && x.Warn != nil {
-		shown := strings.Join(unknown[:min(len(unknown), 10)], "\n    ")
-		x.Warn(diag.List{{Severity: diag.Warning, Summary: "SBOM is incomplete", Detail: fmt.Sprintf("Programs and "+
-			"libraries of %s belong to no known package (%d), so scanners won't see them:\n    %s\n\n"+
-			"If they come from packages, copy them with a take step, which brings the records along.",
-			name, len(unknown), shown)}})
+	if gaps := sbom.Gaps(name, software); len(gaps) > 0 && x.Warn != nil {
+		x.Warn(gaps)
 	}
 	return sbom.Write(format, sbom.Image{Name: name, Digest: digest.String(), Created: config.Created.Time, Tool: x.Version}, software)
 }
