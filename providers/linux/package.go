@@ -143,6 +143,9 @@ func (s Package) Diff(in plan.Input) plan.Change {
 		} else if in.Made() && packageOf(*in.Owned) == s.Name {
 			c.Why = append(c.Why, "somebody removed it since the last apply")
 		}
+		if have.ConfigLeft && in.Owned == nil {
+			c.Found = []string{olderSettings}
+		}
 		before, shown := have.Version, wanted
 		if have.Broken {
 			before += " (half installed)"
@@ -379,6 +382,9 @@ func listsFresh(f plan.Facts) bool {
 	return false
 }
 
+// olderSettings stands in Claim.Found for the files that an earlier installation has left. A purge would delete them.
+const olderSettings = "settings"
+
 // removePackage removes a package that was installed for a block.
 func removePackage(c plan.Orphan) plan.Spec {
 	if c.Data["absent"] == "true" {
@@ -386,6 +392,8 @@ func removePackage(c plan.Orphan) plan.Spec {
 	}
 	c.ID = packageOf(c.Claim)
 	pkg, purge, mark := steps.Package{Name: c.ID}, c.Data["purge"] == "true", c.Data["mark"]
+	spared := purge && slices.Contains(c.Found, olderSettings)
+	purge = purge && !spared
 	r := providers.Removal{Asks: []plan.Query{pkg}}
 	if mark != "" {
 		r.Asks = append(r.Asks, steps.Listing{Path: path.Dir(mark)})
@@ -407,6 +415,9 @@ func removePackage(c plan.Orphan) plan.Spec {
 			out.Risk = plan.Risk{Level: plan.Restart}
 			if purge {
 				out.Risk.Level = plan.Irreversible
+			}
+			if spared {
+				out.Notes = []string{"it isn't purged: its configuration files existed before clusterform"}
 			}
 		}
 		out.Ops = append(out.Ops, leftover(f, mark)...)
