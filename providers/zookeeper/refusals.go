@@ -47,13 +47,7 @@ func (e *ensemble) empties(host string, facts map[string]plan.Facts) string {
 	if (data == e.dataDir || holds(f, e.dataDir, "snapshot.")) && (logs == newLogs || holds(f, newLogs, "log.")) {
 		return ""
 	}
-	others := 0
-	for _, s := range e.servers {
-		if f := facts[s.host]; s.host != host && f != nil && e.serving(f) {
-			others++
-		}
-	}
-	quorum := rolling.Quorum(len(e.servers))
+	others, quorum := e.othersServing(host, facts), rolling.Quorum(len(e.servers))
 	if others >= quorum {
 		return ""
 	}
@@ -68,6 +62,15 @@ func (e *ensemble) empties(host string, facts map[string]plan.Facts) string {
 	return fmt.Sprintf("This server's data is in %s, but it would start empty in %s. The data would be lost: %s. "+
 		"Stop the server, copy the data by hand with its owner, then apply: %s.",
 		both(data, logs), both(e.dataDir, newLogs), why, copies)
+}
+
+func (e *ensemble) othersServing(host string, facts map[string]plan.Facts) (others int) {
+	for _, s := range e.servers {
+		if f := facts[s.host]; s.host != host && f != nil && e.serving(f) {
+			others++
+		}
+	}
+	return others
 }
 
 func both(a, b string) string {

@@ -60,7 +60,8 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 		main = e.startFiles(d, account)
 		minimum.ZooKeeper.Guard(cfg, pkg)
 	}
-	role := voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me), dirs: dataDirs(e.dataDir, e.dataLogDir)}
+	role := voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me), dirs: dataDirs(e.dataDir, e.dataLogDir),
+		copies: e.copies(me, cfg.Key())}
 	if !e.unit {
 		role.scripted = &d.Service.Service
 	}

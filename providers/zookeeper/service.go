@@ -22,6 +22,8 @@ type voter struct {
 	own   steps.TCP
 	spare steps.WaitFor
 	dirs  string // as declared, see dataDirs
+	// copies checks the data in directories that are new to the server.
+	copies func(plan.Input) []plan.EffectFinder
 	// scripted is the service if it may be an init script, which systemd keeps active after its server has died.
 	scripted *linux.Service
 }
@@ -51,6 +53,9 @@ func (v voter) Weigh(c *plan.Change, in plan.Input) {
 	if !c.IsChange() && v.died(in.Facts) {
 		*c = v.scripted.Diff(plan.Input{Facts: in.Facts, Owned: in.Owned, Changed: []string{"server"}})
 		c.Why = []string{"its server has died, and systemd doesn't notice that with an init script"}
+	}
+	if v.copies != nil && c.IsChange() {
+		c.Finders = append(c.Finders, v.copies(in)...)
 	}
 	own, _ := v.own.In(in.Facts)
 	votes := slices.Contains([]Mode{Leader, Follower, Silent}, ParseMode(own.Answer))
