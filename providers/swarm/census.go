@@ -11,7 +11,7 @@ import (
 // scheduler describes the services of the swarm to backups and restores.
 func (m member) scheduler() *daemon.Scheduler {
 	return &daemon.Scheduler{Name: m.Swarm.Name, Read: m.census,
-		Queries: []plan.Query{m.local("/info"), m.local("/services"), m.local("/tasks")}}
+		Queries: []plan.Query{m.local("/nodes"), m.local("/services"), m.local("/tasks")}}
 }
 
 func (m member) census(f plan.Facts) ([]census.Workload, error) {
@@ -27,12 +27,18 @@ func (m member) census(f plan.Facts) ([]census.Workload, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, _ := Read[info](f, m.local("/info"))
+	all, err := Read[nodes](f, m.local("/nodes"))
+	if err != nil {
+		return nil, err
+	}
 	byService := map[string][]census.Task{}
 	for _, t := range tasks {
 		if !t.ended() && t.DesiredState == "running" {
+			// Managers list the last state of a task until its node is down. A restore stops one manager, and
+			// the others must stay off.
+			on, _ := all.find(func(n node) bool { return n.ID == t.NodeID })
 			byService[t.ServiceID] = append(byService[t.ServiceID],
-				census.Task{ID: t.ID, Serves: t.serves(), Interrupted: t.NodeID == own.Swarm.NodeID})
+				census.Task{ID: t.ID, Serves: t.serves() && on.ready(), Interrupted: on.votes()})
 		}
 	}
 	// The index of a service also rises with each new leader, so its version is the digest of its spec.

@@ -1,0 +1,29 @@
+package swarm
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
+)
+
+func TestCensusDistrustsTasksOfLostNodes(t *testing.T) {
+	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	const runs = `"ServiceID": "s", "DesiredState": "running", "Status": {"State": "running"}`
+	f := plan.Facts{}
+	for path, text := range map[string]string{
+		"/services": `[{"ID": "s", "Spec": {"Name": "web"}}]`,
+		"/nodes": `[{"ID": "m2", "Status": {"State": "ready"}, "ManagerStatus": {}},
+			{"ID": "w1", "Status": {"State": "ready"}}, {"ID": "w2", "Status": {"State": "unknown"}}]`,
+		"/tasks": `[{"ID": "a", "NodeID": "m2", ` + runs + `}, {"ID": "b", "NodeID": "w1", ` + runs + `},
+			{"ID": "c", "NodeID": "w2", ` + runs + `}]`,
+	} {
+		f[m.local(path).Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)}
+	}
+	want := []census.Task{{ID: "a", Serves: true, Interrupted: true}, {ID: "b", Serves: true}, {ID: "c"}}
+	if list, err := m.census(f); err != nil || !reflect.DeepEqual(list[0].Tasks, want) {
+		t.Errorf("%+v: %v", list, err)
+	}
+}
