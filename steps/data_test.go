@@ -162,3 +162,45 @@ func TestSpellingsOfRecursiveRemoval(t *testing.T) {
 		}
 	}
 }
+
+func modeOf(t *testing.T, p string) os.FileMode {
+	t.Helper()
+	info, err := os.Stat(p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return info.Mode() &^ os.ModeDir
+}
+
+func TestUnpackKeepsModesOfDirectories(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh []string) {
+		h := newFakeHost(t, nil)
+		for _, name := range []string{"src/a b/sample", "src/new/page", "www/a b/password"} {
+			h.write(t, name, "", 0o644)
+		}
+		sh1(t, "cd "+h.root+" && chmod 751 src src/* && chmod 750 www && chmod 700 www/* && tar -czf x.tgz -C src .")
+		for _, dir := range []string{"/www", "/fresh"} {
+			must(t, h.do(t, sh, Unpack{Archive: h.root + "/x.tgz", Dir: h.root + dir, Aside: h.root + "/aside"}))
+		}
+		for name, want := range map[string]os.FileMode{"www": 0o750, "www/a b": 0o700, "www/new": 0o751,
+			"fresh/a b": 0o751} {
+			if got := modeOf(t, h.root+"/"+name); got != want {
+				t.Errorf("%s has the mode %o, want %o", name, got, want)
+			}
+		}
+	})
+}
+
+func TestDirectoriesLoseSetGroupID(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh []string) {
+		dir := t.TempDir()
+		sh1(t, "cd "+dir+" && mkdir old && chmod 2770 . old")
+		must(t, do(t, sh, t.TempDir(), MakeDir{Path: dir + "/new", Mode: 0o755},
+			SetMeta{Path: dir + "/old", Mode: 0o755, SetMode: true}))
+		for _, name := range []string{"/old", "/new"} {
+			if got := modeOf(t, dir+name); got != 0o755 {
+				t.Errorf("%s has the mode %v", name, got)
+			}
+		}
+	})
+}

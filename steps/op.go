@@ -418,6 +418,7 @@ type Unpack struct {
 	Mark         string
 	// Aside is, without Anew, a directory for copies of the files that the archive replaces. Files
 	// in TreeFiles that are older than the TreeMark are those of an earlier archive, and get no copy.
+	// Directories that exist then keep their modes and owners.
 	Aside string
 }
 

@@ -83,7 +83,8 @@ func (o SetMeta) script() (string, error) {
 		parts = append(parts, fmt.Sprintf("chown -h -- %s %s", word(owner(o.Owner, o.Group)), word(o.Path)))
 	}
 	if o.SetMode {
-		parts = append(parts, fmt.Sprintf("chmod %s -- %s", octal(o.Mode), word(o.Path)))
+		// With fewer than five digits, GNU chmod leaves the set-group-ID bit of a directory.
+		parts = append(parts, fmt.Sprintf("chmod 0%s -- %s", octal(o.Mode), word(o.Path)))
 	}
 	return cmp.Or(strings.Join(parts, " && "), ":"), checkPath(o.Path)
 }

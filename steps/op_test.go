@@ -27,7 +27,7 @@ func TestCompileOp(t *testing.T) {
 				"( set +C; eval 'sh -n \"$cf_t\"' ) || cf_undone \"the validation command ended with status $?\"\ncf_flush\ncf_rename"},
 		{WriteFile{Path: "/x", Upload: &Upload{Digest: sum}, Mode: 0o644, Owner: "m"},
 			"cf_begin /x\numask 0133\nif ! cf_staged " + sum + "; then chown -- m: \"$cf_p\" && chmod 0644 -- \"$cf_p\"; exit; fi\ncf_own m: \"$cf_t\" || cf_undone 'its owner cannot be set'\ncf_flush\ncf_rename"},
-		{SetMeta{Path: "/x", Owner: "a", Group: "b", Mode: 0o2750, SetMode: true}, "chown -h -- a:b /x && chmod 2750 -- /x"},
+		{SetMeta{Path: "/x", Owner: "a", Group: "b", Mode: 0o2750, SetMode: true}, "chown -h -- a:b /x && chmod 02750 -- /x"},
 		{SetMeta{Path: "/x", Group: "b"}, "chown -h -- :b /x"},
 		{SetMeta{Path: "/x"}, ":"},
 		{Remove{Path: "/x"}, "rm -f -- /x"},

@@ -112,9 +112,7 @@ func (s Archive) Diff(in plan.Input) plan.Change {
 		return c
 	}
 	unpack := steps.Unpack{Archive: tmp, Dir: s.Dir, Strip: s.Strip, Aside: s.aside()}
-	if dir.Kind == steps.Absent {
-		c.Ops = append(c.Ops, makeParents(s.Dir))
-	} else {
+	if dir.Kind != steps.Absent {
 		c.Finders = []plan.EffectFinder{overlay{s}}
 	}
 	c.Ops = append(c.Ops, unpack)

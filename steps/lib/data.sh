@@ -59,7 +59,11 @@ cf_unpack_over() {
   [ -z "$cf_l" ] || printf '%s\n' "$cf_l" | while IFS= read -r cf_a; do
     ! cf_gone "$5/$cf_a" || ( cf_copy "$3/$cf_a" "$5/$cf_a" ) || exit
   done || exit
-  ( cf_unpack "$1" "$2" "$3" "$4" ) || exit
+  cf_m=$(printf '%s\n' "$cf_k" | cf_dir_access "$3")
+  ( cf_unpack "$1" "$2" "$3" "$4" )
+  cf_j=$?
+  printf '%s\n' "$cf_m" | cf_reset_access || exit
+  [ "$cf_j" = 0 ] || exit "$cf_j"
   printf '%s\n' "$cf_k" | cf_list_files "$3" || exit
   [ -z "$cf_l" ] || printf '%s\n' "$cf_l" | while IFS= read -r cf_a; do
     cf_at=$5/$cf_a
@@ -67,6 +71,23 @@ cf_unpack_over() {
       rm -f -- "$cf_at"
       while cf_at=${cf_at%/*} && [ "$cf_at" != /var/backups ] && rmdir -- "$cf_at" 2>/dev/null; do :; done
     fi
+  done
+}
+
+# cf_dir_access DIR: prints mode, owner and path of DIR, and of the directories in it that exist and
+# lead to the relative paths of the input.
+cf_dir_access() {
+  [ -d "$1" ] || return 0
+  awk 'BEGIN { print "." } { do if (!seen[$0]++) print; while (sub(/\/[^\/]*$/, "")) }' |
+    while IFS= read -r cf_o; do [ ! -d "$1/$cf_o" ] || printf '%s\0' "$1/$cf_o/"; done |
+    xargs -0 stat -L -c '%a %u:%g %n' --
+}
+
+# cf_reset_access: gives directories the modes and owners that cf_dir_access has printed.
+cf_reset_access() {
+  while read -r cf_o cf_a cf_d; do
+    [ -d "$cf_d" ] && [ "$(stat -L -c '%a %u:%g' -- "$cf_d")" != "$cf_o $cf_a" ] || continue
+    chown -- "$cf_a" "$cf_d" && chmod "0000$cf_o" -- "$cf_d" || return
   done
 }
 

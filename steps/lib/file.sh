@@ -50,10 +50,23 @@ cf_own() {
 # cf_flush: brings the content of the temporary file to the disk.
 cf_flush() { dd if=/dev/null of="$cf_t" conv=notrunc,fsync 2>/dev/null || cf_full; }
 
+# cf_acl NEW OLD: gives a file the ACL of the one that it replaces, limited by its own mode. An empty
+# file takes the ACL first, so that the new content never has the old mode. Busybox shows no ACLs.
+cf_acl() {
+  [ -f "$1" ] && ! [ -L "$1" ] && [ -f "$2" ] && ! [ -L "$2" ] || return 0
+  case $(ls -ld -- "$2") in ??????????+*) ;; *) return 0 ;; esac
+  cp --attributes-only --preserve=mode -- "$2" "$1.acl" && chmod --reference="$1" -- "$1.acl" &&
+    cp --attributes-only --preserve=mode -- "$1.acl" "$1"
+  set -- "$1" $?
+  rm -f -- "$1.acl"
+  return "$2"
+}
+
 # cf_rename: puts the temporary file into place. mv must not take a link to a
 # directory for the directory.
 cf_rename() {
   if [ -d "$cf_p" ]; then rm -f -- "$cf_p" || cf_undone "the link there cannot be replaced"; fi
+  cf_acl "$cf_t" "$cf_p" || cf_undone "its ACL cannot be kept"
   mv -f -- "$cf_t" "$cf_p" || cf_undone "the file there cannot be replaced"
   trap - HUP INT TERM
   cf_label "$cf_p"
@@ -188,11 +201,12 @@ cf_dir() {
     mkdir -m "$2" -- "$1" || [ -d "$1" ] || exit 1
     cf_label "$1"
     [ "$3" = : ] || cf_own "$3" "$1" || exit 1
-    case $2 in [!0]*) chmod "$2" -- "$1" ;; esac
+    case $2 in 0*) [ -g "$1" ] || return 0 ;; esac
   else
     [ "$3" = : ] || chown -- "$3" "$1" || exit 1
-    chmod "$2" -- "$1"
   fi
+  # With fewer than five digits, GNU chmod leaves the set-group-ID bit of a directory.
+  chmod "0$2" -- "$1"
 }
 
 # cf_dirs MODE OWNER:GROUP PATH...: makes plain directories, each as cf_dir does, as
@@ -215,8 +229,9 @@ cf_dirs() {
     # One within another, one whose parent is missing, one that cannot be made.
     if [ -d "$cf_p" ]; then cf_label "$cf_p"; else ( cf_dir "$cf_p" "$cf_h" "$cf_u" ) || cf_j=1; fi
   done
-  [ "$cf_u" = : ] || for cf_p; do
-    ! [ -d "$cf_p" ] || cf_own "$cf_u" "$cf_p" || cf_j=1
+  for cf_p; do
+    [ "$cf_u" = : ] || ! [ -d "$cf_p" ] || cf_own "$cf_u" "$cf_p" || cf_j=1
+    ! [ -g "$cf_p" ] || chmod "0$cf_h" -- "$cf_p" || cf_j=1
   done
   exit "$cf_j"
 }
@@ -307,6 +322,7 @@ cf_put() {
     if [ -L "$1" ]; then rm -f -- "$1"; else cf_die "$1 cannot be written: it is a directory."; fi
   fi
   [ -e "$cf_t" ] || cf_die "$1 cannot be written: the directory ${1%/*} does not exist."
+  cf_acl "$cf_t" "$1" || cf_die "$1 cannot be written: its ACL cannot be kept."
   cf_labels || exec mv -f -- "$cf_t" "$1"
   mv -f -- "$cf_t" "$1" && cf_label "$1"
 }
@@ -332,6 +348,7 @@ cf_move() {
       fi
       rm -f -- "$cf_d/$cf_o"
     fi
+    cf_acl "$cf_t/$cf_o" "$cf_d/$cf_o" || { cf_j=1; continue; }
     cf_n="$cf_n \"\$cf_t/\${$cf_k}\""
   done
   [ -n "$cf_n" ] || return 0

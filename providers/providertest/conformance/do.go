@@ -384,6 +384,11 @@ func (h *Host) unpack(o steps.Unpack) error {
 		}
 		h.Files[o.Dir+"/"+steps.TreeMark] = Node{Kind: steps.Regular, Content: o.Mark, Mode: 0o644, Owner: orRoot(o.Owner), Group: orRoot(o.Group), ModTime: h.Now}
 	}
+	if _, exists := h.Files[o.Dir]; ok && !exists {
+		if err := h.parents(o.Dir, 0o755); err != nil {
+			return err
+		}
+	}
 	if !ok || h.Files[o.Dir].Kind != steps.Dir {
 		return fmt.Errorf("%s cannot be unpacked into %s", o.Archive, o.Dir)
 	}
