@@ -25,6 +25,14 @@ done
 [ "$(version)" = "$before" ] || { echo "the raft log changed while it was copied" >&2; exit 1; }
 `
 
+// commitLast saves the manager's node unchanged. Among several managers, the log records that an entry is committed
+// only with the next entry, and a forced new cluster discards uncommitted ones: without this one, the last change.
+func commitLast(socket string) string {
+	return "DOCKER_HOST=" + steps.Quote("unix://"+socket) + `; export DOCKER_HOST
+if command -v docker >/dev/null; then docker node update "$(docker info -f '{{.Swarm.NodeID}}')" >/dev/null || exit; fi
+`
+}
+
 const withAutolock = "Docker can't force a new cluster on a manager with autolock, " +
 	"so clusterform can't restore this swarm."
 
@@ -38,7 +46,7 @@ const unlocked = `! grep -q ENCRYPTED "$swarm/certificates/swarm-node.key" ||
 func (m member) store(e *docker.Engine) daemon.Store {
 	s := daemon.Store{
 		Name: m.Swarm.Name, Dirs: storeDirs(e.DataRoot),
-		Read: m.replica, Copy: copyRaft, Prepare: unlocked, Address: m.Address,
+		Read: m.replica, Copy: commitLast(e.Socket) + copyRaft, Prepare: unlocked, Address: m.Address,
 		Started: []plan.Operation{operator{m, m.API()}.force()},
 		Queries: []plan.Query{m.local("/nodes"), m.local("/info"), m.local("/services"), writtenRoot},
 		Repair:  "Don't restart these managers: they may have the data only in memory.",
