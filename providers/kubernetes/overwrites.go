@@ -14,6 +14,8 @@ import (
 
 // overwrites returns the work of other managers that an update destroys.
 func (t transition) overwrites() (effects []plan.Effect) {
+	// While the declaration is the same, a list of the same length has only been edited.
+	redeclared := t.before.OurFields() != nil && !Applied(t.declared, t.before)
 	for _, m := range t.before.Items("metadata.managedFields") {
 		manager := m.Text("manager")
 		if manager == kube.Manager || m["subresource"] != nil {
@@ -26,10 +28,10 @@ func (t transition) overwrites() (effects []plan.Effect) {
 			has, _ := f.after.([]any)
 			name, isData := strings.CutPrefix(path, "data.")
 			switch {
-			case len(had) > len(has) && kube.AsObject(had[0]) != nil:
+			case len(had) > 0 && kube.AsObject(had[0]) != nil && (len(had) > len(has) || redeclared && f.loses()):
 				effects = append(effects, plan.Effect{Kind: plan.Drops, Needs: plan.AllowDrops,
 					Object: "items in " + path + " of " + t.before.Title(),
-					Detail: manager + " has written that list, and the declared one is shorter",
+					Detail: manager + " has written that list, and the declared one lacks some of it",
 					Remedy: "Declare the items that must stay."})
 			case kindOf(t.before) == secretKind && isData && f.old != f.after && t.before.Label(OwnerLabel) != "":
 				effects = append(effects, plan.Effect{Kind: plan.Deletes, Needs: plan.AllowDataLoss,

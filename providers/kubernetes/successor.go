@@ -145,15 +145,24 @@ func (next planned) lacks(old kube.Object) (effects []plan.Effect) {
 			continue
 		}
 		root := field{"", m.Part("fieldsV1"), old.OurFields(), old, next.declared, next.after}
-		for _, path := range root.missing(strings.NewReplacer(`"`+old.Name()+`"`, `"`+next.after.Name()+`"`)) {
+		for _, f := range root.missing(strings.NewReplacer(`"`+old.Name()+`"`, `"`+next.after.Name()+`"`)) {
+			path := strings.TrimPrefix(f.path, ".")
+			if f.declared != nil && root.ours == nil {
+				continue // the differences of a takeover show it
+			}
 			if records.MatchString(path) || slices.ContainsFunc(lost, names(path)) {
 				continue
 			}
 			e := plan.Effect{Kind: plan.Drops, Object: path + " of " + old.Title(), Needs: plan.AllowDrops,
 				Detail: manager + " has set it, and " + next.after.Title() + " lacks it",
 				Remedy: "Declare the settings that must stay."}
+			if f.declared != nil {
+				e.Detail = manager + " has changed it, and " + next.after.Title() + " gets only what is declared"
+			}
 			if confinements.MatchString(path) {
 				e.Needs = plan.AllowAccess
+			} else if kindOf(old) == secretKind && strings.HasPrefix(path, "data.") && f.declared != nil {
+				e.Needs = plan.AllowDataLoss
 			}
 			effects = append(effects, e)
 		}
@@ -216,16 +225,16 @@ type field struct {
 	old, declared, after any
 }
 
-// missing returns the paths of their values that the successor neither has nor declares otherwise. rename turns the key
-// of an old item into that of a new one.
-func (f field) missing(rename *strings.Replacer) (paths []string) {
+// missing returns the places of their values that the successor doesn't have. rename turns the key of an old item into
+// that of a new one.
+func (f field) missing(rename *strings.Replacer) (all []field) {
 	isItem := strings.HasSuffix(f.path, "]")
 	switch {
 	case f.old == nil:
 		return nil
 	case len(f.theirs) == 0 || isItem && f.after == nil && f.ours == nil:
-		if f.ours == nil && f.declared == nil && !contains(f.after, f.old) {
-			return []string{strings.TrimPrefix(f.path, ".")}
+		if f.ours == nil && f.loses() {
+			return []field{f}
 		}
 		return nil
 	}
@@ -234,9 +243,21 @@ func (f field) missing(rename *strings.Replacer) (paths []string) {
 		if kube.Child(f.after, key) == nil && strings.HasPrefix(key, "k:") {
 			next = rename.Replace(key)
 		}
-		paths = append(paths, f.child(key, next).missing(rename)...)
+		all = append(all, f.child(key, next).missing(rename)...)
 	}
-	return paths
+	return all
+}
+
+// loses reports whether the old value, or an item of it, is gone afterwards. A declared item may lack the defaults.
+func (f field) loses() bool {
+	had, isList := f.old.([]any)
+	if !isList {
+		return !contains(f.after, f.old)
+	}
+	has, _ := f.after.([]any)
+	return slices.ContainsFunc(had, func(old any) bool {
+		return !slices.ContainsFunc(has, func(item any) bool { return contains(item, old) || contains(old, item) })
+	})
 }
 
 // child returns the place with one key in the old object, and another in the next one.
