@@ -23,6 +23,7 @@ const (
 	volumeKind     = "/PersistentVolume"
 	statefulKind   = "apps/StatefulSet"
 	serviceKind    = "/Service"
+	endpointsKind  = "/Endpoints"
 	ingressKind    = "networking.k8s.io/Ingress"
 	routeKind      = "route.openshift.io/Route"
 	policyKind     = "networking.k8s.io/NetworkPolicy"
@@ -133,6 +134,18 @@ func (d deletion) contains(kind string) bool {
 	return kindOf(d.live) == namespaceKind || kindOf(d.live) == definitionKind && defined
 }
 
+// accompanies reports whether a controller deletes an object of the scope with it, although it isn't the owner: the
+// tokens of a ServiceAccount, and the Endpoints that somebody has written for a Service without a selector.
+func (d deletion) accompanies(o kube.Object) bool {
+	switch kindOf(d.live) {
+	case accountKind:
+		return kindOf(o) == secretKind && o.Annotation("kubernetes.io/service-account.name") == d.live.Name()
+	case serviceKind:
+		return kindOf(o) == endpointsKind && o.Name() == d.live.Name() && len(d.live.Part("spec.selector")) == 0
+	}
+	return false
+}
+
 // Effects implements plan.EffectFinder.
 func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	s := surroundingsOf(q, lane, d.scope())
@@ -140,7 +153,7 @@ func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		transition{before: d.live}.Effects(q, lane), prospect{q, lane}.mentioned(d.live, s.Objects)))
 	going := []kube.Object{d.live}
 	for _, o := range s.Objects {
-		if d.contains(kindOf(o)) {
+		if d.contains(kindOf(o)) || d.accompanies(o) {
 			going = append(going, o)
 		}
 	}
@@ -149,8 +162,11 @@ func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		_, fromTemplate := ordinal(d.live, o)
 		switch {
 		case s.ended(root.UID()) && root.UID() != d.live.UID(), fromTemplate: // named elsewhere
-		case !s.incidental(o):
+		case !s.incidental(o) || d.accompanies(o):
 			out = append(out, d.casualty(s, o, root)...)
+		case kindOf(o) == jobKind && s.unfinished(o):
+			out = append(out, plan.Effect{Kind: plan.Stops, Object: o.Title(),
+				Detail: "it hasn't finished, and goes with " + root.Title()})
 		}
 	}
 	// A refusal lists only the first ones.
@@ -201,7 +217,7 @@ func (s surroundings) incidental(o kube.Object) bool {
 		return o.Name() == "default"
 	case "/ConfigMap":
 		return o.Name() == "kube-root-ca.crt"
-	case "/Endpoints":
+	case endpointsKind:
 		return slices.ContainsFunc(s.Objects, func(x kube.Object) bool {
 			return x.Name() == o.Name() && kindOf(x) == serviceKind
 		})
@@ -210,6 +226,11 @@ func (s surroundings) incidental(o kube.Object) bool {
 	default:
 		return o.Deleting() || slices.Contains(derivedKinds, kind) && s.root(o).UID() != o.UID()
 	}
+}
+
+func (s surroundings) unfinished(job kube.Object) bool {
+	lacks, failed := progress(s.whole("batch/v1", "Job", namespaceOf(job))[job.Name()])
+	return lacks != "" && !failed
 }
 
 // casualty returns the effects on an object that goes with the deleted one. root is its topmost owner.

@@ -44,6 +44,15 @@ func TestDeletionListsWhatGoesWithIt(t *testing.T) {
 	claim := stored(t, claimKind, "data-db-0", "", "")
 	store := stored(t, "example.com/Store", "orders", "", "")
 	owned := stored(t, claimKind, "rows", "ownerReferences: [{uid: orders}]", "")
+	external := stored(t, serviceKind, "db", "", "")
+	selecting := stored(t, serviceKind, "db", "", "selector: {app: db}")
+	addresses := stored(t, endpointsKind, "db", "", "")
+	addresses.Set("metadata.uid", "addresses")
+	nightly := stored(t, "batch/CronJob", "nightly", "", "")
+	running := stored(t, jobKind, "running", "ownerReferences: [{uid: nightly}]", "")
+	complete := stored(t, jobKind, "complete", "ownerReferences: [{uid: nightly}]", "")
+	complete.Add("status.conditions", kube.Object{"type": "Complete", "status": "True"})
+	jobs := kube.List{Kind: running.Ref().Kind, Namespace: "shop", Optional: true}
 	for name, c := range map[string]struct {
 		live             kube.Object
 		around, declared objects
@@ -71,12 +80,22 @@ func TestDeletionListsWhatGoesWithIt(t *testing.T) {
 		"a set that deletes its claims": {around: objects{claim}, want: "deletes the claim data-db-0 (data-loss)",
 			live: stored(t, statefulKind, "db", "",
 				templates+", persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}")},
+		"an account with a token": {live: stored(t, accountKind, "ci", "", ""),
+			around: objects{stored(t, secretKind, "other", "", ""),
+				stored(t, secretKind, "token", "annotations: {kubernetes.io/service-account.name: ci}", "")},
+			want: "deletes the Secret token (in-use)"},
+		"a Service without a selector": {live: external, around: objects{external, addresses},
+			want: "deletes the Endpoints db (in-use)"},
+		"a Service with a selector": {live: selecting, around: objects{selecting, addresses}},
+		"a CronJob": {live: nightly, around: objects{nightly, running, complete},
+			want: "stops the Job running ()"},
 		"a claim": {live: claim, want: "deletes the claim data-db-0 ()"},
 		"a claim that is made anew": {live: claim, declared: objects{claim},
 			want: "deletes the claim data-db-0 (data-loss)"},
 	} {
 		f := plan.Facts{kube.Contents{Namespace: "shop"}.Key(): kube.Inventory{Objects: c.around, Unread: c.unread}}
 		withoutReferrers(f, false)
+		f[jobs.Key()] = kube.Objects{ByName: map[string]kube.Object{"running": running, "complete": complete}}
 		q := &plan.Inquiry{Name: "us", Known: map[string]plan.Facts{"one": f}, Missing: map[string][]plan.Query{},
 			Ended: map[plan.Ident]bool{{Kind: objectKind, ID: "ended"}: true,
 				{Kind: objectKind, ID: c.live.UID()}: true}}
