@@ -56,6 +56,7 @@ func (b fallback) Queries() []plan.Query {
 // Diff restores all objects before it waits for any, because pods may need the others.
 func (b fallback) Diff(in plan.Input) plan.Change {
 	var restores, waits []plan.Operation
+	notes := []string{"The updates of its manifest go back. Objects that this run has created or deleted don't."}
 	for _, u := range b.updates {
 		_, live := u.in(in.Facts)
 		if live.UID() != u.before.UID() || !Applied(u.declared(), live) || live.Deleting() {
@@ -63,6 +64,9 @@ func (b fallback) Diff(in plan.Input) plan.Change {
 		}
 		u.timeout = max(u.timeout, LeastPatience)
 		restores = append(restores, u.call("restore", u.restore))
+		if CostsClaims(live, u.before) {
+			notes = append(notes, "The "+u.ref.String()+" keeps its new replicas, because it has whenScaled: Delete.")
+		}
 		if lacked, _ := progress(u.before); lacked == "" && isWorkload(u.ref.Kind) {
 			waits = append(waits, u.recovery())
 		}
@@ -70,8 +74,13 @@ func (b fallback) Diff(in plan.Input) plan.Change {
 	if restores == nil {
 		return plan.NoChange()
 	}
-	return plan.Change{Action: plan.Update, Ops: slices.Concat(restores, waits),
-		Notes: []string{"The updates of its manifest go back. Objects that this run has created or deleted don't."}}
+	return plan.Change{Action: plan.Update, Ops: slices.Concat(restores, waits), Notes: notes}
+}
+
+// CostsClaims reports whether Kubernetes deletes claims if a StatefulSet goes back to an earlier state. No plan has
+// named them, and they may be older than the run.
+func CostsClaims(live, earlier kube.Object) bool {
+	return deletesClaims(earlier, "whenScaled") && endsPods(live, earlier)
 }
 
 func (u update) restore(f plan.Facts, t steps.Turn) steps.Move {
@@ -80,6 +89,11 @@ func (u update) restore(f plan.Facts, t steps.Turn) steps.Move {
 		return steps.Move{Done: true}
 	}
 	want := u.before.Extract(live)
+	if CostsClaims(live, u.before) {
+		want.Set("spec.replicas", live.Get("spec.replicas"))
+		want.Set("spec.ordinals", live.Get("spec.ordinals"))
+		delete(want.Part("metadata.annotations"), digestAnnotation) // it matches neither declaration
+	}
 	if Autoscaler(f, live) != "" {
 		delete(want.Part("spec"), "replicas")
 	}

@@ -177,14 +177,19 @@ func Scaling(before, after kube.Object) []plan.EffectFinder {
 	if podOf(before) != nil && before.Int("spec.replicas") == 1 && after.Int("spec.replicas") > 1 {
 		return []plan.EffectFinder{crowding{before, after}}
 	}
-	if kindOf(before) != statefulKind || after == nil || before.Int("spec.replicas") == 0 {
-		return nil
-	}
-	first := before.Int("spec.ordinals.start")
-	if hasPod(after, first) && hasPod(after, first+before.Int("spec.replicas")-1) {
+	if !endsPods(before, after) {
 		return nil
 	}
 	return []plan.EffectFinder{scaling{before, after}}
+}
+
+// endsPods reports whether a StatefulSet has pods that its next version lacks.
+func endsPods(before, after kube.Object) bool {
+	if kindOf(before) != statefulKind || after == nil || before.Int("spec.replicas") == 0 {
+		return false
+	}
+	first := before.Int("spec.ordinals.start")
+	return !hasPod(after, first) || !hasPod(after, first+before.Int("spec.replicas")-1)
 }
 
 func hasPod(set kube.Object, n int) bool {

@@ -109,6 +109,7 @@ type change struct {
 // does it change or delete the other objects, which the old pods may still need.
 func (c change) deploy(f plan.Facts, _ steps.Turn, v view) steps.Move {
 	live := v.live(v.wantMain)
+	c.Wanted = c.replicas(live)
 	scaled := live != nil && (c.ExternallyScaled || live.Int("spec.replicas") == c.Wanted)
 	needed := func(o object) bool { return templateOf(o) == nil && v.existing(o) == nil || o.Ref().Kind == role }
 	if m, ok := v.applying(needed); ok {
@@ -136,6 +137,14 @@ func (c change) deploy(f plan.Facts, _ steps.Turn, v view) steps.Move {
 		v.wantMain.Set("spec.replicas", found.Int("spec.replicas"))
 	}
 	return v.apply(v.wantMain)
+}
+
+// replicas returns the number of pods to apply. A failed change keeps its new pods if their claims would go with them.
+func (c change) replicas(live object) int {
+	if c.goal == app.GoBack && live != nil && kubernetes.CostsClaims(live, c.completed(live, c.Wanted)) {
+		return live.Int("spec.replicas")
+	}
+	return c.Wanted
 }
 
 // applying returns the move that applies the first of the chosen objects that isn't settled.
