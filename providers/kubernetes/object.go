@@ -168,7 +168,7 @@ func (o object) Diff(in plan.Input) plan.Change {
 	case owner != "" && owner != o.owner:
 		return plan.Unsafef("The %s belongs to the configuration %q. Use another name, or remove it there first.",
 			o.ref, owner).Change()
-	case d.Live == nil && o.ran(in):
+	case (d.Live == nil || d.Live.Deleting()) && o.ran(in):
 		return plan.NoChange()
 	case d.Live == nil:
 		c.Action = plan.Create
