@@ -69,6 +69,7 @@ func (b *ServiceBlock) add(m *maker, name, lane string) {
 	triggers := append(restart.Keys, reload.Keys...)
 	for _, d := range b.DropIns {
 		f := File{Path: dropInPath(name, d.Name), Content: []byte(d.Content.V), Parents: true}
+		f.Keep = OriginalPath(m.in.World.Name, f.Path)
 		r := m.add(fmt.Sprintf("drop_in[%q]", d.Name), lane, f)
 		r.Source = d.Range
 		triggers = append(triggers, r.Key())
