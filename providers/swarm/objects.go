@@ -236,7 +236,7 @@ func (s *Swarm) removeObject(c plan.Orphan) plan.Spec {
 	kind, name := Kind(c.Data["kind"]), c.Data["name"]
 	if !slices.Contains(s.Declared(kind), name) {
 		return providers.Removal{Decide: func(plan.Facts) plan.Change {
-			return plan.Change{Action: plan.Forget, Why: []string{s.Name + ".unused deletes it"}}
+			return plan.Change{Action: plan.Forget, Why: []string{s.Name + ".unused deletes it if clusterform made it"}}
 		}}
 	}
 	return providers.Removal{Asks: s.askObjects(), Decide: func(f plan.Facts) plan.Change {
