@@ -146,7 +146,7 @@ image "app" {
 	}
 	fmt.Println()
 	verdict("cold: clusterform / buildctl", ratio(cold[0], cold[1]), 1.05, true)
-	verdict("warm: clusterform / buildctl", ratio(warm[0], warm[1]), 1.2, true)
+	verdict("warm: clusterform / buildctl", ratio(warm[0], warm[1]), 1.05, true)
 	return nil
 }
 
