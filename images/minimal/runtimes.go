@@ -57,11 +57,13 @@ var runtimes = []Runtime{
 		Omit:  []string{"$1/lib/ruby/*/rdoc/generator/template", "{$1/lib/ruby,/var/lib}/gems/*/{cache,doc}"}},
 	// Debian's PHP reads the time zones of the system, and fails without them.
 	{Name: "PHP", file: regexp.MustCompile(`^(.*)/s?bin/php(?:-fpm)?[\d.]*$`),
-		Files: []string{"$1/{lib,lib64}/php*/{[0-9]*,extensions,modules}", "{,$1}/etc/php*", "/usr/share/zoneinfo"},
-		Omit:  []string{"$1/lib/php/[0-9]*/build", "/usr/share/zoneinfo/{right,posix,localtime}"}},
+		Files: []string{"$1/{lib,lib64}/php*/{[0-9]*,extensions,modules}", "{,$1}/etc/php*", "/usr/share/zoneinfo",
+			"/var/lib/php/sessions"},
+		Omit: []string{"$1/lib/php/[0-9]*/build", "/usr/share/zoneinfo/{right,posix,localtime}",
+			"/var/lib/php/sessions/?*"}},
 	{Name: "PHP-FPM", file: regexp.MustCompile(`^(.*)/sbin/php-fpm[\d.]*$`),
-		Files: []string{"{,$1}/var/log", "/run/php", "/var/lib/php/sessions"},
-		Omit:  []string{"{,$1}/var/log/?*", "/run/php/?*", "/var/lib/php/sessions/?*"}},
+		Files: []string{"{,$1}/var/log", "/run/php"},
+		Omit:  []string{"{,$1}/var/log/?*", "/run/php/?*"}},
 	{Name: "nginx", file: regexp.MustCompile(`^(.*)/sbin/nginx$`), tmp: true,
 		Files: []string{"/etc/nginx", "$1/{lib,lib64,share}/nginx/modules", "$1/share/nginx/html",
 			"/var/{lib,cache,log}/nginx", "{,/var}/run"},
@@ -82,6 +84,8 @@ var runtimes = []Runtime{
 		Files: []string{"/var/lib/extrausers/{passwd,group}"}},
 	{Name: "OpenSSL", file: regexp.MustCompile(`^(.*)/libcrypto\.so\.[\d.]+$`),
 		Files: []string{"$1/ossl-modules", "/{usr/lib/ssl,etc/ssl,etc/pki/tls}/openssl.cnf"}},
+	// Each mechanism, even PLAIN, is a plugin. The settings beside them may have passwords.
+	{Name: "Cyrus SASL", file: regexp.MustCompile(`^(.*)/libsasl2\.so\.[\d.]+$`), Files: []string{"$1/sasl2/*.so*"}},
 	// Alpine keeps the data of ICU in a file.
 	{Name: "ICU", file: regexp.MustCompile(`^(.*)/lib/libicudata\.so.*$`), Files: []string{"$1/share/icu/*/*.dat"}},
 	{Name: "ncurses", file: regexp.MustCompile(`/lib(?:tinfo|ncursesw?)\.so\.[\d.]+$`),

@@ -23,6 +23,8 @@ var forHosts = []string{
 // libraries, which come by the headers that name them.
 var notOpened = []string{"/{,usr/}{bin,sbin}", "/{,usr/}lib/{,*-linux-*/}lib*.so*", "/usr/libexec/coreutils"}
 
+var libraryFiles = []string{"/{,usr/}lib/{,*-linux-*/}lib*.so.*"}
+
 // source is the name of the project that a package was built from.
 func (p *pkg) source() string {
 	name, _, _ := strings.Cut(cmp.Or(field(p.paragraph, "Source"), field(p.paragraph, "o"), p.name), " ")
@@ -52,7 +54,7 @@ func (s *selection) boundLibraries() {
 		c := cause{why: "library of the package " + p.name, rank: linked, at: s.request.At, optional: true}
 		for _, d := range s.packages.dependencies(p) {
 			for _, file := range d.files {
-				if strings.HasPrefix(d.name, "lib") && minimal.Covers([]string{"/{,usr/}lib/{,*-linux-*/}lib*.so.*"}, file) {
+				if strings.HasPrefix(d.name, "lib") && minimal.Covers(libraryFiles, file) {
 					s.add(file, c)
 				}
 			}
@@ -109,6 +111,53 @@ func (s *selection) mayMiss(file string) bool {
 	idle := minimal.ForReaders(file) || minimal.Covers(forHosts, file) || minimal.Covers(notOpened, file) ||
 		strings.HasPrefix(file, "/usr/share/doc/") || strings.HasPrefix(file, "/usr/share/licenses/")
 	return !idle && s.lacks(file) && s.find(file).Mode.IsRegular()
+}
+
+// pluginFiles are the places of plugins: directories beside the libraries.
+var pluginFiles = []string{"/{,usr/}lib/*-linux-*/*/**/*.so{,.*}"}
+
+// optionalPlugins need no warning: with = ["charsets"] takes glibc's, and Kerberos works without SPAKE.
+var optionalPlugins = []string{"/**/{gconv,audit}", "/**/krb5/plugins/preauth/spake.so"}
+
+// warnOfPlugins names the plugins that stay behind although a taken library looks for them.
+func (s *selection) warnOfPlugins() {
+	used, has := s.usedPackages()
+	var lines []string
+	for _, p := range used {
+		dirs := s.leftPlugins(p.source())
+		for _, file := range p.files {
+			if dirs == nil || !has[file] || !minimal.Covers(libraryFiles, file) || minimal.RuntimesOf(file) != nil {
+				continue
+			}
+			// A project also has plugins for other software, so only directories that the library names count.
+			for _, dir := range dirs {
+				if s.contains(s.find(file), withoutUsr(dir)) {
+					lines = appendOnce(lines, dir+" for "+path.Base(file))
+				}
+			}
+		}
+	}
+	if lines != nil {
+		s.warnf(s.request.At, "Libraries may lack plugins",
+			"These directories have plugins that aren't taken:\n    %s\n\n"+
+				"Add those that the app needs to paths, and the others to exclude.", strings.Join(lines, "\n    "))
+	}
+}
+
+// leftPlugins returns the directories with plugins that the image lacks, of the packages from one source.
+func (s *selection) leftPlugins(source string) (dirs []string) {
+	for _, p := range s.packages.packages {
+		if p.source() != source {
+			continue
+		}
+		for _, file := range p.files {
+			plugin := strings.Contains(file, ".so") && minimal.Covers(pluginFiles, file)
+			if plugin && !minimal.Covers(optionalPlugins, file) && s.lacks(file) {
+				dirs = appendOnce(dirs, placeOf(file))
+			}
+		}
+	}
+	return dirs
 }
 
 // installers are dependencies that only the scripts of an installation use.

@@ -151,6 +151,47 @@ func TestFontsAndDirectoriesOfRuntimes(t *testing.T) {
 	}
 }
 
+func TestSessionsOfPHPAndMechanismsOfSASL(t *testing.T) {
+	from := debian.plus(memory{
+		"/usr/bin/php8.2": program("libsasl2.so.2"), "/var/lib/php/sessions/sess_1": "left by the build",
+		lib + "libsasl2.so.2": library(""), lib + "sasl2/libplain.so": library("libz.so.1"),
+		lib + "sasl2/smtpd.conf": "sql_passwd: secret",
+	})
+	got, reasons := made(t, from, mustSelect(t, Request{Programs: list("php8.2")}, stage(from), Target{}))
+	if !strings.Contains(reasons.Of("/var/lib/php/sessions"), "PHP") || got["/var/lib/php/sessions/sess_1"] != "" {
+		t.Error("PHP needs an empty directory for sessions")
+	}
+	if got[lib+"sasl2/libplain.so"] == "" || got[lib+"libz.so.1.2"] == "" || got[lib+"sasl2/smtpd.conf"] != "" {
+		t.Error("SASL needs its mechanisms with their libraries, and no settings")
+	}
+}
+
+func TestWarnsOfPluginsThatALibraryLooksFor(t *testing.T) {
+	from := debian.plus(memory{
+		"/usr/bin/app": program("libauth.so.1"), lib + "libauth.so.1": library("") + lib + "auth/",
+		lib + "auth/unix.so": library(""), lib + "editor/auth.so": library(""),
+		dpkgStatus:                      "Package: libauth1\nSource: auth\n\nPackage: auth-modules\nSource: auth\n",
+		dpkgInfo + "/libauth1.list":     lib + "libauth.so.1\n",
+		dpkgInfo + "/auth-modules.list": lib + "auth/unix.so\n" + lib + "editor/auth.so\n",
+	})
+	for _, c := range []struct {
+		request Request
+		want    string
+	}{
+		{Request{Programs: list("app")}, "taken:\n    " + lib + "auth for libauth.so.1\n\n"},
+		{Request{Programs: list("app"), Paths: list(lib + "auth")}, ""},
+		{Request{Programs: list("app"), Exclude: list(lib + "auth")}, ""},
+	} {
+		got := ""
+		for _, w := range mustSelect(t, c.request, stage(from), Target{}).Warnings {
+			got += w.Detail
+		}
+		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", &c.request, got, c.want)
+		}
+	}
+}
+
 func TestShellKeepsItsUsualPath(t *testing.T) {
 	got, _ := made(t, debian, mustSelect(t, Request{Programs: list("sh")}, stage(debian), Target{}))
 	if !strings.HasSuffix(got["/bin"], "usr/bin") {

@@ -103,6 +103,7 @@ func Select(r *Request, from Stage, to Target) (*Layer, error) {
 	s.runtimeAccounts()
 	s.trimCache()
 	s.warnOfLeftFiles()
+	s.warnOfPlugins()
 	s.warnOfDependencies()
 	s.warnOfScripts()
 	s.reconcile()

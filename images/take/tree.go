@@ -106,9 +106,20 @@ func (t *tree) content(n *node) string {
 	return string(t.part(n, 0, n.Size))
 }
 
-// digest reads a file in parts, since libraries can be large.
+// partSize limits one reading of a library, which can be large.
+const partSize = 4 << 20
+
+// contains reports whether a file has a text in it.
+func (t *tree) contains(n *node, text string) bool {
+	for offset := int64(0); n != nil && offset < n.Size; offset += partSize - int64(len(text)) {
+		if strings.Contains(string(t.part(n, offset, partSize)), text) {
+			return true
+		}
+	}
+	return false
+}
+
 func (t *tree) digest(n *node) string {
-	const partSize = 4 << 20
 	sum := sha256.New()
 	for offset := int64(0); offset < n.Size; offset += partSize {
 		sum.Write(t.part(n, offset, partSize))
