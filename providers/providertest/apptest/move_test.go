@@ -210,3 +210,12 @@ func TestOverrides(t *testing.T) {
 		t.Errorf("%+v", d)
 	}
 }
+
+// With -target, a job would run on both schedules.
+func TestJobDoesNotMoveWithTarget(t *testing.T) {
+	s := &suite{T: t, Target: NewMemory(), dir: t.TempDir(),
+		block: block{kind: app.Jobs, owner: "a", platform: "memory.one", name: "x", version: "one"}}
+	s.apply("create")
+	s.platform = "memory.two"
+	s.fails(options{Options: plan.Options{Targets: []string{"job.x"}}}, "It replaces memory.one:x")
+}
