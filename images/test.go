@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -64,6 +65,19 @@ func (t Test) process(c ocispecs.ImageConfig) []string {
 	return slices.Concat(c.Entrypoint, c.Cmd)
 }
 
+// volumes returns the image's volumes that the test mounts: those that no tmpfs replaces. The check
+// of the start mounts none.
+func (t Test) volumes(c ocispecs.ImageConfig) (dirs []string) {
+	for dir := range c.Volumes {
+		dir = path.Join("/", dir)
+		if t.idle == 0 && !slices.ContainsFunc(t.Tmpfs, func(d string) bool { return path.Clean(d) == dir }) {
+			dirs = append(dirs, dir)
+		}
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
+}
+
 // testerDir is where the tester is mounted.
 const testerDir = "/.clusterform-test"
 
@@ -116,6 +130,11 @@ func (g *Graph) Test(t Test, name string, files llb.State, image ocispecs.Image)
 	}
 	for _, dir := range t.Tmpfs {
 		opts = append(opts, llb.AddMount(dir, llb.Scratch(), llb.Tmpfs()))
+	}
+	for _, dir := range t.volumes(image.Config) {
+		// As in Docker, a new volume is a copy of its directory, or else an empty one of root.
+		content := files.File(mkdir(nil, dir), llb.WithCustomName("make the volume "+dir))
+		opts = append(opts, llb.AddMount(dir, content, llb.SourcePath(dir)))
 	}
 	tester := llb.Scratch().File(llb.Mkfile("/tester", 0o755, program, llb.WithCreatedTime(fileTime)),
 		llb.WithCustomName("write the tester"))

@@ -59,6 +59,7 @@ func (t *tree) missing() []Finding {
 			c.command(shell, "The shell of the health check", Warning)
 		}
 	}
+	c.volumes()
 	found := slices.Concat(c.data(), c.misplacedAuthorities(), t.dangling())
 	c.unreached()
 	return slices.Concat(c.out, found)
