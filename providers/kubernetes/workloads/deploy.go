@@ -54,10 +54,10 @@ func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
 		return a.removal()
 	case goal == app.Follow:
 		if what = "finish the rollout of " + a.shown; !s.Submitted {
-			decide = a.patching(func(steps.Turn, object) object { return nil })
+			decide = a.patching(s, func(steps.Turn, object) object { return nil })
 		}
 	case goal == app.Restart:
-		what, decide = "restart "+a.shown, a.patching(func(t steps.Turn, main object) object {
+		what, decide = "restart "+a.shown, a.patching(s, func(t steps.Turn, main object) object {
 			if t.Sent > 0 {
 				return nil
 			}
@@ -68,7 +68,7 @@ func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
 		what = "roll " + a.shown + " back to its version " + a.restores
 		a.timeout = max(a.timeout, kubernetes.LeastPatience)
 	case scales: // it keeps the definition that it has, which may not be the declared one
-		what, decide = "scale "+a.shown, a.patching(func(_ steps.Turn, main object) object {
+		what, decide = "scale "+a.shown, a.patching(s, func(_ steps.Turn, main object) object {
 			if main.Int("spec.replicas") == s.Wanted {
 				return nil
 			}
@@ -84,7 +84,7 @@ func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
 }
 
 // patching changes fields of the main object's spec until spec returns nil, and waits for the pods.
-func (a App) patching(spec func(steps.Turn, object) object) next {
+func (a App) patching(s app.State, spec func(steps.Turn, object) object) next {
 	return func(f plan.Facts, t steps.Turn, v view) steps.Move {
 		if v.main == nil {
 			return steps.Move{Fail: "somebody has removed it"}
@@ -93,7 +93,7 @@ func (a App) patching(spec func(steps.Turn, object) object) next {
 		if patch.Part("spec") == nil {
 			return a.rolledOut(f, v.main)
 		}
-		patch.Make("metadata.annotations")[healthyAnnotation] = lastHealthy(v.main, false)
+		patch.Make("metadata.annotations")[healthyAnnotation] = lastHealthy(v.main, s.Interrupted)
 		return steps.Move{Send: v.found[v.main.Ref().Kind].Patch(a.name, patch)}
 	}
 }

@@ -40,10 +40,11 @@ func versionOf(main object) string {
 
 func digestOf(version string) string { return app.ParseVersion(version).Digest }
 
-// lastHealthy returns the version that a change goes back to, "" for none. An app that lacks some pods is still
-// known to work, unless the last run that changed it was interrupted.
+// lastHealthy returns the version that a change goes back to, "" for none. An app that lacks some or all pods is
+// still known to work, unless the last run that changed it was interrupted: an outage must not bring back an older
+// version.
 func lastHealthy(main object, interrupted bool) string {
-	if r := kubernetes.RolloutOf(main); !r.Replacing() && (r.Available >= r.Wanted || r.Available > 0 && !interrupted) {
+	if r := kubernetes.RolloutOf(main); !r.Replacing() && (r.Available >= r.Wanted || !interrupted) {
 		return versionOf(main)
 	}
 	return main.Annotation(healthyAnnotation)

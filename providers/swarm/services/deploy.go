@@ -37,7 +37,7 @@ func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
 		c.What = "finish the update of " + a.name
 		next = func(_ plan.Facts, _ steps.Turn, v view) steps.Move { return v.converged() }
 	case app.Restart:
-		c.What, next = "restart "+a.name, a.restart
+		c.What, next = "restart "+a.name, change{a, goal, s}.restart
 	case app.GoBack:
 		c.What, c.Timeout = "roll "+a.name+" back to its version "+a.restores, max(a.timeout, leastPatience)
 	case app.Remove:
@@ -194,13 +194,13 @@ func (a App) submit(path string, spec object) *steps.Ask {
 	return &q
 }
 
-func (a App) restart(_ plan.Facts, t steps.Turn, v view) steps.Move {
+func (c change) restart(_ plan.Facts, t steps.Turn, v view) steps.Move {
 	if t.Sent > 0 {
 		return v.converged()
 	}
 	set(v.Spec, forceUpdate, amount(v.Spec, forceUpdate)+1)
-	made(v.Spec, "Labels")[healthyLabel] = v.lastHealthy(false)
-	return steps.Move{Send: a.update(v, v.Spec)}
+	made(v.Spec, "Labels")[healthyLabel] = v.lastHealthy(c.Interrupted)
+	return steps.Move{Send: c.update(v, v.Spec)}
 }
 
 // remove keeps the last version for a rollback, deletes the service, and waits for the end of its tasks.

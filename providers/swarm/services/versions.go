@@ -49,11 +49,12 @@ func (v view) label(name string) string { s, _ := member(v.Spec, "Labels")[name]
 func configName(version string) string { return "clusterform-" + app.ParseVersion(version).Digest }
 
 // lastHealthy returns the version that a change of the service goes back to, "" for none. A service that
-// lacks some tasks is still known to work, unless the last run that changed it was interrupted.
+// lacks some or all tasks is still known to work, unless the last run that changed it was interrupted: an outage
+// must not bring back an older version.
 func (v view) lastHealthy(interrupted bool) string {
 	switch good := v.good(); {
 	case v.serving() > good || v.updating() || interrupted && v.paused():
-	case good >= v.wanted() || good > 0 && !interrupted && !v.paused():
+	case good >= v.wanted() || !interrupted && !v.paused():
 		return v.version()
 	}
 	return v.label(healthyLabel)

@@ -1,0 +1,18 @@
+package workloads
+
+import (
+	"testing"
+
+	"github.com/clusterform/clusterform/steps/kube"
+)
+
+func TestOutageKeepsTheHealthyVersion(t *testing.T) {
+	down := workload{namespace: "shop", name: "web"}.ref(kube.Kind{APIVersion: "apps/v1", Name: "Deployment"}).New()
+	down.Set("spec.replicas", 2.0)
+	down.Make("metadata.annotations")[healthyAnnotation] = "older"
+	for interrupted, want := range map[bool]string{false: versionOf(down), true: "older"} {
+		if got := lastHealthy(down, interrupted); got != want {
+			t.Errorf("interrupted %v: it goes back to %q, want %q", interrupted, got, want)
+		}
+	}
+}
