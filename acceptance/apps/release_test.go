@@ -39,9 +39,9 @@ app "service" {
 }
 `
 
-// lastingProcesses lists the daemons and the tasks of a host.
+// lastingProcesses lists the daemons of a host, and Marathon's tasks. Those of the swarm get another network.
 const lastingProcesses = `systemctl show -p Id -p MainPID zookeeper mesos-master mesos-slave marathon docker
-pgrep -lx 'perl|app'`
+pgrep -lx perl || true`
 
 // TestAcceptanceAfterRelease continues a platform that a released clusterform has made, while clients use it.
 func TestAcceptanceAfterRelease(t *testing.T) {
@@ -76,7 +76,7 @@ func TestAcceptanceAfterRelease(t *testing.T) {
 	}
 	processes := func() string { return suite.On(t, s, "m1", lastingProcesses) + suite.On(t, s, "p", lastingProcesses) }
 	before := processes()
-	t.Log(suite.Must(t, d, 0, "apply", "-auto-approve"))
+	suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stdout, `its\s+tasks\s+leave\s+clusterform-tasks`)
 	if after := processes(); after != before {
 		t.Errorf("the new program restarted daemons or tasks. Before:\n%s\nAfter:\n%s", before, after)
 	}

@@ -109,6 +109,7 @@ func swarmApps(t *testing.T, s *lab.State) {
 			t.Error("the change of a label replaced tasks")
 		}
 	})
+	t.Run("tasks return after a crash of Docker", func(t *testing.T) { crashEngines(t, s, d) })
 	t.Run("contract", func(t *testing.T) { swarmContract(t, cluster, image) })
 	t.Run("adopt", func(t *testing.T) {
 		suite.On(t, s, "s1", "docker service create -qd --no-resolve-image --name hand --replicas 0 --env A=b "+
@@ -140,6 +141,21 @@ func swarmChanges(t *testing.T, s *lab.State, d harness.Dir) {
 	answers("^first")
 	suite.Must(t, d, 0, "app", "scale", "-auto-approve", "web", "1")
 	suite.Must(t, d, 0, "app", "restart", "-auto-approve", "web")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+}
+
+// crashEngines kills Docker on both nodes while each has a task, so that no node can stand in for the other.
+func crashEngines(t *testing.T, s *lab.State, d harness.Dir) {
+	suite.Must(t, d, 0, "app", "scale", "-auto-approve", "web", "4")
+	for _, h := range s.Hosts {
+		suite.Want(t, suite.On(t, s, h.Name, "docker ps"), "shop-web")
+		suite.On(t, s, h.Name, "systemctl kill --signal=KILL docker; systemctl restart docker")
+	}
+	client := frequentClient{"http://" + s.Hosts[0].Address.String() + "/", "web.example.com"}
+	suite.Eventually(t, "the route answers", func() bool {
+		_, err := client.get()
+		return err == nil
+	})
 	suite.Must(t, d, 0, "apply", "-auto-approve")
 }
 

@@ -9,7 +9,10 @@ import (
 
 // Apps make these in a swarm, without OwnerLabel.
 const (
-	TasksNetwork = "clusterform-tasks"
+	DrainNetwork = "clusterform-drain"
+	// TasksBridge takes the place of DrainNetwork in services of release a40d71ae. After a crash, Docker rejects
+	// all tasks on a bridge of the swarm (moby/moby#37087).
+	TasksBridge  = "clusterform-tasks"
 	VersionLabel = "clusterform.version-of" // of configs
 )
 
@@ -71,7 +74,8 @@ func (s *Swarm) foreignObjects(f plan.Facts) (effects []plan.Effect) {
 		}
 		var names []string
 		for _, x := range list {
-			if x.Labels[OwnerLabel] != s.Owner && x.Labels[VersionLabel] == "" && !x.Ingress && x.Name != TasksNetwork {
+			forApps := x.Labels[VersionLabel] != "" || x.Name == DrainNetwork || x.Name == TasksBridge
+			if x.Labels[OwnerLabel] != s.Owner && !forApps && !x.Ingress {
 				names = append(names, x.Name)
 			}
 		}

@@ -27,6 +27,7 @@ const consents = "+"
 // steps are what a history consists of.
 var steps = map[string]func(*world){
 	"leader":   (*world).changeLeader,
+	"crash":    (*world).crash,
 	"follower": func(w *world) { w.disturb(proxyHost, "systemctl restart 'clusterform-*'") },
 	"update":   edit(func(c *config) { c.Version++ }),
 	"daemon":   edit(func(c *config) { c.Uploads++ }),

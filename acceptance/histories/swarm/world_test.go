@@ -206,3 +206,16 @@ func (w *world) changeLeader() {
 	w.on(other, fmt.Sprintf(within, "docker node promote "+leader))
 	w.disturb(leader, fmt.Sprintf(within, "docker node ls"))
 }
+
+// crash kills the engines of the hosts that hold no data, one after the other. Each must accept tasks again.
+func (w *world) crash() {
+	for _, h := range w.lab.Hosts {
+		if !slices.Contains(slices.Collect(maps.Values(w.holder)), h.Name) {
+			w.disturb(h.Name, "systemctl kill --signal=KILL docker; systemctl restart docker")
+		}
+	}
+	tasks := w.on("s1", "docker service ps --no-trunc web")
+	if regexp.MustCompile(`network \w+ exists`).MatchString(tasks) {
+		w.t.Fatalf("a node rejects tasks:\n%s", tasks)
+	}
+}

@@ -38,7 +38,7 @@ func residentOf(spec object, networkNames map[string]string) resident {
 		if name, isID := networkNames[network]; isID {
 			network = name
 		}
-		if network == hostNetwork { // it has no names
+		if !resolvesNames(network) {
 			continue
 		}
 		r.networks = append(r.networks, network)
@@ -126,7 +126,8 @@ func (n naming) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 			Detail: "possibly, because the services can't be listed: " + o.err.Error(), Needs: plan.AllowInUse}}
 	}
 	mentions := func(client resident) map[string]bool { return n.mentions(q, lane, client) }
-	return slices.Concat(o.lost(before, after, mentions), o.unreached(before, after, mentions), o.shared(before, after))
+	return slices.Concat(o.lost(before, after, mentions), o.unreached(before, after, mentions),
+		o.shared(before, after), o.shadowed(before, after, mentions))
 }
 
 // lost returns the clients that no longer find a service. Images may have its name too, so all services of its
@@ -145,7 +146,7 @@ func (o outlook) lost(before, after resident, mentions func(resident) map[string
 			case o.then.resolves(client, host.name):
 			case mentions(client)[host.name]:
 				known = append(known, name)
-			case continues && host.network != drainNetwork && !mentions(old)[host.name]:
+			case continues && host.network != swarm.DrainNetwork && !mentions(old)[host.name]:
 				possible = append(possible, name)
 			}
 		}
@@ -190,6 +191,34 @@ func (o outlook) shared(before, after resident) (effects []plan.Effect) {
 			effects = append(effects, plan.Effect{Kind: plan.TakesOver, Object: host.String(), Needs: plan.AllowTakeover,
 				Detail: "the service " + rivals[0] + " has it too, so clients reach both",
 				Remedy: "Use another name, alias or network."})
+		}
+	}
+	return effects
+}
+
+// shadowed returns the words in the settings of running services that begin to resolve because a service joins
+// swarm.DrainNetwork. Docker then answers in place of the name servers. Most of these words are no host names, so this
+// needs no consent.
+func (o outlook) shadowed(before, after resident, mentions func(resident) map[string]bool) (effects []plan.Effect) {
+	joined := func(r resident) bool { return slices.Contains(r.networks, swarm.DrainNetwork) }
+	if joined(before) || !joined(after) {
+		return nil
+	}
+	check := func(client resident, word string) {
+		old, runs := o.now.residents[client.name]
+		taken := o.then.holders[hostName{swarm.DrainNetwork, word}] != nil && !o.now.resolves(old, word)
+		if runs && taken && word != client.name && mentions(client)[word] {
+			effects = append(effects, plan.Effect{Kind: plan.TakesOver,
+				Object: fmt.Sprintf("the name %s for the service %s", word, client.name),
+				Detail: "it is in its settings, and now resolves to the app of that name instead of a host"})
+		}
+	}
+	for _, word := range slices.Sorted(maps.Keys(mentions(after))) {
+		check(after, word)
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.now.residents)) {
+		if client := o.then.residents[name]; joined(client) && joined(o.now.residents[name]) {
+			check(client, strings.ToLower(after.name))
 		}
 	}
 	return effects

@@ -78,7 +78,7 @@ func (a App) withoutIPVS(in plan.Input, want object) string {
 	}
 	ingress := slices.ContainsFunc(items(want, ports), func(p object) bool { return p["PublishMode"] != "host" })
 	joins := slices.ContainsFunc(items(want, networks), func(n object) bool {
-		return n["Target"] != drainNetwork && n["Target"] != hostNetwork
+		return needsDeclaration(text(n, "Target"))
 	})
 	const problem = "The kernel of %s has no IPVS, so %s would refuse connections while the tasks look healthy. " +
 		"Install the module ip_vs, or set %s."

@@ -15,8 +15,12 @@ import (
 // the first object that the swarm neither has nor declares.
 func (a App) resolved(f plan.Facts) (spec object, missing string) {
 	spec = a.spec()
+	bridge, _ := read[network](a.Platform, f, a.askPredefined(bridgeNetwork))
 	for _, n := range items(spec, networks) {
-		if name := text(n, "Target"); name != hostNetwork && name != drainNetwork {
+		if n["Target"] == bridge.ID { // as adopt of release a40d71ae writes it
+			n["Target"] = bridgeNetwork
+		}
+		if name := text(n, "Target"); needsDeclaration(name) {
 			if _, ok := a.swarm.Resolve(f, swarm.Network, name); !ok {
 				missing = fmt.Sprintf("network %q", name)
 			}
@@ -62,6 +66,7 @@ func (a App) Compare(in plan.Input) app.State {
 		}
 		return s
 	}
+	s.Notes = append(s.Notes, bridgeNotes(v.Spec, want)...)
 	s.Owner, _ = member(v.Spec, "Labels")[swarm.OwnerLabel].(string)
 	s.Alone = as[swarm.ServiceSpec](v.Spec).Alone()
 	s.RemovalEffects = a.removalEffects(in, s, v)

@@ -118,11 +118,8 @@ func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 	case missing != "":
 		return steps.Move{Fail: "the swarm has no " + missing}
 	}
-	joins := has(want, networks, "Target", drainNetwork)
-	if _, exists := c.swarm.Resolve(f, swarm.Network, drainNetwork); joins && !exists {
-		bridge := object{"Name": drainNetwork, "Driver": "bridge", "Scope": "swarm", "CheckDuplicate": true}
-		return steps.Move{Needs: "the network " + drainNetwork,
-			Try: new(swarm.Post(c.swarm.API(), "/networks/create", bridge))}
+	if m, missing := c.createNetwork(f, want); missing {
+		return m
 	}
 	if v.ID == "" {
 		delete(made(want, "Labels"), healthyLabel)

@@ -40,8 +40,6 @@ type node struct {
 	Description swarm.Description
 }
 
-type network struct{ ID, Name string }
-
 func (p Platform) get(path string) steps.Ask { return swarm.Get(p.swarm.API(), path) }
 
 func (p Platform) filtered(path, filter string, values ...string) steps.Ask {
@@ -79,11 +77,8 @@ func (a App) alone() scope {
 	return scope{a.filtered("/services", "name", a.name), a.filtered("/tasks", "service", a.name)}
 }
 
-// The list of networks leaves this one out.
-func (p Platform) hostNetwork() steps.Ask { return p.get("/networks/host?scope=swarm") }
-
 func (p Platform) queries(s scope) []plan.Query {
-	return []plan.Query{s.services, s.tasks, p.get("/nodes"), p.swarm.List(swarm.Network), p.hostNetwork()}
+	return append([]plan.Query{s.services, s.tasks, p.get("/nodes")}, p.askNetworks()...)
 }
 
 // Queries implements app.Workload.
@@ -150,25 +145,6 @@ func (a App) fetch(ask app.Ask) (view, error) {
 }
 
 var errNotDeployed = errors.New("it isn't deployed")
-
-func (p Platform) networkNames(f plan.Facts) (map[string]string, error) {
-	all, err := read[[]network](p, f, p.swarm.List(swarm.Network))
-	host, _ := read[network](p, f, p.hostNetwork()) // old engines have none
-	out := map[string]string{host.ID: host.Name}
-	for _, n := range all {
-		out[n.ID] = n.Name
-	}
-	return out, err
-}
-
-// named returns a copy of a spec with the names of its networks.
-func named(spec object, names map[string]string) object {
-	spec = as[object](spec)
-	for _, n := range items(spec, networks) {
-		n["Target"] = cmp.Or(names[text(n, "Target")], text(n, "Target"))
-	}
-	return spec
-}
 
 // generation is equal for the templates of tasks that an update doesn't replace. Swarm keeps a task
 // whose node meets changed constraints (IsTaskDirty in SwarmKit's manager/orchestrator/task.go).

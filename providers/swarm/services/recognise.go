@@ -19,7 +19,7 @@ var recognise = &providers.Recognise{
 	Ask: func(s *providers.Survey, host string) []plan.Query {
 		if h, ok := swarm.On(s, host); ok {
 			p := Platform{swarm: h}
-			return []plan.Query{p.everything().services, h.List(swarm.Network), p.hostNetwork()}
+			return append(p.askNetworks(), p.everything().services)
 		}
 		return nil
 	},

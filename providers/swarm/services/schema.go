@@ -38,7 +38,7 @@ type Block struct {
 	CPULimit    cores  `cf:"cpu_limit" api:"T.Resources.Limits.NanoCPUs" doc:"most CPUs that a task can use; cpus only reserves them"`
 	MemoryLimit size   `cf:"memory_limit" api:"T.Resources.Limits.MemoryBytes" doc:"most memory that a task can use, 0 for no limit; default: memory"`
 
-	Networks       words `cf:"networks" doc:"networks of the swarm that tasks join, or \"host\""`
+	Networks       words `cf:"networks" doc:"networks of the swarm that tasks join, \"bridge\" or \"host\""`
 	NetworkAliases words `cf:"network_aliases" doc:"further names of the app on each of its networks"`
 	PublishMode    word  `cf:"publish_mode" in:"host ingress" doc:"host (default) publishes ports on the nodes of the tasks, ingress on all nodes; ingress needs IPVS"`
 	EndpointMode   word  `cf:"endpoint_mode" api:"EndpointSpec.Mode" in:"dnsrr vip" doc:"on its networks, the app's name resolves to all tasks (dnsrr) or to a virtual IP (vip), which needs IPVS; default: dnsrr, and vip with ingress ports"`

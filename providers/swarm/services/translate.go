@@ -20,14 +20,8 @@ import (
 	"github.com/clusterform/clusterform/providers/swarm"
 )
 
-const (
-	// drainNetwork is a bridge on each node. Docker waits 2 s before it stops a task that has joined a
-	// network (Shutdown in daemon/cluster/executor/container/controller.go), and proxies need that time.
-	drainNetwork = swarm.TasksNetwork
-	hostNetwork  = "host"
-	// leastMemory is the smallest limit that Docker accepts.
-	leastMemory = 6 << 20
-)
+// leastMemory is the smallest limit that Docker accepts.
+const leastMemory = 6 << 20
 
 // serviceName is SwarmKit's rule (manager/controlapi/common.go).
 var serviceName = regexp.MustCompile(`^[a-zA-Z0-9](?:[-_]*[A-Za-z0-9]+)*$`)
@@ -343,7 +337,8 @@ func (w *writer) references() {
 		add(w.out, networks, attachment)
 	}
 	if w.proxied() && len(w.b.Networks.V) == 0 {
-		add(w.out, networks, object{"Target": drainNetwork})
+		add(w.out, networks, object{"Target": bridgeNetwork})
+		add(w.out, networks, object{"Target": swarm.DrainNetwork})
 		w.implied = append(w.implied, networks)
 	}
 	for kind, files := range map[string][]File{"Secret": w.b.Secrets, "Config": w.b.Configs} {

@@ -1,0 +1,102 @@
+package services
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/swarm"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Docker waits 2 s before it stops a task that has joined a network other than its default bridge (Shutdown in
+// daemon/cluster/executor/container/controller.go), and proxies need that time. So an app without networks of its own
+// joins swarm.DrainNetwork. Its published ports and its default route stay on the default bridge.
+
+// Every swarm has these networks, but doesn't list them.
+const (
+	hostNetwork   = "host"
+	bridgeNetwork = "bridge"
+)
+
+var predefinedNetworks = []string{hostNetwork, bridgeNetwork}
+
+// impliedNetworks are created for the first app that joins them, unless the swarm declares them.
+var impliedNetworks = map[string]object{
+	// A subnet of the swarm's pool would hold only 250 tasks, and the default pool often has the hosts' addresses.
+	// This range is reserved for benchmarks (RFC 2544).
+	swarm.DrainNetwork: {"Driver": "overlay", "Internal": true,
+		"IPAM": object{"Config": []object{{"Subnet": "198.18.192.0/18"}}}},
+	swarm.TasksBridge: {"Driver": "bridge"},
+}
+
+// needsDeclaration reports whether a network exists only if the user has made or declared it.
+func needsDeclaration(name string) bool {
+	return !slices.Contains(predefinedNetworks, name) && impliedNetworks[name] == nil
+}
+
+// resolvesNames reports whether tasks find services by their names on a network.
+func resolvesNames(name string) bool {
+	return !slices.Contains(predefinedNetworks, name) && name != swarm.TasksBridge
+}
+
+// createNetwork returns the move that creates an implied network of a spec, if one is missing.
+func (p Platform) createNetwork(f plan.Facts, spec object) (m steps.Move, missing bool) {
+	for _, attachment := range items(spec, networks) {
+		name := text(attachment, "Target")
+		if _, exists := p.swarm.Resolve(f, swarm.Network, name); exists || impliedNetworks[name] == nil {
+			continue
+		}
+		request := object{"Name": name, "Scope": "swarm", "CheckDuplicate": true}
+		maps.Copy(request, impliedNetworks[name])
+		create := swarm.Post(p.swarm.API(), "/networks/create", request)
+		return steps.Move{Needs: "the network " + name, Try: &create}, true
+	}
+	return steps.Move{}, false
+}
+
+// bridgeNotes explains why a service leaves swarm.TasksBridge.
+func bridgeNotes(have, want object) []string {
+	if !has(have, networks, "Target", swarm.TasksBridge) || has(want, networks, "Target", swarm.TasksBridge) {
+		return nil
+	}
+	return []string{"its tasks leave " + swarm.TasksBridge + ": a node can't use that network after a crash of Docker"}
+}
+
+type network struct{ ID, Name string }
+
+func (p Platform) askPredefined(name string) steps.Ask {
+	return p.get("/networks/" + name + "?scope=swarm")
+}
+
+func (p Platform) askNetworks() []plan.Query {
+	queries := []plan.Query{p.swarm.List(swarm.Network)}
+	for _, name := range predefinedNetworks {
+		queries = append(queries, p.askPredefined(name))
+	}
+	return queries
+}
+
+// networkNames returns the names of all networks by id.
+func (p Platform) networkNames(f plan.Facts) (map[string]string, error) {
+	names := map[string]string{}
+	for _, name := range predefinedNetworks {
+		n, _ := read[network](p, f, p.askPredefined(name)) // old engines have none
+		names[n.ID] = n.Name
+	}
+	listed, err := read[[]network](p, f, p.swarm.List(swarm.Network))
+	for _, n := range listed {
+		names[n.ID] = n.Name
+	}
+	return names, err
+}
+
+// named returns a copy of a spec with the names of its networks.
+func named(spec object, names map[string]string) object {
+	spec = as[object](spec)
+	for _, n := range items(spec, networks) {
+		n["Target"] = cmp.Or(names[text(n, "Target")], text(n, "Target"))
+	}
+	return spec
+}

@@ -1,0 +1,92 @@
+package services
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/swarm"
+	"github.com/clusterform/clusterform/steps"
+)
+
+const withPort = "name = \"plain\"\nport \"http\" {}\n"
+
+// runningOn returns an engine whose service is withPort on one network.
+func runningOn(t *testing.T, networkID func(engine) string) engine {
+	e := captured(t)
+	spec := declare(t, withPort).spec()
+	set(spec, networks, []object{{"Target": networkID(e)}})
+	e.service("plain")["Spec"] = spec
+	return e
+}
+
+func tasksBridgeID(e engine) string { return text(items(e, "/networks")[0], "Id") }
+
+func TestAppLeavesTheBridgeOfTheSwarm(t *testing.T) {
+	e, a := runningOn(t, tasksBridgeID), declare(t, withPort)
+	s := e.state(a, plan.Input{})
+	want := plan.Delta{Field: "swarm.networks", Before: "clusterform-tasks", After: "bridge, clusterform-drain"}
+	if len(s.Deltas) != 1 || s.Deltas[0] != want || !strings.Contains(fmt.Sprint(s.Notes), "crash") {
+		t.Fatalf("deltas: %+v, notes: %q", s.Deltas, s.Notes)
+	}
+
+	m := e.move(a, app.Deploy, s, steps.Turn{})
+	if m.Try == nil || m.Try.Path != "/networks/create" {
+		t.Fatalf("no network is created: %+v", m)
+	}
+	created := as[object](json.RawMessage(m.Try.Body))
+	if created["Name"] != swarm.DrainNetwork || created["Driver"] != "overlay" {
+		t.Errorf("it creates %v", created)
+	}
+	created["Id"] = "new"
+	add(e, "/networks", created)
+	if spec := sent(t, e.move(a, app.Deploy, s, steps.Turn{})); has(spec, networks, "Target", swarm.TasksBridge) {
+		t.Errorf("it stays on %v", get(spec, networks))
+	}
+}
+
+func TestNamedBridgesStay(t *testing.T) {
+	defaultBridgeID := func(e engine) string { return text(e, "/networks/bridge.Id") }
+	for name, id := range map[string]func(engine) string{
+		swarm.TasksBridge:            tasksBridgeID,
+		bridgeNetwork:                defaultBridgeID,
+		defaultBridgeID(captured(t)): defaultBridgeID,
+	} {
+		a := declare(t, withPort+fmt.Sprintf("swarm { networks = [%q] }", name))
+		if s := runningOn(t, id).state(a, plan.Input{}); len(s.Deltas)+len(s.Notes) > 0 {
+			t.Errorf("%s: deltas: %+v, notes: %q", name, s.Deltas, s.Notes)
+		}
+	}
+}
+
+func TestAppsShadowHostNames(t *testing.T) {
+	on := func(name, network string) resident {
+		spec := object{"Name": name}
+		set(spec, networks, []object{{"Target": network}})
+		return residentOf(spec, nil)
+	}
+	type residents = map[string]resident
+	db, web := on("db", swarm.DrainNetwork), on("web", swarm.DrainNetwork)
+	mentions := func(r resident) map[string]bool { return map[string]bool{"db": true, r.name: true, "mail": true} }
+	once := []string{"takes over the name db for the service web"}
+	for name, c := range map[string]struct {
+		now  residents
+		want []string
+	}{
+		"a new app":          {residents{"web": web}, once},
+		"both leave bridges": {residents{"web": on("web", swarm.TasksBridge), "db": on("db", swarm.TasksBridge)}, once},
+		"a new client":       {residents{"db": db}, nil},
+		"it resolved before": {residents{"web": on("web", "back"), "db": on("db", "back")}, nil},
+	} {
+		o := outlook{now: registerOf(c.now), then: registerOf(residents{"db": db, "web": web})}
+		effects := append(o.shadowed(c.now["db"], db, mentions), o.shadowed(c.now["web"], web, mentions)...)
+		if got := providers.Map(effects, plan.Effect.Name); !slices.Equal(got, c.want) {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
