@@ -25,12 +25,21 @@ done
 [ "$(version)" = "$before" ] || { echo "the raft log changed while it was copied" >&2; exit 1; }
 `
 
-// commitLast saves the manager's node unchanged. Among several managers, the log records that an entry is committed
+// commitLast saves the leader's node unchanged. Among several managers, the log records that an entry is committed
 // only with the next entry, and a forced new cluster discards uncommitted ones: without this one, the last change.
-func commitLast(socket string) string {
-	return "DOCKER_HOST=" + steps.Quote("unix://"+socket) + `; export DOCKER_HOST
-if command -v docker >/dev/null; then docker node update "$(docker info -f '{{.Swarm.NodeID}}')" >/dev/null || exit; fi
-`
+func (o operator) commitLast() steps.Call {
+	next := func(f plan.Facts, t steps.Turn) steps.Move {
+		all, _ := Read[nodes](f, o.nodes())
+		leader, found := all.find(node.leads)
+		switch {
+		case t.Sent > 0:
+			return steps.Move{Done: true}
+		case !found || t.Expired:
+			return steps.Move{Needs: "a manager with a quorum"}
+		}
+		return steps.Move{Send: o.update(leader, func(*nodeSpec) {})}
+	}
+	return steps.Call{What: "commit the last change", Watch: []plan.Query{o.nodes()}, Next: next, Timeout: callTimeout}
 }
 
 const withAutolock = "Docker can't force a new cluster on a manager with autolock, " +
@@ -46,7 +55,8 @@ const unlocked = `! grep -q ENCRYPTED "$swarm/certificates/swarm-node.key" ||
 func (m member) store(e *docker.Engine) daemon.Store {
 	s := daemon.Store{
 		Name: m.Swarm.Name, Dirs: storeDirs(e.DataRoot),
-		Read: m.replica, Copy: commitLast(e.Socket) + copyRaft, Prepare: unlocked, Address: m.Address,
+		Read: m.replica, Copy: copyRaft, Prepare: unlocked, Address: m.Address,
+		Flush:   []plan.Operation{operator{m, m.Engines(m.Node.Name)}.commitLast()},
 		Started: []plan.Operation{operator{m, m.API()}.force()},
 		Queries: []plan.Query{m.local("/nodes"), m.local("/info"), m.local("/services"), writtenRoot},
 		Repair:  "Don't restart these managers: they may have the data only in memory.",

@@ -1,34 +1,25 @@
 package swarm
 
 import (
-	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/docker"
+	"github.com/clusterform/clusterform/steps"
 )
 
 func TestCopyFollowsAnotherEntry(t *testing.T) {
-	dir := t.TempDir()
-	const setup = `mkdir -p bin swarm live/certificates live/raft/wal
-touch live/state.json live/certificates/key live/raft/wal/0.wal
-cat >bin/docker <<'X'
-#!/bin/sh
-if [ "$1" = info ]; then echo m1; else echo "$DOCKER_HOST $*" >>live/raft/wal/0.wal; fi
-X
-chmod +x bin/docker
-PATH=$PWD/bin:$PATH swarm=live
-appended() { cp "$1" "$2/"; }
-`
+	const spec = `{"Labels":{"disk":"ssd"},"Role":"manager","Availability":"drain"}`
+	const list = `[{"ID":"n1","Version":{"Index":7},"ManagerStatus":{"Leader":true},"Spec":` + spec + `}]`
 	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
-	cmd := exec.Command("sh", "-ec", setup+m.store(&docker.Engine{Socket: "/run/d.sock"}).Copy)
-	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	flush := m.store(new(docker.Engine)).Flush[0].(steps.Call)
+	f := plan.Facts{flush.Watch[0].Key(): steps.HTTPFact{Status: 200, Body: []byte(list)}}
+
+	sent := flush.Next(f, steps.Turn{}).Send
+	if sent == nil || sent.Path != "/nodes/n1/update?version=7" || string(sent.Body) != spec {
+		t.Errorf("it sends %+v", sent)
 	}
-	log, _ := os.ReadFile(filepath.Join(dir, "swarm/raft/wal/0.wal"))
-	if string(log) != "unix:///run/d.sock node update m1\n" {
-		t.Errorf("the copy of the log has %q", log)
+	if flush.Next(nil, steps.Turn{}).Done || !flush.Next(f, steps.Turn{Sent: 1}).Done {
+		t.Error("it must end when the swarm has accepted the entry, and not before")
 	}
 }

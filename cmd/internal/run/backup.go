@@ -153,7 +153,7 @@ func (s *Session) pack(ctx context.Context, m backup.Member, l plan.Lane) (backu
 	op := m.Pack()
 	s.tell(plan.ApplyStart, e, "")
 	s.tell(plan.ApplyLine, e, op.Describe())
-	if said, err := carryOut(ctx, l, ignore, op); err != nil {
+	if said, err := carryOut(ctx, l, ignore, append(slices.Clone(m.Flush), op)...); err != nil {
 		return e, fmt.Errorf("%w\n%s", err, said)
 	}
 	got, err := l.Read(ctx, append([]plan.Query{m.Archive}, m.Queries...))

@@ -27,6 +27,8 @@ type Store struct {
 	// Rejects says in sentences why an installed member wouldn't start with the copy of a server of some
 	// version, or not with the settings that it has. May be nil.
 	Rejects func(f plan.Facts, version string) string
+	// Flush are optional operations before Copy, after which the files have the last change.
+	Flush []plan.Operation
 	// Copy is a script for sh -e that copies the files into the empty directories ./KEY. It is tried
 	// again if it fails. For a file that the daemon appends to, it calls: appended FILE DIRECTORY.
 	Copy string
