@@ -43,6 +43,8 @@ type Declared struct {
 	// Exclusive reverses that order: the two must never exist at once. Its resource must need the
 	// barrier Vacated.
 	Exclusive bool
+	// Stateful: it keeps data on its host, so it starts empty unless the plan takes care of its predecessor's.
+	Stateful bool
 }
 
 // Paths returns all paths at which it puts something.

@@ -127,7 +127,7 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 			p.planApply(kept, orphans)
 		}
 		ds = append(ds, p.readWanted(ctx, func() { p.planApply(kept, orphans) })...)
-		p.refuseHalfMoves(ctx)
+		p.checkPredecessors(ctx)
 	}
 	ds = append(ds, p.inquire(ctx)...)
 	return p, append(ds, p.prove()...)

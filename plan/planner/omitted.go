@@ -14,25 +14,18 @@ import (
 // A plan with -target or -limit leaves out removals, and so the predecessors of its resources. Most of these can keep
 // running until a whole plan removes them. One with data or a schedule can't.
 
-// refuseHalfMoves refuses to start an object if a whole plan would treat it differently because of its predecessor.
-func (p *Plan) refuseHalfMoves(ctx context.Context) {
-	if !p.Options.Partial() {
-		return
-	}
+// checkPredecessors guards the start of objects whose predecessors the plan leaves out or can't read.
+func (p *Plan) checkPredecessors(ctx context.Context) {
 	starting := slices.DeleteFunc(slices.Clone(p.Items), func(it *Item) bool { return !it.startsBeside() })
 	if len(starting) == 0 {
 		return
 	}
-	omitted := p.omittedPredecessors(ctx, starting)
-	var removals []*plan.Resource
-	for _, it := range starting {
-		for _, old := range omitted[it] {
-			removals = append(removals, old.Removal)
-		}
-	}
-	facts := maps.Clone(p.Read.Facts)
-	for lane, more := range p.Read.Peek(ctx, fleet.QueriesByLane(removals)).Facts {
-		facts[lane] = fleet.Merged(facts[lane], more)
+	ledgers, unreachable := p.platformLedgers(ctx, starting)
+	var omitted map[*Item][]plan.Orphan
+	facts := p.Read.Facts
+	if p.Options.Partial() {
+		omitted = p.omittedPredecessors(ledgers, starting)
+		facts = p.factsOfOmitted(ctx, omitted)
 	}
 	for _, it := range starting {
 		for _, old := range omitted[it] {
@@ -41,7 +34,45 @@ func (p *Plan) refuseHalfMoves(ctx context.Context) {
 					"schedule or protections, so both must change together. Apply without -target and -limit.", old.ID)
 			}
 		}
+		if it.Change.Action != plan.Create || !it.Spec.Claim().Declared.Stateful {
+			continue
+		}
+		if why := it.blindSpot(slices.Concat(it.Predecessors, omitted[it]), facts, unreachable); why != "" {
+			it.Change.Effects = append(it.Change.Effects, plan.Effect{Kind: plan.LeavesBehind,
+				Object: "any data that it has elsewhere", Detail: why, Needs: plan.AllowDataLoss,
+				Remedy: "It would start with empty volumes. Apply when the other platforms answer."})
+		}
 	}
+}
+
+// blindSpot says why the plan can't tell whether a predecessor of the item has data, "" if it can.
+func (it *Item) blindSpot(predecessors []plan.Orphan, facts map[string]plan.Facts, unreachable []string) string {
+	for _, old := range predecessors {
+		if facts[old.Removal.Lane] == nil || it.removalOf(old, facts).Action == plan.Unknown {
+			return "it replaces " + old.ID + ", whose platform doesn't answer"
+		}
+	}
+	for _, lane := range unreachable {
+		if len(predecessors) == 0 && !slices.Contains(it.Via, lane) {
+			return lane + " is unreachable, and may run it for another platform"
+		}
+	}
+	return ""
+}
+
+// factsOfOmitted returns the plan's facts, and those that the removal of omitted predecessors needs.
+func (p *Plan) factsOfOmitted(ctx context.Context, omitted map[*Item][]plan.Orphan) map[string]plan.Facts {
+	var removals []*plan.Resource
+	for _, it := range p.Items {
+		for _, old := range omitted[it] {
+			removals = append(removals, old.Removal)
+		}
+	}
+	facts := maps.Clone(p.Read.Facts)
+	for lane, more := range p.Read.Peek(ctx, fleet.QueriesByLane(removals)).Facts {
+		facts[lane] = fleet.Merged(facts[lane], more)
+	}
+	return facts
 }
 
 // startsBeside reports whether the change starts an object while its predecessor may still run.
@@ -50,19 +81,25 @@ func (it *Item) startsBeside() bool {
 	return starts && !it.Removal && it.Change.Refusal == nil && it.Spec.Claim().Declared.Coexists
 }
 
-// omittedPredecessors searches the ledgers of all platforms for the objects that items replace, and that the plan
-// doesn't remove.
-func (p *Plan) omittedPredecessors(ctx context.Context, items []*Item) map[*Item][]plan.Orphan {
+// platformLedgers returns the plan's ledgers with those of all other platforms, and the unreachable lanes of platforms.
+func (p *Plan) platformLedgers(ctx context.Context, items []*Item) (map[string]*ledger.Ledger, []string) {
 	unread := map[string][]plan.Query{}
 	for _, lane := range p.declared.Platforms {
 		ownPlatform := slices.ContainsFunc(items, func(it *Item) bool { return slices.Contains(it.Via, lane) })
-		if !ownPlatform && !slices.Contains(p.Read.Lanes, lane) {
+		if p.Options.Partial() && !ownPlatform && !slices.Contains(p.Read.Lanes, lane) {
 			unread[lane] = nil
 		}
 	}
-	ledgers := p.Read.Peek(ctx, unread).Ledgers
-	maps.Copy(ledgers, p.Read.Ledgers)
+	others := p.Read.Peek(ctx, unread)
+	maps.Copy(others.Ledgers, p.Read.Ledgers)
+	unreachable := slices.DeleteFunc(slices.Sorted(slices.Values(p.declared.Platforms)), func(lane string) bool {
+		return p.Read.Errs[lane] == nil && others.Errs[lane] == nil
+	})
+	return others.Ledgers, unreachable
+}
 
+// omittedPredecessors searches ledgers for the objects that items replace, and that the plan doesn't remove.
+func (p *Plan) omittedPredecessors(ledgers map[string]*ledger.Ledger, items []*Item) map[*Item][]plan.Orphan {
 	byAddr, found := map[string]*Item{}, map[*Item][]plan.Orphan{}
 	for _, it := range items {
 		byAddr[string(it.Addr)] = it
@@ -84,13 +121,17 @@ func (p *Plan) omittedPredecessors(ctx context.Context, items []*Item) map[*Item
 // dependsOn reports whether a predecessor makes a whole plan refuse the change of an item, add operations to it, or
 // ask for a consent that the run doesn't give.
 func (p *Plan) dependsOn(it *Item, old plan.Orphan, facts map[string]plan.Facts) bool {
-	removal := old.Removal.Spec.Diff(plan.Input{Facts: facts[old.Removal.Lane], Lanes: facts, Owned: &old.Claim,
-		Successor: it.Spec})
 	in := plan.Input{Facts: facts[it.Lane], Lanes: facts, Force: p.Options.Force, Predecessors: []plan.Orphan{old}}
 	if !it.New {
 		it.Entry.Fill(&in)
 	}
 	whole := it.Compare(in)
 	refused := func(c plan.Change) bool { return c.Refusal != nil || len(p.Options.RefusedEffects(c)) > 0 }
-	return refused(removal) || whole.Refusal != nil || len(whole.Ops) > len(it.Change.Ops)
+	return refused(it.removalOf(old, facts)) || whole.Refusal != nil || len(whole.Ops) > len(it.Change.Ops)
+}
+
+// removalOf returns the change of a predecessor in a whole plan.
+func (it *Item) removalOf(old plan.Orphan, facts map[string]plan.Facts) plan.Change {
+	return old.Removal.Spec.Diff(plan.Input{Facts: facts[old.Removal.Lane], Lanes: facts, Owned: &old.Claim,
+		Successor: it.Spec})
 }

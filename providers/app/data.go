@@ -18,6 +18,11 @@ func (v Volume) keepsData() bool {
 	return v.Host.Set && !v.ReadOnly.V && !v.Data.Set && HoldsData(v.Host.V)
 }
 
+// stateful reports whether the app has data of which its block doesn't say how it moves.
+func (m moving) stateful() bool {
+	return slices.ContainsFunc(m.volumes, func(v Volume) bool { return v.keepsData() || v.Size.Set && !v.Data.Set })
+}
+
 const localDataRemedy = `If all hosts see the same files, set data = "shared" in the volume block, and ` +
 	`overlap = false unless two tasks may use them at once. If the app can do without them, set ` +
 	`data = "disposable". Otherwise set data = "copy" and node, or stop the app and copy the files first.`

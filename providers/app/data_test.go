@@ -20,3 +20,24 @@ func TestPortableOnlyForTheDeclaringApp(t *testing.T) {
 		t.Error("the declaration covers another app")
 	}
 }
+
+func TestStatefulApps(t *testing.T) {
+	set := func(v string) providers.Attr[string] { return providers.Attr[string]{V: v, Set: true} }
+	var persistent Volume
+	persistent.Size.Set = true
+	disposable := persistent
+	disposable.Data = set("disposable")
+	for name, c := range map[string]struct {
+		volume Volume
+		want   bool
+	}{
+		"persistent":  {persistent, true},
+		"disposable":  {disposable, false},
+		"a directory": {Volume{Host: set("/srv/db")}, true},
+		"a socket":    {Volume{Host: set("/run/docker.sock")}, false},
+	} {
+		if got := (moving{volumes: []Volume{c.volume}}).stateful(); got != c.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
