@@ -79,6 +79,9 @@ type naming struct {
 	before, after object
 }
 
+// String keeps the variables of the specs out of printed changes.
+func (n naming) String() string { return "the names of " + n.app.name }
+
 // outlook has a swarm's services before and after a plan.
 type outlook struct {
 	now, then register

@@ -145,6 +145,9 @@ func (a App) Removal(f plan.Facts) (_ app.Consequences, found bool) {
 // fewerTasks finds the new app that takes the place of a service, and starts with one task because it has no instances.
 type fewerTasks struct{ old object }
 
+// String keeps the variables of the spec out of printed changes.
+func (r fewerTasks) String() string { return "the replicas of " + text(r.old, "Name") }
+
 // Effects implements plan.EffectFinder.
 func (r fewerTasks) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	name, tasks := text(r.old, "Name"), int(amount(r.old, replicas))

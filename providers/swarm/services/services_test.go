@@ -243,6 +243,16 @@ func TestDeltas(t *testing.T) {
 	}
 }
 
+func TestPrintedFindersHaveNoSecret(t *testing.T) {
+	e, a := captured(t), declare(t, strings.Replace(plain, "8080", "8081", 1))
+	f, _ := e.ask(a.Queries()...)
+	removal, _ := a.Removal(f)
+	finders := append(e.state(a, plan.Input{}).Capacity.Finders, removal.Finders...)
+	if printed := fmt.Sprintf("%+v", finders); len(finders) == 0 || strings.Contains(printed, "hunter2") {
+		t.Errorf("the finders are %.2000s", printed)
+	}
+}
+
 // Swarm would replace the tasks if their template came back in another notation.
 func TestLabelChangeKeepsTheTemplate(t *testing.T) {
 	e, a := captured(t), declare(t, strings.Replace(plain, `team = "a"`, `team = "b"`, 1))
