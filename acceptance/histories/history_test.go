@@ -166,8 +166,10 @@ func shrink(h history, v *violation, attempts int, try func(history) (*violation
 // amount is how much a world does unless flags say otherwise.
 type amount struct {
 	histories, steps, attempts int
-	parallel                   bool
-	first                      [2]history // begin the histories with even and with odd seeds
+	// begin waits for the turn of a history.
+	begin func(*testing.T)
+	quiet bool
+	first [2]history // begin the histories with even and with odd seeds
 }
 
 var halfAdopted = [2]history{{adoption}, nil}
@@ -188,9 +190,9 @@ func runHistories(t *testing.T, of amount, play player) {
 	}
 	for seed := *firstSeed; seed < *firstSeed+of.histories; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			of.begin(t)
 			log := t.Logf
-			if of.parallel {
-				t.Parallel()
+			if of.quiet {
 				log = func(string, ...any) {}
 			}
 			v, done := play(t, slices.Concat(of.first[seed&1], generate(seed, cmp.Or(*length, of.steps))), log)
@@ -216,7 +218,9 @@ func inMemory(t *testing.T) player {
 }
 
 func TestHistories(t *testing.T) {
-	runHistories(t, amount{histories: 16, steps: 30, attempts: 100, parallel: true, first: halfAdopted}, inMemory(t))
+	usual := amount{histories: 16, steps: 30, attempts: 100, first: halfAdopted,
+		begin: (*testing.T).Parallel, quiet: true}
+	runHistories(t, usual, inMemory(t))
 }
 
 // TestKnownHistories replays short histories that have shown faults. Seeds give other histories

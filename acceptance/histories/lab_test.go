@@ -5,6 +5,7 @@ package histories
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -15,10 +16,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps/lab"
 )
@@ -26,12 +30,20 @@ import (
 // releasedCommit is the version whose ledgers, backups and apps are on the hosts of users.
 const releasedCommit = "e5a773d5"
 
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if *replayed != "" { // a child of TestPlatform, outside the checkout
+		os.Exit(m.Run())
+	}
+	suite.Main(m)
+}
+
 // TestAcceptanceHistories plays histories on lab hosts with the built binary. The packages of a real
 // Mesos and Marathon replace the stand-ins if the environment names them.
 func TestAcceptanceHistories(t *testing.T) {
 	p := buildPrograms(t)
 	// The histories of every CI run are short. One adopts, and one continues what the released version has begun.
-	short := amount{histories: 2, steps: 1, first: [2]history{
+	short := amount{histories: 2, steps: 1, begin: suite.InTurn, first: [2]history{
 		{adoption, {"apply", "proxy", 0}, {"restore", "", 0}, {"apply", "zookeeper", 0}, {"leave", "", 0}},
 		{{"released", "timeout", 0}, {"kill", "version", 250}, {"rollback", "", 0}, {"namesake", "", 0}},
 	}}
@@ -44,11 +56,11 @@ func TestAcceptanceHistories(t *testing.T) {
 
 // programs are what all histories share.
 type programs struct {
-	binary, released string
-	at               site
-	mesos            standin.Package
-	base             lab.BaseSpec
-	debs             map[string]string // files by the names of their packages
+	released string
+	at       site
+	base     lab.BaseSpec
+	debs     map[string]string // files by the names of their packages
+	labs     *atomic.Int32     // counts them, for their names
 }
 
 const debSource = "package_source %q {\n  deb { file = %q }\n}\n"
@@ -70,38 +82,27 @@ func buildPrograms(t *testing.T) (p programs) {
 		}
 		return path
 	}
-	ctx, dir, root := t.Context(), t.TempDir(), must(harness.Root())
-	p.binary = must(harness.Build(ctx, root, dir))
+	p.labs = new(atomic.Int32)
 	p.at = site{archives: writeArchives(t), startup: 3 * time.Second, interval: time.Second, limit: 30 * time.Second}
 
-	if released, err := harness.BuildRelease(ctx, root, releasedCommit); errors.Is(err, harness.ErrNoCommit) {
+	released, err := harness.BuildRelease(t.Context(), suite.InProject("."), releasedCommit)
+	if errors.Is(err, harness.ErrNoCommit) {
 		p.at.noRelease = err.Error()
 	} else {
 		p.released = must(released, err)
 	}
 
-	var err error
-	o := standin.Options{OutDir: dir}
-	if p.mesos, err = standin.PackageOf(ctx, os.Getenv("CLUSTERFORM_ACCEPTANCE_MESOS"), o); err != nil {
-		t.Fatal(err)
-	}
-	p.at.mesos, p.at.sources = p.mesos.Version, fmt.Sprintf(debSource, "mesos", p.mesos.File)
-	p.debs = map[string]string{"mesos": p.mesos.File}
-	// The same base as that of the other suites, since making one takes minutes.
-	p.base = lab.JavaBase("curl", "gcc", "libc6-dev", "make", "rpm", "dnf", "createrepo-c")
-	p.base.Packages = append(p.base.Packages, p.mesos.Needs...)
-	p.base.Offers = []string{"zookeeper", "zookeeperd", "tree", "docker.io", "haproxy", "containernetworking-plugins",
-		"prometheus-node-exporter", "graphite-carbon", "rsyslog"}
-	switch marathon := os.Getenv("CLUSTERFORM_ACCEPTANCE_MARATHON"); {
-	case (marathon == "") != (os.Getenv("CLUSTERFORM_ACCEPTANCE_MESOS") == ""):
-		t.Skip("set both CLUSTERFORM_ACCEPTANCE_MESOS and CLUSTERFORM_ACCEPTANCE_MARATHON, or neither")
-	case marathon != "":
-		p.debs["marathon"] = must(filepath.Abs(marathon))
-		p.base.Packages = append(p.base.Packages, "lsb-release", "unzip") // the real package needs them
+	mesos, marathon := mesostest.Packages(t)
+	p.at.mesos = mesos.Version
+	p.at.sources = fmt.Sprintf(debSource, "mesos", mesos.File)
+	p.debs = map[string]string{"mesos": mesos.File, "marathon": marathon}
+	p.base = suite.JavaBase
+	if _, realMarathon := mesostest.RealPackages(t); realMarathon != "" {
+		p.base.Packages = append(slices.Clone(p.base.Packages), "lsb-release", "unzip") // the real package needs them
 		p.at.noJobs, p.at.noLimits, p.at.startup, p.at.limit = true, true, 20*time.Second, 2*time.Minute
-	default:
-		p.debs["marathon"] = must(standin.BuildMarathonDeb(ctx, o))
-		p.at.sources += fmt.Sprintf(archiveSource, must(standin.BuildMetronomeArchive(ctx, o)))
+	} else {
+		metronome := must(mesostest.StandIn(standin.BuildMetronomeArchive, standin.Options{}))
+		p.at.sources += fmt.Sprintf(archiveSource, metronome)
 	}
 	p.at.sources += fmt.Sprintf(debSource, "marathon", p.debs["marathon"])
 	return p
@@ -122,10 +123,10 @@ type labHosts struct {
 }
 
 func newHosts(t *testing.T, p programs) *labHosts {
-	w := &labHosts{programs: p, t: t, name: fmt.Sprint("hist", os.Getpid()%10000),
+	w := &labHosts{programs: p, t: t, name: fmt.Sprintf("hist%d-%d", os.Getpid()%10000, p.labs.Add(1)),
 		endpoints: map[string]bool{},
 		client:    &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
-	spec := lab.Spec{Name: w.name, InstallTools: true, Base: p.base, Cgroup1: standin.WantsCgroup1(p.mesos.Version)}
+	spec := suite.LabSpec(t, w.name, p.base)
 	for _, h := range hosts {
 		spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: h})
 	}
@@ -153,7 +154,7 @@ func (w *labHosts) remove() {
 func (w *labHosts) site() site { return w.at }
 
 func (w *labHosts) run(c command, signals <-chan os.Signal, out io.Writer) int {
-	d := harness.Dir{Binary: w.binary, Path: w.at.directory(w.t, c)}
+	d := harness.Dir{Binary: suite.Binary, Path: w.at.directory(w.t, c)}
 	if c.released {
 		d.Binary = w.released
 	}

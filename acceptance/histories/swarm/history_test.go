@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 var (
@@ -86,11 +86,10 @@ func generate(seed uint64) (history []string) {
 	return history
 }
 
+func TestMain(m *testing.M) { suite.Main(m) }
+
 func TestAcceptanceSwarmHistories(t *testing.T) {
-	root, err := harness.Root()
-	check(t, err)
-	binary, err := harness.Build(t.Context(), root, t.TempDir())
-	check(t, err)
+	suite.InTurn(t)
 	for i := range *howMany {
 		seed := *firstSeed + i
 		history := generate(seed)
@@ -99,7 +98,7 @@ func TestAcceptanceSwarmHistories(t *testing.T) {
 		}
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Logf("-seed=%d -history=%q", seed, strings.Join(history, " "))
-			w := newWorld(t, binary)
+			w := newWorld(t, suite.Binary)
 			if seed%2 == 0 {
 				w.adopt()
 			}
