@@ -3,6 +3,7 @@ package steps
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"maps"
 	"os"
 	"os/exec"
@@ -187,4 +188,28 @@ func TestFilesThatOthersChangeAreReadAgain(t *testing.T) {
 			t.Errorf("%d files were noted that somebody else has just written", n)
 		}
 	})
+}
+
+func TestOpenSSLReadsLargeFiles(t *testing.T) {
+	if _, err := exec.LookPath("openssl"); err != nil {
+		t.Skip("openssl is not installed")
+	}
+	for name, c := range map[string]struct {
+		size     int64
+		programs map[string]string
+		want     string // the files that sha256sum reads
+	}{
+		"small":         {9_999_999, nil, "a b c d"},
+		"large":         {10_000_000, nil, ""},
+		"OpenSSL fails": {10_000_000, map[string]string{"openssl": "echo usage; exit 1"}, "a b c d"},
+	} {
+		sh := []string{"sh"}
+		h := newSeenHost(t, sh, c.programs, "a", "b", "c d")
+		if err := errors.Join(os.Truncate(h.files[0], c.size), os.Remove(listOfDigests(h.ledger))); err != nil {
+			t.Fatal(err)
+		}
+		if got := h.plan(t, sh); got != c.want {
+			t.Errorf("%s: sha256sum has read %q", name, got)
+		}
+	}
 }

@@ -131,6 +131,12 @@ cf_digests() {
       for (i = 2; i < ARGC; i++) if (ARGV[i] in now) print now[ARGV[i]] "  " ARGV[i]
     }' "$cf_known" "$@") && return
   fi
+  # OpenSSL starts slowly, but uses the processor's instructions for SHA-256. That pays off if
+  # stat has shown a regular file (mode 8...) of at least 10 MB.
+  case $cf_st in
+  *'|8'[0-9a-f][0-9a-f][0-9a-f]'|'[1-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]*)
+    cf_v=$(openssl dgst -sha256 -r "$@" 2>/dev/null) && return ;;
+  esac
   cf_v=$(sha256sum -- "$@")
 }
 
