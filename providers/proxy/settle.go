@@ -90,7 +90,8 @@ func (p *proxy) serve(all []app.Routed, rs []*plan.Resource) (ds diag.List) {
 		r := weighted(g)
 		spec.list = append(spec.list, r)
 		if !r.VIP { // every client can read a certificate
-			names = slices.Concat(names, r.Hosts, r.Redirects)
+			names = append(names, r.Hosts...)
+			names = append(names, r.Redirects...)
 		}
 	}
 	slices.SortFunc(spec.list, func(a, b table.Route) int { return strings.Compare(a.Name(), b.Name()) })

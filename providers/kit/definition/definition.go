@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -108,6 +109,9 @@ func empty(v any) bool {
 
 // Differences returns the fields in which two definitions in normal form differ, by path.
 func Differences(have, want any, path string) []plan.Delta {
+	if path == "" && reflect.DeepEqual(have, want) { // most definitions of a plan are unchanged
+		return nil
+	}
 	before, after, inner := parts(have, want)
 	if len(inner) == 0 {
 		if a, b := shownAs(have), shownAs(want); a != b || have == nil != (want == nil) {
