@@ -257,17 +257,21 @@ func newest(t *testing.T, dir string) time.Time {
 	return last
 }
 
-// TestImageOfReadme builds the image that the README shows, which tests itself.
+// TestImageOfReadme builds the image that the README shows, which tests itself. It uses only Docker.
 func TestImageOfReadme(t *testing.T) {
-	needBuildKit(t)
+	daemon, _ := dockerd(t)
+	if err := shared.PushPackages(t.Context(), "readme/python:3.11", "python3"); err != nil {
+		t.Fatal(err)
+	}
 	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, block, _ := strings.Cut(string(readme), "```hcl\n")
 	block, _, _ = strings.Cut(block, "```")
-	block = strings.Replace(block, `"python:`, `"`+shared.Bases()+`/python:`, 1)
+	block = strings.Replace(block, `"python:`, `"`+shared.Bases()+`/readme/python:`, 1)
 	d := at(t, map[string]string{"main.cf.hcl": block})
+	d.Env = append(d.Env, "BUILDKIT_HOST=", "DOCKER_HOST="+daemon.Address)
 	t.Log(must(t, d, 0, "image", "build").Stdout)
 	files := must(t, d, 0, "image", "inspect", "-files", "web").Stdout
 	want(t, files, `bin/python3\b`)

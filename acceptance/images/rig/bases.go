@@ -102,8 +102,8 @@ func (r *Rig) pushBases(ctx context.Context) error {
 	return os.Rename(tmp, dir)
 }
 
-// pushDebian pushes the image that the others begin with.
-func (r *Rig) pushDebian(ctx context.Context, root string) (v1.Image, error) {
+// pushRootfs pushes the tar file of a file system as an image.
+func (r *Rig) pushRootfs(ctx context.Context, root, ref string) (v1.Image, error) {
 	layer, err := tarball.LayerFromFile(root)
 	if err != nil {
 		return nil, err
@@ -112,11 +112,11 @@ func (r *Rig) pushDebian(ctx context.Context, root string) (v1.Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	return base, r.push(ctx, base, debian)
+	return base, r.push(ctx, base, ref)
 }
 
 func (r *Rig) makeBases(ctx context.Context, root, tmp string) error {
-	base, err := r.pushDebian(ctx, root)
+	base, err := r.pushRootfs(ctx, root, debian)
 	if err != nil {
 		return err
 	}

@@ -56,13 +56,16 @@ func (r *Rig) AddBuildKit(ctx context.Context) (err error) {
 // StartSmall makes a rig with a registry that has the image of Debian alone, and without
 // BuildKit: that takes seconds where nothing is cached.
 func StartSmall(ctx context.Context, note func(string)) (*Rig, error) {
-	return begin(ctx, note, func(r *Rig) error {
-		root, err := rootfs(ctx)
-		if err == nil {
-			_, err = r.pushDebian(ctx, root)
-		}
-		return err
-	})
+	return begin(ctx, note, func(r *Rig) error { return r.PushPackages(ctx, debian) })
+}
+
+// PushPackages pushes a base image of Debian with further packages. It needs no builder.
+func (r *Rig) PushPackages(ctx context.Context, ref string, packages ...string) error {
+	root, err := rootfs(ctx, packages...)
+	if err == nil {
+		_, err = r.pushRootfs(ctx, root, ref)
+	}
+	return err
 }
 
 func begin(ctx context.Context, note func(string), more func(*Rig) error) (_ *Rig, err error) {
@@ -172,10 +175,10 @@ func cacheDir() (string, error) {
 }
 
 // rootfs is Debian's file system, at most a month old.
-func rootfs(ctx context.Context) (string, error) {
+func rootfs(ctx context.Context, packages ...string) (string, error) {
 	cache, err := cacheDir()
 	if err != nil {
 		return "", err
 	}
-	return lab.Rootfs(ctx, cache, 30*24*time.Hour, "ca-certificates")
+	return lab.Rootfs(ctx, cache, 30*24*time.Hour, append([]string{"ca-certificates"}, packages...)...)
 }
