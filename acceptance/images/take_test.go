@@ -79,6 +79,9 @@ func TestTake(t *testing.T) {
   workdir    = "/work"
   entrypoint = ["python3"]`)
 	must(t, d, 0, "image", "build")
+	wantOutput(t, layout, `^True\n$`, "python3", "-c", `
+import glob, os, ssl
+print(sum(map(os.path.isfile, glob.glob(ssl.get_default_verify_paths().capath + "/*.0"))) > 100)`)
 	// The stage also has libapt-pkg, which isn't taken.
 	wantOutput(t, layout, `^libz.so.1 None 65532\n$`, "python3", "-c",
 		`import os; from ctypes.util import find_library as f; print(f("z"), f("apt-pkg"), os.stat("/work").st_uid)`)

@@ -67,13 +67,35 @@ func (s *selection) authorities(c cause) {
 			continue
 		}
 		c.why = "with certificates, for " + n.path
+		bundle := minimal.Bundles[slices.IndexFunc(minimal.Bundles, func(p string) bool { return s.find(p) != nil })]
+		s.hashedAuthorities(path.Join(dir, "certs"), bundle, c)
 		file := path.Join(dir, "cert.pem")
 		if s.add(file, c) != nil || s.excluded(file) || s.target.find(file) != nil {
 			continue
 		}
-		// The stage has only the directory of hashed names, which takes twice the space.
-		first := slices.IndexFunc(minimal.Bundles, func(p string) bool { return s.find(p) != nil })
-		s.write(file, s.text(minimal.Bundles[first]), c.why)
+		s.write(file, s.text(bundle), c.why)
+	}
+}
+
+// hashedAuthorities takes the directory in which OpenSSL finds authorities by their hashes. Programs with
+// a CApath, and HAProxy's @system-ca, read only that. It takes only the authorities of the image's bundle,
+// because installations also put self-signed certificates and keys there.
+func (s *selection) hashedAuthorities(dir, bundle string, c cause) {
+	if s.excluded(bundle) || s.target.find(dir) != nil {
+		return
+	}
+	names := slices.DeleteFunc(s.glob(dir+"/????????.[0-9]"), func(name string) bool { return s.find(name) == nil })
+	files := make([]*node, len(names))
+	for i, name := range names {
+		files[i] = s.find(name)
+	}
+	texts := make([]string, len(names))
+	inParallel(files, func(i int, n *node) { texts[i] = s.content(n) })
+	trusted := cmp.Or(s.target.text(bundle), s.text(bundle))
+	for i, name := range names {
+		if texts[i] != "" && strings.Contains(trusted, texts[i]) && s.reach(name, c) != nil {
+			s.mark(files[i], c)
+		}
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 )
 
 // Version changes whenever the same request selects other files, so that images are rebuilt.
-const Version = "take 6"
+const Version = "take 7"
 
 // Request is a take step.
 type Request struct {
