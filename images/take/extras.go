@@ -24,7 +24,7 @@ type extra struct {
 var extras = []extra{
 	{name: "certificates", files: minimal.Bundles, pkg: "ca-certificates", more: (*selection).authorities},
 	{name: "timezones", files: []string{"/usr/share/zoneinfo"}, pkg: "tzdata",
-		omit: []string{"/usr/share/zoneinfo/{right,posix,localtime}"}},
+		omit: []string{"/**/share/zoneinfo/{right,posix,localtime}"}, more: (*selection).zones},
 	{name: "user", more: (*selection).imageUser},
 	{name: "tmp", more: func(s *selection, _ cause) { s.tmp = true }},
 	{name: "locale", files: []string{"/usr/lib/locale/C.{utf8,UTF-8}"}, pkg: "libc-bin"},
@@ -96,6 +96,28 @@ func (s *selection) hashedAuthorities(dir, bundle string, c cause) {
 		if texts[i] != "" && strings.Contains(trusted, texts[i]) && s.reach(name, c) != nil {
 			s.mark(files[i], c)
 		}
+	}
+}
+
+// zones takes the time zones of programs that have their own, such as those of conda. It also warns if
+// the stage has a local time that the image doesn't get.
+func (s *selection) zones(c cause) {
+	for _, n := range s.sorted() {
+		if !s.queued[n] {
+			continue
+		}
+		if dir := path.Join(n.parent.path, "../share/zoneinfo"); !s.walked[s.find(dir)] {
+			s.add(dir, c)
+		}
+	}
+	const local = "/etc/localtime"
+	if _, taken := s.taken[s.entry(local)]; taken || s.excluded(local) || s.target.find(local) != nil {
+		return
+	}
+	// A zone's file ends with its rule in the form of TZ.
+	if zone := s.text(local); zone != "" && !strings.HasSuffix(zone, "\nUTC0\n") {
+		s.warnf(c.at, "Local time zone isn't taken", "%s sets a time zone in %s, but the image uses UTC unless "+
+			"TZ is set. Add the file to paths, or to exclude.", local, s.stage.Name)
 	}
 }
 

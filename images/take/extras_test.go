@@ -20,3 +20,30 @@ func TestHashedAuthorities(t *testing.T) {
 		t.Error("the image gets an authority that its own bundle doesn't have")
 	}
 }
+
+func TestZonesOfOwnPrefix(t *testing.T) {
+	from := memory{"/opt/env/bin/app": so{}.file(), "/usr/share/zoneinfo/CET": "zone",
+		"/opt/env/share/zoneinfo/CET": "zone", "/opt/env/share/zoneinfo/right/CET": "zone",
+		"/opt/other/share/zoneinfo/CET": "zone"}
+	r := Request{Programs: list("/opt/env/bin/app"), With: list("timezones")}
+	got, _ := made(t, from, mustSelect(t, r, stage(from), Target{}))
+	wantFiles(t, got, "/opt/env/bin/app /usr/share/zoneinfo/CET /opt/env/share/zoneinfo/CET")
+}
+
+func TestWarnsOfLocalTime(t *testing.T) {
+	for _, c := range []struct {
+		rule, paths, exclude string
+		warnings             int
+	}{
+		{rule: "JST-9", warnings: 1},
+		{rule: "UTC0"},
+		{rule: "JST-9", paths: "/etc/localtime"},
+		{rule: "JST-9", exclude: "/etc/localtime"},
+	} {
+		from := memory{"/etc/localtime": "-> /usr/share/zoneinfo/A", "/usr/share/zoneinfo/A": "TZif\n" + c.rule + "\n"}
+		r := Request{With: list("timezones"), Paths: list(c.paths), Exclude: list(c.exclude)}
+		if got := mustSelect(t, r, stage(from), Target{}).Warnings; len(got) != c.warnings {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
