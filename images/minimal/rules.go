@@ -56,7 +56,7 @@ var rules = []rule{
 	{name: "locales", dirs: []string{"/usr/share/locale", "/usr/share/i18n", "/usr/lib/locale/*_*"}, except: []string{"locale.alias"}, why: whyLocale, do: doPath},
 	{name: "locales", dirs: []string{"/usr/lib/locale"}, names: []string{"locale-archive"}, why: whyLocale, do: doPath},
 	{name: "headers", dirs: []string{"/usr/include", "/usr/local/include"}, why: "Only a compiler reads header files.", do: doStage},
-	{name: "static-library", dirs: []string{"/usr/lib", "/lib", "/lib64", "/usr/lib64", "/usr/local/lib", "/opt"}, names: []string{"*.a", "*.la", "*.o", "*.pc"}, why: "Only a linker reads it.", do: doStage},
+	{name: "static-library", dirs: []string{"/usr/lib", "/lib", "/lib64", "/usr/lib64", "/usr/local/lib", "/opt"}, names: []string{"*.a", "*.o", "*.pc"}, why: "Only a linker reads it.", do: doStage},
 	{name: "debug-file", dirs: []string{"/usr/lib/debug", "/usr/src"}, why: "Only a debugger reads it.", do: doStage},
 	{name: "test-suite", dirs: []string{"/usr/lib/python3*/test", "/usr/local/lib/python3*/test", "/usr/lib/python3*/idlelib", "/usr/local/lib/python3*/idlelib"}, why: "Programs don't need the tests of the language's standard library.", do: doPath},
 	{name: "log", dirs: []string{"/var/log"}, why: "It's a log of the build, and differs with each build.", do: "Delete it in the step that writes it."},

@@ -80,6 +80,12 @@ var runtimes = []Runtime{
 		Files: []string{"$1/{lib,libexec}/git-core/git{,-remote-http,-remote-https}", "$1/share/git-core/templates"}},
 	{Name: "libmagic", file: regexp.MustCompile(`^(.*)/lib(?:64)?` + multiarch + `/libmagic\.so.*$`),
 		Files: []string{"$1/share/{misc,file}/magic.mgc", "/etc/magic"}},
+	// Without policy.xml, ImageMagick has no limits, and reads the files and URLs that its input names.
+	{Name: "ImageMagick", file: regexp.MustCompile(`^((.*)/lib(?:64)?` + multiarch + `)/libMagickCore-[^/]+\.so.*$`),
+		Files: []string{"$1/ImageMagick-*/{modules,config}-*", "{/etc,$2/etc,$2/share}/ImageMagick-*"}},
+	// Without its tables, Poppler drops Chinese, Japanese and Korean text, and still succeeds.
+	{Name: "Poppler", file: regexp.MustCompile(`^(.*)/lib(?:64)?` + multiarch + `/libpoppler\.so.*$`),
+		Files: []string{"$1/share/poppler"}},
 	{Name: "the name service extrausers", file: regexp.MustCompile(`/libnss_extrausers\.so.*$`),
 		Files: []string{"/var/lib/extrausers/{passwd,group}"}},
 	{Name: "OpenSSL", file: regexp.MustCompile(`^(.*)/libcrypto\.so\.[\d.]+$`),

@@ -75,3 +75,11 @@ func TestFilesHaveReasons(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+// libltdl opens plugins, such as ImageMagick's coders, through these files.
+func TestLibtoolArchivesAreNeeded(t *testing.T) {
+	img := image(t, v1.Config{}, []f{{name: "usr/lib/coders/png.la", text: "dlname='png.so'"}})
+	if found := only(check(t, img, Options{}).Findings, "static-library"); len(found) > 0 {
+		t.Errorf("got %s", shown(found))
+	}
+}

@@ -43,6 +43,19 @@ func (d *database) dependencies(p *pkg) (out []*pkg) {
 	return out
 }
 
+// parts returns a package with its direct and indirect dependencies from the same source.
+func (d *database) parts(p *pkg) []*pkg {
+	parts := []*pkg{p}
+	for i := 0; i < len(parts); i++ {
+		for _, other := range d.dependencies(parts[i]) {
+			if other.source() == p.source() && !slices.Contains(parts, other) {
+				parts = append(parts, other)
+			}
+		}
+	}
+	return parts
+}
+
 // boundLibraries takes the libraries that packages without machine code depend on. Their scripts
 // load them by name, as Python's ctypes does.
 func (s *selection) boundLibraries() {
@@ -89,10 +102,7 @@ func (s *selection) warnOfLeftFiles() {
 // leftBehind returns the places with files that the image lacks, of a package and of its
 // dependencies from the same source. If one of them has a known runtime, the runtime's row decides.
 func (s *selection) leftBehind(p *pkg) (places []string) {
-	for _, part := range append(s.packages.dependencies(p), p) {
-		if part.source() != p.source() {
-			continue
-		}
+	for _, part := range s.packages.parts(p) {
 		for _, file := range part.files {
 			if minimal.RuntimesOf(file) != nil && !s.lacks(file) {
 				return nil

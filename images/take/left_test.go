@@ -200,3 +200,31 @@ func TestShellKeepsItsUsualPath(t *testing.T) {
 	// A directory of the target is no conflict.
 	mustSelect(t, Request{Programs: list("sh")}, stage(debian), Target{Files: memory{"/bin/app": "app"}})
 }
+
+func TestWarnsOfSettingsBehindALibrary(t *testing.T) {
+	from := server.plus(memory{
+		dpkgStatus: "Package: admin\nDepends: libadmin\n\nPackage: libadmin\nSource: admin\nDepends: admin, rules\n\n" +
+			"Package: rules\nSource: admin\n",
+		dpkgInfo + "/rules.list": "/etc/admin/policy\n", "/etc/admin/policy": "deny",
+	})
+	got := mustSelect(t, Request{Programs: list("admin")}, stage(from), Target{}).Warnings
+	if len(got) != 1 || !strings.Contains(got[0].Detail, "/etc/admin\n") {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestTakesPolicyAndTablesOfConverters(t *testing.T) {
+	const coder = lib + "ImageMagick-7.1.1/modules-Q16/coders/png"
+	needed := memory{
+		lib + "libMagickCore-7.Q16.so.10": library(""), coder + ".so": library(""), coder + ".la": "png.so",
+		"/etc/ImageMagick-7/policy.xml": "deny", "/usr/share/ImageMagick-7/english.xml": "messages",
+		lib + "libpoppler.so.147": library(""), "/usr/share/poppler/cMap/Adobe-Japan1/H": "table",
+	}
+	from := debian.plus(needed).plus(memory{"/usr/bin/app": program("libMagickCore-7.Q16.so.10 libpoppler.so.147")})
+	got, _ := made(t, from, mustSelect(t, Request{Programs: list("app")}, stage(from), Target{}))
+	for file := range needed {
+		if got[file] == "" {
+			t.Errorf("%s is missing", file)
+		}
+	}
+}
