@@ -47,18 +47,7 @@ func (t *tree) missing() []Finding {
 		c.arguments(argv)
 		c.script(argv)
 	}
-	if h := config.Healthcheck; h != nil && len(h.Test) > 1 {
-		switch h.Test[0] {
-		case "CMD":
-			c.command(h.Test[1], "The command of the health check", Warning)
-		case "CMD-SHELL":
-			shell := "/bin/sh"
-			if len(config.Shell) > 0 {
-				shell = config.Shell[0]
-			}
-			c.command(shell, "The shell of the health check", Warning)
-		}
-	}
+	c.healthCheck()
 	c.volumes()
 	found := slices.Concat(c.data(), c.misplacedAuthorities(), t.dangling())
 	c.unreached()
