@@ -84,17 +84,17 @@ func (s *selection) hashedAuthorities(dir, bundle string, c cause) {
 	if s.excluded(bundle) || s.target.find(dir) != nil {
 		return
 	}
-	names := slices.DeleteFunc(s.glob(dir+"/????????.[0-9]"), func(name string) bool { return s.find(name) == nil })
-	files := make([]*node, len(names))
-	for i, name := range names {
-		files[i] = s.find(name)
-	}
-	texts := make([]string, len(names))
-	inParallel(files, func(i int, n *node) { texts[i] = s.content(n) })
-	trusted := cmp.Or(s.target.text(bundle), s.text(bundle))
-	for i, name := range names {
-		if texts[i] != "" && strings.Contains(trusted, texts[i]) && s.reach(name, c) != nil {
-			s.mark(files[i], c)
+	trusted := s.text(bundle)
+	own := cmp.Or(s.target.text(bundle), trusted)
+	for _, name := range s.glob(dir + "/????????.[0-9]") {
+		n := s.find(name)
+		if n == nil || !n.Mode.IsRegular() {
+			continue
+		}
+		// The stage's bundle is made of these files, and reading each would cost a request.
+		packaged := own == trusted && strings.HasPrefix(n.path, "/usr/share/ca-certificates/")
+		if (packaged || strings.Contains(own, s.content(n))) && s.reach(name, c) != nil {
+			s.mark(n, c)
 		}
 	}
 }

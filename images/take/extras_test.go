@@ -8,15 +8,17 @@ func TestHashedAuthorities(t *testing.T) {
 		"/usr/lib/ssl/certs": "-> /etc/ssl/certs", certs + "ca-certificates.crt": "first\nsecond\n",
 		certs + "0123abcd.0": "-> a.pem", certs + "a.pem": "-> /usr/share/a.crt", "/usr/share/a.crt": "first\n",
 		certs + "4567abcd.0": "-> snakeoil.pem", certs + "snakeoil.pem": "self-signed\n",
+		certs + "1111abcd.0": "-> /usr/share/ca-certificates/b.crt", "/usr/share/ca-certificates/b.crt": "second\n",
 		certs + "89abcdef.0": "-> gone.pem", certs + "server.key": "key",
 	})
 	r := Request{Programs: list("python3"), With: list("certificates")}
 	got, _ := made(t, from, mustSelect(t, r, stage(from), Target{}))
 	wantFiles(t, got, pythonFiles+" /usr/lib/ssl/cert.pem /usr/lib/ssl/certs /usr/share/a.crt "+
-		certs+"ca-certificates.crt "+certs+"0123abcd.0 "+certs+"a.pem")
+		certs+"ca-certificates.crt "+certs+"0123abcd.0 "+certs+"a.pem "+
+		certs+"1111abcd.0 /usr/share/ca-certificates/b.crt")
 
-	own := Target{Files: memory{certs + "ca-certificates.crt": "second\n"}}
-	if got, _ := made(t, from, mustSelect(t, r, stage(from), own)); got[certs+"0123abcd.0"] != "" {
+	own := Target{Files: memory{certs + "ca-certificates.crt": "first\n"}}
+	if got, _ := made(t, from, mustSelect(t, r, stage(from), own)); got[certs+"1111abcd.0"] != "" {
 		t.Error("the image gets an authority that its own bundle doesn't have")
 	}
 }
