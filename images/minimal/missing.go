@@ -48,6 +48,7 @@ func (t *tree) missing() []Finding {
 		c.script(argv)
 	}
 	c.healthCheck()
+	c.preloaded()
 	c.volumes()
 	found := slices.Concat(c.data(), c.misplacedAuthorities(), t.dangling())
 	c.unreached()
@@ -231,6 +232,20 @@ func (c *chain) program(d dependent, s Severity) {
 		c.add(s, m.rule, m.path, m.why, m.do)
 	}
 	c.runtimes(s)
+}
+
+// preloaded looks for the libraries in LD_PRELOAD. glibc starts a program without those that are missing.
+func (c *chain) preloaded() {
+	for _, name := range strings.Fields(strings.ReplaceAll(c.t.env("LD_PRELOAD"), ":", " ")) {
+		found := slices.ContainsFunc(c.objects(), func(d dependent) bool { return c.library(name, d.object) != nil })
+		if path.IsAbs(name) && !strings.Contains(name, "$") {
+			found = c.t.exists(name)
+		}
+		if !found {
+			c.add(Warning, "library", name, fmt.Sprintf("LD_PRELOAD names %s, which isn't in the image.", name),
+				"Add the library to paths or packages of a take step, or remove it from the variable.")
+		}
+	}
 }
 
 func (t *tree) anyFile(paths ...string) bool { return slices.ContainsFunc(paths, t.exists) }

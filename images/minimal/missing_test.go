@@ -148,3 +148,12 @@ func TestData(t *testing.T) {
 		}
 	}
 }
+
+func TestPreloadedLibraries(t *testing.T) {
+	config := v1.Config{Env: []string{"LD_PRELOAD=/lib/a.so:/lib/b.so libc.so"}}
+	img := image(t, config, []f{{name: "lib/a.so", text: "a"}})
+	got := shown(only(check(t, img, Options{}).Findings, "library"))
+	if got != "warning library /lib/b.so\nwarning library libc.so\n" {
+		t.Errorf("got\n%s", got)
+	}
+}
