@@ -289,6 +289,29 @@ image "large" {
 		t.Errorf("no JSON: %s", r.Stdout)
 	}
 	want(t, r.Stdout, `"rule": ?"program"`, `"rule": ?"setuid"`, `"rule": ?"compiler"`)
+
+	t.Run("after a revert", func(t *testing.T) {
+		d := at(t, map[string]string{"main.cf.hcl": `
+variable "images" { type = string }
+variable "program" { type = string }
+
+image "a" {
+  from = "scratch"
+  take {
+    from     = "${var.images}/debian:12"
+    programs = [var.program]
+  }
+  output "oci" { path = "out" }
+}
+`})
+		for _, program := range []string{"sed", "grep", "sed"} {
+			must(t, d, 0, "image", "build", "-var=program="+program)
+		}
+		want(t, must(t, d, 0, "image", "inspect", "-var=program=sed", "a").Stdout, "kept here\n", "take sed")
+		want(t, must(t, d, 0, "image", "sbom", "-var=program=sed", "a").Stdout, "pkg:deb/debian/sed@")
+		want(t, must(t, d, 0, "image", "inspect", "-var=program=tar", "a").Stdout, "an earlier build")
+		want(t, must(t, d, 0, "image", "sbom", "-var=program=tar", "a").Stderr, "Image is out of date")
+	})
 }
 
 // TestCannotStart does not deliver an image that no runtime starts.

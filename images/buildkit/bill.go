@@ -11,9 +11,10 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/output"
 	"github.com/clusterform/clusterform/images/buildkit/store"
+	"github.com/clusterform/clusterform/plan/diag"
 )
 
-// Bill writes the bill of materials of an image: the one that was built here last for a
+// Bill writes the bill of materials of an image: the one that was built here for a
 // block, or, where p is nil, that of a registry, a layout or an archive. platform chooses
 // among several; "" is that of this machine, or the first.
 func (b *Builders) Bill(ctx context.Context, builder string, p *images.Product, where, platform, format string) ([]byte, error) {
@@ -23,14 +24,19 @@ func (b *Builders) Bill(ctx context.Context, builder string, p *images.Product, 
 	}
 	var item store.Item
 	if p != nil {
-		d, ok := b.store.Last(p.Recipe.Addr)
-		if !ok {
+		digest, stale := l.currentOrLast(ctx, p)
+		if digest == "" {
 			return nil, notKept(p)
+		}
+		if stale {
+			b.warn(diag.Warnf(p.Recipe.At, "Image is out of date", "No build of %s on this machine matches the "+
+				"configuration, so the SBOM describes an earlier one. Build the image, or name its tag instead.",
+				p.Recipe.Addr))
 		}
 		if where = p.Recipe.Addr; len(p.Tags) > 0 {
 			where = p.Tags[0]
 		}
-		item, err = b.store.Item(d.Digest.String())
+		item, err = b.store.Item(digest)
 	} else {
 		tmp, terr := os.MkdirTemp("", "clusterform-bill-")
 		if terr != nil {

@@ -43,17 +43,44 @@ func (i *Inspection) Worst() minimal.Severity {
 	return all.Worst()
 }
 
-// InspectKept examines what was built here last for a block. With files, the report lists all files.
-func (b *Builders) InspectKept(ctx stdcontext.Context, p *images.Product, files bool) (*Inspection, error) {
-	d, ok := b.store.Last(p.Recipe.Addr)
-	if !ok {
-		return nil, fs.ErrNotExist
-	}
-	item, err := b.store.Item(d.Digest.String())
+// InspectKept examines the image of a block in the local store. With files, the report lists all files.
+func (b *Builders) InspectKept(ctx stdcontext.Context, builder string, p *images.Product,
+	files bool) (*Inspection, error) {
+	l, err := b.lane(builder)
 	if err != nil {
 		return nil, err
 	}
-	return inspect(ctx, "kept here", item, minimal.Options{MaxSize: p.MaxSize, Ignore: p.Ignore, Memory: b.store, Files: files})
+	digest, stale := l.currentOrLast(ctx, p)
+	if digest == "" {
+		return nil, fs.ErrNotExist
+	}
+	item, err := b.store.Item(digest)
+	if err != nil {
+		return nil, err
+	}
+	where := "kept here"
+	if stale {
+		where += " (an earlier build that doesn't match the configuration)"
+	}
+	o := minimal.Options{MaxSize: p.MaxSize, Ignore: p.Ignore, Memory: b.store, Files: files}
+	return inspect(ctx, where, item, o)
+}
+
+// currentOrLast returns the digest of the stored image with the block's current input, or else that of its
+// last build, or "". Unlike kept, it accepts an image that can't start, and a context that is unreadable.
+func (l *lane) currentOrLast(ctx stdcontext.Context, p *images.Product) (digest string, stale bool) {
+	last, ok := l.b.store.Last(p.Recipe.Addr)
+	if !ok {
+		return "", false
+	}
+	inputs := *p
+	inputs.Outputs = nil
+	if facts, err := l.status(ctx, []*images.Product{&inputs}, nil); err == nil {
+		if d, ok := l.b.store.Find(p.Recipe.Addr, facts[0].Input); ok {
+			return d.Digest.String(), false
+		}
+	}
+	return last.Digest.String(), true
 }
 
 // InspectAt examines an image in a registry, an OCI layout or an archive.

@@ -14,7 +14,7 @@ import (
 
 const notExamined = "Image cannot be examined"
 
-// Inspect examines the last build of an image of the configuration, or an image in a registry,
+// Inspect examines the local build of an image of the configuration, or an image in a registry,
 // layout or archive. With files, it lists each of them.
 func Inspect(ctx context.Context, s *run.Session, what string, files bool) (*buildkit.Inspection, diag.List) {
 	got, err := inspect(ctx, s, what, files)
@@ -29,7 +29,7 @@ func inspect(ctx context.Context, s *run.Session, what string, files bool) (*bui
 	if p == nil {
 		return s.Builders().InspectAt(ctx, builder, what, files)
 	}
-	got, err := s.Builders().InspectKept(ctx, p, files)
+	got, err := s.Builders().InspectKept(ctx, builder, p, files)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s isn't in the local store: it was never built here, or it was pruned. "+
 			"Build it with \"clusterform image build %s\"", p.Recipe.Addr, what)
