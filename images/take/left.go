@@ -75,6 +75,49 @@ func (s *selection) boundLibraries() {
 	}
 }
 
+// librarySettings takes the files in /etc that a library's own project installs, and that the library names. Most
+// libraries silently use other defaults without them: OpenLDAP, for example, trusts no authority.
+func (s *selection) librarySettings() {
+	used, has := s.usedPackages()
+	for _, p := range used {
+		libraries := slices.DeleteFunc(slices.Clone(p.files), func(file string) bool {
+			return !has[file] || !minimal.Covers(libraryFiles, file)
+		})
+		isRuntime := slices.ContainsFunc(libraries, func(file string) bool { return minimal.RuntimesOf(file) != nil })
+		if len(libraries) == 0 || isRuntime {
+			continue
+		}
+		for _, file := range s.leftSettings(p.source()) {
+			for _, library := range libraries {
+				if n := s.find(library); s.contains(n, placeOf(file)) && s.contains(n, path.Base(file)) {
+					s.add(file, cause{why: "settings of " + library, rank: linked, at: s.request.At, optional: true})
+				}
+			}
+		}
+	}
+}
+
+// leftSettings returns the files in /etc that the image lacks, of the packages from one source. It leaves out those
+// that not everybody may read.
+func (s *selection) leftSettings(source string) (files []string) {
+	for _, file := range s.packages.filesOf(source) {
+		if strings.HasPrefix(file, "/etc/") && s.mayMiss(file) && s.find(file).Mode&0o004 != 0 {
+			files = append(files, file)
+		}
+	}
+	return files
+}
+
+// filesOf returns the files of all packages from one source.
+func (d *database) filesOf(source string) (files []string) {
+	for _, p := range d.packages {
+		if p.source() == source {
+			files = append(files, p.files...)
+		}
+	}
+	return files
+}
+
 // lacks reports whether the image won't have a file of the stage, although nothing excludes it.
 func (s *selection) lacks(file string) bool {
 	n := s.find(file)
@@ -156,15 +199,10 @@ func (s *selection) warnOfPlugins() {
 
 // leftPlugins returns the directories with plugins that the image lacks, of the packages from one source.
 func (s *selection) leftPlugins(source string) (dirs []string) {
-	for _, p := range s.packages.packages {
-		if p.source() != source {
-			continue
-		}
-		for _, file := range p.files {
-			plugin := strings.Contains(file, ".so") && minimal.Covers(pluginFiles, file)
-			if plugin && !minimal.Covers(optionalPlugins, file) && s.lacks(file) {
-				dirs = appendOnce(dirs, placeOf(file))
-			}
+	for _, file := range s.packages.filesOf(source) {
+		plugin := strings.Contains(file, ".so") && minimal.Covers(pluginFiles, file)
+		if plugin && !minimal.Covers(optionalPlugins, file) && s.lacks(file) {
+			dirs = appendOnce(dirs, placeOf(file))
 		}
 	}
 	return dirs

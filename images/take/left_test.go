@@ -228,3 +228,22 @@ func TestTakesPolicyAndTablesOfConverters(t *testing.T) {
 		}
 	}
 }
+
+func TestTakesTheSettingsThatALibraryNames(t *testing.T) {
+	const named, other = "/etc/auth/client.conf", "/etc/auth/server.conf"
+	from := debian.plus(memory{
+		"/usr/bin/app": program("libauth.so.1"), lib + "libauth.so.1": library("") + named,
+		named: "verify", other: "listen",
+		dpkgStatus:                     "Package: libauth1\nSource: auth\n\nPackage: auth-common\nSource: auth\n",
+		dpkgInfo + "/libauth1.list":    lib + "libauth.so.1\n",
+		dpkgInfo + "/auth-common.list": named + "\n" + other + "\n",
+	})
+	for want, r := range map[string]Request{
+		"verify": {Programs: list("app")},
+		"":       {Programs: list("app"), Exclude: list(named)},
+	} {
+		if got, _ := made(t, from, mustSelect(t, r, stage(from), Target{})); got[named] != want || got[other] != "" {
+			t.Errorf("%s: the settings are %q and %q", &r, got[named], got[other])
+		}
+	}
+}

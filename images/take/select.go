@@ -98,6 +98,7 @@ func Select(r *Request, from Stage, to Target) (*Layer, error) {
 	s.link()
 	s.boundLibraries()
 	s.link()
+	s.librarySettings()
 	s.extras()
 	s.link()
 	s.runtimeAccounts()
