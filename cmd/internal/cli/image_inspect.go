@@ -19,7 +19,7 @@ func (a *app) imageInspect() *cobra.Command {
 		Args: argsBetween(1, 1, "an image of the configuration, a reference of a registry, or the path of an OCI layout or an archive"),
 		Long: `Shows the layers, sizes, configuration and origin of an image, and checks it for
 unneeded and missing files, for each of its platforms. Pass an image of the
-configuration (its last build on this machine), the path of an OCI layout or archive,
+configuration (its build on this machine), the path of an OCI layout or archive,
 or a reference in a registry.
 
 The exit code is 7 if the image can't start or is larger than max_size.`,
@@ -67,7 +67,7 @@ scanners: packages of Debian, Ubuntu, Alpine and related distributions, modules 
 programs, jars, and packages of Python, npm and Ruby. It warns of programs that belong
 to none of them.
 
-Pass an image of the configuration (its last build on this machine), the path of an OCI
+Pass an image of the configuration (its build on this machine), the path of an OCI
 layout or archive, or a reference in a registry.
 
 To attach this list to pushed images, set sbom = "spdx" or "cyclonedx" in the image
