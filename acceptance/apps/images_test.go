@@ -141,6 +141,8 @@ func TestAppsKnowTheirImage(t *testing.T) {
 
 		{"no shell", all + " metronome", bare + `command = "python3 a.py"`, "needs a shell.*no task starts", "", ""},
 		{"no shell for the check", all, bare + `health { command = "true" }`, "needs a shell.*healthy", "", ""},
+		{"no shell for readiness", "kubernetes", bare + "kubernetes {\nreadiness { command = \"true\" }\n}",
+			"needs a shell.*readiness", "", ""},
 		{"shell is taken", all, "image = image.minimal[\"shell\"]\ncommand = \"python3 a.py\"", "", "", ""},
 		{"arguments", all, bare + `command = ["--verbose"]`, "", "", ""},
 		{"program twice", all, bare + `command = ["python3", "worker.py"]`, "repeats the entrypoint", "", ""},

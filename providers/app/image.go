@@ -59,6 +59,8 @@ type Start struct {
 	// ReadOnly says that the container can only write below the directories in Writable.
 	ReadOnly bool
 	Writable []string
+	// ChecksInShell says that the container's readiness check runs in /bin/sh.
+	ChecksInShell bool
 }
 
 // AnyPort is the value of PORT if the platform picks a port of the host for each task.
@@ -174,6 +176,8 @@ func (f *fitting) shell(health *Health) {
 	}
 	if health != nil && health.Command.V != "" {
 		warn(health.Command.At, "no task becomes healthy", "Check with http or port")
+	} else if f.start.ChecksInShell {
+		warn(f.Image.At, "no task passes its readiness check", "Check with http or port")
 	}
 }
 

@@ -28,6 +28,8 @@ func (w workload) Starts(container string) app.Start {
 	if c["command"] != nil {
 		s.Entrypoint = fmt.Sprint(c["command"], c["args"])
 	}
+	readiness, _ := c.Get("readinessProbe.exec.command").([]any)
+	s.ChecksInShell = len(readiness) > 0 && readiness[0] == "/bin/sh"
 	s.ReadOnly = c.Get("securityContext.readOnlyRootFilesystem") == true
 	for _, m := range c.Items("volumeMounts") {
 		if m["readOnly"] != true {
