@@ -89,3 +89,24 @@ finish
 		}
 	}
 }
+
+func TestRenewalEndsPrograms(t *testing.T) {
+	// This ctr can't kill anything. With $ends, the program ends by itself just before the second attempt.
+	const containerd = `mkdir -p $etc; sleep() { :; }
+ctr() {
+  case $* in
+  *containers*) echo a ;;
+  *ls) [ -e $etc/ended ] || echo 'a 1 RUNNING' ;;
+  *KILL*) if $ends; then put $etc/ended; fi; return 1 ;;
+  esac
+}
+trap 'ls $etc' EXIT
+renew`
+	for ends, want := range map[string]string{"true": "ended\n", "false": "clusterform.renewing\n"} {
+		script := newRoot(t)(library + tools + "ends=" + ends + "\n" + containerd)
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", script).CombinedOutput()
+		if string(out) != want || (err == nil) != (ends == "true") {
+			t.Errorf("ends=%s: %v\n%s", ends, err, out)
+		}
+	}
+}

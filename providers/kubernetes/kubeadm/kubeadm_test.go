@@ -158,6 +158,8 @@ func TestPlans(t *testing.T) {
 			edit: on("k1", podsTable, printed("shop/debug|w1|||True\n")), want: "w1: upgrade the node"},
 		"a drain ends the pod of a Job": {lines: three + next, want: "fail unless they have retries left: shop/dump",
 			edit: on("k1", podsTable, printed("shop/dump-1|w1|Job|dump|True\n"))},
+		"a renewal was interrupted": {lines: three + old, edit: on("k2", renewalMark, file("")),
+			want: "k2: save a snapshot of etcd, renew the certificates"},
 		"a minor version is skipped": {lines: three + `version = "1.35.0"`, want: "can't skip", fails: true},
 		"a downgrade": {lines: three + `version = "1.32.9"`,
 			want: "can't go back", fails: true},

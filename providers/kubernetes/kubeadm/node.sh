@@ -67,7 +67,8 @@ reset() {
     files | grep "^$etc/" | grep -vxFf "$work/theirs" | xargs -r rm -f
     [ -n "$(ls /var/lib/kubelet/pods 2>/dev/null)" ] || systemctl disable --now kubelet 2>/dev/null || true
   fi
-  rm -f $etc/clusterform.json $etc/clusterform.joining $etc/clusterform.found $etc/clusterform.etcd
+  rm -f $etc/clusterform.json $etc/clusterform.joining $etc/clusterform.found $etc/clusterform.etcd \
+    $etc/clusterform.renewing
   rm -rf $etc/clusterform.written
 }
 
@@ -247,18 +248,22 @@ stopped() { ! ctr -n k8s.io tasks ls | grep -q "^$1 .* RUNNING"; }
 end() {
   for name; do
     for id in $(ctr -n k8s.io containers ls -q "labels.\"io.kubernetes.container.name\"==$name,$in_system"); do
-      stopped "$id" || ctr -n k8s.io tasks kill "$id"
-      again stopped "$id" || ctr -n k8s.io tasks kill -s KILL "$id"
+      # ctr fails if the program has just ended by itself. The API server does so after a minute.
+      stopped "$id" || ctr -n k8s.io tasks kill "$id" || :
+      again stopped "$id" || ctr -n k8s.io tasks kill -s KILL "$id" || again stopped "$id"
     done
   done
 }
 in_system='labels."io.kubernetes.pod.namespace"==kube-system'
 
-# renew ends the programs that read their certificates only when they start.
+# renew ends the programs that read their certificates only when they start. The new certificates don't show
+# whether that has happened, so a file marks the renewal as unfinished.
 renew() {
   cat >"$work/config"
+  : >$etc/clusterform.renewing
   adm certs renew all --config="$work/config"
   end kube-controller-manager kube-scheduler kube-apiserver
+  rm $etc/clusterform.renewing
 }
 
 # copy_data fills the directories of a backup. It leaves out the certificates that name this host.

@@ -74,6 +74,7 @@ var (
 		` get --raw "/api/v1/nodes/$(sed -n '2s/.*: "\(.*\)",$/\1/p' ` + recordPath + `)"`}
 
 	serverFile  = steps.File{Path: etc + "/pki/apiserver.crt", Content: 64 << 10}
+	renewalMark = steps.File{Path: etc + "/clusterform.renewing"}
 	serverReady = steps.Output{Script: asAdmin + "--server=https://127.0.0.1:" + apiPort + " get --raw /readyz"}
 	etcdHealth  = steps.Output{Script: toEtcd + "get --raw /health"}
 	etcdMembers = steps.Output{Script: toEtcd + "create --raw /v3/cluster/member/list -f /dev/null"}
@@ -83,7 +84,7 @@ var (
 func queries(controlPlane bool) []plan.Query {
 	qs := []plan.Query{recordFile, joiningFile, kubeletFile, caFile, ownNode}
 	if controlPlane {
-		qs = append(qs, serverFile, serverReady, etcdHealth, etcdMembers, steps.Clock{})
+		qs = append(qs, serverFile, renewalMark, serverReady, etcdHealth, etcdMembers, steps.Clock{})
 	}
 	return qs
 }

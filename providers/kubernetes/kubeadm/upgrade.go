@@ -71,6 +71,10 @@ func (u upgrade) Diff(in plan.Input) plan.Change {
 	}
 	configures, upgrades := len(c.Deltas) > 0, own.Version != want.Version
 	end, renews := own.expiry()
+	if mark, _ := renewalMark.In(in.Facts); mark.Kind == steps.Regular {
+		renews = true
+		c.Why = append(c.Why, "the last renewal didn't finish, so programs may still use the old certificates")
+	}
 	if !configures && !upgrades && !renews {
 		return plan.NoChange()
 	}
