@@ -41,7 +41,7 @@ jobs:
   shard:
     needs: shards
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 360
     strategy:
       fail-fast: false
       matrix:
@@ -58,8 +58,9 @@ jobs:
       - name: Install micromamba, with which suites install Kubernetes, Python, SOPS, Vault and OpenTofu
         if: contains(fromJSON('["12", "19", "20", "22", "24", "25", "26", "28", "31", "short"]'), matrix.shard)
         uses: mamba-org/setup-micromamba@v2
-      - run: sudo --preserve-env=CI env "PATH=$PATH" sh acceptance/check shard "$SHARD"
+      - run: sudo --preserve-env=CI,CLUSTERFORM_ACCEPTANCE_LONG env "PATH=$PATH" sh acceptance/check shard "$SHARD"
         env:
+          CLUSTERFORM_ACCEPTANCE_LONG: ${{ (github.ref_type == 'tag' || github.event_name == 'schedule') && '1' || '' }}
           SHARD: ${{ matrix.shard }}
 
   embedded:

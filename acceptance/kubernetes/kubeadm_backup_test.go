@@ -9,13 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/kubetest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
-// TestAcceptanceKubernetesBackup loses the only control plane, and restores onto three new ones. Then it restores over
-// the running cluster. The pods stay, and a client asks them all the time.
+// TestAcceptanceKubernetesBackup loses the only control plane, and restores onto three new ones. The long form also
+// restores over the running cluster. The pods stay, and a client asks them all the time.
 func TestAcceptanceKubernetesBackup(t *testing.T) {
 	suite.InTurn(t)
 	l := newNodeLab(t, "acckubebackup", []string{"k1", "n1", "n2", "n3", "w1"}, kubetest.Newer)
@@ -68,14 +69,16 @@ func TestAcceptanceKubernetesBackup(t *testing.T) {
 	l.Apply("-forget=k1")
 	restored("before")
 
-	t.Log("the running cluster goes back")
-	l.Kubectl("n1", `patch configmap theirs -p '{"data":{"made":"after"}}'`)
-	suite.Want(t, l.Run(0, "backup", "-out=second.backup"), `kubernetes\.main +from n\d`)
-	l.Kubectl("n1", "delete configmap theirs")
-	restore[len(restore)-1] = "second.backup"
-	suite.Want(t, l.Run(0, restore...), `present\s+data\s+stays\s+in\s+/var/lib/etcd/member\.before-restore-`)
-	l.Run(0, "plan", "-detailed-exitcode")
-	restored("after")
+	if harness.Long() {
+		t.Log("the running cluster goes back")
+		l.Kubectl("n1", `patch configmap theirs -p '{"data":{"made":"after"}}'`)
+		suite.Want(t, l.Run(0, "backup", "-out=second.backup"), `kubernetes\.main +from n\d`)
+		l.Kubectl("n1", "delete configmap theirs")
+		restore[len(restore)-1] = "second.backup"
+		suite.Want(t, l.Run(0, restore...), `present\s+data\s+stays\s+in\s+/var/lib/etcd/member\.before-restore-`)
+		l.Run(0, "plan", "-detailed-exitcode")
+		restored("after")
+	}
 
 	t.Log("the worker follows the restored cluster")
 	suite.Rewrite(t, l.Dir, "apps.cf.hcl", `VERSION = "1"`, `VERSION = "2"`)

@@ -136,8 +136,10 @@ func TestAcceptanceKubeadm(t *testing.T) {
 	suite.Want(t, l.Kubectl("k1", `exec deployment/api -- perl -MIO::Socket::INET -e `+
 		`'$s = IO::Socket::INET->new("www:10000") or die $@; print $s "GET /\n\n"; print <$s>'`), `/www 1`)
 
-	t.Log("pods use volumes, downloads and the API")
-	runPods(l)
+	if harness.Long() {
+		t.Log("pods use volumes, downloads and the API")
+		runPods(l)
+	}
 
 	t.Log("apps roll, by the addresses of pods and by node ports")
 	suite.Rewrite(t, l.Dir, "apps.cf.hcl", `VERSION = "1"`, `VERSION = "2"`)
@@ -170,9 +172,11 @@ func TestAcceptanceKubeadm(t *testing.T) {
 	suite.On(t, l.S, "w1", "! pgrep -x kubelet && ! pgrep -x perl && ! test -e /usr/local/bin/kubeadm")
 	l.Client.Stop()
 
-	t.Run("contract", func(t *testing.T) {
-		kubernetesContract(t, kubeconfig, "kubernetes-admin@kubernetes", l.Registry+"/library/shell:1", false)
-	})
+	if harness.Long() {
+		t.Run("contract", func(t *testing.T) {
+			kubernetesContract(t, kubeconfig, "kubernetes-admin@kubernetes", l.Registry+"/library/shell:1", false)
+		})
+	}
 
 	l.Kubectl("k1", "create deployment theirs --image=none --replicas=0")
 	if r := l.Dir.Run(t.Context(), "destroy", "-auto-approve"); r.Code == 0 {
@@ -190,8 +194,8 @@ const etcdMembers = `cd /etc/kubernetes/pki/etcd &&
 curl -s --cacert ca.crt --cert peer.crt --key peer.key -d '{}' https://127.0.0.1:2379/v3/cluster/member/list |
   grep -o '"name":"[^"]*' | cut -d '"' -f 4 | sort`
 
-// TestAcceptanceControlPlanes grows a cluster from packages to three control planes, upgrades it, replaces a dead one
-// and shrinks it, while a client asks its apps.
+// TestAcceptanceControlPlanes grows a cluster from packages to three control planes and upgrades it, while a client
+// asks its apps. The long form also replaces a dead control plane, and shrinks the cluster.
 func TestAcceptanceControlPlanes(t *testing.T) {
 	suite.InTurn(t)
 	l := newNodeLab(t, "accplanes", []string{"k1", "k2", "k3", "k4", "w1"}, kubetest.Older, kubetest.Newer)
@@ -243,6 +247,10 @@ kubernetes "main" {
 		`^(\S+:v`+kubetest.Newer+` ?){3}$`)
 	suite.On(t, l.S, "k1", "ls /var/backups/etcd/*.db")
 	refused(l, kubetest.Newer, kubetest.Older, "can't go back")
+	if !harness.Long() {
+		l.Client.Stop()
+		return
+	}
 
 	t.Log("the first control plane dies, and another takes its place")
 	if err := lab.Cut(t.Context(), l.S, "k1"); err != nil {

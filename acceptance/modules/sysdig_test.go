@@ -60,6 +60,9 @@ module "sysdig" {
 // TestAcceptanceSysdig captures the system calls of a task with Debian's Sysdig, on a virtual
 // machine that builds the driver. Without KVM, that build takes most of the time.
 func TestAcceptanceSysdig(t *testing.T) {
+	if !harness.Long() {
+		t.Skip("it takes 15 minutes without KVM, so it runs only with CLUSTERFORM_ACCEPTANCE_LONG=1")
+	}
 	suite.InTurn(t)
 	deb, version := anyMesos(t)
 	// The base has DKMS with its compiler, which would take minutes to install.

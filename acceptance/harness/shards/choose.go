@@ -6,12 +6,8 @@ import (
 	"time"
 )
 
-const (
-	// rotationBudget excludes longer shards from the rotation.
-	rotationBudget = 10 * time.Minute
-	// overlap is how many parallel suites finish in the time of one: they mostly wait.
-	overlap = 3
-)
+// overlap is how many parallel suites finish in the time of one: they mostly wait.
+const overlap = 3
 
 // Changes are the paths of changed files.
 type Changes []string
@@ -21,11 +17,9 @@ func (t Table) Shard(names ...string) Table {
 	return slices.DeleteFunc(slices.Clone(t), func(s Suite) bool { return !slices.Contains(names, s.Shard) })
 }
 
-// Rotating lists the shards that are short enough to take turns in CI.
+// Rotating lists the shards that take turns in CI: all with a number.
 func (t Table) Rotating() []string {
-	return slices.DeleteFunc(t.Shards(), func(name string) bool {
-		return number(name) == 0 || t.Shard(name).Estimate() > rotationBudget
-	})
+	return slices.DeleteFunc(t.Shards(), func(name string) bool { return number(name) == 0 })
 }
 
 // Batches returns the suites of each call of go test. All parallel suites share the first one.

@@ -49,20 +49,27 @@ func TestCovering(t *testing.T) {
 	}
 }
 
-func TestLongShardsDoNotRotate(t *testing.T) {
-	if got := sample(t).Rotating(); !slices.Equal(got, []string{"1", "2", "4"}) {
+func TestEveryNumberedShardRotates(t *testing.T) {
+	if got := sample(t).Rotating(); !slices.Equal(got, []string{"1", "2", "3", "4"}) {
 		t.Errorf("the rotation is %v", got)
 	}
 }
 
-// The core must leave time for the unit checks and for the shard in rotation.
-func TestCoreIsShort(t *testing.T) {
+// A run of CI has the unit checks, the core, the short suites and any one of the other shards.
+func TestShardsFitIntoCI(t *testing.T) {
 	table, err := Load(root)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if takes := table.Shard(Core).Estimate(); takes > 11*time.Minute {
-		t.Errorf("the core takes %s: move a suite to a numbered shard", takes)
+	for _, name := range table.Shards() {
+		limit := 12 * time.Minute
+		if number(name) == 0 {
+			limit = 6 * time.Minute
+		}
+		if takes := table.Shard(name).Estimate(); takes > limit {
+			t.Errorf("the shard %s takes %s, and may take %s: split it, or put cases behind harness.Long",
+				name, takes, limit)
+		}
 	}
 }
 
