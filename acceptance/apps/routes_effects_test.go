@@ -138,6 +138,8 @@ func TestRouteEffects(t *testing.T) {
 	}
 	bare := func(more string) string { return strings.Replace(labelled(more), route, "", 1) }
 	api := appRouted("api", host+`; path = "/api"`, "")
+	anyHost := appRouted("w", `host = "*.x"; }; route {; host = "*.x"; path = "/staff"; networks = ["::1"]; #own`, "")
+	blog := strings.Replace(bare(`HAPROXY_0_PATH = "/blog"`), `VHOST = "a"`, `VHOST = "a.x"`, 1)
 	edits := func(pairs ...string) []string { return pairs }
 	move := edits("platform = marathon.main", "platform = marathon.next")
 	for name, c := range map[string]struct {
@@ -168,6 +170,14 @@ func TestRouteEffects(t *testing.T) {
 		"a move":              {labelled(auth), move, "closes port 10001!"},
 		"a move with listen":  {labelled(""), append(edits(host, host+"\nlisten = 10001"), move...), ""},
 		"a move drops labels": {labelled(office), append(edits(office, ""), move...), "opens http://a/!"},
+		"a name leaves a wildcard": {anyHost, edits("#own", "}\nroute {\nhost = \"a.x\""),
+			"exposes http://a.x/staff!, opens http://a.x/"},
+		"it goes to another app": {anyHost + "#new", edits("#new", appRouted("b", `host = "a.x"`, "")),
+			"opens http://a.x/"},
+		"it gets only one path": {anyHost + "#new", edits("#new", appRouted("b", `host = "a.x"; path = "/b"`, "")),
+			"closes http://a.x/!, closes http://a.x/staff!, opens http://a.x/b"},
+		"labels give a path back to a wildcard": {anyHost + blog, edits(blog, ""),
+			"closes http://a.x/blog, closes port 10001"},
 		"another listen": {appRouted("a", "listen = 5432", ""), edits("5432", "5433"),
 			"closes port 5432, opens port 5433"},
 		"labels keep the old listen": {strings.Replace(labelled(""), host, host+"\nlisten = 10001", 1),

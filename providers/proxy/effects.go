@@ -29,7 +29,9 @@ func (f *forecast) report(out map[string][]plan.Effect) {
 	if effects := f.changedNames(); effects != nil {
 		add(f.files[namesPath].Key(), effects...)
 	}
-	for _, address := range providers.SortedSet(slices.Concat(f.before.addresses(), f.after.addresses())) {
+	addresses := providers.SortedSet(slices.Concat(f.before.addresses(), f.after.addresses()))
+	add(f.cause(nil), f.leavingWildcards(addresses)...)
+	for _, address := range addresses {
 		before, after := f.before.at(address), f.after.at(address)
 		if effects := f.compare(address, before, after); effects != nil {
 			add(f.cause(slices.Concat(before.Backends, after.Backends)), effects...)

@@ -94,6 +94,7 @@ func (in inputs) serving(routes []table.Route) served {
 	for i := range routes {
 		routes[i] = s.owners.Take(routes[i])
 	}
+	maps.DeleteFunc(s.owners, in.throughWildcard)
 	s.choices = table.Choices(routes)
 	return s
 }
@@ -148,7 +149,7 @@ func (s served) at(address string) (a access) {
 		return a
 	}
 	host, path := splitAddress(address)
-	if !slices.ContainsFunc(s.choices, func(c table.Choice) bool { return c.Matches(host, c.Path) }) {
+	if !s.hasHost(host) {
 		host = table.Wildcard(host)
 	}
 	choice, found := providers.First(s.choices, func(c table.Choice) bool { return c.Matches(host, path) })

@@ -196,6 +196,7 @@ func (c *Compiler) guard(g Guard) {
 // Routes returns the result, in which each route has the guards of the others. Call it once.
 func (c *Compiler) Routes() []Route {
 	c.assign()
+	c.keepWildcards()
 	for i := range c.routes {
 		r := &c.routes[i]
 		for _, g := range c.guards {

@@ -44,3 +44,20 @@ func TestOwnersOfAddresses(t *testing.T) {
 		t.Errorf("the problems are %q", problems)
 	}
 }
+
+func TestLabelsLeaveOtherPathsToAWildcard(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.platforms["old"].set(appOf("/any", r.task("any")), r.labelled("whole", "b.shop.test"),
+		r.labelled("blog", "a.shop.test", "PATH", "/blog"))
+	r.follow()
+	staff, export := routeFor("*.shop.test", "/any"), routeFor("*.shop.test", "/any")
+	staff.Paths, export.Paths = []string{"/staff"}, []string{"/staff/export"}
+	staff.Login = strings.Split(annsLabel, ":")
+	r.route(routeFor("*.shop.test", "/any"), staff, export)
+	for address, want := range map[string]string{"a.shop.test/blog": "200 blog", "a.shop.test/": "200 any",
+		"a.shop.test/staff": "401", "a.shop.test/staff/export": "401", "a.shop.test//staff": "400",
+		"b.shop.test/staff": "200 whole", "c.shop.test/blog": "200 any"} {
+		r.want("GET http://"+address, want)
+	}
+}
