@@ -53,6 +53,8 @@ type state struct {
 	// Names are the declared ones, each with the apps that are in force.
 	Names map[string]table.Name `json:"names,omitempty"`
 	Uses  table.Uses            `json:"uses,omitempty"`
+	// Busy has the listeners that labels ask for, and that another program has or had.
+	Busy map[string]busyPort `json:"busy,omitempty"`
 }
 
 type follower struct {

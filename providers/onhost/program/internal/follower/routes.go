@@ -248,8 +248,7 @@ func (f *follower) compile(usable func(table.Route) error) []table.Route {
 	declared, unproven := f.declared()
 	c := &table.Compiler{Settings: f.settings, App: f.app, Usable: func(r table.Route) error {
 		err := usable(r)
-		ofBlock := r.Backends[0].Port != "" // labels know a port by its index alone
-		if err != nil && ofBlock {
+		if err != nil && ofBlock(r) {
 			f.status.Waiting[r.Name()] = err.Error()
 		}
 		return err
@@ -267,6 +266,9 @@ func (f *follower) compile(usable func(table.Route) error) []table.Route {
 	}
 	return routes
 }
+
+// ofBlock reports whether a route is declared. Labels know a port by its index alone.
+func ofBlock(r table.Route) bool { return r.Backends[0].Port != "" }
 
 // addLabelled adds the routes that come from labels, those of older apps first.
 func (f *follower) addLabelled(c *table.Compiler) {

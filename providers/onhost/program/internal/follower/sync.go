@@ -76,11 +76,12 @@ func (f *follower) config() (haproxy.Config, error) {
 	f.status.Unready = c.Unready
 	f.certificates(&c)
 	probe := f.prober()
+	free := f.sparingNeighbours(probe, time.Now())
 	c.Routes = f.compile(func(r table.Route) error {
 		if r.TLS && c.CertificateList == "" {
 			return errors.New("it needs TLS, and the proxy has no certificate")
 		}
-		return probe(r)
+		return free(r)
 	})
 	for _, r := range c.Routes {
 		if r.Closed {
