@@ -52,6 +52,7 @@ func TestRouteMistakes(t *testing.T) {
 		{edge + appRouted("a", web+`; group = "internal"`, ""), `a proxy block that has "internal" in groups`},
 		{edge + appRouted("a", `path = "/a"`, ""), "Route without a host"},
 		{edge + appRouted("a", web+`; path = "/a\u0001"`, ""), "Invalid path"},
+		{edge + appRouted("a", web+`; path = "/admin/*"`, ""), `Write a prefix, such as "/admin/"`},
 		{appRouted("a", "listen = 5432", ""), "No proxy of this configuration serves the port 5432"},
 		{edge + twoMarathons + appRouted("a", web, "move { to = marathon.next }"), "Add marathon.next to its platforms"},
 		{edge + appRouted("a", web, "") + appRouted("b", `host = "b"`,

@@ -155,6 +155,9 @@ func checkRoutes(rs []*plan.Resource) diag.List {
 				e.app, e.port, fixed[at].named(fixed[at].portAt), fixed[at].address())...)
 		}
 		ds = append(ds, g.unfollowed(e, reached[e.key()] || at >= 0)...)
+		if g.followed(e) {
+			ds = append(ds, e.declared.checkPatterns()...)
+		}
 	}
 	return unique(ds)
 }

@@ -141,6 +141,18 @@ func (r *Route) check(p Port) (ds diag.List) {
 	return ds
 }
 
+// checkPatterns warns of paths that are written as globs or regular expressions.
+func (r *Route) checkPatterns() (ds diag.List) {
+	for _, a := range []providers.Attr[string]{r.Path, r.StripPrefix} {
+		if at := strings.IndexAny(a.V, "*?{["); at >= 0 {
+			ds = append(ds, diag.Warnf(a.At, "Pattern in a path", "The proxy compares the start of each path with %q "+
+				"literally. It doesn't route or protect the paths that this pattern stands for. Write a prefix, "+
+				"such as %q.", a.V, strings.TrimRight(a.V[:at], "(."))...)
+		}
+	}
+	return ds
+}
+
 // IsAddress reports whether a route block accepts these hosts and this path.
 func IsAddress(hosts []string, path string) bool {
 	return routePath.MatchString(path) &&
