@@ -1,6 +1,7 @@
 package zookeeper
 
 import (
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -127,4 +128,24 @@ func hasPackage(f plan.Facts) bool {
 		have, _ := steps.Package{Name: l.pkg}.In(f)
 		return have.Version != ""
 	})
+}
+
+// guardService refuses to start a server while that of another service answers on its port. Both could write to the
+// same data, and the other one would pass the checks of the new one.
+func (e *ensemble) guardService(service *plan.Resource, me member) {
+	service.Asks = append(service.Asks, askProcesses)
+	service.Refuse = func(facts map[string]plan.Facts) string {
+		f := facts[me.host]
+		status, _ := srvr(me.client).In(f)
+		unit, _ := e.asksService().In(f)
+		other, found := providers.First(processes(f), func(p process) bool {
+			return p.service != "" && p.service != e.service
+		})
+		if !found || !status.Open || unit.Running() {
+			return ""
+		}
+		return fmt.Sprintf("The service %s already runs ZooKeeper on this host, so %s would be a second server on "+
+			"the port %d. To keep %[1]s, name it in an installed block. To replace it, follow the steps in "+
+			"docs/operate/adopt.md.", other.service, e.service, e.clientPort)
+	}
 }

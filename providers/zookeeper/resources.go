@@ -54,6 +54,7 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	account := e.account(b, me)
 	cfg := d.Settings("zoo_cfg", e.zooCfg(me))
 	cfg.Refuse = e.refuse(host.Name)
+	e.guardKeys(cfg, pkg, me)
 	account.File(cfg, e.zooCfg(me), zooCfgSettings)
 	main := e.file
 	if e.pkg != "" {
@@ -71,7 +72,9 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 		return withServers(text, string(e.zooCfgOf(me)))
 	}}
 	given := e.readStores(in, d)
-	account.Process(d.Run("service"), e.startOfServer(), main)
+	service := d.Run("service")
+	account.Process(service, e.startOfServer(), main)
+	e.guardService(service, me)
 
 	qs, until := e.healthy(me)
 	wait := steps.WaitFor{
