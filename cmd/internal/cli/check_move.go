@@ -49,7 +49,7 @@ or the address of a platform's block. It contacts no host.`,
 		}
 		b, err := view.MovePage(m, a.secrets)
 		if err == nil {
-			err = replaceFile(page, b, 0o644)
+			err = replacePage(page, b)
 		}
 		if err != nil {
 			return a.fail(fileProblem(page, "Page cannot be written", err))

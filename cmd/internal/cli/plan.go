@@ -92,6 +92,9 @@ func (a *app) keep(s *session, p *planfile.Outline, f planCommandFlags) diag.Lis
 		p.Program = buildName()
 		b, err := p.Encode()
 		if err == nil {
+			err = checkOverwrite(f.out, startOfPlan)
+		}
+		if err == nil {
 			err = os.WriteFile(f.out, b, 0o600)
 		}
 		if err != nil {
@@ -112,7 +115,7 @@ func (a *app) keep(s *session, p *planfile.Outline, f planCommandFlags) diag.Lis
 func (a *app) writePage(file string, p *planfile.Outline) diag.List {
 	b, err := view.Page(p, a.secrets)
 	if err == nil {
-		err = replaceFile(file, b, 0o644)
+		err = replacePage(file, b)
 	}
 	if err != nil {
 		return fileProblem(file, "Page cannot be written", err)
