@@ -137,7 +137,7 @@ func (s *Stream) overview(list []plan.Report) string {
 			b.WriteString(s.paint(bold, upperFirst(kind)) + " " + strings.TrimRight(rows[0], " ") + "\n")
 			continue
 		}
-		b.WriteString(s.paint(bold, upperFirst(kind)+"s") + " " + tally(by[kind]) + "\n")
+		b.WriteString(s.paint(bold, upperFirst(pluralOf(kind))) + " " + tally(by[kind]) + "\n")
 		for i, row := range rows {
 			if i == mostRows {
 				fmt.Fprintf(&b, "  … %d more: -json lists all\n", len(rows)-i)

@@ -34,3 +34,11 @@ func TestReports(t *testing.T) {
 		t.Errorf("as JSON it shows\n%s", out.String())
 	}
 }
+
+func TestHeadingOfProxies(t *testing.T) {
+	s, out := paper(100)
+	Reports(s, "status", []plan.Report{{Kind: "proxy", Name: "a"}, {Kind: "proxy", Name: "b"}}, false)
+	if !bytes.Contains(out.Bytes(), []byte("Proxies 2 of 2 well")) {
+		t.Errorf("it shows\n%s", out.String())
+	}
+}

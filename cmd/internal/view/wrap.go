@@ -52,7 +52,14 @@ func plural(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
-	return itoa(n) + " " + noun + "s"
+	return itoa(n) + " " + pluralOf(noun)
+}
+
+func pluralOf(noun string) string {
+	if noun == "proxy" {
+		return "proxies"
+	}
+	return noun + "s"
 }
 
 // someOf lists at most limit names and counts the rest.
