@@ -19,6 +19,7 @@ func (p *Plan) audit(it *Item, in plan.Input) {
 	a := it.Audit(in, it.Change)
 	it.Change.Effects = slices.Concat(it.Change.Effects, a.Effects)
 	if len(a.Settings) == 0 {
+		it.Covered = it.Entry.Covered // the audit after an interrupted run needs it again
 		return
 	}
 	for i, d := range it.Change.Deltas {
