@@ -80,7 +80,7 @@ func defaultPackage(src *source.Source) string {
 func (e *ensemble) heapFile() (name string, file linux.File) {
 	heap := javaHeap(e.heap)
 	if e.unit {
-		text := fmt.Sprintf(unitText, heap)
+		text := fmt.Sprintf(unitText, e.user, e.ownerGroup(), heap)
 		if _, has := e.optionsFile(); has {
 			text = strings.Replace(text, "; exec ", "; . "+optionsPath+"; exec ", 1)
 		}

@@ -138,3 +138,11 @@ func TestLayoutRows(t *testing.T) {
 		}
 	}
 }
+
+func TestUnitRunsAsTheOwnerOfTheData(t *testing.T) {
+	e := ensembleOf(1)
+	e.pkg, e.unit, e.user = "zookeeper", true, "zk"
+	if _, unit := e.heapFile(); !strings.Contains(string(unit.Content), "\nUser=zk\nGroup=zk\n") {
+		t.Errorf("the unit is:\n%s", unit.Content)
+	}
+}

@@ -155,8 +155,8 @@ After=network-online.target
 Wants=network-online.target
 
 [Service]
-User=zookeeper
-Group=zookeeper
+User=%s
+Group=%s
 ExecStart=/bin/sh -c '. /etc/zookeeper/conf/environment; exec "$$JAVA" -cp "$$CLASSPATH:` + logging + `" -Xmx%s $$JAVA_OPTS -Dzookeeper.log.dir="$$ZOO_LOG_DIR" -Dzookeeper.root.logger=INFO,CONSOLE "$$ZOOMAIN" "$$ZOOCFG"'
 SuccessExitStatus=143
 Restart=always
