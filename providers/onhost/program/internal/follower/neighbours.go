@@ -20,6 +20,10 @@ type busyPort struct {
 // briefUse is how long a port may be in use without belonging to another program: a worker of HAProxy may be ending.
 const briefUse = 5 * time.Second
 
+// Marathon assigns service ports from this range by default. A program that has one of them is most likely the
+// balancer that the proxy replaces, so they are never reserved.
+const firstServicePort, lastServicePort = 10000, 20000
+
 var errReserved = errors.New("another program has used it, and may only be restarting; " +
 	"to take the port, set listen in a route block")
 
@@ -36,6 +40,7 @@ func (f *follower) sparingNeighbours(probe func(table.Route) error, now time.Tim
 			if err == nil {
 				delete(known, listener)
 			}
+		case r.Listen >= firstServicePort && r.Listen <= lastServicePort:
 		case port.Reserved:
 			f.state.Busy[listener] = port
 			return cmp.Or(err, errReserved)

@@ -1,41 +1,47 @@
 package follower
 
 import (
-	"fmt"
-	"net"
-	"strconv"
-	"strings"
+	"encoding/json"
+	"syscall"
 	"testing"
 	"time"
 
-	"github.com/clusterform/clusterform/providers/onhost/program/internal/haproxy"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 func TestLabelsLeaveThePortOfAStoppedProgram(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
-	own := table.Route{Listen: r.freePort(), Backends: []table.Backend{to("old", "git", 100)}}
-	neighbour, err := net.Listen("tcp", haproxy.Listener(r.settings, own))
-	r.must(err)
-	defer neighbour.Close()
-	problem := func(text string) func() bool {
-		return func() bool { return strings.Contains(fmt.Sprint(r.status().Problems), text) }
+	labelled := func(port int) table.Route { return table.Route{Listen: port, Backends: []table.Backend{{}}} }
+	declared := table.Route{Listen: 2181, Backends: []table.Backend{{Port: "zk"}}}
+	for name, c := range map[string]struct {
+		route   table.Route
+		usedFor time.Duration
+		want    error
+	}{
+		"a daemon":              {labelled(2181), time.Minute, errReserved},
+		"a worker that ends":    {labelled(2181), time.Second, nil},
+		"a block takes it":      {declared, time.Minute, nil},
+		"the previous balancer": {labelled(10001), time.Minute, nil},
+	} {
+		first, began := new(follower), time.Now()
+		for _, now := range []time.Time{began, began.Add(c.usedFor)} {
+			busy := first.sparingNeighbours(func(table.Route) error { return syscall.EADDRINUSE }, now)
+			if busy(labelled(c.route.Listen)) == nil {
+				t.Errorf("%s: a busy port is usable", name)
+			}
+		}
+
+		// As in a reboot, the follower is back before its neighbour.
+		second := new(follower)
+		saved, err := json.Marshal(first.state)
+		if err == nil {
+			err = json.Unmarshal(saved, &second.state)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		free := second.sparingNeighbours(func(table.Route) error { return nil }, began.Add(time.Hour))
+		if got := free(c.route); got != c.want {
+			t.Errorf("%s: %v", name, got)
+		}
 	}
-	r.platforms["old"].set(r.labelled("git", "git", "PORT", strconv.Itoa(own.Listen)))
-	r.follow()
-	r.until("the clash", problem("already in use"))
-	time.Sleep(briefUse)
-	r.route(routeFor("other", "git"))
-
-	// As in a reboot, the follower is back before its neighbour.
-	r.stop()
-	neighbour.Close()
-	r.follow()
-	r.until("the reservation", problem("may only be restarting"))
-	r.want("GET http://git/", "200 git")
-
-	r.route(own)
-	r.want(fmt.Sprintf("GET http://127.0.0.1:%d/", own.Listen), "200 git")
-	r.until("the end of the problem", func() bool { return len(r.status().Problems) == 0 })
 }
