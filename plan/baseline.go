@@ -78,6 +78,10 @@ func (r *Resource) baselined(in Input) Change {
 	if r.Baseline == "" || len(in.Changed) > 0 || in.Owned != nil && !in.Owned.Adopted {
 		return c
 	}
+	if c.Blind && in.Found { // its operations would also remove the differences that the baseline covers
+		return Change{Action: None, Left: true, Blind: true,
+			Notes: []string{"its platform doesn't answer, so the next plan compares it"}}
+	}
 	same := func(c Change) bool {
 		d, ok := r.DifferenceOf(c)
 		return ok && d.Digest == r.Baseline && (!d.Secret || r.BaselineKey.IsSet())

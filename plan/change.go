@@ -154,6 +154,9 @@ type Change struct {
 	Starts bool
 	// Left: the resource differs from its declaration, and its Baseline covers the difference.
 	Left bool
+	// Blind: the resource's API doesn't answer, so the operations compare it when it does. With Left, the next
+	// plan does that.
+	Blind bool
 	// KeepsProcess: the change of a service doesn't make its process read any settings.
 	KeepsProcess bool
 	// Notes are things worth knowing that are not part of the change: an

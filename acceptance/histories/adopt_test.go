@@ -97,6 +97,9 @@ func (t *trial) adopt() {
 	}
 	t.onlyMain = true
 	t.look()
+	// The block of an app with an open route has further labels, so the app gets a baseline.
+	t.putApp("wiki", servicePort+2, map[string]string{"HAPROXY_GROUP": "external",
+		"HAPROXY_0_VHOST": "wiki.example.com"})
 	t.putForeignApps()
 	t.demandOddSettings()
 

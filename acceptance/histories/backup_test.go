@@ -41,6 +41,9 @@ func (t *trial) restore(n int, at cut) {
 			back[k] = saved[k]
 			reverts = append(reverts, appName(k.of))
 		}
+		if k.kind == appOf && k.name == "version" && t.seen[k] == "" {
+			t.revived = append(t.revived, k.of)
+		}
 	}
 
 	t.declared = declared

@@ -64,7 +64,9 @@ var changes = []change{
 		if n%2 == 1 {
 			name, a.port, a.route = "blog", 31081, "blog.example.com"
 		}
-		toggle(c.apps, name, a)
+		if !slices.Contains(t.revived, "main/"+name) {
+			toggle(c.apps, name, a)
+		}
 	}, succeeds},
 	{"platform", 1, func(_ *trial, c *config, _ int) { c.moveWeb("") }, succeeds},
 	{"route", 1, func(_ *trial, c *config, _ int) {
@@ -164,6 +166,7 @@ var actions = []action{
 		t.w.systemctl(t.stopped.of, "stop", t.stopped.name)
 		t.look()
 	}},
+	{"outage", 1, nil, func(t *trial, _ change, _ int) { t.repairMarathon() }},
 	{"reboot", 1, nil, func(t *trial, _ change, n int) {
 		t.repair()
 		members := append(slices.Clone(t.declared.agents), "m1", "m2")
@@ -370,6 +373,19 @@ func (t *trial) repair() {
 	down := slices.ContainsFunc(t.declared.agents, func(h string) bool { return !t.seen.runs(h, "mesos-slave") })
 	if t.unfinished || t.stopped != (key{}) || down {
 		t.apply(succeeds, cut{})
+	}
+}
+
+// repairMarathon stops Marathon in a cluster that is as declared. The apply that starts it must replace no task.
+func (t *trial) repairMarathon() {
+	t.settle()
+	before := t.seen.where(kind(taskOf))
+	t.stopped = key{pidOf, "m1", "marathon"}
+	t.w.systemctl(t.stopped.of, "stop", t.stopped.name)
+	t.look()
+	t.repair()
+	if replaced := differences(before, t.seen.where(kind(taskOf))); len(replaced) > 0 {
+		panic(violation{"starting Marathon replaces no task", fmt.Sprint(replaced)})
 	}
 }
 

@@ -33,6 +33,8 @@ type trial struct {
 	// retired are the adopted agents that were undeclared in the last complete run, or in one since.
 	retired   []string
 	handEdits []snapshot
+	// revived are the apps that a restore has brought back. They count as adopted, so steps keep their blocks.
+	revived []string
 }
 
 // violation ends a trial, as a panic.

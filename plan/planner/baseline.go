@@ -9,6 +9,16 @@ import (
 // next plan shows whether they still differ. It needs Options.Baseline.
 func (p *Plan) Baseline() plan.Baseline { return p.differs }
 
+// Uncompared returns the resources with a baseline that the plan leaves alone because their API doesn't answer.
+func (p *Plan) Uncompared() (addresses []string) {
+	for _, it := range p.Items {
+		if it.Change.Left && it.Change.Blind {
+			addresses = append(addresses, string(it.Addr))
+		}
+	}
+	return addresses
+}
+
 // differ records what the items would change. Differences that the baseline covers aren't among
 // them.
 func (p *Plan) differ() {

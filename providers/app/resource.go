@@ -61,6 +61,7 @@ func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final
 		return plan.Change{Action: plan.Unknown}, true
 	case s.Unread != "":
 		c.Why = []string{s.platform() + " doesn't answer yet, so this is decided when it does: " + s.Unread}
+		c.Blind = true
 		if in.Owned == nil {
 			c.Action = plan.Create
 		}

@@ -53,6 +53,8 @@ type pass struct {
 	// a killed run was still finishing a step. Only one: if hosts keep changing, somebody is
 	// working on them.
 	again bool
+	// compares says that the previous plan couldn't compare some resources.
+	compares bool
 }
 
 // told reports whether the previous pass announced this plan.
@@ -127,7 +129,27 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 			return nil, ds
 		}
 	}
+	if len(p.Uncompared()) > 0 && !p.Later() {
+		return s.compareAgain(p, how, last)
+	}
 	return s.after(ctx, p, how)
+}
+
+// compareAgain returns a pass for the resources that a plan couldn't compare, if that plan may have repaired their API.
+func (s *Session) compareAgain(p *planner.Plan, how How, last *pass) (*pass, diag.List) {
+	names := diag.Listed(p.Uncompared(), 5)
+	switch {
+	case p.Empty() || last.compares:
+		ds := diag.List{{Summary: "Platform doesn't answer",
+			Detail: fmt.Sprintf("clusterform couldn't compare %s. Repair the platform, and apply again.", names)}}
+		s.view.Diagnostics(ds)
+		return nil, ds
+	case how.Saved != nil:
+		s.view.Say(fmt.Sprintf("This plan left out %s, whose platform didn't answer. Make a new plan.", names))
+		return nil, nil
+	}
+	s.view.Say(fmt.Sprintf("Planning again, to compare %s.", names))
+	return &pass{again: true, compares: true}, nil
 }
 
 const replanning = "The hosts changed before they were locked. Nothing was changed yet: planning again."
