@@ -289,18 +289,18 @@ func (f *fitting) port(ports []Port) {
 func (f *fitting) exposedPort(ports []Port) {
 	exposed, ownProgram := f.image.Exposed()
 	want := ports[0].Container
-	if len(exposed) == 0 || f.names(want.V) {
+	if f.names(want.V) {
 		return
 	}
-	isExposed := func(p Port) bool { return slices.Contains(exposed, p.Container.V) }
+	mayListen := func(p Port) bool { return len(exposed) == 0 || slices.Contains(exposed, p.Container.V) }
 	_, declared := containerPort(ports, f.start.Port)
 	switch {
-	case !slices.ContainsFunc(ports, isExposed):
+	case !slices.ContainsFunc(ports, mayListen):
 		f.ds = append(f.ds, diag.Warnf(want.At, "Image exposes another port",
 			"%s exposes %s, but not %d. If the app doesn't listen there, no request reaches it. Correct container, "+
 				"or set PORT = \"%[3]d\" in env if the app listens on PORT.",
 			f.block, strings.Join(providers.Map(exposed, strconv.Itoa), ", "), want.V)...)
-	case ownProgram && f.start.PortImplied && isPort(f.start.Port) && !declared && isExposed(ports[0]):
+	case ownProgram && f.start.PortImplied && isPort(f.start.Port) && !declared && mayListen(ports[0]):
 		f.ds = append(f.ds, diag.Warnf(want.At, "PORT isn't the container's port",
 			"The variable PORT will be %s instead of %d. If the program of %s listens on PORT, no request reaches "+
 				"it. Set PORT = \"%[2]d\" in env.", f.start.Port, want.V, f.block)...)
