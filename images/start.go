@@ -56,12 +56,19 @@ func (s Source) with(image llb.State) llb.State {
 		llb.WithCustomName("add the image to "+s.Name))
 }
 
-// StartReport is the file that the state of a StartCheck has; see ParseStart.
+// StartReport is the file that the state of a watched test has; see ParseStart.
 const StartReport = "/report"
 
-// StartCheck is a test that never fails, and reports what the app did until it was idle for some time.
+// StartCheck is a watched test without variables and volumes.
 func StartCheck(at diag.Range, idle time.Duration) Test {
-	return Test{At: at, idle: idle, Timeout: 10 * idle}
+	return Test{At: at, noVolumes: true}.Watched(idle)
+}
+
+// Watched returns a test that starts the app in the same way. It never fails, and reports what the app
+// did until it was idle for some time.
+func (t Test) Watched(idle time.Duration) Test {
+	t.idle, t.Timeout = idle, 10*idle
+	return t
 }
 
 // Start is what an app did after its start.

@@ -38,7 +38,8 @@ type Test struct {
 	// Timeout isn't part of the input: a slower builder needs no new image.
 	Timeout time.Duration `json:"-"`
 
-	idle time.Duration // set by StartCheck
+	idle      time.Duration // set by Watched
+	noVolumes bool
 }
 
 // Describe says in a few words what is tested.
@@ -70,7 +71,7 @@ func (t Test) process(c ocispecs.ImageConfig) []string {
 func (t Test) volumes(c ocispecs.ImageConfig) (dirs []string) {
 	for dir := range c.Volumes {
 		dir = path.Join("/", dir)
-		if t.idle == 0 && !slices.ContainsFunc(t.Tmpfs, func(d string) bool { return path.Clean(d) == dir }) {
+		if !t.noVolumes && !slices.ContainsFunc(t.Tmpfs, func(d string) bool { return path.Clean(d) == dir }) {
 			dirs = append(dirs, dir)
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"time"
 )
 
 func main() {
@@ -28,6 +29,14 @@ func main() {
 	if len(os.Args) > 2 {
 		fmt.Println(os.Args[2], string(text), os.Getuid(), os.Getenv("HOME"), os.WriteFile("/data/x", nil, 0o600))
 		return
+	}
+	if busy, err := time.ParseDuration(os.Getenv("FAIL_AFTER")); err == nil {
+		go func() {
+			for start := time.Now(); time.Since(start) < busy; {
+			}
+			fmt.Println("can't load the app")
+			os.Exit(4)
+		}()
 	}
 	if _, err = os.OpenFile("/dev/stdout", os.O_WRONLY, 0); err == nil {
 		fmt.Println("listening on", string(text))
@@ -99,6 +108,7 @@ func TestTested(t *testing.T) {
 		{test(`port = 80`, `env = { BIND = "127.0.0.1" }`, soon), `only answers on 127.0.0.1.*listening on 127.0.0.1:80`},
 		{test(`port = 80`, `env = { BIND = "127.0.0.2" }`, soon), `port 80 is open, but not on all IPv4 addresses`},
 		{test(fmt.Sprint("port = ", taken), everywhere, soon), fmt.Sprintf(`nothing listens on port %d, only on 80`, taken)},
+		{test(`port = 80`, `env = { BIND = "0.0.0.0", FAIL_AFTER = "4s" }`), `exit status 4.*can't load the app`},
 		{test(`url = "http://localhost/gone"`, everywhere), `/gone answers with status 404`},
 		{test(`command = "true"`, everywhere), `test /bin/sh -ec true failed.*status 127`},
 		{test(`port = 80`, `read_only = true`, everywhere), `status 73.*read-only file system`},

@@ -122,7 +122,22 @@ func (c startCheck) refuse(got images.Start, source images.Source, evidence stri
 }
 
 func (c startCheck) start(ctx context.Context, name string, files llb.State, idle time.Duration) (images.Start, error) {
-	state, err := c.graph.Test(images.StartCheck(c.sources[0].At, idle), name+c.on, files, c.image)
+	return c.watch(ctx, images.StartCheck(c.sources[0].At, idle), name+c.on, files)
+}
+
+// survives refuses a server that passed the test of a port, but fails while it loads its app. Servers
+// such as gunicorn open the port first, and the kernel accepts connections for them.
+func (c startCheck) survives(ctx context.Context, t images.Test, name string) error {
+	got, err := c.watch(ctx, t.Watched(idleInImage), name+", until the app is idle", c.files)
+	if err != nil || got.Status == 0 {
+		return err
+	}
+	reason := fmt.Sprintf("the program opens port %d, but then ends with exit status %d", t.Port, got.Status)
+	return &failedTest{name: name, at: t.At, reason: reason, output: lastLines(got.Output)}
+}
+
+func (c startCheck) watch(ctx context.Context, t images.Test, name string, files llb.State) (images.Start, error) {
+	state, err := c.graph.Test(t, name, files, c.image)
 	if err != nil {
 		return images.Start{}, err
 	}

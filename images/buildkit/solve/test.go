@@ -85,6 +85,9 @@ func (l *Solver) test(ctx context.Context, gw gateway.Client, c *builder.Conn, r
 				return err
 			}
 			output, err := runTest(ctx, gw, state, p, failedTest{name: name, at: t.At})
+			if err == nil && t.Port != 0 && t.URL == "" {
+				err = startCheck{gw: gw, graph: graph, files: files, image: image}.survives(ctx, t, name)
+			}
 			if err != nil {
 				return err
 			}
