@@ -247,7 +247,7 @@ func TestKnownHistories(t *testing.T) {
 		"apply move 0, apply move 1, kill move 40, apply broken-app 1, apply platform 0, kill move 260, rollback 0",
 		"adopt 0, apply proxy 0, adopted-app 1, adopted-app 0, apply proxy 0, rollback 0",
 		"adopt 0, restore 0, apply zookeeper 0, rollback 0, restore 253",
-		"adopt 0, outage 0, adopted-app 0, outage 0",
+		"adopt 0, outage 0, rollback 0, adopted-app 0, outage 0",
 		"adopt 0, edit 259, maintain 15, kill rack 79, edit 787",
 		"adopt 0, leave 0, drop 1, apply host 0, volume 1",
 		"adopt 0, stop 8, apply rack 0, apply timeout 0, restore 593",

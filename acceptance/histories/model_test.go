@@ -161,7 +161,9 @@ func staleFlag(s snapshot, host string) string {
 // restarts reports whether a run has a reason to restart a daemon.
 func (t *trial) restarts(o *outcome, daemon key) bool {
 	zookeeper := func(k key) bool { return strings.HasPrefix(k.name, zooCfg) }
-	if slices.Contains(o.maintained, daemon.of) {
+	settings := key{fileOf, daemon.of, "/etc/default/marathon"}
+	reconfigured := daemon.name == "marathon" && o.before[settings] != o.after[settings]
+	if reconfigured || slices.Contains(o.maintained, daemon.of) {
 		return true
 	}
 	switch daemon.name {
