@@ -90,8 +90,9 @@ func (t *tree) zone() []Finding {
 		return nil
 	}
 	return []Finding{{Rule: "time-zones", Kind: Missing, Severity: Warning, Path: file,
-		Why: fmt.Sprintf("The environment sets TZ=%s, but the image lacks this zone: the app silently uses UTC.", tz),
-		Do:  "Add a take step with = [\"timezones\"], from a stage with the package tzdata, or set TZ=UTC."}}
+		Why: fmt.Sprintf("The environment sets TZ=%s, but the image lacks this zone. The app silently uses UTC, "+
+			"unless it has its own zones, as Java does.", tz),
+		Do: "Add a take step with = [\"timezones\"], from a stage with the package tzdata, or set TZ=UTC."}}
 }
 
 // dangling reports links that lead nowhere: one by one where that is known to

@@ -32,7 +32,7 @@ const multiarch = `(?:/[^/]+-linux-[^/]+)?`
 var runtimes = []Runtime{
 	{Name: "Java", file: regexp.MustCompile(`^(.*)/lib/(?:[^/]+/)?(?:jli/)?libjli\.so$`), tmp: true,
 		Core:  []string{"$1/lib/server/libjvm.so", "$1/lib/*/server/libjvm.so", "$1/lib/libjava.so"},
-		Files: []string{"$1/lib", "$1/conf", "$1/release", "$1/legal", "$1/jre/lib"},
+		Files: []string{"$1/lib", "$1/conf", "$1/release", "$1/legal", "$1/jre/lib", "/etc/mime.types"},
 		Omit:  []string{"$1/lib/src.zip", "$1/lib/ct.sym"}},
 	{Name: "Java's fonts", file: regexp.MustCompile(`/libfontmanager\.so$`),
 		Files: []string{"/usr/{lib,lib64,lib/*-linux-*}/libfontconfig.so.1"}},

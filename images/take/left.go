@@ -97,6 +97,16 @@ func (s *selection) librarySettings() {
 	}
 }
 
+// mediaTypes takes the table of media types for programs that name it. Servers in Go know only a few types without it.
+func (s *selection) mediaTypes() {
+	const table = "/etc/mime.types"
+	for _, n := range s.programs {
+		if s.lacks(table) && s.contains(n, table) {
+			s.add(table, cause{why: "media types of " + n.path, rank: linked, at: s.request.At, optional: true})
+		}
+	}
+}
+
 // leftSettings returns the files in /etc that the image lacks, of the packages from one source. It leaves out those
 // that not everybody may read.
 func (s *selection) leftSettings(source string) (files []string) {

@@ -247,3 +247,14 @@ func TestTakesTheSettingsThatALibraryNames(t *testing.T) {
 		}
 	}
 }
+
+func TestTakesMediaTypesForProgramsThatNameThem(t *testing.T) {
+	const table = "/etc/mime.types"
+	from := debian.plus(memory{"/usr/bin/server": program("") + table, table: "video/mp4 mp4"})
+	for name, want := range map[string]string{"server": from[table], "sh": ""} {
+		got, _ := made(t, from, mustSelect(t, Request{Programs: list(name)}, stage(from), Target{}))
+		if got[table] != want {
+			t.Errorf("%s gets %q", name, got[table])
+		}
+	}
+}

@@ -99,6 +99,7 @@ func Select(r *Request, from Stage, to Target) (*Layer, error) {
 	s.boundLibraries()
 	s.link()
 	s.librarySettings()
+	s.mediaTypes()
 	s.extras()
 	s.link()
 	s.runtimeAccounts()
