@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -139,6 +140,9 @@ func (c change) successor(v view, want object, paths []string) object {
 			set(want, part, v.Spec[part])
 		}
 	}
+	if slices.ContainsFunc(paths, replacesTasks) {
+		v.renewPorts(want)
+	}
 	set(want, forceUpdate, get(v.Spec, forceUpdate))
 	labels, healthy := made(want, "Labels"), v.lastHealthy(c.Interrupted)
 	switch labels[swarm.OwnerLabel], labels[healthyLabel] = c.swarm.Owner, healthy; {
@@ -150,6 +154,24 @@ func (c change) successor(v view, want object, paths []string) object {
 		labels[previousLabel] = healthy
 	}
 	return want
+}
+
+// renewPorts makes Swarm publish the ports of a spec anew. For a port that Docker picks, Swarm keeps the old number and
+// protocol of its target unless the number of ports changes (manager/allocator/portallocator.go of SwarmKit). So the
+// spec gets that port twice, which Docker publishes once.
+func (v view) renewPorts(want object) {
+	all := as[[]relay.Port](get(want, ports))
+	for _, p := range all {
+		p.Protocol = cmp.Or(p.Protocol, "tcp")
+		picked := p.PublishMode == "host" && p.PublishedPort == 0
+		known := slices.ContainsFunc(v.Endpoint.Ports, func(old relay.Port) bool {
+			return old.TargetPort == p.TargetPort
+		})
+		if picked && known && len(all) == len(v.Endpoint.Ports) && !slices.Contains(v.Endpoint.Ports, p) {
+			add(want, ports, p)
+			return
+		}
+	}
 }
 
 // undone explains why the service differs at some paths although Swarm has accepted the spec.

@@ -161,6 +161,19 @@ func essential(spec object) object {
 		}
 	}
 	out, _ = pruned(out, "").(object)
+	if published := list(out, ports); len(published) > 1 { // see view.renewPorts
+		set(out, ports, distinct(published))
+	}
+	return out
+}
+
+// distinct returns a list without its repeated items.
+func distinct(all []any) (out []any) {
+	for _, item := range all {
+		if !slices.ContainsFunc(out, func(other any) bool { return reflect.DeepEqual(item, other) }) {
+			out = append(out, item)
+		}
+	}
 	return out
 }
 

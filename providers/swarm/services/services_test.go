@@ -277,6 +277,18 @@ func TestLabelChangeKeepsTheTemplate(t *testing.T) {
 	}
 }
 
+func TestPortLosesItsFixedNumber(t *testing.T) {
+	e, a := captured(t), declare(t, strings.Replace(plain, "host = 8080", "", 1))
+	spec := sent(t, e.move(a, app.Deploy, e.state(a, plan.Input{}), steps.Turn{}))
+	if len(list(spec, ports)) != 2 {
+		t.Errorf("Swarm would keep port 8080 for %v", get(spec, ports))
+	}
+	e.service("plain")["Spec"] = spec
+	if deltas := e.state(a, plan.Input{}).Deltas; len(deltas) > 0 {
+		t.Errorf("the second plan has %+v", deltas)
+	}
+}
+
 func TestFailuresEndTheWait(t *testing.T) {
 	for state, want := range map[string]string{"rollback_completed": "has rolled the update", "": "for labels.team"} {
 		e, a := captured(t), declare(t, strings.Replace(plain, `team = "a"`, `team = "b"`, 1))
