@@ -38,6 +38,8 @@ type DockerfileNeeds struct {
 	Agents []string
 	// HostNetwork: a step asks for the network of the builder's host.
 	HostNetwork bool
+	// Start is what the target says of its containers.
+	Start DockerfileStart
 }
 
 // DockerfileSecret is a secret that a step of a Dockerfile mounts.
@@ -91,6 +93,9 @@ func ReadDockerfile(text []byte, target string, args map[string]string) Dockerfi
 		last = i + 1
 	}
 	r.visit(last-1, &out)
+	if last > 0 {
+		out.Start = r.start(last-1, args)
+	}
 	for _, list := range []*[]string{&out.Bases, &out.Args, &out.Agents} {
 		slices.Sort(*list)
 		*list = slices.Compact(*list)

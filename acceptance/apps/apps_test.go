@@ -74,6 +74,10 @@ func loadApps(t *testing.T, text string) (*eval.Result, diag.List) {
 	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(appsBefore+text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	const dockerfile = "FROM scratch AS base\nARG WEB=80\nEXPOSE $WEB\nFROM base\nCMD [\"/app\"]\n"
+	if err := os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte(dockerfile), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	return eval.Load(eval.Options{Dir: dir, Providers: all.Providers(), Known: func(addr plan.Addr, x providers.Expansion) map[string]cty.Value {
 		h, ok := x.Handle.(*image.Handle)
 		if !ok {

@@ -67,6 +67,10 @@ image "minimal" {
   entrypoint = ["python3", "/server.py"]
   tags       = ["registry.example.com/${each.key}:1"]
 }
+image "file" {
+  dockerfile {}
+  tags = ["registry.example.com/file:1"]
+}
 image "derived" {
   from = image.minimal["bare"]
   tags = ["registry.example.com/derived:1"]
@@ -138,7 +142,20 @@ func TestAppsKnowTheirImage(t *testing.T) {
 		{"program has a fixed port", all, `image = image.exposed["fixed"]` + "\n" + published, "", "", corrected},
 		{"program of the base", all, `image = image.exposed["inherited"]` + "\n" + published, "", "", corrected},
 		{"not exposed", all, own + `port "http" { container = 8080 }`, `exposes 80, but not 8080`, "", ""},
+		{"no number", all, own + `port "http" {}`, `made for the port 80`, "", ""},
+		{"no number, but PORT", all, works + `port "http" {}`, "", "", ""},
+		{"no number, but a variable", all, own + "command = \"app -p $PORT_HTTP\"\nport \"http\" {}", "", "", ""},
+		{"no number, but that of the host", all, own + `port "http" { host = 80 }`, "", "", ""},
+		{"no PORT in a pod", "marathon", "container \"a\" {\n" + works +
+			"cpus = 1\nmemory = \"64MB\"\nport \"http\" {}\n}", `made for the port 80`, "", ""},
+		{"own fields", "marathon", works + "marathon {\nnetworks = [{ mode = \"container/bridge\" }]\n" +
+			"container = { portMappings = [{ containerPort = 80 }] }\n}", `host instead of 80`, "", corrected},
+		{"Dockerfile", all, "image = image.file\n" + published, `31080 instead of 80`, "", corrected},
+		{"Dockerfile has another port", all, "image = image.file\n" + admin, `exposes 80, but not 9000`, "", ""},
 
+		{"no shell in a Dockerfile", all, "image = image.file\ncommand = \"app\"", "needs a shell", "", ""},
+		{"no shell for own fields", "marathon", bare + `marathon { json = jsonencode({ cmd = "app" }) }`,
+			"needs a shell", "", ""},
 		{"no shell", all + " metronome", bare + `command = "python3 a.py"`, "needs a shell.*no task starts", "", ""},
 		{"no shell for the check", all, bare + `health { command = "true" }`, "needs a shell.*healthy", "", ""},
 		{"no shell for readiness", "kubernetes", bare + "kubernetes {\nreadiness { command = \"true\" }\n}",

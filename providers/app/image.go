@@ -1,8 +1,10 @@
 package app
 
 import (
+	"cmp"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +27,8 @@ type Built interface {
 	// Variable returns the value that a variable has if a container doesn't set it, and whether a
 	// template uses it.
 	Variable(name string) (fallback string, templated bool)
+	// Settings returns the text of its command, variables, written files and templates.
+	Settings() string
 	// Names reports whether its settings have a port's number anywhere but as the default of PORT.
 	Names(port int) bool
 	// Exposed returns the numbers in its expose, and whether it declares the program that listens there.
@@ -53,6 +57,10 @@ type Start struct {
 	Sets func(name string) bool
 	// Entrypoint is the command that replaces the image's entrypoint, "" for none.
 	Entrypoint string
+	// InShell says that this command runs in /bin/sh, and Ports are the numbers of the ports in the container.
+	// Platforms whose own fields can't declare these may leave them out.
+	InShell bool
+	Ports   []int
 	// Port is the value of PORT if Sets has it. PortImplied says that the platform chose it.
 	Port        string
 	PortImplied bool
@@ -171,8 +179,8 @@ func (f *fitting) shell(health *Health) {
 			"A command line runs in /bin/sh, which no step of %s names. Without it, %s. %s, or add \"/bin/sh\" to "+
 				"the programs of a take step.", f.block, consequence, remedy)...)
 	}
-	if f.Command.V.Line != "" {
-		warn(f.Command.At, "no task starts", "Write command as a list")
+	if f.Command.V.Line != "" || f.start.InShell {
+		warn(f.Command.Place(f.Image.At), "no task starts", "Write command as a list")
 	}
 	if health != nil && health.Command.V != "" {
 		warn(health.Command.At, "no task becomes healthy", "Check with http or port")
@@ -250,7 +258,17 @@ func (f *fitting) variables() {
 
 // port looks for a port of the container on which the image's app won't listen.
 func (f *fitting) port(ports []Port) {
-	if len(ports) == 0 || !ports[0].Container.Set {
+	if len(ports) == 0 {
+		f.certain = false // the app's own fields may also have the variables
+		for _, number := range f.start.Ports {
+			ports = append(ports, Port{Container: providers.Attr[int]{V: number, Set: number != 0, At: f.Image.At}})
+		}
+	}
+	if len(ports) == 0 {
+		return
+	}
+	if !ports[0].Container.Set {
+		f.chosenPort(ports)
 		return
 	}
 	fallback, templated := f.image.Variable("PORT")
@@ -283,6 +301,30 @@ func (f *fitting) port(ports []Port) {
 			"%s uses the variable PORT, which will be %s instead of %d. If the app listens on PORT, no request "+
 				"reaches it. Set PORT = \"%[3]d\" in env.", f.block, value, want.V)...)
 	}
+}
+
+// portVariable matches the use of a variable with a port that the platform has chosen, other than PORT.
+var portVariable = regexp.MustCompile(`\$[{(]?(PORT[S\d_]|ENDPOINT_|EP_)`)
+
+// chosenPort is for a first port without a number in the container. The app must learn that number from a variable.
+func (f *fitting) chosenPort(ports []Port) {
+	settings := f.image.Settings() + " " + f.start.Entrypoint + " " + f.settings()
+	fallback, templated := f.image.Variable("PORT")
+	readsPort := templated || fallback != "" || strings.Contains(strings.ReplaceAll(settings, "{", ""), "$PORT")
+	if portVariable.MatchString(settings) || readsPort && f.start.PortImplied {
+		return
+	}
+	listens, _ := f.image.Exposed()
+	if number, err := strconv.Atoi(cmp.Or(f.start.Port, fallback)); readsPort && err == nil {
+		listens = []int{number}
+	}
+	reaches := func(p Port) bool { return slices.Contains(listens, p.Container.Or(p.Host.V)) }
+	if len(listens) == 0 || slices.ContainsFunc(ports, reaches) || ports[0].Host.V != 0 && f.names(ports[0].Host.V) {
+		return
+	}
+	f.ds = append(f.ds, diag.Warnf(cmp.Or(ports[0].Range, f.Image.At), "Port has no number in the container",
+		"%s is made for the port %d, but the platform sends requests to another one. Unless the app takes its port "+
+			"from a variable of the platform, none reaches it. Set container = %[2]d.", f.block, listens[0])...)
 }
 
 // exposedPort is for images whose settings don't use PORT. Their program may still read it.
@@ -325,8 +367,13 @@ func isPort(value string) bool {
 
 // names reports whether the image, the task's command or one of its variables has a port's number.
 func (f *fitting) names(port int) bool {
-	texts := slices.Concat(f.Command.V.Args, []string{f.Command.V.Line}, slices.Collect(maps.Values(f.Env.V.Values)))
 	notDigit := func(r rune) bool { return r < '0' || r > '9' }
-	numbers := strings.FieldsFunc(strings.Join(texts, " "), notDigit)
+	numbers := strings.FieldsFunc(f.settings(), notDigit)
 	return f.image.Names(port) || slices.Contains(numbers, strconv.Itoa(port))
+}
+
+// settings returns the text of the task's command and variables.
+func (f *fitting) settings() string {
+	texts := slices.Concat(f.Command.V.Args, []string{f.Command.V.Line}, slices.Collect(maps.Values(f.Env.V.Values)))
+	return strings.Join(texts, " ")
 }

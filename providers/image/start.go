@@ -2,6 +2,7 @@ package image
 
 import (
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -53,7 +54,7 @@ func startOf(r *images.Recipe, s *images.Stage) start {
 
 func imageStart(r *images.Recipe) start {
 	if r.Dockerfile != nil {
-		return start{env: map[string]string{}}
+		return dockerfileStart(r.Dockerfile.Needs.Start)
 	}
 	out := startOf(r, r.Final())
 	for _, t := range r.Templates {
@@ -67,6 +68,18 @@ func imageStart(r *images.Recipe) start {
 	out.volumes = append(out.volumes, r.Config.Volumes...)
 	out.exposed = append(out.exposed, r.Config.Expose...)
 	out.program = out.program || len(r.Config.Entrypoint)+len(r.Config.Command) > 0
+	return out
+}
+
+func dockerfileStart(d images.DockerfileStart) start {
+	out := start{env: map[string]string{}, texts: slices.Concat(d.Entrypoint, d.Command),
+		exposed: slices.Clone(d.Expose), entrypoint: d.Entrypoint}
+	maps.Copy(out.env, d.Env)
+	out.program = len(out.texts) > 0
+	mayAddShell := d.Runs || slices.ContainsFunc(d.Copies, func(to string) bool {
+		return slices.Contains([]string{"/", "/bin", "/bin/sh", "/usr", "/usr/bin"}, path.Join("/", to))
+	})
+	out.lacksShell = (d.Base == "scratch" || isDistroless(d.Base)) && !mayAddShell
 	return out
 }
 
@@ -148,14 +161,19 @@ func (h *Handle) Variable(name string) (fallback string, templated bool) {
 	return fallback, templated
 }
 
-// Names implements app.Built.
-func (h *Handle) Names(port int) bool {
+// Settings implements app.Built.
+func (h *Handle) Settings() string {
 	s := imageStart(h.Product.Recipe)
 	delete(s.env, "PORT")
 	texts := slices.AppendSeq(s.texts, maps.Values(s.env))
 	for _, t := range s.templates {
 		texts = append(texts, string(t.Content))
 	}
-	text := referenceTo("PORT").ReplaceAllString(strings.Join(texts, "\n"), " ")
+	return strings.Join(texts, "\n")
+}
+
+// Names implements app.Built.
+func (h *Handle) Names(port int) bool {
+	text := referenceTo("PORT").ReplaceAllString(h.Settings(), " ")
 	return regexp.MustCompile(`\b` + strconv.Itoa(port) + `\b`).MatchString(text)
 }

@@ -13,6 +13,7 @@ func Start(def, docker JSON, implied *regexp.Regexp) app.Start {
 	var s app.Start
 	env, unknown := map[string]string{}, false
 	s.Entrypoint, _ = def["cmd"].(string)
+	s.InShell = s.Entrypoint != ""
 	for name, v := range Member(def, "env") {
 		env[name], _ = v.(string) // or a secret
 	}

@@ -21,10 +21,18 @@ func (a App) Starts(container string) app.Start {
 	if isPod(a.def) {
 		return a.podStart(member(a.def, "containers", container))
 	}
+	s := a.appStart(firstHostPort(normal(a.def, a.Version)))
+	for _, mapping := range objects(member(a.def, "container")["portMappings"]) {
+		s.Ports = append(s.Ports, int(number(mapping["containerPort"], 0)))
+	}
+	return s
+}
+
+// appStart takes the value that Marathon gives PORT.
+func (a App) appStart(port string) app.Start {
 	variables := fmt.Sprintf(setInApps, regexp.QuoteMeta(a.VariablePrefix))
 	docker := member(a.def, "container", "docker")
 	s := definition.Start(a.def, docker, regexp.MustCompile(variables))
-	port := firstHostPort(normal(a.def, a.Version))
 	if port == "" || s.Sets("PORT") {
 		return s
 	}
@@ -60,5 +68,7 @@ func (a App) podStart(c object) app.Start {
 	if exec["overrideEntrypoint"] == true && command["argv"] != nil {
 		as["cmd"] = fmt.Sprint(command["argv"])
 	}
-	return definition.Start(as, nil, regexp.MustCompile(fmt.Sprintf(setInPods, regexp.QuoteMeta(a.VariablePrefix))))
+	s := definition.Start(as, nil, regexp.MustCompile(fmt.Sprintf(setInPods, regexp.QuoteMeta(a.VariablePrefix))))
+	s.InShell = command["shell"] != nil
+	return s
 }

@@ -1,0 +1,64 @@
+package images
+
+import (
+	"maps"
+
+	"github.com/moby/buildkit/frontend/dockerfile/instructions"
+)
+
+// DockerfileStart is what a stage of a Dockerfile, with the stages that it begins with, says of its containers.
+type DockerfileStart struct {
+	// Base is the image at the bottom, or scratch.
+	Base                        string
+	Env                         map[string]string
+	Expose, Entrypoint, Command []string
+	// Runs says that a step runs a command, and Copies has the targets of COPY and ADD.
+	Runs   bool
+	Copies []string
+}
+
+// start reads the stage with a number. args are the given arguments.
+func (r *dockerfileReader) start(stage int, args map[string]string) DockerfileStart {
+	scope := maps.Clone(r.env)
+	expand := func(word string) string {
+		value, _, _ := r.lex.ProcessWord(word, scope) // the frontend reports mistakes
+		return value
+	}
+	out := DockerfileStart{Base: expand(r.stages[stage].BaseName), Env: map[string]string{}}
+	if earlier, ok := instructions.HasStage(r.stages[:stage], out.Base); ok {
+		out = r.start(earlier, args)
+		maps.Copy(scope, out.Env)
+	}
+	for _, c := range r.stages[stage].Commands {
+		switch c := c.(type) {
+		case *instructions.ArgCommand:
+			for _, a := range c.Args {
+				if value, given := args[a.Key]; given {
+					scope[a.Key] = value
+				} else if a.Value != nil {
+					scope[a.Key] = expand(*a.Value)
+				}
+			}
+		case *instructions.EnvCommand:
+			for _, pair := range c.Env {
+				out.Env[pair.Key] = expand(pair.Value)
+			}
+			maps.Copy(scope, out.Env)
+		case *instructions.ExposeCommand:
+			for _, port := range c.Ports {
+				out.Expose = append(out.Expose, expand(port))
+			}
+		case *instructions.EntrypointCommand:
+			out.Entrypoint = c.CmdLine
+		case *instructions.CmdCommand:
+			out.Command = c.CmdLine
+		case *instructions.RunCommand:
+			out.Runs = true
+		case *instructions.CopyCommand:
+			out.Copies = append(out.Copies, expand(c.DestPath))
+		case *instructions.AddCommand:
+			out.Copies = append(out.Copies, expand(c.DestPath))
+		}
+	}
+	return out
+}
