@@ -68,7 +68,7 @@ func url(p minimal.Package, s minimal.Software) string {
 		space, name = name[:i], name[i+1:]
 	}
 	if p.Type == "pypi" {
-		name = strings.ToLower(strings.ReplaceAll(name, "_", "-"))
+		name = strings.ToLower(strings.NewReplacer("_", "-", ".", "-").Replace(name)) // as PyPI does (PEP 503)
 	}
 	return packageurl.NewPackageURL(p.Type, space, name, p.Version, packageurl.QualifiersFromMap(qualifiers), "").ToString()
 }
