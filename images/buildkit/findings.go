@@ -3,6 +3,7 @@ package buildkit
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -74,8 +75,9 @@ func (l *lane) explain(ctx context.Context, m images.Make, digest string, f *sol
 	if err != nil {
 		return // the failure stands without a cause
 	}
+	aboutTLS := regexp.MustCompile(`(?i)cert|ssl|tls|x509|pkix`).MatchString(f.Output)
 	for _, x := range in.Report.Findings {
-		if x.Kind == minimal.Missing && x.Severity != minimal.Note {
+		if x.Kind == minimal.Missing && x.Severity != minimal.Note && (aboutTLS || x.Rule != "ca-certificates") {
 			f.Output += "\n" + strings.Join(strings.Fields(fmt.Sprintf("possible cause: %s: %s %s", x.Path, x.Why, x.Do)), " ")
 		}
 	}
