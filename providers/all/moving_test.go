@@ -122,6 +122,22 @@ func TestReportExportAndPlanAgree(t *testing.T) {
 	}
 }
 
+func TestPodOfContainerBlocksMoves(t *testing.T) {
+	rs := mustEvaluate(t, `app "a" {
+platform = marathon.main
+instances = 1
+container "web" {
+  image = "web:1"
+  memory = "64MiB"
+  port "http" {}
+}
+}`)
+	exported, ds := export(rs, "kubernetes")
+	if ds.HasErrors() || !strings.Contains(exported, "memory: 64Mi") || strings.Count(exported, "containerPort") != 1 {
+		t.Errorf("%v\n%s", ds, exported)
+	}
+}
+
 func export(rs []*plan.Resource, format string) (string, diag.List) {
 	return app.ExportAll(rs, app.Target{To: format, BaseImage: "base:1"}, func(*plan.Resource) bool { return true })
 }

@@ -62,7 +62,7 @@ func describe(in *providers.Instance) ([]app.Setting, diag.List) {
 		p: Platform{Handle: &marathon.Handle{Version: allFields}}}
 	d := &describer{Describer: definition.Describer{Writer: &w.Writer, Own: in.Body}, shared: new(podNetwork)}
 	w.Native("marathon", readOnly)
-	if app.Sets(in.Body, "container") && !isPod(w.Def) {
+	if len(d.Blocks("container")) > 0 && !isPod(w.Def) {
 		w.Def["containers"] = object{}
 	}
 	if isPod(w.Def) {
