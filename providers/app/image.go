@@ -1,12 +1,8 @@
 package app
 
 import (
-	"cmp"
-	"maps"
 	"path"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -67,7 +63,7 @@ type Start struct {
 	// ReadOnly says that the container can only write below the directories in Writable.
 	ReadOnly bool
 	Writable []string
-	// ChecksInShell says that the container's readiness check runs in /bin/sh.
+	// ChecksInShell says that a health or readiness check of the container runs in /bin/sh.
 	ChecksInShell bool
 }
 
@@ -143,6 +139,8 @@ func (t *Task) fitImage(in *providers.Instance, w Workload, container string, po
 		f.writable()
 		f.variables()
 		f.port(ports)
+	} else {
+		f.commandPort(f.containerPorts(ports))
 	}
 	return f.corrected, f.ds
 }
@@ -185,7 +183,7 @@ func (f *fitting) shell(health *Health) {
 	if health != nil && health.Command.V != "" {
 		warn(health.Command.At, "no task becomes healthy", "Check with http or port")
 	} else if f.start.ChecksInShell {
-		warn(f.Image.At, "no task passes its readiness check", "Check with http or port")
+		warn(f.Image.At, "no task passes its health or readiness check", "Check with http or port")
 	}
 }
 
@@ -254,126 +252,4 @@ func (f *fitting) variables() {
 			"The templates of %s need %s. Without a value, each task exits with status 78. Set it in env, or give "+
 				"it a default in the template block.", f.block, strings.Join(unset, ", "))...)
 	}
-}
-
-// port looks for a port of the container on which the image's app won't listen.
-func (f *fitting) port(ports []Port) {
-	if len(ports) == 0 {
-		f.certain = false // the app's own fields may also have the variables
-		for _, number := range f.start.Ports {
-			ports = append(ports, Port{Container: providers.Attr[int]{V: number, Set: number != 0, At: f.Image.At}})
-		}
-	}
-	if len(ports) == 0 {
-		return
-	}
-	if !ports[0].Container.Set {
-		f.chosenPort(ports)
-		return
-	}
-	fallback, templated := f.image.Variable("PORT")
-	if !templated && fallback == "" {
-		f.exposedPort(ports)
-		return
-	}
-	value, want := fallback, ports[0].Container
-	if f.start.Sets("PORT") {
-		value = f.start.Port
-	}
-	usual, serves := containerPort(ports, fallback)
-	if serves {
-		want = usual
-	}
-	_, declared := containerPort(ports, value)
-	// Platforms take PORT from the first port, even if the image is made for a later one.
-	displaced := serves && f.start.PortImplied && value != fallback
-	// An app that tells others its address needs the port of the host, and listens by another setting.
-	host, usesHost := f.image.Variable("HOST")
-	advertises := usesHost && host != "0.0.0.0"
-	switch {
-	case declared && !displaced, !isPort(value), advertises, f.names(want.V):
-	case f.certain && displaced && templated && !declared:
-		env := map[string]string{"PORT": fallback}
-		maps.Copy(env, f.Env.V.Values)
-		f.Env.V.Values, f.Env.At, f.corrected = env, f.Env.Place(want.At), true
-	default:
-		f.ds = append(f.ds, diag.Warnf(want.At, "PORT isn't the container's port",
-			"%s uses the variable PORT, which will be %s instead of %d. If the app listens on PORT, no request "+
-				"reaches it. Set PORT = \"%[3]d\" in env.", f.block, value, want.V)...)
-	}
-}
-
-// portVariable matches the use of a variable with a port that the platform has chosen, other than PORT.
-var portVariable = regexp.MustCompile(`\$[{(]?(PORT[S\d_]|ENDPOINT_|EP_)`)
-
-// chosenPort is for a first port without a number in the container. The app must learn that number from a variable.
-func (f *fitting) chosenPort(ports []Port) {
-	settings := f.image.Settings() + " " + f.start.Entrypoint + " " + f.settings()
-	fallback, templated := f.image.Variable("PORT")
-	readsPort := templated || fallback != "" || strings.Contains(strings.ReplaceAll(settings, "{", ""), "$PORT")
-	if portVariable.MatchString(settings) || readsPort && f.start.PortImplied {
-		return
-	}
-	listens, _ := f.image.Exposed()
-	if number, err := strconv.Atoi(cmp.Or(f.start.Port, fallback)); readsPort && err == nil {
-		listens = []int{number}
-	}
-	reaches := func(p Port) bool { return slices.Contains(listens, p.Container.Or(p.Host.V)) }
-	if len(listens) == 0 || slices.ContainsFunc(ports, reaches) || ports[0].Host.V != 0 && f.names(ports[0].Host.V) {
-		return
-	}
-	f.ds = append(f.ds, diag.Warnf(cmp.Or(ports[0].Range, f.Image.At), "Port has no number in the container",
-		"%s is made for the port %d, but the platform sends requests to another one. Unless the app takes its port "+
-			"from a variable of the platform, none reaches it. Set container = %[2]d.", f.block, listens[0])...)
-}
-
-// exposedPort is for images whose settings don't use PORT. Their program may still read it.
-func (f *fitting) exposedPort(ports []Port) {
-	exposed, ownProgram := f.image.Exposed()
-	want := ports[0].Container
-	if f.names(want.V) {
-		return
-	}
-	mayListen := func(p Port) bool { return len(exposed) == 0 || slices.Contains(exposed, p.Container.V) }
-	_, declared := containerPort(ports, f.start.Port)
-	switch {
-	case !slices.ContainsFunc(ports, mayListen):
-		f.ds = append(f.ds, diag.Warnf(want.At, "Image exposes another port",
-			"%s exposes %s, but not %d. If the app doesn't listen there, no request reaches it. Correct container, "+
-				"or set PORT = \"%[3]d\" in env if the app listens on PORT.",
-			f.block, strings.Join(providers.Map(exposed, strconv.Itoa), ", "), want.V)...)
-	case ownProgram && f.start.PortImplied && isPort(f.start.Port) && !declared && mayListen(ports[0]):
-		f.ds = append(f.ds, diag.Warnf(want.At, "PORT isn't the container's port",
-			"The variable PORT will be %s instead of %d. If the program of %s listens on PORT, no request reaches "+
-				"it. Set PORT = \"%[2]d\" in env.", f.start.Port, want.V, f.block)...)
-	}
-}
-
-// containerPort finds a port by its number in the container.
-func containerPort(ports []Port, number string) (providers.Attr[int], bool) {
-	for _, p := range ports {
-		if p.Container.Set && strconv.Itoa(p.Container.V) == number {
-			return p.Container, true
-		}
-	}
-	return providers.Attr[int]{}, false
-}
-
-// isPort is false for values of PORT that are secret, or that refer to other variables.
-func isPort(value string) bool {
-	_, err := strconv.Atoi(value)
-	return err == nil || value == AnyPort
-}
-
-// names reports whether the image, the task's command or one of its variables has a port's number.
-func (f *fitting) names(port int) bool {
-	notDigit := func(r rune) bool { return r < '0' || r > '9' }
-	numbers := strings.FieldsFunc(f.settings(), notDigit)
-	return f.image.Names(port) || slices.Contains(numbers, strconv.Itoa(port))
-}
-
-// settings returns the text of the task's command and variables.
-func (f *fitting) settings() string {
-	texts := slices.Concat(f.Command.V.Args, []string{f.Command.V.Line}, slices.Collect(maps.Values(f.Env.V.Values)))
-	return strings.Join(texts, " ")
 }

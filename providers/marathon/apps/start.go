@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
+	"slices"
 
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
@@ -22,6 +23,9 @@ func (a App) Starts(container string) app.Start {
 		return a.podStart(member(a.def, "containers", container))
 	}
 	s := a.appStart(firstHostPort(normal(a.def, a.Version)))
+	s.ChecksInShell = slices.ContainsFunc(objects(a.def["healthChecks"]), func(check object) bool {
+		return check["protocol"] == "COMMAND"
+	})
 	for _, mapping := range objects(member(a.def, "container")["portMappings"]) {
 		s.Ports = append(s.Ports, int(number(mapping["containerPort"], 0)))
 	}
