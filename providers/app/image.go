@@ -53,10 +53,13 @@ type Start struct {
 	Sets func(name string) bool
 	// Entrypoint is the command that replaces the image's entrypoint, "" for none.
 	Entrypoint string
-	// InShell says that this command runs in /bin/sh, and Ports are the numbers of the ports in the container.
-	// Platforms whose own fields can't declare these may leave them out.
+	// InShell says that this command runs in /bin/sh, Args replace the image's command, and Ports are the numbers
+	// of the ports in the container. Platforms whose own fields can't declare these may leave them out.
 	InShell bool
+	Args    []string
 	Ports   []int
+	// PicksPorts says that the variables of a port without host have a number that the platform picks on the host.
+	PicksPorts bool
 	// Port is the value of PORT if Sets has it. PortImplied says that the platform chose it.
 	Port        string
 	PortImplied bool
@@ -135,13 +138,12 @@ func (t *Task) fitImage(in *providers.Instance, w Workload, container string, po
 	f := fitting{Task: t, image: image, block: block, certain: t.Image.V.block != "", start: starter.Starts(container)}
 	f.shell(health)
 	f.arguments()
-	if f.entrypoint(w.Declared()) {
+	runsImage := f.entrypoint(w.Declared())
+	if runsImage {
 		f.writable()
 		f.variables()
-		f.port(ports)
-	} else {
-		f.commandPort(f.containerPorts(ports))
 	}
+	f.ports(ports, runsImage)
 	return f.corrected, f.ds
 }
 

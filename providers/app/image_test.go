@@ -31,7 +31,7 @@ func TestAProgramMayReadPortWithoutExpose(t *testing.T) {
 		{"program has a fixed port", unexposed{ownProgram: true, namesPort: true}, "9090", false},
 	} {
 		f := fitting{Task: &Task{}, image: c.image, start: Start{Port: c.port, PortImplied: true}}
-		f.port([]Port{{Container: providers.Attr[int]{V: 8080, Set: true}}})
+		f.imagePort([]Port{{Container: providers.Attr[int]{V: 8080, Set: true}}})
 		if (len(f.ds) > 0) != c.warns {
 			t.Errorf("%s: want a warning: %t, got %v", c.name, c.warns, f.ds)
 		}

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"regexp"
@@ -145,6 +146,9 @@ func referenceTo(name string) *regexp.Regexp {
 func (h *Handle) Variable(name string) (fallback string, templated bool) {
 	s := imageStart(h.Product.Recipe)
 	fallback = s.env[name]
+	if use := referenceTo(name).FindStringSubmatch(strings.Join(s.texts, "\n")); use != nil && len(s.templates) == 0 {
+		fallback = cmp.Or(fallback, use[1])
+	}
 	for _, t := range s.templates {
 		at := slices.IndexFunc(t.Variables, func(v images.Variable) bool { return v.Name == name })
 		use := referenceTo(name).FindSubmatch(t.Content)

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 )
@@ -22,7 +23,11 @@ func (a App) Starts(container string) app.Start {
 	if isPod(a.def) {
 		return a.podStart(member(a.def, "containers", container))
 	}
-	s := a.appStart(firstHostPort(normal(a.def, a.Version)))
+	port := firstHostPort(normal(a.def, a.Version))
+	s := a.appStart(port)
+	s.PicksPorts = port != ""
+	args, _ := a.def["args"].([]any)
+	s.Args = providers.Map(args, text)
 	s.ChecksInShell = slices.ContainsFunc(objects(a.def["healthChecks"]), func(check object) bool {
 		return check["protocol"] == "COMMAND"
 	})
