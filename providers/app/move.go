@@ -232,7 +232,7 @@ func (r Resource) departure(c plan.Change, s State, next Resource) plan.Change {
 	case next.exclusive && c.Action == plan.Unknown:
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app has overlap = false, so it "+
 			"must stop here before %s starts, but %s doesn't answer: %s.", there, s.platform(), s.Unread)}
-	case besideNext && s.Alone && s.Running > 0 && !next.exclusive && !next.overlaps:
+	case besideNext && s.Alone && s.Running+s.Instances > 0 && !next.exclusive && !next.overlaps:
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app never runs twice on %s, "+
 			"but %s would start before it stops. Set overlap = false to stop it first, or overlap = true if both "+
 			"may run.", platformOf(r.id), there)}

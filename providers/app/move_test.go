@@ -41,6 +41,16 @@ func TestExclusiveAppWaitsForItsOldPlatform(t *testing.T) {
 	}
 }
 
+// A database already takes writes before its first health check has passed.
+func TestStartingAppDoesNotRunTwice(t *testing.T) {
+	for instances, refused := range []bool{false, true} {
+		c := leaving(State{Asked: true, Exists: true, Alone: true, Instances: instances}, moving{})
+		if c.Unsafe() != refused {
+			t.Errorf("with %d instances: %+v", instances, c)
+		}
+	}
+}
+
 func TestMovedAppNeedsInstances(t *testing.T) {
 	r := Resource{managed: managed{id: claimID("kubernetes.main", "db")}}
 	r.written = &declaration{}
