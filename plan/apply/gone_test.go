@@ -43,6 +43,16 @@ func TestWaitForWhatIsFinished(t *testing.T) {
 		if len(told) != 2 || told[0] != "the host to finish what a killed run started (run it)" || told[1] != "" {
 			t.Errorf("told %q", told)
 		}
+		a.Held, a.Values["x"] = &Holder{Who: "other", Run: "r0"}, "2"
+		time.AfterFunc(time.Minute, func() {
+			a.Mutex.Lock()
+			defer a.Mutex.Unlock()
+			a.Held, a.Finishes = &Holder{}, ""
+		})
+		time.AfterFunc(time.Minute+time.Second, func() { a.Mutex.Lock(); defer a.Mutex.Unlock(); a.Held = nil })
+		if ds, _ := walk(nil); ds.HasErrors() {
+			t.Errorf("while the shell of the killed run ends: %v", ds)
+		}
 		a.Held, a.Finishes, a.Values["x"] = &Holder{Who: "other", Run: "r0"}, "", "2"
 		if ds, _ := walk(nil); len(ds) != 1 || ds[0].Kind != diag.LockHeld {
 			t.Errorf("a run that lives: %v", ds)

@@ -83,6 +83,9 @@ func lockAll(ctx context.Context, names []string, got map[string]plan.Lane, lane
 			}
 			return ds
 		}
+		if o.LockTimeout == 0 && finishing(refused) {
+			began = time.Now() // the lock has no name for a moment when that ends, which needs its own patience
+		}
 		next = []string{first.Lane}
 		w.tell(first)
 		select {
