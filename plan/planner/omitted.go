@@ -29,7 +29,7 @@ func (p *Plan) checkPredecessors(ctx context.Context) {
 	}
 	for _, it := range starting {
 		for _, old := range omitted[it] {
-			if p.dependsOn(it, old, facts) {
+			if p.dependsOn(it, old, facts) || p.losesData(ctx, it, old, facts) {
 				it.Change.Refusal = plan.Unsafef("It replaces %s, which this plan leaves out. That one has data, a "+
 					"schedule or protections, so both must change together. Apply without -target and -limit.", old.ID)
 			}
@@ -69,10 +69,15 @@ func (p *Plan) factsOfOmitted(ctx context.Context, omitted map[*Item][]plan.Orph
 		}
 	}
 	facts := maps.Clone(p.Read.Facts)
-	for lane, more := range p.Read.Peek(ctx, fleet.QueriesByLane(removals)).Facts {
+	p.peekInto(ctx, facts, fleet.QueriesByLane(removals))
+	return facts
+}
+
+// peekInto adds answers to facts, without making them a part of the plan.
+func (p *Plan) peekInto(ctx context.Context, facts map[string]plan.Facts, queries map[string][]plan.Query) {
+	for lane, more := range p.Read.Peek(ctx, queries).Facts {
 		facts[lane] = fleet.Merged(facts[lane], more)
 	}
-	return facts
 }
 
 // startsBeside reports whether the change starts an object while its predecessor may still run.
@@ -128,6 +133,27 @@ func (p *Plan) dependsOn(it *Item, old plan.Orphan, facts map[string]plan.Facts)
 	whole := it.Compare(in)
 	refused := func(c plan.Change) bool { return c.Refusal != nil || len(p.Options.RefusedEffects(c)) > 0 }
 	return refused(it.removalOf(old, facts)) || whole.Refusal != nil || len(whole.Ops) > len(it.Change.Ops)
+}
+
+// losesData reports whether the finders of a predecessor's removal find data that the item would go on without, and
+// the run doesn't allow that. It adds what they need to facts.
+func (p *Plan) losesData(ctx context.Context, it *Item, old plan.Orphan, facts map[string]plan.Facts) bool {
+	removal := &Item{Resource: old.Removal, Change: it.removalOf(old, facts)}
+	if len(removal.Change.Finders) == 0 || slices.Contains(p.Options.Allow, plan.AllowDataLoss) {
+		return false
+	}
+	planned := append(p.planned(), plan.Planned{Resource: removal.Resource, Change: removal.Change, Replaced: true})
+	tried := map[string]bool{}
+	for {
+		q := p.inquiry(p.fates(), planned)
+		q.Known = facts
+		effects := removal.findEffects(q)
+		more := untried(q, tried, func(lane string) bool { return p.Read.Errs[lane] == nil })
+		if len(more) == 0 {
+			return slices.ContainsFunc(effects, func(e plan.Effect) bool { return e.Needs == plan.AllowDataLoss })
+		}
+		p.peekInto(ctx, facts, more)
+	}
 }
 
 // removalOf returns the change of a predecessor in a whole plan.

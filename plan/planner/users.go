@@ -9,7 +9,6 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/fleet"
 )
 
 // A change says what it stops, removes or deletes (Change.Ends). Once all changes are decided,
@@ -60,9 +59,7 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 		if len(more) == 0 {
 			break
 		}
-		for lane, facts := range p.Read.Peek(ctx, more).Facts {
-			peeked[lane] = fleet.Merged(peeked[lane], facts)
-		}
+		p.peekInto(ctx, peeked, more)
 	}
 	for _, it := range ending {
 		it.Change.Notes = slices.Concat(it.Change.Notes, unknown[it])
