@@ -191,13 +191,16 @@ func connect(all []party, ks kinds) {
 		mentions = append(mentions, providers.Filter(k.Mentions, func(m Mention) bool { return m.Keys != nil })...)
 	}
 	callers := map[[2]string][]string{} // by the callee and the key
+	remedies := map[[2]string]string{}
 	for i, p := range all {
 		for _, t := range p.texts {
 			for _, m := range mentions {
 				for _, a := range p.answersTo(m, t, answers) {
+					a.Keep = cmp.Or(m.Keep, a.Keep)
 					if a.owner != i && p.call(t, all[a.owner].Addr, a) {
 						key := [2]string{string(all[a.owner].Addr), a.Key}
 						callers[key] = append(callers[key], string(p.Addr))
+						remedies[key] = cmp.Or(m.Keep, remedies[key], a.Keep)
 					}
 				}
 			}
@@ -205,11 +208,12 @@ func connect(all []party, ks kinds) {
 	}
 	for _, p := range all {
 		for _, s := range p.addresses {
-			if names := callers[[2]string{string(p.Addr), s.Key}]; names != nil {
+			key := [2]string{string(p.Addr), s.Key}
+			if names := callers[key]; names != nil {
 				p.drop(func(f Finding) bool { return f.Feature == Address && f.Key == s.Key && f.Fit == Differs })
 				name := fmt.Sprintf("%s, called by %s", s.Value, strings.Join(providers.SortedSet(names), ", "))
 				p.add(Setting{Name: name, At: s.At, Fit: Impossible, Says: "Others use an address of it that ends " +
-					"with the move. " + cmp.Or(s.Keep, "Give it a route, and let them use that first.")})
+					"with the move. " + cmp.Or(remedies[key], "Give it a route, and let them use that first.")})
 			}
 		}
 	}

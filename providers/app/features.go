@@ -202,6 +202,8 @@ type Mention struct {
 	Equal
 	// Keys returns those of the settings with the feature Address that a match may mean. May be nil.
 	Keys func(match []string) []string
+	// Keep replaces the remedy of these settings, if that doesn't help with this form of their address.
+	Keep string
 }
 
 // described is a spec that lists its features.

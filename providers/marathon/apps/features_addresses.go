@@ -34,11 +34,17 @@ var keepers = map[string]string{"name": keepName, "VIP": keepName,
 
 const keepName = "To keep the name, add a dns block to a proxy that follows both platforms."
 
+const completeName = "A name that ends in .marathon needs a search domain, which tasks may lack on the new " +
+	"platform. Write the whole name in the caller, and let a proxy with a dns block keep it."
+
 // mentions are the names that only Mesos and Marathon provide.
 var mentions = []app.Mention{
 	{Pattern: regexp.MustCompile(`([\w.-]*\w)\.(mesos|thisdcos\.directory)(?:$|[^\w.-]|\.(?:$|\W))`), Keys: nameKeys,
 		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Mesos-DNS or DC/OS, which only finds tasks on " +
 			"Mesos. A proxy with a dns block keeps the names of declared apps, and those of its record blocks."}},
+	// After a single slash, it is the name of a file.
+	{Pattern: regexp.MustCompile(`(?:^|//|[^\w./-])([\w.-]*\w\.marathon)(?::\d+|$|[^\w.=-])`), Keys: nameKeys,
+		Keep: completeName, Equal: app.Equal{Fit: app.Impossible, Says: completeName}},
 	{Pattern: regexp.MustCompile(`([\w-]+)(?:\._tcp)?\.service\.(?:[\w-]+\.)?consul\b`),
 		Keys: func(m []string) []string { return []string{consulKey(strings.TrimPrefix(m[1], "_"))} },
 		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Consul. Let the new platform resolve " +

@@ -1,0 +1,30 @@
+package all_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/providers/app"
+)
+
+func says(o app.Outlook, text string) bool { return strings.Contains(fmt.Sprint(o.Findings), text) }
+
+func TestNameWithoutItsDomain(t *testing.T) {
+	for address, want := range map[string]bool{
+		"stock.marathon": true, "--db=stock.marathon:7400": true, "http://stock.marathon/items": true,
+		"_stock._tcp.marathon": true, "other.marathon:1,stock.marathon:1": true,
+		"stock.marathon.mesos": false, "stock.marathon.example.com": false, "/etc/stock.marathon": false,
+		"-Dstock.marathon=1": false,
+	} {
+		got := outlooks(t, map[string]string{"stock": `{"cmd": "serve"}`, "till": `{"cmd": "ask ` + address + `"}`})
+		for _, o := range got {
+			if says(o, "needs a search domain") != want {
+				t.Errorf("%s: %s has the findings %v", address, o.Addr, o.Findings)
+			}
+		}
+		if want && got["till"].Wave != 2 {
+			t.Errorf("%s: the caller is in wave %d", address, got["till"].Wave)
+		}
+	}
+}
