@@ -28,3 +28,15 @@ func TestNameWithoutItsDomain(t *testing.T) {
 		}
 	}
 }
+
+func TestPortOfATaskOnItsAgent(t *testing.T) {
+	for address, want := range map[string]bool{
+		"10.0.0.21:31207": true, "a1.example.com:32000": true, "0.0.0.0:31207 a1:31208": true,
+		"0.0.0.0:31207": false, "stock.marathon.mesos:31207": false, "a1:3120": false, "a1:32001": false,
+	} {
+		o := outlooks(t, map[string]string{"till": `{"cmd": "ask ` + address + `"}`})["till"]
+		if says(o, "a task on an agent") != want {
+			t.Errorf("%s has the findings %v", address, o.Findings)
+		}
+	}
+}

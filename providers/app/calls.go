@@ -116,7 +116,7 @@ func (d *declaration) mentions(texts []text) (out []Finding) {
 	for _, k := range d.kinds {
 		for _, m := range k.Mentions {
 			for _, t := range texts {
-				if k.Block != d.kind.Block && m.Fit != Same && m.Pattern.MatchString(t.value) {
+				if k.Block != d.kind.Block && m.Fit != Same && m.isIn(t.value) {
 					s := Setting{Name: t.name, At: t.at, Fit: m.Fit, Says: m.Says, Guess: true, Key: m.Pattern.String(),
 						Framework: m.Framework}
 					out = append(out, Finding{Setting: s, mention: true})
@@ -125,6 +125,12 @@ func (d *declaration) mentions(texts []text) (out []Finding) {
 		}
 	}
 	return out
+}
+
+func (m Mention) isIn(text string) bool {
+	return slices.ContainsFunc(m.Pattern.FindAllString(text, -1), func(match string) bool {
+		return m.Except == nil || !m.Except.MatchString(match)
+	})
 }
 
 // ofRoutes finds the host names of routes, which outlive a move.

@@ -60,6 +60,11 @@ var mentions = []app.Mention{
 	{Pattern: regexp.MustCompile(`([\w.-]*[\w}]):(10\d\d\d)\b`), Keys: portKeys, Equal: app.Equal{Fit: app.Differs,
 		Says: "It has a port that may be a service port of Marathon, which ends when the app behind it moves. " +
 			"Give that app a route with listen."}},
+	// Agents offer the ports from 31000 to 32000 by default.
+	{Pattern: regexp.MustCompile(`([\w.-]*[\w}]):(31\d\d\d|32000)\b`), Keys: portKeys,
+		Except: regexp.MustCompile(`^0\.0\.0\.0:|\.(marathon|mesos|thisdcos\.directory|consul):`),
+		Equal: app.Equal{Fit: app.Differs, Says: "It has an address that may be that of a task on an agent, which " +
+			"ends when that task's app moves. Give that app a route with listen, and use the route instead."}},
 	{Pattern: regexp.MustCompile(`\bMARATHON_APP_VERSION\b`), Equal: app.Equal{Fit: app.Impossible,
 		Says: "It uses MARATHON_APP_VERSION, which other platforms don't set. Set your own variable in env."}},
 }
