@@ -40,3 +40,15 @@ func TestPortOfATaskOnItsAgent(t *testing.T) {
 		}
 	}
 }
+
+func TestVariablesOfRegistrator(t *testing.T) {
+	for name, want := range map[string]bool{
+		"SERVICE_80_NAME": true, "SERVICE_PORT1_NAME": true, "SERVICE_TAGS": true, "SERVICE_80_CHECK_HTTP": true,
+		"SERVICE_NAME": false, "SERVICE_PORT": false, "SERVICE_PORT_NAME": false,
+	} {
+		o := outlooks(t, map[string]string{"till": `{"cmd": "serve", "env": {"` + name + `": "till"}}`})["till"]
+		if says(o, "registered in Consul") != want {
+			t.Errorf("%s has the findings %v", name, o.Findings)
+		}
+	}
+}

@@ -124,7 +124,8 @@ func (d *describer) id() []string {
 	return strings.Split(strings.Trim(absolute(id), "/"), "/")
 }
 
-var registrator = regexp.MustCompile(`^SERVICE_(\d+_)?(NAME|TAGS|CHECK_\w+)$`)
+// registrator matches its variables. A fork for Marathon takes the index of a port, as in SERVICE_PORT0_NAME.
+var registrator = regexp.MustCompile(`^SERVICE_((PORT)?\d+_)?(NAME|TAGS|CHECK_\w+)$`)
 
 // names describes the names that others give the app.
 func (d *describer) names() {
@@ -156,10 +157,12 @@ func (d *describer) names() {
 	if slices.Equal(settings, []string{"SERVICE_NAME"}) { // many apps have it for other reasons
 		registered = app.Equal{}
 	}
-	for _, v := range settings {
-		if strings.HasSuffix(v, "_NAME") {
-			d.address("env."+v, consulKey(env[v]), env[v]+".service.consul", registered)
-		}
+	named := providers.Filter(settings, func(v string) bool { return strings.HasSuffix(v, "_NAME") })
+	for _, v := range named {
+		d.address("env."+v, consulKey(env[v]), env[v]+".service.consul", registered)
+	}
+	if len(named) == 0 && len(settings) > 0 { // Registrator names the service after its image
+		d.AddAs("env."+settings[0], app.Setting{Fit: app.Impossible, Says: inConsul, Guess: true})
 	}
 }
 
