@@ -52,3 +52,15 @@ func TestVariablesOfRegistrator(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultRuleOfTraefik(t *testing.T) {
+	for labels, want := range map[string]bool{
+		`"traefik.enable": "true"`: true, `"traefik.portIndex": "0"`: true,
+		`"traefik.enable": "false"`: false, `"traefik.frontend.rule": "Host:till.example.com"`: false,
+	} {
+		o := outlooks(t, map[string]string{"till": `{"cmd": "serve", "labels": {` + labels + `}}`})["till"]
+		if says(o, "Without a rule") != want {
+			t.Errorf("%s has the findings %v", labels, o.Findings)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -248,7 +249,10 @@ func (d *describer) routes() {
 	disabled := readLabels(shown, 0).DisabledBy != ""
 	switch labelled := slices.ContainsFunc(slices.Collect(maps.Keys(shown.Labels)), routeLabel.MatchString); {
 	case len(all.Common.Blocks) > 0:
-	case routed || disabled || !labelled:
+	case routed || disabled:
+		return
+	case !labelled:
+		d.defaultRule(shown.Labels)
 		return
 	default:
 		all.Fit, all.Says = app.Impossible, "Its labels ask for a route, but have no address that a route block can "+
@@ -257,4 +261,16 @@ func (d *describer) routes() {
 	}
 	all.At = d.Own.Attrs["labels"].At
 	d.AddAs("labels", all)
+}
+
+// defaultRule names the host that Traefik gives an app without a rule. Only Traefik's own settings have its domain.
+func (d *describer) defaultRule(labels map[string]string) {
+	label, found := providers.First(slices.Sorted(maps.Keys(labels)), func(name string) bool {
+		return strings.HasPrefix(name, "traefik.")
+	})
+	if found {
+		d.AddAs("labels."+label, app.Setting{Fit: app.Impossible, Guess: true, Says: "Without a rule, Traefik " +
+			"derives a host name from the app's id, and that address ends with the move. Write a port block with " +
+			"a route for that host."})
+	}
 }
