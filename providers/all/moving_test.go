@@ -302,3 +302,11 @@ func TestReportNamesTheFilesOfAJob(t *testing.T) {
 		}
 	}
 }
+
+func TestLoginThatIsNotAnArchive(t *testing.T) {
+	const def = `{"container": {"docker": {"image": "a"}}, "uris": ["file:///root/.dockercfg"]}`
+	report, err := app.CheckMove(mustEvaluate(t, appOn("marathon", def, "")), app.Target{To: "kubernetes"})
+	if err != nil || !says(report.Outlooks[0], "generic dockercfg-login --type=kubernetes.io/dockercfg") {
+		t.Error(report, err)
+	}
+}

@@ -49,7 +49,7 @@ const (
 	MemoryLimit    Feature = "memory limit"                // megabytes, or "unlimited"
 	GPUs           Feature = "GPUs"                        // number
 	Fetch          Feature = "files fetched at the start"  // Files; Key is ImageEntrypoint or ""
-	RegistryLogin  Feature = "fetched login to a registry" // a name for it
+	RegistryLogin  Feature = "fetched login to a registry" // a name for it; the key is the file's name
 	Directory      Feature = "working directory"           // path
 	HostNetwork    Feature = "network of the host"
 	OwnAddress     Feature = "task that uses $HOST as its own address"

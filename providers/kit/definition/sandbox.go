@@ -45,7 +45,7 @@ func (d *Describer) Sandbox(list string, r Runtime) {
 		if source := (fetch.File{URI: f.URI}); r == InDocker && login.MatchString(source.Name()) {
 			name, _, _ := strings.Cut(strings.ToLower(strings.TrimPrefix(source.Name(), ".")), ".")
 			name = strings.TrimPrefix(notInSecret.ReplaceAllString(name, "-")+"-login", "-")
-			d.Add(fmt.Sprintf("%s[%d]", list, i), app.RegistryLogin, "", name)
+			d.Add(fmt.Sprintf("%s[%d]", list, i), app.RegistryLogin, source.Name(), name)
 			continue
 		}
 		files = append(files, f)

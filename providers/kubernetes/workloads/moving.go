@@ -89,8 +89,12 @@ func takeLogin(s app.Setting, sets func(string) bool) app.Equal {
 	if sets("image_pull_secrets") {
 		return app.Equal{}
 	}
-	return carried(fmt.Sprintf("Nodes pull the image with the Secret %s instead. Unpack the file, and run: kubectl "+
-		"create secret docker-registry %[1]s --from-file=.dockerconfigjson=.docker/config.json", s.Value),
+	create := "Unpack the file, and run: kubectl create secret docker-registry %[1]s " +
+		"--from-file=.dockerconfigjson=.docker/config.json"
+	if s.Key == ".dockercfg" {
+		create = "Run: kubectl create secret generic %[1]s --type=kubernetes.io/dockercfg --from-file=.dockercfg"
+	}
+	return carried(fmt.Sprintf("Nodes pull the image with the Secret %s instead. "+create, s.Value),
 		"image_pull_secrets", listed("%[2]s"))
 }
 
@@ -153,8 +157,9 @@ var takes = map[app.Feature]app.Equal{
 	app.ChosenPort: differs("The pod has its own address, and PORT_NAME is a port there. Only the cluster's network " +
 		"reaches $HOST:$PORT_NAME, and localhost is no longer the host. If it listens on ports of its own choice, " +
 		"declare each with host."),
-	app.HostPort: differs("With a fixed port, an update stops each pod before its successor starts. On a host of " +
-		"both platforms, only one of them can have the port."),
+	app.HostPort: differs("With a fixed port, an update stops each pod before its successor starts. With max_surge, " +
+		"which upgradeStrategy may set, it can wait for another node instead. On a host of both platforms, " +
+		"only one of them can have the port."),
 	app.RoutedPort: differs("A proxy block serves the route. If its hosts can't reach the addresses of pods, set " +
 		"node_ports = true in the block of the cluster."),
 	app.SecretValue:   {},
