@@ -64,3 +64,23 @@ func TestDefaultRuleOfTraefik(t *testing.T) {
 		}
 	}
 }
+
+func TestRegistratorInParameters(t *testing.T) {
+	const def = `{"container": {"docker": {"image": "a", "parameters": [{"key": %q, "value": "SERVICE_80_NAME=a"}]}}}`
+	for _, key := range []string{"env", "label"} {
+		o := outlooks(t, map[string]string{"till": fmt.Sprintf(def, key)})["till"]
+		if !says(o, "registered in Consul") {
+			t.Errorf("%s has the findings %v", key, o.Findings)
+		}
+	}
+}
+
+func TestNameInAnotherDomain(t *testing.T) {
+	for address, want := range map[string]bool{"stock.marathon.dc1.example:80": true, "stock.marathon.mesos": false} {
+		defs := map[string]string{"stock": `{"cmd": "serve"}`, "till": `{"cmd": "ask ` + address + `"}`}
+		o := outlooks(t, defs)["till"]
+		if says(o, "with its own domain") != want || o.Wave != 2 {
+			t.Errorf("%s is in wave %d, with the findings %v", address, o.Wave, o.Findings)
+		}
+	}
+}

@@ -116,7 +116,7 @@ func (d *declaration) mentions(texts []text) (out []Finding) {
 	for _, k := range d.kinds {
 		for _, m := range k.Mentions {
 			for _, t := range texts {
-				if k.Block != d.kind.Block && m.Fit != Same && m.isIn(t.value) {
+				if k.Block != d.kind.Block && m.Fit != Same && len(m.matches(t.value)) > 0 {
 					s := Setting{Name: t.name, At: t.at, Fit: m.Fit, Says: m.Says, Guess: true, Key: m.Pattern.String(),
 						Framework: m.Framework}
 					out = append(out, Finding{Setting: s, mention: true})
@@ -127,9 +127,9 @@ func (d *declaration) mentions(texts []text) (out []Finding) {
 	return out
 }
 
-func (m Mention) isIn(text string) bool {
-	return slices.ContainsFunc(m.Pattern.FindAllString(text, -1), func(match string) bool {
-		return m.Except == nil || !m.Except.MatchString(match)
+func (m Mention) matches(text string) [][]string {
+	return slices.DeleteFunc(m.Pattern.FindAllStringSubmatch(text, -1), func(match []string) bool {
+		return m.Except != nil && m.Except.MatchString(match[0])
 	})
 }
 
@@ -246,7 +246,7 @@ func nameFrameworkCallers(all []party) {
 
 // answersTo returns the addresses that a text has. If other apps explain all matches, the finding of the mention goes.
 func (p party) answersTo(m Mention, t text, answers map[string][]answer) (out []answer) {
-	matches := m.Pattern.FindAllStringSubmatch(t.value, -1)
+	matches := m.matches(t.value)
 	explained := len(matches) > 0
 	for _, match := range matches {
 		var found []answer

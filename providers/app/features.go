@@ -199,7 +199,7 @@ const (
 // Mention is a name that doesn't move. It is found in text, so it is never more than a warning.
 type Mention struct {
 	Pattern *regexp.Regexp
-	// Except matches the matches of Pattern that make no finding. May be nil.
+	// Except rules out matches of Pattern. May be nil.
 	Except *regexp.Regexp
 	Equal
 	// Keys returns those of the settings with the feature Address that a match may mean. May be nil.

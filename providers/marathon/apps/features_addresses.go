@@ -2,6 +2,7 @@ package apps
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"net/netip"
 	"path"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
@@ -37,6 +39,8 @@ const keepName = "To keep the name, add a dns block to a proxy that follows both
 const completeName = "A name that ends in .marathon needs a search domain, which tasks may lack on the new " +
 	"platform. Write the whole name in the caller, and let a proxy with a dns block keep it."
 
+var usualDomain = regexp.MustCompile(`\.(mesos|thisdcos\.directory|consul)$`)
+
 // mentions are the names that only Mesos and Marathon provide.
 var mentions = []app.Mention{
 	{Pattern: regexp.MustCompile(`([\w.-]*\w)\.(mesos|thisdcos\.directory)(?:$|[^\w.-]|\.(?:$|\W))`), Keys: nameKeys,
@@ -45,6 +49,11 @@ var mentions = []app.Mention{
 	// After a single slash, it is the name of a file.
 	{Pattern: regexp.MustCompile(`(?:^|//|[^\w./-])([\w.-]*\w\.marathon)(?::\d+|$|[^\w.=-])`), Keys: nameKeys,
 		Keep: completeName, Equal: app.Equal{Fit: app.Impossible, Says: completeName}},
+	// The first of these two rows finds the callee. The second stays a finding even if a proxy keeps its usual name.
+	{Pattern: regexp.MustCompile(`([\w.-]*\w\.marathon)\.[\w.-]*\w`), Except: usualDomain, Keys: nameKeys},
+	{Pattern: regexp.MustCompile(`\w\.marathon\.[\w.-]*\w`), Except: usualDomain, Equal: app.Equal{Fit: app.Differs,
+		Says: "It has a name that may come from a Mesos-DNS with its own domain. To keep such names, set domain in " +
+			"the dns block of a proxy."}},
 	{Pattern: regexp.MustCompile(`([\w-]+)(?:\._tcp)?\.service\.(?:[\w-]+\.)?consul\b`),
 		Keys: func(m []string) []string { return []string{consulKey(strings.TrimPrefix(m[1], "_"))} },
 		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Consul. Let the new platform resolve " +
@@ -152,17 +161,33 @@ func (d *describer) names() {
 		}
 		d.address("labels.consul", consulKey(name), name+".service.consul", registered)
 	}
+	d.registrations(registered)
+}
+
+// registrations describes the settings of Registrator, which reads the variables and the labels of a container.
+func (d *describer) registrations(verdict app.Equal) {
+	type setting struct{ path, name, value string }
+	var all []setting
 	env := d.Strings("env")
-	settings := providers.Filter(slices.Sorted(maps.Keys(env)), registrator.MatchString)
-	if slices.Equal(settings, []string{"SERVICE_NAME"}) { // many apps have it for other reasons
-		registered = app.Equal{}
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		all = append(all, setting{"env." + name, name, env[name]})
 	}
-	named := providers.Filter(settings, func(v string) bool { return strings.HasSuffix(v, "_NAME") })
-	for _, v := range named {
-		d.address("env."+v, consulKey(env[v]), env[v]+".service.consul", registered)
+	for i, p := range definition.Objects(member(d.Def, "container", "docker")["parameters"]) {
+		if p["key"] == "env" || p["key"] == "label" {
+			name, value, _ := strings.Cut(text(p["value"]), "=")
+			all = append(all, setting{fmt.Sprintf("container.docker.parameters[%d]", i), name, value})
+		}
 	}
-	if len(named) == 0 && len(settings) > 0 { // Registrator names the service after its image
-		d.AddAs("env."+settings[0], app.Setting{Fit: app.Impossible, Says: inConsul, Guess: true})
+	all = providers.Filter(all, func(s setting) bool { return registrator.MatchString(s.name) })
+	if len(all) == 1 && all[0].path == "env.SERVICE_NAME" { // many apps have it for other reasons
+		verdict = app.Equal{}
+	}
+	named := providers.Filter(all, func(s setting) bool { return strings.HasSuffix(s.name, "_NAME") })
+	for _, s := range named {
+		d.address(s.path, consulKey(s.value), s.value+".service.consul", verdict)
+	}
+	if len(named) == 0 && len(all) > 0 { // Registrator names the service after its image
+		d.AddAs(all[0].path, app.Setting{Fit: app.Impossible, Says: inConsul, Guess: true})
 	}
 }
 

@@ -61,8 +61,8 @@ func takeLogin(_ app.Setting, sets func(string) bool) app.Equal {
 	if sets("login") {
 		return app.Equal{}
 	}
-	return impossible("Swarm sends the login to the nodes itself. Copy the account from .docker/config.json in this " +
-		"file into a login block of the swarm block.")
+	return impossible("Swarm sends the login to the nodes itself. Copy the account from this file into a " +
+		"login block of the swarm block.")
 }
 
 func takeHostNetwork(_ app.Setting, sets func(string) bool) app.Equal {
