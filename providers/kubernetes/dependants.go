@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -125,7 +126,7 @@ func (p prospect) pruned(t transition) (effects []plan.Effect) {
 				return []plan.Effect{e}
 			}
 			for _, o := range objects {
-				for _, field := range unknownFields(o["spec"], next.Part(schema+".properties.spec"), "spec") {
+				for _, field := range prunedFields(o, next.Part(schema)) {
 					e.Object = fmt.Sprintf("the field %s of %s", field, o.Title())
 					effects = append(effects, e)
 				}
@@ -168,6 +169,18 @@ func (p prospect) unserved(t transition) (effects []plan.Effect) {
 	return effects
 }
 
+// resourceFields need no schema, in an object and in an embedded resource.
+var resourceFields = []string{"apiVersion", "kind", "metadata"}
+
+// prunedFields returns the paths that an object loses under a schema, except its status, which a controller rewrites.
+func prunedFields(o, schema kube.Object) []string {
+	content := maps.Clone(o)
+	maps.DeleteFunc(content, func(name string, _ any) bool {
+		return name == "status" || slices.Contains(resourceFields, name)
+	})
+	return unknownFields(content, schema, "")
+}
+
 // unknownFields returns the paths in a value that a structural schema doesn't keep.
 func unknownFields(value any, schema kube.Object, path string) (paths []string) {
 	if schema == nil {
@@ -179,16 +192,19 @@ func unknownFields(value any, schema kube.Object, path string) (paths []string) 
 	}
 	fields := kube.AsObject(value)
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		if schema["x-kubernetes-embedded-resource"] == true && slices.Contains(resourceFields, name) {
+			continue
+		}
+		inner := strings.TrimPrefix(path+"."+name, ".")
 		property := kube.AsObject(schema.Part("properties")[name])
 		if property == nil {
 			property = schema.Part("additionalProperties")
 		}
-		keeps := schema["x-kubernetes-preserve-unknown-fields"] == true || schema["additionalProperties"] == true ||
-			schema["x-kubernetes-embedded-resource"] == true
+		keeps := schema["x-kubernetes-preserve-unknown-fields"] == true || schema["additionalProperties"] == true
 		if property == nil && !keeps {
-			paths = append(paths, path+"."+name)
+			paths = append(paths, inner)
 		}
-		paths = append(paths, unknownFields(fields[name], property, path+"."+name)...)
+		paths = append(paths, unknownFields(fields[name], property, inner)...)
 	}
 	return paths
 }

@@ -96,3 +96,16 @@ func TestLastServedVersionHidesObjects(t *testing.T) {
 	}
 	wantConsent(t, "kind Shelf (in-use)", prospect{silent(), "k"}.unserved(changing(old, definition(""))))
 }
+
+func TestSchemaDropsFieldsAtTheRoot(t *testing.T) {
+	o := fromJSON(t, `{"kind": "A", "metadata": {"name": "a"}, "spec": {"kind": "B", "x": 1}, "data": 1, "status": 1}`)
+	for schema, want := range map[string][]string{
+		`{"type": "object"}`: {"data", "spec"},
+		`{"type": "object", "x-kubernetes-preserve-unknown-fields": true}`:   nil,
+		`{"properties": {"spec": {"x-kubernetes-embedded-resource": true}}}`: {"data", "spec.x"},
+	} {
+		if got := prunedFields(o, fromJSON(t, schema)); !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", schema, got, want)
+		}
+	}
+}
