@@ -22,6 +22,7 @@ func Rederived(want, live Object) Object {
 	want = want.Clone()
 	rederiveAccount(want, live)
 	rederivePolicyTypes(want, live)
+	rederiveRules(want, live)
 	return want
 }
 
@@ -46,6 +47,17 @@ func rederivePolicyTypes(want, live Object) {
 	}
 	// The server fills an empty list from the merged rules, which include those of other managers.
 	want.Set(path, []any{})
+}
+
+// rederiveRules empties a ClusterRole that stops aggregating. The controller owns its rules and never removes them.
+func rederiveRules(want, live Object) {
+	if want.Ref().Kind.InGroup() != "rbac.authorization.k8s.io/ClusterRole" || want["aggregationRule"] != nil ||
+		want["rules"] != nil {
+		return
+	}
+	if managers := live.managersOf("aggregationRule"); len(managers) == 1 && managers[0]["manager"] == Manager {
+		want["rules"] = []any{}
+	}
 }
 
 // hasAccountOnlyFrom reports whether the chosen managers, and no others, have given its pods a service account.

@@ -35,3 +35,19 @@ func TestRederived(t *testing.T) {
 		t.Errorf("the preview of a takeover keeps the account: %s", got.JSON())
 	}
 }
+
+func TestRulesEndWithTheirAggregation(t *testing.T) {
+	role := Ref{Kind: Kind{"rbac.authorization.k8s.io/v1", "ClusterRole"}, Name: "a"}
+	for manager, emptied := range map[string]bool{Manager: true, "kubectl-edit": false} {
+		live, want := role.New(), role.New()
+		live.Add("metadata.managedFields",
+			Object{"manager": manager, "fieldsV1": Object{"f:aggregationRule": Object{}}})
+		if got := Rederived(want, live); (got["rules"] != nil) != emptied {
+			t.Errorf("%s: sends %s", manager, got.JSON())
+		}
+		want["aggregationRule"] = Object{}
+		if got := Rederived(want, live); got["rules"] != nil {
+			t.Errorf("%s: empties a role that still aggregates", manager)
+		}
+	}
+}
