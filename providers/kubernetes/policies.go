@@ -18,9 +18,10 @@ var policies = kube.Kind{APIVersion: "networking.k8s.io/v1", Name: "NetworkPolic
 // direction has the names of the fields for incoming or outgoing traffic.
 type direction struct{ policyType, rules, peers, adjective string }
 
-var directions = []direction{
-	{"Ingress", "spec.ingress", "from", "incoming"}, {"Egress", "spec.egress", "to", "outgoing"},
-}
+var (
+	incoming   = direction{"Ingress", "spec.ingress", "from", "incoming"}
+	directions = []direction{incoming, {"Egress", "spec.egress", "to", "outgoing"}}
+)
 
 // grant admits traffic. A nil peer or port stands for all.
 type grant struct{ peer, port kube.Object }
@@ -164,7 +165,7 @@ func untilReplaced(e plan.Effect) plan.Effect {
 	return e
 }
 
-// relabelling returns the effects of giving the pods of a workload other labels, or another place.
+// relabelling returns the effects of giving the pods of a workload other labels or ports, or another place.
 func (p prospect) relabelling(old kube.Object, next planned) []plan.Effect {
 	before, read := p.now(policies, namespaceOf(old))
 	after, _ := prospect{p.q, next.lane}.then(policies, namespaceOf(next.after)) // without them, none protects it
@@ -177,7 +178,7 @@ func (p prospect) relabelling(old kube.Object, next planned) []plan.Effect {
 		return effects
 	}
 	if isolatedPods(before, after, old, next.after) == nil {
-		return nil // their policies follow them
+		return portTraffic(before, after, old, next.after) // their policies follow their labels
 	}
 	remaining, _ := p.then(policies, namespaceOf(old))
 	return isolatedPods(remaining, after, old, next.after)

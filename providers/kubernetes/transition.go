@@ -91,14 +91,14 @@ func (p prospect) removal(t transition) (effects []plan.Effect) {
 func (p prospect) succession(old kube.Object, next planned) []plan.Effect {
 	there := prospect{p.q, next.lane}
 	return slices.Concat(widened(old, next.after), p.leftBehind(old, next), there.dangling(old, next.after),
-		there.unscheduled(old, next.after))
+		there.unscheduled(old, next.after), there.misrouted(old, next.after))
 }
 
 // withdraws reports whether an update changes something that other objects may depend on. Other updates cost no query.
 func (t transition) withdraws() bool {
 	kept := partsOf(t.after)
 	return slices.ContainsFunc(partsOf(t.before), func(part string) bool { return !slices.Contains(kept, part) }) ||
-		selectable(t.before).JSON() != selectable(t.after).JSON() ||
+		selectable(t.before).JSON() != selectable(t.after).JSON() || changedPorts(t.before, t.after) != nil ||
 		kindOf(t.before) == policyKind && t.before.Part("spec").JSON() != t.after.Part("spec").JSON()
 }
 
