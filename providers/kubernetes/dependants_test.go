@@ -109,3 +109,11 @@ func TestSchemaDropsFieldsAtTheRoot(t *testing.T) {
 		}
 	}
 }
+
+func TestReplicationControllerUsesItsTemplate(t *testing.T) {
+	secret := stored(t, secretKind, "login", "", "")
+	user := stored(t, "/ReplicationController", "web", "",
+		"replicas: 1, template: {spec: {volumes: [{secret: {secretName: login}}]}}")
+	wantConsent(t, "breaks the ReplicationController shop/web (in-use)",
+		consents(objects{secret, user}, plan.Planned{}, changing(secret, nil)))
+}

@@ -212,6 +212,7 @@ var workloadKinds = []kube.Kind{
 	{APIVersion: "apps/v1", Name: "Deployment"}, {APIVersion: "apps/v1", Name: "StatefulSet"},
 	{APIVersion: "apps/v1", Name: "DaemonSet"}, {APIVersion: "apps/v1", Name: "ReplicaSet"},
 	{APIVersion: "batch/v1", Name: "CronJob"}, {APIVersion: "batch/v1", Name: "Job"}, {APIVersion: "v1", Name: "Pod"},
+	{APIVersion: "v1", Name: "ReplicationController"},
 }
 
 func isWorkload(kind kube.Kind) bool {
@@ -236,7 +237,7 @@ func derivedOrDone(o kube.Object) bool {
 	derived := slices.ContainsFunc(ownersOf(o), func(owner kube.Object) bool { return isWorkload(owner.Ref().Kind) })
 	done := o.Text("status.phase") == "Succeeded" || o.Text("status.phase") == "Failed" ||
 		o.Condition("Complete")["status"] == "True" || o.Condition("Failed")["status"] == "True"
-	outdated := kindOf(o) == "apps/ReplicaSet" && o.Int("spec.replicas") == 0
+	outdated := (kindOf(o) == "apps/ReplicaSet" || kindOf(o) == "/ReplicationController") && o.Int("spec.replicas") == 0
 	return podOf(o) != nil && (derived || done || outdated)
 }
 
