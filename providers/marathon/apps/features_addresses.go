@@ -8,6 +8,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -212,10 +213,14 @@ func (d *describer) portLabels(p *describedPort, labels object) {
 		at, value := p.path+".labels."+label, text(labels[label])
 		name, port, _ := strings.Cut(value, ":")
 		ip, _ := netip.ParseAddr(name)
+		isVIP := strings.HasPrefix(strings.ToUpper(label), "VIP")
+		if n, err := strconv.ParseUint(port, 10, 16); isVIP && err == nil && n > 0 {
+			p.vipPorts = append(p.vipPorts, int(n))
+		}
 		switch {
 		case label == "consul":
 			d.address(at, consulKey(value), value+".service.consul", app.Equal{Fit: app.Impossible, Says: inConsul})
-		case !strings.HasPrefix(strings.ToUpper(label), "VIP"):
+		case !isVIP:
 			d.differs(at, "Ports have no labels there.")
 		case ip.IsValid():
 			d.address(at, vipKey(value), value, numericVIP)

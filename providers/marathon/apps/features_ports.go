@@ -25,6 +25,7 @@ type describedPort struct {
 	inside, host, service int
 	block                 *providers.Body // nil for one of the definition
 	vips                  []string
+	vipPorts              []int // also those of numeric VIPs
 }
 
 var (
@@ -114,6 +115,7 @@ func (d *describer) readPorts() (path string, onHost, implied bool) {
 		given = []any{object{"name": "default"}}
 	}
 	for i, o := range objects(given) {
+		unmapped := !onHost && o["hostPort"] == nil && modeOf(objects(d.Def["networks"])[0]) == "container"
 		whole := func(field string) int { return int(number(take(o, field), 0)) }
 		p := describedPort{path: fmt.Sprintf("%s[%d]", path, i), name: cmp.Or(text(take(o, "name")), unnamedPort(i)),
 			protocol: cmp.Or(text(take(o, "protocol")), "tcp"),
@@ -123,6 +125,9 @@ func (d *describer) readPorts() (path string, onHost, implied bool) {
 		}
 		p.inside = cmp.Or(p.inside, p.host)
 		d.portLabels(&p, member(o, "labels"))
+		if unmapped && p.inside == 0 {
+			d.listenOnVIP(&p)
+		}
 		d.ports = append(d.ports, p)
 		delete(o, "labels")
 		for _, field := range slices.Sorted(maps.Keys(o)) {
@@ -130,6 +135,18 @@ func (d *describer) readPorts() (path string, onHost, implied bool) {
 		}
 	}
 	return path, onHost, implied
+}
+
+// listenOnVIP numbers a port that has neither a container port nor a host port. Marathon announces it as port 0
+// (PortDiscovery.scala), and for such a backend IPVS keeps the port that the client has called (ip_vs_schedule).
+func (d *describer) listenOnVIP(p *describedPort) {
+	switch ports := slices.Compact(slices.Sorted(slices.Values(p.vipPorts))); {
+	case len(ports) == 1:
+		p.inside = ports[0]
+	case len(ports) > 1:
+		d.AddAs(p.path, app.Setting{Fit: app.Impossible, Says: "Without containerPort, each of its VIPs leads to " +
+			"a different port of the task. Write one mapping with containerPort for each."})
+	}
 }
 
 // usesDefaultPort reports whether an app without ports is known to need the one that Marathon gives it.
