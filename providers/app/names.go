@@ -270,7 +270,15 @@ func (d *declaration) brokenNames(moved map[plan.Addr]bool) []Finding {
 	return out
 }
 
+// hostLabel matches the labels that give a route its host names, for marathon-lb and Traefik.
+var hostLabel = regexp.MustCompile(`(^|\.)labels\.(HAPROXY_\d+_VHOST|traefik\..*\.rule)$`)
+
 func (l lookup) finding(t text) Setting {
+	if hostLabel.MatchString(t.name) {
+		return Setting{Name: t.name, At: t.at, Fit: l.Fit, Says: fmt.Sprintf("The host name of its route leads to "+
+			"the hosts of tasks, where no proxy may run after the move. Add record %q {} to the dns block, so that "+
+			"it leads to the proxy.", l.address)}
+	}
 	name := fmt.Sprintf("%s, for %s of %s", t.name, l.address, l.Apps[0])
 	return Setting{Name: name, At: t.at, Fit: l.Fit, Says: l.Says}
 }

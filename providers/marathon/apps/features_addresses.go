@@ -32,7 +32,7 @@ const inConsul = "It is registered in Consul, and nothing does that on the new p
 	"its callers use a route."
 
 // keepers say what keeps an address, by the first word of its key.
-var keepers = map[string]string{"name": keepName, "VIP": keepName,
+var keepers = map[string]string{"name": keepName,
 	"port": "To keep the port, give a proxy a dns block and groups = [\"*\"], or give the app a route with listen."}
 
 const keepName = "To keep the name, add a dns block to a proxy that follows both platforms."
@@ -231,12 +231,18 @@ func (d *describer) portLabels(p *describedPort, labels object) {
 		case ip.IsValid():
 			d.address(at, vipKey(value), value, numericVIP)
 		default:
-			name = strings.Join(providers.Map(strings.Split(name, "."), table.DNSLabel), ".")
-			d.address(at, vipKey(name), name+".marathon.l4lb.thisdcos.directory:"+port, app.Equal{Fit: app.Differs,
-				Says: "The name of this VIP ends with the move, and a caller may have it in its image. " + keepName})
-			if _, number := app.SplitVIP(name + ":" + port); number > 0 {
-				p.vips = append(p.vips, name+":"+port)
-			}
+			d.namedVIP(p, at, name, port)
 		}
 	}
+}
+
+func (d *describer) namedVIP(p *describedPort, at, name, port string) {
+	name = strings.Join(providers.Map(strings.Split(name, "."), table.DNSLabel), ".")
+	keep := "A proxy keeps only VIPs with a name and a port from 1 to 65535. Correct the label and its callers."
+	if _, number := app.SplitVIP(name + ":" + port); number > 0 {
+		keep, p.vips = keepName, append(p.vips, name+":"+port)
+	}
+	d.AddAs(at, app.Setting{Feature: app.Address, Key: vipKey(name), Keep: keep, Guess: true,
+		Value: name + ".marathon.l4lb.thisdcos.directory:" + port, Fit: app.Differs,
+		Says: "The name of this VIP ends with the move, and a caller may have it in its image. " + keep})
 }
