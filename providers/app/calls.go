@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,6 +29,8 @@ type Call struct {
 	Address, Setting string
 	// Ends says that the move ends the address.
 	Ends bool
+	// Dependency says that the app only declares that it needs the other one. Address is then that app's name.
+	Dependency bool
 }
 
 // text is a string in a block.
@@ -147,6 +150,8 @@ type party struct {
 	texts   []text
 	// addresses have a key, and as their value a text for people. Those that are kept outlive the move.
 	addresses, kept []Setting
+	// dependencies has as its value the ids of the apps and groups that it needs.
+	dependencies Setting
 }
 
 // keptAddresses returns those of the routes and service ports in a translated block.
@@ -224,7 +229,25 @@ func connect(all []party, ks kinds) {
 		}
 	}
 	nameFrameworkCallers(all)
+	for _, p := range all {
+		p.addDependencies(all)
+	}
 	setWaves(all)
+}
+
+// addDependencies records the apps of its platform that it needs, unless it is known to call them.
+func (p party) addDependencies(all []party) {
+	ids, _ := p.dependencies.Value.([]any)
+	for _, id := range ids {
+		prefix := path.Join("/", fmt.Sprint(id)) + "/"
+		for _, other := range all {
+			needed := other.Platform == p.Platform && other.Addr != p.Addr && strings.HasPrefix(other.Name+"/", prefix)
+			if needed && !slices.ContainsFunc(p.Calls, func(c Call) bool { return c.To == other.Addr }) {
+				p.Calls = append(p.Calls,
+					Call{To: other.Addr, Address: other.Name, Setting: p.dependencies.Name, Dependency: true})
+			}
+		}
+	}
 }
 
 // nameFrameworkCallers adds work for the calls whose address outlives the move, but leads to a framework.

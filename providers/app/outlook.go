@@ -150,6 +150,7 @@ func (d *declaration) judge(o *party, now *declaration) (name string) {
 	o.texts, o.kept = d.texts(t), d.keptAddresses(t.in.Body)
 	if settings, _ := from.describe(&now.in); from.Block != d.kind.Block { // asItRuns has the same errors
 		o.addresses = providers.Filter(settings, func(s Setting) bool { return s.Feature == Address })
+		o.dependencies, _ = providers.First(settings, func(s Setting) bool { return s.Feature == Dependencies })
 	}
 	if o.Write = write; o.Kind == Apps && from.Block != d.kind.Block {
 		if !Sets(t.in.Body, "instances") {

@@ -35,7 +35,11 @@ func (m Move) waves() (out []finding) {
 				f.places = append(f.places, string(o.Addr))
 			}
 			for _, c := range o.Calls {
-				f.places = append(f.places, fmt.Sprintf("%s, which calls %s (%s)", o.Addr, c.To, c.Address))
+				verb := "calls"
+				if c.Dependency {
+					verb = "depends on"
+				}
+				f.places = append(f.places, fmt.Sprintf("%s, which %s %s (%s)", o.Addr, verb, c.To, c.Address))
 			}
 		}
 		if f.places = slices.Compact(f.places); f.places != nil {
@@ -83,7 +87,7 @@ func (g *pager) callGraph(m Move) part {
 	return parts{el("div", class("calls"), el("svg", attr{"role", "img"}, attr{"aria-label", "Who calls whom"},
 		n("width", x), n("height", (rows+1)*rowHeight), arrows, boxes)),
 		el("p", shown("An arrow leads to the app that is called. A solid red one uses an address that ends with the "+
-			"move, a dashed one a route."))}
+			"move, a dashed one an address that stays, or a dependency."))}
 }
 
 // arrow returns a path from the row of one node through the gap beside another one to its right edge.
