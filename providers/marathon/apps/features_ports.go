@@ -143,6 +143,8 @@ func (d *describer) listenOnVIP(p *describedPort) {
 	switch ports := slices.Compact(slices.Sorted(slices.Values(p.vipPorts))); {
 	case len(ports) == 1:
 		p.inside = ports[0]
+		d.AddAs(p.path, app.Setting{Fit: app.Impossible, Guess: true, Says: fmt.Sprintf("While it runs on Marathon, "+
+			"only DC/OS reaches this port; a proxy doesn't. Set containerPort to %d, the port of its VIP.", p.inside)})
 	case len(ports) > 1:
 		d.AddAs(p.path, app.Setting{Fit: app.Impossible, Says: "Without containerPort, each of its VIPs leads to " +
 			"a different port of the task. Write one mapping with containerPort for each."})

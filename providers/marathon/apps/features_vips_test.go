@@ -16,9 +16,9 @@ func TestPortBehindVIP(t *testing.T) {
 		want    int64
 		work    bool
 	}{
-		"no number":      {"container", object{"labels": named, "containerPort": 0, "servicePort": 10400}, 4222, false},
+		"no number":      {"container", object{"labels": named, "containerPort": 0, "servicePort": 10400}, 4222, true},
 		"numeric VIP":    {"container", object{"labels": object{"VIP_0": "192.0.2.1:4222"}}, 4222, true},
-		"two names":      {"container", object{"labels": object{"VIP_0": "/a:81", "VIP_1": "/b:81"}}, 81, false},
+		"two names":      {"container", object{"labels": object{"VIP_0": "/a:81", "VIP_1": "/b:81"}}, 81, true},
 		"two ports":      {"container", object{"labels": object{"VIP_0": "/a:81", "VIP_1": "/a:82"}}, 10000, true},
 		"container port": {"container", object{"labels": named, "containerPort": 9000}, 9000, false},
 		"host port":      {"container", object{"labels": named, "hostPort": 0}, 10000, false},
