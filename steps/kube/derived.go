@@ -60,6 +60,24 @@ func rederiveRules(want, live Object) {
 	}
 }
 
+// staysHeadless reports whether an apply removes clusterIP: None, and the server silently puts it back
+// (kubernetes/kubernetes#129890).
+func staysHeadless(want Object, d DryRun) bool {
+	if want.Ref().Kind.InGroup() != "/Service" || want.headless() || !d.Merged.headless() {
+		return false
+	}
+	managers := append(d.Live.managersOf("spec.clusterIP"), d.Live.managersOf("spec.clusterIPs")...)
+	ours := func(entry Object) bool {
+		return entry["manager"] == Manager || isFormer(entry) && d.Live.formerFields() != nil
+	}
+	return slices.ContainsFunc(managers, ours)
+}
+
+func (o Object) headless() bool {
+	ips, _ := o.Get("spec.clusterIPs").([]any)
+	return o.Text("spec.clusterIP") == "None" || slices.Contains(ips, "None")
+}
+
 // hasAccountOnlyFrom reports whether the chosen managers, and no others, have given its pods a service account.
 func (o Object) hasAccountOnlyFrom(chosen func(entry Object) bool) bool {
 	path := o.podSpecPath() + "."

@@ -51,3 +51,26 @@ func TestRulesEndWithTheirAggregation(t *testing.T) {
 		}
 	}
 }
+
+func TestServiceStaysHeadless(t *testing.T) {
+	for name, c := range map[string]struct {
+		manager, ip string
+		declared    Object
+		stays       bool
+	}{
+		"removed":          {Manager, "None", Object{}, true},
+		"emptied":          {Manager, "None", Object{"clusterIP": ""}, true},
+		"takeover":         {"helm", "None", Object{}, true},
+		"declared":         {Manager, "None", Object{"clusterIP": "None"}, false},
+		"declared as list": {Manager, "None", Object{"clusterIPs": []any{"None"}}, false},
+		"their field":      {"kubectl-create", "None", Object{}, false},
+		"fixed address":    {Manager, "10.0.0.1", Object{}, false},
+	} {
+		live := managed(Kind{"v1", "Service"}, Object{"clusterIP": c.ip}, c.manager, "clusterIP")
+		want := live.Ref().New()
+		want["spec"] = c.declared
+		if got := staysHeadless(want, DryRun{Live: live, Merged: live}); got != c.stays {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}

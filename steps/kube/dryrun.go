@@ -32,11 +32,18 @@ func (r *reading) dryRun(o Object, onlyLive bool) (DryRun, error) {
 		sent = withStrategy(sent, out.Live)
 	}
 	f, err := r.try(found.Apply(sent), &out)
-	if f.Status == http.StatusUnprocessableEntity && out.Live != nil && r.validAsNew(found, o) {
+	var immutable []string
+	if f.Status == http.StatusUnprocessableEntity {
+		immutable = refusedFields(f)
+	} else if staysHeadless(o, out) {
+		immutable = []string{"spec.clusterIP"}
+		out.Merged, out.Refusal = nil, "a headless Service can't get a cluster IP"
+	}
+	if immutable != nil && out.Live != nil && r.validAsNew(found, o) {
 		if conflict := r.addressConflict(o); conflict != "" {
 			out.Refusal = conflict
 		} else {
-			out.Immutable = refusedFields(f)
+			out.Immutable = immutable
 		}
 	}
 	if out.Merged != nil && out.Live.formerFields() != nil {
