@@ -1,11 +1,12 @@
 package kube
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
 
-// addressConflict says which address of a Service another one has, "" if none is known. A dry run allocates nothing,
+// addressConflict says which address a Service may not get, "" if none is known. A dry run allocates nothing,
 // so the server may notice the conflict only after a replacement has deleted the old Service.
 func (r *reading) addressConflict(o Object) string {
 	ref := o.Ref()
@@ -16,7 +17,8 @@ func (r *reading) addressConflict(o Object) string {
 	if err != nil { // the login may be limited to its namespace
 		found, _ = r.list(List{Kind: ref.Kind, Namespace: ref.Namespace, Optional: true})
 	}
-	return conflictAmong(found.All(), o)
+	services := found.All()
+	return cmp.Or(conflictAmong(services, o), portOutOfRange(services, o))
 }
 
 func conflictAmong(services []Object, want Object) string {
@@ -39,14 +41,37 @@ func allocations(service Object) (all []string) {
 			all = append(all, fmt.Sprint("the cluster IP ", ip))
 		}
 	}
+	for _, port := range nodePorts(service) {
+		all = append(all, fmt.Sprint("the node port ", port))
+	}
+	return all
+}
+
+func nodePorts(service Object) []int {
 	ports := []int{service.Int("spec.healthCheckNodePort")}
 	for _, p := range service.Items("spec.ports") {
 		ports = append(ports, p.Int("nodePort"))
 	}
-	for _, port := range ports {
-		if port != 0 {
-			all = append(all, fmt.Sprint("the node port ", port))
+	return slices.DeleteFunc(ports, func(port int) bool { return port == 0 })
+}
+
+// The default of the API server's --service-node-port-range.
+const firstNodePort, lastNodePort = 30000, 32767
+
+// portOutOfRange says which node port the server may refuse, "" for none. The API doesn't report the range, so the
+// ports in use are the only evidence of another one than the default.
+func portOutOfRange(services []Object, want Object) string {
+	var used []int
+	for _, service := range services {
+		used = append(used, nodePorts(service)...)
+	}
+	for _, port := range nodePorts(want) {
+		amongUsed := len(used) > 0 && slices.Min(used) <= port && port <= slices.Max(used)
+		if !amongUsed && (port < firstNodePort || port > lastNodePort) {
+			return fmt.Sprintf("the change needs a replacement, and the node port %d is outside the default range "+
+				"%d-%d. The server would check it only after the old Service is deleted. Change the port in a "+
+				"separate run", port, firstNodePort, lastNodePort)
 		}
 	}
-	return all
+	return ""
 }

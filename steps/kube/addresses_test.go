@@ -19,3 +19,17 @@ func TestAddressesOfOtherServicesConflict(t *testing.T) {
 		}
 	}
 }
+
+func TestNodePortOutOfRange(t *testing.T) {
+	service := func(port int) Object { return Object{"spec": Object{"ports": []Object{{"nodePort": port}}}}.Clone() }
+	live := []Object{service(0), service(8000), service(9000)}
+	for port, refused := range map[int]bool{0: false, 7999: true, 8000: false, 8500: false, 9000: false, 9001: true,
+		29999: true, 30000: false, 32767: false, 32768: true} {
+		if got := portOutOfRange(live, service(port)); (got != "") != refused {
+			t.Errorf("%d: %q", port, got)
+		}
+	}
+	if portOutOfRange(nil, Object{"spec": Object{"healthCheckNodePort": 80}}.Clone()) == "" {
+		t.Error("a cluster without node ports accepts 80 for health checks")
+	}
+}
