@@ -166,3 +166,21 @@ func TestSuccessorOfObjectThatStays(t *testing.T) {
 		}
 	}
 }
+
+func TestPodsCountForUnlistedReplicationControllers(t *testing.T) {
+	pod := stored(t, podKind, "web-1", "ownerReferences: [{uid: web, apiVersion: v1, kind: ReplicationController}]",
+		"volumes: [{secret: {secretName: login}}]")
+	f := plan.Facts{}
+	withoutReferrers(f, false)
+	f[kube.List{Kind: replicationControllers, Namespace: "shop"}.Key()] = kube.Objects{Unread: true}
+	f[kube.List{Kind: pods, Namespace: "shop"}.Key()] = kube.Objects{ByLabel: map[string]objects{"": {pod}}}
+	p := prospect{&plan.Inquiry{Known: map[string]plan.Facts{"k": f}, Missing: map[string][]plan.Query{}}, "k"}
+	for name, want := range map[string]string{"unused": "", "login": "breaks the Pod shop/web-1 (in-use)"} {
+		if got := summary(p.broken(changing(stored(t, secretKind, name, "", ""), nil), nil)); got != want {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+	if all, read := workloads(p.now, "shop"); len(all) != 1 || !read {
+		t.Errorf("workloads: %v, read: %v", all, read)
+	}
+}

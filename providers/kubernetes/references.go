@@ -163,9 +163,10 @@ func (p prospect) broken(t transition, heirs []planned) (effects []plan.Effect) 
 // referrers returns the objects after the plan that may refer to one in a namespace, "" for one without. unread names a
 // kind that the login should be able to list, and can't.
 func (p prospect) referrers(r reference, namespace string) (all []kube.Object, unread string) {
+	scope := cmp.Or(namespace, kube.Everywhere)
 	for _, kind := range r.from {
-		near, read := p.then(kind, cmp.Or(namespace, kube.Everywhere))
-		if !read && !r.privileged && namespace != "" {
+		near, read := p.then(kind, scope)
+		if !read && !r.privileged && kind != replicationControllers && namespace != "" {
 			unread = cmp.Or(unread, kind.Name)
 		}
 		all = append(all, near...)
@@ -178,7 +179,7 @@ func (p prospect) referrers(r reference, namespace string) (all []kube.Object, u
 	released := providers.Filter(p.transitions(), func(t planned) bool { return t.stays })
 	return slices.DeleteFunc(all, func(o kube.Object) bool {
 		is := func(t planned) bool { return t.before.UID() == o.UID() }
-		return derivedOrDone(o) || slices.ContainsFunc(released, is)
+		return redundant(o, p.then, scope) || slices.ContainsFunc(released, is)
 	}), unread
 }
 

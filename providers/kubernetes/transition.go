@@ -212,8 +212,11 @@ var workloadKinds = []kube.Kind{
 	{APIVersion: "apps/v1", Name: "Deployment"}, {APIVersion: "apps/v1", Name: "StatefulSet"},
 	{APIVersion: "apps/v1", Name: "DaemonSet"}, {APIVersion: "apps/v1", Name: "ReplicaSet"},
 	{APIVersion: "batch/v1", Name: "CronJob"}, {APIVersion: "batch/v1", Name: "Job"}, {APIVersion: "v1", Name: "Pod"},
-	{APIVersion: "v1", Name: "ReplicationController"},
+	replicationControllers,
 }
+
+// Custom roles often omit replicationControllers. If the login can't list them, their pods count instead.
+var replicationControllers = kube.Kind{APIVersion: "v1", Name: "ReplicationController"}
 
 func isWorkload(kind kube.Kind) bool {
 	return slices.ContainsFunc(workloadKinds, func(k kube.Kind) bool { return k.InGroup() == kind.InGroup() })
@@ -235,19 +238,36 @@ func podOf(o kube.Object) kube.Object {
 // derivedOrDone reports whether an object has pods that another workload stands for, or that never run again.
 func derivedOrDone(o kube.Object) bool {
 	derived := slices.ContainsFunc(ownersOf(o), func(owner kube.Object) bool { return isWorkload(owner.Ref().Kind) })
-	done := o.Text("status.phase") == "Succeeded" || o.Text("status.phase") == "Failed" ||
-		o.Condition("Complete")["status"] == "True" || o.Condition("Failed")["status"] == "True"
 	outdated := (kindOf(o) == "apps/ReplicaSet" || kindOf(o) == "/ReplicationController") && o.Int("spec.replicas") == 0
-	return podOf(o) != nil && (derived || done || outdated)
+	return podOf(o) != nil && (derived || hasFinished(o) || outdated)
 }
 
-// workloads lists the objects that have pods, with prospect.now or prospect.then.
-func workloads(list func(kube.Kind, string) ([]kube.Object, bool), namespace string) (all []kube.Object, read bool) {
+// hasFinished reports whether a pod or a Job has succeeded or failed.
+func hasFinished(o kube.Object) bool {
+	return o.Text("status.phase") == "Succeeded" || o.Text("status.phase") == "Failed" ||
+		o.Condition("Complete")["status"] == "True" || o.Condition("Failed")["status"] == "True"
+}
+
+// lister is prospect.now or prospect.then.
+type lister func(kind kube.Kind, namespace string) (objects []kube.Object, read bool)
+
+// redundant is derivedOrDone, except for the running pods of ReplicationControllers that the login can't list.
+func redundant(o kube.Object, list lister, namespace string) bool {
+	replicates := func(owner kube.Object) bool { return owner.Ref().Kind == replicationControllers }
+	if kindOf(o) == podKind && slices.ContainsFunc(ownersOf(o), replicates) {
+		_, read := list(replicationControllers, namespace)
+		return read || hasFinished(o)
+	}
+	return derivedOrDone(o)
+}
+
+// workloads lists the objects that have pods.
+func workloads(list lister, namespace string) (all []kube.Object, read bool) {
 	read = true
 	for _, kind := range workloadKinds {
 		objects, ok := list(kind, namespace)
 		all = append(all, objects...)
-		read = read && ok
+		read = read && (ok || kind == replicationControllers)
 	}
-	return slices.DeleteFunc(all, derivedOrDone), read
+	return slices.DeleteFunc(all, func(o kube.Object) bool { return redundant(o, list, namespace) }), read
 }
