@@ -174,7 +174,7 @@ func (o object) Diff(in plan.Input) plan.Change {
 		c.Action = plan.Create
 	case d.Immutable != nil && !irreplaceable[kindOf(d.Live)] && !d.Live.Deleting():
 		return o.replacement(d, "Kubernetes can't change its "+strings.Join(d.Immutable, ", "), in)
-	case failed && kindOf(d.Live) == jobKind && in.Interrupted && o.wait:
+	case failed && runsOnce(d.Live) && in.Interrupted && o.wait:
 		return o.replacement(d, lacks+", so it runs again", in)
 	case owner == "":
 		c.Why = []string{"it exists already, and this configuration takes it over"}
@@ -230,13 +230,13 @@ func (o object) ran(in plan.Input) bool {
 	return o.expiring != "" && in.Made() && in.Owned.Data[ranKey] == o.expiring
 }
 
-// replacement deletes the object and creates it again. Only a finished Job of ours needs no consent.
+// replacement deletes the object and creates it again. Only a finished Job or Pod of ours needs no consent.
 func (o object) replacement(d kube.DryRun, why string, in plan.Input) plan.Change {
 	want := o.declared() // a new object keeps no live values
 	applied := kube.DryRun{Live: d.Live.Extract(nil), Merged: want}
 	e := plan.Effect{Kind: plan.Deletes, Object: d.Live.Title(), Detail: "it is missing until it is created again",
 		Needs: plan.AllowInUse, Remedy: "Keep the values that can't change, or give the new object another name."}
-	finished := kindOf(d.Live) == jobKind && derivedOrDone(d.Live)
+	finished := runsOnce(d.Live) && hasFinished(d.Live)
 	if d.Live.Label(OwnerLabel) == "" || toolOf(d.Live) != "" || Foreign(d.Live) && !finished {
 		e.Needs = plan.AllowTakeover
 		e.Detail = "somebody else has made it; " + e.Detail

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -11,8 +12,11 @@ const jobKind = "batch/Job"
 
 // progress says what an object lacks to be ready, "" for nothing. failed says that waiting won't help.
 func progress(o kube.Object) (lacks string, failed bool) {
-	if kindOf(o) == jobKind {
+	switch kindOf(o) {
+	case jobKind:
 		return jobProgress(o)
+	case podKind:
+		return podProgress(o)
 	}
 	for _, router := range o.Items("status.ingress") {
 		admission := kube.Object{"status": router}.Condition("Admitted")
@@ -43,6 +47,40 @@ func jobProgress(job kube.Object) (lacks string, failed bool) {
 	return fmt.Sprintf("the Job isn't complete: %d active, %d succeeded and %d failed pods", job.Int("status.active"),
 		job.Int("status.succeeded"), job.Int("status.failed")), false
 }
+
+func podProgress(pod kube.Object) (lacks string, failed bool) {
+	seen := pod.Int("status.observedGeneration") // older kubelets don't report it
+	switch phase := pod.Text("status.phase"); {
+	case phase == "Succeeded":
+		return "", false
+	case phase == "Failed":
+		return "the Pod has failed: " + podObstacle(pod), true
+	case seen > 0 && seen < pod.Int("metadata.generation"):
+		return "its node hasn't seen the change yet", false
+	case pod.Condition("Ready")["status"] == "True":
+		return "", false
+	}
+	return "the Pod isn't ready: " + podObstacle(pod), false
+}
+
+// podObstacle returns the most specific reason why a pod isn't ready.
+func podObstacle(pod kube.Object) string {
+	if message := cmp.Or(pod.Text("status.message"), pod.Condition("PodScheduled").Text("message")); message != "" {
+		return strings.TrimRight(message, ". ")
+	}
+	for _, c := range append(pod.Items("status.initContainerStatuses"), pod.Items("status.containerStatuses")...) {
+		if code := c.Int("state.terminated.exitCode"); code != 0 {
+			return fmt.Sprintf("the container %s exited with status %d", c.Text("name"), code)
+		}
+		if reason := c.Text("state.waiting.reason"); reason != "" {
+			return fmt.Sprintf("the container %s is waiting (%s)", c.Text("name"), reason)
+		}
+	}
+	return cmp.Or(pod.Condition("Ready").Text("message"), "its phase is "+pod.Text("status.phase"))
+}
+
+// runsOnce reports whether only a replacement starts an object again after it has finished.
+func runsOnce(o kube.Object) bool { return kindOf(o) == jobKind || kindOf(o) == podKind }
 
 // Rollout is how far a Deployment, a StatefulSet or a DaemonSet is.
 type Rollout struct {

@@ -16,3 +16,26 @@ func TestPodsWithoutRollout(t *testing.T) {
 		t.Errorf("a paused Deployment lacks %q", lacks)
 	}
 }
+
+func TestPodIsAwaited(t *testing.T) {
+	const ready = `phase: Running, conditions: [{type: Ready, status: "True"}]`
+	for status, want := range map[string]string{
+		ready:                             "",
+		ready + ", observedGeneration: 2": "",
+		ready + ", observedGeneration: 1": "hasn't seen the change",
+		"phase: Succeeded":                "",
+		"phase: Running":                  "isn't ready",
+		"phase: Failed, message: evicted": "has failed: evicted",
+
+		"phase: Pending, containerStatuses: [{state: {waiting: {reason: ErrImagePull}}}]": "ErrImagePull",
+		"phase: Failed, initContainerStatuses: [{state: {terminated: {exitCode: 3}}}]":    "status 3",
+	} {
+		pod := stored(t, podKind, "a", "", "")
+		pod.Set("metadata.generation", 2.0)
+		pod["status"] = stored(t, podKind, "a", "", status)["spec"]
+		lacks, failed := progress(pod)
+		if !strings.Contains(lacks, want) || want == "" && lacks != "" || failed != strings.Contains(status, "Failed") {
+			t.Errorf("%s: lacks %q, failed: %v", status, lacks, failed)
+		}
+	}
+}
