@@ -184,3 +184,23 @@ func TestPodsCountForUnlistedReplicationControllers(t *testing.T) {
 		t.Errorf("workloads: %v, read: %v", all, read)
 	}
 }
+
+func TestSwitchesOfAnIngress(t *testing.T) {
+	const authority, mode = "a.io/auth-tls-secret: ca", ", a.io/auth-tls-verify-client: "
+	annotated := func(text string) kube.Object { return stored(t, ingressKind, "a", "annotations: {"+text+"}", "") }
+	for _, c := range []struct {
+		before, after string
+		loses         bool
+	}{
+		{`a.io/gate: "on"`, `a.io/gate: "off"`, true},
+		{`a.io/gate: "True"`, `a.io/gate: "False"`, true},
+		{authority, authority + mode + `"off"`, true},
+		{authority, authority + mode + "optional", true},
+		{authority, authority + mode + `"on"`, false},
+		{authority + mode + "optional", authority + mode + "optional", false},
+	} {
+		if lost := lostProtections(annotated(c.before), annotated(c.after)); (len(lost) > 0) != c.loses {
+			t.Errorf("%+v: %q", c, lost)
+		}
+	}
+}

@@ -37,6 +37,8 @@ var (
 	// privateValue and publicValue match values that say where a load balancer is, whatever their annotation is.
 	privateValue = regexp.MustCompile(`(?i)\b(internal|private|intranet)\b`)
 	publicValue  = regexp.MustCompile(`(?i)^(|false|external|public|internet(-facing)?)$`)
+	// switchValue matches values that turn a feature on or off.
+	switchValue = regexp.MustCompile(`(?i)^(true|false|on|off|yes|no)$`)
 	// certificate matches those with which a load balancer ends TLS.
 	certificate = regexp.MustCompile(`/.*(ssl-cert|certificate-id|tls-secret)`)
 	// harmless matches the records of tools, and the settings for timeouts, buffers, balancing and checks.
@@ -63,19 +65,28 @@ func protections(ingress kube.Object) (names []string) {
 	return providers.SortedSet(names)
 }
 
+// waived reports whether an annotation names the authority for client certificates, while another one admits clients
+// without any. ingress-nginx demands them by default.
+func waived(ingress kube.Object, key string) bool {
+	prefix, found := strings.CutSuffix(key, "/auth-tls-secret")
+	mode := ingress.Annotation(prefix + "/auth-tls-verify-client")
+	return found && (mode == "off" || strings.HasPrefix(mode, "optional"))
+}
+
 // lostProtections names what restricts access to an Ingress, or may do so, and not to the next one.
 func lostProtections(old, next kube.Object) (lost []string) {
 	kept := protections(next)
 	before := old.Part("metadata.annotations")
 	after := next.Part("metadata.annotations")
 	for _, name := range protections(old) {
-		if !slices.Contains(kept, name) || admitsMore(name, networksIn(before[name]), networksIn(after[name])) {
+		if !slices.Contains(kept, name) || admitsMore(name, networksIn(before[name]), networksIn(after[name])) ||
+			waived(next, name) && !waived(old, name) {
 			lost = append(lost, name)
 		}
 	}
 	for key, value := range before {
 		_, stays := after[key]
-		isSwitch := value == "true" || value == "false"
+		isSwitch := switchValue.MatchString(old.Annotation(key))
 		known := restricting.MatchString(key) || harmless.MatchString(key) || places(key, old.Annotation(key))
 		if !known && (!stays || isSwitch && after[key] != value) {
 			lost = append(lost, key+" (unknown; it may restrict access)")
