@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
@@ -208,6 +209,25 @@ func Deltas(want, live, merged kube.Object) (out []plan.Delta) {
 			d = plan.Delta{Field: path, Secret: true}
 		}
 		out = append(out, d)
+	}
+	return out
+}
+
+// reordered returns the lists whose named items only change places. Deltas misses them, because it goes by names.
+func reordered(path string, before, after kube.Object) (out []plan.Delta) {
+	name := func(item kube.Object) string { return item.Text("name") }
+	for _, field := range slices.Sorted(maps.Keys(before)) {
+		at, old, next := path+"."+field, before.Items(field), after.Items(field)
+		from, to := providers.Map(old, name), providers.Map(next, name)
+		switch {
+		case slices.Equal(from, to):
+			for i := range old {
+				out = append(out, reordered(at+"["+from[i]+"]", old[i], next[i])...)
+			}
+		case slices.Equal(slices.Sorted(slices.Values(from)), slices.Sorted(slices.Values(to))):
+			out = append(out,
+				plan.Delta{Field: at + " (order)", Before: strings.Join(from, ", "), After: strings.Join(to, ", ")})
+		}
 	}
 	return out
 }

@@ -120,3 +120,14 @@ func TestFieldsOfOthers(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestNewOrderInTemplateIsShown(t *testing.T) {
+	with := func(env string) kube.Object {
+		return deployment(t, "web", "", "containers: [{name: c, env: ["+env+"]}]")
+	}
+	live, want := with("{name: A}, {name: B}"), with("{name: B}, {name: A}")
+	got := object{}.deltas(want, kube.DryRun{Live: live, Merged: want}, plan.Input{})
+	if len(got) != 1 || got[0].Field != "spec.template.spec.containers[c].env (order)" || got[0].After != "B, A" {
+		t.Errorf("%+v", got)
+	}
+}

@@ -214,6 +214,8 @@ func (o object) Diff(in plan.Input) plan.Change {
 
 func (o object) deltas(want kube.Object, d kube.DryRun, in plan.Input) []plan.Delta {
 	deltas := summarised(Deltas(want, d.Live, d.Merged), d.Live == nil)
+	const pod = "spec.template.spec"
+	deltas = append(deltas, reordered(pod, d.Live.Part(pod), d.Merged.Part(pod))...)
 	if len(deltas) == 0 && d.Live != nil && !Applied(want, d.Live) {
 		deltas = []plan.Delta{Reapplied}
 	}
