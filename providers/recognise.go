@@ -198,7 +198,7 @@ func (b *Body) SetList(name string, list []string, at string) {
 }
 
 var (
-	secretName = regexp.MustCompile(`(?i)passw|secret|token|credential|(^|_)key($|_)`)
+	secretName = regexp.MustCompile(`(?i)passw|secret|token|credential|(^|_)key($|_)|_(pass|pwd)$`)
 	secretText = regexp.MustCompile(`(?i)(passw|secret|token|credential|"auth")[a-z_.-]*"?\s*[:=]|://[^/@\s]*:[^/@\s]+@`)
 	noSecret   = regexp.MustCompile(`^((file://|/)\S*|true|false|[0-9]{1,4}(ms|secs|mins|hrs|days|weeks|[KMGT]?B)?|)$`)
 	// LoginLabel matches the labels with hashes of passwords, for marathon-lb, Traefik 1 and Traefik 2.
