@@ -274,10 +274,14 @@ func TestAddressInTwoVariables(t *testing.T) {
 	got := outlooks(t, map[string]string{
 		"stock": `{"cmd": "serve", "ports": [7400]}`,
 		"till":  `{"cmd": "serve", "env": {"STOCK_HOST": "lb.example.com", "STOCK_PORT": "7400"}}`,
+		"audit": `{"cmd": "serve", "env": {"stock_host": "lb.example.com", "stock_port": "7400"}}`,
 		"help":  `{"cmd": "serve", "env": {"MAIL_HOST": "mail", "BIND_HOST": "0.0.0.0", "BIND_PORT": "7400"}}`,
 	})
 	if o := got["till"]; len(o.Calls) != 1 || o.Wave != 2 || got["stock"].Fit != app.Impossible {
 		t.Errorf("the caller is %v, and the callee %v", o, got["stock"])
+	}
+	if calls := got["audit"].Calls; len(calls) != 1 {
+		t.Errorf("variables in lower case make the calls %v", calls)
 	}
 	if calls := got["help"].Calls; calls != nil {
 		t.Errorf("unrelated variables make the calls %v", calls)

@@ -65,7 +65,7 @@ func textsOf(b providers.Body, prefix string, without []string) (out []text) {
 }
 
 var (
-	hostVariable = regexp.MustCompile(`^((?:.+\.)?env\.\w+_)(?:HOST|HOSTNAME|ADDR|ADDRESS|SERVER)$`)
+	hostVariable = regexp.MustCompile(`^((?:.+\.)?env\.\w+_)(?i:HOST|HOSTNAME|ADDR|ADDRESS|SERVER)$`)
 	hostAndPort  = regexp.MustCompile(`^[\w.-]+:\d{1,5}$`)
 )
 
@@ -76,7 +76,7 @@ func withPorts(texts []text) []text {
 		if m == nil || t.value == "0.0.0.0" {
 			continue
 		}
-		port, _ := providers.First(texts, func(other text) bool { return other.name == m[1]+"PORT" })
+		port, _ := providers.First(texts, func(other text) bool { return strings.EqualFold(other.name, m[1]+"PORT") })
 		if address := t.value + ":" + port.value; hostAndPort.MatchString(address) {
 			texts[i].value = address
 		}
@@ -292,7 +292,8 @@ func (p party) call(t text, to plan.Addr, a answer) bool {
 	if slices.Contains(p.Calls, c) || p.shares(t, a) {
 		return false
 	}
-	if p.Calls = append(p.Calls, c); a.ends {
+	p.Calls = append(p.Calls, c)
+	if a.ends {
 		p.add(Setting{Name: fmt.Sprintf("%s, for %s of %s", t.name, a.Value, to), At: t.at, Fit: Impossible,
 			Says: "It uses an address that ends when one of the two moves. " +
 				cmp.Or(a.Keep, "Use a route of the other app instead.")})
