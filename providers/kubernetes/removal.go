@@ -79,6 +79,8 @@ var keepMarks = []struct{ key, value string }{
 	{"helm.sh/resource-policy", "keep"},
 	{"argocd.argoproj.io/sync-options", "Prune=false"},
 	{"argocd.argoproj.io/sync-options", "Delete=false"},
+	{"argocd.argoproj.io/sync-options", "Prune=confirm"},
+	{"argocd.argoproj.io/sync-options", "Delete=confirm"},
 	{"kapp.k14s.io/delete-strategy", "orphan"},
 	{"kustomize.toolkit.fluxcd.io/prune", "disabled"},
 }

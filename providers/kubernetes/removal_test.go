@@ -181,7 +181,9 @@ func TestPolicyChangesWhileTheClaimGoes(t *testing.T) {
 }
 
 func TestAnnotationKeepsObject(t *testing.T) {
-	for options, want := range map[string]plan.Action{"A=b,Prune=false": plan.Forget, "A=b": plan.Delete} {
+	for options, want := range map[string]plan.Action{
+		"A=b,Prune=false": plan.Forget, "Prune=confirm": plan.Forget, "A=b": plan.Delete,
+	} {
 		live := stored(t, claimKind, "files", "annotations: {argocd.argoproj.io/sync-options: '"+options+"'}", "")
 		if got := remove(declaring(), live, plan.Facts{}).Action; got != want {
 			t.Errorf("%s: %s", options, got)
