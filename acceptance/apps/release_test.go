@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness/fixture"
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/acceptance/harness/traffic"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -70,7 +71,7 @@ func TestAcceptanceAfterRelease(t *testing.T) {
 	})
 	suite.Must(t, harness.Dir{Binary: released, Path: d.Path}, 0, "apply", "-auto-approve")
 
-	clients := map[string]*routeClient{}
+	clients := map[string]*traffic.Client{}
 	for _, name := range []string{"web", "labelled", "service"} {
 		clients[name] = askRoute(t, suite.Address(t, s, "p"), name+".example.com")
 	}
@@ -82,12 +83,12 @@ func TestAcceptanceAfterRelease(t *testing.T) {
 	}
 	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 	for name, client := range clients {
-		client.saw(t, "the upgrade", name+"-1")
+		client.Saw(t, "the upgrade", name+"-1")
 	}
 
 	suite.Edit(t, d, "web.cf.hcl", "web-1", "web-2")
 	suite.Edit(t, d, "swarm.cf.hcl", "service-1", "service-2")
 	suite.Must(t, d, 0, "apply", "-auto-approve")
-	clients["web"].saw(t, "the first update", "web-1", "web-2")
-	clients["service"].saw(t, "the first update", "service-1", "service-2")
+	clients["web"].Saw(t, "the first update", "web-1", "web-2")
+	clients["service"].Saw(t, "the first update", "service-1", "service-2")
 }

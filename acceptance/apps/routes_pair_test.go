@@ -60,14 +60,14 @@ func TestAcceptanceTwoProxies(t *testing.T) {
 
 	v := askRoute(t, floating, "web.example.com")
 	run(0, "reboot -auto-approve -limit=p1,p2", "first fails its health check")
-	v.saw(t, "the reboots", "web-1")
+	v.Saw(t, "the reboots", "web-1")
 	suite.Edit(t, d, "edge.cf.hcl", "http-response set-header", "http-reply set-header")
 	run(1, apply, "unknown keyword 'http-reply'")
 	suite.Edit(t, d, "edge.cf.hcl", "http-reply", "http-response")
 	suite.Edit(t, d, "web.cf.hcl", "web-1", "web-2")
 	run(0, apply)
-	v.saw(t, "a refused line, and an update", "web-1", "web-2")
-	v.end()
+	v.Saw(t, "a refused line, and an update", "web-1", "web-2")
+	v.Stop()
 
 	suite.Want(t, suite.On(t, s, "p1", `curl -fs -H 'Host: a.example.com' http://127.0.0.1/ >/dev/null
 curl -fs http://127.0.0.1:9090/metrics | grep '^haproxy_server_http_responses_total.*2xx'

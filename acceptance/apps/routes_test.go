@@ -4,17 +4,13 @@ package apps
 
 import (
 	"fmt"
-	"io"
-	"maps"
-	"net/http"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/acceptance/harness/traffic"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -73,68 +69,8 @@ func routeTo(settings ...string) string {
 	return "port \"http\" {\nroute {\n" + strings.Join(settings, "\n") + "\n}\n}"
 }
 
-// routeClient asks a proxy for a host 50 times a second, and counts the answers by their first word.
-type routeClient struct {
-	mu      sync.Mutex
-	answers map[string]int
-	end     func()
-}
-
-func askRoute(t *testing.T, proxy, host string) *routeClient {
-	v, done := &routeClient{answers: map[string]int{}}, make(chan struct{})
-	var requests sync.WaitGroup
-	requests.Go(func() {
-		for ticks := time.Tick(20 * time.Millisecond); ; <-ticks {
-			select {
-			case <-done:
-				return
-			default:
-				requests.Go(func() { v.ask(proxy, host) })
-			}
-		}
-	})
-	v.end = sync.OnceFunc(func() { close(done); requests.Wait() })
-	t.Cleanup(v.end)
-	return v
-}
-
-func (v *routeClient) ask(proxy, host string) {
-	q, _ := http.NewRequest(http.MethodGet, "http://"+proxy+"/", nil) // the address is valid
-	q.Host = host
-	a, err := (&http.Client{Timeout: time.Minute}).Do(q)
-	answer := fmt.Sprint("failed: ", err)
-	if err == nil {
-		body, _ := io.ReadAll(a.Body)
-		a.Body.Close()
-		answer, _, _ = strings.Cut(string(body), " ")
-		if a.StatusCode != http.StatusOK {
-			answer = "failed: " + a.Status
-		}
-	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.answers[answer]++
-}
-
-// saw waits for all these answers, and fails if there were others since the last call.
-func (v *routeClient) saw(t *testing.T, during string, answers ...string) {
-	t.Helper()
-	var got map[string]int
-	suite.Eventually(t, fmt.Sprint(answers, " during ", during), func() bool {
-		v.mu.Lock()
-		defer v.mu.Unlock()
-		for _, a := range answers {
-			if v.answers[a] == 0 {
-				return false
-			}
-		}
-		got = maps.Clone(v.answers)
-		clear(v.answers)
-		return true
-	})
-	if t.Logf("%s: %v", during, got); len(got) != len(answers) {
-		t.Errorf("%s: want only %q", during, answers)
-	}
+func askRoute(t *testing.T, proxy, host string) *traffic.Client {
+	return traffic.Ask(t, traffic.Often, traffic.Route{URL: "http://" + proxy + "/", Host: host, Reuse: true})
 }
 
 // TestAcceptanceRoutes changes apps, agents and the proxy itself while a client sends requests.
@@ -171,10 +107,10 @@ curl -fsS -H 'Host: old.example.com' http://127.0.0.1/
 	first := worker()
 	suite.Edit(t, d, "web.cf.hcl", "web-1", "web-2")
 	run(0, apply)
-	v.saw(t, "a rolling update", "web-1", "web-2")
+	v.Saw(t, "a rolling update", "web-1", "web-2")
 	suite.Edit(t, d, "main.cf.hcl", `mem = "512MB"`, `mem = "500MB"`)
 	run(0, apply, `drains \d+ tasks`)
-	v.saw(t, "a drain", "web-2")
+	v.Saw(t, "a drain", "web-2")
 	if worker() != first {
 		t.Error("HAProxy was reloaded for a change of tasks")
 	}
@@ -183,15 +119,15 @@ curl -fsS -H 'Host: old.example.com' http://127.0.0.1/
 	suite.Edit(t, d, "others.cf.hcl", "listen = 5432", "listen = 5433")
 	suite.Edit(t, d, "edge.cf.hcl", "groups ", "timeout = \"2m\"\ngroups ")
 	run(0, apply, `/next:http on marathon.main 50%, /web:http on marathon.main 50%`)
-	v.saw(t, "changes of the proxy", "web-2", "next-1")
+	v.Saw(t, "changes of the proxy", "web-2", "next-1")
 
 	// The app that leaves a route is removed after its successor serves.
 	suite.Write(t, d, "web.cf.hcl", "")
 	suite.Write(t, d, "next.cf.hcl", routedApp("last", 1, routeTo(web)))
 	run(0, apply)
-	v.saw(t, "a handover", "web-2", "next-1", "last-1")
+	v.Saw(t, "a handover", "web-2", "next-1", "last-1")
 	run(0, apply+" -rollback")
-	v.saw(t, "its rollback", "web-2", "next-1", "last-1")
+	v.Saw(t, "its rollback", "web-2", "next-1", "last-1")
 
 	// An app with a new name is replaced, like one that moves. Its route can't go back alone.
 	suite.Write(t, d, "web.cf.hcl",
@@ -202,8 +138,8 @@ curl -fsS -H 'Host: old.example.com' http://127.0.0.1/
 
 	suite.On(t, s, "m1", "systemctl stop marathon")
 	suite.On(t, s, "p", "systemctl restart clusterform-follower")
-	v.saw(t, "an outage of Marathon", "web-2", "next-1")
-	v.end()
+	v.Saw(t, "an outage of Marathon", "web-2", "next-1")
+	v.Stop()
 	suite.On(t, s, "p", "touch /run/before && systemd-run -q --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot")
 	suite.Eventually(t, "the reboot", func() bool {
 		_, err := harness.On(t.Context(), s, "p", "! test -e /run/before")

@@ -17,6 +17,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/acceptance/harness/traffic"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -279,32 +280,22 @@ func (v *visitor) during(t *testing.T, happens func()) {
 	t.Helper()
 	wanted := map[string]int{"/web": 3, "/pair": 2}
 	requests, failed, overBudget, lacking := 0, 0, 0, 0
-	stop := make(chan struct{})
-	var client sync.WaitGroup
-	client.Go(func() {
-		for {
-			for app, n := range wanted {
-				got := v.answers(app)
-				requests++
-				switch {
-				case got == 0:
-					failed++
-				case got < n-1:
-					overBudget++
-				case got < n:
-					lacking++
-				}
-			}
-			select {
-			case <-stop:
-				return
-			case <-time.After(200 * time.Millisecond):
+	stop := traffic.Repeat(200*time.Millisecond, func() {
+		for app, n := range wanted {
+			got := v.answers(app)
+			requests++
+			switch {
+			case got == 0:
+				failed++
+			case got < n-1:
+				overBudget++
+			case got < n:
+				lacking++
 			}
 		}
 	})
 	func() {
-		defer client.Wait()
-		defer close(stop)
+		defer stop()
 		happens()
 	}()
 	t.Logf("%d requests: %d failed, %d met an app over its budget, %d one within it",

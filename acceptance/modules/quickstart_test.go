@@ -12,13 +12,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/acceptance/harness/traffic"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -128,24 +128,8 @@ func breakHello(t *testing.T, d harness.Dir, vars, url string) {
 // got each page.
 func readers(url string) func() map[string]int {
 	pages := map[string]int{}
-	stop := again(10*time.Millisecond, func() { pages[read(url)]++ })
+	stop := traffic.Repeat(10*time.Millisecond, func() { pages[read(url)]++ })
 	return func() map[string]int { stop(); return pages }
-}
-
-// again calls a function over and over until the returned one is called.
-func again(pause time.Duration, do func()) (stop func()) {
-	done, over := sync.WaitGroup{}, make(chan struct{})
-	done.Go(func() {
-		for {
-			do()
-			select {
-			case <-over:
-				return
-			case <-time.After(pause):
-			}
-		}
-	})
-	return func() { close(over); done.Wait() }
 }
 
 // served fails unless readers got these pages and nothing else.

@@ -281,7 +281,7 @@ func (w webApps) during(t *testing.T, apps []string, happens func()) {
 	stops := map[string]func() (int, map[string]int){}
 	for _, name := range apps {
 		url, good, bad := "http://"+name+".example.com/", 0, map[string]int{}
-		stop := again(traffic.Interval(), func() {
+		stop := traffic.Repeat(traffic.Interval(), func() {
 			if err := visit(c, url); err == nil {
 				good++
 			} else if good > 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/fixture"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/acceptance/harness/traffic"
 	"github.com/clusterform/clusterform/acceptance/images/rig"
 	"github.com/clusterform/clusterform/steps/lab"
 )
@@ -97,7 +98,8 @@ func TestAcceptanceMinimalImages(t *testing.T) {
 	suite.Must(t, suite.NewDir(t, map[string]string{"main.cf.hcl": config}), 0, "apply", "-auto-approve")
 
 	for _, e := range minimalImages {
-		text, err := frequentClient{"http://" + suite.Address(t, s, "s1") + e.path, e.name + ".example.com"}.get()
+		route := traffic.Route{URL: "http://" + suite.Address(t, s, "s1") + e.path, Host: e.name + ".example.com"}
+		text, err := route.Get()
 		if err != nil {
 			t.Errorf("%s: %v", e.name, err)
 		}

@@ -6,16 +6,14 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/fixture"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/acceptance/harness/traffic"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/providers/providertest/apptest"
@@ -119,10 +117,10 @@ func swarmApps(t *testing.T, s *lab.State) {
 }
 
 func swarmChanges(t *testing.T, s *lab.State, d harness.Dir) {
-	c := askOften(t, "http://"+s.Hosts[0].Address.String()+"/", "web.example.com")
+	traffic.Ask(t, traffic.Often, webRoute(s))
 	answers := func(pattern string) {
 		t.Helper()
-		text, err := c.get()
+		text, err := webRoute(s).Get()
 		suite.Want(t, fmt.Sprint(text, err), pattern)
 	}
 	answers(`^first \{\{\.Task\.ID\}\}`)
@@ -151,50 +149,15 @@ func crashEngines(t *testing.T, s *lab.State, d harness.Dir) {
 		suite.Want(t, suite.On(t, s, h.Name, "docker ps"), "shop-web")
 		suite.On(t, s, h.Name, "systemctl kill --signal=KILL docker; systemctl restart docker")
 	}
-	client := frequentClient{"http://" + s.Hosts[0].Address.String() + "/", "web.example.com"}
 	suite.Eventually(t, "the route answers", func() bool {
-		_, err := client.get()
+		_, err := webRoute(s).Get()
 		return err == nil
 	})
 	suite.Must(t, d, 0, "apply", "-auto-approve")
 }
 
-// frequentClient asks a route until the end of its test, which fails if a request does.
-type frequentClient struct{ url, host string }
-
-func askOften(t *testing.T, url, host string) frequentClient {
-	c, count, failures := frequentClient{url, host}, 0, []string(nil)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for tick := time.Tick(20 * time.Millisecond); t.Context().Err() == nil; <-tick {
-			if _, err := c.get(); err != nil {
-				failures = append(failures, time.Now().Format("15:04:05.000 ")+err.Error())
-			}
-			count++
-		}
-	})
-	t.Cleanup(func() {
-		wg.Wait()
-		if t.Logf("%d of %d requests failed", len(failures), count); len(failures) > 0 {
-			t.Errorf("the first ones: %q", failures[:min(10, len(failures))])
-		}
-	})
-	return c
-}
-
-func (c frequentClient) get() (string, error) {
-	r, _ := http.NewRequest(http.MethodGet, c.url, nil)
-	r.Host, r.Close = c.host, true
-	answer, err := (&http.Client{Timeout: time.Minute, Transport: &http.Transport{}}).Do(r)
-	if err != nil {
-		return "", err
-	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if answer.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s: %s", answer.Status, text)
-	}
-	return string(text), err
+func webRoute(s *lab.State) traffic.Route {
+	return traffic.Route{URL: "http://" + s.Hosts[0].Address.String() + "/", Host: "web.example.com"}
 }
 
 // allHosts reaches the lab hosts by their names.
