@@ -8,6 +8,7 @@ import (
 // TestLateOutput tells a command whose time was up from one that ends with the same
 // status by itself.
 func TestLateOutput(t *testing.T) {
+	t.Parallel()
 	eachShell(t, func(t *testing.T, sh []string) {
 		slow, own, quick := Output{Script: "echo begun; sleep 60", Timeout: time.Second}, Output{Script: "exit 124"}, Output{Script: "echo done"}
 		got := ask(t, sh, slow, own, quick).Facts

@@ -36,6 +36,7 @@ func TestMuchOutput(t *testing.T) {
 // TestLeftInBackground: nobody waits for what a command leaves in the background, and that may
 // go on printing.
 func TestLeftInBackground(t *testing.T) {
+	t.Parallel()
 	eachShell(t, func(t *testing.T, sh []string) {
 		dir := t.TempDir()
 		script := "( while ! [ -e " + dir + "/go ]; do sleep 0.1; done; echo more; echo more && touch " + dir + "/talked ) & echo begun"

@@ -274,6 +274,7 @@ func TestBatchOutcomes(t *testing.T) {
 }
 
 func TestCommands(t *testing.T) {
+	t.Parallel()
 	eachShell(t, func(t *testing.T, sh []string) {
 		dir := t.TempDir()
 		out := filepath.Join(dir, "out")

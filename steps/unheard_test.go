@@ -16,6 +16,7 @@ const talks = "echo begins; echo aside >&2; sleep 1.3; i=0; while [ $i -lt 2000 
 
 // A long operation reports its output while it runs, once and completely.
 func TestUnheardTells(t *testing.T) {
+	t.Parallel()
 	eachShell(t, func(t *testing.T, shell []string) {
 		dir := t.TempDir()
 		for _, script := range []string{talks + dir + "/done", "echo begins; echo aside >&2; exit 3"} {
@@ -44,6 +45,7 @@ func TestUnheardTells(t *testing.T) {
 
 // It runs to its end even if nobody reads its output any more; nothing is begun after it.
 func TestUnheardEnds(t *testing.T) {
+	t.Parallel()
 	eachShell(t, func(t *testing.T, shell []string) {
 		dir := t.TempDir()
 		m, _, err := CompileBatch(plan.Batch{Steps: []plan.Step{
