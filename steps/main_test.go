@@ -1,11 +1,11 @@
 package steps
 
 import (
-	"flag"
+	flags "flag"
 	"testing"
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "8") // the parallel tests mostly wait; the command line overrides this
+	_ = flags.Set("test.parallel", "8") // the parallel tests mostly wait; the command line overrides this
 	m.Run()
 }
