@@ -147,10 +147,15 @@ invite() {
 
 revoke() {
   rm -f "$invitation"
-  again kubeadm token list --kubeconfig=$etc/admin.conf >"$work/tokens"
+  again delete_tokens
+}
+
+# delete_tokens lists them on each try: a deletion that timed out may have succeeded.
+delete_tokens() {
+  kubeadm token list --kubeconfig=$etc/admin.conf >"$work/tokens" || return 1
   # The part before the dot is public.
   awk -v note="for-$NODE" '$5 == note { print substr($1, 1, 6) }' "$work/tokens" | while read -r id; do
-    again kubeadm token delete --kubeconfig=$etc/admin.conf "$id"
+    kubeadm token delete --kubeconfig=$etc/admin.conf "$id" || exit 1
   done
 }
 
