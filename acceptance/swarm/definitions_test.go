@@ -93,8 +93,8 @@ func TestAcceptanceSwarmTakesDefinitions(t *testing.T) {
 		return suite.Must(t, d, 0, "app", "exec", app, "--", "sh", "-c", line).Stdout
 	}
 	suite.Want(t, in("worker", "pwd; busybox id -u; busybox wget -qO- 127.0.0.1:$PORT0"), `^/mnt/mesos/sandbox\n65534\ns1\n$`)
-	suite.Want(t, in("local", "ulimit -n; busybox df -m /dev/shm; busybox cat /etc/hosts"),
-		`^1000\n`, ` 32 `, `192\.0\.2\.7\s+old`)
+	suite.Want(t, in("local", "busybox cat /proc/1/limits; busybox df -m /dev/shm; busybox cat /etc/hosts"),
+		`open files +1000 +2000 `, ` 32 `, `192\.0\.2\.7\s+old`)
 	suite.Want(t, suite.On(t, s, "s1", "busybox wget -qO- 127.0.0.1:8123"), `fixed`)
 	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 	suite.Must(t, d, 0, "app", "rewrite")

@@ -85,7 +85,7 @@ for u in zookeeper mesos-master mesos-slave many; do
 done
 dpkg-query -W -f '${Package} ${db:Status-Abbrev} ${Version}\n' | grep -v '^ca-certificates-java '
 cut -d: -f1,6,7 /etc/passwd; cut -d: -f1 /etc/group
-for f in /var/lib/clusterform/*/ledger.json; do [ -e $f ] && sed '/^"last": {/,$d; /^"history": \[/,$d; /"run":/d; /"path": "[0-9a-f]\{16\}"/d; /"at":/d; /"id": "[0-9a-f]\{16\}"/d; /"digest":/d; /"existed":/d; /"adopted":/d; /"order":/d; s/,$//' $f; done; :`)
+for f in /var/lib/clusterform/*/ledger.json; do [ -e $f ] && sed '/^"last": {/,$d; /^"history": \[/,$d; /"run":/d; /"path": "[0-9a-f]\{16\}"/d; /"at":/d; /"id": "[0-9a-f]\{16\}"/d; /"digest":/d; /"existed":/d; /"found": \[/,/\]/d; /"adopted":/d; /"order":/d; s/,$//' $f; done; :`)
 	// The backups for a rollback and the cache of digests depend on where the run was killed.
 	state := slices.DeleteFunc(strings.Split(withoutJavaCertificates(WithoutDaemonData(Snapshot(t, s, host, false))), "\n"), func(l string) bool {
 		return strings.Contains(l, "/var/lib/clusterform/") &&

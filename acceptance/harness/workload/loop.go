@@ -52,7 +52,7 @@ func (w *Workload) run(ctx context.Context) {
 		var s *scheduler.Stream
 		err := errAway
 		if !w.isAway() {
-			s, err = w.client().Subscribe(life, w.framework())
+			s, err = w.subscribe(life)
 		}
 		if err == nil {
 			err = w.serve(ctx, s)
@@ -80,12 +80,33 @@ func (w *Workload) run(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	s, err := w.client().Subscribe(ctx, w.framework())
+	s, err := w.subscribe(ctx)
 	if err != nil {
 		w.fail(fmt.Errorf("the workload could not be torn down: %w", err))
 		return
 	}
 	w.tearDown(s)
+}
+
+// subscribe waits for the first event, which has the id that every call needs.
+func (w *Workload) subscribe(ctx context.Context) (*scheduler.Stream, error) {
+	s, err := w.client().Subscribe(ctx, w.framework())
+	if err != nil {
+		return nil, err
+	}
+	for e := range s.Events {
+		switch {
+		case e.Error != nil:
+			s.Close()
+			return nil, &scheduler.Refused{Message: e.Error.Message}
+		case e.Subscribed != nil:
+			w.mu.Lock()
+			w.id = e.Subscribed.Framework.Value
+			w.mu.Unlock()
+			return s, nil
+		}
+	}
+	return nil, s.Err()
 }
 
 func (w *Workload) fail(err error) {
@@ -139,10 +160,6 @@ func (w *Workload) serve(ctx context.Context, s *scheduler.Stream) error {
 				return s.Err()
 			case e.Error != nil:
 				return &scheduler.Refused{Message: e.Error.Message}
-			case e.Subscribed != nil:
-				w.mu.Lock()
-				w.id = e.Subscribed.Framework.Value
-				w.mu.Unlock()
 			case e.Offers != nil:
 				pool = append(pool, e.Offers.Offers...)
 			case e.Rescind != nil:
