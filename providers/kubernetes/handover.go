@@ -20,21 +20,31 @@ func carriesRequests(kind kube.Kind) bool {
 // routes reports whether the reference passes the requests of clients to a Service.
 func (r reference) routes() bool { return r.verb == "leads to" && slices.Contains(r.to, serviceKind) }
 
-// Retains implements plan.Retainer. An object stays if the present pods use it, or if they may need it to serve.
+// Retains implements plan.Retainer. An object stays if the present pods use it, or if they may need it to serve. Any
+// unfinished object of a manifest can fail, and bring those pods back.
 func (o object) Retains(c plan.Claim, f plan.Facts) bool {
-	if c.Kind != objectKind || !isWorkload(o.ref.Kind) && !carriesRequests(o.ref.Kind) {
+	if c.Kind != objectKind {
 		return false
 	}
 	kind := kube.Kind{APIVersion: c.Data["apiVersion"], Name: c.Data["kind"]}
-	near := c.Data["namespace"] == o.ref.Namespace
+	near := func(one object) bool { return one.ref.Namespace == c.Data["namespace"] }
 	d, changes := o.read(f)
 	uses := func(l link) bool { return l.kind == kind.InGroup() && l.name == c.Data["name"] }
-	if near && slices.ContainsFunc(podSettings(d.Live), uses) {
+	if near(o) && isWorkload(o.ref.Kind) && slices.ContainsFunc(podSettings(d.Live), uses) {
 		return true
 	}
 	lacks, _ := progress(d.Live)
-	needed := near && !goesFirst(kind) || kind.Group() == rbacGroup
-	return needed && (changes || lacks != "") && carriesRequests(o.ref.Kind) && displacing(o.block, f) == ""
+	switch {
+	case !changes && lacks == "", goesFirst(kind):
+		return false
+	case kind.Group() == rbacGroup:
+		return true
+	case !slices.ContainsFunc(*o.block, near):
+		return false
+	case slices.Contains([]string{configKind, secretKind, accountKind}, kind.InGroup()):
+		return true // they are in nobody's way
+	}
+	return !o.displaces(f) && displacing(o.block, f) == ""
 }
 
 // goesFirst reports whether objects of a kind may keep new pods out, or would run a job twice.
@@ -46,7 +56,7 @@ func goesFirst(kind kube.Kind) bool {
 // displacing names an object of a manifest that makes the old ones go at once, "" for none.
 func displacing(block *[]object, f plan.Facts) string {
 	for _, o := range *block {
-		if o.displaces(f) {
+		if carriesRequests(o.ref.Kind) && o.displaces(f) {
 			return o.ref.String()
 		}
 	}
@@ -70,7 +80,7 @@ func (p prospect) downtime(old kube.Object, next planned) []plan.Effect {
 // displaces reports whether the object begins to use something that an old one may have to give up first.
 func (o object) displaces(f plan.Facts) bool {
 	d, changes := o.read(f)
-	if !changes || !carriesRequests(o.ref.Kind) {
+	if !changes || !carriesRequests(o.ref.Kind) && !isWorkload(o.ref.Kind) {
 		return false
 	}
 	held := exclusives(d.Live)

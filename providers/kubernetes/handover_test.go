@@ -77,3 +77,13 @@ func TestFinishedJobThatWasTakenOverIsReplaced(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletionsWaitForJobs(t *testing.T) {
+	job := manifestWith(stored(t, jobKind, "migrate", "", "template: {spec: {}}"))
+	f := plan.Facts{job.preview().Key(): map[kube.Ref]kube.DryRun{job.ref: {}}}
+	for kind, want := range map[string]bool{configKind: true, serviceKind: true, jobKind: false} {
+		if got := job.Retains(manifestWith(stored(t, kind, "old", "", "")).Claim(), f); got != want {
+			t.Errorf("the %s stays: %v", kind, got)
+		}
+	}
+}

@@ -10,7 +10,7 @@ import (
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
-// If an object of a manifest fails, the run takes back all its updates of that manifest: old pods that restart need
+// If an object of a manifest fails, the run takes back its updates of that manifest: old pods that restart need
 // their old settings too. The earlier values are those that the plan has read, so no later run can do that.
 
 // LeastPatience is how long a rollback may take at least. A short timeout may be the very reason for the failure.
@@ -27,41 +27,39 @@ func (o object) Return(past plan.Snapshot) plan.Spec {
 	}
 	for _, one := range *o.block {
 		d, previewed := one.read(past.Failure.Input.Facts)
-		// An earlier schema or size may cost data, and a Job has run.
-		if previewed && d.Live != nil && !irreplaceable[kindOf(d.Live)] && kindOf(d.Live) != jobKind {
+		if previewed {
 			back.updates = append(back.updates, update{one, d.Live})
 		}
 	}
+	back.targets = targetsOf(back.updates, past.Failure.Input.Facts, o.owner)
 	return back
 }
 
 // update is an object with its state before the run.
 type update struct {
 	object
-	before kube.Object
+	before kube.Object // nil if it didn't exist
 }
 
 // fallback is a manifest in which the change of an object has just failed.
 type fallback struct {
 	failed  object
 	updates []update
+	targets []update // other objects that the earlier states refer to; the run may have deleted them
 }
 
 func (b fallback) Claim() plan.Claim { return b.failed.Claim() }
 
 func (b fallback) Queries() []plan.Query {
-	return providers.Map(b.updates, func(u update) plan.Query { return kube.One(u.ref) })
+	return providers.Map(slices.Concat(b.updates, b.targets), func(u update) plan.Query { return kube.One(u.ref) })
 }
 
 // Diff restores all objects before it waits for any, because pods may need the others.
 func (b fallback) Diff(in plan.Input) plan.Change {
 	var restores, waits []plan.Operation
-	notes := []string{"The updates of its manifest go back. Objects that this run has created or deleted don't."}
-	for _, u := range b.updates {
+	returning, notes := b.returning(in.Facts)
+	for _, u := range returning {
 		_, live := u.in(in.Facts)
-		if live.UID() != u.before.UID() || !Applied(u.declared(), live) || live.Deleting() {
-			continue // it was replaced, or this run hasn't changed it
-		}
 		u.timeout = max(u.timeout, LeastPatience)
 		restores = append(restores, u.call("restore", u.restore))
 		if CostsClaims(live, u.before) {
@@ -72,7 +70,7 @@ func (b fallback) Diff(in plan.Input) plan.Change {
 		}
 	}
 	if restores == nil {
-		return plan.NoChange()
+		return plan.Change{Action: plan.None, Notes: notes}
 	}
 	return plan.Change{Action: plan.Update, Ops: slices.Concat(restores, waits), Notes: notes}
 }
@@ -97,7 +95,28 @@ func (u update) restore(f plan.Facts, t steps.Turn) steps.Move {
 	if Autoscaler(f, live) != "" {
 		delete(want.Part("spec"), "replicas")
 	}
+	if kindOf(live) == serviceKind {
+		reclaimAddresses(want, u.before, live)
+	}
 	return Apply(found, want, live)
+}
+
+// reclaimAddresses asks for the addresses that a Service has just lost. Otherwise the server would pick new ones.
+func reclaimAddresses(want, before, live kube.Object) {
+	for _, path := range []string{"spec.clusterIP", "spec.healthCheckNodePort"} {
+		if live.Get(path) == nil && before.Get(path) != nil {
+			want.Set(path, before.Get(path))
+		}
+	}
+	for _, old := range before.Items("spec.ports") {
+		kept := func(p kube.Object) bool { return p["name"] == old["name"] && p["nodePort"] == old["nodePort"] }
+		lost := old["nodePort"] != nil && !slices.ContainsFunc(live.Items("spec.ports"), kept)
+		for _, p := range want.Items("spec.ports") {
+			if lost && p["name"] == old["name"] {
+				p["nodePort"] = old["nodePort"]
+			}
+		}
+	}
 }
 
 // recovery waits for the pods of a restored workload. A StatefulSet doesn't replace a pod that has never been ready,

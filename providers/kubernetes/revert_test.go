@@ -28,3 +28,55 @@ func TestGoingBackKeepsClaims(t *testing.T) {
 		}
 	}
 }
+
+func TestUpdatesStayWithWhatDoesNotGoBack(t *testing.T) {
+	service := func(spec string) kube.Object { return stored(t, serviceKind, "web", "", spec) }
+	policy := func(v string) kube.Object {
+		return stored(t, policyKind, "web", "", "podSelector: {matchLabels: {v: "+v+"}}")
+	}
+	user := func(of string) kube.Object {
+		return deployment(t, "web", "", "volumes: [{configMap: {name: "+of+"}}]")
+	}
+	settings := stored(t, configKind, "a", "", "")
+	old, replaced := deployment(t, "web", "v: a", ""), deployment(t, "web", "v: b", "")
+	old.Set("metadata.uid", "first")
+	replaced.Set("metadata.uid", "second")
+	for name, c := range map[string]struct {
+		before, after, target, targetNow kube.Object
+		goesBack                         bool
+	}{
+		"settings that exist": {user("a"), user("b"), settings, settings, true},
+		"deleted settings":    {user("a"), user("b"), settings, nil, false},
+		"old labels":          {service("selector: {v: a}"), service("selector: {v: b}"), old, replaced, false},
+		"common labels":       {service("selector: {app: web}"), service("selector: {v: b}"), old, replaced, true},
+		"protected pods":      {policy("a"), policy("b"), old, replaced, false},
+	} {
+		Stamp(c.after, "us")
+		Stamp(c.target, "us")
+		o := manifestWith(c.after)
+		o.owner = "us"
+		only := func(one kube.Object) kube.Objects {
+			return kube.Objects{ByName: map[string]kube.Object{one.Name(): one},
+				ByLabel: map[string][]kube.Object{"": {one}}}
+		}
+		read := plan.Facts{o.preview().Key(): map[kube.Ref]kube.DryRun{o.ref: {Live: c.before}}, "": only(c.target)}
+		(*o.block)[0] = o
+		back := o.Return(plan.Snapshot{Failure: &plan.Failure{Input: plan.Input{Facts: read}}})
+		change := back.Diff(plan.Input{Facts: plan.Facts{kube.One(o.ref).Key(): only(c.after),
+			kube.One(c.target.Ref()).Key(): only(c.targetNow)}})
+		stays := strings.Contains(fmt.Sprint(change.Notes), "keeps its update")
+		if change.IsChange() != c.goesBack || stays == c.goesBack {
+			t.Errorf("%s: %v, %q", name, change.Action, change.Notes)
+		}
+	}
+}
+
+func TestServiceGetsItsAddressesBack(t *testing.T) {
+	service := func(spec string) kube.Object { return stored(t, serviceKind, "web", "", spec) }
+	before := service("clusterIP: 10.0.0.7, ports: [{port: 80, nodePort: 30080}]")
+	want := service("ports: [{port: 80}]")
+	reclaimAddresses(want, before, service("externalName: example.com, ports: [{port: 80}]"))
+	if want.JSON() != before.JSON() {
+		t.Error(want.JSON())
+	}
+}

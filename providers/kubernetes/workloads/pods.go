@@ -105,7 +105,7 @@ func (w workload) cause(f plan.Facts, pod object) (text string, final bool) {
 			return fmt.Sprintf("%s can't get its image: %s: %s", name, reason, cmp.Or(waits.Text("message"), warning)),
 				reason == "InvalidImageName" || reason == "ErrImageNeverPull"
 		case ended != nil && (ended.Int("exitCode") != 0 || c.Int("restartCount") > 0):
-			how := strings.Trim(fmt.Sprintf("%s; %s", ended["reason"], cmp.Or(ended.Text("message"), warning)), "; ")
+			how := strings.Trim(ended.Text("reason")+"; "+cmp.Or(ended.Text("message"), warning), "; ")
 			return fmt.Sprintf("container %s of %s ended with status %d (%s)", c["name"], name, ended.Int("exitCode"),
 				how), c.Int("restartCount") >= mostRestarts && c.Get("state.running") == nil
 		case waits.Text("message") != "":
