@@ -267,7 +267,8 @@ const jobLifetime = "ttlSecondsAfterFinished"
 // lifetime only when it is complete: otherwise Kubernetes may delete it before anybody has seen its result.
 func (o object) applying(sends bool, shown []plan.Effect) steps.Call {
 	holds := sends && o.wait && o.expiring != ""
-	return o.call("apply", func(f plan.Facts, t steps.Turn) steps.Move {
+	pods, hasPods := podsOf(o.declared())
+	call := o.call("apply", func(f plan.Facts, t steps.Turn) steps.Move {
 		found, live := o.in(f)
 		want := o.clusters.WithLedger(WithOrigin(o.wanted(f, live), live), found.Lane)
 		lacks, failed := progress(live)
@@ -292,9 +293,16 @@ func (o object) applying(sends bool, shown []plan.Effect) steps.Call {
 			return steps.Move{Fail: lacks + ". " + o.hint()}
 		case holds && lacks == "":
 			return steps.Move{Send: found.Apply(want)}
+		case lacks != "" && hasPods:
+			all, _ := pods.In(f)
+			lacks += firstObstacle(all.All())
 		}
 		return steps.Move{Done: lacks == "", State: lacks}
 	})
+	if hasPods && o.wait {
+		call.Watch = append(call.Watch, pods)
+	}
+	return call
 }
 
 // Apply returns the next move of a server-side apply.

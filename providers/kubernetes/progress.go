@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/steps/kube"
@@ -61,6 +62,28 @@ func podProgress(pod kube.Object) (lacks string, failed bool) {
 		return "", false
 	}
 	return "the Pod isn't ready: " + podObstacle(pod), false
+}
+
+// podsOf returns the query for the pods of a workload, if it selects them by plain labels.
+func podsOf(workload kube.Object) (q kube.List, ok bool) {
+	var labels []string
+	for name, value := range workload.Part("spec.selector.matchLabels") {
+		labels = append(labels, fmt.Sprint(name, "=", value))
+	}
+	slices.Sort(labels)
+	q = kube.List{Kind: kube.Kind{APIVersion: "v1", Name: "Pod"}, Namespace: namespaceOf(workload),
+		Labels: strings.Join(labels, ","), Optional: true}
+	return q, labels != nil && podOf(workload) != nil
+}
+
+// firstObstacle returns a clause on the first pod that isn't ready, "" for none.
+func firstObstacle(pods []kube.Object) string {
+	for _, pod := range pods {
+		if pod.Condition("Ready")["status"] != "True" && !pod.Deleting() && !hasFinished(pod) {
+			return "; pod " + pod.Name() + ": " + podObstacle(pod)
+		}
+	}
+	return ""
 }
 
 // podObstacle returns the most specific reason why a pod isn't ready.

@@ -1,6 +1,9 @@
 package kubernetes
 
 import (
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/kube"
 	"strings"
 	"testing"
 )
@@ -37,5 +40,23 @@ func TestPodIsAwaited(t *testing.T) {
 		if !strings.Contains(lacks, want) || want == "" && lacks != "" || failed != strings.Contains(status, "Failed") {
 			t.Errorf("%s: lacks %q, failed: %v", status, lacks, failed)
 		}
+	}
+}
+
+func TestRolloutNamesThePodThatHoldsItUp(t *testing.T) {
+	web := stored(t, "apps/Deployment", "web", "", "replicas: 1, selector: {matchLabels: {a: b}}, template: {spec: {}}")
+	pod := stored(t, podKind, "web-1", "", "")
+	pod.Add("status.containerStatuses", fromJSON(t, `{"name": "c", "state": {"terminated": {"exitCode": 3}}}`))
+	o := manifestWith(web)
+	o.wait, o.clusters = true, declaring()
+	call := o.applying(false, nil)
+	f := plan.Facts{}
+	for _, q := range call.Watch {
+		f[q.Key()] = kube.Objects{Path: "/", ByName: map[string]kube.Object{"web": web},
+			ByLabel: map[string][]kube.Object{"": {pod}}}
+	}
+	const want = "0 of 1 pods are ready; pod web-1: the container c exited with status 3"
+	if got := call.Next(f, steps.Turn{}).State; got != want {
+		t.Error(got)
 	}
 }
