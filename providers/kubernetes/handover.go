@@ -27,10 +27,10 @@ func (o object) Retains(c plan.Claim, f plan.Facts) bool {
 		return false
 	}
 	kind := kube.Kind{APIVersion: c.Data["apiVersion"], Name: c.Data["kind"]}
-	near := func(one object) bool { return one.ref.Namespace == c.Data["namespace"] }
+	namespace := c.Data["namespace"]
 	d, changes := o.read(f)
 	uses := func(l link) bool { return l.kind == kind.InGroup() && l.name == c.Data["name"] }
-	if near(o) && isWorkload(o.ref.Kind) && slices.ContainsFunc(podSettings(d.Live), uses) {
+	if namespace == o.ref.Namespace && isWorkload(o.ref.Kind) && slices.ContainsFunc(podSettings(d.Live), uses) {
 		return true
 	}
 	lacks, _ := progress(d.Live)
@@ -39,12 +39,17 @@ func (o object) Retains(c plan.Claim, f plan.Facts) bool {
 		return false
 	case kind.Group() == rbacGroup:
 		return true
-	case !slices.ContainsFunc(*o.block, near):
+	case !o.spans(namespace):
 		return false
-	case slices.Contains([]string{configKind, secretKind, accountKind}, kind.InGroup()):
+	case slices.Contains(settingKinds, kind.InGroup()):
 		return true // they are in nobody's way
 	}
 	return !o.displaces(f) && displacing(o.block, f) == ""
+}
+
+// spans reports whether the manifest of the object has objects in a namespace.
+func (o object) spans(namespace string) bool {
+	return slices.ContainsFunc(*o.block, func(one object) bool { return one.ref.Namespace == namespace })
 }
 
 // goesFirst reports whether objects of a kind may keep new pods out, or would run a job twice.

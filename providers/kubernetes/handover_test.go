@@ -9,8 +9,8 @@ import (
 )
 
 func manifestWith(want kube.Object) object {
-	o := object{ref: want.Ref(), text: secret.New(want.JSON())}
-	o.block = &[]object{o}
+	o := object{ref: want.Ref(), text: secret.New(want.JSON()), block: new([]object)}
+	*o.block = []object{o}
 	return o
 }
 

@@ -1,7 +1,6 @@
 package kubernetes
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -10,19 +9,24 @@ import (
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
-// Deletions and replacements don't go back. This file finds the updates that must stay with them, such as the new
-// selector of a Service whose Deployment was replaced.
+// Only updates can go back. With what stays, they could make a state that nobody has declared, such as a new Ingress
+// in front of old pods that have no login. This file decides whether all of them go back, or none.
 
-// returning returns the updates that go back, and notes on how the run leaves each object that it has changed.
+// returning returns the updates that go back, and notes on how the run leaves the objects that it has changed.
 func (b fallback) returning(f plan.Facts) (back []update, notes []string) {
-	var gone, created, kept []update
-	for _, u := range slices.Concat(b.updates, b.targets) {
+	var created, kept []update
+	var obstacles []string
+	for _, u := range slices.Concat(b.updates, b.displaced) {
 		switch _, live := u.in(f); {
 		case u.ref.Kind.InGroup() == jobKind, u.before == nil && live == nil:
-		case u.before == nil:
+		case u.before == nil && isPassive(live):
 			created = append(created, u)
-		case live.UID() != u.before.UID() || live.Deleting():
-			gone = append(gone, u)
+		case u.before == nil:
+			obstacles = append(obstacles, "created the "+u.ref.String())
+		case live == nil || live.Deleting():
+			obstacles = append(obstacles, "deleted the "+u.ref.String())
+		case live.UID() != u.before.UID():
+			obstacles = append(obstacles, "replaced the "+u.ref.String())
 		case u.block == nil || !Applied(u.declared(), live): // this run hasn't changed it
 		case irreplaceable[kindOf(live)]: // an earlier schema or size may cost data
 			kept = append(kept, u)
@@ -30,23 +34,15 @@ func (b fallback) returning(f plan.Facts) (back []update, notes []string) {
 			back = append(back, u)
 		}
 	}
-	if back == nil {
+	switch {
+	case back == nil:
 		return nil, nil
-	}
-	for queue := slices.Clone(gone); len(queue) > 0; queue = queue[1:] {
-		back = slices.DeleteFunc(back, func(u update) bool {
-			tied := u.tiedTo(queue[0], f)
-			if tied {
-				notes = append(notes, fmt.Sprintf("The %s keeps its update, because the %s doesn't go back.",
-					u.ref, queue[0].ref))
-				queue = append(queue, u)
-			}
-			return tied
-		})
+	case obstacles != nil:
+		return nil, []string{"The manifest doesn't go back, because the run has " + strings.Join(obstacles, ", ") +
+			". A partial rollback could open access or stop traffic. To go back, apply the earlier text."}
 	}
 	return back, slices.Concat(listed("The updates of its manifest go back", back),
-		listed("New objects stay", created), listed("Updates that affect data stay", kept),
-		listed("Replaced and deleted objects don't go back", gone), notes)
+		listed("New objects stay", created), listed("Updates that affect data stay", kept))
 }
 
 func listed(text string, updates []update) []string {
@@ -57,50 +53,41 @@ func listed(text string, updates []update) []string {
 	return []string{text + ": " + strings.Join(names, ", ") + "."}
 }
 
-// tiedTo reports whether going back would break a link to or from an object that doesn't go back.
-func (u update) tiedTo(other update, f plan.Facts) bool {
-	_, live := u.in(f)
-	_, theirs := other.in(f)
-	if theirs.Deleting() {
-		theirs = nil
+// settingKinds do nothing unless a pod uses them.
+var settingKinds = []string{configKind, secretKind, accountKind}
+
+// passiveGroups have no kinds that steer traffic.
+var passiveGroups = []string{rbacGroup, "autoscaling", "policy", "scheduling.k8s.io", "storage.k8s.io"}
+
+// isPassive reports whether a new object is known to leave the traffic of the old pods as it is.
+func isPassive(o kube.Object) bool {
+	if kindOf(o) == serviceKind {
+		return o.Text("spec.type") == "ClusterIP" && o.Get("spec.externalIPs") == nil
 	}
-	loses := func(from, target, instead kube.Object) bool {
-		return slices.ContainsFunc(linksOf(from), func(l link) bool { return l.leadsTo(target) && !l.leadsTo(instead) })
-	}
-	return loses(u.before, other.before, theirs) || loses(theirs, live, u.before)
+	kind := o.Ref().Kind
+	return isWorkload(kind) || irreplaceable[kindOf(o)] || slices.Contains(settingKinds, kindOf(o)) ||
+		slices.Contains(passiveGroups, kind.Group())
 }
 
-// targetsOf returns the other objects of a configuration that a plan has read, and that earlier states refer to.
-func targetsOf(updates []update, f plan.Facts, owner string) (targets []update) {
-	var links []link
-	seen := map[string]bool{}
-	for _, u := range updates {
-		links = append(links, linksOf(u.before)...)
-		seen[u.before.UID()] = true
+// displaced returns the objects of the configuration that the run may delete before the manifest is ready.
+func (o object) displaced(f plan.Facts) (all []update) {
+	if !slices.ContainsFunc(*o.block, func(one object) bool { return one.displaces(f) }) {
+		return nil
+	}
+	seen := map[kube.Ref]bool{}
+	for _, one := range *o.block {
+		seen[one.ref] = true
 	}
 	for _, fact := range f {
 		list, _ := fact.(kube.Objects)
-		for _, o := range list.All() {
-			candidate := !seen[o.UID()] && o.Label(OwnerLabel) == owner && !derivedOrDone(o)
-			if candidate && slices.ContainsFunc(links, func(l link) bool { return l.leadsTo(o) }) {
-				targets = append(targets, update{object{ref: o.Ref()}, o})
-				seen[o.UID()] = true
+		for _, live := range list.All() {
+			ours := live.Label(OwnerLabel) == o.owner && o.spans(namespaceOf(live)) && len(ownersOf(live)) == 0
+			if ours && !seen[live.Ref()] && !slices.Contains(settingKinds, kindOf(live)) {
+				all = append(all, update{object{ref: live.Ref()}, live})
+				seen[live.Ref()] = true
 			}
 		}
 	}
-	slices.SortFunc(targets, func(a, b update) int { return strings.Compare(a.ref.String(), b.ref.String()) })
-	return targets
-}
-
-// linksOf returns all references of an object. Those of a network policy include the pods that it protects.
-func linksOf(o kube.Object) (links []link) {
-	for _, r := range references {
-		if r.starts(o.Ref().Kind) {
-			links = append(links, r.links(o)...)
-		}
-	}
-	if kindOf(o) == policyKind {
-		links = append(links, link{kind: podKind, namespace: namespaceOf(o), selector: o.Part("spec.podSelector")})
-	}
-	return links
+	slices.SortFunc(all, func(a, b update) int { return strings.Compare(a.ref.String(), b.ref.String()) })
+	return all
 }

@@ -31,7 +31,7 @@ func (o object) Return(past plan.Snapshot) plan.Spec {
 			back.updates = append(back.updates, update{one, d.Live})
 		}
 	}
-	back.targets = targetsOf(back.updates, past.Failure.Input.Facts, o.owner)
+	back.displaced = o.displaced(past.Failure.Input.Facts)
 	return back
 }
 
@@ -43,15 +43,15 @@ type update struct {
 
 // fallback is a manifest in which the change of an object has just failed.
 type fallback struct {
-	failed  object
-	updates []update
-	targets []update // other objects that the earlier states refer to; the run may have deleted them
+	failed    object
+	updates   []update
+	displaced []update
 }
 
 func (b fallback) Claim() plan.Claim { return b.failed.Claim() }
 
 func (b fallback) Queries() []plan.Query {
-	return providers.Map(slices.Concat(b.updates, b.targets), func(u update) plan.Query { return kube.One(u.ref) })
+	return providers.Map(slices.Concat(b.updates, b.displaced), func(u update) plan.Query { return kube.One(u.ref) })
 }
 
 // Diff restores all objects before it waits for any, because pods may need the others.

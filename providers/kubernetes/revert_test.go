@@ -29,42 +29,44 @@ func TestGoingBackKeepsClaims(t *testing.T) {
 	}
 }
 
-func TestUpdatesStayWithWhatDoesNotGoBack(t *testing.T) {
-	service := func(spec string) kube.Object { return stored(t, serviceKind, "web", "", spec) }
-	policy := func(v string) kube.Object {
-		return stored(t, policyKind, "web", "", "podSelector: {matchLabels: {v: "+v+"}}")
+func TestManifestGoesBackWhollyOrNotAtAll(t *testing.T) {
+	other := func(kind, uid, spec string) kube.Object {
+		o := stored(t, kind, "other", "", spec)
+		o.Set("metadata.uid", uid)
+		Stamp(o, "us")
+		return o
 	}
-	user := func(of string) kube.Object {
-		return deployment(t, "web", "", "volumes: [{configMap: {name: "+of+"}}]")
+	only := func(o kube.Object) kube.Objects {
+		return kube.Objects{ByName: map[string]kube.Object{o.Name(): o}, ByLabel: map[string][]kube.Object{"": {o}}}
 	}
-	settings := stored(t, configKind, "a", "", "")
-	old, replaced := deployment(t, "web", "v: a", ""), deployment(t, "web", "v: b", "")
-	old.Set("metadata.uid", "first")
-	replaced.Set("metadata.uid", "second")
+	web := deployment(t, "web", "", "hostNetwork: true")
+	Stamp(web, "us")
 	for name, c := range map[string]struct {
-		before, after, target, targetNow kube.Object
-		goesBack                         bool
+		before, after kube.Object
+		goesBack      bool
 	}{
-		"settings that exist": {user("a"), user("b"), settings, settings, true},
-		"deleted settings":    {user("a"), user("b"), settings, nil, false},
-		"old labels":          {service("selector: {v: a}"), service("selector: {v: b}"), old, replaced, false},
-		"common labels":       {service("selector: {app: web}"), service("selector: {v: b}"), old, replaced, true},
-		"protected pods":      {policy("a"), policy("b"), old, replaced, false},
+		"new settings":      {nil, other(configKind, "1", ""), true},
+		"inner Service":     {nil, other(serviceKind, "1", "type: ClusterIP"), true},
+		"replaced Job":      {other(jobKind, "1", ""), other(jobKind, "2", ""), true},
+		"published Service": {nil, other(serviceKind, "1", "type: NodePort"), false},
+		"new policy":        {nil, other(policyKind, "1", ""), false},
+		"unknown kind":      {nil, other("example.com/Gate", "1", ""), false},
+		"replaced settings": {other(configKind, "1", ""), other(configKind, "2", ""), false},
+		"displaced Service": {other(serviceKind, "1", ""), nil, false},
 	} {
-		Stamp(c.after, "us")
-		Stamp(c.target, "us")
-		o := manifestWith(c.after)
+		o := manifestWith(web)
 		o.owner = "us"
-		only := func(one kube.Object) kube.Objects {
-			return kube.Objects{ByName: map[string]kube.Object{one.Name(): one},
-				ByLabel: map[string][]kube.Object{"": {one}}}
+		previews := map[kube.Ref]kube.DryRun{o.ref: {Live: deployment(t, "web", "", "")}}
+		planned := plan.Facts{o.preview().Key(): previews, "owned": only(c.before)}
+		now := plan.Facts{kube.One(o.ref).Key(): only(web)}
+		if c.after != nil {
+			*o.block = append(*o.block, manifestWith(c.after))
+			previews[c.after.Ref()] = kube.DryRun{Live: c.before}
+			now[kube.One(c.after.Ref()).Key()] = only(c.after)
 		}
-		read := plan.Facts{o.preview().Key(): map[kube.Ref]kube.DryRun{o.ref: {Live: c.before}}, "": only(c.target)}
-		(*o.block)[0] = o
-		back := o.Return(plan.Snapshot{Failure: &plan.Failure{Input: plan.Input{Facts: read}}})
-		change := back.Diff(plan.Input{Facts: plan.Facts{kube.One(o.ref).Key(): only(c.after),
-			kube.One(c.target.Ref()).Key(): only(c.targetNow)}})
-		stays := strings.Contains(fmt.Sprint(change.Notes), "keeps its update")
+		back := o.Return(plan.Snapshot{Failure: &plan.Failure{Input: plan.Input{Facts: planned}}})
+		change := back.Diff(plan.Input{Facts: now})
+		stays := strings.Contains(fmt.Sprint(change.Notes), "doesn't go back")
 		if change.IsChange() != c.goesBack || stays == c.goesBack {
 			t.Errorf("%s: %v, %q", name, change.Action, change.Notes)
 		}
