@@ -122,6 +122,21 @@ func TestReportExportAndPlanAgree(t *testing.T) {
 	}
 }
 
+func TestUpdateKeepsAsManyTasksAsOnMarathon(t *testing.T) {
+	const def = `{"cmd": "serve", "upgradeStrategy": {"minimumHealthCapacity": 0.7, "maximumOverCapacity": 0}}`
+	startsFirst := map[string]string{"compose": "order: start-first", "kubernetes": "maxSurge: 1\n"}
+	for lines, want := range map[string]bool{
+		"instances = 1": true, "instances = 3": true, "instances = 4": false, "instances = 1\noverlap = false": false,
+	} {
+		rs := mustEvaluate(t, strings.Replace(appOn("swarm", def, ""), "instances = 1", lines, 1))
+		for format, sign := range startsFirst {
+			if exported, ds := export(rs, format); ds.HasErrors() || strings.Contains(exported, sign) != want {
+				t.Errorf("%s: %v\n%s", lines, ds, exported)
+			}
+		}
+	}
+}
+
 func TestPodOfContainerBlocksMoves(t *testing.T) {
 	rs := mustEvaluate(t, `app "a" {
 platform = marathon.main

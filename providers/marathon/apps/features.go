@@ -3,6 +3,7 @@ package apps
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	version "github.com/hashicorp/go-version"
@@ -166,6 +167,10 @@ func (d *describer) upgrade(instances float64) {
 	u, _ := take(d.Def, "upgradeStrategy").(object)
 	healthy, surplus := number(u["minimumHealthCapacity"], 1), number(u["maximumOverCapacity"], 1)
 	overlap := d.Own.Attrs["overlap"].Value
+	// Marathon rounds up, so a small app may have no task to spare (TaskReplaceActor.computeRestartStrategy).
+	if n := max(instances, 1); math.Ceil(n*healthy) == n && !overlap.RawEquals(cty.False) {
+		healthy = 1
+	}
 	switch {
 	case neverOverlaps(u) && instances <= 1 && (overlap.IsNull() || overlap.RawEquals(cty.False)):
 		d.Common("upgradeStrategy", func(b *providers.Body, at string) { b.Set("overlap", cty.False, at) })

@@ -79,9 +79,9 @@ var withoutMeaning = []string{"fetch[].cache", "artifacts[].cache", "readinessCh
 func TestEveryFieldIsDescribed(t *testing.T) {
 	const (
 		check = `"healthChecks": [{"protocol": "MESOS_HTTP", "gracePeriodSeconds": 1}],
-			"fetch": [{"uri": "http://a/a.tgz"}]`
+			"fetch": [{"uri": "http://a/a.tgz"}], "instances": 4`
 		host = `{"cmd": "a", "portDefinitions": [{"port": 80}, {"port": 81}], "readinessChecks": [{}], ` + check + `}`
-		pod  = `{"volumes": [{"name": "v"}],
+		pod  = `{"instances": 4, "volumes": [{"name": "v"}],
 			"containers": {"x": {"image": {"id": "a"}, "artifacts": [{"uri": "/a.tgz"}],
 			"endpoints": [{"name": "a"}, {"name": "x"}], "volumeMounts": [{"name": "v", "mountPath": "/v"}], %s}}, %s}`
 		bridge = `"networks": [{"mode": "container/bridge"}]`
