@@ -59,11 +59,13 @@ var mentions = []app.Mention{
 		Keys: func(m []string) []string { return []string{consulKey(strings.TrimPrefix(m[1], "_"))} },
 		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Consul. Let the new platform resolve " +
 			"that zone, or use the host name of a route instead."}},
-	{Pattern: regexp.MustCompile(`\bmesos://|\bzk://\S+/mesos\b|/etc/mesos/zk\b`), Equal: isFramework},
+	{Pattern: regexp.MustCompile(`\bmesos://|\bzk://\S+/mesos\b|/etc/mesos/zk\b|\b(?:leader|master)\.mesos:5050\b`),
+		Equal: isFramework},
 	{Pattern: regexp.MustCompile(`(?://[^/\s]*|/marathon)/v2/artifacts/`), Equal: app.Equal{Fit: app.Impossible,
 		Says: "It uses Marathon's artifact store, which ends with Marathon. Serve the file from another server."}},
 	// Other programs have these paths too, so the address needs Marathon's name or default port.
-	{Pattern: regexp.MustCompile(`(?i)(?::8080|marathon[^/\s]*)/v2/(?:apps|groups|pods|tasks|events|deployments)\b`),
+	{Pattern: regexp.MustCompile(`(?i)(?::8080|marathon[^/\s]*)/v2/(?:apps|groups|pods|tasks|events|deployments)\b|` +
+		`(?:^|[^\w.-])(?:leader|master|marathon)\.mesos:(?:8080|8443)\b`),
 		Equal: app.Equal{Fit: app.Impossible, Says: "It calls Marathon's API, which doesn't know the apps that " +
 			"have moved, and ends with Marathon. Let it use names in DNS, or the API of the new platform."}},
 	{Pattern: regexp.MustCompile(`\bzk-[1-5]\.zk(?:$|[^\w.-])`), Equal: app.Equal{Fit: app.Impossible,
