@@ -43,6 +43,8 @@ type Report struct {
 	Usual []string
 }
 
+const filesOfTasks = "Files that a task has written outside its volumes don't move."
+
 // CheckMove judges all apps and jobs by the same translation as a plan does.
 func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 	var all []party
@@ -72,7 +74,7 @@ func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 			p.add(Setting{Name: "platform", At: d.in.Range, Fit: Impossible,
 				Says: strings.TrimSpace(fmt.Sprintf("%s doesn't run %ss. %s", t.To, p.Kind, lacks))})
 		default:
-			report.Usual = append(report.Usual, target.kind.Usual)
+			report.Usual = append(report.Usual, target.kind.Usual, filesOfTasks)
 			name := target.judge(&p, d)
 			if other := names[p.Kind+" "+name]; other != "" && name != "" {
 				p.add(Setting{Name: "name", At: d.in.Range, Fit: Impossible,

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"regexp"
 	"slices"
 
 	version "github.com/hashicorp/go-version"
@@ -105,6 +106,7 @@ func (d *describer) program() {
 		take(d.Def, "user") // Mesos doesn't pass it to docker run
 	}
 	tidy(d.Def)
+	d.dataInContainer()
 	d.Argument("container.docker.image", "image")
 	d.Parameters("container.docker.parameters")
 	d.Sandbox("fetch", runtime)
@@ -117,6 +119,26 @@ func (d *describer) program() {
 	}
 	if member(d.Def, "container", "linuxInfo", "ipcInfo")["mode"] == "PRIVATE" { // as in any container
 		take(d.Def, "container.linuxInfo.ipcInfo.mode")
+	}
+}
+
+// databaseImage matches the usual images of servers that store data.
+var databaseImage = regexp.MustCompile(`(^|/)(mysql|mariadb|percona|postgres|postgresql|postgis|mongo|mongodb|` +
+	`cassandra|couchdb|elasticsearch|influxdb|neo4j|rabbitmq)(:[^/]*|@.*)?$`)
+
+// dataInContainer names a database without any volume. A restart on Marathon also empties it, so it is no obstacle.
+func (d *describer) dataInContainer() {
+	docker := member(d.Def, "container", "docker")
+	image := text(docker["image"])
+	if own, _ := d.Own.Attrs["image"].Value.Unmark(); !own.IsNull() && own.Type() == cty.String {
+		image = own.AsString()
+	}
+	mounts := func(p object) bool { return p["key"] == "volume" || p["key"] == "volumes-from" || p["key"] == "mount" }
+	hasVolume := len(d.Blocks("volume")) > 0 || len(definition.Objects(member(d.Def, "container")["volumes"])) > 0 ||
+		slices.ContainsFunc(definition.Objects(docker["parameters"]), mounts)
+	if databaseImage.MatchString(image) && !hasVolume {
+		d.differs("container.docker.image", "It looks like a database, and has no volume, so it starts empty. To "+
+			"keep its data, dump it before the move, and restore it afterwards.")
 	}
 }
 
