@@ -8,8 +8,8 @@
 // minute, so that a log without a terminal shows that the run goes on. What the runner
 // prints last stays the last line.
 //
-// Progress fails if fewer than NEEDED test functions have ended. With CI in the environment, it also fails if one
-// was skipped without an excuse.
+// Progress fails if fewer than NEEDED test functions have ended, or if a process exited
+// during a test. With CI in the environment, it also fails if a test was skipped without an excuse.
 package main
 
 import (
@@ -17,6 +17,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path"
 	"slices"
@@ -53,11 +54,33 @@ func verify(file string, needed int, inCI bool) error {
 	if len(r.ended) < needed {
 		return fmt.Errorf("only %d of %d tests have ended", len(r.ended), needed)
 	}
+	if packages := unfinished(&events{name: file}); len(packages) > 0 {
+		return fmt.Errorf("these packages exited during a test: %s", strings.Join(packages, ", "))
+	}
 	if skipped := unexcused(&events{name: file}); inCI && len(skipped) > 0 {
 		return fmt.Errorf("CI must not skip these tests; add a missing tool to acceptance/check:\n  %s",
 			strings.Join(skipped, "\n  "))
 	}
 	return nil
+}
+
+// unfinished lists the packages that have no result. If a process exits with status 0 during a test, go test
+// succeeds, and reports the result of the package as that of the test.
+func unfinished(from *events) []string {
+	started := map[string]bool{}
+	from.each(func(line []byte) {
+		var e event
+		if json.Unmarshal(line, &e) != nil || e.Test != "" {
+			return
+		}
+		switch e.Action {
+		case "start":
+			started[e.Package] = true
+		case "pass", "fail", "skip":
+			delete(started, e.Package)
+		}
+	})
+	return slices.Sorted(maps.Keys(started))
 }
 
 // pass copies lines until there are no more. It handles new events before it prints a line,

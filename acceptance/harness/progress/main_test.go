@@ -135,3 +135,16 @@ func TestTestsThatDidNotRun(t *testing.T) {
 		t.Error("want a failure only for a missing test, and for the skips in CI")
 	}
 }
+
+func TestExitDuringATest(t *testing.T) {
+	exited := at(1, "start", "", "") + "\n" + at(1, "run", "TestA", "") + "\n" + at(1, "pass", "TestA", "") + "\n"
+	for text, passes := range map[string]bool{exited: false, exited + at(1, "pass", "", "") + "\n": true} {
+		name := filepath.Join(t.TempDir(), "events")
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := verify(name, 1, false); (err == nil) != passes {
+			t.Errorf("got %v for\n%s", err, text)
+		}
+	}
+}
