@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -116,5 +117,29 @@ func TestWayBackDeletesNothingUnannounced(t *testing.T) {
 		if restored != (contents == "") || !strings.Contains(ds[0].Detail, want) {
 			t.Errorf("with %q, restored: %t, %v", contents, restored, ds)
 		}
+	}
+}
+
+// overwriting is a thing whose change deletes the value "contents".
+type overwriting struct{ Thing }
+
+func (o overwriting) Diff(in Input) Change {
+	c := o.Thing.Diff(in)
+	if contents, ok := in.Facts["contents"].(string); ok {
+		c.Effects = []Effect{{Kind: Deletes, Object: contents, Needs: AllowDataLoss}}
+	}
+	return c
+}
+
+func TestRenewRefusesANewLoss(t *testing.T) {
+	d, lanes := Quorum(1, "1", OneByOne)
+	for _, r := range d.Resources {
+		r.Spec = overwriting{r.Spec.(Thing)}
+	}
+	p := MustMake(t, d, NewWorld(lanes...), Options{Allow: []string{AllowDataLoss}})
+	restart := p.Items[slices.IndexFunc(p.Items, (*planner.Item).Disturbs)]
+	p.Read.Facts[restart.Lane]["contents"] = "orders"
+	if why := p.Renew(restart); !strings.Contains(why, "it now deletes orders") {
+		t.Errorf("the reason is %q", why)
 	}
 }

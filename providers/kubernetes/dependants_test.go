@@ -117,3 +117,21 @@ func TestReplicationControllerUsesItsTemplate(t *testing.T) {
 	wantConsent(t, "breaks the ReplicationController shop/web (in-use)",
 		consents(objects{secret, user}, plan.Planned{}, changing(secret, nil)))
 }
+
+func TestOpenIngressInheritsAProtectedPath(t *testing.T) {
+	rule := func(path string) string {
+		return "rules: [{host: a.test, http: {paths: [{path: " + path + ", backend: {service: {name: web}}}]}}]"
+	}
+	admin := stored(t, ingressKind, "admin", "annotations: {example.com/auth-url: sso}", rule("/admin"))
+	live := objects{admin, stored(t, ingressKind, "site", "", rule("/"))}
+	wantConsent(t, "exposes http://a.test/admin (access)", consents(live, plan.Planned{}, changing(admin, nil)))
+}
+
+func TestHostDataStaysInItsCluster(t *testing.T) {
+	db := deployment(t, "db", "", "")
+	next := planned{transition: changing(nil, db), lane: "other"}
+	why := prospect{silent(), "k"}.strays(db, next, mount{dir: "/data"})
+	if why != "the new pods start in another cluster" {
+		t.Errorf("the reason is %q", why)
+	}
+}

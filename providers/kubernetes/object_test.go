@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -15,5 +16,15 @@ func TestExpiringJobHasRun(t *testing.T) {
 	f := plan.Facts{o.list().Key(): kube.Objects{Lane: "one", ByName: map[string]kube.Object{"once": live}}}
 	if c := o.Diff(plan.Input{Facts: f, Owned: &claim}); c.IsChange() || c.Refusal != nil {
 		t.Errorf("a Job that is being deleted after its run: %+v", c)
+	}
+}
+
+func TestObjectThatIsBeingDeletedIsRefused(t *testing.T) {
+	live := stored(t, claimKind, "rows", "deletionTimestamp: now", "")
+	o := object{clusters: declaring(), ref: live.Ref(), owner: "us", text: secret.New(live.JSON())}
+	o.block = &[]object{o}
+	f := plan.Facts{o.list().Key(): kube.Objects{Lane: "one", ByName: map[string]kube.Object{"rows": live}}}
+	if c := o.Diff(plan.Input{Facts: f}); !strings.Contains(c.Problem(), "is being deleted") {
+		t.Errorf("the change is %+v", c)
 	}
 }

@@ -45,3 +45,12 @@ func TestSuccessorLacksARotatedValue(t *testing.T) {
 	next.Set("data.key", "YQ==")
 	wantConsent(t, "data.key of the Secret shop/a (data-loss)", planned{transition: changing(nil, next)}.lacks(old))
 }
+
+func TestFieldThatKubectlKeepsNeedsConsent(t *testing.T) {
+	const fields = `{"f:spec": {"f:externalIPs": {}}}`
+	after := editedByHand(t, stored(t, serviceKind, "a", "", ""), fields)
+	before := stored(t, serviceKind, "a", "", "")
+	before.Add("metadata.managedFields",
+		fromJSON(t, `{"manager": "clusterform", "operation": "Apply", "fieldsV1": `+fields+`}`))
+	wantConsent(t, "keeps spec.externalIPs of the Service shop/a (drops)", changing(before, after).remnants())
+}

@@ -169,6 +169,10 @@ func TestBack(t *testing.T) {
 		{"service that was restarted since", plan.Snapshot{Objects: []plan.ReplacedObject{restarted}},
 			runs(now.Add(2 * time.Hour)), "", ""},
 		{"service that was started", plan.Snapshot{Objects: []plan.ReplacedObject{started}}, runs(now), "stop s", ""},
+		{"new service of a member", plan.Snapshot{Group: "g", Served: true, Objects: []plan.ReplacedObject{started}},
+			runs(now), "", "added the service s to this member of g"},
+		{"former member", plan.Snapshot{Group: "g", Objects: []plan.ReplacedObject{{Kind: "service", ID: "s",
+			Was: started.Left, Left: started.Was}}}, runs(now), "", "removed this host from g"},
 		{"member of a group", plan.Snapshot{Group: "g", Objects: []plan.ReplacedObject{started}}, runs(now), "",
 			"added this host to g"},
 	} {

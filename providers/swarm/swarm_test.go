@@ -420,3 +420,12 @@ func TestMistakes(t *testing.T) {
 		}
 	}
 }
+
+func TestForgottenNodeNeedsAQuorum(tt *testing.T) {
+	t := newTrial(tt)
+	t.apply(swarmOf("m1", "w1"))
+	t.engines["w1"].dead = true
+	t.stop("m1")
+	t.refuses("only be removed while the managers have a quorum", swarmOf("m1", ""),
+		plan.Options{Forget: []string{"w1"}})
+}

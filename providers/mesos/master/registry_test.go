@@ -22,3 +22,11 @@ func TestUnreadRegistryIsNotRebuilt(t *testing.T) {
 		t.Errorf("the change is %+v", c)
 	}
 }
+
+func TestDamagedCopyOfTheRegistryStays(t *testing.T) {
+	var s SoleRegistry
+	facts := plan.Facts{s.Marker.Key(): steps.FileFact{Kind: steps.Regular, Content: []byte(`{"windows": [`)}}
+	if c := s.Diff(plan.Input{Facts: facts}); c.Refusal == nil || c.Ops != nil {
+		t.Errorf("the change is %+v", c)
+	}
+}
