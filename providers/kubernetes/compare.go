@@ -190,7 +190,7 @@ func flatten(into map[string]string, path string, v any) map[string]string {
 }
 
 // Deltas compares an object with the result of its dry run or, if merged is nil, with its declaration. It leaves
-// out the defaults that the server adds. The values of a Secret never show.
+// out the defaults that the server adds. The values of a Secret and the key of a Route never show.
 func Deltas(want, live, merged kube.Object) (out []plan.Delta) {
 	flat := func(o kube.Object) map[string]string { return flatten(map[string]string{}, "", o) }
 	declared, before := flat(want), flat(live)
@@ -205,7 +205,7 @@ func Deltas(want, live, merged kube.Object) (out []plan.Delta) {
 			continue
 		}
 		d.Text = strings.Contains(d.Before+d.After, "\n")
-		if want["kind"] == "Secret" && strings.HasPrefix(path, "data.") {
+		if want["kind"] == "Secret" && strings.HasPrefix(path, "data.") || path == "spec.tls.key" {
 			d = plan.Delta{Field: path, Secret: true}
 		}
 		out = append(out, d)

@@ -131,3 +131,16 @@ func TestNewOrderInTemplateIsShown(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestKeyOfARouteIsHidden(t *testing.T) {
+	if got := Deltas(stored(t, routeKind, "a", "", "tls: {key: private}"), nil, nil); len(got) != 1 || !got[0].Secret {
+		t.Error(got)
+	}
+}
+
+func TestRevisionOfAnExportIsNotApplied(t *testing.T) {
+	o := stored(t, "apps/Deployment", "a", "selfLink: /a, annotations: {deployment.kubernetes.io/revision: '1'}", "")
+	if got := Deltas(o, nil, nil); got != nil {
+		t.Error(got)
+	}
+}

@@ -151,7 +151,11 @@ func normalise(o kube.Object, namespace string) {
 	dropNulls(map[string]any(o))
 	delete(o, "status")
 	delete(o.Part("metadata.annotations"), originAnnotation)
-	for _, name := range []string{"uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"} {
+	for _, name := range []string{"deployment.kubernetes.io/revision", "deprecated.daemonset.template.generation"} {
+		delete(o.Part("metadata.annotations"), name)
+	}
+	for _, name := range []string{"uid", "resourceVersion", "generation", "creationTimestamp", "managedFields",
+		"selfLink"} {
 		delete(o.Part("metadata"), name)
 	}
 	dropPlaceholders(o)
