@@ -36,6 +36,8 @@ type Failure struct {
 	Input Input // of the diff that decided the change
 	Drift bool  // the declaration had been applied before
 	Ask   Ask   // reads the lane as it is after the failure
+	// Beside are the changes of its lane that the run has made, or will still try.
+	Beside []Change
 }
 
 // Ask answers queries, for work in which one question depends on the answer to another.

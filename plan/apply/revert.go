@@ -41,14 +41,26 @@ func (w *walker) startReverts(ctx context.Context, all []*revert, next func()) {
 		next()
 		return
 	}
+	beside := w.unskipped(all[0].failed.Lane)
 	w.onLane(all[0].failed.Lane, func(l plan.Lane) batchResult {
 		ask := remembering(ctx, l)
 		for _, r := range all {
 			r.failure.Ask = ask
+			r.failure.Beside = beside
 			r.back = planner.Revert(r.failed, &r.failure)
 		}
 		return batchResult{then: func() { w.reverting(ctx, all, next) }}
 	})
+}
+
+// unskipped returns the changes of a lane that no failure keeps from running.
+func (w *walker) unskipped(lane string) (changes []plan.Change) {
+	for n := range w.s.Items {
+		if it := w.p.Node(n); it != nil && it.Lane == lane && it.Change.IsChange() && !w.s.Skipped(n) {
+			changes = append(changes, it.Change)
+		}
+	}
+	return changes
 }
 
 // remembering returns an Ask that reads each query once.

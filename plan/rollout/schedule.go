@@ -74,6 +74,12 @@ func NewSchedule(order *graph.Graph, items []Item, groups []*Group) *Schedule {
 // Todo reports whether an item is still to be run.
 func (s *Schedule) Todo(n int) bool { return n < len(s.todo) && s.todo[n] }
 
+// Skipped reports whether a failure keeps an item from running.
+func (s *Schedule) Skipped(n int) bool {
+	_, skipped := s.failedBy[n]
+	return skipped
+}
+
 // Remaining is how many items are still to be run.
 func (s *Schedule) Remaining() int { return s.left }
 
@@ -118,7 +124,7 @@ func (s *Schedule) release(free []int) {
 	for len(free) > 0 {
 		n := free[0]
 		free = free[1:]
-		if _, skipped := s.failedBy[n]; skipped {
+		if s.Skipped(n) {
 			continue
 		}
 		if s.waits(n) {
@@ -212,7 +218,7 @@ func (s *Schedule) Next(lane string) *Batch {
 		n := queue[0]
 		queue = queue[1:]
 		origin := from[n]
-		if _, skipped := s.failedBy[n]; skipped || s.waits(n) {
+		if s.Skipped(n) || s.waits(n) {
 			continue
 		}
 		if s.Todo(n) && s.held(n) || heavy != nil && !(s.Todo(n) && heavy.Joint != "" && heavy.Joint == s.Items[n].Joint) {

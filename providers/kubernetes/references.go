@@ -110,13 +110,17 @@ func (p prospect) holds(l link, o kube.Object) bool {
 	if l.kind == namespaceKind {
 		return o.Matches(l.namespaces)
 	}
+	return l.leadsTo(o) && (l.namespaces == nil || p.namespace(namespaceOf(o)).Matches(l.namespaces))
+}
+
+// leadsTo is prospect.holds without the labels of namespaces.
+func (l link) leadsTo(o kube.Object) bool {
 	found := l.kind == kindOf(o) && l.name == o.Name()
 	if l.selector != nil {
 		found = podOf(o) != nil && podOf(o).Matches(l.selector)
 	}
 	return found && (l.namespace == "" || l.namespace == namespaceOf(o)) &&
-		(l.part == "" || slices.Contains(partsOf(o), l.part)) &&
-		(l.namespaces == nil || p.namespace(namespaceOf(o)).Matches(l.namespaces))
+		(l.part == "" || slices.Contains(partsOf(o), l.part))
 }
 
 // namespace returns a namespace with its labels. The server gives each one a label with its name.

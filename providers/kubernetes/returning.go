@@ -15,19 +15,17 @@ import (
 // returning returns the updates that go back, and notes on how the run leaves the objects that it has changed.
 func (b fallback) returning(f plan.Facts) (back []update, notes []string) {
 	var created, kept []update
-	var obstacles []string
-	for _, u := range slices.Concat(b.updates, b.displaced) {
+	obstacles := slices.Clone(b.obstacles)
+	for _, u := range b.updates {
 		switch _, live := u.in(f); {
 		case u.ref.Kind.InGroup() == jobKind, u.before == nil && live == nil:
 		case u.before == nil && isPassive(live):
 			created = append(created, u)
 		case u.before == nil:
-			obstacles = append(obstacles, "created the "+u.ref.String())
-		case live == nil || live.Deleting():
-			obstacles = append(obstacles, "deleted the "+u.ref.String())
-		case live.UID() != u.before.UID():
-			obstacles = append(obstacles, "replaced the "+u.ref.String())
-		case u.block == nil || !Applied(u.declared(), live): // this run hasn't changed it
+			obstacles = append(obstacles, "creates the "+u.ref.String())
+		case live.UID() != u.before.UID() || live.Deleting():
+			obstacles = append(obstacles, "replaces the "+u.ref.String())
+		case !Applied(u.declared(), live): // this run hasn't changed it
 		case irreplaceable[kindOf(live)]: // an earlier schema or size may cost data
 			kept = append(kept, u)
 		default:
@@ -38,7 +36,7 @@ func (b fallback) returning(f plan.Facts) (back []update, notes []string) {
 	case back == nil:
 		return nil, nil
 	case obstacles != nil:
-		return nil, []string{"The manifest doesn't go back, because the run has " + strings.Join(obstacles, ", ") +
+		return nil, []string{"The manifest doesn't go back, because the run " + strings.Join(obstacles, ", ") +
 			". A partial rollback could open access or stop traffic. To go back, apply the earlier text."}
 	}
 	return back, slices.Concat(listed("The updates of its manifest go back", back),
@@ -69,25 +67,52 @@ func isPassive(o kube.Object) bool {
 		slices.Contains(passiveGroups, kind.Group())
 }
 
-// displaced returns the objects of the configuration that the run may delete before the manifest is ready.
-func (o object) displaced(f plan.Facts) (all []update) {
-	if !slices.ContainsFunc(*o.block, func(one object) bool { return one.displaces(f) }) {
-		return nil
+// obstacles describes the changes outside a manifest that may rely on its updates. A failure doesn't stop them.
+func (o object) obstacles(failure *plan.Failure) (all []string) {
+	targets := providers.Map(*o.block, object.declared)
+	outside := func(x kube.Object) bool {
+		own := func(one object) bool { return one.ref == x.Ref() }
+		return o.spans(namespaceOf(x)) && kindOf(x) != jobKind && !slices.ContainsFunc(*o.block, own)
 	}
-	seen := map[kube.Ref]bool{}
-	for _, one := range *o.block {
-		seen[one.ref] = true
+	found, _ := o.list().In(failure.Input.Facts)
+	for _, service := range o.clusters.of(found.Lane).declaredOf(serviceKind) {
+		if leadsToAny(endpoints(service), targets) {
+			targets = append(targets, service)
+		}
 	}
-	for _, fact := range f {
-		list, _ := fact.(kube.Objects)
-		for _, live := range list.All() {
-			ours := live.Label(OwnerLabel) == o.owner && o.spans(namespaceOf(live)) && len(ownersOf(live)) == 0
-			if ours && !seen[live.Ref()] && !slices.Contains(settingKinds, kindOf(live)) {
-				all = append(all, update{object{ref: live.Ref()}, live})
-				seen[live.Ref()] = true
+	displaces := slices.ContainsFunc(*o.block, func(one object) bool { return one.displaces(failure.Input.Facts) })
+	for _, change := range failure.Beside {
+		for _, finder := range change.Finders {
+			if d, ok := finder.(deletion); ok && displaces && outside(d.live) {
+				all = append(all, "deletes the "+d.live.Ref().String())
+			}
+			if t, ok := finder.(transition); ok && t.after != nil && outside(t.after) && t.reliesOn(targets) {
+				all = append(all, "applies the "+t.after.Ref().String())
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b update) int { return strings.Compare(a.ref.String(), b.ref.String()) })
 	return all
+}
+
+// reliesOn reports whether a change steers the traffic of some objects, or begins to refer to one of them.
+func (t transition) reliesOn(targets []kube.Object) bool {
+	links := linksOf(t.after)
+	if isPassive(t.after) {
+		old := linksOf(t.before)
+		links = slices.DeleteFunc(links, func(l link) bool { return slices.ContainsFunc(old, l.sameTarget) })
+	}
+	return kindOf(t.after) == policyKind || leadsToAny(links, targets)
+}
+
+func linksOf(o kube.Object) (links []link) {
+	for _, r := range references {
+		if r.starts(o.Ref().Kind) {
+			links = append(links, r.links(o)...)
+		}
+	}
+	return links
+}
+
+func leadsToAny(links []link, targets []kube.Object) bool {
+	return slices.ContainsFunc(links, func(l link) bool { return slices.ContainsFunc(targets, l.leadsTo) })
 }

@@ -31,7 +31,7 @@ func (o object) Return(past plan.Snapshot) plan.Spec {
 			back.updates = append(back.updates, update{one, d.Live})
 		}
 	}
-	back.displaced = o.displaced(past.Failure.Input.Facts)
+	back.obstacles = o.obstacles(past.Failure)
 	return back
 }
 
@@ -45,13 +45,13 @@ type update struct {
 type fallback struct {
 	failed    object
 	updates   []update
-	displaced []update
+	obstacles []string // outside the manifest
 }
 
 func (b fallback) Claim() plan.Claim { return b.failed.Claim() }
 
 func (b fallback) Queries() []plan.Query {
-	return providers.Map(slices.Concat(b.updates, b.displaced), func(u update) plan.Query { return kube.One(u.ref) })
+	return providers.Map(b.updates, func(u update) plan.Query { return kube.One(u.ref) })
 }
 
 // Diff restores all objects before it waits for any, because pods may need the others.

@@ -37,9 +37,9 @@ func TestManifestGoesBackWhollyOrNotAtAll(t *testing.T) {
 		return o
 	}
 	only := func(o kube.Object) kube.Objects {
-		return kube.Objects{ByName: map[string]kube.Object{o.Name(): o}, ByLabel: map[string][]kube.Object{"": {o}}}
+		return kube.Objects{ByName: map[string]kube.Object{o.Name(): o}}
 	}
-	web := deployment(t, "web", "", "hostNetwork: true")
+	web := deployment(t, "web", "", "hostname: new")
 	Stamp(web, "us")
 	for name, c := range map[string]struct {
 		before, after kube.Object
@@ -52,18 +52,15 @@ func TestManifestGoesBackWhollyOrNotAtAll(t *testing.T) {
 		"new policy":        {nil, other(policyKind, "1", ""), false},
 		"unknown kind":      {nil, other("example.com/Gate", "1", ""), false},
 		"replaced settings": {other(configKind, "1", ""), other(configKind, "2", ""), false},
-		"displaced Service": {other(serviceKind, "1", ""), nil, false},
 	} {
 		o := manifestWith(web)
-		o.owner = "us"
+		o.clusters = declaring()
 		previews := map[kube.Ref]kube.DryRun{o.ref: {Live: deployment(t, "web", "", "")}}
-		planned := plan.Facts{o.preview().Key(): previews, "owned": only(c.before)}
+		planned := plan.Facts{o.preview().Key(): previews}
 		now := plan.Facts{kube.One(o.ref).Key(): only(web)}
-		if c.after != nil {
-			*o.block = append(*o.block, manifestWith(c.after))
-			previews[c.after.Ref()] = kube.DryRun{Live: c.before}
-			now[kube.One(c.after.Ref()).Key()] = only(c.after)
-		}
+		*o.block = append(*o.block, manifestWith(c.after))
+		previews[c.after.Ref()] = kube.DryRun{Live: c.before}
+		now[kube.One(c.after.Ref()).Key()] = only(c.after)
 		back := o.Return(plan.Snapshot{Failure: &plan.Failure{Input: plan.Input{Facts: planned}}})
 		change := back.Diff(plan.Input{Facts: now})
 		stays := strings.Contains(fmt.Sprint(change.Notes), "doesn't go back")
@@ -80,5 +77,25 @@ func TestServiceGetsItsAddressesBack(t *testing.T) {
 	reclaimAddresses(want, before, service("externalName: example.com, ports: [{port: 80}]"))
 	if want.JSON() != before.JSON() {
 		t.Error(want.JSON())
+	}
+}
+
+func TestOtherBlocksMayKeepAManifestFromGoingBack(t *testing.T) {
+	o := manifestWith(deployment(t, "web", "", "hostNetwork: true"))
+	o.clusters = declaring(stored(t, serviceKind, "front", "", "selector: {app: web}"))
+	f := plan.Facts{o.list().Key(): kube.Objects{Lane: "two"}, o.preview().Key(): map[kube.Ref]kube.DryRun{o.ref: {}}}
+	ingress := func(to string) kube.Object {
+		return stored(t, ingressKind, "site", "", "defaultBackend: {service: {name: "+to+"}}")
+	}
+	for want, finder := range map[string]plan.EffectFinder{
+		"applies the Ingress site":    changing(nil, ingress("front")),
+		"applies the NetworkPolicy a": changing(nil, stored(t, policyKind, "a", "", "")),
+		"deletes the Deployment old":  deletion{live: deployment(t, "old", "", "")},
+		"":                            changing(nil, ingress("another")),
+	} {
+		failure := plan.Failure{Input: plan.Input{Facts: f}, Beside: []plan.Change{{Finders: []plan.EffectFinder{finder}}}}
+		if got := strings.Join(o.obstacles(&failure), ", "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }
