@@ -139,10 +139,12 @@ spec:
   - name: v1
     served: true
     storage: true
+    subresources: {status: {}}
     schema:
       openAPIV3Schema:
         type: object
         properties:
+          status: {type: object, x-kubernetes-preserve-unknown-fields: true}
           spec:
             type: object
             required: [to]
@@ -234,6 +236,18 @@ func kubernetesOpenShift(t *testing.T, c controlPlane) {
 	suite.Eventually(t, "both pods to be admitted", func() bool {
 		return len(strings.Fields(kubectl("get", "pods", "-o=name"))) == 2
 	})
+	verdict := func(host string) {
+		kubectl("patch", "route/web.http", "--subresource=status", "--type=merge", "-p", `{"status": {"ingress": [
+			{"host": "`+host+`", "conditions": [{"type": "Admitted", "status": "False", "reason": "Taken"}]}]}}`)
+	}
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	verdict("web.example.com")
+	suite.Want(t, d.Run(t.Context(), "status").Stdout, `rejects\s+the\s+Route`)
+	verdict("taken.example.com")
+	back := suite.Edit(t, d, "main.cf.hcl", "web.example.com", "taken.example.com")
+	suite.Want(t, suite.Must(t, d, 1, "apply", "-auto-approve", "-allow=access").Stderr, `web.http:\s+Taken`)
+	suite.Want(t, kubectl("get", "route/web.http", "-o=jsonpath={.spec.host}"), `^web.example.com$`)
+	back()
 	suite.Rewrite(t, d, "main.cf.hcl", "https_only = true", "")
 	suite.Want(t, suite.Must(t, d, 7, "plan").Stderr, `exposes http://web.example.com/`)
 	suite.Must(t, d, 0, "destroy", "-auto-approve")

@@ -289,6 +289,8 @@ func (o object) applying(sends bool, shown []plan.Effect) steps.Call {
 			return steps.Move{Done: true}
 		case live == nil:
 			return steps.Move{Fail: "somebody has deleted it"}
+		case kindOf(live) == routeKind:
+			return Admission(t, live)
 		case failed:
 			return steps.Move{Fail: lacks + ". " + o.hint()}
 		case holds && lacks == "":
@@ -337,7 +339,7 @@ func (o object) hint() string {
 func (o object) call(verb string, next steps.Next) steps.Call {
 	watch := providers.Map(append(o.autoscalers(), kube.One(o.ref)), func(q kube.List) plan.Query { return q })
 	return steps.Call{What: verb + " the " + o.ref.String(), Watch: watch, Timeout: o.timeout, Hint: o.hint(),
-		Merge: AtOnce, Next: func(f plan.Facts, t steps.Turn) steps.Move {
+		Merge: AtOnce, Retry: RouterPatience, Next: func(f plan.Facts, t steps.Turn) steps.Move {
 			if t.Expired {
 				return steps.Move{}
 			}

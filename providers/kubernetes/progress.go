@@ -18,12 +18,8 @@ func progress(o kube.Object) (lacks string, failed bool) {
 		return jobProgress(o)
 	case podKind:
 		return podProgress(o)
-	}
-	for _, router := range o.Items("status.ingress") {
-		admission := kube.Object{"status": router}.Condition("Admitted")
-		if kindOf(o) == routeKind && admission["status"] == "False" {
-			return "the router " + router.Text("routerName") + " rejects it: " + admission.Text("message"), true
-		}
+	case routeKind:
+		return Rejection(o), false // Admission decides when that is final
 	}
 	r := RolloutOf(o)
 	if lacks = r.Problem(); lacks == "" || r.Unseen {

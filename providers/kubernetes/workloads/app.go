@@ -53,7 +53,8 @@ func (a App) Compare(in plan.Input) app.State {
 		return s
 	}
 	r := kubernetes.RolloutOf(v.main)
-	s.Running, s.Instances, s.Unhealthy = r.Available, r.Wanted, r.Problem()
+	s.Running, s.Instances = r.Available, r.Wanted
+	s.Unhealthy = cmp.Or(r.Problem(), kubernetes.Rejection(v.parts...))
 	s.Version, s.Healthy = versionOf(v.main), lastHealthy(v.main, in.Interrupted)
 	s.Alone = r.Wanted == 1 && v.main.Text("spec.strategy.type") == recreate
 	s.LocalData = writtenDirs(templateOf(v.main))

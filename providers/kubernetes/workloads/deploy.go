@@ -21,7 +21,7 @@ type next func(plan.Facts, steps.Turn, view) steps.Move
 func (w workload) call(what string, more []kube.List, decide next) steps.Call {
 	lookup := w.lookup()
 	watch := slices.Concat(queries(append(w.lists(w.own), more...)...), w.counterparts(), []plan.Query{lookup})
-	return steps.Call{What: what, Watch: watch, Timeout: w.timeout,
+	return steps.Call{What: what, Watch: watch, Timeout: w.timeout, Retry: kubernetes.RouterPatience,
 		Merge: kubernetes.AtOnce, Next: func(f plan.Facts, t steps.Turn) steps.Move {
 			if t.Expired {
 				return steps.Move{}
@@ -107,7 +107,7 @@ type change struct {
 
 // deploy applies the missing objects, the rights of the pods and the main object, and waits for the pods. Only then
 // does it change or delete the other objects, which the old pods may still need.
-func (c change) deploy(f plan.Facts, _ steps.Turn, v view) steps.Move {
+func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 	live := v.live(v.wantMain)
 	c.Wanted = c.replicas(live)
 	scaled := live != nil && (c.ExternallyScaled || live.Int("spec.replicas") == c.Wanted)
@@ -118,7 +118,10 @@ func (c change) deploy(f plan.Facts, _ steps.Turn, v view) steps.Move {
 	if v.settled(v.wantMain) && scaled {
 		m := c.rolledOut(f, live)
 		if m.Done {
-			return c.completing(v, true)
+			m = c.completing(v, true)
+		}
+		if m.Done {
+			m = kubernetes.Admission(t, v.parts...)
 		}
 		return m
 	}
