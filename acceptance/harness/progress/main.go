@@ -8,8 +8,9 @@
 // minute, so that a log without a terminal shows that the run goes on. What the runner
 // prints last stays the last line.
 //
-// Progress fails if fewer than NEEDED test functions have ended, or if a process exited
-// during a test. With CI in the environment, it also fails if a test was skipped without an excuse.
+// Progress fails if fewer than NEEDED test functions have ended, or if a process exited with status 0
+// although its tests hadn't passed. With CI in the environment, it also fails if a test was skipped
+// without an excuse.
 package main
 
 import (
@@ -55,7 +56,8 @@ func verify(file string, needed int, inCI bool) error {
 		return fmt.Errorf("only %d of %d tests have ended", len(r.ended), needed)
 	}
 	if packages := unfinished(&events{name: file}); len(packages) > 0 {
-		return fmt.Errorf("these packages exited during a test: %s", strings.Join(packages, ", "))
+		return fmt.Errorf("these packages exited without passing their tests; check TestMain and calls of Exit: %s",
+			strings.Join(packages, ", "))
 	}
 	if skipped := unexcused(&events{name: file}); inCI && len(skipped) > 0 {
 		return fmt.Errorf("CI must not skip these tests; add a missing tool to acceptance/check:\n  %s",
@@ -65,7 +67,8 @@ func verify(file string, needed int, inCI bool) error {
 }
 
 // unfinished lists the packages that have no result. If a process exits with status 0 during a test, go test
-// succeeds, and reports the result of the package as that of the test.
+// succeeds, and reports the result of the package as that of the test. It also succeeds if TestMain doesn't call
+// m.Run or drops its result, so a pass only counts after the line PASS, which m.Run prints.
 func unfinished(from *events) []string {
 	started := map[string]bool{}
 	from.each(func(line []byte) {
@@ -73,10 +76,10 @@ func unfinished(from *events) []string {
 		if json.Unmarshal(line, &e) != nil || e.Test != "" {
 			return
 		}
-		switch e.Action {
-		case "start":
+		switch {
+		case e.Action == "start":
 			started[e.Package] = true
-		case "pass", "fail", "skip":
+		case e.Action == "fail", e.Action == "skip", e.Output == "PASS\n":
 			delete(started, e.Package)
 		}
 	})

@@ -136,15 +136,27 @@ func TestTestsThatDidNotRun(t *testing.T) {
 	}
 }
 
-func TestExitDuringATest(t *testing.T) {
-	exited := at(1, "start", "", "") + "\n" + at(1, "run", "TestA", "") + "\n" + at(1, "pass", "TestA", "") + "\n"
-	for text, passes := range map[string]bool{exited: false, exited + at(1, "pass", "", "") + "\n": true} {
+func TestPackagesThatOnlySeemToPass(t *testing.T) {
+	says := func(text string) string { return at(1, "output", "", text+"\n") }
+	began, passed := at(1, "run", "TestA", ""), at(1, "pass", "", "")
+	for _, c := range []struct {
+		name   string
+		events []string
+		passes bool
+	}{
+		{"success", []string{began, at(1, "pass", "TestA", ""), says("PASS"), passed}, true},
+		{"no test files", []string{at(1, "skip", "", "")}, true},
+		{"exit during a test", []string{began, at(1, "pass", "TestA", "")}, false},
+		{"TestMain runs nothing", []string{says("ok"), passed}, false},
+		{"TestMain drops the result", []string{began, at(1, "fail", "TestA", ""), says("FAIL"), passed}, false},
+	} {
 		name := filepath.Join(t.TempDir(), "events")
+		text := at(1, "start", "", "") + "\n" + strings.Join(c.events, "\n") + "\n"
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := verify(name, 1, false); (err == nil) != passes {
-			t.Errorf("got %v for\n%s", err, text)
+		if err := verify(name, 0, false); (err == nil) != c.passes {
+			t.Errorf("%s: got %v", c.name, err)
 		}
 	}
 }
