@@ -57,13 +57,22 @@ func (m member) candidates(lanes map[string]plan.Facts) (out nodes) {
 // weigh says what the drain of a node costs.
 func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes) {
 	var tasks, killed int
-	var stuck, gaps []string
+	var stuck, gaps, ended, limited []string
 	for _, x := range w.services {
-		here, _ := w.serving(x, id)
+		here, elsewhere := w.serving(x, id)
 		tasks += here
+		updated := elsewhere == 0 && x.fits(candidates) && x.movesWithoutGap(here)
+		switch {
+		case here == 0 || updated:
+		case x.neverRestarts():
+			ended, killed = append(ended, x.Spec.Name), killed+here
+		case x.Spec.TaskTemplate.RestartPolicy.MaxAttempts > 0:
+			limited = append(limited, x.Spec.Name)
+		}
 	}
 	for _, x := range w.stranded(id) {
 		switch here, _ := w.serving(x, id); {
+		case x.neverRestarts():
 		case !x.fits(candidates):
 			stuck, killed = append(stuck, x.Spec.Name), killed+here
 		case !x.movesWithoutGap(here):
@@ -73,14 +82,18 @@ func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes)
 	if c.Risk.Tasks = tasks; tasks == 0 {
 		c.Risk.Level = plan.Restart
 	}
-	if len(gaps) > 0 {
-		c.Notes = append(c.Notes, "these services have one task and stop it before its successor runs, so they have "+
-			"downtime: "+diag.Listed(gaps, 8))
+	note := func(services []string, text string) {
+		if len(services) > 0 {
+			c.Notes = append(c.Notes, text+": "+diag.Listed(services, 8))
+		}
 	}
+	note(gaps, "these services have one task and stop it before its successor runs, so they have downtime")
+	note(stuck, "no other node can run these services, so they stop")
+	note(ended, "these services have the restart condition none, so Swarm doesn't replace their tasks")
+	note(limited, "the drain counts as a restart, so tasks of these services stay down if they have no attempt left")
 	if killed > 0 {
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: killed}, o.rules.mayKill
 		c.Agree = "allow_kills = true in the rollout block of the swarm"
-		c.Notes = append(c.Notes, "no other node can run these services, so they stop: "+diag.Listed(stuck, 8))
 	}
 }
 

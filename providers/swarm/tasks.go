@@ -36,6 +36,7 @@ type ServiceSpec struct {
 			Constraints []string
 			MaxReplicas int
 		}
+		RestartPolicy restartPolicy
 		Networks      []struct{ Target string }
 		ContainerSpec struct {
 			Secrets, Configs []struct{ SecretID, ConfigID string }
@@ -44,6 +45,14 @@ type ServiceSpec struct {
 	}
 	EndpointSpec struct{ Ports []relay.Port }
 }
+
+// restartPolicy also decides whether Swarm replaces the tasks of a drained node.
+type restartPolicy struct {
+	Condition   string
+	MaxAttempts int
+}
+
+func (x service) neverRestarts() bool { return x.Spec.TaskTemplate.RestartPolicy.Condition == "none" }
 
 type task struct {
 	ServiceID, NodeID, DesiredState string
@@ -117,14 +126,14 @@ func (w workload) serving(x service, id string) (here, elsewhere int) {
 }
 
 // incomplete describes the services that have yet to start tasks, by id. Jobs end by themselves, and
-// a task that no node has room for can't be waited for.
+// a task that no node has room for, or that Swarm doesn't replace, can't be waited for.
 func (w workload) incomplete() map[string]string {
 	out := map[string]string{}
 	for _, x := range w.services {
 		wanted, settled := len(w.tasks[x.ID]), 0
-		if mode := x.Spec.Mode; mode.Replicated != nil {
+		if mode := x.Spec.Mode; mode.Replicated != nil && !x.neverRestarts() {
 			wanted = mode.Replicated.Replicas
-		} else if mode.Global == nil {
+		} else if mode.Global == nil && mode.Replicated == nil {
 			continue
 		}
 		for _, t := range w.tasks[x.ID] {

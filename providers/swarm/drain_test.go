@@ -1,0 +1,37 @@
+package swarm
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+func TestDrainObeysRestartPolicy(t *testing.T) {
+	for _, c := range []struct {
+		policy      restartPolicy
+		order, note string
+		kills       bool
+	}{
+		{restartPolicy{Condition: "none"}, "stop-first", "doesn't replace their tasks: web", true},
+		{restartPolicy{Condition: "none"}, "start-first", "", false},
+		{restartPolicy{Condition: "on-failure", MaxAttempts: 3}, "stop-first", "no attempt left: web", false},
+	} {
+		x := service{ID: "s", Spec: ServiceSpec{Name: "web"}}
+		x.Spec.Mode.Replicated = &struct{ Replicas int }{1}
+		x.Spec.TaskTemplate.RestartPolicy = c.policy
+		x.Spec.UpdateConfig.Order = c.order
+		running := task{ServiceID: "s", NodeID: "1", DesiredState: "running"}
+		running.Status.State = "running"
+
+		var change plan.Change
+		o := operator{member: member{Swarm: new(Swarm)}}
+		o.weigh(&change, newWorkload([]service{x}, []task{running}), "1", nodes{{ID: "2"}})
+		if (change.Risk.Level == plan.Kills) != c.kills || !strings.Contains(strings.Join(change.Notes, ";"), c.note) {
+			t.Errorf("%+v: %+v, %q", c, change.Risk, change.Notes)
+		}
+		if state := newWorkload([]service{x}, nil).regressed(nil); (state == "") != (c.policy.Condition == "none") {
+			t.Errorf("%+v: the drain waits for %q", c, state)
+		}
+	}
+}
