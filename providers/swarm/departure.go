@@ -45,6 +45,7 @@ func (d departure) Diff(in plan.Input) plan.Change {
 	}
 	if c.Action == plan.Delete && d.claim.Kind == nodeClaim {
 		c.Ends = append(c.Ends, docker.LeavesSwarm)
+		c.Finders = append(c.Finders, attachments{d.swarm, permanent})
 	}
 	c.Cluster = id
 	return c

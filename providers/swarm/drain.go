@@ -201,12 +201,14 @@ func (e engineClient) EngineRestarts(c *plan.Change, in plan.Input, _ bool) {
 	if daemon.Starts(c.Ops) {
 		before, after := e.m.aroundRestart(c, in)
 		c.Ops = slices.Concat(before, c.Ops, after)
+		c.Finders = append(c.Finders, attachments{e.m.Swarm, brief})
 	}
 }
 
 // Evacuate implements daemon.Evacuator.
 func (m member) Evacuate(in plan.Input) (e daemon.Evacuation) {
 	e.Ops, e.Started = m.aroundRestart(&e.Change, in)
+	e.Restarted = []plan.EffectFinder{attachments{m.Swarm, brief}}
 	return e
 }
 

@@ -173,8 +173,9 @@ func (m member) unlisted(in plan.Input, own info, v view) plan.Change {
 	}
 	o := m.operator(in.Lanes)
 	return plan.Change{Action: plan.Replace, Why: []string{"somebody removed its node from the swarm"},
-		Deltas: []plan.Delta{{Field: "state", Before: "removed", After: active}},
-		Ops:    []plan.Operation{o.leave(true), o.remove(""), o.join(), o.configure(nil)}}
+		Deltas:  []plan.Delta{{Field: "state", Before: "removed", After: active}},
+		Finders: []plan.EffectFinder{attachments{m.Swarm, permanent}},
+		Ops:     []plan.Operation{o.leave(true), o.remove(""), o.join(), o.configure(nil)}}
 }
 
 // adjust compares a node that the managers list.

@@ -1,0 +1,21 @@
+package swarm
+
+import "testing"
+
+func TestAttachedContainersNeedConsent(tt *testing.T) {
+	t := newTrial(tt)
+	t.apply(swarmOf("m1", ""))
+	networks := fields{"back": fields{}}
+	t.objects["/networks"] = []fields{{"Name": "back", "Scope": "swarm"}, {"Name": "bridge", "Scope": "local"}}
+	t.objects["/containers/json"] = []fields{
+		{"Names": []string{"/tool"}, "NetworkSettings": fields{"Networks": networks}},
+		{"Labels": fields{serviceLabel: "web"}, "NetworkSettings": fields{"Networks": fields{"back": fields{}}}},
+	}
+	t.refuses("breaks the container tool: it can't join the network back", swarmOf("m1", "", logLevel))
+	t.apply(swarmOf("m1", "w1"))
+	t.refuses("breaks the container tool: it loses the network back", swarmOf("w1", ""))
+
+	delete(networks, "back")
+	networks["bridge"] = fields{}
+	t.apply(swarmOf("m1", "w1", logLevel))
+}
