@@ -250,6 +250,9 @@ func (e estate) surround(configuration string, service *plan.Resource, s daemon.
 	if e.replaces(s) {
 		store = e.located(service, s.Store)
 		cost.Finders = store.Interrupts
+		if nodes := e.Copies[store.Name].Nodes; nodes != nil && store.Disconnects != nil {
+			cost.Finders = append(slices.Clip(cost.Finders), store.Disconnects(nodes))
+		}
 		// Without a group, its failure leaves the running member alone.
 		seq.add("unpack", e.unpack(store, own(configuration, "restore-"+s.Name+".tar.gz")), unpacked).Group = ""
 		seq.add("stop", stop(s.Name, cost, store.Stopped, steps.WriteFile{Path: mark, Mode: 0o600}), stopped, unpacked)

@@ -58,12 +58,13 @@ func (m member) store(e *docker.Engine) daemon.Store {
 		Read: m.replica, Copy: copyRaft, Prepare: unlocked, Address: m.Address,
 		Flush:   []plan.Operation{operator{m, m.Engines(m.Node.Name)}.commitLast()},
 		Started: []plan.Operation{operator{m, m.API()}.force()},
-		Queries: []plan.Query{m.local("/nodes"), m.local("/info"), m.local("/services"), writtenRoot},
+		Queries: []plan.Query{m.local("/nodes"), m.local("/info"), m.local("/services"), writtenRoot, authority},
 		Repair:  "Don't restart these managers: they may have the data only in memory.",
 		Loses: "Services, secrets, configs and nodes go back to the backup, and the swarm ends the tasks that " +
 			"started since then. Containers on the manager stop.",
 	}
 	s.Interrupts = []plan.EffectFinder{e.Interruption(m.Node.Name), interruption{m}}
+	s.Disconnects = func(nodes map[string]string) plan.EffectFinder { return disconnection{m.Swarm, nodes} }
 	if m.rules.autolock.V {
 		s.Caveat = withAutolock
 	}
@@ -84,6 +85,45 @@ func (i interruption) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		return nil
 	}
 	return append(m.partings(w, all, own.Swarm.NodeID, brief), m.unnamedOf(w).Effects(q, lane)...)
+}
+
+// authority is the root certificate that a node trusts.
+var authority = steps.Output{Script: inStateDir + "cat certificates/swarm-root-ca.crt"}
+
+// authorityOf returns its digest, "" if it is unknown.
+func authorityOf(f plan.Facts) string {
+	if answer, _ := authority.In(f); len(answer.Stdout) > 0 {
+		return plan.Hash(answer.Stdout)
+	}
+	return ""
+}
+
+// disconnection finds the workers that can't reconnect to a restored manager. Nothing ends their tasks.
+type disconnection struct {
+	swarm *Swarm
+	nodes map[string]string // of the backup
+}
+
+func (d disconnection) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	for _, n := range d.swarm.Nodes {
+		f, _ := q.FactsBeyond(n.Name, d.swarm.local("/info"), authority)
+		own, _ := d.swarm.engine(n.Name, f)
+		then, known := d.nodes[own.Swarm.NodeID]
+		var why string
+		switch now := authorityOf(f); {
+		case n.Name == lane || own.Swarm.NodeID == "":
+		case !known:
+			why = "it joined after the backup"
+		case then != "" && now != "" && then != now:
+			why = "the swarm's root certificate has changed since the backup"
+		}
+		if why != "" {
+			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the node " + n.Name,
+				Detail: why + ", so it can't reconnect, and its tasks keep running beside their replacements",
+				Needs:  plan.AllowInUse, Remedy: "First run on the node: docker swarm leave. That ends its tasks."})
+		}
+	}
+	return effects
 }
 
 var writtenRoot = steps.Output{Script: `sed -n 's/.*"data-root" *: *"\([^"]*\)".*/\1/p' /etc/docker/daemon.json`}
@@ -107,6 +147,10 @@ func (m member) replica(f plan.Facts) daemon.Replica {
 		}
 	}
 	all, err := Read[nodes](f, m.local("/nodes"))
+	r.Nodes = map[string]string{}
+	for _, n := range all {
+		r.Nodes[n.ID] = authorityOf(f)
+	}
 	me, _ := all.find(func(n node) bool { return n.address() == m.Address && n.reachable() })
 	switch {
 	case err != nil:

@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -21,5 +22,29 @@ func TestCopyFollowsAnotherEntry(t *testing.T) {
 	}
 	if flush.Next(nil, steps.Turn{}).Done || !flush.Next(f, steps.Turn{Sent: 1}).Done {
 		t.Error("it must end when the swarm has accepted the entry, and not before")
+	}
+}
+
+func TestRestoreNamesDisconnectedWorkers(t *testing.T) {
+	m := member{Swarm: &Swarm{Nodes: []Node{{Name: "w1"}}}}
+	facts := func(path, body, root string) plan.Facts {
+		return plan.Facts{m.local(path).Key(): steps.HTTPFact{Status: 200, Body: []byte(body)},
+			authority.Key(): steps.OutputFact{Stdout: []byte(root)}}
+	}
+	store := m.store(new(docker.Engine))
+	finder := store.Disconnects(store.Read(facts("/nodes", `[{"ID": "n1"}]`, "old")).Nodes)
+	for _, c := range []struct{ id, root, want string }{
+		{"n1", "old", ""}, {"n1", "", ""}, {"", "", ""},
+		{"n2", "old", "it joined after the backup"},
+		{"n1", "new", "the swarm's root certificate has changed since the backup"},
+	} {
+		f := facts("/info", `{"Swarm": {"NodeID": "`+c.id+`"}}`, c.root)
+		var got string
+		for _, e := range finder.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"w1": f}}, "m1") {
+			got, _, _ = strings.Cut(e.Detail, ",")
+		}
+		if got != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
 	}
 }

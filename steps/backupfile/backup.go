@@ -68,6 +68,8 @@ type Entry struct {
 	// Version is that of the server, and Last the last transaction that the members had before the copy.
 	Version string `json:"version,omitempty"`
 	Last    uint64 `json:"last_transaction,omitempty,string"`
+	// Nodes are those that the data admits, by id, each with the digest of the authority that it must trust.
+	Nodes map[string]string `json:"nodes,omitempty"`
 	// Workloads are by the address of their scheduler. One that is missing wasn't recorded.
 	Workloads map[string][]census.Workload `json:"workloads,omitempty"`
 	// Report is set when the data was written or opened.

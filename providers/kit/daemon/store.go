@@ -46,6 +46,8 @@ type Store struct {
 	Replaced         func(run string) []plan.Operation
 	// Interrupts find what else is lost when a restore stops the service.
 	Interrupts []plan.EffectFinder
+	// Disconnects finds the hosts that can't reconnect to a copy with these Replica.Nodes. May be nil.
+	Disconnects func(nodes map[string]string) plan.EffectFinder
 	// Instead has the keys of resources whose work these operations do. A restore leaves them alone.
 	Instead []string
 	// Membership selects resources that only say who the members are. A restore also applies them on installed
@@ -68,6 +70,8 @@ type Replica struct {
 	// Last is the last transaction that it knows, 0 if it doesn't tell.
 	Last    uint64
 	Version string
+	// Nodes is for backupfile.Entry. May be nil.
+	Nodes map[string]string
 }
 
 // With returns the service with data that belongs into backups.
