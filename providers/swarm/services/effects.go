@@ -21,7 +21,7 @@ func (a App) effects(in plan.Input, s app.State, v view, want object) []plan.Eff
 	u := v.update(s, want)
 	u.Disposable = a.disposable
 	effects := slices.Concat(a.swarm.LeftBehind(in.Facts, u), a.unprotected(want, v.Spec),
-		portEffects(plan.Closes, v.Spec, want), portEffects(plan.Opens, want, v.Spec))
+		a.lostProtections(v.Spec, want), portEffects(plan.Closes, v.Spec, want), portEffects(plan.Opens, want, v.Spec))
 	if s.Restarts {
 		return effects
 	}

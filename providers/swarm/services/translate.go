@@ -59,7 +59,7 @@ func translate(p Platform, in *providers.Instance, s *app.Spec) *writer {
 		return w
 	}
 	for _, step := range []func(){w.identity, w.program, w.resources, w.publish, w.environment, w.health, w.volumes,
-		w.references, w.placement, w.arguments, w.pin, w.fetch} {
+		w.references, w.placement, w.arguments, w.pin, w.fetch, w.refuseOpenRoutes} {
 		step()
 	}
 	return w

@@ -1,0 +1,80 @@
+package services
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// labelProxy is a proxy other than Traefik that takes its routes from the labels of services.
+type labelProxy struct {
+	name string
+	// route matches the labels that ask for a route. protection matches those that may restrict it, and its group is
+	// the kind of protection.
+	route, protection *regexp.Regexp
+}
+
+var labelProxies = []labelProxy{
+	{"Caddy", regexp.MustCompile(`^caddy(_\d+)?(\.address)?$`),
+		regexp.MustCompile(`^caddy(?:_\d+)?\..*?(auth|remote_ip|client_ip|import)`)},
+	{"Docker Flow Proxy", regexp.MustCompile(`^com\.df\.(servicePath|serviceDomain|port)`),
+		regexp.MustCompile(`^com\.df\.(users|verifyClientSsl|allowedMethods|deniedMethods)(?:Secret)?(?:\.\d+)?$`)},
+}
+
+// read returns whether the proxy serves a spec, and the labels that restrict access, by kind.
+func (p labelProxy) read(spec object) (served bool, protections map[string][]string) {
+	protections = map[string][]string{}
+	for _, path := range []string{container + "Labels", "Labels"} {
+		for name, value := range as[map[string]string](get(spec, path)) {
+			served = served || p.route.MatchString(name)
+			if m := p.protection.FindStringSubmatch(name); m != nil && value != "false" {
+				protections[m[1]] = append(protections[m[1]], name)
+			}
+		}
+	}
+	return served, protections
+}
+
+// lostProtections returns the effects of these proxies serving a spec in place of another.
+func (a App) lostProtections(old, want object) (effects []plan.Effect) {
+	for _, p := range labelProxies {
+		_, before := p.read(old)
+		served, after := p.read(want)
+		if lost := labelsBeyond(before, after); served && lost != "" {
+			effects = append(effects, plan.Effect{Kind: plan.Exposes, Needs: plan.AllowAccess,
+				Object: "the routes of " + p.name + " to " + a.name,
+				Detail: "they lose " + lost + ", which may restrict access",
+				Remedy: "Keep these labels, or remove all labels for that proxy."})
+		}
+	}
+	return effects
+}
+
+// labelsBeyond lists the labels of the kinds of protection that others lacks.
+func labelsBeyond(protections, others map[string][]string) string {
+	var names []string
+	for kind, labels := range protections {
+		if others[kind] == nil {
+			names = append(names, labels...)
+		}
+	}
+	return strings.Join(providers.SortedSet(names), ", ")
+}
+
+// refuseOpenRoutes reports the route blocks that would bypass the protections of these proxies.
+func (w *writer) refuseOpenRoutes() {
+	for _, p := range labelProxies {
+		_, protections := p.read(w.out)
+		for _, port := range w.s.Ports {
+			for _, r := range port.Routes {
+				if len(protections) > 0 && r.Login == nil && !r.Networks.Set {
+					w.errorf(r.Range, "Route would be unprotected", "Only %s enforces %s. Give the route a login "+
+						`block or networks. To admit everybody, set networks = ["0.0.0.0/0", "::/0"].`,
+						p.name, labelsBeyond(protections, nil))
+				}
+			}
+		}
+	}
+}
