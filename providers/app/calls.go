@@ -152,6 +152,8 @@ type party struct {
 	addresses, kept []Setting
 	// dependencies has as its value the ids of the apps and groups that it needs.
 	dependencies Setting
+	// routes are those that proxies get after the move.
+	routes []Routed
 }
 
 // keptAddresses returns those of the routes and service ports in a translated block.

@@ -70,6 +70,7 @@ func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 		case d.is(t.To) && target.move == nil:
 			own, _ := d.translate(Kind{})
 			p.There, p.texts, p.kept = true, d.texts(own), d.keptAddresses(own.in.Body)
+			p.routes = d.proxiedRoutes(own.in.Body, d)
 		case target.kind.Block == "":
 			p.add(Setting{Name: "platform", At: d.in.Range, Fit: Impossible,
 				Says: strings.TrimSpace(fmt.Sprintf("%s doesn't run %ss. %s", t.To, p.Kind, lacks))})
@@ -85,6 +86,7 @@ func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 		all = append(all, p)
 	}
 	connect(all, ks)
+	nameRefusedRoutes(all, routingOf(rs).routers)
 	for _, p := range all {
 		report.Outlooks = append(report.Outlooks, *p.Outlook)
 	}
@@ -150,6 +152,7 @@ func (d *declaration) judge(o *party, now *declaration) (name string) {
 	from := now.kind
 	t, write, ds := d.asItRuns(from)
 	o.texts, o.kept = d.texts(t), d.keptAddresses(t.in.Body)
+	o.routes = d.proxiedRoutes(t.in.Body, now)
 	if settings, _ := from.describe(&now.in); from.Block != d.kind.Block { // asItRuns has the same errors
 		o.addresses = providers.Filter(settings, func(s Setting) bool { return s.Feature == Address })
 		o.dependencies, _ = providers.First(settings, func(s Setting) bool { return s.Feature == Dependencies })

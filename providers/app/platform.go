@@ -52,6 +52,8 @@ type Kind struct {
 	Takes map[Feature]Equal
 	// Usual says how all workloads behave here, in what other platforms have other defaults for.
 	Usual string
+	// OwnRoutes is the argument of its nested block that makes an app SelfRouted; "" for none.
+	OwnRoutes string
 	// Check does what Accept or AcceptJob does with a *Spec or a *JobSpec, without a platform. It returns the name that
 	// the workload would have. May be nil.
 	Check func(in *providers.Instance, spec any) (name string, _ diag.List)

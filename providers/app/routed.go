@@ -179,6 +179,8 @@ type Router interface {
 	Serves(platform string, r *Route) bool
 	// Excludes says why the labels of an app keep the port with this index from the router.
 	Excludes(labels map[string]string, index int) error
+	// Refusals returns the errors of each route if it had just these, and followed all platforms of their apps.
+	Refusals(all []Routed) []diag.List
 }
 
 // Routes returns the routes of all apps among the resources.

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"fmt"
+	"iter"
 	"math"
 	"reflect"
 	"slices"
@@ -108,6 +109,28 @@ func (p *proxy) serve(all []app.Routed, rs []*plan.Resource) (ds diag.List) {
 	return slices.Concat(ds, p.checkLabels(spec.list, rs), p.checkPorts(spec.list, rs))
 }
 
+// Refusals implements app.Router. It joins the routes in both orders, so that both sides of a conflict have the error.
+func (p *proxy) Refusals(all []app.Routed) []diag.List {
+	out := make([]diag.List, len(all))
+	for _, order := range []iter.Seq2[int, app.Routed]{slices.All(all), slices.Backward(all)} {
+		var groups [][]app.Routed
+		owners := map[string]int{}
+		for i, r := range order {
+			if !p.servesAny(r) {
+				continue
+			}
+			ds := p.checkSettings(r)
+			if ds == nil {
+				groups, ds = join(groups, owners, r)
+			}
+			if out[i] == nil {
+				out[i] = ds
+			}
+		}
+	}
+	return out
+}
+
 // check finds what this proxy can't do for a route.
 func (p *proxy) check(r app.Routed) diag.List {
 	for _, b := range r.Backends {
@@ -116,6 +139,10 @@ func (p *proxy) check(r app.Routed) diag.List {
 				"%s serves %s, but can't send requests to %s. Add %s to its platforms.", p.addr, r.Name(), b, b.Platform)
 		}
 	}
+	return p.checkSettings(r)
+}
+
+func (p *proxy) checkSettings(r app.Routed) diag.List {
 	switch d := r.Declared; {
 	case slices.Contains(p.settings.OwnPorts(), r.Listen), p.dns != nil && r.Listen == dnsPort:
 		return diag.Errorf(d.Listen.At, "Port of the proxy", "%s uses the port %d itself. Use another one.",

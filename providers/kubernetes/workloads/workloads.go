@@ -25,8 +25,9 @@ const blockName = "kubernetes"
 // Kinds returns Kubernetes as a kind of platform for apps, and as one for jobs.
 func Kinds(clusters *kubernetes.Clusters) []app.Kind {
 	apps := app.Kind{Runs: app.Apps, Block: blockName, Schema: &Block{}, Takes: takes, Usual: usual, Check: check,
-		Doc:    "settings of Kubernetes that other platforms don't have",
-		Export: app.Export{Format: blockName, Write: export},
+		Doc:       "settings of Kubernetes that other platforms don't have",
+		Export:    app.Export{Format: blockName, Write: export},
+		OwnRoutes: "ingress",
 		Of: func(handle any) app.Platform {
 			if c, ok := handle.(*kubernetes.Cluster); ok {
 				return Platform{c, clusters}
