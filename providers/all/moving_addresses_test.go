@@ -84,3 +84,10 @@ func TestNameInAnotherDomain(t *testing.T) {
 		}
 	}
 }
+
+func TestServiceNameAloneMayBeForRegistrator(t *testing.T) {
+	o := outlooks(t, map[string]string{"till": `{"cmd": "serve", "env": {"SERVICE_NAME": "till"}}`})["till"]
+	if o.Fit != app.Differs || !says(o, "If Registrator runs") {
+		t.Error(o.Findings)
+	}
+}

@@ -189,7 +189,8 @@ func (d *describer) registrations(verdict app.Equal) {
 	}
 	all = providers.Filter(all, func(s setting) bool { return registrator.MatchString(s.name) })
 	if len(all) == 1 && all[0].path == "env.SERVICE_NAME" { // many apps have it for other reasons
-		verdict = app.Equal{}
+		verdict = app.Equal{Fit: app.Differs, Says: "If Registrator runs on the agents, this is the app's name in " +
+			"Consul, which ends with the move. Register it on the new platform, or let its callers use a route."}
 	}
 	named := providers.Filter(all, func(s setting) bool { return strings.HasSuffix(s.name, "_NAME") })
 	for _, s := range named {
