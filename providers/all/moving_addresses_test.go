@@ -91,3 +91,18 @@ func TestServiceNameAloneMayBeForRegistrator(t *testing.T) {
 		t.Error(o.Findings)
 	}
 }
+
+func TestSettingThatNamesMarathonsAddress(t *testing.T) {
+	for fields, want := range map[string]bool{
+		`"cmd": "watch --marathon http://m1:8080"`:                 true,
+		`"args": ["watch", "-marathonUrl=https://m1"]`:             true,
+		`"cmd": "watch", "env": {"WATCH_MARATHON_URL": "m1:8080"}`: true,
+		`"cmd": "watch --marathon-lb http://p1"`:                   false,
+		`"cmd": "watch", "env": {"MARATHON_LB_URL": "http://p1"}`:  false,
+	} {
+		o := outlooks(t, map[string]string{"till": "{" + fields + "}"})["till"]
+		if says(o, "calls Marathon's API") != want {
+			t.Errorf("%s has the findings %v", fields, o.Findings)
+		}
+	}
+}

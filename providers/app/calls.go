@@ -119,7 +119,7 @@ func (d *declaration) mentions(texts []text) (out []Finding) {
 	for _, k := range d.kinds {
 		for _, m := range k.Mentions {
 			for _, t := range texts {
-				if k.Block != d.kind.Block && m.Fit != Same && len(m.matches(t.value)) > 0 {
+				if k.Block != d.kind.Block && m.Fit != Same && m.isIn(t) {
 					s := Setting{Name: t.name, At: t.at, Fit: m.Fit, Says: m.Says, Guess: true, Key: m.Pattern.String(),
 						Framework: m.Framework}
 					out = append(out, Finding{Setting: s, mention: true})
@@ -128,6 +128,10 @@ func (d *declaration) mentions(texts []text) (out []Finding) {
 		}
 	}
 	return out
+}
+
+func (m Mention) isIn(t text) bool {
+	return m.Field != nil && m.Field.MatchString(t.name) || len(m.matches(t.value)) > 0
 }
 
 func (m Mention) matches(text string) [][]string {

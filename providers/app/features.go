@@ -199,6 +199,8 @@ const (
 // Mention is a name that doesn't move. It is found in text, so it is never more than a warning.
 type Mention struct {
 	Pattern *regexp.Regexp
+	// Field matches the names of settings that count with any value. May be nil.
+	Field *regexp.Regexp
 	// Except rules out matches of Pattern. May be nil.
 	Except *regexp.Regexp
 	Equal

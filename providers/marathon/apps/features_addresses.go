@@ -65,7 +65,9 @@ var mentions = []app.Mention{
 		Says: "It uses Marathon's artifact store, which ends with Marathon. Serve the file from another server."}},
 	// Other programs have these paths too, so the address needs Marathon's name or default port.
 	{Pattern: regexp.MustCompile(`(?i)(?::8080|marathon[^/\s]*)/v2/(?:apps|groups|pods|tasks|events|deployments)\b|` +
-		`(?:^|[^\w.-])(?:leader|master|marathon)\.mesos:(?:8080|8443)\b`),
+		`(?:^|[^\w.-])(?:leader|master|marathon)\.mesos:(?:8080|8443)\b|` +
+		`(?:^|\s)--?marathon(?:[._-]?(?:ur[il]|endpoint|api))?[= ]["']?https?://`),
+		Field: regexp.MustCompile(`(?i)(?:^|\.)env\.(?:\w+_)?MARATHON_(?:UR[IL]S?|ENDPOINT|API)$`),
 		Equal: app.Equal{Fit: app.Impossible, Says: "It calls Marathon's API, which doesn't know the apps that " +
 			"have moved, and ends with Marathon. Let it use names in DNS, or the API of the new platform."}},
 	{Pattern: regexp.MustCompile(`\bzk-[1-5]\.zk(?:$|[^\w.-])`), Equal: app.Equal{Fit: app.Impossible,
