@@ -106,3 +106,12 @@ func TestSettingThatNamesMarathonsAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherProgramsLoseAppsThatLeaveMesos(t *testing.T) {
+	for from, want := range map[string]bool{"marathon": true, "swarm": false} {
+		report, err := app.CheckMove(mustEvaluate(t, appOn(from, `{"cmd": "serve"}`, "")), app.Target{To: "kubernetes"})
+		if err != nil || strings.Contains(fmt.Sprint(report.Usual), "your own load balancers") != want {
+			t.Errorf("from %s: %v, %v", from, report.Usual, err)
+		}
+	}
+}

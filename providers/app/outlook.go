@@ -45,6 +45,9 @@ type Report struct {
 
 const filesOfTasks = "Files that a task has written outside its volumes don't move."
 
+const readersOfMesos = "Other programs that find tasks through Marathon, Mesos or the agents no longer see an app " +
+	"that has moved. Check your own load balancers, service registries and monitoring."
+
 // CheckMove judges all apps and jobs by the same translation as a plan does.
 func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 	var all []party
@@ -76,6 +79,9 @@ func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 				Says: strings.TrimSpace(fmt.Sprintf("%s doesn't run %ss. %s", t.To, p.Kind, lacks))})
 		default:
 			report.Usual = append(report.Usual, target.kind.Usual, filesOfTasks)
+			if p.Kind == Apps && d.onMesos() && !target.onMesos() {
+				report.Usual = append(report.Usual, readersOfMesos)
+			}
 			name := target.judge(&p, d)
 			if other := names[p.Kind+" "+name]; other != "" && name != "" {
 				p.add(Setting{Name: "name", At: d.in.Range, Fit: Impossible,
