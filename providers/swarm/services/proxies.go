@@ -67,6 +67,7 @@ func labelsBeyond(protections, others map[string][]string) string {
 func (w *writer) refuseOpenRoutes() {
 	for _, p := range labelProxies {
 		_, protections := p.read(w.out)
+		delete(protections, "import") // most snippets restrict nothing
 		for _, port := range w.s.Ports {
 			for _, r := range port.Routes {
 				if len(protections) > 0 && r.Login == nil && !r.Networks.Set {
