@@ -259,7 +259,7 @@ func (sh *shipment) add(v Volume, to transfer.Place) error {
 		plan.Effect{Kind: plan.Copies, Object: "the volume " + v.Path,
 			Detail: fmt.Sprintf("%s to %s, which has %s free", size, to, target.Free)},
 		plan.Effect{Kind: plan.LeavesBehind, Object: from.String(), Detail: "the old data stays until you delete it"})
-	return nil
+	return sh.checkLinks(v, from)
 }
 
 // locate finds the old data of a volume. If a run was killed after it had stopped the app, only its record tells.

@@ -2,6 +2,7 @@ package app
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -19,6 +20,7 @@ type relocation struct {
 	source, staged, target int
 	stage, record          string
 	free                   int
+	prints                 map[string]string // by host and command of package transfer
 }
 
 func newRelocation() *relocation {
@@ -51,7 +53,9 @@ func (w *relocation) plan() plan.Change {
 	if w.owned {
 		in.Owned, in.Interrupted = &plan.Claim{ID: next.id}, true
 	}
-	answers := map[string]string{"a1": "1000\n", "w1": fmt.Sprintf("%s\n1\n%d\n0\n%s\n", w.stage, w.free, w.record)}
+	answers := map[string]string{"a1 measure": "1000\n",
+		"w1 inspect": fmt.Sprintf("%s\n1\n%d\n0\n%s\n", w.stage, w.free, w.record)}
+	maps.Copy(answers, w.prints)
 	deploy := plan.Change{Action: plan.Create, Ops: []plan.Operation{steps.Call{What: "deploy db"}}}
 	for {
 		c := next.withData(deploy, in, State{Asked: true, Exists: w.started})
@@ -59,7 +63,9 @@ func (w *relocation) plan() plan.Change {
 			return c
 		}
 		for lane, queries := range c.Wants {
-			in.Lanes[lane][queries[0].Key()] = steps.OutputFact{Stdout: []byte(answers[lane])}
+			script := queries[0].(steps.Output).Script
+			command := strings.Fields(script[strings.LastIndex(script, "\n"):])[0]
+			in.Lanes[lane][queries[0].Key()] = steps.OutputFact{Stdout: []byte(answers[lane+" "+command])}
 		}
 	}
 }
@@ -169,5 +175,26 @@ func TestOnlyDisposableVolumesGoWithTheirApp(t *testing.T) {
 		if c.Action != want || c.Unsafe() != (want == plan.None) {
 			t.Errorf("%s: %+v", fates, c)
 		}
+	}
+}
+
+// wantConsent checks what the copy must be allowed; "" is nothing.
+func (w *relocation) wantConsent(t *testing.T, want string) {
+	t.Helper()
+	c, got := w.plan(), ""
+	for _, e := range c.Effects {
+		got += e.Needs
+	}
+	if got != want || c.Refusal != nil {
+		t.Errorf("%v: got %v, %q; want consent to %q", w.prints, c.Effects, c.Problem(), want)
+	}
+}
+
+func TestLinkedDataNeedsConsent(t *testing.T) {
+	for target, want := range map[string]string{"": "", "/etc/passwd": "", "/data/wal": "",
+		"/mnt/wal": plan.AllowDataLoss, "/srv/db2": plan.AllowDataLoss} {
+		w := newRelocation()
+		w.prints = map[string]string{"a1 links": target}
+		w.wantConsent(t, want)
 	}
 }

@@ -86,6 +86,15 @@ func (p Place) Measure(ask plan.Ask) (Size, error) {
 	return parseSize(lines[0])
 }
 
+// Links returns the files and directories outside a source to which its symbolic links lead. A copy lacks them.
+func (p Place) Links(ask plan.Ask) ([]string, error) {
+	lines, err := p.read(ask, "links")
+	if err != nil || lines[0] == "" {
+		return nil, err
+	}
+	return lines, nil
+}
+
 // Stage says what a target holds.
 type Stage string
 

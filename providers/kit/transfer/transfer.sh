@@ -25,6 +25,13 @@ measure() {
   size "$1"
 }
 
+# Prints the existing paths outside the directory to which its links lead. Files may vanish meanwhile.
+links() {
+  cd -P -- "$1"
+  find . -type l -exec readlink -e -- {} + 2>/dev/null |
+    top=$PWD/ awk 'index($0 "/", ENVIRON["top"]) != 1' | sort -u
+}
+
 # Prints the fields of Target, one in each line.
 inspect() {
   need_rsync

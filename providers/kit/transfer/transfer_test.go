@@ -155,3 +155,11 @@ func TestUnknownSizeIsAnError(t *testing.T) {
 		t.Errorf("the new target is %+v, %v", target, err)
 	}
 }
+
+func TestOnlyOutwardLinksAreListed(t *testing.T) {
+	l := newLocal(t)
+	l.shell(`cd "$from"; mkdir "$from-wal"; ln -s "$from-wal" wal; ln -s table a; ln -s . b; ln -s ../gone c`)
+	if got, err := l.From.Links(ask); err != nil || len(got) != 1 || got[0] != l.From.Dir+"-wal" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
