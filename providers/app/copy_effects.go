@@ -1,6 +1,7 @@
 package app
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -30,4 +31,24 @@ func (sh *shipment) checkLinks(v Volume, from transfer.Place) error {
 			Remedy: "Only the links are copied. If the app needs these files, move them into the volume first."})
 	}
 	return err
+}
+
+// checkParents adds the effect of copying files that only a parent directory protects to an open place.
+func (sh *shipment) checkParents(v Volume, from, to transfer.Place) error {
+	if !v.Host.Set { // the platform's directory is private
+		return nil
+	}
+	before, err := from.Barrier(sh.ask(from.Host))
+	if err != nil || !path.IsAbs(before) {
+		return err
+	}
+	parent := transfer.Place{Host: to.Host, Dir: path.Dir(to.Dir)}
+	after, err := parent.Barrier(sh.ask(to.Host))
+	if err != nil || after != "" {
+		return err
+	}
+	sh.effects = append(sh.effects, plan.Effect{Kind: plan.Exposes, Object: to.String(), Needs: plan.AllowAccess,
+		Detail: fmt.Sprintf("all users can enter it, which the mode of %s prevents on %s", before, from.Host),
+		Remedy: fmt.Sprintf("First give a parent directory on %s the same mode.", to.Host)})
+	return nil
 }

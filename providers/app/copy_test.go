@@ -198,3 +198,13 @@ func TestLinkedDataNeedsConsent(t *testing.T) {
 		w.wantConsent(t, want)
 	}
 }
+
+func TestOpenParentsNeedConsent(t *testing.T) {
+	for _, c := range []struct{ before, after, want string }{
+		{"/srv", "", plan.AllowAccess}, {"/srv", ".", ""}, {".", "", ""},
+	} {
+		w := newRelocation()
+		w.prints = map[string]string{"a1 barrier": c.before, "w1 barrier": c.after}
+		w.wantConsent(t, c.want)
+	}
+}

@@ -95,6 +95,15 @@ func (p Place) Links(ask plan.Ask) ([]string, error) {
 	return lines, nil
 }
 
+// Barrier returns the nearest directory that keeps other users out: "." for the place itself, a parent, or "".
+func (p Place) Barrier(ask plan.Ask) (string, error) {
+	lines, err := p.read(ask, "barrier")
+	if err != nil {
+		return "", err
+	}
+	return lines[0], nil
+}
+
 // Stage says what a target holds.
 type Stage string
 

@@ -32,6 +32,20 @@ links() {
     top=$PWD/ awk 'index($0 "/", ENVIRON["top"]) != 1' | sort -u
 }
 
+# Prints the nearest of the directory and its parents that others can't enter; "." for the directory itself.
+barrier() {
+  above=$(readlink -m -- "$1")
+  name=.
+  while [ "$above" != / ]; do
+    if [ -d "$above" ] && [ -n "$(find "$above" -maxdepth 0 ! -perm -001)" ]; then
+      printf '%s\n' "$name"
+      return
+    fi
+    above=$(dirname -- "$above")
+    name=$above
+  done
+}
+
 # Prints the fields of Target, one in each line.
 inspect() {
   need_rsync

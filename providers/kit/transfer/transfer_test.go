@@ -163,3 +163,13 @@ func TestOnlyOutwardLinksAreListed(t *testing.T) {
 		t.Errorf("got %q, %v", got, err)
 	}
 }
+
+func TestBarrierIsTheNearestClosedDirectory(t *testing.T) {
+	l := newLocal(t)
+	l.shell(`chmod 750 "$from"; mkdir -m 755 "$from/open"`)
+	for dir, want := range map[string]string{l.From.Dir: ".", l.From.Dir + "/open/new": l.From.Dir, "/usr": ""} {
+		if got, err := (Place{Dir: dir}).Barrier(ask); err != nil || got != want {
+			t.Errorf("%s: got %q, %v; want %q", dir, got, err, want)
+		}
+	}
+}
