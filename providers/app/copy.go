@@ -260,7 +260,7 @@ func (sh *shipment) add(v Volume, to transfer.Place) error {
 		plan.Effect{Kind: plan.Copies, Object: "the volume " + v.Path,
 			Detail: fmt.Sprintf("%s to %s, which has %s free", size, to, target.Free)},
 		plan.Effect{Kind: plan.LeavesBehind, Object: from.String(), Detail: "the old data stays until you delete it"})
-	return cmp.Or(sh.checkLinks(v, from), sh.checkParents(v, from, to))
+	return cmp.Or(sh.checkLinks(v, from), sh.checkParents(v, from, to), sh.checkNeighbours(from))
 }
 
 // locate finds the old data of a volume. If a run was killed after it had stopped the app, only its record tells.

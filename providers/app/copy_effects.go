@@ -2,6 +2,7 @@ package app
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -51,4 +52,22 @@ func (sh *shipment) checkParents(v Volume, from, to transfer.Place) error {
 		Detail: fmt.Sprintf("all users can enter it, which the mode of %s prevents on %s", before, from.Host),
 		Remedy: fmt.Sprintf("First give a parent directory on %s the same mode.", to.Host)})
 	return nil
+}
+
+// checkNeighbours adds an effect for each other app that mounts the old directory, a part of it or a parent.
+// Monitors that mount the whole host don't count.
+func (sh *shipment) checkNeighbours(from transfer.Place) error {
+	neighbours, err := sh.from.App.(Source).Neighbours(sh.ask(sh.from.lane), sh.host)
+	shares := func(m Mount) bool {
+		return len(m.Host) > len("/") && from.Overlaps(transfer.Place{Host: from.Host, Dir: path.Clean(m.Host)})
+	}
+	for _, name := range slices.Sorted(maps.Keys(neighbours)) {
+		if slices.ContainsFunc(neighbours[name], shares) {
+			sh.effects = append(sh.effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
+				Object: fmt.Sprintf("the sharing of %s with %s", from, name),
+				Detail: "that app keeps the old files, and neither sees what the other writes",
+				Remedy: `Stop that app first, and move it to the same node afterwards, with data = "shared".`})
+		}
+	}
+	return err
 }

@@ -20,6 +20,7 @@ type relocation struct {
 	source, staged, target int
 	stage, record          string
 	free                   int
+	neighbour              Mount
 	prints                 map[string]string // by host and command of package transfer
 }
 
@@ -38,6 +39,10 @@ func (*relocation) Directory(Ask, Volume) (string, error) { return "", nil }
 
 func (*relocation) Locate(_ Ask, m Mount) ([]string, string, error) {
 	return []string{"a1"}, m.Host, nil
+}
+
+func (w *relocation) Neighbours(Ask, []string) (map[string][]Mount, error) {
+	return map[string][]Mount{"/backup": {w.neighbour}}, nil
 }
 
 // plan returns the change of the new app.
@@ -206,5 +211,14 @@ func TestOpenParentsNeedConsent(t *testing.T) {
 		w := newRelocation()
 		w.prints = map[string]string{"a1 barrier": c.before, "w1 barrier": c.after}
 		w.wantConsent(t, c.want)
+	}
+}
+
+func TestSharedDirectoryNeedsConsent(t *testing.T) {
+	for dir, want := range map[string]string{"/": "", "/srv/db2": "",
+		"/srv": plan.AllowInUse, "/srv/db/": plan.AllowInUse, "/srv/db/dumps": plan.AllowInUse} {
+		w := newRelocation()
+		w.neighbour.Host = dir
+		w.wantConsent(t, want)
 	}
 }

@@ -28,6 +28,8 @@ type Mount struct {
 type Source interface {
 	// Locate returns the directory of a mount of the running task, and the names and addresses of its host.
 	Locate(Ask, Mount) (host []string, dir string, err error)
+	// Neighbours returns the mounts of the platform's other apps that run on a host, by the names of the apps.
+	Neighbours(ask Ask, host []string) (map[string][]Mount, error)
 	// Suspend scales the app to 0, which keeps its volumes, and waits for the end of its task. It fails if that
 	// has started on another host.
 	Suspend(host []string) plan.Operation

@@ -2,6 +2,7 @@ package apps
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -88,6 +89,30 @@ func (a App) Locate(ask app.Ask, m app.Mount) (host []string, dir string, err er
 	}
 	role := strings.ReplaceAll(cmp.Or(t.Role, a.role()), "/", " ") // Mesos, src/slave/paths.cpp
 	return host, path.Join(workDir, "volumes/roles", role, v.PersistenceID), nil
+}
+
+// Neighbours implements app.Source.
+func (a App) Neighbours(ask app.Ask, host []string) (map[string][]app.Mount, error) {
+	f, err := ask(a.each())
+	if err != nil {
+		return nil, err
+	}
+	answer, _ := a.each().In(f)
+	if why := problem(answer); why != "" {
+		return nil, errors.New(why)
+	}
+	all, mounts := a.seen.read(a.each(), answer.Body), map[string][]app.Mount{}
+	runsThere := func(t task) bool { return t.mayRun() && slices.Contains(host, t.Host) }
+	for id, raw := range all.apps {
+		other, err := parse(raw)
+		if err != nil {
+			return nil, err
+		}
+		if id != a.id && slices.ContainsFunc(other.Tasks, runsThere) {
+			mounts[id] = mountsOf(other.def)
+		}
+	}
+	return mounts, all.err
 }
 
 // Suspend implements app.Source.

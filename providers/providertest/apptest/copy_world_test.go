@@ -35,6 +35,8 @@ func (source) Locate(app.Ask, app.Mount) ([]string, string, error) {
 	return []string{"m1"}, "/old", nil
 }
 
+func (source) Neighbours(app.Ask, []string) (map[string][]app.Mount, error) { return nil, nil }
+
 func (s source) Suspend([]string) plan.Operation {
 	return s.Apply(app.Deploy, app.State{Exists: true})[0]
 }
