@@ -227,6 +227,8 @@ func (sh *shipment) add(v Volume, to transfer.Place) error {
 	case delivered && sh.from != nil && sh.from.state.Instances+sh.from.state.Running > 0:
 		return fmt.Errorf("%s was started again after the copy to %s, so the two may differ. To keep the copy, scale "+
 			"that app to 0. To copy again, remove the new app and that directory", sh.from, to)
+	case delivered && sh.from != nil && sh.written.in.World.Hosts[target.Source.Host] != nil:
+		return transfer.Copy{From: target.Source, To: to}.CheckCurrent(sh.ask(target.Source.Host), sh.ask(to.Host))
 	case delivered:
 		return nil
 	case sh.from == nil:

@@ -141,6 +141,11 @@ func TestCopyIsRefused(t *testing.T) {
 		"has nothing at /data":  func(w *relocation) { w.old.Mounts = nil },
 		"Remove it there first": func(w *relocation) { w.started = true },
 		"declares db":           func(w *relocation) { w.old.Owner = "others" },
+		"has changed after the copy": func(w *relocation) {
+			w.scale(0)
+			w.stage, w.owned, w.record = "delivered", true, "a1\n/srv/db"
+			w.prints = map[string]string{"a1 summarize": "2", "w1 copied": "1"}
+		},
 	} {
 		w := newRelocation()
 		prepare(w)

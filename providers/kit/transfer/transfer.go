@@ -197,3 +197,20 @@ func (c Copy) Confirm() plan.Operation { return c.rsync("check that %s is unchan
 
 // Deliver turns a confirmed copy into the target.
 func (c Copy) Deliver() plan.Operation { return c.command("put %s in place", "deliver") }
+
+// CheckCurrent fails if the source of a delivered copy has changed since. from and to reach the two hosts.
+func (c Copy) CheckCurrent(from, to plan.Ask) error {
+	copied, err := c.To.read(to, "copied")
+	if err != nil || copied[0] == "" {
+		return err
+	}
+	keep := fmt.Sprintf("To keep the copy, delete %s.clusterform/listing on %s", c.To.Dir, c.To.Host)
+	switch now, err := c.From.read(from, "summarize"); {
+	case err != nil:
+		return fmt.Errorf("%s may have changed after the copy: %w. %s", c.From, err, keep)
+	case now[0] != "" && now[0] != copied[0]:
+		return fmt.Errorf("%s has changed after the copy. %s. To copy again, remove the new app, move %s away, and "+
+			"start the old app", c.From, keep, c.To)
+	}
+	return nil
+}

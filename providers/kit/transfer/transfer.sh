@@ -46,6 +46,16 @@ barrier() {
   done
 }
 
+# Prints a digest of the names, sizes and times of the files; nothing if the directory is gone.
+summarize() {
+  [ ! -d "$1" ] || find "$1/" -type f -printf '%P %s %Ts\0' | LC_ALL=C sort -z | cksum
+}
+
+# Prints the digest that the copy had when it was compared.
+copied() {
+  [ ! -e "$1.clusterform/listing" ] || cat -- "$1.clusterform/listing"
+}
+
 # Prints the fields of Target, one in each line.
 inspect() {
   need_rsync
@@ -120,8 +130,9 @@ confirm() {
     printf '%s\n' "$differences" | head -n 5
     fail "These files differ. Stop whatever writes to them. If nothing does, delete $PWD/data"
   fi
+  summarize data >listing
   : >compared
-  sync compared .
+  sync listing compared .
 }
 
 # The kernel refuses to rename a directory onto one that has entries.

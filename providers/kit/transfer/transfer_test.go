@@ -173,3 +173,17 @@ func TestBarrierIsTheNearestClosedDirectory(t *testing.T) {
 		}
 	}
 }
+
+func TestLaterWritesToTheSourceAreNoticed(t *testing.T) {
+	l := newLocal(t)
+	l.do(l.Begin(), l.Compare(), l.Confirm(), l.Deliver())
+	after := func(script string, current bool) {
+		l.shell(script)
+		if err := l.CheckCurrent(ask, ask); (err == nil) != current {
+			t.Errorf("%s: got %v", script, err)
+		}
+	}
+	after(`echo new >>"$to/table"`, true)
+	after(`echo late >>"$from/table"`, false)
+	after(`rm "$to.clusterform/listing"`, true)
+}
