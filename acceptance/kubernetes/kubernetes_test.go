@@ -133,6 +133,7 @@ manifest "more" {
 func kubernetesManifests(t *testing.T, c controlPlane) {
 	d := c.configuration(t, "objects", "token", manifestsHCL)
 	suite.Write(t, d, "pods.cf.hcl", manifestExample(t))
+	suite.Rewrite(t, d, "pods.cf.hcl", "content =", "wait = false\ncontent =") // no node runs them
 	kubectl := func(args ...string) string { return c.kubectl(t, append(args, "-n", "objects")...) }
 	kubectl("create", "configmap", "foreign", "--from-literal=a=1")
 	kubectl("create", "configmap", "map-0", "--from-literal=a=0", "--from-literal=theirs=1")
