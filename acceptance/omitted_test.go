@@ -1,0 +1,88 @@
+package acceptance
+
+import (
+	"go/build"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+// Go silently leaves out some test files, so the check would pass even if their tests fail.
+func TestCheckBuildsEveryTestFile(t *testing.T) {
+	tree := os.DirFS("..")
+	err := fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && name != "." && (d.Name() == "testdata" || d.Name()[0] == '.'):
+			return fs.SkipDir
+		case strings.HasSuffix(name, "_test.go"):
+			if why := whyOmitted(t, tree, name); why != "" {
+				t.Errorf("acceptance/check may leave out %s. %s", name, why)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestWhyOmitted(t *testing.T) {
+	for _, c := range []struct{ name, constraint, want string }{
+		{"a/a_test.go", "unix", ""},
+		{"a/a_test.go", "acceptance", ""},
+		{"a/a_test.go", "race", "race detector"},
+		{"a/a_test.go", "!race", "race detector"},
+		{"a/a_test.go", "acceptence", "build constraint"},
+		{"a/a_test.go", "acceptance && slow", "build constraint"},
+		{"a/maintenance_windows_test.go", "unix", "Its name"},
+		{"_a/b/a_test.go", "unix", "Rename _a"},
+		{"nested/a/a_test.go", "unix", "nested/go.mod"},
+	} {
+		tree := fstest.MapFS{
+			"go.mod":        {},
+			"nested/go.mod": {},
+			c.name:          {Data: []byte("//go:build " + c.constraint + "\n\npackage a\n")},
+		}
+		if got := whyOmitted(t, tree, c.name); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s with %s: got %q, want %q", c.name, c.constraint, got, c.want)
+		}
+	}
+}
+
+// whyOmitted says why the check may not build a test file in CI. It returns "" if the check always does.
+func whyOmitted(t *testing.T, tree fs.FS, name string) string {
+	t.Helper()
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		if _, err := fs.Stat(tree, dir+"/go.mod"); err == nil {
+			return "It belongs to another module. Remove " + dir + "/go.mod, or move that module to testdata."
+		}
+		if strings.HasPrefix(path.Base(dir), "_") {
+			return "Go ignores folders that begin with an underscore. Rename " + dir + "."
+		}
+	}
+	builds := func(tags ...string) bool {
+		ci := build.Default
+		ci.GOOS = "linux"
+		ci.GOARCH = "amd64"
+		ci.BuildTags = tags
+		ci.OpenFile = func(string) (io.ReadCloser, error) { return tree.Open(name) }
+		matches, err := ci.MatchFile(path.Split(name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return matches
+	}
+	switch unit := builds(); {
+	case unit != builds("race"):
+		return "Most packages run either with the race detector or without it. Remove the tag race."
+	case !unit && !builds("acceptance"):
+		return "Its name or build constraint excludes it on linux/amd64. Rename it, or correct the constraint."
+	}
+	return ""
+}
