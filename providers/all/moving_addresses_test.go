@@ -115,3 +115,19 @@ func TestOtherProgramsLoseAppsThatLeaveMesos(t *testing.T) {
 		}
 	}
 }
+
+func TestToolsOfMesosNeedWork(t *testing.T) {
+	for fields, want := range map[string]bool{
+		`"container": {"docker": {"image": "hub:5000/ops/marathon-lb:3"}}`: true,
+		`"container": {"docker": {"image": "mesos_exporter"}}`:             true,
+		`"cmd": "bin/mesos-dns-v1.2 -v 1"`:                                 true,
+		`"container": {"docker": {"image": "marathon-lb:5000/till"}}`:      false,
+		`"container": {"docker": {"image": "marathon-lb-demo"}}`:           false,
+		`"cmd": "curl http://marathon-lb"`:                                 false,
+	} {
+		o := outlooks(t, map[string]string{"till": `{"instances": 1, ` + fields + "}"})["till"]
+		if says(o, "a tool for Mesos") != want || want && o.Fit != app.Impossible {
+			t.Errorf("%s has the findings %v", fields, o.Findings)
+		}
+	}
+}

@@ -107,6 +107,7 @@ func (d *describer) program() {
 	}
 	tidy(d.Def)
 	d.dataInContainer()
+	d.toolOfMesos()
 	d.Argument("container.docker.image", "image")
 	d.Parameters("container.docker.parameters")
 	d.Sandbox("fetch", runtime)
@@ -122,6 +123,14 @@ func (d *describer) program() {
 	}
 }
 
+// image returns the name of the app's image. The app's own argument has priority.
+func (d *describer) image() string {
+	if own, _ := d.Own.Attrs["image"].Value.Unmark(); !own.IsNull() && own.Type() == cty.String {
+		return own.AsString()
+	}
+	return text(member(d.Def, "container", "docker")["image"])
+}
+
 // databaseImage matches the usual images of servers that store data.
 var databaseImage = regexp.MustCompile(`(^|/)(mysql|mariadb|percona|postgres|postgresql|postgis|mongo|mongodb|` +
 	`cassandra|couchdb|elasticsearch|influxdb|neo4j|rabbitmq)(:[^/]*|@.*)?$`)
@@ -129,14 +138,10 @@ var databaseImage = regexp.MustCompile(`(^|/)(mysql|mariadb|percona|postgres|pos
 // dataInContainer names a database without any volume. A restart on Marathon also empties it, so it is no obstacle.
 func (d *describer) dataInContainer() {
 	docker := member(d.Def, "container", "docker")
-	image := text(docker["image"])
-	if own, _ := d.Own.Attrs["image"].Value.Unmark(); !own.IsNull() && own.Type() == cty.String {
-		image = own.AsString()
-	}
 	mounts := func(p object) bool { return p["key"] == "volume" || p["key"] == "volumes-from" || p["key"] == "mount" }
 	hasVolume := len(d.Blocks("volume")) > 0 || len(definition.Objects(member(d.Def, "container")["volumes"])) > 0 ||
 		slices.ContainsFunc(definition.Objects(docker["parameters"]), mounts)
-	if databaseImage.MatchString(image) && !hasVolume {
+	if databaseImage.MatchString(d.image()) && !hasVolume {
 		d.differs("container.docker.image", "It looks like a database, and has no volume, so it starts empty. To "+
 			"keep its data, dump it before the move, and restore it afterwards.")
 	}

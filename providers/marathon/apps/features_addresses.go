@@ -144,6 +144,24 @@ func (d *describer) id() []string {
 	return strings.Split(strings.Trim(absolute(id), "/"), "/")
 }
 
+// mesosTool matches the image or the file of a well-known program that reads the tasks of Mesos or Marathon.
+var mesosTool = regexp.MustCompile(`(^|/)(marathon[_-]?(lb|consul|exporter|autoscaler?|acme)|` +
+	`mesos[_-]?(dns|consul|exporter|ui))(-v?\d[^/]*|[:@][^/]*)?$`)
+
+// toolOfMesos names such a program, whose address of Mesos is often a default or in a file.
+func (d *describer) toolOfMesos() {
+	at := "container.docker.image"
+	if !mesosTool.MatchString(d.image()) {
+		if program, _, _ := strings.Cut(text(d.Def["cmd"]), " "); !mesosTool.MatchString(program) {
+			return
+		}
+		at = "cmd"
+	}
+	d.AddAs(at, app.Setting{Fit: app.Impossible, Guess: true, Says: "It looks like a tool for Mesos or Marathon, " +
+		"which doesn't see the apps that have moved. Replace it instead of moving it. A proxy block replaces " +
+		"marathon-lb and Mesos-DNS."})
+}
+
 // registrator matches its variables. A fork for Marathon takes the index of a port, as in SERVICE_PORT0_NAME.
 var registrator = regexp.MustCompile(`^SERVICE_((PORT)?\d+_)?(NAME|TAGS|CHECK_\w+)$`)
 
