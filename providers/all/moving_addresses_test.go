@@ -131,3 +131,12 @@ func TestToolsOfMesosNeedWork(t *testing.T) {
 		}
 	}
 }
+
+func TestAddressOfDockersBridge(t *testing.T) {
+	for address, want := range map[string]bool{"172.17.0.1:8125": true, "172.17.42.1": true, "172.17.0.15": false} {
+		o := outlooks(t, map[string]string{"till": `{"cmd": "serve", "env": {"STATS": "` + address + `"}}`})["till"]
+		if says(o, "Docker's bridge") != want {
+			t.Errorf("%s has the findings %v", address, o.Findings)
+		}
+	}
+}

@@ -85,6 +85,10 @@ var mentions = []app.Mention{
 		Except: regexp.MustCompile(`^0\.0\.0\.0:|\.(marathon|mesos|thisdcos\.directory|consul):`),
 		Equal: app.Equal{Fit: app.Differs, Says: "It has an address that may be that of a task on an agent, which " +
 			"ends when that task's app moves. Give that app a route with listen, and use the route instead."}},
+	// Early versions of Docker used 172.17.42.1.
+	{Pattern: regexp.MustCompile(`\b172\.17\.(?:0|42)\.1\b`), Equal: app.Equal{Fit: app.Differs,
+		Says: "It has the default address of Docker's bridge, which leads to the task's own agent. The new nodes may " +
+			"lack that address, or the program behind it. Use a name that they can reach."}},
 	{Pattern: regexp.MustCompile(`\bMARATHON_APP_VERSION\b`), Equal: app.Equal{Fit: app.Impossible,
 		Says: "It uses MARATHON_APP_VERSION, which other platforms don't set. Set your own variable in env."}},
 }
