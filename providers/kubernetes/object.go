@@ -123,6 +123,10 @@ func (o object) read(f plan.Facts) (d kube.DryRun, previewed bool) {
 		d.Merged = d.Merged.Clone()
 		keepIgnored(d.Merged, d.Live, o.ignored)
 	}
+	if d.Unpruned != nil && o.ignored != nil {
+		d.Unpruned = d.Unpruned.Clone()
+		keepIgnored(d.Unpruned, d.Live, o.ignored)
+	}
 	return d, previewed
 }
 

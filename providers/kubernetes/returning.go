@@ -80,13 +80,19 @@ func (o object) obstacles(failure *plan.Failure) (all []string) {
 			targets = append(targets, service)
 		}
 	}
+	var earlier []link
+	for _, one := range *o.block {
+		d, _ := one.read(failure.Input.Facts)
+		earlier = append(earlier, linksOf(d.Live)...)
+	}
 	displaces := slices.ContainsFunc(*o.block, func(one object) bool { return one.displaces(failure.Input.Facts) })
 	for _, change := range failure.Beside {
 		for _, finder := range change.Finders {
 			if d, ok := finder.(deletion); ok && displaces && outside(d.live) {
 				all = append(all, "deletes the "+d.live.Ref().String())
 			}
-			if t, ok := finder.(transition); ok && t.after != nil && outside(t.after) && t.reliesOn(targets) {
+			t, _ := finder.(transition)
+			if t.after != nil && outside(t.after) && (t.reliesOn(targets) || slices.ContainsFunc(earlier, t.cuts)) {
 				all = append(all, "applies the "+t.after.Ref().String())
 			}
 		}
@@ -103,6 +109,9 @@ func (t transition) reliesOn(targets []kube.Object) bool {
 	}
 	return kindOf(t.after) == policyKind || leadsToAny(links, targets)
 }
+
+// cuts reports whether a change takes away the target of a link.
+func (t transition) cuts(l link) bool { return l.leadsTo(t.before) && !l.leadsTo(t.after) }
 
 func linksOf(o kube.Object) (links []link) {
 	for _, r := range references {

@@ -87,6 +87,7 @@ func (u update) restore(f plan.Facts, t steps.Turn) steps.Move {
 		return steps.Move{Done: true}
 	}
 	want := u.before.Extract(live)
+	keepIgnored(want, live, u.ignored)
 	if CostsClaims(live, u.before) {
 		want.Set("spec.replicas", live.Get("spec.replicas"))
 		want.Set("spec.ordinals", live.Get("spec.ordinals"))

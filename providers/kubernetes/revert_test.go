@@ -83,19 +83,40 @@ func TestServiceGetsItsAddressesBack(t *testing.T) {
 func TestOtherBlocksMayKeepAManifestFromGoingBack(t *testing.T) {
 	o := manifestWith(deployment(t, "web", "", "hostNetwork: true"))
 	o.clusters = declaring(stored(t, serviceKind, "front", "", "selector: {app: web}"))
-	f := plan.Facts{o.list().Key(): kube.Objects{Lane: "two"}, o.preview().Key(): map[kube.Ref]kube.DryRun{o.ref: {}}}
+	old := deployment(t, "web", "", "volumes: [{configMap: {name: a, items: [{key: k}]}}]")
+	f := plan.Facts{o.list().Key(): kube.Objects{Lane: "two"},
+		o.preview().Key(): map[kube.Ref]kube.DryRun{o.ref: {Live: old}}}
+	settings := stored(t, configKind, "a", "", "")
+	settings.Set("data.k", "v")
 	ingress := func(to string) kube.Object {
 		return stored(t, ingressKind, "site", "", "defaultBackend: {service: {name: "+to+"}}")
 	}
 	for want, finder := range map[string]plan.EffectFinder{
 		"applies the Ingress site":    changing(nil, ingress("front")),
 		"applies the NetworkPolicy a": changing(nil, stored(t, policyKind, "a", "", "")),
+		"applies the ConfigMap a":     changing(settings, stored(t, configKind, "a", "", "")),
 		"deletes the Deployment old":  deletion{live: deployment(t, "old", "", "")},
 		"":                            changing(nil, ingress("another")),
 	} {
-		failure := plan.Failure{Input: plan.Input{Facts: f}, Beside: []plan.Change{{Finders: []plan.EffectFinder{finder}}}}
+		failure := plan.Failure{Input: plan.Input{Facts: f},
+			Beside: []plan.Change{{Finders: []plan.EffectFinder{finder}}}}
 		if got := strings.Join(o.obstacles(&failure), ", "); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestGoingBackLeavesIgnoredFields(t *testing.T) {
+	with := func(value string) kube.Object {
+		o := stored(t, configKind, "a", "", "")
+		o.Set("data.crt", value)
+		o.Add("metadata.managedFields", fromJSON(t, `{"manager": "clusterform", "operation": "Apply",
+			"fieldsV1": {"f:data": {"f:crt": {}}}}`))
+		return o
+	}
+	u := update{object{ref: with("").Ref(), ignored: []string{"data.crt"}}, with("old")}
+	f := plan.Facts{kube.One(u.ref).Key(): kube.Objects{ByName: map[string]kube.Object{"a": with("rotated")}}}
+	if sent := u.restore(f, steps.Turn{}).Send.Body; strings.Contains(sent, "old") {
+		t.Error(sent)
 	}
 }
