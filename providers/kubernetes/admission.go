@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/kube"
@@ -45,4 +46,15 @@ func Admission(t steps.Turn, objects ...kube.Object) steps.Move {
 	}
 	why := Rejection(objects...)
 	return steps.Move{Done: why == "", Fail: why}
+}
+
+// succeeds reports whether a Route has the address of one that is no longer declared. Routers admit it only after the
+// deletion of that one, which comes later.
+func (o object) succeeds(f plan.Facts, route kube.Object) bool {
+	found, _ := o.list().In(f)
+	declared := o.clusters.of(found.Lane).declaredOf(routeKind)
+	return slices.ContainsFunc(found.All(), func(old kube.Object) bool {
+		same := old.Text("spec.host") == route.Text("spec.host") && old.Text("spec.path") == route.Text("spec.path")
+		return same && !Foreign(old) && withRef(declared, old.Ref()) == nil
+	})
 }

@@ -87,3 +87,17 @@ func TestDeletionsWaitForJobs(t *testing.T) {
 		}
 	}
 }
+
+func TestRenamedRouteNeedsNoAdmissionYet(t *testing.T) {
+	next := stored(t, routeKind, "new", "", "host: a.test")
+	o := manifestWith(next)
+	o.clusters = declaring(next)
+	for host, want := range map[string]bool{"a.test": true, "b.test": false} {
+		old := WithOrigin(stored(t, routeKind, "old", "", "host: "+host), nil)
+		Stamp(old, "us")
+		f := plan.Facts{o.list().Key(): kube.Objects{Lane: "two", ByLabel: map[string][]kube.Object{"": {old, next}}}}
+		if got := o.succeeds(f, next); got != want {
+			t.Errorf("beside a Route for %s: %v", host, got)
+		}
+	}
+}

@@ -293,6 +293,8 @@ func (o object) applying(sends bool, shown []plan.Effect) steps.Call {
 			return steps.Move{Done: true}
 		case live == nil:
 			return steps.Move{Fail: "somebody has deleted it"}
+		case kindOf(live) == routeKind && o.succeeds(f, live):
+			return steps.Move{Done: true}
 		case kindOf(live) == routeKind:
 			return Admission(t, live)
 		case failed:
@@ -307,6 +309,9 @@ func (o object) applying(sends bool, shown []plan.Effect) steps.Call {
 	})
 	if hasPods && o.wait {
 		call.Watch = append(call.Watch, pods)
+	}
+	if o.ref.Kind.InGroup() == routeKind {
+		call.Watch = append(call.Watch, o.list())
 	}
 	return call
 }
