@@ -140,3 +140,17 @@ func TestAddressOfDockersBridge(t *testing.T) {
 		}
 	}
 }
+
+func TestFrameworksWithoutAnAddressOfMesos(t *testing.T) {
+	for fields, want := range map[string]bool{
+		`"cmd": "run", "env": {"FRAMEWORK_NAME": "logs"}`:              true,
+		`"container": {"docker": {"image": "mesos/logs-scheduler:1"}}`: true,
+		`"cmd": "spark-submit sums.py"`:                                true,
+		`"container": {"docker": {"image": "shop/mail-scheduler"}}`:    false,
+	} {
+		o := outlooks(t, map[string]string{"till": "{" + fields + "}"})["till"]
+		if says(o, "without Mesos") != want {
+			t.Errorf("%s has the findings %v", fields, o.Findings)
+		}
+	}
+}

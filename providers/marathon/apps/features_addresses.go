@@ -60,7 +60,13 @@ var mentions = []app.Mention{
 		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Consul. Let the new platform resolve " +
 			"that zone, or use the host name of a route instead."}},
 	{Pattern: regexp.MustCompile(`\bmesos://|\bzk://\S+/mesos\b|/etc/mesos/zk\b|\b(?:leader|master)\.mesos:5050\b`),
+		Field: regexp.MustCompile(`(?:^|\.)env\.(?:\w+_)?(?:FRAMEWORK_(?:NAME|PRINCIPAL|ROLE)|` +
+			`MESOS_(?:MASTERS?|ZK|ROLE|PRINCIPAL|NATIVE_(?:JAVA_)?LIBRARY))$`),
 		Equal: isFramework},
+	{Pattern: regexp.MustCompile(`\bmesos(?:phere)?/(?:[\w-]+-scheduler|storm|spark|chronos)(?::|$)|` +
+		`\b(?:storm|kafka|cassandra|hdfs)-mesos\b`), Equal: isFramework},
+	{Pattern: regexp.MustCompile(`\bspark-(?:submit|shell)\b`), Equal: app.Equal{Fit: app.Differs,
+		Says: "It starts Spark. If Spark's master is Mesos, its runs fail without Mesos: give it another master."}},
 	{Pattern: regexp.MustCompile(`(?://[^/\s]*|/marathon)/v2/artifacts/`), Equal: app.Equal{Fit: app.Impossible,
 		Says: "It uses Marathon's artifact store, which ends with Marathon. Serve the file from another server."}},
 	// Other programs have these paths too, so the address needs Marathon's name or default port.
