@@ -29,7 +29,7 @@ type mount struct {
 		Subpath      string
 		DriverConfig struct {
 			Name    string
-			Options struct{ Type, Device string }
+			Options volumeOptions
 		}
 	}
 }

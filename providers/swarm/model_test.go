@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -227,6 +228,9 @@ func (m *model) get(u *url.URL) any {
 			}
 		}
 	default:
+		if one := m.objects[u.Path]; one != nil && path.Dir(u.Path) == "/volumes" {
+			return one[0]
+		}
 		list = append(list, m.objects[u.Path]...)
 	}
 	return list
@@ -353,7 +357,9 @@ func (m *model) ask(from string, q steps.Ask) steps.HTTPFact {
 		case !m.runs(host):
 			continue
 		case u.Path == "/info":
-			answer = m.info(host)
+			info := m.info(host)
+			info["ContainersRunning"] = len(m.objects["/containers/json"])
+			answer = info
 		case slices.Contains([]string{"/swarm/init", "/swarm/join", "/swarm/leave", "/swarm/unlock"}, u.Path):
 			did, refusal = m.toEngine(host, u, body)
 		case n == nil || n.spec.Role != roleManager || !m.up(n):

@@ -1,0 +1,143 @@
+package swarm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// Docker uses the driver and options of a mount only to create its volume. A volume that exists keeps its own, so only
+// the node can tell where the data is.
+
+// volumeOptions are those of the driver local. O may contain a password.
+type volumeOptions struct{ Type, Device, O string }
+
+// hostOf returns the name of the host of a node, and whether it is declared.
+func (s *Swarm) hostOf(n node) (string, bool) {
+	declared, is := providers.First(s.Nodes, func(x Node) bool { return x.was(n) })
+	return declared.Name, is
+}
+
+// overridden returns the volume of the driver local that a host has in place of the one that a mount describes.
+func (s *Swarm) overridden(q *plan.Inquiry, host string, m mount) (actual mount, differs bool) {
+	want := m.VolumeOptions.DriverConfig
+	plugin := cmp.Or(want.Name, "local") != "local"
+	describes := plugin || want.Options != volumeOptions{}
+	if !m.isVolume() || m.Source == "" || !describes || strings.Contains(fmt.Sprint(m.Source, want), "{{") {
+		return m, false
+	}
+	type volume struct {
+		Driver  string
+		Options volumeOptions
+	}
+	ask := s.local("/volumes/" + m.Source)
+	f, _ := q.FactsBeyond(host, ask)
+	have, _ := Read[volume](f, ask) // a missing volume is created as described
+	m.VolumeOptions.DriverConfig.Name = have.Driver
+	m.VolumeOptions.DriverConfig.Options = have.Options
+	return m, have.Driver == "local" && (plugin || have.Options != want.Options)
+}
+
+// hiddenData returns a mount as a host has it, and whether it has local data although it describes other storage.
+func (s *Swarm) hiddenData(q *plan.Inquiry, host string, m mount) (mount, bool) {
+	if m.isLocal() {
+		return m, false
+	}
+	actual, differs := s.overridden(q, host, m)
+	return actual, differs && actual.isLocal()
+}
+
+const ignoredOptions = "; the volume existed before its mount, so Docker ignores the mount's driver and options"
+
+// hiddenPartings finds the hidden data that the drain of a node parts from its tasks.
+type hiddenPartings struct {
+	operator
+	id   string
+	away absence
+}
+
+// Effects implements plan.EffectFinder.
+func (h hiddenPartings) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	w, all := h.survey(q, lane)
+	w.services = providers.Filter(w.services, func(x service) bool { return w.placed(x, h.id) })
+	for i, x := range w.services {
+		var hidden []mount
+		for _, m := range x.Spec.mounts() {
+			if actual, is := h.hiddenData(q, lane, m); is {
+				hidden = append(hidden, actual)
+			}
+		}
+		w.services[i].Spec.TaskTemplate.ContainerSpec.Mounts = hidden
+	}
+	effects := h.partings(w, all, h.id, h.away)
+	for i := range effects {
+		effects[i].Detail += ignoredOptions
+	}
+	return effects
+}
+
+// survey returns the tasks and nodes of the swarm. It asks through a lane only if the plan hasn't read them.
+func (o operator) survey(q *plan.Inquiry, lane string) (workload, nodes) {
+	w, err := o.workload(q.Known)
+	if all := o.plannedView(q.Known).nodes; err == nil && all != nil {
+		return w, all
+	}
+	f, _ := q.Facts(lane, append(askWorkload(o.api), o.nodes())...)
+	w, _ = readWorkload(f, o.api) // workloadFinder reports the errors
+	all, _ := Read[nodes](f, o.nodes())
+	return w, all
+}
+
+// ExistingVolumes returns the finder of the options that an update sets in vain, and of the hidden data that it leaves
+// behind. The facts must have the list of nodes.
+func (s *Swarm) ExistingVolumes(f plan.Facts, u Update) plan.EffectFinder {
+	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
+	return existingVolumes{s, u, all}
+}
+
+type existingVolumes struct {
+	swarm  *Swarm
+	update Update
+	nodes  nodes
+}
+
+// Effects implements plan.EffectFinder.
+func (e existingVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
+	u, after := e.update, e.swarm.planned(e.nodes)
+	for i, n := range e.nodes {
+		host, declared := e.swarm.hostOf(n)
+		if declared && u.To.admits(after[i]) {
+			effects = append(effects, e.ignored(q, host)...)
+		}
+		if !declared || !slices.Contains(u.Nodes, n.ID) {
+			continue
+		}
+		for _, m := range u.From.mounts() {
+			_, hidden := e.swarm.hiddenData(q, host, m)
+			if why, remedy := u.parts(m, n, after); hidden && why != "" {
+				effects = append(effects, u.From.leftBehind(m, n, why+ignoredOptions, remedy))
+			}
+		}
+	}
+	return effects
+}
+
+// ignored returns the effects of the new and changed mounts whose volumes a host has with other options.
+func (e existingVolumes) ignored(q *plan.Inquiry, host string) (effects []plan.Effect) {
+	for _, m := range e.update.To.mounts() {
+		if slices.Contains(e.update.From.mounts(), m) {
+			continue
+		}
+		if _, differs := e.swarm.overridden(q, host, m); differs {
+			effects = append(effects, plan.Effect{Kind: plan.Drops, Needs: plan.AllowDrops,
+				Object: fmt.Sprintf("the new options of %s on %s", m, host),
+				Detail: "Docker doesn't change an existing volume, so tasks there keep the old storage",
+				Remedy: "Give the volume a new name."})
+		}
+	}
+	return effects
+}

@@ -1,0 +1,42 @@
+package swarm
+
+import (
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+)
+
+func onNFS() []mount {
+	m := mount{Type: "volume", Source: "orders"}
+	m.VolumeOptions.DriverConfig.Options = volumeOptions{Type: "nfs", O: "addr=new"}
+	return []mount{m}
+}
+
+func TestDrainReadsTheVolumeOnTheNode(tt *testing.T) {
+	t := newTrial(tt)
+	t.apply(swarmOf("m1", "w1"))
+	t.objects["/containers/json"] = []fields{{}}
+	t.serve("db", "m1").mounts = onNFS()
+	volume := fields{"Driver": "local"}
+	t.objects["/volumes/orders"] = []fields{volume}
+	t.refuses(leavesOrders, swarmOf("m1", "w1", "drained = [host.m1]"))
+	volume["Options"] = fields{"type": "nfs"}
+	t.apply(swarmOf("m1", "w1", "drained = [host.m1]"))
+}
+
+func TestExistingVolumeKeepsItsOptions(t *testing.T) {
+	e := existingVolumes{swarm: &Swarm{}, update: Update{To: &ServiceSpec{}}}
+	e.update.To.TaskTemplate.ContainerSpec.Mounts = onNFS()
+	for body, want := range map[string]int{
+		`{}`:                 0,
+		`{"Driver":"local"}`: 1,
+		`{"Driver":"local","Options":{"type":"nfs","o":"addr=old"}}`: 1,
+		`{"Driver":"local","Options":{"type":"nfs","o":"addr=new"}}`: 0,
+	} {
+		f := plan.Facts{e.swarm.local("/volumes/orders").Key(): steps.HTTPFact{Status: 200, Body: []byte(body)}}
+		if got := e.ignored(&plan.Inquiry{Known: map[string]plan.Facts{"w1": f}}, "w1"); len(got) != want {
+			t.Errorf("%s: %v", body, got)
+		}
+	}
+}
