@@ -31,7 +31,7 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 		c.Finders = append(c.Finders, workloadFinder{o, partings})
 	}
 	if own.ContainersRunning > 0 {
-		c.Finders = append(c.Finders, o.unnamedOf(w), hiddenPartings{o, id, away})
+		c.Finders = append(c.Finders, o.unnamedOf(w), hiddenPartings{o, id, away}, prerequisites{o, id})
 	}
 	d := draining{operator: o, id: id, before: w.incomplete(), mayKill: o.rules.mayKill || c.Risk.Level == plan.Kills}
 	call := o.call("drain the node", d.next, append(askWorkload(o.api), d.own())...)

@@ -41,6 +41,7 @@ type ServiceSpec struct {
 		ContainerSpec struct {
 			Secrets, Configs []struct{ SecretID, ConfigID string }
 			Mounts           []mount
+			Image            string
 		}
 	}
 	EndpointSpec struct{ Ports []relay.Port }
