@@ -240,6 +240,11 @@ func (f *forecast) withheld(address string, b table.Backend) string {
 			return fmt.Sprintf("the proxy lacks the group %q", block.Declared.Group.V)
 		}
 	}
+	for _, port := range ports {
+		if err := f.before.excluded(address, port); err != nil {
+			return err.Error()
+		}
+	}
 	if has(f.before.table, address) {
 		return "labels keep it closed"
 	}

@@ -51,3 +51,19 @@ func TestSettingsCloseAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestAddressOfAnotherPortOpensWithConsent(t *testing.T) {
+	shop := app.Deployed{Platform: "marathon.main", App: feed.App{Name: "/shop", Ports: make([]feed.Port, 2),
+		Labels: map[string]string{"HAPROXY_GROUP": "g", "HAPROXY_0_GROUP": "internal", "HAPROXY_0_VHOST": "admin"}}}
+	for host, want := range map[string]string{"admin": plan.AllowAccess, "other": ""} {
+		in := inputs{settings: table.Settings{Port: 80, Groups: []string{"g"}},
+			apps: map[string]app.Deployed{shop.ID(): shop}}
+		f := forecast{q: &plan.Inquiry{}, before: in.compile()}
+		in.table = table.Table{{Hosts: []string{host},
+			Backends: []table.Backend{{Platform: shop.Platform, App: shop.Name, Index: 1, Share: 100}}}}
+		f.after = in.compile()
+		if e := f.opening(host+"/", f.after.at(host+"/")); e.Needs != want {
+			t.Errorf("%s needs %q, want %q", host, e.Needs, want)
+		}
+	}
+}

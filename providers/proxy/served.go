@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -242,4 +243,16 @@ func (in inputs) labels(b table.Backend) table.Labels {
 		return in.settings.ReadPort(a, b.Index)
 	}
 	return in.settings.ReadLabels(b.Labels, b.Index, 0)
+}
+
+// excluded says why labels keep an address closed that any port of an app asks for. Labels go by the index of a port,
+// so a route block comes under other labels when the order of the ports changes.
+func (in inputs) excluded(address string, b table.Backend) error {
+	for b.Index = range in.app(b).Ports {
+		l := in.labels(b)
+		if err := cmp.Or(in.settings.Exclusion(l), l.Refusal()); err != nil && slices.Contains(l.Addresses(), address) {
+			return err
+		}
+	}
+	return nil
 }
