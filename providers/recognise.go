@@ -201,14 +201,15 @@ var (
 	secretName = regexp.MustCompile(`(?i)passw|secret|token|credential|(^|_)key($|_)|_(pass|pwd)$`)
 	secretText = regexp.MustCompile(`(?i)(passw|secret|token|credential|"auth")[a-z_.-]*"?\s*[:=]|://[^/@\s]*:[^/@\s]+@`)
 	noSecret   = regexp.MustCompile(`^((file://|/)\S*|true|false|[0-9]{1,4}(ms|secs|mins|hrs|days|weeks|[KMGT]?B)?|)$`)
-	// LoginLabel matches the labels with hashes of passwords, for marathon-lb, Traefik 1 and Traefik 2.
+	// LoginLabel matches the labels with passwords or their hashes, for marathon-lb, Traefik 1 and 2, Docker Flow Proxy
+	// and caddy-docker-proxy.
 	LoginLabel = regexp.MustCompile(`(?i)HAPROXY_\d+_(AUTH|USERLIST_HEAD)|` +
-		`traefik\.\S*(auth\.(basic|digest)|(basic|digest)auth\.users)`)
+		`traefik\.\S*(auth\.(basic|digest)|(basic|digest)auth\.users)|com\.df\.users\b|caddy(_\d+)?\.\S*basic_?auth`)
 	// passwordHash matches the formats of crypt(3) and htpasswd that have a prefix.
 	passwordHash = regexp.MustCompile(`(\$(1|2[abxy]|5|6|y|apr1)\$|\{S?SHA\})[./+\w=$]{20,}`)
 )
 
-// HoldsLogin reports whether a value has the hash of a password. name is its label, variable or attribute.
+// HoldsLogin reports whether a value has a password or its hash. name is its label, variable or attribute.
 func HoldsLogin(name, value string) bool {
 	return LoginLabel.MatchString(name) && value != "" || passwordHash.MatchString(value)
 }

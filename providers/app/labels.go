@@ -90,7 +90,8 @@ func addressesOf(ports []declaredPort) (out []string) {
 func hideLogins(deltas []plan.Delta) []plan.Delta {
 	deltas = slices.Clone(deltas)
 	for i, d := range deltas {
-		deltas[i].Hidden = providers.LoginLabel.MatchString(d.Field + " " + d.Before + " " + d.After)
+		text := d.Field + " " + d.Before + " " + d.After
+		deltas[i].Hidden = providers.HoldsLogin(text, text)
 	}
 	return deltas
 }
