@@ -30,7 +30,7 @@ func eligible(spec object, nodes map[string]node) (out []node) {
 // Capacity implements app.App.
 func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	v, _ := a.view(in.Facts, a.everything())
-	want, missing := a.resolved(in.Facts)
+	want, missing := a.resolved(in.Facts, v)
 	scales := len(s.Deltas) == 1 && s.Deltas[0].Field == "instances" && !s.Replaces
 	if s.Exists && (scales || s.Restarts) {
 		want, missing = v.Spec, ""

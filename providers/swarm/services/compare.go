@@ -13,8 +13,9 @@ import (
 
 // resolved returns the spec with the secrets and configs that its names stand for now. missing names
 // the first object that the swarm neither has nor declares.
-func (a App) resolved(f plan.Facts) (spec object, missing string) {
+func (a App) resolved(f plan.Facts, v view) (spec object, missing string) {
 	spec = a.spec()
+	a.keepNoCopy(v.Spec, spec)
 	bridge, _ := read[network](a.Platform, f, a.askPredefined(bridgeNetwork))
 	for _, n := range items(spec, networks) {
 		if n["Target"] == bridge.ID { // as adopt of release a40d71ae writes it
@@ -48,7 +49,7 @@ func (a App) Compare(in plan.Input) app.State {
 		shown = a.alone()
 	}
 	v, err := a.view(in.Facts, shown)
-	want, _ := a.resolved(in.Facts)
+	want, _ := a.resolved(in.Facts, v)
 	cluster := a.swarm.ID(in.Facts)
 	s := app.State{Platform: "the swarm", Exists: err == nil && v.ID != "",
 		ExternallyScaled: get(want, replicas) == nil || in.Ignores("instances"), Wanted: int(amount(want, replicas)),

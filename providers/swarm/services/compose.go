@@ -140,11 +140,12 @@ func (w *writer) composeLists(from, out object) {
 	for _, m := range items(from, mounts) {
 		volume := object{"type": m["Type"], "target": m["Target"], "source": m["Source"], "read_only": m["ReadOnly"]}
 		maps.DeleteFunc(volume, func(_ string, v any) bool { return v == nil || v == false })
+		set(volume, "volume.nocopy", get(m, noCopy))
 		set(volume, "tmpfs.size", get(m, "TmpfsOptions.SizeBytes"))
 		if m["Source"] != probePath && m["Target"] != fetch.HostFiles+fetch.Authorities {
 			add(out, "volumes", volume)
 		}
-		if m["VolumeOptions"] != nil {
+		if get(m, "VolumeOptions.DriverConfig") != nil {
 			w.ds = append(w.ds, diag.Warnf(w.b.User.At, "Sandbox belongs to root", "In a stack, only root can write "+
 				"to the sandbox, unless the image has %s with another owner.", app.Sandbox)...)
 		}

@@ -94,7 +94,7 @@ type change struct {
 // deploy creates what the service needs, sends its spec, and waits. The requests before the spec are
 // tries, so Turn.Sent says whether the spec was accepted.
 func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
-	want, missing := c.resolved(f)
+	want, missing := c.resolved(f, v)
 	scales := c.Exists && !c.Replaces && !slices.ContainsFunc(c.Deltas, func(d plan.Delta) bool {
 		return d.Field != "instances"
 	})

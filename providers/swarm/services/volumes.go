@@ -15,6 +15,9 @@ import (
 
 var _ app.Keeper = App{}
 
+// noCopy stops Docker from giving an empty volume the files, the owner and the mode of the image's directory.
+const noCopy = "VolumeOptions.NoCopy"
+
 // volumeName is that of the local volume that stands for a persistent one.
 func (a App) volumeName(v app.Volume) string {
 	return fmt.Sprintf("%s-%.8s", a.name, plan.Hash([]byte(app.InTask(v.Path))))
@@ -30,9 +33,29 @@ func (w *writer) persistent(v app.Volume) {
 	if v.Movable() && !v.Node.Set {
 		name += "-{{.Task.Slot}}" // tasks on one node must not share it
 	}
-	add(w.out, mounts, object{"Type": "volume", "Source": name, "Target": escaped(app.InTask(v.Path)),
-		"ReadOnly": v.ReadOnly.V})
+	mount := object{"Type": "volume", "Source": name, "Target": escaped(app.InTask(v.Path)), "ReadOnly": v.ReadOnly.V}
+	if v.Copied() {
+		set(mount, noCopy, true)
+	}
+	add(w.out, mounts, mount)
 	w.movable(name, v.Movable())
+}
+
+// keepNoCopy leaves that option of each persistent volume as the service has it. It must outlast data = "copy",
+// because Docker would fill the volume at any start that finds it empty.
+func (a App) keepNoCopy(have, want object) {
+	for _, old := range items(have, mounts) {
+		name := a.volumeName(app.Volume{Path: text(old, "Target")})
+		for _, m := range items(want, mounts) {
+			switch {
+			case old["Source"] != name || m["Source"] != name:
+			case get(old, noCopy) == true:
+				set(m, noCopy, true)
+			case old["VolumeOptions"] == nil && get(m, noCopy) == true: // no restart only for this
+				delete(m, "VolumeOptions")
+			}
+		}
+	}
 }
 
 // pin keeps the task on the node of its volumes.

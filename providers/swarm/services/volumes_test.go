@@ -1,0 +1,22 @@
+package services
+
+import (
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+func TestImageDoesNotFillACopiedVolume(t *testing.T) {
+	const volume = "volume \"/data\" {\nsize = \"1GB\"\nnode = \"s1\"\n"
+	copied, fresh := database(t, volume+"data = \"copy\"\n}", ""), database(t, volume+"}", "")
+	if get(items(copied.spec(), mounts)[0], noCopy) != true || get(items(fresh.spec(), mounts)[0], noCopy) != nil {
+		t.Errorf("copied: %v; fresh: %v", get(copied.spec(), mounts), get(fresh.spec(), mounts))
+	}
+	for _, c := range []struct{ runs, declared App }{{copied, fresh}, {fresh, copied}} {
+		e := withDatabase(t)
+		e.service("plain")["Spec"] = c.runs.spec()
+		if s := e.state(c.declared, plan.Input{}); s.Replaces {
+			t.Errorf("the argument data replaces the task: %v", s.Deltas)
+		}
+	}
+}
