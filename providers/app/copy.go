@@ -58,6 +58,7 @@ type shipment struct {
 	host    []string                 // of the old task; see Source.Locate
 	needed  map[string]transfer.Size // by disk
 	effects []plan.Effect
+	notes   []string
 }
 
 // withData puts the operations that make and fill the volumes of an app before those of its change.
@@ -136,7 +137,9 @@ func (r Resource) withCopy(c plan.Change, in plan.Input, s State) plan.Change {
 		c.Ops = slices.Concat(sh.operations(), c.Ops)
 		c.Effects = slices.Concat(c.Effects, sh.effects)
 		c.Notes = append(c.Notes, fmt.Sprintf("downtime: %s stops after a first copy, and no task runs until the rest "+
-			"is copied and compared, and the new one is healthy", sh.from))
+			"is copied and compared, and the new one is healthy", sh.from),
+			"only files are copied: data in the app's memory is lost, unless the app saves it before it is killed")
+		c.Notes = append(c.Notes, sh.notes...)
 		if running := sh.from.state.Running; running > 0 {
 			c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: running}, true
 		}
@@ -262,7 +265,8 @@ func (sh *shipment) add(v Volume, to transfer.Place) error {
 		plan.Effect{Kind: plan.Copies, Object: "the volume " + v.Path,
 			Detail: fmt.Sprintf("%s to %s, which has %s free", size, to, target.Free)},
 		plan.Effect{Kind: plan.LeavesBehind, Object: from.String(), Detail: "the old data stays until you delete it"})
-	return cmp.Or(sh.checkLinks(v, from), sh.checkParents(v, from, to), sh.checkNeighbours(from))
+	return cmp.Or(sh.checkEmpty(v, from), sh.checkLinks(v, from), sh.checkParents(v, from, to),
+		sh.checkNeighbours(from))
 }
 
 // locate finds the old data of a volume. If a run was killed after it had stopped the app, only its record tells.

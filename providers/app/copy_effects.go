@@ -15,6 +15,16 @@ import (
 
 // An exact copy of a directory still lacks what surrounds it on its host. This file finds those losses.
 
+// checkEmpty names a volume without files, which suggests that the app's data is somewhere else.
+func (sh *shipment) checkEmpty(v Volume, from transfer.Place) error {
+	empty, err := from.Empty(sh.ask(from.Host))
+	if empty {
+		sh.notes = append(sh.notes, fmt.Sprintf("the volume %s has no files. If the app has data, save it there first",
+			v.Path))
+	}
+	return err
+}
+
 // checkLinks adds the effect of links to data that no volume block accounts for.
 func (sh *shipment) checkLinks(v Volume, from transfer.Place) error {
 	targets, err := from.Links(sh.ask(from.Host))

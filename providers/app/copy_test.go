@@ -227,3 +227,14 @@ func TestSharedDirectoryNeedsConsent(t *testing.T) {
 		w.wantConsent(t, want)
 	}
 }
+
+func TestCopyNamesUnsavedData(t *testing.T) {
+	for answer, want := range map[string]bool{"empty\n": true, "": false} {
+		w := newRelocation()
+		w.prints = map[string]string{"a1 empty": answer}
+		notes := fmt.Sprint(w.plan().Notes)
+		if !strings.Contains(notes, "memory is lost") || strings.Contains(notes, "/data has no files") != want {
+			t.Errorf("%q: %s", answer, notes)
+		}
+	}
+}

@@ -86,6 +86,12 @@ func (p Place) Measure(ask plan.Ask) (Size, error) {
 	return parseSize(lines[0])
 }
 
+// Empty reports whether a source has nothing but directories.
+func (p Place) Empty(ask plan.Ask) (bool, error) {
+	lines, err := p.read(ask, "empty")
+	return err == nil && lines[0] == "empty", err
+}
+
 // Links returns the files and directories outside a source to which its symbolic links lead. A copy lacks them.
 func (p Place) Links(ask plan.Ask) ([]string, error) {
 	lines, err := p.read(ask, "links")

@@ -25,6 +25,10 @@ measure() {
   size "$1"
 }
 
+empty() {
+  [ -n "$(find "$1/" ! -type d -print -quit 2>/dev/null)" ] || echo empty
+}
+
 # Prints the existing paths outside the directory to which its links lead. Files may vanish meanwhile.
 links() {
   cd -P -- "$1"
