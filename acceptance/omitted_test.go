@@ -6,10 +6,13 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/fstest"
 )
+
+var testFunction = regexp.MustCompile(`(?m)^func (Test|Fuzz)\w*\(\w+ \*testing\.[TF]\)`)
 
 // Go silently leaves out some test files, so the check would pass even if their tests fail.
 func TestCheckBuildsEveryTestFile(t *testing.T) {
@@ -24,6 +27,12 @@ func TestCheckBuildsEveryTestFile(t *testing.T) {
 			if why := whyOmitted(t, tree, name); why != "" {
 				t.Errorf("acceptance/check may leave out %s. %s", name, why)
 			}
+		case strings.HasSuffix(name, ".go"):
+			text, err := fs.ReadFile(tree, name)
+			if testFunction.Match(text) {
+				t.Errorf("The tests in %s never run. Let its name end in _test.go.", name)
+			}
+			return err
 		}
 		return nil
 	})
