@@ -25,11 +25,15 @@ func verdicts(route kube.Object) []kube.Object {
 	})
 }
 
+func admitted(router kube.Object) kube.Object {
+	return kube.Object{"status": router}.Condition("Admitted")
+}
+
 // Rejection says why a router doesn't serve one of the Routes among some objects, "" if none says so.
 func Rejection(objects ...kube.Object) string {
 	for _, o := range objects {
 		for _, router := range verdicts(o) {
-			if c := (kube.Object{"status": router}).Condition("Admitted"); c["status"] == "False" {
+			if c := admitted(router); c["status"] == "False" {
 				return fmt.Sprintf("the router %s rejects the %s: %s", router.Text("routerName"), o.Ref(),
 					cmp.Or(c.Text("message"), c.Text("reason")))
 			}
@@ -48,9 +52,13 @@ func Admission(t steps.Turn, objects ...kube.Object) steps.Move {
 	return steps.Move{Done: why == "", Fail: why}
 }
 
-// succeeds reports whether a Route has the address of one that is no longer declared. Routers admit it only after the
-// deletion of that one, which comes later.
+// succeeds reports whether a Route only lacks the address of one that is no longer declared. That one is deleted later.
 func (o object) succeeds(f plan.Facts, route kube.Object) bool {
+	for _, router := range verdicts(route) {
+		if c := admitted(router); c["status"] == "False" && c["reason"] != "HostAlreadyClaimed" {
+			return false
+		}
+	}
 	found, _ := o.list().In(f)
 	declared := o.clusters.of(found.Lane).declaredOf(routeKind)
 	return slices.ContainsFunc(found.All(), func(old kube.Object) bool {

@@ -99,5 +99,11 @@ func TestRenamedRouteNeedsNoAdmissionYet(t *testing.T) {
 		if got := o.succeeds(f, next); got != want {
 			t.Errorf("beside a Route for %s: %v", host, got)
 		}
+		invalid := next.Clone()
+		invalid.Add("status.ingress", fromJSON(t, `{"host": "a.test",
+			"conditions": [{"type": "Admitted", "status": "False", "reason": "ExtendedValidationFailed"}]}`))
+		if o.succeeds(f, invalid) {
+			t.Error("an invalid Route replaces a working one")
+		}
 	}
 }

@@ -293,7 +293,7 @@ func (o object) applying(sends bool, shown []plan.Effect) steps.Call {
 			return steps.Move{Done: true}
 		case live == nil:
 			return steps.Move{Fail: "somebody has deleted it"}
-		case kindOf(live) == routeKind && o.succeeds(f, live):
+		case kindOf(live) == routeKind && t.Stalled && o.succeeds(f, live):
 			return steps.Move{Done: true}
 		case kindOf(live) == routeKind:
 			return Admission(t, live)

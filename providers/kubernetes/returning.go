@@ -15,6 +15,7 @@ import (
 // returning returns the updates that go back, and notes on how the run leaves the objects that it has changed.
 func (b fallback) returning(f plan.Facts) (back []update, notes []string) {
 	var created, kept []update
+	var replaced bool
 	obstacles := slices.Clone(b.obstacles)
 	for _, u := range b.updates {
 		switch _, live := u.in(f); {
@@ -24,6 +25,7 @@ func (b fallback) returning(f plan.Facts) (back []update, notes []string) {
 		case u.before == nil:
 			obstacles = append(obstacles, "creates the "+u.ref.String())
 		case live.UID() != u.before.UID() || live.Deleting():
+			replaced = true
 			obstacles = append(obstacles, "replaces the "+u.ref.String())
 		case !Applied(u.declared(), live): // this run hasn't changed it
 		case irreplaceable[kindOf(live)]: // an earlier schema or size may cost data
@@ -33,7 +35,7 @@ func (b fallback) returning(f plan.Facts) (back []update, notes []string) {
 		}
 	}
 	switch {
-	case back == nil:
+	case back == nil && !replaced:
 		return nil, nil
 	case obstacles != nil:
 		return nil, []string{"The manifest doesn't go back, because the run " + strings.Join(obstacles, ", ") +
