@@ -107,3 +107,15 @@ func TestRenamedRouteNeedsNoAdmissionYet(t *testing.T) {
 		}
 	}
 }
+
+func TestSuccessorLosesIgnoredReplicas(t *testing.T) {
+	old, next := deployment(t, "old", "", ""), deployment(t, "new", "", "")
+	old.Set("spec.replicas", 4.0)
+	next.Set("spec.replicas", 0.0)
+	for path, want := range map[string]int{"spec.replicas": 1, "spec.paused": 0} {
+		heir := planned{transition: changing(nil, next), block: &[]object{{ignored: []string{path}}}}
+		if got := heir.fewerPods(old); len(got) != want {
+			t.Errorf("with %s ignored: %v", path, got)
+		}
+	}
+}

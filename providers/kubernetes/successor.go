@@ -209,7 +209,8 @@ func (next planned) fewerPods(old kube.Object) []plan.Effect {
 	default:
 		return nil
 	}
-	if podOf(old) == nil || starts >= have || isDeclared && scaledBy(old) == "" {
+	ignored := next.block != nil && slices.Contains((*next.block)[0].ignored, "spec.replicas")
+	if podOf(old) == nil || starts >= have || isDeclared && !ignored && scaledBy(old) == "" {
 		return nil
 	}
 	return []plan.Effect{{Kind: plan.Drops, Object: "the replicas of " + old.Title(), Needs: plan.AllowDrops,
