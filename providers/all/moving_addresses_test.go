@@ -154,3 +154,16 @@ func TestFrameworksWithoutAnAddressOfMesos(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatAContainerGetsFromItsAgent(t *testing.T) {
+	for fields, want := range map[string]app.Fit{
+		`"docker": {"image": "a", "parameters": [{"key": "cpu-shares", "value": "64"}]}`: app.Differs,
+		`"docker": {"image": "a"},
+			"volumes": [{"hostPath": "/opt/mesosphere", "containerPath": "/a", "mode": "RO"}]`: app.Impossible,
+	} {
+		o := outlooks(t, map[string]string{"till": `{"instances": 1, "container": {` + fields + "}}"})["till"]
+		if o.Fit != want {
+			t.Errorf("%s has the findings %v", fields, o.Findings)
+		}
+	}
+}

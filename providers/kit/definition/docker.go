@@ -33,6 +33,9 @@ var options = map[string]option{
 		return app.Setting{Fit: app.Differs, Says: "The platform names its containers. Commands of Docker and other " +
 			"containers don't find the task by this name, and several tasks may share a host."}, true
 	},
+	"cpu-shares": func(string) (app.Setting, bool) {
+		return app.Setting{Fit: app.Differs, Says: "The platform decides the task's share of a busy host's CPUs."}, true
+	},
 	"interactive": func(string) (app.Setting, bool) {
 		return app.Setting{Fit: app.Differs, Says: "The standard input of the task is closed there."}, true
 	},

@@ -230,7 +230,7 @@ var takes = map[app.Feature]app.Equal{
 	app.Dependencies: differs("Kubernetes starts pods in any order. Use after for the order of deployments."),
 	app.Readiness: {Fit: app.Differs, Says: "The readiness check runs permanently, not only in a deployment, and " +
 		"takes a pod out of its Service.", Block: "readiness"},
-	app.ServicePort:    differs("Clients in the cluster use the app's Service. For others, set service_type."),
+	app.ServicePort:    differs("Its service port ends. Pods use the app's Service; others need service_type."),
 	app.StopFirst:      carried("", "max_unavailable", percentage),
 	app.StartFirst:     carried("", "max_surge", percentage),
 	app.PerHost:        limited(func(app.Setting) string { return hostLabel }, ""),

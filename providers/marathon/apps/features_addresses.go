@@ -64,7 +64,10 @@ var mentions = []app.Mention{
 			`MESOS_(?:MASTERS?|ZK|ROLE|PRINCIPAL|NATIVE_(?:JAVA_)?LIBRARY))$`),
 		Equal: isFramework},
 	{Pattern: regexp.MustCompile(`\bmesos(?:phere)?/(?:[\w-]+-scheduler|storm|spark|chronos)(?::|$)|` +
-		`\b(?:storm|kafka|cassandra|hdfs)-mesos\b`), Equal: isFramework},
+		`\b(?:storm|kafka|cassandra|hdfs|arangodb)-mesos\b|\bmesos-(?:framework|scheduler)\b`),
+		Equal: isFramework},
+	{Pattern: regexp.MustCompile(`^/opt/mesosphere/?$`), Equal: app.Equal{Fit: app.Impossible,
+		Says: "It uses the directory of DC/OS, which the new nodes lack. Replace what it needs from there."}},
 	{Pattern: regexp.MustCompile(`\bspark-(?:submit|shell)\b`), Equal: app.Equal{Fit: app.Differs,
 		Says: "It starts Spark. If Spark's master is Mesos, its runs fail without Mesos: give it another master."}},
 	{Pattern: regexp.MustCompile(`(?://[^/\s]*|/marathon)/v2/artifacts/`), Equal: app.Equal{Fit: app.Impossible,
