@@ -12,7 +12,7 @@ import (
 	"testing/fstest"
 )
 
-var testFunction = regexp.MustCompile(`(?m)^func (Test|Fuzz)\w*\(\w+ \*testing\.[TF]\)`)
+var testFunction = regexp.MustCompile(`(?m)^func (Test|Fuzz)\w*\(\w+ \*testing\.[TF]\)|^\t// Output:`)
 
 // Go silently leaves out some test files, so the check would pass even if their tests fail.
 func TestCheckBuildsEveryTestFile(t *testing.T) {

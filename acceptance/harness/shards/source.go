@@ -55,7 +55,8 @@ func Tests(root string) ([]Test, error) {
 }
 
 func isTest(name string) bool {
-	return name != "TestMain" && (strings.HasPrefix(name, "Test") || strings.HasPrefix(name, "Fuzz"))
+	begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+	return name != "TestMain" && slices.ContainsFunc([]string{"Test", "Fuzz", "Example"}, begins)
 }
 
 // CoverOwnFiles adds the file of each test to the paths of its row.
