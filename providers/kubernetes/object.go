@@ -178,6 +178,8 @@ func (o object) Diff(in plan.Input) plan.Change {
 		c.Action = plan.Create
 	case d.Immutable != nil && !irreplaceable[kindOf(d.Live)] && !d.Live.Deleting():
 		return o.replacement(d, "Kubernetes can't change its "+strings.Join(d.Immutable, ", "), in)
+	case missesUpdate(d):
+		return o.replacement(d, "it has ended, and would never run its new image", in)
 	case failed && runsOnce(d.Live) && in.Interrupted && o.wait:
 		return o.replacement(d, lacks+", so it runs again", in)
 	case owner == "":

@@ -101,6 +101,13 @@ func podObstacle(pod kube.Object) string {
 // runsOnce reports whether only a replacement starts an object again after it has finished.
 func runsOnce(o kube.Object) bool { return kindOf(o) == jobKind || kindOf(o) == podKind }
 
+// missesUpdate reports whether a finished Pod gets a new image. The server accepts that, but nothing starts it.
+func missesUpdate(d kube.DryRun) bool {
+	sameImage := func(a, b kube.Object) bool { return a["image"] == b["image"] }
+	return kindOf(d.Merged) == podKind && hasFinished(d.Live) &&
+		!slices.EqualFunc(containers(d.Live), containers(d.Merged), sameImage)
+}
+
 // Rollout is how far a Deployment, a StatefulSet or a DaemonSet is.
 type Rollout struct {
 	Wanted, Pods, Updated, Available int

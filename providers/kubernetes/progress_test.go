@@ -60,3 +60,18 @@ func TestRolloutNamesThePodThatHoldsItUp(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestFinishedPodIsReplacedForANewImage(t *testing.T) {
+	next := stored(t, podKind, "once", "", "containers: [{name: c, image: b}]")
+	for phase, want := range map[string]plan.Action{"Succeeded": plan.Replace, "Running": plan.Update} {
+		live := stored(t, podKind, "once", "", "containers: [{name: c, image: a}]")
+		live.Set("status.phase", phase)
+		o := manifestWith(next)
+		o.clusters = declaring()
+		f := plan.Facts{o.list().Key(): kube.Objects{},
+			o.preview().Key(): map[kube.Ref]kube.DryRun{o.ref: {Live: live, Merged: next}}}
+		if got := o.Diff(plan.Input{Facts: f}).Action; got != want {
+			t.Errorf("%s: %v", phase, got)
+		}
+	}
+}
