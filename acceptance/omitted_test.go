@@ -51,6 +51,7 @@ func TestWhyOmitted(t *testing.T) {
 		{"a/a_test.go", "acceptance && slow", "build constraint"},
 		{"a/maintenance_windows_test.go", "unix", "Its name"},
 		{"_a/b/a_test.go", "unix", "Rename _a"},
+		{"a/vendor/b/a_test.go", "unix", "Rename a/vendor"},
 		{"nested/a/a_test.go", "unix", "nested/go.mod"},
 	} {
 		tree := fstest.MapFS{
@@ -71,8 +72,8 @@ func whyOmitted(t *testing.T, tree fs.FS, name string) string {
 		if _, err := fs.Stat(tree, dir+"/go.mod"); err == nil {
 			return "It belongs to another module. Remove " + dir + "/go.mod, or move that module to testdata."
 		}
-		if strings.HasPrefix(path.Base(dir), "_") {
-			return "Go ignores folders that begin with an underscore. Rename " + dir + "."
+		if base := path.Base(dir); base[0] == '_' || base == "vendor" {
+			return "Go ignores vendor, and folders that begin with an underscore. Rename " + dir + "."
 		}
 	}
 	builds := func(tags ...string) bool {
