@@ -15,15 +15,11 @@ func (m member) scheduler() *daemon.Scheduler {
 }
 
 func (m member) census(f plan.Facts) ([]census.Workload, error) {
-	type identified struct {
-		task
-		ID string
-	}
 	services, err := Read[[]service](f, m.local("/services"))
 	if err != nil {
 		return nil, err
 	}
-	tasks, err := Read[[]identified](f, m.local("/tasks"))
+	tasks, err := Read[[]task](f, m.local("/tasks"))
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
 // copyRaft copies the state of a running manager: its certificates with the key of the raft log, the
@@ -65,6 +66,7 @@ func (m member) store(e *docker.Engine) daemon.Store {
 	}
 	s.Interrupts = []plan.EffectFinder{e.Interruption(m.Node.Name), interruption{m}}
 	s.Disconnects = func(nodes map[string]string) plan.EffectFinder { return disconnection{m.Swarm, nodes} }
+	s.Forgets = func(list []census.Workload) plan.EffectFinder { return newerTasks{m, list} }
 	if m.rules.autolock.V {
 		s.Caveat = withAutolock
 	}

@@ -56,9 +56,9 @@ type restartPolicy struct {
 func (x service) neverRestarts() bool { return x.Spec.TaskTemplate.RestartPolicy.Condition == "none" }
 
 type task struct {
-	ServiceID, NodeID, DesiredState string
-	Spec                            struct{ ForceUpdate uint64 }
-	Status                          struct{ State, Err string }
+	ID, ServiceID, NodeID, DesiredState string
+	Spec                                struct{ ForceUpdate uint64 }
+	Status                              struct{ State, Err string }
 }
 
 func (t task) serves() bool { return t.DesiredState == "running" && t.Status.State == "running" }

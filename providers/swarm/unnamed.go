@@ -16,10 +16,11 @@ type unnamedVolumes struct {
 	swarm    *Swarm
 	host     string
 	services map[string]ServiceSpec // by name
+	spared   map[string]bool        // the ids of tasks that keep running
 }
 
 func (m member) unnamedOf(w workload) unnamedVolumes {
-	u := unnamedVolumes{m.Swarm, m.Node.Name, map[string]ServiceSpec{}}
+	u := unnamedVolumes{swarm: m.Swarm, host: m.Node.Name, services: map[string]ServiceSpec{}}
 	for _, x := range w.services {
 		u.services[x.Spec.Name] = x.Spec
 	}
@@ -29,7 +30,7 @@ func (m member) unnamedOf(w workload) unnamedVolumes {
 // UnnamedVolumes returns the finders of the data that ends with the tasks of a service on the declared nodes.
 func (s *Swarm) UnnamedVolumes(of ServiceSpec) (finders []plan.EffectFinder) {
 	for _, n := range s.Nodes {
-		finders = append(finders, unnamedVolumes{s, n.Name, map[string]ServiceSpec{of.Name: of}})
+		finders = append(finders, unnamedVolumes{swarm: s, host: n.Name, services: map[string]ServiceSpec{of.Name: of}})
 	}
 	return finders
 }
@@ -45,6 +46,9 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effec
 	engine, _ := Read[struct{ DockerRootDir string }](f, u.swarm.local("/info"))
 	containers, _ := Read[[]container](f, list)
 	for _, c := range containers {
+		if u.spared[c.Labels["com.docker.swarm.task.id"]] {
+			continue
+		}
 		spec, concerned := u.services[c.Labels[serviceLabel]]
 		for _, m := range c.Mounts {
 			disposable := m.Destination == app.Sandbox || spec.movable(mount{Source: m.Destination})

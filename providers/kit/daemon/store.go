@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
 // Store describes data that the members of a group replicate. A backup copies it from one member
@@ -48,6 +49,8 @@ type Store struct {
 	Interrupts []plan.EffectFinder
 	// Disconnects finds the hosts that can't reconnect to a copy with these Replica.Nodes. May be nil.
 	Disconnects func(nodes map[string]string) plan.EffectFinder
+	// Forgets finds the data of the tasks that a copy with these workloads doesn't have. May be nil.
+	Forgets func([]census.Workload) plan.EffectFinder
 	// Instead has the keys of resources whose work these operations do. A restore leaves them alone.
 	Instead []string
 	// Membership selects resources that only say who the members are. A restore also applies them on installed

@@ -1,0 +1,50 @@
+package swarm
+
+import (
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
+)
+
+// newerTasks finds the data of the tasks that started on workers after a backup. The restored manager ends them.
+type newerTasks struct {
+	m      member
+	backup []census.Workload
+}
+
+// Effects implements plan.EffectFinder.
+func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	m := n.m
+	api := m.Engines(m.Node.Name)
+	f, _ := q.Facts(lane, append(askWorkload(api), m.local("/nodes"))...)
+	all, err := Read[nodes](f, m.local("/nodes"))
+	w, other := readWorkload(f, api)
+	if err != nil || other != nil { // the plan notes that the swarm doesn't answer
+		return nil
+	}
+	restored, spared := map[string]bool{}, map[string]bool{}
+	for _, x := range n.backup {
+		restored[x.Name] = true
+		for _, t := range x.Tasks {
+			spared[t.ID] = true
+		}
+	}
+	for _, worker := range all.where(func(x node) bool { return x.ready() && x.address() != m.Address }) {
+		ends := func(t task) bool { return t.NodeID == worker.ID && !spared[t.ID] }
+		replaced := workload{tasks: w.tasks}
+		for _, x := range w.services {
+			if restored[x.Spec.Name] && slices.ContainsFunc(w.tasks[x.ID], ends) {
+				replaced.services = append(replaced.services, x)
+			}
+		}
+		effects = append(effects, m.partings(replaced, all, worker.ID, brief)...)
+		if host, declared := m.hostOf(worker); declared {
+			q.FactsBeyond(host) // -target may leave it out
+			unnamed := m.unnamedOf(w)
+			unnamed.host, unnamed.spared = host, spared
+			effects = append(effects, unnamed.Effects(q, host)...)
+		}
+	}
+	return effects
+}

@@ -1,0 +1,37 @@
+package swarm
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
+)
+
+func TestRestoreNamesDataOfNewerTasks(t *testing.T) {
+	m := member{Swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, Node: Node{Name: "m1"}}
+	api := m.Engines("m1")
+	volume := strings.Repeat("a", 64)
+	files := steps.Search{Dir: "/srv/volumes/" + volume + "/_data"}
+	f := plan.Facts{files.Key(): steps.SearchFact{Files: []string{files.Dir + "/table"}}}
+	answers := func(q steps.Ask, text string) { f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)} }
+	answers(m.local("/info"), `{"DockerRootDir": "/srv"}`)
+	answers(m.local("/nodes"), `[{"ID": "1", "Spec": {"Availability": "active"}},
+		{"ID": "2", "Status": {"State": "ready", "Addr": "10.0.0.2"}}]`)
+	answers(askTasks(api), `[{"ID": "new", "ServiceID": "s", "NodeID": "2"}]`)
+	answers(Get(api, "/services"), `[{"ID": "s", "Spec": {"Name": "db",
+		"TaskTemplate": {"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
+	answers(m.local("/containers/json"), `[{"Mounts": [{"Name": "`+volume+`", "Destination": "/data"}],
+		"Labels": {"com.docker.swarm.service.name": "db", "com.docker.swarm.task.id": "new"}}]`)
+	for _, c := range []struct {
+		service, task string
+		volumes       int
+	}{{"db", "new", 0}, {"db", "old", 2}, {"web", "old", 1}} {
+		backup := []census.Workload{{Name: c.service, Tasks: []census.Task{{ID: c.task}}}}
+		got := newerTasks{m, backup}.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"m1": f, "w1": f}}, "m1")
+		if len(got) != c.volumes {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}
