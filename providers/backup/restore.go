@@ -256,6 +256,9 @@ func (e estate) surround(configuration string, service *plan.Resource, s daemon.
 		if list, recorded := e.Copies[store.Name].Workloads[store.Name]; recorded && store.Forgets != nil {
 			cost.Finders = append(slices.Clip(cost.Finders), store.Forgets(list))
 		}
+		if store.Readmits != nil {
+			cost.Finders = append(slices.Clip(cost.Finders), store.Readmits(e.Copies[store.Name].Tokens))
+		}
 		// Without a group, its failure leaves the running member alone.
 		seq.add("unpack", e.unpack(store, own(configuration, "restore-"+s.Name+".tar.gz")), unpacked).Group = ""
 		seq.add("stop", stop(s.Name, cost, store.Stopped, steps.WriteFile{Path: mark, Mode: 0o600}), stopped, unpacked)

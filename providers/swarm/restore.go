@@ -1,7 +1,10 @@
 package swarm
 
 import (
+	"maps"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps/backupfile/census"
@@ -44,6 +47,41 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 			unnamed := m.unnamedOf(w)
 			unnamed.host, unnamed.spared = host, spared
 			effects = append(effects, unnamed.Effects(q, host)...)
+		}
+	}
+	return effects
+}
+
+// tokenDigests returns daemon.Replica.Tokens, which is empty without a quorum.
+func (s *Swarm) tokenDigests(f plan.Facts) map[string]string {
+	type answer struct {
+		ID         string
+		JoinTokens map[string]string
+	}
+	swarm, _ := Read[answer](f, s.local("/swarm"))
+	digests := map[string]string{}
+	for role, token := range swarm.JoinTokens {
+		digests[path.Join(swarm.ID, strings.ToLower(role))] = plan.Hash([]byte(token))
+	}
+	return digests
+}
+
+// revokedTokens finds the join tokens that were rotated after a backup. A restore makes them valid again.
+type revokedTokens struct {
+	swarm  *Swarm
+	backup map[string]string
+}
+
+// Effects implements plan.EffectFinder.
+func (r revokedTokens) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	f, _ := q.Facts(lane, r.swarm.local("/swarm"))
+	now := r.swarm.tokenDigests(f)
+	for _, key := range slices.Sorted(maps.Keys(now)) {
+		if then, known := r.backup[key]; known && then != now[key] {
+			role := path.Base(key)
+			effects = append(effects, plan.Effect{Kind: plan.Opens, Object: "the swarm to a revoked " + role + " token",
+				Detail: "the join token in the backup becomes valid again", Needs: plan.AllowAccess,
+				Remedy: "Run docker swarm join-token --rotate " + role + " after the restore."})
 		}
 	}
 	return effects

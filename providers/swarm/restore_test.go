@@ -35,3 +35,21 @@ func TestRestoreNamesDataOfNewerTasks(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreNamesRevokedTokens(t *testing.T) {
+	m := member{Swarm: new(Swarm)}
+	facts := func(id, token string) plan.Facts {
+		body := `{"ID": "` + id + `", "JoinTokens": {"Worker": "w", "Manager": "` + token + `"}}`
+		return plan.Facts{m.local("/swarm").Key(): steps.HTTPFact{Status: 200, Body: []byte(body)}}
+	}
+	finder := revokedTokens{m.Swarm, m.replica(facts("a", "old")).Tokens}
+	for _, c := range []struct {
+		id, token string
+		revoked   int
+	}{{"a", "old", 0}, {"a", "new", 1}, {"b", "new", 0}} {
+		got := finder.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"m1": facts(c.id, c.token)}}, "m1")
+		if len(got) != c.revoked {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}

@@ -59,14 +59,17 @@ func (m member) store(e *docker.Engine) daemon.Store {
 		Read: m.replica, Copy: copyRaft, Prepare: unlocked, Address: m.Address,
 		Flush:   []plan.Operation{operator{m, m.Engines(m.Node.Name)}.commitLast()},
 		Started: []plan.Operation{operator{m, m.API()}.force()},
-		Queries: []plan.Query{m.local("/nodes"), m.local("/info"), m.local("/services"), writtenRoot, authority},
-		Repair:  "Don't restart these managers: they may have the data only in memory.",
+		Queries: []plan.Query{m.local("/nodes"), m.local("/info"), m.local("/services"), m.local("/swarm"),
+			writtenRoot, authority},
+		Repair: "Don't restart these managers: they may have the data only in memory.",
 		Loses: "Services, secrets, configs and nodes go back to the backup, and the swarm ends the tasks that " +
-			"started since then. Containers on the manager stop.",
+			"started since then. Containers on the manager stop. If you have rotated a join token since, " +
+			"rotate it again.",
 	}
 	s.Interrupts = []plan.EffectFinder{e.Interruption(m.Node.Name), interruption{m}}
 	s.Disconnects = func(nodes map[string]string) plan.EffectFinder { return disconnection{m.Swarm, nodes} }
 	s.Forgets = func(list []census.Workload) plan.EffectFinder { return newerTasks{m, list} }
+	s.Readmits = func(tokens map[string]string) plan.EffectFinder { return revokedTokens{m.Swarm, tokens} }
 	if m.rules.autolock.V {
 		s.Caveat = withAutolock
 	}
@@ -141,7 +144,7 @@ func (m member) replica(f plan.Facts) daemon.Replica {
 	engine, _ := Read[struct{ DockerRootDir, ServerVersion string }](f, m.local("/info"))
 	written, _ := writtenRoot.In(f)
 	r := daemon.Replica{InUse: storeDirs(engine.DockerRootDir), AtStart: storeDirs(written.String()),
-		Version: engine.ServerVersion}
+		Version: engine.ServerVersion, Tokens: m.tokenDigests(f)}
 	for _, list := range []string{"/nodes", "/services"} {
 		objects, _ := Read[[]struct{ Version version }](f, m.local(list))
 		for _, o := range objects {

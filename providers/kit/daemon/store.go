@@ -51,6 +51,8 @@ type Store struct {
 	Disconnects func(nodes map[string]string) plan.EffectFinder
 	// Forgets finds the data of the tasks that a copy with these workloads doesn't have. May be nil.
 	Forgets func([]census.Workload) plan.EffectFinder
+	// Readmits finds the revoked tokens in a copy with these Replica.Tokens. May be nil.
+	Readmits func(tokens map[string]string) plan.EffectFinder
 	// Instead has the keys of resources whose work these operations do. A restore leaves them alone.
 	Instead []string
 	// Membership selects resources that only say who the members are. A restore also applies them on installed
@@ -73,8 +75,8 @@ type Replica struct {
 	// Last is the last transaction that it knows, 0 if it doesn't tell.
 	Last    uint64
 	Version string
-	// Nodes is for backupfile.Entry. May be nil.
-	Nodes map[string]string
+	// Nodes and Tokens are for backupfile.Entry. They may be nil.
+	Nodes, Tokens map[string]string
 }
 
 // With returns the service with data that belongs into backups.
