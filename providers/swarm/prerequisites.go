@@ -1,6 +1,8 @@
 package swarm
 
 import (
+	"cmp"
+	"fmt"
 	"net/http"
 	"path"
 	"slices"
@@ -12,7 +14,8 @@ import (
 )
 
 // prerequisites finds the services that a drain sends to nodes where they can't start. Swarm places a task without
-// checking that the node can get its image, or has the sources of its bind mounts.
+// checking that the node can get its image, or has the sources of its bind mounts and the settings of its networks.
+// It also stops the old task without checking that its host ports are free elsewhere.
 type prerequisites struct {
 	operator
 	id string
@@ -35,7 +38,7 @@ func (p prerequisites) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 			slices.Sort(reasons)
 			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the service " + x.Spec.Name,
 				Detail: "it can't start on another node, so the drain fails: " + diag.Listed(reasons, 3),
-				Needs:  plan.AllowInUse, Remedy: "First copy the image or path to the other nodes, or give the " +
+				Needs:  plan.AllowInUse, Remedy: "First correct that on another node, or give the " +
 					"service a constraint that only this node meets."})
 		}
 	}
@@ -60,6 +63,54 @@ func (s *Swarm) obstacle(q *plan.Inquiry, spec ServiceSpec, from, to string) str
 	}
 	if image := spec.TaskTemplate.ContainerSpec.Image; s.lacksImage(q, image, from, to) {
 		return to + " lacks the local image " + image
+	}
+	return cmp.Or(s.missingNetwork(q, spec, from, to), s.takenPort(q, spec, to))
+}
+
+// missingNetwork describes a network of --config-from that the host to lacks. Each node needs its own.
+func (s *Swarm) missingNetwork(q *plan.Inquiry, spec ServiceSpec, from, to string) string {
+	for _, joined := range spec.TaskTemplate.Networks {
+		ask := s.local("/networks/" + joined.Target)
+		f, _ := q.Facts(from, ask)
+		network, _ := Read[struct{ ConfigFrom struct{ Network string } }](f, ask)
+		if name := network.ConfigFrom.Network; name != "" {
+			ask = s.local("/networks/" + name)
+			f, _ = q.FactsBeyond(to, ask)
+			if answer, _ := ask.In(f); answer.Status == http.StatusNotFound {
+				return to + " lacks the config-only network " + name
+			}
+		}
+	}
+	return ""
+}
+
+// takenPort describes a fixed host port of a service that another container publishes on a host.
+func (s *Swarm) takenPort(q *plan.Inquiry, spec ServiceSpec, host string) string {
+	type port struct {
+		PublicPort int
+		Type       string
+	}
+	type container struct {
+		Names  []string
+		Labels map[string]string
+		Ports  []port
+	}
+	for _, p := range spec.EndpointSpec.Ports {
+		if p.PublishMode != "host" || p.PublishedPort == 0 {
+			continue
+		}
+		ask := s.local("/containers/json")
+		f, _ := q.FactsBeyond(host, ask)
+		containers, _ := Read[[]container](f, ask)
+		for _, c := range containers {
+			service := c.Labels[serviceLabel]
+			// Swarm knows the ports of services, and leaves the task pending. allow_kills accepts that.
+			accepted := service != "" && s.rules.mayKill
+			if !accepted && service != spec.Name && slices.Contains(c.Ports, port{p.PublishedPort, p.Protocol}) {
+				name := cmp.Or(service, strings.TrimPrefix(cmp.Or(c.Names...), "/"))
+				return fmt.Sprintf("%s uses port %d on %s", name, p.PublishedPort, host)
+			}
+		}
 	}
 	return ""
 }

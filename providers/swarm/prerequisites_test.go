@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"encoding/json"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -29,6 +30,34 @@ func TestOnlyLocalImagesAreMissed(t *testing.T) {
 		}}
 		if got := s.lacksImage(q, "web", "a", "b"); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
+func TestDrainNamesTakenPortsAndMissingNetworks(t *testing.T) {
+	s := &Swarm{}
+	f := plan.Facts{s.local("/networks/vlan").Key(): steps.HTTPFact{Status: 404}}
+	for path, body := range map[string]string{
+		"/networks/n1":     `{"ConfigFrom": {"Network": "vlan"}}`,
+		"/networks/n2":     `{}`,
+		"/containers/json": `[{"Names": ["/dns"], "Ports": [{"PublicPort": 53, "Type": "udp"}]}]`,
+	} {
+		f[s.local(path).Key()] = steps.HTTPFact{Status: 200, Body: []byte(body)}
+	}
+	for _, c := range []struct{ network, protocol, want string }{
+		{"n1", "tcp", "b lacks the config-only network vlan"},
+		{"n2", "udp", "dns uses port 53 on b"},
+		{"n2", "tcp", ""},
+	} {
+		var spec ServiceSpec
+		text := `{"Name": "web", "TaskTemplate": {"Networks": [{"Target": "` + c.network + `"}]}, "EndpointSpec":
+			{"Ports": [{"PublishMode": "host", "PublishedPort": 53, "Protocol": "` + c.protocol + `"}]}}`
+		if err := json.Unmarshal([]byte(text), &spec); err != nil {
+			t.Fatal(err)
+		}
+		q := &plan.Inquiry{Known: map[string]plan.Facts{"a": f, "b": f}}
+		if got := s.obstacle(q, spec, "a", "b"); got != c.want {
+			t.Errorf("%+v: %q", c, got)
 		}
 	}
 }
