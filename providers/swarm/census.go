@@ -42,7 +42,7 @@ func (m member) census(f plan.Facts) ([]census.Workload, error) {
 	var list []census.Workload
 	for i, s := range services {
 		w := census.Workload{Name: s.Spec.Name, Kind: census.Job, Version: plan.Hash(specs[i].Spec),
-			Tasks: byService[s.ID]}
+			Tasks: byService[s.ID], Constraints: append([]string{}, s.Spec.TaskTemplate.Placement.Constraints...)}
 		if mode := s.Spec.Mode; mode.Replicated != nil {
 			w.Kind = census.App
 			w.Wanted = mode.Replicated.Replicas

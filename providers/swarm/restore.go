@@ -26,9 +26,9 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 	if err != nil || other != nil { // the plan notes that the swarm doesn't answer
 		return nil
 	}
-	restored, spared := map[string]bool{}, map[string]bool{}
+	constraints, spared := map[string][]string{}, map[string]bool{}
 	for _, x := range n.backup {
-		restored[x.Name] = true
+		constraints[x.Name] = x.Constraints
 		for _, t := range x.Tasks {
 			spared[t.ID] = true
 		}
@@ -37,11 +37,18 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 		ends := func(t task) bool { return t.NodeID == worker.ID && !spared[t.ID] }
 		replaced := workload{tasks: w.tasks}
 		for _, x := range w.services {
-			if restored[x.Spec.Name] && slices.ContainsFunc(w.tasks[x.ID], ends) {
+			then, restored := constraints[x.Spec.Name]
+			if then != nil {
+				x.Spec.TaskTemplate.Placement.Constraints = then
+			}
+			if restored && slices.ContainsFunc(w.tasks[x.ID], ends) {
 				replaced.services = append(replaced.services, x)
 			}
 		}
-		effects = append(effects, m.partings(replaced, all, worker.ID, brief)...)
+		for _, e := range m.partings(replaced, all, worker.ID, brief) {
+			e.Remedy = "After the restore, give the service a constraint that only the node with its data meets."
+			effects = append(effects, e)
+		}
 		if host, declared := m.hostOf(worker); declared {
 			q.FactsBeyond(host) // -target may leave it out
 			unnamed := m.unnamedOf(w)

@@ -21,14 +21,19 @@ func TestRestoreNamesDataOfNewerTasks(t *testing.T) {
 		{"ID": "2", "Status": {"State": "ready", "Addr": "10.0.0.2"}}]`)
 	answers(askTasks(api), `[{"ID": "new", "ServiceID": "s", "NodeID": "2"}]`)
 	answers(Get(api, "/services"), `[{"ID": "s", "Spec": {"Name": "db",
-		"TaskTemplate": {"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
+		"TaskTemplate": {"Placement": {"Constraints": ["node.id==2"]},
+		"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
 	answers(m.local("/containers/json"), `[{"Mounts": [{"Name": "`+volume+`", "Destination": "/data"}],
 		"Labels": {"com.docker.swarm.service.name": "db", "com.docker.swarm.task.id": "new"}}]`)
 	for _, c := range []struct {
 		service, task string
+		constraints   []string
 		volumes       int
-	}{{"db", "new", 0}, {"db", "old", 2}, {"web", "old", 1}} {
-		backup := []census.Workload{{Name: c.service, Tasks: []census.Task{{ID: c.task}}}}
+	}{
+		{"db", "new", []string{}, 0}, {"db", "old", []string{}, 2}, {"web", "old", []string{}, 1},
+		{"db", "old", []string{"node.id==2"}, 1}, {"db", "old", nil, 1},
+	} {
+		backup := []census.Workload{{Name: c.service, Constraints: c.constraints, Tasks: []census.Task{{ID: c.task}}}}
 		got := newerTasks{m, backup}.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"m1": f, "w1": f}}, "m1")
 		if len(got) != c.volumes {
 			t.Errorf("%+v: %+v", c, got)

@@ -27,6 +27,8 @@ type Workload struct {
 	// Traefik says the same of the labels for Traefik, which count for all ports. Traefik may serve an app that has
 	// none, so it is Routed unless a label switches it off.
 	Traefik Port `json:"traefik,omitzero"`
+	// Constraints are those of a service of Swarm, and nil if they are unknown.
+	Constraints []string `json:"constraints,omitzero"`
 }
 
 // Routers is the limit of Workload.Traefik that has the labels which ask for a route.
