@@ -14,9 +14,14 @@ import (
 
 var testFunction = regexp.MustCompile(`(?m)^func (Test|Fuzz)\w*\(\w+ \*testing\.[TF]\)|^\t// Output:`)
 
+var cutsFlags = regexp.MustCompile(`(?m)^\tos\.Args = `)
+
 // Go silently leaves out some test files, so the check would pass even if their tests fail.
 func TestCheckBuildsEveryTestFile(t *testing.T) {
 	tree := os.DirFS("..")
+	if module, _ := fs.ReadFile(tree, "go.mod"); strings.Contains(string(module), "\nignore") {
+		t.Error("The directive ignore in go.mod may hide tests. Move its folders to testdata.")
+	}
 	err := fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -27,6 +32,11 @@ func TestCheckBuildsEveryTestFile(t *testing.T) {
 			if why := whyOmitted(t, tree, name); why != "" {
 				t.Errorf("acceptance/check may leave out %s. %s", name, why)
 			}
+			text, err := fs.ReadFile(tree, name)
+			if cutsFlags.Match(text) {
+				t.Errorf("%s removes the flags of the check from os.Args, which hides skips.", name)
+			}
+			return err
 		case strings.HasSuffix(name, ".go"):
 			text, err := fs.ReadFile(tree, name)
 			if testFunction.Match(text) {
