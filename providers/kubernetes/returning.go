@@ -28,6 +28,8 @@ func (b fallback) returning(f plan.Facts) (back []update, notes []string) {
 			replaced = true
 			obstacles = append(obstacles, "replaces the "+u.ref.String())
 		case !Applied(u.declared(), live): // this run hasn't changed it
+		case live["immutable"] == true && u.before["immutable"] != true:
+			obstacles = append(obstacles, "makes the "+u.ref.String()+" immutable")
 		case irreplaceable[kindOf(live)]: // an earlier schema or size may cost data
 			kept = append(kept, u)
 		default:

@@ -39,6 +39,8 @@ func TestManifestGoesBackWhollyOrNotAtAll(t *testing.T) {
 	only := func(o kube.Object) kube.Objects {
 		return kube.Objects{ByName: map[string]kube.Object{o.Name(): o}}
 	}
+	frozen := other(configKind, "1", "")
+	frozen["immutable"] = true
 	web := deployment(t, "web", "", "hostname: new")
 	Stamp(web, "us")
 	for name, c := range map[string]struct {
@@ -50,6 +52,7 @@ func TestManifestGoesBackWhollyOrNotAtAll(t *testing.T) {
 		"replaced Job":      {other(jobKind, "1", ""), other(jobKind, "2", ""), true},
 		"published Service": {nil, other(serviceKind, "1", "type: NodePort"), false},
 		"new policy":        {nil, other(policyKind, "1", ""), false},
+		"frozen settings":   {other(configKind, "1", ""), frozen, false},
 		"unknown kind":      {nil, other("example.com/Gate", "1", ""), false},
 		"replaced settings": {other(configKind, "1", ""), other(configKind, "2", ""), false},
 	} {
