@@ -269,3 +269,25 @@ func kubernetesOpenShift(t *testing.T, c controlPlane) {
 	}
 	suite.Must(t, d, 2, "plan", "-detailed-exitcode") // taking over the export needs no consent
 }
+
+// kubernetesRetiredVersion removes an object whose version the server no longer serves.
+func kubernetesRetiredVersion(t *testing.T, c controlPlane) {
+	const definition = `---
+{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: grants.old.test},
+ spec: {group: old.test, scope: Namespaced, names: {kind: Grant, plural: grants}, versions: [
+  {name: v1, served: true, storage: false, schema: {openAPIV3Schema: {type: object}}},
+  {name: v2, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`
+	if out, err := c.try(t, definition, "create", "-f=-"); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	c.await(t, "get", "--raw=/apis/old.test/v1")
+	d, kubectl := c.withManifest(t, "versions", "---\n{apiVersion: old.test/v1, kind: Grant, metadata: {name: a}}")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	kubectl("patch", "crd/grants.old.test", "--type=json", `-p=[{"op": "remove", "path": "/spec/versions/0"}]`)
+	suite.Eventually(t, "the end of v1", func() bool {
+		_, err := c.try(t, "", "get", "--raw=/apis/old.test/v1")
+		return err != nil
+	})
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
+	suite.Want(t, c.kubectl(t, "get", "--raw=/apis/old.test/v2/grants"), `"items":\[\]`)
+}

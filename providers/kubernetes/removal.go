@@ -59,6 +59,7 @@ func (r removal) Diff(in plan.Input) plan.Change {
 	c := plan.Change{Action: plan.Delete, Ends: []plan.End{End(live)}, Effects: hostData(live),
 		Finders: []plan.EffectFinder{o.clusters.Deletion(live)}}
 	planned := live.UID()
+	o.ref.Kind = live.Ref().Kind // the recorded version may no longer be served
 	if irreplaceable[kindOf(live)] {
 		c.Risk.Level = plan.Irreversible
 	} else if n := RolloutOf(live).Available; n > 0 {

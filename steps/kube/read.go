@@ -125,8 +125,24 @@ func (r *reading) collection(k Kind, namespace string) (Objects, error) {
 	return out, nil
 }
 
+// servedVersion is collection for any version of a kind. Objects outlive the version that they were applied with.
+func (r *reading) servedVersion(k Kind, namespace string) (Kind, Objects, error) {
+	var group Object
+	err := decoded(r.ask(r.ctx, steps.Ask{Path: "/apis/" + k.Group()}), &group)
+	for _, version := range group.Items("versions") {
+		served := Kind{version.Text("groupVersion"), k.Name}
+		if out, err := r.collection(served, namespace); err != nil || out.Path != "" {
+			return served, out, err
+		}
+	}
+	return k, Objects{Lane: r.name}, err
+}
+
 func (r *reading) list(q List) (Objects, error) {
 	out, err := r.collection(q.Kind, q.Namespace)
+	if err == nil && out.Path == "" && q.Labels != "" && !q.Optional && q.Kind.Group() != "" {
+		q.Kind, out, err = r.servedVersion(q.Kind, q.Namespace)
+	}
 	var items []Object
 	switch {
 	case err != nil || out.Path == "":
