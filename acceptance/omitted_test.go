@@ -14,7 +14,7 @@ import (
 
 var testFunction = regexp.MustCompile(`(?m)^func (Test|Fuzz)\w*\(\w+ \*testing\.[TF]\)|^\t// Output:`)
 
-var cutsFlags = regexp.MustCompile(`(?m)^\tos\.Args = `)
+var cutsFlags = regexp.MustCompile(`(?m)(^\t|[{;] )os\.Args = `)
 
 // Go silently leaves out some test files, so the check would pass even if their tests fail.
 func TestCheckBuildsEveryTestFile(t *testing.T) {
