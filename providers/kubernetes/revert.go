@@ -87,6 +87,10 @@ func (u update) restore(f plan.Facts, t steps.Turn) steps.Move {
 		return steps.Move{Done: true}
 	}
 	want := u.before.Extract(live)
+	if Applied(live, u.before) || want.JSON() != u.before.Extract(nil).JSON() {
+		// The values of others become ours. With a digest, later plans would take them for the declared ones.
+		delete(want.Part("metadata.annotations"), digestAnnotation)
+	}
 	keepIgnored(want, live, u.ignored)
 	if CostsClaims(live, u.before) {
 		want.Set("spec.replicas", live.Get("spec.replicas"))

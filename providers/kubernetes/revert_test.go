@@ -123,3 +123,23 @@ func TestGoingBackLeavesIgnoredFields(t *testing.T) {
 		t.Error(sent)
 	}
 }
+
+func TestRestoredDriftIsStillDrift(t *testing.T) {
+	with := func(declared, value, ours string) kube.Object {
+		o := stored(t, configKind, "a", "", "v: "+declared)
+		Stamp(o, "us")
+		o.Set("spec.v", value)
+		o.Add("metadata.managedFields", fromJSON(t, `{"manager": "clusterform", "operation": "Apply",
+			"fieldsV1": {"f:metadata": {"f:annotations": {}}`+ours+`}}`))
+		return o
+	}
+	for _, next := range []string{"first", "second"} {
+		live := with(next, next, `, "f:spec": {"f:v": {}}`)
+		u := update{object{ref: live.Ref()}, with("first", "edited", "")}
+		f := plan.Facts{kube.One(u.ref).Key(): kube.Objects{ByName: map[string]kube.Object{"a": live}}}
+		sent := u.restore(f, steps.Turn{}).Send.Body
+		if !strings.Contains(sent, "edited") || strings.Contains(sent, digestAnnotation) {
+			t.Error(sent)
+		}
+	}
+}
