@@ -83,12 +83,15 @@ func CostsClaims(live, earlier kube.Object) bool {
 
 func (u update) restore(f plan.Facts, t steps.Turn) steps.Move {
 	found, live := u.in(f)
-	if t.Sent > 0 || live.UID() != u.before.UID() {
+	switch {
+	case t.Sent > 1 || live.UID() != u.before.UID():
 		return steps.Move{Done: true}
+	case t.Sent == 1:
+		return steps.Move{Send: found.Patch(live.Name(), earlierManagers(u.before, live))}
 	}
 	want := u.before.Extract(live)
 	if Applied(live, u.before) || want.JSON() != u.before.Extract(nil).JSON() {
-		// The values of others become ours. With a digest, later plans would take them for the declared ones.
+		// The values of others become ours for now. With a digest, a plan would take them for the declared ones.
 		delete(want.Part("metadata.annotations"), digestAnnotation)
 	}
 	keepIgnored(want, live, u.ignored)
@@ -104,6 +107,27 @@ func (u update) restore(f plan.Facts, t steps.Turn) steps.Move {
 		reclaimAddresses(want, u.before, live)
 	}
 	return Apply(found, want, live)
+}
+
+// earlierManagers returns the patch that gives restored fields back to their managers, so that overwriting them needs
+// consent again. Managers that have written since keep their present fields.
+func earlierManagers(before, live kube.Object) kube.Object {
+	const path = "metadata.managedFields"
+	entries := before.Items(path)
+	for _, now := range live.Items(path) {
+		i := slices.IndexFunc(entries, func(old kube.Object) bool {
+			return old["manager"] == now["manager"] && old["operation"] == now["operation"] &&
+				old["subresource"] == now["subresource"]
+		})
+		switch {
+		case now["manager"] == kube.Manager:
+		case i < 0:
+			entries = append(entries, now)
+		case entries[i]["time"] != now["time"]:
+			entries[i] = now
+		}
+	}
+	return kube.Object{"metadata": kube.Object{"managedFields": entries}}
 }
 
 // reclaimAddresses asks for the addresses that a Service has just lost. Otherwise the server would pick new ones.

@@ -143,3 +143,13 @@ func TestRestoredDriftIsStillDrift(t *testing.T) {
 		}
 	}
 }
+
+func TestFieldsGoBackToTheirManagers(t *testing.T) {
+	managed := func(entries string) kube.Object { return fromJSON(t, `{"metadata":{"managedFields":[`+entries+`]}}`) }
+	const helm, later = `{"manager":"helm"},`, `{"manager":"rotator","time":"2"},{"manager":"newcomer"}`
+	before := managed(helm + `{"manager":"rotator","time":"1"}`)
+	got := earlierManagers(before, managed(`{"manager":"clusterform"},`+later))
+	if got.JSON() != managed(helm+later).JSON() {
+		t.Error(got.JSON())
+	}
+}
