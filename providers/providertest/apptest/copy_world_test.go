@@ -95,7 +95,7 @@ func (d *disk) run(script string) (string, error) {
 	switch command := strings.Fields(script[strings.LastIndex(script, "\n"):])[0]; {
 	case command == "measure":
 		return "1", nil
-	case command == "links", command == "copied":
+	case command == "links", command == "copied", command == "empty":
 	case command == "inspect":
 		return d.inspect(), nil
 	case command == "begin" && d.orders[newPlatform] == 0:
