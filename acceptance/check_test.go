@@ -1,7 +1,6 @@
 package acceptance
 
 import (
-	"io/fs"
 	"os"
 	"os/exec"
 	"path"
@@ -41,23 +40,10 @@ func TestOnlyCLIHasTheSkippedNames(t *testing.T) {
 		t.Fatal("acceptance/check doesn't set whole_runs")
 	}
 	skipped := regexp.MustCompile(`(?m)^func ` + string(names[1]) + `\(`)
-	tree := os.DirFS("..")
-	err = fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case d.IsDir() && name != "." && (d.Name() == "testdata" || d.Name()[0] == '.'):
-			return fs.SkipDir
-		case !strings.HasSuffix(name, "_test.go"), path.Dir(name) == "cmd/internal/cli":
-			return nil
-		}
-		text, err := fs.ReadFile(tree, name)
-		if found := skipped.FindSubmatch(text); found != nil {
+	eachGoFile(t, func(name string, text []byte) {
+		found := skipped.FindSubmatch(text)
+		if found != nil && strings.HasSuffix(name, "_test.go") && path.Dir(name) != "cmd/internal/cli" {
 			t.Errorf("%s: acceptance/check may skip %s. Rename the test.", name, found[1])
 		}
-		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -22,29 +22,38 @@ func TestCheckBuildsEveryTestFile(t *testing.T) {
 	if module, _ := fs.ReadFile(tree, "go.mod"); strings.Contains(string(module), "\nignore") {
 		t.Error("The directive ignore in go.mod may hide tests. Move its folders to testdata.")
 	}
+	eachGoFile(t, func(name string, text []byte) {
+		if !strings.HasSuffix(name, "_test.go") {
+			if testFunction.Match(text) {
+				t.Errorf("The tests in %s never run. Let its name end in _test.go.", name)
+			}
+			return
+		}
+		if why := whyOmitted(t, tree, name); why != "" {
+			t.Errorf("acceptance/check may leave out %s. %s", name, why)
+		}
+		if cutsFlags.Match(text) {
+			t.Errorf("%s removes the flags of the check from os.Args, which hides skips.", name)
+		}
+	})
+}
+
+// eachGoFile visits those of the project, except in testdata and hidden folders.
+func eachGoFile(t *testing.T, visit func(name string, text []byte)) {
+	t.Helper()
+	tree := os.DirFS("..")
 	err := fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
 		case d.IsDir() && name != "." && (d.Name() == "testdata" || d.Name()[0] == '.'):
 			return fs.SkipDir
-		case strings.HasSuffix(name, "_test.go"):
-			if why := whyOmitted(t, tree, name); why != "" {
-				t.Errorf("acceptance/check may leave out %s. %s", name, why)
-			}
-			text, err := fs.ReadFile(tree, name)
-			if cutsFlags.Match(text) {
-				t.Errorf("%s removes the flags of the check from os.Args, which hides skips.", name)
-			}
-			return err
-		case strings.HasSuffix(name, ".go"):
-			text, err := fs.ReadFile(tree, name)
-			if testFunction.Match(text) {
-				t.Errorf("The tests in %s never run. Let its name end in _test.go.", name)
-			}
-			return err
+		case !strings.HasSuffix(name, ".go"):
+			return nil
 		}
-		return nil
+		text, err := fs.ReadFile(tree, name)
+		visit(name, text)
+		return err
 	})
 	if err != nil {
 		t.Fatal(err)

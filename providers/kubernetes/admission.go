@@ -52,8 +52,8 @@ func Admission(t steps.Turn, objects ...kube.Object) steps.Move {
 	return steps.Move{Done: why == "", Fail: why}
 }
 
-// succeeds reports whether a Route only lacks the address of one that is no longer declared. That one is deleted later.
-func (o object) succeeds(f plan.Facts, route kube.Object) bool {
+// inheritsHost reports whether a Route only lacks the host of another one, which the run deletes later.
+func (o object) inheritsHost(f plan.Facts, route kube.Object) bool {
 	for _, router := range verdicts(route) {
 		if c := admitted(router); c["status"] == "False" && c["reason"] != "HostAlreadyClaimed" {
 			return false

@@ -96,13 +96,13 @@ func TestRenamedRouteNeedsNoAdmissionYet(t *testing.T) {
 		old := WithOrigin(stored(t, routeKind, "old", "", "host: "+host), nil)
 		Stamp(old, "us")
 		f := plan.Facts{o.list().Key(): kube.Objects{Lane: "two", ByLabel: map[string][]kube.Object{"": {old, next}}}}
-		if got := o.succeeds(f, next); got != want {
+		if got := o.inheritsHost(f, next); got != want {
 			t.Errorf("beside a Route for %s: %v", host, got)
 		}
 		invalid := next.Clone()
 		invalid.Add("status.ingress", fromJSON(t, `{"host": "a.test",
 			"conditions": [{"type": "Admitted", "status": "False", "reason": "ExtendedValidationFailed"}]}`))
-		if o.succeeds(f, invalid) {
+		if o.inheritsHost(f, invalid) {
 			t.Error("an invalid Route replaces a working one")
 		}
 	}

@@ -40,6 +40,15 @@ func keepIgnored(want, live kube.Object, paths []string) {
 	}
 }
 
+// withIgnored is keepIgnored for a shared answer, which may be nil.
+func (o object) withIgnored(answer, live kube.Object) kube.Object {
+	if answer != nil && o.ignored != nil {
+		answer = answer.Clone()
+		keepIgnored(answer, live, o.ignored)
+	}
+	return answer
+}
+
 // keepBelow names fields and items as flatten does.
 func keepBelow(path string, want, live any, paths []string) {
 	for name, field := range kube.AsObject(want) {

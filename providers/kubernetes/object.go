@@ -119,14 +119,9 @@ func (o object) read(f plan.Facts) (d kube.DryRun, previewed bool) {
 		found, _ := o.list().In(f)
 		d.Live = found.ByName[o.ref.Name]
 	}
-	if d.Merged != nil && o.ignored != nil { // the dry run of a takeover has the declared values
-		d.Merged = d.Merged.Clone()
-		keepIgnored(d.Merged, d.Live, o.ignored)
-	}
-	if d.Unpruned != nil && o.ignored != nil {
-		d.Unpruned = d.Unpruned.Clone()
-		keepIgnored(d.Unpruned, d.Live, o.ignored)
-	}
+	// The dry run of a takeover has the declared values.
+	d.Merged = o.withIgnored(d.Merged, d.Live)
+	d.Unpruned = o.withIgnored(d.Unpruned, d.Live)
 	return d, previewed
 }
 
@@ -273,7 +268,7 @@ const jobLifetime = "ttlSecondsAfterFinished"
 // lifetime only when it is complete: otherwise Kubernetes may delete it before anybody has seen its result.
 func (o object) applying(sends bool, shown []plan.Effect) steps.Call {
 	holds := sends && o.wait && o.expiring != ""
-	pods, hasPods := podsOf(o.declared())
+	ownPods, hasPods := podsOf(o.declared())
 	call := o.call("apply", func(f plan.Facts, t steps.Turn) steps.Move {
 		found, live := o.in(f)
 		want := o.clusters.WithLedger(WithOrigin(o.wanted(f, live), live), found.Lane)
@@ -295,7 +290,7 @@ func (o object) applying(sends bool, shown []plan.Effect) steps.Call {
 			return steps.Move{Done: true}
 		case live == nil:
 			return steps.Move{Fail: "somebody has deleted it"}
-		case kindOf(live) == routeKind && t.Stalled && o.succeeds(f, live):
+		case kindOf(live) == routeKind && t.Stalled && o.inheritsHost(f, live):
 			return steps.Move{Done: true}
 		case kindOf(live) == routeKind:
 			return Admission(t, live)
@@ -304,13 +299,13 @@ func (o object) applying(sends bool, shown []plan.Effect) steps.Call {
 		case holds && lacks == "":
 			return steps.Move{Send: found.Apply(want)}
 		case lacks != "" && hasPods:
-			all, _ := pods.In(f)
+			all, _ := ownPods.In(f)
 			lacks += firstObstacle(all.All())
 		}
 		return steps.Move{Done: lacks == "", State: lacks}
 	})
 	if hasPods && o.wait {
-		call.Watch = append(call.Watch, pods)
+		call.Watch = append(call.Watch, ownPods)
 	}
 	if o.ref.Kind.InGroup() == routeKind {
 		call.Watch = append(call.Watch, o.list())

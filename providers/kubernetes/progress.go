@@ -67,8 +67,7 @@ func podsOf(workload kube.Object) (q kube.List, ok bool) {
 		labels = append(labels, fmt.Sprint(name, "=", value))
 	}
 	slices.Sort(labels)
-	q = kube.List{Kind: kube.Kind{APIVersion: "v1", Name: "Pod"}, Namespace: namespaceOf(workload),
-		Labels: strings.Join(labels, ","), Optional: true}
+	q = kube.List{Kind: pods, Namespace: namespaceOf(workload), Labels: strings.Join(labels, ","), Optional: true}
 	return q, labels != nil && podOf(workload) != nil
 }
 
