@@ -63,6 +63,7 @@ func (o object) inheritsHost(f plan.Facts, route kube.Object) bool {
 	declared := o.clusters.of(found.Lane).declaredOf(routeKind)
 	return slices.ContainsFunc(found.All(), func(old kube.Object) bool {
 		same := old.Text("spec.host") == route.Text("spec.host") && old.Text("spec.path") == route.Text("spec.path")
-		return same && !Foreign(old) && withRef(declared, old.Ref()) == nil
+		stays := Foreign(old) || toolOf(old) != "" || keptBy(old) != "" || withRef(declared, old.Ref()) != nil
+		return same && !stays
 	})
 }

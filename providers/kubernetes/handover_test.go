@@ -105,6 +105,10 @@ func TestRenamedRouteNeedsNoAdmissionYet(t *testing.T) {
 		if o.inheritsHost(f, invalid) {
 			t.Error("an invalid Route replaces a working one")
 		}
+		old.Make("metadata.annotations")["helm.sh/resource-policy"] = "keep"
+		if o.inheritsHost(f, next) {
+			t.Error("a Route waits for the host of one that stays")
+		}
 	}
 }
 
