@@ -196,6 +196,31 @@ func TestOwnLines(t *testing.T) {
 	r.want("GET http://web/secret", "403")
 }
 
+func TestConnectionsToALaterTask(t *testing.T) {
+	t.Parallel()
+	for line, wantReuse := range map[string]bool{"": false, "option http-keep-alive": true} {
+		r := rigWith(t, func(s *table.Settings) { s.Lines.Backend = line })
+		r.platforms["old"].set(appOf("/web", r.task("a")))
+		r.route(routeFor("web", "/web"))
+		worker := r.worker()
+		r.platforms["old"].set(appOf("/web", r.task("b")))
+		r.serves("b")
+
+		const requests = 20
+		peers := map[string]bool{}
+		for range requests {
+			peer, _ := r.ask("GET http://web/peer")
+			peers[peer] = true
+		}
+		if reused := len(peers) < requests/2; reused != wantReuse {
+			t.Errorf("with the line %q, %d requests used %d connections", line, requests, len(peers))
+		}
+		if r.worker() != worker {
+			t.Error("HAProxy was reloaded for the new task")
+		}
+	}
+}
+
 func TestMetrics(t *testing.T) {
 	t.Parallel()
 	r := rigWith(t, func(s *table.Settings) { s.MetricsPort = s.HealthPort })

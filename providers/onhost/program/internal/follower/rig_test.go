@@ -250,6 +250,8 @@ func (r *rig) task(name string) *task {
 		case strings.HasSuffix(q.URL.Path, "/header"):
 			q.Header.Set("Host", q.Host)
 			defer fmt.Fprint(w, " ", q.Header[q.URL.RawQuery])
+		case q.URL.Path == "/peer":
+			defer fmt.Fprint(w, " ", q.RemoteAddr)
 		case q.URL.Path == "/redirect":
 			http.Redirect(w, q, q.URL.RawQuery, http.StatusFound)
 		case q.URL.Path == "/hold":

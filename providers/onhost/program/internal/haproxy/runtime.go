@@ -128,6 +128,10 @@ func (w Worker) Servers() (map[string]map[string]Server, error) {
 // isn't counted as a connection, and may still refer to it.
 const keepSeconds = 30
 
+// poolDefaults are the defaults of a server in the file. HAProxy 2.6 doesn't give them to a server that is added
+// later, which then reuses no connection.
+const poolDefaults = "pool-max-conn -1 pool-purge-delay 5s"
+
 // commands returns what takes a worker from its servers to those of the configuration. All servers
 // are added before any leaves. A server that has left gets no new connections and keeps its own.
 func (c Config) commands(have map[string]map[string]Server) []string {
@@ -145,8 +149,8 @@ func (c Config) commands(have map[string]map[string]Server) []string {
 			wanted[name] = true
 			s, there := servers[name]
 			if !there {
-				add := fmt.Sprintf("add server %s %s id %d weight %d %s", id, address, ids[address], weight,
-					c.optionsOf(r))
+				add := fmt.Sprintf("add server %s %s id %d weight %d %s %s", id, address, ids[address], weight,
+					poolDefaults, c.optionsOf(r))
 				first = append(first, add, "enable health "+id)
 				if r.Sticky && !r.TCP {
 					first = append(first, "enable dynamic-cookie backend "+backend)
