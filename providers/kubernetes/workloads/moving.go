@@ -218,10 +218,11 @@ var takes = map[app.Feature]app.Equal{
 	app.StopSignal: impossible("Kubernetes sends the signal that the image names. Set STOPSIGNAL in the image."),
 	app.EngineOption: impossible("This option of docker run isn't translated. Most have a field in pod_spec or " +
 		"container_spec."),
+	app.Network: differs("All pods share the cluster's network, which doesn't reach the tasks of other platforms. If " +
+		"the old network keeps others out, declare a NetworkPolicy in a manifest."),
 	app.NetworkAlias: impossible("Pods have no aliases. Declare a Service with this name and clusterIP: None in a " +
 		"manifest, and remove the parameter."),
 	app.AlwaysPull:   carried("", "image_pull_policy", func(app.Setting) any { return "Always" }),
-	app.Network:      differs("All pods share the cluster's network. It doesn't reach the tasks of other platforms."),
 	app.StopGrace:    {Argument: "stop_grace"},
 	app.Backoff:      differs("Kubernetes restarts a failed container in place after 10 s, doubling up to 5 minutes."),
 	app.Unreachable:  differs("Kubernetes replaces a pod 5 minutes after its node has become unreachable."),
