@@ -50,7 +50,7 @@ app %q {
   command  = "exec perl -e '${file("serve.pl")}'"
   marathon {
     json = jsonencode({
-      id = "/shop/%[1]s", instances = 1, cpus = 0.05, mem = 32, %s
+      id = "/shop/%[1]s", cpus = 0.05, mem = 32, %s
       healthChecks = [{ protocol = "TCP", intervalSeconds = 2, timeoutSeconds = 1, maxConsecutiveFailures = 100 }]
     })
   }

@@ -46,6 +46,18 @@ type origin struct {
 
 func (o origin) String() string { return o.App.Name() + " on " + platformOf(o.id) }
 
+// originsOf returns the apps that an app replaces, as their platforms have them.
+func originsOf(in plan.Input) (origins []origin) {
+	for _, claim := range in.Predecessors {
+		if old, isApp := claim.Removal.Spec.(Resource); isApp {
+			lane := claim.Removal.Lane
+			state := old.App.Compare(plan.Input{Facts: in.Lanes[lane], Lanes: in.Lanes})
+			origins = append(origins, origin{Resource: old, lane: lane, state: state})
+		}
+	}
+	return origins
+}
+
 // shipment works out how the volumes of an app get to their node.
 type shipment struct {
 	Resource
@@ -103,13 +115,8 @@ func (r Resource) silentSuccessor(in plan.Input, s State) string {
 	if _, isSource := r.App.(Source); !isSource || !s.Exists || !s.starts() {
 		return ""
 	}
-	for _, claim := range in.Predecessors {
-		other, isApp := claim.Removal.Spec.(Resource)
-		if !isApp {
-			continue
-		}
-		there := other.App.Compare(plan.Input{Facts: in.Lanes[claim.Removal.Lane], Lanes: in.Lanes})
-		if there.Unread != "" && !there.Abandoned {
+	for _, other := range originsOf(in) {
+		if other.state.Unread != "" && !other.state.Abandoned {
 			return platformOf(other.id)
 		}
 	}
@@ -162,14 +169,8 @@ func (sh *shipment) ask(lanes ...string) Ask {
 }
 
 func (sh *shipment) findOrigin() error {
-	for _, claim := range sh.in.Predecessors {
-		old, isApp := claim.Removal.Spec.(Resource)
-		if !isApp {
-			continue
-		}
-		o := origin{Resource: old, lane: claim.Removal.Lane}
-		o.state = old.App.Compare(plan.Input{Facts: sh.in.Lanes[o.lane], Lanes: sh.in.Lanes})
-		_, isSource := old.App.(Source)
+	for _, o := range originsOf(sh.in) {
+		_, isSource := o.App.(Source)
 		switch s := o.state; {
 		case s.Declared && sh.exists: // only the block of its platform has a new name
 		case s.Abandoned && s.Unread != "" && sh.exists:

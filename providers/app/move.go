@@ -198,13 +198,24 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s, and gets the traffic once it is healthy",
 			from, here))
 	}
-	if r.unscaled && (r.written.move != nil || typeOf(from) != typeOf(here)) {
+	if r.unscaled && (r.written.move != nil || typeOf(from) != typeOf(here) && r.needsInstances(in)) {
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app doesn't set instances, so "+
-			"it would have one task on %s, however many it has now. Set instances; clusterform app list shows the "+
+			"the move to %s could change its number of tasks. Set instances; clusterform app list shows the "+
 			"number.", here)}
 	}
 	c.Notes = slices.Concat(c.Notes, r.written.differences(from))
 	return c
+}
+
+// needsInstances reports whether a move could change the number of tasks of an app that doesn't declare it.
+func (r Resource) needsInstances(in plan.Input) bool {
+	if r.copies() { // it scales the old app to 0, where that would stay if the move is given up
+		return true
+	}
+	return slices.ContainsFunc(originsOf(in), func(o origin) bool {
+		s := o.state
+		return !s.Asked || s.Unread != "" || s.Exists && s.Instances != 1
+	})
 }
 
 // unprotected names the protections that an app's labels give it, and that the routes of its successor's platform

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 )
 
 // knownApp is always in one state.
@@ -52,12 +53,30 @@ func TestStartingAppDoesNotRunTwice(t *testing.T) {
 }
 
 func TestMovedAppNeedsInstances(t *testing.T) {
-	r := Resource{managed: managed{id: claimID("kubernetes.main", "db")}}
-	r.written = &declaration{}
-	in := plan.Input{Predecessors: []plan.Orphan{{Claim: plan.Claim{ID: claimID("marathon.main", "db")}}}}
-	for _, r.unscaled = range []bool{true, false} {
-		if c := r.arrival(plan.Change{Action: plan.Create}, in); c.Unsafe() != r.unscaled {
-			t.Errorf("without instances (%t), the change is %+v", r.unscaled, c)
+	with := func(instances int) State { return State{Asked: true, Exists: true, Instances: instances} }
+	for name, c := range map[string]struct {
+		old                    State
+		set, copies, isRefused bool
+	}{
+		"one task":               {old: with(1)},
+		"scaled by others":       {old: with(3), isRefused: true},
+		"instances is set":       {old: with(3), set: true},
+		"suspended":              {old: with(0), isRefused: true},
+		"with a copy":            {old: with(1), copies: true, isRefused: true},
+		"removed first":          {old: State{Asked: true}},
+		"its platform is silent": {old: State{Asked: true, Unread: "timeout"}, isRefused: true},
+		"its host isn't read":    {isRefused: true},
+	} {
+		r := Resource{managed: managed{id: claimID("kubernetes.main", "db"), written: &declaration{}}}
+		r.unscaled = !c.set
+		if c.copies {
+			r.volumes = []Volume{{Data: providers.Attr[string]{V: copyData}}}
+		}
+		old := plan.Orphan{Claim: plan.Claim{ID: claimID("marathon.main", "db")},
+			Removal: &plan.Resource{Spec: Resource{App: knownApp{state: c.old}}}}
+		in := plan.Input{Predecessors: []plan.Orphan{old}}
+		if change := r.arrival(plan.Change{Action: plan.Create}, in); change.Unsafe() != c.isRefused {
+			t.Errorf("%s: the change is %+v", name, change)
 		}
 	}
 }

@@ -165,8 +165,9 @@ func (d *declaration) judge(o *party, now *declaration) (name string) {
 	}
 	if o.Write = write; o.Kind == Apps && from.Block != d.kind.Block {
 		if !Sets(t.in.Body, "instances") {
-			o.add(Setting{Name: "instances", At: d.in.Range, Fit: Impossible,
-				Says: "Without instances, the app would start with one task. Set it to the present number."})
+			o.add(Setting{Name: "instances", At: d.in.Range, Fit: Differs,
+				Says: "Without instances, it starts with one task. If it has another number, a move block or data " +
+					"to copy, the plan asks you to set instances."})
 		}
 		t.findings = append(t.findings, labelFindings(t.in.Body)...)
 	}
