@@ -167,3 +167,29 @@ func TestWhatAContainerGetsFromItsAgent(t *testing.T) {
 		}
 	}
 }
+
+func TestMountsOfTheAgentsOwnFiles(t *testing.T) {
+	for path, want := range map[string]bool{
+		"/etc/mesos": true, "/etc/mesos-slave/attributes": true, "/var/lib/mesos/": true, "/run/dcos/pki": true,
+		"/data/mesos/slaves": true, "/usr/lib/libmesos-1.11.so": true,
+		"/var/lib/mesos/uploads": false, "/etc/mesoscale": false, "/mnt/mesos/sandbox": false,
+	} {
+		o := outlooks(t, map[string]string{"till": `{"container": {"docker": {"image": "a"},
+			"volumes": [{"hostPath": "` + path + `", "containerPath": "/a", "mode": "RO"}]}}`})["till"]
+		if says(o, "files of Mesos") != want {
+			t.Errorf("%s has the findings %v", path, o.Findings)
+		}
+	}
+}
+
+func TestDatabasesInNamesOfImages(t *testing.T) {
+	for image, want := range map[string]bool{
+		"shop/ec2-mongodb-set:1": true, "shop/beer-database": true, "redis:3": true, "shop/mysql57": true,
+		"shop/redis_exporter:1": false, "mongo-express": false, "mysql/shell": false, "shop/mongoose": false,
+	} {
+		o := outlooks(t, map[string]string{"till": `{"container": {"docker": {"image": "` + image + `"}}}`})["till"]
+		if says(o, "like a database") != want {
+			t.Errorf("%s has the findings %v", image, o.Findings)
+		}
+	}
+}

@@ -128,8 +128,8 @@ const (
 		"unreachable node is replaced after 5 minutes. Unless an app says otherwise, an update adds a quarter of its " +
 		"pods at a time, and a pod has 10 s to stop. Only the first process gets SIGTERM. A port that Marathon has " +
 		"picked on the host is gone: PORT0 is the port in the pod. MARATHON_APP_VERSION isn't set."
-	usualOfJobs = "On Kubernetes, a run has a network of its own, and gets none of the variables that Mesos and its " +
-		"frameworks set. The history of runs starts again."
+	usualOfJobs = "On Kubernetes, a run has a network of its own unless a finding says otherwise, and lacks most " +
+		"variables that Mesos and its frameworks set. The history of runs starts again."
 )
 
 const (

@@ -131,9 +131,14 @@ func (d *describer) image() string {
 	return text(member(d.Def, "container", "docker")["image"])
 }
 
-// databaseImage matches the usual images of servers that store data.
-var databaseImage = regexp.MustCompile(`(^|/)(mysql|mariadb|percona|postgres|postgresql|postgis|mongo|mongodb|` +
-	`cassandra|couchdb|elasticsearch|influxdb|neo4j|rabbitmq)(:[^/]*|@.*)?$`)
+// databaseImage matches images that have a server which stores data as a word of their name. databaseClient matches
+// the tools for such servers among them.
+var (
+	databaseImage = regexp.MustCompile(`(^|[/_-])(mysql|mariadb|percona|postgres|postgresql|postgis|mongo|mongodb|` +
+		`cassandra|couchdb|couchbase|elasticsearch|influxdb|neo4j|rabbitmq|redis|etcd|zookeeper|database)` +
+		`\d*([:@_-][^/]*)?$`)
+	databaseClient = regexp.MustCompile(`[_-](exporter|express|client|cli|proxy|backup|admin|ui)([:@][^/]*)?$`)
+)
 
 // dataInContainer names a database without any volume. A restart on Marathon also empties it, so it is no obstacle.
 func (d *describer) dataInContainer() {
@@ -141,7 +146,7 @@ func (d *describer) dataInContainer() {
 	mounts := func(p object) bool { return p["key"] == "volume" || p["key"] == "volumes-from" || p["key"] == "mount" }
 	hasVolume := len(d.Blocks("volume")) > 0 || len(definition.Objects(member(d.Def, "container")["volumes"])) > 0 ||
 		slices.ContainsFunc(definition.Objects(docker["parameters"]), mounts)
-	if databaseImage.MatchString(d.image()) && !hasVolume {
+	if databaseImage.MatchString(d.image()) && !databaseClient.MatchString(d.image()) && !hasVolume {
 		d.differs("container.docker.image", "It looks like a database, and has no volume, so it starts empty. To "+
 			"keep its data, dump it before the move, and restore it afterwards.")
 	}

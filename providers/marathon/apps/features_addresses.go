@@ -66,8 +66,11 @@ var mentions = []app.Mention{
 	{Pattern: regexp.MustCompile(`\bmesos(?:phere)?/(?:[\w-]+-scheduler|storm|spark|chronos)(?::|$)|` +
 		`\b(?:storm|kafka|cassandra|hdfs|arangodb)-mesos\b|\bmesos-(?:framework|scheduler)\b`),
 		Equal: isFramework},
-	{Pattern: regexp.MustCompile(`^/opt/mesosphere/?$`), Equal: app.Equal{Fit: app.Impossible,
-		Says: "It uses the directory of DC/OS, which the new nodes lack. Replace what it needs from there."}},
+	// Other directories below that of an agent's work may hold the app's own data.
+	{Pattern: regexp.MustCompile(`^/(?:etc|opt|(?:var/)?run|var/log)/(?:mesos(?:phere|-\w+)?|dcos)(?:/\S*)?$|` +
+		`^/(?:var/lib|tmp)/(?:mesos|dcos)/?$|^/\S*/mesos/(?:slaves?|agent|meta)(?:/\S*)?$|^/\S*/libmesos\S*\.so$`),
+		Equal: app.Equal{Fit: app.Impossible,
+			Says: "It uses files of Mesos or DC/OS, which the new nodes lack. Replace what it needs from there."}},
 	{Pattern: regexp.MustCompile(`\bspark-(?:submit|shell)\b`), Equal: app.Equal{Fit: app.Differs,
 		Says: "It starts Spark. If Spark's master is Mesos, its runs fail without Mesos: give it another master."}},
 	{Pattern: regexp.MustCompile(`(?://[^/\s]*|/marathon)/v2/artifacts/`), Equal: app.Equal{Fit: app.Impossible,
