@@ -40,6 +40,7 @@ var commands = map[string]func(args []string) error{
 	"relay":   swarm.Serve,
 	"probe":   swarm.Probe,
 	"fetch":   sandbox.Start,
+	"fetched": func([]string) error { return sandbox.Filled(os.DirFS("/proc"), os.Args[0]) },
 	"balance": balancer.Serve,
 	"check":   func([]string) error { return follower.Check(table.StatusPath) },
 }

@@ -42,7 +42,7 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		c.Finders = append(c.Finders, a.swarm.ExistingVolumes(in.Facts, v.update(s, want)))
 		c.Finders = append(c.Finders, naming{a, in.Facts, v.Spec, want})
 	}
-	c.NoHealthCheck = get(want, health+"Test") == nil
+	c.NoHealthCheck = get(want, health+"Test") == nil || onlyAwaitsFiles(want)
 	startsFirst := s.Replaces && text(want, updateOrder) == "start-first"
 	if s.Replaces && !startsFirst {
 		c.Least = max(0, c.Least-cmp.Or(int(amount(want, "UpdateConfig.Parallelism")), c.Least))

@@ -193,6 +193,9 @@ func (w *writer) composePrograms(from, out object) {
 		w.ds = append(w.ds, diag.Warnf(w.b.Fetch.At, "Files need programs", "A stack fetches no files, so the "+
 			"exported entrypoint needs sh, wget, and tar or unzip in the image.")...)
 	}
+	if onlyAwaitsFiles(from) {
+		delete(out, "healthcheck")
+	}
 	if test := as[[]string](get(from, health+"Test")); len(test) > 3 && test[1] == probeInside {
 		line := "nc -z 127.0.0.1 " + test[3]
 		if w.s.Health.TLS.V {

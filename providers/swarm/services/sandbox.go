@@ -1,8 +1,10 @@
 package services
 
 import (
+	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/fetch"
@@ -43,12 +45,32 @@ func (w *writer) fetch() {
 	}
 	set(w.out, container+"Command", append([]string{probeInside, "fetch", app.Sandbox, encoded(files)}, command...))
 	w.bind(probePath, probeInside)
+	w.awaitFiles()
 	for _, source := range files.OnHost() {
 		w.bind(source, fetch.HostFiles+source)
 	}
 	if slices.ContainsFunc(files, func(f fetch.File) bool { return strings.HasPrefix(f.URI, "https:") }) {
 		w.bind(fetch.Authorities, fetch.HostFiles+fetch.Authorities)
 	}
+}
+
+var fetchedTest = []string{"CMD", probeInside, "fetched"}
+
+// awaitFiles gives an app without a health check one that passes when its command has started. Swarm would otherwise
+// count a task as running while it fetches. The check never ends a task.
+func (w *writer) awaitFiles() {
+	if get(w.out, container+"Healthcheck") != nil {
+		return
+	}
+	set(w.out, health+"Test", fetchedTest)
+	set(w.out, health+"Interval", 10*time.Second)
+	set(w.out, health+"Retries", math.MaxInt32)
+	w.implied = append(w.implied, health+"Interval", health+"Retries")
+}
+
+// onlyAwaitsFiles reports whether the health check of a spec is that of awaitFiles.
+func onlyAwaitsFiles(spec object) bool {
+	return slices.Equal(as[[]string](get(spec, health+"Test")), fetchedTest)
 }
 
 const needsCommand = "To fetch files, a task on Swarm must replace the entrypoint of its image. Write command as a " +
