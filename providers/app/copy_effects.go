@@ -44,6 +44,20 @@ func (sh *shipment) checkLinks(v Volume, from transfer.Place) error {
 	return err
 }
 
+// checkHostname adds the effect of files that the app may find by the name of its host, as RabbitMQ does.
+func (sh *shipment) checkHostname(v Volume, from transfer.Place) error {
+	name, entries, err := from.Namesakes(sh.ask(from.Host))
+	if len(entries) > 0 && sh.start().Hostname == "" {
+		sh.effects = append(sh.effects, plan.Effect{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+			Object: "the host name " + name,
+			Detail: fmt.Sprintf("the volume %s has %s, which the app may ignore under another host name", v.Path,
+				strings.Join(entries, ", ")),
+			Remedy: fmt.Sprintf("If the app finds its data by that name, set its hostname to %q on the new platform.",
+				name)})
+	}
+	return err
+}
+
 // checkParents adds the effect of copying files that only a parent directory protects to an open place.
 func (sh *shipment) checkParents(v Volume, from, to transfer.Place) error {
 	if !v.Host.Set { // the platform's directory is private

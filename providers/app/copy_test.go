@@ -20,6 +20,7 @@ type relocation struct {
 	source, staged, target int
 	stage, record          string
 	free                   int
+	start                  Start
 	neighbour              Mount
 	prints                 map[string]string // by host and command of package transfer
 }
@@ -45,6 +46,9 @@ func (w *relocation) Neighbours(Ask, []string) (map[string][]Mount, error) {
 	return map[string][]Mount{"/backup": {w.neighbour}}, nil
 }
 
+func (w *relocation) Starts(string) Start               { return w.start }
+func (*relocation) Tasks(Ask, bool) ([]Instance, error) { return []Instance{{Host: "a1"}}, nil }
+
 // plan returns the change of the new app.
 func (w *relocation) plan() plan.Change {
 	set := func(v string) providers.Attr[string] { return providers.Attr[string]{V: v, Set: true} }
@@ -63,13 +67,13 @@ func (w *relocation) plan() plan.Change {
 	maps.Copy(answers, w.prints)
 	deploy := plan.Change{Action: plan.Create, Ops: []plan.Operation{steps.Call{What: "deploy db"}}}
 	for {
-		c := next.withData(deploy, in, State{Asked: true, Exists: w.started})
+		c := next.withSearchDomains(next.withData(deploy, in, State{Asked: true, Exists: w.started}), in)
 		if len(c.Wants) == 0 {
 			return c
 		}
 		for lane, queries := range c.Wants {
 			script := queries[0].(steps.Output).Script
-			command := strings.Fields(script[strings.LastIndex(script, "\n"):])[0]
+			command := strings.Fields(script[strings.LastIndex(script, "\n")+1:])[0]
 			in.Lanes[lane][queries[0].Key()] = steps.OutputFact{Stdout: []byte(answers[lane+" "+command])}
 		}
 	}
@@ -235,6 +239,25 @@ func TestCopyNamesUnsavedData(t *testing.T) {
 		notes := fmt.Sprint(w.plan().Notes)
 		if !strings.Contains(notes, "memory is lost") || strings.Contains(notes, "/data has no files") != want {
 			t.Errorf("%q: %s", answer, notes)
+		}
+	}
+}
+
+func TestDataNamedAfterTheHostNeedsConsent(t *testing.T) {
+	w := newRelocation()
+	w.prints = map[string]string{"a1 namesakes": "a1\nqueue@a1\n"}
+	w.wantConsent(t, plan.AllowDataLoss)
+	w.start.Hostname = "a1"
+	w.wantConsent(t, "")
+}
+
+func TestLostSearchDomainsAreNamed(t *testing.T) {
+	w := newRelocation()
+	w.start.SearchDomains = []string{"mesos"}
+	for line, want := range map[string]bool{"": false, "search lan mesos": false, "search lan marathon.mesos": true} {
+		w.prints = map[string]string{"a1 grep": line}
+		if notes := fmt.Sprint(w.plan().Notes); strings.Contains(notes, "a1 searches") != want {
+			t.Errorf("%q: %s", line, notes)
 		}
 	}
 }

@@ -71,6 +71,9 @@ type Start struct {
 	Writable []string
 	// ChecksInShell says that a health or readiness check of the container runs in /bin/sh.
 	ChecksInShell bool
+	// Hostname and SearchDomains are empty unless the app sets them.
+	Hostname      string
+	SearchDomains []string
 }
 
 // Words returns the items of a list in JSON as text.

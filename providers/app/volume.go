@@ -8,6 +8,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/transfer"
 )
 
 // The values of a volume's argument data.
@@ -43,6 +44,13 @@ type Keeper interface {
 	Directory(ask Ask, v Volume) (string, error)
 	// CheckNode says why no task could start on a host, unless Capacity does.
 	CheckNode(ask Ask, host *providers.Host) error
+}
+
+// Preparer is a Keeper that can find out on its node whether a task could start there.
+type Preparer interface {
+	// Prepare returns operations that run while the old app still serves. copies are the directories of the node
+	// that a copy will fill.
+	Prepare(node string, copies []transfer.Place) []plan.Operation
 }
 
 // InTask returns the absolute path of a volume in a task.

@@ -101,6 +101,15 @@ func (p Place) Links(ask plan.Ask) ([]string, error) {
 	return lines, nil
 }
 
+// Namesakes returns the name that the host gives itself, and up to three entries of a source that are named after it.
+func (p Place) Namesakes(ask plan.Ask) (hostname string, entries []string, err error) {
+	lines, err := p.read(ask, "namesakes")
+	if err != nil {
+		return "", nil, err
+	}
+	return lines[0], lines[1:], nil
+}
+
 // Barrier returns the nearest directory that keeps other users out: "." for the place itself, a parent, or "".
 func (p Place) Barrier(ask plan.Ask) (string, error) {
 	lines, err := p.read(ask, "barrier")

@@ -36,6 +36,17 @@ links() {
     top=$PWD/ awk 'index($0 "/", ENVIRON["top"]) != 1' | sort -u
 }
 
+# Prints the host's name, and the first entries that have its first label as a word. Logs and locks don't count.
+namesakes() {
+  cd -P -- "$1"
+  name=$(uname -n)
+  printf '%s\n' "$name"
+  name=${name%%.*}
+  find . -mindepth 1 -maxdepth 4 \( -name "$name" -o -name "${name}[-_.]*" -o -name "*[-_.@]$name" -o \
+    -name "*[-_.@]${name}[-_.]*" \) ! -name '*.log*' ! -name '*.err' ! -name '*.pid' ! -name '*.lock' \
+    -prune -printf '%P\n' 2>/dev/null | sort | head -n 3
+}
+
 # Prints the nearest of the directory and its parents that others can't enter; "." for the directory itself.
 barrier() {
   above=$(readlink -m -- "$1")

@@ -187,3 +187,11 @@ func TestLaterWritesToTheSourceAreNoticed(t *testing.T) {
 	after(`echo late >>"$from/table"`, false)
 	after(`rm "$to.clusterform/listing"`, true)
 }
+
+func TestEntriesNamedAfterTheHostAreListed(t *testing.T) {
+	l := newLocal(t)
+	l.shell(`cd "$from"; n=$(uname -n); mkdir -p "nodes/queue@$n/$n" "x$n"; : >"$n.pid"`)
+	if name, got, err := l.From.Namesakes(ask); err != nil || len(got) != 1 || got[0] != "nodes/queue@"+name {
+		t.Errorf("got %q, %v", got, err)
+	}
+}

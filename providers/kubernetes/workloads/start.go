@@ -14,7 +14,8 @@ var serviceLinks = regexp.MustCompile(`^KUBERNETES_|_SERVICE_(HOST|PORT)|_PORT_\
 
 // Starts implements app.Starter.
 func (w workload) Starts(container string) app.Start {
-	all := templateOf(w.definition().Objects[0]).Items("spec.containers")
+	pod := templateOf(w.definition().Objects[0])
+	all := pod.Items("spec.containers")
 	c := all[max(0, slices.IndexFunc(all, func(c object) bool { return c["name"] == container }))]
 	env := map[string]string{}
 	for _, v := range c.Items("env") {
@@ -36,6 +37,7 @@ func (w workload) Starts(container string) app.Start {
 	s.InShell = strings.HasPrefix(s.Entrypoint, "/bin/sh")
 	readiness, _ := c.Get("readinessProbe.exec.command").([]any)
 	s.ChecksInShell = len(readiness) > 0 && readiness[0] == "/bin/sh"
+	s.Hostname, s.SearchDomains = pod.Text("spec.hostname"), app.Words(pod.Get("spec.dnsConfig.searches"))
 	s.ReadOnly = c.Get("securityContext.readOnlyRootFilesystem") == true
 	for _, m := range c.Items("volumeMounts") {
 		if m["readOnly"] != true {

@@ -92,10 +92,10 @@ type disk struct {
 }
 
 func (d *disk) run(script string) (string, error) {
-	switch command := strings.Fields(script[strings.LastIndex(script, "\n"):])[0]; {
+	switch command := strings.Fields(script[strings.LastIndex(script, "\n")+1:])[0]; {
 	case command == "measure":
 		return "1", nil
-	case command == "links", command == "copied", command == "empty":
+	case command == "links", command == "copied", command == "empty", command == "namesakes", command == "grep":
 	case command == "inspect":
 		return d.inspect(), nil
 	case command == "begin" && d.orders[newPlatform] == 0:

@@ -23,6 +23,7 @@ func (a App) Starts(string) app.Start {
 	s.Args = app.Words(list(spec, container+"Args"))
 	s.InShell = strings.HasPrefix(s.Entrypoint, "/bin/sh")
 	s.Env, s.PortImplied = env, slices.Contains(a.implied, variables+".PORT") && !a.ownPort
+	s.Hostname, s.SearchDomains = text(spec, container+"Hostname"), app.Words(list(spec, container+"DNSConfig.Search"))
 	s.ReadOnly = get(spec, container+"ReadOnly") == true
 	for _, item := range list(spec, mounts) {
 		if m, _ := item.(object); m["ReadOnly"] != true {
