@@ -86,6 +86,19 @@ func TestFill(t *testing.T) {
 	}
 }
 
+func TestArchivesWithWrongEndings(t *testing.T) {
+	archive := tarred(t, tar.Header{Name: "inside"})
+	files := map[string][]byte{"plain.tar.gz": archive, "packed.tar": gzipped(t, archive)}
+	from := serve(t, files)
+	for name := range files {
+		dir := t.TempDir()
+		err := Fill(dir, "", []fetch.File{{URI: from + name, Extract: true}})
+		if _, missing := os.Stat(filepath.Join(dir, "inside")); err != nil || missing != nil {
+			t.Errorf("%s: %v, %v", name, err, missing)
+		}
+	}
+}
+
 func TestFillFails(t *testing.T) {
 	outside := t.TempDir()
 	from := serve(t, map[string][]byte{"broken.tgz": []byte("text"), "up.tar": tarred(t, tar.Header{Name: "../a"}),

@@ -30,25 +30,42 @@ func unpack(root *os.Root, f fetch.File) error {
 	switch f.Format() {
 	case fetch.Zip:
 		return unzip(root, file)
-	case fetch.TarBzip2:
+	case fetch.Gzip:
+		plain, err := gzip.NewReader(file)
+		if err != nil {
+			return err
+		}
+		return write(root, f.Unzipped(), 0o644, plain)
+	}
+	return untarAny(root, bufio.NewReader(file))
+}
+
+// untarAny recognises the compression by its first bytes, as Mesos does. Names often have the wrong ending.
+func untarAny(root *os.Root, file *bufio.Reader) error {
+	beginsWith := func(magic string) bool {
+		start, _ := file.Peek(len(magic)) // untar reports a file that is too short
+		return string(start) == magic
+	}
+	switch {
+	case beginsWith("BZh"):
 		return untar(root, bzip2.NewReader(file))
-	case fetch.TarXZ:
-		plain, err := xz.NewReader(bufio.NewReader(file))
+	case beginsWith("\xfd7zXZ\x00"):
+		plain, err := xz.NewReader(file)
 		if err != nil {
 			return err
 		}
 		return untarChecked(root, plain)
-	case fetch.Tar:
-		return untar(root, file)
+	case beginsWith("\x1f\x8b"):
+		plain, err := gzip.NewReader(file)
+		if err != nil {
+			return err
+		}
+		return untar(root, plain)
 	}
-	plain, err := gzip.NewReader(file)
-	if err != nil {
+	if _, err := file.Peek(1); err != nil { // untar would accept an empty download
 		return err
 	}
-	if f.Format() == fetch.Gzip {
-		return write(root, f.Unzipped(), 0o644, plain)
-	}
-	return untar(root, plain)
+	return untar(root, file)
 }
 
 // untarChecked also reads the checksum of the compression, which follows the end of the archive.
