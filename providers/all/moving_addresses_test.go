@@ -193,3 +193,24 @@ func TestDatabasesInNamesOfImages(t *testing.T) {
 		}
 	}
 }
+
+func TestPortBlocksInPlaceOfThoseOfTheDefinition(t *testing.T) {
+	const def = `{"container": {"docker": {"image": "a", "network": "BRIDGE", "portMappings": [
+		{"containerPort": 80, "labels": {"VIP_0": "/till:80"}}, {"containerPort": 81}]}}}`
+	const first = "port \"a\" {\ncontainer = 80\nvips = [\"till:80\"]\n}\n"
+	const second = "port \"b\" { container = 81 }\n"
+	for blocks, want := range map[string]string{
+		"port \"a\" { container = 80 }\n" + second: "vips",
+		first:          "a block",
+		first + second: "",
+	} {
+		blocks += `image = "a"`
+		report, err := app.CheckMove(mustEvaluate(t, appOn("marathon", def, blocks)), app.Target{To: "swarm.main"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if o := report.Outlooks[0]; says(o, "definition, and lack "+want) != (want != "") {
+			t.Errorf("%s has the findings %v", blocks, o.Findings)
+		}
+	}
+}

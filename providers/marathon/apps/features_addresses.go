@@ -252,13 +252,16 @@ func (d *describer) dcosLabels(labels map[string]string) {
 	}
 }
 
-// portLabels describes the labels of a port. Those that start with VIP declare a load balancer of DC/OS.
+// declaresVIP reports whether a port's label asks for a load balancer of DC/OS.
+func declaresVIP(label string) bool { return strings.HasPrefix(strings.ToUpper(label), "VIP") }
+
+// portLabels describes the labels of a port.
 func (d *describer) portLabels(p *describedPort, labels object) {
 	for _, label := range slices.Sorted(maps.Keys(labels)) {
 		at, value := p.path+".labels."+label, text(labels[label])
 		name, port, _ := strings.Cut(value, ":")
 		ip, _ := netip.ParseAddr(name)
-		isVIP := strings.HasPrefix(strings.ToUpper(label), "VIP")
+		isVIP := declaresVIP(label)
 		if n, err := strconv.ParseUint(port, 10, 16); isVIP && err == nil && n > 0 {
 			p.vipPorts = append(p.vipPorts, int(n))
 		}

@@ -109,6 +109,7 @@ func (d *describer) readPorts() (path string, onHost, implied bool) {
 			inside: p.Container.Or(p.Host.V), host: p.Host.V, block: &n.Body})
 	}
 	if d.ports != nil {
+		d.replacedPorts(path, objects(given))
 		return path, onHost, false
 	}
 	if implied = given == nil; implied {
@@ -135,6 +136,31 @@ func (d *describer) readPorts() (path string, onHost, implied bool) {
 		}
 	}
 	return path, onHost, implied
+}
+
+// replacedPorts names what the ports of the definition have, and the port blocks in their place lack.
+func (d *describer) replacedPorts(path string, ports []object) {
+	for i, o := range ports {
+		var lacks []string
+		if i >= len(d.ports) {
+			lacks = append(lacks, "a block for this one")
+		} else {
+			unset := func(argument string) bool { return !app.Sets(*d.ports[i].block, argument) }
+			if slices.ContainsFunc(slices.Collect(maps.Keys(member(o, "labels"))), declaresVIP) && unset("vips") {
+				lacks = append(lacks, "vips")
+			}
+			for _, field := range []string{"containerPort", "hostPort"} {
+				if argument := portArguments[field]; number(o[field], 0) > 0 && unset(argument) {
+					lacks = append(lacks, argument)
+				}
+			}
+		}
+		if lacks != nil {
+			d.AddAs(fmt.Sprintf("%s[%d]", path, i), app.Setting{Fit: app.Impossible, Guess: true,
+				Says: "The port blocks replace all ports of the definition, and lack " + strings.Join(lacks, ", ") +
+					". Complete the blocks, and remove the ports from the definition."})
+		}
+	}
 }
 
 // listenOnVIP numbers a port that has neither a container port nor a host port. Marathon announces it as port 0

@@ -49,3 +49,18 @@ func needsServicePorts(def object, called []int) bool {
 	}
 	return false
 }
+
+// numberRoutedPorts writes the service ports that marathon-lb serves into a definition that keeps its ports, and so
+// gets no route blocks. have is the whole definition.
+func numberRoutedPorts(def, have object) {
+	ports, field := objects(def["portDefinitions"]), "port"
+	if !hostNetwork(have) {
+		ports, field = objects(member(def, "container")["portMappings"]), "servicePort"
+	}
+	shown := shownToProxies(have)
+	for i, p := range shown.Ports {
+		if i < len(ports) && p.Service > 0 && readLabels(shown, i).AsksForRoute() {
+			ports[i][field] = float64(p.Service)
+		}
+	}
+}

@@ -24,6 +24,9 @@ func TestServicePortsInUseAreAdopted(t *testing.T) {
 		{`"cmd": "serve"`, `"cmd": "call lb:63790", "healthChecks": [{"port": 6379}]`, "port a()"},
 		{`"cmd": "serve", "labels": {"HAPROXY_GROUP": "g"}`, `"cmd": "call lb:6379"`,
 			"labels={HAPROXY_GROUP:g} port a(route(listen=6379))"},
+		{`"cmd": "serve", "labels": {"HAPROXY_GROUP": "g"},
+			"portDefinitions": [{"port": 6379, "labels": {"VIP_0": "/x:1"}}]`, ``,
+			"labels={HAPROXY_GROUP:g} marathon(portDefinitions=[{labels:{VIP_0:/x:1},port:6379}])"},
 	} {
 		have := normal(parsed(`"id": "/x", "portDefinitions": [{"name": "a", "port": 6379}], `+c.own), p.Version)
 		called := numbersIn(portInText, have, parsed(c.caller))

@@ -24,6 +24,9 @@ import (
 func readServing(r *definition.Reader, have object) (notes []string) {
 	ports := readPorts(r, have)
 	shown := shownToProxies(have)
+	if ports == nil {
+		numberRoutedPorts(r.Def, have)
+	}
 	notes = labelNotes(shown, len(ports))
 	var names []string
 	for i, p := range ports {
