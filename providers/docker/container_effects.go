@@ -20,6 +20,9 @@ type inspected struct {
 	Name, Restart       string
 	Running, AutoRemove bool
 	Mounts              []mounted
+	Networks            map[string]struct{}
+	Ports               map[string][]binding
+	PublishAll          bool
 }
 
 // isTask reports whether Swarm or Mesos has started it.
@@ -43,6 +46,8 @@ func HasUnnamedData(q *plan.Inquiry, lane, dataRoot, volume string) bool {
 // inspect prints an inspected in each line. It leaves out the variables, which may be secret.
 func (e *Engine) inspect() steps.Output {
 	const format = `{"Name":{{json .Name}},"Restart":{{json .HostConfig.RestartPolicy.Name}},` +
+		`"Networks":{{json .NetworkSettings.Networks}},"Ports":{{json .HostConfig.PortBindings}},` +
+		`"PublishAll":{{.HostConfig.PublishAllPorts}},` +
 		`"Running":{{.State.Running}},"AutoRemove":{{.HostConfig.AutoRemove}},"Mounts":{{json .Mounts}}}`
 	return steps.Output{Script: e.query(fmt.Sprintf("ps -aq | xargs -r %s inspect -f '%s'", e.client(), format))}
 }

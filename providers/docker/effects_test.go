@@ -210,7 +210,7 @@ func TestUnreadEngineNeedsConsent(t *testing.T) {
 	q := &plan.Inquiry{Missing: map[string][]plan.Query{}}
 	for needs, effects := range map[string][]plan.Effect{
 		plan.AllowDataLoss: plainEngine.containerEffects(q, "a", nil),
-		plan.AllowAccess:   plainEngine.exposed(q, "a", true, false),
+		plan.AllowAccess:   plainEngine.accessEffects(q, "a"),
 	} {
 		if len(effects) != 1 || effects[0].Needs != needs {
 			t.Errorf("want an effect that needs %s, got %+v", needs, effects)

@@ -33,10 +33,8 @@ func exposures(declared []*plan.Resource) plan.JointEffects {
 			if !isEngine || q.Rollback || q.Destroy {
 				continue
 			}
-			file := changeOf(q, r.Lane, settingsPath)
-			unit := changeOf(q, r.Lane, role.dropInPath())
-			if key := cmp.Or(file, unit); key != "" {
-				out[key] = role.exposed(q, r.Lane, file != "", unit != "")
+			if key := role.settingsChange(q, r.Lane); key != "" {
+				out[key] = append(role.accessEffects(q, r.Lane), role.labelEffects(q, r.Lane)...)
 			}
 		}
 		return out
@@ -53,34 +51,19 @@ func changeOf(q *plan.Inquiry, lane, path string) string {
 	return ""
 }
 
-// exposed returns the protections that the engine loses when daemon.json or its drop-in change.
-func (e *Engine) exposed(q *plan.Inquiry, lane string, newFile, newUnit bool) []plan.Effect {
-	line := steps.Output{Script: e.commandLine()}
-	f, read := q.Facts(lane, settingsFile, linkedSettings, line)
-	file, _ := settingsFile.In(f)
-	linked, _ := linkedSettings.In(f)
-	running, _ := line.In(f)
-	if !read || running.Late {
+// accessEffects returns the access that opens or closes when daemon.json or the engine's drop-in change.
+func (e *Engine) accessEffects(q *plan.Inquiry, lane string) []plan.Effect {
+	before, after, known := e.pending(q, lane)
+	if !known {
 		return []plan.Effect{{Kind: plan.Exposes, Object: "the API of Docker", Needs: plan.AllowAccess,
 			Detail: "possibly, because the present options can't be read"}}
 	}
-	keys := append(keysOf(file.Content), keysOf(linked.Stdout)...)
-	options := optionsOf(strings.Fields(string(running.Stdout)))
-	before := forAccess(keys, options)
-	if e.settings != nil {
-		keys = keysOf(e.settings.Content)
-	} else if newFile {
-		keys = nil
-	}
-	if e.dropIn != nil || newUnit {
-		options = optionsOf(e.args)
-	}
-	return protections.Lost(before, forAccess(keys, options))
+	return append(protections.Lost(before, after), e.bridgeEffects(q, lane, bridgeOf(before), bridgeOf(after))...)
 }
 
-// forAccess joins keys and options under the names of the table. Of the sockets, it keeps those for TCP.
-func forAccess(keys, options setting.List) setting.List {
-	names := map[string]string{"hosts": "host", "authorization-plugins": "authorization-plugin"}
+// joinSettings joins keys and options under the names of the options. Of the sockets, it keeps those for TCP.
+func joinSettings(keys, options setting.List) setting.List {
+	names := map[string]string{"hosts": "host", "labels": "label", "authorization-plugins": "authorization-plugin"}
 	all := setting.List(providers.Map(slices.Concat(keys, options), func(s setting.Setting) setting.Setting {
 		s.Name = strings.TrimLeft(s.Name, "-")
 		s.Name = cmp.Or(names[s.Name], s.Name)

@@ -69,6 +69,17 @@ func TestLastLabelOfAServiceNeedsConsent(tt *testing.T) {
 	t.apply(swarmOf("m1", "w1 w2", `labels = { w2 = { edge = "yes" } }`))
 }
 
+func TestLastEngineLabelOfAServiceNeedsConsent(tt *testing.T) {
+	t := newTrial(tt)
+	labelled := func(list string) string { return swarmOf("m1", "w1 w2", "docker { daemon = { labels = "+list+" } }") }
+	t.apply(labelled(`["zone=a"]`))
+	t.engineLabels = fields{"zone": "a"}
+	t.serve("gate", "w1").constraints = []string{"engine.labels.zone==a"}
+	t.refuses("stops tasks of the service gate", labelled(`["zone=b"]`))
+	t.refuses("stops tasks of the service gate", swarmOf("m1", "w1 w2"))
+	t.apply(labelled(`["zone=a", "rack=1"]`))
+}
+
 func TestLocalMounts(t *testing.T) {
 	for text, want := range map[string]int{
 		`"Type":"volume","Source":"a","ReadOnly":true`:  1,

@@ -5,6 +5,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/docker"
 )
 
 // evictions finds the tasks that Swarm stops because their node gets other labels or another role, and their data
@@ -16,6 +17,34 @@ type evictions struct {
 
 // Effects implements plan.EffectFinder.
 func (v evictions) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	return v.find(q, lane, func(all nodes) nodes { return v.remaining(q, all) })
+}
+
+// Relabelled implements docker.LabelUser.
+func (e engineClient) Relabelled(q *plan.Inquiry, engine *docker.Engine, labels map[string]string) []plan.Effect {
+	lane := e.m.Node.Name
+	own, _ := e.m.engine(lane, q.Known[lane])
+	view := e.m.view(q.Known)
+	me, listed := view.nodes.of(e.m.Node, own)
+	if !listed {
+		return nil
+	}
+	v := evictions{operator{e.m, view.api}, me, me}
+	v.after.Description.Engine.Labels = labels
+	return v.find(q, lane, func(all nodes) nodes {
+		others := v.remaining(q, all)
+		for _, n := range v.Nodes {
+			at := slices.IndexFunc(others, n.was)
+			if next, changed := engine.PlannedLabels(q, n.Name); changed && at >= 0 {
+				others[at].Description.Engine.Labels = next
+			}
+		}
+		return others
+	})
+}
+
+// find returns the evictions. remaining returns the nodes that may take their tasks.
+func (v evictions) find(q *plan.Inquiry, lane string, remaining func(all nodes) nodes) []plan.Effect {
 	return workloadFinder{v.operator, func(w workload, all nodes) (effects []plan.Effect) {
 		for _, x := range w.services {
 			if !w.placed(x, v.before.ID) || !x.Spec.admits(v.before) || x.Spec.admits(v.after) {
@@ -28,7 +57,7 @@ func (v evictions) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 			}
 			e := plan.Effect{Kind: plan.Stops, Object: "tasks of the service " + x.Spec.Name, Remedy: remedy,
 				Detail: "they are on " + v.before.name() + ", and " + why, FollowsTask: true}
-			if !slices.ContainsFunc(v.remaining(q, all), x.Spec.admits) && !x.Spec.undeclared(q) {
+			if !slices.ContainsFunc(remaining(all), x.Spec.admits) && !x.Spec.undeclared(q) {
 				e.Detail = "no active node meets its constraints any more"
 				e.Needs = plan.AllowInUse
 			}

@@ -41,6 +41,8 @@ type model struct {
 	killAt int // the run dies when the log has this length; 0 for never
 	reads  int
 	locks  sync.Map
+
+	engineLabels fields // that all nodes report
 }
 
 type modelEngine struct {
@@ -190,7 +192,7 @@ func (m *model) get(u *url.URL) any {
 		for _, n := range m.nodes {
 			state := map[bool][2]string{true: {"ready", "reachable"}, false: {"down", "unreachable"}}[m.up(n)]
 			x := fields{"ID": n.id, "Spec": n.spec, "Version": version{n.version},
-				"Description": fields{"Hostname": n.host},
+				"Description": fields{"Hostname": n.host, "Engine": fields{"Labels": m.engineLabels}},
 				"Status":      fields{"State": state[0], "Addr": address(n.host)}}
 			if n.spec.Role == roleManager {
 				x["ManagerStatus"] = fields{"Leader": n == up[0], "Reachability": state[1],

@@ -1,0 +1,117 @@
+package docker
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
+)
+
+// bridge has the settings of the engine's default network (dockerd --help). They can cut off containers that keep
+// running and pass their health checks.
+type bridge struct {
+	disabled bool
+	ip       string // of published ports without an address of their own; "" for all addresses
+	isolated bool   // its containers can't reach each other
+	noNAT    bool
+}
+
+func bridgeOf(settings setting.List) bridge {
+	value := func(name string) string {
+		s, _ := settings.Last(name)
+		return s.Value
+	}
+	b := bridge{
+		disabled: value("bridge") == "none",
+		isolated: daemon.IsOff(value("icc")),
+		noNAT:    daemon.IsOff(value("iptables")) || daemon.IsOff(value("ip-masq")),
+	}
+	if daemon.IsOneAddress(value("ip")) {
+		b.ip = value("ip")
+	}
+	return b
+}
+
+// bridgeEffects returns what new settings of the default network do to the running containers of a host.
+func (e *Engine) bridgeEffects(q *plan.Inquiry, lane string, now, next bridge) []plan.Effect {
+	if now == next || now.disabled {
+		return nil
+	}
+	named := map[string]bool{}
+	return e.containerEffects(q, lane, func(x inspected) []plan.Effect {
+		object := "the container " + x.Name
+		if swarmTask.MatchString(x.Name) {
+			service, _, _ := strings.Cut(x.Name, ".")
+			object = "the service " + service
+		}
+		if _, joined := x.Networks["bridge"]; !joined || !x.Running || named[object] {
+			return nil
+		}
+		named[object] = true
+		effects := now.connectionEffects(next, object)
+		if x.usesDefaultAddress() {
+			effects = append(effects, now.portEffects(next, "the ports of "+object)...)
+		}
+		for i := range effects {
+			effects[i].FollowsTask = x.isTask()
+		}
+		return effects
+	})
+}
+
+// connectionEffects asks for no consent to a restriction: the plan can't know which connections a container needs.
+func (b bridge) connectionEffects(next bridge, object string) (effects []plan.Effect) {
+	if next.disabled {
+		return []plan.Effect{{Kind: plan.Breaks, Object: object, Needs: plan.AllowInUse,
+			Detail: "it loses the network bridge, and the ports that it publishes there",
+			Remedy: "Move it to another network first."}}
+	}
+	if b.isolated && !next.isolated {
+		effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: object, Needs: plan.AllowAccess,
+			Detail: "other containers on the network bridge can reach all its ports", Remedy: "Keep icc = false."})
+	}
+	if !b.isolated && next.isolated {
+		effects = append(effects, plan.Effect{Kind: plan.Closes, Object: "direct connections to " + object,
+			Detail: "other containers on the network bridge need a link to reach it"})
+	}
+	if !b.noNAT && next.noNAT {
+		effects = append(effects, plan.Effect{Kind: plan.Closes, Object: "outgoing connections of " + object,
+			Detail: "they need your own routes or rules for NAT"})
+	}
+	return effects
+}
+
+func (b bridge) portEffects(next bridge, ports string) (effects []plan.Effect) {
+	if b.ip == next.ip || next.disabled {
+		return nil
+	}
+	const all = "all addresses"
+	const remedy = "Keep the engine's setting ip as it is."
+	detail := "they move from " + cmp.Or(b.ip, all) + " to " + cmp.Or(next.ip, all)
+	if next.ip != "" {
+		effects = append(effects, plan.Effect{Kind: plan.Closes, Object: ports, Needs: plan.AllowAccess,
+			Detail: detail, Remedy: remedy})
+	}
+	if address, _ := netip.ParseAddr(next.ip); b.ip != "" && !address.IsLoopback() {
+		effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: ports, Needs: plan.AllowAccess,
+			Detail: detail, Remedy: remedy})
+	}
+	return effects
+}
+
+// binding is where a container asks to publish a port.
+type binding struct{ HostIP string }
+
+// usesDefaultAddress reports whether the container publishes a port without an address.
+func (x inspected) usesDefaultAddress() bool {
+	for _, bindings := range x.Ports {
+		if slices.Contains(bindings, binding{}) {
+			return true
+		}
+	}
+	return x.PublishAll
+}
