@@ -27,8 +27,9 @@ var (
 	scheduleText = regexp.MustCompile(`^R(\d*)/([^/]*)/(P.*)$`)
 	periodText   = regexp.MustCompile(`^P(?:(\d{1,6})Y)?(?:(\d{1,6})M)?(?:(\d{1,6})W)?(?:(\d{1,6})D)?` +
 		`(?:T(?:(\d{1,6})H)?(?:(\d{1,7})M)?(?:(\d{1,9})S)?)?$`)
-	startLayouts = []string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05",
-		"2006-01-02T15:04", time.DateOnly}
+	// Months and days may have one digit.
+	startLayouts = []string{"2006-1-2T15:04:05Z07:00", "2006-1-2T15:04:05Z0700", "2006-1-2T15:04Z07:00",
+		"2006-1-2T15:04:05", "2006-1-2T15:04", "2006-1-2"}
 )
 
 func parsePeriod(text string) (p period, ok bool) {
