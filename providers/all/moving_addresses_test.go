@@ -120,6 +120,7 @@ func TestToolsOfMesosNeedWork(t *testing.T) {
 	for fields, want := range map[string]bool{
 		`"container": {"docker": {"image": "hub:5000/ops/marathon-lb:3"}}`: true,
 		`"container": {"docker": {"image": "mesos_exporter"}}`:             true,
+		`"cmd": "exec sudo /usr/bin/mesos-dns"`:                            true,
 		`"cmd": "bin/mesos-dns-v1.2 -v 1"`:                                 true,
 		`"container": {"docker": {"image": "marathon-lb:5000/till"}}`:      false,
 		`"container": {"docker": {"image": "marathon-lb-demo"}}`:           false,
@@ -211,6 +212,25 @@ func TestPortBlocksInPlaceOfThoseOfTheDefinition(t *testing.T) {
 		}
 		if o := report.Outlooks[0]; says(o, "definition, and lack "+want) != (want != "") {
 			t.Errorf("%s has the findings %v", blocks, o.Findings)
+		}
+	}
+}
+
+func TestChecksThatAreEscapedForAnOldMesos(t *testing.T) {
+	for command, want := range map[string]bool{
+		`bash -c \"test -e up\"`: true, `test \$(cat up) = 1`: true, `grep "\"up\"" state`: false, `grep '\$' a`: false,
+	} {
+		inJSON := fmt.Sprintf(`{"cmd": "up", "healthChecks": [{"protocol": "COMMAND", "command": {"value": %q}}]}`,
+			command)
+		inBlock := fmt.Sprintf("health { command = %q }", command)
+		for _, block := range []string{appOn("marathon", inJSON, ""), appOn("marathon", `{"cmd": "up"}`, inBlock)} {
+			report, err := app.CheckMove(mustEvaluate(t, block), app.Target{To: "swarm.main"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if o := report.Outlooks[0]; says(o, "has backslashes") != want {
+				t.Errorf("%s has the findings %v", block, o.Findings)
+			}
 		}
 	}
 }

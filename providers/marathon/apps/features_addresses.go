@@ -164,11 +164,15 @@ func (d *describer) id() []string {
 var mesosTool = regexp.MustCompile(`(^|/)(marathon[_-]?(lb|consul|exporter|autoscaler?|acme)|` +
 	`mesos[_-]?(dns|consul|exporter|ui))(-v?\d[^/]*|[:@][^/]*)?$`)
 
-// toolOfMesos names such a program, whose address of Mesos is often a default or in a file.
+// launchers matches the words of a command line before its program.
+var launchers = regexp.MustCompile(`^\s*((sudo|exec|env|nohup|\w+=\S*)\s+)*`)
+
+// toolOfMesos names a mesosTool, whose address of Mesos is often a default or in a file.
 func (d *describer) toolOfMesos() {
 	at := "container.docker.image"
 	if !mesosTool.MatchString(d.image()) {
-		if program, _, _ := strings.Cut(text(d.Def["cmd"]), " "); !mesosTool.MatchString(program) {
+		line := launchers.ReplaceAllString(text(d.Def["cmd"]), "")
+		if program, _, _ := strings.Cut(line, " "); !mesosTool.MatchString(program) {
 			return
 		}
 		at = "cmd"

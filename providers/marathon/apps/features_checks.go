@@ -3,6 +3,7 @@ package apps
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +21,9 @@ func (d *describer) checks() {
 			b.Block("health", app.BodyOf(app.Arguments{"interval": seconds(float64(defaultInterval))}))
 		})
 		all = nil
+		var own app.Health
+		_ = providers.Decode(d.Blocks("health")[0].Body, &own) // the block of the app has been checked
+		d.escapedCommand("health.command", own.Command.V)
 	}
 	// A check that only connects tells the least.
 	strongest := max(0, slices.IndexFunc(objects(all), func(h object) bool { return !isTCP(h) }))
@@ -41,6 +45,18 @@ func (d *describer) checks() {
 	}
 }
 
+// escapedForMesos matches a command with \" or \$ before any quotation begins.
+var escapedForMesos = regexp.MustCompile(`^[^"'\\]*\\["$]`)
+
+// escapedCommand names a check that was written for an old Mesos, which put those of Docker's containers into double
+// quotes for a second shell (MESOS-4812).
+func (d *describer) escapedCommand(path, command string) {
+	if escapedForMesos.MatchString(command) {
+		d.AddAs(path, app.Setting{Fit: app.Impossible, Guess: true, Says: "The check has backslashes that old " +
+			"versions of Mesos remove, and other platforms keep. Write the command as you would type it in a shell."})
+	}
+}
+
 func isTCP(check object) bool { return strings.HasSuffix(text(check["protocol"]), "TCP") }
 
 func seconds(v any) string { return fmt.Sprintf("%.0fs", number(v, 0)) }
@@ -56,6 +72,7 @@ func (d *describer) healthArguments(path string, h object) app.Arguments {
 		"timeout": seconds(max(1, number(h["timeoutSeconds"], 0))), "failures": h["maxConsecutiveFailures"]}
 	if protocol == "COMMAND" {
 		out["command"] = text(member(h, "command")["value"])
+		d.escapedCommand(path+".command", text(out["command"]))
 		return out
 	}
 	if !isTCP(h) {
