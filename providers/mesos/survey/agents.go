@@ -19,6 +19,9 @@ import (
 func (c *running) groups(b *providers.Body) {
 	var all [][]*liveDaemon
 	for _, d := range c.agents {
+		if _, obstacle := d.daemonJSON(); obstacle != "" {
+			d.note("keeps its " + engineSettings + ", which isn't declared: " + obstacle)
+		}
 		at := slices.IndexFunc(all, func(g []*liveDaemon) bool { return alike(g[0], d) })
 		if at < 0 {
 			all, at = append(all, nil), len(all)
@@ -57,8 +60,10 @@ func alike(a, b *liveDaemon) bool {
 		delete(m, "resources")
 		return m
 	}
+	engineA, _ := a.daemonJSON()
+	engineB, _ := b.daemonJSON()
 	return a.source == b.source && maps.Equal(without(a.flags), without(b.flags)) && maps.Equal(a.env, b.env) &&
-		a.credential() == b.credential() &&
+		a.credential() == b.credential() && engineA.RawEquals(engineB) &&
 		a.service == b.service && a.foreign() == b.foreign() && maps.Equal(a.attributes, b.attributes) &&
 		sameResources(a.flags["resources"], b.flags["resources"])
 }

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"maps"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -32,7 +34,60 @@ func askEngine() []plan.Query {
 	return qs
 }
 
-// docker makes the block of the Docker engine, if agents have both flags that the block sets.
+// enginePackage returns the installed package of the Docker engine; "" if there is none.
+func (d *liveDaemon) enginePackage() string {
+	pkg, _ := providers.First(engines, func(name string) bool {
+		have, _ := steps.Package{Name: name}.In(d.facts)
+		return have.Version != ""
+	})
+	return pkg
+}
+
+// namesEngine reports whether the agent has both flags that a docker block sets.
+func (d *liveDaemon) namesEngine() bool {
+	return d.flags["docker"] != "" && d.flags["docker_socket"] != ""
+}
+
+// daemonJSON returns the daemon.json to declare, or null. If the host has a file that can't be
+// declared, obstacle says why.
+func (d *liveDaemon) daemonJSON() (settings cty.Value, obstacle string) {
+	file, _ := text(engineSettings).In(d.facts)
+	settings, valid := object(string(file.Content))
+	switch {
+	case file.Kind == steps.Absent:
+	case !d.namesEngine() && !slices.Contains(words(d.flags["containerizers"]), "docker"):
+		obstacle = "the agent doesn't use the Docker containerizer"
+	case !d.namesEngine() && cmp.Or(d.flags["docker_socket"], docker.DefaultSocket) != docker.DefaultSocket:
+		obstacle = "docker_socket may belong to another engine"
+	case d.enginePackage() == "":
+		obstacle = "the engine isn't from a known package"
+	case file.Kind != steps.Regular || !valid:
+		obstacle = "it isn't a readable, regular file with a JSON object"
+	case settings.Type().HasAttribute("hosts"):
+		obstacle = "it sets hosts, which a docker block takes in listen"
+	case hasSecret(settings):
+		obstacle = "it seems to contain a secret, which a docker block doesn't accept"
+	default:
+		return settings, ""
+	}
+	return cty.NullVal(cty.EmptyObject), obstacle
+}
+
+// hasSecret reports whether a string in a JSON object looks like a secret, such as a log driver's token.
+func hasSecret(object cty.Value) bool {
+	for at, v := range cty.DeepValues(object) {
+		key := cty.GetAttrStep{}
+		if len(at) > 0 {
+			key, _ = at[len(at)-1].(cty.GetAttrStep)
+		}
+		if v.Type() == cty.String && providers.LikelySecret(key.Name, v.AsString()) {
+			return true
+		}
+	}
+	return false
+}
+
+// docker makes the block of the Docker engine, if agents name the engine or have a daemon.json to declare.
 func (d *liveDaemon) docker(b *providers.Body) {
 	uses := slices.Contains(words(d.flags["containerizers"]), "docker") || slices.Contains(words(strings.ToLower(d.flags["image_providers"])), "docker")
 	switch timeout := "executor_registration_timeout"; {
@@ -41,23 +96,21 @@ func (d *liveDaemon) docker(b *providers.Body) {
 	case uses && !d.has(timeout):
 		d.flags[timeout] = "1mins" // the default of Mesos
 	}
-	if d.flags["docker"] == "" || d.flags["docker_socket"] == "" {
+	settings, _ := d.daemonJSON()
+	if settings.IsNull() && !d.namesEngine() {
 		return
 	}
 	var e providers.Body
 	e.SetText("program", d.take("docker"), d.at("docker"))
 	socket := d.take("docker_socket")
 	e.SetText("socket", socket, d.at("docker_socket"))
-	pkg, _ := providers.First(engines, func(name string) bool {
-		have, _ := steps.Package{Name: name}.In(d.facts)
-		return have.Version != ""
-	})
+	pkg := d.enginePackage()
 	e.SetText("package", pkg, "")
 	if pkg == "" {
 		e.Set("external", cty.True, "")
 	} else {
-		if v, ok := object(content(d.facts, engineSettings)); ok {
-			e.Set("daemon", v, d.host+":"+engineSettings)
+		if !settings.IsNull() {
+			e.Set("daemon", settings, d.host+":"+engineSettings)
 		}
 		_, line, _ := strings.Cut(content(d.facts, engineUnit), "/usr/bin/env dockerd -H fd:// ")
 		var listen, options []string
