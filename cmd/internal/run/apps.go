@@ -205,7 +205,17 @@ func (s *Session) Logs(ctx context.Context, block, name string, o app.LogOptions
 	if ds != nil {
 		return ds
 	}
-	tasks, next, err := app.Logs(workload(r), s.asking(ctx, r), o)
+	ds, err := readLogs(ctx, block, workload(r), s.asking(ctx, r), o, follow, tell)
+	if err != nil && ctx.Err() == nil { // after ^C, a person has read enough
+		return Problem("Logs can't be read", "%s: %s", r.Addr, Sentence(err))
+	}
+	return ds
+}
+
+// readLogs passes on the output of a workload, and returns warnings about it.
+func readLogs(ctx context.Context, block string, w app.Workload, ask app.Ask, o app.LogOptions, follow time.Duration,
+	tell func([]app.LogChunk)) (ds diag.List, _ error) {
+	tasks, next, err := app.Logs(w, ask, o)
 	if err == nil && !slices.ContainsFunc(tasks, func(t app.Instance) bool { return !t.Ended() }) {
 		follow = 0
 		ds = diag.List{{Severity: diag.Warning, Summary: "Task has ended",
@@ -214,25 +224,45 @@ func (s *Session) Logs(ctx context.Context, block, name string, o app.LogOptions
 	if block == app.Jobs || o.Failed {
 		ds = nil // as expected
 	}
+	empty := true
 	for err == nil {
 		var written []app.LogChunk
 		if written, err = next(); err != nil {
 			break
 		}
 		if tell(written); len(written) > 0 {
+			empty = false
 			continue
 		}
 		if follow == 0 {
-			return ds
+			if empty && o.Bytes > 0 {
+				ds = append(ds, emptyLog(w, ask, tasks, o)...)
+			}
+			return ds, nil
 		}
 		select {
 		case <-ctx.Done():
-			return nil
+			return nil, nil
 		case <-time.After(follow):
 		}
 	}
-	if ctx.Err() != nil {
-		return nil // a person has read enough
+	return nil, err
+}
+
+// emptyLog points to the other stream, if the tasks wrote only there.
+func emptyLog(w app.Workload, ask app.Ask, tasks []app.Instance, o app.LogOptions) diag.List {
+	other, remedy := app.Stderr, "Add -stderr"
+	if o.Stream == app.Stderr {
+		other, remedy = app.Stdout, "Leave out -stderr"
 	}
-	return Problem("Logs can't be read", "%s: %s", r.Addr, Sentence(err))
+	// Errors only cost the hint: the requested stream has been read.
+	next, err := w.Logs(ask, tasks, other, o.Bytes)
+	if err != nil {
+		return nil
+	}
+	if written, _ := next(); len(written) == 0 {
+		return nil
+	}
+	return diag.Warnf(diag.Range{}, "Log is empty", "There is no output on %s, but there is on %s. %s to read it.",
+		o.Stream, other, remedy)
 }
