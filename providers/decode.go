@@ -91,6 +91,13 @@ type Extended interface {
 // Names returns the attribute names in order. The caller must not change them.
 func (s *Schema) Names() []string { return s.names }
 
+// NamesAsDeclared returns the names of the attributes in the order of their fields.
+func (s *Schema) NamesAsDeclared() []string {
+	return slices.SortedStableFunc(slices.Values(s.names), func(a, b string) int {
+		return slices.Compare(s.Attrs[a].field, s.Attrs[b].field)
+	})
+}
+
 var (
 	anyType  = reflect.TypeFor[cty.Value]()
 	secType  = reflect.TypeFor[secret.Text]()

@@ -118,7 +118,7 @@ func misspelt(body hcl.Body, name string, a providers.AttrSchema, known *hcl.Bod
 		names[a.Name] = true
 	}
 	for n := range sb.Attributes {
-		synonym := takesHosts(a) && slices.Contains(wordsForHosts, n)
+		synonym := (takesHosts(a) || takesPlatform(name, a)) && slices.Contains(wordsForHosts, n)
 		if !names[n] && (synonym || diag.Suggest(n, []string{name}) != "") {
 			return true
 		}

@@ -65,3 +65,19 @@ func TestWrongWordForHosts(t *testing.T) {
 		}
 	}
 }
+
+// Blocks without hosts name their platform, and blocks with several roles name the main ones first.
+func TestPlacementHints(t *testing.T) {
+	kinds := config.Kinds{}
+	kinds.AddProviders(Providers())
+	for typ, want := range map[string]string{"app": "takes platform = …", "job": "takes platform = …",
+		"manifest": "takes cluster = …", "swarm": "in managers = … or workers = …"} {
+		for _, wrong := range []string{"on", "hosts"} {
+			files := fstest.MapFS{"main.cf.hcl": {Data: fmt.Appendf(nil, `%s "x" { %s = host.a }`, typ, wrong)}}
+			_, ds := config.Load(config.Source{FS: files}, kinds)
+			if !strings.Contains(fmt.Sprint(ds), want) || strings.Contains(fmt.Sprint(ds), `"platform" is required`) {
+				t.Errorf("%s with %s: want one error with %q, got %v", typ, wrong, want, ds)
+			}
+		}
+	}
+}
