@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/cmd/internal/inventory"
+	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/adopt"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/hcl/write"
@@ -94,28 +95,41 @@ func Adopt(ctx context.Context, o Options, a *Adoption) (next *Session, ds diag.
 	}
 	a.Left, o.Dir = left, target
 	o.Hosts = func(*eval.Result, HostOptions) (Hosts, diag.List) { return lanes, nil }
+	draft := o
+	draft.View = func(res *eval.Result) view.Run { return draftView{o.View(res)} }
 	noted := false
 	for round := 1; ; round++ {
 		a.Written = c.Files()
 		if err := save(target, a.Written); err != nil {
 			return nil, tell(Problems(err, "Configuration can't be written"))
 		}
-		after, wrong := Open(ctx, o)
+		after, wrong := Open(ctx, draft)
 		if after == nil {
 			return nil, append(ds, wrong...)
 		}
 		// Differences go into the baseline, so that plans leave them alone. A daemon may only
 		// differ once its files are in the baseline, so plan until there are no more differences.
 		p, _ := planner.Make(ctx, after.config.Desired, after.lanes, plan.Options{Baseline: true})
+		after.Close()
 		more := p.Baseline()
 		settled := len(more) == 0 || round >= rounds
 		if settled && (noted || !adopt.NoteUndeclared(&c, p)) {
+			next, wrong = Open(ctx, o)
 			lanes.stay = false
-			return after, append(ds, wrong...)
+			return next, append(ds, wrong...)
 		}
-		after.Close()
 		c.Leave(more)
 		noted = settled
+	}
+}
+
+// draftView hides the warnings about files that will be written again: their lines may still move.
+type draftView struct{ view.Run }
+
+// Diagnostics shows only lists with errors, after which the files stay as they are.
+func (v draftView) Diagnostics(list diag.List) {
+	if list.HasErrors() {
+		v.Run.Diagnostics(list)
 	}
 }
 
