@@ -39,7 +39,7 @@ func (e backupData) object() map[string]any {
 }
 
 func (e backupData) cells() []string {
-	checked := "checked: " + cmp.Or(e.Report.Checked, "only the archive")
+	checked := "checked: " + cmp.Or(e.Report.Checked, "only the archive, because the data has an unknown format")
 	return []string{oneLine(e.Name), "from " + oneLine(e.Host+" "+e.Address), Bytes(e.Size), checked}
 }
 
