@@ -82,6 +82,7 @@ type OutlineItem struct {
 	Effects []plan.Effect `json:"effects,omitempty"`
 	Risk    plan.Risk     `json:"risk"`
 	Removal bool          `json:"removal,omitempty"`
+	Moves   bool          `json:"moves,omitempty"` // of a removal: a declared object takes its place
 	Drift   bool          `json:"drift,omitempty"`
 	Group   string        `json:"group,omitempty"`
 	Cluster string        `json:"cluster,omitempty"`

@@ -34,7 +34,8 @@ func (p *Plan) Outline() *planfile.Outline {
 			continue
 		}
 		x := planfile.OutlineItem{Addr: it.Addr, Lane: it.Lane, Source: it.Source, Within: it.Within, Action: c.Action,
-			Why: c.Why, Notes: c.Notes, Risk: c.Risk, Removal: it.Removal, Drift: it.Drift, Group: it.Group}
+			Why: c.Why, Notes: c.Notes, Risk: c.Risk, Removal: it.Removal, Drift: it.Drift, Group: it.Group,
+			Moves: it.Replacement != nil}
 		if c.IsChange() {
 			x.Path, x.UsedBy = it.Path(), c.UsedBy
 			x.Effects = c.Effects

@@ -91,6 +91,8 @@ func sectionsOf(es []*entry) []*section {
 		head, place := cmp.Or(e.Within, e.Addr.Block()), "no longer declared"
 		if !e.Source.IsZero() && e.Within != "" { // what only a ledger knows has the position of its host
 			place = fmt.Sprintf("%s:%d", e.Source.File, e.Source.Start.Line)
+		} else if e.Moves {
+			place = "previous location"
 		} else if e.Addr.Parts()[0] == "maintenance" {
 			place = "" // a command asks for it, not a block
 		}
