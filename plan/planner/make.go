@@ -44,6 +44,8 @@ type Plan struct {
 	Desired *plan.Desired
 	// Read is what the plan was made from.
 	Read *fleet.State
+	// OtherOwners are the other configurations that own declared objects, sorted by name.
+	OtherOwners []string
 
 	declared *plan.Desired   // as declared
 	forgets  bool            // hosts are forgotten

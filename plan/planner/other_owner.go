@@ -12,7 +12,8 @@ import (
 
 // claimed reports declared objects that another configuration owns. Often that is the same
 // configuration under another name: a second checkout, named after its directory, has its own
-// ledgers and locks, and would make everything again. It also fills p.neighbours and p.damaged.
+// ledgers and locks, and would make everything again. It also fills p.OtherOwners, p.neighbours
+// and p.damaged.
 func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 	if len(p.Read.Others) == 0 {
 		return nil
@@ -62,6 +63,7 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 		things[name] = append(things[name], fmt.Sprintf("the %s %s on %s", c.Kind, c.ID, r.Where()))
 	}
 	slices.Sort(names)
+	p.OtherOwners = names
 	for _, name := range names {
 		d := diag.Diagnostic{Severity: diag.Warning, Summary: "Owned by another configuration",
 			Detail: fmt.Sprintf("The configuration %q owns resources that this one also declares: %s. "+

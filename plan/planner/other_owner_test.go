@@ -55,8 +55,8 @@ func TestAdoptedByAnotherConfiguration(t *testing.T) {
 	l.Values["x"] = "1"
 	MustWalk(t, MustMake(t, declare("prod"), w, Options{}), w)
 	l.Others, l.Ledger = l.Ledger, nil
-	_, ds := planner.Make(context.Background(), declare("prod2"), w, Options{})
-	if len(ds) != 1 || ds[0].Summary != "Owned by another configuration" {
+	again, ds := planner.Make(context.Background(), declare("prod2"), w, Options{})
+	if len(ds) != 1 || ds[0].Summary != "Owned by another configuration" || len(again.OtherOwners) != 1 {
 		t.Errorf("got %v", ds)
 	}
 }

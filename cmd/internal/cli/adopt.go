@@ -18,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 func (a *app) adoptCommand() *cobra.Command {
@@ -102,13 +103,22 @@ func (a *app) adopt(ctx context.Context, f hostFlags, from inventory.Sources, di
 		v.Say("Left out " + left + ".")
 	}
 	p, more := s.Plan(ctx, plan.Options{}, view.PlanOptions{})
-	if more.HasErrors() || !p.Empty() {
-		v.Say(fmt.Sprintf("apply would make the changes above. Read them and the comments in %s/main.cf.hcl, "+
-			"correct the files where needed, then run: clusterform plan %[1]s", dir))
-	} else {
-		v.Say(fmt.Sprintf("Read the files, then run: clusterform apply %s", dir))
-	}
+	v.Say(afterAdopting(dir, p, more))
 	return exitCode(append(ds, more...))
+}
+
+// afterAdopting says what to do next, given the plan of the new configuration.
+func afterAdopting(dir string, p *planner.Plan, ds diag.List) string {
+	switch {
+	case p != nil && len(p.OtherOwners) > 0:
+		return fmt.Sprintf("Don't apply %s yet: it declares resources of another configuration (%s). Keep using "+
+			"that one, or set its name in the clusterform block of %[1]s/main.cf.hcl and run: clusterform plan %[1]s",
+			dir, strings.Join(p.OtherOwners, ", "))
+	case ds.HasErrors() || !p.Empty():
+		return fmt.Sprintf("apply would make the changes above. Read them and the comments in %s/main.cf.hcl, "+
+			"correct the files where needed, then run: clusterform plan %[1]s", dir)
+	}
+	return "Read the files, then run: clusterform apply " + dir
 }
 
 // lasting is a view that outlives a session.

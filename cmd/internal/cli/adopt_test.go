@@ -1,0 +1,15 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan/planner"
+)
+
+func TestAdoptingOwnedHostsDoesNotSuggestApply(t *testing.T) {
+	got := afterAdopting("again", &planner.Plan{OtherOwners: []string{"prod"}}, nil)
+	if strings.Contains(got, "clusterform apply") || !strings.Contains(got, "(prod)") {
+		t.Error(got)
+	}
+}
