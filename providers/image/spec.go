@@ -95,6 +95,11 @@ func (s Image) Diff(in plan.Input) plan.Change {
 		was = input
 	}
 	if now, before := images.ShortDigest(input.Digest()), shortInput(was); now != before {
+		// The build adds the builder's platform and the digests of bases, where the plan lacks them.
+		unknownPlatform := input.Platform == "" && len(s.Product.Recipe.Platforms) == 0
+		if unknownPlatform || slices.Contains(slices.Collect(maps.Values(input.Bases)), "") {
+			c.Notes = append(c.Notes, "the digest of the input is provisional; image inspect shows the final one")
+		}
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "input", Before: before, After: now})
 	}
 	for _, ref := range slices.Sorted(maps.Keys(input.Bases)) {
