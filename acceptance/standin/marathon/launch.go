@@ -96,7 +96,13 @@ func (m *Marathon) launch(i *instance, resources []task.Resource) task.Info {
 	command := object{"shell": a.Cmd != "", "value": a.Cmd, "user": a.User, "uris": uris,
 		"environment": object{"variables": variables}}
 	if len(a.Args) > 0 {
-		command["value"], command["arguments"] = a.Args[0], a.Args
+		command["arguments"] = a.Args
+		// Marathon names the program only for apps without a container (TaskBuilder.commandInfo). Mesos
+		// passes both value and arguments to Docker (src/docker/docker.cpp). The stand-in's Mesos
+		// containerizer can't run an image's entrypoint, so it needs the program too.
+		if a.Container == nil || a.Container.Type != "DOCKER" {
+			command["value"] = a.Args[0]
+		}
 	}
 	out := task.Info{ID: info.ID{Value: i.task()}, Agent: info.ID{Value: i.Agent}, Resources: resources, Command: &task.Command{}}
 	out.Volumes = i.volumes()
