@@ -327,3 +327,24 @@ func TestUpgradesGoOverStops(t *testing.T) {
 		t.Errorf("the flag is written as %q, want %q", masters, want)
 	}
 }
+
+func TestAgentsKeepTheirVersionUntilTheMastersServe(t *testing.T) {
+	w := newWorld(t)
+	w.version, w.open = "1.10.0", true
+	for _, h := range w.hosts {
+		h.Offers["mesos"] = []string{"1.10.0", "1.11.0-2.0.1"}
+	}
+	w.walk(nil, plan.Options{})
+	w.version = "1.11.0"
+	p, ds := w.plan(nil, plan.Options{})
+	if ds.HasErrors() {
+		t.Fatal(ds)
+	}
+	var order []string
+	for _, step := range p.Timeline {
+		order = append(order, strings.Join(step.Lanes, " and "))
+	}
+	if order = slices.Compact(order); !slices.Equal(order, []string{"m1", "a1"}) {
+		t.Errorf("the hosts change in the order %q", order)
+	}
+}

@@ -48,15 +48,19 @@ func (c *deployment) newHost(first *cluster.Daemons, n cluster.Node) *hostResour
 	d.Source = first.At
 	r := &hostResources{node: n, from: first.From, shared: d, empty: d.Fork(prefix, group, ""),
 		dirs: map[string]string{}, roles: map[release.Component]string{}}
+	var programs *plan.Resource
 	if r.from.OwnUnits() {
-		programs := d.Programs(r.from.Source, source.Program{Path: "sbin/mesos-master", Version: c.Version.Original()})
+		programs = d.Programs(r.from.Source, source.Program{Path: "sbin/mesos-master", Version: c.Version.Original()})
 		d.Needs = []string{d.RestartOn(programs).Key()}
 		d.Settings("start",
 			linux.File{Path: process.StartPath, Content: r.from.StartScript(), Mode: 0o755, Parents: true})
 	} else {
-		d.Install(r.from.Source, r.from.Mesos(c.Version.Original()))
+		programs = d.Install(r.from.Source, r.from.Mesos(c.Version.Original()))
 	}
-	r.programs = d.Needs[0]
+	if first.Of == release.Agent { // a version that fails on the masters must not reach an agent
+		programs.Follows = append(programs.Follows, c.mastersReady())
+	}
+	r.programs = programs.Key()
 	for _, f := range c.SharedFiles() {
 		if res := d.Settings(f.Name, f.File); f.Name == "zk" && c.Election.Ready != "" {
 			// Masters and agents get the new ZooKeeper servers once these serve.
