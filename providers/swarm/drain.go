@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -275,15 +276,18 @@ func (g gate) Diff(in plan.Input) plan.Change {
 		return c
 	}
 	before := w.incomplete()
+	own, _ := o.engine(o.Node.Name, in.Lanes[o.Node.Name])
 	complete := func(f plan.Facts) (bool, string) {
-		w, err := readWorkload(f, o.api)
-		if err != nil {
+		now, err := readWorkload(f, o.api)
+		all, other := Read[nodes](f, o.nodes())
+		if err = cmp.Or(err, other); err != nil {
 			return false, err.Error()
 		}
-		state := w.regressed(before)
+		me, _ := all.of(o.Node, own)
+		state := cmp.Or(now.missingOn(me, w), now.regressed(before))
 		return state == "", state
 	}
-	c.Ops = append(c.Ops, steps.WaitFor{What: "the services to have all their tasks", Queries: askWorkload(o.api),
-		Until: complete, Settle: 2 * time.Second, Timeout: o.rules.drainTimeout})
+	c.Ops = append(c.Ops, steps.WaitFor{What: "the services to have all their tasks", Until: complete,
+		Queries: append(askWorkload(o.api), o.nodes()), Settle: 2 * time.Second, Timeout: o.rules.drainTimeout})
 	return c
 }

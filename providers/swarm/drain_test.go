@@ -35,3 +35,32 @@ func TestDrainObeysRestartPolicy(t *testing.T) {
 		}
 	}
 }
+
+func TestGlobalServicesMustReturnToTheirNode(t *testing.T) {
+	x := service{ID: "s", Spec: ServiceSpec{Name: "edge"}}
+	x.Spec.Mode.Global = &struct{}{}
+	on := func(x service, id string) workload {
+		running := task{ServiceID: "s", NodeID: id, DesiredState: "running"}
+		running.Status.State = "running"
+		return newWorkload([]service{x}, []task{running})
+	}
+	pinned := x
+	pinned.Spec.TaskTemplate.Placement.Constraints = []string{"node.id==2"}
+	for name, c := range map[string]struct {
+		before, now  workload
+		availability string
+		waits        bool
+	}{
+		"missing":           {on(x, "1"), on(x, "2"), active, true},
+		"back":              {on(x, "1"), on(x, "1"), active, false},
+		"missing before":    {on(x, "2"), on(x, "2"), active, false},
+		"drained":           {on(x, "1"), on(x, "2"), drained, false},
+		"other constraints": {on(x, "1"), on(pinned, "2"), active, false},
+		"removed":           {on(x, "1"), workload{}, active, false},
+	} {
+		n := node{ID: "1", Spec: nodeSpec{Availability: c.availability}}
+		if state := c.now.missingOn(n, c.before); (state != "") != c.waits {
+			t.Errorf("%s: %q", name, state)
+		}
+	}
+}

@@ -161,6 +161,21 @@ func (w workload) regressed(before map[string]string) string {
 	return strings.Join(list[:min(len(list), 5)], ", ")
 }
 
+// missingOn describes a global service that ran on a node before, and has yet to run there again; "" for none. Counting
+// its tasks can't tell: while they fail, the node mostly has none that should run.
+func (w workload) missingOn(n node, before workload) string {
+	for _, x := range w.services {
+		if x.Spec.Mode.Global == nil || x.neverRestarts() || n.Spec.Availability != active || !x.Spec.admits(n) {
+			continue
+		}
+		had, _ := before.serving(x, n.ID)
+		if has, _ := w.serving(x, n.ID); had > 0 && has == 0 {
+			return fmt.Sprintf("%s no longer runs on %s (see docker service ps %[1]s)", x.Spec.Name, n.name())
+		}
+	}
+	return ""
+}
+
 // stranded returns the services that run on a node and on no other. Jobs don't count.
 func (w workload) stranded(id string) []service {
 	return slices.DeleteFunc(slices.Clone(w.services), func(x service) bool {
