@@ -458,7 +458,8 @@ func TestNoisyProfile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := files.get(testContext(t), "/etc/passwd", 0, &text); err != nil || text.String() != read(t, "/etc/passwd") {
+	profile := home + "/.bashrc"
+	if err := files.get(testContext(t), profile, 0, &text); err != nil || text.String() != read(t, profile) {
 		t.Errorf("%q, %v", &text, err)
 	}
 	sh(t, "usermod -s /usr/sbin/nologin "+user)
