@@ -192,6 +192,8 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 		return c
 	case r.exclusive:
 		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s, and starts when it has stopped there", from, here))
+		c.Notes = append(c.Notes, "downtime at a proxy: routes, VIPs and service ports only lead to it when all apps "+
+			"of this run are healthy; for the shortest gap, change no other app in this run")
 	case r.unproxied:
 		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s", from, here))
 	default:

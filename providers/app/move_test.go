@@ -81,6 +81,17 @@ func TestMovedAppNeedsInstances(t *testing.T) {
 	}
 }
 
+func TestMoveNamesTheWaitForOtherApps(t *testing.T) {
+	r := Resource{managed: managed{id: claimID("kubernetes.main", "db"), written: &declaration{}}}
+	in := plan.Input{Predecessors: []plan.Orphan{{Claim: plan.Claim{ID: claimID("marathon.main", "db")}}}}
+	for _, r.exclusive = range []bool{true, false} {
+		notes := strings.Join(r.arrival(plan.Change{Action: plan.Create}, in).Notes, "\n")
+		if strings.Contains(notes, "all apps of this run") != r.exclusive {
+			t.Errorf("if it stops first (%t), the notes are %q", r.exclusive, notes)
+		}
+	}
+}
+
 func TestMoveToIngressNamesTheLabelsThatProtected(t *testing.T) {
 	for _, c := range []struct {
 		restrictions []string
