@@ -32,6 +32,9 @@ func TestStartup(t *testing.T) {
 			env, name, args := command(lines[0])
 			args = slices.DeleteFunc(args, func(a string) bool { return strings.HasPrefix(a, "--port=") })
 			env = append(env, "MESOS_PORT="+strconv.Itoa(freePort(t)))
+			if os.Geteuid() != 0 && strings.Contains(lines[0], "cgroups/") {
+				t.Skip("only root gets the launcher for control groups by default")
+			}
 			p := start(t, name, env, args...)
 			want := strings.TrimPrefix(lines[1], "exit ")
 			if want == "running" {

@@ -20,6 +20,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -29,7 +30,7 @@ import (
 // their working directory. $DOWN and $LOCKED name hosts that do not answer, and
 // hosts whose lock somebody else holds; $ONLOCK is run by sh whenever a lock is
 // taken; $SLOW makes every batch take that many seconds. $NOSHELL names hosts that accept
-// a login, but answer no query.
+// a login, but answer no query. $EMPTY names hosts without the files and processes of this machine.
 type localWorld struct{ state string }
 
 func localHosts(*eval.Result, run.HostOptions) (run.Hosts, diag.List) {
@@ -126,6 +127,9 @@ func (l *localLane) Close() error                 { return nil }
 func (l *localLane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
 	if named("NOSHELL", l.name) {
 		return plan.Reading{}, &plan.UnreachableError{Lane: l.name, Reason: "No shell answers."}
+	}
+	if named("EMPTY", l.name) {
+		return plan.Reading{Facts: conformance.NewHost().Answer(qs)}, nil
 	}
 	m, decode := steps.CompileRead(qs, l.paths.Ledger)
 	rs, err := l.send(ctx, m)
