@@ -101,5 +101,23 @@ func settle(all []*plan.Resource) diag.List {
 			}
 		}
 	}
+	return secondEngine(all)
+}
+
+// secondEngine reports the first host whose engine two blocks install, such as agents and a swarm.
+func secondEngine(all []*plan.Resource) diag.List {
+	owners := map[[2]string]*plan.Resource{} // by host and service
+	for _, r := range all {
+		if _, isEngine := daemon.RoleOf[restart](r.Spec); !isEngine {
+			continue
+		}
+		key := [2]string{r.Lane, r.Spec.Claim().ID}
+		if first := owners[key]; first != nil {
+			return diag.Errorf(r.Source, "Two blocks manage one engine", "Both %s and %s manage Docker on %s. Move "+
+				"its settings to a top-level docker block, and write docker { engine = docker.NAME } in both.",
+				first.Addr.Block(), r.Addr.Block(), r.Lane)
+		}
+		owners[key] = r
+	}
 	return nil
 }
