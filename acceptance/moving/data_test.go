@@ -49,6 +49,11 @@ app "db" {
 const (
 	makeUploads = `mkdir -p /srv/uploads/empty && cd /srv/uploads && head -c 50M /dev/urandom >'a b' && ln 'a b' hard &&
 ln -s /etc/passwd soft && mkfifo pipe && chown -h 1234:4321 . hard soft && chmod 2750 . && chmod 4711 hard`
+	// A running container can't get another volume, so a twin with the id of its task has it.
+	addUnnamedVolume = `db=$(docker ps -q --filter name=mesos- --filter volume=/uploads) &&
+docker run -di --name mesos-twin --network none -v /pgdata/more \
+  -e "MESOS_TASK_ID=$(docker exec $db sh -c 'echo $MESOS_TASK_ID')" $(docker inspect -f '{{.Image}}' $db) sh &&
+docker exec mesos-twin sh -c 'echo 1 >/pgdata/more/table'`
 	listUploads = `cd /srv/uploads && find . -printf '%p %y %U:%G %m %n %l %Ts\n' | sort && sha256sum hard`
 )
 
@@ -67,6 +72,9 @@ func TestAcceptanceDataToSwarm(t *testing.T) {
 	l.on("w1", "rm /srv/uploads/foreign && mount -t tmpfs -o size=10m small /srv")
 	l.wantPlan(7, `needs 5\d MB.* 10 MB`)
 	l.on("w1", "umount /srv")
+	l.on("a1", addUnnamedVolume)
+	l.wantPlan(7, "the unnamed volume at /pgdata/more")
+	l.on("a1", "docker rm -fv mesos-twin")
 	l.wantPlan(0, `copies the volume /uploads: 5\d MB`, `leaves behind \S+shop_db#data#\S+ on a1`, "downtime")
 
 	t.Log("the move is killed, and given up")

@@ -251,6 +251,12 @@ func TestDataNamedAfterTheHostNeedsConsent(t *testing.T) {
 	w.wantConsent(t, "")
 }
 
+func TestVolumeOfTheImageNeedsConsent(t *testing.T) {
+	w := newRelocation()
+	w.prints = map[string]string{"a1 unnamed": "/data/tables\n"}
+	w.wantConsent(t, plan.AllowDataLoss)
+}
+
 func TestLostSearchDomainsAreNamed(t *testing.T) {
 	w := newRelocation()
 	w.start.SearchDomains = []string{"mesos"}

@@ -43,13 +43,13 @@ func (p Place) script(command string, arguments ...string) string {
 	return commands + line
 }
 
-func (p Place) query(command string) steps.Output {
-	return steps.Output{Script: p.script(command), Timeout: patience}
+func (p Place) query(command string, arguments ...string) steps.Output {
+	return steps.Output{Script: p.script(command, arguments...), Timeout: patience}
 }
 
 // read returns the lines that a command prints.
-func (p Place) read(ask plan.Ask, command string) ([]string, error) {
-	q := p.query(command)
+func (p Place) read(ask plan.Ask, command string, arguments ...string) ([]string, error) {
+	q := p.query(command, arguments...)
 	f, err := ask(q)
 	switch out, _ := q.In(f); {
 	case err != nil:
@@ -108,6 +108,15 @@ func (p Place) Namesakes(ask plan.Ask) (hostname string, entries []string, err e
 		return "", nil, err
 	}
 	return lines[0], lines[1:], nil
+}
+
+// UnnamedVolumes returns the paths at which a task on the host has files in a volume that Docker has made for it.
+func (p Place) UnnamedVolumes(ask plan.Ask, task string) ([]string, error) {
+	lines, err := p.read(ask, "unnamed", task)
+	if err != nil || lines[0] == "" {
+		return nil, err
+	}
+	return lines, nil
 }
 
 // Barrier returns the nearest directory that keeps other users out: "." for the place itself, a parent, or "".

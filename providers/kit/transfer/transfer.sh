@@ -47,6 +47,20 @@ namesakes() {
     -prune -printf '%P\n' 2>/dev/null | sort | head -n 3
 }
 
+# Prints where the Docker container of the task $2 has volumes without a name that hold files.
+unnamed() {
+  mounts='{{range .Mounts}}{{if eq (len .Name) 64}}{{.Source}}:{{println .Destination}}{{end}}{{end}}'
+  for container in $(docker ps -q --filter name=mesos- 2>/dev/null); do
+    docker inspect -f '{{range .Config.Env}}{{println .}}{{end}}' "$container" |
+      grep -qxF "MESOS_TASK_ID=$2" || continue
+    docker inspect -f "$mounts" "$container" | while IFS=: read -r source inside; do
+      if [ -n "$source" ] && [ -n "$(find "$source" -type f -size +0 -print -quit)" ]; then
+        printf '%s\n' "$inside"
+      fi
+    done
+  done | sort
+}
+
 # Prints the nearest of the directory and its parents that others can't enter; "." for the directory itself.
 barrier() {
   above=$(readlink -m -- "$1")
