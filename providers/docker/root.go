@@ -132,7 +132,9 @@ func examine(c plan.Orphan, finders ...plan.EffectFinder) plan.Spec {
 	return examined{linux.Provider().Orphans[c.Kind](c), finders}
 }
 
-func removeSettings(c plan.Orphan) plan.Spec { return examine(c, lostSettings{c.Claim}) }
+func removeSettings(c plan.Orphan) plan.Spec {
+	return examine(c, lostSettings{c.Claim}, loadedSettings{c})
+}
 
 // lostSettings is relocation for an engine that stays while one of its files goes.
 type lostSettings struct{ claim plan.Claim }
