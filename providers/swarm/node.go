@@ -133,6 +133,7 @@ func (m member) enter(in plan.Input) plan.Change {
 	old, stale := v.nodes.find(m.was)
 	if stale {
 		c.Notes = append(c.Notes, "the managers still list its old node "+old.ID+", which is removed first")
+		c.Finders = append(c.Finders, rejoin{o, old})
 	}
 	if stale || v.nodes == nil && len(v.members) > 0 {
 		c.Ops = append(c.Ops, o.remove(""))

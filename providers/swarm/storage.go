@@ -92,8 +92,8 @@ func (o operator) survey(q *plan.Inquiry, lane string) (workload, nodes) {
 	return w, all
 }
 
-// ExistingVolumes returns the finder of the options that an update sets in vain, and of the hidden data that it leaves
-// behind. The facts must have the list of nodes.
+// ExistingVolumes returns the finder of the options that an update sets in vain, and of the hidden or idle data that
+// it leaves behind. The facts must have the list of nodes.
 func (s *Swarm) ExistingVolumes(f plan.Facts, u Update) plan.EffectFinder {
 	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
 	return existingVolumes{s, u, all}
@@ -123,7 +123,7 @@ func (e existingVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effe
 			}
 		}
 	}
-	return effects
+	return append(effects, e.idle(q, after)...)
 }
 
 // ignored returns the effects of the new and changed mounts whose volumes a host has with other options.

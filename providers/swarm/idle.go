@@ -1,0 +1,60 @@
+package swarm
+
+import (
+	"path"
+	"regexp"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// A service that is new or stopped has no tasks that tell where its data is, so the plan asks the nodes.
+
+var (
+	anyTemplate  = regexp.MustCompile(`{{.*?}}`)
+	nameTemplate = regexp.MustCompile(`{{\s*\.Service\.Name\s*}}`)
+	taskIdentity = regexp.MustCompile(`\.Task\.(ID|Name)\b`)
+)
+
+// mayUse reports whether a new task of a service may get an existing volume through the mount.
+func (m mount) mayUse(service, volume string) bool {
+	pattern := anyTemplate.ReplaceAllString(nameTemplate.ReplaceAllLiteralString(m.Source, service), "*")
+	matches, _ := path.Match(pattern, volume) // Docker rejects names that aren't valid patterns
+	return matches && !taskIdentity.MatchString(m.Source)
+}
+
+// idle returns the existing volumes that the first tasks of a service may miss. after are the nodes after the plan.
+func (e existingVolumes) idle(q *plan.Inquiry, after nodes) (effects []plan.Effect) {
+	u := e.update
+	if u.From.Name == "" {
+		u.From = *u.To
+	}
+	if u.Tasks == 0 || len(u.holders(e.nodes)) > 0 { // LeftBehind checks these nodes
+		return nil
+	}
+	for _, m := range u.From.data() {
+		holders := e.nodes.where(func(n node) bool { return u.From.admits(n) && e.holds(q, n, m) })
+		if chosen := holders.where(u.To.admits); len(chosen) > 0 { // constraints may choose one of several copies
+			holders = chosen
+		}
+		for _, n := range holders {
+			if why, remedy := u.parts(m, n, after); why != "" {
+				effects = append(effects, u.From.leftBehind(m, n, why, remedy))
+			}
+		}
+	}
+	return effects
+}
+
+// holds reports whether a node is declared, answers, and has a volume of the mount.
+func (e existingVolumes) holds(q *plan.Inquiry, n node, m mount) bool {
+	host, declared := e.swarm.hostOf(n)
+	if !declared || !m.isVolume() {
+		return false
+	}
+	type volume struct{ Name string }
+	ask := e.swarm.local("/volumes")
+	f, _ := q.FactsBeyond(host, ask)
+	have, _ := Read[struct{ Volumes []volume }](f, ask)
+	return slices.ContainsFunc(have.Volumes, func(v volume) bool { return m.mayUse(e.update.To.Name, v.Name) })
+}

@@ -1,0 +1,42 @@
+package swarm
+
+import (
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+)
+
+func TestFirstTasksMayMissTheirVolume(t *testing.T) {
+	s := &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.1"}, {Name: "w2", Address: "10.0.0.2"}}}
+	all := s.planned(nil)
+	all[0].ID, all[1].ID = "1", "2"
+	listing := func(body string) plan.Facts {
+		return plan.Facts{s.local("/volumes").Key(): steps.HTTPFact{Status: 200, Body: []byte(body)}}
+	}
+	known := map[string]plan.Facts{"w1": listing(`{"Volumes":[{"Name":"db-1"}]}`), "w2": listing(`{}`)}
+	for _, c := range []struct {
+		source, constraint string
+		isNew              bool
+		want               int
+	}{
+		{"db-1", "node.role==worker", false, 1},
+		{"db-1", "node.role==worker", true, 1},
+		{"db-1", "node.hostname==w1", false, 0},
+		{"db-1", "node.hostname==w2", false, 1},
+		{"db-1", "node.hostname==w2", true, 0},
+		{"other", "node.role==worker", false, 0},
+		{"{{.Service.Name}}-{{.Task.Slot}}", "node.role==worker", false, 1},
+		{"db-{{.Task.ID}}", "node.role==worker", false, 0},
+	} {
+		u := Update{To: &ServiceSpec{Name: "db"}, Tasks: 1}
+		u.To.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: c.source}}
+		if !c.isNew {
+			u.From = *u.To
+		}
+		u.To.TaskTemplate.Placement.Constraints = []string{c.constraint}
+		if got := (existingVolumes{s, u, all}).Effects(&plan.Inquiry{Known: known}, "w1"); len(got) != c.want {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}

@@ -1,0 +1,38 @@
+package swarm
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// rejoin finds the labels and services that a host loses with its old node. The new node doesn't inherit labels,
+// because they may describe data that a reinstalled host no longer has.
+type rejoin struct {
+	operator
+	old node
+}
+
+// Effects implements plan.EffectFinder.
+func (r rejoin) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	next := r.applied(node{})
+	next.Description = r.old.Description
+	for _, name := range slices.Sorted(maps.Keys(r.old.Spec.Labels)) {
+		if _, stays := next.Spec.Labels[name]; !stays {
+			effects = append(effects, plan.Effect{Kind: plan.Drops,
+				Object: "the label " + name + "=" + r.old.Spec.Labels[name], Detail: "only the old node has it"})
+		}
+	}
+	w, all := r.survey(q, lane)
+	remaining := append(evictions{r.operator, r.old, next}.remaining(q, all), next)
+	for _, x := range w.services {
+		if x.Spec.admits(r.old) && !slices.ContainsFunc(remaining, x.Spec.admits) && !x.Spec.undeclared(q) {
+			effects = append(effects, plan.Effect{Kind: plan.Drops, Needs: plan.AllowInUse,
+				Object: "the last node of the service " + x.Spec.Name,
+				Detail: "the new node has another id and only the declared labels, so it doesn't meet the constraints",
+				Remedy: "Declare the labels, or change the constraints of " + x.Spec.Name + " first."})
+		}
+	}
+	return effects
+}
