@@ -22,9 +22,8 @@ func (l loadedSettings) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		file, original, answers := textOf(l.file.ID), textOf(l.file.Data["original"]), engine.info("Driver")
 		f, _ := q.Facts(lane, file, original, answers)
 		if output(answers, f) != "" && !sameSettings(l.file.ID, output(file, f), output(original, f)) {
-			return []plan.Effect{{Kind: plan.Drops, Object: "the settings in " + l.file.ID, Needs: plan.AllowDrops,
-				Detail: "no restart follows, so the running engine keeps using them",
-				Remedy: "To restart the engine without them, declare daemon = {} or options = [] instead."}}
+			return []plan.Effect{{Kind: plan.Keeps, Object: "the settings in " + l.file.ID,
+				Detail: "no restart follows; to restart the engine without them, declare daemon = {} or options = []"}}
 		}
 	}
 	return nil
