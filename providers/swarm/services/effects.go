@@ -16,12 +16,12 @@ const stackLabel = "com.docker.stack.namespace"
 // effects are those of giving the service a spec.
 func (a App) effects(in plan.Input, s app.State, v view, want object) []plan.Effect {
 	if !s.Exists {
-		return append(portEffects(plan.Opens, want, nil), a.unprotected(want, a.rivals(in.Facts, want)...)...)
+		return append(a.portEffects(in.Facts, nil, want), a.unprotected(want, a.rivals(in.Facts, want)...)...)
 	}
 	u := v.update(s, want)
 	u.Disposable = a.disposable
 	effects := slices.Concat(a.swarm.LeftBehind(in.Facts, u), a.unprotected(want, v.Spec),
-		a.lostProtections(v.Spec, want), portEffects(plan.Closes, v.Spec, want), portEffects(plan.Opens, want, v.Spec))
+		a.lostProtections(v.Spec, want), a.portEffects(in.Facts, v.Spec, want))
 	if s.Restarts {
 		return effects
 	}
@@ -117,7 +117,7 @@ func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
 		u.Replaces = true
 		u.Disposable = next.disposable
 	}
-	effects := append(a.swarm.LeftBehind(in.Facts, u), portEffects(plan.Closes, v.Spec, want)...)
+	effects := append(a.swarm.LeftBehind(in.Facts, u), a.closedPorts(in.Facts, v.Spec, want)...)
 	if s.Owner == "" && !adopted(in, s) {
 		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the service " + a.name,
 			Detail: v.origin(), Needs: plan.AllowTakeover,
@@ -167,21 +167,6 @@ func (r fewerTasks) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 		}
 	}
 	return nil
-}
-
-// portEffects names the fixed ports that one spec publishes and another doesn't.
-func portEffects(kind plan.EffectKind, with, without object) (effects []plan.Effect) {
-	seen := map[int]bool{}
-	for _, p := range fixedPorts(without, "host", "ingress") {
-		seen[p.PublishedPort] = true
-	}
-	for _, p := range fixedPorts(with, "host", "ingress") {
-		if !seen[p.PublishedPort] {
-			effects = append(effects, plan.Effect{Kind: kind, Object: fmt.Sprint("port ", p.PublishedPort)})
-		}
-		seen[p.PublishedPort] = true
-	}
-	return effects
 }
 
 // drops names the fields and the items of lists that one normal form has and another lacks. It shows no

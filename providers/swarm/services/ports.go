@@ -1,0 +1,67 @@
+package services
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
+)
+
+const onlyInternal = "Docker publishes no host port of a task that has only internal networks"
+
+// isolated reports whether the tasks of a spec have only internal networks. An ingress port adds the ingress network.
+func (a App) isolated(f plan.Facts, spec object) bool {
+	external := func(n object) bool { return !a.swarm.IsInternal(f, text(n, "Target")) }
+	ingress := func(p object) bool { return p["PublishMode"] != "host" }
+	joined := items(spec, networks)
+	return len(joined) > 0 && !slices.ContainsFunc(joined, external) &&
+		!slices.ContainsFunc(items(spec, ports), ingress)
+}
+
+// portNames names the fixed ports of a spec. With picked, it also names those whose number Docker picks.
+func portNames(spec object, picked bool) (names []string) {
+	for _, p := range as[[]relay.Port](get(spec, ports)) {
+		name := fmt.Sprint("port ", p.PublishedPort)
+		if p.PublishedPort == 0 {
+			name = fmt.Sprint("the host port for container port ", p.TargetPort)
+		}
+		if (picked || p.PublishedPort != 0) && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// portEffects names the ports that a change closes and opens. have is nil for a new service.
+func (a App) portEffects(f plan.Facts, have, want object) []plan.Effect {
+	effects := a.closedPorts(f, have, want)
+	was, will := a.isolated(f, have), a.isolated(f, want)
+	for _, name := range portNames(want, was || will) {
+		switch added := !slices.Contains(portNames(have, true), name); {
+		case will && added:
+			effects = append(effects, plan.Effect{Kind: plan.Drops, Object: name, Detail: onlyInternal})
+		case !will && (added || was):
+			effects = append(effects, plan.Effect{Kind: plan.Opens, Object: name})
+		}
+	}
+	return effects
+}
+
+// closedPorts names the ports that stop answering. That needs consent if want still declares the port.
+func (a App) closedPorts(f plan.Facts, have, want object) (effects []plan.Effect) {
+	if a.isolated(f, have) {
+		return nil
+	}
+	isolated := a.isolated(f, want)
+	for _, name := range portNames(have, isolated) {
+		switch {
+		case !slices.Contains(portNames(want, true), name):
+			effects = append(effects, plan.Effect{Kind: plan.Closes, Object: name})
+		case isolated:
+			effects = append(effects, plan.Effect{Kind: plan.Closes, Object: name, Detail: onlyInternal,
+				Needs: plan.AllowAccess, Remedy: "Add a network that isn't internal, or remove the port."})
+		}
+	}
+	return effects
+}

@@ -1,0 +1,50 @@
+package services
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// portChange has the bodies of an app before and after a change, and its effects on ports. A new app has no before.
+type portChange struct{ before, after, want string }
+
+func (c portChange) check(t *testing.T) {
+	t.Helper()
+	e, name := withDatabase(t), ""
+	add(e, "/networks", object{"Id": "i", "Name": "inner", "Internal": true})
+	if c.before != "" {
+		name = "name = \"plain\"\n"
+		e.service("plain")["Spec"] = declare(t, name+c.before).spec()
+	}
+	var got []string
+	for _, effect := range e.state(declare(t, name+c.after), plan.Input{}).Effects {
+		if strings.Contains(effect.Object, "port ") {
+			got = append(got, strings.TrimSuffix(effect.Name()+": "+effect.Needs, ": "))
+		}
+	}
+	if strings.Join(got, "; ") != c.want {
+		t.Errorf("%+v: %q", c, got)
+	}
+}
+
+func TestInternalNetworksClosePorts(t *testing.T) {
+	const (
+		fixed  = "port \"http\" { host = 8081 }\n"
+		picked = "port \"http\" { container = 80 }\n"
+		inner  = `swarm { networks = ["inner"] }`
+	)
+	for _, c := range []portChange{
+		{fixed, fixed + inner, "closes port 8081: access"},
+		{picked, picked + inner, "closes the host port for container port 80: access"},
+		{fixed, inner, "closes port 8081"},
+		{fixed, fixed + `swarm { networks = ["inner", "bridge"] }`, ""},
+		{fixed, fixed + "swarm {\nnetworks = [\"inner\"]\npublish_mode = \"ingress\"\n}", ""},
+		{fixed + inner, "cpus = 0.1\n" + fixed + inner, ""},
+		{fixed + inner, fixed, "opens port 8081"},
+		{"", fixed + inner, "drops port 8081"},
+	} {
+		c.check(t)
+	}
+}
