@@ -35,7 +35,7 @@ func portNames(spec object, picked bool) (names []string) {
 
 // portEffects names the ports that a change closes and opens. have is nil for a new service.
 func (a App) portEffects(f plan.Facts, have, want object) []plan.Effect {
-	effects := a.closedPorts(f, have, want)
+	effects := append(a.closedPorts(f, have, want), a.hostNetworkEffects(have, want)...)
 	was, will := a.isolated(f, have), a.isolated(f, want)
 	for _, name := range portNames(want, was || will) {
 		switch added := !slices.Contains(portNames(have, true), name); {
@@ -64,4 +64,19 @@ func (a App) closedPorts(f plan.Facts, have, want object) (effects []plan.Effect
 		}
 	}
 	return effects
+}
+
+// hostNetworkEffects names the ports that answer without being published, because tasks share their node's network.
+func (a App) hostNetworkEffects(have, want object) []plan.Effect {
+	e := plan.Effect{Kind: plan.Opens, Object: "every undeclared port of " + a.name,
+		Detail: "in the network host, its tasks listen on the addresses of their nodes"}
+	switch was := has(have, networks, "Target", hostNetwork); {
+	case was == has(want, networks, "Target", hostNetwork):
+		return nil
+	case was:
+		e.Kind, e.Detail = plan.Closes, "its tasks leave the network host"
+	case have != nil:
+		e.Needs, e.Remedy = plan.AllowAccess, "To open single ports, keep the networks and add port blocks."
+	}
+	return []plan.Effect{e}
 }

@@ -48,3 +48,15 @@ func TestInternalNetworksClosePorts(t *testing.T) {
 		c.check(t)
 	}
 }
+
+func TestHostNetworkOpensPorts(t *testing.T) {
+	const host, bridge = `swarm { networks = ["host"] }`, `swarm { networks = ["bridge"] }`
+	for _, c := range []portChange{
+		{bridge, host, "opens every undeclared port of plain: access"},
+		{host, bridge, "closes every undeclared port of plain"},
+		{host, "cpus = 0.1\n" + host, ""},
+		{"", host, "opens every undeclared port of web"},
+	} {
+		c.check(t)
+	}
+}
