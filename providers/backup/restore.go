@@ -256,6 +256,9 @@ func (e estate) surround(configuration string, service *plan.Resource, s daemon.
 		if list, recorded := e.Copies[store.Name].Workloads[store.Name]; recorded && store.Forgets != nil {
 			cost.Finders = append(slices.Clip(cost.Finders), store.Forgets(list))
 		}
+		if c := e.Copies[store.Name]; store.Reverts != nil {
+			cost.Finders = slices.Concat(cost.Finders, store.Reverts(c.NodeStates, c.Workloads[store.Name]))
+		}
 		if store.Readmits != nil {
 			cost.Finders = append(slices.Clip(cost.Finders), store.Readmits(e.Copies[store.Name].Tokens))
 		}

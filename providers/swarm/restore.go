@@ -4,9 +4,11 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
@@ -55,6 +57,82 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 			unnamed.host, unnamed.spared = host, spared
 			effects = append(effects, unnamed.Effects(q, host)...)
 		}
+	}
+	return effects
+}
+
+// revertedNodes finds the nodes that get another availability or other labels from a backup, and the services that
+// can't run afterwards. The data of tasks that move is left to newerTasks.
+type revertedNodes struct {
+	m      member
+	states map[string]census.Node
+	backup []census.Workload
+}
+
+// Effects implements plan.EffectFinder.
+func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	api := r.m.Engines(r.m.Node.Name)
+	f, _ := q.Facts(lane, append(askWorkload(api), r.m.local("/nodes"))...)
+	all, _ := Read[nodes](f, r.m.local("/nodes")) // the plan notes that the swarm doesn't answer
+	w, _ := readWorkload(f, api)
+	var restored, changed nodes
+	for _, n := range all {
+		then, recorded := r.states[n.ID]
+		if !recorded {
+			continue
+		}
+		if lost := n.revertedTo(then); lost != nil {
+			effects, changed = append(effects, lost...), append(changed, n)
+		}
+		n.Spec.Availability, n.Spec.Labels = then.Availability, then.Labels
+		restored = append(restored, n)
+	}
+	for _, x := range w.services {
+		on, affected := changed.find(func(n node) bool { return w.placed(x, n.ID) })
+		if affected && r.strands(x, w, restored) {
+			effects = append(effects, plan.Effect{Kind: plan.Stops, Object: "the service " + x.Spec.Name,
+				Detail: "it runs on " + on.name() + ", and no active node meets its constraints after the restore",
+				Needs:  plan.AllowInUse,
+				Remedy: "After the restore, run clusterform apply to give the nodes their declared settings."})
+		}
+	}
+	return effects
+}
+
+// strands reports whether the backup wants tasks of a service, and none of the restored nodes can run one.
+func (r revertedNodes) strands(x service, w workload, restored nodes) bool {
+	then, _ := providers.First(r.backup, func(b census.Workload) bool { return b.Name == x.Spec.Name })
+	x.Spec.TaskTemplate.Placement.Constraints = then.Constraints
+	usable := restored.where(func(n node) bool {
+		survives := func(t task) bool {
+			return t.NodeID == n.ID && !n.votes() &&
+				slices.ContainsFunc(then.Tasks, func(old census.Task) bool { return old.ID == t.ID })
+		}
+		keepsTask := n.Spec.Availability == paused && slices.ContainsFunc(w.tasks[x.ID], survives)
+		return n.ready() && (n.Spec.Availability == active || keepsTask)
+	})
+	return (then.Wanted > 0 || then.Kind == census.PerNode) && !x.fits(usable)
+}
+
+// revertedTo names the settings of the node that differ in a backup.
+func (n node) revertedTo(then census.Node) (effects []plan.Effect) {
+	compare := func(setting, now, then string) {
+		if now != then {
+			effects = append(effects, plan.Effect{Kind: plan.Drops,
+				Object: "the present " + setting + " of the node " + n.name(),
+				Detail: "it goes back from " + now + " to " + then})
+		}
+	}
+	compare("availability", n.Spec.Availability, then.Availability)
+	label := func(labels map[string]string, name string) string {
+		if value, set := labels[name]; set {
+			return strconv.Quote(value)
+		}
+		return "unset"
+	}
+	names := slices.AppendSeq(slices.Collect(maps.Keys(n.Spec.Labels)), maps.Keys(then.Labels))
+	for _, name := range providers.SortedSet(names) {
+		compare("label "+name, label(n.Spec.Labels, name), label(then.Labels, name))
 	}
 	return effects
 }

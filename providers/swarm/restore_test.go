@@ -58,3 +58,41 @@ func TestRestoreNamesRevokedTokens(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreNamesRevertedNodes(t *testing.T) {
+	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	f, api := plan.Facts{}, m.Engines("m1")
+	answers := func(q steps.Ask, text string) { f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)} }
+	setNode := func(availability, disk string) {
+		answers(m.local("/nodes"), `[{"ID": "1", "Status": {"State": "ready"}, "Spec": {"Availability": "active"}},
+			{"ID": "2", "Status": {"State": "ready"},
+			"Spec": {"Availability": "`+availability+`", "Labels": {"disk": "`+disk+`"}}}]`)
+	}
+	answers(askTasks(api), `[{"ID": "new", "ServiceID": "s", "NodeID": "2"}]`)
+	answers(Get(api, "/services"), `[{"ID": "s", "Spec": {"Name": "db"}}]`)
+	pinned := []string{"node.labels.disk==ssd"}
+	for _, c := range []struct {
+		availability, disk, task string
+		constraints              []string
+		want                     string
+	}{
+		{active, "ssd", "old", pinned, ""},
+		{drained, "ssd", "old", pinned, "drops() stops(in-use)"},
+		{drained, "ssd", "old", nil, "drops()"},
+		{paused, "ssd", "old", pinned, "drops() stops(in-use)"},
+		{paused, "ssd", "new", pinned, "drops()"},
+		{active, "hdd", "old", pinned, "drops() stops(in-use)"},
+	} {
+		setNode(c.availability, c.disk)
+		db := census.Workload{Name: "db", Wanted: 1, Constraints: c.constraints, Tasks: []census.Task{{ID: c.task}}}
+		finder := revertedNodes{m, m.replica(f).NodeStates, []census.Workload{db}}
+		setNode(active, "ssd")
+		var got []string
+		for _, e := range finder.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"m1": f}}, "m1") {
+			got = append(got, string(e.Kind)+"("+e.Needs+")")
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}

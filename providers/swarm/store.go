@@ -69,6 +69,9 @@ func (m member) store(e *docker.Engine) daemon.Store {
 	s.Interrupts = []plan.EffectFinder{e.Interruption(m.Node.Name), interruption{m}}
 	s.Disconnects = func(nodes map[string]string) plan.EffectFinder { return disconnection{m.Swarm, nodes} }
 	s.Forgets = func(list []census.Workload) plan.EffectFinder { return newerTasks{m, list} }
+	s.Reverts = func(states map[string]census.Node, list []census.Workload) []plan.EffectFinder {
+		return []plan.EffectFinder{revertedNodes{m, states, list}}
+	}
 	s.Readmits = func(tokens map[string]string) plan.EffectFinder { return revokedTokens{m.Swarm, tokens} }
 	if m.rules.autolock.V {
 		s.Caveat = withAutolock
@@ -152,9 +155,10 @@ func (m member) replica(f plan.Facts) daemon.Replica {
 		}
 	}
 	all, err := Read[nodes](f, m.local("/nodes"))
-	r.Nodes = map[string]string{}
+	r.Nodes, r.NodeStates = map[string]string{}, map[string]census.Node{}
 	for _, n := range all {
 		r.Nodes[n.ID] = authorityOf(f)
+		r.NodeStates[n.ID] = census.Node{Availability: n.Spec.Availability, Labels: n.Spec.Labels}
 	}
 	me, _ := all.find(func(n node) bool { return n.address() == m.Address && n.reachable() })
 	switch {

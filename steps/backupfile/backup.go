@@ -70,6 +70,8 @@ type Entry struct {
 	Last    uint64 `json:"last_transaction,omitempty,string"`
 	// Nodes are those that the data admits, by id, each with the digest of the authority that it must trust.
 	Nodes map[string]string `json:"nodes,omitempty"`
+	// NodeStates are by the ids in Nodes. Backups of earlier releases lack them.
+	NodeStates map[string]census.Node `json:"node_states,omitempty"`
 	// Tokens has the digests of the tokens that let a host join, by CLUSTER/ROLE.
 	Tokens map[string]string `json:"tokens,omitempty"`
 	// Workloads are by the address of their scheduler. One that is missing wasn't recorded.

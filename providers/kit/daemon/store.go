@@ -51,6 +51,8 @@ type Store struct {
 	Disconnects func(nodes map[string]string) plan.EffectFinder
 	// Forgets finds the data of the tasks that a copy with these workloads doesn't have. May be nil.
 	Forgets func([]census.Workload) plan.EffectFinder
+	// Reverts finds the effects of going back to these Replica.NodeStates and workloads. May be nil.
+	Reverts func(map[string]census.Node, []census.Workload) []plan.EffectFinder
 	// Readmits finds the revoked tokens in a copy with these Replica.Tokens. May be nil.
 	Readmits func(tokens map[string]string) plan.EffectFinder
 	// Instead has the keys of resources whose work these operations do. A restore leaves them alone.
@@ -75,8 +77,9 @@ type Replica struct {
 	// Last is the last transaction that it knows, 0 if it doesn't tell.
 	Last    uint64
 	Version string
-	// Nodes and Tokens are for backupfile.Entry. They may be nil.
+	// Nodes, Tokens and NodeStates are for backupfile.Entry. They may be nil.
 	Nodes, Tokens map[string]string
+	NodeStates    map[string]census.Node
 }
 
 // With returns the service with data that belongs into backups.

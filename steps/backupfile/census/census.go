@@ -31,6 +31,12 @@ type Workload struct {
 	Constraints []string `json:"constraints,omitzero"`
 }
 
+// Node has the settings of a node of Swarm that a restore brings back.
+type Node struct {
+	Availability string            `json:"availability"`
+	Labels       map[string]string `json:"labels,omitempty"`
+}
+
 // Routers is the limit of Workload.Traefik that has the labels which ask for a route.
 const Routers = "routers"
 
