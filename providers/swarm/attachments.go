@@ -2,11 +2,13 @@ package swarm
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
 // attachments finds the containers of docker run or Compose that have joined a network of the swarm. They lose it when
@@ -16,33 +18,57 @@ type attachments struct {
 	away  absence // brief for a restart of the engine
 }
 
-// Effects implements plan.EffectFinder. An engine that doesn't answer runs no containers.
-func (a attachments) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+// attached is a running container, other than a task, on networks of the swarm.
+type attached struct {
+	id, name  string
+	addresses map[string]string // by network; "" unless it is an overlay, whose addresses the managers assign
+}
+
+// attachedOn lists the attached containers of a host. An engine that doesn't answer runs no containers.
+func (s *Swarm) attachedOn(q *plan.Inquiry, lane string) (list []attached) {
 	type container struct {
+		ID              string
 		Names           []string
 		Labels          map[string]string
-		NetworkSettings struct{ Networks map[string]struct{} }
+		NetworkSettings struct {
+			Networks map[string]struct{ IPAddress string }
+		}
 	}
-	askContainers, askNetworks := a.swarm.local("/containers/json"), a.swarm.local("/networks")
+	askContainers, askNetworks := s.local("/containers/json"), s.local("/networks")
 	f, _ := q.Facts(lane, askContainers, askNetworks)
 	containers, _ := Read[[]container](f, askContainers)
-	networks, _ := Read[[]struct{ Name, Scope string }](f, askNetworks)
+	networks, _ := Read[[]struct{ Name, Scope, Driver string }](f, askNetworks)
 	for _, c := range containers {
-		var joined []string
+		addresses := map[string]string{}
 		for _, n := range networks {
-			if _, has := c.NetworkSettings.Networks[n.Name]; has && n.Scope == "swarm" {
-				joined = append(joined, n.Name)
+			if endpoint, has := c.NetworkSettings.Networks[n.Name]; has && n.Scope == "swarm" {
+				addresses[n.Name] = ""
+				if n.Driver == "overlay" {
+					addresses[n.Name] = endpoint.IPAddress
+				}
 			}
 		}
-		name := strings.TrimPrefix(cmp.Or(c.Names...), "/")
-		// The service of a container block starts it again, and ends with a destroy.
-		unit, _ := steps.Service{Name: name}.In(f)
-		spared := unit.Loaded && (a.away == brief || q.Destroy)
-		if joined != nil && c.Labels[serviceLabel] == "" && !spared {
-			effects = append(effects, a.effect(name, slices.Min(joined)))
+		if len(addresses) > 0 && c.Labels[serviceLabel] == "" {
+			list = append(list, attached{c.ID, strings.TrimPrefix(cmp.Or(c.Names...), "/"), addresses})
 		}
 	}
-	slices.SortFunc(effects, func(a, b plan.Effect) int { return cmp.Compare(a.Object, b.Object) })
+	slices.SortFunc(list, func(a, b attached) int { return cmp.Compare(a.name, b.name) })
+	return list
+}
+
+func (c attached) networks() []string { return slices.Sorted(maps.Keys(c.addresses)) }
+
+// Effects implements plan.EffectFinder.
+func (a attachments) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	f, _ := q.Facts(lane)
+	for _, c := range a.swarm.attachedOn(q, lane) {
+		// The service of a container block starts it again, and ends with a destroy.
+		unit, _ := steps.Service{Name: c.name}.In(f)
+		spared := unit.Loaded && (a.away == brief || q.Destroy)
+		if !spared {
+			effects = append(effects, a.effect(c.name, c.networks()[0]))
+		}
+	}
 	return effects
 }
 
@@ -55,4 +81,71 @@ func (a attachments) effect(container, network string) plan.Effect {
 		e.Remedy = "Stop the container first, and start it after the run."
 	}
 	return e
+}
+
+// askAttachments lists the hidden tasks with which managers reserve the addresses of attached containers.
+func (s *Swarm) askAttachments() steps.Ask {
+	return s.local("/tasks" + filter("runtime", "attachment"))
+}
+
+// reservedAddresses returns census.Node.Attachments.
+func (s *Swarm) reservedAddresses(f plan.Facts, nodeID string) map[string][]string {
+	type reservation struct {
+		NodeID              string
+		Spec                struct{ NetworkAttachmentSpec struct{ ContainerID string } }
+		NetworksAttachments []struct{ Addresses []string }
+	}
+	list, err := cached[[]reservation](s, "", f, s.askAttachments())
+	if err != nil {
+		return nil
+	}
+	reserved := map[string][]string{}
+	for _, r := range list {
+		for _, network := range r.NetworksAttachments {
+			if id := r.Spec.NetworkAttachmentSpec.ContainerID; r.NodeID == nodeID {
+				reserved[id] = append(reserved[id], network.Addresses...)
+			}
+		}
+	}
+	return reserved
+}
+
+// newerAttachments finds the containers on workers whose addresses a backup doesn't reserve. They keep running, and the
+// restored manager hands out their addresses again.
+type newerAttachments struct {
+	swarm  *Swarm
+	states map[string]census.Node
+}
+
+// Effects implements plan.EffectFinder. It asks the workers, so it needs no quorum.
+func (a newerAttachments) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	for _, n := range a.swarm.Nodes {
+		f, _ := q.FactsBeyond(n.Name, a.swarm.local("/info"))
+		own, _ := a.swarm.engine(n.Name, f)
+		reserved := a.states[own.Swarm.NodeID].Attachments
+		if n.Name == lane || reserved == nil {
+			continue
+		}
+		for _, c := range a.swarm.attachedOn(q, n.Name) {
+			if network := c.unreserved(reserved[c.id]); network != "" {
+				effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
+					Object: "the container " + c.name + " on " + n.Name,
+					Detail: "it joined the network " + network + " after the backup, so the swarm may give its " +
+						"address " + c.addresses[network] + " to a task",
+					Remedy: "Stop the container first, and start it after the restore."})
+			}
+		}
+	}
+	return effects
+}
+
+// unreserved returns a network on which the container has none of these addresses (in CIDR notation); "" for none.
+func (c attached) unreserved(reserved []string) string {
+	for _, network := range c.networks() {
+		same := func(cidr string) bool { return strings.HasPrefix(cidr, c.addresses[network]+"/") }
+		if c.addresses[network] != "" && !slices.ContainsFunc(reserved, same) {
+			return network
+		}
+	}
+	return ""
 }

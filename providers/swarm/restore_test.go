@@ -96,3 +96,29 @@ func TestRestoreNamesRevertedNodes(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreNamesNewerAttachments(t *testing.T) {
+	m, f := member{Swarm: &Swarm{Nodes: []Node{{Name: "m1"}, {Name: "w1"}}}}, plan.Facts{}
+	answers := func(q steps.Ask, text string) { f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)} }
+	answers(m.local("/info"), `{"Swarm": {"NodeID": "2"}}`)
+	answers(m.local("/nodes"), `[{"ID": "2"}]`)
+	answers(m.local("/networks"), `[{"Name": "back", "Scope": "swarm", "Driver": "overlay"},
+		{"Name": "lan", "Scope": "swarm", "Driver": "macvlan"}]`)
+	answers(m.local("/containers/json"), `[{"Id": "c", "Names": ["/tool"],
+		"NetworkSettings": {"Networks": {"back": {"IPAddress": "10.0.1.5"}, "lan": {"IPAddress": "10.9.0.2"}}}}]`)
+	reserves := func(id, address string) string {
+		return `[{"NodeID": "2", "Spec": {"NetworkAttachmentSpec": {"ContainerID": "` + id + `"}},
+			"NetworksAttachments": [{"Addresses": ["` + address + `/24"]}]}]`
+	}
+	for tasks, want := range map[string]int{
+		"[]": 1, "unreadable": 0,
+		reserves("c", "10.0.1.5"): 0, reserves("c", "10.0.1.50"): 1, reserves("other", "10.0.1.5"): 1,
+	} {
+		answers(m.askAttachments(), tasks)
+		finder := newerAttachments{m.Swarm, m.replica(f).NodeStates}
+		got := finder.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"m1": f, "w1": f}}, "m1")
+		if len(got) != want || want > 0 && got[0].Needs != plan.AllowInUse {
+			t.Errorf("%s: %+v", tasks, got)
+		}
+	}
+}

@@ -60,7 +60,7 @@ func (m member) store(e *docker.Engine) daemon.Store {
 		Flush:   []plan.Operation{operator{m, m.Engines(m.Node.Name)}.commitLast()},
 		Started: []plan.Operation{operator{m, m.API()}.force()},
 		Queries: []plan.Query{m.local("/nodes"), m.local("/info"), m.local("/services"), m.local("/swarm"),
-			writtenRoot, authority},
+			m.askAttachments(), writtenRoot, authority},
 		Repair: "Don't restart these managers: they may have the data only in memory.",
 		Loses: "Services, secrets, configs and nodes go back to the backup, and the swarm ends the tasks that " +
 			"started since then. Containers on the manager stop. If you have rotated a join token since, " +
@@ -70,7 +70,7 @@ func (m member) store(e *docker.Engine) daemon.Store {
 	s.Disconnects = func(nodes map[string]string) plan.EffectFinder { return disconnection{m.Swarm, nodes} }
 	s.Forgets = func(list []census.Workload) plan.EffectFinder { return newerTasks{m, list} }
 	s.Reverts = func(states map[string]census.Node, list []census.Workload) []plan.EffectFinder {
-		return []plan.EffectFinder{revertedNodes{m, states, list}}
+		return []plan.EffectFinder{revertedNodes{m, states, list}, newerAttachments{m.Swarm, states}}
 	}
 	s.Readmits = func(tokens map[string]string) plan.EffectFinder { return revokedTokens{m.Swarm, tokens} }
 	if m.rules.autolock.V {
@@ -158,7 +158,8 @@ func (m member) replica(f plan.Facts) daemon.Replica {
 	r.Nodes, r.NodeStates = map[string]string{}, map[string]census.Node{}
 	for _, n := range all {
 		r.Nodes[n.ID] = authorityOf(f)
-		r.NodeStates[n.ID] = census.Node{Availability: n.Spec.Availability, Labels: n.Spec.Labels}
+		r.NodeStates[n.ID] = census.Node{Availability: n.Spec.Availability, Labels: n.Spec.Labels,
+			Attachments: m.reservedAddresses(f, n.ID)}
 	}
 	me, _ := all.find(func(n node) bool { return n.address() == m.Address && n.reachable() })
 	switch {

@@ -35,6 +35,9 @@ type Workload struct {
 type Node struct {
 	Availability string            `json:"availability"`
 	Labels       map[string]string `json:"labels,omitempty"`
+	// Attachments has the addresses that the swarm reserves for containers other than tasks, by container id.
+	// It is nil if they are unknown.
+	Attachments map[string][]string `json:"attachments,omitzero"`
 }
 
 // Routers is the limit of Workload.Traefik that has the labels which ask for a route.
