@@ -58,17 +58,22 @@ func (sh *shipment) checkHostname(v Volume, from transfer.Place) error {
 	return err
 }
 
-// checkUnnamed adds the effect of the volumes that the task's image declares. Mesos deletes them with its container.
+// checkUnnamed checks the task whose data is copied. Unlike withOldHosts, it fails if that can't be read.
 func (sh *shipment) checkUnnamed(from transfer.Place) error {
 	tasks, err := sh.from.App.Tasks(sh.ask(sh.from.lane), false)
 	if err != nil || len(tasks) == 0 {
 		return err
 	}
-	paths, err := from.UnnamedVolumes(sh.ask(from.Host), tasks[0].ID)
+	return sh.checkUnnamedOf(tasks[0], from.Host)
+}
+
+// checkUnnamedOf adds the effect of the volumes that a task's image declares. Mesos deletes them with its container.
+func (sh *shipment) checkUnnamedOf(task Instance, host string) error {
+	paths, err := transfer.Place{Host: host, Dir: "/"}.UnnamedVolumes(sh.ask(host), task.ID)
 	for _, inside := range paths {
 		e := plan.Effect{Kind: plan.Deletes, Needs: plan.AllowDataLoss, Object: "the unnamed volume at " + inside,
 			Detail: "it has files, which aren't copied, and goes with the old container",
-			Remedy: "Dump that data into a copied volume first, and restore it after the move."}
+			Remedy: "If the app needs that data, dump it first, and restore it after the move."}
 		listed := slices.ContainsFunc(sh.effects, func(other plan.Effect) bool { return other.Object == e.Object })
 		if !listed && providers.UseOf(inside) == providers.DataPath {
 			sh.effects = append(sh.effects, e)

@@ -20,6 +20,7 @@ type relocation struct {
 	source, staged, target int
 	stage, record          string
 	free                   int
+	copiesNothing          bool
 	start                  Start
 	neighbour              Mount
 	prints                 map[string]string // by host and command of package transfer
@@ -57,6 +58,9 @@ func (w *relocation) plan() plan.Change {
 	next.written.in.World = &providers.World{Hosts: hosts}
 	next.node = hosts["w1"]
 	next.volumes = []Volume{{Path: "/data", Host: set("/srv/db"), Data: set(copyData), Node: set("w1")}}
+	if w.copiesNothing {
+		next.volumes = nil
+	}
 	removal := &plan.Resource{Spec: Resource{App: w, managed: managed{id: "marathon.main:db"}}}
 	in := plan.Input{Predecessors: []plan.Orphan{{Removal: removal}}, Lanes: map[string]plan.Facts{"a1": {}, "w1": {}}}
 	if w.owned {
@@ -67,7 +71,7 @@ func (w *relocation) plan() plan.Change {
 	maps.Copy(answers, w.prints)
 	deploy := plan.Change{Action: plan.Create, Ops: []plan.Operation{steps.Call{What: "deploy db"}}}
 	for {
-		c := next.withSearchDomains(next.withData(deploy, in, State{Asked: true, Exists: w.started}), in)
+		c := next.withOldHosts(next.withData(deploy, in, State{Asked: true, Exists: w.started}), in)
 		if len(c.Wants) == 0 {
 			return c
 		}
@@ -254,7 +258,11 @@ func TestDataNamedAfterTheHostNeedsConsent(t *testing.T) {
 func TestVolumeOfTheImageNeedsConsent(t *testing.T) {
 	w := newRelocation()
 	w.prints = map[string]string{"a1 unnamed": "/data/tables\n"}
-	w.wantConsent(t, plan.AllowDataLoss)
+	for _, w.copiesNothing = range []bool{false, true} {
+		w.wantConsent(t, plan.AllowDataLoss)
+	}
+	w.prints["a1 unnamed"] = "/var/cache/pages\n"
+	w.wantConsent(t, "")
 }
 
 func TestLostSearchDomainsAreNamed(t *testing.T) {

@@ -1,0 +1,83 @@
+package app
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Tasks on Mesos have things on their agent that no definition shows: search domains, and the volumes of their image.
+
+var (
+	askSearchDomains = steps.Output{Script: `grep -E '^(search|domain)' /etc/resolv.conf | tail -n 1`}
+	zoneOfMesos      = regexp.MustCompile(`(^|\.)(mesos|marathon|thisdcos)(\.|$)`)
+)
+
+// start returns what the platform gives the first container, as far as it tells.
+func (r Resource) start() Start {
+	if s, tells := r.App.(Starter); tells {
+		return s.Starts("")
+	}
+	return Start{}
+}
+
+// withOldHosts names what a moving app leaves on its agents. It skips unreadable hosts.
+func (r Resource) withOldHosts(c plan.Change, in plan.Input) plan.Change {
+	if c.Action != plan.Create || r.written == nil || len(c.Wants) > 0 {
+		return c
+	}
+	sh := &shipment{Resource: r, in: in, wants: map[string][]plan.Query{}, effects: slices.Clip(c.Effects)}
+	tasks := sh.oldTasks()
+	for _, host := range slices.Sorted(maps.Keys(tasks)) {
+		if sh.notes == nil {
+			sh.checkSearchDomains(host)
+		}
+		_ = sh.checkUnnamedOf(tasks[host], host)
+	}
+	c.Effects, c.Notes = sh.effects, append(c.Notes, sh.notes...)
+	if len(sh.wants) > 0 {
+		c.Wants = sh.wants
+	}
+	return c
+}
+
+// checkSearchDomains notes the domains of Mesos that the app stops searching.
+func (sh *shipment) checkSearchDomains(host string) {
+	f, _ := sh.ask(host)(askSearchDomains)
+	line, _ := askSearchDomains.In(f)
+	lost := slices.DeleteFunc(strings.Fields(string(line.Stdout)), func(domain string) bool {
+		return !zoneOfMesos.MatchString(domain) || slices.Contains(sh.start().SearchDomains, domain)
+	})
+	if len(lost) > 0 {
+		sh.notes = append(sh.notes, fmt.Sprintf("%s searches %s for short names, and the new tasks don't inherit "+
+			"that. If the app uses short names, give it these search domains; see docs/apps/names.md", host,
+			strings.Join(lost, ", ")))
+	}
+}
+
+// oldTasks returns one task for each declared host that runs the app on a platform of Mesos that it leaves.
+func (sh *shipment) oldTasks() map[string]Instance {
+	found := map[string]Instance{}
+	for _, claim := range sh.in.Predecessors {
+		if claim.Removal == nil || platformOf(claim.ID) == platformOf(sh.id) {
+			continue
+		}
+		old, _ := claim.Removal.Spec.(Resource)
+		if _, isSource := old.App.(Source); !isSource {
+			continue
+		}
+		tasks, _ := old.App.Tasks(sh.ask(claim.Removal.Lane), false) // its removal reports an unreadable platform
+		for name, host := range sh.written.in.World.Hosts {
+			runsThere := func(t Instance) bool { return t.Host == name || t.Host == host.Address }
+			if at := slices.IndexFunc(tasks, runsThere); at >= 0 {
+				found[name] = tasks[at]
+			}
+		}
+	}
+	return found
+}
