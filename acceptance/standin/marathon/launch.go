@@ -152,11 +152,14 @@ func (i *instance) inDocker() object {
 		docker["network"] = "BRIDGE"
 	}
 	var mappings, volumes []any
+	hostPorts := i.Ports
 	for _, p := range c.PortMappings {
 		if p.HostPort != nil {
 			for protocol := range strings.SplitSeq(p.Protocol, ",") {
-				mappings = append(mappings, object{"host_port": i.Ports[len(mappings)], "container_port": p.ContainerPort, "protocol": protocol})
+				mappings = append(mappings, object{"host_port": hostPorts[0], "container_port": p.ContainerPort,
+					"protocol": protocol})
 			}
+			hostPorts = hostPorts[1:]
 		}
 	}
 	docker["port_mappings"] = mappings
