@@ -25,6 +25,7 @@ func allBytes() []byte {
 }
 
 func TestWriteThenRead(t *testing.T) {
+	needRoot(t)
 	contents := map[string][]byte{
 		"empty": {}, "text": []byte("a line\n"), "no newline": []byte("a"), "newlines": []byte("\n\n\n"),
 		"bytes": allBytes(), "nul": {0}, "percent": []byte("%s %d \\n \\000 $x `y` ' '' \""), "zeros": make([]byte, 5000),
@@ -157,6 +158,7 @@ func TestAwkwardNames(t *testing.T) {
 }
 
 func TestSecretFile(t *testing.T) {
+	needRoot(t)
 	eachShell(t, func(t *testing.T, sh []string) {
 		dir := t.TempDir()
 		p := filepath.Join(dir, "s")

@@ -79,6 +79,7 @@ func TestFetchAndUnpack(t *testing.T) {
 // A directory that an archive is unpacked into anew is the old one until the new one
 // is complete, and the old one can be put back.
 func TestUnpackAnew(t *testing.T) {
+	needRoot(t)
 	eachShell(t, func(t *testing.T, sh []string) {
 		dir := t.TempDir()
 		app := dir + "/opt/it's"

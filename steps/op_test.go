@@ -83,6 +83,7 @@ func TestCompileOpRefuses(t *testing.T) {
 }
 
 func TestDirsLinksAndRemoval(t *testing.T) {
+	needRoot(t)
 	eachShell(t, func(t *testing.T, sh []string) {
 		dir := t.TempDir()
 		p := func(n string) string { return filepath.Join(dir, n) }
@@ -116,6 +117,7 @@ func TestDirsLinksAndRemoval(t *testing.T) {
 }
 
 func TestBackupAndRestore(t *testing.T) {
+	needRoot(t)
 	eachShell(t, func(t *testing.T, sh []string) {
 		dir := t.TempDir()
 		p := func(n string) string { return filepath.Join(dir, n) }

@@ -112,3 +112,11 @@ func names(t *testing.T, dir string) string {
 	}
 	return strings.Join(out, " ")
 }
+
+// needRoot skips a test whose files belong to root or others, or are read-only while they are written.
+func needRoot(t *testing.T) {
+	t.Helper()
+	if os.Getuid() != 0 {
+		t.Skip("the owners and modes of its files need root")
+	}
+}

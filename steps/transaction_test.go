@@ -65,6 +65,7 @@ func installation(name, version string) Install {
 // Packages of several resources are installed by one call of apt-get, and what belongs to
 // one of them is done for it.
 func TestPackagesAreInstalledInOneTransaction(t *testing.T) {
+	needRoot(t)
 	eachShell(t, func(t *testing.T, sh []string) {
 		h := packagesHost(t)
 		out := h.batch(t, sh,

@@ -81,6 +81,7 @@ func TestUnreadableIsNotAbsent(t *testing.T) {
 }
 
 func TestWithoutStat(t *testing.T) {
+	needRoot(t)
 	dir := t.TempDir()
 	h := newFakeHost(t, nil)
 	path := tools(t, h)

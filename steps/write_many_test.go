@@ -82,6 +82,7 @@ func TestUnpackBesideOthers(t *testing.T) {
 }
 
 func TestManyFiles(t *testing.T) {
+	needRoot(t)
 	eachShell(t, func(t *testing.T, sh []string) {
 		dir := t.TempDir()
 		p := func(n string) string { return filepath.Join(dir, n) }
@@ -149,6 +150,7 @@ func TestManyFiles(t *testing.T) {
 // Directories that follow one another are made by one process, and each fails or
 // succeeds on its own.
 func TestManyDirectories(t *testing.T) {
+	needRoot(t)
 	eachShell(t, func(t *testing.T, sh []string) {
 		dir := t.TempDir()
 		p := func(n string) string { return filepath.Join(dir, n) }

@@ -61,6 +61,9 @@ func tree(t *testing.T, dir string) map[string]string {
 		if err != nil || e.IsDir() {
 			return err
 		}
+		if err := os.Chmod(p, 0o600); err != nil { // the files of random images have the mode 0
+			return err
+		}
 		b, err := os.ReadFile(p)
 		out[strings.TrimPrefix(p, dir)] = string(b)
 		return err

@@ -62,6 +62,7 @@ func TestUnpack(t *testing.T) {
 	if err := unpack(&b, dir); err != nil {
 		t.Fatal(err)
 	}
+	defer os.Chmod(filepath.Join(dir, "d"), 0o700) // otherwise only root can remove its files
 	if info, err := os.Stat(filepath.Join(dir, "d/h")); err != nil || info.Mode()&os.ModeSetuid == 0 {
 		t.Errorf("%v %v", info, err)
 	}
