@@ -144,6 +144,7 @@ func (l database) move(t *testing.T, kills ...string) {
 	}
 	suite.Want(t, l.marathon("GET", "/v2/apps/shop/db", ""), `"instances": ?0`)
 	l.on("a1", "test -s /var/lib/mesos/volumes/roles/apps/*/global/pg_control")
+	l.Run(0, "app", "exec", "db", "--", "sh", "-c", `test "$MESOS_SANDBOX/data/PG_VERSION" -ef /pgdata/PG_VERSION`)
 
 	t.Log("the block loses the traces of the move")
 	l.Run(0, "app", "rewrite")

@@ -33,7 +33,7 @@ func (sh *shipment) checkLinks(v Volume, from transfer.Place) error {
 		within := func(dir string) bool { return strings.HasPrefix(target+"/", path.Clean(dir)+"/") }
 		return providers.UseOf(target) != providers.DataPath ||
 			slices.ContainsFunc(sh.volumes, func(other Volume) bool {
-				return within(other.Path) || within(other.Host.V)
+				return slices.ContainsFunc(other.Paths(), within) || within(other.Host.V)
 			})
 	})
 	if len(targets) > 0 {

@@ -113,12 +113,8 @@ func (s State) localData(successor plan.Spec) (effects []plan.Effect) {
 // DisposablePaths returns the mount points whose data the app can do without.
 func (s *Spec) DisposablePaths() (paths []string) {
 	for _, v := range s.Volumes {
-		switch {
-		case v.Data.V != "disposable":
-		case path.IsAbs(v.Path):
-			paths = append(paths, path.Clean(v.Path))
-		default:
-			paths = append(paths, path.Join(Sandbox, v.Path))
+		if v.Data.V == disposableData {
+			paths = append(paths, v.Paths()...)
 		}
 	}
 	return paths

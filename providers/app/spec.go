@@ -114,6 +114,7 @@ type Volume struct {
 	Range    diag.Range                     `cf:",range"`
 	Host     providers.Attr[string]         `cf:"host" doc:"directory of the host"`
 	Size     providers.Attr[providers.Size] `cf:"size" doc:"size of a persistent volume, instead of a directory of the host"`
+	Aliases  providers.Attr[[]string]       `cf:"aliases" doc:"further absolute paths of a persistent volume in the task"`
 	Data     providers.Attr[string]         `cf:"data" doc:"what becomes of its files when the app moves: copy, shared if all hosts see the same ones, or disposable"`
 	Node     providers.Attr[string]         `cf:"node" doc:"name of the host that has the files and the only task; Marathon ignores it"`
 	ReadOnly providers.Attr[bool]           `cf:"read_only" doc:"the task can't write to it"`

@@ -76,7 +76,12 @@ func (v Volume) Unmatched() diag.List {
 // Copied reports whether a move takes the files along.
 func (v Volume) Copied() bool { return v.Data.V == copyData }
 
-func (v Volume) is(m Mount) bool { return InTask(v.Path) == m.Path }
+// Paths returns the absolute paths of the volume in a task. That of its label is the first.
+func (v Volume) Paths() []string {
+	return providers.Map(append([]string{v.Path}, v.Aliases.V...), InTask)
+}
+
+func (v Volume) is(m Mount) bool { return slices.Contains(v.Paths(), m.Path) }
 
 // Node returns the host that has the app's volumes, "" if the platform chooses.
 func (s *Spec) Node() string {
@@ -115,6 +120,30 @@ func (s *Spec) checkVolume(v Volume) diag.List {
 	case single && (s.Overlap.V || s.Move != nil):
 		return diag.Errorf(v.Range, "App must not run twice", `With node or data = "copy", only one task may have `+
 			"the data. Remove overlap and the move block, and change platform to move the app.")
+	}
+	return s.checkAliases(v)
+}
+
+func (s *Spec) checkAliases(v Volume) diag.List {
+	if v.Aliases.Set && (!v.Size.Set || len(s.Containers) > 0) {
+		return diag.Errorf(v.Aliases.At, "Volume can't have aliases", "aliases is for a volume with size, in an app "+
+			"without container blocks. For a directory of the host, write another volume block.")
+	}
+	mounts := map[string]int{}
+	for _, other := range s.Volumes {
+		for _, dir := range other.Paths() {
+			mounts[dir]++
+		}
+	}
+	for _, alias := range v.Aliases.V {
+		if !path.IsAbs(alias) {
+			return diag.Errorf(v.Aliases.At, "Relative path of a volume", "An alias must be absolute. Write %q.",
+				InTask(alias))
+		}
+		if mounts[InTask(alias)] > 1 {
+			return diag.Errorf(v.Range, "Path is mounted twice", "%s is already a path of the volume %q. Remove "+
+				"its other use.", alias, v.Path)
+		}
 	}
 	return nil
 }

@@ -143,37 +143,53 @@ func (d *Describer) Rest(name string) {
 	}
 }
 
-// Volumes describes the list of volumes at a path. Docker needs two entries for a persistent volume: one in the
-// sandbox, and one that mounts that in the container.
+// Volumes describes the list of volumes at a path.
 func (d *Describer) Volumes(list string) {
 	all := Objects(Take(d.Def, list))
 	for i, v := range all {
 		at := fmt.Sprintf("%s[%d]", list, i)
 		host, _ := v["hostPath"].(string)
 		inside, _ := v["containerPath"].(string)
-		source := slices.IndexFunc(all, func(o JSON) bool {
-			return o["containerPath"] == host && o["persistent"] != nil
-		})
-		mounted := slices.ContainsFunc(all, func(o JSON) bool { return o["hostPath"] == inside })
+		isSource := func(o JSON) bool { return o["persistent"] != nil && mounts(v, o) }
 		switch {
 		case v["external"] != nil:
 			d.Add(at, app.ExternalVolume, "", nil)
 		case v["secret"] != nil:
 			d.Add(at, app.StoredSecret, "", nil)
-		case v["persistent"] != nil && mounted:
-		case v["persistent"] != nil || path.IsAbs(host):
-			d.Volume(at, inside, host, Member(v, "persistent"), v["mode"] == "RO")
-		case source >= 0:
-			d.Volume(at, inside, "", Member(all[source], "persistent"), v["mode"] == "RO")
-		default: // in the sandbox
+		case v["persistent"] != nil:
+			paths := PersistentPaths(all, v)
+			d.Volume(at, paths[0], "", Member(v, "persistent"), v["mode"] == "RO", paths[1:]...)
+		case path.IsAbs(host):
+			d.Volume(at, inside, host, nil, v["mode"] == "RO")
+		case !slices.ContainsFunc(all, isSource): // in the sandbox
 			d.Add(at, "", "", nil)
+		case v["mode"] == "RO":
+			d.AddAs(at, app.Setting{Fit: app.Differs, Says: "The task can write to the volume at each of its paths."})
 		}
 	}
 }
 
+// mounts reports whether an entry in a list of volumes mounts another one in the container.
+func mounts(entry, source JSON) bool {
+	name, _ := entry["hostPath"].(string)
+	return name != "" && source["containerPath"] == name
+}
+
+// PersistentPaths returns the absolute paths at which a task has a persistent volume: those of the other entries
+// that mount it, then its own in the sandbox.
+func PersistentPaths(all []JSON, volume JSON) (paths []string) {
+	entries := providers.Filter(all, func(entry JSON) bool { return mounts(entry, volume) })
+	for _, entry := range append(entries, volume) {
+		if inside, _ := entry["containerPath"].(string); !slices.Contains(paths, app.InTask(inside)) {
+			paths = append(paths, app.InTask(inside))
+		}
+	}
+	return paths
+}
+
 // Volume describes a volume that a task has at the path inside. It is a directory of the host, a persistent volume,
 // or otherwise one that ends with the task.
-func (d *Describer) Volume(at, inside, host string, persistent JSON, readOnly bool) {
+func (d *Describer) Volume(at, inside, host string, persistent JSON, readOnly bool, aliases ...string) {
 	if !path.IsAbs(inside) {
 		inside = path.Join(app.Sandbox, inside)
 	}
@@ -181,6 +197,7 @@ func (d *Describer) Volume(at, inside, host string, persistent JSON, readOnly bo
 	volume := hostVolume(host, readOnly)
 	if megabytes, sized := persistent["size"].(float64); sized {
 		volume.SetText("size", providers.Megabytes(megabytes), "")
+		volume.SetList("aliases", aliases, "")
 		if len(persistent) > 2 || persistent["type"] != "root" {
 			s.Fit, s.Says = app.Differs, "Only the size of the volume counts there, not the kind of its disk."
 		}

@@ -287,9 +287,11 @@ func (w *writer) mount(v app.Volume) string {
 		w.pod.Add("volumes", object{"name": name, "emptyDir": object{}})
 	}
 	for _, c := range w.pod.Items("containers") {
-		m := object{"name": name, "mountPath": v.Path}
-		put(m, "readOnly", v.ReadOnly.V)
-		c.Add("volumeMounts", m)
+		for _, dir := range append([]string{v.Path}, v.Aliases.V...) {
+			m := object{"name": name, "mountPath": dir}
+			put(m, "readOnly", v.ReadOnly.V)
+			c.Add("volumeMounts", m)
+		}
 	}
 	return name
 }

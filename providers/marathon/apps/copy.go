@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -27,19 +28,15 @@ func (t task) mayRun() bool {
 	return !slices.Contains(endedStates, t.State) && (t.State != "TASK_STAGING" || t.Version != "")
 }
 
-// mountsOf returns the persistent volumes and directories of the host of an app. A Docker app has two entries for a
-// persistent volume: one names it, and one mounts that name.
+// mountsOf returns the directories of the host of an app, and its persistent volumes by their first path.
 func mountsOf(def object) (mounts []app.Mount) {
 	container := member(def, "container")
-	all, persistent := objects(container["volumes"]), persistentNames(def)
+	all := objects(container["volumes"])
 	for _, v := range all {
 		inside, source := text(v["containerPath"]), text(v["hostPath"])
-		mounted := slices.ContainsFunc(all, func(other object) bool { return other["hostPath"] == inside })
 		switch {
-		case v["persistent"] != nil && !mounted:
-			mounts = append(mounts, app.Mount{Path: app.InTask(inside), Name: inside})
-		case slices.Contains(persistent, source):
-			mounts = append(mounts, app.Mount{Path: app.InTask(inside), Name: source})
+		case v["persistent"] != nil:
+			mounts = append(mounts, app.Mount{Path: definition.PersistentPaths(all, v)[0], Name: inside})
 		case path.IsAbs(source):
 			mounts = append(mounts, app.Mount{Path: app.InTask(inside), Host: source})
 		}

@@ -110,6 +110,7 @@ func (d *describer) program() {
 	d.toolOfMesos()
 	d.Argument("container.docker.image", "image")
 	d.Parameters("container.docker.parameters")
+	d.fetchBesideData()
 	d.Sandbox("fetch", runtime)
 	d.network()
 	d.checks()
@@ -149,6 +150,14 @@ func (d *describer) dataInContainer() {
 	if databaseImage.MatchString(d.image()) && !databaseClient.MatchString(d.image()) && !hasVolume {
 		d.differs("container.docker.image", "It looks like a database, and has no volume, so it starts empty. To "+
 			"keep its data, dump it before the move, and restore it afterwards.")
+	}
+}
+
+// fetchBesideData names the persistent volumes in a sandbox that also gets files. Archives can have any path.
+func (d *describer) fetchBesideData() {
+	if names := persistentNames(d.Def); len(names) > 0 && len(objects(d.Def["fetch"])) > 0 {
+		d.differs("fetch", "Check that no fetched file lands below %s in the sandbox. Depending on the platform, the "+
+			"volume hides that file, or it replaces the volume's own at every start.", diag.Listed(names, 5))
 	}
 }
 

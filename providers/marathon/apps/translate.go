@@ -91,7 +91,10 @@ func (w *writer) volumes() {
 		if v.Annotates() {
 			continue
 		}
-		list = slices.DeleteFunc(list, func(x any) bool { o, _ := x.(object); return o["containerPath"] == v.Path })
+		list = slices.DeleteFunc(list, func(x any) bool {
+			o, _ := x.(object)
+			return o["containerPath"] == v.Path || slices.Contains(v.Aliases.V, text(o["containerPath"]))
+		})
 		one := object{"containerPath": v.Path, "mode": "RW"}
 		if v.ReadOnly.V {
 			one["mode"] = "RO"
@@ -99,6 +102,9 @@ func (w *writer) volumes() {
 		w.source(v, one, "hostPath")
 		w.Place(fmt.Sprintf("container.volumes[%d]", len(list)), v.Range)
 		list = append(list, one)
+		for _, alias := range v.Aliases.V {
+			list = append(list, object{"containerPath": alias, "hostPath": v.Path, "mode": one["mode"]})
+		}
 	}
 	c["volumes"] = list
 }

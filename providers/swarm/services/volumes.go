@@ -33,11 +33,13 @@ func (w *writer) persistent(v app.Volume) {
 	if v.Movable() && !v.Node.Set {
 		name += "-{{.Task.Slot}}" // tasks on one node must not share it
 	}
-	mount := object{"Type": "volume", "Source": name, "Target": escaped(app.InTask(v.Path)), "ReadOnly": v.ReadOnly.V}
-	if v.Copied() {
-		set(mount, noCopy, true)
+	for _, dir := range v.Paths() {
+		mount := object{"Type": "volume", "Source": name, "Target": escaped(dir), "ReadOnly": v.ReadOnly.V}
+		if v.Copied() {
+			set(mount, noCopy, true)
+		}
+		add(w.out, mounts, mount)
 	}
-	add(w.out, mounts, mount)
 	w.movable(name, v.Movable())
 }
 
