@@ -201,6 +201,22 @@ func TestRouteEffects(t *testing.T) {
 	}
 }
 
+func TestUpdateGoesLiveBeforeItsProtection(t *testing.T) {
+	edge := proxyOf("marathon.main", "")
+	before := proxiedBy(t, edge+appRouted("a", `host = "a"`, ""))
+	after := proxiedBy(t, edge+appRouted("a", `host = "a"; networks = ["10.0.0.0/8"]`, ""))
+	for field, want := range map[string]bool{"image": true, "labels": false} {
+		changes := before.changesTo(after)
+		for i := range changes {
+			changes[i].Change.Deltas = []plan.Delta{{Field: field}}
+		}
+		got := after.effectsOf(changes, before.files)
+		if strings.Contains(got, "opens the new version of /a at http://a/") != want {
+			t.Errorf("with a change of %s, the effects are %s", field, got)
+		}
+	}
+}
+
 func TestLabelsChangeBehindAnUnreadProxy(t *testing.T) {
 	text := proxyOf("marathon.main", `groups = ["*"]`) + appRouted("a", `host = "a"`, `labels = { HAPROXY_GROUP = "x" }`)
 	before, after := proxiedBy(t, text), proxiedBy(t, strings.Replace(text, `"x"`, `"y"`, 1))

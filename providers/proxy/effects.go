@@ -175,7 +175,22 @@ func (f *forecast) compare(address string, before, after access) (out []plan.Eff
 			e.Needs = plan.AllowAccess
 			e.Remedy = "To keep a service port open for its callers, set listen_without_login in the route block."
 		}
-		out = append(out, e)
+		out = append(append(out, e), f.protectedLate(address, after)...)
+	}
+	return out
+}
+
+// protectedLate names the apps whose update goes live before their address gets its new protections.
+func (f *forecast) protectedLate(address string, after access) (out []plan.Effect) {
+	early := f.between.at(address)
+	lacks := after.beyond(early)
+	for _, b := range early.Backends {
+		if f.apps[app.ClaimID(b)].changesTasks() && lacks != nil {
+			out = append(out, plan.Effect{Kind: plan.Opens,
+				Object: fmt.Sprintf("the new version of %s at %s", b.App, f.after.spell(address)),
+				Detail: fmt.Sprintf("without %s, until all apps are deployed. To avoid that, apply the route first",
+					strings.Join(lacks, ", "))})
+		}
 	}
 	return out
 }

@@ -32,6 +32,13 @@ type appChange struct {
 	app app.Deployed
 }
 
+// changesTasks reports whether it updates more than the labels, which also change with a route.
+func (c appChange) changesTasks() bool {
+	return c.Change.Action == plan.Update && slices.ContainsFunc(c.Change.Deltas, func(d plan.Delta) bool {
+		return d.Field != "instances" && !strings.Contains(d.Field, "labels")
+	})
+}
+
 // forecast is what a plan does to the proxy on one host.
 type forecast struct {
 	q        *plan.Inquiry
