@@ -117,6 +117,8 @@ func TestNameEffects(t *testing.T) {
 		{one("", ""), one("", "name = \"b\"\ndns_name = \"a\""), ""},
 		{one("", `dns_name = ""`), one("", `dns_name = ""`) + appWithPort("b", "", `dns_name = "a"`),
 			"opens a.marathon.mesos!"},
+		{one("", `dns_name = "b"`), nameServerOf(both, `domain = "dc"`) + appWithPort("a", "", `dns_name = "b"`),
+			"closes a.marathon.mesos!, closes b.marathon.mesos!, opens b.marathon.dc"},
 		{one("", ""), one(vip, ""), "opens " + name + ", opens port 81"},
 		{one(vip, ""), one(vip+`protocol = "udp"`, ""), "closes " + name + "!, closes port 81"},
 		{one("host = 81", ""), one(vip+"host = 81", ""), "opens " + name},

@@ -130,8 +130,15 @@ func (f *forecast) closingName(n table.Name) plan.Effect {
 	} else if slices.ContainsFunc(n.Backends, func(b table.Backend) bool { return f.apps[app.ClaimID(b)].Replaced }) {
 		e.Needs = plan.AllowAccess
 		e.Remedy = "To keep the name, set dns_name to the app's earlier name, and let the proxy follow its platform."
+	} else if f.changesDomain() && slices.ContainsFunc(n.Backends, f.keepsRunning) {
+		e.Needs, e.Remedy = plan.AllowAccess, "Keep the domain, or check who still asks for the name: clusterform status"
 	}
 	return e
+}
+
+func (f *forecast) changesDomain() bool {
+	before := f.before.settings.DNS
+	return before != nil && before.Domain != f.after.settings.DNS.Domain
 }
 
 // sideDoors returns what the routes for VIPs and service ports begin to get around, or take away.
