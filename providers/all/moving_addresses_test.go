@@ -234,3 +234,13 @@ func TestChecksThatAreEscapedForAnOldMesos(t *testing.T) {
 		}
 	}
 }
+
+func TestIPAddressOfAVirtualHostIsNoCall(t *testing.T) {
+	const stock = `{"cmd": "serve", "labels": {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": %q}}`
+	for host, want := range map[string]int{"10.0.0.9": 0, "stock.example.com": 1} {
+		defs := map[string]string{"stock": fmt.Sprintf(stock, host), "till": `{"cmd": "ask ` + host + `:7000"}`}
+		if calls := outlooks(t, defs)["till"].Calls; len(calls) != want {
+			t.Errorf("%s has the calls %v", host, calls)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net"
 	"path"
 	"regexp"
 	"slices"
@@ -171,7 +172,9 @@ func (d *declaration) keptAddresses(b providers.Body) (out []Setting) {
 			}
 			for _, r := range p.Routes {
 				for _, host := range r.inTable().Hosts {
-					out = append(out, Setting{Key: "host " + host, Value: host})
+					if net.ParseIP(host) == nil { // all service ports have the proxy's IP address too
+						out = append(out, Setting{Key: "host " + host, Value: host})
+					}
 				}
 				if r.Listen.Set {
 					out = append(out, Setting{Key: PortKey(r.Listen.V), Value: PortKey(r.Listen.V)})
