@@ -103,7 +103,7 @@ func (w *writer) text(s string, p place) string {
 	}
 	_, from, _ := strings.Cut(p.at, ":")
 	name := path.Base(from)
-	if from == "" {
+	if from == "" || strings.Contains(name, " ") { // a command
 		name = strings.Join(p.within[max(0, len(p.within)-2):], "-")
 	}
 	f := File{Name: "files/" + name, Content: s}
