@@ -181,7 +181,7 @@ func TestAcceptanceAppsWayBack(t *testing.T) {
 	if left := s.marathon("/v2/apps"); strings.Contains(left, `"id"`) {
 		t.Errorf("the first Marathon still has %s", left)
 	}
-	s.run(0, "apply -rollback -auto-approve", "The rollback is incomplete")
+	s.run(0, "apply -rollback -auto-approve", "The rollback is incomplete", "were not undone")
 	s.serves("moved", 1)
 
 	// An app that another configuration has taken over stays when its block is removed.

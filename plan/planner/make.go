@@ -39,6 +39,8 @@ type Plan struct {
 	// Last is the rollout that this plan takes back, with Options.Rollback; nil
 	// when there is none.
 	Last *planfile.LastRollout
+	// Unrestored names the changes of that rollout which stay.
+	Unrestored []string
 
 	// Desired is what the configuration asks for in this pass.
 	Desired *plan.Desired

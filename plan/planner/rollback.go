@@ -74,6 +74,7 @@ func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
 		return append(ds, refusal...)
 	}
 	p.planApply(rs, nil)
+	p.Unrestored = stays
 	if len(stays) > 0 {
 		ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Summary: "The rollback is incomplete",
 			Detail: fmt.Sprintf("A rollback restores files, packages, services and apps. "+

@@ -157,6 +157,9 @@ const replanning = "The hosts changed before they were locked. Nothing was chang
 // after reports the result of a plan that was carried out, and returns the next pass.
 func (s *Session) after(ctx context.Context, p *planner.Plan, how How) (next *pass, ds diag.List) {
 	switch o := p.Options; {
+	case o.Rollback && len(p.Unrestored) > 0:
+		s.view.Say(fmt.Sprintf("These changes were not undone: %s. Undo the whole change in the configuration, "+
+			"and apply.", diag.Listed(p.Unrestored, 5)))
 	case o.Rollback && p.Last != nil:
 		s.view.Say("The last rollout was undone. The configuration is unchanged, so the next plan shows its changes again.")
 	case o.Destroy, o.Rollback, p.Later() && p.Empty():

@@ -335,7 +335,8 @@ func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOp
 				fmt.Sprintf(" %s is as it was last applied on %s.", p.Name, plural(len(p.Lanes), "host"))
 		}
 		if p.Rollback && p.Last != nil {
-			return s.paint(bold+green, "Nothing to restore.") + fmt.Sprintf(" Everything that the last rollout of %s replaced is already restored.", p.Name)
+			return s.paint(bold+green, "Nothing to restore.") +
+				fmt.Sprintf(" The last rollout of %s has left nothing that a rollback can undo.", p.Name)
 		}
 		if p.Rollback {
 			return s.paint(bold+green, "Nothing to roll back.") + fmt.Sprintf(" None of the %s has a record of a rollout of %s.", plural(len(p.Lanes), "host"), p.Name)
