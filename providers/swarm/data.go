@@ -284,13 +284,17 @@ func (u Update) remounts(m mount) (why, remedy string) {
 		below := strings.HasPrefix(path.Clean(next.Target), path.Clean(m.Target)+"/")
 		return below && !known && !next.ReadOnly
 	})
-	switch input := u.changedInput(m); {
+	input, ofProgram := u.changedInput(m.templateText()), u.changedInput(u.To.templateText())
+	switch {
 	case !slices.ContainsFunc(u.To.mounts(), m.same):
 		return "the new tasks don't mount it", "Declare it in a volume block."
 	case !slices.ContainsFunc(u.To.mounts(), m.samePath):
 		return "the new tasks don't have it at " + m.Target, "Keep its storage, and the path at which tasks have it."
 	case input != "":
 		return "its template depends on " + input + ", so the next tasks don't find it", "Keep " + input + "."
+	case ofProgram != "" && !m.ReadOnly:
+		return "a variable or the host name depends on " + ofProgram + ", so the next tasks may use other files in it",
+			"Replace that template with its present value."
 	case hidden:
 		return "a new volume hides its files in " + cover.Target, copyFirst
 	}

@@ -27,7 +27,7 @@ func (s ServiceSpec) recordMounts(ids []string) json.RawMessage {
 	for _, m := range s.mounts() {
 		m.VolumeOptions.DriverConfig.Options.O = "" // may contain a password
 		r.Mounts = append(r.Mounts, m)
-		for _, key := range append(m.templateLabels(), MovableLabel) {
+		for _, key := range append(labelsIn(m.templateText()), MovableLabel) {
 			if value, set := s.Labels[key]; set {
 				r.Labels[key] = value
 			}

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Docker uses the driver and options of a mount only to create its volume. A volume that exists keeps its own, so only
@@ -42,16 +44,43 @@ func (s *Swarm) overridden(q *plan.Inquiry, host string, m mount) (actual mount,
 	return m, have.Driver == "local" && (plugin || have.Options != want.Options)
 }
 
-// hiddenData returns a mount as a host has it, and whether it has local data although it describes other storage.
-func (s *Swarm) hiddenData(q *plan.Inquiry, host string, m mount) (mount, bool) {
+// hiddenData returns a mount as a host has it, and why it has local data although its definition says otherwise. That
+// is "" if it has none.
+func (s *Swarm) hiddenData(q *plan.Inquiry, host string, m mount) (actual mount, why string) {
 	if m.isLocal() {
-		return m, false
+		return m, ""
 	}
-	actual, differs := s.overridden(q, host, m)
-	return actual, differs && actual.isLocal()
+	if actual, differs := s.overridden(q, host, m); differs && actual.isLocal() {
+		return actual, "; the volume existed before its mount, so Docker ignores the mount's driver and options"
+	}
+	if empty := s.emptyCopies(q, host, m); empty != nil {
+		m.ReadOnly = false
+		return m, "; that directory is empty on " + diag.Listed(empty, 3)
+	}
+	return m, ""
 }
 
-const ignoredOptions = "; the volume existed before its mount, so Docker ignores the mount's driver and options"
+// emptyCopies returns the nodes on which a mounted directory is empty, although it has files on a host.
+func (s *Swarm) emptyCopies(q *plan.Inquiry, host string, m mount) (hosts []string) {
+	if cmp.Or(m.Type, "bind") != "bind" || !m.hasData() {
+		return nil
+	}
+	ask := steps.Listing{Path: m.Source}
+	on := func(host string) steps.ListingFact {
+		f, _ := q.FactsBeyond(host, ask)
+		listing, _ := ask.In(f)
+		return listing
+	}
+	if len(on(host).Entries) == 0 {
+		return nil
+	}
+	for _, n := range s.Nodes {
+		if other := on(n.Name); other.Exists && other.Error == "" && len(other.Entries) == 0 {
+			hosts = append(hosts, n.Name)
+		}
+	}
+	return hosts
+}
 
 // hiddenPartings finds the hidden data that the drain of a node parts from its tasks.
 type hiddenPartings struct {
@@ -61,21 +90,20 @@ type hiddenPartings struct {
 }
 
 // Effects implements plan.EffectFinder.
-func (h hiddenPartings) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+func (h hiddenPartings) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	w, all := h.survey(q, lane)
-	w.services = providers.Filter(w.services, func(x service) bool { return w.placed(x, h.id) })
-	for i, x := range w.services {
-		var hidden []mount
+	for _, x := range providers.Filter(w.services, func(x service) bool { return w.placed(x, h.id) }) {
 		for _, m := range x.Spec.mounts() {
-			if actual, is := h.hiddenData(q, lane, m); is {
-				hidden = append(hidden, actual)
+			actual, why := h.hiddenData(q, lane, m)
+			if why == "" {
+				continue
+			}
+			x.Spec.TaskTemplate.ContainerSpec.Mounts = []mount{actual}
+			for _, e := range h.partings(workload{services: []service{x}, tasks: w.tasks}, all, h.id, h.away) {
+				e.Detail += why
+				effects = append(effects, e)
 			}
 		}
-		w.services[i].Spec.TaskTemplate.ContainerSpec.Mounts = hidden
-	}
-	effects := h.partings(w, all, h.id, h.away)
-	for i := range effects {
-		effects[i].Detail += ignoredOptions
 	}
 	return effects
 }
@@ -117,9 +145,12 @@ func (e existingVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effe
 			continue
 		}
 		for _, m := range u.From.mounts() {
-			_, hidden := e.swarm.hiddenData(q, host, m)
-			if why, remedy := u.parts(m, n, after); hidden && why != "" {
-				effects = append(effects, u.From.leftBehind(m, n, why+ignoredOptions, remedy))
+			why, remedy := u.parts(m, n, after)
+			if why == "" {
+				continue
+			}
+			if _, hidden := e.swarm.hiddenData(q, host, m); hidden != "" {
+				effects = append(effects, u.From.leftBehind(m, n, why+hidden, remedy))
 			}
 		}
 	}

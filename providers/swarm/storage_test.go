@@ -40,3 +40,19 @@ func TestExistingVolumeKeepsItsOptions(t *testing.T) {
 		}
 	}
 }
+
+func TestReadOnlyDirectoryThatIsEmptyElsewhere(t *testing.T) {
+	s := &Swarm{Nodes: []Node{{Name: "a"}, {Name: "b"}}}
+	m := mount{Type: "bind", Source: "/srv/www", ReadOnly: true}
+	key := steps.Listing{Path: m.Source}.Key()
+	full, empty := steps.ListingFact{Exists: true, Entries: []steps.Entry{{Name: "x"}}}, steps.ListingFact{Exists: true}
+	for _, c := range []struct {
+		a, b steps.ListingFact
+		want bool
+	}{{full, empty, true}, {full, full, false}, {empty, empty, false}} {
+		q := &plan.Inquiry{Known: map[string]plan.Facts{"a": {key: c.a}, "b": {key: c.b}}}
+		if actual, why := s.hiddenData(q, "a", m); why != "" != c.want || actual.isLocal() != c.want {
+			t.Errorf("%+v: %q", c, why)
+		}
+	}
+}

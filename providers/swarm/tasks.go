@@ -42,7 +42,8 @@ type ServiceSpec struct {
 		ContainerSpec struct {
 			Secrets, Configs []struct{ SecretID, ConfigID string }
 			Mounts           []mount
-			Image            string
+			Image, Hostname  string
+			Env              []actions
 			Labels           map[string]string
 		}
 	}

@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"regexp"
@@ -13,24 +14,41 @@ var (
 	nameInTemplate  = regexp.MustCompile(`\.(Service\.(Name|ID)|Task\.Name)\b`)
 )
 
+var action = regexp.MustCompile(`\{\{[^}]*\.Service\.[^}]*\}\}`)
+
+// actions are the parts of a template that refer to its service. The other text may be a secret, so it isn't kept.
+type actions string
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (a *actions) UnmarshalText(text []byte) error {
+	*a = actions(bytes.Join(action.FindAll(text, -1), nil))
+	return nil
+}
+
 func (m mount) templateText() string { return fmt.Sprintln(m.Source, m.Target, m.storage()) }
 
-// templateLabels returns the labels of its service that the templates of a mount use.
-func (m mount) templateLabels() (keys []string) {
-	for _, match := range labelInTemplate.FindAllStringSubmatch(m.templateText(), -1) {
+// templateText returns the templates by which a program may find its data within a mount.
+func (s ServiceSpec) templateText() string {
+	c := s.TaskTemplate.ContainerSpec
+	return fmt.Sprintln(action.FindAllString(c.Hostname, -1), c.Env)
+}
+
+// labelsIn returns the labels of its service that a template uses.
+func labelsIn(template string) (keys []string) {
+	for _, match := range labelInTemplate.FindAllStringSubmatch(template, -1) {
 		keys = append(keys, cmp.Or(match[1], match[2]))
 	}
 	return keys
 }
 
-// changedInput names a value that the templates of a mount use, and that the update changes; "" for none.
-func (u Update) changedInput(m mount) string {
-	for _, key := range m.templateLabels() {
+// changedInput names a value that a template uses, and that the update changes; "" for none.
+func (u Update) changedInput(template string) string {
+	for _, key := range labelsIn(template) {
 		if u.From.Labels[key] != u.To.Labels[key] {
 			return "the label " + key
 		}
 	}
-	if u.From.Name != u.To.Name && nameInTemplate.MatchString(m.templateText()) {
+	if u.From.Name != u.To.Name && nameInTemplate.MatchString(template) {
 		return "the name of the service"
 	}
 	return ""

@@ -1,6 +1,9 @@
 package swarm
 
 import (
+	"encoding/json"
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -29,6 +32,26 @@ func TestTemplatesKeepTheirVolume(t *testing.T) {
 		effects := Update{From: from, To: &to}.unmounted()
 		if lost := len(effects) == 1 && effects[0].Needs == plan.AllowDataLoss; lost != c.lost {
 			t.Errorf("%+v: %+v", c, effects)
+		}
+	}
+}
+
+func TestTemplatesMayChooseFilesInAVolume(t *testing.T) {
+	for field, lost := range map[string]bool{
+		`"Env": ["DIR=/data/{{.Service.Name}}", "KEY=sesame"]`: true,
+		`"Hostname": "{{.Service.Name}}-{{.Task.Slot}}"`:       true,
+		`"Env": ["HOST={{.Node.Hostname}}"]`:                   false,
+	} {
+		var from ServiceSpec
+		text := `{"Name": "db", "TaskTemplate": {"ContainerSpec": {` + field +
+			`, "Mounts": [{"Type": "volume", "Source": "db", "Target": "/data"}]}}}`
+		if err := json.Unmarshal([]byte(text), &from); err != nil || strings.Contains(fmt.Sprint(from), "sesame") {
+			t.Fatal(from, err)
+		}
+		to := from
+		to.Name = "orders"
+		if effects := (Update{From: from, To: &to}).unmounted(); len(effects) > 0 != lost {
+			t.Errorf("%s: %+v", field, effects)
 		}
 	}
 }
