@@ -250,17 +250,8 @@ func (e estate) surround(configuration string, service *plan.Resource, s daemon.
 	if e.replaces(s) {
 		store = e.located(service, s.Store)
 		cost.Finders = store.Interrupts
-		if nodes := e.Copies[store.Name].Nodes; nodes != nil && store.Disconnects != nil {
-			cost.Finders = append(slices.Clip(cost.Finders), store.Disconnects(nodes))
-		}
-		if list, recorded := e.Copies[store.Name].Workloads[store.Name]; recorded && store.Forgets != nil {
-			cost.Finders = append(slices.Clip(cost.Finders), store.Forgets(list))
-		}
-		if c := e.Copies[store.Name]; store.Reverts != nil {
-			cost.Finders = slices.Concat(cost.Finders, store.Reverts(c.NodeStates, c.Workloads[store.Name]))
-		}
-		if store.Readmits != nil {
-			cost.Finders = append(slices.Clip(cost.Finders), store.Readmits(e.Copies[store.Name].Tokens))
+		if store.Reverts != nil {
+			cost.Finders = slices.Concat(cost.Finders, store.Reverts(e.Copies[store.Name].Entry, e.Created))
 		}
 		// Without a group, its failure leaves the running member alone.
 		seq.add("unpack", e.unpack(store, own(configuration, "restore-"+s.Name+".tar.gz")), unpacked).Group = ""

@@ -6,11 +6,55 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps/backupfile"
 	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
+
+// reverts implements daemon.Store.Reverts. The backups of earlier releases record neither nodes nor workloads.
+func (m member) reverts(then backupfile.Entry, created time.Time) (finders []plan.EffectFinder) {
+	if then.Nodes != nil {
+		finders = append(finders, disconnection{m.Swarm, then.Nodes})
+	}
+	list, recorded := then.Workloads[m.Swarm.Name]
+	if recorded {
+		finders = append(finders, newerTasks{m, list})
+	}
+	return append(finders, revertedNodes{m, then.NodeStates, list}, revertedMounts{m, then.NodeStates, list},
+		newerAttachments{m.Swarm, then.NodeStates}, revertedPorts{m.Swarm, list}, lostAutolock{m.Swarm},
+		revokedTokens{m.Swarm, then.Tokens}, newerFiles{m.Swarm, created})
+}
+
+// newerFiles finds the secrets and configs that others have made after a backup. No apply brings these back.
+type newerFiles struct {
+	swarm  *Swarm
+	backup time.Time
+}
+
+// Effects implements plan.EffectFinder.
+func (n newerFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	type file struct {
+		CreatedAt time.Time
+		Spec      objectSpec
+	}
+	for _, kind := range []Kind{Secret, Config} {
+		ask := n.swarm.local("/" + string(kind) + "s")
+		f, _ := q.Facts(lane, ask)
+		files, _ := Read[[]file](f, ask) // the plan notes that the swarm doesn't answer
+		slices.SortFunc(files, func(a, b file) int { return strings.Compare(a.Spec.Name, b.Spec.Name) })
+		for _, x := range files {
+			own := x.Spec.Labels[OwnerLabel] == n.swarm.Owner || x.Spec.Labels[VersionLabel] != ""
+			if x.CreatedAt.After(n.backup) && !own {
+				effects = append(effects, plan.Effect{Kind: plan.Deletes, Detail: "it is newer than the backup",
+					Object: "the " + string(kind) + " " + x.Spec.Name})
+			}
+		}
+	}
+	return effects
+}
 
 const pinAfterRestore = "After the restore, give the service a constraint that only the node with its data meets."
 

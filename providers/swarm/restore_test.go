@@ -3,6 +3,7 @@ package swarm
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
@@ -132,5 +133,18 @@ func TestRestoreNamesLostAutolock(t *testing.T) {
 		if len(got) != want {
 			t.Errorf("autolock %s: %+v", locks, got)
 		}
+	}
+}
+
+func TestRestoreNamesNewerSecretsOfOthers(t *testing.T) {
+	s := &Swarm{Owner: "prod"}
+	const list = `[{"CreatedAt": "2019-01-01T00:00:00Z", "Spec": {"Name": "old"}},
+		{"CreatedAt": "2021-01-01T00:00:00Z", "Spec": {"Name": "new"}},
+		{"CreatedAt": "2021-01-01T00:00:00Z", "Spec": {"Name": "own", "Labels": {"clusterform.owner": "prod"}}}]`
+	f := plan.Facts{s.local("/secrets").Key(): steps.HTTPFact{Status: 200, Body: []byte(list)}}
+	q := &plan.Inquiry{Known: map[string]plan.Facts{"m1": f}, Missing: map[string][]plan.Query{}}
+	effects := newerFiles{s, time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)}.Effects(q, "m1")
+	if len(effects) != 1 || effects[0].Name() != "deletes the secret new" {
+		t.Errorf("the effects are %+v", effects)
 	}
 }

@@ -68,13 +68,7 @@ func (m member) store(e *docker.Engine) daemon.Store {
 			"rotate it again. Settings of the swarm, such as autolock, also go back.",
 	}
 	s.Interrupts = []plan.EffectFinder{e.Interruption(m.Node.Name), interruption{m}}
-	s.Disconnects = func(nodes map[string]string) plan.EffectFinder { return disconnection{m.Swarm, nodes} }
-	s.Forgets = func(list []census.Workload) plan.EffectFinder { return newerTasks{m, list} }
-	s.Reverts = func(states map[string]census.Node, list []census.Workload) []plan.EffectFinder {
-		return []plan.EffectFinder{revertedNodes{m, states, list}, revertedMounts{m, states, list},
-			newerAttachments{m.Swarm, states}, revertedPorts{m.Swarm, list}, lostAutolock{m.Swarm}}
-	}
-	s.Readmits = func(tokens map[string]string) plan.EffectFinder { return revokedTokens{m.Swarm, tokens} }
+	s.Reverts = m.reverts
 	if m.rules.autolock.V {
 		s.Caveat = withAutolock
 	}

@@ -3,10 +3,12 @@ package swarm
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/backupfile"
 )
 
 func TestCopyFollowsAnotherEntry(t *testing.T) {
@@ -32,7 +34,8 @@ func TestRestoreNamesDisconnectedWorkers(t *testing.T) {
 			authority.Key(): steps.OutputFact{Stdout: []byte(root)}}
 	}
 	store := m.store(new(docker.Engine))
-	finder := store.Disconnects(store.Read(facts("/nodes", `[{"ID": "n1"}]`, "old")).Nodes)
+	then := backupfile.Entry{Nodes: store.Read(facts("/nodes", `[{"ID": "n1"}]`, "old")).Nodes}
+	finder := store.Reverts(then, time.Time{})[0]
 	for _, c := range []struct{ id, root, want string }{
 		{"n1", "old", ""}, {"n1", "", ""}, {"", "", ""},
 		{"n2", "old", "it joined after the backup"},

@@ -3,9 +3,11 @@ package daemon
 import (
 	"fmt"
 	"path"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/backupfile"
 	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
@@ -47,14 +49,8 @@ type Store struct {
 	Replaced         func(run string) []plan.Operation
 	// Interrupts find what else is lost when a restore stops the service.
 	Interrupts []plan.EffectFinder
-	// Disconnects finds the hosts that can't reconnect to a copy with these Replica.Nodes. May be nil.
-	Disconnects func(nodes map[string]string) plan.EffectFinder
-	// Forgets finds the data of the tasks that a copy with these workloads doesn't have. May be nil.
-	Forgets func([]census.Workload) plan.EffectFinder
-	// Reverts finds the effects of going back to these Replica.NodeStates and workloads. May be nil.
-	Reverts func(map[string]census.Node, []census.Workload) []plan.EffectFinder
-	// Readmits finds the revoked tokens in a copy with these Replica.Tokens. May be nil.
-	Readmits func(tokens map[string]string) plan.EffectFinder
+	// Reverts returns the finders of the effects of going back to a copy from some time. May be nil.
+	Reverts func(then backupfile.Entry, created time.Time) []plan.EffectFinder
 	// Instead has the keys of resources whose work these operations do. A restore leaves them alone.
 	Instead []string
 	// Membership selects resources that only say who the members are. A restore also applies them on installed
