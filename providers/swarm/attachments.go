@@ -60,6 +60,51 @@ func (s *Swarm) attachedOn(q *plan.Inquiry, lane string) (list []attached) {
 	return list
 }
 
+// Guest is a running container of docker run or Compose on networks of the swarm.
+type Guest struct {
+	Name, Host string
+	// Names has those by which others find it, by network.
+	Names map[string][]string
+	// Env and Command may contain secrets.
+	Env, Command []string
+}
+
+// Guests lists them on the declared nodes that answer. f has the swarm's networks.
+func (s *Swarm) Guests(q *plan.Inquiry, f plan.Facts) (guests []Guest) {
+	networks, _ := s.stored(f, Network) // a swarm that doesn't exist yet has none
+	if !slices.ContainsFunc(networks, func(n stored) bool { return n.Attachable }) {
+		return nil
+	}
+	for _, n := range s.Nodes {
+		known, _ := q.FactsBeyond(n.Name)
+		for _, c := range s.attachedOn(q, n.Name) {
+			// A container block ends with a destroy.
+			if unit, _ := (steps.Service{Name: c.name}).In(known); !unit.Loaded || !q.Destroy {
+				guests = append(guests, s.guest(q, n.Name, c))
+			}
+		}
+	}
+	return guests
+}
+
+func (s *Swarm) guest(q *plan.Inquiry, host string, c attached) Guest {
+	type inspected struct {
+		Config          struct{ Env, Entrypoint, Cmd []string }
+		NetworkSettings struct {
+			Networks map[string]struct{ Aliases []string }
+		}
+	}
+	ask := s.local("/containers/" + c.id + "/json")
+	f, _ := q.Facts(host, ask)
+	details, _ := Read[inspected](f, ask) // it may just have ended
+	g := Guest{Name: c.name, Host: host, Names: map[string][]string{}, Env: details.Config.Env,
+		Command: slices.Concat(details.Config.Entrypoint, details.Config.Cmd)}
+	for _, network := range c.networks() {
+		g.Names[network] = append(details.NetworkSettings.Networks[network].Aliases, c.name)
+	}
+	return g
+}
+
 func (c attached) networks() []string { return slices.Sorted(maps.Keys(c.addresses)) }
 
 // Effects implements plan.EffectFinder.

@@ -14,15 +14,15 @@ import (
 	"github.com/clusterform/clusterform/providers/swarm"
 )
 
-// Services find each other by their names and aliases, on the networks that they share. This file finds the names that
-// a plan takes away from clients, or gives to a second service.
+// Services and containers find each other by their names and aliases, on the networks that they share. This file finds
+// the names that a plan takes away from clients, or gives to a second service.
 
 // hostName is a name on a network.
 type hostName struct{ network, name string }
 
 func (h hostName) String() string { return "the name " + h.name + " on the network " + h.network }
 
-// resident is a service on its networks.
+// resident is a service or a container on its networks.
 type resident struct {
 	name     string
 	networks []string
@@ -47,6 +47,17 @@ func residentOf(spec object, networkNames map[string]string) resident {
 		}
 	}
 	return r
+}
+
+// specOf describes a container like a service. No service can have its name.
+func specOf(g swarm.Guest) object {
+	spec := object{"Name": fmt.Sprintf("the container %s on %s", g.Name, g.Host)}
+	set(spec, variables, g.Env)
+	set(spec, container+"Args", g.Command)
+	for network, names := range g.Names {
+		add(spec, networks, object{"Target": network, "Aliases": names})
+	}
+	return spec
 }
 
 // register has services by their own names, and those names by host name.
@@ -99,6 +110,10 @@ func (n naming) outlook(q *plan.Inquiry) (o outlook) {
 	now := map[string]resident{}
 	for _, s := range services {
 		now[s.name()] = residentOf(s.Spec, networkNames)
+	}
+	for _, g := range n.app.swarm.Guests(q, n.facts) {
+		guest := residentOf(specOf(g), nil)
+		now[guest.name] = guest
 	}
 	then, replaced := maps.Clone(now), map[string]bool{}
 	cluster := n.app.swarm.ID(n.facts)
@@ -192,7 +207,7 @@ func (o outlook) shared(before, after resident) (effects []plan.Effect) {
 		})
 		if rivals != nil && !slices.Contains(before.names, host) {
 			effects = append(effects, plan.Effect{Kind: plan.TakesOver, Object: host.String(), Needs: plan.AllowTakeover,
-				Detail: "the service " + rivals[0] + " has it too, so clients reach both",
+				Detail: rivals[0] + " has it too, so clients reach both",
 				Remedy: "Use another name, alias or network."})
 		}
 	}

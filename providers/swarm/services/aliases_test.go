@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/swarm"
 )
 
 func TestNamesOnNetworks(t *testing.T) {
@@ -77,6 +78,38 @@ func TestNamesOnNetworks(t *testing.T) {
 		}
 		if got := needed(effects); got != c.want {
 			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
+
+func TestContainersUseAndHoldNames(t *testing.T) {
+	on := func(name string) object {
+		return as[object](object{"Name": name, "TaskTemplate": object{"Networks": []object{{"Target": "back"}}}})
+	}
+	e, a := captured(t), declare(t, "")
+	a.swarm.Nodes = []swarm.Node{{Name: "w1"}}
+	joined := object{"Networks": object{"back": object{"Aliases": []string{"reports"}}}}
+	add(e, "/networks", object{"Id": "b", "Name": "back", "Scope": "swarm", "Attachable": true})
+	e["/services"] = []service{{Spec: on("db")}}
+	e["/containers/json"] = []object{{"Id": "c", "Names": []string{"/report"}, "NetworkSettings": joined}}
+	e["/containers/c/json"] = object{"Config": object{"Env": []string{"URL=http://db/"}}, "NetworkSettings": joined}
+	f, _ := e.ask(a.Queries()...)
+	for want, n := range map[string]naming{
+		"closes the name db on the network back":          {a, f, on("db"), nil},
+		"takes over the name reports on the network back": {a, f, nil, on("reports")},
+	} {
+		n.app.name = text(n.before, "Name") + text(n.after, "Name")
+		var asked []plan.Query
+		var got string
+		for range 3 { // the list of containers, their details, the result
+			known, _ := e.ask(asked...)
+			q := &plan.Inquiry{Known: map[string]plan.Facts{"w1": known}, Missing: map[string][]plan.Query{},
+				Planned: []plan.Planned{{Change: plan.Change{Finders: []plan.EffectFinder{n}}}}}
+			got = needed(n.Effects(q, ""))
+			asked = append(asked, q.Missing["w1"]...)
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

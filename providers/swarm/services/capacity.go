@@ -61,7 +61,7 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		c.Impossible = "A global app has one task on each node, so it can't be scaled. Change its constraints."
 	case s.Exists && !s.Replaces && s.Wanted <= s.Instances:
 	default:
-		c.Impossible = a.unplaceable(in.Facts, v, want, s.Wanted, startsFirst && s.Running > 0)
+		c.Impossible = a.unplaceable(in, v, want, s.Wanted, startsFirst && s.Running > 0)
 		if c.Impossible != "" && slices.Contains(in.Earlier, a.swarm.Ready) {
 			c.Impossible, c.Unchecked = "", "they don't fit now, but this plan changes the swarm first"
 		}
@@ -107,11 +107,30 @@ func (a App) withoutProbe(v view, want object) (notes []string) {
 	return providers.SortedSet(notes)
 }
 
+// neighbours returns the services and tasks that exist when the app starts. An app that must not run twice starts
+// after the end of the one that it replaces.
+func (a App) neighbours(in plan.Input) ([]service, []task) {
+	services, _ := read[[]service](a.Platform, in.Facts, a.everything().services) // Compare reports the errors
+	tasks, _ := read[[]task](a.Platform, in.Facts, a.everything().tasks)
+	old, found := providers.First(services, func(x service) bool {
+		return a.exclusive && x.name() != a.name && x.precedes(in)
+	})
+	if !found {
+		return services, tasks
+	}
+	return providers.Filter(services, func(x service) bool { return x.ID != old.ID }),
+		providers.Filter(tasks, func(t task) bool { return t.ServiceID != old.ID })
+}
+
+// precedes reports whether the app with this input replaces the service.
+func (x service) precedes(in plan.Input) bool {
+	return slices.ContainsFunc(in.Predecessors, func(c plan.Orphan) bool { return c.Data[nameKey] == x.name() })
+}
+
 // unplaceable says why the nodes can't run this many tasks of a spec, "" if they can. spare says that a
 // new task must also fit beside the old ones.
-func (a App) unplaceable(f plan.Facts, v view, want object, tasks int, spare bool) string {
-	services, _ := read[[]service](a.Platform, f, a.everything().services)
-	all, _ := read[[]task](a.Platform, f, a.everything().tasks)
+func (a App) unplaceable(in plan.Input, v view, want object, tasks int, spare bool) string {
+	services, all := a.neighbours(in)
 	holders := map[string]bool{} // ids of the services that have one of its fixed ports
 	for _, p := range fixedPorts(want, "host", "ingress") {
 		for _, s := range services {

@@ -22,7 +22,8 @@ func (a App) effects(in plan.Input, s app.State, v view, want object) []plan.Eff
 	u := v.update(s, want)
 	u.Disposable = a.disposable
 	effects := slices.Concat(a.swarm.LeftBehind(in.Facts, u), a.unprotected(want, v.Spec), a.routeEffects(v.Spec, want),
-		a.lostProtections(v.Spec, want), a.portEffects(in.Facts, v.Spec, want), a.swarm.MovedPorts(in.Facts, u))
+		a.lostProtections(v.Spec, want), a.portEffects(in.Facts, v.Spec, want), a.swarm.MovedPorts(in.Facts, u),
+		a.joinedNetworks(in.Facts, v.Spec, want))
 	if s.Restarts {
 		return effects
 	}
@@ -96,10 +97,7 @@ func (a App) secondWriters(in plan.Input, s app.State, v view, want object) []pl
 	for _, x := range services {
 		own := providers.Filter(tasks, func(t task) bool { return t.ServiceID == x.ID })
 		other := view{service: x, tasks: own}.change()
-		replaced := slices.ContainsFunc(in.Predecessors, func(c plan.Orphan) bool {
-			return c.Data[nameKey] == x.name()
-		})
-		if x.ID != v.ID && !(replaced && (a.statesOverlap || other.From.Alone())) {
+		if x.ID != v.ID && !(x.precedes(in) && (a.statesOverlap || other.From.Alone())) {
 			others = append(others, other)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/swarm"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -29,6 +30,41 @@ var impliedNetworks = map[string]object{
 	swarm.DrainNetwork: {"Driver": "overlay", "Internal": true,
 		"IPAM": object{"Config": []object{{"Subnet": "198.18.192.0/18"}}}},
 	swarm.TasksBridge: {"Driver": "bridge"},
+}
+
+// defaultNetworks runs after spec is merged, because adopt writes networks with aliases there.
+func (w *writer) defaultNetworks() {
+	if w.proxied() && len(items(w.out, networks)) == 0 {
+		add(w.out, networks, object{"Target": bridgeNetwork})
+		add(w.out, networks, object{"Target": swarm.DrainNetwork})
+		w.implied = append(w.implied, networks)
+	}
+}
+
+// joinedNetworks names the networks that a service gains. It needs consent if the default ones end its isolation.
+func (a App) joinedNetworks(f plan.Facts, have, want object) (effects []plan.Effect) {
+	byDefault := len(items(want, networks)) == 0 || slices.Contains(a.implied, networks)
+	for _, name := range joinedBy(want) {
+		if name == hostNetwork || slices.Contains(joinedBy(have), name) {
+			continue
+		}
+		e := plan.Effect{Kind: plan.Opens, Object: "the service " + a.name + " to the network " + name,
+			Detail: "the containers there reach all of its ports"}
+		if byDefault && a.isolated(f, have) {
+			e.Needs = plan.AllowAccess
+			e.Remedy = "It had only internal networks. Keep them, or name others in networks."
+		}
+		effects = append(effects, e)
+	}
+	return effects
+}
+
+// joinedBy returns the names of the networks of a spec. Docker puts a task without any on its default bridge.
+func joinedBy(spec object) []string {
+	if len(items(spec, networks)) == 0 {
+		return []string{bridgeNetwork}
+	}
+	return providers.Map(items(spec, networks), func(n object) string { return text(n, "Target") })
 }
 
 // needsDeclaration reports whether a network exists only if the user has made or declared it.

@@ -90,3 +90,28 @@ func TestAppsShadowHostNames(t *testing.T) {
 		}
 	}
 }
+
+func TestRouteKeepsTheNetworksInSpec(t *testing.T) {
+	const adopted = `swarm { spec = { TaskTemplate = { Networks = [{ Target = "inner", Aliases = ["a"] }] } } }`
+	a := declare(t, withPort+adopted)
+	if got := joinedBy(a.spec()); !slices.Equal(got, []string{"inner"}) {
+		t.Errorf("it joins %q", got)
+	}
+}
+
+func TestNewNetworksAreNamed(t *testing.T) {
+	const toBridge = "opens the service plain to the network bridge"
+	for body, want := range map[string]string{
+		withPort + `swarm { networks = ["inner", "bridge"] }`: "",
+		withPort:         plan.AllowAccess,
+		`name = "plain"`: plan.AllowAccess,
+	} {
+		e := runningOn(t, func(engine) string { return "i" })
+		add(e, "/networks", object{"Id": "i", "Name": "inner", "Internal": true})
+		effects := e.state(declare(t, body), plan.Input{}).Effects
+		got, named := providers.First(effects, func(x plan.Effect) bool { return x.Name() == toBridge })
+		if !named || got.Needs != want {
+			t.Errorf("%s: %+v", body, effects)
+		}
+	}
+}

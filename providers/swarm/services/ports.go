@@ -8,7 +8,7 @@ import (
 	"github.com/clusterform/clusterform/providers/swarm"
 )
 
-const onlyInternal = "Docker publishes no host port of a task that has only internal networks"
+const onlyInternal = "Docker publishes no host port of a task that has only internal networks, so no route reaches it"
 
 // isolated reports whether the tasks of a spec have only internal networks. An ingress port adds the ingress network.
 func (a App) isolated(f plan.Facts, spec object) bool {
@@ -30,13 +30,16 @@ func portNames(spec object, picked bool) (names []string) {
 	return names
 }
 
+// namesPorts reports whether a proxy may serve a spec; see writer.proxied.
+func namesPorts(spec object) bool { return member(spec, container+"Labels")[relay.PortsLabel] != nil }
+
 // portEffects names the ports that a change closes and opens. have is nil for a new service.
 func (a App) portEffects(f plan.Facts, have, want object) []plan.Effect {
 	effects := append(a.closedPorts(f, have, want), a.hostNetworkEffects(have, want)...)
 	was, will := a.isolated(f, have), a.isolated(f, want)
 	for _, name := range portNames(want, have != nil || will) {
 		switch added := !slices.Contains(portNames(have, true), name); {
-		case will && added:
+		case will && (added || was && namesPorts(want) && !namesPorts(have)):
 			effects = append(effects, plan.Effect{Kind: plan.Drops, Object: name, Detail: onlyInternal})
 		case !will && (added || was):
 			effects = append(effects, plan.Effect{Kind: plan.Opens, Object: name})

@@ -96,6 +96,7 @@ type App struct {
 	acceptsGaps bool
 	// statesOverlap says that the declaration sets overlap, to either value.
 	statesOverlap bool
+	exclusive     bool     // it must not run twice
 	disposable    []string // mount points
 	// native says that it does without the variables of Marathon, and so without the addresses from Mesos.
 	native bool

@@ -336,6 +336,16 @@ func TestCapacity(t *testing.T) {
 	}
 }
 
+func TestSuccessorGetsThePortOfAStoppedApp(t *testing.T) {
+	const body = "port \"a\" { host = 8080 }\nswarm { constraints = [\"node.hostname==s1\"] }\n"
+	in := plan.Input{Predecessors: []plan.Orphan{{Claim: plan.Claim{Data: map[string]string{nameKey: "plain"}}}}}
+	for overlap, fits := range map[string]bool{"false": true, "true": false} {
+		if why := captured(t).state(declare(t, body+"overlap = "+overlap), in).Impossible; (why == "") != fits {
+			t.Errorf("overlap = %s: %q", overlap, why)
+		}
+	}
+}
+
 func TestLines(t *testing.T) {
 	frame := func(stream byte, text string) string {
 		return string([]byte{stream, 0, 0, 0, 0, 0, 0, byte(len(text))}) + text

@@ -59,7 +59,7 @@ func translate(p Platform, in *providers.Instance, s *app.Spec) *writer {
 		return w
 	}
 	for _, step := range []func(){w.identity, w.program, w.resources, w.publish, w.environment, w.health, w.volumes,
-		w.references, w.placement, w.arguments, w.pin, w.fetch, w.refuseOpenRoutes} {
+		w.references, w.placement, w.arguments, w.defaultNetworks, w.pin, w.fetch, w.refuseOpenRoutes} {
 		step()
 	}
 	return w
@@ -78,7 +78,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 		return nil, w.ds
 	}
 	w.text, w.timeout = secret.New(encoded(w.out)), s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration
-	w.statesOverlap = s.Overlap.Set
+	w.statesOverlap, w.exclusive = s.Overlap.Set, !s.Overlap.Or(s.Node() == "")
 	w.disposable = s.DisposablePaths()
 	for _, v := range w.b.Volumes {
 		if v.Data.V == "disposable" {
@@ -343,11 +343,6 @@ func (w *writer) references() {
 			attachment["Aliases"] = aliases.V
 		}
 		add(w.out, networks, attachment)
-	}
-	if w.proxied() && len(w.b.Networks.V) == 0 {
-		add(w.out, networks, object{"Target": bridgeNetwork})
-		add(w.out, networks, object{"Target": swarm.DrainNetwork})
-		w.implied = append(w.implied, networks)
 	}
 	for kind, files := range map[string][]File{"Secret": w.b.Secrets, "Config": w.b.Configs} {
 		for _, f := range files {
