@@ -183,6 +183,10 @@ func (r Resource) State(in plan.Input) State {
 func (r Resource) decide(in plan.Input, s State) plan.Change {
 	c, final := r.begin(r.App, in, s)
 	if final {
+		if c.Action == plan.Create && s.Replacing && s.NoHealthCheck && !r.exclusive {
+			c.Notes = append(c.Notes, "the app has no health check, so the old one ends as soon as the new tasks have "+
+				"started; clients fail until these serve. Add a health block")
+		}
 		return r.arrival(c, in)
 	}
 	// The platform replaces each task that ends with one of the version that isn't healthy yet.

@@ -24,6 +24,8 @@ type App struct {
 	ingress     bool
 	// native says that it does without the variables of Marathon, and so without the addresses from Mesos.
 	native bool
+	// onlyPods says that its SRV records have the addresses of pods, because a route restricts access to it.
+	onlyPods bool
 }
 
 var _ app.App = App{}
@@ -49,6 +51,10 @@ func (a App) Compare(in plan.Input) app.State {
 	s.Consequences.Finders = append(s.Consequences.Finders, newHostPorts{a.workload, present, next})
 	if v.main == nil && a.expected != nil {
 		s.Consequences.Finders = append(s.Consequences.Finders, missingPaths{a.claim, a.expected, next, s.Replacing})
+	}
+	if v.main == nil && a.onlyPods && s.Replacing {
+		s.Notes = append(s.Notes, "a route restricts access to it, so its SRV records have the addresses of pods; "+
+			`for callers outside Kubernetes, set service_type = "NodePort"`)
 	}
 	if v.main == nil {
 		if s.Wanted < 0 {

@@ -453,9 +453,9 @@ func (a App) Compare(in plan.Input) app.State {
 func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	now, _, _ := a.read(in.Facts)
 	refused, kept := "", 0
+	c.NoHealthCheck = len(healthChecks(a.def)) == 0 && a.def["readinessChecks"] == nil
 	if s.Exists {
 		c.Least, c.Accepted = a.least(s)
-		c.NoHealthCheck = len(healthChecks(a.def)) == 0 && a.def["readinessChecks"] == nil
 		refused = cmp.Or(a.otherVolumes(now), a.excludesVolumes(in.Facts, now))
 	} else {
 		refused = cmp.Or(a.taken(in.Facts), a.enforced(in.Facts))
