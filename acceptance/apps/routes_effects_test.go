@@ -191,6 +191,8 @@ func TestRouteEffects(t *testing.T) {
 			edits(`"a.b"`, `"c"`), "closes http://a.b/, exposes http://a.b/!, opens http://c/"},
 		"a balancer is trusted": {labelled(allowed), edits("groups =", "trusted_balancers = [\"10.0.0.1\"]\ngroups ="),
 			"exposes the routes with allowed networks!"},
+		"a port becomes TCP": {bare(`HAPROXY_0_HTTP_BACKEND_PROXYPASS_PATH = "/x"`), edits(`HAPROXY_0_VHOST = "a"`, ""),
+			"closes http://a/, drops the mode HTTP of port 10001!"},
 		"listen gets a login": {labelled(auth), edits(host, host+"\nlisten = 10001"), "closes port 10001!"},
 	} {
 		before := proxyOf("marathon.main, marathon.next", `groups = ["external"]`) + c.apps

@@ -164,6 +164,9 @@ func (f *forecast) compare(address string, before, after access) (out []plan.Eff
 		e.Remedy = "Apply the route block first, and change the labels afterwards."
 		out = append(out, e)
 	}
+	if isPort(address) && after.TCP && !before.TCP {
+		out = append(out, f.withoutHTTP(object, before))
+	}
 	gained := after.beyond(before)
 	if len(before.logins) == len(after.logins) && !slices.Equal(before.logins, after.logins) {
 		gained = append(gained, "another login")
@@ -178,6 +181,19 @@ func (f *forecast) compare(address string, before, after access) (out []plan.Eff
 		out = append(append(out, e), f.protectedLate(address, after)...)
 	}
 	return out
+}
+
+// withoutHTTP is the effect on a port whose requests the proxy no longer reads.
+func (f *forecast) withoutHTTP(port string, before access) plan.Effect {
+	e := plan.Effect{Kind: plan.Drops, Object: "the mode HTTP of " + port,
+		Detail: "the proxy no longer strips prefixes, and neither reads nor sets X-Forwarded-For",
+		Remedy: "To keep the mode, set the label HAPROXY_n_MODE of that port to http."}
+	if len(before.Allow) > 0 && len(f.after.settings.Trusted) > 0 {
+		e.Needs = plan.AllowAccess
+	} else if before.Strip != "" {
+		e.Needs = plan.AllowDrops
+	}
+	return e
 }
 
 // protectedLate names the apps whose update goes live before their address gets its new protections.

@@ -15,6 +15,7 @@ import (
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 // describedPort is a port of the definition, or a port block.
@@ -283,6 +284,7 @@ func (d *describer) routes() {
 			port.Block("route", route)
 			all.Common.Block("port", port, p.name)
 		}
+		d.impliedMode(shown, i)
 		if p.service > 0 && !app.Sets(route, "listen") {
 			d.Add(p.path, app.ServicePort, "", float64(p.service))
 			d.servicePort(p)
@@ -306,6 +308,18 @@ func (d *describer) routes() {
 	}
 	all.At = d.Own.Attrs["labels"].At
 	d.AddAs("labels", all)
+}
+
+// impliedMode writes the label for a port that proxies serve as HTTP only because of its health check. They don't see
+// the checks of other platforms.
+func (d *describer) impliedMode(shown feed.App, index int) {
+	label, l := fmt.Sprintf("%s%d_MODE", table.LabelPrefix, index), readLabels(shown, index)
+	checked := !app.Sets(d.Own, "health") && checkedOverHTTP(d.Def, shown.Labels, index)
+	if checked && l.TCP && l.AsksForRoute() && shown.Labels[label] == "" {
+		d.Common("healthChecks", func(b *providers.Body, at string) {
+			b.SetMap("labels", map[string]string{label: "http"}, at)
+		})
+	}
 }
 
 // defaultRule names the host that Traefik gives an app without a rule. Only Traefik's own settings have its domain.

@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 var (
@@ -70,16 +72,27 @@ func shownToProxies(def object) feed.App {
 		field = "port"
 	}
 	for i, p := range ports {
-		check, _ := providers.First(objects(def["healthChecks"]), func(c object) bool {
-			return c["port"] != nil || int(number(c["portIndex"], 0)) == i && c["protocol"] != "COMMAND"
-		})
-		port := feed.Port{Name: text(p["name"]), HTTP: check["protocol"] == "HTTP"}
+		port := feed.Port{Name: text(p["name"]), HTTP: checkedOverHTTP(def, out.Labels, i)}
 		if p["protocol"] != "udp" {
 			port.Service = int(number(p[field], 0))
 		}
 		out.Ports = append(out.Ports, port)
 	}
 	return out
+}
+
+// checkedOverHTTP returns feed.Port.HTTP. A port without a check may borrow that of another one.
+func checkedOverHTTP(def object, labels map[string]string, index int) bool {
+	protocolOf := func(index int) string {
+		check, _ := providers.First(objects(def["healthChecks"]), func(c object) bool {
+			return c["port"] != nil || int(number(c["portIndex"], 0)) == index && c["protocol"] != "COMMAND"
+		})
+		return text(check["protocol"])
+	}
+	if own := protocolOf(index); own != "" {
+		return own == "HTTP"
+	}
+	return strings.Contains(protocolOf(table.CheckedPort(labels, index)), "HTTP")
 }
 
 func textLabels(def object) map[string]string {
