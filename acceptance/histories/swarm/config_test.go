@@ -45,6 +45,7 @@ const proxyHost = "s1"
 type config struct {
 	Version, Uploads, Attempts, Names   int
 	WithoutDB, WithoutS3, Drained, Cart bool
+	Constrained                         bool
 	// Adopted are the app blocks that adopt wrote.
 	Adopted string
 }
@@ -83,6 +84,7 @@ app "web" {
   }
   swarm {
     secret "word" {}
+    {{if .Constrained}}constraints = ["node.role==manager"]{{end}}
   }
 }
 

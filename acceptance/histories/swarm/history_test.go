@@ -37,6 +37,11 @@ var steps = map[string]func(*world){
 	"node":     edit(func(c *config) { c.WithoutS3 = !c.WithoutS3 }),
 	"takeover": edit(func(c *config) { c.Cart = true }),
 	"drained":  edit(func(c *config) { c.Drained = !c.Drained }),
+	"constraint": func(w *world) { // it comes and goes
+		for range 2 {
+			edit(func(c *config) { c.Constrained = !c.Constrained })(w)
+		}
+	},
 	"restart": func(w *world) {
 		if !w.config.WithoutDB {
 			w.run("app", "restart", "app.db")

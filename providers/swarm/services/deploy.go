@@ -116,6 +116,9 @@ func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 		return v.undone(paths)
 	case owner != "" && owner != c.swarm.Owner:
 		return steps.Move{Fail: fmt.Sprintf("the service belongs to the configuration %q", owner)}
+	case c.Unread != "" && v.ID != "":
+		return steps.Move{Fail: "the service differs from its block, and the plan couldn't check that change because " +
+			"the swarm didn't answer. The service is unchanged. Apply again"}
 	case missing != "":
 		return steps.Move{Fail: "the swarm has no " + missing}
 	}
@@ -208,8 +211,14 @@ func (a App) update(v view, spec object) *steps.Ask {
 	return a.submit(fmt.Sprintf("/services/%s/update?version=%d", v.ID, v.Version.Index), spec)
 }
 
+// submit always sends a placement, as Docker's client does. If an update or a rollback only takes it away, the
+// managers crash at every start (nodeMatches in manager/orchestrator/task.go of SwarmKit).
 func (a App) submit(path string, spec object) *steps.Ask {
-	q := swarm.Post(a.swarm.API(), path, spec)
+	made(spec, template+"Placement")
+	return a.withLogin(swarm.Post(a.swarm.API(), path, spec))
+}
+
+func (a App) withLogin(q steps.Ask) *steps.Ask {
 	if a.login.IsSet() {
 		q.Headers = map[string]string{"X-Registry-Auth": a.login.Reveal()}
 	}

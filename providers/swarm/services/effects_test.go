@@ -9,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/swarm"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // needed lists the effects that need consent.
@@ -267,6 +268,28 @@ func TestUpdateKeepsTheArchitecturesOfTheImage(t *testing.T) {
 		next := change{App: a}.successor(v, a.spec(), []string{container + changed})
 		if got := get(next, platforms); (got != nil) != kept {
 			t.Errorf("after a change of %s: %v", changed, got)
+		}
+	}
+}
+
+func TestLastConstraintLeavesAPlacement(t *testing.T) {
+	const plain = "name = \"plain\"\n"
+	e, a := captured(t), declare(t, plain)
+	e.service("plain")["Spec"] = declare(t, plain+`swarm { constraints = ["node.hostname==s1"] }`).spec()
+	spec := sent(t, e.move(a, app.Deploy, e.state(a, plan.Input{}), steps.Turn{}))
+	if got := encoded(get(spec, template+"Placement")); got != "{}" {
+		t.Errorf("the placement is %s", got)
+	}
+}
+
+func TestUnreadSwarmGetsNoUpdate(t *testing.T) {
+	const plain = "name = \"plain\"\ninstances = 1\n"
+	for body, refused := range map[string]bool{plain: false, plain + "cpus = 0.1": true, `name = "new"`: false} {
+		e := captured(t)
+		e.service("plain")["Spec"] = declare(t, plain).spec()
+		m := e.move(declare(t, body), app.Deploy, app.State{Unread: "no manager", Wanted: 1}, steps.Turn{})
+		if strings.Contains(m.Fail, "Apply again") != refused {
+			t.Errorf("%s: %+v", body, m)
 		}
 	}
 }

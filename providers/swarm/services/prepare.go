@@ -39,8 +39,8 @@ func (a App) pull(node string) steps.Call {
 		image += ":latest" // the API would pull all tags
 	}
 	inspect := swarm.Get(engine, "/images/"+image+"/json")
-	request := a.submit("/images/create?fromImage="+url.QueryEscape(image), nil)
-	request.API, request.Body, request.Timeout = engine, "", a.timeout
+	request := a.withLogin(swarm.Post(engine, "/images/create?fromImage="+url.QueryEscape(image), nil))
+	request.Body, request.Timeout = "", a.timeout
 	exists := func(f plan.Facts) (bool, string) {
 		answer, _ := inspect.In(f)
 		return answer.Succeeded(), "the node doesn't have the image"
