@@ -107,9 +107,13 @@ func (r liveRestart) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	})
 }
 
-// ending returns the effects on the running containers that a restart ends.
+// ending returns the effects on the running containers that a restart ends, and on those that it starts.
 func (r restart) ending(q *plan.Inquiry, lane string, ends func(inspected) bool) []plan.Effect {
 	return r.containerEffects(q, lane, func(x inspected) []plan.Effect {
+		if !x.Running && x.Restart == "always" {
+			return []plan.Effect{{Kind: plan.Opens, Object: "the ports of the stopped container " + x.Name,
+				Detail: "Docker starts it, because its restart policy is always"}}
+		}
 		if !x.Running || !ends(x) || x.isTask() {
 			return nil
 		}

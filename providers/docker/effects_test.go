@@ -217,3 +217,26 @@ func TestUnreadEngineNeedsConsent(t *testing.T) {
 		}
 	}
 }
+
+func TestRollbackLosesAProtection(t *testing.T) {
+	guarded := engineWith(`daemon = { authorization-plugins = ["opa"], debug = true }`)
+	for earlier, want := range map[string]string{
+		"":            "exposes the API of Docker",
+		"daemon = {}": "exposes the API of Docker",
+		`daemon = { authorization-plugins = ["opa"] }`: "",
+	} {
+		s := newSite(t, engineWith(earlier))
+		s.hosts = conformance.Killed(t, s.desired(guarded), s.hosts)
+		s.options.Rollback = true
+		s.plans(guarded, want)
+	}
+}
+
+func TestRestartStartsAStoppedContainer(t *testing.T) {
+	const containers = `{"Name":"/admin","Restart":"always"}` + "\n" + `{"Name":"/old","Restart":"unless-stopped"}`
+	facts := plan.Facts{plainEngine.inspect().Key(): steps.OutputFact{Stdout: []byte(containers)}}
+	effects := plainEngine.Interruption("a").Effects(&plan.Inquiry{Known: map[string]plan.Facts{"a": facts}}, "a")
+	if len(effects) != 1 || effects[0].Name() != "opens the ports of the stopped container admin" {
+		t.Errorf("the effects are %+v", effects)
+	}
+}

@@ -29,6 +29,15 @@ func (e *Engine) pending(q *plan.Inquiry, lane string) (before, after setting.Li
 	keys := append(keysOf(file.Content), keysOf(linked.Stdout)...)
 	options := optionsOf(strings.Fields(string(running.Stdout)))
 	before = joinSettings(keys, options)
+	if q.Rollback {
+		if text, changes := restored(q, lane, settingsPath); changes {
+			keys = keysOf(text)
+		}
+		if text, changes := restored(q, lane, e.dropInPath()); changes {
+			options = optionsOf(strings.Fields(string(text)))
+		}
+		return before, joinSettings(keys, options), true
+	}
 	if e.settings != nil {
 		keys = keysOf(e.settings.Content)
 	} else if changeOf(q, lane, settingsPath) != "" {
@@ -38,6 +47,21 @@ func (e *Engine) pending(q *plan.Inquiry, lane string) (before, after setting.Li
 		options = optionsOf(e.args)
 	}
 	return before, joinSettings(keys, options), true
+}
+
+// restored returns the content of a file after a rollback, and whether that changes or removes the file.
+func restored(q *plan.Inquiry, lane, path string) (text []byte, changes bool) {
+	for _, c := range q.Planned {
+		for _, op := range c.Change.Ops {
+			if back, is := op.(steps.Restore); is && c.Lane == lane && back.Path == path {
+				kept := steps.Kept{Path: path, Dir: back.From, Content: settingsFile.Content}
+				f, _ := q.Facts(lane, kept)
+				answer, _ := kept.In(f)
+				text = answer.File.Content
+			}
+		}
+	}
+	return text, changeOf(q, lane, path) != ""
 }
 
 // PlannedLabels returns the labels of the engine on a host after the plan, and whether the plan changes them.

@@ -30,7 +30,7 @@ func exposures(declared []*plan.Resource) plan.JointEffects {
 		out := map[string][]plan.Effect{}
 		for _, r := range declared {
 			role, isEngine := daemon.RoleOf[restart](r.Spec)
-			if !isEngine || q.Rollback || q.Destroy {
+			if !isEngine || q.Destroy {
 				continue
 			}
 			if key := role.settingsChange(q, r.Lane); key != "" {
