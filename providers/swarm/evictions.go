@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"path"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -68,6 +69,9 @@ func (v evictions) find(q *plan.Inquiry, lane string, remaining func(all nodes) 
 			}
 			e := plan.Effect{Kind: plan.Stops, Object: "tasks of the service " + x.Spec.Name, Remedy: remedy,
 				Detail: "they are on " + v.before.name() + ", and " + why, FollowsTask: true}
+			if _, elsewhere := w.serving(x, v.before.ID); elsewhere == 0 {
+				e.Detail += "; it has downtime"
+			}
 			if reason := v.staysDown(q, x, w, remaining(all)); reason != "" && !x.Spec.undeclared(q) {
 				e.Detail, e.Needs = reason, plan.AllowInUse
 			}
@@ -81,8 +85,24 @@ func (v evictions) find(q *plan.Inquiry, lane string, remaining func(all nodes) 
 					"the global service "+x.Spec.Name+" starts there")...)
 			}
 		}
-		return effects
+		return append(effects, v.socketUsers(w)...)
 	}}.Effects(q, lane)
+}
+
+// socketUsers names the services that stay on a demoted node with its engine's socket. Many need only the engine.
+func (v evictions) socketUsers(w workload) (effects []plan.Effect) {
+	if v.before.Spec.Role != roleManager || v.after.Spec.Role == roleManager {
+		return nil
+	}
+	isSocket := func(m mount) bool { return path.Base(m.Source) == path.Base(v.socket.Path) }
+	for _, x := range w.services {
+		if w.placed(x, v.before.ID) && x.Spec.admits(v.after) && slices.ContainsFunc(x.Spec.mounts(), isSocket) {
+			effects = append(effects, plan.Effect{Kind: plan.Closes,
+				Object: "the swarm's API to the service " + x.Spec.Name,
+				Detail: "it mounts Docker's socket on " + v.before.name() + ", which becomes a worker"})
+		}
+	}
+	return effects
 }
 
 // staysDown says why the other nodes don't make up for the evicted tasks of a service; "" if they do.

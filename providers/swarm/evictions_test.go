@@ -58,3 +58,17 @@ func TestDestroyNamesServicesWithoutANode(t *testing.T) {
 		}
 	}
 }
+
+func TestDemotionNamesUsersOfTheSocket(t *testing.T) {
+	s := &Swarm{socket: steps.Socket{Path: "/var/run/docker.sock"}}
+	x, running := single("viz", "1")
+	x.Spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "bind", Source: "/run/docker.sock"}}
+	manager := node{ID: "1"}.withRole(roleManager)
+	const closes = "closes the swarm's API to the service viz"
+	for role, want := range map[string]string{roleManager: "", roleWorker: closes} {
+		v := evictions{operator{member: member{Swarm: s}}, manager, manager.withRole(role)}
+		if got := summary(v.socketUsers(newWorkload([]service{x}, []task{running}))); got != want {
+			t.Errorf("as a %s: %q", role, got)
+		}
+	}
+}

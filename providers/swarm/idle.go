@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // A service that is new or stopped has no tasks that tell where its data is, so the plan asks the nodes.
@@ -49,12 +50,48 @@ func (e existingVolumes) idle(q *plan.Inquiry, after nodes) (effects []plan.Effe
 // holds reports whether a node is declared, answers, and has a volume of the mount.
 func (e existingVolumes) holds(q *plan.Inquiry, n node, m mount) bool {
 	host, declared := e.swarm.hostOf(n)
-	if !declared || !m.isVolume() {
-		return false
+	return declared && m.isVolume() && e.swarm.hasFiles(q, host, e.update.To.Name, m)
+}
+
+// idleData finds the data on a leaving node whose services have no tasks.
+type idleData struct {
+	operator
+	id string
+}
+
+// Effects implements plan.EffectFinder.
+func (d idleData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	w, all := d.survey(q, lane)
+	me, _ := all.find(func(n node) bool { return n.ID == d.id })
+	for _, x := range w.services {
+		if slices.ContainsFunc(all, func(n node) bool { return w.placed(x, n.ID) }) || !x.Spec.admits(me) {
+			continue
+		}
+		for _, m := range x.Spec.data() {
+			if d.hasFiles(q, lane, x.Spec.Name, m) {
+				effects = append(effects, x.Spec.leftBehind(m, me, "that node leaves the swarm", copyFirst))
+			}
+		}
+	}
+	return effects
+}
+
+// hasFiles reports whether a host has the volume of a service's mount, or entries in its directory.
+func (s *Swarm) hasFiles(q *plan.Inquiry, host, service string, m mount) bool {
+	if !m.isVolume() {
+		return len(listing(q, host, m.Source).Entries) > 0
 	}
 	type volume struct{ Name string }
-	ask := e.swarm.local("/volumes")
+	ask := s.local("/volumes")
 	f, _ := q.FactsBeyond(host, ask)
 	have, _ := Read[struct{ Volumes []volume }](f, ask)
-	return slices.ContainsFunc(have.Volumes, func(v volume) bool { return m.mayUse(e.update.To.Name, v.Name) })
+	return slices.ContainsFunc(have.Volumes, func(v volume) bool { return m.mayUse(service, v.Name) })
+}
+
+// listing is empty for a host that doesn't answer.
+func listing(q *plan.Inquiry, host, dir string) steps.ListingFact {
+	ask := steps.Listing{Path: dir}
+	f, _ := q.FactsBeyond(host, ask)
+	answer, _ := ask.In(f)
+	return answer
 }

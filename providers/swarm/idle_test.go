@@ -40,3 +40,20 @@ func TestFirstTasksMayMissTheirVolume(t *testing.T) {
 		}
 	}
 }
+
+func TestLeavingNodeHasDataOfAStoppedService(t *testing.T) {
+	d := idleData{operator{member: member{&Swarm{}, Node{Name: "w1"}}}, "2"}
+	for volume, want := range map[string]string{
+		"orders": "leaves behind the volume orders of the service db: data-loss", "other": "",
+	} {
+		f := plan.Facts{}
+		respond(f, d.nodes(), `[{"ID": "2"}]`)
+		respond(f, Get(d.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db", "Mode": {"Replicated": {}},
+			"TaskTemplate": {"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
+		respond(f, askTasks(d.api), `[]`)
+		respond(f, d.local("/volumes"), `{"Volumes": [{"Name": "`+volume+`"}]}`)
+		if got := summary(d.Effects(inquiryWith(f), "w1")); got != want {
+			t.Errorf("with the volume %s: %q", volume, got)
+		}
+	}
+}

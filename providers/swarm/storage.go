@@ -9,7 +9,6 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/steps"
 )
 
 // Docker uses the driver and options of a mount only to create its volume. A volume that exists keeps its own, so only
@@ -62,20 +61,11 @@ func (s *Swarm) hiddenData(q *plan.Inquiry, host string, m mount) (actual mount,
 
 // emptyCopies returns the nodes on which a mounted directory is empty, although it has files on a host.
 func (s *Swarm) emptyCopies(q *plan.Inquiry, host string, m mount) (hosts []string) {
-	if cmp.Or(m.Type, "bind") != "bind" || !m.hasData() {
-		return nil
-	}
-	ask := steps.Listing{Path: m.Source}
-	on := func(host string) steps.ListingFact {
-		f, _ := q.FactsBeyond(host, ask)
-		listing, _ := ask.In(f)
-		return listing
-	}
-	if len(on(host).Entries) == 0 {
+	if cmp.Or(m.Type, "bind") != "bind" || !m.hasData() || len(listing(q, host, m.Source).Entries) == 0 {
 		return nil
 	}
 	for _, n := range s.Nodes {
-		if other := on(n.Name); other.Exists && other.Error == "" && len(other.Entries) == 0 {
+		if other := listing(q, n.Name, m.Source); other.Exists && other.Error == "" && len(other.Entries) == 0 {
 			hosts = append(hosts, n.Name)
 		}
 	}
