@@ -239,7 +239,8 @@ func (d *declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, di
 	m := managed{kind: Apps, id: claimID(d.address, a.Name()), owner: in.World.Name, written: d}
 	self, may := a.(SelfRouted)
 	how := moving{exclusive: !s.Overlap.Or(true), unscaled: !s.Instances.Set, share: share,
-		unproxied: may && self.ServesRoutes(), overlaps: s.Overlap.V, volumes: s.Volumes}
+		unproxied: may && self.ServesRoutes(), overlaps: s.Overlap.V, volumes: s.Volumes,
+		idle: s.Instances.Set && s.Instances.V == 0}
 	if _, keeps := a.(Keeper); keeps && s.Node() != "" {
 		how.node, how.exclusive = in.World.Hosts[s.Node()], true
 	}

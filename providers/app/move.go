@@ -156,6 +156,7 @@ func shareRoutes(first, second *plan.Resource) {
 type moving struct {
 	// exclusive says that it must not run twice, and unscaled that it doesn't set instances.
 	exclusive, unscaled bool
+	idle                bool     // its block has instances = 0
 	share               int      // percentage of the traffic
 	unproxied           bool     // its platform serves its routes; see SelfRouted
 	ownAddresses        []string // of these routes

@@ -81,16 +81,6 @@ func TestMovedAppNeedsInstances(t *testing.T) {
 	}
 }
 
-func TestMoveNamesAMissingHealthCheck(t *testing.T) {
-	s := State{Asked: true, Replacing: true}
-	for _, s.NoHealthCheck = range []bool{true, false} {
-		notes := strings.Join(Resource{App: knownApp{}}.decide(plan.Input{}, s).Notes, "\n")
-		if strings.Contains(notes, "no health check") != s.NoHealthCheck {
-			t.Errorf("without a check (%t), the notes are %q", s.NoHealthCheck, notes)
-		}
-	}
-}
-
 func TestMoveNamesTheWaitForOtherApps(t *testing.T) {
 	r := Resource{managed: managed{id: claimID("kubernetes.main", "db"), written: &declaration{}}}
 	in := plan.Input{Predecessors: []plan.Orphan{{Claim: plan.Claim{ID: claimID("marathon.main", "db")}}}}

@@ -183,9 +183,8 @@ func (r Resource) State(in plan.Input) State {
 func (r Resource) decide(in plan.Input, s State) plan.Change {
 	c, final := r.begin(r.App, in, s)
 	if final {
-		if c.Action == plan.Create && s.Replacing && s.NoHealthCheck && !r.exclusive {
-			c.Notes = append(c.Notes, "the app has no health check, so the old one ends as soon as the new tasks have "+
-				"started; clients fail until these serve. Add a health block")
+		if c.Action == plan.Create {
+			c.Notes = append(c.Notes, r.uncheckedStart(s)...)
 		}
 		return r.arrival(c, in)
 	}
@@ -199,6 +198,9 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 		}
 		c.Risk, c.Agreed = s.risk()
 		c.Starts = s.starts()
+		if r.idle && s.Running > 0 {
+			c.Finders = append(c.Finders, earlyStop{r.written.in.Addr, r.id})
+		}
 		c.Notes = append(append(c.Notes, s.traffic()), s.unchecked()...)
 	case s.Replacing && (s.Unhealthy != "" || in.Interrupted):
 		c.Why = []string{"it must be healthy before the app that it replaces is removed"}
@@ -235,6 +237,9 @@ func (r Resource) removal(in plan.Input, s State) plan.Change {
 		}
 		if c.Action == plan.Delete && !next.copies() { // a copy ends the old task in its own step
 			c.Finders = append(c.Finders, unnamedVolumes{r, next})
+		}
+		if c.Action == plan.Delete {
+			c.Effects = append(c.Effects, r.idleSuccessor(s, next)...)
 		}
 		c.Effects = append(c.Effects, r.unprotected(s, next)...)
 		return r.departure(c, s, next)

@@ -52,7 +52,7 @@ func (a App) Compare(in plan.Input) app.State {
 	if v.main == nil && a.expected != nil {
 		s.Consequences.Finders = append(s.Consequences.Finders, missingPaths{a.claim, a.expected, next, s.Replacing})
 	}
-	if v.main == nil && a.onlyPods && s.Replacing {
+	if v.main == nil && a.onlyPods {
 		s.Notes = append(s.Notes, "a route restricts access to it, so its SRV records have the addresses of pods; "+
 			`for callers outside Kubernetes, set service_type = "NodePort"`)
 	}

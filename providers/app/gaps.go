@@ -1,0 +1,54 @@
+package app
+
+import (
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// This file finds the moves in which clients have no task, although every step succeeds.
+
+// uncheckedStart returns the note for a new app that takes clients from another one before it may be ready.
+func (r Resource) uncheckedStart(s State) []string {
+	secondSide := r.written != nil && r.written.move != nil
+	if !s.NoHealthCheck || r.exclusive || !s.Replacing && !secondSide {
+		return nil
+	}
+	return []string{"the app has no health check, so its new tasks get clients as soon as they have started; " +
+		"these fail until the tasks serve. Add a health block"}
+}
+
+// idleSuccessor returns the effect of removing a running app for one without instances.
+func (r Resource) idleSuccessor(s State, next Resource) []plan.Effect {
+	if !next.idle || s.Running == 0 {
+		return nil
+	}
+	e := plan.Effect{Kind: plan.Stops, Object: "the last tasks of " + r.App.Name(),
+		Detail: "it has instances = 0 on " + platformOf(next.id), Remedy: "Raise instances, or stop the app first."}
+	if !next.exclusive { // otherwise the plan announces a downtime anyway
+		e.Needs = plan.AllowInUse
+	}
+	return []plan.Effect{e}
+}
+
+// earlyStop finds that one side of a move loses its last tasks in the run that starts the other side. Proxies learn
+// of a new side only after all apps, so no order of the two avoids the gap.
+type earlyStop struct {
+	block plan.Addr
+	id    string // of the side that stops
+}
+
+// Effects implements plan.EffectFinder.
+func (e earlyStop) Effects(q *plan.Inquiry, _ string) []plan.Effect {
+	startsOtherSide := func(p plan.Planned) bool {
+		other, _ := p.Spec.(Resource)
+		sameBlock := other.written != nil && other.written.in.Addr == e.block
+		return sameBlock && !other.idle && (p.Change.Action == plan.Create || p.Change.Starts)
+	}
+	if !slices.ContainsFunc(q.Planned, startsOtherSide) {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.Stops, Object: "the last tasks on " + platformOf(e.id), Needs: plan.AllowInUse,
+		Detail: "the app has downtime until its other side serves",
+		Remedy: "Start the other side first, and set instances = 0 in a second run."}}
+}
