@@ -99,7 +99,6 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 		}
 		effects = append(effects, m.vacatedPorts(replaced, all, worker.ID, brief)...)
 		if host, declared := m.hostOf(worker); declared {
-			q.FactsBeyond(host) // -target may leave it out
 			unnamed := m.unnamedOf(w)
 			unnamed.host, unnamed.spared = host, spared
 			effects = append(effects, unnamed.Effects(q, host)...)

@@ -132,7 +132,6 @@ func (r revertedMounts) shared(q *plan.Inquiry, u Update, before, after node) (e
 	}
 	second := secondWriters{swarm: r.m.Swarm, update: u}
 	for _, m := range u.arrivals(before, after) {
-		q.FactsBeyond(host) // -target may leave it out
 		if writers := second.writers(q, before, m); writers != nil {
 			e := second.effect(m, before, writers)
 			e.Remedy = fmt.Sprintf("Stop the other writer on %s first.", host)

@@ -43,7 +43,7 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effec
 		Mounts []struct{ Name, Destination string }
 	}
 	list := u.swarm.local("/containers/json")
-	f, _ := q.Facts(u.host, list, u.swarm.local("/info"))
+	f, _ := q.FactsBeyond(u.host, list, u.swarm.local("/info"))
 	engine, _ := Read[struct{ DockerRootDir string }](f, u.swarm.local("/info"))
 	containers, _ := Read[[]container](f, list)
 	for _, c := range containers {

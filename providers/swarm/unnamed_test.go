@@ -21,3 +21,19 @@ func TestConsentToTheLossOfAnUnnamedVolume(t *testing.T) {
 		}
 	}
 }
+
+// The commands for one app, like -target, read only a manager.
+func TestFindersAskWorkersOutsideThePlan(t *testing.T) {
+	s := &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}
+	var worker node
+	worker.Status.Addr = "10.0.0.2"
+	for name, find := range map[string]func(*plan.Inquiry){
+		"unnamed volumes": func(q *plan.Inquiry) { s.UnnamedVolumes(ServiceSpec{})[0].Effects(q, "m1") },
+		"writers":         func(q *plan.Inquiry) { secondWriters{swarm: s}.writers(q, worker, mount{}) },
+	} {
+		q := &plan.Inquiry{Missing: map[string][]plan.Query{}}
+		if find(q); !q.Beyond["w1"] {
+			t.Errorf("the finder of %s doesn't ask the worker", name)
+		}
+	}
+}

@@ -115,7 +115,7 @@ func (w secondWriters) writers(q *plan.Inquiry, n node, m mount) (names []string
 		}
 	}
 	list := w.swarm.local("/containers/json")
-	f, _ := q.Facts(declared.Name, list)
+	f, _ := q.FactsBeyond(declared.Name, list)
 	containers, _ := Read[[]container](f, list) // an engine that doesn't answer starts no task either
 	for _, c := range containers {
 		var mounts []mount
