@@ -31,6 +31,7 @@ func Provider(all ...Kind) providers.Provider {
 		Name:    "app",
 		Blocks:  []providers.Block{app, proxyKind(), job},
 		Settle:  checkRoutes,
+		Effects: mountedPaths,
 		Reach:   kinds(all).reach,
 		Orphans: map[string]func(plan.Orphan) plan.Spec{Apps: apps.orphan, Jobs: jobs.orphan},
 	}
