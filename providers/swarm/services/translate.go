@@ -311,6 +311,10 @@ func (w *writer) volumes() {
 	for _, v := range w.b.Volumes {
 		mount(v.Range, "volume", v.Name.V, v.Path, v.ReadOnly.V)
 		w.movable(escaped(v.Name.V), v.Data.Set)
+		if strings.Contains(v.Name.V, "{{") {
+			w.errorf(v.Name.At, "Template in the name of a volume", "name is plain text, and Docker rejects this one. "+
+				"Write the mount in spec, under TaskTemplate.ContainerSpec.Mounts.")
+		}
 		if v.Data.Set && v.Data.V != "shared" && v.Data.V != "disposable" {
 			w.errorf(v.Data.At, "Invalid value", `data must be "shared" or "disposable".`)
 		}
@@ -408,6 +412,7 @@ func (w *writer) arguments() {
 		more, _, ds := providers.JSONObject(w.b.Spec)
 		w.ds = append(w.ds, ds...)
 		providers.MergeJSON(w.out, more)
+		w.implied = slices.DeleteFunc(w.implied, func(path string) bool { return get(more, path) != nil })
 	}
 	if get(w.out, "RollbackConfig") != nil && get(w.out, "RollbackConfig.Parallelism") == nil {
 		set(w.out, "RollbackConfig.Parallelism", 1)

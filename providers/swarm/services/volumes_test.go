@@ -1,6 +1,8 @@
 package services
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -18,5 +20,13 @@ func TestImageDoesNotFillACopiedVolume(t *testing.T) {
 		if s := e.state(c.declared, plan.Input{}); s.Replaces {
 			t.Errorf("the argument data replaces the task: %v", s.Deltas)
 		}
+	}
+}
+
+func TestPlanShowsTheMountsInSpec(t *testing.T) {
+	const mount = `{ Type = "volume", Source = "db{{.Task.Slot}}", Target = "/db" }`
+	a := declare(t, "swarm { spec = { TaskTemplate = { ContainerSpec = { Mounts = ["+mount+"] } } } }")
+	if deltas := fmt.Sprint(captured(t).state(a, plan.Input{}).Deltas); !strings.Contains(deltas, "db{{.Task.Slot}}") {
+		t.Errorf("the deltas are %s", deltas)
 	}
 }
