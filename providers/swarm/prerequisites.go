@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -33,7 +34,35 @@ func (p prerequisites) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 					"service a constraint that only this node meets."})
 		}
 	}
+	for _, x := range w.services {
+		if w.placed(x, p.id) && x.Spec.Mode.Global == nil {
+			effects = append(effects, p.otherImages(q, x.Spec, lane, others)...)
+		}
+	}
 	return effects
+}
+
+// otherImages names the nodes on which the tag of a local image means another one. Each node may have built its own
+// from the same files, so this needs no consent.
+func (s *Swarm) otherImages(q *plan.Inquiry, spec ServiceSpec, from string, others nodes) []plan.Effect {
+	image := spec.TaskTemplate.ContainerSpec.Image
+	own := s.localImage(q, image, from)
+	var hosts []string
+	for _, n := range others.where(spec.admits) {
+		host, declared := s.hostOf(n)
+		if !declared || own == "" {
+			continue
+		}
+		f, _ := q.FactsBeyond(host, s.askImage(image))
+		if there, err := Read[storedImage](f, s.askImage(image)); err == nil && there.ID != own {
+			hosts = append(hosts, host)
+		}
+	}
+	if hosts == nil {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.LeavesBehind, Object: "the local image " + image + " of the service " + spec.Name,
+		Detail: "that tag is another image on " + diag.Listed(providers.SortedSet(hosts), 5), FollowsTask: true}}
 }
 
 // obstacles says why a task can start on none of the nodes that meet its constraints; "" if it may, or if none does.
@@ -123,17 +152,31 @@ func (s *Swarm) takenPort(q *plan.Inquiry, spec ServiceSpec, host string) string
 	return ""
 }
 
-// lacksImage reports whether the host to lacks an image that the host from has neither pulled nor pushed.
-func (s *Swarm) lacksImage(q *plan.Inquiry, image, from, to string) bool {
+type storedImage struct {
+	ID          string
+	RepoDigests []string
+}
+
+func (s *Swarm) askImage(image string) steps.Ask { return s.local("/images/" + image + "/json") }
+
+// localImage returns the id of an image that a host has neither pulled nor pushed, "" for any other.
+func (s *Swarm) localImage(q *plan.Inquiry, image, host string) string {
 	if image == "" || strings.Contains(image, "@") {
+		return ""
+	}
+	f, _ := q.Facts(host, s.askImage(image))
+	if have, err := Read[storedImage](f, s.askImage(image)); err == nil && len(have.RepoDigests) == 0 {
+		return have.ID
+	}
+	return ""
+}
+
+// lacksImage reports whether the host to lacks a local image of the host from.
+func (s *Swarm) lacksImage(q *plan.Inquiry, image, from, to string) bool {
+	if s.localImage(q, image, from) == "" {
 		return false
 	}
-	ask := s.local("/images/" + image + "/json")
-	f, _ := q.Facts(from, ask)
-	if have, err := Read[struct{ RepoDigests []string }](f, ask); err != nil || len(have.RepoDigests) > 0 {
-		return false
-	}
-	f, _ = q.FactsBeyond(to, ask)
-	answer, _ := ask.In(f)
+	f, _ := q.FactsBeyond(to, s.askImage(image))
+	answer, _ := s.askImage(image).In(f)
 	return answer.Status == http.StatusNotFound
 }

@@ -23,7 +23,8 @@ func TestOnlyLocalImagesAreMissed(t *testing.T) {
 		image  string
 		status int
 		want   bool
-	}{{`{}`, 404, true}, {`{}`, 200, false}, {`{"RepoDigests":["web@sha256:0"]}`, 404, false}} {
+	}{{`{"Id":"1"}`, 404, true}, {`{"Id":"1"}`, 200, false},
+		{`{"Id":"1","RepoDigests":["web@sha256:0"]}`, 404, false}} {
 		q := &plan.Inquiry{Known: map[string]plan.Facts{
 			"a": {key: steps.HTTPFact{Status: 200, Body: []byte(c.image)}},
 			"b": {key: steps.HTTPFact{Status: c.status}},
@@ -58,6 +59,22 @@ func TestDrainNamesTakenPortsAndMissingNetworks(t *testing.T) {
 		q := &plan.Inquiry{Known: map[string]plan.Facts{"a": f, "b": f}}
 		if got := s.obstacle(q, spec, "a", "b"); got != c.want {
 			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
+
+func TestTagIsAnotherImageElsewhere(t *testing.T) {
+	s := &Swarm{Nodes: []Node{{Name: "b", Address: "10.0.0.2"}}}
+	var spec ServiceSpec
+	spec.TaskTemplate.ContainerSpec.Image = "web"
+	var other node
+	other.Status.Addr = "10.0.0.2"
+	for id, want := range map[string]int{"1": 0, "2": 1} {
+		q := &plan.Inquiry{Known: map[string]plan.Facts{"a": {}, "b": {}}}
+		respond(q.Known["a"], s.askImage("web"), `{"Id": "1"}`)
+		respond(q.Known["b"], s.askImage("web"), `{"Id": "`+id+`"}`)
+		if effects := s.otherImages(q, spec, "a", nodes{other}); len(effects) != want {
+			t.Errorf("with the image %s: %+v", id, effects)
 		}
 	}
 }

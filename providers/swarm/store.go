@@ -89,7 +89,19 @@ func (i interruption) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		return nil
 	}
 	return slices.Concat(m.partings(w, all, own.Swarm.NodeID, brief), m.unnamedOf(w).Effects(q, lane),
-		m.vacatedPorts(w, all, own.Swarm.NodeID, brief))
+		m.vacatedPorts(w, all, own.Swarm.NodeID, brief), w.mayComplete(own.Swarm.NodeID))
+}
+
+// mayComplete names the services whose tasks on a node stay down if its engine stops without a drain.
+func (w workload) mayComplete(id string) (effects []plan.Effect) {
+	for _, x := range w.services {
+		if w.placed(x, id) && x.Spec.TaskTemplate.RestartPolicy.Condition == "on-failure" {
+			effects = append(effects, plan.Effect{Kind: plan.Stops, Object: "tasks of the service " + x.Spec.Name,
+				Detail: "with the restart condition on-failure, Swarm doesn't replace one that exits with 0 on " +
+					"SIGTERM; then run docker service update --force " + x.Spec.Name})
+		}
+	}
+	return effects
 }
 
 // authority is the root certificate that a node trusts.

@@ -51,3 +51,13 @@ func TestRestoreNamesDisconnectedWorkers(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreNamesTasksThatMayComplete(t *testing.T) {
+	for condition, want := range map[string]string{"any": "", "on-failure": "stops tasks of the service db"} {
+		x, running := single("db", "1")
+		x.Spec.TaskTemplate.RestartPolicy.Condition = condition
+		if got := summary(newWorkload([]service{x}, []task{running}).mayComplete("1")); got != want {
+			t.Errorf("%s: %q", condition, got)
+		}
+	}
+}
