@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/depend"
@@ -82,6 +83,44 @@ func (p *Plan) orderRemovals(removals []*Item) {
 	if len(replaced) > 0 {
 		p.afterDependents(removals)
 	}
+	p.releaseDependentGroups(removals)
+}
+
+// releaseDependentGroups lets nothing wait for the departure from a group that depends on it. A proxy that leaves a
+// node needs that node's platform for its new host.
+func (p *Plan) releaseDependentGroups(removals []*Item) {
+	index := sync.OnceValue(func() *depend.Graph { return depend.New(p.Desired.Resources) })
+	dependent := map[string]map[string]bool{} // by lane
+	for _, it := range removals {
+		barrier := plan.Departed("", it.Lane)
+		if !slices.Contains(it.In, barrier) {
+			continue
+		}
+		if dependent[it.Lane] == nil {
+			dependent[it.Lane] = groupsAfter(index(), barrier)
+		}
+		if dependent[it.Lane][it.Group] {
+			it.In = slices.DeleteFunc(it.In, func(name string) bool { return name == barrier })
+		}
+	}
+}
+
+// groupsAfter returns the groups of other blocks that depend on the resources which need a barrier.
+func groupsAfter(ix *depend.Graph, barrier string) map[string]bool {
+	var waiting []int
+	blocks, groups := map[string]bool{}, map[string]bool{}
+	for i, r := range ix.Resources {
+		if slices.Contains(r.Needs, barrier) {
+			waiting, blocks[r.Addr.Block()] = append(waiting, i), true
+		}
+	}
+	later := ix.Edges.Reach(waiting...)
+	for i, r := range ix.Resources {
+		if later[i] && r.Group != "" && !blocks[r.Addr.Block()] {
+			groups[r.Group] = true
+		}
+	}
+	return groups
 }
 
 // lingers reports whether a shared object stays until other changes are done.

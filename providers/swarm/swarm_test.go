@@ -429,3 +429,19 @@ func TestForgottenNodeNeedsAQuorum(tt *testing.T) {
 	t.refuses("only be removed while the managers have a quorum", swarmOf("m1", ""),
 		plan.Options{Forget: []string{"w1"}})
 }
+
+func TestDependentGroupMovesBetweenNodes(tt *testing.T) {
+	t := newTrial(tt)
+	containerOn := func(host string) string {
+		return swarmOf("m1", "w1", "docker { engine = docker.main }") + `
+docker "main" { on = [host.m1, host.w1] }
+container "edge" {
+  on         = host.` + host + `
+  engine     = docker.main
+  image      = "edge:1"
+  depends_on = [swarm.main]
+}`
+	}
+	t.apply(containerOn("m1"))
+	t.apply(containerOn("w1"))
+}
