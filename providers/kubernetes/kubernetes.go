@@ -94,6 +94,15 @@ var (
 	labelValue = regexp.MustCompile(`^[a-zA-Z0-9]([\w.-]{0,61}[a-zA-Z0-9])?$`)
 )
 
+// Installs reports whether the block makes a host one of its nodes.
+func (c *Cluster) Installs(host string) bool {
+	if c.installed == nil {
+		return false
+	}
+	_, is := c.installed.Node(host)
+	return is
+}
+
 // CheckNamespace reports an invalid name of a namespace.
 func CheckNamespace(a providers.Attr[string]) diag.List {
 	if !a.Set || DNSLabel.MatchString(a.V) {

@@ -10,14 +10,11 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
-	"github.com/clusterform/clusterform/steps"
 )
 
-// listening prints the TCP sockets on which other users than HAProxy's listen, as ADDRESS:PORT in hexadecimal
-// (proc_net(5)). The state 0A is LISTEN.
-var listening = steps.Output{Script: `cat /proc/net/tcp /proc/net/tcp6 2>/dev/null |
-awk -v own="$(id -u ` + haproxyUser + ` 2>/dev/null)" '$4 == "0A" && $8 "" != own { print $2 }'`}
+var listening = daemon.Listeners(haproxyUser)
 
 // declaredPorts returns the ports of the proxy and of its route blocks. Apply fails if it can't have one of them.
 func declaredPorts(s table.Settings, t table.Table) []int {
@@ -46,9 +43,8 @@ func (f *forecast) occupied() (out []plan.Effect) {
 		bind := f.after.owners[":"+strconv.Itoa(port)].Bind
 		oneAddress := isOneAddress(bind) || bind == "" && isOneAddress(f.after.settings.Address)
 		oneAddress = oneAddress || port == dnsPort && f.after.settings.DNS != nil
-		held := slices.ContainsFunc(strings.Fields(sockets.String()), func(socket string) bool {
-			address, found := strings.CutSuffix(socket, fmt.Sprintf(":%04X", port))
-			return found && (!oneAddress || strings.Trim(address, "0") == "")
+		held := slices.ContainsFunc(daemon.ListeningOn(sockets, port), func(address string) bool {
+			return !oneAddress || strings.Trim(address, "0") == ""
 		})
 		if held {
 			out = append(out, plan.Effect{Kind: plan.Breaks, Object: object + " of the proxy", Needs: plan.AllowInUse,

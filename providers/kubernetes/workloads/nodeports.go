@@ -42,7 +42,7 @@ func (w workload) hiddenPorts(services kube.Objects, hostPorts []string) (effect
 	return effects
 }
 
-// newHostPorts finds the Services that hide the host ports which an app gets.
+// newHostPorts finds the Services that hide the host ports which an app gets, and the programs that these hide.
 type newHostPorts struct {
 	workload
 	present, next object // the templates of its pods
@@ -62,7 +62,7 @@ func (n newHostPorts) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if services.Unread {
 		services, _ = near.In(f)
 	}
-	return n.hiddenPorts(services, added)
+	return append(n.hiddenPorts(services, added), hiddenListeners(q, lane, n.next, added)...)
 }
 
 // avoidingHostPorts returns the move that gives up a new node port which is a declared host port. The Service of a new

@@ -1,0 +1,60 @@
+package workloads
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kubernetes"
+)
+
+// A host port is a rule of the node's firewall, and no socket. So the pod starts beside a program that listens on the
+// same port, and takes its connections.
+
+var _ app.PortHolder = App{}
+
+// HeldPorts implements app.PortHolder. It knows only the nodes that the configuration installs.
+func (a App) HeldPorts(host string) []int {
+	if a.cluster == nil || !a.cluster.Installs(host) {
+		return nil
+	}
+	return tcpNumbers(templateOf(a.definition().Objects[0]).HostPorts())
+}
+
+// tcpNumbers takes ports as kube.Object.Port names them.
+func tcpNumbers(ports []string) (numbers []int) {
+	for _, name := range ports {
+		if n, err := strconv.Atoi(strings.TrimSuffix(name, "/TCP")); err == nil {
+			numbers = append(numbers, n)
+		}
+	}
+	return numbers
+}
+
+// hiddenListeners returns the programs on declared nodes that have one of the new host ports of a pod.
+func hiddenListeners(q *plan.Inquiry, lane string, pod object, added []string) (effects []plan.Effect) {
+	f, _ := q.Facts(lane, allNodes)
+	nodes, _ := allNodes.In(f)
+	listeners := daemon.Listeners("")
+	for _, node := range nodes.All() {
+		host := node.Label(hostnameLabel)
+		if !slices.Contains(q.Hosts, host) || !kubernetes.Admits(node, pod) {
+			continue
+		}
+		f, _ = q.Facts(host, listeners)
+		sockets, _ := listeners.In(f)
+		for _, port := range tcpNumbers(added) {
+			if daemon.ListeningOn(sockets, port) != nil {
+				effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
+					Object: fmt.Sprintf("port %d on %s", port, host),
+					Detail: "a program listens on it, and a pod there may take its connections",
+					Remedy: "Use another port or node. This command shows the program: ss -ltnp"})
+			}
+		}
+	}
+	return effects
+}
