@@ -144,7 +144,8 @@ func (s names) describe(c *plan.Change, f plan.Facts) {
 		c.Deltas = deltas
 	}
 	if slices.ContainsFunc(deltas, func(d plan.Delta) bool { return d.Before != "" && d.After != "" }) {
-		c.Notes = append(c.Notes, "apply waits for the TTL of earlier answers, "+s.ttl().String())
+		c.Notes = append(c.Notes, "apply waits for the TTL of earlier answers, "+s.ttl().String(),
+			"restart the callers that resolve a name only once, such as nginx without resolver")
 	}
 }
 

@@ -53,7 +53,8 @@ func (f *forecast) changedNames() (out []plan.Effect) {
 	out = f.closingNames(before, after)
 	implied := f.after.impliedNames()
 	for _, name := range slices.Sorted(maps.Keys(after)) {
-		if _, had := before[name]; had {
+		if old, had := before[name]; had {
+			out = append(out, f.rerouted(old, after[name])...)
 			continue
 		}
 		n := after[name]
@@ -66,6 +67,21 @@ func (f *forecast) changedNames() (out []plan.Effect) {
 		out = append(out, e)
 	}
 	return out
+}
+
+// rerouted names the gap of a VIP that changes between the hosts of its tasks and the proxy. Its old port closes before
+// its name changes.
+func (f *forecast) rerouted(before, after table.Name) []plan.Effect {
+	d := f.directory()
+	if d == nil || (before.Backends == nil) == (after.Backends == nil) {
+		return nil
+	}
+	if _, isVIP := d.others[address{name: after.Name}]; !isVIP {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.Closes, Object: after.Name,
+		Detail: "until all apps are deployed and the TTL has passed, because its old port closes first; " +
+			"for the shortest gap, change no other app in this run"}}
 }
 
 // directory is nil without a declared name server.
