@@ -3,12 +3,14 @@ package swarm
 import (
 	"bytes"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/crypto/scrypt"
 
@@ -42,7 +44,9 @@ type Ref struct{ ID, Name string }
 type stored struct {
 	ID string
 	objectSpec
-	Spec *objectSpec // of secrets and configs
+	// Networks have neither Spec nor CreatedAt.
+	Spec      *objectSpec
+	CreatedAt time.Time
 }
 
 // objectSpec has the fields of all kinds.
@@ -72,8 +76,9 @@ func (s *Swarm) List(kind Kind) steps.Ask {
 	return q
 }
 
-func filter(name, value string) string {
-	return "?filters=" + url.QueryEscape(fmt.Sprintf(`{%q:[%q]}`, name, value))
+func filter(name string, values ...string) string {
+	text, _ := json.Marshal(map[string][]string{name: values}) // strings only
+	return "?filters=" + url.QueryEscape(string(text))
 }
 
 func (s *Swarm) stored(f plan.Facts, kind Kind) ([]stored, error) {

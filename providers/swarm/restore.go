@@ -25,35 +25,47 @@ func (m member) reverts(then backupfile.Entry, created time.Time) (finders []pla
 	}
 	return append(finders, revertedNodes{m, then.NodeStates, list}, revertedMounts{m, then.NodeStates, list},
 		newerAttachments{m.Swarm, then.NodeStates}, revertedPorts{m.Swarm, list}, lostAutolock{m.Swarm},
-		revokedTokens{m.Swarm, then.Tokens}, newerFiles{m.Swarm, created})
+		revokedTokens{m.Swarm, then.Tokens}, newerObjects{m.Swarm, created})
 }
 
-// newerFiles finds the secrets and configs that others have made after a backup. No apply brings these back.
-type newerFiles struct {
+// newerObjects finds the networks, secrets and configs that others have made after a backup. No apply brings these
+// back.
+type newerObjects struct {
 	swarm  *Swarm
 	backup time.Time
 }
 
 // Effects implements plan.EffectFinder.
-func (n newerFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	type file struct {
-		CreatedAt time.Time
-		Spec      objectSpec
+func (n newerObjects) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	f, _ := q.Facts(lane, n.swarm.local("/nodes"))
+	if _, err := Read[nodes](f, n.swarm.local("/nodes")); err != nil { // the plan notes that the swarm doesn't answer
+		return nil
 	}
-	for _, kind := range []Kind{Secret, Config} {
-		ask := n.swarm.local("/" + string(kind) + "s")
-		f, _ := q.Facts(lane, ask)
-		files, _ := Read[[]file](f, ask) // the plan notes that the swarm doesn't answer
-		slices.SortFunc(files, func(a, b file) int { return strings.Compare(a.Spec.Name, b.Spec.Name) })
-		for _, x := range files {
-			own := x.Spec.Labels[OwnerLabel] == n.swarm.Owner || x.Spec.Labels[VersionLabel] != ""
-			if x.CreatedAt.After(n.backup) && !own {
+	alone := &Swarm{Managers: []string{lane}, socket: n.swarm.socket} // the other managers may be gone
+	for _, kind := range kinds {
+		f, _ = q.Facts(lane, alone.List(kind))
+		list, _ := alone.stored(f, kind)
+		slices.SortFunc(list, func(a, b stored) int { return strings.Compare(a.Name, b.Name) })
+		for _, x := range list {
+			own := x.Labels[OwnerLabel] == n.swarm.Owner || x.Labels[VersionLabel] != "" || x.Name == DrainNetwork
+			if !own && n.created(q, lane, x).After(n.backup) {
 				effects = append(effects, plan.Effect{Kind: plan.Deletes, Detail: "it is newer than the backup",
-					Object: "the " + string(kind) + " " + x.Spec.Name})
+					Object: "the " + string(kind) + " " + x.Name})
 			}
 		}
 	}
 	return effects
+}
+
+// created asks the managers about a network. The list has the date of the node's own copy, if it has one.
+func (n newerObjects) created(q *plan.Inquiry, lane string, x stored) time.Time {
+	if x.Spec != nil {
+		return x.CreatedAt
+	}
+	ask := n.swarm.local("/networks/" + x.ID + "?scope=swarm")
+	f, _ := q.Facts(lane, ask)
+	network, _ := Read[struct{ Created time.Time }](f, ask)
+	return network.Created
 }
 
 const pinAfterRestore = "After the restore, give the service a constraint that only the node with its data meets."

@@ -137,13 +137,14 @@ func TestRestoreNamesLostAutolock(t *testing.T) {
 }
 
 func TestRestoreNamesNewerSecretsOfOthers(t *testing.T) {
-	s := &Swarm{Owner: "prod"}
+	s := &Swarm{Owner: "prod", Managers: []string{"m1"}}
 	const list = `[{"CreatedAt": "2019-01-01T00:00:00Z", "Spec": {"Name": "old"}},
 		{"CreatedAt": "2021-01-01T00:00:00Z", "Spec": {"Name": "new"}},
 		{"CreatedAt": "2021-01-01T00:00:00Z", "Spec": {"Name": "own", "Labels": {"clusterform.owner": "prod"}}}]`
-	f := plan.Facts{s.local("/secrets").Key(): steps.HTTPFact{Status: 200, Body: []byte(list)}}
+	f := plan.Facts{s.List(Secret).Key(): steps.HTTPFact{Status: 200, Body: []byte(list)}}
+	respond(f, s.local("/nodes"), "[]")
 	q := &plan.Inquiry{Known: map[string]plan.Facts{"m1": f}, Missing: map[string][]plan.Query{}}
-	effects := newerFiles{s, time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)}.Effects(q, "m1")
+	effects := newerObjects{s, time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)}.Effects(q, "m1")
 	if len(effects) != 1 || effects[0].Name() != "deletes the secret new" {
 		t.Errorf("the effects are %+v", effects)
 	}

@@ -81,7 +81,10 @@ type workload struct {
 	tasks    map[string][]task // that should run, by the id of their service
 }
 
-func askTasks(api steps.API) steps.Ask { return Get(api, "/tasks"+filter("desired-state", "running")) }
+// askTasks also lists the tasks that wait on their node for a restart delay, or for the end of their predecessor.
+func askTasks(api steps.API) steps.Ask {
+	return Get(api, "/tasks"+filter("desired-state", "running", "ready"))
+}
 
 func askWorkload(api steps.API) []plan.Query {
 	return []plan.Query{Get(api, "/services"), askTasks(api)}
