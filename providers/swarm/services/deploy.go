@@ -18,6 +18,8 @@ import (
 const (
 	// steady is how long tasks must stay healthy if Swarm doesn't watch them, which it does only in updates.
 	steady = 3 * time.Second
+	// probation replaces it if Swarm has completed an update despite failures, as with the action continue.
+	probation = 20 * time.Second
 	// leastPatience is how long a rollback may take at least. The timeout of the app may be the very
 	// reason why its deployment failed.
 	leastPatience = 2 * time.Minute
@@ -71,12 +73,20 @@ func (v view) converged() steps.Move {
 		m.State = "all tasks are healthy, and Swarm still watches them"
 	case stopping > 0 || v.serving() > v.wanted() && get(v.Spec, global) == nil:
 		m.State = "waiting for " + providers.Count(stopping+v.serving()-v.wanted(), "task") + " to stop"
+	case v.UpdateStatus.State == "completed" && v.count(v.endedInUpdate) > 0:
+		m.Done, m.Settle = true, probation
 	case v.UpdateStatus.State == "completed":
 		m.Done = true
 	default:
 		m.Done, m.Settle = true, steady
 	}
 	return m
+}
+
+// endedInUpdate reports whether a task of the last update has ended by itself.
+func (v view) endedInUpdate(t task) bool {
+	return t.CreatedAt.After(v.UpdateStatus.StartedAt) && !v.outdated[t.ID] &&
+		(t.Status.State == "failed" || t.Status.State == "complete")
 }
 
 // stops reports whether a task is being stopped. A node that is down doesn't report its end.

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
@@ -290,6 +291,16 @@ func TestUnreadSwarmGetsNoUpdate(t *testing.T) {
 		m := e.move(declare(t, body), app.Deploy, app.State{Unread: "no manager", Wanted: 1}, steps.Turn{})
 		if strings.Contains(m.Fail, "Apply again") != refused {
 			t.Errorf("%s: %+v", body, m)
+		}
+	}
+}
+
+func TestUpdateWithFailuresIsWatchedLonger(t *testing.T) {
+	for state, want := range map[string]time.Duration{"shutdown": 0, "failed": probation} {
+		v := view{tasks: []task{{CreatedAt: time.Unix(1, 0)}}}
+		v.UpdateStatus.State, v.tasks[0].Status.State = "completed", state
+		if m := v.converged(); !m.Done || m.Settle != want {
+			t.Errorf("with a task in the state %s: %+v", state, m)
 		}
 	}
 }
