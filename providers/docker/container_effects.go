@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -151,7 +152,7 @@ func (r replacement) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	unit, _ := steps.Service{Name: r.name}.In(q.Known[lane])
 	return r.engine.containerEffects(q, lane, func(x inspected) []plan.Effect {
 		if x.Name != r.name {
-			return nil
+			return r.sharedWith(x)
 		}
 		effects := x.deletedVolumes(q, lane)
 		if !unit.Loaded || !x.AutoRemove {
@@ -168,6 +169,22 @@ func (r replacement) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		}
 		return effects
 	})
+}
+
+// sharedWith names the data that both the new container and a running one can write. Containers often share a volume
+// on purpose, so this needs no consent.
+func (r replacement) sharedWith(other inspected) (effects []plan.Effect) {
+	r.arguments = providers.Filter(r.arguments, func(argument string) bool {
+		return !strings.HasSuffix(argument, ":ro") && !strings.HasPrefix(argument, "--volumes-from")
+	})
+	for _, m := range other.Mounts {
+		isData := m.Name != "" || m.Source != "" && providers.UseOf(m.Source) == providers.DataPath
+		if other.Running && m.RW && isData && r.mounts(m) {
+			effects = append(effects, plan.Effect{Kind: plan.Shares, Object: m.String(),
+				Detail: "the container " + other.Name + " can write to it too"})
+		}
+	}
+	return effects
 }
 
 // mounts reports whether the new container has a mount's source.

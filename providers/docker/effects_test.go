@@ -240,3 +240,12 @@ func TestRestartStartsAStoppedContainer(t *testing.T) {
 		t.Errorf("the effects are %+v", effects)
 	}
 }
+
+func TestContainerSharesAVolume(t *testing.T) {
+	db := inspected{Name: "db", Running: true, Mounts: []mounted{{Name: "orders", Source: "/srv/volume", RW: true}}}
+	for volume, want := range map[string]int{"orders:/data": 1, "orders:/data:ro": 0, "other:/data": 0} {
+		if effects := (replacement{arguments: []string{volume}}).sharedWith(db); len(effects) != want {
+			t.Errorf("%s has the effects %+v", volume, effects)
+		}
+	}
+}

@@ -162,3 +162,17 @@ func TestDestroyOfALockedSwarmNeedsConsent(tt *testing.T) {
 	t.engines["m1"].locked = true
 	t.refuses("deletes the state of the swarm", swarmOf("m1", ""), plan.Options{Destroy: true})
 }
+
+func TestUpdateThatStartsFirstSharesData(t *testing.T) {
+	for order, want := range map[string]string{
+		"start-first": "shares the directory /srv/db during the update", "stop-first": "",
+	} {
+		var spec ServiceSpec
+		spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "bind", Source: "/srv/db"}}
+		spec.UpdateConfig.Order = order
+		u := Update{From: spec, To: &spec, Nodes: []string{"1"}, Replaces: true}
+		if got := summary(u.overlapping()); got != want {
+			t.Errorf("%s: %q", order, got)
+		}
+	}
+}

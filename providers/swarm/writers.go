@@ -82,6 +82,21 @@ func (w secondWriters) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect
 			effects = append(effects, w.effect(m, n, []string{"another of its tasks"}))
 		}
 	}
+	return append(effects, w.update.overlapping()...)
+}
+
+// overlapping names the data that old and new tasks may write together. Every update in that order does so, so this
+// needs no consent.
+func (u Update) overlapping() (effects []plan.Effect) {
+	if !u.Replaces || len(u.Nodes) == 0 || u.To.UpdateConfig.Order != "start-first" {
+		return nil
+	}
+	for _, m := range written(u.To.data()) {
+		if slices.ContainsFunc(u.From.mounts(), m.same) && !taskIdentity.MatchString(m.Source) {
+			effects = append(effects, plan.Effect{Kind: plan.Shares, Object: fmt.Sprintf("%s during the update", m),
+				Detail: `a new task starts before the old one stops; update_order = "stop-first" prevents that`})
+		}
+	}
 	return effects
 }
 

@@ -153,7 +153,9 @@ func (n naming) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 func (o outlook) lost(before, after resident, mentions func(resident) map[string]bool) (effects []plan.Effect) {
 	continues := after.spec != nil || o.replaced[before.name]
 	for _, host := range before.names {
-		if o.then.holders[host] != nil {
+		heirs := o.then.holders[host]
+		holdsNow := func(name string) bool { return slices.Contains(o.now.holders[host], name) }
+		if slices.ContainsFunc(heirs, holdsNow) || heirs != nil && o.replaced[before.name] {
 			continue
 		}
 		var known, possible []string
@@ -161,7 +163,7 @@ func (o outlook) lost(before, after resident, mentions func(resident) map[string
 			old := o.now.residents[name]
 			switch {
 			case name == before.name || !slices.Contains(old.networks, host.network):
-			case o.then.resolves(client, host.name):
+			case heirs == nil && o.then.resolves(client, host.name):
 			case mentions(client)[host.name]:
 				known = append(known, name)
 			case continues && host.network != swarm.DrainNetwork && !mentions(old)[host.name]:
@@ -177,6 +179,9 @@ func (o outlook) lost(before, after resident, mentions func(resident) map[string
 			e.Detail = "it may be in the images of " + diag.Listed(providers.SortedSet(possible), 5)
 		default:
 			continue
+		}
+		if heirs != nil {
+			e.Detail, e.Needs = "until "+heirs[0]+" is deployed, which may be later; "+e.Detail, ""
 		}
 		effects = append(effects, e)
 	}

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -111,5 +112,20 @@ func TestContainersUseAndHoldNames(t *testing.T) {
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestAliasThatMovesHasAGap(t *testing.T) {
+	on := func(name string, aliases ...string) resident {
+		spec := object{"Name": name}
+		set(spec, networks, []object{{"Target": "back", "Aliases": aliases}})
+		return residentOf(spec, nil)
+	}
+	now := map[string]resident{"blue": on("blue", "api"), "green": on("green")}
+	then := map[string]resident{"blue": on("blue"), "green": on("green", "api")}
+	o := outlook{now: registerOf(now), then: registerOf(then)}
+	effects := o.lost(now["blue"], then["blue"], func(resident) map[string]bool { return nil })
+	if len(effects) != 1 || !strings.HasPrefix(effects[0].Detail, "until green is deployed") {
+		t.Errorf("the effects are %+v", effects)
 	}
 }

@@ -387,6 +387,10 @@ func (w *writer) placement() {
 	if exclusive || len(fixedPorts(w.out, "host")) > 0 || w.b.MaxPerNode.V > 0 {
 		set(w.out, updateOrder, "stop-first")
 	}
+	if !w.s.Overlap.Or(true) && w.b.UpdateOrder.V == "start-first" {
+		w.ds = append(w.ds, diag.Warnf(w.b.UpdateOrder.At, "App runs twice in updates", "update_order overrides "+
+			"overlap = false. To stop the old task first, remove update_order.")...)
+	}
 	w.acceptsGaps = exclusive || w.b.UpdateOrder.Set
 }
 
