@@ -98,6 +98,7 @@ func findEffects(q *plan.Inquiry, declared []*plan.Resource) map[string][]plan.E
 			f.report(out)
 		}
 	}
+	reportRelocations(hosts, out)
 	return out
 }
 

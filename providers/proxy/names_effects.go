@@ -60,7 +60,8 @@ func (f *forecast) changedNames() (out []plan.Effect) {
 		n := after[name]
 		e := plan.Effect{Kind: plan.Opens, Object: name, Detail: "to " + n.Target()}
 		owner, taken := implied[name]
-		if taken && n.Backends != nil && !slices.ContainsFunc(n.Backends, owner.SamePort) {
+		stopped := f.after.app(owner).Wanted == 0 // as after a copy of its data
+		if taken && !stopped && n.Backends != nil && !slices.ContainsFunc(n.Backends, owner.SamePort) {
 			e.Detail += ", instead of " + owner.String()
 			e.Needs, e.Remedy = plan.AllowAccess, "To leave the name to that app, set dns_name in the other one."
 		}
