@@ -96,7 +96,11 @@ func (s ServiceSpec) movable(m mount) bool {
 
 // data returns the mounts that tasks must stay with.
 func (s ServiceSpec) data() []mount {
-	return slices.DeleteFunc(slices.Clone(s.mounts()), func(m mount) bool { return !m.isLocal() || s.movable(m) })
+	local := providers.Filter(s.mounts(), func(m mount) bool { return m.isLocal() && !s.movable(m) })
+	return slices.CompactFunc(local, func(a, b mount) bool { // a volume may have several paths
+		a.Target = b.Target
+		return a == b
+	})
 }
 
 // HasData reports whether tasks have local data.
@@ -271,7 +275,7 @@ func (u Update) unmounted() (effects []plan.Effect) {
 			effects = append(effects, e)
 		}
 	}
-	return effects
+	return slices.CompactFunc(effects, plan.Effect.Equal) // a volume may have several paths
 }
 
 // remounts says why the new tasks don't show the files of a mount; "" if they do, or if the service ends.
