@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -22,4 +23,18 @@ func ListeningOn(sockets steps.OutputFact, port int) (addresses []string) {
 		}
 	}
 	return addresses
+}
+
+// TakenPorts returns an effect for each of these TCP ports on which a program of a host listens. The consequence
+// completes a sentence.
+func TakenPorts(q *plan.Inquiry, host string, ports []int, consequence string) (effects []plan.Effect) {
+	for _, port := range ports {
+		f, _ := q.FactsBeyond(host, Listeners(""))
+		if sockets, _ := Listeners("").In(f); ListeningOn(sockets, port) != nil {
+			effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
+				Object: fmt.Sprintf("port %d on %s", port, host), Detail: "a program listens on it, and " + consequence,
+				Remedy: "Use another port or node. This command shows the program: ss -ltnp"})
+		}
+	}
+	return effects
 }

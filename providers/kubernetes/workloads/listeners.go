@@ -1,7 +1,6 @@
 package workloads
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,21 +38,10 @@ func tcpNumbers(ports []string) (numbers []int) {
 func hiddenListeners(q *plan.Inquiry, lane string, pod object, added []string) (effects []plan.Effect) {
 	f, _ := q.Facts(lane, allNodes)
 	nodes, _ := allNodes.In(f)
-	listeners := daemon.Listeners("")
 	for _, node := range nodes.All() {
-		host := node.Label(hostnameLabel)
-		if !slices.Contains(q.Hosts, host) || !kubernetes.Admits(node, pod) {
-			continue
-		}
-		f, _ = q.Facts(host, listeners)
-		sockets, _ := listeners.In(f)
-		for _, port := range tcpNumbers(added) {
-			if daemon.ListeningOn(sockets, port) != nil {
-				effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
-					Object: fmt.Sprintf("port %d on %s", port, host),
-					Detail: "a program listens on it, and a pod there may take its connections",
-					Remedy: "Use another port or node. This command shows the program: ss -ltnp"})
-			}
+		if host := node.Label(hostnameLabel); slices.Contains(q.Hosts, host) && kubernetes.Admits(node, pod) {
+			taken := daemon.TakenPorts(q, host, tcpNumbers(added), "a pod there may take its connections")
+			effects = append(effects, taken...)
 		}
 	}
 	return effects

@@ -39,7 +39,8 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	if s.Unread == "" {
 		c.Effects = a.effects(in, s, v, want)
 		c.Finders = append(a.unnamedVolumes(s, v), a.secondWriters(in, s, v, want)...)
-		c.Finders = append(c.Finders, a.swarm.ExistingVolumes(in.Facts, v.update(s, want)))
+		c.Finders = append(c.Finders, a.swarm.ExistingVolumes(in.Facts, v.update(s, want)),
+			a.listeners(in.Facts, v, want))
 		c.Finders = append(c.Finders, naming{a, in.Facts, v.Spec, want}, a.swarm.DivertedRoutes(v.update(s, want)))
 	}
 	c.NoHealthCheck = get(want, health+"Test") == nil || onlyAwaitsFiles(want)

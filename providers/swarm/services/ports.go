@@ -1,9 +1,12 @@
 package services
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
 )
@@ -79,4 +82,47 @@ func (a App) hostNetworkEffects(have, want object) []plan.Effect {
 		e.Needs, e.Remedy = plan.AllowAccess, "To open single ports, keep the networks and add port blocks."
 	}
 	return []plan.Effect{e}
+}
+
+// listeners finds the programs that have a new port of an app in the network host. Docker doesn't reserve such a port.
+type listeners struct {
+	hosts []string
+	ports []int
+}
+
+// listeners leaves out the ports of services, including the app's own: Swarm avoids their nodes.
+func (a App) listeners(f plan.Facts, v view, want object) (l listeners) {
+	if !has(want, networks, "Target", hostNetwork) {
+		return l
+	}
+	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the error
+	known := map[int]bool{}
+	for _, x := range services {
+		for _, p := range fixedPorts(x.Spec, "host") {
+			known[p.PublishedPort] = true
+		}
+	}
+	for _, p := range fixedPorts(want, "host") {
+		if cmp.Or(p.Protocol, "tcp") == "tcp" && !known[p.PublishedPort] {
+			l.ports = append(l.ports, p.PublishedPort)
+		}
+	}
+	candidates := eligible(want, v.nodes)
+	if has(v.Spec, networks, "Target", hostNetwork) { // its own tasks may listen on undeclared ports
+		candidates = providers.Filter(candidates, func(n node) bool { return !slices.Contains(v.change().Nodes, n.ID) })
+	}
+	for _, declared := range a.swarm.Nodes {
+		if slices.ContainsFunc(candidates, func(n node) bool { return n.Address() == declared.Address }) {
+			l.hosts = append(l.hosts, declared.Name)
+		}
+	}
+	return l
+}
+
+// Effects implements plan.EffectFinder.
+func (l listeners) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
+	for _, host := range l.hosts {
+		effects = append(effects, daemon.TakenPorts(q, host, l.ports, "may answer for a task there")...)
+	}
+	return effects
 }

@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/swarm"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // portChange has the bodies of an app before and after a change, and its effects on ports, whatever their nodes.
@@ -75,5 +78,23 @@ func TestEachPublishedPortIsNamed(t *testing.T) {
 		{tcp + picked, tcp, "closes the host port for container port 80"},
 	} {
 		c.check(t)
+	}
+}
+
+func TestProgramHasAPortInTheHostNetwork(t *testing.T) {
+	const port = "port \"http\" { host = 8081 }\n"
+	sockets := plan.Facts{daemon.Listeners("").Key(): steps.OutputFact{Stdout: []byte("00000000:1F91")}}
+	for body, want := range map[string]string{
+		port:                                   "",
+		port + `swarm { networks = ["host"] }`: "breaks port 8081 on s1",
+	} {
+		a := declare(t, body)
+		f, _ := captured(t).ask(a.Queries()...)
+		v, _ := a.view(f, a.everything())
+		a.swarm.Nodes = []swarm.Node{{Name: "s1", Address: eligible(a.spec(), v.nodes)[0].Address()}}
+		q := &plan.Inquiry{Known: map[string]plan.Facts{"s1": sockets}}
+		if got := needed(a.listeners(f, v, a.spec()).Effects(q, "")); got != want {
+			t.Errorf("%s: %q", body, got)
+		}
 	}
 }
