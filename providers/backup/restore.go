@@ -251,7 +251,7 @@ func (e estate) surround(configuration string, service *plan.Resource, s daemon.
 		store = e.located(service, s.Store)
 		cost.Finders = store.Interrupts
 		if store.Reverts != nil {
-			cost.Finders = slices.Concat(cost.Finders, store.Reverts(e.Copies[store.Name].Entry, e.Created))
+			cost.Finders = slices.Concat(cost.Finders, store.Reverts(e.Copies[store.Name].Entry))
 		}
 		// Without a group, its failure leaves the running member alone.
 		seq.add("unpack", e.unpack(store, own(configuration, "restore-"+s.Name+".tar.gz")), unpacked).Group = ""

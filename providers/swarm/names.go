@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 
 	"golang.org/x/crypto/scrypt"
 
@@ -44,9 +43,7 @@ type Ref struct{ ID, Name string }
 type stored struct {
 	ID string
 	objectSpec
-	// Networks have neither Spec nor CreatedAt.
-	Spec      *objectSpec
-	CreatedAt time.Time
+	Spec *objectSpec // of secrets and configs
 }
 
 // objectSpec has the fields of all kinds.
@@ -82,7 +79,11 @@ func filter(name string, values ...string) string {
 }
 
 func (s *Swarm) stored(f plan.Facts, kind Kind) ([]stored, error) {
-	list, err := Read[[]stored](f, s.List(kind))
+	return readObjects(f, s.List(kind))
+}
+
+func readObjects(f plan.Facts, ask steps.Ask) ([]stored, error) {
+	list, err := Read[[]stored](f, ask)
 	for i, x := range list {
 		if x.Spec != nil {
 			list[i].objectSpec = *x.Spec

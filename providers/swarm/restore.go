@@ -6,18 +6,21 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/backupfile"
 	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
-// reverts implements daemon.Store.Reverts. The backups of earlier releases record neither nodes nor workloads.
-func (m member) reverts(then backupfile.Entry, created time.Time) (finders []plan.EffectFinder) {
+// reverts implements daemon.Store.Reverts. The backups of earlier releases record no nodes, objects or workloads.
+func (m member) reverts(then backupfile.Entry) (finders []plan.EffectFinder) {
 	if then.Nodes != nil {
 		finders = append(finders, disconnection{m.Swarm, then.Nodes})
+	}
+	if then.Objects != nil {
+		finders = append(finders, newerObjects{m.Swarm, then.Objects})
 	}
 	list, recorded := then.Workloads[m.Swarm.Name]
 	if recorded {
@@ -25,47 +28,49 @@ func (m member) reverts(then backupfile.Entry, created time.Time) (finders []pla
 	}
 	return append(finders, revertedNodes{m, then.NodeStates, list}, revertedMounts{m, then.NodeStates, list},
 		newerAttachments{m.Swarm, then.NodeStates}, revertedPorts{m.Swarm, list}, lostAutolock{m.Swarm},
-		revokedTokens{m.Swarm, then.Tokens}, newerObjects{m.Swarm, created})
+		revokedTokens{m.Swarm, then.Tokens})
 }
 
-// newerObjects finds the networks, secrets and configs that others have made after a backup. No apply brings these
-// back.
+// askObjectLists asks one manager, because the others may be gone.
+func (s *Swarm) askObjectLists() []plan.Query {
+	return providers.Map(kinds, func(kind Kind) plan.Query { return s.askObjectList(kind) })
+}
+
+func (s *Swarm) askObjectList(kind Kind) steps.Ask { return s.local(s.List(kind).Path) }
+
+// objectIDs returns daemon.Replica.Objects, which is nil without a quorum.
+func (s *Swarm) objectIDs(f plan.Facts) (ids []string) {
+	for _, kind := range kinds {
+		list, err := readObjects(f, s.askObjectList(kind))
+		if err != nil {
+			return nil
+		}
+		ids = append(ids, providers.Map(list, func(x stored) string { return x.ID })...)
+	}
+	return providers.SortedSet(ids)
+}
+
+// newerObjects finds the networks, secrets and configs of others that a backup lacks. No apply brings these back.
 type newerObjects struct {
 	swarm  *Swarm
-	backup time.Time
+	backup []string // ids
 }
 
 // Effects implements plan.EffectFinder.
 func (n newerObjects) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	f, _ := q.Facts(lane, n.swarm.local("/nodes"))
-	if _, err := Read[nodes](f, n.swarm.local("/nodes")); err != nil { // the plan notes that the swarm doesn't answer
-		return nil
-	}
-	alone := &Swarm{Managers: []string{lane}, socket: n.swarm.socket} // the other managers may be gone
+	f, _ := q.Facts(lane, n.swarm.askObjectLists()...)
 	for _, kind := range kinds {
-		f, _ = q.Facts(lane, alone.List(kind))
-		list, _ := alone.stored(f, kind)
+		list, _ := readObjects(f, n.swarm.askObjectList(kind)) // the plan notes that the swarm doesn't answer
 		slices.SortFunc(list, func(a, b stored) int { return strings.Compare(a.Name, b.Name) })
 		for _, x := range list {
 			own := x.Labels[OwnerLabel] == n.swarm.Owner || x.Labels[VersionLabel] != "" || x.Name == DrainNetwork
-			if !own && n.created(q, lane, x).After(n.backup) {
+			if !own && !slices.Contains(n.backup, x.ID) {
 				effects = append(effects, plan.Effect{Kind: plan.Deletes, Detail: "it is newer than the backup",
 					Object: "the " + string(kind) + " " + x.Name})
 			}
 		}
 	}
 	return effects
-}
-
-// created asks the managers about a network. The list has the date of the node's own copy, if it has one.
-func (n newerObjects) created(q *plan.Inquiry, lane string, x stored) time.Time {
-	if x.Spec != nil {
-		return x.CreatedAt
-	}
-	ask := n.swarm.local("/networks/" + x.ID + "?scope=swarm")
-	f, _ := q.Facts(lane, ask)
-	network, _ := Read[struct{ Created time.Time }](f, ask)
-	return network.Created
 }
 
 const pinAfterRestore = "After the restore, give the service a constraint that only the node with its data meets."

@@ -3,7 +3,6 @@ package swarm
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
@@ -136,16 +135,15 @@ func TestRestoreNamesLostAutolock(t *testing.T) {
 	}
 }
 
-func TestRestoreNamesNewerSecretsOfOthers(t *testing.T) {
-	s := &Swarm{Owner: "prod", Managers: []string{"m1"}}
-	const list = `[{"CreatedAt": "2019-01-01T00:00:00Z", "Spec": {"Name": "old"}},
-		{"CreatedAt": "2021-01-01T00:00:00Z", "Spec": {"Name": "new"}},
-		{"CreatedAt": "2021-01-01T00:00:00Z", "Spec": {"Name": "own", "Labels": {"clusterform.owner": "prod"}}}]`
-	f := plan.Facts{s.List(Secret).Key(): steps.HTTPFact{Status: 200, Body: []byte(list)}}
-	respond(f, s.local("/nodes"), "[]")
-	q := &plan.Inquiry{Known: map[string]plan.Facts{"m1": f}, Missing: map[string][]plan.Query{}}
-	effects := newerObjects{s, time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)}.Effects(q, "m1")
-	if len(effects) != 1 || effects[0].Name() != "deletes the secret new" {
-		t.Errorf("the effects are %+v", effects)
+func TestRestoreNamesNewerObjectsOfOthers(t *testing.T) {
+	s, f := &Swarm{Owner: "prod"}, plan.Facts{}
+	for _, kind := range kinds {
+		respond(f, s.askObjectList(kind), `[{"Id": "1", "Name": "old"}]`)
+	}
+	finder := newerObjects{s, s.objectIDs(f)}
+	respond(f, s.askObjectList(Secret), `[{"ID": "2", "Spec": {"Name": "new"}},
+		{"ID": "3", "Spec": {"Name": "own", "Labels": {"clusterform.owner": "prod"}}}]`)
+	if got := summary(finder.Effects(inquiryWith(f), "w1")); got != "deletes the secret new" {
+		t.Errorf("the effects are %q", got)
 	}
 }

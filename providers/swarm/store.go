@@ -63,11 +63,12 @@ func (m member) store(e *docker.Engine) daemon.Store {
 		Queries: []plan.Query{m.local("/nodes"), m.local("/info"), m.local("/services"), m.local("/swarm"),
 			m.askAttachments(), writtenRoot, authority},
 		Repair: "Don't restart these managers: they may have the data only in memory.",
-		Loses: "Services, secrets, configs and nodes go back to the backup, and the swarm ends the tasks that " +
-			"started since then. Containers on the manager stop. If you have rotated a join token since, " +
+		Loses: "Services, networks, secrets, configs and nodes go back to the backup, and the swarm ends the tasks " +
+			"that started since then. Containers on the manager stop. If you have rotated a join token since, " +
 			"rotate it again. Settings of the swarm, such as autolock, also go back.",
 	}
 	s.Interrupts = []plan.EffectFinder{e.Interruption(m.Node.Name), interruption{m}}
+	s.Queries = append(s.Queries, m.askObjectLists()...)
 	s.Reverts = m.reverts
 	if m.rules.autolock.V {
 		s.Caveat = withAutolock
@@ -156,7 +157,7 @@ func (m member) replica(f plan.Facts) daemon.Replica {
 	engine, _ := Read[struct{ DockerRootDir, ServerVersion string }](f, m.local("/info"))
 	written, _ := writtenRoot.In(f)
 	r := daemon.Replica{InUse: storeDirs(engine.DockerRootDir), AtStart: storeDirs(written.String()),
-		Version: engine.ServerVersion, Tokens: m.tokenDigests(f)}
+		Version: engine.ServerVersion, Tokens: m.tokenDigests(f), Objects: m.objectIDs(f)}
 	for _, list := range []string{"/nodes", "/services"} {
 		objects, _ := Read[[]struct{ Version version }](f, m.local(list))
 		for _, o := range objects {

@@ -3,7 +3,6 @@ package swarm
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/docker"
@@ -35,7 +34,7 @@ func TestRestoreNamesDisconnectedWorkers(t *testing.T) {
 	}
 	store := m.store(new(docker.Engine))
 	then := backupfile.Entry{Nodes: store.Read(facts("/nodes", `[{"ID": "n1"}]`, "old")).Nodes}
-	finder := store.Reverts(then, time.Time{})[0]
+	finder := store.Reverts(then)[0]
 	for _, c := range []struct{ id, root, want string }{
 		{"n1", "old", ""}, {"n1", "", ""}, {"", "", ""},
 		{"n2", "old", "it joined after the backup"},

@@ -72,6 +72,8 @@ type Entry struct {
 	Nodes map[string]string `json:"nodes,omitempty"`
 	// NodeStates are by the ids in Nodes. Backups of earlier releases lack them.
 	NodeStates map[string]census.Node `json:"node_states,omitempty"`
+	// Objects has the ids of a swarm's networks, secrets and configs. Backups of earlier releases lack them.
+	Objects []string `json:"objects,omitempty"`
 	// Tokens has the digests of the tokens that let a host join, by CLUSTER/ROLE.
 	Tokens map[string]string `json:"tokens,omitempty"`
 	// Workloads are by the address of their scheduler. One that is missing wasn't recorded.

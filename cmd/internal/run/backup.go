@@ -149,7 +149,7 @@ func (s *Session) lockSources(ctx context.Context, all map[string]backup.Members
 // pack makes the copy of a store on its host.
 func (s *Session) pack(ctx context.Context, m backup.Member, l plan.Lane) (backupfile.Entry, error) {
 	e := backupfile.Entry{Kind: backupfile.Data, Name: m.Name, Host: m.Host, Address: m.Address, Version: m.Version,
-		Last: m.Last, Nodes: m.Nodes, NodeStates: m.NodeStates, Tokens: m.Tokens}
+		Last: m.Last, Nodes: m.Nodes, NodeStates: m.NodeStates, Tokens: m.Tokens, Objects: m.Objects}
 	op := m.Pack()
 	s.tell(plan.ApplyStart, e, "")
 	s.tell(plan.ApplyLine, e, op.Describe())

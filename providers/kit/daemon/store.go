@@ -3,7 +3,6 @@ package daemon
 import (
 	"fmt"
 	"path"
-	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
@@ -49,8 +48,8 @@ type Store struct {
 	Replaced         func(run string) []plan.Operation
 	// Interrupts find what else is lost when a restore stops the service.
 	Interrupts []plan.EffectFinder
-	// Reverts returns the finders of the effects of going back to a copy from some time. May be nil.
-	Reverts func(then backupfile.Entry, created time.Time) []plan.EffectFinder
+	// Reverts returns the finders of the effects of going back to a copy. May be nil.
+	Reverts func(backupfile.Entry) []plan.EffectFinder
 	// Instead has the keys of resources whose work these operations do. A restore leaves them alone.
 	Instead []string
 	// Membership selects resources that only say who the members are. A restore also applies them on installed
@@ -73,9 +72,10 @@ type Replica struct {
 	// Last is the last transaction that it knows, 0 if it doesn't tell.
 	Last    uint64
 	Version string
-	// Nodes, Tokens and NodeStates are for backupfile.Entry. They may be nil.
+	// Nodes, Tokens, NodeStates and Objects are for backupfile.Entry. They may be nil.
 	Nodes, Tokens map[string]string
 	NodeStates    map[string]census.Node
+	Objects       []string
 }
 
 // With returns the service with data that belongs into backups.
