@@ -79,9 +79,10 @@ func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes)
 	}
 	reserved := w.reservations()
 	for _, x := range w.stranded(id) {
+		free := candidates.where(func(n node) bool { return !x.Spec.onePerNode() || !w.placed(x, n.ID) })
 		switch here, _ := w.serving(x, id); {
 		case x.neverRestarts():
-		case !x.fits(candidates):
+		case !x.fits(free):
 			stuck, killed = append(stuck, x.Spec.Name), killed+here
 		case x.movesWithoutGap(here): // without room, its tasks stay and the drain fails
 		case !reserved.place(x, candidates):
@@ -98,7 +99,7 @@ func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes)
 			c.Notes = append(c.Notes, text+": "+diag.Listed(services, 8))
 		}
 	}
-	note(gaps, "these services have one task and stop it before its successor runs, so they have downtime")
+	note(gaps, "these services stop all their tasks before a successor runs, so they have downtime")
 	note(stuck, "no other node can run these services, so they stop")
 	note(crowded, "no other node has the CPUs and memory that these services reserve, so they stop")
 	note(ended, "these services have the restart condition none, so Swarm doesn't replace their tasks")
@@ -111,7 +112,11 @@ func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes)
 
 // movesWithoutGap reports whether an update keeps one of so many tasks running.
 func (x service) movesWithoutGap(tasks int) bool {
-	return x.Spec.Mode.Replicated != nil && (tasks > 1 || x.Spec.UpdateConfig.Order == "start-first")
+	atOnce := 1
+	if n := x.Spec.UpdateConfig.Parallelism; n != nil {
+		atOnce = cmp.Or(*n, tasks)
+	}
+	return x.Spec.Mode.Replicated != nil && (tasks > atOnce || x.Spec.UpdateConfig.Order == "start-first")
 }
 
 // draining is a drain under way.

@@ -64,3 +64,24 @@ func TestGlobalServicesMustReturnToTheirNode(t *testing.T) {
 		}
 	}
 }
+
+func TestUpdateOfAllTasksAtOnceHasAGap(t *testing.T) {
+	for parallelism, want := range []bool{false, true, false} {
+		x, _ := single("web", "1")
+		x.Spec.UpdateConfig.Parallelism = &parallelism
+		if got := x.movesWithoutGap(2); got != want {
+			t.Errorf("two tasks, %d at once: got %t", parallelism, got)
+		}
+	}
+}
+
+func TestUnhealthyTaskKeepsASuccessorFromItsNode(t *testing.T) {
+	x, running := single("web", "1")
+	x.Spec.TaskTemplate.Placement.MaxReplicas = 1
+	w := newWorkload([]service{x}, []task{running, {ServiceID: x.ID, NodeID: "2"}})
+	var c plan.Change
+	operator{member: member{Swarm: &Swarm{}}}.weigh(&c, w, "1", nodes{{ID: "2"}})
+	if c.Risk.Level != plan.Kills {
+		t.Errorf("the change is %+v", c)
+	}
+}

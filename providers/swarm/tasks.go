@@ -28,7 +28,10 @@ type ServiceSpec struct {
 		Replicated *struct{ Replicas int }
 		Global     *struct{}
 	}
-	UpdateConfig struct{ Order string }
+	UpdateConfig struct {
+		Order       string
+		Parallelism *int // nil means 1, and 0 all
+	}
 	Networks     []struct{ Target string } // before API 1.25
 	TaskTemplate struct {
 		ForceUpdate uint64
