@@ -176,3 +176,17 @@ func TestUpdateThatStartsFirstSharesData(t *testing.T) {
 		}
 	}
 }
+
+func TestSecondWriterBehindALink(t *testing.T) {
+	worker := node{ID: "2"}
+	worker.Status.Addr = "10.0.0.2"
+	other := Update{From: ServiceSpec{Name: "db"}, Nodes: []string{worker.ID}}
+	other.From.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "bind", Source: "/srv/disk/db"}}
+	w := secondWriters{swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, others: []Update{other}}
+	for target, want := range map[string]int{"/srv/disk/db\n": 1, "/srv/db\n": 0} {
+		q := inquiryWith(plan.Facts{askRealPath("/srv/db").Key(): steps.OutputFact{Stdout: []byte(target)}})
+		if got := w.writers(q, worker, mount{Type: "bind", Source: "/srv/db"}); len(got) != want {
+			t.Errorf("%q has the writers %q", target, got)
+		}
+	}
+}

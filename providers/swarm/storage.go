@@ -134,6 +134,7 @@ func (e existingVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effe
 		if !declared || !slices.Contains(u.Nodes, n.ID) {
 			continue
 		}
+		effects = append(effects, e.bypassedByImage(q, host)...)
 		for _, m := range u.From.mounts() {
 			why, remedy := u.parts(m, n, after)
 			if why == "" {

@@ -3,7 +3,10 @@ package swarm
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -74,4 +77,41 @@ func (u unnamedVolumes) effect(s ServiceSpec, dir string) plan.Effect {
 			"label %s=%s.", s.Name, MovableLabel, dir)
 	}
 	return e
+}
+
+// bypassedByImage returns the data on a host in whose place a new image has a volume without a name: below its mount,
+// or instead of the VOLUME that it has been. It finds nothing until the host has both images.
+func (e existingVolumes) bypassedByImage(q *plan.Inquiry, host string) (effects []plan.Effect) {
+	u := e.update
+	from, to := u.From.TaskTemplate.ContainerSpec.Image, u.To.TaskTemplate.ContainerSpec.Image
+	data := providers.Filter(u.From.mounts(), mount.hasData)
+	if from == to || len(data) == 0 {
+		return nil
+	}
+	before, known := e.swarm.volumesOf(q, host, from)
+	after, _ := e.swarm.volumesOf(q, host, to)
+	for _, dir := range after {
+		mounted := slices.ContainsFunc(u.To.mounts(), func(m mount) bool { return path.Clean(m.Target) == dir })
+		if !known || mounted || slices.Contains(before, dir) {
+			continue
+		}
+		for _, m := range data {
+			target := path.Clean(m.Target)
+			abandoned := slices.Contains(before, target) && !slices.Contains(after, target)
+			if (abandoned || strings.HasPrefix(dir, target+"/")) && !slices.Contains(u.Disposable, target) {
+				effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+					Object: fmt.Sprintf("%s of the service %s", m, u.From.Name),
+					Detail: fmt.Sprintf("the new image has VOLUME %s, which starts empty on %s", dir, host),
+					Remedy: "Mount the data at that path."})
+			}
+		}
+	}
+	return effects
+}
+
+// volumesOf returns the paths of an image's VOLUME lines, and whether a host has the image.
+func (s *Swarm) volumesOf(q *plan.Inquiry, host, image string) (paths []string, known bool) {
+	f, _ := q.FactsBeyond(host, s.askImage(image))
+	have, err := Read[storedImage](f, s.askImage(image))
+	return providers.Map(slices.Sorted(maps.Keys(have.Config.Volumes)), path.Clean), err == nil
 }

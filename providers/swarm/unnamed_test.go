@@ -37,3 +37,22 @@ func TestFindersAskWorkersOutsideThePlan(t *testing.T) {
 		}
 	}
 }
+
+func TestNewImageHasAnotherVolume(t *testing.T) {
+	from := ServiceSpec{Name: "db"}
+	from.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: "orders", Target: "/db"}}
+	to := from
+	from.TaskTemplate.ContainerSpec.Image, to.TaskTemplate.ContainerSpec.Image = "db:1", "db:2"
+	e := existingVolumes{swarm: &Swarm{}, update: Update{From: from, To: &to}}
+	for _, c := range []struct {
+		before, after string
+		want          int
+	}{{"/logs", "/db/data", 1}, {"/db", "/data", 1}, {"/db/data", "/db/data", 0}, {"/a", "/db/", 0}, {"/a", "/b", 0}} {
+		f := plan.Facts{}
+		respond(f, e.swarm.askImage("db:1"), `{"Config": {"Volumes": {"`+c.before+`": {}}}}`)
+		respond(f, e.swarm.askImage("db:2"), `{"Config": {"Volumes": {"`+c.after+`": {}}}}`)
+		if effects := e.bypassedByImage(inquiryWith(f), "w1"); len(effects) != c.want {
+			t.Errorf("%+v: %+v", c, effects)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Docker lets any number of containers write to one volume or directory, and few databases survive that. This file
@@ -35,6 +36,20 @@ func (m mount) overlaps(other mount) bool {
 	a, b := m.place()+"/", other.place()+"/"
 	return m.same(other) && m.VolumeOptions.Subpath == other.VolumeOptions.Subpath ||
 		strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+}
+
+func askRealPath(dir string) steps.Output {
+	return steps.Output{Script: "readlink -f " + steps.Quote(dir)}
+}
+
+// resolved returns a bind mount without the symbolic links that its source has on a host.
+func (m mount) resolved(q *plan.Inquiry, host string) mount {
+	if path.IsAbs(m.Source) {
+		f, _ := q.FactsBeyond(host, askRealPath(m.Source))
+		answer, _ := askRealPath(m.Source).In(f)
+		m.Source = cmp.Or(answer.String(), m.Source)
+	}
+	return m
 }
 
 // written returns the mounts with local data that tasks can change. Sockets and logs are made for several writers.
@@ -112,13 +127,16 @@ func (u Update) doubled(all nodes, n node) []mount {
 
 // writers names the services and containers that write to the data of a mount on a node.
 func (w secondWriters) writers(q *plan.Inquiry, n node, m mount) (names []string) {
+	host, declared := w.swarm.hostOf(n)
+	overlaps := func(other mount) bool {
+		return m.overlaps(other) || declared && m.resolved(q, host).overlaps(other.resolved(q, host))
+	}
 	for _, other := range w.others {
-		if slices.Contains(other.Nodes, n.ID) && slices.ContainsFunc(written(other.From.mounts()), m.overlaps) {
+		if slices.Contains(other.Nodes, n.ID) && slices.ContainsFunc(written(other.From.mounts()), overlaps) {
 			names = append(names, "the service "+other.From.Name)
 		}
 	}
-	declared, is := providers.First(w.swarm.Nodes, func(x Node) bool { return x.was(n) })
-	if !is {
+	if !declared {
 		return names
 	}
 	type container struct {
@@ -130,14 +148,14 @@ func (w secondWriters) writers(q *plan.Inquiry, n node, m mount) (names []string
 		}
 	}
 	list := w.swarm.local("/containers/json")
-	f, _ := q.FactsBeyond(declared.Name, list)
+	f, _ := q.FactsBeyond(host, list)
 	containers, _ := Read[[]container](f, list) // an engine that doesn't answer starts no task either
 	for _, c := range containers {
 		var mounts []mount
 		for _, x := range c.Mounts {
 			mounts = append(mounts, mount{Type: x.Type, Source: cmp.Or(x.Name, x.Source), ReadOnly: !x.RW})
 		}
-		if c.Labels[serviceLabel] == "" && slices.ContainsFunc(written(mounts), m.overlaps) {
+		if c.Labels[serviceLabel] == "" && slices.ContainsFunc(written(mounts), overlaps) {
 			names = append(names, "the container "+strings.TrimPrefix(strings.Join(c.Names, " "), "/"))
 		}
 	}

@@ -77,6 +77,9 @@ func (e engine) service(name string) object {
 func (e engine) ask(qs ...plan.Query) (plan.Facts, error) {
 	f := plan.Facts{}
 	for _, q := range qs {
+		if _, isScript := q.(steps.Output); isScript {
+			continue
+		}
 		path, filter, _ := strings.Cut(q.(steps.Ask).Path, "?")
 		if strings.Contains(filter, versionLabel) {
 			path = "/versions"
