@@ -60,6 +60,9 @@ func (r earlier) Diff(in plan.Input) plan.Change {
 		c.Notes = append(c.Notes, "the configuration still declares the newer version, "+
 			"and the next apply returns to it; change the block to keep this one")
 	}
+	if c.IsChange() && addressesOf(r.ports) != nil {
+		c.Notes = append(c.Notes, "proxies keep its present routes, even if that version had other logins or networks")
+	}
 	return c
 }
 

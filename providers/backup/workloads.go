@@ -208,6 +208,11 @@ func (r Restore) effects(s scheduler, v view) (effects []plan.Effect, notes []st
 			effects = append(effects, widened(then[name], now[name], v)...)
 		}
 	}
+	goesBack := func(w census.Workload) bool { return w.Kind != census.Job && w.Version != now[w.Name].Version }
+	if v.err == nil && slices.ContainsFunc(list, goesBack) {
+		notes = append(notes, "proxies keep their present routes: an app that goes back is served without the logins "+
+			"and networks that its route blocks have lost since the backup. Apply those first")
+	}
 	if !recorded && s.HasLabels {
 		effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: "the routes of the apps of " + s.Name,
 			Detail: "possibly, because the backup doesn't list the labels that they get back",

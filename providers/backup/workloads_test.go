@@ -276,3 +276,15 @@ func TestReturningApps(t *testing.T) {
 		t.Errorf("these return: %s", got)
 	}
 }
+
+func TestAppThatGoesBackKeepsItsPresentRoutes(t *testing.T) {
+	s := schedulersOf(cluster(daemon.Store{}))[0]
+	for version, want := range map[string]bool{apps("web.1")[0].Version: false, "newer": true} {
+		now := apps("web.1")
+		now[0].Version = version
+		_, notes := restoreOf("web.1", nil).effects(s, view{workloads: byName(now)})
+		if strings.Contains(strings.Join(notes, "\n"), "present routes") != want {
+			t.Errorf("the version %q has the notes %q", version, notes)
+		}
+	}
+}
