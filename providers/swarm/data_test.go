@@ -190,3 +190,19 @@ func TestSecondWriterBehindALink(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoWritersStartInOneRun(t *testing.T) {
+	s := &Swarm{}
+	starting := func(name, volume string) plan.EffectFinder {
+		spec := ServiceSpec{Name: name}
+		spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: volume}}
+		return secondWriters{swarm: s, update: Update{To: &spec, Tasks: 1}, nodes: nodes{{ID: "1"}}}
+	}
+	for volume, want := range map[string]int{"orders": 1, "other": 0} {
+		finders := []plan.EffectFinder{starting("one", "orders"), starting("two", volume)}
+		q := &plan.Inquiry{Planned: []plan.Planned{{Change: plan.Change{Finders: finders}}}}
+		if effects := finders[0].Effects(q, ""); len(effects) != want {
+			t.Errorf("beside the volume %s: %+v", volume, effects)
+		}
+	}
+}

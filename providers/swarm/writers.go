@@ -91,6 +91,10 @@ func (w secondWriters) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect
 		for _, m := range w.update.arrivals(n, after[i]) {
 			if writers := w.writers(q, n, m); writers != nil {
 				effects = append(effects, w.effect(m, n, writers))
+			} else if writers := w.newcomers(q, n, after[i], m); writers != nil {
+				e := w.effect(m, n, writers)
+				e.Needs = "" // the configuration declares both, and may start them in any new swarm
+				effects = append(effects, e)
 			}
 		}
 		for _, m := range w.update.doubled(after, after[i]) {
@@ -123,6 +127,30 @@ func (u Update) doubled(all nodes, n node) []mount {
 		return nil
 	}
 	return providers.Filter(written(u.To.data()), func(m mount) bool { return !strings.Contains(m.Source, ".Task.") })
+}
+
+// newcomers names the other services that the plan lets write to the data of a mount on a node.
+func (w secondWriters) newcomers(q *plan.Inquiry, before, after node, m mount) (names []string) {
+	planned := q.Once("writers in "+w.swarm.Name, func() any { return w.swarm.plannedWriters(q) }).([]Update)
+	for _, u := range planned {
+		rival := u.To.Name != w.update.To.Name && slices.ContainsFunc(u.To.mounts(), m.overlaps)
+		if rival && slices.ContainsFunc(u.arrivals(before, after), m.overlaps) {
+			names = append(names, "the service "+u.To.Name)
+		}
+	}
+	return names
+}
+
+// plannedWriters returns the plan's changes of services with data.
+func (s *Swarm) plannedWriters(q *plan.Inquiry) (updates []Update) {
+	for _, p := range q.Planned {
+		for _, finder := range p.Change.Finders {
+			if w, is := finder.(secondWriters); is && w.swarm == s {
+				updates = append(updates, w.update)
+			}
+		}
+	}
+	return updates
 }
 
 // writers names the services and containers that write to the data of a mount on a node.
