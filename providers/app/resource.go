@@ -241,6 +241,9 @@ func (r Resource) removal(in plan.Input, s State) plan.Change {
 		if c.Action == plan.Delete {
 			c.Effects = append(c.Effects, r.idleSuccessor(s, next)...)
 		}
+		if s.Exists && !s.Declared {
+			c.Effects = append(c.Effects, r.lostDrift(in.Facts, next)...)
+		}
 		c.Effects = append(c.Effects, r.unprotected(s, next)...)
 		return r.departure(c, s, next)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -12,6 +13,40 @@ import (
 	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/mesos"
 )
+
+var _ app.Comparer = App{}
+
+// Undeclared implements app.Comparer.
+func (a App) Undeclared(f plan.Facts, in *providers.Instance, s *app.Spec) (fields []string, ok bool) {
+	now, _, _ := a.read(f) // Compare reports why there is no answer
+	w, ok := a.write(in, s)
+	if !ok || isPod(w.Def) != isPod(a.def) {
+		return nil, false
+	}
+	for _, d := range w.app().differs(now, plan.Input{}) {
+		if d.Before != "" && d.Field != "id" && d.Field != "instances" {
+			fields = append(fields, d.Field)
+		}
+	}
+	return fields, true
+}
+
+// write makes the definition of a block, and reports whether it is valid.
+func (p Platform) write(in *providers.Instance, s *app.Spec) (*writer, bool) {
+	w := &writer{Writer: definition.Writer{In: in, Kind: "app"}, s: s, p: p}
+	for _, step := range []func(){w.define, w.check, w.validate} {
+		if step(); w.Diags.HasErrors() {
+			return w, false
+		}
+	}
+	return w, true
+}
+
+func (w *writer) app() App {
+	return App{Platform: w.p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: w.Hidden, implied: w.implied,
+		omitted: w.omitted, withdrawn: w.withdrawn,
+		timeout: w.s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
+}
 
 // Accept implements app.Platform.
 func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.List) {
@@ -22,15 +57,11 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	if ds := p.rejectsPod(s); ds != nil {
 		return nil, ds
 	}
-	w := &writer{Writer: definition.Writer{In: in, Kind: "app"}, s: s, p: p}
-	for _, step := range []func(){w.define, w.check, w.validate} {
-		if step(); w.Diags.HasErrors() {
-			return nil, w.Diags
-		}
+	w, valid := p.write(in, s)
+	if !valid {
+		return nil, w.Diags
 	}
-	a := App{Platform: p, id: fmt.Sprint(w.Def["id"]), def: w.Def, hidden: w.Hidden, implied: w.implied,
-		omitted: w.omitted, withdrawn: w.withdrawn,
-		timeout: s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration}
+	a := w.app()
 	a.agents, a.declared = agentsOf(in, s)
 	for _, v := range s.Volumes {
 		mount, found := mountOf(w.Def, v)

@@ -147,3 +147,13 @@ func TestRenameOfAnAdoptedAppWithData(t *testing.T) {
 		}
 	}
 }
+
+func TestSuccessorLacksWhatOthersHaveSet(t *testing.T) {
+	for env, want := range map[string]bool{`{"A": "1"}`: true, `{"A": "1", "PASS": "sesame"}`: false} {
+		in := successor(t, fromJSON(`{"id": "/next", "cmd": "serve", "env": `+env+`}`))
+		effects := fmt.Sprint(removeDB(t, new(Marathons), `"env": {"A": "1", "PASS": "sesame"}`, in).Effects)
+		if strings.Contains(effects, "the present env.PASS") != want || strings.Contains(effects, "sesame") {
+			t.Errorf("with %s, the effects are %s", env, effects)
+		}
+	}
+}

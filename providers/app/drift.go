@@ -1,0 +1,33 @@
+package app
+
+import (
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// Comparer is an app that is being replaced, and that can compare what runs with the block of its successor.
+type Comparer interface {
+	// Undeclared names the fields whose present value the block doesn't have. It fails for a block that its platform
+	// can't express.
+	Undeclared(f plan.Facts, in *providers.Instance, s *Spec) (fields []string, ok bool)
+}
+
+// lostDrift names the settings of a running app that its successor doesn't get, such as an image that a pipeline has
+// deployed. Like the differences in an update, they need no consent. It shows no values, which may be secret.
+func (r Resource) lostDrift(f plan.Facts, next Resource) []plan.Effect {
+	old, compares := r.App.(Comparer)
+	if !compares || next.written == nil {
+		return nil
+	}
+	in, s := next.written.in, new(Spec)
+	_ = providers.Decode(in.Body, s) // the block has been accepted
+	fields, ok := old.Undeclared(f, &in, s)
+	if !ok {
+		return []plan.Effect{{Kind: plan.Drops, Object: "any undeclared settings of " + r.App.Name(),
+			Detail: "its block no longer fits " + platformOf(r.id) + ", so the plan can't compare the two"}}
+	}
+	return providers.Map(fields, func(field string) plan.Effect {
+		return plan.Effect{Kind: plan.Drops, Object: "the present " + field + " of " + r.App.Name(),
+			Detail: "its block has another value, or none"}
+	})
+}
