@@ -123,6 +123,7 @@ func TestNameEffects(t *testing.T) {
 		{one(vip, ""), one(vip+`protocol = "udp"`, ""), "closes " + name + "!, closes port 81"},
 		{one("host = 81", ""), one(vip+"host = 81", ""), "opens " + name},
 		{one(vip+"host = 81", ""), one(vip, ""), "closes " + name + ", opens port 81"},
+		{one(vip, ""), nameServerOf(both, `addresses = ["10.0.0.99"]`) + appWithPort("a", vip, ""), "closes " + name},
 		{one(login, ""), one(vip+login, ""), "exposes port 81!, opens " + name + ", opens port 81"},
 		{one(vip+login, ""), moved(one(vip+login, "")), ""},
 		{one("", ""), one(`vips = ["a:80"]`, ""),

@@ -70,19 +70,22 @@ func (f *forecast) changedNames() (out []plan.Effect) {
 	return out
 }
 
-// rerouted names the gap of a VIP that changes between the hosts of its tasks and the proxy. Its old port closes before
-// its name changes.
+// rerouted names the gap of a VIP that changes between the hosts of its tasks and the proxy, or whose proxy changes its
+// hosts. Ports open and close before its name changes.
 func (f *forecast) rerouted(before, after table.Name) []plan.Effect {
 	d := f.directory()
-	if d == nil || (before.Backends == nil) == (after.Backends == nil) {
+	if d == nil || slices.Equal(before.Addresses, after.Addresses) {
 		return nil
 	}
 	if _, isVIP := d.others[address{name: after.Name}]; !isVIP {
 		return nil
 	}
+	why := "its old port closes first; for the shortest gap, change no other app in this run"
+	if before.Addresses != nil && after.Addresses != nil {
+		why = "answers may have a host of the proxy that doesn't serve it"
+	}
 	return []plan.Effect{{Kind: plan.Closes, Object: after.Name,
-		Detail: "until all apps are deployed and the TTL has passed, because its old port closes first; " +
-			"for the shortest gap, change no other app in this run"}}
+		Detail: "until all apps are deployed and the TTL has passed, because " + why}}
 }
 
 // directory is nil without a declared name server.

@@ -49,7 +49,7 @@ func (f *forecast) occupied() (out []plan.Effect) {
 		if held {
 			out = append(out, plan.Effect{Kind: plan.Breaks, Object: object + " of the proxy", Needs: plan.AllowInUse,
 				Detail: "another program on " + f.lane + " listens on it, so apply fails unless that ends first",
-				Remedy: "Give the route or the proxy another port. This command shows the program: ss -ltnp"})
+				Remedy: "Give the route or the proxy another port. On the host, ss -ltnp shows the program."})
 		}
 	}
 	return out

@@ -33,7 +33,7 @@ func TakenPorts(q *plan.Inquiry, host string, ports []int, consequence string) (
 		if sockets, _ := Listeners("").In(f); ListeningOn(sockets, port) != nil {
 			effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
 				Object: fmt.Sprintf("port %d on %s", port, host), Detail: "a program listens on it, and " + consequence,
-				Remedy: "Use another port or node. This command shows the program: ss -ltnp"})
+				Remedy: "Use another port or node. On the host, ss -ltnp shows the program."})
 		}
 	}
 	return effects
