@@ -98,6 +98,11 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 			spared[t.ID] = true
 		}
 	}
+	for _, x := range w.services {
+		if _, restored := constraints[x.Spec.Name]; !restored {
+			effects = append(effects, w.orphanedData(x, all)...)
+		}
+	}
 	for _, worker := range all.where(func(x node) bool { return x.ready() && x.address() != m.Address }) {
 		ends := func(t task) bool { return t.NodeID == worker.ID && !spared[t.ID] }
 		replaced := workload{tasks: w.tasks}
@@ -119,6 +124,17 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 			unnamed := m.unnamedOf(w)
 			unnamed.host, unnamed.spared = host, spared
 			effects = append(effects, unnamed.Effects(q, host)...)
+		}
+	}
+	return effects
+}
+
+// orphanedData returns the local data of a service that a restore removes.
+func (w workload) orphanedData(x service, all nodes) (effects []plan.Effect) {
+	for _, holder := range all.where(func(n node) bool { return w.placed(x, n.ID) }) {
+		for _, m := range x.Spec.data() {
+			e := x.Spec.leftBehind(m, holder, "the restore ends the service", "Create it again on that node.")
+			effects = append(effects, e)
 		}
 	}
 	return effects

@@ -30,7 +30,7 @@ func TestRestoreNamesDataOfNewerTasks(t *testing.T) {
 		constraints   []string
 		volumes       int
 	}{
-		{"db", "new", []string{}, 0}, {"db", "old", []string{}, 2}, {"web", "old", []string{}, 1},
+		{"db", "new", []string{}, 0}, {"db", "old", []string{}, 2}, {"web", "old", []string{}, 2},
 		{"db", "old", []string{"node.id==2"}, 1}, {"db", "old", nil, 1},
 	} {
 		backup := []census.Workload{{Name: c.service, Constraints: c.constraints, Tasks: []census.Task{{ID: c.task}}}}
