@@ -143,7 +143,11 @@ func (f *forecast) compare(address string, before, after access) (out []plan.Eff
 	case before.answers() && !after.answers(), before.own && !after.own:
 		out = append(out, f.closing(address, before, after))
 	case after.answers() && !before.answers(), after.own && !before.own:
-		out = append(out, f.opening(address, after))
+		e := f.opening(address, after)
+		if lost := before.beyond(after); lost != nil && after.answers() && !f.samePort(before, after) {
+			e.Detail += "; unlike the route that has it now, it lacks " + strings.Join(lost, ", ")
+		}
+		out = append(out, e)
 	}
 	if !after.answers() {
 		return out
