@@ -206,3 +206,14 @@ func TestTwoWritersStartInOneRun(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoTasksStartOnOneVolume(t *testing.T) {
+	spec := ServiceSpec{Name: "db"}
+	spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: "orders"}}
+	for needs, from := range map[string]ServiceSpec{plan.AllowDataLoss: spec, "": {}} {
+		w := secondWriters{swarm: &Swarm{}, update: Update{From: from, To: &spec, Tasks: 2}, nodes: nodes{{ID: "1"}}}
+		if effects := w.Effects(&plan.Inquiry{}, ""); len(effects) != 1 || effects[0].Needs != needs {
+			t.Errorf("from %q: %+v", from.Name, effects)
+		}
+	}
+}

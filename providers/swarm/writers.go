@@ -98,7 +98,11 @@ func (w secondWriters) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect
 			}
 		}
 		for _, m := range w.update.doubled(after, after[i]) {
-			effects = append(effects, w.effect(m, n, []string{"another of its tasks"}))
+			e := w.effect(m, n, []string{"another of its tasks"})
+			if w.update.From.Name == "" { // as for two new apps
+				e.Needs = ""
+			}
+			effects = append(effects, e)
 		}
 	}
 	return append(effects, w.update.overlapping()...)
@@ -119,11 +123,12 @@ func (u Update) overlapping() (effects []plan.Effect) {
 	return effects
 }
 
-// doubled returns the data on a node that has one task, if a service grows to more tasks than it has nodes.
+// doubled returns the data on a node that may get a second task, if a service grows to more tasks than it has nodes.
 func (u Update) doubled(all nodes, n node) []mount {
 	here := providers.Filter(u.Nodes, func(id string) bool { return id == n.ID })
+	unshared := len(here) == 1 || len(u.Nodes) == 0
 	grows := u.To.Mode.Global == nil && u.Tasks > len(u.Nodes)
-	if !grows || len(here) != 1 || !u.To.admits(n) || u.Tasks <= len(providers.Filter(all, u.To.admits)) {
+	if !grows || !unshared || !u.To.admits(n) || u.Tasks <= len(providers.Filter(all, u.To.admits)) {
 		return nil
 	}
 	return providers.Filter(written(u.To.data()), func(m mount) bool { return !strings.Contains(m.Source, ".Task.") })
