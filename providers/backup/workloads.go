@@ -236,6 +236,10 @@ func (r Restore) returning(s scheduler, v view) (names []string) {
 	return names
 }
 
+func suspended(w census.Workload) bool {
+	return w.Kind == census.App && w.Wanted == 0 && len(w.Tasks) == 0
+}
+
 // difference compares a workload of the backup with the present one. Either may be the zero value. Without listed, only
 // its tasks are known. The detail is "" if the restore leaves it alone.
 func difference(then, now census.Workload, listed bool) (kind plan.EffectKind, detail string) {
@@ -246,6 +250,11 @@ func difference(then, now census.Workload, listed bool) (kind plan.EffectKind, d
 		return plan.Stops, "the backup doesn't have it; ends " + plan.CountTasks(len(now.Tasks))
 	case now.Name == "" && (listed || len(then.Tasks) > 0 && then.Kind != census.Job):
 		return plan.Starts, "it comes back as the backup has it"
+	case suspended(then) && len(now.Tasks) > 0:
+		return plan.Stops, "it has 0 instances in the backup, so its ports close; ends " +
+			plan.CountTasks(len(now.Tasks))
+	case listed && suspended(now) && then.Wanted > 0:
+		return plan.Starts, "it has 0 instances now, and comes back with its ports as the backup has it"
 	}
 	var parts []string
 	if now.Version != "" && then.Version != "" && now.Version != then.Version {

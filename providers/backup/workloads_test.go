@@ -288,3 +288,13 @@ func TestAppThatGoesBackKeepsItsPresentRoutes(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreStopsAndStartsSuspendedApps(t *testing.T) {
+	running, idle := apps("web.1")[0], census.Workload{Name: "web", Kind: census.App}
+	if kind, detail := difference(idle, running, true); kind != plan.Stops {
+		t.Errorf("back to 0 instances: %s, %s", kind, detail)
+	}
+	if kind, detail := difference(running, idle, true); kind != plan.Starts {
+		t.Errorf("back from 0 instances: %s, %s", kind, detail)
+	}
+}
