@@ -217,3 +217,16 @@ func TestTwoTasksStartOnOneVolume(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoTasksBeginToWrite(t *testing.T) {
+	mounting := func(readOnly bool) (spec ServiceSpec) {
+		spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: "orders", ReadOnly: readOnly}}
+		return spec
+	}
+	for readOnly, want := range map[bool]int{true: 1, false: 0} {
+		u := Update{From: mounting(readOnly), To: new(mounting(false)), Nodes: []string{"1", "1"}, Tasks: 2}
+		if got := u.doubled(nodes{{ID: "1"}}, node{ID: "1"}); len(got) != want {
+			t.Errorf("if it was read-only (%t), the tasks begin to share %v", readOnly, got)
+		}
+	}
+}

@@ -102,7 +102,10 @@ func (w secondWriters) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect
 			if w.update.From.Name == "" { // as for two new apps
 				e.Needs = ""
 			}
-			effects = append(effects, e)
+			covers := func(other plan.Effect) bool { return other.Object == e.Object && other.Needs != "" }
+			if !slices.ContainsFunc(effects, covers) {
+				effects = append(effects, e)
+			}
 		}
 	}
 	return append(effects, w.update.overlapping()...)
@@ -123,15 +126,18 @@ func (u Update) overlapping() (effects []plan.Effect) {
 	return effects
 }
 
-// doubled returns the data on a node that may get a second task, if a service grows to more tasks than it has nodes.
+// doubled returns the data on a node that may get a second task of a service with more tasks than nodes, because the
+// service grows or begins to write there.
 func (u Update) doubled(all nodes, n node) []mount {
-	here := providers.Filter(u.Nodes, func(id string) bool { return id == n.ID })
-	unshared := len(here) == 1 || len(u.Nodes) == 0
-	grows := u.To.Mode.Global == nil && u.Tasks > len(u.Nodes)
-	if !grows || !unshared || !u.To.admits(n) || u.Tasks <= len(providers.Filter(all, u.To.admits)) {
+	if u.To.Mode.Global != nil || !u.To.admits(n) || u.Tasks <= len(providers.Filter(all, u.To.admits)) {
 		return nil
 	}
-	return providers.Filter(written(u.To.data()), func(m mount) bool { return !strings.Contains(m.Source, ".Task.") })
+	here := providers.Filter(u.Nodes, func(id string) bool { return id == n.ID })
+	grows := u.Tasks > len(u.Nodes) && (len(here) == 1 || len(u.Nodes) == 0)
+	return providers.Filter(written(u.To.data()), func(m mount) bool {
+		isNew := !slices.ContainsFunc(written(u.From.mounts()), m.same)
+		return (grows || isNew) && !strings.Contains(m.Source, ".Task.")
+	})
 }
 
 // newcomers names the other services that the plan lets write to the data of a mount on a node.
