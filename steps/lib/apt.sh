@@ -116,7 +116,12 @@ cf_start_again() {
   if cf_others_policy; then
     :
   elif ! [ -e "$cf_p" ] || grep -q '^# clusterform' "$cf_p"; then
-    if [ -e "$cf_p.clusterform-kept" ]; then mv -f "$cf_p.clusterform-kept" "$cf_p"; else rm -f "$cf_p"; fi
+    # The rest of a killed run may put the original back at the same time.
+    if [ -e "$cf_p.clusterform-kept" ]; then
+      mv -f "$cf_p.clusterform-kept" "$cf_p" || [ ! -e "$cf_p.clusterform-kept" ]
+    elif grep -qs '^# clusterform' "$cf_p"; then
+      rm -f "$cf_p"
+    fi
   else
     rm -f "$cf_p.clusterform-kept"
   fi
