@@ -151,7 +151,8 @@ func (f *forecast) closingName(n table.Name) plan.Effect {
 		e.Needs = plan.AllowAccess
 		e.Remedy = "To keep the name, set dns_name to the app's earlier name, and let the proxy follow its platform."
 	} else if f.changesDomain() && slices.ContainsFunc(n.Backends, f.keepsRunning) {
-		e.Needs, e.Remedy = plan.AllowAccess, "Keep the domain, or check who still asks for the name: clusterform status"
+		e.Needs = plan.AllowAccess
+		e.Remedy = "Keep the domain, or check who still asks for the name: clusterform status"
 	}
 	return e
 }
