@@ -29,6 +29,8 @@ var steps = map[string]func(*world){
 	"leader":   (*world).changeLeader,
 	"crash":    (*world).crash,
 	"paused":   (*world).drainPausedUpdate,
+	"unit":     (*world).restartUnderUnit,
+	"unread":   (*world).rebootWithUnreadRoot,
 	"follower": func(w *world) { w.disturb(proxyHost, "systemctl restart 'clusterform-*'") },
 	"update":   edit(func(c *config) { c.Version++ }),
 	"daemon":   edit(func(c *config) { c.Uploads++ }),

@@ -219,21 +219,3 @@ func (w *world) crash() {
 		w.t.Fatalf("a node rejects tasks:\n%s", tasks)
 	}
 }
-
-// failUpdate makes a service of others whose update is paused while its old task serves. It prints the node of that.
-const failUpdate = `set -e
-docker service create -q --name pets --no-resolve-image --update-order start-first \
-  ` + image + ` sh -c '` + serve + `' >&2
-docker service ps --format '{{.Node}}' pets
-docker service update -dq --no-resolve-image --entrypoint missing pets >&2
-timeout 120 sh -c 'until docker service inspect -f {{.UpdateStatus}} pets | grep -q paused; do sleep 1; done'`
-
-// drainPausedUpdate tries to drain the only task of a service whose next tasks can't start.
-func (w *world) drainPausedUpdate() {
-	host := regexp.MustCompile(`(?m)^s\d$`).FindString(w.on("s1", failUpdate))
-	r := w.dir.Run(w.t.Context(), "drain", host, "-reason=a history", "-auto-approve", "-allow=data-loss")
-	if r.Code != refused || !strings.Contains(r.Stdout, "run docker service rollback: pets") {
-		w.t.Fatal(r)
-	}
-	w.disturb("s1", "docker service rm pets")
-}

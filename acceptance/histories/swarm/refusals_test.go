@@ -1,0 +1,75 @@
+//go:build acceptance
+
+package swarm
+
+import (
+	"regexp"
+	"strings"
+)
+
+// Each of these steps prepares a hazard by hand, expects a refusal that names it, and removes the hazard again.
+
+func (w *world) mustRefuse(reason string, args ...string) {
+	w.t.Helper()
+	r := w.dir.Run(w.t.Context(), append(args, "-auto-approve")...)
+	if r.Code != refused || !strings.Contains(r.Stdout, reason) {
+		w.t.Fatalf("want a refusal with %q:\n%s", reason, r)
+	}
+}
+
+// mustRefuseRestart tries to give all engines a new option.
+func (w *world) mustRefuseRestart(reason string) {
+	w.t.Helper()
+	w.config.Attempts++
+	w.write()
+	w.mustRefuse(reason, "apply")
+	w.config.Attempts--
+	w.write()
+}
+
+// addDependentUnit starts a unit that deletes a volume whenever Docker stops.
+const addDependentUnit = `set -e
+docker volume create notes
+cat >/run/systemd/system/notes.service <<END
+[Unit]
+Requires=docker.service
+After=docker.service
+[Service]
+RemainAfterExit=yes
+ExecStop=/usr/bin/docker volume rm notes
+END
+systemctl daemon-reload
+systemctl start notes`
+
+func (w *world) restartUnderUnit() {
+	w.on("s1", addDependentUnit)
+	w.mustRefuseRestart("deletes the volumes of the unit notes.service")
+	w.disturb("s1", "docker volume inspect notes && systemctl stop notes")
+}
+
+// editRoot gives Docker another data directory from its next start.
+const editRoot = `set -e
+docker run --rm -v drafts:/data ` + image + ` sh -c 'hostname >/data/draft'
+cp -p /etc/docker/daemon.json /run/daemon.json
+sed -i '1s|{|{"data-root": "/srv/docker",|' /etc/docker/daemon.json`
+
+func (w *world) rebootWithUnreadRoot() {
+	w.on("s1", editRoot)
+	w.mustRefuse("drafts", "reboot", "-limit=s1")
+	w.disturb("s1", "cp -p /run/daemon.json /etc/docker && docker volume rm drafts")
+}
+
+// failUpdate makes a service of others whose update is paused while its old task serves. It prints the node of that.
+const failUpdate = `set -e
+docker service create -q --name pets --no-resolve-image --update-order start-first \
+  ` + image + ` sh -c '` + serve + `' >&2
+docker service ps --format '{{.Node}}' pets
+docker service update -dq --no-resolve-image --entrypoint missing pets >&2
+timeout 120 sh -c 'until docker service inspect -f {{.UpdateStatus}} pets | grep -q paused; do sleep 1; done'`
+
+// drainPausedUpdate tries to drain the only task of a service whose next tasks can't start.
+func (w *world) drainPausedUpdate() {
+	host := regexp.MustCompile(`(?m)^s\d$`).FindString(w.on("s1", failUpdate))
+	w.mustRefuse("run docker service rollback: pets", "drain", host, "-reason=a history", "-allow=data-loss")
+	w.disturb("s1", "docker service rm pets")
+}
