@@ -43,9 +43,9 @@ const proxyHost = "s1"
 
 // config is what steps change of the configuration.
 type config struct {
-	Version, Uploads, Attempts, Names   int
-	WithoutDB, WithoutS3, Drained, Cart bool
-	Constrained                         bool
+	Version, Uploads, Attempts, Names, Edition int
+	WithoutDB, WithoutS3, Drained, Cart        bool
+	Constrained, Broken                        bool
 	// Adopted are the app blocks that adopt wrote.
 	Adopted string
 }
@@ -76,7 +76,8 @@ locals {
 app "web" {
   platform  = swarm.main
   image     = local.image
-  command   = local.serve
+  command   = {{if .Broken}}"exit 1"{{else}}local.serve{{end}}
+  labels    = { edition = "{{.Edition}}" }
   instances = 2
   port "http" {
     container = 80

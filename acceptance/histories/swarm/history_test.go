@@ -29,6 +29,7 @@ var steps = map[string]func(*world){
 	"leader":   (*world).changeLeader,
 	"crash":    (*world).crash,
 	"paused":   (*world).drainPausedUpdate,
+	"broken":   (*world).failAfterEditByHand,
 	"unit":     (*world).restartUnderUnit,
 	"unread":   (*world).rebootWithUnreadRoot,
 	"follower": func(w *world) { w.disturb(proxyHost, "systemctl restart 'clusterform-*'") },

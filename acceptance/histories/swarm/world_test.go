@@ -219,3 +219,22 @@ func (w *world) crash() {
 		w.t.Fatalf("a node rejects tasks:\n%s", tasks)
 	}
 }
+
+// breakWeb leaves the app with an update that Swarm has paused.
+const breakWeb = `set -e
+docker service update -dq --no-resolve-image --entrypoint missing web
+timeout 120 sh -c 'until docker service inspect -f {{.UpdateStatus}} web | grep -q paused; do sleep 1; done'`
+
+// failAfterEditByHand expects that a failed repair of an app goes back to its last deployment, and no further.
+func (w *world) failAfterEditByHand() {
+	edit(func(c *config) { c.Edition++ })(w)
+	w.on("s1", breakWeb)
+	w.config.Broken = true
+	w.write()
+	r := w.dir.Run(w.t.Context(), "apply", "-auto-approve")
+	edition := strings.TrimSpace(w.on("s1", "docker service inspect -f {{.Spec.Labels.edition}} web"))
+	if !strings.Contains(r.String(), "was rolled back") || edition != fmt.Sprint(w.config.Edition) {
+		w.t.Fatalf("web has the edition %s instead of %d:\n%s", edition, w.config.Edition, r)
+	}
+	edit(func(c *config) { c.Broken = false })(w)
+}

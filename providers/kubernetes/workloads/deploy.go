@@ -51,7 +51,7 @@ func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
 	case goal == app.Cancel: // a rollout locks nothing
 		return nil
 	case goal == app.Remove:
-		return a.removal()
+		return a.removal(s.Interrupted)
 	case goal == app.Follow:
 		if what = "finish the rollout of " + a.shown; !s.Submitted {
 			decide = a.patching(s, func(steps.Turn, object) object { return nil })
@@ -187,10 +187,10 @@ func (w workload) completing(v view, secrets bool) steps.Move {
 
 // removal deletes the objects, and waits for the end of the pods. The history of an app keeps only the version that
 // a rollback needs.
-func (w workload) removal() []plan.Operation {
+func (w workload) removal(interrupted bool) []plan.Operation {
 	w.text = secret.Text{}
 	remove := func(f plan.Facts, _ steps.Turn, v view) steps.Move {
-		all, healthy := w.versions(f), digestOf(lastHealthy(v.main, false))
+		all, healthy := w.versions(f), digestOf(lastHealthy(v.main, interrupted))
 		if last := find(all, healthy); v.main != nil && w.kind == app.Apps && len(all) > 1 {
 			return steps.Move{Send: w.store(f, []stored{last})}
 		}

@@ -57,7 +57,7 @@ func timeOf(text string) time.Time {
 // Apply implements app.Workload.
 func (j Job) Apply(goal app.Goal, s app.State) []plan.Operation {
 	if goal == app.Remove {
-		return j.removal()
+		return j.removal(s.Interrupted)
 	}
 	deploy := func(f plan.Facts, _ steps.Turn, v view) steps.Move {
 		return j.completing(v, !slices.ContainsFunc(j.runs(f, j.own(jobKind)), app.Run.Active))

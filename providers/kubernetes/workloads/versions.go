@@ -41,10 +41,10 @@ func versionOf(main object) string {
 func digestOf(version string) string { return app.ParseVersion(version).Digest }
 
 // lastHealthy returns the version that a change goes back to, "" for none. An app that lacks some or all pods is
-// still known to work, unless the last run that changed it was interrupted: an outage must not bring back an older
-// version.
+// still known to work, unless the last run that changed it was interrupted: neither an outage nor the rollout of
+// somebody else may bring back an older version.
 func lastHealthy(main object, interrupted bool) string {
-	if r := kubernetes.RolloutOf(main); !r.Replacing() && (r.Available >= r.Wanted || !interrupted) {
+	if r := kubernetes.RolloutOf(main); !interrupted || !r.Replacing() && r.Available >= r.Wanted {
 		return versionOf(main)
 	}
 	return main.Annotation(healthyAnnotation)

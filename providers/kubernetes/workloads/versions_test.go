@@ -16,3 +16,15 @@ func TestOutageKeepsTheHealthyVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestRolloutOfOthersKeepsTheHealthyVersion(t *testing.T) {
+	stuck := workload{namespace: "shop", name: "web"}.ref(kube.Kind{APIVersion: "apps/v1", Name: "Deployment"}).New()
+	stuck.Set("spec.replicas", 1.0)
+	stuck.Set("status.replicas", 2.0)
+	stuck.Set("status.updatedReplicas", 1.0)
+	stuck.Make("metadata.annotations")[healthyAnnotation] = "older"
+	stuck.Make("metadata.annotations")[versionAnnotation] = "last"
+	if got := lastHealthy(stuck, false); got != "lastx1" {
+		t.Errorf("it goes back to %q", got)
+	}
+}

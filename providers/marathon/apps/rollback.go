@@ -96,8 +96,8 @@ func (s shown) lastHealthy(interrupted bool) string {
 			serving = t.Version
 		}
 	}
-	if !interrupted { // a change by somebody else keeps the label, which is out of date then
-		return cmp.Or(serving, recordOf(s.def).healthy)
+	if !interrupted { // the label's healthy version is from before a deployment that has succeeded
+		return cmp.Or(serving, recordOf(s.def).restores)
 	}
 	return cmp.Or(recordOf(s.def).healthy, serving)
 }

@@ -414,3 +414,13 @@ func TestStaleHealth(t *testing.T) {
 		}
 	}
 }
+
+func TestDeploymentOfOthersOutdatesTheRecord(t *testing.T) {
+	stuck := shown{Version: "3", Instances: 1, Deployments: []struct{ ID string }{{"by hand"}},
+		def: record{replaces: "1", healthy: "1"}.label(object{})}
+	for interrupted, want := range map[bool]string{false: "", true: "1"} {
+		if got := stuck.lastHealthy(interrupted); got != want {
+			t.Errorf("interrupted %v: it goes back to %q, want %q", interrupted, got, want)
+		}
+	}
+}

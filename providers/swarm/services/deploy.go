@@ -138,6 +138,10 @@ func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 	paths := different(normal(v.Spec), normal(want))
 	switch owner := v.label(swarm.OwnerLabel); {
 	case v.ID != "" && len(paths) == 0 && get(want, replicas) == get(v.Spec, replicas):
+		// Somebody else may replace this version before the next run stores it.
+		if m, ok := c.kept(f, v, keptVersions); !ok && v.label(deployedLabel) == v.version() {
+			return m
+		}
 		return c.finished(v)
 	case t.Sent > 0:
 		return v.undone(paths)
@@ -154,6 +158,7 @@ func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 	}
 	if v.ID == "" {
 		delete(made(want, "Labels"), healthyLabel)
+		delete(made(want, "Labels"), deployedLabel)
 		return steps.Move{Send: c.submit("/services/create", want)}
 	}
 	if m, ok := c.kept(f, v, keptVersions); !ok && len(paths) > 0 {
@@ -190,6 +195,7 @@ func (c change) successor(v view, want object, paths []string) object {
 	case c.restores == "": // a copy keeps its own, so that each rollback goes further back
 		labels[previousLabel] = healthy
 	}
+	labels[deployedLabel] = view{service: service{ID: v.ID, Spec: want}}.version()
 	return want
 }
 

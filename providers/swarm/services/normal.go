@@ -155,7 +155,7 @@ func essential(spec object) object {
 	for _, path := range []string{"Name", replicas, forceUpdate, platforms} {
 		set(out, path, nil)
 	}
-	for _, label := range []string{swarm.OwnerLabel, healthyLabel, previousLabel} {
+	for _, label := range []string{swarm.OwnerLabel, healthyLabel, previousLabel, deployedLabel} {
 		delete(member(out, "Labels"), label)
 	}
 	for _, kind := range []string{"Secret", "Config"} {

@@ -25,6 +25,7 @@ import (
 const (
 	healthyLabel  = "clusterform.healthy"  // where a failed change goes back to
 	previousLabel = "clusterform.previous" // where app rollback goes
+	deployedLabel = "clusterform.deployed" // the last version that clusterform sent
 	versionLabel  = swarm.VersionLabel
 )
 
@@ -57,6 +58,11 @@ func (v view) lastHealthy(interrupted bool) string {
 	case good >= v.wanted() || !interrupted && !v.paused():
 		return v.version()
 	}
+	// healthyLabel is from before the last deployment. Changes by others and Swarm's own rollback keep it, although that
+	// deployment has succeeded.
+	if !interrupted || v.rolledBack() {
+		return v.label(deployedLabel)
+	}
 	return v.label(healthyLabel)
 }
 
@@ -85,7 +91,7 @@ func (a App) keeping(f plan.Facts, v view, keep int) (*steps.Ask, error) {
 			"Labels": object{versionLabel: a.name}})), nil
 	}
 	slices.SortFunc(all, func(x, y stored) int { return y.CreatedAt.Compare(x.CreatedAt) })
-	needed := []string{name, configName(v.label(healthyLabel))}
+	needed := []string{name, configName(v.label(healthyLabel)), configName(v.label(deployedLabel))}
 	for _, c := range all[min(keep, len(all)):] {
 		if !slices.Contains(needed, c.Spec.Name) {
 			return new(swarm.Delete(a.swarm.API(), "/configs/"+c.ID)), nil

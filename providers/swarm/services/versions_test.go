@@ -1,9 +1,12 @@
 package services
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps"
 )
 
 func TestOutageKeepsTheHealthyVersion(t *testing.T) {
@@ -15,5 +18,20 @@ func TestOutageKeepsTheHealthyVersion(t *testing.T) {
 	}
 	if s := e.state(a, plan.Input{Interrupted: true}); s.Healthy != "older" {
 		t.Errorf("after an interrupted run, it goes back to %q", s.Healthy)
+	}
+}
+
+func TestFailedEditByHandKeepsTheDeployedVersion(t *testing.T) {
+	e, a := captured(t), declare(t, strings.Replace(plain, `team = "a"`, `team = "b"`, 1))
+	before, service := e.state(a, plan.Input{}), e.service("plain")
+	service["Spec"] = sent(t, e.move(a, app.Deploy, before, steps.Turn{}))
+	e.move(a, app.Deploy, before, steps.Turn{Sent: 1})
+	deployed := e.state(a, plan.Input{}).Version
+
+	add(service, "Spec."+variables, "FAIL=1")
+	set(service, "UpdateStatus.State", "paused")
+	healthy := e.state(a, plan.Input{}).Healthy
+	if _, err := a.Revision(e.ask, healthy); err != nil || healthy != deployed {
+		t.Errorf("it goes back to %q instead of %q: %v", healthy, deployed, err)
 	}
 }
