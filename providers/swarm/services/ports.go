@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -37,14 +38,52 @@ func namesPorts(spec object) bool { return member(spec, container+"Labels")[rela
 
 // portEffects names the ports that a change closes and opens. have is nil for a new service.
 func (a App) portEffects(f plan.Facts, have, want object) []plan.Effect {
-	effects := append(a.closedPorts(f, have, want), a.hostNetworkEffects(have, want)...)
+	effects := slices.Concat(a.closedPorts(f, have, want), a.hostNetworkEffects(have, want), shadowEffects(have, want))
 	was, will := a.isolated(f, have), a.isolated(f, want)
 	for _, name := range portNames(want, have != nil || will) {
 		switch added := !slices.Contains(portNames(have, true), name); {
+		case slices.Contains(shadowed(want), name):
 		case will && (added || was && namesPorts(want) && !namesPorts(have)):
 			effects = append(effects, plan.Effect{Kind: plan.Drops, Object: name, Detail: onlyInternal})
-		case !will && (added || was):
+		case !will && (added || was || slices.Contains(shadowed(have), name)):
 			effects = append(effects, plan.Effect{Kind: plan.Opens, Object: name})
+		}
+	}
+	return effects
+}
+
+// shadowed names the fixed host ports that Docker doesn't publish, because a later port has the same target
+// (portBindings in daemon/cluster/executor/container/container.go).
+func shadowed(spec object) (names []string) {
+	type target struct {
+		port     int
+		protocol string
+	}
+	published := map[target]int{}
+	for _, p := range slices.Backward(as[[]relay.Port](get(spec, ports))) {
+		at := target{p.TargetPort, cmp.Or(p.Protocol, "tcp")}
+		switch number, taken := published[at]; {
+		case p.PublishMode != "host":
+		case !taken:
+			published[at] = p.PublishedPort
+		case p.PublishedPort != 0 && p.PublishedPort != number:
+			names = append(names, swarm.PortName(p))
+		}
+	}
+	return names
+}
+
+// shadowEffects names the ports that a change shadows.
+func shadowEffects(have, want object) (effects []plan.Effect) {
+	for _, name := range shadowed(want) {
+		e := plan.Effect{Kind: plan.Drops, Object: name, Needs: plan.AllowDrops,
+			Detail: "Docker publishes only the last host port of each port in the container",
+			Remedy: "Keep one port block for it, and add routes there; listen gives a route its own port."}
+		if slices.Contains(portNames(have, false), name) {
+			e.Kind, e.Needs = plan.Closes, plan.AllowAccess
+		}
+		if !slices.Contains(shadowed(have), name) {
+			effects = append(effects, e)
 		}
 	}
 	return effects

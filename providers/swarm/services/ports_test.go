@@ -105,3 +105,18 @@ func TestProgramHasAPortInTheHostNetwork(t *testing.T) {
 		}
 	}
 }
+
+func TestSecondHostPortOfOneContainerPort(t *testing.T) {
+	const (
+		first  = "port \"a\" {\ncontainer = 80\nhost = 8081\n}\n"
+		second = "port \"b\" {\ncontainer = 80\nhost = 8082\n}\n"
+	)
+	for _, c := range []portChange{
+		{first, first + second, "closes port 8081: access; opens port 8082"},
+		{first, second + first, "drops port 8082: drops"},
+		{first + second, "cpus = 0.1\n" + first + second, ""},
+		{first, first + strings.Replace(second, "80\n", "80\nprotocol = \"udp\"\n", 1), "opens port 8082/udp"},
+	} {
+		c.check(t)
+	}
+}
