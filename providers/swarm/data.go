@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost"
 )
 
 // Swarm places tasks without regard to their data. On another node, a task gets a new, empty volume
@@ -58,7 +59,8 @@ func (m mount) isLocal() bool {
 // hasData reports whether the mount shows data that outlives a task, on any storage.
 func (m mount) hasData() bool {
 	if m.Type == "bind" || m.Type == "" {
-		return m.isLocal() || m.Source != "" && providers.UseOf(m.Source) == providers.DataPath
+		return m.isLocal() || m.Source != "" && providers.UseOf(m.Source) == providers.DataPath &&
+			path.Dir(m.Source) != onhost.Dir
 	}
 	return m.Source != "" && m.VolumeOptions.DriverConfig.Options.Type != "tmpfs"
 }
