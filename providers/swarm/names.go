@@ -116,16 +116,6 @@ func (s *Swarm) Resolve(f plan.Facts, kind Kind, name string) (ref Ref, ok bool)
 	return ref, ref.ID != ""
 }
 
-// IsInternal reports whether a network, which the plan may have yet to create, has no route to the outside.
-func (s *Swarm) IsInternal(f plan.Facts, name string) bool {
-	list, _ := s.stored(f, Network) // a swarm that doesn't exist yet has no networks
-	if i := slices.IndexFunc(list, func(x stored) bool { return x.Name == name || x.ID == name }); i >= 0 {
-		return list[i].Internal
-	}
-	return name == DrainNetwork ||
-		slices.ContainsFunc(s.objects, func(o object) bool { return o.name == name && o.network.Internal })
-}
-
 func named(list []stored, name string) Ref {
 	if i := slices.IndexFunc(list, func(x stored) bool { return x.Name == name }); i >= 0 {
 		return Ref{list[i].ID, name}

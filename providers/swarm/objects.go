@@ -52,6 +52,8 @@ func (o object) change(in plan.Input) plan.Change {
 		c.Notes = append(c.Notes, "it keeps the template driver of the present value")
 	}
 	switch o.kind {
+	case Network:
+		c.Deltas = append(c.Deltas, o.network.deltas()...)
 	case Secret:
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "value", Secret: true})
 	case Config:
@@ -62,9 +64,8 @@ func (o object) change(in plan.Input) plan.Change {
 
 // properties describes what can't change in a network, but for its subnet.
 func (x objectSpec) properties() string {
-	_, encrypted := x.Options["encrypted"]
 	return fmt.Sprintf("driver = %v, encrypted = %t, attachable = %t, internal = %t",
-		x.Driver, encrypted, x.Attachable, x.Internal)
+		x.Driver, x.encrypted(), x.Attachable, x.Internal)
 }
 
 func (o object) compare(have stored) plan.Change {

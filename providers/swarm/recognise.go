@@ -151,8 +151,7 @@ func (s *Swarm) foundSettings(b *providers.Body, f plan.Facts) {
 		}
 		var network providers.Body
 		at := s.Managers[0] + ": docker network inspect"
-		_, encrypted := x.Options["encrypted"]
-		switches := map[string]bool{"encrypted": encrypted, "attachable": x.Attachable, "internal": x.Internal}
+		switches := map[string]bool{"encrypted": x.encrypted(), "attachable": x.Attachable, "internal": x.Internal}
 		for name, on := range switches {
 			if on {
 				network.Set(name, cty.True, at)

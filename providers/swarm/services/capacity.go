@@ -63,7 +63,7 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		c.Finders = append(c.Finders, a.swarm.ExistingVolumes(in.Facts, v.update(s, want)),
 			a.listeners(in.Facts, v, want))
 		c.Finders = append(c.Finders, naming{a, in.Facts, v.Spec, want}, a.swarm.DivertedRoutes(v.update(s, want)))
-		c.Finders = append(c.Finders, a.reruns(s, v)...)
+		c.Finders = slices.Concat(c.Finders, a.reruns(s, v), a.unusableNetworks(in.Facts, v.Spec, want))
 	}
 	c.NoHealthCheck = get(want, health+"Test") == nil || onlyAwaitsFiles(want)
 	startsFirst := s.Replaces && text(want, updateOrder) == "start-first"

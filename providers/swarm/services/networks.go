@@ -44,8 +44,8 @@ func (w *writer) defaultNetworks() {
 // joinedNetworks names the networks that a service gains. It needs consent if the default ones end its isolation.
 func (a App) joinedNetworks(f plan.Facts, have, want object) (effects []plan.Effect) {
 	byDefault := len(items(want, networks)) == 0 || slices.Contains(a.implied, networks)
-	for _, name := range joinedBy(want) {
-		if name == hostNetwork || slices.Contains(joinedBy(have), name) {
+	for _, name := range gained(have, want) {
+		if name == hostNetwork {
 			continue
 		}
 		e := plan.Effect{Kind: plan.Opens, Object: "the service " + a.name + " to the network " + name,
@@ -56,7 +56,36 @@ func (a App) joinedNetworks(f plan.Facts, have, want object) (effects []plan.Eff
 		}
 		effects = append(effects, e)
 	}
-	return effects
+	return append(effects, a.lostEncryption(f, have, want)...)
+}
+
+// lostEncryption names a service that exchanges an encrypted network for one that isn't.
+func (a App) lostEncryption(f plan.Facts, have, want object) []plan.Effect {
+	encrypted := func(name string) bool { return a.swarm.IsEncrypted(f, name) }
+	plain := slices.DeleteFunc(gained(have, want), encrypted)
+	left, found := providers.First(gained(want, have), encrypted)
+	if !found || len(plain) == 0 {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.Exposes, Object: "the traffic of " + a.name + " between nodes",
+		Detail: "the network " + left + " is encrypted, and " + plain[0] + " isn't", Needs: plan.AllowAccess,
+		Remedy: "Use a network with encrypted = true."}}
+}
+
+// unusableNetworks checks the networks that a service gains. A new service has no traffic to lose.
+func (a App) unusableNetworks(f plan.Facts, have, want object) []plan.EffectFinder {
+	needs := ""
+	if have != nil {
+		needs = plan.AllowInUse
+	}
+	return providers.Map(gained(have, want), func(name string) plan.EffectFinder {
+		return a.swarm.Joining(f, name, needs)
+	})
+}
+
+// gained returns the networks that only the second spec joins.
+func gained(have, want object) []string {
+	return slices.DeleteFunc(joinedBy(want), func(name string) bool { return slices.Contains(joinedBy(have), name) })
 }
 
 // joinedBy returns the names of the networks of a spec. Docker puts a task without any on its default bridge.

@@ -115,3 +115,37 @@ func TestNewNetworksAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestNetworksThatCannotWork(t *testing.T) {
+	e, a := captured(t), declare(t, plain)
+	hosts := object{"Config": []object{{"Subnet": "10.77.0.0/24"}}}
+	add(e, "/networks", object{"Id": "1", "Name": "lan", "Driver": "overlay", "IPAM": hosts})
+	add(e, "/networks", object{"Id": "2", "Name": "vlan", "Driver": "macvlan", "IPAM": hosts})
+	add(e, "/networks", object{"Id": "3", "Name": "safe", "Driver": "overlay", "Options": object{"encrypted": ""}})
+	f, _ := e.ask(a.Queries()...)
+	on := func(name string) object {
+		return as[object](object{"TaskTemplate": object{"Networks": []object{{"Target": name}}}})
+	}
+	for change, want := range map[[2]string]string{
+		{"bridge", "lan"}:  "breaks its connections with s1, s2: in-use",
+		{"bridge", "vlan"}: "",
+		{"lan", "lan"}:     "",
+		{"bridge", "safe"}: "breaks its traffic between nodes in the network safe: in-use",
+		{"safe", "vlan"}:   "exposes the traffic of plain between nodes: access",
+	} {
+		effects := a.lostEncryption(f, on(change[0]), on(change[1]))
+		for _, finder := range a.unusableNetworks(f, on(change[0]), on(change[1])) {
+			q := &plan.Inquiry{Known: map[string]plan.Facts{"s2": {}}, Missing: map[string][]plan.Query{},
+				Beyond: map[string]bool{}}
+			finder.Effects(q, "s1")
+			for _, query := range q.Missing["s2"] {
+				q.Known["s2"][query.Key()] = steps.OutputFact{Status: 1}
+			}
+			effects = append(effects, finder.Effects(q, "s1")...)
+		}
+		got := providers.Map(effects, func(e plan.Effect) string { return e.Name() + ": " + e.Needs })
+		if strings.Join(got, "; ") != want {
+			t.Errorf("%v: %q", change, got)
+		}
+	}
+}

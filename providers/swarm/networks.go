@@ -1,0 +1,109 @@
+package swarm
+
+import (
+	"fmt"
+	"net/netip"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Docker accepts networks that can't work on its nodes, and their tasks look healthy.
+
+// askESP fails on a kernel that can't encrypt networks. No file in /proc tells that ESP is built in, but its symbols do.
+var askESP = steps.Output{Script: "PATH=$PATH:/sbin:/usr/sbin modprobe -qn esp4 || [ ! -r /proc/kallsyms ] || " +
+	"grep -qw esp_input /proc/kallsyms"}
+
+func (x objectSpec) encrypted() bool {
+	_, is := x.Options["encrypted"]
+	return is
+}
+
+// deltas shows the settings of a new network.
+func (x objectSpec) deltas() (deltas []plan.Delta) {
+	for _, s := range x.IPAM.Config {
+		deltas = append(deltas, plan.Delta{Field: "subnet", After: s.Subnet})
+	}
+	show := func(field string, on bool) {
+		if on {
+			deltas = append(deltas, plan.Delta{Field: field, After: "true"})
+		}
+	}
+	show("encrypted", x.encrypted())
+	show("attachable", x.Attachable)
+	show("internal", x.Internal)
+	return deltas
+}
+
+// network returns the settings of one, which the plan may have yet to create.
+func (s *Swarm) network(f plan.Facts, name string) objectSpec {
+	list, _ := s.stored(f, Network) // a swarm that doesn't exist yet has no networks
+	if x, exists := providers.First(list, func(x stored) bool { return x.Name == name || x.ID == name }); exists {
+		return x.objectSpec
+	}
+	o, _ := providers.First(s.objects, func(o object) bool { return o.kind == Network && o.name == name })
+	o.network.Internal = o.network.Internal || name == DrainNetwork
+	return o.network
+}
+
+// IsInternal reports whether a network has no route to the outside.
+func (s *Swarm) IsInternal(f plan.Facts, name string) bool { return s.network(f, name).Internal }
+
+// IsEncrypted reports whether a network encrypts the traffic between nodes.
+func (s *Swarm) IsEncrypted(f plan.Facts, name string) bool { return s.network(f, name).encrypted() }
+
+// Joining returns the finder of the traffic that a service loses in a network. needs is the consent for that.
+func (s *Swarm) Joining(f plan.Facts, name, needs string) plan.EffectFinder {
+	return joining{swarm: s, name: name, network: s.network(f, name), needs: needs}
+}
+
+type joining struct {
+	swarm       *Swarm
+	name, needs string
+	network     objectSpec
+}
+
+// Effects implements plan.EffectFinder.
+func (j joining) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
+	for _, s := range j.network.IPAM.Config {
+		if hosts := j.hostsIn(s); hosts != nil {
+			effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: j.needs,
+				Object: "its connections with " + diag.Listed(hosts, 3),
+				Detail: fmt.Sprintf("the network %s has %s, which includes addresses of nodes", j.name, s.Subnet),
+				Remedy: "Use a network with a subnet that no host or client is in."})
+		}
+	}
+	if hosts := j.hostsWithoutESP(q); hosts != nil {
+		effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: j.needs,
+			Object: "its traffic between nodes in the network " + j.name,
+			Detail: "that network is encrypted, and the kernel of " + diag.Listed(hosts, 3) + " has no IPsec",
+			Remedy: "Install the module esp4, or use a network without encryption."})
+	}
+	return effects
+}
+
+// hostsIn returns the nodes whose addresses an overlay hides. Other drivers, such as macvlan, are meant to share them.
+func (j joining) hostsIn(s subnet) (hosts []string) {
+	prefix, _ := netip.ParsePrefix(s.Subnet)
+	for _, n := range j.swarm.Nodes {
+		if address, _ := netip.ParseAddr(n.Address); j.network.Driver == "overlay" && prefix.Contains(address) {
+			hosts = append(hosts, n.Name)
+		}
+	}
+	return hosts
+}
+
+func (j joining) hostsWithoutESP(q *plan.Inquiry) (hosts []string) {
+	if !j.network.encrypted() || len(j.swarm.Nodes) < 2 {
+		return nil
+	}
+	for _, n := range j.swarm.Nodes {
+		f, _ := q.FactsBeyond(n.Name, askESP)
+		if answer, asked := askESP.In(f); asked && !answer.Late && answer.Status != 0 {
+			hosts = append(hosts, n.Name)
+		}
+	}
+	return hosts
+}
