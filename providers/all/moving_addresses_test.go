@@ -293,3 +293,19 @@ func TestIPAddressOfAVirtualHostIsNoCall(t *testing.T) {
 		}
 	}
 }
+
+func TestCallsThatDependOnHosts(t *testing.T) {
+	const stock = `{"container": {"docker": {"image": "a"},
+		"portMappings": [{"containerPort": 80, "hostPort": 6379, "servicePort": 10013}]},
+		"networks": [{"mode": "container/bridge"}],
+		"labels": {"HAPROXY_GROUP": "internal", "HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL": "10.0.0.21/32"}}`
+	const limited, fixed = "admits only some networks", "the fixed port of an app"
+	for address, want := range map[string]string{
+		"lb:10013": limited, "lb:10014": "", "redis://m1:6379": fixed, "m1:6380": "", "example.com:6379": "",
+	} {
+		o := outlooks(t, map[string]string{"stock": stock, "till": `{"cmd": "ask ` + address + `"}`})["till"]
+		if says(o, limited) != (want == limited) || says(o, fixed) != (want == fixed) {
+			t.Errorf("%s has the findings %v", address, o.Findings)
+		}
+	}
+}

@@ -188,8 +188,7 @@ func Callers(rs []*plan.Resource, names []string) (callers []string) {
 		if d == nil {
 			continue
 		}
-		t, _ := d.translate(d.from()) // the block has been accepted
-		for _, text := range d.texts(t) {
+		for _, text := range d.ownTexts() {
 			if found, _ := d.lookUp(text); slices.ContainsFunc(found, isWanted) {
 				callers = append(callers, string(d.in.Addr))
 			}

@@ -91,6 +91,7 @@ func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 		}
 		all = append(all, p)
 	}
+	nameHostCalls(all, Callees(rs))
 	connect(all, ks)
 	nameRefusedRoutes(all, routingOf(rs).routers)
 	for _, p := range all {

@@ -300,7 +300,7 @@ func byService(c app.Callee, asked table.Question) app.Equal {
 		return work("The record is empty, because %s has no such port. Declare it in a port block.", c.App)
 	case c.Guarded():
 		return app.Equal{Fit: app.Differs, Says: "A route restricts access to the app, so on Kubernetes it gets " +
-			"no node ports, and the record has the addresses of its pods. " +
+			"node ports only if the cluster has node_ports. Otherwise the record has the addresses of its pods. " +
 			"For callers outside, set service_type = \"NodePort\"."}
 	}
 	return app.Equal{}

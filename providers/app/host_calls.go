@@ -1,0 +1,197 @@
+package app
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/transfer"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
+)
+
+// A move gives an app other hosts. That ends the calls to its old hosts, and its own calls to routes that admit only
+// these. The report names both from the declarations, and the plan checks them against the tasks.
+
+var addressInText = regexp.MustCompile(`([\w.-]*[\w}])(?::(\d{1,5})\b)?`)
+
+// hasAddress reports whether a text has a host and a port that meet a condition. A missing port is 0.
+func (t text) hasAddress(is func(host string, port int) bool) bool {
+	return slices.ContainsFunc(addressInText.FindAllStringSubmatch(t.value, -1), func(m []string) bool {
+		port, _ := strconv.Atoi(m[2])
+		return is(strings.ToLower(m[1]), port)
+	})
+}
+
+// ownTexts returns the texts of an accepted block.
+func (d *declaration) ownTexts() []text {
+	t, _ := d.translate(d.from())
+	return d.texts(t)
+}
+
+func isHost(h *providers.Host, name string) bool {
+	return strings.EqualFold(h.Address, name) || strings.EqualFold(h.Name, name)
+}
+
+// limitedRoute is a route that admits only some networks.
+type limitedRoute struct {
+	app             plan.Addr
+	hosts, networks []string
+	ports           []int
+}
+
+func limitedRoutes(callees []Callee) (routes []limitedRoute) {
+	for _, c := range callees {
+		for i, p := range c.Ports {
+			labels := table.Settings{}.ReadLabels(c.Labels, i, p.Service.V)
+			routes = append(routes, limitedRoute{c.App, labels.Hosts, labels.Allow, []int{p.Service.V, labels.Listen}})
+			for _, r := range p.Routes {
+				for _, networks := range [][]string{r.Networks.V, labels.Allow} {
+					routes = append(routes, limitedRoute{c.App, r.inTable().Hosts, networks, []int{r.Listen.V}})
+				}
+			}
+		}
+	}
+	return providers.Filter(routes, func(r limitedRoute) bool { return len(r.networks) > 0 })
+}
+
+func (r limitedRoute) isCalledIn(t text) bool {
+	return !hostLabel.MatchString(t.name) && t.hasAddress(func(host string, port int) bool {
+		return slices.Contains(r.hosts, host) || port != 0 && slices.Contains(r.ports, port)
+	})
+}
+
+// nameHostCalls adds both kinds of calls to a report.
+func nameHostCalls(all []party, callees []Callee) {
+	routes := limitedRoutes(callees)
+	moving := map[int][]plan.Addr{} // by their fixed host ports
+	for _, c := range callees {
+		for _, p := range c.Ports {
+			if p.Host.V != 0 && writtenOf(c.Resources[0]).onMesos() {
+				moving[p.Host.V] = append(moving[p.Host.V], c.App)
+			}
+		}
+	}
+	for _, p := range all {
+		for _, t := range p.texts {
+			p.nameLimitedRoute(t, routes)
+			p.nameHostPorts(t, moving)
+		}
+	}
+}
+
+func (p party) nameLimitedRoute(t text, routes []limitedRoute) {
+	r, calls := providers.First(routes, func(r limitedRoute) bool { return r.app != p.Addr && r.isCalledIn(t) })
+	if calls && !p.There {
+		p.add(Setting{Name: fmt.Sprintf("%s, for %s", t.name, r.app), At: t.at, Fit: Differs,
+			Says: "It calls a route that admits only some networks. Make sure that these include the new nodes, " +
+				"and on Kubernetes their pods."})
+	}
+}
+
+func (p party) nameHostPorts(t text, moving map[int][]plan.Addr) {
+	for _, m := range addressInText.FindAllStringSubmatch(t.value, -1) {
+		port, _ := strconv.Atoi(m[2])
+		for _, callee := range moving[port] {
+			hosts := slices.Collect(maps.Values(p.written.in.World.Hosts))
+			if slices.ContainsFunc(hosts, func(h *providers.Host) bool { return isHost(h, m[1]) }) {
+				p.add(Setting{Name: fmt.Sprintf("%s, for port %d of %s", t.name, port, callee), At: t.at, Fit: Differs,
+					Says: "It has the address of a host with the fixed port of an app. That ends when the app " +
+						"leaves the host. Use the app's name in DNS, or a route with listen."})
+			}
+		}
+	}
+}
+
+// hostCalls finds both kinds of calls for an app that leaves Mesos.
+type hostCalls struct {
+	next    Resource
+	origins []origin
+}
+
+// Effects implements plan.EffectFinder.
+func (h hostCalls) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	sh := &shipment{Resource: h.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
+	var before, after []string
+	if placer, tells := h.next.App.(Placer); tells {
+		after = placer.Hosts(q, lane)
+	}
+	for _, old := range h.next.oldSides(q, h.origins) {
+		for _, host := range slices.Sorted(maps.Keys(sh.tasksOf(old))) {
+			before = append(before, host)
+			if !slices.Equal(after, []string{host}) {
+				effects = append(effects, h.callsTo(q, host, sh.portsOn(host, old))...)
+			}
+		}
+	}
+	return append(effects, h.refusedCalls(q, before, after)...)
+}
+
+// portsOn returns the ports that an old app has on a host, with or without declaring them.
+func (sh *shipment) portsOn(host string, old origin) []int {
+	ports, _ := transfer.Place{Host: host, Dir: "/"}.Listeners(sh.ask(host), old.App.Name())
+	endpoints, _ := old.App.Endpoints(sh.ask(old.lane)) // the plan names the hosts that it couldn't check
+	for _, e := range endpoints {
+		name, digits, _ := net.SplitHostPort(e.Address)
+		if port, err := strconv.Atoi(digits); err == nil && isHost(sh.written.in.World.Hosts[host], name) {
+			ports = append(ports, port)
+		}
+	}
+	return ports
+}
+
+// callsTo names the fields of declared workloads that have a host with one of its ports.
+func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects []plan.Effect) {
+	declared := h.next.written.in.World.Hosts[host]
+	ends := func(name string, port int) bool { return slices.Contains(ports, port) && isHost(declared, name) }
+	texts := q.Once("texts with ports", func() any { return textsWithPorts(q.Declared) }).([]text)
+	for _, t := range texts {
+		if t.hasAddress(ends) {
+			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: t.name, Needs: plan.AllowInUse,
+				Detail: "it has the address of this app on " + host + ", which ends with the move",
+				Remedy: "First let it use the app's name in DNS, or a route with listen."})
+		}
+	}
+	return effects
+}
+
+// textsWithPorts returns those of all workloads, with the workload's address in their names.
+func textsWithPorts(rs []*plan.Resource) (texts []text) {
+	for _, r := range providers.Filter(rs, func(r *plan.Resource) bool { return writtenOf(r) != nil }) {
+		for _, t := range writtenOf(r).ownTexts() {
+			if t.hasAddress(func(_ string, port int) bool { return port != 0 }) {
+				t.name += " of " + string(r.Addr)
+				texts = append(texts, t)
+			}
+		}
+	}
+	return texts
+}
+
+// refusedCalls names the app's calls to routes that admit one of its hosts before the move, but not all after it.
+func (h hostCalls) refusedCalls(q *plan.Inquiry, before, after []string) (effects []plan.Effect) {
+	d := h.next.written
+	routes := q.Once("limited routes", func() any { return limitedRoutes(Callees(q.Declared)) }).([]limitedRoute)
+	for _, r := range routes {
+		admits := func(host string) bool { return table.Admits(r.networks, d.in.World.Hosts[host].Address) }
+		refused := slices.DeleteFunc(slices.Clone(after), admits)
+		if r.app == d.in.Addr || len(refused) == 0 || !slices.ContainsFunc(before, admits) {
+			continue
+		}
+		for _, t := range providers.Filter(d.ownTexts(), r.isCalledIn) {
+			e := plan.Effect{Kind: plan.Breaks, Object: fmt.Sprintf("its calls to %s in %s", r.app, t.name),
+				Detail: "that route doesn't admit " + diag.Listed(refused, 3), Needs: plan.AllowInUse,
+				Remedy: "First add the new nodes to the networks of the route, and apply."}
+			if !slices.ContainsFunc(effects, e.Equal) {
+				effects = append(effects, e)
+			}
+		}
+	}
+	return effects
+}

@@ -1,0 +1,52 @@
+package app
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// placedOn is a relocation whose new tasks may start on one host.
+type placedOn struct {
+	*relocation
+	host string
+}
+
+func (p placedOn) Hosts(*plan.Inquiry, string) []string { return []string{p.host} }
+
+func TestMoveBreaksCallsThatDependOnHosts(t *testing.T) {
+	world := &providers.World{Hosts: map[string]*providers.Host{
+		"a1": {Name: "a1", Address: "10.0.0.1"},
+		"w1": {Name: "w1", Address: "10.0.0.2"},
+		"w2": {Name: "w2", Address: "10.0.1.2"},
+	}}
+	declare := func(address plan.Addr, host, command string) Resource {
+		body := providers.Body{Attrs: map[string]providers.Value{"command": {Value: cty.StringVal(command)}}}
+		written := &declaration{in: providers.Instance{Addr: address, World: world, Body: body}}
+		return Resource{App: placedOn{newRelocation(), host}, managed: managed{id: "swarm.main:a", written: written}}
+	}
+	var port providers.Body
+	port.Block("route", providers.Body{Attrs: map[string]providers.Value{
+		"listen": {Value: cty.NumberIntVal(81)}, "networks": {Value: cty.StringVal("10.0.0.0/24")}}})
+	old := origin{Resource: Resource{App: newRelocation(), managed: managed{id: "marathon.main:/web"}}}
+	for _, c := range []struct{ node, calls, calledAt, want string }{
+		{"w1", "lb:81", "10.0.0.1:80", ""},
+		{"w2", "lb:82", "10.0.0.2:31080", ""},
+		{"w2", "lb:81", "", "breaks its calls to app.other in command"},
+		{"w1", "", "http://10.0.0.1:31080/", "breaks command of app.other"},
+		{"a1", "", "a1:31080", ""},
+	} {
+		other := declare("app.other", "a1", c.calledAt)
+		other.written.in.Body.Block("port", port, "http")
+		q := &plan.Inquiry{Declared: []*plan.Resource{{Addr: "app.other", Spec: other}},
+			Missing: map[string][]plan.Query{}}
+		effects := hostCalls{declare("app.web", c.node, c.calls), []origin{old}}.Effects(q, "")
+		if got := strings.Join(providers.Map(effects, plan.Effect.Name), "; "); got != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
