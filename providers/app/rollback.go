@@ -2,9 +2,11 @@ package app
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 )
 
 // An app goes back by deploying a version that its platform has stored. apply -rollback takes the
@@ -129,7 +131,8 @@ type fallback struct {
 func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
 	out, claim := fallback{Resource: r, before: before}, r.Claim()
 	facts, err := f.Ask(append(r.App.Queries(), QueriesOf(r.App.Endpoints)...)...)
-	now := stateOf(r.App, plan.Input{Facts: facts, Owned: &claim, Ignored: f.Input.Ignored, Interrupted: true})
+	failed := plan.Input{Facts: facts, Owned: &claim, Ignored: f.Input.Ignored, Interrupted: true}
+	now := stateOf(r.App, failed)
 	switch {
 	case err != nil:
 		out.problem = err.Error() + "."
@@ -146,6 +149,9 @@ func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
 	switch version := lastGood(before, now, f.Drift); {
 	case version != "" && version != now.Version:
 		old, err := r.App.Revision(f.Ask, version)
+		if err == nil && version != before.Version && !before.Interrupted {
+			err = checkUnplanned(before.Deltas, stateOf(old, f.Input).Deltas, stateOf(old, failed).Deltas)
+		}
 		if err != nil {
 			out.problem = err.Error() + "."
 			return out
@@ -159,6 +165,23 @@ func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
 		out.goal = Cancel
 	}
 	return out
+}
+
+// checkUnplanned rejects a way back to a version from before the changes of others, if it would also undo settings that
+// the plan has kept. fromStart and fromFailure are the ways to that version from before the run, and from now.
+func checkUnplanned(planned, fromStart, fromFailure []plan.Delta) error {
+	var fields []string
+	for _, d := range fromFailure {
+		same := func(other plan.Delta) bool { return other.Field == d.Field }
+		if slices.ContainsFunc(fromStart, same) && !slices.ContainsFunc(planned, same) {
+			fields = append(fields, d.Field)
+		}
+	}
+	if fields == nil {
+		return nil
+	}
+	return fmt.Errorf("its last healthy version also differs in %s, which the plan didn't change. Correct the block, "+
+		"or review that version with clusterform app rollback", diag.Listed(fields, 5))
 }
 
 // lastGood returns the version that an app goes back to, "" for none. Tasks may be unhealthy for other

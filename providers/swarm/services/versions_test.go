@@ -1,6 +1,7 @@
 package services
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -33,5 +34,32 @@ func TestFailedEditByHandKeepsTheDeployedVersion(t *testing.T) {
 	healthy := e.state(a, plan.Input{}).Healthy
 	if _, err := a.Revision(e.ask, healthy); err != nil || healthy != deployed {
 		t.Errorf("it goes back to %q instead of %q: %v", healthy, deployed, err)
+	}
+}
+
+func TestRollbackKeepsWhatThePlanKept(t *testing.T) {
+	for team, refused := range map[string]bool{"b": false, "c": true} {
+		e := captured(t)
+		service := e.service("plain")
+		deploy := func(a App) {
+			before := e.state(a, plan.Input{})
+			service["Spec"] = sent(t, e.move(a, app.Deploy, before, steps.Turn{}))
+			e.move(a, app.Deploy, before, steps.Turn{Sent: 1})
+		}
+		deploy(declare(t, strings.Replace(plain, `team = "a"`, `team = "b"`, 1)))
+		set(service, "Spec.Labels.team", team)
+		add(service, "Spec."+variables, "FAIL=1")
+		set(service, "UpdateStatus.State", "paused")
+
+		repair := declare(t, strings.NewReplacer(`"a"`, `"`+team+`"`, `A = "b"`, `A = "b", FAIL = "2"`).Replace(plain))
+		before, _ := e.ask(repair.Queries()...)
+		deploy(repair)
+		failure := &plan.Failure{Input: plan.Input{Facts: before}, Ask: e.ask}
+		back := app.Resource{App: repair}.Return(plan.Snapshot{Failure: failure})
+		now, _ := e.ask(back.Queries()...)
+		c := back.Diff(plan.Input{Facts: now})
+		if c.IsChange() == refused || strings.Contains(fmt.Sprint(c.Refusal), "labels.team") != refused {
+			t.Errorf("team %s: %s, %v", team, c.Action, c.Refusal)
+		}
 	}
 }
