@@ -130,7 +130,20 @@ func (h hostCalls) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 			}
 		}
 	}
-	return append(effects, h.refusedCalls(q, before, after)...)
+	return append(effects, h.next.written.refusedCalls(q, before, after)...)
+}
+
+// jobCalls finds the refused calls of a job that moves. Any host may have run it.
+type jobCalls struct{ next JobResource }
+
+// Effects implements plan.EffectFinder.
+func (j jobCalls) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	placer, tells := j.next.Job.(Placer)
+	if !tells {
+		return nil
+	}
+	d := j.next.written
+	return d.refusedCalls(q, slices.Collect(maps.Keys(d.in.World.Hosts)), placer.Hosts(q, lane))
 }
 
 // portsOn returns the ports that an old app has on a host, with or without declaring them.
@@ -146,37 +159,59 @@ func (sh *shipment) portsOn(host string, old origin) []int {
 	return ports
 }
 
+// These are the names of a task's own agent, as addressInText finds them. The first are the variable HOST. The others
+// mean the agent only in its network.
+var (
+	hostVariables = []string{"host", "host}"}
+	loopbackNames = []string{"localhost", "127.0.0.1"}
+)
+
 // callsTo names the fields of declared workloads that have a host with one of its ports.
 func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects []plan.Effect) {
 	declared := h.next.written.in.World.Hosts[host]
-	ends := func(name string, port int) bool { return slices.Contains(ports, port) && isHost(declared, name) }
-	texts := q.Once("texts with ports", func() any { return textsWithPorts(q.Declared) }).([]text)
-	for _, t := range texts {
-		if t.hasAddress(ends) {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: t.name, Needs: plan.AllowInUse,
-				Detail: "it has the address of this app on " + host + ", which ends with the move",
-				Remedy: "First let it use the app's name in DNS, or a route with listen."})
+	for _, f := range q.Once("fields with ports", func() any { return fieldsWithPorts(q.Declared) }).([]field) {
+		has := func(names ...string) bool {
+			return f.hasAddress(func(name string, port int) bool {
+				return slices.Contains(ports, port) && slices.Contains(names, name)
+			})
+		}
+		e := plan.Effect{Kind: plan.Breaks, Object: fmt.Sprintf("%s of %s", f.name, f.of), Needs: plan.AllowInUse,
+			Detail: "it has the address of this app on " + host + ", which ends with the move",
+			Remedy: "First declare that port, and call the app by its name in DNS or by a route with listen."}
+		switch other := f.of != h.next.written.in.Addr; {
+		case has(strings.ToLower(declared.Name), strings.ToLower(declared.Address)), other && has(hostVariables...):
+			effects = append(effects, e)
+		case other && has(loopbackNames...):
+			e.Needs, e.Detail = "", "possibly, if it reaches this app through the loopback address of "+host
+			effects = append(effects, e)
 		}
 	}
 	return effects
 }
 
-// textsWithPorts returns those of all workloads, with the workload's address in their names.
-func textsWithPorts(rs []*plan.Resource) (texts []text) {
-	for _, r := range providers.Filter(rs, func(r *plan.Resource) bool { return writtenOf(r) != nil }) {
-		for _, t := range writtenOf(r).ownTexts() {
+// field is a text of a workload.
+type field struct {
+	text
+	of plan.Addr
+}
+
+func fieldsWithPorts(rs []*plan.Resource) (fields []field) {
+	for _, r := range rs {
+		d := writtenOf(r)
+		if d == nil || d.move != nil {
+			continue
+		}
+		for _, t := range d.ownTexts() {
 			if t.hasAddress(func(_ string, port int) bool { return port != 0 }) {
-				t.name += " of " + string(r.Addr)
-				texts = append(texts, t)
+				fields = append(fields, field{t, d.in.Addr})
 			}
 		}
 	}
-	return texts
+	return fields
 }
 
-// refusedCalls names the app's calls to routes that admit one of its hosts before the move, but not all after it.
-func (h hostCalls) refusedCalls(q *plan.Inquiry, before, after []string) (effects []plan.Effect) {
-	d := h.next.written
+// refusedCalls names a workload's calls to routes that admit one of its hosts before the move, but not all after it.
+func (d *declaration) refusedCalls(q *plan.Inquiry, before, after []string) (effects []plan.Effect) {
 	routes := q.Once("limited routes", func() any { return limitedRoutes(Callees(q.Declared)) }).([]limitedRoute)
 	for _, r := range routes {
 		admits := func(host string) bool { return table.Admits(r.networks, d.in.World.Hosts[host].Address) }

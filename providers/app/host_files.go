@@ -15,7 +15,7 @@ import (
 
 // A move copies no read-only or shared path of a host. This file finds the new nodes that have other files there.
 
-// Placer is an app that can tell on which declared hosts its tasks may start. lane reaches its platform.
+// Placer is a workload that can tell on which declared hosts its tasks may start. lane reaches its platform.
 type Placer interface {
 	Hosts(q *plan.Inquiry, lane string) []string
 }

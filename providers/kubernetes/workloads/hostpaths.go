@@ -23,8 +23,8 @@ func expectedPaths(volumes []app.Volume) (paths []string) {
 var _ app.Placer = App{}
 
 // Hosts implements app.Placer.
-func (a App) Hosts(q *plan.Inquiry, lane string) []string {
-	return hostsFor(q, lane, templateOf(a.definition().Objects[0]))
+func (w workload) Hosts(q *plan.Inquiry, lane string) []string {
+	return hostsFor(q, lane, templateOf(w.definition().Objects[0]))
 }
 
 // hostsFor returns the declared hosts that are nodes, and admit a pod.
