@@ -5,7 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps"
 )
 
 func says(o app.Outlook, text string) bool { return strings.Contains(fmt.Sprint(o.Findings), text) }
@@ -306,6 +309,37 @@ func TestCallsThatDependOnHosts(t *testing.T) {
 		o := outlooks(t, map[string]string{"stock": stock, "till": `{"cmd": "ask ` + address + `"}`})["till"]
 		if says(o, limited) != (want == limited) || says(o, fixed) != (want == fixed) {
 			t.Errorf("%s has the findings %v", address, o.Findings)
+		}
+	}
+}
+
+func TestMoveBeforeTheFirstApply(t *testing.T) {
+	moved := appOn("swarm", `{"id": "/shop/till", "cmd": "serve"}`, "")
+	stays := strings.Replace(appOn("marathon", `{"id": "/shop/till", "cmd": "serve"}`, ""), `"a"`, `"b"`, 1)
+	const till = `{"id": "/shop/till", "instances": 1}`
+	for _, c := range []struct{ blocks, running, want string }{
+		{moved, till, "leaves behind the app /shop/till on marathon.main: in-use"},
+		{moved, `{"id": "/shop/till", "instances": 0}`, ""},
+		{moved, `{"id": "/till", "instances": 1}`, ""},
+		{moved + stays, till, ""},
+	} {
+		r, _ := providers.First(mustEvaluate(t, c.blocks), func(r *plan.Resource) bool { return r.Addr == "app.a" })
+		q := &plan.Inquiry{Known: map[string]plan.Facts{"m1": {}}, Missing: map[string][]plan.Query{}}
+		for _, query := range r.Spec.Queries() { // the swarm doesn't exist yet
+			q.Known["m1"][query.Key()] = steps.HTTPFact{Status: 503}
+		}
+		got := ""
+		for _, finder := range r.Spec.Diff(plan.Input{Facts: q.Known["m1"]}).Finders {
+			finder.Effects(q, "m1")
+			for _, query := range q.Missing["m1"] {
+				q.Known["m1"][query.Key()] = steps.HTTPFact{Status: 200, Body: []byte(`{"apps": [` + c.running + `]}`)}
+			}
+			for _, e := range finder.Effects(q, "m1") {
+				got += e.Name() + ": " + e.Needs
+			}
+		}
+		if got != c.want {
+			t.Errorf("with %s: got %q, want %q", c.running, got, c.want)
 		}
 	}
 }

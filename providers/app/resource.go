@@ -79,6 +79,9 @@ func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final
 		}
 		return c, false
 	}
+	if c.Action == plan.Create && m.mayHaveMoved(in) {
+		c.Finders = append(c.Finders, namesakes{m})
+	}
 	c.Ops = w.Apply(Deploy, s)
 	return c, true
 }

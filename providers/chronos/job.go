@@ -66,6 +66,9 @@ func (p *Platform) AcceptJob(in *providers.Instance, s *app.JobSpec) (app.Job, d
 	return j, w.Diags
 }
 
+// Named implements app.Catalog.
+func (p *Platform) Named(name string) app.Workload { return Job{Platform: p, name: name, was: name} }
+
 func (j Job) Name() string { return j.name }
 
 func (j Job) Data() map[string]string { return map[string]string{urlKey: j.url, jobKey: j.name} }

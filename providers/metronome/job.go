@@ -45,6 +45,9 @@ func (h *Handle) AcceptJob(in *providers.Instance, b *app.JobSpec) (app.Job, dia
 	return j, append(w.Diags, h.tenant.CheckTasks(tasks)...)
 }
 
+// Named implements app.Catalog.
+func (h *Handle) Named(name string) app.Workload { return Job{Handle: h, id: name, was: name} }
+
 // readOnly are fields that only answers have.
 var readOnly = []string{"activeRuns", "history", "historySummary"}
 

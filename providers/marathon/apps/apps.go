@@ -218,3 +218,8 @@ func (a App) Data() map[string]string {
 	}
 	return out
 }
+
+// Named implements app.Catalog. It doesn't find pods.
+func (p Platform) Named(name string) app.Workload {
+	return App{Platform: p, id: absolute(name), def: object{"id": absolute(name)}, left: true}
+}

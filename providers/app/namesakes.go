@@ -1,0 +1,87 @@
+package app
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// Only the ledger knows where a workload comes from. If its block changes its platform before the first apply, or
+// together with its label, the plan sees a new workload, and the old one keeps running.
+
+// Catalog is a platform that workloads leave, and that can look for one which no block declares.
+type Catalog interface {
+	Platform
+	Named(name string) Workload
+}
+
+// namesakes finds the workloads on such platforms that have the name of a new one.
+type namesakes struct{ managed }
+
+// mayHaveMoved reports whether a new workload replaces none, and is on a platform that workloads move to.
+func (m managed) mayHaveMoved(in plan.Input) bool {
+	return len(in.Predecessors) == 0 && m.written != nil && m.written.move == nil && !m.written.onMesos()
+}
+
+// Effects implements plan.EffectFinder.
+func (n namesakes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
+	d := n.written
+	for _, k := range d.kinds.of(n.kind) {
+		catalogs := q.Once("catalogs of "+k.Block, func() any { return k.catalogs(d.in.World) }).(map[string]Catalog)
+		for _, address := range slices.Sorted(maps.Keys(catalogs)) {
+			old := catalogs[address].Named(d.name())
+			if removes(q, claimID(address, old.Name())) || !n.runs(q, catalogs[address], old) {
+				continue
+			}
+			e := plan.Effect{Kind: plan.LeavesBehind,
+				Object: fmt.Sprintf("the %s %s on %s", n.kind, old.Name(), address),
+				Detail: "this block has never been applied there, so this isn't a move, and both will run",
+				Remedy: "To move it, first apply the block with platform = " + address + "."}
+			if n.kind == Jobs || Sets(d.in.Body, k.Block) { // another app may only have the same name
+				e.Needs = plan.AllowInUse
+			}
+			effects = append(effects, e)
+		}
+	}
+	return effects
+}
+
+// catalogs returns the declared platforms of a kind by their addresses.
+func (k Kind) catalogs(world *providers.World) map[string]Catalog {
+	found := map[string]Catalog{}
+	for address, handle := range world.Handles {
+		if c, is := k.Of(handle).(Catalog); is {
+			found[address] = c
+		}
+	}
+	return found
+}
+
+// name returns that of an accepted block, before its platform adapts it.
+func (d *declaration) name() string {
+	t, _ := d.translate(d.from())
+	if name, _ := t.in.Body.Attrs["name"].Value.Unmark(); !name.IsNull() && name.Type() == cty.String {
+		return name.AsString()
+	}
+	return DefaultName(&d.in)
+}
+
+func (n namesakes) runs(q *plan.Inquiry, c Catalog, old Workload) bool {
+	hosts, _ := c.Reach()
+	reachable := slices.IndexFunc(hosts, func(host string) bool { return slices.Contains(q.Hosts, host) })
+	f, _ := q.FactsBeyond(hosts[max(0, reachable)], old.Queries()...)
+	s := old.Compare(plan.Input{Facts: f, Lanes: q.Known})
+	return s.Exists && !s.Declared && !n.foreign(s) && (n.kind == Jobs || s.Instances > 0)
+}
+
+// removes reports whether the plan deletes the workload with the id of a claim.
+func removes(q *plan.Inquiry, id string) bool {
+	return slices.ContainsFunc(q.Planned, func(p plan.Planned) bool {
+		return p.Change.Action == plan.Delete && p.Spec.Claim().ID == id
+	})
+}
