@@ -17,6 +17,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -152,11 +153,17 @@ func (r *run) result() (*Result, diag.List) {
 		res.Outputs = r.outputs
 		res.Deferred = r.deferred
 	}
-	// Only the evaluation of blocks needs the handles, and there may be as many as resources.
+	// Plans need only the handles of platforms, and there may be as many others as resources.
 	if !r.opts.Values {
-		clear(r.handles)
+		maps.DeleteFunc(r.handles, func(_ string, handle any) bool { return !r.isPlatform(handle) })
 	}
 	return res, ds.Sorted()
+}
+
+func (r *run) isPlatform(handle any) bool {
+	return slices.ContainsFunc(r.opts.Providers, func(p providers.Provider) bool {
+		return p.Reach != nil && len(p.Reach(handle)) > 0
+	})
 }
 
 // run is one evaluation.

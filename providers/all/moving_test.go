@@ -44,7 +44,7 @@ func evaluate(t *testing.T, blocks string) ([]*plan.Resource, diag.List) {
 	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(platformsHCL+blocks), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	res, ds := eval.Load(eval.Options{Dir: dir, Values: true, Providers: all.Providers()})
+	res, ds := eval.Load(eval.Options{Dir: dir, Providers: all.Providers()})
 	if ds.HasErrors() {
 		return nil, ds
 	}
