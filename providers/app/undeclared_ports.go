@@ -24,30 +24,42 @@ func (u undeclaredPorts) Effects(q *plan.Inquiry, _ string) (effects []plan.Effe
 		return nil
 	}
 	sh := &shipment{Resource: u.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
-	hosts := map[int][]string{}
+	hosts := map[transfer.Listener][]string{}
+	var ports []transfer.Listener
 	for _, old := range u.next.oldSides(q, u.origins) {
 		for _, host := range slices.Sorted(maps.Keys(sh.tasksOf(old))) {
 			for _, port := range sh.undeclaredOn(host, old) {
+				if hosts[port] == nil {
+					ports = append(ports, port)
+				}
 				hosts[port] = append(hosts[port], host)
 			}
 		}
 	}
-	for _, port := range slices.Sorted(maps.Keys(hosts)) {
+	for _, port := range ports {
+		name, arguments := fmt.Sprint("port ", port.Port), fmt.Sprint("host = ", port.Port)
+		if port.Protocol == "udp" {
+			name, arguments = name+"/udp", arguments+` and protocol = "udp"`
+		}
 		effects = append(effects, plan.Effect{Kind: plan.Closes, Needs: plan.AllowAccess,
-			Object: fmt.Sprintf("port %d on %s", port, diag.Listed(hosts[port], 5)),
+			Object: name + " on " + diag.Listed(hosts[port], 5),
 			Detail: "the app listens there without declaring it, and its new tasks have a network of their own",
-			Remedy: fmt.Sprintf("To open it on the new nodes, write a port block with host = %d.", port)})
+			Remedy: "To open it on the new nodes, write a port block with " + arguments + "."})
 	}
 	return effects
 }
 
 // undeclaredOn leaves errors to the plan, which names the hosts that it couldn't check.
-func (sh *shipment) undeclaredOn(host string, old origin) []int {
+func (sh *shipment) undeclaredOn(host string, old origin) []transfer.Listener {
 	listening, _ := transfer.Place{Host: host, Dir: "/"}.Listeners(sh.ask(host), old.App.Name())
 	endpoints, _ := old.App.Endpoints(sh.ask(old.lane))
-	return slices.DeleteFunc(listening, func(port int) bool {
-		assigned := func(e Endpoint) bool { return strings.HasSuffix(e.Address, fmt.Sprint(":", port)) }
-		declared := func(p declaredPort) bool { return p.port == port }
-		return slices.ContainsFunc(endpoints, assigned) || slices.ContainsFunc(sh.ports, declared)
+	return slices.DeleteFunc(listening, func(l transfer.Listener) bool {
+		assigned := slices.ContainsFunc(endpoints, func(e Endpoint) bool {
+			return strings.HasSuffix(e.Address, fmt.Sprint(":", l.Port))
+		})
+		// In the network of an agent, a port answers with both protocols, whichever it declares.
+		return assigned && l.Protocol == "tcp" || slices.ContainsFunc(sh.written.callee().Ports, func(p Port) bool {
+			return p.Protocol.Or("tcp") == l.Protocol && (assigned || p.Host.V == l.Port)
+		})
 	})
 }

@@ -3,6 +3,8 @@ package app
 import (
 	"testing"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
@@ -11,22 +13,24 @@ import (
 func (*relocation) Endpoints(Ask) ([]Endpoint, error) { return []Endpoint{{Address: "a1:31080"}}, nil }
 
 func TestMoveClosesUndeclaredPorts(t *testing.T) {
-	for keepsNetwork, want := range map[bool]string{false: "closes port 80 on a1: access", true: ""} {
+	const closed = "closes port 80 on a1: access; closes port 443/udp on a1: access; "
+	for keepsNetwork, want := range map[bool]string{false: closed, true: ""} {
 		w := newRelocation()
 		w.start.HostNetwork = keepsNetwork
-		next := Resource{App: w, ports: []declaredPort{{port: 443}},
-			managed: managed{id: "swarm.main:web", written: &declaration{}}}
+		next := Resource{App: w, managed: managed{id: "swarm.main:web", written: &declaration{}}}
+		port := providers.Body{Attrs: map[string]providers.Value{"host": {Value: cty.NumberIntVal(443)}}}
+		next.written.in.Body.Block("port", port, "https")
 		next.written.in.World = &providers.World{Hosts: map[string]*providers.Host{"a1": {Name: "a1"}}}
 		old := origin{Resource: Resource{App: w, managed: managed{id: "marathon.main:/web"}}}
 		finder := undeclaredPorts{next, []origin{old}}
 		q := &plan.Inquiry{Known: map[string]plan.Facts{"a1": {}}, Missing: map[string][]plan.Query{}}
 		finder.Effects(q, "")
 		for _, query := range q.Missing["a1"] {
-			q.Known["a1"][query.Key()] = steps.OutputFact{Stdout: []byte("80\n443\n31080\n")}
+			q.Known["a1"][query.Key()] = steps.OutputFact{Stdout: []byte("80/tcp\n443/tcp\n443/udp\n31080/tcp\n")}
 		}
 		got := ""
 		for _, e := range finder.Effects(q, "") {
-			got += e.Name() + ": " + e.Needs
+			got += e.Name() + ": " + e.Needs + "; "
 		}
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -120,12 +120,19 @@ func (p Place) UnnamedVolumes(ask plan.Ask, task string) ([]string, error) {
 	return lines, nil
 }
 
+// Listener is an open port. Its protocol is tcp or udp.
+type Listener struct {
+	Port     int
+	Protocol string
+}
+
 // Listeners returns the ports at which other hosts reach an app of Marathon in the network of this host.
-func (p Place) Listeners(ask plan.Ask, app string) (ports []int, err error) {
+func (p Place) Listeners(ask plan.Ask, app string) (ports []Listener, err error) {
 	lines, err := p.read(ask, "listeners", app)
 	for _, line := range lines {
-		if port, err := strconv.Atoi(line); err == nil {
-			ports = append(ports, port)
+		digits, protocol, _ := strings.Cut(line, "/")
+		if port, err := strconv.Atoi(digits); err == nil {
+			ports = append(ports, Listener{port, protocol})
 		}
 	}
 	return ports, err

@@ -106,10 +106,13 @@ listeners() {
     cat /proc/net/tcp /proc/net/tcp6 /proc/net/udp /proc/net/udp6 2>/dev/null
   } | awk 'NF == 1 { own[$1]; next }
     $2 ~ /^(0+FFFF0000)?......7F:|^0+01000000:/ { next }
-    ($4 == "0A" || $4 == "07") && ("socket:[" $10 "]") in own { sub(/.*:/, "0x", $2); print $2 }' |
-    sort -u | while read -r port; do
+    ($4 == "0A" || $4 == "07") && ("socket:[" $10 "]") in own {
+      sub(/.*:/, "0x", $2)
+      print $2, ($4 == "07" ? "udp" : "tcp")
+    }' |
+    sort -u | while read -r port protocol; do
       if [ $((port)) -lt "${picked%%[!0-9]*}" ] || [ $((port)) -gt "${picked##*[!0-9]}" ]; then
-        echo $((port))
+        echo "$((port))/$protocol"
       fi
     done
 }

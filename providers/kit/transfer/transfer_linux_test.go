@@ -66,7 +66,7 @@ func TestListenersOfAnApp(t *testing.T) {
 	if _, err := output.Read(make([]byte, 1)); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := (Place{Dir: "/"}).Listeners(ask, id); err != nil || !slices.Equal(got, []int{port}) {
+	if got, err := (Place{Dir: "/"}).Listeners(ask, id); err != nil || !slices.Equal(got, []Listener{{port, "udp"}}) {
 		t.Errorf("got %v, %v; want %d", got, err, port)
 	}
 }
