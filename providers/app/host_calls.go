@@ -148,7 +148,8 @@ func (j jobCalls) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 
 // portsOn returns the ports that an old app has on a host, with or without declaring them.
 func (sh *shipment) portsOn(host string, old origin) []int {
-	ports, _ := transfer.Place{Host: host, Dir: "/"}.Listeners(sh.ask(host), old.App.Name())
+	listening, _ := transfer.Place{Host: host, Dir: "/"}.Listeners(sh.ask(host), old.App.Name())
+	ports := providers.Map(listening, func(l transfer.Listener) int { return l.Port })
 	endpoints, _ := old.App.Endpoints(sh.ask(old.lane)) // the plan names the hosts that it couldn't check
 	for _, e := range endpoints {
 		name, digits, _ := net.SplitHostPort(e.Address)
@@ -201,13 +202,25 @@ func fieldsWithPorts(rs []*plan.Resource) (fields []field) {
 		if d == nil || d.move != nil {
 			continue
 		}
-		for _, t := range d.ownTexts() {
+		for _, t := range withAssignments(d.ownTexts()) {
 			if t.hasAddress(func(_ string, port int) bool { return port != 0 }) {
 				fields = append(fields, field{t, d.in.Addr})
 			}
 		}
 	}
 	return fields
+}
+
+var assignment = regexp.MustCompile(`\b(\w+_(?:HOST|HOSTNAME|ADDR|ADDRESS|SERVER|PORT))=["']?(?:\$\{?)?([\w.-]+)`)
+
+// withAssignments adds the hosts that a command line assigns to variables, as in DB_HOST=$HOST, with their ports.
+func withAssignments(texts []text) []text {
+	for _, t := range texts {
+		for _, m := range assignment.FindAllStringSubmatch(t.value, -1) {
+			texts = append(texts, text{name: "env." + m[1], at: t.at, value: m[2]})
+		}
+	}
+	return withPorts(texts)
 }
 
 // refusedCalls names a workload's calls to routes that admit one of its hosts before the move, but not all after it.

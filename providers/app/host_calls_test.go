@@ -39,6 +39,7 @@ func TestMoveBreaksCallsThatDependOnHosts(t *testing.T) {
 		{"w2", "lb:81", "", "breaks its calls to app.other in command"},
 		{"w1", "", "http://10.0.0.1:31080/", "breaks command of app.other"},
 		{"w1", "$HOST:31080", "send ${HOST}:31080", "breaks command of app.other"},
+		{"w1", "", "export LOG_HOST=$HOST LOG_PORT=31080; send", "breaks env.LOG_HOST of app.other"},
 		{"a1", "", "a1:31080", ""},
 	} {
 		other := declare("app.other", "a1", c.calledAt)
