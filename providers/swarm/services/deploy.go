@@ -18,7 +18,7 @@ import (
 const (
 	// steady is how long tasks must stay healthy if Swarm doesn't watch them, which it does only in updates.
 	steady = 3 * time.Second
-	// probation replaces it if Swarm has completed an update despite failures, as with the action continue.
+	// probation replaces it if Swarm may have completed an update despite failures, as with the action continue.
 	probation = 20 * time.Second
 	// leastPatience is how long a rollback may take at least. The timeout of the app may be the very
 	// reason why its deployment failed.
@@ -73,7 +73,7 @@ func (v view) converged() steps.Move {
 		m.State = "all tasks are healthy, and Swarm still watches them"
 	case stopping > 0 || v.serving() > v.wanted() && get(v.Spec, global) == nil:
 		m.State = "waiting for " + providers.Count(stopping+v.serving()-v.wanted(), "task") + " to stop"
-	case v.UpdateStatus.State == "completed" && v.count(v.endedInUpdate) > 0:
+	case v.UpdateStatus.State == "completed" && (v.toleratesFailures() || v.count(v.endedInUpdate) > 0):
 		m.Done, m.Settle = true, probation
 	case v.UpdateStatus.State == "completed":
 		m.Done = true
@@ -81,6 +81,13 @@ func (v view) converged() steps.Move {
 		m.Done, m.Settle = true, steady
 	}
 	return m
+}
+
+// toleratesFailures reports whether an update completes although tasks fail. A swarm with a short history of tasks
+// doesn't show those.
+func (v view) toleratesFailures() bool {
+	return text(v.Spec, "UpdateConfig.FailureAction") == "continue" ||
+		amount(v.Spec, "UpdateConfig.MaxFailureRatio") > 0
 }
 
 // endedInUpdate reports whether a task of the last update has ended by itself.

@@ -365,3 +365,15 @@ func TestLines(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestTolerantUpdateIsWatchedWithoutAHistory(t *testing.T) {
+	for action, watched := range map[string]bool{"pause": false, "continue": true} {
+		e := captured(t)
+		set(e.service("plain"), "Spec.UpdateConfig.FailureAction", action)
+		set(e.service("plain"), "UpdateStatus.State", "completed")
+		v, err := declare(t, plain).fetch(e.ask)
+		if m := v.converged(); err != nil || !m.Done || (m.Settle == probation) != watched {
+			t.Errorf("%s: %+v, %v", action, m, err)
+		}
+	}
+}
