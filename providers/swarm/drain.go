@@ -34,6 +34,9 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 	} else {
 		c.Finders = append(c.Finders, workloadFinder{o, partings})
 	}
+	if err != nil && own.ContainersRunning > 0 {
+		c.Notes = append(c.Notes, "the plan can't tell which services stop or have downtime: "+err.Error())
+	}
 	if own.ContainersRunning > 0 {
 		c.Finders = append(c.Finders, o.unnamedOf(w), hiddenPartings{o, id, away}, prerequisites{o, id},
 			awaitedJobs{o, id})

@@ -163,9 +163,10 @@ func (taskList) Diff(plan.Input) plan.Change { return plan.NoChange() }
 // workload returns the answers to taskList, from the manager that was asked.
 func (s *Swarm) workload(lanes map[string]plan.Facts) (workload, error) {
 	for _, host := range s.Managers {
-		if tasks, err := cached[[]task](s, host, lanes[host], askTasks(s.API())); err == nil {
-			services, err := cached[[]service](s, host, lanes[host], Get(s.API(), "/services"))
-			return newWorkload(services, tasks), err
+		tasks, err1 := cached[[]task](s, host, lanes[host], askTasks(s.API()))
+		services, err2 := cached[[]service](s, host, lanes[host], Get(s.API(), "/services"))
+		if err1 == nil && err2 == nil {
+			return newWorkload(services, tasks), nil
 		}
 	}
 	return workload{}, errors.New("no declared manager lists the tasks")

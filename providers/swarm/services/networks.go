@@ -131,8 +131,9 @@ func bridgeNotes(have, want object) []string {
 
 type network struct{ ID, Name string }
 
+// askPredefined skips the managers that are locked or have left: they would answer that there is no such network.
 func (p Platform) askPredefined(name string) steps.Ask {
-	return p.get("/networks/" + name + "?scope=swarm")
+	return swarm.Get(p.swarm.List(swarm.Network).API, "/networks/"+name+"?scope=swarm")
 }
 
 func (p Platform) askNetworks() []plan.Query {
