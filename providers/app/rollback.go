@@ -149,7 +149,7 @@ func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
 	switch version := lastGood(before, now, f.Drift); {
 	case version != "" && version != now.Version:
 		old, err := r.App.Revision(f.Ask, version)
-		if err == nil && version != before.Version && !before.Interrupted {
+		if err == nil && before.Exists && version != before.Version && !before.Interrupted {
 			err = checkUnplanned(before.Deltas, stateOf(old, f.Input).Deltas, stateOf(old, failed).Deltas)
 		}
 		if err != nil {
