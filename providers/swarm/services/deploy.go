@@ -32,6 +32,9 @@ func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
 	watch := append(append(a.queries(a.alone()), a.lists()...), a.versions())
 	c := steps.Call{What: "deploy " + a.name, Watch: watch, Timeout: a.timeout,
 		Merge: steps.Merge{Key: a.swarm.Name, Limit: atOnce}}
+	if goal != app.Remove && toleratesFailures(a.spec()) {
+		c.Timeout += probation
+	}
 	next := change{a, goal, s}.deploy
 	switch goal {
 	case app.Cancel: // an update locks nothing
@@ -73,7 +76,7 @@ func (v view) converged() steps.Move {
 		m.State = "all tasks are healthy, and Swarm still watches them"
 	case stopping > 0 || v.serving() > v.wanted() && get(v.Spec, global) == nil:
 		m.State = "waiting for " + providers.Count(stopping+v.serving()-v.wanted(), "task") + " to stop"
-	case v.UpdateStatus.State == "completed" && (v.toleratesFailures() || v.count(v.endedInUpdate) > 0):
+	case v.UpdateStatus.State == "completed" && (toleratesFailures(v.Spec) || v.count(v.endedInUpdate) > 0):
 		m.Done, m.Settle = true, probation
 	case v.UpdateStatus.State == "completed":
 		m.Done = true
@@ -85,9 +88,8 @@ func (v view) converged() steps.Move {
 
 // toleratesFailures reports whether an update completes although tasks fail. A swarm with a short history of tasks
 // doesn't show those.
-func (v view) toleratesFailures() bool {
-	return text(v.Spec, "UpdateConfig.FailureAction") == "continue" ||
-		amount(v.Spec, "UpdateConfig.MaxFailureRatio") > 0
+func toleratesFailures(spec object) bool {
+	return text(spec, "UpdateConfig.FailureAction") == "continue" || amount(spec, "UpdateConfig.MaxFailureRatio") > 0
 }
 
 // endedInUpdate reports whether a task of the last update has ended by itself.
