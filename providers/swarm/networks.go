@@ -12,7 +12,7 @@ import (
 
 // Docker accepts networks that can't work on its nodes, and their tasks look healthy.
 
-// askESP fails on a kernel that can't encrypt networks. No file in /proc tells that ESP is built in, but its symbols do.
+// askESP fails on a kernel that can't encrypt networks. Its symbols tell whether ESP is built in.
 var askESP = steps.Output{Script: "PATH=$PATH:/sbin:/usr/sbin modprobe -qn esp4 || [ ! -r /proc/kallsyms ] || " +
 	"grep -qw esp_input /proc/kallsyms"}
 
