@@ -226,8 +226,10 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 			"number.", here)}
 	}
 	origins := originsOf(in)
-	c.Finders = append(c.Finders, bypassedVolumes{r, origins}, otherFiles{r, origins}, undeclaredPorts{r, origins},
-		hostCalls{r, origins})
+	c.Finders = append(c.Finders, bypassedVolumes{r, origins}, otherFiles{r, origins})
+	if !r.written.onMesos() { // on another Marathon, it keeps its network and may keep its agents
+		c.Finders = append(c.Finders, undeclaredPorts{r, origins}, hostCalls{r, origins})
+	}
 	c.Notes = slices.Concat(c.Notes, r.written.differences(from))
 	return c
 }
