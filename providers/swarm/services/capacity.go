@@ -70,6 +70,9 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	if s.Replaces && !startsFirst {
 		c.Least = max(0, c.Least-cmp.Or(int(amount(want, "UpdateConfig.Parallelism")), c.Least))
 	}
+	if startsFirst && s.Running > 0 && len(fixedPorts(want, "host")) == 0 {
+		c.Effects = append(c.Effects, a.contestedPorts(v.Spec, want)...)
+	}
 	isGlobal := get(want, global) != nil
 	switch c.Impossible = a.withoutIPVS(in, want); {
 	case c.Impossible != "":

@@ -122,6 +122,21 @@ func (a App) hostNetworkEffects(have, want object) []plan.Effect {
 	return []plan.Effect{e}
 }
 
+// contestedPorts names the risk of an update that may start a task beside an old one in the network host. An app
+// without a health check may listen nowhere, and one that sets update_order may share its ports.
+func (a App) contestedPorts(have, want object) []plan.Effect {
+	if !has(have, networks, "Target", hostNetwork) || !has(want, networks, "Target", hostNetwork) {
+		return nil
+	}
+	e := plan.Effect{Kind: plan.Closes, Object: "any undeclared port of " + a.name,
+		Detail: "possibly: a new task can't listen beside an old one on its node, and the old one may pass its checks",
+		Remedy: `Declare its ports, or set update_order = "stop-first".`}
+	if get(want, health+"Test") != nil && !onlyAwaitsFiles(want) && !a.acceptsGaps {
+		e.Needs = plan.AllowAccess
+	}
+	return []plan.Effect{e}
+}
+
 // listeners finds the programs that have a new port of an app in the network host. Docker doesn't reserve such a port.
 type listeners struct {
 	hosts []string

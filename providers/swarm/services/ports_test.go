@@ -59,7 +59,7 @@ func TestHostNetworkOpensPorts(t *testing.T) {
 	for _, c := range []portChange{
 		{bridge, host, "opens every undeclared port of plain: access"},
 		{host, bridge, "closes every undeclared port of plain"},
-		{host, "cpus = 0.1\n" + host, ""},
+		{host, "cpus = 0.1\n" + host, "closes any undeclared port of plain"},
 		{"", host, "opens every undeclared port of web"},
 	} {
 		c.check(t)
@@ -118,5 +118,21 @@ func TestSecondHostPortOfOneContainerPort(t *testing.T) {
 		{first, first + strings.Replace(second, "80\n", "80\nprotocol = \"udp\"\n", 1), "opens port 8082/udp"},
 	} {
 		c.check(t)
+	}
+}
+
+func TestOldTaskHoldsThePortsOfTheHost(t *testing.T) {
+	const (
+		onHost  = "swarm { networks = [\"host\"] }\n"
+		checked = "health { command = \"true\" }\n"
+		closes  = "closes any undeclared port of plain"
+	)
+	for body, want := range map[string]string{
+		onHost:                                 closes,
+		onHost + checked:                       closes + ": access",
+		onHost + checked + "overlap = false\n": "",
+		checked:                                "",
+	} {
+		portChange{body, body + "cpus = 0.1", want}.check(t)
 	}
 }
