@@ -85,11 +85,13 @@ func (s site) servers() []string {
 	return strings.Fields(suite.On(s.t, s.lab, "m1", "pgrep -f '^perl /usr/local/bin/serve' || :"))
 }
 
-// serves expects that this many tasks run, and that all of them answer with a version.
+// serves expects that this many tasks run, and that all of them answer with a version. It counts ports, because a
+// task forks for each request.
 func (s site) serves(version string, tasks int) {
 	s.t.Helper()
 	got := suite.On(s.t, s.lab, "m1", `pgrep -fx 'sleep 1000'
-		pgrep -af '^perl /usr/local/bin/serve' | while read -r _ _ _ port _; do curl -sf "localhost:$port"; done`)
+		pgrep -af '^perl /usr/local/bin/serve' | cut -d ' ' -f 4 | sort -u |
+		while read -r port; do curl -sf "localhost:$port"; done`)
 	if got != strings.Repeat(version+" 15\n", tasks) {
 		s.t.Fatalf("want %d times %q, got %q", tasks, version, got)
 	}
