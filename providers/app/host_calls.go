@@ -160,11 +160,10 @@ func (sh *shipment) portsOn(host string, old origin) []int {
 	return ports
 }
 
-// These are the names of a task's own agent, as addressInText finds them. The first are the variable HOST. The others
-// mean the agent only in its network.
+// These are the names of a task's own agent, as hasAddress finds them.
 var (
-	hostVariables = []string{"host", "host}"}
-	loopbackNames = []string{"localhost", "127.0.0.1"}
+	hostVariables = []string{"host", "host}"}          // $HOST and ${HOST}
+	loopbackNames = []string{"localhost", "127.0.0.1"} // only in the agent's network
 )
 
 // callsTo names the fields of declared workloads that have a host with one of its ports.

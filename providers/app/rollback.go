@@ -180,8 +180,8 @@ func checkUnplanned(planned, fromStart, fromFailure []plan.Delta) error {
 	if fields == nil {
 		return nil
 	}
-	return fmt.Errorf("its last healthy version also differs in %s, which the plan didn't change. Correct the block, "+
-		"or review that version with clusterform app rollback", diag.Listed(fields, 5))
+	return fmt.Errorf("it would also undo %s, which the plan didn't change. Correct the block, "+
+		"or review the earlier version with clusterform app rollback", diag.Listed(fields, 5))
 }
 
 // lastGood returns the version that an app goes back to, "" for none. Tasks may be unhealthy for other

@@ -53,12 +53,13 @@ func (u undeclaredPorts) Effects(q *plan.Inquiry, _ string) (effects []plan.Effe
 func (sh *shipment) undeclaredOn(host string, old origin) []transfer.Listener {
 	listening, _ := transfer.Place{Host: host, Dir: "/"}.Listeners(sh.ask(host), old.App.Name())
 	endpoints, _ := old.App.Endpoints(sh.ask(old.lane))
+	declared := sh.written.callee().Ports
 	return slices.DeleteFunc(listening, func(l transfer.Listener) bool {
 		assigned := slices.ContainsFunc(endpoints, func(e Endpoint) bool {
 			return strings.HasSuffix(e.Address, fmt.Sprint(":", l.Port))
 		})
 		// In the network of an agent, a port answers with both protocols, whichever it declares.
-		return assigned && l.Protocol == "tcp" || slices.ContainsFunc(sh.written.callee().Ports, func(p Port) bool {
+		return assigned && l.Protocol == "tcp" || slices.ContainsFunc(declared, func(p Port) bool {
 			return p.Protocol.Or("tcp") == l.Protocol && (assigned || p.Host.V == l.Port)
 		})
 	})

@@ -65,7 +65,7 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		c.Finders = append(c.Finders, naming{a, in.Facts, v.Spec, want}, a.swarm.DivertedRoutes(v.update(s, want)))
 		c.Finders = slices.Concat(c.Finders, a.reruns(s, v), a.unusableNetworks(in.Facts, v.Spec, want))
 	}
-	c.NoHealthCheck = get(want, health+"Test") == nil || onlyAwaitsFiles(want)
+	c.NoHealthCheck = !hasHealthCheck(want)
 	startsFirst := s.Replaces && text(want, updateOrder) == "start-first"
 	if s.Replaces && !startsFirst {
 		c.Least = max(0, c.Least-cmp.Or(int(amount(want, "UpdateConfig.Parallelism")), c.Least))
@@ -93,6 +93,10 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		}
 	}
 	return c
+}
+
+func hasHealthCheck(spec object) bool {
+	return get(spec, health+"Test") != nil && !onlyAwaitsFiles(spec)
 }
 
 // withoutIPVS says what to declare instead of settings that need IPVS, if a node lacks it.

@@ -129,9 +129,9 @@ func (a App) contestedPorts(have, want object) []plan.Effect {
 		return nil
 	}
 	e := plan.Effect{Kind: plan.Closes, Object: "any undeclared port of " + a.name,
-		Detail: "possibly: a new task can't listen beside an old one on its node, and the old one may pass its checks",
+		Detail: "an old task on the same node may hold the port, and answer the new task's health check",
 		Remedy: `Declare its ports, or set update_order = "stop-first".`}
-	if get(want, health+"Test") != nil && !onlyAwaitsFiles(want) && !a.acceptsGaps {
+	if hasHealthCheck(want) && !a.acceptsGaps {
 		e.Needs = plan.AllowAccess
 	}
 	return []plan.Effect{e}
