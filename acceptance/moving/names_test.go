@@ -57,6 +57,15 @@ app %q {
 }
 `
 
+// portlessHCL listens on a port of its agent that it doesn't declare.
+const portlessHCL = `
+app "log" {
+  platform = marathon.main
+  command  = "PORT0=5140 exec perl -e '${file("serve.pl")}'"
+  marathon { json = jsonencode({ id = "/shop/log", cpus = 0.05, mem = 32, portDefinitions = [] }) }
+}
+`
+
 const callerHCL = `
 app %q {
   platform   = %s
@@ -72,6 +81,7 @@ app %q {
 // oldAddresses has the app behind each kind of address.
 var oldAddresses = map[string]string{
 	"db-shop.marathon.mesos:31432":                 "/shop/db",
+	"log-shop.marathon.mesos:5140":                 "/shop/log",
 	"orders.marathon.l4lb.thisdcos.directory:5432": "/shop/db",
 	"_http._api-shop._tcp.marathon.mesos":          "/shop/api",
 	"marathon-lb.marathon.mesos:10101":             "/shop/api",
@@ -140,7 +150,7 @@ func (c *calls) await(t *testing.T, from string, callers ...string) {
 	}
 }
 
-// TestAcceptanceNamesOnSwarm moves two apps while callers on both platforms use their addresses from Mesos.
+// TestAcceptanceNamesOnSwarm moves three apps while callers on both platforms use their addresses from Mesos.
 func TestAcceptanceNamesOnSwarm(t *testing.T) {
 	l := namesLab(t, "accnames", lab.HostSpec{Name: "w1", Containers: true})
 	suite.Write(t, l.Dir, "next.cf.hcl", fmt.Sprintf(`
@@ -188,7 +198,8 @@ func namesLab(t *testing.T, name string, next lab.HostSpec) *kubetest.Cluster {
 			"mesos.cf.hcl": cluster,
 			"serve.pl":     string(fixture.ReadFile(t, "testdata/names/serve.pl")),
 			"call.pl":      string(fixture.ReadFile(t, "testdata/names/call.pl")),
-			"apps.cf.hcl": fmt.Sprintf(calleeHCL, "api", `portDefinitions = [{ name = "http", port = 10101 }]`) +
+			"apps.cf.hcl": portlessHCL +
+				fmt.Sprintf(calleeHCL, "api", `portDefinitions = [{ name = "http", port = 10101 }]`) +
 				fmt.Sprintf(calleeHCL, "db",
 					`requirePorts = true, portDefinitions = [{ port = 31432, labels = { VIP_0 = "/orders:5432" } }]`),
 		})}

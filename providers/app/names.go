@@ -68,19 +68,24 @@ func Callees(rs []*plan.Resource) (out []Callee) {
 // callee reads the block as other platforms would get it, so that the result is the same before and after a move. The
 // block has been accepted, so there are no errors.
 func (d *declaration) callee() Callee {
+	s := new(Spec)
+	_ = providers.Decode(d.neutral(), s)
+	c := Callee{App: d.in.Addr, At: d.in.Range, ID: s.DNSName.Or(s.Name.Or(DefaultName(&d.in))), Labels: s.Labels.V}
+	for _, g := range s.programs() {
+		c.Ports = append(c.Ports, g.Ports...)
+	}
+	return c
+}
+
+// neutral returns the body of an accepted block, with what the blocks of all platforms say of the common arguments.
+func (d *declaration) neutral() providers.Body {
 	t, _ := d.translate(d.from())
 	whole := t.in.Body
 	own, _ := d.kind.describe(&t.in)
 	for _, s := range own {
 		whole = joined(whole, placed(missing(whole, s.Common), cmp.Or(s.At, d.in.Range)))
 	}
-	s := new(Spec)
-	_ = providers.Decode(whole, s)
-	c := Callee{App: d.in.Addr, At: d.in.Range, ID: s.DNSName.Or(s.Name.Or(DefaultName(&d.in))), Labels: s.Labels.V}
-	for _, g := range s.programs() {
-		c.Ports = append(c.Ports, g.Ports...)
-	}
-	return c
+	return whole
 }
 
 // Restrictions names what limits access to a port in its routes or labels.
@@ -89,6 +94,22 @@ func (c Callee) Restrictions(index int) (out []string) {
 		out = append(out, r.Restrictions(c.Labels, index)...)
 	}
 	return providers.SortedSet(out)
+}
+
+// KeepsHostNetwork reports whether the app has the network of its hosts, before and after a move.
+func (c Callee) KeepsHostNetwork() bool {
+	hasOwn := func(r *plan.Resource) bool { return !r.Spec.(Resource).keepsHostNetwork() }
+	return !slices.ContainsFunc(c.Resources, hasOwn)
+}
+
+func (r Resource) keepsHostNetwork() bool {
+	d := r.written
+	if !d.onMesos() {
+		return r.start().HostNetwork
+	}
+	settings, _ := d.kind.describe(&d.in) // the block has been accepted
+	defaultsMove := Sets(d.in.Body, d.kind.Block)
+	return defaultsMove && slices.ContainsFunc(settings, func(s Setting) bool { return s.Feature == HostNetwork })
 }
 
 // Guarded reports whether a port has restrictions.

@@ -43,6 +43,13 @@ func (c *Cluster) Declare(in *providers.Instance, o kube.Object, claim string) d
 	return nil
 }
 
+// Declares reports whether a block declares an object.
+func (c *Cluster) Declares(ref kube.Ref) bool {
+	return slices.ContainsFunc(c.declared[identityOf(ref)], func(d declaration) bool {
+		return d.ref.Namespace == ref.Namespace
+	})
+}
+
 // sorted returns the clusters by the addresses of their blocks.
 func (cs *Clusters) sorted() (all []*Cluster) {
 	for _, c := range cs.byLane.Range {

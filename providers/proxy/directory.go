@@ -276,7 +276,8 @@ func (d *directory) Find(name string, port int) (app.Listing, bool) {
 
 // byAddress judges a caller that resolves the name of an app, and connects to a port; 0 if that is unknown.
 func byAddress(c app.Callee, port int) app.Equal {
-	if slices.ContainsFunc(c.Ports, func(p app.Port) bool { return p.Host.Set && (port == 0 || p.Host.V == port) }) {
+	isFixed := func(p app.Port) bool { return p.Host.Set && (port == 0 || p.Host.V == port) }
+	if slices.ContainsFunc(c.Ports, isFixed) || len(c.Ports) == 0 && c.KeepsHostNetwork() {
 		return app.Equal{}
 	}
 	number := "PORT"

@@ -22,6 +22,9 @@ func (p Platform) Forward(proxy *providers.Instance, zones, servers []string) []
 
 // UsingNames implements app.NameUser. SRV records need node ports: callers outside the cluster don't reach pods.
 func (a App) UsingNames(_ []string, guarded bool) app.App {
+	if len(a.ports) == 0 && !a.native && a.Starts("").HostNetwork {
+		return a.withPlaceholder()
+	}
 	listed := slices.ContainsFunc(a.ports, func(p port) bool { return p.protocol() == "TCP" })
 	if a.ingress || a.native || !listed {
 		return a
@@ -37,6 +40,28 @@ func (a App) UsingNames(_ []string, guarded bool) app.App {
 		}
 		o.Set("spec.type", "NodePort")
 	}
+	return a.withDefinition(d)
+}
+
+// discardPort is the number of the protocol Discard (RFC 863).
+const discardPort = 9
+
+// withPlaceholder gives an app without ports a Service, because a proxy finds pods only through those. Its port is for
+// UDP, which has no SRV records. A headless Service needs no port, but couldn't get an address with the app's first one.
+func (a App) withPlaceholder() App {
+	o := a.ref(service).New()
+	if a.cluster.Declares(o.Ref()) {
+		return a
+	}
+	o.Set("metadata.labels", a.selector())
+	o.Set("spec.selector", a.selector())
+	o.Add("spec.ports", object{"name": "unused", "port": discardPort, "targetPort": discardPort, "protocol": "UDP"})
+	d := a.definition()
+	d.Objects = append(d.Objects, o)
+	return a.withDefinition(d)
+}
+
+func (a App) withDefinition(d definition) App {
 	text, _ := json.Marshal(d) // it has only values of JSON
 	a.text = secret.New(string(text))
 	return a
