@@ -147,6 +147,7 @@ func (r Resource) withCopy(c plan.Change, in plan.Input, s State) plan.Change {
 	if len(sh.pending) > 0 {
 		c.Ops = slices.Concat(sh.operations(), c.Ops)
 		c.Effects = slices.Concat(c.Effects, sh.effects)
+		c.Finders = append(c.Finders, strandedJobs(sh.pending))
 		c.Notes = append(c.Notes, fmt.Sprintf("downtime: %s stops after a first copy, and no task runs until the rest "+
 			"is copied and compared, and the new one is healthy", sh.from),
 			"only files are copied: data in the app's memory is lost, unless the app saves it before it is killed")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -120,12 +121,9 @@ func (sh *shipment) checkParents(v Volume, from, to transfer.Place) error {
 }
 
 // checkNeighbours adds an effect for each other app that mounts the old directory, a part of it or a parent.
-// Monitors that mount the whole host don't count.
 func (sh *shipment) checkNeighbours(from transfer.Place) error {
 	neighbours, err := sh.from.App.(Source).Neighbours(sh.ask(sh.from.lane), sh.host)
-	shares := func(m Mount) bool {
-		return len(m.Host) > len("/") && from.Overlaps(transfer.Place{Host: from.Host, Dir: path.Clean(m.Host)})
-	}
+	shares := func(m Mount) bool { return shows(m.Host, from) }
 	for _, name := range slices.Sorted(maps.Keys(neighbours)) {
 		if slices.ContainsFunc(neighbours[name], shares) {
 			sh.effects = append(sh.effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
@@ -135,4 +133,42 @@ func (sh *shipment) checkNeighbours(from transfer.Place) error {
 		}
 	}
 	return err
+}
+
+// shows reports whether the mount of a directory has files of a place. Monitors that mount the whole host don't count.
+func shows(dir string, place transfer.Place) bool {
+	return len(dir) > len("/") && place.Overlaps(transfer.Place{Host: place.Host, Dir: path.Clean(dir)})
+}
+
+// strandedJobs finds the declared jobs that stay on Mesos with the source of a copy, such as one that makes backups.
+type strandedJobs []transfer.Copy
+
+// Effects implements plan.EffectFinder.
+func (copies strandedJobs) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
+	for _, r := range q.Declared {
+		job, isJob := r.Spec.(JobResource)
+		if !isJob || job.written == nil || !job.written.onMesos() {
+			continue
+		}
+		for _, c := range copies {
+			if job.written.usesFiles(c.From) {
+				effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
+					Object: fmt.Sprintf("the sharing of %s with %s", c.From, r.Addr),
+					Detail: "its runs on that host keep using the old files",
+					Remedy: "Move that job to the same node next."})
+			}
+		}
+	}
+	return effects
+}
+
+// usesFiles reports whether a job mounts a place, or has no image and names its path.
+func (d *declaration) usesFiles(place transfer.Place) bool {
+	s := new(JobSpec)
+	_ = providers.Decode(d.neutral(), s) // the block has been accepted
+	if slices.ContainsFunc(s.Volumes, func(v JobVolume) bool { return shows(v.Host.V, place) }) {
+		return true
+	}
+	named := regexp.MustCompile(`(^|[^\w./-])` + regexp.QuoteMeta(place.Dir) + `($|[^\w.-])`)
+	return !s.Image.Set && slices.ContainsFunc(d.ownTexts(), func(t text) bool { return named.MatchString(t.value) })
 }

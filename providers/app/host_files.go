@@ -68,9 +68,7 @@ type otherFiles struct {
 // Effects implements plan.EffectFinder.
 func (o otherFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	placer, tells := o.next.App.(Placer)
-	volumes := providers.Filter(ExpectedVolumes(o.next.volumes), func(v Volume) bool {
-		return HoldsData(v.Host.V) && v.place().Dir != "/"
-	})
+	volumes := comparedVolumes(o.next.volumes)
 	if !tells || len(volumes) == 0 {
 		return nil
 	}
@@ -89,14 +87,41 @@ func (o otherFiles) oldHosts(q *plan.Inquiry) (hosts []string) {
 	return providers.SortedSet(hosts)
 }
 
+// otherJobFiles is otherFiles for a job. Any host that isn't one of its new nodes may have run it.
+type otherJobFiles struct{ next JobResource }
+
+// Effects implements plan.EffectFinder.
+func (o otherJobFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	placer, tells := o.next.Job.(Placer)
+	if !tells {
+		return nil
+	}
+	for _, v := range comparedVolumes(providers.Map(o.next.volumes, JobVolume.AsVolume)) {
+		nodes := placer.Hosts(q, lane)
+		old := providers.Filter(slices.Sorted(maps.Keys(o.next.written.in.World.Hosts)), func(host string) bool {
+			return !slices.Contains(nodes, host) && contentsOn(q, host, v) != ""
+		})
+		effects = append(effects, compareFiles(q, v, old, nodes)...)
+	}
+	return effects
+}
+
+func comparedVolumes(volumes []Volume) []Volume {
+	return providers.Filter(ExpectedVolumes(volumes), func(v Volume) bool {
+		return HoldsData(v.Host.V) && v.place().Dir != "/"
+	})
+}
+
+func contentsOn(q *plan.Inquiry, host string, v Volume) string {
+	f, _ := q.FactsBeyond(host, askContents(v))
+	answer, _ := askContents(v).In(f)
+	return answer.String()
+}
+
 // compareFiles names the nodes whose files none of the old hosts has. Only an empty directory needs consent, because
 // files such as certificates differ on purpose. Platforms deal with a missing path themselves.
 func compareFiles(q *plan.Inquiry, v Volume, old, nodes []string) []plan.Effect {
-	contents := func(host string) string {
-		f, _ := q.FactsBeyond(host, askContents(v))
-		answer, _ := askContents(v).In(f)
-		return answer.String()
-	}
+	contents := func(host string) string { return contentsOn(q, host, v) }
 	known := providers.Map(old, contents)
 	if !slices.ContainsFunc(known, func(text string) bool { return text != "" && text != emptyDirectory }) {
 		return nil

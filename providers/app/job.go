@@ -27,6 +27,11 @@ type JobVolume struct {
 	ReadOnly providers.Attr[bool]   `cf:"read_only" doc:"the task can't write to it"`
 }
 
+// AsVolume returns the same mount for an app.
+func (v JobVolume) AsVolume() Volume {
+	return Volume{Path: v.Path, Range: v.Range, Host: v.Host, ReadOnly: v.ReadOnly}
+}
+
 // Schedule says when a job runs.
 type Schedule struct {
 	Range      diag.Range                         `cf:",range"`

@@ -75,7 +75,7 @@ func (r JobResource) takeOver(c plan.Change, in plan.Input) plan.Change {
 		c.Effects = append(c.Effects, r.declaredData()...)
 		if r.written != nil {
 			c.Notes = append(c.Notes, r.written.differences(from)...)
-			c.Finders = append(c.Finders, jobCalls{r})
+			c.Finders = append(c.Finders, jobCalls{r}, otherJobFiles{r})
 		}
 	}
 	return c

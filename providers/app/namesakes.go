@@ -35,7 +35,7 @@ func (n namesakes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 		catalogs := q.Once("catalogs of "+k.Block, func() any { return k.catalogs(d.in.World) }).(map[string]Catalog)
 		for _, address := range slices.Sorted(maps.Keys(catalogs)) {
 			old := catalogs[address].Named(d.name())
-			if removes(q, claimID(address, old.Name())) || !n.runs(q, catalogs[address], old) {
+			if removes(q, claimID(address, old.Name())) || !n.runs(q, k, catalogs[address], old) {
 				continue
 			}
 			e := plan.Effect{Kind: plan.LeavesBehind,
@@ -71,11 +71,15 @@ func (d *declaration) name() string {
 	return DefaultName(&d.in)
 }
 
-func (n namesakes) runs(q *plan.Inquiry, c Catalog, old Workload) bool {
+func (n namesakes) runs(q *plan.Inquiry, k Kind, c Catalog, old Workload) bool {
 	hosts, _ := c.Reach()
 	reachable := slices.IndexFunc(hosts, func(host string) bool { return slices.Contains(q.Hosts, host) })
-	f, _ := q.FactsBeyond(hosts[max(0, reachable)], old.Queries()...)
+	lane := hosts[max(0, reachable)]
+	f, _ := q.FactsBeyond(lane, old.Queries()...)
 	s := old.Compare(plan.Input{Facts: f, Lanes: q.Known})
+	if s.Unread != "" && Sets(n.written.in.Body, k.Block) {
+		q.Reject(lane, old.Queries()[0])
+	}
 	return s.Exists && !s.Declared && !n.foreign(s) && (n.kind == Jobs || s.Instances > 0)
 }
 

@@ -15,10 +15,9 @@ import (
 // App is a Deployment or a StatefulSet, with the objects around it.
 type App struct {
 	workload
-	cluster  *kubernetes.Cluster // nil if its block is gone
-	ports    []port
-	expected []string // see expectedPaths
-	stores   []string // see Stores
+	cluster *kubernetes.Cluster // nil if its block is gone
+	ports   []port
+	stores  []string // see Stores
 	// acceptsGaps says that the declaration chooses how many pods an update takes away, even if that means downtime.
 	acceptsGaps bool
 	ingress     bool

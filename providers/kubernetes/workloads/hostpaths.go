@@ -39,13 +39,13 @@ func hostsFor(q *plan.Inquiry, lane string, pod object) (hosts []string) {
 	return hosts
 }
 
-// missingPaths finds the expected paths of a new app that its nodes lack. The container runtime makes an empty
+// missingPaths finds the expected paths of a new workload that its nodes lack. The container runtime makes an empty
 // directory there, and the pod starts.
 type missingPaths struct {
 	claim    string
 	paths    []string
 	pod      object
-	replaces bool // another app, which has the files
+	replaces bool // another workload, which has the files
 }
 
 // Effects implements plan.EffectFinder. It reads only the nodes that are declared hosts.
@@ -55,7 +55,7 @@ func (m missingPaths) Effects(q *plan.Inquiry, lane string) (effects []plan.Effe
 		lacking := providers.Filter(hosts, func(host string) bool { return lacks(q, host, source) })
 		e := plan.Effect{Kind: plan.Breaks, Object: "the mount of " + source,
 			Detail: "the path is missing on " + diag.Listed(lacking, 5) + ", where a pod gets an empty directory",
-			Remedy: "First put the files on these nodes, or give the app constraints that exclude them."}
+			Remedy: "First put the files on these nodes, or add constraints that exclude them."}
 		if m.replaces || app.IsSecondSide(q, m.claim) {
 			e.Needs = plan.AllowInUse
 		}

@@ -306,9 +306,11 @@ func writeJob(in *providers.Instance, s *app.JobSpec, cluster *kubernetes.Cluste
 	w := begin(in, b, &b.Pod, s.Name, cluster)
 	w.container(w.name, in.Range, &s.Task, w.variables(nil, &s.Task, in.Body, ""))
 	w.place(nil, nil)
-	for _, v := range s.Volumes {
-		w.mount(app.Volume{Path: v.Path, Range: v.Range, Host: v.Host, ReadOnly: v.ReadOnly})
+	volumes := providers.Map(s.Volumes, app.JobVolume.AsVolume)
+	for _, v := range volumes {
+		w.mount(v)
 	}
+	w.expected = expectedPaths(volumes)
 	w.pod["restartPolicy"] = "Never"
 	run := object{"backoffLimit": b.Retries.V, "template": w.template(0)}
 	put(run, "activeDeadlineSeconds", seconds(b.Deadline.V.Duration))

@@ -125,6 +125,7 @@ type workload struct {
 	text            secret.Text // the definition in JSON; unset if the block is gone
 	containers      []string    // of its container blocks
 	implied         []string    // variables that follow from other settings
+	expected        []string    // see expectedPaths
 	movable         []string    // directories of nodes whose volume blocks set data
 	disposable      []string    // mount points
 	instances       int         // of an app; -1 if they aren't declared
