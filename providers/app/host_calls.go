@@ -118,22 +118,27 @@ type hostCalls struct {
 // Effects implements plan.EffectFinder.
 func (h hostCalls) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	sh := &shipment{Resource: h.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
-	var before, after []string
+	c := caller{declaration: h.next.written, start: h.next.start()}
 	if placer, tells := h.next.App.(Placer); tells {
-		after = placer.Hosts(q, lane)
+		c.after = placer.Hosts(q, lane)
+	}
+	for _, p := range c.callee().Ports {
+		c.ports = append(c.ports, p.Host.V)
 	}
 	for _, old := range h.next.oldSides(q, h.origins) {
 		for _, host := range slices.Sorted(maps.Keys(sh.tasksOf(old))) {
-			before = append(before, host)
-			if !slices.Equal(after, []string{host}) {
-				effects = append(effects, h.callsTo(q, host, sh.portsOn(host, old))...)
+			ports := sh.portsOn(host, old)
+			c.before = append(c.before, host)
+			c.ports = append(c.ports, ports...)
+			if !slices.Equal(c.after, []string{host}) {
+				effects = append(effects, h.callsTo(q, host, ports)...)
 			}
 		}
 	}
-	return append(effects, h.next.written.refusedCalls(q, before, after)...)
+	return append(effects, c.brokenCalls(q)...)
 }
 
-// jobCalls finds the refused calls of a job that moves. Any host may have run it.
+// jobCalls finds the broken calls of a job that moves. Any host may have run it.
 type jobCalls struct{ next JobResource }
 
 // Effects implements plan.EffectFinder.
@@ -142,8 +147,12 @@ func (j jobCalls) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if !tells {
 		return nil
 	}
-	d := j.next.written
-	return d.refusedCalls(q, slices.Collect(maps.Keys(d.in.World.Hosts)), placer.Hosts(q, lane))
+	c := caller{declaration: j.next.written, after: placer.Hosts(q, lane)}
+	c.before = slices.Sorted(maps.Keys(c.in.World.Hosts))
+	if starter, tells := j.next.Job.(Starter); tells {
+		c.start = starter.Starts("")
+	}
+	return c.brokenCalls(q)
 }
 
 // portsOn returns the ports that an old app has on a host, with or without declaring them.
@@ -160,12 +169,6 @@ func (sh *shipment) portsOn(host string, old origin) []int {
 	return ports
 }
 
-// These are the names of a task's own agent, as hasAddress finds them.
-var (
-	hostVariables = []string{"host", "host}"}          // $HOST and ${HOST}
-	loopbackNames = []string{"localhost", "127.0.0.1"} // only in the agent's network
-)
-
 // callsTo names the fields of declared workloads that have a host with one of its ports.
 func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects []plan.Effect) {
 	declared := h.next.written.in.World.Hosts[host]
@@ -177,11 +180,12 @@ func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects [
 		}
 		e := plan.Effect{Kind: plan.Breaks, Object: fmt.Sprintf("%s of %s", f.name, f.of), Needs: plan.AllowInUse,
 			Detail: "it has the address of this app on " + host + ", which ends with the move",
-			Remedy: "First declare that port, and call the app by its name in DNS or by a route with listen."}
-		switch other := f.of != h.next.written.in.Addr; {
-		case has(strings.ToLower(declared.Name), strings.ToLower(declared.Address)), other && has(hostVariables...):
+			Remedy: "First call a declared port of the app, by its name in DNS or by a route with listen."}
+		switch stays := f.onMesos && f.of != h.next.written.in.Addr; {
+		case has(strings.ToLower(declared.Name), strings.ToLower(declared.Address)),
+			stays && (has(hostVariables...) || has(bridgeNames...)):
 			effects = append(effects, e)
-		case other && has(loopbackNames...):
+		case stays && has(loopbackNames...):
 			e.Needs, e.Detail = "", "possibly, if it reaches this app through the loopback address of "+host
 			effects = append(effects, e)
 		}
@@ -192,7 +196,8 @@ func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects [
 // field is a text of a workload.
 type field struct {
 	text
-	of plan.Addr
+	of      plan.Addr
+	onMesos bool
 }
 
 func fieldsWithPorts(rs []*plan.Resource) (fields []field) {
@@ -203,7 +208,7 @@ func fieldsWithPorts(rs []*plan.Resource) (fields []field) {
 		}
 		for _, t := range withAssignments(d.ownTexts()) {
 			if t.hasAddress(func(_ string, port int) bool { return port != 0 }) {
-				fields = append(fields, field{t, d.in.Addr})
+				fields = append(fields, field{t, d.in.Addr, d.onMesos()})
 			}
 		}
 	}
@@ -223,15 +228,15 @@ func withAssignments(texts []text) []text {
 }
 
 // refusedCalls names a workload's calls to routes that admit one of its hosts before the move, but not all after it.
-func (d *declaration) refusedCalls(q *plan.Inquiry, before, after []string) (effects []plan.Effect) {
+func (c caller) refusedCalls(q *plan.Inquiry) (effects []plan.Effect) {
 	routes := q.Once("limited routes", func() any { return limitedRoutes(Callees(q.Declared)) }).([]limitedRoute)
 	for _, r := range routes {
-		admits := func(host string) bool { return table.Admits(r.networks, d.in.World.Hosts[host].Address) }
-		refused := slices.DeleteFunc(slices.Clone(after), admits)
-		if r.app == d.in.Addr || len(refused) == 0 || !slices.ContainsFunc(before, admits) {
+		admits := func(host string) bool { return table.Admits(r.networks, c.in.World.Hosts[host].Address) }
+		refused := slices.DeleteFunc(slices.Clone(c.after), admits)
+		if r.app == c.in.Addr || len(refused) == 0 || !slices.ContainsFunc(c.before, admits) {
 			continue
 		}
-		for _, t := range providers.Filter(d.ownTexts(), r.isCalledIn) {
+		for _, t := range providers.Filter(c.ownTexts(), r.isCalledIn) {
 			e := plan.Effect{Kind: plan.Breaks, Object: fmt.Sprintf("its calls to %s in %s", r.app, t.name),
 				Detail: "that route doesn't admit " + diag.Listed(refused, 3), Needs: plan.AllowInUse,
 				Remedy: "First add the new nodes to the networks of the route, and apply."}

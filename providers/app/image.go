@@ -78,6 +78,9 @@ type Start struct {
 	HostNetwork bool
 }
 
+// TaskAddress stands for the task's own address in Start.Env.
+const TaskAddress = "pod"
+
 // Words returns the items of a list in JSON as text.
 func Words(list any) []string {
 	items, _ := list.([]any)

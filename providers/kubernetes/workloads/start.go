@@ -21,7 +21,7 @@ func (w workload) Starts(container string) app.Start {
 	for _, v := range c.Items("env") {
 		value := expanded(v.Text("value"), env)
 		if v.Text("valueFrom.fieldRef.fieldPath") == "status.podIP" {
-			value = "pod"
+			value = app.TaskAddress
 		}
 		env[v.Text("name")] = value
 	}

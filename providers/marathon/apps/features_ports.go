@@ -35,7 +35,7 @@ var (
 )
 
 const hostIsAName = "It uses HOST, which may be a name of the node instead of its address. Check that the task and " +
-	"its callers can resolve the names of the new nodes."
+	"its callers can resolve the names of the new nodes. Programs that it calls at HOST must run there too."
 
 // network describes the ports, their routes, and the network of the host. No other platform picks a port of the host
 // and tells the task, so an app that needs that gets a network of its own, with constant ports.

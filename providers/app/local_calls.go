@@ -1,0 +1,141 @@
+package app
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Some addresses mean something else on each host: those of the task's own host, and the names in its /etc/hosts.
+
+// These are the names of a task's own agent, as hasAddress finds them.
+var (
+	hostVariables = []string{"host", "host}"}             // $HOST and ${HOST}
+	loopbackNames = []string{"localhost", "127.0.0.1"}    // only in the agent's network
+	bridgeNames   = []string{"172.17.0.1", "172.17.42.1"} // the latter with early versions of Docker
+)
+
+// caller is a workload that moves from some hosts to others.
+type caller struct {
+	*declaration
+	start         Start
+	before, after []string
+	ports         []int // its own
+}
+
+// brokenCalls names its calls that don't arrive from the new hosts.
+func (c caller) brokenCalls(q *plan.Inquiry) []plan.Effect {
+	effects := c.refusedCalls(q)
+	for _, t := range withAssignments(c.ownTexts()) {
+		for _, m := range addressInText.FindAllStringSubmatch(t.value, -1) {
+			port, _ := strconv.Atoi(m[2])
+			e, breaks := c.localCall(q, strings.ToLower(m[1]), port)
+			e.Object += " in " + t.name
+			if breaks && !slices.ContainsFunc(effects, e.Equal) {
+				effects = append(effects, e)
+			}
+		}
+	}
+	return append(effects, c.lostNames(q)...)
+}
+
+// localCall returns the effect on an address that leads to another program on the caller's agent.
+func (c caller) localCall(q *plan.Inquiry, name string, port int) (_ plan.Effect, breaks bool) {
+	byVariable := slices.Contains(hostVariables, name)
+	byLoopback := slices.Contains(loopbackNames, name) && c.start.HostNetwork
+	local := byVariable || byLoopback || slices.Contains(bridgeNames, name)
+	if !local || port == 0 || slices.Contains(c.ports, port) {
+		return plan.Effect{}, false
+	}
+	listens := func(host string) bool { return listensOn(q, host, port) }
+	staying, moved := c.holdersOf(q, port)
+	if len(providers.Filter(c.before, listens)) == 0 && !staying && !moved {
+		return plan.Effect{}, false
+	}
+	e := plan.Effect{Kind: plan.Breaks, Object: fmt.Sprintf("its calls to port %d of its own host", port),
+		Needs: plan.AllowInUse, Remedy: "First call that program by a name in DNS, or by a route with listen."}
+	if byVariable && c.start.Env["HOST"] == TaskAddress && !c.start.HostNetwork {
+		e.Detail = "HOST becomes the address of the task itself"
+		return e, true
+	}
+	lacking := slices.DeleteFunc(slices.Clone(c.after), listens)
+	e.Detail = "no program has that port on " + diag.Listed(lacking, 5)
+	e.Remedy += " Or run it on the new nodes too."
+	return e, len(lacking) > 0 && !moved
+}
+
+// holdersOf reports whether an app on Mesos, and one on the caller's new platform, has a fixed host port. Such a port
+// may be a rule of the firewall, without a socket.
+func (c caller) holdersOf(q *plan.Inquiry, port int) (staying, moved bool) {
+	for _, other := range q.Once("callees", func() any { return Callees(q.Declared) }).([]Callee) {
+		if slices.ContainsFunc(other.Ports, func(p Port) bool { return p.Host.V == port }) {
+			for _, r := range other.Resources {
+				staying = staying || writtenOf(r).onMesos()
+				moved = moved || writtenOf(r).address == c.address
+			}
+		}
+	}
+	return staying, moved
+}
+
+func listensOn(q *plan.Inquiry, host string, port int) bool {
+	tcp, udp := daemon.Port{}.Sockets(), daemon.Port{UDP: true}.Sockets()
+	f, _ := q.FactsBeyond(host, tcp, udp)
+	return slices.ContainsFunc([]steps.Output{tcp, udp}, func(ask steps.Output) bool {
+		sockets, _ := ask.In(f)
+		return daemon.ListeningOn(sockets, port) != nil
+	})
+}
+
+var askHostsFile = steps.Output{Script: `sed 's/#.*//' /etc/hosts`}
+
+// localNames returns the names in the hosts file of a host, except those for loopback and multicast.
+func localNames(q *plan.Inquiry, host string) map[string]bool {
+	f, _ := q.FactsBeyond(host, askHostsFile)
+	file, _ := askHostsFile.In(f)
+	names := map[string]bool{}
+	for line := range strings.Lines(strings.ToLower(file.String())) {
+		words := strings.Fields(line)
+		if len(words) == 0 {
+			continue
+		}
+		if address, _ := netip.ParseAddr(words[0]); address.IsGlobalUnicast() {
+			for _, name := range words[1:] {
+				names[name] = true
+			}
+		}
+	}
+	return names
+}
+
+// lostNames needs no consent, because a name server may also know the names.
+func (c caller) lostNames(q *plan.Inquiry) (effects []plan.Effect) {
+	lost := map[string]bool{}
+	for _, host := range c.before {
+		maps.Copy(lost, localNames(q, host))
+	}
+	if c.start.HostNetwork { // the task gets the file of its node
+		kept := providers.Map(c.after, func(host string) map[string]bool { return localNames(q, host) })
+		maps.DeleteFunc(lost, func(name string, _ bool) bool {
+			return !slices.ContainsFunc(kept, func(names map[string]bool) bool { return !names[name] })
+		})
+	}
+	for _, t := range c.ownTexts() {
+		passed := t.name == "command" || strings.HasPrefix(t.name, "env.")
+		if passed && t.hasAddress(func(name string, _ int) bool { return lost[name] }) {
+			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "a host name in " + t.name,
+				Detail: "possibly: its agents have it in /etc/hosts, which doesn't move; " +
+					"make sure that a name server knows it"})
+		}
+	}
+	return effects
+}
