@@ -85,7 +85,7 @@ func (v evictions) find(q *plan.Inquiry, lane string, remaining func(all nodes) 
 					"the global service "+x.Spec.Name+" starts there")...)
 			}
 		}
-		return append(effects, v.socketUsers(w)...)
+		return slices.Concat(effects, v.socketUsers(w), waitingData(v).Effects(q, lane))
 	}}.Effects(q, lane)
 }
 

@@ -6,10 +6,11 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
-// A service that is new or stopped has no tasks that tell where its data is, so the plan asks the nodes.
+// A service that is new, stopped or waiting has no tasks that tell where its data is, so the plan asks the nodes.
 
 var (
 	anyTemplate  = regexp.MustCompile(`{{.*?}}`)
@@ -75,6 +76,46 @@ func (d idleData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 		}
 	}
 	return effects
+}
+
+// waitingData finds the tasks that wait for the node with their data, and start on another one as soon as that admits
+// them. The node before is zero for one that joins.
+type waitingData struct {
+	operator
+	before, after node
+}
+
+// Effects implements plan.EffectFinder.
+func (d waitingData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	w, all := d.survey(q, lane)
+	for _, x := range providers.Filter(w.services, func(x service) bool { return d.attracts(w, x) }) {
+		returns := d.before.ID != "" && x.Spec.admits(d.before)
+		for _, m := range x.Spec.data() {
+			if returns && d.hasFiles(q, d.Node.Name, x.Spec.Name, m) {
+				continue
+			}
+			for _, n := range all {
+				if n.ID != d.before.ID && x.Spec.admits(n) && !w.placed(x, n.ID) && d.mayHold(q, n, x, m) {
+					why := "a task that waits for a node may start without it on " + d.Node.Name
+					effects = append(effects, x.Spec.leftBehind(m, n, why, x.Spec.pinTo(n)))
+				}
+			}
+		}
+	}
+	return effects
+}
+
+// attracts reports whether the change lets the node take a waiting task of a service.
+func (d waitingData) attracts(w workload, x service) bool {
+	takes := func(n node) bool { return n.Spec.Availability == active && x.Spec.admits(n) }
+	waits := slices.ContainsFunc(w.tasks[x.ID], func(t task) bool { return t.NodeID == "" })
+	return waits && takes(d.after) && !takes(d.before)
+}
+
+// mayHold reports whether another host has the files of a mount, or can't be asked.
+func (d waitingData) mayHold(q *plan.Inquiry, n node, x service, m mount) bool {
+	host, declared := d.hostOf(n)
+	return host != d.Node.Name && (!declared || !n.ready() || d.hasFiles(q, host, x.Spec.Name, m))
 }
 
 // hasFiles reports whether a host has the volume of a service's mount, or entries in its directory.

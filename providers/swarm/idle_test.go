@@ -57,3 +57,34 @@ func TestLeavingNodeHasDataOfAStoppedService(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitingTaskMayStartWithoutItsData(t *testing.T) {
+	const leaves = "leaves behind the volume orders of the service db: data-loss"
+	as := func(role, availability string) node {
+		return node{ID: "2", Spec: nodeSpec{Role: role, Availability: availability}}
+	}
+	worker := as(roleWorker, active)
+	for name, c := range map[string]struct {
+		before, after        node
+		taskOn, volume, want string
+	}{
+		"it joins":                 {node{}, worker, "", "", leaves},
+		"it is demoted":            {as(roleManager, active), worker, "", "orders", leaves},
+		"it is promoted":           {worker, as(roleManager, active), "", "", ""},
+		"it returns":               {as(roleWorker, drained), worker, "", "", leaves},
+		"it returns with the data": {as(roleWorker, drained), worker, "", "orders", ""},
+		"no task waits":            {node{}, worker, "1", "", ""},
+	} {
+		d := waitingData{operator{member: member{&Swarm{}, Node{Name: "w1"}}}, c.before, c.after}
+		f := plan.Facts{}
+		respond(f, d.nodes(), `[{"ID": "1", "Spec": {"Role": "worker", "Availability": "drain"}}]`)
+		respond(f, Get(d.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db", "Mode": {"Replicated": {}},
+			"TaskTemplate": {"Placement": {"Constraints": ["node.role==worker"]},
+			"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
+		respond(f, askTasks(d.api), `[{"ServiceID": "s", "NodeID": "`+c.taskOn+`"}]`)
+		respond(f, d.local("/volumes"), `{"Volumes": [{"Name": "`+c.volume+`"}]}`)
+		if got := summary(d.Effects(inquiryWith(f), "w1")); got != c.want {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}

@@ -135,6 +135,9 @@ func (m member) enter(in plan.Input) plan.Change {
 		c.Notes = append(c.Notes, "the managers still list its old node "+old.ID+", which is removed first")
 		c.Finders = append(c.Finders, rejoin{o, old})
 	}
+	if v.nodes != nil {
+		c.Finders = append(c.Finders, waitingData{o, node{}, m.applied(node{}).withRole(roleWorker)})
+	}
 	if stale || v.nodes == nil && len(v.members) > 0 {
 		c.Ops = append(c.Ops, o.remove(""))
 	}
@@ -237,6 +240,9 @@ func (r role) compare(in plan.Input) plan.Change {
 		Ops: []plan.Operation{o.promote()}}
 	if listed {
 		c.Finders = append(c.Finders, evictions{o, me, me.withRole(roleManager)})
+	} else if v.nodes != nil {
+		joined := r.m.applied(node{})
+		c.Finders = append(c.Finders, waitingData{o, joined.withRole(roleWorker), joined})
 	}
 	return c
 }

@@ -45,7 +45,7 @@ const proxyHost = "s1"
 type config struct {
 	Version, Uploads, Attempts, Names, Edition int
 	WithoutDB, WithoutS3, Drained, Cart        bool
-	Constrained, Broken                        bool
+	Constrained, Broken, Labelled              bool
 	// Adopted are the app blocks that adopt wrote.
 	Adopted string
 }
@@ -56,6 +56,7 @@ clusterform { name = "history" }
 swarm "main" {
   managers = [host.s1, host.s2, {{if not .WithoutS3}}host.s3{{end}}]
   drained  = [{{if .Drained}}host.s2{{end}}]
+  {{if .Labelled}}labels = { s2 = { disk = "ssd" } }{{end}}
   docker {
     {{with .Uploads}}daemon = { max-concurrent-uploads = {{.}} }{{end}}
     {{with .Attempts}}options = ["--max-download-attempts={{.}}"]{{end}}

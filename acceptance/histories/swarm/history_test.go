@@ -32,6 +32,7 @@ var steps = map[string]func(*world){
 	"broken":   (*world).failAfterEditByHand,
 	"unit":     (*world).restartUnderUnit,
 	"unread":   (*world).rebootWithUnreadRoot,
+	"waiting":  (*world).labelForWaitingTask,
 	"follower": func(w *world) { w.disturb(proxyHost, "systemctl restart 'clusterform-*'") },
 	"update":   edit(func(c *config) { c.Version++ }),
 	"daemon":   edit(func(c *config) { c.Uploads++ }),

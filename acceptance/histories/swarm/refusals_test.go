@@ -73,3 +73,27 @@ func (w *world) drainPausedUpdate() {
 	w.mustRefuse("run docker service rollback: pets", "drain", host, "-reason=a history", "-allow=data-loss")
 	w.disturb("s1", "docker service rm pets")
 }
+
+// waitForRoom makes a service of others that has data on s1, and whose task waits because its port is taken there.
+const waitForRoom = `set -e
+docker node update --label-add disk=ssd s1
+docker run --rm -v mail:/data ` + image + ` sh -c 'hostname >/data/letter'
+create() {
+  docker service create -q --no-resolve-image --endpoint-mode dnsrr --constraint node.labels.disk==ssd \
+    -p mode=host,published=8099,target=80 "$@" ` + image + ` sh -c '` + serve + `'
+}
+create --name squatter
+create --name mail -d --mount src=mail,dst=/data
+timeout 120 sh -c 'until docker service ps mail | grep -q Pending; do sleep 1; done'`
+
+// labelForWaitingTask tries to let s2 take a task that waits for the node with its data.
+func (w *world) labelForWaitingTask() {
+	w.on("s1", waitForRoom)
+	before := w.config
+	w.config.Labelled, w.config.Drained = true, false
+	w.write()
+	w.mustRefuse("a task that waits for a node may start without it on s2", "apply")
+	w.config = before
+	w.write()
+	w.disturb("s1", "docker service rm mail squatter && docker volume rm mail && docker node update --label-rm disk s1")
+}
