@@ -9,7 +9,14 @@ import (
 type Comparer interface {
 	// Undeclared names the fields whose present value the block doesn't have. It fails for a block that its platform
 	// can't express.
-	Undeclared(f plan.Facts, in *providers.Instance, s *Spec) (fields []string, ok bool)
+	Undeclared(f plan.Facts, next Successor) (fields []string, ok bool)
+}
+
+// Successor is an app that replaces another one, with its block.
+type Successor struct {
+	App  App
+	In   *providers.Instance
+	Spec *Spec
 }
 
 // lostDrift names the settings of a running app that its successor doesn't get, such as an image that a pipeline has
@@ -21,10 +28,10 @@ func (r Resource) lostDrift(f plan.Facts, next Resource) []plan.Effect {
 	}
 	in, s := next.written.in, new(Spec)
 	_ = providers.Decode(in.Body, s) // the block has been accepted
-	fields, ok := old.Undeclared(f, &in, s)
+	fields, ok := old.Undeclared(f, Successor{next.App, &in, s})
 	if !ok {
 		return []plan.Effect{{Kind: plan.Drops, Object: "any undeclared settings of " + r.App.Name(),
-			Detail: "its block no longer fits " + platformOf(r.id) + ", so the plan can't compare the two"}}
+			Detail: "the plan can't compare its block with what runs on " + platformOf(r.id)}}
 	}
 	return providers.Map(fields, func(field string) plan.Effect {
 		return plan.Effect{Kind: plan.Drops, Object: "the present " + field + " of " + r.App.Name(),

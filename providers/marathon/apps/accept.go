@@ -17,7 +17,8 @@ import (
 var _ app.Comparer = App{}
 
 // Undeclared implements app.Comparer.
-func (a App) Undeclared(f plan.Facts, in *providers.Instance, s *app.Spec) (fields []string, ok bool) {
+func (a App) Undeclared(f plan.Facts, next app.Successor) (fields []string, ok bool) {
+	in, s := next.In, next.Spec
 	now, _, _ := a.read(f) // Compare reports why there is no answer
 	w, ok := a.write(in, s)
 	if !ok || isPod(w.Def) != isPod(a.def) {

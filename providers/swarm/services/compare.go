@@ -96,6 +96,27 @@ func (a App) Compare(in plan.Input) app.State {
 	return s
 }
 
+var _ app.Comparer = App{}
+
+// Undeclared implements app.Comparer.
+func (a App) Undeclared(f plan.Facts, successor app.Successor) (fields []string, ok bool) {
+	next, isService := successor.App.(App)
+	v, err := a.view(f, a.everything())
+	if !isService || err != nil {
+		return nil, false
+	}
+	spec, _ := next.resolved(f, v)
+	have, want := normal(v.Spec), normal(spec)
+	for _, path := range different(have, want) {
+		follows := path == "Name" || slices.Contains(next.implied, path) && !slices.Contains(unordered, path)
+		if have[path] != nil && !follows {
+			field, _ := shown(path, nil)
+			fields = append(fields, field)
+		}
+	}
+	return fields, true
+}
+
 // rollbackHasGap reports whether only the updates of a spec start new tasks first.
 func rollbackHasGap(spec object) bool {
 	return text(spec, "UpdateConfig.FailureAction") == "rollback" && text(spec, updateOrder) == "start-first" &&

@@ -146,7 +146,8 @@ func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
 		if get(want, replicas) == nil { // a new app without instances starts with one task
 			u.Tasks = 1
 		}
-		effects = append(effects, a.swarm.MovedPorts(in.Facts, u)...)
+		effects = slices.Concat(effects, a.swarm.MovedPorts(in.Facts, u), a.lostProtections(v.Spec, want),
+			a.movedDataPaths(v.Spec, want), a.lostEncryption(in.Facts, v.Spec, want))
 	}
 	if s.Owner == "" && !adopted(in, s) {
 		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the service " + a.name,

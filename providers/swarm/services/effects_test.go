@@ -425,3 +425,20 @@ func TestVariableMovesTheDataDirectory(t *testing.T) {
 		}
 	}
 }
+
+func TestRenameNamesSettingsByHand(t *testing.T) {
+	e := withDatabase(t)
+	old := database(t, "instances = 1", orders)
+	next := app.Successor{App: declare(t, "name = \"other\"\nswarm {\n"+orders+"}")}
+	undeclared := func() string {
+		f, _ := e.ask(old.Queries()...)
+		return fmt.Sprint(old.Undeclared(f, next))
+	}
+	if got := undeclared(); got != "[] true" {
+		t.Errorf("without changes: %s", got)
+	}
+	add(member(e.service("plain"), "Spec"), variables, "LOGIN=on")
+	if got := undeclared(); got != "[env.LOGIN] true" {
+		t.Errorf("with a variable: %s", got)
+	}
+}
