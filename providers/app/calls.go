@@ -96,6 +96,8 @@ func walk(path string, v cty.Value, found func(path, value string)) {
 		walk(strings.TrimSuffix(path, ".json"), inner.Value, found)
 	case v.Type() == cty.String:
 		found(path, v.AsString())
+	case v.Type() == cty.Number && strings.Contains(path, "env."): // as adopt writes DB_PORT
+		found(path, v.AsBigFloat().Text('g', 10))
 	case path == "image" && all != nil: // an image block
 		walk(path, all["ref"], found)
 	case all != nil:

@@ -123,7 +123,7 @@ func (h hostCalls) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 		c.after = placer.Hosts(q, lane)
 	}
 	for _, p := range c.callee().Ports {
-		c.ports = append(c.ports, p.Host.V)
+		c.ports = append(c.ports, p.Host.V, p.Container.V)
 	}
 	for _, old := range h.next.oldSides(q, h.origins) {
 		for _, host := range slices.Sorted(maps.Keys(sh.tasksOf(old))) {

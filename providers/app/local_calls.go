@@ -51,7 +51,7 @@ func (c caller) brokenCalls(q *plan.Inquiry) []plan.Effect {
 // localCall returns the effect on an address that leads to another program on the caller's agent.
 func (c caller) localCall(q *plan.Inquiry, name string, port int) (_ plan.Effect, breaks bool) {
 	byVariable := slices.Contains(hostVariables, name)
-	byLoopback := slices.Contains(loopbackNames, name) && c.start.HostNetwork
+	byLoopback := slices.Contains(loopbackNames, name)
 	local := byVariable || byLoopback || slices.Contains(bridgeNames, name)
 	if !local || port == 0 || slices.Contains(c.ports, port) {
 		return plan.Effect{}, false
@@ -63,7 +63,12 @@ func (c caller) localCall(q *plan.Inquiry, name string, port int) (_ plan.Effect
 	}
 	e := plan.Effect{Kind: plan.Breaks, Object: fmt.Sprintf("its calls to port %d of its own host", port),
 		Needs: plan.AllowInUse, Remedy: "First call that program by a name in DNS, or by a route with listen."}
-	if byVariable && c.start.Env["HOST"] == TaskAddress && !c.start.HostNetwork {
+	switch {
+	case c.start.HostNetwork:
+	case byLoopback:
+		e.Detail = "a program of its agent has that port, and " + name + " leads to the new task itself"
+		return e, true
+	case byVariable && c.start.Env["HOST"] == TaskAddress:
 		e.Detail = "HOST becomes the address of the task itself"
 		return e, true
 	}

@@ -29,7 +29,8 @@ func TestMoveBreaksCallsToItsOwnHost(t *testing.T) {
 	}{
 		{Start{}, "get $HOST:80 ${HOST}:80", "its calls to port 80 of its own host in command"},
 		{Start{}, "LOG_HOST=$HOST LOG_PORT=83 send", "its calls to port 83 of its own host in env.LOG_HOST"},
-		{Start{}, "get $HOST:81 $HOST:82 $HOST:84 localhost:80", ""},
+		{Start{}, "get $HOST:81 $HOST:82 $HOST:84 localhost:82", ""},
+		{Start{}, "get localhost:81", "its calls to port 81 of its own host in command"},
 		{onHost, "get localhost:80", "its calls to port 80 of its own host in command"},
 		{inPod, "get $HOST:81", "its calls to port 81 of its own host in command"},
 		{Start{}, "get http://mail/", "a host name in command"},
@@ -44,5 +45,14 @@ func TestMoveBreaksCallsToItsOwnHost(t *testing.T) {
 		if strings.Join(got, "; ") != c.want {
 			t.Errorf("%s: %q", c.command, got)
 		}
+	}
+}
+
+func TestPortOfAVariableMayBeANumber(t *testing.T) {
+	env := map[string]cty.Value{"DB_HOST": cty.StringVal("localhost"), "DB_PORT": cty.NumberIntVal(31000)}
+	var b providers.Body
+	b.Set("env", cty.ObjectVal(env), "")
+	if got := textsOf(b, "", nil)[0].value; got != "localhost:31000" {
+		t.Errorf("the address is %q", got)
 	}
 }
