@@ -293,3 +293,16 @@ func (g routing) unfollowed(e declaredPort, reached bool) diag.List {
 	}
 	return diag.Warnf(r.Range, "Route isn't served", "No proxy of this configuration serves %s. %s.", address, remedy)
 }
+
+// Sticky reports whether a route or a label keeps each client on one task.
+func (s *Spec) Sticky() bool {
+	for _, g := range s.programs() {
+		for i, p := range g.Ports {
+			labels := table.Settings{}.ReadLabels(s.Labels.V, i, p.Service.V)
+			if labels.Sticky || slices.ContainsFunc(p.Routes, func(r Route) bool { return r.Sticky.V }) {
+				return true
+			}
+		}
+	}
+	return false
+}

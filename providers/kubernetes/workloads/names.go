@@ -8,6 +8,7 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 )
 
 var (
@@ -39,6 +40,9 @@ func (a App) UsingNames(_ []string, guarded bool) app.App {
 			return a
 		}
 		o.Set("spec.type", "NodePort")
+		if !a.cluster.NodePorts { // a node port would choose the pod, also for a sticky route
+			o.Make("metadata.annotations")[feed.ToPodsAnnotation] = "true"
+		}
 	}
 	return a.withDefinition(d)
 }

@@ -17,6 +17,9 @@ type KubernetesLogin struct {
 	Namespace string `json:"namespace"`
 }
 
+// ToPodsAnnotation marks a Service whose routes lead to its pods. Its node ports are only for SRV records.
+const ToPodsAnnotation = "clusterform.routes-to-pods"
+
 // KubernetesReads has the resources that the follower lists and watches, by API group.
 var KubernetesReads = map[string][]string{"": {"nodes", "services"}, "discovery.k8s.io": {"endpointslices"},
 	"policy": {"poddisruptionbudgets"}}

@@ -1,6 +1,7 @@
 package follower
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -243,7 +244,7 @@ func (f *follower) tasksOf(n table.Name, b table.Backend, ready bool) nameserver
 		ports[table.Backend{Port: name, Index: i}.PortIn(app)] = table.DNSLabel(name)
 	}
 	for _, e := range app.Endpoints {
-		if at, err := netip.ParseAddrPort(platform.address(e)); err == nil && e.Ready == ready {
+		if at, err := netip.ParseAddrPort(cmp.Or(e.Published, platform.address(e))); err == nil && e.Ready == ready {
 			s.Services = append(s.Services, nameserver.Service{Port: ports[e.Port], Address: at})
 		}
 	}

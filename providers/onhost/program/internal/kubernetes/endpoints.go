@@ -85,8 +85,8 @@ func (s *source) Watch(ctx context.Context, changed func()) error {
 }
 
 type metadata struct {
-	Namespace, Name string
-	Labels          map[string]string
+	Namespace, Name     string
+	Labels, Annotations map[string]string
 }
 
 func (m metadata) app() [2]string {
@@ -153,12 +153,13 @@ func (s *source) Read(ctx context.Context) ([]feed.App, error) {
 		if id[0] != namespace {
 			a.Name = id[0] + "/" + id[1]
 		}
+		toPods := service.Metadata.Annotations[feed.ToPodsAnnotation] != ""
 		for i, p := range service.Spec.Ports {
 			a.Ports = append(a.Ports, feed.Port{Name: p.Name})
 			if (p.NodePort != 0 || s.tasks) && err == nil {
 				err = s.findNodes(ctx, client, parts[id])
 			}
-			a.Endpoints = append(a.Endpoints, s.endpoints(i, p, parts[id])...)
+			a.Endpoints = append(a.Endpoints, s.endpoints(i, p, parts[id], toPods)...)
 		}
 		if s.tasks {
 			a.Tasks = s.pods(parts[id])
@@ -179,7 +180,7 @@ func (s *source) pods(parts []object) (out []feed.Task) {
 }
 
 // endpoints returns the pods behind the port of a Service, or with a node port the nodes that run them.
-func (s *source) endpoints(index int, p port, parts []object) (out []feed.Endpoint) {
+func (s *source) endpoints(index int, p port, parts []object, toPods bool) (out []feed.Endpoint) {
 	at := map[string]int{}
 	for _, part := range parts {
 		target := slices.IndexFunc(part.Ports, func(x port) bool { return x.Name == p.Name && x.Protocol == "TCP" })
@@ -188,12 +189,16 @@ func (s *source) endpoints(index int, p port, parts []object) (out []feed.Endpoi
 				continue
 			}
 			host, number := e.Addresses[0], part.Ports[target].Port
-			if p.NodePort != 0 {
-				host, number = s.addresses[e.NodeName], p.NodePort
+			var published string
+			if node := s.addresses[e.NodeName]; p.NodePort != 0 && toPods {
+				published = net.JoinHostPort(node, strconv.Itoa(p.NodePort))
+			} else if p.NodePort != 0 {
+				host, number = node, p.NodePort
 			}
 			address := net.JoinHostPort(host, strconv.Itoa(number))
 			if _, seen := at[address]; !seen {
-				at[address], out = len(out), append(out, feed.Endpoint{Port: index, Address: address})
+				at[address] = len(out)
+				out = append(out, feed.Endpoint{Port: index, Address: address, Published: published})
 			}
 			if host != "" && e.ready() {
 				out[at[address]].Ready = true

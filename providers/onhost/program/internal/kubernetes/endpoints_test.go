@@ -55,8 +55,8 @@ func TestRead(t *testing.T) {
 		}
 	}
 	const want = "[{web map[] 2 [{dns 0 false} {http 0 false}] " +
-		"[{1 10.1.0.1:81 false  0} {1 10.1.0.2:81 true  0} {1 10.2.0.1:81 false  0}]} " +
-		"{other/web map[] 0 [{http 0 false}] [{0 192.168.0.1:30080 true  0} {0 192.168.0.2:30080 false  0}]}]"
+		"[{1 10.1.0.1:81 false  0 } {1 10.1.0.2:81 true  0 } {1 10.2.0.1:81 false  0 }]} " +
+		"{other/web map[] 0 [{http 0 false}] [{0 192.168.0.1:30080 true  0 } {0 192.168.0.2:30080 false  0 }]}]"
 	apps, err := s.Read(t.Context())
 	var got []string
 	for _, a := range apps {
@@ -64,5 +64,18 @@ func TestRead(t *testing.T) {
 	}
 	if err != nil || fmt.Sprint(got) != want {
 		t.Errorf("got %v, %v\nwant %s", got, err, want)
+	}
+}
+
+func TestRoutesBypassTheNodePort(t *testing.T) {
+	var slice object
+	if err := json.Unmarshal([]byte("{"+pods+"}"), &slice); err != nil {
+		t.Fatal(err)
+	}
+	s := source{addresses: map[string]string{"n1": "192.168.0.1"}}
+	got := s.endpoints(0, port{Name: "http", NodePort: 30080}, []object{slice}, true)
+	want := feed.Endpoint{Address: "10.1.0.2:81", Ready: true, Published: "192.168.0.1:30080"}
+	if len(got) != 3 || got[1] != want {
+		t.Errorf("got %+v", got)
 	}
 }
