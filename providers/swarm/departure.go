@@ -66,7 +66,8 @@ func (d departure) compare(in plan.Input) plan.Change {
 		return plan.Unsafe("The node can't leave in a safe way, because no manager has a quorum.").Change()
 	case d.claim.Kind == managerClaim:
 		if me, _ := v.nodes.of(m.Node, own); me.votes() || me.Spec.Role == roleManager || own.Swarm.ControlAvailable {
-			c.Risk.Level, c.Ops = plan.Restart, []plan.Operation{o.demote(false)}
+			c.Risk.Level = plan.Restart
+			o.becomeWorker(&c, me)
 			c.Finders = append(c.Finders, evictions{o, me, me.withRole(roleWorker)})
 		}
 	default:

@@ -196,7 +196,7 @@ func (m member) adjust(in plan.Input, own info, me node) plan.Change {
 	o := m.operator(in.Lanes)
 	if c.Action = plan.Update; demotes {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "role", Before: roleManager, After: roleWorker})
-		c.Ops = append(c.Ops, o.demote(false))
+		o.becomeWorker(&c, me)
 	}
 	if m.Drained && (me.Spec.Availability != drained || in.Interrupted) {
 		c.Ops = append(c.Ops, o.drain(&c, in, own, lasting))
