@@ -115,7 +115,12 @@ func (d waitingData) attracts(w workload, x service) bool {
 // mayHold reports whether another host has the files of a mount, or can't be asked.
 func (d waitingData) mayHold(q *plan.Inquiry, n node, x service, m mount) bool {
 	host, declared := d.hostOf(n)
-	return host != d.Node.Name && (!declared || !n.ready() || d.hasFiles(q, host, x.Spec.Name, m))
+	if !declared || !n.ready() {
+		return host != d.Node.Name
+	}
+	var holds bool
+	silent := q.Unanswered(func() { holds = d.hasFiles(q, host, x.Spec.Name, m) })
+	return holds || len(silent) > 0
 }
 
 // hasFiles reports whether a host has the volume of a service's mount, or entries in its directory.

@@ -88,3 +88,13 @@ func TestWaitingTaskMayStartWithoutItsData(t *testing.T) {
 		}
 	}
 }
+
+func TestStoppedEngineMayHoldTheData(t *testing.T) {
+	s := &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.1"}}}
+	holder := s.planned(nil)[0]
+	holder.Status.State = "ready" // the managers notice late
+	d := waitingData{operator: operator{member: member{s, Node{Name: "w2"}}}}
+	if !d.mayHold(inquiryWith(plan.Facts{}), holder, service{}, mount{Type: "volume", Source: "orders"}) {
+		t.Error("a node that doesn't answer counts as empty")
+	}
+}

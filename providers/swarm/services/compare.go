@@ -108,7 +108,7 @@ func (a App) Undeclared(f plan.Facts, successor app.Successor) (fields []string,
 	spec, _ := next.resolved(f, v)
 	have, want := normal(v.Spec), normal(spec)
 	for _, path := range different(have, want) {
-		follows := path == "Name" || slices.Contains(next.implied, path) && !slices.Contains(unordered, path)
+		follows := path == "Name" || next.follows(path, have) && !slices.Contains(unordered, path)
 		if have[path] != nil && !follows {
 			field, _ := shown(path, nil)
 			fields = append(fields, field)
@@ -127,13 +127,22 @@ func replacesTasks(path string) bool {
 	return strings.HasPrefix(path, template) || strings.HasPrefix(path, "EndpointSpec.") || path == global
 }
 
+// follows reports whether a field changes only with other settings. A limit or an entrypoint may be set by hand.
+func (a App) follows(path string, have map[string]any) bool {
+	switch {
+	case path == template+"Resources.Limits.MemoryBytes" && have[path] != have[reserved+"MemoryBytes"]:
+		return false
+	case path == container+"Command" && have[path] != nil:
+		return false
+	}
+	return slices.Contains(a.implied, path)
+}
+
 // deltas describes the differences between two normal forms. It hides the values of variables that
 // others have set, or that are or were sensitive.
 func (a App) deltas(have, want map[string]any, in plan.Input) (out []plan.Delta) {
 	paths := different(have, want)
-	declared := slices.DeleteFunc(slices.Clone(paths), func(path string) bool {
-		return slices.Contains(a.implied, path)
-	})
+	declared := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return a.follows(path, have) })
 	if slices.ContainsFunc(declared, replacesTasks) {
 		paths = declared
 	}

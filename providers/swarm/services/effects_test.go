@@ -438,7 +438,8 @@ func TestRenameNamesSettingsByHand(t *testing.T) {
 		t.Errorf("without changes: %s", got)
 	}
 	add(member(e.service("plain"), "Spec"), variables, "LOGIN=on")
-	if got := undeclared(); got != "[env.LOGIN] true" {
-		t.Errorf("with a variable: %s", got)
+	set(e.service("plain"), "Spec."+template+"Resources.Limits.MemoryBytes", 1<<26)
+	if got := undeclared(); got != "[env.LOGIN swarm.memory_limit] true" {
+		t.Errorf("with a variable and a limit: %s", got)
 	}
 }
