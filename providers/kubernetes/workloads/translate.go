@@ -135,12 +135,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 		acceptsGaps: b.MaxUnavailable.Set || !s.Overlap.Or(s.Node() == "")}
 	a.timeout = cmp.Or(s.Timeout.V.Duration, app.Deadline)
 	a.native = !b.Variables.Or(true)
-	byNodePort := b.ServiceType.V != "ClusterIP" && (b.ServiceType.Set || p.cluster.NodePorts)
-	if (b.Ingress.V || byNodePort) && s.Sticky() {
-		w.ds = append(w.ds, diag.Warnf(b.ServiceType.Place(in.Range), "Clients don't stay on one pod", "A route of "+
-			"the app is sticky, but a node port or an Ingress chooses the pod. Let a proxy reach the pods, with "+
-			`service_type = "ClusterIP".`)...)
-	}
+	w.ds = append(w.ds, w.checkReach(s, b, p.cluster.NodePorts)...)
 	a.instances = s.Instances.Or(-1)
 	a.expected = expectedPaths(s.Volumes)
 	a.disposable = s.DisposablePaths()
