@@ -24,11 +24,10 @@ func (m member) reverts(then backupfile.Entry) (finders []plan.EffectFinder) {
 	}
 	list, recorded := then.Workloads[m.Swarm.Name]
 	if recorded {
-		finders = append(finders, newerTasks{m, list})
+		finders = append(finders, newerTasks{m, then.NodeStates, list}, revertedPorts{m.Swarm, list})
 	}
 	return append(finders, revertedNodes{m, then.NodeStates, list}, revertedMounts{m, then.NodeStates, list},
-		newerAttachments{m.Swarm, then.NodeStates}, revertedPorts{m.Swarm, list}, lostAutolock{m.Swarm},
-		revokedTokens{m.Swarm, then.Tokens})
+		newerAttachments{m.Swarm, then.NodeStates}, lostAutolock{m.Swarm}, revokedTokens{m.Swarm, then.Tokens})
 }
 
 // askObjectLists asks one manager, because the others may be gone.
@@ -75,9 +74,11 @@ func (n newerObjects) Effects(q *plan.Inquiry, lane string) (effects []plan.Effe
 
 const pinAfterRestore = "After the restore, give the service a constraint that only the node with its data meets."
 
-// newerTasks finds the data of the tasks that started on workers after a backup. The restored manager ends them.
+// newerTasks finds the data of the tasks that a restore replaces: those that started after the backup, and those on the
+// manager. Their successors go by the constraints and the nodes of the backup.
 type newerTasks struct {
 	m      member
+	states map[string]census.Node
 	backup []census.Workload
 }
 
@@ -103,10 +104,15 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 			effects = append(effects, m.orphanedData(q, w, x, all)...)
 		}
 	}
-	for _, worker := range all.where(func(x node) bool { return x.ready() && x.address() != m.Address }) {
-		ends := func(t task) bool { return t.NodeID == worker.ID && !spared[t.ID] }
+	present, possible := slices.Concat(all, m.planned(all)), slices.Concat(all, all.revertedTo(n.states))
+	for _, on := range all.where(node.ready) {
+		stops := on.address() == m.Address
+		ends := func(t task) bool { return t.NodeID == on.ID && (stops || !spared[t.ID]) }
 		replaced := workload{tasks: w.tasks}
 		for _, x := range w.services {
+			if stops && w.mayMove(x, on.ID, present, brief) { // interruption names it
+				continue
+			}
 			then, restored := constraints[x.Spec.Name]
 			if then != nil {
 				x.Spec.TaskTemplate.Placement.Constraints = then
@@ -115,18 +121,29 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 				replaced.services = append(replaced.services, x)
 			}
 		}
-		for _, e := range m.partings(replaced, all, worker.ID, brief) {
+		for _, e := range m.partings(replaced, possible, on.ID, brief) {
 			e.Remedy = pinAfterRestore
 			effects = append(effects, e)
 		}
-		effects = append(effects, m.vacatedPorts(replaced, all, worker.ID, brief)...)
-		if host, declared := m.hostOf(worker); declared {
+		effects = append(effects, m.vacatedPorts(replaced, possible, on.ID, brief)...)
+		if host, declared := m.hostOf(on); declared && !stops {
 			unnamed := m.unnamedOf(w)
 			unnamed.host, unnamed.spared = host, spared
 			effects = append(effects, unnamed.Effects(q, host)...)
 		}
 	}
 	return effects
+}
+
+// revertedTo returns the nodes that a backup has, with their settings from there.
+func (ns nodes) revertedTo(states map[string]census.Node) (restored nodes) {
+	for _, n := range ns {
+		if then, recorded := states[n.ID]; recorded {
+			n.Spec.Availability, n.Spec.Labels = then.Availability, then.Labels
+			restored = append(restored, n)
+		}
+	}
+	return restored
 }
 
 // orphanedData returns the local data of a service that a restore removes.
@@ -158,7 +175,8 @@ func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 	f, _ := q.Facts(lane, append(askWorkload(api), r.m.local("/nodes"))...)
 	all, _ := Read[nodes](f, r.m.local("/nodes")) // the plan notes that the swarm doesn't answer
 	w, _ := readWorkload(f, api)
-	var restored, changed nodes
+	restored := all.revertedTo(r.states)
+	var changed nodes
 	for _, n := range all {
 		then, recorded := r.states[n.ID]
 		if !recorded {
@@ -167,8 +185,6 @@ func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 		if lost := n.revertedTo(then); lost != nil {
 			effects, changed = append(effects, lost...), append(changed, n)
 		}
-		n.Spec.Availability, n.Spec.Labels = then.Availability, then.Labels
-		restored = append(restored, n)
 	}
 	for _, x := range w.services {
 		on, affected := changed.find(func(n node) bool { return w.placed(x, n.ID) })

@@ -74,14 +74,7 @@ func (r revertedMounts) Effects(q *plan.Inquiry, lane string) (effects []plan.Ef
 	if cmp.Or(err, other) != nil { // the plan notes that the swarm doesn't answer
 		return nil
 	}
-	var before, after nodes
-	for _, n := range all {
-		if then, recorded := r.states[n.ID]; recorded {
-			before = append(before, n)
-			n.Spec.Availability, n.Spec.Labels = then.Availability, then.Labels
-			after = append(after, n)
-		}
-	}
+	after := all.revertedTo(r.states)
 	for _, then := range r.backup {
 		var record mountRecord
 		if json.Unmarshal(then.Storage, &record) != nil {
@@ -92,8 +85,9 @@ func (r revertedMounts) Effects(q *plan.Inquiry, lane string) (effects []plan.Ef
 			e.Remedy = "After the restore, give the service its present mounts again before clients write to it."
 			effects = append(effects, e)
 		}
-		for i, n := range after {
-			effects = append(effects, r.shared(q, u, before[i], n)...)
+		for _, n := range after {
+			before, _ := all.find(func(x node) bool { return x.ID == n.ID })
+			effects = append(effects, r.shared(q, u, before, n)...)
 			if u.Tasks > 0 && slices.Contains(record.Nodes, n.ID) {
 				effects = append(effects, r.missed(q, u, n, after)...)
 			}

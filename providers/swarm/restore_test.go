@@ -35,7 +35,8 @@ func TestRestoreNamesDataOfNewerTasks(t *testing.T) {
 		{"db", "old", []string{"node.id==2"}, 1}, {"db", "old", nil, 1},
 	} {
 		backup := []census.Workload{{Name: c.service, Constraints: c.constraints, Tasks: []census.Task{{ID: c.task}}}}
-		got := newerTasks{m, backup}.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"m1": f, "w1": f}}, "m1")
+		q := &plan.Inquiry{Known: map[string]plan.Facts{"m1": f, "w1": f}}
+		got := newerTasks{m, nil, backup}.Effects(q, "m1")
 		if len(got) != c.volumes {
 			t.Errorf("%+v: %+v", c, got)
 		}
@@ -171,6 +172,26 @@ func TestRestoreNamesAShortenedStopGrace(t *testing.T) {
 		w := newWorkload([]service{x}, []task{running})
 		if len(w.cutShort("1")) != want || w.cutShort("2") != nil {
 			t.Errorf("%s: %v", grace, w.cutShort("1"))
+		}
+	}
+}
+
+func TestRestoredLabelMovesATaskFromItsData(t *testing.T) {
+	labelled := census.Node{Availability: active, Labels: map[string]string{"db": "yes"}}
+	backup := []census.Workload{{Name: "db", Constraints: []string{"node.labels.db==yes"}}}
+	for _, manager := range []string{"10.0.0.1", "10.0.0.2"} {
+		m, f := member{new(Swarm), Node{Name: "w1", Address: manager}}, plan.Facts{}
+		respond(f, m.local("/nodes"), `[{"ID": "1", "Spec": {"Availability": "active"}},
+			{"ID": "2", "Spec": {"Labels": {"db": "yes"}}, "Status": {"State": "ready", "Addr": "10.0.0.2"}}]`)
+		respond(f, askTasks(m.Engines("w1")), `[{"ID": "new", "ServiceID": "s", "NodeID": "2"}]`)
+		respond(f, Get(m.Engines("w1"), "/services"), `[{"ID": "s", "Spec": {"Name": "db",
+			"TaskTemplate": {"Placement": {"Constraints": ["node.labels.db==yes"]},
+			"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
+		for id, want := range map[string]string{"1": leavesOrders + ": data-loss", "2": ""} {
+			finder := newerTasks{m, map[string]census.Node{id: labelled}, backup}
+			if got := summary(finder.Effects(inquiryWith(f), "w1")); got != want {
+				t.Errorf("the manager is %s, and the label goes to the node %s: %q", manager, id, got)
+			}
 		}
 	}
 }

@@ -3,6 +3,7 @@ package swarm
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -107,7 +108,7 @@ func (d diversion) effect(declared []app.Routed, r table.Route, b table.Backend)
 		return e, false
 	case after.Port == 0: // in an apply, the proxy names the routes that close
 		return plan.Effect{Kind: plan.Closes, Object: routeName(r) + " to " + d.service,
-			Detail: "the backup has no port with the name " + b.Port}, d.restores
+			Detail: "the backup lacks its port " + b.Port + "; the next apply opens the route again"}, d.restores
 	}
 	// A port that the service doesn't have yet may be the same one, with a new name and a new number.
 	if !known && !taken && !bypasses {
@@ -168,11 +169,18 @@ func (r revertedPorts) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 	for _, x := range services {
 		now[x.Spec.Name] = x.Spec.targets()
 	}
+	compare := func(name string, then []census.Target) {
+		d := diversion{swarm: r.swarm, service: name, from: now[name], to: then, restores: true}
+		effects = append(effects, d.Effects(q, lane)...)
+	}
 	for _, w := range r.backup {
 		if w.Targets != nil {
-			d := diversion{swarm: r.swarm, service: w.Name, from: now[w.Name], to: w.Targets, restores: true}
-			effects = append(effects, d.Effects(q, lane)...)
+			compare(w.Name, w.Targets)
 		}
+		delete(now, w.Name)
+	}
+	for _, newer := range slices.Sorted(maps.Keys(now)) {
+		compare(newer, nil)
 	}
 	return effects
 }

@@ -63,6 +63,9 @@ func TestRoutesThatOutliveTheirPorts(t *testing.T) {
 			t.Errorf("restore of %s: %q", c.ports, got)
 		}
 	}
+	if got := found(revertedPorts{s, nil}); got != "closes the route a to web; closes the route b to web" {
+		t.Errorf("backup without the service: %q", got)
+	}
 	if got := found(revertedPorts{s, []census.Workload{{Name: "web"}}}); got != "" {
 		t.Errorf("backup without targets: %q", got)
 	}
