@@ -95,6 +95,8 @@ func sectionsOf(es []*entry) []*section {
 			place = "previous location"
 		} else if e.Addr.Parts()[0] == "maintenance" {
 			place = "" // a command asks for it, not a block
+		} else if plan.WithoutKeys(e.Addr.Parts()) != e.Addr.Block() {
+			place = "parts that are no longer declared" // the block itself may stay
 		}
 		sec := by[head+"\x00"+place]
 		if sec == nil {

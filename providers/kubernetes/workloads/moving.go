@@ -204,8 +204,8 @@ var takes = map[app.Feature]app.Equal{
 			return arguments{"pod_spec": object{"dnsPolicy": "None",
 				"dnsConfig": object{"nameservers": []any{s.Value}}}}
 		}},
-	app.SearchDomain: carried("The cluster's own domains are searched first.", "pod_spec.dnsConfig.searches",
-		listed("%[2]s")),
+	app.SearchDomain: carried("With the cluster's name server, its own domains are searched first.",
+		"pod_spec.dnsConfig.searches", listed("%[2]s")),
 	app.ResolverOption: carried("", "pod_spec.dnsConfig.options", resolverOption),
 	app.ContainerLabel: carried("It becomes an annotation of the pods.", "pod_annotations",
 		func(s app.Setting) any { return object{s.Key: s.Value} }),
