@@ -145,8 +145,3 @@ func listing(q *plan.Inquiry, host, dir string) steps.ListingFact {
 	answer, _ := ask.In(f)
 	return answer
 }
-
-// InFirstTask expands the templates for a service's name and for the slot. It keeps the others.
-func InFirstTask(template, service string) string {
-	return slotTemplate.ReplaceAllLiteralString(nameTemplate.ReplaceAllLiteralString(template, service), "1")
-}

@@ -108,7 +108,7 @@ func (d diversion) effect(declared []app.Routed, r table.Route, b table.Backend)
 		return e, false
 	case after.Port == 0: // in an apply, the proxy names the routes that close
 		return plan.Effect{Kind: plan.Closes, Object: routeName(r) + " to " + d.service,
-			Detail: "the backup lacks its port " + b.Port + "; the next apply opens the route again"}, d.restores
+			Detail: "until the next apply, because the backup lacks that app or its port " + b.Port}, d.restores
 	}
 	// A port that the service doesn't have yet may be the same one, with a new name and a new number.
 	if !known && !taken && !bypasses {

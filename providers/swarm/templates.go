@@ -53,3 +53,14 @@ func (u Update) changedInput(template string) string {
 	}
 	return ""
 }
+
+// InFirstTask expands the templates for a service's name and labels, and for the slot. It keeps the others.
+func InFirstTask(template, service string, labels map[string]string) string {
+	template = action.ReplaceAllStringFunc(template, func(one string) string {
+		if keys := labelsIn(one); len(keys) == 1 {
+			return labels[keys[0]]
+		}
+		return nameTemplate.ReplaceAllLiteralString(one, service)
+	})
+	return slotTemplate.ReplaceAllLiteralString(template, "1")
+}

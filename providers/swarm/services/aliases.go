@@ -53,7 +53,7 @@ func residentOf(spec object, networkNames map[string]string) resident {
 
 // hostname returns the declared host name of the first task, which Docker resolves like an alias.
 func (r resident) hostname() string {
-	return swarm.InFirstTask(text(r.spec, container+"Hostname"), r.name)
+	return inFirstTask(r.spec, text(r.spec, container+"Hostname"))
 }
 
 // specOf describes a container like a service. No service can have its name.
@@ -274,7 +274,7 @@ func (n naming) mentions(q *plan.Inquiry, lane string, client resident) map[stri
 		texts := n.configs(q, lane, client.spec)
 		for _, variable := range as[[]string](get(client.spec, container+"Env")) {
 			if name, value, _ := strings.Cut(variable, "="); !app.DescribesItself(name) {
-				texts = append(texts, value)
+				texts = append(texts, inFirstTask(client.spec, value))
 			}
 		}
 		for _, path := range []string{container + "Command", container + "Args", health + "Test"} {
@@ -303,7 +303,7 @@ func (n naming) configs(q *plan.Inquiry, lane string, spec object) (texts []stri
 		f, _ := q.Facts(lane, list)
 		all, _ := read[[]config](n.app.Platform, f, list) // then they are as unknown as the files of an image
 		found, _ := providers.First(all, func(c config) bool { return c.ID == text(file, "ConfigID") })
-		texts = append(texts, string(found.Spec.Data))
+		texts = append(texts, inFirstTask(spec, string(found.Spec.Data)))
 	}
 	return texts
 }

@@ -23,6 +23,8 @@ func TestNamesOnNetworks(t *testing.T) {
 	db, silent := on("db", "back"), on("web", "back")
 	web := with(silent, "Env", []string{"URL=mysql://db:3306"})
 	aliased := on("shop", "back", "db")
+	templated := with(silent, "Env", []string{`URL=mysql://{{ index .Service.Labels "store" }}:3306`})
+	templated["Labels"] = object{"store": "db"}
 	type change struct {
 		before, after object
 		replaced      bool
@@ -41,6 +43,7 @@ func TestNamesOnNetworks(t *testing.T) {
 			[]change{{before: web, after: with(on("web", "front"), "Args", []string{"-h", "tasks.db"})}},
 			"closes the name web on the network back; breaks the name db for the service web"},
 		"a removal":              {[]object{web, db}, []change{{before: db}}, closesDB},
+		"a name in a template":   {[]object{templated, db}, []change{{before: db}}, closesDB},
 		"both are removed":       {[]object{web, db}, []change{{before: db}, {before: web}}, ""},
 		"an unused one goes":     {[]object{silent, db}, []change{{before: db}}, ""},
 		"a move, unknown images": {[]object{silent, db}, []change{{before: db, replaced: true}}, closesDB},

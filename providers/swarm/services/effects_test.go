@@ -443,3 +443,17 @@ func TestRenameNamesSettingsByHand(t *testing.T) {
 		t.Errorf("with a variable and a limit: %s", got)
 	}
 }
+
+func TestLabelChangesAVariable(t *testing.T) {
+	const byLabel = `env = { DB = "{{.Service.Labels.stack}}_db" }`
+	e := withDatabase(t)
+	e.service("plain")["Spec"] = database(t, `labels = { stack = "a" }`, byLabel).spec()
+	for labels, want := range map[string]string{
+		`{ stack = "a", team = "b" }`: "",
+		`{}`:                          "drops the present value of DB in plain",
+	} {
+		if got := needed(e.state(database(t, "labels = "+labels, byLabel), plan.Input{}).Effects); got != want {
+			t.Errorf("%s: %q", labels, got)
+		}
+	}
+}
