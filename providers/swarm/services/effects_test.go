@@ -445,7 +445,7 @@ func TestRenameNamesSettingsByHand(t *testing.T) {
 }
 
 func TestLabelChangesAVariable(t *testing.T) {
-	const byLabel = `env = { DB = "{{.Service.Labels.stack}}_db" }`
+	const byLabel = "variables = false\n" + `env = { DB = "{{.Service.Labels.stack}}_db" }`
 	e := withDatabase(t)
 	e.service("plain")["Spec"] = database(t, `labels = { stack = "a" }`, byLabel).spec()
 	for labels, want := range map[string]string{
