@@ -171,7 +171,9 @@ func (d draining) next(f plan.Facts, _ info, all nodes) steps.Move {
 	case me.Spec.Availability != drained:
 		return d.evacuate(f, w, me, all)
 	}
-	if left := len(slices.DeleteFunc(own, task.ended)); left > 0 && me.ready() {
+	// A task that waits for its restart delay stays on the node for that long, without running.
+	isIdle := func(t task) bool { return t.ended() || t.DesiredState == "ready" }
+	if left := len(slices.DeleteFunc(own, isIdle)); left > 0 && me.ready() {
 		return steps.Move{State: "the node still has " + plan.CountTasks(left)}
 	}
 	state := cmp.Or(w.regressed(d.before), w.unscheduled(d.mustMove))
