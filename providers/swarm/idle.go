@@ -102,6 +102,23 @@ func (d waitingData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effec
 			}
 		}
 	}
+	return append(effects, d.unpinned(w, all)...)
+}
+
+// unpinned names the data of running tasks that only their own node could take so far. They don't move now, so that
+// needs no consent.
+func (d waitingData) unpinned(w workload, all nodes) (effects []plan.Effect) {
+	for _, x := range providers.Filter(w.services, func(x service) bool { return x.Spec.Alone() }) {
+		admitted := all.where(x.Spec.admits)
+		if len(admitted) != 1 || admitted[0].ID == d.before.ID || !w.placed(x, admitted[0].ID) {
+			continue
+		}
+		if x.Spec.admits(d.after) {
+			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, FollowsTask: true,
+				Object: "the data of the service " + x.Spec.Name + " on " + admitted[0].name(),
+				Detail: "possibly after a later crash, because " + d.Node.Name + " also meets its constraints now"})
+		}
+	}
 	return effects
 }
 

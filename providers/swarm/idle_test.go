@@ -73,12 +73,14 @@ func TestWaitingTaskMayStartWithoutItsData(t *testing.T) {
 		"it is promoted":           {worker, as(roleManager, active), "", "", ""},
 		"it returns":               {as(roleWorker, drained), worker, "", "", leaves},
 		"it returns with the data": {as(roleWorker, drained), worker, "", "orders", ""},
-		"no task waits":            {node{}, worker, "1", "", ""},
+		"no task waits":            {node{}, worker, "1", "", "leaves behind the data of the service db on w0"},
 	} {
 		d := waitingData{operator{member: member{&Swarm{}, Node{Name: "w1"}}}, c.before, c.after}
 		f := plan.Facts{}
-		respond(f, d.nodes(), `[{"ID": "1", "Spec": {"Role": "worker", "Availability": "drain"}}]`)
-		respond(f, Get(d.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db", "Mode": {"Replicated": {}},
+		respond(f, d.nodes(), `[{"ID": "1", "Description": {"Hostname": "w0"},
+			"Spec": {"Role": "worker", "Availability": "drain"}}]`)
+		respond(f, Get(d.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db",
+			"Mode": {"Replicated": {"Replicas": 1}},
 			"TaskTemplate": {"Placement": {"Constraints": ["node.role==worker"]},
 			"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
 		respond(f, askTasks(d.api), `[{"ServiceID": "s", "NodeID": "`+c.taskOn+`"}]`)
