@@ -42,7 +42,7 @@ func (n namesakes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 				Object: fmt.Sprintf("the %s %s on %s", n.kind, old.Name(), address),
 				Detail: "this block has never been applied there, so this isn't a move, and both will run",
 				Remedy: "To move it, first apply the block with platform = " + address + "."}
-			if n.kind == Jobs || Sets(d.in.Body, k.Block) { // another app may only have the same name
+			if n.likelyFrom(k) {
 				e.Needs = plan.AllowInUse
 			}
 			effects = append(effects, e)
@@ -50,6 +50,9 @@ func (n namesakes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	}
 	return effects
 }
+
+// likelyFrom reports whether a namesake on a kind of platform is probably the same workload.
+func (n namesakes) likelyFrom(k Kind) bool { return n.kind == Jobs || Sets(n.written.in.Body, k.Block) }
 
 // catalogs returns the declared platforms of a kind by their addresses.
 func (k Kind) catalogs(world *providers.World) map[string]Catalog {
@@ -77,7 +80,7 @@ func (n namesakes) runs(q *plan.Inquiry, k Kind, c Catalog, old Workload) bool {
 	lane := hosts[max(0, reachable)]
 	f, _ := q.FactsBeyond(lane, old.Queries()...)
 	s := old.Compare(plan.Input{Facts: f, Lanes: q.Known})
-	if s.Unread != "" && Sets(n.written.in.Body, k.Block) {
+	if s.Unread != "" && n.likelyFrom(k) {
 		q.Reject(lane, old.Queries()[0])
 	}
 	return s.Exists && !s.Declared && !n.foreign(s) && (n.kind == Jobs || s.Instances > 0)

@@ -74,7 +74,11 @@ func (r revertedMounts) Effects(q *plan.Inquiry, lane string) (effects []plan.Ef
 	if cmp.Or(err, other) != nil { // the plan notes that the swarm doesn't answer
 		return nil
 	}
-	after := all.revertedTo(r.states)
+	before := all.where(func(n node) bool {
+		_, recorded := r.states[n.ID]
+		return recorded
+	})
+	after := before.revertedTo(r.states)
 	for _, then := range r.backup {
 		var record mountRecord
 		if json.Unmarshal(then.Storage, &record) != nil {
@@ -85,9 +89,8 @@ func (r revertedMounts) Effects(q *plan.Inquiry, lane string) (effects []plan.Ef
 			e.Remedy = "After the restore, give the service its present mounts again before clients write to it."
 			effects = append(effects, e)
 		}
-		for _, n := range after {
-			before, _ := all.find(func(x node) bool { return x.ID == n.ID })
-			effects = append(effects, r.shared(q, u, before, n)...)
+		for i, n := range after {
+			effects = append(effects, r.shared(q, u, before[i], n)...)
 			if u.Tasks > 0 && slices.Contains(record.Nodes, n.ID) {
 				effects = append(effects, r.missed(q, u, n, after)...)
 			}

@@ -51,7 +51,7 @@ func (a App) UsingNames(_ []string, guarded bool) app.App {
 const discardPort = 9
 
 // withPlaceholder gives an app without ports a Service, because a proxy finds pods only through those. Its port is for
-// UDP, which has no SRV records. A headless Service needs no port, but couldn't get an address with the app's first one.
+// UDP, which has no SRV records. A headless Service needs no port, but can't get an address later.
 func (a App) withPlaceholder() App {
 	o := a.ref(service).New()
 	if a.cluster.Declares(o.Ref()) {
