@@ -64,7 +64,7 @@ func TestStoppingTasksLeave(t *testing.T) {
 		}
 	})
 	if len(seen) != 2 || !strings.Contains(seen[0],
-		"{plain map[team:a] 2026-12-26 08:17:37.399258951 +0000 UTC 1 [{ 0 false}] [{0 10.77.0.11:8080 true  0}] "+
+		"{plain map[team:a] 2026-12-26 08:17:37.399258951 +0000 UTC 1 [{ 0 false}] [{0 10.77.0.11:8080 true  0 }] "+
 			"[{10.77.0.11 true}]}") ||
 		!strings.Contains(seen[0], "2 [{http 0 false}] [{0 10.77.0.1") || strings.Contains(seen[1], "10.77.") {
 		t.Errorf("%q", seen)
@@ -96,7 +96,7 @@ func TestManagersLosePorts(t *testing.T) {
 			t.Errorf("%s: %v, %v", when, apps, err)
 		}
 	}
-	const served = "[{0 127.0.0.1:32000 true  0}]"
+	const served = "[{0 127.0.0.1:32000 true  0 }]"
 	want("a new proxy", connect("", containers), served)
 
 	silent := connect("", "")
