@@ -104,8 +104,13 @@ func (d diversion) effect(declared []app.Routed, r table.Route, b table.Backend)
 		moves := before.Port != 0 && after.Port != 0 && after.Port != before.Port
 		displaces := taken && !(automatic(before, d.from) && automatic(after, d.to))
 		return e, moves && (bypasses || displaces && (d.reverts || !d.intended(declared, r, b)))
-	case after == before, after.Port == before.Port && !known, d.intended(declared, r, b):
+	case after == before, after.Port == before.Port && !known:
 		return e, false
+	case d.intended(declared, r, b):
+		gap := plan.Effect{Kind: plan.Closes, Object: routeName(r) + " to " + d.service,
+			Detail: "until a new task is healthy, because old tasks have neither the name nor the number of its " +
+				"port. To avoid that, change one in each run"}
+		return gap, !known && before.Name != ""
 	case after.Port == 0: // in an apply, the proxy names the routes that close
 		return plan.Effect{Kind: plan.Closes, Object: routeName(r) + " to " + d.service,
 			Detail: "until the next apply, because the backup lacks that app or its port " + b.Port}, d.restores

@@ -122,3 +122,19 @@ func TestRoutesThatFollowANameToAnotherNumber(t *testing.T) {
 		}
 	}
 }
+
+func TestNewNameAndNumberOfAPortCloseItsRoute(t *testing.T) {
+	route := func(port string) table.Route {
+		return table.Route{Hosts: []string{"a"}, Backends: []table.Backend{{App: "web", Port: port}}}
+	}
+	for next, want := range map[census.Target]bool{
+		{Name: "http", Port: 81}: true, {Name: "http", Port: 80}: false, {Name: "www", Port: 81}: false,
+	} {
+		d := diversion{swarm: new(Swarm), service: "web", from: []census.Target{{Name: "www", Port: 80}},
+			to: []census.Target{next}}
+		e, found := d.effect([]app.Routed{{Route: route(next.Name)}}, route("www"), route("www").Backends[0])
+		if found != want || found && e.Kind != plan.Closes {
+			t.Errorf("%+v: %v, %+v", next, found, e)
+		}
+	}
+}

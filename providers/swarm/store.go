@@ -68,7 +68,8 @@ func (m member) store(e *docker.Engine) daemon.Store {
 		Loses: "Services, networks, secrets, configs and nodes go back to the backup, and the swarm ends the tasks " +
 			"that started since then. Containers on the manager stop. If you have rotated a join token since, " +
 			"rotate it again. Settings of the swarm, such as autolock, also go back. A worker that keeps trying lost " +
-			"managers for 30 s counts as down, and its tasks are replaced; see docs/operate/backup.md.",
+			"managers for 30 s counts as down, and its tasks are replaced; see docs/operate/backup.md. For up to a " +
+			"minute after the restore, tasks on workers may not reach those on the manager through overlay networks.",
 	}
 	s.Interrupts = []plan.EffectFinder{e.Interruption(m.Node.Name), interruption{m}}
 	s.Queries = append(s.Queries, m.askObjectLists()...)
