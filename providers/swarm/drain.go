@@ -311,7 +311,7 @@ func (m member) aroundRestart(c *plan.Change, in plan.Input) (before, after []pl
 	}
 	if me.reachable() && voters < 3 && reachable == voters {
 		c.Notes = append(c.Notes, "the swarm has no quorum while this manager restarts; other tasks keep running",
-			"a worker that restarts within a minute after it may not resolve the tasks of other nodes for that long")
+			"for up to a minute after it, tasks may not reach those of other nodes through overlay networks")
 	}
 	if locks || own.state() == locked {
 		after = append(after, o.unlock(othersTell))

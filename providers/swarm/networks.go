@@ -21,6 +21,23 @@ func (x objectSpec) encrypted() bool {
 	return is
 }
 
+// overlaps reports whether two overlay networks have addresses in common.
+func (x objectSpec) overlaps(other stored) bool {
+	if x.Driver != "overlay" || other.Driver != "overlay" {
+		return false
+	}
+	for _, own := range x.IPAM.Config {
+		for _, theirs := range other.IPAM.Config {
+			a, _ := netip.ParsePrefix(own.Subnet) // an invalid one overlaps nothing
+			b, _ := netip.ParsePrefix(theirs.Subnet)
+			if a.Overlaps(b) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // deltas shows the settings of a new network.
 func (x objectSpec) deltas() (deltas []plan.Delta) {
 	for _, s := range x.IPAM.Config {

@@ -39,6 +39,10 @@ func (o object) change(in plan.Input) plan.Change {
 	if i := slices.IndexFunc(list, func(x stored) bool { return x.ID == ref.ID }); i >= 0 {
 		return o.compare(list[i])
 	}
+	if other, taken := providers.First(list, o.network.overlaps); taken {
+		return plan.Impossiblef("The subnet overlaps that of the network %s, so no task could start in the new one. "+
+			"Use another subnet, or remove that network in an earlier run.", other.Name).Change()
+	}
 	c := plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "name", After: ref.Name}},
 		Ops: []plan.Operation{o.create()}}
 	if err != nil && len(o.swarm.view(in.Lanes).members) > 0 {
@@ -85,7 +89,13 @@ func (o object) compare(have stored) plan.Change {
 func (o object) create() steps.Call {
 	exists := func(f plan.Facts) (bool, string) {
 		list, _ := o.swarm.stored(f, o.kind)
-		return o.present(list).ID != "", "it isn't listed"
+		id := o.present(list).ID
+		// Swarm lists a network without its driver until it has allocated the subnet.
+		lacksSubnet := func(x stored) bool { return x.ID == id && o.kind == Network && x.Driver == "" }
+		if slices.ContainsFunc(list, lacksSubnet) {
+			return false, "Swarm hasn't allocated its subnet, which may overlap that of another network"
+		}
+		return id != "", "it isn't listed"
 	}
 	build := func(f plan.Facts) (steps.Ask, string) {
 		list, err := o.swarm.stored(f, o.kind)
