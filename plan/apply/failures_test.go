@@ -460,3 +460,25 @@ func TestLostMeanwhile(t *testing.T) {
 		})
 	}
 }
+
+// ineffective differs from its declaration even after its change.
+type ineffective struct{ Thing }
+
+func (i ineffective) Diff(in Input) Change {
+	in.Facts = Facts{i.Name: "other"}
+	return i.Thing.Diff(in)
+}
+
+func TestFailureAfterAnUnverifiedItemIsReported(t *testing.T) {
+	network := NewThing("a", "network", "1")
+	network.Spec = ineffective{Thing{Name: "network", Value: "1"}}
+	app := NewThing("a", "app", "1", network.Key())
+	app.Spec = Thing{Name: "app", Value: "1", Fail: true}
+	w := NewWorld("a")
+	p := MustMake(t, Declare(network, app, NewThing("a", "route", "1", app.Key())), w, Options{})
+
+	result, ds := apply.Walk(t.Context(), p, w, apply.Options{})
+	if result.Failed != 2 || result.Skipped != 1 {
+		t.Errorf("%d failed, and %d weren't started: %v", result.Failed, result.Skipped, ds)
+	}
+}

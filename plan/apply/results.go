@@ -32,7 +32,7 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 			}
 			w.succeeded(n, out, r.facts)
 			continue
-		case !w.s.Todo(n):
+		case !w.s.Todo(n) && !r.did(n):
 			continue // skipped because of an earlier item
 		}
 		cut := r.err != nil && ctx.Err() != nil
@@ -56,12 +56,15 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 }
 
 // failed reports an item that failed, and the items that are skipped because of it, except
-// those that did says were done anyway. cut: the run was aborted.
+// those that did says ran anyway. cut: the run was aborted.
 func (w *walker) failed(n int, out plan.Outcome, cut bool, did func(int) bool) {
 	it := w.p.Node(n)
 	e := plan.Event{Type: plan.ApplyError, Lane: it.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action,
 		Elapsed: out.Elapsed, Line: out.Err.Error()}
-	skipped := slices.DeleteFunc(w.s.Finish(n, false), did)
+	var skipped []int
+	if w.s.Todo(n) { // false if an earlier item failed its verification
+		skipped = slices.DeleteFunc(w.s.Finish(n, false), did)
+	}
 	w.res.Failed++
 	if cut {
 		e.Line = "interrupted: the next plan shows what was done"
@@ -91,14 +94,20 @@ func (r batchResult) outcome(i int) plan.Outcome {
 	return out
 }
 
-// did reports whether a node is among those of the batch that were done.
+// did reports whether a node of the batch has an outcome of its own. Items are verified after their batch, so one that
+// needs an unverified item has run, and may need its way back.
 func (r batchResult) did(n int) bool {
 	i := slices.Index(r.b.Nodes, n)
 	if i < 0 {
 		return false
 	}
 	out := r.outcome(i)
-	return !out.Skipped && out.Err == nil
+	if out.Skipped || r.err != nil {
+		return false
+	}
+	afterUnverified := slices.ContainsFunc(r.verdicts[:i], func(why string) bool { return why != "" })
+	failedItself := r.verdicts[i] == ""
+	return out.Err == nil || failedItself && afterUnverified
 }
 
 func (w *walker) succeeded(n int, out plan.Outcome, after plan.Facts) {
