@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -150,7 +151,8 @@ func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
 	case version != "" && version != now.Version:
 		old, err := r.App.Revision(f.Ask, version)
 		if err == nil && before.Exists && version != before.Version && !before.Interrupted {
-			err = checkUnplanned(before.Deltas, stateOf(old, f.Input).Deltas, stateOf(old, failed).Deltas)
+			err = cmp.Or(checkUnplanned(before.Deltas, stateOf(old, f.Input).Deltas, stateOf(old, failed).Deltas),
+				checkLosses(r.App, old, f.Input))
 		}
 		if err != nil {
 			out.problem = err.Error() + "."
@@ -180,8 +182,25 @@ func checkUnplanned(planned, fromStart, fromFailure []plan.Delta) error {
 	if fields == nil {
 		return nil
 	}
-	return fmt.Errorf("it would also undo %s, which the plan didn't change. Correct the block, "+
-		"or review the earlier version with clusterform app rollback", diag.Listed(fields, 5))
+	return fmt.Errorf("it would also undo %s, which the plan didn't change. %s", diag.Listed(fields, 5), reviewRemedy)
+}
+
+const reviewRemedy = "Correct the block, or review the earlier version with clusterform app rollback"
+
+// checkLosses rejects such a way back if it needs a consent that the plan didn't. That finds the loss of a part of a
+// setting that the plan has changed, such as one of several volumes.
+func checkLosses(planned, old App, start plan.Input) error {
+	effects := func(to App) []plan.Effect {
+		s := Resource{App: to}.State(start)
+		return slices.Concat(s.Effects, s.Consequences.Effects)
+	}
+	shown := effects(planned)
+	for _, e := range effects(old) {
+		if e.Needs != "" && !slices.ContainsFunc(shown, e.Equal) {
+			return fmt.Errorf("it %s. The plan didn't name that. %s", e, reviewRemedy)
+		}
+	}
+	return nil
 }
 
 // lastGood returns the version that an app goes back to, "" for none. Tasks may be unhealthy for other

@@ -63,3 +63,29 @@ func TestRollbackKeepsWhatThePlanKept(t *testing.T) {
 		}
 	}
 }
+
+// The plan changes the list of volumes, of which one is newer than the last healthy version.
+func TestRollbackKeepsAVolumeThatThePlanKept(t *testing.T) {
+	e := captured(t)
+	service := e.service("plain")
+	deploy := func(a App) {
+		before := e.state(a, plan.Input{})
+		service["Spec"] = sent(t, e.move(a, app.Deploy, before, steps.Turn{}))
+		e.move(a, app.Deploy, before, steps.Turn{Sent: 1})
+	}
+	healthy := strings.Replace(plain, `team = "a"`, `team = "b"`, 1)
+	deploy(declare(t, healthy))
+	const data, logs = `volume "/data" { host = "/srv/data" }` + "\n", `volume "/logs" { host = "/srv/logs" }` + "\n"
+	set(service, "Spec."+mounts, get(declare(t, healthy+data).spec(), mounts))
+	set(service, "UpdateStatus.State", "paused")
+
+	repair := declare(t, healthy+data+logs)
+	before, _ := e.ask(repair.Queries()...)
+	deploy(repair)
+	failure := &plan.Failure{Input: plan.Input{Facts: before}, Ask: e.ask}
+	back := app.Resource{App: repair}.Return(plan.Snapshot{Failure: failure})
+	now, _ := e.ask(back.Queries()...)
+	if c := back.Diff(plan.Input{Facts: now}); c.IsChange() || !strings.Contains(fmt.Sprint(c.Refusal), "/srv/data") {
+		t.Errorf("%s, %v", c.Action, c.Refusal)
+	}
+}
