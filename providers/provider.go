@@ -13,6 +13,8 @@ package providers
 import (
 	"fmt"
 	"net/netip"
+	"slices"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -158,6 +160,27 @@ type Host struct {
 	// "" means the directory of this configuration.
 	External bool
 	Dir      string
+	// Aliases are from Expansion.Aliases. They are complete only after the evaluation.
+	Aliases []string
+}
+
+// Names returns all names and addresses under which the host is known, in lower case. Those of its daemons come first.
+func (h *Host) Names() []string {
+	return Map(slices.Concat(h.Aliases, []string{h.Address, h.Name}), strings.ToLower)
+}
+
+// Is reports whether the host is known under a name or an address.
+func (h *Host) Is(name string) bool {
+	return name != "" && slices.Contains(h.Names(), strings.ToLower(name))
+}
+
+// IP returns the address that other hosts see, "" if the configuration doesn't tell.
+func (h *Host) IP() string {
+	ip, _ := First(h.Names(), func(name string) bool {
+		_, err := netip.ParseAddr(name)
+		return err == nil
+	})
+	return ip
 }
 
 // SSH are the connection settings of an ssh block, or of a host block over it.
@@ -196,6 +219,8 @@ type Expansion struct {
 	// Handle is Go data for blocks that refer to this one. Together with errors it lets these
 	// blocks be checked too: nothing else of the expansion is used then but its attributes.
 	Handle any
+	// Aliases has, by host, the names and addresses under which the daemons of the block are known.
+	Aliases map[string][]string
 	// API, when not nil, makes the block a lane that has its address as a name; see plan.Desired.APIs.
 	API any
 	// Gone makes what cleans up after a host that was forgotten; may be nil.

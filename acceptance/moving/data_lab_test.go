@@ -32,6 +32,7 @@ mesos "prod" {
   version   = %q
   source    = package_source.mesos
   zookeeper = zookeeper.main
+  hostnames = { a1 = "agent.lab.test" } # Marathon knows only this name
   masters { hosts = host.m1 }
   agents "default" {
     hosts          = host.a1
@@ -99,6 +100,9 @@ func newDataLab(t *testing.T, platform string) dataLab {
 		"mesos.cf.hcl":  fmt.Sprintf(dataMesosHCL, mesos.File, marathon, mesos.Version),
 		"target.cf.hcl": kubetest.NodeLocals(registry) + target})
 	l := dataLab{&kubetest.Cluster{T: t, S: s, Dir: dir, Registry: registry}, platform + ".main"}
+	for _, host := range []string{"m1", "a1"} {
+		l.on(host, "echo "+suite.Address(t, s, "a1")+" agent.lab.test >>/etc/hosts")
+	}
 	l.apply()
 	return l
 }

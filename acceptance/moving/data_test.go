@@ -74,8 +74,10 @@ func TestAcceptanceDataToSwarm(t *testing.T) {
 	l.on("w1", "umount /srv")
 	l.on("a1", addUnnamedVolume)
 	l.wantPlan(7, "the unnamed volume at /pgdata/more")
-	l.on("a1", "docker rm -fv mesos-twin")
-	l.wantPlan(0, `copies the volume /uploads: 5\d MB`, `leaves behind \S+shop_db#data#\S+ on a1`, "downtime")
+	l.on("a1", "docker rm -fv mesos-twin && echo search marathon.mesos >>/etc/resolv.conf")
+	l.wantPlan(0, `copies the volume /uploads: 5\d MB`, `leaves behind \S+shop_db#data#\S+ on a1`, "downtime",
+		"a1 searches marathon.mesos")
+	l.on("a1", `sed -i '$d' /etc/resolv.conf`)
 
 	t.Log("the move is killed, and given up")
 	l.killAt(`^copy /uploads while .*%`)

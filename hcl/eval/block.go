@@ -253,6 +253,11 @@ func (b *blockRun) adopt(in instance, addr plan.Addr, x providers.Expansion) {
 		}
 	}
 	r.groups = append(r.groups, x.Groups...)
+	for name, aliases := range x.Aliases {
+		if h := r.hosts[name]; h != nil {
+			h.Aliases = append(h.Aliases, aliases...)
+		}
+	}
 	if x.API != nil {
 		if r.apis == nil {
 			r.apis = map[string]any{}

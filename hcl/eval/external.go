@@ -73,7 +73,8 @@ func (s *scope) withoutResources(addr plan.Addr, x providers.Expansion) provider
 			s.run.reached = append(s.run.reached, p.Reach(x.Handle)...)
 		}
 	}
-	return providers.Expansion{Handle: x.Handle, Exports: x.Exports, Deferred: x.Deferred, API: x.API}
+	return providers.Expansion{Handle: x.Handle, Exports: x.Exports, Deferred: x.Deferred, API: x.API,
+		Aliases: x.Aliases}
 }
 
 // Members are the sorted names of the hosts that a plan reads: those of this configuration, and those

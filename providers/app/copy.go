@@ -295,7 +295,7 @@ func (sh *shipment) locate(v Volume, recorded transfer.Place) (transfer.Place, e
 	}
 	sh.host = names
 	matches := providers.Filter(slices.Sorted(maps.Keys(hosts)), func(name string) bool {
-		return slices.Contains(names, name) || slices.Contains(names, hosts[name].Address)
+		return slices.ContainsFunc(names, hosts[name].Is)
 	})
 	if len(matches) != 1 {
 		return transfer.Place{}, fmt.Errorf("%s runs on %s. Declare exactly one host with that name or address",

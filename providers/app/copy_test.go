@@ -23,12 +23,13 @@ type relocation struct {
 	copiesNothing          bool
 	start                  Start
 	neighbour              Mount
+	agent                  string            // the name of a1 in Mesos
 	prints                 map[string]string // by host and command of package transfer
 }
 
 func newRelocation() *relocation {
-	return &relocation{source: 1, stage: "vacant", record: "\n", free: 1100, old: State{Asked: true, Exists: true,
-		Instances: 1, Running: 1, Mounts: []Mount{{Path: "/data", Host: "/srv/db"}}}}
+	return &relocation{source: 1, stage: "vacant", record: "\n", free: 1100, agent: "a1", old: State{Asked: true,
+		Exists: true, Instances: 1, Running: 1, Mounts: []Mount{{Path: "/data", Host: "/srv/db"}}}}
 }
 
 func (w *relocation) Compare(plan.Input) State           { return w.old }
@@ -47,13 +48,13 @@ func (w *relocation) Neighbours(Ask, []string) (map[string][]Mount, error) {
 	return map[string][]Mount{"/backup": {w.neighbour}}, nil
 }
 
-func (w *relocation) Starts(string) Start               { return w.start }
-func (*relocation) Tasks(Ask, bool) ([]Instance, error) { return []Instance{{Host: "a1"}}, nil }
+func (w *relocation) Starts(string) Start                 { return w.start }
+func (w *relocation) Tasks(Ask, bool) ([]Instance, error) { return []Instance{{Host: w.agent}}, nil }
 
 // plan returns the change of the new app.
 func (w *relocation) plan() plan.Change {
 	set := func(v string) providers.Attr[string] { return providers.Attr[string]{V: v, Set: true} }
-	hosts := map[string]*providers.Host{"a1": {Name: "a1"}, "w1": {Name: "w1"}}
+	hosts := map[string]*providers.Host{"a1": {Name: "a1", Aliases: []string{"agent.lan"}}, "w1": {Name: "w1"}}
 	next := Resource{App: w, managed: managed{id: "swarm.main:db", written: &declaration{platform: w}}}
 	next.written.in.World = &providers.World{Hosts: hosts}
 	next.node = hosts["w1"]
@@ -71,7 +72,7 @@ func (w *relocation) plan() plan.Change {
 	maps.Copy(answers, w.prints)
 	deploy := plan.Change{Action: plan.Create, Ops: []plan.Operation{steps.Call{What: "deploy db"}}}
 	for {
-		c := next.withSearchDomains(next.withData(deploy, in, State{Asked: true, Exists: w.started}), in)
+		c := next.withAgentNotes(next.withData(deploy, in, State{Asked: true, Exists: w.started}), in)
 		if w.copiesNothing && len(c.Wants) == 0 {
 			c.Wants = map[string][]plan.Query{}
 			for _, finder := range removal.Spec.Diff(plan.Input{Successor: next}).Finders {
@@ -317,6 +318,17 @@ func TestLostSearchDomainsAreNamed(t *testing.T) {
 		w.prints = map[string]string{"a1 grep": line}
 		if notes := fmt.Sprint(w.plan().Notes); strings.Contains(notes, "a1 searches") != want {
 			t.Errorf("%q: %s", line, notes)
+		}
+	}
+}
+
+func TestAgentWithAnotherName(t *testing.T) {
+	for agent, want := range map[string]string{"AGENT.lan": "a1 searches", "a2": "no declared host has the name a2"} {
+		w := newRelocation()
+		w.agent, w.prints = agent, map[string]string{"a1 grep": "search marathon.mesos"}
+		notes := fmt.Sprint(w.plan().Notes)
+		if !strings.Contains(notes, want) || strings.Contains(notes, "no declared host") != (agent == "a2") {
+			t.Errorf("%s: %s", agent, notes)
 		}
 	}
 }

@@ -35,10 +35,6 @@ func (d *declaration) ownTexts() []text {
 	return d.texts(t)
 }
 
-func isHost(h *providers.Host, name string) bool {
-	return strings.EqualFold(h.Address, name) || strings.EqualFold(h.Name, name)
-}
-
 // limitedRoute is a route that admits only some networks.
 type limitedRoute struct {
 	app             plan.Addr
@@ -100,7 +96,7 @@ func (p party) nameHostPorts(t text, moving map[int][]plan.Addr) {
 		port, _ := strconv.Atoi(m[2])
 		for _, callee := range moving[port] {
 			hosts := slices.Collect(maps.Values(p.written.in.World.Hosts))
-			if slices.ContainsFunc(hosts, func(h *providers.Host) bool { return isHost(h, m[1]) }) {
+			if slices.ContainsFunc(hosts, func(h *providers.Host) bool { return h.Is(m[1]) }) {
 				p.add(Setting{Name: fmt.Sprintf("%s, for port %d of %s", t.name, port, callee), At: t.at, Fit: Differs,
 					Says: "It has the address of a host with the fixed port of an app. That ends when the app " +
 						"leaves the host. Use the app's name in DNS, or a route with listen."})
@@ -162,7 +158,7 @@ func (sh *shipment) portsOn(host string, old origin) []int {
 	endpoints, _ := old.App.Endpoints(sh.ask(old.lane)) // the plan names the hosts that it couldn't check
 	for _, e := range endpoints {
 		name, digits, _ := net.SplitHostPort(e.Address)
-		if port, err := strconv.Atoi(digits); err == nil && isHost(sh.written.in.World.Hosts[host], name) {
+		if port, err := strconv.Atoi(digits); err == nil && sh.written.in.World.Hosts[host].Is(name) {
 			ports = append(ports, port)
 		}
 	}
@@ -182,7 +178,7 @@ func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects [
 			Detail: "it has the address of this app on " + host + ", which ends with the move",
 			Remedy: "First call a declared port of the app, by its name in DNS or by a route with listen."}
 		switch stays := f.onMesos && f.of != h.next.written.in.Addr; {
-		case has(strings.ToLower(declared.Name), strings.ToLower(declared.Address)),
+		case has(declared.Names()...),
 			stays && (has(hostVariables...) || has(bridgeNames...)):
 			effects = append(effects, e)
 		case stays && has(loopbackNames...):
@@ -231,7 +227,7 @@ func withAssignments(texts []text) []text {
 func (c caller) refusedCalls(q *plan.Inquiry) (effects []plan.Effect) {
 	routes := q.Once("limited routes", func() any { return limitedRoutes(Callees(q.Declared)) }).([]limitedRoute)
 	for _, r := range routes {
-		admits := func(host string) bool { return table.Admits(r.networks, c.in.World.Hosts[host].Address) }
+		admits := func(host string) bool { return table.Admits(r.networks, c.in.World.Hosts[host].IP()) }
 		refused := slices.DeleteFunc(slices.Clone(c.after), admits)
 		if r.app == c.in.Addr || len(refused) == 0 || !slices.ContainsFunc(c.before, admits) {
 			continue

@@ -20,8 +20,8 @@ func (p placedOn) Hosts(*plan.Inquiry, string) []string { return []string{p.host
 
 func TestMoveBreaksCallsThatDependOnHosts(t *testing.T) {
 	world := &providers.World{Hosts: map[string]*providers.Host{
-		"a1": {Name: "a1", Address: "10.0.0.1"},
-		"w1": {Name: "w1", Address: "10.0.0.2"},
+		"a1": {Name: "a1", Address: "10.0.0.1", Aliases: []string{"Agent.example.com"}},
+		"w1": {Name: "w1", Address: "w1.example.com", Aliases: []string{"10.0.0.2"}},
 		"w2": {Name: "w2", Address: "10.0.1.2"},
 	}}
 	declare := func(address plan.Addr, host, command string) Resource {
@@ -38,6 +38,7 @@ func TestMoveBreaksCallsThatDependOnHosts(t *testing.T) {
 		{"w2", "lb:82", "10.0.0.2:31080", ""},
 		{"w2", "lb:81", "", "breaks its calls to app.other in command"},
 		{"w1", "", "http://10.0.0.1:31080/", "breaks command of app.other"},
+		{"w1", "", "agent.example.com:31080", "breaks command of app.other"},
 		{"w1", "$HOST:31080", "send ${HOST}:31080", "breaks command of app.other"},
 		{"w1", "", "export LOG_HOST=$HOST LOG_PORT=31080; send", "breaks env.LOG_HOST of app.other"},
 		{"a1", "", "a1:31080", ""},

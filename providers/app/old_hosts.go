@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -26,8 +27,9 @@ func (r Resource) start() Start {
 	return Start{}
 }
 
-// withSearchDomains notes the search domains that a moving app leaves on its agents. It skips unreadable hosts.
-func (r Resource) withSearchDomains(c plan.Change, in plan.Input) plan.Change {
+// withAgentNotes notes the search domains that a moving app leaves on its agents, and the agents that aren't declared.
+// It skips unreadable hosts.
+func (r Resource) withAgentNotes(c plan.Change, in plan.Input) plan.Change {
 	if c.Action != plan.Create || r.written == nil || len(c.Wants) > 0 {
 		return c
 	}
@@ -38,6 +40,7 @@ func (r Resource) withSearchDomains(c plan.Change, in plan.Input) plan.Change {
 				sh.checkSearchDomains(host)
 			}
 		}
+		sh.checkUndeclared(old)
 	}
 	c.Notes = append(c.Notes, sh.notes...)
 	if len(sh.wants) > 0 {
@@ -112,18 +115,44 @@ func (r Resource) oldSides(q *plan.Inquiry, origins []origin) []origin {
 	return origins
 }
 
-// tasksOf returns one task for each declared host that runs an old app, if it leaves a platform of Mesos.
-func (sh *shipment) tasksOf(old origin) map[string]Instance {
+// leavingTasks returns one task of an old app by the name of each of its agents, if it leaves a platform of Mesos.
+func (sh *shipment) leavingTasks(old origin) map[string]Instance {
 	if _, isSource := old.App.(Source); !isSource || platformOf(old.id) == platformOf(sh.id) {
 		return nil
 	}
-	found := map[string]Instance{}
+	byAgent := map[string]Instance{}
 	tasks, _ := old.App.Tasks(sh.ask(old.lane), false) // its removal reports an unreadable platform
+	for _, t := range slices.Backward(tasks) {
+		byAgent[strings.ToLower(t.Host)] = t
+	}
+	return byAgent
+}
+
+// tasksOf is like leavingTasks, by the names of declared hosts.
+func (sh *shipment) tasksOf(old origin) map[string]Instance {
+	byAgent := sh.leavingTasks(old)
+	if len(byAgent) == 0 {
+		return nil
+	}
+	found := map[string]Instance{}
 	for name, host := range sh.written.in.World.Hosts {
-		runsThere := func(t Instance) bool { return t.Host == name || t.Host == host.Address }
-		if at := slices.IndexFunc(tasks, runsThere); at >= 0 {
-			found[name] = tasks[at]
+		for _, agent := range host.Names() {
+			if t, runsThere := byAgent[agent]; runsThere {
+				found[name] = t
+			}
 		}
 	}
 	return found
+}
+
+// checkUndeclared notes the agents of an old app that the plan can't read.
+func (sh *shipment) checkUndeclared(old origin) {
+	agents := sh.leavingTasks(old)
+	for _, t := range sh.tasksOf(old) {
+		delete(agents, strings.ToLower(t.Host))
+	}
+	if len(agents) > 0 {
+		sh.notes = append(sh.notes, fmt.Sprintf("no declared host has the name %s, so the plan can't check the "+
+			"ports, volumes and files of the old tasks there", diag.Listed(slices.Sorted(maps.Keys(agents)), 3)))
+	}
 }

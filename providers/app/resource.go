@@ -167,7 +167,7 @@ func (r Resource) Diff(in plan.Input) plan.Change {
 		return s.locate(r.removal(in, s))
 	}
 	s := r.State(in)
-	return s.locate(r.withSearchDomains(r.withData(r.decide(in, s), in, s), in))
+	return s.locate(r.withAgentNotes(r.withData(r.decide(in, s), in, s), in))
 }
 
 // locate adds the id of the platform to a change.

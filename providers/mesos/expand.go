@@ -106,6 +106,7 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 	}
 	x.Sequence = c.sequence(&x)
 	x.Gone = c.gone()
+	x.Aliases = c.Aliases()
 	h := &Handle{Name: string(in.Addr), ZK: c.Election.ZK, Ready: c.mastersReady(), Restarted: c.mastersRestarted(),
 		Masters: providers.Map(c.Masters.Nodes, c.URL), cluster: c.Cluster, apps: c.apps}
 	h.limits = state.NewLimits(c.RunningLeader(), release.QuotaLimits.In(c.Version), b.Parts)

@@ -126,6 +126,10 @@ func expand(in *providers.Instance, b *block) (providers.Expansion, diag.List) {
 	engine := r.engine(s)
 	policy, ds := b.Rollout.Policy(in.World, workers, "worker")
 	x := providers.Expansion{Handle: s, Exports: map[string]cty.Value{"name": cty.StringVal(in.Label)}}
+	x.Aliases = map[string][]string{}
+	for _, n := range s.Nodes {
+		x.Aliases[n.Name] = []string{n.Address}
+	}
 	if ds = append(r.ds, ds...); !ds.HasErrors() {
 		s.socket = engine.API()
 		s.describe(in, &x, engine, policy)

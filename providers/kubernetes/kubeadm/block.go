@@ -147,7 +147,12 @@ func (b *Block) Expand(in *providers.Instance) (*Cluster, providers.Expansion, d
 	if r.take(ds); r.ds.HasErrors() {
 		return nil, providers.Expansion{}, r.ds
 	}
-	return c, c.describe(in, policy), r.ds
+	x := c.describe(in, policy)
+	x.Aliases = map[string][]string{}
+	for _, n := range c.Nodes {
+		x.Aliases[n.Host] = []string{n.Address}
+	}
+	return c, x, r.ds
 }
 
 // nodes reads the hosts, and returns those that are only workers.

@@ -49,7 +49,7 @@ func (a App) Compare(in plan.Input) app.State {
 	s.Consequences.Finders = append(s.Consequences.Finders, a.secondWriters(in, present, next)...)
 	s.Consequences.Finders = append(s.Consequences.Finders, newHostPorts{a.workload, present, next})
 	if v.main == nil && a.expected != nil {
-		s.Consequences.Finders = append(s.Consequences.Finders, missingPaths{a.claim, a.expected, next, s.Replacing})
+		s.Consequences.Finders = append(s.Consequences.Finders, missingPaths{a.workload, next, s.Replacing})
 	}
 	if v.main == nil && a.onlyPods {
 		s.Notes = append(s.Notes, "a route restricts access to it, so its SRV records have the addresses of pods; "+

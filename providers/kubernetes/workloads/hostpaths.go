@@ -3,6 +3,7 @@ package workloads
 import (
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -24,34 +25,55 @@ var _ app.Placer = App{}
 
 // Hosts implements app.Placer.
 func (w workload) Hosts(q *plan.Inquiry, lane string) []string {
-	return hostsFor(q, lane, templateOf(w.definition().Objects[0]))
+	return w.hostsFor(q, lane, templateOf(w.definition().Objects[0]))
 }
 
 // hostsFor returns the declared hosts that are nodes, and admit a pod.
-func hostsFor(q *plan.Inquiry, lane string, pod object) (hosts []string) {
+func (w workload) hostsFor(q *plan.Inquiry, lane string, pod object) (hosts []string) {
 	f, _ := q.Facts(lane, allNodes)
 	nodes, _ := allNodes.In(f)
+	byName := q.Once("hosts by their names", func() any { return hostsByName(w.hosts) }).(map[string]string)
 	for _, node := range nodes.All() {
-		if host := node.Label(hostnameLabel); slices.Contains(q.Hosts, host) && kubernetes.Admits(node, pod) {
-			hosts = append(hosts, host)
+		name, _ := providers.First(namesOf(node), func(name string) bool { return byName[name] != "" })
+		if slices.Contains(q.Hosts, byName[name]) && kubernetes.Admits(node, pod) {
+			hosts = append(hosts, byName[name])
 		}
 	}
 	return hosts
 }
 
+// hostsByName maps names and addresses to hosts. A host's own name wins over that of another host's daemon.
+func hostsByName(hosts map[string]*providers.Host) map[string]string {
+	byName := map[string]string{}
+	for _, h := range hosts {
+		for _, name := range h.Names() {
+			byName[name] = max(byName[name], h.Name)
+		}
+	}
+	for name := range hosts {
+		byName[strings.ToLower(name)] = name
+	}
+	return byName
+}
+
+// namesOf returns the names and addresses of a node.
+func namesOf(node object) []string {
+	addresses := providers.Map(node.Items("status.addresses"), func(a object) string { return a.Text("address") })
+	return append([]string{node.Label(hostnameLabel), node.Name()}, addresses...)
+}
+
 // missingPaths finds the expected paths of a new workload that its nodes lack. The container runtime makes an empty
 // directory there, and the pod starts.
 type missingPaths struct {
-	claim    string
-	paths    []string
+	workload
 	pod      object
 	replaces bool // another workload, which has the files
 }
 
 // Effects implements plan.EffectFinder. It reads only the nodes that are declared hosts.
 func (m missingPaths) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	hosts := hostsFor(q, lane, m.pod)
-	for _, source := range m.paths {
+	hosts := m.hostsFor(q, lane, m.pod)
+	for _, source := range m.expected {
 		lacking := providers.Filter(hosts, func(host string) bool { return lacks(q, host, source) })
 		e := plan.Effect{Kind: plan.Breaks, Object: "the mount of " + source,
 			Detail: "the path is missing on " + diag.Listed(lacking, 5) + ", where a pod gets an empty directory",

@@ -31,7 +31,7 @@ func (j Job) Queries() []plan.Query { return append(j.workload.Queries(), j.all(
 func (j Job) Compare(in plan.Input) app.State {
 	s, v := j.compare(in)
 	if v.main == nil && j.expected != nil {
-		missing := missingPaths{j.claim, j.expected, templateOf(v.wantMain), len(in.Predecessors) > 0}
+		missing := missingPaths{j.workload, templateOf(v.wantMain), len(in.Predecessors) > 0}
 		s.Consequences.Finders = append(s.Consequences.Finders, missing)
 	}
 	for _, r := range slices.Backward(j.runs(in.Facts, j.all(jobKind))) {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -15,7 +16,8 @@ func TestHostPortOfAnotherProgramNeedsConsent(t *testing.T) {
 		"k1": {daemon.Listeners("").Key(): steps.OutputFact{Stdout: []byte("00000000:1F90\n")}},
 	}}
 	for port, want := range map[int]int{8080: 1, 8081: 0} {
-		got := newHostPorts{next: podWithHostPort(port)}.Effects(q, "k")
+		w := workload{hosts: map[string]*providers.Host{"k1": {Name: "k1"}}}
+		got := newHostPorts{workload: w, next: podWithHostPort(port)}.Effects(q, "k")
 		if len(got) != want || want > 0 && got[0].Needs != plan.AllowInUse {
 			t.Errorf("port %d: got %v", port, got)
 		}

@@ -62,7 +62,7 @@ func (n newHostPorts) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if services.Unread {
 		services, _ = near.In(f)
 	}
-	return append(n.hiddenPorts(services, added), hiddenListeners(q, lane, n.next, added)...)
+	return append(n.hiddenPorts(services, added), n.hiddenListeners(q, lane, added)...)
 }
 
 // avoidingHostPorts returns the move that gives up a new node port which is a declared host port. The Service of a new

@@ -72,14 +72,16 @@ func TestMissingPathsOfNodes(t *testing.T) {
 	if !slices.Equal(paths, []string{"/srv/site", "/nfs"}) {
 		t.Fatalf("expects %v", paths)
 	}
-	node := kube.Ref{Name: "w1"}.New()
-	node.Make("metadata.labels")[hostnameLabel] = "w1"
+	// The nodes of a cloud have other names than their hosts.
+	node := kube.Ref{Name: "ip-10-0-0-5.internal"}.New()
+	node.Add("status.addresses", object{"type": "InternalIP", "address": "10.0.0.5"})
+	w := workload{expected: paths, hosts: map[string]*providers.Host{"w1": {Name: "w1", Address: "10.0.0.5"}}}
 	q := &plan.Inquiry{Hosts: []string{"w1"}, Known: map[string]plan.Facts{
 		"k": {allNodes.Key(): listOf(node)},
 		"w1": {steps.File{Path: "/srv/site"}.Key(): steps.FileFact{Kind: steps.Absent},
 			steps.File{Path: "/nfs"}.Key(): steps.FileFact{Kind: steps.Dir}}}}
 	for replaces, needs := range map[bool]string{true: plan.AllowInUse, false: ""} {
-		got := missingPaths{"", paths, object{}, replaces}.Effects(q, "k")
+		got := missingPaths{w, object{}, replaces}.Effects(q, "k")
 		if len(got) != 1 || got[0].Object != "the mount of /srv/site" || got[0].Needs != needs {
 			t.Errorf("replaces an app: %v: got %+v", replaces, got)
 		}

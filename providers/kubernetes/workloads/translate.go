@@ -55,6 +55,7 @@ func begin(in *providers.Instance, own any, pod *Pod, name word, c *kubernetes.C
 		}
 	}
 	w.b, w.kind, w.namespace, w.timeout = *pod, in.Type, pod.Namespace.Or(c.Namespace), app.Deadline
+	w.hosts = in.World.Hosts
 	w.b.FetchImage.V = pod.FetchImage.Or(c.FetchImage)
 	w.ds = append(w.ds, kubernetes.CheckNamespace(pod.Namespace)...)
 	if w.name = dashed(w.id); w.name != "" && unicode.IsDigit(rune(w.name[0])) {

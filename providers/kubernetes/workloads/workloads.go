@@ -129,6 +129,7 @@ type workload struct {
 	movable         []string    // directories of nodes whose volume blocks set data
 	disposable      []string    // mount points
 	instances       int         // of an app; -1 if they aren't declared
+	hosts           map[string]*providers.Host
 	timeout         time.Duration
 	restores        string // the version that the definition was copied from, "" for a declared one
 }

@@ -54,6 +54,17 @@ func (n Node) Reached(f settings.Flags) (ip, port string) {
 	return cmp.Or(f["advertise_ip"].Value, n.IP), cmp.Or(f["advertise_port"].Value, strconv.Itoa(n.Port))
 }
 
+// Aliases returns the addresses and names of the agents by their hosts. Frameworks know hosts only by these.
+func (c *Cluster) Aliases() map[string][]string {
+	aliases := map[string][]string{}
+	for _, g := range c.Groups {
+		for _, n := range g.Nodes {
+			aliases[n.Host.Name] = []string{n.IP, n.Hostname}
+		}
+	}
+	return aliases
+}
+
 func pick(hosts providers.Attr[providers.Hosts], in *providers.Instance, b *Block, port int, what string) ([]Node, diag.List) {
 	var ds diag.List
 	var out []Node
