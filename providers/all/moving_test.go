@@ -322,6 +322,20 @@ func TestReportNamesTheFilesOfAJob(t *testing.T) {
 	}
 }
 
+// The scripts of an image may use the sandbox, although the definition doesn't show it.
+func TestJobKeepsItsSandbox(t *testing.T) {
+	const def = `{"name": "sum", "command": "sum", "schedule": "R/2020-03-01T02:30:00Z/P1D", "container": {"image": "a"}}`
+	exported, ds := export(mustEvaluate(t, fmt.Sprintf(`job "sum" {
+		platform = kubernetes.main
+		chronos { json = %q }
+	}`, def)), "kubernetes")
+	for _, want := range []string{"name: MESOS_SANDBOX", "mountPath: /mnt/mesos/sandbox"} {
+		if ds.HasErrors() || !strings.Contains(exported, want) {
+			t.Errorf("the export lacks %q: %v\n%s", want, ds, exported)
+		}
+	}
+}
+
 func TestLoginThatIsNotAnArchive(t *testing.T) {
 	const def = `{"container": {"docker": {"image": "a"}}, "uris": ["file:///root/.dockercfg"]}`
 	report, err := app.CheckMove(mustEvaluate(t, appOn("marathon", def, "")), app.Target{To: "kubernetes"})

@@ -11,6 +11,9 @@ import (
 // Sandbox is the working directory that Mesos gives a task in a Docker container.
 const Sandbox = "/mnt/mesos/sandbox"
 
+// SandboxVariable has that path.
+const SandboxVariable = "MESOS_SANDBOX"
+
 // TaskFacts are the values of Variables that only a platform knows.
 type TaskFacts struct {
 	Name string // of the app, as declared
@@ -61,7 +64,7 @@ func (s *Spec) Variables(t TaskFacts) map[string]string {
 	env := map[string]string{
 		"MARATHON_APP_ID":           "/" + strings.Trim(t.Name, "/"),
 		"MARATHON_APP_DOCKER_IMAGE": s.Image.V.Ref,
-		"MESOS_SANDBOX":             Sandbox,
+		SandboxVariable:             Sandbox,
 	}
 	resources := map[string]float64{"CPUS": s.CPUs.V, "MEM": float64(s.Memory.V >> 20), "DISK": float64(s.Disk.V >> 20)}
 	for resource, n := range resources {

@@ -107,7 +107,7 @@ func (d *describer) program() {
 	d.Parameters("container.parameters")
 	d.command(runtime)
 	d.Sandbox("fetch", runtime)
-	d.JobEnvironment(runtime, network == "HOST")
+	d.JobEnvironment(network == "HOST")
 	for _, field := range []string{"cpus", "mem"} {
 		if _, isNumber := d.Def[field].(float64); !isNumber {
 			d.AddAs(field, app.Setting{Fit: app.Impossible, Says: "It must be a number."})

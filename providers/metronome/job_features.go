@@ -62,7 +62,7 @@ func describe(in *providers.Instance) ([]app.Setting, diag.List) {
 	d.Argument("run.ucr.image.id", "image")
 	d.Parameters("run.docker.parameters")
 	d.Sandbox("run.artifacts", runtime)
-	d.JobEnvironment(runtime, !slices.ContainsFunc(definition.Objects(run["networks"]), isOwnNetwork))
+	d.JobEnvironment(!slices.ContainsFunc(definition.Objects(run["networks"]), isOwnNetwork))
 	d.Task()
 	d.Volumes("run.volumes")
 	d.Networks("run.networks")

@@ -87,15 +87,12 @@ var ofScheduler = regexp.MustCompile(
 	`\$\{?(HOST|MESOS_TASK_ID|mesos_task_id|MARATHON_\w+|METRONOME_\w+|CHRONOS_JOB_RUN_\w+)\b`)
 
 // JobEnvironment describes what a run finds around it: its variables, and the network of its host if it is onHost. It
-// must come after Sandbox and before Task.
-func (d *Describer) JobEnvironment(r Runtime, onHost bool) {
+// must come before Task.
+func (d *Describer) JobEnvironment(onHost bool) {
 	texts := d.Texts()
-	fetches := slices.ContainsFunc(d.Settings, func(s app.Setting) bool { return s.Feature == app.Fetch })
-	if fetches || r == Bare || strings.Contains(texts, "MESOS_SANDBOX") {
-		d.Common("sandbox", func(b *providers.Body, at string) {
-			b.SetMap("env", map[string]string{"MESOS_SANDBOX": app.Sandbox}, at)
-		})
-	}
+	d.Common("sandbox", func(b *providers.Body, at string) { // the scripts of an image may use it too
+		b.SetMap("env", map[string]string{app.SandboxVariable: app.Sandbox}, at)
+	})
 	if m := ofScheduler.FindStringSubmatch(texts); m != nil && d.Strings("env")[m[1]] == "" {
 		d.AddAs(d.inRoot("cmd"), app.Setting{Fit: app.Impossible, Guess: true,
 			Says: "It uses " + m[1] + ", which runs don't get there. Set it in env."})

@@ -349,10 +349,21 @@ func (w *writer) fetch(sandbox string) {
 		"command": shell(files.Script()), "workingDir": app.Sandbox, "volumeMounts": mounts})
 }
 
+// needsSandbox reports whether the containers expect that directory. Jobs get no variables of Marathon by themselves.
+func (w *writer) needsSandbox() bool {
+	if len(w.b.Fetch.V) > 0 || w.b.Directory.V == app.Sandbox {
+		return true
+	} else if w.kind == app.Apps {
+		return w.b.Variables.Or(true)
+	}
+	namesIt := func(v object) bool { return v["name"] == app.SandboxVariable && v["value"] == app.Sandbox }
+	return slices.ContainsFunc(w.pod.Items("containers")[0].Items("env"), namesIt)
+}
+
 // template completes the pod.
 func (w *writer) template(drain time.Duration) object {
 	b, pod := w.b, w.pod
-	if b.Variables.Or(true) && w.kind == app.Apps || len(b.Fetch.V) > 0 || b.Directory.V == app.Sandbox {
+	if w.needsSandbox() {
 		var sandbox string
 		for _, c := range pod.Items("containers") {
 			for _, m := range c.Items("volumeMounts") {
