@@ -47,11 +47,10 @@ func (w workload) secondWriters(in plan.Input, present, next object) []plan.Effe
 // Effects implements plan.EffectFinder. Many logins can't list the pods of other namespaces.
 func (h secondWriter) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	near := kube.List{Kind: podKind, Namespace: h.namespace, Optional: true}
-	far := kube.List{Kind: podKind, Namespace: kube.Everywhere, Optional: true}
-	f, _ := q.Facts(lane, near, far, allNodes)
+	f, _ := q.Facts(lane, near, allPods, allNodes)
 	nodes, _ := allNodes.In(f)
 	here, _ := near.In(f)
-	everywhere, _ := far.In(f)
+	everywhere, _ := allPods.In(f)
 	for _, dir := range h.dirs {
 		overlaps := func(other string) bool {
 			a, b := path.Clean(dir)+"/", path.Clean(other)+"/"

@@ -30,9 +30,12 @@ func (j Job) Queries() []plan.Query { return append(j.workload.Queries(), j.all(
 // Compare implements app.Workload.
 func (j Job) Compare(in plan.Input) app.State {
 	s, v := j.compare(in)
+	pod, replaces := templateOf(v.wantMain), len(in.Predecessors) > 0
 	if v.main == nil && j.expected != nil {
-		missing := missingPaths{j.workload, templateOf(v.wantMain), len(in.Predecessors) > 0}
-		s.Consequences.Finders = append(s.Consequences.Finders, missing)
+		s.Consequences.Finders = append(s.Consequences.Finders, missingPaths{j.workload, pod, replaces})
+	}
+	if pod != nil && (v.main == nil || s.Replaces) {
+		s.Consequences.Finders = append(s.Consequences.Finders, pendingRuns{pod, replaces})
 	}
 	for _, r := range slices.Backward(j.runs(in.Facts, j.all(jobKind))) {
 		switch {
