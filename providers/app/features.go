@@ -109,6 +109,9 @@ const (
 	ImageCommand    = "entrypoint and command of the image"
 )
 
+// BesideFixedPort is the key of OwnAddress if only some ports of the task have a fixed number on its host.
+const BesideFixedPort = "beside a fixed port"
+
 // Setting is one thing that is declared of a workload.
 type Setting struct {
 	Name string // as the user finds it in the block

@@ -72,6 +72,14 @@ func takeUser(s app.Setting, sets func(string) bool) app.Equal {
 	return carried("", "user", func(app.Setting) any { return name })
 }
 
+func takeOwnAddress(s app.Setting, _ func(string) bool) app.Equal {
+	if s.Key == app.BesideFixedPort {
+		return impossible("It uses HOST, which is the node for an app with a fixed host port. Its other ports don't " +
+			"answer there. Give each port that it advertises a number with host.")
+	}
+	return differs("HOST is the address of the pod, which only the cluster's network reaches.")
+}
+
 func takeFiles(s app.Setting, sets func(string) bool) app.Equal {
 	row := differs("An init container puts the files into $MESOS_SANDBOX once for each pod, without a cache. " +
 		"After a crash, the command finds them as it left them: use cp instead of mv, and mkdir -p. " +
@@ -185,7 +193,7 @@ var takes = map[app.Feature]app.Equal{
 	app.Directory:     {Argument: "directory"},
 	app.HostNetwork: {Fit: app.Differs, Argument: "host_network", Says: "The pods use the network of their node, " +
 		"which many clusters forbid. An update stops each pod before its successor starts."},
-	app.OwnAddress: differs("HOST is the address of the pod, which only the cluster's network reaches."),
+	app.OwnAddress: {For: takeOwnAddress},
 	app.StoredSecret: impossible("Kubernetes has its own Secrets. Name them in env_secrets, or use sensitive " +
 		"values in env."),
 	app.ExternalVolume: impossible("Declare a PersistentVolumeClaim in a manifest, and mount it with pod_spec and " +

@@ -60,7 +60,11 @@ func (d *describer) network() {
 			"with host, so that it stays in the network of its host."})
 	}
 	if chosen && len(d.ports) > 0 && readsHost.MatchString(d.Texts()) {
-		d.AddAs("cmd", app.Setting{Feature: app.OwnAddress, Guess: true})
+		own := app.Setting{Feature: app.OwnAddress, Guess: true}
+		if slices.ContainsFunc(d.ports, func(p describedPort) bool { return p.host != 0 }) {
+			own.Key = app.BesideFixedPort
+		}
+		d.AddAs("cmd", own)
 	} else if readsHost.MatchString(d.Texts()) {
 		d.differs("cmd", hostIsAName)
 	} else if check := d.checkCommands(); readsHost.MatchString(check) && !(chosen && readsPort.MatchString(check)) {
