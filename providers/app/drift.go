@@ -29,12 +29,33 @@ func (r Resource) lostDrift(f plan.Facts, next Resource) []plan.Effect {
 	in, s := next.written.in, new(Spec)
 	_ = providers.Decode(in.Body, s) // the block has been accepted
 	fields, ok := old.Undeclared(f, Successor{next.App, &in, s})
-	if !ok {
-		return []plan.Effect{{Kind: plan.Drops, Object: "any undeclared settings of " + r.App.Name(),
-			Detail: "the plan can't compare its block with what runs on " + platformOf(r.id)}}
+	return r.dropped(r.App, fields, ok)
+}
+
+// JobComparer is a Comparer for jobs.
+type JobComparer interface {
+	Undeclared(f plan.Facts, next *providers.Instance, s *JobSpec) (fields []string, ok bool)
+}
+
+// lostDrift is that of an app. It also finds a schedule that somebody has paused.
+func (r JobResource) lostDrift(f plan.Facts, next JobResource) []plan.Effect {
+	old, compares := r.Job.(JobComparer)
+	if !compares || next.written == nil {
+		return nil
+	}
+	in, s := next.written.in, new(JobSpec)
+	_ = providers.Decode(in.Body, s) // the block has been accepted
+	fields, ok := old.Undeclared(f, &in, s)
+	return r.dropped(r.Job, fields, ok)
+}
+
+func (m managed) dropped(w Workload, fields []string, compared bool) []plan.Effect {
+	if !compared {
+		return []plan.Effect{{Kind: plan.Drops, Object: "any undeclared settings of " + w.Name(),
+			Detail: "the plan can't compare its block with what runs on " + platformOf(m.id)}}
 	}
 	return providers.Map(fields, func(field string) plan.Effect {
-		return plan.Effect{Kind: plan.Drops, Object: "the present " + field + " of " + r.App.Name(),
+		return plan.Effect{Kind: plan.Drops, Object: "the present " + field + " of " + w.Name(),
 			Detail: "its block has another value, or none"}
 	})
 }

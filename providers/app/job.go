@@ -98,6 +98,7 @@ func (r JobResource) Diff(in plan.Input) plan.Change {
 			return plan.Change{Action: plan.None, Refusal: plan.Impossible(s.Impossible)}
 		}
 		if next, _ := in.Successor.(JobResource); c.Action == plan.Delete && r.yields(in) {
+			c.Effects = append(c.Effects, r.lostDrift(in.Facts, next)...)
 			return r.handOver(c, next)
 		} else if c.Action == plan.Delete {
 			c.Why = []string{"it is no longer declared"}

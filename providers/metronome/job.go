@@ -45,6 +45,24 @@ func (h *Handle) AcceptJob(in *providers.Instance, b *app.JobSpec) (app.Job, dia
 	return j, append(w.Diags, h.tenant.CheckTasks(tasks)...)
 }
 
+var _ app.JobComparer = Job{}
+
+// Undeclared implements app.JobComparer.
+func (j Job) Undeclared(f plan.Facts, next *providers.Instance, b *app.JobSpec) (fields []string, ok bool) {
+	w := &definition.Writer{In: next, Kind: "job", Root: "run"}
+	if define(w, b); w.Diags.HasErrors() {
+		return nil, false
+	}
+	now, _, _ := j.read(f) // Compare reports why there is no answer
+	j.def, j.hidden = w.Def, w.Hidden
+	for _, d := range j.differs(now, nil) {
+		if d.Before != "" || d.Secret {
+			fields = append(fields, d.Field)
+		}
+	}
+	return fields, true
+}
+
 // Named implements app.Catalog.
 func (h *Handle) Named(name string) app.Workload { return Job{Handle: h, id: name, was: name} }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	version "github.com/hashicorp/go-version"
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -203,6 +204,26 @@ func TestForeignJobStays(t *testing.T) {
 	for owner, waits := range map[string]bool{"shop": false, "other": true} {
 		if missing := call.Next(facts(owner), steps.Turn{}).Needs; (missing != "") != waits {
 			t.Errorf("of %s when its turn comes: %q", owner, missing)
+		}
+	}
+}
+
+func TestPausedScheduleIsUndeclared(t *testing.T) {
+	const declared = `{"id": "report", "run": {"cmd": "sum"}, "schedules": [{"id": "a", "cron": "0 2 * * *"}]}`
+	in := &providers.Instance{Label: "report", World: &providers.World{}}
+	in.Body.Block("metronome", providers.Body{Attrs: map[string]providers.Value{
+		"json": {Value: cty.StringVal(declared)}}})
+	for enabled, want := range map[bool]string{true: "", false: "schedule.enabled"} {
+		var live definition.JSON
+		if err := json.Unmarshal([]byte(declared), &live); err != nil {
+			t.Fatal(err)
+		}
+		require(definition.Member(live, "run"))
+		definition.Objects(live["schedules"])[0]["enabled"] = enabled
+		j := Job{Handle: handle(), id: "report"}
+		f := plan.Facts{j.all().Key(): steps.HTTPFact{Status: 200, Body: definition.Encoded([]any{answered(live)})}}
+		if fields, ok := j.Undeclared(f, in, new(app.JobSpec)); !ok || strings.Join(fields, " ") != want {
+			t.Errorf("enabled is %v: %q, %v", enabled, fields, ok)
 		}
 	}
 }
