@@ -204,3 +204,18 @@ func TestSwitchesOfAnIngress(t *testing.T) {
 		}
 	}
 }
+
+func TestAppThatLeavesHasNoSuccessorInAnotherBlock(t *testing.T) {
+	const spec = "ports: [{port: 80}]"
+	old, next := stored(t, serviceKind, "a", "", spec), stored(t, serviceKind, "b", "", spec)
+	for leaves, want := range map[bool]int{false: 1, true: 0} {
+		q := &plan.Inquiry{Planned: []plan.Planned{
+			{Resource: &plan.Resource{Addr: "app.a"}, Replaced: leaves,
+				Change: plan.Change{Finders: []plan.EffectFinder{deletion{live: old}}}},
+			{Resource: &plan.Resource{Addr: "app.b"},
+				Change: plan.Change{Finders: []plan.EffectFinder{Transition(next, kube.DryRun{})}}}}}
+		if got := (prospect{q, ""}).successors(old); len(got) != want {
+			t.Errorf("it leaves: %v; its successors are %v", leaves, got)
+		}
+	}
+}

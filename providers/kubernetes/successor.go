@@ -63,7 +63,8 @@ func (p prospect) successors(live kube.Object) (best []planned) {
 	old, most := all.deleted[live.UID()], 0
 	shared := func(trait string) bool { return slices.Contains(old.traits, trait) }
 	for _, next := range all.created {
-		if family(next.after) != family(live) || !slices.ContainsFunc(next.traits, shared) {
+		ofStranger := old.replaced && next.addr.Block() != old.addr.Block() // its block tells its successor
+		if ofStranger || family(next.after) != family(live) || !slices.ContainsFunc(next.traits, shared) {
 			continue
 		}
 		likeness := len(providers.Filter(next.traits, shared))
