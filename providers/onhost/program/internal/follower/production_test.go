@@ -92,7 +92,7 @@ func TestTLSToTasks(t *testing.T) {
 	good, other := routeFor("web", "/web"), routeFor("other", "/web")
 	good.TaskTLS, other.TaskTLS = table.TaskTLS{CA: ca, Name: "example.com"}, table.TaskTLS{CA: ca, Name: "other.test"}
 	r.route(good, other)
-	r.want("GET http://web/", "200 a as example.com")
+	r.serves("a as example.com")
 	worker := r.worker()
 	r.platforms["old"].set(appOf("/web", secure("b")))
 	r.serves("b as example.com")
