@@ -119,6 +119,10 @@ func (r *Route) check(p Port) (ds diag.List) {
 	switch {
 	case r.Host.Set:
 		host(r.Host.At, r.Host.V)
+		if p.Protocol.V == "udp" {
+			ds = append(ds, diag.Warnf(p.Protocol.At, "Route for UDP", "Proxies connect by TCP, so the route of this "+
+				"port doesn't answer. Remove protocol or the route.")...)
+		}
 	case !r.Listen.Set || r.Path.Set || r.RedirectFrom.Set || r.HTTPSOnly.Set,
 		r.Aliases.Set || r.StripPrefix.Set || r.HSTS.Set || r.Login != nil:
 		errorf(r.Range, "Route without a host", "Set host. A route for TCP has listen instead, "+
