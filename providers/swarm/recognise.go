@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/steps"
@@ -125,6 +127,7 @@ func (s *Swarm) found(survey *providers.Survey, label string, all nodes, placed 
 		}
 	}
 	s.foundSettings(b, survey.Facts[first])
+	out.Notes = append(out.Notes, s.undeclaredOfNetworks(survey.Facts[first])...)
 	foundEngine(&out, survey, slices.Concat(hosts[roleManager], hosts[roleWorker]))
 	out.Notes = append(out.Notes, "Secrets and configs stay as they are, and apps can refer to them by name.")
 	return out
@@ -163,6 +166,35 @@ func (s *Swarm) foundSettings(b *providers.Body, f plan.Facts) {
 		b.Block("network", network, x.Name)
 	}
 }
+
+// undeclaredOfNetworks names the settings of overlay networks that no argument has.
+func (s *Swarm) undeclaredOfNetworks(f plan.Facts) (notes []string) {
+	type network struct {
+		Name, Driver        string
+		Ingress, EnableIPv6 bool
+		Labels, Options     map[string]string
+		IPAM                struct{ Config []struct{ IPRange string } }
+	}
+	list, _ := Read[[]network](f, s.List(Network))
+	for _, n := range list {
+		names := slices.AppendSeq(slices.Collect(maps.Keys(n.Options)), maps.Keys(n.Labels))
+		names = slices.DeleteFunc(names, usualOfNetwork.MatchString)
+		if ranges := n.IPAM.Config; len(ranges) > 1 || len(ranges) == 1 && ranges[0].IPRange != "" {
+			names = append(names, "ranges of addresses")
+		}
+		if n.EnableIPv6 {
+			names = append(names, "IPv6")
+		}
+		if n.Driver == "overlay" && !n.Ingress && len(names) > 0 {
+			notes = append(notes, fmt.Sprintf("The network %s has settings without an argument: %s. They stay, but "+
+				"if somebody deletes it, apply creates it without them.", n.Name, diag.Listed(providers.SortedSet(names), 8)))
+		}
+	}
+	return providers.SortedSet(notes)
+}
+
+// usualOfNetwork matches the options and labels that an argument, Docker or clusterform sets.
+var usualOfNetwork = regexp.MustCompile(`^encrypted$|\.vxlanid_list$|^com\.docker\.stack\.|^clusterform\.`)
 
 // foundEngine declares the engines if all hosts have the same package, and no Mesos cluster may
 // declare them too.
