@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
@@ -260,7 +261,7 @@ func difference(then, now census.Workload, listed bool) (kind plan.EffectKind, d
 	}
 	var parts []string
 	if now.Version != "" && then.Version != "" && now.Version != then.Version {
-		parts = append(parts, "goes back to the definition in the backup")
+		parts = append(parts, "goes back to the definition in the backup"+changedSettings(then, now))
 	}
 	missing := missingTasks(then, now)
 	staying := len(then.Tasks) - missing
@@ -274,6 +275,18 @@ func difference(then, now census.Workload, listed bool) (kind plan.EffectKind, d
 		}
 	}
 	return plan.Restarts, strings.Join(parts, ", ")
+}
+
+// changedSettings names the parts of a definition that differ in a backup, if that tells them.
+func changedSettings(then, now census.Workload) string {
+	all := slices.AppendSeq(slices.Collect(maps.Keys(then.Settings)), maps.Keys(now.Settings))
+	changed := providers.Filter(providers.SortedSet(all), func(name string) bool {
+		return then.Settings[name] != now.Settings[name]
+	})
+	if then.Settings == nil || now.Settings == nil || len(changed) == 0 {
+		return ""
+	}
+	return " (" + diag.Listed(changed, 12) + ")"
 }
 
 // missingTasks counts the tasks in the backup that no longer run after the restore.

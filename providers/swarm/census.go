@@ -52,6 +52,8 @@ func (m member) census(f plan.Facts) ([]census.Workload, error) {
 			Tasks: byService[s.ID], Constraints: append([]string{}, s.Spec.TaskTemplate.Placement.Constraints...)}
 		w.Published, w.Traefik, w.NeverRestarts = m.published(f, s.Spec), s.Spec.traefikAccess(), s.neverRestarts()
 		w.Targets = s.Spec.targets()
+		w.Networks = m.networksOf(f, s.Spec)
+		w.Settings = settingsOf(specs[i].Spec)
 		w.Storage = s.Spec.recordMounts(nodeIDs[s.ID])
 		if mode := s.Spec.Mode; mode.Replicated != nil {
 			w.Kind = census.App
@@ -64,20 +66,71 @@ func (m member) census(f plan.Facts) ([]census.Workload, error) {
 	return list, nil
 }
 
+// settingsOf returns census.Workload.Settings, under the names of Docker's API. Each variable is a part of its own.
+func settingsOf(spec json.RawMessage) map[string]string {
+	digests := map[string]string{}
+	digest := func(value []byte) string { return plan.Hash(value)[:16] }
+	var add func(object json.RawMessage)
+	add = func(object json.RawMessage) {
+		var fields map[string]json.RawMessage
+		_ = json.Unmarshal(object, &fields) // the spec has been decoded before
+		for _, name := range slices.Sorted(maps.Keys(fields)) {
+			var variables []string
+			switch value := fields[name]; {
+			case name == "TaskTemplate" || name == "ContainerSpec":
+				add(value)
+			case name == "Env" && json.Unmarshal(value, &variables) == nil:
+				for _, v := range variables {
+					name, _, _ := strings.Cut(v, "=")
+					digests["Env."+name] = digest([]byte(v))
+				}
+			default: // services and their containers both have Labels
+				digests[name] = digest(append([]byte(digests[name]), value...))
+			}
+		}
+	}
+	add(spec)
+	return digests
+}
+
+type listedNetwork struct {
+	ID, Name string
+	Internal bool
+}
+
+type networkList []listedNetwork
+
+func (l networkList) withID(id string) listedNetwork {
+	found, _ := providers.First(l, func(n listedNetwork) bool { return n.ID == id })
+	return found
+}
+
+// networksOf returns census.Workload.Networks. It leaves out the predefined ones, which the swarm doesn't list.
+func (s *Swarm) networksOf(f plan.Facts, spec ServiceSpec) []string {
+	all, _ := cached[networkList](s, "", f, s.local("/networks"))
+	joined := spec.TaskTemplate.Networks
+	if len(joined) == 0 {
+		joined = spec.Networks
+	}
+	names := []string{}
+	for _, attachment := range joined {
+		if n := all.withID(attachment.Target); n.Name != "" {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
 // hostNetworkPath tells the id by which services refer to the network host.
 const hostNetworkPath = "/networks/host?scope=swarm"
 
 // published returns census.Workload.Published.
 func (s *Swarm) published(f plan.Facts, spec ServiceSpec) (names []string) {
-	type network struct {
-		ID       string
-		Internal bool
-	}
-	host, _ := Read[network](f, s.local(hostNetworkPath)) // old engines have none
-	all, _ := cached[[]network](s, "", f, s.local("/networks"))
+	host, _ := Read[listedNetwork](f, s.local(hostNetworkPath)) // old engines have none
+	all, _ := cached[networkList](s, "", f, s.local("/networks"))
 	reachable := len(spec.TaskTemplate.Networks) == 0
 	for _, joined := range spec.TaskTemplate.Networks {
-		reachable = reachable || !slices.Contains(all, network{ID: joined.Target, Internal: true})
+		reachable = reachable || !all.withID(joined.Target).Internal
 		if joined.Target == host.ID {
 			names = append(names, "every undeclared port")
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/backupfile"
@@ -24,10 +25,12 @@ func (m member) reverts(then backupfile.Entry) (finders []plan.EffectFinder) {
 	}
 	list, recorded := then.Workloads[m.Swarm.Name]
 	if recorded {
-		finders = append(finders, newerTasks{m, then.NodeStates, list}, revertedPorts{m.Swarm, list})
+		finders = append(finders, newerTasks{m, then.NodeStates, list}, revertedPorts{m.Swarm, list},
+			revertedNetworks{m.Swarm, list})
 	}
 	return append(finders, revertedNodes{m, then.NodeStates, list}, revertedMounts{m, then.NodeStates, list},
-		newerAttachments{m.Swarm, then.NodeStates}, lostAutolock{m.Swarm}, revokedTokens{m.Swarm, then.Tokens})
+		newerAttachments{m.Swarm, then.NodeStates}, otherManagers{m}, lostAutolock{m.Swarm},
+		revokedTokens{m.Swarm, then.Tokens})
 }
 
 // askObjectLists asks one manager, because the others may be gone.
@@ -269,6 +272,24 @@ func (r revokedTokens) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 		}
 	}
 	return effects
+}
+
+// otherManagers finds the managers that still run. The restored one would join them, and take their data.
+type otherManagers struct{ m member }
+
+// Effects implements plan.EffectFinder.
+func (o otherManagers) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	f, _ := q.Facts(lane, o.m.local("/nodes"), o.m.local("/info"))
+	all, _ := Read[nodes](f, o.m.local("/nodes")) // none without a quorum
+	own, _ := o.m.engine(lane, f)
+	others := all.where(func(n node) bool { return n.reachable() && n.ID != own.Swarm.NodeID })
+	if len(others) == 0 {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.Breaks, Object: "the restore", Needs: plan.AllowInUse,
+		Detail: "the swarm has the further managers " + diag.Listed(providers.Map(others, node.name), 5) +
+			", which keep its present data, so the backup may not take effect",
+		Remedy: "First demote these managers, or switch them off permanently."}}
 }
 
 // lostAutolock finds that a restore switches autolock off. Only a backup without autolock can be restored.

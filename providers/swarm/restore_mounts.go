@@ -19,11 +19,14 @@ type mountRecord struct {
 	Labels     map[string]string `json:"labels,omitempty"`
 	Nodes      []string          `json:"nodes,omitempty"`
 	OnePerNode bool              `json:"one_per_node,omitempty"`
+	// DataDirs are by the names of their variables, and nil if they are unknown.
+	DataDirs map[string]string `json:"data_dirs,omitzero"`
 }
 
 // recordMounts returns census.Workload.Storage for a service whose tasks are on the nodes with these ids.
 func (s ServiceSpec) recordMounts(ids []string) json.RawMessage {
-	r := mountRecord{Labels: map[string]string{}, Nodes: providers.SortedSet(ids), OnePerNode: s.onePerNode()}
+	r := mountRecord{Labels: map[string]string{}, Nodes: providers.SortedSet(ids), OnePerNode: s.onePerNode(),
+		DataDirs: s.dataDirs()}
 	for _, m := range s.mounts() {
 		m.VolumeOptions.DriverConfig.Options.O = "" // may contain a password
 		r.Mounts = append(r.Mounts, m)
@@ -50,6 +53,14 @@ func (r mountRecord) update(then census.Workload, now workload) Update {
 	}
 	x, _ := providers.First(now.services, func(x service) bool { return x.Spec.Name == then.Name })
 	u.From, u.Nodes = x.Spec, providers.Map(now.tasks[x.ID], func(t task) string { return t.NodeID })
+	dirs := r.DataDirs
+	if dirs == nil {
+		dirs = x.Spec.dataDirs()
+	}
+	for name, dir := range dirs {
+		env := &u.To.TaskTemplate.ContainerSpec.Env
+		*env = append(*env, variable{name: name, dataDir: dir})
+	}
 	for _, m := range x.Spec.mounts() {
 		if m.isVolume() && m.isLocal() && x.Spec.movable(m) { // other movable mounts may be shared storage
 			u.Disposable = append(u.Disposable, path.Clean(m.Target))
@@ -85,8 +96,9 @@ func (r revertedMounts) Effects(q *plan.Inquiry, lane string) (effects []plan.Ef
 			continue // earlier releases record no mounts
 		}
 		u := record.update(then, w)
-		for _, e := range u.unmounted() {
-			e.Remedy = "After the restore, give the service its present mounts again before clients write to it."
+		for _, e := range append(u.unmounted(), u.movedDataDirs()...) {
+			e.Remedy = "After the restore, give the service its present mounts and variables again before clients " +
+				"write to it."
 			effects = append(effects, e)
 		}
 		for i, n := range after {

@@ -22,16 +22,19 @@ func TestRestoreChecksMounts(t *testing.T) {
 	db := func(volume, constraint string) string {
 		return fmt.Sprintf(`[{"ID": "s", "Spec": {"Name": "db", "Mode": {"Replicated": {"Replicas": 1}},
 			"Labels": {"clusterform.movable": "cache", "disk": "a", "login": "secret"},
-			"TaskTemplate": {"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": %q, "Target": "/data",
+			"TaskTemplate": {"ContainerSpec": {"Env": ["PGDATA=/data/a", "TOKEN=secret"],
+			"Mounts": [{"Type": "volume", "Source": %q, "Target": "/data",
 			"VolumeOptions": {"DriverConfig": {"Options": {"o": "password=secret"}}}}]},
 			"Placement": {"Constraints": [%q]}}}}]`, volume, constraint)
 	}
 	const pinned, free, removed, lost = "node.id==2", "node.id!=3", "[]", "leaves behind(data-loss)"
+	moved := strings.Replace(db("old", pinned), "/data/a", "/data/b", 1)
 	template := db("{{.Service.Labels.disk}}", pinned)
 	for name, c := range map[string]struct{ then, now, want string }{
 		"unchanged":              {db("busy", free), db("busy", free), ""},
 		"another volume":         {db("old", pinned), db("new", pinned), lost},
 		"disposable volume":      {db("old", pinned), db("cache", pinned), "leaves behind()"},
+		"another directory":      {db("old", pinned), moved, lost},
 		"same label":             {template, template, ""},
 		"another label":          {template, strings.Replace(template, `"a"`, `"b"`, 1), lost},
 		"returns anywhere":       {db("old", free), removed, lost},

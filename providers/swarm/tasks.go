@@ -84,7 +84,7 @@ type ServiceSpec struct {
 			Secrets, Configs []struct{ SecretID, ConfigID string }
 			Mounts           []mount
 			Image, Hostname  string
-			Env              []actions
+			Env              []variable
 			StopGracePeriod  time.Duration
 			Healthcheck      *struct{}
 			Labels           map[string]string

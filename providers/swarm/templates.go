@@ -1,10 +1,11 @@
 package swarm
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"regexp"
+
+	"github.com/clusterform/clusterform/providers"
 )
 
 // Swarm expands the templates in a mount when a task starts. So the same text can name other files after an update,
@@ -16,21 +17,13 @@ var (
 
 var action = regexp.MustCompile(`\{\{[^}]*\.Service\.[^}]*\}\}`)
 
-// actions are the parts of a template that refer to its service. The other text may be a secret, so it isn't kept.
-type actions string
-
-// UnmarshalText implements encoding.TextUnmarshaler.
-func (a *actions) UnmarshalText(text []byte) error {
-	*a = actions(bytes.Join(action.FindAll(text, -1), nil))
-	return nil
-}
-
 func (m mount) templateText() string { return fmt.Sprintln(m.Source, m.Target, m.storage()) }
 
 // templateText returns the templates by which a program may find its data within a mount.
 func (s ServiceSpec) templateText() string {
 	c := s.TaskTemplate.ContainerSpec
-	return fmt.Sprintln(action.FindAllString(c.Hostname, -1), c.Env)
+	ofVariables := providers.Map(c.Env, func(v variable) string { return v.actions })
+	return fmt.Sprintln(action.FindAllString(c.Hostname, -1), ofVariables)
 }
 
 // labelsIn returns the labels of its service that a template uses.

@@ -27,7 +27,7 @@ func (a App) effects(in plan.Input, s app.State, v view, want object) []plan.Eff
 	if s.Restarts {
 		return effects
 	}
-	effects = slices.Concat(effects, a.movedDataPaths(v.Spec, want), a.changedTemplates(v.Spec, want, s.Replaces))
+	effects = append(effects, a.changedTemplates(v.Spec, want, s.Replaces)...)
 	dropped := drops(normal(v.Spec), normal(want))
 	if s.Owner != "" {
 		return append(effects, withoutDelta(dropped, s.Deltas)...)
@@ -147,8 +147,7 @@ func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
 			u.Tasks = 1
 		}
 		effects = slices.Concat(effects, a.swarm.MovedPorts(in.Facts, u), a.lostProtections(v.Spec, want),
-			a.movedDataPaths(v.Spec, want), a.lostEncryption(in.Facts, v.Spec, want),
-			a.changedTemplates(v.Spec, want, true))
+			a.lostEncryption(in.Facts, v.Spec, want), a.changedTemplates(v.Spec, want, true))
 	}
 	if s.Owner == "" && !adopted(in, s) {
 		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the service " + a.name,

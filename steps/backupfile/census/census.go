@@ -37,6 +37,10 @@ type Workload struct {
 	Targets []Target `json:"targets,omitzero"`
 	// Storage says where a service of Swarm has its data, in the terms of Docker's API.
 	Storage json.RawMessage `json:"storage,omitempty"`
+	// Networks are those that a service of Swarm joins, and nil if they are unknown.
+	Networks []string `json:"networks,omitzero"`
+	// Settings has a digest of each part of its definition, by the name of that part. It may be nil.
+	Settings map[string]string `json:"settings,omitempty"`
 	// NeverRestarts says that the scheduler doesn't replace a task that has ended.
 	NeverRestarts bool `json:"never_restarts,omitempty"`
 }

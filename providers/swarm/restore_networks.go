@@ -1,0 +1,53 @@
+package swarm
+
+import (
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
+)
+
+// revertedNetworks finds the networks that services join or leave in a restore.
+type revertedNetworks struct {
+	swarm  *Swarm
+	backup []census.Workload
+}
+
+// Effects implements plan.EffectFinder.
+func (r revertedNetworks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	ask := r.swarm.local("/services")
+	f, _ := q.Facts(lane, ask, r.swarm.local("/networks"))
+	services, _ := Read[[]service](f, ask) // none without a quorum
+	for _, then := range r.backup {
+		x, exists := providers.First(services, func(x service) bool { return x.Spec.Name == then.Name })
+		if !exists || then.Networks == nil {
+			continue
+		}
+		now := r.swarm.networksOf(f, x.Spec)
+		for _, name := range then.Networks {
+			if !slices.Contains(now, name) {
+				effects = append(effects, rejoins(then.Name, name))
+			}
+		}
+		for _, name := range now {
+			if !slices.Contains(then.Networks, name) && name != DrainNetwork {
+				effects = append(effects, plan.Effect{Kind: plan.Closes,
+					Object: "the service " + then.Name + " to the network " + name,
+					Detail: "it has joined that network after the backup"})
+			}
+		}
+	}
+	return effects
+}
+
+// rejoins needs consent, because somebody may have taken a service off a network to keep its clients out.
+func rejoins(service, network string) plan.Effect {
+	e := plan.Effect{Kind: plan.Opens, Object: "the service " + service + " to the network " + network,
+		Detail: "the containers and proxies there reach all of its ports again",
+		Remedy: "After the restore, run docker service update --network-rm " + network + " " + service + "."}
+	if network != DrainNetwork && network != TasksBridge {
+		e.Needs = plan.AllowAccess
+	}
+	return e
+}

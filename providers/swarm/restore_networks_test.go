@@ -1,0 +1,47 @@
+package swarm
+
+import (
+	"fmt"
+	"maps"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+func TestRestoreChecksNetworks(t *testing.T) {
+	m, f := member{Swarm: new(Swarm)}, plan.Facts{}
+	respond(f, m.local("/nodes"), `[]`)
+	respond(f, m.local("/tasks"), `[]`)
+	respond(f, m.local("/networks"), `[{"Id": "1", "Name": "public"}, {"Id": "2", "Name": "back"}]`)
+	const on = `[{"Spec": {"Name": "admin", "TaskTemplate": {"Networks": [{"Target": %q}]}}}]`
+	respond(f, m.local("/services"), fmt.Sprintf(on, "1"))
+	backup, err := m.census(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const swapped = "opens the service admin to the network public(access) " +
+		"closes the service admin to the network back() "
+	for id, want := range map[string]string{"1": "", "2": swapped} {
+		respond(f, m.local("/services"), fmt.Sprintf(on, id))
+		got, q := "", &plan.Inquiry{Known: map[string]plan.Facts{"m1": f}}
+		for _, e := range (revertedNetworks{m.Swarm, backup}).Effects(q, "m1") {
+			got += e.Name() + "(" + e.Needs + ") "
+		}
+		if now, _ := m.census(f); got != want || maps.Equal(now[0].Settings, backup[0].Settings) != (want == "") {
+			t.Errorf("on the network %s: %q, with the settings %v", id, got, now[0].Settings)
+		}
+	}
+}
+
+func TestRestoreBesideOtherManagers(t *testing.T) {
+	for reachability, want := range map[string]int{"reachable": 1, "unreachable": 0} {
+		m, f := member{Swarm: new(Swarm)}, plan.Facts{}
+		respond(f, m.local("/info"), `{"Swarm": {"NodeID": "1"}}`)
+		respond(f, m.local("/nodes"), fmt.Sprintf(`[{"ID": "1", "ManagerStatus": {"Reachability": "reachable"}},
+			{"ID": "2", "ManagerStatus": {"Reachability": %q}}]`, reachability))
+		got := otherManagers{m}.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"m1": f}}, "m1")
+		if len(got) != want {
+			t.Errorf("the other one is %s: %v", reachability, got)
+		}
+	}
+}
