@@ -34,7 +34,8 @@ services:
   cart:
     image: ` + image + `
     command: [sh, -c, '` + serve + `']
-    environment: {CURRENCY: EUR}
+    environment: {CURRENCY: EUR, UNSET: null}
+    healthcheck: {retries: 3}
     ports: [{mode: host, published: 8092, target: 80}]
     deploy: {endpoint_mode: dnsrr}
 END`

@@ -32,6 +32,7 @@ var steps = map[string]func(*world){
 	"broken":   (*world).failAfterEditByHand,
 	"unit":     (*world).restartUnderUnit,
 	"unread":   (*world).rebootWithUnreadRoot,
+	"adopted":  (*world).editAdopted,
 	"waiting":  (*world).labelForWaitingTask,
 	"follower": func(w *world) { w.disturb(proxyHost, "systemctl restart 'clusterform-*'") },
 	"update":   edit(func(c *config) { c.Version++ }),
@@ -75,6 +76,18 @@ func edit(change func(*config)) func(*world) {
 			w.write()
 		}
 	}
+}
+
+// editAdopted gives an adopted service another variable. It must keep the settings that look like defaults.
+func (w *world) editAdopted() {
+	if w.config.Adopted == "" {
+		return
+	}
+	edit(func(c *config) {
+		c.Adopted = strings.Replace(c.Adopted, "CURRENCY", fmt.Sprintf("V%d = 1, CURRENCY", len(c.Adopted)), 1)
+	})(w)
+	spec := w.on("s1", "docker service inspect -f '{{json .Spec.TaskTemplate.ContainerSpec}}' shop_cart")
+	suite.Want(w.t, spec, `"V\d+=1"`, `"UNSET"`, `"Healthcheck":\{"Retries":3\}`)
 }
 
 // generate returns a history in which the leader changes at least once in six steps.

@@ -16,11 +16,11 @@ import (
 func (a App) resolved(f plan.Facts, v view) (spec object, missing string) {
 	spec = a.spec()
 	a.keepNoCopy(v.Spec, spec)
-	bridge, _ := read[network](a.Platform, f, a.askPredefined(bridgeNetwork))
+	if get(v.Spec, oldNetworks) == nil { // otherwise Swarm ignores them
+		moveOldNetworks(spec, v.networks)
+	}
+	spec = named(spec, v.networks) // adopt of release a40d71ae writes some ids
 	for _, n := range items(spec, networks) {
-		if n["Target"] == bridge.ID { // as adopt of release a40d71ae writes it
-			n["Target"] = bridgeNetwork
-		}
 		if name := text(n, "Target"); needsDeclaration(name) {
 			if _, ok := a.swarm.Resolve(f, swarm.Network, name); !ok {
 				missing = fmt.Sprintf("network %q", name)

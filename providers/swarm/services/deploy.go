@@ -178,23 +178,20 @@ func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 
 // successor completes the spec that replaces the present one, from which it differs at some paths.
 func (c change) successor(v view, want object, paths []string) object {
-	// Swarm compares these parts literally, so they stay as they are unless they must change.
-	for _, part := range []string{"TaskTemplate", "EndpointSpec"} {
-		if len(within(paths, part+".")) == 0 {
-			set(want, part, v.Spec[part])
-		}
+	architectures := get(want, platforms)
+	if architectures == nil && !slices.Contains(paths, container+"Image") {
+		architectures = get(v.Spec, platforms)
 	}
-	if slices.ContainsFunc(paths, replacesTasks) {
-		v.renewPorts(want)
-	}
-	if get(want, platforms) == nil && !slices.Contains(paths, container+"Image") {
-		set(want, platforms, get(v.Spec, platforms))
-	}
-	// Docker's client always sends false, so the normal form lacks it. It still overrides init in daemon.json.
-	if get(want, container+"Init") == nil && get(v.Spec, container+"Init") == false {
-		set(want, container+"Init", false)
+	if c.restores == "" {
+		want = patched(v.Spec, want, paths)
+	} else { // a stored version is exact
+		want = patched(v.Spec, want, topLevel(paths))
 	}
 	set(want, forceUpdate, get(v.Spec, forceUpdate))
+	if slices.ContainsFunc(paths, replacesTasks) {
+		v.renewPorts(want)
+		set(want, platforms, architectures)
+	}
 	labels, healthy := made(want, "Labels"), v.lastHealthy(c.Interrupted)
 	switch labels[swarm.OwnerLabel], labels[healthyLabel] = c.swarm.Owner, healthy; {
 	case c.goal == app.GoBack:
@@ -253,7 +250,13 @@ func (a App) kept(f plan.Facts, v view, keep int) (steps.Move, bool) {
 	return steps.Move{Needs: "a stored copy of its present version", Try: q}, q == nil
 }
 
+// update keeps the old form of networks while it can, because Swarm replaces the tasks when that changes.
 func (a App) update(v view, spec object) *steps.Ask {
+	if v.hasOldNetworks && encoded(spec["TaskTemplate"]) == encoded(v.Spec["TaskTemplate"]) {
+		spec = as[object](spec)
+		set(spec, oldNetworks, get(spec, networks))
+		set(spec, networks, nil)
+	}
 	return a.submit(fmt.Sprintf("/services/%s/update?version=%d", v.ID, v.Version.Index), spec)
 }
 
@@ -275,9 +278,10 @@ func (c change) restart(_ plan.Facts, t steps.Turn, v view) steps.Move {
 	if t.Sent > 0 {
 		return c.finished(v)
 	}
-	set(v.Spec, forceUpdate, amount(v.Spec, forceUpdate)+1)
-	made(v.Spec, "Labels")[healthyLabel] = v.lastHealthy(c.Interrupted)
-	return steps.Move{Send: c.update(v, v.Spec)}
+	spec := as[object](v.Spec)
+	set(spec, forceUpdate, amount(spec, forceUpdate)+1)
+	made(spec, "Labels")[healthyLabel] = v.lastHealthy(c.Interrupted)
+	return steps.Move{Send: c.update(v, spec)}
 }
 
 // remove keeps the last version for a rollback, deletes the service, and waits for the end of its tasks.

@@ -280,7 +280,9 @@ func TestUpdateKeepsInitSwitchedOff(t *testing.T) {
 		var v view
 		v.Spec = a.spec()
 		set(v.Spec, container+"Init", before)
-		if got := get(change{App: a}.successor(v, a.spec(), []string{variables}), container+"Init"); got != after {
+		add(v.Spec, variables, "OLD=1")
+		next := change{App: a}.successor(v, a.spec(), different(normal(v.Spec), normal(a.spec())))
+		if got := get(next, container+"Init"); got != after {
 			t.Errorf("%v becomes %v", before, got)
 		}
 	}

@@ -34,7 +34,7 @@ var impliedNetworks = map[string]object{
 
 // defaultNetworks runs after spec is merged, because adopt writes networks with aliases there.
 func (w *writer) defaultNetworks() {
-	if w.proxied() && len(items(w.out, networks)) == 0 {
+	if w.proxied() && len(items(w.out, networks))+len(items(w.out, oldNetworks)) == 0 {
 		add(w.out, networks, object{"Target": bridgeNetwork})
 		add(w.out, networks, object{"Target": swarm.DrainNetwork})
 		w.implied = append(w.implied, networks)
@@ -158,11 +158,24 @@ func (p Platform) networkNames(f plan.Facts) (map[string]string, error) {
 	return names, err
 }
 
-// named returns a copy of a spec with the names of its networks.
+// named returns a copy of a spec with the names of its networks, in the template of its tasks.
 func named(spec object, names map[string]string) object {
 	spec = as[object](spec)
+	if len(list(spec, networks)) == 0 {
+		moveOldNetworks(spec, names)
+	}
 	for _, n := range items(spec, networks) {
 		n["Target"] = cmp.Or(names[text(n, "Target")], text(n, "Target"))
 	}
 	return spec
+}
+
+// moveOldNetworks gives the networks of a service to its tasks.
+func moveOldNetworks(spec object, names map[string]string) {
+	for _, n := range items(spec, oldNetworks) {
+		if !has(spec, networks, "Target", cmp.Or(names[text(n, "Target")], text(n, "Target"))) {
+			add(spec, networks, n)
+		}
+	}
+	set(spec, oldNetworks, nil)
 }

@@ -80,6 +80,7 @@ const (
 	global      = "Mode.Global"
 	forceUpdate = template + "ForceUpdate"
 	networks    = template + "Networks"
+	oldNetworks = "Networks" // before API 1.25, and in docker-py; they count only if the tasks have none
 	reserved    = template + "Resources.Reservations."
 	maxPerNode  = template + "Placement.MaxReplicas"
 	health      = container + "Healthcheck."

@@ -107,6 +107,8 @@ type view struct {
 	outdated map[string]bool
 	nodes    map[string]node
 	networks map[string]string // names by id
+	// hasOldNetworks says that Swarm has its networks in oldNetworks.
+	hasOldNetworks bool
 }
 
 // view reads the answers to the queries of a scope.
@@ -131,6 +133,7 @@ func (a App) view(f plan.Facts, s scope) (view, error) {
 		}
 	}
 	slices.SortFunc(v.tasks, func(x, y task) int { return x.Status.Timestamp.Compare(y.Status.Timestamp) })
+	v.hasOldNetworks = len(list(v.Spec, oldNetworks)) > 0 && len(list(v.Spec, networks)) == 0
 	v.Spec = named(v.Spec, names)
 	return v, err
 }

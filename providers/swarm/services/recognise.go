@@ -76,12 +76,19 @@ func blockOf(spec object, platform, at string) providers.Found {
 			r.own.Set(a.name, a.written(r.take(a.path)), at)
 		}
 	}
-	if rest := pruned(r.rest, ""); rest != nil {
+	rest := object{}
+	providers.MergeJSON(rest, as[object](pruned(r.rest, "")))
+	if check := member(spec, container+"Healthcheck"); len(check) > 0 && !slices.ContainsFunc(r.app.Blocks, isHealth) {
+		set(rest, container+"Healthcheck", check) // even Docker's defaults override the values of an image
+	}
+	if len(rest) > 0 {
 		r.own.Set("spec", written(nil, rest), at)
 	}
 	r.app.Block("swarm", r.own)
 	return providers.Found{NestedBlock: providers.NestedBlock{Labels: []string{label}, Body: r.app}}
 }
+
+func isHealth(b providers.NestedBlock) bool { return b.Type == "health" }
 
 func (r *reader) take(path string) any {
 	v := get(r.rest, path)
@@ -118,9 +125,11 @@ func (r *reader) program() {
 func (r *reader) environment() {
 	env, templates := map[string]cty.Value{}, map[string]string{}
 	for _, pair := range as[[]string](r.take(variables)) {
-		name, value, _ := strings.Cut(pair, "=")
+		name, value, isSet := strings.Cut(pair, "=")
 		plain := strings.ReplaceAll(value, escaped("{{"), "{{")
 		switch {
+		case !isSet:
+			add(r.rest, variables, name)
 		case escaped(plain) != value:
 			templates[name] = value
 		case providers.LikelySecret(name, plain):

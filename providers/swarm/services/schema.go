@@ -60,7 +60,7 @@ type Block struct {
 	LogDriver       word                      `cf:"log_driver" api:"T.LogDriver.Name" doc:"logging driver; default: that of the engine"`
 	LogOptions      pairs                     `cf:"log_options" api:"T.LogDriver.Options" doc:"options of log_driver"`
 
-	StopSignal   word     `cf:"stop_signal" api:"C.StopSignal" doc:"signal that stops a task; default: SIGTERM"`
+	StopSignal   word     `cf:"stop_signal" api:"C.StopSignal" doc:"signal that stops a task; default: that of the image, or SIGTERM"`
 	StopGrace    duration `cf:"stop_grace" api:"C.StopGracePeriod" doc:"time that a task has to end before it is killed; default: 10s"`
 	Restart      word     `cf:"restart" api:"T.RestartPolicy.Condition" in:"any on-failure none" doc:"which tasks that end are replaced: any (default), on-failure or none"`
 	RestartDelay duration `cf:"restart_delay" api:"T.RestartPolicy.Delay" doc:"time before a task that ended is replaced; default: 5s"`

@@ -426,6 +426,10 @@ func (w *writer) arguments() {
 	if w.b.Spec.Set {
 		more, _, ds := providers.JSONObject(w.b.Spec)
 		w.ds = append(w.ds, ds...)
+		if w.s.Health != nil && get(more, health+"Test") != nil {
+			w.errorf(w.b.Spec.At, "Two health checks", "The app has a health block, and a Test in the Healthcheck of "+
+				"spec. Remove one of them.")
+		}
 		providers.MergeJSON(w.out, more)
 		w.implied = slices.DeleteFunc(w.implied, func(path string) bool { return get(more, path) != nil })
 	}
