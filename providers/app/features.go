@@ -109,6 +109,12 @@ const (
 	ImageCommand    = "entrypoint and command of the image"
 )
 
+// These sentences hold on all platforms that apps move to.
+const (
+	ExcludesByName = "It only excludes a node with this name. If that agent becomes a node, check its new name."
+	NewerImages    = "Nodes pull images anew, so a tag such as latest may mean a newer one than the agents have."
+)
+
 // BesideFixedPort is the key of OwnAddress if only some ports of the task have a fixed number on its host.
 const BesideFixedPort = "beside a fixed port"
 

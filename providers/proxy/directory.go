@@ -285,8 +285,7 @@ func byAddress(c app.Callee, port int) app.Equal {
 		number = strconv.Itoa(port)
 	}
 	return work("The name leads to the hosts of the tasks, where only fixed ports answer after a move. Declare the "+
-		"port that callers use in a port block of %s, with host = %s. Its SRV records then list that port too.",
-		c.App, number)
+		"port that callers use in a port block of %s, with host = %s.", c.App, number)
 }
 
 // byService judges a caller that asks for SRV records.

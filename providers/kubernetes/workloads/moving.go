@@ -137,9 +137,10 @@ const (
 		"Unlike on Mesos, it keeps its sandbox, so its command must be able to run there twice. A pod on an " +
 		"unreachable node is replaced after 5 minutes. Unless an app says otherwise, an update adds a quarter of its " +
 		"pods at a time, and a pod has 10 s to stop. Only the first process gets SIGTERM. A port that Marathon has " +
-		"picked on the host is gone: PORT0 is the port in the pod. MARATHON_APP_VERSION isn't set."
+		"picked on the host is gone: PORT0 is the port in the pod. MARATHON_APP_VERSION isn't set. An unhealthy pod " +
+		"gets requests until its check has failed as often as failures says. " + app.NewerImages
 	usualOfJobs = "On Kubernetes, a run has a network of its own unless a finding says otherwise, and lacks most " +
-		"variables that Mesos and its frameworks set. The history of runs starts again."
+		"variables that Mesos and its frameworks set. The history of runs starts again. " + app.NewerImages
 )
 
 const (
@@ -248,7 +249,7 @@ var takes = map[app.Feature]app.Equal{
 	app.PerHost:        limited(func(app.Setting) string { return hostLabel }, ""),
 	app.PerAttribute:   limited(func(s app.Setting) string { return s.Key }, needsLabels),
 	app.OnHost:         carried("A node must have this name.", "constraints", listed(hostLabel+"=%[2]s")),
-	app.NotOnHost:      carried("", "constraints", listed(hostLabel+"!=%[2]s")),
+	app.NotOnHost:      carried(app.ExcludesByName, "constraints", listed(hostLabel+"!=%[2]s")),
 	app.AttributeIs:    carried(needsLabels, "constraints", listed("%s=%s")),
 	app.AttributeIsNot: carried(needsLabels, "constraints", listed("%s!=%s")),
 	app.HostPattern: impossible("Kubernetes has no patterns for nodes. Give the matching nodes one label, and " +
@@ -266,8 +267,9 @@ func jobTakes() map[app.Feature]app.Equal {
 		if s.Value != nil {
 			return carried("Kubernetes tries again after 10 s, doubling up to 6 minutes.", "retries", same)
 		}
-		return carried("Kubernetes counts the attempts of a run instead of their time. Its deadline also stops a "+
-			"pod that still runs.", "retries", func(app.Setting) any { return 6 }) // the default of backoffLimit
+		return carried("A failed run is tried again 6 times, however long that takes. To change that, set retries, "+
+			"or deadline, which also stops a pod that still runs.",
+			"retries", func(app.Setting) any { return 6 }) // the default of backoffLimit
 	}}
 	out[app.RunDeadline] = app.Equal{Fit: app.Differs, Says: "The time counts for all attempts of a run together.",
 		Argument: "deadline"}

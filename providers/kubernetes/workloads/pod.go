@@ -94,6 +94,10 @@ func (w *writer) programs(s *app.Spec, b *Block) (drain time.Duration) {
 				"Use the health block of each container instead.")
 		} else if r != nil {
 			out["readinessProbe"] = w.probe(r, own, periodOf(r), max(1, r.Failures.Or(3)))
+			if c.Health != nil && c.Health.Failures.Or(1) == 0 {
+				w.ds = append(w.ds, diag.Warnf(c.Health.Range, "Health check never runs", "With failures = 0, it "+
+					"could only decide on requests, and the readiness block does that. Remove one of the two.")...)
+			}
 		}
 		if drain > 0 {
 			// Nodes learn late that a pod has left, and send it requests until then.

@@ -141,5 +141,18 @@ func (d *describer) readiness(path string, r object, health app.Arguments) {
 		d.differs(path, "The health check asks the same, and takes its place. "+statuses)
 		return
 	}
+	if d.keepsUnhealthyTasks(health) {
+		d.AddAs(path, app.Setting{Fit: app.Impossible, Says: "Its health check ends no task, and only one check can " +
+			"decide on requests there. Remove this one, or let the health check end tasks after some failures."})
+		return
+	}
 	d.AddAs(path, app.Setting{Feature: app.Readiness, Value: check, Fit: app.Differs, Says: statuses})
+}
+
+// keepsUnhealthyTasks reports whether the health check only takes tasks out of their routes.
+func (d *describer) keepsUnhealthyTasks(health app.Arguments) bool {
+	if app.Sets(d.Own, "health") {
+		return d.ownHealth().Failures.Or(1) == 0
+	}
+	return number(health["failures"], 1) == 0
 }

@@ -89,7 +89,7 @@ func takeNetwork(s app.Setting, _ func(string) bool) app.Equal {
 const usual = "On Swarm, a failed task is replaced after 5 s, and one on an unreachable node at once. Unless an app " +
 	"says otherwise, an update replaces one task at a time, a task has 10 s to stop, and the HEALTHCHECK of its " +
 	"image applies. Only the first process gets SIGTERM. A task isn't told a port that Docker picks on the node: " +
-	"PORT0 is the port in the container. MARATHON_APP_VERSION isn't set."
+	"PORT0 is the port in the container. MARATHON_APP_VERSION isn't set. " + app.NewerImages
 
 const needsLabels = "Give the nodes this label, with labels in the swarm block."
 
@@ -178,7 +178,7 @@ var takes = map[app.Feature]app.Equal{
 		"each task before its successor starts.", Argument: "max_per_node"},
 	app.PerAttribute:   impossible("Swarm limits tasks only per node. spread comes closest."),
 	app.OnHost:         carried("A node must have this name.", "constraints", listOf("node.hostname==%[2]s")),
-	app.NotOnHost:      carried("", "constraints", listOf("node.hostname!=%[2]s")),
+	app.NotOnHost:      carried(app.ExcludesByName, "constraints", listOf("node.hostname!=%[2]s")),
 	app.AttributeIs:    carried(needsLabels, "constraints", listOf("node.labels.%s==%s")),
 	app.AttributeIsNot: carried(needsLabels, "constraints", listOf("node.labels.%s!=%s")),
 	app.HostPattern: impossible("Swarm's constraints have no patterns. Give the matching nodes one label, " +
