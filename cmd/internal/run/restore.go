@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
@@ -60,8 +61,20 @@ func (s *Session) Restore(ctx context.Context, f *backupfile.File, o plan.Option
 }
 
 // survey reads what is installed and what runs. The plan reports the hosts and ledgers that can't be read.
+// It shows its progress, because a cluster without a quorum may take minutes to answer.
 func (s *Session) survey(ctx context.Context, r *backup.Restore) {
-	read, _ := s.readings(ctx, r.Queries(s.config.Desired))
+	asked := r.Queries(s.config.Desired)
+	var mu sync.Mutex // one event at a time
+	tell := func(what plan.EventType, host string) {
+		mu.Lock()
+		defer mu.Unlock()
+		s.view.Event(plan.Event{Type: what, Lane: host})
+	}
+	read, _ := atOnce(slices.Collect(maps.Keys(asked)), func(host string) (plan.Reading, error) {
+		tell(plan.ReadStart, host)
+		defer tell(plan.ReadDone, host)
+		return fleet.ReadOne(ctx, s.lanes, host, fleet.Distinct(asked[host]))
+	})
 	r.Facts = map[string]plan.Facts{}
 	r.Ledgers = map[string]*ledger.Ledger{}
 	for host, reading := range read {
