@@ -79,7 +79,7 @@ func (s Download) Diff(in plan.Input) plan.Change {
 		c.Action = plan.Create
 		c.Deltas = append([]plan.Delta{{Field: "url", After: s.URL}, {Field: "sha256", After: s.Digest}}, firstMeta(s.mode(), owner, group)...)
 	}
-	ops, bad := s.file().parentOps(in.Facts)
+	ops, bad := s.file().parentOps(in.Facts, c.Action == plan.Create)
 	if bad != "" {
 		return problem(bad)
 	}

@@ -195,7 +195,7 @@ func (s File) Diff(in plan.Input) plan.Change {
 		c.Action = plan.Update
 		c.Deltas = append(c.Deltas, meta...)
 	}
-	ops, bad := s.parentOps(in.Facts)
+	ops, bad := s.parentOps(in.Facts, c.Action == plan.Create)
 	if bad != "" {
 		return problem(bad)
 	}
@@ -294,17 +294,18 @@ func sized(digest string, size int64) string {
 	return fmt.Sprintf("sha256:%.12s, %d bytes", digest, size)
 }
 
-// parentOps makes the parent directory if Parents is set.
-func (s File) parentOps(f plan.Facts) ([]plan.Operation, string) {
+// parentOps makes the parent directory if Parents is set. That of a new file may exist now, and go with the removal of
+// its last other file in the same run.
+func (s File) parentOps(f plan.Facts, isNew bool) ([]plan.Operation, string) {
 	if !s.Parents {
 		return nil, ""
 	}
 	dir := path.Dir(s.Path)
 	have, _ := steps.File{Path: dir}.In(f)
-	switch have.Kind {
-	case steps.Absent:
+	switch {
+	case have.Kind == steps.Absent, have.Kind == steps.Dir && isNew && !systemDirs[dir]:
 		return []plan.Operation{makeParents(dir)}, ""
-	case steps.Regular, steps.Other:
+	case have.Kind == steps.Regular, have.Kind == steps.Other:
 		return nil, fmt.Sprintf("%s must be the directory of %s, but something else is at that path.", dir, s.Path)
 	}
 	return nil, ""
