@@ -343,3 +343,17 @@ func TestLoginThatIsNotAnArchive(t *testing.T) {
 		t.Error(report, err)
 	}
 }
+
+func TestRouteForUDPHasAWarning(t *testing.T) {
+	_, ds := evaluate(t, `app "a" {
+		platform = swarm.main
+		image    = "a:1"
+		port "dns" {
+			protocol = "udp"
+			route { host = "a.test" }
+		}
+	}`)
+	if ds.HasErrors() || !strings.Contains(fmt.Sprint(ds), "Route for UDP") {
+		t.Error(ds)
+	}
+}

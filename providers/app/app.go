@@ -227,7 +227,9 @@ func (d *declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, di
 			ds = s.check(in)
 		}
 		if !ds.HasErrors() {
-			a, ds = d.accept(in, s)
+			var more diag.List
+			a, more = d.accept(in, s)
+			ds = append(ds, more...)
 		}
 		if _, keeps := a.(Keeper); keeps {
 			ds = append(ds, s.checkNodes(in.World.Hosts)...)

@@ -54,7 +54,9 @@ func (ks kinds) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansi
 			ds = s.check(in, in.Body)
 		}
 		if !ds.HasErrors() {
-			j, ds = d.acceptJob(in, s)
+			var more diag.List
+			j, more = d.acceptJob(in, s)
+			ds = append(ds, more...)
 		}
 		return ds
 	})
