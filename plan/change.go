@@ -142,6 +142,8 @@ type Change struct {
 	// Cluster is the id of the cluster that the diff has read, also for the action None; "" if it is
 	// unknown. A removal is dropped if its claim is from another cluster.
 	Cluster string
+	// Object is the id of an object that nothing else tells apart from a later one of its name; "" for others.
+	Object string
 	// Final: once this change has begun, its member can't run with its old configuration, for
 	// example because a new version rewrites its data. If the member fails, it isn't restored.
 	Final bool

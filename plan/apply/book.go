@@ -180,6 +180,7 @@ func (b *book) put(it *planner.Item, applying bool) {
 		e.Adopted = e.Adopted && e.Existed
 	}
 	e.Claim = e.InCluster(cmp.Or(it.Change.Cluster, it.Entry.Cluster()))
+	e.Claim = e.OfObject(cmp.Or(it.Change.Object, it.Entry.Object()))
 	b.ledger.Owned[string(it.Addr)] = e
 }
 

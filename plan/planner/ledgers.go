@@ -95,10 +95,13 @@ func (p *Plan) Records(it *Item) bool {
 	if it.Change.Cluster != "" && it.Change.Cluster != it.Entry.Cluster() {
 		return true
 	}
+	if it.Change.Object != "" && it.Change.Object != it.Entry.Object() {
+		return true
+	}
 	if len(it.Covered) > 0 && !maps.Equal(it.Covered, it.Entry.Covered) {
 		return true
 	}
-	if withdraws(it.Spec.Claim().InCluster(it.Entry.Cluster()), it.Entry.Claim) {
+	if withdraws(it.Spec.Claim().InCluster(it.Entry.Cluster()).OfObject(it.Entry.Object()), it.Entry.Claim) {
 		return true
 	}
 	at, ok := p.Read.Ledgers[it.Lane].Owned[string(it.Addr)]

@@ -170,9 +170,9 @@ func (r Resource) Diff(in plan.Input) plan.Change {
 	return s.locate(r.withAgentNotes(r.withData(r.decide(in, s), in, s), in))
 }
 
-// locate adds the id of the platform to a change.
+// locate adds the ids of the platform and of the app to a change.
 func (s State) locate(c plan.Change) plan.Change {
-	c.Cluster = s.Cluster
+	c.Cluster, c.Object = s.Cluster, s.Object
 	return c
 }
 

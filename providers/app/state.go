@@ -12,7 +12,9 @@ type State struct {
 	Platform string
 	// Cluster is the id of the platform, if it has one; see plan.Change.Cluster.
 	Cluster string
-	Exists  bool
+	// Object is the id of a workload without an owner, if it has one; see plan.Change.Object.
+	Object string
+	Exists bool
 	// Owner is the configuration that it is marked with, "" for none.
 	Owner  string
 	Deltas []plan.Delta

@@ -77,7 +77,7 @@ func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes)
 	for _, x := range w.services {
 		here, elsewhere := w.serving(x, id)
 		tasks += here
-		if here > 0 && x.followsLatest() {
+		if here > 0 && x.Spec.FollowsLatest() {
 			floating = append(floating, x.Spec.Name)
 		}
 		updated := elsewhere == 0 && x.fits(candidates) && x.movesWithoutGap(here)

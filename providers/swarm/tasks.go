@@ -101,9 +101,9 @@ type restartPolicy struct {
 
 func (x service) neverRestarts() bool { return x.Spec.TaskTemplate.RestartPolicy.Condition == "none" }
 
-// followsLatest reports whether each new task pulls whichever image is the newest then.
-func (x service) followsLatest() bool {
-	image := x.Spec.TaskTemplate.ContainerSpec.Image
+// FollowsLatest reports whether each new task pulls whichever image is the newest then.
+func (s ServiceSpec) FollowsLatest() bool {
+	image := s.TaskTemplate.ContainerSpec.Image
 	return strings.HasSuffix(image, ":latest") || image != "" && !strings.Contains(path.Base(image), ":")
 }
 

@@ -69,6 +69,9 @@ func (a App) Compare(in plan.Input) app.State {
 	}
 	s.Notes = append(s.Notes, bridgeNotes(v.Spec, want)...)
 	s.Owner, _ = member(v.Spec, "Labels")[swarm.OwnerLabel].(string)
+	if s.Owner == "" {
+		s.Object = v.ID
+	}
 	s.Alone = as[swarm.ServiceSpec](v.Spec).Alone()
 	s.RemovalEffects = a.removalEffects(in, s, v)
 	s.Running, s.Instances, s.Unhealthy = v.serving(), v.wanted(), v.unhealthy()
@@ -85,6 +88,9 @@ func (a App) Compare(in plan.Input) app.State {
 	if s.Replaces && rollbackHasGap(want) {
 		s.Notes = append(s.Notes, "if the update fails, Swarm's own rollback may stop the old tasks first; to avoid "+
 			`that, set update_failure = "pause"`)
+	}
+	if s.Replaces && !slices.Contains(paths, container+"Image") && as[swarm.ServiceSpec](want).FollowsLatest() {
+		s.Notes = append(s.Notes, "its image has the tag latest and no digest, so the new tasks may get a newer one")
 	}
 	s.Submitted = len(paths) == 0 || in.Interrupted && v.rolledBack()
 	if s.ExternallyScaled {

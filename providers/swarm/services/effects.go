@@ -66,7 +66,11 @@ func (r rerun) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 
 // adopted reports whether an apply has found this service as it was declared.
 func adopted(in plan.Input, s app.State) bool {
-	return in.Owned != nil && in.Owned.Adopted && !plan.OtherCluster(in.Owned.Cluster(), s.Cluster)
+	if in.Owned == nil {
+		return false
+	}
+	sameService := in.Owned.Object() == "" || in.Owned.Object() == s.Object // earlier releases record no id
+	return in.Owned.Adopted && sameService && !plan.OtherCluster(in.Owned.Cluster(), s.Cluster)
 }
 
 func (v view) origin() string {

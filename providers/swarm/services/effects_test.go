@@ -3,6 +3,7 @@ package services
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -456,6 +457,20 @@ func TestLabelChangesAVariable(t *testing.T) {
 	} {
 		if got := needed(e.state(database(t, "labels = "+labels, byLabel), plan.Input{}).Effects); got != want {
 			t.Errorf("%s: %q", labels, got)
+		}
+	}
+}
+
+func TestAnotherServiceWithTheNameOfAnAdoptedOne(t *testing.T) {
+	e := captured(t)
+	service, a := e.service("plain"), declare(t, plain+"cpus = 1")
+	delete(member(service, "Spec.Labels"), swarm.OwnerLabel)
+	for id, want := range map[string]bool{"": false, text(service, "ID"): false, "earlier": true} {
+		claim := plan.Claim{Adopted: true}.OfObject(id)
+		s := e.state(a, plan.Input{Owned: &claim})
+		refused := slices.ContainsFunc(s.Effects, func(e plan.Effect) bool { return e.Needs == plan.AllowTakeover })
+		if refused != want || s.Object != text(service, "ID") {
+			t.Errorf("with the id %q: %v, of %q", id, s.Effects, s.Object)
 		}
 	}
 }
