@@ -11,7 +11,7 @@ import (
 func TestRestoreChecksMounts(t *testing.T) {
 	m := member{Swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, Node: Node{Name: "m1"}}
 	f, api := plan.Facts{}, m.Engines("m1")
-	q := &plan.Inquiry{Known: map[string]plan.Facts{"m1": f, "w1": f}}
+	q := &plan.Inquiry{Known: map[string]plan.Facts{"m1": f, "w1": f}, Missing: map[string][]plan.Query{}}
 	const tasks = `[{"ID": "t", "ServiceID": "s", "NodeID": "2", "DesiredState": "running"}]`
 	respond(f, m.local("/tasks"), tasks)
 	respond(f, askTasks(api), tasks)

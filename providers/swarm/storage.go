@@ -23,6 +23,20 @@ func (s *Swarm) hostOf(n node) (string, bool) {
 	return declared.Name, is
 }
 
+// nodeVolume is a volume that a node has.
+type nodeVolume struct {
+	Driver  string
+	Options volumeOptions
+}
+
+// volumeOn returns the zero value for a missing volume, which Docker creates as its mount says.
+func (s *Swarm) volumeOn(q *plan.Inquiry, host, name string) nodeVolume {
+	ask := s.local("/volumes/" + name)
+	f, _ := q.FactsBeyond(host, ask)
+	have, _ := Read[nodeVolume](f, ask)
+	return have
+}
+
 // overridden returns the volume of the driver local that a host has in place of the one that a mount describes.
 func (s *Swarm) overridden(q *plan.Inquiry, host string, m mount) (actual mount, differs bool) {
 	want := m.VolumeOptions.DriverConfig
@@ -31,13 +45,7 @@ func (s *Swarm) overridden(q *plan.Inquiry, host string, m mount) (actual mount,
 	if !m.isVolume() || m.Source == "" || !describes || strings.Contains(fmt.Sprint(m.Source, want), "{{") {
 		return m, false
 	}
-	type volume struct {
-		Driver  string
-		Options volumeOptions
-	}
-	ask := s.local("/volumes/" + m.Source)
-	f, _ := q.FactsBeyond(host, ask)
-	have, _ := Read[volume](f, ask) // a missing volume is created as described
+	have := s.volumeOn(q, host, m.Source)
 	m.VolumeOptions.DriverConfig.Name = have.Driver
 	m.VolumeOptions.DriverConfig.Options = have.Options
 	return m, have.Driver == "local" && (plugin || have.Options != want.Options)

@@ -56,3 +56,25 @@ func TestReadOnlyDirectoryThatIsEmptyElsewhere(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherWaysToTheFilesOfAVolume(t *testing.T) {
+	s, f := new(Swarm), plan.Facts{}
+	respond(f, s.local("/volumes/bound"), `{"Driver": "local", "Options": {"device": "/srv/db"}}`)
+	q := &plan.Inquiry{Known: map[string]plan.Facts{"w1": f}, Missing: map[string][]plan.Query{}}
+	for _, c := range []struct {
+		volume, dir string
+		want        bool
+	}{
+		{"db", "/var/lib/docker/volumes/db/_data", true},
+		{"db", "/srv/engine/volumes/db/_data/pg", true},
+		{"db", "/var/lib/docker/volumes/db", true},
+		{"db", "/var/lib/docker/volumes/db2/_data", false},
+		{"db", "/var/lib/docker/volumes", false},
+		{"bound", "/srv/db/pg", true},
+	} {
+		volume := s.resolved(q, "w1", mount{Type: "volume", Source: c.volume})
+		if got := volume.overlaps(s.resolved(q, "w1", mount{Type: "bind", Source: c.dir})); got != c.want {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}

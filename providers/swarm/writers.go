@@ -21,12 +21,17 @@ import (
 // serviceLabel has the name of the service of a task's container.
 const serviceLabel = "com.docker.swarm.service.name"
 
+// inVolume matches the directory in which an engine keeps a volume. That of all volumes doesn't count: tools such as
+// Portainer mount it.
+var inVolume = regexp.MustCompile(`^/(?:.*/)?volumes/([^/]+)/_data(/|$)|^/.*docker/volumes/([^/]+)$`)
+
 // place returns the name of a volume, or the directory that a mount or the driver local binds.
 func (m mount) place() string {
+	dir := m.Source
 	if device := m.VolumeOptions.DriverConfig.Options.Device; path.IsAbs(device) {
-		return path.Join(device, m.VolumeOptions.Subpath)
+		dir = device
 	}
-	return path.Join(m.Source, m.VolumeOptions.Subpath)
+	return path.Clean(inVolume.ReplaceAllString(path.Join(dir, m.VolumeOptions.Subpath), "$1$2$3"))
 }
 
 // overlaps reports whether two mounts have files in common. Some templates give each service a source of its own.
@@ -55,12 +60,18 @@ func askRealPath(dir string) steps.Output {
 	return steps.Output{Script: "readlink -f " + steps.Quote(dir)}
 }
 
-// resolved returns a bind mount without the symbolic links that its source has on a host.
-func (m mount) resolved(q *plan.Inquiry, host string) mount {
-	if path.IsAbs(m.Source) {
-		f, _ := q.FactsBeyond(host, askRealPath(m.Source))
-		answer, _ := askRealPath(m.Source).In(f)
-		m.Source = cmp.Or(answer.String(), m.Source)
+// resolved returns a mount with the directory that its volume has on a host, and without symbolic links.
+func (s *Swarm) resolved(q *plan.Inquiry, host string, m mount) mount {
+	dir := &m.Source
+	if m.isVolume() && !anyTemplate.MatchString(m.Source) {
+		options := &m.VolumeOptions.DriverConfig.Options
+		options.Device = cmp.Or(s.volumeOn(q, host, m.Source).Options.Device, options.Device)
+		dir = &options.Device
+	}
+	if path.IsAbs(*dir) {
+		f, _ := q.FactsBeyond(host, askRealPath(*dir))
+		answer, _ := askRealPath(*dir).In(f)
+		*dir = cmp.Or(answer.String(), *dir)
 	}
 	return m
 }
@@ -194,7 +205,7 @@ func (w secondWriters) writers(q *plan.Inquiry, n node, m mount) (names []string
 	host, declared := w.swarm.hostOf(n)
 	overlaps := func(other mount) bool {
 		return m.overlaps(other) || m.expandsTo(w.update.To.Name, other) ||
-			declared && m.resolved(q, host).overlaps(other.resolved(q, host))
+			declared && w.swarm.resolved(q, host, m).overlaps(w.swarm.resolved(q, host, other))
 	}
 	for _, other := range w.others {
 		shares := func(x mount) bool { return overlaps(x) || x.expandsTo(other.From.Name, m) }

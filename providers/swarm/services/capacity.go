@@ -78,6 +78,9 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	case c.Impossible != "":
 	case s.Unread != "":
 		c.Unchecked = "the swarm doesn't answer"
+	case !s.Exists && a.twin(in.Facts) != "":
+		c.Impossible = fmt.Sprintf("Swarm ignores the case of names, and has the service %s. Use another name.",
+			a.twin(in.Facts))
 	case missing != "":
 		c.Impossible = fmt.Sprintf("The swarm has no %s. Declare it in %s.", missing, a.swarm.Name)
 	case s.Exists && isGlobal != (get(v.Spec, global) != nil):
@@ -93,6 +96,13 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		}
 	}
 	return c
+}
+
+// twin returns the service whose name differs from the app's at most in case; "" for none.
+func (a App) twin(f plan.Facts) string {
+	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the error
+	other, _ := providers.First(services, func(x service) bool { return strings.EqualFold(x.name(), a.name) })
+	return other.name()
 }
 
 func hasHealthCheck(spec object) bool {

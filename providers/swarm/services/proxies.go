@@ -1,11 +1,14 @@
 package services
 
 import (
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/swarm"
 )
 
 // labelProxy is a proxy other than Traefik that takes its routes from the labels of services.
@@ -63,18 +66,28 @@ func labelsBeyond(protections, others map[string][]string) string {
 	return strings.Join(providers.SortedSet(names), ", ")
 }
 
-// refuseOpenRoutes reports the route blocks that would bypass the protections of these proxies.
+// traefikProtection matches the labels of Traefik that ask for a login or limit the clients, or may do so.
+var traefikProtection = regexp.MustCompile(`\.middlewares$|auth|whitelist|allowlist`)
+
+// refuseOpenRoutes reports the route blocks that would bypass the protections of these proxies. Our own proxy reads the
+// labels of services for Traefik, but not those of containers.
 func (w *writer) refuseOpenRoutes() {
 	for _, p := range labelProxies {
 		_, protections := p.read(w.out)
 		delete(protections, "import") // most snippets restrict nothing
-		for _, port := range w.s.Ports {
-			for _, r := range port.Routes {
-				if len(protections) > 0 && r.Login == nil && !r.Networks.Set {
-					w.errorf(r.Range, "Route would be unprotected", "Only %s enforces %s. Give the route a login "+
-						`block or networks. To admit everybody, set networks = ["0.0.0.0/0", "::/0"].`,
-						p.name, labelsBeyond(protections, nil))
-				}
+		w.refuseRoutesWithout(p.name, labelsBeyond(protections, nil))
+	}
+	labels := swarm.TraefikLabels(nil, as[map[string]string](get(w.out, container+"Labels")))
+	names := providers.Filter(slices.Sorted(maps.Keys(labels)), traefikProtection.MatchString)
+	w.refuseRoutesWithout("Traefik", strings.Join(names, ", "))
+}
+
+func (w *writer) refuseRoutesWithout(proxy, labels string) {
+	for _, port := range w.s.Ports {
+		for _, r := range port.Routes {
+			if labels != "" && r.Login == nil && !r.Networks.Set {
+				w.errorf(r.Range, "Route would be unprotected", "Only %s enforces %s. Give the route a login "+
+					`block or networks. To admit everybody, set networks = ["0.0.0.0/0", "::/0"].`, proxy, labels)
 			}
 		}
 	}

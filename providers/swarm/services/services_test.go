@@ -127,6 +127,8 @@ swarm { variables = false }
 
 func TestMistakes(t *testing.T) {
 	for body, want := range map[string]string{
+		"port \"a\" {\nroute { host = \"a.test\" }\n}\n" +
+			`swarm { container_labels = { "traefik.frontend.auth.basic" = "u:x" } }`: "Only Traefik enforces",
 		`name = "-x"`:                                      "Invalid name of a service",
 		`memory = "2MB"`:                                   "at least 6MB",
 		`disk = "1GB"`:                                     "neither reserves nor limits",
@@ -375,5 +377,12 @@ func TestTolerantUpdateIsWatchedWithoutAHistory(t *testing.T) {
 		if m := v.converged(); err != nil || !m.Done || (m.Settle == probation) != watched {
 			t.Errorf("%s: %+v, %v", action, m, err)
 		}
+	}
+}
+
+func TestNameThatDiffersOnlyInCase(t *testing.T) {
+	s := captured(t).state(declare(t, `name = "Plain"`), plan.Input{})
+	if !strings.Contains(s.Impossible, "has the service plain") {
+		t.Errorf("got %q", s.Impossible)
 	}
 }
