@@ -53,6 +53,7 @@ const (
 	Directory      Feature = "working directory"           // path
 	HostNetwork    Feature = "network of the host"
 	OwnAddress     Feature = "task that uses $HOST as its own address"
+	LowPorts       Feature = "port below 1024 for a user"        // FirstOpenPort, "0"
 	Entrypoint     Feature = "entrypoint"                        // program
 	Hostname       Feature = "host name of the container"        // name
 	ExtraHost      Feature = "entry in /etc/hosts"               // name, address
@@ -114,6 +115,9 @@ const (
 	ExcludesByName = "It only excludes a node with this name. If that agent becomes a node, check its new name."
 	NewerImages    = "Nodes pull images anew, so a tag such as latest may mean a newer one than the agents have."
 )
+
+// FirstOpenPort is the kernel parameter with the lowest port that any user may listen on.
+const FirstOpenPort = "net.ipv4.ip_unprivileged_port_start"
 
 // BesideFixedPort is the key of OwnAddress if only some ports of the task have a fixed number on its host.
 const BesideFixedPort = "beside a fixed port"

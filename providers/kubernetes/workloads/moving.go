@@ -122,6 +122,8 @@ func sharedMemory(s app.Setting) arguments {
 	}
 }
 
+func sysctl(s app.Setting) any { return []object{{"name": s.Key, "value": s.Value}} }
+
 // gpus asks for the only make that Mesos supports.
 func gpus(s app.Setting) any { return object{"nvidia.com/gpu": fmt.Sprint(s.Value)} }
 
@@ -153,7 +155,7 @@ const (
 // CronJobSpec in the reference of its API.
 var takes = map[app.Feature]app.Equal{
 	app.NoImage: impossible("Kubernetes runs only containers. Name an image with the programs that it uses: in " +
-		"image, in base_image of the cluster's block, or with -base-image."),
+		"image, or in base_image of the cluster's block. Without that block, as in an export, use -base-image."),
 	app.BaseImage: {Fit: app.Differs, Says: app.NoImageEffects, Argument: "directory"},
 	app.Label: {For: func(s app.Setting, _ func(string) bool) app.Equal {
 		if annotationOf(s.Key) == s.Key {
@@ -219,8 +221,8 @@ var takes = map[app.Feature]app.Equal{
 	app.ContainerLabel: carried("It becomes an annotation of the pods.", "pod_annotations",
 		func(s app.Setting) any { return object{s.Key: s.Value} }),
 	app.Sysctl: carried("The kubelet refuses most kernel parameters, unless allowedUnsafeSysctls has them.",
-		"pod_spec.securityContext.sysctls",
-		func(s app.Setting) any { return []object{{"name": s.Key, "value": s.Value}} }),
+		"pod_spec.securityContext.sysctls", sysctl),
+	app.LowPorts:     carried("", "pod_spec.securityContext.sysctls", sysctl), // every kubelet allows this one
 	app.SharedMemory: {Arguments: sharedMemory},
 	app.Init: carried("The pod's own first process reaps orphans, and passes no signals on.",
 		"pod_spec.shareProcessNamespace", same),

@@ -114,6 +114,9 @@ func (d *describer) program() {
 	d.fetchBesideData()
 	d.Sandbox("fetch", runtime)
 	d.network()
+	if runtime == definition.InDocker {
+		d.lowPorts()
+	}
 	d.checks()
 	d.Task()
 	d.Volumes("container.volumes")

@@ -77,6 +77,18 @@ func (d *describer) network() {
 	d.routes()
 }
 
+// lowPorts describes that any user may listen on ports below 1024 in a network of Docker, since its version 20.10.
+func (d *describer) lowPorts() {
+	hasUser := slices.ContainsFunc(d.Settings, func(s app.Setting) bool {
+		return s.Feature == app.User && s.Value != "root" && s.Value != "0"
+	})
+	allowed := slices.ContainsFunc(d.Settings, func(s app.Setting) bool { return s.Key == app.FirstOpenPort })
+	isLow := func(p describedPort) bool { return p.inside > 0 && p.inside < 1024 }
+	if hasUser && !allowed && !d.keepsHost() && slices.ContainsFunc(d.ports, isLow) {
+		d.Add("container.portMappings", app.LowPorts, app.FirstOpenPort, "0")
+	}
+}
+
 func (d *describer) keepsHost() bool {
 	return slices.ContainsFunc(d.Settings, func(s app.Setting) bool { return s.Feature == app.HostNetwork })
 }

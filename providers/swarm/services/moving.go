@@ -143,6 +143,7 @@ var takes = map[app.Feature]app.Equal{
 	app.LogDriver:      {Argument: "log_driver"},
 	app.LogOption:      carried("", "log_options", entry),
 	app.ContainerLabel: carried("", "container_labels", entry),
+	app.LowPorts:       {},
 	app.Sysctl:         carried("", "sysctls", entry),
 	app.Entrypoint:     carried("", "entrypoint", listOf("%[2]s")),
 	app.ExtraHost:      carried("", inContainer+"Hosts", listOf("%[2]s %[1]s")),
