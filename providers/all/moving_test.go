@@ -324,7 +324,8 @@ func TestReportNamesTheFilesOfAJob(t *testing.T) {
 
 // The scripts of an image may use the sandbox, although the definition doesn't show it.
 func TestJobKeepsItsSandbox(t *testing.T) {
-	const def = `{"name": "sum", "command": "sum", "schedule": "R/2020-03-01T02:30:00Z/P1D", "container": {"image": "a"}}`
+	const def = `{"name": "sum", "command": "sum", "schedule": "R/2020-03-01T02:30:00Z/P1D",
+		"container": {"image": "a"}}`
 	exported, ds := export(mustEvaluate(t, fmt.Sprintf(`job "sum" {
 		platform = kubernetes.main
 		chronos { json = %q }

@@ -37,7 +37,7 @@ type JobComparer interface {
 	Undeclared(f plan.Facts, next *providers.Instance, s *JobSpec) (fields []string, ok bool)
 }
 
-// lostDrift is that of an app. It also finds a schedule that somebody has paused.
+// lostDrift does for a job what it does for an app. It also finds a schedule that somebody has paused.
 func (r JobResource) lostDrift(f plan.Facts, next JobResource) []plan.Effect {
 	old, compares := r.Job.(JobComparer)
 	if !compares || next.written == nil {

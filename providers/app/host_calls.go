@@ -178,8 +178,7 @@ func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects [
 			Detail: "it has the address of this app on " + host + ", which ends with the move",
 			Remedy: "First call a declared port of the app, by its name in DNS or by a route with listen."}
 		switch stays := f.onMesos && f.of != h.next.written.in.Addr; {
-		case has(declared.Names()...),
-			stays && (has(hostVariables...) || has(bridgeNames...)):
+		case has(declared.Names()...), stays && (has(hostVariables...) || has(bridgeNames...)):
 			effects = append(effects, e)
 		case stays && has(loopbackNames...):
 			e.Needs, e.Detail = "", "possibly, if it reaches this app through the loopback address of "+host

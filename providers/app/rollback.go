@@ -187,8 +187,8 @@ func checkUnplanned(planned, fromStart, fromFailure []plan.Delta) error {
 
 const reviewRemedy = "Correct the block, or review the earlier version with clusterform app rollback"
 
-// checkLosses rejects such a way back if it needs a consent that the plan didn't. That finds the loss of a part of a
-// setting that the plan has changed, such as one of several volumes.
+// checkLosses rejects such a way back if it needs consent for an effect that the plan lacked. That finds the loss of a
+// part of a setting that the plan has changed, such as one of several volumes.
 func checkLosses(planned, old App, start plan.Input) error {
 	effects := func(to App) []plan.Effect {
 		s := Resource{App: to}.State(start)

@@ -42,7 +42,7 @@ func (f *forecast) report(out map[string][]plan.Effect) {
 	}
 	add(f.cause(nil), f.newDetours()...)
 	add(f.cause(nil), f.halfway()...)
-	add(f.cause(nil), f.blindSpells()...)
+	add(f.cause(nil), f.staleServers()...)
 	for _, c := range f.apps {
 		add(c.Key(), f.bypassed(c)...)
 		add(c.Key(), f.renumbered(c)...)

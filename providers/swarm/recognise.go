@@ -186,8 +186,9 @@ func (s *Swarm) undeclaredOfNetworks(f plan.Facts) (notes []string) {
 			names = append(names, "IPv6")
 		}
 		if n.Driver == "overlay" && !n.Ingress && len(names) > 0 {
+			listed := diag.Listed(providers.SortedSet(names), 8)
 			notes = append(notes, fmt.Sprintf("The network %s has settings without an argument: %s. They stay, but "+
-				"if somebody deletes it, apply creates it without them.", n.Name, diag.Listed(providers.SortedSet(names), 8)))
+				"if somebody deletes it, apply creates it without them.", n.Name, listed))
 		}
 	}
 	return providers.SortedSet(notes)

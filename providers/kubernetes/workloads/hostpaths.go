@@ -1,6 +1,7 @@
 package workloads
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -32,7 +33,8 @@ func (w workload) Hosts(q *plan.Inquiry, lane string) []string {
 func (w workload) hostsFor(q *plan.Inquiry, lane string, pod object) (hosts []string) {
 	f, _ := q.Facts(lane, allNodes)
 	nodes, _ := allNodes.In(f)
-	byName := q.Once("hosts by their names", func() any { return hostsByName(w.hosts) }).(map[string]string)
+	key := fmt.Sprint("names of hosts ", len(w.hosts)) // a workload whose block is gone knows none
+	byName := q.Once(key, func() any { return hostsByName(w.hosts, q.Hosts) }).(map[string]string)
 	for _, node := range nodes.All() {
 		name, _ := providers.First(namesOf(node), func(name string) bool { return byName[name] != "" })
 		if slices.Contains(q.Hosts, byName[name]) && kubernetes.Admits(node, pod) {
@@ -43,14 +45,14 @@ func (w workload) hostsFor(q *plan.Inquiry, lane string, pod object) (hosts []st
 }
 
 // hostsByName maps names and addresses to hosts. A host's own name wins over that of another host's daemon.
-func hostsByName(hosts map[string]*providers.Host) map[string]string {
+func hostsByName(hosts map[string]*providers.Host, reachable []string) map[string]string {
 	byName := map[string]string{}
 	for _, h := range hosts {
 		for _, name := range h.Names() {
 			byName[name] = max(byName[name], h.Name)
 		}
 	}
-	for name := range hosts {
+	for _, name := range reachable {
 		byName[strings.ToLower(name)] = name
 	}
 	return byName

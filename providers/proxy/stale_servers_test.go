@@ -36,7 +36,7 @@ func TestTasksEndWhileTheProxyIsBlind(t *testing.T) {
 		f := forecast{q: &plan.Inquiry{Known: map[string]plan.Facts{"": facts}, Planned: []plan.Planned{drain}},
 			declared: routes{proxy: &proxy{access: []feed.Access{c.next}}}, before: on(old.Name), after: on(c.next.Name),
 			files: map[string]plan.Planned{platformsPath: write}}
-		got := f.blindSpells()
+		got := f.staleServers()
 		if (got == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(got), c.want) {
 			t.Errorf("%+v: %v", c, got)
 		}

@@ -12,8 +12,8 @@ import (
 
 // A proxy that can't read a platform keeps its last servers. That only works while no task is replaced.
 
-// blindSpells returns the gap of a run that replaces tasks while the proxy's way to their platform changes.
-func (f *forecast) blindSpells() (out []plan.Effect) {
+// staleServers returns the gap of a run that replaces tasks while the proxy's way to their platform changes.
+func (f *forecast) staleServers() (out []plan.Effect) {
 	if _, changes := f.files[platformsPath]; !changes || !f.after.exists() || f.declared.proxy == nil {
 		return nil
 	}
@@ -52,14 +52,15 @@ func (f *forecast) interruption(old feed.Access, next []feed.Access) (name, why 
 	return "", ""
 }
 
-// renamed returns the platform under which the routes of another one find apps that exist already; "" for none.
+// renamed returns the new platform on which the routes of another one find apps that exist already; "" for none.
 func (f *forecast) renamed(platform string) string {
-	routed := map[string]bool{}
+	routed, known := map[string]bool{}, map[string]bool{}
 	for _, b := range allBackends(f.before.table) {
 		routed[b.App] = routed[b.App] || b.Platform == platform
+		known[b.Platform] = true
 	}
 	for _, b := range allBackends(f.after.table) {
-		if routed[b.App] && f.apps[app.ClaimID(b)].Change.Action != plan.Create {
+		if routed[b.App] && !known[b.Platform] && f.apps[app.ClaimID(b)].Change.Action != plan.Create {
 			return b.Platform
 		}
 	}
