@@ -26,8 +26,10 @@ func (s served) detours() map[detour][]string {
 	for _, choices := range byApp {
 		for _, front := range choices {
 			for _, side := range choices {
-				if d, lacks := s.detour(front, side); lacks != nil {
-					found[d] = lacks
+				for _, host := range side.Hosts {
+					if d, lacks := s.detour(front, side, host); lacks != nil {
+						found[d] = lacks
+					}
 				}
 			}
 		}
@@ -35,16 +37,16 @@ func (s served) detours() map[detour][]string {
 	return found
 }
 
-// detour returns the address by which side leads to the pages of front, and the protections that it lacks.
-func (s served) detour(front, side table.Choice) (d detour, lacks []string) {
+// detour returns the address by which a host of side leads to the pages of front, and the protections that it lacks.
+func (s served) detour(front, side table.Choice, host string) (d detour, lacks []string) {
 	if front.Route == side.Route || front.Backends[0].Index != side.Backends[0].Index {
 		return d, nil
 	}
 	page := taskPath(front.Route, front.Path)
 	if first := taskPath(side.Route, side.Path); strings.HasPrefix(first, page) { // side has only a part of the pages
-		d.address = side.Hosts[0] + side.Path
+		d.address = host + side.Path
 	} else {
-		d.address = side.Hosts[0] + strings.TrimSuffix(side.Strip, "/") + page
+		d.address = host + strings.TrimSuffix(side.Strip, "/") + page
 	}
 	d.protected = front.Hosts[0] + front.Path
 	protected, other := s.at(d.protected), s.at(d.address)

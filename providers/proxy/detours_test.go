@@ -28,6 +28,7 @@ func TestDetoursAroundALogin(t *testing.T) {
 		{table.Route{Hosts: shop, Paths: []string{"/v1"}, Strip: "/v1", Backends: web, Login: login}, ""},
 		{table.Route{Hosts: shop, Paths: []string{"/v1/shop"}, Strip: "/v1", Backends: web}, ""},
 		{table.Route{Hosts: []string{"www"}, Backends: web}, "http://www/admin"},
+		{table.Route{Hosts: []string{"shop", "www"}, Backends: web}, "http://www/admin"},
 		{table.Route{Hosts: []string{"www"}, Paths: []string{"/admin/logs"}, Backends: web}, "http://www/admin/logs"},
 	} {
 		f := forecast{before: with(admin), after: with(admin, c.route)}
