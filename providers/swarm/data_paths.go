@@ -33,8 +33,12 @@ func (v *variable) UnmarshalText(text []byte) error {
 
 // dataDirs returns the data directories by the names of their variables.
 func (s ServiceSpec) dataDirs() map[string]string {
+	return dataDirsIn(s.TaskTemplate.ContainerSpec.Env)
+}
+
+func dataDirsIn(env []variable) map[string]string {
 	dirs := map[string]string{}
-	for _, v := range s.TaskTemplate.ContainerSpec.Env {
+	for _, v := range env {
 		if v.dataDir != "" {
 			dirs[v.name] = v.dataDir
 		}
@@ -42,13 +46,32 @@ func (s ServiceSpec) dataDirs() map[string]string {
 	return dirs
 }
 
-// movedDataDirs names the variables with which an update sends a program away from its files in a mount.
-// It doesn't show their values, which may be sensitive.
-func (u Update) movedDataDirs() (effects []plan.Effect) {
+// movedDataDirs names the settings with which an update sends a program away from its files in a mount.
+func (u Update) movedDataDirs() []plan.Effect {
 	if u.To == nil {
 		return nil
 	}
-	before, after := u.From.dataDirs(), u.To.dataDirs()
+	effects := u.moved(u.From.dataDirs(), u.To.dataDirs(), "Keep the variable, or move the files.")
+	before, after := u.From.TaskTemplate.ContainerSpec.Dir, u.To.TaskTemplate.ContainerSpec.Dir
+	if before != "" && path.Clean(before) != path.Clean(after) { // it may only hold code, so this needs no consent
+		dirs := map[string]string{"working directory": path.Clean(before)}
+		effects = append(effects, u.moved(dirs, nil, "Keep the directory, or move the files.")...)
+	}
+	return effects
+}
+
+// movedByImage is movedDataDirs for the variables of two images. Those of the service take precedence.
+func (u Update) movedByImage(from, to storedImage) []plan.Effect {
+	before, after := dataDirsIn(from.Config.Env), dataDirsIn(to.Config.Env)
+	for _, v := range slices.Concat(u.From.TaskTemplate.ContainerSpec.Env, u.To.TaskTemplate.ContainerSpec.Env) {
+		delete(before, v.name)
+		delete(after, v.name)
+	}
+	return u.moved(before, after, "The new image has another value. Set the old one in env, or move the files.")
+}
+
+// moved compares directories by name. It doesn't show their paths, which may be sensitive.
+func (u Update) moved(before, after map[string]string, remedy string) (effects []plan.Effect) {
 	both := maps.Clone(before)
 	maps.Copy(both, after)
 	for _, m := range u.From.mounts() {
@@ -64,8 +87,7 @@ func (u Update) movedDataDirs() (effects []plan.Effect) {
 				continue
 			}
 			e := plan.Effect{Kind: plan.LeavesBehind, Object: "the present " + name + " in " + target,
-				Detail: u.From.Name + " may start without its files at another path",
-				Remedy: "Keep the variable, or move the files."}
+				Detail: u.From.Name + " may start without its files at another path", Remedy: remedy}
 			// Otherwise the image's default counts, or the mount may move too.
 			if old != "" && next != "" && mountStays {
 				e.Needs = plan.AllowDataLoss

@@ -30,10 +30,15 @@ func (v evictions) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 // evicted returns the services and jobs whose tasks on the node stop.
 func (v evictions) evicted(q *plan.Inquiry, lane string, w workload) []service {
 	placed := providers.Filter(w.services, func(x service) bool { return w.placed(x, v.before.ID) })
-	return providers.Filter(append(placed, v.runningJobs(q, lane, w, v.before.ID)...), func(x service) bool {
-		return x.Spec.admits(v.before) && !x.Spec.admits(v.after)
-	})
+	return providers.Filter(append(placed, v.runningJobs(q, lane, w, v.before.ID)...), v.excludes)
 }
+
+// excludes reports whether the node ceases to meet the constraints of a service.
+func (v evictions) excludes(x service) bool {
+	return x.Spec.admits(v.before) && !x.Spec.admits(v.after)
+}
+
+func constrainFirst(x service) string { return "Change the constraints of " + x.Spec.Name + " first." }
 
 // Relabelled implements docker.LabelUser.
 func (e engineClient) Relabelled(q *plan.Inquiry, engine *docker.Engine, labels map[string]string) []plan.Effect {
@@ -61,13 +66,18 @@ func (e engineClient) Relabelled(q *plan.Inquiry, engine *docker.Engine, labels 
 // find returns the evictions. remaining returns the nodes that may take their tasks.
 func (v evictions) find(q *plan.Inquiry, lane string, remaining func(all nodes) nodes) []plan.Effect {
 	return workloadFinder{v.operator, func(w workload, all nodes) (effects []plan.Effect) {
-		for _, x := range v.evicted(q, lane, w) {
-			const why = "that node no longer meets its constraints"
-			remedy := "Change the constraints of " + x.Spec.Name + " first."
+		const why = "that node no longer meets its constraints"
+		evicted := v.evicted(q, lane, w)
+		for _, x := range providers.Filter(w.services, v.excludes) {
+			runsHere := slices.ContainsFunc(evicted, func(other service) bool { return other.ID == x.ID })
 			for _, m := range x.Spec.data() {
-				effects = append(effects, x.Spec.leftBehind(m, v.before, why, remedy))
+				if runsHere || w.idle(x, all) && v.hasFiles(q, v.Node.Name, x.Spec.Name, m) {
+					effects = append(effects, x.Spec.leftBehind(m, v.before, why, constrainFirst(x)))
+				}
 			}
-			e := plan.Effect{Kind: plan.Stops, Object: "tasks of the service " + x.Spec.Name, Remedy: remedy,
+		}
+		for _, x := range evicted {
+			e := plan.Effect{Kind: plan.Stops, Object: "tasks of the service " + x.Spec.Name, Remedy: constrainFirst(x),
 				Detail: "they are on " + v.before.name() + ", and " + why, FollowsTask: true}
 			if _, elsewhere := w.serving(x, v.before.ID); elsewhere == 0 {
 				e.Detail += "; it has downtime"

@@ -55,6 +55,11 @@ func (e existingVolumes) holds(q *plan.Inquiry, n node, m mount) bool {
 	return declared && m.isVolume() && e.swarm.hasFiles(q, host, e.update.To.Name, m)
 }
 
+// idle reports whether no node has a task of a service.
+func (w workload) idle(x service, all nodes) bool {
+	return !slices.ContainsFunc(all, func(n node) bool { return w.placed(x, n.ID) })
+}
+
 // idleData finds the data on a leaving node whose services have no tasks.
 type idleData struct {
 	operator
@@ -66,7 +71,7 @@ func (d idleData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 	w, all := d.survey(q, lane)
 	me, _ := all.find(func(n node) bool { return n.ID == d.id })
 	for _, x := range w.services {
-		if slices.ContainsFunc(all, func(n node) bool { return w.placed(x, n.ID) }) || !x.Spec.admits(me) {
+		if !w.idle(x, all) || !x.Spec.admits(me) {
 			continue
 		}
 		for _, m := range x.Spec.data() {

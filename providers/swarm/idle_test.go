@@ -58,6 +58,25 @@ func TestLeavingNodeHasDataOfAStoppedService(t *testing.T) {
 	}
 }
 
+func TestRelabelledNodeHasDataOfAStoppedService(t *testing.T) {
+	before := node{ID: "2", Spec: nodeSpec{Labels: map[string]string{"db": "yes"}}}
+	v := evictions{operator{member: member{&Swarm{}, Node{Name: "w1"}}}, before, node{ID: "2"}}
+	for volume, want := range map[string]string{
+		"orders": "leaves behind the volume orders of the service db: data-loss", "other": "",
+	} {
+		f := plan.Facts{}
+		respond(f, v.nodes(), `[{"ID": "2"}]`)
+		respond(f, Get(v.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db", "Mode": {"Replicated": {}},
+			"TaskTemplate": {"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]},
+			"Placement": {"Constraints": ["node.labels.db==yes"]}}}}]`)
+		respond(f, askTasks(v.api), `[]`)
+		respond(f, v.local("/volumes"), `{"Volumes": [{"Name": "`+volume+`"}]}`)
+		if got := summary(v.Effects(inquiryWith(f), "w1")); got != want {
+			t.Errorf("with the volume %s: %q", volume, got)
+		}
+	}
+}
+
 func TestWaitingTaskMayStartWithoutItsData(t *testing.T) {
 	const leaves = "leaves behind the volume orders of the service db: data-loss"
 	as := func(role, availability string) node {

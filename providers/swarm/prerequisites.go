@@ -155,7 +155,10 @@ func (s *Swarm) takenPort(q *plan.Inquiry, spec ServiceSpec, host string) string
 type storedImage struct {
 	ID          string
 	RepoDigests []string
-	Config      struct{ Volumes map[string]struct{} }
+	Config      struct {
+		Volumes map[string]struct{}
+		Env     []variable
+	}
 }
 
 func (s *Swarm) askImage(image string) steps.Ask { return s.local("/images/" + image + "/json") }

@@ -84,6 +84,7 @@ type ServiceSpec struct {
 			Secrets, Configs []struct{ SecretID, ConfigID string }
 			Mounts           []mount
 			Image, Hostname  string
+			Dir              string
 			Env              []variable
 			StopGracePeriod  time.Duration
 			Healthcheck      *struct{}

@@ -80,7 +80,8 @@ func (u unnamedVolumes) effect(s ServiceSpec, dir string) plan.Effect {
 }
 
 // bypassedByImage returns the data on a host in whose place a new image has a volume without a name: below its mount,
-// or instead of the VOLUME that it has been. It finds nothing until the host has both images.
+// or instead of the VOLUME that it has been. It adds the data that the image's variables lead away from, and finds
+// nothing until the host has both images.
 func (e existingVolumes) bypassedByImage(q *plan.Inquiry, host string) (effects []plan.Effect) {
 	u := e.update
 	from, to := u.From.TaskTemplate.ContainerSpec.Image, u.To.TaskTemplate.ContainerSpec.Image
@@ -88,11 +89,15 @@ func (e existingVolumes) bypassedByImage(q *plan.Inquiry, host string) (effects 
 	if from == to || len(data) == 0 {
 		return nil
 	}
-	before, known := e.swarm.volumesOf(q, host, from)
-	after, _ := e.swarm.volumesOf(q, host, to)
+	old, hasOld := e.swarm.imageOn(q, host, from)
+	next, hasNext := e.swarm.imageOn(q, host, to)
+	if !hasOld || !hasNext {
+		return nil
+	}
+	before, after := old.volumes(), next.volumes()
 	for _, dir := range after {
 		mounted := slices.ContainsFunc(u.To.mounts(), func(m mount) bool { return path.Clean(m.Target) == dir })
-		if !known || mounted || slices.Contains(before, dir) {
+		if mounted || slices.Contains(before, dir) {
 			continue
 		}
 		for _, m := range data {
@@ -106,12 +111,17 @@ func (e existingVolumes) bypassedByImage(q *plan.Inquiry, host string) (effects 
 			}
 		}
 	}
-	return effects
+	return append(effects, u.movedByImage(old, next)...)
 }
 
-// volumesOf returns the paths of an image's VOLUME lines, and whether a host has the image.
-func (s *Swarm) volumesOf(q *plan.Inquiry, host, image string) (paths []string, known bool) {
+// imageOn returns an image, and whether a host has it.
+func (s *Swarm) imageOn(q *plan.Inquiry, host, image string) (storedImage, bool) {
 	f, _ := q.FactsBeyond(host, s.askImage(image))
 	have, err := Read[storedImage](f, s.askImage(image))
-	return providers.Map(slices.Sorted(maps.Keys(have.Config.Volumes)), path.Clean), err == nil
+	return have, err == nil
+}
+
+// volumes returns the paths of the image's VOLUME lines.
+func (i storedImage) volumes() []string {
+	return providers.Map(slices.Sorted(maps.Keys(i.Config.Volumes)), path.Clean)
 }

@@ -56,3 +56,39 @@ func TestNewImageHasAnotherVolume(t *testing.T) {
 		}
 	}
 }
+
+func TestNewImageHasAnotherDataDirectory(t *testing.T) {
+	for _, c := range []struct{ after, own, want string }{
+		{"/db/19", "TZ", "leaves behind the present PGDATA in /db: data-loss"},
+		{"/db/18/", "TZ", ""},
+		{"/db/19", "PGDATA", ""},
+	} {
+		from := ServiceSpec{Name: "db"}
+		from.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: "orders", Target: "/db"}}
+		from.TaskTemplate.ContainerSpec.Env = []variable{{name: c.own}}
+		to := from
+		from.TaskTemplate.ContainerSpec.Image, to.TaskTemplate.ContainerSpec.Image = "db:18", "db:19"
+		e := existingVolumes{swarm: &Swarm{}, update: Update{From: from, To: &to}}
+		f := plan.Facts{}
+		respond(f, e.swarm.askImage("db:18"), `{"Config": {"Env": ["PGDATA=/db/18"]}}`)
+		respond(f, e.swarm.askImage("db:19"), `{"Config": {"Env": ["PGDATA=`+c.after+`"]}}`)
+		if got := summary(e.bypassedByImage(inquiryWith(f), "w1")); got != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
+
+func TestWorkingDirectoryLeavesAVolume(t *testing.T) {
+	const named = "leaves behind the present working directory in /db"
+	for _, c := range []struct{ before, after, want string }{
+		{"/db", "", named}, {"/db", "/db/v2", named}, {"/db", "/db/", ""}, {"/app", "", ""}, {"", "/app", ""},
+	} {
+		from := ServiceSpec{Name: "db"}
+		from.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: "orders", Target: "/db"}}
+		to := from
+		from.TaskTemplate.ContainerSpec.Dir, to.TaskTemplate.ContainerSpec.Dir = c.before, c.after
+		if got := summary(Update{From: from, To: &to}.movedDataDirs()); got != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
