@@ -142,7 +142,11 @@ func (e existingVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effe
 		if !declared || !slices.Contains(u.Nodes, n.ID) {
 			continue
 		}
-		effects = append(effects, e.bypassedByImage(q, host)...)
+		for _, found := range e.bypassedByImage(q, host) {
+			if !slices.ContainsFunc(effects, found.Equal) { // every node finds the same variables
+				effects = append(effects, found)
+			}
+		}
 		for _, m := range u.From.mounts() {
 			why, remedy := u.parts(m, n, after)
 			if why == "" {
