@@ -83,6 +83,7 @@ func (w *relocation) plan() plan.Change {
 			return c
 		}
 		for lane, queries := range c.Wants {
+			in.Lanes[lane][askEngineSettings.Key()] = steps.FileFact{Kind: steps.Absent}
 			script := queries[0].(steps.Output).Script
 			command := strings.Fields(script[strings.LastIndex(script, "\n")+1:])[0]
 			in.Lanes[lane][queries[0].Key()] = steps.OutputFact{Stdout: []byte(answers[lane+" "+command])}
@@ -319,6 +320,13 @@ func TestLostSearchDomainsAreNamed(t *testing.T) {
 		if notes := fmt.Sprint(w.plan().Notes); strings.Contains(notes, "a1 searches") != want {
 			t.Errorf("%q: %s", line, notes)
 		}
+	}
+}
+
+func TestSearchDomainsOfTheEngine(t *testing.T) {
+	f := plan.Facts{askEngineSettings.Key(): steps.FileFact{Content: []byte(`{"dns-search": ["marathon.mesos"]}`)}}
+	if got := fmt.Sprint(searchDomains(f)); got != "[marathon.mesos]" {
+		t.Errorf("got %s", got)
 	}
 }
 

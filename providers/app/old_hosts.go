@@ -1,6 +1,7 @@
 package app
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"regexp"
@@ -15,8 +16,9 @@ import (
 // Tasks on Mesos have things on their agent that no definition shows: search domains, and the volumes of their image.
 
 var (
-	askSearchDomains = steps.Output{Script: `grep -E '^(search|domain)' /etc/resolv.conf | tail -n 1`}
-	zoneOfMesos      = regexp.MustCompile(`(^|\.)(mesos|marathon|thisdcos)(\.|$)`)
+	askSearchDomains  = steps.Output{Script: `grep -E '^(search|domain)' /etc/resolv.conf | tail -n 1`}
+	askEngineSettings = steps.File{Path: "/etc/docker/daemon.json", Content: 1 << 20}
+	zoneOfMesos       = regexp.MustCompile(`(^|\.)(mesos|marathon|thisdcos)(\.|$)`)
 )
 
 // start returns what the platform gives the first container, as far as it tells.
@@ -95,9 +97,8 @@ func (b bypassedVolumes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 
 // checkSearchDomains notes the domains of Mesos that the app stops searching.
 func (sh *shipment) checkSearchDomains(host string) {
-	f, _ := sh.ask(host)(askSearchDomains)
-	line, _ := askSearchDomains.In(f)
-	lost := slices.DeleteFunc(strings.Fields(string(line.Stdout)), func(domain string) bool {
+	f, _ := sh.ask(host)(askSearchDomains, askEngineSettings)
+	lost := slices.DeleteFunc(searchDomains(f), func(domain string) bool {
 		return !zoneOfMesos.MatchString(domain) || slices.Contains(sh.start().SearchDomains, domain)
 	})
 	if len(lost) > 0 {
@@ -105,6 +106,19 @@ func (sh *shipment) checkSearchDomains(host string) {
 			"that. If the app uses short names, give it these search domains; see docs/apps/names.md", host,
 			strings.Join(lost, ", ")))
 	}
+}
+
+// searchDomains returns those of a host and of its Docker engine, among other words.
+func searchDomains(f plan.Facts) []string {
+	var engine struct {
+		Domains []string `json:"dns-search"`
+	}
+	settings, _ := askEngineSettings.In(f)
+	_ = json.Unmarshal(settings.Content, &engine) // no engine runs with an invalid file
+	line, _ := askSearchDomains.In(f)
+	words := append(strings.Fields(string(line.Stdout)), engine.Domains...)
+	slices.Sort(words)
+	return slices.Compact(words)
 }
 
 // oldSides returns the apps whose traffic a new one gets: its origins, or the first side of a move by shares.
