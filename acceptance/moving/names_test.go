@@ -199,7 +199,7 @@ func namesLab(t *testing.T, name string, next lab.HostSpec) *kubetest.Cluster {
 			"serve.pl":     string(fixture.ReadFile(t, "testdata/names/serve.pl")),
 			"call.pl":      string(fixture.ReadFile(t, "testdata/names/call.pl")),
 			"apps.cf.hcl": portlessHCL +
-				fmt.Sprintf(calleeHCL, "api", `portDefinitions = [{ name = "http", port = 10101 }]`) +
+				fmt.Sprintf(calleeHCL, "api", `instances = 2, portDefinitions = [{ name = "http", port = 10101 }]`) +
 				fmt.Sprintf(calleeHCL, "db",
 					`requirePorts = true, portDefinitions = [{ port = 31432, labels = { VIP_0 = "/orders:5432" } }]`),
 		})}
@@ -227,6 +227,12 @@ func moveWithNames(t *testing.T, l *kubetest.Cluster, next string) {
 
 	t.Log("the apps move, and the run is killed while it waits for the TTL")
 	suite.Rewrite(t, l.Dir, "apps.cf.hcl", "marathon.main", next)
+	suite.On(t, l.S, "m1", `mkdir -p /etc/docker && echo '{"dns-search": ["marathon.mesos"]}' >/etc/docker/daemon.json`)
+	planned := l.Run(0, "plan")
+	suite.Want(t, planned, "m1 searches marathon.mesos")
+	if named := strings.Count(planned, "leads to any pod"); next == "kubernetes.main" && named != 2 {
+		t.Errorf("api and db may have several pods, but the plan names %d apps:\n%s", named, planned)
+	}
 	out, code := suite.FollowApply(t, l.Dir, func(e suite.Event, run *os.Process) {
 		if strings.Contains(e.Hook.Operation, "the names to be in force") {
 			_ = run.Kill() // the exit status tells

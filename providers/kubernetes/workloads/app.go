@@ -25,6 +25,8 @@ type App struct {
 	native bool
 	// onlyPods says that its SRV records have the addresses of pods, because a route restricts access to it.
 	onlyPods bool
+	// anyPod says that its SRV records have node ports, which balance over all pods.
+	anyPod bool
 }
 
 var _ app.App = App{}
@@ -54,6 +56,10 @@ func (a App) Compare(in plan.Input) app.State {
 	if v.main == nil && a.onlyPods {
 		s.Notes = append(s.Notes, "a route restricts access to it, so its SRV records have the addresses of pods; "+
 			`for callers outside Kubernetes, set service_type = "NodePort"`)
+	}
+	if v.main == nil && a.anyPod && s.Replacing && (s.Wanted > 1 || s.ExternallyScaled) {
+		s.Notes = append(s.Notes, "each of its SRV records leads to any pod, so callers can't choose a task with "+
+			"them, as those of a sharded cache do; see docs/apps/names.md")
 	}
 	if v.main == nil {
 		if s.Wanted < 0 {

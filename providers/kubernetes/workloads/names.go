@@ -40,6 +40,7 @@ func (a App) UsingNames(_ []string, guarded bool) app.App {
 			return a
 		}
 		o.Set("spec.type", "NodePort")
+		a.anyPod = true
 		if !a.cluster.NodePorts { // a node port would choose the pod, also for a sticky route
 			o.Make("metadata.annotations")[feed.ToPodsAnnotation] = "true"
 		}
