@@ -209,6 +209,22 @@ func Routes(rs []*plan.Resource) (out []Routed) {
 	return out
 }
 
+// ContainerPorts returns the declared numbers of TCP ports inside their containers, by the ID of the app and the index
+// of the port.
+func ContainerPorts(rs []*plan.Resource) map[string]map[int]int {
+	out := map[string]map[int]int{}
+	for _, res := range rs {
+		s, _ := res.Spec.(Resource)
+		for _, e := range s.ports {
+			if out[e.claim] == nil {
+				out[e.claim] = map[int]int{}
+			}
+			out[e.claim][e.index] = e.container
+		}
+	}
+	return out
+}
+
 // portNames returns them by index. A port that no route can have is "", or left out at the end.
 func portNames(ports []declaredPort) (names []string) {
 	for _, p := range ports {

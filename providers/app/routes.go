@@ -68,6 +68,7 @@ type declaredPort struct {
 	name        string // of the port
 	index       int    // among the app's ports
 	ordinal     int    // of declared, among the routes of the port
+	container   int    // its number in the container, 0 if that isn't declared
 	inContainer bool
 	declared    *Route
 	labels      map[string]string // of the app
@@ -102,7 +103,8 @@ func (s *Spec) declaredPorts(addr plan.Addr, platform, name string, share int,
 	for i, g := range s.programs() {
 		for _, p := range g.Ports {
 			e := declaredPort{app: addr, platform: platform, claim: claimID(platform, name), share: share,
-				port: p.Host.V, portAt: p.Host.At, name: p.Name, index: index, inContainer: i > 0, labels: labels}
+				port: p.Host.V, portAt: p.Host.At, name: p.Name, index: index, inContainer: i > 0, labels: labels,
+				container: p.Container.V}
 			index++
 			for n, r := range p.Routes {
 				e := e

@@ -5,11 +5,12 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
-// A protection covers an address, and not the pages of an app. A route with another host name or prefix can lead to
-// the same pages.
+// A protection covers an address, and not the pages of an app. A route with another host name, prefix or port block
+// can lead to the same pages.
 
 // detour is an address that leads to the pages behind a protected one.
 type detour struct{ protected, address string }
@@ -39,7 +40,7 @@ func (s served) detours() map[detour][]string {
 
 // detour returns the address by which a host of side leads to the pages of front, and the protections that it lacks.
 func (s served) detour(front, side table.Choice, host string) (d detour, lacks []string) {
-	if front.Route == side.Route || front.Backends[0].Index != side.Backends[0].Index {
+	if front.Route == side.Route || !s.sameListener(front.Backends[0], side.Backends[0]) {
 		return d, nil
 	}
 	page := taskPath(front.Route, front.Path)
@@ -54,6 +55,12 @@ func (s served) detour(front, side table.Choice, host string) (d detour, lacks [
 		return d, nil
 	}
 	return d, protected.keepsOut(other)
+}
+
+// sameListener reports whether two ports of one app lead to the same port of its container.
+func (s served) sameListener(a, b table.Backend) bool {
+	numbers := s.numbers[app.ClaimID(a)]
+	return a.Index == b.Index || numbers[a.Index] != 0 && numbers[a.Index] == numbers[b.Index]
 }
 
 // newDetours names the protected addresses that get a detour. Like any new route, that needs no consent.

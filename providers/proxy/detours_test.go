@@ -6,16 +6,19 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 func TestDetoursAroundALogin(t *testing.T) {
 	web := []table.Backend{{Platform: "p", App: "web", Share: 100}}
 	metrics := []table.Backend{{Platform: "p", App: "web", Index: 1, Share: 100}}
+	twin := []table.Backend{{Platform: "p", App: "web", Index: 2, Share: 100}}
+	numbers := map[string]map[int]int{app.ClaimID(web[0]): {0: 8000, 1: 9100, 2: 8000}}
 	shop, login := []string{"shop"}, []string{"shop", "ada", "$6$x"}
 	admin := table.Route{Hosts: shop, Paths: []string{"/admin"}, Login: login, Backends: web}
 	with := func(routes ...table.Route) served {
-		return inputs{settings: table.Settings{Port: 80}, table: routes}.compile()
+		return inputs{settings: table.Settings{Port: 80}, table: routes, numbers: numbers}.compile()
 	}
 	for _, c := range []struct {
 		route table.Route
@@ -28,6 +31,7 @@ func TestDetoursAroundALogin(t *testing.T) {
 		{table.Route{Hosts: shop, Paths: []string{"/v1"}, Strip: "/v1", Backends: web, Login: login}, ""},
 		{table.Route{Hosts: shop, Paths: []string{"/v1/shop"}, Strip: "/v1", Backends: web}, ""},
 		{table.Route{Hosts: []string{"www"}, Backends: web}, "http://www/admin"},
+		{table.Route{Hosts: []string{"www"}, Backends: twin}, "http://www/admin"},
 		{table.Route{Hosts: []string{"shop", "www"}, Backends: web}, "http://www/admin"},
 		{table.Route{Hosts: []string{"www"}, Paths: []string{"/admin/logs"}, Backends: web}, "http://www/admin/logs"},
 	} {

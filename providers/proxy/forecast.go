@@ -39,6 +39,12 @@ func (c appChange) changesTasks() bool {
 	})
 }
 
+func (c appChange) changesPorts() bool {
+	return slices.ContainsFunc(c.Change.Deltas, func(d plan.Delta) bool {
+		return strings.Contains(strings.ToLower(d.Field), "port")
+	})
+}
+
 // forecast is what a plan does to the proxy on one host.
 type forecast struct {
 	q        *plan.Inquiry
@@ -182,7 +188,12 @@ func (f *forecast) read() {
 		followed = providers.Map(planned(f, platformsPath, nil, p.access), func(a feed.Access) string { return a.Name })
 	}
 	after.apps = f.appsOn(followed, p, state)
+	after.numbers = app.ContainerPorts(f.q.Declared)
+	before.numbers = maps.Clone(after.numbers)
 	for id, c := range f.apps {
+		if c.changesPorts() {
+			delete(before.numbers, id) // platforms don't list them, so all of its ports count as different
+		}
 		if c.Change.Action == plan.Delete {
 			delete(after.apps, id)
 		} else if slices.Contains(followed, c.app.Platform) {

@@ -20,6 +20,7 @@ type inputs struct {
 	settings table.Settings // zero if the host has no proxy
 	table    table.Table
 	apps     map[string]app.Deployed // by ID
+	numbers  map[string]map[int]int  // see app.ContainerPorts
 	seniors  []string                // see table.ByAge
 	follower string                  // digest of the program; may be "" for the embedded one
 }
