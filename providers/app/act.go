@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 // Restarted returns a resource whose plan replaces the app's running tasks with new ones of the
@@ -55,8 +56,13 @@ func (r earlier) Diff(in plan.Input) plan.Change {
 	if c, ok := r.there(s); !ok {
 		return c
 	}
+	closed := r.closedRoutes()
+	if closed != nil {
+		r.reached = nil // the proxies would wait for the missing port
+	}
 	c := r.Resource.Diff(in)
 	if c.IsChange() {
+		c.Effects = append(c.Effects, closed...)
 		c.Notes = append(c.Notes, "the configuration still declares the newer version, "+
 			"and the next apply returns to it; change the block to keep this one")
 	}
@@ -64,6 +70,28 @@ func (r earlier) Diff(in plan.Input) plan.Change {
 		c.Notes = append(c.Notes, "proxies keep its present routes, even if that version had other logins or networks")
 	}
 	return c
+}
+
+// closedRoutes names the declared routes whose port the earlier version lacks.
+func (r earlier) closedRoutes() (effects []plan.Effect) {
+	l, shows := r.App.(Labeller)
+	if !shows {
+		return nil
+	}
+	version := l.Shown()
+	for _, p := range r.ports {
+		at := table.Backend{Port: p.name, Index: p.index}.Among(portNames(r.ports)).PortIn(version)
+		if p.declared != nil && (at < 0 || at >= len(version.Ports)) {
+			e := plan.Effect{Kind: plan.Closes, Object: "the route " + p.declared.inTable().Name(),
+				Detail: "that version lacks its port " + p.name,
+				Remedy: "To keep the route, undo the other changes in the block, and apply."}
+			if r.reached != nil { // a proxy block serves it
+				e.Needs = plan.AllowAccess
+			}
+			effects = append(effects, e)
+		}
+	}
+	return effects
 }
 
 type scale struct {
