@@ -97,3 +97,40 @@ func (u Update) moved(before, after map[string]string, remedy string) (effects [
 	}
 	return effects
 }
+
+// readOnlyTargets returns the paths at which tasks have secrets, configs and read-only mounts.
+func (s ServiceSpec) readOnlyTargets() (targets []string) {
+	c := s.TaskTemplate.ContainerSpec
+	for _, r := range c.Configs {
+		targets = append(targets, path.Join("/", r.File.Name))
+	}
+	for _, r := range c.Secrets {
+		if path.IsAbs(r.File.Name) { // the others are in /run/secrets
+			targets = append(targets, path.Clean(r.File.Name))
+		}
+	}
+	for _, m := range c.Mounts {
+		if m.ReadOnly {
+			targets = append(targets, path.Clean(m.Target))
+		}
+	}
+	return targets
+}
+
+// coveredFiles names the paths in a mount that an update covers with read-only files. That is the usual way to give a
+// program its settings, so it needs no consent.
+func (u Update) coveredFiles() (effects []plan.Effect) {
+	if u.To == nil {
+		return nil
+	}
+	for _, target := range u.To.readOnlyTargets() {
+		for _, m := range u.From.mounts() {
+			below := strings.HasPrefix(target, path.Clean(m.Target)+"/")
+			if below && m.hasData() && !slices.Contains(u.From.readOnlyTargets(), target) {
+				effects = append(effects, plan.Effect{Kind: plan.LeavesBehind,
+					Object: "any files at " + target + " in " + m.String(), Detail: "a read-only mount hides them"})
+			}
+		}
+	}
+	return effects
+}

@@ -81,7 +81,7 @@ type ServiceSpec struct {
 		RestartPolicy restartPolicy
 		Networks      []struct{ Target string }
 		ContainerSpec struct {
-			Secrets, Configs []struct{ SecretID, ConfigID string }
+			Secrets, Configs []reference
 			Mounts           []mount
 			Image, Hostname  string
 			Dir              string
@@ -92,6 +92,12 @@ type ServiceSpec struct {
 		}
 	}
 	EndpointSpec struct{ Ports []relay.Port }
+}
+
+// reference puts a secret or a config into the tasks of a service.
+type reference struct {
+	SecretID, ConfigID string
+	File               struct{ Name string }
 }
 
 // restartPolicy also decides whether Swarm replaces the tasks of a drained node.

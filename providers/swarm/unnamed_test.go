@@ -92,3 +92,19 @@ func TestWorkingDirectoryLeavesAVolume(t *testing.T) {
 		}
 	}
 }
+
+func TestReadOnlyFilesCoverThoseOfAVolume(t *testing.T) {
+	const named = "leaves behind any files at /db/conf in the volume orders"
+	from := ServiceSpec{Name: "db"}
+	from.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: "orders", Target: "/db"}}
+	for target, want := range map[string]string{"/db/conf": named, "db/conf": named, "/dbconf": "", "conf": ""} {
+		to := from
+		to.TaskTemplate.ContainerSpec.Configs = []reference{{File: struct{ Name string }{target}}}
+		if got := summary(Update{From: from, To: &to}.coveredFiles()); got != want {
+			t.Errorf("%s: %q", target, got)
+		}
+		if again := (Update{From: to, To: &to}).coveredFiles(); again != nil {
+			t.Errorf("%s is named again", target)
+		}
+	}
+}
