@@ -44,11 +44,16 @@ func (w *Writer) Say(path, format string, args ...any) {
 // Ignored reports a field that the platform accepts, but that doesn't work as written. In the
 // attribute json that is a warning, because such a file may be in use elsewhere.
 func (w *Writer) Ignored(path, format string, args ...any) {
-	if at, inJSON := w.source(path); inJSON {
-		w.Diags = append(w.Diags, diag.Warnf(at, "Setting has no effect", "%s", w.sentence(path, format, args))...)
+	if w.InJSON(path) {
+		w.Ineffective(path, format, args...)
 		return
 	}
 	w.Say(path, format, args...)
+}
+
+// Ineffective warns of a field that the platform stores but doesn't use. Adopted apps have such fields.
+func (w *Writer) Ineffective(path, format string, args ...any) {
+	w.Diags = append(w.Diags, diag.Warnf(w.At(path), "Setting has no effect", "%s", w.sentence(path, format, args))...)
 }
 
 // At returns where the field at a path was written.

@@ -89,6 +89,8 @@ func TestServingBlocks(t *testing.T) {
 			"intervalSeconds": 5, "maxConsecutiveFailures": 0}]`,
 			want: "port port0(container=53 host=53 protocol=udp) port port1(container=81) " +
 				"health(failures=0 interval=5s port=port1)"},
+		{fields: `"healthChecks": [{"protocol": "TCP"}, {"protocol": "COMMAND", "command": {"value": "true"}}]`,
+			want: "marathon(healthChecks=[{command:{value:true},protocol:COMMAND},{protocol:TCP}])"},
 		{fields: `"portDefinitions": [{"port": 8080, "name": "api"}], "requirePorts": true`,
 			want: "port api(host=8080)"},
 		{fields: `"portDefinitions": [{"port": 10001, "name": "a", "labels": {"VIP_0": "/a:80"}}],

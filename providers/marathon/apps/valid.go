@@ -40,7 +40,7 @@ func (w *writer) validate() {
 		definition.Apply(podRules, o, say)
 	} else {
 		definition.Apply(appRules, o, say)
-		definition.Apply(ineffective, o, w.Ignored)
+		definition.Apply(ineffective, o, w.Ineffective)
 		validatePorts(o, say)
 	}
 	list, _ := o["constraints"].([]any)
