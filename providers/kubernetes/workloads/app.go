@@ -23,10 +23,8 @@ type App struct {
 	ingress     bool
 	// native says that it does without the variables of Marathon, and so without the addresses from Mesos.
 	native bool
-	// onlyPods says that its SRV records have the addresses of pods, because a route restricts access to it.
-	onlyPods bool
-	// anyPod says that its SRV records have node ports, which balance over all pods.
-	anyPod bool
+	// records is zero unless a proxy answers its SRV records.
+	records srvTarget
 }
 
 var _ app.App = App{}
@@ -50,14 +48,14 @@ func (a App) Compare(in plan.Input) app.State {
 	present, next := templateOf(v.main), templateOf(v.wantMain)
 	s.Consequences.Finders = append(s.Consequences.Finders, a.secondWriters(in, present, next)...)
 	s.Consequences.Finders = append(s.Consequences.Finders, newHostPorts{a.workload, present, next})
-	if v.main == nil && a.expected != nil {
+	if v.main == nil && a.needsPaths() {
 		s.Consequences.Finders = append(s.Consequences.Finders, missingPaths{a.workload, next, s.Replacing})
 	}
-	if v.main == nil && a.onlyPods {
+	if v.main == nil && a.records == eachPod {
 		s.Notes = append(s.Notes, "a route restricts access to it, so its SRV records have the addresses of pods; "+
 			`for callers outside Kubernetes, set service_type = "NodePort"`)
 	}
-	if v.main == nil && a.anyPod && s.Replacing && (s.Wanted > 1 || s.ExternallyScaled) {
+	if v.main == nil && a.records == anyPod && s.Replacing && (s.Wanted > 1 || s.ExternallyScaled) {
 		s.Notes = append(s.Notes, "each of its SRV records leads to any pod, so callers can't choose a task with "+
 			"them, as those of a sharded cache do; see docs/apps/names.md")
 	}

@@ -64,8 +64,10 @@ func namesOf(node object) []string {
 	return append([]string{node.Label(hostnameLabel), node.Name()}, addresses...)
 }
 
-// missingPaths finds the expected paths of a new workload that its nodes lack. The container runtime makes an empty
-// directory there, and the pod starts.
+func (w workload) needsPaths() bool { return len(w.expected)+len(w.fetched) > 0 }
+
+// missingPaths finds the paths of a new workload that its nodes lack. For a volume, the container runtime makes an
+// empty directory there, and the pod starts. Without a fetched file, the pod waits forever.
 type missingPaths struct {
 	workload
 	pod      object
@@ -75,11 +77,15 @@ type missingPaths struct {
 // Effects implements plan.EffectFinder. It reads only the nodes that are declared hosts.
 func (m missingPaths) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	hosts := m.hostsFor(q, lane, m.pod)
-	for _, source := range m.expected {
+	for _, source := range slices.Concat(m.expected, m.fetched) {
 		lacking := providers.Filter(hosts, func(host string) bool { return lacks(q, host, source) })
 		e := plan.Effect{Kind: plan.Breaks, Object: "the mount of " + source,
 			Detail: "the path is missing on " + diag.Listed(lacking, 5) + ", where a pod gets an empty directory",
 			Remedy: "First put the files on these nodes, or add constraints that exclude them."}
+		if slices.Contains(m.fetched, source) {
+			e.Object = "the fetch of " + source
+			e.Detail = "the file is missing on " + diag.Listed(lacking, 5) + ", where no pod can start"
+		}
 		if m.replaces || app.IsSecondSide(q, m.claim) {
 			e.Needs = plan.AllowInUse
 		}

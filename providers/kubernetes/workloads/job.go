@@ -31,7 +31,7 @@ func (j Job) Queries() []plan.Query { return append(j.workload.Queries(), j.all(
 func (j Job) Compare(in plan.Input) app.State {
 	s, v := j.compare(in)
 	pod, replaces := templateOf(v.wantMain), len(in.Predecessors) > 0
-	if v.main == nil && j.expected != nil {
+	if v.main == nil && j.needsPaths() {
 		s.Consequences.Finders = append(s.Consequences.Finders, missingPaths{j.workload, pod, replaces})
 	}
 	if pod != nil && (v.main == nil || s.Replaces) {

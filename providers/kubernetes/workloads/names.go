@@ -36,17 +36,25 @@ func (a App) UsingNames(_ []string, guarded bool) app.App {
 			continue
 		}
 		if guarded {
-			a.onlyPods = true
+			a.records = eachPod
 			return a
 		}
 		o.Set("spec.type", "NodePort")
-		a.anyPod = true
+		a.records = anyPod
 		if !a.cluster.NodePorts { // a node port would choose the pod, also for a sticky route
 			o.Make("metadata.annotations")[feed.ToPodsAnnotation] = "true"
 		}
 	}
 	return a.withDefinition(d)
 }
+
+// srvTarget says where the SRV records of an app lead.
+type srvTarget int
+
+const (
+	eachPod srvTarget = iota + 1 // the addresses of pods, because a route restricts access to the app
+	anyPod                       // node ports, which balance over all pods
+)
 
 // discardPort is the number of the protocol Discard (RFC 863).
 const discardPort = 9

@@ -86,4 +86,9 @@ func TestMissingPathsOfNodes(t *testing.T) {
 			t.Errorf("replaces an app: %v: got %+v", replaces, got)
 		}
 	}
+	w.expected, w.fetched = nil, paths
+	got := missingPaths{w, object{}, true}.Effects(q, "k")
+	if len(got) != 1 || got[0].Object != "the fetch of /srv/site" || got[0].Needs != plan.AllowInUse {
+		t.Errorf("for fetched files, got %+v", got)
+	}
 }

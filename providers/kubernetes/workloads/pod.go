@@ -344,7 +344,8 @@ func (w *writer) fetch(sandbox string) {
 		w.errorf(w.b.Fetch.At, "Invalid URL", "%s", why)
 	}
 	mounts := []object{{"name": sandbox, "mountPath": app.Sandbox}}
-	for i, source := range files.OnHost() {
+	w.fetched = files.OnHost()
+	for i, source := range w.fetched {
 		name := fmt.Sprint("fetched-", i)
 		w.pod.Add("volumes", object{"name": name, "hostPath": object{"path": source, "type": "File"}})
 		mounts = append(mounts, object{"name": name, "mountPath": fetch.HostFiles + source, "readOnly": true})

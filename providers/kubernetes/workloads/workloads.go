@@ -126,6 +126,7 @@ type workload struct {
 	containers      []string    // of its container blocks
 	implied         []string    // variables that follow from other settings
 	expected        []string    // see expectedPaths
+	fetched         []string    // files of a node that a pod copies at its start
 	movable         []string    // directories of nodes whose volume blocks set data
 	disposable      []string    // mount points
 	instances       int         // of an app; -1 if they aren't declared
