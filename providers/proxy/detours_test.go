@@ -31,6 +31,8 @@ func TestDetoursAroundALogin(t *testing.T) {
 		{table.Route{Hosts: shop, Paths: []string{"/v1"}, Strip: "/v1", Backends: web, Login: login}, ""},
 		{table.Route{Hosts: shop, Paths: []string{"/v1/shop"}, Strip: "/v1", Backends: web}, ""},
 		{table.Route{Hosts: []string{"www"}, Backends: web}, "http://www/admin"},
+		{table.Route{Listen: 7000, TCP: true, Backends: web}, "port 7000"},
+		{table.Route{Listen: 7000, TCP: true, Backends: metrics}, ""},
 		{table.Route{Hosts: []string{"www"}, Backends: twin}, "http://www/admin"},
 		{table.Route{Hosts: []string{"shop", "www"}, Backends: web}, "http://www/admin"},
 		{table.Route{Hosts: []string{"www"}, Paths: []string{"/admin/logs"}, Backends: web}, "http://www/admin/logs"},
@@ -45,6 +47,43 @@ func TestDetoursAroundALogin(t *testing.T) {
 		}
 		if f.before = f.after; f.newDetours() != nil {
 			t.Errorf("%+v is named again", c.route)
+		}
+	}
+}
+
+func TestNewAddressReplacesAProtectedOne(t *testing.T) {
+	web := []table.Backend{{Platform: "p", App: "web", Share: 100}}
+	shop, www, login := []string{"shop"}, []string{"www"}, []string{"shop", "ada", "$6$x"}
+	front := table.Route{Hosts: shop, Backends: web}
+	admin := table.Route{Hosts: shop, Paths: []string{"/admin"}, Login: login, Backends: web}
+	moved := table.Route{Hosts: www, Backends: web}
+	movedAdmin := table.Route{Hosts: www, Paths: admin.Paths, Login: login, Backends: web}
+	stripped := table.Route{Hosts: shop, Paths: []string{"/v1"}, Strip: "/v1", Backends: web}
+	with := func(routes ...table.Route) served {
+		return inputs{settings: table.Settings{Port: 80}, table: routes}.compile()
+	}
+	for name, c := range map[string]struct {
+		before, after served
+		want          string
+	}{
+		"another host":         {with(front, admin), with(moved), "http://www/admin"},
+		"a prefix":             {with(front, admin), with(stripped), "http://shop/v1/admin"},
+		"a port":               {with(admin), with(table.Route{Listen: 7000, TCP: true, Backends: web}), "port 7000"},
+		"the login moves too":  {with(front, admin), with(moved, movedAdmin), ""},
+		"they were open":       {with(admin, moved), with(stripped), ""},
+		"no route stays":       {with(front, admin), with(), ""},
+		"the address is named": {with(front, admin), with(front), ""},
+	} {
+		f := forecast{before: c.before, after: c.after}
+		want := ""
+		if c.want != "" {
+			want = "exposes the pages of http://shop/admin at " + c.want + ": without the login"
+		}
+		effects := f.newDetours()
+		if got := strings.Join(providers.Map(effects, plan.Effect.String), "; "); got != want {
+			t.Errorf("%s: %q", name, got)
+		} else if want != "" && effects[0].Needs != plan.AllowAccess {
+			t.Errorf("%s needs no consent", name)
 		}
 	}
 }
