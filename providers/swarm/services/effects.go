@@ -100,6 +100,14 @@ func (v view) update(s app.State, want object) swarm.Update {
 	return u
 }
 
+// replacement returns the change from the service to another app in its swarm.
+func (v view) replacement(next App) swarm.Update {
+	want := next.spec()
+	u := v.update(app.State{Wanted: int(amount(want, replicas)), Replaces: true}, want)
+	u.Disposable = next.disposable
+	return u
+}
+
 // rivals returns the specs of the services that have a rule of Traefik in common with a new one.
 func (a App) rivals(f plan.Facts, want object) (specs []object) {
 	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the error
@@ -138,11 +146,7 @@ func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
 	var want object
 	successor, _ := in.Successor.(app.Resource)
 	if next, ok := successor.App.(App); ok && next.reaches(s.Cluster, in.Lanes) {
-		want = next.spec()
-		u.To = new(as[swarm.ServiceSpec](want))
-		u.Tasks = int(amount(want, replicas))
-		u.Replaces = true
-		u.Disposable = next.disposable
+		want, u = next.spec(), v.replacement(next)
 	}
 	effects := slices.Concat(a.swarm.LeftBehind(in.Facts, u), a.closedPorts(in.Facts, v.Spec, want),
 		a.closedRoutes(v.Spec, want))
@@ -174,7 +178,45 @@ func (a App) Removal(f plan.Facts) (_ app.Consequences, found bool) {
 	v, _ := a.view(f, a.everything()) // Compare reports the error
 	finders := append(a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec)), naming{a, f, v.Spec, nil},
 		fewerTasks{v.Spec})
-	return app.Consequences{Finders: finders}, false
+	return app.Consequences{Finders: finders, IfKept: []plan.EffectFinder{keptData{a}}}, false
+}
+
+// successors returns the new services that take the place of one. If the label of a block is new, only the image tells.
+func successors(q *plan.Inquiry, old object) (found []App) {
+	image := func(spec object) string { return app.ImageName(text(spec, container+"Image")) }
+	isOld := func(c plan.Orphan) bool { return c.Data[nameKey] == text(old, "Name") }
+	for _, p := range q.Planned {
+		resource, _ := p.Spec.(app.Resource)
+		next, isService := resource.App.(App)
+		if !isService || p.Change.Action != plan.Create {
+			continue
+		}
+		if image(next.spec()) == image(old) || slices.ContainsFunc(p.Predecessors, isOld) {
+			found = append(found, next)
+		}
+	}
+	return found
+}
+
+// keptData finds the data that stays with an adopted service, while a new one takes its place.
+type keptData struct{ App }
+
+// Effects implements plan.EffectFinder. It is enough that one of several successors gets the data.
+func (k keptData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	f := q.Known[lane]
+	v, err := k.view(f, k.everything())
+	if err != nil || v.ID == "" {
+		return nil
+	}
+	for _, next := range successors(q, v.Spec) {
+		if !next.reaches(k.swarm.ID(f), q.Known) {
+			continue
+		}
+		if effects = k.swarm.LeftBehind(f, v.replacement(next)); effects == nil {
+			break
+		}
+	}
+	return effects
 }
 
 // fewerTasks finds the new app that takes the place of a service, and starts with one task because it has no instances.
@@ -186,16 +228,8 @@ func (r fewerTasks) String() string { return "the replicas of " + text(r.old, "N
 // Effects implements plan.EffectFinder.
 func (r fewerTasks) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	name, tasks := text(r.old, "Name"), int(amount(r.old, replicas))
-	for _, p := range q.Planned {
-		resource, _ := p.Spec.(app.Resource)
-		next, isService := resource.App.(App)
-		if !isService || p.Change.Action != plan.Create || tasks < 2 {
-			continue
-		}
-		want := next.spec()
-		succeeds := app.ImageName(text(want, container+"Image")) == app.ImageName(text(r.old, container+"Image")) ||
-			slices.ContainsFunc(p.Predecessors, func(c plan.Orphan) bool { return c.Data[nameKey] == name })
-		if succeeds && get(want, replicas) == nil && get(want, global) == nil {
+	for _, next := range successors(q, r.old) {
+		if want := next.spec(); tasks > 1 && get(want, replicas) == nil && get(want, global) == nil {
 			return []plan.Effect{{Kind: plan.Drops, Object: "the replicas of the service " + name,
 				Detail: fmt.Sprintf("it has %d, and %s starts with 1", tasks, next.name), Needs: plan.AllowDrops,
 				Remedy: fmt.Sprintf("Set instances = %d for this run.", tasks)}}

@@ -231,6 +231,29 @@ func TestRenamedAppKeepsItsReplicas(t *testing.T) {
 	}
 }
 
+func TestAdoptedServiceKeepsItsDataInARename(t *testing.T) {
+	e := withDatabase(t)
+	old := database(t, "", "")
+	f, _ := e.ask(old.Queries()...)
+	removal, _ := old.Removal(f)
+	for inner, want := range map[string]string{
+		orders + onS1: "",
+		strings.Replace(orders, "orders", "other", 1) + onS1: leavesOrders,
+	} {
+		next := declare(t, "name = \"renamed\"\nswarm {\n"+inner+"\n}")
+		lane := next.swarm.Managers[0]
+		q := &plan.Inquiry{Known: map[string]plan.Facts{lane: f}}
+		if got := removal.IfKept[0].Effects(q, lane); got != nil {
+			t.Errorf("without a successor: %+v", got)
+		}
+		q.Planned = []plan.Planned{{Change: plan.Change{Action: plan.Create},
+			Resource: &plan.Resource{Spec: app.Resource{App: next}}}}
+		if got := needed(removal.IfKept[0].Effects(q, lane)); got != want {
+			t.Errorf("%s: %q", inner, got)
+		}
+	}
+}
+
 func TestLabelsOfTraefik(t *testing.T) {
 	const labels = `labels = {
 "traefik.http.routers.a.rule" = "Host(` + "`a.test`" + `)"
