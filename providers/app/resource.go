@@ -313,6 +313,8 @@ func (s State) traffic() string {
 		return "no task is replaced"
 	case !s.Replaces && s.Wanted > s.Running:
 		return fmt.Sprintf("scales from %d to %d; no task is replaced", s.Running, s.Wanted)
+	case !s.Replaces && s.Wanted == 0:
+		return fmt.Sprintf("scales from %d to 0, so the app and its routes stop answering", s.Running)
 	case !s.Replaces:
 		return fmt.Sprintf("scales from %d to %d; the others aren't replaced", s.Running, s.Wanted)
 	case s.Running == 0 && s.Wanted > 0:
