@@ -89,16 +89,15 @@ func (r *Reader) Task() {
 	b.SetMap("labels", labels, r.At)
 }
 
-// Native puts the rest of an object into the platform's nested block of this name.
+// Native puts the rest of an object into the platform's nested block of this name. It also writes an empty block,
+// because the defaults of the platform move to another one only with that block.
 func (r *Reader) Native(block string, rest JSON) {
 	unfilled(rest)
 	var b providers.Body
 	for name, v := range rest {
 		b.Set(name, ToCty(v), r.At)
 	}
-	if len(rest) > 0 {
-		r.Body.Block(block, b)
-	}
+	r.Body.Block(block, b)
 }
 
 // unfilled drops the objects from which everything was taken.

@@ -66,6 +66,9 @@ func outline(b providers.Body) string {
 		}
 	}
 	for _, x := range b.Blocks {
+		if x.Type == "marathon" && outline(x.Body) == "" { // every adopted app has that block
+			continue
+		}
 		parts = append(parts, strings.Join(append([]string{x.Type}, x.Labels...), " ")+"("+outline(x.Body)+")")
 	}
 	return strings.Join(parts, " ")
@@ -132,6 +135,9 @@ func TestServingBlocks(t *testing.T) {
 		f := blockOf(p, have, "marathon.main", map[string]bool{})
 		if got := outline(f.Body); got != c.want {
 			t.Errorf("%s\nis   %s\nwant %s", c.fields, got, c.want)
+		}
+		if !slices.ContainsFunc(f.Body.Blocks, func(b providers.NestedBlock) bool { return b.Type == "marathon" }) {
+			t.Errorf("%s: without a marathon block, a move loses the defaults of Marathon", c.fields)
 		}
 		r, ds := declare(t, "1.10.26", f.Body)
 		if ds.HasErrors() {
