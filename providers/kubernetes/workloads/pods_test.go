@@ -57,7 +57,8 @@ func TestUnavailable(t *testing.T) {
 
 func TestSundayAsZero(t *testing.T) {
 	for text, want := range map[string]string{"7": "0", "5-7": "5,6,0", "1,7": "1,0", "1-7/3": "1,4,0", "*/7": "*/7",
-		"1-5": "1-5", "3": "3", "SUN": "SUN"} {
+		"1-5": "1-5", "3": "3", "SUN": "SUN", "mon-fri": "mon-fri", "SAT-SUN": "6,0", "FRI-MON": "5,6,0,1",
+		"5-2/2": "5,0,2", "7-1": "0,1"} {
 		if got := sundayAsZero(text); got != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}

@@ -352,20 +352,33 @@ func writeJob(in *providers.Instance, s *app.JobSpec, cluster *kubernetes.Cluste
 
 var cronField = regexp.MustCompile(`^([\d*?,/-]|[a-zA-Z]{3})+$`)
 
-var untilSeven = regexp.MustCompile(`^([0-7])(?:-7(?:/([1-7]))?)?$`)
+var (
+	weekdayRange   = regexp.MustCompile(`^([0-7])(?:-([0-7])(?:/([1-7]))?)?$`)
+	weekdayNumbers = strings.NewReplacer("SUN", "0", "MON", "1", "TUE", "2", "WED", "3", "THU", "4", "FRI", "5",
+		"SAT", "6")
+)
 
-// sundayAsZero lists the days of each range that ends with 7, because Kubernetes knows only 0 to 6.
+// sundayAsZero lists the days of each range that ends with 7 or goes past Sunday, because Kubernetes knows only rising
+// ranges within 0 to 6.
 func sundayAsZero(weekdays string) string {
 	var days []string
 	for item := range strings.SplitSeq(weekdays, ",") {
-		m := untilSeven.FindStringSubmatch(item)
-		if m == nil || !strings.Contains(item, "7") {
+		m := weekdayRange.FindStringSubmatch(weekdayNumbers.Replace(strings.ToUpper(item)))
+		if m == nil {
 			days = append(days, item)
 			continue
 		}
 		first, _ := strconv.Atoi(m[1])
-		step, _ := strconv.Atoi(m[2]) // 0 without one
-		for day := first; day <= 7; day += max(step, 1) {
+		last, _ := strconv.Atoi(cmp.Or(m[2], m[1]))
+		step, _ := strconv.Atoi(cmp.Or(m[3], "1"))
+		if last < first {
+			last += 7
+		}
+		if last < 7 {
+			days = append(days, item)
+			continue
+		}
+		for day := first; day <= last; day += step {
 			days = append(days, strconv.Itoa(day%7))
 		}
 	}
