@@ -167,7 +167,8 @@ type Equal struct {
 	Arguments func(Setting) Arguments
 	// Block is the nested block of the platform's own block that gets the Arguments in the setting's value.
 	Block string
-	// For returns the row if it depends on the setting, or on what the platform's own block sets.
+	// For returns the row if it depends on the setting, or on what the platform's own block or a Configured
+	// platform sets.
 	For func(s Setting, sets func(argument string) bool) Equal
 }
 

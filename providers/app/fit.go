@@ -217,7 +217,10 @@ func (d *declaration) find(s Setting) (_ Setting, wanted providers.Body) {
 		}
 		return s, s.Common
 	}
-	sets := func(name string) bool { return Sets(d.in.Body, d.kind.Block+"."+name) }
+	sets := func(name string) bool {
+		p, configured := d.platform.(Configured)
+		return Sets(d.in.Body, d.kind.Block+"."+name) || configured && p.Sets(name)
+	}
 	if row.For != nil {
 		row = row.For(s, sets)
 	}

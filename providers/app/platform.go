@@ -71,6 +71,9 @@ type Platform interface {
 // Based is a platform that runs only containers, and may have an image for the tasks without one.
 type Based interface{ BaseImage() string }
 
+// Configured is a platform whose block has arguments that change what becomes of its workloads.
+type Configured interface{ Sets(argument string) bool }
+
 // AppPlatform runs apps.
 type AppPlatform interface {
 	Platform

@@ -107,6 +107,14 @@ func takeLogin(s app.Setting, sets func(string) bool) app.Equal {
 		"image_pull_secrets", listed("%[2]s"))
 }
 
+func takeRoute(_ app.Setting, sets func(string) bool) app.Equal {
+	if sets("node_ports") {
+		return app.Equal{}
+	}
+	return differs("A proxy block serves the route. If its hosts can't reach the addresses of pods, set " +
+		"node_ports = true in the block of the cluster.")
+}
+
 func takeHostname(s app.Setting, _ func(string) bool) app.Equal {
 	if !kubernetes.DNSLabel.MatchString(fmt.Sprint(s.Value)) {
 		return impossible("The host name of a pod has only lower case letters, digits and dashes.")
@@ -173,8 +181,7 @@ var takes = map[app.Feature]app.Equal{
 	app.HostPort: differs("With a fixed port, an update stops each pod before its successor starts. With max_surge, " +
 		"which upgradeStrategy may set, it can wait for another node instead. On a host of both platforms, " +
 		"only one of them can have the port."),
-	app.RoutedPort: differs("A proxy block serves the route. If its hosts can't reach the addresses of pods, set " +
-		"node_ports = true in the block of the cluster."),
+	app.RoutedPort:    {For: takeRoute},
 	app.SecretValue:   {},
 	app.NetworkCheck:  differs("The check connects to the address of the pod, not to 127.0.0.1."),
 	app.HarmlessCheck: differs("A pod that fails its check keeps running, but gets no requests through its Service."),

@@ -67,6 +67,9 @@ func (p Platform) Reach() ([]string, string) { return []string{p.cluster.Lane}, 
 // BaseImage implements app.Based.
 func (p Platform) BaseImage() string { return p.cluster.BaseImage }
 
+// Sets implements app.Configured.
+func (p Platform) Sets(argument string) bool { return argument == "node_ports" && p.cluster.NodePorts }
+
 // Feed implements app.AppPlatform.
 func (p Platform) Feed(in *providers.Instance) (app.Feed, diag.List) { return p.cluster.Feed(in) }
 
