@@ -8,13 +8,14 @@ type PathUse int
 const (
 	DataPath    PathUse = iota
 	SupportPath         // settings, programs, logs or caches; some apps keep data there too
-	SystemPath          // devices, sockets or the time zone, and never data
+	SystemPath          // devices, sockets, the time zone or the host's identity, and never data
 )
 
 // pathUses follow the Filesystem Hierarchy Standard 3.0. The longest match counts.
 var pathUses = map[string]PathUse{
 	"/dev": SystemPath, "/proc": SystemPath, "/sys": SystemPath, "/run": SystemPath, "/var/run": SystemPath,
 	"/etc/localtime": SystemPath, "/etc/timezone": SystemPath,
+	"/etc/hostname": SystemPath, "/etc/machine-id": SystemPath, "/etc/os-release": SystemPath,
 
 	"/etc": SupportPath, "/lib": SupportPath, "/usr/bin": SupportPath, "/usr/lib": SupportPath,
 	"/tmp": SupportPath, "/var/cache": SupportPath, "/var/log": SupportPath,
