@@ -111,7 +111,7 @@ func (a *app) adopt(ctx context.Context, f hostFlags, from inventory.Sources, di
 func afterAdopting(dir string, p *planner.Plan, ds diag.List) string {
 	switch {
 	case p != nil && len(p.OtherOwners) > 0:
-		return fmt.Sprintf("Don't apply %s yet: it declares resources of another configuration (%s). Keep using "+
+		return fmt.Sprintf("Don't apply %q yet: it declares resources of another configuration (%s). Keep using "+
 			"that one, or set its name in the clusterform block of %[1]s/main.cf.hcl and run: clusterform plan %[1]s",
 			dir, strings.Join(p.OtherOwners, ", "))
 	case ds.HasErrors() || !p.Empty():
