@@ -107,3 +107,21 @@ func (s *Swarm) MovedPorts(f plan.Facts, u Update) []plan.Effect {
 	}
 	return effects
 }
+
+// reopenedPorts returns the fixed ports that a restore brings back to a node that the service no longer admits.
+// published are the ports in the backup. Unlike in an update, the user hasn't asked for that.
+func (u Update) reopenedPorts(published []string, before, after node) []plan.Effect {
+	runs := u.Tasks > 0 || u.To.Mode.Global != nil
+	if !runs || after.Spec.Availability != active || !u.To.admits(after) || u.From.admits(before) {
+		return nil
+	}
+	kept := providers.Filter(u.From.fixedPorts(hostMode), func(port string) bool {
+		return slices.Contains(published, port)
+	})
+	effects := portsOn(plan.Opens, kept, before.name(), "the backup lets a task of "+u.From.Name+" run there")
+	for i := range effects {
+		effects[i].Needs = plan.AllowAccess
+		effects[i].Remedy = "Close it in a firewall until you have applied the present constraints and labels again."
+	}
+	return effects
+}

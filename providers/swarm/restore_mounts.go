@@ -69,7 +69,8 @@ func (r mountRecord) update(then census.Workload, now workload) Update {
 	return u
 }
 
-// revertedMounts finds the data that services lose, miss or share when they get their mounts from a backup.
+// revertedMounts finds the data that services lose, miss or share when they get their mounts and their
+// placement from a backup, and the ports that this opens.
 type revertedMounts struct {
 	m      member
 	states map[string]census.Node
@@ -103,6 +104,7 @@ func (r revertedMounts) Effects(q *plan.Inquiry, lane string) (effects []plan.Ef
 		}
 		for i, n := range after {
 			effects = append(effects, r.shared(q, u, before[i], n)...)
+			effects = append(effects, u.reopenedPorts(then.Published, before[i], n)...)
 			if u.Tasks > 0 && slices.Contains(record.Nodes, n.ID) {
 				effects = append(effects, r.missed(q, u, n, after)...)
 			}

@@ -30,19 +30,26 @@ func TestRestoreChecksMounts(t *testing.T) {
 	const pinned, free, removed, lost = "node.id==2", "node.id!=3", "[]", "leaves behind(data-loss)"
 	moved := strings.Replace(db("old", pinned), "/data/a", "/data/b", 1)
 	template := db("{{.Service.Labels.disk}}", pinned)
+	public := func(constraint string) string {
+		return fmt.Sprintf(`[{"ID": "s", "Spec": {"Name": "dns", "Mode": {"Global": {}},
+			"EndpointSpec": {"Ports": [{"PublishedPort": 53, "PublishMode": "host"}]},
+			"TaskTemplate": {"Placement": {"Constraints": [%q]}}}}]`, constraint)
+	}
 	for name, c := range map[string]struct{ then, now, want string }{
-		"unchanged":              {db("busy", free), db("busy", free), ""},
-		"another volume":         {db("old", pinned), db("new", pinned), lost},
-		"disposable volume":      {db("old", pinned), db("cache", pinned), "leaves behind()"},
-		"another directory":      {db("old", pinned), moved, lost},
-		"same label":             {template, template, ""},
-		"another label":          {template, strings.Replace(template, `"a"`, `"b"`, 1), lost},
-		"returns anywhere":       {db("old", free), removed, lost},
-		"returns to its node":    {db("old", pinned), removed, ""},
-		"returns with a cache":   {db("cache", free), removed, ""},
-		"its volume was deleted": {db("gone", free), removed, ""},
-		"second writer":          {db("busy", pinned), removed, "shares(data-loss)"},
-		"no quorum":              {db("old", free), "unreadable", ""},
+		"unchanged":                {db("busy", free), db("busy", free), ""},
+		"another volume":           {db("old", pinned), db("new", pinned), lost},
+		"disposable volume":        {db("old", pinned), db("cache", pinned), "leaves behind()"},
+		"another directory":        {db("old", pinned), moved, lost},
+		"same label":               {template, template, ""},
+		"another label":            {template, strings.Replace(template, `"a"`, `"b"`, 1), lost},
+		"returns anywhere":         {db("old", free), removed, lost},
+		"returns to its node":      {db("old", pinned), removed, ""},
+		"returns with a cache":     {db("cache", free), removed, ""},
+		"its volume was deleted":   {db("gone", free), removed, ""},
+		"second writer":            {db("busy", pinned), removed, "shares(data-loss)"},
+		"a port returns to a node": {public(free), public(pinned), "opens(access)"},
+		"a port leaves a node":     {public(pinned), public(free), ""},
+		"no quorum":                {db("old", free), "unreadable", ""},
 	} {
 		respond(f, m.local("/services"), c.then)
 		backup, err := m.census(f)
