@@ -163,9 +163,9 @@ func (a App) neighbours(in plan.Input) ([]service, []task) {
 }
 
 // precedes reports whether the app with this input replaces the service.
-func (x service) precedes(in plan.Input) bool {
-	return slices.ContainsFunc(in.Predecessors, func(c plan.Orphan) bool { return c.Data[nameKey] == x.name() })
-}
+func (x service) precedes(in plan.Input) bool { return slices.ContainsFunc(in.Predecessors, x.is) }
+
+func (x service) is(c plan.Orphan) bool { return c.Data[nameKey] == x.name() }
 
 // unplaceable says why the nodes can't run this many tasks of a spec, "" if they can. spare says that a
 // new task must also fit beside the old ones.

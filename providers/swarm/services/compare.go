@@ -157,6 +157,9 @@ func (a App) deltas(have, want map[string]any, in plan.Input) (out []plan.Delta)
 		if d.Field, d.After = shown(path, want[path]); have != nil {
 			_, d.Before = shown(path, have[path])
 		}
+		if fields := itemFields[path]; fields != nil && have != nil {
+			d.Before, d.After = detailed(have[path], want[path], fields), detailed(want[path], have[path], fields)
+		}
 		if d.Before == d.After { // they differ in a detail
 			d.Before, d.After = encoded(have[path]), encoded(want[path])
 		}

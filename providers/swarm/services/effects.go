@@ -121,7 +121,8 @@ func (a App) rivals(f plan.Facts, want object) (specs []object) {
 }
 
 // secondWriters finds the data that the new tasks may write while others do. Package app decides whether an app may run
-// beside the one that it replaces, if the block says so or that one never runs twice.
+// beside the one that it replaces, if the block says so or that one never runs twice. An adopted service stays, so
+// overlap = true doesn't excuse it.
 func (a App) secondWriters(in plan.Input, s app.State, v view, want object) []plan.EffectFinder {
 	u := v.update(s, want)
 	if !u.To.HasData() {
@@ -133,7 +134,12 @@ func (a App) secondWriters(in plan.Input, s app.State, v view, want object) []pl
 	for _, x := range services {
 		own := providers.Filter(tasks, func(t task) bool { return t.ServiceID == x.ID })
 		other := view{service: x, tasks: own}.change()
-		if x.ID != v.ID && !(x.precedes(in) && (a.statesOverlap || other.From.Alone())) {
+		old, precedes := providers.First(in.Predecessors, x.is)
+		decided := other.From.Alone()
+		if a.statesOverlap {
+			decided = a.exclusive || !old.Adopted
+		}
+		if x.ID != v.ID && !(precedes && decided) {
 			others = append(others, other)
 		}
 	}
@@ -181,9 +187,9 @@ func (a App) Removal(f plan.Facts) (_ app.Consequences, found bool) {
 	return app.Consequences{Finders: finders, IfKept: []plan.EffectFinder{keptData{a}}}, false
 }
 
-// successors returns the new services that take the place of one. If the label of a block is new, only the image tells.
-func successors(q *plan.Inquiry, old object) (found []App) {
-	image := func(spec object) string { return app.ImageName(text(spec, container+"Image")) }
+// successors returns the new services that take the place of one. If the label of a block is new, only their equal
+// signature tells.
+func successors(q *plan.Inquiry, old object, signature func(spec object) string) (found []App) {
 	isOld := func(c plan.Orphan) bool { return c.Data[nameKey] == text(old, "Name") }
 	for _, p := range q.Planned {
 		resource, _ := p.Spec.(app.Resource)
@@ -191,12 +197,17 @@ func successors(q *plan.Inquiry, old object) (found []App) {
 		if !isService || p.Change.Action != plan.Create {
 			continue
 		}
-		if image(next.spec()) == image(old) || slices.ContainsFunc(p.Predecessors, isOld) {
+		if signature(next.spec()) == signature(old) || slices.ContainsFunc(p.Predecessors, isOld) {
 			found = append(found, next)
 		}
 	}
 	return found
 }
+
+func imageOf(spec object) string { return app.ImageName(text(spec, container+"Image")) }
+
+// programOf tells apart the apps that share a general image.
+func programOf(spec object) string { return imageOf(spec) + " " + encoded(get(spec, container+"Args")) }
 
 // keptData finds the data that stays with an adopted service, while a new one takes its place.
 type keptData struct{ App }
@@ -208,7 +219,7 @@ func (k keptData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 	if err != nil || v.ID == "" {
 		return nil
 	}
-	for _, next := range successors(q, v.Spec) {
+	for _, next := range successors(q, v.Spec, programOf) {
 		if !next.reaches(k.swarm.ID(f), q.Known) {
 			continue
 		}
@@ -228,7 +239,7 @@ func (r fewerTasks) String() string { return "the replicas of " + text(r.old, "N
 // Effects implements plan.EffectFinder.
 func (r fewerTasks) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	name, tasks := text(r.old, "Name"), int(amount(r.old, replicas))
-	for _, next := range successors(q, r.old) {
+	for _, next := range successors(q, r.old, imageOf) {
 		if want := next.spec(); tasks > 1 && get(want, replicas) == nil && get(want, global) == nil {
 			return []plan.Effect{{Kind: plan.Drops, Object: "the replicas of the service " + name,
 				Detail: fmt.Sprintf("it has %d, and %s starts with 1", tasks, next.name), Needs: plan.AllowDrops,

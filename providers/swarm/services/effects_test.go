@@ -254,6 +254,52 @@ func TestAdoptedServiceKeepsItsDataInARename(t *testing.T) {
 	}
 }
 
+func TestAdoptedServiceStaysAsASecondWriter(t *testing.T) {
+	e := withDatabase(t)
+	for _, c := range []struct {
+		overlap         string
+		adopted, shares bool
+	}{{"true", true, true}, {"true", false, false}, {"false", true, false}} {
+		next := declare(t, "name = \"renamed\"\noverlap = "+c.overlap+"\nswarm {\n"+orders+onS1+"\n}")
+		old := plan.Orphan{Claim: plan.Claim{Adopted: c.adopted, Data: map[string]string{nameKey: "plain"}}}
+		q := &plan.Inquiry{Missing: map[string][]plan.Query{}}
+		var effects []plan.Effect
+		for _, finder := range e.state(next, plan.Input{Predecessors: []plan.Orphan{old}}).Finders {
+			effects = append(effects, finder.Effects(q, "s1")...)
+		}
+		if got := needed(effects); strings.Contains(got, "shares the volume orders") != c.shares {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
+
+func TestDeltasShowDetailsOfItems(t *testing.T) {
+	mount := func(source, target string, readOnly any) object {
+		m := object{"Source": source, "Target": target}
+		set(m, "ReadOnly", readOnly)
+		return m
+	}
+	secret := func(name string, mode int) []object {
+		return []object{{"SecretName": name, "File": object{"Name": "api", "Mode": mode}}}
+	}
+	for _, c := range []struct {
+		path         string
+		have, want   []object
+		before, next string
+	}{
+		{mounts, []object{mount("a", "/a", true)}, []object{mount("b", "/b", true), mount("a", "/a", nil)},
+			`a:/a {"ReadOnly":true}`, "b:/b, a:/a {}"},
+		{mounts, []object{mount("a", "/a", true)}, []object{mount("b", "/a", true)}, "a:/a", "b:/a"},
+		{container + "Secrets", secret("api-1", 0o400), secret("api-2", 0o444),
+			`api-1:api {"File":{"Mode":"0400"}}`, `api-2:api {"File":{"Mode":"0444"}}`},
+	} {
+		d := App{}.deltas(map[string]any{c.path: c.have}, map[string]any{c.path: c.want}, plan.Input{})
+		if len(d) != 1 || d[0].Before != c.before || d[0].After != c.next {
+			t.Errorf("%s -> %s: %+v", c.before, c.next, d)
+		}
+	}
+}
+
 func TestLabelsOfTraefik(t *testing.T) {
 	const labels = `labels = {
 "traefik.http.routers.a.rule" = "Host(` + "`a.test`" + `)"

@@ -285,6 +285,36 @@ func listed(v any, fields []string) string {
 	}), ", ")
 }
 
+// detailed is listed, with the remaining fields of each item that differs in these from its place in another list.
+func detailed(list, other any, fields []string) string {
+	place := func(item object) string {
+		if slices.Equal(fields, itemFields[ports]) {
+			return listed([]object{item}, fields)
+		}
+		return text(item, fields[len(fields)-1])
+	}
+	return strings.Join(providers.Map(as[[]object](list), func(item object) string {
+		summary := listed([]object{item}, fields)
+		twin, found := providers.First(as[[]object](other), func(x object) bool { return place(x) == place(item) })
+		if found && details(item, fields) != details(twin, fields) {
+			summary += " " + details(item, fields)
+		}
+		return summary
+	}), ", ")
+}
+
+// details returns an item as JSON, without some fields.
+func details(item object, without []string) string {
+	rest := as[object](item)
+	for _, field := range without {
+		set(rest, field, nil)
+	}
+	if get(rest, "File.Mode") != nil {
+		set(rest, "File.Mode", fmt.Sprintf("%04o", int(amount(rest, "File.Mode"))))
+	}
+	return encoded(rest)
+}
+
 // written returns a value of the API as it is written in an argument of the type of like.
 func written(like, v any) cty.Value {
 	n, _ := v.(float64)
