@@ -46,7 +46,7 @@ const proxyHost = "s1"
 type config struct {
 	Version, Uploads, Attempts, Names, Edition int
 	WithoutDB, WithoutS3, Drained, Cart        bool
-	Constrained, Broken, Labelled              bool
+	Constrained, Broken, Labelled, Moved       bool
 	// Adopted are the app blocks that adopt wrote.
 	Adopted string
 }
@@ -83,7 +83,16 @@ app "web" {
   instances = 2
   port "http" {
     container = 80
+    {{if .Moved}}
+    route { host = "www.test" }
+    {{else}}
     route { host = "web.test" }
+    route {
+      host     = "web.test"
+      path     = "/admin"
+      networks = ["192.0.2.0/24"]
+    }
+    {{end}}
   }
   swarm {
     secret "word" {}

@@ -34,6 +34,8 @@ var steps = map[string]func(*world){
 	"unread":   (*world).rebootWithUnreadRoot,
 	"adopted":  (*world).editAdopted,
 	"waiting":  (*world).labelForWaitingTask,
+	"detour":   (*world).moveProtectedPages,
+	"heir":     (*world).renameAdopted,
 	"follower": func(w *world) { w.disturb(proxyHost, "systemctl restart 'clusterform-*'") },
 	"update":   edit(func(c *config) { c.Version++ }),
 	"daemon":   edit(func(c *config) { c.Uploads++ }),

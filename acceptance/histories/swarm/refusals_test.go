@@ -97,3 +97,26 @@ func (w *world) labelForWaitingTask() {
 	w.write()
 	w.disturb("s1", "docker service rm mail squatter && docker volume rm mail && docker node update --label-rm disk s1")
 }
+
+// moveProtectedPages tries to replace the routes of an app by one that lacks the protection of a path.
+func (w *world) moveProtectedPages() {
+	w.config.Moved = true
+	w.write()
+	w.mustRefuse("exposes the pages of http://web.test/admin at http://www.test/admin", "apply")
+	w.config.Moved = false
+	w.write()
+}
+
+// renameAdopted tries to replace an adopted service, which would stay, by one with an empty volume.
+func (w *world) renameAdopted() {
+	before := w.config
+	if before.Adopted == "" {
+		return
+	}
+	w.config.Adopted = strings.NewReplacer(`app "ledger" {`, `app "ledger" {`+"\nname = \"books\"\noverlap = true",
+		"ledgerdata", "booksdata").Replace(before.Adopted)
+	w.write()
+	w.mustRefuse("leaves behind the volume ledgerdata", "apply")
+	w.config = before
+	w.write()
+}
