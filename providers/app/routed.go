@@ -314,12 +314,16 @@ func (g routing) unfollowed(e declaredPort, reached bool) diag.List {
 	return diag.Warnf(r.Range, "Route isn't served", "No proxy of this configuration serves %s. %s.", address, remedy)
 }
 
-// Sticky reports whether a route or a label keeps each client on one task.
+// pinning are the values of the label BALANCE with which equal requests reach the same task.
+var pinning = []string{"source", "uri", "first"}
+
+// Sticky reports whether a route or a label keeps each client, or each URI, on one task.
 func (s *Spec) Sticky() bool {
 	for _, g := range s.programs() {
 		for i, p := range g.Ports {
 			labels := table.Settings{}.ReadLabels(s.Labels.V, i, p.Service.V)
-			if labels.Sticky || slices.ContainsFunc(p.Routes, func(r Route) bool { return r.Sticky.V }) {
+			pinned := labels.Sticky || slices.Contains(pinning, labels.Balance)
+			if pinned || slices.ContainsFunc(p.Routes, func(r Route) bool { return r.Sticky.V }) {
 				return true
 			}
 		}

@@ -147,8 +147,9 @@ const (
 		"Unlike on Mesos, it keeps its sandbox, so its command must be able to run there twice. A pod on an " +
 		"unreachable node is replaced after 5 minutes. Unless an app says otherwise, an update adds a quarter of its " +
 		"pods at a time, and a pod has 10 s to stop. Only the first process gets SIGTERM. A port that Marathon has " +
-		"picked on the host is gone: PORT0 is the port in the pod. MARATHON_APP_VERSION isn't set. An unhealthy pod " +
-		"gets requests until its check has failed as often as failures says. " + app.NewerImages
+		"picked on the host is gone: PORT0 is the port in the pod. MARATHON_APP_VERSION, MESOS_CONTAINER_NAME " +
+		"and the variables for GPUs and for resources of 0 aren't set. An unhealthy pod gets requests until its " +
+		"check has failed as often as failures says. " + app.NewerImages
 	usualOfJobs = "On Kubernetes, a run has a network of its own unless a finding says otherwise, and lacks most " +
 		"variables that Mesos and its frameworks set. The history of runs starts again. " + app.NewerImages
 )
@@ -180,7 +181,7 @@ var takes = map[app.Feature]app.Equal{
 		"declare each with host."),
 	app.HostPort: differs("With a fixed port, an update stops each pod before its successor starts. With max_surge, " +
 		"which upgradeStrategy may set, it can wait for another node instead. On a host of both platforms, " +
-		"only one of them can have the port."),
+		"only one of them can have the port. HOST is the node, where only the fixed ports answer."),
 	app.RoutedPort:    {For: takeRoute},
 	app.SecretValue:   {},
 	app.NetworkCheck:  differs("The check connects to the address of the pod, not to 127.0.0.1."),

@@ -32,7 +32,13 @@ func (a App) UsingNames(_ []string, guarded bool) app.App {
 	}
 	d := a.definition()
 	for _, o := range d.Objects {
-		if o.Ref().Kind != service || o.Text("spec.type") != "" {
+		if o.Ref().Kind != service {
+			continue
+		}
+		if kind := o.Text("spec.type"); kind != "" {
+			if kind != "ClusterIP" {
+				a.records = anyPod
+			}
 			continue
 		}
 		if guarded {

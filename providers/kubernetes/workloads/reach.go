@@ -20,9 +20,9 @@ func (w *writer) checkReach(s *app.Spec, b *Block, nodePorts bool) diag.List {
 			"addresses of pods, and this app has no node port. Its requests fail on a proxy that isn't a node, "+
 			"at the latest after a reboot. Remove service_type or node_ports.")
 	case !toPods && s.Sticky():
-		return diag.Warnf(at, "Clients don't stay on one pod", "A route of the app is sticky, but a node port or an "+
-			"Ingress chooses the pod. If proxies can reach the addresses of pods, remove node_ports from the "+
-			"cluster, and service_type and ingress from the app.")
+		return diag.Warnf(at, "Clients don't stay on one pod", "A route of the app is sticky, or a BALANCE label "+
+			"keeps requests on one task, but a node port or an Ingress chooses the pod. If proxies can reach the "+
+			"addresses of pods, remove node_ports from the cluster, and service_type and ingress from the app.")
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps/kube"
 )
 
 func TestStickyRouteNeedsThePods(t *testing.T) {
@@ -30,6 +31,29 @@ func TestStickyRouteNeedsThePods(t *testing.T) {
 		}
 		if got.String() != c.want {
 			t.Errorf("%+v: %q", c, &got)
+		}
+	}
+}
+
+func TestBalanceLabelNeedsThePods(t *testing.T) {
+	for balance, warns := range map[string]bool{"source": true, "uri": true, "leastconn": false} {
+		s := new(app.Spec)
+		s.Ports = []app.Port{{}}
+		s.Labels.V = map[string]string{"HAPROXY_0_BALANCE": balance}
+		w := writer{in: new(providers.Instance)}
+		if ds := w.checkReach(s, new(Block), true); len(ds) > 0 != warns {
+			t.Errorf("%s: %v", balance, ds)
+		}
+	}
+}
+
+func TestRecordsOfAServiceWithNodePorts(t *testing.T) {
+	for serviceType, want := range map[string]srvTarget{"NodePort": anyPod, "ClusterIP": 0} {
+		o := kube.Ref{Kind: service, Name: "web"}.New()
+		o.Set("spec.type", serviceType)
+		a := App{ports: []port{{}}}.withDefinition(definition{Objects: []object{o}})
+		if got := a.UsingNames(nil, false).(App).records; got != want {
+			t.Errorf("%s: %v", serviceType, got)
 		}
 	}
 }
