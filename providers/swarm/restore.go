@@ -185,6 +185,12 @@ func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 		if !recorded {
 			continue
 		}
+		if then.Role == roleManager && n.Spec.Role != roleManager && n.ready() {
+			effects = append(effects, plan.Effect{Kind: plan.Exposes, Needs: plan.AllowAccess,
+				Object: "the secrets and the API of the swarm to " + n.name(),
+				Detail: "it is a manager in the backup, and becomes one again",
+				Remedy: "After the restore, run clusterform apply to demote it."})
+		}
 		if lost := n.revertedTo(then); lost != nil {
 			effects, changed = append(effects, lost...), append(changed, n)
 		}

@@ -99,6 +99,28 @@ func TestRestoreNamesRevertedNodes(t *testing.T) {
 	}
 }
 
+func TestRestoreNamesDemotedManagers(t *testing.T) {
+	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	f := plan.Facts{}
+	setRole := func(role string) {
+		respond(f, m.local("/nodes"), `[{"ID": "2", "Status": {"State": "ready"}, "Spec": {"Role": "`+role+`"}}]`)
+	}
+	for _, c := range []struct{ then, now, needs string }{
+		{roleManager, roleWorker, plan.AllowAccess}, {roleManager, roleManager, ""}, {"", roleWorker, ""},
+	} {
+		setRole(c.then)
+		finder := revertedNodes{m, m.replica(f).NodeStates, nil}
+		setRole(c.now)
+		var needs string
+		for _, e := range finder.Effects(inquiryWith(f), "w1") {
+			needs += e.Needs
+		}
+		if needs != c.needs {
+			t.Errorf("%+v: %q", c, needs)
+		}
+	}
+}
+
 func TestRestoreNamesNewerAttachments(t *testing.T) {
 	m, f := member{Swarm: &Swarm{Nodes: []Node{{Name: "m1"}, {Name: "w1"}}}}, plan.Facts{}
 	answers := func(q steps.Ask, text string) { f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)} }

@@ -55,6 +55,8 @@ type Target struct {
 type Node struct {
 	Availability string            `json:"availability"`
 	Labels       map[string]string `json:"labels,omitempty"`
+	// Role is "" if it is unknown.
+	Role string `json:"role,omitempty"`
 	// Attachments has the addresses that the swarm reserves for containers other than tasks, by container id.
 	// It is nil if they are unknown.
 	Attachments map[string][]string `json:"attachments,omitzero"`
