@@ -43,6 +43,9 @@ func (s settings) Diff(in plan.Input) plan.Change {
 	if r.autolock.V {
 		c.Notes = []string{"after this apply, run docker swarm unlock-key on a manager, and store the key. " +
 			"Without it, the swarm is lost if all managers restart"}
+	} else {
+		c.Effects = []plan.Effect{{Kind: plan.Exposes, Object: "the keys of the managers", Needs: plan.AllowAccess,
+			Detail: "without autolock, they are on their disks unencrypted", Remedy: "Keep autolock = true."}}
 	}
 	return c
 }
