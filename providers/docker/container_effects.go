@@ -161,7 +161,32 @@ func (x inspected) interruption() plan.Effect {
 
 // Evacuate implements daemon.Evacuator. Single containers can't move.
 func (r restart) Evacuate(plan.Input) daemon.Evacuation {
-	return daemon.Evacuation{Restarted: []plan.EffectFinder{r}}
+	return daemon.Evacuation{Restarted: []plan.EffectFinder{r}, Rebooted: []plan.EffectFinder{temporaryMounts{r.Engine}}}
+}
+
+// emptiedAtBoot matches the paths of a host that systemd's tmpfiles.d or a tmpfs usually empties.
+var emptiedAtBoot = regexp.MustCompile(`^(/tmp|/dev/shm)(/|$)`)
+
+// temporaryMounts finds the files of containers and of Swarm's tasks that a reboot may delete. Such paths are meant for
+// temporary files, so this needs no consent.
+type temporaryMounts struct{ engine *Engine }
+
+// Effects implements plan.EffectFinder.
+func (t temporaryMounts) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	f, _ := q.Facts(lane, t.engine.inspect())
+	if answer, read := t.engine.inspect().In(f); !read || answer.Late { // restart names that
+		return nil
+	}
+	return t.engine.containerEffects(q, lane, func(x inspected) (effects []plan.Effect) {
+		for _, m := range x.Mounts {
+			if x.Running && !strings.HasPrefix(x.Name, "mesos-") && emptiedAtBoot.MatchString(m.Source) {
+				effects = append(effects, plan.Effect{Kind: plan.Deletes,
+					Object: "the files in " + m.Source + " of the container " + x.Name,
+					Detail: "most hosts empty that place in a reboot, and a task of Swarm can't start without it"})
+			}
+		}
+		return effects
+	})
 }
 
 // replacement is the role of a container's service: each start deletes the container with its name.

@@ -140,6 +140,8 @@ func (h *host) evacuation(in plan.Input) (all daemon.Evacuation) {
 		all.Ops, all.Moved = append(all.Ops, e.Ops...), append(all.Moved, e.Moved...)
 		all.Started = append(all.Started, e.Started...)
 		all.Restarted = append(all.Restarted, e.Restarted...)
+		all.Rebooted = append(all.Rebooted, e.Rebooted...)
+		all.Returned = append(all.Returned, e.Returned...)
 		all.Why, all.Notes = append(all.Why, e.Why...), append(all.Notes, e.Notes...)
 		all.Effects = append(all.Effects, e.Effects...)
 		all.Finders = append(all.Finders, e.Finders...)
@@ -174,7 +176,9 @@ func (h *host) drain(in plan.Input) plan.Change {
 		c.Ops = append(c.Ops, e.Moved...)
 		return c
 	}
-	if reboots, _ := h.reboots(in.Facts); reboots || h.Operation == Patch {
+	if reboots, _ := h.reboots(in.Facts); reboots {
+		c.Finders = slices.Concat(c.Finders, e.Restarted, e.Rebooted)
+	} else if h.Operation == Patch {
 		c.Finders = append(c.Finders, e.Restarted...)
 	}
 	c.Refusal = cmp.Or(c.Refusal, plan.Impossible(h.missing(in.Facts)))
@@ -282,7 +286,9 @@ func (h *host) start(in plan.Input) plan.Change {
 			checks = append(checks, s.Wait())
 		}
 	}
-	c.Ops = slices.Concat(c.Ops, h.evacuation(in).Started, checks)
+	e := h.evacuation(in)
+	c.Ops = slices.Concat(c.Ops, e.Started, checks)
+	c.Finders = append(c.Finders, e.Returned...)
 	if h.Operation == Undrain {
 		c.Action, c.Deltas = plan.Update, []plan.Delta{{Field: "in_service", Before: "false", After: "true"}}
 		return c

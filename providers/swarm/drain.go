@@ -279,6 +279,17 @@ func (e engineClient) EngineRestarts(c *plan.Change, in plan.Input, _ bool) {
 func (m member) Evacuate(in plan.Input) (e daemon.Evacuation) {
 	e.Ops, e.Started = m.aroundRestart(&e.Change, in)
 	e.Restarted = []plan.EffectFinder{attachments{m.Swarm, brief}}
+	own, _ := m.engine(m.Node.Name, in.Facts)
+	v := m.view(in.Lanes)
+	me, listed := v.nodes.of(m.Node, own)
+	if !listed {
+		return e
+	}
+	for _, d := range m.differences(me, nil) { // the gate sets these
+		e.Notes = append(e.Notes, fmt.Sprintf("the node returns to service as declared: its %s goes from %q to %q",
+			d.Field, d.Before, d.After))
+		e.Returned = []plan.EffectFinder{evictions{operator{m, v.api}, me, m.applied(me).withRole(me.Spec.Role)}}
+	}
 	return e
 }
 

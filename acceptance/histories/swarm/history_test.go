@@ -36,6 +36,7 @@ var steps = map[string]func(*world){
 	"waiting":  (*world).labelForWaitingTask,
 	"detour":   (*world).moveProtectedPages,
 	"heir":     (*world).renameAdopted,
+	"parked":   (*world).rebootPausedByHand,
 	"follower": func(w *world) { w.disturb(proxyHost, "systemctl restart 'clusterform-*'") },
 	"update":   edit(func(c *config) { c.Version++ }),
 	"daemon":   edit(func(c *config) { c.Uploads++ }),

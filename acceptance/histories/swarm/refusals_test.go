@@ -5,6 +5,8 @@ package swarm
 import (
 	"regexp"
 	"strings"
+
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // Each of these steps prepares a hazard by hand, expects a refusal that names it, and removes the hazard again.
@@ -119,4 +121,16 @@ func (w *world) renameAdopted() {
 	w.mustRefuse("leaves behind the volume ledgerdata", "apply")
 	w.config = before
 	w.write()
+}
+
+// rebootPausedByHand expects that a reboot names the return of a node that somebody has paused, and the files in /tmp.
+func (w *world) rebootPausedByHand() {
+	if w.config.Drained {
+		return
+	}
+	w.on("s2", "mkdir -p /tmp/up && docker node update --availability pause s2 && "+
+		"docker run -d --rm --name uploads -v /tmp/up:/up "+image+" httpd -f")
+	r := w.dir.Run(w.t.Context(), "reboot", "-limit=s2", "-dry-run")
+	suite.Want(w.t, r.Stdout, `availability goes from "pause" to "active"`, "deletes the files in /tmp/up")
+	w.disturb("s2", "docker rm -f uploads && docker node update --availability active s2")
 }

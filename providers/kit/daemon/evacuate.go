@@ -17,6 +17,10 @@ type Evacuation struct {
 	Started []plan.Operation
 	// Restarted finds what is lost if the host or its services restart.
 	Restarted []plan.EffectFinder
+	// Rebooted finds what only a restart of the host loses.
+	Rebooted []plan.EffectFinder
+	// Returned finds what is lost when the gates take the host back into service.
+	Returned []plan.EffectFinder
 }
 
 // Evacuate implements Evacuator.
