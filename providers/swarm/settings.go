@@ -44,8 +44,8 @@ func (s settings) Diff(in plan.Input) plan.Change {
 		c.Notes = []string{"after this apply, run docker swarm unlock-key on a manager, and store the key. " +
 			"Without it, the swarm is lost if all managers restart"}
 	} else {
-		c.Effects = []plan.Effect{{Kind: plan.Exposes, Object: "the keys of the managers", Needs: plan.AllowAccess,
-			Detail: "without autolock, they are on their disks unencrypted", Remedy: "Keep autolock = true."}}
+		c.Effects = []plan.Effect{{Kind: plan.Exposes, Object: "the keys of the managers",
+			Detail: "without autolock, they are on their disks unencrypted"}}
 	}
 	return c
 }
