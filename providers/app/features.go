@@ -27,6 +27,7 @@ const (
 	ChosenPort    Feature = "port that the platform chooses"
 	HostPort      Feature = "fixed host port"
 	RoutedPort    Feature = "route"
+	PinnedRoute   Feature = "route that keeps clients on one task"
 	NetworkCheck  Feature = "HTTP or TCP health check"
 	HarmlessCheck Feature = "health check that never replaces a task"
 	HostVolume    Feature = "directory of the host"
@@ -273,6 +274,7 @@ func (s *Spec) describe(d *description) {
 	for _, g := range s.programs() {
 		g.describe(d)
 	}
+	d.add(d.moves && s.Sticky(), PinnedRoute, "route", d.block)
 	for _, v := range s.Volumes {
 		d.add(v.Copied(), Copied, fmt.Sprintf("volume %q", v.Path), v.Range)
 		d.add(v.Size.Set && v.Movable(), Disposable, fmt.Sprintf("volume %q", v.Path), v.Range)

@@ -115,6 +115,13 @@ func takeRoute(_ app.Setting, sets func(string) bool) app.Equal {
 		"node_ports = true in the block of the cluster.")
 }
 
+func takePinnedRoute(_ app.Setting, sets func(string) bool) app.Equal {
+	if sets("node_ports") {
+		return differs("A node port chooses the pod, so neither sticky nor a BALANCE label keeps requests on one.")
+	}
+	return app.Equal{}
+}
+
 func takeHostname(s app.Setting, _ func(string) bool) app.Equal {
 	if !kubernetes.DNSLabel.MatchString(fmt.Sprint(s.Value)) {
 		return impossible("The host name of a pod has only lower case letters, digits and dashes.")
@@ -182,6 +189,7 @@ var takes = map[app.Feature]app.Equal{
 	app.HostPort: differs("With a fixed port, an update stops each pod before its successor starts. With max_surge, " +
 		"which upgradeStrategy may set, it can wait for another node instead. On a host of both platforms, " +
 		"only one of them can have the port. HOST is the node, where only the fixed ports answer."),
+	app.PinnedRoute:   {For: takePinnedRoute},
 	app.RoutedPort:    {For: takeRoute},
 	app.SecretValue:   {},
 	app.NetworkCheck:  differs("The check connects to the address of the pod, not to 127.0.0.1."),

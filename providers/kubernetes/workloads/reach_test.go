@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kubernetes"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
@@ -54,6 +55,15 @@ func TestRecordsOfAServiceWithNodePorts(t *testing.T) {
 		a := App{ports: []port{{}}}.withDefinition(definition{Objects: []object{o}})
 		if got := a.UsingNames(nil, false).(App).records; got != want {
 			t.Errorf("%s: %v", serviceType, got)
+		}
+	}
+}
+
+func TestReportNamesPinnedRoutes(t *testing.T) {
+	for nodePorts, want := range map[bool]app.Fit{true: app.Differs, false: app.Same} {
+		p := Platform{cluster: &kubernetes.Cluster{NodePorts: nodePorts}}
+		if got := takes[app.PinnedRoute].For(app.Setting{}, p.Sets); got.Fit != want {
+			t.Errorf("node_ports = %v: %+v", nodePorts, got)
 		}
 	}
 }
