@@ -161,7 +161,8 @@ func (x inspected) interruption() plan.Effect {
 
 // Evacuate implements daemon.Evacuator. Single containers can't move.
 func (r restart) Evacuate(plan.Input) daemon.Evacuation {
-	return daemon.Evacuation{Restarted: []plan.EffectFinder{r}, Rebooted: []plan.EffectFinder{temporaryMounts{r.Engine}}}
+	return daemon.Evacuation{Restarted: []plan.EffectFinder{r},
+		Rebooted: []plan.EffectFinder{temporaryMounts{r.Engine}}}
 }
 
 // emptiedAtBoot matches the paths of a host that systemd's tmpfiles.d or a tmpfs usually empties.
