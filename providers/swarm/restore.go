@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
@@ -195,6 +196,9 @@ func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 			effects, changed = append(effects, lost...), append(changed, n)
 		}
 	}
+	if len(restored) > 0 { // otherwise the host has made a new swarm, which has removed nobody
+		effects = append(effects, r.readmitted(all)...)
+	}
 	for _, x := range w.services {
 		on, affected := changed.find(func(n node) bool { return w.placed(x, n.ID) })
 		if affected && r.strands(x, w, restored) {
@@ -203,6 +207,25 @@ func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 				Needs:  plan.AllowInUse,
 				Remedy: "After the restore, run clusterform apply to give the nodes their declared settings."})
 		}
+	}
+	return effects
+}
+
+// readmitted names the nodes of the backup that the swarm has removed since. One that hasn't left still has a valid
+// certificate. clusterform makes its own nodes leave, so only the others need consent.
+func (r revertedNodes) readmitted(all nodes) (effects []plan.Effect) {
+	for _, id := range slices.Sorted(maps.Keys(r.states)) {
+		if _, listed := all.find(func(n node) bool { return n.ID == id }); listed {
+			continue
+		}
+		then := r.states[id]
+		e := plan.Effect{Kind: plan.Opens, Object: "the swarm to the removed node " + cmp.Or(then.Name, id),
+			Detail: "unless its engine has left the swarm, it gets tasks and their secrets again",
+			Remedy: "First run docker swarm leave on it, or block it in the firewall of the manager."}
+		if then.Labels[hostLabel] == "" {
+			e.Needs = plan.AllowAccess
+		}
+		effects = append(effects, e)
 	}
 	return effects
 }

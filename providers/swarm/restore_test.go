@@ -121,6 +121,28 @@ func TestRestoreNamesDemotedManagers(t *testing.T) {
 	}
 }
 
+func TestRestoreNamesRemovedNodes(t *testing.T) {
+	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	f := plan.Facts{}
+	respond(f, m.local("/nodes"), `[{"ID": "1"}, {"ID": "2", "Description": {"Hostname": "guest"}},
+		{"ID": "3", "Spec": {"Labels": {"clusterform.host": "w3"}}, "Description": {"Hostname": "w3"}}]`)
+	finder := revertedNodes{m, m.replica(f).NodeStates, nil}
+	for now, want := range map[string]string{
+		`[{"ID": "1"}]`: "opens the swarm to the removed node guest(access) opens the swarm to the removed node w3()",
+		`[{"ID": "9"}]`: "", // a new swarm
+		"no quorum":     "",
+	} {
+		respond(f, m.local("/nodes"), now)
+		var got []string
+		for _, e := range finder.Effects(inquiryWith(f), "w1") {
+			got = append(got, e.Name()+"("+e.Needs+")")
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: %q", now, got)
+		}
+	}
+}
+
 func TestRestoreNamesNewerAttachments(t *testing.T) {
 	m, f := member{Swarm: &Swarm{Nodes: []Node{{Name: "m1"}, {Name: "w1"}}}}, plan.Facts{}
 	answers := func(q steps.Ask, text string) { f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)} }

@@ -190,7 +190,7 @@ func (m member) replica(f plan.Facts) daemon.Replica {
 	for _, n := range all {
 		r.Nodes[n.ID] = authorityOf(f)
 		r.NodeStates[n.ID] = census.Node{Availability: n.Spec.Availability, Labels: n.Spec.Labels,
-			Role: n.Spec.Role, Attachments: m.reservedAddresses(f, n.ID)}
+			Name: n.name(), Role: n.Spec.Role, Attachments: m.reservedAddresses(f, n.ID)}
 	}
 	me, _ := all.find(func(n node) bool { return n.address() == m.Address && n.reachable() })
 	switch {

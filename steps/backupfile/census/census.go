@@ -55,7 +55,8 @@ type Target struct {
 type Node struct {
 	Availability string            `json:"availability"`
 	Labels       map[string]string `json:"labels,omitempty"`
-	// Role is "" if it is unknown.
+	// Name and Role are "" if they are unknown.
+	Name string `json:"name,omitempty"`
 	Role string `json:"role,omitempty"`
 	// Attachments has the addresses that the swarm reserves for containers other than tasks, by container id.
 	// It is nil if they are unknown.
