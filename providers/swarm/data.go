@@ -253,7 +253,7 @@ type Update struct {
 
 // LeftBehind returns the data that an update parts from its tasks. The facts must have the list of nodes.
 func (s *Swarm) LeftBehind(f plan.Facts, u Update) (effects []plan.Effect) {
-	effects = slices.Concat(u.unmounted(), u.movedDataDirs(), u.coveredFiles())
+	effects = slices.Concat(u.unmounted(), u.movedDataDirs(), u.coveredFiles(), u.volumesOfTasks())
 	if !u.From.HasData() {
 		return effects
 	}

@@ -2,6 +2,7 @@ package swarm
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
 	"path"
 	"regexp"
@@ -131,6 +132,28 @@ func (u Update) coveredFiles() (effects []plan.Effect) {
 					Object: "any files at " + target + " in " + m.String(), Detail: "a read-only mount hides them"})
 			}
 		}
+	}
+	return effects
+}
+
+// volumesOfTasks names the volumes whose name depends on a task or a slot that ends. Such a template asks for that, so
+// it needs no consent.
+func (u Update) volumesOfTasks() (effects []plan.Effect) {
+	if u.To == nil || len(u.Nodes) == 0 {
+		return nil
+	}
+	shrinks := u.To.Mode.Global == nil && u.Tasks < len(u.Nodes)
+	for _, m := range u.From.data() {
+		e := plan.Effect{Kind: plan.LeavesBehind, Object: fmt.Sprintf("%s of the tasks that end", m)}
+		switch {
+		case taskIdentity.MatchString(m.Source) && (u.Replaces || shrinks):
+			e.Detail = "its name depends on the task, so each new task of " + u.From.Name + " starts with an empty one"
+		case slotTemplate.MatchString(m.Source) && shrinks:
+			e.Detail = "its name depends on the slot, so the remaining tasks of " + u.From.Name + " don't mount it"
+		default:
+			continue
+		}
+		effects = append(effects, e)
 	}
 	return effects
 }

@@ -108,3 +108,21 @@ func TestReadOnlyFilesCoverThoseOfAVolume(t *testing.T) {
 		}
 	}
 }
+
+func TestVolumesOfTasksThatEnd(t *testing.T) {
+	for _, c := range []struct {
+		source          string
+		tasks           int
+		replaces, named bool
+	}{
+		{"d-{{.Task.Name}}", 2, true, true}, {"d-{{.Task.ID}}", 2, false, false},
+		{"d-{{.Task.Slot}}", 2, true, false}, {"d-{{.Task.Slot}}", 1, false, true}, {"d", 1, true, false},
+	} {
+		spec := ServiceSpec{Name: "db"}
+		spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: c.source, Target: "/db"}}
+		u := Update{From: spec, To: &spec, Nodes: []string{"1", "1"}, Tasks: c.tasks, Replaces: c.replaces}
+		if got := u.volumesOfTasks(); len(got) > 0 != c.named {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}
