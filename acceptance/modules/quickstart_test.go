@@ -4,6 +4,7 @@ package modules
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -154,7 +155,7 @@ func read(url string) string {
 	defer a.Body.Close()
 	text, err := io.ReadAll(a.Body)
 	if err != nil || a.StatusCode != http.StatusOK {
-		return a.Status + " " + string(text)
+		return fmt.Sprintf("%s %q, read error: %v", a.Status, text, err)
 	}
 	return string(text)
 }

@@ -34,10 +34,17 @@ image "hello" {
     variables = { GREETING = { default = "Hello" } }
   }
 
-  user       = "65532"
-  expose     = ["8080"]
-  entrypoint = ["busybox", "httpd", "-f"]
-  command    = ["-p", "8080", "-h", "/run/www"]
+  user   = "65532"
+  expose = ["8080"]
+
+  # On SIGTERM, the server stops listening, and its running responses get a second to finish. By itself, it would
+  # accept requests until it is killed, and no proxy can repeat a response that has begun.
+  entrypoint = ["busybox", "sh", "-c", <<-EOT
+    trap 'kill $!; busybox sleep 1' TERM
+    busybox httpd -f -p 8080 -h /run/www &
+    wait
+  EOT
+  ]
 }
 
 app "hello" {
