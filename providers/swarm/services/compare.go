@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/swarm"
 )
@@ -163,6 +164,7 @@ func (a App) deltas(have, want map[string]any, in plan.Input) (out []plan.Delta)
 		if d.Before == d.After { // they differ in a detail
 			d.Before, d.After = encoded(have[path]), encoded(want[path])
 		}
+		d.Hidden = showsCredential(d, path, have[path]) || showsCredential(d, path, want[path])
 		if name, isVariable := strings.CutPrefix(path, variables+"."); isVariable {
 			public := slices.Contains(a.public, name)
 			once := in.Owned != nil && slices.Contains(strings.Fields(in.Owned.Data[sensitiveKey]), name)
@@ -172,6 +174,22 @@ func (a App) deltas(have, want map[string]any, in plan.Input) (out []plan.Delta)
 		out = append(out, d)
 	}
 	return out
+}
+
+// showsCredential reports whether a delta has an option of a driver that looks like a secret, such as the password of
+// a CIFS volume. v is one side of the delta.
+func showsCredential(d plan.Delta, path string, v any) bool {
+	if name, isOption := strings.CutPrefix(path, template+"LogDriver.Options."); isOption {
+		return providers.LikelySecret(name, as[string](v))
+	}
+	for _, item := range as[[]object](v) {
+		for name, value := range as[map[string]string](get(item, "VolumeOptions.DriverConfig.Options")) {
+			if providers.LikelySecret(name, value) && strings.Contains(d.Before+d.After, encoded(value)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Usage implements app.App.

@@ -300,6 +300,32 @@ func TestDeltasShowDetailsOfItems(t *testing.T) {
 	}
 }
 
+func TestDeltasHideCredentialsOfDrivers(t *testing.T) {
+	share := func(source, options string) []object {
+		m := object{"Source": source, "Target": "/files"}
+		set(m, "VolumeOptions.DriverConfig.Options.o", options)
+		return []object{m}
+	}
+	const logOption = template + "LogDriver.Options."
+	for _, c := range []struct {
+		path       string
+		have, want any
+		hidden     bool
+	}{
+		{mounts, share("a", "user=ann,password=sesame"), share("a", "guest"), true},
+		{mounts, share("a", "guest"), share("a", "user=ann,password=sesame"), true},
+		{mounts, share("a", "password=sesame"), share("b", "password=sesame"), false}, // it shows no options
+		{mounts, share("secrets", "addr=a"), share("secrets", "addr=b"), false},
+		{logOption + "splunk-token", "sesame", nil, true},
+		{logOption + "tag", "a", "b", false},
+	} {
+		d := App{}.deltas(map[string]any{c.path: c.have}, map[string]any{c.path: c.want}, plan.Input{})
+		if len(d) != 1 || d[0].Hidden != c.hidden || strings.Contains(fmt.Sprint(d[0].Shown()), "sesame") {
+			t.Errorf("%v -> %v: %+v", c.have, c.want, d)
+		}
+	}
+}
+
 func TestLabelsOfTraefik(t *testing.T) {
 	const labels = `labels = {
 "traefik.http.routers.a.rule" = "Host(` + "`a.test`" + `)"
