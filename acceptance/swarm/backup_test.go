@@ -65,8 +65,10 @@ systemctl start docker`)
 	suite.On(t, l.s, source, "docker service rm one && "+strings.Replace(heartbeat, "--name one", "--name two", 1))
 	l.await("s2", `[ -z "$(docker ps -qf name=one)" ]`)
 	suite.On(t, l.s, source, dependentUnit)
-	suite.Want(t, l.run(7, "restore", "-auto-approve", "swarm.backup"), "breaks the node s5", "stops the unit report")
-	suite.Want(t, l.run(0, "restore", "-auto-approve", "-allow=in-use", "swarm.backup"), "starts one", "stops two")
+	suite.Want(t, l.run(7, "restore", "-auto-approve", "swarm.backup"), "breaks the node s5", "stops the unit report",
+		"opens the swarm to the removed node "+others[0])
+	suite.Want(t, l.run(0, "restore", "-auto-approve", "-allow=in-use,access", "swarm.backup"),
+		"starts one", "stops two")
 	suite.On(t, l.s, "s2", `[ -n "$(docker ps -qf name=one)" ]`)
 	l.await(source, "systemctl is-active report")
 

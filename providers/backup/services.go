@@ -57,6 +57,13 @@ func republished(then, now census.Workload, v view) (effects []plan.Effect) {
 		effects = append(effects, plan.Effect{Kind: plan.Opens, Object: port + " of " + then.Name, Detail: opening,
 			Needs: plan.AllowAccess, Remedy: "If a port must stay closed, block it until you have removed it again."})
 	}
+	if suspended(now) && then.Wanted > 0 {
+		for _, port := range then.Published {
+			if slices.Contains(now.Published, port) {
+				effects = append(effects, plan.Effect{Kind: plan.Opens, Object: port + " of " + then.Name})
+			}
+		}
+	}
 	effects = append(effects, widened(then, now, v)...)
 	if now.Name == "" {
 		for i := range effects {

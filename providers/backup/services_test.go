@@ -19,6 +19,8 @@ func TestRestoreComparesServices(t *testing.T) {
 	onManager := once
 	onManager.Tasks = []census.Task{{ID: "1", Serves: true, Interrupted: true}}
 	changed.Version = "2"
+	scaled := service("port 80")
+	scaled.Wanted = 1
 	earlier := census.Workload{Name: "web", Kind: census.App}
 	for _, c := range []struct {
 		then, now census.Workload
@@ -27,6 +29,7 @@ func TestRestoreComparesServices(t *testing.T) {
 		{service("port 80"), service("port 80"), ""},
 		{service("port 80"), service("port 81"), "closes port 81 of web, opens port 80 of web access"},
 		{service("port 80"), census.Workload{}, "starts web, opens port 80 of web"},
+		{scaled, service("port 80"), "starts web, opens port 80 of web"},
 		{routed, protected, "exposes the Traefik routes of web access"},
 		{protected, routed, ""},
 		{service(), routed, "closes the newer Traefik routes of web"},

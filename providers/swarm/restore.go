@@ -186,11 +186,8 @@ func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 		if !recorded {
 			continue
 		}
-		if then.Role == roleManager && n.Spec.Role != roleManager && n.ready() {
-			effects = append(effects, plan.Effect{Kind: plan.Exposes, Needs: plan.AllowAccess,
-				Object: "the secrets and the API of the swarm to " + n.name(),
-				Detail: "it is a manager in the backup, and becomes one again",
-				Remedy: "After the restore, run clusterform apply to demote it."})
+		if then.Role == roleManager && n.Spec.Role != roleManager {
+			effects = append(effects, n.promotedAgain())
 		}
 		if lost := n.revertedTo(then); lost != nil {
 			effects, changed = append(effects, lost...), append(changed, n)
@@ -211,21 +208,31 @@ func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 	return effects
 }
 
+// promotedAgain is the effect on a demoted node. One that is down needs no consent, because lost managers are demoted
+// too.
+func (n node) promotedAgain() plan.Effect {
+	e := plan.Effect{Kind: plan.Exposes, Object: "the secrets and the API of the swarm to " + n.name(),
+		Detail: "it is a manager in the backup, and becomes one again",
+		Remedy: "After the restore, run clusterform apply to demote it."}
+	if n.ready() {
+		e.Needs = plan.AllowAccess
+	} else {
+		e.Detail += " if it returns"
+	}
+	return e
+}
+
 // readmitted names the nodes of the backup that the swarm has removed since. One that hasn't left still has a valid
-// certificate. clusterform makes its own nodes leave, so only the others need consent.
+// certificate, and the swarm can't tell that from one that has.
 func (r revertedNodes) readmitted(all nodes) (effects []plan.Effect) {
 	for _, id := range slices.Sorted(maps.Keys(r.states)) {
 		if _, listed := all.find(func(n node) bool { return n.ID == id }); listed {
 			continue
 		}
-		then := r.states[id]
-		e := plan.Effect{Kind: plan.Opens, Object: "the swarm to the removed node " + cmp.Or(then.Name, id),
+		effects = append(effects, plan.Effect{Kind: plan.Opens, Needs: plan.AllowAccess,
+			Object: "the swarm to the removed node " + cmp.Or(r.states[id].Name, id),
 			Detail: "unless its engine has left the swarm, it gets tasks and their secrets again",
-			Remedy: "First run docker swarm leave on it, or block it in the firewall of the manager."}
-		if then.Labels[hostLabel] == "" {
-			e.Needs = plan.AllowAccess
-		}
-		effects = append(effects, e)
+			Remedy: "Make sure that it has left or stays off, or block it in the firewall of the manager."})
 	}
 	return effects
 }

@@ -121,6 +121,17 @@ func TestRestoreNamesDemotedManagers(t *testing.T) {
 	}
 }
 
+func TestRestoreNamesDemotedManagersThatAreDown(t *testing.T) {
+	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	f := plan.Facts{}
+	respond(f, m.local("/nodes"), `[{"ID": "2", "Status": {"State": "down"}, "Spec": {"Role": "worker"}}]`)
+	states := map[string]census.Node{"2": {Role: roleManager}}
+	effects := revertedNodes{m, states, nil}.Effects(inquiryWith(f), "w1")
+	if len(effects) != 1 || effects[0].Kind != plan.Exposes || effects[0].Needs != "" {
+		t.Errorf("%+v", effects)
+	}
+}
+
 func TestRestoreNamesRemovedNodes(t *testing.T) {
 	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
 	f := plan.Facts{}
@@ -128,7 +139,8 @@ func TestRestoreNamesRemovedNodes(t *testing.T) {
 		{"ID": "3", "Spec": {"Labels": {"clusterform.host": "w3"}}, "Description": {"Hostname": "w3"}}]`)
 	finder := revertedNodes{m, m.replica(f).NodeStates, nil}
 	for now, want := range map[string]string{
-		`[{"ID": "1"}]`: "opens the swarm to the removed node guest(access) opens the swarm to the removed node w3()",
+		`[{"ID": "1"}]`: "opens the swarm to the removed node guest(access) " +
+			"opens the swarm to the removed node w3(access)",
 		`[{"ID": "9"}]`: "", // a new swarm
 		"no quorum":     "",
 	} {
