@@ -190,14 +190,13 @@ func (a App) Removal(f plan.Facts) (_ app.Consequences, found bool) {
 // successors returns the new services that take the place of one. If the label of a block is new, only their equal
 // signature tells.
 func successors(q *plan.Inquiry, old object, signature func(spec object) string) (found []App) {
-	isOld := func(c plan.Orphan) bool { return c.Data[nameKey] == text(old, "Name") }
 	for _, p := range q.Planned {
 		resource, _ := p.Spec.(app.Resource)
 		next, isService := resource.App.(App)
 		if !isService || p.Change.Action != plan.Create {
 			continue
 		}
-		if signature(next.spec()) == signature(old) || slices.ContainsFunc(p.Predecessors, isOld) {
+		if signature(next.spec()) == signature(old) || slices.ContainsFunc(p.Predecessors, service{Spec: old}.is) {
 			found = append(found, next)
 		}
 	}

@@ -137,10 +137,12 @@ func (a App) contestedPorts(have, want object) []plan.Effect {
 	return []plan.Effect{e}
 }
 
-// listeners finds the programs that have a new port of an app in the network host. Docker doesn't reserve such a port.
+// listeners finds the programs that have a new host port of an app. Swarm only knows the ports of services.
 type listeners struct {
 	hosts []string
 	ports []daemon.Port
+	// inHostNetwork: Docker doesn't reserve the ports, so a task starts although they are taken.
+	inHostNetwork bool
 }
 
 // hostPorts returns the fixed TCP and UDP ports that the tasks of a spec have on their nodes.
@@ -155,9 +157,10 @@ func hostPorts(spec object) (ports []daemon.Port) {
 
 // listeners leaves out the ports of services, including the app's own: Swarm avoids their nodes.
 func (a App) listeners(f plan.Facts, v view, want object) (l listeners) {
-	if !has(want, networks, "Target", hostNetwork) {
+	if hostPorts(want) == nil {
 		return l
 	}
+	l.inHostNetwork = has(want, networks, "Target", hostNetwork)
 	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the error
 	l.ports = providers.Filter(hostPorts(want), func(p daemon.Port) bool {
 		return !slices.ContainsFunc(services, func(x service) bool { return slices.Contains(hostPorts(x.Spec), p) })
@@ -170,10 +173,18 @@ func (a App) listeners(f plan.Facts, v view, want object) (l listeners) {
 	return l
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.EffectFinder. A task that can't start fails the change by itself, and the program may end in
+// the same run, so that needs no consent.
 func (l listeners) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	for _, host := range l.hosts {
-		effects = append(effects, daemon.TakenPorts(q, host, l.ports, "may answer for a task there")...)
+		if l.inHostNetwork {
+			effects = append(effects, daemon.TakenPorts(q, host, l.ports, "may answer for a task there")...)
+			continue
+		}
+		for _, e := range daemon.TakenPorts(q, host, l.ports, "no task can start there until it ends") {
+			e.Needs = ""
+			effects = append(effects, e)
+		}
 	}
 	return effects
 }

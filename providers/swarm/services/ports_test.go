@@ -82,7 +82,7 @@ func TestEachPublishedPortIsNamed(t *testing.T) {
 	}
 }
 
-func TestProgramHasAPortInTheHostNetwork(t *testing.T) {
+func TestProgramHasAHostPort(t *testing.T) {
 	const port = "port \"http\" { host = 8081 }\n"
 	const udp, inHost = "port \"dns\" {\nhost = %d\nprotocol = \"udp\"\n}\n", `swarm { networks = ["host"] }`
 	sockets := plan.Facts{
@@ -100,8 +100,9 @@ func TestProgramHasAPortInTheHostNetwork(t *testing.T) {
 		v, _ := a.view(f, a.everything())
 		a.swarm.Nodes = []swarm.Node{{Name: "s1", Address: eligible(a.spec(), v.nodes)[0].Address()}}
 		q := &plan.Inquiry{Known: map[string]plan.Facts{"s1": sockets}}
-		if got := needed(a.listeners(f, v, a.spec()).Effects(q, "")); got != want {
-			t.Errorf("%s: %q", body, got)
+		effects := a.listeners(f, v, a.spec()).Effects(q, "")
+		if got := needed(effects); got != want || body == port && len(effects) != 1 {
+			t.Errorf("%s: %+v", body, effects)
 		}
 	}
 }
