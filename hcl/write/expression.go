@@ -72,7 +72,7 @@ func (w *writer) value(v cty.Value, p place) string {
 			_, x := it.Element()
 			inner := p
 			inner.texts = false
-			if !x.IsMarked() && x.Type() == cty.String && !x.IsNull() && secretProperty(x.AsString()) {
+			if !x.IsMarked() && x.Type() == cty.String && !x.IsNull() && secretOption(x.AsString()) {
 				parts = append(parts, "var."+w.secret(x.AsString(), inner, false))
 				continue
 			}
@@ -83,10 +83,10 @@ func (w *writer) value(v cty.Value, p place) string {
 	return string(hclwrite.TokensForValue(v).Bytes())
 }
 
-// secretProperty reports whether a word sets a property of Java that looks like a secret.
-func secretProperty(word string) bool {
+// secretOption reports whether a word sets an option, or a property of Java, that looks like a secret.
+func secretOption(word string) bool {
 	name, value, _ := strings.Cut(word, "=")
-	return strings.HasPrefix(name, "-D") && providers.LikelySecret(name, value)
+	return strings.HasPrefix(name, "-") && providers.LikelySecret(name, value)
 }
 
 var urlPassword = regexp.MustCompile(`://[^/@\s]*:[^/@\s]+@`)

@@ -62,7 +62,8 @@ func TestFiles(t *testing.T) {
 	again := providers.Found{NestedBlock: providers.NestedBlock{Type: "thing", Labels: []string{"again"}}}
 	again.Body.Set("any", cty.ObjectVal(map[string]cty.Value{
 		"traefik.frontend.auth.basic": cty.StringVal("ann:plain")}), "")
-	again.Body.SetList("list", []string{"--users=ann:$apr1$H6uskkkW$IgXLP6ewTrSuBkTrqE8wj/", "echo $1$2"}, "")
+	again.Body.SetList("list", []string{"--users=ann:$apr1$H6uskkkW$IgXLP6ewTrSuBkTrqE8wj/", "echo $1$2",
+		"--db-password=barley", "--token-file=/etc/token"}, "")
 	again.Body.Set("hosts", providers.HostsNamed([]string{"m1"}), "")
 	var key providers.Body
 	key.Set("key", secret("-----BEGIN\nKEY-----\n%{x}\n"), "a1:/etc/key")
