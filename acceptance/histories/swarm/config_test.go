@@ -47,6 +47,7 @@ type config struct {
 	Version, Uploads, Attempts, Names, Edition int
 	WithoutDB, WithoutS3, Drained, Cart        bool
 	Constrained, Broken, Labelled, Moved       bool
+	OneManager                                 bool
 	// Adopted are the app blocks that adopt wrote.
 	Adopted string
 }
@@ -55,7 +56,8 @@ var configText = template.Must(template.New("").Parse(`
 clusterform { name = "history" }
 
 swarm "main" {
-  managers = [host.s1, host.s2, {{if not .WithoutS3}}host.s3{{end}}]
+  managers = [host.s1, {{if .OneManager}}]
+  workers  = [{{end}}host.s2, {{if not .WithoutS3}}host.s3{{end}}]
   drained  = [{{if .Drained}}host.s2{{end}}]
   {{if .Labelled}}labels = { s2 = { disk = "ssd" } }{{end}}
   docker {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -37,6 +38,7 @@ var steps = map[string]func(*world){
 	"detour":   (*world).moveProtectedPages,
 	"heir":     (*world).renameAdopted,
 	"parked":   (*world).rebootPausedByHand,
+	"restore":  (*world).restoreOlderState,
 	"follower": func(w *world) { w.disturb(proxyHost, "systemctl restart 'clusterform-*'") },
 	"update":   edit(func(c *config) { c.Version++ }),
 	"daemon":   edit(func(c *config) { c.Uploads++ }),
@@ -91,6 +93,29 @@ func (w *world) editAdopted() {
 	})(w)
 	spec := w.on("s1", "docker service inspect -f '{{json .Spec.TaskTemplate.ContainerSpec}}' shop_cart")
 	suite.Want(w.t, spec, `"V\d+=1"`, `"UNSET"`, `"Healthcheck":\{"Retries":3\}`)
+}
+
+// restoreOlderState goes back to a backup that lacks a secret of others and the last change of an app. A swarm is
+// restored to a single manager, so the others become workers for this step.
+func (w *world) restoreOlderState() {
+	consents := w.consents
+	w.consents = true // a demotion drains the node
+	edit(func(c *config) { c.OneManager = true })(w)
+	file := filepath.Join(w.t.TempDir(), "swarm.backup")
+	w.must("backup", "-out="+file)
+	edit(func(c *config) { c.Edition++ })(w)
+	w.on("s1", fmt.Sprintf("echo newer | docker secret create theirs-%d -", w.config.Edition))
+	w.await(func(observation) error { return nil }) // the secret counts from here on
+
+	w.consents = consents
+	want := w.config.Edition
+	if w.run("restore", file) {
+		want--
+	}
+	if got := w.edition(); got != fmt.Sprint(want) {
+		w.t.Fatalf("web has the edition %s instead of %d", got, want)
+	}
+	edit(func(c *config) { c.OneManager = false })(w)
 }
 
 // generate returns a history in which the leader changes at least once in six steps.

@@ -30,7 +30,7 @@ var ports = []int{8090, 8091, 8092}
 const settled = `set -e
 nodes=$(docker node ls --format '{{.Status}} {{.ManagerStatus}}')
 services=$(docker service ls --format '{{.Replicas}} {{.Name}}')
-! printf '%s\n' "$nodes" "$services" | grep -Ev '^Ready (Leader|Reachable)|^([0-9]+)/\1 '`
+! printf '%s\n' "$nodes" "$services" | grep -Ev '^Ready (Leader|Reachable|$)|^([0-9]+)/\1 '`
 
 // readData prints the data that running containers see. A volume that stays behind doesn't count.
 const readData = `set -e

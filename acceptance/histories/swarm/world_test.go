@@ -48,6 +48,7 @@ func newWorld(t *testing.T, binary string) *world {
 	s, err := lab.Up(t.Context(), spec, func(lab.Event) {})
 	check(t, err)
 	w := &world{t: t, lab: s, dir: harness.Dir{Binary: binary, Path: t.TempDir()}}
+	w.dir.Env = []string{"CLUSTERFORM_BACKUP_PASSPHRASE=sesame-backup"}
 	for _, h := range s.Hosts {
 		w.on(h.Name, engineByHand)
 	}
@@ -232,9 +233,14 @@ func (w *world) failAfterEditByHand() {
 	w.config.Broken = true
 	w.write()
 	r := w.dir.Run(w.t.Context(), "apply", "-auto-approve")
-	edition := strings.TrimSpace(w.on("s1", "docker service inspect -f {{.Spec.Labels.edition}} web"))
+	edition := w.edition()
 	if !strings.Contains(r.String(), "was rolled back") || edition != fmt.Sprint(w.config.Edition) {
 		w.t.Fatalf("web has the edition %s instead of %d:\n%s", edition, w.config.Edition, r)
 	}
 	edit(func(c *config) { c.Broken = false })(w)
+}
+
+// edition returns the label of the service web that steps count up.
+func (w *world) edition() string {
+	return strings.TrimSpace(w.on("s1", "docker service inspect -f {{.Spec.Labels.edition}} web"))
 }
