@@ -58,7 +58,7 @@ func (w *writer) value(v cty.Value, p place) string {
 			inner := p
 			inner.within = append(slices.Clone(p.within), k.AsString())
 			text := ""
-			if p.texts && !x.IsMarked() && x.Type() == cty.String && !x.IsNull() && providers.LikelySecret(k.AsString(), x.AsString()) {
+			if !x.IsMarked() && x.Type() == cty.String && !x.IsNull() && secretMember(p, k.AsString(), x.AsString()) {
 				text = "var." + w.secret(x.AsString(), inner, false)
 			} else {
 				text = w.value(x, inner)
@@ -81,6 +81,15 @@ func (w *writer) value(v cty.Value, p place) string {
 		return list("[", parts, "]")
 	}
 	return string(hclwrite.TokensForValue(v).Bytes())
+}
+
+// secretMember reports whether a text in an object looks like a secret. The fields of an API, such as SecretName, only
+// refer to secrets, so their names don't count.
+func secretMember(p place, name, value string) bool {
+	if !p.texts && !strings.EqualFold(name, "password") {
+		name = ""
+	}
+	return providers.LikelySecret(name, value)
 }
 
 // secretOption reports whether a word sets an option, or a property of Java, that looks like a secret.

@@ -61,7 +61,8 @@ func TestFiles(t *testing.T) {
 	b.Block("inner", labelled, "labelled")
 	again := providers.Found{NestedBlock: providers.NestedBlock{Type: "thing", Labels: []string{"again"}}}
 	again.Body.Set("any", cty.ObjectVal(map[string]cty.Value{
-		"traefik.frontend.auth.basic": cty.StringVal("ann:plain")}), "")
+		"traefik.frontend.auth.basic": cty.StringVal("ann:plain"), "SecretName": cty.StringVal("db"),
+		"o": cty.StringVal("username=ann,password=rye")}), "")
 	again.Body.SetList("list", []string{"--users=ann:$apr1$H6uskkkW$IgXLP6ewTrSuBkTrqE8wj/", "echo $1$2",
 		"--db-password=barley", "--token-file=/etc/token"}, "")
 	again.Body.Set("hosts", providers.HostsNamed([]string{"m1"}), "")
