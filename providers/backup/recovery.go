@@ -14,6 +14,10 @@ import (
 // agent, and Marathon compares its tasks with theirs as often.
 const RecoveryTimeout = 12 * time.Minute
 
+// probation is how long a new task must keep serving. Without a health check it serves from its start, even if it then
+// finds data that a later version has written, and exits.
+const probation = 10 * time.Second
+
 // Recovery follows the apps after a restore. A restored scheduler first reports the tasks of the backup as running,
 // although they may have ended long ago, so its word isn't enough.
 type Recovery struct {
@@ -25,11 +29,14 @@ type Recovery struct {
 	stranded [][]string
 	// seen is the highest number of tasks that an app has had, by scheduler and name.
 	seen map[[2]string]int
+	// since is when a new task was first seen to serve.
+	since map[census.Task]time.Time
 }
 
 // Recovery begins to follow the apps.
 func (r Restore) Recovery(d *plan.Desired) *Recovery {
-	out := &Recovery{restore: r, schedulers: r.schedulers(d), workers: r.workers(d), seen: map[[2]string]int{}}
+	out := &Recovery{restore: r, schedulers: r.schedulers(d), workers: r.workers(d), seen: map[[2]string]int{},
+		since: map[census.Task]time.Time{}}
 	for _, s := range out.schedulers {
 		out.before = append(out.before, r.view(s, out.workers, r.Facts))
 		out.stranded = append(out.stranded, r.stranded(s, out.workers))
@@ -37,8 +44,8 @@ func (r Restore) Recovery(d *plan.Desired) *Recovery {
 	return out
 }
 
-// Pending says what doesn't serve yet, by the answers to WorkloadQueries.
-func (r *Recovery) Pending(facts map[string]plan.Facts) (pending []string) {
+// Pending says what doesn't serve yet, by the answers to WorkloadQueries that came at a time.
+func (r *Recovery) Pending(facts map[string]plan.Facts, at time.Time) (pending []string) {
 	for i, s := range r.schedulers {
 		now := r.restore.view(s, r.workers, facts)
 		if now.err != nil {
@@ -64,6 +71,7 @@ func (r *Recovery) Pending(facts map[string]plan.Facts) (pending []string) {
 			}
 			stale := ended(app, then[name], r.before[i], now)
 			app.Tasks = without(app.Tasks, stale)
+			steady := r.steady(app, r.before[i], at)
 			switch unknown := len(without(now.onWorkers[name].Tasks, app.Tasks)); {
 			case app.Serving() < wanted:
 				pending = append(pending,
@@ -71,10 +79,35 @@ func (r *Recovery) Pending(facts map[string]plan.Facts) (pending []string) {
 			case unknown > 0:
 				pending = append(pending,
 					fmt.Sprintf("%s still has %s from after the backup", name, plan.CountTasks(unknown)))
+			case steady < wanted:
+				pending = append(pending, fmt.Sprintf("the new tasks of %s must keep serving for %v", name, probation))
 			}
 		}
 	}
 	return pending
+}
+
+// steady counts the serving tasks that have outlasted the restore or their probation.
+func (r *Recovery) steady(app census.Workload, before view, at time.Time) (n int) {
+	for _, t := range app.Tasks {
+		if !t.Serves {
+			continue
+		}
+		if r.since[t].IsZero() {
+			r.since[t] = at
+		}
+		if before.outlasts(app.Name, t) || at.Sub(r.since[t]) >= probation {
+			n++
+		}
+	}
+	return n
+}
+
+// outlasts reports whether the scheduler lists a task of an app, and that task doesn't end with the scheduler.
+func (v view) outlasts(app string, t census.Task) bool {
+	return slices.ContainsFunc(v.workloads[app].Tasks, func(other census.Task) bool {
+		return other.ID == t.ID && other.Process == t.Process && !other.Interrupted
+	})
 }
 
 // expected limits how many tasks of an app must serve. A restore doesn't repair an app that it leaves alone, and
@@ -93,9 +126,7 @@ func expected(app census.Workload, served int, before view) int {
 func ended(app, then census.Workload, before, now view) (stale []census.Task) {
 	for _, t := range without(app.Tasks, now.onWorkers[app.Name].Tasks) {
 		same := func(other census.Task) bool { return other.ID == t.ID && other.Process == t.Process }
-		lasts := func(other census.Task) bool { return same(other) && !other.Interrupted }
-		gone := before.err == nil && slices.ContainsFunc(then.Tasks, same) &&
-			!slices.ContainsFunc(before.workloads[app.Name].Tasks, lasts)
+		gone := before.err == nil && slices.ContainsFunc(then.Tasks, same) && !before.outlasts(app.Name, t)
 		if gone || now.agents[t.Agent] {
 			stale = append(stale, t)
 		}

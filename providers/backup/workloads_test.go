@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -119,14 +120,31 @@ func TestRecoveryDistrustsTheRestoredScheduler(t *testing.T) {
 			"new still has 1 task from after the backup": told("web.3", "web.3 new.1"),
 			"": told("web.3", "web.3"),
 		} {
-			if got := strings.Join(r.Pending(facts), "; "); got != want {
+			if got := strings.Join(pendingAfterProbation(r, facts), "; "); got != want {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		}
 	}
 	r := restoreOf("web.1", told("web.2", nil)).Recovery(cluster(daemon.Store{}))
-	if r.Pending(told("web.1", nil)) == nil || r.Pending(told("web.3", nil)) != nil {
+	if pendingAfterProbation(r, told("web.1", nil)) == nil || pendingAfterProbation(r, told("web.3", nil)) != nil {
 		t.Error("without workers, a task that had ended before the restore must not count")
+	}
+}
+
+func pendingAfterProbation(r *Recovery, facts map[string]plan.Facts) []string {
+	start := time.Unix(1, 0)
+	r.Pending(facts, start)
+	return r.Pending(facts, start.Add(probation))
+}
+
+func TestRecoveryOutwaitsTasksThatCrash(t *testing.T) {
+	r := restoreOf("same.1 web.1", told("same.1 web.2", nil)).Recovery(cluster(daemon.Store{}))
+	const young = "the new tasks of web must keep serving for 10s"
+	for i, c := range []struct{ task, want string }{{"web.3", young}, {"web.4", young}, {"web.4", ""}} {
+		at := time.Unix(1, 0).Add(time.Duration(i) * probation)
+		if got := strings.Join(r.Pending(told("same.1 "+c.task, nil), at), "; "); got != c.want {
+			t.Errorf("reading %d: %q", i, got)
+		}
 	}
 }
 
@@ -175,7 +193,8 @@ func TestAppWithoutItsVolumeIsNamedAndNotAwaited(t *testing.T) {
 	d := cluster(daemon.Store{})
 	r := restoreOf("db.1", told("", ""))
 	r.Copies["zk"].Workloads["framework"][0].Volumes = []string{olderID}
-	if notes := r.costs(d)["@m1"].Notes; len(notes) != 1 || r.Recovery(d).Pending(told("db.1", "")) != nil {
+	pending := r.Recovery(d).Pending(told("db.1", ""), time.Now())
+	if notes := r.costs(d)["@m1"].Notes; len(notes) != 1 || pending != nil {
 		t.Errorf("the notes are %q", notes)
 	}
 }

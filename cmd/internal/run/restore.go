@@ -91,7 +91,7 @@ func (s *Session) awaitApps(ctx context.Context, r backup.Restore) diag.List {
 	var told []string
 	for limit := time.Now().Add(backup.RecoveryTimeout); ; {
 		facts, _ := s.read(ctx, asked)
-		pending := recovery.Pending(facts)
+		pending := recovery.Pending(facts, time.Now())
 		if len(pending) == 0 {
 			return nil
 		}
