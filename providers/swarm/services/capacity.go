@@ -205,6 +205,9 @@ func (a App) unplaceable(in plan.Input, v view, want object, tasks int, spare bo
 	case tasks == 0:
 	case len(nodes) == 0:
 		return "No active node meets the app's constraints. Change them, or the labels of the nodes."
+	case fit < tasks && slices.ContainsFunc(services, func(x service) bool { return holders[x.ID] && x.precedes(in) }):
+		return "The app that it replaces still has its fixed port. Set overlap = false to stop that first, or use " +
+			"another port."
 	case fit < tasks:
 		return fmt.Sprintf("The nodes have room for %d of the app's %s, because of %s. Ask for less, or add nodes.",
 			fit, providers.Count(tasks, "task"), limit)

@@ -143,6 +143,8 @@ type listeners struct {
 	ports []daemon.Port
 	// inHostNetwork: Docker doesn't reserve the ports, so a task starts although they are taken.
 	inHostNetwork bool
+	// runs: the service has tasks, which stop before the new ones fail.
+	runs bool
 }
 
 // hostPorts returns the fixed TCP and UDP ports that the tasks of a spec have on their nodes.
@@ -161,6 +163,7 @@ func (a App) listeners(f plan.Facts, v view, want object) (l listeners) {
 		return l
 	}
 	l.inHostNetwork = has(want, networks, "Target", hostNetwork)
+	l.runs = len(v.change().Nodes) > 0
 	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the error
 	l.ports = providers.Filter(hostPorts(want), func(p daemon.Port) bool {
 		return !slices.ContainsFunc(services, func(x service) bool { return slices.Contains(hostPorts(x.Spec), p) })
@@ -173,8 +176,8 @@ func (a App) listeners(f plan.Facts, v view, want object) (l listeners) {
 	return l
 }
 
-// Effects implements plan.EffectFinder. A task that can't start fails the change by itself, and the program may end in
-// the same run, so that needs no consent.
+// Effects implements plan.EffectFinder. A new app that can't start loses nothing, and the program may end in the same
+// run, so that needs no consent.
 func (l listeners) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	for _, host := range l.hosts {
 		if l.inHostNetwork {
@@ -182,7 +185,9 @@ func (l listeners) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 			continue
 		}
 		for _, e := range daemon.TakenPorts(q, host, l.ports, "no task can start there until it ends") {
-			e.Needs = ""
+			if !l.runs {
+				e.Needs = ""
+			}
 			effects = append(effects, e)
 		}
 	}

@@ -345,7 +345,8 @@ func TestSuccessorGetsThePortOfAStoppedApp(t *testing.T) {
 	const body = "port \"a\" { host = 8080 }\nswarm { constraints = [\"node.hostname==s1\"] }\n"
 	in := plan.Input{Predecessors: []plan.Orphan{{Claim: plan.Claim{Data: map[string]string{nameKey: "plain"}}}}}
 	for overlap, fits := range map[string]bool{"false": true, "true": false} {
-		if why := captured(t).state(declare(t, body+"overlap = "+overlap), in).Impossible; (why == "") != fits {
+		why := captured(t).state(declare(t, body+"overlap = "+overlap), in).Impossible
+		if (why == "") != fits || !fits && !strings.Contains(why, "Set overlap = false") {
 			t.Errorf("overlap = %s: %q", overlap, why)
 		}
 	}
