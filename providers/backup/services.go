@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -55,8 +56,9 @@ func republished(then, now census.Workload, v view) (effects []plan.Effect) {
 	}
 	for _, port := range beyond(then.Published, now.Published) {
 		effects = append(effects, plan.Effect{Kind: plan.Opens, Object: port + " of " + then.Name, Detail: opening,
-			Needs: plan.AllowAccess, Remedy: "If a port must stay closed, block it until you have removed it again."})
+			Needs: plan.AllowAccess, Remedy: blockPort})
 	}
+	effects = append(effects, redirected(then, now)...)
 	if suspended(now) && then.Wanted > 0 {
 		for _, port := range then.Published {
 			if slices.Contains(now.Published, port) {
@@ -68,6 +70,20 @@ func republished(then, now census.Workload, v view) (effects []plan.Effect) {
 	if now.Name == "" {
 		for i := range effects {
 			effects[i].Needs = ""
+		}
+	}
+	return effects
+}
+
+const blockPort = "If a port must stay closed, block it until you have removed it again."
+
+// redirected names the ports of a container that a published port leads to again.
+func redirected(then, now census.Workload) (effects []plan.Effect) {
+	for _, port := range then.Published {
+		if before, after := now.Forwards[port], then.Forwards[port]; before != 0 && after != 0 && before != after {
+			effects = append(effects, plan.Effect{Kind: plan.Exposes, Needs: plan.AllowAccess, Remedy: blockPort,
+				Object: fmt.Sprintf("container port %d of %s through %s", after, then.Name, port),
+				Detail: fmt.Sprintf("that port now leads to container port %d", before)})
 		}
 	}
 	return effects

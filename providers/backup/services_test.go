@@ -21,6 +21,8 @@ func TestRestoreComparesServices(t *testing.T) {
 	changed.Version = "2"
 	scaled := service("port 80")
 	scaled.Wanted = 1
+	public, admin := service("port 80"), service("port 80")
+	public.Forwards, admin.Forwards = map[string]int{"port 80": 3000}, map[string]int{"port 80": 3100}
 	earlier := census.Workload{Name: "web", Kind: census.App}
 	for _, c := range []struct {
 		then, now census.Workload
@@ -30,6 +32,9 @@ func TestRestoreComparesServices(t *testing.T) {
 		{service("port 80"), service("port 81"), "closes port 81 of web, opens port 80 of web access"},
 		{service("port 80"), census.Workload{}, "starts web, opens port 80 of web"},
 		{scaled, service("port 80"), "starts web, opens port 80 of web"},
+		{admin, public, "exposes container port 3100 of web through port 80 access"},
+		{admin, admin, ""},
+		{service("port 80"), public, ""},
 		{routed, protected, "exposes the Traefik routes of web access"},
 		{protected, routed, ""},
 		{service(), routed, "closes the newer Traefik routes of web"},

@@ -257,7 +257,7 @@ func difference(then, now census.Workload, listed bool) (kind plan.EffectKind, d
 		return plan.Stops, "it has 0 instances in the backup, so its ports close; ends " +
 			plan.CountTasks(len(now.Tasks))
 	case listed && suspended(now) && then.Wanted > 0:
-		return plan.Starts, "it has 0 instances now, and comes back with its ports as the backup has it"
+		return plan.Starts, "it has 0 instances now, and comes back as the backup has it"
 	}
 	var parts []string
 	if now.Version != "" && then.Version != "" && now.Version != then.Version {

@@ -51,6 +51,7 @@ func (m member) census(f plan.Facts) ([]census.Workload, error) {
 		w := census.Workload{Name: s.Spec.Name, Kind: census.Job, Version: plan.Hash(specs[i].Spec),
 			Tasks: byService[s.ID], Constraints: append([]string{}, s.Spec.TaskTemplate.Placement.Constraints...)}
 		w.Published, w.Traefik, w.NeverRestarts = m.published(f, s.Spec), s.Spec.traefikAccess(), s.neverRestarts()
+		w.Forwards = s.Spec.forwards()
 		w.Targets = s.Spec.targets()
 		w.Networks = m.networksOf(f, s.Spec)
 		w.Settings = settingsOf(specs[i].Spec)
@@ -168,10 +169,14 @@ func (s ServiceSpec) traefikAccess() census.Port {
 		return census.Port{}
 	}
 	digest := func(name string) string { return plan.Hash([]byte(labels[name]))[:16] }
-	routers := providers.Filter(slices.Sorted(maps.Keys(labels)), table.AsksTraefik)
+	names := slices.Sorted(maps.Keys(labels))
+	routers := providers.Filter(names, table.AsksTraefik)
 	limits := map[string][]string{census.Routers: providers.Map(routers, digest)}
-	for _, name := range read.Unknown {
+	for _, name := range slices.Concat(read.Unknown, providers.Filter(names, choosesPort)) {
 		limits[name] = []string{digest(name)}
 	}
 	return census.Port{Routed: true, Limits: limits}
 }
+
+// choosesPort reports whether a label tells Traefik which port of the container to serve.
+func choosesPort(label string) bool { return strings.HasSuffix(label, ".port") }

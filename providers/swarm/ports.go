@@ -41,6 +41,17 @@ func (s ServiceSpec) fixedPorts(mode string) (names []string) {
 	return names
 }
 
+// forwards returns census.Workload.Forwards.
+func (s ServiceSpec) forwards() map[string]int {
+	targets := map[string]int{}
+	for _, p := range s.EndpointSpec.Ports {
+		if p.PublishedPort != 0 {
+			targets[PortName(p)] = p.TargetPort
+		}
+	}
+	return targets
+}
+
 // portsOn returns an effect for each of the ports at a place.
 func portsOn(kind plan.EffectKind, ports []string, place, why string) []plan.Effect {
 	return providers.Map(ports, func(port string) plan.Effect {

@@ -27,7 +27,7 @@ func (m member) reverts(then backupfile.Entry) (finders []plan.EffectFinder) {
 	list, recorded := then.Workloads[m.Swarm.Name]
 	if recorded {
 		finders = append(finders, newerTasks{m, then.NodeStates, list}, revertedPorts{m.Swarm, list},
-			revertedNetworks{m.Swarm, list})
+			revertedNetworks{m.Swarm, list, then.Objects})
 	}
 	return append(finders, revertedNodes{m, then.NodeStates, list}, revertedMounts{m, then.NodeStates, list},
 		newerAttachments{m.Swarm, then.NodeStates}, otherManagers{m}, lostAutolock{m.Swarm},

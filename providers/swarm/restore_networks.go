@@ -12,6 +12,8 @@ import (
 type revertedNetworks struct {
 	swarm  *Swarm
 	backup []census.Workload
+	// objects are the ids in the backup, and nil if they are unknown.
+	objects []string
 }
 
 // Effects implements plan.EffectFinder.
@@ -19,6 +21,7 @@ func (r revertedNetworks) Effects(q *plan.Inquiry, lane string) (effects []plan.
 	ask := r.swarm.local("/services")
 	f, _ := q.Facts(lane, ask, r.swarm.local("/networks"))
 	services, _ := Read[[]service](f, ask) // none without a quorum
+	all, _ := cached[networkList](r.swarm, "", f, r.swarm.local("/networks"))
 	for _, then := range r.backup {
 		x, exists := providers.First(services, func(x service) bool { return x.Spec.Name == then.Name })
 		if !exists || then.Networks == nil {
@@ -28,6 +31,11 @@ func (r revertedNetworks) Effects(q *plan.Inquiry, lane string) (effects []plan.
 		for _, name := range then.Networks {
 			if !slices.Contains(now, name) {
 				effects = append(effects, rejoins(then.Name, name))
+			} else if r.remade(all, name) {
+				e := rejoins(then.Name, name)
+				e.Detail = "the backup has an earlier network of that name, which may not be internal or encrypted"
+				e.Remedy = "After the restore, create that network again with its present settings."
+				effects = append(effects, e)
 			}
 		}
 		for _, name := range now {
@@ -39,6 +47,14 @@ func (r revertedNetworks) Effects(q *plan.Inquiry, lane string) (effects []plan.
 		}
 	}
 	return effects
+}
+
+// remade reports whether the network with a name is newer than the backup. Docker can't change a network, so people
+// remove it and create it again.
+func (r revertedNetworks) remade(all networkList, name string) bool {
+	return r.objects != nil && !slices.ContainsFunc(all, func(n listedNetwork) bool {
+		return n.Name == name && slices.Contains(r.objects, n.ID)
+	})
 }
 
 // rejoins needs consent, because somebody may have taken a service off a network to keep its clients out.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
 func TestRestoreChecksNetworks(t *testing.T) {
@@ -24,11 +25,27 @@ func TestRestoreChecksNetworks(t *testing.T) {
 	for id, want := range map[string]string{"1": "", "2": swapped} {
 		respond(f, m.local("/services"), fmt.Sprintf(on, id))
 		got, q := "", &plan.Inquiry{Known: map[string]plan.Facts{"m1": f}}
-		for _, e := range (revertedNetworks{m.Swarm, backup}).Effects(q, "m1") {
+		for _, e := range (revertedNetworks{m.Swarm, backup, []string{"1", "2"}}).Effects(q, "m1") {
 			got += e.Name() + "(" + e.Needs + ") "
 		}
 		if now, _ := m.census(f); got != want || maps.Equal(now[0].Settings, backup[0].Settings) != (want == "") {
 			t.Errorf("on the network %s: %q, with the settings %v", id, got, now[0].Settings)
+		}
+	}
+}
+
+func TestRestoreKnowsNetworksByTheirIDs(t *testing.T) {
+	s, f := new(Swarm), plan.Facts{}
+	respond(f, s.local("/networks"), `[{"Id": "2", "Name": "jail", "Internal": true}]`)
+	respond(f, s.local("/services"), `[{"Spec": {"Name": "job", "TaskTemplate": {"Networks": [{"Target": "2"}]}}}]`)
+	backup := []census.Workload{{Name: "job", Networks: []string{"jail"}}}
+	for _, c := range []struct {
+		objects []string
+		consent bool
+	}{{[]string{"1"}, true}, {[]string{"2"}, false}, {nil, false}} {
+		effects := revertedNetworks{s, backup, c.objects}.Effects(inquiryWith(f), "w1")
+		if consent := len(effects) == 1 && effects[0].Needs == plan.AllowAccess; consent != c.consent {
+			t.Errorf("with the ids %q: %+v", c.objects, effects)
 		}
 	}
 }

@@ -102,8 +102,13 @@ func (d diversion) effect(declared []app.Routed, r table.Route, b table.Backend)
 		e.Detail = "the name " + b.Port + " moves to this port before the route changes"
 		e.Remedy = "Use two runs: protect the route first, or give the ports names that the app doesn't have yet."
 		moves := before.Port != 0 && after.Port != 0 && after.Port != before.Port
-		displaces := taken && !(automatic(before, d.from) && automatic(after, d.to))
-		return e, moves && (bypasses || displaces && (d.reverts || !d.intended(declared, r, b)))
+		chosen := !automatic(before, d.from) || !automatic(after, d.to)
+		if d.restores {
+			e.Detail = fmt.Sprintf("the name %s goes back to it from container port %d", b.Port, before.Port)
+			e.Remedy = "First remove or protect that route, and apply."
+			return e, moves && chosen
+		}
+		return e, moves && (bypasses || taken && chosen && (d.reverts || !d.intended(declared, r, b)))
 	case after == before, after.Port == before.Port && !known:
 		return e, false
 	case d.intended(declared, r, b):

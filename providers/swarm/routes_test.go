@@ -46,7 +46,8 @@ func TestRoutesThatOutliveTheirPorts(t *testing.T) {
 		{both, "", ""},
 		{admin + "," + public, "", ""},
 		{`{"Name": "renamed", "TargetPort": 81},` + admin, "", ""},
-		{`{"Name": "public", "TargetPort": 82},` + admin, "", ""},
+		{`{"Name": "public", "TargetPort": 82},` + admin, "",
+			"exposes container port 82 of web through the route a: access"},
 		{`{"Name": "new", "TargetPort": 82},` + admin, "exposes container port 82 of web through the route a", ""},
 		{`{"Name": "admin", "TargetPort": 81}`, "exposes container port 81 of web through the route a: access; " +
 			"exposes container port 81 of web through the route b: access", ""},

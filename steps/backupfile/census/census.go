@@ -33,6 +33,8 @@ type Workload struct {
 	Constraints []string `json:"constraints,omitzero"`
 	// Published names the ports of a service of Swarm. It is nil if its ports and its labels are unknown.
 	Published []string `json:"published,omitzero"`
+	// Forwards has the port in the container for each fixed one in Published. It may be nil.
+	Forwards map[string]int `json:"forwards,omitempty"`
 	// Targets are the ports of a service of Swarm in the order that proxies see, and nil if they are unknown.
 	Targets []Target `json:"targets,omitzero"`
 	// Storage says where a service of Swarm has its data, in the terms of Docker's API.
