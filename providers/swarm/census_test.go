@@ -37,9 +37,11 @@ func TestCensusRecordsAddresses(t *testing.T) {
 	for network, want := range map[string][]string{
 		"back": {"port 53/udp"}, "inner": {}, "h": {"every undeclared port", "port 53/udp"},
 	} {
-		respond(f, m.local("/services"), `[{"Spec": {"Labels": {"traefik.frontend.Auth.basic": "u:x"},
+		respond(f, m.local("/services"), `[{"Spec": {"Labels": {"traefik.frontend.Auth.basic": "u:x",
+			"traefik.port": "80"},
 			"TaskTemplate": {"Networks": [{"Target": "`+network+`"}], "RestartPolicy": {"Condition": "none"}},
-			"EndpointSpec": {"Ports": [{"PublishMode": "host", "PublishedPort": 53, "Protocol": "udp"}]}}}]`)
+			"EndpointSpec": {"Ports": [{"PublishMode": "host", "PublishedPort": 53, "Protocol": "udp",
+			"TargetPort": 5353}]}}}]`)
 		list, err := m.census(f)
 		if err != nil {
 			t.Fatal(err)
@@ -48,6 +50,9 @@ func TestCensusRecordsAddresses(t *testing.T) {
 		protected := w.Traefik.Limits["traefik.frontend.auth.basic"] != nil
 		if !reflect.DeepEqual(w.Published, want) || !protected || !w.NeverRestarts || len(w.Tasks) != 1 {
 			t.Errorf("%s: %+v", network, w)
+		}
+		if w.Forwards["port 53/udp"] != 5353 || w.Traefik.Limits["traefik.port"] == nil {
+			t.Errorf("%s: the ports in the container aren't recorded: %+v", network, w)
 		}
 	}
 }
