@@ -58,18 +58,23 @@ type ReplacedObject struct {
 	Copy string `json:"copy,omitempty"`
 }
 
+// Noter is implemented by specs that tell a later rollback something.
+type Noter interface {
+	// Note returns what the way back needs in addition to the things that operations replace, such as
+	// the flags of a process. It is written into the ledger, so it has no secret in it.
+	Note(Input) map[string]string
+}
+
 // Reverter is implemented by specs of things that run, such as services and apps. They go back
 // in their own way: a daemon may have to leave service before it restarts. For all other specs,
 // Desired.Back makes the way back from the things that were replaced.
 type Reverter interface {
-	// Note returns what Return needs in addition to the things that operations replace, such as
-	// the flags of a process. It is written into the ledger, so it has no secret in it.
-	Note(Input) map[string]string
+	Noter
 	// Return returns the spec whose declared state is the past one.
 	Return(Snapshot) Spec
 }
 
-// NoWayBack is a key in the result of Reverter.Note. Its value says in sentences why no part of the
+// NoWayBack is a key in the result of Noter.Note. Its value says in sentences why no part of the
 // rollout may be undone.
 const NoWayBack = "no way back"
 

@@ -89,8 +89,8 @@ func (b *book) pastIn(pasts map[string]plan.Snapshot, p *run, it *planner.Item) 
 	if e, ok := b.old[string(it.Addr)]; ok {
 		past.Entry, in.Owned, in.Interrupted = &e, &e.Claim, e.Applying
 	}
-	if r, ok := it.Spec.(plan.Reverter); ok {
-		past.Noted = r.Note(in)
+	if n, ok := it.Spec.(plan.Noter); ok {
+		past.Noted = n.Note(in)
 	}
 	return past
 }

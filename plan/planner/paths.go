@@ -60,6 +60,14 @@ func providersSpec(spec plan.Spec) plan.Spec {
 	return spec
 }
 
+// Note implements plan.Noter.
+func (s sparing) Note(in plan.Input) map[string]string {
+	if n, notes := s.Spec.(plan.Noter); notes {
+		return n.Note(in)
+	}
+	return nil
+}
+
 func (s sparing) Diff(in plan.Input) plan.Change {
 	c := s.Spec.Diff(in)
 	if !c.IsChange() {

@@ -51,6 +51,16 @@ func (d departure) Diff(in plan.Input) plan.Change {
 	return c
 }
 
+// Note implements plan.Noter. A rollback would give the proxies and relays the addresses of former managers.
+func (d departure) Note(plan.Input) map[string]string {
+	if d.claim.Kind != managerClaim || d.blockless {
+		return nil
+	}
+	return map[string]string{plan.NoWayBack: fmt.Sprintf("The last rollout removed %s from the managers of %s. "+
+		"A rollback doesn't change roles: undo the change in the configuration, and apply.",
+		d.claim.Data["host"], d.swarm.Name)}
+}
+
 func (d departure) compare(in plan.Input) plan.Change {
 	m := member{d.swarm, Node{Name: d.claim.Data["host"], Address: d.claim.Data["address"]}}
 	own, _ := m.engine(m.Node.Name, in.Facts)

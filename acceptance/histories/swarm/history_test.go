@@ -101,6 +101,9 @@ func (w *world) restoreOlderState() {
 	consents := w.consents
 	w.consents = true // a demotion drains the node
 	edit(func(c *config) { c.OneManager = true })(w)
+	if r := w.dir.Run(w.t.Context(), "plan", "-rollback"); r.Code != refused || !strings.Contains(r.Stderr, "roles") {
+		w.t.Fatalf("want a refusal to undo the demotion:\n%s", r)
+	}
 	file := filepath.Join(w.t.TempDir(), "swarm.backup")
 	w.must("backup", "-out="+file)
 	edit(func(c *config) { c.Edition++ })(w)
