@@ -8,6 +8,8 @@ type State struct {
 	// is usable.
 	Asked  bool
 	Unread string
+	// Established says that an Unread platform isn't new, so it may run things that the plan couldn't check.
+	Established bool
 	// Platform is what messages call it; default: the platform.
 	Platform string
 	// Cluster is the id of the platform, if it has one; see plan.Change.Cluster.

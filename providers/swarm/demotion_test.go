@@ -21,3 +21,23 @@ func TestDemotionMayReplaceTasks(t *testing.T) {
 		}
 	}
 }
+
+func TestDemotionHasNoWayBack(t *testing.T) {
+	for kind, want := range map[string]bool{managerClaim: true, nodeClaim: false} {
+		noted := departure{swarm: new(Swarm), claim: plan.Claim{Kind: kind}}.Note(plan.Input{})
+		if (noted[plan.NoWayBack] != "") != want {
+			t.Errorf("the removal of a %s notes %q", kind, noted)
+		}
+	}
+}
+
+func TestSwarmExistsBeforeItsNewManagersAnswer(t *testing.T) {
+	s := &Swarm{Managers: []string{"next"}}
+	for state, want := range map[string]bool{active: true, inactive: false} {
+		f := plan.Facts{}
+		respond(f, s.local("/info"), `{"Swarm": {"LocalNodeState": "`+state+`"}}`)
+		if s.Exists(map[string]plan.Facts{"former": f}) != want {
+			t.Errorf("beside a host that is %s: %t", state, !want)
+		}
+	}
+}

@@ -278,6 +278,9 @@ func (s *Swarm) plannedView(lanes map[string]plan.Facts) view {
 	return s.view(lanes)
 }
 
+// Exists reports whether a host is in the swarm already, even if no declared manager answers.
+func (s *Swarm) Exists(lanes map[string]plan.Facts) bool { return len(s.view(lanes).members) > 0 }
+
 func (s *Swarm) declaresManager(host string) bool { return slices.Contains(s.Managers, host) }
 
 // lost reports whether the swarm exists without a quorum, and the plan has no way to restore one.

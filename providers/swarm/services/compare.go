@@ -57,7 +57,7 @@ func (a App) Compare(in plan.Input) app.State {
 		Replacing: slices.ContainsFunc(in.Predecessors, func(c plan.Orphan) bool { return !a.is(c.Claim, cluster) }),
 		Declared:  a.redeclared(cluster, in.Lanes), Cluster: cluster, Abandoned: a.abandoned}
 	if _, s.Asked = shown.services.In(in.Facts); err != nil {
-		s.Unread = err.Error()
+		s.Unread, s.Established = err.Error(), a.swarm.Exists(in.Lanes)
 	}
 	if s.Notes = a.withoutProbe(v, want); !s.Exists {
 		s.Deltas = a.deltas(nil, normal(want), in)

@@ -159,6 +159,9 @@ func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 	case c.Unread != "" && v.ID != "":
 		return steps.Move{Fail: "the service differs from its block, and the plan couldn't check that change because " +
 			"the swarm didn't answer. The service is unchanged. Apply again"}
+	case c.Established:
+		return steps.Move{Fail: "the plan couldn't compare the new service with the volumes, names and ports of the " +
+			"others, because the swarm didn't answer. It wasn't created. Apply again"}
 	case missing != "":
 		return steps.Move{Fail: "the swarm has no " + missing}
 	}

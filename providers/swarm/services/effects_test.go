@@ -406,6 +406,14 @@ func TestUnreadSwarmGetsNoUpdate(t *testing.T) {
 	}
 }
 
+func TestUnreadSwarmGetsNoNewServiceBesideOthers(t *testing.T) {
+	s := app.State{Unread: "no manager", Established: true, Wanted: 1}
+	m := captured(t).move(declare(t, `name = "new"`), app.Deploy, s, steps.Turn{})
+	if m.Send != nil || !strings.Contains(m.Fail, "Apply again") {
+		t.Errorf("%+v", m)
+	}
+}
+
 func TestUpdateWithFailuresIsWatchedLonger(t *testing.T) {
 	for state, want := range map[string]time.Duration{"shutdown": 0, "failed": probation} {
 		v := view{tasks: []task{{CreatedAt: time.Unix(1, 0)}}}
