@@ -69,7 +69,8 @@ func (n newerObjects) Effects(q *plan.Inquiry, lane string) (effects []plan.Effe
 			own := x.Labels[OwnerLabel] == n.swarm.Owner || x.Labels[VersionLabel] != "" || x.Name == DrainNetwork
 			if !own && !slices.Contains(n.backup, x.ID) {
 				effects = append(effects, plan.Effect{Kind: plan.Deletes, Detail: "it is newer than the backup",
-					Object: "the " + string(kind) + " " + x.Name})
+					Object: "the " + string(kind) + " " + x.Name, Needs: plan.AllowDataLoss,
+					Remedy: "Make sure that their owners can create these again."})
 			}
 		}
 	}

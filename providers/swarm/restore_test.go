@@ -201,7 +201,7 @@ func TestRestoreNamesNewerObjectsOfOthers(t *testing.T) {
 	finder := newerObjects{s, s.objectIDs(f)}
 	respond(f, s.askObjectList(Secret), `[{"ID": "2", "Spec": {"Name": "new"}},
 		{"ID": "3", "Spec": {"Name": "own", "Labels": {"clusterform.owner": "prod"}}}]`)
-	if got := summary(finder.Effects(inquiryWith(f), "w1")); got != "deletes the secret new" {
+	if got := summary(finder.Effects(inquiryWith(f), "w1")); got != "deletes the secret new: data-loss" {
 		t.Errorf("the effects are %q", got)
 	}
 }
