@@ -200,7 +200,7 @@ func (b *Body) SetList(name string, list []string, at string) {
 var (
 	secretName = regexp.MustCompile(`(?i)passw|secret|token|credential|(^|_)key($|_)|_(pass|pwd)$|erlang_cookie`)
 	secretText = regexp.MustCompile(`(?i)(passw|secret|token|credential|"auth")[a-z_.-]*"?\s*[:=]|` +
-		`(^|,)pass=|://[^/@\s]*:[^/@\s]+@`)
+		`(^|,)(pass=|user(name)?=[^,]*%)|://[^/@\s]*:[^/@\s]+@`)
 	noSecret = regexp.MustCompile(`^((file://|/)\S*|true|false|[0-9]{1,4}(ms|secs|mins|hrs|days|weeks|[KMGT]?B)?|)$`)
 	// LoginLabel matches the labels with passwords or their hashes, for marathon-lb, Traefik 1 and 2, Docker Flow Proxy
 	// and caddy-docker-proxy.

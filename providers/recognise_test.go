@@ -8,7 +8,7 @@ func TestLikelySecret(t *testing.T) {
 		want        bool
 	}{
 		{"DB_PASSWORD", "tiger", true}, {"AWS_SECRET_ACCESS_KEY", "wJalr+/x=", true}, {"API_KEY", "1234567", true},
-		{"o", "user=ann,pass=tiger", true}, {"o", "user=ann,bypass=on", false},
+		{"o", "user=ann,pass=tiger", true}, {"o", "user=ann%tiger", true}, {"o", "user=ann,bypass=on", false},
 		{"DB_PASS", "tiger", true}, {"MYSQL_PWD", "tiger", true}, {"CACHE_BYPASS", "admin", false},
 		{"docker_config", `{"auths": {"r": {"auth": "b3BzOnB3"}}}`, true}, {"JAVA_OPTS", "-Dstore.password=changeit", true},
 		{"DATABASE_URL", "postgres://web:tiger@db.example.com/web", true}, {"HOME_URL", "https://example.com:8443/@web", false},
