@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
 )
 
 func TestDemotionMayReplaceTasks(t *testing.T) {
@@ -39,5 +40,18 @@ func TestSwarmExistsBeforeItsNewManagersAnswer(t *testing.T) {
 		if s.Exists(map[string]plan.Facts{"former": f}) != want {
 			t.Errorf("beside a host that is %s: %t", state, !want)
 		}
+	}
+}
+
+func TestDepartingManagerListsTheTasks(t *testing.T) {
+	s, f := &Swarm{Managers: []string{"next"}}, plan.Facts{}
+	for _, q := range (departure{swarm: s, claim: plan.Claim{Kind: managerClaim}}).Queries() {
+		if ask, is := q.(steps.Ask); is {
+			respond(f, ask, `[{"ID": "1"}]`)
+		}
+	}
+	respond(f, s.local("/info"), `{"Swarm": {"LocalNodeState": "active", "ControlAvailable": true}}`)
+	if w, err := s.workload(map[string]plan.Facts{"former": f}); err != nil || len(w.services) != 1 {
+		t.Errorf("%+v: %v", w, err)
 	}
 }

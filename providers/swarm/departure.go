@@ -34,7 +34,12 @@ type departure struct {
 
 func (d departure) Claim() plan.Claim { return plan.Claim{} }
 
-func (d departure) Queries() []plan.Query { return d.swarm.ask(true) }
+func (d departure) Queries() []plan.Query {
+	if d.claim.Kind == managerClaim && !d.blockless { // see Swarm.workload
+		return append(d.swarm.ask(true), askWorkload(d.swarm.localAPI())...)
+	}
+	return d.swarm.ask(true)
+}
 
 func (d departure) Diff(in plan.Input) plan.Change {
 	id := d.swarm.clusterOf(d.claim.Data["host"], in.Facts)

@@ -38,7 +38,7 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 		c.Notes = append(c.Notes, "the plan can't tell which services stop or have downtime: "+err.Error())
 	}
 	if own.ContainersRunning > 0 {
-		c.Finders = append(c.Finders, o.unnamedOf(w), hiddenPartings{o, id, away}, prerequisites{o, id},
+		c.Finders = append(c.Finders, drainedVolumes{o}, hiddenPartings{o, id, away}, prerequisites{o, id},
 			awaitedJobs{o, id})
 	}
 	d := draining{operator: o, id: id, before: w.shortfalls(), mayKill: o.rules.mayKill || c.Risk.Level == plan.Kills}
@@ -123,6 +123,8 @@ func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes)
 	note(gaps, "these services stop all their tasks before a successor runs, so they have downtime")
 	note(stuck, "no other node can run these services, so they stop")
 	note(crowded, "no other node has the CPUs and memory that these services reserve, so they stop")
+	note(w.thinned(id, candidates, reserved), "the other nodes have no room for all tasks of these services, so fewer "+
+		"of them run")
 	note(ended, "these services have the restart condition none, so Swarm doesn't replace their tasks")
 	note(unfinished, "these services have an unfinished update, so their tasks come back with a version that may "+
 		"fail; first let it finish, or run docker service rollback")

@@ -190,3 +190,22 @@ func TestSchedulerHasForgottenATask(t *testing.T) {
 		}
 	}
 }
+
+func TestDrainNamesServicesThatKeepFewerTasks(t *testing.T) {
+	x, first := single("web", "1")
+	_, second := single("web", "2")
+	for _, c := range []struct {
+		perNode    int
+		candidates nodes
+		named      bool
+	}{{1, nodes{{ID: "2"}}, true}, {1, nodes{{ID: "2"}, {ID: "3"}}, false}, {2, nodes{{ID: "2"}}, false},
+		{0, nodes{{ID: "2"}}, false}} {
+		x.Spec.TaskTemplate.Placement.MaxReplicas = c.perNode
+		var change plan.Change
+		w := newWorkload([]service{x}, []task{first, second})
+		operator{member: member{Swarm: new(Swarm)}}.weigh(&change, w, "1", c.candidates)
+		if strings.Contains(strings.Join(change.Notes, ";"), "fewer of them run: web") != c.named {
+			t.Errorf("%+v: %q", c, change.Notes)
+		}
+	}
+}

@@ -1,6 +1,10 @@
 package swarm
 
-import "slices"
+import (
+	"cmp"
+	"math"
+	"slices"
+)
 
 // reservation is what the scheduler sets aside for tasks.
 type reservation struct{ NanoCPUs, MemoryBytes float64 }
@@ -34,6 +38,35 @@ func (r reservations) place(x service, candidates nodes) bool {
 		}
 	}
 	return false
+}
+
+// thinned names the services that also run on other nodes, and for whose tasks on this one the candidates lack room.
+func (w workload) thinned(id string, candidates nodes, reserved reservations) (names []string) {
+	for _, x := range w.services {
+		here, elsewhere := w.serving(x, id)
+		if here == 0 || elsewhere == 0 || x.Spec.Mode.Replicated == nil {
+			continue
+		}
+		free := candidates.where(func(n node) bool { return x.Spec.admits(n) && w.vacancies(x, n) > 0 })
+		room := 0
+		for _, n := range free {
+			room += min(here, w.vacancies(x, n))
+		}
+		if room < here || !reserved.place(x, free) {
+			names = append(names, x.Spec.Name)
+		}
+	}
+	return names
+}
+
+// vacancies returns how many more tasks of a service its limit per node and its fixed ports allow on a node.
+func (w workload) vacancies(x service, n node) int {
+	most := cmp.Or(x.Spec.TaskTemplate.Placement.MaxReplicas, math.MaxInt)
+	if x.Spec.fixedPorts(hostMode) != nil {
+		most = 1
+	}
+	there, _ := w.serving(x, n.ID)
+	return most - there
 }
 
 // unscheduled describes one of the services that is down because no node takes its task; "" for none.

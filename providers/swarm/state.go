@@ -157,10 +157,12 @@ func (ns nodes) votes() (voters, reachable int) {
 }
 
 // local returns a query to the engine of the host that asks. Its key tells swarms apart.
-func (s *Swarm) local(path string) steps.Ask {
+func (s *Swarm) local(path string) steps.Ask { return Get(s.localAPI(), path) }
+
+func (s *Swarm) localAPI() steps.API {
 	server := steps.Server{URL: "http://engine-" + plan.Hash([]byte(s.Name))[:8], Socket: s.socket}
 	server.Socket.Host = steps.OwnHost
-	return Get(steps.API{Servers: []steps.Server{server}}, path)
+	return steps.API{Servers: []steps.Server{server}}
 }
 
 const inStateDir = `root=$(sed -n 's/.*"data-root" *: *"\([^"]*\)".*/\1/p' /etc/docker/daemon.json)

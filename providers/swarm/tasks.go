@@ -167,16 +167,26 @@ func (l taskList) Queries() []plan.Query     { return askWorkload(l.swarm.API())
 func (taskList) Claim() plan.Claim           { return plan.Claim{} }
 func (taskList) Diff(plan.Input) plan.Change { return plan.NoChange() }
 
-// workload returns the answers to taskList, from the manager that was asked.
+// workload returns the answers to taskList, from the manager that was asked. If a plan replaces all managers, only the
+// departing ones can tell.
 func (s *Swarm) workload(lanes map[string]plan.Facts) (workload, error) {
 	for _, host := range s.Managers {
-		tasks, err1 := cached[[]task](s, host, lanes[host], askTasks(s.API()))
-		services, err2 := cached[[]service](s, host, lanes[host], Get(s.API(), "/services"))
-		if err1 == nil && err2 == nil {
-			return newWorkload(services, tasks), nil
+		if w, listed := s.workloadAt(host, lanes[host], s.API()); listed {
+			return w, nil
 		}
 	}
-	return workload{}, errors.New("no declared manager lists the tasks")
+	for _, host := range s.view(lanes).running {
+		if w, listed := s.workloadAt(host, lanes[host], s.localAPI()); listed {
+			return w, nil
+		}
+	}
+	return workload{}, errors.New("no manager lists the tasks")
+}
+
+func (s *Swarm) workloadAt(host string, f plan.Facts, api steps.API) (w workload, listed bool) {
+	tasks, err1 := cached[[]task](s, host, f, askTasks(api))
+	services, err2 := cached[[]service](s, host, f, Get(api, "/services"))
+	return newWorkload(services, tasks), err1 == nil && err2 == nil
 }
 
 // serving counts the tasks of a service that run on a node, and those that run on others.

@@ -31,6 +31,15 @@ func (m member) unnamedOf(w workload) unnamedVolumes {
 	return u
 }
 
+// drainedVolumes finds the unnamed volumes of all services on a node.
+type drainedVolumes struct{ operator }
+
+// Effects implements plan.EffectFinder.
+func (d drainedVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	w, _ := d.survey(q, lane)
+	return d.unnamedOf(w).Effects(q, lane)
+}
+
 // UnnamedVolumes returns the finders of the data that ends with the tasks of a service on the declared nodes.
 func (s *Swarm) UnnamedVolumes(of ServiceSpec) (finders []plan.EffectFinder) {
 	for _, n := range s.Nodes {
