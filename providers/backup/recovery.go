@@ -96,7 +96,8 @@ func (r *Recovery) steady(app census.Workload, before view, at time.Time) (n int
 		if r.since[t].IsZero() {
 			r.since[t] = at
 		}
-		if before.outlasts(app.Name, t) || at.Sub(r.since[t]) >= probation {
+		ranBefore := len(without([]census.Task{t}, before.onWorkers[app.Name].Tasks)) == 0
+		if ranBefore || before.outlasts(app.Name, t) || at.Sub(r.since[t]) >= probation {
 			n++
 		}
 	}

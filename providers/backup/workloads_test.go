@@ -146,6 +146,10 @@ func TestRecoveryOutwaitsTasksThatCrash(t *testing.T) {
 			t.Errorf("reading %d: %q", i, got)
 		}
 	}
+	r = restoreOf("web.1", told(nil, "web.1")).Recovery(cluster(daemon.Store{}))
+	if pending := r.Pending(told("web.1", "web.1"), time.Now()); pending != nil {
+		t.Errorf("a task that its worker had before the restore isn't new: %q", pending)
+	}
 }
 
 func TestUnknownVolumesAreSetAside(t *testing.T) {
