@@ -24,7 +24,7 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 	id := own.Swarm.NodeID
 	w, err := o.workload(in.Lanes)
 	if c.Risk = (plan.Risk{Level: plan.Drains, Tasks: own.ContainersRunning}); err == nil {
-		o.weigh(c, w, id, o.candidates(in.Lanes))
+		o.weigh(c, w, id, o.candidates(in.Lanes), o.leaving(in.Lanes)...)
 	}
 	partings := func(w workload, all nodes) []plan.Effect {
 		return append(o.partings(w, all, id, away), o.vacatedPorts(w, all, id, away)...)
@@ -70,10 +70,21 @@ func (m member) candidates(lanes map[string]plan.Facts) (out nodes) {
 	return out
 }
 
-// weigh says what the drain of a node costs.
-func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes) {
+// leaving returns the ids of the nodes that a plan removes, or that are declared as drained.
+func (s *Swarm) leaving(lanes map[string]plan.Facts) (ids []string) {
+	for host, f := range lanes {
+		if n, declared := s.node(host); !declared || n.Drained {
+			own, _ := s.engine(host, f)
+			ids = append(ids, own.Swarm.NodeID)
+		}
+	}
+	return ids
+}
+
+// weigh says what the drain of a node costs. Tasks on the leaving nodes don't make up for its own.
+func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes, leaving ...string) {
 	var tasks, killed int
-	var stuck, crowded, gaps, ended, limited, unfinished, forced, floating, unchecked []string
+	var stuck, crowded, thinned, gaps, ended, limited, unfinished, forced, floating, unchecked []string
 	for _, x := range w.services {
 		here, elsewhere := w.serving(x, id)
 		tasks += here
@@ -112,6 +123,18 @@ func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes)
 			gaps = append(gaps, x.Spec.Name)
 		}
 	}
+	for _, x := range w.services {
+		here, elsewhere := w.serving(x, id)
+		if here == 0 || elsewhere == 0 || x.isJob() || x.neverRestarts() || w.unfinished(x) {
+			continue
+		}
+		switch r := w.remainderOf(x, append(leaving, id), candidates, reserved); {
+		case r.staying == 0 && r.room == 0:
+			stuck, killed = append(stuck, x.Spec.Name), killed+here
+		case r.room < r.moving && x.Spec.Mode.Global == nil:
+			thinned = append(thinned, x.Spec.Name)
+		}
+	}
 	if c.Risk.Tasks = tasks; tasks == 0 {
 		c.Risk.Level = plan.Restart
 	}
@@ -123,8 +146,7 @@ func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes)
 	note(gaps, "these services stop all their tasks before a successor runs, so they have downtime")
 	note(stuck, "no other node can run these services, so they stop")
 	note(crowded, "no other node has the CPUs and memory that these services reserve, so they stop")
-	note(w.thinned(id, candidates, reserved), "the other nodes have no room for all tasks of these services, so fewer "+
-		"of them run")
+	note(thinned, "the other nodes have no room for all tasks of these services, so fewer of them run")
 	note(ended, "these services have the restart condition none, so Swarm doesn't replace their tasks")
 	note(unfinished, "these services have an unfinished update, so their tasks come back with a version that may "+
 		"fail; first let it finish, or run docker service rollback")

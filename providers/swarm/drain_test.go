@@ -209,3 +209,21 @@ func TestDrainNamesServicesThatKeepFewerTasks(t *testing.T) {
 		}
 	}
 }
+
+func TestDrainsDoNotCountOnEachOther(t *testing.T) {
+	x, first := single("web", "1")
+	_, second := single("web", "2")
+	x.Spec.TaskTemplate.Placement.MaxReplicas = 1
+	w := newWorkload([]service{x}, []task{first, second})
+	for want, candidates := range map[string]nodes{
+		"so they stop: web": nil, "fewer of them run: web": {{ID: "3"}}, "": {{ID: "3"}, {ID: "4"}},
+	} {
+		var c plan.Change
+		operator{member: member{Swarm: new(Swarm)}}.weigh(&c, w, "1", candidates, "2")
+		notes := strings.Join(c.Notes, ";")
+		noted := strings.HasSuffix(notes, want) && (want != "" || notes == "")
+		if !noted || (c.Risk.Level == plan.Kills) != (candidates == nil) {
+			t.Errorf("with %d free nodes: %+v, %q", len(candidates), c.Risk, notes)
+		}
+	}
+}

@@ -40,23 +40,26 @@ func (r reservations) place(x service, candidates nodes) bool {
 	return false
 }
 
-// thinned names the services that also run on other nodes, and for whose tasks on this one the candidates lack room.
-func (w workload) thinned(id string, candidates nodes, reserved reservations) (names []string) {
-	for _, x := range w.services {
-		here, elsewhere := w.serving(x, id)
-		if here == 0 || elsewhere == 0 || x.Spec.Mode.Replicated == nil {
-			continue
-		}
-		free := candidates.where(func(n node) bool { return x.Spec.admits(n) && w.vacancies(x, n) > 0 })
-		room := 0
-		for _, n := range free {
-			room += min(here, w.vacancies(x, n))
-		}
-		if room < here || !reserved.place(x, free) {
-			names = append(names, x.Spec.Name)
+// remainder says what is left of a service when some nodes no longer take tasks.
+type remainder struct{ staying, moving, room int }
+
+// remainderOf counts the tasks of a service on the nodes with these ids as moving.
+func (w workload) remainderOf(x service, leaving []string, candidates nodes, reserved reservations) (r remainder) {
+	for _, t := range w.tasks[x.ID] {
+		if t.serves() && slices.Contains(leaving, t.NodeID) {
+			r.moving++
+		} else if t.serves() {
+			r.staying++
 		}
 	}
-	return names
+	free := candidates.where(func(n node) bool { return x.Spec.admits(n) && w.vacancies(x, n) > 0 })
+	if !reserved.place(x, free) {
+		return r
+	}
+	for _, n := range free {
+		r.room += min(r.moving, w.vacancies(x, n))
+	}
+	return r
 }
 
 // vacancies returns how many more tasks of a service its limit per node and its fixed ports allow on a node.
