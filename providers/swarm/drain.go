@@ -74,8 +74,9 @@ func (m member) candidates(lanes map[string]plan.Facts) (out nodes) {
 func (s *Swarm) leaving(lanes map[string]plan.Facts) (ids []string) {
 	for host, f := range lanes {
 		if n, declared := s.node(host); !declared || n.Drained {
-			own, _ := s.engine(host, f)
-			ids = append(ids, own.Swarm.NodeID)
+			if own, _ := s.engine(host, f); own.Swarm.NodeID != "" {
+				ids = append(ids, own.Swarm.NodeID)
+			}
 		}
 	}
 	return ids

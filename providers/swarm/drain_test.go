@@ -227,3 +227,18 @@ func TestDrainsDoNotCountOnEachOther(t *testing.T) {
 		}
 	}
 }
+
+func TestTasksOfTwoLeavingNodesMustMove(t *testing.T) {
+	x, first := single("web", "1")
+	_, second := single("web", "2")
+	x.Spec.TaskTemplate.Resources.Reservations.MemoryBytes = 60
+	w := newWorkload([]service{x}, []task{first, second})
+	if len(w.stranded("1")) != 0 || len(w.stranded("1", "1", "2")) != 1 {
+		t.Error("only a task on a node that stays makes up for another")
+	}
+	small := node{ID: "3"}
+	small.Description.Resources.MemoryBytes = 100
+	if r := w.remainderOf(x, []string{"1", "2"}, nodes{small}, w.reservations()); r != (remainder{moving: 2, room: 1}) {
+		t.Errorf("on a node with memory for one task: %+v", r)
+	}
+}

@@ -25,8 +25,11 @@ type prerequisites struct {
 // Effects implements plan.EffectFinder.
 func (p prerequisites) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	w, all := p.survey(q, lane)
-	others := p.planned(all).where(func(n node) bool { return n.ID != p.id && n.Spec.Availability == active })
-	for _, x := range w.stranded(p.id) {
+	leaving := p.leaving(q.Known)
+	others := p.planned(all).where(func(n node) bool {
+		return n.ID != p.id && n.Spec.Availability == active && !slices.Contains(leaving, n.ID)
+	})
+	for _, x := range w.stranded(p.id, leaving...) {
 		if reasons := p.obstacles(q, x.Spec, lane, others); reasons != "" {
 			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the service " + x.Spec.Name,
 				Detail: "it can't start on another node, so the drain fails: " + reasons,

@@ -53,11 +53,16 @@ func (w workload) remainderOf(x service, leaving []string, candidates nodes, res
 		}
 	}
 	free := candidates.where(func(n node) bool { return x.Spec.admits(n) && w.vacancies(x, n) > 0 })
-	if !reserved.place(x, free) {
+	if x.Spec.Mode.Global != nil { // its tasks don't move, so they reserve nothing elsewhere
+		r.room = len(free)
 		return r
 	}
+	vacancies := 0
 	for _, n := range free {
-		r.room += min(r.moving, w.vacancies(x, n))
+		vacancies += min(r.moving, w.vacancies(x, n))
+	}
+	for r.room < min(r.moving, vacancies) && reserved.place(x, free) {
+		r.room++
 	}
 	return r
 }

@@ -293,11 +293,14 @@ func (w workload) forgotten(back node, all nodes) string {
 	return ""
 }
 
-// stranded returns the services that run on a node and on no other. Jobs don't count.
-func (w workload) stranded(id string) []service {
+// stranded returns the services that run on a node, and otherwise only on the leaving ones. Jobs don't count.
+func (w workload) stranded(id string, leaving ...string) []service {
 	return slices.DeleteFunc(slices.Clone(w.services), func(x service) bool {
-		here, elsewhere := w.serving(x, id)
-		return here == 0 || elsewhere > 0 || x.isJob()
+		here, _ := w.serving(x, id)
+		elsewhere := slices.ContainsFunc(w.tasks[x.ID], func(t task) bool {
+			return t.serves() && t.NodeID != id && !slices.Contains(leaving, t.NodeID)
+		})
+		return here == 0 || elsewhere || x.isJob()
 	})
 }
 
